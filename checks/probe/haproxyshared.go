@@ -15,17 +15,25 @@ import (
 // A request for one backend costs HAProxy about five times that backend's part of the
 // full statistics. So when most backends are checked often, their checks share one reading.
 const (
-	haproxyShareRate    = 80 // probes a second from which they share
-	haproxySnapshotAge  = 500 * time.Millisecond
+	haproxyShareRate    = 80               // probes a second from which they share
 	haproxyShareBackoff = 10 * time.Second // after a failed reading
 	haproxySourceIdle   = time.Minute      // until an unused source is forgotten
 )
 
+// A shared reading serves for haproxyRestFactor times as long as it took, within these bounds, so
+// that a slow HAProxy is read less often. The upper one stays below the default check interval.
+const (
+	haproxyRestFactor     = 30
+	haproxyMinSnapshotAge = 500 * time.Millisecond
+	haproxyMaxSnapshotAge = 950 * time.Millisecond
+)
+
 // haproxySnapshot is the full statistics of one moment. It is never changed.
 type haproxySnapshot struct {
-	at     time.Time // when it was requested
-	header []byte
-	lines  map[string][]byte // by proxy name
+	at      time.Time // when it was requested
+	expires time.Time
+	header  []byte
+	lines   map[string][]byte // by proxy name
 }
 
 // haproxySource is what the checks of one socket or page have in common.
@@ -60,12 +68,13 @@ func (c *haproxyCache) snapshot(key string, after time.Time, fetch func() []byte
 	if due {
 		if stats := fetch(); stats != nil {
 			snapshot = newHAProxySnapshot(stats, now)
+			snapshot.expires = now.Add(min(max(haproxyRestFactor*time.Since(now), haproxyMinSnapshotAge), haproxyMaxSnapshotAge))
 			c.mu.Lock()
-			source.snapshot, source.nextFetch = snapshot, now.Add(haproxySnapshotAge)
+			source.snapshot, source.nextFetch = snapshot, snapshot.expires
 			c.mu.Unlock()
 		}
 	}
-	return snapshot, snapshot.at.After(after) && now.Sub(snapshot.at) < haproxySnapshotAge
+	return snapshot, snapshot.at.After(after) && now.Before(snapshot.expires)
 }
 
 func (c *haproxyCache) countProbe(key string, now time.Time) *haproxySource {

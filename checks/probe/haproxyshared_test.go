@@ -44,3 +44,27 @@ func TestHAProxySharedReadings(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowHAProxyIsReadLessOften(t *testing.T) {
+	for _, tt := range []struct{ reading, lifetime time.Duration }{
+		{time.Millisecond, 500 * time.Millisecond},
+		{25 * time.Millisecond, 750 * time.Millisecond},
+		{200 * time.Millisecond, 950 * time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cache := haproxyCache{sources: map[string]*haproxySource{}}
+			var fetchedAt []time.Time
+			for len(fetchedAt) < 2 {
+				cache.snapshot("socket", time.Time{}, func() []byte {
+					fetchedAt = append(fetchedAt, time.Now())
+					<-time.After(tt.reading)
+					return []byte(haproxyText)
+				})
+				<-time.After(time.Millisecond)
+			}
+			if got := fetchedAt[1].Sub(fetchedAt[0]); got != tt.lifetime {
+				t.Errorf("a reading that takes %v is repeated after %v, want %v", tt.reading, got, tt.lifetime)
+			}
+		})
+	}
+}
