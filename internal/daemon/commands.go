@@ -87,6 +87,7 @@ func (d *Daemon) remoteIntent(h cluster.RemoteIntent) {
 	}
 	target := control.DescribeTarget(h.Kind, h.Arg, h.Schedule)
 	d.intended(control.Event{Node: h.Node, Subject: h.Subject, What: h.Kind + " " + what, Who: h.Who}, target, by, h.Why)
+	d.overrideSeen.Store(true)
 	d.askSoon()
 }
 

@@ -43,32 +43,33 @@ type Options struct {
 
 // Daemon is one running daemon.
 type Daemon struct {
-	opts      Options
-	log       *slog.Logger
-	journal   *events
-	notices   notices
-	copy      chan struct{} // receives a value when another node has something for the journal
-	notify    *notifier
-	runner    Checks
-	announcer *announce.Announcer
-	forwarder Forwarder
-	speaker   Speaker      // nil without BGP
-	bfd       *bfd.Speaker // nil without BGP
-	pulse     *pulse       // what BFD vouches for
-	world     Kernel
-	cluster   *cluster.Cluster      // nil with a single node
-	prober    *pathprobe.Prober     // nil without path probes
-	drains    *singleNodeDrainStore // nil in a cluster
-	state     *state.Dir
-	lastGood  *lastGoodStore
-	reloads   reloadState
-	drillMu   sync.Mutex // makes checking and writing a drill's intent one step
-	endpoints []*endpoint
-	loop      *loop
-	closers   *teardown
-	turns     atomic.Uint64                       // of the loop
-	reported  atomic.Pointer[map[string][]string] // see model.Reported; of the model in force
-	stopBy    time.Time                           // when the end must be over; set by the loop
+	opts         Options
+	log          *slog.Logger
+	journal      *events
+	notices      notices
+	copy         chan struct{} // receives a value when another node has something for the journal
+	overrideSeen atomic.Bool   // a peer has sent an override since the journals were last fetched
+	notify       *notifier
+	runner       Checks
+	announcer    *announce.Announcer
+	forwarder    Forwarder
+	speaker      Speaker      // nil without BGP
+	bfd          *bfd.Speaker // nil without BGP
+	pulse        *pulse       // what BFD vouches for
+	world        Kernel
+	cluster      *cluster.Cluster      // nil with a single node
+	prober       *pathprobe.Prober     // nil without path probes
+	drains       *singleNodeDrainStore // nil in a cluster
+	state        *state.Dir
+	lastGood     *lastGoodStore
+	reloads      reloadState
+	drillMu      sync.Mutex // makes checking and writing a drill's intent one step
+	endpoints    []*endpoint
+	loop         *loop
+	closers      *teardown
+	turns        atomic.Uint64                       // of the loop
+	reported     atomic.Pointer[map[string][]string] // see model.Reported; of the model in force
+	stopBy       time.Time                           // when the end must be over; set by the loop
 }
 
 var errEnded = errors.New("the daemon is shutting down")

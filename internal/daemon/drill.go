@@ -124,7 +124,7 @@ func (d *Daemon) askForDrills(ctx context.Context, id string) []*failover.DrillR
 	defer cancel()
 	var mu sync.Mutex
 	var records []*failover.DrillRecord
-	d.withOthers(func(node string) error {
+	d.withPeers(d.livePeers(), func(node string) error {
 		answer, err := d.cluster.Ask(ctx, node, askDrill, id)
 		if err != nil {
 			return err

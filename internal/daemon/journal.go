@@ -15,60 +15,77 @@ import (
 )
 
 const (
-	askJournal  = "journal"       // the subject of a question about what happened at a node
-	askCopy     = "copy"          // … and of the wish that the other one asks it now
-	journalPage = 1000            // records in an answer
-	copyEvery   = 2 * time.Second // and soon after another node did something:
-	copySoon    = 100 * time.Millisecond
+	askJournal  = "journal" // request subject: the peer's journal records
+	askCopy     = "copy"    // request subject: makes the peer fetch this node's records now
+	journalPage = 1000      // records in an answer
 )
 
-// copyJournals takes over what happened at other nodes, so that each has the record of
-// all. The answers are signed by those who give them.
+// copyJournals replicates the other nodes' journals, so that each node has the records of all.
 func (d *Daemon) copyJournals(ctx context.Context) error {
-	for d.cluster != nil {
+	if d.cluster == nil {
+		return nil
+	}
+	var schedule copySchedule
+	for pause := copySoon; ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(copyEvery):
 		case <-d.copy:
-			<-time.After(copySoon)
 		}
-		d.copyAll(ctx)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(pause):
+		}
+		if d.overrideSeen.Swap(false) { // a command need not change the state of the node that took it
+			schedule = copySchedule{}
+		}
+		var due []string
+		due, pause = schedule.next(d.cluster.SparseView(), time.Now())
+		d.withPeers(due, func(node string) error { return d.copyJournal(ctx, node) })
 	}
-	return nil
 }
 
 func (d *Daemon) copyAll(ctx context.Context) {
-	d.withOthers(func(n string) error { return d.copyJournal(ctx, n) })
+	d.withPeers(d.livePeers(), func(node string) error { return d.copyJournal(ctx, node) })
 }
 
-// spread has the other nodes know at once what happened here.
-func (d *Daemon) spread(ctx context.Context) {
-	d.withOthers(func(n string) error {
-		_, err := d.cluster.Ask(ctx, n, askCopy, "")
+// pushJournal makes the other nodes fetch this node's new records now.
+func (d *Daemon) pushJournal(ctx context.Context) {
+	d.withPeers(d.livePeers(), func(node string) error {
+		_, err := d.cluster.Ask(ctx, node, askCopy, "")
 		return err
 	})
 }
 
-// withOthers does something with each of the other nodes that are there, at once.
-func (d *Daemon) withOthers(f func(node string) error) {
+func (d *Daemon) livePeers() []string {
 	if d.cluster == nil {
-		return
+		return nil
 	}
-	var all sync.WaitGroup
+	var names []string
 	for _, n := range d.cluster.SparseView().Nodes {
 		if n.Liveness == cluster.Alive && n.Name != d.journal.node {
-			all.Go(func() {
-				if err := f(n.Name); err != nil {
-					d.log.Debug("the journals of two nodes differ for now", "node", n.Name, "error", err)
-				}
-			})
+			names = append(names, n.Name)
 		}
+	}
+	return names
+}
+
+// withPeers runs a request for several nodes concurrently.
+func (d *Daemon) withPeers(nodes []string, request func(node string) error) {
+	var all sync.WaitGroup
+	for _, node := range nodes {
+		all.Go(func() {
+			if err := request(node); err != nil {
+				d.log.Debug("the journals of two nodes differ for now", "node", node, "error", err)
+			}
+		})
 	}
 	all.Wait()
 }
 
-// askSoon has the others asked now, while the node that did something is there.
+// askSoon fetches the records of a cluster change while the node that made it is still up.
 func (d *Daemon) askSoon() {
 	select {
 	case d.copy <- struct{}{}:

@@ -1,0 +1,44 @@
+package daemon
+
+import (
+	"time"
+
+	"rhid/cluster"
+)
+
+// Every node fetches from every other, with a signed request and a signed answer. Beyond
+// smallCluster peers the fetches slow down, so that their total does not grow quadratically.
+const (
+	copyEvery    = 2 * time.Second        // from a peer that shows no change
+	copySoon     = 100 * time.Millisecond // after a change in the cluster
+	smallCluster = 4
+)
+
+// copySchedule chooses the peers whose journals are fetched.
+type copySchedule struct {
+	fetched map[string]lastFetch
+}
+
+type lastFetch struct {
+	at    time.Time
+	state *cluster.State // as published then; each change is a new pointer
+}
+
+// next returns the peers that are due, and the pause before the round after this one.
+func (s *copySchedule) next(view cluster.View, now time.Time) (due []string, pause time.Duration) {
+	peers := time.Duration(max(smallCluster, len(view.Nodes)-1))
+	fetched := make(map[string]lastFetch, len(view.Nodes))
+	for i := range view.Nodes {
+		n := &view.Nodes[i]
+		if n.Liveness != cluster.Alive || n.Name == view.Self {
+			continue
+		}
+		last := s.fetched[n.Name]
+		if peers == smallCluster || last.state != n.State || now.Sub(last.at) >= copyEvery*peers/smallCluster {
+			due, last = append(due, n.Name), lastFetch{now, n.State}
+		}
+		fetched[n.Name] = last
+	}
+	s.fetched = fetched
+	return due, max(copySoon, copySoon*time.Duration(len(due))*peers/(smallCluster*smallCluster))
+}
