@@ -212,3 +212,29 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestLateTicksThrottleTheFastRate(t *testing.T) {
+	a := newNode("a", "key", Fast, manyVIPs()...)
+	a.SetRates(map[netip.Prefix]Rate{testVIP: Urgent})
+	const ticks = 20
+	a.run(time.Second, nil)
+	var probes, urgent int
+	for tick := range 2 * ticks {
+		a.now = a.Tick(a.now.Add(2 * lateTick))
+		for _, probe := range a.takeOutbox() {
+			if tick >= ticks && probe.gateway != (Gateway{}) {
+				probes++
+				if probe.to == testVIP.Addr() {
+					urgent++
+				}
+			}
+		}
+	}
+	if limit := ticks * (minFastBudget + steadyBudget); probes > limit || urgent != ticks {
+		t.Errorf("%d late ticks sent %d probes, %d of the urgent VIP; want at most %d, and one each", ticks, probes, urgent, limit)
+	}
+	a.run(time.Second, nil)
+	if recovered, _ := a.run(time.Second, nil); len(recovered) < 3600 {
+		t.Errorf("%d probes a second after the overload, want nearly 4000", len(recovered))
+	}
+}

@@ -20,6 +20,13 @@ const (
 	MaxUrgent = fastBudget / 2
 )
 
+// A late tick means that the node is short of CPU time, so that answers are late too and cause
+// retries. Each one halves the budget of the fast rate; it never limits urgent VIPs and peers.
+const (
+	lateTick      = 10 * time.Millisecond
+	minFastBudget = 8
+)
+
 // generation is how long an answer is accepted at least, and half of how long at most.
 const generation = time.Second
 
@@ -36,6 +43,8 @@ type schedule struct {
 	queue       []*target // due at the fast rate, longest waiting first
 	previous    []*target // probed in the last tick
 	surprises   int       // changed results of Steady targets in this generation
+	throttle    int       // by how much the budget of the fast rate is reduced
+	nextTick    time.Time // as planned
 
 	nextFast, nextSteady, nextGeneration, nextSweep time.Time
 }
@@ -79,12 +88,26 @@ func (s *schedule) takeQueued(due []*target) []*target {
 	slices.SortStableFunc(s.queue, func(a, b *target) int { return cmp.Compare(priority(a), priority(b)) })
 	for budget := fastBudget; budget > 0 && len(s.queue) > 0; s.queue = s.queue[1:] {
 		t := s.queue[0]
+		if budget <= s.throttle && priority(t) > 0 {
+			break
+		}
 		if t.queued = false; t.retry && !t.awaitsAnswer() { // the answer was only late
 			continue
 		}
 		due, budget = append(due, t), budget-len(t.paths)
 	}
 	return due
+}
+
+// adaptThrottle halves the budget after a late tick, and restores it in steps.
+func (s *schedule) adaptThrottle(now time.Time) {
+	budget := fastBudget - s.throttle
+	if !s.nextTick.IsZero() && now.Sub(s.nextTick) > lateTick {
+		budget = max(min(budget, len(s.previous))/2, minFastBudget)
+	} else {
+		budget += budget / 4
+	}
+	s.throttle = max(0, fastBudget-budget)
 }
 
 // awaitsAnswer reports an unanswered probe on a path that is not yet lost.
@@ -101,6 +124,7 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	if now.Before(s.nextFast) {
 		return nil, s.nextFast
 	}
+	s.adaptThrottle(now)
 	s.nextFast = now.Add(fastInterval)
 	if s.surprises >= sweepThreshold && !now.Before(s.nextSweep) {
 		s.enqueue(s.vips.targets...)
@@ -125,7 +149,7 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	if next = s.nextFast; len(s.queue) == 0 && s.nextSteady.After(next) {
 		next = s.nextSteady
 	}
-	s.previous = s.takeQueued(due)
+	s.previous, s.nextTick = s.takeQueued(due), next
 	for _, t := range s.previous {
 		batch = p.appendProbes(batch, t)
 	}
