@@ -120,14 +120,20 @@ func (e *Engine) ownView(electing []services.Service) services.View {
 func (e *Engine) peerView(n *cluster.NodeView, electing []services.Service) services.View {
 	age := e.now.Sub(n.Since)
 	view := services.View{
-		Alive:    n.Liveness == cluster.Alive,
-		Lost:     n.Liveness == cluster.Dead && age < e.model.Config.Cluster.WitnessHold,
-		Fresh:    age < e.settleTimeout(),
-		Services: make(map[string]services.State, len(electing)),
+		Alive: n.Liveness == cluster.Alive,
+		Lost:  n.Liveness == cluster.Dead && age < e.model.Config.Cluster.WitnessHold,
+		Fresh: age < e.settleTimeout(),
 	}
 	for i := range electing {
 		s := e.services[electing[i].Name]
-		peer, c := n.Says(s.name), s.candidate(n.Name)
+		peer := n.Says(s.name)
+		if peer.State == (services.State{}) && !slices.Contains(electing[i].Order, n.Name) {
+			continue // in a large cluster most nodes have no part in a service
+		}
+		if view.Services == nil {
+			view.Services = make(map[string]services.State, len(electing)-i)
+		}
+		c := s.candidate(n.Name)
 		state := peer.State
 		state.Exported, state.Witness = peer.Out(), c.evidence.verdict
 		state.Converged = e.elapsed(s, c.exportedSince, e.model.Config.Stop.DrainTime) && !c.evidence.pending
