@@ -28,7 +28,7 @@ type Cluster struct {
 	list     *memberlist.Memberlist
 	queue    *memberlist.TransmitLimitedQueue
 
-	inbox   chan []byte
+	inbox   chan inbound
 	wake    chan struct{}
 	save    chan struct{}
 	changed chan struct{}
@@ -65,6 +65,8 @@ type Cluster struct {
 	activeIntents int
 	peerReportAt  time.Time
 	steppedAt     time.Time // when the loop ran last
+	timerLag      recentMax // how late the loop runs
+	inboxLag      recentMax // how long messages wait
 	resumedAt     time.Time // monotonic: when the last stall ended
 	logLines      []logLine
 	remoteIntents []RemoteIntent

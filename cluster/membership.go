@@ -56,7 +56,7 @@ func (h *delegate) enqueue(b []byte) {
 		b = b[:1] // rejected and reported like any other malformed message
 	}
 	select {
-	case h.c.inbox <- append([]byte(nil), b...):
+	case h.c.inbox <- inbound{bytes: append([]byte(nil), b...), queuedAt: time.Now()}:
 	default:
 		h.c.mu.Lock()
 		defer h.c.mu.Unlock()
@@ -127,7 +127,8 @@ func (h *delegate) markAlive(n *memberlist.Node) {
 	if !p.alive {
 		p.before, p.joined = c.liveness(p), false
 	}
-	if !p.alive || restarted {
+	returned := !p.alive || restarted // otherwise it has only refuted a suspicion, and has missed nothing
+	if returned {
 		c.logLater(slog.LevelInfo, "cluster node is alive", "node", n.Name, "restarted", restarted)
 	}
 	if restarted {
@@ -138,18 +139,24 @@ func (h *delegate) markAlive(n *memberlist.Node) {
 	}
 	p.alive, p.aliveAt, p.meta = true, now, m
 	p.leftBeforeRestart, p.suspectedAt, p.challenged = false, time.Time{}, time.Time{}
-	p.resetSync()
+	if returned {
+		p.resetSync()
+		c.queueOwnRecords(p)
+	}
 	if !c.compatible(p) {
 		c.problem(ProblemProtocol, n.Name, n.Address(), fmt.Sprintf(
 			"it speaks protocol versions %d to %d, this node %d to %d", m.low, m.high, c.s.protocolMin, c.s.protocolMax))
 	}
+	p.queueHello(now)
+	c.notifyChange()
+}
+
+func (c *Cluster) queueOwnRecords(p *peer) {
 	for _, r := range c.store.entries {
 		if r.ver.origin == c.s.Self {
 			p.queueRecord(r.key)
 		}
 	}
-	p.queueHello(now)
-	c.notifyChange()
 }
 
 // NotifyLeave is called for failures and graceful leaves, and by pending timers after Shutdown.

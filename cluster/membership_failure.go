@@ -9,7 +9,7 @@ import (
 // Unless the peer has left or has long been silent, it is first asked for a signed reply.
 func (c *Cluster) suspect(p *peer, now time.Time) {
 	turns := c.profile.ProbeInterval * time.Duration(2*len(c.peers)+1)
-	if c.announcedLeave(p) || now.Sub(later(p.lastSeen, p.aliveAt)) >= max(c.profile.silence(), turns) {
+	if c.announcedLeave(p) || now.Sub(later(p.lastSeen, p.aliveAt)) >= max(c.profile.silence(), turns)+c.lagAllowance(now) {
 		c.markDown(p)
 		return
 	}
@@ -34,7 +34,7 @@ func (c *Cluster) checkSuspects(now time.Time) {
 		c.checkChallenge(p, now)
 		switch {
 		case p.suspectedAt.IsZero() || !p.alive:
-		case c.announcedLeave(p), !now.Before(c.suspicionDeadline(p)): // memberlist's leave can overtake the leave notice
+		case c.announcedLeave(p), !now.Before(c.suspicionDeadline(p).Add(c.lagAllowance(now))): // memberlist's leave can overtake the leave notice
 			c.markDown(p)
 		default:
 			// A node that is stopping or has just restarted answers too, until the next join.

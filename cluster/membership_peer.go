@@ -214,7 +214,7 @@ func (c *Cluster) udpBlocked(p *peer, now time.Time) bool { return c.missedPings
 
 // missedPings does not count the time before the last stall of this node, when it sent no pings.
 func (c *Cluster) missedPings(p *peer, rounds int, now time.Time) bool {
-	limit := c.profile.ProbeInterval*time.Duration(len(c.peers)*rounds) + time.Second
+	limit := c.profile.ProbeInterval*time.Duration(len(c.peers)*rounds) + time.Second + c.lagAllowance(now)
 	return p.alive && !c.isStalled(now) && now.Sub(later(later(p.aliveAt, p.pong), c.resumedAt)) > limit
 }
 

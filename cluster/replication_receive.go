@@ -16,27 +16,62 @@ import (
 // fetchDelay is how long to wait for an advertised record before requesting it.
 const fetchDelay = 50 * time.Millisecond
 
+// inbound is a message in the inbox.
+type inbound struct {
+	bytes    []byte
+	queuedAt time.Time
+
+	message *message
+	err     error // why it could not be decoded
+}
+
 // receive processes the messages queued by memberlist's callbacks.
 func (c *Cluster) receive(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case b := <-c.inbox:
-			c.handle(b)
+		case first := <-c.inbox:
+			batch := []inbound{first}
+			for range len(c.inbox) {
+				batch = append(batch, <-c.inbox)
+			}
+			for i := range batch {
+				batch[i].message, batch[i].err = decode(batch[i].bytes, c.s.protocolMin, c.s.protocolMax)
+			}
+			for _, in := range newestStatesFirst(batch) {
+				c.handle(in)
+			}
 		}
 	}
 }
 
-func (c *Cluster) handle(b []byte) {
-	m, err := decode(b, c.s.protocolMin, c.s.protocolMax)
-	now := time.Now()
+// newestStatesFirst reorders a backlog so that superseded states are dropped unverified and unparsed.
+// All other messages follow in their order, because deltas build on each other.
+func newestStatesFirst(batch []inbound) []inbound {
+	var states, others []inbound
+	ordered := func(r record) bool { return r.key.kind != recordState && r.key.kind != recordPeerReport }
+	for _, in := range batch {
+		if in.err == nil && in.message.kind == messageRecords && !slices.ContainsFunc(in.message.records, ordered) {
+			states = append(states, in)
+		} else {
+			others = append(others, in)
+		}
+	}
+	slices.Reverse(states)
+	return append(states, others...)
+}
+
+func (c *Cluster) handle(in inbound) {
+	m, now := in.message, time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil {
-		c.refuse("", err)
+	c.inboxLag.observe(now.Sub(in.queuedAt), now)
+	if in.err != nil {
+		c.refuse("", in.err)
 		return
 	}
+	m.waited = now.Sub(in.queuedAt)
 	p := c.peers[m.from]
 	if p == nil {
 		if m.from != c.s.Self {
@@ -47,7 +82,7 @@ func (c *Cluster) handle(b []byte) {
 	}
 	key, self := c.keyOf(m.from), m.receiver(c.s.Self, c.incarnation)
 	c.unlocked(func() {
-		m.authenticated = key == "" || c.ids.Verify(key, identity.DomainMessage, m.signature, self, b[:m.signed])
+		m.authenticated = key == "" || c.ids.Verify(key, identity.DomainMessage, m.signature, self, in.bytes[:m.signed])
 	})
 	if m.authenticated {
 		p.lastSeen, p.challenged = now, time.Time{}
@@ -89,10 +124,11 @@ func (c *Cluster) dispatch(p *peer, m *message, now time.Time) {
 func (c *Cluster) handleHello(p *peer, m *message, now time.Time) {
 	// A new nonce may mean a restart with an older version, whose hello can overtake the news of
 	// the restart. It must not settle on a state that lacks the deltas.
-	if m.nonce != p.round {
+	if m.nonce != p.round && m.features&featureDeltas == 0 {
 		c.compactDeltas()
 	}
 	p.helloReceivedAt, p.round = now, m.nonce
+	p.out.hellosToAnswer = slices.DeleteFunc(p.out.hellosToAnswer, func(old *message) bool { return old.nonce == m.nonce })
 	if len(p.out.hellosToAnswer) < maxQueuedMessages {
 		p.out.hellosToAnswer = append(p.out.hellosToAnswer, m)
 	}
@@ -211,7 +247,7 @@ func (c *Cluster) isNewer(r record, from string, now time.Time) bool {
 func (c *Cluster) handleDigest(p *peer, m *message, now time.Time) {
 	if m.nonce != 0 {
 		// Only a reply is recent enough to measure clock skew.
-		p.skew = m.clock.Sub(c.s.Wall())
+		p.skew = m.clock.Sub(c.s.Wall()) + m.waited
 	}
 	has := make(map[recordKey]version, len(m.stamps))
 	for _, s := range m.stamps {
@@ -270,7 +306,7 @@ func (c *Cluster) fetchMissing(now time.Time) {
 		switch {
 		case !c.store.wants(d.stamp):
 			delete(c.missing, k)
-		case now.Sub(d.at) >= fetchDelay:
+		case now.Sub(d.at) >= fetchDelay+c.retryAllowance(now):
 			delete(c.missing, k)
 			if p := c.peers[d.from]; p != nil && p.alive {
 				p.requestRecords([]stamp{d.stamp})

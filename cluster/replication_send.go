@@ -114,9 +114,17 @@ func (c *Cluster) nextMessage(p *peer, now time.Time) *message {
 		return m
 	case o.hello:
 		o.hello = false
-		return &message{kind: messageHello, nonce: c.sync.nonce, sum: c.store.sum()}
+		return c.hello()
 	}
 	return nil
+}
+
+func (c *Cluster) hello() *message {
+	m := &message{kind: messageHello, nonce: c.sync.nonce, sum: c.store.sum()}
+	if c.own.Has(CapabilityStateDeltas) {
+		m.features = featureDeltas
+	}
+	return m
 }
 
 // batch dequeues records into one message, up to batchBytes unless a single record is larger.

@@ -80,6 +80,9 @@ func (c *Cluster) sendHellos(now time.Time) {
 			// The peer has answered, and its records are in transit.
 			wait = helloAnswered
 		}
+		if p.hellos > 0 {
+			wait += c.retryAllowance(now)
+		}
 		done := p.synced && !unaccepted
 		if !p.alive || done || !c.compatible(p) || now.Sub(p.helloSentAt) < wait {
 			continue

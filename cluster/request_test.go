@@ -192,7 +192,7 @@ func TestOddAnswers(t *testing.T) {
 			return nil, ctx.Err()
 		}))}
 		w.ready(list)
-		hear := func(m *message) { list[0].inbox <- m.encode(1) }
+		hear := func(m *message) { list[0].inbox <- inbound{bytes: m.encode(1), queuedAt: time.Now()} }
 		ask := func() chan error {
 			done := make(chan error, 1)
 			go func() {

@@ -29,7 +29,7 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 	}
 	c := &Cluster{
 		s: s, profile: prof, log: log, disk: disk{state.NewDir(s.Dir)},
-		inbox: make(chan []byte, inboxSize), wake: make(chan struct{}, 1), save: make(chan struct{}, 1),
+		inbox: make(chan inbound, inboxSize), wake: make(chan struct{}, 1), save: make(chan struct{}, 1),
 		changed: make(chan struct{}, 1), flushed: make(chan struct{}, 1),
 		peers: map[string]*peer{}, store: newStore(s.Self), missing: map[recordKey]missingRecord{},
 		requests: map[uint64]pendingRequest{},
@@ -89,6 +89,7 @@ func (c *Cluster) loop(ctx context.Context) {
 
 func (c *Cluster) step(now time.Time) {
 	c.mu.Lock()
+	c.timerLag.observe(now.Sub(c.steppedAt)-tickEvery, now)
 	c.resyncAfterStall(now)
 	c.fetchMissing(now)
 	c.sendHellos(now)

@@ -21,7 +21,7 @@ type messageKind uint8
 const (
 	messageRecords   messageKind = 1  // records
 	messageDigest    messageKind = 2  // all stamps of the sender, its clock, and the nonce of the hello it answers
-	messageHello     messageKind = 3  // nonce and the sum of all stamps; asks for a digest
+	messageHello     messageKind = 3  // nonce, the sum of all stamps, features; asks for a digest
 	messageWant      messageKind = 4  // asks for the records of the stamps; for deltas, for all after the stamp
 	messageNotice    messageKind = 5  // some stamps, instead of records that do not fit a packet
 	messageKeyChange messageKind = 6  // nonce, op, key; acknowledged by messageAnswer
@@ -36,11 +36,15 @@ func (k messageKind) needsTCP() bool {
 	return k == messageKeyChange || k == messageAsk || k == messageAnswer
 }
 
+// featureDeltas is CapabilityStateDeltas as a bit of a hello, which can arrive before its sender's state.
+const featureDeltas = 1
+
 type message struct {
 	kind              messageKind
 	from              string
 	nonce             uint64
 	sum               uint64
+	features          uint8 // of a hello's sender
 	clock             time.Time
 	stamps            []stamp
 	records           []record
@@ -52,7 +56,8 @@ type message struct {
 
 	signature     []byte // by the sender, over the receiver and all preceding bytes
 	signed        int
-	authenticated bool // the signature is valid, or no key is known for the sender
+	authenticated bool          // the signature is valid, or no key is known for the sender
+	waited        time.Duration // in the inbox
 }
 
 // needsSignature reports whether the sender must sign. Records are signed by their origin,
@@ -127,6 +132,9 @@ func (m *message) fields(w *wire.Codec) {
 	case messageHello:
 		w.Uvarint(&m.nonce)
 		w.Uvarint(&m.sum)
+		if m.features != 0 || w.Decoding && len(w.Buf) > 0 { // older versions omit it
+			wire.Byte(w, &m.features)
+		}
 	case messageSame:
 		w.Uvarint(&m.nonce)
 		w.Time(&m.clock)

@@ -23,7 +23,7 @@ func samples() []*message {
 			{stamp: stamp{recordKey{recordIntent, "drain/node:x"}, version{9, 0, "n2"}}, body: []byte{1}, ttl: ttl{true, 90 * time.Second, true}},
 		}},
 		{kind: messageDigest, from: "n2", nonce: 1 << 63, clock: time.UnixMilli(-5), stamps: []stamp{st, st}},
-		{kind: messageHello, from: "n3", nonce: 5, sum: 1<<64 - 1},
+		{kind: messageHello, from: "n3", nonce: 5, sum: 1<<64 - 1, features: featureDeltas},
 		{kind: messageSame, from: "n3", nonce: 5, clock: time.UnixMilli(1)},
 		{kind: messageWant, from: "n3", stamps: []stamp{st}},
 		{kind: messageNotice, from: "n3", stamps: []stamp{st}},
@@ -50,6 +50,11 @@ func TestMessages(t *testing.T) {
 		// A field that a later version put behind.
 		if got, err = decode(append(b, 1, 2, 3), 1, 1); err != nil || !cmp.Equal(m, got, messageOptions) {
 			t.Errorf("kind %d with more behind it: %v", m.kind, err)
+		}
+		m.features = 0 // as an older version sends it
+		b = m.encode(1)
+		if got, err = decode(b, 1, 1); err != nil || !cmp.Equal(m, got, messageOptions) {
+			t.Errorf("kind %d without optional fields: %v", m.kind, err)
 		}
 		for i := range b {
 			if _, err := decode(b[:i], 1, 1); err == nil {

@@ -25,11 +25,18 @@ func TestNodesWronglyDeclaredDead(t *testing.T) {
 	for run := range runs {
 		for _, version := range []string{"release", "current"} {
 			t.Run(fmt.Sprintf("%d/%s", run+1, version), func(t *testing.T) {
-				counts[version] = append(counts[version], countFalseDeaths(t, prepareCluster(t, binaries[version], defaultSpec(16, 100))))
+				counts[version] = append(counts[version], countFalseDeaths(t, prepareCluster(t, binaries[version], largeClusterSpec())))
 			})
 		}
 	}
 	t.Logf("nodes wrongly declared dead in each run: release %v, current %v", counts["release"], counts["current"])
+}
+
+// largeClusterSpec has the default check timers. A faster check would time out on the saturated machine.
+func largeClusterSpec() clusterSpec {
+	spec := defaultSpec(16, 100)
+	spec.checkTimers = "interval: 1s, timeout: 900ms"
+	return spec
 }
 
 func countFalseDeaths(t *testing.T, c *testCluster) int {

@@ -1,0 +1,97 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// receiveLate delivers a message as if it had waited in the inbox.
+func (m *member) receiveLate(from string, msg *message, waited time.Duration) {
+	msg.from = from
+	m.inbox <- inbound{bytes: msg.encode(protocolMax), queuedAt: time.Now().Add(-waited)}
+}
+
+func TestOverloadedNodeWaitsLongerForASuspect(t *testing.T) {
+	inCluster(t, 4, func(w *world, list []*member) {
+		overloaded, healthy := list[0], list[1]
+		seesDead := func(m *member) func() bool { return func() bool { return m.see("n3").Liveness == Dead } }
+		w.pass(time.Second)
+		overloaded.receiveLate("n1", &message{kind: messageNotice}, time.Second)
+		list[3].kill()
+		w.within(1500*time.Millisecond, "the healthy node detects the failure", seesDead(healthy))
+		w.pass(300 * time.Millisecond)
+		if seesDead(overloaded)() {
+			w.t.Error("the overloaded node did not allow for its own lag")
+		}
+		w.within(overloaded.profile.settle, "the overloaded node detects it too", seesDead(overloaded))
+	})
+}
+
+func TestRecentMaxForgetsOldDelays(t *testing.T) {
+	start := time.Now()
+	for _, tt := range []struct{ after, want time.Duration }{{0, time.Second}, {lagWindow, time.Second}, {2 * lagWindow, 0}} {
+		var lag recentMax
+		lag.observe(time.Second, start)
+		lag.observe(time.Millisecond, start)
+		if got := lag.get(start.Add(tt.after)); got != tt.want {
+			t.Errorf("after %v: got %v, want %v", tt.after, got, tt.want)
+		}
+	}
+}
+
+func TestWaitInTheInboxIsNotClockSkew(t *testing.T) {
+	inCluster(t, 2, func(w *world, list []*member) {
+		const waited = 2 * clockTolerance
+		list[0].receiveLate("n1", &message{kind: messageSame, nonce: 1, clock: time.Now().Add(-waited)}, waited)
+		w.pass(time.Millisecond)
+		if problems := list[0].problemSummary(); strings.Contains(problems, string(ProblemClock)) {
+			w.t.Error(problems)
+		}
+	})
+}
+
+func TestRefutedSuspicionKeepsThePeerSynchronised(t *testing.T) {
+	inCluster(t, 2, func(w *world, list []*member) {
+		n0 := list[0]
+		w.pass(time.Second)
+		for _, node := range n0.list.Members() {
+			n0.delegate.NotifyLeave(node)
+			n0.delegate.NotifyJoin(node)
+		}
+		if n1 := n0.see("n1"); n1.Liveness != Alive || !n1.Synced {
+			w.t.Errorf("n1 is %s, synchronised: %t", n1.Liveness, n1.Synced)
+		}
+	})
+}
+
+func TestBacklogHasTheNewestStatesFirst(t *testing.T) {
+	var backlog []inbound
+	for i, kind := range []recordKind{recordState, recordDelta, recordIntent, recordState, recordDelta, recordPeerReport} {
+		records := []record{{stamp: stamp{key: recordKey{kind, "n1"}}}}
+		backlog = append(backlog, inbound{message: &message{kind: messageRecords, nonce: uint64(i), records: records}})
+	}
+	var order []uint64
+	for _, in := range newestStatesFirst(backlog) {
+		order = append(order, in.message.nonce)
+	}
+	if diff := cmp.Diff([]uint64{5, 3, 0, 1, 2, 4}, order); diff != "" {
+		t.Errorf("order (-want +got):\n%s", diff)
+	}
+}
+
+func TestOnlyAnOlderVersionsHelloCompactsDeltas(t *testing.T) {
+	withDeltas(t, func(w *world, n0 *publisher, peers []*member) {
+		n0.change("s1")
+		n1 := peers[0]
+		n1.mu.Lock()
+		n1.resync(time.Now())
+		n1.mu.Unlock()
+		w.within(time.Second, "n1 settles", func() bool { return settled(n1) })
+		n0.wantDeltas("n0", 1)
+		n0.hears("n1", &message{kind: messageHello, nonce: 1})
+		n0.wantDeltas("n0", 0)
+	})
+}
