@@ -9,7 +9,7 @@ import (
 // Unless the peer has left or has long been silent, it is first asked for a signed reply.
 func (c *Cluster) suspect(p *peer, now time.Time) {
 	turns := c.profile.ProbeInterval * time.Duration(2*len(c.peers)+1)
-	if c.announcedLeave(p) || now.Sub(later(p.lastSeen, p.aliveAt)) >= max(c.profile.silence(), turns)+c.lagAllowance(now) {
+	if c.announcedLeave(p) || now.Sub(later(later(p.lastSeen, p.heardAt), p.aliveAt)) >= max(c.profile.silence(), turns)+c.lagAllowance(now) {
 		c.markDown(p)
 		return
 	}
@@ -20,12 +20,18 @@ func (c *Cluster) suspect(p *peer, now time.Time) {
 }
 
 // suspicionDeadline is when a silent suspect is declared dead. One that has replied gets time for
-// two more probes, because signing and verifying are slow on overloaded hosts.
+// two more probes, because signing and verifying are slow on overloaded hosts. So does one that
+// still sends, but only once: its unsigned messages may be forged, or it may be unable to receive.
 func (c *Cluster) suspicionDeadline(p *peer) time.Time {
-	if p.lastSeen.After(p.suspectedAt) {
-		return p.lastSeen.Add(3 * c.profile.silence())
+	silence := c.profile.silence()
+	switch {
+	case p.lastSeen.After(p.suspectedAt):
+		return p.lastSeen.Add(3 * silence)
+	case p.heardAt.After(p.suspectedAt):
+		return p.suspectedAt.Add(3 * silence)
+	default:
+		return later(p.suspectedAt.Add(c.profile.ProbeTimeout), later(p.lastSeen, p.heardAt).Add(silence))
 	}
-	return later(p.suspectedAt.Add(c.profile.ProbeTimeout), p.lastSeen.Add(c.profile.silence()))
 }
 
 // checkSuspects probes suspected peers and marks those past their deadline as down.
@@ -63,6 +69,6 @@ func (c *Cluster) markDown(p *peer) {
 		level = slog.LevelInfo
 	}
 	silent := time.Since(later(p.lastSeen, p.aliveAt)).Round(time.Millisecond)
-	c.logLater(level, "cluster node is gone", "node", p.node.Name, "how", c.liveness(p), "silent", silent)
+	c.logLater(level, "cluster node is gone", "node", p.node.Name, "how", c.liveness(p), "silent", silent, "lag_allowance", c.lagAllowance(time.Now()).Round(time.Millisecond))
 	c.notifyChange()
 }

@@ -30,6 +30,22 @@ func TestOverloadedNodeWaitsLongerForASuspect(t *testing.T) {
 	})
 }
 
+func TestSuspectThatStillSendsGetsABoundedDelay(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		list := w.whole(withKeys(t))
+		w.pass(time.Second)
+		list[2].kill()
+		seesDead := func(m *member) bool {
+			list[0].receiveLate("n2", &message{kind: messageNotice}, 0)
+			return m.see("n2").Liveness == Dead
+		}
+		w.within(2*time.Second, "n1 detects the failure", func() bool { return seesDead(list[1]) })
+		if delay := w.within(2*time.Second, "n0 detects it too", func() bool { return seesDead(list[0]) }); delay < list[0].profile.silence() {
+			w.t.Errorf("n0 waited only %v longer than n1", delay)
+		}
+	})
+}
+
 func TestRecentMaxForgetsOldDelays(t *testing.T) {
 	start := time.Now()
 	for _, tt := range []struct{ after, want time.Duration }{{0, time.Second}, {lagWindow, time.Second}, {2 * lagWindow, 0}} {

@@ -42,6 +42,7 @@ type peer struct {
 	challenged  time.Time // monotonic: another key was shown in its name, and it has signed nothing since
 
 	lastSeen        time.Time // monotonic: last direct contact
+	heardAt         time.Time // monotonic: arrival of its last message, signed or not
 	helloReceivedAt time.Time // monotonic: its last hello, which is not signed
 	pong            time.Time // monotonic: last UDP reply
 	rtt             time.Duration

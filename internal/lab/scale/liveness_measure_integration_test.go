@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,5 +60,23 @@ func countFalseDeaths(t *testing.T, c *testCluster) int {
 	if !beforeKill[killed] {
 		delete(dead, killed)
 	}
+	if len(dead) > 0 {
+		c.logFailureDetections(t)
+	}
 	return len(dead)
+}
+
+func (c *testCluster) logFailureDetections(t *testing.T) {
+	t.Helper()
+	for i := range c.nodes {
+		log, err := c.Node(c.nodeName(i)).ReadFile(logFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(log) {
+			if strings.Contains(line, "what=started") || strings.Contains(line, "cluster node is gone") {
+				t.Logf("%s: %s", c.nodeName(i), strings.TrimSpace(line))
+			}
+		}
+	}
 }
