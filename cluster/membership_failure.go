@@ -40,7 +40,8 @@ func (c *Cluster) checkSuspects(now time.Time) {
 		c.checkChallenge(p, now)
 		switch {
 		case p.suspectedAt.IsZero() || !p.alive:
-		case c.announcedLeave(p), !now.Before(c.suspicionDeadline(p).Add(c.lagAllowance(now))): // memberlist's leave can overtake the leave notice
+		case c.announcedLeave(p), // memberlist's leave can overtake the leave notice
+			!now.Before(c.suspicionDeadline(p).Add(c.lagAllowance(now))):
 			c.markDown(p)
 		default:
 			// A node that is stopping or has just restarted answers too, until the next join.
@@ -69,6 +70,7 @@ func (c *Cluster) markDown(p *peer) {
 		level = slog.LevelInfo
 	}
 	silent := time.Since(later(p.lastSeen, p.aliveAt)).Round(time.Millisecond)
-	c.logLater(level, "cluster node is gone", "node", p.node.Name, "how", c.liveness(p), "silent", silent, "lag_allowance", c.lagAllowance(time.Now()).Round(time.Millisecond))
+	c.logLater(level, "cluster node is gone", "node", p.node.Name, "how", c.liveness(p), "silent", silent,
+		"lag_allowance", c.lagAllowance(time.Now()).Round(time.Millisecond))
 	c.notifyChange()
 }
