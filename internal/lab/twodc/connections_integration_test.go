@@ -3,12 +3,18 @@
 package twodc
 
 import (
+	"bufio"
+	"errors"
 	"fmt"
+	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"rhid/announce/forward"
 	"rhid/internal/control"
@@ -49,6 +55,33 @@ func keepSettings(on bool) settings {
 func (d *dc) startATMs(held, idle int) *lab.Terminals {
 	return d.Node("branch-a").StartTerminals(serviceOf("atm").addr(),
 		lab.TerminalOptions{Held: held, Idle: idle, TransactionEvery: 50 * time.Millisecond})
+}
+
+// dialATM opens a connection and reads the greeting, so that nothing is in flight.
+func (d *dc) dialATM() net.Conn {
+	d.t.Helper()
+	conn, err := d.Node("branch-a").Dial(netip.MustParseAddrPort(serviceOf("atm").addr()), dcUp)
+	if err == nil {
+		_, err = bufio.NewReader(conn).ReadString('\n')
+	}
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return conn
+}
+
+// closeSilently leaves a stale socket at the server, like a client that another node has reset.
+func (d *dc) closeSilently(conn net.Conn) {
+	d.t.Helper()
+	raw, err := conn.(syscall.Conn).SyscallConn()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	var repairErr error
+	err = raw.Control(func(fd uintptr) { repairErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_REPAIR, 1) })
+	if err = errors.Join(err, repairErr, conn.Close()); err != nil {
+		d.t.Fatal(err)
+	}
 }
 
 // waitTraffic waits until host alone announces atm and completes transactions, and the held connections have been used.
@@ -141,10 +174,12 @@ func testPlannedMovesKeepConnections(d *dc) {
 	d.waitOutput("a1", httpGet("/metrics"), `rhid_service_connections_retained{service="atm"} 1000`)
 	d.waitOutput("b2", httpGet("/"), "connections retained on a1: 10")
 	later := d.startATMs(50, 10) // at a2, so that the chain has two hops
+	abandoned := d.dialATM()
 
 	operator.Rhid("switch", "atm", "--to", "b1")
 	d.waitTraffic(atms, "b1")
 	d.t.Log(operator.Must("rhid", "status", "paths"))
+	d.closeSilently(abandoned) // a2 is safe to stop only after the reset of its keepalive has been forwarded to it
 
 	operator.Rhid("undrain", "node:a1")
 	operator.Rhid("switch", "atm", "--auto")
