@@ -73,7 +73,7 @@ type Status struct {
 	// Connections counts this host's TCP connections with remote clients.
 	// A VIP has no entry until it has been counted.
 	Connections map[netip.Prefix]int
-	CountedAt   time.Time // when that count started; advances without a signal on Changed
+	CountedAt   time.Time // when that count started; advances without a signal on Changed, except after Recount
 }
 
 // PeerStatus is the result of probing a peer through the tunnel.

@@ -21,6 +21,7 @@ type Forwarder struct {
 	options          Options
 	flowLimit        uint32
 	updated, changed chan struct{}
+	recount          chan struct{}
 
 	mu       sync.Mutex
 	desired  *Desired // nil before the first Set
@@ -33,7 +34,7 @@ type Forwarder struct {
 func New(options Options) *Forwarder {
 	return &Forwarder{
 		options: options.withDefaults(), flowLimit: defaultFlowLimit,
-		updated: make(chan struct{}, 1), changed: make(chan struct{}, 1),
+		updated: make(chan struct{}, 1), changed: make(chan struct{}, 1), recount: make(chan struct{}, 1),
 	}
 }
 
@@ -64,6 +65,9 @@ func (f *Forwarder) Status() Status {
 	}
 	return status
 }
+
+// Recount starts a new count of the connections, whose result is signalled even if it is unchanged. It does not block.
+func (f *Forwarder) Recount() { notify(f.recount) }
 
 // Changed signals that Status has changed. Signals are coalesced.
 func (f *Forwarder) Changed() <-chan struct{} { return f.changed }
@@ -138,13 +142,13 @@ func (f *Forwarder) publish(attempted *Desired, status Status) {
 
 // runCounter has its own goroutine because a dump of many sockets would delay the probes.
 func (f *Forwarder) runCounter(ctx context.Context) {
-	for {
+	for requested := false; ; {
 		started := time.Now()
 		if vips := f.latestDesired().VIPs; len(vips) > 0 {
 			counts, err := countConnections(vips)
 			f.mu.Lock()
 			if len(f.desired.VIPs) > 0 {
-				if !maps.Equal(counts, f.status.Connections) || !errors.Is(err, f.countErr) {
+				if requested || !maps.Equal(counts, f.status.Connections) || !errors.Is(err, f.countErr) {
 					notify(f.changed)
 				}
 				f.status.Connections, f.status.CountedAt, f.countErr = counts, started, err
@@ -157,6 +161,9 @@ func (f *Forwarder) runCounter(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-time.After(rest):
+			requested = false
+		case <-f.recount:
+			requested = true
 		}
 	}
 }

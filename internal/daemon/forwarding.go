@@ -18,6 +18,7 @@ const chainsFile = "chains.json"
 // Forwarder forwards connections between nodes; see forward.Forwarder.
 type Forwarder interface {
 	Set(forward.Desired)
+	Recount()
 	Status() forward.Status
 	Changed() <-chan struct{}
 	Run(context.Context)
@@ -68,7 +69,7 @@ func (l *loop) observeForwarding(now time.Time) failover.ForwardingObserved {
 		}
 	}
 	f.report = f.report.Next(status, now)
-	observed := failover.ForwardingObserved{Connections: status.Connections, Installed: f.installed}
+	observed := failover.ForwardingObserved{Connections: status.Connections, CountedAt: status.CountedAt, Installed: f.installed}
 	for name, peer := range status.Peers {
 		if peer.Answers {
 			observed.Answering = append(observed.Answering, name)

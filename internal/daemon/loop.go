@@ -161,6 +161,9 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	if effects.Chains != nil {
 		l.applyChains(effects.Chains)
 	}
+	if effects.Recount {
+		l.d.forwarder.Recount()
+	}
 	if effects.ProbeRates != nil {
 		l.d.prober.SetRates(effects.ProbeRates)
 	}

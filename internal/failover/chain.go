@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 // ForwardingObserved carries the state of connection forwarding on this host.
 type ForwardingObserved struct {
 	Connections map[netip.Prefix]int      // has an entry for each VIP that was counted
+	CountedAt   time.Time                 // when that count began; zero means now
 	Installed   map[netip.Prefix][]string // the nodes in each VIP's rules
 	Answering   []string                  // the peers that answer through the tunnel
 }
@@ -30,12 +32,13 @@ type forwardingState struct {
 }
 
 func (ev ForwardingObserved) apply(e *Engine) {
+	ev.CountedAt = cmp.Or(ev.CountedAt, e.now)
 	e.forwarding.observed = ev
 	for _, s := range e.forwarding.services {
 		old := s.retention
 		e.readForwarding(s)
 		r := &s.retention
-		countMatters := r.role != cluster.ChainActive && r.connections != old.connections
+		countMatters := r.awaitsCount || r.role != cluster.ChainActive && r.connections != old.connections
 		if countMatters || r.counted != old.counted || !slices.Equal(r.forwardsTo, old.forwardsTo) {
 			e.markDirty(s)
 		}

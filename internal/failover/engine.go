@@ -82,6 +82,8 @@ type Effects struct {
 	Holds map[string]Hold
 	// Chains is for the forwarder, and must be stored for Options.Chains. It is nil if it is unchanged.
 	Chains Chains
+	// Recount asks the forwarder for a new count of the connections.
+	Recount bool
 	// ProbeRates has the VIPs whose probe rate has changed.
 	ProbeRates map[netip.Prefix]pathprobe.Rate
 	// Sampling has the changed arguments of pathprobe.Prober.SetSampling.

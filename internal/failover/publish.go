@@ -60,6 +60,8 @@ func (e *Engine) serviceState(s *service) cluster.ServiceState {
 	switch {
 	case state.Handover == cluster.HandoverGuarded: // `drain --wait` of every release waits while Left is set
 		state.Left = "waiting for path probes to confirm the withdrawal"
+	case !state.Announcing && s.Exported.Left == "" && s.retention.awaitsCount:
+		state.Left = "counting its connections"
 	case !state.Announcing:
 		state.Left = s.Exported.Left
 	case s.Exported.All:

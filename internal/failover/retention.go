@@ -31,6 +31,7 @@ type retention struct {
 
 	connections int
 	counted     bool
+	awaitsCount bool // the last count found no connection, but is too old to rely on
 	forwardsTo  []string
 
 	publishedCount int
@@ -50,6 +51,7 @@ func (e *Engine) keepConnections(s *service, route model.RouteAction) model.Rout
 		r.role, r.since, r.publishedAt = role, e.now, time.Time{}
 		e.markDirty(s)
 	}
+	e.requestCountIfStale(s)
 	e.refreshPublishedCount(s)
 	if e.awaitsChain(s) && route.Action == announce.Announce {
 		route.Action, route.Prebind = announce.Withdraw, true
@@ -73,7 +75,7 @@ func (e *Engine) nextChainRole(s *service, action announce.Action) cluster.Chain
 			return cluster.ChainRetaining
 		}
 	case cluster.ChainRetaining:
-		idle := r.counted && r.connections == 0 && e.elapsed(s, r.withdrawnAt, max(conf.VIP.Linger, minRetention))
+		idle := r.counted && r.connections == 0 && e.elapsed(s, r.withdrawnAt, s.retentionGrace()) && !e.countIsStale(s)
 		if idle || known && !bound || e.elapsed(s, r.since, conf.RetentionLimit()) {
 			return cluster.ChainLeaving
 		}
@@ -84,6 +86,27 @@ func (e *Engine) nextChainRole(s *service, action announce.Action) cluster.Chain
 	case cluster.ChainStandby:
 	}
 	return r.role
+}
+
+func (s *service) retentionGrace() time.Duration { return max(s.Model.Conf.VIP.Linger, minRetention) }
+
+// countIsStale reports that the last count began before the withdrawal or, once the grace period
+// has ended, before that end. On a busy host a count can be seconds old.
+func (e *Engine) countIsStale(s *service) bool {
+	since := s.retention.withdrawnAt
+	if graceEnd := since.Add(s.retentionGrace()); !since.IsZero() && !e.now.Before(graceEnd) {
+		since = graceEnd
+	}
+	return since.IsZero() || e.forwarding.observed.CountedAt.Before(since)
+}
+
+// requestCountIfStale confirms that a retaining node has no connections, before it says so or leaves the chain.
+func (e *Engine) requestCountIfStale(s *service) {
+	r := &s.retention
+	r.awaitsCount = r.role == cluster.ChainRetaining && r.counted && r.connections == 0 && e.countIsStale(s)
+	if r.awaitsCount && !r.withdrawnAt.IsZero() {
+		e.effects.Recount = true
+	}
 }
 
 // roleAfterStart adopts the connections that the previous run left, once they are counted.

@@ -69,6 +69,31 @@ func TestNodeLeavesTheChainBeforeRemovingTheVIP(t *testing.T) {
 	}
 }
 
+func TestStaleCountOfZeroIsNotTrusted(t *testing.T) {
+	for _, tt := range []struct {
+		name        string
+		connections int
+		want        cluster.ChainRole
+	}{{"connections arrived", 1000, cluster.ChainRetaining}, {"still none", 0, cluster.ChainLeaving}} {
+		t.Run(tt.name, func(t *testing.T) {
+			d := newRetainingDriver(t)
+			stale := counted(0, "peer").(ForwardingObserved)
+			stale.CountedAt = d.now.Add(-time.Second) // before the withdrawal
+			if effects := d.Step(d.now, stale); !effects.Recount || d.published.Services["atm"].Left == "" {
+				t.Fatalf("recount: %t; a drain is reported as complete: %+v", effects.Recount, d.published.Services["atm"])
+			}
+			d.feed()
+			d.expect(2*minRetention, services.Withdraw)
+			d.wantRole(cluster.ChainRetaining, true)
+			d.feed(counted(tt.connections, "peer"))
+			d.wantRole(tt.want, true)
+			if state := d.published.Services["atm"]; state.Left != "" || state.Forwarding.Connections != tt.connections {
+				t.Errorf("after the new count: %+v", state)
+			}
+		})
+	}
+}
+
 func TestStopLeavesTheVIPToItsConnections(t *testing.T) {
 	d := newRetainingDriver(t)
 	d.feed(StopRequested{})
