@@ -16,6 +16,7 @@ import (
 const (
 	connectInterval = 100 * time.Millisecond
 	heldPerClient   = 10
+	hangSuspected   = 5 * time.Second
 )
 
 var branchClients = []string{"client-a", "client-b"}
@@ -106,7 +107,7 @@ func (s *soak) judgeTerminals(phase string, clients soakClients, allowance time.
 		if c.terminals == nil {
 			continue
 		}
-		result := c.terminals.Stop()
+		result := s.stopTerminals(c)
 		losses := slices.Concat(result.Lost, result.LostIdle)
 		step.held, step.lost = step.held+heldPerClient, step.lost+len(losses)
 		if rule == lossAtTarget && step.affects(c.service) {
@@ -122,6 +123,24 @@ func (s *soak) judgeTerminals(phase string, clients soakClients, allowance time.
 			s.violate("%s: %s lost connections from %s: %v", phase, c.name, losses[0].At.Format("15:04:05.000"), result)
 		}
 	}
+}
+
+// stopTerminals logs the service's sockets if a connection hangs, while they still exist.
+func (s *soak) stopTerminals(c serviceClient) lab.TerminalResult {
+	stopped := make(chan lab.TerminalResult, 1)
+	go func() { stopped <- c.terminals.Stop() }()
+	select {
+	case result := <-stopped:
+		return result
+	case <-time.After(hangSuspected):
+	}
+	for _, h := range dcHosts() {
+		s.t.Logf("%s hangs; sockets on %s:\n%s", c.name, h.name, s.Node(h.name).Must("ss", "-HOtnoi", "state", "connected", "src", c.service.vip))
+	}
+	for _, branch := range branchClients {
+		s.t.Logf("%s hangs; sockets on %s:\n%s", c.name, branch, s.Node(branch).Must("ss", "-HOtnoi", "dst", c.service.vip))
+	}
+	return <-stopped
 }
 
 func queryName(client *lab.Node, server host) (address string, err error) {
