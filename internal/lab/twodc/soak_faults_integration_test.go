@@ -124,7 +124,8 @@ func (s *soak) powerOff(h host) func() {
 	s.kill(h.name)
 	s.dnsServers[h.name].Kill()
 	startLoadBalancer := s.killLoadBalancer(h)
-	s.command(h, "cleanup --config "+dcConfig) // a boot leaves no rules or addresses
+	s.command(h, "cleanup --config "+dcConfig) // a boot leaves no rules, addresses or sockets
+	s.Node(h.name).Must("ss", "--kill", "--tcp", "state", "connected")
 	return func() {
 		s.powerOn(h.name)
 		startLoadBalancer()
