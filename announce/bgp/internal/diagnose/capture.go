@@ -66,6 +66,17 @@ func sockaddr(a netip.Addr) unix.Sockaddr {
 	return to
 }
 
+func addressOf(a unix.Sockaddr) netip.Addr {
+	switch a := a.(type) {
+	case *unix.SockaddrInet4:
+		return netip.AddrFrom4(a.Addr)
+	case *unix.SockaddrInet6:
+		return netip.AddrFrom16(a.Addr)
+	default:
+		return netip.Addr{}
+	}
+}
+
 type segment struct {
 	ttl    int
 	signed bool
@@ -101,9 +112,12 @@ func (c Capture) Explain(n Neighbour, r Stage) string {
 			return
 		}
 		for range captureMost {
-			size, more, _, _, err := unix.Recvmsg(int(fd), buf, oob, unix.MSG_DONTWAIT) //nolint:gosec // a descriptor
+			size, more, _, from, err := unix.Recvmsg(int(fd), buf, oob, unix.MSG_DONTWAIT) //nolint:gosec // a descriptor
 			if err != nil {
 				return
+			}
+			if addressOf(from) != n.Address.WithZone("") { // until it was connected, the socket received from everyone
+				continue
 			}
 			if s, ok := parseSegment(buf[:size], oob[:more], n.Address.Is4()); ok {
 				s.right = size == len(buf) || s.signedWith(n.Password, n.Address, own) // a truncated segment cannot be verified
