@@ -14,7 +14,7 @@
 #             With RHID_FULL set also the files that speak of it: their long forms
 #
 # Each package runs in a network namespace of its own, so that nothing collides.
-# JOBS overrides how many packages with multi-site labs run at once (one for each core), and how many tests of each (two).
+# JOBS overrides how many packages run at once (one for each core), and how many tests of each (two).
 set -euo pipefail
 tier=$1
 shift
@@ -39,7 +39,7 @@ both=$(comm -12 <(echo "$tests") <(comm -23 <(echo "$all") <(echo "$files") | na
 tests=$(paste -sd'|' <<<"$tests")
 pkgs=$(xargs -n1 dirname <<<"$files" | sort -u)
 # The longest first.
-longest=$(printf './%s\n' internal/lab/scenarios internal/lab/twodc internal/lab/wan internal/daemon internal/lab announce/bgp)
+longest=$(printf './%s\n' internal/lab/scenarios internal/lab/twodc internal/lab/wan internal/daemon internal/lab packaging)
 pkgs=$(grep -Fx "$pkgs" <<<"$longest" || true; grep -vFx "$longest" <<<"$pkgs" || true)
 
 tests_at_once=1 packages=1
@@ -61,20 +61,6 @@ fi
 "${test[@]}" -exec true "${pkgs[@]}" >/dev/null 2>&1 || true # what does not compile is reported below
 if printf '%s\n' "${pkgs[@]}" | grep -qx ./packaging; then # its tests find the builds in the cache
 	"${MAKE:-make}" --no-print-directory packages BIN=bin/prebuilt DIST=bin/prebuilt >/dev/null 2>&1 || true
-fi
-if [ "$tier" = together ]; then
-	# Packages without a multi-site lab mostly wait, so one of them at a time runs beside those with one.
-	multi_site='^\./internal/lab/(scenarios|twodc|wan|gslb)$'
-	mapfile -t labs < <(printf '%s\n' "${pkgs[@]}" | grep -E "$multi_site")
-	mapfile -t others < <(printf '%s\n' "${pkgs[@]}" | grep -vE "$multi_site")
-	log=$(mktemp)
-	trap 'rm -f "$log"' EXIT
-	status=0
-	"${run[@]}" -p 1 "${others[@]}" >"$log" 2>&1 &
-	"${run[@]}" "${labs[@]}" || status=$?
-	wait $! || status=$?
-	cat "$log"
-	exit "$status"
 fi
 [ "$tier" = measure ] || exec "${run[@]}" "${pkgs[@]}"
 
