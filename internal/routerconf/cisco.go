@@ -33,6 +33,7 @@ func ciscoNeighbour(t *text, s session) {
 	t.line(" neighbor %s remote-as %d\n neighbor %[1]s description rhid on %[3]s", peer, s.asn, s.node)
 	if s.isLinkLocal() {
 		t.line(" neighbor %s update-source %s", peer, s.link)
+		t.comment(" If the release refuses the interface after %%, keep only the %%, as in Cisco's guide.")
 		t.comment(" Add by hand: an outbound route-map with set ipv6 next-hop and a global address of the router.")
 	}
 	t.line(" neighbor %s timers %d %d", peer, seconds(r.Keepalive), seconds(r.Hold))

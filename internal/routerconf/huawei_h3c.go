@@ -34,6 +34,10 @@ func huaweiBGP(t *text, r router) {
 			t.line("  peer %s route-update-interval 0", s.peer)
 		}
 		t.compareMED(r, "  compare-different-as-med")
+		t.comment("  Omit advertise-large-community if the release lacks it.")
+		for _, s := range f.sessions {
+			t.line("  peer %s advertise-large-community", s.peer)
+		}
 		finishFamilyView(t, r, f, "maximum load-balancing", "load-balancing as-path-relax")
 		weightedMultipath(t, r, f, Huawei)
 	}
@@ -55,7 +59,6 @@ func huaweiBFD(t *text, s session) {
 }
 
 func h3cBGP(t *text, r router) {
-	t.comment("advertise-large-community is Huawei's syntax; no Comware reference confirms it.")
 	h3cMultihopBFDTimers(t, r)
 	for _, f := range r.families() {
 		indexedPrefixList(t, f.ip+" prefix-list", f)
@@ -73,6 +76,8 @@ func h3cBGP(t *text, r router) {
 		for _, s := range f.sessions {
 			peerPolicy(t, s, "prefix-list "+f.list)
 		}
+		// The Comware 7 command reference has no command for large communities.
+		t.comment("  Add by hand, if the release supports large communities: advertise them to these peers.")
 		finishFamilyView(t, r, f, "balance", "balance as-path-relax")
 		weightedMultipath(t, r, f, H3C)
 	}
@@ -164,10 +169,6 @@ func finishFamilyView(t *text, r router, f family, multipathCommand, relaxComman
 			commands = append(commands, "  "+relaxCommand)
 		}
 		t.routerWide(multipathPurpose, commands...)
-	}
-	t.comment("  Omit advertise-large-community if the release lacks it.")
-	for _, s := range f.sessions {
-		t.line("  peer %s advertise-large-community", s.peer)
 	}
 	t.line("  quit")
 }

@@ -92,6 +92,16 @@ func TestCiscoMaximumPathsStaysInRange(t *testing.T) {
 	}
 }
 
+func TestLargeCommunityCommandIsPrintedForHuaweiOnly(t *testing.T) {
+	cfg := anycastConfig(t, "asn: 65001, address: 10.1.0.1, families: [ipv4]")
+	for vendor, want := range map[string]bool{Huawei: true, H3C: false} {
+		text := mustWrite(t, cfg, Options{For: vendor, Via: "bgp"})
+		if got := strings.Contains(text, "\n  peer 10.1.0.11 advertise-large-community\n"); got != want {
+			t.Errorf("%s: command printed = %v, want %v, in\n%s", vendor, got, want, text)
+		}
+	}
+}
+
 func TestSessionKinds(t *testing.T) {
 	for router, wants := range map[string]map[string][]string{
 		"asn: 65001, address: 10.1.0.1, families: [ipv4], hold: 9s, keepalive: 3s": {
@@ -107,7 +117,7 @@ func TestSessionKinds(t *testing.T) {
 			H3C:    {"10.1.0.11 reflect-client\n", "10.1.0.11 bfd single-hop\n"},
 		},
 		`asn: 65001, address: "fe80::1%eth1"`: {
-			Cisco:  {" neighbor LINK-LOCAL-ADDRESS-OF-lb1%Vlan7 remote-as 65010\n", "RFC 8950", "set ipv6 next-hop"},
+			Cisco:  {" neighbor LINK-LOCAL-ADDRESS-OF-lb1%Vlan7 remote-as 65010\n", "RFC 8950", "set ipv6 next-hop", "keep only the %,"},
 			Huawei: {"lb1 connect-interface Vlan7\n"},
 			H3C:    {"lb1 connect-interface Vlan7\n"},
 		},
