@@ -57,7 +57,9 @@ func (j *events) record(level slog.Level, e control.Event) {
 	if j.kept != nil && e.Kind != "check" && e.Node == j.node { // the others keep their own, and give it
 		j.kept.Add(e)
 	}
-	j.events = append(j.events[max(0, len(j.events)+1-eventsSize):], e)
+	evicted := max(0, len(j.events)+1-eventsSize)
+	clear(j.events[:evicted]) // the backing array would keep their strings alive
+	j.events = append(j.events[evicted:], e)
 	close(j.grown)
 	j.grown = make(chan struct{})
 	if e.Kind == "check" || len(j.lines) >= eventsSize || !j.log.Enabled(context.Background(), level) {
@@ -103,10 +105,11 @@ func (j *events) flush(ctx context.Context) error {
 func (j *events) after(ctx context.Context, since uint64) []control.Event {
 	for {
 		j.mu.Lock()
-		evs, grown := j.events[max(0, len(j.events)-int(j.seq-min(since, j.seq))):], j.grown //nolint:gosec // no more than are kept
+		first := max(0, len(j.events)-int(j.seq-min(since, j.seq))) //nolint:gosec // no more than are kept
+		evs, grown := slices.Clone(j.events[first:]), j.grown
 		j.mu.Unlock()
 		if len(evs) > 0 {
-			return slices.Clip(evs) // events are immutable
+			return evs
 		}
 		select {
 		case <-ctx.Done():

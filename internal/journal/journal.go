@@ -92,7 +92,9 @@ func (j *Journal) Add(e control.Event) {
 
 // put is called with the lock held.
 func (j *Journal) put(r Record) {
-	j.kept = append(j.kept[max(0, len(j.kept)+1-Size):], &r)
+	evicted := max(0, len(j.kept)+1-Size)
+	clear(j.kept[:evicted]) // the backing array would keep them alive
+	j.kept = append(j.kept[evicted:], &r)
 	j.total++
 	if first := j.total - uint64(len(j.kept)); first > j.taken && j.files != nil {
 		j.taken, j.lost, j.unrecorded, j.lostAt = first, j.lost+1, j.unrecorded+1, time.Now()
@@ -118,7 +120,7 @@ func (j *Journal) from(i uint64) ([]*Record, uint64) {
 	j.mu.Lock() // not for long: who adds records must not wait
 	defer j.mu.Unlock()
 	first := j.total - uint64(len(j.kept))
-	return j.kept[max(i, first)-first:], j.total
+	return slices.Clone(j.kept[max(i, first)-first:]), j.total
 }
 
 func copies(all []*Record) []Record {
@@ -131,7 +133,13 @@ func copies(all []*Record) []Record {
 
 // After returns the first limit records of this node with a higher ID, for another node.
 func (j *Journal) After(id uint64, limit int) []Record {
-	all, _ := j.from(0)
+	return copies(j.ownAfter(id, limit))
+}
+
+func (j *Journal) ownAfter(id uint64, limit int) []*Record {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	all := j.kept
 	i := len(all)
 	for i > 0 && (all[i-1].Node != j.node || all[i-1].ID > id) {
 		i--
@@ -142,7 +150,7 @@ func (j *Journal) After(id uint64, limit int) []Record {
 			own = append(own, all[i])
 		}
 	}
-	return copies(own)
+	return own
 }
 
 // Copied is the ID of the last record that came from another node.

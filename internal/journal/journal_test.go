@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -183,6 +185,26 @@ func TestDiskThatTakesNothing(t *testing.T) {
 	}
 	if lost != 1 || next != Size+100 {
 		t.Errorf("%d gaps told, events up to %d", lost, next)
+	}
+}
+
+func TestEvictedRecordsAreFreed(t *testing.T) {
+	j := Open(t.TempDir(), "a", plenty, quiet())
+	if err := j.Close(t.Context()); err != nil { // so that no writer holds a record
+		t.Fatal(err)
+	}
+	add := func() { j.Add(control.Event{Time: time.Now(), Kind: "service"}) }
+	for range Size {
+		add()
+	}
+	oldest := weak.Make(j.kept[0])
+	add()
+	runtime.GC()
+	if oldest.Value() != nil {
+		t.Error("the evicted record is still in memory")
+	}
+	if got := len(j.Recent()); got != Size {
+		t.Errorf("%d records in memory, want %d", got, Size)
 	}
 }
 
