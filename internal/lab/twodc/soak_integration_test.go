@@ -116,8 +116,8 @@ func (s *soak) currentConfig() string {
 	return s.config(set) + soakKeys
 }
 
-// startAndUpgrade follows docs/upgrading.md: first every binary, then the new keys.
-func (s *soak) startAndUpgrade(fromRelease bool) {
+// startCluster starts the nodes without the keys that the release refuses.
+func (s *soak) startCluster(fromRelease bool) {
 	for _, server := range []string{"srv-a", "srv-b"} {
 		s.Node(server).ServeBackend(9101, 9102, 9103, 9104)
 	}
@@ -135,6 +135,11 @@ func (s *soak) startAndUpgrade(fromRelease bool) {
 	}
 	s.settle()
 	time.Sleep(routingDelay) // the start's last LSAs
+}
+
+// startAndUpgrade follows docs/upgrading.md: first every binary, then the new keys.
+func (s *soak) startAndUpgrade(fromRelease bool) {
+	s.startCluster(fromRelease)
 	if fromRelease {
 		for _, i := range s.random.Perm(len(dcHosts())) {
 			s.runStep(releaseUpgrade, dcHosts()[i])
