@@ -114,9 +114,12 @@ func (n *Node) Ask(path string, into any) (err error) {
 	return nil
 }
 
+// ControlSocket is the path of the node's control socket, as seen from outside the node.
+func (n *Node) ControlSocket() string { return fmt.Sprintf("/proc/%d/root%s", n.Pid(), rhidSocket) }
+
 // askRhid is the client for that, which connects when asked.
 func (n *Node) askRhid() *http.Client {
-	path := fmt.Sprintf("/proc/%d/root%s", n.Pid(), rhidSocket)
+	path := n.ControlSocket()
 	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer
 		return d.DialContext(ctx, "unix", path)

@@ -86,6 +86,7 @@ func TestSoak(t *testing.T) {
 	play(t, scenario{"Faults", func(d *dc) {
 		s.dc, s.began = d, time.Now()
 		s.startAndUpgrade(filter.MatchString(releaseUpgrade.name))
+		s.fillHistory()
 		s.runFaults(faults, length)
 		for _, growth := range resourceGrowth(s.samples) {
 			s.violate("%s: %s", s.longLived.name, growth)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/control"
+	"rhid/internal/journal"
 	"rhid/internal/lab"
 )
 
@@ -25,6 +27,25 @@ var soakResources = [...]struct {
 type resourceSample struct {
 	at     time.Duration
 	values [len(soakResources)]float64
+}
+
+// fillHistory fills the long-lived node's event and journal buffers, which would otherwise grow for hours and hide a leak.
+func (s *soak) fillHistory() {
+	node, began := s.Node(s.longLived.name), time.Now()
+	client := control.NewClient(node.ControlSocket())
+	node.WriteFile(dcConfig, "[") // a refused reload is a cheap event
+	for range journal.Size {
+		if client.Reload(s.t.Context(), false) == nil {
+			s.t.Fatal("an invalid configuration was accepted")
+		}
+	}
+	s.reloadAll(s.currentConfig())
+	events, err := client.Events(s.t.Context(), journal.Size-1, 0)
+	if err != nil || len(events) == 0 {
+		s.t.Fatalf("%s has recorded fewer than %d events (%v)", s.longLived.name, journal.Size, err)
+	}
+	s.t.Logf("filled the history of %s in %v", s.longLived.name, time.Since(began).Round(time.Second))
+	s.settle()
 }
 
 func (s *soak) sampleResources() {
