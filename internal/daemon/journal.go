@@ -95,7 +95,11 @@ func (d *Daemon) askSoon() {
 
 func (d *Daemon) copyJournal(ctx context.Context, node string) error {
 	for {
-		b, err := d.cluster.Ask(ctx, node, askJournal, strconv.FormatUint(d.journal.kept.Copied(node), 10))
+		after, err := d.journal.kept.ResumeID(ctx, node)
+		if err != nil {
+			return err
+		}
+		b, err := d.cluster.Ask(ctx, node, askJournal, strconv.FormatUint(after, 10))
 		if err != nil {
 			return err
 		}

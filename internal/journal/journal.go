@@ -42,6 +42,8 @@ type Record struct {
 
 // Journal accepts records and writes them in the background.
 type Journal struct {
+	loaded chan struct{} // closed after the first attempt to read the files
+
 	node  string
 	log   *slog.Logger
 	files *files // nil keeps all in memory alone
@@ -68,11 +70,12 @@ type Journal struct {
 // that cannot be read or written are an alarm, and tried again. Close must follow.
 func Open(dir, node string, keep Keep, log *slog.Logger) *Journal {
 	j := &Journal{
-		node: node, log: log, stop: make(chan struct{}), ended: make(chan struct{}),
+		node: node, log: log, stop: make(chan struct{}), ended: make(chan struct{}), loaded: make(chan struct{}),
 		grown: make(chan struct{}), copied: map[string]uint64{},
 		total: Size, taken: Size, // there is room before them, see remember
 	}
 	if dir == "" {
+		close(j.loaded)
 		close(j.ended)
 		return j
 	}
@@ -153,6 +156,16 @@ func (j *Journal) ownAfter(id uint64, limit int) []*Record {
 	return own
 }
 
+// ResumeID returns Copied once the files have been read. Copying earlier would store a peer's records twice.
+func (j *Journal) ResumeID(ctx context.Context, node string) (uint64, error) {
+	select {
+	case <-j.loaded:
+		return j.Copied(node), nil
+	case <-ctx.Done():
+		return 0, fmt.Errorf("waiting for the journal's files: %w", ctx.Err())
+	}
+}
+
 // Copied is the ID of the last record that came from another node.
 func (j *Journal) Copied(node string) uint64 {
 	j.mu.Lock()
@@ -207,9 +220,11 @@ func (j *Journal) Close(ctx context.Context) error {
 func (j *Journal) write() {
 	defer close(j.ended)
 	defer j.files.close()
+	markLoaded := sync.OnceFunc(func() { close(j.loaded) })
 	if !j.insist(func() error {
 		old, err := j.files.open()
 		j.remember(old)
+		markLoaded()
 		return err
 	}) {
 		return

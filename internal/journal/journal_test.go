@@ -208,6 +208,25 @@ func TestEvictedRecordsAreFreed(t *testing.T) {
 	}
 }
 
+func TestCopyingResumesAfterRestart(t *testing.T) {
+	const last = 2000 // enough that reading the files takes a while
+	dir := t.TempDir()
+	j := Open(dir, "b", plenty, quiet())
+	for id := range uint64(last) {
+		j.Copy("a", []Record{{ID: id + 1, Event: control.Event{Time: time.Now(), Node: "a", Kind: "service"}}})
+	}
+	if err := j.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	j = Open(dir, "b", plenty, quiet())
+	if id, err := j.ResumeID(t.Context(), "a"); id != last || err != nil {
+		t.Errorf("ResumeID = %d, %v; want %d", id, err, last)
+	}
+	if err := j.Close(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
 // A node that was away gets what it missed, once, and also after it was started anew.
 func TestCopies(t *testing.T) {
 	dir := t.TempDir()
