@@ -221,9 +221,10 @@ func (j *Journal) write() {
 	defer close(j.ended)
 	defer j.files.close()
 	markLoaded := sync.OnceFunc(func() { close(j.loaded) })
+	var stored map[string]uint64
 	if !j.insist(func() error {
 		old, err := j.files.open()
-		j.remember(old)
+		stored = j.remember(old)
 		markLoaded()
 		return err
 	}) {
@@ -231,7 +232,15 @@ func (j *Journal) write() {
 	}
 	for {
 		records, copied, ok := j.take()
-		if !ok || !j.insist(func() error { return j.files.append(records, copied) }) {
+		if !ok {
+			return
+		}
+		// While the files could not be read, copying may have started from the beginning.
+		records = slices.DeleteFunc(records, func(r Record) bool { return r.Node != j.node && r.ID <= stored[r.Node] })
+		if len(records) == 0 {
+			continue
+		}
+		if !j.insist(func() error { return j.files.append(records, copied) }) {
 			return
 		}
 		j.pause(gather)
@@ -302,23 +311,43 @@ func (j *Journal) take() ([]Record, map[string]uint64, bool) {
 	}
 }
 
-// remember puts what was written in earlier lives before what came since.
-func (j *Journal) remember(old []Record) {
+// remember puts the records from the files before those added since, and returns the last ID that
+// the files have of each other node.
+func (j *Journal) remember(old []Record) map[string]uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	stored := map[string]uint64{}
 	for _, r := range old {
 		for node, id := range r.Copied {
-			j.copied[node] = max(j.copied[node], id)
+			stored[node] = max(stored[node], id)
 		}
 		if r.Node == j.node {
 			j.last = max(j.last, r.ID)
 		} else {
-			j.copied[r.Node] = max(j.copied[r.Node], r.ID)
+			stored[r.Node] = max(stored[r.Node], r.ID)
 		}
 	}
+	for node, id := range stored {
+		j.copied[node] = max(j.copied[node], id)
+	}
+	old = j.notInMemory(old)
 	kept := make([]*Record, 0, Size)
 	for i := max(0, len(old)+len(j.kept)-Size); i < len(old); i++ {
 		kept = append(kept, &old[i])
 	}
 	j.kept = append(kept, j.kept...)
+	return stored
+}
+
+// notInMemory removes the records that have already been copied again. The caller holds the lock.
+func (j *Journal) notInMemory(records []Record) []Record {
+	type key struct {
+		node string
+		id   uint64
+	}
+	inMemory := make(map[key]bool, len(j.kept))
+	for _, r := range j.kept {
+		inMemory[key{r.Node, r.ID}] = true
+	}
+	return slices.DeleteFunc(records, func(r Record) bool { return inMemory[key{r.Node, r.ID}] })
 }

@@ -227,6 +227,50 @@ func TestCopyingResumesAfterRestart(t *testing.T) {
 	}
 }
 
+// While the files cannot be read, a node copies from the start. What the files have is not stored again.
+func TestLateReadStoresNoRecordTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		var records []Record
+		for id := range uint64(3) {
+			records = append(records, Record{ID: id + 1, Event: control.Event{Time: time.Now(), Node: "a", Kind: "service"}})
+		}
+		closeJournal := func(j *Journal) {
+			if err := j.Close(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		check := func(where string, j *Journal) {
+			var ids []uint64
+			for _, r := range j.Recent() {
+				if r.Kind == "service" {
+					ids = append(ids, r.ID)
+				}
+			}
+			if diff := cmp.Diff([]uint64{1, 2, 3}, ids); diff != "" {
+				t.Errorf("%s (-want +got):\n%s", where, diff)
+			}
+		}
+		previous := Open(dir, "b", plenty, quiet())
+		previous.Copy("a", records[:2])
+		synctest.Wait()
+		j := Open(dir, "b", plenty, quiet()) // the previous one still has the lock
+		if id, err := j.ResumeID(t.Context(), "a"); id != 0 || err != nil {
+			t.Fatalf("ResumeID = %d, %v; want 0", id, err)
+		}
+		j.Copy("a", records)
+		closeJournal(previous)
+		time.Sleep(2 * retry)
+		check("in memory", j)
+		closeJournal(j)
+
+		j = Open(dir, "b", plenty, quiet())
+		synctest.Wait()
+		check("in the files", j)
+		closeJournal(j)
+	})
+}
+
 // A node that was away gets what it missed, once, and also after it was started anew.
 func TestCopies(t *testing.T) {
 	dir := t.TempDir()
