@@ -152,7 +152,9 @@ func (e *Engine) cutOffReason(s *service) string {
 func (e *Engine) dependsOnBackup(s *service, vip netip.Prefix) bool {
 	path := s.paths[vip]
 	if path.Lost {
-		return !path.suspectSince.IsZero()
+		// An unconfirmed loss may be the active node's failure, and would let a later standby take over first.
+		alreadyCutOff := !s.cutOffSince.IsZero() && !path.suspectSince.IsZero()
+		return alreadyCutOff || e.elapsed(s, path.suspectSince, lossConfirmTime)
 	}
 	regular := func(node string) bool {
 		if node == e.self() {
