@@ -260,7 +260,7 @@ func TestLateReadStoresNoRecordTwice(t *testing.T) {
 		}
 		j.Copy("a", records)
 		closeJournal(previous)
-		time.Sleep(2 * retry)
+		<-time.After(2 * retry)
 		check("in memory", j)
 		closeJournal(j)
 
