@@ -3,6 +3,7 @@
 package wan
 
 import (
+	"slices"
 	"testing"
 
 	"rhid/internal/control"
@@ -52,6 +53,10 @@ func TestHostFilteredFromColdStartIsReplaced(t *testing.T) {
 		n.startCluster()
 		announced := updates.Wait("a1's route", waitLimit(), func(e lab.Event) bool { return e.Announces(vip6) })
 		n.measuredFrom = announced.At
+		// Gossip can lag behind BGP. A standby that recovered before it knew of a1 would elect itself, and then hand over.
+		n.WaitFor("all nodes know that a1 announces", waitLimit(), func() bool {
+			return len(n.monitor.nodesWhere(listsAnnouncer("a1"))) == len(hosts())
+		})
 		for _, host := range standbys {
 			n.servers[host].health.Resume()
 		}
@@ -59,4 +64,11 @@ func TestHostFilteredFromColdStartIsReplaced(t *testing.T) {
 		n.expectLastingAlarm(retryWindow(), control.AlarmRouteGone)
 		n.expectOutage(networkFailureOutage)
 	})
+}
+
+// listsAnnouncer matches the status of a node that knows of a host's route.
+func listsAnnouncer(host string) func(*control.Status) bool {
+	return func(s *control.Status) bool {
+		return slices.ContainsFunc(s.Services[0].Holders, func(h control.Holder) bool { return h.Node == host })
+	}
 }
