@@ -156,7 +156,7 @@ func (j *Journal) ownAfter(id uint64, limit int) []*Record {
 	return own
 }
 
-// ResumeID returns Copied once the files have been read. Copying earlier would store a peer's records twice.
+// ResumeID returns Copied after the first attempt to read the files, so that stored records are not fetched again.
 func (j *Journal) ResumeID(ctx context.Context, node string) (uint64, error) {
 	select {
 	case <-j.loaded:
