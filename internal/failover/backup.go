@@ -86,19 +86,25 @@ func (e *Engine) aboutToBeLost(s *service, d *services.Decision, vip netip.Prefi
 }
 
 // backupPosition counts the standbys before this node that have the same probe result and could step in.
+// Those of its own site with another result share one position: they use the same routers, so their
+// report of the loss is probably on its way.
 func (e *Engine) backupPosition(s *service, d *services.Decision, vip netip.Prefix) int {
-	position := 0
+	agreeing, lagging := 0, 0
 	for _, c := range backupOrder(d) {
 		if c.Node == e.self() {
 			break
 		}
 		peer := e.peerState(s, c.Node)
 		path, known := peer.PathTo(vip)
-		if known && slices.Equal(path.Nodes, s.paths[vip].Nodes) && !peer.Announcing && mayExport(&peer.State) {
-			position++
+		switch {
+		case !known || peer.Announcing || !mayExport(&peer.State):
+		case slices.Equal(path.Nodes, s.paths[vip].Nodes):
+			agreeing++
+		case !e.isRemote(c.Node):
+			lagging++
 		}
 	}
-	return position
+	return agreeing + min(lagging, 1)
 }
 
 // backupOrder is the takeover order with drained nodes last. It ignores fitness, which the

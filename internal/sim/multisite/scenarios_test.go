@@ -106,6 +106,24 @@ func TestBackupServesWhileTheActiveSiteIsCutOff(t *testing.T) {
 	}
 }
 
+// Whichever of b1 and b2 probes next finds the loss first, and may confirm it before the other's report arrives.
+func TestBackupFollowsTheTakeoverOrderWhenGossipIsSlow(t *testing.T) {
+	const probeInterval = 250 * time.Millisecond
+	for phase := time.Duration(0); phase < probeInterval; phase += probeInterval / 5 {
+		scenario(t, setup{GossipLag: 200 * time.Millisecond}, fastPolicies, func(w *world) {
+			w.advance(phase)
+			before := w.routeChanges
+			w.apply(uplinkCut("a"))
+			w.advance(10 * time.Second)
+			w.expectAnnouncers("a1", "b1")
+			w.expectOutages(1, failoverBound)
+			if changes := w.routeChanges - before; changes != 1 {
+				w.violate("%d route changes, want only b1's announcement", changes)
+			}
+		})
+	}
+}
+
 func TestFailedNodeWithdrawsAgainstLocalPreference(t *testing.T) {
 	for _, s := range []setup{{Service: "all_down: keep"}, {Cluster: "max_withdrawals: 1"}, {Service: "all_down: keep", Firewall: atHosts}} {
 		scenario(t, s, []policy{preferSiteA}, func(w *world) {

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 )
 
 // policy is how the routers carry and select VIP routes.
@@ -46,6 +47,7 @@ type setup struct {
 	Reflect      bool // routers advertise their best path to the hosts
 	BMP          bool // routers report a filtered route to its host
 	InBandGossip bool
+	GossipLag    time.Duration // on top of the measured delay
 	Firewall     firewall
 	Loss         float64 // of probes and of answers
 	Cluster      string  // more keys of the configuration

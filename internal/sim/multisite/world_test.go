@@ -175,7 +175,7 @@ func (w *world) gossip(from *daemon) {
 	index := slices.Index(w.hosts, from.host)
 	for _, h := range w.hosts {
 		if to := h.daemon; to != nil && w.gossipConnects(from.host, h) {
-			w.after(gossipDelay, func() {
+			w.after(gossipDelay+w.GossipLag, func() {
 				if n := &to.view.Nodes[index]; n.Liveness == cluster.Alive && n.State != from.state {
 					n.State = from.state
 					to.step()
