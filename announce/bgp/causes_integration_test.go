@@ -70,6 +70,8 @@ func startCauses(h *host) *causeLab {
 		here, router := l.ends(i)
 		run(h.t, "ip", "addr", "add", here.String()+"/24", "dev", "lb0")
 		h.run("ip", "addr", "add", router.String()+"/24", "dev", "r0")
+		// With a delayed ACK, Nagle's algorithm can hold BIRD's NOTIFICATION back until its reset discards it.
+		run(h.t, "ip", "route", "add", router.String(), "dev", "lb0", "quickack", "1")
 	}
 	return l
 }

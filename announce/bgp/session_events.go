@@ -169,7 +169,8 @@ func (x *session) lost(err error) *fault {
 	case timeout:
 		d.known, d.Text = false, "the neighbour accepted the connection and does not answer"
 	default:
-		d.known, d.Text = false, "the neighbour closed the connection during the setup of the session; is this host configured there?"
+		d.known, d.Text = false, "the neighbour closed the connection during the setup of the session; is this host configured there? "+
+			"If so, check whether the session is shut down there, or has reached a prefix limit"
 	}
 	return &fault{down: d, note: &codec.Notification{Code: 4}}
 }
