@@ -171,11 +171,21 @@ func (e *Engine) becomeBackup(s *service, d *services.Decision, state cluster.Ha
 	h.fromBackup, h.cause, h.failedWith = true, cause, e.fingerprint(s, d)
 	// A new route that works in its own site may just be slow to get here, so it is worth one attempt later.
 	for _, n := range e.successors(s, d) {
-		c := s.candidate(n.Name)
-		sawItBegin := s.coldStart.observed || c.announcingSince.After(s.coldStart.announcedAt)
-		if sawItBegin && c.evidence.reachedAt.Before(c.announcingSince) {
+		if e.routeMayBeLate(s, n.Name) {
 			h.failedWith.accepted = false
 		}
 	}
 	e.enterState(s, state)
+}
+
+// routeMayBeLate reports that probes do not show that a peer's new route has ever arrived here. Just after a
+// takeover in another site they prove nothing, because they follow the previous route until its withdrawal arrives.
+func (e *Engine) routeMayBeLate(s *service, node string) bool {
+	c := s.candidate(node)
+	tookOver := c.announcingSince.After(s.coldStart.announcedAt)
+	if c.evidence.reachedAt.Before(c.announcingSince) {
+		return tookOver || s.coldStart.observed
+	}
+	lostEarly := c.probesLostAt.After(c.evidence.reachedAt) && c.probesLostAt.Sub(c.announcingSince) < lsaInterval
+	return tookOver && lostEarly && e.isRemote(node)
 }

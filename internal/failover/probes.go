@@ -84,6 +84,11 @@ func (e *Engine) applyPeerProbe(target pathprobe.Target, result pathprobe.Result
 
 func (e *Engine) applyVIPProbe(s *service, vip netip.Prefix, result pathprobe.Result) {
 	path := s.paths[vip]
+	for _, node := range path.Nodes {
+		if !slices.Contains(result.Nodes, node) {
+			s.candidate(node).probesLostAt = e.now
+		}
+	}
 	path.Result, path.everAnswered = result, path.everAnswered || len(result.Nodes) > 0
 	for _, node := range result.Nodes {
 		if node == e.self() {

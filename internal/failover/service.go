@@ -52,6 +52,7 @@ type candidate struct {
 	exportedSince   time.Time         // zero unless the node reports that a router has its route
 	announcingSince time.Time         // zero unless it announces
 	withdrawnAt     time.Time         // when it last stopped
+	probesLostAt    time.Time         // when this node's probes last stopped reaching it
 	failedSince     time.Time         // zero unless a fault makes it unavailable
 	retainingSince  time.Time         // zero unless it is in the forwarding chain without announcing
 	wasActive       bool              // it announced as an elected node, and has not been replaced yet

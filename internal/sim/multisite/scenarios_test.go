@@ -124,6 +124,24 @@ func TestBackupFollowsTheTakeoverOrderWhenGossipIsSlow(t *testing.T) {
 	}
 }
 
+// The other site reaches a2 by a1's LSA until that is flushed, and the next LSA comes 5 s later. The filter makes that gap.
+func TestBackupLeavesAfterAGapThatFollowsATakeover(t *testing.T) {
+	scenario(t, setup{}, []policy{redistribution}, func(w *world) {
+		w.apply(crash("a1"))
+		w.advance(2 * time.Second)
+		w.expectAnnouncers("a2")
+		w.apply(filters(wanRouter, "a2"))
+		w.advance(5 * time.Second)
+		w.expectAnnouncers("a2", "b1")
+		w.undo(filters(wanRouter, "a2"))
+		w.advance(time.Second)
+		w.resetClients()
+		w.advance(time.Minute)
+		w.expectAnnouncers("a2")
+		w.expectOutages(w.movePenalty())
+	})
+}
+
 func TestFailedNodeWithdrawsAgainstLocalPreference(t *testing.T) {
 	for _, s := range []setup{{Service: "all_down: keep"}, {Cluster: "max_withdrawals: 1"}, {Service: "all_down: keep", Firewall: atHosts}} {
 		scenario(t, s, []policy{preferSiteA}, func(w *world) {
