@@ -25,8 +25,11 @@ type Cluster struct {
 	keyring  *memberlist.Keyring
 	delegate *delegate
 	gate     *transport.Gate
+	prober   hostProber // nil if Settings.Transport does not implement it
 	list     *memberlist.Memberlist
 	queue    *memberlist.TransmitLimitedQueue
+
+	heartbeats heartbeats
 
 	inbox   chan inbound
 	wake    chan struct{}

@@ -37,6 +37,9 @@ func (c *Cluster) memberlistConfig() (*memberlist.Config, error) {
 		}
 		m.Transport = t
 	}
+	if prober, ok := m.Transport.(hostProber); ok {
+		c.prober = prober
+	}
 	return m, nil
 }
 

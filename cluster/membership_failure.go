@@ -8,40 +8,52 @@ import (
 // suspect handles memberlist's report of a failure, which anyone with the gossip key can forge.
 // Unless the peer has left or has long been silent, it is first asked for a signed reply.
 func (c *Cluster) suspect(p *peer, now time.Time) {
-	turns := c.profile.ProbeInterval * time.Duration(2*len(c.peers)+1)
-	if c.announcedLeave(p) || now.Sub(later(later(p.lastSeen, p.heardAt), p.aliveAt)) >= max(c.profile.silence(), turns)+c.lagAllowance(now) {
+	p.suspectedAt, p.probed = now, p.silentFor(now) < c.silenceLimit()
+	c.checkReachability(p, now)
+	if c.hasFailed(p, now) {
 		c.markDown(p)
 		return
 	}
-	p.suspectedAt = now
 	p.queueHello(now)
 	time.AfterFunc(c.suspicionDeadline(p).Sub(now), c.wakeLoop)
 	c.wakeLoop()
 }
 
-// suspicionDeadline is when a silent suspect is declared dead. One that has replied gets time for
-// two more probes, because signing and verifying are slow on overloaded hosts. So does one that
-// still sends, but only once: its unsigned messages may be forged, or it may be unable to receive.
+// silenceLimit exceeds the time between two of memberlist's probes of a peer.
+func (c *Cluster) silenceLimit() time.Duration {
+	return max(c.profile.silence(), c.profile.ProbeInterval*time.Duration(2*len(c.peers)+1))
+}
+
+// suspicionDeadline is when a suspect is declared dead, unless it is busy. One that has replied gets time
+// for two more probes, because signing and verifying are slow on overloaded hosts.
 func (c *Cluster) suspicionDeadline(p *peer) time.Time {
-	silence := c.profile.silence()
-	switch {
+	switch silence := c.profile.silence(); {
 	case p.lastSeen.After(p.suspectedAt):
 		return p.lastSeen.Add(3 * silence)
-	case p.heardAt.After(p.suspectedAt):
-		return p.suspectedAt.Add(3 * silence)
+	case p.probed:
+		return later(p.suspectedAt.Add(c.profile.ProbeTimeout), p.lastSeen.Add(silence))
 	default:
-		return later(p.suspectedAt.Add(c.profile.ProbeTimeout), later(p.lastSeen, p.heardAt).Add(silence))
+		return p.suspectedAt
 	}
+}
+
+// hasFailed judges a suspect. The wait for a busy one is bounded, because its signs of life are not signed.
+func (c *Cluster) hasFailed(p *peer, now time.Time) bool {
+	if c.announcedLeave(p) { // memberlist's leave can overtake the leave notice
+		return true
+	}
+	overdue := now.Sub(c.suspicionDeadline(p))
+	return overdue >= c.profile.settle || overdue >= 0 && !c.isBusy(p, now)
 }
 
 // checkSuspects probes suspected peers and marks those past their deadline as down.
 func (c *Cluster) checkSuspects(now time.Time) {
 	for _, p := range c.peers {
 		c.checkChallenge(p, now)
+		c.checkReachability(p, now)
 		switch {
 		case p.suspectedAt.IsZero() || !p.alive:
-		case c.announcedLeave(p), // memberlist's leave can overtake the leave notice
-			!now.Before(c.suspicionDeadline(p).Add(c.lagAllowance(now))):
+		case c.hasFailed(p, now):
 			c.markDown(p)
 		default:
 			// A node that is stopping or has just restarted answers too, until the next join.
@@ -69,8 +81,7 @@ func (c *Cluster) markDown(p *peer) {
 	if c.liveness(p) == Left {
 		level = slog.LevelInfo
 	}
-	silent := time.Since(later(p.lastSeen, p.aliveAt)).Round(time.Millisecond)
-	c.logLater(level, "cluster node is gone", "node", p.node.Name, "how", c.liveness(p), "silent", silent,
-		"lag_allowance", c.lagAllowance(time.Now()).Round(time.Millisecond))
+	silent := p.silentFor(time.Now()).Round(time.Millisecond)
+	c.logLater(level, "cluster node is gone", "node", p.node.Name, "how", c.liveness(p), "silent", silent)
 	c.notifyChange()
 }

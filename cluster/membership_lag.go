@@ -34,8 +34,8 @@ func (r *recentMax) advance(now time.Time) {
 	}
 }
 
-// lagAllowance is the extra time that peers get to reply while this node is overloaded, and so may be
-// the slow one itself (as in Lifeguard, Dadgar et al. 2018). It is zero on a node that keeps up.
+// lagAllowance is how much later replies may seem while this node is overloaded. It is zero on a node that
+// keeps up. It must not delay failure detection: see isBusy.
 func (c *Cluster) lagAllowance(now time.Time) time.Duration {
 	lag := max(c.timerLag.get(now), c.inboxLag.get(now))
 	if c.run != nil {

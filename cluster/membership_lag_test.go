@@ -14,7 +14,7 @@ func (m *member) receiveLate(from string, msg *message, waited time.Duration) {
 	m.inbox <- inbound{bytes: msg.encode(protocolMax), queuedAt: time.Now().Add(-waited)}
 }
 
-func TestOverloadedNodeWaitsLongerForASuspect(t *testing.T) {
+func TestOverloadDoesNotDelayDetection(t *testing.T) {
 	inCluster(t, 4, func(w *world, list []*member) {
 		overloaded, healthy := list[0], list[1]
 		seesDead := func(m *member) func() bool { return func() bool { return m.see("n3").Liveness == Dead } }
@@ -22,15 +22,11 @@ func TestOverloadedNodeWaitsLongerForASuspect(t *testing.T) {
 		overloaded.receiveLate("n1", &message{kind: messageNotice}, time.Second)
 		list[3].kill()
 		w.within(1500*time.Millisecond, "the healthy node detects the failure", seesDead(healthy))
-		w.pass(300 * time.Millisecond)
-		if seesDead(overloaded)() {
-			w.t.Error("the overloaded node did not allow for its own lag")
-		}
-		w.within(overloaded.profile.settle, "the overloaded node detects it too", seesDead(overloaded))
+		w.within(300*time.Millisecond, "the overloaded node detects it too", seesDead(overloaded))
 	})
 }
 
-func TestSuspectThatStillSendsGetsABoundedDelay(t *testing.T) {
+func TestUnsignedMessagesDoNotDelayDetection(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		list := w.whole(withKeys(t))
 		w.pass(time.Second)
@@ -40,9 +36,7 @@ func TestSuspectThatStillSendsGetsABoundedDelay(t *testing.T) {
 			return m.see("n2").Liveness == Dead
 		}
 		w.within(2*time.Second, "n1 detects the failure", func() bool { return seesDead(list[1]) })
-		if delay := w.within(2*time.Second, "n0 detects it too", func() bool { return seesDead(list[0]) }); delay < list[0].profile.silence() {
-			w.t.Errorf("n0 waited only %v longer than n1", delay)
-		}
+		w.within(300*time.Millisecond, "n0 detects it too", func() bool { return seesDead(list[0]) })
 	})
 }
 

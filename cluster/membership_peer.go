@@ -32,6 +32,8 @@ type peer struct {
 	began             time.Time // when its current incarnation was first seen
 	leftBeforeRestart bool      // its previous incarnation left gracefully
 	suspectedAt       time.Time // monotonic: memberlist reported it dead, and it is being probed
+	probed            bool      // as a suspect, it gets time to reply
+	reachability      reachability
 	meta              meta
 	checked           string // last verified metadata
 	untrustedKey      string // the rejected key that it presents
@@ -42,7 +44,7 @@ type peer struct {
 	challenged  time.Time // monotonic: another key was shown in its name, and it has signed nothing since
 
 	lastSeen        time.Time // monotonic: last direct contact
-	heardAt         time.Time // monotonic: arrival of its last message, signed or not
+	heartbeatSentAt time.Time // monotonic; in the future while more are planned
 	helloReceivedAt time.Time // monotonic: its last hello, which is not signed
 	pong            time.Time // monotonic: last UDP reply
 	rtt             time.Duration
@@ -90,6 +92,8 @@ type missingRecord struct {
 func newPeer(n Node) *peer { return &peer{node: n, wake: make(chan struct{}, 1)} }
 
 func (p *peer) wakeWorker() { signal(p.wake) }
+
+func (p *peer) silentFor(now time.Time) time.Duration { return now.Sub(later(p.lastSeen, p.aliveAt)) }
 
 // queueHello requests the peer's digest.
 func (p *peer) queueHello(now time.Time) {

@@ -17,11 +17,14 @@ type memberlistLogWriter struct {
 
 const memberlistLogInterval = time.Minute
 
+// emptyStream is how memberlist reports a connection without data, such as a peer's test of reachability.
+const emptyStream = `stream with unacceptable label ""`
+
 // Write is called once for each line.
 func (l *memberlistLogWriter) Write(b []byte) (int, error) {
 	how, text, _ := strings.Cut(strings.TrimSpace(string(b)), " memberlist: ")
 	level := slog.LevelDebug
-	if how == "[ERR]" {
+	if how == "[ERR]" && !strings.Contains(text, emptyStream) {
 		code, evidence := classify(text)
 		if code != "" {
 			l.c.reportRefusedMessage(code, text, evidence)
@@ -52,7 +55,7 @@ func (l *memberlistLogWriter) due(text string) bool {
 // which were usually closed before sending any data.
 func classify(text string) (ProblemCode, string) {
 	switch {
-	case strings.Contains(text, `stream with unacceptable label ""`):
+	case strings.Contains(text, emptyStream):
 		return "", ""
 	case strings.Contains(text, "unacceptable label"):
 		_, name, _ := strings.Cut(text, "unacceptable label ")

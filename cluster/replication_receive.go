@@ -80,7 +80,6 @@ func (c *Cluster) handle(in inbound) {
 		}
 		return
 	}
-	p.heardAt = later(p.heardAt, in.queuedAt)
 	key, self := c.keyOf(m.from), m.receiver(c.s.Self, c.incarnation)
 	c.unlocked(func() {
 		m.authenticated = key == "" || c.ids.Verify(key, identity.DomainMessage, m.signature, self, in.bytes[:m.signed])

@@ -32,7 +32,7 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 		inbox: make(chan inbound, inboxSize), wake: make(chan struct{}, 1), save: make(chan struct{}, 1),
 		changed: make(chan struct{}, 1), flushed: make(chan struct{}, 1),
 		peers: map[string]*peer{}, store: newStore(s.Self), missing: map[recordKey]missingRecord{},
-		requests: map[uint64]pendingRequest{},
+		requests: map[uint64]pendingRequest{}, heartbeats: heartbeats{wake: make(chan struct{}, 1)},
 	}
 	c.delegate = &delegate{c}
 	c.gate = transport.NewGate(c.reportRefusedSource)
@@ -69,6 +69,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	c.workers.Go(func() { c.receive(ctx) })
 	c.workers.Go(func() { c.persistLoop(ctx) })
 	c.workers.Go(func() { c.disk.Run(ctx) })
+	c.workers.Go(func() { c.sendHeartbeats(ctx) })
 	c.loop(ctx)
 	return c.shutdown()
 }
@@ -93,6 +94,7 @@ func (c *Cluster) step(now time.Time) {
 	c.resyncAfterStall(now)
 	c.fetchMissing(now)
 	c.sendHellos(now)
+	c.planHeartbeats(now)
 	c.checkSuspects(now)
 	c.maintainTTLs(now)
 	c.joinUnsyncedPeers(now)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/netip"
 	"time"
 
@@ -100,6 +101,12 @@ func profileOf(detection string) (profile, bool) {
 // silence returns the minimum time to detect a failure: one failed probe plus the suspicion timeout.
 func (p profile) silence() time.Duration {
 	return p.ProbeInterval*time.Duration(1+p.SuspicionMult) - p.ProbeTimeout
+}
+
+// earliestReport is how soon after a failure memberlist can report it: one probe, then the shortest suspicion.
+func (p profile) earliestReport(nodes int) time.Duration {
+	scale := max(1, math.Log10(float64(nodes)))
+	return p.ProbeInterval + time.Duration(scale*float64(p.SuspicionMult)*float64(p.ProbeInterval))
 }
 
 func (s *Settings) complete() (profile, error) {

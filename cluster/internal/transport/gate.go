@@ -56,13 +56,16 @@ func (g *Gate) Allow(nodes map[netip.Addr]string) {
 	}
 }
 
-func (g *Gate) packet(from netip.Addr) bool {
-	from = from.Unmap().WithZone("")
+func (g *Gate) allows(from netip.Addr) bool {
 	g.mu.Lock()
-	ok := g.allowed[from] != ""
-	g.mu.Unlock()
+	defer g.mu.Unlock()
+	return g.allowed[from.Unmap().WithZone("")] != ""
+}
+
+func (g *Gate) packet(from netip.Addr) bool {
+	ok := g.allows(from)
 	if !ok {
-		g.refused(from, "not the address of a configured node")
+		g.refused(from.Unmap().WithZone(""), "not the address of a configured node")
 	}
 	return ok
 }

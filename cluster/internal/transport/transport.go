@@ -16,6 +16,7 @@ import (
 const (
 	packetMax    = 64 << 10 // bytes in a packet
 	packetBuffer = 2 << 20  // socket receive buffer, in bytes
+	packetQueue  = 256      // lets LastPacket advance while memberlist waits for a lock
 	acceptRetry  = 50 * time.Millisecond
 )
 
@@ -24,6 +25,7 @@ const (
 // streams have a write deadline, as memberlist sets one only on streams that it reads. Shutdown closes
 // them, so that an unresponsive peer cannot delay it.
 type Transport struct {
+	address netip.Addr
 	gate    *Gate
 	udp     *net.UDPConn
 	tcp     *net.TCPListener
@@ -32,6 +34,9 @@ type Transport struct {
 	ctx     context.Context // until Shutdown
 	cancel  context.CancelFunc
 	readers sync.WaitGroup
+
+	mu       sync.Mutex
+	arrivals map[netip.Addr]arrivals // by admitted source
 }
 
 // Listen binds the UDP and TCP ports.
@@ -49,7 +54,10 @@ func Listen(bind netip.Addr, port int, g *Gate) (*Transport, error) {
 	if err := udp.SetReadBuffer(packetBuffer); err != nil {
 		return nil, errors.Join(err, tcp.Close(), udp.Close())
 	}
-	t := &Transport{gate: g, udp: udp, tcp: tcp, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}
+	t := &Transport{
+		address: bind, gate: g, udp: udp, tcp: tcp, streams: make(chan net.Conn),
+		packets: make(chan *memberlist.Packet, packetQueue), arrivals: map[netip.Addr]arrivals{},
+	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.readers.Go(t.readPackets)
 	t.readers.Go(t.accept)
@@ -60,10 +68,15 @@ func (t *Transport) readPackets() {
 	buf := make([]byte, packetMax)
 	for t.ctx.Err() == nil {
 		n, from, err := t.udp.ReadFromUDPAddrPort(buf)
-		if err != nil || n == 0 || !t.gate.packet(from.Addr()) {
-			continue // an ICMP error for an earlier packet, or an empty or rejected packet
+		if err != nil || n == 0 && !t.gate.allows(from.Addr()) || !t.gate.packet(from.Addr()) {
+			continue // an ICMP error for an earlier packet, or a rejected packet; an empty one is not reported
 		}
-		p := &memberlist.Packet{Buf: append([]byte(nil), buf[:n]...), From: net.UDPAddrFromAddrPort(from), Timestamp: time.Now()}
+		now := time.Now()
+		heartbeat := n == 0
+		if t.recordArrival(from.Addr(), heartbeat, now); heartbeat {
+			continue
+		}
+		p := &memberlist.Packet{Buf: append([]byte(nil), buf[:n]...), From: net.UDPAddrFromAddrPort(from), Timestamp: now}
 		select {
 		case t.packets <- p:
 		case <-t.ctx.Done():
@@ -121,8 +134,7 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 
 // DialTimeout connects from the bound address.
 func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	own := t.tcp.Addr().(*net.TCPAddr).IP //nolint:errcheck,forcetypeassert // of a TCPListener
-	d := net.Dialer{Timeout: timeout, LocalAddr: &net.TCPAddr{IP: own}}
+	d := net.Dialer{Timeout: timeout, LocalAddr: &net.TCPAddr{IP: t.address.AsSlice()}}
 	c, err := d.DialContext(t.ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
