@@ -35,6 +35,9 @@ func (l *Lab) dump() {
 // dumpCommands asks the kernel and the routing daemons that run in the node.
 func (n *Node) dumpCommands(b *strings.Builder) {
 	cmds := [][]string{{"ip", "-br", "address"}, {"ip", "route"}, {"ip", "-6", "route"}}
+	if len(n.Pids("zebra")) > 0 {
+		cmds = append(cmds, []string{"vtysh", "-c", "show interface | include ^Interface|inet"})
+	}
 	if len(n.Pids("bgpd")) > 0 {
 		cmds = append(cmds, []string{"vtysh", "-c", "show bgp summary"}, []string{"vtysh", "-c", "show bgp ipv4 unicast"})
 	}

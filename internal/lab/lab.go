@@ -100,6 +100,9 @@ func (l *Lab) build(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := l.awaitLinkLocalAddresses(); err != nil {
+		return err
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, n := range l.nodes {
 		g.Go(func() error { return n.boot(ctx) })

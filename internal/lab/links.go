@@ -1,10 +1,14 @@
 package lab
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 // link makes one veth pair straight between two nodes, up at both ends.
@@ -28,6 +32,40 @@ func (l *Lab) link(spec LinkSpec) error {
 		return err
 	}
 	l.peers[ends[0]], l.peers[ends[1]] = ends[1], ends[0]
+	return nil
+}
+
+// linkStart bounds the wait for the kernel to configure new links.
+const linkStart = time.Minute
+
+// awaitLinkLocalAddresses waits for the addresses that the kernel adds in the background once a link is up.
+// FRR should not start while they appear: it refuses IPv6 sessions on a link where it knows none.
+func (l *Lab) awaitLinkLocalAddresses() error {
+	for end := range l.peers {
+		node := l.nodes[end.node]
+		if node.spec.Sysctls["net.ipv6.conf.default.accept_dad"] != "0" {
+			continue // it has no use for IPv6, and duplicate address detection would take another 2 s
+		}
+		var err error
+		if _, ok := Poll(linkStart, func() bool { err = node.checkLinkLocal(end.iface); return err == nil }); !ok {
+			return fmt.Errorf("%s: %w", end, err)
+		}
+	}
+	return nil
+}
+
+func (n *Node) checkLinkLocal(iface string) error {
+	link, err := n.nl.LinkByName(iface)
+	if err != nil {
+		return fmt.Errorf("find the interface: %w", err)
+	}
+	addresses, err := n.nl.AddrList(link, netlink.FAMILY_V6)
+	if err != nil {
+		return fmt.Errorf("list the addresses: %w", err)
+	}
+	if !slices.ContainsFunc(addresses, func(a netlink.Addr) bool { return a.IP.IsLinkLocalUnicast() && a.Flags&unix.IFA_F_TENTATIVE == 0 }) {
+		return errors.New("no usable IPv6 link-local address")
+	}
 	return nil
 }
 
