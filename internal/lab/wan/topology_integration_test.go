@@ -43,6 +43,7 @@ type design struct {
 	Order                        string // takeover order; a1, a2, b1, b2 by default
 	ClusterOption, ServiceOption string // a line of YAML each
 	FastCheck                    bool   // for tests in which the health check is part of the outage
+	FastDetection                bool   // the default gossip timers, for measurements on a quiet machine
 	ReleasedNode                 string // runs the latest release instead of this tree
 }
 
