@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -18,10 +20,7 @@ var buildBinary = sync.OnceValues(func() (string, error) {
 	if recording() {
 		return *recordBinary, nil
 	}
-	root, err := filepath.Abs(*sourceDir)
-	if err != nil {
-		return "", err
-	}
+	root := sourceDir()
 	path := filepath.Join(root, "bin", "compat", "rhid")
 	cmd := exec.Command("go", "build", "-C", root, "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./cmd/rhid")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
@@ -67,6 +66,23 @@ func run(t *testing.T, command string) result {
 		check(t, err)
 	}
 	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+}
+
+// startProcess runs rhid in the background, at most until the test ends.
+func startProcess(t *testing.T, stdout io.Writer, args ...string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.Command(binary(t), args...)
+	cmd.Stdout, cmd.Stderr = stdout, t.Output()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	check(t, cmd.Start())
+	t.Cleanup(func() { kill(cmd) })
+	return cmd
+}
+
+func kill(cmd *exec.Cmd) {
+	if cmd != nil && cmd.Process.Kill() == nil {
+		_ = cmd.Wait() // reports the signal
+	}
 }
 
 func mustRun(t *testing.T, command string) string {

@@ -33,6 +33,7 @@ const operatorToken = "compat-operator-0123456789abcdef0123456789"
 type testCluster struct {
 	t           *testing.T
 	nodes       []*node
+	router      netip.Addr
 	vaultServer *httptest.Server // of the service with all_down: keep
 }
 
@@ -40,12 +41,18 @@ type node struct {
 	Name, Address, Dir string
 
 	t       *testing.T
+	flags   []string // more flags of rhid run
 	process *exec.Cmd
 }
 
-// newCluster configures the nodes n1, n2, ... without starting them. Its callers cannot run in
-// parallel: starting the router writes global variables of GoBGP.
+// newCluster configures the nodes n1, n2, ... without starting them. Starting the router writes
+// global variables of GoBGP, so no other router may be in use; see runInParallel.
 func newCluster(t *testing.T, size int) *testCluster {
+	t.Helper()
+	return newClusterFrom(t, "testdata/rhid.yaml.tmpl", size)
+}
+
+func newClusterFrom(t *testing.T, configTemplate string, size int) *testCluster {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "rhid") // t.TempDir is too long for a socket path
 	check(t, err)
@@ -56,7 +63,8 @@ func newCluster(t *testing.T, size int) *testCluster {
 	t.Cleanup(c.vaultServer.Close)
 
 	subnet := fmt.Sprintf("127.%d.%d.", 100+rand.IntN(150), rand.IntN(256))
-	settings := router.Settings{ASN: 65000, Address: netip.MustParseAddr(subnet + "100"), Port: bgpPort}
+	c.router = netip.MustParseAddr(subnet + "100")
+	settings := router.Settings{ASN: 65000, Address: c.router, Port: bgpPort}
 	for i := 1; i <= size; i++ {
 		name := fmt.Sprint("n", i)
 		n := &node{t: t, Name: name, Address: fmt.Sprint(subnet, i), Dir: filepath.Join(dir, name)}
@@ -67,7 +75,7 @@ func newCluster(t *testing.T, size int) *testCluster {
 	check(t, err)
 	t.Cleanup(func() { check(t, bgpRouter.Stop(context.Background())) })
 
-	config, err := template.ParseFiles("testdata/rhid.yaml.tmpl")
+	config, err := template.ParseFiles(configTemplate)
 	check(t, err)
 	key := mustRun(t, "keys generate")
 	for _, n := range c.nodes {
@@ -80,9 +88,16 @@ func newCluster(t *testing.T, size int) *testCluster {
 		writeFile(t, n.Dir+"/gossip.keys", key)
 		writeFile(t, n.Dir+"/operator.token", operatorToken)
 		check(t, os.Mkdir(n.Dir+"/state", 0o750))
-		t.Cleanup(n.kill)
 	}
 	return c
+}
+
+// runInParallel is t.Parallel for a test that has created all its clusters and started no node.
+// A recording stays sequential, because some fixtures are made from others.
+func (c *testCluster) runInParallel() {
+	if !recording() {
+		c.t.Parallel()
+	}
 }
 
 // start starts all nodes and waits until n1 announces the first service.
@@ -96,11 +111,7 @@ func (c *testCluster) start() {
 
 func (n *node) start() {
 	n.t.Helper()
-	cmd := exec.Command(binary(n.t), "run", "--config", n.Dir+"/rhid.yaml", "--node", n.Name, "--log-level", "warn")
-	cmd.Stderr = n.t.Output()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(n.t, cmd.Start())
-	n.process = cmd
+	n.process = startProcess(n.t, nil, append([]string{"run", "--config", n.Dir + "/rhid.yaml", "--node", n.Name, "--log-level", "warn"}, n.flags...)...)
 	waitFor(n.t, n.Name+" to answer", func() bool {
 		code, _ := n.request("control GET /v1/status")
 		return code == http.StatusOK
@@ -113,11 +124,7 @@ func (n *node) stop() {
 	check(n.t, n.process.Wait())
 }
 
-func (n *node) kill() {
-	if n.process != nil && n.process.Process.Kill() == nil {
-		_ = n.process.Wait() // reports the signal
-	}
-}
+func (n *node) kill() { kill(n.process) }
 
 func (n *node) mustRun(command string) {
 	n.t.Helper()
@@ -154,6 +161,10 @@ func (n *node) request(line string) (code int, body string) {
 }
 
 type status struct {
+	Config struct {
+		Digest    string
+		LastError string `json:"last_error"`
+	}
 	Services []struct{ Name, Verdict, Fitness string }
 	Cluster  struct {
 		Intents []map[string]any

@@ -18,9 +18,9 @@ func TestExampleConfigurations(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, "examples", func(t *testing.T, dir string) {
 		if recording() {
-			copyDir(t, *sourceDir+"/packaging/examples", dir)
-			writeFile(t, dir+"/reference.yaml", readFile(t, *sourceDir+"/docs/reference.yaml"))
-			for _, file := range glob(t, *sourceDir+"/lab/containerlab/*/rhid.yaml") {
+			copyDir(t, sourceDir()+"/packaging/examples", dir)
+			writeFile(t, dir+"/reference.yaml", readFile(t, sourceDir()+"/docs/reference.yaml"))
+			for _, file := range glob(t, sourceDir()+"/lab/containerlab/*/rhid.yaml") {
 				writeFile(t, dir+"/lab-"+filepath.Base(filepath.Dir(file))+".yaml", readFile(t, file))
 			}
 		}

@@ -10,41 +10,48 @@ import (
 // TestRunningDaemon asks a two-node cluster what scripts and monitoring systems ask.
 func TestRunningDaemon(t *testing.T) {
 	c := newCluster(t, 2)
+	c.runInParallel()
 	c.vaultServer.Close() // for a failed check and an alarm
 	c.start()
 	n := c.nodes[0]
 	n.mustRun("drain service:pos@n2 --why test --for 1h")
 	writeFile(t, n.Dir+"/invalid.yaml", "no_such_key: true\n")
+	n.verifyInterfaces("")
+}
+
+// verifyInterfaces checks the metrics, and the routes and commands that are listed in
+// testdata/PREFIX*.in. The fixtures have the same prefix.
+func (n *node) verifyInterfaces(prefix string) {
 	for _, part := range []struct {
 		fixture string
 		observe func() facts
 	}{
 		{"metrics.txt", n.observeMetrics},
-		{"routes.txt", n.observeRoutes},
-		{"commands.txt", n.observeCommands},
+		{"routes.txt", func() facts { return n.observeRoutes(readLines(n.t, "testdata/"+prefix+"routes.in")...) }},
+		{"commands.txt", func() facts { return n.observeCommands(readLines(n.t, "testdata/"+prefix+"commands.in")...) }},
 	} {
-		forEachRelease(t, part.fixture, func(t *testing.T, path string) { verifyEventually(t, path, part.observe) })
+		forEachRelease(n.t, prefix+part.fixture, func(t *testing.T, path string) { verifyEventually(t, path, part.observe) })
 	}
 }
 
-// observeCommands lists the exit code and the JSON fields of each command in commands.in.
-func (n *node) observeCommands() facts {
+// observeCommands lists the exit code and the JSON fields of each command.
+func (n *node) observeCommands(commands ...string) facts {
 	f := facts{}
 	paths := strings.NewReplacer("$SOCKET", "--socket "+n.Dir+"/control.sock", "$DIR", n.Dir)
-	for _, command := range readLines(n.t, "testdata/commands.in") {
+	for _, command := range commands {
 		r := run(n.t, paths.Replace(command))
 		f.addf("%s: exits %d", command, r.exitCode)
-		if strings.Contains(command, "-o json") {
+		if strings.Contains(command, "-o json") || strings.Contains(command, "--json") {
 			f.addTypes(command+":", r.stdout)
 		}
 	}
 	return f
 }
 
-// observeRoutes lists the status code and the JSON fields of each request in routes.in.
-func (n *node) observeRoutes() facts {
+// observeRoutes lists the status code and the JSON fields of each request.
+func (n *node) observeRoutes(requests ...string) facts {
 	f := facts{}
-	for _, request := range readLines(n.t, "testdata/routes.in") {
+	for _, request := range requests {
 		code, body := n.request(request)
 		f.addf("%s: answers %d", request, code)
 		if strings.Contains(request, "/v1/") && json.Valid([]byte(body)) {
@@ -74,7 +81,7 @@ func (n *node) observeMetrics() facts {
 	}
 	// Some metrics need BFD or a stuck route. The web package tests that the manual lists
 	// exactly the metrics that exist.
-	for _, name := range metricName.FindAllString(readFile(n.t, *sourceDir+"/docs/monitoring.md"), -1) {
+	for _, name := range metricName.FindAllString(readFile(n.t, sourceDir()+"/docs/monitoring.md"), -1) {
 		f.addf("%s is documented", name)
 	}
 	return f

@@ -1,10 +1,13 @@
 package compat
 
 import (
+	"go/ast"
 	"go/constant"
 	"go/types"
+	"path"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -35,27 +38,57 @@ func TestAlarmCodes(t *testing.T) {
 	forEachRelease(t, "alarm-codes.txt", used.verify)
 }
 
+// TestMetricDeclarations covers the types and labels of metrics that a scrape on loopback lacks,
+// such as those of BFD and path probes. It reads calls of the form gauge(name, help, labels...).
+func TestMetricDeclarations(t *testing.T) {
+	t.Parallel()
+	f := facts{}
+	for _, pkg := range sourcePackages(t) {
+		for expression := range pkg.TypesInfo.Types {
+			if call, ok := expression.(*ast.CallExpr); ok {
+				addMetric(f, pkg.TypesInfo, call)
+			}
+		}
+	}
+	forEachRelease(t, "metric-declarations.txt", f.verify)
+}
+
+func addMetric(f facts, info *types.Info, call *ast.CallExpr) {
+	method, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok || len(call.Args) < 2 || !slices.Contains([]string{"gauge", "counter", "histogram"}, method.Sel.Name) {
+		return
+	}
+	text := func(argument ast.Expr) string {
+		if value := info.Types[argument].Value; value != nil && value.Kind() == constant.String {
+			return constant.StringVal(value)
+		}
+		return "?"
+	}
+	f.addf("rhid_%s %s", text(call.Args[0]), method.Sel.Name)
+	for _, label := range call.Args[2:] {
+		f.addf("rhid_%s has label %s", text(call.Args[0]), text(label))
+	}
+}
+
 // TestJSONStructs wants, for each released struct with JSON tags, one with all its fields.
 func TestJSONStructs(t *testing.T) {
 	t.Parallel()
 	current := jsonStructs(t)
-	forEachRelease(t, "json-structs.txt", func(t *testing.T, path string) {
+	forEachRelease(t, "json-structs.txt", func(t *testing.T, file string) {
 		if recording() {
 			lines := facts{}
 			for name, fields := range current {
 				lines.addf("%s %s", name, strings.Join(fields.sorted(), " "))
 			}
-			lines.save(t, path)
+			lines.save(t, file)
 		}
-		for _, line := range readLines(t, path) {
+		for _, line := range readLines(t, file) {
 			words := strings.Fields(line)
 			name, want := words[0], words[1:]
-			lost := current[name].missing(want)
-			if current[name] == nil { // renamed: take the closest match
-				for _, fields := range current {
-					if missing := fields.missing(want); len(missing) < len(lost) {
-						lost = missing
-					}
+			lost := want
+			for _, fields := range successors(name, current) {
+				if missing := fields.missing(want); len(missing) < len(lost) {
+					lost = missing
 				}
 			}
 			if len(lost) > 0 {
@@ -65,10 +98,27 @@ func TestJSONStructs(t *testing.T) {
 	})
 }
 
+// successors returns the structs that a released one may have become. It prefers those with the
+// same package and type name, then the same type name, so that after a move an unrelated struct
+// with more fields cannot hide a loss. A renamed struct may be any.
+func successors(released string, current map[string]facts) (found []facts) {
+	for _, suffix := range []string{released, "/" + path.Base(released), path.Ext(released), ""} {
+		for name, fields := range current {
+			if strings.HasSuffix(name, suffix) {
+				found = append(found, fields)
+			}
+		}
+		if len(found) > 0 {
+			break
+		}
+	}
+	return found
+}
+
 func jsonStructs(t *testing.T) map[string]facts {
 	structs := map[string]facts{}
 	for _, pkg := range sourcePackages(t) {
-		if foreignJSON.MatchString(pkg.PkgPath) {
+		if recording() && foreignJSON.MatchString(pkg.PkgPath) {
 			continue
 		}
 		for _, name := range pkg.Types.Scope().Names() {

@@ -8,9 +8,11 @@ import (
 	"io"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,10 +23,22 @@ import (
 var (
 	recordCommit = flag.String("record", "", "write the fixtures of this released commit")
 	recordBinary = flag.String("binary", "", "the binary of that commit")
-	sourceDir    = flag.String("source", "../..", "the source tree of that commit")
+	recordSource = flag.String("source", "", "the source tree of that commit")
 )
 
 func recording() bool { return *recordCommit != "" }
+
+// sourceDir returns the root of the module under test: the release's when recording, else this one.
+var sourceDir = sync.OnceValue(func() string {
+	if recording() {
+		return *recordSource
+	}
+	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}").Output()
+	if err != nil {
+		panic(fmt.Errorf("finding the module root: %w", err))
+	}
+	return strings.TrimSpace(string(out))
+})
 
 // forEachRelease runs test with the path of a fixture, for each release that has it.
 func forEachRelease(t *testing.T, fixture string, test func(t *testing.T, path string)) {
@@ -36,7 +50,7 @@ func forEachRelease(t *testing.T, fixture string, test func(t *testing.T, path s
 		return
 	}
 	for _, path := range glob(t, "testdata/*/"+fixture) {
-		t.Run(strings.Split(path, "/")[1], func(t *testing.T) { test(t, path) })
+		t.Run(strings.TrimPrefix(path, "testdata/"), func(t *testing.T) { test(t, path) })
 	}
 }
 

@@ -14,8 +14,8 @@ var (
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	f := facts{}
-	// The packages call the two hidden commands.
-	for _, command := range []string{"", " exec-checks", " man"} {
+	// The packages and the daemon call the hidden commands.
+	for _, command := range []string{"", " exec-checks", " lease-guard", " man"} {
 		addCommand(t, f, command)
 	}
 	forEachRelease(t, "flags.txt", f.verify)

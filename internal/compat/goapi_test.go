@@ -17,7 +17,7 @@ import (
 
 var loadPackages = sync.OnceValues(func() ([]*packages.Package, error) {
 	loaded, err := packages.Load(&packages.Config{
-		Mode: packages.LoadSyntax, Dir: *sourceDir,
+		Mode: packages.LoadSyntax, Dir: sourceDir(),
 		BuildFlags: []string{"-trimpath", "-buildvcs=false"}, Env: append(os.Environ(), "CGO_ENABLED=0"),
 	}, "./...")
 	for _, pkg := range loaded {

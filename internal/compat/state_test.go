@@ -33,13 +33,13 @@ func TestSingleNodeState(t *testing.T) {
 func testState(t *testing.T, fixture string, size int, commands []string) {
 	forEachRelease(t, fixture, func(t *testing.T, dir string) {
 		c := newCluster(t, size)
+		c.runInParallel()
 		if recording() {
 			recordState(t, c, dir, commands)
 			return
 		}
 		n := c.nodes[0]
-		copyDir(t, dir+"/state", n.Dir+"/state")
-		resetSaveTime(t, n.Dir+"/state")
+		n.restore(dir + "/state")
 		c.vaultServer.Close() // n1 must remember that it was the last to announce vault
 		for range 2 {         // the second start reads the files as this tree wrote them
 			n.start()
@@ -58,6 +58,54 @@ func testState(t *testing.T, fixture string, size int, commands []string) {
 			journalRecords(t, n.Dir+"/state/journal").verify(t, dir+"/journal.txt")
 		}
 	})
+}
+
+// TestShrunkState covers mode.json and drains.json.copy, with a node that left a cluster and
+// then changed its drains. It is recorded from the fixture of TestClusterState.
+func TestShrunkState(t *testing.T) {
+	forEachRelease(t, "shrunk", func(t *testing.T, dir string) {
+		start := func(t *testing.T, size int, state string, damaged ...string) *node {
+			n := newCluster(t, size).nodes[0]
+			n.restore(state)
+			for _, file := range damaged {
+				writeFile(t, n.Dir+"/state/"+file, "{")
+			}
+			n.start()
+			return n
+		}
+		t.Run("inherits", func(t *testing.T) {
+			n := start(t, 1, filepath.Dir(dir)+"/cluster/state")
+			verifyEventually(t, dir+"/inherited.txt", n.overrides)
+			n.mustRun("undrain service:esign")
+			n.mustRun("drain service:pos --why alone")
+			n.stop()
+			stateFields(t, n.Dir+"/state").verify(t, dir+"/fields.txt")
+			n.saveState(dir + "/state")
+		})
+		t.Run("restarts", func(t *testing.T) {
+			verifyEventually(t, dir+"/restored.txt", start(t, 1, dir+"/state").overrides)
+		})
+		t.Run("recovers", func(t *testing.T) {
+			verifyEventually(t, dir+"/recovered.txt", start(t, 1, dir+"/state", "drains.json").overrides)
+		})
+		t.Run("rejoins", func(t *testing.T) {
+			verifyEventually(t, dir+"/rejoined.txt", start(t, 3, dir+"/state").overrides)
+		})
+	})
+}
+
+// restore gives the node a copy of a recorded state directory.
+func (n *node) restore(state string) {
+	copyDir(n.t, state, n.Dir+"/state")
+	resetSaveTime(n.t, n.Dir+"/state")
+}
+
+// saveState copies the state directory when recording. Other fixtures cover the journal.
+func (n *node) saveState(to string) {
+	if recording() {
+		copyDir(n.t, n.Dir+"/state", to)
+		check(n.t, os.RemoveAll(to+"/journal"))
+	}
 }
 
 // supportsRollback reports whether this tree must still write a fixture's format. That of
@@ -90,8 +138,8 @@ func recordState(t *testing.T, c *testCluster, dir string, commands []string) {
 	}
 }
 
-// restoredState is the part of a node's status that comes from its state directory.
-func (n *node) restoredState() facts {
+// overrides lists the operator overrides in force.
+func (n *node) overrides() facts {
 	s, f := n.status(), facts{}
 	f.addf("%d overrides", len(s.Cluster.Intents))
 	for _, override := range s.Cluster.Intents {
@@ -100,6 +148,12 @@ func (n *node) restoredState() facts {
 			f.addValues(fmt.Sprint(override["kind"], " ", override["subject"], " ", field), override[field])
 		}
 	}
+	return f
+}
+
+// restoredState is the part of a node's status that comes from its state directory.
+func (n *node) restoredState() facts {
+	s, f := n.status(), n.overrides()
 	for _, peer := range s.Cluster.Nodes {
 		if peer.PublicKey != "" {
 			f.addf("node %s has key %s", peer.Name, peer.PublicKey)
@@ -119,7 +173,9 @@ func (n *node) restoredState() facts {
 
 func stateFields(t *testing.T, dir string) facts {
 	f := facts{}
-	for _, path := range glob(t, dir+"/*.json") {
+	copies, err := filepath.Glob(dir + "/*.json.copy")
+	check(t, err)
+	for _, path := range append(glob(t, dir+"/*.json"), copies...) {
 		f.addTypes(filepath.Base(path), readFile(t, path))
 	}
 	return f
