@@ -11,6 +11,7 @@ import (
 
 	"rhid/announce"
 	"rhid/announce/forward"
+	"rhid/internal/sim/seeds"
 )
 
 // connectionKeys returns the service keys for KeepConnections.
@@ -125,7 +126,7 @@ func checkChainsAndDisconnect(w *world) {
 func TestRandomWorldsKeepConnections(t *testing.T) {
 	connect := step{kind: "connections", text: "clients connect", do: connectClients}
 	disconnect := step{kind: "connections", text: "clients disconnect", do: checkChainsAndDisconnect}
-	for seed := range seedsWithinBudget(5) {
+	seeds.Run(t, 5, func(t *testing.T, seed uint64) {
 		shape, faults, gaps := random(seed)
 		shape.KeepConnections = true
 		var all []step
@@ -134,8 +135,8 @@ func TestRandomWorldsKeepConnections(t *testing.T) {
 			all, pauses = append(all, connect, faults[j]), append(pauses, 0, gaps[j])
 		}
 		all, pauses = append(all, connect, connect, disconnect), append(pauses, 30*time.Second, 5*time.Second, 10*time.Second)
-		if broken, _ := run(t, shape, seed, all, pauses); len(broken) > 0 {
-			t.Errorf("seed %d: %s\n%s  %q", seed, shape, describe(all, pauses), broken)
+		if broken := runTraced(t, shape, seed, all, pauses); len(broken) > 0 {
+			t.Errorf("%s\n%s  %q", shape, describe(all, pauses), broken)
 		}
-	}
+	})
 }

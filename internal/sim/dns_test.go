@@ -5,9 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/netip"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +14,7 @@ import (
 
 	"rhid/internal/control"
 	"rhid/internal/gslb"
+	"rhid/internal/sim/seeds"
 )
 
 const shedEvery = 4 * time.Second
@@ -120,10 +119,8 @@ func (w *world) dnsFault() string {
 }
 
 func TestRandomDNS(t *testing.T) {
-	many, _ := strconv.Atoi(os.Getenv("SIM_SEEDS"))
-	for n := range uint64(max(many, 4)) {
-		world := max(1, *seed) + n
-		r := rand.New(rand.NewPCG(world, 25))
+	seeds.Run(t, 4, func(t *testing.T, seed uint64) {
+		r := rand.New(rand.NewPCG(seed, 25))
 		s := randomShape(r)
 		s.DNS, s.Sites, s.Services, s.Apart, s.Capacity, s.Brake = true, 2, 1, false, 0, 0
 		all, pauses := pick(r, s, 2+r.IntN(7))
@@ -131,10 +128,8 @@ func TestRandomDNS(t *testing.T) {
 		if r.IntN(2) == 0 {
 			all[r.IntN(len(all))] = step{text: "s0 fails in " + site, do: failsInSite("s0", site, true)}
 		}
-		if broken, _ := run(t, s, world, all, pauses); len(broken) > 0 {
-			report(t, s, world, all, pauses, broken)
-		}
-	}
+		checkInvariants(t, s, seed, all, pauses)
+	})
 }
 
 func dnsShape() Shape {

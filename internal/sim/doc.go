@@ -3,10 +3,11 @@
 // each node; wires, routers' tables and check results are the world's. It is for
 // tests.
 //
-// A unit run looks at as many worlds as its budget allows, the same ones each time.
-// SIM_SEEDS=N runs N worlds made by chance, and N pairs of steps, the first by -seed:
+// The random tests run a fixed set of seeds by default; package seeds describes how to run others:
 //
-//	SIM_SEEDS=1000 go test -run TestRandomWorlds ./internal/sim -seed 5000
-//	SIM_SEEDS=30000 go test -timeout 2h -run TestEveryPair ./internal/sim
-//	go test -v -run TestSeed ./internal/sim -seed 5007    # one world as a diary
+//	RHID_SEEDS=1000 RHID_FIRST_SEED=5000 go test -timeout 2h -run 'TestRandom|TestEveryPair' ./internal/sim
+//	go test -v -run 'TestRandomWorlds$' ./internal/sim -seed 5007   # one run, with its trace
+//
+// A seed fixes the cluster and the steps, but not the order in which goroutines run. A failure
+// that depends on that order may need -count to show again.
 package sim

@@ -12,6 +12,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/control"
+	"rhid/internal/sim/seeds"
 	"rhid/services"
 )
 
@@ -178,14 +179,12 @@ func TestDrillReturnsAColocatedGroup(t *testing.T) {
 
 // TestRandomFaultsDuringDrills starts each random world with a drill, since a later one is often refused.
 func TestRandomFaultsDuringDrills(t *testing.T) {
-	for seed := range seedsWithinBudget(3) {
+	seeds.Run(t, 3, func(t *testing.T, seed uint64) {
 		s, all, pauses := random(seed)
 		drills := filter(steps(s), func(x step) bool { return x.kind == "drill" && x.ends == "" })
 		all, pauses = slices.Insert(all, 0, drills[seed%uint64(len(drills))]), slices.Insert(pauses, 0, time.Second)
-		if broken, _ := run(t, s, seed, all, pauses); len(broken) > 0 {
-			report(t, s, seed, all, pauses, broken)
-		}
-	}
+		checkInvariants(t, s, seed, all, pauses)
+	})
 }
 
 func TestDrillAbortsWhenOnlyVictimsCanServe(t *testing.T) {

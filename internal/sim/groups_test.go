@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/control"
+	"rhid/internal/sim/seeds"
 )
 
 const (
@@ -89,8 +89,8 @@ func (w *world) requireColocation() {
 
 // TestRandomGroups mixes commands and failures of groups and sites with all other steps.
 func TestRandomGroups(t *testing.T) {
-	for id := range seedsWithinBudget(6) {
-		r := rand.New(rand.NewPCG(id, 3))
+	seeds.Run(t, 6, func(t *testing.T, seed uint64) {
+		r := rand.New(rand.NewPCG(seed, 3))
 		s := randomShape(r)
 		s.Nodes, s.Sites, s.Services, s.PerSite, s.Apart = 4+r.IntN(2), 2+r.IntN(2), 2+r.IntN(2), false, false
 		s.Group = []string{colocated, colocated, colocated, "colocate: none"}[r.IntN(4)]
@@ -101,14 +101,8 @@ func TestRandomGroups(t *testing.T) {
 				all[j] = own[r.IntN(len(own))]
 			}
 		}
-		broken, diary := run(t, s, id, all, pauses)
-		if os.Getenv("SIM_SEEDS") == "1" {
-			t.Log(strings.Join(diary, "\n"))
-		}
-		if len(broken) > 0 {
-			report(t, s, id, all, pauses, broken)
-		}
-	}
+		checkInvariants(t, s, seed, all, pauses)
+	})
 }
 
 // groupShape has n0 and n1 in site A, and n2 and n3 in site B.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/control"
+	"rhid/internal/sim/seeds"
 )
 
 const shiftEvery = 4 * time.Second
@@ -240,8 +240,8 @@ func (w *world) checkSharesAtRest() {
 
 // TestRandomShifts mixes shifts and ramps into the random worlds.
 func TestRandomShifts(t *testing.T) {
-	for n := range seedsWithinBudget(6) {
-		r := rand.New(rand.NewPCG(n, 2))
+	seeds.Run(t, 6, func(t *testing.T, seed uint64) {
+		r := rand.New(rand.NewPCG(seed, 2))
 		shape := randomShape(r)
 		if shape.Announcers, shape.PerSite = 1, false; shape.Failback != "never" && r.IntN(2) == 0 {
 			shape.Ramp = 10 * time.Second
@@ -256,11 +256,8 @@ func TestRandomShifts(t *testing.T) {
 		all = append(all, step{text: "check shares", do: (*world).checkSharesAtRest},
 			step{text: "end the shift", do: clearWord(control.KindShift, "service:s0")})
 		pauses = append(pauses, 0, rest)
-		if broken, diary := run(t, shape, n, all, pauses); len(broken) > 0 {
-			t.Errorf("seed %d: %s, ramp %s\n%s  %s", n, shape, shape.Ramp, describe(all, pauses), strings.Join(broken, "\n  "))
-			if os.Getenv("SIM_SEEDS") == "1" {
-				t.Log(strings.Join(diary, "\n"))
-			}
+		if broken := runTraced(t, shape, seed, all, pauses); len(broken) > 0 {
+			t.Errorf("%s, ramp %s\n%s  %s", shape, shape.Ramp, describe(all, pauses), strings.Join(broken, "\n  "))
 		}
-	}
+	})
 }

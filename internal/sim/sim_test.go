@@ -1,29 +1,18 @@
 package sim
 
 import (
-	"cmp"
-	"flag"
-	"iter"
 	"math/rand/v2"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rhid/internal/sim/seeds"
 )
-
-var seed = flag.Uint64("seed", 0, "run this one world, and print its diary; with SIM_SEEDS, the first of the random worlds")
-
-// budget is how long each random test looks for violations in real
-// time; SIM_SEEDS=N runs N random worlds and every pair of steps instead.
-const budget = 3 * time.Second
-
-// enough is how many findings end a test within the budget: more are mostly the same.
-const enough = 3
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(800)
@@ -43,18 +32,22 @@ func run(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration)
 	return broken, diary
 }
 
-// seedsWithinBudget yields up to limit seeds and at least one, so a run with the race detector
-// gets fewer. With SIM_SEEDS=N it yields exactly N.
-func seedsWithinBudget(limit uint64) iter.Seq[uint64] {
-	return func(yield func(uint64) bool) {
-		count, _ := strconv.ParseUint(os.Getenv("SIM_SEEDS"), 10, 64)
-		began := time.Now()
-		for i := range cmp.Or(count, limit) {
-			if !yield(max(1, *seed)+i) || count == 0 && time.Since(began) > budget {
-				return
-			}
-		}
+// checkInvariants runs one world and reports its violations, with the fewest steps that cause any.
+func checkInvariants(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration) {
+	t.Helper()
+	if broken := runTraced(t, s, seed, all, pauses); len(broken) > 0 {
+		report(t, s, seed, all, pauses, broken)
 	}
+}
+
+// runTraced runs one world and returns its violations. It logs the trace if only one seed runs.
+func runTraced(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration) []string {
+	t.Helper()
+	broken, trace := run(t, s, seed, all, pauses)
+	if _, single := seeds.Single(t); single {
+		t.Logf("%s\n%s\n%s", s, describe(all, pauses), strings.Join(trace, "\n"))
+	}
+	return broken
 }
 
 // random is the world of a seed.
@@ -65,40 +58,24 @@ func random(seed uint64) (Shape, []step, []time.Duration) {
 	return s, all, pauses
 }
 
-// TestSeed shows one world as a diary.
+// TestSeed logs the trace of one world of TestRandomWorlds, and does not shrink it.
 func TestSeed(t *testing.T) {
-	if *seed == 0 {
+	seed, single := seeds.Single(t)
+	if !single {
 		return
 	}
-	s, all, pauses := random(*seed)
-	t.Logf("%s\n%s", s, describe(all, pauses))
-	broken, diary := run(t, s, *seed, all, pauses)
-	t.Logf("\n%s", strings.Join(diary, "\n"))
-	for _, b := range broken {
+	s, all, pauses := random(seed)
+	for _, b := range runTraced(t, s, seed, all, pauses) {
 		t.Error(b)
 	}
 }
 
-// TestRandomWorlds holds the law in worlds made by chance.
+// TestRandomWorlds checks the invariants in random clusters under random steps.
 func TestRandomWorlds(t *testing.T) {
-	many, _ := strconv.Atoi(os.Getenv("SIM_SEEDS"))
-	kinds := map[string]int{}
-	began, n, found := time.Now(), 0, 0
-	for seed := max(1, *seed); ; seed++ {
-		if many > 0 && n == many || many == 0 && (time.Since(began) > budget || found == enough) {
-			break
-		}
-		n++
+	seeds.Run(t, 12, func(t *testing.T, seed uint64) {
 		s, all, pauses := random(seed)
-		for _, st := range all {
-			kinds[st.kind]++
-		}
-		if broken, _ := run(t, s, seed, all, pauses); len(broken) > 0 {
-			found++
-			report(t, s, seed, all, pauses, broken)
-		}
-	}
-	t.Logf("%d worlds, %d findings, steps %v", n, found, kinds)
+		checkInvariants(t, s, seed, all, pauses)
+	})
 }
 
 // report shrinks a world that breaks the law: steps that are not needed go.
@@ -114,7 +91,7 @@ func report(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Durati
 			}
 		}
 	}
-	t.Errorf("seed %d, shrunk: %s\n%s  %s", seed, s, describe(all, pauses), strings.Join(broken, "\n  "))
+	t.Errorf("shrunk: %s\n%s  %s", s, describe(all, pauses), strings.Join(broken, "\n  "))
 }
 
 // pair is two steps in a small world that has just started.
@@ -158,27 +135,14 @@ func pairs() []pair {
 	return out
 }
 
-// TestEveryPair holds the law for every pair of steps in small worlds; within the
-// budget for a part of them, with SIM_SEEDS=N for N of them from -seed on.
+// TestEveryPair checks the invariants for pairs of steps in small clusters. Seed n is the nth pair.
+// After the last pair the list repeats with another seed for the gossip network.
 func TestEveryPair(t *testing.T) {
 	all := pairs()
-	many, _ := strconv.Atoi(os.Getenv("SIM_SEEDS"))
-	part := all
-	if many > 0 {
-		from := min(int(max(1, *seed))-1, len(all))
-		part = all[from:min(from+many, len(all))]
-	}
-	began, n, found := time.Now(), 0, 0
-	for _, p := range part {
-		if many == 0 && (time.Since(began) > budget || found == enough) {
-			break
-		}
-		n++
-		steps, pauses := []step{p.a, p.b}, []time.Duration{p.pause, 0}
-		if broken, _ := run(t, p.shape, 1, steps, pauses); len(broken) > 0 {
-			found++
-			report(t, p.shape, 1, steps, pauses, broken)
-		}
-	}
-	t.Logf("%d of %d pairs, %d findings", n, len(all), found)
+	count := uint64(len(all))
+	t.Logf("there are %d pairs", count)
+	seeds.Run(t, 32, func(t *testing.T, seed uint64) {
+		p, round := all[(seed-1)%count], (seed-1)/count
+		checkInvariants(t, p.shape, 1+round, []step{p.a, p.b}, []time.Duration{p.pause, 0})
+	})
 }

@@ -5,7 +5,7 @@
 // intervals, filters, local preference, redistribution, and in-band or separate gossip.
 // It is a discrete-event simulation, so a seed always gives the same run:
 //
-//	SIM_SEEDS=5000 go test -timeout 1h -run TestRandomNetworks ./internal/sim/multisite
+//	RHID_SEEDS=5000 go test -timeout 1h -run TestRandomNetworks ./internal/sim/multisite
 //	go test -v -run TestRandomNetworks ./internal/sim/multisite -seed 42   # one run, with its trace
 //
 // The parent package tests the real gossip and event loop against a single pair of routers.

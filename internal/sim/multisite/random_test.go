@@ -1,43 +1,33 @@
 package multisite
 
 import (
-	"cmp"
-	"flag"
 	"math/rand/v2"
-	"os"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
-)
 
-var firstSeed = flag.Uint64("seed", 0, "run this seed and print its trace; with SIM_SEEDS, the first seed")
+	"rhid/internal/sim/seeds"
+)
 
 func TestRandomNetworks(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(1000))
-	seeds, _ := strconv.ParseUint(os.Getenv("SIM_SEEDS"), 10, 64)
-	single := seeds == 0 && *firstSeed > 0
-	if single {
-		seeds = 1
-	}
-	for i := range cmp.Or(seeds, 10) {
-		seed := max(1, *firstSeed) + i
+	seeds.Run(t, 10, func(t *testing.T, seed uint64) {
 		w := runSeed(t, seed)
-		if single {
+		if _, single := seeds.Single(t); single {
 			t.Log(w)
 		}
 		if len(w.violations) > 0 {
-			t.Errorf("seed %d (%s): %s", seed, w.Policy, w.violations[0])
+			t.Errorf("%s: %s", w.Policy, w.violations[0])
 		}
-	}
+	})
 }
 
 // These seeds combine faults in ways that the scenarios do not.
 func TestCombinedFaults(t *testing.T) {
 	for _, seed := range []uint64{9, 21, 33, 220, 362, 708, 740, 1333, 2927, 4383, 4473, 4615} {
 		if w := runSeed(t, seed); len(w.violations) > 0 {
-			t.Errorf("seed %d: %s", seed, w)
+			t.Errorf("seed %d: %s\nto reproduce: %s", seed, w, seeds.Command("TestRandomNetworks", seed, 1))
 		}
 	}
 }
