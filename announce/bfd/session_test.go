@@ -262,7 +262,7 @@ func TestAdminDownIsNoFailure(t *testing.T) {
 func TestPeerThatRestartsIsFollowed(t *testing.T) {
 	p := newPair(t, peerWith(hundred, 3), peerWith(hundred, 3))
 	p.until(3*time.Second, p.bothUp)
-	p.b = newSession(peerWith(hundred, 3), 77, 5, p.now, rand.Float64)
+	p.b = newSession(peerWith(hundred, 3), 77, 5, p.now, rand.New(rand.NewPCG(3, 4)).Float64)
 	p.wire = nil
 	p.until(3*time.Second, func() bool { return p.a.state != Up })
 	p.until(3*time.Second, p.bothUp)
@@ -272,7 +272,7 @@ func TestPeerThatRestartsIsFollowed(t *testing.T) {
 }
 
 func TestPeerThatWantsNoPacketsGetsNone(t *testing.T) {
-	s := newSession(peerWith(hundred, 3), 1, 1, time.Unix(0, 0), rand.Float64)
+	s := newSession(peerWith(hundred, 3), 1, 1, time.Unix(0, 0), rand.New(rand.NewPCG(1, 2)).Float64)
 	now := time.Unix(10, 0)
 	s.receive(now, packet{state: Down, mult: 3, my: 2, minTx: time.Second})
 	if b := s.transmit(now); b != nil {

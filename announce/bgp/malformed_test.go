@@ -138,9 +138,9 @@ func malformed(random *rand.Rand) (out [][]byte) {
 // kept.
 func TestMutatedMessages(t *testing.T) {
 	const seed = 11
-	messages, most := uint64(10_000), 20*time.Second
+	messages := uint64(10_000)
 	if os.Getenv("RHID_FULL") != "" {
-		messages, most = 1_000_000, 25*time.Minute
+		messages = 1_000_000
 	}
 	random := rand.New(rand.NewPCG(seed, seed))
 	var seeds [][]byte
@@ -165,7 +165,7 @@ func TestMutatedMessages(t *testing.T) {
 		runtime.GC()
 		runtime.ReadMemStats(&before)
 		sessions, done := 0, uint64(0)
-		for began := time.Now(); done < uint64(len(seeds)) || done < messages && time.Since(began) < most; {
+		for done < max(messages, uint64(len(seeds))) {
 			raw, n := slices.Clone(seeds[done%uint64(len(seeds))]), uint64(1)
 			if done >= uint64(len(seeds)) {
 				raw = mutate(raw)

@@ -71,13 +71,14 @@ func TestReportedStateMatchesRouters(t *testing.T) {
 	st, has := b.set, []map[string]string{{}, {}}
 	b.join(routers[0])
 	b.join(routers[1])
+	random := rand.New(rand.NewPCG(1, 2))
 	for range 20 {
-		for range rand.IntN(30) {
-			i, p := rand.IntN(2), st.Allowed[rand.IntN(5)]
-			r, route, err := routers[i], announce.Route{Prefix: p, Attrs: announce.Attrs{Metric: rand.Uint32N(3)}}, error(nil)
-			switch rand.IntN(20) {
+		for range random.IntN(30) {
+			i, p := random.IntN(2), st.Allowed[random.IntN(5)]
+			r, route, err := routers[i], announce.Route{Prefix: p, Attrs: announce.Attrs{Metric: random.Uint32N(3)}}, error(nil)
+			switch random.IntN(20) {
 			case 0:
-				if r.cut(); rand.IntN(2) == 0 {
+				if r.cut(); random.IntN(2) == 0 {
 					st.Neighbours = slices.Clone(st.Neighbours)
 					st.Neighbours[i].MaxPrefixes++ // another session
 					err = b.Configure(t.Context(), st)
@@ -92,7 +93,7 @@ func TestReportedStateMatchesRouters(t *testing.T) {
 				less.Allowed = slices.DeleteFunc(slices.Clone(st.Allowed), func(o netip.Prefix) bool { return o == p })
 				err = errors.Join(b.Configure(t.Context(), less), b.Put(t.Context(), route), b.Configure(t.Context(), st))
 			case 3, 4:
-				<-time.After(rand.N(2 * gatherFor))
+				<-time.After(time.Duration(random.Int64N(int64(2 * gatherFor))))
 			case 5, 6, 7, 8, 9:
 				b.remove(p.String())
 			case 10, 11:
