@@ -24,7 +24,8 @@ type network struct {
 	mute    map[string]bool                   // hosts whose speaker gets nothing out
 	gone    func(node string, p netip.Prefix) // a host withdrew its path itself
 	came    func(node string, p netip.Prefix, again bool)
-	reflect bool // routers send their best path back
+	reflect bool   // routers send their best path back
+	watch   func() // if set, called under the lock after each change
 }
 
 // link names the session of a host with a router.
@@ -127,6 +128,9 @@ func (n *network) fill(s *speaker) {
 
 // tell wakes all hosts: what the routers have has changed.
 func (n *network) tell() {
+	if n.watch != nil {
+		n.watch()
+	}
 	for _, s := range n.hosts {
 		signal(s.changes)
 		signal(s.sighted)

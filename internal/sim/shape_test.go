@@ -51,6 +51,7 @@ type Shape struct {
 	Loss                   float64       // of gossip packets
 	KeepConnections        bool
 	DNS                    bool // see dnsText
+	TwoDC                  bool // the takeover orders and fail-back delay of the two-dc lab; default timers and VIP binding
 }
 
 // randomShape is a world for 2 to 6 nodes.
@@ -155,6 +156,9 @@ func (s Shape) order(service int) []string {
 	out := make([]string, s.Nodes)
 	for i := range out {
 		out[i] = nodeName((i + service) % s.Nodes)
+		if s.TwoDC { // both nodes of one site, then both of the other
+			out[i] = nodeName(i ^ service)
+		}
 	}
 	return out
 }
@@ -201,11 +205,14 @@ func (f *file) text(dir string) string {
 	if s.PerSite {
 		scope = "site"
 	}
-	fmt.Fprintf(&b, "cluster: {name: sim, detection: %s, settle_timeout: %s, handover_timeout: %s, witness_hold: %s, "+
-		"max_withdrawals: %d, partition: %s, insecure: true, state_dir: %s}\n",
-		detection, settle, handover, witnessHold, s.Brake, partition, dir)
-	fmt.Fprintf(&b, "control: {socket: %s/s}\nbgp: {asn: 65010, port: -1}\nvip: {bind: never}\nstop: {drain_time: %s, timeout: %s}\nsites:\n",
-		dir, cmp.Or(s.DrainTime, drainTime), stopTimeout)
+	timers, delay := "", twoDCFailback
+	if !s.TwoDC {
+		timers, delay = fmt.Sprintf("settle_timeout: %s, handover_timeout: %s, witness_hold: %s, ", settle, handover, witnessHold), failback
+		fmt.Fprintf(&b, "vip: {bind: never}\nstop: {drain_time: %s, timeout: %s}\n", cmp.Or(s.DrainTime, drainTime), stopTimeout)
+	}
+	fmt.Fprintf(&b, "cluster: {name: sim, detection: %s, %smax_withdrawals: %d, partition: %s, insecure: true, state_dir: %s}\n",
+		detection, timers, s.Brake, partition, dir)
+	fmt.Fprintf(&b, "control: {socket: %s/s}\nbgp: {asn: 65010, port: -1}\nsites:\n", dir)
 	for i := range s.Sites {
 		fmt.Fprintf(&b, "  - {name: %c, routers: [", 'A'+i)
 		for r := range routersCount {
@@ -260,7 +267,7 @@ func (f *file) text(dir string) string {
 		fmt.Fprintf(&b, "  - {name: %s, vips: [%s], order: [%s], announcers: %s, scope: %s, failback: {mode: %s, delay: %s, ramp: %s}, "+
 			"all_down: %s, damping: {penalty: %d}, check: {all: [%s]}%s}\n",
 			name, vips, strings.Join(f.orders[name], ", "), cmp.Or(strings.Trim(fmt.Sprint(s.Announcers), "0"), "all"), scope,
-			s.Failback, failback, s.Ramp, allDown, penalty, strings.Join(all, ", "), servers)
+			s.Failback, delay, s.Ramp, allDown, penalty, strings.Join(all, ", "), servers)
 	}
 	return b.String() + f.dnsText()
 }

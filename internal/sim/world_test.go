@@ -45,6 +45,7 @@ type host struct {
 	daemon   *daemon.Daemon
 	prober   *prober
 	probes   *probeSocket
+	kernel   *ground
 
 	forwarder *forwarder
 
@@ -118,7 +119,7 @@ func (w *world) start(name string, wiped bool) {
 	w.must(os.MkdirAll(dir, 0o700))
 	w.write(h)
 	ctx, cancel := context.WithCancel(w.t.Context())
-	spk := newSpeaker(w.net, name)
+	spk, kernel := newSpeaker(w.net, name), newGround()
 	h.prober = newProber(ctx, func(check checks.Spec) bool {
 		unit := serviceOf(check.Name)
 		if vip, _, _ := strings.Cut(check.Target, ":"); w.shape.Apart {
@@ -136,7 +137,7 @@ func (w *world) start(name string, wiped bool) {
 			defer w.net.mu.Unlock()
 			return time.Now().Add(h.skew)
 		},
-		Parts: &daemon.Parts{Kernel: newGround(), Speaker: spk, Checks: h.prober, Transport: w.wire.Transport(nodeAddr(name), 7946)},
+		Parts: &daemon.Parts{Kernel: kernel, Speaker: spk, Checks: h.prober, Transport: w.wire.Transport(nodeAddr(name), 7946)},
 	}
 	opts.Parts.Probes = w.openProbeSocket(h)
 	h.forwarder = newForwarder(opts.Parts.Kernel.Addresses())
@@ -144,7 +145,7 @@ func (w *world) start(name string, wiped bool) {
 	w.net.join(spk)
 	d, err := daemon.New(ctx, opts)
 	w.must(err)
-	w.change(func() { h.daemon, h.on, h.stopping = d, true, false })
+	w.change(func() { h.daemon, h.kernel, h.on, h.stopping = d, kernel, true, false })
 	done := h.done
 	go func() {
 		defer close(done)
