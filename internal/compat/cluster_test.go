@@ -111,7 +111,8 @@ func (c *testCluster) start() {
 
 func (n *node) start() {
 	n.t.Helper()
-	n.process = startProcess(n.t, nil, append([]string{"run", "--config", n.Dir + "/rhid.yaml", "--node", n.Name, "--log-level", "warn"}, n.flags...)...)
+	args := []string{"run", "--config", n.Dir + "/rhid.yaml", "--node", n.Name, "--log-level", "warn"}
+	n.process = startProcess(n.t, nil, append(args, n.flags...)...)
 	waitFor(n.t, n.Name+" to answer", func() bool {
 		code, _ := n.request("control GET /v1/status")
 		return code == http.StatusOK

@@ -103,7 +103,8 @@ func TestFeatures(t *testing.T) {
 
 	once := n.observeCommands("switch pos --to n2 --percent 30 $SOCKET", "probe "+c.server+" --for 300ms --timeout 10s --json")
 	var report strings.Builder
-	drill := startProcess(t, &report, "drill", "service:atm", "--for=1h", "--rto=1m", "--why=stopped", "--json", "--socket", n.Dir+"/control.sock")
+	drill := startProcess(t, &report, "drill", "service:atm", "--for=1h", "--rto=1m", "--why=stopped", "--json",
+		"--socket", n.Dir+"/control.sock")
 	waitFor(t, "the drill to start", func() bool { return n.status().Services[0].Fitness == "out" })
 	n.verifyInterfaces("features/")
 	maps.Copy(once, n.observeCommands("drill stop $SOCKET", "switch pos --auto $SOCKET"))
