@@ -16,8 +16,14 @@ import (
 // A new key that fails this test needs a `since` tag.
 func TestResolvedExamplesLoadInTheRelease(t *testing.T) {
 	t.Parallel()
-	released := lab.BuildRelease(t, lab.LatestRelease)
-	examples, err := filepath.Glob("../compat/testdata/" + lab.LatestRelease + "/examples/*.yaml")
+	for _, release := range []string{lab.OldestRelease, lab.LatestRelease} {
+		t.Run(release, func(t *testing.T) { testResolvedExamplesLoad(t, release) })
+	}
+}
+
+func testResolvedExamplesLoad(t *testing.T, release string) {
+	released := lab.BuildRelease(t, release)
+	examples, err := filepath.Glob("../compat/testdata/" + release + "/examples/*.yaml")
 	if err != nil || len(examples) == 0 {
 		t.Fatalf("no examples: %v", err)
 	}

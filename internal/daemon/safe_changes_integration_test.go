@@ -183,7 +183,7 @@ func TestStartFromLastGood(t *testing.T) {
 
 func TestReloadAcrossReleases(t *testing.T) {
 	f, _ := newSingleNode(t)
-	released := lab.BuildRelease(t, "33e8ab0")
+	released := lab.BuildRelease(t, lab.OldestRelease)
 	f.restartBinary(released)
 	f.edit(vipA, vipB)
 	f.answers("a1", "reload --confirm 2m", 1, "nothing was done")

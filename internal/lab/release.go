@@ -8,8 +8,14 @@ import (
 	"testing"
 )
 
-// LatestRelease is the released commit that this tree must run side by side with.
-const LatestRelease = "33e8ab0"
+// The released commits that tests run. scripts/build-release.sh reads these lines.
+const (
+	// LatestRelease is the release that this tree must run side by side with: version 0.3.0.
+	LatestRelease = "8fd8baa"
+	// OldestRelease is the oldest one that allows a rolling upgrade. It has no path probes,
+	// state deltas, drills, traffic shifts or site switches.
+	OldestRelease = "33e8ab0"
+)
 
 // BuildRelease builds rhid from a commit in git history and returns the path of the
 // binary, which is cached under bin/. Pass it as Options.Rhid to run it on every node.

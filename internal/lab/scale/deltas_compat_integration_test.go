@@ -8,11 +8,15 @@ import (
 	"rhid/internal/lab"
 )
 
-// The release does not read state deltas. It must learn of a failure that was gossiped as
-// a delta before it started, and of those that follow.
 func TestRolledBackNodeFollowsLargeStates(t *testing.T) {
+	testRollbackWithLargeStates(t, lab.LatestRelease)
+}
+
+// testRollbackWithLargeStates rolls one node back. It must learn of a failure that was gossiped
+// as a delta before it started, and of those that follow.
+func testRollbackWithLargeStates(t *testing.T, commit string) {
 	c := startCluster(t, lab.BuildRhid(t, false), 100, "")
-	release := c.Node("h1").InstallRelease(lab.LatestRelease)
+	release := c.Node("h1").InstallRelease(commit)
 	c.Node("h1").StopRhid(c.daemons[1], deadline)
 	c.fail(0)
 	c.WaitFor("s0 on h2", deadline, func() bool {

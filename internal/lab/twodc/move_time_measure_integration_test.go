@@ -12,11 +12,11 @@ import (
 )
 
 // TestMoveTimeAgainstRelease measures planned moves with the shipped configuration, in this tree
-// and in the latest release. Verifying a move with path probes may cost at most a second.
+// and in the oldest release. Verifying a move with path probes may cost at most a second.
 func TestMoveTimeAgainstRelease(t *testing.T) {
 	var released, current map[string]spread
 	play(t, scenario{"Release", func(d *dc) {
-		released = d.measureMoves(func(n *lab.Node) string { return n.InstallRelease(lab.LatestRelease) })
+		released = d.measureMoves(func(n *lab.Node) string { return n.InstallRelease(lab.OldestRelease) })
 	}}, scenario{"Current", func(d *dc) {
 		current = d.measureMoves(func(*lab.Node) string { return "/usr/bin/rhid" })
 	}})
@@ -25,7 +25,7 @@ func TestMoveTimeAgainstRelease(t *testing.T) {
 		if len(before) == 0 || len(after) == 0 {
 			t.Fatalf("%s was not measured in both versions", move.command)
 		}
-		figures := fmt.Sprintf("%s: %v; in %s %v", move.command, after, lab.LatestRelease, before)
+		figures := fmt.Sprintf("%s: %v; in %s %v", move.command, after, lab.OldestRelease, before)
 		if t.Log(figures); after.median() > before.median()+time.Second {
 			t.Errorf("%s takes over a second longer than in the release", move.command)
 		}

@@ -128,7 +128,7 @@ func (s *soak) startCluster(fromRelease bool) {
 		n.Must("sh", "-c", "mkdir -p /var/lib/rhid && mount -t tmpfs -o size=64m,mode=700 tmpfs /var/lib/rhid")
 		n.WriteFile(dcConfig, s.currentConfig())
 		if fromRelease {
-			binary = n.InstallRelease(lab.LatestRelease)
+			binary = n.InstallRelease(lab.OldestRelease)
 		}
 	}
 	for _, h := range dcHosts() {

@@ -20,13 +20,21 @@ import (
 
 var upgradeNodes = []string{"a1", "a2", "b1"}
 
-func TestRollingUpgradeAndRollback(t *testing.T) {
-	play(t, scenario{lab.LatestRelease, testUpgradeAndRollback})
+// upgradeSource is a release that a cluster is upgraded from and rolled back to.
+type upgradeSource struct {
+	commit            string
+	detection         string                   // empty for the shipped one
+	ignoredAlarm      string                   // code of a false alarm that the release is known to raise
+	afterFirstUpgrade func(d *dc, node string) // runs while the node's peers have the release
 }
 
-func testUpgradeAndRollback(d *dc) {
+func TestRollingUpgradeAndRollback(t *testing.T) {
+	play(t, scenario{lab.LatestRelease, upgradeSource{commit: lab.LatestRelease}.testUpgradeAndRollback})
+}
+
+func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 	const current = "/usr/bin/rhid"
-	released := d.startReleasedCluster()
+	released := d.startReleasedCluster(from)
 
 	a1 := d.Node("a1")
 	a1.Must(released, "drain", "service:atm@a1", "--why", "new disk", "--wait", "60s")
@@ -34,7 +42,7 @@ func testUpgradeAndRollback(d *dc) {
 	a1.Must(current, "drain", "service:esign")
 	d.waitHolder("esign", "-")
 	overrides := d.overridesAt("a1", 3)
-	d.waitOverridesInForce(overrides)
+	d.waitOverridesInForce(overrides, from.ignoredAlarm)
 	d.calm(time.Second)
 	d.forget()
 	drainedUpdates := len(d.wire["esign"].moments())
@@ -48,10 +56,10 @@ func testUpgradeAndRollback(d *dc) {
 			d.t.Logf("%s of %s", phase.name, node)
 			d.Node(node).StopRhid(d.proc[node], time.Minute)
 			d.startBinary(node, phase.daemon)
-			d.waitOverridesInForce(overrides)
+			d.waitOverridesInForce(overrides, from.ignoredAlarm)
 			d.runReadCommands(node, phase.cli)
-			if phase.daemon == current && node == upgradeNodes[0] {
-				d.wantNewCommandsRefused(node)
+			if phase.daemon == current && node == upgradeNodes[0] && from.afterFirstUpgrade != nil {
+				from.afterFirstUpgrade(d, node)
 			}
 
 			// An override made by either version must reach the other, and survive the next restarts.
@@ -62,7 +70,7 @@ func testUpgradeAndRollback(d *dc) {
 			} else {
 				overrides = d.overridesAt(node, len(overrides)+1)
 			}
-			d.waitOverridesInForce(overrides)
+			d.waitOverridesInForce(overrides, from.ignoredAlarm)
 		}
 		if phase.daemon == current {
 			a1.Must("cp", "-a", "/var/lib/rhid", "/var/lib/rhid.upgraded")
@@ -82,13 +90,13 @@ func testUpgradeAndRollback(d *dc) {
 	d.overridesAt("a1", len(overrides)+len(upgradeNodes))
 }
 
-// startReleasedCluster runs the latest release on three of the lab's four hosts, and returns
+// startReleasedCluster runs a release on three of the lab's four hosts, and returns
 // the path of its binary there.
-func (d *dc) startReleasedCluster() (binary string) {
-	config := d.config(settings{detection: patient, failback: "failback: {mode: auto, delay: 1s}"})
+func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
+	config := d.config(settings{detection: from.detection, failback: "failback: {mode: auto, delay: 1s}"})
 	config = regexp.MustCompile(`  - name: b2\n(    .*\n)+|, b2|b2, `).ReplaceAllString(config, "")
 	for _, node := range upgradeNodes {
-		binary = d.Node(node).InstallRelease(lab.LatestRelease)
+		binary = d.Node(node).InstallRelease(from.commit)
 		d.Node(node).WriteFile(dcConfig, config)
 	}
 	for _, node := range upgradeNodes {
@@ -119,7 +127,7 @@ func (d *dc) overridesAt(node string, count int) (overrides []control.Intent) {
 }
 
 // waitOverridesInForce waits until every node has the overrides and the routers follow them.
-func (d *dc) waitOverridesInForce(want []control.Intent) {
+func (d *dc) waitOverridesInForce(want []control.Intent, ignoredAlarm string) {
 	d.t.Helper()
 	for _, node := range upgradeNodes {
 		d.until(node+" has all overrides and no alarm", func() string {
@@ -127,9 +135,8 @@ func (d *dc) waitOverridesInForce(want []control.Intent) {
 			if status.Cluster == nil || status.Cluster.Certainty != "settled" {
 				return "the cluster has not settled"
 			}
-			// The release sometimes raises said-dead after a planned restart.
 			for _, alarm := range status.Alarms {
-				if alarm.Code != "said-dead" {
+				if alarm.Code != ignoredAlarm {
 					return fmt.Sprintf("%+v", alarm)
 				}
 			}
@@ -157,18 +164,5 @@ func (d *dc) runReadCommands(node, cli string) {
 	var status control.Status
 	if json.Unmarshal([]byte(out), &status) != nil || status.Node != node {
 		d.t.Errorf("%s status on %s: %v\n%s", cli, node, err, out)
-	}
-}
-
-// wantNewCommandsRefused runs on the first upgraded node, whose peers would ignore the commands.
-func (d *dc) wantNewCommandsRefused(node string) {
-	for command, want := range map[string]string{
-		"switch atm --to site:b":                    "need a newer rhid on",
-		"switch atm --to b1 --percent 30":           "upgrade them first: a2, b1",
-		"drill service:atm --for 1s --why exercise": "on a2, b1 does not support drills",
-	} {
-		if out, err := d.Node(node).Run("sh", "-c", "rhid "+command+" 2>&1"); err == nil || !strings.Contains(out, want) {
-			d.t.Fatalf("rhid %s among older nodes: %v: %s", command, err, out)
-		}
 	}
 }

@@ -34,7 +34,7 @@ func (n *network) startCluster() {
 		node.WriteFile("/tmp/gossip.keys", key)
 		node.Must("chmod", "600", "/tmp/gossip.keys")
 		if binaries[host] = "/usr/bin/rhid"; host == n.design.ReleasedNode {
-			binaries[host] = node.InstallRelease(lab.LatestRelease)
+			binaries[host] = node.InstallRelease(lab.OldestRelease)
 		}
 	}
 	for _, host := range hosts() {

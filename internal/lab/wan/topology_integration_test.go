@@ -44,7 +44,7 @@ type design struct {
 	ClusterOption, ServiceOption string // a line of YAML each
 	FastCheck                    bool   // for tests in which the health check is part of the outage
 	FastDetection                bool   // the default gossip timers, for measurements on a quiet machine
-	ReleasedNode                 string // runs the latest release instead of this tree
+	ReleasedNode                 string // runs lab.OldestRelease instead of this tree
 }
 
 func hosts() []string { return []string{"a1", "a2", "b1", "b2"} }
