@@ -10,7 +10,7 @@ import (
 )
 
 // release is the version of this source tree. The Makefile reads this line.
-const release = "0.3.0"
+const release = "0.4.0"
 
 // Set by the linker; see the Makefile.
 //
