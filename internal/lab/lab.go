@@ -43,16 +43,33 @@ type Lab struct {
 }
 
 // Start builds the topology of a containerlab file for a test and takes it down
-// when the test ends. What goes wrong fails the test.
+// when the test ends. What goes wrong fails the test. It first waits until the machine
+// has room for another lab, so a test must not start a second one beside its first.
 func Start(tb testing.TB, file string, opts Options) *Lab {
 	tb.Helper()
-	began := time.Now()
-	l, err := up(context.Background(), tb, file, opts)
+	limit, err := machineSlots()
 	if err != nil {
-		tb.Fatalf("starting the lab: %v", err)
+		tb.Fatal(err)
+	}
+	var l *Lab
+	var began time.Time
+	var bootErr error
+	slot, err := limit.acquire(func() {
+		began = time.Now()
+		l, bootErr = up(context.Background(), tb, file, opts)
+	})
+	if err != nil {
+		tb.Fatalf("waiting for a lab slot: %v", err)
+	}
+	tb.Cleanup(func() { slot.Close() })
+	if bootErr != nil {
+		tb.Fatalf("starting the lab: %v", bootErr)
 	}
 	tb.Logf("lab %s is up after %v", l.Topology.Name, time.Since(began).Round(time.Millisecond))
+	pauses := WatchPauses()
 	tb.Cleanup(func() {
+		tb.Logf("lab %s ran for %v; the machine stalled for at most %v",
+			l.Topology.Name, time.Since(began).Round(time.Second), pauses.Stop().Round(time.Millisecond))
 		if tb.Failed() {
 			l.dump()
 		}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"text/template"
 	"time"
@@ -36,14 +35,15 @@ type network struct {
 	measuredFrom time.Time // earlier requests belong to the cold start
 }
 
-// runVariants runs subtests at once, whatever -parallel says: they mostly wait for timers.
+// runVariants runs a parallel subtest for each variant.
 func runVariants[V any](t *testing.T, variants map[string]V, test func(*testing.T, V)) {
 	t.Helper()
-	var running sync.WaitGroup
 	for name, variant := range variants {
-		running.Go(func() { t.Run(name, func(t *testing.T) { test(t, variant) }) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, variant)
+		})
 	}
-	running.Wait()
 }
 
 // startNetwork starts the servers and routers, and waits until routing has converged. It does not start rhid.
