@@ -168,7 +168,7 @@ func TestFullTable(t *testing.T) {
 	flood := func(what string, megabytes float64, done func() bool) {
 		t.Helper()
 		st.Neighbours = []Neighbour{r.neighbour(), noisy}
-		lab.Steady(t, still, func() []string {
+		lab.Measure(t, func() []string {
 			var all cost
 			for range floods {
 				for _, set := range []Settings{quiet, st} { // the session begins anew

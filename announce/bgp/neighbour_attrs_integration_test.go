@@ -77,11 +77,9 @@ func TestFRRNewPassword(t *testing.T) {
 	b.place(vip4, "192.0.2.254", "present", "")
 	others := []time.Time{b.state("2001:db8:1::254", stateEstablished).Since, b.state("10.99.0.254", stateEstablished).Since}
 	st := routerSettings()
-	tries := 0
-	lab.Steady(t, still, func() (misses []string) {
-		tries++
+	lab.Measure(t, func() (misses []string) {
 		st.Neighbours = slices.Clone(st.Neighbours)
-		st.Neighbours[0].Password = fmt.Sprint("another-secret-", tries)
+		st.Neighbours[0].Password = "another-secret"
 		was := b.state("192.0.2.254", stateEstablished).Since
 		f.vty("configure terminal", "router bgp 65000", "neighbor 192.0.2.1 password "+st.Neighbours[0].Password)
 		began := time.Now()

@@ -184,9 +184,6 @@ func established(b *bench) {
 	}
 }
 
-// still is how long the machine may stand still for a bound to count.
-const still = 200 * time.Millisecond
-
 // backSoon waits until a router that is being started has its three sessions, and
 // says if that took too long. GoBGP alone would wait for 5 s.
 func backSoon(b *bench, h *host) (misses []string) {
@@ -225,7 +222,7 @@ func TestFRR(t *testing.T) {
 		b.place(vip4, n.Address.String(), "", "")
 	}
 
-	lab.Steady(t, still, func() []string {
+	lab.Measure(t, func() []string {
 		f.killBGP()
 		b.place(vip6, "192.0.2.254", "pending", "session not established")
 		b.place(vip6, "2001:db8:1::254", "pending", "session not established")
@@ -321,7 +318,7 @@ func TestFRRKillSpeaker(t *testing.T) {
 	}
 	f := startFRR(t)
 	b := &bench{t: t, Speaker: &Speaker{}} // only for its patience
-	lab.Steady(t, still, func() (misses []string) {
+	lab.Measure(t, func() (misses []string) {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), speakerEnv+"=1")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -385,7 +382,7 @@ func TestBIRD(t *testing.T) {
 	for _, n := range st.Neighbours {
 		b.place(vip4, n.Address.String(), "", "")
 	}
-	lab.Steady(t, still, func() []string {
+	lab.Measure(t, func() []string {
 		if err := bird.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}

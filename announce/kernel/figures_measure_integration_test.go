@@ -63,8 +63,7 @@ func TestFigures(t *testing.T) {
 	remove := func(target announce.Target) func(netip.Prefix) error {
 		return func(p netip.Prefix) error { return target.Remove(t.Context(), p) }
 	}
-	lab.Steady(t, 200*time.Millisecond, func() []string {
-		misses = nil
+	lab.Measure(t, func() []string {
 		measure("put 2000 routes", 1, 2*time.Second, each(s.VIPs, put))
 		measure("read 2000 routes beside 10000 of others", 5, 250*time.Millisecond, readAll(w.Routes()))
 		measure("put 1000 addresses", 1, 2*time.Second, each(s.VIPs[:1000], bind))

@@ -10,7 +10,6 @@ import (
 const (
 	pauseTick = 5 * time.Millisecond
 	latePause = 20 * time.Millisecond // shorter ones are those of any busy machine
-	steadyTry = 5                     // measurements at most
 )
 
 // Pauses notes how late the machine wakes one who sleeps: a virtual machine
@@ -90,23 +89,13 @@ func (p *Pauses) Stop() time.Duration {
 	return p.Longest()
 }
 
-// Steady measures something that has bounds; measure returns those that were
-// missed. A miss fails the test when the machine ran: where it stood still for
-// longer than still meanwhile, the measurement is made anew, four times at most.
-func Steady(tb testing.TB, still time.Duration, measure func() (misses []string)) {
+// Measure runs one measurement, which returns the bounds that it missed. A miss fails the
+// test. The report includes the machine's longest stall, to tell a starved machine from a fault.
+func Measure(tb testing.TB, measure func() (misses []string)) {
 	tb.Helper()
-	for try := 1; ; try++ {
-		p := WatchPauses()
-		misses := measure()
-		paused := p.Stop()
-		switch {
-		case len(misses) == 0:
-			return
-		case paused <= still || try == steadyTry:
-			tb.Errorf("%s\n(measurement %d; the machine stood still for %v at most)",
-				strings.Join(misses, "\n"), try, paused.Round(time.Millisecond))
-			return
-		}
-		tb.Logf("measured again, since the machine stood still for %v: %s", paused.Round(time.Millisecond), strings.Join(misses, "\n"))
+	pauses := WatchPauses()
+	defer pauses.Stop()
+	if misses := measure(); len(misses) > 0 {
+		tb.Errorf("%s\n(the machine stalled for at most %v)", strings.Join(misses, "\n"), pauses.Longest().Round(time.Millisecond))
 	}
 }

@@ -12,9 +12,6 @@ import (
 	"rhid/internal/lab"
 )
 
-// still is how long the machine may stand still for a bound to count.
-const still = 200 * time.Millisecond
-
 // TestOneSiteWithRhid walks through what the scenario's README shows.
 func TestOneSiteWithRhid(t *testing.T) {
 	l := lab.Start(t, oneSite, lab.Options{Rhid: lab.BuildRhid(t, false)})
@@ -88,7 +85,7 @@ func TestOneSiteWithRhid(t *testing.T) {
 // the routers have only just come up: none of them may hold on to it.
 func TestKilledRhidIsForgotten(t *testing.T) {
 	bin := lab.BuildRhid(t, false)
-	lab.Steady(t, still, func() (misses []string) {
+	lab.Measure(t, func() (misses []string) {
 		l := lab.Start(t, oneSite, lab.Options{Rhid: bin})
 		branch := l.Node("branch")
 		rhid := l.Node("lb1").StartRhid("/etc/rhid/rhid.yaml")
@@ -102,7 +99,7 @@ func TestKilledRhidIsForgotten(t *testing.T) {
 			l.WaitFor(p+" to be gone", time.Minute, func() bool { return len(branch.Kernel(p)) == 0 })
 			took := time.Since(began)
 			t.Logf("%s gone from the branch after %v", p, took.Round(time.Millisecond))
-			if took > lab.Deadline(3*time.Second) {
+			if took > 3*time.Second {
 				misses = append(misses, fmt.Sprintf("%s was at the branch for %v after rhid was killed", p, took))
 			}
 		}

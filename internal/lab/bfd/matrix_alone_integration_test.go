@@ -20,9 +20,6 @@ import (
 const (
 	// slack is for the scheduling of two daemons and of the test on a busy machine.
 	slack = 100 * time.Millisecond
-	// still is how long the machine may stand still for a bound to count: more
-	// than that and a session of 100 ms × 3 may have ended by itself.
-	still = slack / 2
 )
 
 // TestInterop has sessions with FRR and BIRD, over IPv4 and IPv6, one hop and
@@ -42,7 +39,7 @@ func TestInterop(t *testing.T) {
 			do   func() (took map[string]time.Duration, misses []string)
 		}{{"stop", b.stop}, {"kill", b.kill}, {"cut", b.cut}} {
 			var took map[string]time.Duration
-			lab.Steady(t, still, func() (misses []string) {
+			lab.Measure(t, func() (misses []string) {
 				b.start()
 				took, misses = end.do()
 				return misses
@@ -60,7 +57,7 @@ func TestInterop(t *testing.T) {
 // which FRR does not have.
 func TestInteropAuthentication(t *testing.T) {
 	b := newBench(t, 100*time.Millisecond, true)
-	lab.Steady(t, still, func() []string {
+	lab.Measure(t, func() []string {
 		b.start()
 		all, misses := b.kill()
 		for name, took := range all {
@@ -74,8 +71,7 @@ func TestInteropAuthentication(t *testing.T) {
 
 // TestNoFalseLoss has all sessions up at 100 ms × 3 while every processor is busy
 // with something else, and counts the sessions that are lost: ten minutes with
-// RHID_FULL; otherwise a quarter of one. A loss while the machine itself stood
-// still does not count.
+// RHID_FULL; otherwise a quarter of one.
 // RHID_BUSY is how many processes keep it busy, one for each processor otherwise.
 func TestNoFalseLoss(t *testing.T) {
 	lasts := 15 * time.Second
@@ -91,26 +87,8 @@ func TestNoFalseLoss(t *testing.T) {
 	for range busy {
 		b.host.Start("busy", "sh", "-c", "while :; do :; done")
 	}
-	const parts, most = 5, 40
-	t.Logf("%d times %v with %d busy processes:", parts, lasts/parts, busy)
-	pauses := lab.WatchPauses()
-	for ran, tries := 0, 1; ran < parts; tries++ {
-		lost := b.losses(lasts / parts)
-		next := lab.WatchPauses() // before the other ends, so that nothing is missed
-		paused := pauses.Stop()
-		pauses = next
-		switch {
-		case len(lost) == 0:
-			ran++
-		case paused <= still || tries == most:
-			t.Fatalf("lost, while the machine stood still for %v at most:\n%s", paused, strings.Join(lost, "\n"))
-		default:
-			t.Logf("not counted, since the machine stood still for %v:\n%s", paused, strings.Join(lost, "\n"))
-			b.WaitFor("all sessions up again", comeUp, b.allUp)
-			time.Sleep(2 * time.Second) // both sides have answered every poll
-		}
-	}
-	pauses.Stop()
+	t.Logf("%v with %d busy processes", lasts, busy)
+	lab.Measure(t, func() []string { return b.losses(lasts) })
 }
 
 // losses lets time pass, and returns what was no session in the state up.
@@ -168,7 +146,7 @@ func (b *bench) stop() (took map[string]time.Duration, misses []string) {
 		if took[p.name()] = down.Sub(told); told.IsZero() || down.Before(told) {
 			misses = append(misses, fmt.Sprintf("%s: the router said Down %v before it was told of the end", p.name(), told.Sub(down)))
 		}
-		if took[p.name()] > lab.Deadline(b.interval+slack) { // BIRD says so in its next packet
+		if took[p.name()] > b.interval+slack { // BIRD says so in its next packet
 			misses = append(misses, fmt.Sprintf("%s: the router answered AdminDown after %v", p.name(), took[p.name()]))
 		}
 	}

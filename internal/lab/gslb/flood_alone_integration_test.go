@@ -45,7 +45,7 @@ func TestQueryFloodLeavesFailoverUnaffected(t *testing.T) {
 		t.Errorf("BGP sessions changed state:\n%s", strings.TrimPrefix(after, before))
 	}
 	t.Logf("VIP failover: %v without the flood, %v with it", quiet, flooded)
-	if lab.Measuring() && flooded > lab.Deadline(quiet+250*time.Millisecond) {
+	if lab.Measuring() && flooded > quiet+250*time.Millisecond {
 		t.Errorf("the flood delayed the failover from %v to %v", quiet, flooded)
 	}
 }

@@ -17,7 +17,7 @@ func TestCarrierLossEndsSessions(t *testing.T) {
 	p := startBGPPair(t, pairSetup{router: func(text string) string {
 		return regexp.MustCompile(`\S+ \S+ out\n`).ReplaceAllString(text, "route-map NOTHING out\n") + "route-map NOTHING deny 10\n"
 	}})
-	lab.Steady(t, ospfStill, func() []string {
+	lab.Measure(t, func() []string {
 		defer p.Heal("router:eth1")
 		outage := outageDuring(p.Lab, "client", "lb1", "lb2", func() {
 			p.WaitFor("a single route at the router", siteUp, func() bool { return len(p.Node("router").FRRBGP("10.255.0.10/32")) == 1 })

@@ -40,7 +40,7 @@ func TestCrash(t *testing.T) {
 	for _, v := range siteVIPs() {
 		s.far[v] = s.branch.WatchFIB(v)
 	}
-	lab.Steady(t, stood, s.goneAtOnce)
+	lab.Measure(t, s.goneAtOnce)
 	time.Sleep(1500 * time.Millisecond) // longer than any timer of a dead process would run
 	for _, m := range append(s.moved("while rhid is dead"), s.adopted()...) {
 		t.Error(m)
@@ -93,7 +93,7 @@ func (s *crash) goneAtOnce() (misses []string) {
 	for what, w := range watches {
 		took := w.WaitGone(siteUp).At.Sub(killed)
 		s.t.Logf("kill -9: %-26s gone from the kernel after %s", what, ms(took))
-		if took > lab.Deadline(killLimit) {
+		if took > killLimit {
 			misses = append(misses, fmt.Sprintf("kill -9: %s gone after %v, limit %v", what, took, killLimit))
 		}
 		w.Close()

@@ -36,7 +36,7 @@ func TestAcceptedRoutesAreNotRefused(t *testing.T) {
 
 func (p *bgpPair) drainWithoutRefusal() {
 	p.t.Helper()
-	lab.Steady(p.t, ospfStill, func() []string {
+	lab.Measure(p.t, func() []string {
 		defer p.Node("lb2").Rhid("undrain", "node:lb1")
 		return checkOutage(p.t, "drain", outageDuring(p.Lab, "client", "", "lb2", func() {
 			<-time.After(2 * pairAcceptTimeout) // no refusal may come

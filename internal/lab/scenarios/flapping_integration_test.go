@@ -18,7 +18,6 @@ const (
 	flapArrival = 1100 * time.Millisecond // that a withdraw keeps
 	flapBird    = 6 * time.Second         // MinLSInterval and tick of lb1's BIRD
 	flapSlack   = 1500 * time.Millisecond // of checks, and of routers
-	flapStill   = 50 * time.Millisecond   // a check may miss its server, or this test a toggle, where the machine stands still for longer
 )
 
 // flapTime is how long to toggle, and how long to listen to what is at rest.
@@ -45,7 +44,7 @@ func TestFlappingServiceConverges(t *testing.T) {
 		fmt.Sprintf("interval: %v, timeout: 250ms, fall: 2, rise: 2", bankProbe), "interval: 100ms, timeout: 90ms, fall: 1, rise: 1", 1))
 	s.lb.Rhid("reload")
 	s.wire = s.lb.Capture("")
-	lab.Steady(t, flapStill, func() []string {
+	lab.Measure(t, func() []string {
 		s.wire.Reset()
 		began := time.Now()
 		toggles, stable := s.toggle()
@@ -102,7 +101,7 @@ func (s *lostWithdrawLab) backInTime(stable time.Time) (late []string) {
 					bound += flapSpacing + flapBird
 				}
 				s.t.Logf("stable → %s at %s: %s", vip, w.router, ms(took))
-				if took > lab.Deadline(bound) {
+				if took > bound {
 					late = append(late, fmt.Sprintf("stable → %s at %s: took %v, want at most %v", vip, w.router, took, bound))
 				}
 			}

@@ -113,9 +113,9 @@ func TestDeletedRoutesAreRestored(t *testing.T) {
 	s.settled()
 	s.calm(slices.Collect(maps.Values(s.far))...)
 	for _, r := range foreignRemovals() {
-		lab.Steady(t, stood, func() []string { return s.remove(r) })
+		lab.Measure(t, func() []string { return s.remove(r) })
 	}
-	lab.Steady(t, stood, s.forgotten)
+	lab.Measure(t, s.forgotten)
 	s.calm(slices.Collect(maps.Values(s.far))...)
 	s.restartZebra()
 	for _, p := range s.probes {
@@ -142,7 +142,7 @@ func (s *foreignRemovalLab) remove(r foreignRemoval) []string {
 	repaired := s.wholeAt(s.host, siteUp, r.hurts...)
 	began = s.removedAt(r, began)
 	hostTook := max(0, repaired.Sub(began))
-	if hostTook > lab.Deadline(repairLimit) {
+	if hostTook > repairLimit {
 		s.bad("%s: repaired on the host after %v, limit %v", r.name, hostTook, repairLimit)
 	}
 	farTook := time.Duration(0) // 0 where no route went
@@ -152,7 +152,7 @@ func (s *foreignRemovalLab) remove(r foreignRemoval) []string {
 			farTook = max(farTook, at.Sub(began))
 		}
 	}
-	if farTook > lab.Deadline(repairLimit) {
+	if farTook > repairLimit {
 		s.bad("%s: repaired at branch after %v, limit %v", r.name, farTook, repairLimit)
 	}
 	for _, line := range r.after {
@@ -305,7 +305,7 @@ func (s *foreignRemovalLab) forgotten() []string {
 	lost, back := s.waitEvent(last, "route", "lost", siteUp), s.waitEvent(last, "route", "repaired", siteUp)
 	s.t.Logf("events: %v later %s %s; then %s", lost.Time.Sub(began).Round(time.Millisecond), lost.What, lost.Detail, back.Detail)
 	s.t.Logf("forgotten by FRR: told after %s, healed at core-frr after %s", ms(told), ms(took))
-	if took > lab.Deadline(healLimit) {
+	if took > healLimit {
 		s.bad("forgotten by FRR: healed after %v, limit %v", took, healLimit)
 	}
 	for _, v := range siteVIPs() {
@@ -364,5 +364,5 @@ func (s *foreignRemovalLab) restartZebra() {
 		name: "announcement deleted after zebra's restart", lines: []string{"ip route del " + siteCounter + " proto 151"},
 		hurts: []string{siteCounter}, far: []string{siteCounter},
 	}
-	lab.Steady(s.t, stood, func() []string { return s.remove(again) })
+	lab.Measure(s.t, func() []string { return s.remove(again) })
 }

@@ -44,10 +44,6 @@ services:
   - {name: vip, vips: [10.255.0.35/32], vip: {bind: always}, check: vip}
 `
 
-// healthStill is how long the machine may stand still without a probe of these
-// checks being late for it.
-const healthStill = 50 * time.Millisecond
-
 // healthRate is a service that is added once the routers listen, because its
 // first results matter.
 const healthRate = `  - {name: rate, vips: [10.255.0.32/32], servers: {addresses: ["10.9.1.1:9312"]}, check: hundred}
@@ -249,8 +245,8 @@ func (h *healthLab) rate(t *testing.T, p *pattern) {
 // by its own word, since the router and this process take their time.
 func (h *healthLab) window(t *testing.T, p *pattern) {
 	judged := func(since uint64, what string) int { return p.count(h.waitEvent(since, "check", what, siteUp).Time) }
-	lab.Steady(t, healthStill, func() (misses []string) {
-		p.answer(".....", "") // what was before, be it another measurement, is forgotten
+	lab.Measure(t, func() (misses []string) {
+		p.answer(".....", "") // clear the window of earlier results
 		p.done()
 		h.there(31)
 		p.answer("x.x..", "")
@@ -280,7 +276,7 @@ func (h *healthLab) window(t *testing.T, p *pattern) {
 // evidence: ten bad reports are too few, twenty more pull the service down,
 // and once they are old it comes back.
 func (h *healthLab) evidence(t *testing.T) {
-	lab.Steady(t, healthStill, func() []string {
+	lab.Measure(t, func() []string {
 		h.there(33)
 		h.lb.Rhid("report", "evidence", "fail", "--count", "10", "--detail", "declined")
 		h.still(33, time.Second, "ten bad reports")
@@ -290,7 +286,7 @@ func (h *healthLab) evidence(t *testing.T) {
 		back := h.comes(33)
 		t.Logf("withdrawn %s after 20 more bad reports; announced again %s later, when they were older than 3 s",
 			down.Sub(began).Round(10*time.Millisecond), back.Sub(down).Round(10*time.Millisecond))
-		if d := back.Sub(began); d < 2900*time.Millisecond || d > lab.Deadline(4*time.Second) {
+		if d := back.Sub(began); d < 2900*time.Millisecond || d > 4*time.Second {
 			return []string{fmt.Sprintf("the evidence was in force for %s, want 3 s", d)}
 		}
 		return nil

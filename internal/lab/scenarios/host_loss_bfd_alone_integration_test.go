@@ -81,11 +81,6 @@ func TestBFDDetectsHostLoss(t *testing.T) {
 		for range runs(t) {
 			s.die(d, took)
 		}
-		// One or two figures may be those of a machine that stood still: then the
-		// median of five decides.
-		for n := runs(t); len(d.late(took)) > 0 && n < 5; n++ {
-			s.die(d, took)
-		}
 		for _, what := range slices.Sorted(maps.Keys(took)) {
 			t.Logf("BFD 100 ms × 3 | %-22s | %-26s | %v", d.name, what, took[what])
 		}
@@ -99,7 +94,7 @@ func TestBFDDetectsHostLoss(t *testing.T) {
 func (d bfdDeath) late(took map[string]spread) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(took)), func(what string) bool {
 		figures := slices.Sorted(slices.Values(took[what]))
-		return figures[len(figures)/2] <= lab.Deadline(d.limit)
+		return figures[len(figures)/2] <= d.limit
 	})
 }
 
@@ -152,48 +147,29 @@ func (s *bfdSite) bfdUp(what string, interval time.Duration) {
 	})
 }
 
-// die loses the host once. BFD that ended before, on a machine that stood still,
-// is no figure.
+// die loses the host once, and adds the time until each router dropped each route.
 func (s *bfdSite) die(d bfdDeath, took map[string]spread) {
 	s.t.Helper()
-	for range 3 {
-		if s.lost(d, took) {
-			return
-		}
-	}
-	s.t.Fatalf("%s: three times the routes were gone before", d.name)
-}
-
-// lost loses the host, and says whether the routers had its routes until then.
-func (s *bfdSite) lost(d bfdDeath, took map[string]spread) bool {
-	s.t.Helper()
 	s.start(bfdQuick)
-	whole := true
 	for what, w := range s.watches {
 		node, vip, _ := strings.Cut(what, " ")
 		w.Reset()
-		whole = whole && len(s.Node(node).Kernel(vip)) == 1
+		if len(s.Node(node).Kernel(vip)) != 1 {
+			s.t.Fatalf("%s: %s had no route to %s before the failure", d.name, node, vip)
+		}
 	}
 	frr, bird := d.do(s)
-	figures := map[string]time.Duration{}
 	for what, w := range s.watches {
-		node, vip, _ := strings.Cut(what, " ")
-		s.WaitFor(fmt.Sprintf("%s without %s", node, vip), siteUp, func() bool { return len(s.Node(node).Kernel(vip)) == 0 })
 		began := frr
-		if node == s.torBird.Name {
+		if strings.HasPrefix(what, s.torBird.Name+" ") {
 			began = bird
 		}
-		if whole {
-			figures[what] = w.WaitGone(siteUp).At.Sub(began)
-			whole = figures[what] > 0
+		figure := w.WaitGone(siteUp).At.Sub(began)
+		if figure <= 0 {
+			s.t.Errorf("%s: %s was dropped before the failure", d.name, what)
 		}
+		took[what] = append(took[what], figure)
 	}
 	s.rhid.Kill()
 	d.undo(s)
-	if whole {
-		for what, figure := range figures {
-			took[what] = append(took[what], figure)
-		}
-	}
-	return whole
 }

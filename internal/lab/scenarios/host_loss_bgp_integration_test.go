@@ -38,7 +38,7 @@ func TestHostLossRemovesBGPRoutes(t *testing.T) {
 		s.rhid = s.run(strings.Replace(s.unleased(), "hold: 3s", "hold: "+hold.String(), 1)) // Kill would wait for the lease's guard
 		for range runs(t) {
 			for _, d := range hostLossDeaths() {
-				lab.Steady(t, stood, func() []string { return s.dieBGP(d, hold) })
+				lab.Measure(t, func() []string { return s.dieBGP(d, hold) })
 			}
 		}
 	}
@@ -87,7 +87,7 @@ func (s *hostLossLab) dieBGP(d hostLossDeath, hold time.Duration) (misses []stri
 		row := fmt.Sprintf("%s, hold %v, %s, %s", d.name, hold, router, vip)
 		took := w.WaitGone(hostLossLimit).At.Sub(began)
 		s.figures[row] = append(s.figures[row], took)
-		if took > lab.Deadline(bound) {
+		if took > bound {
 			misses = append(misses, fmt.Sprintf("%s: gone after %v, limit %v", row, took, bound))
 		}
 	}

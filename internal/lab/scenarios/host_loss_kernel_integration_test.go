@@ -59,7 +59,7 @@ func TestHostLossRemovesOSPFRoutes(t *testing.T) {
 		}
 		for range runs(t) {
 			for _, d := range hostLossDeaths() {
-				lab.Steady(t, stood, func() []string { return s.die(d, lease) })
+				lab.Measure(t, func() []string { return s.die(d, lease) })
 			}
 		}
 	}
@@ -125,7 +125,7 @@ func (s *hostLossLab) die(d hostLossDeath, lease bool) (misses []string) {
 		s.WaitFor(row+": gone, and told so", hostLossLimit, func() bool { return s.lostFromLB(router, vip) && !s.lastLoss(w).IsZero() })
 		took := s.lastLoss(w).Sub(began)
 		s.figures[row] = append(s.figures[row], took)
-		if lease && d.alone && took > lab.Deadline(hostLossLease) {
+		if lease && d.alone && took > hostLossLease {
 			misses = append(misses, fmt.Sprintf("%s: gone after %v, limit %v", row, took, hostLossLease))
 		}
 	}
@@ -165,7 +165,7 @@ func TestLeaseIsAdopted(t *testing.T) {
 	for _, v := range siteVIPs() {
 		s.far[v] = s.branch.WatchFIB(v)
 	}
-	lab.Steady(t, stood, s.leaseAdopted)
+	lab.Measure(t, s.leaseAdopted)
 }
 
 // leaseAdopted returns what moved.

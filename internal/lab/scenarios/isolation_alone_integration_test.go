@@ -25,7 +25,6 @@ const (
 	isoFall     = 2
 	isoServices = 200
 	isoLimit    = isoFall*isoInterval + isoTimeout // from a death until it is seen
-	isoStill    = 50 * time.Millisecond            // a machine that stands still for longer spoils that
 
 	isoVictim, isoVictimK = "10.255.0.1/32", "10.255.0.2/32" // of the services that fail, over BGP and by the kernel
 	isoPort, isoHolePort  = 9300, 9400
@@ -217,14 +216,12 @@ func (s *iso) touched(when string) (wrong []string) {
 }
 
 // flaps has the victims' server die and live again, and returns how long each
-// death took to be seen, from the death to the withdraw at the router. Where the
-// machine stood still meanwhile, what went wrong is tried again: any check may have
-// missed its time.
+// death took to be seen, from the death to the withdraw at the router.
 func (s *iso) flaps(when string, count int) []time.Duration {
 	s.t.Helper()
 	var bgp, kernel []time.Duration
 	for i := range count {
-		lab.Steady(s.t, isoStill, func() []string {
+		lab.Measure(s.t, func() []string {
 			b, k, wrong := s.flap(when, i)
 			if len(wrong) == 0 {
 				bgp, kernel = append(bgp, b), append(kernel, k)
@@ -252,7 +249,7 @@ func (s *iso) flap(when string, number int) (bgp, kernel time.Duration, wrong []
 	s.wire.Wait("the announcement", siteUp, func(e lab.Event) bool { return e.Kind == lab.BGPUpdate && e.Announces(isoVictim) })
 	s.WaitFor("the kernel route coming", siteUp, func() bool { return len(s.hostRoutes(false)) > 0 })
 	time.Sleep(100 * time.Millisecond)
-	if max(bgp, kernel) > lab.Deadline(isoLimit) {
+	if max(bgp, kernel) > isoLimit {
 		wrong = append(wrong, fmt.Sprintf("%s, death %d: seen after %v over BGP and %v by the kernel, limit interval × fall + timeout = %v",
 			when, number, bgp, kernel, isoLimit))
 	}
@@ -309,12 +306,7 @@ func (s *iso) reload(monsters bool, happened func()) {
 		s.lb.SignalAll("rhid", 1) // SIGHUP
 		s.waitEvent(since, "daemon", "reloaded", siteUp)
 	}
-	again := false
-	lab.Steady(s.t, isoStill, func() []string {
-		if again {
-			load(!monsters)
-		}
-		again = true
+	lab.Measure(s.t, func() []string {
 		s.allAnnounced()
 		s.forget()
 		load(monsters)

@@ -41,13 +41,13 @@ func TestWithdrawIsRetriedAfterLoss(t *testing.T) {
 	s.holdTime(retryHold)
 	s.announce(strings.Replace(s.config(), "hold: 3s", "hold: "+retryHold.String(), 1))
 	s.wire = s.lb.Capture("")
-	lab.Steady(t, stood, func() []string {
+	lab.Measure(t, func() []string {
 		s.announced()
 		s.frozenRouters()
 		s.recover()
 		return s.misses
 	})
-	lab.Steady(t, stood, func() []string {
+	lab.Measure(t, func() []string {
 		s.announced()
 		s.frozenBeside(func() {
 			s.refusedWithdraw()

@@ -130,7 +130,7 @@ func (s *lostWithdrawLab) thereBy(router, vip, what string, back time.Time, boun
 	s.judge(fmt.Sprintf("%s → %s at %s", what, vip, router), at.Sub(back), bound)
 }
 
-// judge compares a figure with its bound, which can be measured again.
+// judge compares a figure with its bound.
 func (s *lostWithdrawLab) judge(what string, took, bound time.Duration) {
 	s.t.Helper()
 	s.misses = append(s.misses, s.miss(what, took, bound)...)
@@ -139,7 +139,7 @@ func (s *lostWithdrawLab) judge(what string, took, bound time.Duration) {
 func (s *lostWithdrawLab) miss(what string, took, bound time.Duration) []string {
 	s.t.Helper()
 	s.t.Logf("%s: %s", what, ms(took))
-	if took <= lab.Deadline(bound) {
+	if took <= bound {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s: took %v, want at most %v", what, took, bound)}

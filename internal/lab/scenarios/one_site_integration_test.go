@@ -29,10 +29,6 @@ const (
 
 	siteProto = 151              // rhid's protocol number
 	siteUp    = 30 * time.Second // until a fresh network has learned everything
-
-	// stood is how long the machine must have stood still for a bound that was
-	// missed meanwhile to be measured again.
-	stood = 100 * time.Millisecond
 )
 
 // siteVIPs are all of them.

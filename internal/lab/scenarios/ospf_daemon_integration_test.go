@@ -43,11 +43,11 @@ func TestStoppedRoutingDaemon(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			lab.Steady(t, ospfStill, func() []string {
+			lab.Measure(t, func() []string {
 				s := startOSPFPair(t, tt.daemon, func(*ospfStop) {})
 				outage := outageDuring(s.Lab, "branch", "lb1", "lb2", func() { s.stopProcess("lb1", tt.process, tt.signal) })
 				s.awaitNotRunning("lb1")
-				return checkOutage(t, tt.name, outage, lab.Deadline(failureOutage))
+				return checkOutage(t, tt.name, outage, failureOutage)
 			})
 		})
 	}

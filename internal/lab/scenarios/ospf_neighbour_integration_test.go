@@ -36,9 +36,9 @@ func TestOSPFNeighbour(t *testing.T) {
 			taken := map[string]string{"frr": "", "bird": "sent, not confirmed"}[daemon]
 			s.saysOf("lb1", daemon, "the route", func(p announce.Place) bool { return p.State == announce.Present && p.Why == taken })
 			if daemon == "frr" {
-				lab.Steady(t, ospfStill, s.moveUnheard)
+				lab.Measure(t, s.moveUnheard)
 			}
-			lab.Steady(t, ospfStill, func() []string { return s.goPassive(daemon) })
+			lab.Measure(t, func() []string { return s.goPassive(daemon) })
 		})
 	}
 }
@@ -94,7 +94,7 @@ func (s *ospfStop) goPassive(daemon string) []string {
 	s.saysOf("lb1", daemon, "the route again", func(p announce.Place) bool { return p.State == announce.Present })
 	s.WaitFor("the end of the alarm", ospfUp, func() bool { return !alarm() })
 	s.t.Logf("no neighbour: clients were not served for %s", ms(outage))
-	if outage > lab.Deadline(ospfOutage) {
+	if outage > ospfOutage {
 		return []string{fmt.Sprintf("clients were not served for %s", ms(outage))}
 	}
 	return nil

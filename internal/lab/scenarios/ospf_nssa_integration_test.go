@@ -18,7 +18,7 @@ func TestDrainInNSSA(t *testing.T) {
 			t.Parallel()
 			s := startOSPFPair(t, daemon, prepare)
 			s.saysOf("lb1", daemon, "the route", func(p announce.Place) bool { return p.State == announce.Present })
-			lab.Steady(t, ospfStill, func() []string {
+			lab.Measure(t, func() []string {
 				defer s.Node("lb2").Rhid("undrain", "node:lb1")
 				outage := outageDuring(s.Lab, "branch", "lb1", "lb2", func() { s.Node("lb2").Rhid("drain", "node:lb1", "--wait", "30s") })
 				return checkOutage(t, "drain", outage, plannedOutage)

@@ -19,7 +19,6 @@ const (
 	ospfStopPort = 9100
 	ospfLost     = 900 * time.Millisecond // a connection takes that long at the least of which the first packet was lost
 	ospfTold     = 20 * time.Millisecond  // how much later a change of route may be noted than it was
-	ospfStill    = 50 * time.Millisecond  // a machine that stands still for longer spoils that
 )
 
 // TestOSPFStop takes a holder out of service while clients connect to its VIP all
@@ -100,20 +99,10 @@ func (s *ospfStop) speakBIRD() {
 	})
 }
 
-// measure runs the scenario, and again where the machine stood still meanwhile: a
-// connection may take as long then as one that lost a packet.
+// measure runs the scenario and checks its bounds.
 func (s *ospfStop) measure() {
 	s.t.Helper()
-	again := false
-	lab.Steady(s.t, ospfStill, func() []string {
-		if again {
-			s.Heal("lb1:eth1")
-			s.start("lb1")
-			s.settled()
-		}
-		again = true
-		return s.run()
-	})
+	lab.Measure(s.t, s.run)
 }
 
 // serve has clients connect to the VIPs all the time, and returns once they are served.

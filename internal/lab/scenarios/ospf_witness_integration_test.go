@@ -251,10 +251,10 @@ type ospfFigure struct {
 // machine stood still meanwhile, all are taken anew.
 func (l *ospfLab) steady(keep map[string]spread, measure func() []ospfFigure) {
 	l.t.Helper()
-	lab.Steady(l.t, ospfStill, func() (misses []string) {
+	lab.Measure(l.t, func() (misses []string) {
 		all := measure()
 		for _, f := range all {
-			if f.took > lab.Deadline(f.limit) {
+			if f.took > f.limit {
 				misses = append(misses, fmt.Sprintf("%s: %s is longer than %s", f.what, ms(f.took), f.limit))
 			}
 		}

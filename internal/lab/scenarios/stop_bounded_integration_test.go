@@ -84,7 +84,7 @@ func TestStopIsBounded(t *testing.T) {
 		if b.full && os.Getenv("RHID_FULL") == "" {
 			continue
 		}
-		lab.Steady(t, stood, func() []string { return b.end(s, host) })
+		lab.Measure(t, func() []string { return b.end(s, host) })
 	}
 }
 

@@ -116,7 +116,7 @@ func TestReloadAndStop(t *testing.T) {
 	s.drained()
 	s.secondSignal()
 	s.torFRR.Must("vtysh", "-c", "configure terminal", "-c", "router bgp 65001", "-c", "neighbor RHID timers 20 60")
-	lab.Steady(t, stood, s.blackHoled)
+	lab.Measure(t, s.blackHoled)
 	s.blackHoledFromStart()
 }
 
@@ -335,7 +335,7 @@ func (s *stopLab) blackHoled() (misses []string) {
 	if !s.torFRR.BGP(siteATM).Present {
 		s.t.Errorf("black hole: tor-frr does not have the route any more, so it was not black-holed")
 	}
-	if late := gone.At.Sub(began); late > lab.Deadline(drainShort+time.Second) {
+	if late := gone.At.Sub(began); late > drainShort+time.Second {
 		misses = append(misses, fmt.Sprintf("black hole: tor-bird was told after %v: the black-holed router held it up", late))
 	}
 	s.nothingLeft("black hole")

@@ -107,7 +107,7 @@ func testFrozenLoss(d *dc) {
 	d.waitHolder("atm", "a2")
 	d.waitServed(l.probes[0], "a2")
 	d.sessionOf("a1", true)
-	if outage := d.longest("frozen, and the holder loses its session", l); outage > lab.Deadline(2*time.Second) {
+	if outage := d.longest("frozen, and the holder loses its session", l); outage > 2*time.Second {
 		d.t.Errorf("the client had no service for %s", outage)
 	}
 	l.probes[0].Stop()
@@ -137,7 +137,7 @@ func testSessionsComeAndGo(d *dc) {
 			last = m.holders
 		}
 	}
-	if outage := d.longest(fmt.Sprintf("session lost and regained %d times", times), l); outage > lab.Deadline(2*time.Second) {
+	if outage := d.longest(fmt.Sprintf("session lost and regained %d times", times), l); outage > 2*time.Second {
 		d.t.Errorf("the client had no service for %s", outage)
 	}
 	if last != "a2" || moves > 3 {

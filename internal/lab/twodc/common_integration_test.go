@@ -147,9 +147,7 @@ func play(t *testing.T, scenarios ...scenario) {
 	t.Helper()
 	l := lab.Start(t, dcFile, lab.Options{Rhid: lab.BuildRhid(t, false)})
 	d := &dc{Lab: l, t: t, daemons: &daemons{proc: map[string]*lab.Proc{}}, pauses: lab.WatchPauses()}
-	defer func() {
-		t.Logf("the longest time that the machine stood still: %v", d.pauses.Stop().Round(time.Millisecond))
-	}()
+	defer d.pauses.Stop()
 	d.watchRouters()
 	d.waitNetwork()
 	for _, each := range scenarios {

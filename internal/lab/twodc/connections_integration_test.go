@@ -229,7 +229,7 @@ func testPowerLossResetsForwardedConnections(d *dc) {
 		d.t.Fatalf("want %d resets: %v", held, result)
 	}
 	took := result.Lost[held-1].At.Sub(lostAt)
-	if d.t.Logf("the last client was reset after %s", ms(took)); took > lab.Deadline(3*time.Second) {
+	if d.t.Logf("the last client was reset after %s", ms(took)); took > 3*time.Second {
 		d.t.Error("that is too late")
 	}
 }

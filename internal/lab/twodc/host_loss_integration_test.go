@@ -89,13 +89,7 @@ func (d *dc) die(times int, kinds ...death) {
 			}
 		}
 		for _, v := range victims() {
-			f := got[v.core]
-			// One or two figures may be those of a machine that stood still: then
-			// the median of five decides.
-			for len(k.misses(v, f)) > 0 && len(f.outage) < 5 {
-				d.dies(k, v, f)
-			}
-			d.judge(k, v, f)
+			d.judge(k, v, got[v.core])
 		}
 		d.clear()
 	}
@@ -201,10 +195,10 @@ func (k death) misses(v victim, f *deathFigures) (all []string) {
 	if k.gossipMin > 0 && f.taken.median() >= k.gossipMin {
 		all = append(all, fmt.Sprintf("taken over only %s after the router noticed: that was gossip and no witness", ms(f.taken.median())))
 	}
-	if k.ownGoal > 0 && f.taken.median() > lab.Deadline(k.ownGoal) {
+	if k.ownGoal > 0 && f.taken.median() > k.ownGoal {
 		all = append(all, fmt.Sprintf("the next was led to %s after the router noticed, the goal is %s", ms(f.taken.median()), k.ownGoal))
 	}
-	if k.goal > 0 && v.core == "core-a" && f.outage.median() > lab.Deadline(k.goal) {
+	if k.goal > 0 && v.core == "core-a" && f.outage.median() > k.goal {
 		all = append(all, fmt.Sprintf("the client's outage is %s, the goal is %s", ms(f.outage.median()), k.goal))
 	}
 	return all

@@ -121,10 +121,8 @@ func (d *dc) losses(what string, l *load) (misses []string) {
 	lost, between := 0, 0
 	turns, all := d.fib[l.service].turns(), l.attempts()
 	for _, a := range all {
-		switch still := d.pauses.Within(a.Start, a.Start.Add(a.Took)); {
-		case !isLost(a), a.Error == "" && a.Took-still < lostPacket:
-		case a.Error == lab.ConnTimeout && a.Took-still < lostPacket:
-			d.t.Logf("%s: the machine stood still for %v of the %v of a connection", what, still, a.Took)
+		switch {
+		case !isLost(a), a.Error == "" && a.Took < lostPacket:
 		case d.straddles(a, turns):
 			between++
 		default:

@@ -14,9 +14,6 @@ import (
 const (
 	// afterHeal is when the result must stand.
 	afterHeal = 15 * time.Second
-	// gossipStill is how long the machine may stand still: after much more a host
-	// may rightly pass for dead where gossip is fast.
-	gossipStill = 150 * time.Millisecond
 )
 
 // cut is one way in which gossip fails while the data network is whole.
@@ -59,7 +56,7 @@ func (d *dc) partitions(all ...cut) {
 	d.t.Helper()
 	d.up(settings{failback: "failback: {mode: auto, delay: 2s}"})
 	for _, c := range all {
-		lab.Steady(d.t, gossipStill, func() []string { return d.partition(c) })
+		lab.Measure(d.t, func() []string { return d.partition(c) })
 	}
 }
 
@@ -143,7 +140,7 @@ func (d *dc) judgeCut(s service, healed time.Time) (misses []string) {
 // the services of its own site, and gets the others from a backup there until the links are back.
 func testDataCut(d *dc) {
 	d.up(settings{failback: "failback: {mode: auto, delay: 2s}"})
-	lab.Steady(d.t, gossipStill, d.cutData)
+	lab.Measure(d.t, d.cutData)
 }
 
 // cutData cuts and heals once, and returns what was not as it should be.
@@ -168,7 +165,7 @@ func (d *dc) cutData() (misses []string) {
 	time.Sleep(6 * time.Second)
 	for _, client := range far {
 		outage := client.Stop().LongestOutage
-		if d.t.Logf("data network cut, outage of the other site's service: %s", outage); outage > lab.Deadline(3*time.Second) {
+		if d.t.Logf("data network cut, outage of the other site's service: %s", outage); outage > 3*time.Second {
 			misses = append(misses, fmt.Sprintf("data network cut: the other site's service was out for %s", outage))
 		}
 	}

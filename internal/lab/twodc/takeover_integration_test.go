@@ -46,7 +46,7 @@ func (d *dc) coldStarts(times int) {
 	d.configure(settings{detection: patient + "\n  settle_timeout: 15s", failback: "failback: {mode: auto, delay: 60s}"})
 	var figures spread
 	for range times {
-		lab.Steady(d.t, coldStill, func() []string {
+		lab.Measure(d.t, func() []string {
 			took, misses := d.coldStart()
 			figures = append(figures, took)
 			return misses
@@ -54,8 +54,6 @@ func (d *dc) coldStarts(times int) {
 	}
 	d.t.Logf("cold start of four nodes, fail-back delay 60 s: all services at the routers after %v; each announced once", figures)
 }
-
-const coldStill = 200 * time.Millisecond // of the machine, after which a cold start says nothing
 
 // coldStart starts the four nodes once and ends them.
 func (d *dc) coldStart() (took time.Duration, misses []string) {

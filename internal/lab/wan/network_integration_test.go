@@ -30,7 +30,6 @@ type network struct {
 	daemons map[string]*lab.Proc // by host
 	clients map[string]*client   // by VIP
 	monitor *monitor
-	pauses  *lab.Pauses
 
 	measuredFrom time.Time // earlier requests belong to the cold start
 }
@@ -54,10 +53,9 @@ func startNetwork(t *testing.T, d *design) *network {
 		t.Fatal(err)
 	}
 	n := &network{
-		Lab: lab.Start(t, file, lab.Options{Rhid: lab.BuildRhid(t, false)}), t: t, design: d, pauses: lab.WatchPauses(),
+		Lab: lab.Start(t, file, lab.Options{Rhid: lab.BuildRhid(t, false)}), t: t, design: d,
 		servers: map[string]*server{}, daemons: map[string]*lab.Proc{},
 	}
-	t.Cleanup(func() { n.pauses.Stop() })
 	for _, host := range hosts() {
 		n.servers[host] = n.startServer(host)
 	}

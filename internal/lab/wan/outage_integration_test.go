@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"rhid/internal/lab"
 )
 
 func (n *network) startClients() {
@@ -106,10 +104,10 @@ func (n *network) measureOutage(limit time.Duration) (occurred bool) {
 		}
 		for i, outage := range found {
 			occurred = true
-			length, stalled := outage.to.Sub(outage.from), n.pauses.Within(outage.from, outage.to)
+			length := outage.to.Sub(outage.from)
 			n.t.Logf("outage of %s: %.2f s", vip, length.Seconds())
-			if i > 0 || limit == 0 || length-stalled > lab.Deadline(limit) {
-				n.t.Errorf("outage %d of %s lasted %v (machine stalled for %v), want at most one of %v", i+1, vip, length, stalled, limit)
+			if i > 0 || limit == 0 || length > limit {
+				n.t.Errorf("outage %d of %s lasted %v, want at most one of %v", i+1, vip, length, limit)
 			}
 		}
 	}
