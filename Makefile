@@ -5,15 +5,19 @@ SHELL       := /bin/bash
 .NOTPARALLEL:
 .DEFAULT_GOAL := build
 
+# Tests and linters compile as the binary does, so that all share one build cache, also between checkouts.
+export CGO_ENABLED ?= 0
+export GOFLAGS     := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
+
 GO       ?= go
 BIN      ?= bin
 DIST     ?= dist
 PREFIX   ?= /usr/local
 DESTDIR  ?=
 FUZZTIME ?= 20s
-# Limits for one package. They catch a hang, and leave room for a slow machine with cold caches.
+# Limits for one package, including its wait for lab slots. They only catch a hang.
 UNIT_TIMEOUT        ?= 15m
-INTEGRATION_TIMEOUT ?= 30m
+INTEGRATION_TIMEOUT ?= 60m
 MEASURE_TIMEOUT     ?= 6h
 INTEROP_CACHE ?= /var/cache/rhid-interop
 INTEROP_RUN   ?= .
@@ -36,7 +40,8 @@ NFPM = $(GO) tool -modfile=internal/tools/nfpm/go.mod nfpm
 # packages_with PATTERN FILES lists the packages that have a matching line in a matching file.
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
 
-.PHONY: build install test unit integration compat interop measure soak lint fmt fuzz bench demo lab package packages clean help check-root check-modules check-way
+.PHONY: test test-all unit race seeds smoke core-labs integration compat interop measure soak
+.PHONY: build install lint fmt fuzz bench demo lab package packages clean help check-root check-modules check-way
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -51,30 +56,47 @@ install: $(if $(shell command -v $(GO)),build) ## install into PREFIX (/usr/loca
 
 IS_ROOT = $(filter 0,$(shell id -u))
 
-# One after the other, each with its time, and the first failure ends it.
-test: ## unit tests; as root also the router tests
-	@for phase in unit $(if $(IS_ROOT),integration); do \
+# phases TARGETS makes one after the other, each with its time. The first failure ends it.
+phases = for phase in $(1); do \
 	  printf '\n== make %s\n' "$$phase"; start=$$SECONDS; \
 	  $(MAKE) --no-print-directory "$$phase"; \
 	  printf '== make %s: ok after %d s\n' "$$phase" $$((SECONDS - start)); \
 	done
+TIER = RHID_BIN='$(abspath $(BIN))/rhid' scripts/run-tier.sh
+
+test: ## unit and simulator tests; as root also one lab with real routers
+	@$(call phases,unit $(if $(IS_ROOT),smoke))
 	@[ -n '$(IS_ROOT)' ] || printf '\n%s\n' \
-	  '== The router tests did NOT run: they need root. Run "make integration" as root on a throwaway machine.'
+	  '== The lab did NOT run: it needs root. Run "make smoke" as root on a throwaway machine.'
 
-# Some packages wait for real sockets and timers, so twice as many run as there are processors, the
-# longest first. Without GORACE each test binary, and each daemon that a test starts, sleeps a second at its end.
-unit: ## unit tests with the race detector, no root needed
-	@GORACE=atexit_sleep_ms=20 scripts/run-tests.sh $(GO) test -race -vet=off -p $$((2 * $$(nproc))) -timeout $(UNIT_TIMEOUT) \
-	  ./internal/sim ./internal/daemon ./announce/bgp ./cluster ./...
+test-all: check-root ## every test, and thousands of new simulator seeds (needs root)
+	@$(call phases,unit integration compat race seeds)
 
-integration: build check-root ## tests with real routers in network namespaces (needs root)
+unit: ## unit and simulator tests, no root needed
+	@scripts/run-unit.sh fast -timeout $(UNIT_TIMEOUT)
+
+race: ## with the race detector, the tests that "unit" runs without it
+	@scripts/run-unit.sh race -timeout $(INTEGRATION_TIMEOUT)
+
+seeds: ## the simulators on new seeds; RHID_SEEDS=N, RHID_FIRST_SEED=N
+	@scripts/run-unit.sh seeds -timeout 0
+
+smoke: build check-root ## one two-dc lab with the shipped configuration (needs root)
 	@scripts/install-test-deps.sh
-	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/run-tier.sh together -timeout $(INTEGRATION_TIMEOUT)
-	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/run-tier.sh alone -timeout $(INTEGRATION_TIMEOUT)
+	@$(TIER) smoke -timeout $(UNIT_TIMEOUT)
+
+core-labs: build check-root ## the labs of CI, from scripts/ci-labs.txt (needs root)
+	@scripts/install-test-deps.sh
+	@$(TIER) core -timeout $(INTEGRATION_TIMEOUT)
+
+integration: build check-root ## all tests with real routers and servers (needs root)
+	@scripts/install-test-deps.sh
+	@$(TIER) together -timeout $(INTEGRATION_TIMEOUT)
+	@$(TIER) alone -timeout $(INTEGRATION_TIMEOUT)
 
 compat: build check-root ## rolling upgrade from the last release, and rollback (needs root)
 	@scripts/install-test-deps.sh
-	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/compat.sh
+	@$(TIER) compat -v -timeout $(UNIT_TIMEOUT)
 
 interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table; INTEROP_RUN=regexp (needs root)
 	@scripts/install-test-deps.sh
@@ -83,12 +105,12 @@ interop: build check-root ## FRR and BIRD of Debian 11, 12 and 13, as a table; I
 # A quiet machine, please: nothing else may run beside it.
 measure: build check-root ## figures of real routers, as tables; RHID_RUNS=N, RHID_FULL=1 for long forms
 	@scripts/install-test-deps.sh
-	@RHID_BIN='$(abspath $(BIN))/rhid' scripts/run-tier.sh measure -timeout $(MEASURE_TIMEOUT)
+	@$(TIER) measure -timeout $(MEASURE_TIMEOUT)
 
 # Each step has its own deadline, so SOAK_TIME bounds the run. See docs/soak.md.
 soak: build check-root ## seeded faults on two-dc; SOAK_TIME=1h, SOAK_SEED=N, SOAK_FAULTS=regexp (needs root)
 	@scripts/install-test-deps.sh
-	@scripts/build-release.sh >/dev/null
+	@scripts/build-release.sh --all >/dev/null
 	RHID_BIN='$(abspath $(BIN))/rhid' $(GO) test -tags integration,soak -vet=off -count=1 -v -timeout 0 \
 	  -exec '$(CURDIR)/scripts/in-namespace.sh' -run '^TestSoak' ./internal/lab/twodc
 

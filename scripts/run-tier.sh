@@ -1,89 +1,108 @@
 #!/usr/bin/env bash
-# run-tier.sh TIER [FLAGS OF go test]: run the tests of one tier. They are in files
-# with the tag "integration"; the end of the file's name says which tier it is:
+# run-tier.sh TIER [FLAGS OF go test]: run tests with the build tag "integration".
 #
-#   together  *integration_test.go: packages, and the tests in a package that say
-#             so (t.Parallel), run at once
-#   alone     *_alone_integration_test.go: one after another, on a quiet machine,
-#             because they have bounds that other work would break; but two at once
-#             of those that say so (t.Parallel)
-#   compat    *_compat_integration_test.go: this tree beside the latest release
-#   measure   *_measure_integration_test.go, and all files that speak of RHID_RUNS,
-#             which is how often to measure: the same, with a table of the figures.
-#             Tests with speed goals run too, and are held to them (lab.Deadline).
-#             With RHID_FULL set also the files that speak of it: their long forms
+#   smoke, core  the tests that scripts/ci-labs.txt lists for `make test` and for CI
+#   together     *integration_test.go, except the following
+#   alone        *_alone_integration_test.go: bounds that other work would break, two tests at a time
+#   compat       *_compat_integration_test.go: this tree beside the latest release
+#   measure      *_measure_integration_test.go and the other files that measure, one test at a time,
+#                with a table of the figures. RHID_RUNS is the repetition count (default 10),
+#                and RHID_FULL=1 adds the long forms.
 #
-# Each package runs in a network namespace of its own, so that nothing collides.
-# JOBS overrides how many packages run at once (one for each core), and how many tests of each (two).
+# Each package runs in a network namespace of its own. RHID_LABS limits the labs that run at once.
 set -euo pipefail
+cd "$(dirname "$0")/.."
 tier=$1
 shift
 
 all=$(grep -rlE --include='*_test.go' --exclude-dir=.git '^//go:build .*integration' . | sort)
 of() { grep -E "_$1_integration_test\.go\$" <<<"$all" || true; }
+names() { xargs -r grep -ohE '^func Test[A-Z][A-Za-z0-9_]*\(t ' | sed -E 's/^func (.*)\(t /\1/' | sort -u; }
+
+# select_files FILES sets tests and pkgs. Tests are selected by name, so another tier must not have the same.
+select_files() {
+	local both
+	tests=$(names <<<"$1")
+	pkgs=$(xargs -n1 dirname <<<"$1" | sort -u)
+	both=$(comm -12 <(echo "$tests") <(comm -23 <(echo "$all") <(echo "$1") | names))
+	[ -z "$both" ] || { echo "run-tier: in two tiers:" $both >&2; exit 2; }
+}
+
+labs=${RHID_LABS:-$((2 * $(nproc)))} listed=
 case $tier in
-together) files=$(grep -vE '_(alone|compat|measure)_integration_test\.go$' <<<"$all") ;;
-alone | compat) files=$(of "$tier") ;;
+smoke | core)
+	listed=$(awk -v tier="$tier" '$1 == tier' scripts/ci-labs.txt)
+	tests=$(awk '{print $3}' <<<"$listed")
+	pkgs=$(awk '{print $2}' <<<"$listed" | sort -u)
+	;;
+together) select_files "$(grep -vE '_(alone|compat|measure)_integration_test\.go$' <<<"$all")" ;;
+compat) select_files "$(of compat)" ;;
+alone)
+	select_files "$(of alone)"
+	labs=$((labs < 2 ? labs : 2))
+	;;
 measure)
 	export RHID_RUNS=${RHID_RUNS:-10}
-	also='RHID_RUNS|lab\.Steady|lab\.Deadline|expectOutage'${RHID_FULL:+|RHID_FULL}
-	files=$(sort -u <<<"$(of measure)"$'\n'"$(xargs grep -lE "$also" <<<"$all")")
+	also='RHID_RUNS|lab\.Measur|expectOutage'${RHID_FULL:+|RHID_FULL}
+	select_files "$(sort -u <<<"$(of measure)"$'\n'"$(xargs grep -lE "$also" <<<"$all")")"
+	labs=1
 	;;
 *) echo "run-tier: no tier $tier" >&2; exit 2 ;;
 esac
-names() { xargs -r grep -ohE '^func Test[A-Z][A-Za-z0-9_]*\(t ' | sed -E 's/^func (.*)\(t /\1/' | sort -u; }
-tests=$(names <<<"$files")
-# They are chosen by name: one of another tier must not have the same.
-both=$(comm -12 <(echo "$tests") <(comm -23 <(echo "$all") <(echo "$files") | names))
-[ -z "$both" ] || { echo "run-tier: in two tiers:" $both >&2; exit 2; }
-tests=$(paste -sd'|' <<<"$tests")
-pkgs=$(xargs -n1 dirname <<<"$files" | sort -u)
-# The longest first.
-longest=$(printf './%s\n' internal/lab/scenarios internal/lab/twodc internal/lab/wan internal/daemon internal/lab packaging)
-pkgs=$(grep -Fx "$pkgs" <<<"$longest" || true; grep -vFx "$longest" <<<"$pkgs" || true)
-
-tests_at_once=1 packages=1
-if [ "$tier" = together ]; then
-	# A lab needs up to half a core. On a saturated machine its daemons miss their heartbeats.
-	tests_at_once=${JOBS:-2} packages=${JOBS:-$(nproc)}
-elif [ "$tier" = alone ]; then
-	tests_at_once=2
-fi
-test=("${GO:-go}" test -tags integration -vet=off) # make lint has run vet
-run=(scripts/run-tests.sh "${test[@]}" -count=1 -p "$packages" -parallel "$tests_at_once"
-	-exec "$PWD/scripts/in-namespace.sh" -run "^($tests)\$" "$@")
+export RHID_LABS=$labs
 mapfile -t pkgs <<<"$pkgs"
-# The release may need modules downloaded, and the tests' namespaces have no network.
-if [ -n "$(xargs grep -lE '(Build|Install)Release\(' <<<"$files")" ]; then
-	scripts/build-release.sh >/dev/null
-fi
-# A compiler beside them takes a second away from daemons that must not stand still so long.
-"${test[@]}" -exec true "${pkgs[@]}" >/dev/null 2>&1 || true # what does not compile is reported below
-if printf '%s\n' "${pkgs[@]}" | grep -qx ./packaging; then # its tests find the builds in the cache
-	"${MAKE:-make}" --no-print-directory packages BIN=bin/prebuilt DIST=bin/prebuilt >/dev/null 2>&1 || true
-fi
-[ "$tier" = measure ] || exec "${run[@]}" "${pkgs[@]}"
 
-# What the tests logged, as a table: the test, what was measured, the figure.
+# Build everything first: a compiler beside the labs would stall their daemons, and the
+# tests' namespaces have no network for downloading modules.
+test=("${GO:-go}" test -tags integration -vet=off) # make lint runs vet
+"${test[@]}" -exec true "${pkgs[@]}" >/dev/null 2>&1 || true # what does not compile is reported below
+case $tier in
+compat) scripts/build-release.sh >/dev/null ;;
+together | measure) scripts/build-release.sh --all >/dev/null ;;
+esac
+if [[ " ${pkgs[*]} " == *' ./packaging '* ]]; then # its tests find the builds in the cache
+	target=package
+	! grep -qx TestPackages <<<"$tests" || target=packages
+	"${MAKE:-make}" --no-print-directory $target BIN=bin/prebuilt DIST=bin/prebuilt >/dev/null 2>&1 || true
+fi
+
+pattern=$(sed 's|/|$/^|g; s|.*|^&$|' <<<"$tests" | paste -sd'|')
+test+=(-count=1 -parallel "$labs" -exec "$PWD/scripts/in-namespace.sh" -run "$pattern" "$@")
+[ -z "$listed" ] && [ "$tier" != measure ] || test+=(-v)
+
+# Tests that call lab.Start wait for a slot themselves. Packages that start their own servers
+# run one after another, and hold one slot meanwhile.
+run_concurrently() {
+	local pkg with_labs=() others=() status=0 slots=/run/lock/rhid-lab
+	for pkg in "${pkgs[@]}"; do
+		if grep -q 'lab\.Start(' "$pkg"/*_test.go; then with_labs+=("$pkg"); else others+=("$pkg"); fi
+	done
+	if ((${#others[@]} > 0)); then
+		mkdir -p $slots
+		flock --close $slots/0 "${test[@]}" -p 1 "${others[@]}" >"$log.others" 2>&1 &
+	fi
+	((${#with_labs[@]} == 0)) || "${test[@]}" -p ${#with_labs[@]} "${with_labs[@]}" || status=$?
+	if ((${#others[@]} > 0)); then
+		wait $! || status=$?
+		cat "$log.others"
+	fi
+	return "$status"
+}
+
 log=$(mktemp)
-trap 'rm -f "$log"' EXIT
+trap 'rm -f "$log" "$log.others"' EXIT
 status=0
-"${run[@]}" -v "${pkgs[@]}" | tee "$log" || status=$?
-printf '\n== figures\n'
-awk '
-	function row(text,  i, what, figure) {
-		what = text; figure = ""
-		if ((i = index(text, ": ")) > 0) { what = substr(text, 1, i - 1); figure = substr(text, i + 2) }
-		printf "%-32s | %-60s | %s\n", test, what, figure
-	}
-	/^=== (RUN|CONT|NAME) / { test = $3; next }
-	/^ *--- / { keep = 0 }
-	/^ +[a-z0-9_]+\.go:[0-9]+: / {
-		sub(/^ +[a-z0-9_]+\.go:[0-9]+: /, "")
-		keep = !/^(lab .* is up after|measured again|==|time=)/
-		if (keep) row($0)
-		next
-	}
-	/^        / && keep && !/^ +(===?|---|time=|PASS)/ { sub(/^ +/, ""); row($0) }
-' "$log"
+case $tier in
+alone | measure) "${test[@]}" -p 1 "${pkgs[@]}" ;;
+*) run_concurrently ;;
+esac 2>&1 | tee "$log" || status=$?
+
+[ "$tier" != measure ] || awk -f scripts/figures.awk "$log"
+if ((status != 0)); then
+	awk -f scripts/failures.awk "$log"
+elif [ -n "$listed" ]; then
+	for name in $tests; do # go test passes if a pattern matches nothing
+		grep -qF -- "--- PASS: $name (" "$log" || { echo "run-tier: $name of scripts/ci-labs.txt did not run" >&2; status=1; }
+	done
+fi
 exit "$status"

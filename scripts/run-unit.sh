@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# run-unit.sh MODE [FLAGS OF go test]: run the tests that need no root.
+#
+#   fast   every test, with the race detector where goroutines matter
+#   race   with the race detector what "fast" runs without it
+#   seeds  the simulators' random tests on RHID_SEEDS new seeds, from RHID_FIRST_SEED
+set -euo pipefail
+cd "$(dirname "$0")/.."
+mode=$1
+shift
+
+# The race detector makes these up to ten times slower. They compute in one goroutine, test
+# a separate process, or repeat the same concurrent code in many scenes.
+without_race='^rhid/(cluster|services|packaging|internal/(config|model|failover|report|routerconf|compat|sim)(/.*)?)$'
+# Of the last kind, these scenes run with it too.
+cluster_scenes='ColdStartSettlesAtOnce|DeathAndRestart|QuickRestart|Leave|NodeAddedAndRemoved|Partition|Stall|IntentIsEverywhere'
+cluster_scenes+='|RotateKey|Ask|ConcurrentRequestsAreLimited|GapInDeltasIsRepairedInOneRoundTrip|PublishNotifiesOnce|BusyPeerIsNotDeclaredDead'
+sim_scenes='ActiveNodeWithoutRoutersIsReplaced|FreezeAndFailback|OperatorOverrides|OverridesOfServiceParts|LocalFailuresAreNotBraked'
+sim_scenes+='|ReloadThatAddsACheckMovesNothing|StopWaitsForADrainedSuccessor|DrillKeepsConnections|LaterOverrideWins'
+sim_scenes+='|ReloadThatTakesTheActiveNodeOutOfTheOrder'
+
+# Without this each test binary, and each daemon that a test starts, sleeps a second at its end.
+export GORACE=atexit_sleep_ms=20
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
+flags=("$@") status=0
+# Many tests wait for real sockets and timers, so two packages run on each processor.
+run() { "${GO:-go}" test -vet=off -p $((2 * $(nproc))) "${flags[@]}" "$@" 2>&1 | tee -a "$log" || status=$?; }
+race() { CGO_ENABLED=1 run -race "$@"; }
+packages() { "${GO:-go}" list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep "$@" -E "$without_race"; }
+
+case $mode in
+fast)
+	run $(packages)
+	race ./internal/daemon ./announce/bgp $(packages -v) # the longest first
+	race -run "^Test($cluster_scenes|$sim_scenes)\$" ./cluster ./internal/sim
+	;;
+race) race $(packages) ;;
+seeds)
+	# Eight tests run this many each. The default gives each day other seeds.
+	export RHID_SEEDS=${RHID_SEEDS:-250}
+	export RHID_FIRST_SEED=${RHID_FIRST_SEED:-$(date -u +%y%m%d)00000}
+	echo "$RHID_SEEDS seeds for each test, from $RHID_FIRST_SEED"
+	run -count=1 -p 1 -run '^Test(Random|EveryPair)' ./internal/sim/...
+	;;
+*) echo "run-unit: no mode $mode" >&2; exit 2 ;;
+esac
+((status == 0)) || awk -f scripts/failures.awk "$log"
+exit "$status"
