@@ -22,7 +22,7 @@ import (
 )
 
 const keepConnectionsConf = `
-cluster: {name: test, key_file: /var/lib/rhid/gossip.keys, detection: lan, settle_timeout: 2s, path_probes: false}
+cluster: {name: test, key_file: /var/lib/rhid/gossip.keys, settle_timeout: 2s}
 stop: {drain_time: 200ms}
 nodes: [{name: lb-2, address: 10.0.0.2}, {name: lb-3, address: 10.0.0.3}]
 services:

@@ -12,7 +12,7 @@ import (
 )
 
 const pathProbesConf = `
-cluster: {name: test, key_file: /var/lib/rhid/gossip.keys, detection: lan}
+cluster: {name: test, key_file: /var/lib/rhid/gossip.keys}
 sites: [{name: a}, {name: b}]
 nodes:
   - {name: lb-2, site: a, address: 10.0.0.2}

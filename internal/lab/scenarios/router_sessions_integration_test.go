@@ -37,7 +37,7 @@ func startGeneratedLab(t *testing.T, vendor string) *generatedLab {
 // peer gives each node a session with the keys of router, in which @ is the node's number, and starts both sides.
 func (g *generatedLab) peer(router string, nodes ...string) {
 	g.t.Helper()
-	config := `cluster: {insecure: true, settle_timeout: 1s, path_probes: false}
+	config := `cluster: {insecure: true, settle_timeout: 1s}
 bgp: {asn: 65010, hold: 30s, connect_retry: 1s}
 services: [{name: atm, vips: [` + generatedVIP + `], check: {type: interface, device: lo, interval: 200ms}}]
 nodes:

@@ -33,7 +33,7 @@ scrape_configs:
 func TestAlerts(t *testing.T) {
 	play(t, scenario{"Alerts", func(d *dc) {
 		d.watched()
-		d.up(settings{detection: patient, announcers: "announcers: 2",
+		d.up(settings{announcers: "announcers: 2",
 			failback: "failback: {mode: auto, delay: 1s}\n    damping: {penalty: 0}", more: webConf})
 		d.Node("a1").Start("prometheus", "prometheus", "--config.file=/tmp/prometheus.yml", "--storage.tsdb.path=/tmp/prometheus",
 			"--web.listen-address=127.0.0.1:9090")

@@ -49,7 +49,7 @@ func testAllDown(d *dc) {
 		{"withdraw", "announcers: 1", 0},
 		{"keep", "announcers: 1\n    all_down: keep", 1},
 	} {
-		d.up(settings{detection: patient, announcers: c.announcers, failback: "failback: {mode: auto, delay: 1s}"})
+		d.up(settings{announcers: c.announcers, failback: "failback: {mode: auto, delay: 1s}"})
 		d.forget()
 		began := time.Now()
 		d.servers(false)
@@ -79,7 +79,7 @@ func testAllDown(d *dc) {
 // that noticed later would have the service for a moment, and a brake of its own.
 // Node-local failures are never held back.
 func testBrake(d *dc) {
-	d.up(settings{detection: patient + "\n  max_withdrawals: 2",
+	d.up(settings{cluster: "max_withdrawals: 2",
 		failback: "failback: {mode: auto, delay: 1s}\n    damping: {penalty: 0}"}) // each host fails more than once
 	others := []string{"a2", "b1", "b2"}
 	d.wayToServers(others, false)

@@ -46,10 +46,10 @@ func (d *dc) longest(what string, l *load) time.Duration {
 // testOrders: the orders are turned round host by host, so that for a while hosts
 // want each other to serve. It is planned, and no connection is lost.
 func testOrders(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: auto, delay: 1s}"})
+	d.up(settings{failback: "failback: {mode: auto, delay: 1s}"})
 	d.forget()
 	l := d.load("atm", clientInterval, "client-a", "client-b")
-	text := d.config(settings{detection: patient, failback: "failback: {mode: auto, delay: 1s}"})
+	text := d.config(settings{failback: "failback: {mode: auto, delay: 1s}"})
 	turned := strings.Replace(text, "order: [a1, a2, b1, b2]", "order: [a2, a1, b1, b2]", 1)
 	if turned == text {
 		d.t.Fatal("the shipped configuration has another order of atm")
@@ -68,7 +68,7 @@ func testOrders(d *dc) {
 // testSwitchRefused: an operator switches to a host whose router refuses it. The
 // holder stays, and no connection is lost.
 func testSwitchRefused(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: auto, delay: 1s}"})
+	d.up(settings{failback: "failback: {mode: auto, delay: 1s}"})
 	d.sessionOf("a2", false)
 	defer d.sessionOf("a2", true)
 	d.is("a2", "atm", services.Stuck)
@@ -84,7 +84,7 @@ func testSwitchRefused(d *dc) {
 // testDrainAll: where all hosts announce, one is drained: it leaves, and no
 // connection is lost.
 func testDrainAll(d *dc) {
-	d.configure(settings{detection: patient, announcers: "announcers: all"})
+	d.configure(settings{announcers: "announcers: all"})
 	d.start("a1", "a2", "b1", "b2")
 	d.waitWire("atm", "a1+a2+b1+b2")
 	d.calm(time.Second)
@@ -99,7 +99,7 @@ func testDrainAll(d *dc) {
 // testFrozenLoss: the cluster is frozen, and the holder loses its router. The next
 // takes over all the same, as fast as ever.
 func testFrozenLoss(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: auto, delay: 1s}"})
+	d.up(settings{failback: "failback: {mode: auto, delay: 1s}"})
 	d.Node("b1").Must("rhid", "freeze", "--why", "test")
 	d.forget()
 	l := d.load("atm", clientInterval, "client-a")
@@ -116,7 +116,7 @@ func testFrozenLoss(d *dc) {
 // testSessionsComeAndGo: the holder's session is lost and regained every 8 s for
 // two minutes, or for half a minute in CI. It moves once, and stays away.
 func testSessionsComeAndGo(d *dc) {
-	d.up(settings{detection: patient})
+	d.up(settings{})
 	d.forget()
 	times := 4
 	if os.Getenv("RHID_FULL") != "" {

@@ -80,8 +80,6 @@ type dc struct {
 	fib    map[string]*fibJournal  // by service
 	wire   map[string]*wireJournal // by service
 	pauses *lab.Pauses
-
-	noProbes bool // see withoutProbes
 }
 
 // daemons are the rhid processes, by host.
@@ -104,11 +102,11 @@ func TestElectionAndFailback(t *testing.T) {
 	play(t,
 		scenario{"RouteCount", testRouteCount},
 		scenario{"ColdStart", testColdStart},
-		withoutProbes("FailbackAuto", testFailbackAuto),
-		withoutProbes("PlannedReturn", testPlannedReturn),
-		withoutProbes("FailbackManual", testFailbackManual),
-		withoutProbes("FailbackNever", testFailbackNever),
-		withoutProbes("Flapping", testFlapping),
+		scenario{"FailbackAuto", testFailbackAuto},
+		scenario{"PlannedReturn", testPlannedReturn},
+		scenario{"FailbackManual", testFailbackManual},
+		scenario{"FailbackNever", testFailbackNever},
+		scenario{"Flapping", testFlapping},
 		scenario{"CrashWithProbes", testCrashWithProbes},
 		scenario{"DeadLoadBalancer", testDeadLoadBalancer},
 	)
@@ -116,8 +114,8 @@ func TestElectionAndFailback(t *testing.T) {
 
 func TestFailoverAndDrain(t *testing.T) {
 	t.Parallel()
-	play(t, withoutProbes("Death", testDeath), withoutProbes("Drain", testDrain), scenario{"Stop", testStop}, scenario{"Weights", testWeights},
-		withoutProbes("AllDown", testAllDown), withoutProbes("Brake", testBrake), withoutProbes("Stall", testStall))
+	play(t, scenario{"Death", testDeath}, scenario{"Drain", testDrain}, scenario{"Stop", testStop}, scenario{"Weights", testWeights},
+		scenario{"AllDown", testAllDown}, scenario{"Brake", testBrake}, scenario{"Stall", testStall})
 }
 
 func TestNetworkPartitions(t *testing.T) {
@@ -125,7 +123,7 @@ func TestNetworkPartitions(t *testing.T) {
 	play(t,
 		scenario{"Partition", testPartition},
 		scenario{"DataCut", testDataCut},
-		withoutProbes("HostileGossip", testHostileGossip),
+		scenario{"HostileGossip", testHostileGossip},
 	)
 }
 
@@ -137,8 +135,8 @@ func TestAvailabilityGuarantee(t *testing.T) {
 		scenario{"PortTypo", testPortTypo},
 		scenario{"SwitchRefused", testSwitchRefused},
 		scenario{"DrainAll", testDrainAll},
-		withoutProbes("FrozenLoss", testFrozenLoss),
-		withoutProbes("SessionsComeAndGo", testSessionsComeAndGo),
+		scenario{"FrozenLoss", testFrozenLoss},
+		scenario{"SessionsComeAndGo", testSessionsComeAndGo},
 	)
 }
 
@@ -191,17 +189,12 @@ type settings struct {
 	announcers string
 	failback   string
 	detection  string
+	cluster    string // a further key of that section
 	drain      string // stop.drain_time, which is also how long a handover lasts
 	more       string // keys that it lacks
 }
 
-// patient is the detection for scenarios that are not about how soon gossip takes a
-// host for dead: where it is fast, one that a busy machine keeps waiting for half a
-// second is dead for a moment.
-const patient = "detection: lan"
-
-// config is the shipped configuration with changes. Checks are a little quicker, but
-// patient: a busy machine that runs all hosts must not pass for dead servers.
+// config is the shipped configuration with changes.
 func (d *dc) config(s settings) string {
 	d.t.Helper()
 	text, err := d.Node("a1").ReadFile("/etc/rhid/rhid.yaml")
@@ -217,12 +210,11 @@ func (d *dc) config(s settings) string {
 			text = strings.ReplaceAll(text, old, to)
 		}
 	}
-	swap("interval: 500ms, timeout: 400ms", "interval: 400ms, timeout: 350ms")
 	swap("announcers: 1", s.announcers)
 	swap("failback: {mode: auto, delay: 10s}", s.failback)
 	swap("detection: fast", s.detection)
-	if d.noProbes {
-		swap("name: two-dc", "name: two-dc\n  path_probes: false")
+	if s.cluster != "" {
+		swap("name: two-dc", "name: two-dc\n  "+s.cluster)
 	}
 	if s.drain != "" {
 		text += "stop: {drain_time: " + s.drain + "}\n"

@@ -47,7 +47,7 @@ func TestKeepConnections(t *testing.T) {
 
 func keepSettings(on bool) settings {
 	return settings{
-		detection: patient, drain: "500ms", more: "web: {listen: \"127.0.0.1:9151\"}\n",
+		drain: "500ms", more: "web: {listen: \"127.0.0.1:9151\"}\n",
 		failback: fmt.Sprintf("failback: {mode: auto, delay: 1s}\n    damping: {penalty: 0}\n    keep_connections: %t", on),
 	}
 }

@@ -13,7 +13,7 @@ import (
 // command says that it is safe, the host's daemon is killed, and no connection is
 // lost; when it comes back it is still drained, until that is cleared.
 func testDrain(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: auto, delay: 1s}"})
+	d.up(settings{failback: "failback: {mode: auto, delay: 1s}"})
 	d.forget()
 	l := d.load("atm", 5*time.Millisecond, "client-a", "client-b")
 	b2 := d.Node("b2")

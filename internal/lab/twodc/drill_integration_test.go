@@ -26,7 +26,7 @@ func TestDrills(t *testing.T) {
 	t.Parallel()
 	play(t, scenario{"EachSize", func(d *dc) {
 		d.up(settings{
-			detection: patient, failback: "failback: {mode: auto, delay: 1s}", drain: "500ms",
+			failback: "failback: {mode: auto, delay: 1s}", drain: "500ms",
 			more: "groups: [{name: payments, services: [atm, counter]}]\n",
 		})
 		stop := func(*lab.Proc) { d.Node("b1").Must("rhid", "drill", "stop") }

@@ -14,7 +14,7 @@ const paymentsGroup = "groups: [{name: payments, services: [atm, pos], colocate:
 func TestGroups(t *testing.T) {
 	t.Parallel()
 	play(t, scenario{"Payments", func(d *dc) {
-		text := d.config(settings{detection: patient, drain: "1s", failback: "failback: {mode: auto, delay: 1h}", more: paymentsGroup})
+		text := d.config(settings{drain: "1s", failback: "failback: {mode: auto, delay: 1h}", more: paymentsGroup})
 		text = strings.Replace(text, "\nchecks:\n", "\nchecks:\n  transactions: {type: report, rate: {over: 5m, min: 95%}}\n", 1)
 		for _, h := range dcHosts() {
 			d.Node(h.name).WriteFile(dcConfig, text)

@@ -42,7 +42,7 @@ type siege struct {
 // nothing, with the gossip key or with the host's own key too, moves no VIP in the name
 // of another host; what he does in b2's name is in the log of each.
 func testHostileGossip(d *dc) {
-	d.up(settings{detection: patient})
+	d.up(settings{})
 	d.kill("b2")
 	d.waitHolder("esign", "b1")
 	d.calm(3 * time.Second)

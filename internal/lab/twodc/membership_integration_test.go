@@ -22,7 +22,7 @@ func TestMembership(t *testing.T) {
 }
 
 func membershipSettings() settings {
-	return settings{detection: patient + "\n  settle_timeout: 3s", failback: "failback: {mode: auto, delay: 1s}", drain: "1s"}
+	return settings{cluster: "settle_timeout: 3s", failback: "failback: {mode: auto, delay: 1s}", drain: "1s"}
 }
 
 func testRemoveAndAdd(d *dc) {

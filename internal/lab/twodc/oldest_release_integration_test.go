@@ -12,8 +12,8 @@ import (
 func TestRollingUpgradeFromOldestRelease(t *testing.T) {
 	from := upgradeSource{
 		commit:            lab.OldestRelease,
-		detection:         patient,     // it cannot tell a busy peer from a failed one
-		ignoredAlarm:      "said-dead", // sometimes raised after a planned restart
+		detection:         "detection: lan", // it cannot tell a busy peer from a failed one
+		ignoredAlarm:      "said-dead",      // sometimes raised after a planned restart
 		afterFirstUpgrade: (*dc).wantNewCommandsRefused,
 	}
 	play(t, scenario{from.commit, from.testUpgradeAndRollback})

@@ -45,7 +45,7 @@ const (
 )
 
 func testPage(d *dc) {
-	d.up(settings{detection: patient, more: "web: {listen: \"" + pageAt + "\"}\n"})
+	d.up(settings{more: "web: {listen: \"" + pageAt + "\"}\n"})
 	d.Node("b2").Rhid("drain", "node:b2", "--for", "1h", "--why", evil)
 	b, leave := d.browse("b1")
 	defer leave()

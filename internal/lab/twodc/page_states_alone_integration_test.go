@@ -77,7 +77,7 @@ func (b *browser) wantUpdatesWithoutStream() {
 
 // pageConfig returns a configuration with count services that check local proxies, and the last service's name.
 func (d *dc) pageConfig(count int) (config, last string) {
-	head, _, _ := strings.Cut(d.config(settings{detection: patient}), "\nservices:")
+	head, _, _ := strings.Cut(d.config(settings{}), "\nservices:")
 	var text strings.Builder
 	text.WriteString(strings.NewReplacer(
 		"{name: a}, {name: b}", "{name: a, description: Beijing 北京}, {name: b, description: Shanghai 上海}",

@@ -13,7 +13,7 @@ import (
 // testPortTypo rolls a mistyped port over all nodes under traffic, faster than
 // the checks fall and ignoring every error. The last node refuses it and serves.
 func testPortTypo(d *dc) {
-	s := settings{detection: patient, failback: "failback: {mode: auto, delay: 1s}"}
+	s := settings{failback: "failback: {mode: auto, delay: 1s}"}
 	d.up(s)
 	d.forget()
 	traffic := d.load("atm", clientInterval, "client-a", "client-b")

@@ -73,7 +73,7 @@ func testRouteCount(d *dc) {
 			return join([]string{first['a'], first['b']})
 		}},
 	} {
-		d.configure(settings{detection: patient, announcers: c.announcers})
+		d.configure(settings{announcers: c.announcers})
 		began := time.Now()
 		d.start("a1", "a2", "b1", "b2")
 		for _, s := range dcServices() {

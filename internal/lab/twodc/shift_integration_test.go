@@ -92,10 +92,9 @@ func (d *dc) startForShifts() {
 	d.Node("core-a").Sysctl("net.ipv4.fib_multipath_hash_policy", "3")
 	d.Node("core-a").Sysctl("net.ipv4.fib_multipath_hash_fields", "0x37")
 	text := d.config(settings{
-		detection: "detection: wan", announcers: "keep_connections: true", failback: "failback: {delay: 1s}", drain: "1s",
+		announcers: "keep_connections: true", failback: "failback: {delay: 1s}", drain: "1s",
 		more: "groups: [{name: payments, services: [atm, pos]}]\n",
 	})
-	text = strings.NewReplacer("fall: 2", "fall: 30", "path: /healthz", "path: /healthz, fall: 30").Replace(text)
 	for _, h := range dcHosts() {
 		d.Node(h.name).WriteFile(dcConfig, text)
 	}

@@ -14,7 +14,7 @@ import (
 // before the fail-back delay, and blames no server for its own sleep.
 func testStall(d *dc) {
 	const asleep, delay = 10 * time.Second, 4 * time.Second
-	d.up(settings{detection: patient, failback: "failback: {mode: auto, delay: 4s}"})
+	d.up(settings{failback: "failback: {mode: auto, delay: 4s}"})
 	d.forget()
 	_, failed := d.probes("a1", "atm")
 	d.mu.Lock()
@@ -38,7 +38,7 @@ func testStall(d *dc) {
 		d.t.Errorf("a1 took atm back %v after it woke, want no sooner than after the delay of %v", back, delay)
 	}
 	d.calm(time.Second)
-	d.want("atm", "a1 a2 a1")
+	d.want("atm", "a1 (- )?a2 a1")
 	d.t.Logf("SIGSTOP of a1 for %v: a2 led to after %v, a1 back %v after it woke, no probe counted failed",
 		asleep, took.Round(time.Millisecond), back.Round(time.Millisecond))
 }

@@ -19,7 +19,7 @@ import (
 // while clients connect all the time: nobody is lost, the routers are told with
 // GRACEFUL_SHUTDOWN first, and the session stands until everything is withdrawn.
 func testStop(d *dc) {
-	d.up(settings{detection: patient, announcers: "announcers: 2", failback: "failback: {mode: auto, delay: 1s}"})
+	d.up(settings{announcers: "announcers: 2", failback: "failback: {mode: auto, delay: 1s}"})
 	d.forget()
 	core := d.Node("core-a")
 	wire := core.Capture("eth1")
@@ -103,7 +103,7 @@ var hopWeight = regexp.MustCompile(`nexthop via (\S+) dev \S+ .*?weight (\d+)`)
 // testWeights: two announcers of the same rank share the traffic as the
 // announced bandwidths say, even above the 34,359 Mbit/s at which FRR 8.4 wraps.
 func testWeights(d *dc) {
-	d.configure(settings{detection: patient, announcers: "announcers: 2"})
+	d.configure(settings{announcers: "announcers: 2"})
 	for _, h := range dcHosts() {
 		text, err := d.Node(h.name).ReadFile(dcConfig)
 		if err != nil {

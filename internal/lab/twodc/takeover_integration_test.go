@@ -11,31 +11,6 @@ import (
 	"rhid/services"
 )
 
-// want compares the holders that the routers led to with what they should have
-// been. A moment without any ("-") may be too short for a router to show it:
-// it is left out.
-func (d *dc) want(service, holders string) {
-	d.t.Helper()
-	all := d.fib[service].moments()
-	got := withoutGaps(sequence(all))
-	if got != holders {
-		d.t.Errorf("%s: the routers led to %s, want %s (wire: %s)", service, d.fib[service], holders, d.wire[service])
-		return
-	}
-	d.t.Logf("%s: %s", service, d.fib[service])
-}
-
-// withoutGaps leaves out the moments without a holder, and what is then twice.
-func withoutGaps(sequence string) string {
-	var out []string
-	for h := range strings.FieldsSeq(sequence) {
-		if h != "-" && (len(out) == 0 || out[len(out)-1] != h) {
-			out = append(out, h)
-		}
-	}
-	return strings.Join(out, " ")
-}
-
 // testColdStart: four nodes that start together neither wait for the fail-back
 // delay nor start a service twice.
 func testColdStart(d *dc) { d.coldStarts(1) }
@@ -43,7 +18,7 @@ func testColdStart(d *dc) { d.coldStarts(1) }
 // coldStarts starts the four nodes so many times.
 func (d *dc) coldStarts(times int) {
 	d.t.Helper()
-	d.configure(settings{detection: patient + "\n  settle_timeout: 15s", failback: "failback: {mode: auto, delay: 60s}"})
+	d.configure(settings{cluster: "settle_timeout: 15s", failback: "failback: {mode: auto, delay: 60s}"})
 	var figures spread
 	for range times {
 		lab.Measure(d.t, func() []string {
@@ -78,7 +53,7 @@ func (d *dc) coldStart() (took time.Duration, misses []string) {
 
 // testFailbackAuto: the order a1, a2, b1, b2, and back after the delay.
 func testFailbackAuto(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: auto, delay: 2s}"})
+	d.up(settings{failback: "failback: {mode: auto, delay: 2s}"})
 	d.forget()
 	d.kill("a1")
 	d.waitHolder("atm", "a2")
@@ -99,7 +74,7 @@ func testFailbackAuto(d *dc) {
 
 // testPlannedReturn: a1 takes back what a2 holds, under load.
 func testPlannedReturn(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: auto, delay: 2s}"})
+	d.up(settings{failback: "failback: {mode: auto, delay: 2s}"})
 	d.kill("a1")
 	d.waitHolder("atm", "a2")
 	d.calm(time.Second)
@@ -114,7 +89,7 @@ func testPlannedReturn(d *dc) {
 
 // testFailbackManual: a1 waits until an operator, on any node, says so.
 func testFailbackManual(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: manual}"})
+	d.up(settings{failback: "failback: {mode: manual}"})
 	d.forget()
 	d.kill("a1")
 	d.waitHolder("atm", "a2")
@@ -133,7 +108,7 @@ func testFailbackManual(d *dc) {
 // testFailbackNever: a healthy holder keeps the service, an unhealthy one loses
 // it to the first of the order.
 func testFailbackNever(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: never}"})
+	d.up(settings{failback: "failback: {mode: never}"})
 	d.forget()
 	d.kill("a1")
 	d.waitHolder("atm", "a2")
@@ -153,7 +128,7 @@ func testFailbackNever(d *dc) {
 // testFlapping: a1 loses its servers three times. Once it comes back; then damping
 // (1000 for each loss, 1500 is too much) keeps it on trial.
 func testFlapping(d *dc) {
-	d.up(settings{detection: patient, failback: "failback: {mode: auto, delay: 500ms}"})
+	d.up(settings{failback: "failback: {mode: auto, delay: 500ms}"})
 	d.forget()
 	a1, port := d.Node("a1"), serviceOf("atm").port
 	for i := range 3 {

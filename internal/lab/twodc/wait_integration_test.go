@@ -4,6 +4,7 @@ package twodc
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -85,6 +86,17 @@ func (d *dc) waitHolder(service, want string) {
 		}
 		return fmt.Sprintf("they led to %s, it was announced by %s", d.fib[service], d.wire[service])
 	})
+}
+
+// want compares the nodes that the cores have routed to since forget with a sequence, which
+// is a regular expression. "-" is a time without a route: "a1 (- )?a2" allows one, "a1 a2" does not.
+func (d *dc) want(service, pattern string) {
+	d.t.Helper()
+	if !regexp.MustCompile("^(" + pattern + ")$").MatchString(sequence(d.fib[service].moments())) {
+		d.t.Errorf("%s: the routers led to %s, want %s (wire: %s)", service, d.fib[service], pattern, d.wire[service])
+		return
+	}
+	d.t.Logf("%s: %s", service, d.fib[service])
 }
 
 // calm waits until no journal has changed for a while.

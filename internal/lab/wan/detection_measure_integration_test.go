@@ -58,7 +58,7 @@ func TestDetectionAgainstRelease(t *testing.T) {
 
 func measureDetection(t *testing.T, releasedNode string, fail func(*network)) (detection, outage time.Duration) {
 	t.Helper()
-	n := startServing(t, &design{OnlyDaemon: bird, NoReflection: true, FastDetection: true, ReleasedNode: releasedNode})
+	n := startServing(t, &design{OnlyDaemon: bird, NoReflection: true, DefaultTimers: true, ReleasedNode: releasedNode})
 	defer n.daemons["a1"].Kill() // a frozen one would hold up the end of the test
 	standby := n.daemons["a2"]
 	defer overload(t.Context(), standby)()

@@ -22,13 +22,13 @@ func TestOtherSiteServesWhileUplinkIsCut(t *testing.T) {
 	}, func(t *testing.T, d *design) {
 		n := startServing(t, d)
 		n.cutSiteA()
-		backup := n.awaitServedByOneOf([]string{"b1", "b2"})
+		n.awaitServedBy("b1")
 		n.expectLastingAlarm(retryWindow(), control.AlarmRouteGone)
 		n.reconnectSiteA()
 		n.awaitActive("a1")
 		n.awaitAlarmsCleared()
 		n.expectOutage(networkFailureOutage)
-		n.expectServers("a1", backup, "a1")
+		n.expectServers("a1", "b1", "a1")
 	})
 }
 

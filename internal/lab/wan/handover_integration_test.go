@@ -55,6 +55,7 @@ func TestDrainToOtherSiteHasNoOutage(t *testing.T) {
 		"BIRD OSPF":     {Routing: ospf, OnlyDaemon: bird},
 		"BGP into OSPF": {Routing: bgpIntoOSPF},
 	}, func(t *testing.T, d *design) {
+		d.DefaultTimers = true
 		n := startServing(t, d)
 		n.drain("site:a")
 		n.awaitActive("b1")

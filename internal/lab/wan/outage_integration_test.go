@@ -63,8 +63,8 @@ func (n *network) awaitServedBy(host string, vips ...string) {
 	n.awaitServedByOneOf([]string{host}, vips...)
 }
 
-// awaitServedByOneOf returns the host that serves the last VIP. It is for backups that path probes start:
-// a node does not wait for an earlier one in the takeover order that has not reported the loss yet.
+// awaitServedByOneOf returns the host that serves the last VIP. It is for backups from different sites:
+// a node does not wait for an earlier one in another site that has not reported the loss yet.
 func (n *network) awaitServedByOneOf(candidates []string, vips ...string) (host string) {
 	n.t.Helper()
 	if vips == nil {

@@ -43,8 +43,8 @@ type design struct {
 	Order                        string // takeover order; a1, a2, b1, b2 by default
 	ClusterOption, ServiceOption string // a line of YAML each
 	FastCheck                    bool   // for tests in which the health check is part of the outage
-	FastDetection                bool   // the default gossip timers, for measurements on a quiet machine
 	ReleasedNode                 string // runs lab.OldestRelease instead of this tree
+	DefaultTimers                bool   // leaves convergence_time at its default
 }
 
 func hosts() []string { return []string{"a1", "a2", "b1", "b2"} }
