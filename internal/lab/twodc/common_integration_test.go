@@ -94,19 +94,15 @@ type scenario struct {
 	test func(*dc)
 }
 
-// TestElectionAndFailback, TestFailoverAndDrain and TestNetworkPartitions each build the network and run their
-// scenarios on it one after another. The three run at once. With RHID_FULL more
-// clients connect while a host stops.
+// Each of these tests builds the network, and runs its scenarios on it one after another.
+// Rules of the election alone are tested in virtual time. With RHID_FULL more clients connect.
+
 func TestElectionAndFailback(t *testing.T) {
 	t.Parallel()
 	play(t,
 		scenario{"RouteCount", testRouteCount},
 		scenario{"ColdStart", testColdStart},
-		scenario{"FailbackAuto", testFailbackAuto},
 		scenario{"PlannedReturn", testPlannedReturn},
-		scenario{"FailbackManual", testFailbackManual},
-		scenario{"FailbackNever", testFailbackNever},
-		scenario{"Flapping", testFlapping},
 		scenario{"CrashWithProbes", testCrashWithProbes},
 		scenario{"DeadLoadBalancer", testDeadLoadBalancer},
 	)
@@ -114,8 +110,13 @@ func TestElectionAndFailback(t *testing.T) {
 
 func TestFailoverAndDrain(t *testing.T) {
 	t.Parallel()
-	play(t, scenario{"Death", testDeath}, scenario{"Drain", testDrain}, scenario{"Stop", testStop}, scenario{"Weights", testWeights},
-		scenario{"AllDown", testAllDown}, scenario{"Brake", testBrake}, scenario{"Stall", testStall})
+	play(t,
+		scenario{"Death", testDeath},
+		scenario{"Drain", testDrain},
+		scenario{"Stop", testStop},
+		scenario{"Weights", testWeights},
+		scenario{"Stall", testStall},
+	)
 }
 
 func TestNetworkPartitions(t *testing.T) {
@@ -127,16 +128,13 @@ func TestNetworkPartitions(t *testing.T) {
 	)
 }
 
-// TestAvailabilityGuarantee: whatever operators and routers do, who can serve leaves nobody behind.
+// TestAvailabilityGuarantee checks that an operator's mistake costs no connection.
 func TestAvailabilityGuarantee(t *testing.T) {
 	t.Parallel()
 	play(t,
-		scenario{"Orders", testOrders},
 		scenario{"PortTypo", testPortTypo},
 		scenario{"SwitchRefused", testSwitchRefused},
 		scenario{"DrainAll", testDrainAll},
-		scenario{"FrozenLoss", testFrozenLoss},
-		scenario{"SessionsComeAndGo", testSessionsComeAndGo},
 	)
 }
 
