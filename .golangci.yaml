@@ -45,7 +45,7 @@ linters:
         checks-is-told: # its tests use the bench
           files: ["${config-path}/checks/**", "!$test"]
           list-mode: lax
-          allow: [rhid/internal/textfile]
+          allow: [rhid/internal/sys/textfile]
           deny:
             - {pkg: rhid/internal, desc: "checks is told its options; it never reads the configuration or the daemon"}
         checks-host:
@@ -60,11 +60,11 @@ linters:
             - {pkg: rhid/services, desc: "announce is given the wanted set; it never decides"}
             - {pkg: rhid/internal/config, desc: "announce has its own settings, so that it can be used and tested without a file"}
             - {pkg: rhid/internal/daemon, desc: "the daemon owns announce, not the other way round"}
-            - {pkg: rhid/internal/control, desc: "announce reports to the daemon only"}
+            - {pkg: rhid/internal/api/control, desc: "announce reports to the daemon only"}
         cluster:
           files: ["${config-path}/cluster/**"]
           list-mode: lax
-          allow: [rhid/internal/state, rhid/internal/textfile]
+          allow: [rhid/internal/sys/state, rhid/internal/sys/textfile]
           deny:
             - {pkg: rhid/checks, desc: "cluster spreads what a node says of itself; it does not find out"}
             - {pkg: rhid/announce, desc: "cluster never decides or announces; internal/daemon joins the two"}
@@ -90,47 +90,47 @@ linters:
             - {pkg: rhid/announce, desc: "the configuration says what is wanted; internal/daemon turns it into announcers"}
             - {pkg: rhid/cluster, desc: "the configuration never touches the network"}
             - {pkg: rhid/internal/daemon, desc: "the daemon reads the configuration, not the other way round"}
-            - {pkg: rhid/internal/control, desc: "the configuration never touches the network"}
+            - {pkg: rhid/internal/api/control, desc: "the configuration never touches the network"}
             - {pkg: net/http, desc: "the configuration never touches the network"}
         model:
-          files: ["${config-path}/internal/model/**"]
+          files: ["${config-path}/internal/config/model/**"]
           deny:
             - {pkg: rhid/cluster, desc: "the model is a configuration as one node runs it; what others say is state"}
-            - {pkg: rhid/internal/control, desc: "the model holds no state and reports nothing; internal/report does"}
+            - {pkg: rhid/internal/api/control, desc: "the model holds no state and reports nothing; internal/api/report does"}
             - {pkg: rhid/internal/daemon, desc: "the daemon runs a model, not the other way round"}
-            - {pkg: rhid/internal/report, desc: "the model holds no state and reports nothing; internal/report does"}
+            - {pkg: rhid/internal/api/report, desc: "the model holds no state and reports nothing; internal/api/report does"}
         failover:
           files: ["${config-path}/internal/failover/**", "!$test"]
           deny:
             - {pkg: rhid/announce/, desc: "the engine imports no backend; internal/daemon turns their state into events"}
-            - {pkg: rhid/internal/state, desc: "the engine does no I/O; it returns effects"}
+            - {pkg: rhid/internal/sys/state, desc: "the engine does no I/O; it returns effects"}
             - {pkg: net$, desc: "the engine does no I/O; it returns effects"}
             - {pkg: os, desc: "the engine does no I/O; it returns effects"}
             - {pkg: sync, desc: "the engine runs in its caller's goroutine"}
             - {pkg: math/rand, desc: "the same events must give the same effects"}
         report:
-          files: ["${config-path}/internal/report/**"]
+          files: ["${config-path}/internal/api/report/**"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "report says what a snapshot holds; it never asks the loop"}
             - {pkg: log/slog, desc: "report makes sentences; the daemon's journal writes them"}
             - {pkg: os, desc: "report is pure: the same snapshot gives the same words"}
         journal:
-          files: ["${config-path}/internal/journal/**"]
+          files: ["${config-path}/internal/audit/journal/**"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "the journal is given events, and can be read without a daemon"}
             - {pkg: rhid/internal/config, desc: "the journal is told its bounds, and can be read without a configuration"}
             - {pkg: rhid/cluster, desc: "internal/daemon brings what other nodes say"}
         notify:
-          files: ["${config-path}/internal/notify/**"]
+          files: ["${config-path}/internal/audit/notify/**"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "what is told is in the journal"}
             - {pkg: rhid/cluster, desc: "internal/daemon says which host tells"}
         control:
-          files: ["${config-path}/internal/control/**"]
+          files: ["${config-path}/internal/api/control/**"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "control holds no state and knows no daemon; it asks through an interface of its own"}
         web:
-          files: ["${config-path}/internal/web/**", "!$test"]
+          files: ["${config-path}/internal/api/web/**", "!$test"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "web holds no state and knows no daemon; it asks through an interface of its own"}
             - {pkg: rhid/internal/config, desc: "web is told who may ask; internal/daemon reads that from the files"}
@@ -160,7 +160,7 @@ linters:
             - {pkg: gopkg.in/yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
             - {pkg: sigs.k8s.io/yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
         gosnmp:
-          files: ["!${config-path}/internal/notify/**"]
+          files: ["!${config-path}/internal/audit/notify/**"]
           deny:
             - {pkg: github.com/gosnmp/gosnmp, desc: "only notifications speak SNMP"}
         memberlist:
@@ -168,9 +168,9 @@ linters:
           deny:
             - {pkg: github.com/hashicorp/memberlist, desc: "its traps are dealt with in one place: cluster"}
         prometheus:
-          files: ["!${config-path}/internal/web/**"]
+          files: ["!${config-path}/internal/api/web/**"]
           deny:
-            - {pkg: github.com/prometheus, desc: "metrics are made of a snapshot at each scrape, in internal/web; nothing else counts for them"}
+            - {pkg: github.com/prometheus, desc: "metrics are made of a snapshot at each scrape, in internal/api/web; nothing else counts for them"}
         cobra:
           files: ["!${config-path}/cmd/**"]
           deny:

@@ -10,7 +10,7 @@ import (
 	"rhid/cluster/internal/identity"
 	"rhid/cluster/internal/keyring"
 	"rhid/cluster/internal/wire"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 func testIdentity(t testing.TB) *identity.Keys {

@@ -11,7 +11,7 @@ import (
 
 	"rhid/cluster/internal/identity"
 	"rhid/cluster/internal/wire"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 // Files in the state directory.

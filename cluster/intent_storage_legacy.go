@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rhid/cluster/internal/wire"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 // Release 0b7fce8 stored two files instead of cluster.json. They stay in place as a backup.

@@ -12,8 +12,8 @@ import (
 	"syscall"
 
 	"rhid/cluster/internal/keyring"
-	"rhid/internal/state"
-	"rhid/internal/textfile"
+	"rhid/internal/sys/state"
+	"rhid/internal/sys/textfile"
 )
 
 const newKeySize = 32 // bytes, for AES-256

@@ -12,7 +12,7 @@ import (
 
 	"rhid/cluster/internal/keyring"
 	"rhid/cluster/internal/transport"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/announce/forward"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 const keepConnectionsConf = `

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 const pathProbesConf = `

@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

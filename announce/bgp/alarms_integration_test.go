@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rhid/announce/bgp"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 )
 
 func init() {

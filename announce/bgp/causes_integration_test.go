@@ -14,7 +14,7 @@ import (
 	"rhid/announce"
 )
 
-// AlarmsOf are the alarms of sessions, by name. internal/report, which makes them, stands
+// AlarmsOf are the alarms of sessions, by name. internal/api/report, which makes them, stands
 // on this package: they come from outside.
 var AlarmsOf func([]NeighbourStatus) map[string]string //nolint:gochecknoglobals // set once
 

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"rhid/checks"
-	"rhid/internal/textfile"
+	"rhid/internal/sys/textfile"
 )
 
 const secretLimit = 4 << 10 // bytes of a secret

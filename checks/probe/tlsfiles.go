@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"rhid/internal/textfile"
+	"rhid/internal/sys/textfile"
 )
 
 // renewable is a value that is loaded from files, and again when they change.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/duration"
-	"rhid/internal/journal"
+	"rhid/internal/audit/journal"
+	"rhid/internal/sys/duration"
 )
 
 const journalDir = "/var/lib/rhid/journal"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // BenchmarkAuditShow runs the program on a 244 MB journal. The goals are 1 s for the last

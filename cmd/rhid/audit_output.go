@@ -8,8 +8,8 @@ import (
 	"iter"
 	"time"
 
-	"rhid/internal/control"
-	"rhid/internal/journal"
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 )
 
 // printAudit streams the answer, which may be as large as the journal.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
-	"rhid/internal/journal"
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 )
 
 const forgedLine = "CHG1\nFORGED line"

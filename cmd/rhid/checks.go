@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/checks"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
 	"rhid/internal/daemon"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // clustered is a daemon on node a1 that is asked about checks; b1 has one that

@@ -12,7 +12,7 @@ import (
 
 	"rhid/announce"
 	"rhid/announce/bgp"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

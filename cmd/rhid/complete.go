@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // argument completes the one argument of a command with names that the daemon knows.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 func TestDrainCountsOnlyItsSubjectsRetainedConnections(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"rhid/internal/audit/notify"
 	"rhid/internal/config"
-	"rhid/internal/notify"
 )
 
 // block is what a page has to be copied: between fences, with a word for what it is, or

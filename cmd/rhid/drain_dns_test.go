@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/gslb"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"rhid/internal/duration"
+	"rhid/internal/sys/duration"
 )
 
 // durationFlag gives a standard duration flag the units of the configuration.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/control"
-	"rhid/internal/duration"
+	"rhid/internal/api/control"
+	"rhid/internal/sys/duration"
 )
 
 func eventKinds() []string {

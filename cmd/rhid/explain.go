@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // Text from an argument, a file, the journal or the daemon is shown, but never starts a line.

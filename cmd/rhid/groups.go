@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

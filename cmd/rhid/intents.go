@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // ask holds the flags of every command that changes what the cluster does.

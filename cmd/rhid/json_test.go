@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/clientprobe"
 	"rhid/internal/config"
-	"rhid/internal/control"
 	"rhid/services"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"rhid/internal/logbuffer"
+	"rhid/internal/sys/logbuffer"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
 )
 
 // Exit statuses of every command.

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/miekg/dns"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/daemon"
 )
 

@@ -17,7 +17,7 @@ import (
 	"rhid/announce"
 	"rhid/announce/bgp"
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

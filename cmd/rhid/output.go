@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/text/width"
 
-	"rhid/internal/control"
-	"rhid/internal/report"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 )
 
 func printJSON(w io.Writer, v any) error {

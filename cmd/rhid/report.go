@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 func newReportCmd() *cobra.Command {

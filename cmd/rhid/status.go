@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/announce"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // printAlarms lists the first alarms of each code and counts the rest, so that one

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // printCluster shows who is there and, where that is not everybody, who sees whom.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // printPaths shows which node each site reaches for each VIP, unreachable VIPs first.

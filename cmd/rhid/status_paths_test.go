@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 func TestPrintPathsAlwaysListsUnreachableVIPs(t *testing.T) {

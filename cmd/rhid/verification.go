@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // How long --wait lets probe results catch up with the routes.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // waiter implements --wait: it follows the services that a command affects until their routes are in place.

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // scripted answers each status request with the next state of one service, and then repeats the last.

@@ -12,7 +12,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/config/strict"
-	"rhid/internal/textfile"
+	"rhid/internal/sys/textfile"
 )
 
 // Bounds of a token in bytes.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rhid/announce/bgp/ra"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/model"
 )
 
 // applyModel switches all backends and the engine to m, and rolls back if one fails.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/internal/failover"
-	"rhid/internal/report"
 )
 
 // Subjects of questions between nodes.

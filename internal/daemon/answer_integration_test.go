@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // TestChecksOfOtherNodes: the checks of any node are seen from any other, with

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // TestChecksCommand: what `rhid checks` and `rhid checks test` show, from the

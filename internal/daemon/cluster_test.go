@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rhid/announce/bgp/router"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // fleet is several daemons in one process, on loopback, against one router.

@@ -10,8 +10,8 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
 	"rhid/internal/failover"
 	"rhid/internal/steering"
 	"rhid/services"

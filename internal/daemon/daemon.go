@@ -15,7 +15,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/pathprobe"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 // Options are what a daemon is started with.

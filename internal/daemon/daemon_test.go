@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rhid/announce/bgp/router"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // rig is a daemon against a real BGP neighbour in the same process, without

@@ -4,13 +4,13 @@ import (
 	"context"
 	"time"
 
+	"rhid/internal/api/report"
 	"rhid/internal/config"
+	"rhid/internal/config/model"
 	"rhid/internal/gslb"
 	"rhid/internal/gslb/clients"
 	"rhid/internal/gslb/feed"
-	"rhid/internal/model"
-	"rhid/internal/report"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 // dnsClientsFile stores the last valid client map, for a start with an invalid client file.

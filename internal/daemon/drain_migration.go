@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/model"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 const modeFile = "mode.json"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
-	"rhid/internal/state"
+	"rhid/internal/api/control"
+	"rhid/internal/sys/state"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/failover"
 )
 

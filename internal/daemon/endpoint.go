@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
 )
 
 const (

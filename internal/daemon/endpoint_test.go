@@ -19,9 +19,9 @@ import (
 	"testing"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 )
 
 // certify writes a certificate for 127.0.0.1 that ends at a time, with its key,

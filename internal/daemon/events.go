@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"rhid/internal/control"
-	"rhid/internal/journal"
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 )
 
 // eventsSize is how many events are kept for `rhid events`: a thousand services that

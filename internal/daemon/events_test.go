@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }

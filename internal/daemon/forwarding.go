@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rhid/announce/forward"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/model"
-	"rhid/internal/report"
 )
 
 // chainsFile stores failover.Effects.Chains.

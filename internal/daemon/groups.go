@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/failover"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"rhid/announce/kernel"
-	"rhid/internal/control"
-	"rhid/internal/model"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 )
 
 // reversePathProblems checks rp_filter, which applies to IPv4 only.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // submitIntent applies a command to the cluster immediately. A node that is still

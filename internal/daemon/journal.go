@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
-	"rhid/internal/journal"
-	"rhid/internal/report"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+	"rhid/internal/audit/journal"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/control"
-	"rhid/internal/journal"
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 )
 
 // records are those of one node in the journal of another.

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"rhid/internal/control"
-	"rhid/internal/journal"
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 )
 
 // TestFullDisk: the disk of the journal is full while 10,000 events come each second, a

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"rhid/internal/config"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 const lastGoodFile = "last-good.json"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/journal"
+	"rhid/internal/audit/journal"
 )
 
 // The audit must not report less than the time for which the server was really down.

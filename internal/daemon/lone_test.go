@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // A host without others refused to be drained: the way to take it out for maintenance

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/model"
-	"rhid/internal/report"
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 	"rhid/services"
 )
 

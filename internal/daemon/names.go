@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/netip"
 
-	"rhid/internal/control"
-	"rhid/internal/report"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 )
 
 // ExplainName implements control.NameExplainer.

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rhid/internal/api/control"
+	"rhid/internal/audit/notify"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/notify"
 )
 
 // runningNotifier is a notifier with the means to stop it.

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/internal/failover"
-	"rhid/internal/report"
 )
 
 // alarmKey identifies an alarm.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/journal"
-	"rhid/internal/notify"
+	"rhid/internal/audit/journal"
+	"rhid/internal/audit/notify"
 )
 
 // append adds to a node's configuration.

@@ -10,9 +10,9 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/sys/unix"
 
-	"rhid/internal/control"
-	"rhid/internal/model"
-	"rhid/internal/notify"
+	"rhid/internal/api/control"
+	"rhid/internal/audit/notify"
+	"rhid/internal/config/model"
 )
 
 // notifier speaks to systemd, and does nothing without it (sd_notify(3)).

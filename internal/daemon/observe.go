@@ -10,8 +10,8 @@ import (
 	"rhid/announce/bfd"
 	"rhid/announce/bgp"
 	"rhid/cluster"
+	"rhid/internal/api/report"
 	"rhid/internal/failover"
-	"rhid/internal/report"
 )
 
 // changeSignals receive a value when a backend has news. Those of absent backends are nil.

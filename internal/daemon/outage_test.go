@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

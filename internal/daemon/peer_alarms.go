@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/internal/failover"
-	"rhid/internal/report"
 )
 
 // alarmExchange holds the alarms that only one node can detect, such as a lost BGP session,

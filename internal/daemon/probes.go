@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/netip"
 
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/internal/pathprobe"
 )
 

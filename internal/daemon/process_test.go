@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // childEnv makes the test binary run a daemon: "file node". Each daemon under

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"rhid/internal/notify"
+	"rhid/internal/audit/notify"
 )
 
 // alertLog is a webhook receiver.

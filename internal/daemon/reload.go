@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"rhid/announce"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/model"
 	"rhid/services"
 )
 

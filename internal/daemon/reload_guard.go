@@ -12,8 +12,8 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/model"
 	"rhid/services"
 )
 

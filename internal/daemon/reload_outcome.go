@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // Limits of the changes in one journal entry.

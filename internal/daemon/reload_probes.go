@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 )
 
 const (

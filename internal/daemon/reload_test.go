@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rhid/internal/config"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/model"
 )
 
 // Reading the configuration is not done by the loop, so that a disk that hangs

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 )
 
 // reporting is a daemon whose checks do not run, with two services: atm has a

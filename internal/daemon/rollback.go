@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
 )
 
 // rollback is the pending return to the last confirmed configuration.

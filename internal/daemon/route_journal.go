@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 )
 
 // routeJournal records when routes are read back as announced, withdrawn, refused or repaired.

@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/announce"
-	"rhid/internal/control"
-	"rhid/internal/model"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/journal"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 )
 
 // Run loads the configuration and runs until asked to stop, with everything

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

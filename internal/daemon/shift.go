@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/failover"
 )
 

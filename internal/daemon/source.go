@@ -13,10 +13,10 @@ import (
 	"rhid/announce/kernel"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/config/model"
 )
 
 // Status is what rhid status shows.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // sharing is a configuration of service s whose server is the same for all nodes.

@@ -14,10 +14,10 @@ import (
 	"rhid/announce/kernel"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/api/web"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/model"
-	"rhid/internal/web"
+	"rhid/internal/config/model"
 )
 
 // start opens what can fail, before anything is announced.

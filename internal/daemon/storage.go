@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"rhid/cluster"
-	"rhid/internal/control"
-	"rhid/internal/model"
-	"rhid/internal/state"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
+	"rhid/internal/sys/state"
 )
 
 // holdsFile stores failover.Effects.Holds.

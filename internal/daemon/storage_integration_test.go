@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/failover"
 )
 

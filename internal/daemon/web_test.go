@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // web opens the listener of a rig's configuration on loopback, and returns how to ask it.

@@ -6,7 +6,7 @@ import (
 	"html/template"
 	"io"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 //go:embed report.html

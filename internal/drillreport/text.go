@@ -6,7 +6,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // WriteText writes the report for a terminal or a ticket.

@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // view is the content that both formats share. Its strings are printable.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/gslb"
 )
 

@@ -9,8 +9,8 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/config"
+	"rhid/internal/config/model"
 	"rhid/internal/gslb"
-	"rhid/internal/model"
 )
 
 func newDNSEngine(t *testing.T) *Engine {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // DrillRecord is one node's report of a drill. Its JSON form is stored, and sent to other nodes.

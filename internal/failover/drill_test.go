@@ -8,7 +8,7 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
+	"rhid/internal/api/report"
 	"rhid/internal/config"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -8,11 +8,11 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 	"rhid/internal/gslb"
-	"rhid/internal/model"
 	"rhid/internal/pathprobe"
-	"rhid/internal/report"
 	"rhid/services"
 )
 

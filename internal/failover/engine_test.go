@@ -10,7 +10,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/config"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -7,7 +7,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/internal/pathprobe"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/config"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

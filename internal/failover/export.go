@@ -9,8 +9,8 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

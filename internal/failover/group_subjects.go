@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/control"
-	"rhid/internal/model"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"rhid/checks"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

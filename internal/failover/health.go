@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

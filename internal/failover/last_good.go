@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 )
 
 // recordVerdict journals the plan of a service. For a failed one it adds the last good probe,

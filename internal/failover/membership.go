@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/report"
+	"rhid/internal/api/report"
 )
 
 // applyView takes a new view of the cluster and marks the services that it changes.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
-	"rhid/internal/report"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/services"
 )
 

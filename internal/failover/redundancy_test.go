@@ -12,10 +12,10 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/model"
-	"rhid/internal/report"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

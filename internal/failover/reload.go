@@ -11,7 +11,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/internal/config"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/internal/pathprobe"
 	"rhid/services"
 )

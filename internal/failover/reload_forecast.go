@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"rhid/checks"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/control"
-	"rhid/internal/model"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 )
 
 const (

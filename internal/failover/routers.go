@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"rhid/internal/config"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

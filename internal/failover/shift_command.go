@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"rhid/cluster"
-	"rhid/internal/control"
-	"rhid/internal/model"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

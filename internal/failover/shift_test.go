@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/pathprobe"
 )
 

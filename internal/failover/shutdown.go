@@ -7,7 +7,7 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/report"
+	"rhid/internal/api/report"
 	"rhid/services"
 )
 

@@ -3,8 +3,8 @@ package failover
 import (
 	"log/slog"
 
-	"rhid/internal/control"
-	"rhid/internal/report"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
 	"rhid/services"
 )
 

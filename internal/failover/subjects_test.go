@@ -11,9 +11,9 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
-	"rhid/internal/control"
-	"rhid/internal/model"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/gslb"
 	"rhid/internal/sim/seeds"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 func TestDrillKeepsConnections(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/sim/seeds"
 	"rhid/services"
 )

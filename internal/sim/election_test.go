@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 

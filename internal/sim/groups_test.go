@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/sim/seeds"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // word is what an operator said, and until when it holds.

@@ -14,7 +14,7 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster/memnet"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/daemon"
 )
 

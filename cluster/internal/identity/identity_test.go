@@ -3,7 +3,7 @@ package identity
 import (
 	"testing"
 
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 func TestSignatureIsBoundToStoredKeyClusterAndStamp(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"rhid/internal/state"
+	"rhid/internal/sys/state"
 )
 
 // KeyFile holds the seed of the private key in base64, in the state directory.

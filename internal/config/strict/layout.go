@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"rhid/internal/textfile"
+	"rhid/internal/sys/textfile"
 )
 
 // linePrefix matches what precedes a line's value: indentation, list dashes, and a

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/duration"
+	"rhid/internal/sys/duration"
 )
 
 var wholeNumber = regexp.MustCompile(`^[-+]?(0|[1-9][0-9]*)$`)

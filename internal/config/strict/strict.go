@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"rhid/internal/textfile"
+	"rhid/internal/sys/textfile"
 )
 
 // Unmarshaler decodes itself from n, and reports what is wrong to d.

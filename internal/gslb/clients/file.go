@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/text/encoding/simplifiedchinese"
 
-	"rhid/internal/textfile"
+	"rhid/internal/sys/textfile"
 )
 
 // readFile checks the type and size of a file before it opens it: opening a FIFO would block.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"rhid/internal/unixsocket"
+	"rhid/internal/sys/unixsocket"
 )
 
 // maxReportSize bounds the memory that the DNS process, which faces the network, can cost the daemon.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

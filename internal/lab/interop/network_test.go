@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 	"rhid/services"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

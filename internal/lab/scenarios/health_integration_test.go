@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

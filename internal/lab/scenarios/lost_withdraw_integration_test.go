@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

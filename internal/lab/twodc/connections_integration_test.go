@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/announce/forward"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/cluster/memnet"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

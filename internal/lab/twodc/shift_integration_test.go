@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 	"rhid/services"
 )

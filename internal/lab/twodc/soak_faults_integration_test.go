@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // Allowances are sums of the lab's timers, not measurements.

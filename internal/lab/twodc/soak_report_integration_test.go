@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
-	"rhid/internal/journal"
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
 	"rhid/internal/lab"
 )
 

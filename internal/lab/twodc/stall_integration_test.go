@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // testStall: the daemon of the holder stands still for 10 s. The next takes over

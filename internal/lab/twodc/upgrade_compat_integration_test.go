@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 	"rhid/services"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // With RHID_FULL these tests use the default timers, and watch each fault for 75 s.

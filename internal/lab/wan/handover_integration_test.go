@@ -5,7 +5,7 @@ package wan
 import (
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

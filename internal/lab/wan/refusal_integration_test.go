@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 	"rhid/internal/lab"
 )
 

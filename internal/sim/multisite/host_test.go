@@ -12,11 +12,11 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/control"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/model"
 	"rhid/internal/pathprobe"
-	"rhid/internal/report"
 )
 
 // host is a machine, with the faults that outlast its daemon.

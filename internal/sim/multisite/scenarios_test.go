@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/control"
+	"rhid/internal/api/control"
 )
 
 // scenario runs a script under each policy, with and without reflected routes. before is in force from the start.

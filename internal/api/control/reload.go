@@ -1,0 +1,71 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"rhid/internal/sys/duration"
+)
+
+// ReloadRequest asks the daemon to read its configuration again.
+type ReloadRequest struct {
+	Force         bool          // apply it even if no node is left to serve a service
+	ConfirmWithin time.Duration // roll back unless confirmed in this time; 0 for never
+	Who           string        // set by the server
+}
+
+// ReloadResult describes a reload that was applied. Older daemons leave it empty.
+type ReloadResult struct {
+	Failing    []string  `json:"failing,omitempty"`    // services that this node can no longer serve, each with the cause
+	RollbackAt time.Time `json:"rollback_at,omitzero"` // unless confirmed before
+}
+
+// Reloader is implemented by a Source that reports on reloads and can roll them back.
+type Reloader interface {
+	ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error)
+	Confirm(ctx context.Context, who string) error
+}
+
+// provisionalPath is a route of its own because an older daemon would ignore
+// a new parameter, and apply the configuration with no rollback.
+const provisionalPath = "/v1/reload/provisional"
+
+func handleReloads(handle route, src Source) {
+	forced := func(r *http.Request) bool { return r.URL.Query().Get("force") == "true" }
+	reloader, ok := src.(Reloader)
+	handle("POST /v1/reload", func(r *http.Request) (any, error) {
+		if !ok {
+			return ReloadResult{}, src.Reload(r.Context(), forced(r))
+		}
+		return reloader.ReloadWith(r.Context(), ReloadRequest{Force: forced(r), Who: caller(r)})
+	})
+	if !ok {
+		return
+	}
+	handle("POST "+provisionalPath, func(r *http.Request) (any, error) {
+		text := r.URL.Query().Get("confirm")
+		within, err := duration.Parse(text)
+		if err != nil || within <= 0 {
+			return nil, &badRequest{fmt.Sprintf("confirm: %q is not a positive duration such as 2m", text)}
+		}
+		return reloader.ReloadWith(r.Context(), ReloadRequest{Force: forced(r), ConfirmWithin: within, Who: caller(r)})
+	})
+	handle("POST /v1/confirm", func(r *http.Request) (any, error) { return struct{}{}, reloader.Confirm(r.Context(), caller(r)) })
+}
+
+// ReloadWith is Reload with all options and the result.
+func (c *Client) ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error) {
+	path, query := "/v1/reload", url.Values{"force": {strconv.FormatBool(r.Force)}}
+	if r.ConfirmWithin != 0 {
+		path = provisionalPath
+		query.Set("confirm", r.ConfirmWithin.String())
+	}
+	return send[ReloadResult](ctx, c, path+"?"+query.Encode(), nil)
+}
+
+// Confirm cancels the pending rollback.
+func (c *Client) Confirm(ctx context.Context) error { return c.send(ctx, "/v1/confirm", nil) }

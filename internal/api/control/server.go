@@ -1,0 +1,239 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"strconv"
+	"time"
+
+	"rhid/internal/sys/duration"
+)
+
+// ErrRefused is wrapped by a Source that was asked for what makes no sense.
+var ErrRefused = errors.New("refused")
+
+// ErrNotFound is wrapped by a Source that does not know what was asked for.
+var ErrNotFound = errors.New("not found")
+
+// ErrAway is wrapped by a Source when the node that would know does not answer.
+var ErrAway = errors.New("out of reach")
+
+// maxWait bounds how long an events request waits for an event.
+const maxWait = 30 * time.Second
+
+// Serve answers on l until ctx ends, then closes it.
+func Serve(ctx context.Context, l net.Listener, src Source, log *slog.Logger) error {
+	return serveSocket(ctx, l, Handler(src, log), log)
+}
+
+// monitorRetry is how long ServeMonitor waits before it tries again.
+const monitorRetry = 5 * time.Second
+
+// ServeMonitor answers on a second socket what only reads, until ctx ends. That it
+// cannot be opened is no reason to announce nothing: it is tried again.
+func ServeMonitor(ctx context.Context, path, group string, src Source, log *slog.Logger) error {
+	for said := ""; ctx.Err() == nil; {
+		l, err := Listen(path, group)
+		if err == nil {
+			err = serveSocket(ctx, l, MonitorHandler(src, log), log)
+		}
+		if err == nil {
+			break
+		}
+		if text := err.Error(); text != said {
+			log.Error("socket for monitoring is not open", "socket", path, "error", err, "retry", monitorRetry)
+			said = text
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(monitorRetry):
+		}
+	}
+	return nil
+}
+
+// keyRequest is a gossip key for every node, or one that this node alone adds.
+type keyRequest struct {
+	Key  []byte
+	Here bool `json:",omitempty"`
+}
+
+// Handler returns the HTTP interface over src.
+func Handler(src Source, log *slog.Logger) http.Handler {
+	mux := http.NewServeMux()
+	handle := aliasAnswers(routes(mux, log))
+	reading(handle, src)
+	handle("POST /v1/checks/{name}/test", func(r *http.Request) (any, error) {
+		return src.TestCheck(r.Context(), r.PathValue("name"))
+	})
+	handleReloads(handle, src)
+	handleDrillCommands(handle, src)
+	handle("POST "+previewPath, func(r *http.Request) (any, error) {
+		text, err := io.ReadAll(r.Body)
+		if err != nil {
+			return nil, &badRequest{"the configuration cannot be read: " + err.Error()}
+		}
+		return src.Preview(r.Context(), string(text))
+	})
+	handle("POST /v1/intents", func(r *http.Request) (any, error) {
+		request, err := decode[aliasedIntent](r)
+		if err != nil {
+			return nil, err
+		}
+		i, err := request.resolveAlias()
+		if err != nil {
+			return nil, err
+		}
+		i.Who = caller(r)
+		return struct{}{}, src.Intend(r.Context(), i)
+	})
+	handle("POST /v1/reports", func(r *http.Request) (any, error) { return struct{}{}, takeReports(r, src) })
+	handle("POST /v1/keys", func(r *http.Request) (any, error) {
+		k, err := decode[keyRequest](r)
+		if err != nil {
+			return nil, err
+		}
+		if k.Here {
+			return struct{}{}, src.AddKey(r.Context(), k.Key)
+		}
+		return struct{}{}, src.RotateKey(r.Context(), k.Key)
+	})
+	handle("POST /v1/trust", func(r *http.Request) (any, error) {
+		t, err := decode[Trust](r)
+		if err != nil {
+			return nil, err
+		}
+		t.Who = caller(r)
+		return src.TrustNode(r.Context(), t)
+	})
+	// For profiling a busy daemon with go tool pprof, over the socket.
+	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
+	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
+	return mux
+}
+
+// MonitorHandler is the part of Handler that changes nothing, and starts nothing.
+func MonitorHandler(src Source, log *slog.Logger) http.Handler {
+	mux := http.NewServeMux()
+	reading(routes(mux, log), src)
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, http.StatusForbidden, Problem{Error: "this socket is for monitoring: it is read-only"}, log)
+	})
+	return mux
+}
+
+type route func(pattern string, f func(*http.Request) (any, error))
+
+func routes(mux *http.ServeMux, log *slog.Logger) route {
+	return func(pattern string, f func(*http.Request) (any, error)) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			v, err := f(r)
+			reply(w, v, err, log)
+		})
+	}
+}
+
+// aliasAnswers adds the deprecated field names to each answer. The monitoring interfaces
+// never had those names, and do without.
+func aliasAnswers(handle route) route {
+	return func(pattern string, f func(*http.Request) (any, error)) {
+		handle(pattern, func(r *http.Request) (any, error) {
+			v, err := f(r)
+			return WithAliases(v), err
+		})
+	}
+}
+
+// reading adds the requests that change nothing.
+func reading(handle route, src Source) {
+	handleDrillReports(handle, src)
+	handleNames(handle, src)
+	handle("GET /v1/status", func(r *http.Request) (any, error) { return src.Status(r.Context()) })
+	handle("GET /v1/services/{name}", func(r *http.Request) (any, error) {
+		return src.Explain(r.Context(), r.PathValue("name"))
+	})
+	handle("GET /v1/events", func(r *http.Request) (any, error) { return events(r, src) })
+	handle("GET /v1/held", func(r *http.Request) (any, error) {
+		d, err := duration.Parse(r.URL.Query().Get("since"))
+		if err != nil {
+			return nil, &badRequest{"since: " + err.Error()}
+		}
+		return src.Held(r.Context(), time.Now().Add(-d))
+	})
+	handle("GET /v1/checks", func(r *http.Request) (any, error) {
+		q := r.URL.Query()
+		return src.Checks(r.Context(), q.Get("of"), q.Get("node"))
+	})
+	handle("GET /v1/foresee", func(r *http.Request) (any, error) {
+		return src.Foresee(r.Context(), r.URL.Query()["fail"])
+	})
+}
+
+func decode[T any](r *http.Request) (out T, err error) {
+	dec := json.NewDecoder(r.Body)
+	dec.DisallowUnknownFields()
+	if err := dec.Decode(&out); err != nil {
+		return out, &badRequest{"invalid request body: " + err.Error()}
+	}
+	return out, nil
+}
+
+// events serves ?since=N&wait=DURATION.
+func events(r *http.Request, src Source) (any, error) {
+	q := r.URL.Query()
+	since, err := strconv.ParseUint(cmp.Or(q.Get("since"), "0"), 10, 64)
+	if err != nil {
+		return nil, &badRequest{fmt.Sprintf("since: %q is not a number", q.Get("since"))}
+	}
+	wait, err := duration.Parse(cmp.Or(q.Get("wait"), "0s"))
+	if err != nil {
+		return nil, &badRequest{fmt.Sprintf("wait: %q is not a duration", q.Get("wait"))}
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), min(wait, maxWait))
+	defer cancel()
+	evs, err := src.Events(ctx, since)
+	if evs == nil {
+		evs = []Event{}
+	}
+	return evs, err
+}
+
+type badRequest struct{ msg string }
+
+func (e *badRequest) Error() string { return e.msg }
+
+func reply(w http.ResponseWriter, v any, err error, log *slog.Logger) {
+	code := http.StatusOK
+	var bad *badRequest
+	switch {
+	case err == nil:
+	case errors.Is(err, ErrNotFound):
+		code = http.StatusNotFound
+	case errors.As(err, &bad), errors.Is(err, ErrRefused):
+		code = http.StatusBadRequest
+	case errors.Is(err, ErrAway):
+		code = http.StatusBadGateway
+	default:
+		code = http.StatusInternalServerError
+	}
+	if err != nil {
+		v = Problem{Error: err.Error()}
+	}
+	answer(w, code, v, log)
+}
+
+func answer(w http.ResponseWriter, code int, v any, log *slog.Logger) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	if err := json.NewEncoder(w).Encode(v); err != nil {
+		log.Debug("control answer not delivered", "error", err)
+	}
+}

@@ -1,0 +1,283 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/announce"
+	"rhid/checks"
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
+	"rhid/services"
+)
+
+// Raised returns the alarms that this node detects itself.
+func (s *Snapshot) Raised() []control.Alarm {
+	out := []control.Alarm{}
+	disturbed := s.View.DisturbedServices()
+	for i := range s.Services {
+		r := &s.Services[i]
+		out = append(out, s.shortageAlarms(r)...)
+		out = append(out, redundancyAlarms(r, s.Now)...)
+		out = append(out, lostRoutes(r)...)
+		out = append(out, shiftAlarms(r)...)
+		if disturbed[r.Model.Name] {
+			out = append(out, s.pathAlarms(r)...)
+		}
+	}
+	for _, v := range s.VIPs {
+		out = append(out, vipAlarms(v, s.Now, s.keepalive())...)
+	}
+	return slices.Concat(out, s.refusalAlarms(out), s.neighbourAlarms(), s.Strangers.Alarms(), s.hostAlarms(), s.Alarms, s.dnsAlarms(),
+		s.linkAlarms(), s.degradedAlarms(), blindAlarm(s.Checks), s.clusterAlarms(), s.driftAlarms(), s.forwardingAlarms(), s.groupAlarms())
+}
+
+// lostRoutes returns an alarm for each announcing node whose route all of this node's routers have lost:
+// they reject the route or cannot reach the node.
+func lostRoutes(r *Service) []control.Alarm {
+	var out []control.Alarm
+	for i := range r.Plan.Candidates {
+		if c := &r.Plan.Candidates[i]; c.Reason.Code == services.CodeRouteGone {
+			a := r.alarm(control.AlarmRouteGone, r.Changed, c.Reason.Evidence)
+			a.What += "@" + c.Node
+			out = append(out, a)
+		}
+	}
+	return out
+}
+
+// Routed summarises the advertisement of a service's routes across nodes.
+type Routed struct {
+	Nodes int  // nodes whose route is in the routers
+	Sent  bool // some route was sent and is not acknowledged yet
+}
+
+// Add counts the route of one node.
+func (r *Routed) Add(announcing bool, exported int, sent bool) {
+	if announcing && exported > 0 {
+		r.Nodes++
+	}
+	r.Sent = r.Sent || announcing && sent
+}
+
+func (s *Snapshot) shortageAlarms(r *Service) []control.Alarm {
+	if r.Short.IsZero() {
+		return nil
+	}
+	var others Routed
+	if s.View != nil {
+		for _, n := range s.View.Nodes {
+			if n.Name != s.Model.Self.Name && n.Liveness == cluster.Alive {
+				state := n.Says(r.Model.Name)
+				others.Add(state.Announcing, state.Places, state.Sent)
+			}
+		}
+	}
+	if alarm := TooFew(r, others, s.Now); alarm != nil {
+		return []control.Alarm{*alarm}
+	}
+	return nil
+}
+
+// OutageAfter is how long all routers may lack a route before that counts as an outage: a rank change or a
+// handover briefly interrupts read-back. An unacknowledged route gets AlarmAfter instead, because OSPF
+// routers take up to a second to acknowledge it.
+const OutageAfter = time.Second
+
+// TooFew returns the alarm for a service with too few active nodes, or nil. others covers the peers' routes.
+func TooFew(r *Service, others Routed, now time.Time) *control.Alarm {
+	if r.State.Code == services.CodeRefused { // a rejected node may not see the active nodes; its peers raise the alarm
+		return nil
+	}
+	routed, late := r.InRouters(others), AlarmAfter
+	have := routed.Nodes
+	if have == 0 && !routed.Sent {
+		late = OutageAfter
+	}
+	if r.Short.IsZero() || have >= r.Plan.Wanted || now.Sub(r.Short) < late {
+		return nil
+	}
+	var who []string
+	for _, c := range r.Plan.Candidates {
+		who = append(who, fmt.Sprintf("%s is %s (%s)", c.Node, c.Fitness, c.Reason.Code))
+	}
+	code, detail := control.AlarmNoHolder, "no router has a route of any node: "
+	dnsOnly := r.Model.Conf != nil && r.Model.Conf.DNSOnly()
+	if have > 0 {
+		code, detail = control.AlarmFewHolders, fmt.Sprintf("%d of %d nodes announce it: ", have, r.Plan.Wanted)
+	} else if dnsOnly {
+		detail = "no node can serve it: "
+	}
+	a := r.alarm(code, r.Short, detail+strings.Join(who, ", "))
+	a.Drill = (have > 0 || dnsOnly) && r.InDrill && !r.Redundancy.HasRealFault() // the outage of a VIP is real, whatever its cause
+	return &a
+}
+
+func (r *Service) alarm(code string, since time.Time, detail string) control.Alarm {
+	return control.Alarm{Code: code, What: r.Model.Name, Service: r.Model.Name, Since: since, Detail: detail}
+}
+
+// InRouters adds this node's route to the summary of its peers' routes.
+func (r *Service) InRouters(others Routed) Routed {
+	others.Add(r.Act.Announcing(), r.Exported.Places, r.Exported.Sent)
+	return others
+}
+
+// keepalive returns the longest keepalive interval of any neighbour: a third of the hold time (RFC 4271, 4.4).
+func (s *Snapshot) keepalive() (longest time.Duration) {
+	for _, n := range s.Neighbours {
+		longest = max(longest, time.Duration(n.HoldSeconds)*time.Second/3)
+	}
+	return longest
+}
+
+// vipAlarms returns the alarms for a VIP that stays out of sync. Rejection by a router and repeated removal
+// by another process have no grace period.
+func vipAlarms(v announce.VIPStatus, now time.Time, keepalive time.Duration) []control.Alarm {
+	var out []control.Alarm
+	add := func(code, where string, since time.Time, detail string) {
+		what := v.Prefix.String() + " " + where
+		out = append(out, control.Alarm{Code: code, What: what, Service: v.Service, Since: since, Detail: detail})
+	}
+	targets := map[string]announce.RouteStatus{announce.AddressTarget: v.Local}
+	maps.Copy(targets, v.Routes)
+	for target, st := range targets {
+		for _, p := range st.Places {
+			if p.State == announce.Refused {
+				add(control.AlarmRouteRefused, "at "+p.Name, p.Since, p.Why)
+			}
+		}
+		if r := st.Repairs; r != nil && target != model.ViaBGP && r.Count >= oftenRepairs && now.Sub(r.Lost) <= oftenWithin {
+			add(control.AlarmLostAgain, target, r.Lost, fmt.Sprintf(
+				"removed by another process and restored by rhid: %d times so far, the last time %s", r.Count, r.What))
+		}
+		after := AlarmAfter
+		if target == model.ViaBGP && !st.Wanted { // only the router's next message confirms the withdrawal
+			after += keepalive
+		}
+		if st.Differs.IsZero() || now.Sub(st.Differs) < after || st.Wanted && onlyRefused(st) {
+			continue
+		}
+		want := "withdrawn"
+		if st.Wanted {
+			want = "announced"
+		}
+		late := now.Sub(st.Differs).Round(time.Second)
+		add(control.AlarmNotActual, target, st.Differs, fmt.Sprintf("wanted %s, out of sync for %s: %s", want, late, routeDetail(st)))
+	}
+	slices.SortFunc(out, func(a, b control.Alarm) int { return cmp.Or(cmp.Compare(a.What, b.What), cmp.Compare(a.Code, b.Code)) })
+	return out
+}
+
+// routeDetail explains in one sentence why a route is out of sync.
+func routeDetail(st announce.RouteStatus) string {
+	var out []string
+	if st.Err != "" {
+		out = append(out, st.Err)
+	}
+	for _, p := range st.Places {
+		if p.Why != "" {
+			out = append(out, p.Name+": "+p.Why)
+		}
+	}
+	return cmp.Or(strings.Join(out, "; "), "not read back yet")
+}
+
+func (s *Snapshot) hostAlarms() []control.Alarm {
+	var out []control.Alarm
+	if s.Refused != "" {
+		out = append(out, control.Alarm{Code: control.AlarmConfig, What: s.File, Since: s.Loaded, Detail: s.Refused})
+	}
+	for _, problem := range s.Host {
+		out = append(out, control.Alarm{Code: control.AlarmHost, What: "sysctl", Since: s.Started, Detail: problem})
+	}
+	for _, name := range s.Unread {
+		out = append(out, control.Alarm{Code: control.AlarmReadbackOff, What: name, Since: s.Loaded, Detail: fmt.Sprintf(
+			"%s runs OSPF on this host, but its VIP routes are not verified: set kernel.readback.from: [%s]", name, name)})
+	}
+	return out
+}
+
+func (s *Snapshot) linkAlarms() []control.Alarm {
+	var out []control.Alarm
+	for _, k := range s.Model.Links {
+		if w := s.Links[k.Conf.Name]; w.State == checks.Down {
+			out = append(out, control.Alarm{Code: control.AlarmLinkDown, What: k.Conf.Name, Since: w.Since, Detail: w.Detail})
+		}
+	}
+	if w := s.Overload; w.State == checks.Down {
+		out = append(out, control.Alarm{
+			Code: control.AlarmOverloaded, What: s.Model.Self.Name, Since: w.Since,
+			Detail: strings.TrimSuffix("accepts no more services: "+w.Detail, ": "),
+		})
+	}
+	return out
+}
+
+func (s *Snapshot) degradedAlarms() []control.Alarm {
+	var out []control.Alarm
+	for i := range s.Services {
+		if r := &s.Services[i]; !r.Degraded.IsZero() {
+			out = append(out, r.alarm(control.AlarmDegraded, r.Degraded, s.whyDegraded(r)))
+		}
+	}
+	return out
+}
+
+func (s *Snapshot) whyDegraded(r *Service) string {
+	for _, id := range r.Model.Members {
+		if c := s.Checks[id]; c.Degraded && c.State == checks.Up {
+			return fmt.Sprintf("check %s: %s", id, c.Detail)
+		}
+	}
+	return r.Outcome.Detail
+}
+
+// blindAlarm returns a single alarm for all health checks that this host cannot run.
+func blindAlarm(all map[string]Check) []control.Alarm {
+	var out []control.Alarm
+	n := 0
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		c := all[id]
+		if c.Blind.IsZero() {
+			continue
+		}
+		n++
+		if n == 1 || c.Blind.Before(out[0].Since) {
+			out = []control.Alarm{{Code: control.AlarmBlind, What: id, Since: c.Blind, Detail: c.Detail}}
+		}
+	}
+	if n > 1 {
+		out[0].Detail += fmt.Sprintf("; and %d more", n-1)
+	}
+	return out
+}
+
+func (s *Snapshot) clusterAlarms() []control.Alarm {
+	if s.View == nil {
+		return nil
+	}
+	var out []control.Alarm
+	for _, n := range s.View.Nodes {
+		if n.Liveness == cluster.Dead {
+			out = append(out, control.Alarm{Code: control.AlarmNodeDead, What: n.Name, Since: n.Since, Detail: "stopped responding"})
+		}
+	}
+	for _, p := range s.View.Problems {
+		if p.Code == cluster.ProblemDigest { // see driftAlarms
+			continue
+		}
+		what := cmp.Or(p.Node, p.Address, s.Model.Config.Cluster.Name)
+		out = append(out, control.Alarm{Code: string(p.Code), What: what, Since: p.Since, Detail: p.Evidence})
+	}
+	if s.View.Certainty == cluster.Isolated {
+		why := "several nodes are configured, but no peer is reachable"
+		out = append(out, control.Alarm{Code: control.AlarmIsolated, What: s.Model.Self.Name, Since: s.View.Since, Detail: why})
+	}
+	return out
+}

@@ -1,0 +1,34 @@
+package report
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+)
+
+// connections lists this node's connections to a service, and those that other nodes retain.
+// Active nodes do not gossip their counts, which change all the time.
+func (s *Snapshot) connections(r *Service) []control.Connections {
+	if !r.Model.Conf.KeepConnections || s.View == nil {
+		return nil
+	}
+	var out []control.Connections
+	for i := range s.View.Nodes {
+		n := &s.View.Nodes[i]
+		state := n.Says(r.Model.Name).Forwarding
+		entry := control.Connections{Node: n.Name, Count: state.Connections, Retained: state.Role == cluster.ChainRetaining}
+		listed := entry.Retained
+		switch {
+		case n.Name == s.Model.Self.Name:
+			entry.Count, listed = r.Connections, state.Role.IsMember()
+		case n.Liveness != cluster.Alive || n.State == nil || state.Role == cluster.ChainStarting:
+			entry.Retained, entry.Stale = true, true
+			listed = slices.Contains(r.Chain, n.Name) && s.Forwarding.Peers[n.Name].Answers
+		}
+		if listed {
+			out = append(out, entry)
+		}
+	}
+	return out
+}

@@ -1,0 +1,97 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/gslb"
+	"rhid/internal/gslb/clients"
+	"rhid/internal/gslb/feed"
+)
+
+// DNS is the state of DNS steering; zero without a dns section. Its table and client map are never modified.
+type DNS struct {
+	Table   *gslb.Table  // nil until this node has settled
+	Clients *clients.Map // nil without a client file
+
+	ClientsError    string // why the client file was last rejected
+	ClientsFailedAt time.Time
+
+	Server      *feed.Status // nil in simulations
+	BehindSince time.Time    // since when the server lacks the latest table
+}
+
+// dnsServerGrace lets the DNS process start or restart without an alarm.
+const dnsServerGrace = 5 * time.Second
+
+func (s *Snapshot) dnsAlarms() []control.Alarm {
+	d := &s.DNS
+	alarms := d.nameAlarms()
+	add := func(code string, since time.Time, detail string) {
+		alarms = append(alarms, control.Alarm{Code: code, What: s.Model.Self.Name, Since: since, Detail: detail})
+	}
+	if d.ClientsError != "" {
+		fallback := "; the last valid client data stays in use"
+		if d.Clients == nil {
+			fallback = "; answers ignore region and ISP"
+		}
+		add(control.AlarmDNSClients, d.ClientsFailedAt, d.ClientsError+fallback)
+	}
+	overdue := func(since time.Time) bool { return !since.IsZero() && s.Now.Sub(since) >= dnsServerGrace }
+	switch server := d.Server; {
+	case server == nil:
+	case !server.Connected:
+		if overdue(server.Since) {
+			add(control.AlarmDNSServerDown, server.Since, "rhid dns is not connected to "+s.Model.Config.DNS.Socket)
+		}
+	case overdue(d.BehindSince):
+		add(control.AlarmDNSStale, d.BehindSince, cmp.Or(server.Error, "rhid dns has not confirmed the latest answer table"))
+	case server.Error != "" && d.BehindSince.IsZero():
+		add(control.AlarmDNSServerDown, server.Since, server.Error)
+	}
+	return alarms
+}
+
+// nameAlarms returns one alarm for each zone with names that no site can serve. The services'
+// own alarms miss the case in which each site lacks a different service, or its links.
+func (d *DNS) nameAlarms() []control.Alarm {
+	if d.Table == nil {
+		return nil
+	}
+	var alarms []control.Alarm
+	for _, zone := range d.Table.Zones {
+		var down []*gslb.Name
+		for i := range zone.Names {
+			if isDownEverywhere(&zone.Names[i]) {
+				down = append(down, &zone.Names[i])
+			}
+		}
+		if down == nil {
+			continue
+		}
+		var causes []string
+		for _, site := range slices.Sorted(maps.Keys(down[0].Sites)) {
+			causes = append(causes, fmt.Sprintf("%s (%s)", site, down[0].Sites[site].Reason))
+		}
+		detail := down[0].Name + " is down in " + strings.Join(causes, ", ")
+		if len(down) > 1 {
+			detail += fmt.Sprintf("; and %d more", len(down)-1)
+		}
+		alarms = append(alarms, control.Alarm{Code: control.AlarmDNSNameDown, What: zone.Zone, Detail: detail})
+	}
+	return alarms
+}
+
+func isDownEverywhere(name *gslb.Name) bool {
+	for _, site := range name.Sites {
+		if site.State != gslb.Down {
+			return false
+		}
+	}
+	return len(name.Sites) > 0
+}

@@ -1,0 +1,99 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"rhid/announce/bgp"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
+)
+
+// ForeignRoute identifies a route that originates outside the cluster.
+type ForeignRoute struct {
+	Prefix netip.Prefix
+	Router string // neighbour address
+}
+
+// ForeignRoutes holds an alarm for each foreign route that overlaps a VIP: a hijack, a separately
+// configured node, or an aggregate that attracts the traffic once the VIP is withdrawn.
+type ForeignRoutes map[ForeignRoute]control.Alarm
+
+// Alarms returns the alarms, sorted by code and prefix.
+func (x ForeignRoutes) Alarms() []control.Alarm {
+	return slices.SortedFunc(maps.Values(x), func(a, b control.Alarm) int {
+		return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.What, b.What), cmp.Compare(a.Detail, b.Detail))
+	})
+}
+
+// LearnCommunityRouters adds the routers that send back the cluster's communities to those known.
+func LearnCommunityRouters(m *model.Model, known map[string]bool, vips map[netip.Prefix][]bgp.Sighting) {
+	for _, list := range vips {
+		for _, st := range list {
+			if st.Here && m.Ours(st.LargeCommunities) {
+				known[st.Neighbour] = true
+			}
+		}
+	}
+}
+
+// FindForeignRoutes finds the foreign routes among those received. passes holds the routers that preserve
+// communities (see LearnCommunityRouters).
+func FindForeignRoutes(m *model.Model, passes map[string]bool, vips, others map[netip.Prefix][]bgp.Sighting) ForeignRoutes {
+	out := ForeignRoutes{}
+	add := func(p netip.Prefix, st bgp.Sighting, code, format string, args ...any) {
+		out[ForeignRoute{p, st.Neighbour}] = control.Alarm{
+			Code: code, What: p.String(), Detail: "router " + m.RouterName(st.Neighbour) + " has " + fmt.Sprintf(format, args...),
+		}
+	}
+	for p, list := range vips {
+		for _, st := range list {
+			if st.Here && !m.Ours(st.LargeCommunities) && (passes[st.Neighbour] || !m.OurAS(st.ASPath)) {
+				add(p, st, control.AlarmStranger,
+					"this VIP %s without a community of the cluster: a hijack, or a separately configured node", describeOrigin(st))
+			}
+		}
+	}
+	for p, list := range others {
+		for _, st := range list {
+			inside, around := m.Overlaps(p)
+			switch {
+			case m.Ours(st.LargeCommunities):
+			case around.IsValid():
+				add(p, st, control.AlarmSplit, "%s %s, a part of the VIP %s: it draws that part's traffic from every node",
+					p, describeOrigin(st), around)
+			default:
+				add(p, st, control.AlarmCovered, "%s %s, which contains %s: where the VIP is withdrawn, traffic follows it",
+					p, describeOrigin(st), summarisePrefixes(inside))
+			}
+		}
+	}
+	return out
+}
+
+func describeOrigin(st bgp.Sighting) string {
+	if len(st.ASPath) == 0 {
+		return "from its own AS"
+	}
+	words := make([]string, len(st.ASPath))
+	for i, as := range st.ASPath {
+		words[i] = fmt.Sprint(as)
+	}
+	return fmt.Sprintf("from AS %s (path %s)", words[len(words)-1], strings.Join(words, " "))
+}
+
+// summarisePrefixes lists up to three prefixes and counts the rest.
+func summarisePrefixes(all []netip.Prefix) string {
+	var words []string
+	for _, p := range all[:min(len(all), 3)] {
+		words = append(words, p.String())
+	}
+	if n := len(all); n > 3 {
+		return fmt.Sprintf("%s and %d more", strings.Join(words, ", "), n-3)
+	}
+	return strings.Join(words, ", ")
+}

@@ -1,0 +1,79 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/announce/forward"
+	"rhid/cluster"
+	"rhid/internal/api/control"
+)
+
+// Forwarding is the forwarder's status, and when its faults began.
+type Forwarding struct {
+	forward.Status
+
+	faultSince     time.Time
+	peerFaultSince map[string]time.Time
+}
+
+// Next returns the record that follows f.
+func (f Forwarding) Next(status forward.Status, now time.Time) Forwarding {
+	next := Forwarding{Status: status, peerFaultSince: map[string]time.Time{}}
+	if status.Err != nil || len(status.Warnings) > 0 {
+		next.faultSince = cmp.Or(f.faultSince, now)
+	}
+	for name, peer := range status.Peers {
+		if !peer.Answers {
+			next.peerFaultSince[name] = cmp.Or(f.peerFaultSince[name], now)
+		}
+	}
+	return next
+}
+
+func (s *Snapshot) forwardingAlarms() []control.Alarm {
+	var alarms []control.Alarm
+	raise := func(node string, since time.Time, detail string) {
+		alarms = append(alarms, control.Alarm{Code: control.AlarmForwarding, What: node, Since: since, Detail: detail})
+	}
+	f := &s.Forwarding
+	if f.Err != nil {
+		raise(s.Model.Self.Name, f.faultSince, "a move may reset connections: "+f.Err.Error())
+		return alarms
+	}
+	if len(f.Warnings) > 0 {
+		raise(s.Model.Self.Name, f.faultSince, strings.Join(f.Warnings, "; "))
+	}
+	if s.View == nil {
+		return alarms
+	}
+	for i := range s.View.Nodes {
+		n := &s.View.Nodes[i]
+		switch since, silent := f.peerFaultSince[n.Name]; {
+		case !silent || s.Now.Sub(since) < AlarmAfter || !s.expectsTunnel(n):
+		case !n.State.Has(cluster.CapabilityKeepConnections):
+			raise(n.Name, since, "its version of rhid lacks keep_connections; upgrade it")
+		default:
+			raise(n.Name, since, fmt.Sprintf("it does not answer through the tunnel, so a move resets its connections; "+
+				"check its configuration, and open UDP port %d between the nodes", s.Model.Config.Tunnel().Port))
+		}
+	}
+	return alarms
+}
+
+// expectsTunnel reports that a peer has started, and shares a service with keep_connections with this node.
+func (s *Snapshot) expectsTunnel(n *cluster.NodeView) bool {
+	if n.Liveness != cluster.Alive || n.State == nil || s.Now.Sub(n.Since) < AlarmAfter {
+		return false
+	}
+	for _, service := range s.Model.Services {
+		shared := service.Conf.KeepConnections && slices.Contains(service.Conf.Order, n.Name)
+		if shared && n.Says(service.Name).Forwarding.Role != cluster.ChainStarting {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,137 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/announce"
+	"rhid/checks"
+	"rhid/internal/api/control"
+)
+
+// Size limits of the report that a node sends to peers for their status pages.
+const (
+	MostLocal    = 256 << 10 // bytes of JSON; large enough for the limits below
+	mostAlarms   = 100
+	mostEvents   = 30
+	mostChecks   = 300
+	mostOfOne    = 10  // checks per service
+	mostSentence = 300 // bytes
+)
+
+// Local is the node-local state that peers fetch for their status pages.
+type Local struct {
+	Now     time.Time                  `json:"now"`    // all times here use the reporting node's clock
+	Alarms  []control.Alarm            `json:"alarms"` // excludes cluster-wide alarms
+	Events  []control.Event            `json:"events"` // the most recent, oldest first
+	Routers []Router                   `json:"routers"`
+	Checks  map[string][]checks.Status `json:"checks"` // by service; those that are up come last
+	More    map[string]int             `json:"more"`   // number of omitted checks, by service
+}
+
+// Router counts a node's routes by outcome at one BGP neighbour or local routing table.
+type Router struct {
+	Name     string    `json:"name"`
+	State    string    `json:"state,omitempty"` // BGP session state; empty for a table
+	Since    time.Time `json:"since,omitzero"`
+	Cause    string    `json:"cause,omitempty"` // why the session is down
+	Note     string    `json:"note,omitempty"`
+	Accepted int       `json:"accepted"`
+	Sent     int       `json:"sent"` // unconfirmed: the router does not report acceptance
+	Refused  int       `json:"refused"`
+}
+
+// Up reports whether routes can be advertised to r.
+func (r *Router) Up() bool { return r.State == "" || r.State == Established }
+
+// Locally builds the node's Local report from a snapshot and its status st.
+func Locally(s *Snapshot, st *control.Status, events []control.Event) *Local {
+	out := &Local{
+		Now: s.Now, Events: slices.Clone(events[max(0, len(events)-mostEvents):]), Routers: s.routers(st),
+		Checks: map[string][]checks.Status{}, More: map[string]int{},
+	}
+	for i := range out.Events {
+		out.Events[i].Detail = checks.Cut(out.Events[i].Detail, mostSentence)
+	}
+	out.Alarms = NodeAlarms(st.Alarms)
+	n := 0
+	for _, up := range []bool{false, true} {
+		for i := range s.Services {
+			name := s.Services[i].Model.Name
+			for _, id := range s.Services[i].Model.Members {
+				switch c, ok := s.Runs[id]; {
+				case !ok || (c.State == checks.Up) != up:
+				case n == mostChecks || len(out.Checks[name]) == mostOfOne:
+					out.More[name]++
+				default:
+					n++
+					out.Checks[name] = append(out.Checks[name], checks.Status{
+						ID: id, State: c.State, Since: c.Since, Why: checks.Cut(c.Why, mostSentence), Last: checks.Result{Cause: c.Last.Cause},
+					})
+				}
+			}
+		}
+	}
+	return out
+}
+
+// NodeAlarms returns the alarms that only this node can detect, cut to the limits of an answer to a peer.
+func NodeAlarms(all []control.Alarm) []control.Alarm {
+	var own []control.Alarm
+	for _, a := range all {
+		if a.Node == "" && !control.Shared(a.Code) && len(own) < mostAlarms {
+			a.Detail = checks.Cut(a.Detail, mostSentence)
+			own = append(own, a)
+		}
+	}
+	return own
+}
+
+// routers counts the node's routes by outcome at each neighbour and routing table.
+func (s *Snapshot) routers(st *control.Status) []Router {
+	var out []Router
+	at := map[string]int{}
+	for _, n := range st.Neighbours {
+		r := Router{Name: n.Name, State: n.State, Since: n.Since, Note: n.Why}
+		if len(n.Lacks) > 0 {
+			r.Note = strings.TrimPrefix(r.Note+"; lacks "+strings.Join(n.Lacks, ", "), "; ")
+		}
+		if n.Why != "" && n.LastDown != nil {
+			r.Cause = string(n.LastDown.Kind)
+		}
+		at[n.Address] = len(out)
+		out = append(out, r)
+	}
+	for _, v := range s.VIPs {
+		for _, route := range v.Routes {
+			for _, p := range route.Places {
+				i, known := at[p.Name]
+				if !known {
+					i = len(out)
+					at[p.Name] = i
+					out = append(out, Router{Name: p.Name})
+				}
+				out[i].count(p)
+			}
+		}
+	}
+	slices.SortStableFunc(out[len(st.Neighbours):], func(a, b Router) int { return cmp.Compare(a.Name, b.Name) })
+	for i := range out {
+		out[i].Note = checks.Cut(out[i].Note, mostSentence)
+	}
+	return out
+}
+
+func (r *Router) count(p announce.Place) {
+	switch {
+	case p.State == announce.Refused:
+		r.Refused++
+		r.Note = p.Why
+	case p.State == announce.Present && p.Why == "":
+		r.Accepted++
+	case p.State == announce.Present, p.State == announce.Sent:
+		r.Sent++
+	}
+}

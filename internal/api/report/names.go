@@ -1,0 +1,139 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"rhid/internal/api/control"
+	"rhid/internal/gslb"
+	"rhid/internal/gslb/feed"
+)
+
+func (s *Snapshot) steersDNS() bool { return s.Model.Config != nil && s.Model.Config.DNS != nil }
+
+// dnsStatus returns nil without a dns section.
+func (s *Snapshot) dnsStatus() *control.DNS {
+	if !s.steersDNS() {
+		return nil
+	}
+	server := cmp.Or(s.DNS.Server, &feed.Status{})
+	status := &control.DNS{
+		Connected: server.Connected, Since: server.Since, Listening: server.Listening, Error: server.Error,
+		Current:        server.Connected && server.Generation != 0 && server.Generation == server.Published,
+		ClientPrefixes: s.DNS.Clients.Len(), Names: []control.DNSName{},
+	}
+	if s.DNS.Table == nil {
+		return status
+	}
+	policy, err := gslb.Compile(*s.DNS.Table)
+	if err != nil {
+		status.Error = err.Error()
+		return status
+	}
+	status.Names = describeNames(*s.DNS.Table, policy)
+	return status
+}
+
+func describeNames(table gslb.Table, policy *gslb.Policy) []control.DNSName {
+	names := []control.DNSName{}
+	for _, zone := range table.Zones {
+		for i := range zone.Names {
+			n := &zone.Names[i]
+			fqdn := gslb.FQDN(n.Name, zone.Zone)
+			offer := policy.Offer(fqdn)
+			name := control.DNSName{
+				Name: strings.TrimSuffix(fqdn, "."), TTL: n.TTL, AllDown: offer.AllDown,
+				Active: n.Active, Pin: n.Pin, Shift: n.Shift, Sites: describeSites(n, table.Links, offer),
+			}
+			if n.BackupOf != "" {
+				name.BackupOf = strings.TrimSuffix(gslb.FQDN(n.BackupOf, zone.Zone), ".")
+			}
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// describeSites groups a name's answers by site, in configured order.
+func describeSites(name *gslb.Name, links map[string]gslb.Health, offer gslb.Offer) []control.DNSSite {
+	var sites []control.DNSSite
+	for _, a := range name.Answers {
+		i := slices.IndexFunc(sites, func(s control.DNSSite) bool { return s.Site == a.Site })
+		if i < 0 {
+			health := cmp.Or(name.Sites[a.Site], gslb.Health{Score: 100})
+			i, sites = len(sites), append(sites, control.DNSSite{
+				Site: a.Site, State: cmp.Or(health.State, gslb.Normal), Reason: health.Reason, Shed: health.Shed, Score: health.Score,
+			})
+		}
+		a.Address = a.Address.Unmap()
+		answer := control.DNSAnswer{Address: a.Address, ISP: a.ISP, Link: a.Link, Weight: a.Weight, Eligible: slices.Contains(offer.Answers, a)}
+		if a.Link != "" {
+			answer.LinkState = cmp.Or(links[a.Link].State, gslb.Normal)
+		}
+		sites[i].Answers = append(sites[i].Answers, answer)
+	}
+	return sites
+}
+
+// ExplainName returns the report for `rhid explain name:NAME`. The client may be the zero address.
+func ExplainName(s *Snapshot, name string, client netip.Addr) (control.NameExplanation, error) {
+	var out control.NameExplanation
+	if !s.steersDNS() {
+		return out, fmt.Errorf("name %q: %w; the configuration has no dns section", name, control.ErrNotFound)
+	}
+	if s.DNS.Table == nil {
+		return out, fmt.Errorf("%w: this node is starting and has no answer table yet; try again", control.ErrRefused)
+	}
+	policy, err := gslb.Compile(*s.DNS.Table)
+	if err != nil {
+		return out, fmt.Errorf("compiling the answer table: %w", err)
+	}
+	names := describeNames(*s.DNS.Table, policy)
+	if out.Name, err = findName(names, name); err != nil {
+		return out, err
+	}
+	if i := slices.IndexFunc(names, func(n control.DNSName) bool { return n.Name == out.Name.BackupOf }); i >= 0 {
+		out.Main = &names[i]
+	}
+	if !client.IsValid() {
+		return out, nil
+	}
+	location, _ := s.DNS.Clients.Lookup(client)
+	out.Client = &control.DNSClient{Address: client, Region: location.Region, ISP: location.ISP}
+	recordTypes := [...]string{gslb.IPv4: "A", gslb.IPv6: "AAAA"}
+	for _, family := range []gslb.Family{gslb.IPv4, gslb.IPv6} {
+		if r, ok := policy.Resolve(out.Name.Name+".", family, client, s.DNS.Clients); ok {
+			out.Client.Results = append(out.Client.Results, control.DNSResult{
+				Type: recordTypes[family], Address: r.Address, Site: r.Site, Scope: netip.PrefixFrom(client, r.Scope).Masked(),
+				Reason: r.Reason.String(), Detail: r.Reason.Describe(),
+			})
+		}
+	}
+	return out, nil
+}
+
+// findName accepts a full name, or first labels that only one name has.
+func findName(names []control.DNSName, text string) (control.DNSName, error) {
+	wanted := strings.ToLower(strings.TrimSuffix(text, "."))
+	var found control.DNSName
+	var matches []string
+	for _, n := range names {
+		if n.Name == wanted {
+			return n, nil
+		}
+		if strings.HasPrefix(n.Name, wanted+".") {
+			found, matches = n, append(matches, n.Name)
+		}
+	}
+	switch len(matches) {
+	case 0:
+		return found, fmt.Errorf("name %q: %w; see rhid status names", text, control.ErrNotFound)
+	case 1:
+		return found, nil
+	default:
+		return control.DNSName{}, fmt.Errorf("%w: name %q is ambiguous; write %s", control.ErrRefused, text, strings.Join(matches, " or "))
+	}
+}

@@ -1,0 +1,88 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"rhid/announce/bfd"
+	"rhid/announce/bgp"
+	"rhid/announce/kernel/readback"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
+)
+
+func (s *Snapshot) neighbours() []control.Neighbour {
+	out := []control.Neighbour{}
+	for _, n := range s.Neighbours {
+		c := neighbour(n)
+		if i := slices.IndexFunc(s.BFD, func(b bfd.Status) bool { return b.Address.String() == n.Address }); i >= 0 {
+			c.BFD = bfdSession(&s.BFD[i])
+		}
+		out = append(out, c)
+	}
+	if s.Neighbours == nil { // no BGP speaker
+		return out
+	}
+	for _, r := range s.Model.Unusable {
+		out = append(out, control.Neighbour{Why: r.Why, NeighbourStatus: bgp.NeighbourStatus{
+			Name: r.Name, ASN: r.ASN, State: "idle", Since: s.Loaded, Failing: s.Loaded, Families: []string{}, MaxReceived: r.MaxPrefixes,
+		}})
+	}
+	return out
+}
+
+func neighbour(n bgp.NeighbourStatus) control.Neighbour {
+	c := control.Neighbour{NeighbourStatus: n, Established: n.State == Established}
+	if n.LastDown != nil && !n.Failing.IsZero() {
+		c.Why = n.LastDown.Text
+	}
+	return c
+}
+
+func bfdSession(s *bfd.Status) *control.BFD {
+	milliseconds := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+	return &control.BFD{
+		State: s.State.String(), Since: s.Since, Hops: s.Hops.String(),
+		IntervalMS: milliseconds(s.Interval), DetectionMS: milliseconds(s.Detection),
+		Diag: s.Diag.String(), RemoteDiag: s.RemoteDiag.String(), Flaps: s.Flaps, Refused: s.Refused, Why: s.Why,
+	}
+}
+
+func (s *Snapshot) neighbourAlarms() []control.Alarm {
+	var out []control.Alarm
+	add := func(code, name string, since time.Time, why string) {
+		if s.Now.Sub(since) >= AlarmAfter {
+			out = append(out, control.Alarm{Code: code, What: name, Since: since, Detail: why})
+		}
+	}
+	for _, c := range s.neighbours() {
+		switch {
+		case !c.Failing.IsZero():
+			add(control.AlarmNeighbourDown, c.Name, c.Failing, cmp.Or(c.Why, "no session yet"))
+		case c.Established && s.Now.Sub(c.Since) >= AlarmAfter && c.BFD != nil && c.BFD.State != bfd.Up.String():
+			// Without BFD, failure detection is slower than configured.
+			add(control.AlarmBFDDown, c.Name, c.BFD.Since, c.BFD.Why)
+		}
+		out = append(out, floodAlarm(s.Model, c.NeighbourStatus)...)
+	}
+	for _, a := range s.Alone {
+		why := "it has lost its last OSPF neighbour: no other router has this host's routes"
+		if a.Reason == readback.NotRunning {
+			why = a.Name + " is not running"
+		}
+		add(control.AlarmNeighbourDown, a.Name, a.Since, why)
+	}
+	return out
+}
+
+// floodAlarm is raised when a neighbour's export filter seems to be missing.
+func floodAlarm(m *model.Model, n bgp.NeighbourStatus) []control.Alarm {
+	i := slices.IndexFunc(m.Routers, func(r *model.Router) bool { return r.Place == n.Address })
+	if i < 0 || n.State != Established || n.Received <= m.Routers[i].Conf.WarnPrefixes {
+		return nil
+	}
+	return []control.Alarm{{Code: control.AlarmNeighbourFlood, What: n.Name, Since: n.Since, Detail: fmt.Sprintf(
+		"it has sent about %d prefixes; it should send VIPs only", n.Received)}}
+}

@@ -1,0 +1,85 @@
+package web
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+// alarm is one line of the alarm list.
+type alarm struct {
+	control.Alarm
+
+	Now   time.Time // on the same clock as Since
+	Hosts []string  // nodes that raise it; empty if it is cluster-wide
+}
+
+// alarmGroup holds the alarms of one code, so that hundreds of them hide neither other alarms nor the services.
+type alarmGroup struct {
+	Code   string
+	Alarms []alarm
+}
+
+// Listed returns the alarms that the page has room for.
+func (g alarmGroup) Listed() []alarm { return g.Alarms[:min(len(g.Alarms), mostAlarms)] }
+
+// Omitted counts the rest.
+func (g alarmGroup) Omitted() int { return len(g.Alarms) - len(g.Listed()) }
+
+// Colour is red where traffic may be lost.
+func (g alarmGroup) Colour() string {
+	if control.Severity(g.Code) == "critical" {
+		return "red"
+	}
+	return "amber"
+}
+
+// groupAlarms lists the alarms of all nodes by code, worst first.
+func (v *view) groupAlarms() {
+	for _, a := range v.mergeAlarms() {
+		i := slices.IndexFunc(v.Alarms, func(g alarmGroup) bool { return g.Code == a.Code })
+		if i < 0 {
+			i = len(v.Alarms)
+			v.Alarms = append(v.Alarms, alarmGroup{Code: a.Code})
+		}
+		v.Alarms[i].Alarms = append(v.Alarms[i].Alarms, a)
+		v.Raised++
+	}
+	severity := func(g alarmGroup) int {
+		return slices.Index([]string{"info", "warning", "critical"}, control.Severity(g.Code))
+	}
+	slices.SortStableFunc(v.Alarms, func(a, b alarmGroup) int {
+		return cmp.Or(cmp.Compare(severity(b), severity(a)), cmp.Compare(alarmCondition(b.Code), alarmCondition(a.Code)))
+	})
+}
+
+// mergeAlarms makes one line of an alarm that several nodes raise.
+func (v *view) mergeAlarms() []alarm {
+	var merged []alarm
+	index := map[[3]string]int{}
+	add := func(a control.Alarm, node string, now time.Time) {
+		key := [3]string{a.Code, a.What, a.Detail}
+		i, known := index[key]
+		if !known {
+			i = len(merged)
+			index[key] = i
+			merged = append(merged, alarm{Alarm: a, Now: now})
+		}
+		if !control.Shared(a.Code) && len(v.Hosts) > 1 {
+			merged[i].Hosts = append(merged[i].Hosts, node)
+		}
+	}
+	for _, a := range v.Status.Alarms {
+		add(a, v.Node, v.Now)
+	}
+	for _, h := range v.Told {
+		for _, a := range h.Alarms {
+			if h.Node != v.Node && !control.Shared(a.Code) { // older releases share fewer codes
+				add(a, h.Node, h.Clock(v.Now))
+			}
+		}
+	}
+	return merged
+}

@@ -1,0 +1,89 @@
+package web
+
+import (
+	"slices"
+
+	"rhid/internal/api/control"
+)
+
+// condition is a service's overall health, ordered from best to worst.
+type condition int
+
+const (
+	healthy condition = iota
+	reducedRedundancy
+	noStandby
+	unreachable
+	outage
+)
+
+// String is the message code.
+func (c condition) String() string {
+	return [...]string{"healthy", "reduced-redundancy", "no-standby", "unreachable", "outage"}[c]
+}
+
+// Colour is the style sheet's class.
+func (c condition) Colour() string { return [...]string{"", "amber", "amber", "red", "red"}[c] }
+
+func alarmCondition(code string) condition {
+	switch code {
+	case control.AlarmNoHolder:
+		return outage
+	case control.AlarmUnreachable:
+		return unreachable
+	case control.AlarmNoStandby:
+		return noStandby
+	case control.AlarmCannotServe, control.AlarmFewHolders:
+		return reducedRedundancy
+	default:
+		return healthy
+	}
+}
+
+// assessServices returns the condition of each service that has an alarm, and sets the headline.
+// The headline covers all services, whatever the search.
+func (v *view) assessServices() map[string]condition {
+	conditions := map[string]condition{}
+	for _, a := range v.Status.Alarms {
+		if a.Service != "" {
+			conditions[a.Service] = max(conditions[a.Service], alarmCondition(a.Code))
+			v.Worst = max(v.Worst, conditions[a.Service])
+		}
+	}
+	for name, c := range conditions {
+		if c == v.Worst {
+			v.Affected = append(v.Affected, name)
+		}
+	}
+	slices.Sort(v.Affected)
+	return conditions
+}
+
+// Total reports whether every service is down.
+func (v *view) Total() bool {
+	return v.Worst == outage && !v.namesInHeadline && len(v.Affected) == len(v.Status.Services)
+}
+
+// assessNames puts DNS names that are down in the headline, unless a service's outage is there.
+func (v *view) assessNames() {
+	if v.DNS == nil || v.Worst == outage {
+		return
+	}
+	var down []string
+	for _, n := range v.DNS.Names {
+		if n.AllDown && n.BackupOf == "" {
+			down = append(down, n.Name)
+		}
+	}
+	if down != nil {
+		v.Worst, v.Affected, v.namesInHeadline = outage, down, true
+	}
+}
+
+// Colour is the headline's. It follows the worst alarm, so that lost redundancy does not mask a critical one.
+func (v *view) Colour() string {
+	if len(v.Alarms) > 0 && !v.namesInHeadline {
+		return v.Alarms[0].Colour()
+	}
+	return v.Worst.Colour()
+}

@@ -1,0 +1,81 @@
+package web
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"rhid/internal/api/report"
+)
+
+const (
+	askAgain  = 3 * time.Second        // minimum interval between queries to one peer, across all clients
+	firstWord = 300 * time.Millisecond // how long a page waits for a peer's first response
+)
+
+// host is one node's local report.
+type host struct {
+	*report.Local
+	Node    string
+	Missing string        // why the report is unavailable
+	behind  time.Duration // how far the node's clock lags the local one
+}
+
+// Clock converts a local time to the node's clock.
+func (h host) Clock(now time.Time) time.Time { return now.Add(-h.behind) }
+
+// peerQuery holds the state of the query to one peer.
+type peerQuery struct {
+	last   host
+	fresh  bool // no response yet
+	at     time.Time
+	answer chan host // nil unless a query is in flight
+}
+
+// hosts returns own and each peer's latest report. Peers are queried only on demand, and all clients share the responses.
+func (s *server) hosts(ctx context.Context, own host, nodes []column) []host {
+	for _, n := range nodes {
+		a := s.others[n.Name]
+		if a == nil {
+			a = &peerQuery{last: host{Local: new(report.Local), Node: n.Name, Missing: "a query was sent recently"}, fresh: true}
+			s.others[n.Name] = a
+		}
+		if n.Name != own.Node && a.answer == nil && time.Since(a.at) >= askAgain {
+			a.at, a.answer = time.Now(), make(chan host, 1)
+			go s.ask(context.WithoutCancel(ctx), n.Name, a.answer)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, firstWord)
+	defer cancel()
+	out := make([]host, len(nodes))
+	for i, n := range nodes {
+		if out[i] = own; n.Name != own.Node {
+			out[i] = s.others[n.Name].latest(ctx)
+		}
+	}
+	return out
+}
+
+func (s *server) ask(ctx context.Context, node string, answer chan<- host) {
+	l, err := s.src.Local(ctx, node)
+	if err != nil {
+		answer <- host{Local: new(report.Local), Node: node, Missing: strings.TrimPrefix(err.Error(), node+" ")}
+		return
+	}
+	answer <- host{Local: l, Node: node, behind: time.Since(l.Now)}
+}
+
+// latest returns the newest report. It blocks only for the first response, until ctx ends.
+func (a *peerQuery) latest(ctx context.Context) host {
+	if a.fresh || len(a.answer) > 0 {
+		select {
+		case h := <-a.answer:
+			if h.Missing != "" { // keep the events that led up to the failure
+				h.Events, h.behind = a.last.Events, a.last.behind
+			}
+			a.last, a.answer, a.fresh = h, nil, false
+		case <-ctx.Done():
+		}
+	}
+	return a.last
+}

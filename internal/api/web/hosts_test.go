@@ -1,0 +1,62 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+)
+
+// others answers for host b, whose clock is an hour late. Host c hangs.
+type others struct {
+	Source
+	asked atomic.Int32
+}
+
+func (o *others) Local(_ context.Context, node string) (*report.Local, error) {
+	o.asked.Add(1)
+	if node == "c" {
+		<-time.After(3 * time.Second)
+		return nil, errors.New("c does not answer: it hangs")
+	}
+	late := time.Now().Add(-time.Hour)
+	return &report.Local{Now: late, Events: []control.Event{
+		{Node: "b", Kind: "service", Subject: "atm", Time: late}, {Node: "b", Kind: "node", Subject: "c", Time: late},
+		{Node: "a", Subject: "a lie", Time: late},
+	}}, nil
+}
+
+// Each browser made every host ask all others, and one host that hung kept the page away.
+func TestBrowsersShareWhatOtherHostsSay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src := &others{}
+		s, v := &server{src: src, others: map[string]*peerQuery{}}, &view{}
+		v.Node = "a"
+		v.columns([]control.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}})
+		began := time.Now()
+		for range 1000 {
+			at := time.Now()
+			v.Now, v.Told = at, s.hosts(t.Context(), host{Local: &report.Local{Now: at}, Node: "a"}, v.Hosts)
+			if d := time.Since(at); d > firstWord {
+				t.Fatalf("a page took %v", d)
+			}
+			<-time.After(10 * time.Millisecond)
+		}
+		if n, most := src.asked.Load(), 2*int32(1+time.Since(began)/askAgain); n < most/2 || n > most {
+			t.Errorf("%d questions in %v", n, time.Since(began))
+		}
+		if why := v.Told[2].Missing; why != "does not answer: it hangs" {
+			t.Errorf("of the host that hangs the page says %q", why)
+		}
+		if v.events(); len(v.Events) != 1 || v.Events[0].Time.Before(began) {
+			t.Errorf("events: %+v", v.Events)
+		}
+		synctest.Wait()
+		<-time.After(askAgain)
+	})
+}

@@ -1,0 +1,113 @@
+package web
+
+import (
+	"io/fs"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"rhid/checks"
+	"rhid/internal/api/control"
+	"rhid/services"
+)
+
+func TestPageMessagesExistInBothLanguages(t *testing.T) {
+	page, err := files.ReadFile("page.html")
+	if err != nil {
+		t.Fatal(err)
+	}
+	english, chinese := loadCatalogue("en"), loadCatalogue("zh")
+	for _, match := range regexp.MustCompile(`\bt "([^"]+)"`).FindAllStringSubmatch(string(page), -1) {
+		if english[match[1]] == "" {
+			t.Errorf("en.json lacks %s", match[1])
+		}
+	}
+	for key, text := range english {
+		args := slices.Repeat([]any{"ARG"}, strings.Count(text, "%"))
+		if got := chinese.format(key, args...); got == "" || strings.Contains(got, "%!") || strings.Count(got, "ARG") != len(args) {
+			t.Errorf("zh.json has %q for %s, want a text with %d arguments", got, key, len(args))
+		}
+	}
+}
+
+func TestEveryCodeHasChineseText(t *testing.T) {
+	chinese, code := loadCatalogue("zh"), sources(t)
+	const alarmConstant = `Alarm\w+|\w+ +ProblemCode`
+	want := func(group string, code any) {
+		if chinese.lookup(group, code) == "" {
+			t.Errorf("zh.json lacks %s.%v", group, code)
+		}
+	}
+	for group, declaration := range map[string]string{
+		"alarm": alarmConstant, "alarm-help": alarmConstant, "reason": `\w+ +Code`, "cause": `\w+ +Cause`,
+		"session": `\w+ +DownKind`, "state": `\w+ +(?:Liveness|Handover)`,
+	} {
+		constants := regexp.MustCompile(`(?m)^\t(?:`+declaration+`) += "([^"]+)"`).FindAllStringSubmatch(code, -1)
+		if len(constants) == 0 {
+			t.Errorf("no %s codes found", group)
+		}
+		for _, match := range constants {
+			want(group, match[1])
+		}
+	}
+	for fitness := range services.Ready + 1 {
+		want("state", fitness)
+	}
+	for i := range 4 {
+		want("state", checks.State(i))
+		want("event", services.Verdict(i))
+	}
+}
+
+func TestCodesAreTranslatedAndFreeTextIsNot(t *testing.T) {
+	for _, tt := range []struct{ kind, what, code, detail, want string }{
+		{"check", "down", "refused", "dial tcp: connection refused", "故障 · 连接被拒绝"},
+		{"route", "refused", "route-refused", "refused", "被拒绝"},
+		{"service", "withdraw", "check-down", "any wording, 100%s", "撤销 · 检查失败"},
+		{"intent", "drain set", "", "maintenance", "已设置排空"},
+		{"alarm", "begins", "from-newer-peer", "page.alarms", "from-newer-peer 开始"},
+	} {
+		v := newView(busy(t, 1), "")
+		v.Events = []control.Event{{Kind: tt.kind, Subject: "down", What: tt.what, Code: tt.code, Detail: tt.detail}}
+		wantOnPage(t, "zh", v, "<b>down</b> "+tt.want+" <", `translate="no">`+tt.detail+"</i>")
+	}
+}
+
+// wantOnPage checks that the rendered page has the texts in this order.
+func wantOnPage(t *testing.T, lang string, v *view, texts ...string) {
+	t.Helper()
+	var page strings.Builder
+	if err := pages()[lang].Execute(&page, v); err != nil {
+		t.Fatal(err)
+	}
+	rest := page.String()
+	for i, text := range texts {
+		var found bool
+		if _, rest, found = strings.Cut(rest, text); !found {
+			t.Fatalf("%s: the page lacks %q after %q", lang, text, texts[:i])
+		}
+	}
+}
+
+// sources are the texts of the daemon.
+func sources(t *testing.T) string {
+	var out strings.Builder
+	root := os.DirFS("../../..")
+	for _, dir := range []string{"announce", "checks", "cluster", "services", "internal/api/control", "internal/daemon",
+		"internal/failover", "internal/api/report", "internal/api/web"} {
+		err := fs.WalkDir(root, dir, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			b, err := fs.ReadFile(root, path)
+			out.Write(b)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return out.String()
+}

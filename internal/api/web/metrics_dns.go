@@ -1,0 +1,70 @@
+package web
+
+import (
+	"slices"
+	"strings"
+
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+	"rhid/internal/gslb"
+	"rhid/internal/gslb/feed"
+)
+
+func (e exposition) dns(snap *report.Snapshot, status *control.DNS) {
+	if status == nil || snap.DNS.Server == nil {
+		return
+	}
+	e.gauge("dns_server_up", "Whether rhid dns is connected to the daemon.").set(boolValue(status.Connected))
+	e.gauge("dns_table_age_seconds", "Time since rhid dns last confirmed that it has the latest answer table.").
+		set(max(0, snap.Now.Sub(snap.DNS.Server.Confirmed).Seconds()))
+	e.gauge("dns_client_prefixes", "Prefixes loaded from the client file.").set(float64(status.ClientPrefixes))
+	e.dnsNames(status.Names)
+	e.dnsCounters(&snap.DNS.Server.Counters)
+}
+
+func (e exposition) dnsNames(names []control.DNSName) {
+	up := e.gauge("dns_name_up", "Whether each address family of a name has an answer that is not down.", "name")
+	state := e.gauge("dns_site_state", "Current state of a site for a name. Always 1.", "name", "site", "state")
+	shed := e.gauge("dns_site_shed_ratio", "Share of its clients that a site sends elsewhere.", "name", "site")
+	score := e.gauge("dns_site_score", "Health score of a site for a name, 0 to 100.", "name", "site")
+	linkUp := e.gauge("dns_link_up", "Whether a link of DNS answers is up.", "link", "site")
+	var seen [][2]string
+	for _, n := range names {
+		up.set(boolValue(!n.AllDown), n.Name)
+		for _, site := range n.Sites {
+			state.set(1, n.Name, site.Site, string(site.State))
+			shed.set(float64(site.Shed)/100, n.Name, site.Site)
+			score.set(float64(site.Score), n.Name, site.Site)
+			for _, a := range site.Answers {
+				if key := [2]string{a.Link, site.Site}; a.Link != "" && !slices.Contains(seen, key) {
+					seen = append(seen, key)
+					linkUp.set(boolValue(a.LinkState != gslb.Down), a.Link, site.Site)
+				}
+			}
+		}
+	}
+}
+
+func (e exposition) dnsCounters(c *feed.Counters) {
+	export := func(f family, counts map[string]uint64) {
+		for label, n := range counts {
+			f.set(float64(n), label)
+		}
+	}
+	export(e.counter("dns_queries_total", "DNS queries received.", "transport"), map[string]uint64{"udp": c.UDPQueries, "tcp": c.TCPQueries})
+	export(e.counter("dns_responses_total", "DNS responses, by response code.", "rcode"), c.Responses)
+	export(e.counter("dns_decisions_total", "Steered answers, by the rule that chose them.", "reason"), c.Reasons)
+	export(e.counter("dns_rate_limited_total", "Responses that exceeded the rate limit.", "action"),
+		map[string]uint64{"dropped": c.Dropped, "truncated": c.Slipped})
+	e.counter("dns_tcp_evicted_total", "TCP connections closed at the connection limit.").set(float64(c.TCPEvicted))
+
+	// The counts come from another process, and a repeated series would fail the whole scrape.
+	totals := map[[2]string]uint64{}
+	for _, a := range c.Answers {
+		totals[[2]string{strings.TrimSuffix(a.Name, "."), a.Site}] += a.Count
+	}
+	answers := e.counter("dns_answers_total", "Steered answers, by name and site.", "name", "site")
+	for labels, n := range totals {
+		answers.set(float64(n), labels[:]...)
+	}
+}

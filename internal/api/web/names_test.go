@@ -1,0 +1,99 @@
+package web
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+	"rhid/internal/config"
+	"rhid/services"
+)
+
+// metricsIn are the names of rhid's metrics in a text.
+func metricsIn(text string) []string {
+	var names []string
+	for _, name := range regexp.MustCompile(`\brhid_[a-z_]+\b`).FindAllString(text, -1) {
+		for _, part := range []string{"_bucket", "_sum", "_count"} {
+			name = strings.TrimSuffix(name, part)
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// A panel or an alert that asks for what does not exist stays empty, and looks as if
+// all were well. The manual has every metric.
+func TestQueriesNameMetricsThatExist(t *testing.T) {
+	snap := withNames(busy(t, 2))
+	snap.Model.Groups = []config.ServiceGroup{{Name: "payments", Colocate: "site"}}
+	snap.Services[0].Plan.Placement = &services.Placement{Group: "payments", Site: "bj"}
+	snap.Services[0].Redundancy.Faults = []report.Fault{{Node: "lb-2", CannotServe: true}}
+	snap.Services[0].InDrill = true
+	snap.Alarms = append(snap.Alarms, control.Alarm{Code: control.AlarmNoStandby, Drill: true})
+	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmNeighbourDown, Node: "lb-2"}}
+	snap.Services[0].Model.Conf.KeepConnections = true
+	_, text := scrape(t, still{snap: snap})
+	exist := metricsIn(text)
+	files, err := filepath.Glob("../../../packaging/monitoring/*")
+	if err != nil || len(files) < 4 {
+		t.Fatal(files, err)
+	}
+	for _, file := range files {
+		b, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range metricsIn(string(b)) {
+			if !slices.Contains(exist, name) {
+				t.Errorf("%s: there is no %s", file, name)
+			}
+		}
+	}
+	manual, err := os.ReadFile("../../../docs/monitoring.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(exist, metricsIn(string(manual))); diff != "" {
+		t.Errorf("docs/monitoring.md (-exists +manual):\n%s", diff)
+	}
+}
+
+// A client that was made from the OpenAPI document reads what a host answers.
+func TestAnswersAreAsTheDocumentSays(t *testing.T) {
+	src := still{snap: busy(t, 2)}
+	text := get(t, open(src), "GET /static/openapi.json", nil).Body.Bytes()
+	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := jsonschema.NewCompiler()
+	c.AssertFormat()
+	if err := c.AddResource("openapi.json", doc); err != nil {
+		t.Fatal(err)
+	}
+	for path, name := range map[string]string{"/api/v1/status": "Status", "/api/v1/services/s0": "Explanation",
+		"/api/v1/services/none": "Problem"} {
+		schema, err := c.Compile("openapi.json#/components/schemas/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer, err := jsonschema.UnmarshalJSON(get(t, open(src), "GET "+path, nil).Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := schema.Validate(answer); err != nil {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+}

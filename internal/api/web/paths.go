@@ -1,0 +1,50 @@
+package web
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+)
+
+const maxPathRows = 4 // VIPs of one service in the map
+
+// PathRows returns the probe results under a service in the map, unreachable VIPs first.
+// Each row has one entry for each of view.Sites, in that order.
+func (r row) PathRows() []control.Paths {
+	var lost, others []control.Paths
+	for _, paths := range r.Service.Paths.ByVIP() {
+		if paths.Has(control.PathUnreachable) {
+			lost = append(lost, paths)
+		} else {
+			others = append(others, paths)
+		}
+	}
+	rows := slices.Concat(lost, others)
+	return rows[:min(len(rows), maxPathRows)]
+}
+
+// OmittedVIPs counts the VIPs that PathRows leaves out.
+func (r row) OmittedVIPs() int { return max(0, len(r.Service.Paths.ByVIP())-maxPathRows) }
+
+// summarisePaths covers all services, also those that the page does not list.
+func (v *view) summarisePaths() {
+	for i := range v.Status.Services {
+		paths := v.Status.Services[i].Paths
+		if paths.Has(control.PathReached) && !paths.Has(control.PathUnverified) && !paths.Has(control.PathUnreachable) {
+			v.Verified++
+		}
+	}
+}
+
+// handoverWord labels a node in the map that announces without being elected.
+func handoverWord(state cluster.Handover) string {
+	switch state {
+	case cluster.HandoverBackup, cluster.HandoverColdStartBackup:
+		return "backup"
+	case cluster.HandoverBlocked:
+		return "blocked"
+	default:
+		return "leaving"
+	}
+}

@@ -1,0 +1,267 @@
+package web
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+	"rhid/services"
+)
+
+// view is the template data of the status page.
+type view struct {
+	control.Status
+
+	Now       time.Time
+	Lang      string
+	Find      string
+	Name      string // cluster name
+	Known     bool   // the node has finished starting
+	Sites     []column
+	Hosts     []column
+	Alive     int
+	Intents   []control.Intent
+	Services  []row
+	Names     nameList
+	More      int // matching services omitted from Services
+	Matches   int // services that match the search
+	Announced int
+	Tracks    []track
+	Ticks     []time.Time
+	Told      []host // local report of each of Hosts
+	Alarms    []alarmGroup
+	Raised    int             // total alarms, including unlisted ones
+	Events    []control.Event // newest first
+	seen      uint64          // sequence number of this node's latest event
+
+	Worst    condition // of any service
+	Affected []string  // services in that condition
+	Verified int       // services whose VIPs every site reaches
+
+	namesInHeadline bool // Affected has DNS names instead
+}
+
+// column is a node in the map, or a site heading that spans Hosts nodes.
+type column struct {
+	control.Node
+
+	Description string
+	First       bool // first node of its site
+	Hosts       int
+}
+
+// row is a service of the map.
+type row struct {
+	control.Explanation
+
+	Description string
+	Condition   condition
+	alarmed     bool
+	Cells       []cell
+}
+
+// cell shows a node's role for a service.
+type cell struct {
+	Word, Why string
+	First     bool
+	Share     int // percent, during a traffic shift
+}
+
+// Class returns the cell's CSS class.
+func (c cell) Class() string { return strings.ReplaceAll(c.Word, " ", "-") }
+
+// newView shows the services that match the search text, problems first.
+func newView(s *report.Snapshot, find string) *view {
+	st, explained := report.Everything(s)
+	v := &view{Status: st, Now: s.Now, Find: find, Name: st.Node, Known: st.State != "starting"}
+	nodes := []control.Node{{Name: st.Node, Site: st.Site, Address: s.Model.Self.Address.String(), Liveness: "alive"}}
+	if st.Cluster != nil {
+		nodes, v.Name, v.Intents = st.Cluster.Nodes, st.Cluster.Name, st.Cluster.Intents
+	}
+	v.columns(nodes)
+	v.summarisePaths()
+	v.describeColumns(s)
+	v.Names = listNames(st.DNS, find)
+	conditions := v.assessServices()
+	v.assessNames()
+	for i := range explained {
+		e := &explained[i]
+		if slices.ContainsFunc(e.Service.Holders, control.Holder.Reached) {
+			v.Announced++
+		}
+		conf := s.Services[i].Model.Conf
+		if !matchesSearch(fmt.Sprintln(e.Service.Name, conf.Description, conf.VIPs), find) {
+			continue
+		}
+		r := row{Explanation: *e, Description: conf.Description, Cells: v.cells(e, conf.Scope == "site")}
+		r.Condition, r.alarmed = conditions[e.Service.Name]
+		v.Services = append(v.Services, r)
+	}
+	slices.SortStableFunc(v.Services, func(a, b row) int {
+		return cmp.Or(cmp.Compare(b.Condition, a.Condition), cmp.Compare(b.urgency(), a.urgency()))
+	})
+	v.Matches = len(v.Services)
+	v.More = max(0, v.Matches-mostServices)
+	v.Services = v.Services[:v.Matches-v.More]
+	return v
+}
+
+// matchesSearch reports whether each word of the query is in the text, ignoring case.
+func matchesSearch(text, query string) bool {
+	text = strings.ToLower(text)
+	for word := range strings.FieldsSeq(strings.ToLower(query)) {
+		if !strings.Contains(text, word) {
+			return false
+		}
+	}
+	return true
+}
+
+// urgency orders services that are in the same condition.
+func (r *row) urgency() int {
+	switch {
+	case r.alarmed:
+		return 2
+	case r.Service.Odd(), len(r.Service.Handovers) > 0:
+		return 1
+	default:
+		return 0
+	}
+}
+
+// describeColumns adds the configured descriptions of sites and nodes.
+func (v *view) describeColumns(s *report.Snapshot) {
+	conf := s.Model.Config
+	for _, site := range conf.Sites {
+		if i := slices.IndexFunc(v.Sites, func(c column) bool { return c.Site == site.Name }); i >= 0 {
+			v.Sites[i].Description = site.Description
+		}
+	}
+	for _, node := range conf.Nodes {
+		if i := v.column(node.Name); i < len(v.Hosts) {
+			v.Hosts[i].Description = node.Description
+		}
+	}
+}
+
+// Routers formats how many routers have the node's route, out of how many should.
+func (r row) Routers(node string) string {
+	for _, h := range r.Service.Holders {
+		if h.Node == node {
+			return fmt.Sprintf("%d / %d", h.Exported, h.Of)
+		}
+	}
+	return ""
+}
+
+// Main returns the first candidate in the takeover order. Its reason explains why it, or another node, is active.
+func (r row) Main() *services.Candidate {
+	if len(r.Decision.Candidates) == 0 {
+		return nil
+	}
+	c := slices.MinFunc(r.Decision.Candidates, func(a, b services.Candidate) int { return cmp.Compare(a.Place, b.Place) })
+	return &c
+}
+
+// Names returns the active nodes whose route has reached a router.
+func (r row) Names() []string {
+	var out []string
+	for _, h := range r.Service.Holders {
+		if h.Reached() {
+			out = append(out, h.Node)
+		}
+	}
+	return out
+}
+
+// columns groups the nodes by site, in configured order.
+func (v *view) columns(nodes []control.Node) {
+	for _, n := range nodes {
+		if !slices.ContainsFunc(v.Sites, func(c column) bool { return c.Site == n.Site }) {
+			v.Sites = append(v.Sites, column{Node: control.Node{Site: n.Site}})
+		}
+		if n.Liveness == "alive" {
+			v.Alive++
+		}
+	}
+	for i := range v.Sites {
+		site := &v.Sites[i]
+		for _, n := range nodes {
+			if n.Site == site.Site {
+				v.Hosts = append(v.Hosts, column{Node: n, First: site.Hosts == 0})
+				site.Hosts++
+			}
+		}
+	}
+}
+
+// cells returns each node's role for a service: active, first standby, or otherwise its fitness.
+func (v *view) cells(e *control.Explanation, perSite bool) []cell {
+	out := make([]cell, len(v.Hosts))
+	at := map[string]*cell{}
+	for i, h := range v.Hosts {
+		out[i] = cell{Word: "–", First: h.First}
+		at[h.Name] = &out[i]
+	}
+	next := map[string]bool{} // sites that have a first standby; "" is the whole cluster
+	for i := range e.Decision.Candidates {
+		c := &e.Decision.Candidates[i]
+		to := at[c.Node]
+		if to == nil {
+			continue
+		}
+		to.Why = string(c.Reason.Code) + ": " + c.Reason.Evidence
+		site := ""
+		if perSite {
+			site = c.Site
+		}
+		switch {
+		case !c.Alive:
+			to.Word = "absent"
+		case c.Chosen:
+			to.Word = "taking over"
+		case c.Fitness >= services.Trial && !next[site]:
+			to.Word, next[site] = "next", true
+		default:
+			to.Word = c.Fitness.String()
+		}
+	}
+	for _, h := range e.Service.Holders {
+		to := at[h.Node]
+		switch {
+		case to == nil:
+		case !h.Reached():
+			to.Word = "no router"
+		case to.Word == "taking over":
+			to.Word, to.Share = "holder", h.Share
+		default:
+			to.Word = "leaving"
+		}
+	}
+	for _, h := range e.Service.Handovers {
+		if to := at[h.Node]; to != nil && to.Word == "leaving" {
+			to.Word, to.Why = handoverWord(cluster.Handover(h.State)), h.Detail
+		}
+	}
+	return out
+}
+
+// events merges the events of all nodes on the local clock. Membership and cluster-wide alarm events come
+// from this node only, to avoid duplicates.
+func (v *view) events() {
+	for _, h := range v.Told {
+		for _, e := range h.Events {
+			if h.Node == v.Node || e.Node == h.Node && !control.Shared(e.Code) && (e.Kind != "node" || e.Subject == h.Node) {
+				e.Time = e.Time.Add(h.behind)
+				v.Events = append(v.Events, e)
+			}
+		}
+	}
+	slices.SortStableFunc(v.Events, func(a, b control.Event) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(b.Seq, a.Seq)) })
+	v.Events = v.Events[:min(len(v.Events), mostEvents)]
+}

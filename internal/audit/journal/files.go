@@ -1,0 +1,281 @@
+package journal
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+// Keep bounds what is kept on disk.
+type Keep struct {
+	Age   time.Duration
+	Bytes int64
+}
+
+const (
+	headFile  = "head"   // says which line was written last
+	suffix    = ".jsonl" // of the other files, named by their first line
+	fileBytes = 2 << 20  // after which a new one begins, as it does after so long …
+	fileAge   = 24 * time.Hour
+	lastFiles = 4 // that are read at the start
+	hashField = `,"hash":"`
+	hashTail  = len(hashField) + 2*sha256.Size + len(`"}`)
+)
+
+// files are a directory of lines. The head is written after the line that it names is
+// on disk: lines that were cut off at the end are missed.
+type files struct {
+	dir  string
+	keep Keep
+
+	head  *os.File
+	f     *os.File // nil before the first line
+	size  int64
+	began time.Time // when f was opened
+	n     uint64    // of the last line
+	hash  string
+
+	removed uint64 // records up to this one were no longer to be kept
+}
+
+// open finds the last line, and returns the records of the last two files.
+func (f *files) open() ([]Record, error) {
+	if err := os.Mkdir(f.dir, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, fmt.Errorf("making the directory of the journal: %w", err)
+	}
+	f.close()
+	var err error
+	if f.head, err = openShared(filepath.Join(f.dir, headFile)); err == nil {
+		err = os.Chmod(f.dir, 0o750) //nolint:gosec // the group may read
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.head.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return nil, fmt.Errorf("%s: another process writes this journal: %w", f.dir, err)
+	}
+	names, err := list(f.dir)
+	if err != nil {
+		return nil, err
+	}
+	var old []Record
+	for _, name := range names[max(0, len(names)-lastFiles):] {
+		if err := f.load(name, &old); err != nil {
+			return nil, err
+		}
+	}
+	// What the head names and is not there stays missing: its numbers are not used again.
+	if n, hash := readHead(f.head); n > f.n {
+		f.n = n
+		f.hash = cmp.Or(f.hash, hash)
+	}
+	return old, nil
+}
+
+// load reads a file, and cuts off half a line, as a power loss leaves it.
+func (f *files) load(name string, into *[]Record) error {
+	whole := int64(0)
+	err := read(name, func(line []byte) {
+		whole += int64(len(line)) + 1
+		if r, hash, err := parse(line); err == nil {
+			f.n, f.hash, f.removed = r.N, hash, max(f.removed, r.Removed)
+			r.N, r.Prev = 0, ""
+			*into = append(*into, r)
+		}
+	})
+	info, serr := os.Stat(name)
+	if err = errors.Join(err, serr); err == nil && info.Size() != whole {
+		err = os.Truncate(name, whole)
+	}
+	return err
+}
+
+func (f *files) close() {
+	for _, file := range []*os.File{f.f, f.head} {
+		if file != nil {
+			file.Close()
+		}
+	}
+	f.f, f.head = nil, nil
+}
+
+// append writes records, and returns when they are on disk. After an error it is as if
+// nothing had been written.
+func (f *files) append(records []Record, copied map[string]uint64) error {
+	var old []string
+	if f.f == nil || f.size > fileBytes || time.Since(f.began) > fileAge {
+		first := Record{Copied: copied, Event: control.Event{
+			Time: time.Now(), Node: records[0].Node, Kind: "journal", Subject: f.dir, What: "new file",
+		}}
+		var err error
+		if old, err = f.surplus(); err == nil {
+			err = f.begin()
+		}
+		if err != nil {
+			return err
+		}
+		first.Removed = f.removed
+		records = slices.Insert(slices.Clone(records), 0, first)
+	}
+	var text bytes.Buffer
+	n, hash := f.n, f.hash
+	for _, r := range records {
+		n++
+		r.N, r.Prev = n, hash
+		line, err := json.Marshal(r)
+		if err != nil {
+			return fmt.Errorf("writing record %d: %w", n, err)
+		}
+		line = line[:len(line)-1]
+		hash = hashOf(line)
+		text.Write(line)
+		text.WriteString(hashField + hash + "\"}\n")
+	}
+	err := f.f.Truncate(f.size) // what an earlier attempt left
+	if err == nil {
+		_, err = f.f.WriteAt(text.Bytes(), f.size)
+	}
+	if err == nil {
+		err = f.f.Sync()
+	}
+	if err != nil {
+		if f.size == 0 {
+			f.f.Close()
+			f.f = nil // its first line is still to be written
+		}
+		return err
+	}
+	f.size, f.n, f.hash = f.size+int64(text.Len()), n, hash
+	f.head.WriteAt(headOf(n, hash), 0) //nolint:errcheck,gosec // the next write says what is wrong with the disk
+	for _, name := range old {
+		os.Remove(name) //nolint:errcheck,gosec // the next file tries again
+	}
+	return nil
+}
+
+func (f *files) begin() error {
+	name := filepath.Join(f.dir, fmt.Sprintf("%012d%s", f.n+1, suffix))
+	file, err := openShared(name)
+	if err != nil {
+		return err
+	}
+	if f.f != nil {
+		f.f.Close()
+	}
+	f.f, f.size, f.began = file, 0, time.Now()
+	dir, err := os.Open(f.dir)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
+}
+
+// surplus are the files that are too old or too many. What is missing for any other
+// reason must not look as if it had been removed for that one.
+func (f *files) surplus() ([]string, error) {
+	names, err := list(f.dir)
+	if err != nil {
+		return nil, err
+	}
+	size := int64(fileBytes)
+	for i := len(names) - 1; i >= 0; i-- {
+		info, err := os.Stat(names[i])
+		if err != nil {
+			return nil, err
+		}
+		if size += info.Size(); size > f.keep.Bytes || time.Since(info.ModTime()) > f.keep.Age {
+			f.removed = f.n
+			if i+1 < len(names) {
+				f.removed = firstOf(names[i+1]) - 1
+			}
+			return names[:i+1], nil
+		}
+	}
+	return nil, nil
+}
+
+// openShared opens a file that the group may read, whatever the unit's umask.
+func openShared(name string) (*os.File, error) {
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o640)
+	if err == nil {
+		err = f.Chmod(0o640)
+	}
+	return f, err
+}
+
+func list(dir string) ([]string, error) {
+	names, err := filepath.Glob(filepath.Join(dir, "*"+suffix))
+	slices.Sort(names)
+	return names, err
+}
+
+// firstOf is the number of the first line of a file, by its name.
+func firstOf(name string) (n uint64) {
+	fmt.Sscanf(filepath.Base(name), "%d"+suffix, &n) //nolint:errcheck,gosec // 0 then
+	return n
+}
+
+func headOf(n uint64, hash string) []byte { return fmt.Appendf(nil, "%020d %s\n", n, hash) }
+
+func readHead(r io.ReaderAt) (n uint64, hash string) {
+	b := make([]byte, len(headOf(0, strings.Repeat("0", 2*sha256.Size))))
+	if _, err := r.ReadAt(b, 0); err != nil {
+		return 0, ""
+	}
+	fmt.Sscanf(string(b), "%d %s", &n, &hash) //nolint:errcheck,gosec // 0 then
+	return n, hash
+}
+
+func hashOf(body []byte) string {
+	sum := sha256.Sum256(body)
+	return hex.EncodeToString(sum[:])
+}
+
+var errChanged = errors.New("the line does not have its hash")
+
+// parse reads a line, and makes sure that it has its hash.
+func parse(line []byte) (r Record, hash string, err error) {
+	at := len(line) - hashTail
+	if at < 0 || !bytes.HasPrefix(line[at:], []byte(hashField)) {
+		return r, "", errChanged
+	}
+	if hash = string(line[at+len(hashField) : len(line)-2]); hash != hashOf(line[:at]) {
+		return r, "", errChanged
+	}
+	return r, hash, json.Unmarshal(line, &r)
+}
+
+// read gives each whole line of a file, without its end.
+func read(name string, f func(line []byte)) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	for r := bufio.NewReaderSize(file, 1<<16); ; {
+		line, err := r.ReadBytes('\n')
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("reading %s: %w", name, err)
+		}
+		f(line[:len(line)-1])
+	}
+}

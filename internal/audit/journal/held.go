@@ -1,0 +1,189 @@
+package journal
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+// Holders returns the active node of each service over time. An interval runs from the read-back of the node's
+// route to the start of its withdrawal, so one without a node (Node is empty) is an upper bound. The present state
+// is included even if the records do not reach back to its start. It sorts the records.
+func Holders(records []Record, since time.Time, present []control.Held) []control.Held {
+	sortByTime(records)
+	h := newTimeline(since)
+	for i := range records {
+		h.take(&records[i])
+	}
+	h.finish(present)
+	return slices.Collect(h.Held())
+}
+
+func newTimeline(since time.Time) *Timeline {
+	return &Timeline{
+		since: since, open: map[holding]*control.Held{}, routes: map[holding]map[string]bool{}, ranks: map[holding]int{},
+		leaves: map[holding]time.Time{}, silent: map[string]time.Time{},
+		failed: map[holding]bool{}, ongoing: map[string][]*Outage{}, suspected: map[string][]*Outage{}, disproved: map[*Outage]bool{},
+	}
+}
+
+// finish follows the last record.
+func (h *Timeline) finish(present []control.Held) {
+	for node, at := range h.silent {
+		h.leave(node, at)
+	}
+	for _, o := range present {
+		known := func(r *control.Held) bool { return r.Service == o.Service && r.Node == o.Node }
+		if at := (holding{o.Service, o.Node}); h.open[at] == nil && !slices.ContainsFunc(h.all, known) { // or it has ended meanwhile
+			h.open[at] = &o
+		}
+	}
+	for _, o := range h.open {
+		h.all = append(h.all, o)
+	}
+	slices.SortFunc(h.all, func(a, b *control.Held) int {
+		return cmp.Or(cmp.Compare(a.Service, b.Service), a.From.Compare(b.From),
+			cmp.Compare(a.Rank, b.Rank), cmp.Compare(a.Node, b.Node), a.To.Compare(b.To))
+	})
+}
+
+// includesEnd reports whether a period with this end, zero for none, reaches into the timeline.
+func (h *Timeline) includesEnd(end time.Time) bool { return end.IsZero() || !end.Before(h.since) }
+
+type holding struct{ service, node string }
+
+// Timeline is the history of routes and outages, replayed from records. The zero value is empty.
+type Timeline struct {
+	since  time.Time
+	all    []*control.Held
+	open   map[holding]*control.Held
+	routes map[holding]map[string]bool // that are out, by the subject of their events
+	ranks  map[holding]int
+	leaves map[holding]time.Time // since when it is to be withdrawn
+	silent map[string]time.Time  // nodes that others lost, and that have said nothing since
+
+	outages   []*Outage
+	failed    map[holding]bool     // the health checks are down
+	ongoing   map[string][]*Outage // by service
+	suspected map[string][]*Outage // by the silent node that caused them
+	disproved map[*Outage]bool
+}
+
+func (h *Timeline) take(r *Record) {
+	at := holding{r.Service, r.Node}
+	if lost, was := h.silent[r.Node]; was && r.Kind != "journal" {
+		h.resolveSuspicion(r.Node, r.What == control.Started)
+		if delete(h.silent, r.Node); r.What == control.Started {
+			h.leave(r.Node, lost)
+		}
+	}
+	if r.Kind == "service" && slices.Contains([]string{"announce", "hold", "withdraw"}, r.What) {
+		h.trackHealth(at, r)
+	}
+	switch {
+	case r.Kind == "daemon" && r.What == control.Started:
+		h.leave(r.Node, r.Time)
+	case r.Kind == "node" && (r.What == "dead" || r.What == "left"):
+		if _, known := h.silent[r.Subject]; !known {
+			h.silent[r.Subject] = r.Time
+			h.suspectNode(r)
+		}
+	case r.Kind == "service" && r.What == "withdraw":
+		h.leaves[at] = r.Time
+	case r.Kind == "service" && (r.What == "announce" || r.What == "hold"):
+		delete(h.leaves, at)
+		if h.ranks[at] = r.Rank; h.open[at] != nil && h.open[at].Rank != r.Rank {
+			h.end(at, r.Time)
+			h.begin(at, r.Time)
+		}
+	case r.Kind == "route":
+		h.route(at, r)
+	}
+}
+
+func (h *Timeline) route(at holding, r *Record) {
+	switch r.What {
+	case "announced":
+		if h.routes[at] == nil {
+			h.routes[at] = map[string]bool{}
+			h.begin(at, r.Time)
+		}
+		h.routes[at][r.Subject] = true
+	case "withdrawn":
+		if h.open[at] == nil {
+			h.begin(at, time.Time{}) // before the first record
+		}
+		if delete(h.routes[at], r.Subject); len(h.routes[at]) > 0 {
+			return
+		}
+		when := h.leaves[at]
+		if !when.After(h.open[at].From) {
+			when = r.Time
+		}
+		h.end(at, when)
+		h.endOutagesIfServed(at.service, r.Time)
+	}
+}
+
+func (h *Timeline) begin(at holding, when time.Time) {
+	h.open[at] = &control.Held{Service: at.service, Node: at.node, Rank: h.ranks[at], From: when}
+	if !h.failed[at] && !when.IsZero() {
+		h.endOutages(at.service, when)
+	}
+}
+
+func (h *Timeline) end(at holding, when time.Time) {
+	o := h.open[at]
+	o.To = when
+	h.all = append(h.all, o)
+	delete(h.open, at)
+	if len(h.routes[at]) == 0 {
+		delete(h.routes, at)
+	}
+}
+
+func (h *Timeline) leave(node string, when time.Time) {
+	for at := range h.open {
+		if at.node == node {
+			delete(h.routes, at)
+			h.end(at, when)
+		}
+	}
+}
+
+// Held yields the periods that Holders describes.
+func (h *Timeline) Held() iter.Seq[control.Held] {
+	return func(yield func(control.Held) bool) {
+		more := true
+		withGaps(h.all, func(o control.Held) {
+			if more && h.includesEnd(o.To) {
+				more = yield(o)
+			}
+		})
+	}
+}
+
+// withGaps visits the periods, and the gaps in which no node announced a service, after the first that did.
+func withGaps(all []*control.Held, visit func(control.Held)) {
+	var until time.Time // when the last holder so far left
+	stays := false      // … or one is still there
+	for i, o := range all {
+		if i == 0 || all[i-1].Service != o.Service {
+			until, stays = o.From, false
+		}
+		if !stays && until.Before(o.From) {
+			visit(control.Held{Service: o.Service, From: until, To: o.From})
+		}
+		visit(*o)
+		stays = stays || o.To.IsZero()
+		if o.To.After(until) {
+			until = o.To
+		}
+		if !stays && (i+1 == len(all) || all[i+1].Service != o.Service) {
+			visit(control.Held{Service: o.Service, From: until})
+		}
+	}
+}

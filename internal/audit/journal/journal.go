@@ -1,0 +1,353 @@
+// Package journal is the audit log: each decision, route, command and alarm of every node, as JSON lines in files.
+// Each line has a hash over itself and the previous line, so that Verify can locate a change. Adding a record
+// never waits for the disk.
+package journal
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+// Size is how many records are kept in memory: so many may wait for a disk that takes
+// nothing, or for another node that was away.
+const Size = 1 << 14
+
+const (
+	batch     = 512                    // records that are written at once
+	gather    = 100 * time.Millisecond // between two writes: each waits for the disk
+	retry     = time.Second            // after a write that failed
+	late      = 5 * time.Second        // a write that takes longer is an alarm
+	lostAlarm = 10 * time.Minute       // is how long lost records are one
+)
+
+// Record is one line of the journal.
+type Record struct {
+	N    uint64 `json:"n,omitempty"`    // its place in this journal, from 1
+	Prev string `json:"prev,omitempty"` // the hash of the line before
+	ID   uint64 `json:"id"`             // of the event at its node, where it rises: microseconds since 1970
+
+	control.Event
+
+	// In the first line of a file.
+	Removed uint64            `json:"removed,omitempty"` // records up to this one are no longer kept
+	Copied  map[string]uint64 `json:"copied,omitempty"`  // ID of the last record of each other node
+}
+
+// Journal accepts records and writes them in the background.
+type Journal struct {
+	loaded chan struct{} // closed after the first attempt to read the files
+
+	node  string
+	log   *slog.Logger
+	files *files // nil keeps all in memory alone
+	stop  chan struct{}
+	ended chan struct{}
+
+	mu    sync.Mutex
+	kept  []*Record // the most recent ones; immutable
+	total uint64    // number of the next that comes
+	taken uint64    // of the next that is to be written
+
+	last   uint64 // ID of the last one of this node
+	copied map[string]uint64
+	grown  chan struct{} // closed and replaced with every record
+
+	lost       uint64    // that made room for others before they were taken
+	unrecorded uint64    // of them, not in the journal yet
+	lostAt     time.Time // the last of them
+	busy       time.Time // since when the present write lasts; zero for none
+	wrong      string    // why it failed so far
+}
+
+// Open returns the journal of a node, whose files are in dir; "" is for none. Files
+// that cannot be read or written are an alarm, and tried again. Close must follow.
+func Open(dir, node string, keep Keep, log *slog.Logger) *Journal {
+	j := &Journal{
+		node: node, log: log, stop: make(chan struct{}), ended: make(chan struct{}), loaded: make(chan struct{}),
+		grown: make(chan struct{}), copied: map[string]uint64{},
+		total: Size, taken: Size, // there is room before them, see remember
+	}
+	if dir == "" {
+		close(j.loaded)
+		close(j.ended)
+		return j
+	}
+	j.files = &files{dir: dir, keep: keep}
+	go j.write()
+	return j
+}
+
+// Add takes an event of this node.
+func (j *Journal) Add(e control.Event) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.last = max(j.last+1, uint64(time.Now().UnixMicro())) //nolint:gosec // it is after 1970
+	e.Seq, e.Node = 0, j.node
+	j.put(Record{ID: j.last, Event: e})
+}
+
+// put is called with the lock held.
+func (j *Journal) put(r Record) {
+	evicted := max(0, len(j.kept)+1-Size)
+	clear(j.kept[:evicted]) // the backing array would keep them alive
+	j.kept = append(j.kept[evicted:], &r)
+	j.total++
+	if first := j.total - uint64(len(j.kept)); first > j.taken && j.files != nil {
+		j.taken, j.lost, j.unrecorded, j.lostAt = first, j.lost+1, j.unrecorded+1, time.Now()
+	}
+	close(j.grown)
+	j.grown = make(chan struct{})
+}
+
+// Recent returns the last records, of every node, in the order in which they came here.
+func (j *Journal) Recent() []Record {
+	all, _ := j.Follow(0)
+	return all
+}
+
+// Follow returns the records that came since the last call, which returned next.
+func (j *Journal) Follow(next uint64) ([]Record, uint64) {
+	all, total := j.from(next)
+	return copies(all), total
+}
+
+// from returns the records from a number on, and that of the next.
+func (j *Journal) from(i uint64) ([]*Record, uint64) {
+	j.mu.Lock() // not for long: who adds records must not wait
+	defer j.mu.Unlock()
+	first := j.total - uint64(len(j.kept))
+	return slices.Clone(j.kept[max(i, first)-first:]), j.total
+}
+
+func copies(all []*Record) []Record {
+	out := make([]Record, len(all))
+	for i, r := range all {
+		out[i] = *r
+	}
+	return out
+}
+
+// After returns the first limit records of this node with a higher ID, for another node.
+func (j *Journal) After(id uint64, limit int) []Record {
+	return copies(j.ownAfter(id, limit))
+}
+
+func (j *Journal) ownAfter(id uint64, limit int) []*Record {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	all := j.kept
+	i := len(all)
+	for i > 0 && (all[i-1].Node != j.node || all[i-1].ID > id) {
+		i--
+	}
+	var own []*Record
+	for ; i < len(all) && len(own) < limit; i++ {
+		if all[i].Node == j.node {
+			own = append(own, all[i])
+		}
+	}
+	return own
+}
+
+// ResumeID returns Copied after the first attempt to read the files, so that stored records are not fetched again.
+func (j *Journal) ResumeID(ctx context.Context, node string) (uint64, error) {
+	select {
+	case <-j.loaded:
+		return j.Copied(node), nil
+	case <-ctx.Done():
+		return 0, fmt.Errorf("waiting for the journal's files: %w", ctx.Err())
+	}
+}
+
+// Copied is the ID of the last record that came from another node.
+func (j *Journal) Copied(node string) uint64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.copied[node]
+}
+
+// Copy takes the records that another node gave of itself.
+func (j *Journal) Copy(node string, records []Record) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, r := range records {
+		if r.Node == node && node != j.node && r.ID > j.copied[node] {
+			j.copied[node] = r.ID
+			j.put(Record{ID: r.ID, Event: r.Event})
+		}
+	}
+}
+
+// Alarms say that records wait for the disk, or were lost.
+func (j *Journal) Alarms(now time.Time) []control.Alarm {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	a := control.Alarm{Code: control.AlarmJournal, Since: j.busy}
+	switch {
+	case !j.busy.IsZero() && now.Sub(j.busy) > late:
+		a.Detail = "the disk does not answer"
+		if j.wrong != "" {
+			a.Detail = j.wrong
+		}
+	case j.lost > 0 && now.Sub(j.lostAt) < lostAlarm:
+		a.Since, a.Detail = j.lostAt, "the disk was slower than the events"
+	default:
+		return nil
+	}
+	a.What = j.files.dir
+	a.Detail += fmt.Sprintf("; %d records wait, %d were lost here", j.total-j.taken, j.lost)
+	return []control.Alarm{a}
+}
+
+// Close waits until all is written, or ctx ends.
+func (j *Journal) Close(ctx context.Context) error {
+	close(j.stop)
+	select {
+	case <-j.ended:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("the last records of the journal are not on disk: %w", ctx.Err())
+	}
+}
+
+func (j *Journal) write() {
+	defer close(j.ended)
+	defer j.files.close()
+	markLoaded := sync.OnceFunc(func() { close(j.loaded) })
+	var stored map[string]uint64
+	if !j.insist(func() error {
+		old, err := j.files.open()
+		stored = j.remember(old)
+		markLoaded()
+		return err
+	}) {
+		return
+	}
+	for {
+		records, copied, ok := j.take()
+		if !ok {
+			return
+		}
+		// While the files could not be read, copying may have started from the beginning.
+		records = slices.DeleteFunc(records, func(r Record) bool { return r.Node != j.node && r.ID <= stored[r.Node] })
+		if len(records) == 0 {
+			continue
+		}
+		if !j.insist(func() error { return j.files.append(records, copied) }) {
+			return
+		}
+		j.pause(gather)
+	}
+}
+
+// insist tries until it succeeds, or the journal is closed.
+func (j *Journal) insist(try func() error) bool {
+	j.state(time.Now(), "")
+	for {
+		err := try()
+		if err == nil {
+			j.state(time.Time{}, "")
+			return true
+		}
+		if text := err.Error(); text != j.wrong { // only this goroutine changes it
+			j.log.Error("the journal is not written", "error", err, "retry", retry)
+			j.state(j.busy, text)
+		}
+		if !j.pause(retry) {
+			return false
+		}
+	}
+}
+
+func (j *Journal) state(busy time.Time, wrong string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.busy, j.wrong = busy, wrong
+}
+
+func (j *Journal) pause(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-j.stop:
+		return false
+	}
+}
+
+// take waits for records to write. After the end it returns false once there are none.
+func (j *Journal) take() ([]Record, map[string]uint64, bool) {
+	for {
+		j.mu.Lock()
+		waiting := j.kept[uint64(len(j.kept))-(j.total-j.taken):]
+		records := copies(waiting[:min(len(waiting), batch)])
+		j.taken += uint64(len(records))
+		grown, copied := j.grown, maps.Clone(j.copied)
+		if j.unrecorded > 0 {
+			gap := control.Event{Time: j.lostAt, Node: j.node, Kind: "journal", Subject: j.node, What: "lost"}
+			gap.Detail = fmt.Sprintf("%d records", j.unrecorded)
+			records = slices.Insert(records, 0, Record{ID: j.last, Event: gap})
+			j.unrecorded = 0
+		}
+		j.mu.Unlock()
+		if len(records) > 0 {
+			return records, copied, true
+		}
+		select {
+		case <-grown:
+		case <-j.stop:
+			select {
+			case <-grown:
+			default:
+				return nil, nil, false
+			}
+		}
+	}
+}
+
+// remember puts the records from the files before those added since, and returns the last ID that
+// the files have of each other node.
+func (j *Journal) remember(old []Record) map[string]uint64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	stored := map[string]uint64{}
+	for _, r := range old {
+		for node, id := range r.Copied {
+			stored[node] = max(stored[node], id)
+		}
+		if r.Node == j.node {
+			j.last = max(j.last, r.ID)
+		} else {
+			stored[r.Node] = max(stored[r.Node], r.ID)
+		}
+	}
+	for node, id := range stored {
+		j.copied[node] = max(j.copied[node], id)
+	}
+	old = j.notInMemory(old)
+	kept := make([]*Record, 0, Size)
+	for i := max(0, len(old)+len(j.kept)-Size); i < len(old); i++ {
+		kept = append(kept, &old[i])
+	}
+	j.kept = append(kept, j.kept...)
+	return stored
+}
+
+// notInMemory removes the records that have already been copied again. The caller holds the lock.
+func (j *Journal) notInMemory(records []Record) []Record {
+	type key struct {
+		node string
+		id   uint64
+	}
+	inMemory := make(map[key]bool, len(j.kept))
+	for _, r := range j.kept {
+		inMemory[key{r.Node, r.ID}] = true
+	}
+	return slices.DeleteFunc(records, func(r Record) bool { return inMemory[key{r.Node, r.ID}] })
+}

@@ -1,0 +1,49 @@
+package journal
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/api/control"
+)
+
+// Node a is active. Whatever fails was last good at second 5, and is detected at second 10.
+func TestOutageRunsFromLastGoodProbe(t *testing.T) {
+	failed := func(node, verdict string) Record {
+		r := posRecord(10, node, "service", verdict)
+		r.LastGood = second(5)
+		return r
+	}
+	dead := Record{Event: control.Event{Time: second(10), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(5)}}
+	takeover := func(at int) Record { return posRecord(at, "b", "route", "announced") }
+	withdrawn := posRecord(12, "a", "route", "withdrawn")
+	until := func(end time.Time) []Outage { return []Outage{{"pos", "a", second(5), end}} }
+	for name, tt := range map[string]struct {
+		records []Record
+		want    []Outage
+	}{
+		"failover":        {[]Record{failed("a", "withdraw"), takeover(11), withdrawn}, until(second(11))},
+		"no route gap":    {[]Record{failed("a", "hold"), failed("a", "withdraw"), takeover(11)}, until(second(11))},
+		"no standby":      {[]Record{failed("a", "withdraw"), withdrawn}, until(time.Time{})},
+		"failed standby":  {[]Record{failed("a", "withdraw"), failed("b", "announce"), takeover(11), withdrawn}, until(time.Time{})},
+		"route kept":      {[]Record{failed("a", "announce"), posRecord(20, "a", "service", "announce")}, until(second(20))},
+		"active-active":   {[]Record{takeover(2), failed("a", "withdraw"), withdrawn}, until(second(12))},
+		"crash":           {[]Record{dead, takeover(11), posRecord(30, "a", "daemon", control.Started)}, until(second(11))},
+		"early takeover":  {[]Record{takeover(7), dead}, until(second(7))},
+		"gossip lost":     {[]Record{dead, posRecord(11, "a", "node", "alive")}, nil},
+		"drain":           {[]Record{takeover(7), posRecord(10, "a", "service", "withdraw"), withdrawn}, nil},
+		"only b has died": {[]Record{failed("b", "withdraw")}, nil},
+	} {
+		timeline := newTimeline(time.Time{})
+		for _, r := range slices.Insert(tt.records, 0, posRecord(1, "a", "route", "announced")) {
+			timeline.take(&r)
+		}
+		timeline.finish(nil)
+		if diff := cmp.Diff(tt.want, slices.Collect(timeline.Outages())); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package notify
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+const (
+	firingLifetime = 365 * 24 * time.Hour // an outage must not resolve because every node is down
+	resendInterval = time.Minute          // Alertmanager forgets its alerts when it restarts
+)
+
+// alarm merges the reports of one alarm by several nodes.
+type alarm struct {
+	Alert
+	raisedBy map[string]bool
+	lastSent time.Time // by this node
+}
+
+func (a *alarm) clear(node string, at time.Time) {
+	if a.raisedBy[node] && at.After(a.Ends) { // never before Began, whatever the nodes' clocks say
+		a.Ends = at
+	}
+	delete(a.raisedBy, node)
+}
+
+// trackAlarms applies a journal event of any node.
+func (n *Notifier) trackAlarms(e *control.Event) {
+	nodeLost := e.Kind == "node" && (e.What == "dead" || e.What == "left")
+	switch {
+	case nodeLost && e.Subject != n.Self:
+		n.forgetNode(e.Subject, e.Time)
+	case e.Kind == "daemon" && e.What == control.Started:
+		n.forgetNode(e.Node, e.Time)
+	case e.Kind == "alarm":
+		n.updateAlarm(e)
+	case e.Kind == "notice" && e.Subject == n.conf.Name:
+		n.setNotified(e.Detail, e.What)
+	case e.Kind == "service":
+		n.updateAnnouncers(e)
+	}
+}
+
+func (n *Notifier) updateAlarm(e *control.Event) {
+	id := alertID(e)
+	a := n.alarms[id]
+	if a == nil {
+		a = &alarm{Alert: n.newAlert(e), raisedBy: map[string]bool{}}
+		n.alarms[id] = a
+	}
+	if e.What != stateFiring {
+		a.clear(e.Node, e.Time)
+		return
+	}
+	if len(a.raisedBy) == 0 {
+		a.Alert = n.newAlert(e)
+	}
+	a.raisedBy[e.Node] = true
+}
+
+func (n *Notifier) updateAnnouncers(e *control.Event) {
+	switch {
+	case e.What == "announce" && e.Rank == 0:
+		if n.announcers[e.Service] == nil {
+			n.announcers[e.Service] = map[string]bool{}
+		}
+		n.announcers[e.Service][e.Node] = true
+	case e.What == "announce", e.What == "hold", e.What == "withdraw":
+		delete(n.announcers[e.Service], e.Node)
+	}
+}
+
+// forgetNode drops a lost node's part in cluster-wide alarms. It raises them again when it returns.
+func (n *Notifier) forgetNode(node string, at time.Time) {
+	for _, a := range n.alarms {
+		if control.Shared(a.event.Code) {
+			a.clear(node, at)
+		}
+	}
+	for _, nodes := range n.announcers {
+		delete(nodes, node)
+	}
+}
+
+// pruneAlarms discards resolved alarms that the receiver does not know as firing.
+func (n *Notifier) pruneAlarms() {
+	maps.DeleteFunc(n.alarms, func(id string, a *alarm) bool { return len(a.raisedBy) == 0 && !n.notified[id] })
+}
+
+// pendingAlarms returns the alarms that are due, oldest first.
+func (n *Notifier) pendingAlarms(now time.Time) []Alert {
+	if !n.IsSender() {
+		return nil
+	}
+	resends := n.conf.Webhook != nil && n.conf.Webhook.Format == "alertmanager"
+	var pending []Alert
+	for id, a := range n.alarms {
+		firing := len(a.raisedBy) > 0
+		due := firing != n.notified[id] || resends && now.Sub(a.lastSent) >= resendInterval
+		if !due || !n.matchesFilters(&a.Alert) {
+			continue
+		}
+		alert := a.Alert
+		if firing {
+			alert.State, alert.Ends = stateFiring, now.Add(firingLifetime)
+		} else {
+			alert.State, alert.Active = stateResolved, slices.Sorted(maps.Keys(n.announcers[a.Service]))
+		}
+		pending = append(pending, alert)
+	}
+	slices.SortFunc(pending, func(a, b Alert) int { return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.ID, b.ID)) })
+	return pending
+}
+
+// recordNotified journals a delivered change of state, for the next elected sender.
+func (n *Notifier) recordNotified(a *Alert) {
+	n.alarms[a.ID].lastSent = time.Now()
+	if a.State == stateFiring && n.notified[a.ID] {
+		return
+	}
+	n.setNotified(a.ID, a.State)
+	n.Journal.Add(control.Event{
+		Time: time.Now(), Kind: "notice", Subject: n.conf.Name, Service: a.Service, What: a.State, Code: a.Name, Detail: a.ID,
+	})
+}
+
+func (n *Notifier) setNotified(id, state string) {
+	if state == stateFiring {
+		n.notified[id] = true
+	} else {
+		delete(n.notified, id)
+	}
+}

@@ -1,0 +1,133 @@
+package notify
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+// The states of an alarm, as the journal and the receivers spell them.
+const (
+	stateFiring   = "begins"
+	stateResolved = "ends"
+)
+
+// failoverLifetime keeps a failover firing: Alertmanager does not route an alert that has already ended.
+const failoverLifetime = 5 * time.Minute
+
+// Alert is an alarm that fired or resolved, or an event.
+type Alert struct {
+	ID       string    `json:"id"`   // the same when firing and resolved, from any sender
+	Name     string    `json:"name"` // the alarm's code, or the kind of the event
+	Subject  string    `json:"subject"`
+	Service  string    `json:"service,omitempty"`
+	Host     string    `json:"host,omitempty"` // empty for a cluster-wide alarm
+	Severity string    `json:"severity"`
+	State    string    `json:"state"` // begins, ends, or what happened
+	Detail   string    `json:"detail,omitempty"`
+	Began    time.Time `json:"began"`
+	Ends     time.Time `json:"ends"` // in a year for a firing alarm
+
+	ServiceDescription string `json:"service_description,omitempty"`
+	NodeDescription    string `json:"node_description,omitempty"`
+	SiteDescription    string `json:"site_description,omitempty"`
+
+	Drill  bool     `json:"drill,omitempty"`  // caused by a drill, not by a fault
+	Active []string `json:"active,omitempty"` // nodes that announce the service of a resolved alarm
+
+	event    control.Event
+	recordID uint64 // of an event's journal record; zero for an alarm
+	maxText  int    // byte limit of Text; zero for none
+}
+
+func (a Alert) isAlarm() bool { return a.event.Kind == "alarm" }
+
+func (a Alert) drillMark() string {
+	if a.Drill {
+		return "[DRILL] "
+	}
+	return ""
+}
+
+// Text returns the alert as one line without control characters.
+func (a Alert) Text() string {
+	at := ""
+	if a.Host != "" {
+		at = " at " + a.Host
+	}
+	if description := a.Description(); description != "" {
+		at += " (" + description + ")"
+	}
+	text := fmt.Sprintf("%s: %s %s %s%s: %s", a.Severity, a.Name, a.Subject, a.State, at, a.Detail)
+	if a.isAlarm() && a.State == stateResolved {
+		text = fmt.Sprintf("RESOLVED: %s, after %s", a.Subject, formatDuration(a.Ends.Sub(a.Began)))
+		if len(a.Active) > 0 {
+			text += ", active on " + strings.Join(a.Active, " and ")
+		}
+		text += "; was " + a.Name + at
+	}
+	text = printable(a.drillMark() + strings.TrimSpace(text))
+	if a.maxText > 0 {
+		return truncate(text, a.maxText)
+	}
+	return text
+}
+
+// Message is a batch of alerts.
+type Message struct {
+	Cluster string  `json:"cluster"`
+	Sender  string  `json:"sender"` // the sending node
+	Alerts  []Alert `json:"alerts"`
+}
+
+// Text returns one line for each alert.
+func (m Message) Text() string {
+	lines := make([]string, len(m.Alerts))
+	for i, a := range m.Alerts {
+		lines[i] = a.Text()
+	}
+	return strings.Join(lines, "\n")
+}
+
+// alertID is the same on every node, which deduplicates cluster-wide alarms.
+func alertID(e *control.Event) string {
+	switch {
+	case e.Kind != "alarm":
+		return fmt.Sprintf("%s %s at %s %d", e.Kind, e.Subject, e.Node, e.Time.UnixMicro())
+	case e.Drill: // so that it cannot hide the same alarm for a real fault
+		return "drill " + e.Code + " " + e.Subject
+	case control.Shared(e.Code):
+		return e.Code + " " + e.Subject
+	default:
+		return e.Code + " " + e.Subject + " at " + e.Node
+	}
+}
+
+func (n *Notifier) newAlert(e *control.Event) Alert {
+	a := Alert{
+		ID: alertID(e), Name: e.Kind, Subject: e.Subject, Service: e.Service, Host: e.Node, Severity: "info",
+		State: e.What, Detail: e.Detail, Began: e.Time, Ends: e.Time, Drill: e.Drill, event: *e,
+	}
+	if e.Kind == "alarm" {
+		a.Name, a.Severity = e.Code, control.Severity(e.Code)
+		if control.Shared(e.Code) {
+			a.Host = control.AffectedNode(e.Code, e.Subject)
+		}
+	}
+	if e.Kind == control.EventFailover {
+		a.Severity, a.Ends = "warning", e.Time.Add(failoverLifetime)
+	}
+	n.describe(&a)
+	return a
+}
+
+func (n *Notifier) matchesFilters(a *Alert) bool {
+	levels := []string{"info", "warning", "critical"}
+	hasSeverity := a.event.Kind == "alarm" || a.event.Kind == control.EventFailover
+	return (!hasSeverity || slices.Index(levels, a.Severity) >= slices.Index(levels, n.conf.Severity)) &&
+		(len(n.conf.Services) == 0 || slices.Contains(n.conf.Services, a.Service)) &&
+		(len(n.conf.Sites) == 0 || a.Host == "" || slices.Contains(n.conf.Sites, n.Sites[a.Host]))
+}

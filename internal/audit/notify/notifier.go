@@ -1,0 +1,148 @@
+// Package notify delivers alarms and events from the journal to external receivers.
+// Deliveries of alarms are journalled too, so a newly elected sender repeats none.
+package notify
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
+	"rhid/internal/config"
+)
+
+const (
+	pollInterval = time.Second // alerts within it share a message
+	maxQueue     = 1000        // events waiting for a receiver; the oldest are dropped
+)
+
+// Settings connect a Notifier to its node.
+type Settings struct {
+	Cluster, Self string
+	Sites         map[string]string    // by node
+	Started       time.Time            // of the daemon
+	Since         time.Time            // earlier events are not sent
+	StopGrace     time.Duration        // how long keepalived scripts may delay the daemon's exit
+	IsSender      func() bool          // whether this node is elected to send the cluster's alarms
+	Descriptions  func() *Descriptions // of the configuration in force; may be nil
+	EngineBoots   func() uint32        // of this node's SNMP engine
+	Journal       *journal.Journal
+	Replicate     func(context.Context) // asks the other nodes to copy the journal now
+	Log           *slog.Logger
+}
+
+// Notifier delivers alerts to one receiver.
+type Notifier struct {
+	Settings
+	conf   *config.Notify
+	reload atomic.Pointer[reconfiguration]
+	send   func(context.Context, Message) (sent int, err error)
+
+	cursor     uint64                     // in the journal
+	alarms     map[string]*alarm          // by alert ID
+	notified   map[string]bool            // alarms that the receiver knows as firing
+	announcers map[string]map[string]bool // by service and node
+	vrrpStates map[string]string          // this node's keepalived state, by service
+	queue      []Alert                    // undelivered events
+	clock      clusterClock
+
+	batcher  batcher
+	nextSend time.Time
+	health   health
+}
+
+type reconfiguration struct {
+	conf  *config.Notify
+	sites map[string]string
+}
+
+// New returns the notifier of a receiver.
+func New(conf *config.Notify, settings Settings) *Notifier {
+	n := &Notifier{
+		Settings: settings, conf: conf, alarms: map[string]*alarm{}, notified: map[string]bool{},
+		announcers: map[string]map[string]bool{}, vrrpStates: map[string]string{},
+		health: health{receiver: conf.Name, log: settings.Log},
+	}
+	n.send = n.sendToReceiver
+	return n
+}
+
+// Reconfigure applies a reloaded configuration of the same name after the delivery in progress.
+// Queued events stay queued. It is safe to call while Run runs.
+func (n *Notifier) Reconfigure(conf *config.Notify, sites map[string]string) {
+	n.reload.Store(&reconfiguration{conf, sites})
+}
+
+func (n *Notifier) applyReload() {
+	next := n.reload.Swap(nil)
+	if next == nil {
+		return
+	}
+	wasKeepalived := n.isKeepalived()
+	n.conf, n.Sites = next.conf, next.sites
+	if wasKeepalived != n.isKeepalived() { // the queue holds the wrong kind of event
+		n.queue = nil
+	}
+}
+
+// Run delivers alerts until ctx ends. A keepalived script then has StopGrace for the last transitions.
+func (n *Notifier) Run(ctx context.Context) {
+	scriptCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(n.StopGrace, cancel) })()
+	for {
+		stopping := ctx.Err() != nil
+		n.applyReload()
+		n.readJournal()
+		if n.isKeepalived() {
+			n.deliverTransitions(scriptCtx)
+		} else if !stopping {
+			n.deliverBatch(ctx)
+		}
+		if stopping {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pollInterval):
+		}
+	}
+}
+
+func (n *Notifier) readJournal() {
+	var records []journal.Record
+	records, n.cursor = n.Journal.Follow(n.cursor)
+	for i := range records {
+		r := &records[i]
+		n.clock.observe(r.Time)
+		n.trackAlarms(&r.Event)
+		if r.Node == n.Self {
+			n.enqueueEvent(r)
+		}
+	}
+	n.pruneAlarms()
+}
+
+// enqueueEvent queues an event of this node if the receiver subscribes to it.
+func (n *Notifier) enqueueEvent(r *journal.Record) {
+	subscribed := n.trackTransition(&r.Event)
+	if !n.isKeepalived() {
+		subscribed = r.Kind == control.EventFailover || slices.Contains(n.conf.Events, r.Kind)
+	}
+	if !subscribed || r.ID <= uint64(n.Since.UnixMicro()) { //nolint:gosec // it is after 1970
+		return
+	}
+	a := n.newAlert(&r.Event)
+	a.recordID = r.ID
+	if !n.matchesFilters(&a) {
+		return
+	}
+	if len(n.queue) == maxQueue {
+		n.health.recordLoss("the queue overflowed")
+		n.queue = n.queue[1:]
+	}
+	n.queue = append(n.queue, a)
+}

@@ -1,0 +1,185 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
+	"rhid/internal/config"
+)
+
+// peer is one host of a cluster, with what its notifier sent.
+type peer struct {
+	*Notifier
+	elected bool
+	fails   bool
+	got     []string
+	end     context.CancelFunc
+}
+
+func newHost(t *testing.T, name string, conf config.Notify) *peer {
+	t.Helper()
+	h := &peer{}
+	log := slog.New(slog.DiscardHandler)
+	j := journal.Open("", name, journal.Keep{}, log)
+	conf.Name, conf.Every, conf.Timeout = "noc", 5*time.Second, time.Second
+	conf.Webhook = &config.Webhook{}
+	if conf.Severity == "" {
+		conf.Severity = "warning"
+	}
+	h.Notifier = New(&conf, Settings{
+		Cluster: "test", Self: name, Sites: map[string]string{"a": "bj", "b": "sh"}, Since: time.Now().Add(-time.Second),
+		IsSender: func() bool { return h.elected }, Journal: j, Replicate: func(context.Context) {}, Log: log,
+	})
+	h.send = func(_ context.Context, m Message) (int, error) {
+		if h.fails {
+			return 0, errors.New("no")
+		}
+		for _, a := range m.Alerts {
+			h.got = append(h.got, fmt.Sprintf("%s %s %s", a.Name, a.Subject, a.State))
+		}
+		return len(m.Alerts), nil
+	}
+	return h
+}
+
+func (h *peer) start(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	h.end = cancel
+	go h.Run(ctx)
+}
+
+// alarm has a host raise an alarm, or end it.
+func (h *peer) alarm(code, what, state string) {
+	h.Journal.Add(control.Event{Time: time.Now(), Kind: "alarm", Code: code, Subject: what, What: state})
+}
+
+// copies has hosts take over each other's records, as the daemon does.
+func copies(all ...*peer) {
+	for _, to := range all {
+		for _, from := range all {
+			to.Journal.Copy(from.Self, from.Journal.After(to.Journal.Copied(from.Self), math.MaxInt))
+		}
+	}
+	<-time.After(10 * time.Second)
+	synctest.Wait()
+}
+
+// The host that tells for all dies while an alarm lasts. People hear once that it began,
+// and from another host that it ended.
+func TestSenderDiesDuringAnAlarm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, c := newHost(t, "a", config.Notify{}), newHost(t, "b", config.Notify{}), newHost(t, "c", config.Notify{})
+		a.elected = true
+		for _, h := range []*peer{a, b, c} {
+			h.start(t)
+		}
+		defer func() { b.end(); c.end() }()
+		for _, h := range []*peer{c, a, b} { // all see it
+			h.alarm(control.AlarmNoHolder, "pos", "begins")
+		}
+		copies(a, b, c)
+		b.alarm(control.AlarmConfig, "rhid.yaml", "begins")
+		copies(a, b, c)
+		copies(a, b, c) // what a told too
+		a.end()
+		b.elected = true
+		copies(b, c)
+		if d := cmp.Diff([]string{"no-holder pos begins", "config rhid.yaml begins"}, a.got); d != "" || b.got != nil {
+			t.Errorf("%s\nthe next one tells again: %v", d, b.got)
+		}
+		b.alarm(control.AlarmNoHolder, "pos", "ends")
+		copies(b, c)
+		if b.got != nil {
+			t.Errorf("it lasts at c: %v", b.got)
+		}
+		c.alarm(control.AlarmNoHolder, "pos", "ends")
+		c.Journal.Add(control.Event{Time: time.Now(), Kind: "node", Subject: "a", What: "dead"}) // and says nothing more
+		copies(b, c)
+		if d := cmp.Diff([]string{"no-holder pos ends"}, b.got); d != "" {
+			t.Error(d)
+		}
+	})
+}
+
+// A receiver that was away learns how things are, and not each time that they changed.
+func TestReceiverThatWasAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newHost(t, "a", config.Notify{Events: []string{"intent"}})
+		a.elected, a.fails = true, true
+		a.start(t)
+		defer a.end()
+		for range 5 {
+			a.alarm(control.AlarmNeighbourDown, "core-1", "begins")
+			copies(a)
+			a.alarm(control.AlarmNeighbourDown, "core-1", "ends")
+			copies(a)
+		}
+		a.alarm(control.AlarmNeighbourDown, "core-2", "begins")
+		a.Journal.Add(control.Event{Time: time.Now(), Kind: "intent", Subject: "node:a", What: "drain set"})
+		copies(a)
+		if len(a.Alarms()) != 1 {
+			t.Error("no alarm says that nobody is told")
+		}
+		a.fails = false
+		copies(a)
+		if d := cmp.Diff([]string{"neighbour-down core-2 begins", "intent node:a drain set"}, a.got); d != "" || len(a.Alarms()) > 0 {
+			t.Errorf("%s\n%+v", d, a.Alarms())
+		}
+	})
+}
+
+// A total outage lasts while the hosts do not hear each other. When they do again, the word
+// of the other side that this host was dead must not end the outage for people.
+func TestOutageIsOverForPeopleWhenACutHeals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newHost(t, "a", config.Notify{}), newHost(t, "b", config.Notify{})
+		a.elected = true
+		a.start(t)
+		defer a.end()
+		a.alarm(control.AlarmNoHolder, "pos", "begins")
+		copies(a)
+		b.Journal.Add(control.Event{Time: time.Now(), Kind: "node", Subject: "a", What: "dead"})
+		copies(a, b)
+		if d := cmp.Diff([]string{"no-holder pos begins"}, a.got); d != "" {
+			t.Error(d)
+		}
+	})
+}
+
+func TestFilters(t *testing.T) {
+	alarm := func(node, code, service string) Alert {
+		return (&Notifier{}).newAlert(&control.Event{Node: node, Kind: "alarm", Code: code, Service: service})
+	}
+	for _, tt := range []struct {
+		name string
+		conf config.Notify
+		a    Alert
+		want bool
+	}{
+		{"severe enough", config.Notify{Severity: "critical"}, alarm("a", control.AlarmNoHolder, "pos"), true},
+		{"not severe enough", config.Notify{Severity: "critical"}, alarm("a", control.AlarmNeighbourDown, ""), false},
+		{"its service", config.Notify{Services: []string{"pos"}}, alarm("a", control.AlarmNoHolder, "pos"), true},
+		{"another service", config.Notify{Services: []string{"pos"}}, alarm("a", control.AlarmNoHolder, "atm"), false},
+		{"its site", config.Notify{Sites: []string{"bj"}}, alarm("a", control.AlarmOverloaded, ""), true},
+		{"another site", config.Notify{Sites: []string{"sh"}}, alarm("a", control.AlarmOverloaded, ""), false},
+		{"of no single host", config.Notify{Sites: []string{"sh"}}, alarm("a", control.AlarmNoHolder, ""), true},
+	} {
+		n := &Notifier{conf: &tt.conf, Settings: Settings{Sites: map[string]string{"a": "bj"}}}
+		if tt.conf.Severity == "" {
+			tt.conf.Severity = "info"
+		}
+		if got := n.matchesFilters(&tt.a); got != tt.want {
+			t.Errorf("%s: %v", tt.name, got)
+		}
+	}
+}
