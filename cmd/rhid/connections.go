@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
-	"rhid/internal/gslb"
+	"rhid/internal/dns/policy"
 )
 
 // printConnections shows the connection counts of the services with keep_connections.
@@ -96,7 +96,7 @@ func cachedAnswersCaveat(dns *control.DNS) string {
 	for _, name := range dns.Names {
 		longest = max(longest, name.TTL)
 		for _, site := range name.Sites {
-			drained = drained || site.State == gslb.Drained
+			drained = drained || site.State == policy.Drained
 		}
 	}
 	if !drained {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rhid/internal/gslb/feed"
-	"rhid/internal/gslb/server"
+	"rhid/internal/dns/feed"
+	"rhid/internal/dns/server"
 )
 
 func newDNSCmd() *cobra.Command {

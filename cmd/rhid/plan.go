@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/config"
-	"rhid/internal/steering"
+	"rhid/internal/dns/steering"
 	"rhid/services"
 )
 

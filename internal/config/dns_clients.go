@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"rhid/internal/gslb/clients"
+	"rhid/internal/dns/clients"
 )
 
 // LoadClients reads the client file or database, which may take seconds. It returns nil if d is nil or has neither.

@@ -11,8 +11,8 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/config/strict"
-	"rhid/internal/gslb"
-	"rhid/internal/gslb/clients"
+	"rhid/internal/dns/clients"
+	"rhid/internal/dns/policy"
 )
 
 // maxDomainName counts the final dot (RFC 1035, 2.3.4).
@@ -40,12 +40,12 @@ func (v *validator) dns() {
 	d.shed(p.With("shed"), conf.Shed)
 	d.locations(p, conf)
 	for i, zone := range conf.Zones {
-		at, apex := p.With("zones", i, "zone"), gslb.FQDN("@", zone.Zone)
+		at, apex := p.With("zones", i, "zone"), policy.FQDN("@", zone.Zone)
 		d.domain(at, zone.Zone, apex)
 		unique(v, d.zones, at, apex, "there is a zone %q already", zone.Zone)
 		for j := range zone.Names {
 			if name := &zone.Names[j]; name.BackupOf == "" {
-				d.mainNames = append(d.mainNames, gslb.FQDN(name.Name, zone.Zone))
+				d.mainNames = append(d.mainNames, policy.FQDN(name.Name, zone.Zone))
 			}
 		}
 	}
@@ -130,7 +130,7 @@ func inZone(fqdn, apex string) bool { return fqdn == apex || strings.HasSuffix(f
 
 // owner validates a name that has address records in a zone.
 func (d *dnsValidator) owner(p strict.Path, name, apex string) {
-	fqdn := gslb.FQDN(name, apex)
+	fqdn := policy.FQDN(name, apex)
 	d.domain(p, name, fqdn)
 	d.refuse(inZone(strings.ToLower(name)+".", apex), p, "would be %s; leave the zone out, or add a final dot", fqdn)
 	d.refuse(!inZone(fqdn, apex), p, "%s is outside the zone %s", fqdn, apex)
@@ -141,10 +141,10 @@ func (d *dnsValidator) owner(p strict.Path, name, apex string) {
 }
 
 func (d *dnsValidator) zone(p strict.Path, zone *DNSZone) {
-	apex := gslb.FQDN("@", zone.Zone)
+	apex := policy.FQDN("@", zone.Zone)
 	d.refuse(len(zone.Nameservers) == 0, p.With("nameservers"), "must not be empty")
 	for _, name := range slices.Sorted(maps.Keys(zone.Nameservers)) {
-		at, fqdn, addresses := p.With("nameservers", name), gslb.FQDN(name, apex), zone.Nameservers[name]
+		at, fqdn, addresses := p.With("nameservers", name), policy.FQDN(name, apex), zone.Nameservers[name]
 		if d.domain(at, name, fqdn); inZone(fqdn, apex) {
 			d.owner(at, name, apex)
 			d.refuse(len(addresses) == 0, at, "needs an address; a nameserver outside the zone is written with a final dot")
@@ -174,7 +174,7 @@ func (d *dnsValidator) recordAddress(p strict.Path, a netip.Addr) {
 
 func (d *dnsValidator) backupName(p strict.Path, name *DNSName, apex string) {
 	const inherited = "cannot be combined with backup_of, which takes it from the other name"
-	d.known(p.With("backup_of"), "name with answers", gslb.FQDN(name.BackupOf, apex), d.mainNames)
+	d.known(p.With("backup_of"), "name with answers", policy.FQDN(name.BackupOf, apex), d.mainNames)
 	for _, key := range []string{"services", "optional_services", "trickle", "answers"} {
 		d.refuse(d.doc.Has(p.With(key)), p.With(key), inherited)
 	}
@@ -184,7 +184,7 @@ func (d *dnsValidator) backupName(p strict.Path, name *DNSName, apex string) {
 func (d *dnsValidator) mainName(p strict.Path, name *DNSName) {
 	d.refuse(len(name.Services) == 0, p.With("services"), "is required without backup_of: their health decides which sites are used")
 	d.refuse(len(name.Answers) == 0, p.With("answers"), "is required without backup_of")
-	d.refuse(len(name.Answers) > gslb.MaxAnswers, p.With("answers"), "there are %d; the limit is %d", len(name.Answers), gslb.MaxAnswers)
+	d.refuse(len(name.Answers) > policy.MaxAnswers, p.With("answers"), "there are %d; the limit is %d", len(name.Answers), policy.MaxAnswers)
 	d.refuse(len(name.Prefer) == 0, p.With("prefer"), "must not be empty")
 	twice(d.validator, p.With("prefer"), name.Prefer)
 	listed := map[string]strict.Path{}

@@ -12,8 +12,8 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/dns/steering"
 	"rhid/internal/failover"
-	"rhid/internal/steering"
 	"rhid/services"
 )
 

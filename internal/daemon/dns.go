@@ -7,9 +7,9 @@ import (
 	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/gslb"
-	"rhid/internal/gslb/clients"
-	"rhid/internal/gslb/feed"
+	"rhid/internal/dns/clients"
+	"rhid/internal/dns/feed"
+	"rhid/internal/dns/policy"
 	"rhid/internal/sys/state"
 )
 
@@ -89,7 +89,7 @@ func (l *loop) applyDNSClients(locations *clients.Map, err error) {
 }
 
 // publishDNS sends nothing incomplete: until then, the DNS process answers from the previous run's table.
-func (l *loop) publishDNS(table *gslb.Table) {
+func (l *loop) publishDNS(table *policy.Table) {
 	f := &l.dns
 	if f.Table = table; table == nil || f.publisher == nil || !f.hasClients {
 		return

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/gslb/server"
+	"rhid/internal/dns/server"
 )
 
 const dnsTestConfig = `

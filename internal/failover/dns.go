@@ -8,8 +8,8 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/gslb"
-	"rhid/internal/steering"
+	"rhid/internal/dns/policy"
+	"rhid/internal/dns/steering"
 	"rhid/services"
 )
 
@@ -18,9 +18,9 @@ type dnsState struct {
 	enabledAt time.Time
 	summaries steering.Summaries // of the services that names list
 	reports   steering.Reports
-	outdated  bool                              // an input has changed since the table was built
-	table     *gslb.Table                       // nil until this node has settled
-	sites     map[string]map[string]gslb.Health // of the table, by name
+	outdated  bool                                // an input has changed since the table was built
+	table     *policy.Table                       // nil until this node has settled
+	sites     map[string]map[string]policy.Health // of the table, by name
 	wake      time.Time
 
 	links           map[string]cluster.LinkState // this node's, that answers depend on; "" without a result

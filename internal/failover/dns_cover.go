@@ -3,7 +3,7 @@ package failover
 import (
 	"slices"
 
-	"rhid/internal/gslb"
+	"rhid/internal/dns/policy"
 	"rhid/services"
 )
 
@@ -32,7 +32,7 @@ func (e *Engine) dnsSuccessors(spec *drillSpec, s *service) (sites []string, cov
 			}
 			before := len(sites)
 			for site, h := range e.dns.sites[displayName(zone.Names[i].Name, zone.Zone)] {
-				if site != own && h.State != gslb.Down && h.State != gslb.Drained && !e.drillsSite(spec, site) {
+				if site != own && h.State != policy.Down && h.State != policy.Drained && !e.drillsSite(spec, site) {
 					sites = append(sites, "site:"+site)
 				}
 			}

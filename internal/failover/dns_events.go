@@ -9,14 +9,14 @@ import (
 	"strings"
 
 	"rhid/internal/api/control"
-	"rhid/internal/gslb"
+	"rhid/internal/dns/policy"
 )
 
 // maxSiteEvents bounds the journal entries for one table: the loss of a site changes every name.
 const maxSiteEvents = 10
 
 // recordSiteChanges journals the site states that differ between two results of sitesByName.
-func (e *Engine) recordSiteChanges(before, after map[string]map[string]gslb.Health) {
+func (e *Engine) recordSiteChanges(before, after map[string]map[string]policy.Health) {
 	changes := 0
 	var changed []string
 	for name, sites := range after {
@@ -46,10 +46,10 @@ func (e *Engine) recordSiteChanges(before, after map[string]map[string]gslb.Heal
 	}
 }
 
-func displayName(name, zone string) string { return strings.TrimSuffix(gslb.FQDN(name, zone), ".") }
+func displayName(name, zone string) string { return strings.TrimSuffix(policy.FQDN(name, zone), ".") }
 
-func sitesByName(table *gslb.Table) map[string]map[string]gslb.Health {
-	sites := map[string]map[string]gslb.Health{}
+func sitesByName(table *policy.Table) map[string]map[string]policy.Health {
+	sites := map[string]map[string]policy.Health{}
 	for _, zone := range table.Zones {
 		for i := range zone.Names {
 			sites[displayName(zone.Names[i].Name, zone.Zone)] = zone.Names[i].Sites

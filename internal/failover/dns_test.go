@@ -10,7 +10,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/gslb"
+	"rhid/internal/dns/policy"
 )
 
 func newDNSEngine(t *testing.T) *Engine {
@@ -72,14 +72,14 @@ func TestOptionalServiceLowersOnlyTheScore(t *testing.T) {
 	e := newDNSEngine(t)
 	for _, tt := range []struct {
 		atm, app checks.State
-		want     gslb.Health
+		want     policy.Health
 	}{
-		{checks.Up, checks.Up, gslb.Health{State: gslb.Normal, Score: 100}},
-		{checks.Up, checks.Down, gslb.Health{State: gslb.Normal, Score: 50, Reason: "app (optional): check-down"}},
-		{checks.Down, checks.Up, gslb.Health{State: gslb.Down, Score: 50, Reason: "atm: check-down"}},
+		{checks.Up, checks.Up, policy.Health{State: policy.Normal, Score: 100}},
+		{checks.Up, checks.Down, policy.Health{State: policy.Normal, Score: 50, Reason: "app (optional): check-down"}},
+		{checks.Down, checks.Up, policy.Health{State: policy.Down, Score: 50, Reason: "atm: check-down"}},
 	} {
 		table := e.Step(e.now, peerSays(activePeer, true), checkResults(e, tt.atm, tt.app)).DNSTable
-		want := map[string]gslb.Health{"a": tt.want, "b": {State: gslb.Normal, Score: 100}}
+		want := map[string]policy.Health{"a": tt.want, "b": {State: policy.Normal, Score: 100}}
 		if diff := cmp.Diff(want, table.Zones[0].Names[0].Sites); diff != "" {
 			t.Error(diff)
 		}

@@ -11,7 +11,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
-	"rhid/internal/gslb"
+	"rhid/internal/dns/policy"
 	"rhid/internal/pathprobe"
 	"rhid/services"
 )
@@ -93,7 +93,7 @@ type Effects struct {
 	// Exports has the VIPs whose read-back status has changed, as path probes correct it.
 	Exports map[netip.Prefix]announce.VIPStatus
 	// DNSTable is the complete DNS answer table, or nil if it is unchanged. It stays valid, and must not be modified.
-	DNSTable *gslb.Table
+	DNSTable *policy.Table
 	// Journal lists the events to record.
 	Journal []JournalEntry
 	// AbortDrill must be replicated, to end the drill on the other nodes too.

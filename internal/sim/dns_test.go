@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
-	"rhid/internal/gslb"
+	"rhid/internal/dns/policy"
 	"rhid/internal/sim/seeds"
 )
 
@@ -50,20 +50,20 @@ func (f *file) dnsText() string {
 
 var dnsNames = []string{"vip", "web", "local"}
 
-func (w *world) dnsTable(node string) *gslb.Table {
+func (w *world) dnsTable(node string) *policy.Table {
 	snapshot, err := w.hosts[node].daemon.Snapshot(w.t.Context())
 	w.must(err)
 	return snapshot.DNS.Table
 }
 
 // dnsShares resolves a name for 2,000 client networks, and returns the percentage of each site that gets any.
-func (w *world) dnsShares(table *gslb.Table, name string) map[string]float64 {
-	policy, err := gslb.Compile(*table)
+func (w *world) dnsShares(table *policy.Table, name string) map[string]float64 {
+	compiled, err := policy.Compile(*table)
 	w.must(err)
 	const networks = 2000
 	shares := map[string]float64{}
 	for i := range networks {
-		result, _ := policy.Resolve(name+".example.", gslb.IPv4, netip.AddrFrom4([4]byte{100, byte(i >> 8), byte(i), 1}), nil)
+		result, _ := compiled.Resolve(name+".example.", policy.IPv4, netip.AddrFrom4([4]byte{100, byte(i >> 8), byte(i), 1}), nil)
 		shares[result.Site] += 100.0 / networks
 	}
 	return shares

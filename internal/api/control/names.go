@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"rhid/internal/gslb"
+	"rhid/internal/dns/policy"
 )
 
 // DNS is the state of DNS steering on this node.
@@ -26,44 +26,44 @@ type DNS struct {
 
 // DNSName is a steered domain name. A backup name has no sites.
 type DNSName struct {
-	Name     string      `json:"name"` // in full, without the final dot
-	TTL      uint32      `json:"ttl_seconds"`
-	BackupOf string      `json:"backup_of,omitempty"`
-	AllDown  bool        `json:"all_down,omitempty"` // clients are given an address that is down
-	Active   string      `json:"active,omitempty"`
-	Pin      string      `json:"pin,omitempty"`
-	Shift    *gslb.Shift `json:"shift,omitempty"`
-	Sites    []DNSSite   `json:"sites,omitempty"`
+	Name     string        `json:"name"` // in full, without the final dot
+	TTL      uint32        `json:"ttl_seconds"`
+	BackupOf string        `json:"backup_of,omitempty"`
+	AllDown  bool          `json:"all_down,omitempty"` // clients are given an address that is down
+	Active   string        `json:"active,omitempty"`
+	Pin      string        `json:"pin,omitempty"`
+	Shift    *policy.Shift `json:"shift,omitempty"`
+	Sites    []DNSSite     `json:"sites,omitempty"`
 }
 
 // DNSSite is the condition of a site for one name.
 type DNSSite struct {
-	Site    string      `json:"site"`
-	State   gslb.State  `json:"state"`
-	Reason  string      `json:"reason,omitempty"`
-	Shed    int         `json:"shed_percent"`
-	Score   int         `json:"score"`
-	Answers []DNSAnswer `json:"answers"`
+	Site    string       `json:"site"`
+	State   policy.State `json:"state"`
+	Reason  string       `json:"reason,omitempty"`
+	Shed    int          `json:"shed_percent"`
+	Score   int          `json:"score"`
+	Answers []DNSAnswer  `json:"answers"`
 }
 
 // DNSAnswer is one configured address of a name.
 type DNSAnswer struct {
-	Address   netip.Addr `json:"address"`
-	ISP       string     `json:"isp,omitempty"`
-	Link      string     `json:"link,omitempty"`
-	LinkState gslb.State `json:"link_state,omitempty"`
-	Weight    int        `json:"weight"`
-	Eligible  bool       `json:"eligible"` // clients may be given it now
+	Address   netip.Addr   `json:"address"`
+	ISP       string       `json:"isp,omitempty"`
+	Link      string       `json:"link,omitempty"`
+	LinkState policy.State `json:"link_state,omitempty"`
+	Weight    int          `json:"weight"`
+	Eligible  bool         `json:"eligible"` // clients may be given it now
 }
 
 // LinkImpaired reports whether the answer has a link that is not normal.
-func (a DNSAnswer) LinkImpaired() bool { return a.Link != "" && a.LinkState != gslb.Normal }
+func (a DNSAnswer) LinkImpaired() bool { return a.Link != "" && a.LinkState != policy.Normal }
 
 // NeedsAttention reports whether a fault or an operator override affects the name.
 func (n DNSName) NeedsAttention() bool {
 	overridden := n.Pin != "" || n.Shift != nil
 	return n.AllDown || overridden || slices.ContainsFunc(n.Sites, func(s DNSSite) bool {
-		impaired := s.State != gslb.Normal || s.Shed > 0 || s.Score < 100
+		impaired := s.State != policy.Normal || s.Shed > 0 || s.Score < 100
 		return impaired || slices.ContainsFunc(s.Answers, DNSAnswer.LinkImpaired)
 	})
 }

@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/gslb"
-	"rhid/internal/gslb/clients"
-	"rhid/internal/gslb/feed"
+	"rhid/internal/dns/clients"
+	"rhid/internal/dns/feed"
+	"rhid/internal/dns/policy"
 )
 
 // DNS is the state of DNS steering; zero without a dns section. Its table and client map are never modified.
 type DNS struct {
-	Table   *gslb.Table  // nil until this node has settled
-	Clients *clients.Map // nil without a client file
+	Table   *policy.Table // nil until this node has settled
+	Clients *clients.Map  // nil without a client file
 
 	ClientsError    string // why the client file was last rejected
 	ClientsFailedAt time.Time
@@ -65,7 +65,7 @@ func (d *DNS) nameAlarms() []control.Alarm {
 	}
 	var alarms []control.Alarm
 	for _, zone := range d.Table.Zones {
-		var down []*gslb.Name
+		var down []*policy.Name
 		for i := range zone.Names {
 			if isDownEverywhere(&zone.Names[i]) {
 				down = append(down, &zone.Names[i])
@@ -87,9 +87,9 @@ func (d *DNS) nameAlarms() []control.Alarm {
 	return alarms
 }
 
-func isDownEverywhere(name *gslb.Name) bool {
+func isDownEverywhere(name *policy.Name) bool {
 	for _, site := range name.Sites {
-		if site.State != gslb.Down {
+		if site.State != policy.Down {
 			return false
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/gslb/feed"
+	"rhid/internal/dns/feed"
 )
 
 func TestDNSServerAlarms(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"rhid/internal/api/control"
-	"rhid/internal/gslb"
-	"rhid/internal/gslb/feed"
+	"rhid/internal/dns/feed"
+	"rhid/internal/dns/policy"
 )
 
 func (s *Snapshot) steersDNS() bool { return s.Model.Config != nil && s.Model.Config.DNS != nil }
@@ -28,28 +28,28 @@ func (s *Snapshot) dnsStatus() *control.DNS {
 	if s.DNS.Table == nil {
 		return status
 	}
-	policy, err := gslb.Compile(*s.DNS.Table)
+	compiled, err := policy.Compile(*s.DNS.Table)
 	if err != nil {
 		status.Error = err.Error()
 		return status
 	}
-	status.Names = describeNames(*s.DNS.Table, policy)
+	status.Names = describeNames(*s.DNS.Table, compiled)
 	return status
 }
 
-func describeNames(table gslb.Table, policy *gslb.Policy) []control.DNSName {
+func describeNames(table policy.Table, compiled *policy.Policy) []control.DNSName {
 	names := []control.DNSName{}
 	for _, zone := range table.Zones {
 		for i := range zone.Names {
 			n := &zone.Names[i]
-			fqdn := gslb.FQDN(n.Name, zone.Zone)
-			offer := policy.Offer(fqdn)
+			fqdn := policy.FQDN(n.Name, zone.Zone)
+			offer := compiled.Offer(fqdn)
 			name := control.DNSName{
 				Name: strings.TrimSuffix(fqdn, "."), TTL: n.TTL, AllDown: offer.AllDown,
 				Active: n.Active, Pin: n.Pin, Shift: n.Shift, Sites: describeSites(n, table.Links, offer),
 			}
 			if n.BackupOf != "" {
-				name.BackupOf = strings.TrimSuffix(gslb.FQDN(n.BackupOf, zone.Zone), ".")
+				name.BackupOf = strings.TrimSuffix(policy.FQDN(n.BackupOf, zone.Zone), ".")
 			}
 			names = append(names, name)
 		}
@@ -58,20 +58,20 @@ func describeNames(table gslb.Table, policy *gslb.Policy) []control.DNSName {
 }
 
 // describeSites groups a name's answers by site, in configured order.
-func describeSites(name *gslb.Name, links map[string]gslb.Health, offer gslb.Offer) []control.DNSSite {
+func describeSites(name *policy.Name, links map[string]policy.Health, offer policy.Offer) []control.DNSSite {
 	var sites []control.DNSSite
 	for _, a := range name.Answers {
 		i := slices.IndexFunc(sites, func(s control.DNSSite) bool { return s.Site == a.Site })
 		if i < 0 {
-			health := cmp.Or(name.Sites[a.Site], gslb.Health{Score: 100})
+			health := cmp.Or(name.Sites[a.Site], policy.Health{Score: 100})
 			i, sites = len(sites), append(sites, control.DNSSite{
-				Site: a.Site, State: cmp.Or(health.State, gslb.Normal), Reason: health.Reason, Shed: health.Shed, Score: health.Score,
+				Site: a.Site, State: cmp.Or(health.State, policy.Normal), Reason: health.Reason, Shed: health.Shed, Score: health.Score,
 			})
 		}
 		a.Address = a.Address.Unmap()
 		answer := control.DNSAnswer{Address: a.Address, ISP: a.ISP, Link: a.Link, Weight: a.Weight, Eligible: slices.Contains(offer.Answers, a)}
 		if a.Link != "" {
-			answer.LinkState = cmp.Or(links[a.Link].State, gslb.Normal)
+			answer.LinkState = cmp.Or(links[a.Link].State, policy.Normal)
 		}
 		sites[i].Answers = append(sites[i].Answers, answer)
 	}
@@ -87,11 +87,11 @@ func ExplainName(s *Snapshot, name string, client netip.Addr) (control.NameExpla
 	if s.DNS.Table == nil {
 		return out, fmt.Errorf("%w: this node is starting and has no answer table yet; try again", control.ErrRefused)
 	}
-	policy, err := gslb.Compile(*s.DNS.Table)
+	compiled, err := policy.Compile(*s.DNS.Table)
 	if err != nil {
 		return out, fmt.Errorf("compiling the answer table: %w", err)
 	}
-	names := describeNames(*s.DNS.Table, policy)
+	names := describeNames(*s.DNS.Table, compiled)
 	if out.Name, err = findName(names, name); err != nil {
 		return out, err
 	}
@@ -103,9 +103,9 @@ func ExplainName(s *Snapshot, name string, client netip.Addr) (control.NameExpla
 	}
 	location, _ := s.DNS.Clients.Lookup(client)
 	out.Client = &control.DNSClient{Address: client, Region: location.Region, ISP: location.ISP}
-	recordTypes := [...]string{gslb.IPv4: "A", gslb.IPv6: "AAAA"}
-	for _, family := range []gslb.Family{gslb.IPv4, gslb.IPv6} {
-		if r, ok := policy.Resolve(out.Name.Name+".", family, client, s.DNS.Clients); ok {
+	recordTypes := [...]string{policy.IPv4: "A", policy.IPv6: "AAAA"}
+	for _, family := range []policy.Family{policy.IPv4, policy.IPv6} {
+		if r, ok := compiled.Resolve(out.Name.Name+".", family, client, s.DNS.Clients); ok {
 			out.Client.Results = append(out.Client.Results, control.DNSResult{
 				Type: recordTypes[family], Address: r.Address, Site: r.Site, Scope: netip.PrefixFrom(client, r.Scope).Masked(),
 				Reason: r.Reason.String(), Detail: r.Reason.Describe(),

@@ -11,26 +11,26 @@ import (
 
 	"rhid/internal/api/report"
 	"rhid/internal/config"
-	"rhid/internal/gslb"
-	"rhid/internal/gslb/feed"
+	"rhid/internal/dns/feed"
+	"rhid/internal/dns/policy"
 )
 
 // withNames adds more healthy names than the page lists, then one with a busy site and one that is down.
 func withNames(snap *report.Snapshot) *report.Snapshot {
-	answers := []gslb.Answer{
+	answers := []policy.Answer{
 		{Address: netip.MustParseAddr("192.0.2.1"), Site: "bj", ISP: "<b>电信"},
 		{Address: netip.MustParseAddr("192.0.2.2"), Site: "bj", Link: "unicom"},
 	}
-	var names []gslb.Name
+	var names []policy.Name
 	for i := range mostServices {
-		names = append(names, gslb.Name{Name: fmt.Sprint("n", i), Answers: answers[:1]})
+		names = append(names, policy.Name{Name: fmt.Sprint("n", i), Answers: answers[:1]})
 	}
 	names = append(names,
-		gslb.Name{Name: "ebank", Answers: answers, Sites: map[string]gslb.Health{"bj": {State: gslb.Busy, Shed: 20, Score: 100}}},
-		gslb.Name{Name: "shop", Answers: answers, Sites: map[string]gslb.Health{"bj": {State: gslb.Down}}})
+		policy.Name{Name: "ebank", Answers: answers, Sites: map[string]policy.Health{"bj": {State: policy.Busy, Shed: 20, Score: 100}}},
+		policy.Name{Name: "shop", Answers: answers, Sites: map[string]policy.Health{"bj": {State: policy.Down}}})
 	snap.Model.Config.DNS = &config.DNS{}
-	snap.DNS.Table = &gslb.Table{
-		Zones: []gslb.Zone{{Zone: "example", Names: names}}, Links: map[string]gslb.Health{"unicom": {State: gslb.Down}},
+	snap.DNS.Table = &policy.Table{
+		Zones: []policy.Zone{{Zone: "example", Names: names}}, Links: map[string]policy.Health{"unicom": {State: policy.Down}},
 	}
 	snap.DNS.Server = &feed.Status{Confirmed: snap.Now.Add(-12 * time.Second)}
 	snap.DNS.Server.Counters = feed.Counters{

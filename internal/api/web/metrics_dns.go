@@ -6,8 +6,8 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
-	"rhid/internal/gslb"
-	"rhid/internal/gslb/feed"
+	"rhid/internal/dns/feed"
+	"rhid/internal/dns/policy"
 )
 
 func (e exposition) dns(snap *report.Snapshot, status *control.DNS) {
@@ -38,7 +38,7 @@ func (e exposition) dnsNames(names []control.DNSName) {
 			for _, a := range site.Answers {
 				if key := [2]string{a.Link, site.Site}; a.Link != "" && !slices.Contains(seen, key) {
 					seen = append(seen, key)
-					linkUp.set(boolValue(a.LinkState != gslb.Down), a.Link, site.Site)
+					linkUp.set(boolValue(a.LinkState != policy.Down), a.Link, site.Site)
 				}
 			}
 		}

@@ -1,0 +1,163 @@
+package policy
+
+import (
+	"cmp"
+	"net/netip"
+
+	"rhid/internal/dns/clients"
+)
+
+// Result is the answer for one client.
+type Result struct {
+	Answer
+	TTL    uint32 // seconds
+	Reason Reason
+	Client clients.Location
+	// Scope is the ECS scope prefix length (RFC 7871): all clients that share these leading bits
+	// get this answer. It may be longer than the query's source prefix.
+	Scope int
+}
+
+// Has reports whether name, as FQDN returns it, is steered.
+func (p *Policy) Has(name string) bool {
+	_, exists := p.names[name]
+	return exists
+}
+
+// Resolve chooses the answer for name, as FQDN returns it, without allocating. The client is the ECS address or
+// the resolver's; locations may be nil. It reports false only if no answer of that name and family is configured.
+func (p *Policy) Resolve(name string, family Family, client netip.Addr, locations *clients.Map) (Result, bool) {
+	n, exists := p.names[name]
+	if !exists || n.pools[family].all == 0 {
+		return Result{}, false
+	}
+	location, locationBits := locations.Lookup(client)
+	q := query{pool: &n.pools[family], sites: p.regions[location.Region], isp: location.ISP, locationBits: locationBits}
+	q.network, q.networkBits = hashNetwork(client.Unmap())
+	chosen, reason := q.resolveMain()
+	if n.backup {
+		chosen, reason = q.resolveBackup(chosen)
+	}
+	if chosen.tier >= tierSiteDown {
+		reason = ReasonAllDown
+	}
+	if client.Is4In6() && q.scope > 0 {
+		q.scope += 128 - 32
+	}
+	return Result{Answer: chosen.Answer, TTL: n.ttl, Reason: reason, Client: location, Scope: q.scope}, true
+}
+
+// query is one evaluation. A rule that reads the client's location or hash must lengthen scope to match.
+type query struct {
+	*pool
+	sites   []string // nearest first
+	isp     string
+	network uint64 // hash
+
+	locationBits, networkBits, scope int
+}
+
+func (q *query) resolveMain() (*candidate, Reason) {
+	switch {
+	case q.shiftTo != 0 && q.inShare(saltShift, q.shift):
+		return q.choose(q.shiftTo), ReasonShift
+	case q.shiftFrom != 0:
+		return q.choose(q.shiftFrom), ReasonShift
+	case q.pinned != 0:
+		return q.choose(q.pinned), ReasonPinned
+	}
+	chosen, reason := q.chooseWithReason(q.eligible.preferring(q.active))
+	if chosen.sameSite == q.active && q.active != 0 {
+		reason = ReasonActive
+	}
+	if q.inShare(saltShed, chosen.shed) {
+		if others := q.accepting(q.eligible); others != 0 {
+			return q.choose(others.preferring(q.active)), ReasonShed
+		}
+	}
+	if others := q.eligible &^ chosen.sameSite; others != 0 && q.inShare(saltTrickle, q.trickle) {
+		if others = q.accepting(others); others != 0 {
+			return q.choose(others), ReasonTrickle
+		}
+	}
+	if q.eligible != q.all {
+		scratch := *q // the explanation must not lengthen the scope
+		if usual := scratch.choose(q.all.preferring(q.active)); usual.tier > chosen.tier {
+			reason = failoverReasons[usual.tier]
+		}
+	}
+	return chosen, reason
+}
+
+var failoverReasons = [...]Reason{
+	tierHoldDown: ReasonHoldDown,
+	tierDrained:  ReasonDrained,
+	tierSiteDown: ReasonSiteDown,
+	tierLinkDown: ReasonLinkDown,
+	tierBothDown: ReasonSiteDown,
+}
+
+// resolveBackup answers a client that could not reach main: with another site, or else another address.
+func (q *query) resolveBackup(main *candidate) (*candidate, Reason) {
+	// If main itself is a last resort, an equally bad alternative still gives the retry a chance.
+	worst := max(tierHoldDown, main.tier)
+	different := q.filter(q.all, func(c *candidate) bool { return c.Address != main.Address })
+	others, reason := q.healthiest(different&^main.sameSite, worst), ReasonBackup
+	if others == 0 {
+		others, reason = q.healthiest(different, worst), ReasonNoBackup
+	}
+	if others == 0 {
+		return main, reason
+	}
+	q.scope = max(q.scope, q.locationBits)
+	return q.choose(cmp.Or(q.onISP(others, q.isp), q.onISP(others, main.isp), others)), reason
+}
+
+// accepting returns the members that do not shed this client. All sites shed
+// clients in the same order, so equally busy sites do not swap clients.
+func (q *query) accepting(set answerSet) answerSet {
+	return q.filter(set, func(c *candidate) bool { return !q.inShare(saltShed, c.shed) })
+}
+
+// inShare reports whether the client is in s. A larger share contains every smaller one.
+func (q *query) inShare(salt uint64, s share) bool {
+	if s == 0 || s == allClients {
+		return s == allClients
+	}
+	q.scope = max(q.scope, q.networkBits)
+	return share(mix(q.network^mix(salt))%uint64(allClients)) < s
+}
+
+func (q *query) choose(set answerSet) *candidate {
+	chosen, _ := q.chooseWithReason(set)
+	return chosen
+}
+
+// chooseWithReason applies region, ISP and weights to a set that is not empty.
+func (q *query) chooseWithReason(set answerSet) (*candidate, Reason) {
+	if set = set.preferring(q.weighted); !set.hasSeveral() {
+		return &q.candidates[set.first()], ReasonOnly
+	}
+	q.scope = max(q.scope, q.locationBits)
+	var byRegion, byISP answerSet
+	for _, criterion := range q.prefer {
+		if criterion == PreferRegion {
+			byRegion = q.nearest(set, q.sites)
+			set = set.preferring(byRegion)
+		} else {
+			byISP = q.onISP(set, q.isp)
+			set = set.preferring(byISP)
+		}
+	}
+	reason := ReasonRegionISP
+	switch {
+	case set.hasSeveral():
+		q.scope = max(q.scope, q.networkBits)
+		return q.pickByWeight(set, q.network), ReasonWeight
+	case byISP == 0:
+		reason = ReasonRegion
+	case byRegion == 0:
+		reason = ReasonISP
+	}
+	return &q.candidates[set.first()], reason
+}

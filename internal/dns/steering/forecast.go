@@ -1,0 +1,40 @@
+package steering
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"rhid/internal/config"
+	"rhid/internal/dns/policy"
+	"rhid/services"
+)
+
+// Forecast compares two steady states for each name that has its own answers. It returns nil without a dns section.
+func Forecast(cfg *config.Config, from, to services.Inputs, reports Reports) ([]services.NameEffect, error) {
+	if cfg.DNS == nil {
+		return nil, nil
+	}
+	before, after := Plan(cfg, from, reports), Plan(cfg, to, reports)
+	current, currentErr := policy.Compile(before)
+	future, futureErr := policy.Compile(after)
+	if err := cmp.Or(currentErr, futureErr); err != nil {
+		return nil, fmt.Errorf("compiling the answer table: %w", err)
+	}
+	var effects []services.NameEffect
+	for _, zone := range before.Zones {
+		for i := range zone.Names {
+			if zone.Names[i].BackupOf != "" {
+				continue
+			}
+			fqdn := policy.FQDN(zone.Names[i].Name, zone.Zone)
+			now, then := current.Offer(fqdn), future.Offer(fqdn)
+			effects = append(effects, services.NameEffect{
+				Name: strings.TrimSuffix(fqdn, "."), Before: now.Sites(), After: then.Sites(),
+				Moves: !slices.Equal(now.Answers, then.Answers), Lost: then.AllDown,
+			})
+		}
+	}
+	return effects, nil
+}

@@ -1,0 +1,126 @@
+package steering
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"rhid/internal/dns/policy"
+	"rhid/services"
+)
+
+const fullScore = 100
+
+// siteHealth combines the services of a name in one site. The score is the percentage of them that can serve there.
+func (b *builder) siteHealth(site string, required, optional []Summary) policy.Health {
+	var reasons []string
+	var worst grade
+	var total, serving, overloadShed, rampShed int
+	for i, service := range slices.Concat(required, optional) {
+		s, applies := service.sites[site]
+		if !applies {
+			continue
+		}
+		if total++; s.grade <= drained {
+			serving++
+		}
+		label := service.configuredName
+		if i < len(required) {
+			worst, rampShed = max(worst, s.grade), max(rampShed, s.rampShed)
+			overloadShed = max(overloadShed, b.overloadShed(service.configuredName, &s))
+		} else {
+			label += " (optional)"
+		}
+		if s.grade != healthy {
+			reasons = append(reasons, label+": "+string(s.code))
+		}
+	}
+	health := policy.Health{State: worst.state(), Score: fullScore * serving / max(total, 1)}
+	if worst <= standby {
+		health.Shed = min(max(overloadShed, rampShed), services.AllTraffic)
+		if rampShed > overloadShed {
+			reasons = append(reasons, "fail-back ramp")
+		} else if overloadShed > 0 {
+			reasons = append(reasons, "overloaded")
+		}
+	}
+	if worst == healthy && overloadShed > 0 {
+		health.State = policy.Busy
+	}
+	health.Reason = strings.Join(slices.Compact(reasons), "; ")
+	return health
+}
+
+// overloadShed is the largest request of the nodes that may carry the site's clients.
+// Only a VIP tells which those are.
+func (b *builder) overloadShed(service string, site *siteSummary) int {
+	nodes, shed := site.nodes, 0
+	if !b.dnsOnly[service] && site.elected != nil {
+		nodes = site.elected
+	}
+	for _, node := range nodes {
+		shed = max(shed, b.reports[node].Shed)
+	}
+	return shed
+}
+
+func isInUse(h policy.Health) bool { return h.State != policy.Drained && h.State != policy.Down }
+
+// applyOverrides follows the latest pin or shift of any required service, and any later switch of a whole site.
+func applyOverrides(name *policy.Name, required []Summary) {
+	var latest move
+	for i := range required {
+		name.Active = cmp.Or(name.Active, required[i].groupSite)
+		if required[i].move.clock > latest.clock {
+			latest = required[i].move
+		}
+	}
+	name.Pin, name.Shift = latest.pin, latest.shift
+	vacated := map[string]string{} // the target, by site
+	for i := range required {
+		for _, s := range required[i].siteSwitches {
+			if target, answers := name.Sites[s.Site]; s.Clock > latest.clock && answers && isInUse(target) {
+				vacated[s.From] = s.Site
+				delete(vacated, s.Site)
+			}
+		}
+	}
+	for site, target := range vacated {
+		if h, answers := name.Sites[site]; answers && isInUse(h) {
+			name.Sites[site] = policy.Health{State: policy.Drained, Score: h.Score, Reason: fmt.Sprintf("switched to %s by an operator", target)}
+		}
+	}
+}
+
+func (b *builder) failUnreachableSites(name *policy.Name) {
+	for site, h := range name.Sites {
+		reachable := func(a policy.Answer) bool { return a.Site == site && b.links[a.Link].State != policy.Down }
+		if h.State != policy.Down && !slices.ContainsFunc(name.Answers, reachable) {
+			name.Sites[site] = policy.Health{State: policy.Down, Reason: "all its links are down"}
+		}
+	}
+}
+
+// preferLeastDamagedSite breaks the tie when every site is drained or down. Otherwise one
+// service that fails everywhere would send clients back to a site that has lost power.
+func preferLeastDamagedSite(name *policy.Name, required []Summary) {
+	for _, h := range name.Sites {
+		if isInUse(h) {
+			return
+		}
+	}
+	damage := func(site string) []grade { // worst first
+		grades := make([]grade, len(required))
+		for i := range required {
+			grades[i] = required[i].sites[site].grade
+		}
+		slices.SortFunc(grades, func(a, b grade) int { return cmp.Compare(b, a) })
+		return grades
+	}
+	byDamage := func(a, b string) int { return slices.Compare(damage(a), damage(b)) }
+	if sites := slices.SortedFunc(maps.Keys(name.Sites), byDamage); len(sites) > 1 && byDamage(sites[0], sites[1]) < 0 {
+		name.Active = sites[0]
+	}
+}

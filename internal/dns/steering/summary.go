@@ -1,0 +1,184 @@
+package steering
+
+import (
+	"cmp"
+	"slices"
+
+	"rhid/internal/dns/policy"
+	"rhid/services"
+)
+
+// Summaries has the Summary of each service or part, by name.
+type Summaries map[string]Summary
+
+// Summary is the part of a service's election that affects DNS.
+type Summary struct {
+	configuredName string
+	sites          map[string]siteSummary
+	groupSite      string // of its colocated group
+	move           move
+	siteSwitches   []services.Intent // oldest first
+}
+
+// move is an operator's pin or shift between sites.
+type move struct {
+	clock uint64 // 0 if there is none
+	pin   string
+	shift *policy.Shift
+}
+
+// siteSummary describes the best nodes of a site for one service.
+type siteSummary struct {
+	grade    grade
+	code     services.Code // why the grade is not healthy
+	nodes    []string      // all of that grade
+	elected  []string
+	rampShed int // percent of clients that a fail-back ramp has yet to return
+}
+
+// grade ranks a node for DNS, best first.
+type grade int
+
+const (
+	healthy grade = iota
+	standby       // in hold-down, or impaired
+	drained
+	drilled // counts as down, but could serve
+	unrouted
+	failed
+	absent
+)
+
+func (g grade) state() policy.State {
+	return [...]policy.State{policy.Normal, policy.HoldDown, policy.Drained, policy.Down}[min(g, drilled)]
+}
+
+func gradeOf(c *services.Candidate, reported services.Code) grade {
+	switch {
+	case !c.Alive:
+		return absent
+	case c.Fitness == services.Ready, c.Fitness == services.Trial && reported == services.CodeOverloaded: // shedding handles overload
+		return healthy
+	case c.Fitness == services.Trial:
+		return standby
+	case c.Fitness == services.Drained, c.Reason.Code == services.CodeDrained:
+		return drained
+	case c.Drilled():
+		return drilled
+	case c.Fitness == services.Stuck:
+		return unrouted
+	default:
+		return failed
+	}
+}
+
+// Summarise elects in.Services on gossip alone. A node's own route evidence is left out, because its peers may lack it.
+func Summarise(in services.Inputs) Summaries {
+	in.Views = withoutLocalEvidence(in.Views)
+	all := make(Summaries, len(in.Services))
+	for i, d := range services.Decide(in).Decisions {
+		service := &in.Services[i]
+		s := Summary{configuredName: cmp.Or(service.PartOf, service.Name), sites: summariseSites(&d, len(service.Order), in.Views)}
+		if d.Placement != nil && d.Placement.Split == "" && len(s.sites) > 1 {
+			s.groupSite = d.Placement.Site
+		}
+		s.applyPins(&d, service, in.Intents)
+		s.applyShift(&d)
+		all[service.Name] = s
+	}
+	return all
+}
+
+func withoutLocalEvidence(views map[string]services.View) map[string]services.View {
+	shared := make(map[string]services.View, len(views))
+	for node, view := range views {
+		states := make(map[string]services.State, len(view.Services))
+		for name, state := range view.Services {
+			state.Witness, state.Overdue = services.Abstains, false
+			states[name] = state
+		}
+		view.Services = states
+		shared[node] = view
+	}
+	return shared
+}
+
+func summariseSites(d *services.Decision, orderLength int, views map[string]services.View) map[string]siteSummary {
+	sites := map[string]siteSummary{}
+	for i := range d.Candidates {
+		c := &d.Candidates[i]
+		if c.Place >= orderLength {
+			continue
+		}
+		reported := views[c.Node].Services[d.Service].Code
+		site, seen := sites[c.Site]
+		g := gradeOf(c, reported)
+		if !seen || g < site.grade {
+			site = siteSummary{grade: g, code: c.Reason.Code, elected: site.elected}
+			if g <= standby { // the election may have replaced it
+				site.code = reported
+			}
+		}
+		if g == site.grade {
+			site.nodes = append(site.nodes, c.Node)
+		}
+		if c.Chosen {
+			site.elected = append(site.elected, c.Node)
+		}
+		sites[c.Site] = site
+	}
+	return sites
+}
+
+func (s *Summary) applyPins(d *services.Decision, service *services.Service, overrides []services.Intent) {
+	var pin services.Intent
+	for _, override := range overrides {
+		switch {
+		case override.Kind != services.Pin, override.Service != "" && override.Service != service.Name:
+		case override.From != "":
+			s.siteSwitches = append(s.siteSwitches, override)
+		case override.Clock > pin.Clock:
+			pin = override
+		}
+	}
+	slices.SortStableFunc(s.siteSwitches, func(a, b services.Intent) int { return cmp.Compare(a.Clock, b.Clock) })
+	withinSite := len(s.sites) == 1 || service.PerSite && pin.Node != ""
+	if pin.Clock == 0 || withinSite {
+		return
+	}
+	for i := range d.Candidates {
+		c := &d.Candidates[i]
+		isTarget := c.Node == pin.Node || pin.Node == "" && c.Site == pin.Site
+		if isTarget && c.Chosen && c.Reason.Code == services.CodePinned {
+			s.move = move{clock: pin.Clock, pin: c.Site}
+		}
+	}
+}
+
+func (s *Summary) applyShift(d *services.Decision) {
+	shift := d.Shift
+	if shift == nil || shift.Ended != "" || shift.From == "" {
+		return
+	}
+	siteOf := func(node string) string {
+		return d.Candidates[slices.IndexFunc(d.Candidates, func(c services.Candidate) bool { return c.Node == node })].Site
+	}
+	from, to := siteOf(shift.From), siteOf(shift.To)
+	switch target := s.sites[to]; {
+	case from == to:
+	case !shift.Ramp:
+		s.move = move{clock: shift.Override.Clock, shift: &policy.Shift{From: from, To: to, Percent: shift.Percent}}
+	case !servedThroughout(d, to):
+		target.rampShed = services.AllTraffic - shift.Percent
+		s.sites[to] = target
+	}
+}
+
+// servedThroughout reports that a ramp's site has a ready node that comes after the ramp's source in the order.
+// The service then left the site because of the order alone, and the site has kept its DNS clients.
+func servedThroughout(d *services.Decision, site string) bool {
+	source := slices.IndexFunc(d.Candidates, func(c services.Candidate) bool { return c.Node == d.Shift.From })
+	return slices.ContainsFunc(d.Candidates, func(c services.Candidate) bool {
+		return c.Site == site && c.Fitness == services.Ready && c.Place > d.Candidates[source].Place
+	})
+}

@@ -1,0 +1,110 @@
+package steering
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config"
+	"rhid/internal/dns/policy"
+	"rhid/services"
+)
+
+// Reports has what each live node publishes for DNS, by node name. Without reports, links are up and no site is busy.
+type Reports map[string]cluster.DNSState
+
+// Plan returns the table for real or imagined election inputs. It ignores the reports of nodes that are down in them.
+func Plan(cfg *config.Config, in services.Inputs, reports Reports) policy.Table {
+	live := maps.Clone(reports)
+	maps.DeleteFunc(live, func(node string, _ cluster.DNSState) bool { return !in.Views[node].Alive })
+	return Table(cfg, Summarise(in), live)
+}
+
+type builder struct {
+	cfg     *config.Config
+	reports Reports
+	parts   map[string][]Summary // by configured service
+	dnsOnly map[string]bool
+	links   map[string]policy.Health
+}
+
+// Table returns the answer table of a configuration that has a dns section. The result must not be modified.
+func Table(cfg *config.Config, summaries Summaries, reports Reports) policy.Table {
+	b := builder{cfg: cfg, reports: reports, parts: map[string][]Summary{}, dnsOnly: map[string]bool{}, links: map[string]policy.Health{}}
+	for _, name := range slices.Sorted(maps.Keys(summaries)) {
+		s := summaries[name]
+		b.parts[s.configuredName] = append(b.parts[s.configuredName], s)
+	}
+	for i := range cfg.Services {
+		b.dnsOnly[cfg.Services[i].Name] = cfg.Services[i].DNSOnly()
+	}
+	table := policy.Table{Regions: cfg.DNS.Regions, Links: b.links}
+	for _, conf := range cfg.DNS.Zones {
+		zone := policy.Zone{Zone: conf.Zone, Names: make([]policy.Name, len(conf.Names))}
+		for _, name := range slices.Sorted(maps.Keys(conf.Nameservers)) {
+			zone.Nameservers = append(zone.Nameservers, policy.Nameserver{Name: name, Addresses: conf.Nameservers[name]})
+		}
+		for i := range conf.Names {
+			zone.Names[i] = b.buildName(&conf.Names[i])
+		}
+		table.Zones = append(table.Zones, zone)
+	}
+	return table
+}
+
+func (b *builder) buildName(conf *config.DNSName) policy.Name {
+	name := policy.Name{Name: conf.Name, TTL: uint32(conf.TTL / time.Second), BackupOf: conf.BackupOf} //nolint:gosec // at most a day
+	if conf.BackupOf != "" {
+		return name
+	}
+	name.Trickle, name.Sites = float64(conf.Trickle), map[string]policy.Health{}
+	name.Prefer, name.Answers = slices.Grow(name.Prefer, len(conf.Prefer)), slices.Grow(name.Answers, len(conf.Answers))
+	for _, criterion := range conf.Prefer {
+		name.Prefer = append(name.Prefer, policy.Criterion(criterion))
+	}
+	required, optional := b.partsOf(conf.Services), b.partsOf(conf.Optional)
+	for _, a := range conf.Answers {
+		name.Answers = append(name.Answers, policy.Answer{Address: a.Address, Site: a.Site, ISP: a.ISP, Link: a.Link, Weight: a.Weight})
+		if _, done := b.links[a.Link]; a.Link != "" && !done {
+			b.links[a.Link] = b.linkHealth(a.Site, a.Link)
+		}
+		if _, done := name.Sites[a.Site]; !done {
+			name.Sites[a.Site] = b.siteHealth(a.Site, required, optional)
+		}
+	}
+	applyOverrides(&name, required)
+	b.failUnreachableSites(&name)
+	preferLeastDamagedSite(&name, required)
+	return name
+}
+
+func (b *builder) partsOf(names []string) []Summary {
+	var parts []Summary
+	for _, name := range names {
+		parts = append(parts, b.parts[name]...)
+	}
+	return parts
+}
+
+// linkHealth takes the best report from the link's site: a node that alone sees it down has a fault of its own.
+func (b *builder) linkHealth(site, link string) policy.Health {
+	reporters := map[cluster.LinkState][]string{}
+	for i := range b.cfg.Nodes {
+		if n := &b.cfg.Nodes[i]; n.Site == site {
+			state := b.reports[n.Name].Links[link]
+			reporters[state] = append(reporters[state], n.Name)
+		}
+	}
+	switch {
+	case reporters[cluster.LinkUp] != nil:
+		return policy.Health{State: policy.Normal, Score: fullScore}
+	case reporters[cluster.LinkHoldDown] != nil:
+		return policy.Health{State: policy.HoldDown, Score: fullScore, Reason: "recovered less than link_hold_down ago"}
+	case reporters[cluster.LinkDown] != nil:
+		return policy.Health{State: policy.Down, Reason: "its check fails on " + strings.Join(reporters[cluster.LinkDown], ", ")}
+	default:
+		return policy.Health{State: policy.Normal, Reason: "no node reports on it"}
+	}
+}
