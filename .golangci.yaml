@@ -1,4 +1,4 @@
-# Linter configuration (golangci-lint v2, pinned in internal/tools/lint).
+# Linter configuration (golangci-lint v2, pinned in tools/lint).
 # Run with `make lint`. The depguard rules are the import walls of the design:
 # they keep what decides apart from what acts, so that each can be read, tested
 # and replaced alone.
@@ -135,25 +135,25 @@ linters:
             - {pkg: rhid/internal/daemon, desc: "web holds no state and knows no daemon; it asks through an interface of its own"}
             - {pkg: rhid/internal/config, desc: "web is told who may ask; internal/daemon reads that from the files"}
         daemon-is-on-top:
-          files: ["!${config-path}/cmd/**", "!${config-path}/internal/daemon/**", "!${config-path}/internal/lab/**", "!${config-path}/internal/sim/**", "!$test"]
+          files: ["!${config-path}/cmd/**", "!${config-path}/internal/daemon/**", "!${config-path}/internal/test/lab/**", "!${config-path}/internal/test/sim/**", "!$test"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "only commands start a daemon"}
         lab-is-for-tests:
-          files: ["!${config-path}/internal/lab/**", "!$test"]
+          files: ["!${config-path}/internal/test/lab/**", "!$test"]
           deny:
-            - {pkg: rhid/internal/lab, desc: "the bench makes network namespaces and starts routers; it must not be in the daemon"}
+            - {pkg: rhid/internal/test/lab, desc: "the bench makes network namespaces and starts routers; it must not be in the daemon"}
         # --- walls around libraries
         gobgp:
           files: ["!${config-path}/announce/bgp/**"]
           deny:
             - {pkg: github.com/osrg/gobgp, desc: "its traps are dealt with in one place: announce/bgp"}
         netlink:
-          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/lab/**"]
+          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/test/lab/**"]
           deny:
             - {pkg: github.com/vishvananda/netlink, desc: "the kernel's tables are changed in one place, announce/kernel (and by the bench), and looked at by checks/host"}
             - {pkg: github.com/vishvananda/netns, desc: "the kernel's tables are changed in one place: announce/kernel (and by the bench)"}
         yaml:
-          files: ["!${config-path}/internal/config/**", "!${config-path}/internal/compat/**"]
+          files: ["!${config-path}/internal/config/**", "!${config-path}/internal/test/compat/**"]
           deny:
             - {pkg: github.com/goccy/go-yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
             - {pkg: go.yaml.in/yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
@@ -274,7 +274,7 @@ linters:
   exclusions:
     generated: strict
     paths:
-      - internal/tools
+      - tools
     rules:
       # Tests may be long, and keep tables and flags of their own.
       - path: _test\.go$
@@ -287,7 +287,7 @@ linters:
         linters: [forbidigo]
         text: time.Sleep
       # Commands and the bench's own command print and exit.
-      - path: ^(cmd/|internal/lab/cmd/)
+      - path: ^(cmd/|internal/test/lab/cmd/)
         linters: [forbidigo]
         text: (commands write to their own output|only main ends the process)
       - path: _test\.go$
@@ -318,7 +318,7 @@ formatters:
     goimports:
       local-prefixes: [rhid]
   exclusions:
-    paths: [internal/tools]
+    paths: [tools]
 
 issues:
   max-issues-per-linter: 0

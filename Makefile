@@ -34,8 +34,8 @@ BUILD    = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLA
 PKG_VERSION ?= $(VERSION:v%=%)$(shell TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=+%cd.g%h --abbrev=7 2>/dev/null)
 ARCH        ?= $(shell $(GO) env GOARCH)
 
-LINT = $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
-NFPM = $(GO) tool -modfile=internal/tools/nfpm/go.mod nfpm
+LINT = $(GO) tool -modfile=tools/lint/go.mod golangci-lint
+NFPM = $(GO) tool -modfile=tools/nfpm/go.mod nfpm
 
 # packages_with PATTERN FILES lists the packages that have a matching line in a matching file.
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
@@ -112,7 +112,7 @@ soak: build check-root ## seeded faults on two-dc; SOAK_TIME=1h, SOAK_SEED=N, SO
 	@scripts/install-test-deps.sh
 	@scripts/build-release.sh --all >/dev/null
 	RHID_BIN='$(abspath $(BIN))/rhid' $(GO) test -tags integration,soak -vet=off -count=1 -v -timeout 0 \
-	  -exec '$(CURDIR)/scripts/in-namespace.sh' -run '^TestSoak' ./internal/lab/twodc
+	  -exec '$(CURDIR)/scripts/in-namespace.sh' -run '^TestSoak' ./internal/test/e2e/twodc
 
 lint: check-modules check-way ## go vet, golangci-lint with the import walls, module files
 	$(GO) vet -tags integration,bench,interop,soak ./...
@@ -152,7 +152,7 @@ fuzz: ## run each fuzz target for FUZZTIME (20s)
 
 # First the figures of the whole daemon, then Go's benchmarks of its parts.
 bench: ## measure; figures with p50 and p99
-	$(GO) test -tags bench -count=1 -v -timeout $(INTEGRATION_TIMEOUT) ./internal/bench
+	$(GO) test -tags bench -count=1 -v -timeout $(INTEGRATION_TIMEOUT) ./internal/test/perf/bench
 	@pkgs='$(call packages_with,^func Benchmark,*_test.go)'; \
 	if [ -z "$$pkgs" ]; then echo 'make bench: found no benchmark' >&2; exit 1; fi; \
 	$(GO) test -run '^$$' -bench . -benchmem -p 1 -timeout $(INTEGRATION_TIMEOUT) $$pkgs
@@ -161,14 +161,14 @@ bench: ## measure; figures with p50 and p99
 bench-peers: build check-root ## compare with ExaBGP, keepalived and HAProxy; RHID_RUNS=N, UPDATE=1 writes the docs (needs root)
 	@EXTRA_PACKAGES='exabgp:exabgp keepalived:keepalived netcat-openbsd:nc.openbsd gnuplot-nox:gnuplot' scripts/install-test-deps.sh
 	RHID_BIN='$(abspath $(BIN))/rhid' $(GO) test -tags bench -count=1 -v -timeout $(MEASURE_TIMEOUT) \
-	  -exec '$(CURDIR)/scripts/in-namespace.sh' ./internal/lab/peers -out '$(abspath $(DIST))' $(if $(filter 1,$(UPDATE)),-update)
+	  -exec '$(CURDIR)/scripts/in-namespace.sh' ./internal/test/perf/peers -out '$(abspath $(DIST))' $(if $(filter 1,$(UPDATE)),-update)
 
 demo: build ## one process tree on loopback: fail and heal a backend, watch the router
 	$(BIN)/rhid demo
 
 lab: build check-root ## bring up a topology in network namespaces (needs root)
 	@scripts/install-test-deps.sh
-	$(GO) run ./internal/lab/cmd/rhid-lab up $(LAB_TOPOLOGY)
+	$(GO) run ./internal/test/lab/cmd/rhid-lab up $(LAB_TOPOLOGY)
 
 package: build ## build a .deb and an .rpm for ARCH (this machine's) into dist/
 	GOOS=linux GOARCH=$(ARCH) $(BUILD) -o $(BIN)/$(ARCH)/rhid ./cmd/rhid

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // TestInstallFromClone installs the last commit from a file:// clone, deletes the clone, and

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/internal/api/control"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 var update = flag.Bool("update", false, "write what was printed into docs/start.md")

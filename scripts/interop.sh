@@ -11,5 +11,5 @@ scripts/fetch-routers.sh "$cache/13" trixie frr bird3
 export RHID_INTEROP_ROOTS=$cache/11:$cache/12:$cache/13
 
 # Without a package argument, go test prints the table of a run that passes too.
-exec "${GO:-go}" test -C internal/lab/interop -tags interop -vet=off -parallel "${JOBS:-6}" \
+exec "${GO:-go}" test -C internal/test/e2e/interop -tags interop -vet=off -parallel "${JOBS:-6}" \
 	-exec "$PWD/scripts/in-namespace.sh" "$@"

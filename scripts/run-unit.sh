@@ -33,7 +33,7 @@ case $mode in
 fast)
 	run $(packages)
 	race ./internal/daemon ./announce/bgp $(packages -v) # the longest first
-	race -run "^Test($cluster_scenes|$sim_scenes)\$" ./cluster ./internal/sim
+	race -run "^Test($cluster_scenes|$sim_scenes)\$" ./cluster ./internal/test/sim
 	;;
 race) race $(packages) ;;
 seeds)
@@ -41,7 +41,7 @@ seeds)
 	export RHID_SEEDS=${RHID_SEEDS:-250}
 	export RHID_FIRST_SEED=${RHID_FIRST_SEED:-$(date -u +%y%m%d)00000}
 	echo "$RHID_SEEDS seeds for each test, from $RHID_FIRST_SEED"
-	run -count=1 -p 1 -run '^Test(Random|EveryPair)' ./internal/sim/...
+	run -count=1 -p 1 -run '^Test(Random|EveryPair)' ./internal/test/sim/...
 	;;
 *) echo "run-unit: no mode $mode" >&2; exit 2 ;;
 esac

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // fullTable is how many prefixes BIRD sends, as if somebody had forgotten its

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // towardsRoute looks different to each of routerNeighbours: the first has it

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 const frrConfig = `

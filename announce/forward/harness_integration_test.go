@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 const (

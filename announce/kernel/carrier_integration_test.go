@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 func TestLinkFailuresReportTheirSubnets(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"rhid/announce"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // TestFigures prints how long the kernel takes with 2,000 routes and 1,000

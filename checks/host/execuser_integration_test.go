@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 const plainHelper = "RHID_TEST_PLAIN"

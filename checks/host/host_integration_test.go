@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // hostState is one state of this host, and what is said of it.

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks/internal/batch"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // Checks that share a dump each get their own prefix, table and namespace.

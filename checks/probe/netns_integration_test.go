@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // inNamespace runs f in a network namespace of its own.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // settled looks until done says that all has come, or a while has passed.

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks/checktest"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // serve hands each connection to f, one after the other.

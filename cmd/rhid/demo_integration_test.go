@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // buildForAll puts rhid where every user can run it.

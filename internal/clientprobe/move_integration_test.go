@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 func TestUnprivilegedProbeSeesVIPMoveAndOutage(t *testing.T) {

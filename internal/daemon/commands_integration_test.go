@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // command is "rhid ARGS" as typed on a host.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 const passiveConfig = `

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"rhid/internal/config"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // During an upgrade, `config diff` sends the resolved text to a daemon that refuses unknown keys.
@@ -23,7 +23,7 @@ func TestResolvedExamplesLoadInTheRelease(t *testing.T) {
 
 func testResolvedExamplesLoad(t *testing.T, release string) {
 	released := lab.BuildRelease(t, release)
-	examples, err := filepath.Glob("../compat/testdata/" + release + "/examples/*.yaml")
+	examples, err := filepath.Glob("../test/compat/testdata/" + release + "/examples/*.yaml")
 	if err != nil || len(examples) == 0 {
 		t.Fatalf("no examples: %v", err)
 	}

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/api/control"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // closedPort stands for a mistyped port.

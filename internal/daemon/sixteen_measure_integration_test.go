@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/lab"
+	"rhid/internal/test/lab"
 )
 
 // TestSixteenDaemons: sixteen whole daemons on loopback. How soon does each know

@@ -14,7 +14,7 @@ import (
 	"rhid/services"
 )
 
-// Whole clusters are tested in internal/sim. These tests feed one engine states that are too brief to script there.
+// Whole clusters are tested in internal/test/sim. These tests feed one engine states that are too brief to script there.
 
 var atmVIP = netip.MustParsePrefix("10.255.0.10/32")
 

@@ -1,0 +1,132 @@
+//go:build integration
+
+package scenarios
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/test/lab"
+)
+
+const (
+	pairAcceptTimeout = 2 * time.Second
+	// failureOutage is what clients may lose when the network or a routing daemon fails.
+	failureOutage = 3 * time.Second
+)
+
+// pairSetup is how a test's network differs from the plain one.
+type pairSetup struct {
+	nextHop6 bool                // one IPv4 session carries both families
+	session  string              // more keys of each router
+	service  string              // more keys of the service
+	router   func(string) string // edits the text of `rhid config router`
+}
+
+// bgpPair is two hosts behind one FRR router. Path probes are off, so that they cannot hide a wrong inference.
+type bgpPair struct {
+	*lab.Lab
+	t *testing.T
+}
+
+func (p pairSetup) config() string {
+	routers := `{name: r4, address: 10.1.N.2, asn: 65000, source: 10.1.N.1, families: [ipv4]}, ` +
+		`{name: r6, address: "fd00:1:N::2", asn: 65000, source: "fd00:1:N::1", families: [ipv6]}`
+	if p.nextHop6 {
+		routers = `{name: r4, address: 10.1.N.2, asn: 65000, source: 10.1.N.1, families: [ipv4, ipv6], next_hop6: "fd00:1:N::1"}`
+	}
+	routers = strings.ReplaceAll(routers, "asn: 65000,", "asn: 65000, "+p.session)
+	node := "{name: lbN, address: 10.9.9.N, routers: [" + routers + "]}"
+	return fmt.Sprintf(`cluster: {name: pair, insecure: true, settle_timeout: 2s, path_probes: false}
+bgp: {asn: 65010, hold: 9s, accept_timeout: %s}
+bmp: {listen: "0.0.0.0:11019"}
+stop: {drain_time: 500ms}
+nodes: [%s, %s]
+services:
+  - {name: atm, vips: [10.255.0.10/32, "fd00:255::10/128"], order: [lb1, lb2], %s
+     check: {type: interface, device: lo, interval: 200ms}, failback: {delay: 500ms}, damping: {penalty: 0}}
+`, pairAcceptTimeout, strings.ReplaceAll(node, "N", "1"), strings.ReplaceAll(node, "N", "2"), p.service)
+}
+
+func startBGPPair(t *testing.T, setup pairSetup) *bgpPair {
+	t.Helper()
+	p := &bgpPair{lab.Start(t, "testdata/pair/pair.clab.yml", lab.Options{Rhid: lab.BuildRhid(t, false)}), t}
+	hosts := []*lab.Node{p.Node("lb1"), p.Node("lb2")}
+	for _, n := range hosts {
+		n.Serve(":9100")
+		n.WriteFile(siteConfig, setup.config())
+	}
+	text := hosts[0].Rhid("config", "router", siteConfig, "--for", "frr", "--router-wide")
+	if setup.router != nil {
+		text = setup.router(text)
+	}
+	takesText(t, p.Node("router"), nil, text)
+	for _, n := range hosts {
+		daemon := n.StartRhid(siteConfig, "--node", n.Name)
+		p.WaitFor("BMP at "+n.Name, siteUp, func() bool { return strings.Contains(daemon.Output(), "a router reports by BMP") })
+	}
+	for _, n := range hosts {
+		p.WaitFor("the sessions of "+n.Name, siteUp, func() bool {
+			return !slices.ContainsFunc(p.status(n.Name).Neighbours, func(r control.Neighbour) bool { return !r.Established })
+		})
+	}
+	return p
+}
+
+func (p *bgpPair) status(host string) (st control.Status) {
+	p.t.Helper()
+	if err := p.Node(host).Ask("/v1/status", &st); err != nil {
+		p.t.Fatal(err)
+	}
+	return st
+}
+
+// outageDuring returns the longest time for which a client was not served on a VIP of atm,
+// from before change until host answers on both. from answers at first; "" is any host.
+func outageDuring(l *lab.Lab, client, from, host string, change func()) (longest time.Duration) {
+	const every = 20 * time.Millisecond
+	clients := []*lab.Prober{l.Node(client).Probe("10.255.0.10:9100", every), l.Node(client).Probe("[fd00:255::10]:9100", every)}
+	awaitAnswers := func(host string) {
+		for _, c := range clients {
+			before := c.Result()
+			l.WaitFor("answers from "+host, ospfUp, func() bool {
+				now := c.Result()
+				return now.Who[host] > before.Who[host]+5 || host == "" && now.OK > before.OK
+			})
+		}
+	}
+	awaitAnswers(from)
+	began := time.Now()
+	change()
+	awaitAnswers(host)
+	for _, c := range clients {
+		c.Stop()
+		served, failed := began, false
+		for _, a := range c.Attempts() {
+			switch {
+			case a.Start.Before(began):
+			case a.Error != "" || a.Took >= ospfLost:
+				failed = true
+			case failed:
+				longest, served, failed = max(longest, a.Start.Sub(served)), a.Start, false
+			default:
+				served = a.Start
+			}
+		}
+	}
+	return longest
+}
+
+// checkOutage is for lab.Steady.
+func checkOutage(t *testing.T, what string, outage, limit time.Duration) []string {
+	t.Helper()
+	t.Logf("%s: outage %s", what, ms(outage))
+	if outage > limit {
+		return []string{fmt.Sprintf("%s: outage %s, want at most %s", what, ms(outage), limit)}
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+//go:build integration
+
+package twodc
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+const (
+	promURL = "http://127.0.0.1:9090"
+	webConf = `web: {listen: "self:9152", tls: {cert_file: /tmp/web.crt, key_file: /tmp/web.key}, viewer: {token_file: /tmp/web.token}}` + "\n"
+	// scraped is Prometheus as the manual has it, in a hurry.
+	scraped = `
+global: {scrape_interval: 1s, evaluation_interval: 1s}
+rule_files: [/tmp/rhid.rules.yml]
+scrape_configs:
+  - job_name: rhid
+    scheme: https
+    tls_config: {ca_file: /tmp/web.crt}
+    authorization: {credentials_file: /tmp/web.token}
+    static_configs: [{targets: ["10.7.0.11:9152", "10.7.0.12:9152", "10.7.0.21:9152", "10.7.0.22:9152"]}]
+`
+)
+
+// TestAlerts: Prometheus scrapes four hosts, and each of the alerts that rhid ships
+// fires in an outage, and ends with it.
+func TestAlerts(t *testing.T) {
+	play(t, scenario{"Alerts", func(d *dc) {
+		d.watched()
+		d.up(settings{announcers: "announcers: 2",
+			failback: "failback: {mode: auto, delay: 1s}\n    damping: {penalty: 0}", more: webConf})
+		d.Node("a1").Start("prometheus", "prometheus", "--config.file=/tmp/prometheus.yml", "--storage.tsdb.path=/tmp/prometheus",
+			"--web.listen-address=127.0.0.1:9090")
+		d.until("Prometheus scrapes four hosts", func() string {
+			if out := d.query(`count(rhid_ready == 1)`); !strings.Contains(out, "=> 4 @") {
+				return out
+			}
+			return ""
+		})
+		d.alerts("nothing is wrong", nil, func(bool) {})
+		d.alerts("three hosts lose their way to the servers", []string{"RhidCannotServe", "RhidFewHolders", "RhidNoStandby"}, func(broken bool) {
+			d.wayToServers([]string{"a1", "a2", "b1"}, !broken)
+		})
+		d.alerts("a drain is forgotten", []string{"RhidIntentForgotten"}, func(broken bool) {
+			d.Node("a1").Must("rhid", map[bool]string{true: "drain", false: "undrain"}[broken], "node:b1")
+		})
+		d.alerts("no router has a session", []string{"RhidNoHolder", "RhidNotAsWanted", "RhidNotReady", "RhidSessionDown"}, func(broken bool) {
+			for _, core := range []string{"core-a", "core-b"} {
+				if broken {
+					d.Node(core).RefuseTCP(179)
+				} else {
+					d.Node(core).AcceptTCP(179)
+				}
+			}
+		})
+		d.alerts("a host dies", []string{"RhidAlarm", "RhidHostDown"}, func(broken bool) {
+			if broken {
+				d.kill("b2")
+			} else {
+				d.start("b2")
+			}
+		})
+	}})
+}
+
+// watched prepares the hosts for being scraped, with the shipped rules: only their
+// patience is shorter.
+func (d *dc) watched() {
+	d.t.Helper()
+	rules, err := os.ReadFile("../../../../packaging/monitoring/rhid.rules.yml")
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	text := regexp.MustCompile(`(?m)^( +for:) .*`).ReplaceAllString(string(rules), "$1 1s")
+	a1 := d.Node("a1")
+	a1.WriteFile("/tmp/rhid.rules.yml", strings.Replace(text, "> 86400", "> 1", 1))
+	a1.WriteFile("/tmp/prometheus.yml", scraped)
+	a1.Must("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30", "-subj", "/CN=rhid",
+		"-addext", "subjectAltName=IP:10.7.0.11,IP:10.7.0.12,IP:10.7.0.21,IP:10.7.0.22", "-keyout", "/tmp/web.key", "-out", "/tmp/web.crt")
+	a1.WriteFile("/tmp/web.token", "0123456789abcdef\n")
+	for _, h := range dcHosts() {
+		n := d.Node(h.name)
+		for _, file := range []string{"/tmp/web.key", "/tmp/web.crt", "/tmp/web.token"} {
+			text, err := a1.ReadFile(file)
+			if err != nil {
+				d.t.Fatal(err)
+			}
+			n.WriteFile(file, text)
+			n.Must("chmod", "600", file)
+		}
+	}
+}
+
+// query asks Prometheus; while that does not answer, why.
+func (d *dc) query(expr string) string {
+	out, err := d.Node("a1").Run("promtool", "query", "instant", promURL, expr)
+	if err != nil {
+		return fmt.Sprintf("%v %s", err, out)
+	}
+	return out
+}
+
+// alerts breaks something, waits until each of the alerts fires, mends it, and waits
+// until none of all does.
+func (d *dc) alerts(what string, want []string, broken func(bool)) {
+	d.t.Helper()
+	firing := func() []string {
+		var all []string
+		for _, m := range regexp.MustCompile(`alertname="(\w+)"`).FindAllStringSubmatch(d.query(`ALERTS{alertstate="firing"}`), -1) {
+			all = append(all, m[1])
+		}
+		slices.Sort(all)
+		return slices.Compact(all)
+	}
+	began, seen := time.Now(), map[string]time.Duration{}
+	broken(true)
+	d.until("the alerts fire while "+what, func() string {
+		now := firing()
+		for _, a := range now {
+			if _, known := seen[a]; !known {
+				seen[a] = time.Since(began).Round(100 * time.Millisecond)
+			}
+		}
+		if slices.ContainsFunc(want, func(a string) bool { return seen[a] == 0 }) {
+			return fmt.Sprint(now)
+		}
+		return ""
+	})
+	broken(false)
+	d.until("no alert is left of: "+what, func() string { return strings.Join(firing(), " ") })
+	d.t.Logf("%s: %v", what, seen)
+}

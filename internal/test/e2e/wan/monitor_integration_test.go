@@ -1,0 +1,121 @@
+//go:build integration
+
+package wan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/test/lab"
+	"rhid/services"
+)
+
+const statusInterval = 250 * time.Millisecond
+
+// monitor polls the status of every node, and prints a timeline if the test fails.
+type monitor struct {
+	mu         sync.Mutex
+	status     map[string]*control.Status // of the nodes that answer
+	announcers []string                   // in the order in which they began to announce
+	alarms     map[string]bool            // all that were raised
+	timeline   []string
+}
+
+func startMonitor(t *testing.T, l *lab.Lab) *monitor {
+	t.Helper()
+	m := &monitor{status: map[string]*control.Status{}, alarms: map[string]bool{}}
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		for tick := time.Tick(statusInterval); t.Context().Err() == nil; <-tick {
+			for _, host := range hosts() {
+				m.poll(l.Node(host))
+			}
+		}
+	})
+	t.Cleanup(func() {
+		if polling.Wait(); t.Failed() {
+			slices.Sort(m.timeline)
+			t.Logf("== timeline\n%s", strings.Join(m.timeline, "\n"))
+		}
+	})
+	return m
+}
+
+func (m *monitor) poll(node *lab.Node) {
+	status := new(control.Status)
+	if err := node.Ask("/v1/status", status); err != nil || len(status.Services) == 0 {
+		status = nil // not running
+	}
+	if status != nil { // every node is polled, and its peers only repeat its alarms later
+		status.Alarms = slices.DeleteFunc(status.Alarms, func(a control.Alarm) bool { return a.Node != "" })
+	}
+	if previous := m.update(node.Name, status); describe(previous) != describe(status) {
+		m.record(node.Name, describe(status))
+	}
+}
+
+func (m *monitor) update(host string, status *control.Status) (previous *control.Status) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if previous, m.status[host] = m.status[host], status; status == nil {
+		return previous
+	}
+	if isAnnouncing(status) && !isAnnouncing(previous) {
+		m.announcers = append(m.announcers, host)
+	}
+	for _, alarm := range status.Alarms {
+		m.alarms[alarm.Code+" on "+host] = true
+	}
+	return previous
+}
+
+func isAnnouncing(s *control.Status) bool {
+	return s != nil && (s.Services[0].Verdict == services.Announce || s.Services[0].Verdict == services.Hold)
+}
+
+func describe(s *control.Status) string {
+	if s == nil {
+		return "not running"
+	}
+	alarms := make([]string, len(s.Alarms))
+	for i, alarm := range s.Alarms {
+		alarms[i] = alarm.Code
+	}
+	service := &s.Services[0]
+	return fmt.Sprintf("%v, %v, alarms %v, %s: %s", service.Verdict, service.Fitness, alarms, service.Reason.Code, service.Reason.Evidence)
+}
+
+func (m *monitor) record(source, event string) { m.recordAt(time.Now(), source, event) }
+
+func (m *monitor) recordAt(at time.Time, source, event string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.timeline = append(m.timeline, at.Format("15:04:05.00 ")+source+": "+event)
+}
+
+func (m *monitor) nodesWhere(matches func(*control.Status) bool) []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(hosts(), func(host string) bool { return m.status[host] == nil || !matches(m.status[host]) })
+}
+
+// history returns the new announcers and the alarms since the last reset.
+func (m *monitor) history() (announcers, alarms []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.announcers), slices.Sorted(maps.Keys(m.alarms))
+}
+
+func (m *monitor) reset() {
+	m.record("test", "steady state")
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.announcers = nil
+	clear(m.alarms)
+}

@@ -1,0 +1,76 @@
+//go:build bench
+
+// Package peers compares rhid with ExaBGP, keepalived and HAProxy for `make bench-peers`.
+// docs/figures.md describes the method.
+package peers
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"time"
+)
+
+const (
+	figuresFile = "../../../../docs/figures.md"
+	plotName    = "peers.svg"
+	fastAdvert  = 100 * time.Millisecond
+)
+
+var (
+	outDir = flag.String("out", "../../../../dist", "directory for the tables and the plot")
+	update = flag.Bool("update", false, "also write the results into docs/figures.md")
+)
+
+var failoverContenders = []settings{
+	{Name: "rhid, defaults", Program: rhid, Pair: true},
+	{Name: "rhid, BFD 100 ms", Program: rhid, Pair: true, BFD: 100 * time.Millisecond, KeepConnections: true},
+	{Name: "rhid, BFD 30 ms", Program: rhid, Pair: true, BFD: 30 * time.Millisecond, KeepConnections: true},
+	{Name: "ExaBGP", Program: exabgp, Pair: true},
+	{Name: "keepalived 1 s", Program: keepalived, Pair: true, Advert: time.Second},
+	{Name: "keepalived 0.1 s", Program: keepalived, Pair: true, Advert: fastAdvert},
+	{Name: "HAProxy", Program: haproxy},
+}
+
+// The programs that start a process for each probe cannot run 1,000 a second on a small machine.
+var costContenders = []settings{
+	{Name: "rhid", Program: rhid, Checks: 1000},
+	{Name: "HAProxy", Program: haproxy, Checks: 1000},
+	{Name: "keepalived", Program: keepalived, Checks: 40, Advert: fastAdvert},
+	{Name: "ExaBGP", Program: exabgp, Checks: 10},
+}
+
+func TestPeers(t *testing.T) {
+	runs, err := strconv.Atoi(cmp.Or(os.Getenv("RHID_RUNS"), "3"))
+	if err != nil || runs < 1 {
+		t.Fatalf("RHID_RUNS is %q; set it to a whole number of at least 1", os.Getenv("RHID_RUNS"))
+	}
+	if err := os.MkdirAll(*outDir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	environment := describeEnvironment(t)
+
+	var failovers []failoverResult
+	var costs []costResult
+	t.Run("failover", func(t *testing.T) { failovers = measureFailovers(t, failoverContenders, runs) })
+	t.Run("cost", func(t *testing.T) { costs = measureCosts(t, costContenders) })
+	if t.Failed() || failovers == nil || costs == nil {
+		return // a report comes from one complete run
+	}
+
+	report := fmt.Sprintf("Times are medians, with their range (n = %d).\n\n%s\n%s\n![Times and CPU cost on logarithmic axes](%s)\n\n%s",
+		runs, failoverTable(failovers), costTable(costs), plotName, environment)
+	fmt.Print("\n", report, "\n")
+	writeFile(t, filepath.Join(*outDir, "peers.md"), report)
+	svg := plot(t, failovers, costs)
+	writeFile(t, filepath.Join(*outDir, plotName), svg)
+	if *update {
+		before, after := splitFigures(t)
+		writeFile(t, figuresFile, before+report+after)
+		writeFile(t, filepath.Join(filepath.Dir(figuresFile), plotName), svg)
+	}
+}

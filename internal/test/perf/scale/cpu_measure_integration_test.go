@@ -1,0 +1,96 @@
+//go:build integration
+
+package scale
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"rhid/internal/test/lab"
+)
+
+const (
+	idleWindow = 10 * time.Second // a multiple of every periodic job
+	// failureGap keeps failovers from sharing work, and is out of step with the periodic jobs.
+	failureGap = 1700 * time.Millisecond
+	aftermath  = 6 * time.Second // for the timers of the last failover
+)
+
+// TestCPUByServiceCount measures the idle load, and the CPU time that one failing service costs all nodes together.
+func TestCPUByServiceCount(t *testing.T) {
+	release, current := lab.BuildRelease(t, lab.OldestRelease), lab.BuildRhid(t, false)
+	for _, services := range []int{100, 1000, 4000} {
+		t.Run(fmt.Sprintf("%d/release", services), func(t *testing.T) { measureFailures(t, startCluster(t, release, services, "")) })
+		t.Run(fmt.Sprintf("%d/current", services), func(t *testing.T) { measureFailures(t, startCluster(t, current, services, "")) })
+		t.Run(fmt.Sprintf("%d/no-probes", services), func(t *testing.T) {
+			c := startCluster(t, current, services, "path_probes: false")
+			c.warmUp()
+			logIdle(t, c.idleCores(t), c.idleCores(t))
+		})
+	}
+}
+
+func measureFailures(t *testing.T, c *testCluster) {
+	t.Helper()
+	c.warmUp()
+	before := c.idleCores(t)
+	began, used := time.Now(), c.cpuTime(t)
+	for service := range failable {
+		c.fail(service)
+		<-time.After(time.Until(began.Add(time.Duration(service+1) * failureGap)))
+	}
+	rest := time.After(aftermath)
+	c.awaitRoutes(failable)
+	<-rest
+	used, elapsed := c.cpuTime(t)-used, time.Since(began)
+	after := c.idleCores(t)
+	logIdle(t, before, after)
+	cost := func(idle float64) float64 { return 1000 * (used.Seconds() - idle*elapsed.Seconds()) / failable }
+	t.Logf("CPU time of one failure: %.0f ms (%.0f and %.0f by either idle window)", cost((before+after)/2), cost(before), cost(after))
+}
+
+// warmUp outlasts the start-up timers, and the copying of the journals' first records.
+func (c *testCluster) warmUp() {
+	<-time.After(15*time.Second + time.Duration(c.services)*3*time.Millisecond)
+}
+
+func logIdle(t *testing.T, first, second float64) {
+	t.Helper()
+	const percentPerNode = 100.0 / nodeCount
+	t.Logf("idle load of a node: %.2f %% of a core (%.2f and %.2f)",
+		(first+second)/2*percentPerNode, first*percentPerNode, second*percentPerNode)
+}
+
+// idleCores returns how many cores the daemons use together.
+func (c *testCluster) idleCores(t *testing.T) float64 {
+	t.Helper()
+	began, used := time.Now(), c.cpuTime(t)
+	<-time.After(idleWindow)
+	return (c.cpuTime(t) - used).Seconds() / time.Since(began).Seconds()
+}
+
+// cpuTime sums the scheduler's run time over all threads, which is finer than the ticks of /proc/PID/stat.
+func (c *testCluster) cpuTime(t *testing.T) (sum time.Duration) {
+	t.Helper()
+	for _, daemon := range c.daemons {
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", daemon.Pid()))
+		if err != nil || len(threads) == 0 {
+			t.Fatalf("no scheduler statistics for a daemon (%v):\n%s", err, daemon.Output())
+		}
+		for _, file := range threads {
+			var ran time.Duration
+			text, err := os.ReadFile(file)
+			if err == nil {
+				_, err = fmt.Sscan(string(text), &ran)
+			}
+			if err != nil {
+				t.Fatalf("reading %s: %v", file, err)
+			}
+			sum += ran
+		}
+	}
+	return sum
+}

@@ -1,0 +1,14 @@
+//go:build integration
+
+package scale
+
+import (
+	"testing"
+
+	"rhid/internal/test/lab"
+)
+
+// The oldest release does not read state deltas, so its peers must send it full states.
+func TestNodeWithoutDeltasFollowsLargeStates(t *testing.T) {
+	testRollbackWithLargeStates(t, lab.OldestRelease)
+}

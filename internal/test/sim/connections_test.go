@@ -1,0 +1,142 @@
+package sim
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"rhid/announce"
+	"rhid/announce/forward"
+	"rhid/internal/test/sim/seeds"
+)
+
+// connectionKeys returns the service keys for KeepConnections.
+func (s Shape) connectionKeys() string {
+	switch {
+	case !s.KeepConnections:
+		return ""
+	case s.Apart: // its checks connect to the VIP
+		return ", keep_connections: true, vip: {bind: always}"
+	default:
+		return ", keep_connections: true, vip: {bind: announcing}"
+	}
+}
+
+// forwarder models a host's forwarding rules and its TCP connections.
+type forwarder struct {
+	addresses announce.Target
+	changed   chan struct{}
+
+	mu          sync.Mutex
+	chains      map[netip.Prefix][]string
+	connections map[netip.Prefix]int
+}
+
+func newForwarder(addresses announce.Target) *forwarder {
+	return &forwarder{addresses: addresses, changed: make(chan struct{}, 1)}
+}
+
+func (f *forwarder) Run(ctx context.Context)  { <-ctx.Done() }
+func (f *forwarder) Recount()                 { announce.Signal(f.changed) }
+func (f *forwarder) Changed() <-chan struct{} { return f.changed }
+
+func (f *forwarder) Set(desired forward.Desired) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	old := f.connections
+	f.chains, f.connections = map[netip.Prefix][]string{}, map[netip.Prefix]int{}
+	for _, vip := range desired.VIPs {
+		f.chains[vip.Prefix], f.connections[vip.Prefix] = vip.Chain, old[vip.Prefix]
+	}
+	announce.Signal(f.changed)
+}
+
+func (f *forwarder) Status() forward.Status {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return forward.Status{Connections: maps.Clone(f.connections)}
+}
+
+func (f *forwarder) setConnections(vip netip.Prefix, count int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if _, kept := f.connections[vip]; kept {
+		f.connections[vip] = count
+		announce.Signal(f.changed)
+	}
+}
+
+func (f *forwarder) forwardsTo(vip netip.Prefix, node string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Contains(f.chains[vip], node)
+}
+
+// eachKeptVIP visits the VIPs with keep_connections on every running host, with the world locked.
+func (w *world) eachKeptVIP(visit func(h *host, vip netip.Prefix, connections int)) {
+	w.change(func() {
+		for _, name := range w.names {
+			if h := w.hosts[name]; h.on {
+				for vip, count := range h.forwarder.Status().Connections {
+					visit(h, vip, count)
+				}
+			}
+		}
+	})
+}
+
+func (w *world) sendsRoute(node string, vip netip.Prefix) bool {
+	return w.net.hosts[node] != nil && w.net.hosts[node].routes[vip].Prefix == vip
+}
+
+func (w *world) hasVIP(h *host, vip netip.Prefix) bool {
+	seen, err := h.forwarder.addresses.Read(w.t.Context())
+	return err == nil && seen[vip].Here
+}
+
+func connectClients(w *world) {
+	w.eachKeptVIP(func(h *host, vip netip.Prefix, count int) {
+		if count > 0 && !w.hasVIP(h, vip) {
+			w.law.fail("%s removed %s with %d connections", h.name, vip, count)
+		}
+		if w.sendsRoute(h.name, vip) {
+			h.forwarder.setConnections(vip, count+1)
+		}
+	})
+}
+
+func checkChainsAndDisconnect(w *world) {
+	w.eachKeptVIP(func(h *host, vip netip.Prefix, count int) {
+		for _, other := range w.names {
+			mustForward := count > 0 && other != h.name && w.law.whole() && w.sendsRoute(other, vip)
+			if mustForward && !w.hosts[other].forwarder.forwardsTo(vip, h.name) {
+				w.law.fail("%s announces %s and does not forward to %s, which has connections", other, vip, h.name)
+			}
+		}
+	})
+	w.eachKeptVIP(func(h *host, vip netip.Prefix, _ int) { h.forwarder.setConnections(vip, 0) })
+}
+
+// Clients connect between the steps of the random worlds. The availability guarantee must still hold,
+// a host must keep a VIP while it has connections, and every announcer must forward to that host.
+func TestRandomWorldsKeepConnections(t *testing.T) {
+	connect := step{kind: "connections", text: "clients connect", do: connectClients}
+	disconnect := step{kind: "connections", text: "clients disconnect", do: checkChainsAndDisconnect}
+	seeds.Run(t, 5, func(t *testing.T, seed uint64) {
+		shape, faults, gaps := random(seed)
+		shape.KeepConnections = true
+		var all []step
+		var pauses []time.Duration
+		for j := range faults {
+			all, pauses = append(all, connect, faults[j]), append(pauses, 0, gaps[j])
+		}
+		all, pauses = append(all, connect, connect, disconnect), append(pauses, 30*time.Second, 5*time.Second, 10*time.Second)
+		if broken := runTraced(t, shape, seed, all, pauses); len(broken) > 0 {
+			t.Errorf("%s\n%s  %q", shape, describe(all, pauses), broken)
+		}
+	})
+}

@@ -1,0 +1,102 @@
+package multisite
+
+import (
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+	"testing"
+	"time"
+
+	"rhid/internal/test/sim/seeds"
+)
+
+func TestRandomNetworks(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(1000))
+	seeds.Run(t, 10, func(t *testing.T, seed uint64) {
+		w := runSeed(t, seed)
+		if _, single := seeds.Single(t); single {
+			t.Log(w)
+		}
+		if len(w.violations) > 0 {
+			t.Errorf("%s: %s", w.Policy, w.violations[0])
+		}
+	})
+}
+
+// These seeds combine faults in ways that the scenarios do not.
+func TestCombinedFaults(t *testing.T) {
+	for _, seed := range []uint64{9, 21, 33, 220, 362, 708, 740, 1333, 2927, 4383, 4473, 4615} {
+		if w := runSeed(t, seed); len(w.violations) > 0 {
+			t.Errorf("seed %d: %s\nto reproduce: %s", seed, w, seeds.Command("TestRandomNetworks", seed, 1))
+		}
+	}
+}
+
+func TestSeedIsRepeatable(t *testing.T) {
+	if first, second := runSeed(t, 3), runSeed(t, 3); first.String() != second.String() {
+		t.Errorf("two runs differ:\n%s\n\n%s", first, second)
+	}
+}
+
+// runSeed makes a planned move in a sound network, adds random faults, repairs everything, and expects a clean state.
+func runSeed(t *testing.T, seed uint64) *world {
+	r := rand.New(rand.NewPCG(seed, 1))
+	w := newWorld(t, randomSetup(r), seed)
+	w.boot()
+	w.expectAlarms()
+
+	var active []change
+	if r.IntN(2) == 0 {
+		active = append(active, randomMove(r, w.setup))
+		w.apply(active...)
+		w.settle()
+		w.expectOutages(w.movePenalty())
+		w.expectAlarms()
+	}
+
+	kinds := []func(*rand.Rand, setup) change{randomMove, randomHostFault}
+	if w.Firewall == noFirewall {
+		kinds = append(kinds, randomNetworkFault, randomNetworkFault)
+	}
+	for range 1 + r.IntN(4) {
+		if len(active) > 0 && r.IntN(4) == 0 {
+			i := r.IntN(len(active))
+			w.undo(active[i])
+			active = slices.Delete(active, i, i+1)
+		} else {
+			active = append(active, oneOf(r, kinds...)(r, w.setup))
+			w.apply(active[len(active)-1])
+		}
+		w.advance(oneOf(r, 300*time.Millisecond, 3*time.Second, 10*time.Second, 45*time.Second))
+	}
+	w.settle()
+	w.expectNoNewOutage(time.Minute)
+
+	w.undo(active...)
+	w.settle()
+	w.apply(failback()) // the removal of a filter may leave no trace
+	w.settle()
+	w.expectAlarms()
+	want := map[string]int{"scope: site": len(w.sites()), "announcers: 2": 2}[w.Service]
+	for _, r := range w.routing {
+		if len(r.announced) != max(1, want) {
+			w.violate("after all repairs %s is announced by %v", r.vip, r.announcers())
+		}
+	}
+	return w
+}
+
+// movePenalty is the outage of a planned move in a sound network: none, unless a policy hides the new route
+// until the old one is gone. Then the routers need one round of updates, whatever rhid does.
+func (w *world) movePenalty() (outages int, longest time.Duration) {
+	if w.Policy == preferSiteA || w.Policy == redistribution {
+		return 1, 2 * spfDelay
+	}
+	return 0, 0
+}
+
+func (w *world) expectNoNewOutage(d time.Duration) {
+	w.resetClients()
+	w.advance(d)
+	w.expectOutages(0, time.Hour)
+}
