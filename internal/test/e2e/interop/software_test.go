@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"rhid/internal/routerconf"
+	"rhid/internal/cli/routerconf"
 	"rhid/internal/test/lab"
 )
 

@@ -1,0 +1,128 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"iter"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/audit/journal"
+)
+
+// printAudit streams the answer, which may be as large as the journal.
+func printAudit(p page, timeline *journal.Timeline, reader *journal.Reader) error {
+	p.columns = 0 // a row stays on one line, as a record does
+	streamTable(p, "SERVICE FROM TO FOR HOLDER", timeline.Held(), func(h control.Held) []string {
+		holder := "nobody"
+		if h.Node != "" {
+			holder = fmt.Sprintf("%s, rank %d", h.Node, h.Rank)
+		}
+		return []string{h.Service, clock(h.From, "before"), clock(h.To, "now"), lasted(h.From, h.To), holder}
+	})
+	streamTable(p, "SERVICE LAST-GOOD RESTORED OUTAGE FAILED", timeline.Outages(), func(o journal.Outage) []string {
+		return []string{o.Service, clock(o.LastGood, "-"), clock(o.Restored, "not yet"), lasted(o.LastGood, o.Restored), o.Node}
+	})
+	return reader.Each(func(r *journal.Record) error {
+		_, err := fmt.Fprintln(p, singleLine(r.Node), sentence(&r.Event))
+		return err
+	})
+}
+
+// streamTable starts a new table every 1000 rows, because aligning needs the rows in memory.
+func streamTable[T any](p page, header string, items iter.Seq[T], cells func(T) []string) {
+	var rows [][]string
+	flush := func() {
+		table(p, header, rows)
+		fmt.Fprintln(p)
+		rows = nil
+	}
+	for item := range items {
+		if rows = append(rows, cells(item)); len(rows) == 1000 {
+			flush()
+		}
+	}
+	if rows != nil {
+		flush()
+	}
+}
+
+// exportAudit streams one JSON object, laid out as by printJSON.
+func exportAudit(w io.Writer, timeline *journal.Timeline, reader *journal.Reader) error {
+	out := bufio.NewWriter(w) // keeps the first write error
+	fmt.Fprint(out, "{\n")
+	if err := exportOptional(out, "held", timeline.Held()); err != nil {
+		return err
+	}
+	if err := exportOptional(out, "outages", timeline.Outages()); err != nil {
+		return err
+	}
+	records := jsonArray{out: out, key: "records"}
+	err := reader.Each(func(r *journal.Record) error {
+		r.N, r.Prev = 0, "" // so that the exports of two nodes can be compared
+		return records.add(r)
+	})
+	switch {
+	case err != nil:
+		return err
+	case records.begun:
+		fmt.Fprint(out, "\n  ]\n}\n")
+	default:
+		fmt.Fprint(out, "  \"records\": []\n}\n")
+	}
+	return out.Flush()
+}
+
+// exportOptional writes an array that is omitted when empty.
+func exportOptional[T any](out io.Writer, key string, items iter.Seq[T]) error {
+	array := jsonArray{out: out, key: key}
+	for item := range items {
+		if err := array.add(item); err != nil {
+			return err
+		}
+	}
+	if array.begun {
+		fmt.Fprint(out, "\n  ],\n")
+	}
+	return nil
+}
+
+// jsonArray writes a top-level field element by element. The caller closes the bracket.
+type jsonArray struct {
+	out   io.Writer
+	key   string
+	begun bool
+}
+
+func (a *jsonArray) add(element any) error {
+	text, err := json.MarshalIndent(element, "    ", "  ")
+	if err != nil {
+		return fmt.Errorf("writing JSON: %w", err)
+	}
+	lead := ","
+	if !a.begun {
+		lead, a.begun = fmt.Sprintf("  %q: [", a.key), true
+	}
+	_, err = fmt.Fprintf(a.out, "%s\n    %s", lead, text)
+	return err
+}
+
+func clock(t time.Time, none string) string {
+	if t.IsZero() {
+		return none
+	}
+	return t.Local().Format("01-02 15:04:05.000 -0700")
+}
+
+// lasted is exact to the millisecond below a minute.
+func lasted(from, to time.Time) string {
+	if from.IsZero() || to.IsZero() {
+		return "-"
+	}
+	if d := to.Sub(from); d < time.Minute {
+		return d.Round(time.Millisecond).String()
+	}
+	return age(from, to)
+}

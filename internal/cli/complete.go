@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/api/control"
+)
+
+// argument completes the one argument of a command with names that the daemon knows.
+func argument(names func(*control.Status) []string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return completing(names)(cmd, args, typed)
+	}
+}
+
+// completing is argument for a flag.
+func completing(names func(*control.Status) []string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		s, err := client(cmd).Status(cmd.Context())
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveError
+		}
+		return names(&s), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+func serviceNames(s *control.Status) []string {
+	names := slices.Collect(maps.Keys(s.Parts))
+	for i := range s.Services {
+		names = append(names, s.Services[i].Name)
+	}
+	return names
+}
+
+func nodeNames(s *control.Status) []string {
+	if s.Cluster == nil {
+		return []string{s.Node}
+	}
+	var names []string
+	for i := range s.Cluster.Nodes {
+		names = append(names, s.Cluster.Nodes[i].Name)
+	}
+	return names
+}
+
+func subjects(s *control.Status) []string {
+	var all []string
+	if s.Cluster != nil {
+		for _, n := range s.Cluster.Nodes {
+			if all = append(all, "node:"+n.Name); n.Site != "" && !slices.Contains(all, "site:"+n.Site) {
+				all = append(all, "site:"+n.Site)
+			}
+		}
+	}
+	for _, name := range serviceNames(s) {
+		all = append(all, "service:"+name)
+	}
+	return append(all, groupSubjects(s)...)
+}
+
+func drained(s *control.Status) []string {
+	var all []string
+	if s.Cluster != nil {
+		for _, i := range s.Cluster.Intents {
+			if i.Kind == "drain" {
+				all = append(all, i.Subject)
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,277 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/cli/routerconf"
+	"rhid/internal/config"
+	"rhid/internal/daemon"
+)
+
+// newConfigCmd returns "rhid config". None of its commands needs a running daemon.
+func newConfigCmd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "config",
+		Short: "Check, show and describe the configuration",
+		Args:  cobra.NoArgs,
+	}
+	cmd.AddCommand(newConfigCheckCmd(), newConfigShowCmd(), newConfigSchemaCmd(), newConfigRouterCmd(), newConfigDiffCmd(),
+		newConfigDelegationCmd())
+	return cmd
+}
+
+func newConfigCheckCmd() *cobra.Command {
+	var node string
+	var noFiles bool
+	cmd := prints(&cobra.Command{
+		Use:   "check FILE",
+		Short: "Validate a configuration file",
+		Long: `Reads FILE as the daemon would and reports every error,
+one line each, with file, line and column; then what would stop the daemon on
+this host: its name, keys, passwords, certificates. The exit status is 0 when
+it is valid, and 2 otherwise. On a machine that is not a node, such as a
+deployment pipeline, use --no-files. Warnings do not change the exit status.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			load := config.Load
+			if noFiles {
+				load = config.LoadAlone
+			}
+			cfg, err := load(args[0], cmp.Or(node, hostName()))
+			if err == nil {
+				err = checkOthers(args[0], cfg)
+			}
+			if err == nil && !noFiles {
+				err = checkHost(cfg, node)
+			}
+			if err != nil && !noFiles && validWithoutHost(args[0], node) {
+				err = suggestNoFiles(err)
+			}
+			p := newPage(cmd)
+			if err == nil && !p.json {
+				for _, warning := range cfg.Written.Warnings {
+					warning.Msg = "warning: " + warning.Msg
+					cmd.PrintErrln(warning)
+				}
+			}
+			return reportCheck(p, args[0], cfg, err)
+		},
+	})
+	cmd.Flags().BoolVar(&noFiles, "no-files", false, "validate only the file, not this host's name, keys or certificates")
+	cmd.Flags().StringVar(&node, "node", "", "node to validate for; the host name by default")
+	return cmd
+}
+
+// checkHost reports what would stop the daemon on this host. An empty node means the host name.
+func checkHost(cfg *config.Config, node string) (err error) {
+	if node == "" {
+		if node, err = ownNode(cfg); err != nil {
+			return err
+		}
+	}
+	return daemon.Preflight(cfg, node, true)
+}
+
+// validWithoutHost reports whether the check passes with --no-files.
+func validWithoutHost(path, node string) bool {
+	cfg, err := config.LoadAlone(path, cmp.Or(node, hostName()))
+	return err == nil && checkOthers(path, cfg) == nil
+}
+
+// suggestNoFiles appends the hint to the last error, so that each line still starts with its position.
+func suggestNoFiles(err error) error {
+	const hint = "; on a machine that is not a node, use --no-files"
+	var errs config.Errors
+	if errors.As(err, &errs) {
+		errs[len(errs)-1].Msg += hint
+		return errs
+	}
+	return fmt.Errorf("%w"+hint, err)
+}
+
+// checkOthers reads the configuration as each node does, where variables make that
+// differ, so that one host tells what is wrong for another.
+func checkOthers(path string, cfg *config.Config) error {
+	if !cfg.Written.Varies {
+		return nil
+	}
+	for _, n := range cfg.Nodes {
+		if _, err := config.LoadAlone(path, n.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type checkReport struct {
+	File     string        `json:"file"`
+	OK       bool          `json:"ok"`
+	Services int           `json:"services"`
+	Nodes    int           `json:"nodes"`
+	Digest   string        `json:"digest,omitempty"` // of the resolved configuration
+	Errors   config.Errors `json:"errors"`
+	Warnings config.Errors `json:"warnings,omitempty"`
+}
+
+func reportCheck(p page, file string, cfg *config.Config, err error) error {
+	var errs config.Errors
+	switch {
+	case err != nil && !errors.As(err, &errs):
+		return &exitError{exitUsage, err}
+	case err != nil && !p.json:
+		return err
+	case !p.json:
+		fmt.Fprintf(p, "%s: ok: %s, %s\n", file, count(len(cfg.Services), "service"), count(len(cfg.Nodes), "node"))
+		return nil
+	}
+	report := checkReport{File: file, OK: err == nil, Errors: append(config.Errors{}, errs...)}
+	if report.OK {
+		report.Services, report.Nodes, report.Digest = len(cfg.Services), len(cfg.Nodes), cfg.Written.Digest
+		report.Warnings = cfg.Written.Warnings
+	}
+	if werr := printJSON(p, report); werr != nil || report.OK {
+		return werr
+	}
+	return &exitError{exitUsage, nil}
+}
+
+// count returns "1 node" or "3 nodes".
+func count(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}
+
+func newConfigShowCmd() *cobra.Command {
+	var node string
+	cmd := &cobra.Command{
+		Use:   "show FILE",
+		Short: "Print a configuration as a node reads it, with every default filled in",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg, err := config.LoadAlone(args[0], cmp.Or(node, hostName()))
+			if err != nil {
+				return err
+			}
+			text, err := config.Show(cfg)
+			if err == nil {
+				_, err = cmd.OutOrStdout().Write(text)
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&node, "node", "", "node whose variables apply; the host name by default")
+	return cmd
+}
+
+func newConfigDiffCmd() *cobra.Command {
+	return asks(prints(&cobra.Command{
+		Use:   "diff [FILE]",
+		Short: "Show what a reload would do: settings, routes, sessions, checks",
+		Long: `Show what the running daemon would do if it read FILE now, or its own file as it
+is now: the old and new value of each changed key, with secrets masked,
+which services move, and which BGP sessions, checks and VIPs of this host
+begin, end or change. Nothing is changed. The exit status is 1 when a service would
+be lost or the configuration would be refused.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return preview(cmd, "")
+			}
+			s, err := client(cmd).Status(cmd.Context())
+			if err != nil {
+				return err
+			}
+			cfg, err := config.LoadAlone(args[0], s.Node)
+			if err != nil {
+				return err
+			}
+			return preview(cmd, config.Text(cfg))
+		},
+	}))
+}
+
+func newConfigSchemaCmd() *cobra.Command {
+	return &cobra.Command{
+		Use:   "schema",
+		Short: "Print the JSON schema of the configuration, for editors",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			text, err := config.Schema()
+			if err == nil {
+				_, err = cmd.OutOrStdout().Write(text)
+			}
+			return err
+		},
+	}
+}
+
+func newConfigRouterCmd() *cobra.Command {
+	var o routerconf.Options
+	var secrets bool
+	cmd := &cobra.Command{
+		Use:   "router [FILE]",
+		Short: "Generate configuration for routers or the local routing daemon",
+		Long: `Reads FILE (/etc/rhid/rhid.yaml by default) and prints the other side's
+configuration. Over BGP that is the router's: the sessions with the hosts, the
+VIPs in and out and nothing else. With --via kernel it is that of FRR or BIRD
+on the host, which redistributes its kernel routes into OSPF, and that of the router on
+the link. Review the text, and merge it into the existing configuration.
+
+The FRR and BIRD texts are tested on the real programs. The Cisco, Huawei and
+H3C texts have never been loaded on a device.`,
+		Example: "  rhid config router --for frr\n  rhid config router --for bird --via kernel --side host --interface ens3",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			file := defaultConfig
+			if len(args) > 0 {
+				file = args[0]
+			}
+			cfg, err := config.LoadAlone(file, cmp.Or(o.Node, hostName()))
+			if err != nil {
+				return err
+			}
+			if secrets {
+				o.Password = routerPassword
+				o.BFDKey = func(b *config.BFD) (string, error) { return b.Key(config.ReadFile) }
+			}
+			text, err := routerconf.Write(cfg, o)
+			if err != nil {
+				return usageError{err}
+			}
+			_, err = fmt.Fprint(cmd.OutOrStdout(), text)
+			return err
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.For, "for", routerconf.FRR, strings.Join(routerconf.Vendors(), ", "))
+	f.StringVar(&o.Via, "via", config.ViaBGP, "bgp or kernel")
+	f.StringVar(&o.Side, "side", routerconf.SideBoth, "host, router or both")
+	f.StringVar(&o.Node, "node", "", "only what concerns this node")
+	f.StringSliceVar(&o.Routers, "router", nil, "only these BGP neighbours, by name or address, as one router; by default each name is one")
+	f.StringVar(&o.HostInterface, "interface", "eth0", "with --via kernel: the host's link to the router")
+	f.StringVar(&o.RouterInterface, "router-interface", "eth0", "the router's link to the host: --via kernel, unnumbered or link-local BGP")
+	f.StringVar(&o.Area, "area", "0", "with --via kernel: the OSPF area of that link")
+	f.StringVar(&o.FRRVersion, "frr-version", "", "with --via kernel: FRR's version, as 7.5; before 8.1 the OSPFv3 commands differ")
+	f.StringVar(&o.BIRDVersion, "bird-version", "", "with BFD: BIRD's version, as 2.0.7; before 2.0.8 there are no per-neighbour timers")
+	f.BoolVar(&secrets, "secrets", false, "print MD5 passwords, and BFD keys for BIRD, from their files")
+	f.BoolVar(&o.RouterWide, "router-wide", false, "print settings that affect other neighbours as commands, not as comments")
+	f.BoolVar(&o.Weighted, "weighted", false, "add weighted multipath, which switch --percent needs")
+	for name, words := range map[string][]string{"for": routerconf.Vendors(), "via": {"bgp", "kernel"}, "side": {"host", "router", "both"}} {
+		must(cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)))
+	}
+	return cmd
+}
+
+func routerPassword(r config.Router) (string, error) {
+	if r.PasswordFile == "" {
+		return "", nil // a credential is there for the unit only
+	}
+	return r.Password(config.ReadFile)
+}

@@ -1,0 +1,219 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"rhid/internal/audit/notify"
+	"rhid/internal/config"
+)
+
+// block is what a page has to be copied: between fences, with a word for what it is, or
+// indented, as commands of a shell.
+type block struct{ at, kind, text string }
+
+func blocks(file, page string) []block {
+	var all []block
+	fenced, indented := false, false
+	for i, line := range strings.Split(page, "\n") {
+		at := fmt.Sprintf("%s:%d", file, i+1)
+		kind, fence := strings.CutPrefix(line, "```")
+		switch {
+		case fence:
+			if fenced = !fenced; fenced {
+				all = append(all, block{at, kind, ""})
+			}
+		case fenced:
+			all[len(all)-1].text += line + "\n"
+		case strings.HasPrefix(line, "    "):
+			if !indented {
+				all = append(all, block{at, "sh", ""})
+			}
+			all[len(all)-1].text += line[4:] + "\n"
+		}
+		indented = !fenced && strings.HasPrefix(line, "    ")
+	}
+	return all
+}
+
+// frame completes a part of a configuration: each key that the part lacks comes from here.
+var frame = map[string]string{
+	"bgp:":   "bgp: {asn: 65010}\n",
+	"sites:": "sites: [{name: beijing, routers: [{name: tor-1, address: 10.1.0.1, asn: 65000, bfd: {}}]}]\n",
+	"nodes:": "nodes: [{name: lb-bj-1, site: beijing, address: 10.1.0.11}]\n",
+	"services:": "services: [{name: counter, vips: [10.255.0.20/32], via: [bgp, kernel], " +
+		"check: {type: tcp}, servers: {addresses: [\"self:80\"]}}]\n",
+}
+
+// acceptable says what "rhid config check" finds wrong with a configuration or a part of one.
+func acceptable(t *testing.T, text string) error {
+	t.Helper()
+	if !strings.Contains("\n"+text, "\nservices:") {
+		for key, value := range frame {
+			if !strings.Contains("\n"+text, "\n"+key) {
+				text += value
+			}
+		}
+	}
+	file := filepath.Join(t.TempDir(), "rhid.yaml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var errs bytes.Buffer
+	if status := run([]string{"config", "check", "--no-files", file}, &errs, &errs); status != 0 {
+		return fmt.Errorf("exit status %d\n%s", status, errs.String())
+	}
+	return nil
+}
+
+var (
+	word   = regexp.MustCompile(`(?:[^\s'"]|'[^']*'|"[^"]*")+`)
+	prompt = regexp.MustCompile(`(?m)^[a-z0-9-]*[#$] (.*)$`)
+	inline = regexp.MustCompile("`rhid ([^`]+)`")
+)
+
+// commands are those of rhid in a line of a shell, without what follows > or #.
+func commands(line string) [][]string {
+	var all [][]string
+	begins := true
+	for _, w := range word.FindAllString(line, -1) {
+		switch {
+		case strings.HasPrefix(w, "#") || strings.HasPrefix(w, ">"):
+			return all
+		case begins && w == "rhid":
+			all = append(all, nil)
+		case w == "|" || w == "&&":
+		case len(all) > 0:
+			all[len(all)-1] = append(all[len(all)-1], strings.Trim(w, `[]'"`))
+		}
+		begins = w == "|" || w == "&&"
+	}
+	return all
+}
+
+// understood says why rhid would not do what a command line says. With a|b in a word
+// that is a synopsis, and so are words in the middle of a sentence: only the names count.
+func understood(t *testing.T, words []string, whole bool) error {
+	t.Helper()
+	for i, w := range words {
+		if one, other, several := strings.Cut(w, "|"); several {
+			rest := append([]string{other}, words[i+1:]...)
+			if err := understood(t, append(words[:i:i], rest...), false); err != nil {
+				return err
+			}
+			words, whole = append(append(words[:i:i], one), words[i+1:]...), false
+			break
+		}
+	}
+	root := newRootCmd(testBuild)
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd(words...)
+	cmd, rest, err := root.Find(words)
+	if err == nil {
+		err = cmd.ParseFlags(rest)
+	}
+	if err != nil || !whole {
+		if !whole && err != nil && strings.HasPrefix(err.Error(), "flag needs an argument") {
+			return nil
+		}
+		return err
+	}
+	if cmd.Flags().Lookup("socket") != nil {
+		var errs bytes.Buffer
+		if status := run(append(words, "--socket", filepath.Join(t.TempDir(), "none")), &errs, &errs); status != exitUnreachable &&
+			!strings.Contains(errs.String(), ": no such file") {
+			return fmt.Errorf("exit status %d: %s", status, errs.String())
+		}
+	}
+	return cmd.ValidateArgs(cmd.Flags().Args())
+}
+
+// sendable says what is wrong with a template of the messages of a webhook.
+func sendable(text string) error {
+	hook := config.Webhook{Template: "/template"}
+	form, err := hook.Body(func(string) ([]byte, error) { return []byte(text), nil })
+	var body bytes.Buffer
+	if err == nil {
+		err = form.Execute(&body, notify.Message{Alerts: make([]notify.Alert, 2)})
+	}
+	if err == nil && !json.Valid(body.Bytes()) {
+		err = fmt.Errorf("not JSON: %s", body.String())
+	}
+	return err
+}
+
+// others are the programs besides rhid that the manual calls.
+var others = regexp.MustCompile(`^(apt|chown|cp|curl|install|journalctl|make|sudo|openssl|scp|systemctl|vtysh) `)
+
+// entered says which lines of a shell rhid would not do, or are no commands at all.
+func entered(t *testing.T, text string) error {
+	t.Helper()
+	var errs []error
+	for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", "")) {
+		all := commands(line)
+		if len(all) == 0 && !others.MatchString(line) {
+			errs = append(errs, fmt.Errorf("%q is no command", line))
+		}
+		for _, c := range all {
+			if err := understood(t, c, true); err != nil {
+				errs = append(errs, fmt.Errorf("%s%w", line, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Whoever copies from the manual gets no error: "rhid config check" accepts each
+// configuration and each part of one, and rhid each command. What rhid cannot judge says
+// so: "text" is not to be copied, "… fragment" is a part of another program's file.
+func TestWhatTheManualShowsIsAccepted(t *testing.T) {
+	pages, err := filepath.Glob("../../docs/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, page := range append(pages, "../../README.md", "../../README.zh.md") {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, b := range blocks(filepath.Base(page), string(text)) {
+			if err := b.check(t); err != nil {
+				t.Errorf("%s: %v", b.at, err)
+			}
+		}
+		for _, m := range inline.FindAllStringSubmatch(string(text), -1) {
+			if err := understood(t, strings.Fields(m[1]), false); err != nil {
+				t.Errorf("%s: %s: %v", filepath.Base(page), m[0], err)
+			}
+		}
+	}
+}
+
+func (b *block) check(t *testing.T) error {
+	t.Helper()
+	switch {
+	case b.kind == "yaml":
+		return acceptable(t, b.text)
+	case b.kind == "json template":
+		return sendable(b.text)
+	case b.kind == "sh":
+		return entered(t, b.text)
+	case b.kind == "console":
+		var typed strings.Builder
+		for _, m := range prompt.FindAllStringSubmatch(b.text, -1) {
+			typed.WriteString(m[1] + "\n")
+		}
+		return entered(t, typed.String())
+	case b.kind == "text" || strings.HasSuffix(b.kind, " fragment"):
+		return nil
+	default:
+		return fmt.Errorf("nothing checks a block of kind %q", b.kind)
+	}
+}

@@ -1,0 +1,195 @@
+package cli
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rhid/checks"
+	"rhid/internal/api/control"
+	"rhid/internal/cli/drillreport"
+)
+
+func newDrillCmd() *cobra.Command {
+	var request control.DrillRequest
+	var length, rto time.Duration
+	var output drillOutput
+	cmd := &cobra.Command{
+		Use:   "drill service:NAME[@NODE] | group:NAME | node:NAME | site:NAME",
+		Short: "Simulate a failure, measure the failover, and restore the services",
+		Long: `Simulate a failure, measure the failover, and restore the services. Routes are
+really withdrawn, so clients see the same interruption as after a failed check.
+
+The drill ends by itself, even if this terminal or a node dies. Ctrl-C ends it
+early. The command exits 1 if the drill was aborted or missed its RTO, or if a
+service did not return.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: argument(subjects),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if strings.TrimSpace(request.Why) == "" {
+				return usagef("--why is required: give the reason for the drill")
+			}
+			request.Subject, request.For, request.RTO = args[0], checks.Millis(length), checks.Millis(rto)
+			if err := output.checkWritable(); err != nil {
+				return err
+			}
+			report, err := runDrill(cmd, request)
+			if err != nil {
+				return err
+			}
+			return output.write(cmd, &report)
+		},
+	}
+	cmd.Flags().DurationVar(&length, "for", 2*time.Minute, "duration of the simulated failure")
+	cmd.Flags().DurationVar(&rto, "rto", 10*time.Second, "recovery time objective; abort if a VIP is unreachable for longer")
+	cmd.Flags().StringVar(&request.Why, "why", "", "reason, shown in the report and the audit journal (required)")
+	cmd.AddCommand(newDrillStopCmd(), newDrillReportCmd())
+	return output.register(cmd)
+}
+
+// runDrill starts a drill and waits for its report. The first interrupt stops the drill, and the second the command.
+func runDrill(cmd *cobra.Command, request control.DrillRequest) (control.DrillReport, error) {
+	interrupt := make(chan os.Signal, 1)
+	signal.Notify(interrupt, syscall.SIGINT, syscall.SIGTERM)
+	defer signal.Stop(interrupt)
+	c, ctx := client(cmd), cmd.Context()
+	ref, err := c.StartDrill(ctx, request)
+	if err != nil {
+		return control.DrillReport{}, err
+	}
+	cmd.PrintErrf("drill %s started; Ctrl-C or rhid drill stop ends it\n", ref.ID)
+	waiting := progress{out: cmd.ErrOrStderr()}
+	for {
+		select {
+		case <-time.After(pollInterval):
+		case <-interrupt:
+			signal.Stop(interrupt)
+			if _, err := c.StopDrill(ctx, ref.ID); err != nil {
+				cmd.PrintErrln("not stopped:", err)
+			}
+		}
+		report, err := c.DrillReport(ctx, ref.ID)
+		if err != nil {
+			return report, fmt.Errorf("%w; the drill ends by itself: run rhid drill report on another node", err)
+		}
+		if report.Outcome != control.DrillRunning {
+			return report, nil
+		}
+		waiting.report(pendingDrillSteps(&report), time.Now())
+	}
+}
+
+func pendingDrillSteps(r *control.DrillReport) []string {
+	if r.Restored != nil {
+		return []string{"the simulated failure has ended; the services are returning"}
+	}
+	var pending []string
+	for i := range r.Services {
+		if _, complete := r.Services[i].Recovery(); !complete {
+			pending = append(pending, r.Services[i].Service+" has not recovered yet")
+		}
+	}
+	if pending == nil {
+		return []string{"taken over; the simulated failure ends at " + timestamp(r.Started.Add(time.Duration(r.For)))}
+	}
+	return pending
+}
+
+func newDrillStopCmd() *cobra.Command {
+	return asks(&cobra.Command{
+		Use:   "stop",
+		Short: "End the running drill early",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ref, err := client(cmd).StopDrill(cmd.Context(), "")
+			if err == nil {
+				fmt.Fprintf(cmd.OutOrStdout(), "drill %s stopped; see rhid drill report\n", ref.ID)
+			}
+			return err
+		},
+	})
+}
+
+func newDrillReportCmd() *cobra.Command {
+	var output drillOutput
+	return output.register(&cobra.Command{
+		Use:               "report [ID]",
+		Short:             "Show the report of a drill; the latest by default",
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			report, err := client(cmd).DrillReport(cmd.Context(), strings.Join(args, ""))
+			if err != nil {
+				return err
+			}
+			return output.write(cmd, &report)
+		},
+	})
+}
+
+// drillOutput holds the flags that select the forms of a report.
+type drillOutput struct {
+	json bool
+	html string
+}
+
+func (o *drillOutput) register(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().BoolVar(&o.json, "json", false, "the same as -o json")
+	cmd.Flags().StringVar(&o.html, "html", "", "also write the report to this HTML `file`")
+	return prints(asks(cmd))
+}
+
+// checkWritable finds a wrong path before any traffic moves, and leaves the file as it was.
+func (o *drillOutput) checkWritable() error {
+	if o.html == "" {
+		return nil
+	}
+	_, statErr := os.Lstat(o.html)
+	file, err := os.OpenFile(o.html, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return usagef("--html: %w", err)
+	}
+	if err := file.Close(); err != nil || !errors.Is(statErr, os.ErrNotExist) {
+		return err
+	}
+	return os.Remove(o.html)
+}
+
+func (o *drillOutput) write(cmd *cobra.Command, r *control.DrillReport) error {
+	var err error
+	if p := newPage(cmd); p.json || o.json {
+		err = printJSON(p, r)
+	} else {
+		err = drillreport.WriteText(p, r)
+	}
+	if err = errors.Join(err, o.writeHTML(r)); err != nil {
+		return err
+	}
+	stranded := slices.ContainsFunc(r.Services, func(s control.DrillService) bool { return s.Return == nil })
+	if r.Outcome == control.DrillAborted || r.Verdict == control.DrillRTOMissed || r.Outcome == control.DrillCompleted && stranded {
+		return &exitError{exitNo, nil}
+	}
+	return nil
+}
+
+func (o *drillOutput) writeHTML(r *control.DrillReport) error {
+	if o.html == "" {
+		return nil
+	}
+	var html bytes.Buffer
+	if err := drillreport.WriteHTML(&html, r); err != nil {
+		return err
+	}
+	if err := os.WriteFile(o.html, html.Bytes(), 0o644); err != nil { //nolint:gosec // a report is meant to be passed on
+		return fmt.Errorf("--html: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/api/control"
+	"rhid/internal/sys/duration"
+)
+
+func eventKinds() []string {
+	return []string{"check", "service", "route", "neighbour", "bfd", "link", "node", "intent", "alarm", "daemon", "failover", "drill", "dns"}
+}
+
+// eventFilter picks events. What is empty lets all pass.
+type eventFilter struct {
+	after    uint64    // the number of the last event that was seen
+	from     time.Time // or the time of the first
+	kinds    []string
+	subjects [][]string // an event's subject has a word of each list
+}
+
+func (f *eventFilter) passes(e *control.Event) bool {
+	if e.Time.Before(f.from) || len(f.kinds) > 0 && !slices.Contains(f.kinds, e.Kind) {
+		return false
+	}
+	words := strings.FieldsFunc(e.Subject, func(r rune) bool { return r == ' ' || r == '@' })
+	for i, w := range words { // of an intent
+		words[i] = strings.TrimPrefix(strings.TrimPrefix(w, "service:"), "node:")
+	}
+	for _, list := range f.subjects {
+		if !slices.ContainsFunc(list, func(name string) bool { return name == e.Subject || slices.Contains(words, name) }) {
+			return false
+		}
+	}
+	return true
+}
+
+func newEventsCmd() *cobra.Command {
+	var follow bool
+	var since, service, node string
+	var f eventFilter
+	cmd := asks(prints(&cobra.Command{
+		Use:   "events",
+		Short: "Show recent events; -f follows new ones",
+		Example: `  rhid events --since 10m --kind service,intent
+  rhid events --service atm -f`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			err := f.since(since, time.Now())
+			for _, k := range f.kinds {
+				if !slices.Contains(eventKinds(), k) {
+					err = usagef("--kind %s: must be one of %s", k, strings.Join(eventKinds(), ", "))
+				}
+			}
+			if err != nil {
+				return err
+			}
+			c := client(cmd)
+			if service != "" {
+				e, err := c.Explain(cmd.Context(), service)
+				if err != nil {
+					return err
+				}
+				f.subjects = append(f.subjects, concerning(&e))
+			}
+			if node != "" {
+				f.subjects = append(f.subjects, []string{node})
+			}
+			return showEvents(cmd.Context(), newPage(cmd), c, f, follow)
+		},
+	}))
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "follow events until interrupted")
+	cmd.Flags().StringVar(&since, "since", "", "only events of the last 10m (or another duration), or after the one with this number")
+	cmd.Flags().StringSliceVar(&f.kinds, "kind", nil, "only events of these kinds: "+strings.Join(eventKinds(), ", "))
+	cmd.Flags().StringVar(&service, "service", "", "only events of this service, its checks and its VIPs")
+	cmd.Flags().StringVar(&node, "node", "", "only events about this node")
+	must(cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(eventKinds(), cobra.ShellCompDirectiveNoFileComp)))
+	must(cmd.RegisterFlagCompletionFunc("service", completing(serviceNames)))
+	must(cmd.RegisterFlagCompletionFunc("node", completing(nodeNames)))
+	return cmd
+}
+
+func (f *eventFilter) since(text string, now time.Time) error {
+	if text == "" {
+		return nil
+	}
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
+		f.after = n
+		return nil
+	}
+	d, err := duration.Parse(text)
+	if err != nil || d < 0 {
+		return usagef("--since %s: must be a duration such as 10m, or the number of an event", text)
+	}
+	f.from = now.Add(-d)
+	return nil
+}
+
+func concerning(e *control.Explanation) []string {
+	all := []string{e.Service.Name}
+	for _, v := range e.Service.VIPs {
+		all = append(all, v.Prefix.String())
+	}
+	for i := range e.Checks {
+		all = append(all, e.Checks[i].ID)
+	}
+	for i := range e.Parts {
+		all = append(all, concerning(&e.Parts[i])...)
+	}
+	return all
+}
+
+// showEvents prints events; with JSON one object a line, for streams.
+func showEvents(ctx context.Context, p page, c *control.Client, f eventFilter, follow bool) error {
+	var wait time.Duration
+	for {
+		evs, err := c.Events(ctx, f.after, wait)
+		if err != nil {
+			return err
+		}
+		for i := range evs {
+			f.after = evs[i].Seq
+			if !f.passes(&evs[i]) {
+				continue
+			}
+			if err := printEvent(p, evs[i]); err != nil {
+				return err
+			}
+		}
+		if !follow {
+			return nil
+		}
+		wait = 20 * time.Second
+	}
+}
+
+func printEvent(p page, e control.Event) error {
+	if p.json {
+		b, err := json.Marshal(e)
+		if err != nil {
+			return fmt.Errorf("writing an event: %w", err)
+		}
+		_, err = fmt.Fprintln(p, string(b))
+		return err
+	}
+	_, err := fmt.Fprintf(p, "%6d %s\n", e.Seq, sentence(&e))
+	return err
+}
+
+func sentence(e *control.Event) string {
+	code := ""
+	if e.Code != "" && e.Code != e.What {
+		code = " [" + e.Code + "]"
+	}
+	when := e.Time.Local().Format("2006-01-02 15:04:05.000 -0700")
+	text := fmt.Sprintf("%s %-9s %s: %s%s %s", when, e.Kind, e.Subject, e.What, code, e.Detail)
+	if !e.LastGood.IsZero() {
+		text += " (last good " + lasted(e.LastGood, e.Time) + " earlier)"
+	}
+	return singleLine(text)
+}

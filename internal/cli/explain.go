@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/api/control"
+	"rhid/services"
+)
+
+func newExplainCmd() *cobra.Command {
+	var dnsClient string
+	cmd := asks(prints(&cobra.Command{
+		Use:               "explain SERVICE|name:NAME",
+		Short:             "Explain why a service is announced or withdrawn, or how a DNS name is answered",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: argument(explainSubjects),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if name, isName := strings.CutPrefix(args[0], namePrefix); isName {
+				return explainName(cmd, name, dnsClient)
+			}
+			if cmd.Flags().Changed("client") {
+				return usagef("--client applies to DNS names; write name:%s", args[0])
+			}
+			e, err := client(cmd).Explain(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return show(cmd, e, false, func(p page) { printExplanation(p, e, time.Now()) })
+		},
+	}))
+	cmd.Flags().StringVar(&dnsClient, "client", "", "show the answer for this client, or for this resolver if it sends no client subnet")
+	must(cmd.RegisterFlagCompletionFunc("client", cobra.NoFileCompletions))
+	addJSONFlag(cmd)
+	return cmd
+}
+
+// said are sentences that stand above: the same cause is the reason of the verdict,
+// of a candidate and of a check, and a person needs it once.
+type said []string
+
+// once returns the code of a reason, with its evidence unless that was said.
+func (s *said) once(code, evidence string) string {
+	if evidence == "" || slices.ContainsFunc(*s, func(have string) bool { return strings.Contains(have, evidence) }) {
+		return code
+	}
+	*s = append(*s, evidence)
+	if code == "" {
+		return evidence
+	}
+	return code + ": " + evidence
+}
+
+func printExplanation(w page, e control.Explanation, now time.Time) {
+	for _, p := range e.Parts {
+		printExplanation(w, p, now)
+	}
+	if len(e.Parts) > 0 {
+		return
+	}
+	s := e.Service
+	var above said
+	rank := ""
+	if s.Verdict == services.Announce {
+		rank = fmt.Sprintf(" at rank %d", s.Rank)
+	}
+	w.say("%s: %s%s for %s, %s", s.Name, s.Verdict, rank, age(s.Since, now), above.once(string(s.Reason.Code), s.Reason.Evidence))
+	if s.Shift != nil {
+		w.say("shift: %s", shiftText(s.Shift))
+	}
+	printPlacement(w, e.Decision.Placement)
+	if health := above.once("", e.Pool); health != "" {
+		w.say("health: %s", health)
+	}
+	fmt.Fprintln(w)
+	var rows [][]string
+	for _, c := range e.Decision.Candidates {
+		chosen := "-"
+		if c.Chosen {
+			chosen = fmt.Sprint(c.Rank)
+		}
+		why := above.once(string(c.Reason.Code), c.Reason.Evidence)
+		rows = append(rows, []string{c.Node, fmt.Sprint(c.Place), c.Fitness.String(), chosen, why + prefixed("; eligible when ", c.Remedy)})
+	}
+	table(w, "CANDIDATE PLACE FITNESS RANK WHY", rows)
+	fmt.Fprintln(w)
+	rows = nil
+	for _, c := range e.Checks {
+		rows = append(rows, []string{
+			c.ID, marked(c.State, c.Degraded, c.Maintenance), age(c.Since, now), fmt.Sprintf("%d/%d", c.Fails, c.Runs),
+			c.Last.Took.Rounded(), above.once("", c.Why),
+		})
+	}
+	table(w, "CHECK STATE SINCE FAILED/RUN TOOK WHY", rows)
+	fmt.Fprintln(w)
+	printLinks(w, e.Links, now)
+	printPaths(w, []control.Service{s}, true)
+	printHandovers(w, []control.Service{s}, true, now)
+	printConnections(w, []control.Service{s}, true)
+	printRoutes(w, control.Status{Services: []control.Service{s}}, true, now)
+}

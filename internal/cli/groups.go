@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"rhid/internal/api/control"
+	"rhid/services"
+)
+
+// qualifiedSubject turns a bare service name into service:NAME. No name contains a colon.
+func qualifiedSubject(arg string) string {
+	if strings.Contains(arg, ":") {
+		return arg
+	}
+	return "service:" + arg
+}
+
+func groupSubjects(s *control.Status) []string {
+	var all []string
+	for _, g := range s.Groups {
+		all = append(all, "group:"+g.Name)
+	}
+	return all
+}
+
+func siteSubjects(s *control.Status) []string {
+	return slices.DeleteFunc(subjects(s), func(subject string) bool { return !strings.HasPrefix(subject, "site:") })
+}
+
+func failbackSubjects(s *control.Status) []string {
+	return append(serviceNames(s), groupSubjects(s)...)
+}
+func switchSubjects(s *control.Status) []string {
+	return append(failbackSubjects(s), siteSubjects(s)...)
+}
+func switchTargets(s *control.Status) []string { return append(nodeNames(s), siteSubjects(s)...) }
+
+// groupScope returns the scope of NAME or NAME@NODE.
+func groupScope(s *control.Status, text string) scope {
+	out := scope{services: []string{}}
+	name, node, onNode := strings.Cut(text, "@")
+	if onNode {
+		out.nodes = []string{node}
+	}
+	for _, g := range s.Groups {
+		if g.Name == name {
+			out.services = g.Services
+		}
+	}
+	return out
+}
+
+// withColocated adds the services that move together with those of the scope.
+func (s scope) withColocated(groups []control.Group) scope {
+	for _, g := range groups {
+		if g.Colocated && s.services != nil && slices.ContainsFunc(g.Services, s.hasService) {
+			s.services = slices.Concat(s.services, g.Services)
+		}
+	}
+	return s
+}
+
+func printGroups(p page, groups []control.Group) {
+	if len(groups) == 0 {
+		return
+	}
+	var rows [][]string
+	for _, g := range groups {
+		site := cmp.Or(g.Site, "-")
+		if g.Split != "" {
+			site = "SPLIT"
+		}
+		rows = append(rows, []string{g.Name, site, strings.Join(g.Services, ", ")})
+	}
+	table(p, "GROUP SITE SERVICES", rows)
+	fmt.Fprintln(p)
+}
+
+func printPlacement(p page, placement *services.Placement) {
+	switch {
+	case placement == nil:
+	case placement.Split != "":
+		p.say("group %s is SPLIT: %s", placement.Group, placement.Split)
+	case placement.Site != "":
+		p.say("group %s: colocated in site %s", placement.Group, placement.Site)
+	}
+}

@@ -1,0 +1,266 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rhid/checks"
+	"rhid/internal/api/control"
+)
+
+// ask holds the flags of every command that changes what the cluster does.
+type ask struct {
+	why  string
+	last time.Duration
+	wait time.Duration
+
+	waitConnections time.Duration // of drain
+}
+
+func (a *ask) register(cmd *cobra.Command, lasting bool) {
+	asks(cmd)
+	cmd.Flags().StringVar(&a.why, "why", "", "reason, shown in the audit journal and the status")
+	cmd.Flags().DurationVar(&a.wait, "wait", 0, "wait this long for completion; exit with status 1 on timeout")
+	if lasting {
+		cmd.Flags().DurationVar(&a.last, "for", 0, "duration of the override; until cleared by default")
+	}
+}
+
+// command makes of cmd one that asks for what intent makes of its arguments. names are
+// for completion, nil for a command without arguments.
+func (a *ask) command(
+	cmd *cobra.Command, lasting bool, names func(*control.Status) []string, intent func(args []string) (control.Intent, error),
+) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		i, err := intent(args)
+		if err != nil {
+			return err
+		}
+		return a.send(cmd, i)
+	}
+	if names != nil {
+		cmd.ValidArgsFunction = argument(names)
+	}
+	a.register(cmd, lasting)
+	return cmd
+}
+
+func (a *ask) send(cmd *cobra.Command, i control.Intent) error {
+	i.Why, i.For = a.why, checks.Millis(a.last)
+	a.wait = cmp.Or(a.wait, a.waitConnections)
+	c := client(cmd)
+	var before control.Status
+	var err error
+	if i.Clear || a.wait != 0 { // the status of thousands of services would delay the override
+		if before, err = c.Status(cmd.Context()); err != nil {
+			return err
+		}
+	}
+	if err := c.Intend(cmd.Context(), i); err != nil {
+		return err
+	}
+	if i.Clear {
+		err = sayCleared(cmd, c, &before, i)
+	} else {
+		err = saySet(cmd, c, i)
+	}
+	if err != nil || a.wait == 0 {
+		return err
+	}
+	w := waiter{client: c, before: &before, subject: i.Subject, target: i.Arg, drain: i.Kind == "drain" && !i.Clear}
+	w.shift = i.Kind == control.KindShift
+	failure := ": not done"
+	if w.drain {
+		failure = ": not safe to stop"
+	}
+	result, err := w.wait(cmd, a.wait, i.Subject+failure)
+	if err != nil {
+		return err
+	}
+	out := cmd.OutOrStdout()
+	if w.drain {
+		if err := w.finishDrain(cmd, a.waitConnections); err != nil {
+			return err
+		}
+	}
+	for _, s := range w.affected {
+		fmt.Fprintf(out, "%s: announced by %s\n", s.Name, cmp.Or(strings.Trim(holderNames(s.Holders), "-"), "nobody"))
+	}
+	fmt.Fprintln(out, result)
+	return nil
+}
+
+// same says whether an intent in force is what another one takes back.
+func same(have, i control.Intent, parts map[string][]string) bool {
+	if clearedWithPin := have.Kind == control.KindShift && i.Kind == "pin"; have.Kind != i.Kind && !clearedWithPin {
+		return false
+	}
+	service, node, _ := strings.Cut(strings.TrimPrefix(i.Subject, "service:"), "@")
+	part, at, _ := strings.Cut(strings.TrimPrefix(have.Subject, "service:"), "@")
+	return have.Subject == i.Subject || at == node && slices.Contains(parts[service], part)
+}
+
+// inForce lists the intents that one takes back.
+func inForce(s *control.Status, i control.Intent) []string {
+	var all []string
+	if s.Cluster != nil {
+		for _, have := range s.Cluster.Intents {
+			if same(have, i, s.Parts) {
+				all = append(all, intentText(&have))
+			}
+		}
+	}
+	return all
+}
+
+// sayCleared names what was cleared, once the daemon no longer goes by it. That there
+// was nothing is no success: the subject may be misspelt, or the other half of a divided
+// cluster knows of it.
+func sayCleared(cmd *cobra.Command, c *control.Client, before *control.Status, i control.Intent) error {
+	all := inForce(before, i)
+	if len(all) == 0 {
+		return fmt.Errorf("nothing to clear: no %s of %s is in force; rhid status shows what is", i.Kind, i.Subject)
+	}
+	err := until(cmd, 5*time.Second, "still in force", func() ([]string, error) {
+		s, err := c.Status(cmd.Context())
+		return inForce(&s, i), err
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(cmd.OutOrStdout(), "cleared:", strings.Join(all, "\ncleared: "))
+	return nil
+}
+
+// saySet waits until the daemon goes by an intent, which is a matter of milliseconds,
+// and says how it stands on every host.
+func saySet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
+	var said string
+	err := until(cmd, 5*time.Second, i.Kind+" "+i.Subject+": not in force", func() ([]string, error) {
+		s, err := c.Status(cmd.Context())
+		if err != nil || s.Cluster == nil {
+			return nil, err
+		}
+		for _, have := range s.Cluster.Intents {
+			if have.Kind == i.Kind && have.Subject == i.Subject && have.Target() == i.Target() {
+				said = intentText(&have)
+				return nil, nil
+			}
+		}
+		return []string{"the daemon has not applied it yet"}, nil
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(cmd.OutOrStdout(), "in force:", said)
+	return nil
+}
+
+func subject(text string) error {
+	what, name, _ := strings.Cut(text, ":")
+	if name == "" || !slices.Contains([]string{"node", "site", "service", "group"}, what) {
+		return usagef("%q is none of node:NAME, site:NAME, service:NAME[@NODE] and group:NAME[@NODE]", text)
+	}
+	return nil
+}
+
+func newDrainCmd() *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "drain node:NAME | site:NAME | service:NAME[@NODE] | group:NAME[@NODE]",
+		Short: "Hand services over to other nodes; without keep_connections, established connections are reset",
+		Long: `Hand services over to other nodes. A drained node is a last resort: it serves
+only if no other node can. Draining a service or group without naming a node withdraws it
+from all nodes. With --wait the command ends with status 0 once it is safe to stop
+what was drained, and with 1 when it is not after that time.
+
+New connections keep working where another node can serve. Established
+connections are reset when their VIP moves, and clients must reconnect, unless the
+service has keep_connections. Then they stay on the drained node: --wait says how
+many remain, and --wait-connections waits until they have closed.`,
+		Args: cobra.ExactArgs(1),
+	}
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "on a terminal, do not ask before a service is withdrawn from all nodes")
+	var a ask
+	cmd.Flags().DurationVar(&a.waitConnections, "wait-connections", 0, "after the routes have moved, wait this long for connections to close")
+	return a.command(cmd, true, subjects, func(args []string) (control.Intent, error) {
+		if a.waitConnections < 0 {
+			return control.Intent{}, usagef("--wait-connections %s is negative; give a time limit such as 30m", a.waitConnections)
+		}
+		err := subject(args[0])
+		if err == nil && !yes {
+			err = confirmServiceDrain(cmd, args[0])
+		}
+		return control.Intent{Kind: "drain", Subject: args[0]}, err
+	})
+}
+
+func newUndrainCmd() *cobra.Command {
+	return new(ask).command(&cobra.Command{
+		Use:   "undrain node:NAME | site:NAME | service:NAME[@NODE] | group:NAME[@NODE]",
+		Short: "Clear a drain",
+		Args:  cobra.ExactArgs(1),
+	}, false, drained, func(args []string) (control.Intent, error) {
+		return control.Intent{Kind: "drain", Subject: args[0], Clear: true}, subject(args[0])
+	})
+}
+
+func newSwitchCmd() *cobra.Command {
+	var a ask
+	var to string
+	var auto bool
+	var shift shiftFlags
+	cmd := a.command(&cobra.Command{
+		Use:   "switch SERVICE|group:NAME|site:NAME (--to NODE|site:NAME | --auto)",
+		Short: "Pin services to a node or site, while that can serve them; --auto clears the pin",
+		Args:  cobra.ExactArgs(1),
+	}, true, switchSubjects, func(args []string) (control.Intent, error) {
+		if (to == "") != auto {
+			return control.Intent{}, usagef("specify exactly one of --to and --auto")
+		}
+		return shift.apply(control.Intent{Kind: "pin", Subject: qualifiedSubject(args[0]), Arg: to, Clear: auto})
+	})
+	cmd.Flags().StringVar(&to, "to", "", "node or site:NAME to make active")
+	cmd.Flags().BoolVar(&auto, "auto", false, "return to the configured failover order")
+	shift.register(cmd)
+	must(cmd.RegisterFlagCompletionFunc("to", completing(switchTargets)))
+	return cmd
+}
+
+func newFreezeCmd() *cobra.Command {
+	return new(ask).command(&cobra.Command{
+		Use:   "freeze",
+		Short: "Suspend preemption and fail-back; failover still happens",
+		Args:  cobra.NoArgs,
+	}, true, nil, func([]string) (control.Intent, error) {
+		return control.Intent{Kind: "freeze", Subject: "cluster"}, nil
+	})
+}
+
+func newUnfreezeCmd() *cobra.Command {
+	return new(ask).command(&cobra.Command{
+		Use:   "unfreeze",
+		Short: "Clear a freeze",
+		Args:  cobra.NoArgs,
+	}, false, nil, func([]string) (control.Intent, error) {
+		return control.Intent{Kind: "freeze", Subject: "cluster", Clear: true}, nil
+	})
+}
+
+func newFailbackCmd() *cobra.Command {
+	return new(ask).command(&cobra.Command{
+		Use:   "failback [SERVICE | group:NAME]",
+		Short: "Fail back to healthy nodes without waiting; all services by default",
+		Args:  cobra.MaximumNArgs(1),
+	}, false, failbackSubjects, func(args []string) (control.Intent, error) {
+		if len(args) == 1 {
+			return control.Intent{Kind: "failback", Subject: qualifiedSubject(args[0])}, nil
+		}
+		return control.Intent{Kind: "failback", Subject: "cluster"}, nil
+	})
+}

@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// The manual page has every command that the help has, and nothing that would be taken
+// for a request to the formatter.
+func TestManualPageHasAllCommands(t *testing.T) {
+	var page, help strings.Builder
+	if status := run([]string{"man"}, &page, io.Discard); status != 0 {
+		t.Fatalf("status %d", status)
+	}
+	run([]string{"help"}, &help, io.Discard)
+	_, list, _ := strings.Cut(help.String(), "Available Commands:\n")
+	list, _, _ = strings.Cut(list, "\n\n")
+	for line := range strings.Lines(list) {
+		if name := strings.Fields(line)[0]; name != "help" && !regexp.MustCompile(`(?m)^\.SS rhid `+name+`\b`).MatchString(page.String()) {
+			t.Errorf("the page lacks rhid %s", name)
+		}
+	}
+	for line := range strings.Lines(page.String()) {
+		if strings.HasPrefix(line, ".") && !regexp.MustCompile(`^\.(TH|SH|SS|PP|B|nf|fi)\b`).MatchString(line) {
+			t.Errorf("a text is taken for a request: %s", line)
+		}
+	}
+}

@@ -1,0 +1,183 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/api/control"
+	"rhid/services"
+)
+
+const namePrefix = "name:"
+
+func explainSubjects(s *control.Status) []string {
+	all := serviceNames(s)
+	if s.DNS != nil {
+		for _, n := range s.DNS.Names {
+			all = append(all, namePrefix+n.Name)
+		}
+	}
+	return all
+}
+
+// printNames summarises many healthy names unless list is set.
+func printNames(p page, dns *control.DNS, list bool, now time.Time) {
+	if dns == nil {
+		if list {
+			p.say("no names: the configuration has no dns section")
+		}
+		return
+	}
+	p.say("DNS server: %s; client prefixes: %d", dnsServerText(dns, now), dns.ClientPrefixes)
+	if len(dns.Names) == 0 {
+		p.say("this node has no answer table yet")
+	}
+	var affected, healthy [][]string
+	omitted := 0
+	for _, n := range dns.Names {
+		switch {
+		case n.NeedsAttention():
+			affected = append(affected, nameRows(n)...)
+		case list || len(dns.Names) <= many:
+			healthy = append(healthy, nameRows(n)...)
+		default:
+			omitted++
+		}
+	}
+	if omitted < len(dns.Names) {
+		table(p, "NAME SITE STATE ANSWERS NOTE", slices.Concat(affected, healthy))
+	}
+	if omitted > 0 {
+		p.say("%d of %d names are normal in every site: rhid status names", omitted, len(dns.Names))
+	}
+	fmt.Fprintln(p)
+}
+
+func dnsServerText(dns *control.DNS, now time.Time) string {
+	var listening []string
+	for _, address := range dns.Listening {
+		listening = append(listening, address.String())
+	}
+	text := "listening on " + cmp.Or(strings.Join(listening, ", "), "no address")
+	switch {
+	case !dns.Connected:
+		text = "NOT CONNECTED for " + age(dns.Since, now)
+	case !dns.Current:
+		text += ", without the latest answers"
+	}
+	return text + prefixed("; ", dns.Error)
+}
+
+func nameRows(n control.DNSName) [][]string {
+	if n.BackupOf != "" {
+		return [][]string{{n.Name, "-", "-", "-", "backup of " + n.BackupOf}}
+	}
+	var rows [][]string
+	for _, site := range n.Sites {
+		eligible := 0
+		for _, a := range site.Answers {
+			if a.Eligible {
+				eligible++
+			}
+		}
+		rows = append(rows, []string{n.Name, site.Site, string(site.State), fmt.Sprintf("%d/%d", eligible, len(site.Answers)), siteNote(n, site)})
+	}
+	return rows
+}
+
+func siteNote(n control.DNSName, site control.DNSSite) string {
+	var notes []string
+	switch {
+	case n.AllDown:
+		notes = append(notes, "ALL DOWN")
+	case n.Shift != nil && n.Shift.To == site.Site:
+		notes = append(notes, fmt.Sprintf("%d%% shifted here", n.Shift.Percent))
+	case n.Pin == site.Site:
+		notes = append(notes, "pinned")
+	case n.Active == site.Site:
+		notes = append(notes, "active")
+	}
+	if site.Shed > 0 {
+		notes = append(notes, fmt.Sprintf("sheds %d%%", site.Shed))
+	}
+	if site.Reason != "" {
+		notes = append(notes, site.Reason)
+	}
+	for _, a := range site.Answers {
+		if note := fmt.Sprintf("link %s: %s", a.Link, a.LinkState); a.LinkImpaired() && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	return strings.Join(notes, "; ")
+}
+
+func explainName(cmd *cobra.Command, name, clientText string) error {
+	if strings.Trim(name, ".") == "" {
+		return usagef("the name is missing; write name:NAME")
+	}
+	address, err := control.ParseDNSClient(clientText)
+	if err != nil {
+		return usagef("--client: %v", err)
+	}
+	e, err := client(cmd).ExplainName(cmd.Context(), name, address)
+	if err != nil {
+		return err
+	}
+	return show(cmd, e, false, func(p page) { printNameExplanation(p, e) })
+}
+
+func printNameExplanation(p page, e control.NameExplanation) {
+	p.say("%s: TTL %ds%s", e.Name.Name, e.Name.TTL, prefixed(", backup of ", e.Name.BackupOf))
+	if c := e.Client; c != nil {
+		p.say("client %s: region %s, ISP %s", c.Address, cmp.Or(c.Region, "unknown"), cmp.Or(c.ISP, "unknown"))
+		fmt.Fprintln(p)
+		var rows [][]string
+		for _, r := range c.Results {
+			rows = append(rows, []string{r.Type, r.Address.String(), r.Site, r.Scope.String(), r.Reason + ": " + r.Detail})
+		}
+		table(p, "TYPE ANSWER SITE SCOPE WHY", rows)
+	}
+	name := *cmp.Or(e.Main, &e.Name)
+	var sites, answers [][]string
+	for _, site := range name.Sites {
+		sites = append(sites, []string{site.Site, string(site.State), fmt.Sprint(site.Score), siteNote(name, site)})
+		for _, a := range site.Answers {
+			eligible := "no"
+			if a.Eligible {
+				eligible = "yes"
+			}
+			answers = append(answers, []string{
+				a.Address.String(), site.Site, cmp.Or(a.ISP, "-"), cmp.Or(a.Link, "-"), fmt.Sprint(a.Weight), eligible,
+			})
+		}
+	}
+	fmt.Fprintln(p)
+	table(p, "SITE STATE SCORE NOTE", sites)
+	if e.Main == nil { // eligibility describes only the main name
+		fmt.Fprintln(p)
+		table(p, "ADDRESS SITE ISP LINK WEIGHT ELIGIBLE", answers)
+	}
+}
+
+func printNameEffects(p page, effects []services.NameEffect) {
+	var rows [][]string
+	for _, e := range effects {
+		note := "stays"
+		switch {
+		case e.Lost:
+			note = "LOST: clients get an address that is down"
+		case e.Moves:
+			note = "moves as cached answers expire"
+		}
+		rows = append(rows, []string{e.Name, dash(e.Before), dash(e.After), note})
+	}
+	if len(rows) > 0 {
+		fmt.Fprintln(p)
+		table(p, "NAME NOW THEN EFFECT", rows)
+	}
+}

@@ -1,0 +1,168 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/text/width"
+
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+)
+
+func printJSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(w)
+	enc.SetIndent("", "  ")
+	if err := enc.Encode(control.WithAliases(v)); err != nil {
+		return fmt.Errorf("writing JSON: %w", err)
+	}
+	return nil
+}
+
+// show prints v as JSON, or as text. Where something is bad the exit status is 1.
+func show(cmd *cobra.Command, v any, bad bool, text func(page)) error {
+	p := newPage(cmd)
+	if !p.json {
+		text(p)
+	} else if err := printJSON(p, v); err != nil {
+		return err
+	}
+	if bad {
+		return &exitError{exitNo, nil}
+	}
+	return nil
+}
+
+// page is where a command answers: for programs, or for people, in lines of so many
+// columns, or as long as they come where that is 0 (-o wide).
+type page struct {
+	io.Writer
+	columns int
+	json    bool
+}
+
+// columns is the width of the manual, a ticket and a default terminal.
+const columns = 80
+
+func newPage(cmd *cobra.Command) page {
+	p := page{Writer: cmd.OutOrStdout(), columns: columns}
+	if f := cmd.Flag("output"); f != nil {
+		p.json = f.Value.String() == "json"
+		if f.Value.String() == "wide" {
+			p.columns = 0
+		}
+	}
+	if f := cmd.Flag("json"); f != nil && f.Value.String() == "true" {
+		p.json = true
+	}
+	return p
+}
+
+func addJSONFlag(cmd *cobra.Command) { cmd.Flags().Bool("json", false, "the same as -o json") }
+
+func (p page) wide() bool { return p.columns == 0 }
+
+// say writes a sentence; the lines after its first are indented by two.
+func (p page) say(format string, args ...any) {
+	for i, line := range wrap(fmt.Sprintf(format, args...), p.columns, 2) {
+		if i > 0 {
+			line = "  " + line
+		}
+		fmt.Fprintln(p, line)
+	}
+}
+
+// wrap breaks a text at its spaces into lines of so many columns; those after the
+// first are shorter by indent. A word that is longer stays whole.
+func wrap(text string, columns, indent int) []string {
+	var lines []string
+	line := ""
+	for _, word := range strings.Fields(text) {
+		room := columns
+		if len(lines) > 0 {
+			room -= indent
+		}
+		switch {
+		case line == "":
+			line = word
+		case columns > 0 && displayWidth(line)+1+displayWidth(word) > room:
+			lines, line = append(lines, line), word
+		default:
+			line += " " + word
+		}
+	}
+	return append(lines, line)
+}
+
+// displayWidth counts terminal columns, of which a Chinese character takes two.
+func displayWidth(text string) int {
+	total := 0
+	for _, r := range text {
+		total++
+		if kind := width.LookupRune(r).Kind(); kind == width.EastAsianWide || kind == width.EastAsianFullwidth {
+			total++
+		}
+	}
+	return total
+}
+
+// leastText is how narrow a last column may become before it has lines of its own.
+const leastText = 24
+
+// table writes rows of cells in columns. The last column is text that goes on in the
+// next line where the page ends.
+func table(p page, header string, rows [][]string) {
+	rows = append([][]string{strings.Fields(header)}, rows...)
+	last := len(rows[0]) - 1
+	widths := make([]int, last)
+	at := 0
+	for i := range widths {
+		for _, r := range rows {
+			widths[i] = max(widths[i], displayWidth(singleLine(r[i])))
+		}
+		at += widths[i] + 2
+	}
+	room := p.columns - at
+	below := !p.wide() && room < leastText
+	if p.wide() {
+		room = 0
+	}
+	for _, r := range rows {
+		var line strings.Builder
+		for i, w := range widths {
+			cell := singleLine(r[i])
+			line.WriteString(cell + strings.Repeat(" ", w+2-displayWidth(cell)))
+		}
+		text := wrap(r[last], room, 0)
+		if below && displayWidth(r[last]) > max(room, 0) {
+			text = append([]string{""}, wrap(r[last], p.columns-4, 0)...)
+		}
+		for i, part := range text {
+			switch {
+			case i == 0:
+				part = line.String() + part
+			case below:
+				part = "    " + part
+			default:
+				part = strings.Repeat(" ", at) + part
+			}
+			fmt.Fprintln(p, strings.TrimRight(part, " "))
+		}
+	}
+}
+
+// singleLine keeps foreign text from starting a line. The screen escapes all other control characters.
+func singleLine(text string) string { return strings.ReplaceAll(text, "\n", `\n`) }
+
+// zonedDateTime has a numeric zone, because abbreviations such as CST are ambiguous.
+const zonedDateTime = time.DateTime + " -0700"
+
+// timestamp shows a time in the reader's zone, whichever node recorded it.
+func timestamp(t time.Time) string { return t.Local().Format(zonedDateTime) }
+
+// age is how long ago t was, in the two largest units.
+func age(t, now time.Time) string { return report.Age(t, now) }

@@ -1,0 +1,195 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/config"
+	"rhid/internal/dns/steering"
+	"rhid/services"
+)
+
+func newPlanCmd() *cobra.Command {
+	var fail []string
+	var each, file string
+	cmd := asks(prints(&cobra.Command{
+		Use:   "plan (--fail WHAT ... | --each node|site)",
+		Short: "Show what failures would do, from the live cluster or from a file alone",
+		Long: `Show what failures would do. WHAT is node:NAME, site:NAME, service:NAME@NODE,
+group:NAME@NODE, or group:NAME for a group where it is active now;
+several fail together. --each goes through all nodes or sites, one after the
+other. With --config the plan is made from the file alone, with every node healthy;
+otherwise from the state of the cluster as the daemon knows it. The exit status
+is 1 when a service or a DNS name would be lost or a node would be over its capacity.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if (len(fail) == 0) == (each == "") {
+				return usagef("specify exactly one of --fail and --each")
+			}
+			foresee, nodes, err := forecaster(cmd, file)
+			if err != nil {
+				return err
+			}
+			cases, err := planCases(fail, each, nodes)
+			if err != nil {
+				return err
+			}
+			return showPlans(newPage(cmd), cases, foresee)
+		},
+	}))
+	cmd.Flags().StringArrayVar(&fail, "fail", nil, "what fails; may be repeated")
+	cmd.Flags().StringVar(&each, "each", "", "node or site: simulate the failure of each in turn")
+	cmd.Flags().StringVarP(&file, "config", "c", "", "plan from this file instead of the live cluster")
+	addJSONFlag(cmd)
+	return cmd
+}
+
+type foreseer func(failures []string) (services.Outlook, error)
+
+func forecaster(cmd *cobra.Command, file string) (foreseer, []services.Node, error) {
+	if file == "" {
+		c := client(cmd)
+		s, err := c.Status(cmd.Context())
+		if err != nil {
+			return nil, nil, err
+		}
+		var nodes []services.Node
+		if s.Cluster != nil {
+			for _, n := range s.Cluster.Nodes {
+				nodes = append(nodes, services.Node{Name: n.Name, Site: n.Site})
+			}
+		}
+		return func(f []string) (services.Outlook, error) { return c.Foresee(cmd.Context(), f) }, nodes, nil
+	}
+	cfg, err := config.Load(file, hostName())
+	if err != nil {
+		return nil, nil, err
+	}
+	in := services.AllWell(cfg.DecisionNodes(), cfg.DecisionServices())
+	in.Quorum = cfg.Cluster.NeedsQuorum()
+	return func(f []string) (services.Outlook, error) { return foreseeIn(cfg, in, f) }, in.Nodes, nil
+}
+
+func foreseeIn(cfg *config.Config, in services.Inputs, names []string) (services.Outlook, error) {
+	var failures []services.Failure
+	for _, text := range names {
+		f, err := services.ParseFailure(text, in)
+		if err != nil {
+			return services.Outlook{}, usageError{err}
+		}
+		failures = append(failures, f)
+	}
+	before, after := services.Rested(in), services.Imagine(in, failures...)
+	outlook := services.Compare(names, before, after)
+	var err error
+	outlook.Names, err = steering.Forecast(cfg, before, after, nil)
+	return outlook, err
+}
+
+func planCases(fail []string, each string, nodes []services.Node) ([][]string, error) {
+	var out [][]string
+	seen := map[string]bool{"": true}
+	switch each {
+	case "":
+		return [][]string{fail}, nil
+	case "node":
+		for _, n := range nodes {
+			out = append(out, []string{"node:" + n.Name})
+		}
+	case "site":
+		for _, n := range nodes {
+			if !seen[n.Site] {
+				seen[n.Site] = true
+				out = append(out, []string{"site:" + n.Site})
+			}
+		}
+	default:
+		return nil, usagef("--each %s: must be node or site", each)
+	}
+	return out, nil
+}
+
+func showPlans(w page, cases [][]string, foresee foreseer) error {
+	var all []services.Outlook
+	bad := false
+	for _, c := range cases {
+		o, err := foresee(c)
+		if err != nil {
+			return err
+		}
+		all = append(all, o)
+		bad = bad || len(o.Full) > 0 || slices.ContainsFunc(o.Names, func(e services.NameEffect) bool { return e.Lost })
+		for _, e := range o.Services {
+			bad = bad || e.Lost
+		}
+	}
+	if w.json {
+		if err := printJSON(w, all); err != nil {
+			return err
+		}
+	} else {
+		for _, o := range all {
+			printOutlook(w, o)
+		}
+	}
+	if bad {
+		return &exitError{exitNo, nil}
+	}
+	return nil
+}
+
+func printOutlook(w page, o services.Outlook) {
+	if len(o.Fail) > 0 {
+		fmt.Fprintf(w, "if %s failed:\n", strings.Join(o.Fail, " and "))
+	}
+	for _, c := range o.Changes {
+		w.say("%s", c)
+	}
+	var rows [][]string
+	for _, e := range o.Services {
+		note := "stays"
+		switch {
+		case e.Removed:
+			note = "is no longer configured"
+		case e.Lost && e.NoQuorum:
+			note = "LOST: no majority is left, and partition: quorum forbids a takeover"
+		case e.NoQuorum:
+			note = "no standby takes over: partition: quorum needs a majority"
+		case e.Lost:
+			note = "LOST: no node is left to announce it"
+		case e.Moves && e.OneSite:
+			note = "moves, and only one site is left that can serve it"
+		case e.Moves:
+			note = "moves"
+		case e.OneSite:
+			note = "stays, and only one site is left that can serve it"
+		case len(o.Fail) == 0: // a reload leaves most as it is
+			continue
+		}
+		rows = append(rows, []string{e.Service, dash(e.Before), dash(e.After), note})
+	}
+	if len(rows) > 0 {
+		table(w, "SERVICE NOW THEN EFFECT", rows)
+	}
+	if len(rows)+len(o.Changes)+len(o.Full) == 0 {
+		fmt.Fprintln(w, "no service moves, and nothing changes on this host")
+	}
+	printNameEffects(w, o.Names)
+	for i := range o.Groups {
+		printPlacement(w, &o.Groups[i])
+	}
+	for _, f := range o.Full {
+		fmt.Fprintf(w, "OVER CAPACITY %s\n", f)
+	}
+	fmt.Fprintln(w)
+}
+
+func dash(names []string) string {
+	if len(names) == 0 {
+		return "-"
+	}
+	return strings.Join(names, ", ")
+}

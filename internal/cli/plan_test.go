@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestQuorumWithTwoEqualSites(t *testing.T) {
+	const text = `cluster: {insecure: true, partition: quorum}
+sites: [{name: a}, {name: b}]
+nodes:
+  - {name: a1, site: a, address: 10.0.0.1}
+  - {name: a2, site: a, address: 10.0.0.2}
+  - {name: b1, site: b, address: 10.0.0.3}
+  - {name: b2, site: b, address: 10.0.0.4}
+services:
+  - {name: atm, main: a1, vips: [10.255.0.10/32], via: [kernel], check: {type: tcp}, servers: {addresses: ["127.0.0.1:80"]}}
+`
+	file := filepath.Join(t.TempDir(), "rhid.yaml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		args, want string
+		status     int
+	}{
+		{"plan --fail site:a -c", "LOST: no majority is left", exitNo},
+		{"plan --fail node:a1 -c", "a1   a2    moves", 0},
+		{"config check --no-files", ":1:38: cluster.partition: warning: losing site a or b", 0},
+		{"config check --no-files -o json", `"warnings": [`, 0},
+	} {
+		var out bytes.Buffer
+		if status := run(append(strings.Fields(tt.args), file), &out, &out); status != tt.status || !strings.Contains(out.String(), tt.want) {
+			t.Errorf("rhid %s: exit status %d, want %d and %q:\n%s", tt.args, status, tt.status, tt.want, out.String())
+		}
+	}
+}

@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+const (
+	pollInterval     = 200 * time.Millisecond
+	progressInterval = time.Second // least time between two progress reports
+	maxProgressLines = 8           // more conditions than this are summarised in one line
+	maxTimeoutLines  = 20
+)
+
+// until polls for the conditions that are still pending, until there are none.
+// After limit it lists them under the heading failure, and the command exits 1.
+func until(cmd *cobra.Command, limit time.Duration, failure string, poll func() ([]string, error)) error {
+	for deadline := time.Now().Add(limit); ; {
+		pending, err := poll()
+		if err != nil || len(pending) == 0 {
+			return err
+		}
+		if time.Now().After(deadline) {
+			if extra := len(pending) - maxTimeoutLines; extra > 0 {
+				pending = append(pending[:maxTimeoutLines], fmt.Sprintf("and %d more: rhid status paths", extra))
+			}
+			cmd.PrintErrf("%s after %s:\n  %s\n", failure, limit, strings.Join(pending, "\n  "))
+			return &exitError{exitNo, nil}
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-cmd.Context().Done():
+			return cmd.Context().Err()
+		}
+	}
+}
+
+// progress prints what a command is waiting for, as that changes.
+type progress struct {
+	out     io.Writer
+	shown   []string
+	shownAt time.Time
+}
+
+func (p *progress) report(pending []string, now time.Time) {
+	if now.Sub(p.shownAt) < progressInterval {
+		return
+	}
+	if len(pending) > maxProgressLines {
+		pending = []string{firstAndCount(pending)}
+	}
+	for _, line := range pending {
+		if !slices.Contains(p.shown, line) {
+			fmt.Fprintln(p.out, "waiting:", line)
+			p.shownAt = now
+		}
+	}
+	p.shown = pending
+}
+
+// firstAndCount shortens a list, which must not be empty, to one line.
+func firstAndCount(items []string) string {
+	if len(items) == 1 {
+		return items[0]
+	}
+	return fmt.Sprintf("%s (and %d more)", items[0], len(items)-1)
+}

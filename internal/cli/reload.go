@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/api/control"
+	"rhid/services"
+)
+
+// preview shows what a reload would do, with a configuration unless that is empty.
+func preview(cmd *cobra.Command, configuration string) error {
+	foresee := func([]string) (services.Outlook, error) { return client(cmd).Preview(cmd.Context(), configuration) }
+	return showPlans(newPage(cmd), [][]string{nil}, foresee)
+}
+
+func newReloadCmd() *cobra.Command {
+	var request control.ReloadRequest
+	var dry bool
+	var wait time.Duration
+	cmd := asks(&cobra.Command{
+		Use:   "reload",
+		Short: "Reload the configuration atomically",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if dry {
+				return preview(cmd, "")
+			}
+			if cmd.Flags().Changed("confirm") && request.ConfirmWithin <= max(wait, 0) {
+				return usagef("--confirm %s: must be positive and longer than --wait, for example 2m", request.ConfirmWithin)
+			}
+			return reload(cmd, request, wait)
+		},
+	})
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show what would move, or why it would be refused")
+	cmd.Flags().BoolVar(&request.Force, "force", false, "reload even if a service would have no node left to serve it")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long for every service to be announced as configured")
+	cmd.Flags().DurationVar(&request.ConfirmWithin, "confirm", 0, "roll back unless rhid confirm follows within this time")
+	return cmd
+}
+
+func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duration) error {
+	c, out := client(cmd), cmd.OutOrStdout()
+	before, err := c.Status(cmd.Context())
+	if err != nil {
+		return err
+	}
+	result, err := c.ReloadWith(cmd.Context(), request)
+	if err != nil {
+		return err
+	}
+	after, err := c.Status(cmd.Context())
+	if err != nil {
+		return err
+	}
+	same := ""
+	if after.Config.Digest == before.Config.Digest {
+		same = ", the same as before"
+	}
+	fmt.Fprintf(out, "%s is in force: configuration %s%s\n", after.Config.File, short(after.Config.Digest), same)
+	if !result.RollbackAt.IsZero() {
+		fmt.Fprintf(out, "rolls back at %s unless you run rhid confirm on this node\n", result.RollbackAt.Format(time.DateTime+" -07:00"))
+	}
+	for _, failure := range result.Failing {
+		cmd.PrintErrln("warning:", failure)
+	}
+	if wait == 0 {
+		return nil
+	}
+	if len(result.Failing) > 0 {
+		return errors.New("the new configuration fails its health checks: correct it before you reload other nodes")
+	}
+	w := waiter{client: c, before: &before, subject: "cluster"}
+	verified, err := w.wait(cmd, wait, "not every service is announced as configured")
+	if err == nil {
+		fmt.Fprintln(out, verified)
+	}
+	return err
+}
+
+func newConfirmCmd() *cobra.Command {
+	return asks(&cobra.Command{
+		Use:   "confirm",
+		Short: "Keep the configuration of rhid reload --confirm on this node",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			err := client(cmd).Confirm(cmd.Context())
+			if err == nil {
+				fmt.Fprintln(cmd.OutOrStdout(), "confirmed: the configuration stays in force")
+			}
+			return err
+		},
+	})
+}

@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/api/control"
+	"rhid/internal/cli/demo"
+)
+
+const (
+	defaultConfig = "/etc/rhid/rhid.yaml"
+	defaultSocket = "/run/rhid/rhid.sock"
+)
+
+func newRootCmd(build Build) *cobra.Command {
+	root := &cobra.Command{
+		Use:           "rhid",
+		Short:         "Route health injection: announce a VIP while its service is healthy",
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Version:       readBuildInfo(build).String(),
+	}
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.Flags().Bool("version", false, "show the version")
+	root.AddCommand(
+		newRunCmd(build.Version), newDNSCmd(), newStatusCmd(), newExplainCmd(), newChecksCmd(), newEventsCmd(), newAuditCmd(),
+		newConfigCmd(), newPlanCmd(), newKeysCmd(),
+		newDrainCmd(), newUndrainCmd(), newSwitchCmd(), newFreezeCmd(), newUnfreezeCmd(), newFailbackCmd(),
+		newReportCmd(), newProbeCmd(), newCleanupCmd(), newReloadCmd(), newConfirmCmd(), newDrillCmd(),
+		newDemoCmd(), newVersionCmd(build), newGuardCmd(), newExecChecksCmd(), newManCmd(build.Version),
+	)
+	return root
+}
+
+// asks declares where the daemon is, for a command that asks it.
+func asks(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().String("socket", defaultSocket, "control socket of the daemon")
+	return cmd
+}
+
+func client(cmd *cobra.Command) *control.Client {
+	return control.NewClient(cmd.Flag("socket").Value.String())
+}
+
+// prints declares the forms in which a command answers; see newPage.
+func prints(cmd *cobra.Command) *cobra.Command {
+	output := cmd.Flags().StringP("output", "o", "table", "table, wide or json")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if !slices.Contains(outputs(), *output) {
+			return usagef("-o %s: must be table, wide or json", *output)
+		}
+		return nil
+	}
+	must(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(outputs(), cobra.ShellCompDirectiveNoFileComp)))
+	return cmd
+}
+
+// outputs are the forms of an answer: lines of 80 columns, all there is to say in
+// lines as long as they come, and what programs read.
+func outputs() []string { return []string{"table", "wide", "json"} }
+
+// must is for errors that only a mistake in this program can cause.
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func newDemoCmd() *cobra.Command {
+	var keep, web, verbose bool
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "Show rhid at work on loopback: no root, no router needed",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			exe, err := os.Executable()
+			if err != nil {
+				return fmt.Errorf("finding the rhid binary: %w", err)
+			}
+			ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+			defer stop()
+			err = demo.Run(ctx, demo.Options{Exe: exe, Keep: keep || web, Web: web, Verbose: verbose, Out: cmd.OutOrStdout()})
+			if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+				return errors.New("interrupted")
+			}
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&keep, "keep", false, "go on after the script, until Ctrl-C")
+	cmd.Flags().BoolVar(&verbose, "verbose", false, "also print every route change at the router")
+	cmd.Flags().BoolVar(&web, "web", false, "serve the page of the cluster, and go on until Ctrl-C")
+	return cmd
+}

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"rhid/announce/kernel"
+	"rhid/checks/host"
+	"rhid/internal/config"
+	"rhid/internal/daemon"
+)
+
+func newRunCmd(version string) *cobra.Command {
+	var file, node, level, format, lastGoodDir string
+	var lastGood bool
+	cmd := &cobra.Command{
+		Use:   "run",
+		Short: "Run the daemon in the foreground",
+		Long: `Run the daemon in the foreground.
+
+SIGTERM and SIGINT drain, withdraw and exit, within stop.timeout; a second one
+skips the drain. SIGHUP reloads the configuration atomically.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			opts := daemon.Options{File: file, Node: node, Version: version}
+			if lastGood {
+				opts.LastGoodDir = lastGoodDir
+			} else if cmd.Flags().Changed("last-good-dir") {
+				return usagef("--last-good-dir needs --last-good")
+			}
+			err := loadStartupConfig(&opts, cmd.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			return withLogger(cmp.Or(level, opts.Config.Log.Level), cmp.Or(format, opts.Config.Log.Format), func(log *slog.Logger) error {
+				opts.Log = log
+				return runDaemon(cmd.Context(), opts)
+			})
+		},
+	}
+	cmd.Flags().StringVarP(&file, "config", "c", defaultConfig, "configuration file")
+	cmd.Flags().StringVar(&node, "node", "", "name of this node in the configuration; the host name by default")
+	cmd.Flags().StringVar(&level, "log-level", "", "debug, info, warn or error; log.level by default")
+	cmd.Flags().StringVar(&format, "log-format", "", "text or json; log.format by default")
+	cmd.Flags().BoolVar(&lastGood, "last-good", false, "keep the last good configuration, and start from it if the file is broken")
+	cmd.Flags().StringVar(&lastGoodDir, "last-good-dir", "/var/lib/rhid", "directory of the last good configuration")
+	return cmd
+}
+
+func hostName() string {
+	name, err := os.Hostname()
+	if err != nil {
+		return ""
+	}
+	return name
+}
+
+func ownNode(cfg *config.Config) (string, error) {
+	host := hostName()
+	if node, ok := cfg.NodeForHost(host); ok {
+		return node, nil
+	}
+	if len(cfg.Nodes) == 1 {
+		return cfg.Nodes[0].Name, nil
+	}
+	return "", usagef("the configuration has no node with the host name %q; say which one this is with --node", host)
+}
+
+func runDaemon(ctx context.Context, opts daemon.Options) error {
+	stop, reload := make(chan struct{}, 2), make(chan struct{}, 1)
+	opts.Stop, opts.Reload = stop, reload
+	opts.Guard = []string{"/proc/self/exe", guardName}
+	sigs := make(chan os.Signal, 8)
+	signal.Notify(sigs, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	defer signal.Stop(sigs)
+	ended := make(chan struct{})
+	defer close(ended)
+	go func() {
+		for {
+			select {
+			case <-ended:
+				return
+			case s := <-sigs:
+				to := stop
+				if s == syscall.SIGHUP {
+					to = reload
+				}
+				select {
+				case to <- struct{}{}:
+				default: // one is waiting already
+				}
+			}
+		}
+	}()
+	return daemon.Run(ctx, opts)
+}
+
+// guardName is the command that the daemon runs itself as.
+const guardName = "lease-guard"
+
+// newGuardCmd returns what takes routes out when its parent, the daemon, fails.
+func newGuardCmd() *cobra.Command {
+	var s kernel.Settings
+	cmd := &cobra.Command{
+		Use:    guardName,
+		Short:  "Remove the announcement routes when the daemon no longer renews their lease",
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			orphaned := make(chan struct{})
+			go func() {
+				defer close(orphaned)
+				io.Copy(io.Discard, cmd.InOrStdin()) //nolint:errcheck // an error is an end, too
+			}()
+			return withLogger("info", "text", func(log *slog.Logger) error { return kernel.Guard(cmd.Context(), s, orphaned, log) })
+		},
+	}
+	cmd.Flags().IntVar(&s.Protocol, "protocol", 151, "rhid's protocol number in the kernel's tables")
+	cmd.Flags().StringVar(&s.Label, "label", "lo:rhid", "label of rhid's IPv4 addresses")
+	return cmd
+}
+
+// newExecChecksCmd is what rhid-exec.service runs.
+func newExecChecksCmd() *cobra.Command {
+	return &cobra.Command{
+		Use:    "exec-checks",
+		Short:  "Run the commands of exec checks for the daemon, on the socket that systemd passes",
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			const first = 3 // sd_listen_fds(3)
+			if os.Getenv("LISTEN_FDS") != "1" {
+				return &exitError{exitUsage, errors.New("systemd starts this, by rhid-exec.socket")}
+			}
+			l, err := net.FileListener(os.NewFile(first, "rhid-exec.socket"))
+			if err == nil {
+				err = host.ServeExec(l)
+			}
+			return err
+		},
+	}
+}

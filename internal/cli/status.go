@@ -1,0 +1,313 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rhid/announce"
+	"rhid/internal/api/control"
+	"rhid/services"
+)
+
+func newStatusCmd() *cobra.Command {
+	var watch bool
+	cmd := asks(prints(&cobra.Command{
+		Use:   "status [services|routes|paths|neighbours|nodes|names]",
+		Short: "Show alarms, active nodes, routes and sessions",
+		Long: `Shows alarms first, then the active nodes of each service. Healthy rows are
+summarised if they would fill the screen: name a section to see all of it. -o wide has
+more columns. The exit status is 1 when any node of the cluster has an alarm.
+
+"paths" shows which node each site's path probes reach for each VIP, and the
+unfinished handovers. "unverified" means that there is no probe result.
+
+"names" shows the DNS server, and the state of each site for each steered name.`,
+		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
+		ValidArgs: []string{"services", "routes", "paths", "neighbours", "nodes", "names"},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c := client(cmd)
+			if watch {
+				return watchStatus(cmd, c, newPage(cmd), args)
+			}
+			s, err := c.Status(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return show(cmd, s, len(s.Alarms) > 0, func(p page) { printStatus(p, s, args, time.Now()) })
+		},
+	}))
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second, until interrupted")
+	addJSONFlag(cmd)
+	return cmd
+}
+
+// watchStatus shows the status every second, and waits for a daemon that is away.
+func watchStatus(cmd *cobra.Command, c *control.Client, p page, args []string) error {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		s, err := c.Status(cmd.Context())
+		wipeScreen(cmd.OutOrStdout())
+		if err != nil {
+			fmt.Fprintln(p, "rhid:", err)
+		} else {
+			printStatus(p, s, args, time.Now())
+		}
+		select {
+		case <-tick.C:
+		case <-cmd.Context().Done():
+			return nil
+		}
+	}
+}
+
+// many is how much of one kind, with nothing wrong in it, is counted and not listed.
+const many = 12
+
+func printStatus(p page, s control.Status, parts []string, now time.Time) {
+	all := len(parts) == 0
+	show := func(part string) bool { return all || slices.Contains(parts, part) }
+	if all {
+		printHead(p, s, now)
+	}
+	if show("services") {
+		printServices(p, s, !all, now)
+		printGroups(p, s.Groups)
+	}
+	if show("names") {
+		printNames(p, s.DNS, !all, now)
+	}
+	if show("nodes") && s.Cluster != nil {
+		printCluster(p, s, now)
+	}
+	if show("nodes") {
+		printLinks(p, s.Links, now)
+		printOverload(p, s, now)
+	}
+	if show("paths") {
+		printPaths(p, s.Services, !all)
+		printHandovers(p, s.Services, !all, now)
+		printConnections(p, s.Services, !all)
+	}
+	if show("routes") {
+		printRoutes(p, s, !all, now)
+	}
+	if show("neighbours") && len(s.Neighbours) > 0 {
+		printNeighbours(p, s, !all, now)
+	}
+}
+
+func printHead(p page, s control.Status, now time.Time) {
+	head := fmt.Sprintf("%s: %s for %s", s.Node, s.State, age(s.Started, now))
+	if c := s.Cluster; c != nil {
+		alive := 0
+		for _, n := range c.Nodes {
+			if n.Liveness == "alive" {
+				alive++
+			}
+		}
+		head += fmt.Sprintf("; cluster %s: %d of %d nodes are up, %s", c.Name, alive, len(c.Nodes), c.Certainty)
+	}
+	if p.wide() {
+		head += fmt.Sprintf("; rhid %s, configuration %s", s.Version, short(s.Config.Digest))
+	}
+	p.say("%s", head)
+	printAlarms(p, s.Alarms, now)
+	if at := s.Config.RollbackAt; !at.IsZero() {
+		p.say("UNCONFIRMED RELOAD: rolls back at %s without rhid confirm", at.Local().Format("01-02 15:04:05 -0700"))
+	}
+	if s.Cluster != nil {
+		for _, i := range s.Cluster.Intents {
+			p.say("ASKED FOR %s", intentText(&i))
+		}
+	}
+	fmt.Fprintln(p)
+}
+
+func short(digest string) string { return digest[:min(12, len(digest))] }
+
+// printServices lists what is out of the ordinary first; the rest is counted where
+// it is much, unless it is asked for.
+func printServices(p page, s control.Status, list bool, now time.Time) {
+	var odd, rows [][]string
+	for i := range s.Services {
+		svc := &s.Services[i]
+		here := svc.Verdict.String()
+		if svc.Verdict == services.Announce && svc.Rank > 0 {
+			here += fmt.Sprintf(" (rank %d)", svc.Rank)
+		}
+		why := string(svc.Reason.Code)
+		if p.wide() || svc.Fitness != services.Ready && !svc.Remote {
+			why += ": " + svc.Reason.Evidence
+		}
+		fitness := marked(svc.Fitness, svc.Degraded, svc.Maintenance)
+		if svc.Remote {
+			here, fitness = "-", "-"
+		}
+		row := []string{svc.Name, holderNames(svc.Holders), here, age(svc.Since, now), fitness, why}
+		if svc.Odd() {
+			odd = append(odd, row)
+		} else {
+			rows = append(rows, row)
+		}
+	}
+	n := len(rows)
+	if !list && n > many {
+		rows = nil
+	}
+	if len(odd)+len(rows) > 0 {
+		table(p, "SERVICE ANNOUNCED-BY HERE SINCE FITNESS WHY", append(odd, rows...))
+	}
+	if len(rows) < n {
+		p.say("%d of %d services are announced, with no fault on this node: rhid status services", n, len(s.Services))
+	}
+	fmt.Fprintln(p)
+}
+
+// marked adds to a state what else its checks say.
+func marked(state fmt.Stringer, degraded, maintenance bool) string {
+	text := state.String()
+	if degraded {
+		text += ",degraded"
+	}
+	if maintenance {
+		text += ",maintenance"
+	}
+	return text
+}
+
+func holderNames(all []control.Holder) string {
+	names := make([]string, len(all))
+	for i, h := range all {
+		names[i] = h.Node
+		if h.Share > 0 {
+			names[i] += fmt.Sprintf(" %d%%", h.Share)
+		}
+		if !h.Reached() {
+			names[i] += " (no router)"
+		}
+	}
+	return dash(names)
+}
+
+func printRoutes(p page, s control.Status, list bool, now time.Time) {
+	var rows [][]string
+	n := 0
+	add := func(prefix, target string, st announce.RouteStatus) {
+		n++
+		if list || !st.Differs.IsZero() || st.Err != "" {
+			rows = append(rows, routeRow(prefix, target, st, now))
+		}
+	}
+	for i := range s.Services {
+		for _, v := range s.Services[i].VIPs {
+			add(v.Prefix.String(), announce.AddressTarget, v.Local)
+			for _, name := range slices.Sorted(maps.Keys(v.Routes)) {
+				add(v.Prefix.String(), name, v.Routes[name])
+			}
+		}
+	}
+	if len(rows) > 0 {
+		table(p, "PREFIX TARGET WANTED ACTUAL PLACES", rows)
+	}
+	if len(rows) < n {
+		p.say("%d of %d VIPs and routes are in sync: rhid status routes", n-len(rows), n)
+	}
+	fmt.Fprintln(p)
+}
+
+func routeRow(prefix, target string, st announce.RouteStatus, now time.Time) []string {
+	wanted := "no"
+	if st.Wanted {
+		wanted = "yes"
+	}
+	places := make([]string, 0, len(st.Places)+1)
+	for _, p := range st.Places {
+		text := p.Name + " " + p.State.String()
+		if p.Why != "" {
+			text += " (" + p.Why + ")"
+		}
+		places = append(places, text)
+	}
+	if st.Err != "" {
+		places = append(places, fmt.Sprintf("failed %d times: %s", st.Attempts, st.Err))
+	}
+	actual := actualText(&st)
+	if !st.Differs.IsZero() {
+		actual += " for " + age(st.Differs, now)
+	}
+	return []string{prefix, target, wanted, actual, strings.Join(places, ", ")}
+}
+
+// actualText says where a route is, by its places: what no place has is not there,
+// whatever rhid has done for it.
+func actualText(st *announce.RouteStatus) string {
+	there := 0
+	for _, p := range st.Places {
+		if p.State != announce.Pending && p.State != announce.Sent && p.State != announce.Gone {
+			there++
+		}
+	}
+	switch {
+	case there == 0 && (len(st.Places) > 0 || !st.Here):
+		return "no"
+	case there == len(st.Places):
+		return "yes"
+	default:
+		return fmt.Sprintf("%d of %d", there, len(st.Places))
+	}
+}
+
+// printNeighbours lists the routers; those that are well are counted where they are
+// many.
+func printNeighbours(p page, s control.Status, list bool, now time.Time) {
+	var rows [][]string
+	header := "NEIGHBOUR STATE SINCE SENT NOTE"
+	if p.wide() {
+		header = "NEIGHBOUR STATE SINCE SENT ADDRESS ASN RECEIVED BFD NOTE"
+	}
+	for _, n := range s.Neighbours {
+		note := neighbourNote(n)
+		if !list && len(s.Neighbours) > many && n.State == "established" && note == "" {
+			continue
+		}
+		row := []string{n.Name, n.State, age(n.Since, now), fmt.Sprint(n.Exported)}
+		if p.wide() {
+			row = append(row, n.Address, fmt.Sprint(n.ASN), fmt.Sprint(n.Received), bfdText(n.BFD))
+		}
+		rows = append(rows, append(row, note))
+	}
+	if len(rows) > 0 {
+		table(p, header, rows)
+	}
+	if n := len(s.Neighbours) - len(rows); n > 0 {
+		p.say("%d of %d neighbours are established: rhid status neighbours", n, len(s.Neighbours))
+	}
+}
+
+func neighbourNote(n control.Neighbour) string {
+	var notes []string
+	if n.Why != "" {
+		notes = append(notes, n.Why)
+	}
+	if len(n.Lacks) > 0 {
+		notes = append(notes, "lacks "+strings.Join(n.Lacks, ", "))
+	}
+	return strings.Join(notes, "; ")
+}
+
+func bfdText(b *control.BFD) string {
+	switch {
+	case b == nil:
+		return "-"
+	case b.Why != "":
+		return b.State + " (" + b.Why + ")"
+	default:
+		return fmt.Sprintf("%s %v/%v ms", b.State, b.IntervalMS, b.DetectionMS)
+	}
+}

@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+// printPaths shows which node each site reaches for each VIP, unreachable VIPs first.
+// Without list, VIPs are only counted if they are many or have no probe result.
+func printPaths(p page, all []control.Service, list bool) {
+	var unreachable, others [][]string
+	total, unverified := 0, 0
+	for i := range all {
+		for _, paths := range all[i].Paths.ByVIP() {
+			total++
+			row := []string{paths[0].VIP.String(), all[i].Name, pathsText(paths)}
+			if paths.Has(control.PathUnreachable) {
+				unreachable = append(unreachable, row)
+				continue
+			}
+			if paths.Has(control.PathUnverified) {
+				unverified++
+			}
+			if list || paths.Has(control.PathReached) {
+				others = append(others, row)
+			}
+		}
+	}
+	if total == 0 { // an older daemon
+		if list && len(all) > 0 {
+			p.say("VIP paths are unverified: the daemon reports no path probes")
+			fmt.Fprintln(p)
+		}
+		return
+	}
+	rows := unreachable
+	if list || total <= many {
+		rows = append(rows, others...)
+	}
+	if len(rows) > 0 {
+		table(p, "VIP SERVICE SITE-REACHES", rows)
+	}
+	if len(rows) < total {
+		p.say("%d of %d VIPs reached from every site, %d unverified: rhid status paths", total-len(unreachable)-unverified, total, unverified)
+	}
+	fmt.Fprintln(p)
+}
+
+func pathsText(paths control.Paths) string {
+	texts := make([]string, len(paths))
+	for i, path := range paths {
+		text := strings.Join(path.Nodes, ", ")
+		if path.State != control.PathReached {
+			text = string(path.State) + prefixed(" from ", strings.Join(path.UnreachableFrom, ", ")) + prefixed(", else ", text)
+		}
+		if path.Site != "" {
+			text = path.Site + ": " + text
+		}
+		texts[i] = text
+	}
+	return strings.Join(texts, "; ")
+}
+
+// printHandovers shows why nodes that are not elected keep their routes.
+func printHandovers(p page, all []control.Service, list bool, now time.Time) {
+	var rows [][]string
+	for i := range all {
+		for _, h := range all[i].Handovers {
+			rows = append(rows, []string{h.State, all[i].Name, h.Node, age(h.Since, now), h.Detail})
+		}
+	}
+	if len(rows) == 0 {
+		return
+	}
+	if list || len(rows) <= many {
+		table(p, "HANDOVER SERVICE NODE SINCE WHY", rows)
+	} else {
+		p.say("%d handovers are unfinished: rhid status paths", len(rows))
+	}
+	fmt.Fprintln(p)
+}

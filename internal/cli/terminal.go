@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
+)
+
+// screen writes lines that a terminal takes for text and nothing else: names in
+// certificates, answers and reasons must neither move its cursor nor turn its letters
+// round. What would is written as \u001b, which means the same in JSON. On a terminal
+// it colours lines by what they begin with: alarms red, headers of tables bold.
+type screen struct {
+	w        io.Writer
+	terminal bool   // that understands more than text
+	mono     bool   // no colours (no-color.org)
+	line     []byte // the beginning of one that has not ended
+
+	multiline []string // arguments with a line break, which is escaped wherever a message repeats them
+}
+
+func newScreen(w io.Writer, args ...string) *screen {
+	s := &screen{w: w, mono: os.Getenv("NO_COLOR") != ""}
+	for _, arg := range args {
+		if _, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(arg, "-") {
+			arg = value
+		}
+		if strings.Contains(strings.TrimRight(arg, "\n"), "\n") {
+			s.multiline = append(s.multiline, arg)
+		}
+	}
+	if f, ok := w.(*os.File); ok && os.Getenv("TERM") != "dumb" {
+		_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
+		s.terminal = err == nil
+	}
+	return s
+}
+
+func (s *screen) Write(b []byte) (int, error) {
+	text := b
+	for _, arg := range s.multiline {
+		text = bytes.ReplaceAll(text, []byte(arg), []byte(singleLine(arg)))
+	}
+	if whole := bytes.LastIndexByte(text, '\n') + 1; whole > 0 && !s.terminal { // no colours, so one write will do
+		s.line, text = append(s.line, text[:whole]...), text[whole:]
+		if err := s.end(); err != nil {
+			return 0, err
+		}
+	}
+	for part := range bytes.Lines(text) {
+		s.line = append(s.line, part...)
+		if part[len(part)-1] == '\n' {
+			if err := s.end(); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return len(b), nil
+}
+
+const (
+	red   = "\x1b[31m"
+	bold  = "\x1b[1m"
+	plain = "\x1b[0m"
+	wipe  = "\x1b[H\x1b[2J"
+)
+
+var (
+	alarming = regexp.MustCompile(`^(ALARM|OVER CAPACITY|rhid:) `)
+	heading  = regexp.MustCompile(`^[A-Z][A-Z/-]+( +[A-Z][A-Z/-]+)+\n$`)
+)
+
+// end writes the line as far as it has come.
+func (s *screen) end() error {
+	text := harmless(s.line)
+	s.line = s.line[:0]
+	colour := ""
+	switch {
+	case !s.terminal || s.mono:
+	case alarming.MatchString(text):
+		colour = red
+	case heading.MatchString(text):
+		colour = bold
+	}
+	if colour != "" {
+		text = colour + strings.TrimSuffix(text, "\n") + plain + "\n"
+	}
+	_, err := io.WriteString(s.w, text)
+	return err
+}
+
+func harmless(line []byte) string {
+	if !slices.ContainsFunc(line, func(c byte) bool { return c > '~' || c < ' ' && c != '\n' }) {
+		return string(line)
+	}
+	var out strings.Builder
+	for len(line) > 0 {
+		r, size := utf8.DecodeRune(line)
+		switch {
+		case r == utf8.RuneError && size == 1:
+			fmt.Fprintf(&out, `\x%02x`, line[0])
+		case acts(r):
+			fmt.Fprintf(&out, `\u%04x`, r)
+		default:
+			out.Write(line[:size])
+		}
+		line = line[size:]
+	}
+	return out.String()
+}
+
+// acts says whether a terminal does something at r instead of showing it: control
+// characters but line end and tab, and those that change the direction.
+func acts(r rune) bool {
+	return r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
+}
+
+func wipeScreen(w io.Writer) {
+	if s, ok := w.(*screen); ok && s.terminal {
+		io.WriteString(s.w, wipe) //nolint:errcheck,gosec // what follows will fail, too
+	}
+}

@@ -1,0 +1,243 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rhid/internal/api/control"
+)
+
+// waiter implements --wait: it follows the services that a command affects until their routes are in place.
+type waiter struct {
+	client  *control.Client
+	before  *control.Status // the command
+	subject string          // as in an intent
+	target  string          // the node or site:NAME of a switch
+	drain   bool            // wait only until the subject can be stopped
+	shift   bool            // wait for the last step of a traffic shift
+
+	// As of the last poll:
+	status   control.Status
+	affected []control.Service
+}
+
+// wait reports progress on stderr, and returns what the path probes show at the end.
+func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (verification, error) {
+	var result verification
+	reporter := progress{out: cmd.ErrOrStderr()}
+	deadline, lastPending := time.Now().Add(limit), time.Now()
+	err := until(cmd, limit, failure, func() ([]string, error) {
+		pending, err := w.poll(cmd.Context())
+		if err != nil {
+			return nil, err
+		}
+		now := time.Now()
+		if len(pending) > 0 {
+			lastPending = now
+			reporter.report(pending, now)
+			return pending, nil
+		}
+		// Probe results trail the routes. They get a moment, but their absence never fails the command.
+		result = verify(w.affected)
+		if now.Sub(lastPending) < result.grace(&w.status) && deadline.Sub(now) > pollInterval {
+			return []string{"path probes have not confirmed the routes yet"}, nil
+		}
+		return nil, nil
+	})
+	return result, err
+}
+
+// poll returns the conditions that are not met yet.
+func (w *waiter) poll(ctx context.Context) (pending []string, err error) {
+	if w.status, err = w.client.Status(ctx); err != nil {
+		return nil, err
+	}
+	if w.drain {
+		if pending = stillServes(w.status, w.subject); len(pending) > 0 {
+			return pending, nil
+		}
+	}
+	if err := w.selectAffected(ctx); err != nil {
+		return nil, err
+	}
+	if w.drain {
+		return w.unreachableMoves(), nil
+	}
+	for i := range w.affected {
+		s := &w.affected[i]
+		refusal, err := w.targetRefusal(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		pending = append(append(pending, refusal...), unsettled(s)...)
+		pending = append(pending, w.pendingShift(s)...)
+	}
+	return append(pending, w.unreachableMoves()...), w.checkShiftInForce()
+}
+
+func (w *waiter) selectAffected(ctx context.Context) error {
+	subject := newScope(&w.status, w.subject).withColocated(w.status.Groups)
+	w.affected = nil
+	for _, s := range w.status.Services {
+		unrelated := s.Remote && subject.nodes == nil && subject.services == nil // a reload here cannot move it
+		if unrelated || !subject.hasService(s.Name) {
+			continue
+		}
+		if s.Election == nil { // an older daemon, or a service that a reload has removed
+			explanation, err := w.client.Explain(ctx, s.Name)
+			if errors.Is(err, control.ErrNotFound) {
+				continue
+			} else if err != nil {
+				return err
+			}
+			s = explanation.Service
+			s.Election = control.NewElection(&explanation.Decision)
+		}
+		if slices.ContainsFunc(s.Election.Candidates, subject.hasNode) || subject.services != nil {
+			w.affected = append(w.affected, s)
+		}
+	}
+	return nil
+}
+
+// targetRefusal says why the target of a switch is not elected, if so.
+func (w *waiter) targetRefusal(ctx context.Context, s *control.Service) ([]string, error) {
+	subject, target := newScope(&w.status, w.subject), scope{nodes: []string{w.target}}
+	if strings.HasPrefix(w.target, "site:") {
+		target = newScope(&w.status, w.target)
+	}
+	inOtherSite := subject.nodes != nil && !slices.ContainsFunc(s.Election.Elected, subject.hasNode)
+	switched := w.target != "" && !w.shift && subject.hasService(s.Name) && !inOtherSite
+	if !switched || slices.ContainsFunc(s.Election.Elected, target.hasNode) {
+		return nil, nil
+	}
+	explanation, err := w.client.Explain(ctx, s.Name)
+	for _, c := range explanation.Decision.Candidates {
+		if target.hasNode(c.Node) {
+			return []string{fmt.Sprintf("%s: %s is not elected: %s", s.Name, c.Node, cmp.Or(c.Reason.Evidence, string(c.Reason.Code)))}, nil
+		}
+	}
+	return nil, err
+}
+
+// unreachableMoves lists the unreachable VIPs of the services that the command has moved.
+// An outage of another service must not hold up maintenance.
+func (w *waiter) unreachableMoves() []string {
+	previous := make(map[string]string, len(w.before.Services))
+	for i := range w.before.Services {
+		previous[w.before.Services[i].Name] = holderNames(w.before.Services[i].Holders)
+	}
+	var moved []control.Service
+	for _, s := range w.affected {
+		if w.target != "" || holderNames(s.Holders) != previous[s.Name] {
+			moved = append(moved, s)
+		}
+	}
+	return verify(moved).unreachable
+}
+
+// unsettled lists how the routes of a service still differ from its election.
+func unsettled(s *control.Service) []string {
+	var pending []string
+	for _, node := range slices.Sorted(maps.Keys(s.Election.Returning)) {
+		pending = append(pending, fmt.Sprintf("%s: %s is waiting to fail back: %s", s.Name, node, s.Election.Returning[node]))
+	}
+	for _, node := range s.Election.Elected {
+		if !slices.ContainsFunc(s.Holders, func(h control.Holder) bool { return h.Node == node && h.Exported > 0 }) {
+			pending = append(pending, fmt.Sprintf("%s: no router has the route of %s yet", s.Name, node))
+		}
+	}
+	for _, h := range s.Holders {
+		if !slices.Contains(s.Election.Elected, h.Node) {
+			pending = append(pending, fmt.Sprintf("%s: %s still announces it%s", s.Name, h.Node, handoverSuffix(s.Handovers, h.Node)))
+		}
+	}
+	for _, h := range s.Handovers {
+		if !announces(s, h.Node) { // a guarded withdrawal, which may be undone
+			pending = append(pending, fmt.Sprintf("%s: %s has withdrawn it: %s", s.Name, h.Node, h.Detail))
+		}
+	}
+	return pending
+}
+
+// stillServes lists why it is not safe yet to stop the subject of a drain.
+func stillServes(s control.Status, drained string) []string {
+	if s.Cluster == nil {
+		return []string{"the daemon is in no cluster"}
+	}
+	subject, handovers := newScope(&s, drained), map[string][]control.Handover{}
+	for i := range s.Services {
+		handovers[s.Services[i].Name] = s.Services[i].Handovers
+	}
+	var pending []string
+	for _, n := range s.Cluster.Nodes {
+		if !subject.hasNode(n.Name) {
+			continue
+		}
+		for _, service := range n.Announcing {
+			if subject.hasService(service) {
+				pending = append(pending, fmt.Sprintf("%s still announces %s%s", n.Name, service, handoverSuffix(handovers[service], n.Name)))
+			}
+		}
+		for _, service := range slices.Sorted(maps.Keys(n.Leaving)) { // includes guarded withdrawals
+			if subject.hasService(service) {
+				pending = append(pending, fmt.Sprintf("%s has withdrawn %s: %s", n.Name, service, n.Leaving[service]))
+			}
+		}
+	}
+	return pending
+}
+
+func announces(s *control.Service, node string) bool {
+	return slices.ContainsFunc(s.Holders, func(h control.Holder) bool { return h.Node == node })
+}
+
+func handoverSuffix(handovers []control.Handover, node string) string {
+	for _, h := range handovers {
+		if h.Node == node {
+			return fmt.Sprintf(" (%s): %s", h.State, h.Detail)
+		}
+	}
+	return ""
+}
+
+// scope is the nodes and services that an intent's subject names. A nil list means all.
+type scope struct{ nodes, services []string }
+
+func newScope(s *control.Status, subject string) scope {
+	var out scope
+	switch kind, name, _ := strings.Cut(subject, ":"); {
+	case kind == "node":
+		out.nodes = []string{name}
+	case kind == "site" && s.Cluster != nil:
+		out.nodes = []string{}
+		for _, n := range s.Cluster.Nodes {
+			if n.Site == name {
+				out.nodes = append(out.nodes, n.Name)
+			}
+		}
+	case kind == "group":
+		out = groupScope(s, name)
+	case kind == "service":
+		service, node, onNode := strings.Cut(name, "@")
+		out.services = append([]string{service}, s.Parts[service]...)
+		if onNode {
+			out.nodes = []string{node}
+		}
+	}
+	return out
+}
+
+func (s scope) hasNode(name string) bool { return s.nodes == nil || slices.Contains(s.nodes, name) }
+
+func (s scope) hasService(name string) bool {
+	return s.services == nil || slices.Contains(s.services, name)
+}

@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/cobra"
+
+	"rhid/internal/api/control"
+)
+
+// scripted answers each status request with the next state of one service, and then repeats the last.
+type scripted struct {
+	control.Source
+
+	states   []control.Service
+	requests atomic.Int32
+}
+
+func (s *scripted) Status(context.Context) (control.Status, error) {
+	n := min(int(s.requests.Add(1)), len(s.states))
+	return control.Status{Services: s.states[n-1 : n]}, nil
+}
+
+// activeOn returns a service that site b reaches at a node, and site a as given.
+func activeOn(node string, stateFromA control.PathState, reachedFromA ...string) control.Service {
+	vip := netip.MustParsePrefix("10.255.0.10/32")
+	return control.Service{
+		Name: "atm", Holders: []control.Holder{{Node: node, Exported: 1, Of: 1}},
+		Election: &control.Election{Candidates: []string{"a1", "b1"}, Elected: []string{node}},
+		Paths: control.Paths{
+			{VIP: vip, Site: "a", State: stateFromA, Nodes: reachedFromA},
+			{VIP: vip, Site: "b", State: control.PathReached, Nodes: []string{node}},
+		},
+	}
+}
+
+func TestWaitResult(t *testing.T) {
+	const probes = "atm: path probes of 10.255.0.10/32 from site a "
+	const verified = "verified: path probes from every site reach 1 service"
+	done, stale := activeOn("b1", control.PathReached, "b1"), activeOn("b1", control.PathReached, "a1")
+	guarded, blocked := done, stale
+	guarded.Handovers = []control.Handover{{Node: "a1", State: "guarded-withdrawal", Detail: "probing"}}
+	blocked.Handovers = []control.Handover{{Node: "a1", State: "blocked", Detail: "no path"}}
+	blocked.Holders = []control.Holder{{Node: "b1", Exported: 1}, {Node: "a1", Exported: 1}}
+	type states = []control.Service
+	for _, tt := range []struct {
+		name   string
+		states states
+		limit  time.Duration
+		stderr string
+		result string // empty if the command fails
+	}{
+		{"guarded withdrawal", states{guarded, guarded, done}, time.Minute, "waiting: atm: a1 has withdrawn it: probing\n", verified},
+		{"probes catch up", states{stale, done}, time.Minute, "", verified},
+		{"no time to catch up", states{stale}, 0, "", "unverified: " + probes + "last reached a1"},
+		{"firewall", states{activeOn("b1", control.PathUnverified)}, 0, "", "unverified: " + probes + "have no result"},
+		{"blocked", states{blocked}, 0, "not done after 0s:\n  atm: a1 still announces it (blocked): no path\n", ""},
+		{"moved and unreachable", states{activeOn("b1", control.PathUnreachable)}, 0, probes + "reach no node\n", ""},
+		{"unreachable and not moved", states{activeOn("a1", control.PathUnreachable)}, 0, "", "unreachable: " + probes + "reach no node"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var stderr bytes.Buffer
+			cmd := new(cobra.Command)
+			cmd.SetContext(t.Context())
+			cmd.SetErr(&stderr)
+			w := waiter{
+				client: control.NewClient(serving(t, &scripted{states: tt.states})), subject: "cluster",
+				before: &control.Status{Services: states{activeOn("a1", control.PathReached, "a1")}},
+			}
+			got := ""
+			if result, err := w.wait(cmd, tt.limit, "not done"); err == nil {
+				got = result.String()
+			}
+			if got != tt.result || !strings.HasSuffix(stderr.String(), tt.stderr) {
+				t.Errorf("got %q and stderr %q, want %q and %q", got, stderr.String(), tt.result, tt.stderr)
+			}
+		})
+	}
+}
+
+func TestProgressIsBoundedAndShowsChanges(t *testing.T) {
+	var pending []string
+	for i := range 4000 {
+		pending = append(pending, fmt.Sprint("s", i))
+	}
+	var out bytes.Buffer
+	p, now := progress{out: &out}, time.Now()
+	p.report(pending, now)
+	p.report(pending[1:], now.Add(pollInterval))
+	for _, step := range [][]string{pending, pending[:2], pending[1:3]} {
+		now = now.Add(progressInterval)
+		p.report(step, now)
+	}
+	if diff := cmp.Diff("waiting: s0 (and 3999 more)\nwaiting: s0\nwaiting: s1\nwaiting: s2\n", out.String()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
