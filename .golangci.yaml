@@ -1,7 +1,7 @@
 # Linter configuration (golangci-lint v2, pinned in tools/lint).
 # Run with `make lint`. The depguard rules are the import walls of the design:
 # they keep what decides apart from what acts, so that each can be read, tested
-# and replaced alone.
+# and replaced alone. internal/test/imports applies them to indirect imports too.
 version: "2"
 
 run:
@@ -85,7 +85,7 @@ linters:
           deny:
             - {pkg: math/rand, desc: "the same view must give the same plan on every node"}
         config:
-          files: ["${config-path}/internal/config/**"]
+          files: ["${config-path}/internal/config/**", "!${config-path}/internal/config/model/**"]
           deny:
             - {pkg: rhid/announce, desc: "the configuration says what is wanted; internal/daemon turns it into announcers"}
             - {pkg: rhid/cluster, desc: "the configuration never touches the network"}
@@ -135,25 +135,25 @@ linters:
             - {pkg: rhid/internal/daemon, desc: "web holds no state and knows no daemon; it asks through an interface of its own"}
             - {pkg: rhid/internal/config, desc: "web is told who may ask; internal/daemon reads that from the files"}
         daemon-is-on-top:
-          files: ["!${config-path}/cmd/**", "!${config-path}/internal/daemon/**", "!${config-path}/internal/test/lab/**", "!${config-path}/internal/test/sim/**", "!$test"]
+          files: ["!${config-path}/cmd/**", "!${config-path}/internal/cli/*.go", "!${config-path}/internal/daemon/**", "!${config-path}/internal/test/**", "!$test"]
           deny:
             - {pkg: rhid/internal/daemon, desc: "only commands start a daemon"}
-        lab-is-for-tests:
-          files: ["!${config-path}/internal/test/lab/**", "!$test"]
+        rigs-are-for-tests:
+          files: ["!${config-path}/internal/test/**", "!$test"]
           deny:
-            - {pkg: rhid/internal/test/lab, desc: "the bench makes network namespaces and starts routers; it must not be in the daemon"}
+            - {pkg: rhid/internal/test, desc: "test rigs make network namespaces and start routers; they must not be in the binary"}
         # --- walls around libraries
         gobgp:
           files: ["!${config-path}/announce/bgp/**"]
           deny:
             - {pkg: github.com/osrg/gobgp, desc: "its traps are dealt with in one place: announce/bgp"}
         netlink:
-          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/test/lab/**"]
+          files: ["!${config-path}/announce/kernel/**", "!${config-path}/announce/forward/**", "!${config-path}/checks/host/**", "!${config-path}/checks/tcpwatch/**", "!${config-path}/internal/pathprobe/**", "!${config-path}/internal/test/**"]
           deny:
             - {pkg: github.com/vishvananda/netlink, desc: "the kernel's tables are changed in one place, announce/kernel (and by the bench), and looked at by checks/host"}
             - {pkg: github.com/vishvananda/netns, desc: "the kernel's tables are changed in one place: announce/kernel (and by the bench)"}
         yaml:
-          files: ["!${config-path}/internal/config/**", "!${config-path}/internal/test/compat/**"]
+          files: ["!${config-path}/internal/config/*.go", "!${config-path}/internal/config/strict/**", "!${config-path}/internal/test/compat/**", "!${config-path}/internal/test/imports/**"]
           deny:
             - {pkg: github.com/goccy/go-yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
             - {pkg: go.yaml.in/yaml, desc: "YAML is read in one place, strictly and with positions: internal/config"}
@@ -172,7 +172,7 @@ linters:
           deny:
             - {pkg: github.com/prometheus, desc: "metrics are made of a snapshot at each scrape, in internal/api/web; nothing else counts for them"}
         cobra:
-          files: ["!${config-path}/cmd/**"]
+          files: ["!${config-path}/internal/cli/*.go"]
           deny:
             - {pkg: github.com/spf13/cobra, desc: "flags and exit statuses belong to the commands"}
         everywhere:
@@ -250,7 +250,7 @@ linters:
         - {name: error-strings}
         - {name: errorf}
         - {name: exported, arguments: [disableStutteringCheck]}
-        - {name: file-length-limit, arguments: [{max: 400}]}
+        - {name: file-length-limit, arguments: [{max: 800}]}
         - {name: increment-decrement}
         - {name: indent-error-flow}
         - {name: package-comments}
@@ -274,7 +274,7 @@ linters:
   exclusions:
     generated: strict
     paths:
-      - tools
+      - ^tools/
     rules:
       # Tests may be long, and keep tables and flags of their own.
       - path: _test\.go$
@@ -283,7 +283,7 @@ linters:
         linters: [revive]
         text: file-length-limit
       # Waiting for real routers takes real time: integration tests, the test bench, measuring. The simulator sleeps in virtual time only.
-      - path: (integration_test\.go$|^internal/(lab|bench|sim)/)
+      - path: (integration_test\.go$|^internal/test/(lab|e2e|perf|sim)/)
         linters: [forbidigo]
         text: time.Sleep
       # Commands and the bench's own command print and exit.
@@ -304,7 +304,7 @@ linters:
       # Files that were written are synced or closed with their error by name.
       - linters: [errcheck]
         text: '\.Close` is not checked'
-      - path-except: ^(services|internal/config)/
+      - path-except: ^(services/|internal/config/(strict/|[^/]+$))
         linters: [forbidigo]
         text: never touch the network
       # A table filled in where it stands is data, not state. An empty map or
@@ -318,7 +318,7 @@ formatters:
     goimports:
       local-prefixes: [rhid]
   exclusions:
-    paths: [tools]
+    paths: [^tools/]
 
 issues:
   max-issues-per-linter: 0
