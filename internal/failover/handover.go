@@ -39,7 +39,7 @@ func (e *Engine) advanceHandover(s *service, d *services.Decision) {
 	switch {
 	case d.Verdict == services.Announce:
 		e.endHandover(s)
-	case !candidateOf(d, e.self()).Usable(): // it has failed, or the whole service is drained
+	case !e.canServe(s, d):
 		e.limitFailedHold(s, d)
 	case h.state == cluster.HandoverGuarded:
 		e.watchGuard(s)
@@ -56,6 +56,15 @@ func (e *Engine) advanceHandover(s *service, d *services.Decision) {
 	// Being cut off lowers the fitness of a drained backup, which must not change its route.
 	d.Draining = d.Draining || h.fromBackup && candidateOf(d, e.self()).IsDrained()
 	e.trackSince(&h.demotedAt, d.Verdict == services.Hold)
+}
+
+// canServe is false if this node has failed, or the whole service is drained. A node that a reload took out
+// of the order stops being a candidate when it withdraws, and must still be able to undo that withdrawal.
+func (e *Engine) canServe(s *service, d *services.Decision) bool {
+	if own := candidateOf(d, e.self()); own.Node != "" {
+		return own.Usable()
+	}
+	return s.State.Fitness >= services.Stuck && !e.isDrainedEverywhere(s)
 }
 
 // seekWithdrawal ends the route of a healthy node: on proof, else by a guarded withdrawal, and

@@ -10,6 +10,7 @@ import (
 
 	"rhid/announce"
 	"rhid/checks"
+	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/pathprobe"
@@ -105,12 +106,12 @@ func (e *Engine) addLocalService(s *service, conf *model.Service, paths map[neti
 	}
 }
 
-// Announced returns the services that this node announces or retains connections of.
+// Announced returns the services that this node announces, may announce again, or retains connections of.
 // A new model must keep them until they are handed over.
 func (e *Engine) Announced() map[string]bool {
 	names := map[string]bool{}
 	for _, s := range e.local {
-		if s.Act.Announcing() || s.retention.role.IsMember() {
+		if s.Act.Announcing() || s.handover.state == cluster.HandoverGuarded || s.retention.role.IsMember() {
 			names[s.name] = true
 		}
 	}
@@ -121,7 +122,7 @@ func (e *Engine) Announced() map[string]bool {
 func (e *Engine) HasRetiredService() bool {
 	routed := func(vip netip.Prefix) bool { return remainingRoute(e.vips[vip]) != "" }
 	return slices.ContainsFunc(e.local, func(s *service) bool {
-		withdrawn := s.Act.Verdict == services.Withdraw && !s.route.Retain
+		withdrawn := s.Act.Verdict == services.Withdraw && !s.route.Retain && s.handover.state != cluster.HandoverGuarded
 		return withdrawn && !s.Model.Ordered() && !slices.ContainsFunc(s.Model.Conf.VIPs, routed)
 	})
 }

@@ -3,7 +3,12 @@ package multisite
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
 
+	"rhid/internal/config"
+	"rhid/internal/config/model"
 	"rhid/internal/failover"
 )
 
@@ -118,4 +123,31 @@ func randomHostFault(r *rand.Rand, s setup) change {
 func randomNetworkFault(r *rand.Rand, s setup) change {
 	node := randomNode(r, s)
 	return oneOf(r, uplinkCut(node[:1]), filters(wanRouter, node), filters(node[:1], node), filtersFirstVIP(node))
+}
+
+// reorder reloads all nodes with another takeover order of s0.
+func (w *world) reorder(t *testing.T, order string) {
+	t.Helper()
+	cfg, err := config.Parse("rhid.yaml", []byte(strings.Replace(w.configuration(), "a1, a2, b1, b2", order, 1)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, h := range w.hosts {
+		d := h.daemon
+		adopt := func(m *model.Model, err error) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			h.model = m
+			d.step(failover.Reloaded{Model: m})
+		}
+		adopt(model.New(cfg, h.name, h.model.Next(d.engine.Announced())))
+		var retire func() // as the daemon does on its tick
+		retire = func() {
+			if w.after(250*time.Millisecond, retire); d.engine.HasRetiredService() {
+				adopt(h.model.Holding(d.engine.Announced()))
+			}
+		}
+		retire()
+	}
 }

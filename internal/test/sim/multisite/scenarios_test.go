@@ -254,3 +254,13 @@ func TestNewFirewallCausesNoBackup(t *testing.T) {
 		})
 	}
 }
+
+func TestGuardedWithdrawalIsUndoneAfterAReload(t *testing.T) {
+	scenario(t, setup{}, fastPolicies, func(w *world) {
+		w.reorder(t, "b1, b2")
+		w.advance(3 * time.Minute)
+		w.expectAnnouncers("a1", "b1")
+		w.expectOutages(1, guardBound)
+		w.expectAlarms(control.AlarmHandoverBlocked)
+	}, filters(wanRouter, "b1"), filters(wanRouter, "b2"))
+}
