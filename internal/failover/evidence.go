@@ -34,8 +34,10 @@ func (e *Engine) updateEvidence(s *service) {
 			continue
 		}
 		evidence.verdict, evidence.pending = services.Abstains, false
-		if e.model.BGP != nil {
+		if s.via(model.ViaBGP) {
 			evidence.verdict, evidence.pending = e.evaluateBGPHint(s, n)
+		} else {
+			evidence.bgp = bgpHint{}
 		}
 		tookOver := evidence.kernel != nil && s.Act.Announcing() && n.Says(s.name).Out()
 		if tookOver || n == sole && s.via(model.ViaKernel) {
