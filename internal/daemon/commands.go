@@ -121,33 +121,29 @@ func (d *Daemon) storedIntents() []cluster.Intent {
 	return d.drains.intents()
 }
 
-// Foresee says what would follow from failures.
+// Foresee predicts the effect of failures. It computes outside the loop, because a large cluster takes seconds.
 func (d *Daemon) Foresee(ctx context.Context, failures []string) (services.Outlook, error) {
 	var (
-		out           services.Outlook
-		before, after services.Inputs
-		cfg           *config.Config
-		reports       steering.Reports
+		in      services.Inputs
+		cfg     *config.Config
+		reports steering.Reports
 	)
 	err := d.inLoop(ctx, func(l *loop) error {
-		in := l.engine.Inputs()
-		var parsed []services.Failure
-		for _, text := range failures {
-			f, err := services.ParseFailure(text, in)
-			if err != nil {
-				return fmt.Errorf("%w: %w", control.ErrRefused, err)
-			}
-			parsed = append(parsed, f)
-		}
-		before, after = services.Rested(in), services.Imagine(in, parsed...)
-		out = services.Compare(failures, before, after)
-		cfg, reports = l.m.Config, l.engine.DNSReports()
+		in, cfg, reports = l.engine.Inputs(), l.m.Config, l.engine.DNSReports()
 		return nil
 	})
 	if err != nil {
 		return services.Outlook{}, err
 	}
-	out.Names, err = steering.Forecast(cfg, before, after, reports) // outside the loop, because there may be many names
+	parsed := make([]services.Failure, len(failures))
+	for i, text := range failures {
+		if parsed[i], err = services.ParseFailure(text, in); err != nil {
+			return services.Outlook{}, fmt.Errorf("%w: %w", control.ErrRefused, err)
+		}
+	}
+	before, after := services.Rested(in), services.Imagine(in, parsed...)
+	out := services.Compare(failures, before, after)
+	out.Names, err = steering.Forecast(cfg, before, after, reports)
 	return out, err
 }
 

@@ -83,47 +83,64 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 	defer ticker.Stop()
 	changed := l.d.changeSignals()
 	l.stalls = newStallDetector()
-	l.step(l.observeReceivedRoutes())
-	for l.engine.Phase() != failover.Stopped {
+	turn := func() { l.step(l.observeReceivedRoutes()) }
+	for turn != nil {
 		l.d.turns.Add(1)
-		select {
-		case <-ctx.Done():
-			return nil
-		case first := <-l.d.runner.Events():
-			l.step(l.collectCheckEvents(first))
-		case <-l.d.announcer.Changed():
-			l.step(failover.ExportsChanged(l.d.announcer.Collect()))
-		case <-l.d.forwarder.Changed():
-			l.step(l.observeForwarding(time.Now()))
-		case <-changed.probes:
-			l.step(failover.ProbesChanged(l.d.prober.Collect()))
-		case <-changed.cluster:
-			l.d.askSoon()
-			l.step()
-		case <-changed.receivedRoutes:
-			l.step(l.observeReceivedRoutes())
-		case <-changed.kernelRoutes:
-			l.step()
-		case <-changed.bfd:
-			l.recordBFDChanges(time.Now())
-		case <-l.timer.C:
-			l.step()
-		case <-ticker.C:
-			l.step()
-			l.watchForeignRoutes(time.Now())
-			l.pruneRemovedVIPs()
-			l.d.notify.alive(l.d.runner.Progress())
-		case f := <-l.ask:
-			f()
-		case <-reload:
-			l.reload(request{})
-		case <-stop:
-			l.d.notify.stopping()
-			l.step(failover.StopRequested{})
-			l.d.stopBy = l.engine.StopDeadline()
+		l.stalls.beginTurn()
+		turn()
+		l.stalls.endTurn()
+		if l.engine.Phase() == failover.Stopped {
+			break
 		}
+		turn = l.nextTurn(ctx, changed, ticker.C, stop, reload)
 	}
 	return nil
+}
+
+// nextTurn waits for work, and returns nil when ctx ends.
+func (l *loop) nextTurn(ctx context.Context, changed changeSignals, ticks <-chan time.Time, stop, reload <-chan struct{}) func() {
+	select {
+	case <-ctx.Done():
+		return nil
+	case first := <-l.d.runner.Events():
+		return func() { l.step(l.collectCheckEvents(first)) }
+	case <-l.d.announcer.Changed():
+		return func() { l.step(failover.ExportsChanged(l.d.announcer.Collect())) }
+	case <-l.d.forwarder.Changed():
+		return func() { l.step(l.observeForwarding(time.Now())) }
+	case <-changed.probes:
+		return func() { l.step(failover.ProbesChanged(l.d.prober.Collect())) }
+	case <-changed.receivedRoutes:
+		return func() { l.step(l.observeReceivedRoutes()) }
+	case <-changed.bfd:
+		return func() { l.recordBFDChanges(time.Now()) }
+	case <-ticks:
+		return l.poll
+	case command := <-l.ask:
+		return command
+	case <-reload:
+		return func() { l.reload(request{}) }
+	case <-stop:
+		return l.requestStop
+	case <-changed.cluster:
+		l.d.askSoon()
+	case <-changed.kernelRoutes:
+	case <-l.timer.C:
+	}
+	return func() { l.step() }
+}
+
+func (l *loop) poll() {
+	l.step()
+	l.watchForeignRoutes(time.Now())
+	l.pruneRemovedVIPs()
+	l.d.notify.alive(l.d.runner.Progress())
+}
+
+func (l *loop) requestStop() {
+	l.d.notify.stopping()
+	l.step(failover.StopRequested{})
+	l.d.stopBy = l.engine.StopDeadline()
 }
 
 // collectCheckEvents batches the pending events, so that a burst causes one election.
@@ -142,10 +159,9 @@ func (l *loop) collectCheckEvents(first checks.Event) failover.ChecksChanged {
 // step runs the engine on events and on the current state of the backends.
 func (l *loop) step(events ...failover.Event) {
 	now := time.Now()
-	if gap := l.stalls.beginTurn(); gap >= stallAfter {
+	if gap := l.stalls.takePause(); gap >= stallAfter {
 		events = append(events, failover.Stalled{For: gap})
 	}
-	defer l.stalls.endTurn()
 	l.applyEffects(l.engine.Step(now, append(events, l.observe(now)...)...), now)
 }
 

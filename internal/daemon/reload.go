@@ -90,17 +90,17 @@ func (d *Daemon) Preview(ctx context.Context, configuration string) (services.Ou
 	if err != nil {
 		return services.Outlook{}, err
 	}
-	var out services.Outlook
-	err = d.inLoop(ctx, func(l *loop) error {
-		in := l.engine.Inputs()
-		after := in
-		after.Nodes, after.Services = m.Nodes, m.Deciding(nil)
-		out = services.Compare([]string{}, services.Rested(in), services.Rested(after))
-		return l.checkReload(m, false)
-	})
+	var before services.Inputs
+	var refusal error
+	if err := d.inLoop(ctx, func(l *loop) error { before, refusal = l.engine.Inputs(), l.checkReload(m, false); return nil }); err != nil {
+		return services.Outlook{}, err
+	}
+	after := before
+	after.Nodes, after.Services = m.Nodes, m.Deciding(nil)
+	out := services.Compare([]string{}, services.Rested(before), services.Rested(after))
 	out.Changes = append(config.Diff(from.Config, m.Config), from.Changes(m)...)
-	if err != nil || configuration != "" { // probing a client's text would run its exec checks with the daemon's rights
-		return out, err
+	if refusal != nil || configuration != "" { // probing a client's text would run its exec checks with the daemon's rights
+		return out, refusal
 	}
 	expected, err := d.forecastReload(ctx, from, m, true)
 	out.Changes = append(out.Changes, expected.describeRegressions()...)

@@ -11,7 +11,7 @@ import (
 type stallDetector struct {
 	mu      sync.Mutex
 	lastRan time.Time
-	longest time.Duration // gap between two signs of running, since the last beginTurn
+	longest time.Duration // gap between two signs of running, since the last takePause
 	busy    bool
 	timer   *time.Timer // gives those signs during a long turn
 }
@@ -29,14 +29,21 @@ func newStallDetector() *stallDetector {
 	return s
 }
 
-// beginTurn returns the longest pause since the previous turn began.
-func (s *stallDetector) beginTurn() time.Duration {
+func (s *stallDetector) beginTurn() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.markRunning()
+	s.busy = true
+	s.timer.Reset(tick)
+}
+
+// takePause returns the longest pause since the previous call.
+func (s *stallDetector) takePause() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.markRunning()
 	longest := s.longest
-	s.longest, s.busy = 0, true
-	s.timer.Reset(tick)
+	s.longest = 0
 	return longest
 }
 

@@ -24,7 +24,7 @@ func TestOnlyAPauseCountsAsAStall(t *testing.T) {
 			<-time.After(c.turn)
 			s.endTurn()
 			<-time.After(c.between)
-			if pause := s.beginTurn(); pause >= stallAfter != c.stall {
+			if pause := s.takePause(); pause >= stallAfter != c.stall {
 				t.Errorf("%s: a pause of %v, want a stall: %t", name, pause, c.stall)
 			}
 		})
