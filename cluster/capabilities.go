@@ -25,6 +25,9 @@ const CapabilityTrafficShift = "traffic-shift"
 // CapabilityGroups means that the node honours overrides of groups, and pins to and of sites.
 const CapabilityGroups = "groups"
 
+// CapabilityForgetPaths means that the node forgets State.ProbedSites on an operator's request.
+const CapabilityForgetPaths = "forget-paths"
+
 const maxCapabilities = 256
 
 // Capabilities returns this version's capabilities, for State.Capabilities. The names are part of the
@@ -32,7 +35,7 @@ const maxCapabilities = 256
 func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
-		CapabilityGroups, CapabilityDrills,
+		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths,
 	}
 }
 

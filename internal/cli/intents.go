@@ -264,3 +264,15 @@ func newFailbackCmd() *cobra.Command {
 		return control.Intent{Kind: "failback", Subject: "cluster"}, nil
 	})
 }
+
+func newForgetPathsCmd() *cobra.Command {
+	return new(ask).command(&cobra.Command{
+		Use:   "forget-paths",
+		Short: "Accept that a new firewall rule drops path probes",
+		Long: "Make all nodes forget where path probes used to pass. Lost probes there no longer count as an outage,\n" +
+			"and the backup routes that they caused are withdrawn. Check first that clients reach the active node.",
+		Args: cobra.NoArgs,
+	}, false, nil, func([]string) (control.Intent, error) {
+		return control.Intent{Kind: "forget-paths", Subject: "cluster"}, nil
+	})
+}

@@ -33,7 +33,7 @@ func newRootCmd(build Build) *cobra.Command {
 	root.AddCommand(
 		newRunCmd(build.Version), newDNSCmd(), newStatusCmd(), newExplainCmd(), newChecksCmd(), newEventsCmd(), newAuditCmd(),
 		newConfigCmd(), newPlanCmd(), newKeysCmd(),
-		newDrainCmd(), newUndrainCmd(), newSwitchCmd(), newFreezeCmd(), newUnfreezeCmd(), newFailbackCmd(),
+		newDrainCmd(), newUndrainCmd(), newSwitchCmd(), newFreezeCmd(), newUnfreezeCmd(), newFailbackCmd(), newForgetPathsCmd(),
 		newReportCmd(), newProbeCmd(), newCleanupCmd(), newReloadCmd(), newConfirmCmd(), newDrillCmd(),
 		newDemoCmd(), newVersionCmd(build), newGuardCmd(), newExecChecksCmd(), newManCmd(build.Version),
 	)

@@ -19,9 +19,9 @@ import (
 
 var errAlone = fmt.Errorf("%w: the configuration has one node, so there is no standby to hand over to", control.ErrRefused)
 
-// failbackFor is how long a failback intent stays, so that a node that is away
-// for a moment learns of it, and one that comes back next week does not.
-const failbackFor = time.Minute
+// oneTimeCommandTTL is how long a fail-back or forget-paths command stays in force, so that
+// a node that is away for a moment learns of it, and one that comes back next week does not.
+const oneTimeCommandTTL = time.Minute
 
 // Intend takes what an operator asks for, and spreads it.
 func (d *Daemon) Intend(ctx context.Context, i control.Intent) error {
@@ -34,7 +34,7 @@ func (d *Daemon) Intend(ctx context.Context, i control.Intent) error {
 	if err != nil {
 		return err
 	}
-	if err := d.requireGroupSupport(i); err != nil {
+	if err := d.requireCapability(i); err != nil {
 		return err
 	}
 	if err := d.inLoop(ctx, func(l *loop) error { return l.engine.CheckShift(i) }); err != nil {
@@ -52,8 +52,8 @@ func (d *Daemon) Intend(ctx context.Context, i control.Intent) error {
 }
 
 func (d *Daemon) intend(i control.Intent) error {
-	if i.Kind == failover.KindFailback {
-		i.For = checks.Millis(failbackFor)
+	if i.Kind == failover.KindFailback || i.Kind == failover.KindForgetPaths {
+		i.For = checks.Millis(oneTimeCommandTTL)
 	}
 	var err error
 	what := "set"

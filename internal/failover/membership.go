@@ -22,13 +22,7 @@ func (e *Engine) applyView(view cluster.View) {
 	if old.Certainty != view.Certainty || !slices.EqualFunc(old.Intents, view.Intents, sameOverride) {
 		e.followDrillIntent()
 	}
-	for n := range e.peers {
-		if n.State != nil {
-			for _, sites := range n.State.ProbedSites {
-				e.learnOpenPath(sites)
-			}
-		}
-	}
+	e.syncOpenPaths()
 	if !sameMembership(&old, &view) {
 		e.applyLivenessChanges(&old)
 		e.markAllDirty()

@@ -13,8 +13,9 @@ import (
 
 // probeState is what path probes have shown about the network, apart from single VIPs.
 type probeState struct {
-	peers map[string]*peerProbes
-	open  map[cluster.ProbedSites]bool // learned by any node, and never forgotten
+	peers       map[string]*peerProbes
+	open        map[cluster.ProbedSites]bool // learned by any node, until an operator has them forgotten
+	forgottenAt uint64                       // the Lamport time of that command
 	// guardedVIPs counts the VIPs in a guarded withdrawal, which the probe rate limits.
 	guardedVIPs int
 	reflection  reflection
@@ -122,6 +123,41 @@ func (e *Engine) learnOpenPath(sites cluster.ProbedSites) {
 		e.probes.open[sites] = true
 		e.publishProbeState()
 	}
+}
+
+// syncOpenPaths learns the peers' open paths, except while all nodes are forgetting theirs: they would teach them back.
+func (e *Engine) syncOpenPaths() {
+	if at := slices.IndexFunc(e.view.Intents, func(i cluster.Intent) bool { return i.Kind == KindForgetPaths }); at >= 0 {
+		if clock := e.view.Intents[at].Clock; clock > e.probes.forgottenAt {
+			e.probes.forgottenAt = clock
+			e.forgetOpenPaths()
+		}
+		return
+	}
+	for n := range e.peers {
+		if n.State != nil {
+			for _, sites := range n.State.ProbedSites {
+				e.learnOpenPath(sites)
+			}
+		}
+	}
+}
+
+// forgetOpenPaths keeps only what the probes show now, and has each backup reconsider its route.
+func (e *Engine) forgetOpenPaths() {
+	clear(e.probes.open)
+	for _, s := range e.local {
+		for vip, path := range s.paths {
+			path.everAnswered = len(path.Nodes) > 0
+			for _, node := range path.Nodes {
+				if node != e.self() {
+					e.probes.open[e.sitesWith(node, vip)] = true
+				}
+			}
+		}
+		s.handover.retryRequested = s.handover.retryRequested || s.handover.state == cluster.HandoverBackup
+	}
+	e.publishProbeState()
 }
 
 func (e *Engine) learnReflection(seen reflection) {

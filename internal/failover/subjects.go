@@ -13,11 +13,12 @@ import (
 
 // The kinds of override, and the subject of those that affect the whole cluster.
 const (
-	KindDrain    = "drain"
-	KindPin      = "pin"
-	KindFreeze   = "freeze"
-	KindFailback = "failback"
-	wholeCluster = "cluster"
+	KindDrain       = "drain"
+	KindPin         = "pin"
+	KindFreeze      = "freeze"
+	KindFailback    = "failback"
+	KindForgetPaths = "forget-paths"
+	wholeCluster    = "cluster"
 )
 
 // parseOverride returns what an override means for each service and part. The error names an unknown subject.
@@ -57,6 +58,8 @@ func parseOverride(m *model.Model, kind, subject, arg string) ([]services.Intent
 		return one(services.Intent{Kind: services.Failback}), nil
 	case KindFreeze + " " + wholeCluster:
 		return one(services.Intent{Kind: services.Freeze}), nil
+	case KindForgetPaths + " " + wholeCluster: // no input of the election
+		return nil, nil
 	default:
 		return nil, refuse("%s of %q is not known", kind, subject)
 	}

@@ -264,3 +264,18 @@ func TestGuardedWithdrawalIsUndoneAfterAReload(t *testing.T) {
 		w.expectAlarms(control.AlarmHandoverBlocked)
 	}, filters(wanRouter, "b1"), filters(wanRouter, "b2"))
 }
+
+func TestNewFirewallBetweenSitesCanBeAccepted(t *testing.T) {
+	scenario(t, setup{}, fastPolicies, func(w *world) {
+		w.Firewall = betweenSites
+		w.advance(time.Minute)
+		w.expectAnyAlarm()
+		w.override("forget-paths", "cluster", "", true)
+		w.advance(time.Minute)
+		w.override("forget-paths", "cluster", "", false)
+		w.advance(2 * time.Minute)
+		w.expectAnnouncers("a1")
+		w.expectAlarms()
+		w.expectOutages(w.movePenalty())
+	})
+}
