@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rhid/internal/api/control"
 	"rhid/internal/audit/journal"
 	"rhid/internal/sys/duration"
 )
@@ -83,7 +84,7 @@ func newAuditShowCmd() *cobra.Command {
 	cmd.Flags().StringVar(&until, "until", "", "end time, in the same format; now by default")
 	cmd.Flags().StringVar(&q.Service, "service", "", "only events related to this service, and its active nodes")
 	cmd.Flags().StringVar(&q.Node, "node", "", "only events on this node")
-	cmd.Flags().StringSliceVar(&q.Kinds, "kind", nil, "only these kinds: "+strings.Join(eventKinds()[1:], ", "))
+	cmd.Flags().StringSliceVar(&q.Kinds, "kind", nil, "only these kinds: "+strings.Join(control.EventKinds()[1:], ", "))
 	return cmd
 }
 
@@ -101,7 +102,7 @@ func moment(flag, text string, now time.Time) (time.Time, error) {
 }
 
 func showAudit(p page, dir string, q journal.Query) error {
-	kinds := append(eventKinds(), "journal")
+	kinds := append(control.EventKinds(), "journal")
 	for _, kind := range q.Kinds {
 		if !slices.Contains(kinds, kind) {
 			return usagef("--kind %q: must be one of %s", kind, strings.Join(kinds[1:], ", "))

@@ -15,10 +15,6 @@ import (
 	"rhid/internal/sys/duration"
 )
 
-func eventKinds() []string {
-	return []string{"check", "service", "route", "neighbour", "bfd", "link", "node", "intent", "alarm", "daemon", "failover", "drill", "dns"}
-}
-
 // eventFilter picks events. What is empty lets all pass.
 type eventFilter struct {
 	after    uint64    // the number of the last event that was seen
@@ -56,8 +52,8 @@ func newEventsCmd() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := f.since(since, time.Now())
 			for _, k := range f.kinds {
-				if !slices.Contains(eventKinds(), k) {
-					err = usagef("--kind %s: must be one of %s", k, strings.Join(eventKinds(), ", "))
+				if !slices.Contains(control.EventKinds(), k) {
+					err = usagef("--kind %s: must be one of %s", k, strings.Join(control.EventKinds(), ", "))
 				}
 			}
 			if err != nil {
@@ -79,10 +75,10 @@ func newEventsCmd() *cobra.Command {
 	}))
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "follow events until interrupted")
 	cmd.Flags().StringVar(&since, "since", "", "only events of the last 10m (or another duration), or after the one with this number")
-	cmd.Flags().StringSliceVar(&f.kinds, "kind", nil, "only events of these kinds: "+strings.Join(eventKinds(), ", "))
+	cmd.Flags().StringSliceVar(&f.kinds, "kind", nil, "only events of these kinds: "+strings.Join(control.EventKinds(), ", "))
 	cmd.Flags().StringVar(&service, "service", "", "only events of this service, its checks and its VIPs")
 	cmd.Flags().StringVar(&node, "node", "", "only events about this node")
-	must(cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(eventKinds(), cobra.ShellCompDirectiveNoFileComp)))
+	must(cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(control.EventKinds(), cobra.ShellCompDirectiveNoFileComp)))
 	must(cmd.RegisterFlagCompletionFunc("service", completing(serviceNames)))
 	must(cmd.RegisterFlagCompletionFunc("node", completing(nodeNames)))
 	return cmd

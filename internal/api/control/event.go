@@ -28,3 +28,11 @@ type Held struct {
 	From    time.Time `json:"from,omitzero"` // none: before all that is known
 	To      time.Time `json:"to,omitzero"`   // none: it does still
 }
+
+// EventKinds returns the kinds of event that a daemon emits. The first, check, is not kept in the audit journal.
+func EventKinds() []string {
+	return []string{
+		"check", "service", "route", "neighbour", "bfd", "link", "node", "intent", "connections", "dns", "alarm", "daemon",
+		EventFailover, EventDrill,
+	}
+}

@@ -1,0 +1,37 @@
+package control
+
+import (
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func TestEventKindsAreCompleteAndDocumented(t *testing.T) {
+	_, listed, _ := strings.Cut(read(t, "../../../docs/control.md"), "\nEvent kinds: ")
+	listed, _, _ = strings.Cut(listed, ".")
+	if diff := cmp.Diff("`"+strings.Join(EventKinds(), "`, `")+"`", strings.ReplaceAll(listed, "\n", " ")); diff != "" {
+		t.Errorf("docs/control.md (-code +page):\n%s", diff)
+	}
+	literal := regexp.MustCompile(`control\.Event\{[^}]*?Kind: "([a-z-]+)"`)
+	for _, dir := range []string{"../report", "../../daemon", "../../failover"} {
+		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			for _, match := range literal.FindAllStringSubmatch(read(t, path), -1) {
+				if kind := match[1]; kind != "journal" && !slices.Contains(EventKinds(), kind) {
+					t.Errorf("%s emits the kind %q, which EventKinds lacks", path, kind)
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
