@@ -23,6 +23,7 @@ func (e *Engine) applyModel(m *model.Model) {
 	e.routers.shared = sharedRouters(m)
 	e.replaceChecks()
 	e.replaceServices()
+	e.forgetRemovedNodes()
 	e.replaceChains()
 	e.replaceDNS()
 	e.resetPublished()
@@ -66,6 +67,17 @@ func (e *Engine) replaceServices() {
 	}
 	e.effects.Wanted = e.wanted
 	e.pruneHolds()
+}
+
+func (e *Engine) forgetRemovedNodes() {
+	removed := func(node string) bool {
+		_, configured := e.model.Config.Node(node)
+		return !configured
+	}
+	maps.DeleteFunc(e.probes.peers, func(node string, _ *peerProbes) bool { return removed(node) })
+	for _, s := range e.ordered {
+		maps.DeleteFunc(s.candidates, func(node string, _ *candidate) bool { return removed(node) })
+	}
 }
 
 // remoteService returns the state of a service that this node only reports on. previous may be nil.
