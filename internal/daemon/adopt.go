@@ -36,6 +36,9 @@ func (l *loop) applyModel(m *model.Model, handOver ...failover.Regression) error
 		}
 	}
 	if err != nil {
+		if l.d.cluster != nil {
+			err = errors.Join(err, l.d.cluster.SetNodes(clusterNodes(l.m.Config)))
+		}
 		return errors.Join(err, l.d.configure(old))
 	}
 	l.setModel(m)
