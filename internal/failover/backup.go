@@ -79,7 +79,7 @@ func (e *Engine) aboutToBeLost(s *service, d *services.Decision, vip netip.Prefi
 			return false
 		}
 		if candidateOf(d, n.Name).Chosen && n.Name != nodes[0] && n.Site == e.siteOf(nodes[0]) {
-			ineffective = e.elapsed(s, s.candidate(n.Name).exportedSince, e.exportTimeout(s))
+			ineffective = e.elapsed(s, s.candidate(n.Name).exportedSince, e.exportTimeout(s)) || ineffective
 		}
 	}
 	return ineffective
