@@ -57,8 +57,6 @@
 //     stopping node yields to any elected node that advertises, in any site.
 //  4. Gossip and the routers both detect failures. A node whose heartbeat is lost
 //     while the routers still have its route keeps its last state for witness_hold.
-//     If the return of a lost route cannot be observed, the node that took over
-//     keeps announcing, ranked behind the original.
 //  5. Of conflicting operator overrides (pin, drain, freeze, failback) the later
 //     wins (overrides.go). A service drained cluster-wide is Out on every node,
 //     regardless of other overrides.

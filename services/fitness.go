@@ -38,7 +38,7 @@ type Witness uint8
 // Witness values. Abstains means that the route was never seen.
 const (
 	Abstains      Witness = iota
-	RouteDoubtful         // the route was lost, and this node cannot observe its return
+	RouteDoubtful         // the route's state is unknown, so it has not converged; rhid itself never reports this
 	RouteGone             // the route was seen, and every router has lost it
 	SeesRoute
 )

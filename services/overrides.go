@@ -13,7 +13,7 @@ const (
 	Drain    IntentKind = iota // takes a node, a site, a service, or a service on one node out of use
 	Pin                        // prefers a node or a site for a service
 	Freeze                     // prevents avoidable failovers
-	Failback                   // ends hold-down and any earlier freeze
+	Failback                   // ends hold-down, and suspends an earlier freeze while it is in force
 	Shift                      // gives a node a percentage of a service's new connections
 )
 

@@ -205,6 +205,23 @@ func TestFreezeAndFailback(t *testing.T) {
 	})
 }
 
+func TestFreezeAppliesAgainAfterAFailback(t *testing.T) {
+	play(t, two("auto"), func(s *stage) {
+		for range 2 {
+			s.do(fails("n0"))
+			s.after(detection, "s0", "n1")
+			if len(s.words) == 0 {
+				s.do(freeze)
+			}
+			s.do(works("n0"))
+			s.after(2*failback, "s0", "n1")
+			s.do(intent("failback", "cluster", "", 0))
+			s.after(detection, "s0", "n0")
+			s.after(time.Minute, "s0", "n0")
+		}
+	})
+}
+
 // A service leaves a host whose link is down if the link says so, and comes back once it
 // has been up for failback.delay. A link of effect standby keeps nobody from serving.
 func TestLinkDown(t *testing.T) {
