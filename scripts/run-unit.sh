@@ -33,7 +33,7 @@ case $mode in
 fast)
 	run $(packages)
 	race ./internal/daemon ./announce/bgp $(packages -v) # the longest first
-	race -run "^Test($cluster_scenes|$sim_scenes)\$" ./cluster ./internal/test/sim
+	race -run "^Test($cluster_scenes|$sim_scenes)\$" ./cluster ./internal/test/sim/daemons
 	;;
 race) race $(packages) ;;
 seeds)

@@ -1,13 +1,12 @@
-// Package sim runs whole clusters in virtual time and looks for violations of the
-// law (package services): the real event loop, trackers, cluster and announcer of
-// each node; wires, routers' tables and check results are the world's. It is for
-// tests.
+// Package sim simulates a cluster in a routed network and judges it by what clients reach.
 //
-// The random tests run a fixed set of seeds by default; package seeds describes how to run others:
+// Each node runs the real failover engine and path prober with the default timers. The model
+// supplies a router for each site, a WAN router, a branch at every router, advertisement
+// intervals, filters, local preference, redistribution, and in-band or separate gossip.
+// It is a discrete-event simulation, so a seed always gives the same run:
 //
-//	RHID_SEEDS=1000 RHID_FIRST_SEED=5000 go test -timeout 2h -run 'TestRandom|TestEveryPair' ./internal/test/sim
-//	go test -v -run 'TestRandomWorlds$' ./internal/test/sim -seed 5007   # one run, with its trace
+//	RHID_SEEDS=5000 go test -timeout 1h -run TestRandomNetworks ./internal/test/sim/multisite
+//	go test -v -run TestRandomNetworks ./internal/test/sim/multisite -seed 42   # one run, with its trace
 //
-// A seed fixes the cluster and the steps, but not the order in which goroutines run. A failure
-// that depends on that order may need -count to show again.
+// The parent package tests the real gossip and event loop against a single pair of routers.
 package sim

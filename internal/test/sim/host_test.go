@@ -2,282 +2,295 @@ package sim
 
 import (
 	"context"
-	"errors"
+	"log/slog"
 	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
-	"sync"
 	"time"
 
 	"rhid/announce"
-	"rhid/announce/bgp"
-	"rhid/announce/kernel"
-	"rhid/announce/kernel/readback"
 	"rhid/checks"
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/api/report"
+	"rhid/internal/config/model"
+	"rhid/internal/failover"
+	"rhid/internal/pathprobe"
 )
 
-// speaker is the BGP side of a host: a target of the real announcer whose
-// routers are the world's.
-type speaker struct {
-	net     *network
-	node    string
-	allowed []netip.Prefix
-	routes  map[netip.Prefix]announce.Route // of this host; under the network's lock
-	sent    map[netip.Prefix]announce.Route // of these, what has reached the routers
-	changes chan struct{}
-	sighted chan struct{}
+// host is a machine, with the faults that outlast its daemon.
+type host struct {
+	name, site  string
+	model       *model.Model
+	failed      map[string]bool // services
+	sessionDown bool
+	daemon      *daemon // nil while it is off
 }
 
-func newSpeaker(n *network, node string) *speaker {
-	return &speaker{net: n, node: node, routes: map[netip.Prefix]announce.Route{}, sent: map[netip.Prefix]announce.Route{},
-		changes: make(chan struct{}, 1), sighted: make(chan struct{}, 1)}
+// daemon stands in for the event loop, the announcer and the sockets around the real engine and prober.
+type daemon struct {
+	*host
+
+	w                      *world
+	engine                 *failover.Engine
+	prober                 *pathprobe.Prober
+	engineWake, proberWake time.Time
+	view                   cluster.View
+	state                  *cluster.State
+	vips                   map[netip.Prefix]*vipState
 }
 
-func (s *speaker) Name() string { return "bgp" }
+type vipState struct {
+	action     announce.Action
+	localUntil time.Time
+	doubtSince time.Time
+	status     announce.VIPStatus
+	received   route
+}
 
-func (s *speaker) Read(context.Context) (map[netip.Prefix]announce.Seen, error) {
-	s.net.mu.Lock()
-	defer s.net.mu.Unlock()
-	out := map[netip.Prefix]announce.Seen{}
-	for p, r := range s.routes {
-		out[p] = announce.Seen{Here: true, Route: r, Places: s.net.places(s.node, r)}
+func (w *world) start(h *host) {
+	d := &daemon{host: h, w: w, vips: map[netip.Prefix]*vipState{}, view: cluster.View{Self: h.name, Certainty: cluster.Settling}}
+	for _, other := range w.hosts {
+		d.view.Nodes = append(d.view.Nodes, cluster.NodeView{Node: cluster.Node{Name: other.name, Site: other.site}, Liveness: cluster.Unknown})
 	}
-	return out, nil
-}
-
-func (s *speaker) Put(_ context.Context, r announce.Route) error {
-	s.net.mu.Lock()
-	defer s.net.mu.Unlock()
-	switch {
-	case s.net.hosts[s.node] != s: // the host is no longer there
-		return nil
-	case s.net.mute[s.node]:
-		return errors.New("the speaker hangs")
+	for _, r := range w.routing {
+		d.vips[r.vip] = new(vipState)
 	}
-	s.routes[r.Prefix] = r
-	time.AfterFunc(onItsWay, func() { s.arrive(r) })
-	return nil
+	if h.daemon = d; w.Firewall != b1IsOlder || h.name != "b1" {
+		d.prober = pathprobe.New(pathprobe.Options{
+			Self: h.name, Keys: func() [][]byte { return nil }, Network: d, Log: slog.New(slog.DiscardHandler),
+		})
+		d.prober.Configure(h.model.ProbeSettings())
+	}
+	d.engine = failover.New(h.model, failover.Options{PathProbes: d.prober != nil}, w.now)
+	d.step(d.sessionEvent())
+	d.tickProber()
+	w.after(time.Second+w.jitter(), d.reportChecks)
+	w.topologyChanged()
 }
 
-// onItsWay is how long a route takes until the routers have it.
-const onItsWay = 20 * time.Millisecond
+func (w *world) powerOff(h *host) {
+	h.daemon = nil
+	for _, r := range w.routing {
+		delete(r.announced, h.name)
+	}
+	w.topologyChanged()
+}
 
-// arrive puts a route into the routers' tables, if it is still the one that is
-// wanted.
-func (s *speaker) arrive(r announce.Route) {
-	s.net.mu.Lock()
-	defer s.net.mu.Unlock()
-	if now, ok := s.routes[r.Prefix]; !ok || s.net.hosts[s.node] != s || !now.Attrs.Equal(r.Attrs) {
+func (d *daemon) running() bool { return d != nil && d.daemon == d }
+
+func (d *daemon) reportChecks() {
+	if !d.running() {
 		return
 	}
-	_, had := s.sent[r.Prefix]
-	s.sent[r.Prefix] = r
-	s.net.fill(s)
-	s.net.came(s.node, r.Prefix, had)
-	s.net.tell()
+	var events failover.ChecksChanged
+	for _, s := range d.model.Services {
+		state := checks.Up
+		if d.failed[s.Name] {
+			state = checks.Down
+		}
+		events = append(events, checks.Event{ID: s.Members[0], State: state, At: d.w.now})
+	}
+	d.step(events)
 }
 
-func (s *speaker) Remove(_ context.Context, p netip.Prefix) error {
-	s.net.mu.Lock()
-	defer s.net.mu.Unlock()
-	if _, had := s.routes[p]; !had || s.net.hosts[s.node] != s {
+func (d *daemon) sessionEvent() failover.Event {
+	switch {
+	case d.w.Policy != hostOSPF:
+		return failover.SessionsObserved{routerAddress(d.site).String(): {Established: !d.sessionDown, IPv4: true, Since: d.w.now}}
+	case d.sessionDown:
+		return failover.RoutingDaemonsObserved{{IPv4: true, Reason: "ospfd has no OSPF neighbour"}}
+	default:
+		return failover.RoutingDaemonsObserved{}
+	}
+}
+
+// maxSteps ends a run that oscillates.
+const maxSteps = 20_000
+
+func (d *daemon) step(events ...failover.Event) {
+	if !d.running() {
+		return
+	}
+	w, view := d.w, d.view
+	if w.steps++; w.steps > maxSteps {
+		w.violate("%s does not come to rest", d.name)
+		w.powerOff(d.host)
+		return
+	}
+	view.Nodes, view.Intents = slices.Clone(view.Nodes), w.overrides
+	effects := d.engine.Step(w.now, append(events, failover.ClusterObserved{View: view})...)
+	for _, entry := range effects.Journal {
+		if e := entry.Event; e.Kind == "service" {
+			w.trace("  %s: %s %s (%s: %s)", d.name, e.What, e.Subject, e.Code, e.Detail)
+		}
+	}
+	for _, vip := range effects.Wanted {
+		d.announce(vip)
+	}
+	if effects.State != nil {
+		state := *effects.State
+		state.Services = maps.Clone(state.Services)
+		d.state = &state
+		w.gossip(d)
+	}
+	if effects.ProbeRates != nil {
+		d.prober.SetRates(effects.ProbeRates)
+		w.after(0, d.tickProber)
+	}
+	w.rearm(&d.engineWake, effects.NextWake, func() { d.step() })
+	if d.engine.Phase() == failover.Stopped {
+		w.trace("  %s exits", d.name)
+		w.powerOff(d.host)
+	}
+}
+
+func (d *daemon) announce(vip *announce.VIP) {
+	r, v := d.w.routingOf(vip.Prefix.Addr()), d.vips[vip.Prefix]
+	old := r.announced[d.name]
+	if v.action = vip.Action; vip.Action == announce.Announce {
+		a := vip.Attrs
+		r.announced[d.name] = route{origin: d.name, rank: a.Rank, length: a.Prepend, drained: len(a.Communities) > 0}
+	} else if vip.Action == announce.Withdraw && old.origin != "" {
+		delete(r.announced, d.name)
+		v.localUntil = d.w.now.Add(vip.Linger)
+		d.w.after(vip.Linger, d.readBack)
+	}
+	if old != r.announced[d.name] {
+		d.w.routeChanges++
+		r.refresh()
+	}
+	d.w.after(time.Millisecond, d.readBack)
+}
+
+func (d *daemon) hasVIP(r *routing) bool {
+	return d.running() && (r.announced[d.name].origin != "" || d.w.now.Before(d.vips[r.vip].localUntil))
+}
+
+// readBack tells the engine what the announcer and the routing backends would.
+func (d *daemon) readBack() {
+	if !d.running() {
+		return
+	}
+	exports, received := failover.ExportsChanged{}, failover.ReceivedRoutesChanged{}
+	kernel := failover.KernelRoutesObserved{VIPs: map[netip.Prefix]bool{}, IPv4: !d.sessionDown}
+	for _, r := range d.w.routing {
+		v, reflected := d.vips[r.vip], r.received[session{d.site, d.name}]
+		status := announce.VIPStatus{Prefix: r.vip, Service: r.service, Action: v.action, Local: announce.RouteStatus{Here: d.hasVIP(r)}}
+		if place := d.place(r, reflected); place.State != announce.Gone {
+			status.Routes = map[string]announce.RouteStatus{d.w.backend(): {Wanted: true, Here: true, Places: []announce.Place{place}}}
+		}
+		if !reflect.DeepEqual(status, v.status) {
+			v.status, exports[r.vip] = status, status
+		}
+		kernel.VIPs[r.vip] = reflected.origin != "" && r.announced[d.name].origin == ""
+		if reflected != v.received {
+			received[r.vip] = []failover.ReceivedRoute{{
+				Router: routerAddress(d.site).String(), Withdrawn: reflected.origin == "", Node: reflected.origin, Rank: reflected.rank,
+			}}
+		}
+		if v.received = reflected; d.sessionDown {
+			received[r.vip] = nil
+		}
+	}
+	if d.w.Policy == hostOSPF {
+		d.step(exports, kernel)
+	} else {
+		d.step(exports, received)
+	}
+}
+
+// place is the route's state at the router as the host sees it. Without BMP or reflection a filter is invisible.
+func (d *daemon) place(r *routing, reflected route) announce.Place {
+	v, own, bgp := d.vips[r.vip], r.announced[d.name], d.w.Policy != hostOSPF
+	place := announce.Place{Name: routerAddress(d.site).String(), State: announce.Present, Why: "sent, not confirmed"}
+	doubtSince, timeout := v.doubtSince, d.model.Config.BGP.AcceptTimeout
+	v.doubtSince = time.Time{}
+	switch {
+	case own.origin == "":
+		place.State = announce.Gone
+	case d.sessionDown || r.received[session{d.name, d.site}].origin == "":
+		place.State = announce.Pending
+	case bgp && d.w.BMP && d.w.filtered(d.site, d.name, r.vip):
+		place.State, place.Doubt, place.Why = announce.Refused, announce.DoubtMissing, "filtered"
+	case bgp && reflected.origin != "" && reflected.length > own.length+2:
+		if v.doubtSince = doubtSince; doubtSince.IsZero() {
+			v.doubtSince = d.w.now
+			d.w.after(timeout, d.readBack)
+		}
+		place.State, place.Doubt, place.Why = announce.Pending, announce.DoubtOutranked, "outranked"
+		if d.w.now.Sub(v.doubtSince) >= timeout {
+			place.State = announce.Refused
+		}
+	case !bgp || d.w.BMP:
+		place.Why = ""
+	}
+	return place
+}
+
+func (d *daemon) alarms() []control.Alarm {
+	snapshot := &report.Snapshot{Now: d.w.now, View: &d.view}
+	d.engine.Fill(snapshot)
+	for vip, v := range d.vips {
+		if _, overruled := snapshot.Overruled[vip]; !overruled {
+			snapshot.VIPs = append(snapshot.VIPs, v.status)
+		}
+	}
+	return snapshot.Raised()
+}
+
+func (d *daemon) tickProber() {
+	if d.running() && d.prober != nil {
+		d.w.rearm(&d.proberWake, d.prober.Tick(d.w.now), d.tickProber)
+		d.collectProbes()
+	}
+}
+
+func (d *daemon) collectProbes() {
+	if len(d.prober.Changed()) > 0 {
+		<-d.prober.Changed()
+		d.step(failover.ProbesChanged(d.prober.Collect()))
+	}
+}
+
+func (d *daemon) Gateways(netip.Prefix, pathprobe.Settings) ([]pathprobe.Gateway, bool) {
+	return []pathprobe.Gateway{{Address: routerAddress(d.site), Source: uplinkAddress(d.name)}}, true
+}
+
+func (d *daemon) Receive(context.Context, func(netip.Addr, []byte)) {}
+
+func (d *daemon) Send(to netip.Addr, payload []byte) error {
+	if target := d.w.hostAt(to); d.w.gossipConnects(d.host, target) {
+		d.transmit(target, to, payload)
+	}
+	return nil
+}
+
+func (d *daemon) SendVia(_ pathprobe.Gateway, to netip.Addr, payload []byte) error {
+	var target *host
+	if r := d.w.routingOf(to); r == nil {
+		target = d.w.hostAt(to)
+	} else if target = r.forward(d.site); target == nil || !target.daemon.hasVIP(r) {
 		return nil
 	}
-	delete(s.routes, p)
-	delete(s.sent, p)
-	s.net.fill(s)
-	s.net.gone(s.node, p)
-	s.net.tell()
-	return nil
-}
-
-func (s *speaker) Same(r announce.Route, seen announce.Seen) bool {
-	return r.Prefix == seen.Route.Prefix && r.Attrs.Equal(seen.Route.Attrs)
-}
-
-func (s *speaker) Changes() <-chan struct{}                  { return s.changes }
-func (s *speaker) Sighted() <-chan struct{}                  { return s.sighted }
-func (s *speaker) Neighbours() []bgp.NeighbourStatus         { return s.net.neighbours(s.node) }
-func (s *speaker) Lost(netip.Addr, string)                   {}
-func (s *speaker) Overlaps() map[netip.Prefix][]bgp.Sighting { return nil }
-func (s *speaker) Stop(context.Context, string) error        { return nil }
-
-func (s *speaker) Sightings() map[netip.Prefix][]bgp.Sighting {
-	s.net.mu.Lock()
-	allowed := s.allowed
-	s.net.mu.Unlock()
-	return s.net.sightings(s.node, allowed)
-}
-
-func (s *speaker) Configure(_ context.Context, st bgp.Settings) error {
-	s.net.mu.Lock()
-	defer s.net.mu.Unlock()
-	s.allowed = st.Allowed
-	return nil
-}
-
-func (s *speaker) Exportable() []netip.Prefix {
-	s.net.mu.Lock()
-	defer s.net.mu.Unlock()
-	return s.allowed
-}
-
-func (s *speaker) Run(ctx context.Context) error {
-	<-ctx.Done()
-	return nil
-}
-
-// memory is a target that has what it is given: addresses, kernel routes.
-type memory struct {
-	name    string
-	mu      sync.Mutex
-	routes  map[netip.Prefix]announce.Route
-	changes chan struct{}
-}
-
-func newMemory(name string) *memory {
-	return &memory{name: name, routes: map[netip.Prefix]announce.Route{}, changes: make(chan struct{}, 1)}
-}
-
-func (m *memory) Name() string             { return m.name }
-func (m *memory) Changes() <-chan struct{} { return m.changes }
-
-func (m *memory) Read(context.Context) (map[netip.Prefix]announce.Seen, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	out := map[netip.Prefix]announce.Seen{}
-	for p, r := range m.routes {
-		out[p] = announce.Seen{Here: true, Route: r, Places: []announce.Place{{Name: "lo", State: announce.Present}}}
+	dropped := d.w.Firewall == atRouters || d.w.Firewall == betweenSites && target.site != d.site
+	if !dropped && d.w.routed(d.host, target) {
+		d.transmit(target, to, payload)
 	}
-	return out, nil
-}
-
-func (m *memory) Put(_ context.Context, r announce.Route) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.routes[r.Prefix] = r
 	return nil
 }
 
-func (m *memory) Remove(_ context.Context, p netip.Prefix) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.routes, p)
-	return nil
-}
-
-func (m *memory) Same(r announce.Route, s announce.Seen) bool {
-	return r.Prefix == s.Route.Prefix && r.Local == s.Route.Local
-}
-
-// ground is the kernel side of a host.
-type ground struct{ addresses, routes *memory }
-
-func newGround() *ground { return &ground{newMemory(announce.AddressTarget), newMemory("kernel")} }
-
-func (g *ground) Addresses() announce.Target           { return g.addresses }
-func (g *ground) Routes() announce.Target              { return g.routes }
-func (g *ground) Sighted() <-chan struct{}             { return nil }
-func (g *ground) Sightings() (kernel.Sightings, error) { return kernel.Sightings{}, nil }
-func (g *ground) Alone() []readback.Alone              { return nil }
-func (g *ground) Configure(kernel.Settings)            {}
-func (g *ground) Close() error                         { return nil }
-func (g *ground) Run(ctx context.Context) error        { <-ctx.Done(); return nil }
-func (g *ground) KeepLease(ctx context.Context, _ func() bool, first func()) error {
-	first()
-	<-ctx.Done()
-	return nil
-}
-
-// answerAfter is how long a check takes to come to its first answer.
-const answerAfter = 500 * time.Millisecond
-
-// prober is the checks of a host: each says what the world has it say.
-type prober struct {
-	mu     sync.Mutex
-	says   func(checks.Spec) bool
-	specs  map[string]checks.Spec
-	known  map[string]checks.State
-	ctx    context.Context //nolint:containedctx // of Run; an answer must not come after it
-	events chan checks.Event
-}
-
-func newProber(ctx context.Context, says func(checks.Spec) bool) *prober {
-	return &prober{says: says, ctx: ctx, specs: map[string]checks.Spec{}, known: map[string]checks.State{},
-		events: make(chan checks.Event, 1000)}
-}
-
-func (p *prober) Events() <-chan checks.Event { return p.events }
-func (p *prober) Progress() uint64            { return 0 }
-
-func (p *prober) Feed(string, checks.Counts, time.Time) bool { return false }
-func (p *prober) Recent(string) []checks.Result              { return nil }
-
-func (p *prober) Run(ctx context.Context) error {
-	<-ctx.Done()
-	return nil
-}
-
-func (p *prober) Update(specs []checks.Spec) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	was := p.specs
-	p.specs = map[string]checks.Spec{}
-	for _, s := range specs {
-		p.specs[s.ID] = s
-		if _, old := was[s.ID]; !old {
-			go p.answer(s.ID)
+func (d *daemon) transmit(target *host, to netip.Addr, payload []byte) {
+	w, receiver := d.w, target.daemon
+	dropped := target != d.host && (w.Firewall == atHosts || w.Firewall == atB1 && target.name == "b1")
+	if dropped || w.rand.Float64() < w.Loss {
+		return
+	}
+	w.after(linkDelay, func() {
+		if receiver.running() && receiver.prober != nil {
+			receiver.prober.Deliver(to, payload)
+			receiver.collectProbes()
 		}
-	}
-	maps.DeleteFunc(p.known, func(id string, _ checks.State) bool { _, here := p.specs[id]; return !here })
-	return nil
-}
-
-// answer gives a new check its first answer.
-func (p *prober) answer(id string) {
-	select {
-	case <-time.After(answerAfter):
-		p.look(id)
-	case <-p.ctx.Done():
-	}
-}
-
-// look makes a check say what it sees now; empty is all.
-func (p *prober) look(ids ...string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if ids == nil {
-		ids = slices.Sorted(maps.Keys(p.known))
-	}
-	for _, id := range ids {
-		spec, here := p.specs[id]
-		state := checks.Down
-		if p.says(spec) {
-			state = checks.Up
-		}
-		if !here || p.known[id] == state {
-			continue
-		}
-		p.known[id] = state
-		p.events <- checks.Event{ID: id, State: state, At: time.Now(), Why: "the world says so"}
-	}
-}
-
-func (p *prober) StatusOf(id string) (checks.Status, bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s, here := p.specs[id]
-	return checks.Status{ID: s.ID, Name: s.Name, Type: s.Type, Target: s.Target, State: p.known[id]}, here
-}
-
-func (p *prober) Status() []checks.Status {
-	p.mu.Lock()
-	ids := slices.Sorted(maps.Keys(p.specs))
-	p.mu.Unlock()
-	out := make([]checks.Status, 0, len(ids))
-	for _, id := range ids {
-		st, _ := p.StatusOf(id)
-		out = append(out, st)
-	}
-	return out
+	})
 }

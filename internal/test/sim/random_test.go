@@ -1,4 +1,4 @@
-package multisite
+package sim
 
 import (
 	"math/rand/v2"
