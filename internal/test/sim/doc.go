@@ -1,12 +1,12 @@
-// Package sim simulates a cluster in a routed network and judges it by what clients reach.
+// Package sim simulates a cluster in a routed network, in virtual time, and judges it by what clients reach.
 //
-// Each node runs the real failover engine and path prober with the default timers. The model
-// supplies a router for each site, a WAN router, a branch at every router, advertisement
-// intervals, filters, local preference, redistribution, and in-band or separate gossip.
-// It is a discrete-event simulation, so a seed always gives the same run:
+// A [World] has hosts, routers with policy and delay, a branch behind every router, and an oracle that
+// checks the availability guarantee at each branch. A [Driver] runs rhid on the hosts. This package has the
+// one for bare failover engines, with which a seed always gives the same run. Package daemons has the one
+// for whole daemons.
 //
-//	RHID_SEEDS=5000 go test -timeout 1h -run TestRandomNetworks ./internal/test/sim/multisite
-//	go test -v -run TestRandomNetworks ./internal/test/sim/multisite -seed 42   # one run, with its trace
+//	go test ./internal/test/sim -run TestScripts -rewrite        # record the output of testdata/*.txt
+//	go test ./internal/test/sim -v -run TestRandomNetworks -seed 42 # one run, with its trace
 //
-// The parent package tests the real gossip and event loop against a single pair of routers.
+// docs/simulator.md describes the model and the script language.
 package sim

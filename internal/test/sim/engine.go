@@ -12,285 +12,469 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
 	"rhid/internal/pathprobe"
 )
 
-// host is a machine, with the faults that outlast its daemon.
-type host struct {
-	name, site  string
-	model       *model.Model
-	failed      map[string]bool // services
-	sessionDown bool
-	daemon      *daemon // nil while it is off
+const (
+	// gossipDelay and detectionTime were measured with `detection: fast`.
+	gossipDelay   = 15 * time.Millisecond
+	detectionTime = 600 * time.Millisecond
+
+	firstCheckDelay = time.Second
+	daemonTick      = 250 * time.Millisecond
+	routerHoldTime  = 9 * time.Second
+	reconnectDelay  = time.Second
+
+	// maxSteps ends a run that oscillates.
+	maxSteps = 20_000
+)
+
+// engines is the Driver that runs bare failover engines and path probers in the caller's goroutine.
+// It models gossip. Overrides reach every node, even across a partition.
+type engines struct {
+	w         *World
+	nodes     map[*Host]*node                    // of the hosts that are on
+	holds     map[*Host]map[string]failover.Hold // stored across restarts
+	left      map[*Host]bool                     // its last daemon stopped gracefully
+	overrides []cluster.Intent
+	lamport   uint64
+	steps     int
 }
 
-// daemon stands in for the event loop, the announcer and the sockets around the real engine and prober.
-type daemon struct {
-	*host
+// node stands in for the event loop, the announcer and the sockets around one engine.
+type node struct {
+	*Host
 
-	w                      *world
+	w                      *World
+	cluster                *engines
+	model                  *model.Model
 	engine                 *failover.Engine
 	prober                 *pathprobe.Prober
 	engineWake, proberWake time.Time
 	view                   cluster.View
 	state                  *cluster.State
-	vips                   map[netip.Prefix]*vipState
+	sessions               []Session // as the engine knows them
+	vips                   map[*VIP]*vipState
+	wrongCheck             string // the service whose check fails although it works
 }
 
 type vipState struct {
-	action     announce.Action
+	wanted     announce.VIP // the zero value unless the engine has the VIP
 	localUntil time.Time
-	doubtSince time.Time
 	status     announce.VIPStatus
-	received   route
+	received   Route
 }
 
-func (w *world) start(h *host) {
-	d := &daemon{host: h, w: w, vips: map[netip.Prefix]*vipState{}, view: cluster.View{Self: h.name, Certainty: cluster.Settling}}
-	for _, other := range w.hosts {
-		d.view.Nodes = append(d.view.Nodes, cluster.NodeView{Node: cluster.Node{Name: other.name, Site: other.site}, Liveness: cluster.Unknown})
+func newEngines(w *World) Driver {
+	return &engines{w: w, nodes: map[*Host]*node{}, left: map[*Host]bool{}, holds: map[*Host]map[string]failover.Hold{}}
+}
+
+func (e *engines) Start(h *Host) {
+	w := e.w
+	m, err := model.New(h.parsed, h.Name, model.Extra{})
+	if err != nil {
+		w.Violatef("%s does not start: %v", h, err)
+		return
 	}
-	for _, r := range w.routing {
-		d.vips[r.vip] = new(vipState)
+	n := &node{Host: h, w: w, cluster: e, model: m, vips: map[*VIP]*vipState{}, view: cluster.View{Self: h.Name, Certainty: cluster.Settling}}
+	for _, other := range w.Hosts {
+		n.view.Nodes = append(n.view.Nodes, cluster.NodeView{Node: cluster.Node{Name: other.Name, Site: other.Site}, Liveness: cluster.Unknown})
 	}
-	if h.daemon = d; w.Firewall != b1IsOlder || h.name != "b1" {
-		d.prober = pathprobe.New(pathprobe.Options{
-			Self: h.name, Keys: func() [][]byte { return nil }, Network: d, Log: slog.New(slog.DiscardHandler),
+	for _, vip := range w.VIPs {
+		n.vips[vip] = new(vipState)
+	}
+	if e.nodes[h], e.left[h] = n, false; w.SendsProbes(h) {
+		n.prober = pathprobe.New(pathprobe.Options{
+			Self: h.Name, Keys: func() [][]byte { return nil }, Network: n, Log: slog.New(slog.DiscardHandler),
 		})
-		d.prober.Configure(h.model.ProbeSettings())
+		n.prober.Configure(m.ProbeSettings())
 	}
-	d.engine = failover.New(h.model, failover.Options{PathProbes: d.prober != nil}, w.now)
-	d.step(d.sessionEvent())
-	d.tickProber()
-	w.after(time.Second+w.jitter(), d.reportChecks)
-	w.topologyChanged()
+	n.engine = failover.New(m, failover.Options{PathProbes: n.prober != nil, Holds: e.holds[h]}, w.now)
+	n.step(n.observeSessions()...)
+	n.tickProber()
+	w.after(firstCheckDelay+w.jitter(), n.reportChecks)
 }
 
-func (w *world) powerOff(h *host) {
-	h.daemon = nil
-	for _, r := range w.routing {
-		delete(r.announced, h.name)
+func (e *engines) Kill(h *Host)          { delete(e.nodes, h) }
+func (e *engines) Stop(h *Host)          { e.nodes[h].step(failover.StopRequested{}) }
+func (e *engines) ChecksChanged(h *Host) { e.nodes[h].reportChecks() }
+func (e *engines) Reload(h *Host) error  { return e.nodes[h].reload() }
+
+func (e *engines) RoutesChanged(h *Host, vip *VIP) { e.nodes[h].readBack(vip) }
+
+func (e *engines) Override(o Override) error {
+	replaced := func(i cluster.Intent) bool { return i.Kind == o.Kind && i.Subject == o.Subject }
+	e.overrides = slices.DeleteFunc(slices.Clone(e.overrides), replaced)
+	if e.lamport++; !o.Clear {
+		e.overrides = append(e.overrides, cluster.Intent{Kind: o.Kind, Subject: o.Subject, Arg: o.Arg, Clock: e.lamport})
 	}
-	w.topologyChanged()
+	for _, h := range e.w.Hosts {
+		e.w.after(e.w.jitter()/10, func() { e.nodes[h].step() })
+	}
+	return nil
 }
 
-func (d *daemon) running() bool { return d != nil && d.daemon == d }
+func (e *engines) TopologyChanged() {
+	for _, h := range e.w.Hosts {
+		n := e.nodes[h]
+		if n.running() && !slices.Equal(n.sessions, h.Sessions) {
+			n.step(n.observeSessions()...)
+		}
+		e.w.after(2*linkDelay, n.reconcile)
+		e.w.after(detectionTime+e.w.jitter(), n.updateMembership)
+	}
+}
 
-func (d *daemon) reportChecks() {
-	if !d.running() {
+func (e *engines) HasVIP(h *Host, vip *VIP) bool {
+	n := e.nodes[h]
+	return n != nil && (vip.Offers(h) || e.w.now.Before(n.vips[vip].localUntil))
+}
+
+func (e *engines) Status(h *Host, service string) Status {
+	n := e.nodes[h]
+	s := n.engine.Service(service)
+	if s == nil {
+		return Status{}
+	}
+	return NewStatus(h.Name, &s.Plan, s.State.Fitness, n.state.Services[service].Handover)
+}
+
+func (e *engines) Alarms(h *Host) (codes []string) {
+	n := e.nodes[h]
+	snapshot := &report.Snapshot{Now: e.w.now, View: &n.view}
+	n.engine.Fill(snapshot)
+	for vip, v := range n.vips {
+		if _, overruled := snapshot.Overruled[vip.Prefix]; !overruled {
+			snapshot.VIPs = append(snapshot.VIPs, v.status)
+		}
+	}
+	for _, alarm := range snapshot.Raised() {
+		codes = append(codes, alarm.Code)
+	}
+	return codes
+}
+
+// killUnnoticed cuts a host's power, and has gossip take that long to notice.
+func (e *engines) killUnnoticed(h *Host, d time.Duration) {
+	h.noticedAt = e.w.now.Add(d)
+	e.w.Kill(h)
+	e.w.after(d, func() {
+		for _, other := range e.w.Hosts {
+			e.nodes[other].updateMembership()
+		}
+	})
+}
+
+// pause suspends a daemon. Its host goes on serving, and the routers keep its routes for their hold time.
+func (e *engines) pause(h *Host, d time.Duration) {
+	w, n := e.w, e.nodes[h]
+	h.paused = true
+	w.topologyChanged()
+	if d > routerHoldTime {
+		w.after(routerHoldTime, func() { w.SetSessions(h, true, false) })
+		w.after(d+reconnectDelay, func() { w.SetSessions(h, false, false) })
+	}
+	w.after(d, func() {
+		if e.nodes[h] != n {
+			return
+		}
+		h.paused, n.view.Certainty = false, cluster.Settling // as the cluster does after a stall
+		n.step(append(n.observeSessions(), failover.Stalled{For: d})...)
+		n.reportChecks()
+		n.tickProber()
+		w.topologyChanged()
+	})
+}
+
+// reloadWrongCheck reloads a node as the daemon does if it foresees that a service's check will fail while peers can serve.
+func (e *engines) reloadWrongCheck(h *Host, service string) error {
+	n := e.nodes[h]
+	n.wrongCheck = service
+	return n.reload()
+}
+
+func (n *node) running() bool { return n != nil && n.cluster.nodes[n.Host] == n && n.On && !n.paused }
+
+func (n *node) reload() error {
+	m, err := model.New(n.parsed, n.Name, n.model.Next(n.engine.Announced()))
+	if err != nil {
+		return err
+	}
+	var failing failover.RegressionsApplied
+	for _, s := range m.Services {
+		if s.Name == n.wrongCheck {
+			failing = append(failing, failover.Regression{Service: s, Reason: "connection refused"})
+		}
+	}
+	n.adopt(m, failing)
+	n.w.after(firstCheckDelay, n.reportChecks)
+	return nil
+}
+
+func (n *node) adopt(m *model.Model, failing failover.RegressionsApplied) {
+	if n.model = m; n.prober != nil {
+		n.prober.Configure(m.ProbeSettings())
+	}
+	n.step(failover.Reloaded{Model: m}, failing)
+	if slices.ContainsFunc(m.Services, func(s *model.Service) bool { return !s.Ordered() }) {
+		n.w.after(daemonTick, func() { n.retireServices(m) })
+	}
+}
+
+// retireServices drops the services that the node has kept only to hand them over.
+func (n *node) retireServices(m *model.Model) {
+	if n.cluster.nodes[n.Host] != n || n.model != m || n.Stopping {
+		return
+	}
+	if n.paused || !n.engine.HasRetiredService() {
+		n.w.after(daemonTick, func() { n.retireServices(m) })
+	} else if next, err := m.Holding(n.engine.Announced()); err != nil {
+		n.w.Violatef("%s cannot retire a service: %v", n.Name, err)
+	} else {
+		n.adopt(next, nil)
+	}
+}
+
+func (n *node) reportChecks() {
+	if !n.running() {
 		return
 	}
 	var events failover.ChecksChanged
-	for _, s := range d.model.Services {
+	for _, s := range n.model.Services {
 		state := checks.Up
-		if d.failed[s.Name] {
+		if !n.w.Healthy(n.Host, s.Name) || s.Name == n.wrongCheck {
 			state = checks.Down
 		}
-		events = append(events, checks.Event{ID: s.Members[0], State: state, At: d.w.now})
+		events = append(events, checks.Event{ID: s.Members[0], State: state, At: n.w.now})
 	}
-	d.step(events)
+	n.step(events)
 }
 
-func (d *daemon) sessionEvent() failover.Event {
-	switch {
-	case d.w.Policy != hostOSPF:
-		return failover.SessionsObserved{routerAddress(d.site).String(): {Established: !d.sessionDown, IPv4: true, Since: d.w.now}}
-	case d.sessionDown:
-		return failover.RoutingDaemonsObserved{{IPv4: true, Reason: "ospfd has no OSPF neighbour"}}
-	default:
-		return failover.RoutingDaemonsObserved{}
+func (n *node) observeSessions() (events []failover.Event) {
+	n.sessions = slices.Clone(n.Sessions)
+	if len(n.model.Routers) > 0 {
+		sessions := failover.SessionsObserved{}
+		for _, s := range n.Sessions {
+			sessions[s.Router.String()] = failover.Session{Established: !s.Down, IPv4: true, Since: s.Since}
+		}
+		events = append(events, sessions)
 	}
+	faults := failover.RoutingDaemonsObserved{}
+	if n.w.Policy == HostOSPF && !n.hasSession() {
+		faults = append(faults, failover.RoutingDaemonFault{IPv4: true, Reason: "ospfd has no OSPF neighbour"})
+	}
+	return append(events, faults)
 }
 
-// maxSteps ends a run that oscillates.
-const maxSteps = 20_000
-
-func (d *daemon) step(events ...failover.Event) {
-	if !d.running() {
+func (n *node) step(events ...failover.Event) {
+	if !n.running() {
 		return
 	}
-	w, view := d.w, d.view
-	if w.steps++; w.steps > maxSteps {
-		w.violate("%s does not come to rest", d.name)
-		w.powerOff(d.host)
+	w, view := n.w, n.view
+	if n.cluster.steps++; n.cluster.steps > maxSteps {
+		w.Violatef("%s does not come to rest", n.Name)
+		w.Kill(n.Host)
 		return
 	}
-	view.Nodes, view.Intents = slices.Clone(view.Nodes), w.overrides
-	effects := d.engine.Step(w.now, append(events, failover.ClusterObserved{View: view})...)
+	view.Nodes, view.Intents = slices.Clone(view.Nodes), n.cluster.overrides
+	effects := n.engine.Step(w.now, append(events, failover.ClusterObserved{View: view})...)
 	for _, entry := range effects.Journal {
 		if e := entry.Event; e.Kind == "service" {
-			w.trace("  %s: %s %s (%s: %s)", d.name, e.What, e.Subject, e.Code, e.Detail)
+			w.Tracef("  %s: %s %s (%s: %s)", n.Name, e.What, e.Subject, e.Code, e.Detail)
 		}
 	}
-	for _, vip := range effects.Wanted {
-		d.announce(vip)
+	if effects.Wanted != nil {
+		n.setWanted(effects.Wanted)
+	}
+	if effects.Holds != nil {
+		n.cluster.holds[n.Host] = maps.Clone(effects.Holds)
 	}
 	if effects.State != nil {
 		state := *effects.State
 		state.Services = maps.Clone(state.Services)
-		d.state = &state
-		w.gossip(d)
+		n.state = &state
+		n.gossip()
 	}
 	if effects.ProbeRates != nil {
-		d.prober.SetRates(effects.ProbeRates)
-		w.after(0, d.tickProber)
+		n.prober.SetRates(effects.ProbeRates)
+		w.after(0, n.tickProber)
 	}
-	w.rearm(&d.engineWake, effects.NextWake, func() { d.step() })
-	if d.engine.Phase() == failover.Stopped {
-		w.trace("  %s exits", d.name)
-		w.powerOff(d.host)
+	w.rearm(&n.engineWake, effects.NextWake, func() { n.step() })
+	if n.engine.Phase() == failover.Stopped {
+		w.Tracef("  %s exits", n.Name)
+		n.cluster.left[n.Host] = true
+		w.Kill(n.Host)
 	}
 }
 
-func (d *daemon) announce(vip *announce.VIP) {
-	r, v := d.w.routingOf(vip.Prefix.Addr()), d.vips[vip.Prefix]
-	old := r.announced[d.name]
-	if v.action = vip.Action; vip.Action == announce.Announce {
-		a := vip.Attrs
-		r.announced[d.name] = route{origin: d.name, rank: a.Rank, length: a.Prepend, drained: len(a.Communities) > 0}
-	} else if vip.Action == announce.Withdraw && old.origin != "" {
-		delete(r.announced, d.name)
-		v.localUntil = d.w.now.Add(vip.Linger)
-		d.w.after(vip.Linger, d.readBack)
+func (n *node) setWanted(wanted []*announce.VIP) {
+	for _, v := range n.vips {
+		v.wanted = announce.VIP{}
 	}
-	if old != r.announced[d.name] {
-		d.w.routeChanges++
-		r.refresh()
+	for _, vip := range wanted {
+		n.vips[n.w.VIP(vip.Prefix.Addr())].wanted = *vip
 	}
-	d.w.after(time.Millisecond, d.readBack)
+	n.applyWanted()
+	n.w.after(time.Millisecond, func() { n.readBack(n.w.VIPs...) })
 }
 
-func (d *daemon) hasVIP(r *routing) bool {
-	return d.running() && (r.announced[d.name].origin != "" || d.w.now.Before(d.vips[r.vip].localUntil))
+func (n *node) applyWanted() {
+	for _, vip := range n.w.VIPs {
+		switch v := n.vips[vip]; {
+		case v.wanted.Action == announce.Announce && v.wanted.Service != "":
+			vip.Announce(n.Host, v.wanted.Attrs)
+		case (v.wanted.Action == announce.Withdraw || v.wanted.Service == "") && vip.Offers(n.Host):
+			vip.Withdraw(n.Host)
+			v.localUntil = n.w.now.Add(v.wanted.Linger)
+			n.w.after(v.wanted.Linger, func() { n.readBack(vip) })
+		}
+	}
+}
+
+// reconcile restores the routes that the speaker has lost, as the announcer does.
+func (n *node) reconcile() {
+	if n.running() {
+		n.applyWanted()
+		n.readBack(n.w.VIPs...)
+	}
 }
 
 // readBack tells the engine what the announcer and the routing backends would.
-func (d *daemon) readBack() {
-	if !d.running() {
+func (n *node) readBack(vips ...*VIP) {
+	if !n.running() {
 		return
 	}
 	exports, received := failover.ExportsChanged{}, failover.ReceivedRoutesChanged{}
-	kernel := failover.KernelRoutesObserved{VIPs: map[netip.Prefix]bool{}, IPv4: !d.sessionDown}
-	for _, r := range d.w.routing {
-		v, reflected := d.vips[r.vip], r.received[session{d.site, d.name}]
-		status := announce.VIPStatus{Prefix: r.vip, Service: r.service, Action: v.action, Local: announce.RouteStatus{Here: d.hasVIP(r)}}
-		if place := d.place(r, reflected); place.State != announce.Gone {
-			status.Routes = map[string]announce.RouteStatus{d.w.backend(): {Wanted: true, Here: true, Places: []announce.Place{place}}}
+	for _, vip := range vips {
+		v, reflected := n.vips[vip], vip.Reflected(n.Host)
+		if status := n.exportStatus(vip); !reflect.DeepEqual(status, v.status) {
+			v.status, exports[vip.Prefix] = status, status
 		}
-		if !reflect.DeepEqual(status, v.status) {
-			v.status, exports[r.vip] = status, status
+		if n.viaKernel(vip) || reflected == v.received && n.hasSession() {
+			continue
 		}
-		kernel.VIPs[r.vip] = reflected.origin != "" && r.announced[d.name].origin == ""
-		if reflected != v.received {
-			received[r.vip] = []failover.ReceivedRoute{{
-				Router: routerAddress(d.site).String(), Withdrawn: reflected.origin == "", Node: reflected.origin, Rank: reflected.rank,
-			}}
-		}
-		if v.received = reflected; d.sessionDown {
-			received[r.vip] = nil
-		}
+		v.received, received[vip.Prefix] = reflected, n.receivedRoutes(reflected)
 	}
-	if d.w.Policy == hostOSPF {
-		d.step(exports, kernel)
-	} else {
-		d.step(exports, received)
+	if n.w.Policy == HostOSPF {
+		n.step(exports, received, n.kernelRoutes())
+	} else if len(exports)+len(received) > 0 {
+		n.step(exports, received)
 	}
 }
 
-// place is the route's state at the router as the host sees it. Without BMP or reflection a filter is invisible.
-func (d *daemon) place(r *routing, reflected route) announce.Place {
-	v, own, bgp := d.vips[r.vip], r.announced[d.name], d.w.Policy != hostOSPF
-	place := announce.Place{Name: routerAddress(d.site).String(), State: announce.Present, Why: "sent, not confirmed"}
-	doubtSince, timeout := v.doubtSince, d.model.Config.BGP.AcceptTimeout
-	v.doubtSince = time.Time{}
-	switch {
-	case own.origin == "":
-		place.State = announce.Gone
-	case d.sessionDown || r.received[session{d.name, d.site}].origin == "":
-		place.State = announce.Pending
-	case bgp && d.w.BMP && d.w.filtered(d.site, d.name, r.vip):
-		place.State, place.Doubt, place.Why = announce.Refused, announce.DoubtMissing, "filtered"
-	case bgp && reflected.origin != "" && reflected.length > own.length+2:
-		if v.doubtSince = doubtSince; doubtSince.IsZero() {
-			v.doubtSince = d.w.now
-			d.w.after(timeout, d.readBack)
-		}
-		place.State, place.Doubt, place.Why = announce.Pending, announce.DoubtOutranked, "outranked"
-		if d.w.now.Sub(v.doubtSince) >= timeout {
-			place.State = announce.Refused
-		}
-	case !bgp || d.w.BMP:
-		place.Why = ""
-	}
-	return place
+func (n *node) viaKernel(vip *VIP) bool {
+	i := slices.IndexFunc(n.model.Services, func(s *model.Service) bool { return s.Name == vip.Service })
+	return n.w.Policy == HostOSPF && (i < 0 || n.model.Services[i].Conf.HasVia(model.ViaKernel))
 }
 
-func (d *daemon) alarms() []control.Alarm {
-	snapshot := &report.Snapshot{Now: d.w.now, View: &d.view}
-	d.engine.Fill(snapshot)
-	for vip, v := range d.vips {
-		if _, overruled := snapshot.Overruled[vip]; !overruled {
-			snapshot.VIPs = append(snapshot.VIPs, v.status)
+func (n *node) exportStatus(vip *VIP) announce.VIPStatus {
+	wanted, backend := &n.vips[vip].wanted, model.ViaBGP
+	status := announce.VIPStatus{Prefix: vip.Prefix, Service: wanted.Service, Action: wanted.Action}
+	status.Local.Here = n.cluster.HasVIP(n.Host, vip)
+	if n.viaKernel(vip) {
+		backend = model.ViaKernel
+	}
+	if places := vip.Places(n.Host); places != nil {
+		status.Routes = map[string]announce.RouteStatus{backend: {Wanted: true, Here: true, Places: places}}
+	}
+	return status
+}
+
+func (n *node) receivedRoutes(reflected Route) (routes []failover.ReceivedRoute) {
+	for _, session := range n.Sessions {
+		route := failover.ReceivedRoute{Router: session.Router.String(), Withdrawn: reflected.Origin == "", Node: reflected.Origin}
+		if !route.Withdrawn {
+			route.Rank = reflected.Attrs.Rank
+		}
+		if !session.Down {
+			routes = append(routes, route)
 		}
 	}
-	return snapshot.Raised()
+	return routes
 }
 
-func (d *daemon) tickProber() {
-	if d.running() && d.prober != nil {
-		d.w.rearm(&d.proberWake, d.prober.Tick(d.w.now), d.tickProber)
-		d.collectProbes()
+func (n *node) kernelRoutes() failover.KernelRoutesObserved {
+	kernel := failover.KernelRoutesObserved{VIPs: map[netip.Prefix]bool{}, IPv4: n.hasSession()}
+	for _, vip := range n.w.VIPs { // the node's own route hides all others
+		kernel.VIPs[vip.Prefix] = vip.Reflected(n.Host).Origin != "" && !vip.Offers(n.Host)
 	}
+	return kernel
 }
 
-func (d *daemon) collectProbes() {
-	if len(d.prober.Changed()) > 0 {
-		<-d.prober.Changed()
-		d.step(failover.ProbesChanged(d.prober.Collect()))
-	}
-}
-
-func (d *daemon) Gateways(netip.Prefix, pathprobe.Settings) ([]pathprobe.Gateway, bool) {
-	return []pathprobe.Gateway{{Address: routerAddress(d.site), Source: uplinkAddress(d.name)}}, true
-}
-
-func (d *daemon) Receive(context.Context, func(netip.Addr, []byte)) {}
-
-func (d *daemon) Send(to netip.Addr, payload []byte) error {
-	if target := d.w.hostAt(to); d.w.gossipConnects(d.host, target) {
-		d.transmit(target, to, payload)
-	}
-	return nil
-}
-
-func (d *daemon) SendVia(_ pathprobe.Gateway, to netip.Addr, payload []byte) error {
-	var target *host
-	if r := d.w.routingOf(to); r == nil {
-		target = d.w.hostAt(to)
-	} else if target = r.forward(d.site); target == nil || !target.daemon.hasVIP(r) {
-		return nil
-	}
-	dropped := d.w.Firewall == atRouters || d.w.Firewall == betweenSites && target.site != d.site
-	if !dropped && d.w.routed(d.host, target) {
-		d.transmit(target, to, payload)
-	}
-	return nil
-}
-
-func (d *daemon) transmit(target *host, to netip.Addr, payload []byte) {
-	w, receiver := d.w, target.daemon
-	dropped := target != d.host && (w.Firewall == atHosts || w.Firewall == atB1 && target.name == "b1")
-	if dropped || w.rand.Float64() < w.Loss {
+func (n *node) updateMembership() {
+	if !n.running() {
 		return
 	}
-	w.after(linkDelay, func() {
-		if receiver.running() && receiver.prober != nil {
-			receiver.prober.Deliver(to, payload)
-			receiver.collectProbes()
+	n.view.Certainty = cluster.Settled
+	for i, h := range n.w.Hosts {
+		seen, peer := &n.view.Nodes[i], n.cluster.nodes[h]
+		switch heard := peer.running() && n.w.Connected(n.Host, h); {
+		case heard && seen.Liveness != cluster.Alive:
+			seen.Liveness, seen.Since, seen.Synced, seen.State = cluster.Alive, n.w.now, true, peer.state
+		case heard:
+			seen.State = peer.state
+		case seen.Liveness == cluster.Alive && !n.w.now.Before(h.noticedAt):
+			seen.Liveness, seen.Since, seen.Synced = cluster.Dead, n.w.now, false
+			if n.cluster.left[h] {
+				seen.Liveness = cluster.Left
+			}
 		}
-	})
+	}
+	n.step()
+}
+
+func (n *node) gossip() {
+	index := slices.Index(n.w.Hosts, n.Host)
+	for _, h := range n.w.Hosts {
+		if to := n.cluster.nodes[h]; to != nil && n.w.Connected(n.Host, h) {
+			n.w.after(gossipDelay+n.w.GossipLag, func() {
+				if seen := &to.view.Nodes[index]; to.running() && seen.Liveness == cluster.Alive && seen.State != n.state {
+					seen.State = n.state
+					to.step()
+				}
+			})
+		}
+	}
+}
+
+func (n *node) tickProber() {
+	if n.running() && n.prober != nil {
+		n.w.rearm(&n.proberWake, n.prober.Tick(n.w.now), n.tickProber)
+		n.collectProbes()
+	}
+}
+
+func (n *node) collectProbes() {
+	if len(n.prober.Changed()) > 0 {
+		<-n.prober.Changed()
+		n.step(failover.ProbesChanged(n.prober.Collect()))
+	}
+}
+
+func (n *node) Gateways(netip.Prefix, pathprobe.Settings) ([]pathprobe.Gateway, bool) {
+	return n.w.Gateways(n.Host), true
+}
+
+func (n *node) Receive(context.Context, func(netip.Addr, []byte)) {}
+
+func (n *node) Send(to netip.Addr, payload []byte) error {
+	n.w.SendDirect(n.Host, to, n.cluster.delivery(to, payload))
+	return nil
+}
+
+func (n *node) SendVia(_ pathprobe.Gateway, to netip.Addr, payload []byte) error {
+	n.w.SendRouted(n.Host, to, n.cluster.delivery(to, payload))
+	return nil
+}
+
+func (e *engines) delivery(to netip.Addr, payload []byte) func(*Host) {
+	return func(h *Host) {
+		if n := e.nodes[h]; n.running() && n.prober != nil {
+			n.prober.Deliver(to, payload)
+			n.collectProbes()
+		}
+	}
 }

@@ -3,163 +3,170 @@ package sim
 import (
 	"slices"
 	"time"
-
-	"rhid/internal/failover"
 )
 
 const (
 	sampleInterval = 100 * time.Millisecond
-	// failoverBound is how long rhid may leave a client without service after a fault.
+	// failoverBound is Limits.Failover for the default timers.
 	failoverBound = 3 * time.Second
-	// guardBound is the outage that one failed guarded withdrawal may cause.
-	guardBound = 1500 * time.Millisecond
 )
+
+// Limits are what the oracle demands.
+type Limits struct {
+	// Failover is how long rhid may leave a client without service. It counts once for each filter and
+	// cut uplink, because a host finds those only by trying.
+	Failover time.Duration
+	// PerFailedExport is added for each healthy host that cannot export, since it may be elected first.
+	PerFailedExport time.Duration
+	// RequireAlarm demands an alarm for an unavoidable outage. The oracle cannot wait for a whole daemon to answer.
+	RequireAlarm bool
+}
 
 // client uses one VIP from the branch behind a router.
 type client struct {
-	branch    string
-	routing   *routing
-	server    *host // nil during an outage
-	outage    time.Duration
-	avoidable time.Duration // of the outage since the last fault: the routers had converged, and a host could have served
+	branch     string
+	vip        *VIP
+	server     *Host // nil during an outage
+	lastServer *Host // while it stays able to serve
+	ableSince  map[*Host]time.Time
+	outage     time.Duration
+	avoidable  time.Duration // of the outage since the last fault: the routers had converged
 
-	outages int // these three since resetClients
+	outages int // these three since a test last reset them
 	longest time.Duration
 	moves   int
 }
 
-func (w *world) startClients() {
-	for _, r := range w.routing {
+// StartClients puts a client of every VIP into every branch, and has the oracle judge what they reach.
+func (w *World) StartClients() {
+	for _, vip := range w.VIPs {
 		for _, branch := range w.routers {
-			w.clients = append(w.clients, &client{branch: branch, routing: r, server: r.server(branch)})
+			w.clients = append(w.clients, &client{branch: branch, vip: vip, server: vip.server(branch), ableSince: map[*Host]time.Time{}})
 		}
 	}
 	w.sampleClients()
 }
 
-func (w *world) resetClients() {
-	for _, c := range w.clients {
-		c.outages, c.longest, c.moves = 0, 0, 0
-	}
-}
-
-func (r *routing) server(branch string) *host {
-	if h := r.forward(branch); h != nil && h.daemon.hasVIP(r) && !h.failed[r.service] {
+func (v *VIP) server(branch string) *Host {
+	if h := v.arrival(branch); h != nil && v.w.Healthy(h, v.Service) {
 		return h
 	}
 	return nil
 }
 
-func (w *world) sampleClients() {
-	w.after(sampleInterval, w.sampleClients)
-	for _, c := range w.clients {
-		server := c.routing.server(c.branch)
-		if server != c.server {
-			c.moves++
-			w.trace("    branch %s reaches %s at %s", c.branch, c.routing.vip.Addr(), server)
-		}
-		if c.server = server; server != nil {
-			c.outage, c.avoidable = 0, 0
-		} else {
-			w.judgeOutage(c)
-		}
-	}
+// Served reports that every branch reaches a healthy host that has the VIP.
+func (v *VIP) Served() bool {
+	return !slices.ContainsFunc(v.w.routers, func(branch string) bool { return v.server(branch) == nil })
 }
 
-func (h *host) String() string {
-	if h == nil {
-		return "no host"
+func (w *World) sampleClients() {
+	w.after(sampleInterval, w.sampleClients)
+	for _, c := range w.clients {
+		server := c.vip.server(c.branch)
+		if server != c.server {
+			c.moves++
+			w.Tracef("    branch %s reaches %s at %s", c.branch, c.vip.Prefix.Addr(), server)
+		}
+		if c.server = server; server == nil {
+			w.judgeOutage(c)
+			continue
+		}
+		c.lastServer, c.outage, c.avoidable = server, 0, 0
+		clear(c.ableSince)
 	}
-	return h.name
 }
 
 // judgeOutage checks the availability guarantee, and that an outage has an alarm.
-func (w *world) judgeOutage(c *client) {
+func (w *World) judgeOutage(c *client) {
 	if c.outage += sampleInterval; c.outage == sampleInterval {
 		c.outages++
 	}
 	c.longest = max(c.longest, c.outage)
-	if c.routing.pending == 0 {
-		c.avoidable += sampleInterval
-	}
-	if c.avoidable = min(c.avoidable, w.now.Sub(w.lastFault)); c.avoidable <= w.outageBound() {
+	if w.Drained[c.vip.Service] {
+		c.avoidable, c.lastServer = 0, nil
 		return
 	}
-	if h := w.ableHost(c); h != nil {
-		w.violate("branch %s has not reached %s for %s, and %s could serve it", c.branch, c.routing.vip, c.outage, h)
-	} else if w.observed(c) && len(w.alarms()) == 0 {
-		w.violate("branch %s has not reached %s for %s, and there is no alarm", c.branch, c.routing.vip, c.outage)
+	w.trackAbleHosts(c)
+	if c.vip.pending == 0 {
+		c.avoidable += sampleInterval
+	}
+	bound := w.outageBound(c.vip.Service)
+	if c.avoidable = min(c.avoidable, w.Now().Sub(w.lastFault)); c.avoidable < bound {
+		return
+	}
+	switch h := w.longestAble(c); {
+	case h != nil && w.Now().Sub(c.ableSince[h]) < bound:
+		return
+	case h != nil:
+		w.Violatef("branch %s has not reached %s for %s, and %s could serve it", c.branch, c.vip.Prefix, c.outage, h)
+	case w.Limits.RequireAlarm && w.observed(c) && len(w.alarms()) == 0:
+		w.Violatef("branch %s has not reached %s for %s, and there is no alarm", c.branch, c.vip.Prefix, c.outage)
 	}
 	c.avoidable = 0
 }
 
-// outageBound allows one more failover for each further network fault, because a host finds out only by trying.
-func (w *world) outageBound() time.Duration {
-	return failoverBound * time.Duration(max(1, len(w.filters)+len(w.cut)))
-}
-
-// ableHost returns a host whose route would give the client its service.
-func (w *world) ableHost(c *client) *host {
-	for _, h := range w.hosts {
-		able := h.daemon != nil && h.daemon.engine.Phase() == failover.Running && !h.failed[c.routing.service]
-		if able && c.routing.withBackup(h).forward(c.branch) == h {
-			return h
+func (w *World) outageBound(service string) time.Duration {
+	bound := w.Limits.Failover * time.Duration(max(1, len(w.filters)+len(w.cut)))
+	for _, h := range w.Hosts {
+		if h.On && w.Healthy(h, service) && !h.Exports() {
+			bound += w.Limits.PerFailedExport
 		}
 	}
-	return nil
+	return bound
 }
 
-// observed reports that some node is in a position to see the client's outage: rhid has no agent in a branch.
-func (w *world) observed(c *client) bool {
-	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.daemon != nil && c.routing.forward(h.site) == nil })
-}
-
-// alarms returns the alarm codes of all nodes.
-func (w *world) alarms() (codes []string) {
-	for _, h := range w.hosts {
-		if h.daemon != nil {
-			for _, alarm := range h.daemon.alarms() {
-				codes = append(codes, alarm.Code)
+// trackAbleHosts notes since when in this outage each host has been obliged to serve. A host that a reload
+// took out of the takeover order stays obliged to its clients until they reach another.
+func (w *World) trackAbleHosts(c *client) {
+	service := c.vip.Service
+	for _, h := range w.Hosts {
+		inOrder, configured := h.inOrder[service]
+		able := w.canServe(h, service) && w.HasQuorum(h) && (inOrder || configured && h == c.lastServer)
+		if able && c.ableSince[h].IsZero() {
+			c.ableSince[h] = w.Now()
+		} else if !able {
+			if delete(c.ableSince, h); h == c.lastServer {
+				c.lastServer = nil
 			}
 		}
 	}
-	slices.Sort(codes)
-	return slices.Compact(codes)
 }
 
-// expectOutages checks what each client has seen since the last call.
-func (w *world) expectOutages(most int, longest time.Duration) {
-	for _, c := range w.clients {
-		if c.outages > most || c.longest > longest {
-			w.violate("branch %s had %d outages of %s, up to %s; want at most %d of %s",
-				c.branch, c.outages, c.routing.vip, c.longest, most, longest)
+func (w *World) canServe(h *Host, service string) bool {
+	return h.On && !h.Stopping && !h.paused && w.Healthy(h, service) && h.Exports()
+}
+
+// Able reports that a host is in a service's takeover order, runs, is healthy and can export.
+func (w *World) Able(h *Host, service string) bool {
+	return h.inOrder[service] && w.canServe(h, service)
+}
+
+// HasQuorum is false if `partition: quorum` forbids a host to take a service over.
+func (w *World) HasQuorum(h *Host) bool {
+	if !w.quorum {
+		return true
+	}
+	reached := 0
+	for _, other := range w.Hosts {
+		if other.On && !other.paused && w.Connected(h, other) {
+			reached++
 		}
 	}
-	w.resetClients()
+	return 2*reached > len(w.Hosts)
 }
 
-func (w *world) expectAlarms(want ...string) {
-	if got := w.alarms(); !slices.Equal(got, want) {
-		w.violate("alarms are %v, want %v", got, want)
-	}
-}
-
-func (w *world) expectAnnouncers(want ...string) {
-	if got := w.routing[0].announcers(); !slices.Equal(got, want) {
-		w.violate("s0 is announced by %v, want %v", got, want)
-	}
-}
-
-func (w *world) expectMoves(want int) {
-	for _, c := range w.clients {
-		if c.moves != want {
-			w.violate("branch %s changed its server %d times, want %d", c.branch, c.moves, want)
+// longestAble returns, of the hosts whose route would give the client its service, the one that has been able longest.
+func (w *World) longestAble(c *client) (longest *Host) {
+	for _, h := range w.Hosts {
+		since, able := c.ableSince[h]
+		if able && (longest == nil || since.Before(c.ableSince[longest])) && c.vip.withBackup(h).forward(c.branch) == h {
+			longest = h
 		}
 	}
+	return longest
 }
 
-func (w *world) expectAnyAlarm() {
-	if len(w.alarms()) == 0 {
-		w.violate("no alarm")
-	}
+// observed reports that some node is in a position to see the client's outage: rhid has no agent in a branch.
+func (w *World) observed(c *client) bool {
+	return slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.On && !h.paused && c.vip.forward(h.router) == nil })
 }

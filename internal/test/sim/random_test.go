@@ -2,7 +2,6 @@ package sim
 
 import (
 	"math/rand/v2"
-	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -11,14 +10,13 @@ import (
 )
 
 func TestRandomNetworks(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(1000))
 	seeds.Run(t, 10, func(t *testing.T, seed uint64) {
 		w := runSeed(t, seed)
 		if _, single := seeds.Single(t); single {
 			t.Log(w)
 		}
-		if len(w.violations) > 0 {
-			t.Errorf("%s: %s", w.Policy, w.violations[0])
+		if len(w.Violations) > 0 {
+			t.Errorf("%s: %s", w.Policy, w.Violations[0])
 		}
 	})
 }
@@ -26,7 +24,7 @@ func TestRandomNetworks(t *testing.T) {
 // These seeds combine faults in ways that the scenarios do not.
 func TestCombinedFaults(t *testing.T) {
 	for _, seed := range []uint64{9, 21, 33, 220, 362, 708, 740, 1333, 2927, 4383, 4473, 4615} {
-		if w := runSeed(t, seed); len(w.violations) > 0 {
+		if w := runSeed(t, seed); len(w.Violations) > 0 {
 			t.Errorf("seed %d: %s\nto reproduce: %s", seed, w, seeds.Command("TestRandomNetworks", seed, 1))
 		}
 	}
@@ -39,9 +37,9 @@ func TestSeedIsRepeatable(t *testing.T) {
 }
 
 // runSeed makes a planned move in a sound network, adds random faults, repairs everything, and expects a clean state.
-func runSeed(t *testing.T, seed uint64) *world {
+func runSeed(t *testing.T, seed uint64) *scene {
 	r := rand.New(rand.NewPCG(seed, 1))
-	w := newWorld(t, randomSetup(r), seed)
+	w := newScene(t, randomSetup(r), seed)
 	w.boot()
 	w.expectAlarms()
 
@@ -55,7 +53,7 @@ func runSeed(t *testing.T, seed uint64) *world {
 	}
 
 	kinds := []func(*rand.Rand, setup) change{randomMove, randomHostFault}
-	if w.Firewall == noFirewall {
+	if w.Firewall == NoFirewall {
 		kinds = append(kinds, randomNetworkFault, randomNetworkFault)
 	}
 	for range 1 + r.IntN(4) {
@@ -67,7 +65,7 @@ func runSeed(t *testing.T, seed uint64) *world {
 			active = append(active, oneOf(r, kinds...)(r, w.setup))
 			w.apply(active[len(active)-1])
 		}
-		w.advance(oneOf(r, 300*time.Millisecond, 3*time.Second, 10*time.Second, 45*time.Second))
+		w.Advance(oneOf(r, 300*time.Millisecond, 3*time.Second, 10*time.Second, 45*time.Second))
 	}
 	w.settle()
 	w.expectNoNewOutage(time.Minute)
@@ -77,10 +75,10 @@ func runSeed(t *testing.T, seed uint64) *world {
 	w.apply(failback()) // the removal of a filter may leave no trace
 	w.settle()
 	w.expectAlarms()
-	want := map[string]int{"scope: site": len(w.sites()), "announcers: 2": 2}[w.Service]
-	for _, r := range w.routing {
+	want := map[string]int{"scope: site": len(w.sites), "announcers: 2": 2}[w.setup.Service]
+	for _, r := range w.VIPs {
 		if len(r.announced) != max(1, want) {
-			w.violate("after all repairs %s is announced by %v", r.vip, r.announcers())
+			w.Violatef("after all repairs %s is announced by %v", r.Prefix, r.announcers())
 		}
 	}
 	return w
@@ -88,15 +86,40 @@ func runSeed(t *testing.T, seed uint64) *world {
 
 // movePenalty is the outage of a planned move in a sound network: none, unless a policy hides the new route
 // until the old one is gone. Then the routers need one round of updates, whatever rhid does.
-func (w *world) movePenalty() (outages int, longest time.Duration) {
-	if w.Policy == preferSiteA || w.Policy == redistribution {
+func (w *scene) movePenalty() (outages int, longest time.Duration) {
+	if w.Policy == PreferSiteA || w.Policy == Redistribution {
 		return 1, 2 * spfDelay
 	}
 	return 0, 0
 }
 
-func (w *world) expectNoNewOutage(d time.Duration) {
+func (w *scene) expectNoNewOutage(d time.Duration) {
 	w.resetClients()
-	w.advance(d)
+	w.Advance(d)
 	w.expectOutages(0, time.Hour)
 }
+
+var (
+	policies  = []Policy{PlainBGP, SlowWAN, SlowReflection, PreferSiteA, Redistribution, HostOSPF}
+	firewalls = []Firewall{AtHosts, AtB1, AtRouters, BetweenSites, B1IsOlder}
+)
+
+func randomSetup(r *rand.Rand) setup {
+	s := setup{Services: 1, VIPs: 1}
+	s.Policy, s.ThirdSite = oneOf(r, policies...), r.IntN(8) == 0
+	if r.IntN(2) == 0 {
+		s.Services = 2
+	}
+	if r.IntN(5) == 0 {
+		s.VIPs = 2
+	}
+	s.Reflect, s.BMP, s.InBandGossip, s.Loss = r.IntN(3) > 0, r.IntN(4) == 0, r.IntN(3) == 0, oneOf(r, 0, 0, 0, 0.05)
+	s.Cluster = oneOf(r, "", "", "", "max_withdrawals: 1")
+	s.Service = oneOf(r, "", "", "", "all_down: keep", "all_down: keep", "failback: {mode: never}", "scope: site", "announcers: 2")
+	if r.IntN(8) == 0 && s.Policy != SlowWAN && s.Policy != SlowReflection && s.Policy != PreferSiteA { // these need probes
+		s.Firewall, s.Service = oneOf(r, firewalls...), ""
+	}
+	return s
+}
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }

@@ -6,164 +6,246 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"rhid/announce"
 )
 
-const (
-	wanRouter             = "wan"
-	linkDelay             = 10 * time.Millisecond
-	spfDelay              = 200 * time.Millisecond
-	advertisementInterval = 30 * time.Second
-)
+// Route is a path to a VIP. The zero value is no path.
+type Route struct {
+	Origin string // the host that announces it
+	Attrs  *announce.Attrs
 
-// route is a path to a VIP. The zero value is no path.
-type route struct {
-	origin, via  string // the host that announces it, and the neighbour that it was learned from
-	rank, length int
-	drained      bool // it carries GRACEFUL_SHUTDOWN
+	via    string // the neighbour that it was learned from
+	length int    // of the AS path
 }
 
-type session struct{ from, to string }
+// drained reports that the route carries GRACEFUL_SHUTDOWN, the only community of a simulated route.
+func (r Route) drained() bool { return len(r.Attrs.Communities) > 0 }
 
-// routing is a path-vector protocol for one VIP, in a star of site routers around the WAN router.
-type routing struct {
-	w         *world
-	clock     *clock
-	vip       netip.Prefix
-	service   string
-	announced map[string]route  // by host
-	sent      map[session]route // Adj-RIB-Out
-	received  map[session]route // Adj-RIB-In
-	best      map[string]route  // by router
-	held      map[session]bool  // an update waits for the advertisement interval
-	pending   int               // updates that routers have yet to receive
-	changed   func(host string)
+// link is one direction between two neighbours, each a host or a router.
+type link struct{ from, to string }
+
+// VIP is an address of a service, and the path-vector protocol that routes it.
+type VIP struct {
+	Prefix  netip.Prefix
+	Service string
+
+	w         *World
+	clock     *clock                     // not the world's in a what-if copy
+	offered   map[string]*announce.Attrs // by host: what its speaker was given
+	announced map[string]Route           // by host: what has left its speaker
+	sent      map[link]Route             // Adj-RIB-Out
+	received  map[link]Route             // Adj-RIB-In
+	best      map[string]Route           // by router
+	held      map[link]bool              // an update waits for the advertisement interval
+	pending   int                        // updates that routers have yet to receive
+	outranked map[*Host]time.Time        // since when its router reflects a much longer path than its own
 }
 
-func newRouting(w *world, c *clock, service string, vip netip.Prefix, changed func(string)) *routing {
-	return &routing{
-		w: w, clock: c, service: service, vip: vip, changed: changed, announced: map[string]route{},
-		sent: map[session]route{}, received: map[session]route{}, best: map[string]route{}, held: map[session]bool{},
+func newVIP(w *World, c *clock, service string, prefix netip.Prefix) *VIP {
+	return &VIP{
+		w: w, clock: c, Service: service, Prefix: prefix, offered: map[string]*announce.Attrs{}, announced: map[string]Route{},
+		sent: map[link]Route{}, received: map[link]Route{}, best: map[string]Route{}, held: map[link]bool{}, outranked: map[*Host]time.Time{},
 	}
 }
 
-func isHost(name string) bool { return len(name) == 2 }
-
-func (r *routing) neighbours(router string) []string {
-	if router == wanRouter {
-		return r.w.sites()
+// Announce gives a host's speaker a route.
+func (v *VIP) Announce(h *Host, attrs announce.Attrs) {
+	if old := v.offered[h.Name]; h.SpeakerHangs || old != nil && old.Equal(attrs) {
+		return
 	}
-	return []string{router + "1", router + "2", wanRouter}
+	v.offered[h.Name] = &attrs
+	send := func() {
+		if v.offered[h.Name] == &attrs {
+			_, update := v.announced[h.Name]
+			v.announced[h.Name] = Route{Origin: h.Name, Attrs: &attrs, length: attrs.Prepend}
+			v.routeChanged(RouteChange{h, v, &attrs, update})
+		}
+	}
+	if v.w.Policy == RouterPair {
+		v.clock.after(pairExportDelay, send)
+	} else {
+		send()
+	}
+}
+
+// Withdraw takes a route from a host's speaker.
+func (v *VIP) Withdraw(h *Host) {
+	if v.Offers(h) {
+		v.drop(h)
+		v.routeChanged(RouteChange{Host: h, VIP: v})
+	}
+}
+
+// Offers reports that a host's speaker has a route, whether or not a router takes it.
+func (v *VIP) Offers(h *Host) bool { return v.offered[h.Name] != nil }
+
+func (v *VIP) drop(h *Host) {
+	delete(v.offered, h.Name)
+	delete(v.announced, h.Name)
+	delete(v.outranked, h)
+}
+
+func (v *VIP) routeChanged(change RouteChange) {
+	v.w.routeChanges++
+	if v.refresh(); v.w.OnRoute != nil {
+		v.w.OnRoute(change)
+	}
 }
 
 // refresh applies a change in links, filters or announcements.
-func (r *routing) refresh() {
-	for _, h := range r.w.hosts {
-		r.advertise(session{h.name, h.site}, false)
+func (v *VIP) refresh() {
+	for _, h := range v.w.Hosts {
+		v.advertise(link{h.Name, h.router}, false)
 	}
-	for _, router := range r.w.routers {
-		r.selectBest(router)
+	for _, router := range v.w.routers {
+		v.selectBest(router)
+	}
+	v.tablesChanged()
+}
+
+func (v *VIP) imagined() bool { return v.clock != &v.w.clock }
+
+func (v *VIP) tablesChanged() {
+	if v.w.OnTables != nil && !v.imagined() {
+		v.w.OnTables()
 	}
 }
 
-func (r *routing) selectBest(router string) {
-	var best route
-	for _, neighbour := range r.neighbours(router) {
-		candidate := r.received[session{neighbour, router}]
-		usable := candidate.origin != "" && !r.w.filtered(router, candidate.origin, r.vip)
-		if usable && (best.origin == "" || r.compare(router, candidate, best) < 0) {
+func (v *VIP) selectBest(router string) {
+	var best Route
+	for _, neighbour := range v.w.neighbours[router] {
+		candidate := v.accepted(link{neighbour, router})
+		if candidate.Origin != "" && (best.Origin == "" || v.compare(router, candidate, best) < 0) {
 			best = candidate
 		}
 	}
-	r.best[router] = best
-	for _, neighbour := range r.neighbours(router) {
-		r.advertise(session{router, neighbour}, false)
+	v.best[router] = best
+	for _, neighbour := range v.w.neighbours[router] {
+		v.advertise(link{router, neighbour}, false)
 	}
 }
 
-func (r *routing) compare(router string, a, b route) int {
-	preference := func(x route) int {
-		switch {
-		case r.w.Policy == redistribution: // ranks count only within a site
-			return count(isHost(x.via))
-		case r.w.Policy == preferSiteA && !x.drained:
-			return count(x.origin[0] == 'a')
-		default:
-			return 0
-		}
+// accepted returns the route that a router has from a neighbour after its import filter.
+func (v *VIP) accepted(l link) Route {
+	if route := v.received[l]; !v.w.filtered(l.to, route.Origin, v.Prefix) {
+		return route
 	}
-	if r.w.Policy == redistribution && router == wanRouter {
+	return Route{}
+}
+
+func (v *VIP) compare(router string, a, b Route) int {
+	w := v.w
+	preference := func(r Route) int {
+		local := w.Policy == Redistribution && w.isHost(r.via) // ranks count only within a site
+		if local || w.Policy == PreferSiteA && !r.drained() && w.Host(r.Origin).Site == w.sites[0] {
+			return 1
+		}
 		return 0
 	}
-	return cmp.Or(cmp.Compare(preference(b), preference(a)), cmp.Compare(a.length, b.length), cmp.Compare(a.rank, b.rank))
+	if w.Policy == Redistribution && router == wanRouter {
+		return 0
+	}
+	return cmp.Or(cmp.Compare(preference(b), preference(a)), cmp.Compare(a.length, b.length), cmp.Compare(a.Attrs.Rank, b.Attrs.Rank))
 }
 
-func (r *routing) exported(s session) route {
-	out := r.best[s.from]
-	if isHost(s.from) {
-		out = r.announced[s.from]
+func (v *VIP) exported(l link) Route {
+	out := v.best[l.from]
+	if h := v.w.Host(l.from); h != nil && h.Exports() {
+		out = v.announced[l.from]
 	}
-	reflected := r.w.Policy == hostOSPF || r.w.Reflect && (r.w.Policy != redistribution || isHost(out.via))
-	if out.origin == "" || out.via == s.to || !r.w.sessionUp(s) || isHost(s.to) && !reflected {
-		return route{}
+	if out.Origin == "" || !v.w.linkUp(l) || !v.passesOn(l, out) {
+		return Route{}
 	}
-	if s.from == wanRouter && out.origin[:1] == s.to { // a loop
-		return route{}
-	}
-	out.via = s.from
+	out.via = l.from
 	out.length++
 	return out
 }
 
+// passesOn is the export policy.
+func (v *VIP) passesOn(l link, r Route) bool {
+	switch w := v.w; {
+	case w.Policy == RouterPair: // even to the host that the route is from
+		return w.Reflect || !w.isHost(l.to)
+	case r.via == l.to:
+		return false
+	case w.isHost(l.to):
+		return w.Policy == HostOSPF || w.Reflect && (w.Policy != Redistribution || w.isHost(r.via))
+	default:
+		return l.from != wanRouter || w.Host(r.Origin).Site != l.to // a loop
+	}
+}
+
 // advertise sends an update if needed. The advertisement interval holds announcements, not withdrawals.
-func (r *routing) advertise(s session, intervalOver bool) {
-	update := r.exported(s)
-	if update == r.sent[s] {
+func (v *VIP) advertise(l link, intervalOver bool) {
+	w, update := v.w, v.exported(l)
+	if update == v.sent[l] {
 		return
 	}
-	slow := r.w.Policy == slowWAN && s.to == wanRouter || r.w.Policy == slowReflection && isHost(s.to)
-	if slow && update.origin != "" && !intervalOver {
-		if !r.held[s] {
-			r.held[s] = true
-			phase := r.clock.now.Add(time.Duration(s.from[0]+s.to[1]) * 7 * time.Second)
-			r.later(s, advertisementInterval-phase.Sub(phase.Truncate(advertisementInterval)), func() {
-				r.held[s] = false
-				r.advertise(s, true)
-			})
-		}
+	slow := w.Policy == SlowWAN && l.to == wanRouter || w.Policy == SlowReflection && w.isHost(l.to)
+	if slow && update.Origin != "" && !intervalOver {
+		v.holdUpdate(l)
 		return
 	}
-	delay := linkDelay
-	if r.w.Policy == hostOSPF || r.w.Policy == redistribution && !isHost(s.from) && !isHost(s.to) {
-		delay = spfDelay
+	v.sent[l] = update
+	if delay := w.delay(l); delay > 0 {
+		v.later(l, delay, func() {
+			v.receive(l, update)
+			v.tablesChanged()
+			v.notifyHost(l)
+		})
+		return
 	}
-	r.sent[s] = update
-	r.later(s, delay, func() {
-		if r.received[s] = update; isHost(s.to) {
-			r.changed(s.to)
-			return
-		}
-		if r.selectBest(s.to); isHost(s.from) {
-			r.changed(s.from)
-		}
+	v.receive(l, update)
+	v.clock.after(0, func() { v.notifyHost(l) }) // the host may be in the call that caused this update
+}
+
+func (v *VIP) holdUpdate(l link) {
+	if v.held[l] {
+		return
+	}
+	v.held[l] = true
+	phase := v.clock.Now().Add(time.Duration(l.from[0]+l.to[1]) * 7 * time.Second) // each session has its own
+	v.later(l, advertisementInterval-phase.Sub(phase.Truncate(advertisementInterval)), func() {
+		v.held[l] = false
+		v.advertise(l, true)
 	})
 }
 
-func (r *routing) later(s session, d time.Duration, run func()) {
-	weight := count(!isHost(s.to)) - 1
-	r.pending += weight
-	r.clock.after(d, func() { r.pending -= weight; run() })
+func (v *VIP) receive(l link, update Route) {
+	if v.received[l] = update; !v.w.isHost(l.to) {
+		v.selectBest(l.to)
+	}
 }
 
-// forward returns the host that a packet from a router arrives at, or nil.
-func (r *routing) forward(router string) *host {
+func (v *VIP) notifyHost(l link) {
+	if h := cmp.Or(v.w.Host(l.to), v.w.Host(l.from)); h != nil && !v.imagined() {
+		v.w.driver.RoutesChanged(h, v)
+	}
+}
+
+func (v *VIP) later(l link, d time.Duration, run func()) {
+	weight := 1
+	if v.w.isHost(l.to) {
+		weight = 0
+	}
+	v.pending += weight
+	v.clock.after(d, func() { v.pending -= weight; run() })
+}
+
+// forward returns the host that a packet from a router is sent to, or nil.
+func (v *VIP) forward(router string) *Host {
+	for _, h := range v.w.Hosts {
+		if v.w.backdoors[filter{router: router, origin: h.Name}] && v.announced[h.Name].Origin != "" {
+			return h
+		}
+	}
 	for range 3 {
-		next := r.best[router].via
-		switch {
-		case next == "":
-			return nil
-		case isHost(next):
-			return r.w.host(next)
-		case !r.w.sessionUp(session{router, next}):
+		next := v.best[router].via
+		if h := v.w.Host(next); h != nil {
+			return h
+		}
+		if next == "" || !v.w.linkUp(link{router, next}) {
 			return nil
 		}
 		router = next
@@ -171,17 +253,87 @@ func (r *routing) forward(router string) *host {
 	return nil
 }
 
-// withBackup returns the converged network if failed hosts withdrew and h announced at the worst rank.
-func (r *routing) withBackup(h *host) *routing {
-	imagined := newRouting(r.w, &clock{now: r.clock.now}, r.service, r.vip, func(string) {})
-	maps.Copy(imagined.announced, r.announced)
-	maps.DeleteFunc(imagined.announced, func(name string, _ route) bool { return r.w.host(name).failed[r.service] })
-	if imagined.announced[h.name].origin == "" {
-		imagined.announced[h.name] = route{origin: h.name, rank: len(r.w.hosts), length: 100, drained: true}
+// arrival returns the host that accepts a packet from a router, or nil.
+func (v *VIP) arrival(router string) *Host {
+	if h := v.forward(router); h != nil && h.On && v.w.driver.HasVIP(h, v) {
+		return h
 	}
-	imagined.refresh()
-	imagined.clock.advance(time.Hour)
-	return imagined
+	return nil
 }
 
-func (r *routing) announcers() []string { return slices.Sorted(maps.Keys(r.announced)) }
+// withBackup returns the converged network if failed hosts withdrew and h announced at the worst rank.
+func (v *VIP) withBackup(h *Host) *VIP {
+	whatIf := newVIP(v.w, &clock{now: v.clock.Now()}, v.Service, v.Prefix)
+	maps.Copy(whatIf.announced, v.announced)
+	maps.DeleteFunc(whatIf.announced, func(name string, _ Route) bool { return !v.w.Healthy(v.w.Host(name), v.Service) })
+	if whatIf.announced[h.Name].Origin == "" {
+		worst := &announce.Attrs{Rank: len(v.w.Hosts), Communities: make(announce.Communities, 1)}
+		whatIf.announced[h.Name] = Route{Origin: h.Name, Attrs: worst, length: 100}
+	}
+	whatIf.refresh()
+	whatIf.clock.Advance(time.Hour)
+	return whatIf
+}
+
+// Routes returns the routes that the hosts' own routers have accepted, best rank first.
+func (v *VIP) Routes() []Route {
+	var routes []Route
+	for _, h := range v.w.Hosts {
+		if route := v.accepted(link{h.Name, h.router}); route.Origin != "" {
+			routes = append(routes, route)
+		}
+	}
+	slices.SortStableFunc(routes, func(a, b Route) int { return cmp.Compare(a.Attrs.Rank, b.Attrs.Rank) })
+	return routes
+}
+
+// Reflected returns the route that a host's routers advertise to it.
+func (v *VIP) Reflected(h *Host) Route { return v.received[link{h.router, h.Name}] }
+
+// Places returns the state of a host's route at each of its routers, as its speaker reports it.
+func (v *VIP) Places(h *Host) []announce.Place {
+	if !v.Offers(h) {
+		return nil
+	}
+	arrived := v.received[link{h.Name, h.router}].Attrs
+	places := make([]announce.Place, len(h.Sessions))
+	for i, session := range h.Sessions {
+		place := announce.Place{State: announce.Pending}
+		switch {
+		case session.Down:
+			place.Why = "the session is down"
+			delete(v.outranked, h)
+		case session.Refuses, arrived == nil, v.w.Policy == RouterPair && !arrived.Equal(*v.offered[h.Name]):
+			place.Why = "the router does not have it"
+		default:
+			place = v.placeOnceSent(h)
+		}
+		place.Name = session.Router.String()
+		places[i] = place
+	}
+	return places
+}
+
+// placeOnceSent is what a host can find out about a route that its router has received.
+func (v *VIP) placeOnceSent(h *Host) announce.Place {
+	w, since := v.w, v.outranked[h]
+	delete(v.outranked, h)
+	switch reflected := v.Reflected(h); {
+	case w.Policy == HostOSPF, w.Policy == RouterPair:
+	case w.BMP && w.filtered(h.router, h.Name, v.Prefix):
+		return announce.Place{State: announce.Refused, Doubt: announce.DoubtMissing, Why: "filtered"}
+	case reflected.Origin != "" && reflected.length > v.announced[h.Name].length+2:
+		timeout := h.parsed.BGP.AcceptTimeout
+		if since.IsZero() {
+			since = w.Now()
+			w.after(timeout, func() { w.driver.RoutesChanged(h, v) })
+		}
+		if v.outranked[h] = since; w.Now().Sub(since) >= timeout {
+			return announce.Place{State: announce.Refused, Doubt: announce.DoubtOutranked, Why: "outranked"}
+		}
+		return announce.Place{State: announce.Pending, Doubt: announce.DoubtOutranked, Why: "outranked"}
+	case !w.BMP:
+		return announce.Place{State: announce.Present, Why: "sent, not confirmed"}
+	}
+	return announce.Place{State: announce.Present}
+}

@@ -9,15 +9,15 @@ import (
 )
 
 // scenario runs a script under each policy, with and without reflected routes. before is in force from the start.
-func scenario(t *testing.T, base setup, under []policy, script func(*world), before ...change) {
+func scenario(t *testing.T, base setup, under []Policy, script func(*scene), before ...change) {
 	t.Helper()
 	for _, base.Policy = range under {
 		for _, base.Reflect = range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s, reflection %v", base.Policy, base.Reflect), func(t *testing.T) {
-				w := newWorld(t, base, 1)
+				w := newScene(t, base, 1)
 				w.apply(before...)
 				w.boot()
-				if script(w); len(w.violations) > 0 {
+				if script(w); len(w.Violations) > 0 {
 					t.Error(w)
 				}
 			})
@@ -26,10 +26,10 @@ func scenario(t *testing.T, base setup, under []policy, script func(*world), bef
 }
 
 // fastPolicies deliver every update within a second.
-var fastPolicies = []policy{plainBGP, redistribution, hostOSPF}
+var fastPolicies = []Policy{PlainBGP, Redistribution, HostOSPF}
 
 func TestDrainWaitsForTheAdvertisementInterval(t *testing.T) {
-	scenario(t, setup{}, []policy{slowWAN, slowReflection}, func(w *world) {
+	scenario(t, setup{}, []Policy{SlowWAN, SlowReflection}, func(w *scene) {
 		for _, step := range []struct{ subject, successor string }{{"node:a1", "a2"}, {"site:a", "b1"}} {
 			w.apply(drain(step.subject))
 			w.settle()
@@ -42,45 +42,45 @@ func TestDrainWaitsForTheAdvertisementInterval(t *testing.T) {
 }
 
 func TestFailedGuardedWithdrawalIsRepeatedOnlyOnRequest(t *testing.T) {
-	scenario(t, setup{}, fastPolicies, func(w *world) {
+	scenario(t, setup{}, fastPolicies, func(w *scene) {
 		for range 2 {
 			w.apply(drain("site:a"))
-			w.advance(3 * time.Minute)
+			w.Advance(3 * time.Minute)
 			if w.clients[0].outages != 1 {
-				w.violate("%d guarded withdrawals, want 1", w.clients[0].outages)
+				w.Violatef("%d guarded withdrawals, want 1", w.clients[0].outages)
 			}
 			w.expectOutages(1, guardBound)
 			w.expectAnnouncers("a1", "b1")
 			w.expectAlarms(control.AlarmHandoverBlocked)
 		}
 		w.undo(filters(wanRouter, "b1"))
-		w.advance(time.Second)
+		w.Advance(time.Second)
 		w.apply(drain("site:a"))
-		w.advance(5 * time.Second)
+		w.Advance(5 * time.Second)
 		w.expectAnnouncers("b1")
 		w.expectAlarms()
 	}, filters(wanRouter, "b1"))
 }
 
 func TestHoldForbidsAnUnverifiedWithdrawal(t *testing.T) {
-	scenario(t, setup{Cluster: "unverified_handover: hold"}, []policy{plainBGP}, func(w *world) {
+	scenario(t, setup{Cluster: "unverified_handover: hold"}, []Policy{PlainBGP}, func(w *scene) {
 		w.apply(filters(wanRouter, "b1"), drain("site:a"))
-		w.advance(2 * time.Minute)
+		w.Advance(2 * time.Minute)
 		w.expectOutages(0, 0)
 		w.expectAlarms(control.AlarmHandoverBlocked)
 	})
 }
 
 func TestNoFailbackToACutOffSite(t *testing.T) {
-	scenario(t, setup{}, fastPolicies, func(w *world) {
+	scenario(t, setup{}, fastPolicies, func(w *scene) {
 		w.apply(crash("a1"), crash("a2"), uplinkCut("a"))
-		w.advance(10 * time.Second)
+		w.Advance(10 * time.Second)
 		w.resetClients()
 		w.undo(crash("a1"), crash("a2"))
-		w.advance(3 * time.Minute)
+		w.Advance(3 * time.Minute)
 		w.expectOutages(0, time.Hour)
-		if rank := w.routing[0].announced["b1"].rank; rank != 0 {
-			w.violate("b1 announces at rank %d", rank)
+		if route := w.VIPs[0].announced["b1"]; route.Origin == "" || route.Attrs.Rank != 0 {
+			w.Violatef("b1 announces %+v, want rank 0", route.Attrs)
 		}
 		w.undo(uplinkCut("a"))
 		w.settle()
@@ -91,14 +91,14 @@ func TestNoFailbackToACutOffSite(t *testing.T) {
 
 func TestBackupServesWhileTheActiveSiteIsCutOff(t *testing.T) {
 	for _, duration := range []time.Duration{3 * time.Second, 2 * time.Minute} {
-		scenario(t, setup{}, fastPolicies, func(w *world) {
+		scenario(t, setup{}, fastPolicies, func(w *scene) {
 			w.apply(uplinkCut("a"))
-			w.advance(duration)
+			w.Advance(duration)
 			w.expectAnnouncers("a1", "b1")
 			w.expectAlarms(control.AlarmRouteGone)
 			w.expectOutages(1, failoverBound)
 			w.undo(uplinkCut("a"))
-			w.advance(time.Minute)
+			w.Advance(time.Minute)
 			w.expectAnnouncers("a1")
 			w.expectAlarms()
 			w.expectOutages(w.movePenalty())
@@ -110,15 +110,15 @@ func TestBackupServesWhileTheActiveSiteIsCutOff(t *testing.T) {
 func TestBackupFollowsTheTakeoverOrderWhenGossipIsSlow(t *testing.T) {
 	const probeInterval = 250 * time.Millisecond
 	for phase := time.Duration(0); phase < probeInterval; phase += probeInterval / 5 {
-		scenario(t, setup{GossipLag: 200 * time.Millisecond}, fastPolicies, func(w *world) {
-			w.advance(phase)
+		scenario(t, setup{Network: Network{GossipLag: 200 * time.Millisecond}}, fastPolicies, func(w *scene) {
+			w.Advance(phase)
 			before := w.routeChanges
 			w.apply(uplinkCut("a"))
-			w.advance(10 * time.Second)
+			w.Advance(10 * time.Second)
 			w.expectAnnouncers("a1", "b1")
 			w.expectOutages(1, failoverBound)
 			if changes := w.routeChanges - before; changes != 1 {
-				w.violate("%d route changes, want only b1's announcement", changes)
+				w.Violatef("%d route changes, want only b1's announcement", changes)
 			}
 		})
 	}
@@ -126,27 +126,27 @@ func TestBackupFollowsTheTakeoverOrderWhenGossipIsSlow(t *testing.T) {
 
 // The other site reaches a2 by a1's LSA until that is flushed, and the next LSA comes 5 s later. The filter makes that gap.
 func TestBackupLeavesAfterAGapThatFollowsATakeover(t *testing.T) {
-	scenario(t, setup{}, []policy{redistribution}, func(w *world) {
+	scenario(t, setup{}, []Policy{Redistribution}, func(w *scene) {
 		w.apply(crash("a1"))
-		w.advance(2 * time.Second)
+		w.Advance(2 * time.Second)
 		w.expectAnnouncers("a2")
 		w.apply(filters(wanRouter, "a2"))
-		w.advance(5 * time.Second)
+		w.Advance(5 * time.Second)
 		w.expectAnnouncers("a2", "b1")
 		w.undo(filters(wanRouter, "a2"))
-		w.advance(time.Second)
+		w.Advance(time.Second)
 		w.resetClients()
-		w.advance(time.Minute)
+		w.Advance(time.Minute)
 		w.expectAnnouncers("a2")
 		w.expectOutages(w.movePenalty())
 	})
 }
 
 func TestFailedNodeWithdrawsAgainstLocalPreference(t *testing.T) {
-	for _, s := range []setup{{Service: "all_down: keep"}, {Cluster: "max_withdrawals: 1"}, {Service: "all_down: keep", Firewall: atHosts}} {
-		scenario(t, s, []policy{preferSiteA}, func(w *world) {
+	for _, s := range []setup{{Service: "all_down: keep"}, {Cluster: "max_withdrawals: 1"}, {Service: "all_down: keep", Network: Network{Firewall: AtHosts}}} {
+		scenario(t, s, []Policy{PreferSiteA}, func(w *scene) {
 			w.apply(drain("node:a2"), serviceFails("a1"))
-			w.advance(time.Minute)
+			w.Advance(time.Minute)
 			w.expectAnnouncers("b1")
 			w.expectOutages(1, failoverBound)
 		})
@@ -154,26 +154,26 @@ func TestFailedNodeWithdrawsAgainstLocalPreference(t *testing.T) {
 }
 
 func TestSwitchSucceedsAgainstLocalPreference(t *testing.T) {
-	scenario(t, setup{}, []policy{preferSiteA}, func(w *world) {
+	scenario(t, setup{}, []Policy{PreferSiteA}, func(w *scene) {
 		w.apply(switchTo("b1"))
-		w.advance(30 * time.Second)
+		w.Advance(30 * time.Second)
 		w.expectAlarms()
-		w.advance(10 * time.Second)
+		w.Advance(10 * time.Second)
 		w.expectAnnouncers("b1")
 		w.expectOutages(w.movePenalty())
 	})
 }
 
 func TestOnlyWorkingNodeNeverWithdrawsToLook(t *testing.T) {
-	for _, s := range []setup{{}, {Firewall: atHosts}} {
-		scenario(t, s, []policy{hostOSPF}, func(w *world) {
+	for _, s := range []setup{{}, {Network: Network{Firewall: AtHosts}}} {
+		scenario(t, s, []Policy{HostOSPF}, func(w *scene) {
 			w.apply(filters("a", "a1"))
-			w.advance(3 * time.Minute)
+			w.Advance(3 * time.Minute)
 			w.expectOutages(1, failoverBound)
 			w.expectAlarms(control.AlarmRouteGone)
 			w.undo(filters("a", "a1"))
 			w.apply(failback())
-			w.advance(10 * time.Second)
+			w.Advance(10 * time.Second)
 			w.expectAnnouncers("a1")
 			w.expectOutages(0, 0)
 		})
@@ -181,40 +181,40 @@ func TestOnlyWorkingNodeNeverWithdrawsToLook(t *testing.T) {
 }
 
 func TestOneFilteredVIPGetsABackup(t *testing.T) {
-	scenario(t, setup{TwoVIPs: true}, fastPolicies, func(w *world) {
+	scenario(t, setup{VIPs: 2}, fastPolicies, func(w *scene) {
 		w.apply(filtersFirstVIP("a1"))
-		w.advance(2 * time.Minute)
+		w.Advance(2 * time.Minute)
 		w.expectOutages(1, failoverBound)
 		w.expectAnyAlarm()
 	})
 }
 
 func TestFilterFromTheStartGetsABackup(t *testing.T) {
-	scenario(t, setup{}, fastPolicies, func(w *world) {
-		w.advance(time.Minute)
+	scenario(t, setup{}, fastPolicies, func(w *scene) {
+		w.Advance(time.Minute)
 		w.expectOutages(0, 0)
 		w.expectAnyAlarm()
 	}, filters("a", "a1"))
 }
 
 func TestStoppingNodeSkipsAFilteredStandby(t *testing.T) {
-	scenario(t, setup{}, []policy{plainBGP, hostOSPF}, func(w *world) {
+	scenario(t, setup{}, []Policy{PlainBGP, HostOSPF}, func(w *scene) {
 		w.apply(filters("a", "a2"), sigterm("a1"))
-		w.advance(2 * time.Minute)
+		w.Advance(2 * time.Minute)
 		w.expectOutages(1, 2*spfDelay) // a backup has the same rank as a1, so routers switch only when a1 withdraws
 	})
 }
 
 func TestRefusalAlarmOutlastsTheTakeover(t *testing.T) {
-	scenario(t, setup{BMP: true}, []policy{plainBGP}, func(w *world) {
+	scenario(t, setup{Network: Network{BMP: true}}, []Policy{PlainBGP}, func(w *scene) {
 		w.apply(filters("a", "a1"))
-		w.advance(10 * time.Second)
+		w.Advance(10 * time.Second)
 		for range 90 {
-			w.advance(time.Second)
+			w.Advance(time.Second)
 			w.expectAlarms(control.AlarmRouteRefused)
 		}
 		w.undo(filters("a", "a1"))
-		w.advance(2 * time.Minute)
+		w.Advance(2 * time.Minute)
 		w.expectAnnouncers("a1")
 		w.expectAlarms()
 		w.expectOutages(1, failoverBound)
@@ -222,18 +222,18 @@ func TestRefusalAlarmOutlastsTheTakeover(t *testing.T) {
 }
 
 func TestMissingProbesCauseNoMoveAndNoAlarm(t *testing.T) {
-	setups := []setup{{Loss: 0.05}}
+	setups := []setup{{Network: Network{Loss: 0.05}}}
 	for _, f := range firewalls {
-		setups = append(setups, setup{Firewall: f})
+		setups = append(setups, setup{Network: Network{Firewall: f}})
 	}
 	for _, s := range setups {
-		scenario(t, s, []policy{plainBGP}, func(w *world) {
+		scenario(t, s, []Policy{PlainBGP}, func(w *scene) {
 			w.apply(drain("site:a"))
-			w.advance(3 * time.Second)
+			w.Advance(3 * time.Second)
 			for range 60 {
 				w.expectAnnouncers("b1")
 				w.expectAlarms()
-				w.advance(time.Second)
+				w.Advance(time.Second)
 			}
 			w.expectMoves(1)
 		})
@@ -241,14 +241,14 @@ func TestMissingProbesCauseNoMoveAndNoAlarm(t *testing.T) {
 }
 
 func TestNewFirewallCausesNoBackup(t *testing.T) {
-	for _, f := range []firewall{atHosts, atRouters} {
-		scenario(t, setup{}, []policy{plainBGP}, func(w *world) {
+	for _, f := range []Firewall{AtHosts, AtRouters} {
+		scenario(t, setup{}, []Policy{PlainBGP}, func(w *scene) {
 			w.Firewall = f
-			w.advance(time.Minute)
+			w.Advance(time.Minute)
 			w.expectAnnouncers("a1")
 			w.expectAlarms()
 			w.apply(drain("site:a"))
-			w.advance(time.Minute)
+			w.Advance(time.Minute)
 			w.expectAnnouncers("b1")
 			w.expectMoves(1)
 		})
@@ -256,9 +256,9 @@ func TestNewFirewallCausesNoBackup(t *testing.T) {
 }
 
 func TestGuardedWithdrawalIsUndoneAfterAReload(t *testing.T) {
-	scenario(t, setup{}, fastPolicies, func(w *world) {
-		w.reorder(t, "b1, b2")
-		w.advance(3 * time.Minute)
+	scenario(t, setup{}, fastPolicies, func(w *scene) {
+		w.reorder("b1, b2")
+		w.Advance(3 * time.Minute)
 		w.expectAnnouncers("a1", "b1")
 		w.expectOutages(1, guardBound)
 		w.expectAlarms(control.AlarmHandoverBlocked)
@@ -266,14 +266,14 @@ func TestGuardedWithdrawalIsUndoneAfterAReload(t *testing.T) {
 }
 
 func TestNewFirewallBetweenSitesCanBeAccepted(t *testing.T) {
-	scenario(t, setup{}, fastPolicies, func(w *world) {
-		w.Firewall = betweenSites
-		w.advance(time.Minute)
+	scenario(t, setup{}, fastPolicies, func(w *scene) {
+		w.Firewall = BetweenSites
+		w.Advance(time.Minute)
 		w.expectAnyAlarm()
 		w.override("forget-paths", "cluster", "", true)
-		w.advance(time.Minute)
+		w.Advance(time.Minute)
 		w.override("forget-paths", "cluster", "", false)
-		w.advance(2 * time.Minute)
+		w.Advance(2 * time.Minute)
 		w.expectAnnouncers("a1")
 		w.expectAlarms()
 		w.expectOutages(w.movePenalty())

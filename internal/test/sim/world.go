@@ -6,203 +6,266 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"testing"
+	"sync"
 	"time"
 
+	"rhid/announce"
 	"rhid/cluster"
 	"rhid/internal/config"
-	"rhid/internal/config/model"
 	"rhid/services"
 )
 
-// Gossip as measured with `detection: fast`.
-const (
-	gossipDelay   = 15 * time.Millisecond
-	detectionTime = 600 * time.Millisecond
-)
+// Driver runs rhid on the hosts of a world.
+type Driver interface {
+	// The world calls these without its lock.
+	Start(h *Host)
+	Kill(h *Host)
+	Stop(h *Host) // gracefully; the driver calls World.PowerOff at the end
+	Reload(h *Host) error
+	Override(o Override) error
+	ChecksChanged(h *Host)
+	Status(h *Host, service string) Status
+	Alarms(h *Host) []string
 
-// world is one simulated network with its cluster.
-type world struct {
-	setup
+	// The world calls these with its lock, so they must not wait for a daemon.
+	RoutesChanged(h *Host, vip *VIP)
+	TopologyChanged()
+	HasVIP(h *Host, vip *VIP) bool
+}
+
+// Override is an operator override, or its removal.
+type Override struct {
+	Kind, Subject, Arg string
+	Clear              bool
+}
+
+// Status is what a node does about a service. It is the zero value if the node is no candidate.
+type Status struct {
+	Verdict  services.Verdict
+	Handover cluster.Handover
+	Fitness  services.Fitness
+	Code     services.Code
+
+	awaitsFailback bool // a node will take the service back when its hold-down ends
+}
+
+// NewStatus summarises a node's decision and its own state.
+func NewStatus(node string, plan *services.Decision, own services.Fitness, handover cluster.Handover) Status {
+	s := Status{Verdict: plan.Verdict, Handover: handover, Fitness: own, Code: plan.Reason.Code}
+	for i := range plan.Candidates {
+		c := &plan.Candidates[i]
+		if s.awaitsFailback = s.awaitsFailback || c.Returns; c.Node == node {
+			s.Fitness = c.Fitness // overrides included
+		}
+	}
+	return s
+}
+
+// World is a network with its hosts and clients.
+//
+// Its actions, in faults.go, take the lock. All other methods and fields need it; see Locked.
+type World struct {
+	Network
 	clock
 
-	rand    *rand.Rand
-	began   time.Time
-	hosts   []*host
-	routers []string
-	routing []*routing
+	Hosts  []*Host
+	VIPs   []*VIP
+	Limits Limits
+	// SharedChecks are the health checks whose failure takes every service of a host down.
+	SharedChecks []string
+	// Drained has the services that an operator has drained everywhere.
+	Drained map[string]bool
 
-	cut       map[string]bool // sites without their uplink
-	filters   map[filter]bool
-	overrides []cluster.Intent
-	lamport   uint64
+	OnRoute  func(RouteChange) // optional: a host has changed a route
+	OnTables func()            // optional: the routers' tables may have changed
+
+	Violations []string
+
+	driver     Driver
+	rand       *rand.Rand
+	began      time.Time
+	quorum     bool
+	byName     map[string]*Host
+	sites      []string
+	routers    []string
+	neighbours map[string][]string // of each router
+
+	cut         map[string]bool // sites without their uplink
+	filters     map[filter]bool
+	backdoors   map[filter]bool   // the router has a direct link to the host, and prefers its route at any rank
+	gossipDrops map[[2]*Host]bool // by sender and receiver
 
 	clients      []*client
-	steps        int
 	routeChanges int
 	lastFault    time.Time
-	violations   []string
 	log          []string
 }
 
-// filter drops a host's routes at a router: all, or those of one VIP.
-type filter struct {
-	router, origin string
-	vip            netip.Prefix
+// Host is a machine, with the faults that outlast its daemon.
+type Host struct {
+	Name, Site string
+	Address    netip.Addr
+	Config     string // the text of its configuration file
+	Sessions   []Session
+
+	On, Stopping bool
+	Failed       map[string]bool // services and shared checks
+	SpeakerHangs bool            // it has lost its routes and exports none
+
+	router  string
+	uplink  netip.Addr // the source of its path probes
+	parsed  *config.Config
+	inOrder map[string]bool // has a key for each configured service
+
+	paused    bool
+	noticedAt time.Time // gossip does not notice its loss before
 }
 
-func newWorld(t *testing.T, s setup, seed uint64) *world {
-	t.Helper()
-	w := &world{
-		setup: s, rand: rand.New(rand.NewPCG(seed, 2)), routers: append(slices.Clone(s.sites()), wanRouter),
-		cut: map[string]bool{}, filters: map[filter]bool{},
-	}
-	w.now = time.Unix(1_800_000_000+w.rand.Int64N(30), 0)
-	w.began = w.now
-	cfg, err := config.Parse("rhid.yaml", []byte(s.configuration()), nil)
+// Session is a host's BGP session or OSPF adjacency with one router.
+type Session struct {
+	Router  netip.Addr
+	Down    bool
+	Refuses bool // the router takes no route, and the host can tell
+	Since   time.Time
+}
+
+// RouteChange is an announcement, an update or a withdrawal.
+type RouteChange struct {
+	Host   *Host
+	VIP    *VIP
+	Attrs  *announce.Attrs // nil for a withdrawal
+	Update bool            // the host had announced the VIP already
+}
+
+// Options describe a world.
+type Options struct {
+	Network Network
+	Config  string // gives the hosts, their sessions and the VIPs
+	Seed    uint64
+	Driver  func(*World) Driver
+	Bubble  bool // follow the time of the synctest bubble that the caller runs in
+}
+
+// New returns a world whose hosts are off.
+func New(opts Options) (*World, error) {
+	cfg, err := parse(opts.Config)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	for _, name := range s.nodes() {
-		m, err := model.New(cfg, name, model.Extra{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.hosts = append(w.hosts, &host{name: name, site: name[:1], model: m, failed: map[string]bool{}})
+	w := &World{
+		Network: opts.Network, Limits: Limits{Failover: failoverBound, RequireAlarm: !opts.Bubble}, Drained: map[string]bool{},
+		rand: rand.New(rand.NewPCG(opts.Seed, 2)), quorum: cfg.Cluster.Partition == "quorum", byName: map[string]*Host{},
+		cut: map[string]bool{}, filters: map[filter]bool{}, backdoors: map[filter]bool{}, gossipDrops: map[[2]*Host]bool{},
 	}
-	for _, service := range s.services() {
-		for _, vip := range s.vips(service) {
-			w.routing = append(w.routing, newRouting(w, &w.clock, service, vip, func(name string) { w.host(name).daemon.readBack() }))
-		}
+	if w.now = time.Unix(1_800_000_000+w.rand.Int64N(30), 0); opts.Bubble {
+		w.bubble = new(sync.Mutex)
 	}
-	return w
-}
-
-// boot starts all hosts, lets the network converge, and then starts the clients.
-func (w *world) boot() {
-	for _, h := range w.hosts {
-		w.after(w.jitter(), func() { w.start(h) })
+	w.began = w.Now()
+	for i := range cfg.Nodes {
+		w.addHost(&cfg.Nodes[i], opts.Config, cfg)
 	}
-	w.advance(45 * time.Second)
-	w.settle()
-	w.startClients()
-}
-
-// settle runs until no route has changed for longer than any default timer, or for five minutes.
-func (w *world) settle() {
-	for quiet, waited := 0, 0; quiet < 45 && waited < 300; quiet, waited = quiet+1, waited+1 {
-		before := w.routeChanges
-		if w.advance(time.Second); w.routeChanges != before || w.holdDownRuns() {
-			quiet = 0
+	w.connectRouters()
+	parts := cfg.Parts()
+	for i := range parts {
+		for _, prefix := range parts[i].VIPs {
+			w.VIPs = append(w.VIPs, newVIP(w, &w.clock, parts[i].Name, prefix))
 		}
 	}
+	w.driver = opts.Driver(w)
+	return w, nil
 }
 
-func (w *world) holdDownRuns() bool {
-	for _, h := range w.hosts {
-		for _, service := range w.services() {
-			if h.daemon != nil && slices.ContainsFunc(h.daemon.engine.Service(service).Plan.Candidates, returns) {
-				return true
-			}
-		}
+func parse(text string) (*config.Config, error) { return config.Parse("rhid.yaml", []byte(text), nil) }
+
+func (w *World) addHost(node *config.Node, text string, cfg *config.Config) {
+	address := node.Address.As4()
+	h := &Host{
+		Name: node.Name, Site: node.Site, Address: node.Address, Failed: map[string]bool{},
+		uplink: netip.AddrFrom4([4]byte{10, 1, address[2], address[3]}),
 	}
-	return false
+	for _, router := range cfg.RoutersOf(h.Name) {
+		h.Sessions = append(h.Sessions, Session{Router: router.Address})
+	}
+	h.configure(text, cfg)
+	w.Hosts, w.byName[h.Name] = append(w.Hosts, h), h
+	if !slices.Contains(w.sites, h.Site) {
+		w.sites = append(w.sites, h.Site)
+	}
 }
 
-func returns(c services.Candidate) bool { return c.Returns }
+func (h *Host) configure(text string, cfg *config.Config) {
+	h.Config, h.parsed, h.inOrder = text, cfg, map[string]bool{}
+	parts := cfg.Parts()
+	for i := range parts {
+		h.inOrder[parts[i].Name] = slices.Contains(parts[i].Order, h.Name)
+	}
+}
 
-func (w *world) jitter() time.Duration { return time.Duration(w.rand.IntN(200)) * time.Millisecond }
+func (h *Host) String() string {
+	if h == nil {
+		return "no host"
+	}
+	return h.Name
+}
 
-func (w *world) host(name string) *host { return w.hosts[2*(name[0]-'a')+name[1]-'1'] }
+// Exports reports that a router would take the host's routes, as far as the host can tell.
+func (h *Host) Exports() bool {
+	return !h.SpeakerHangs && slices.ContainsFunc(h.Sessions, func(s Session) bool { return !s.Down && !s.Refuses })
+}
 
-func (w *world) hostAt(address netip.Addr) *host { return w.host(string(address.AsSlice()[2:])) }
+// Host returns the host with a name, or nil.
+func (w *World) Host(name string) *Host { return w.byName[name] }
 
-func (w *world) routingOf(address netip.Addr) *routing {
-	for _, r := range w.routing {
-		if r.vip.Addr() == address {
-			return r
+// VIP returns the VIP with an address, or nil.
+func (w *World) VIP(address netip.Addr) *VIP {
+	for _, vip := range w.VIPs {
+		if vip.Prefix.Addr() == address {
+			return vip
 		}
 	}
 	return nil
 }
 
-func (w *world) filtered(router, origin string, vip netip.Prefix) bool {
-	return w.filters[filter{router: router, origin: origin}] || w.filters[filter{router, origin, vip}]
+// Healthy reports that a service works on a host.
+func (w *World) Healthy(h *Host, service string) bool {
+	return !h.Failed[service] && !slices.ContainsFunc(w.SharedChecks, func(check string) bool { return h.Failed[check] })
 }
 
-func (w *world) sessionUp(s session) bool {
-	for _, end := range []string{s.from, s.to} {
-		if isHost(end) {
-			return w.host(end).daemon != nil && !w.host(end).sessionDown
+// stateOf returns "off" or "paused" for a host whose daemon cannot answer, and otherwise "". It takes the lock.
+func (w *World) stateOf(h *Host) (state string) {
+	w.Locked(func() {
+		if !h.On {
+			state = "off"
+		} else if h.paused {
+			state = "paused"
+		}
+	})
+	return state
+}
+
+// alarms returns the alarm codes of all nodes. It takes the lock.
+func (w *World) alarms() (codes []string) {
+	for _, h := range w.Hosts {
+		if w.stateOf(h) == "" {
+			codes = append(codes, w.driver.Alarms(h)...)
 		}
 	}
-	return !w.cut[s.from] && !w.cut[s.to]
+	slices.Sort(codes)
+	return slices.Compact(codes)
 }
 
-func (w *world) routed(a, b *host) bool         { return a.site == b.site || !w.cut[a.site] && !w.cut[b.site] }
-func (w *world) gossipConnects(a, b *host) bool { return !w.InBandGossip || w.routed(a, b) }
+func (w *World) jitter() time.Duration { return time.Duration(w.rand.IntN(200)) * time.Millisecond }
 
-func (w *world) topologyChanged() {
-	for _, r := range w.routing {
-		r.refresh()
-	}
-	for _, h := range w.hosts {
-		w.after(2*linkDelay, h.daemon.readBack)
-		w.after(detectionTime+w.jitter(), h.daemon.updateMembership)
-	}
+// Tracef adds a line to the trace.
+func (w *World) Tracef(format string, args ...any) {
+	w.log = append(w.log, fmt.Sprintf("%8.3f ", w.Now().Sub(w.began).Seconds())+fmt.Sprintf(format, args...))
 }
 
-func (d *daemon) updateMembership() {
-	if !d.running() {
-		return
-	}
-	d.view.Certainty = cluster.Settled
-	for i, peer := range d.w.hosts {
-		n, heard := &d.view.Nodes[i], peer.daemon != nil && d.w.gossipConnects(d.host, peer)
-		switch {
-		case heard && n.Liveness != cluster.Alive:
-			n.Liveness, n.Since, n.Synced, n.State = cluster.Alive, d.w.now, true, peer.daemon.state
-		case heard:
-			n.State = peer.daemon.state
-		case n.Liveness == cluster.Alive:
-			n.Liveness, n.Since, n.Synced = cluster.Dead, d.w.now, false
-		}
-	}
-	d.step()
+// Violatef records a broken invariant.
+func (w *World) Violatef(format string, args ...any) {
+	w.Tracef("VIOLATION: "+format, args...)
+	w.Violations = append(w.Violations, w.log[len(w.log)-1])
 }
 
-func (w *world) gossip(from *daemon) {
-	index := slices.Index(w.hosts, from.host)
-	for _, h := range w.hosts {
-		if to := h.daemon; to != nil && w.gossipConnects(from.host, h) {
-			w.after(gossipDelay+w.GossipLag, func() {
-				if n := &to.view.Nodes[index]; n.Liveness == cluster.Alive && n.State != from.state {
-					n.State = from.state
-					to.step()
-				}
-			})
-		}
-	}
-}
-
-// override sets an operator override on all nodes, or clears it.
-func (w *world) override(kind, subject, arg string, set bool) {
-	w.overrides = slices.DeleteFunc(slices.Clone(w.overrides), func(i cluster.Intent) bool { return i.Kind == kind && i.Subject == subject })
-	if w.lamport++; set {
-		w.overrides = append(w.overrides, cluster.Intent{Kind: kind, Subject: subject, Arg: arg, Clock: w.lamport})
-	}
-	for _, h := range w.hosts {
-		w.after(w.jitter()/10, func() { h.daemon.step() })
-	}
-}
-
-func (w *world) trace(format string, args ...any) {
-	w.log = append(w.log, fmt.Sprintf("%8.3f ", w.now.Sub(w.began).Seconds())+fmt.Sprintf(format, args...))
-}
-
-func (w *world) violate(format string, args ...any) {
-	w.trace("VIOLATION: "+format, args...)
-	w.violations = append(w.violations, w.log[len(w.log)-1])
-}
-
-func (w *world) String() string { return fmt.Sprintf("%+v\n%s", w.setup, strings.Join(w.log, "\n")) }
+// Trace returns everything that has happened.
+func (w *World) Trace() string { return strings.Join(w.log, "\n") }

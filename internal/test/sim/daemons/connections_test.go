@@ -28,16 +28,15 @@ func (s Shape) connectionKeys() string {
 
 // forwarder models a host's forwarding rules and its TCP connections.
 type forwarder struct {
-	addresses announce.Target
-	changed   chan struct{}
+	changed chan struct{}
 
 	mu          sync.Mutex
 	chains      map[netip.Prefix][]string
 	connections map[netip.Prefix]int
 }
 
-func newForwarder(addresses announce.Target) *forwarder {
-	return &forwarder{addresses: addresses, changed: make(chan struct{}, 1)}
+func newForwarder() *forwarder {
+	return &forwarder{changed: make(chan struct{}, 1)}
 }
 
 func (f *forwarder) Run(ctx context.Context)  { <-ctx.Done() }
@@ -77,10 +76,10 @@ func (f *forwarder) forwardsTo(vip netip.Prefix, node string) bool {
 }
 
 // eachKeptVIP visits the VIPs with keep_connections on every running host, with the world locked.
-func (w *world) eachKeptVIP(visit func(h *host, vip netip.Prefix, connections int)) {
-	w.change(func() {
+func (w *harness) eachKeptVIP(visit func(h *node, vip netip.Prefix, connections int)) {
+	w.Locked(func() {
 		for _, name := range w.names {
-			if h := w.hosts[name]; h.on {
+			if h := w.nodes[name]; h.On {
 				for vip, count := range h.forwarder.Status().Connections {
 					visit(h, vip, count)
 				}
@@ -89,36 +88,35 @@ func (w *world) eachKeptVIP(visit func(h *host, vip netip.Prefix, connections in
 	})
 }
 
-func (w *world) sendsRoute(node string, vip netip.Prefix) bool {
-	return w.net.hosts[node] != nil && w.net.hosts[node].routes[vip].Prefix == vip
+func (w *harness) sendsRoute(name string, vip netip.Prefix) bool {
+	return w.VIP(vip.Addr()).Offers(w.Host(name))
 }
 
-func (w *world) hasVIP(h *host, vip netip.Prefix) bool {
-	seen, err := h.forwarder.addresses.Read(w.t.Context())
-	return err == nil && seen[vip].Here
+func (w *harness) hasVIP(h *node, vip netip.Prefix) bool {
+	return h.kernel.addresses.has(vip)
 }
 
-func connectClients(w *world) {
-	w.eachKeptVIP(func(h *host, vip netip.Prefix, count int) {
+func connectClients(w *harness) {
+	w.eachKeptVIP(func(h *node, vip netip.Prefix, count int) {
 		if count > 0 && !w.hasVIP(h, vip) {
-			w.law.fail("%s removed %s with %d connections", h.name, vip, count)
+			w.Violatef("%s removed %s with %d connections", h.Name, vip, count)
 		}
-		if w.sendsRoute(h.name, vip) {
+		if w.sendsRoute(h.Name, vip) {
 			h.forwarder.setConnections(vip, count+1)
 		}
 	})
 }
 
-func checkChainsAndDisconnect(w *world) {
-	w.eachKeptVIP(func(h *host, vip netip.Prefix, count int) {
+func checkChainsAndDisconnect(w *harness) {
+	w.eachKeptVIP(func(h *node, vip netip.Prefix, count int) {
 		for _, other := range w.names {
-			mustForward := count > 0 && other != h.name && w.law.whole() && w.sendsRoute(other, vip)
-			if mustForward && !w.hosts[other].forwarder.forwardsTo(vip, h.name) {
-				w.law.fail("%s announces %s and does not forward to %s, which has connections", other, vip, h.name)
+			mustForward := count > 0 && other != h.Name && w.unpartitioned() && w.sendsRoute(other, vip)
+			if mustForward && !w.nodes[other].forwarder.forwardsTo(vip, h.Name) {
+				w.Violatef("%s announces %s and does not forward to %s, which has connections", other, vip, h.Name)
 			}
 		}
 	})
-	w.eachKeptVIP(func(h *host, vip netip.Prefix, _ int) { h.forwarder.setConnections(vip, 0) })
+	w.eachKeptVIP(func(h *node, vip netip.Prefix, _ int) { h.forwarder.setConnections(vip, 0) })
 }
 
 // Clients connect between the steps of the random worlds. The availability guarantee must still hold,

@@ -50,14 +50,14 @@ func (f *file) dnsText() string {
 
 var dnsNames = []string{"vip", "web", "local"}
 
-func (w *world) dnsTable(node string) *policy.Table {
-	snapshot, err := w.hosts[node].daemon.Snapshot(w.t.Context())
+func (w *harness) dnsTable(node string) *policy.Table {
+	snapshot, err := w.nodes[node].daemon.Snapshot(w.t.Context())
 	w.must(err)
 	return snapshot.DNS.Table
 }
 
 // dnsShares resolves a name for 2,000 client networks, and returns the percentage of each site that gets any.
-func (w *world) dnsShares(table *policy.Table, name string) map[string]float64 {
+func (w *harness) dnsShares(table *policy.Table, name string) map[string]float64 {
 	compiled, err := policy.Compile(*table)
 	w.must(err)
 	const networks = 2000
@@ -70,24 +70,24 @@ func (w *world) dnsShares(table *policy.Table, name string) map[string]float64 {
 }
 
 // checkDNSAtRest is the invariant: all nodes have the same table, and it sends no client to a failed site while another can serve.
-func (w *world) checkDNSAtRest() {
+func (w *harness) checkDNSAtRest() {
 	if !w.shape.DNS {
 		return
 	}
 	fault := w.dnsFault()
 	var retrying bool // a refused node is elected now and then, which gossip takes a moment to spread
-	w.change(func() { retrying = w.refusing() })
+	w.Locked(func() { retrying = w.refusing() })
 	for end := time.Now().Add(3 * handover); fault != "" && retrying && time.Now().Before(end); fault = w.dnsFault() {
 		time.Sleep(time.Second)
 	}
 	if fault != "" {
-		w.change(func() { w.law.fail("%s", fault) })
+		w.Locked(func() { w.Violatef("%s", fault) })
 	}
 }
 
-func (w *world) dnsFault() string {
+func (w *harness) dnsFault() string {
 	nodes := w.runningNodes()
-	if len(nodes) == 0 || slices.ContainsFunc(nodes, func(n string) bool { return w.hosts[n].file != w.file }) {
+	if len(nodes) == 0 || slices.ContainsFunc(nodes, func(n string) bool { return w.nodes[n].file != w.file }) {
 		return ""
 	}
 	table := w.dnsTable(nodes[0])
@@ -98,13 +98,13 @@ func (w *world) dnsFault() string {
 	}
 	for _, name := range dnsNames {
 		able := map[string]bool{}
-		w.change(func() {
+		w.Locked(func() {
 			for _, n := range nodes {
-				if !w.unfit(w.hosts[n], "s0") {
+				if w.Healthy(w.Host(n), "s0") {
 					able[w.shape.site(n)] = true
 				}
 			}
-			linked := func(n string) bool { return w.shape.site(n) == "A" && !w.hosts[n].sick[uplink] }
+			linked := func(n string) bool { return w.shape.site(n) == "A" && !w.nodes[n].Failed[uplink] }
 			if name == "local" && !slices.ContainsFunc(nodes, linked) {
 				delete(able, "A")
 			}
@@ -201,12 +201,12 @@ func TestDNSFailoverAndHoldDown(t *testing.T) {
 
 func TestDNSLinkHoldDown(t *testing.T) {
 	play(t, dnsShape(), func(s *stage) {
-		s.sicken(uplink, true, "n0")
+		s.failCheck(uplink, true, "n0")
 		s.wantInA(gossipTime, 50)
-		for _, end := range []func(*world){func(*world) { time.Sleep(time.Second) }, intent("failback", "cluster", "", 0)} {
-			s.sicken(uplink, true, "n0", "n1")
+		for _, end := range []func(*harness){func(*harness) { time.Sleep(time.Second) }, intent("failback", "cluster", "", 0)} {
+			s.failCheck(uplink, true, "n0", "n1")
 			s.wantInA(gossipTime, 0, "local")
-			s.sicken(uplink, false, "n0", "n1")
+			s.failCheck(uplink, false, "n0", "n1")
 			s.wantInA(failback-time.Second, 0, "local")
 			s.do(end)
 			s.wantInA(gossipTime, 50)
@@ -254,7 +254,7 @@ func TestDNSFollowsOverrides(t *testing.T) {
 			s.do(intent(tt.kind, tt.subject, tt.arg, 0))
 			s.wantInA(gossipTime, tt.inA, tt.names...)
 			s.wantInA(detection, tt.inA, tt.names...)
-			s.do(clearWord(tt.kind, tt.subject))
+			s.do(clearOverride(tt.kind, tt.subject))
 			s.wantInA(detection, 50)
 		}
 	})

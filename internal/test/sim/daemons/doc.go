@@ -1,12 +1,12 @@
-// Package daemons runs whole clusters in virtual time and looks for violations of the
-// law (package services): the real event loop, trackers, cluster and announcer of
-// each node; wires, routers' tables and check results are the world's. It is for
-// tests.
+// Package daemons runs whole daemons in the world of package sim: the real event loop, gossip, announcer
+// and prober of each node, in a synctest bubble. It has only tests. Most use the router pair and short timers.
+//
+// Besides the world's client oracle they check that a healthy node makes before it breaks, and what must hold at rest.
 //
 // The random tests run a fixed set of seeds by default; package seeds describes how to run others:
 //
-//	RHID_SEEDS=1000 RHID_FIRST_SEED=5000 go test -timeout 2h -run 'TestRandom|TestEveryPair' ./internal/test/sim
-//	go test -v -run 'TestRandomWorlds$' ./internal/test/sim -seed 5007   # one run, with its trace
+//	RHID_SEEDS=1000 RHID_FIRST_SEED=5000 go test -timeout 2h -run 'TestRandom|TestEveryPair' ./internal/test/sim/daemons
+//	go test -v -run 'TestRandomWorlds$' ./internal/test/sim/daemons -seed 5007   # one run, with its trace
 //
 // A seed fixes the cluster and the steps, but not the order in which goroutines run. A failure
 // that depends on that order may need -count to show again.

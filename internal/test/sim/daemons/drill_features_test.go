@@ -14,7 +14,7 @@ func TestDrillKeepsConnections(t *testing.T) {
 	shape.KeepConnections = true
 	play(t, shape, func(s *stage) {
 		wantForwarding := func(from, to string) {
-			if vip := vipOf("s0"); !s.hasVIP(s.hosts[to], vip) || !s.hosts[from].forwarder.forwardsTo(vip, to) {
+			if vip := vipOf("s0"); !s.hasVIP(s.nodes[to], vip) || !s.nodes[from].forwarder.forwardsTo(vip, to) {
 				t.Errorf("the connections of %s are not reachable through %s", to, from)
 			}
 		}
@@ -30,7 +30,7 @@ func TestDrillKeepsConnections(t *testing.T) {
 		wantForwarding("n0", "n1")
 		s.wantDrillReport("n1", control.DrillCompleted, control.DrillRTOMet, "")
 		s.do(checkChainsAndDisconnect)
-		if time.Sleep(calm); s.hasVIP(s.hosts["n1"], vipOf("s0")) {
+		if time.Sleep(calm); s.hasVIP(s.nodes["n1"], vipOf("s0")) {
 			t.Error("n1 keeps the VIP without connections")
 		}
 	})
@@ -74,7 +74,7 @@ func TestDrillIsRefusedDuringAShift(t *testing.T) {
 			s.wantDrillRefused(subject, "s0 is being shifted")
 		}
 		s.wantShares(0, shares{"n0": 70, "n1": 30})
-		s.do(clearWord("pin", "service:s0"))
+		s.do(clearOverride("pin", "service:s0"))
 		s.after(detection, "s0", "n0")
 		s.must(s.startDrill("n0", "service:s0", calm, calm))
 		s.after(detection, "s0", "n1")

@@ -45,58 +45,58 @@ func drillSteps(s Shape, l *list) {
 	}
 	l.of = "cluster"
 	for _, subject := range subjects {
-		l.add("drill", "drill "+subject+" for 10 s", func(w *world) {
+		l.add("drill", "drill "+subject+" for 10 s", func(w *harness) {
 			w.onFirstNode(func(n string) error { return w.startDrill(n, subject, 10*time.Second, 5*time.Second) })
 		})
 	}
-	l.undo("drill", "drill", "drill stop", func(w *world) { w.onFirstNode(w.stopDrill) })
+	l.undo("drill", "drill", "drill stop", func(w *harness) { w.onFirstNode(w.stopDrill) })
 }
 
-func (w *world) runningNodes() []string {
+func (w *harness) runningNodes() []string {
 	return filter(w.names, func(n string) bool { on, stopping := w.power(n); return on && !stopping })
 }
 
 // onFirstNode runs a command that may be refused.
-func (w *world) onFirstNode(command func(node string) error) {
+func (w *harness) onFirstNode(command func(node string) error) {
 	if nodes := w.runningNodes(); len(nodes) > 0 {
 		if err := command(nodes[0]); errors.Is(err, control.ErrRefused) {
-			w.say("%v", err)
+			w.logf("%v", err)
 		} else {
 			w.must(err)
 		}
 	}
 }
 
-func (w *world) startDrill(node, subject string, length, rto time.Duration) error {
+func (w *harness) startDrill(node, subject string, length, rto time.Duration) error {
 	var previous drillLog
-	w.change(func() { previous, w.law.drills = w.law.drills, drillLog{time.Now(), map[[2]string]bool{}} })
+	w.Locked(func() { previous, w.drills = w.drills, drillLog{time.Now(), map[[2]string]bool{}} })
 	request := control.DrillRequest{Subject: subject, Why: "exercise", Who: "tester", For: checks.Millis(length), RTO: checks.Millis(rto)}
-	_, err := w.hosts[node].daemon.StartDrill(w.t.Context(), request)
+	_, err := w.nodes[node].daemon.StartDrill(w.t.Context(), request)
 	if err != nil {
-		w.change(func() { w.law.drills = previous })
+		w.Locked(func() { w.drills = previous })
 	}
 	return err
 }
 
-func (w *world) stopDrill(node string) error {
-	_, err := w.hosts[node].daemon.StopDrill(w.t.Context(), "", "tester")
+func (w *harness) stopDrill(node string) error {
+	_, err := w.nodes[node].daemon.StopDrill(w.t.Context(), "", "tester")
 	return err
 }
 
 // noDrillRemains is the invariant that every simulated failure ends by itself.
-func (w *world) noDrillRemains() {
+func (w *harness) noDrillRemains() {
 	for _, n := range w.runningNodes() {
-		status, err := w.hosts[n].daemon.Status(w.t.Context())
+		status, err := w.nodes[n].daemon.Status(w.t.Context())
 		w.must(err)
 		if slices.ContainsFunc(status.Services, func(s control.Service) bool { return s.Reason.Code == services.CodeDrill }) {
-			w.change(func() { w.law.fail("%s still simulates a failure", n) })
+			w.Locked(func() { w.Violatef("%s still simulates a failure", n) })
 		}
 	}
 }
 
 func (s *stage) wantDrillReport(node, outcome, verdict, abortReason string) control.DrillReport {
 	s.t.Helper()
-	r, err := s.hosts[node].daemon.DrillReport(s.t.Context(), "")
+	r, err := s.nodes[node].daemon.DrillReport(s.t.Context(), "")
 	s.must(err)
 	if r.Outcome != outcome || r.Verdict != verdict || !strings.Contains(r.AbortReason, abortReason) {
 		s.t.Errorf("report at %s: %+v, want %s, %s, %q", node, r, outcome, verdict, abortReason)
@@ -188,8 +188,8 @@ func TestRandomFaultsDuringDrills(t *testing.T) {
 }
 
 func TestDrillAbortsWhenOnlyVictimsCanServe(t *testing.T) {
-	for name, fault := range map[string]func(*world){
-		"check": fails("n1"), "sessions": lose("n1"), "drain": drain("n1"), "power": func(w *world) { w.kill("n1") },
+	for name, fault := range map[string]func(*harness){
+		"check": fails("n1"), "sessions": lose("n1"), "drain": drain("n1"), "power": func(w *harness) { w.kill("n1") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, drillShape(2, "manual"), func(s *stage) {
@@ -205,8 +205,8 @@ func TestDrillAbortsWhenOnlyVictimsCanServe(t *testing.T) {
 
 func TestDrillAbortsAtItsRTO(t *testing.T) {
 	play(t, drillShape(4, "auto"), func(s *stage) {
-		s.net.silence("n2", true)
-		s.net.silence("n3", true)
+		s.hangSpeaker("n2", true)
+		s.hangSpeaker("n3", true)
 		s.must(s.startDrill("n3", "site:A", time.Hour, time.Second))
 		s.after(1400*time.Millisecond, "s0")
 		s.after(300*time.Millisecond, "s0", "n0")
@@ -260,7 +260,7 @@ func TestOnlySimulatedFaultsAreMarkedAsADrill(t *testing.T) {
 		}
 		s.must(s.startDrill("n1", "node:n0", time.Hour, time.Second))
 		wantMarks(true)
-		events, err := s.hosts["n1"].daemon.Events(t.Context(), 0)
+		events, err := s.nodes["n1"].daemon.Events(t.Context(), 0)
 		s.must(err)
 		if got := filter(events, func(e control.Event) bool { return e.Kind == control.EventFailover }); len(got) != 1 || !got[0].Drill {
 			t.Errorf("failover events %+v, want one that is marked", got)
@@ -271,9 +271,9 @@ func TestOnlySimulatedFaultsAreMarkedAsADrill(t *testing.T) {
 }
 
 func TestDrillRefusals(t *testing.T) {
-	nothing := func(*world) {}
+	nothing := func(*harness) {}
 	for _, tc := range []struct {
-		before      func(*world)
+		before      func(*harness)
 		subject     string
 		length, rto time.Duration
 		want        string
@@ -289,7 +289,7 @@ func TestDrillRefusals(t *testing.T) {
 		{drain("n1"), "service:s0", calm, calm, "no node would take s0 over"},
 		{fails("n0", "n1"), "node:n0", calm, calm, "outage"},
 		{freeze, "node:n0", calm, calm, "frozen"},
-		{func(w *world) { w.must(w.startDrill("n1", "node:n0", time.Hour, calm)) }, "node:n1", calm, calm, "node:n0 is in progress"},
+		{func(w *harness) { w.must(w.startDrill("n1", "node:n0", time.Hour, calm)) }, "node:n1", calm, calm, "node:n0 is in progress"},
 	} {
 		play(t, drillShape(2, "auto"), func(s *stage) {
 			s.do(tc.before)

@@ -29,7 +29,7 @@ func twoDC(mode string) Shape {
 // observer is a stage that records every change of the routers' tables.
 type observer struct {
 	*stage
-	// Guarded by the network's lock, by service:
+	// Guarded by the world's lock, by service:
 	history map[string][]string // the sets of announcers
 	best    map[string][]string // the nodes with the best route
 }
@@ -42,9 +42,9 @@ func observe(t *testing.T, shape Shape, scene func(*observer)) {
 			play(t, shape, func(s *stage) {
 				o := &observer{s, map[string][]string{}, map[string][]string{}}
 				o.wantPreferredNodes(0)
-				s.change(func() {
+				s.Locked(func() {
 					o.record()
-					s.net.watch = o.record
+					s.OnTables = o.record
 				})
 				scene(o)
 			})
@@ -55,8 +55,8 @@ func observe(t *testing.T, shape Shape, scene func(*observer)) {
 func (o *observer) record() {
 	for _, service := range o.shape.units() {
 		all, best := "-", "-"
-		if ranked := o.net.ranked(vipOf(service)); len(ranked) > 0 {
-			all, best = strings.Join(o.net.holders(vipOf(service)), "+"), ranked[0]
+		if ranked := o.ranked(service); len(ranked) > 0 {
+			all, best = strings.Join(o.announcers(service), "+"), ranked[0]
 		}
 		o.history[service] = slices.Compact(append(o.history[service], all))
 		o.best[service] = slices.Compact(append(o.best[service], best))
@@ -68,13 +68,13 @@ func (o *observer) record() {
 func (o *observer) wantBestRoutes(service, want string) {
 	o.t.Helper()
 	var got string
-	if o.change(func() { got = strings.Join(o.best[service], " ") }); got != want {
+	if o.Locked(func() { got = strings.Join(o.best[service], " ") }); got != want {
 		o.t.Errorf("the best route of %s led to %q, want %q", service, got, want)
 	}
 }
 
 func (o *observer) historyOf(service string) (history string) {
-	o.change(func() { history = strings.Join(o.history[service], " ") })
+	o.Locked(func() { history = strings.Join(o.history[service], " ") })
 	return history
 }
 
@@ -120,7 +120,7 @@ func (s *stage) wantFitness(node string, want services.Fitness, names ...string)
 // failAllChecks makes the health checks of all services fail on some nodes, or pass again.
 func (s *stage) failAllChecks(failing bool, nodes ...string) {
 	for _, service := range s.shape.units() {
-		s.sicken(service, failing, nodes...)
+		s.failCheck(service, failing, nodes...)
 	}
 }
 
@@ -151,18 +151,9 @@ func (s *stage) longestOutage(scene func()) time.Duration {
 }
 
 // served reports that the best route leads to a healthy node that has the VIP bound.
-func (s *stage) served(service string) bool {
-	var kernel *ground
-	s.change(func() {
-		if best := s.net.ranked(vipOf(service)); len(best) > 0 && !s.unfit(s.hosts[best[0]], service) {
-			kernel = s.hosts[best[0]].kernel
-		}
-	})
-	if kernel == nil {
-		return false
-	}
-	bound, err := kernel.addresses.Read(s.t.Context())
-	return err == nil && bound[vipOf(service)].Here
+func (s *stage) served(service string) (served bool) {
+	s.Locked(func() { served = s.vip(service).Served() })
+	return served
 }
 
 func TestAutoFailbackFollowsOrderAfterDelay(t *testing.T) {
@@ -238,7 +229,7 @@ func TestFlappingNodeIsDamped(t *testing.T) {
 		o.wantHistory("s0", "n0 - n1 n0+n1 n0 - n1")
 		o.wantFitness("n0", services.Trial, "s0")
 
-		explained, err := o.hosts["n1"].daemon.Explain(o.t.Context(), "s0")
+		explained, err := o.nodes["n1"].daemon.Explain(o.t.Context(), "s0")
 		o.must(err)
 		candidates := explained.Decision.Candidates
 		if !slices.ContainsFunc(candidates, func(c services.Candidate) bool {

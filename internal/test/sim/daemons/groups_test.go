@@ -26,45 +26,45 @@ func (f *file) groupText() string {
 	return fmt.Sprintf("groups: [{name: all, services: [%s], check: %s, %s}]\n", members, groupCheck, f.shape.Group)
 }
 
-func (w *world) nodesIn(site string) []string {
+func (w *harness) nodesIn(site string) []string {
 	return filter(w.names, func(n string) bool { return w.shape.site(n) == site })
 }
 
-func failsInSite(unit, site string, fails bool) func(*world) {
-	return func(w *world) { w.sicken(unit, fails, w.nodesIn(site)...) }
+func failsInSite(unit, site string, fails bool) func(*harness) {
+	return func(w *harness) { w.failCheck(unit, fails, w.nodesIn(site)...) }
 }
 
 func groupSteps(s Shape) []step {
 	l := &list{}
 	for i := range s.Sites {
 		site, next := string(rune('A'+i)), string(rune('A'+(i+1)%s.Sites))
-		l.word("group", "switch the group to "+site, "pin", groupSubject, "site:"+site)
-		l.word("group", "switch s1 to "+site, "pin", "service:s1", "site:"+site)
-		l.word("group", "switch "+site+" to "+next, "pin", "site:"+site, "site:"+next)
-		l.word("group", "drain the group on "+nodeName(i), "drain", groupSubject+"@"+nodeName(i), "")
+		l.override("group", "switch the group to "+site, "pin", groupSubject, "site:"+site)
+		l.override("group", "switch s1 to "+site, "pin", "service:s1", "site:"+site)
+		l.override("group", "switch "+site+" to "+next, "pin", "site:"+site, "site:"+next)
+		l.override("group", "drain the group on "+nodeName(i), "drain", groupSubject+"@"+nodeName(i), "")
 		for _, unit := range append(s.units(), groupCheck) {
 			l.add("group", unit+" fails in "+site, failsInSite(unit, site, true))
 			l.add("group", unit+" works in "+site, failsInSite(unit, site, false))
 		}
 	}
 	l.add("group", "drain the group", intent("drain", groupSubject, "", 0))
-	l.add("group", "undrain the group", clearWord("drain", groupSubject))
-	l.add("group", "unpin the group", clearWord("pin", groupSubject))
+	l.add("group", "undrain the group", clearOverride("drain", groupSubject))
+	l.add("group", "unpin the group", clearOverride("pin", groupSubject))
 	l.add("group", "fail the group back", intent("failback", groupSubject, "", 0))
 	return l.steps
 }
 
 // requireColocation is the invariant at rest: if one site can serve every member that can be served,
 // all of them are announced from a single site. The caller holds the lock.
-func (w *world) requireColocation() {
-	outdated := func(n string) bool { return w.hosts[n].on && w.hosts[n].file != w.file }
+func (w *harness) requireColocation() {
+	outdated := func(n string) bool { return w.nodes[n].On && w.nodes[n].file != w.file }
 	if w.shape.Group != colocated || slices.ContainsFunc(w.names, outdated) {
 		return
 	}
 	members, served, active := 0, map[string]int{}, map[string]bool{}
 	for _, unit := range w.shape.units() {
-		able := filter(w.names, func(n string) bool { return w.able(n, unit) && (!w.shape.Quorum || w.law.majority(n)) })
-		if len(able) == 0 || w.law.drained[serviceOf(unit)] {
+		able := filter(w.names, func(n string) bool { return w.able(n, unit) })
+		if len(able) == 0 || w.Drained[unit] {
 			continue
 		}
 		members++
@@ -72,18 +72,18 @@ func (w *world) requireColocation() {
 		for _, n := range able {
 			site := w.shape.site(n)
 			subjects := []string{"node:" + n, "site:" + site, "service:" + serviceOf(unit) + "@" + n, groupSubject + "@" + n}
-			drains := func(o word) bool { return o.Kind == "drain" && slices.Contains(subjects, o.Subject) }
+			drains := func(o override) bool { return o.Kind == "drain" && slices.Contains(subjects, o.Subject) }
 			if !sites[site] && !slices.ContainsFunc(w.inForce(), drains) {
 				sites[site] = true
 				served[site]++
 			}
-			if slices.Contains(w.net.holders(vipOf(unit)), n) {
+			if slices.Contains(w.announcers(unit), n) {
 				active[site] = true
 			}
 		}
 	}
 	if len(active) > 1 && slices.Contains(slices.Collect(maps.Values(served)), members) {
-		w.law.fail("the group is split over %v, although of its %d members the sites can serve %v", active, members, served)
+		w.Violatef("the group is split over %v, although of its %d members the sites can serve %v", active, members, served)
 	}
 }
 
@@ -115,7 +115,7 @@ func (s *stage) groupIn(d time.Duration, site string) {
 	time.Sleep(d)
 	for _, unit := range s.shape.units() {
 		var active []string
-		s.change(func() { active = s.net.holders(vipOf(unit)) })
+		s.Locked(func() { active = s.announcers(unit) })
 		if len(active) != 1 || s.shape.site(active[0]) != site {
 			s.t.Errorf("at %s %s is announced by %v, want one node of site %s", time.Since(s.began), unit, active, site)
 		}
@@ -162,9 +162,9 @@ func TestGroupCheckThatFailsEverywhere(t *testing.T) {
 		shape := groupShape("auto")
 		shape.Group = "effect: " + effect
 		play(t, shape, func(s *stage) {
-			s.sicken(groupCheck, true, s.names[1:]...)
+			s.failCheck(groupCheck, true, s.names[1:]...)
 			time.Sleep(time.Second)
-			s.sicken(groupCheck, true, "n0")
+			s.failCheck(groupCheck, true, "n0")
 			if s.after(calm, "s0", want...); !s.alarmed("n0", control.AlarmGroupCheck) {
 				t.Error("no alarm with effect " + effect)
 			}
@@ -186,7 +186,7 @@ func TestRetriesOfOneMemberDoNotMoveTheGroup(t *testing.T) {
 func TestOnlyAWholeGroupIsShiftedToAnotherSite(t *testing.T) {
 	play(t, groupShape("auto"), func(s *stage) {
 		shift := control.Intent{Kind: "shift", Subject: "service:s0", Arg: "site:B", Percent: new(100)}
-		if err := s.hosts["n0"].daemon.Intend(s.t.Context(), shift); err == nil || !strings.Contains(err.Error(), groupSubject) {
+		if err := s.nodes["n0"].daemon.Intend(s.t.Context(), shift); err == nil || !strings.Contains(err.Error(), groupSubject) {
 			t.Errorf("the shift of one member: %v, want a refusal that names the group", err)
 		}
 		shift.Subject = groupSubject
@@ -215,10 +215,10 @@ func TestNewMemberDoesNotMoveTheGroup(t *testing.T) {
 }
 
 // slowInSite has the group's check report what a latency rule does: up, but degraded.
-func slowInSite(site string, slow bool) func(*world) {
-	return func(w *world) {
+func slowInSite(site string, slow bool) func(*harness) {
+	return func(w *harness) {
 		for _, n := range w.nodesIn(site) {
-			p := w.hosts[n].prober
+			p := w.nodes[n].checker
 			for _, check := range p.Status() {
 				if check.Name == groupCheck {
 					p.events <- checks.Event{ID: check.ID, State: checks.Up, Degraded: slow, At: time.Now(), Why: "p95 latency"}

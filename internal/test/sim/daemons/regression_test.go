@@ -12,28 +12,28 @@ import (
 
 // stage is a world on which a scene is played.
 type stage struct {
-	*world
+	*harness
 	t *testing.T
 }
 
-// play runs a scene in a world whose hosts have all started; the law holds all
-// the while.
+// play runs a scene in a world whose hosts have all started; the invariants
+// are checked throughout.
 func play(t *testing.T, s Shape, scene func(*stage)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, s, 1)
+		w := newHarness(t, s, 1)
 		for _, n := range w.names {
 			w.start(n, false)
 		}
 		time.Sleep(5 * settle) // nobody counts as one that has just started any more
 		scene(&stage{w, t})
-		w.end()
-		for _, b := range w.law.broken {
+		w.driver.close()
+		for _, b := range w.Violations {
 			t.Error(b)
 		}
 		if t.Failed() {
-			t.Logf("\n%s", strings.Join(w.diary, "\n"))
+			t.Logf("\n%s", w.Trace())
 		}
 	})
 }
@@ -43,33 +43,31 @@ func play(t *testing.T, s Shape, scene func(*stage)) {
 func (s *stage) after(d time.Duration, service string, want ...string) {
 	s.t.Helper()
 	time.Sleep(d)
-	s.net.mu.Lock()
-	got := s.net.ranked(vipOf(service))
-	s.net.mu.Unlock()
+	var got []string
+	s.Locked(func() { got = s.ranked(service) })
 	if !slices.Equal(got, want) {
 		s.t.Errorf("at %s %s is announced by %v, want %v", time.Since(s.began), service, got, want)
 	}
 }
 
-func (s *stage) do(steps ...func(*world)) {
+func (s *stage) do(steps ...func(*harness)) {
 	for _, f := range steps {
-		f(s.world)
+		f(s.harness)
 	}
 }
 
 // moves is how often the hosts that announce a service have changed.
-func (s *stage) moves(service string) int {
-	s.net.mu.Lock()
-	defer s.net.mu.Unlock()
-	return s.law.moves[service]
+func (s *stage) moves(service string) (moves int) {
+	s.Locked(func() { moves = s.routes.moves[service] })
+	return moves
 }
 
 // foresees has a host say who would announce s0 after a reload.
 func (s *stage) foresees(n string, f *file, want ...string) {
 	s.t.Helper()
-	h := s.hosts[n]
-	s.change(func() { h.file = f })
-	s.write(h)
+	h := s.nodes[n]
+	s.Locked(func() { h.file = f })
+	s.driver.writeConfig(n, f.text())
 	o, err := h.daemon.Preview(s.t.Context(), "")
 	if s.must(err); !slices.Equal(o.Services[0].After, want) {
 		s.t.Errorf("%s foresees %v, want %v", n, o.Services[0], want)
@@ -80,16 +78,16 @@ func two(mode string) Shape {
 	return Shape{Nodes: 2, Sites: 1, Services: 1, Announcers: 1, Failback: mode, Far: true}
 }
 
-func lose(n string) func(*world)   { return func(w *world) { w.link(n, false, false, 0, 1) } }
-func regain(n string) func(*world) { return func(w *world) { w.link(n, true, false, 0, 1) } }
-func refuse(n string) func(*world) { return func(w *world) { w.link(n, true, true, 0, 1) } }
-func drain(n string) func(*world)  { return intent("drain", "node:"+n, "", 0) }
-func pin(n string) func(*world)    { return intent("pin", "service:s0", n, 0) }
-func fails(ns ...string) func(*world) {
-	return func(w *world) { w.sicken("s0", true, ns...) }
+func lose(n string) func(*harness)   { return func(w *harness) { w.link(n, false, false, 0, 1) } }
+func regain(n string) func(*harness) { return func(w *harness) { w.link(n, true, false, 0, 1) } }
+func refuse(n string) func(*harness) { return func(w *harness) { w.link(n, true, true, 0, 1) } }
+func drain(n string) func(*harness)  { return intent("drain", "node:"+n, "", 0) }
+func pin(n string) func(*harness)    { return intent("pin", "service:s0", n, 0) }
+func fails(ns ...string) func(*harness) {
+	return func(w *harness) { w.failCheck("s0", true, ns...) }
 }
-func works(ns ...string) func(*world) {
-	return func(w *world) { w.sicken("s0", false, ns...) }
+func works(ns ...string) func(*harness) {
+	return func(w *harness) { w.failCheck("s0", false, ns...) }
 }
 
 var freeze = intent("freeze", "cluster", "", 0)
@@ -136,13 +134,13 @@ func TestDrainReachesANodeInHoldDown(t *testing.T) {
 
 func TestLinkOfEffectStandbyReachesANodeInHoldDown(t *testing.T) {
 	play(t, two("manual"), func(s *stage) {
-		s.do(func(w *world) { w.sicken(uplink, true, "n0") })
+		s.do(func(w *harness) { w.failCheck(uplink, true, "n0") })
 		s.after(detection, "s0", "n1")
 	})
 }
 
 func TestSwitchToARouteThatDoesNotGetOut(t *testing.T) {
-	for name, broken := range map[string]func(*world){"refused": refuse("n1"), "no session": lose("n1")} {
+	for name, broken := range map[string]func(*harness){"refused": refuse("n1"), "no session": lose("n1")} {
 		t.Run(name, func(t *testing.T) {
 			play(t, two("auto"), func(s *stage) {
 				before := s.moves("s0")
@@ -183,7 +181,7 @@ func TestDrainThatRanOutStaysOut(t *testing.T) {
 		t.Run(delay.String(), func(t *testing.T) {
 			play(t, shape, func(s *stage) {
 				s.kill("n1")
-				intent("drain", "node:n0", "", 2*time.Minute)(s.world)
+				intent("drain", "node:n0", "", 2*time.Minute)(s.harness)
 				time.Sleep(4 * time.Minute)
 				s.start("n1", false)
 				s.after(calm, "s0", "n0")
@@ -199,10 +197,10 @@ func TestDrainSurvivesAWrongClock(t *testing.T) {
 	for _, skew := range []time.Duration{time.Hour, -time.Hour} {
 		t.Run(skew.String(), func(t *testing.T) {
 			play(t, two("auto"), func(s *stage) {
-				intent("drain", "node:n0", "", 3*time.Minute)(s.world)
+				intent("drain", "node:n0", "", 3*time.Minute)(s.harness)
 				s.after(time.Minute, "s0", "n1")
 				s.kill("n0")
-				s.change(func() { s.hosts["n0"].skew = skew })
+				s.Locked(func() { s.nodes["n0"].skew = skew })
 				s.start("n0", false)
 				s.after(time.Minute, "s0", "n1") // still drained
 				time.Sleep(time.Minute)
@@ -270,7 +268,7 @@ func TestDrainOfAServiceThatIsKeptOrBraked(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, shape, func(s *stage) {
-				s.sicken("s2", true, s.names...) // uses up what the brake allows
+				s.failCheck("s2", true, s.names...) // uses up what the brake allows
 				time.Sleep(detection)
 				s.do(fails("n1", "n0"))
 				s.after(detection, "s0", "n0")
@@ -370,10 +368,10 @@ func TestFrozenRanksDoNotSwing(t *testing.T) {
 	shape := two("never")
 	shape.Announcers = 2
 	play(t, shape, func(s *stage) {
-		s.do(freeze, func(w *world) { w.net.silence("n0", true) })
+		s.do(freeze, func(w *harness) { w.hangSpeaker("n0", true) })
 		time.Sleep(rest)
-		s.change(func() {
-			if n := s.law.changed[[2]string{"n1", "s0"}]; n > restless {
+		s.Locked(func() {
+			if n := s.routes.changed[[2]string{"n1", "s0"}]; n > restless {
 				t.Errorf("n1 changed its route %d times", n)
 			}
 		})
@@ -396,7 +394,7 @@ func TestKeptServiceGoesOnWhereTheRoutersHaveIt(t *testing.T) {
 			s.kill("n0")
 			s.start("n0", false)
 			s.after(settle+detection, "s0", "n0")
-			s.shut("n0")
+			s.stop("n0")
 			time.Sleep(stopTimeout)
 			s.start("n0", false)
 			s.after(settle+detection, "s0", "n0")
@@ -417,8 +415,8 @@ func TestAllServersDieAndTheLastActiveNodeStays(t *testing.T) {
 					time.Sleep(15 * time.Millisecond)
 				}
 				time.Sleep(calm)
-				s.change(func() {
-					if got := s.net.holders(vipOf("s0")); len(got) != 1 {
+				s.Locked(func() {
+					if got := s.announcers("s0"); len(got) != 1 {
 						t.Errorf("announced by %v", got)
 					}
 				})
@@ -436,8 +434,8 @@ func TestAllServersDieWhereAllAnnounce(t *testing.T) {
 			play(t, all, func(s *stage) {
 				s.do(fails(s.names...))
 				time.Sleep(calm)
-				s.change(func() {
-					if got := s.net.holders(vipOf("s0")); len(got) != 1 {
+				s.Locked(func() {
+					if got := s.announcers("s0"); len(got) != 1 {
 						t.Errorf("announced by %v", got)
 					}
 				})
@@ -447,14 +445,14 @@ func TestAllServersDieWhereAllAnnounce(t *testing.T) {
 }
 
 func TestLaterOverrideWins(t *testing.T) {
-	for name, words := range map[string][]func(*world){
+	for name, commands := range map[string][]func(*harness){
 		"pin, then drain":    {pin("n0"), drain("n0")},
 		"freeze, then drain": {freeze, drain("n0")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, two("auto"), func(s *stage) {
-				for _, w := range words {
-					s.do(w)
+				for _, command := range commands {
+					s.do(command)
 					time.Sleep(time.Second)
 				}
 				s.after(detection, "s0", "n1")
@@ -480,7 +478,7 @@ func TestReloadThatAddsACheckMovesNothing(t *testing.T) {
 func TestStopWithAActiveNodeInEachSite(t *testing.T) {
 	play(t, Shape{Nodes: 4, Sites: 2, Services: 1, Announcers: 1, PerSite: true, Failback: "auto"}, func(s *stage) {
 		s.do(refuse("n1"))
-		s.shut("n0")
+		s.stop("n0")
 		s.after(drainTime+time.Second, "s0", "n2", "n0") // n1 does not get out: n0 is not in a hurry
 		s.do(regain("n1"))
 		s.after(stopTimeout, "s0", "n1", "n2")
@@ -512,9 +510,9 @@ func TestReloadThatLeavesNobody(t *testing.T) {
 		f := s.file.clone()
 		f.orders["s0"] = []string{"n2"}
 		for _, n := range []string{"n0", "n1"} {
-			h := s.hosts[n]
-			s.change(func() { h.file = f })
-			s.write(h)
+			h := s.nodes[n]
+			s.Locked(func() { h.file = f })
+			s.driver.writeConfig(n, f.text())
 			_, foreseen := h.daemon.Preview(s.t.Context(), "")
 			for _, err := range []error{foreseen, h.daemon.Reload(s.t.Context(), false)} {
 				if err == nil || !strings.Contains(err.Error(), "none of n2 is up and able to serve it") {
@@ -534,7 +532,7 @@ func TestReloadThatLeavesNobody(t *testing.T) {
 func TestTotalOutageIsAnAlarmEverywhere(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		codes := func(n string) string {
-			st, err := s.hosts[n].daemon.Status(s.t.Context())
+			st, err := s.nodes[n].daemon.Status(s.t.Context())
 			s.must(err)
 			var out []string
 			for _, a := range st.Alarms {
@@ -551,8 +549,8 @@ func TestTotalOutageIsAnAlarmEverywhere(t *testing.T) {
 				t.Errorf("alarms of %s: %q", n, got)
 			}
 		}
-		s.change(func() {
-			if got := strings.Count(strings.Join(s.diary, "\n"), "ERROR: no-holder s0"); got != 2 {
+		s.Locked(func() {
+			if got := strings.Count(s.Trace(), "ERROR: no-holder s0"); got != 2 {
 				t.Errorf("%d errors in the logs, want one on each host", got)
 			}
 		})
@@ -573,9 +571,9 @@ func TestStopWaitsForADrainedSuccessor(t *testing.T) {
 	play(t, shape, func(s *stage) {
 		s.do(drain("n2"))
 		s.after(detection, "s0", "n0")
-		s.do(func(w *world) { w.net.silence("n0", true) })
+		s.do(func(w *harness) { w.hangSpeaker("n0", true) })
 		time.Sleep(300 * time.Millisecond)
-		s.shut("n1")
+		s.stop("n1")
 		s.after(stopTimeout, "s0", "n2")
 	})
 }
@@ -588,8 +586,8 @@ func TestActiveNodeWithoutARouteIsNoActiveNode(t *testing.T) {
 		return x.kind == "reload" && x.of == "s1" || x.kind == "export" && x.of == "n1" && x.ends == ""
 	})
 	slices.SortFunc(both, func(a, b step) int { return -strings.Compare(a.kind, b.kind) })
-	broken, diary := run(t, shape, 42817, both, []time.Duration{300 * time.Millisecond, 6 * time.Second})
+	broken, trace := run(t, shape, 42817, both, []time.Duration{300 * time.Millisecond, 6 * time.Second})
 	if len(both) != 2 || len(broken) > 0 {
-		t.Errorf("%s\n%s", strings.Join(broken, "\n"), strings.Join(diary, "\n"))
+		t.Errorf("%s\n%s", strings.Join(broken, "\n"), trace)
 	}
 }

@@ -48,9 +48,9 @@ func TestLateSuccessorKeepsTheService(t *testing.T) {
 // nothing is gained by moving the service back to it.
 func TestActiveNodeStaysWhereTheOtherIsNoBetter(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
-		s.do(func(w *world) { w.sicken(uplink, true, "n0") })
+		s.do(func(w *harness) { w.failCheck(uplink, true, "n0") })
 		s.after(detection, "s0", "n1")
-		s.do(func(w *world) { w.sicken(uplink, true, "n1") })
+		s.do(func(w *harness) { w.failCheck(uplink, true, "n1") })
 		s.rests(time.Minute)
 	})
 }
@@ -74,11 +74,11 @@ func TestHostWithoutRoutersKnowsNothingAgainstTheOther(t *testing.T) {
 func TestWhoTakesOverChangesItsRouteNoMore(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		time.Sleep(100 * time.Millisecond) // between two looks at the sessions
-		s.change(func() { clear(s.law.changed) })
+		s.Locked(func() { clear(s.routes.changed) })
 		s.do(lose("n0"))
 		s.after(calm, "s0", "n1")
-		s.change(func() {
-			if n := s.law.changed[[2]string{"n1", "s0"}]; n != 1 {
+		s.Locked(func() {
+			if n := s.routes.changed[[2]string{"n1", "s0"}]; n != 1 {
 				s.t.Errorf("n1 changed its route %d times", n)
 			}
 		})
@@ -92,10 +92,10 @@ func TestRanksRestAfterAOneWayCut(t *testing.T) {
 	play(t, shape, func(s *stage) {
 		s.cut([]string{"n1", "n3"}, []string{"n0", "n2", "n4"}, false, true)
 		time.Sleep(detection + witnessHold)
-		s.change(func() { clear(s.law.changed) })
+		s.Locked(func() { clear(s.routes.changed) })
 		time.Sleep(farewells)
-		s.change(func() {
-			for of, n := range s.law.changed {
+		s.Locked(func() {
+			for of, n := range s.routes.changed {
 				if n > 2 { // once for each whose death was found out late
 					s.t.Errorf("%v changed its route %d times", of, n)
 				}
@@ -140,8 +140,8 @@ func TestKeptServiceHasOneActiveNodeAfterARestart(t *testing.T) {
 			time.Sleep(off)
 			s.start("n0", false)
 			time.Sleep(calm)
-			s.change(func() {
-				if got := s.net.holders(vipOf("s0")); len(got) != 1 {
+			s.Locked(func() {
+				if got := s.announcers("s0"); len(got) != 1 {
 					t.Errorf("back after %s: announced by %v", off, got)
 				}
 			})

@@ -14,7 +14,7 @@ import (
 // status is what a host's daemon says.
 func (s *stage) status(n string) control.Status {
 	s.t.Helper()
-	st, err := s.hosts[n].daemon.Status(s.t.Context())
+	st, err := s.nodes[n].daemon.Status(s.t.Context())
 	s.must(err)
 	return st
 }
@@ -43,12 +43,12 @@ func TestBrake(t *testing.T) {
 		t.Run(depends, func(t *testing.T) {
 			play(t, Shape{Nodes: 2, Sites: 1, Services: 4, Announcers: 1, Failback: "auto", Brake: 1, Depends: depends}, func(s *stage) {
 				for _, service := range s.shape.units() {
-					s.sicken(service, true, s.names...)
+					s.failCheck(service, true, s.names...)
 				}
 				time.Sleep(calm)
 				left, braked := 0, 0
 				for _, service := range s.shape.units() {
-					s.change(func() { left += len(s.net.holders(vipOf(service))) })
+					s.Locked(func() { left += len(s.announcers(service)) })
 					for _, n := range s.names {
 						if s.says(n, service) == services.CodeBrake {
 							braked++
@@ -66,8 +66,8 @@ func TestBrake(t *testing.T) {
 // Services that fail on one host alone move, whatever the brake.
 func TestLocalFailuresAreNotBraked(t *testing.T) {
 	play(t, Shape{Nodes: 2, Sites: 1, Services: 3, Announcers: 1, Failback: "auto", Brake: 1}, func(s *stage) {
-		s.sicken("s0", true, "n0")
-		s.sicken("s2", true, "n0")
+		s.failCheck("s0", true, "n0")
+		s.failCheck("s2", true, "n0")
 		s.after(detection, "s0", "n1")
 		s.after(0, "s2", "n1")
 	})
@@ -99,7 +99,7 @@ func TestOperatorOverrides(t *testing.T) {
 		s.do(intent("pin", "service:s0", "n2", 5*time.Second))
 		s.after(detection, "s0", "n2")
 		s.after(calm, "s0", "n0")
-		o, err := s.hosts["n2"].daemon.Foresee(s.t.Context(), []string{"site:A"})
+		o, err := s.nodes["n2"].daemon.Foresee(s.t.Context(), []string{"site:A"})
 		if e := o.Services[0]; err != nil || !slices.Equal(e.Before, []string{"n0"}) || !slices.Equal(e.After, []string{"n2"}) || !e.OneSite {
 			t.Errorf("foreseen without site A: %+v, %v", o, err)
 		}
@@ -113,7 +113,7 @@ func TestOperatorOverrides(t *testing.T) {
 			s.start(n, false)
 		}
 		s.after(calm, "s0", "n1")
-		s.do(clearWord("drain", "node:n0"))
+		s.do(clearOverride("drain", "node:n0"))
 		s.after(calm, "s0", "n0")
 	})
 }
@@ -127,11 +127,11 @@ func TestUndrainIsDoneWhenTheHostServes(t *testing.T) {
 			said := make(chan struct{})
 			go func() {
 				defer close(said)
-				s.do(clearWord("drain", "node:n0"))
+				s.do(clearOverride("drain", "node:n0"))
 			}()
 			var plan services.Decision
 			for drained := true; drained; {
-				now, err := s.hosts["n0"].daemon.Snapshot(s.t.Context())
+				now, err := s.nodes["n0"].daemon.Snapshot(s.t.Context())
 				s.must(err)
 				drained, plan = len(now.View.Intents) > 0, now.Services[0].Plan
 			}
@@ -161,7 +161,7 @@ func TestUndrainIsDoneWhenTheHostServes(t *testing.T) {
 func TestOverridesOfServiceParts(t *testing.T) {
 	play(t, Shape{Nodes: 2, Sites: 1, Services: 1, Announcers: 1, Apart: true, Failback: "auto"}, func(s *stage) {
 		one, other := s.shape.units()[0], s.shape.units()[1]
-		d := s.hosts["n0"].daemon
+		d := s.nodes["n0"].daemon
 		both := func(first, second string) {
 			t.Helper()
 			s.after(detection, one, first)
@@ -173,7 +173,7 @@ func TestOverridesOfServiceParts(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "take that of service:s0@n0 back") {
 			t.Errorf("a part was undrained alone: %v", err)
 		}
-		s.do(clearWord("drain", "service:s0@n0"))
+		s.do(clearOverride("drain", "service:s0@n0"))
 		both("n0", "n0")
 		s.do(intent("pin", "service:"+one, "n1", 0))
 		both("n1", "n0")
@@ -192,7 +192,7 @@ func TestOverridesOfServiceParts(t *testing.T) {
 }
 
 // While frozen a failure is taken over and nothing is taken back; a failback that is
-// said later is the later word.
+// said later is the later override.
 func TestFreezeAndFailback(t *testing.T) {
 	play(t, two("manual"), func(s *stage) {
 		s.do(freeze)
@@ -210,7 +210,7 @@ func TestFreezeAppliesAgainAfterAFailback(t *testing.T) {
 		for range 2 {
 			s.do(fails("n0"))
 			s.after(detection, "s0", "n1")
-			if len(s.words) == 0 {
+			if len(s.overrides) == 0 {
 				s.do(freeze)
 			}
 			s.do(works("n0"))
@@ -231,17 +231,17 @@ func TestLinkDown(t *testing.T) {
 			shape := two("auto")
 			shape.Uplink = uplink
 			play(t, shape, func(s *stage) {
-				s.sicken("uplink", true, "n0")
+				s.failCheck("uplink", true, "n0")
 				s.after(detection, "s0", want)
 				if !s.alarmed("n0", control.AlarmLinkDown) || want == "n1" && s.says("n0", "s0") != services.CodeLinkDown {
 					t.Errorf("n0 says %s, and alarms are %+v", s.says("n0", "s0"), s.status("n0").Alarms)
 				}
-				s.sicken("uplink", false, "n0")
+				s.failCheck("uplink", false, "n0")
 				s.after(calm, "s0", "n0")
 				if s.alarmed("n0", control.AlarmLinkDown) {
 					t.Error("the alarm goes on")
 				}
-				s.sicken("uplink", true, "n0")
+				s.failCheck("uplink", true, "n0")
 				s.kill("n1")
 				if uplink != "effect: down" {
 					s.after(calm, "s0", "n0")
@@ -260,7 +260,7 @@ func TestOverload(t *testing.T) {
 			s.after(detection, "s0", first)
 			s.after(0, "s1", second)
 		}
-		s.sicken("load", true, "n1")
+		s.failCheck("load", true, "n1")
 		announced("n0", "n1")
 		if !s.alarmed("n1", control.AlarmOverloaded) {
 			t.Error("no alarm")
@@ -269,7 +269,7 @@ func TestOverload(t *testing.T) {
 		announced("n2", "n1")
 		s.kill("n2")
 		announced("n1", "n1")
-		s.sicken("load", false, "n1")
+		s.failCheck("load", false, "n1")
 		announced("n1", "n1")
 		if s.alarmed("n1", control.AlarmOverloaded) {
 			t.Error("the alarm goes on")
@@ -284,7 +284,7 @@ func TestClockSteps(t *testing.T) {
 		before := s.moves("s0")
 		s.kill("n1")
 		for _, skew := range []time.Duration{time.Hour, -time.Hour, time.Until(time.Unix(0, 0))} {
-			s.change(func() { s.hosts["n0"].skew = skew })
+			s.Locked(func() { s.nodes["n0"].skew = skew })
 			s.start("n1", false) // unless it runs
 			s.after(calm, "s0", "n0")
 		}

@@ -3,6 +3,7 @@ package daemons
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -21,7 +22,7 @@ const (
 	witnessHold  = 6 * time.Second
 	detection    = 3 * time.Second  // how long a failure may go unnoticed, with all that follows
 	rest         = 30 * time.Second // after which nothing moves any more
-	calm         = 12 * time.Second // longer than any time that one of these, or a word of an operator, can still end
+	calm         = 12 * time.Second // longer than any time that one of these, or an operator override, can still end
 	farewells    = 35 * time.Second // how long hosts still speak to one that they take for dead, who may hear them
 	routersCount = 2
 )
@@ -188,8 +189,8 @@ func (f *file) clone() *file {
 	return out
 }
 
-// text is the file for a node, whose state is in a directory.
-func (f *file) text(dir string) string {
+// text is the configuration, without the paths of a node.
+func (f *file) text() string {
 	s := f.shape
 	var b strings.Builder
 	partition, allDown, scope, detection := "announce", "withdraw", "cluster", "fast"
@@ -210,9 +211,9 @@ func (f *file) text(dir string) string {
 		timers, delay = fmt.Sprintf("settle_timeout: %s, handover_timeout: %s, witness_hold: %s, ", settle, handover, witnessHold), failback
 		fmt.Fprintf(&b, "vip: {bind: never}\nstop: {drain_time: %s, timeout: %s}\n", cmp.Or(s.DrainTime, drainTime), stopTimeout)
 	}
-	fmt.Fprintf(&b, "cluster: {name: sim, detection: %s, %smax_withdrawals: %d, partition: %s, insecure: true, state_dir: %s}\n",
-		detection, timers, s.Brake, partition, dir)
-	fmt.Fprintf(&b, "control: {socket: %s/s}\nbgp: {asn: 65010, port: -1}\nsites:\n", dir)
+	fmt.Fprintf(&b, "cluster: {name: sim, detection: %s, %smax_withdrawals: %d, partition: %s, insecure: true}\n",
+		detection, timers, s.Brake, partition)
+	b.WriteString("bgp: {asn: 65010, port: -1}\nsites:\n")
 	for i := range s.Sites {
 		fmt.Fprintf(&b, "  - {name: %c, routers: [", 'A'+i)
 		for r := range routersCount {
@@ -232,7 +233,7 @@ func (f *file) text(dir string) string {
 	if s.Busy {
 		b.WriteString("  load: {type: tcp, address: \"10.9.0.1:81\"}\n")
 	}
-	for name := range f.orders {
+	for _, name := range slices.Sorted(maps.Keys(f.orders)) {
 		for c := range f.checks[name] {
 			address := ", address: \"10.9.0.1:80\""
 			if s.Apart {

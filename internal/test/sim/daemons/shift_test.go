@@ -28,18 +28,18 @@ func shiftIntent(to string, percent, step int) control.Intent {
 	return i
 }
 
-func shiftTo(to string, percent, step int) func(*world) {
-	return func(w *world) { w.command(shiftIntent(to, percent, step)) }
+func shiftTo(to string, percent, step int) func(*harness) {
+	return func(w *harness) { w.command(shiftIntent(to, percent, step)) }
 }
 
 // routedShares is how routers with weighted multipath would divide the traffic.
-func (w *world) routedShares(unit string) shares {
+func (w *harness) routedShares(unit string) shares {
 	weights := shares{}
-	w.change(func() {
-		best, _ := w.net.best(vipOf(unit))
-		for l, session := range w.net.links {
-			if attrs, ok := session.table[vipOf(unit)]; ok && attrs.Metric == best.Metric {
-				weights[l.node] = int(attrs.Bandwidth)
+	w.Locked(func() {
+		routes := w.vip(unit).Routes()
+		for _, route := range routes {
+			if route.Attrs.Metric == routes[0].Attrs.Metric {
+				weights[route.Origin] = int(route.Attrs.Bandwidth)
 			}
 		}
 	})
@@ -80,7 +80,7 @@ func TestShiftStepsUpAndDown(t *testing.T) {
 		s.wantShares(shiftEvery, shares{"n0": 40, "n2": 60})
 		s.do(intent("freeze", "cluster", "", 0))
 		s.wantShares(calm, shares{"n0": 40, "n2": 60})
-		s.do(clearWord("freeze", "cluster"))
+		s.do(clearOverride("freeze", "cluster"))
 		s.wantShares(shiftEvery+time.Second, shares{"n0": 10, "n2": 90})
 		s.after(calm, "s0", "n2")
 		s.do(shiftTo("n2", 0, 60))
@@ -92,15 +92,15 @@ func TestShiftStepsUpAndDown(t *testing.T) {
 }
 
 func TestShiftEndsForGood(t *testing.T) {
-	for name, tt := range map[string]struct{ event, recovery func(*world) }{
+	for name, tt := range map[string]struct{ event, recovery func(*harness) }{
 		"check fails":   {fails("n1"), works("n1")},
-		"target dies":   {func(w *world) { w.kill("n1") }, func(w *world) { w.start("n1", false) }},
-		"quick restart": {func(w *world) { w.kill("n1"); w.start("n1", false) }, works("n1")},
-		"sessions lost": {lose("n1"), func(w *world) { w.link("n1", true, false, 0, 1) }},
-		"degraded":      {func(w *world) { w.sicken(uplink, true, "n1") }, func(w *world) { w.sicken(uplink, false, "n1") }},
-		"drain":         {drain("n1"), clearWord("drain", "node:n1")},
+		"target dies":   {func(w *harness) { w.kill("n1") }, func(w *harness) { w.start("n1", false) }},
+		"quick restart": {func(w *harness) { w.kill("n1"); w.start("n1", false) }, works("n1")},
+		"sessions lost": {lose("n1"), func(w *harness) { w.link("n1", true, false, 0, 1) }},
+		"degraded":      {func(w *harness) { w.failCheck(uplink, true, "n1") }, func(w *harness) { w.failCheck(uplink, false, "n1") }},
+		"drain":         {drain("n1"), clearOverride("drain", "node:n1")},
 		"later pin":     {intent("pin", "service:s0", "n0", calm), works("n1")},
-		"switch --auto": {clearWord("pin", "service:s0"), works("n1")},
+		"switch --auto": {clearOverride("pin", "service:s0"), works("n1")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, shiftShape(), func(s *stage) {
@@ -137,7 +137,7 @@ func TestShiftOutlivesOtherNodes(t *testing.T) {
 func TestShiftToASite(t *testing.T) {
 	shape := shiftShape()
 	shape.Nodes, shape.Sites = 4, 2
-	for _, end := range []func(*world){fails("n2"), func(w *world) { w.kill("n2") }, intent("pin", "site:B", "site:A", 0)} {
+	for _, end := range []func(*harness){fails("n2"), func(w *harness) { w.kill("n2") }, intent("pin", "site:B", "site:A", 0)} {
 		play(t, shape, func(s *stage) {
 			ofSite := shiftIntent("site:B", 40, 0)
 			if ofSite.Subject = "site:A"; s.intend("n0", ofSite) {
@@ -182,7 +182,7 @@ func TestShiftRefusals(t *testing.T) {
 			"needs percent":                       {Kind: control.KindShift, Subject: "service:s0", Arg: "n0"},
 			"only to starting a shift":            {Kind: "pin", Subject: "service:s0", Arg: "n0", Step: 10},
 		} {
-			if err := s.hosts["n0"].daemon.Intend(s.t.Context(), i); !errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), want) {
+			if err := s.nodes["n0"].daemon.Intend(s.t.Context(), i); !errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want a refusal with %q", err, want)
 			}
 		}
@@ -207,7 +207,7 @@ func TestFailbackRamp(t *testing.T) {
 		s.after(calm, "s0", "n0")
 		s.do(drain("n0"))
 		s.after(calm, "s0", "n1")
-		s.do(clearWord("drain", "node:n0"))
+		s.do(clearOverride("drain", "node:n0"))
 		s.wantShares(time.Second, shares{"n0": 10, "n1": 90})
 		s.do(intent("pin", "service:s0", "n0", 0))
 		s.wantShares(time.Second, shares{"n0": 100})
@@ -215,15 +215,15 @@ func TestFailbackRamp(t *testing.T) {
 }
 
 // checkSharesAtRest is the invariant of shifts: the routers have the goal that every node reports.
-func (w *world) checkSharesAtRest() {
+func (w *harness) checkSharesAtRest() {
 	time.Sleep(rest + farewells)
 	stable := false
-	w.change(func() { stable = w.law.whole() && !w.refusing() })
+	w.Locked(func() { stable = w.unpartitioned() && !w.refusing() })
 	for _, n := range w.names {
 		if on, stopping := w.power(n); !on || stopping || !stable {
 			continue
 		}
-		status, err := w.hosts[n].daemon.Status(w.t.Context())
+		status, err := w.nodes[n].daemon.Status(w.t.Context())
 		w.must(err)
 		for _, s := range status.Services {
 			if s.Shift == nil || s.Shift.From == "" || s.Shift.Paused {
@@ -232,7 +232,7 @@ func (w *world) checkSharesAtRest() {
 			want := shares{s.Shift.To: s.Shift.Goal, s.Shift.From: 100 - s.Shift.Goal}
 			maps.DeleteFunc(want, func(_ string, share int) bool { return share == 0 })
 			if got := w.routedShares(s.Name); !maps.Equal(got, want) {
-				w.change(func() { w.law.fail("%s reports %+v, but the routers have %v", n, *s.Shift, got) })
+				w.Locked(func() { w.Violatef("%s reports %+v, but the routers have %v", n, *s.Shift, got) })
 			}
 		}
 	}
@@ -253,8 +253,8 @@ func TestRandomShifts(t *testing.T) {
 			all = slices.Insert(all, at, step{text: text, do: shiftTo(to, percent, by)})
 			pauses = slices.Insert(pauses, at, time.Duration(r.IntN(8000))*time.Millisecond)
 		}
-		all = append(all, step{text: "check shares", do: (*world).checkSharesAtRest},
-			step{text: "end the shift", do: clearWord(control.KindShift, "service:s0")})
+		all = append(all, step{text: "check shares", do: (*harness).checkSharesAtRest},
+			step{text: "end the shift", do: clearOverride(control.KindShift, "service:s0")})
 		pauses = append(pauses, 0, rest)
 		if broken := runTraced(t, shape, seed, all, pauses); len(broken) > 0 {
 			t.Errorf("%s, ramp %s\n%s  %s", shape, shape.Ramp, describe(all, pauses), strings.Join(broken, "\n  "))

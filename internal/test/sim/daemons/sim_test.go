@@ -19,17 +19,17 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// run runs one world in a bubble, and returns what was broken, and its diary.
-func run(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration) (broken, diary []string) {
+// run runs one world in a bubble, and returns what was broken, and its trace.
+func run(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration) (broken []string, trace string) {
 	// Go 1.26 may crash in bubbles on several processors (golang/go#78156).
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, s, seed)
+		w := newHarness(t, s, seed)
 		w.run(all, pauses)
-		w.end()
-		broken, diary = w.law.broken, w.diary
+		w.driver.close()
+		broken, trace = w.Violations, w.Trace()
 	})
-	return broken, diary
+	return broken, trace
 }
 
 // checkInvariants runs one world and reports its violations, with the fewest steps that cause any.
@@ -45,7 +45,7 @@ func runTraced(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Dur
 	t.Helper()
 	broken, trace := run(t, s, seed, all, pauses)
 	if _, single := seeds.Single(t); single {
-		t.Logf("%s\n%s\n%s", s, describe(all, pauses), strings.Join(trace, "\n"))
+		t.Logf("%s\n%s\n%s", s, describe(all, pauses), trace)
 	}
 	return broken
 }
@@ -78,7 +78,7 @@ func TestRandomWorlds(t *testing.T) {
 	})
 }
 
-// report shrinks a world that breaks the law: steps that are not needed go.
+// report shrinks a world that violates an invariant: steps that are not needed go.
 func report(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration, broken []string) {
 	for again := true; again; {
 		again = false
@@ -104,7 +104,7 @@ type pair struct {
 // pairs are all pairs of steps that may show more than either step alone:
 //   - What undoes something comes only after a step that it undoes. Alone it changes
 //     nothing in a world in which nothing has happened.
-//   - A word that ends by itself is that word and its end, which is a pair of its own;
+//   - An override that ends by itself is that override and its end, which is a pair of its own;
 //     and a wrong clock matters to nothing else.
 //   - Two hosts have one path between them: what cuts it for one cuts it for the other.
 //   - Services know of each other only by capacity, so there are two only with that.

@@ -17,8 +17,8 @@ type step struct {
 	of    string // the host, site or service that it happens to
 	text  string
 	ends  string // kinds of steps that it undoes: without one of them nothing happens
-	brief bool   // a word that ends by itself, or what matters only to those
-	do    func(*world)
+	brief bool   // an override that ends by itself, or what matters only to those
+	do    func(*harness)
 }
 
 // list is steps in the making.
@@ -27,17 +27,17 @@ type list struct {
 	steps []step
 }
 
-func (l *list) add(kind, text string, do func(*world)) {
+func (l *list) add(kind, text string, do func(*harness)) {
 	l.steps = append(l.steps, step{kind: kind, of: l.of, text: text, do: do})
 }
 
 // undo adds a step that undoes those of some kinds.
-func (l *list) undo(kind, ends, text string, do func(*world)) {
+func (l *list) undo(kind, ends, text string, do func(*harness)) {
 	l.steps = append(l.steps, step{kind: kind, of: l.of, text: text, ends: ends, do: do})
 }
 
-// word adds a word of an operator, for ever and for a time.
-func (l *list) word(kind, text, says, subject, arg string) {
+// override adds an operator override, for ever and for a time.
+func (l *list) override(kind, text, says, subject, arg string) {
 	l.add(kind, text, intent(says, subject, arg, 0))
 	l.steps = append(l.steps, step{kind: kind, of: l.of, text: text + " for 10 s", brief: true,
 		do: intent(says, subject, arg, 10*time.Second)})
@@ -54,29 +54,29 @@ func steps(s Shape) []step {
 	}
 	for i := range s.Sites * min(s.Sites-1, 1) {
 		l.of = string(rune('A' + i))
-		l.word("drain-site", "drain site "+l.of, "drain", "site:"+l.of, "")
-		l.undo("drain-site", "drain-site", "undrain site "+l.of, clearWord("drain", "site:"+l.of))
+		l.override("drain-site", "drain site "+l.of, "drain", "site:"+l.of, "")
+		l.undo("drain-site", "drain-site", "undrain site "+l.of, clearOverride("drain", "site:"+l.of))
 	}
 	drillSteps(s, l)
 	l.of = "cluster"
-	l.word("freeze", "freeze", "freeze", "cluster", "")
-	l.undo("freeze", "freeze", "unfreeze", clearWord("freeze", "cluster"))
+	l.override("freeze", "freeze", "freeze", "cluster", "")
+	l.undo("freeze", "freeze", "unfreeze", clearOverride("freeze", "cluster"))
 	l.undo("failback", "all", "failback", intent("failback", "cluster", "", 0))
-	l.add("order", "every order turns by one, host by host", func(w *world) {
+	l.add("order", "every order turns by one, host by host", func(w *harness) {
 		f := w.file.clone()
 		for name, o := range f.orders {
 			f.orders[name] = append(slices.Clone(o[1:]), o[0])
 		}
 		w.hostByHost(f, 2*time.Second)
 	})
-	l.add("order", "every order is turned round, slowly host by host", func(w *world) {
+	l.add("order", "every order is turned round, slowly host by host", func(w *harness) {
 		f := w.file.clone()
 		for _, o := range f.orders {
 			slices.Reverse(o)
 		}
 		w.hostByHost(f, 8*time.Second)
 	})
-	l.add("check", "every service gets one check more, host by host", func(w *world) {
+	l.add("check", "every service gets one check more, host by host", func(w *harness) {
 		f := w.file.clone()
 		for name := range f.checks {
 			f.checks[name]++
@@ -88,21 +88,21 @@ func steps(s Shape) []step {
 
 func hostSteps(s Shape, n string, l *list) {
 	l.of = n
-	l.add("power", n+" dies", func(w *world) { w.kill(n) })
-	l.undo("power", "power stop", n+" starts", func(w *world) { w.start(n, false) })
-	l.undo("power", "power stop", n+" starts without its state", func(w *world) { w.start(n, true) })
-	l.add("restart", n+" crashes and starts", func(w *world) { w.kill(n); w.start(n, false) })
-	l.add("stop", n+" is stopped", func(w *world) { w.shut(n) })
-	l.steps = append(l.steps, step{kind: "clock", of: n, text: n + "'s clock is an hour off and it restarts", brief: true, do: func(w *world) {
-		h := w.hosts[n]
+	l.add("power", n+" dies", func(w *harness) { w.kill(n) })
+	l.undo("power", "power stop", n+" starts", func(w *harness) { w.start(n, false) })
+	l.undo("power", "power stop", n+" starts without its state", func(w *harness) { w.start(n, true) })
+	l.add("restart", n+" crashes and starts", func(w *harness) { w.kill(n); w.start(n, false) })
+	l.add("stop", n+" is stopped", func(w *harness) { w.stop(n) })
+	l.steps = append(l.steps, step{kind: "clock", of: n, text: n + "'s clock is an hour off and it restarts", brief: true, do: func(w *harness) {
+		h := w.nodes[n]
 		w.kill(n)
-		w.change(func() { h.skew = time.Hour - h.skew })
+		w.Locked(func() { h.skew = time.Hour - h.skew })
 		w.start(n, false)
 	}})
-	l.add("sessions", n+" loses all sessions", func(w *world) { w.link(n, false, false, 0, 1) })
-	l.add("sessions", n+" loses one session", func(w *world) { w.link(n, false, false, 0) })
-	l.undo("sessions", "sessions refuse", n+" has all sessions", func(w *world) { w.link(n, true, false, 0, 1) })
-	l.add("sessions", n+"'s sessions come and go", func(w *world) {
+	l.add("sessions", n+" loses all sessions", func(w *harness) { w.link(n, false, false, 0, 1) })
+	l.add("sessions", n+" loses one session", func(w *harness) { w.link(n, false, false, 0) })
+	l.undo("sessions", "sessions refuse", n+" has all sessions", func(w *harness) { w.link(n, true, false, 0, 1) })
+	l.add("sessions", n+"'s sessions come and go", func(w *harness) {
 		for range 3 {
 			w.link(n, false, false, 0, 1)
 			time.Sleep(1500 * time.Millisecond)
@@ -110,24 +110,24 @@ func hostSteps(s Shape, n string, l *list) {
 			time.Sleep(1500 * time.Millisecond)
 		}
 	})
-	l.add("refuse", "the routers refuse what "+n+" sends", func(w *world) { w.link(n, true, true, 0, 1) })
-	l.add("link", n+"'s uplink is down", func(w *world) { w.sicken(uplink, true, n) })
-	l.undo("link", "link", n+"'s uplink is up", func(w *world) { w.sicken(uplink, false, n) })
-	l.add("export", n+" gets no route out", func(w *world) { w.net.silence(n, true) })
-	l.undo("export", "export", n+" gets its routes out again", func(w *world) { w.net.silence(n, false) })
-	l.word("drain-node", "drain "+n, "drain", "node:"+n, "")
-	l.undo("drain-node", "drain-node", "undrain "+n, clearWord("drain", "node:"+n))
+	l.add("refuse", "the routers refuse what "+n+" sends", func(w *harness) { w.link(n, true, true, 0, 1) })
+	l.add("link", n+"'s uplink is down", func(w *harness) { w.failCheck(uplink, true, n) })
+	l.undo("link", "link", n+"'s uplink is up", func(w *harness) { w.failCheck(uplink, false, n) })
+	l.add("export", n+" gets no route out", func(w *harness) { w.hangSpeaker(n, true) })
+	l.undo("export", "export", n+" gets its routes out again", func(w *harness) { w.hangSpeaker(n, false) })
+	l.override("drain-node", "drain "+n, "drain", "node:"+n, "")
+	l.undo("drain-node", "drain-node", "undrain "+n, clearOverride("drain", "node:"+n))
 	var others []string
 	for i := range s.Nodes {
 		if o := nodeName(i); o != n {
 			others = append(others, o)
 		}
 	}
-	l.add("partition", n+" is cut off", func(w *world) { w.cut([]string{n}, others, true, true) })
-	l.add("partition", n+" is heard by nobody", func(w *world) { w.cut([]string{n}, others, false, true) })
-	l.add("partition", n+" hears nobody", func(w *world) { w.cut(others, []string{n}, false, true) })
-	l.add("partition", n+" and "+others[0]+" do not hear each other", func(w *world) { w.cut([]string{n}, others[:1], true, true) })
-	l.undo("heal", "partition", n+" is heard again", func(w *world) { w.cut([]string{n}, others, true, false) })
+	l.add("partition", n+" is cut off", func(w *harness) { w.cut([]string{n}, others, true, true) })
+	l.add("partition", n+" is heard by nobody", func(w *harness) { w.cut([]string{n}, others, false, true) })
+	l.add("partition", n+" hears nobody", func(w *harness) { w.cut(others, []string{n}, false, true) })
+	l.add("partition", n+" and "+others[0]+" do not hear each other", func(w *harness) { w.cut([]string{n}, others[:1], true, true) })
+	l.undo("heal", "partition", n+" is heard again", func(w *harness) { w.cut([]string{n}, others, true, false) })
 }
 
 func serviceSteps(s Shape, i int, l *list) {
@@ -137,10 +137,10 @@ func serviceSteps(s Shape, i int, l *list) {
 		n := nodeName(j)
 		all = append(all, n)
 		l.of = name
-		l.word("pin", "pin "+name+" to "+n, "pin", "service:"+name, n)
+		l.override("pin", "pin "+name+" to "+n, "pin", "service:"+name, n)
 		l.of = name + "@" + n
 		l.add("drain-service", "drain "+name+" on "+n, intent("drain", "service:"+l.of, "", 0))
-		l.undo("drain-service", "drain-service", "undrain "+name+" on "+n, clearWord("drain", "service:"+l.of))
+		l.undo("drain-service", "drain-service", "undrain "+name+" on "+n, clearOverride("drain", "service:"+l.of))
 	}
 	l.of = name
 	for _, unit := range s.units() {
@@ -148,17 +148,17 @@ func serviceSteps(s Shape, i int, l *list) {
 			continue
 		}
 		for _, n := range all {
-			l.add("check", unit+" fails on "+n, func(w *world) { w.sicken(unit, true, n) })
-			l.undo("check", "check", unit+" works on "+n, func(w *world) { w.sicken(unit, false, n) })
+			l.add("check", unit+" fails on "+n, func(w *harness) { w.failCheck(unit, true, n) })
+			l.undo("check", "check", unit+" works on "+n, func(w *harness) { w.failCheck(unit, false, n) })
 		}
-		l.add("check", unit+" fails everywhere", func(w *world) { w.sicken(unit, true, all...) })
-		l.undo("check", "check", unit+" works everywhere", func(w *world) { w.sicken(unit, false, all...) })
+		l.add("check", unit+" fails everywhere", func(w *harness) { w.failCheck(unit, true, all...) })
+		l.undo("check", "check", unit+" works everywhere", func(w *harness) { w.failCheck(unit, false, all...) })
 	}
-	l.undo("pin", "pin", "unpin "+name, clearWord("pin", "service:"+name))
+	l.undo("pin", "pin", "unpin "+name, clearOverride("pin", "service:"+name))
 	l.add("drain-service", "drain "+name, intent("drain", "service:"+name, "", 0))
-	l.undo("drain-service", "drain-service", "undrain "+name, clearWord("drain", "service:"+name))
+	l.undo("drain-service", "drain-service", "undrain "+name, clearOverride("drain", "service:"+name))
 	if s.Services > 1 {
-		l.add("reload", name+" leaves the configuration and comes back", func(w *world) {
+		l.add("reload", name+" leaves the configuration and comes back", func(w *harness) {
 			f := w.file.clone()
 			o, c := f.orders[name], f.checks[name]
 			if len(f.orders) < 2 {
@@ -172,7 +172,7 @@ func serviceSteps(s Shape, i int, l *list) {
 			w.hostByHost(f, time.Second)
 		})
 	}
-	l.add("order", name+"'s order loses its first, host by host", func(w *world) {
+	l.add("order", name+"'s order loses its first, host by host", func(w *harness) {
 		f := w.file.clone()
 		if len(f.orders[name]) > max(1, s.Announcers) {
 			f.orders[name] = f.orders[name][1:]
@@ -182,18 +182,18 @@ func serviceSteps(s Shape, i int, l *list) {
 }
 
 // intent is said on the first host that hears it, and remembered by the world.
-func intent(kind, subject, arg string, limit time.Duration) func(*world) {
-	return func(w *world) {
+func intent(kind, subject, arg string, limit time.Duration) func(*harness) {
+	return func(w *harness) {
 		w.command(control.Intent{Kind: kind, Subject: subject, Arg: arg, For: checks.Millis(limit)})
 	}
 }
 
-func clearWord(kind, subject string) func(*world) {
-	return func(w *world) { w.command(control.Intent{Kind: kind, Subject: subject, Clear: true}) }
+func clearOverride(kind, subject string) func(*harness) {
+	return func(w *harness) { w.command(control.Intent{Kind: kind, Subject: subject, Clear: true}) }
 }
 
 // hostByHost reloads one host after the other.
-func (w *world) hostByHost(f *file, pause time.Duration) {
+func (w *harness) hostByHost(f *file, pause time.Duration) {
 	w.file = f
 	for _, n := range w.names {
 		w.reload(n)
@@ -203,26 +203,26 @@ func (w *world) hostByHost(f *file, pause time.Duration) {
 
 // run makes the steps happen, each after a pause, and lets the world come to
 // rest.
-func (w *world) run(all []step, pauses []time.Duration) {
+func (w *harness) run(all []step, pauses []time.Duration) {
 	for _, n := range w.names {
 		w.start(n, false)
 	}
 	time.Sleep(settle)
 	whole := true
 	for i, s := range all {
-		w.say("== %s", s.text)
+		w.logf("== %s", s.text)
 		s.do(w)
 		time.Sleep(pauses[i])
 	}
-	if w.change(func() { whole = w.law.whole() }); !whole {
+	if w.Locked(func() { whole = w.unpartitioned() }); !whole {
 		time.Sleep(farewells)
 	}
-	w.change(func() { clear(w.law.changed) })
+	w.Locked(func() { clear(w.routes.changed) })
 	for waited, last := time.Duration(0), time.Now(); waited < rest && time.Since(last) < calm; waited += time.Second {
 		time.Sleep(time.Second)
-		w.change(func() {
-			if w.law.last.After(last) {
-				last = w.law.last
+		w.Locked(func() {
+			if w.routes.last.After(last) {
+				last = w.routes.last
 			}
 		})
 	}

@@ -11,9 +11,9 @@ import (
 // A standby loses its probes of a VIP shortly before those of the failed node itself. If it reported being
 // cut off in between, a later standby could take over first, and the service would move twice.
 func TestSilentActiveNodeCutsNoStandbyOff(t *testing.T) {
-	faults := map[string]func(*world){
-		"host failure":     func(w *world) { w.kill("n0") },
-		"gossip partition": func(w *world) { w.cut([]string{"n0", "n1"}, []string{"n2", "n3"}, true, true) },
+	faults := map[string]func(*harness){
+		"host failure":     func(w *harness) { w.kill("n0") },
+		"gossip partition": func(w *harness) { w.cut([]string{"n0", "n1"}, []string{"n2", "n3"}, true, true) },
 	}
 	shape := Shape{Nodes: 4, Sites: 2, Services: 1, Announcers: 1, Failback: "auto", Probes: true, Blind: true, Far: true}
 	for name, fault := range faults {
@@ -35,7 +35,7 @@ func TestSilentActiveNodeCutsNoStandbyOff(t *testing.T) {
 func (s *stage) firstCutOff(watch time.Duration, nodes ...string) string {
 	for end := time.Now().Add(watch); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		for _, node := range nodes {
-			status, err := s.hosts[node].daemon.Status(s.t.Context())
+			status, err := s.nodes[node].daemon.Status(s.t.Context())
 			if s.must(err); status.Services[0].Reason.Code == services.CodeCutOff {
 				return node
 			}

@@ -10,56 +10,51 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/test/sim"
 )
 
-// word is what an operator said, and until when it holds.
-type word struct {
+// override is an operator override that a node has accepted, and its expiry.
+type override struct {
 	control.Intent
 	until time.Time // zero for ever
 }
 
-// command says a word on the first host that is on, and keeps it as the truth if it
-// is taken. Where hosts do not hear each other it is said on each, for one that alone
-// knows it may die.
-func (w *world) command(i control.Intent) {
+// command gives an operator's command to the first node that runs, and records it if it is accepted.
+// During a partition every node gets it, because the only one that knows it may die.
+func (w *harness) command(i control.Intent) {
 	var to []string
-	w.change(func() {
-		to = filter(w.names, func(n string) bool { return w.hosts[n].on && !w.hosts[n].stopping })
-		if w.law.whole() {
+	w.Locked(func() {
+		to = filter(w.names, func(n string) bool { return w.nodes[n].On && !w.nodes[n].Stopping })
+		if w.unpartitioned() {
 			to = to[:min(1, len(to))]
 		}
 	})
-	old := w.words
-	words := filter(old, func(o word) bool { return o.Kind != i.Kind || o.Subject != i.Subject })
+	old := w.overrides
+	overrides := filter(old, func(o override) bool { return o.Kind != i.Kind || o.Subject != i.Subject })
 	if !i.Clear {
-		x := word{Intent: i}
+		x := override{Intent: i}
 		if i.For > 0 {
 			x.until = time.Now().Add(time.Duration(i.For))
 		}
-		words = append(words, x)
+		overrides = append(overrides, x)
 	}
-	w.keep(words)
+	w.setOverrides(overrides)
 	if taken := filter(to, func(n string) bool { return w.intend(n, i) }); len(taken) == 0 {
-		w.keep(old)
+		w.setOverrides(old)
 	}
 	time.Sleep(time.Millisecond + w.shape.Delay) // who alone knows it may die before it has told the others
 }
 
-// keep takes words for what operators say.
-func (w *world) keep(words []word) {
+// setOverrides records the operator overrides, and tells the oracle which services they drain everywhere.
+func (w *harness) setOverrides(overrides []override) {
 	drained := map[string]bool{}
-	for _, o := range words {
-		if name, ok := strings.CutPrefix(o.Subject, "service:"); ok && o.Kind == "drain" && !strings.Contains(name, "@") {
-			drained[name] = true
-		}
-		if o.Kind == "drain" && o.Subject == groupSubject {
-			for i := range w.shape.Services {
-				drained[serviceName(i)] = true
-			}
-		}
+	for _, unit := range w.shape.units() {
+		drained[unit] = slices.ContainsFunc(overrides, func(o override) bool {
+			return o.Kind == "drain" && (o.Subject == "service:"+serviceOf(unit) || o.Subject == groupSubject)
+		})
 	}
-	w.words = words
-	w.change(func() { w.law.drained = drained })
+	w.overrides = overrides
+	w.Locked(func() { w.Drained = drained })
 }
 
 // filter returns those that pass, in a slice of its own.
@@ -67,10 +62,10 @@ func filter[T any](all []T, pass func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !pass(x) })
 }
 
-// inForce are the words that hold now.
-func (w *world) inForce() []word {
+// inForce are the overrides that hold now.
+func (w *harness) inForce() []override {
 	now := time.Now()
-	return filter(w.words, func(o word) bool { return o.until.IsZero() || now.Before(o.until) })
+	return filter(w.overrides, func(o override) bool { return o.until.IsZero() || now.Before(o.until) })
 }
 
 // quiet is how long nothing may move in a world at rest.
@@ -81,20 +76,21 @@ const quiet = 6 * time.Second
 const restless = 8
 
 // atRest holds what must be so once nothing happens any more.
-func (w *world) atRest() {
-	w.net.mu.Lock()
-	whole, now := w.law.whole(), time.Now()
-	for _, s := range w.shape.units() {
-		if since := now.Sub(w.law.moved[s]); since < quiet {
-			w.law.fail("%s moved %s before now, though nothing happens", s, since)
+func (w *harness) atRest() {
+	whole, now := false, time.Now()
+	w.Locked(func() {
+		whole = w.unpartitioned()
+		for _, s := range w.shape.units() {
+			if since := now.Sub(w.routes.moved[s]); since < quiet {
+				w.Violatef("%s moved %s before now, though nothing happens", s, since)
+			}
 		}
-	}
-	for key, n := range w.law.changed {
-		if n > restless {
-			w.law.fail("%s changed its route of %s %d times in %s, though nothing happens", key[0], key[1], n, rest)
+		for key, n := range w.routes.changed {
+			if n > restless {
+				w.Violatef("%s changed its route of %s %d times in %s, though nothing happens", key[0], key[1], n, rest)
+			}
 		}
-	}
-	w.net.mu.Unlock()
+	})
 	if whole {
 		w.agreed()
 		w.checkDNSAtRest()
@@ -105,30 +101,30 @@ func (w *world) atRest() {
 
 // refusing says whether a host's routes do not get out, which is tried again and again.
 // The caller holds the lock.
-func (w *world) refusing() bool {
-	return slices.ContainsFunc(w.names, func(n string) bool {
-		return w.hosts[n].on && (w.net.mute[n] || slices.ContainsFunc(w.net.routers, func(r string) bool { return w.net.of(n, r).refuses }))
+func (w *harness) refusing() bool {
+	return slices.ContainsFunc(w.Hosts, func(h *sim.Host) bool {
+		return h.On && (h.SpeakerHangs || slices.ContainsFunc(h.Sessions, func(s sim.Session) bool { return s.Refuses }))
 	})
 }
 
 // agreed holds that every host decides the same, and that the right hosts
 // announce.
-func (w *world) agreed() {
+func (w *harness) agreed() {
 	wait := time.Duration(0)
-	w.change(func() {
+	w.Locked(func() {
 		if w.refusing() { // not every host begins and ends a try in the same instant
 			wait = 3 * handover
 		}
 	})
 	for wrong := w.disagree(); wrong != ""; wrong = w.disagree() {
 		if wait <= 0 {
-			w.change(func() { w.law.fail("%s", wrong) })
+			w.Locked(func() { w.Violatef("%s", wrong) })
 			break
 		}
 		time.Sleep(time.Second)
 		wait -= time.Second
 	}
-	w.change(func() {
+	w.Locked(func() {
 		for _, s := range w.shape.units() {
 			w.right(s)
 		}
@@ -137,11 +133,11 @@ func (w *world) agreed() {
 }
 
 // disagree says which hosts choose others than the first does; empty for none.
-func (w *world) disagree() string {
+func (w *harness) disagree() string {
 	for _, s := range w.shape.units() {
 		first, from := "", ""
 		for _, n := range w.names {
-			h := w.hosts[n]
+			h := w.nodes[n]
 			if on, stopping := w.power(n); !on || stopping || h.file != w.file || !slices.Contains(h.file.orders[serviceOf(s)], n) {
 				continue
 			}
@@ -166,81 +162,81 @@ func (w *world) disagree() string {
 
 // right holds who announces a service at rest: no more and no fewer than asked,
 // and none that cannot serve while one can. The caller holds the lock.
-func (w *world) right(s string) {
-	holders := w.net.holders(vipOf(s))
+func (w *harness) right(s string) {
+	holders := w.announcers(s)
 	var able []string
 	for _, n := range w.names {
-		if w.able(n, s) && (!w.shape.Quorum || w.law.majority(n)) {
+		if w.able(n, s) {
 			able = append(able, n)
 		}
 	}
 	switch {
-	case w.law.drained[serviceOf(s)]:
+	case w.Drained[s]:
 		if len(holders) > 0 {
-			w.law.fail("%s is drained, and %v announce it", s, holders)
+			w.Violatef("%s is drained, and %v announce it", s, holders)
 		}
 		return
 	case len(able) == 0:
 		one := w.shape.Keep && !w.shape.Quorum // a minority keeps what it has
 		for _, group := range w.groups() {
 			if in := filter(holders, func(n string) bool { return slices.Contains(group, n) }); one && len(in) > 1 {
-				w.law.fail("nobody can serve %s, and more than one of %v goes on: %v", s, group, in)
+				w.Violatef("nobody can serve %s, and more than one of %v goes on: %v", s, group, in)
 			}
 		}
-		sick := func(n string) bool { return w.hosts[n].sick[s] } // not only out of the order, where it goes on until another can
-		if slices.ContainsFunc(holders, sick) && !w.shape.Keep && w.shape.Brake == 0 && !w.shape.Quorum {
-			w.law.fail("nobody can serve %s, and %v announce it", s, holders)
+		failed := func(n string) bool { return w.nodes[n].Failed[s] } // not only out of the order, where it goes on until another can
+		if slices.ContainsFunc(holders, failed) && !w.shape.Keep && w.shape.Brake == 0 && !w.shape.Quorum {
+			w.Violatef("nobody can serve %s, and %v announce it", s, holders)
 		}
 		return
 	}
 	for _, h := range holders {
-		if !slices.Contains(able, h) && !w.shape.Quorum && w.hosts[h].on && !w.hosts[h].stopping && w.hosts[h].sick[s] && w.shape.Brake == 0 {
-			w.law.fail("%s cannot serve %s and announces it at rest", h, s)
+		if !slices.Contains(able, h) && !w.shape.Quorum && w.nodes[h].On && !w.nodes[h].Stopping && w.nodes[h].Failed[s] && w.shape.Brake == 0 {
+			w.Violatef("%s cannot serve %s and announces it at rest", h, s)
 		}
 	}
 	if w.shape.Group != "" { // the members depend on each other: see requireColocation
 		return
 	}
-	said, frozen := w.said(s)
-	fit := filter(able, func(n string) bool { return said[n] != "drained" })
+	overridden, frozen := w.overridden(s)
+	fit := filter(able, func(n string) bool { return overridden[n] != "drained" })
 	if frozen || len(fit) == 0 { // nothing is gained by moving among those that are to leave
 		return
 	}
-	for n, word := range said {
+	for n, state := range overridden {
 		switch holds := slices.Contains(holders, n); {
-		case word == "drained" && holds:
-			w.law.fail("%s is drained, others can serve %s, and it announces it at rest", n, s)
-		case word == "pinned" && !holds && slices.Contains(able, n):
-			w.law.fail("%s is pinned to %s, which can serve it and does not announce it", s, n)
+		case state == "drained" && holds:
+			w.Violatef("%s is drained, others can serve %s, and it announces it at rest", n, s)
+		case state == "pinned" && !holds && slices.Contains(able, n):
+			w.Violatef("%s is pinned to %s, which can serve it and does not announce it", s, n)
 		}
 	}
-	sick := slices.ContainsFunc(w.names, func(n string) bool { return w.hosts[n].sick[s] })
-	if slices.ContainsFunc(w.names, func(n string) bool { return w.hosts[n].on && w.hosts[n].file != w.file }) {
+	failed := slices.ContainsFunc(w.names, func(n string) bool { return w.nodes[n].Failed[s] })
+	if slices.ContainsFunc(w.names, func(n string) bool { return w.nodes[n].On && w.nodes[n].file != w.file }) {
 		return // each decides by its own configuration
 	}
-	if w.shape.Brake > 0 && sick {
+	if w.shape.Brake > 0 && failed {
 		return // it depends on how many services left before
 	}
-	ranked := w.net.ranked(vipOf(s))
+	ranked := w.ranked(s)
 	for _, group := range w.groups() {
 		inside := func(n string) bool { return slices.Contains(group, n) }
 		got, in := filter(ranked, inside), filter(fit, inside)
 		if n := min(cmp.Or(w.shape.Announcers, len(group)), len(in)); len(got) != n {
-			w.law.fail("%s should be announced by %d of %v, and is by %v", s, n, group, got)
+			w.Violatef("%s should be announced by %d of %v, and is by %v", s, n, group, got)
 		}
-		want, ordered := w.expected(s, in, said, len(group))
+		want, ordered := w.expected(s, in, overridden, len(group))
 		if !ordered || w.refusing() { // who is tried is first meanwhile, and the others come after it
 			slices.Sort(want)
 			slices.Sort(got)
 		}
 		if want != nil && !slices.Equal(want, got) {
-			w.law.fail("%s should be announced by %v among %v, best first, and is by %v", s, want, group, got)
+			w.Violatef("%s should be announced by %v among %v, best first, and is by %v", s, want, group, got)
 		}
 	}
 }
 
 // groups are the hosts of each scope.
-func (w *world) groups() [][]string {
+func (w *harness) groups() [][]string {
 	if !w.shape.PerSite {
 		return [][]string{w.names}
 	}
@@ -251,9 +247,9 @@ func (w *world) groups() [][]string {
 	return slices.Collect(maps.Values(bySite))
 }
 
-// said is what operators say of each host for a service, pinned or drained, the
-// later word of two; and whether everything is frozen.
-func (w *world) said(unit string) (of map[string]string, frozen bool) {
+// overridden returns which hosts are pinned or drained for a service, by the later
+// of two overrides, and whether the cluster is frozen.
+func (w *harness) overridden(unit string) (of map[string]string, frozen bool) {
 	of = map[string]string{}
 	s := serviceOf(unit)
 	for _, o := range w.inForce() {
@@ -275,7 +271,7 @@ func (w *world) said(unit string) (of map[string]string, frozen bool) {
 // expected is who of the fit hosts of a group should announce a service at rest,
 // worked out apart from the code under test; nil where it depends on what was
 // before. ordered says that their ranks do not.
-func (w *world) expected(unit string, fit []string, said map[string]string, size int) (want []string, ordered bool) {
+func (w *harness) expected(unit string, fit []string, overridden map[string]string, size int) (want []string, ordered bool) {
 	k := cmp.Or(w.shape.Announcers, size)
 	if w.shape.Failback != "auto" && len(fit) > k { // whoever came first keeps it
 		return nil, false
@@ -283,14 +279,14 @@ func (w *world) expected(unit string, fit []string, said map[string]string, size
 	if w.shape.Damped || w.shape.Capacity > 0 && len(w.shape.units()) > 1 { // or how often a host failed, and the other services
 		return nil, false
 	}
-	linked := filter(fit, func(n string) bool { return !w.hosts[n].sick[uplink] || said[n] == "pinned" })
+	linked := filter(fit, func(n string) bool { return !w.nodes[n].Failed[uplink] || overridden[n] == "pinned" })
 	if len(linked) < len(fit) && len(linked) < k { // which of those without an uplink goes on depends on what was before
 		return nil, false
 	}
 	fit = linked
 	order := slices.Clone(w.file.orders[serviceOf(unit)])
 	slices.SortStableFunc(order, func(a, b string) int {
-		return cmp.Compare(strings.Count(said[b], "pinned"), strings.Count(said[a], "pinned"))
+		return cmp.Compare(strings.Count(overridden[b], "pinned"), strings.Count(overridden[a], "pinned"))
 	})
 	want = []string{}
 	for _, n := range order {
@@ -301,18 +297,18 @@ func (w *world) expected(unit string, fit []string, said map[string]string, size
 	return want, w.shape.Failback == "auto"
 }
 
-// nothingComesBack holds that no host obeys a word that was cleared or ran out.
-func (w *world) nothingComesBack() {
-	words := w.inForce()
+// nothingComesBack holds that no host obeys an override that was cleared or ran out.
+func (w *harness) nothingComesBack() {
+	overrides := w.inForce()
 	for _, n := range w.names {
 		if on, stopping := w.power(n); !on || stopping {
 			continue
 		}
-		st, err := w.hosts[n].daemon.Status(context.Background())
+		st, err := w.nodes[n].daemon.Status(context.Background())
 		w.must(err)
 		for _, i := range st.Cluster.Intents {
-			if i.Kind != "failback" && !slices.ContainsFunc(words, func(o word) bool { return o.Kind == i.Kind && o.Subject == i.Subject }) {
-				w.change(func() { w.law.fail("%s obeys %s of %s, which nobody says any more", n, i.Kind, i.Subject) })
+			if i.Kind != "failback" && !slices.ContainsFunc(overrides, func(o override) bool { return o.Kind == i.Kind && o.Subject == i.Subject }) {
+				w.Locked(func() { w.Violatef("%s obeys %s of %s, which nobody says any more", n, i.Kind, i.Subject) })
 			}
 		}
 	}
