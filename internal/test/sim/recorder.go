@@ -1,0 +1,168 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// stateHeading separates the timeline of a directive from the state at its end.
+const stateHeading = "state:\n"
+
+// resolution is that of the timeline. A finer one would record the order of events that are simultaneous for a client.
+const resolution = 100 * time.Millisecond
+
+// recorder writes the timeline of a script. It has every route change, and samples everything else.
+type recorder struct {
+	w        *World
+	services []string
+	began    time.Time // of the directive
+	facts    map[string]string
+	lines    []timelineEntry
+}
+
+type timelineEntry struct {
+	tick    int
+	subject string
+	text    string
+}
+
+// fact is one line of the state.
+type fact struct{ subject, value string }
+
+func newRecorder(w *World, services []string) *recorder {
+	r := &recorder{w: w, services: services, began: w.Now(), facts: map[string]string{}}
+	for _, f := range facts(w, services) {
+		r.facts[f.subject] = f.value
+	}
+	w.OnRoute = r.recordRoute
+	w.after(resolution/2, r.sample) // timers tend to expire at whole ticks after an action
+	return r
+}
+
+func (r *recorder) add(subject, text string) {
+	tick := (r.w.Now().Sub(r.began) + resolution/2 - 1) / resolution
+	r.lines = append(r.lines, timelineEntry{int(tick), subject, text})
+}
+
+func (r *recorder) recordRoute(c RouteChange) {
+	if c.VIP != firstVIP(r.w, c.VIP.Service) { // a node treats all VIPs of a service alike
+		return
+	}
+	text := c.Host.Name + " withdraws " + c.VIP.Service
+	if c.Attrs != nil {
+		text = fmt.Sprintf("%s announces %s at %s", c.Host, c.VIP.Service, describeRank(Route{Attrs: c.Attrs}))
+	}
+	r.add(c.Host.Name, text)
+}
+
+func (r *recorder) sample() {
+	r.w.after(resolution, r.sample)
+	for _, f := range facts(r.w, r.services) {
+		if r.facts[f.subject] != f.value {
+			r.facts[f.subject] = f.value
+			r.add("~", "  "+f.subject+": "+f.value) // after the route changes of its tick
+		}
+	}
+}
+
+// flush returns the timeline and the outages since the last call.
+func (r *recorder) flush() string {
+	var b strings.Builder
+	slices.SortStableFunc(r.lines, func(a, b timelineEntry) int { return cmp.Or(a.tick-b.tick, cmp.Compare(a.subject, b.subject)) })
+	for _, line := range r.lines {
+		fmt.Fprintf(&b, "%5.1f %s\n", (time.Duration(line.tick) * resolution).Seconds(), line.text)
+	}
+	var outages []string
+	for _, c := range r.w.clients {
+		text := fmt.Sprintf("outages of %s in branch %s: %d, longest %s\n", c.vip.Service, c.branch, c.outages, c.longest)
+		if c.longest > 0 && !slices.Contains(outages, text) {
+			outages = append(outages, text)
+		}
+		if c.outages, c.longest = 0, 0; c.server == nil { // it goes on in the next directive
+			c.outages = 1
+		}
+	}
+	r.lines, r.began = nil, r.w.Now()
+	return b.String() + strings.Join(outages, "")
+}
+
+func firstVIP(w *World, service string) *VIP {
+	return w.VIPs[slices.IndexFunc(w.VIPs, func(v *VIP) bool { return v.Service == service })]
+}
+
+func describeRank(r Route) string {
+	if r.drained() {
+		return fmt.Sprintf("rank %d with GRACEFUL_SHUTDOWN", r.Attrs.Rank)
+	}
+	return fmt.Sprint("rank ", r.Attrs.Rank)
+}
+
+// facts returns each node's status, what the branches reach, and the alarms.
+func facts(w *World, services []string) (all []fact) {
+	for _, service := range services {
+		for _, h := range w.Hosts {
+			all = append(all, fact{h.Name + " " + service, describeNode(w, h, service)})
+		}
+		w.Locked(func() { all = append(all, fact{"branches " + service, describeBranches(w, service)}) })
+	}
+	return append(all, fact{"alarms", cmp.Or(strings.Join(w.alarms(), ", "), "none")})
+}
+
+func describeNode(w *World, h *Host, service string) string {
+	if state := w.stateOf(h); state != "" {
+		return state
+	}
+	s := w.driver.Status(h, service)
+	if s == (Status{}) {
+		return "no candidate"
+	}
+	verdict := s.Verdict.String()
+	if s.Handover != "" {
+		verdict += "/" + string(s.Handover)
+	}
+	return fmt.Sprintf("%s, %s (%s)", verdict, s.Fitness, s.Code)
+}
+
+// describeBranches returns, for example, "a->a1 b->b1 wan->none". It lists each different result of a service's VIPs.
+func describeBranches(w *World, service string) string {
+	var results []string
+	for _, vip := range w.VIPs {
+		if vip.Service != service {
+			continue
+		}
+		result := ""
+		for _, branch := range w.routers {
+			name := "none"
+			if h := vip.server(branch); h != nil {
+				name = h.Name
+			}
+			result += " " + branch + "->" + name
+		}
+		if !slices.Contains(results, result[1:]) {
+			results = append(results, result[1:])
+		}
+	}
+	return strings.Join(results, " | ")
+}
+
+func describeState(w *World, services []string) string {
+	var b strings.Builder
+	for _, f := range facts(w, services) {
+		fmt.Fprintf(&b, "  %s: %s\n", f.subject, f.value)
+	}
+	w.Locked(func() {
+		for _, service := range services {
+			var routes []string
+			for _, h := range w.Hosts {
+				if route := firstVIP(w, service).announced[h.Name]; route.Origin != "" {
+					routes = append(routes, h.Name+" at "+describeRank(route))
+				}
+			}
+			fmt.Fprintf(&b, "  routes %s: %s\n", service, cmp.Or(strings.Join(routes, ", "), "none"))
+		}
+	})
+	return b.String()
+}
