@@ -143,7 +143,9 @@ func TestBackupLeavesAfterAGapThatFollowsATakeover(t *testing.T) {
 }
 
 func TestFailedNodeWithdrawsAgainstLocalPreference(t *testing.T) {
-	for _, s := range []setup{{Service: "all_down: keep"}, {Cluster: "max_withdrawals: 1"}, {Service: "all_down: keep", Network: Network{Firewall: AtHosts}}} {
+	for _, s := range []setup{
+		{Service: "all_down: keep"}, {Cluster: "max_withdrawals: 1"}, {Service: "all_down: keep", Network: Network{Firewall: AtHosts}},
+	} {
 		scenario(t, s, []Policy{PreferSiteA}, func(w *scene) {
 			w.apply(drain("node:a2"), serviceFails("a1"))
 			w.Advance(time.Minute)

@@ -156,7 +156,7 @@ func (s *Script) runActions(input string) error {
 			fields = fields[1:]
 		}
 		a.args = fields
-		verb := a.word()
+		verb := a.next()
 		if verb != "wait" {
 			w.Locked(func() {
 				w.Tracef("== %s", strings.TrimSpace(line))
@@ -188,30 +188,30 @@ func (a *action) check(err error) {
 	}
 }
 
-func (a *action) word() (word string) {
+func (a *action) next() (arg string) {
 	if len(a.args) == 0 {
 		a.check(errors.New("an argument is missing"))
 		return ""
 	}
-	word, a.args = a.args[0], a.args[1:]
-	return word
+	arg, a.args = a.args[0], a.args[1:]
+	return arg
 }
 
 func (a *action) oneOf(choices []string) string {
-	word, err := choose(a.word(), choices...)
+	arg, err := choose(a.next(), choices...)
 	a.check(err)
-	return word
+	return arg
 }
 
 func (a *action) duration() time.Duration {
-	d, err := time.ParseDuration(a.word())
+	d, err := time.ParseDuration(a.next())
 	a.check(err)
 	return d
 }
 
 // hosts reads a list such as a1,b2, or "all".
 func (a *action) hosts() (hosts []*Host) {
-	list := a.word()
+	list := a.next()
 	if list == "all" {
 		return a.w.Hosts
 	}
@@ -236,9 +236,9 @@ func (s *Script) act(verb string, a *action) {
 	case "wait":
 		w.Advance(a.duration())
 	case "drain", "freeze", "failback", "forget-paths":
-		a.check(w.Override(Override{Kind: verb, Subject: a.word(), Clear: !a.on}))
+		a.check(w.Override(Override{Kind: verb, Subject: a.next(), Clear: !a.on}))
 	case "switch":
-		a.check(w.Override(Override{Kind: "pin", Subject: "service:" + a.oneOf(s.setup.services()), Arg: a.word(), Clear: !a.on}))
+		a.check(w.Override(Override{Kind: "pin", Subject: "service:" + a.oneOf(s.setup.services()), Arg: a.next(), Clear: !a.on}))
 	case "start":
 		s.start(a.hosts())
 	case "crash":
@@ -249,7 +249,7 @@ func (s *Script) act(verb string, a *action) {
 		service := a.oneOf(s.setup.services())
 		each(a.hosts(), func(h *Host) { w.FailCheck(h, service, a.on) })
 	case "reorder":
-		s.setup.Order = strings.ReplaceAll(a.word(), ",", ", ")
+		s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
 		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, s.setup.configuration())) })
 	case "crash-unnoticed", "pause", "reload-wrong-check":
 		s.actOnEngines(verb, a)
@@ -270,7 +270,7 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 		router, hosts, vip := a.oneOf(w.routers), a.hosts(), netip.Prefix{}
 		if len(a.args) > 0 {
 			var err error
-			vip, err = netip.ParsePrefix(a.word() + "/32")
+			vip, err = netip.ParsePrefix(a.next() + "/32")
 			a.check(err)
 		}
 		each(hosts, func(h *Host) { w.Filter(router, h, vip, a.on) })
@@ -282,7 +282,7 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 		w.DropGossip(one, other, a.on)
 		w.DropGossip(other, one, a.on)
 	case "firewall":
-		firewall, err := parseFirewall(a.word())
+		firewall, err := parseFirewall(a.next())
 		if a.check(err); !a.on {
 			firewall = NoFirewall
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// stage is a world on which a scene is played.
+// stage is a harness with assertions.
 type stage struct {
 	*harness
 	t *testing.T

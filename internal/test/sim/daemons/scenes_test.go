@@ -191,8 +191,8 @@ func TestOverridesOfServiceParts(t *testing.T) {
 	})
 }
 
-// While frozen a failure is taken over and nothing is taken back; a failback that is
-// said later is the later override.
+// While frozen a failure is taken over and nothing is taken back; a later failback
+// command overrules the freeze.
 func TestFreezeAndFailback(t *testing.T) {
 	play(t, two("manual"), func(s *stage) {
 		s.do(freeze)

@@ -37,10 +37,10 @@ func (l *list) undo(kind, ends, text string, do func(*harness)) {
 }
 
 // override adds an operator override, for ever and for a time.
-func (l *list) override(kind, text, says, subject, arg string) {
-	l.add(kind, text, intent(says, subject, arg, 0))
+func (l *list) override(kind, text, command, subject, arg string) {
+	l.add(kind, text, intent(command, subject, arg, 0))
 	l.steps = append(l.steps, step{kind: kind, of: l.of, text: text + " for 10 s", brief: true,
-		do: intent(says, subject, arg, 10*time.Second)})
+		do: intent(command, subject, arg, 10*time.Second)})
 }
 
 // steps are all that can happen to a world of a shape, in a fixed order.
@@ -93,7 +93,8 @@ func hostSteps(s Shape, n string, l *list) {
 	l.undo("power", "power stop", n+" starts without its state", func(w *harness) { w.start(n, true) })
 	l.add("restart", n+" crashes and starts", func(w *harness) { w.kill(n); w.start(n, false) })
 	l.add("stop", n+" is stopped", func(w *harness) { w.stop(n) })
-	l.steps = append(l.steps, step{kind: "clock", of: n, text: n + "'s clock is an hour off and it restarts", brief: true, do: func(w *harness) {
+	text := n + "'s clock is an hour off and it restarts"
+	l.steps = append(l.steps, step{kind: "clock", of: n, text: text, brief: true, do: func(w *harness) {
 		h := w.nodes[n]
 		w.kill(n)
 		w.Locked(func() { h.skew = time.Hour - h.skew })
@@ -181,7 +182,7 @@ func serviceSteps(s Shape, i int, l *list) {
 	})
 }
 
-// intent is said on the first host that hears it, and remembered by the world.
+// intent is an operator's command; see harness.command.
 func intent(kind, subject, arg string, limit time.Duration) func(*harness) {
 	return func(w *harness) {
 		w.command(control.Intent{Kind: kind, Subject: subject, Arg: arg, For: checks.Millis(limit)})
