@@ -69,7 +69,8 @@ func (s schemas) of(t reflect.Type) object {
 	case reflect.Struct:
 		name := t.Name()
 		if t.PkgPath() != reflect.TypeFor[Status]().PkgPath() {
-			name = t.String() // of two packages with the same word
+			// Two packages may have the same name. Generated clients know the DNS policy's types as gslb.
+			name = strings.Replace(t.String(), "policy.", "gslb.", 1)
 		}
 		if s[name] == nil {
 			fields := object{}
