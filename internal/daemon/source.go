@@ -109,7 +109,7 @@ func vipsHere(all []*model.Service) bool {
 
 // fill copies the state that only the loop may read.
 func (l *loop) fill(s *report.Snapshot) {
-	l.engine.Fill(s)
+	s.SetEngine(l.engine.Status(s.Services))
 	s.Forwarding, s.DNS = l.forwarding.report, l.dns.observe(time.Now())
 	s.Now, s.Loaded, s.Refused, s.Pace, s.Strangers = time.Now(), l.loaded, l.lastErr, l.pace, l.foreignRoutes.alarms
 	if pending := l.d.reloads.rollback; pending != nil {

@@ -7,9 +7,9 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -158,7 +158,7 @@ func (e *Engine) applyDecision(s *service, d services.Decision, views map[string
 	e.updateWantedRoutes(s)
 	wasAnnouncing := s.Act.Announcing()
 	if d.Verdict != services.Undecided {
-		s.Act = report.Act{Verdict: d.Verdict, Rank: d.Rank}
+		s.Act = status.Act{Verdict: d.Verdict, Rank: d.Rank}
 		if s.Act.Announcing() && !s.dnsOnly() { // peers look for the rank on the wire, which is the worst for a draining or degraded route
 			s.Act.Rank = e.wanted[s.firstWanted].Attrs.Rank
 		}

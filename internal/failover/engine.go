@@ -9,9 +9,9 @@ import (
 	"rhid/announce"
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/status"
 	"rhid/internal/pathprobe"
 	"rhid/services"
 )
@@ -95,7 +95,7 @@ type Effects struct {
 	// DNSTable is the complete DNS answer table, or nil if it is unchanged. It stays valid, and must not be modified.
 	DNSTable *policy.Table
 	// Journal lists the events to record.
-	Journal []JournalEntry
+	Journal []status.Entry
 	// AbortDrill must be replicated, to end the drill on the other nodes too.
 	AbortDrill *cluster.Intent
 	// FinishedDrill must be stored.
@@ -106,12 +106,6 @@ type Effects struct {
 	BecameReady bool
 	// NextWake is when Step must be called even without an event; zero for never.
 	NextWake time.Time
-}
-
-// JournalEntry is an event with its log level.
-type JournalEntry struct {
-	Level slog.Level
-	Event control.Event
 }
 
 // New returns an engine for a model. The first Step elects every service.
@@ -183,7 +177,7 @@ func (e *Engine) record(level slog.Level, event control.Event) {
 		event.Time = e.now
 	}
 	event.Drill = event.Drill || event.Code == string(services.CodeDrill)
-	e.effects.Journal = append(e.effects.Journal, JournalEntry{level, event})
+	e.effects.Journal = append(e.effects.Journal, status.Entry{Level: level, Event: event})
 }
 
 func (e *Engine) recordDaemonEvent(what, code, detail string) {
@@ -209,7 +203,7 @@ func (e *Engine) checkReady() {
 
 // Service returns the state of a service that this node is a candidate for, or nil.
 // It is valid until the next Step and must not be changed.
-func (e *Engine) Service(name string) *report.Service {
+func (e *Engine) Service(name string) *status.Service {
 	if s := e.services[name]; s != nil && s.isLocal() {
 		return &s.Service
 	}

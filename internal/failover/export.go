@@ -9,8 +9,8 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -25,12 +25,12 @@ type export struct {
 }
 
 func (e *Engine) applyExports(changed ExportsChanged) {
-	for vip, status := range changed {
-		e.reportExport(vip, status)
-		if status.Service == "" {
+	for vip, readBack := range changed {
+		e.reportExport(vip, readBack)
+		if readBack.Service == "" {
 			delete(e.vips, vip)
 		} else {
-			e.vips[vip] = status
+			e.vips[vip] = readBack
 		}
 		if s := e.byVIP[vip]; s != nil {
 			e.markDirty(s)
@@ -53,8 +53,8 @@ func (e *Engine) updateExport(s *service) {
 	e.trackSince(&s.candidate(e.self()).exportedSince, s.Act.Announcing() && s.Exported.All)
 }
 
-func (e *Engine) summariseExport(s *service) report.Export {
-	summary := report.Export{All: true, Taken: true}
+func (e *Engine) summariseExport(s *service) status.Export {
+	summary := status.Export{All: true, Taken: true}
 	if s.dnsOnly() { // the answer table stands in for the routers
 		summary.Places, summary.Of = 1, 1
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"rhid/checks"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -64,8 +64,8 @@ func (e *Engine) updateGroupChecks(s *service) groupHealth {
 		if current.health == services.HealthUp {
 			continue
 		}
-		fault := report.GroupFault{Group: name, Detail: current.reason.Evidence, Since: e.now}
-		if i := slices.IndexFunc(old, func(f report.GroupFault) bool { return f.Group == name }); i >= 0 {
+		fault := status.GroupFault{Group: name, Detail: current.reason.Evidence, Since: e.now}
+		if i := slices.IndexFunc(old, func(f status.GroupFault) bool { return f.Group == name }); i >= 0 {
 			fault.Since = old[i].Since
 		}
 		s.GroupFaults = append(s.GroupFaults, fault)

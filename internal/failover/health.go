@@ -8,15 +8,15 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
 // check is the last known state of a health check.
 type check struct {
-	report.Check
+	status.Check
 
 	users    []*service
 	changed  time.Time // of the last event
@@ -33,7 +33,7 @@ func (e *Engine) replaceChecks() {
 		if old := oldChecks[spec.ID]; old != nil {
 			c.Check, c.changed, c.lastGood = old.Check, old.changed, old.lastGood
 		} else if spec.Passive { // a passive check sends no event until it has seen traffic
-			c.Check = report.Check{State: checks.Abstains, Detail: "no evidence yet"}
+			c.Check = status.Check{State: checks.Abstains, Detail: "no evidence yet"}
 		}
 		e.checks[spec.ID] = c
 	}
@@ -48,9 +48,9 @@ func (e *Engine) replaceChecks() {
 
 func (e *Engine) applyCheckEvents(events []checks.Event) {
 	for _, event := range events {
-		e.record(slog.LevelInfo, report.Checked(event))
+		e.record(slog.LevelInfo, status.Checked(event))
 		if c := e.checks[event.ID]; c != nil {
-			c.Check, c.changed, c.lastGood = report.CheckOf(event), event.At, event.LastGood
+			c.Check, c.changed, c.lastGood = status.CheckOf(event), event.At, event.LastGood
 			for _, s := range c.users {
 				e.markDirty(s)
 			}
@@ -138,7 +138,7 @@ func (e *Engine) updateLinks() {
 		if current.State != old.State {
 			current.Since = e.now
 			e.applyLinkChange(link, old.State == checks.Down)
-			e.record(slog.LevelInfo, report.LinkChanged(link.Conf.Name, current))
+			e.record(slog.LevelInfo, status.LinkChanged(link.Conf.Name, current))
 		}
 		e.links[link.Conf.Name] = current
 	}
@@ -180,7 +180,7 @@ func (e *Engine) updateOverload() {
 			s.tracker.Distrust(e.now)
 		}
 	}
-	e.record(slog.LevelInfo, report.LoadChanged(e.self(), e.overload))
+	e.record(slog.LevelInfo, status.LoadChanged(e.self(), e.overload))
 }
 
 // failedLink returns a link of the service that is down and has the given effect, or nil.

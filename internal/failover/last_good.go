@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 )
 
 // recordVerdict journals the plan of a service. For a failed one it adds the last good probe,
 // from which the audit measures the outage.
 func (e *Engine) recordVerdict(s *service) {
-	event := report.Decided(s.Plan, e.now)
+	event := status.Decided(s.Plan, e.now)
 	if s.isLocal() {
 		event.LastGood = e.lastGoodProbe(s)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/api/report"
+	"rhid/internal/failover/status"
 )
 
 // applyView takes a new view of the cluster and marks the services that it changes.
@@ -69,12 +69,12 @@ func (e *Engine) applyLivenessChanges(old *cluster.View) {
 		switch n.Liveness {
 		case cmp.Or(before[n.Name], cluster.Unknown):
 		case cluster.Dead:
-			e.record(slog.LevelWarn, report.NodeChanged(*n))
+			e.record(slog.LevelWarn, status.NodeChanged(*n))
 		case cluster.Alive:
-			e.record(slog.LevelInfo, report.NodeChanged(*n))
+			e.record(slog.LevelInfo, status.NodeChanged(*n))
 			e.resetStandbyTimers(n)
 		default:
-			e.record(slog.LevelInfo, report.NodeChanged(*n))
+			e.record(slog.LevelInfo, status.NodeChanged(*n))
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -60,7 +60,7 @@ func (e *Engine) peerNamed(name string) *cluster.NodeView {
 
 // trackRedundancy counts the standbys of a service and records which nodes have failed.
 func (e *Engine) trackRedundancy(s *service) {
-	current := report.Redundancy{LostSince: s.Redundancy.LostSince}
+	current := status.Redundancy{LostSince: s.Redundancy.LostSince}
 	expected, served := 0, false
 	for i := range s.Plan.Candidates {
 		c := &s.Plan.Candidates[i]
@@ -69,7 +69,7 @@ func (e *Engine) trackRedundancy(s *service) {
 		e.trackSince(&tracked.failedSince, failed)
 		served = served || c.Chosen
 		if failed {
-			current.Faults = append(current.Faults, report.Fault{
+			current.Faults = append(current.Faults, status.Fault{
 				Node: c.Node, Reason: c.Reason, Since: tracked.failedSince,
 				CannotServe: state == unable, QuietUntil: e.startupEnd(c.Node),
 			})

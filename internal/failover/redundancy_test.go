@@ -16,13 +16,15 @@ import (
 	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
 func (d *driver) alarmsAfter(delay time.Duration) []string {
 	d.Step(d.now.Add(delay))
 	snap := report.Snapshot{Now: d.now, View: &d.view}
-	d.Fill(&snap)
+	snap.SetEngine(d.Status(snap.Services))
 	var alarms []string
 	for _, a := range snap.Raised() {
 		alarms = append(alarms, a.Code+" "+a.What)
@@ -75,11 +77,11 @@ func TestAlarmsAndFailoverWhenTheActivePeerGoes(t *testing.T) {
 				events = append(events, exportedAs(announce.Present))
 			}
 			journal := d.Step(d.now.Add(time.Hour), events...).Journal
-			failovers := slices.DeleteFunc(journal, func(e JournalEntry) bool { return e.Event.Kind != control.EventFailover })
+			failovers := slices.DeleteFunc(journal, func(e status.Entry) bool { return e.Event.Kind != control.EventFailover })
 			if len(failovers) != tt.failovers {
 				t.Errorf("failovers: %+v, want %d", failovers, tt.failovers)
 			}
-			if diff := cmp.Diff(tt.alarms, d.alarmsAfter(report.AlarmAfter)); diff != "" {
+			if diff := cmp.Diff(tt.alarms, d.alarmsAfter(timing.AlarmAfter)); diff != "" {
 				t.Error(diff)
 			}
 		})

@@ -19,17 +19,17 @@ func (e *Engine) overruleDoubts(s *service) {
 	for _, vip := range s.Model.Conf.VIPs {
 		_, wasOverruled := e.overruled[vip]
 		delete(e.overruled, vip)
-		status := e.vips[vip]
-		route := status.Routes[model.ViaBGP]
+		readBack := e.vips[vip]
+		route := readBack.Routes[model.ViaBGP]
 		if slices.ContainsFunc(route.Places, func(p announce.Place) bool { return p.Doubt != announce.NoDoubt }) {
 			s.export.doubted = true
 			if corrected, changed := e.overruleRoute(s, vip, wasOverruled); changed {
-				status.Routes = maps.Clone(status.Routes)
-				status.Routes[model.ViaBGP], e.overruled[vip] = corrected, status
+				readBack.Routes = maps.Clone(readBack.Routes)
+				readBack.Routes[model.ViaBGP], e.overruled[vip] = corrected, readBack
 			}
 		}
 		if _, is := e.overruled[vip]; is || wasOverruled {
-			e.reportExport(vip, status)
+			e.reportExport(vip, readBack)
 		}
 	}
 	if s.export.doubted && !wasDoubted {
@@ -77,17 +77,17 @@ func (e *Engine) mayBeSitePreference(s *service, node string) bool {
 
 // exportStatus returns the read-back status of a VIP as the probes correct it.
 func (e *Engine) exportStatus(vip netip.Prefix) announce.VIPStatus {
-	if status, ok := e.overruled[vip]; ok {
-		return status
+	if readBack, ok := e.overruled[vip]; ok {
+		return readBack
 	}
 	return e.vips[vip]
 }
 
-func (e *Engine) reportExport(vip netip.Prefix, status announce.VIPStatus) {
+func (e *Engine) reportExport(vip netip.Prefix, readBack announce.VIPStatus) {
 	if e.effects.Exports == nil {
 		e.effects.Exports = map[netip.Prefix]announce.VIPStatus{}
 	}
-	e.effects.Exports[vip] = status
+	e.effects.Exports[vip] = readBack
 }
 
 // trackRefusal keeps a refusal on record through the takeover and the later attempts, until the

@@ -126,11 +126,11 @@ func (e *Engine) roleAfterStart(s *service, bound, known bool) cluster.ChainRole
 func (e *Engine) vipsBound(s *service) (bound, known bool) {
 	known = true
 	for _, vip := range s.Model.Conf.VIPs {
-		status, reported := e.vips[vip]
-		if status.Local.Here || !s.Model.Binds() {
+		readBack, reported := e.vips[vip]
+		if readBack.Local.Here || !s.Model.Binds() {
 			return true, true
 		}
-		known = known && reported && status.Local.Released()
+		known = known && reported && readBack.Local.Released()
 	}
 	return false, known
 }

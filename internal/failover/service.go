@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
 // service is the engine's state of one service. A reload keeps or drops it as a whole.
 type service struct {
-	report.Service // the part that status shows
+	status.Service // the part that status shows
 
 	name        string
 	composition *checks.Composition

@@ -7,7 +7,7 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
-	"rhid/internal/api/report"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -102,14 +102,14 @@ func (e *Engine) remainingVIP() string {
 		if want.Action == announce.Leave {
 			continue
 		}
-		status := e.vips[want.Prefix]
-		if status.Action != want.Action {
+		readBack := e.vips[want.Prefix]
+		if readBack.Action != want.Action {
 			return want.Prefix.String() + ": the withdrawal has not begun"
 		}
-		if route := remainingRoute(status); route != "" {
+		if route := remainingRoute(readBack); route != "" {
 			return route
 		}
-		stillLocal := status.Local.Here && want.Bind == announce.BindAnnouncing
+		stillLocal := readBack.Local.Here && want.Bind == announce.BindAnnouncing
 		if (stillLocal || want.Retain) && !e.byVIP[want.Prefix].outlivesDaemon() {
 			return want.Prefix.String() + " is still local"
 		}
@@ -121,7 +121,7 @@ func (e *Engine) remainingVIP() string {
 func remainingRoute(vip announce.VIPStatus) string {
 	for _, backend := range slices.Sorted(maps.Keys(vip.Routes)) {
 		if route := vip.Routes[backend]; route.Wanted || !route.Released() {
-			return vip.Prefix.String() + " in " + backend + ": " + report.Places(route.Places)
+			return vip.Prefix.String() + " in " + backend + ": " + status.Places(route.Places)
 		}
 	}
 	return ""

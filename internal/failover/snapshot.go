@@ -8,30 +8,10 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
-
-// Fill copies the engine's state into a snapshot. It reuses the capacity of snap.Services.
-func (e *Engine) Fill(snap *report.Snapshot) {
-	snap.Started, snap.Model, snap.Overload, snap.Links = e.started, e.model, e.overload, maps.Clone(e.links)
-	snap.Overruled, snap.DriftSince = maps.Clone(e.overruled), e.driftSince
-	snap.Phase = e.shutdown.phase.String()
-	if e.shutdown.phase == Running && !e.ready {
-		snap.Phase = "starting"
-	}
-	snap.Services = slices.Grow(snap.Services[:0], len(e.ordered))[:len(e.ordered)]
-	for i, s := range e.ordered {
-		snap.Services[i] = s.Service
-	}
-	snap.Checks = make(map[string]report.Check, len(e.checks))
-	for id, c := range e.checks {
-		snap.Checks[id] = c.Check
-	}
-	if !e.clustered() {
-		snap.View = e.singleNodeView()
-	}
-}
 
 // singleNodeView presents the drains of a single node as a cluster of one; nil without drains.
 func (e *Engine) singleNodeView() *cluster.View {
@@ -51,7 +31,7 @@ func (e *Engine) singleNodeView() *cluster.View {
 // trackShortage records when fewer nodes announce a service than configured, and when that ends.
 func (e *Engine) trackShortage(s *service) {
 	s.InDrill = e.drilled(s) != nil
-	var others report.Routed
+	var others status.Routed
 	for n := range e.livePeers {
 		peer := n.Says(s.name)
 		others.Add(peer.Announcing, peer.Places, peer.Sent)
@@ -66,9 +46,9 @@ func (e *Engine) trackShortage(s *service) {
 	if e.trackSince(&s.Short, short); !short || s.shortageLogged {
 		return
 	}
-	e.wakeAt(s, s.Short.Add(report.OutageAfter))
-	e.wakeAt(s, s.Short.Add(report.AlarmAfter))
-	if alarm := report.TooFew(&s.Service, others, e.now); alarm != nil {
+	e.wakeAt(s, s.Short.Add(timing.OutageAfter))
+	e.wakeAt(s, s.Short.Add(timing.AlarmAfter))
+	if alarm := status.TooFew(&s.Service, others, e.now); alarm != nil {
 		event.What, event.Code, event.Detail = alarm.Code, alarm.Code, alarm.Detail
 		event.Drill = alarm.Drill
 		e.record(slog.LevelError, event)
@@ -92,4 +72,26 @@ func (e *Engine) knowsCandidates(s *service) bool {
 		}
 	}
 	return true
+}
+
+// Status returns a copy of the engine's state. It reuses the capacity of buffer.
+func (e *Engine) Status(buffer []status.Service) status.Node {
+	n := status.Node{
+		Started: e.started, Phase: e.shutdown.phase.String(), Model: e.model, Overload: e.overload, Links: maps.Clone(e.links),
+		Overruled: maps.Clone(e.overruled), DriftSince: e.driftSince,
+		Services: slices.Grow(buffer[:0], len(e.ordered))[:len(e.ordered)], Checks: make(map[string]status.Check, len(e.checks)),
+	}
+	if e.shutdown.phase == Running && !e.ready {
+		n.Phase = "starting"
+	}
+	for i, s := range e.ordered {
+		n.Services[i] = s.Service
+	}
+	for id, c := range e.checks {
+		n.Checks[id] = c.Check
+	}
+	if !e.clustered() {
+		n.Alone = e.singleNodeView()
+	}
+	return n
 }

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -17,7 +17,7 @@ func (e *Engine) recordStandbyHealth(s *service, previous services.Code) {
 	if !failed && s.Plan.Reason.Code == services.CodeStopping {
 		return
 	}
-	event := report.Decided(s.Plan, e.now)
+	event := status.Decided(s.Plan, e.now)
 	event.What = control.StandbyRecovered
 	if failed {
 		event.What = control.StandbyFailed

@@ -13,6 +13,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -43,7 +44,7 @@ func lostRoutes(r *Service) []control.Alarm {
 	var out []control.Alarm
 	for i := range r.Plan.Candidates {
 		if c := &r.Plan.Candidates[i]; c.Reason.Code == services.CodeRouteGone {
-			a := r.alarm(control.AlarmRouteGone, r.Changed, c.Reason.Evidence)
+			a := r.Alarm(control.AlarmRouteGone, r.Changed, c.Reason.Evidence)
 			a.What += "@" + c.Node
 			out = append(out, a)
 		}
@@ -51,25 +52,11 @@ func lostRoutes(r *Service) []control.Alarm {
 	return out
 }
 
-// Routed summarises the advertisement of a service's routes across nodes.
-type Routed struct {
-	Nodes int  // nodes whose route is in the routers
-	Sent  bool // some route was sent and is not acknowledged yet
-}
-
-// Add counts the route of one node.
-func (r *Routed) Add(announcing bool, exported int, sent bool) {
-	if announcing && exported > 0 {
-		r.Nodes++
-	}
-	r.Sent = r.Sent || announcing && sent
-}
-
 func (s *Snapshot) shortageAlarms(r *Service) []control.Alarm {
 	if r.Short.IsZero() {
 		return nil
 	}
-	var others Routed
+	var others status.Routed
 	if s.View != nil {
 		for _, n := range s.View.Nodes {
 			if n.Name != s.Model.Self.Name && n.Liveness == cluster.Alive {
@@ -78,54 +65,10 @@ func (s *Snapshot) shortageAlarms(r *Service) []control.Alarm {
 			}
 		}
 	}
-	if alarm := TooFew(r, others, s.Now); alarm != nil {
+	if alarm := status.TooFew(r, others, s.Now); alarm != nil {
 		return []control.Alarm{*alarm}
 	}
 	return nil
-}
-
-// OutageAfter is how long all routers may lack a route before that counts as an outage: a rank change or a
-// handover briefly interrupts read-back. An unacknowledged route gets AlarmAfter instead, because OSPF
-// routers take up to a second to acknowledge it.
-const OutageAfter = time.Second
-
-// TooFew returns the alarm for a service with too few active nodes, or nil. others covers the peers' routes.
-func TooFew(r *Service, others Routed, now time.Time) *control.Alarm {
-	if r.State.Code == services.CodeRefused { // a rejected node may not see the active nodes; its peers raise the alarm
-		return nil
-	}
-	routed, late := r.InRouters(others), AlarmAfter
-	have := routed.Nodes
-	if have == 0 && !routed.Sent {
-		late = OutageAfter
-	}
-	if r.Short.IsZero() || have >= r.Plan.Wanted || now.Sub(r.Short) < late {
-		return nil
-	}
-	var who []string
-	for _, c := range r.Plan.Candidates {
-		who = append(who, fmt.Sprintf("%s is %s (%s)", c.Node, c.Fitness, c.Reason.Code))
-	}
-	code, detail := control.AlarmNoHolder, "no router has a route of any node: "
-	dnsOnly := r.Model.Conf != nil && r.Model.Conf.DNSOnly()
-	if have > 0 {
-		code, detail = control.AlarmFewHolders, fmt.Sprintf("%d of %d nodes announce it: ", have, r.Plan.Wanted)
-	} else if dnsOnly {
-		detail = "no node can serve it: "
-	}
-	a := r.alarm(code, r.Short, detail+strings.Join(who, ", "))
-	a.Drill = (have > 0 || dnsOnly) && r.InDrill && !r.Redundancy.HasRealFault() // the outage of a VIP is real, whatever its cause
-	return &a
-}
-
-func (r *Service) alarm(code string, since time.Time, detail string) control.Alarm {
-	return control.Alarm{Code: code, What: r.Model.Name, Service: r.Model.Name, Since: since, Detail: detail}
-}
-
-// InRouters adds this node's route to the summary of its peers' routes.
-func (r *Service) InRouters(others Routed) Routed {
-	others.Add(r.Act.Announcing(), r.Exported.Places, r.Exported.Sent)
-	return others
 }
 
 // keepalive returns the longest keepalive interval of any neighbour: a third of the hold time (RFC 4271, 4.4).
@@ -223,7 +166,7 @@ func (s *Snapshot) degradedAlarms() []control.Alarm {
 	var out []control.Alarm
 	for i := range s.Services {
 		if r := &s.Services[i]; !r.Degraded.IsZero() {
-			out = append(out, r.alarm(control.AlarmDegraded, r.Degraded, s.whyDegraded(r)))
+			out = append(out, r.Alarm(control.AlarmDegraded, r.Degraded, s.whyDegraded(r)))
 		}
 	}
 	return out

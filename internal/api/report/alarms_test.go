@@ -10,6 +10,7 @@ import (
 	"rhid/announce"
 	"rhid/announce/bgp"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -21,30 +22,30 @@ func TestAlarmOfTooFewHolders(t *testing.T) {
 		name         string
 		short        time.Duration
 		own          int
-		others       Routed
+		others       status.Routed
 		wanted       int
 		code, detail string
 	}{
-		{"as many as should", time.Hour, 1, Routed{}, 1, "", ""},
-		{"the rank changes", 300 * time.Millisecond, 0, Routed{}, 1, "", ""},
-		{"nobody", time.Second, 0, Routed{}, 1, "no-holder", "no router has a route of any node: a is out (check-down), b is stuck (no-router)"},
-		{"another's is on its way", 2 * time.Second, 0, Routed{Sent: true}, 1, "", ""},
-		{"another's does not arrive", 3 * time.Second, 0, Routed{Sent: true}, 1, "no-holder",
+		{"as many as should", time.Hour, 1, status.Routed{}, 1, "", ""},
+		{"the rank changes", 300 * time.Millisecond, 0, status.Routed{}, 1, "", ""},
+		{"nobody", time.Second, 0, status.Routed{}, 1, "no-holder", "no router has a route of any node: a is out (check-down), b is stuck (no-router)"},
+		{"another's is on its way", 2 * time.Second, 0, status.Routed{Sent: true}, 1, "", ""},
+		{"another's does not arrive", 3 * time.Second, 0, status.Routed{Sent: true}, 1, "no-holder",
 			"no router has a route of any node: a is out (check-down), b is stuck (no-router)"},
-		{"one is missing for a moment", time.Second, 1, Routed{}, 2, "", ""},
-		{"one is missing", 3 * time.Second, 0, Routed{Nodes: 1}, 2, "few-holders",
+		{"one is missing for a moment", time.Second, 1, status.Routed{}, 2, "", ""},
+		{"one is missing", 3 * time.Second, 0, status.Routed{Nodes: 1}, 2, "few-holders",
 			"1 of 2 nodes announce it: a is out (check-down), b is stuck (no-router)"},
-		{"drained everywhere", time.Hour, 0, Routed{}, 0, "", ""},
+		{"drained everywhere", time.Hour, 0, status.Routed{}, 0, "", ""},
 	} {
 		r := &Service{
-			Model: &model.Service{Name: "atm"}, Short: now.Add(-tt.short), Act: Act{Verdict: services.Announce}, Exported: Export{Places: tt.own},
+			Model: &model.Service{Name: "atm"}, Short: now.Add(-tt.short), Act: status.Act{Verdict: services.Announce}, Exported: status.Export{Places: tt.own},
 			Plan: services.Decision{Wanted: tt.wanted, Candidates: []services.Candidate{
 				{Node: "a", Fitness: services.Out, Reason: services.Reason{Code: services.CodeCheckDown}},
 				{Node: "b", Fitness: services.Stuck, Reason: services.Reason{Code: services.CodeNoRouter}},
 			}},
 		}
 		code, detail := "", ""
-		if a := TooFew(r, tt.others, now); a != nil {
+		if a := status.TooFew(r, tt.others, now); a != nil {
 			code, detail = a.Code, a.Detail
 		}
 		if code != tt.code || detail != tt.detail {

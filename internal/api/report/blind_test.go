@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/internal/failover/status"
 )
 
 // A host that cannot probe says so in one alarm, and for as long as it is so.
@@ -13,7 +14,7 @@ func TestAlarmOfHostThatCannotProbe(t *testing.T) {
 	at := time.Now()
 	all := map[string]Check{}
 	note := func(id string, blind bool, at time.Time) {
-		all[id] = CheckOf(checks.Event{State: checks.Up, Blind: blind, At: at, Why: "no file descriptor left"})
+		all[id] = status.CheckOf(checks.Event{State: checks.Up, Blind: blind, At: at, Why: "no file descriptor left"})
 	}
 	note("a", false, at)
 	if got := blindAlarm(all); got != nil {

@@ -7,13 +7,6 @@ import (
 	"rhid/services"
 )
 
-// GroupFault is a group's check that is down or degraded on this node.
-type GroupFault struct {
-	Group  string
-	Detail string
-	Since  time.Time
-}
-
 func (s *Snapshot) groups() []control.Group {
 	placements := map[string]services.Placement{}
 	for i := range s.Services {

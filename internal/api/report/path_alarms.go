@@ -29,7 +29,7 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 		}
 		switch {
 		case state.Handover == cluster.HandoverBlocked:
-			alarm := r.alarm(control.AlarmHandoverBlocked, state.HandoverSince, n.Name+" keeps its route: "+state.HandoverDetail)
+			alarm := r.Alarm(control.AlarmHandoverBlocked, state.HandoverSince, n.Name+" keeps its route: "+state.HandoverDetail)
 			alarm.What += "@" + n.Name
 			alarms = append(alarms, alarm)
 		case state.Backup && state.Handover != cluster.HandoverColdStartBackup && !backedUp:
@@ -39,7 +39,7 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 	}
 	if unreachable != nil {
 		detail := "announced, but path probes reach no node: " + strings.Join(unreachable, ", ")
-		alarms = append(alarms, r.alarm(control.AlarmUnreachable, r.Unreachable, detail))
+		alarms = append(alarms, r.Alarm(control.AlarmUnreachable, r.Unreachable, detail))
 	}
 	return alarms
 }
@@ -50,7 +50,7 @@ func backupAlarm(r *Service, backup string, state *cluster.ServiceState) []contr
 	if active < 0 || r.Remote || len(lostRoutes(r)) > 0 {
 		return nil
 	}
-	alarm := r.alarm(control.AlarmRouteGone, state.HandoverSince, backup+" announces a backup route: "+state.HandoverDetail)
+	alarm := r.Alarm(control.AlarmRouteGone, state.HandoverSince, backup+" announces a backup route: "+state.HandoverDetail)
 	alarm.What += "@" + r.Plan.Candidates[active].Node
 	return []control.Alarm{alarm}
 }
@@ -64,7 +64,7 @@ func (s *Snapshot) refusalAlarms(raised []control.Alarm) []control.Alarm {
 	var alarms []control.Alarm
 	for i := range s.Services {
 		if r := &s.Services[i]; r.Refusal.Reason != "" && !current[r.Model.Name] {
-			alarm := r.alarm(control.AlarmRouteRefused, r.Refusal.Since, r.Refusal.Reason)
+			alarm := r.Alarm(control.AlarmRouteRefused, r.Refusal.Since, r.Refusal.Reason)
 			alarm.What = r.Refusal.Subject
 			alarms = append(alarms, alarm)
 		}

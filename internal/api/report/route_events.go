@@ -8,6 +8,7 @@ import (
 
 	"rhid/announce"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/status"
 )
 
 func statusIn(v *announce.VIPStatus, target string) (announce.RouteStatus, bool) {
@@ -34,7 +35,7 @@ func RoutesChanged(service, target, what string, vips []announce.VIPStatus, at t
 	detail := "withdrawn everywhere"
 	if len(vips) > 0 {
 		st, _ := statusIn(&vips[0], target)
-		detail = summariseVIPs(vips) + ": " + cmp.Or(Places(st.Places), detail)
+		detail = summariseVIPs(vips) + ": " + cmp.Or(status.Places(st.Places), detail)
 	}
 	return routeEvent(service, " "+target, what, "", detail, at)
 }

@@ -11,7 +11,7 @@ func shiftAlarms(r *Service) []control.Alarm {
 		return nil
 	}
 	detail := r.Plan.Shift.Unshared + "; they need both routes, weighted multipath and a hash that includes ports"
-	return []control.Alarm{r.alarm(control.AlarmNotShared, r.Unshared, detail)}
+	return []control.Alarm{r.Alarm(control.AlarmNotShared, r.Unshared, detail)}
 }
 
 // addSchedule copies the goal and pace of a shift.

@@ -24,6 +24,7 @@ import (
 	"rhid/internal/api/report"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -75,7 +76,7 @@ services:
 		r := report.Service{Model: svc, State: services.State{Fitness: services.Ready}, Plan: services.Decision{Service: svc.Name, Wanted: 1}}
 		route := announce.RouteStatus{Wanted: out}
 		if out {
-			r.Act, r.Exported = report.Act{Verdict: services.Announce}, report.Export{Places: 1, Of: 2}
+			r.Act, r.Exported = status.Act{Verdict: services.Announce}, status.Export{Places: 1, Of: 2}
 			route.Differs = since
 			state.Services[svc.Name] = cluster.ServiceState{
 				State: services.State{Announcing: true, Share: 30}, Places: 1, Of: 2, Handover: cluster.HandoverAwaitingProof,

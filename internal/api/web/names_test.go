@@ -10,12 +10,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 	"rhid/internal/config"
+	"rhid/internal/failover/status"
 	"rhid/services"
 )
 
@@ -38,7 +37,7 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 	snap := withNames(busy(t, 2))
 	snap.Model.Groups = []config.ServiceGroup{{Name: "payments", Colocate: "site"}}
 	snap.Services[0].Plan.Placement = &services.Placement{Group: "payments", Site: "bj"}
-	snap.Services[0].Redundancy.Faults = []report.Fault{{Node: "lb-2", CannotServe: true}}
+	snap.Services[0].Redundancy.Faults = []status.Fault{{Node: "lb-2", CannotServe: true}}
 	snap.Services[0].InDrill = true
 	snap.Alarms = append(snap.Alarms, control.Alarm{Code: control.AlarmNoStandby, Drill: true})
 	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmNeighbourDown, Node: "lb-2"}}

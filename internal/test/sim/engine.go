@@ -145,7 +145,7 @@ func (e *engines) Status(h *Host, service string) Status {
 func (e *engines) Alarms(h *Host) (codes []string) {
 	n := e.nodes[h]
 	snapshot := &report.Snapshot{Now: e.w.now, View: &n.view}
-	n.engine.Fill(snapshot)
+	snapshot.SetEngine(n.engine.Status(nil))
 	for vip, v := range n.vips {
 		if _, overruled := snapshot.Overruled[vip.Prefix]; !overruled {
 			snapshot.VIPs = append(snapshot.VIPs, v.status)

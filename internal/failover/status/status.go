@@ -1,0 +1,194 @@
+// Package status is what the failover engine says about itself: the state of its services and
+// checks, and journal entries. The API and the status page are made from it.
+package status
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/announce"
+	"rhid/checks"
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// Node is a copy of the engine's state.
+type Node struct {
+	Started    time.Time
+	Phase      string
+	Model      *model.Model
+	Services   []Service // all services, in configured order
+	Checks     map[string]Check
+	Links      map[string]control.Condition
+	Overload   control.Condition
+	Overruled  map[netip.Prefix]announce.VIPStatus // VIP statuses corrected by path probes
+	DriftSince time.Time                           // when a peer's configuration began to differ
+	Alone      *cluster.View                       // the drains of a single node, as a cluster of one; nil without any
+}
+
+// Service is the reportable state of one service.
+type Service struct {
+	Model    *model.Service // only Name and Conf are set if Remote
+	Remote   bool           // this node is not a candidate for it
+	Outcome  checks.Outcome // combined health check result
+	Degraded time.Time      // when Outcome became degraded
+	State    services.State // this node's self-reported state
+	Plan     services.Decision
+	Changed  time.Time // when its verdict last changed
+	Act      Act       // this node's current action
+	Exported Export
+	Short    time.Time // when the number of active nodes fell below the desired count
+
+	Unreachable time.Time // when some node's path probes stopped reaching one of its VIPs
+	Unshared    time.Time // since when the routers do not apply the shares of a shift
+	Refusal     Refusal
+	Redundancy  Redundancy
+
+	GroupSplit  time.Time // since when no site can serve all of its colocated group
+	GroupFaults []GroupFault
+
+	Connections int      // on this host; counted only with keep_connections
+	Chain       []string // the peers that may have connections
+	InDrill     bool     // from the start of a drill that affects it until its return
+}
+
+// Refusal is why the routers did not use this node's route at the last attempt.
+type Refusal struct {
+	Reason  string // empty if they did
+	Subject string // of its alarm
+	Since   time.Time
+}
+
+// Act is a node's current action for a service: the last verdict that took effect.
+type Act struct {
+	Verdict services.Verdict
+	Rank    int
+}
+
+// Announcing reports whether the service's routes should be advertised.
+func (a Act) Announcing() bool { return a.Verdict >= services.Hold }
+
+// Export is the advertisement progress of a service's routes.
+type Export struct {
+	All    bool // every VIP is at min_neighbours routers, and at one destination of every other backend
+	Places int  // routers or tables that have the route; the minimum over all VIPs
+	Of     int
+
+	Sent      bool   // a route was sent and is not acknowledged yet
+	Taken     bool   // All, and confirmed by the routers
+	Refused   string // rejection reason, if too few routers remain that could accept the route
+	RefusedAt string // the VIP and the router
+	Left      string // a router or table that may still have one of the routes
+}
+
+// Check is the event loop's record of a health check.
+type Check struct {
+	State       checks.State
+	Degraded    bool
+	Maintenance bool
+	Detail      string
+	Blind       time.Time // when this host became unable to probe; zero while it can
+}
+
+// CheckOf converts a health check event to a Check.
+func CheckOf(e checks.Event) Check {
+	c := Check{State: e.State, Degraded: e.Degraded, Maintenance: e.Maintenance, Detail: e.Why}
+	if e.Blind {
+		c.Blind = e.At
+	}
+	return c
+}
+
+// GroupFault is a group's check that is down or degraded on this node.
+type GroupFault struct {
+	Group  string
+	Detail string
+	Since  time.Time
+}
+
+// Redundancy is how many nodes could take a service over, and why the others cannot.
+type Redundancy struct {
+	Standbys         int       // nodes that can serve and are not elected
+	StandbysExpected int       // how many there would be without Faults
+	LostSince        time.Time // zero unless the service is up and Faults have left it no standby
+	Faults           []Fault
+}
+
+// Fault is a node that is unavailable for a service although no operator asked for that.
+type Fault struct {
+	Node        string
+	Reason      services.Reason
+	CannotServe bool // false if the node is dead or the network does not use its route
+	Since       time.Time
+	QuietUntil  time.Time // the end of the node's start-up
+}
+
+// Confirmed reports that the fault has outlasted its grace period.
+func (f *Fault) Confirmed(now time.Time) bool {
+	return now.Sub(f.Since) >= timing.AlarmAfter && !now.Before(f.QuietUntil)
+}
+
+// HasRealFault reports whether any fault is not simulated by a drill.
+func (r *Redundancy) HasRealFault() bool {
+	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Reason.Code != services.CodeDrill })
+}
+
+// Routed summarises the advertisement of a service's routes across nodes.
+type Routed struct {
+	Nodes int  // nodes whose route is in the routers
+	Sent  bool // some route was sent and is not acknowledged yet
+}
+
+// Add counts the route of one node.
+func (r *Routed) Add(announcing bool, exported int, sent bool) {
+	if announcing && exported > 0 {
+		r.Nodes++
+	}
+	r.Sent = r.Sent || announcing && sent
+}
+
+// TooFew returns the alarm for a service with too few active nodes, or nil. others covers the peers' routes.
+func TooFew(r *Service, others Routed, now time.Time) *control.Alarm {
+	if r.State.Code == services.CodeRefused { // a rejected node may not see the active nodes; its peers raise the alarm
+		return nil
+	}
+	routed, late := r.InRouters(others), timing.AlarmAfter
+	have := routed.Nodes
+	if have == 0 && !routed.Sent {
+		late = timing.OutageAfter
+	}
+	if r.Short.IsZero() || have >= r.Plan.Wanted || now.Sub(r.Short) < late {
+		return nil
+	}
+	var who []string
+	for _, c := range r.Plan.Candidates {
+		who = append(who, fmt.Sprintf("%s is %s (%s)", c.Node, c.Fitness, c.Reason.Code))
+	}
+	code, detail := control.AlarmNoHolder, "no router has a route of any node: "
+	dnsOnly := r.Model.Conf != nil && r.Model.Conf.DNSOnly()
+	if have > 0 {
+		code, detail = control.AlarmFewHolders, fmt.Sprintf("%d of %d nodes announce it: ", have, r.Plan.Wanted)
+	} else if dnsOnly {
+		detail = "no node can serve it: "
+	}
+	a := r.Alarm(code, r.Short, detail+strings.Join(who, ", "))
+	a.Drill = (have > 0 || dnsOnly) && r.InDrill && !r.Redundancy.HasRealFault() // the outage of a VIP is real, whatever its cause
+	return &a
+}
+
+// Alarm returns an alarm about the service.
+func (r *Service) Alarm(code string, since time.Time, detail string) control.Alarm {
+	return control.Alarm{Code: code, What: r.Model.Name, Service: r.Model.Name, Since: since, Detail: detail}
+}
+
+// InRouters adds this node's route to the summary of its peers' routes.
+func (r *Service) InRouters(others Routed) Routed {
+	others.Add(r.Act.Announcing(), r.Exported.Places, r.Exported.Sent)
+	return others
+}

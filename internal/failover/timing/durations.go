@@ -1,0 +1,92 @@
+package timing
+
+import "time"
+
+// Every fixed duration of the engine is here. TestInequalities checks how they depend on each other.
+
+// What routers need.
+const (
+	// BGPPropagation is how long a new BGP route may take to carry traffic.
+	BGPPropagation = 1200 * time.Millisecond
+	// IGPPropagation is the same for a route that OSPF carries; BIRD calculates routes once a second.
+	IGPPropagation = 2200 * time.Millisecond
+	// LSAInterval is OSPF's MinLSInterval of 5 s (RFC 2328, appendix B) plus a route calculation at each end.
+	LSAInterval = 7 * time.Second
+	// SPFSettle is how long a kernel route must be absent to count as lost. FRR and BIRD may remove
+	// and reinstall a route between two SPF runs, which the recommended timers keep 50 ms apart.
+	SPFSettle = 150 * time.Millisecond
+	// UpdateGrace is how long a route still counts as exported after its attributes changed.
+	UpdateGrace = time.Second
+)
+
+// Evidence.
+const (
+	// LossConfirm lets the results of the peer probes and of the other nodes arrive before a loss counts.
+	LossConfirm = 300 * time.Millisecond
+	// HintRefute is how long after a hint a probe result is known to be newer than the hint.
+	HintRefute = time.Second
+	// HintLifetime is how long a hint alone keeps a live node from being elected.
+	HintLifetime = 5 * time.Second
+	// FastProbing is how long a service is probed at the fast rate after a change in its routes.
+	FastProbing = 3 * time.Second
+	// SlowestDetection is how long gossip may take to declare a node dead, with `detection: wan`.
+	SlowestDetection = 15 * time.Second
+	// ColdStartWindow is how long after a service's first announcement it has no connections worth keeping.
+	ColdStartWindow = 20 * time.Second
+)
+
+// Handover.
+const (
+	// BackupStagger is the head start of each standby that comes earlier in the takeover order.
+	BackupStagger = 500 * time.Millisecond
+	// GuardGrace is how long the routers have to switch to a route that this node's was hiding.
+	GuardGrace = 750 * time.Millisecond
+	// GuardTimeout ends the watch over a withdrawal that the routers have not acted on.
+	GuardTimeout = 10 * time.Second
+	// GuardQueueRetry is how soon a service asks again when too many VIPs are guarded at once.
+	GuardQueueRetry = 200 * time.Millisecond
+)
+
+// The node.
+const (
+	// FollowUp is how soon a service is evaluated again after its own state has changed.
+	FollowUp = 20 * time.Millisecond
+	// Ready is how long after its start a node reports ready even if health checks have no result.
+	Ready = 10 * time.Second
+	// FirstCheck is how long the health checks of a starting node may take to produce a result.
+	FirstCheck = 10 * time.Second
+	// WithdrawalWindow is the period over which max_withdrawals counts.
+	WithdrawalWindow = time.Minute
+	// AlarmAfter is how long actual state may differ from desired state without an alarm.
+	AlarmAfter = 3 * time.Second
+	// OutageAfter is how long all routers may lack a route before that counts as an outage: a rank change or a
+	// handover briefly interrupts read-back. An unacknowledged route gets AlarmAfter instead, because OSPF
+	// routers take up to a second to acknowledge it.
+	OutageAfter = time.Second
+)
+
+// Connection retention.
+const (
+	// MinRetention lets the connections that arrived just before a withdrawal be counted.
+	MinRetention = 2 * time.Second
+	// ChainJoin bounds how long a planned announcement waits for forwarding rules.
+	ChainJoin = time.Second
+	// ChainLeave bounds the wait for peers to stop forwarding to this node.
+	ChainLeave = 2 * time.Second
+	// CountInterval is the least time between two connection counts in gossip.
+	CountInterval = 5 * time.Second
+)
+
+// Drills.
+const (
+	// DrillLead delays the failure until every node knows of the drill. A withdrawal can outrun gossip.
+	DrillLead = 500 * time.Millisecond
+	// DrillClockTolerance is how far the nodes' measurements of a drill's TTL may differ.
+	DrillClockTolerance = 2 * time.Second
+	// DrillReturn, plus the time of a handover, bounds how long the report waits for the services to return.
+	DrillReturn = 30 * time.Second
+	// DrillEndTTL is how long the cause of an early end stays replicated.
+	DrillEndTTL = time.Minute
+	// MinDrill and MaxDrill bound the length of a drill.
+	MinDrill, MaxDrill = time.Second, 24 * time.Hour
+)
