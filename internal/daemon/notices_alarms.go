@@ -8,7 +8,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
-	"rhid/internal/failover"
+	"rhid/internal/failover/timing"
 )
 
 // alarmKey identifies an alarm.
@@ -27,7 +27,7 @@ func (d *Daemon) watchAlarms(ctx context.Context) error {
 		defer following.Wait()
 		following.Go(func() { d.followPeerAlarms(ctx) })
 	}
-	pause := failover.ReadyTimeout
+	pause := timing.Ready
 	var buffer []report.Service
 	var raised map[alarmKey]control.Alarm
 	for {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/failover"
+	"rhid/internal/failover/timing"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 // isSender reports whether this node sends the cluster's alarms.
 func (d *Daemon) isSender(started time.Time) bool {
 	now := time.Now()
-	settled := now.Sub(started) >= failover.ReadyTimeout+senderHandoff
+	settled := now.Sub(started) >= timing.Ready+senderHandoff
 	return settled && (d.cluster == nil || isElectedSender(d.cluster.SparseView().Nodes, d.journal.node, now))
 }
 
@@ -30,7 +30,7 @@ func isElectedSender(nodes []cluster.NodeView, self string, now time.Time) bool 
 		switch {
 		case n.Name == self:
 		case n.Liveness == cluster.Alive:
-			if n.Name < self && now.Sub(n.Started) >= failover.ReadyTimeout {
+			if n.Name < self && now.Sub(n.Started) >= timing.Ready {
 				return false
 			}
 			alive = append(alive, n.Name)

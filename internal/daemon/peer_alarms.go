@@ -11,7 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
-	"rhid/internal/failover"
+	"rhid/internal/failover/timing"
 )
 
 // alarmExchange holds the alarms that only one node can detect, such as a lost BGP session,
@@ -101,7 +101,7 @@ func (d *Daemon) refreshPeerAlarms(ctx context.Context, n *cluster.NodeView, cha
 	known := d.notices.exchange.get(n.Name)
 	known.stale = known.stale || changed || len(known.alarms) > 0 || !known.started.Equal(n.Started)
 	// By then the peer has published its first alarms, also those that outlasted a restart and are not journalled again.
-	hasStarted := time.Since(n.Started) >= failover.ReadyTimeout+alarmsEvery
+	hasStarted := time.Since(n.Started) >= timing.Ready+alarmsEvery
 	if known.stale && n.Liveness == cluster.Alive && (hasStarted || n.State.Has(cluster.CapabilityAlarms)) {
 		if alarms, err := d.fetchAlarms(ctx, n); err != nil {
 			d.log.Debug("a peer's alarms are not known for now", "node", n.Name, "error", err)

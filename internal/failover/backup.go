@@ -7,14 +7,8 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
-)
-
-const (
-	// backupStagger is the head start of each node that comes earlier in the takeover order.
-	backupStagger = 500 * time.Millisecond
-	// coldStartWindow is how long after a service's first announcement it has no connections worth keeping.
-	coldStartWindow = 20 * time.Second
 )
 
 // coldStart tracks the first announcement of a service.
@@ -35,10 +29,10 @@ func mayExport(state *services.State) bool {
 func (e *Engine) considerBackup(s *service, d *services.Decision) {
 	vip, state := e.backupNeeded(s, d)
 	needed := state != cluster.HandoverNone && e.mayBeBackup(s) && e.routesSettled(s)
-	if e.trackSince(&s.handover.backupNeededSince, needed); !needed {
+	if e.node.TrackSince(&s.handover.backupNeededSince, needed); !needed {
 		return
 	}
-	if !e.elapsed(s, s.handover.backupNeededSince, time.Duration(e.backupPosition(s, d, vip))*backupStagger) {
+	if !s.view.Elapsed(s.handover.backupNeededSince, time.Duration(e.backupPosition(s, d, vip))*timing.BackupStagger) {
 		return
 	}
 	s.coldStart.tried = true
@@ -47,7 +41,7 @@ func (e *Engine) considerBackup(s *service, d *services.Decision) {
 }
 
 func (e *Engine) mayBeBackup(s *service) bool {
-	member := e.settled() && e.shutdown.phase == Running && !e.lacksQuorum()
+	member := e.node.Settled() && e.shutdown.phase == Running && !e.node.LacksQuorum()
 	return member && s.Model.Ordered() && mayExport(&s.State)
 }
 
@@ -70,16 +64,16 @@ func (e *Engine) backupNeeded(s *service, d *services.Decision) (netip.Prefix, c
 // site has had time to take the traffic. The stopping node cannot wait for proof.
 func (e *Engine) aboutToBeLost(s *service, d *services.Decision, vip netip.Prefix) bool {
 	nodes := s.paths[vip].Nodes
-	if len(nodes) != 1 || e.peerState(s, nodes[0]).Code != services.CodeStopping {
+	if len(nodes) != 1 || s.view.PeerState(nodes[0]).Code != services.CodeStopping {
 		return false
 	}
 	ineffective := false
-	for _, n := range e.announcers(s) {
+	for _, n := range s.view.Announcers() {
 		if n.Says(s.name).Backup {
 			return false
 		}
-		if candidateOf(d, n.Name).Chosen && n.Name != nodes[0] && n.Site == e.siteOf(nodes[0]) {
-			ineffective = e.elapsed(s, s.candidate(n.Name).exportedSince, e.exportTimeout(s)) || ineffective
+		if candidateOf(d, n.Name).Chosen && n.Name != nodes[0] && n.Site == e.node.SiteOf(nodes[0]) {
+			ineffective = s.view.Elapsed(s.candidate(n.Name).exportedSince, e.exportTimeout(s)) || ineffective
 		}
 	}
 	return ineffective
@@ -91,16 +85,16 @@ func (e *Engine) aboutToBeLost(s *service, d *services.Decision, vip netip.Prefi
 func (e *Engine) backupPosition(s *service, d *services.Decision, vip netip.Prefix) int {
 	agreeing, lagging := 0, 0
 	for _, c := range backupOrder(d) {
-		if c.Node == e.self() {
+		if c.Node == e.node.Self() {
 			break
 		}
-		peer := e.peerState(s, c.Node)
+		peer := s.view.PeerState(c.Node)
 		path, known := peer.PathTo(vip)
 		switch {
 		case !known || peer.Announcing || !mayExport(&peer.State):
 		case slices.Equal(path.Nodes, s.paths[vip].Nodes):
 			agreeing++
-		case !e.isRemote(c.Node):
+		case !e.node.IsRemote(c.Node):
 			lagging++
 		}
 	}
@@ -121,17 +115,17 @@ func backupOrder(d *services.Decision) []services.Candidate {
 
 func (e *Engine) trackColdStart(s *service) {
 	cold := &s.coldStart
-	if !cold.announcedAt.IsZero() || !e.settled() {
+	if !cold.announcedAt.IsZero() || !e.node.Settled() {
 		return
 	}
-	announcers := e.announcers(s)
+	announcers := s.view.Announcers()
 	established := func(n *cluster.NodeView) bool { return !n.Says(s.name).Young }
 	cold.observed = cold.observed || !slices.ContainsFunc(announcers, established)
-	e.trackSince(&cold.announcedAt, len(announcers) > 0 || s.Exported.All)
+	e.node.TrackSince(&cold.announcedAt, len(announcers) > 0 || s.Exported.All)
 }
 
 func (e *Engine) coldStarting(s *service) bool {
-	return s.coldStart.observed && e.within(s, s.coldStart.announcedAt, coldStartWindow)
+	return s.coldStart.observed && s.view.Within(s.coldStart.announcedAt, timing.ColdStartWindow)
 }
 
 // silentSinceColdStart reports that no node has any sign of a route since the VIP was first announced. The
@@ -143,7 +137,7 @@ func (e *Engine) silentSinceColdStart(s *service, vip netip.Prefix) bool {
 		return false
 	}
 	announced := false
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		peer := n.Says(s.name)
 		theirs, _ := peer.PathTo(vip)
 		mute := peer.Announcing && !e.peerProbes(n.Name).answers
@@ -159,9 +153,9 @@ func (e *Engine) silentSinceColdStart(s *service, vip netip.Prefix) bool {
 func (e *Engine) concludeColdStartBackup(s *service) {
 	path := s.paths[s.handover.unreachableVIP]
 	switch {
-	case path != nil && slices.Contains(path.Nodes, e.self()):
+	case path != nil && slices.Contains(path.Nodes, e.node.Self()):
 		e.enterState(s, cluster.HandoverBackup)
-	case path == nil || len(path.Nodes) > 0 || e.elapsed(s, s.handover.since, 2*e.propagationTime(s)):
+	case path == nil || len(path.Nodes) > 0 || s.view.Elapsed(s.handover.since, 2*e.propagationTime(s)):
 		e.endHandover(s)
 	}
 }
@@ -186,6 +180,6 @@ func (e *Engine) routeMayBeLate(s *service, node string) bool {
 	if c.evidence.reachedAt.Before(c.announcingSince) {
 		return tookOver || s.coldStart.observed
 	}
-	lostEarly := c.probesLostAt.After(c.evidence.reachedAt) && c.probesLostAt.Sub(c.announcingSince) < lsaInterval
-	return tookOver && lostEarly && e.isRemote(node)
+	lostEarly := c.probesLostAt.After(c.evidence.reachedAt) && c.probesLostAt.Sub(c.announcingSince) < timing.LSAInterval
+	return tookOver && lostEarly && e.node.IsRemote(node)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -106,7 +107,7 @@ func (e *Engine) awaitArrival(s *service, node string, claim announcement) bool 
 	hint := &c.evidence.bgp
 	probed := s.reaches(node)
 	if excused := claim.hidden || probed; excused || hint.excused {
-		hint.excused, hint.excusedUntil = excused, e.now
+		hint.excused, hint.excusedUntil = excused, e.node.Now
 	}
 	expected := shared != nil && claim.exported && !probed
 	if !expected || e.arrived(s, node, claim) {
@@ -122,15 +123,15 @@ func (e *Engine) awaitArrival(s *service, node string, claim announcement) bool 
 	if hint.neverArrived || cannotTell {
 		return false
 	}
-	since := e.expectedSince(s, shared, latest(c.exportedSince, hint.excusedUntil))
-	hint.neverArrived = e.elapsed(s, since, e.model.Config.BGP.AcceptTimeout)
+	since := e.expectedSince(s, shared, timing.Latest(c.exportedSince, hint.excusedUntil))
+	hint.neverArrived = s.view.Elapsed(since, e.node.Config().BGP.AcceptTimeout)
 	return !since.IsZero() && !hint.neverArrived
 }
 
 // arrived reports that a router advertises the peer's route, or a third node's that may hide it.
 func (e *Engine) arrived(s *service, node string, claim announcement) bool {
 	return e.anyReceived(s, func(route ReceivedRoute) bool {
-		return !route.Withdrawn && route.Node != e.self() && (route.Node == node || route.Rank <= claim.rank)
+		return !route.Withdrawn && route.Node != e.node.Self() && (route.Node == node || route.Rank <= claim.rank)
 	})
 }
 
@@ -144,8 +145,8 @@ func (e *Engine) expectedSince(s *service, shared []sharedRouter, since time.Tim
 		case !e.routers.reflecting[router.address]:
 			return time.Time{}
 		case session.Established:
-			since = latest(since, session.Since)
-		case e.elapsed(s, session.Since, e.model.Config.BGP.AcceptTimeout):
+			since = timing.Latest(since, session.Since)
+		case s.view.Elapsed(session.Since, e.node.Config().BGP.AcceptTimeout):
 			return time.Time{}
 		default: // the session may return in a moment
 			return session.Since

@@ -8,6 +8,7 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -32,7 +33,7 @@ type forwardingState struct {
 }
 
 func (ev ForwardingObserved) apply(e *Engine) {
-	ev.CountedAt = cmp.Or(ev.CountedAt, e.now)
+	ev.CountedAt = cmp.Or(ev.CountedAt, e.node.Now)
 	e.forwarding.observed = ev
 	for _, s := range e.forwarding.services {
 		old := s.retention
@@ -54,7 +55,7 @@ func (e *Engine) readForwarding(s *service) {
 		r.connections, r.counted = r.connections+count, r.counted && counted
 	}
 	for _, node := range seen.Installed[vips[0]] { // the rules of all VIPs change together
-		if node != e.self() {
+		if node != e.node.Self() {
 			r.forwardsTo = append(r.forwardsTo, node)
 		}
 	}
@@ -62,7 +63,7 @@ func (e *Engine) readForwarding(s *service) {
 }
 
 func (e *Engine) keepsConnections(s *service) bool {
-	return s.Model.Conf.KeepConnections && e.clustered()
+	return s.Model.Conf.KeepConnections && e.node.Clustered()
 }
 
 // replaceChains follows a new model.
@@ -76,7 +77,7 @@ func (e *Engine) replaceChains() {
 			continue
 		}
 		if s.retention.role == "" {
-			s.retention = retention{role: cluster.ChainStarting, since: e.now}
+			s.retention = retention{role: cluster.ChainStarting, since: e.node.Now}
 		}
 		e.readForwarding(s)
 		f.chains[s.name], f.services = old[s.name], append(f.services, s)
@@ -90,11 +91,11 @@ func (e *Engine) replaceChains() {
 // updateChain selects the peers that this node forwards unknown connections to.
 func (e *Engine) updateChain(s *service) {
 	f := &e.forwarding
-	if !f.synced && e.view.Certainty == cluster.Settling {
+	if !f.synced && e.node.Cluster.Certainty == cluster.Settling {
 		return
 	}
 	var chain []string
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		if e.isChainMember(s, n) {
 			chain = append(chain, n.Name)
 		}
@@ -116,14 +117,14 @@ func (e *Engine) isChainMember(s *service, n *cluster.NodeView) bool {
 		member = slices.Contains(e.forwarding.chains[s.name], n.Name)
 	}
 	alive, since := n.Liveness == cluster.Alive, &s.candidate(n.Name).retainingSince
-	e.trackSince(since, member && (!alive || role == cluster.ChainRetaining))
-	return member && (alive || !e.elapsed(s, *since, s.Model.Conf.RetentionLimit()))
+	e.node.TrackSince(since, member && (!alive || role == cluster.ChainRetaining))
+	return member && (alive || !s.view.Elapsed(*since, s.Model.Conf.RetentionLimit()))
 }
 
 // isForwardedTo reports whether a live peer's rules include this node.
 func (e *Engine) isForwardedTo(s *service) bool {
-	for n := range e.livePeers {
-		if slices.Contains(n.Says(s.name).Forwarding.To, e.self()) {
+	for n := range e.node.LivePeers {
+		if slices.Contains(n.Says(s.name).Forwarding.To, e.node.Self()) {
 			return true
 		}
 	}
@@ -133,20 +134,17 @@ func (e *Engine) isForwardedTo(s *service) bool {
 // followsStoppedNode reports that this node is the next hop of a chain member whose daemon is down. That
 // member cannot change its rules, so the rest of the chain is reachable only through this node's tunnel.
 func (e *Engine) followsStoppedNode(s *service) bool {
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		if n.Liveness == cluster.Alive || !slices.Contains(s.Chain, n.Name) || !slices.Contains(e.forwarding.observed.Answering, n.Name) {
 			continue
 		}
 		to := n.Says(s.name).Forwarding.To
-		if next, _ := slices.BinarySearch(to, n.Name); next < len(to) && to[next] == e.self() {
+		if next, _ := slices.BinarySearch(to, n.Name); next < len(to) && to[next] == e.node.Self() {
 			return true
 		}
 	}
 	return false
 }
-
-// joinTimeout bounds how long a planned announcement waits for forwarding rules.
-const joinTimeout = time.Second
 
 // awaitsChain reports that this node's first route should wait until it and the active nodes forward to each
 // other. It waits only while a healthy node serves the clients, so a failover is never delayed.
@@ -156,12 +154,12 @@ func (e *Engine) awaitsChain(s *service) bool {
 		r.electedAt = time.Time{}
 		return false
 	}
-	e.trackSince(&r.electedAt, true)
+	e.node.TrackSince(&r.electedAt, true)
 	pending := false
 	for i := range s.Plan.Candidates {
 		c := &s.Plan.Candidates[i]
-		n := e.peerNamed(c.Node)
-		if n == nil || c.Node == e.self() {
+		n := e.node.Peer(c.Node)
+		if n == nil || c.Node == e.node.Self() {
 			continue
 		}
 		switch peer := n.Says(s.name); {
@@ -169,8 +167,8 @@ func (e *Engine) awaitsChain(s *service) bool {
 		case !c.Alive || c.Fitness < services.Drained:
 			return false
 		case peer.Forwarding.Role == cluster.ChainActive:
-			pending = pending || !slices.Contains(peer.Forwarding.To, e.self()) || !slices.Contains(r.forwardsTo, c.Node)
+			pending = pending || !slices.Contains(peer.Forwarding.To, e.node.Self()) || !slices.Contains(r.forwardsTo, c.Node)
 		}
 	}
-	return pending && e.within(s, r.electedAt, min(joinTimeout, e.exportTimeout(s)/4))
+	return pending && s.view.Within(r.electedAt, min(timing.ChainJoin, e.exportTimeout(s)/4))
 }

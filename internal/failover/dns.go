@@ -10,6 +10,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/dns/policy"
 	"rhid/internal/dns/steering"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -21,7 +22,7 @@ type dnsState struct {
 	outdated  bool                                // an input has changed since the table was built
 	table     *policy.Table                       // nil until this node has settled
 	sites     map[string]map[string]policy.Health // of the table, by name
-	wake      time.Time
+	clock     timing.Clock
 
 	links           map[string]cluster.LinkState // this node's, that answers depend on; "" without a result
 	appliedFailback uint64
@@ -31,18 +32,18 @@ type dnsState struct {
 
 // replaceDNS adopts the dns section of a new model.
 func (e *Engine) replaceDNS() {
-	conf, d := e.model.Config.DNS, &e.dns
+	conf, d := e.node.Config().DNS, &e.dns
 	e.markSteeredServices()
 	if conf == nil {
 		*d = dnsState{}
 		return
 	}
-	e.trackSince(&d.enabledAt, true)
+	e.node.TrackSince(&d.enabledAt, true)
 	old := d.links
 	d.summaries, d.outdated, d.links = steering.Summaries{}, true, map[string]cluster.LinkState{}
 	for name := range conf.Names {
 		for _, answer := range name.Answers {
-			if _, tracked := e.links[answer.Link]; tracked && answer.Site == e.model.Self.Site {
+			if _, tracked := e.links[answer.Link]; tracked && answer.Site == e.node.Model.Self.Site {
 				d.links[answer.Link] = old[answer.Link]
 			}
 		}
@@ -52,7 +53,7 @@ func (e *Engine) replaceDNS() {
 // summariseForDNS records the outcome of an election for the services that names list.
 func (e *Engine) summariseForDNS(in services.Inputs) {
 	listed := func(s services.Service) bool { return e.services[s.Name].dns.listed }
-	if e.model.Config.DNS == nil || !slices.ContainsFunc(in.Services, listed) {
+	if e.node.Config().DNS == nil || !slices.ContainsFunc(in.Services, listed) {
 		return
 	}
 	for name, summary := range steering.Summarise(in) {
@@ -65,13 +66,13 @@ func (e *Engine) summariseForDNS(in services.Inputs) {
 // updateDNS publishes this node's report, and the answer table if it has changed.
 func (e *Engine) updateDNS() {
 	d := &e.dns
-	if e.model.Config.DNS == nil {
+	if e.node.Config().DNS == nil {
 		return
 	}
-	d.wake = time.Time{}
+	d.clock = timing.At(e.node.Now)
 	e.publishDNSReport()
-	reports := steering.Reports{e.self(): *e.published.DNS}
-	for n := range e.livePeers {
+	reports := steering.Reports{e.node.Self(): *e.node.Published.DNS}
+	for n := range e.node.LivePeers {
 		if n.State != nil && n.State.DNS != nil {
 			reports[n.Name] = *n.State.DNS
 		}
@@ -82,7 +83,7 @@ func (e *Engine) updateDNS() {
 	if !d.outdated || d.table == nil && !e.mayPublishFirstTable() {
 		return
 	}
-	table := steering.Table(e.model.Config, d.summaries, reports)
+	table := steering.Table(e.node.Config(), d.summaries, reports)
 	if d.outdated = false; !reflect.DeepEqual(d.table, &table) {
 		sites := sitesByName(&table)
 		e.recordSiteChanges(d.sites, sites)
@@ -93,23 +94,14 @@ func (e *Engine) updateDNS() {
 
 // mayPublishFirstTable keeps a restarted node from replacing the DNS server's last table with a guess.
 func (e *Engine) mayPublishFirstTable() bool {
-	if e.clustered() && (e.view.Certainty == "" || e.view.Certainty == cluster.Settling || e.view.Rejection.Unsynced) {
+	if e.node.Clustered() && (e.node.Cluster.Certainty == "" || e.node.Cluster.Certainty == cluster.Settling || e.node.Cluster.Rejection.Unsynced) {
 		return false
 	}
 	starting := slices.ContainsFunc(e.local, func(s *service) bool { return s.dns.listed && s.State.Fitness == services.Unknown })
 	for link := range e.dns.links {
 		starting = starting || e.links[link].State == checks.Unknown
 	}
-	return e.shutdown.phase == Running && (!starting || e.dnsElapsed(e.dns.enabledAt, ReadyTimeout))
-}
-
-// dnsElapsed is like elapsed, for the timers of updateDNS.
-func (e *Engine) dnsElapsed(start time.Time, d time.Duration) bool {
-	due := start.Add(d)
-	if e.now.Before(due) {
-		e.dns.wake = earliest(e.dns.wake, due)
-	}
-	return !e.now.Before(due)
+	return e.shutdown.phase == Running && (!starting || e.dns.clock.Elapsed(e.dns.enabledAt, timing.Ready))
 }
 
 // DNSReports returns the live nodes' reports as of the last Step, for steering.Plan. They are never modified.

@@ -21,11 +21,11 @@ func (s *service) losesDNSSite(spec *drillSpec) bool {
 // dnsSuccessors reports whether clients can do without a DNS-only service of one site: each name that requires it
 // has another site in use, outside the drill. It returns those sites. A VIP is never given up, as resolvers have cached it.
 func (e *Engine) dnsSuccessors(spec *drillSpec, s *service) (sites []string, covered bool) {
-	if !s.dnsOnly() || e.dns.table == nil || len(e.model.Config.SitesOf(s.Model.Conf)) > 1 {
+	if !s.view.DNSOnly() || e.dns.table == nil || len(e.node.Config().SitesOf(s.Model.Conf)) > 1 {
 		return nil, false
 	}
-	own := e.siteOf(s.Model.Conf.Order[0])
-	for _, zone := range e.model.Config.DNS.Zones {
+	own := e.node.SiteOf(s.Model.Conf.Order[0])
+	for _, zone := range e.node.Config().DNS.Zones {
 		for i := range zone.Names {
 			if !slices.Contains(zone.Names[i].Services, s.name) {
 				continue
@@ -52,7 +52,7 @@ func (e *Engine) coveredByDNS(spec *drillSpec, s *service) bool {
 
 func (e *Engine) drillsSite(spec *drillSpec, site string) bool {
 	for node := range spec.Victims {
-		if e.siteOf(node) == site {
+		if e.node.SiteOf(node) == site {
 			return true
 		}
 	}
@@ -61,7 +61,7 @@ func (e *Engine) drillsSite(spec *drillSpec, site string) bool {
 
 // releaseDrainedSite ends the last-resort election of drained nodes once DNS uses other sites, so that the drain completes.
 func (e *Engine) releaseDrainedSite(s *service, d *services.Decision) {
-	if !s.dnsOnly() || !slices.ContainsFunc(d.Candidates, services.Candidate.IsDrained) || !e.coveredByDNS(&drillSpec{}, s) {
+	if !s.view.DNSOnly() || !slices.ContainsFunc(d.Candidates, services.Candidate.IsDrained) || !e.coveredByDNS(&drillSpec{}, s) {
 		return
 	}
 	for i := range d.Candidates {
@@ -69,7 +69,7 @@ func (e *Engine) releaseDrainedSite(s *service, d *services.Decision) {
 		if !c.IsDrained() {
 			continue
 		}
-		if c.Chosen = false; c.Node == e.self() {
+		if c.Chosen = false; c.Node == e.node.Self() {
 			d.Verdict, d.Rank, d.Reason = services.Withdraw, 0, c.Reason
 		}
 	}
@@ -78,7 +78,7 @@ func (e *Engine) releaseDrainedSite(s *service, d *services.Decision) {
 // recheckDNSCover has the services that may rely on coveredByDNS elected again, after a change of the table.
 func (e *Engine) recheckDNSCover() {
 	for _, s := range e.ordered {
-		if s.dnsOnly() && (e.drilled(s) != nil || slices.ContainsFunc(s.Plan.Candidates, services.Candidate.IsDrained)) {
+		if s.view.DNSOnly() && (e.drilled(s) != nil || slices.ContainsFunc(s.Plan.Candidates, services.Candidate.IsDrained)) {
 			e.markDirty(s)
 		}
 	}

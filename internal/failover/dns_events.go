@@ -38,11 +38,11 @@ func (e *Engine) recordSiteChanges(before, after map[string]map[string]policy.He
 			if is.Shed > 0 {
 				detail += fmt.Sprintf("; sheds %d%% of its clients", is.Shed)
 			}
-			e.record(slog.LevelInfo, control.Event{Kind: "dns", Subject: name + "@" + site, What: string(is.State), Detail: detail})
+			e.node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: name + "@" + site, What: string(is.State), Detail: detail})
 		}
 	}
 	if more := changes - maxSiteEvents; more > 0 {
-		e.record(slog.LevelInfo, control.Event{Kind: "dns", Subject: "names", What: "changed", Detail: fmt.Sprintf("%d more site states", more)})
+		e.node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: "names", What: "changed", Detail: fmt.Sprintf("%d more site states", more)})
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -22,8 +23,8 @@ func (e *Engine) publishDNSReport() {
 			e.dns.links[name], own.Links[name] = state, state
 		}
 	}
-	if e.published.DNS == nil || !sameDNSReport(*e.published.DNS, own) {
-		e.published.DNS, e.effects.State = &own, &e.published
+	if e.node.Published.DNS == nil || !sameDNSReport(*e.node.Published.DNS, own) {
+		e.node.Published.DNS, e.effects.State = &own, &e.node.Published
 	}
 }
 
@@ -35,7 +36,7 @@ func (e *Engine) nextLinkState(name string, old cluster.LinkState, failback bool
 		return cluster.LinkDown
 	case link.State != checks.Up: // starting, or a reload has replaced its check
 		return old
-	case recovering && !failback && !e.dnsElapsed(link.Since, e.model.Config.DNS.LinkHoldDown):
+	case recovering && !failback && !e.dns.clock.Elapsed(link.Since, e.node.Config().DNS.LinkHoldDown):
 		return cluster.LinkHoldDown
 	default:
 		return cluster.LinkUp
@@ -45,7 +46,7 @@ func (e *Engine) nextLinkState(name string, old cluster.LinkState, failback bool
 // takeDNSFailback reports, once, an operator's fail-back of a service that a name lists.
 func (e *Engine) takeDNSFailback() bool {
 	before := e.dns.appliedFailback
-	for _, override := range e.overrides {
+	for _, override := range e.node.Overrides {
 		s := e.services[override.Service]
 		if override.Kind == services.Failback && (override.Service == "" || s != nil && s.dns.listed) {
 			e.dns.appliedFailback = max(e.dns.appliedFailback, override.Clock)
@@ -57,14 +58,14 @@ func (e *Engine) takeDNSFailback() bool {
 // advanceShedding takes at most one step per interval: up while the node is
 // overloaded, and down once it has not been for a whole interval.
 func (e *Engine) advanceShedding() {
-	d, conf := &e.dns, e.model.Config.DNS.Shed
+	d, conf := &e.dns, e.node.Config().DNS.Shed
 	d.shed = min(d.shed, int(conf.Max))
-	schedule, since := services.Schedule{Step: int(conf.Step)}, latest(d.shedChangedAt, e.overload.Since)
+	schedule, since := services.Schedule{Step: int(conf.Step)}, timing.Latest(d.shedChangedAt, e.overload.Since)
 	if e.overload.State == checks.Down {
 		schedule.Percent, since = int(conf.Max), d.shedChangedAt
 	}
-	if d.shed != schedule.Percent && e.dnsElapsed(since, conf.Every) {
-		d.shed, d.shedChangedAt = schedule.Next(d.shed), e.now
-		d.wake = earliest(d.wake, e.now.Add(conf.Every))
+	if d.shed != schedule.Percent && e.dns.clock.Elapsed(since, conf.Every) {
+		d.shed, d.shedChangedAt = schedule.Next(d.shed), e.node.Now
+		d.clock.WakeAt(e.node.Now.Add(conf.Every))
 	}
 }

@@ -13,10 +13,8 @@ type steeredService struct {
 	overloaded bool // only overload, or the hold-down after it, keeps it from being ready
 }
 
-func (s *service) dnsOnly() bool { return s.Model.Conf.DNSOnly() }
-
 func (e *Engine) markSteeredServices() {
-	cfg := e.model.Config
+	cfg := e.node.Config()
 	listed, parts := cfg.DNS.Services(), map[string][]*service{}
 	for _, s := range e.ordered {
 		conf := s.Model.Conf
@@ -44,11 +42,11 @@ func (e *Engine) otherSiteHasDNSClients(s *service, least services.Fitness, cold
 	if !s.dns.siteLocal {
 		return false
 	}
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		for name := range s.dns.companions {
 			peer := n.Says(name)
 			serves, startedTogether := peer.Out() && peer.Fitness >= least, coldStart && peer.Young
-			if n.Site != e.model.Self.Site && serves && !startedTogether {
+			if n.Site != e.node.Model.Self.Site && serves && !startedTogether {
 				return true
 			}
 		}

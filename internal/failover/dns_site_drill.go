@@ -11,7 +11,7 @@ import (
 // siteFailures fails a whole site, except for the addresses that DNS gives out for it. No other
 // site can take those over, so the availability guarantee keeps them up for cached answers.
 func (e *Engine) siteFailures(site string) []services.Failure {
-	cfg := e.model.Config
+	cfg := e.node.Config()
 	whole := []services.Failure{{Kind: "site", Name: site}}
 	if cfg.DNS == nil {
 		return whole

@@ -11,6 +11,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/timing"
 )
 
 func newDNSEngine(t *testing.T) *Engine {
@@ -40,7 +41,7 @@ dns:
 }
 
 func checkResults(e *Engine, atm, app checks.State) Event {
-	return ChecksChanged{{ID: e.model.Specs[0].ID, State: atm}, {ID: e.model.Specs[1].ID, State: app}}
+	return ChecksChanged{{ID: e.node.Model.Specs[0].ID, State: atm}, {ID: e.node.Model.Specs[1].ID, State: app}}
 }
 
 func TestNoDNSTableUntilSettled(t *testing.T) {
@@ -53,16 +54,16 @@ func TestNoDNSTableUntilSettled(t *testing.T) {
 	}{
 		"gossip is late":      {[]Event{healthy, settling}, []Event{settled}, 0},
 		"checks are late":     {[]Event{settled}, []Event{healthy}, 0},
-		"checks never finish": {[]Event{settled}, nil, ReadyTimeout},
+		"checks never finish": {[]Event{settled}, nil, timing.Ready},
 	} {
 		e := newDNSEngine(t)
-		if table := e.Step(e.now, tt.before...).DNSTable; table != nil {
+		if table := e.Step(e.node.Now, tt.before...).DNSTable; table != nil {
 			t.Errorf("%s: premature table %+v", name, table)
 		}
-		if e.Step(e.now.Add(tt.wait), tt.after...).DNSTable == nil {
+		if e.Step(e.node.Now.Add(tt.wait), tt.after...).DNSTable == nil {
 			t.Errorf("%s: no table", name)
 		}
-		if e.Step(e.now.Add(time.Hour), settled).DNSTable != nil {
+		if e.Step(e.node.Now.Add(time.Hour), settled).DNSTable != nil {
 			t.Errorf("%s: an unchanged table was published again", name)
 		}
 	}
@@ -78,7 +79,7 @@ func TestOptionalServiceLowersOnlyTheScore(t *testing.T) {
 		{checks.Up, checks.Down, policy.Health{State: policy.Normal, Score: 50, Reason: "app (optional): check-down"}},
 		{checks.Down, checks.Up, policy.Health{State: policy.Down, Score: 50, Reason: "atm: check-down"}},
 	} {
-		table := e.Step(e.now, peerSays(activePeer, true), checkResults(e, tt.atm, tt.app)).DNSTable
+		table := e.Step(e.node.Now, peerSays(activePeer, true), checkResults(e, tt.atm, tt.app)).DNSTable
 		want := map[string]policy.Health{"a": tt.want, "b": {State: policy.Normal, Score: 100}}
 		if diff := cmp.Diff(want, table.Zones[0].Names[0].Sites); diff != "" {
 			t.Error(diff)
@@ -88,7 +89,7 @@ func TestOptionalServiceLowersOnlyTheScore(t *testing.T) {
 
 func TestNoDNSStateWithoutTheSection(t *testing.T) {
 	d := newDriver(t, "self, peer")
-	if effects := d.Step(d.now, d.healthy(), peerSays(activePeer, true)); effects.DNSTable != nil || effects.State.DNS != nil {
+	if effects := d.Step(d.node.Now, d.healthy(), peerSays(activePeer, true)); effects.DNSTable != nil || effects.State.DNS != nil {
 		t.Errorf("effects: %+v", effects)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -24,44 +25,35 @@ type drill struct {
 	pending  int // services whose return is not complete
 }
 
-const (
-	// drillLeadTime delays the failure until every node knows of the drill. A withdrawal can outrun gossip.
-	drillLeadTime = 500 * time.Millisecond
-	// drillClockTolerance is how far the nodes' measurements of a drill's TTL may differ.
-	drillClockTolerance = 2 * time.Second
-	// drillReturnTimeout, plus the time of a handover, bounds how long the report waits for the services to return.
-	drillReturnTimeout = 30 * time.Second
-)
-
 // followDrillIntent begins and ends drills as the replicated intent says.
 func (e *Engine) followDrillIntent() {
-	spec, at := findDrill(e.view.Intents)
+	spec, at := findDrill(e.node.Cluster.Intents)
 	if d := e.drill; d != nil && d.ended.IsZero() {
 		switch {
 		case spec.ID == d.spec.ID && spec.End == "":
 		case spec.ID == d.spec.ID:
 			e.endDrill(spec.End)
-		case e.now.Sub(d.began) < d.length-drillClockTolerance && at >= 0:
+		case e.node.Now.Sub(d.began) < d.length-timing.DrillClockTolerance && at >= 0:
 			e.endDrill("replaced by the drill of " + spec.Subject)
 		default:
 			e.endDrill("")
 		}
 	}
 	// A node that is still synchronising may hold a stored drill that has ended since.
-	if at < 0 || spec.End != "" || spec.ID == e.lastDrillID || e.view.Certainty == cluster.Settling {
+	if at < 0 || spec.End != "" || spec.ID == e.lastDrillID || e.node.Cluster.Certainty == cluster.Settling {
 		return
 	}
 	if e.drill != nil {
 		e.finishDrill()
 	}
-	e.beginDrill(spec, e.view.Intents[at])
+	e.beginDrill(spec, e.node.Cluster.Intents[at])
 }
 
 func (e *Engine) beginDrill(spec drillSpec, intent cluster.Intent) {
 	age := intent.For - intent.Left
 	d := &drill{spec: spec, intent: intent, services: map[string]*drilledService{}}
-	d.began, d.length = e.now.Add(drillLeadTime-age), intent.For-drillLeadTime
-	d.partial = age > drillClockTolerance || e.started.After(d.began)
+	d.began, d.length = e.node.Now.Add(timing.DrillLead-age), intent.For-timing.DrillLead
+	d.partial = age > timing.DrillClockTolerance || e.node.Started.After(d.began)
 	e.drill, e.lastDrillID = d, spec.ID
 	for _, s := range e.ordered {
 		if spec.affects(s) {
@@ -77,15 +69,15 @@ func (e *Engine) beginDrill(spec drillSpec, intent cluster.Intent) {
 // endDrill lifts the simulated failure. cause is empty if the drill ran its full time.
 func (e *Engine) endDrill(cause string) {
 	d := e.drill
-	d.ended, d.spec.End = e.now, cause
+	d.ended, d.spec.End = e.node.Now, cause
 	e.recordDrill(control.Event{What: control.DrillStepRestored, Detail: cmp.Or(cause, "ran its full time")})
 	e.markAllDirty()
 }
 
 // abortDrill takes effect here at once, without waiting for any other node or the disk.
 func (e *Engine) abortDrill(cause string) {
-	cause = e.self() + " found that " + cause
-	intent := e.drill.spec.endIntent(e.self(), cause)
+	cause = e.node.Self() + " found that " + cause
+	intent := e.drill.spec.endIntent(e.node.Self(), cause)
 	e.effects.AbortDrill = &intent
 	e.endDrill(cause)
 }
@@ -95,12 +87,12 @@ func (e *Engine) drillDeadline() time.Time {
 	if e.drill == nil || e.drill.ended.IsZero() {
 		return time.Time{}
 	}
-	conf := e.model.Config
-	return e.drill.ended.Add(drillReturnTimeout + conf.Cluster.ConvergenceTime + 2*conf.Stop.DrainTime)
+	conf := e.node.Config()
+	return e.drill.ended.Add(timing.DrillReturn + conf.Cluster.ConvergenceTime + 2*conf.Stop.DrainTime)
 }
 
 func (e *Engine) finishDrillIfDue() {
-	if deadline := e.drillDeadline(); !deadline.IsZero() && (e.drill.pending == 0 || !e.now.Before(deadline)) {
+	if deadline := e.drillDeadline(); !deadline.IsZero() && (e.drill.pending == 0 || e.node.Elapsed(deadline, 0)) {
 		e.finishDrill()
 		e.electUntilStable()
 	}
@@ -123,7 +115,7 @@ func (e *Engine) drilled(s *service) *drilledService {
 }
 
 func (e *Engine) isDrillVictim(s *service) bool {
-	return e.drilled(s) != nil && e.drill.spec.fails(e.self(), s.name)
+	return e.drilled(s) != nil && e.drill.spec.fails(e.node.Self(), s.name)
 }
 
 // injectDrillFailure makes a victim Out. It bypasses the tracker, so the failure
@@ -132,7 +124,7 @@ func (e *Engine) injectDrillFailure(s *service, state *services.State) {
 	if !e.isDrillVictim(s) || state.Fitness <= services.Stuck {
 		return
 	}
-	state.Displaced = slices.Contains(e.drilled(s).from, e.self())
+	state.Displaced = slices.Contains(e.drilled(s).from, e.node.Self())
 	if e.simulatesFailure(s) {
 		state.Fitness, state.Soon = services.Out, false
 		state.Reason = services.Reason{Code: services.CodeDrill, Evidence: "simulated failure: drill of " + e.drill.spec.Subject}
@@ -143,11 +135,11 @@ func (e *Engine) injectDrillFailure(s *service, state *services.State) {
 // victims and recovers after them, or the service would visit it on the way.
 func (e *Engine) simulatesFailure(s *service) bool {
 	d, m := e.drill, e.drilled(s)
-	if slices.Contains(m.from, e.self()) {
-		return d.ended.IsZero() && e.elapsed(s, d.began, 0)
+	if slices.Contains(m.from, e.node.Self()) {
+		return d.ended.IsZero() && s.view.Elapsed(d.began, 0)
 	}
-	stillFailed := func(node string) bool { return e.peerState(s, node).Code == services.CodeDrill }
-	yields := !m.needed && slices.ContainsFunc(m.from, stillFailed) && e.within(s, d.ended, drillClockTolerance)
+	stillFailed := func(node string) bool { return s.view.PeerState(node).Code == services.CodeDrill }
+	yields := !m.needed && slices.ContainsFunc(m.from, stillFailed) && s.view.Within(d.ended, timing.DrillClockTolerance)
 	return d.ended.IsZero() || yields
 }
 
@@ -163,7 +155,7 @@ func (e *Engine) overruleDrill(s *service, d *services.Decision) bool {
 	if s.State.Code != services.CodeDrill {
 		return false
 	}
-	if !e.isDrainedEverywhere(s) && !hasSurvivor(&e.drill.spec, d) && !e.coveredByDNS(&e.drill.spec, s) {
+	if !s.view.DrainedEverywhere() && !hasSurvivor(&e.drill.spec, d) && !e.coveredByDNS(&e.drill.spec, s) {
 		e.drilled(s).needed = true
 		e.markDirty(s)
 		if e.drill.ended.IsZero() {
@@ -171,12 +163,6 @@ func (e *Engine) overruleDrill(s *service, d *services.Decision) bool {
 		}
 	}
 	return !e.simulatesFailure(s)
-}
-
-func (e *Engine) isDrainedEverywhere(s *service) bool {
-	return slices.ContainsFunc(e.overrides, func(i services.Intent) bool {
-		return i.Kind == services.Drain && i.Service == s.name && i.Node == ""
-	})
 }
 
 // hasSurvivor reports whether a node that is no victim can serve. A cut-off node still takes over after a failure.

@@ -6,14 +6,12 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 )
 
 // KindDrill is the kind of the intent that replicates a drill. All drills share one subject,
 // so that of two that start at the same moment only one survives.
 const KindDrill = "drill"
-
-// drillEndTTL is how long the cause of an early end stays replicated.
-const drillEndTTL = time.Minute
 
 // drillSpec is the Data of a drill's intent. Its JSON form is gossiped and stored.
 type drillSpec struct {
@@ -42,7 +40,7 @@ func (spec *drillSpec) intent(who, why string, ttl time.Duration) cluster.Intent
 // endIntent replaces the drill's intent. Unlike a cleared intent, it tells the other nodes the cause.
 func (spec *drillSpec) endIntent(who, cause string) cluster.Intent {
 	end := drillSpec{ID: spec.ID, Subject: spec.Subject, End: cause}
-	return end.intent(who, "", drillEndTTL)
+	return end.intent(who, "", timing.DrillEndTTL)
 }
 
 // findDrill returns the drill among intents and its index, or -1. One without a TTL would never end, and is ignored.

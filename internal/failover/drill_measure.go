@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -47,16 +48,16 @@ func (o *outage) longestAt(now time.Time) time.Duration {
 
 // reportedState returns what a node publishes about a service; the zero value if it is down.
 func (e *Engine) reportedState(s *service, node string) cluster.ServiceState {
-	if node == e.self() {
-		return e.published.Services[s.name]
+	if node == e.node.Self() {
+		return e.node.Published.Services[s.name]
 	}
-	return e.peerState(s, node)
+	return s.view.PeerState(node)
 }
 
 // exporters returns the live nodes, including this one, whose route a router has.
 func (e *Engine) exporters(s *service) []string {
 	var nodes []string
-	for _, n := range e.model.Nodes {
+	for _, n := range e.node.Model.Nodes {
 		if e.reportedState(s, n.Name).Out() {
 			nodes = append(nodes, n.Name)
 		}
@@ -79,7 +80,7 @@ func (e *Engine) newDrilledService(s *service) *drilledService {
 }
 
 func (e *Engine) learnProbedVIPs(s *service, m *drilledService) {
-	for _, n := range e.model.Nodes {
+	for _, n := range e.node.Model.Nodes {
 		for _, path := range e.reportedState(s, n.Name).Paths {
 			if len(path.Nodes) == 0 {
 				continue
@@ -97,7 +98,7 @@ func (e *Engine) learnProbedVIPs(s *service, m *drilledService) {
 // measureDrill runs after each election of a service.
 func (e *Engine) measureDrill(s *service) {
 	m := e.drilled(s)
-	if m == nil || m.complete || !e.elapsed(s, e.drill.began, 0) {
+	if m == nil || m.complete || !s.view.Elapsed(e.drill.began, 0) {
 		return
 	}
 	if e.drill.ended.IsZero() {
@@ -115,7 +116,7 @@ func (e *Engine) measureDrill(s *service) {
 
 func (e *Engine) markFirst(at *time.Time, happened bool) {
 	if happened && at.IsZero() {
-		*at = e.now
+		*at = e.node.Now
 	}
 }
 
@@ -134,7 +135,7 @@ func (e *Engine) measureFailover(s *service, m *drilledService) {
 		successors, covered = e.dnsSuccessors(&e.drill.spec, s)
 	}
 	if detected && (covered || len(successors) > 0) && m.takenOver.IsZero() {
-		m.takenOver, m.to = e.now, successors
+		m.takenOver, m.to = e.node.Now, successors
 	}
 }
 
@@ -158,7 +159,7 @@ func (e *Engine) measureSite(s *service, name string, site *drilledSite) {
 	}
 	recovered := len(answering) > 0 && !lost && !slices.ContainsFunc(answering, victim)
 	if recovered && site.reached.IsZero() && e.drill.ended.IsZero() {
-		site.reached, site.answeredBy = e.now, slices.Min(answering)
+		site.reached, site.answeredBy = e.node.Now, slices.Min(answering)
 	}
 	symptom := "was unreachable"
 	if name != "" {
@@ -169,9 +170,9 @@ func (e *Engine) measureSite(s *service, name string, site *drilledSite) {
 
 // trackOutage updates an outage. A victim aborts the drill once it has lasted for the RTO.
 func (e *Engine) trackOutage(s *service, o *outage, down bool, symptom string) {
-	o.longest = o.longestAt(e.now)
-	e.trackSince(&o.since, down && !e.isDrainedEverywhere(s))
-	if rto := e.drill.spec.RTO; e.drill.ended.IsZero() && e.isDrillVictim(s) && e.elapsed(s, o.since, rto) {
+	o.longest = o.longestAt(e.node.Now)
+	e.node.TrackSince(&o.since, down && !s.view.DrainedEverywhere())
+	if rto := e.drill.spec.RTO; e.drill.ended.IsZero() && e.isDrillVictim(s) && s.view.Elapsed(o.since, rto) {
 		e.abortDrill(fmt.Sprintf("%s %s for longer than the RTO of %s", s.name, symptom, rto))
 	}
 }
@@ -186,7 +187,7 @@ func (e *Engine) measureReturn(s *service, m *drilledService) {
 		case !c.Chosen:
 			m.notReturned = node + ": " + c.Reason.Evidence
 			// Its route may still be converging, or it may depend on a victim that recovers a moment later.
-			if c.Fitness != services.Stuck && e.elapsed(s, e.drill.ended, drillClockTolerance) {
+			if c.Fitness != services.Stuck && s.view.Elapsed(e.drill.ended, timing.DrillClockTolerance) {
 				e.completeDrilledService(m)
 			}
 			return
@@ -196,7 +197,7 @@ func (e *Engine) measureReturn(s *service, m *drilledService) {
 		return c.Drilled() || !c.Chosen && (c.Holds || e.reportedState(s, c.Node).Left != "")
 	}
 	if m.from == nil || !slices.ContainsFunc(s.Plan.Candidates, handingOver) {
-		m.returned, m.notReturned = e.now, ""
+		m.returned, m.notReturned = e.node.Now, ""
 		e.completeDrilledService(m)
 	}
 }
@@ -204,8 +205,8 @@ func (e *Engine) measureReturn(s *service, m *drilledService) {
 func (e *Engine) completeDrilledService(m *drilledService) {
 	m.complete = true
 	e.drill.pending--
-	m.unannounced = outage{longest: m.unannounced.longestAt(e.now)}
+	m.unannounced = outage{longest: m.unannounced.longestAt(e.node.Now)}
 	for _, site := range m.sites {
-		site.unreachable = outage{longest: site.unreachable.longestAt(e.now)}
+		site.unreachable = outage{longest: site.unreachable.longestAt(e.node.Now)}
 	}
 }

@@ -7,15 +7,11 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
-// Limits of a drill.
-const (
-	minDrillTime = time.Second
-	maxDrillTime = 24 * time.Hour
-	maxDrillWhy  = 1024 // bytes
-)
+const maxDrillWhy = 1024 // bytes
 
 // PlanDrill returns the intent that starts a drill, and its ID. It refuses a drill that would put clients at risk.
 func (e *Engine) PlanDrill(r control.DrillRequest) (intent cluster.Intent, id string, err error) {
@@ -30,13 +26,13 @@ func (e *Engine) PlanDrill(r control.DrillRequest) (intent cluster.Intent, id st
 		return intent, "", err
 	}
 	spec := drillSpec{
-		ID: e.now.UTC().Format("20060102-150405.000-") + e.self(), Subject: r.Subject,
+		ID: e.node.Now.UTC().Format("20060102-150405.000-") + e.node.Self(), Subject: r.Subject,
 		RTO: time.Duration(r.RTO), Victims: e.victimsOf(failures),
 	}
 	if err := e.requireTakeover(&spec, failures); err != nil {
 		return intent, "", err
 	}
-	if intent = spec.intent(r.Who, r.Why, drillLeadTime+time.Duration(r.For)); len(intent.Data) > cluster.MaxIntentData {
+	if intent = spec.intent(r.Who, r.Why, timing.DrillLead+time.Duration(r.For)); len(intent.Data) > cluster.MaxIntentData {
 		return intent, "", refuse("%s has too many services for one drill; drill a node, a site or a smaller group", r.Subject)
 	}
 	return intent, spec.ID, nil
@@ -44,21 +40,21 @@ func (e *Engine) PlanDrill(r control.DrillRequest) (intent cluster.Intent, id st
 
 // PlanDrillStop returns the intent that ends the running drill, and its ID. A non-empty id must match.
 func (e *Engine) PlanDrillStop(id, who string) (cluster.Intent, string, error) {
-	spec, at := findDrill(e.view.Intents)
+	spec, at := findDrill(e.node.Cluster.Intents)
 	if at < 0 || spec.End != "" {
 		return cluster.Intent{}, "", refuse("no drill is running")
 	}
 	if id != "" && id != spec.ID {
 		return cluster.Intent{}, "", refuse("the running drill is %s, not %q", spec.ID, id)
 	}
-	return spec.endIntent(who, "stopped by "+who+" on "+e.self()), spec.ID, nil
+	return spec.endIntent(who, "stopped by "+who+" on "+e.node.Self()), spec.ID, nil
 }
 
 func validateDrill(r control.DrillRequest) error {
 	switch length, rto := time.Duration(r.For), time.Duration(r.RTO); {
-	case length < minDrillTime || length > maxDrillTime:
+	case length < timing.MinDrill || length > timing.MaxDrill:
 		return refuse("--for %s: a drill lasts between 1s and 24h", length)
-	case rto <= 0 || rto > maxDrillTime:
+	case rto <= 0 || rto > timing.MaxDrill:
 		return refuse("--rto %s: must be positive and at most 24h, such as 10s", rto)
 	case strings.TrimSpace(r.Why) == "" || len(r.Why) > maxDrillWhy:
 		return refuse("--why: give a reason of 1 to %d bytes, for the journal", maxDrillWhy)
@@ -71,17 +67,17 @@ func (e *Engine) drillFailures(subject string) ([]services.Failure, error) {
 	kind, name, _ := strings.Cut(subject, ":")
 	switch kind {
 	case "node":
-		return []services.Failure{{Kind: kind, Name: name}}, RequireNode(e.model, name)
+		return []services.Failure{{Kind: kind, Name: name}}, RequireNode(e.node.Model, name)
 	case "site":
-		return e.siteFailures(name), requireSite(e.model, name)
+		return e.siteFailures(name), requireSite(e.node.Model, name)
 	case "service", "group":
 	default:
 		return nil, refuse("%q is none of service:NAME[@NODE], group:NAME, node:NAME and site:NAME", subject)
 	}
 	name, node, onNode := strings.Cut(name, "@")
-	members, err := SubjectServices(e.model, kind+":"+name)
+	members, err := SubjectServices(e.node.Model, kind+":"+name)
 	if err == nil && onNode {
-		err = RequireNode(e.model, node)
+		err = RequireNode(e.node.Model, node)
 	}
 	var failures []services.Failure
 	for _, member := range members {
@@ -115,7 +111,7 @@ func defaultVictims(d *services.Decision, subject string) []string {
 func (e *Engine) victimsOf(failures []services.Failure) map[string][]string {
 	victims := map[string][]string{}
 	for _, f := range failures {
-		for _, n := range e.model.Nodes {
+		for _, n := range e.node.Model.Nodes {
 			switch {
 			case f.Kind == "node" && f.Name == n.Name, f.Kind == "site" && f.Name == n.Site:
 				victims[n.Name] = nil
@@ -128,19 +124,19 @@ func (e *Engine) victimsOf(failures []services.Failure) map[string][]string {
 }
 
 func (e *Engine) requireCalmCluster() error {
-	if !e.ready || !e.settled() || e.view.Refusal() != "" {
-		return refuse("%s is not synchronised with the other nodes; see rhid status", e.self())
+	if !e.ready || !e.node.Settled() || e.node.Cluster.Refusal() != "" {
+		return refuse("%s is not synchronised with the other nodes; see rhid status", e.node.Self())
 	}
-	if old := e.view.NodesLacking(cluster.CapabilityDrills); old != nil {
+	if old := e.node.Cluster.NodesLacking(cluster.CapabilityDrills); old != nil {
 		return refuse("the version of rhid on %s does not support drills; upgrade it first", strings.Join(old, ", "))
 	}
 	if d := e.drill; d != nil {
 		return refuse("the drill of %s is in progress; wait for its report, or end it with rhid drill stop", d.spec.Subject)
 	}
-	if slices.ContainsFunc(e.view.Intents, func(i cluster.Intent) bool { return i.Kind == KindFreeze }) {
+	if slices.ContainsFunc(e.node.Cluster.Intents, func(i cluster.Intent) bool { return i.Kind == KindFreeze }) {
 		return refuse("the cluster is frozen; run rhid unfreeze first")
 	}
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		if n.Liveness == cluster.Dead && !e.isNodeDrained(n) {
 			return refuse("there is an outage: node %s is down; repair or drain it first", n.Name)
 		}
@@ -155,7 +151,7 @@ func (e *Engine) requireCalmCluster() error {
 }
 
 func (e *Engine) isNodeDrained(n *cluster.NodeView) bool {
-	return slices.ContainsFunc(e.view.Intents, func(i cluster.Intent) bool {
+	return slices.ContainsFunc(e.node.Cluster.Intents, func(i cluster.Intent) bool {
 		return i.Kind == KindDrain && (i.Subject == "node:"+n.Name || i.Subject == "site:"+n.Site)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
 )
 
 // DrillRecord is one node's report of a drill. Its JSON form is stored, and sent to other nodes.
@@ -41,8 +42,8 @@ func (d *drill) offset(t time.Time) *checks.Millis {
 func (e *Engine) drillRecord(outcome string) *DrillRecord {
 	d := e.drill
 	r := control.DrillReport{
-		ID: d.spec.ID, Subject: d.spec.Subject, Who: d.intent.Who, Why: d.intent.Why, Observer: e.self(),
-		Started: d.intent.Set.Add(drillLeadTime), For: checks.Millis(d.length), RTO: checks.Millis(d.spec.RTO), Restored: d.offset(d.ended),
+		ID: d.spec.ID, Subject: d.spec.Subject, Who: d.intent.Who, Why: d.intent.Why, Observer: e.node.Self(),
+		Started: d.intent.Set.Add(timing.DrillLead), For: checks.Millis(d.length), RTO: checks.Millis(d.spec.RTO), Restored: d.offset(d.ended),
 		Outcome: outcome, AbortReason: d.spec.End, Victims: slices.Sorted(maps.Keys(d.spec.Victims)),
 	}
 	r.Simulated = []string{
@@ -53,7 +54,7 @@ func (e *Engine) drillRecord(outcome string) *DrillRecord {
 	r.Measured = []string{
 		"Withdrawal, takeover and return are real route changes, read back by the nodes that made them.",
 		"Reachability is from the nodes' path probes through their routers; for a branch, run rhid probe there.",
-		"Each time is when " + e.self() + " learned of the step, so it includes the gossip delay.",
+		"Each time is when " + e.node.Self() + " learned of the step, so it includes the gossip delay.",
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.services)) {
 		if m := d.services[name]; m.from != nil && !d.partial {
@@ -70,7 +71,7 @@ func (e *Engine) drillServiceReport(name string, m *drilledService) control.Dril
 		Service: name, From: m.from, Detection: d.offset(m.detected), Withdrawal: d.offset(m.withdrawn),
 		Takeover: d.offset(m.takenOver), TakenOverBy: m.to, Return: d.offset(m.returned), ReturnNote: m.notReturned,
 	}
-	for _, n := range e.model.Nodes {
+	for _, n := range e.node.Model.Nodes {
 		if !slices.ContainsFunc(r.Sites, func(s control.DrillSite) bool { return s.Site == n.Site }) {
 			r.Sites = append(r.Sites, e.drillSiteReport(n.Site, m.sites[n.Site]))
 		}
@@ -83,7 +84,7 @@ func (e *Engine) drillSiteReport(name string, site *drilledSite) control.DrillSi
 		return control.DrillSite{Site: name, Unverified: true, Detail: "no path probe from this site was answered, before or during the drill"}
 	}
 	r := control.DrillSite{Site: name, Reachable: e.drill.offset(site.reached), Node: site.answeredBy}
-	if gap, rto := site.unreachable.longestAt(e.now), e.drill.spec.RTO; gap >= rto {
+	if gap, rto := site.unreachable.longestAt(e.node.Now), e.drill.spec.RTO; gap >= rto {
 		r.Detail = "unreachable for " + gap.Round(time.Millisecond).String()
 		if r.Reachable != nil && time.Duration(*r.Reachable) <= rto { // a later outage voids a timely recovery
 			r.Reachable, r.Node = nil, ""
@@ -126,7 +127,7 @@ func (e *Engine) publishDrillReport() {
 	}
 	e.effects.FinishedDrill = e.drillRecord(outcome)
 	r := &e.effects.FinishedDrill.Report
-	if e.drillReporter() == e.self() {
+	if e.drillReporter() == e.node.Self() {
 		for i := range r.Services {
 			s := &r.Services[i]
 			e.recordDrill(control.Event{What: "measured", Service: s.Service, Code: r.ServiceVerdict(s), Detail: describeDrilledService(s)})
@@ -137,8 +138,8 @@ func (e *Engine) publishDrillReport() {
 
 // drillReporter returns a node that has run throughout the drill: the one that took the command, or else the first by name.
 func (e *Engine) drillReporter() string {
-	observers := []string{e.self()}
-	for n := range e.peers {
+	observers := []string{e.node.Self()}
+	for n := range e.node.Peers {
 		if n.Liveness == cluster.Alive && !n.Started.After(e.drill.began) {
 			observers = append(observers, n.Name)
 		}
@@ -172,5 +173,5 @@ func (e *Engine) recordDrill(event control.Event) {
 	d := e.drill
 	event.Kind, event.Subject, event.Who, event.Drill = control.EventDrill, d.spec.Subject, d.intent.Who, true
 	event.Detail = d.spec.ID + ": " + event.Detail
-	e.record(slog.LevelInfo, event)
+	e.node.Record(slog.LevelInfo, event)
 }

@@ -9,6 +9,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -35,7 +36,7 @@ func FuzzDrillIntent(f *testing.F) {
 		drill := cluster.Intent{Kind: KindDrill, Subject: wholeCluster, Data: data, For: time.Hour, Left: time.Hour, Clock: 1}
 		d.feed(ClusterObserved{viewWithPeer(cluster.Alive, failedPeer, drill)})
 		for range 4 {
-			d.expect(drillLeadTime/2, services.Announce)
+			d.expect(timing.DrillLead/2, services.Announce)
 		}
 	})
 }

@@ -3,26 +3,26 @@ package failover
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"rhid/announce"
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
 // electDirty runs one election for the marked services. Services affect each other only
 // through colocation and node capacity; with a capacity limit all of them are elected.
 func (e *Engine) electDirty() {
-	if e.model.Limited {
+	if e.node.Model.Limited {
 		e.markAllDirty()
 	}
 	e.markColocatedMembers()
-	electing := e.model.Deciding(nil)
+	electing := e.node.Model.Deciding(nil)
 	if len(e.dirty) < len(electing) {
-		electing = e.model.Deciding(e.dirty)
+		electing = e.node.Model.Deciding(e.dirty)
 		slices.SortFunc(electing, func(a, b services.Service) int { return cmp.Compare(a.Name, b.Name) })
 	}
 	e.dirty = map[string]bool{} // a cleared map would keep the cost of its largest size
@@ -41,19 +41,25 @@ const electionBatch = 32
 
 // servicesInteract reports whether the election of one service can change that of another.
 func (e *Engine) servicesInteract() bool {
-	shareLimit := e.model.Limited || e.model.Config.Cluster.MaxWithdrawals != 0
-	return shareLimit || len(e.model.Config.Groups) > 0 || e.drill != nil
+	shareLimit := e.node.Model.Limited || e.node.Config().Cluster.MaxWithdrawals != 0
+	return shareLimit || len(e.node.Config().Groups) > 0 || e.drill != nil
 }
 
 func (e *Engine) elect(electing []services.Service) {
 	for i := range electing {
 		e.prepareElection(e.services[electing[i].Name])
 	}
-	in := e.inputs(electing)
+	in := e.inputs(electing, &e.node.Clock, func(s *service) *timing.Clock { return &s.view.Clock })
 	for _, d := range services.Decide(in).Decisions {
 		if s := e.services[d.Service]; !e.overruleDrill(s, &d) {
 			e.applyDecision(s, d, in.Views)
 			e.measureDrill(s)
+		}
+	}
+	for i := range electing {
+		s := e.services[electing[i].Name]
+		if e.timers.Set(&s.timer, s.view.Deadline()); s.view.TakeRecheck() {
+			e.markDirty(s)
 		}
 	}
 	e.summariseForDNS(in)
@@ -61,7 +67,7 @@ func (e *Engine) elect(electing []services.Service) {
 
 // prepareElection brings the inputs of a service up to date.
 func (e *Engine) prepareElection(s *service) {
-	e.cancelWake(s)
+	s.view.Clock = timing.At(e.node.Now)
 	e.trackPeerExports(s)
 	if !s.isLocal() {
 		return
@@ -75,31 +81,34 @@ func (e *Engine) prepareElection(s *service) {
 }
 
 // Inputs returns the election inputs of all services as of the last Step, for what-if planning.
-func (e *Engine) Inputs() services.Inputs { return e.inputs(e.model.Deciding(nil)) }
+func (e *Engine) Inputs() services.Inputs {
+	scratch := timing.At(e.node.Now) // a query sets no timer
+	return e.inputs(e.node.Model.Deciding(nil), &scratch, func(*service) *timing.Clock { return &scratch })
+}
 
-func (e *Engine) inputs(electing []services.Service) services.Inputs {
+func (e *Engine) inputs(electing []services.Service, clock *timing.Clock, clockOf func(*service) *timing.Clock) services.Inputs {
 	in := services.Inputs{
-		Self: e.self(), Nodes: e.model.Nodes, Services: electing, Intents: e.overrides,
-		Views:  map[string]services.View{e.self(): e.ownView(electing)},
-		Quorum: e.model.Config.Cluster.Partition == "quorum", Certainty: services.Single,
-		Budget: e.withdrawalBudget(),
+		Self: e.node.Self(), Nodes: e.node.Model.Nodes, Services: electing, Intents: e.node.Overrides,
+		Views:  map[string]services.View{e.node.Self(): e.ownView(electing, clock, clockOf)},
+		Quorum: e.node.Config().Cluster.Partition == "quorum", Certainty: services.Single,
+		Budget: e.brake.budget(&e.node, clock),
 	}
-	if !e.clustered() {
+	if !e.node.Clustered() {
 		return in
 	}
-	in.Certainty = services.Certainty(e.view.Certainty)
-	if in.Refused = e.view.Refusal(); in.Refused != "" {
-		in.Routed, in.Unsynced = e.routedElsewhere(electing), e.view.Rejection.Unsynced
+	in.Certainty = services.Certainty(e.node.Cluster.Certainty)
+	if in.Refused = e.node.Cluster.Refusal(); in.Refused != "" {
+		in.Routed, in.Unsynced = e.routedElsewhere(electing), e.node.Cluster.Rejection.Unsynced
 	}
-	for n := range e.peers {
-		in.Views[n.Name] = e.peerView(n, electing)
+	for n := range e.node.Peers {
+		in.Views[n.Name] = e.peerView(n, electing, clock, clockOf)
 	}
 	return in
 }
 
-func (e *Engine) ownView(electing []services.Service) services.View {
-	view := services.View{
-		Alive: true, Fresh: e.now.Sub(e.started) < e.settleTimeout(),
+func (e *Engine) ownView(electing []services.Service, clock *timing.Clock, clockOf func(*service) *timing.Clock) services.View {
+	v := services.View{
+		Alive: true, Fresh: clock.Within(e.node.Started, e.node.SettleTimeout()),
 		Services: make(map[string]services.State, len(electing)),
 	}
 	for i := range electing {
@@ -110,19 +119,18 @@ func (e *Engine) ownView(electing []services.Service) services.View {
 		state := s.ownState()
 		state.Exported = state.Announcing && s.Exported.All
 		state.Converged = state.Exported
-		state.Overdue = e.exportOverdue(s, e.self())
-		state.Waited = e.elapsed(s, s.handover.demotedAt, e.model.Config.Stop.DrainTime)
-		view.Services[s.name] = state
+		state.Overdue = e.overdueAt(clockOf(s), s, e.node.Self())
+		state.Waited = clockOf(s).Elapsed(s.handover.demotedAt, e.node.Config().Stop.DrainTime)
+		v.Services[s.name] = state
 	}
-	return view
+	return v
 }
 
-func (e *Engine) peerView(n *cluster.NodeView, electing []services.Service) services.View {
-	age := e.now.Sub(n.Since)
-	view := services.View{
+func (e *Engine) peerView(n *cluster.NodeView, electing []services.Service, clock *timing.Clock, clockOf func(*service) *timing.Clock) services.View {
+	v := services.View{
 		Alive: n.Liveness == cluster.Alive,
-		Lost:  n.Liveness == cluster.Dead && age < e.model.Config.Cluster.WitnessHold,
-		Fresh: age < e.settleTimeout(),
+		Lost:  n.Liveness == cluster.Dead && clock.Within(n.Since, e.node.Config().Cluster.WitnessHold),
+		Fresh: clock.Within(n.Since, e.node.SettleTimeout()),
 	}
 	for i := range electing {
 		s := e.services[electing[i].Name]
@@ -130,17 +138,17 @@ func (e *Engine) peerView(n *cluster.NodeView, electing []services.Service) serv
 		if peer.State == (services.State{}) && !slices.Contains(electing[i].Order, n.Name) {
 			continue // in a large cluster most nodes have no part in a service
 		}
-		if view.Services == nil {
-			view.Services = make(map[string]services.State, len(electing)-i)
+		if v.Services == nil {
+			v.Services = make(map[string]services.State, len(electing)-i)
 		}
 		c := s.candidate(n.Name)
 		state := peer.State
 		state.Exported, state.Witness = peer.Out(), c.evidence.verdict
-		state.Converged = e.elapsed(s, c.exportedSince, e.model.Config.Stop.DrainTime) && !c.evidence.pending
-		state.Overdue = s.isLocal() && e.exportOverdue(s, n.Name)
-		view.Services[s.name] = state
+		state.Converged = clockOf(s).Elapsed(c.exportedSince, e.node.Config().Stop.DrainTime) && !c.evidence.pending
+		state.Overdue = s.isLocal() && e.overdueAt(clockOf(s), s, n.Name)
+		v.Services[s.name] = state
 	}
-	return view
+	return v
 }
 
 // applyDecision turns the election result into routes, gossip state and journal entries.
@@ -159,12 +167,12 @@ func (e *Engine) applyDecision(s *service, d services.Decision, views map[string
 	wasAnnouncing := s.Act.Announcing()
 	if d.Verdict != services.Undecided {
 		s.Act = status.Act{Verdict: d.Verdict, Rank: d.Rank}
-		if s.Act.Announcing() && !s.dnsOnly() { // peers look for the rank on the wire, which is the worst for a draining or degraded route
+		if s.Act.Announcing() && !s.view.DNSOnly() { // peers look for the rank on the wire, which is the worst for a draining or degraded route
 			s.Act.Rank = e.wanted[s.firstWanted].Attrs.Rank
 		}
 	}
 	if wasAnnouncing && d.Verdict == services.Withdraw && d.Counts {
-		e.withdrawals = append(e.withdrawals, e.now)
+		e.brake.record(&e.node)
 	}
 	e.updateTerm(s, wasAnnouncing, views)
 	e.updateExportTimers(s, views)
@@ -180,7 +188,7 @@ func (e *Engine) applyDecision(s *service, d services.Decision, views map[string
 func (e *Engine) setPlan(s *service, d services.Decision) {
 	old := s.Plan
 	s.Plan = d
-	e.trackSince(&s.GroupSplit, d.Placement != nil && d.Placement.Split != "")
+	e.node.TrackSince(&s.GroupSplit, d.Placement != nil && d.Placement.Split != "")
 	newlyBlocked := d.Reason.Code == services.CodeHandoverBlocked && old.Reason.Code != d.Reason.Code
 	unchanged := old.Service != "" && old.Verdict == d.Verdict && old.Rank == d.Rank
 	if unchanged && !newlyBlocked {
@@ -190,7 +198,7 @@ func (e *Engine) setPlan(s *service, d services.Decision) {
 		}
 		return
 	}
-	s.Changed = e.now
+	s.Changed = e.node.Now
 	if d.Verdict != services.Undecided {
 		e.recordVerdict(s)
 	}
@@ -213,9 +221,9 @@ func (e *Engine) updateWantedRoutes(s *service) {
 		return
 	}
 	if route.Action == announce.Announce && s.route.Action == announce.Announce {
-		s.export.updatedAt = e.now
+		s.export.updatedAt = e.node.Now
 	}
-	s.route, s.probing.changedAt = route, e.now
+	s.route, s.probing.changedAt = route, e.node.Now
 	copy(e.wanted[s.firstWanted:], s.Model.Wanted(route))
 	e.effects.Wanted = e.wanted
 }
@@ -239,20 +247,4 @@ func routeFor(d *services.Decision, phase Phase) model.RouteAction {
 		route.State = config.Degraded
 	}
 	return route
-}
-
-// withdrawalWindow is the period over which max_withdrawals counts.
-const withdrawalWindow = time.Minute
-
-// withdrawalBudget returns how many more services a cluster-wide fault may withdraw; -1 is no limit.
-func (e *Engine) withdrawalBudget() int {
-	limit := e.model.Config.Cluster.MaxWithdrawals
-	if limit == 0 || !e.clustered() {
-		e.withdrawals = nil
-		return -1
-	}
-	for len(e.withdrawals) > 0 && e.now.Sub(e.withdrawals[0]) >= withdrawalWindow {
-		e.withdrawals = e.withdrawals[1:]
-	}
-	return max(0, limit-len(e.withdrawals))
 }

@@ -12,8 +12,9 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
-	"rhid/services"
 )
 
 // Options are the inputs of an Engine that never change.
@@ -26,11 +27,9 @@ type Options struct {
 
 // Engine is the failover state of one node. It is not safe for concurrent use.
 type Engine struct {
-	opts    Options
-	model   *model.Model
-	started time.Time
-	now     time.Time // of the current Step
-	ready   bool      // every service has had a verdict, or ReadyTimeout has passed
+	opts  Options
+	node  view.Node
+	ready bool // every service has had a verdict, or timing.Ready has passed
 
 	services  map[string]*service       // every configured service, by name
 	ordered   []*service                // the same, in configured order
@@ -42,30 +41,27 @@ type Engine struct {
 	links    map[string]control.Condition
 	overload control.Condition
 
-	view        cluster.View
-	driftSince  time.Time // since when a peer has another configuration
-	overrides   []services.Intent
+	driftSince  time.Time        // since when a peer has another configuration
 	endedShifts []cluster.Intent // overrides that no longer apply, until the cluster has cleared them
 	routers     routers
 	vips        map[netip.Prefix]announce.VIPStatus // as the announcer read them back
 	overruled   map[netip.Prefix]announce.VIPStatus // those that path probes correct
 	probes      probeState
 	forwarding  forwardingState
-	withdrawals []time.Time // that count towards max_withdrawals
+	brake       brake
 	shutdown    shutdown
 	dns         dnsState
 
 	drill       *drill // nil unless one is in progress
 	lastDrillID string
 
-	dirty       map[string]bool // services to elect in this Step
-	timers      timerQueue
-	clusterWake time.Time // when time alone affects every service
+	dirty               map[string]bool // services to elect in this Step
+	timers              timing.Queue
+	nodeTimer, dnsTimer timing.Timer
 
-	wanted    []*announce.VIP
-	published cluster.State
-	holds     map[string]Hold
-	effects   Effects // of the current Step
+	wanted  []*announce.VIP
+	holds   map[string]Hold
+	effects Effects // of the current Step
 }
 
 // Effects is what the caller of Step must carry out. Its slices and maps are valid until the next Step.
@@ -111,10 +107,11 @@ type Effects struct {
 // New returns an engine for a model. The first Step elects every service.
 func New(m *model.Model, opts Options, now time.Time) *Engine {
 	e := &Engine{
-		opts: opts, started: now, now: now, routers: newRouters(),
+		opts: opts, node: view.Node{Clock: timing.At(now), Started: now}, routers: newRouters(),
 		vips: map[netip.Prefix]announce.VIPStatus{}, dirty: map[string]bool{}, holds: map[string]Hold{},
 		probes: probeState{peers: map[string]*peerProbes{}, open: map[cluster.ProbedSites]bool{}},
 	}
+	e.nodeTimer.Fire, e.dnsTimer.Fire = e.nodeTimerFired, func() {} // every step updates DNS
 	maps.Copy(e.holds, opts.Holds)
 	e.forwarding.chains = opts.Chains
 	e.applyModel(m)
@@ -125,16 +122,13 @@ func New(m *model.Model, opts Options, now time.Time) *Engine {
 // state, which is an input of the next one; two rounds normally reach the fixed point.
 const maxRounds = 4
 
-// unstableRetry is the delay before a service that has not reached its fixed point is elected again.
-const unstableRetry = 20 * time.Millisecond
-
 // Step applies events in order, fires the timers that are due, and elects the affected services.
 func (e *Engine) Step(now time.Time, events ...Event) Effects {
-	e.now = now
+	e.node.Now = now
 	for _, event := range events {
 		event.apply(e)
 	}
-	e.fireTimers()
+	e.timers.FireDue(now)
 	e.electUntilStable()
 	for e.advanceShutdown() {
 		e.electUntilStable()
@@ -142,22 +136,39 @@ func (e *Engine) Step(now time.Time, events ...Event) Effects {
 	e.finishDrillIfDue()
 	e.checkReady()
 	e.updateDNS()
-	e.clusterWake = e.nextClusterWake()
+	e.timers.Set(&e.nodeTimer, e.node.Deadline())
+	e.timers.Set(&e.dnsTimer, e.dns.clock.Deadline())
 
 	effects := e.effects
 	e.effects = Effects{}
 	effects.Complete = e.undecided == 0
-	effects.NextWake = earliest(earliest(e.clusterWake, e.dns.wake), e.timers.next())
+	effects.Journal, e.node.Journal = e.node.Journal, nil
+	effects.NextWake = e.timers.Next()
 	if len(e.dirty) > 0 {
-		effects.NextWake = earliest(effects.NextWake, now.Add(unstableRetry))
+		effects.NextWake = timing.Earliest(effects.NextWake, now.Add(timing.FollowUp))
 	}
 	return effects
 }
 
 func (e *Engine) electUntilStable() {
+	e.takeNodeRecheck()
 	for round := 0; round < maxRounds && len(e.dirty) > 0; round++ {
 		e.electDirty()
+		e.takeNodeRecheck()
 	}
+}
+
+func (e *Engine) takeNodeRecheck() {
+	if e.node.TakeRecheck() {
+		e.markAllDirty()
+	}
+}
+
+// nodeTimerFired evaluates every service, which sets the node's deadlines again.
+func (e *Engine) nodeTimerFired() {
+	e.node.Clock = timing.At(e.node.Now)
+	e.refreshOverrides()
+	e.markAllDirty()
 }
 
 func (e *Engine) markDirty(s *service) { e.dirty[s.name] = true }
@@ -168,27 +179,12 @@ func (e *Engine) markAllDirty() {
 	}
 }
 
-func (e *Engine) self() string { return e.model.Self.Name }
-
-func (e *Engine) clustered() bool { return len(e.model.Nodes) > 1 }
-
-func (e *Engine) record(level slog.Level, event control.Event) {
-	if event.Time.IsZero() {
-		event.Time = e.now
-	}
-	event.Drill = event.Drill || event.Code == string(services.CodeDrill)
-	e.effects.Journal = append(e.effects.Journal, status.Entry{Level: level, Event: event})
-}
-
 func (e *Engine) recordDaemonEvent(what, code, detail string) {
-	e.record(slog.LevelInfo, control.Event{Kind: "daemon", Subject: e.self(), What: what, Code: code, Detail: detail})
+	e.node.Record(slog.LevelInfo, control.Event{Kind: "daemon", Subject: e.node.Self(), What: what, Code: code, Detail: detail})
 }
-
-// ReadyTimeout is how long after its start a node reports ready even if health checks have no result.
-const ReadyTimeout = 10 * time.Second
 
 func (e *Engine) checkReady() {
-	if e.ready || e.undecided > 0 && e.now.Sub(e.started) < ReadyTimeout {
+	if e.ready || e.undecided > 0 && e.node.Within(e.node.Started, timing.Ready) {
 		return
 	}
 	detail := "every service is decided"

@@ -11,6 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -43,21 +44,23 @@ services: [{name: atm, vips: [%s], order: [%s], via: [kernel], check: {type: tcp
 	return &driver{Engine: New(m, Options{}, time.Unix(1e9, 0)), t: t}
 }
 
-func (d *driver) feed(events ...Event) { d.wake = d.Step(d.now, events...).NextWake }
+func (d *driver) feed(events ...Event) { d.wake = d.Step(d.node.Now, events...).NextWake }
 
 // expect lets time pass, stepping only when the engine asks for it, and checks the verdict.
 func (d *driver) expect(after time.Duration, want services.Verdict) {
 	d.t.Helper()
-	end := d.now.Add(after)
+	end := d.node.Now.Add(after)
 	for !d.wake.IsZero() && !d.wake.After(end) {
 		d.wake = d.Step(d.wake).NextWake
 	}
-	if d.now = end; d.Service("atm").Plan.Verdict != want {
+	if d.node.Now = end; d.Service("atm").Plan.Verdict != want {
 		d.t.Errorf("after %s: %+v, want %s", after, d.Service("atm").Plan, want)
 	}
 }
 
-func (d *driver) healthy() Event { return ChecksChanged{{ID: d.model.Specs[0].ID, State: checks.Up}} }
+func (d *driver) healthy() Event {
+	return ChecksChanged{{ID: d.node.Model.Specs[0].ID, State: checks.Up}}
+}
 
 func peerSays(state cluster.ServiceState, synced bool) Event {
 	peer := cluster.NodeView{
@@ -97,7 +100,7 @@ func TestUnacknowledgedRouteStartsAHoldDown(t *testing.T) {
 	}{{announce.Pending, 0, services.Ready}, {announce.Sent, 0, services.Trial}, {announce.Present, 1, services.Trial}} {
 		active, returning := newDriver(t, "peer, self"), newDriver(t, "self, peer")
 		active.feed(active.healthy(), peerSays(failedPeer, true), exportedAs(tt.state))
-		reported := active.published.Services["atm"]
+		reported := active.node.Published.Services["atm"]
 		returning.expect(time.Minute, services.Undecided)
 		returning.feed(returning.healthy(), peerSays(reported, true))
 		if got := returning.Service("atm").State.Fitness; reported.Places != tt.places || got != tt.fitness {
@@ -124,7 +127,7 @@ func TestKernelHint(t *testing.T) {
 			d.feed(d.healthy(), peerSays(activePeer, true))
 			for _, table := range tt.tables {
 				d.feed(table)
-				d.expect(spfSettleTime-1, services.Withdraw)
+				d.expect(timing.SPFSettle-1, services.Withdraw)
 			}
 			d.expect(time.Second, tt.want)
 		})
@@ -135,7 +138,7 @@ func TestRepeatedObservationElectsNothing(t *testing.T) {
 	d := newDriver(t, "peer, self")
 	d.feed(d.healthy(), peerSays(activePeer, true))
 	d.expect(time.Hour, services.Withdraw)
-	if effects := d.Step(d.now, peerSays(activePeer, true)); effects.Elected || effects.State != nil || !effects.NextWake.IsZero() {
+	if effects := d.Step(d.node.Now, peerSays(activePeer, true)); effects.Elected || effects.State != nil || !effects.NextWake.IsZero() {
 		t.Errorf("effects at rest: %+v", effects)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -27,20 +28,20 @@ type routeEvidence struct {
 // updateEvidence draws the conclusions about each peer's route.
 func (e *Engine) updateEvidence(s *service) {
 	sole := e.soleAnnouncer(s)
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		evidence := &s.candidate(n.Name).evidence
-		if s.dnsOnly() { // a reload may have removed its VIPs
+		if s.view.DNSOnly() { // a reload may have removed its VIPs
 			*evidence = routeEvidence{}
 			continue
 		}
 		evidence.verdict, evidence.pending = services.Abstains, false
-		if s.via(model.ViaBGP) {
+		if s.view.Via(model.ViaBGP) {
 			evidence.verdict, evidence.pending = e.evaluateBGPHint(s, n)
 		} else {
 			evidence.bgp = bgpHint{}
 		}
 		tookOver := evidence.kernel != nil && s.Act.Announcing() && n.Says(s.name).Out()
-		if tookOver || n == sole && s.via(model.ViaKernel) {
+		if tookOver || n == sole && s.view.Via(model.ViaKernel) {
 			evidence.verdict = max(evidence.verdict, e.evaluateKernelHint(s, n))
 		} else {
 			evidence.kernel = nil // its next announcement is another route
@@ -49,27 +50,19 @@ func (e *Engine) updateEvidence(s *service) {
 	}
 }
 
-const (
-	// refuteTime is how long after a hint a probe result is known to be newer than the hint.
-	refuteTime = time.Second
-	// hintLifetime is how long a hint alone keeps a live node from being elected. After that the node
-	// that took over becomes a backup, whose worst rank lets probes see whether the route is back.
-	hintLifetime = 5 * time.Second
-)
-
 // weighHints lets probes overrule the hints. A hint is faster than a probe, so it counts at first.
 func (e *Engine) weighHints(s *service, n *cluster.NodeView, evidence *routeEvidence) {
 	gone := evidence.verdict == services.RouteGone
 	if gone && evidence.goneSince.IsZero() {
-		s.probing.changedAt = e.now
+		s.probing.changedAt = e.node.Now
 	}
-	e.trackSince(&evidence.goneSince, gone)
+	e.node.TrackSince(&evidence.goneSince, gone)
 	evidence.expired = false
 	switch {
 	case !gone || n.Liveness != cluster.Alive:
-	case s.reaches(n.Name) && e.elapsed(s, evidence.goneSince, refuteTime):
+	case s.reaches(n.Name) && s.view.Elapsed(evidence.goneSince, timing.HintRefute):
 		*evidence = routeEvidence{reachedAt: evidence.reachedAt}
-	case e.elapsed(s, evidence.goneSince, hintLifetime):
+	case s.view.Elapsed(evidence.goneSince, timing.HintLifetime):
 		// Without probes a BGP hint must last, and the routers end it. The kernel cannot while this node announces.
 		probed := func(vip netip.Prefix) bool { return s.paths[vip].everAnswered && e.canProbe(s, n, vip) }
 		if slices.ContainsFunc(s.Model.Conf.VIPs, probed) || evidence.kernel != nil && s.Act.Announcing() {
@@ -80,12 +73,12 @@ func (e *Engine) weighHints(s *service, n *cluster.NodeView, evidence *routeEvid
 
 // missingRoutes lists the peers whose route has been absent from all their routers for accept_timeout.
 func (e *Engine) missingRoutes(s *service) []string {
-	if !s.via(model.ViaBGP) {
+	if !s.view.Via(model.ViaBGP) {
 		return nil
 	}
 	var nodes []string
-	for n := range e.peers {
-		if e.routers.shared[n.Name] != nil && e.elapsed(s, s.candidate(n.Name).evidence.goneSince, e.model.Config.BGP.AcceptTimeout) {
+	for n := range e.node.Peers {
+		if e.routers.shared[n.Name] != nil && s.view.Elapsed(s.candidate(n.Name).evidence.goneSince, e.node.Config().BGP.AcceptTimeout) {
 			nodes = append(nodes, n.Name)
 		}
 	}
@@ -97,11 +90,11 @@ func (e *Engine) missingRoutes(s *service) []string {
 // It counts only while that peer's own routes arrive here: if neither sees the other's
 // routes, either may be the one that is filtered, and neither may withdraw.
 func (e *Engine) refusalSeenByPeer(s *service) string {
-	if s.dnsOnly() || s.reaches(e.self()) {
+	if s.view.DNSOnly() || s.reaches(e.node.Self()) {
 		return ""
 	}
-	for n := range e.livePeers {
-		if slices.Contains(n.Says(s.name).Misses, e.self()) && e.routers.routesFrom[n.Name] > 0 {
+	for n := range e.node.LivePeers {
+		if slices.Contains(n.Says(s.name).Misses, e.node.Self()) && e.routers.routesFrom[n.Name] > 0 {
 			return fmt.Sprintf("no router sends its route to %s: an import filter, no policy (RFC 8212), dampening%s",
 				n.Name, e.nextHopCause(s.Model.Conf))
 		}
@@ -111,7 +104,7 @@ func (e *Engine) refusalSeenByPeer(s *service) string {
 
 // nextHopCause names a configured next hop, which a router may be unable to resolve.
 func (e *Engine) nextHopCause(conf *config.Service) string {
-	for _, router := range e.model.Config.RoutersOf(e.self()) {
+	for _, router := range e.node.Config().RoutersOf(e.node.Self()) {
 		hop := router.NextHop6
 		if conf.VIPs[0].Addr().Is4() {
 			hop = router.NextHop

@@ -49,7 +49,7 @@ services:
 		{Node: cluster.Node{Name: "self", Site: "a"}, Liveness: cluster.Alive},
 		peer("p1", 0, activePeer), peer("p2", 1, peerState(services.Ready, services.CodeHealthy)),
 	}}})
-	d.feed(SessionsObserved{"10.1.0.254": {Established: true, IPv4: true, Since: d.now}},
+	d.feed(SessionsObserved{"10.1.0.254": {Established: true, IPv4: true, Since: d.node.Now}},
 		ReceivedRoutesChanged{netip.MustParsePrefix("10.255.0.20/32"): {{Router: "10.1.0.254", Node: "p1"}}})
 	for range 60 {
 		d.expect(time.Second, services.Withdraw)

@@ -11,6 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -38,24 +39,20 @@ func (e *Engine) applyExports(changed ExportsChanged) {
 	}
 }
 
-// updateGrace is how long a route still counts as exported after its attributes changed.
-// Without it, two nodes that swap ranks would each see the other fail, and swap for ever.
-const updateGrace = time.Second
-
 // updateExport summarises the read-back status of a service's routes.
 func (e *Engine) updateExport(s *service) {
 	e.overruleDoubts(s)
 	current := e.summariseExport(s)
 	awaitsReadBack := s.Exported.All && !current.All && current.Refused == ""
-	if !awaitsReadBack || !s.export.hasSessions || !e.within(s, s.export.updatedAt, updateGrace) {
+	if !awaitsReadBack || !s.export.hasSessions || !s.view.Within(s.export.updatedAt, timing.UpdateGrace) {
 		s.Exported = current
 	}
-	e.trackSince(&s.candidate(e.self()).exportedSince, s.Act.Announcing() && s.Exported.All)
+	e.node.TrackSince(&s.candidate(e.node.Self()).exportedSince, s.Act.Announcing() && s.Exported.All)
 }
 
 func (e *Engine) summariseExport(s *service) status.Export {
 	summary := status.Export{All: true, Taken: true}
-	if s.dnsOnly() { // the answer table stands in for the routers
+	if s.view.DNSOnly() { // the answer table stands in for the routers
 		summary.Places, summary.Of = 1, 1
 	}
 	for i, vip := range s.Model.Conf.VIPs {
@@ -64,7 +61,7 @@ func (e *Engine) summariseExport(s *service) status.Export {
 			route := e.exportStatus(vip).Routes[backend]
 			count, needed := countPlaces(route.Places), 1
 			if backend == model.ViaBGP {
-				needed = max(1, min(e.model.MinNeighbours, len(route.Places)))
+				needed = max(1, min(e.node.Model.MinNeighbours, len(route.Places)))
 			}
 			if count.refused > 0 && count.total-count.refused < needed {
 				summary.RefusedAt, summary.Refused = describeRefusal(vip, route.Places)
@@ -128,21 +125,21 @@ func describeRemaining(vip netip.Prefix, places []announce.Place) string {
 // trackPeerExports notes since when each peer reports an exported route. The state of a peer
 // that was unreachable may be stale, so it counts only once the peer is synchronised.
 func (e *Engine) trackPeerExports(s *service) {
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		c, peer := s.candidate(n.Name), n.Says(s.name)
 		announcing, wasAnnouncing := n.Liveness == cluster.Alive && peer.Announcing, !c.announcingSince.IsZero()
 		if announcing != wasAnnouncing || c.rank != peer.Rank {
-			c.rank, s.probing.changedAt = peer.Rank, e.now
+			c.rank, s.probing.changedAt = peer.Rank, e.node.Now
 		}
 		if wasAnnouncing && !announcing {
-			c.withdrawnAt = e.now
+			c.withdrawnAt = e.node.Now
 		}
-		e.trackSince(&c.announcingSince, announcing)
+		e.node.TrackSince(&c.announcingSince, announcing)
 		exported := announcing && n.Synced && peer.Out()
 		if exported && c.exportedSince.IsZero() {
 			s.resetExportTimer(n.Name) // however late, the node can export
 		}
-		e.trackSince(&c.exportedSince, exported)
+		e.node.TrackSince(&c.exportedSince, exported)
 	}
 }
 
@@ -150,12 +147,12 @@ func (e *Engine) trackPeerExports(s *service) {
 // wait for only half of stop.timeout, which must suffice to try two successors and to drain.
 func (e *Engine) exportTimeout(s *service) time.Duration {
 	stopping := e.shutdown.phase != Running
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		if !s.candidate(n.Name).announcingSince.IsZero() && n.Says(s.name).Code == services.CodeStopping {
 			stopping = true
 		}
 	}
-	conf := e.model.Config
+	conf := e.node.Config()
 	if stopping {
 		return min(conf.Cluster.HandoverTimeout, conf.Stop.Timeout/6)
 	}
@@ -164,26 +161,30 @@ func (e *Engine) exportTimeout(s *service) time.Duration {
 
 // exportOverdue reports that a node failed to export in time and is not yet due for another attempt.
 func (e *Engine) exportOverdue(s *service, node string) bool {
-	overdue, changesAt := s.candidate(node).exportTimer.Over(e.exportTimeout(s), e.now)
-	e.wakeAt(s, changesAt)
+	return e.overdueAt(&s.view.Clock, s, node)
+}
+
+func (e *Engine) overdueAt(clock *timing.Clock, s *service, node string) bool {
+	overdue, changesAt := s.candidate(node).exportTimer.Over(e.exportTimeout(s), e.node.Now)
+	clock.WakeAt(changesAt)
 	return overdue
 }
 
 // updateOwnExportTimer expires this node's export timer early if its route is refused, and reports whether it is overdue.
 func (e *Engine) updateOwnExportTimer(s *service) bool {
 	refusal := cmp.Or(s.Exported.Refused, e.refusalSeenByPeer(s))
-	if s.export.doubted && !s.Exported.All && e.exportOverdue(s, e.self()) { // a stopping node has cut accept_timeout short
+	if s.export.doubted && !s.Exported.All && e.exportOverdue(s, e.node.Self()) { // a stopping node has cut accept_timeout short
 		refusal = cmp.Or(refusal, "the routers did not select its route in time")
 	}
 	exported := refusal == "" && s.Act.Announcing() && s.Exported.All
 	if exported && (s.export.refusal == "" || s.Exported.Taken) {
-		s.resetExportTimer(e.self())
+		s.resetExportTimer(e.node.Self())
 	}
 	if s.Act.Verdict == services.Announce && refusal != "" {
-		s.export.refusal, s.Refusal.Subject = refusal, cmp.Or(s.Exported.RefusedAt, s.name+"@"+e.self())
-		s.candidate(e.self()).exportTimer.GiveUp(e.exportTimeout(s), e.now)
+		s.export.refusal, s.Refusal.Subject = refusal, cmp.Or(s.Exported.RefusedAt, s.name+"@"+e.node.Self())
+		s.candidate(e.node.Self()).exportTimer.GiveUp(e.exportTimeout(s), e.node.Now)
 	}
-	overdue := e.exportOverdue(s, e.self())
+	overdue := e.exportOverdue(s, e.node.Self())
 	if !overdue {
 		s.export.refusal = ""
 	}
@@ -197,12 +198,12 @@ func (e *Engine) updateExportTimers(s *service, views map[string]services.View) 
 		c := &s.Plan.Candidates[i]
 		state, timer := views[c.Node].Services[s.name], &s.candidate(c.Node).exportTimer
 		switch {
-		case c.Node == e.self():
-			timer.Observe(s.Plan.Verdict == services.Announce, s.Act.Announcing() && s.Exported.All, timeout, e.now)
-		case declinesElection(&state), e.view.Rejection.Reason != "": // a rejected node sees only part of the election
+		case c.Node == e.node.Self():
+			timer.Observe(s.Plan.Verdict == services.Announce, s.Act.Announcing() && s.Exported.All, timeout, e.node.Now)
+		case declinesElection(&state), e.node.Rejected(): // a rejected node sees only part of the election
 			s.resetExportTimer(c.Node)
 		default:
-			timer.Observe(c.Chosen && c.Alive, state.Announcing && state.Exported, timeout, e.now)
+			timer.Observe(c.Chosen && c.Alive, state.Announcing && state.Exported, timeout, e.node.Now)
 		}
 		if e.exportOverdue(s, c.Node) != state.Overdue {
 			e.markDirty(s)
@@ -216,7 +217,7 @@ func (e *Engine) resetStandbyTimers(returned *cluster.NodeView) {
 		if !returned.Says(s.name).Out() {
 			continue
 		}
-		for n := range e.peers {
+		for n := range e.node.Peers {
 			if !n.Says(s.name).Announcing {
 				s.resetExportTimer(n.Name)
 			}

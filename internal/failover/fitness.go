@@ -4,26 +4,25 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/cluster"
 	"rhid/internal/config/model"
 	"rhid/services"
 )
 
 // updateFitness computes how fit this node is to announce a service.
 func (e *Engine) updateFitness(s *service) {
-	if e.elapsed(s, s.Outcome.Next, 0) { // a server's slow start has ended
+	if s.view.Elapsed(s.Outcome.Next, 0) { // a server's slow start has ended
 		e.updateHealth(s)
-		e.wakeAt(s, s.Outcome.Next)
+		s.view.WakeAt(s.Outcome.Next)
 	}
 	noRouter := e.noRouterReason(s)
 	// A session that was never established is not a flap, so it adds no damping penalty.
 	if s.export.hadRouter = s.export.hadRouter || len(e.routers.daemonFaults) > 0; s.export.hadRouter {
-		s.tracker.Routed(noRouter, e.now)
+		s.tracker.Routed(noRouter, e.node.Now)
 	}
 	cutOff := e.updateCutOff(s)
 	e.updateHoldDown(s)
-	state, holdDownEnd := s.tracker.State(e.now)
-	e.wakeAt(s, holdDownEnd)
+	state, holdDownEnd := s.tracker.State(e.node.Now)
+	s.view.WakeAt(holdDownEnd)
 	e.applyReloadHandover(s, &state)
 
 	limit := func(applies bool, most services.Fitness, code services.Code, evidence string) {
@@ -40,16 +39,16 @@ func (e *Engine) updateFitness(s *service) {
 	s.keepOverloadReason(&state)
 	overdue := e.updateOwnExportTimer(s)
 	limit(noRouter.Code != "", services.Stuck, noRouter.Code, noRouter.Evidence)
-	limit(e.view.Rejection.Reason != "", services.Stuck, services.CodeRefused, e.view.Rejection.Reason)
+	limit(e.node.Rejected(), services.Stuck, services.CodeRefused, e.node.Cluster.Rejection.Reason)
 	limit(s.export.refusal != "", services.Stuck, services.CodeNotTaken, s.export.refusal)
 	limit(overdue, services.Stuck, services.CodeNotExported, "its route was not advertised within handover_timeout")
-	limit(!s.Act.Announcing() && e.lacksQuorum(), services.Stuck, services.CodeNoQuorum,
+	limit(!s.Act.Announcing() && e.node.LacksQuorum(), services.Stuck, services.CodeNoQuorum,
 		"no majority of nodes is reachable; a takeover requires quorum")
 	limit(cutOff != "", services.Stuck, services.CodeCutOff, cutOff)
 	limit(e.shutdown.phase != Running, services.Drained, services.CodeStopping, "the daemon is being stopped")
 
 	state.Depends = services.Dependency(s.Outcome.Blame)
-	state.Term, state.Young = s.term.number, s.term.initial && e.justStarted()
+	state.Term, state.Young = s.term.number, s.term.initial && e.node.JustStarted()
 	state.Connecting = noRouter.Code != "" && !s.export.hadRouter
 	state.Shift = e.shiftProgress(s)
 	state.Resumes = s.term.resumable && state.Fitness <= services.Out
@@ -61,15 +60,15 @@ func (e *Engine) updateFitness(s *service) {
 // updateHoldDown tells the tracker whether another node is active. A hold-down only delays
 // preemption, so it does not apply where no node is.
 func (e *Engine) updateHoldDown(s *service) {
-	if !e.settled() {
+	if !e.node.Settled() {
 		return
 	}
-	coldStart := s.tracker.Starting() && e.justStarted()
+	coldStart := s.tracker.Starting() && e.node.JustStarted()
 	otherActive, earlierActive := false, false
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		peer := n.Says(s.name)
 		active := peer.Announcing && (peer.Places > 0 || peer.Sent)
-		if !active || !e.sameScope(s, n) {
+		if !active || !s.view.SameScope(n) {
 			continue
 		}
 		startedTogether := coldStart && peer.Young
@@ -77,21 +76,16 @@ func (e *Engine) updateHoldDown(s *service) {
 		earlierActive = earlierActive || peer.Fitness >= services.Trial && peer.Term < s.term.number
 	}
 	if s.Act.Announcing() && earlierActive && s.Plan.Shift == nil {
-		s.tracker.Revoke(e.now)
+		s.tracker.Revoke(e.node.Now)
 	}
 	s.tracker.Judge(otherActive || e.otherSiteHasDNSClients(s, services.Trial, coldStart))
-}
-
-// sameScope reports whether a peer takes part in the same election as this node.
-func (e *Engine) sameScope(s *service, n *cluster.NodeView) bool {
-	return s.Model.Conf.Scope != "site" || n.Site == e.model.Self.Site
 }
 
 // endHoldDownIfBest ends the hold-down of a node that is the best announcer anyway.
 func (e *Engine) endHoldDownIfBest(s *service) {
 	d := &s.Plan
 	best := d.Verdict == services.Announce && d.Rank == 0 && !d.Degraded && !d.Draining
-	if !best || d.Shift.Splits() || !e.settled() || e.drilled(s) != nil { // a drill leaves hold-downs as they were
+	if !best || d.Shift.Splits() || !e.node.Settled() || e.drilled(s) != nil { // a drill leaves hold-downs as they were
 		return
 	}
 	if e.otherSiteHasDNSClients(s, services.Ready, false) {
@@ -107,14 +101,7 @@ func (e *Engine) endHoldDownIfBest(s *service) {
 func (e *Engine) restartHoldDowns(stall time.Duration) {
 	e.recordDaemonEvent("stood still", "", stall.String())
 	for _, s := range e.local {
-		s.tracker.Distrust(e.now)
+		s.tracker.Distrust(e.node.Now)
 	}
 	e.markAllDirty()
 }
-
-// firstCheckTime is how long the health checks of a starting node may take to produce a result.
-const firstCheckTime = 10 * time.Second
-
-// justStarted reports that this node may be active only because it came up first.
-// Among such nodes the takeover order applies without a hold-down.
-func (e *Engine) justStarted() bool { return e.now.Sub(e.started) < e.settleTimeout()+firstCheckTime }

@@ -99,10 +99,10 @@ func requirePinTarget(m *model.Model, subject, target string) error {
 
 // shiftSplitsGroup reports that a command shifts only some members of a colocated group out of its site.
 func (e *Engine) shiftSplitsGroup(d *services.Decision, shifts []services.Intent) bool {
-	if d.Placement == nil || d.Shift.Goal == 0 || e.siteOf(d.Shift.To) == d.Placement.Site {
+	if d.Placement == nil || d.Shift.Goal == 0 || e.node.SiteOf(d.Shift.To) == d.Placement.Site {
 		return false
 	}
-	return slices.ContainsFunc(e.model.GroupMembers(d.Placement.Group), func(member string) bool {
+	return slices.ContainsFunc(e.node.Model.GroupMembers(d.Placement.Group), func(member string) bool {
 		return !slices.ContainsFunc(shifts, func(shift services.Intent) bool { return shift.Service == member })
 	})
 }

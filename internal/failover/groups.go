@@ -12,15 +12,15 @@ import (
 
 // markColocatedMembers extends the marked services to whole colocated groups, which are elected together.
 func (e *Engine) markColocatedMembers() {
-	if len(e.model.Config.Groups) == 0 {
+	if len(e.node.Config().Groups) == 0 {
 		return
 	}
 	groups := map[string]bool{}
 	for name := range e.dirty {
-		groups[e.model.ColocatedGroup(name)] = true
+		groups[e.node.Model.ColocatedGroup(name)] = true
 	}
 	for group := range groups {
-		for _, member := range e.model.GroupMembers(group) {
+		for _, member := range e.node.Model.GroupMembers(group) {
 			e.dirty[member] = true
 		}
 	}
@@ -64,7 +64,7 @@ func (e *Engine) updateGroupChecks(s *service) groupHealth {
 		if current.health == services.HealthUp {
 			continue
 		}
-		fault := status.GroupFault{Group: name, Detail: current.reason.Evidence, Since: e.now}
+		fault := status.GroupFault{Group: name, Detail: current.reason.Evidence, Since: e.node.Now}
 		if i := slices.IndexFunc(old, func(f status.GroupFault) bool { return f.Group == name }); i >= 0 {
 			fault.Since = old[i].Since
 		}
@@ -74,14 +74,14 @@ func (e *Engine) updateGroupChecks(s *service) groupHealth {
 		}
 	}
 	if old != nil && s.GroupFaults == nil {
-		s.tracker.Distrust(e.now)
+		s.tracker.Distrust(e.node.Now)
 	}
 	return worst
 }
 
 // judgeGroupCheck counts a check without a result as up, so that a passive one needs no traffic first.
 func (e *Engine) judgeGroupCheck(check model.GroupCheck, c *checks.Composition, stateOf func(id string) checks.Member) groupHealth {
-	outcome := c.Judge(func(name string, _ int) checks.Member { return stateOf(check.IDs[name]) }, e.now)
+	outcome := c.Judge(func(name string, _ int) checks.Member { return stateOf(check.IDs[name]) }, e.node.Now)
 	health, detail := services.HealthLimited, outcome.Detail
 	switch slow := degradedCheck(check, stateOf); {
 	case outcome.State == checks.Down && !outcome.Maintenance && check.Conf.Effect == model.EffectDown:

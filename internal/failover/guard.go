@@ -3,20 +3,11 @@ package failover
 import (
 	"net/netip"
 	"slices"
-	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 	"rhid/services"
-)
-
-const (
-	// guardGrace is how long the routers have to switch to a route that this node's was hiding.
-	guardGrace = 750 * time.Millisecond
-	// guardTimeout ends the watch over a withdrawal that the routers have not acted on.
-	guardTimeout = 10 * time.Second
-	// guardQueueRetry is how soon a service asks again when too many VIPs are guarded at once.
-	guardQueueRetry = 200 * time.Millisecond
 )
 
 // guard is a withdrawal without proof, which is undone if it makes a VIP unreachable.
@@ -29,7 +20,7 @@ type guard struct {
 func (e *Engine) attemptWithdrawal(s *service, d *services.Decision, vips []netip.Prefix) {
 	h := &s.handover
 	if busy := e.probes.guardedVIPs; busy > 0 && busy+len(vips) > pathprobe.MaxUrgent {
-		e.wakeAt(s, e.now.Add(guardQueueRetry))
+		s.view.WakeAt(e.node.Now.Add(timing.GuardQueueRetry))
 		return
 	}
 	h.failedWith, h.retryRequested = h.evidence, false
@@ -50,7 +41,7 @@ func (e *Engine) attemptWithdrawal(s *service, d *services.Decision, vips []neti
 	}
 }
 
-func (e *Engine) holdsUnverified() bool { return e.model.Config.Cluster.UnverifiedHandover == "hold" }
+func (e *Engine) holdsUnverified() bool { return e.node.Config().Cluster.UnverifiedHandover == "hold" }
 
 // watchGuard ends a guarded withdrawal as soon as its outcome is known.
 func (e *Engine) watchGuard(s *service) {
@@ -58,17 +49,17 @@ func (e *Engine) watchGuard(s *service) {
 	vips := slices.DeleteFunc(slices.Clone(g.vips), func(vip netip.Prefix) bool { return s.paths[vip] == nil }) // removed by a reload
 	for _, vip := range vips {
 		lostAtPeer := func(node string) bool {
-			path, known := e.peerState(s, node).PathTo(vip)
+			path, known := s.view.PeerState(node).PathTo(vip)
 			return known && len(path.Nodes) == 0 && !path.Reflected
 		}
 		if e.reachesNoNode(s, vip) || slices.ContainsFunc(g.dependents, lostAtPeer) {
-			if e.elapsed(s, s.handover.since, guardGrace) {
+			if s.view.Elapsed(s.handover.since, timing.GuardGrace) {
 				e.block(s, "without its route, path probes of "+vip.String()+" reached no node")
 			}
 			return
 		}
 	}
-	if e.missingProof(s, vips) == "" || e.elapsed(s, s.handover.since, guardTimeout) {
+	if e.missingProof(s, vips) == "" || s.view.Elapsed(s.handover.since, timing.GuardTimeout) {
 		e.endHandover(s)
 	}
 }

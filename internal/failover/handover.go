@@ -54,17 +54,17 @@ func (e *Engine) advanceHandover(s *service, d *services.Decision) {
 	}
 	h.correctVerdict(d, len(s.Model.Conf.Order))
 	// Being cut off lowers the fitness of a drained backup, which must not change its route.
-	d.Draining = d.Draining || h.fromBackup && candidateOf(d, e.self()).IsDrained()
-	e.trackSince(&h.demotedAt, d.Verdict == services.Hold)
+	d.Draining = d.Draining || h.fromBackup && candidateOf(d, e.node.Self()).IsDrained()
+	e.node.TrackSince(&h.demotedAt, d.Verdict == services.Hold)
 }
 
 // canServe is false if this node has failed, or the whole service is drained. A node that a reload took out
 // of the order stops being a candidate when it withdraws, and must still be able to undo that withdrawal.
 func (e *Engine) canServe(s *service, d *services.Decision) bool {
-	if own := candidateOf(d, e.self()); own.Node != "" {
+	if own := candidateOf(d, e.node.Self()); own.Node != "" {
 		return own.Usable()
 	}
-	return s.State.Fitness >= services.Stuck && !e.isDrainedEverywhere(s)
+	return s.State.Fitness >= services.Stuck && !s.view.DrainedEverywhere()
 }
 
 // seekWithdrawal ends the route of a healthy node: on proof, else by a guarded withdrawal, and
@@ -72,10 +72,10 @@ func (e *Engine) canServe(s *service, d *services.Decision) bool {
 func (e *Engine) seekWithdrawal(s *service, d *services.Decision) {
 	h, vips := &s.handover, e.verifiableVIPs(s, d)
 	missing := e.missingProof(s, vips)
-	e.trackSince(&h.provenAt, missing == "")
+	e.node.TrackSince(&h.provenAt, missing == "")
 	if current := e.fingerprint(s, d); current != h.evidence || h.evidenceSince.IsZero() {
 		h.retryRequested = h.retryRequested && current.routes == h.evidence.routes // a new route must converge first
-		h.evidence, h.evidenceSince = current, e.now
+		h.evidence, h.evidenceSince = current, e.node.Now
 	}
 	successorsReady := d.Verdict == services.Withdraw
 	neededBefore := h.state == cluster.HandoverBlocked || h.state == cluster.HandoverBackup
@@ -90,7 +90,7 @@ func (e *Engine) seekWithdrawal(s *service, d *services.Decision) {
 	}
 	switch {
 	case !successorsReady, e.successorWentSilent(s, d):
-	case e.routeIsDead(s), e.elapsed(s, h.provenAt, e.model.Config.Stop.DrainTime), len(vips) == 0 && !neededBefore, s.dnsOnly():
+	case e.routeIsDead(s), s.view.Elapsed(h.provenAt, e.node.Config().Stop.DrainTime), len(vips) == 0 && !neededBefore, s.view.DNSOnly():
 		e.endHandover(s)
 	case missing != "" && e.attemptIsDue(s, d):
 		e.attemptWithdrawal(s, d, vips)
@@ -102,7 +102,7 @@ func (e *Engine) seekWithdrawal(s *service, d *services.Decision) {
 func (e *Engine) attemptIsDue(s *service, d *services.Decision) bool {
 	h := &s.handover
 	worthTrying := h.state == cluster.HandoverAwaitingProof || h.evidence.improvesOn(h.failedWith)
-	return h.retryRequested || worthTrying && e.elapsed(s, e.convergedAt(s, d), 0)
+	return h.retryRequested || worthTrying && s.view.Elapsed(e.convergedAt(s, d), 0)
 }
 
 // routeIsDead reports that no router has this node's route and no probe arrives by it.
@@ -135,7 +135,7 @@ func (e *Engine) limitFailedHold(s *service, d *services.Decision) {
 
 // relieved reports that a healthy peer has announced for as long as a failed node may wait.
 func (e *Engine) relieved(s *service, d *services.Decision) bool {
-	limit := e.model.Config.Stop.DrainTime
+	limit := e.node.Config().Stop.DrainTime
 	switch {
 	case e.drawsTraffic(s):
 		limit = min(limit, e.propagationTime(s))
@@ -143,13 +143,13 @@ func (e *Engine) relieved(s *service, d *services.Decision) bool {
 	case e.missingProof(s, e.verifiableVIPs(s, d)) == "": // the fault is shared, and the others may be about to find out
 		return false
 	default:
-		limit = e.model.Config.Cluster.ConvergenceTime
+		limit = e.node.Config().Cluster.ConvergenceTime
 	}
-	if !e.elapsed(s, s.handover.demotedAt, limit) {
+	if !s.view.Elapsed(s.handover.demotedAt, limit) {
 		return false
 	}
-	for n := range e.livePeers {
-		if peer := n.Says(s.name); mayExport(&peer.State) && e.elapsed(s, s.candidate(n.Name).announcingSince, limit) {
+	for n := range e.node.LivePeers {
+		if peer := n.Says(s.name); mayExport(&peer.State) && s.view.Elapsed(s.candidate(n.Name).announcingSince, limit) {
 			return true
 		}
 	}
@@ -158,13 +158,13 @@ func (e *Engine) relieved(s *service, d *services.Decision) bool {
 
 // drawsTraffic reports that the probes of some node arrive at this one.
 func (e *Engine) drawsTraffic(s *service) bool {
-	return s.reaches(e.self()) || len(e.dependents(s)) > 0
+	return s.reaches(e.node.Self()) || len(e.dependents(s)) > 0
 }
 
 func (e *Engine) enterState(s *service, state cluster.Handover) {
 	if h := &s.handover; h.state != state {
 		e.releaseGuard(s)
-		h.state, h.since, s.probing.changedAt = state, e.now, e.now
+		h.state, h.since, s.probing.changedAt = state, e.node.Now, e.node.Now
 	}
 }
 

@@ -27,9 +27,9 @@ type check struct {
 // replaceChecks rebuilds the checks and links for the current model.
 func (e *Engine) replaceChecks() {
 	oldChecks, oldLinks := e.checks, e.links
-	e.checks = make(map[string]*check, len(e.model.Specs))
-	for i := range e.model.Specs {
-		spec, c := &e.model.Specs[i], &check{name: e.model.Specs[i].Name}
+	e.checks = make(map[string]*check, len(e.node.Model.Specs))
+	for i := range e.node.Model.Specs {
+		spec, c := &e.node.Model.Specs[i], &check{name: e.node.Model.Specs[i].Name}
 		if old := oldChecks[spec.ID]; old != nil {
 			c.Check, c.changed, c.lastGood = old.Check, old.changed, old.lastGood
 		} else if spec.Passive { // a passive check sends no event until it has seen traffic
@@ -37,18 +37,18 @@ func (e *Engine) replaceChecks() {
 		}
 		e.checks[spec.ID] = c
 	}
-	e.links = make(map[string]control.Condition, len(e.model.Links))
-	for _, link := range e.model.Links {
+	e.links = make(map[string]control.Condition, len(e.node.Model.Links))
+	for _, link := range e.node.Model.Links {
 		e.links[link.Conf.Name] = oldLinks[link.Conf.Name]
 	}
-	if e.model.Overload == "" {
+	if e.node.Model.Overload == "" {
 		e.overload = control.Condition{}
 	}
 }
 
 func (e *Engine) applyCheckEvents(events []checks.Event) {
 	for _, event := range events {
-		e.record(slog.LevelInfo, status.Checked(event))
+		e.node.Record(slog.LevelInfo, status.Checked(event))
 		if c := e.checks[event.ID]; c != nil {
 			c.Check, c.changed, c.lastGood = status.CheckOf(event), event.At, event.LastGood
 			for _, s := range c.users {
@@ -68,8 +68,8 @@ func (e *Engine) applyCheckEvents(events []checks.Event) {
 func (e *Engine) updateHealth(s *service) {
 	outcome := s.composition.Judge(func(check string, server int) checks.Member {
 		return e.checkState(s.Model.Check(check, server))
-	}, e.now)
-	e.trackSince(&s.Degraded, outcome.Degraded)
+	}, e.node.Now)
+	e.node.TrackSince(&s.Degraded, outcome.Degraded)
 	health, code := healthOf(s.Model.Conf, &outcome)
 	reason := services.Reason{Code: code, Evidence: outcome.Detail}
 	if code == services.CodePoolDown {
@@ -83,13 +83,13 @@ func (e *Engine) updateHealth(s *service) {
 	}
 	s.Outcome = outcome
 	s.underMaintenance = slices.ContainsFunc(s.Model.Members, func(id string) bool { return e.checks[id].Maintenance })
-	s.tracker.Observe(health, reason, e.now)
+	s.tracker.Observe(health, reason, e.node.Now)
 }
 
 // nameFailedChecks refines the reason of a failed service that has servers. The pool is not
 // at fault if enough servers are up, or if the only "servers" are this node's own proxy.
 func (e *Engine) nameFailedChecks(s *service, reason services.Reason) services.Reason {
-	isRemote := func(server config.Server) bool { return e.model.OwnTarget(server.Address) == server.Address }
+	isRemote := func(server config.Server) bool { return e.node.Model.OwnTarget(server.Address) == server.Address }
 	if !s.composition.PoolDown() || !slices.ContainsFunc(s.Model.Conf.Servers.Addresses, isRemote) {
 		reason.Code = services.CodeCheckDown
 	}
@@ -131,18 +131,18 @@ func healthOf(conf *config.Service, out *checks.Outcome) (services.Health, servi
 
 // updateLinks evaluates the tracked links and the overload check.
 func (e *Engine) updateLinks() {
-	for _, link := range e.model.Links {
+	for _, link := range e.node.Model.Links {
 		old := e.links[link.Conf.Name]
 		current := control.Condition{Since: old.Since}
 		current.State, current.Detail = link.Judge(e.checkState)
 		if current.State != old.State {
-			current.Since = e.now
+			current.Since = e.node.Now
 			e.applyLinkChange(link, old.State == checks.Down)
-			e.record(slog.LevelInfo, status.LinkChanged(link.Conf.Name, current))
+			e.node.Record(slog.LevelInfo, status.LinkChanged(link.Conf.Name, current))
 		}
 		e.links[link.Conf.Name] = current
 	}
-	if e.model.Overload != "" {
+	if e.node.Model.Overload != "" {
 		e.updateOverload()
 	}
 }
@@ -159,33 +159,33 @@ func (e *Engine) applyLinkChange(link *model.Link, recovered bool) {
 		}
 		e.markDirty(s)
 		if recovered && effect == model.EffectStandby {
-			s.tracker.Distrust(e.now)
+			s.tracker.Distrust(e.node.Now)
 		}
 	}
 }
 
 func (e *Engine) updateOverload() {
-	current, old := e.checks[e.model.Overload], e.overload
+	current, old := e.checks[e.node.Model.Overload], e.overload
 	e.overload = control.Condition{State: current.State, Since: old.Since, Detail: current.Detail}
 	if current.State == old.State {
 		return
 	}
-	e.overload.Since = e.now
+	e.overload.Since = e.node.Now
 	if current.State != checks.Down && old.State != checks.Down {
 		return
 	}
 	for _, s := range e.local {
 		e.markDirty(s)
 		if old.State == checks.Down && !s.Act.Announcing() {
-			s.tracker.Distrust(e.now)
+			s.tracker.Distrust(e.node.Now)
 		}
 	}
-	e.record(slog.LevelInfo, status.LoadChanged(e.self(), e.overload))
+	e.node.Record(slog.LevelInfo, status.LoadChanged(e.node.Self(), e.overload))
 }
 
 // failedLink returns a link of the service that is down and has the given effect, or nil.
 func (e *Engine) failedLink(s *service, effect string) *model.Link {
-	for _, link := range e.model.Links {
+	for _, link := range e.node.Model.Links {
 		if link.Conf.Effect == effect && link.Conf.Concerns(s.Model.Conf) && e.links[link.Conf.Name].State == checks.Down {
 			return link
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -20,10 +21,6 @@ type kernelRouteHistory struct {
 	missingSince time.Time
 	revealedAt   time.Time // when that ended
 }
-
-// spfSettleTime is how long a route must be absent to count as lost. FRR and BIRD may remove
-// and reinstall a route between two SPF runs, which the recommended timers keep 50 ms apart.
-const spfSettleTime = 150 * time.Millisecond
 
 func (e *Engine) applyKernelRoutes(routes KernelRoutesObserved) {
 	old := e.routers.kernel
@@ -44,7 +41,7 @@ func (e *Engine) applyKernelRoutes(routes KernelRoutesObserved) {
 // soleAnnouncer returns the only peer that reports an exported route, or nil.
 func (e *Engine) soleAnnouncer(s *service) *cluster.NodeView {
 	var sole *cluster.NodeView
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		if n.Liveness == cluster.Left || !n.Says(s.name).Out() {
 			continue
 		}
@@ -73,7 +70,7 @@ func (e *Engine) evaluateKernelHint(s *service, n *cluster.NodeView) services.Wi
 	for _, h := range evidence.kernel { // the loss of only some VIPs is left to the probes
 		h.lost = h.lost && verdict != services.SeesRoute
 	}
-	holdExpired := n.Liveness != cluster.Alive && e.now.Sub(n.Since) >= e.model.Config.Kernel.WitnessHold
+	holdExpired := n.Liveness != cluster.Alive && !s.view.Within(n.Since, e.node.Config().Kernel.WitnessHold)
 	if verdict == services.SeesRoute && holdExpired {
 		return services.Abstains
 	}
@@ -91,10 +88,10 @@ func (e *Engine) evaluateKernelRoute(s *service, vip netip.Prefix, h *kernelRout
 		*h = kernelRouteHistory{}
 	default:
 		if h.hidden { // the daemon needs a route calculation to install the peer's route again
-			*h = kernelRouteHistory{seen: true, revealedAt: e.now}
+			*h = kernelRouteHistory{seen: true, revealedAt: e.node.Now}
 		}
-		e.trackSince(&h.missingSince, h.seen)
-		h.lost = e.elapsed(s, h.missingSince, spfSettleTime) && !e.within(s, h.revealedAt, igpPropagationTime)
+		e.node.TrackSince(&h.missingSince, h.seen)
+		h.lost = s.view.Elapsed(h.missingSince, timing.SPFSettle) && !s.view.Within(h.revealedAt, timing.IGPPropagation)
 	}
 	if h.lost {
 		return services.RouteGone

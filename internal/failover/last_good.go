@@ -12,11 +12,11 @@ import (
 // recordVerdict journals the plan of a service. For a failed one it adds the last good probe,
 // from which the audit measures the outage.
 func (e *Engine) recordVerdict(s *service) {
-	event := status.Decided(s.Plan, e.now)
+	event := status.Decided(s.Plan, e.node.Now)
 	if s.isLocal() {
 		event.LastGood = e.lastGoodProbe(s)
 	}
-	e.record(slog.LevelInfo, event)
+	e.node.Record(slog.LevelInfo, event)
 }
 
 // lastGoodProbe is zero unless s is down. It goes by the check that failed last: a pool may

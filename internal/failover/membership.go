@@ -4,32 +4,31 @@ import (
 	"cmp"
 	"log/slog"
 	"slices"
-	"time"
 
 	"rhid/cluster"
 	"rhid/internal/failover/status"
 )
 
 // applyView takes a new view of the cluster and marks the services that it changes.
-func (e *Engine) applyView(view cluster.View) {
-	old := e.view
-	e.view = view
-	e.trackSince(&e.driftSince, slices.ContainsFunc(view.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest }))
-	if !slices.EqualFunc(old.Intents, view.Intents, sameOverride) {
+func (e *Engine) applyView(v cluster.View) {
+	old := e.node.Cluster
+	e.node.Cluster = v
+	e.node.TrackSince(&e.driftSince, slices.ContainsFunc(v.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest }))
+	if !slices.EqualFunc(old.Intents, v.Intents, sameOverride) {
 		e.refreshOverrides()
 		e.markAllDirty()
 	}
-	if old.Certainty != view.Certainty || !slices.EqualFunc(old.Intents, view.Intents, sameOverride) {
+	if old.Certainty != v.Certainty || !slices.EqualFunc(old.Intents, v.Intents, sameOverride) {
 		e.followDrillIntent()
 	}
 	e.syncOpenPaths()
-	if !sameMembership(&old, &view) {
+	if !sameMembership(&old, &v) {
 		e.applyLivenessChanges(&old)
 		e.markAllDirty()
 		return
 	}
-	for i := range view.Nodes {
-		if n := &view.Nodes[i]; n.Name != e.self() && n.State != old.Nodes[i].State {
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.Name != e.node.Self() && n.State != old.Nodes[i].State {
 			e.markChangedServices(&old.Nodes[i], n)
 		}
 	}
@@ -65,55 +64,16 @@ func (e *Engine) applyLivenessChanges(old *cluster.View) {
 	for i := range old.Nodes {
 		before[old.Nodes[i].Name] = old.Nodes[i].Liveness
 	}
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		switch n.Liveness {
 		case cmp.Or(before[n.Name], cluster.Unknown):
 		case cluster.Dead:
-			e.record(slog.LevelWarn, status.NodeChanged(*n))
+			e.node.Record(slog.LevelWarn, status.NodeChanged(*n))
 		case cluster.Alive:
-			e.record(slog.LevelInfo, status.NodeChanged(*n))
+			e.node.Record(slog.LevelInfo, status.NodeChanged(*n))
 			e.resetStandbyTimers(n)
 		default:
-			e.record(slog.LevelInfo, status.NodeChanged(*n))
+			e.node.Record(slog.LevelInfo, status.NodeChanged(*n))
 		}
 	}
-}
-
-// peers iterates over the other nodes, in configured order.
-func (e *Engine) peers(yield func(*cluster.NodeView) bool) {
-	for i := range e.view.Nodes {
-		if n := &e.view.Nodes[i]; n.Name != e.self() && !yield(n) {
-			return
-		}
-	}
-}
-
-// livePeers iterates over the other nodes that are up.
-func (e *Engine) livePeers(yield func(*cluster.NodeView) bool) {
-	for n := range e.peers {
-		if n.Liveness == cluster.Alive && !yield(n) {
-			return
-		}
-	}
-}
-
-// settled reports that this node knows everything that the live nodes know.
-func (e *Engine) settled() bool {
-	return !e.clustered() || e.view.Certainty == cluster.Settled || e.view.Certainty == cluster.Single
-}
-
-func (e *Engine) settleTimeout() time.Duration {
-	return cmp.Or(e.model.Config.Cluster.SettleTimeout, ReadyTimeout)
-}
-
-// lacksQuorum reports that `partition: quorum` forbids this node to take anything over.
-func (e *Engine) lacksQuorum() bool {
-	if !e.clustered() || e.model.Config.Cluster.Partition != "quorum" {
-		return false
-	}
-	up := 1
-	for range e.livePeers {
-		up++
-	}
-	return 2*up <= len(e.view.Nodes)
 }

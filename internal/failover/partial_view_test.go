@@ -34,7 +34,7 @@ services: [{name: atm, vips: [10.255.0.10/32], order: [active, peer, self], via:
 		d := &driver{Engine: New(m, Options{}, time.Unix(1e9, 0)), t: t}
 		overdue := func() bool { return d.exportOverdue(d.services["atm"], "peer") }
 		d.feed(d.healthy(), view(cluster.NodeView{Liveness: cluster.Unknown}, rejection))
-		d.Step(d.now.Add(cfg.Cluster.HandoverTimeout + time.Second))
+		d.Step(d.node.Now.Add(cfg.Cluster.HandoverTimeout + time.Second))
 		if got := overdue(); got != (rejection == "") {
 			t.Errorf("%s: the standby is overdue: %t", name, got)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 )
 
@@ -72,7 +73,7 @@ func (e *Engine) applyProbeResults(results ProbesChanged) {
 func (e *Engine) applyPeerProbe(target pathprobe.Target, result pathprobe.Result) {
 	peer, answered := e.peerProbes(target.Node), len(result.Nodes) > 0
 	if target.Kind == pathprobe.ToNode {
-		e.trackSince(&peer.silentSince, peer.answers && !answered)
+		e.node.TrackSince(&peer.silentSince, peer.answers && !answered)
 		peer.answers = answered
 	} else {
 		if answered && peer.uplinkLost {
@@ -87,34 +88,25 @@ func (e *Engine) applyVIPProbe(s *service, vip netip.Prefix, result pathprobe.Re
 	path := s.paths[vip]
 	for _, node := range path.Nodes {
 		if !slices.Contains(result.Nodes, node) {
-			s.candidate(node).probesLostAt = e.now
+			s.candidate(node).probesLostAt = e.node.Now
 		}
 	}
 	path.Result, path.everAnswered = result, path.everAnswered || len(result.Nodes) > 0
 	for _, node := range result.Nodes {
-		if node == e.self() {
+		if node == e.node.Self() {
 			continue
 		}
-		s.candidate(node).evidence.reachedAt = e.now
+		s.candidate(node).evidence.reachedAt = e.node.Now
 		e.learnOpenPath(e.sitesWith(node, vip))
-		if e.isRemote(node) && len(e.routers.received[vip]) == 0 {
+		if e.node.IsRemote(node) && len(e.routers.received[vip]) == 0 {
 			e.learnReflection(reflection{remoteOmitted: true})
 		}
 	}
 	e.markDirty(s)
 }
 
-func (e *Engine) siteOf(node string) string {
-	if conf, ok := e.model.Config.Node(node); ok {
-		return conf.Site
-	}
-	return ""
-}
-
-func (e *Engine) isRemote(node string) bool { return e.siteOf(node) != e.model.Self.Site }
-
 func (e *Engine) sitesWith(node string, vip netip.Prefix) cluster.ProbedSites {
-	own, other := e.model.Self.Site, e.siteOf(node)
+	own, other := e.node.Model.Self.Site, e.node.SiteOf(node)
 	return cluster.ProbedSites{Sites: [2]string{min(own, other), max(own, other)}, IPv6: vip.Addr().Is6()}
 }
 
@@ -127,14 +119,14 @@ func (e *Engine) learnOpenPath(sites cluster.ProbedSites) {
 
 // syncOpenPaths learns the peers' open paths, except while all nodes are forgetting theirs: they would teach them back.
 func (e *Engine) syncOpenPaths() {
-	if at := slices.IndexFunc(e.view.Intents, func(i cluster.Intent) bool { return i.Kind == KindForgetPaths }); at >= 0 {
-		if clock := e.view.Intents[at].Clock; clock > e.probes.forgottenAt {
+	if at := slices.IndexFunc(e.node.Cluster.Intents, func(i cluster.Intent) bool { return i.Kind == KindForgetPaths }); at >= 0 {
+		if clock := e.node.Cluster.Intents[at].Clock; clock > e.probes.forgottenAt {
 			e.probes.forgottenAt = clock
 			e.forgetOpenPaths()
 		}
 		return
 	}
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		if n.State != nil {
 			for _, sites := range n.State.ProbedSites {
 				e.learnOpenPath(sites)
@@ -150,7 +142,7 @@ func (e *Engine) forgetOpenPaths() {
 		for vip, path := range s.paths {
 			path.everAnswered = len(path.Nodes) > 0
 			for _, node := range path.Nodes {
-				if node != e.self() {
+				if node != e.node.Self() {
 					e.probes.open[e.sitesWith(node, vip)] = true
 				}
 			}
@@ -169,12 +161,12 @@ func (e *Engine) learnReflection(seen reflection) {
 }
 
 func (e *Engine) publishProbeState() {
-	e.published.ProbedSites = slices.SortedFunc(maps.Keys(e.probes.open), func(a, b cluster.ProbedSites) int {
+	e.node.Published.ProbedSites = slices.SortedFunc(maps.Keys(e.probes.open), func(a, b cluster.ProbedSites) int {
 		family := map[bool]int{true: 1}
 		return cmp.Or(slices.Compare(a.Sites[:], b.Sites[:]), family[a.IPv6]-family[b.IPv6])
 	})
-	e.published.InterSiteIGP = e.probes.reflection.suggestsIGP()
-	e.effects.State = &e.published
+	e.node.Published.InterSiteIGP = e.probes.reflection.suggestsIGP()
+	e.effects.State = &e.node.Published
 	e.markAllDirty()
 }
 
@@ -184,7 +176,7 @@ func (r reflection) suggestsIGP() bool { return r.local && r.remoteOmitted && !r
 // interSiteIGP reports that an IGP, which has no advertisement interval, carries the VIPs between the sites.
 func (e *Engine) interSiteIGP() bool {
 	suggested := e.probes.reflection.suggestsIGP()
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		suggested = suggested || n.State != nil && n.State.InterSiteIGP
 	}
 	return suggested && !e.probes.reflection.remote
@@ -192,7 +184,7 @@ func (e *Engine) interSiteIGP() bool {
 
 // ownProbesDropped reports that the routers no longer return this node's probes of its own address. Either
 // a new firewall rule drops them or the uplink is dead, and a route of this node helps in neither case.
-func (e *Engine) ownProbesDropped() bool { return e.peerProbes(e.self()).unroutable() }
+func (e *Engine) ownProbesDropped() bool { return e.peerProbes(e.node.Self()).unroutable() }
 
 // canProbe reports that a probe of vip would be answered if the network routed it to the peer. A VIP that has been
 // answered shows that for this site. With several announcers no probe may ever cross sites, so it is assumed for them too.
@@ -201,7 +193,7 @@ func (e *Engine) canProbe(s *service, n *cluster.NodeView, vip netip.Prefix) boo
 		return false
 	}
 	multiActive := s.Model.Conf.Scope == "site" || s.Model.Conf.AnnouncersN() != 1
-	assumedOpen := s.paths[vip].everAnswered && (multiActive || !e.isRemote(n.Name))
+	assumedOpen := s.paths[vip].everAnswered && (multiActive || !e.node.IsRemote(n.Name))
 	return assumedOpen || e.pathOpen(e.sitesWith(n.Name, vip))
 }
 
@@ -222,9 +214,6 @@ func (e *Engine) pathOpen(between cluster.ProbedSites) bool {
 func (s *service) reaches(node string) bool {
 	return slices.ContainsFunc(s.Model.Conf.VIPs, func(vip netip.Prefix) bool { return slices.Contains(s.paths[vip].Nodes, node) })
 }
-
-// fastProbeTime is how long a service is probed at the fast rate after a change in its routes.
-const fastProbeTime = 3 * time.Second
 
 // probeSchedule is how often the VIPs of a service are probed.
 type probeSchedule struct {
@@ -248,7 +237,7 @@ func (e *Engine) updateProbeRate(s *service) {
 
 func (e *Engine) probeRate(s *service) pathprobe.Rate {
 	announced, doubted := s.Act.Announcing(), s.export.doubted
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		announced = announced || n.Says(s.name).Announcing
 		doubted = doubted || !s.candidate(n.Name).evidence.goneSince.IsZero()
 	}
@@ -257,7 +246,7 @@ func (e *Engine) probeRate(s *service) pathprobe.Rate {
 		return pathprobe.Urgent
 	case !announced:
 		return pathprobe.Off
-	case (doubted || !s.reachesOnlyElected()) && e.within(s, s.probing.changedAt, fastProbeTime):
+	case (doubted || !s.reachesOnlyElected()) && s.view.Within(s.probing.changedAt, timing.FastProbing):
 		return pathprobe.Fast
 	default:
 		return pathprobe.Steady

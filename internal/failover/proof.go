@@ -8,12 +8,13 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
 // successors returns the live peers that are elected and have exported their routes.
 func (e *Engine) successors(s *service, d *services.Decision) []*cluster.NodeView {
-	return slices.DeleteFunc(e.announcers(s), func(n *cluster.NodeView) bool { return !candidateOf(d, n.Name).Chosen })
+	return slices.DeleteFunc(s.view.Announcers(), func(n *cluster.NodeView) bool { return !candidateOf(d, n.Name).Chosen })
 }
 
 // verifiableVIPs returns the VIPs for which probes can show whether a handover works.
@@ -25,14 +26,11 @@ func (e *Engine) verifiableVIPs(s *service, d *services.Decision) []netip.Prefix
 	})
 }
 
-// slowestDetection is how long gossip may take to declare a node dead, with `detection: wan`.
-const slowestDetection = 15 * time.Second
-
 // successorWentSilent reports that a successor has just stopped answering probes. It is more
 // likely dead than behind a new firewall, so its silence must not waive the proof.
 func (e *Engine) successorWentSilent(s *service, d *services.Decision) bool {
 	return slices.ContainsFunc(e.successors(s, d), func(n *cluster.NodeView) bool {
-		return n.State.Has(cluster.CapabilityPathProbes) && e.within(s, e.peerProbes(n.Name).silentSince, slowestDetection)
+		return n.State.Has(cluster.CapabilityPathProbes) && s.view.Within(e.peerProbes(n.Name).silentSince, timing.SlowestDetection)
 	})
 }
 
@@ -42,15 +40,15 @@ func (e *Engine) missingProof(s *service, vips []netip.Prefix) string {
 		return "path probes give no evidence"
 	}
 	for _, vip := range vips {
-		if slices.Contains(s.paths[vip].Nodes, e.self()) {
-			return "path probes of " + vip.String() + " still reach " + e.self()
+		if slices.Contains(s.paths[vip].Nodes, e.node.Self()) {
+			return "path probes of " + vip.String() + " still reach " + e.node.Self()
 		}
 		if !e.servedElsewhere(s, vip) {
 			return "path probes of " + vip.String() + " reach no other healthy node"
 		}
 	}
 	if dependents := e.dependents(s); len(dependents) > 0 {
-		return "path probes from " + dependents[0] + " still reach " + e.self()
+		return "path probes from " + dependents[0] + " still reach " + e.node.Self()
 	}
 	return ""
 }
@@ -59,7 +57,7 @@ func (e *Engine) missingProof(s *service, vips []netip.Prefix) string {
 // The routers' best path counts only for a peer that no probe from here has ever reached.
 func (e *Engine) servedElsewhere(s *service, vip netip.Prefix) bool {
 	unfit := func(node string) bool {
-		peer := e.peerState(s, node)
+		peer := s.view.PeerState(node)
 		return !peer.Announcing || peer.Fitness < services.Stuck
 	}
 	if nodes := s.paths[vip].Nodes; len(nodes) > 0 {
@@ -74,8 +72,8 @@ func (e *Engine) servedElsewhere(s *service, vip netip.Prefix) bool {
 // dependents returns the peers whose probes arrive at this node.
 func (e *Engine) dependents(s *service) []string {
 	var nodes []string
-	for n := range e.livePeers {
-		if e.peerProbes(n.Name).answers && n.Says(s.name).Reaches(e.self()) {
+	for n := range e.node.LivePeers {
+		if e.peerProbes(n.Name).answers && n.Says(s.name).Reaches(e.node.Self()) {
 			nodes = append(nodes, n.Name)
 		}
 	}
@@ -110,21 +108,21 @@ func (e *Engine) fingerprint(s *service, d *services.Decision) fingerprint {
 
 // convergedAt returns when the successors' routes must have spread through the whole network.
 func (e *Engine) convergedAt(s *service, d *services.Decision) time.Time {
-	h, conf := &s.handover, e.model.Config
-	remote := func(n *cluster.NodeView) bool { return e.isRemote(n.Name) }
+	h, conf := &s.handover, e.node.Config()
+	remote := func(n *cluster.NodeView) bool { return e.node.IsRemote(n.Name) }
 	redistributed := e.interSiteIGP() && slices.ContainsFunc(e.successors(s, d), remote)
-	switch igp := !s.via(model.ViaBGP) || redistributed; {
+	switch igp := !s.view.Via(model.ViaBGP) || redistributed; {
 	case !igp || !h.evidence.accepted:
 		return h.evidenceSince.Add(conf.Cluster.ConvergenceTime)
 	case h.state != cluster.HandoverAwaitingProof:
-		return h.evidenceSince.Add(min(lsaInterval, conf.Cluster.ConvergenceTime))
+		return h.evidenceSince.Add(min(timing.LSAInterval, conf.Cluster.ConvergenceTime))
 	}
 	at := h.evidenceSince.Add(conf.Stop.DrainTime)
 	for _, successor := range e.successors(s, d) {
-		for n := range e.peers { // a router that has just flushed an LSA delays the next one
+		for n := range e.node.Peers { // a router that has just flushed an LSA delays the next one
 			flushed := s.candidate(n.Name).withdrawnAt
 			if n.Site == successor.Site && !flushed.After(s.candidate(successor.Name).announcingSince) {
-				at = latest(at, flushed.Add(lsaInterval))
+				at = timing.Latest(at, flushed.Add(timing.LSAInterval))
 			}
 		}
 	}

@@ -7,13 +7,13 @@ import (
 
 // resetPublished starts this node's gossip state for a new model. The election that follows adds the services.
 func (e *Engine) resetPublished() {
-	m := e.model
-	e.published = cluster.State{
+	m := e.node.Model
+	e.node.Published = cluster.State{
 		Site: m.Self.Site, Version: e.opts.Version, Digest: m.Digest, Keys: m.Config.Written.Shared,
 		Capacity: m.Self.Capacity, Capabilities: cluster.Capabilities(), Services: make(map[string]cluster.ServiceState, len(m.Services)),
 	}
 	if e.opts.PathProbes {
-		e.published.Capabilities = append(e.published.Capabilities, cluster.CapabilityPathProbes)
+		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityPathProbes)
 	}
 	e.publishProbeState()
 }
@@ -29,23 +29,23 @@ func (s *service) ownState() services.State {
 
 func (e *Engine) publishService(s *service) {
 	state := e.serviceState(s)
-	old, known := e.published.Services[s.name]
+	old, known := e.node.Published.Services[s.name]
 	if known && cluster.SameServiceState(old, state) {
 		return
 	}
-	if s.Model.Conf.Order[0] != e.self() { // a node's main service does not count against its capacity
+	if s.Model.Conf.Order[0] != e.node.Self() { // a node's main service does not count against its capacity
 		if old.Announcing {
-			e.published.Load--
+			e.node.Published.Load--
 		}
 		if state.Announcing {
-			e.published.Load++
+			e.node.Published.Load++
 		}
 	}
 	if old.Rank != state.Rank || old.Keeps != state.Keeps || old.Handover != state.Handover {
 		e.markDirty(s)
 	}
-	e.published.Services[s.name] = state
-	e.effects.State, e.effects.ChangedServices = &e.published, append(e.effects.ChangedServices, s.name)
+	e.node.Published.Services[s.name] = state
+	e.effects.State, e.effects.ChangedServices = &e.node.Published, append(e.effects.ChangedServices, s.name)
 }
 
 func (e *Engine) serviceState(s *service) cluster.ServiceState {

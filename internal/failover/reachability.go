@@ -8,47 +8,27 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
-
-const (
-	// lossConfirmTime lets the results of the peer probes and of the other nodes arrive before a loss counts.
-	lossConfirmTime = 300 * time.Millisecond
-	// bgpPropagationTime and igpPropagationTime are how long a new route may take to carry traffic.
-	bgpPropagationTime = 1200 * time.Millisecond
-	igpPropagationTime = 2200 * time.Millisecond
-	// lsaInterval is OSPF's MinLSInterval of 5 s (RFC 2328, appendix B) plus a route calculation at each end.
-	lsaInterval = 7 * time.Second
-)
-
-// announcers returns the live peers that report an exported route.
-func (e *Engine) announcers(s *service) []*cluster.NodeView {
-	var nodes []*cluster.NodeView
-	for n := range e.livePeers {
-		if n.Says(s.name).Out() {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
-}
 
 // updateReachability decides for each VIP whether lost probes mean that clients cannot reach it.
 func (e *Engine) updateReachability(s *service) {
 	anyUnreachable := false
 	for _, vip := range s.Model.Conf.VIPs {
 		path := s.paths[vip]
-		e.trackSince(&path.suspectSince, path.Lost && e.lossIsCredible(s, vip))
-		wait := lossConfirmTime
+		e.node.TrackSince(&path.suspectSince, path.Lost && e.lossIsCredible(s, vip))
+		wait := timing.LossConfirm
 		if !path.everAnswered && e.coldStarting(s) { // the network may still be starting
-			wait = lsaInterval
+			wait = timing.LSAInterval
 		}
-		path.unreachable = e.elapsed(s, path.suspectSince, wait) && (path.unreachable || e.routesSettled(s))
+		path.unreachable = s.view.Elapsed(path.suspectSince, wait) && (path.unreachable || e.routesSettled(s))
 		anyUnreachable = anyUnreachable || path.unreachable
 	}
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		anyUnreachable = anyUnreachable || slices.ContainsFunc(n.Says(s.name).Paths, func(p cluster.Path) bool { return p.Unreachable })
 	}
-	e.trackSince(&s.Unreachable, anyUnreachable)
+	e.node.TrackSince(&s.Unreachable, anyUnreachable)
 }
 
 // lossIsCredible rules out that probes are lost only because a firewall drops them or the announcer does not answer.
@@ -57,7 +37,7 @@ func (e *Engine) lossIsCredible(s *service, vip netip.Prefix) bool {
 		return false
 	}
 	announced, anyAnswers := s.Act.Announcing() && s.Exported.Places > 0, false
-	for n := range e.peers {
+	for n := range e.node.Peers {
 		anyAnswers = anyAnswers || e.peerProbes(n.Name).answers
 		switch {
 		case !n.Says(s.name).Out():
@@ -76,9 +56,9 @@ func (e *Engine) lossIsCredible(s *service, vip netip.Prefix) bool {
 
 func (e *Engine) onlyOtherSitesReach(s *service, vip netip.Prefix) bool {
 	reached := false
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		if path, _ := n.Says(s.name).PathTo(vip); len(path.Nodes) > 0 {
-			if !e.isRemote(n.Name) {
+			if !e.node.IsRemote(n.Name) {
 				return false
 			}
 			reached = true
@@ -89,24 +69,24 @@ func (e *Engine) onlyOtherSitesReach(s *service, vip netip.Prefix) bool {
 
 // routesSettled reports that no node is about to change the routing of a service, and that the last new route has had time to propagate.
 func (e *Engine) routesSettled(s *service) bool {
-	newest := s.candidate(e.self()).exportedSince
-	for n := range e.livePeers {
+	newest := s.candidate(e.node.Self()).exportedSince
+	for n := range e.node.LivePeers {
 		peer, c := n.Says(s.name), s.candidate(n.Name)
 		if peer.Handover == cluster.HandoverGuarded {
 			return false
 		}
-		if newest = latest(newest, c.exportedSince); c.exportedSince.IsZero() {
-			newest = latest(newest, c.announcingSince)
+		if newest = timing.Latest(newest, c.exportedSince); c.exportedSince.IsZero() {
+			newest = timing.Latest(newest, c.announcingSince)
 		}
 	}
-	return !e.within(s, newest, e.propagationTime(s))
+	return !s.view.Within(newest, e.propagationTime(s))
 }
 
 func (e *Engine) propagationTime(s *service) time.Duration {
-	if s.via(model.ViaKernel) || e.interSiteIGP() {
-		return igpPropagationTime
+	if s.view.Via(model.ViaKernel) || e.interSiteIGP() {
+		return timing.IGPPropagation
 	}
-	return bgpPropagationTime
+	return timing.BGPPropagation
 }
 
 // updateCutOff returns cutOffReason. The end of a cut-off starts a hold-down like any other
@@ -117,10 +97,10 @@ func (e *Engine) updateCutOff(s *service) string {
 		reason = ""
 	}
 	expected := e.drilled(s) != nil // routes converge during a drill, which must leave no hold-down
-	if reason == "" && e.elapsed(s, s.cutOffSince, e.propagationTime(s)) && !e.coldStarting(s) && !expected {
-		s.tracker.Distrust(e.now)
+	if reason == "" && s.view.Elapsed(s.cutOffSince, e.propagationTime(s)) && !e.coldStarting(s) && !expected {
+		s.tracker.Distrust(e.node.Now)
 	}
-	e.trackSince(&s.cutOffSince, reason != "")
+	e.node.TrackSince(&s.cutOffSince, reason != "")
 	return reason
 }
 
@@ -136,10 +116,10 @@ func (e *Engine) cutOffReason(s *service) string {
 		if !e.dependsOnBackup(s, vip) {
 			continue
 		}
-		for _, n := range e.announcers(s) {
+		for _, n := range s.view.Announcers() {
 			peer := n.Says(s.name)
 			unimpaired := peer.Fitness == services.Ready || peer.Code == services.CodeStopping
-			active := !peer.Backup && e.sameScope(s, n)
+			active := !peer.Backup && s.view.SameScope(n)
 			if active && unimpaired && e.siteReaches(s, n, vip) {
 				return fmt.Sprintf("its path probes of %s do not reach %s, which is reachable from its own site", vip, n.Name)
 			}
@@ -154,33 +134,23 @@ func (e *Engine) dependsOnBackup(s *service, vip netip.Prefix) bool {
 	if path.Lost {
 		// An unconfirmed loss may be the active node's failure, and would let a later standby take over first.
 		alreadyCutOff := !s.cutOffSince.IsZero() && !path.suspectSince.IsZero()
-		return alreadyCutOff || e.elapsed(s, path.suspectSince, lossConfirmTime)
+		return alreadyCutOff || s.view.Elapsed(path.suspectSince, timing.LossConfirm)
 	}
 	regular := func(node string) bool {
-		if node == e.self() {
+		if node == e.node.Self() {
 			return !s.handover.fromBackup
 		}
-		return !e.peerState(s, node).Backup
+		return !s.view.PeerState(node).Backup
 	}
 	return len(path.Nodes) > 0 && !slices.ContainsFunc(path.Nodes, regular)
 }
 
 // siteReaches reports that a node in the site of an announcer reaches a VIP there.
 func (e *Engine) siteReaches(s *service, announcer *cluster.NodeView, vip netip.Prefix) bool {
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		if path, _ := n.Says(s.name).PathTo(vip); n.Site == announcer.Site && slices.Contains(path.Nodes, announcer.Name) {
 			return true
 		}
 	}
 	return false
-}
-
-// peerState returns what a live peer reports about a service, or the zero value.
-func (e *Engine) peerState(s *service, node string) cluster.ServiceState {
-	for n := range e.livePeers {
-		if n.Name == node {
-			return n.Says(s.name)
-		}
-	}
-	return cluster.ServiceState{}
 }

@@ -15,7 +15,7 @@ func (e *Engine) applyReceivedRoutes(changed ReceivedRoutesChanged) {
 			delete(e.routers.received, vip)
 		}
 		if s := e.byVIP[vip]; s != nil {
-			s.probing.changedAt = e.now
+			s.probing.changedAt = e.node.Now
 			e.markDirty(s)
 		}
 	}
@@ -25,7 +25,7 @@ func (e *Engine) applyReceivedRoutes(changed ReceivedRoutesChanged) {
 func (e *Engine) countReceived(routes []ReceivedRoute, delta int) {
 	for _, route := range routes {
 		if delta > 0 && !route.Withdrawn && route.Node != "" {
-			remote := e.isRemote(route.Node)
+			remote := e.node.IsRemote(route.Node)
 			e.learnReflection(reflection{local: !remote, remote: remote})
 		}
 		if !e.fromPeer(route) {
@@ -40,7 +40,7 @@ func (e *Engine) countReceived(routes []ReceivedRoute, delta int) {
 }
 
 func (e *Engine) fromPeer(route ReceivedRoute) bool {
-	return !route.Withdrawn && route.Rank >= 0 && route.Node != e.self()
+	return !route.Withdrawn && route.Rank >= 0 && route.Node != e.node.Self()
 }
 
 // routedElsewhere finds the services for which the routers advertise another node's route.

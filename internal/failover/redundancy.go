@@ -10,6 +10,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -28,7 +29,7 @@ func (e *Engine) availabilityOf(s *service, c *services.Candidate) availability 
 		return excused
 	}
 	planned := s.underMaintenance || e.shutdown.phase != Running
-	if n := e.peerNamed(c.Node); n != nil {
+	if n := e.node.Peer(c.Node); n != nil {
 		if n.Liveness == cluster.Dead {
 			return unreachable
 		}
@@ -48,16 +49,6 @@ func (e *Engine) availabilityOf(s *service, c *services.Candidate) availability 
 	}
 }
 
-// peerNamed returns nil for this node.
-func (e *Engine) peerNamed(name string) *cluster.NodeView {
-	for n := range e.peers {
-		if n.Name == name {
-			return n
-		}
-	}
-	return nil
-}
-
 // trackRedundancy counts the standbys of a service and records which nodes have failed.
 func (e *Engine) trackRedundancy(s *service) {
 	current := status.Redundancy{LostSince: s.Redundancy.LostSince}
@@ -65,8 +56,8 @@ func (e *Engine) trackRedundancy(s *service) {
 	for i := range s.Plan.Candidates {
 		c := &s.Plan.Candidates[i]
 		state, tracked := e.availabilityOf(s, c), s.candidate(c.Node)
-		failed := state >= unable && e.view.Rejection.Reason == "" // a rejected node knows too little of its peers
-		e.trackSince(&tracked.failedSince, failed)
+		failed := state >= unable && e.node.Cluster.Rejection.Reason == "" // a rejected node knows too little of its peers
+		e.node.TrackSince(&tracked.failedSince, failed)
 		served = served || c.Chosen
 		if failed {
 			current.Faults = append(current.Faults, status.Fault{
@@ -83,16 +74,16 @@ func (e *Engine) trackRedundancy(s *service) {
 		}
 	}
 	current.StandbysExpected = max(current.Standbys, expected-s.Plan.Wanted)
-	e.trackSince(&current.LostSince, served && current.Standbys == 0 && current.StandbysExpected > 0)
+	e.node.TrackSince(&current.LostSince, served && current.Standbys == 0 && current.StandbysExpected > 0)
 	s.Redundancy = current
 }
 
 // startupEnd is when a node's proxy and router sessions are expected to be up.
 func (e *Engine) startupEnd(node string) time.Time {
-	if n := e.peerNamed(node); n != nil {
-		return n.Started.Add(ReadyTimeout)
+	if n := e.node.Peer(node); n != nil {
+		return n.Started.Add(timing.Ready)
 	}
-	return e.started.Add(ReadyTimeout)
+	return e.node.Started.Add(timing.Ready)
 }
 
 // trackFailover journals the replacement of an active node that has failed.
@@ -110,7 +101,7 @@ func (e *Engine) trackFailover(s *service) {
 			tracked.wasActive = false
 		case best >= 0 && all[best].Holds:
 			tracked.wasActive = false
-			if all[best].Node == e.self() {
+			if all[best].Node == e.node.Self() {
 				e.recordFailover(s, c)
 			}
 		}
@@ -125,7 +116,7 @@ func isImpaired(c *services.Candidate) bool {
 
 func (e *Engine) recordFailover(s *service, from *services.Candidate) {
 	elected := strings.Join(control.NewElection(&s.Plan).Elected, ", ")
-	e.record(slog.LevelWarn, control.Event{
+	e.node.Record(slog.LevelWarn, control.Event{
 		Kind: control.EventFailover, Subject: s.name, Service: s.name, What: "taken over", Code: string(from.Reason.Code),
 		Detail: fmt.Sprintf("from %s to %s: %s", from.Node, elected, from.Reason.Evidence), Drill: e.failedByDrill(s, from),
 	})

@@ -22,8 +22,8 @@ import (
 )
 
 func (d *driver) alarmsAfter(delay time.Duration) []string {
-	d.Step(d.now.Add(delay))
-	snap := report.Snapshot{Now: d.now, View: &d.view}
+	d.Step(d.node.Now.Add(delay))
+	snap := report.Snapshot{Now: d.node.Now, View: &d.node.Cluster}
 	snap.SetEngine(d.Status(snap.Services))
 	var alarms []string
 	for _, a := range snap.Raised() {
@@ -76,7 +76,7 @@ func TestAlarmsAndFailoverWhenTheActivePeerGoes(t *testing.T) {
 				d.feed(d.healthy())
 				events = append(events, exportedAs(announce.Present))
 			}
-			journal := d.Step(d.now.Add(time.Hour), events...).Journal
+			journal := d.Step(d.node.Now.Add(time.Hour), events...).Journal
 			failovers := slices.DeleteFunc(journal, func(e status.Entry) bool { return e.Event.Kind != control.EventFailover })
 			if len(failovers) != tt.failovers {
 				t.Errorf("failovers: %+v, want %d", failovers, tt.failovers)
@@ -91,9 +91,9 @@ func TestAlarmsAndFailoverWhenTheActivePeerGoes(t *testing.T) {
 func TestStartingPeerHasAGracePeriod(t *testing.T) {
 	d := newDriver(t, "self, peer")
 	view := viewWithPeer(cluster.Alive, failedPeer)
-	view.Nodes[1].Started = d.now
+	view.Nodes[1].Started = d.node.Now
 	d.feed(d.healthy(), ClusterObserved{view}, exportedAs(announce.Present))
-	got := [][]string{d.alarmsAfter(ReadyTimeout - 1), d.alarmsAfter(1)}
+	got := [][]string{d.alarmsAfter(timing.Ready - 1), d.alarmsAfter(1)}
 	if diff := cmp.Diff([][]string{nil, {"cannot-serve atm@peer", "no-standby atm"}}, got); diff != "" {
 		t.Error(diff)
 	}
@@ -106,7 +106,7 @@ func TestDifferingConfigurationsAreOneLateAlarm(t *testing.T) {
 	for range 2 { // each rollout has its own grace period
 		d.feed(peerSays(activePeer, true), ClusterObserved{view})
 		got := [][]string{d.alarmsAfter(report.DriftGrace - 1), d.alarmsAfter(1)}
-		if diff := cmp.Diff([][]string{nil, {"digest-differs " + d.model.Config.Cluster.Name}}, got); diff != "" {
+		if diff := cmp.Diff([][]string{nil, {"digest-differs " + d.node.Model.Config.Cluster.Name}}, got); diff != "" {
 			t.Error(diff)
 		}
 	}
@@ -139,7 +139,7 @@ services: [{name: atm, vips: [%s], via: [kernel], check: {all: [proxy, app]}, se
 			if spec.Name == tt.failing {
 				state = checks.Down
 			}
-			e.Step(e.now, ChecksChanged{{ID: spec.ID, State: state}})
+			e.Step(e.node.Now, ChecksChanged{{ID: spec.ID, State: state}})
 		}
 		if got := e.Service("atm").State.Reason; got.Code != tt.want || !strings.HasPrefix(got.Evidence, "check "+tt.failing+" is down") {
 			t.Errorf("%+v: got %+v", tt, got)

@@ -33,7 +33,7 @@ func (e *Engine) overruleDoubts(s *service) {
 		}
 	}
 	if s.export.doubted && !wasDoubted {
-		s.probing.changedAt = e.now
+		s.probing.changedAt = e.node.Now
 	}
 }
 
@@ -41,9 +41,9 @@ func (e *Engine) overruleRoute(s *service, vip netip.Prefix, wasOverruled bool) 
 	route = e.vips[vip].Routes[model.ViaBGP]
 	// The read-back lags behind the received routes, so it may still name a route that has just been withdrawn.
 	outdated := wasOverruled && !slices.ContainsFunc(e.routers.received[vip], e.fromPeer)
-	excused := outdated || s.Refusal.Reason == "" && e.mayBeSitePreference(s, e.self())
+	excused := outdated || s.Refusal.Reason == "" && e.mayBeSitePreference(s, e.node.Self())
 	// If another router has the route, a probe may have come that way, and a refusal stands.
-	probed := slices.Contains(s.paths[vip].Nodes, e.self()) && countPlaces(route.Places).present == 0
+	probed := slices.Contains(s.paths[vip].Nodes, e.node.Self()) && countPlaces(route.Places).present == 0
 	route.Places = slices.Clone(route.Places)
 	for i := range route.Places {
 		switch place := &route.Places[i]; {
@@ -62,9 +62,9 @@ func (e *Engine) overruleRoute(s *service, vip netip.Prefix, wasOverruled bool) 
 // mayBeSitePreference reports that the routers select another site's route over that of node. A local
 // preference looks like a filter from here. The other node's guarded withdrawal tells them apart: if it fails, it is a filter.
 func (e *Engine) mayBeSitePreference(s *service, node string) bool {
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		disproved := n.Says(s.name).Handover == cluster.HandoverBlocked && !e.holdsUnverified()
-		if disproved || n.Site == e.siteOf(node) {
+		if disproved || n.Site == e.node.SiteOf(node) {
 			continue
 		}
 		selected := func(r ReceivedRoute) bool { return r.Node == n.Name }
@@ -98,11 +98,11 @@ func (e *Engine) trackRefusal(s *service) {
 	} else if s.Refusal.Reason != "" && (s.Plan.Verdict == services.Withdraw || e.routeAccepted(s)) {
 		s.Refusal.Reason = ""
 	}
-	e.trackSince(&s.Refusal.Since, s.Refusal.Reason != "")
+	e.node.TrackSince(&s.Refusal.Since, s.Refusal.Reason != "")
 }
 
 func (e *Engine) routeAccepted(s *service) bool {
 	// A peer needs one accept_timeout to miss the route and another before it says so.
-	unchallenged := e.elapsed(s, s.candidate(e.self()).exportedSince, 3*e.model.Config.BGP.AcceptTimeout)
-	return s.Exported.All && (s.Exported.Taken || s.reaches(e.self()) || unchallenged)
+	unchallenged := s.view.Elapsed(s.candidate(e.node.Self()).exportedSince, 3*e.node.Config().BGP.AcceptTimeout)
+	return s.Exported.All && (s.Exported.Taken || s.reaches(e.node.Self()) || unchallenged)
 }

@@ -7,19 +7,21 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
 	"rhid/services"
 )
 
 // applyModel switches to m. Services, checks and links that both models have keep their state.
 func (e *Engine) applyModel(m *model.Model) {
-	e.model = m
+	e.node.Model = m
 	e.routers.shared = sharedRouters(m)
 	e.replaceChecks()
 	e.replaceServices()
@@ -39,29 +41,27 @@ func (e *Engine) applyModel(m *model.Model) {
 func (e *Engine) replaceServices() {
 	old, paths := e.services, map[netip.Prefix]*vipPath{}
 	for _, s := range old {
-		e.cancelWake(s)
+		e.timers.Set(&s.timer, time.Time{})
 		maps.Copy(paths, s.paths) // a VIP may move to another service
 	}
 	clear(e.dirty)
 	e.overruled, e.probes.guardedVIPs = map[netip.Prefix]announce.VIPStatus{}, 0
 	e.services, e.byVIP = map[string]*service{}, map[netip.Prefix]*service{}
 	e.local, e.wanted, e.undecided = nil, []*announce.VIP{}, 0
-	for _, conf := range e.model.Services {
+	for _, conf := range e.node.Model.Services {
 		s := old[conf.Name]
 		if s == nil || !s.isLocal() {
-			s = &service{
-				name: conf.Name, candidates: map[string]*candidate{},
-				tracker: services.NewTracker(conf.Rules), term: restoreTerm(e.holds[conf.Name]),
-			}
+			s = e.newService(conf.Name)
+			s.tracker, s.term = services.NewTracker(conf.Rules), restoreTerm(e.holds[conf.Name])
 		}
 		e.addLocalService(s, conf, paths)
 	}
-	parts := e.model.Config.Parts()
+	parts := e.node.Config().Parts()
 	e.ordered = make([]*service, len(parts))
 	for i := range parts {
 		conf := &parts[i]
 		if e.services[conf.Name] == nil {
-			e.services[conf.Name] = remoteService(conf, old[conf.Name])
+			e.services[conf.Name] = e.remoteService(conf, old[conf.Name])
 		}
 		e.ordered[i] = e.services[conf.Name]
 	}
@@ -69,9 +69,15 @@ func (e *Engine) replaceServices() {
 	e.pruneHolds()
 }
 
+func (e *Engine) newService(name string) *service {
+	s := &service{name: name, view: view.Service{Node: &e.node, Name: name}, candidates: map[string]*candidate{}}
+	s.timer.Fire = func() { e.markDirty(s) }
+	return s
+}
+
 func (e *Engine) forgetRemovedNodes() {
 	removed := func(node string) bool {
-		_, configured := e.model.Config.Node(node)
+		_, configured := e.node.Config().Node(node)
 		return !configured
 	}
 	maps.DeleteFunc(e.probes.peers, func(node string, _ *peerProbes) bool { return removed(node) })
@@ -81,12 +87,13 @@ func (e *Engine) forgetRemovedNodes() {
 }
 
 // remoteService returns the state of a service that this node only reports on. previous may be nil.
-func remoteService(conf *config.Service, previous *service) *service {
+func (e *Engine) remoteService(conf *config.Service, previous *service) *service {
 	s := previous
 	if s == nil || s.isLocal() {
-		s = &service{name: conf.Name, candidates: map[string]*candidate{}}
+		s = e.newService(conf.Name)
 	}
 	s.Remote, s.Model = true, &model.Service{Name: conf.Name, Conf: conf}
+	s.view.Remote, s.view.Model = true, s.Model
 	return s
 }
 
@@ -95,7 +102,7 @@ func (e *Engine) addLocalService(s *service, conf *model.Service, paths map[neti
 	if s.composition != nil {
 		composition.Inherit(s.composition)
 	}
-	s.Model, s.composition = conf, composition
+	s.Model, s.view.Model, s.composition = conf, conf, composition
 	s.replaceGroupChecks()
 	s.tracker.Configure(conf.Rules)
 	e.local, e.services[s.name] = append(e.local, s), s
@@ -114,7 +121,7 @@ func (e *Engine) addLocalService(s *service, conf *model.Service, paths map[neti
 	s.firstWanted = len(e.wanted)
 	e.wanted = append(e.wanted, conf.Wanted(s.route)...)
 	if s.route.Action == announce.Announce {
-		s.export.updatedAt = e.now // the new model may change its attributes
+		s.export.updatedAt = e.node.Now // the new model may change its attributes
 	}
 }
 
@@ -141,7 +148,7 @@ func (e *Engine) HasRetiredService() bool {
 
 // CheckReload refuses a model that leaves no able node for a service that has one now.
 func (e *Engine) CheckReload(m *model.Model) error {
-	if !e.clustered() {
+	if !e.node.Clustered() {
 		return nil
 	}
 	views := e.Inputs().Views
@@ -150,9 +157,9 @@ func (e *Engine) CheckReload(m *model.Model) error {
 			return views[node].Alive && views[node].Services[s.Name].Fitness > services.Out
 		}
 		mayServe := func(node string) bool {
-			return node == e.self() || views[node].Alive && views[node].Services[s.Name].Fitness != services.Out
+			return node == e.node.Self() || views[node].Alive && views[node].Services[s.Name].Fitness != services.Out
 		}
-		if slices.ContainsFunc(e.model.Order(s.Name), serves) && !slices.ContainsFunc(s.Order, mayServe) {
+		if slices.ContainsFunc(e.node.Model.Order(s.Name), serves) && !slices.ContainsFunc(s.Order, mayServe) {
 			return fmt.Errorf("services: %s: order: none of %s is up and able to serve it, so it would have no active node; "+
 				"use --force to override", s.Name, strings.Join(s.Order, ", "))
 		}

@@ -16,10 +16,10 @@ type Regression struct {
 
 // ServableKeys returns the model.Service.Keys for which a live node has at least the given fitness.
 func (e *Engine) ServableKeys(node string, least services.Fitness) map[string]bool {
-	view, keys := e.Inputs().Views[node], map[string]bool{}
+	v, keys := e.Inputs().Views[node], map[string]bool{}
 	for _, s := range e.local {
-		failing := node == e.self() && !s.reloadHandover.deadline.IsZero()
-		if view.Alive && !failing && view.Services[s.name].Fitness >= least {
+		failing := node == e.node.Self() && !s.reloadHandover.deadline.IsZero()
+		if v.Alive && !failing && v.Services[s.name].Fitness >= least {
 			for _, key := range s.Model.Keys() {
 				keys[key] = true
 			}
@@ -37,7 +37,7 @@ func (e *Engine) ForecastRegressions(m *model.Model, probed map[string]checks.Me
 		}
 		return e.checkState(id)
 	}
-	servable := e.ServableKeys(e.self(), services.Stuck)
+	servable := e.ServableKeys(e.node.Self(), services.Stuck)
 	var regressions []Regression
 	for _, s := range m.Services {
 		if !slices.ContainsFunc(s.Keys(), func(key string) bool { return servable[key] }) {
@@ -54,7 +54,7 @@ func (e *Engine) ForecastRegressions(m *model.Model, probed map[string]checks.Me
 func (e *Engine) forecastFailure(m *model.Model, s *model.Service, stateOf func(id string) checks.Member) string {
 	outcome := checks.NewComposition(s.Term, s.Pool).Judge(func(check string, server int) checks.Member {
 		return stateOf(s.Check(check, server))
-	}, e.now)
+	}, e.node.Now)
 	if health, _ := healthOf(s.Conf, &outcome); health == services.HealthDown {
 		return outcome.Detail
 	}

@@ -19,10 +19,10 @@ type reloadHandover struct {
 }
 
 func (ev RegressionsApplied) apply(e *Engine) {
-	conf := e.model.Config.Cluster
+	conf := e.node.Config().Cluster
 	for _, r := range ev {
 		s := e.services[r.Service.Name]
-		s.reloadHandover = reloadHandover{e.model.Digest, r.Reason, e.now.Add(conf.HandoverTimeout + conf.ConvergenceTime)}
+		s.reloadHandover = reloadHandover{e.node.Model.Digest, r.Reason, e.node.Now.Add(conf.HandoverTimeout + conf.ConvergenceTime)}
 		e.markDirty(s)
 	}
 }
@@ -34,7 +34,7 @@ func (e *Engine) applyReloadHandover(s *service, state *services.State) {
 		return
 	}
 	done := state.Fitness == services.Out && !s.Act.Announcing()
-	if done || h.digest != e.model.Digest || e.elapsed(s, h.deadline, 0) {
+	if done || h.digest != e.node.Model.Digest || s.view.Elapsed(h.deadline, 0) {
 		s.reloadHandover = reloadHandover{}
 		return
 	}

@@ -11,15 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
-)
-
-const (
-	// minRetention lets the connections that arrived just before a withdrawal be counted.
-	minRetention = 2 * time.Second
-	// leaveTimeout bounds the wait for peers to stop forwarding to this node.
-	leaveTimeout = 2 * time.Second
-	// countInterval is the least time between two connection counts in gossip.
-	countInterval = 5 * time.Second
+	"rhid/internal/failover/timing"
 )
 
 // retention is this node's role in a service's forwarding chain, which decides how long it keeps the VIPs.
@@ -45,10 +37,10 @@ func (e *Engine) keepConnections(s *service, route model.RouteAction) model.Rout
 	}
 	r := &s.retention
 	e.updateChain(s)
-	e.trackSince(&r.withdrawnAt, route.Action != announce.Announce && !e.hasRoute(s))
+	e.node.TrackSince(&r.withdrawnAt, route.Action != announce.Announce && !e.hasRoute(s))
 	if role := e.nextChainRole(s, route.Action); role != r.role {
 		e.recordRetention(s, role)
-		r.role, r.since, r.publishedAt = role, e.now, time.Time{}
+		r.role, r.since, r.publishedAt = role, e.node.Now, time.Time{}
 		e.markDirty(s)
 	}
 	e.requestCountIfStale(s)
@@ -75,12 +67,12 @@ func (e *Engine) nextChainRole(s *service, action announce.Action) cluster.Chain
 			return cluster.ChainRetaining
 		}
 	case cluster.ChainRetaining:
-		idle := r.counted && r.connections == 0 && e.elapsed(s, r.withdrawnAt, s.retentionGrace()) && !e.countIsStale(s)
-		if idle || known && !bound || e.elapsed(s, r.since, conf.RetentionLimit()) {
+		idle := r.counted && r.connections == 0 && s.view.Elapsed(r.withdrawnAt, s.retentionGrace()) && !e.countIsStale(s)
+		if idle || known && !bound || s.view.Elapsed(r.since, conf.RetentionLimit()) {
 			return cluster.ChainLeaving
 		}
 	case cluster.ChainLeaving:
-		if !bound || !e.isForwardedTo(s) || e.elapsed(s, r.since, leaveTimeout) {
+		if !bound || !e.isForwardedTo(s) || s.view.Elapsed(r.since, timing.ChainLeave) {
 			return cluster.ChainStandby
 		}
 	case cluster.ChainStandby:
@@ -88,13 +80,15 @@ func (e *Engine) nextChainRole(s *service, action announce.Action) cluster.Chain
 	return r.role
 }
 
-func (s *service) retentionGrace() time.Duration { return max(s.Model.Conf.VIP.Linger, minRetention) }
+func (s *service) retentionGrace() time.Duration {
+	return max(s.Model.Conf.VIP.Linger, timing.MinRetention)
+}
 
 // countIsStale reports that the last count began before the withdrawal or, once the grace period
 // has ended, before that end. On a busy host a count can be seconds old.
 func (e *Engine) countIsStale(s *service) bool {
 	since := s.retention.withdrawnAt
-	if graceEnd := since.Add(s.retentionGrace()); !since.IsZero() && !e.now.Before(graceEnd) {
+	if graceEnd := since.Add(s.retentionGrace()); !since.IsZero() && !e.node.Now.Before(graceEnd) {
 		since = graceEnd
 	}
 	return since.IsZero() || e.forwarding.observed.CountedAt.Before(since)
@@ -116,7 +110,7 @@ func (e *Engine) roleAfterStart(s *service, bound, known bool) cluster.ChainRole
 		return cluster.ChainRetaining
 	}
 	undetermined := !known || !e.forwarding.synced || bound && !r.counted
-	if !undetermined || e.elapsed(s, r.since, e.settleTimeout()+ReadyTimeout) {
+	if !undetermined || s.view.Elapsed(r.since, e.node.SettleTimeout()+timing.Ready) {
 		return cluster.ChainLeaving
 	}
 	return cluster.ChainStarting
@@ -148,8 +142,8 @@ func (e *Engine) refreshPublishedCount(s *service) {
 	case r.role != cluster.ChainRetaining:
 		r.publishedCount = 0
 	case r.connections == r.publishedCount:
-	case r.connections == 0 || r.publishedCount == 0 || !e.within(s, r.publishedAt, countInterval):
-		r.publishedCount, r.publishedAt = r.connections, e.now
+	case r.connections == 0 || r.publishedCount == 0 || !s.view.Within(r.publishedAt, timing.CountInterval):
+		r.publishedCount, r.publishedAt = r.connections, e.node.Now
 	}
 }
 
@@ -170,11 +164,11 @@ func (e *Engine) recordRetention(s *service, next cluster.ChainRole) {
 		return
 	case r.connections > 0:
 		level = slog.LevelWarn
-		event.What, event.Detail = "dropped", fmt.Sprintf("%d still open after %s", r.connections, e.now.Sub(r.since).Round(time.Second))
+		event.What, event.Detail = "dropped", fmt.Sprintf("%d still open after %s", r.connections, e.node.Now.Sub(r.since).Round(time.Second))
 	default:
 		event.What, event.Detail = "closed", "no connection is left"
 	}
-	e.record(level, event)
+	e.node.Record(level, event)
 }
 
 // outlivesDaemon reports that the service's VIPs and rules must stay in the kernel when the daemon exits.

@@ -9,15 +9,16 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
 func newKeepingDriver(t *testing.T, order string, stored Chains) *driver {
 	t.Helper()
 	d := newDriver(t, order)
-	conf := d.model.Services[0].Conf
+	conf := d.node.Model.Services[0].Conf
 	conf.KeepConnections, conf.KeepConnectionsFor = true, time.Hour
-	d.Engine = New(d.model, Options{Chains: stored}, d.now)
+	d.Engine = New(d.node.Model, Options{Chains: stored}, d.node.Now)
 	return d
 }
 
@@ -47,7 +48,7 @@ func newRetainingDriver(t *testing.T) *driver {
 
 func (d *driver) wantRole(role cluster.ChainRole, retainsVIP bool) {
 	d.t.Helper()
-	if got := d.published.Services["atm"].Forwarding.Role; got != role || d.wanted[0].Retain != retainsVIP {
+	if got := d.node.Published.Services["atm"].Forwarding.Role; got != role || d.wanted[0].Retain != retainsVIP {
 		d.t.Fatalf("role %s, retains the VIP: %t; want %s, %t", got, d.wanted[0].Retain, role, retainsVIP)
 	}
 }
@@ -78,16 +79,16 @@ func TestStaleCountOfZeroIsNotTrusted(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			d := newRetainingDriver(t)
 			stale := counted(0, "peer").(ForwardingObserved)
-			stale.CountedAt = d.now.Add(-time.Second) // before the withdrawal
-			if effects := d.Step(d.now, stale); !effects.Recount || d.published.Services["atm"].Left == "" {
-				t.Fatalf("recount: %t; a drain is reported as complete: %+v", effects.Recount, d.published.Services["atm"])
+			stale.CountedAt = d.node.Now.Add(-time.Second) // before the withdrawal
+			if effects := d.Step(d.node.Now, stale); !effects.Recount || d.node.Published.Services["atm"].Left == "" {
+				t.Fatalf("recount: %t; a drain is reported as complete: %+v", effects.Recount, d.node.Published.Services["atm"])
 			}
 			d.feed()
-			d.expect(2*minRetention, services.Withdraw)
+			d.expect(2*timing.MinRetention, services.Withdraw)
 			d.wantRole(cluster.ChainRetaining, true)
 			d.feed(counted(tt.connections, "peer"))
 			d.wantRole(tt.want, true)
-			if state := d.published.Services["atm"]; state.Left != "" || state.Forwarding.Connections != tt.connections {
+			if state := d.node.Published.Services["atm"]; state.Left != "" || state.Forwarding.Connections != tt.connections {
 				t.Errorf("after the new count: %+v", state)
 			}
 		})
@@ -106,13 +107,13 @@ func TestStopLeavesTheVIPToItsConnections(t *testing.T) {
 func TestConnectionCountsAreRateLimitedInGossip(t *testing.T) {
 	d := newRetainingDriver(t)
 	for count := 99; count >= 90; count-- {
-		if effects := d.Step(d.now, counted(count, "peer")); effects.State != nil {
+		if effects := d.Step(d.node.Now, counted(count, "peer")); effects.State != nil {
 			t.Fatalf("the count %d was published at once", count)
 		}
 	}
 	d.feed()
-	d.expect(countInterval, services.Withdraw)
-	if got := d.published.Services["atm"].Forwarding.Connections; got != 90 {
+	d.expect(timing.CountInterval, services.Withdraw)
+	if got := d.node.Published.Services["atm"].Forwarding.Connections; got != 90 {
 		t.Errorf("published %d connections, want 90", got)
 	}
 }
@@ -144,7 +145,7 @@ func TestPlannedAnnouncementWaitsForTheChain(t *testing.T) {
 	for name, release := range map[string]func(*driver){
 		"the peer forwards": func(d *driver) { d.feed(peerInChain(drained, cluster.ChainActive, "self")) },
 		"the peer fails":    func(d *driver) { d.feed(peerInChain(failedPeer, cluster.ChainActive)) },
-		"timeout":           func(d *driver) { d.expect(joinTimeout, services.Announce) },
+		"timeout":           func(d *driver) { d.expect(timing.ChainJoin, services.Announce) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newKeepingDriver(t, "peer, self", nil)

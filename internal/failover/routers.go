@@ -72,18 +72,18 @@ func (e *Engine) applyDaemonFaults(faults RoutingDaemonsObserved) {
 
 // countSessions finds the services that have min_neighbours sessions, or all that are configured for them.
 func (e *Engine) countSessions() {
-	all := e.model.Config.RoutersOf(e.self())
+	all := e.node.Config().RoutersOf(e.node.Self())
 	for _, s := range e.local {
 		s.export.sessionShortage = cmp.Or(e.sessionShortage(s, all, true), e.sessionShortage(s, all, false))
 		enough := s.export.sessionShortage == ""
-		e.routers.hadSession = e.routers.hadSession || enough && s.via(model.ViaBGP)
+		e.routers.hadSession = e.routers.hadSession || enough && s.view.Via(model.ViaBGP)
 		if enough && !s.export.hadRouter {
 			s.export.hadRouter = true
-			s.tracker.Distrust(e.now) // another node may have taken over while this one had no session
+			s.tracker.Distrust(e.node.Now) // another node may have taken over while this one had no session
 		}
 		if enough != s.export.hasSessions {
 			s.export.hasSessions = enough
-			s.resetExportTimer(e.self())
+			s.resetExportTimer(e.node.Self())
 		}
 	}
 }
@@ -99,7 +99,7 @@ func (e *Engine) sessionShortage(s *service, all []config.Router, ipv4 bool) str
 			configured++
 		}
 	}
-	for _, r := range e.model.Routers {
+	for _, r := range e.node.Model.Routers {
 		session := e.routers.sessions[r.Place]
 		negotiated, name := session.IPv6, " for IPv6"
 		if ipv4 {
@@ -113,7 +113,7 @@ func (e *Engine) sessionShortage(s *service, all []config.Router, ipv4 bool) str
 			family = name
 		}
 	}
-	switch needed := e.model.MinNeighbours; {
+	switch needed := e.node.Model.MinNeighbours; {
 	case established >= min(needed, configured):
 		return ""
 	case needed > 1:
@@ -127,12 +127,12 @@ func (e *Engine) sessionShortage(s *service, all []config.Router, ipv4 bool) str
 func (e *Engine) noRouterReason(s *service) services.Reason {
 	for _, fault := range e.routers.daemonFaults {
 		affected := func(vip netip.Prefix) bool { return inFamilies(vip, fault.IPv4, fault.IPv6) }
-		if s.via(model.ViaKernel) && slices.ContainsFunc(s.Model.Conf.VIPs, affected) {
+		if s.view.Via(model.ViaKernel) && slices.ContainsFunc(s.Model.Conf.VIPs, affected) {
 			return services.Reason{Code: services.CodeNoRouter, Evidence: fault.Reason}
 		}
 	}
-	connecting := !e.routers.hadSession && e.now.Sub(e.started) < e.settleTimeout()
-	needsSessions := e.clustered() && s.via(model.ViaBGP)
+	connecting := !e.routers.hadSession && e.node.Fresh()
+	needsSessions := e.node.Clustered() && s.view.Via(model.ViaBGP)
 	if !needsSessions || s.export.hasSessions || connecting {
 		return services.Reason{}
 	}

@@ -7,6 +7,8 @@ import (
 	"rhid/checks"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
@@ -14,6 +16,7 @@ import (
 type service struct {
 	status.Service // the part that status shows
 
+	view        view.Service
 	name        string
 	composition *checks.Composition
 	groupChecks map[string]*checks.Composition // by group
@@ -42,8 +45,7 @@ type service struct {
 	appliedRetry    uint64
 	shortageLogged  bool // the journal says that too few nodes announce it
 
-	wake      time.Time // when time alone may change its election
-	timerSlot int       // position in the timerQueue plus one; 0 if it is not queued
+	timer timing.Timer
 }
 
 // candidate is what this node tracks about one node's route for a service.
@@ -62,8 +64,6 @@ type candidate struct {
 
 // isLocal reports whether this node is a candidate for the service.
 func (s *service) isLocal() bool { return !s.Remote }
-
-func (s *service) via(backend string) bool { return !s.dnsOnly() && s.Model.Conf.HasVia(backend) }
 
 func (s *service) candidate(node string) *candidate {
 	c := s.candidates[node]

@@ -33,7 +33,7 @@ type EndedShift struct {
 // shiftProgress is what this node reports to the election.
 func (e *Engine) shiftProgress(s *service) services.ShiftProgress {
 	offersRamp := s.Model.Conf.Failback.Ramp > 0 && s.shift.progress.Clock == 0 && !s.Act.Announcing()
-	if offersRamp && !e.isDrillVictim(s) && len(e.view.NodesLacking(cluster.CapabilityTrafficShift)) == 0 {
+	if offersRamp && !e.isDrillVictim(s) && len(e.node.Cluster.NodesLacking(cluster.CapabilityTrafficShift)) == 0 {
 		return services.ShiftProgress{Percent: rampStep}
 	}
 	return s.shift.progress
@@ -48,12 +48,12 @@ func (e *Engine) advanceShift(s *service, d *services.Decision) {
 		}
 		d.Shift = nil
 	}
-	e.trackSince(&s.Unshared, d.Shift != nil && d.Shift.Unshared != "")
+	e.node.TrackSince(&s.Unshared, d.Shift != nil && d.Shift.Unshared != "")
 	if !s.isLocal() {
 		return
 	}
 	before := s.shift.progress
-	if d.Shift != nil && d.Shift.To == e.self() {
+	if d.Shift != nil && d.Shift.To == e.node.Self() {
 		e.recordShiftStep(s, d.Shift)
 		e.timeShiftStep(s, d.Shift)
 	} else {
@@ -75,9 +75,9 @@ func (e *Engine) timeShiftStep(s *service, current *services.TrafficShift) {
 	}
 	own.progress.Clock, own.progress.Percent = current.Override.Clock, current.Percent
 	inEffect := s.Act.Announcing() && s.Exported.All
-	e.trackSince(&own.stepSince, inEffect && !current.Paused && current.Percent != current.Goal)
-	if e.elapsed(s, own.stepSince, schedule.Every) {
-		own.progress.Percent, own.stepSince = schedule.Next(current.Percent), e.now
+	e.node.TrackSince(&own.stepSince, inEffect && !current.Paused && current.Percent != current.Goal)
+	if s.view.Elapsed(own.stepSince, schedule.Every) {
+		own.progress.Percent, own.stepSince = schedule.Next(current.Percent), e.node.Now
 	}
 }
 
@@ -85,7 +85,7 @@ func (e *Engine) recordShiftStep(s *service, current *services.TrafficShift) {
 	if old := s.Plan.Shift; old != nil && old.To == current.To && old.Percent == current.Percent {
 		return
 	}
-	e.record(slog.LevelInfo, control.Event{
+	e.node.Record(slog.LevelInfo, control.Event{
 		Kind: "service", Subject: s.name, Service: s.name, What: "traffic shifted",
 		Detail: fmt.Sprintf("%s gets %d%% of new connections; the goal is %d%%", current.To, current.Percent, current.Goal),
 	})
@@ -94,14 +94,14 @@ func (e *Engine) recordShiftStep(s *service, current *services.TrafficShift) {
 // mayEndShift keeps a bystander that is starting or isolated from cancelling a shift between healthy nodes.
 func (e *Engine) mayEndShift(s *service, d *services.Decision) bool {
 	old := s.Plan.Shift
-	tookPart := old != nil && old.Override == d.Shift.Override && (old.From == e.self() || old.To == e.self())
-	return tookPart || d.Shift.To == e.self() || e.settled() && d.Verdict == services.Announce
+	tookPart := old != nil && old.Override == d.Shift.Override && (old.From == e.node.Self() || old.To == e.node.Self())
+	return tookPart || d.Shift.To == e.node.Self() || e.node.Settled() && d.Verdict == services.Announce
 }
 
 // endShift stops applying an override, for all its services, without waiting for the cluster to clear it.
 func (e *Engine) endShift(s *service, ended *services.TrafficShift) {
 	for _, override := range e.Overrides() {
-		if override.Clock != ended.Override.Clock || !slices.Contains(expandShift(e.model, override), ended.Override) {
+		if override.Clock != ended.Override.Clock || !slices.Contains(expandShift(e.node.Model, override), ended.Override) {
 			continue
 		}
 		e.endedShifts = append(e.endedShifts, override)

@@ -37,10 +37,10 @@ func (e *Engine) CheckShift(i control.Intent) error {
 	if strings.HasPrefix(i.Subject, "site:") {
 		return refuse("a whole site cannot be shifted by percent; name a service or a group")
 	}
-	if old := e.view.NodesLacking(cluster.CapabilityTrafficShift); len(old) > 0 {
+	if old := e.node.Cluster.NodesLacking(cluster.CapabilityTrafficShift); len(old) > 0 {
 		return refuse("these nodes cannot shift traffic by percent; upgrade them first: %s", strings.Join(old, ", "))
 	}
-	shifts := expandShift(e.model, cluster.Intent{Kind: i.Kind, Subject: i.Subject, Arg: i.Arg, Schedule: i.Schedule(), Clock: math.MaxUint64})
+	shifts := expandShift(e.node.Model, cluster.Intent{Kind: i.Kind, Subject: i.Subject, Arg: i.Arg, Schedule: i.Schedule(), Clock: math.MaxUint64})
 	for _, shift := range shifts {
 		if obstacle := e.services[shift.Service].Model.Conf.ShiftObstacle(); obstacle != "" {
 			return refuse("%s cannot be shifted by percent: %s", shift.Service, obstacle)

@@ -11,12 +11,12 @@ import (
 
 // updateSampling has the target of a shift measure each step, on the service's first VIP.
 func (e *Engine) updateSampling(s *service, d *services.Decision) {
-	if s.dnsOnly() {
+	if s.view.DNSOnly() {
 		s.shift.sampled, s.shift.progress.Unshared = 0, ""
 		return
 	}
 	percent := 0
-	if e.opts.PathProbes && d.Shift.Splits() && d.Shift.To == e.self() && s.Exported.All {
+	if e.opts.PathProbes && d.Shift.Splits() && d.Shift.To == e.node.Self() && s.Exported.All {
 		percent = d.Share
 	}
 	if percent == s.shift.sampled {
@@ -43,7 +43,7 @@ func (e *Engine) applySample(vip netip.Prefix, sample pathprobe.Sample) {
 	s.shift.progress.Unshared = ""
 	if measured, deviates := measureShare(sample); deviates {
 		s.shift.progress.Unshared = fmt.Sprintf("the routers of %s send it %d%% of the path probes instead of %d%%",
-			e.self(), measured, sample.Expected)
+			e.node.Self(), measured, sample.Expected)
 	}
 	e.markDirty(s)
 }

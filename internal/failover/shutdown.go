@@ -45,10 +45,10 @@ func (e *Engine) requestStop() {
 		e.enterPhase(min(e.shutdown.phase+1, Stopped))
 		return
 	}
-	stop := e.model.Config.Stop
+	stop := e.node.Config().Stop
 	e.shutdown = shutdown{
-		drainUntil: e.now.Add(stop.DrainTime), drainBy: e.now.Add(stop.Timeout / 2),
-		withdrawBy: e.now.Add(stop.Timeout * 3 / 4), deadline: e.now.Add(stop.Timeout),
+		drainUntil: e.node.Now.Add(stop.DrainTime), drainBy: e.node.Now.Add(stop.Timeout / 2),
+		withdrawBy: e.node.Now.Add(stop.Timeout * 3 / 4), deadline: e.node.Now.Add(stop.Timeout),
 	}
 	e.enterPhase(Draining)
 	if !slices.ContainsFunc(e.local, func(s *service) bool { return s.Act.Announcing() }) {
@@ -57,25 +57,21 @@ func (e *Engine) requestStop() {
 }
 
 func (e *Engine) enterPhase(p Phase) {
-	e.shutdown.phase = p
+	e.shutdown.phase, e.node.Stopping = p, true
 	e.recordDaemonEvent(p.String(), "", "")
 	e.markAllDirty()
-}
-
-func (e *Engine) shutdownDeadlines() []time.Time {
-	return []time.Time{e.shutdown.drainUntil, e.shutdown.drainBy, e.shutdown.withdrawBy}
 }
 
 // advanceShutdown enters the next phase if the current one is complete or out of time, and reports whether it did.
 func (e *Engine) advanceShutdown() bool {
 	switch stop := &e.shutdown; stop.phase {
 	case Draining:
-		if e.now.Before(stop.drainUntil) || e.now.Before(stop.drainBy) && slices.ContainsFunc(e.local, awaitsSuccessor) {
+		if e.node.Within(stop.drainUntil, 0) || e.node.Within(stop.drainBy, 0) && slices.ContainsFunc(e.local, awaitsSuccessor) {
 			return false
 		}
 	case Withdrawing:
 		if remaining := e.remainingVIP(); remaining != "" {
-			if e.now.Before(stop.withdrawBy) {
+			if e.node.Within(stop.withdrawBy, 0) {
 				return false
 			}
 			e.recordDaemonEvent("gave-up", "stop-timeout", remaining)

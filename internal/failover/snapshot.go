@@ -19,39 +19,39 @@ func (e *Engine) singleNodeView() *cluster.View {
 	if len(drains) == 0 {
 		return nil
 	}
-	state, conf := e.published, &e.model.Self
+	state, conf := e.node.Published, &e.node.Model.Self
 	state.Services = maps.Clone(state.Services)
 	self := cluster.NodeView{
 		Node:     cluster.Node{Name: conf.Name, Site: conf.Site, Address: conf.Address, Key: cluster.PublicKey(conf.PublicKey)},
-		Liveness: cluster.Alive, Since: e.started, Synced: true, State: &state,
+		Liveness: cluster.Alive, Since: e.node.Started, Synced: true, State: &state,
 	}
-	return &cluster.View{Self: conf.Name, Certainty: cluster.Single, Since: e.started, Nodes: []cluster.NodeView{self}, Intents: drains}
+	return &cluster.View{Self: conf.Name, Certainty: cluster.Single, Since: e.node.Started, Nodes: []cluster.NodeView{self}, Intents: drains}
 }
 
 // trackShortage records when fewer nodes announce a service than configured, and when that ends.
 func (e *Engine) trackShortage(s *service) {
 	s.InDrill = e.drilled(s) != nil
 	var others status.Routed
-	for n := range e.livePeers {
+	for n := range e.node.LivePeers {
 		peer := n.Says(s.name)
 		others.Add(peer.Announcing, peer.Places, peer.Sent)
 	}
 	short := e.ready && s.InRouters(others).Nodes < s.Plan.Wanted && (s.isLocal() || e.knowsCandidates(s))
 	event := control.Event{Kind: "service", Subject: s.name, Service: s.name}
 	if !short && s.shortageLogged {
-		event.What, event.Detail = "announced as asked for again", "after "+e.now.Sub(s.Short).Round(time.Millisecond).String()
-		e.record(slog.LevelInfo, event)
+		event.What, event.Detail = "announced as asked for again", "after "+e.node.Now.Sub(s.Short).Round(time.Millisecond).String()
+		e.node.Record(slog.LevelInfo, event)
 		s.shortageLogged = false
 	}
-	if e.trackSince(&s.Short, short); !short || s.shortageLogged {
+	if e.node.TrackSince(&s.Short, short); !short || s.shortageLogged {
 		return
 	}
-	e.wakeAt(s, s.Short.Add(timing.OutageAfter))
-	e.wakeAt(s, s.Short.Add(timing.AlarmAfter))
-	if alarm := status.TooFew(&s.Service, others, e.now); alarm != nil {
+	s.view.WakeAt(s.Short.Add(timing.OutageAfter))
+	s.view.WakeAt(s.Short.Add(timing.AlarmAfter))
+	if alarm := status.TooFew(&s.Service, others, e.node.Now); alarm != nil {
 		event.What, event.Code, event.Detail = alarm.Code, alarm.Code, alarm.Detail
 		event.Drill = alarm.Drill
-		e.record(slog.LevelError, event)
+		e.node.Record(slog.LevelError, event)
 		s.shortageLogged = true
 	}
 }
@@ -59,15 +59,15 @@ func (e *Engine) trackShortage(s *service) {
 // knowsCandidates reports whether this node can judge a remote service. It cannot while
 // a live candidate is starting, or has not been reloaded with that service yet.
 func (e *Engine) knowsCandidates(s *service) bool {
-	if e.view.Certainty == cluster.Settling || e.view.Rejection.Reason != "" {
+	if e.node.Cluster.Certainty == cluster.Settling || e.node.Rejected() {
 		return false
 	}
 	for _, name := range s.Model.Conf.Order {
-		n := e.peerNamed(name)
+		n := e.node.Peer(name)
 		if n == nil || n.Liveness != cluster.Alive || s.shortageLogged {
 			continue
 		}
-		if state := n.Says(s.name); state.Fitness == services.Unknown && (state.Code == "" || e.within(s, n.Started, ReadyTimeout)) {
+		if state := n.Says(s.name); state.Fitness == services.Unknown && (state.Code == "" || s.view.Within(n.Started, timing.Ready)) {
 			return false
 		}
 	}
@@ -77,7 +77,7 @@ func (e *Engine) knowsCandidates(s *service) bool {
 // Status returns a copy of the engine's state. It reuses the capacity of buffer.
 func (e *Engine) Status(buffer []status.Service) status.Node {
 	n := status.Node{
-		Started: e.started, Phase: e.shutdown.phase.String(), Model: e.model, Overload: e.overload, Links: maps.Clone(e.links),
+		Started: e.node.Started, Phase: e.shutdown.phase.String(), Model: e.node.Model, Overload: e.overload, Links: maps.Clone(e.links),
 		Overruled: maps.Clone(e.overruled), DriftSince: e.driftSince,
 		Services: slices.Grow(buffer[:0], len(e.ordered))[:len(e.ordered)], Checks: make(map[string]status.Check, len(e.checks)),
 	}
@@ -90,7 +90,7 @@ func (e *Engine) Status(buffer []status.Service) status.Node {
 	for id, c := range e.checks {
 		n.Checks[id] = c.Check
 	}
-	if !e.clustered() {
+	if !e.node.Clustered() {
 		n.Alone = e.singleNodeView()
 	}
 	return n

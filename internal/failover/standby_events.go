@@ -17,10 +17,10 @@ func (e *Engine) recordStandbyHealth(s *service, previous services.Code) {
 	if !failed && s.Plan.Reason.Code == services.CodeStopping {
 		return
 	}
-	event := status.Decided(s.Plan, e.now)
+	event := status.Decided(s.Plan, e.node.Now)
 	event.What = control.StandbyRecovered
 	if failed {
 		event.What = control.StandbyFailed
 	}
-	e.record(slog.LevelInfo, event)
+	e.node.Record(slog.LevelInfo, event)
 }

@@ -28,8 +28,8 @@ func (e *Engine) updateTerm(s *service, wasAnnouncing bool, views map[string]ser
 		t.initial = false
 	} else if announcing && !wasAnnouncing {
 		highest := t.number
-		for _, view := range views {
-			highest = max(highest, view.Services[s.name].Term)
+		for _, v := range views {
+			highest = max(highest, v.Services[s.name].Term)
 		}
 		t.number, t.initial = highest+1, highest == 0
 	}
@@ -50,7 +50,7 @@ func (e *Engine) peerIsActive(s *service, views map[string]services.View) bool {
 	for i := range s.Plan.Candidates {
 		c := &s.Plan.Candidates[i]
 		state := views[c.Node].Services[s.name]
-		if c.Node != e.self() && c.Holds && state.Exported && !declinesElection(&state) {
+		if c.Node != e.node.Self() && c.Holds && state.Exported && !declinesElection(&state) {
 			return true
 		}
 	}

@@ -1,0 +1,76 @@
+// Package timing holds the failover engine's durations, the clock that its rules read, and its timer queue.
+package timing
+
+import "time"
+
+// Clock is the time of one evaluation. It remembers the earliest deadline that a rule has asked
+// about, so a rule cannot wait for a time at which nothing runs it.
+type Clock struct {
+	Now time.Time
+
+	deadline time.Time
+	recheck  bool
+}
+
+// At returns a clock without a deadline.
+func At(now time.Time) Clock { return Clock{Now: now} }
+
+// Elapsed reports whether d has passed since start. A zero start never elapses.
+func (c *Clock) Elapsed(start time.Time, d time.Duration) bool {
+	if start.IsZero() {
+		return false
+	}
+	due := start.Add(d)
+	c.WakeAt(due)
+	return !c.Now.Before(due)
+}
+
+// Within reports whether start is set and less than d ago.
+func (c *Clock) Within(start time.Time, d time.Duration) bool {
+	return !start.IsZero() && !c.Elapsed(start, d)
+}
+
+// WakeAt asks for another evaluation no later than t, unless t has passed.
+func (c *Clock) WakeAt(t time.Time) {
+	if t.After(c.Now) {
+		c.deadline = Earliest(c.deadline, t)
+	}
+}
+
+// Deadline returns when time alone may change the result; zero for never.
+func (c *Clock) Deadline() time.Time { return c.deadline }
+
+// Recheck asks for another evaluation, because one of its inputs has changed.
+func (c *Clock) Recheck() { c.recheck = true }
+
+// TakeRecheck reports, once, that Recheck was called.
+func (c *Clock) TakeRecheck() bool {
+	asked := c.recheck
+	c.recheck = false
+	return asked
+}
+
+// TrackSince keeps *since at the time when a condition became true, and zero while it is false.
+func (c *Clock) TrackSince(since *time.Time, condition bool) {
+	if !condition {
+		*since = time.Time{}
+	} else if since.IsZero() {
+		*since = c.Now
+	}
+}
+
+// Earliest returns the earlier of two deadlines, where zero means never.
+func Earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// Latest returns the later of two times.
+func Latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,174 @@
+// Package view is what every stage of the failover engine may read: the configuration, the other
+// nodes' reports, the operator overrides and the time. A stage writes only to the journal.
+package view
+
+import (
+	"cmp"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// Node is this node's view of itself and the cluster.
+type Node struct {
+	// Clock is for rules about the whole node. Its deadline, or a recheck, has every service evaluated.
+	timing.Clock
+
+	Model     *model.Model
+	Cluster   cluster.View
+	Published cluster.State     // this node's own gossip
+	Overrides []services.Intent // those in force, as the election takes them
+	Started   time.Time
+	Stopping  bool
+
+	Journal []status.Entry // of the current step
+}
+
+// Self returns this node's name.
+func (n *Node) Self() string { return n.Model.Self.Name }
+
+// Config returns the configuration in force.
+func (n *Node) Config() *config.Config { return n.Model.Config }
+
+// Clustered reports that other nodes are configured.
+func (n *Node) Clustered() bool { return len(n.Model.Nodes) > 1 }
+
+// Peers iterates over the other nodes, in configured order.
+func (n *Node) Peers(yield func(*cluster.NodeView) bool) {
+	for i := range n.Cluster.Nodes {
+		if peer := &n.Cluster.Nodes[i]; peer.Name != n.Self() && !yield(peer) {
+			return
+		}
+	}
+}
+
+// LivePeers iterates over the other nodes that are up.
+func (n *Node) LivePeers(yield func(*cluster.NodeView) bool) {
+	for peer := range n.Peers {
+		if peer.Liveness == cluster.Alive && !yield(peer) {
+			return
+		}
+	}
+}
+
+// Peer returns another node, or nil for this node and unknown names.
+func (n *Node) Peer(name string) *cluster.NodeView {
+	for peer := range n.Peers {
+		if peer.Name == name {
+			return peer
+		}
+	}
+	return nil
+}
+
+// SiteOf returns the site of a node, or "" if it is not configured.
+func (n *Node) SiteOf(node string) string {
+	if conf, ok := n.Config().Node(node); ok {
+		return conf.Site
+	}
+	return ""
+}
+
+// IsRemote reports that a node is in another site.
+func (n *Node) IsRemote(node string) bool { return n.SiteOf(node) != n.Model.Self.Site }
+
+// Settled reports that this node knows everything that the live nodes know.
+func (n *Node) Settled() bool {
+	return !n.Clustered() || n.Cluster.Certainty == cluster.Settled || n.Cluster.Certainty == cluster.Single
+}
+
+// Rejected reports that the peers refuse this node, which therefore sees only part of the cluster.
+func (n *Node) Rejected() bool { return n.Cluster.Rejection.Reason != "" }
+
+// SettleTimeout is how long a starting node waits for its peers.
+func (n *Node) SettleTimeout() time.Duration {
+	return cmp.Or(n.Config().Cluster.SettleTimeout, timing.Ready)
+}
+
+// Fresh reports that this node is still within its settle timeout.
+func (n *Node) Fresh() bool { return n.Within(n.Started, n.SettleTimeout()) }
+
+// JustStarted reports that this node may be active only because it came up first.
+// Among such nodes the takeover order applies without a hold-down.
+func (n *Node) JustStarted() bool { return n.Within(n.Started, n.SettleTimeout()+timing.FirstCheck) }
+
+// LacksQuorum reports that `partition: quorum` forbids this node to take anything over.
+func (n *Node) LacksQuorum() bool {
+	if !n.Clustered() || n.Config().Cluster.Partition != "quorum" {
+		return false
+	}
+	up := 1
+	for range n.LivePeers {
+		up++
+	}
+	return 2*up <= len(n.Cluster.Nodes)
+}
+
+// Record adds an event to the journal.
+func (n *Node) Record(level slog.Level, event control.Event) {
+	if event.Time.IsZero() {
+		event.Time = n.Now
+	}
+	event.Drill = event.Drill || event.Code == string(services.CodeDrill)
+	n.Journal = append(n.Journal, status.Entry{Level: level, Event: event})
+}
+
+// Service is the view of one service.
+type Service struct {
+	// Clock is for the rules of this service. Its deadline, or a recheck, has the service evaluated.
+	timing.Clock
+
+	Node   *Node
+	Name   string
+	Model  *model.Service // only Name and Conf are set if Remote
+	Remote bool           // this node is no candidate, and only reports on the service
+}
+
+// VIPs returns the service's VIPs. A service without any is reached only by DNS.
+func (s *Service) VIPs() []netip.Prefix { return s.Model.Conf.VIPs }
+
+// DNSOnly reports that the service has no routes.
+func (s *Service) DNSOnly() bool { return s.Model.Conf.DNSOnly() }
+
+// Via reports that the service is announced through a backend.
+func (s *Service) Via(backend string) bool { return !s.DNSOnly() && s.Model.Conf.HasVia(backend) }
+
+// PeerState returns what a live peer reports about the service, or the zero value.
+func (s *Service) PeerState(node string) cluster.ServiceState {
+	if peer := s.Node.Peer(node); peer != nil && peer.Liveness == cluster.Alive {
+		return peer.Says(s.Name)
+	}
+	return cluster.ServiceState{}
+}
+
+// Announcers returns the live peers that report an exported route.
+func (s *Service) Announcers() []*cluster.NodeView {
+	var nodes []*cluster.NodeView
+	for peer := range s.Node.LivePeers {
+		if peer.Says(s.Name).Out() {
+			nodes = append(nodes, peer)
+		}
+	}
+	return nodes
+}
+
+// SameScope reports whether a peer takes part in the same election as this node.
+func (s *Service) SameScope(peer *cluster.NodeView) bool {
+	return s.Model.Conf.Scope != "site" || peer.Site == s.Node.Model.Self.Site
+}
+
+// DrainedEverywhere reports that an operator has drained the whole service.
+func (s *Service) DrainedEverywhere() bool {
+	return slices.ContainsFunc(s.Node.Overrides, func(i services.Intent) bool {
+		return i.Kind == services.Drain && i.Service == s.Name && i.Node == ""
+	})
+}
