@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // Failure is a simulated failure of a node, a site, a group, or a service on one node.
@@ -16,32 +15,32 @@ type Failure struct {
 
 // ParseFailure parses node:NAME, site:NAME, service:NAME@NODE or group:NAME[@NODE], and validates the names against in.
 func ParseFailure(text string, in Inputs) (Failure, error) {
-	kind, name, ok := strings.Cut(text, ":")
-	if !ok {
-		return Failure{}, fmt.Errorf("%q is none of node:NAME, site:NAME, group:NAME and service:NAME@NODE", text)
+	subject := ParseSubject(text)
+	f := Failure{Kind: string(subject.Kind), Name: subject.Name, Node: subject.Node}
+	hasNode := func(name string) bool {
+		return slices.ContainsFunc(in.Nodes, func(n Node) bool { return n.Name == name })
 	}
-	f := Failure{Kind: kind, Name: name}
-	hasNode := func(n string) bool {
-		return slices.ContainsFunc(in.Nodes, func(x Node) bool { return x.Name == n })
-	}
-	switch kind {
-	case "node":
-		ok = hasNode(name)
-	case "site":
-		ok = slices.ContainsFunc(in.Nodes, func(x Node) bool { return x.Site == name && name != "" })
-	case "group":
-		return parseGroupFailure(text, in)
-	case "service":
-		f.Name, f.Node, _ = strings.Cut(name, "@")
+	var exists bool
+	switch subject.Kind {
+	case SubjectNode:
+		exists = hasNode(f.Name)
+	case SubjectSite:
+		exists = f.Name != "" && slices.ContainsFunc(in.Nodes, func(n Node) bool { return n.Site == f.Name })
+	case SubjectGroup:
+		exists = slices.ContainsFunc(in.Services, func(s Service) bool { return s.InGroup(f.Name) })
+		if exists && subject.OnNode && !hasNode(f.Node) {
+			return f, fmt.Errorf("%q: there is no node %q; write group:NAME or group:NAME@NODE", text, f.Node)
+		}
+	case SubjectService:
 		if !hasNode(f.Node) {
 			return f, fmt.Errorf("%q: there is no node %q; write service:NAME@NODE", text, f.Node)
 		}
-		ok = slices.ContainsFunc(in.Services, func(x Service) bool { return x.Is(f.Name) })
+		exists = slices.ContainsFunc(in.Services, func(s Service) bool { return s.Is(f.Name) })
 	default:
-		return f, fmt.Errorf("%q is none of node:NAME, site:NAME, group:NAME and service:NAME@NODE", text)
+		return Failure{}, fmt.Errorf("%q is none of node:NAME, site:NAME, group:NAME and service:NAME@NODE", text)
 	}
-	if !ok {
-		return f, fmt.Errorf("%q: there is no such %s", text, kind)
+	if !exists {
+		return f, fmt.Errorf("%q: there is no such %s", text, f.Kind)
 	}
 	return f, nil
 }

@@ -1,23 +1,6 @@
 package services
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-)
-
-// parseGroupFailure parses group:NAME and group:NAME@NODE.
-func parseGroupFailure(text string, in Inputs) (Failure, error) {
-	name, node, onNode := strings.Cut(strings.TrimPrefix(text, "group:"), "@")
-	f := Failure{Kind: "group", Name: name, Node: node}
-	if !slices.ContainsFunc(in.Services, func(s Service) bool { return s.InGroup(name) }) {
-		return f, fmt.Errorf("%q: there is no such group", text)
-	}
-	if onNode && !slices.ContainsFunc(in.Nodes, func(n Node) bool { return n.Name == node }) {
-		return f, fmt.Errorf("%q: there is no node %q; write group:NAME or group:NAME@NODE", text, node)
-	}
-	return f, nil
-}
+import "slices"
 
 // failGroup fails each member on f.Node or, without one, where it is active: on its active nodes,
 // or in their whole site if the group is colocated.

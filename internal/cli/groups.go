@@ -27,7 +27,7 @@ func groupSubjects(s *control.Status) []string {
 }
 
 func siteSubjects(s *control.Status) []string {
-	return slices.DeleteFunc(subjects(s), func(subject string) bool { return !strings.HasPrefix(subject, "site:") })
+	return slices.DeleteFunc(subjects(s), func(subject string) bool { return services.ParseSubject(subject).Kind != services.SubjectSite })
 }
 
 func failbackSubjects(s *control.Status) []string {
@@ -37,21 +37,6 @@ func switchSubjects(s *control.Status) []string {
 	return append(failbackSubjects(s), siteSubjects(s)...)
 }
 func switchTargets(s *control.Status) []string { return append(nodeNames(s), siteSubjects(s)...) }
-
-// groupScope returns the scope of NAME or NAME@NODE.
-func groupScope(s *control.Status, text string) scope {
-	out := scope{services: []string{}}
-	name, node, onNode := strings.Cut(text, "@")
-	if onNode {
-		out.nodes = []string{node}
-	}
-	for _, g := range s.Groups {
-		if g.Name == name {
-			out.services = g.Services
-		}
-	}
-	return out
-}
 
 // withColocated adds the services that move together with those of the scope.
 func (s scope) withColocated(groups []control.Group) scope {

@@ -11,6 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
 // ask holds the flags of every command that changes what the cluster does.
@@ -100,9 +101,9 @@ func same(have, i control.Intent, parts map[string][]string) bool {
 	if clearedWithPin := have.Kind == control.KindShift && i.Kind == "pin"; have.Kind != i.Kind && !clearedWithPin {
 		return false
 	}
-	service, node, _ := strings.Cut(strings.TrimPrefix(i.Subject, "service:"), "@")
-	part, at, _ := strings.Cut(strings.TrimPrefix(have.Subject, "service:"), "@")
-	return have.Subject == i.Subject || at == node && slices.Contains(parts[service], part)
+	whole, part := services.ParseSubject(i.Subject), services.ParseSubject(have.Subject)
+	isPart := whole.Kind == services.SubjectService && part.Kind == whole.Kind && slices.Contains(parts[whole.Name], part.Name)
+	return part == whole || isPart && part.Node == whole.Node
 }
 
 // inForce lists the intents that one takes back.
@@ -162,8 +163,8 @@ func saySet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
 }
 
 func subject(text string) error {
-	what, name, _ := strings.Cut(text, ":")
-	if name == "" || !slices.Contains([]string{"node", "site", "service", "group"}, what) {
+	s := services.ParseSubject(text)
+	if known := s.NamesServices() || s.Kind == services.SubjectNode || s.Kind == services.SubjectSite; !known || s.Name == "" {
 		return usagef("%q is none of node:NAME, site:NAME, service:NAME[@NODE] and group:NAME[@NODE]", text)
 	}
 	return nil

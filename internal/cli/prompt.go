@@ -10,17 +10,20 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
+
+	"rhid/services"
 )
 
 // confirmServiceDrain asks before a drain withdraws a service or group from all nodes.
 // It does not ask unless both standard input and output are a terminal.
 func confirmServiceDrain(cmd *cobra.Command, subject string) error {
-	kind, service, _ := strings.Cut(subject, ":")
-	if kind == "group" {
-		service = "every service of group " + service
-	}
-	if kind != "service" && kind != "group" || strings.Contains(service, "@") {
+	s := services.ParseSubject(subject)
+	if !s.NamesServices() || s.OnNode {
 		return nil
+	}
+	service := s.Name
+	if s.Kind == services.SubjectGroup {
+		service = "every service of group " + s.Name
 	}
 	out, ok := cmd.OutOrStdout().(*screen)
 	if !ok || !isTerminal(out.w) || !isTerminal(cmd.InOrStdin()) {

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
 // waiter implements --wait: it follows the services that a command affects until their routes are in place.
@@ -111,7 +111,7 @@ func (w *waiter) selectAffected(ctx context.Context) error {
 // targetRefusal says why the target of a switch is not elected, if so.
 func (w *waiter) targetRefusal(ctx context.Context, s *control.Service) ([]string, error) {
 	subject, target := newScope(&w.status, w.subject), scope{nodes: []string{w.target}}
-	if strings.HasPrefix(w.target, "site:") {
+	if services.ParseTarget(w.target).Kind == services.SubjectSite {
 		target = newScope(&w.status, w.target)
 	}
 	inOtherSite := subject.nodes != nil && !slices.ContainsFunc(s.Election.Elected, subject.hasNode)
@@ -212,26 +212,29 @@ func handoverSuffix(handovers []control.Handover, node string) string {
 // scope is the nodes and services that an intent's subject names. A nil list means all.
 type scope struct{ nodes, services []string }
 
-func newScope(s *control.Status, subject string) scope {
+func newScope(s *control.Status, text string) scope {
 	var out scope
-	switch kind, name, _ := strings.Cut(subject, ":"); {
-	case kind == "node":
-		out.nodes = []string{name}
-	case kind == "site" && s.Cluster != nil:
+	subject := services.ParseSubject(text)
+	switch {
+	case subject.Kind == services.SubjectNode:
+		out.nodes = []string{subject.Name}
+	case subject.Kind == services.SubjectSite && s.Cluster != nil:
 		out.nodes = []string{}
 		for _, n := range s.Cluster.Nodes {
-			if n.Site == name {
+			if n.Site == subject.Name {
 				out.nodes = append(out.nodes, n.Name)
 			}
 		}
-	case kind == "group":
-		out = groupScope(s, name)
-	case kind == "service":
-		service, node, onNode := strings.Cut(name, "@")
-		out.services = append([]string{service}, s.Parts[service]...)
-		if onNode {
-			out.nodes = []string{node}
+	case subject.Kind == services.SubjectGroup:
+		out.services = []string{}
+		if i := slices.IndexFunc(s.Groups, func(g control.Group) bool { return g.Name == subject.Name }); i >= 0 {
+			out.services = s.Groups[i].Services
 		}
+	case subject.Kind == services.SubjectService:
+		out.services = append([]string{subject.Name}, s.Parts[subject.Name]...)
+	}
+	if subject.OnNode {
+		out.nodes = []string{subject.Node}
 	}
 	return out
 }

@@ -13,7 +13,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
-	"rhid/internal/failover"
+	"rhid/internal/failover/override"
 )
 
 // Subjects of questions between nodes.
@@ -126,7 +126,7 @@ func (l *loop) asked(of, node string) (string, string, error) {
 	if node == "" || node == l.m.Self.Name {
 		return "", of, nil
 	}
-	return node, of, failover.RequireNode(l.m, node)
+	return node, of, override.RequireNode(l.m, node)
 }
 
 // ownChecks returns the checks of this node, or of a service on it, by ID.

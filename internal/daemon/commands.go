@@ -14,6 +14,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/dns/steering"
 	"rhid/internal/failover"
+	"rhid/internal/failover/override"
 	"rhid/services"
 )
 
@@ -25,17 +26,20 @@ const oneTimeCommandTTL = time.Minute
 
 // Intend takes what an operator asks for, and spreads it.
 func (d *Daemon) Intend(ctx context.Context, i control.Intent) error {
-	if d.cluster == nil && i.Kind != failover.KindDrain {
+	if d.cluster == nil && i.Kind != override.Drain {
 		return errAlone
 	}
 	stored := d.storedIntents()
 	var subjects []string
-	err := d.inLoop(ctx, func(l *loop) (err error) { subjects, err = failover.ResolveSubjects(l.m, i, stored); return err })
+	err := d.inLoop(ctx, func(l *loop) (err error) { subjects, err = override.Resolve(l.m, i, stored); return err })
 	if err != nil {
 		return err
 	}
-	if err := d.requireCapability(i); err != nil {
-		return err
+	if d.cluster != nil {
+		members := d.cluster.SparseView()
+		if err := override.RequireCapability(&members, i); err != nil {
+			return err
+		}
 	}
 	if err := d.inLoop(ctx, func(l *loop) error { return l.engine.CheckShift(i) }); err != nil {
 		return err
@@ -52,7 +56,7 @@ func (d *Daemon) Intend(ctx context.Context, i control.Intent) error {
 }
 
 func (d *Daemon) intend(i control.Intent) error {
-	if i.Kind == failover.KindFailback || i.Kind == failover.KindForgetPaths {
+	if i.Kind == override.Failback || i.Kind == override.ForgetPaths {
 		i.For = checks.Millis(oneTimeCommandTTL)
 	}
 	var err error
@@ -93,8 +97,8 @@ func (d *Daemon) remoteIntent(h cluster.RemoteIntent) {
 
 func (d *Daemon) intended(e control.Event, arg, by, why string) {
 	e.Kind, e.Detail = "intent", strings.TrimSpace(arg+" "+by)
-	if name, ofService := strings.CutPrefix(e.Subject, "service:"); ofService {
-		e.Service, _, _ = strings.Cut(name, "@")
+	if subject := services.ParseSubject(e.Subject); subject.Kind == services.SubjectService {
+		e.Service = subject.Name
 	}
 	if why != "" {
 		e.Detail += ": " + why

@@ -7,7 +7,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
-	"rhid/internal/failover"
+	"rhid/internal/failover/override"
 	"rhid/internal/sys/state"
 )
 
@@ -46,8 +46,8 @@ func openDrainStore(dir *state.Dir, m *model.Model) *singleNodeDrainStore {
 	if result == state.Loaded {
 		s.drains = nil
 		for _, i := range stored.Intents {
-			_, err := failover.ResolveSubjects(m, control.Intent{Kind: i.Kind, Subject: i.Subject}, nil)
-			if err == nil && i.Kind == failover.KindDrain {
+			_, err := override.Resolve(m, control.Intent{Kind: i.Kind, Subject: i.Subject}, nil)
+			if err == nil && i.Kind == override.Drain {
 				i.Left, i.Clock = 0, 0
 				s.drains = append(s.drains, i)
 				mode.Inherited = append(mode.Inherited, i.Subject)
@@ -82,7 +82,7 @@ func singleNodeChanges(dir *state.Dir, stored cluster.Stored, storedErr error) [
 	}
 	for _, subject := range mode.Inherited {
 		if !slices.ContainsFunc(drains, func(i cluster.Intent) bool { return i.Subject == subject }) {
-			undrain := cluster.Intent{Kind: failover.KindDrain, Subject: subject, Who: "rhid", Why: "cleared on a single node", Set: time.Now()}
+			undrain := cluster.Intent{Kind: override.Drain, Subject: subject, Who: "rhid", Why: "cleared on a single node", Set: time.Now()}
 			changes = append(changes, cluster.IntentChange{Intent: undrain, Cleared: true})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover"
+	"rhid/internal/failover/override"
 )
 
 // applyShiftEffects passes sampling requests to the prober, and clears ended shifts off the loop, because that writes to disk.
@@ -38,10 +39,10 @@ func (d *Daemon) clearEndedShift(ended failover.EndedShift) {
 
 // clearShiftsWithPin makes `switch --auto` end the shifts of its subject too.
 func (d *Daemon) clearShiftsWithPin(ctx context.Context, i control.Intent) error {
-	isShift := func(stored cluster.Intent) bool { return stored.Kind == failover.KindShift }
-	if i.Kind != failover.KindPin || !i.Clear || !slices.ContainsFunc(d.storedIntents(), isShift) {
+	isShift := func(stored cluster.Intent) bool { return stored.Kind == override.Shift }
+	if i.Kind != override.Pin || !i.Clear || !slices.ContainsFunc(d.storedIntents(), isShift) {
 		return nil
 	}
-	i.Kind = failover.KindShift
+	i.Kind = override.Shift
 	return d.Intend(ctx, i)
 }

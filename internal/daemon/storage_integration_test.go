@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"rhid/internal/api/control"
-	"rhid/internal/failover"
+	"rhid/internal/failover/override"
 )
 
 // storageFleet is a fleet with the healthy services s0 to s3.
@@ -191,7 +191,7 @@ type drainWriter struct {
 func (w *drainWriter) run(t *testing.T, client *control.Client, acknowledged chan<- struct{}) {
 	for {
 		w.sent++
-		command := control.Intent{Kind: failover.KindDrain, Subject: w.subject, Clear: w.sent%5 == 0}
+		command := control.Intent{Kind: override.Drain, Subject: w.subject, Clear: w.sent%5 == 0}
 		if !command.Clear {
 			command.Why = fmt.Sprint(w.sent)
 		}

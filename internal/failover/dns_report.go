@@ -46,10 +46,10 @@ func (e *Engine) nextLinkState(name string, old cluster.LinkState, failback bool
 // takeDNSFailback reports, once, an operator's fail-back of a service that a name lists.
 func (e *Engine) takeDNSFailback() bool {
 	before := e.dns.appliedFailback
-	for _, override := range e.node.Overrides {
-		s := e.services[override.Service]
-		if override.Kind == services.Failback && (override.Service == "" || s != nil && s.dns.listed) {
-			e.dns.appliedFailback = max(e.dns.appliedFailback, override.Clock)
+	for _, each := range e.node.Overrides {
+		s := e.services[each.Service]
+		if each.Kind == services.Failback && (each.Service == "" || s != nil && s.dns.listed) {
+			e.dns.appliedFailback = max(e.dns.appliedFailback, each.Clock)
 		}
 	}
 	return e.dns.appliedFailback > before

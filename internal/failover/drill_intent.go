@@ -7,6 +7,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
+	"rhid/services"
 )
 
 // KindDrill is the kind of the intent that replicates a drill. All drills share one subject,
@@ -34,7 +35,7 @@ func (spec *drillSpec) affects(s *service) bool {
 
 func (spec *drillSpec) intent(who, why string, ttl time.Duration) cluster.Intent {
 	data, _ := json.Marshal(spec) //nolint:errcheck // strings and numbers always encode
-	return cluster.Intent{Kind: KindDrill, Subject: wholeCluster, Data: string(data), Who: who, Why: why, For: ttl}
+	return cluster.Intent{Kind: KindDrill, Subject: string(services.SubjectCluster), Data: string(data), Who: who, Why: why, For: ttl}
 }
 
 // endIntent replaces the drill's intent. Unlike a cleared intent, it tells the other nodes the cause.

@@ -7,6 +7,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/override"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -18,7 +19,7 @@ func (e *Engine) PlanDrill(r control.DrillRequest) (intent cluster.Intent, id st
 	if err := validateDrill(r); err != nil {
 		return intent, "", err
 	}
-	failures, err := e.drillFailures(r.Subject)
+	failures, err := e.drillFailures(services.ParseSubject(r.Subject))
 	if err != nil {
 		return intent, "", err
 	}
@@ -33,7 +34,7 @@ func (e *Engine) PlanDrill(r control.DrillRequest) (intent cluster.Intent, id st
 		return intent, "", err
 	}
 	if intent = spec.intent(r.Who, r.Why, timing.DrillLead+time.Duration(r.For)); len(intent.Data) > cluster.MaxIntentData {
-		return intent, "", refuse("%s has too many services for one drill; drill a node, a site or a smaller group", r.Subject)
+		return intent, "", override.Refuse("%s has too many services for one drill; drill a node, a site or a smaller group", r.Subject)
 	}
 	return intent, spec.ID, nil
 }
@@ -42,10 +43,10 @@ func (e *Engine) PlanDrill(r control.DrillRequest) (intent cluster.Intent, id st
 func (e *Engine) PlanDrillStop(id, who string) (cluster.Intent, string, error) {
 	spec, at := findDrill(e.node.Cluster.Intents)
 	if at < 0 || spec.End != "" {
-		return cluster.Intent{}, "", refuse("no drill is running")
+		return cluster.Intent{}, "", override.Refuse("no drill is running")
 	}
 	if id != "" && id != spec.ID {
-		return cluster.Intent{}, "", refuse("the running drill is %s, not %q", spec.ID, id)
+		return cluster.Intent{}, "", override.Refuse("the running drill is %s, not %q", spec.ID, id)
 	}
 	return spec.endIntent(who, "stopped by "+who+" on "+e.node.Self()), spec.ID, nil
 }
@@ -53,52 +54,25 @@ func (e *Engine) PlanDrillStop(id, who string) (cluster.Intent, string, error) {
 func validateDrill(r control.DrillRequest) error {
 	switch length, rto := time.Duration(r.For), time.Duration(r.RTO); {
 	case length < timing.MinDrill || length > timing.MaxDrill:
-		return refuse("--for %s: a drill lasts between 1s and 24h", length)
+		return override.Refuse("--for %s: a drill lasts between 1s and 24h", length)
 	case rto <= 0 || rto > timing.MaxDrill:
-		return refuse("--rto %s: must be positive and at most 24h, such as 10s", rto)
+		return override.Refuse("--rto %s: must be positive and at most 24h, such as 10s", rto)
 	case strings.TrimSpace(r.Why) == "" || len(r.Why) > maxDrillWhy:
-		return refuse("--why: give a reason of 1 to %d bytes, for the journal", maxDrillWhy)
+		return override.Refuse("--why: give a reason of 1 to %d bytes, for the journal", maxDrillWhy)
 	}
 	return nil
 }
 
-// drillFailures resolves a subject.
-func (e *Engine) drillFailures(subject string) ([]services.Failure, error) {
-	kind, name, _ := strings.Cut(subject, ":")
-	switch kind {
-	case "node":
-		return []services.Failure{{Kind: kind, Name: name}}, RequireNode(e.node.Model, name)
-	case "site":
-		return e.siteFailures(name), requireSite(e.node.Model, name)
-	case "service", "group":
-	default:
-		return nil, refuse("%q is none of service:NAME[@NODE], group:NAME, node:NAME and site:NAME", subject)
+// victimNodes returns the subject's node, or else a service's best active node or, in a drill of its colocated group, that node's whole site.
+func victimNodes(d *services.Decision, subject services.Subject) []string {
+	if subject.OnNode {
+		return []string{subject.Node}
 	}
-	name, node, onNode := strings.Cut(name, "@")
-	members, err := SubjectServices(e.node.Model, kind+":"+name)
-	if err == nil && onNode {
-		err = RequireNode(e.node.Model, node)
-	}
-	var failures []services.Failure
-	for _, member := range members {
-		nodes := []string{node}
-		if !onNode {
-			nodes = defaultVictims(&e.services[member].Plan, subject)
-		}
-		for _, victim := range nodes {
-			failures = append(failures, services.Failure{Kind: "service", Name: member, Node: victim})
-		}
-	}
-	return failures, err
-}
-
-// defaultVictims returns a service's best active node or, in a drill of its colocated group, that node's whole site.
-func defaultVictims(d *services.Decision, subject string) []string {
 	best := slices.IndexFunc(d.Candidates, func(c services.Candidate) bool { return c.Chosen })
 	if best < 0 {
 		return nil
 	}
-	wholeSite := d.Placement != nil && subject == "group:"+d.Placement.Group
+	wholeSite := d.Placement != nil && subject == services.Subject{Kind: services.SubjectGroup, Name: d.Placement.Group}
 	var nodes []string
 	for i, c := range d.Candidates {
 		if i == best || wholeSite && c.Site == d.Candidates[best].Site {
@@ -125,26 +99,26 @@ func (e *Engine) victimsOf(failures []services.Failure) map[string][]string {
 
 func (e *Engine) requireCalmCluster() error {
 	if !e.ready || !e.node.Settled() || e.node.Cluster.Refusal() != "" {
-		return refuse("%s is not synchronised with the other nodes; see rhid status", e.node.Self())
+		return override.Refuse("%s is not synchronised with the other nodes; see rhid status", e.node.Self())
 	}
 	if old := e.node.Cluster.NodesLacking(cluster.CapabilityDrills); old != nil {
-		return refuse("the version of rhid on %s does not support drills; upgrade it first", strings.Join(old, ", "))
+		return override.Refuse("the version of rhid on %s does not support drills; upgrade it first", strings.Join(old, ", "))
 	}
 	if d := e.drill; d != nil {
-		return refuse("the drill of %s is in progress; wait for its report, or end it with rhid drill stop", d.spec.Subject)
+		return override.Refuse("the drill of %s is in progress; wait for its report, or end it with rhid drill stop", d.spec.Subject)
 	}
-	if slices.ContainsFunc(e.node.Cluster.Intents, func(i cluster.Intent) bool { return i.Kind == KindFreeze }) {
-		return refuse("the cluster is frozen; run rhid unfreeze first")
+	if slices.ContainsFunc(e.node.Cluster.Intents, func(i cluster.Intent) bool { return i.Kind == override.Freeze }) {
+		return override.Refuse("the cluster is frozen; run rhid unfreeze first")
 	}
 	for n := range e.node.Peers {
 		if n.Liveness == cluster.Dead && !e.isNodeDrained(n) {
-			return refuse("there is an outage: node %s is down; repair or drain it first", n.Name)
+			return override.Refuse("there is an outage: node %s is down; repair or drain it first", n.Name)
 		}
 	}
 	for _, s := range e.ordered {
 		down := s.Plan.Everywhere || len(e.exporters(s)) == 0 || !s.Unreachable.IsZero()
 		if down && s.Plan.Wanted > 0 {
-			return refuse("there is an outage: %s is down or unreachable; see rhid explain %s", s.name, s.name)
+			return override.Refuse("there is an outage: %s is down or unreachable; see rhid explain %s", s.name, s.name)
 		}
 	}
 	return nil
@@ -152,7 +126,7 @@ func (e *Engine) requireCalmCluster() error {
 
 func (e *Engine) isNodeDrained(n *cluster.NodeView) bool {
 	return slices.ContainsFunc(e.node.Cluster.Intents, func(i cluster.Intent) bool {
-		return i.Kind == KindDrain && (i.Subject == "node:"+n.Name || i.Subject == "site:"+n.Site)
+		return i.Kind == override.Drain && (i.Subject == "node:"+n.Name || i.Subject == "site:"+n.Site)
 	})
 }
 
@@ -161,22 +135,42 @@ func (e *Engine) requireTakeover(spec *drillSpec, failures []services.Failure) e
 	moves := false
 	for _, effect := range services.Foresee(e.Inputs(), nil, failures...).Services {
 		if s := e.services[effect.Service]; s.Plan.Shift != nil && spec.affects(s) { // the failure would cancel it for good
-			return refuse("the traffic of %s is being shifted; wait, or run rhid switch %s --auto", s.name, s.name)
+			return override.Refuse("the traffic of %s is being shifted; wait, or run rhid switch %s --auto", s.name, s.name)
 		}
 		isVictim := func(node string) bool { return spec.fails(node, effect.Service) }
 		if !slices.ContainsFunc(effect.Before, isVictim) && !e.services[effect.Service].losesDNSSite(spec) {
 			continue
 		}
 		if effect.NoQuorum {
-			return refuse("no node would take %s over: the others have no quorum without %s", effect.Service, spec.Subject)
+			return override.Refuse("no node would take %s over: the others have no quorum without %s", effect.Service, spec.Subject)
 		}
 		if s := e.services[effect.Service]; (effect.Lost || !hasSurvivor(spec, &s.Plan)) && !e.coveredByDNS(spec, s) {
-			return refuse("no node would take %s over; see rhid explain %s", effect.Service, effect.Service)
+			return override.Refuse("no node would take %s over; see rhid explain %s", effect.Service, effect.Service)
 		}
 		moves = true
 	}
 	if !moves {
-		return refuse("%s announces nothing, so there is no takeover to test", spec.Subject)
+		return override.Refuse("%s announces nothing, so there is no takeover to test", spec.Subject)
 	}
 	return nil
+}
+
+// drillFailures resolves a subject.
+func (e *Engine) drillFailures(subject services.Subject) ([]services.Failure, error) {
+	var failures []services.Failure
+	switch subject.Kind {
+	case services.SubjectNode:
+		failures = []services.Failure{{Kind: "node", Name: subject.Name}}
+	case services.SubjectSite:
+		failures = e.siteFailures(subject.Name)
+	case services.SubjectService, services.SubjectGroup:
+		for _, member := range override.Services(e.node.Model, subject) {
+			for _, victim := range victimNodes(&e.services[member].Plan, subject) {
+				failures = append(failures, services.Failure{Kind: "service", Name: member, Node: victim})
+			}
+		}
+	default:
+		return nil, override.Refuse("%q is none of service:NAME[@NODE], group:NAME, node:NAME and site:NAME", subject)
+	}
+	return failures, override.Require(e.node.Model, subject)
 }

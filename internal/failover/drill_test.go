@@ -33,7 +33,7 @@ func FuzzDrillIntent(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data string) {
 		d := newDriver(t, "self, peer")
 		d.feed(d.healthy(), ClusterObserved{viewWithPeer(cluster.Alive, failedPeer)})
-		drill := cluster.Intent{Kind: KindDrill, Subject: wholeCluster, Data: data, For: time.Hour, Left: time.Hour, Clock: 1}
+		drill := cluster.Intent{Kind: KindDrill, Subject: string(services.SubjectCluster), Data: data, For: time.Hour, Left: time.Hour, Clock: 1}
 		d.feed(ClusterObserved{viewWithPeer(cluster.Alive, failedPeer, drill)})
 		for range 4 {
 			d.expect(timing.DrillLead/2, services.Announce)

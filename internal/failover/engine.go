@@ -11,6 +11,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/override"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
@@ -41,16 +42,16 @@ type Engine struct {
 	links    map[string]control.Condition
 	overload control.Condition
 
-	driftSince  time.Time        // since when a peer has another configuration
-	endedShifts []cluster.Intent // overrides that no longer apply, until the cluster has cleared them
-	routers     routers
-	vips        map[netip.Prefix]announce.VIPStatus // as the announcer read them back
-	overruled   map[netip.Prefix]announce.VIPStatus // those that path probes correct
-	probes      probeState
-	forwarding  forwardingState
-	brake       brake
-	shutdown    shutdown
-	dns         dnsState
+	driftSince time.Time // since when a peer has another configuration
+	overrides  override.Set
+	routers    routers
+	vips       map[netip.Prefix]announce.VIPStatus // as the announcer read them back
+	overruled  map[netip.Prefix]announce.VIPStatus // those that path probes correct
+	probes     probeState
+	forwarding forwardingState
+	brake      brake
+	shutdown   shutdown
+	dns        dnsState
 
 	drill       *drill // nil unless one is in progress
 	lastDrillID string
@@ -168,7 +169,6 @@ func (e *Engine) takeNodeRecheck() {
 func (e *Engine) nodeTimerFired() {
 	e.node.Clock = timing.At(e.node.Now)
 	e.refreshOverrides()
-	e.markAllDirty()
 }
 
 func (e *Engine) markDirty(s *service) { e.dirty[s.name] = true }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"rhid/cluster"
+	"rhid/internal/failover/override"
 	"rhid/internal/failover/status"
 )
 
@@ -14,11 +15,10 @@ func (e *Engine) applyView(v cluster.View) {
 	old := e.node.Cluster
 	e.node.Cluster = v
 	e.node.TrackSince(&e.driftSince, slices.ContainsFunc(v.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest }))
-	if !slices.EqualFunc(old.Intents, v.Intents, sameOverride) {
+	if !slices.EqualFunc(old.Intents, v.Intents, override.Same) {
 		e.refreshOverrides()
-		e.markAllDirty()
 	}
-	if old.Certainty != v.Certainty || !slices.EqualFunc(old.Intents, v.Intents, sameOverride) {
+	if old.Certainty != v.Certainty || !slices.EqualFunc(old.Intents, v.Intents, override.Same) {
 		e.followDrillIntent()
 	}
 	e.syncOpenPaths()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/override"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 )
@@ -119,7 +120,7 @@ func (e *Engine) learnOpenPath(sites cluster.ProbedSites) {
 
 // syncOpenPaths learns the peers' open paths, except while all nodes are forgetting theirs: they would teach them back.
 func (e *Engine) syncOpenPaths() {
-	if at := slices.IndexFunc(e.node.Cluster.Intents, func(i cluster.Intent) bool { return i.Kind == KindForgetPaths }); at >= 0 {
+	if at := slices.IndexFunc(e.node.Cluster.Intents, func(i cluster.Intent) bool { return i.Kind == override.ForgetPaths }); at >= 0 {
 		if clock := e.node.Cluster.Intents[at].Clock; clock > e.probes.forgottenAt {
 			e.probes.forgottenAt = clock
 			e.forgetOpenPaths()

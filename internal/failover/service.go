@@ -6,6 +6,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/override"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
@@ -40,10 +41,8 @@ type service struct {
 	route       model.RouteAction // what the announcer was last told
 	firstWanted int               // index of its first VIP in Engine.wanted
 
-	appliedFailback uint64 // Lamport time of the last override of each kind that was acted on
-	appliedPin      uint64
-	appliedRetry    uint64
-	shortageLogged  bool // the journal says that too few nodes announce it
+	applied        override.Applied
+	shortageLogged bool // the journal says that too few nodes announce it
 
 	timer timing.Timer
 }

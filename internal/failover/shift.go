@@ -3,7 +3,6 @@ package failover
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"rhid/cluster"
@@ -98,27 +97,10 @@ func (e *Engine) mayEndShift(s *service, d *services.Decision) bool {
 	return tookPart || d.Shift.To == e.node.Self() || e.node.Settled() && d.Verdict == services.Announce
 }
 
-// endShift stops applying an override, for all its services, without waiting for the cluster to clear it.
+// endShift stops applying an override without waiting for the cluster to clear it.
 func (e *Engine) endShift(s *service, ended *services.TrafficShift) {
-	for _, override := range e.Overrides() {
-		if override.Clock != ended.Override.Clock || !slices.Contains(expandShift(e.node.Model, override), ended.Override) {
-			continue
-		}
-		e.endedShifts = append(e.endedShifts, override)
-		e.effects.EndedShifts = append(e.effects.EndedShifts, EndedShift{override, s.name + ": " + ended.Ended})
+	for _, stored := range e.overrides.EndShift(&e.node, ended.Override) {
+		e.effects.EndedShifts = append(e.effects.EndedShifts, EndedShift{stored, s.name + ": " + ended.Ended})
 		e.refreshOverrides()
-		e.markAllDirty()
 	}
-}
-
-// withoutEndedShifts filters the cluster's overrides, and forgets the ended shifts that it has cleared.
-func (e *Engine) withoutEndedShifts(all []cluster.Intent) []cluster.Intent {
-	if len(e.endedShifts) == 0 {
-		return all
-	}
-	contains := func(list []cluster.Intent, i cluster.Intent) bool {
-		return slices.ContainsFunc(list, func(other cluster.Intent) bool { return sameOverride(i, other) })
-	}
-	e.endedShifts = slices.DeleteFunc(e.endedShifts, func(i cluster.Intent) bool { return !contains(all, i) })
-	return slices.DeleteFunc(slices.Clone(all), func(i cluster.Intent) bool { return contains(e.endedShifts, i) })
 }

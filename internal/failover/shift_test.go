@@ -6,6 +6,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/override"
 	"rhid/internal/pathprobe"
 )
 
@@ -16,7 +17,7 @@ func TestShiftIsRefusedWithOldNodesOrOSPF(t *testing.T) {
 		observed.View.Nodes[1].State.Capabilities = ofPeer
 		d.feed(d.healthy(), observed)
 		percent := 30
-		err := d.CheckShift(control.Intent{Kind: KindShift, Subject: "service:atm", Arg: "peer", Percent: &percent})
+		err := d.CheckShift(control.Intent{Kind: override.Shift, Subject: "service:atm", Arg: "peer", Percent: &percent})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -1,4 +1,4 @@
-package failover
+package override
 
 import (
 	"errors"
@@ -64,7 +64,7 @@ func TestIntentsOfParts(t *testing.T) {
 	} {
 		for range 2 {
 			drained, pins := []string{}, map[string]string{}
-			for _, w := range expandOverrides(inParts(t), tt.asked) {
+			for _, w := range Expand(inParts(t), tt.asked...) {
 				if w.Kind == services.Pin {
 					pins[w.Service] = w.Node
 					continue
@@ -109,11 +109,11 @@ func TestClearedParts(t *testing.T) {
 		{"a part", "service:atm-ipv4", asked("service:atm-ipv4"), "service:atm-ipv4", ""},
 		{"a part besides all", "service:atm-ipv4", asked("service:atm-ipv4", "service:atm"), "service:atm-ipv4", ""},
 		{"a part of all", "service:atm-ipv4", asked("service:atm"), "",
-			"atm-ipv4 is a part of atm, and the drain is of all of it; take that of service:atm back"},
-		{"a part of all on a node", "service:atm-ipv4@b", asked("service:atm@b"), "", "take that of service:atm@b back"},
+			"atm-ipv4 is a part of atm, and the drain covers the whole service; clear it for service:atm"},
+		{"a part of all on a node", "service:atm-ipv4@b", asked("service:atm@b"), "", "clear it for service:atm@b"},
 		{"nothing", "service:pos", asked(), "service:pos", ""},
 	} {
-		got, err := subjectsToClear(inParts(t), control.Intent{Kind: "drain", Subject: tt.clear, Clear: true}, tt.asked)
+		got, err := Resolve(inParts(t), control.Intent{Kind: "drain", Subject: tt.clear, Clear: true}, tt.asked)
 		if strings.Join(got, " ") != tt.want || (err != nil) != (tt.refused != "") ||
 			err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.refused)) {
 			t.Errorf("%s: %v, %v; want %q, %q", tt.name, got, err, tt.want, tt.refused)
@@ -137,7 +137,7 @@ func TestIntentsRefused(t *testing.T) {
 		{control.Intent{Kind: "freeze", Subject: "node:a"}, `freeze of "node:a" is not known`},
 		{control.Intent{Kind: "drain", Subject: "node:a", For: checks.Millis(-time.Second)}, "is negative"},
 	} {
-		if _, err := ResolveSubjects(m, tt.i, nil); !errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.want) {
+		if _, err := Resolve(m, tt.i, nil); !errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%+v: got %v, want %s", tt.i, err, tt.want)
 		}
 	}

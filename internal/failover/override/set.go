@@ -1,0 +1,113 @@
+package override
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// Set selects the stored overrides that are in force.
+type Set struct {
+	ended []cluster.Intent // shifts that no longer apply, until the cluster has cleared them
+}
+
+// Same reports that two values are the same version of one override.
+func Same(a, b cluster.Intent) bool {
+	sameSubject := a.Kind == b.Kind && a.Subject == b.Subject
+	return sameSubject && a.Clock == b.Clock && a.Set.Equal(b.Set)
+}
+
+func contains(all []cluster.Intent, i cluster.Intent) bool {
+	return slices.ContainsFunc(all, func(other cluster.Intent) bool { return Same(i, other) })
+}
+
+// InForce returns the overrides as they are stored.
+func (s *Set) InForce(node *view.Node) []cluster.Intent {
+	return slices.DeleteFunc(slices.Clone(node.Cluster.Intents), func(i cluster.Intent) bool {
+		expired := !node.Clustered() && !i.Until.IsZero() && !i.Until.After(node.Now) // a cluster expires overrides itself
+		return expired || contains(s.ended, i)
+	})
+}
+
+// Refresh returns the overrides as the election takes them.
+func (s *Set) Refresh(node *view.Node) []services.Intent {
+	s.ended = slices.DeleteFunc(s.ended, func(i cluster.Intent) bool { return !contains(node.Cluster.Intents, i) })
+	inForce := s.InForce(node)
+	expanded := Expand(node.Model, inForce...)
+	if node.Clustered() {
+		return expanded
+	}
+	for i := range inForce {
+		node.WakeAt(inForce[i].Until)
+	}
+	// A single node has no successor, so any drain withdraws the service.
+	var drains []services.Intent
+	for _, each := range expanded {
+		for _, service := range node.Model.Services {
+			if drainsNode(each, node, service.Name) {
+				drains = append(drains, services.Intent{Service: service.Name, Clock: 1})
+			}
+		}
+	}
+	return drains
+}
+
+// EndShift stops applying the overrides that a shift comes from, for all their services, and returns them.
+func (s *Set) EndShift(node *view.Node, shift services.Intent) []cluster.Intent {
+	ended := slices.DeleteFunc(s.InForce(node), func(i cluster.Intent) bool { return !slices.Contains(Expand(node.Model, i), shift) })
+	s.ended = append(s.ended, ended...)
+	return ended
+}
+
+func affects(override services.Intent, service string) bool {
+	return override.Service == "" || override.Service == service
+}
+
+func drainsNode(override services.Intent, node *view.Node, service string) bool {
+	ofNode := override.Node == "" || override.Node == node.Self()
+	ofSite := override.Site == "" || override.Site == node.Model.Self.Site
+	return override.Kind == services.Drain && affects(override, service) && ofNode && ofSite
+}
+
+// Applied remembers the overrides that have been acted on for one service, by their Lamport times.
+type Applied struct{ failback, pin, move uint64 }
+
+// Requests is what new overrides ask for once, apart from their lasting effect on the election.
+type Requests struct {
+	Failback   bool     // end the hold-down. It is asked for again until Applied.FailbackDone
+	RetryNodes []string // were pinned, so each gets another attempt to export
+	Move       bool     // the service should leave this node
+	Withdrawal bool     // by a drain, fail-back or shift: a pin says nothing against a backup route
+
+	failbackClock uint64
+}
+
+// Take returns what the overrides since the last call ask of a service.
+func (a *Applied) Take(s *view.Service) (r Requests) {
+	for _, each := range s.Node.Overrides {
+		if !affects(each, s.Name) {
+			continue
+		}
+		moves := each.Kind != services.Freeze && each.Kind != services.Drain || drainsNode(each, s.Node, s.Name)
+		if moves && each.Clock > a.move {
+			a.move, r.Move, r.Withdrawal = each.Clock, true, each.Kind != services.Pin
+		}
+		switch {
+		case each.Kind == services.Failback && each.Clock > a.failback:
+			r.Failback, r.failbackClock = true, max(r.failbackClock, each.Clock)
+		case each.Kind == services.Pin && each.Clock > a.pin:
+			a.pin = each.Clock
+			for _, n := range s.Node.Model.Nodes {
+				if n.Name == each.Node || n.Site == each.Site && each.Site != "" {
+					r.RetryNodes = append(r.RetryNodes, n.Name)
+				}
+			}
+		}
+	}
+	return r
+}
+
+// FailbackDone records that this node was healthy, and has ended its hold-down.
+func (a *Applied) FailbackDone(r Requests) { a.failback = r.failbackClock }
