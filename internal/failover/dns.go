@@ -43,7 +43,7 @@ func (e *Engine) replaceDNS() {
 	d.summaries, d.outdated, d.links = steering.Summaries{}, true, map[string]cluster.LinkState{}
 	for name := range conf.Names {
 		for _, answer := range name.Answers {
-			if _, tracked := e.links[answer.Link]; tracked && answer.Site == e.node.Model.Self.Site {
+			if _, tracked := e.checks.Links()[answer.Link]; tracked && answer.Site == e.node.Model.Self.Site {
 				d.links[answer.Link] = old[answer.Link]
 			}
 		}
@@ -99,7 +99,7 @@ func (e *Engine) mayPublishFirstTable() bool {
 	}
 	starting := slices.ContainsFunc(e.local, func(s *service) bool { return s.dns.listed && s.State.Fitness == services.Unknown })
 	for link := range e.dns.links {
-		starting = starting || e.links[link].State == checks.Unknown
+		starting = starting || e.checks.Links()[link].State == checks.Unknown
 	}
 	return e.shutdown.phase == Running && (!starting || e.dns.clock.Elapsed(e.dns.enabledAt, timing.Ready))
 }

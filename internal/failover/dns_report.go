@@ -29,7 +29,7 @@ func (e *Engine) publishDNSReport() {
 }
 
 func (e *Engine) nextLinkState(name string, old cluster.LinkState, failback bool) cluster.LinkState {
-	link := e.links[name]
+	link := e.checks.Links()[name]
 	recovering := old == cluster.LinkDown || old == cluster.LinkHoldDown
 	switch {
 	case link.State == checks.Down:
@@ -60,8 +60,8 @@ func (e *Engine) takeDNSFailback() bool {
 func (e *Engine) advanceShedding() {
 	d, conf := &e.dns, e.node.Config().DNS.Shed
 	d.shed = min(d.shed, int(conf.Max))
-	schedule, since := services.Schedule{Step: int(conf.Step)}, timing.Latest(d.shedChangedAt, e.overload.Since)
-	if e.overload.State == checks.Down {
+	schedule, since := services.Schedule{Step: int(conf.Step)}, timing.Latest(d.shedChangedAt, e.checks.Overload().Since)
+	if e.checks.Overload().State == checks.Down {
 		schedule.Percent, since = int(conf.Max), d.shedChangedAt
 	}
 	if d.shed != schedule.Percent && e.dns.clock.Elapsed(since, conf.Every) {

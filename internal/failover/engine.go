@@ -11,6 +11,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
@@ -38,9 +39,7 @@ type Engine struct {
 	byVIP     map[netip.Prefix]*service // the local services
 	undecided int                       // local services without a verdict
 
-	checks   map[string]*check // by ID
-	links    map[string]control.Condition
-	overload control.Condition
+	checks *health.Checks
 
 	driftSince time.Time // since when a peer has another configuration
 	overrides  override.Set
@@ -113,6 +112,7 @@ func New(m *model.Model, opts Options, now time.Time) *Engine {
 		probes: probeState{peers: map[string]*peerProbes{}, open: map[cluster.ProbedSites]bool{}},
 	}
 	e.nodeTimer.Fire, e.dnsTimer.Fire = e.nodeTimerFired, func() {} // every step updates DNS
+	e.checks = health.NewChecks(&e.node)
 	maps.Copy(e.holds, opts.Holds)
 	e.forwarding.chains = opts.Chains
 	e.applyModel(m)
@@ -197,11 +197,10 @@ func (e *Engine) checkReady() {
 	e.electUntilStable()
 }
 
-// Service returns the state of a service that this node is a candidate for, or nil.
-// It is valid until the next Step and must not be changed.
+// Service returns a copy of the state of a service that this node is a candidate for, or nil.
 func (e *Engine) Service(name string) *status.Service {
 	if s := e.services[name]; s != nil && s.isLocal() {
-		return &s.Service
+		return new(s.status())
 	}
 	return nil
 }

@@ -4,15 +4,14 @@ import (
 	"time"
 
 	"rhid/checks"
-	"rhid/internal/config/model"
 	"rhid/services"
 )
 
 // updateFitness computes how fit this node is to announce a service.
 func (e *Engine) updateFitness(s *service) {
-	if s.view.Elapsed(s.Outcome.Next, 0) { // a server's slow start has ended
-		e.updateHealth(s)
-		s.view.WakeAt(s.Outcome.Next)
+	if s.view.Elapsed(s.health.Outcome.Next, 0) { // a server's slow start has ended
+		s.updateHealth()
+		s.view.WakeAt(s.health.Outcome.Next)
 	}
 	noRouter := e.noRouterReason(s)
 	// A session that was never established is not a flap, so it adds no damping penalty.
@@ -30,11 +29,11 @@ func (e *Engine) updateFitness(s *service) {
 			state.Limit(most, services.Reason{Code: code, Evidence: evidence})
 		}
 	}
-	if link := e.failedLink(s, model.EffectStandby); link != nil {
-		state.Impair(e.linkReason(link))
+	if why := s.health.Demotion(); why.Code != "" {
+		state.Impair(why)
 	}
-	if e.overload.State == checks.Down {
-		limit(!s.Act.Announcing(), services.Trial, services.CodeOverloaded, "overloaded, so it accepts no further services: "+e.overload.Detail)
+	if e.checks.Overload().State == checks.Down {
+		limit(!s.Act.Announcing(), services.Trial, services.CodeOverloaded, "overloaded, so it accepts no further services: "+e.checks.Overload().Detail)
 	}
 	s.keepOverloadReason(&state)
 	overdue := e.updateOwnExportTimer(s)
@@ -47,7 +46,7 @@ func (e *Engine) updateFitness(s *service) {
 	limit(cutOff != "", services.Stuck, services.CodeCutOff, cutOff)
 	limit(e.shutdown.phase != Running, services.Drained, services.CodeStopping, "the daemon is being stopped")
 
-	state.Depends = services.Dependency(s.Outcome.Blame)
+	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Term, state.Young = s.term.number, s.term.initial && e.node.JustStarted()
 	state.Connecting = noRouter.Code != "" && !s.export.hadRouter
 	state.Shift = e.shiftProgress(s)

@@ -51,7 +51,7 @@ func (e *Engine) publishService(s *service) {
 func (e *Engine) serviceState(s *service) cluster.ServiceState {
 	state := cluster.ServiceState{State: s.ownState(), Of: s.Exported.Of, Misses: e.missingRoutes(s)}
 	state.Announcing = state.Announcing && e.shutdown.phase < Withdrawing
-	state.Defers, state.Maintenance = s.Plan.Defers(), s.underMaintenance
+	state.Defers, state.Maintenance = s.Plan.Defers(), s.health.UnderMaintenance
 	state.Paths, state.Backup = e.publishedPaths(s), s.handover.fromBackup
 	state.Forwarding = s.retention.published()
 	if state.Handover = s.handover.state; state.Handover != cluster.HandoverNone {

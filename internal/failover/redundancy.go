@@ -28,7 +28,7 @@ func (e *Engine) availabilityOf(s *service, c *services.Candidate) availability 
 	if c.IsDrained() || s.Plan.Wanted == 0 || c.Place >= len(s.Model.Conf.Order) {
 		return excused
 	}
-	planned := s.underMaintenance || e.shutdown.phase != Running
+	planned := s.health.UnderMaintenance || e.shutdown.phase != Running
 	if n := e.node.Peer(c.Node); n != nil {
 		if n.Liveness == cluster.Dead {
 			return unreachable

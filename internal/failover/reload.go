@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/health"
 	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -23,7 +23,7 @@ import (
 func (e *Engine) applyModel(m *model.Model) {
 	e.node.Model = m
 	e.routers.shared = sharedRouters(m)
-	e.replaceChecks()
+	e.checks.Configure()
 	e.replaceServices()
 	e.forgetRemovedNodes()
 	e.replaceChains()
@@ -33,7 +33,7 @@ func (e *Engine) applyModel(m *model.Model) {
 	e.updateLinks()
 	e.countSessions()
 	for _, s := range e.local {
-		e.updateHealth(s)
+		s.updateHealth()
 	}
 	e.markAllDirty()
 }
@@ -71,6 +71,7 @@ func (e *Engine) replaceServices() {
 
 func (e *Engine) newService(name string) *service {
 	s := &service{name: name, view: view.Service{Node: &e.node, Name: name}, candidates: map[string]*candidate{}}
+	s.health = health.NewService(&s.view, e.checks)
 	s.timer.Fire = func() { e.markDirty(s) }
 	return s
 }
@@ -98,17 +99,10 @@ func (e *Engine) remoteService(conf *config.Service, previous *service) *service
 }
 
 func (e *Engine) addLocalService(s *service, conf *model.Service, paths map[netip.Prefix]*vipPath) {
-	composition := checks.NewComposition(conf.Term, conf.Pool)
-	if s.composition != nil {
-		composition.Inherit(s.composition)
-	}
-	s.Model, s.view.Model, s.composition = conf, conf, composition
-	s.replaceGroupChecks()
+	s.Model, s.view.Model = conf, conf
+	s.health.Configure()
 	s.tracker.Configure(conf.Rules)
 	e.local, e.services[s.name] = append(e.local, s), s
-	for _, id := range conf.Members {
-		e.checks[id].users = append(e.checks[id].users, s)
-	}
 	s.paths = make(map[netip.Prefix]*vipPath, len(conf.Conf.VIPs))
 	for _, vip := range conf.Conf.VIPs {
 		e.byVIP[vip], s.paths[vip] = s, cmp.Or(paths[vip], new(vipPath))

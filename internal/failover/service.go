@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"time"
 
-	"rhid/checks"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
@@ -19,9 +19,8 @@ type service struct {
 
 	view        view.Service
 	name        string
-	composition *checks.Composition
-	groupChecks map[string]*checks.Composition // by group
-	tracker     *services.Tracker              // hold-down and damping
+	health      health.Service
+	tracker     *services.Tracker // hold-down and damping
 	term        term
 	handover    handover
 	shift       shift
@@ -31,8 +30,6 @@ type service struct {
 	probing     probeSchedule
 	coldStart   coldStart
 	cutOffSince time.Time
-
-	underMaintenance bool // one of its checks has its maintenance file
 
 	reloadHandover reloadHandover
 	retention      retention
@@ -75,3 +72,10 @@ func (s *service) candidate(node string) *candidate {
 
 // resetExportTimer makes a node that failed to export eligible again at once.
 func (s *service) resetExportTimer(node string) { s.candidate(node).exportTimer = services.Patience{} }
+
+// status assembles what the stages report about the service.
+func (s *service) status() status.Service {
+	out := s.Service
+	out.Outcome, out.Degraded, out.GroupFaults = s.health.Outcome, s.health.DegradedSince, s.health.GroupFaults
+	return out
+}

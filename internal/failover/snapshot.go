@@ -77,18 +77,15 @@ func (e *Engine) knowsCandidates(s *service) bool {
 // Status returns a copy of the engine's state. It reuses the capacity of buffer.
 func (e *Engine) Status(buffer []status.Service) status.Node {
 	n := status.Node{
-		Started: e.node.Started, Phase: e.shutdown.phase.String(), Model: e.node.Model, Overload: e.overload, Links: maps.Clone(e.links),
+		Started: e.node.Started, Phase: e.shutdown.phase.String(), Model: e.node.Model, Overload: e.checks.Overload(), Links: maps.Clone(e.checks.Links()),
 		Overruled: maps.Clone(e.overruled), DriftSince: e.driftSince,
-		Services: slices.Grow(buffer[:0], len(e.ordered))[:len(e.ordered)], Checks: make(map[string]status.Check, len(e.checks)),
+		Services: slices.Grow(buffer[:0], len(e.ordered))[:len(e.ordered)], Checks: e.checks.Status(),
 	}
 	if e.shutdown.phase == Running && !e.ready {
 		n.Phase = "starting"
 	}
 	for i, s := range e.ordered {
-		n.Services[i] = s.Service
-	}
-	for id, c := range e.checks {
-		n.Checks[id] = c.Check
+		n.Services[i] = s.status()
 	}
 	if !e.node.Clustered() {
 		n.Alone = e.singleNodeView()

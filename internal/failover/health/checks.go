@@ -1,0 +1,177 @@
+// Package health combines the results of health checks into the health of services and links.
+package health
+
+import (
+	"log/slog"
+	"time"
+
+	"rhid/checks"
+	"rhid/internal/api/control"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// Checks has the last result of each health check of this node, and the links and overload that follow from them.
+type Checks struct {
+	node     *view.Node
+	byID     map[string]*check
+	links    map[string]control.Condition
+	overload control.Condition
+}
+
+type check struct {
+	status.Check
+
+	name     string    // as configured; its targets share it
+	users    []string  // services
+	changed  time.Time // of the last event
+	lastGood time.Time // the last successful probe before it
+}
+
+// NewChecks returns checks that are empty until Configure.
+func NewChecks(node *view.Node) *Checks { return &Checks{node: node} }
+
+// Configure follows a new model. Checks and links that the old one had keep their state.
+func (c *Checks) Configure() {
+	m, oldChecks, oldLinks := c.node.Model, c.byID, c.links
+	c.byID = make(map[string]*check, len(m.Specs))
+	for i := range m.Specs {
+		spec, current := &m.Specs[i], &check{name: m.Specs[i].Name}
+		if old := oldChecks[spec.ID]; old != nil {
+			current.Check, current.changed, current.lastGood = old.Check, old.changed, old.lastGood
+		} else if spec.Passive { // a passive check sends no event until it has seen traffic
+			current.Check = status.Check{State: checks.Abstains, Detail: "no evidence yet"}
+		}
+		c.byID[spec.ID] = current
+	}
+	for _, s := range m.Services {
+		for _, id := range s.Members {
+			c.byID[id].users = append(c.byID[id].users, s.Name)
+		}
+	}
+	c.links = make(map[string]control.Condition, len(m.Links))
+	for _, link := range m.Links {
+		c.links[link.Conf.Name] = oldLinks[link.Conf.Name]
+	}
+	if m.Overload == "" {
+		c.overload = control.Condition{}
+	}
+}
+
+// Apply takes a check's new state, and returns the services that use the check.
+func (c *Checks) Apply(event checks.Event) []string {
+	c.node.Record(slog.LevelInfo, status.Checked(event))
+	current := c.byID[event.ID]
+	if current == nil {
+		return nil
+	}
+	current.Check, current.changed, current.lastGood = status.CheckOf(event), event.At, event.LastGood
+	return current.users
+}
+
+func (c *Checks) member(id string) checks.Member {
+	current := c.byID[id]
+	return checks.Member{ID: id, State: current.State, Why: current.Detail, Degraded: current.Degraded, Maintenance: current.Maintenance}
+}
+
+// UpdateLinks evaluates the links, and reports each service that a change affects. When a link that only
+// demoted the node recovers, nothing else would start a hold-down, so holdDown asks for one.
+func (c *Checks) UpdateLinks(affected func(service string, holdDown bool)) {
+	for _, link := range c.node.Model.Links {
+		name, effect := link.Conf.Name, link.Conf.Effect
+		old := c.links[name]
+		current := control.Condition{Since: old.Since}
+		if current.State, current.Detail = link.Judge(c.member); current.State != old.State {
+			current.Since = c.node.Now
+			c.node.Record(slog.LevelInfo, status.LinkChanged(name, current))
+		}
+		if c.links[name] = current; current.State == old.State || effect != model.EffectDown && effect != model.EffectStandby {
+			continue
+		}
+		for _, s := range c.node.Model.Services {
+			if link.Conf.Concerns(s.Conf) {
+				affected(s.Name, old.State == checks.Down && effect == model.EffectStandby)
+			}
+		}
+	}
+}
+
+// UpdateOverload evaluates the overload check, and reports whether overload has begun or ended.
+func (c *Checks) UpdateOverload() (changed bool) {
+	if c.node.Model.Overload == "" {
+		return false
+	}
+	current, old := c.byID[c.node.Model.Overload], c.overload
+	c.overload = control.Condition{State: current.State, Since: old.Since, Detail: current.Detail}
+	if current.State != old.State {
+		c.overload.Since = c.node.Now
+	}
+	if changed = (current.State == checks.Down) != (old.State == checks.Down); changed {
+		c.node.Record(slog.LevelInfo, status.LoadChanged(c.node.Self(), c.overload))
+	}
+	return changed
+}
+
+// Overload is down while this node is overloaded.
+func (c *Checks) Overload() control.Condition { return c.overload }
+
+// Links returns the state of the links, by name. It must not be changed.
+func (c *Checks) Links() map[string]control.Condition { return c.links }
+
+// Status returns a copy of the checks' states, by ID.
+func (c *Checks) Status() map[string]status.Check {
+	all := make(map[string]status.Check, len(c.byID))
+	for id, each := range c.byID {
+		all[id] = each.Check
+	}
+	return all
+}
+
+// failedLink returns a link of the service that is down and has the given effect, or nil.
+func (c *Checks) failedLink(conf *config.Service, effect string) (*model.Link, services.Reason) {
+	for _, link := range c.node.Model.Links {
+		if state := c.links[link.Conf.Name]; link.Conf.Effect == effect && link.Conf.Concerns(conf) && state.State == checks.Down {
+			return link, services.Reason{Code: services.CodeLinkDown, Evidence: describeFailedLink(link, state.Detail)}
+		}
+	}
+	return nil, services.Reason{}
+}
+
+func describeFailedLink(link *model.Link, detail string) string {
+	return "link " + link.Conf.Name + " is down: " + detail
+}
+
+// Forecast returns why a service of a new model would be down, or "". probed has the results
+// of the changed checks by ID; the others keep their state.
+func (c *Checks) Forecast(m *model.Model, s *model.Service, probed map[string]checks.Member) string {
+	stateOf := func(id string) checks.Member {
+		if member, ok := probed[id]; ok || c.byID[id] == nil {
+			return member
+		}
+		return c.member(id)
+	}
+	outcome := checks.NewComposition(s.Term, s.Pool).Judge(func(check string, server int) checks.Member {
+		return stateOf(s.Check(check, server))
+	}, c.node.Now)
+	if health, _ := healthOf(s.Conf, &outcome); health == services.HealthDown {
+		return outcome.Detail
+	}
+	for _, check := range s.GroupChecks {
+		group := judgeGroupCheck(check, checks.NewComposition(check.Term, checks.Pool{}), stateOf, c.node.Now)
+		if group.Health == services.HealthDown {
+			return group.Reason.Evidence
+		}
+	}
+	for _, link := range m.Links {
+		if link.Conf.Effect != model.EffectDown || !link.Conf.Concerns(s.Conf) {
+			continue
+		}
+		if state, detail := link.Judge(stateOf); state == checks.Down {
+			return describeFailedLink(link, detail)
+		}
+	}
+	return ""
+}

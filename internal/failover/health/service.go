@@ -1,0 +1,197 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/checks"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// Service is the health of one service on this node.
+type Service struct {
+	Outcome          checks.Outcome // of its own checks
+	DegradedSince    time.Time
+	GroupFaults      []status.GroupFault
+	UnderMaintenance bool // one of its checks has its maintenance file
+
+	view        *view.Service
+	checks      *Checks
+	composition *checks.Composition
+	groupChecks map[string]*checks.Composition // by group
+}
+
+// Result is the worst of what a service's checks, links and groups allow.
+type Result struct {
+	Health         services.Health
+	Reason         services.Reason
+	GroupRecovered bool // the checks of its groups have just passed again
+
+	blame checks.Dependency
+}
+
+// NewService returns a service whose health is unknown until Configure and Update.
+func NewService(v *view.Service, all *Checks) Service { return Service{view: v, checks: all} }
+
+// Configure follows a new model, and keeps the state of the servers.
+func (s *Service) Configure() {
+	inherit := func(c, previous *checks.Composition) *checks.Composition {
+		if previous != nil {
+			c.Inherit(previous)
+		}
+		return c
+	}
+	conf, old := s.view.Model, s.groupChecks
+	s.composition, s.groupChecks = inherit(checks.NewComposition(conf.Term, conf.Pool), s.composition), nil
+	for _, check := range conf.GroupChecks {
+		if s.groupChecks == nil {
+			s.groupChecks = map[string]*checks.Composition{}
+		}
+		s.groupChecks[check.Conf.Name] = inherit(checks.NewComposition(check.Term, checks.Pool{}), old[check.Conf.Name])
+	}
+}
+
+// Update evaluates the service. It is due after a change of a check, and at Outcome.Next.
+func (s *Service) Update() Result {
+	conf, node := s.view.Model, s.view.Node
+	s.Outcome = s.composition.Judge(func(check string, server int) checks.Member {
+		return s.checks.member(conf.Check(check, server))
+	}, node.Now)
+	node.TrackSince(&s.DegradedSince, s.Outcome.Degraded)
+	s.UnderMaintenance = slices.ContainsFunc(conf.Members, func(id string) bool { return s.checks.byID[id].Maintenance })
+
+	health, code := healthOf(conf.Conf, &s.Outcome)
+	r := Result{Health: health, Reason: services.Reason{Code: code, Evidence: s.Outcome.Detail}, blame: s.Outcome.Blame}
+	if code == services.CodePoolDown {
+		r.Reason = s.nameFailedChecks(r.Reason)
+	}
+	if link, why := s.checks.failedLink(conf.Conf, model.EffectDown); link != nil && health >= services.HealthLimited {
+		r = Result{Health: services.HealthDown, Reason: why, blame: link.Blame}
+	}
+	hadFaults := s.GroupFaults != nil
+	if group := s.updateGroupChecks(); group.Health < r.Health {
+		r = group
+	}
+	s.Outcome.Blame, r.GroupRecovered = r.blame, hadFaults && s.GroupFaults == nil
+	return r
+}
+
+// Demotion says which failed link makes other nodes preferable. Its Code is empty if none does.
+func (s *Service) Demotion() services.Reason {
+	_, why := s.checks.failedLink(s.view.Model.Conf, model.EffectStandby)
+	return why
+}
+
+// nameFailedChecks refines the reason of a failed service that has servers. The pool is not
+// at fault if enough servers are up, or if the only "servers" are this node's own proxy.
+func (s *Service) nameFailedChecks(reason services.Reason) services.Reason {
+	conf := s.view.Model
+	isRemote := func(server config.Server) bool { return s.view.Node.Model.OwnTarget(server.Address) == server.Address }
+	if !s.composition.PoolDown() || !slices.ContainsFunc(conf.Conf.Servers.Addresses, isRemote) {
+		reason.Code = services.CodeCheckDown
+	}
+	var names []string
+	for _, id := range conf.Members {
+		if c := s.checks.byID[id]; c.State == checks.Down && !slices.Contains(names, c.name) {
+			names = append(names, c.name)
+		}
+	}
+	if names != nil {
+		reason.Evidence = "check " + strings.Join(names, ", ") + " is down: " + reason.Evidence
+	}
+	return reason
+}
+
+// LastGood is the last successful probe of a service that is down, and otherwise zero. It goes by the
+// check that failed last: a pool may have served for days without the servers that failed earlier.
+func (s *Service) LastGood() time.Time {
+	latest := &check{}
+	consider := func(id string) checks.Member {
+		if c := s.checks.byID[id]; c.State == checks.Down && c.changed.After(latest.changed) {
+			latest = c
+		}
+		return s.checks.member(id)
+	}
+	if s.Outcome.State == checks.Down && !s.Outcome.Maintenance {
+		for _, id := range s.view.Model.Members {
+			consider(id)
+		}
+	} else if link, _ := s.checks.failedLink(s.view.Model.Conf, model.EffectDown); link != nil {
+		link.Judge(consider)
+	}
+	return latest.lastGood
+}
+
+// updateGroupChecks returns the most that the checks of the service's groups allow.
+func (s *Service) updateGroupChecks() Result {
+	worst, old, now := Result{Health: services.HealthUp}, s.GroupFaults, s.view.Node.Now
+	s.GroupFaults = nil
+	for _, check := range s.view.Model.GroupChecks {
+		name := check.Conf.Name
+		current := judgeGroupCheck(check, s.groupChecks[name], s.checks.member, now)
+		if current.Health == services.HealthUp {
+			continue
+		}
+		fault := status.GroupFault{Group: name, Detail: current.Reason.Evidence, Since: now}
+		if i := slices.IndexFunc(old, func(f status.GroupFault) bool { return f.Group == name }); i >= 0 {
+			fault.Since = old[i].Since
+		}
+		s.GroupFaults = append(s.GroupFaults, fault)
+		if current.Health < worst.Health {
+			worst = current
+		}
+	}
+	return worst
+}
+
+func healthOf(conf *config.Service, out *checks.Outcome) (services.Health, services.Code) {
+	switch {
+	case out.State == checks.Up && out.Degraded && conf.Degraded == "down":
+		return services.HealthDown, services.CodeDegraded
+	case out.State == checks.Up && out.Degraded && conf.Degraded == "standby":
+		return services.HealthLimited, services.CodeDegraded
+	case out.State == checks.Up:
+		return services.HealthUp, services.CodeHealthy
+	case out.Maintenance:
+		return services.HealthLimited, services.CodeMaintenance
+	case out.State == checks.Down && conf.Servers != nil:
+		return services.HealthDown, services.CodePoolDown
+	case out.State == checks.Down:
+		return services.HealthDown, services.CodeCheckDown
+	default:
+		return services.HealthUnknown, services.CodeNotChecked
+	}
+}
+
+// judgeGroupCheck counts a check without a result as up, so that a passive one needs no traffic first.
+func judgeGroupCheck(check model.GroupCheck, c *checks.Composition, stateOf func(id string) checks.Member, now time.Time) Result {
+	outcome := c.Judge(func(name string, _ int) checks.Member { return stateOf(check.IDs[name]) }, now)
+	health, detail := services.HealthLimited, outcome.Detail
+	switch slow := degradedCheck(check, stateOf); {
+	case outcome.State == checks.Down && !outcome.Maintenance && check.Conf.Effect == model.EffectDown:
+		health = services.HealthDown
+	case outcome.State == checks.Down:
+	case slow != "":
+		detail = slow
+	default:
+		return Result{Health: services.HealthUp}
+	}
+	reason := services.Reason{Code: services.CodeGroupCheck, Evidence: "group " + check.Conf.Name + ": " + detail}
+	return Result{Health: health, Reason: reason, blame: outcome.Blame}
+}
+
+// degradedCheck describes a degraded check of a group, or returns "". A composition would not count a passive one.
+func degradedCheck(check model.GroupCheck, stateOf func(id string) checks.Member) string {
+	for _, id := range slices.Sorted(maps.Values(check.IDs)) {
+		if state := stateOf(id); state.Degraded && state.State != checks.Down {
+			return "check " + id + " is degraded: " + state.Why
+		}
+	}
+	return ""
+}
