@@ -10,6 +10,7 @@ import (
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
+	"rhid/internal/failover/retention"
 )
 
 // chainsFile stores failover.Effects.Chains.
@@ -54,7 +55,7 @@ func (d *Daemon) openForwarder(m *model.Model, closers *teardown) {
 	})
 }
 
-func (l *loop) applyChains(chains failover.Chains) {
+func (l *loop) applyChains(chains retention.Chains) {
 	l.forwarding.desired = l.m.DesiredForwarding(chains)
 	l.d.forwarder.Set(l.forwarding.desired)
 	l.d.state.PutJSON(chainsFile, chains)

@@ -11,6 +11,7 @@ import (
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
+	"rhid/internal/failover/retention"
 	"rhid/internal/sys/state"
 	"rhid/services"
 )
@@ -59,7 +60,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l.routeJournal = newRouteJournal(d.journal, l.timeWithdrawal)
 	l.drills, _ = state.LoadJSON[[]failover.DrillRecord](d.state, drillsFile)
 	holds, _ := state.LoadJSON[map[string]failover.Hold](d.state, holdsFile)
-	chains, _ := state.LoadJSON[failover.Chains](d.state, chainsFile)
+	chains, _ := state.LoadJSON[retention.Chains](d.state, chainsFile)
 	l.engine = failover.New(m, failover.Options{Version: d.opts.Version, Holds: holds, Chains: chains, PathProbes: d.prober != nil}, now)
 	l.setModel(m)
 	return l

@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/retention"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/services"
@@ -216,7 +217,11 @@ func (e *Engine) setPlan(s *service, d services.Decision) {
 
 func (e *Engine) updateWantedRoutes(s *service) {
 	route := routeFor(&s.Plan, e.shutdown.phase)
-	route = e.keepConnections(s, route)
+	if s.retention != nil {
+		in := retention.Input{Plan: &s.Plan, Announced: s.route.Action == announce.Announce, HasRoute: e.hasRoute(s), ExportTimeout: e.exportTimeout(s)}
+		in.Bound, in.BindingKnown = e.vipsBound(s)
+		route = s.retention.Adjust(route, in)
+	}
 	if route == s.route {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"rhid/internal/dns/policy"
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
+	"rhid/internal/failover/retention"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
@@ -21,10 +22,10 @@ import (
 
 // Options are the inputs of an Engine that never change.
 type Options struct {
-	Version    string          // of the program, for the other nodes
-	Holds      map[string]Hold // the last Effects.Holds before the restart
-	Chains     Chains          // likewise
-	PathProbes bool            // this node sends and answers path probes
+	Version    string           // of the program, for the other nodes
+	Holds      map[string]Hold  // the last Effects.Holds before the restart
+	Chains     retention.Chains // likewise
+	PathProbes bool             // this node sends and answers path probes
 }
 
 // Engine is the failover state of one node. It is not safe for concurrent use.
@@ -47,7 +48,7 @@ type Engine struct {
 	vips       map[netip.Prefix]announce.VIPStatus // as the announcer read them back
 	overruled  map[netip.Prefix]announce.VIPStatus // those that path probes correct
 	probes     probeState
-	forwarding forwardingState
+	forwarding *retention.Forwarding
 	brake      brake
 	shutdown   shutdown
 	dns        dnsState
@@ -77,7 +78,7 @@ type Effects struct {
 	// Holds must be stored for Options.Holds. It is nil if it is unchanged.
 	Holds map[string]Hold
 	// Chains is for the forwarder, and must be stored for Options.Chains. It is nil if it is unchanged.
-	Chains Chains
+	Chains retention.Chains
 	// Recount asks the forwarder for a new count of the connections.
 	Recount bool
 	// ProbeRates has the VIPs whose probe rate has changed.
@@ -114,7 +115,7 @@ func New(m *model.Model, opts Options, now time.Time) *Engine {
 	e.nodeTimer.Fire, e.dnsTimer.Fire = e.nodeTimerFired, func() {} // every step updates DNS
 	e.checks = health.NewChecks(&e.node)
 	maps.Copy(e.holds, opts.Holds)
-	e.forwarding.chains = opts.Chains
+	e.forwarding = retention.NewForwarding(opts.Chains)
 	e.applyModel(m)
 	return e
 }
@@ -142,6 +143,7 @@ func (e *Engine) Step(now time.Time, events ...Event) Effects {
 
 	effects := e.effects
 	e.effects = Effects{}
+	effects.Chains, effects.Recount = e.forwarding.TakeEffects()
 	effects.Complete = e.undecided == 0
 	effects.Journal, e.node.Journal = e.node.Journal, nil
 	effects.NextWake = e.timers.Next()

@@ -53,14 +53,15 @@ func (e *Engine) serviceState(s *service) cluster.ServiceState {
 	state.Announcing = state.Announcing && e.shutdown.phase < Withdrawing
 	state.Defers, state.Maintenance = s.Plan.Defers(), s.health.UnderMaintenance
 	state.Paths, state.Backup = e.publishedPaths(s), s.handover.fromBackup
-	state.Forwarding = s.retention.published()
+	var counting bool
+	state.Forwarding, counting = s.retention.Published()
 	if state.Handover = s.handover.state; state.Handover != cluster.HandoverNone {
 		state.HandoverDetail, state.HandoverSince = s.Plan.Reason.Evidence, s.handover.since.Round(0)
 	}
 	switch {
 	case state.Handover == cluster.HandoverGuarded: // `drain --wait` of every release waits while Left is set
 		state.Left = "waiting for path probes to confirm the withdrawal"
-	case !state.Announcing && s.Exported.Left == "" && s.retention.awaitsCount:
+	case !state.Announcing && s.Exported.Left == "" && counting:
 		state.Left = "counting its connections"
 	case !state.Announcing:
 		state.Left = s.Exported.Left

@@ -26,7 +26,16 @@ func (e *Engine) applyModel(m *model.Model) {
 	e.checks.Configure()
 	e.replaceServices()
 	e.forgetRemovedNodes()
-	e.replaceChains()
+	e.forwarding.Configure(func(yield func(*view.Service) bool) {
+		for _, s := range e.local {
+			if !yield(&s.view) {
+				return
+			}
+		}
+	})
+	for _, s := range e.local {
+		s.retention = e.forwarding.Service(s.name)
+	}
 	e.replaceDNS()
 	e.resetPublished()
 	e.refreshOverrides()
@@ -124,7 +133,7 @@ func (e *Engine) addLocalService(s *service, conf *model.Service, paths map[neti
 func (e *Engine) Announced() map[string]bool {
 	names := map[string]bool{}
 	for _, s := range e.local {
-		if s.Act.Announcing() || s.handover.state == cluster.HandoverGuarded || s.retention.role.IsMember() {
+		if s.Act.Announcing() || s.handover.state == cluster.HandoverGuarded || s.retention.InChain() {
 			names[s.name] = true
 		}
 	}

@@ -9,11 +9,12 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
+	"rhid/internal/failover/retention"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
-func newKeepingDriver(t *testing.T, order string, stored Chains) *driver {
+func newKeepingDriver(t *testing.T, order string, stored retention.Chains) *driver {
 	t.Helper()
 	d := newDriver(t, order)
 	conf := d.node.Model.Services[0].Conf
@@ -123,15 +124,15 @@ func TestPeerWithoutDaemonStaysInTheChainUntilTheLimit(t *testing.T) {
 	neverSeen.View.Nodes[1].State = nil
 	for name, tt := range map[string]struct {
 		peer   ClusterObserved
-		stored Chains
-	}{"by its last state": {stopped, nil}, "by the stored chain": {neverSeen, Chains{"atm": {"peer"}}}} {
+		stored retention.Chains
+	}{"by its last state": {stopped, nil}, "by the stored chain": {neverSeen, retention.Chains{"atm": {"peer"}}}} {
 		t.Run(name, func(t *testing.T) {
 			d := newKeepingDriver(t, "self, peer", tt.stored)
 			tt.peer.View.Nodes[1].Liveness = cluster.Dead
 			d.feed(d.healthy(), tt.peer, exportedAs(announce.Present))
 			for _, want := range [][]string{{"peer"}, nil} {
 				d.expect(59*time.Minute, services.Announce)
-				if diff := cmp.Diff(want, d.forwarding.chains["atm"]); diff != "" {
+				if diff := cmp.Diff(want, d.Service("atm").Chain); diff != "" {
 					t.Errorf("chain (-want +got):\n%s", diff)
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
+	"rhid/internal/failover/retention"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
@@ -32,7 +33,7 @@ type service struct {
 	cutOffSince time.Time
 
 	reloadHandover reloadHandover
-	retention      retention
+	retention      *retention.Service // nil without keep_connections
 	dns            steeredService
 
 	route       model.RouteAction // what the announcer was last told
@@ -52,7 +53,6 @@ type candidate struct {
 	withdrawnAt     time.Time         // when it last stopped
 	probesLostAt    time.Time         // when this node's probes last stopped reaching it
 	failedSince     time.Time         // zero unless a fault makes it unavailable
-	retainingSince  time.Time         // zero unless it is in the forwarding chain without announcing
 	wasActive       bool              // it announced as an elected node, and has not been replaced yet
 	rank            int
 	evidence        routeEvidence
@@ -77,5 +77,6 @@ func (s *service) resetExportTimer(node string) { s.candidate(node).exportTimer 
 func (s *service) status() status.Service {
 	out := s.Service
 	out.Outcome, out.Degraded, out.GroupFaults = s.health.Outcome, s.health.DegradedSince, s.health.GroupFaults
+	out.Connections, out.Chain = s.retention.Status()
 	return out
 }

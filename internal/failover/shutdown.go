@@ -106,7 +106,7 @@ func (e *Engine) remainingVIP() string {
 			return route
 		}
 		stillLocal := readBack.Local.Here && want.Bind == announce.BindAnnouncing
-		if (stillLocal || want.Retain) && !e.byVIP[want.Prefix].outlivesDaemon() {
+		if (stillLocal || want.Retain) && !e.byVIP[want.Prefix].retention.OutlivesDaemon() {
 			return want.Prefix.String() + " is still local"
 		}
 	}

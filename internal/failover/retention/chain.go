@@ -1,0 +1,93 @@
+package retention
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// updateChain selects the peers that this node forwards unknown connections to.
+func (s *Service) updateChain() {
+	f := s.host
+	if !f.synced && s.view.Node.Cluster.Certainty == cluster.Settling {
+		return
+	}
+	s.chain = nil
+	for peer := range s.view.Node.Peers {
+		if s.isChainMember(peer) {
+			s.chain = append(s.chain, peer.Name)
+		}
+	}
+	slices.Sort(s.chain)
+	if !f.synced || !slices.Equal(s.chain, f.chains[s.view.Name]) {
+		f.chains[s.view.Name], f.synced, f.changed = s.chain, true, true
+	}
+}
+
+// isChainMember goes by the last role that a peer published. Its host serves while its daemon is down,
+// and the forwarder bypasses a host that stops answering, so liveness only starts the time limit.
+func (s *Service) isChainMember(peer *cluster.NodeView) bool {
+	role := peer.Says(s.view.Name).Forwarding.Role
+	member := role.IsMember()
+	if peer.State == nil || role == cluster.ChainStarting {
+		member = slices.Contains(s.host.chains[s.view.Name], peer.Name)
+	}
+	alive, since := peer.Liveness == cluster.Alive, s.peerRetainsSince[peer.Name]
+	s.view.TrackSince(&since, member && (!alive || role == cluster.ChainRetaining))
+	s.peerRetainsSince[peer.Name] = since
+	return member && (alive || !s.view.Elapsed(since, s.view.Model.Conf.RetentionLimit()))
+}
+
+// isForwardedTo reports whether a live peer's rules include this node.
+func (s *Service) isForwardedTo() bool {
+	for peer := range s.view.Node.LivePeers {
+		if slices.Contains(peer.Says(s.view.Name).Forwarding.To, s.view.Node.Self()) {
+			return true
+		}
+	}
+	return false
+}
+
+// followsStoppedNode reports that this node is the next hop of a chain member whose daemon is down. That
+// member cannot change its rules, so the rest of the chain is reachable only through this node's tunnel.
+func (s *Service) followsStoppedNode() bool {
+	for peer := range s.view.Node.Peers {
+		forwards := slices.Contains(s.chain, peer.Name) && slices.Contains(s.host.observed.Answering, peer.Name)
+		if peer.Liveness == cluster.Alive || !forwards {
+			continue
+		}
+		to := peer.Says(s.view.Name).Forwarding.To
+		if next, _ := slices.BinarySearch(to, peer.Name); next < len(to) && to[next] == s.view.Node.Self() {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitsChain reports that this node's first route should wait until it and the active nodes forward to each
+// other. It waits only while a healthy node serves the clients, so a failover is never delayed.
+func (s *Service) awaitsChain(in Input) bool {
+	first := in.Plan.Verdict == services.Announce && !in.Announced && !in.HasRoute
+	if s.view.TrackSince(&s.electedAt, first); !first {
+		return false
+	}
+	pending := false
+	for i := range in.Plan.Candidates {
+		c := &in.Plan.Candidates[i]
+		peer := s.view.Node.Peer(c.Node)
+		if peer == nil {
+			continue
+		}
+		switch state := peer.Says(s.view.Name); {
+		case !state.Out():
+		case !c.Alive || c.Fitness < services.Drained:
+			return false
+		case state.Forwarding.Role == cluster.ChainActive:
+			mutual := slices.Contains(state.Forwarding.To, s.view.Node.Self()) && slices.Contains(s.forwardsTo, c.Node)
+			pending = pending || !mutual
+		}
+	}
+	return pending && s.view.Within(s.electedAt, min(timing.ChainJoin, in.ExportTimeout/4))
+}

@@ -1,0 +1,99 @@
+// Package retention keeps a node's TCP connections after it has withdrawn a route (keep_connections).
+// The nodes that may have connections of a service form a chain, and forward unknown connections to each other.
+package retention
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/view"
+)
+
+// Observation is the state of connection forwarding on this host.
+type Observation struct {
+	Connections map[netip.Prefix]int      // has an entry for each VIP that was counted
+	CountedAt   time.Time                 // when that count began; zero means now
+	Installed   map[netip.Prefix][]string // the nodes in each VIP's rules
+	Answering   []string                  // the peers that answer through the tunnel
+}
+
+// Chains has, for each service with keep_connections, the other nodes that may have its connections, sorted by name.
+type Chains map[string][]string
+
+// Forwarding is the part of keep_connections that all services of a node share.
+type Forwarding struct {
+	observed Observation
+	chains   Chains
+	services map[string]*Service
+	// synced is set once the peers' states are known. Until then the rules of the previous run stay unchanged.
+	synced           bool
+	changed, recount bool // since TakeEffects
+}
+
+// NewForwarding starts from the chains that the previous run stored.
+func NewForwarding(stored Chains) *Forwarding { return &Forwarding{chains: stored} }
+
+// Configure follows a new model, of which all are the services that this node is a candidate for.
+func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
+	oldChains, oldServices := f.chains, f.services
+	f.chains, f.services = Chains{}, map[string]*Service{}
+	for v := range all {
+		if !v.Model.Conf.KeepConnections || !v.Node.Clustered() {
+			continue
+		}
+		s := oldServices[v.Name]
+		if s == nil {
+			s = &Service{view: v, host: f, role: cluster.ChainStarting, since: v.Node.Now, peerRetainsSince: map[string]time.Time{}}
+		}
+		maps.DeleteFunc(s.peerRetainsSince, func(node string, _ time.Time) bool {
+			_, configured := v.Node.Config().Node(node)
+			return !configured
+		})
+		s.readObservation()
+		f.chains[v.Name], f.services[v.Name] = oldChains[v.Name], s
+	}
+	switchedOff := len(oldChains) > 0 && len(f.chains) == 0
+	f.changed = f.changed || switchedOff || f.synced && len(f.chains) > 0
+}
+
+// Service returns nil unless the service keeps connections.
+func (f *Forwarding) Service(name string) *Service { return f.services[name] }
+
+// Observe takes the forwarder's state, and returns the services that it affects.
+func (f *Forwarding) Observe(o Observation, now time.Time) (affected []string) {
+	o.CountedAt = cmp.Or(o.CountedAt, now)
+	f.observed = o
+	for name, s := range f.services {
+		old := *s
+		s.readObservation()
+		countMatters := s.awaitsCount || s.role != cluster.ChainActive && s.connections != old.connections
+		if countMatters || s.counted != old.counted || !slices.Equal(s.forwardsTo, old.forwardsTo) {
+			affected = append(affected, name)
+		}
+	}
+	return affected
+}
+
+// TakeEffects returns the chains, or nil if they are unchanged, and whether the connections must be counted again.
+func (f *Forwarding) TakeEffects() (changed Chains, recount bool) {
+	if f.changed {
+		changed = f.chains
+	}
+	recount, f.changed, f.recount = f.recount, false, false
+	return changed, recount
+}
+
+// Needed reports whether connections depend on the tunnel and rules of this host.
+func (f *Forwarding) Needed() bool {
+	for _, s := range f.services {
+		if s.OutlivesDaemon() || s.followsStoppedNode() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,191 @@
+package retention
+
+import (
+	"fmt"
+	"log/slog"
+	"time"
+
+	"rhid/announce"
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// Service is this node's role in a service's chain, which decides how long it keeps the VIPs.
+// Its exported methods accept nil, which is a service without keep_connections.
+type Service struct {
+	view *view.Service
+	host *Forwarding
+
+	role        cluster.ChainRole
+	since       time.Time
+	electedAt   time.Time // zero unless the first route is still to be announced
+	withdrawnAt time.Time // zero while a router may have a route
+
+	chain            []string             // nil until the peers' states are known
+	peerRetainsSince map[string]time.Time // zero unless the peer is in the chain without announcing
+
+	connections int
+	counted     bool
+	awaitsCount bool // the last count found no connection, but is too old to rely on
+	forwardsTo  []string
+
+	publishedCount int
+	publishedAt    time.Time
+}
+
+// Input is what the rest of the engine knows about the service.
+type Input struct {
+	Plan          *services.Decision
+	Announced     bool // the announcer was last told to announce
+	HasRoute      bool // a backend has a route, possibly from the previous run
+	Bound         bool // the host has one of the VIPs
+	BindingKnown  bool // that has been read back
+	ExportTimeout time.Duration
+}
+
+// Adjust updates the chain and this node's role in it. It returns the route that keeps the VIPs
+// local for as long as needed, and that delays a first announcement until the chain is in place.
+func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
+	s.updateChain()
+	s.view.TrackSince(&s.withdrawnAt, route.Action != announce.Announce && !in.HasRoute)
+	if role := s.nextRole(route.Action, in); role != s.role {
+		s.recordRole(role)
+		s.role, s.since, s.publishedAt = role, s.view.Now, time.Time{}
+		s.view.Recheck()
+	}
+	// A retaining node confirms that it has no connections before it says so, or leaves the chain.
+	s.awaitsCount = s.role == cluster.ChainRetaining && s.counted && s.connections == 0 && s.countIsStale()
+	s.host.recount = s.host.recount || s.awaitsCount && !s.withdrawnAt.IsZero()
+	s.refreshPublishedCount()
+	if s.awaitsChain(in) && route.Action == announce.Announce {
+		route.Action, route.Prebind = announce.Withdraw, true
+	}
+	route.Retain = route.Action != announce.Announce && s.role != cluster.ChainStandby
+	return route
+}
+
+// nextRole keeps a node in the chain only while it has the VIPs.
+func (s *Service) nextRole(action announce.Action, in Input) cluster.ChainRole {
+	if action == announce.Announce && in.Bound {
+		return cluster.ChainActive
+	}
+	switch s.role {
+	case cluster.ChainStarting:
+		return s.roleAfterStart(in)
+	case cluster.ChainActive:
+		if action == announce.Withdraw {
+			return cluster.ChainRetaining
+		}
+	case cluster.ChainRetaining:
+		idle := s.counted && s.connections == 0 && s.view.Elapsed(s.withdrawnAt, s.grace()) && !s.countIsStale()
+		if idle || in.BindingKnown && !in.Bound || s.view.Elapsed(s.since, s.view.Model.Conf.RetentionLimit()) {
+			return cluster.ChainLeaving
+		}
+	case cluster.ChainLeaving:
+		if !in.Bound || !s.isForwardedTo() || s.view.Elapsed(s.since, timing.ChainLeave) {
+			return cluster.ChainStandby
+		}
+	case cluster.ChainStandby:
+	}
+	return s.role
+}
+
+// roleAfterStart adopts the connections that the previous run left, once they are counted.
+func (s *Service) roleAfterStart(in Input) cluster.ChainRole {
+	if in.Bound && s.connections > 0 {
+		return cluster.ChainRetaining
+	}
+	undetermined := !in.BindingKnown || !s.host.synced || in.Bound && !s.counted
+	if !undetermined || s.view.Elapsed(s.since, s.view.Node.SettleTimeout()+timing.Ready) {
+		return cluster.ChainLeaving
+	}
+	return cluster.ChainStarting
+}
+
+func (s *Service) grace() time.Duration {
+	return max(s.view.Model.Conf.VIP.Linger, timing.MinRetention)
+}
+
+// countIsStale reports that the last count began before the withdrawal or, once the grace period
+// has ended, before that end. On a busy host a count can be seconds old.
+func (s *Service) countIsStale() bool {
+	since := s.withdrawnAt
+	if s.view.Elapsed(since, s.grace()) {
+		since = since.Add(s.grace())
+	}
+	return since.IsZero() || s.host.observed.CountedAt.Before(since)
+}
+
+// readObservation summarises the forwarder's last state over the VIPs of the service.
+func (s *Service) readObservation() {
+	seen, vips := &s.host.observed, s.view.VIPs()
+	s.connections, s.counted, s.forwardsTo = 0, true, nil
+	for _, vip := range vips {
+		count, counted := seen.Connections[vip]
+		s.connections, s.counted = s.connections+count, s.counted && counted
+	}
+	for _, node := range seen.Installed[vips[0]] { // the rules of all VIPs change together
+		if node != s.view.Node.Self() {
+			s.forwardsTo = append(s.forwardsTo, node)
+		}
+	}
+}
+
+// refreshPublishedCount rate-limits the count, except a change from or to zero, which operators wait for.
+func (s *Service) refreshPublishedCount() {
+	switch {
+	case s.role != cluster.ChainRetaining:
+		s.publishedCount = 0
+	case s.connections == s.publishedCount:
+	case s.connections == 0 || s.publishedCount == 0 || !s.view.Within(s.publishedAt, timing.CountInterval):
+		s.publishedCount, s.publishedAt = s.connections, s.view.Now
+	}
+}
+
+func (s *Service) recordRole(next cluster.ChainRole) {
+	level, event := slog.LevelInfo, control.Event{Kind: "connections", Subject: s.view.Name, Service: s.view.Name}
+	switch {
+	case next == cluster.ChainRetaining && s.connections > 0:
+		event.What, event.Detail = "kept", fmt.Sprintf("%d open, for at most %s", s.connections, s.view.Model.Conf.RetentionLimit())
+	case s.role != cluster.ChainRetaining || next != cluster.ChainLeaving || s.publishedAt.IsZero():
+		return
+	case s.connections > 0:
+		level = slog.LevelWarn
+		event.What, event.Detail = "dropped", fmt.Sprintf("%d still open after %s", s.connections, s.view.Now.Sub(s.since).Round(time.Second))
+	default:
+		event.What, event.Detail = "closed", "no connection is left"
+	}
+	s.view.Node.Record(level, event)
+}
+
+// Published returns what the other nodes need to know, and whether the count is still to be confirmed.
+func (s *Service) Published() (state cluster.Forwarding, counting bool) {
+	switch {
+	case s == nil:
+		return state, false
+	case s.role == cluster.ChainStandby:
+		return cluster.Forwarding{Role: s.role}, false
+	default:
+		return cluster.Forwarding{Role: s.role, To: s.forwardsTo, Connections: s.publishedCount}, s.awaitsCount
+	}
+}
+
+// Status returns the connections on this host, and the peers that may have some.
+func (s *Service) Status() (connections int, chain []string) {
+	if s == nil {
+		return 0, nil
+	}
+	return s.connections, s.chain
+}
+
+// InChain reports that peers forward connections to this node.
+func (s *Service) InChain() bool { return s != nil && s.role.IsMember() }
+
+// OutlivesDaemon reports that the service's VIPs and rules must stay in the kernel when the daemon exits.
+func (s *Service) OutlivesDaemon() bool {
+	return s != nil && (s.role == cluster.ChainStarting || s.InChain() && s.connections > 0)
+}
