@@ -154,7 +154,7 @@ func (e *Engine) peerView(n *cluster.NodeView, electing []services.Service, cloc
 
 // applyDecision turns the election result into routes, gossip state and journal entries.
 func (e *Engine) applyDecision(s *service, d services.Decision, views map[string]services.View) {
-	e.advanceShift(s, &d)
+	d.Shift = e.advanceShift(s, &d)
 	e.releaseDrainedSite(s, &d)
 	if !s.isLocal() {
 		e.setPlan(s, d)

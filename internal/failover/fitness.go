@@ -49,7 +49,7 @@ func (e *Engine) updateFitness(s *service) {
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Term, state.Young = s.term.number, s.term.initial && e.node.JustStarted()
 	state.Connecting = noRouter.Code != "" && !s.export.hadRouter
-	state.Shift = e.shiftProgress(s)
+	state.Shift = s.shift.Progress(&s.view, !s.Act.Announcing() && !e.isDrillVictim(s))
 	state.Resumes = s.term.resumable && state.Fitness <= services.Out
 	state.Unproven = e.isUnproven(s, overdue)
 	e.injectDrillFailure(s, &state)

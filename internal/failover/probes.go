@@ -60,7 +60,9 @@ func (e *Engine) peerProbes(node string) *peerProbes {
 func (e *Engine) applyProbeResults(results ProbesChanged) {
 	for target, result := range results {
 		if target.Kind == pathprobe.Sampled {
-			e.applySample(target.VIP, result.Sample)
+			if s := e.byVIP[target.VIP]; s != nil && s.shift.ApplySample(e.node.Self(), result.Sample) {
+				e.markDirty(s)
+			}
 			continue
 		}
 		if target.Kind != pathprobe.ToVIP {

@@ -8,6 +8,7 @@ import (
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/retention"
+	"rhid/internal/failover/shift"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
@@ -24,7 +25,7 @@ type service struct {
 	tracker     *services.Tracker // hold-down and damping
 	term        term
 	handover    handover
-	shift       shift
+	shift       shift.Service
 	export      export
 	candidates  map[string]*candidate     // by node, including this one
 	paths       map[netip.Prefix]*vipPath // for each of its VIPs
@@ -78,5 +79,6 @@ func (s *service) status() status.Service {
 	out := s.Service
 	out.Outcome, out.Degraded, out.GroupFaults = s.health.Outcome, s.health.DegradedSince, s.health.GroupFaults
 	out.Connections, out.Chain = s.retention.Status()
+	out.Unshared = s.shift.UnsharedSince
 	return out
 }

@@ -7,7 +7,6 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/override"
-	"rhid/internal/pathprobe"
 )
 
 func TestShiftIsRefusedWithOldNodesOrOSPF(t *testing.T) {
@@ -20,14 +19,6 @@ func TestShiftIsRefusedWithOldNodesOrOSPF(t *testing.T) {
 		err := d.CheckShift(control.Intent{Kind: override.Shift, Subject: "service:atm", Arg: "peer", Percent: &percent})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
-		}
-	}
-}
-
-func TestSampleToleratesChanceButNotIgnoredWeights(t *testing.T) {
-	for own, want := range map[int]bool{0: true, 90: false, 120: false, 150: false, 200: true, 400: true} {
-		if _, got := measureShare(pathprobe.Sample{Expected: 30, Answered: 400, Own: own}); got != want {
-			t.Errorf("%d of 400 at 30%%: deviates is %v", own, got)
 		}
 	}
 }

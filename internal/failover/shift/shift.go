@@ -1,0 +1,153 @@
+// Package shift times and verifies the steps of a traffic shift or a fail-back ramp.
+// The election divides the traffic; the target of the shift reports the step that it has reached.
+package shift
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"net/netip"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/failover/view"
+	"rhid/internal/pathprobe"
+	"rhid/services"
+)
+
+// A fail-back ramp holds each of 10 %, 20 % … 90 % for the same time.
+const (
+	rampStep  = 10
+	rampSteps = services.AllTraffic/rampStep - 1
+)
+
+// Service is this node's part in the shift of one service.
+type Service struct {
+	UnsharedSince time.Time // since when the routers do not apply the shares
+
+	progress  services.ShiftProgress // zero unless this node is the target
+	stepSince time.Time              // zero while the step's time does not run
+	sampled   int                    // the share that path probes are checking; 0 for none
+}
+
+// Progress is this node's input to the election. A standby that may return offers the first step of a ramp.
+func (s *Service) Progress(v *view.Service, mayReturn bool) services.ShiftProgress {
+	offersRamp := mayReturn && v.Model.Conf.Failback.Ramp > 0 && s.progress.Clock == 0
+	if offersRamp && len(v.Node.Cluster.NodesLacking(cluster.CapabilityTrafficShift)) == 0 {
+		return services.ShiftProgress{Percent: rampStep}
+	}
+	return s.progress
+}
+
+// Input is the result of an election, beside the one before.
+type Input struct {
+	Decision, Previous *services.Decision
+	Announcing         bool
+	Exported           bool
+	PathProbes         bool // this node sends them
+}
+
+// Output is what follows from an election.
+type Output struct {
+	Current  *services.TrafficShift // nil if there is none, or it has ended
+	Cancel   *services.TrafficShift // its override must be cleared, because its target has failed
+	Sampling map[netip.Prefix]int   // the changed arguments of pathprobe.Prober.SetSampling
+}
+
+// Advance runs after each election.
+func (s *Service) Advance(v *view.Service, in Input) Output {
+	out := Output{Current: in.Decision.Shift}
+	if current := out.Current; current != nil && current.Ended != "" {
+		if out.Current = nil; mayCancel(v.Node, in) {
+			out.Cancel = current
+		}
+	}
+	v.TrackSince(&s.UnsharedSince, out.Current != nil && out.Current.Unshared != "")
+	if v.Remote {
+		return out
+	}
+	before, percent := s.progress, 0
+	if current := out.Current; current != nil && current.To == v.Node.Self() {
+		recordStep(v, in.Previous.Shift, current)
+		s.timeStep(v, current, in.Announcing && in.Exported)
+		if in.PathProbes && in.Exported && current.Splits() && !v.DNSOnly() {
+			percent = in.Decision.Share
+		}
+	} else {
+		s.progress, s.stepSince = services.ShiftProgress{}, time.Time{}
+	}
+	out.Sampling = s.sample(v.VIPs(), percent)
+	if s.progress != before || in.Decision.Share != in.Previous.Share {
+		v.Recheck()
+	}
+	return out
+}
+
+// mayCancel keeps a bystander that is starting or isolated from cancelling a shift between healthy nodes.
+func mayCancel(node *view.Node, in Input) bool {
+	old, current, self := in.Previous.Shift, in.Decision.Shift, node.Self()
+	tookPart := old != nil && old.Override == current.Override && (old.From == self || old.To == self)
+	return tookPart || current.To == self || node.Settled() && in.Decision.Verdict == services.Announce
+}
+
+func (s *Service) timeStep(v *view.Service, current *services.TrafficShift, inEffect bool) {
+	schedule := current.Override.Schedule
+	if current.Ramp {
+		schedule = services.Schedule{Percent: services.AllTraffic, Step: rampStep, Every: v.Model.Conf.Failback.Ramp / rampSteps}
+	}
+	if s.progress.Clock != current.Override.Clock {
+		s.stepSince = time.Time{}
+	}
+	s.progress.Clock, s.progress.Percent = current.Override.Clock, current.Percent
+	v.TrackSince(&s.stepSince, inEffect && !current.Paused && current.Percent != current.Goal)
+	if v.Elapsed(s.stepSince, schedule.Every) {
+		s.progress.Percent, s.stepSince = schedule.Next(current.Percent), v.Now
+	}
+}
+
+func recordStep(v *view.Service, old, current *services.TrafficShift) {
+	if old != nil && old.To == current.To && old.Percent == current.Percent {
+		return
+	}
+	v.Node.Record(slog.LevelInfo, control.Event{
+		Kind: "service", Subject: v.Name, Service: v.Name, What: "traffic shifted",
+		Detail: fmt.Sprintf("%s gets %d%% of new connections; the goal is %d%%", current.To, current.Percent, current.Goal),
+	})
+}
+
+// sample has path probes measure a share on the first VIP, or none for 0. It returns nil if nothing changes.
+func (s *Service) sample(vips []netip.Prefix, percent int) map[netip.Prefix]int {
+	if percent == s.sampled {
+		return nil
+	}
+	if s.sampled = percent; percent == 0 {
+		s.progress.Unshared = ""
+	}
+	sampling := map[netip.Prefix]int{}
+	for _, vip := range vips { // a reload may have reordered them
+		sampling[vip], percent = percent, 0
+	}
+	return sampling
+}
+
+// ApplySample takes a measurement of this node's share, and reports whether it counts.
+func (s *Service) ApplySample(self string, sample pathprobe.Sample) bool {
+	// Probes that a firewall drops, or that a node does not answer, would distort the shares.
+	if sample.Expected != s.sampled || sample.Answered < pathprobe.SampleSize*9/10 {
+		return false
+	}
+	s.progress.Unshared = ""
+	if measured, deviates := measureShare(sample); deviates {
+		s.progress.Unshared = fmt.Sprintf("the routers of %s send it %d%% of the path probes instead of %d%%", self, measured, sample.Expected)
+	}
+	return true
+}
+
+// measureShare allows five standard deviations for the routers' hash, and one point for their rounding.
+func measureShare(sample pathprobe.Sample) (percent int, deviates bool) {
+	expected, flows := float64(sample.Expected), float64(sample.Answered)
+	measured := services.AllTraffic * float64(sample.Own) / flows
+	tolerance := 5*math.Sqrt(expected*(services.AllTraffic-expected)/flows) + 1
+	return int(math.Round(measured)), math.Abs(measured-expected) > tolerance
+}
