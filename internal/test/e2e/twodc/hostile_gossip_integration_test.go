@@ -44,7 +44,7 @@ type siege struct {
 func testHostileGossip(d *dc) {
 	d.up(settings{})
 	d.kill("b2")
-	d.waitHolder("esign", "b1")
+	d.waitTakeover("esign", "b1")
 	d.calm(3 * time.Second)
 	s := &siege{dc: d}
 	s.arm()
