@@ -74,7 +74,23 @@ func (d *decider) decideService(s Service) Decision {
 	}
 	d.verdict(s, w, split, &out)
 	d.applyShare(&out)
+	if d.in.Covered[s.Name] {
+		d.releaseDrainedNodes(&out)
+	}
 	return out
+}
+
+// releaseDrainedNodes lets the drain of a whole site complete.
+func (d *decider) releaseDrainedNodes(out *Decision) {
+	for i := range out.Candidates {
+		c := &out.Candidates[i]
+		if !c.drained {
+			continue
+		}
+		if c.Chosen = false; c.Node == d.in.Self {
+			out.Verdict, out.Rank, out.Reason = Withdraw, 0, c.Reason
+		}
+	}
 }
 
 // electionGroups returns one group per site for a PerSite service, otherwise a single group. It preserves order.

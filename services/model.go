@@ -77,6 +77,7 @@ type Inputs struct {
 	Refused   string            // why peers reject this node; empty if they accept it
 	Routed    map[string]string // peer whose route the routers send, by service; never Self
 	Unsynced  bool              // running peers reject this node, and what they announce or have drained is unknown
+	Covered   map[string]bool   // services whose clients DNS sends to other sites, so that drained nodes are no last resort
 	Intents   []Intent
 	Budget    int // withdrawals left to Self under max_withdrawals; negative is unlimited
 }
@@ -135,4 +136,12 @@ type Decision struct {
 // Plan is the decision for every configured service, in configured order.
 type Plan struct {
 	Decisions []Decision
+}
+
+// Candidate returns a node's entry, or the zero value if the node is no candidate.
+func (d Decision) Candidate(node string) Candidate {
+	if i := candidateIndex(d.Candidates, node); i >= 0 {
+		return d.Candidates[i]
+	}
+	return Candidate{}
 }

@@ -13,7 +13,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/dns/steering"
-	"rhid/internal/failover"
+	"rhid/internal/failover/drill"
 	"rhid/internal/failover/override"
 	"rhid/services"
 )
@@ -78,7 +78,7 @@ func (d *Daemon) intend(i control.Intent) error {
 
 // remoteIntent notes what an operator asked for at another node.
 func (d *Daemon) remoteIntent(h cluster.RemoteIntent) {
-	if h.Kind == failover.KindDrill { // the engine journals drills
+	if h.Kind == drill.Kind { // the engine journals drills
 		return
 	}
 	what := "set"

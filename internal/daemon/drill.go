@@ -12,6 +12,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover"
+	"rhid/internal/failover/drill"
 )
 
 const (
@@ -23,28 +24,28 @@ const (
 
 // StartDrill implements control.Driller.
 func (d *Daemon) StartDrill(ctx context.Context, r control.DrillRequest) (control.DrillRef, error) {
-	return d.commandDrill(ctx, func(e *failover.Engine) (cluster.Intent, string, error) { return e.PlanDrill(r) })
+	return d.commandDrill(ctx, func(p *drill.Planner) (cluster.Intent, string, error) { return p.Start(r) })
 }
 
 // StopDrill implements control.Driller.
 func (d *Daemon) StopDrill(ctx context.Context, id, who string) (control.DrillRef, error) {
-	return d.commandDrill(ctx, func(e *failover.Engine) (cluster.Intent, string, error) { return e.PlanDrillStop(id, who) })
+	return d.commandDrill(ctx, func(p *drill.Planner) (cluster.Intent, string, error) { return p.Stop(id, who) })
 }
 
 // commandDrill replicates the intent that plan returns, and waits until the engine has it.
-func (d *Daemon) commandDrill(ctx context.Context, plan func(*failover.Engine) (cluster.Intent, string, error)) (control.DrillRef, error) {
+func (d *Daemon) commandDrill(ctx context.Context, plan func(*drill.Planner) (cluster.Intent, string, error)) (control.DrillRef, error) {
 	var ref control.DrillRef
 	if d.cluster == nil {
 		return ref, errAlone
 	}
 	d.drillMu.Lock()
 	defer d.drillMu.Unlock()
-	var intent cluster.Intent
-	err := d.inLoop(ctx, func(l *loop) (err error) {
-		l.step()
-		intent, ref.ID, err = plan(l.engine)
-		return err
-	})
+	var planner *drill.Planner
+	if err := d.inLoop(ctx, func(l *loop) error { l.step(); planner = l.engine.DrillPlanner(); return nil }); err != nil {
+		return ref, err
+	}
+	intent, id, err := plan(planner)
+	ref.ID = id
 	if err != nil {
 		return ref, err
 	}
@@ -67,7 +68,7 @@ func (l *loop) applyDrillEffects(effects *failover.Effects) {
 func (d *Daemon) replicateDrillAbort(end cluster.Intent) {
 	d.drillMu.Lock()
 	defer d.drillMu.Unlock()
-	if !failover.EndsRunningDrill(end, d.cluster.SparseView().Intents) {
+	if !drill.EndsRunning(end, d.cluster.SparseView().Intents) {
 		return
 	}
 	if err := d.cluster.SetIntent(end); err != nil {
@@ -78,7 +79,7 @@ func (d *Daemon) replicateDrillAbort(end cluster.Intent) {
 // DrillReport implements control.Driller. Every node measures a drill, so the report survives any of them.
 // That of the node that took the command is preferred, because it has the exact start.
 func (d *Daemon) DrillReport(ctx context.Context, id string) (control.DrillReport, error) {
-	var running, own *failover.DrillRecord
+	var running, own *drill.Record
 	if err := d.inLoop(ctx, func(l *loop) error { running, own = l.engine.RunningDrill(), l.finishedDrill(id); return nil }); err != nil {
 		return control.DrillReport{}, err
 	}
@@ -100,8 +101,8 @@ func (d *Daemon) DrillReport(ctx context.Context, id string) (control.DrillRepor
 }
 
 // compareDrillRecords sorts the latest drill first, and its observers in the same order on every node.
-func compareDrillRecords(a, b *failover.DrillRecord) int {
-	observer := func(r *failover.DrillRecord) string {
+func compareDrillRecords(a, b *drill.Record) int {
+	observer := func(r *drill.Record) string {
 		if r.Report.Observer == r.Origin {
 			return ""
 		}
@@ -110,7 +111,7 @@ func compareDrillRecords(a, b *failover.DrillRecord) int {
 	return cmp.Or(cmp.Compare(b.Clock, a.Clock), cmp.Compare(b.Origin, a.Origin), cmp.Compare(observer(a), observer(b)))
 }
 
-func (l *loop) finishedDrill(id string) *failover.DrillRecord {
+func (l *loop) finishedDrill(id string) *drill.Record {
 	for _, record := range slices.Backward(l.drills) {
 		if id == "" || id == record.Report.ID {
 			return &record
@@ -119,17 +120,17 @@ func (l *loop) finishedDrill(id string) *failover.DrillRecord {
 	return nil
 }
 
-func (d *Daemon) askForDrills(ctx context.Context, id string) []*failover.DrillRecord {
+func (d *Daemon) askForDrills(ctx context.Context, id string) []*drill.Record {
 	ctx, cancel := context.WithTimeout(ctx, drillPeerTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var records []*failover.DrillRecord
+	var records []*drill.Record
 	d.withPeers(d.livePeers(), func(node string) error {
 		answer, err := d.cluster.Ask(ctx, node, askDrill, id)
 		if err != nil {
 			return err
 		}
-		var record *failover.DrillRecord
+		var record *drill.Record
 		if err := json.Unmarshal(answer, &record); err != nil || record == nil {
 			return err
 		}
@@ -142,7 +143,7 @@ func (d *Daemon) askForDrills(ctx context.Context, id string) []*failover.DrillR
 }
 
 func (d *Daemon) answerDrill(ctx context.Context, id string) ([]byte, error) {
-	var record *failover.DrillRecord
+	var record *drill.Record
 	if err := d.inLoop(ctx, func(l *loop) error { record = l.finishedDrill(id); return nil }); err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
+	"rhid/internal/failover/drill"
 	"rhid/internal/failover/retention"
 	"rhid/internal/sys/state"
 	"rhid/services"
@@ -31,7 +32,7 @@ type loop struct {
 
 	stalls *stallDetector
 	pace   report.Pace
-	drills []failover.DrillRecord // finished ones, oldest first
+	drills []drill.Record // finished ones, oldest first
 
 	reading  []request // reloads that wait for the file being read; nil if none is
 	requests []request // reloads requested since
@@ -58,7 +59,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 		loaded: now, backends: m.Backends, foreignRoutes: newForeignRoutes(), received: map[netip.Prefix][]failover.ReceivedRoute{},
 	}
 	l.routeJournal = newRouteJournal(d.journal, l.timeWithdrawal)
-	l.drills, _ = state.LoadJSON[[]failover.DrillRecord](d.state, drillsFile)
+	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)
 	holds, _ := state.LoadJSON[map[string]failover.Hold](d.state, holdsFile)
 	chains, _ := state.LoadJSON[retention.Chains](d.state, chainsFile)
 	l.engine = failover.New(m, failover.Options{Version: d.opts.Version, Holds: holds, Chains: chains, PathProbes: d.prober != nil}, now)

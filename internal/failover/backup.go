@@ -72,7 +72,7 @@ func (e *Engine) aboutToBeLost(s *service, d *services.Decision, vip netip.Prefi
 		if n.Says(s.name).Backup {
 			return false
 		}
-		if candidateOf(d, n.Name).Chosen && n.Name != nodes[0] && n.Site == e.node.SiteOf(nodes[0]) {
+		if d.Candidate(n.Name).Chosen && n.Name != nodes[0] && n.Site == e.node.SiteOf(nodes[0]) {
 			ineffective = s.view.Elapsed(s.candidate(n.Name).exportedSince, e.exportTimeout(s)) || ineffective
 		}
 	}

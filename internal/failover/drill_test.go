@@ -9,6 +9,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/drill"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -19,7 +20,7 @@ func TestDrillIsRefusedWithAnOlderNode(t *testing.T) {
 	view.Nodes[0].State = &cluster.State{Capabilities: cluster.Capabilities()}
 	d.feed(d.healthy(), ClusterObserved{view})
 	minute := checks.Millis(time.Minute)
-	_, _, err := d.PlanDrill(control.DrillRequest{Subject: "node:peer", Why: "exercise", For: minute, RTO: minute})
+	_, _, err := d.DrillPlanner().Start(control.DrillRequest{Subject: "node:peer", Why: "exercise", For: minute, RTO: minute})
 	if !errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), "on peer does not support drills") {
 		t.Errorf("got %v, want a refusal that names peer", err)
 	}
@@ -33,8 +34,8 @@ func FuzzDrillIntent(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data string) {
 		d := newDriver(t, "self, peer")
 		d.feed(d.healthy(), ClusterObserved{viewWithPeer(cluster.Alive, failedPeer)})
-		drill := cluster.Intent{Kind: KindDrill, Subject: string(services.SubjectCluster), Data: data, For: time.Hour, Left: time.Hour, Clock: 1}
-		d.feed(ClusterObserved{viewWithPeer(cluster.Alive, failedPeer, drill)})
+		intent := cluster.Intent{Kind: drill.Kind, Subject: string(services.SubjectCluster), Data: data, For: time.Hour, Left: time.Hour, Clock: 1}
+		d.feed(ClusterObserved{viewWithPeer(cluster.Alive, failedPeer, intent)})
 		for range 4 {
 			d.expect(timing.DrillLead/2, services.Announce)
 		}

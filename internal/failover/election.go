@@ -43,19 +43,27 @@ const electionBatch = 32
 // servicesInteract reports whether the election of one service can change that of another.
 func (e *Engine) servicesInteract() bool {
 	shareLimit := e.node.Model.Limited || e.node.Config().Cluster.MaxWithdrawals != 0
-	return shareLimit || len(e.node.Config().Groups) > 0 || e.drill != nil
+	return shareLimit || len(e.node.Config().Groups) > 0 || e.drills.Running() != ""
 }
 
 func (e *Engine) elect(electing []services.Service) {
 	for i := range electing {
 		e.prepareElection(e.services[electing[i].Name])
 	}
-	in := e.inputs(electing, &e.node.Clock, func(s *service) *timing.Clock { return &s.view.Clock })
-	for _, d := range services.Decide(in).Decisions {
-		if s := e.services[d.Service]; !e.overruleDrill(s, &d) {
-			e.applyDecision(s, d, in.Views)
-			e.measureDrill(s)
+	clockOf := func(s *service) *timing.Clock { return &s.view.Clock }
+	in := e.inputs(electing, &e.node.Clock, clockOf)
+	if slices.ContainsFunc(electing, func(s services.Service) bool { return e.drills.IsVictim(s.Name) }) {
+		for _, rehearsal := range services.Decide(in).Decisions {
+			s := e.services[rehearsal.Service]
+			s.State = e.drills.Inject(&s.view, s.State, &rehearsal)
 		}
+		in = e.inputs(electing, &e.node.Clock, clockOf)
+	}
+	in.Covered = e.coveredByDNS(electing)
+	for _, d := range services.Decide(in).Decisions {
+		s := e.services[d.Service]
+		e.applyDecision(s, d, in.Views)
+		e.drills.Measure(&s.view, &s.Plan)
 	}
 	for i := range electing {
 		s := e.services[electing[i].Name]
@@ -63,7 +71,7 @@ func (e *Engine) elect(electing []services.Service) {
 			e.markDirty(s)
 		}
 	}
-	e.summariseForDNS(in)
+	e.dns.Summarise(in)
 }
 
 // prepareElection brings the inputs of a service up to date.
@@ -155,7 +163,6 @@ func (e *Engine) peerView(n *cluster.NodeView, electing []services.Service, cloc
 // applyDecision turns the election result into routes, gossip state and journal entries.
 func (e *Engine) applyDecision(s *service, d services.Decision, views map[string]services.View) {
 	d.Shift = e.advanceShift(s, &d)
-	e.releaseDrainedSite(s, &d)
 	if !s.isLocal() {
 		e.setPlan(s, d)
 		e.trackShortage(s)

@@ -11,6 +11,8 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/dns"
+	"rhid/internal/failover/drill"
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/retention"
@@ -51,10 +53,9 @@ type Engine struct {
 	forwarding *retention.Forwarding
 	brake      brake
 	shutdown   shutdown
-	dns        dnsState
+	dns        *dns.Steering
 
-	drill       *drill // nil unless one is in progress
-	lastDrillID string
+	drills *drill.Runner
 
 	dirty               map[string]bool // services to elect in this Step
 	timers              timing.Queue
@@ -96,7 +97,7 @@ type Effects struct {
 	// AbortDrill must be replicated, to end the drill on the other nodes too.
 	AbortDrill *cluster.Intent
 	// FinishedDrill must be stored.
-	FinishedDrill *DrillRecord
+	FinishedDrill *drill.Record
 	// Elected reports that at least one service was elected.
 	Elected bool
 	// BecameReady is set once, when start-up is complete.
@@ -114,6 +115,8 @@ func New(m *model.Model, opts Options, now time.Time) *Engine {
 	}
 	e.nodeTimer.Fire, e.dnsTimer.Fire = e.nodeTimerFired, func() {} // every step updates DNS
 	e.checks = health.NewChecks(&e.node)
+	e.dns = dns.New(&e.node)
+	e.drills = drill.NewRunner(&e.node, e.dns.Cover)
 	maps.Copy(e.holds, opts.Holds)
 	e.forwarding = retention.NewForwarding(opts.Chains)
 	e.applyModel(m)
@@ -135,15 +138,16 @@ func (e *Engine) Step(now time.Time, events ...Event) Effects {
 	for e.advanceShutdown() {
 		e.electUntilStable()
 	}
-	e.finishDrillIfDue()
+	e.drills.FinishIfDue()
+	e.electUntilStable()
 	e.checkReady()
 	e.updateDNS()
 	e.timers.Set(&e.nodeTimer, e.node.Deadline())
-	e.timers.Set(&e.dnsTimer, e.dns.clock.Deadline())
 
 	effects := e.effects
 	e.effects = Effects{}
 	effects.Chains, effects.Recount = e.forwarding.TakeEffects()
+	effects.AbortDrill, effects.FinishedDrill = e.drills.TakeEffects()
 	effects.Complete = e.undecided == 0
 	effects.Journal, e.node.Journal = e.node.Journal, nil
 	effects.NextWake = e.timers.Next()

@@ -35,7 +35,7 @@ func (e *Engine) updateFitness(s *service) {
 	if e.checks.Overload().State == checks.Down {
 		limit(!s.Act.Announcing(), services.Trial, services.CodeOverloaded, "overloaded, so it accepts no further services: "+e.checks.Overload().Detail)
 	}
-	s.keepOverloadReason(&state)
+	s.keepOverloadReason(&state, e.dns.Lists(s.name))
 	overdue := e.updateOwnExportTimer(s)
 	limit(noRouter.Code != "", services.Stuck, noRouter.Code, noRouter.Evidence)
 	limit(e.node.Rejected(), services.Stuck, services.CodeRefused, e.node.Cluster.Rejection.Reason)
@@ -49,10 +49,9 @@ func (e *Engine) updateFitness(s *service) {
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Term, state.Young = s.term.number, s.term.initial && e.node.JustStarted()
 	state.Connecting = noRouter.Code != "" && !s.export.hadRouter
-	state.Shift = s.shift.Progress(&s.view, !s.Act.Announcing() && !e.isDrillVictim(s))
+	state.Shift = s.shift.Progress(&s.view, !s.Act.Announcing() && !e.drills.IsVictim(s.name))
 	state.Resumes = s.term.resumable && state.Fitness <= services.Out
 	state.Unproven = e.isUnproven(s, overdue)
-	e.injectDrillFailure(s, &state)
 	s.State = state
 }
 
@@ -77,17 +76,17 @@ func (e *Engine) updateHoldDown(s *service) {
 	if s.Act.Announcing() && earlierActive && s.Plan.Shift == nil {
 		s.tracker.Revoke(e.node.Now)
 	}
-	s.tracker.Judge(otherActive || e.otherSiteHasDNSClients(s, services.Trial, coldStart))
+	s.tracker.Judge(otherActive || e.dns.OtherSiteHasClients(s.name, services.Trial, coldStart))
 }
 
 // endHoldDownIfBest ends the hold-down of a node that is the best announcer anyway.
 func (e *Engine) endHoldDownIfBest(s *service) {
 	d := &s.Plan
 	best := d.Verdict == services.Announce && d.Rank == 0 && !d.Degraded && !d.Draining
-	if !best || d.Shift.Splits() || !e.node.Settled() || e.drilled(s) != nil { // a drill leaves hold-downs as they were
+	if !best || d.Shift.Splits() || !e.node.Settled() || e.drills.Affects(s.name) { // a drill leaves hold-downs as they were
 		return
 	}
-	if e.otherSiteHasDNSClients(s, services.Ready, false) {
+	if e.dns.OtherSiteHasClients(s.name, services.Ready, false) {
 		return
 	}
 	before := *s.tracker

@@ -54,14 +54,14 @@ func (e *Engine) advanceHandover(s *service, d *services.Decision) {
 	}
 	h.correctVerdict(d, len(s.Model.Conf.Order))
 	// Being cut off lowers the fitness of a drained backup, which must not change its route.
-	d.Draining = d.Draining || h.fromBackup && candidateOf(d, e.node.Self()).IsDrained()
+	d.Draining = d.Draining || h.fromBackup && d.Candidate(e.node.Self()).IsDrained()
 	e.node.TrackSince(&h.demotedAt, d.Verdict == services.Hold)
 }
 
 // canServe is false if this node has failed, or the whole service is drained. A node that a reload took out
 // of the order stops being a candidate when it withdraws, and must still be able to undo that withdrawal.
 func (e *Engine) canServe(s *service, d *services.Decision) bool {
-	if own := candidateOf(d, e.node.Self()); own.Node != "" {
+	if own := d.Candidate(e.node.Self()); own.Node != "" {
 		return own.Usable()
 	}
 	return s.State.Fitness >= services.Stuck && !s.view.DrainedEverywhere()
@@ -197,14 +197,4 @@ func (h *handover) correctVerdict(d *services.Decision, worstRank int) {
 	case cluster.HandoverBackup, cluster.HandoverColdStartBackup:
 		hold(services.CodeBackup, h.cause)
 	}
-}
-
-// candidateOf returns a node's entry in a decision, or the zero value.
-func candidateOf(d *services.Decision, node string) services.Candidate {
-	for i := range d.Candidates {
-		if d.Candidates[i].Node == node {
-			return d.Candidates[i]
-		}
-	}
-	return services.Candidate{}
 }

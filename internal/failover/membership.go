@@ -19,7 +19,7 @@ func (e *Engine) applyView(v cluster.View) {
 		e.refreshOverrides()
 	}
 	if old.Certainty != v.Certainty || !slices.EqualFunc(old.Intents, v.Intents, override.Same) {
-		e.followDrillIntent()
+		e.drills.Follow(views(e.ordered))
 	}
 	e.syncOpenPaths()
 	if !sameMembership(&old, &v) {

@@ -1,9 +1,12 @@
 package failover
 
-import "rhid/cluster"
+import (
+	"rhid/cluster"
+	"rhid/internal/failover/drill"
+)
 
 // Overrides returns the operator overrides that the elections go by.
-func (e *Engine) Overrides() []cluster.Intent { return presentDrill(e.overrides.InForce(&e.node)) }
+func (e *Engine) Overrides() []cluster.Intent { return drill.Present(e.overrides.InForce(&e.node)) }
 
 func (e *Engine) refreshOverrides() {
 	e.node.Overrides = e.overrides.Refresh(&e.node)

@@ -257,7 +257,7 @@ func (e *Engine) probeRate(s *service) pathprobe.Rate {
 }
 
 func (s *service) reachesOnlyElected() bool {
-	unelected := func(node string) bool { return !candidateOf(&s.Plan, node).Chosen }
+	unelected := func(node string) bool { return !s.Plan.Candidate(node).Chosen }
 	for _, path := range s.paths {
 		if len(path.Nodes) == 0 || slices.ContainsFunc(path.Nodes, unelected) {
 			return false

@@ -14,7 +14,7 @@ import (
 
 // successors returns the live peers that are elected and have exported their routes.
 func (e *Engine) successors(s *service, d *services.Decision) []*cluster.NodeView {
-	return slices.DeleteFunc(s.view.Announcers(), func(n *cluster.NodeView) bool { return !candidateOf(d, n.Name).Chosen })
+	return slices.DeleteFunc(s.view.Announcers(), func(n *cluster.NodeView) bool { return !d.Candidate(n.Name).Chosen })
 }
 
 // verifiableVIPs returns the VIPs for which probes can show whether a handover works.

@@ -93,10 +93,10 @@ func (e *Engine) propagationTime(s *service) time.Duration {
 // recovery, unless it was no longer than a route takes to propagate.
 func (e *Engine) updateCutOff(s *service) string {
 	reason := e.cutOffReason(s)
-	if e.isDrillVictim(s) { // it served until the drill, and must be able to return
+	if e.drills.IsVictim(s.name) { // it served until the drill, and must be able to return
 		reason = ""
 	}
-	expected := e.drilled(s) != nil // routes converge during a drill, which must leave no hold-down
+	expected := e.drills.Affects(s.name) // routes converge during a drill, which must leave no hold-down
 	if reason == "" && s.view.Elapsed(s.cutOffSince, e.propagationTime(s)) && !e.coldStarting(s) && !expected {
 		s.tracker.Distrust(e.node.Now)
 	}

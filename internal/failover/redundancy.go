@@ -118,6 +118,6 @@ func (e *Engine) recordFailover(s *service, from *services.Candidate) {
 	elected := strings.Join(control.NewElection(&s.Plan).Elected, ", ")
 	e.node.Record(slog.LevelWarn, control.Event{
 		Kind: control.EventFailover, Subject: s.name, Service: s.name, What: "taken over", Code: string(from.Reason.Code),
-		Detail: fmt.Sprintf("from %s to %s: %s", from.Node, elected, from.Reason.Evidence), Drill: e.failedByDrill(s, from),
+		Detail: fmt.Sprintf("from %s to %s: %s", from.Node, elected, from.Reason.Evidence), Drill: e.drills.Failed(s.name, from),
 	})
 }

@@ -26,17 +26,11 @@ func (e *Engine) applyModel(m *model.Model) {
 	e.checks.Configure()
 	e.replaceServices()
 	e.forgetRemovedNodes()
-	e.forwarding.Configure(func(yield func(*view.Service) bool) {
-		for _, s := range e.local {
-			if !yield(&s.view) {
-				return
-			}
-		}
-	})
+	e.forwarding.Configure(views(e.local))
 	for _, s := range e.local {
 		s.retention = e.forwarding.Service(s.name)
 	}
-	e.replaceDNS()
+	e.dns.Configure()
 	e.resetPublished()
 	e.refreshOverrides()
 	e.updateLinks()

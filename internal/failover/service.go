@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"iter"
 	"net/netip"
 	"time"
 
@@ -35,7 +36,7 @@ type service struct {
 
 	reloadHandover reloadHandover
 	retention      *retention.Service // nil without keep_connections
-	dns            steeredService
+	overloaded     bool               // only overload, or the hold-down after it, keeps it from being ready
 
 	route       model.RouteAction // what the announcer was last told
 	firstWanted int               // index of its first VIP in Engine.wanted
@@ -81,4 +82,14 @@ func (s *service) status() status.Service {
 	out.Connections, out.Chain = s.retention.Status()
 	out.Unshared = s.shift.UnsharedSince
 	return out
+}
+
+func views(all []*service) iter.Seq[*view.Service] {
+	return func(yield func(*view.Service) bool) {
+		for _, s := range all {
+			if !yield(&s.view) {
+				return
+			}
+		}
+	}
 }

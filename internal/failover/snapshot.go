@@ -30,7 +30,7 @@ func (e *Engine) singleNodeView() *cluster.View {
 
 // trackShortage records when fewer nodes announce a service than configured, and when that ends.
 func (e *Engine) trackShortage(s *service) {
-	s.InDrill = e.drilled(s) != nil
+	s.InDrill = e.drills.Affects(s.name)
 	var others status.Routed
 	for n := range e.node.LivePeers {
 		peer := n.Says(s.name)

@@ -70,3 +70,8 @@ func (e *Engine) pruneHolds() {
 		e.effects.Holds = e.holds
 	}
 }
+
+// resumesTerm reports that a victim keeps its seniority as it returns, which failback never goes by.
+func (s *service) resumesTerm() bool {
+	return s.State.Displaced && s.Model.Rules.Failback == services.FailbackNever
+}

@@ -172,3 +172,22 @@ func (s *Service) DrainedEverywhere() bool {
 		return i.Kind == services.Drain && i.Service == s.Name && i.Node == ""
 	})
 }
+
+// Reported returns what a node, including this one, publishes about the service; the zero value if it is down.
+func (s *Service) Reported(node string) cluster.ServiceState {
+	if node == s.Node.Self() {
+		return s.Node.Published.Services[s.Name]
+	}
+	return s.PeerState(node)
+}
+
+// Exporters returns the live nodes, including this one, whose route a router has.
+func (s *Service) Exporters() []string {
+	var nodes []string
+	for _, n := range s.Node.Model.Nodes {
+		if s.Reported(n.Name).Out() {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	return nodes
+}

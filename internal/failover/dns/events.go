@@ -1,4 +1,4 @@
-package failover
+package dns
 
 import (
 	"cmp"
@@ -10,13 +10,14 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/view"
 )
 
 // maxSiteEvents bounds the journal entries for one table: the loss of a site changes every name.
 const maxSiteEvents = 10
 
 // recordSiteChanges journals the site states that differ between two results of sitesByName.
-func (e *Engine) recordSiteChanges(before, after map[string]map[string]policy.Health) {
+func recordSiteChanges(node *view.Node, before, after siteStates) {
 	changes := 0
 	var changed []string
 	for name, sites := range after {
@@ -38,18 +39,18 @@ func (e *Engine) recordSiteChanges(before, after map[string]map[string]policy.He
 			if is.Shed > 0 {
 				detail += fmt.Sprintf("; sheds %d%% of its clients", is.Shed)
 			}
-			e.node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: name + "@" + site, What: string(is.State), Detail: detail})
+			node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: name + "@" + site, What: string(is.State), Detail: detail})
 		}
 	}
 	if more := changes - maxSiteEvents; more > 0 {
-		e.node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: "names", What: "changed", Detail: fmt.Sprintf("%d more site states", more)})
+		node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: "names", What: "changed", Detail: fmt.Sprintf("%d more site states", more)})
 	}
 }
 
 func displayName(name, zone string) string { return strings.TrimSuffix(policy.FQDN(name, zone), ".") }
 
-func sitesByName(table *policy.Table) map[string]map[string]policy.Health {
-	sites := map[string]map[string]policy.Health{}
+func sitesByName(table *policy.Table) siteStates {
+	sites := siteStates{}
 	for _, zone := range table.Zones {
 		for i := range zone.Names {
 			sites[displayName(zone.Names[i].Name, zone.Zone)] = zone.Names[i].Sites
@@ -57,3 +58,6 @@ func sitesByName(table *policy.Table) map[string]map[string]policy.Health {
 	}
 	return sites
 }
+
+// siteStates has the state of each site, by name and site.
+type siteStates map[string]map[string]policy.Health

@@ -1,4 +1,4 @@
-package failover
+package drill
 
 import (
 	"cmp"
@@ -15,19 +15,11 @@ import (
 	"rhid/internal/failover/timing"
 )
 
-// DrillRecord is one node's report of a drill. Its JSON form is stored, and sent to other nodes.
-type DrillRecord struct {
+// Record is one node's report of a drill. Its JSON form is stored, and sent to other nodes.
+type Record struct {
 	Clock  uint64              `json:"clock"`  // the Lamport time of the start, which orders drills
 	Origin string              `json:"origin"` // the node that took the command
 	Report control.DrillReport `json:"report"`
-}
-
-// RunningDrill returns the measurements so far, or nil if no drill is in progress.
-func (e *Engine) RunningDrill() *DrillRecord {
-	if e.drill == nil {
-		return nil
-	}
-	return e.drillRecord(control.DrillRunning)
 }
 
 // offset returns nil for a step that has not happened.
@@ -39,10 +31,9 @@ func (d *drill) offset(t time.Time) *checks.Millis {
 	return &offset
 }
 
-func (e *Engine) drillRecord(outcome string) *DrillRecord {
-	d := e.drill
+func (d *drill) report(outcome string) *Record {
 	r := control.DrillReport{
-		ID: d.spec.ID, Subject: d.spec.Subject, Who: d.intent.Who, Why: d.intent.Why, Observer: e.node.Self(),
+		ID: d.spec.ID, Subject: d.spec.Subject, Who: d.intent.Who, Why: d.intent.Why, Observer: d.node.Self(),
 		Started: d.intent.Set.Add(timing.DrillLead), For: checks.Millis(d.length), RTO: checks.Millis(d.spec.RTO), Restored: d.offset(d.ended),
 		Outcome: outcome, AbortReason: d.spec.End, Victims: slices.Sorted(maps.Keys(d.spec.Victims)),
 	}
@@ -54,37 +45,36 @@ func (e *Engine) drillRecord(outcome string) *DrillRecord {
 	r.Measured = []string{
 		"Withdrawal, takeover and return are real route changes, read back by the nodes that made them.",
 		"Reachability is from the nodes' path probes through their routers; for a branch, run rhid probe there.",
-		"Each time is when " + e.node.Self() + " learned of the step, so it includes the gossip delay.",
+		"Each time is when " + d.node.Self() + " learned of the step, so it includes the gossip delay.",
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.services)) {
 		if m := d.services[name]; m.from != nil && !d.partial {
-			r.Services = append(r.Services, e.drillServiceReport(name, m))
+			r.Services = append(r.Services, d.serviceReport(name, m))
 		}
 	}
-	r.Timeline, r.Verdict = drillTimeline(&r), r.RTOVerdict()
-	return &DrillRecord{Clock: d.intent.Clock, Origin: d.intent.Node, Report: r}
+	r.Timeline, r.Verdict = timeline(&r), r.RTOVerdict()
+	return &Record{Clock: d.intent.Clock, Origin: d.intent.Node, Report: r}
 }
 
-func (e *Engine) drillServiceReport(name string, m *drilledService) control.DrillService {
-	d := e.drill
+func (d *drill) serviceReport(name string, m *measurement) control.DrillService {
 	r := control.DrillService{
 		Service: name, From: m.from, Detection: d.offset(m.detected), Withdrawal: d.offset(m.withdrawn),
 		Takeover: d.offset(m.takenOver), TakenOverBy: m.to, Return: d.offset(m.returned), ReturnNote: m.notReturned,
 	}
-	for _, n := range e.node.Model.Nodes {
+	for _, n := range d.node.Model.Nodes {
 		if !slices.ContainsFunc(r.Sites, func(s control.DrillSite) bool { return s.Site == n.Site }) {
-			r.Sites = append(r.Sites, e.drillSiteReport(n.Site, m.sites[n.Site]))
+			r.Sites = append(r.Sites, d.siteReport(n.Site, m.sites[n.Site]))
 		}
 	}
 	return r
 }
 
-func (e *Engine) drillSiteReport(name string, site *drilledSite) control.DrillSite {
+func (d *drill) siteReport(name string, site *siteReach) control.DrillSite {
 	if site == nil {
 		return control.DrillSite{Site: name, Unverified: true, Detail: "no path probe from this site was answered, before or during the drill"}
 	}
-	r := control.DrillSite{Site: name, Reachable: e.drill.offset(site.reached), Node: site.answeredBy}
-	if gap, rto := site.unreachable.longestAt(e.node.Now), e.drill.spec.RTO; gap >= rto {
+	r := control.DrillSite{Site: name, Reachable: d.offset(site.reached), Node: site.answeredBy}
+	if gap, rto := site.unreachable.longestAt(d.node.Now), d.spec.RTO; gap >= rto {
 		r.Detail = "unreachable for " + gap.Round(time.Millisecond).String()
 		if r.Reachable != nil && time.Duration(*r.Reachable) <= rto { // a later outage voids a timely recovery
 			r.Reachable, r.Node = nil, ""
@@ -93,7 +83,7 @@ func (e *Engine) drillSiteReport(name string, site *drilledSite) control.DrillSi
 	return r
 }
 
-func drillTimeline(r *control.DrillReport) []control.DrillEvent {
+func timeline(r *control.DrillReport) []control.DrillEvent {
 	events := []control.DrillEvent{{Step: control.DrillStepInjected, Node: strings.Join(r.Victims, ", ")}}
 	add := func(at *checks.Millis, event control.DrillEvent) {
 		if at != nil {
@@ -119,38 +109,39 @@ func drillTimeline(r *control.DrillReport) []control.DrillEvent {
 	return events
 }
 
-// publishDrillReport has the report stored. Every node journals its verdict, and one of them the measurements.
-func (e *Engine) publishDrillReport() {
+// publish returns the report to store. Every node journals its verdict, and one of them the measurements.
+func (d *drill) publish() *Record {
 	outcome := control.DrillCompleted
-	if e.drill.spec.End != "" {
+	if d.spec.End != "" {
 		outcome = control.DrillAborted
 	}
-	e.effects.FinishedDrill = e.drillRecord(outcome)
-	r := &e.effects.FinishedDrill.Report
-	if e.drillReporter() == e.node.Self() {
+	record := d.report(outcome)
+	r := &record.Report
+	if d.reporter() == d.node.Self() {
 		for i := range r.Services {
 			s := &r.Services[i]
-			e.recordDrill(control.Event{What: "measured", Service: s.Service, Code: r.ServiceVerdict(s), Detail: describeDrilledService(s)})
+			d.record(control.Event{What: "measured", Service: s.Service, Code: r.ServiceVerdict(s), Detail: describeService(s)})
 		}
 	}
-	e.recordDrill(control.Event{What: outcome, Code: r.Verdict, Detail: fmt.Sprintf("RTO of %s %s", e.drill.spec.RTO, r.Verdict)})
+	d.record(control.Event{What: outcome, Code: r.Verdict, Detail: fmt.Sprintf("RTO of %s %s", d.spec.RTO, r.Verdict)})
+	return record
 }
 
-// drillReporter returns a node that has run throughout the drill: the one that took the command, or else the first by name.
-func (e *Engine) drillReporter() string {
-	observers := []string{e.node.Self()}
-	for n := range e.node.Peers {
-		if n.Liveness == cluster.Alive && !n.Started.After(e.drill.began) {
+// reporter returns a node that has run throughout the drill: the one that took the command, or else the first by name.
+func (d *drill) reporter() string {
+	observers := []string{d.node.Self()}
+	for n := range d.node.Peers {
+		if n.Liveness == cluster.Alive && !n.Started.After(d.began) {
 			observers = append(observers, n.Name)
 		}
 	}
-	if slices.Contains(observers, e.drill.intent.Node) {
-		return e.drill.intent.Node
+	if slices.Contains(observers, d.intent.Node) {
+		return d.intent.Node
 	}
 	return slices.Min(observers)
 }
 
-func describeDrilledService(s *control.DrillService) string {
+func describeService(s *control.DrillService) string {
 	step := func(name string, at *checks.Millis) string {
 		if at == nil {
 			return name + " not observed"
@@ -169,9 +160,8 @@ func describeDrilledService(s *control.DrillService) string {
 	return fmt.Sprintf("%s from %s to %s: %s", s.Service, from, to, strings.Join(steps, "; "))
 }
 
-func (e *Engine) recordDrill(event control.Event) {
-	d := e.drill
+func (d *drill) record(event control.Event) {
 	event.Kind, event.Subject, event.Who, event.Drill = control.EventDrill, d.spec.Subject, d.intent.Who, true
 	event.Detail = d.spec.ID + ": " + event.Detail
-	e.node.Record(slog.LevelInfo, event)
+	d.node.Record(slog.LevelInfo, event)
 }

@@ -1,4 +1,4 @@
-package failover
+package drill
 
 import (
 	"net/netip"
@@ -10,17 +10,17 @@ import (
 
 // siteFailures fails a whole site, except for the addresses that DNS gives out for it. No other
 // site can take those over, so the availability guarantee keeps them up for cached answers.
-func (e *Engine) siteFailures(site string) []services.Failure {
-	cfg := e.node.Config()
+func siteFailures(cfg *config.Config, site string) []services.Failure {
 	whole := []services.Failure{{Kind: "site", Name: site}}
 	if cfg.DNS == nil {
 		return whole
 	}
-	addresses, spared := addressesSparedByDrill(cfg, site), false
+	addresses, spared := sparedAddresses(cfg, site), false
 	needsTakeover := func(vip netip.Prefix) bool { return !slices.ContainsFunc(addresses, vip.Contains) }
 	var failures []services.Failure
-	for _, s := range e.ordered {
-		conf := s.Model.Conf
+	parts := cfg.Parts()
+	for i := range parts {
+		conf := &parts[i]
 		siteLocalVIPs := !conf.DNSOnly() && slices.Equal(cfg.SitesOf(conf), []string{site})
 		if siteLocalVIPs && !slices.ContainsFunc(conf.VIPs, needsTakeover) {
 			spared = true
@@ -28,7 +28,7 @@ func (e *Engine) siteFailures(site string) []services.Failure {
 		}
 		for _, name := range conf.Order {
 			if node, _ := cfg.Node(name); node.Site == site {
-				failures = append(failures, services.Failure{Kind: "service", Name: s.name, Node: name})
+				failures = append(failures, services.Failure{Kind: "service", Name: conf.Name, Node: name})
 			}
 		}
 	}
@@ -38,9 +38,9 @@ func (e *Engine) siteFailures(site string) []services.Failure {
 	return failures
 }
 
-// addressesSparedByDrill returns the nameservers' addresses, and the answers that a drill of the site moves all clients
+// sparedAddresses returns the nameservers' addresses, and the answers that a drill of the site moves all clients
 // away from. An answer that some name would keep is left out, or the drill would pass without testing that name.
-func addressesSparedByDrill(cfg *config.Config, site string) []netip.Addr {
+func sparedAddresses(cfg *config.Config, site string) []netip.Addr {
 	failsOver := map[string]bool{}
 	for i := range cfg.Services {
 		s := &cfg.Services[i]

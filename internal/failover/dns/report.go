@@ -1,0 +1,76 @@
+package dns
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"rhid/checks"
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// ownReport is what this node tells the others about its links and its load.
+type ownReport struct {
+	links           map[string]cluster.LinkState // those that answers depend on; "" without a result
+	appliedFailback uint64
+	shed            int // percent
+	shedChangedAt   time.Time
+}
+
+// SameReport reports that two nodes' reports, or two versions of one, say the same.
+func SameReport(a, b cluster.DNSState) bool { return a.Shed == b.Shed && maps.Equal(a.Links, b.Links) }
+
+func (r *ownReport) configure(m *model.Model) {
+	old := r.links
+	r.links = map[string]cluster.LinkState{}
+	for name := range m.Config.DNS.Names {
+		for _, answer := range name.Answers {
+			tracked := slices.ContainsFunc(m.Links, func(link *model.Link) bool { return link.Conf.Name == answer.Link })
+			if tracked && answer.Site == m.Self.Site {
+				r.links[answer.Link] = old[answer.Link]
+			}
+		}
+	}
+}
+
+func (r *ownReport) update(clock *timing.Clock, conf *config.DNS, health Health, failback uint64) cluster.DNSState {
+	r.advanceShedding(clock, conf, health.Overload)
+	report := cluster.DNSState{Shed: r.shed, Links: map[string]cluster.LinkState{}}
+	endsHoldDown := failback > r.appliedFailback
+	r.appliedFailback = max(r.appliedFailback, failback)
+	for name, state := range r.links {
+		recovering := state == cluster.LinkDown || state == cluster.LinkHoldDown
+		switch link := health.Links[name]; {
+		case link.State == checks.Down:
+			state = cluster.LinkDown
+		case link.State != checks.Up: // starting, or a reload has replaced its check
+		case recovering && !endsHoldDown && clock.Within(link.Since, conf.LinkHoldDown):
+			state = cluster.LinkHoldDown
+		default:
+			state = cluster.LinkUp
+		}
+		if state != "" {
+			r.links[name], report.Links[name] = state, state
+		}
+	}
+	return report
+}
+
+// advanceShedding takes at most one step per interval: up while the node is
+// overloaded, and down once it has not been for a whole interval.
+func (r *ownReport) advanceShedding(clock *timing.Clock, conf *config.DNS, overload control.Condition) {
+	r.shed = min(r.shed, int(conf.Shed.Max))
+	schedule, since := services.Schedule{Step: int(conf.Shed.Step)}, timing.Latest(r.shedChangedAt, overload.Since)
+	if overload.State == checks.Down {
+		schedule.Percent, since = int(conf.Shed.Max), r.shedChangedAt
+	}
+	if r.shed != schedule.Percent && !clock.Within(since, conf.Shed.Every) {
+		r.shed, r.shedChangedAt = schedule.Next(r.shed), clock.Now
+		clock.WakeAt(clock.Now.Add(conf.Shed.Every))
+	}
+}

@@ -1,0 +1,193 @@
+// Package dns is the failover engine's part in DNS steering: it gossips this node's links and load,
+// builds the answer table from the elections, and says when DNS has moved a site's clients away.
+package dns
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"rhid/checks"
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+	"rhid/internal/dns/policy"
+	"rhid/internal/dns/steering"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// Steering is the DNS state of one node. It does nothing without a dns section.
+type Steering struct {
+	node      *view.Node
+	clock     timing.Clock // of the last Update
+	enabledAt time.Time
+	roles     map[string]role // of the services that names list
+
+	summaries steering.Summaries
+	reports   steering.Reports
+	outdated  bool          // an input has changed since the table was built
+	table     *policy.Table // nil until this node has settled
+	sites     siteStates    // of the table
+
+	own ownReport
+}
+
+// role is a service's part in DNS steering.
+type role struct {
+	// companions are the services, including this one, of the names that require it.
+	companions map[string]bool
+	siteLocal  bool // its election never moves it to another site
+}
+
+// New returns a Steering that is off until Configure.
+func New(node *view.Node) *Steering { return &Steering{node: node} }
+
+// Configure adopts the dns section of a new model.
+func (s *Steering) Configure() {
+	conf := s.node.Config().DNS
+	if conf == nil {
+		*s = Steering{node: s.node}
+		return
+	}
+	s.node.TrackSince(&s.enabledAt, true)
+	s.roles, s.summaries, s.outdated = rolesOf(s.node.Config()), steering.Summaries{}, true
+	s.own.configure(s.node.Model)
+}
+
+func rolesOf(cfg *config.Config) map[string]role {
+	roles, listed, partsOf := map[string]role{}, cfg.DNS.Services(), map[string][]string{}
+	parts := cfg.Parts()
+	for i := range parts {
+		if conf := &parts[i]; listed[conf.Of()] {
+			roles[conf.Name] = role{companions: map[string]bool{}, siteLocal: conf.Scope == "site" || len(cfg.SitesOf(conf)) == 1}
+			partsOf[conf.Of()] = append(partsOf[conf.Of()], conf.Name)
+		}
+	}
+	for name := range cfg.DNS.Names {
+		var required []string
+		for _, configured := range name.Services {
+			required = append(required, partsOf[configured]...)
+		}
+		for _, service := range required {
+			for _, companion := range required {
+				roles[service].companions[companion] = true
+			}
+		}
+	}
+	return roles
+}
+
+// Lists reports that some name lists a service, even as optional.
+func (s *Steering) Lists(service string) bool {
+	_, listed := s.roles[service]
+	return listed
+}
+
+// Requires reports that some name depends on a service.
+func (s *Steering) Requires(service string) bool { return len(s.roles[service].companions) > 0 }
+
+// OtherSiteHasClients reports that another site, at least that fit, serves a name that requires a site-local
+// service. The service's own election does not see that site, but must keep a recovered node in hold-down for it.
+func (s *Steering) OtherSiteHasClients(service string, least services.Fitness, coldStart bool) bool {
+	own := s.roles[service]
+	if !own.siteLocal {
+		return false
+	}
+	for peer := range s.node.LivePeers {
+		for name := range own.companions {
+			state := peer.Says(name)
+			serves, startedTogether := state.Out() && state.Fitness >= least, coldStart && state.Young
+			if peer.Site != s.node.Model.Self.Site && serves && !startedTogether {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Summarise records the outcome of an election for the services that names list.
+func (s *Steering) Summarise(in services.Inputs) {
+	if !slices.ContainsFunc(in.Services, func(each services.Service) bool { return s.Lists(each.Name) }) {
+		return
+	}
+	in.Covered = nil // cover follows from the table, and must not feed back into it
+	for name, summary := range steering.Summarise(in) {
+		if s.Lists(name) && !reflect.DeepEqual(s.summaries[name], summary) {
+			s.summaries[name], s.outdated = summary, true
+		}
+	}
+}
+
+// Health is this node's health, as far as DNS answers depend on it.
+type Health struct {
+	Links    map[string]control.Condition
+	Overload control.Condition
+}
+
+// Update returns this node's report for gossip, and the answer table if it has changed.
+// The table must not be modified. The report is nil without a dns section.
+func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
+	if s.clock = timing.At(s.node.Now); s.node.Config().DNS == nil {
+		return nil, nil
+	}
+	own := s.own.update(&s.clock, s.node.Config().DNS, health, s.latestFailback())
+	reports := steering.Reports{s.node.Self(): own}
+	for peer := range s.node.LivePeers {
+		if peer.State != nil && peer.State.DNS != nil {
+			reports[peer.Name] = *peer.State.DNS
+		}
+	}
+	if !maps.EqualFunc(reports, s.reports, SameReport) {
+		s.reports, s.outdated = reports, true
+	}
+	if !s.outdated || s.table == nil && !s.mayPublishFirstTable(health) {
+		return &own, nil
+	}
+	table := steering.Table(s.node.Config(), s.summaries, reports)
+	if s.outdated = false; reflect.DeepEqual(s.table, &table) {
+		return &own, nil
+	}
+	sites := sitesByName(&table)
+	recordSiteChanges(s.node, s.sites, sites)
+	s.table, s.sites = &table, sites
+	return &own, s.table
+}
+
+// latestFailback returns the Lamport time of the last fail-back of a service that a name lists.
+func (s *Steering) latestFailback() (clock uint64) {
+	for _, each := range s.node.Overrides {
+		if each.Kind == services.Failback && (each.Service == "" || s.Lists(each.Service)) {
+			clock = max(clock, each.Clock)
+		}
+	}
+	return clock
+}
+
+// mayPublishFirstTable keeps a restarted node from replacing the DNS server's last table with a guess.
+func (s *Steering) mayPublishFirstTable(health Health) bool {
+	members := &s.node.Cluster
+	unsynced := members.Certainty == "" || members.Certainty == cluster.Settling || members.Rejection.Unsynced
+	if s.node.Clustered() && unsynced || s.node.Stopping {
+		return false
+	}
+	starting := slices.ContainsFunc(s.node.Model.Services, func(each *model.Service) bool {
+		return s.Lists(each.Name) && s.node.Published.Services[each.Name].Fitness == services.Unknown
+	})
+	for link := range s.own.links {
+		starting = starting || health.Links[link].State == checks.Unknown
+	}
+	return !starting || s.clock.Elapsed(s.enabledAt, timing.Ready)
+}
+
+// Deadline returns when Update is due even if nothing happens.
+func (s *Steering) Deadline() time.Time { return s.clock.Deadline() }
+
+// Reports returns the live nodes' reports as of the last Update. They are never modified.
+func (s *Steering) Reports() steering.Reports { return s.reports }
+
+// Cover returns the sites that the current table uses.
+func (s *Steering) Cover() Cover { return Cover{s.node.Config(), s.sites} }

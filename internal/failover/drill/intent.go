@@ -1,0 +1,112 @@
+package drill
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config"
+	"rhid/internal/failover/dns"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// Kind is the kind of the intent that replicates a drill. All drills share one subject,
+// so that of two that start at the same moment only one survives.
+const Kind = "drill"
+
+// spec is the Data of a drill's intent. Its JSON form is gossiped and stored.
+type spec struct {
+	ID      string              `json:"id"`
+	Subject string              `json:"subject"`
+	RTO     time.Duration       `json:"rto,omitempty"`
+	Victims map[string][]string `json:"victims,omitempty"` // the services that fail, by node; none means all
+
+	End string `json:"end,omitempty"` // why the drill ended before its TTL
+}
+
+func (s *spec) fails(node, service string) bool {
+	names, victim := s.Victims[node]
+	return victim && (len(names) == 0 || slices.Contains(names, service))
+}
+
+func (s *spec) intent(who, why string, ttl time.Duration) cluster.Intent {
+	data, _ := json.Marshal(s) //nolint:errcheck // strings and numbers always encode
+	return cluster.Intent{Kind: Kind, Subject: string(services.SubjectCluster), Data: string(data), Who: who, Why: why, For: ttl}
+}
+
+// endIntent replaces the drill's intent. Unlike a cleared intent, it tells the other nodes the cause.
+func (s *spec) endIntent(who, cause string) cluster.Intent {
+	end := spec{ID: s.ID, Subject: s.Subject, End: cause}
+	return end.intent(who, "", timing.DrillEndTTL)
+}
+
+// find returns the drill among intents and its index, or -1. One without a TTL would never end, and is ignored.
+func find(intents []cluster.Intent) (spec, int) {
+	var s spec
+	at := slices.IndexFunc(intents, func(i cluster.Intent) bool { return i.Kind == Kind && i.For > 0 })
+	if at < 0 || json.Unmarshal([]byte(intents[at].Data), &s) != nil || s.ID == "" {
+		return spec{}, -1
+	}
+	return s, at
+}
+
+// Present shows a running drill under the subject that the operator gave, and hides one that has ended.
+func Present(intents []cluster.Intent) []cluster.Intent {
+	s, at := find(intents)
+	if at < 0 {
+		return intents
+	}
+	intents = slices.Clone(intents)
+	if s.End != "" {
+		return slices.Delete(intents, at, at+1)
+	}
+	intents[at].Subject = s.Subject
+	return intents
+}
+
+// EndsRunning reports whether an abort is about the drill that runs according to intents.
+func EndsRunning(end cluster.Intent, intents []cluster.Intent) bool {
+	ended, _ := find([]cluster.Intent{end})
+	running, at := find(intents)
+	return at >= 0 && running.ID == ended.ID && running.End == ""
+}
+
+func (s *spec) affects(conf *config.Service) bool {
+	return slices.ContainsFunc(conf.Order, func(node string) bool { return s.fails(node, conf.Name) })
+}
+
+// sites returns those of the victims.
+func (s *spec) sites(node *view.Node) (sites []string) {
+	for victim := range s.Victims {
+		sites = append(sites, node.SiteOf(victim))
+	}
+	return sites
+}
+
+// covered reports that DNS sends a service's clients to sites outside the drill.
+func (s *spec) covered(cover dns.Cover, node *view.Node, conf *config.Service) bool {
+	_, covered := cover.Successors(conf, s.sites(node)...)
+	return covered
+}
+
+// hasSurvivor reports whether a node that is no victim can serve. A cut-off node still takes over after a failure.
+func (s *spec) hasSurvivor(d *services.Decision) bool {
+	return slices.ContainsFunc(d.Candidates, func(c services.Candidate) bool {
+		able := c.Fitness >= services.Trial || c.Reason.Code == services.CodeCutOff && !c.IsDrained()
+		return able && c.Alive && !s.fails(c.Node, d.Service)
+	})
+}
+
+// takesWholeSite reports that the drill fails every able node of some site.
+func (s *spec) takesWholeSite(d *services.Decision) bool {
+	able := func(c services.Candidate) bool { return c.Fitness >= services.Trial }
+	return slices.ContainsFunc(d.Candidates, func(victim services.Candidate) bool {
+		survives := func(c services.Candidate) bool {
+			return c.Site == victim.Site && able(c) && !s.fails(c.Node, d.Service)
+		}
+		return able(victim) && !slices.ContainsFunc(d.Candidates, survives)
+	})
+}

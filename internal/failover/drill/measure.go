@@ -1,0 +1,201 @@
+package drill
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/dns"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// measurement is what this node has observed of one service during a drill. A time is zero until its step has happened.
+type measurement struct {
+	drill    *drill
+	from, to []string // the victims that were active, and the nodes that took over
+
+	detected, withdrawn, takenOver, returned time.Time
+
+	unannounced outage
+	sites       map[string]*siteReach // those from which path probes were answered
+	needed      bool                  // only victims can serve it
+	complete    bool                  // it has returned, or will not
+	notReturned string                // why not
+}
+
+// siteReach is the reachability of a service from the nodes of one site.
+type siteReach struct {
+	probed      map[string][]netip.Prefix // by node, the VIPs that have answered; a firewall may drop the others' probes
+	reached     time.Time                 // since when the probes arrive at nodes outside the drill
+	answeredBy  string
+	unreachable outage
+}
+
+// outage measures the longest period for which a condition held.
+type outage struct {
+	since   time.Time
+	longest time.Duration
+}
+
+func (o *outage) longestAt(now time.Time) time.Duration {
+	if o.since.IsZero() {
+		return o.longest
+	}
+	return max(o.longest, now.Sub(o.since))
+}
+
+// track reports that the current outage has lasted for the limit. A drain of the whole service is none.
+func (o *outage) track(s *view.Service, down bool, limit time.Duration) bool {
+	o.longest = o.longestAt(s.Now)
+	s.TrackSince(&o.since, down && !s.DrainedEverywhere())
+	return s.Elapsed(o.since, limit)
+}
+
+func newMeasurement(d *drill, s *view.Service) *measurement {
+	m := &measurement{drill: d, sites: map[string]*siteReach{}}
+	for _, node := range s.Model.Conf.Order {
+		state := s.Reported(node)
+		active := state.Announcing && state.Handover == cluster.HandoverNone
+		displaced := state.Displaced && state.Code == services.CodeDrill // the intent came late
+		if d.spec.fails(node, s.Name) && (active || displaced) {
+			m.from = append(m.from, node)
+		}
+	}
+	m.learnProbedVIPs(s)
+	return m
+}
+
+// failsNow reports whether this victim is failed now. A standby fails before the active
+// victims and recovers after them, or the service would visit it on the way.
+func (m *measurement) failsNow(s *view.Service) bool {
+	d := m.drill
+	if slices.Contains(m.from, s.Node.Self()) {
+		return d.ended.IsZero() && s.Elapsed(d.began, 0)
+	}
+	stillFailed := func(node string) bool { return s.PeerState(node).Code == services.CodeDrill }
+	yields := !m.needed && slices.ContainsFunc(m.from, stillFailed) && s.Within(d.ended, timing.DrillClockTolerance)
+	return d.ended.IsZero() || yields
+}
+
+func (m *measurement) learnProbedVIPs(s *view.Service) {
+	for _, n := range s.Node.Model.Nodes {
+		for _, path := range s.Reported(n.Name).Paths {
+			if len(path.Nodes) == 0 {
+				continue
+			}
+			if m.sites[n.Site] == nil {
+				m.sites[n.Site] = &siteReach{probed: map[string][]netip.Prefix{}}
+			}
+			if probed := m.sites[n.Site].probed; !slices.Contains(probed[n.Name], path.VIP) {
+				probed[n.Name] = append(probed[n.Name], path.VIP)
+			}
+		}
+	}
+}
+
+// update returns the symptom of an outage that has lasted for the RTO, or "".
+func (m *measurement) update(s *view.Service, plan *services.Decision, cover dns.Cover) (overdue string) {
+	d := m.drill
+	if m.complete || !s.Elapsed(d.began, 0) {
+		return ""
+	}
+	if d.ended.IsZero() {
+		m.measureFailover(s, plan, cover)
+	}
+	if m.unannounced.track(s, len(s.Exporters()) == 0 && !d.spec.covered(cover, s.Node, s.Model.Conf), d.spec.RTO) {
+		overdue = "had no route"
+	}
+	m.learnProbedVIPs(s)
+	for _, name := range slices.Sorted(maps.Keys(m.sites)) {
+		site := m.sites[name]
+		if site.unreachable.track(s, m.measureSite(s, site), d.spec.RTO) && overdue == "" {
+			overdue = strings.TrimSuffix("was unreachable from site "+name, " from site ")
+		}
+	}
+	if !d.ended.IsZero() {
+		m.measureReturn(s, plan)
+	}
+	return overdue
+}
+
+func (m *measurement) measureFailover(s *view.Service, plan *services.Decision, cover dns.Cover) {
+	drilled, detected, withdrawn := &m.drill.spec, true, true
+	for _, node := range m.from {
+		state := s.Reported(node)
+		detected = detected && state.Fitness <= services.Out
+		withdrawn = withdrawn && !state.Announcing && state.Left == ""
+	}
+	s.TrackSince(&m.detected, detected || !m.detected.IsZero())
+	s.TrackSince(&m.withdrawn, withdrawn || !m.withdrawn.IsZero())
+	successors := slices.DeleteFunc(s.Exporters(), func(node string) bool { return drilled.fails(node, s.Name) })
+	covered := false
+	if len(successors) == 0 && !drilled.hasSurvivor(plan) {
+		successors, covered = cover.Successors(s.Model.Conf, drilled.sites(s.Node)...)
+	}
+	if detected && (covered || len(successors) > 0) && m.takenOver.IsZero() {
+		m.takenOver, m.to = s.Now, successors
+	}
+}
+
+// measureSite reports that the site's probes of some VIP are lost.
+func (m *measurement) measureSite(s *view.Service, site *siteReach) (lost bool) {
+	// A result that names a node that has withdrawn is stale: the loss has not been noticed yet.
+	announces := func(node string) bool { return s.Reported(node).Announcing }
+	victim := func(node string) bool { return m.drill.spec.fails(node, s.Name) }
+	var answering []string
+	for node, vips := range site.probed {
+		state := s.Reported(node)
+		if state.Fitness == services.Unknown || state.Code == services.CodeNoRouter { // the node itself is down or has no uplink
+			continue
+		}
+		for _, vip := range s.VIPs() {
+			if path, _ := state.PathTo(vip); slices.Contains(vips, vip) {
+				answering = append(answering, path.Nodes...)
+				lost = lost || !slices.ContainsFunc(path.Nodes, announces)
+			}
+		}
+	}
+	recovered := len(answering) > 0 && !lost && !slices.ContainsFunc(answering, victim)
+	if recovered && site.reached.IsZero() && m.drill.ended.IsZero() {
+		site.reached, site.answeredBy = s.Now, slices.Min(answering)
+	}
+	return lost
+}
+
+// measureReturn completes a service when its victims are active again and the handover is over, or when they will not be.
+func (m *measurement) measureReturn(s *view.Service, plan *services.Decision) {
+	m.notReturned = "the handover was not complete in time"
+	for _, node := range m.from {
+		switch c := plan.Candidate(node); {
+		case c.Drilled(), c.Chosen && !s.Reported(node).Out():
+			return
+		case !c.Chosen:
+			m.notReturned = node + ": " + c.Reason.Evidence
+			// Its route may still be converging, or it may depend on a victim that recovers a moment later.
+			if c.Fitness != services.Stuck && s.Elapsed(m.drill.ended, timing.DrillClockTolerance) {
+				m.finish(s.Now)
+			}
+			return
+		}
+	}
+	handingOver := func(c services.Candidate) bool {
+		return c.Drilled() || !c.Chosen && (c.Holds || s.Reported(c.Node).Left != "")
+	}
+	if m.from == nil || !slices.ContainsFunc(plan.Candidates, handingOver) {
+		m.returned, m.notReturned = s.Now, ""
+		m.finish(s.Now)
+	}
+}
+
+func (m *measurement) finish(now time.Time) {
+	m.complete = true
+	m.unannounced = outage{longest: m.unannounced.longestAt(now)}
+	for _, site := range m.sites {
+		site.unreachable = outage{longest: site.unreachable.longestAt(now)}
+	}
+}

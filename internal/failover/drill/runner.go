@@ -1,0 +1,192 @@
+// Package drill simulates a failure on some nodes, the victims, and measures the takeover and the return.
+// Only the victims act on a drill. The other nodes see an ordinary failure, and measure.
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/failover/dns"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// Runner follows the drills of the cluster. Its hooks are Inject before an election and Measure after it.
+type Runner struct {
+	node   *view.Node
+	cover  func() dns.Cover
+	drill  *drill // nil unless one is in progress
+	lastID string
+
+	abort    *cluster.Intent // since TakeEffects
+	finished *Record
+}
+
+// drill is the drill in progress, from its intent's arrival until the services have returned.
+type drill struct {
+	node     *view.Node
+	spec     spec
+	intent   cluster.Intent
+	length   time.Duration
+	began    time.Time // when the active victims fail; in the future during the lead time
+	ended    time.Time // when the simulated failure was lifted
+	partial  bool      // this node missed the beginning, so it has no report
+	services map[string]*measurement
+}
+
+// NewRunner returns a runner without a drill.
+func NewRunner(node *view.Node, cover func() dns.Cover) *Runner {
+	return &Runner{node: node, cover: cover}
+}
+
+// Follow begins and ends drills as the replicated intent says. all are the configured services.
+func (r *Runner) Follow(all iter.Seq[*view.Service]) {
+	found, at := find(r.node.Cluster.Intents)
+	if d := r.drill; d != nil && d.ended.IsZero() {
+		switch {
+		case found.ID == d.spec.ID && found.End == "":
+		case found.ID == d.spec.ID:
+			d.end(found.End)
+		case r.node.Now.Sub(d.began) < d.length-timing.DrillClockTolerance && at >= 0:
+			d.end("replaced by the drill of " + found.Subject)
+		default:
+			d.end("")
+		}
+	}
+	// A node that is still synchronising may hold a stored drill that has ended since.
+	if at < 0 || found.End != "" || found.ID == r.lastID || r.node.Cluster.Certainty == cluster.Settling {
+		return
+	}
+	if r.drill != nil {
+		r.finish()
+	}
+	r.drill, r.lastID = begin(r.node, found, r.node.Cluster.Intents[at], all), found.ID
+}
+
+func begin(node *view.Node, s spec, intent cluster.Intent, all iter.Seq[*view.Service]) *drill {
+	age := intent.For - intent.Left
+	d := &drill{node: node, spec: s, intent: intent, services: map[string]*measurement{}}
+	d.began, d.length = node.Now.Add(timing.DrillLead-age), intent.For-timing.DrillLead
+	d.partial = age > timing.DrillClockTolerance || node.Started.After(d.began)
+	for service := range all {
+		if s.affects(service.Model.Conf) {
+			d.services[service.Name] = newMeasurement(d, service)
+		}
+	}
+	d.record(control.Event{What: control.Started, Detail: fmt.Sprintf("for %s, by %s on %s: %s", d.length, intent.Who, intent.Node, intent.Why)})
+	node.Recheck()
+	return d
+}
+
+// end lifts the simulated failure. cause is empty if the drill ran its full time.
+func (d *drill) end(cause string) {
+	d.ended, d.spec.End = d.node.Now, cause
+	d.record(control.Event{What: control.DrillStepRestored, Detail: cmp.Or(cause, "ran its full time")})
+	d.node.Recheck()
+}
+
+// abortDrill takes effect here at once, without waiting for any other node or the disk.
+func (r *Runner) abortDrill(cause string) {
+	if r.drill.ended.IsZero() {
+		cause = r.node.Self() + " found that " + cause
+		r.abort = new(r.drill.spec.endIntent(r.node.Self(), cause))
+		r.drill.end(cause)
+	}
+}
+
+// FinishIfDue ends a drill whose services have all returned, or have had the time to.
+func (r *Runner) FinishIfDue() {
+	d := r.drill
+	if d == nil || d.ended.IsZero() {
+		return
+	}
+	conf, complete := r.node.Config(), true
+	for _, m := range d.services {
+		complete = complete && m.complete
+	}
+	if complete || r.node.Elapsed(d.ended, timing.DrillReturn+conf.Cluster.ConvergenceTime+2*conf.Stop.DrainTime) {
+		r.finish()
+	}
+}
+
+func (r *Runner) finish() {
+	if !r.drill.partial {
+		r.finished = r.drill.publish()
+	}
+	r.drill = nil
+	r.node.Recheck()
+}
+
+// TakeEffects returns an intent that ends the drill on the other nodes too, and a report to store. Each may be nil.
+func (r *Runner) TakeEffects() (abort *cluster.Intent, finished *Record) {
+	abort, finished, r.abort, r.finished = r.abort, r.finished, nil, nil
+	return abort, finished
+}
+
+// Running returns the subject of the drill in progress, or "".
+func (r *Runner) Running() string {
+	if r.drill == nil {
+		return ""
+	}
+	return r.drill.spec.Subject
+}
+
+// Report returns the measurements so far, or nil if no drill is in progress.
+func (r *Runner) Report() *Record {
+	if r.drill == nil {
+		return nil
+	}
+	return r.drill.report(control.DrillRunning)
+}
+
+// Affects reports that a drill of the service has begun, and that the service has not returned yet.
+func (r *Runner) Affects(service string) bool {
+	return r.drill != nil && r.drill.services[service] != nil
+}
+
+// IsVictim reports that the drill in progress fails the service on this node.
+func (r *Runner) IsVictim(service string) bool {
+	return r.Affects(service) && r.drill.spec.fails(r.node.Self(), service)
+}
+
+// Failed also covers a victim whose withdrawal the routers showed before its gossip arrived.
+func (r *Runner) Failed(service string, c *services.Candidate) bool {
+	victim := r.drill != nil && r.drill.ended.IsZero() && r.drill.spec.fails(c.Node, service)
+	return c.Drilled() || victim && c.Reason.Code == services.CodeRouteGone
+}
+
+// Inject makes a victim Out. It bypasses the tracker, so the failure leaves no damping penalty and no
+// hold-down. A real failure keeps its own reason. rehearsal is the election without the simulated failure:
+// if only victims can serve, the drill is aborted, which upholds the availability guarantee.
+func (r *Runner) Inject(s *view.Service, state services.State, rehearsal *services.Decision) services.State {
+	if !r.IsVictim(s.Name) || state.Fitness <= services.Stuck {
+		return state
+	}
+	m := r.drill.services[s.Name]
+	state.Displaced = slices.Contains(m.from, r.node.Self())
+	if m.failsNow(s) && !s.DrainedEverywhere() && !r.drill.spec.hasSurvivor(rehearsal) && !r.drill.spec.covered(r.cover(), r.node, s.Model.Conf) {
+		m.needed = true
+		r.abortDrill("no node outside the drill can serve " + s.Name)
+	}
+	if m.failsNow(s) {
+		state.Fitness, state.Soon = services.Out, false
+		state.Reason = services.Reason{Code: services.CodeDrill, Evidence: "simulated failure: drill of " + r.drill.spec.Subject}
+	}
+	return state
+}
+
+// Measure runs after each election of a service. A victim aborts the drill once an outage has lasted for the RTO.
+func (r *Runner) Measure(s *view.Service, plan *services.Decision) {
+	if !r.Affects(s.Name) {
+		return
+	}
+	if overdue := r.drill.services[s.Name].update(s, plan, r.cover()); overdue != "" && r.IsVictim(s.Name) {
+		r.abortDrill(fmt.Sprintf("%s %s for longer than the RTO of %s", s.Name, overdue, r.drill.spec.RTO))
+	}
+}
