@@ -165,8 +165,7 @@ func (e *Engine) applyDecision(s *service, d services.Decision, views map[string
 	d.Shift = e.advanceShift(s, &d)
 	if !s.isLocal() {
 		e.setPlan(s, d)
-		e.trackShortage(s)
-		e.trackRedundancy(s)
+		e.trackAlarms(s)
 		return
 	}
 	e.advanceHandover(s, &d)
@@ -187,39 +186,8 @@ func (e *Engine) applyDecision(s *service, d services.Decision, views map[string
 	e.endHoldDownIfBest(s)
 	e.trackRefusal(s)
 	e.updateProbeRate(s)
-	e.trackShortage(s)
-	e.trackRedundancy(s)
-	e.trackFailover(s)
+	e.trackAlarms(s)
 	e.publishService(s)
-}
-
-func (e *Engine) setPlan(s *service, d services.Decision) {
-	old := s.Plan
-	s.Plan = d
-	e.node.TrackSince(&s.GroupSplit, d.Placement != nil && d.Placement.Split != "")
-	newlyBlocked := d.Reason.Code == services.CodeHandoverBlocked && old.Reason.Code != d.Reason.Code
-	unchanged := old.Service != "" && old.Verdict == d.Verdict && old.Rank == d.Rank
-	if unchanged && !newlyBlocked {
-		e.recordStandbyHealth(s, old.Reason.Code)
-		if old.Degraded != d.Degraded { // the route stays, but an outage begins or ends
-			e.recordVerdict(s)
-		}
-		return
-	}
-	s.Changed = e.node.Now
-	if d.Verdict != services.Undecided {
-		e.recordVerdict(s)
-	}
-	if !s.isLocal() {
-		return
-	}
-	if old.Verdict == services.Undecided {
-		e.undecided--
-	}
-	if d.Verdict == services.Undecided {
-		e.undecided++
-	}
-	e.markDirty(s)
 }
 
 func (e *Engine) updateWantedRoutes(s *service) {
@@ -259,4 +227,32 @@ func routeFor(d *services.Decision, phase Phase) model.RouteAction {
 		route.State = config.Degraded
 	}
 	return route
+}
+
+func (e *Engine) setPlan(s *service, d services.Decision) {
+	old := s.Plan
+	s.Plan = d
+	s.alarms.RecordPlan(&s.view, &old, &d, s.health.LastGood)
+	if !s.isLocal() {
+		return
+	}
+	if old.Verdict == services.Undecided {
+		e.undecided--
+	}
+	if d.Verdict == services.Undecided {
+		e.undecided++
+	}
+	if old.Service == "" || old.Verdict != d.Verdict || old.Rank != d.Rank {
+		s.view.Recheck()
+	}
+}
+
+func (e *Engine) trackAlarms(s *service) {
+	current := s.status()
+	current.InDrill = e.drills.Affects(s.name)
+	s.alarms.TrackShortage(&s.view, &current, e.ready)
+	s.alarms.TrackRedundancy(&s.view, &s.Plan, s.health.UnderMaintenance)
+	if s.InDrill = current.InDrill; s.isLocal() {
+		s.alarms.TrackFailover(&s.view, &s.Plan, e.drills.Failed)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rhid/internal/config/model"
+	"rhid/internal/failover/alarms"
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/retention"
@@ -41,8 +42,8 @@ type service struct {
 	route       model.RouteAction // what the announcer was last told
 	firstWanted int               // index of its first VIP in Engine.wanted
 
-	applied        override.Applied
-	shortageLogged bool // the journal says that too few nodes announce it
+	applied override.Applied
+	alarms  alarms.Service
 
 	timer timing.Timer
 }
@@ -54,8 +55,6 @@ type candidate struct {
 	announcingSince time.Time         // zero unless it announces
 	withdrawnAt     time.Time         // when it last stopped
 	probesLostAt    time.Time         // when this node's probes last stopped reaching it
-	failedSince     time.Time         // zero unless a fault makes it unavailable
-	wasActive       bool              // it announced as an elected node, and has not been replaced yet
 	rank            int
 	evidence        routeEvidence
 }
@@ -81,6 +80,7 @@ func (s *service) status() status.Service {
 	out.Outcome, out.Degraded, out.GroupFaults = s.health.Outcome, s.health.DegradedSince, s.health.GroupFaults
 	out.Connections, out.Chain = s.retention.Status()
 	out.Unshared = s.shift.UnsharedSince
+	out.Changed, out.GroupSplit, out.Short, out.Redundancy = s.alarms.Changed, s.alarms.GroupSplit, s.alarms.Short, s.alarms.Redundancy
 	return out
 }
 
