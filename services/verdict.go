@@ -53,7 +53,7 @@ func (d *decider) decideTakeover(s Service, group []Candidate, self Candidate, o
 	switch routed := d.in.Routed[s.Name]; {
 	case d.in.Certainty == Settling:
 		out.Verdict, out.Reason = Undecided, Reason{CodeSettling, "waiting for the state of all nodes"}
-	case d.in.Quorum && 2*heard <= len(d.in.Nodes):
+	case d.in.Quorum && !IsMajority(heard, len(d.in.Nodes)):
 		out.Verdict = Withdraw
 		out.Reason = Reason{CodeNoQuorum, fmt.Sprintf("%d of %d nodes are reachable; a takeover requires quorum", heard, len(d.in.Nodes))}
 	case d.in.Refused != "" && routed != "":

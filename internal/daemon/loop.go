@@ -12,6 +12,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
 	"rhid/internal/failover/drill"
+	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/retention"
 	"rhid/internal/sys/state"
 	"rhid/services"
@@ -44,7 +45,7 @@ type loop struct {
 
 	sessions      failover.SessionsObserved
 	bfdUp         map[netip.Addr]bool
-	received      map[netip.Prefix][]failover.ReceivedRoute
+	received      map[netip.Prefix][]evidence.ReceivedRoute
 	kernelRoutes  failover.KernelRoutesObserved
 	routeJournal  routeJournal
 	foreignRoutes foreignRoutes
@@ -56,7 +57,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	now := time.Now()
 	l := &loop{
 		d: d, journal: d.journal, ask: make(chan func()), stopped: make(chan struct{}), timer: time.NewTimer(time.Hour),
-		loaded: now, backends: m.Backends, foreignRoutes: newForeignRoutes(), received: map[netip.Prefix][]failover.ReceivedRoute{},
+		loaded: now, backends: m.Backends, foreignRoutes: newForeignRoutes(), received: map[netip.Prefix][]evidence.ReceivedRoute{},
 	}
 	l.routeJournal = newRouteJournal(d.journal, l.timeWithdrawal)
 	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)

@@ -12,6 +12,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/report"
 	"rhid/internal/failover"
+	"rhid/internal/failover/evidence"
 )
 
 // changeSignals receive a value when a backend has news. Those of absent backends are nil.
@@ -75,7 +76,7 @@ func (l *loop) observeSessions(now time.Time) failover.SessionsObserved {
 	}
 	sessions := failover.SessionsObserved{}
 	for _, n := range l.d.speaker.Neighbours() {
-		session := failover.Session{
+		session := evidence.Session{
 			Established: n.State == report.Established, Since: n.Since,
 			IPv4: slices.Contains(n.Families, "ipv4"), IPv6: slices.Contains(n.Families, "ipv6"),
 		}
@@ -95,10 +96,10 @@ func (l *loop) observeReceivedRoutes() failover.ReceivedRoutesChanged {
 	sightings, changed := l.changedSightings(), failover.ReceivedRoutesChanged{}
 	l.foreignRoutes.track(l.m, sightings)
 	for vip, list := range sightings {
-		var routes []failover.ReceivedRoute
+		var routes []evidence.ReceivedRoute
 		for _, s := range list {
 			node, rank := l.m.Originator(s.LargeCommunities)
-			routes = append(routes, failover.ReceivedRoute{Router: s.Neighbour, Withdrawn: !s.Here, Node: node, Rank: rank})
+			routes = append(routes, evidence.ReceivedRoute{Router: s.Neighbour, Withdrawn: !s.Here, Node: node, Rank: rank})
 		}
 		if !slices.Equal(routes, l.received[vip]) {
 			changed[vip] = routes

@@ -3,6 +3,7 @@ package daemon
 import (
 	"rhid/announce/kernel/readback"
 	"rhid/internal/failover"
+	"rhid/internal/failover/export"
 )
 
 func (l *loop) observeRoutingDaemons() failover.RoutingDaemonsObserved {
@@ -12,7 +13,7 @@ func (l *loop) observeRoutingDaemons() failover.RoutingDaemonsObserved {
 		if a.Reason == readback.NotRunning {
 			reason = a.Name + " is not running"
 		}
-		faults = append(faults, failover.RoutingDaemonFault{IPv4: a.IPv4, IPv6: a.IPv6, Reason: reason})
+		faults = append(faults, export.DaemonFault{IPv4: a.IPv4, IPv6: a.IPv6, Reason: reason})
 	}
 	return faults
 }

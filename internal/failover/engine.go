@@ -13,6 +13,8 @@ import (
 	"rhid/internal/dns/policy"
 	"rhid/internal/failover/dns"
 	"rhid/internal/failover/drill"
+	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/export"
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/retention"
@@ -30,11 +32,12 @@ type Options struct {
 	PathProbes bool             // this node sends and answers path probes
 }
 
-// Engine is the failover state of one node. It is not safe for concurrent use.
+// Engine wires the stages together, and owns their state and timers. It is not safe for concurrent use.
 type Engine struct {
-	opts  Options
-	node  view.Node
-	ready bool // every service has had a verdict, or timing.Ready has passed
+	opts       Options
+	node       view.Node
+	ready      bool      // every service has had a verdict, or timing.Ready has passed
+	driftSince time.Time // since when a peer has another configuration
 
 	services  map[string]*service       // every configured service, by name
 	ordered   []*service                // the same, in configured order
@@ -42,22 +45,18 @@ type Engine struct {
 	byVIP     map[netip.Prefix]*service // the local services
 	undecided int                       // local services without a verdict
 
-	checks *health.Checks
+	checks      *health.Checks
+	network     *evidence.Network
+	exports     *export.Table
+	overrides   override.Set
+	forwarding  *retention.Forwarding
+	dns         *dns.Steering
+	drills      *drill.Runner
+	brake       brake
+	shutdown    shutdown
+	guardedVIPs int // in a guarded withdrawal, of all services
 
-	driftSince time.Time // since when a peer has another configuration
-	overrides  override.Set
-	routers    routers
-	vips       map[netip.Prefix]announce.VIPStatus // as the announcer read them back
-	overruled  map[netip.Prefix]announce.VIPStatus // those that path probes correct
-	probes     probeState
-	forwarding *retention.Forwarding
-	brake      brake
-	shutdown   shutdown
-	dns        *dns.Steering
-
-	drills *drill.Runner
-
-	dirty               map[string]bool // services to elect in this Step
+	dirty               map[string]bool // services to evaluate in this Step
 	timers              timing.Queue
 	nodeTimer, dnsTimer timing.Timer
 
@@ -108,24 +107,19 @@ type Effects struct {
 
 // New returns an engine for a model. The first Step elects every service.
 func New(m *model.Model, opts Options, now time.Time) *Engine {
-	e := &Engine{
-		opts: opts, node: view.Node{Clock: timing.At(now), Started: now}, routers: newRouters(),
-		vips: map[netip.Prefix]announce.VIPStatus{}, dirty: map[string]bool{}, holds: map[string]Hold{},
-		probes: probeState{peers: map[string]*peerProbes{}, open: map[cluster.ProbedSites]bool{}},
-	}
-	e.nodeTimer.Fire, e.dnsTimer.Fire = e.nodeTimerFired, func() {} // every step updates DNS
-	e.checks = health.NewChecks(&e.node)
-	e.dns = dns.New(&e.node)
-	e.drills = drill.NewRunner(&e.node, e.dns.Cover)
+	e := &Engine{opts: opts, node: view.Node{Clock: timing.At(now), Started: now}, dirty: map[string]bool{}, holds: map[string]Hold{}}
 	maps.Copy(e.holds, opts.Holds)
-	e.forwarding = retention.NewForwarding(opts.Chains)
-	e.applyModel(m)
+	e.checks, e.network, e.exports = health.NewChecks(&e.node), evidence.NewNetwork(&e.node), export.NewTable()
+	e.forwarding, e.dns = retention.NewForwarding(opts.Chains), dns.New(&e.node)
+	e.drills = drill.NewRunner(&e.node, e.dns.Cover)
+	e.nodeTimer.Fire = func() { // evaluating every service sets the node's deadlines again
+		e.node.Clock = timing.At(e.node.Now)
+		e.refreshOverrides()
+	}
+	e.dnsTimer.Fire = func() {} // every Step updates DNS
+	Reloaded{m}.apply(e)
 	return e
 }
-
-// maxRounds bounds the elections of one service in a Step. An election changes this node's
-// state, which is an input of the next one; two rounds normally reach the fixed point.
-const maxRounds = 4
 
 // Step applies events in order, fires the timers that are due, and elects the affected services.
 func (e *Engine) Step(now time.Time, events ...Event) Effects {
@@ -135,49 +129,45 @@ func (e *Engine) Step(now time.Time, events ...Event) Effects {
 	}
 	e.timers.FireDue(now)
 	e.electUntilStable()
-	for e.advanceShutdown() {
+	for e.shutdown.advance(&e.node, e.local, e.remainingVIP) {
 		e.electUntilStable()
 	}
 	e.drills.FinishIfDue()
 	e.electUntilStable()
 	e.checkReady()
+	e.electUntilStable()
 	e.updateDNS()
-	e.timers.Set(&e.nodeTimer, e.node.Deadline())
-
-	effects := e.effects
-	e.effects = Effects{}
-	effects.Chains, effects.Recount = e.forwarding.TakeEffects()
-	effects.AbortDrill, effects.FinishedDrill = e.drills.TakeEffects()
-	effects.Complete = e.undecided == 0
-	effects.Journal, e.node.Journal = e.node.Journal, nil
-	effects.NextWake = e.timers.Next()
 	if len(e.dirty) > 0 {
-		effects.NextWake = timing.Earliest(effects.NextWake, now.Add(timing.FollowUp))
+		e.timers.Set(&e.dnsTimer, timing.Earliest(e.dns.Deadline(), now.Add(timing.FollowUp)))
 	}
-	return effects
+	e.timers.Set(&e.nodeTimer, e.node.Deadline())
+	return e.takeEffects()
 }
+
+// maxRounds bounds the elections of one service in a Step. An election changes this node's
+// state, which is an input of the next one; two rounds normally reach the fixed point.
+const maxRounds = 4
 
 func (e *Engine) electUntilStable() {
-	e.takeNodeRecheck()
-	for round := 0; round < maxRounds && len(e.dirty) > 0; round++ {
-		e.electDirty()
-		e.takeNodeRecheck()
+	for range maxRounds {
+		if e.node.TakeRecheck() {
+			e.markAllDirty()
+		}
+		if len(e.dirty) > 0 {
+			e.evaluateDirty()
+		}
 	}
 }
 
-func (e *Engine) takeNodeRecheck() {
-	if e.node.TakeRecheck() {
-		e.markAllDirty()
-	}
+func (e *Engine) takeEffects() Effects {
+	e.publishNetwork()
+	out := e.effects
+	out.Journal, out.Exports, out.Complete, out.NextWake = e.node.Journal, e.exports.TakeChanges(), e.undecided == 0, e.timers.Next()
+	out.Chains, out.Recount = e.forwarding.TakeEffects()
+	out.AbortDrill, out.FinishedDrill = e.drills.TakeEffects()
+	e.effects, e.node.Journal = Effects{}, nil
+	return out
 }
-
-// nodeTimerFired evaluates every service, which sets the node's deadlines again.
-func (e *Engine) nodeTimerFired() {
-	e.node.Clock = timing.At(e.node.Now)
-	e.refreshOverrides()
-}
-
-func (e *Engine) markDirty(s *service) { e.dirty[s.name] = true }
 
 func (e *Engine) markAllDirty() {
 	for name := range e.services {
@@ -185,8 +175,9 @@ func (e *Engine) markAllDirty() {
 	}
 }
 
-func (e *Engine) recordDaemonEvent(what, code, detail string) {
-	e.node.Record(slog.LevelInfo, control.Event{Kind: "daemon", Subject: e.node.Self(), What: what, Code: code, Detail: detail})
+func (e *Engine) refreshOverrides() {
+	e.node.Overrides = e.overrides.Refresh(&e.node)
+	e.node.Recheck()
 }
 
 func (e *Engine) checkReady() {
@@ -198,15 +189,10 @@ func (e *Engine) checkReady() {
 		detail = "some health checks have no result yet"
 	}
 	e.ready, e.effects.BecameReady = true, true
-	e.recordDaemonEvent("ready", "", detail)
-	e.markAllDirty() // missing announcers count from now on
-	e.electUntilStable()
+	recordDaemonEvent(&e.node, "ready", "", detail)
+	e.node.Recheck() // missing announcers count from now on
 }
 
-// Service returns a copy of the state of a service that this node is a candidate for, or nil.
-func (e *Engine) Service(name string) *status.Service {
-	if s := e.services[name]; s != nil && s.isLocal() {
-		return new(s.status())
-	}
-	return nil
+func recordDaemonEvent(node *view.Node, what, code, detail string) {
+	node.Record(slog.LevelInfo, control.Event{Kind: "daemon", Subject: node.Self(), What: what, Code: code, Detail: detail})
 }

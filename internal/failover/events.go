@@ -1,84 +1,241 @@
 package failover
 
 import (
+	"cmp"
+	"log/slog"
 	"net/netip"
+	"slices"
 	"time"
 
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
-	"rhid/internal/config/model"
+	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/export"
+	"rhid/internal/failover/override"
+	"rhid/internal/failover/retention"
+	"rhid/internal/failover/status"
 	"rhid/internal/pathprobe"
 )
 
-// Event is an input of Step. An observation that repeats what the engine knows affects no service.
+// Event is an input of Step. It marks the services that it affects; one that repeats what the engine knows marks none.
 type Event interface{ apply(*Engine) }
 
 // ChecksChanged carries state changes of health checks.
 type ChecksChanged []checks.Event
 
-// ClusterObserved carries the current view of the cluster. A single node sets only its Intents.
-type ClusterObserved struct{ View cluster.View }
+func (ev ChecksChanged) apply(e *Engine) {
+	for _, event := range ev {
+		for _, name := range e.checks.Apply(event) {
+			e.dirty[name] = true
+		}
+	}
+	e.updateLinks()
+	for name := range e.dirty {
+		if s := e.services[name]; !s.view.Remote {
+			s.updateHealth()
+		}
+	}
+}
+
+// updateLinks evaluates the tracked links and the overload check. Their recovery starts a hold-down, like any other.
+func (e *Engine) updateLinks() {
+	e.checks.UpdateLinks(func(name string, holdDown bool) {
+		if e.dirty[name] = true; holdDown {
+			e.services[name].restartHoldDown()
+		}
+	})
+	if !e.checks.UpdateOverload() {
+		return
+	}
+	for _, s := range e.local {
+		if e.dirty[s.view.Name] = true; e.checks.Overload().State != checks.Down && !s.act.Announcing() {
+			s.restartHoldDown()
+		}
+	}
+}
 
 // ExportsChanged carries the VIPs whose read-back status changed; see announce.Announcer.Collect.
 type ExportsChanged map[netip.Prefix]announce.VIPStatus
 
-// SessionsObserved carries all BGP sessions, by router address.
-type SessionsObserved map[string]Session
+func (ev ExportsChanged) apply(e *Engine) {
+	for vip, readBack := range ev {
+		e.exports.Apply(vip, readBack)
+		e.markVIP(vip)
+	}
+}
 
-// Session is the state of a BGP session.
-type Session struct {
-	Established bool
-	IPv4, IPv6  bool // the negotiated families
-	Since       time.Time
+// markVIP marks the service of a VIP and returns it, or nil if this node has none.
+func (e *Engine) markVIP(vip netip.Prefix) *service {
+	s := e.byVIP[vip]
+	if s != nil {
+		e.dirty[s.view.Name] = true
+	}
+	return s
+}
+
+// SessionsObserved carries all BGP sessions, by router address.
+type SessionsObserved map[string]evidence.Session
+
+func (ev SessionsObserved) apply(e *Engine) {
+	if e.network.ApplySessions(ev) {
+		e.countSessions()
+	}
+}
+
+func (e *Engine) countSessions() {
+	routers := e.node.Config().RoutersOf(e.node.Self())
+	for _, s := range e.local {
+		if s.export.CountSessions(routers, e.network.Sessions()) {
+			s.restartHoldDown() // another node may have taken over while this one had no session
+		}
+	}
 }
 
 // ReceivedRoutesChanged carries, for each VIP that changed, what every router advertises to this node.
-type ReceivedRoutesChanged map[netip.Prefix][]ReceivedRoute
+type ReceivedRoutesChanged map[netip.Prefix][]evidence.ReceivedRoute
 
-// ReceivedRoute is a router's best path to a VIP in its current session.
-type ReceivedRoute struct {
-	Router    string // its address
-	Withdrawn bool   // the router had advertised a path and has withdrawn it
-	Node      string // that originates the path; see model.Originator
-	Rank      int
+func (ev ReceivedRoutesChanged) apply(e *Engine) {
+	for vip, routes := range ev {
+		e.network.ApplyReceived(vip, routes)
+		if s := e.markVIP(vip); s != nil {
+			s.evidence.RoutesChanged()
+		}
+	}
 }
 
 // KernelRoutesObserved carries what local routing daemons have installed in the kernel.
-type KernelRoutesObserved struct {
-	VIPs       map[netip.Prefix]bool
-	IPv4, IPv6 bool // there are also routes to other destinations of this family
+type KernelRoutesObserved evidence.KernelRoutes
+
+func (ev KernelRoutesObserved) apply(e *Engine) {
+	for _, vip := range e.network.ApplyKernelRoutes(evidence.KernelRoutes(ev)) {
+		e.markVIP(vip)
+	}
 }
 
 // RoutingDaemonsObserved carries the local routing daemons that cannot export routes.
-type RoutingDaemonsObserved []RoutingDaemonFault
+type RoutingDaemonsObserved []export.DaemonFault
 
-// RoutingDaemonFault is why a routing daemon cannot export the routes of some families.
-type RoutingDaemonFault struct {
-	IPv4, IPv6 bool
-	Reason     string
+func (ev RoutingDaemonsObserved) apply(e *Engine) {
+	if e.exports.ApplyDaemonFaults(ev) {
+		e.node.Recheck()
+	}
 }
 
 // ProbesChanged carries the path probe results that have changed.
 type ProbesChanged map[pathprobe.Target]pathprobe.Result
 
-// Reloaded carries a new configuration.
-type Reloaded struct{ Model *model.Model }
+func (ev ProbesChanged) apply(e *Engine) {
+	for target, result := range ev {
+		switch s := e.byVIP[target.VIP]; {
+		case target.Kind != pathprobe.ToVIP && target.Kind != pathprobe.Sampled:
+			e.network.ApplyPeerProbe(target, result)
+		case s == nil:
+		case target.Kind == pathprobe.ToVIP:
+			s.evidence.ApplyProbe(target.VIP, result)
+			e.markVIP(target.VIP)
+		case s.shift.ApplySample(e.node.Self(), result.Sample):
+			e.markVIP(target.VIP)
+		}
+	}
+}
+
+// ForwardingObserved carries the state of connection forwarding on this host.
+type ForwardingObserved retention.Observation
+
+func (ev ForwardingObserved) apply(e *Engine) {
+	for _, name := range e.forwarding.Observe(retention.Observation(ev), e.node.Now) {
+		e.dirty[name] = true
+	}
+}
 
 // Stalled reports that the process did not run for so long that other nodes may have taken over.
+// This node must not preempt them. Script: stall-restarts-hold-down.
 type Stalled struct{ For time.Duration }
+
+func (ev Stalled) apply(e *Engine) {
+	recordDaemonEvent(&e.node, "stood still", "", ev.For.String())
+	for _, s := range e.local {
+		s.restartHoldDown()
+	}
+	e.node.Recheck()
+}
 
 // StopRequested starts a graceful shutdown. Each further request skips one phase of it.
 type StopRequested struct{}
 
-func (ev ChecksChanged) apply(e *Engine)          { e.applyCheckEvents(ev) }
-func (ev ClusterObserved) apply(e *Engine)        { e.applyView(ev.View) }
-func (ev ExportsChanged) apply(e *Engine)         { e.applyExports(ev) }
-func (ev SessionsObserved) apply(e *Engine)       { e.applySessions(ev) }
-func (ev ReceivedRoutesChanged) apply(e *Engine)  { e.applyReceivedRoutes(ev) }
-func (ev KernelRoutesObserved) apply(e *Engine)   { e.applyKernelRoutes(ev) }
-func (ev RoutingDaemonsObserved) apply(e *Engine) { e.applyDaemonFaults(ev) }
-func (ev ProbesChanged) apply(e *Engine)          { e.applyProbeResults(ev) }
-func (ev Reloaded) apply(e *Engine)               { e.applyModel(ev.Model) }
-func (ev Stalled) apply(e *Engine)                { e.restartHoldDowns(ev.For) }
-func (StopRequested) apply(e *Engine)             { e.requestStop() }
+func (StopRequested) apply(e *Engine) { e.shutdown.request(&e.node, e.local) }
+
+// ClusterObserved carries the current view of the cluster. A single node sets only its Intents.
+type ClusterObserved struct{ View cluster.View }
+
+func (ev ClusterObserved) apply(e *Engine) {
+	old, current := e.node.Cluster, &ev.View
+	e.node.Cluster = ev.View
+	e.node.TrackSince(&e.driftSince, slices.ContainsFunc(current.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest }))
+	overridesChanged := !slices.EqualFunc(old.Intents, current.Intents, override.Same)
+	if overridesChanged {
+		e.refreshOverrides()
+	}
+	if overridesChanged || old.Certainty != current.Certainty {
+		e.drills.Follow(views(e.ordered))
+	}
+	if e.network.SyncOpenPaths() {
+		for _, s := range e.local {
+			s.evidence.ForgetPaths()
+			s.requests.Withdrawal = e.node.Now // of the backups that those paths caused
+		}
+	}
+	if !sameMembership(&old, current) {
+		e.applyLivenessChanges(&old)
+		e.node.Recheck()
+		return
+	}
+	for i := range current.Nodes {
+		if peer := &current.Nodes[i]; peer.Name != e.node.Self() && peer.State != old.Nodes[i].State {
+			for _, name := range peer.ChangedSince(&old.Nodes[i]) {
+				if e.services[name] != nil {
+					e.dirty[name] = true
+				}
+			}
+		}
+	}
+}
+
+func (e *Engine) applyLivenessChanges(old *cluster.View) {
+	before := map[string]cluster.Liveness{}
+	for i := range old.Nodes {
+		before[old.Nodes[i].Name] = old.Nodes[i].Liveness
+	}
+	for peer := range e.node.Peers {
+		switch peer.Liveness {
+		case cmp.Or(before[peer.Name], cluster.Unknown):
+		case cluster.Dead:
+			e.node.Record(slog.LevelWarn, status.NodeChanged(*peer))
+		case cluster.Alive:
+			e.node.Record(slog.LevelInfo, status.NodeChanged(*peer))
+			for _, s := range e.local {
+				s.export.Timers.PeerReturned(peer)
+			}
+		default:
+			e.node.Record(slog.LevelInfo, status.NodeChanged(*peer))
+		}
+	}
+}
+
+// sameMembership compares the parts of two views that affect every service.
+func sameMembership(a, b *cluster.View) bool {
+	sameNode := func(x, y cluster.NodeView) bool {
+		sameLiveness := x.Liveness == y.Liveness && x.Since.Equal(y.Since) && x.Synced == y.Synced
+		return x.Node == y.Node && sameLiveness && sameNodeState(x.State, y.State)
+	}
+	sameRejection := a.Rejection == b.Rejection && a.Refusal() == b.Refusal()
+	return a.Certainty == b.Certainty && sameRejection && slices.EqualFunc(a.Nodes, b.Nodes, sameNode)
+}
+
+func sameNodeState(a, b *cluster.State) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.InterSiteIGP == b.InterSiteIGP && slices.Equal(a.Capabilities, b.Capabilities)
+}

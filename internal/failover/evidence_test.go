@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"fmt"
 	"net/netip"
 	"testing"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/pathprobe"
 	"rhid/services"
 )
 
@@ -53,22 +51,5 @@ services:
 		ReceivedRoutesChanged{netip.MustParsePrefix("10.255.0.20/32"): {{Router: "10.1.0.254", Node: "p1"}}})
 	for range 60 {
 		d.expect(time.Second, services.Withdraw)
-	}
-}
-
-func TestRemovedNodesAreForgotten(t *testing.T) {
-	d := newDriver(t, "self, peer")
-	for i := range 10 {
-		peer := fmt.Sprint("peer", i)
-		view := viewWithPeer(cluster.Alive, failedPeer)
-		view.Nodes[1].Name = peer
-		d.feed(Reloaded{newModel(t, fmt.Sprintf(`
-cluster: {insecure: true}
-nodes: [{name: self, address: 10.1.0.1}, {name: %[1]s, address: 10.1.0.2}]
-services: [{name: atm, vips: [10.255.0.10/32], order: [self, %[1]s], via: [kernel], check: {type: tcp, address: "self:80"}}]
-`, peer))}, ClusterObserved{view}, ProbesChanged{{Kind: pathprobe.ToNode, Node: peer}: {Lost: true}})
-	}
-	if candidates, peers := len(d.services["atm"].candidates), len(d.probes.peers); candidates > 2 || peers > 2 {
-		t.Errorf("two nodes are configured, and the engine has %d candidates and %d probed peers", candidates, peers)
 	}
 }

@@ -32,7 +32,7 @@ services: [{name: atm, vips: [10.255.0.10/32], order: [active, peer, self], via:
 	}
 	for name, rejection := range map[string]string{"partitioned": "", "rejected": "active does not list this node"} {
 		d := &driver{Engine: New(m, Options{}, time.Unix(1e9, 0)), t: t}
-		overdue := func() bool { return d.exportOverdue(d.services["atm"], "peer") }
+		overdue := func() bool { return d.Inputs().Views["peer"].Services["atm"].Overdue }
 		d.feed(d.healthy(), view(cluster.NodeView{Liveness: cluster.Unknown}, rejection))
 		d.Step(d.node.Now.Add(cfg.Cluster.HandoverTimeout + time.Second))
 		if got := overdue(); got != (rejection == "") {

@@ -1,8 +1,9 @@
 package failover
 
 import (
+	"slices"
+
 	"rhid/cluster"
-	"rhid/services"
 )
 
 // resetPublished starts this node's gossip state for a new model. The election that follows adds the services.
@@ -15,60 +16,61 @@ func (e *Engine) resetPublished() {
 	if e.opts.PathProbes {
 		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityPathProbes)
 	}
-	e.publishProbeState()
+	e.effects.State = &e.node.Published
 }
 
-// ownState is this node's input to the election of a service.
-func (s *service) ownState() services.State {
-	state := s.State
-	state.Announcing, state.Rank = s.Act.Announcing(), s.Act.Rank
-	state.Share = s.Plan.Share
-	state.Keeps = s.Plan.Verdict == services.Announce && s.Plan.Everywhere && s.Plan.Degraded
-	return state
+func (e *Engine) publishNetwork() {
+	published := &e.node.Published
+	if probed, igp := e.network.Published(); igp != published.InterSiteIGP || !slices.Equal(probed, published.ProbedSites) {
+		published.ProbedSites, published.InterSiteIGP, e.effects.State = probed, igp, published
+	}
 }
 
 func (e *Engine) publishService(s *service) {
-	state := e.serviceState(s)
-	old, known := e.node.Published.Services[s.name]
+	published, state := &e.node.Published, s.published(e.shutdown.phase)
+	old, known := published.Services[s.view.Name]
 	if known && cluster.SameServiceState(old, state) {
 		return
 	}
-	if s.Model.Conf.Order[0] != e.node.Self() { // a node's main service does not count against its capacity
+	if s.view.Model.Conf.Order[0] != e.node.Self() { // a node's main service does not count against its capacity
 		if old.Announcing {
-			e.node.Published.Load--
+			published.Load--
 		}
 		if state.Announcing {
-			e.node.Published.Load++
+			published.Load++
 		}
 	}
 	if old.Rank != state.Rank || old.Keeps != state.Keeps || old.Handover != state.Handover {
-		e.markDirty(s)
+		s.view.Recheck()
 	}
-	e.node.Published.Services[s.name] = state
-	e.effects.State, e.effects.ChangedServices = &e.node.Published, append(e.effects.ChangedServices, s.name)
+	published.Services[s.view.Name] = state
+	e.effects.State, e.effects.ChangedServices = published, append(e.effects.ChangedServices, s.view.Name)
 }
 
-func (e *Engine) serviceState(s *service) cluster.ServiceState {
-	state := cluster.ServiceState{State: s.ownState(), Of: s.Exported.Of, Misses: e.missingRoutes(s)}
-	state.Announcing = state.Announcing && e.shutdown.phase < Withdrawing
-	state.Defers, state.Maintenance = s.Plan.Defers(), s.health.UnderMaintenance
-	state.Paths, state.Backup = e.publishedPaths(s), s.handover.fromBackup
-	var counting bool
-	state.Forwarding, counting = s.retention.Published()
-	if state.Handover = s.handover.state; state.Handover != cluster.HandoverNone {
-		state.HandoverDetail, state.HandoverSince = s.Plan.Reason.Evidence, s.handover.since.Round(0)
+// published returns what the other nodes learn about the service.
+func (s *service) published(phase Phase) cluster.ServiceState {
+	exported := &s.export.Summary
+	state := cluster.ServiceState{
+		State: s.ownState(), Of: exported.Of, Maintenance: s.health.UnderMaintenance,
+		Handover: s.handover.State.Published(), Backup: s.handover.State.IsBackup(),
 	}
-	switch {
-	case state.Handover == cluster.HandoverGuarded: // `drain --wait` of every release waits while Left is set
+	state.Announcing, state.Defers = state.Announcing && phase < Withdrawing, s.plan.Defers()
+	state.Paths, state.Misses = s.evidence.Published()
+	if state.Handover != cluster.HandoverNone {
+		state.HandoverDetail, state.HandoverSince = s.plan.Reason.Evidence, s.handover.Since.Round(0)
+	}
+	var counting bool
+	switch state.Forwarding, counting = s.retention.Published(); {
+	case s.handover.State.IsGuarded(): // `drain --wait` of every release waits while Left is set
 		state.Left = "waiting for path probes to confirm the withdrawal"
-	case !state.Announcing && s.Exported.Left == "" && counting:
+	case !state.Announcing && exported.Left == "" && counting:
 		state.Left = "counting its connections"
 	case !state.Announcing:
-		state.Left = s.Exported.Left
-	case s.Exported.All:
-		state.Places = s.Exported.Places
+		state.Left = exported.Left
+	case exported.All:
+		state.Places = exported.Places
 	default:
-		state.Sent = s.Exported.Sent
+		state.Sent = exported.Sent
 	}
 	return state
 }

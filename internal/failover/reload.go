@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -10,115 +9,95 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/cluster"
-	"rhid/internal/config"
+	"rhid/checks"
 	"rhid/internal/config/model"
-	"rhid/internal/failover/health"
-	"rhid/internal/failover/view"
-	"rhid/internal/pathprobe"
+	"rhid/internal/failover/evidence"
 	"rhid/services"
 )
 
-// applyModel switches to m. Services, checks and links that both models have keep their state.
-func (e *Engine) applyModel(m *model.Model) {
-	e.node.Model = m
-	e.routers.shared = sharedRouters(m)
+// Reloaded carries a new configuration. Services, checks and links that both models have keep their state.
+type Reloaded struct{ Model *model.Model }
+
+func (ev Reloaded) apply(e *Engine) {
+	e.node.Model = ev.Model
 	e.checks.Configure()
-	e.replaceServices()
-	e.forgetRemovedNodes()
-	e.forwarding.Configure(views(e.local))
-	for _, s := range e.local {
-		s.retention = e.forwarding.Service(s.name)
-	}
+	e.network.Configure()
+	e.exports.Configure()
 	e.dns.Configure()
+	e.replaceServices()
+	e.forwarding.Configure(views(e.local))
 	e.resetPublished()
 	e.refreshOverrides()
 	e.updateLinks()
 	e.countSessions()
 	for _, s := range e.local {
+		s.retention = e.forwarding.Service(s.view.Name)
 		s.updateHealth()
 	}
-	e.markAllDirty()
+	before := len(e.holds)
+	maps.DeleteFunc(e.holds, func(name string, _ Hold) bool { return e.services[name] == nil || !e.services[name].keepsWhenAllDown() })
+	if len(e.holds) != before {
+		e.effects.Holds = e.holds
+	}
 }
 
 func (e *Engine) replaceServices() {
-	old, paths := e.services, map[netip.Prefix]*vipPath{}
+	old, paths := e.services, evidence.Paths{}
 	for _, s := range old {
 		e.timers.Set(&s.timer, time.Time{})
-		maps.Copy(paths, s.paths) // a VIP may move to another service
+		s.evidence.SavePaths(paths)
 	}
 	clear(e.dirty)
-	e.overruled, e.probes.guardedVIPs = map[netip.Prefix]announce.VIPStatus{}, 0
 	e.services, e.byVIP = map[string]*service{}, map[netip.Prefix]*service{}
-	e.local, e.wanted, e.undecided = nil, []*announce.VIP{}, 0
-	for _, conf := range e.node.Model.Services {
+	e.ordered, e.local, e.wanted, e.undecided, e.guardedVIPs = nil, nil, []*announce.VIP{}, 0, 0
+	adopt := func(conf *model.Service, remote bool) *service {
 		s := old[conf.Name]
-		if s == nil || !s.isLocal() {
+		if s == nil || s.view.Remote != remote {
 			s = e.newService(conf.Name)
-			s.tracker, s.term = services.NewTracker(conf.Rules), restoreTerm(e.holds[conf.Name])
 		}
-		e.addLocalService(s, conf, paths)
+		s.view.Model, s.view.Remote, e.services[conf.Name] = conf, remote, s
+		s.evidence.Configure(paths)
+		return s
+	}
+	for _, conf := range e.node.Model.Services {
+		e.addLocalService(adopt(conf, false))
 	}
 	parts := e.node.Config().Parts()
-	e.ordered = make([]*service, len(parts))
 	for i := range parts {
-		conf := &parts[i]
-		if e.services[conf.Name] == nil {
-			e.services[conf.Name] = e.remoteService(conf, old[conf.Name])
+		if conf := &parts[i]; e.services[conf.Name] == nil {
+			adopt(&model.Service{Name: conf.Name, Conf: conf}, true)
 		}
-		e.ordered[i] = e.services[conf.Name]
+		e.ordered = append(e.ordered, e.services[parts[i].Name])
 	}
 	e.effects.Wanted = e.wanted
-	e.pruneHolds()
 }
 
-func (e *Engine) newService(name string) *service {
-	s := &service{name: name, view: view.Service{Node: &e.node, Name: name}, candidates: map[string]*candidate{}}
-	s.health = health.NewService(&s.view, e.checks)
-	s.timer.Fire = func() { e.markDirty(s) }
-	return s
-}
-
-func (e *Engine) forgetRemovedNodes() {
-	removed := func(node string) bool {
-		_, configured := e.node.Config().Node(node)
-		return !configured
-	}
-	maps.DeleteFunc(e.probes.peers, func(node string, _ *peerProbes) bool { return removed(node) })
-	for _, s := range e.ordered {
-		maps.DeleteFunc(s.candidates, func(node string, _ *candidate) bool { return removed(node) })
-	}
-}
-
-// remoteService returns the state of a service that this node only reports on. previous may be nil.
-func (e *Engine) remoteService(conf *config.Service, previous *service) *service {
-	s := previous
-	if s == nil || s.isLocal() {
-		s = e.newService(conf.Name)
-	}
-	s.Remote, s.Model = true, &model.Service{Name: conf.Name, Conf: conf}
-	s.view.Remote, s.view.Model = true, s.Model
-	return s
-}
-
-func (e *Engine) addLocalService(s *service, conf *model.Service, paths map[netip.Prefix]*vipPath) {
-	s.Model, s.view.Model = conf, conf
+func (e *Engine) addLocalService(s *service) {
 	s.health.Configure()
-	s.tracker.Configure(conf.Rules)
-	e.local, e.services[s.name] = append(e.local, s), s
-	s.paths = make(map[netip.Prefix]*vipPath, len(conf.Conf.VIPs))
-	for _, vip := range conf.Conf.VIPs {
-		e.byVIP[vip], s.paths[vip] = s, cmp.Or(paths[vip], new(vipPath))
+	s.export.Timers.Configure()
+	s.fitness.Tracker.Configure(s.view.Model.Rules)
+	e.local = append(e.local, s)
+	for _, vip := range s.view.VIPs() {
+		e.byVIP[vip] = s
 	}
-	s.probing.rate = pathprobe.Off // new VIPs start there, so the rate must be set again
-	e.probes.guardedVIPs += len(s.handover.guard.vips)
-	if s.Plan.Verdict == services.Undecided {
+	e.guardedVIPs += s.handover.GuardedVIPs()
+	if s.plan.Verdict == services.Undecided {
 		e.undecided++
 	}
 	s.firstWanted = len(e.wanted)
-	e.wanted = append(e.wanted, conf.Wanted(s.route)...)
+	e.wanted = append(e.wanted, s.view.Model.Wanted(s.route)...)
 	if s.route.Action == announce.Announce {
-		s.export.updatedAt = e.node.Now // the new model may change its attributes
+		s.export.AttributesChanged() // the new model may change them
+	}
+}
+
+// RegressionsApplied follows a reload whose checks are expected to fail while peers can serve.
+type RegressionsApplied []Regression
+
+func (ev RegressionsApplied) apply(e *Engine) {
+	for _, r := range ev {
+		e.services[r.Service.Name].fitness.ExpectFailure(r.Reason)
+		e.dirty[r.Service.Name] = true
 	}
 }
 
@@ -127,8 +106,8 @@ func (e *Engine) addLocalService(s *service, conf *model.Service, paths map[neti
 func (e *Engine) Announced() map[string]bool {
 	names := map[string]bool{}
 	for _, s := range e.local {
-		if s.Act.Announcing() || s.handover.state == cluster.HandoverGuarded || s.retention.InChain() {
-			names[s.name] = true
+		if s.act.Announcing() || s.handover.State.IsGuarded() || s.retention.InChain() {
+			names[s.view.Name] = true
 		}
 	}
 	return names
@@ -136,10 +115,10 @@ func (e *Engine) Announced() map[string]bool {
 
 // HasRetiredService reports whether a service whose takeover order no longer names this node has been fully withdrawn.
 func (e *Engine) HasRetiredService() bool {
-	routed := func(vip netip.Prefix) bool { return remainingRoute(e.vips[vip]) != "" }
+	routed := func(vip netip.Prefix) bool { return e.exports.RemainingRoute(vip) != "" }
 	return slices.ContainsFunc(e.local, func(s *service) bool {
-		withdrawn := s.Act.Verdict == services.Withdraw && !s.route.Retain && s.handover.state != cluster.HandoverGuarded
-		return withdrawn && !s.Model.Ordered() && !slices.ContainsFunc(s.Model.Conf.VIPs, routed)
+		withdrawn := s.act.Verdict == services.Withdraw && !s.route.Retain && !s.handover.State.IsGuarded()
+		return withdrawn && !s.view.Model.Ordered() && !slices.ContainsFunc(s.view.Model.Conf.VIPs, routed)
 	})
 }
 
@@ -162,4 +141,40 @@ func (e *Engine) CheckReload(m *model.Model) error {
 		}
 	}
 	return nil
+}
+
+// Regression is a service that this node can serve now, and could not after a reload.
+type Regression struct {
+	Service *model.Service // in the new model
+	Reason  string
+}
+
+// ServableKeys returns the model.Service.Keys for which a live node has at least the given fitness.
+func (e *Engine) ServableKeys(node string, least services.Fitness) map[string]bool {
+	v, keys := e.Inputs().Views[node], map[string]bool{}
+	for _, s := range e.local {
+		failing := node == e.node.Self() && s.fitness.ExpectsFailure()
+		if v.Alive && !failing && v.Services[s.view.Name].Fitness >= least {
+			for _, key := range s.view.Model.Keys() {
+				keys[key] = true
+			}
+		}
+	}
+	return keys
+}
+
+// ForecastRegressions evaluates m without applying it. probed has the results of its changed
+// checks by ID; the others keep their state. Services are matched by key, as they may be renamed.
+func (e *Engine) ForecastRegressions(m *model.Model, probed map[string]checks.Member) []Regression {
+	servable := e.ServableKeys(e.node.Self(), services.Stuck)
+	var regressions []Regression
+	for _, s := range m.Services {
+		if !slices.ContainsFunc(s.Keys(), func(key string) bool { return servable[key] }) {
+			continue
+		}
+		if reason := e.checks.Forecast(m, s, probed); reason != "" {
+			regressions = append(regressions, Regression{s, reason})
+		}
+	}
+	return regressions
 }

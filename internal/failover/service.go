@@ -2,11 +2,15 @@ package failover
 
 import (
 	"iter"
-	"net/netip"
-	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/alarms"
+	"rhid/internal/failover/drill"
+	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/export"
+	"rhid/internal/failover/fitness"
+	"rhid/internal/failover/handover"
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/retention"
@@ -14,74 +18,43 @@ import (
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
+	"rhid/internal/pathprobe"
 	"rhid/services"
 )
 
-// service is the engine's state of one service. A reload keeps or drops it as a whole.
+// service holds the stages of one service. A reload keeps or drops it as a whole.
+// For a remote service only the evidence about peers, the plan and the alarms are in use.
 type service struct {
-	status.Service // the part that status shows
+	view  view.Service
+	timer timing.Timer
 
-	view        view.Service
-	name        string
-	health      health.Service
-	tracker     *services.Tracker // hold-down and damping
-	term        term
-	handover    handover
-	shift       shift.Service
-	export      export
-	candidates  map[string]*candidate     // by node, including this one
-	paths       map[netip.Prefix]*vipPath // for each of its VIPs
-	probing     probeSchedule
-	coldStart   coldStart
-	cutOffSince time.Time
+	health   health.Service
+	evidence evidence.Service
+	export   export.Service
+	fitness  fitness.Service
+	term     term
+	applied  override.Applied
+	requests handover.Requests
+	handover handover.Machine
 
-	reloadHandover reloadHandover
-	retention      *retention.Service // nil without keep_connections
-	overloaded     bool               // only overload, or the hold-down after it, keeps it from being ready
+	shift     shift.Service
+	retention *retention.Service // nil without keep_connections
+	alarms    alarms.Service
+
+	state services.State    // this node's input to the last election
+	plan  services.Decision // its result, with the handover's action
+	act   status.Act        // the last verdict that took effect
 
 	route       model.RouteAction // what the announcer was last told
 	firstWanted int               // index of its first VIP in Engine.wanted
-
-	applied override.Applied
-	alarms  alarms.Service
-
-	timer timing.Timer
 }
 
-// candidate is what this node tracks about one node's route for a service.
-type candidate struct {
-	exportTimer     services.Patience // runs while the node is elected and its route is not exported
-	exportedSince   time.Time         // zero unless the node reports that a router has its route
-	announcingSince time.Time         // zero unless it announces
-	withdrawnAt     time.Time         // when it last stopped
-	probesLostAt    time.Time         // when this node's probes last stopped reaching it
-	rank            int
-	evidence        routeEvidence
-}
-
-// isLocal reports whether this node is a candidate for the service.
-func (s *service) isLocal() bool { return !s.Remote }
-
-func (s *service) candidate(node string) *candidate {
-	c := s.candidates[node]
-	if c == nil {
-		c = new(candidate)
-		s.candidates[node] = c
-	}
-	return c
-}
-
-// resetExportTimer makes a node that failed to export eligible again at once.
-func (s *service) resetExportTimer(node string) { s.candidate(node).exportTimer = services.Patience{} }
-
-// status assembles what the stages report about the service.
-func (s *service) status() status.Service {
-	out := s.Service
-	out.Outcome, out.Degraded, out.GroupFaults = s.health.Outcome, s.health.DegradedSince, s.health.GroupFaults
-	out.Connections, out.Chain = s.retention.Status()
-	out.Unshared = s.shift.UnsharedSince
-	out.Changed, out.GroupSplit, out.Short, out.Redundancy = s.alarms.Changed, s.alarms.GroupSplit, s.alarms.Short, s.alarms.Redundancy
-	return out
+func (e *Engine) newService(name string) *service {
+	s := &service{view: view.Service{Node: &e.node, Name: name}, term: restoreTerm(e.holds[name])}
+	s.health, s.evidence = health.NewService(&s.view, e.checks), evidence.NewService(&s.view, e.network)
+	s.export, s.fitness = export.NewService(&s.view, e.exports), fitness.NewService(&s.view, e.dns)
+	s.timer.Fire = func() { e.dirty[name] = true }
+	return s
 }
 
 func views(all []*service) iter.Seq[*view.Service] {
@@ -92,4 +65,124 @@ func views(all []*service) iter.Seq[*view.Service] {
 			}
 		}
 	}
+}
+
+func (s *service) updateHealth() {
+	result, now := s.health.Update(), s.view.Node.Now
+	if result.GroupRecovered {
+		s.restartHoldDown()
+	}
+	s.fitness.Tracker.Observe(result.Health, result.Reason, now)
+}
+
+func (s *service) restartHoldDown() { s.fitness.Tracker.Distrust(s.view.Node.Now) }
+
+// observe runs the stages before the election: read-back, commands, evidence and fitness.
+func (s *service) observe(overload control.Condition, drills *drill.Runner) {
+	s.view.Clock = timing.At(s.view.Node.Now)
+	for _, peer := range s.evidence.TrackPeers() {
+		s.export.Timers.Reset(peer) // however late, the node can export
+	}
+	if s.view.Remote {
+		return
+	}
+	wasDoubted := s.export.Doubted
+	if s.export.Update(s.act.Announcing(), s.evidence.OwnRoute); s.export.Doubted && !wasDoubted {
+		s.evidence.RoutesChanged()
+	}
+	s.applyCommands()
+	network := s.evidence.Update(s.ownRoute())
+	if s.view.Elapsed(s.health.Outcome.Next, 0) { // a server's slow start has ended
+		s.updateHealth()
+		s.view.WakeAt(s.health.Outcome.Next)
+	}
+	in := fitness.Input{
+		Announcing: s.act.Announcing(), Shifting: s.plan.Shift != nil, Term: s.term.number, Demotion: s.health.Demotion(), Overload: overload,
+		Export: s.export.Obstacles(s.act), Network: network, InDrill: drills.Affects(s.view.Name), Victim: drills.IsVictim(s.view.Name),
+	}
+	state := s.fitness.Update(&in)
+	state.Depends = services.Dependency(s.health.Outcome.Blame)
+	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)
+	// A node that failed to advertise a colocated service must not attract the group until it has succeeded.
+	state.Unproven = s.plan.Placement != nil && (in.Export.Overdue || s.state.Unproven && !s.export.Accepted())
+	s.term.describe(s.view.Node, &state)
+	s.state = state
+}
+
+// applyCommands acts once on each new override.
+func (s *service) applyCommands() {
+	asked := s.applied.Take(&s.view)
+	if asked.Move {
+		s.requests.Move = s.view.Now
+	}
+	if asked.Withdrawal {
+		s.requests.Withdrawal = s.view.Now
+	}
+	if asked.Failback && s.fitness.Tracker.Trust() { // otherwise as soon as this node is healthy
+		s.applied.FailbackDone(asked)
+		s.export.Retry(s.view.Node.Self())
+	}
+	for _, node := range asked.RetryNodes {
+		s.export.Retry(node)
+	}
+}
+
+func (s *service) ownRoute() *evidence.Own {
+	return &evidence.Own{
+		Act: s.act, Export: &s.export.Summary, ExportedSince: s.export.ExportedSince, Handover: s.handover.State, CutOff: s.fitness.CutOff(),
+	}
+}
+
+// advanceHandover returns what this node does with its route after an election.
+// guardedVIPs counts those of all services.
+func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handover.Action {
+	node, conf := s.view.Node, s.view.Node.Config()
+	own := d.Candidate(node.Self())
+	// A node that a reload took out of the order stops being a candidate when it withdraws,
+	// and must still be able to undo that withdrawal. Script: reload-during-guard.
+	removed := own.Node == "" && s.state.Fitness >= services.Stuck && !s.view.DrainedEverywhere()
+	in := handover.Input{
+		Election: handover.Classify(d.Verdict, own.Usable() || removed),
+		Proposed: handover.Action{Verdict: d.Verdict, Rank: d.Rank, Reason: d.Reason, Degraded: d.Degraded, Draining: d.Draining},
+		Requests: s.requests,
+		Own: handover.Own{
+			Name: node.Self(), Fitness: s.state.Fitness, Reason: s.state.Reason, Drained: own.IsDrained() || removed,
+			InRouters: s.export.Summary.Places > 0,
+		},
+		Settings: handover.Settings{
+			WorstRank: len(s.view.Model.Conf.Order), DrainTime: conf.Stop.DrainTime, ConvergenceTime: conf.Cluster.ConvergenceTime,
+			HoldUnverified: node.HoldsUnverified(), FreeGuards: pathprobe.MaxUrgent - guardedVIPs,
+		},
+	}
+	if guardedVIPs == 0 { // a service with more VIPs than that must not wait for ever
+		in.Settings.FreeGuards = len(s.view.VIPs())
+	}
+	if in.Election.NeedsEvidence() {
+		in.Evidence = s.evidence.ForHandover(s.ownRoute(), d, s.export.Timers.Timeout)
+		member := node.Settled() && !node.Stopping && !node.LacksQuorum() // Script: no-backup-without-quorum.
+		in.Own.MayBackUp = in.Evidence.Loss.VIP.IsValid() && member && !removed && evidence.MayExport(&s.state)
+	}
+	old := s.handover
+	next, action, deadline := handover.Next(old, &in, node.Now)
+	s.handover = next
+	s.view.WakeAt(deadline)
+	if next.State != old.State && !next.Since.IsZero() {
+		s.evidence.RoutesChanged()
+	}
+	if old.State == handover.Standby && next.State.IsBackup() {
+		s.evidence.BackupStarted()
+	}
+	return action
+}
+
+// status assembles what the stages report about the service.
+func (s *service) status(drills *drill.Runner) status.Service {
+	out := status.Service{
+		Model: s.view.Model, Remote: s.view.Remote, State: s.state, Plan: s.plan, Act: s.act, InDrill: drills.Affects(s.view.Name),
+		Outcome: s.health.Outcome, Degraded: s.health.DegradedSince, GroupFaults: s.health.GroupFaults,
+		Exported: s.export.Summary, Refusal: s.export.Refusal, Unreachable: s.evidence.UnreachableSince, Unshared: s.shift.UnsharedSince,
+		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
+	}
+	out.Connections, out.Chain = s.retention.Status()
+	return out
 }

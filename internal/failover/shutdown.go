@@ -1,13 +1,11 @@
 package failover
 
 import (
-	"maps"
 	"slices"
 	"time"
 
 	"rhid/announce"
-	"rhid/cluster"
-	"rhid/internal/failover/status"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
@@ -34,62 +32,57 @@ type shutdown struct {
 	drainBy, withdrawBy, deadline time.Time
 }
 
-// Phase returns the current phase.
-func (e *Engine) Phase() Phase { return e.shutdown.phase }
-
-// StopDeadline returns when the daemon must have exited, or zero while it is running.
-func (e *Engine) StopDeadline() time.Time { return e.shutdown.deadline }
-
-func (e *Engine) requestStop() {
-	if e.shutdown.phase != Running {
-		e.enterPhase(min(e.shutdown.phase+1, Stopped))
+func (s *shutdown) request(node *view.Node, local []*service) {
+	if s.phase != Running {
+		s.enter(node, min(s.phase+1, Stopped))
 		return
 	}
-	stop := e.node.Config().Stop
-	e.shutdown = shutdown{
-		drainUntil: e.node.Now.Add(stop.DrainTime), drainBy: e.node.Now.Add(stop.Timeout / 2),
-		withdrawBy: e.node.Now.Add(stop.Timeout * 3 / 4), deadline: e.node.Now.Add(stop.Timeout),
+	stop := node.Config().Stop
+	*s = shutdown{
+		drainUntil: node.Now.Add(stop.DrainTime), drainBy: node.Now.Add(stop.Timeout / 2),
+		withdrawBy: node.Now.Add(stop.Timeout * 3 / 4), deadline: node.Now.Add(stop.Timeout),
 	}
-	e.enterPhase(Draining)
-	if !slices.ContainsFunc(e.local, func(s *service) bool { return s.Act.Announcing() }) {
-		e.enterPhase(Withdrawing)
+	s.enter(node, Draining)
+	if !slices.ContainsFunc(local, func(each *service) bool { return each.act.Announcing() }) {
+		s.enter(node, Withdrawing)
 	}
 }
 
-func (e *Engine) enterPhase(p Phase) {
-	e.shutdown.phase, e.node.Stopping = p, true
-	e.recordDaemonEvent(p.String(), "", "")
-	e.markAllDirty()
+func (s *shutdown) enter(node *view.Node, p Phase) {
+	s.phase, node.Stopping = p, true
+	recordDaemonEvent(node, p.String(), "", "")
+	node.Recheck()
 }
 
-// advanceShutdown enters the next phase if the current one is complete or out of time, and reports whether it did.
-func (e *Engine) advanceShutdown() bool {
-	switch stop := &e.shutdown; stop.phase {
+// advance enters the next phase if the current one is complete or out of time, and reports whether it did.
+func (s *shutdown) advance(node *view.Node, local []*service, remainingVIP func() string) bool {
+	switch s.phase {
 	case Draining:
-		if e.node.Within(stop.drainUntil, 0) || e.node.Within(stop.drainBy, 0) && slices.ContainsFunc(e.local, awaitsSuccessor) {
+		if node.Within(s.drainUntil, 0) || node.Within(s.drainBy, 0) && slices.ContainsFunc(local, awaitsSuccessor) {
 			return false
 		}
 	case Withdrawing:
-		if remaining := e.remainingVIP(); remaining != "" {
-			if e.node.Within(stop.withdrawBy, 0) {
+		if remaining := remainingVIP(); remaining != "" {
+			if node.Within(s.withdrawBy, 0) {
 				return false
 			}
-			e.recordDaemonEvent("gave-up", "stop-timeout", remaining)
+			recordDaemonEvent(node, "gave-up", "stop-timeout", remaining)
 		}
 	default:
 		return false
 	}
-	e.enterPhase(e.shutdown.phase + 1)
+	s.enter(node, s.phase+1)
 	return true
 }
 
 // awaitsSuccessor reports that a node is taking the service over, or may once its checks have a result.
+// A daemon that has exited could not undo a guarded withdrawal. Script: stop-waits-for-guard.
 func awaitsSuccessor(s *service) bool {
-	if s.handover.state == cluster.HandoverGuarded {
+	if s.handover.State.IsGuarded() {
 		return true
 	}
 	unchecked := func(c services.Candidate) bool { return c.Alive && c.Fitness == services.Unknown }
-	return s.Act.Announcing() && (s.Plan.Verdict == services.Hold || slices.ContainsFunc(s.Plan.Candidates, unchecked))
+	return s.act.Announcing() && (s.plan.Verdict == services.Hold || slices.ContainsFunc(s.plan.Candidates, unchecked))
 }
 
 // remainingVIP describes a VIP that is not yet removed, or returns "".
@@ -98,26 +91,16 @@ func (e *Engine) remainingVIP() string {
 		if want.Action == announce.Leave {
 			continue
 		}
-		readBack := e.vips[want.Prefix]
+		readBack := e.exports.ReadBack(want.Prefix)
 		if readBack.Action != want.Action {
 			return want.Prefix.String() + ": the withdrawal has not begun"
 		}
-		if route := remainingRoute(readBack); route != "" {
+		if route := e.exports.RemainingRoute(want.Prefix); route != "" {
 			return route
 		}
 		stillLocal := readBack.Local.Here && want.Bind == announce.BindAnnouncing
 		if (stillLocal || want.Retain) && !e.byVIP[want.Prefix].retention.OutlivesDaemon() {
 			return want.Prefix.String() + " is still local"
-		}
-	}
-	return ""
-}
-
-// remainingRoute describes a route of a VIP that is not yet withdrawn, or returns "".
-func remainingRoute(vip announce.VIPStatus) string {
-	for _, backend := range slices.Sorted(maps.Keys(vip.Routes)) {
-		if route := vip.Routes[backend]; route.Wanted || !route.Released() {
-			return vip.Prefix.String() + " in " + backend + ": " + status.Places(route.Places)
 		}
 	}
 	return ""

@@ -1,8 +1,10 @@
 package failover
 
 import (
-	"maps"
+	"slices"
 
+	"rhid/internal/failover/export"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
@@ -22,56 +24,42 @@ type Hold struct {
 
 func restoreTerm(h Hold) term { return term{number: h.Term, active: h.Held, resumable: h.Held} }
 
-func (e *Engine) updateTerm(s *service, wasAnnouncing bool, views map[string]services.View) {
-	t, announcing := &s.term, s.Act.Announcing()
-	if s.resumesTerm() {
+func (t *term) hold() Hold { return Hold{t.number, t.active} }
+
+// describe adds the term to what this node says about itself.
+func (t *term) describe(node *view.Node, state *services.State) {
+	state.Term, state.Young = t.number, t.initial && node.JustStarted()
+	state.Resumes = t.resumable && state.Fitness <= services.Out && state.Code != services.CodeDrill
+}
+
+// updateTerm gives a node that starts to announce a term after all others, so that of two active
+// nodes the earlier is known. Script: term-exceeds-peers.
+func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View) {
+	t, announcing := &s.term, s.act.Announcing()
+	// The victim of a drill keeps its seniority as it returns, which is all that failback never goes by.
+	if s.state.Displaced && s.view.Model.Rules.Failback == services.FailbackNever {
 		t.initial = false
 	} else if announcing && !wasAnnouncing {
 		highest := t.number
-		for _, v := range views {
-			highest = max(highest, v.Services[s.name].Term)
+		for _, each := range views {
+			highest = max(highest, each.Services[s.view.Name].Term)
 		}
 		t.number, t.initial = highest+1, highest == 0
 	}
-	if s.Plan.Verdict != services.Undecided {
+	if s.plan.Verdict != services.Undecided {
 		t.active = announcing
 	}
-	if t.resumable && (announcing || e.peerIsActive(s, views)) {
+	activePeer := func(c services.Candidate) bool {
+		state := views[c.Node].Services[s.view.Name]
+		return c.Node != s.view.Node.Self() && c.Holds && state.Exported && !export.DeclinesElection(&state)
+	}
+	if t.resumable && (announcing || slices.ContainsFunc(s.plan.Candidates, activePeer)) {
 		t.resumable = false
-		e.markDirty(s)
+		s.view.Recheck()
 	}
-	if hold := (Hold{t.number, t.active}); s.keepsWhenAllDown() && hold != e.holds[s.name] {
-		e.holds[s.name] = hold
-		e.effects.Holds = e.holds
-	}
+	t.describe(s.view.Node, &s.state) // peers must not see the route with the old term
 }
 
-func (e *Engine) peerIsActive(s *service, views map[string]services.View) bool {
-	for i := range s.Plan.Candidates {
-		c := &s.Plan.Candidates[i]
-		state := views[c.Node].Services[s.name]
-		if c.Node != e.node.Self() && c.Holds && state.Exported && !declinesElection(&state) {
-			return true
-		}
-	}
-	return false
-}
-
-func (s *service) keepsWhenAllDown() bool { return s.isLocal() && s.Model.Conf.AllDown == "keep" }
-
-// pruneHolds forgets the services that a reload has removed or that are no longer kept.
-func (e *Engine) pruneHolds() {
-	before := len(e.holds)
-	maps.DeleteFunc(e.holds, func(name string, _ Hold) bool {
-		s := e.services[name]
-		return s == nil || !s.keepsWhenAllDown()
-	})
-	if len(e.holds) != before {
-		e.effects.Holds = e.holds
-	}
-}
-
-// resumesTerm reports that a victim keeps its seniority as it returns, which failback never goes by.
-func (s *service) resumesTerm() bool {
-	return s.State.Displaced && s.Model.Rules.Failback == services.FailbackNever
+func (s *service) keepsWhenAllDown() bool {
+	return !s.view.Remote && s.view.Model.Conf.AllDown == "keep"
 }

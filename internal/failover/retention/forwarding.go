@@ -50,10 +50,7 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 		if s == nil {
 			s = &Service{view: v, host: f, role: cluster.ChainStarting, since: v.Node.Now, peerRetainsSince: map[string]time.Time{}}
 		}
-		maps.DeleteFunc(s.peerRetainsSince, func(node string, _ time.Time) bool {
-			_, configured := v.Node.Config().Node(node)
-			return !configured
-		})
+		maps.DeleteFunc(s.peerRetainsSince, func(node string, _ time.Time) bool { return !v.Node.IsConfigured(node) })
 		s.readObservation()
 		f.chains[v.Name], f.services[v.Name] = oldChains[v.Name], s
 	}

@@ -70,6 +70,15 @@ func (n *Node) Peer(name string) *cluster.NodeView {
 	return nil
 }
 
+// IsConfigured reports that the configuration has a node.
+func (n *Node) IsConfigured(node string) bool {
+	_, configured := n.Config().Node(node)
+	return configured
+}
+
+// HoldsUnverified reports that a route may not be withdrawn without proof.
+func (n *Node) HoldsUnverified() bool { return n.Config().Cluster.UnverifiedHandover == "hold" }
+
 // SiteOf returns the site of a node, or "" if it is not configured.
 func (n *Node) SiteOf(node string) string {
 	if conf, ok := n.Config().Node(node); ok {
@@ -110,7 +119,7 @@ func (n *Node) LacksQuorum() bool {
 	for range n.LivePeers {
 		up++
 	}
-	return 2*up <= len(n.Cluster.Nodes)
+	return !services.IsMajority(up, len(n.Cluster.Nodes))
 }
 
 // Record adds an event to the journal.

@@ -15,6 +15,8 @@ import (
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
+	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/export"
 	"rhid/internal/pathprobe"
 )
 
@@ -258,13 +260,13 @@ func (n *node) observeSessions() (events []failover.Event) {
 	if len(n.model.Routers) > 0 {
 		sessions := failover.SessionsObserved{}
 		for _, s := range n.Sessions {
-			sessions[s.Router.String()] = failover.Session{Established: !s.Down, IPv4: true, Since: s.Since}
+			sessions[s.Router.String()] = evidence.Session{Established: !s.Down, IPv4: true, Since: s.Since}
 		}
 		events = append(events, sessions)
 	}
 	faults := failover.RoutingDaemonsObserved{}
 	if n.w.Policy == HostOSPF && !n.hasSession() {
-		faults = append(faults, failover.RoutingDaemonFault{IPv4: true, Reason: "ospfd has no OSPF neighbour"})
+		faults = append(faults, export.DaemonFault{IPv4: true, Reason: "ospfd has no OSPF neighbour"})
 	}
 	return append(events, faults)
 }
@@ -383,9 +385,9 @@ func (n *node) exportStatus(vip *VIP) announce.VIPStatus {
 	return status
 }
 
-func (n *node) receivedRoutes(reflected Route) (routes []failover.ReceivedRoute) {
+func (n *node) receivedRoutes(reflected Route) (routes []evidence.ReceivedRoute) {
 	for _, session := range n.Sessions {
-		route := failover.ReceivedRoute{Router: session.Router.String(), Withdrawn: reflected.Origin == "", Node: reflected.Origin}
+		route := evidence.ReceivedRoute{Router: session.Router.String(), Withdrawn: reflected.Origin == "", Node: reflected.Origin}
 		if !route.Withdrawn {
 			route.Rank = reflected.Attrs.Rank
 		}

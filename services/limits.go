@@ -2,18 +2,30 @@ package services
 
 import "slices"
 
-// The failover engine lowers a node's fitness for reasons that depend on the other nodes. A simulated
-// failure changes those reasons, so a plan derives them again.
+// These limits depend on the other nodes. The failover engine applies them to its own fitness, and a plan
+// applies the same rules to every node again, because a simulated failure changes their outcome.
+
+// IsMajority reports that so many of all nodes have quorum.
+func IsMajority(alive, nodes int) bool { return 2*alive > nodes }
+
+// NoQuorumReason is why a standby in a minority is Stuck.
+func NoQuorumReason() Reason {
+	return Reason{CodeNoQuorum, "no majority of nodes is reachable; a takeover requires quorum"}
+}
+
+// Unimpaired reports that an active node knows of no fault of its own. Only then is a standby that cannot reach it cut off.
+func (s *State) Unimpaired() bool { return s.Fitness == Ready || s.Code == CodeStopping }
 
 // lacksQuorum reports that partition: quorum applies and the live nodes are no majority.
-func (in Inputs) lacksQuorum() bool {
-	alive := 0
+func (in Inputs) lacksQuorum() bool { return in.Quorum && !IsMajority(in.liveNodes(), len(in.Nodes)) }
+
+func (in Inputs) liveNodes() (alive int) {
 	for _, n := range in.Nodes {
 		if in.Views[n.Name].Alive {
 			alive++
 		}
 	}
-	return in.Quorum && 2*alive <= len(in.Nodes)
+	return alive
 }
 
 // barredByQuorum reports that a candidate may not start to announce. A service's only node needs no quorum.
@@ -29,7 +41,7 @@ func (in Inputs) demoteMinorityStandbys() {
 	for _, view := range in.Views {
 		for name, state := range view.Services {
 			if !state.Announcing {
-				state.Limit(Stuck, Reason{CodeNoQuorum, "no majority is left"})
+				state.Limit(Stuck, NoQuorumReason())
 				view.Services[name] = state
 			}
 		}
@@ -76,7 +88,7 @@ func (in Inputs) endCutOffs() {
 func (in Inputs) hasUnimpairedActive(service string) bool {
 	for _, view := range in.Views {
 		state := view.Services[service]
-		if unimpaired := state.Fitness == Ready || state.Code == CodeStopping; view.Alive && state.Announcing && unimpaired {
+		if view.Alive && state.Announcing && state.Unimpaired() {
 			return true
 		}
 	}

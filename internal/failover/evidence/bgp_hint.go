@@ -1,4 +1,4 @@
-package failover
+package evidence
 
 import (
 	"net/netip"
@@ -34,21 +34,21 @@ type receivedHistory struct {
 	lost   bool            // it was withdrawn and has not been seen since
 }
 
-// evaluateBGPHint judges a peer's route, and reports whether it is still expected to arrive.
-func (e *Engine) evaluateBGPHint(s *service, n *cluster.NodeView) (verdict services.Witness, pending bool) {
-	peer, hint := n.Says(s.name), &s.candidate(n.Name).evidence.bgp
+// fromBGP judges a peer's route, and reports whether it is still expected to arrive.
+func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services.Witness, pending bool) {
+	state, current := peer.Says(h.view.Name), &h.peer(peer.Name).hint.bgp
 	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.
-	distant := e.routers.shared[n.Name] == nil && e.canProbe(s, n, s.Model.Conf.VIPs[0])
+	distant := bgp.shared[peer.Name] == nil && h.canProbe(peer, h.view.VIPs()[0])
 	claim := announcement{
-		exported: peer.Out(), rank: peer.Rank,
-		hidden: s.Act.Announcing() && (s.Act.Rank <= peer.Rank || distant), leaving: peer.Rank >= len(s.Model.Conf.Order),
+		exported: state.Out(), rank: state.Rank,
+		hidden: h.own.Act.Announcing() && (h.own.Act.Rank <= state.Rank || distant), leaving: state.Rank >= len(h.view.Model.Conf.Order),
 	}
-	if claim.exported && e.mayBeSitePreference(s, n.Name) {
-		*hint = bgpHint{excused: true}
+	if claim.exported && h.mayBeSitePreference(peer.Name) {
+		*current = bgpHint{excused: true}
 		return services.Abstains, false
 	}
-	verdict = hint.observe(n.Name, s.Model.Conf.VIPs, claim, e.routers.received)
-	if pending = e.awaitArrival(s, n.Name, claim); hint.neverArrived {
+	verdict = current.observe(peer.Name, h.view.VIPs(), claim, bgp.received)
+	if pending = h.awaitArrival(bgp, peer.Name, claim); current.neverArrived {
 		verdict = services.RouteGone
 	}
 	return verdict, pending
@@ -102,51 +102,52 @@ func (h *receivedHistory) observe(node string, claim announcement, routes []Rece
 
 // awaitArrival detects a route that is filtered from the start: every router of the peer reflects other
 // routes to this node, and none reflects this one. It reports whether the route still has time to arrive.
-func (e *Engine) awaitArrival(s *service, node string, claim announcement) bool {
-	c, shared := s.candidate(node), e.routers.shared[node]
-	hint := &c.evidence.bgp
-	probed := s.reaches(node)
-	if excused := claim.hidden || probed; excused || hint.excused {
-		hint.excused, hint.excusedUntil = excused, e.node.Now
+// Script: filtered-from-start.
+func (h hints) awaitArrival(bgp *bgpTables, node string, claim announcement) bool {
+	c, shared := h.peer(node), bgp.shared[node]
+	current := &c.hint.bgp
+	probed := h.reaches(node)
+	if excused := claim.hidden || probed; excused || current.excused {
+		current.excused, current.excusedUntil = excused, h.view.Now
 	}
 	expected := shared != nil && claim.exported && !probed
-	if !expected || e.arrived(s, node, claim) {
-		hint.neverArrived = false
+	if !expected || h.arrived(node, claim) {
+		current.neverArrived = false
 		return false
 	}
 	sessionDown := func(r sharedRouter) bool {
-		return r.conf.Tells(s.Model.Conf.Of()) && !e.routers.sessions[r.address].Established
+		return r.conf.Tells(h.view.Model.Conf.Of()) && !bgp.sessions[r.address].Established
 	}
-	hint.neverArrived = hint.neverArrived && !slices.ContainsFunc(shared, sessionDown)
-	bothWorstRank := claim.hidden && s.Act.Verdict == services.Hold
-	cannotTell := bothWorstRank || s.Exported.Refused != "" || c.exportedSince.IsZero()
-	if hint.neverArrived || cannotTell {
+	current.neverArrived = current.neverArrived && !slices.ContainsFunc(shared, sessionDown)
+	bothWorstRank := claim.hidden && h.own.Act.Verdict == services.Hold
+	cannotTell := bothWorstRank || h.own.Export.Refused != "" || c.exportedSince.IsZero()
+	if current.neverArrived || cannotTell {
 		return false
 	}
-	since := e.expectedSince(s, shared, timing.Latest(c.exportedSince, hint.excusedUntil))
-	hint.neverArrived = s.view.Elapsed(since, e.node.Config().BGP.AcceptTimeout)
-	return !since.IsZero() && !hint.neverArrived
+	since := h.expectedSince(bgp, shared, timing.Latest(c.exportedSince, current.excusedUntil))
+	current.neverArrived = h.view.Elapsed(since, h.view.Node.Config().BGP.AcceptTimeout)
+	return !since.IsZero() && !current.neverArrived
 }
 
 // arrived reports that a router advertises the peer's route, or a third node's that may hide it.
-func (e *Engine) arrived(s *service, node string, claim announcement) bool {
-	return e.anyReceived(s, func(route ReceivedRoute) bool {
-		return !route.Withdrawn && route.Node != e.node.Self() && (route.Node == node || route.Rank <= claim.rank)
+func (h hints) arrived(node string, claim announcement) bool {
+	return h.anyReceived(func(route ReceivedRoute) bool {
+		return !route.Withdrawn && route.Node != h.view.Node.Self() && (route.Node == node || route.Rank <= claim.rank)
 	})
 }
 
 // expectedSince returns since when the routers could have reflected a route, or zero if they cannot be expected to.
-func (e *Engine) expectedSince(s *service, shared []sharedRouter, since time.Time) time.Time {
+func (h hints) expectedSince(bgp *bgpTables, shared []sharedRouter, since time.Time) time.Time {
 	for _, router := range shared {
-		if !router.conf.Tells(s.Model.Conf.Of()) {
+		if !router.conf.Tells(h.view.Model.Conf.Of()) {
 			continue
 		}
-		switch session := e.routers.sessions[router.address]; {
-		case !e.routers.reflecting[router.address]:
+		switch session := bgp.sessions[router.address]; {
+		case !bgp.reflecting[router.address]:
 			return time.Time{}
 		case session.Established:
 			since = timing.Latest(since, session.Since)
-		case s.view.Elapsed(session.Since, e.node.Config().BGP.AcceptTimeout):
+		case h.view.Elapsed(session.Since, h.view.Node.Config().BGP.AcceptTimeout):
 			return time.Time{}
 		default: // the session may return in a moment
 			return session.Since

@@ -1,0 +1,212 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/handover"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// ForHandover summarises the evidence for a node that is not elected. For a standby that
+// has nothing to step in for, which is the usual case, the summary is empty.
+func (s *Service) ForHandover(own *Own, d *services.Decision, exportTimeout func() time.Duration) (e handover.Evidence) {
+	if own.Handover == handover.Standby {
+		e.Loss = losses{reachability{&s.sources, own}, d}.find(exportTimeout)
+		if !e.Loss.VIP.IsValid() && d.Verdict != services.Hold {
+			return e
+		}
+	}
+	elected := successors{&s.sources, slices.DeleteFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		return !d.Candidate(peer.Name).Chosen
+	})}
+	e.Successors, e.Propagation = elected.summarise(), s.propagationTime()
+	for _, vip := range s.view.VIPs() {
+		e.VIPs = append(e.VIPs, elected.describe(vip))
+	}
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Says(s.view.Name)
+		if s.net.probes.byNode[peer.Name].answers && state.Reaches(s.view.Node.Self()) {
+			e.Dependents = append(e.Dependents, peer.Name)
+		}
+		if MayExport(&state.State) {
+			e.ReliefSince = timing.Earliest(e.ReliefSince, s.peer(peer.Name).announcingSince)
+		}
+	}
+	return e
+}
+
+// MayExport reports that a node can serve and knows of no certain obstacle to announcing.
+// A refusal or an export timeout is only a suspicion.
+func MayExport(state *services.State) bool {
+	obstacles := []services.Code{services.CodeNoRouter, services.CodeNoQuorum, services.CodeRefused, services.CodeStopping}
+	return state.Fitness >= services.Stuck && !slices.Contains(obstacles, state.Code)
+}
+
+// successors are the live peers that are elected and have exported their routes.
+type successors struct {
+	*sources
+
+	nodes []*cluster.NodeView
+}
+
+func (s successors) describe(vip netip.Prefix) handover.VIP {
+	path := s.paths[vip]
+	v := handover.VIP{
+		Prefix: vip, Answered: len(path.Nodes) > 0, ReachesSelf: slices.Contains(path.Nodes, s.view.Node.Self()),
+		Lost: path.Lost, ServedElsewhere: s.servedElsewhere(vip),
+		Verifiable: path.everAnswered && !slices.ContainsFunc(s.nodes, func(peer *cluster.NodeView) bool { return !s.canProbe(peer, vip) }),
+	}
+	for peer := range s.view.Node.LivePeers {
+		if theirs, known := peer.Says(s.view.Name).PathTo(vip); known && len(theirs.Nodes) == 0 && !theirs.Reflected {
+			v.LostAt = append(v.LostAt, peer.Name)
+		}
+	}
+	return v
+}
+
+func (s successors) summarise() handover.Successors {
+	out := handover.Successors{Unroutable: true, OverIGP: s.bgp() == nil}
+	out.Accepted = len(s.nodes) > 0
+	for _, peer := range s.nodes {
+		state, probes := peer.Says(s.view.Name), s.net.probes.byNode[peer.Name]
+		out.Routes += peer.Name + " " + strconv.FormatUint(state.Term, 10) + " " + strconv.Itoa(probes.uplinkRecoveries) + "\n"
+		for _, vip := range s.view.VIPs() {
+			if theirs, _ := state.PathTo(vip); s.paths[vip].everAnswered && !slices.Contains(theirs.Nodes, peer.Name) {
+				out.Accepted = false
+			}
+		}
+		// A node that has just stopped answering is more likely dead than behind a new firewall.
+		silent := peer.State.Has(cluster.CapabilityPathProbes) && s.view.Within(probes.silentSince, timing.SlowestDetection)
+		out.WentSilent = out.WentSilent || silent
+		out.Unroutable = out.Unroutable && probes.unroutable()
+		out.HintExpired = out.HintExpired || s.peer(peer.Name).hint.expired
+		out.MayBeLate = out.MayBeLate || s.routeMayBeLate(peer.Name)
+		out.OverIGP = out.OverIGP || s.view.Node.IsRemote(peer.Name) && s.net.interSiteIGP()
+		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
+	}
+	return out
+}
+
+// lsaDueAt is when a successor's LSA must be out. If a node of its site withdrew before it announced,
+// their router has flushed the VIP's LSA, and delays the next one. Script: wait-for-delayed-lsa.
+func (s successors) lsaDueAt(successor *cluster.NodeView) (due time.Time) {
+	for peer := range s.view.Node.Peers {
+		flushed := s.peer(peer.Name).withdrawnAt
+		if peer.Site == successor.Site && !flushed.After(s.peer(successor.Name).announcingSince) {
+			due = timing.Latest(due, flushed.Add(timing.LSAInterval))
+		}
+	}
+	return due
+}
+
+// routeMayBeLate reports that probes do not show that a peer's new route has ever arrived here. After a crash in
+// another site, probes follow the old LSA to the standby there until it is flushed, and the new LSA comes 5 s later.
+// That early success proves nothing. Script: late-route-after-takeover.
+func (s successors) routeMayBeLate(node string) bool {
+	route := s.peer(node)
+	tookOver := route.announcingSince.After(s.coldStart.announcedAt)
+	if route.reachedAt.Before(route.announcingSince) {
+		return tookOver || s.coldStart.observed
+	}
+	lostEarly := route.probesLostAt.After(route.reachedAt) && route.probesLostAt.Sub(route.announcingSince) < timing.LSAInterval
+	return tookOver && lostEarly && s.view.Node.IsRemote(node)
+}
+
+// losses finds the VIP that a standby should announce a backup route for.
+type losses struct {
+	reachability
+
+	decision *services.Decision
+}
+
+func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
+	vips := l.view.VIPs()
+	at := slices.IndexFunc(vips, func(vip netip.Prefix) bool { return l.paths[vip].unreachable || l.aboutToBeLost(vip, exportTimeout) })
+	coldStart := at < 0
+	if coldStart {
+		at = slices.IndexFunc(vips, l.silentSinceColdStart)
+	}
+	if at < 0 || !l.routesSettled() {
+		return loss
+	}
+	return handover.Loss{VIP: vips[at], ColdStart: coldStart, Position: l.position(vips[at])}
+}
+
+// aboutToBeLost reports that a VIP is reached only at a stopping node, although a successor in the same site has had
+// time to take the traffic. The stopping node cannot wait for proof. Script: backup-for-stopping-node.
+func (l losses) aboutToBeLost(vip netip.Prefix, exportTimeout func() time.Duration) bool {
+	nodes := l.paths[vip].Nodes
+	if len(nodes) != 1 || l.view.PeerState(nodes[0]).Code != services.CodeStopping {
+		return false
+	}
+	ineffective := false
+	for _, peer := range l.view.Announcers() {
+		if peer.Says(l.view.Name).Backup {
+			return false
+		}
+		if l.decision.Candidate(peer.Name).Chosen && peer.Name != nodes[0] && peer.Site == l.view.Node.SiteOf(nodes[0]) {
+			ineffective = l.view.Elapsed(l.peer(peer.Name).exportedSince, exportTimeout()) || ineffective
+		}
+	}
+	return ineffective
+}
+
+// silentSinceColdStart reports that no node has any sign of a route since the VIP was first announced. The cause is a
+// route filter or a firewall that drops probes, and only another node's route can tell which. Script: cold-start-backup.
+func (l losses) silentSinceColdStart(vip netip.Prefix) bool {
+	path := l.paths[vip]
+	silent := path.Lost && !path.everAnswered && !l.isReflected(vip)
+	if !silent || l.coldStart.tried || !l.coldStarting() {
+		return false
+	}
+	announced := false
+	for peer := range l.view.Node.LivePeers {
+		state := peer.Says(l.view.Name)
+		theirs, _ := state.PathTo(vip)
+		mute := state.Announcing && !l.net.probes.byNode[peer.Name].answers
+		if len(theirs.Nodes) > 0 || theirs.Reflected || mute {
+			return false
+		}
+		announced = announced || state.Out()
+	}
+	return announced
+}
+
+// position counts the standbys before this node that have the same probe result and could step in.
+// Those of its own site with another result share one position: they use the same routers, so their
+// report of the loss is probably on its way. Script: backup-stagger.
+func (l losses) position(vip netip.Prefix) int {
+	agreeing, lagging := 0, 0
+	for _, c := range backupOrder(l.decision) {
+		if c.Node == l.view.Node.Self() {
+			break
+		}
+		state := l.view.PeerState(c.Node)
+		theirs, known := state.PathTo(vip)
+		switch {
+		case !known || state.Announcing || !MayExport(&state.State):
+		case slices.Equal(theirs.Nodes, l.paths[vip].Nodes):
+			agreeing++
+		case !l.view.Node.IsRemote(c.Node):
+			lagging++
+		}
+	}
+	return agreeing + min(lagging, 1)
+}
+
+// backupOrder is the takeover order with drained nodes last. It ignores fitness, which the
+// nodes that have just been cut off lower at different moments.
+func backupOrder(d *services.Decision) []services.Candidate {
+	key := func(c *services.Candidate) int {
+		if c.IsDrained() {
+			return len(d.Candidates) + c.Place
+		}
+		return c.Place
+	}
+	return slices.SortedFunc(slices.Values(d.Candidates), func(a, b services.Candidate) int { return key(&a) - key(&b) })
+}

@@ -1,0 +1,75 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// hint is what BGP and the kernel's table say about a peer's route.
+type hint struct {
+	verdict   services.Witness // the conclusion, for the election
+	pending   bool             // a shared router should advertise the route, and still has time to
+	goneSince time.Time        // since when they say that it is gone
+	expired   bool             // they still do, but no longer count
+
+	bgp    bgpHint
+	kernel kernelHint
+}
+
+// hints judges the peers' routes by what the routers pass on.
+type hints struct {
+	*sources
+
+	own *Own
+}
+
+// update reports that some route has just disappeared.
+func (h hints) update() (newlyGone bool) {
+	var sole *cluster.NodeView
+	if h.view.Via(model.ViaKernel) {
+		sole = h.soleAnnouncer()
+	}
+	for peer := range h.view.Node.Peers {
+		current := &h.peer(peer.Name).hint
+		current.verdict, current.pending = services.Abstains, false
+		if bgp := h.bgp(); bgp != nil {
+			current.verdict, current.pending = h.fromBGP(bgp, peer)
+		} else {
+			current.bgp = bgpHint{}
+		}
+		tookOver := current.kernel != nil && h.view.Via(model.ViaKernel) && h.own.Act.Announcing() && peer.Says(h.view.Name).Out()
+		if tookOver || peer == sole {
+			current.verdict = max(current.verdict, h.fromKernel(peer))
+		} else {
+			current.kernel = nil // its next announcement is another route
+		}
+		gone := current.verdict == services.RouteGone
+		newlyGone = newlyGone || gone && current.goneSince.IsZero()
+		h.view.TrackSince(&current.goneSince, gone)
+		if current.expired = false; gone && peer.Liveness == cluster.Alive {
+			h.weigh(peer, current)
+		}
+	}
+	return newlyGone
+}
+
+// weigh lets probes overrule the hint that a live peer's route is gone. A hint is faster than a probe, so it
+// counts at first. Scripts: probe-overrules-hint, hint-expires.
+func (h hints) weigh(peer *cluster.NodeView, current *hint) {
+	switch {
+	case h.reaches(peer.Name) && h.view.Elapsed(current.goneSince, timing.HintRefute):
+		*current = hint{}
+	case h.view.Elapsed(current.goneSince, timing.HintLifetime):
+		// Without probes a BGP hint must last, and the routers end it. The kernel cannot while this node announces.
+		probed := func(vip netip.Prefix) bool { return h.paths[vip].everAnswered && h.canProbe(peer, vip) }
+		if slices.ContainsFunc(h.view.VIPs(), probed) || current.kernel != nil && h.own.Act.Announcing() {
+			current.verdict, current.expired = services.Abstains, true
+		}
+	}
+}

@@ -1,0 +1,339 @@
+package evidence
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/handover"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/internal/pathprobe"
+	"rhid/services"
+)
+
+// Service collects the evidence about one service.
+type Service struct {
+	sources
+
+	UnreachableSince time.Time // when some node's path probes stopped reaching one of the VIPs
+
+	rate      pathprobe.Rate
+	changedAt time.Time // of the last change in who announces the service, or in a hint
+}
+
+// sources is what has been observed of a service, from which the rules of this package conclude.
+type sources struct {
+	view      *view.Service
+	net       *Network
+	paths     map[netip.Prefix]*vipPath
+	peers     map[string]*peerRoute
+	coldStart coldStart
+}
+
+// vipPath is the outcome of this node's probes of one VIP.
+type vipPath struct {
+	pathprobe.Result
+
+	everAnswered bool
+	suspectSince time.Time // since when the probes are lost with no innocent explanation
+	unreachable  bool      // they have been for long enough to act
+}
+
+// peerRoute is what this node has observed of one peer's route.
+type peerRoute struct {
+	announcingSince time.Time // zero unless it announces
+	exportedSince   time.Time // zero unless it reports that a router has its route
+	withdrawnAt     time.Time // when it last stopped announcing
+	rank            int
+
+	reachedAt    time.Time // when this node's probes last began to reach it
+	probesLostAt time.Time // and when they last stopped
+
+	hint hint
+}
+
+// coldStart tracks the first announcement of a service.
+type coldStart struct {
+	observed    bool      // this node saw the service start from nothing
+	announcedAt time.Time // when it first saw an exported route
+	tried       bool      // it has been a backup
+}
+
+// Own is the state of this node's own route.
+type Own struct {
+	Act           status.Act
+	Export        *status.Export
+	ExportedSince time.Time
+	Handover      handover.State
+	CutOff        bool // as of the last evaluation
+}
+
+// NewService returns a service of which nothing is known.
+func NewService(v *view.Service, net *Network) Service {
+	return Service{sources: sources{view: v, net: net, peers: map[string]*peerRoute{}}}
+}
+
+// Paths has the probe results of VIPs, which outlast a reload that moves a VIP to another service.
+type Paths map[netip.Prefix]*vipPath
+
+// SavePaths adds the service's probe results to those for Configure.
+func (s *Service) SavePaths(into Paths) { maps.Copy(into, s.paths) }
+
+// Configure follows a new model.
+func (s *Service) Configure(saved Paths) {
+	maps.DeleteFunc(s.peers, func(name string, _ *peerRoute) bool { return !s.view.Node.IsConfigured(name) })
+	if s.view.Remote {
+		return
+	}
+	s.paths, s.rate = make(Paths, len(s.view.VIPs())), pathprobe.Off // new VIPs start there, so the rate must be set again
+	for _, vip := range s.view.VIPs() {
+		s.paths[vip] = cmp.Or(saved[vip], new(vipPath))
+	}
+}
+
+// ApplyProbe takes the result of the probes of a VIP.
+func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
+	path, node := s.paths[vip], s.view.Node
+	for _, name := range path.Nodes {
+		if !slices.Contains(result.Nodes, name) {
+			s.peer(name).probesLostAt = node.Now
+		}
+	}
+	path.Result, path.everAnswered = result, path.everAnswered || len(result.Nodes) > 0
+	for _, name := range result.Nodes {
+		if name == node.Self() {
+			continue
+		}
+		s.peer(name).reachedAt = node.Now
+		s.net.learnOpenPath(s.net.sitesWith(name, vip))
+		if node.IsRemote(name) && len(s.received(vip)) == 0 {
+			s.net.learnReflection(reflection{remoteOmitted: true})
+		}
+	}
+}
+
+// ForgetPaths keeps only what the probes show now.
+func (s *Service) ForgetPaths() {
+	for vip, path := range s.paths {
+		path.everAnswered = len(path.Nodes) > 0
+		for _, name := range path.Nodes {
+			if name != s.view.Node.Self() {
+				s.net.learnOpenPath(s.net.sitesWith(name, vip))
+			}
+		}
+	}
+}
+
+// TrackPeers notes since when each peer reports a route, and returns those whose route has just been exported.
+// The state of a peer that was unreachable may be stale, so it counts only once the peer is synchronised.
+func (s *Service) TrackPeers() (exported []string) {
+	for peer := range s.view.Node.Peers {
+		route, state := s.peer(peer.Name), peer.Says(s.view.Name)
+		announcing, wasAnnouncing := peer.Liveness == cluster.Alive && state.Announcing, !route.announcingSince.IsZero()
+		if announcing != wasAnnouncing || route.rank != state.Rank {
+			route.rank = state.Rank
+			s.RoutesChanged()
+		}
+		if wasAnnouncing && !announcing {
+			route.withdrawnAt = s.view.Now
+		}
+		s.view.TrackSince(&route.announcingSince, announcing)
+		inRouters := announcing && peer.Synced && state.Out()
+		if inRouters && route.exportedSince.IsZero() {
+			exported = append(exported, peer.Name)
+		}
+		s.view.TrackSince(&route.exportedSince, inRouters)
+	}
+	return exported
+}
+
+// PeerRoute is the conclusion about a peer's route, for the election.
+type PeerRoute struct {
+	Witness       services.Witness
+	Pending       bool // a shared router should advertise the route, and still has time to
+	ExportedSince time.Time
+}
+
+// PeerRoute returns the conclusion as of the last Update.
+func (s *Service) PeerRoute(node string) PeerRoute {
+	route := s.peers[node]
+	if route == nil {
+		return PeerRoute{}
+	}
+	return PeerRoute{route.hint.verdict, route.hint.pending, route.exportedSince}
+}
+
+// RoutedToPeer reports that a router advertises another node's route for some VIP.
+func (s *Service) RoutedToPeer() bool { return s.anyReceived(s.net.fromPeer) }
+
+// Summary is the conclusion about this node's view of the network, for its fitness.
+type Summary struct {
+	// CutOff says why this node has no route to the active node, whose own site has; "" if it has.
+	CutOff       string
+	ColdStarting bool          // the service was first announced moments ago
+	Propagation  time.Duration // of a new route
+}
+
+// Update draws the conclusions about the peers' routes and about lost probes.
+func (s *Service) Update(own *Own) Summary {
+	if (hints{&s.sources, own}).update() {
+		s.RoutesChanged()
+	}
+	r := reachability{&s.sources, own}
+	r.trackColdStart()
+	s.view.TrackSince(&s.UnreachableSince, r.update())
+	return Summary{CutOff: r.cutOffReason(), ColdStarting: s.coldStarting(), Propagation: s.propagationTime()}
+}
+
+// BackupStarted records that this node has stepped in. It tries that only once for a VIP that is silent from the start.
+func (s *Service) BackupStarted() { s.coldStart.tried = true }
+
+// RoutesChanged has the service probed at the fast rate for a while.
+func (s *Service) RoutesChanged() { s.changedAt = s.view.Node.Now }
+
+// UpdateProbeRate returns how often the VIPs should be probed, and whether that has changed.
+// doubted says that a router's reports put this node's route in doubt.
+func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, doubted bool) (rate pathprobe.Rate, changed bool) {
+	announced := own.Act.Announcing()
+	for peer := range s.view.Node.LivePeers {
+		route := s.peer(peer.Name)
+		announced, doubted = announced || !route.announcingSince.IsZero(), doubted || !route.hint.goneSince.IsZero()
+	}
+	for _, path := range s.paths {
+		unelected := func(node string) bool { return !plan.Candidate(node).Chosen }
+		doubted = doubted || len(path.Nodes) == 0 || slices.ContainsFunc(path.Nodes, unelected)
+	}
+	switch {
+	case own.Handover.IsGuarded():
+		rate = pathprobe.Urgent
+	case !announced:
+		rate = pathprobe.Off
+	case doubted && s.view.Within(s.changedAt, timing.FastProbing):
+		rate = pathprobe.Fast
+	default:
+		rate = pathprobe.Steady
+	}
+	changed, s.rate = rate != s.rate, rate
+	return rate, changed
+}
+
+// Published returns the VIPs that have a probe result, and the peers whose route
+// has been absent from all their routers for accept_timeout.
+func (s *Service) Published() (paths []cluster.Path, misses []string) {
+	for _, vip := range s.view.VIPs() {
+		if p := s.paths[vip]; p.Lost || len(p.Nodes) > 0 {
+			paths = append(paths, cluster.Path{VIP: vip, Nodes: p.Nodes, Reflected: p.Lost && s.isReflected(vip), Unreachable: p.unreachable})
+		}
+	}
+	if bgp := s.bgp(); bgp != nil {
+		for peer := range s.view.Node.Peers {
+			if s.view.Elapsed(s.peer(peer.Name).hint.goneSince, s.view.Node.Config().BGP.AcceptTimeout) && bgp.shared[peer.Name] != nil {
+				misses = append(misses, peer.Name)
+			}
+		}
+	}
+	slices.Sort(misses)
+	return paths, misses
+}
+
+func (s *sources) peer(node string) *peerRoute {
+	route := s.peers[node]
+	if route == nil {
+		route = new(peerRoute)
+		s.peers[node] = route
+	}
+	return route
+}
+
+// bgp returns nil unless the service is announced over BGP. Otherwise a node that also runs BGP would
+// expect the service's OSPF routes there, and declare them gone. Script: ospf-ignores-bgp-hints.
+func (s *sources) bgp() *bgpTables {
+	if !s.view.Via(model.ViaBGP) {
+		return nil
+	}
+	return &s.net.bgp
+}
+
+func (s *sources) received(vip netip.Prefix) []ReceivedRoute {
+	if bgp := s.bgp(); bgp != nil {
+		return bgp.received[vip]
+	}
+	return nil
+}
+
+func (s *sources) anyReceived(match func(ReceivedRoute) bool) bool {
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return slices.ContainsFunc(s.received(vip), match) })
+}
+
+// isReflected reports that a router advertises a route of the cluster for a VIP.
+func (s *sources) isReflected(vip netip.Prefix) bool {
+	return slices.ContainsFunc(s.received(vip), ReceivedRoute.ofCluster)
+}
+
+// reaches reports whether this node's probes of any VIP arrive at a node.
+func (s *sources) reaches(node string) bool {
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return slices.Contains(s.paths[vip].Nodes, node) })
+}
+
+// canProbe reports that a probe of vip would be answered if the network routed it to the peer. A VIP that has been
+// answered shows that for this site. With several announcers no probe may ever cross sites, so it is assumed for them too.
+func (s *sources) canProbe(peer *cluster.NodeView, vip netip.Prefix) bool {
+	if s.net.ownProbesDropped() || !peer.State.Has(cluster.CapabilityPathProbes) || !s.net.probes.byNode[peer.Name].answers {
+		return false
+	}
+	conf := s.view.Model.Conf
+	multiActive := conf.Scope == "site" || conf.AnnouncersN() != 1
+	assumedOpen := s.paths[vip].everAnswered && (multiActive || !s.view.Node.IsRemote(peer.Name))
+	return assumedOpen || s.net.probes.pathOpen(s.net.sitesWith(peer.Name, vip))
+}
+
+// servedElsewhere reports that a VIP's traffic goes to healthy peers. An answered probe decides, but a failed
+// node answers probes too. Script: failed-peer-is-no-proof. The routers' best path counts only for a peer
+// that no probe from here has ever reached.
+func (s *sources) servedElsewhere(vip netip.Prefix) bool {
+	unfit := func(node string) bool {
+		state := s.view.PeerState(node)
+		return !state.Announcing || state.Fitness < services.Stuck
+	}
+	if nodes := s.paths[vip].Nodes; len(nodes) > 0 {
+		return !slices.ContainsFunc(nodes, unfit)
+	}
+	routes := s.received(vip)
+	return len(routes) > 0 && !slices.ContainsFunc(routes, func(r ReceivedRoute) bool {
+		return r.Withdrawn || unfit(r.Node) || !s.peer(r.Node).reachedAt.IsZero()
+	})
+}
+
+// mayBeSitePreference reports that the routers select another site's route over that of node. A local preference looks
+// like a filter from here. The other node's guarded withdrawal tells them apart: if it fails, it is a filter.
+// Script: site-preference.
+func (s *sources) mayBeSitePreference(node string) bool {
+	self := s.view.Node
+	for peer := range self.LivePeers {
+		if peer.Site == self.SiteOf(node) || !s.anyReceived(func(r ReceivedRoute) bool { return r.Node == peer.Name }) {
+			continue
+		}
+		disproved := peer.Says(s.view.Name).Handover == cluster.HandoverBlocked && !self.HoldsUnverified()
+		if !disproved && s.canProbe(peer, s.view.VIPs()[0]) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *sources) coldStarting() bool {
+	return s.coldStart.observed && s.view.Within(s.coldStart.announcedAt, timing.ColdStartWindow)
+}
+
+func (s *sources) propagationTime() time.Duration {
+	if s.view.Via(model.ViaKernel) || s.net.interSiteIGP() {
+		return timing.IGPPropagation
+	}
+	return timing.BGPPropagation
+}

@@ -1,0 +1,184 @@
+// Package export judges whether this node's routes are in its routers, from what the announcer
+// reads back, and times how long each elected node takes to get its routes there.
+// "Script" names a file in internal/test/sim/testdata.
+package export
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"rhid/announce"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/view"
+)
+
+// DaemonFault is why a local routing daemon cannot export the routes of some families.
+type DaemonFault struct {
+	IPv4, IPv6 bool
+	Reason     string
+}
+
+// Table is what all services of a node share: the read-back status of the VIPs, and the state of the backends.
+type Table struct {
+	vips      map[netip.Prefix]announce.VIPStatus // as the announcer read them back
+	overruled map[netip.Prefix]announce.VIPStatus // those that path probes correct
+	changed   map[netip.Prefix]announce.VIPStatus // since TakeChanges
+
+	daemonFaults []DaemonFault
+	hadSession   bool // some service has had enough BGP sessions
+}
+
+// NewTable returns an empty table.
+func NewTable() *Table {
+	return &Table{vips: map[netip.Prefix]announce.VIPStatus{}, overruled: map[netip.Prefix]announce.VIPStatus{}}
+}
+
+// Configure follows a new model, whose services will make their corrections again.
+func (t *Table) Configure() { clear(t.overruled) }
+
+// Apply takes the status of a VIP. One without a service has been removed.
+func (t *Table) Apply(vip netip.Prefix, readBack announce.VIPStatus) {
+	t.report(vip, readBack)
+	if t.vips[vip] = readBack; readBack.Service == "" {
+		delete(t.vips, vip)
+	}
+}
+
+// ApplyDaemonFaults takes all faults, and reports whether they have changed.
+func (t *Table) ApplyDaemonFaults(faults []DaemonFault) (changed bool) {
+	changed, t.daemonFaults = !slices.Equal(t.daemonFaults, faults), faults
+	return changed
+}
+
+func (t *Table) report(vip netip.Prefix, current announce.VIPStatus) {
+	if t.changed == nil {
+		t.changed = map[netip.Prefix]announce.VIPStatus{}
+	}
+	t.changed[vip] = current
+}
+
+// TakeChanges returns the VIPs whose corrected status has changed, or nil.
+func (t *Table) TakeChanges() (changed map[netip.Prefix]announce.VIPStatus) {
+	changed, t.changed = t.changed, nil
+	return changed
+}
+
+// Overruled returns a copy of the statuses that path probes correct.
+func (t *Table) Overruled() map[netip.Prefix]announce.VIPStatus { return maps.Clone(t.overruled) }
+
+// ReadBack returns the status of a VIP without corrections.
+func (t *Table) ReadBack(vip netip.Prefix) announce.VIPStatus { return t.vips[vip] }
+
+func (t *Table) corrected(vip netip.Prefix) announce.VIPStatus {
+	if current, ok := t.overruled[vip]; ok {
+		return current
+	}
+	return t.vips[vip]
+}
+
+// RemainingRoute describes a route of a VIP that is not yet withdrawn, or returns "".
+func (t *Table) RemainingRoute(vip netip.Prefix) string {
+	routes := t.vips[vip].Routes
+	for _, backend := range slices.Sorted(maps.Keys(routes)) {
+		if route := routes[backend]; route.Wanted || !route.Released() {
+			return vip.String() + " in " + backend + ": " + status.Places(route.Places)
+		}
+	}
+	return ""
+}
+
+// Bound reports whether the host has a VIP of a service, and whether that has been read back.
+func (t *Table) Bound(s *model.Service) (bound, known bool) {
+	known = true
+	for _, vip := range s.Conf.VIPs {
+		readBack, reported := t.vips[vip]
+		if readBack.Local.Here || !s.Binds() {
+			return true, true
+		}
+		known = known && reported && readBack.Local.Released()
+	}
+	return false, known
+}
+
+// HasRoute reports whether a backend has a route of a service, possibly from the previous run.
+func (t *Table) HasRoute(s *model.Service) bool {
+	return slices.ContainsFunc(s.Conf.VIPs, func(vip netip.Prefix) bool {
+		return slices.ContainsFunc(s.Conf.Via, func(backend string) bool { return t.vips[vip].Routes[backend].Here })
+	})
+}
+
+func (t *Table) summarise(v *view.Service) status.Export {
+	summary := status.Export{All: true, Taken: true}
+	if v.DNSOnly() { // the answer table stands in for the routers
+		summary.Places, summary.Of = 1, 1
+	}
+	for i, vip := range v.VIPs() {
+		present, total := 0, 0
+		for _, backend := range v.Model.Conf.Via {
+			route := t.corrected(vip).Routes[backend]
+			count, needed := countPlaces(route.Places), 1
+			if backend == model.ViaBGP {
+				needed = max(1, min(v.Node.Model.MinNeighbours, len(route.Places)))
+			}
+			if count.refused > 0 && count.total-count.refused < needed {
+				summary.RefusedAt, summary.Refused = describeRefusal(vip, route.Places)
+			}
+			summary.All = summary.All && route.Wanted && count.present >= needed
+			summary.Taken = summary.Taken && count.confirmed >= needed
+			summary.Sent = summary.Sent || count.sent > 0
+			summary.Left = cmp.Or(describeRemaining(vip, route.Places), summary.Left)
+			present, total = present+count.present, total+count.total
+		}
+		if i == 0 || present < summary.Places {
+			summary.Places, summary.Of = present, total
+		}
+	}
+	return summary
+}
+
+// placeCount counts the routers and routing daemons of a route by its state there.
+type placeCount struct {
+	total, sent, present, refused int
+	confirmed                     int // present, and the router itself reports it
+}
+
+func countPlaces(places []announce.Place) placeCount {
+	var count placeCount
+	for _, p := range places {
+		if p.Host {
+			continue
+		}
+		count.total++
+		switch p.State {
+		case announce.Sent:
+			count.sent++
+		case announce.Refused:
+			count.refused++
+		case announce.Present:
+			count.present++
+			if p.Why == "" {
+				count.confirmed++
+			}
+		}
+	}
+	return count
+}
+
+func describeRefusal(vip netip.Prefix, places []announce.Place) (where, why string) {
+	i := slices.IndexFunc(places, func(p announce.Place) bool { return p.State == announce.Refused })
+	where = vip.String() + " at " + places[i].Name
+	return where, where + ": " + places[i].Why
+}
+
+func describeRemaining(vip netip.Prefix, places []announce.Place) string {
+	for _, p := range slices.Backward(places) {
+		if p.State != announce.Gone {
+			return fmt.Sprintf("%s may still be at %s (%s)", vip, p.Name, cmp.Or(p.Why, p.State.String()))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,187 @@
+// Package fitness computes how fit this node is to announce a service: its health, less hold-down
+// and damping, less an ordered table of limits. "Script" names a file in internal/test/sim/testdata.
+package fitness
+
+import (
+	"time"
+
+	"rhid/checks"
+	"rhid/internal/api/control"
+	"rhid/internal/failover/dns"
+	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/export"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// Service is the fitness of this node for one service.
+type Service struct {
+	Tracker *services.Tracker // hold-down and damping
+
+	view        *view.Service
+	dns         *dns.Steering
+	cutOffSince time.Time
+	overloaded  bool // only overload, or the hold-down after it, keeps it from being ready
+	reload      failingReload
+}
+
+// Input is what the other stages know about the service.
+type Input struct {
+	Announcing bool
+	Shifting   bool   // a traffic shift or ramp is in progress
+	Term       uint64 // of this node
+	Demotion   services.Reason
+	Overload   control.Condition
+	Export     export.Obstacles
+	Network    evidence.Summary
+	InDrill    bool
+	Victim     bool // of that drill
+}
+
+// NewService returns the fitness of a service whose health is unknown.
+func NewService(v *view.Service, steering *dns.Steering) Service {
+	return Service{Tracker: services.NewTracker(services.Rules{}), view: v, dns: steering}
+}
+
+// limit caps the fitness if it applies. Of the limits with the lowest cap, the first gives the reason.
+type limit struct {
+	applies  bool
+	most     services.Fitness
+	code     services.Code
+	evidence string
+}
+
+func limits(node *view.Node, in *Input) [7]limit {
+	quorum := services.NoQuorumReason()
+	return [...]limit{
+		{in.Export.NoRouter.Code != "", services.Stuck, services.CodeNoRouter, in.Export.NoRouter.Evidence},
+		{node.Rejected(), services.Stuck, services.CodeRefused, node.Cluster.Rejection.Reason},
+		{in.Export.Refused != "", services.Stuck, services.CodeNotTaken, in.Export.Refused},
+		{in.Export.Overdue, services.Stuck, services.CodeNotExported, "its route was not advertised within handover_timeout"},
+		{!in.Announcing && node.LacksQuorum(), services.Stuck, quorum.Code, quorum.Evidence},
+		{in.Network.CutOff != "", services.Stuck, services.CodeCutOff, in.Network.CutOff}, // Script: cut-off-is-no-target.
+		{node.Stopping, services.Drained, services.CodeStopping, "the daemon is being stopped"},
+	}
+}
+
+// Update returns the fitness and its reason.
+func (s *Service) Update(in *Input) services.State {
+	now := s.view.Now
+	if in.Export.HadRouter { // a session that was never established is not a flap, so it adds no damping penalty
+		s.Tracker.Routed(in.Export.NoRouter, now)
+	}
+	if in.Victim { // it served until the drill, and must be able to return
+		in.Network.CutOff = ""
+	}
+	s.trackCutOff(in)
+	s.updateHoldDown(in)
+	state, holdDownEnd := s.Tracker.State(now)
+	s.view.WakeAt(holdDownEnd)
+	s.reload.apply(s.view, &state, in.Announcing)
+	if in.Demotion.Code != "" {
+		state.Impair(in.Demotion)
+	}
+	s.applyOverload(&state, in)
+	for _, l := range limits(s.view.Node, in) {
+		if l.applies {
+			state.Limit(l.most, services.Reason{Code: l.code, Evidence: l.evidence})
+		}
+	}
+	state.Connecting = in.Export.NoRouter.Code != "" && !in.Export.HadRouter
+	return state
+}
+
+// CutOff reports that this node could not reach the active node at the last Update.
+func (s *Service) CutOff() bool { return !s.cutOffSince.IsZero() }
+
+// trackCutOff starts a hold-down when a cut-off ends, as after any other recovery. That is not
+// needed if it was no longer than a route takes to propagate, or the routes were expected to change.
+func (s *Service) trackCutOff(in *Input) {
+	cutOff, expected := in.Network.CutOff != "", in.Network.ColdStarting || in.InDrill
+	if !cutOff && !expected && s.view.Elapsed(s.cutOffSince, in.Network.Propagation) {
+		s.Tracker.Distrust(s.view.Now)
+	}
+	s.view.TrackSince(&s.cutOffSince, cutOff)
+}
+
+// applyOverload keeps an overloaded node from taking more services. It labels the hold-down that follows as
+// overload too: the site then gets its DNS clients back in steps, and any other hold-down would take all away.
+func (s *Service) applyOverload(state *services.State, in *Input) {
+	if in.Overload.State == checks.Down && !in.Announcing {
+		why := "overloaded, so it accepts no further services: " + in.Overload.Detail
+		state.Limit(services.Trial, services.Reason{Code: services.CodeOverloaded, Evidence: why})
+	}
+	if s.overloaded && state.Code == services.CodeFailback {
+		state.Code = services.CodeOverloaded
+	}
+	s.overloaded = state.Code == services.CodeOverloaded && s.dns.Lists(s.view.Name)
+}
+
+// updateHoldDown tells the tracker whether another node is active. A hold-down only delays
+// preemption, so it does not apply where no node is.
+func (s *Service) updateHoldDown(in *Input) {
+	node := s.view.Node
+	if !node.Settled() {
+		return
+	}
+	coldStart := s.Tracker.Starting() && node.JustStarted()
+	otherActive, earlierActive := false, false
+	for peer := range node.LivePeers {
+		state := peer.Says(s.view.Name)
+		active := state.Announcing && (state.Places > 0 || state.Sent)
+		if !active || !s.view.SameScope(peer) {
+			continue
+		}
+		startedTogether := coldStart && state.Young
+		otherActive = otherActive || state.Fitness >= services.Drained && !startedTogether
+		earlierActive = earlierActive || state.Fitness >= services.Trial && state.Term < in.Term
+	}
+	// This node skipped its hold-down because it saw no active node, but one was only
+	// behind a partition. Script: hold-down-resumes-after-partition.
+	if in.Announcing && earlierActive && !in.Shifting {
+		s.Tracker.Revoke(node.Now)
+	}
+	s.Tracker.Judge(otherActive || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
+}
+
+// EndHoldDownIfBest follows an election. A node that is the best announcer anyway has nothing to wait for.
+func (s *Service) EndHoldDownIfBest(plan *services.Decision) {
+	best := plan.Verdict == services.Announce && plan.Rank == 0 && !plan.Degraded && !plan.Draining
+	if !best || plan.Shift.Splits() || !s.view.Node.Settled() || s.dns.OtherSiteHasClients(s.view.Name, services.Ready, false) {
+		return
+	}
+	before := *s.Tracker
+	if s.Tracker.Earn(); *s.Tracker != before {
+		s.view.Recheck()
+	}
+}
+
+// ExpectFailure follows a reload whose checks are expected to fail while peers can serve. The service worked a
+// moment ago, so it gets a planned handover: an immediate withdrawal would leave clients without a route until
+// a standby has announced. Script: failing-reload-hands-over.
+func (s *Service) ExpectFailure(reason string) {
+	node := s.view.Node
+	conf := node.Config().Cluster
+	s.reload = failingReload{node.Model.Digest, reason, node.Now.Add(conf.HandoverTimeout + conf.ConvergenceTime)}
+}
+
+// ExpectsFailure reports that such a handover is under way.
+func (s *Service) ExpectsFailure() bool { return !s.reload.deadline.IsZero() }
+
+// failingReload is the zero value unless a handover after a reload is under way.
+type failingReload struct {
+	digest   string // of the configuration that fails
+	reason   string
+	deadline time.Time // from which the checks alone decide again
+}
+
+// apply treats the node as drained until its route is withdrawn and its checks have fallen.
+func (r *failingReload) apply(v *view.Service, state *services.State, announcing bool) {
+	done := state.Fitness == services.Out && !announcing
+	if done || r.digest != v.Node.Model.Digest || !v.Within(r.deadline, 0) {
+		*r = failingReload{}
+	} else if state.Fitness == services.Out || state.Fitness > services.Drained {
+		reason := services.Reason{Code: services.CodeCheckDown, Evidence: "fails with the new configuration: " + r.reason}
+		*state = services.State{Fitness: services.Drained, Reason: reason}
+	}
+}

@@ -1,0 +1,169 @@
+package handover
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/services"
+)
+
+// Election is what the election means for this node.
+type Election uint8
+
+// The results of an election.
+const (
+	Undecided Election = iota // nothing may change yet
+	Elected
+	Outranked // it can serve, but others are elected, and their routes have not converged
+	Replaced  // it can serve, and the election needs no route of it
+	Failing   // it cannot serve, but all_down, max_withdrawals or drain_time keeps its route for now
+	Failed    // it cannot serve, or the whole service is drained
+)
+
+func (e Election) String() string {
+	return [...]string{"undecided", "elected", "outranked", "replaced", "failing", "failed"}[e]
+}
+
+// NeedsEvidence reports that Next may read Input.Evidence.
+func (e Election) NeedsEvidence() bool { return e == Outranked || e == Replaced || e == Failing }
+
+// Classify derives the result from a decision. canServe is about the node itself.
+func Classify(verdict services.Verdict, canServe bool) Election {
+	switch {
+	case verdict == services.Undecided:
+		return Undecided
+	case verdict == services.Announce:
+		return Elected
+	case canServe && verdict == services.Hold:
+		return Outranked
+	case canServe:
+		return Replaced
+	case verdict == services.Hold:
+		return Failing
+	default:
+		return Failed
+	}
+}
+
+// Input is all that a transition depends on, besides the machine and the time.
+type Input struct {
+	Election Election
+	Proposed Action // by the election
+	Own      Own
+	Evidence Evidence
+	Requests Requests
+	Settings Settings
+}
+
+// Own is the condition of this node.
+type Own struct {
+	Name      string
+	Fitness   services.Fitness
+	Reason    services.Reason
+	Drained   bool // by an operator or a reload, whatever else lowers its fitness
+	InRouters bool // a router has its route
+	MayBackUp bool // it is in the order, settled, running and with quorum, and may be able to export
+}
+
+// Requests has the times of the operator's last commands.
+type Requests struct {
+	Move       time.Time // any that moves the service off this node
+	Withdrawal time.Time // one that is also about a backup route
+}
+
+// Settings come from the configuration.
+type Settings struct {
+	WorstRank       int
+	DrainTime       time.Duration
+	ConvergenceTime time.Duration
+	HoldUnverified  bool // unverified_handover: hold
+	FreeGuards      int  // how many more VIPs the prober can watch
+}
+
+// Evidence is what is known about the paths to the service.
+type Evidence struct {
+	VIPs        []VIP
+	Dependents  []string      // peers whose probes arrive at this node
+	Propagation time.Duration // of a new route
+	// ReliefSince is since when some healthy peer has announced; zero if none does.
+	ReliefSince time.Time
+	Successors  Successors
+	Loss        Loss
+}
+
+// VIP is the evidence about one VIP.
+type VIP struct {
+	Prefix          netip.Prefix
+	Verifiable      bool     // probes would be answered if they went to the successors
+	Answered        bool     // this node's probes reach some node
+	ReachesSelf     bool     // they reach this node
+	Lost            bool     // they are lost
+	ServedElsewhere bool     // its traffic goes to healthy peers
+	LostAt          []string // peers that have no sign of any route to it
+}
+
+// Successors is the evidence about the elected peers that have exported their routes.
+type Successors struct {
+	Fingerprint
+	WentSilent  bool      // one has just stopped answering probes
+	Unroutable  bool      // the routed path to each is known to be down
+	HintExpired bool      // a hint said that the route of one is gone, and probes have not confirmed it
+	MayBeLate   bool      // the route of one is new, and may just be slow to get here
+	OverIGP     bool      // an IGP carries their routes here, so no advertisement interval applies
+	LSADueAt    time.Time // a router that has just flushed an LSA may delay theirs until then
+}
+
+// Fingerprint is what the success of a guarded withdrawal depends on.
+type Fingerprint struct {
+	Routes   string // the successors' terms, and how often the routed path to each has recovered
+	Accepted bool   // every successor reaches itself, so its own routers use its routes
+}
+
+// Loss is a VIP that the clients on this node's side cannot reach. Its zero value is none.
+type Loss struct {
+	VIP       netip.Prefix
+	ColdStart bool // it has never been answered, so a firewall may be the cause
+	Position  int  // how many standbys should step in before this one
+}
+
+func (e *Evidence) find(prefix netip.Prefix) (VIP, bool) {
+	i := slices.IndexFunc(e.VIPs, func(v VIP) bool { return v.Prefix == prefix })
+	if i < 0 {
+		return VIP{}, false
+	}
+	return e.VIPs[i], true
+}
+
+func (e *Evidence) where(match func(VIP) bool) []VIP {
+	return slices.DeleteFunc(slices.Clone(e.VIPs), func(v VIP) bool { return !match(v) })
+}
+
+func (e *Evidence) verifiable() []VIP { return e.where(func(v VIP) bool { return v.Verifiable }) }
+
+// drawsTraffic reports that the probes of some node arrive at this one.
+func (e *Evidence) drawsTraffic() bool {
+	return len(e.Dependents) > 0 || slices.ContainsFunc(e.VIPs, func(v VIP) bool { return v.ReachesSelf })
+}
+
+func (v VIP) reachesNoNode() bool { return v.Lost && !v.ServedElsewhere }
+
+// missingProof says what keeps this node's route from being provably unused, or returns "".
+func (e *Evidence) missingProof(self string, vips []VIP) string {
+	if len(vips) == 0 {
+		return "path probes give no evidence"
+	}
+	for _, v := range vips {
+		if v.ReachesSelf {
+			return "path probes of " + v.Prefix.String() + " still reach " + self
+		}
+		if !v.ServedElsewhere {
+			return "path probes of " + v.Prefix.String() + " reach no other healthy node"
+		}
+	}
+	// This site may have the successor's route while another still uses this one. Script: no-proof-while-peer-reaches.
+	if len(e.Dependents) > 0 {
+		return "path probes from " + e.Dependents[0] + " still reach " + self
+	}
+	return ""
+}

@@ -1,0 +1,92 @@
+package handover
+
+import (
+	"net/netip"
+	"time"
+
+	"rhid/cluster"
+	"rhid/services"
+)
+
+// State is the stage of a node's route.
+type State uint8
+
+// The states.
+const (
+	Standby           State = iota // no route
+	Active                         // elected, with the rank that the election gives
+	AwaitingSuccessor              // worst rank, until the elected nodes have exported their routes
+	AwaitingProof                  // worst rank, until path probes show that nothing uses the route
+	Guarded                        // withdrawn without proof, and ready to announce again
+	Blocked                        // worst rank, because the route was found to be needed
+	Backup                         // worst rank, for clients that cannot reach the elected node
+	BackupGuarded                  // a backup, withdrawn without proof and ready to announce again
+	ColdStartBackup                // worst rank, to tell a route filter from a firewall against probes
+)
+
+func (s State) String() string {
+	return [...]string{
+		"standby", "active", "awaiting-successor", "awaiting-proof", "guarded", "blocked", "backup", "backup-guarded", "cold-start-backup",
+	}[s]
+}
+
+// Verdict returns what the node does with its route in a state.
+func (s State) Verdict() services.Verdict {
+	switch {
+	case s == Active:
+		return services.Announce
+	case s == Standby, s.IsGuarded():
+		return services.Withdraw
+	default:
+		return services.Hold
+	}
+}
+
+// Published returns the name of a state in gossip and JSON.
+func (s State) Published() cluster.Handover {
+	return [...]cluster.Handover{
+		Standby: cluster.HandoverNone, Active: cluster.HandoverNone,
+		AwaitingSuccessor: cluster.HandoverAwaitingSuccessor, AwaitingProof: cluster.HandoverAwaitingProof,
+		Guarded: cluster.HandoverGuarded, Blocked: cluster.HandoverBlocked,
+		Backup: cluster.HandoverBackup, BackupGuarded: cluster.HandoverGuarded, ColdStartBackup: cluster.HandoverColdStartBackup,
+	}[s]
+}
+
+// IsGuarded reports that the route is withdrawn, and may have to return.
+func (s State) IsGuarded() bool { return s == Guarded || s == BackupGuarded }
+
+// IsBackup reports that the route began as a backup, not as the active one.
+func (s State) IsBackup() bool { return s == Backup || s == BackupGuarded || s == ColdStartBackup }
+
+// Machine is a state, with what it remembers. The zero value is Standby. Entering Standby or Active forgets everything.
+type Machine struct {
+	State     State
+	Since     time.Time // of the state; zero in Standby and Active
+	DemotedAt time.Time // since when the route has the worst rank
+
+	cause    string    // of the state, for people
+	provenAt time.Time // since when probes show that no traffic uses the route
+
+	successors      Fingerprint // as last seen
+	successorsSince time.Time
+	neededWith      Fingerprint // the successors when the route was last found to be needed
+	testedAt        time.Time   // an operator's request counts only after this
+
+	guardedVIPs []netip.Prefix
+	dependents  []string // peers whose probes reached this node before the guarded withdrawal
+
+	backupNeededSince time.Time
+	backupVIP         netip.Prefix // whose loss started the backup
+}
+
+// GuardedVIPs counts the VIPs that a guarded withdrawal watches.
+func (m *Machine) GuardedVIPs() int { return len(m.guardedVIPs) }
+
+// Action is what the node does with its route, and why.
+type Action struct {
+	Verdict  services.Verdict
+	Rank     int
+	Reason   services.Reason
+	Degraded bool // announced though down
+	Draining bool // marked with GRACEFUL_SHUTDOWN
+}

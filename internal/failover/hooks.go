@@ -1,0 +1,66 @@
+package failover
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/dns"
+	"rhid/internal/failover/shift"
+	"rhid/services"
+)
+
+// EndedShift is a shift override that must be cleared on all nodes.
+type EndedShift struct {
+	Override cluster.Intent
+	Reason   string
+}
+
+// advanceShift returns the shift that goes on after an election. A cancelled one stops applying
+// at once, without waiting for the cluster to clear its override.
+func (e *Engine) advanceShift(s *service, d *services.Decision) *services.TrafficShift {
+	out := s.shift.Advance(&s.view, shift.Input{
+		Decision: d, Previous: &s.plan, Announcing: s.act.Announcing(), Exported: s.export.Summary.All, PathProbes: e.opts.PathProbes,
+	})
+	if out.Cancel != nil {
+		for _, stored := range e.overrides.EndShift(&e.node, out.Cancel.Override) {
+			e.effects.EndedShifts = append(e.effects.EndedShifts, EndedShift{stored, s.view.Name + ": " + out.Cancel.Ended})
+			e.refreshOverrides()
+		}
+	}
+	if e.effects.Sampling == nil && len(out.Sampling) > 0 {
+		e.effects.Sampling = map[netip.Prefix]int{}
+	}
+	maps.Copy(e.effects.Sampling, out.Sampling)
+	return out.Current
+}
+
+// coveredByDNS finds the DNS-only services whose clients are sent to other sites.
+func (e *Engine) coveredByDNS(all []*service) map[string]bool {
+	if e.node.Config().DNS == nil {
+		return nil
+	}
+	covered, cover := map[string]bool{}, e.dns.Cover()
+	for _, s := range all {
+		_, covered[s.view.Name] = cover.Successors(s.view.Model.Conf)
+	}
+	return covered
+}
+
+// updateDNS publishes this node's report, and the answer table if it has changed.
+func (e *Engine) updateDNS() {
+	own, table := e.dns.Update(dns.Health{Links: e.checks.Links(), Overload: e.checks.Overload()})
+	e.timers.Set(&e.dnsTimer, e.dns.Deadline())
+	if published := e.node.Published.DNS; own != nil && (published == nil || !dns.SameReport(*published, *own)) {
+		e.node.Published.DNS, e.effects.State = own, &e.node.Published
+	}
+	if e.effects.DNSTable = table; table == nil {
+		return
+	}
+	for _, s := range e.ordered { // the new table may cover a drained or drilled site, or no longer
+		if s.view.DNSOnly() && (e.drills.Affects(s.view.Name) || slices.ContainsFunc(s.plan.Candidates, services.Candidate.IsDrained)) {
+			e.dirty[s.view.Name] = true
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package failover
+
+import (
+	"cmp"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// Inputs returns the election inputs of all services as of the last Step, for what-if planning.
+func (e *Engine) Inputs() services.Inputs {
+	return e.inputs(e.node.Model.Deciding(nil), new(timing.At(e.node.Now)))
+}
+
+// inputs collects what the election needs. A query passes a clock of its own, and so sets no timer.
+func (e *Engine) inputs(electing []services.Service, query *timing.Clock) services.Inputs {
+	node, clock := &e.node, cmp.Or(query, &e.node.Clock)
+	in := services.Inputs{
+		Self: node.Self(), Nodes: node.Model.Nodes, Services: electing, Intents: node.Overrides, Budget: e.brake.budget(node, clock),
+		Quorum: node.Config().Cluster.Partition == "quorum", Certainty: services.Single,
+	}
+	all := make([]*service, len(electing))
+	own := services.View{Alive: true, Fresh: clock.Within(node.Started, node.SettleTimeout()), Services: make(map[string]services.State, len(all))}
+	for i := range electing {
+		if all[i] = e.services[electing[i].Name]; !all[i].view.Remote {
+			own.Services[electing[i].Name] = all[i].ownInput(cmp.Or(query, &all[i].view.Clock))
+		}
+	}
+	if in.Views = (map[string]services.View{node.Self(): own}); !node.Clustered() {
+		return in
+	}
+	in.Certainty = services.Certainty(node.Cluster.Certainty)
+	if in.Refused = node.Cluster.Refusal(); in.Refused != "" {
+		in.Routed, in.Unsynced = map[string]string{}, node.Cluster.Rejection.Unsynced
+		for _, s := range all {
+			if !s.view.Remote && s.evidence.RoutedToPeer() {
+				in.Routed[s.view.Name] = "another node"
+			}
+		}
+	}
+	for peer := range node.Peers {
+		in.Views[peer.Name] = services.View{
+			Alive:    peer.Liveness == cluster.Alive,
+			Lost:     peer.Liveness == cluster.Dead && clock.Within(peer.Since, node.Config().Cluster.WitnessHold),
+			Fresh:    clock.Within(peer.Since, node.SettleTimeout()),
+			Services: peerInputs(peer, all, query),
+		}
+	}
+	return in
+}
+
+// ownState is what this node says about itself, to the election and to its peers.
+func (s *service) ownState() services.State {
+	state := s.state
+	state.Announcing, state.Rank, state.Share = s.act.Announcing(), s.act.Rank, s.plan.Share
+	state.Keeps = s.plan.Verdict == services.Announce && s.plan.Everywhere && s.plan.Degraded
+	return state
+}
+
+func (s *service) ownInput(clock *timing.Clock) services.State {
+	state := s.ownState()
+	state.Exported = state.Announcing && s.export.Summary.All
+	state.Converged = state.Exported
+	state.Overdue = s.export.Timers.Overdue(clock, s.view.Node.Self())
+	state.Waited = clock.Elapsed(s.handover.DemotedAt, s.view.Node.Config().Stop.DrainTime)
+	return state
+}
+
+func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (states map[string]services.State) {
+	for i, s := range all {
+		reported := peer.Says(s.view.Name)
+		if reported.State == (services.State{}) && !slices.Contains(s.view.Model.Conf.Order, peer.Name) {
+			continue // in a large cluster most nodes have no part in a service
+		}
+		if states == nil {
+			states = make(map[string]services.State, len(all)-i)
+		}
+		state, route, clock := reported.State, s.evidence.PeerRoute(peer.Name), cmp.Or(query, &s.view.Clock)
+		state.Exported, state.Witness = reported.Out(), route.Witness
+		state.Converged = clock.Elapsed(route.ExportedSince, s.view.Node.Config().Stop.DrainTime) && !route.Pending
+		state.Overdue = s.export.Timers.Overdue(clock, peer.Name)
+		states[s.view.Name] = state
+	}
+	return states
+}

@@ -1,0 +1,93 @@
+package failover
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/dns/steering"
+	"rhid/internal/failover/drill"
+	"rhid/internal/failover/shift"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/view"
+)
+
+// The methods in this file change nothing.
+
+// Status returns a copy of the engine's state. It reuses the capacity of buffer.
+func (e *Engine) Status(buffer []status.Service) status.Node {
+	n := status.Node{
+		Started: e.node.Started, Phase: e.shutdown.phase.String(), Model: e.node.Model, DriftSince: e.driftSince,
+		Checks: e.checks.Status(), Links: maps.Clone(e.checks.Links()), Overload: e.checks.Overload(), Overruled: e.exports.Overruled(),
+		Services: slices.Grow(buffer[:0], len(e.ordered))[:len(e.ordered)],
+	}
+	if e.shutdown.phase == Running && !e.ready {
+		n.Phase = "starting"
+	}
+	for i, s := range e.ordered {
+		n.Services[i] = s.status(e.drills)
+	}
+	if !e.node.Clustered() {
+		n.Alone = singleNodeView(&e.node, e.Overrides())
+	}
+	return n
+}
+
+// singleNodeView presents the drains of a single node as a cluster of one; nil without drains.
+func singleNodeView(node *view.Node, drains []cluster.Intent) *cluster.View {
+	if len(drains) == 0 {
+		return nil
+	}
+	state, conf := node.Published, &node.Model.Self
+	state.Services = maps.Clone(state.Services)
+	self := cluster.NodeView{
+		Node:     cluster.Node{Name: conf.Name, Site: conf.Site, Address: conf.Address, Key: cluster.PublicKey(conf.PublicKey)},
+		Liveness: cluster.Alive, Since: node.Started, Synced: true, State: &state,
+	}
+	return &cluster.View{Self: conf.Name, Certainty: cluster.Single, Since: node.Started, Nodes: []cluster.NodeView{self}, Intents: drains}
+}
+
+// Service returns a copy of the state of a service that this node is a candidate for, or nil.
+func (e *Engine) Service(name string) *status.Service {
+	if s := e.services[name]; s != nil && !s.view.Remote {
+		return new(s.status(e.drills))
+	}
+	return nil
+}
+
+// Phase returns the current phase.
+func (e *Engine) Phase() Phase { return e.shutdown.phase }
+
+// StopDeadline returns when the daemon must have exited, or zero while it is running.
+func (e *Engine) StopDeadline() time.Time { return e.shutdown.deadline }
+
+// Overrides returns the operator overrides that the elections go by.
+func (e *Engine) Overrides() []cluster.Intent { return drill.Present(e.overrides.InForce(&e.node)) }
+
+// NeedsForwarding reports whether connections depend on the tunnel and rules of this host.
+func (e *Engine) NeedsForwarding() bool { return e.forwarding.Needed() }
+
+// DNSReports returns the live nodes' reports as of the last Step, for steering.Plan. They are never modified.
+func (e *Engine) DNSReports() steering.Reports { return e.dns.Reports() }
+
+// CheckShift refuses a shift that cannot work now, and shift settings on any other command.
+func (e *Engine) CheckShift(i control.Intent) error { return shift.Check(&e.node, i, e.Inputs) }
+
+// DrillPlanner returns a copy of what is needed to start or stop a drill.
+func (e *Engine) DrillPlanner() *drill.Planner {
+	p := &drill.Planner{
+		Node: e.node, Ready: e.ready, Running: e.drills.Running(), Inputs: e.Inputs(), Cover: e.dns.Cover(),
+		Services: make(map[string]*drill.Service, len(e.ordered)),
+	}
+	p.Node.Published = cluster.State{}
+	for _, s := range e.ordered {
+		reachable := len(s.view.Exporters()) > 0 && s.evidence.UnreachableSince.IsZero()
+		p.Services[s.view.Name] = &drill.Service{Conf: s.view.Model.Conf, Plan: s.plan, Reachable: reachable, Steered: e.dns.Requires(s.view.Name)}
+	}
+	return p
+}
+
+// RunningDrill returns the measurements so far, or nil if no drill is in progress.
+func (e *Engine) RunningDrill() *drill.Record { return e.drills.Report() }
