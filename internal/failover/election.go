@@ -73,9 +73,7 @@ func (e *Engine) evaluate(electing []services.Service) {
 	decisions := services.Decide(in).Decisions
 	for i, s := range all {
 		e.conclude(s, &decisions[i], in.Views)
-		if e.timers.Set(&s.timer, s.view.Deadline()); s.view.TakeRecheck() {
-			e.dirty[s.view.Name] = true
-		}
+		e.timers.Set(&s.timer, s.view.Deadline())
 	}
 	e.dns.Summarise(in)
 }

@@ -121,42 +121,28 @@ func New(m *model.Model, opts Options, now time.Time) *Engine {
 	return e
 }
 
-// Step applies events in order, fires the timers that are due, and elects the affected services.
+// Step applies events in order, fires the timers that are due, and takes each affected service through the stages once.
+//
+// This node's own state is an input of the election, like that of any peer. A change of it therefore takes effect
+// in a later Step, after timing.FollowUp at the latest. Usually the route's read-back comes first.
 func (e *Engine) Step(now time.Time, events ...Event) Effects {
 	e.node.Now = now
 	for _, event := range events {
 		event.apply(e)
 	}
 	e.timers.FireDue(now)
-	e.electUntilStable()
-	for e.shutdown.advance(&e.node, e.local, e.remainingVIP) {
-		e.electUntilStable()
+	if e.node.TakeRecheck() {
+		e.markAllDirty()
 	}
-	e.drills.FinishIfDue()
-	e.electUntilStable()
-	e.checkReady()
-	e.electUntilStable()
-	e.updateDNS()
 	if len(e.dirty) > 0 {
-		e.timers.Set(&e.dnsTimer, timing.Earliest(e.dns.Deadline(), now.Add(timing.FollowUp)))
+		e.evaluateDirty()
 	}
+	e.shutdown.advance(&e.node, e.local, e.remainingVIP)
+	e.drills.FinishIfDue()
+	e.checkReady()
+	e.updateDNS()
 	e.timers.Set(&e.nodeTimer, e.node.Deadline())
 	return e.takeEffects()
-}
-
-// maxRounds bounds the elections of one service in a Step. An election changes this node's
-// state, which is an input of the next one; two rounds normally reach the fixed point.
-const maxRounds = 4
-
-func (e *Engine) electUntilStable() {
-	for range maxRounds {
-		if e.node.TakeRecheck() {
-			e.markAllDirty()
-		}
-		if len(e.dirty) > 0 {
-			e.evaluateDirty()
-		}
-	}
 }
 
 func (e *Engine) takeEffects() Effects {

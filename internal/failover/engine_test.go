@@ -11,6 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -44,7 +45,15 @@ services: [{name: atm, vips: [%s], order: [%s], via: [kernel], check: {type: tcp
 	return &driver{Engine: New(m, Options{}, time.Unix(1e9, 0)), t: t}
 }
 
-func (d *driver) feed(events ...Event) { d.wake = d.Step(d.node.Now, events...).NextWake }
+// feed steps the engine, and again while it follows up on its own changes. It returns the journal.
+func (d *driver) feed(events ...Event) []status.Entry {
+	effects := d.Step(d.node.Now, events...)
+	if d.wake = effects.NextWake; !d.wake.Equal(d.node.Now.Add(timing.FollowUp)) {
+		return effects.Journal
+	}
+	d.node.Now = d.wake
+	return append(effects.Journal, d.feed()...)
+}
 
 // expect lets time pass, stepping only when the engine asks for it, and checks the verdict.
 func (d *driver) expect(after time.Duration, want services.Verdict) {
@@ -140,5 +149,29 @@ func TestRepeatedObservationElectsNothing(t *testing.T) {
 	d.expect(time.Hour, services.Withdraw)
 	if effects := d.Step(d.node.Now, peerSays(activePeer, true)); effects.Elected || effects.State != nil || !effects.NextWake.IsZero() {
 		t.Errorf("effects at rest: %+v", effects)
+	}
+}
+
+// A peer that saw the route with the old term would take this node for the earlier of two active ones.
+func TestFirstGossipOfARouteHasItsTerm(t *testing.T) {
+	d, failed := newDriver(t, "peer, self"), failedPeer
+	failed.Term = 7
+	d.feed(d.healthy(), peerSays(activePeer, true))
+	if got := d.Step(d.node.Now, peerSays(failed, true)).State.Services["atm"]; !got.Announcing || got.Term != 8 {
+		t.Errorf("after a peer with term 7 has failed: %+v", got.State)
+	}
+}
+
+func TestQueriesSetNoTimer(t *testing.T) {
+	d := newDriver(t, "peer, self")
+	d.feed(d.healthy(), peerSays(activePeer, true))
+	s, node := d.services["atm"], d.node.Clock
+	s.view.Clock = timing.At(d.node.Now) // the peer's route has yet to converge
+	d.Inputs()
+	d.Overrides()
+	d.Status(nil)
+	d.DrillPlanner()
+	if !s.view.Deadline().IsZero() || d.node.Clock != node {
+		t.Errorf("the service is due at %v, the node at %v", s.view.Deadline(), d.node.Deadline())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/failover/dns"
 	"rhid/internal/failover/shift"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -60,7 +61,7 @@ func (e *Engine) updateDNS() {
 	}
 	for _, s := range e.ordered { // the new table may cover a drained or drilled site, or no longer
 		if s.view.DNSOnly() && (e.drills.Affects(s.view.Name) || slices.ContainsFunc(s.plan.Candidates, services.Candidate.IsDrained)) {
-			e.dirty[s.view.Name] = true
+			e.timers.Set(&s.timer, e.node.Now.Add(timing.FollowUp))
 		}
 	}
 }

@@ -76,7 +76,8 @@ func TestAlarmsAndFailoverWhenTheActivePeerGoes(t *testing.T) {
 				d.feed(d.healthy())
 				events = append(events, exportedAs(announce.Present))
 			}
-			journal := d.Step(d.node.Now.Add(time.Hour), events...).Journal
+			d.node.Now = d.node.Now.Add(time.Hour)
+			journal := d.feed(events...)
 			failovers := slices.DeleteFunc(journal, func(e status.Entry) bool { return e.Event.Kind != control.EventFailover })
 			if len(failovers) != tt.failovers {
 				t.Errorf("failovers: %+v, want %d", failovers, tt.failovers)
@@ -93,7 +94,8 @@ func TestStartingPeerHasAGracePeriod(t *testing.T) {
 	view := viewWithPeer(cluster.Alive, failedPeer)
 	view.Nodes[1].Started = d.node.Now
 	d.feed(d.healthy(), ClusterObserved{view}, exportedAs(announce.Present))
-	got := [][]string{d.alarmsAfter(timing.Ready - 1), d.alarmsAfter(1)}
+	left := view.Nodes[1].Started.Add(timing.Ready).Sub(d.node.Now)
+	got := [][]string{d.alarmsAfter(left - 1), d.alarmsAfter(1)}
 	if diff := cmp.Diff([][]string{nil, {"cannot-serve atm@peer", "no-standby atm"}}, got); diff != "" {
 		t.Error(diff)
 	}
@@ -104,7 +106,7 @@ func TestDifferingConfigurationsAreOneLateAlarm(t *testing.T) {
 	view := viewWithPeer(cluster.Alive, activePeer)
 	view.Problems = []cluster.Problem{{Code: cluster.ProblemDigest, Node: "peer"}, {Code: cluster.ProblemDigest, Node: "third"}}
 	for range 2 { // each rollout has its own grace period
-		d.feed(peerSays(activePeer, true), ClusterObserved{view})
+		d.Step(d.node.Now, peerSays(activePeer, true), ClusterObserved{view})
 		got := [][]string{d.alarmsAfter(report.DriftGrace - 1), d.alarmsAfter(1)}
 		if diff := cmp.Diff([][]string{nil, {"digest-differs " + d.node.Model.Config.Cluster.Name}}, got); diff != "" {
 			t.Error(diff)

@@ -54,25 +54,24 @@ func (s *shutdown) enter(node *view.Node, p Phase) {
 	node.Recheck()
 }
 
-// advance enters the next phase if the current one is complete or out of time, and reports whether it did.
-func (s *shutdown) advance(node *view.Node, local []*service, remainingVIP func() string) bool {
+// advance enters the next phase if the current one is complete or out of time.
+func (s *shutdown) advance(node *view.Node, local []*service, remainingVIP func() string) {
 	switch s.phase {
 	case Draining:
 		if node.Within(s.drainUntil, 0) || node.Within(s.drainBy, 0) && slices.ContainsFunc(local, awaitsSuccessor) {
-			return false
+			return
 		}
 	case Withdrawing:
 		if remaining := remainingVIP(); remaining != "" {
 			if node.Within(s.withdrawBy, 0) {
-				return false
+				return
 			}
 			recordDaemonEvent(node, "gave-up", "stop-timeout", remaining)
 		}
 	default:
-		return false
+		return
 	}
 	s.enter(node, s.phase+1)
-	return true
 }
 
 // awaitsSuccessor reports that a node is taking the service over, or may once its checks have a result.

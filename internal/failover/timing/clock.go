@@ -37,8 +37,13 @@ func (c *Clock) WakeAt(t time.Time) {
 	}
 }
 
-// Deadline returns when time alone may change the result; zero for never.
-func (c *Clock) Deadline() time.Time { return c.deadline }
+// Deadline returns when the next evaluation is due even if nothing happens; zero for never.
+func (c *Clock) Deadline() time.Time {
+	if c.recheck {
+		return Earliest(c.deadline, c.Now.Add(FollowUp))
+	}
+	return c.deadline
+}
 
 // Recheck asks for another evaluation, because one of its inputs has changed.
 func (c *Clock) Recheck() { c.recheck = true }

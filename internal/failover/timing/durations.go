@@ -50,7 +50,7 @@ const (
 // The node.
 const (
 	// FollowUp is how soon a service is evaluated again after its own state has changed.
-	FollowUp = 20 * time.Millisecond
+	FollowUp = 5 * time.Millisecond
 	// Ready is how long after its start a node reports ready even if health checks have no result.
 	Ready = 10 * time.Second
 	// FirstCheck is how long the health checks of a starting node may take to produce a result.
