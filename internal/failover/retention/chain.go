@@ -81,7 +81,7 @@ func (s *Service) awaitsChain(in Input) bool {
 			continue
 		}
 		switch state := peer.Says(s.view.Name); {
-		case !state.Out():
+		case !state.Announcing: // a route that is not read back yet may have clients already
 		case !c.Alive || c.Fitness < services.Drained:
 			return false
 		case state.Forwarding.Role == cluster.ChainActive:
