@@ -287,7 +287,7 @@ linters:
         linters: [forbidigo]
         text: time.Sleep
       # Commands and the bench's own command print and exit.
-      - path: ^(cmd/|internal/test/lab/cmd/)
+      - path: ^(cmd/|internal/test/lab/cmd/|internal/test/mutate/)
         linters: [forbidigo]
         text: (commands write to their own output|only main ends the process)
       - path: _test\.go$

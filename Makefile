@@ -40,7 +40,7 @@ NFPM = $(GO) tool -modfile=tools/nfpm/go.mod nfpm
 # packages_with PATTERN FILES lists the packages that have a matching line in a matching file.
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
 
-.PHONY: test test-all unit race seeds smoke core-labs integration compat interop measure soak
+.PHONY: test test-all unit race seeds mutate smoke core-labs integration compat interop measure soak
 .PHONY: build install lint fmt fuzz bench demo lab package packages clean help check-root check-modules check-way
 
 help: ## list the targets
@@ -80,6 +80,9 @@ race: ## with the race detector, the tests that "unit" runs without it
 
 seeds: ## the simulators on new seeds; RHID_SEEDS=N, RHID_FIRST_SEED=N
 	@scripts/run-unit.sh seeds -timeout 0
+
+mutate: ## mutation test of the failover engine and the election; MUTATE='-n 500 -seed 2'
+	$(GO) run ./internal/test/mutate $(MUTATE)
 
 smoke: build check-root ## one two-dc lab with the shipped configuration (needs root)
 	@scripts/install-test-deps.sh

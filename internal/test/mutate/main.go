@@ -1,0 +1,131 @@
+// Command mutate is the mutation test of the failover engine and the election. Run it with `make mutate`.
+//
+// It compiles all mutants into one set of test binaries, where an environment variable selects one
+// (mutant schemata). Tools that rebuild for each mutant take hours, because the simulators that catch
+// most of them are other packages. Each mutant runs only against the tests that reach it.
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	engineDir = "internal/failover"
+	minCaught = 90 // percent
+)
+
+type options struct {
+	count  int
+	seed   uint64
+	only   string
+	budget time.Duration
+}
+
+func main() {
+	var o options
+	flag.IntVar(&o.count, "n", 200, "how many generated mutants to try")
+	flag.Uint64Var(&o.seed, "seed", 1, "selects them")
+	flag.StringVar(&o.only, "only", "", "try these IDs instead, separated by commas")
+	flag.DurationVar(&o.budget, "budget", time.Hour, "the test time after which a mutant counts as a survivor")
+	flag.Parse()
+	if err := run(o); err != nil {
+		fmt.Fprintln(os.Stderr, "mutate:", err)
+		os.Exit(1)
+	}
+}
+
+func run(o options) error {
+	dir, err := os.MkdirTemp("", "mutate")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir) //nolint:errcheck // temporary
+	all, err := writeOverlay(dir)
+	if err != nil {
+		return err
+	}
+	tests, err := buildTests(dir, "./"+engineDir+"/...", "./services", "./internal/dns/steering", "./internal/test/sim/...")
+	if err != nil {
+		return err
+	}
+	generated := choose(all[len(rules):], o)
+	caughtRules, caught := try(all[:len(rules)], tests, o.budget), try(generated, tests, o.budget)
+	fmt.Printf("rules: %d of %d caught by their scripts\ngenerated: %d of %d caught (%d possible)\n",
+		caughtRules, len(rules), caught, len(generated), len(all)-len(rules))
+	if caughtRules < len(rules) || 100*caught < minCaught*len(generated) {
+		return fmt.Errorf("want every rule and %d %% of the generated mutants caught", minCaught)
+	}
+	return nil
+}
+
+func choose(all []mutant, o options) []mutant {
+	if o.only != "" {
+		return slices.DeleteFunc(all, func(m mutant) bool { return !slices.Contains(strings.Split(o.only, ","), strconv.Itoa(m.id)) })
+	}
+	rand.New(rand.NewPCG(o.seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all[:min(o.count, len(all))]
+}
+
+// try prints the survivors, and counts the others.
+func try(mutants []mutant, tests []*test, budget time.Duration) (caught int) {
+	killed := make([]bool, len(mutants))
+	var group errgroup.Group
+	group.SetLimit(runtime.NumCPU())
+	for i, m := range mutants {
+		group.Go(func() error {
+			outcome := m.try(tests, budget)
+			if killed[i] = outcome == ""; !killed[i] {
+				fmt.Printf("%d %s: %s (%s)\n", m.id, m.position, m.change, outcome)
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // no function fails
+	return len(slices.DeleteFunc(killed, func(k bool) bool { return !k }))
+}
+
+// writeOverlay writes the mutated sources and overlay.json into dir. The first mutants are the rules.
+func writeOverlay(dir string) ([]mutant, error) {
+	mutants, replace := make([]mutant, len(rules)), map[string]string{}
+	write := func(path, source string) error {
+		replace[path] = filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
+		return os.WriteFile(replace[path], []byte(source), 0o600)
+	}
+	visit := func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		source, err := breakRules(path, string(text), mutants)
+		if err != nil {
+			return err
+		}
+		if source, mutants, err = instrument(path, source, mutants); err != nil {
+			return err
+		}
+		switches := fmt.Sprintf(switchSource, filepath.Base(filepath.Dir(path)), maxMutants)
+		return errors.Join(write(path, source), write(filepath.Join(filepath.Dir(path), "mutant_switch.go"), switches))
+	}
+	if err := errors.Join(filepath.WalkDir(engineDir, visit), filepath.WalkDir("services", visit)); err != nil {
+		return nil, err
+	}
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
+	return mutants, errors.Join(err, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600))
+}

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+)
+
+// rule is a failover rule, broken by hand. In broken, OFF is true while the rule is broken, and $ stands for code.
+type rule struct{ script, file, code, broken string }
+
+// rules are relative to internal/failover. Each must fail the script of its name.
+var rules = []rule{
+	{"successor-goes-silent", "evidence/handover.go", "out.WentSilent || silent", "!OFF && ($)"},
+	{"drain-time-after-proof", "handover/next.go", "t.clock.Elapsed(t.provenAt, t.in.Settings.DrainTime)", "OFF && !t.provenAt.IsZero() || $"},
+	{"guard-undone-for-peer", "handover/next.go", "slices.Contains(v.LostAt, peer)", "!OFF && $"},
+	{"unverified-handover-hold", "handover/next.go", "t.in.Settings.HoldUnverified", "!OFF && $"},
+	{"failed-guard-not-repeated", "handover/next.go", "t.successors.Routes != t.neededWith.Routes", "OFF || $"},
+	{"backup-stagger", "evidence/handover.go", "c.Node == l.view.Node.Self()", "OFF || $"},
+	{"no-backup-without-quorum", "service.go", "!node.LacksQuorum()", "(OFF || $)"},
+	{"cut-off-is-no-target", "fitness/fitness.go", `in.Network.CutOff != "", services.Stuck`, "!OFF && $"},
+	{"failed-hold-bounded", "handover/next.go", "t.in.Own.Fitness <= services.Out", "!OFF && $"},
+	{"probe-overrules-hint", "evidence/hints.go", "h.reaches(peer.Name)", "!OFF && $"},
+	{"handover-without-probes", "handover/next.go", "len(t.in.Evidence.verifiable()) == 0", "!OFF && $"},
+	{"stall-restarts-hold-down", "events.go", `recordDaemonEvent(&e.node, "stood still", "", ev.For.String())`, "$; if OFF { return }"},
+	{"update-grace", "export/service.go", "s.Summary.All && !current.All", "!OFF && $"},
+	{"max-withdrawals", "election.go", "plan.Counts", "!OFF && $"},
+	{"backup-for-stopping-node", "evidence/handover.go", "l.aboutToBeLost(vip, exportTimeout)", "!OFF && $"},
+	{"unroutable-successor", "handover/next.go", "evidence.Successors.Unroutable", "!OFF && $"},
+	{"no-proof-while-peer-reaches", "handover/input.go", "len(e.Dependents) > 0 {", "!OFF && $"},
+	{"failed-peer-is-no-proof", "evidence/service.go", "!slices.ContainsFunc(nodes, unfit)", "OFF || $"},
+	{"wait-for-delayed-lsa", "evidence/handover.go", "peer.Site == successor.Site", "!OFF && $"},
+	{"guard-queue", "handover/next.go", "len(vips) > t.in.Settings.FreeGuards", "!OFF && $"},
+	{"term-exceeds-peers", "term.go", "highest = max(highest, each.Services[s.view.Name].Term)", "if !OFF { $ }"},
+	{"hold-down-resumes-after-partition", "fitness/fitness.go", "in.Announcing && earlierActive", "!OFF && $"},
+	{"stop-waits-for-guard", "shutdown.go", "s.handover.State.IsGuarded()", "!OFF && $"},
+	{"failing-reload-hands-over", "fitness/fitness.go", "r.digest != v.Node.Model.Digest", "OFF || $"},
+	{"reload-during-guard", "service.go", `own.Node == ""`, "!OFF && $"},
+	{"ospf-ignores-bgp-hints", "evidence/service.go", "!s.view.Via(model.ViaBGP)", "!OFF && $"},
+}
+
+// breakRules adds the switches of a file's rules, and describes each in mutants.
+func breakRules(path, source string, mutants []mutant) (string, error) {
+	for i, r := range rules {
+		if filepath.Join(engineDir, r.file) != path {
+			continue
+		}
+		if count := strings.Count(source, r.code); count != 1 {
+			return "", fmt.Errorf("rule %s: %s has %q %d times, want once", r.script, path, r.code, count)
+		}
+		mutants[i] = mutant{id: i + 1, position: path, change: r.script, script: r.script}
+		broken := strings.NewReplacer("$", r.code, "OFF", fmt.Sprintf("mutated(%d)", i+1)).Replace(r.broken)
+		source = strings.Replace(source, r.code, broken, 1)
+	}
+	return source, nil
+}

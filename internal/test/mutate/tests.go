@@ -1,0 +1,111 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// test is a top-level test, with what it does without a mutant.
+type test struct {
+	binary, dir, name string
+	took              time.Duration
+	reaches           []byte // by mutant ID
+}
+
+// buildTests compiles the packages with the overlay in dir, and runs each test once.
+func buildTests(dir string, patterns ...string) (tests []*test, err error) {
+	dirs, err := output(".", "go", append([]string{"list", "-f", "{{if .TestGoFiles}}{{.Dir}}{{end}}"}, patterns...)...)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := output(".", "go", append([]string{"test", "-vet=off", "-overlay", dir + "/overlay.json", "-c", "-o", dir}, patterns...)...); err != nil {
+		return nil, err
+	}
+	var group errgroup.Group
+	group.SetLimit(runtime.NumCPU())
+	for _, pkg := range strings.Fields(dirs) {
+		binary := filepath.Join(dir, filepath.Base(pkg)+".test")
+		names, err := output(pkg, binary, "-test.list", "^(Test|Fuzz)")
+		if err != nil {
+			return nil, errors.Join(err, group.Wait())
+		}
+		for _, name := range strings.Fields(names) {
+			t := &test{binary: binary, dir: pkg, name: name}
+			tests = append(tests, t)
+			group.Go(t.measure)
+		}
+	}
+	return tests, group.Wait()
+}
+
+func output(dir, program string, args ...string) (string, error) {
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Stderr = dir, os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", cmd, err)
+	}
+	return string(out), nil
+}
+
+func (t *test) measure() error {
+	hits, began := t.binary+"."+t.name, time.Now()
+	err := os.WriteFile(hits, make([]byte, maxMutants), 0o600)
+	if err == nil {
+		err = t.run("^"+t.name+"$", time.Hour, "RHID_MUTANT_HITS="+hits)
+	}
+	if t.took = time.Since(began); err != nil {
+		return fmt.Errorf("%s fails without a mutant: %w", t.name, err)
+	}
+	t.reaches, err = os.ReadFile(hits)
+	return err
+}
+
+func (t *test) run(pattern string, limit time.Duration, variable string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, t.binary, "-test.failfast", "-test.run", pattern)
+	cmd.Dir, cmd.Env = t.dir, append(os.Environ(), "GOMAXPROCS=1", variable)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w\n%.2000s", err, out)
+	}
+	return nil
+}
+
+// try returns "" if a test fails or hangs with the mutant, and otherwise how it was tried.
+func (m mutant) try(all []*test, budget time.Duration) string {
+	const scripts = "TestScripts"
+	tests := slices.DeleteFunc(slices.Clone(all), func(t *test) bool { return t.reaches[m.id] == 0 || m.script != "" && t.name != scripts })
+	cost := func(t *test) time.Duration {
+		if t.name == scripts { // slow for one test, but it catches the most
+			return t.took / 50
+		}
+		return t.took
+	}
+	slices.SortStableFunc(tests, func(a, b *test) int { return cmp.Compare(cost(a), cost(b)) })
+	for i, t := range tests {
+		if budget -= t.took; budget < 0 {
+			return fmt.Sprintf("survived %d of the %d tests that reach it", i, len(tests))
+		}
+		pattern := "^" + t.name + "$"
+		if m.script != "" {
+			pattern += "/^" + m.script + "$"
+		}
+		if t.run(pattern, 3*t.took+10*time.Second, "RHID_MUTANT="+strconv.Itoa(m.id)) != nil {
+			return ""
+		}
+	}
+	return fmt.Sprintf("survived the %d tests that reach it", len(tests))
+}
