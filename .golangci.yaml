@@ -103,11 +103,18 @@ linters:
           files: ["${config-path}/internal/failover/**", "!$test"]
           deny:
             - {pkg: rhid/announce/, desc: "the engine imports no backend; internal/daemon turns their state into events"}
+            - {pkg: rhid/internal/api/report, desc: "report reads the engine's state, not the other way round"}
             - {pkg: rhid/internal/sys/state, desc: "the engine does no I/O; it returns effects"}
             - {pkg: net$, desc: "the engine does no I/O; it returns effects"}
             - {pkg: os, desc: "the engine does no I/O; it returns effects"}
             - {pkg: sync, desc: "the engine runs in its caller's goroutine"}
             - {pkg: math/rand, desc: "the same events must give the same effects"}
+        handover:
+          files: ["${config-path}/internal/failover/handover/**", "!$test"]
+          list-mode: lax
+          allow: [rhid/internal/failover/timing, rhid/internal/sys] # sys comes with the gossip types
+          deny:
+            - {pkg: rhid/internal, desc: "the next state depends on the input alone"}
         report:
           files: ["${config-path}/internal/api/report/**"]
           deny:

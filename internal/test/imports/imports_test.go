@@ -20,9 +20,9 @@ var exemptions = map[string][]string{
 	"journal": {"rhid/internal/api/control"},
 	// A snapshot points to the node's configuration.
 	"web": {"rhid/internal/api/report", "rhid/internal/api/control"},
-	// The engine keeps its state in report's types, and the model holds the backends' settings.
-	// Of cluster it uses only the types of a view.
-	"failover": {"rhid/cluster", "rhid/internal/api/report", "rhid/internal/api/control", "rhid/internal/config/model"},
+	// The engine uses only value types of these. The model also holds the backends' settings,
+	// and the API's types embed the BGP speaker's status.
+	"failover": {"rhid/cluster", "rhid/internal/api/control", "rhid/internal/config/model"},
 }
 
 // rule is a rule of depguard.
@@ -134,7 +134,8 @@ func loadRules(t *testing.T) map[string]rule {
 }
 
 func loadGraph(t *testing.T) graph {
-	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedImports | packages.NeedFiles, Dir: moduleRoot}, "./...")
+	what := &packages.Config{Mode: packages.NeedName | packages.NeedImports | packages.NeedFiles, Dir: moduleRoot}
+	loaded, err := packages.Load(what, "./...")
 	if err != nil {
 		t.Fatal(err)
 	}
