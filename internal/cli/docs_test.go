@@ -150,7 +150,7 @@ func sendable(text string) error {
 }
 
 // others are the programs besides rhid that the manual calls.
-var others = regexp.MustCompile(`^(apt|chown|cp|curl|install|journalctl|make|sudo|openssl|scp|systemctl|vtysh) `)
+var others = regexp.MustCompile(`^(apt|chown|cp|curl|go|install|journalctl|make|sudo|openssl|scp|systemctl|vtysh) `)
 
 // entered says which lines of a shell rhid would not do, or are no commands at all.
 func entered(t *testing.T, text string) error {

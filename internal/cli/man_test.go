@@ -18,7 +18,9 @@ func TestManualPageHasAllCommands(t *testing.T) {
 	_, list, _ := strings.Cut(help.String(), "Available Commands:\n")
 	list, _, _ = strings.Cut(list, "\n\n")
 	for line := range strings.Lines(list) {
-		if name := strings.Fields(line)[0]; name != "help" && !regexp.MustCompile(`(?m)^\.SS rhid `+name+`\b`).MatchString(page.String()) {
+		name := strings.Fields(line)[0]
+		heading := regexp.MustCompile(`(?m)^\.SS rhid ` + regexp.QuoteMeta(roff(name)) + `\b`)
+		if name != "help" && !heading.MatchString(page.String()) {
 			t.Errorf("the page lacks rhid %s", name)
 		}
 	}

@@ -170,7 +170,7 @@ func TestOverridesOfServiceParts(t *testing.T) {
 		s.do(intent("drain", "service:s0@n0", "", 0))
 		both("n1", "n1")
 		err := d.Intend(s.t.Context(), control.Intent{Kind: "drain", Subject: "service:" + one + "@n0", Clear: true})
-		if err == nil || !strings.Contains(err.Error(), "take that of service:s0@n0 back") {
+		if err == nil || !strings.Contains(err.Error(), "clear it for service:s0@n0") {
 			t.Errorf("a part was undrained alone: %v", err)
 		}
 		s.do(clearOverride("drain", "service:s0@n0"))
