@@ -21,7 +21,7 @@ const (
 
 // TestCPUByServiceCount measures the idle load, and the CPU time that one failing service costs all nodes together.
 func TestCPUByServiceCount(t *testing.T) {
-	release, current := lab.BuildRelease(t, lab.OldestRelease), lab.BuildRhid(t, false)
+	release, current := lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)
 	for _, services := range []int{100, 1000, 4000} {
 		t.Run(fmt.Sprintf("%d/release", services), func(t *testing.T) { measureFailures(t, startCluster(t, release, services, "")) })
 		t.Run(fmt.Sprintf("%d/current", services), func(t *testing.T) { measureFailures(t, startCluster(t, current, services, "")) })
