@@ -34,7 +34,9 @@ func FuzzDrillIntent(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data string) {
 		d := newDriver(t, "self, peer")
 		d.feed(d.healthy(), ClusterObserved{viewWithPeer(cluster.Alive, failedPeer)})
-		intent := cluster.Intent{Kind: drill.Kind, Subject: string(services.SubjectCluster), Data: data, For: time.Hour, Left: time.Hour, Clock: 1}
+		intent := cluster.Intent{
+			Kind: drill.Kind, Subject: string(services.SubjectCluster), Data: data, For: time.Hour, Left: time.Hour, Clock: 1,
+		}
 		d.feed(ClusterObserved{viewWithPeer(cluster.Alive, failedPeer, intent)})
 		for range 4 {
 			d.expect(timing.DrillLead/2, services.Announce)

@@ -143,7 +143,9 @@ func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]s
 func (e *Engine) updateRoute(s *service) {
 	route, announced := routeFor(&s.plan, e.shutdown.phase), s.route.Action == announce.Announce
 	if s.retention != nil {
-		in := retention.Input{Plan: &s.plan, Announced: announced, HasRoute: e.exports.HasRoute(s.view.Model), ExportTimeout: s.export.Timers.Timeout()}
+		in := retention.Input{
+			Plan: &s.plan, Announced: announced, HasRoute: e.exports.HasRoute(s.view.Model), ExportTimeout: s.export.Timers.Timeout(),
+		}
 		in.Bound, in.BindingKnown = e.exports.Bound(s.view.Model)
 		route = s.retention.Adjust(route, in)
 	}

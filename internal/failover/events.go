@@ -172,7 +172,8 @@ type ClusterObserved struct{ View cluster.View }
 func (ev ClusterObserved) apply(e *Engine) {
 	old, current := e.node.Cluster, &ev.View
 	e.node.Cluster = ev.View
-	e.node.TrackSince(&e.driftSince, slices.ContainsFunc(current.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest }))
+	drifted := slices.ContainsFunc(current.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest })
+	e.node.TrackSince(&e.driftSince, drifted)
 	overridesChanged := !slices.EqualFunc(old.Intents, current.Intents, override.Same)
 	if overridesChanged {
 		e.refreshOverrides()

@@ -22,7 +22,9 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 		Quorum: node.Config().Cluster.Partition == "quorum", Certainty: services.Single,
 	}
 	all := make([]*service, len(electing))
-	own := services.View{Alive: true, Fresh: clock.Within(node.Started, node.SettleTimeout()), Services: make(map[string]services.State, len(all))}
+	own := services.View{
+		Alive: true, Fresh: clock.Within(node.Started, node.SettleTimeout()), Services: make(map[string]services.State, len(all)),
+	}
 	for i := range electing {
 		if all[i] = e.services[electing[i].Name]; !all[i].view.Remote {
 			own.Services[electing[i].Name] = all[i].ownInput(cmp.Or(query, &all[i].view.Clock))

@@ -28,7 +28,8 @@ func TestAlarmOfTooFewHolders(t *testing.T) {
 	}{
 		{"as many as should", time.Hour, 1, status.Routed{}, 1, "", ""},
 		{"the rank changes", 300 * time.Millisecond, 0, status.Routed{}, 1, "", ""},
-		{"nobody", time.Second, 0, status.Routed{}, 1, "no-holder", "no router has a route of any node: a is out (check-down), b is stuck (no-router)"},
+		{"nobody", time.Second, 0, status.Routed{}, 1, "no-holder",
+			"no router has a route of any node: a is out (check-down), b is stuck (no-router)"},
 		{"another's is on its way", 2 * time.Second, 0, status.Routed{Sent: true}, 1, "", ""},
 		{"another's does not arrive", 3 * time.Second, 0, status.Routed{Sent: true}, 1, "no-holder",
 			"no router has a route of any node: a is out (check-down), b is stuck (no-router)"},
@@ -38,7 +39,8 @@ func TestAlarmOfTooFewHolders(t *testing.T) {
 		{"drained everywhere", time.Hour, 0, status.Routed{}, 0, "", ""},
 	} {
 		r := &Service{
-			Model: &model.Service{Name: "atm"}, Short: now.Add(-tt.short), Act: status.Act{Verdict: services.Announce}, Exported: status.Export{Places: tt.own},
+			Model: &model.Service{Name: "atm"}, Short: now.Add(-tt.short),
+			Act: status.Act{Verdict: services.Announce}, Exported: status.Export{Places: tt.own},
 			Plan: services.Decision{Wanted: tt.wanted, Candidates: []services.Candidate{
 				{Node: "a", Fitness: services.Out, Reason: services.Reason{Code: services.CodeCheckDown}},
 				{Node: "b", Fitness: services.Stuck, Reason: services.Reason{Code: services.CodeNoRouter}},

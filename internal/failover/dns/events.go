@@ -43,7 +43,8 @@ func recordSiteChanges(node *view.Node, before, after siteStates) {
 		}
 	}
 	if more := changes - maxSiteEvents; more > 0 {
-		node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: "names", What: "changed", Detail: fmt.Sprintf("%d more site states", more)})
+		detail := fmt.Sprintf("%d more site states", more)
+		node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: "names", What: "changed", Detail: detail})
 	}
 }
 

@@ -84,7 +84,8 @@ func validate(r control.DrillRequest) error {
 	return nil
 }
 
-// victimNodes returns the subject's node, or else a service's best active node or, in a drill of its colocated group, that node's whole site.
+// victimNodes returns the subject's node, or else a service's best active node or,
+// in a drill of its colocated group, that node's whole site.
 func victimNodes(d *services.Decision, subject services.Subject) []string {
 	if subject.OnNode {
 		return []string{subject.Node}

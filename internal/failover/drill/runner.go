@@ -79,7 +79,8 @@ func begin(node *view.Node, s spec, intent cluster.Intent, all iter.Seq[*view.Se
 			d.services[service.Name] = newMeasurement(d, service)
 		}
 	}
-	d.record(control.Event{What: control.Started, Detail: fmt.Sprintf("for %s, by %s on %s: %s", d.length, intent.Who, intent.Node, intent.Why)})
+	detail := fmt.Sprintf("for %s, by %s on %s: %s", d.length, intent.Who, intent.Node, intent.Why)
+	d.record(control.Event{What: control.Started, Detail: detail})
 	node.Recheck()
 	return d
 }
@@ -170,7 +171,8 @@ func (r *Runner) Inject(s *view.Service, state services.State, rehearsal *servic
 	}
 	m := r.drill.services[s.Name]
 	state.Displaced = slices.Contains(m.from, r.node.Self())
-	if m.failsNow(s) && !s.DrainedEverywhere() && !r.drill.spec.hasSurvivor(rehearsal) && !r.drill.spec.covered(r.cover(), r.node, s.Model.Conf) {
+	if m.failsNow(s) && !s.DrainedEverywhere() &&
+		!r.drill.spec.hasSurvivor(rehearsal) && !r.drill.spec.covered(r.cover(), r.node, s.Model.Conf) {
 		m.needed = true
 		r.abortDrill("no node outside the drill can serve " + s.Name)
 	}

@@ -214,14 +214,24 @@ func TestDeadlines(t *testing.T) {
 		in   *Input
 		want time.Duration // 0 for never
 	}{
-		"proof lasts for drain_time":           {AwaitingProof, input(proven), 2 * time.Second},
-		"BGP gets convergence_time":            {AwaitingProof, input(), 35 * time.Second},
-		"an IGP gets drain_time":               {AwaitingProof, input(igp), 2 * time.Second},
-		"an IGP that lacks the route":          {AwaitingProof, input(igp, func(in *Input) { in.Evidence.Successors.Accepted = false }), 35 * time.Second},
-		"an IGP that delays the LSA":           {AwaitingProof, input(igp, func(in *Input) { in.Evidence.Successors.LSADueAt = now.Add(5 * time.Second) }), 5 * time.Second},
-		"an IGP's second attempt":              {Blocked, input(igp, func(in *Input) { in.Evidence.Successors.Routes = "new" }), 7 * time.Second},
-		"a second standby":                     {Standby, input(loss, func(in *Input) { in.Evidence.Loss.Position = 1 }), 500 * time.Millisecond},
-		"a standby that may not step in":       {Standby, input(loss, func(in *Input) { in.Evidence.Loss.Position, in.Own.MayBackUp = 1, false }), 0},
+		"proof lasts for drain_time": {AwaitingProof, input(proven), 2 * time.Second},
+		"BGP gets convergence_time":  {AwaitingProof, input(), 35 * time.Second},
+		"an IGP gets drain_time":     {AwaitingProof, input(igp), 2 * time.Second},
+		"an IGP that lacks the route": {
+			AwaitingProof, input(igp, func(in *Input) { in.Evidence.Successors.Accepted = false }), 35 * time.Second,
+		},
+		"an IGP that delays the LSA": {
+			AwaitingProof, input(igp, func(in *Input) { in.Evidence.Successors.LSADueAt = now.Add(5 * time.Second) }), 5 * time.Second,
+		},
+		"an IGP's second attempt": {
+			Blocked, input(igp, func(in *Input) { in.Evidence.Successors.Routes = "new" }), 7 * time.Second,
+		},
+		"a second standby": {
+			Standby, input(loss, func(in *Input) { in.Evidence.Loss.Position = 1 }), 500 * time.Millisecond,
+		},
+		"a standby that may not step in": {
+			Standby, input(loss, func(in *Input) { in.Evidence.Loss.Position, in.Own.MayBackUp = 1, false }), 0,
+		},
 		"a failed node that draws traffic":     {AwaitingSuccessor, input(down), time.Second},
 		"a failed node that draws none":        {AwaitingSuccessor, input(down, unprobed), 2 * time.Second},
 		"a braked node without proof":          {AwaitingSuccessor, input(down, unprobed, brake), 35 * time.Second},

@@ -30,7 +30,8 @@ func buildTests(dir string, patterns ...string) (tests []*test, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := output(".", "go", append([]string{"test", "-vet=off", "-overlay", dir + "/overlay.json", "-c", "-o", dir}, patterns...)...); err != nil {
+	compile := []string{"test", "-vet=off", "-overlay", dir + "/overlay.json", "-c", "-o", dir}
+	if _, err := output(".", "go", append(compile, patterns...)...); err != nil {
 		return nil, err
 	}
 	var group errgroup.Group
