@@ -7,7 +7,7 @@ import (
 
 	"rhid/announce/bgp"
 	"rhid/internal/api/report"
-	"rhid/internal/config/model"
+	"rhid/internal/config/model" //nolint:depguard // only to word the alarms of real sessions
 )
 
 func init() {

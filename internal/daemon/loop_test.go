@@ -22,7 +22,9 @@ func runInProcess(t *testing.T, file, node string) *Daemon {
 	go func() { done <- d.Run(ctx) }()
 	t.Cleanup(func() {
 		cancel()
-		<-done
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
 	})
 	return d
 }

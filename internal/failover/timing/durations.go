@@ -87,6 +87,8 @@ const (
 	DrillReturn = 30 * time.Second
 	// DrillEndTTL is how long the cause of an early end stays replicated.
 	DrillEndTTL = time.Minute
-	// MinDrill and MaxDrill bound the length of a drill.
-	MinDrill, MaxDrill = time.Second, 24 * time.Hour
+	// MinDrill is the length of the shortest drill.
+	MinDrill = time.Second
+	// MaxDrill is the length of the longest.
+	MaxDrill = 24 * time.Hour
 )
