@@ -105,6 +105,8 @@ func perSite(_ *Inputs, s *Service)   { s.PerSite = true }
 func quorum(in *Inputs, _ *Service)   { in.Quorum = true }
 func settling(in *Inputs, _ *Service) { in.Certainty = Settling }
 
+func covered(in *Inputs, _ *Service) { in.Covered = map[string]bool{"s": true} }
+
 func waited(in *Inputs, _ *Service) {
 	st := in.Views[in.Self].Services["s"]
 	st.Waited = true
@@ -277,6 +279,9 @@ func TestRules(t *testing.T) {
 		{"… and only what is kept", "a1=d a2=d3@", "a2", nil, "[] withdraw pool-down"},
 		{"… and not what somebody can serve", "a1=r a2=d3@", "a2", with(keep, budget(0), blame(DependsShared)), "[a1:0] withdraw pool-down"},
 		{"… nor what an operator drained", "a1=d a2=d3@", "a2", with(keep, said("drain s")), "[] withdraw pool-down"},
+		{"the brake does not count a node that only resumes", "a1=d3@ a2=d~", "a2", with(budget(0), blameOf("a2", DependsShared)),
+			"[] announce brake"},
+		{"keep: a node that never announced is not kept", "a1=d a2=d", "a2", with(keep), "[] withdraw pool-down"},
 		{"all out from the start: nobody to keep it", "a1=d a2=d", "a1", with(keep), "[] withdraw pool-down"},
 
 		{"the brake holds what fails everywhere", "a1=d+ a2=d", "a1", with(budget(0)), "[] announce brake"},
@@ -319,6 +324,9 @@ func TestRules(t *testing.T) {
 		{"the routers never had the route of a node that does not announce", "a1=rx a2=r", "a1", nil, "[a1:0] announce chosen"},
 
 		{"per site: each has its own holder", "a1=r+ a2=r b1=r b2=r", "b1", with(perSite), "[a1:0 b1:0] announce chosen"},
+		{"per site: a handover waits for no other site", "a1=r+ a2=r+ b1=r~", "a2", with(perSite), "[a1:0 b1:0] withdraw better-node"},
+		{"DNS cover releases only the drained node", "a1=r+ a2=r+", "a1", with(covered, said("drain a2")), "[a1:0] announce chosen"},
+		{"… even as the last one", "a1=r+", "a1", with(covered, said("drain a1")), "[] withdraw drained"},
 		{"per site: a site without a healthy node has none", "a1=r+ a2=r b1=d+ b2=d", "b1", with(perSite), "[a1:0] withdraw pool-down"},
 	} {
 		t.Run(tt.name, tt.run)

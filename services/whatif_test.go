@@ -216,3 +216,30 @@ func TestCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANodeWhoseWaitEndsByItselfReturns(t *testing.T) {
+	timed := edit("a1", func(s *State) { s.Soon = true })
+	for name, tt := range map[string]struct {
+		rule
+		want bool
+	}{
+		"in a timed hold-down":    {rule{nodes: "a1=t a2=r+", set: with(timed)}, true},
+		"waiting for an operator": {rule{nodes: "a1=t a2=r+"}, false},
+		"starting":                {rule{nodes: "a1=u& a2=r+"}, true},
+		"behind the active node":  {rule{nodes: "a2=r+ a1=t", set: with(timed)}, false},
+	} {
+		if got := tt.decide().Candidate("a1").Returns; got != tt.want {
+			t.Errorf("%s: %t, want %t", name, got, tt.want)
+		}
+	}
+}
+
+func TestForeseePlacesAColocatedGroupOnce(t *testing.T) {
+	in := twoSites()
+	for i := range 2 {
+		in.Services[i].Groups = []Group{{Name: "payments", Sites: []string{"A", "B"}}}
+	}
+	if diff := cmp.Diff([]Placement{{Group: "payments", Site: "B"}}, Foresee(in, nil, Failure{Kind: "site", Name: "A"}).Groups); diff != "" {
+		t.Error(diff)
+	}
+}

@@ -175,3 +175,64 @@ func TestQueriesSetNoTimer(t *testing.T) {
 		t.Errorf("the service is due at %v, the node at %v", s.view.Deadline(), d.node.Deadline())
 	}
 }
+
+func TestSettlingAloneStartsAnElection(t *testing.T) {
+	d, settled := newDriver(t, "self, peer"), peerSays(failedPeer, true).(ClusterObserved)
+	settling := settled
+	settling.View.Certainty = cluster.Settling
+	d.feed(d.healthy(), settling)
+	d.expect(0, services.Undecided)
+	d.feed(settled)
+	d.expect(0, services.Announce)
+}
+
+const overBGP = `
+cluster: {insecure: true}
+bgp: {asn: 65010}
+sites: [{name: a, routers: [{address: 10.1.0.254, asn: 65001}]}]
+nodes: [{name: self, site: a, address: 10.1.0.1}, {name: peer, site: a, address: 10.1.0.2}]
+services: [{name: atm, vips: [10.255.0.10/32], order: [self, peer], check: {type: tcp, address: "self:80"}}]
+`
+
+func TestFirstSessionHasUntilTheSettleTimeout(t *testing.T) {
+	d := startWith(t, overBGP, Options{})
+	if state := d.Service("atm").State; state.Fitness != services.Ready {
+		t.Errorf("at the start: %+v", state)
+	}
+	d.expect(d.node.SettleTimeout(), services.Hold)
+	if state := d.Service("atm").State; state.Code != services.CodeNoRouter {
+		t.Errorf("after the settle timeout: %+v", state)
+	}
+}
+
+// With a wrong gossip key, the routers are the only sign that another node is active.
+func TestLockedOutNodeLeavesARoutedServiceAlone(t *testing.T) {
+	d := &driver{Engine: New(newModel(t, overBGP), Options{}, time.Unix(1e9, 0)), t: t}
+	alone := viewWithPeer(cluster.Unknown, cluster.ServiceState{})
+	alone.Problems = []cluster.Problem{{Code: cluster.ProblemWrongKey}}
+	d.feed(d.healthy(), ClusterObserved{alone}, SessionsObserved{"10.1.0.254": {Established: true, IPv4: true}},
+		ReceivedRoutesChanged{atmVIP: {{Router: "10.1.0.254", Node: "peer"}}})
+	d.expect(time.Minute, services.Withdraw)
+	d.feed(ReceivedRoutesChanged{atmVIP: {{Router: "10.1.0.254", Withdrawn: true}}})
+	d.expect(0, services.Announce)
+}
+
+func TestDrainOfASingleNodeIsShownAndExpires(t *testing.T) {
+	d := &driver{t: t, Engine: New(newModel(t, `
+nodes: [{name: self, address: 10.1.0.1}]
+checks: {web: {type: tcp, address: "self:80"}}
+services:
+  - {name: atm, vips: [10.255.0.10/32], via: [kernel], check: web}
+  - {name: pos, vips: [10.255.0.20/32], via: [kernel], check: web}
+`), Options{}, time.Unix(1e9, 0))}
+	drain := cluster.Intent{Kind: "drain", Subject: "service:atm@self", Clock: 1, Until: d.node.Now.Add(time.Minute)}
+	d.feed(d.healthy(), ClusterObserved{cluster.View{Intents: []cluster.Intent{drain}}})
+	d.expect(59*time.Second, services.Withdraw)
+	if plan := d.Service("pos").Plan; plan.Verdict != services.Announce {
+		t.Errorf("the other service: %+v", plan)
+	}
+	if shown := d.Status(nil).Alone; len(shown.Intents) != 1 || !shown.Nodes[0].Synced {
+		t.Errorf("status: %+v", shown)
+	}
+	d.expect(time.Second, services.Announce)
+}

@@ -14,6 +14,8 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
@@ -147,5 +149,45 @@ func TestIntentsRefused(t *testing.T) {
 func TestParts(t *testing.T) {
 	if d := cmp.Diff(map[string][]string{"atm": {"atm-ipv4", "atm-ipv6"}}, inParts(t).Parts()); d != "" {
 		t.Errorf("parts (-want +got):\n%s", d)
+	}
+}
+
+func TestWhichOverridesAskANodeToMove(t *testing.T) {
+	node := &view.Node{Model: inParts(t)}
+	for name, tt := range map[string]struct {
+		override services.Intent
+		want     bool
+	}{
+		"its drain":                {services.Intent{Kind: services.Drain, Node: "a"}, true},
+		"the drain of another":     {services.Intent{Kind: services.Drain, Node: "b"}, false},
+		"the drain of a site":      {services.Intent{Kind: services.Drain, Site: "other"}, false},
+		"a pin":                    {services.Intent{Kind: services.Pin, Service: "pos", Node: "b"}, true},
+		"a pin of another service": {services.Intent{Kind: services.Pin, Service: "atm-ipv4", Node: "b"}, false},
+		"a freeze":                 {services.Intent{Kind: services.Freeze}, false},
+	} {
+		tt.override.Clock = 1
+		node.Overrides = []services.Intent{tt.override}
+		if got := new(Applied).Take(&view.Service{Node: node, Name: "pos"}).Move; got != tt.want {
+			t.Errorf("%s: %t, want %t", name, got, tt.want)
+		}
+	}
+}
+
+// The wall clocks of a cluster's nodes may differ, so the cluster times an override itself.
+func TestWallClockEndsNoOverrideInACluster(t *testing.T) {
+	node := &view.Node{Model: inParts(t), Clock: timing.At(time.Unix(1e9, 0))}
+	node.Cluster.Intents = []cluster.Intent{{Kind: Drain, Subject: "node:a", Until: node.Now.Add(-time.Hour)}}
+	if got := new(Set).InForce(node); len(got) != 1 {
+		t.Errorf("in force: %v", got)
+	}
+}
+
+func TestSwitchToASiteWithoutACandidateIsRefused(t *testing.T) {
+	m := &model.Model{Nodes: []services.Node{{Name: "a1", Site: "a"}, {Name: "b1", Site: "b"}}}
+	for site, refused := range map[string]bool{"a": false, "b": true} {
+		err := requireCandidate(m, services.Service{Name: "atm", Order: []string{"a1"}}, services.ParseTarget("site:"+site))
+		if (err != nil) != refused {
+			t.Errorf("site %s: %v", site, err)
+		}
 	}
 }
