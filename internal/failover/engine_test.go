@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -235,4 +236,18 @@ services:
 		t.Errorf("status: %+v", shown)
 	}
 	d.expect(time.Second, services.Announce)
+}
+
+// The first announcer's term may arrive before or after the second one announces.
+func TestSecondAnnouncerOfAColdStartKeepsItsRank(t *testing.T) {
+	text := strings.Replace(overBGP, "order: [self, peer]", "order: [peer, self], announcers: 2, failback: {mode: never}", 1)
+	d, first := &driver{Engine: New(newModel(t, text), Options{}, time.Unix(1e9, 0)), t: t}, activePeer
+	first.Term, first.Young = 1, true
+	d.feed(d.healthy(), peerSays(first, true), SessionsObserved{"10.1.0.254": {Established: true, IPv4: true}})
+	if d.expect(time.Second, services.Announce); d.Service("atm").Plan.Rank != 1 {
+		t.Errorf("%+v, want rank 1", d.Service("atm").Plan)
+	}
+	if term := d.Service("atm").State.Term; term != first.Term {
+		t.Errorf("its term is %d, and the first announcer's %d", term, first.Term)
+	}
 }

@@ -11,7 +11,7 @@ import (
 // term orders the periods in which nodes announce a service, without comparing clocks.
 type term struct {
 	number    uint64 // of this node's current or last period
-	initial   bool   // no node had announced the service before
+	initial   bool   // it was among the first nodes to announce the service
 	active    bool   // this node announces, or did when it last ran
 	resumable bool   // it was active before its restart, and no node has been since
 }
@@ -40,11 +40,16 @@ func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View)
 	if s.state.Displaced && s.view.Model.Rules.Failback == services.FailbackNever {
 		t.initial = false
 	} else if announcing && !wasAnnouncing {
-		highest := t.number
-		for _, each := range views {
-			highest = max(highest, each.Services[s.view.Name].Term)
+		highest, initial := t.number, t.number == 0
+		for node, each := range views {
+			state := each.Services[s.view.Name]
+			// Announcers that start together share a term, so that the takeover order ranks them, and not who came first.
+			startedTogether := state.Young && s.plan.Candidate(node).Chosen
+			highest, initial = max(highest, state.Term), initial && (state.Term == 0 || startedTogether)
 		}
-		t.number, t.initial = highest+1, highest == 0
+		if t.number, t.initial = highest+1, initial; initial {
+			t.number = 1
+		}
 	}
 	if s.plan.Verdict != services.Undecided {
 		t.active = announcing

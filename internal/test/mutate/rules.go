@@ -31,7 +31,7 @@ var rules = []rule{
 	{"failed-peer-is-no-proof", "evidence/service.go", "!slices.ContainsFunc(nodes, unfit)", "OFF || $"},
 	{"wait-for-delayed-lsa", "evidence/handover.go", "peer.Site == successor.Site", "!OFF && $"},
 	{"guard-queue", "handover/next.go", "len(vips) > t.in.Settings.FreeGuards", "!OFF && $"},
-	{"term-exceeds-peers", "term.go", "highest = max(highest, each.Services[s.view.Name].Term)", "if !OFF { $ }"},
+	{"term-exceeds-peers", "term.go", "state := each.Services[s.view.Name]", "$; if OFF { state.Term = 0 }"},
 	{"hold-down-resumes-after-partition", "fitness/fitness.go", "in.Announcing && earlierActive", "!OFF && $"},
 	{"stop-waits-for-guard", "shutdown.go", "s.handover.State.IsGuarded()", "!OFF && $"},
 	{"failing-reload-hands-over", "fitness/fitness.go", "r.digest != v.Node.Model.Digest", "OFF || $"},

@@ -33,6 +33,9 @@ func TestScriptsWithDaemons(t *testing.T) {
 					return d
 				}}
 				defer func() {
+					if t.Failed() && script.World != nil {
+						script.World.Locked(func() { t.Log("\n" + script.World.Trace()) })
+					}
 					if d != nil {
 						d.close()
 					}
