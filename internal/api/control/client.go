@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -115,19 +116,52 @@ func send[T any](ctx context.Context, c *Client, path string, body any) (out T, 
 	return ask[T](ctx, c, http.MethodPost, path, bytes.NewReader(b))
 }
 
+// answerTimeout bounds a request that the daemon answers from memory.
+const answerTimeout = 10 * time.Second
+
+// timeLimit gives requests that wait, compute or involve other nodes as long as the daemon gives itself.
+func timeLimit(path string) time.Duration {
+	route, query, _ := strings.Cut(path, "?")
+	if values, _ := url.ParseQuery(query); route == "/v1/events" { //nolint:errcheck // Events has encoded it
+		wait, _ := time.ParseDuration(values.Get("wait")) //nolint:errcheck // likewise
+		return answerTimeout + min(wait, maxWait)
+	}
+	slow := []string{"/v1/reload", previewPath, provisionalPath, "/v1/keys", "/v1/foresee", "/v1/checks/"}
+	if slices.ContainsFunc(slow, func(prefix string) bool { return strings.HasPrefix(route, prefix) }) {
+		return writeTimeout
+	}
+	return answerTimeout
+}
+
+// unreachable explains a request that has failed on its way.
+func (c *Client) unreachable(req *http.Request, err error) error {
+	if limit := timeLimit(req.URL.RequestURI()); errors.Is(err, context.DeadlineExceeded) {
+		advice := "it may be stopped or frozen; see systemctl status rhid"
+		if req.Method != http.MethodGet {
+			advice += ", and check with rhid status later whether the command has taken effect"
+		}
+		return fmt.Errorf("%w on %s within %s: %s", ErrUnreachable, c.socket, limit, advice)
+	}
+	return fmt.Errorf("%w on %s: %w", ErrUnreachable, c.socket, err)
+}
+
 func ask[T any](ctx context.Context, c *Client, method, path string, body io.Reader) (out T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeLimit(path))
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, "http://rhid"+path, body)
 	if err != nil {
 		return out, fmt.Errorf("asking the daemon: %w", err)
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return out, fmt.Errorf("%w on %s: %w", ErrUnreachable, c.socket, err)
+		return out, c.unreachable(req, err)
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	var p Problem
 	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return out, c.unreachable(req, err)
 	case err != nil:
 	case resp.StatusCode == http.StatusOK:
 		err = json.Unmarshal(oneLine(text), &out)
