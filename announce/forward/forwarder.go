@@ -25,6 +25,7 @@ type Forwarder struct {
 
 	mu       sync.Mutex
 	desired  *Desired // nil before the first Set
+	awaited  []string
 	status   Status
 	countErr error
 }
@@ -53,6 +54,17 @@ func (f *Forwarder) Set(desired Desired) {
 	}
 	f.desired, f.status.Pending = &desired, true
 	notify(f.updated)
+}
+
+// Await names the peers that may only be paused. They stay in their chains although they do not
+// answer, so the packets of their connections are dropped instead of reset. It does not block.
+func (f *Forwarder) Await(peers []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.desired != nil && !slices.Equal(f.awaited, peers) {
+		notify(f.updated)
+	}
+	f.awaited = slices.Clone(peers)
 }
 
 // Status returns the latest state without waiting for the kernel.
@@ -98,7 +110,10 @@ func (f *Forwarder) runWhileNeeded(ctx context.Context, r *reconciler) {
 	defer verify.Stop()
 	for due := true; ; {
 		if due {
-			desired := f.latestDesired()
+			f.mu.Lock()
+			desired := f.desired
+			r.awaited = f.awaited
+			f.mu.Unlock()
 			status := r.reconcile(*desired)
 			f.publish(desired, status)
 			if len(desired.VIPs) == 0 && status.Err == nil {

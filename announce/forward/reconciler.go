@@ -3,6 +3,7 @@ package forward
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 
@@ -14,6 +15,7 @@ type reconciler struct {
 	options Options
 	prober  *prober
 	tables  tables
+	awaited []string // see Forwarder.Await
 	// conntrack stays set, because the rule that it enables keeps tracking switched on.
 	conntrack bool
 }
@@ -56,7 +58,13 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 	r.prober.setPeers(endpoints)
 	status.Peers, status.Warnings = r.prober.statuses(), warnings
 	r.conntrack = r.conntrack || hostTracksConnections()
-	wanted := newPlan(r.options.Self.Name, desired.VIPs, endpoints, status.Peers)
+	usable := maps.Clone(status.Peers)
+	for _, name := range r.awaited {
+		if _, isPeer := usable[name]; isPeer {
+			usable[name] = PeerStatus{Answers: true}
+		}
+	}
+	wanted := newPlan(r.options.Self.Name, desired.VIPs, endpoints, usable)
 	wanted.device, wanted.conntrack = link.Attrs().Index, r.conntrack
 
 	// Dead peers must leave the rules even if a neighbour entry cannot be added.
