@@ -22,11 +22,19 @@ func (d *decider) candidates(s Service, w overrides) []Candidate {
 			atCapacity: i > 0 && node.Capacity > 0 && d.load[name] >= node.Capacity,
 		}
 		c.applyFailureDetection(view)
-		if i >= len(s.Order) {
-			c.limit(Drained, Reason{CodeNotInOrder, "not in the service's order; announces until a listed node takes over"})
+	}
+	holdDownSuperseded(out, len(s.Order))
+	for i := range out {
+		c, st := &out[i], &out[i].state
+		if failed := c.failedSuccessor(out); failed != "" && !w.drainedEverywhere {
+			c.takeBack(failed, w)
+		} else {
+			if i >= len(s.Order) {
+				c.limit(Drained, Reason{CodeNotInOrder, "not in the service's order; announces until a listed node takes over"})
+			}
+			w.apply(c)
 		}
-		w.apply(c)
-		c.Holds = st.Announcing && (view.Alive || c.Usable())
+		c.Holds = st.Announcing && (c.Alive || c.Usable())
 		c.stopping = st.Fitness == Drained
 		c.incumbent = c.Holds && c.Usable() && (c.Fitness < Ready || s.Sticky && !st.Young) || c.reclaims(s)
 	}

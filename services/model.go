@@ -48,6 +48,13 @@ type State struct {
 	Connecting bool `json:"connecting,omitempty"` // it has had no router session since it started
 	Unproven   bool `json:"unproven,omitempty"`   // its last attempt to advertise a colocated service failed
 
+	Tentative     bool   `json:"tentative,omitempty"`       // elected, but at the worst rank while a silent node may still serve
+	Takeover      uint32 `json:"takeover,omitempty"`        // the level of its takeover attributes; 0 without them
+	TookOverFrom  string `json:"took_over_from,omitempty"`  // the silent node whose route it has displaced
+	PausedInTerm  uint64 `json:"paused_in_term,omitempty"`  // the highest term that it knew before a pause that has just ended
+	HandsOver     bool   `json:"hands_over,omitempty"`      // it was active, and will return if its successor steps down
+	TakesBackFrom string `json:"takes_back_from,omitempty"` // the successor that has; this outranks operator overrides
+
 	Share int           `json:"share,omitempty"` // percent of new connections that its route asks for; 0 without a shift
 	Shift ShiftProgress `json:"shift,omitzero"`  // as the target of a shift or ramp
 
@@ -104,6 +111,7 @@ type Candidate struct {
 	drained       bool   // drained by an operator, with no later pin or freeze in effect
 	offSite       bool   // outside the site of its colocated group
 	restarted     bool   // its daemon started within the settle timeout
+	takesBack     bool   // it undoes a move that has failed
 	atCapacity    bool
 	incumbent     bool // active, and a failover would gain nothing
 }

@@ -41,6 +41,9 @@ const (
 	CodeCutOff          Code = "cut-off"          // its path probes do not reach the active node, so it is no target for a planned move
 	CodeBackup          Code = "backup"           // announces at the worst rank because the active node is unreachable from it
 	CodeHandoverBlocked Code = "handover-blocked" // announces at the worst rank because the successor is not shown to be reachable
+
+	CodeSteppedDown Code = "stepped-down" // no node reached the service there, so it is only a last resort
+	CodeMoveUndone  Code = "move-undone"  // it has taken the service back from a successor that stepped down
 )
 
 // remedy describes what would clear the condition, or returns "".
@@ -80,6 +83,8 @@ func (c Code) remedy() string { //nolint:gocyclo // a lookup table, with one cas
 		return "every peer lists the node and trusts its key"
 	case CodeCutOff:
 		return "its path probes reach the active node"
+	case CodeSteppedDown:
+		return "rhid failback, or the recovery of its health check, router session or link"
 	case CodeNoRouter:
 		return "a router session is re-established"
 	case CodeNotExported:

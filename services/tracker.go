@@ -75,6 +75,9 @@ func (t *Tracker) Observe(h Health, r Reason, now time.Time) {
 		return
 	}
 	was := t.eligible()
+	if t.health == HealthUp && h == HealthLimited && r.Code != CodeMaintenance {
+		t.Penalise(now)
+	}
 	t.health, t.reason = h, r
 	t.recordTransition(was, true, now)
 }
@@ -98,7 +101,7 @@ func (t *Tracker) recordTransition(was, penalise bool, now time.Time) {
 		t.Distrust(now)
 	}
 	if was && !is && penalise {
-		t.addFlapPenalty(now)
+		t.Penalise(now)
 	}
 	t.failed = t.failed || !is && (was || t.health == HealthDown)
 }
@@ -177,7 +180,9 @@ func (t *Tracker) State(now time.Time) (State, time.Time) {
 	}
 }
 
-func (t *Tracker) addFlapPenalty(now time.Time) {
+// Penalise counts a fault that makes other nodes preferable, such as a failed link, towards flap damping.
+// Observe and Routed count their own.
+func (t *Tracker) Penalise(now time.Time) {
 	d := t.rules.Damping
 	if d.Penalty <= 0 {
 		return

@@ -298,3 +298,16 @@ func TestFailbackOverridesDampingUntilTheNextFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestFlappingDegradationIsDampedUnlessItIsMaintenance(t *testing.T) {
+	for code, want := range map[Code]bool{CodeMaintenance: false, "": true} {
+		tr := NewTracker(Rules{Damping: Damping{Penalty: 1000, Suppress: 1500, Reuse: 750, HalfLife: time.Hour}})
+		now := time.Unix(1e9, 0)
+		for _, h := range []Health{HealthUp, HealthLimited, HealthUp, HealthLimited, HealthUp} {
+			tr.Observe(h, Reason{Code: code}, now)
+		}
+		if st, _ := tr.State(now); (st.Code == CodeDamped) != want {
+			t.Errorf("limited twice by %q: %+v", code, st)
+		}
+	}
+}

@@ -42,8 +42,8 @@ func candidateIndex(cands []Candidate, node string) int {
 func (d *decider) decideTakeover(s Service, group []Candidate, self Candidate, out *Decision) {
 	out.Verdict, out.Rank = Announce, self.Rank
 	out.Reason = Reason{CodeChosen, fmt.Sprintf("%s, rank %d; %s", self.Fitness, self.Rank, self.Reason.Evidence)}
-	if self.Reason.Code == CodePinned {
-		out.Reason.Code = CodePinned
+	if self.Reason.Code == CodePinned || self.takesBack {
+		out.Reason.Code = self.Reason.Code
 	}
 	if self.state.Announcing || len(s.Order) == 1 {
 		return

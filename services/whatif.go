@@ -161,6 +161,8 @@ type Effect struct {
 	OneSite bool     `json:"last_site"` // the usable nodes shrink from several sites to one
 
 	NoQuorum bool `json:"no_quorum,omitempty"` // a standby could serve it, but partition: quorum forbids the takeover
+
+	Recovery *Recovery `json:"recovery,omitempty"` // of a service that moves; filled in by callers that have the configuration
 }
 
 // Outlook is the predicted impact of failures on all services.

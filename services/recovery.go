@@ -1,0 +1,16 @@
+package services
+
+// Recovery is how long clients would wait for a service, as estimated from its configuration.
+type Recovery struct {
+	FailedCheck Outage `json:"failed_check"` // the service fails, and its host goes on running
+	SilentHost  Outage `json:"silent_host"`  // the host stops, and its routers keep their carrier
+}
+
+// Outage is the expected outage at a client after one kind of fault.
+type Outage struct {
+	TotalMS     int64  `json:"total_ms"`     // from the fault until clients are served again, in milliseconds
+	DetectionMS int64  `json:"detection_ms"` // the part of that until the fault is noticed
+	DetectedBy  string `json:"detected_by"`
+	Assumed     bool   `json:"assumed,omitempty"` // the detection depends on settings that rhid cannot see
+	Advice      string `json:"advice,omitempty"`  // what would shorten it
+}

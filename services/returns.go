@@ -1,0 +1,50 @@
+package services
+
+import "math"
+
+// These rules are about a node that comes back to a service. Every node applies them to what the others say,
+// so that none acts on the moment before the returning node has said it itself.
+
+// Supersedes reports that s has taken a service over while another node, which still announces it, was
+// silent or paused. worstRank is the length of the takeover order.
+func (s *State) Supersedes(node string, other *State, worstRank int) bool {
+	if !s.Announcing || !other.Announcing || s.Term <= other.Term {
+		return false
+	}
+	return s.TookOverFrom == node || other.PausedInTerm > 0 && s.Term > other.PausedInTerm && s.Rank < worstRank
+}
+
+// holdDownSuperseded keeps a node that returns from drawing the traffic back.
+func holdDownSuperseded(all []Candidate, worstRank int) {
+	for i := range all {
+		c := &all[i]
+		for j := 0; c.state.Announcing && j < len(all); j++ {
+			if successor := &all[j]; successor.Alive && successor.state.Supersedes(c.Node, &c.state, worstRank) {
+				c.limit(Trial, Reason{CodeFailback, successor.Node + " has taken over meanwhile"})
+				c.state.Term = successor.state.Term + 1
+			}
+		}
+	}
+}
+
+// FailedAfter reports that s became active after the given term, and has stepped down.
+func (s *State) FailedAfter(term uint64) bool { return s.Code == CodeSteppedDown && s.Term > term }
+
+// failedSuccessor returns the node that c takes the service back from, or "".
+func (c *Candidate) failedSuccessor(all []Candidate) string {
+	if !c.Alive || c.Fitness < Trial {
+		return ""
+	}
+	for i := 0; c.state.HandsOver && i < len(all); i++ {
+		if all[i].Alive && all[i].state.FailedAfter(c.state.Term) {
+			return all[i].Node
+		}
+	}
+	return c.state.TakesBackFrom
+}
+
+// takeBack puts c first, whatever the operator has asked for so far.
+func (c *Candidate) takeBack(from string, w overrides) {
+	c.takesBack, c.overrideClock, c.drained = true, math.MaxUint64, w.drainClock(c.Node, c.Site) > 0
+	c.Reason = Reason{CodeMoveUndone, "the service was unreachable at " + from + ", so the move is undone"}
+}
