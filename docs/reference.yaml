@@ -35,6 +35,8 @@ cluster:
   path_probes: true
   # UDP port of path probes, the same on every node (default 7847)
   probe_port: 7847
+  # how long probes must be lost before a move (default 2s)
+  loss_time: 2s
   # handover verification timeout (default 35s)
   convergence_time: 35s
   # action if unverified (guarded, hold; default guarded)
@@ -342,6 +344,10 @@ sites:
           # of a route that is kept although no node can serve (all_down: keep)
           degraded:
             local_preference: 20
+          # to displace a silent node's route; as rank 0, with one MED less and no prepends
+          takeover:
+            med: 99
+            prepend: 0
       # in place of an address: the interface it is at (unnumbered)
       - interface: eth3
         asn: 65003
@@ -1069,6 +1075,8 @@ services:
     description: "ATM 自助取款"
     # the anycast VIPs: addresses (/32, /128) or small blocks; required unless used in dns
     vips: [10.255.0.10/32, "fd00:255::10/128"]
+    # TCP ports that clients use, for service probes
+    ports: [443, 8583]
     # whether VIPs fail over together (servers at vip:PORT) (all, any, per-vip; default all)
     fate: all
     # whether IPv4 and IPv6 fail over together (together, apart; default together)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +18,7 @@ type Attributes struct {
 	Worst    *Row  `yaml:"worst" doc:"for ranks not listed; also the default for draining and degraded"`
 	Draining *Row  `yaml:"draining" doc:"for a draining node; GRACEFUL_SHUTDOWN (RFC 8326) is always added"`
 	Degraded *Row  `yaml:"degraded" doc:"of a route that is kept although no node can serve (all_down: keep)"`
+	Takeover *Row  `yaml:"takeover" since:"0.4" doc:"to displace a silent node's route; as rank 0, with one MED less and no prepends"`
 }
 
 // Row is one row of the table.
@@ -26,6 +28,46 @@ type Row struct {
 	LocalPref   *uint32     `yaml:"local_preference" min:"1" doc:"iBGP only; the service's by default"`
 	Communities Communities `yaml:"communities" doc:"standard and large ones, besides the service's"`
 	Origin      string      `yaml:"origin" default:"igp" enum:"igp,egp,incomplete" doc:"ORIGIN (RFC 4271)"`
+}
+
+// Row returns the row for a rank and a state, or nil. The table may be nil.
+func (a *Attributes) Row(rank int, state State) *Row {
+	switch {
+	case a == nil:
+		return nil
+	case state == Draining && a.Draining != nil:
+		return a.Draining
+	case state == Degraded && a.Degraded != nil:
+		return a.Degraded
+	case state == Serving && rank < len(a.Ranks):
+		return &a.Ranks[rank]
+	default:
+		return a.Worst
+	}
+}
+
+// BestRow returns the row of rank 0 for a service, with MED, prepends and local preference filled in.
+func (a *Attributes) BestRow(s *Service) Row {
+	row := *cmp.Or(a.Row(0, Serving), new(Row))
+	row.MED, row.Prepend, row.LocalPref = cmp.Or(row.MED, &s.Metric.Base), cmp.Or(row.Prepend, new(0)), cmp.Or(row.LocalPref, &s.LocalPref)
+	return row
+}
+
+// TakeoverRow is BestRow for a route that must beat a silent node's. Its level is 1, and one more for each
+// takeover whose route may still be in the routers. Each further level lowers the MED by one.
+func (a *Attributes) TakeoverRow(s *Service, level uint32) Row {
+	row := a.BestRow(s)
+	med := *row.MED - min(*row.MED, 1)
+	if row.Prepend = new(0); a != nil && a.Takeover != nil {
+		given := a.Takeover
+		med, row.Origin = *cmp.Or(given.MED, &med), given.Origin
+		row.Prepend, row.LocalPref = cmp.Or(given.Prepend, row.Prepend), cmp.Or(given.LocalPref, row.LocalPref)
+		if given.Communities != nil {
+			row.Communities = given.Communities
+		}
+	}
+	row.MED = new(med - min(med, level-1))
+	return row
 }
 
 // State is what a node is about with a service, as far as routers are told.
@@ -123,8 +165,8 @@ func (v *validator) attributeTable(p strict.Path, a *Attributes) {
 	if a == nil || !v.doc.Has(p) { // absent, or the site's
 		return
 	}
-	v.refuse(len(a.Ranks) == 0 && a.Worst == nil && a.Draining == nil && a.Degraded == nil,
-		p, "is empty: set ranks, worst, draining or degraded")
+	v.refuse(len(a.Ranks) == 0 && a.Worst == nil && a.Draining == nil && a.Degraded == nil && a.Takeover == nil,
+		p, "is empty: set ranks, worst, draining, degraded or takeover")
 	a.each(p, func(at strict.Path, row *Row) { v.communityList(at.With("communities"), row.Communities) })
 }
 
@@ -132,7 +174,7 @@ func (a *Attributes) each(p strict.Path, f func(strict.Path, *Row)) {
 	for i := range a.Ranks {
 		f(p.With("ranks", i), &a.Ranks[i])
 	}
-	for key, row := range map[string]*Row{"worst": a.Worst, "draining": a.Draining, "degraded": a.Degraded} {
+	for key, row := range map[string]*Row{"worst": a.Worst, "draining": a.Draining, "degraded": a.Degraded, "takeover": a.Takeover} {
 		if row != nil {
 			f(p.With(key), row)
 		}

@@ -54,6 +54,8 @@ type Cluster struct {
 	PathProbes bool `yaml:"path_probes" default:"true" doc:"verify with UDP probes which node each VIP is routed to"`
 	ProbePort  int  `yaml:"probe_port" default:"7847" min:"1" max:"65535" doc:"UDP port of path probes, the same on every node"`
 
+	LossTime time.Duration `yaml:"loss_time" since:"0.4" default:"2s" min:"300ms" max:"1m" doc:"how long probes must be lost before a move"`
+
 	ConvergenceTime    time.Duration `yaml:"convergence_time" default:"35s" min:"1s" max:"10m" doc:"handover verification timeout"`
 	UnverifiedHandover string        `yaml:"unverified_handover" default:"guarded" enum:"guarded,hold" doc:"action if unverified"`
 }
@@ -242,6 +244,7 @@ type Service struct {
 	Description string `yaml:"description" doc:"one line in any language, shown on the status page and in notifications"`
 
 	VIPs          []netip.Prefix `yaml:"vips" doc:"the anycast VIPs: addresses (/32, /128) or small blocks; required unless used in dns"`
+	Ports         []int          `yaml:"ports" since:"0.4" min:"1" max:"65535" doc:"TCP ports that clients use, for service probes"`
 	Fate          string         `yaml:"fate" default:"all" enum:"all,any,per-vip" doc:"whether VIPs fail over together (servers at vip:PORT)"`
 	Families      string         `yaml:"families" default:"together" enum:"together,apart" doc:"whether IPv4 and IPv6 fail over together"`
 	ShortPrefixes bool           `yaml:"short_prefixes" doc:"let a VIP be a prefix shorter than /24 or /48"`

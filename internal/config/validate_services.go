@@ -29,6 +29,7 @@ func (v *validator) services() {
 		v.description(p, s.Description)
 		unique(v, names, p.With("name"), s.Name, "there is a service %q already", s.Name)
 		v.serviceVIPs(p, s)
+		v.ports(p.With("ports"), s)
 		v.parts(p, s, names)
 		v.order(p, s)
 		d := s.Damping
@@ -46,6 +47,18 @@ func (v *validator) services() {
 	n := len(v.cfg.Parts())
 	v.refuse(n > MaxServices && len(v.cfg.Nodes) > 1, strict.Path{"services"},
 		"there are %d, counting each part of a per-VIP or per-family service; the gossip limit is %d", n, MaxServices)
+}
+
+// maxPorts bounds the service probes of a VIP.
+const maxPorts = 8
+
+func (v *validator) ports(at strict.Path, s *Service) {
+	v.refuse(len(s.Ports) > maxPorts, at, "has %d ports; list the %d most important ones at most", len(s.Ports), maxPorts)
+	v.refuse(len(s.Ports) > 0 && s.DNSOnly(), at, "is for probing VIPs, and the service has none; remove it, or add vips")
+	seen := map[int]strict.Path{}
+	for i, port := range s.Ports {
+		unique(v, seen, at.With(i), port, "port %d is listed twice", port)
+	}
 }
 
 func (v *validator) order(p strict.Path, s *Service) {

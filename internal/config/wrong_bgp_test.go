@@ -110,7 +110,7 @@ var wrongBGP = []mistake{
 			"ASN, node id, rank",
 	}},
 	{"attributes of nothing", []edit{{"    routers:\n", "    attributes: {}\n    routers:\n"}}, []string{
-		`4:17: sites[0] "beijing": attributes: is empty: set ranks, worst, draining or degraded`,
+		`4:17: sites[0] "beijing": attributes: is empty: set ranks, worst, draining, degraded or takeover`,
 	}},
 	{"large community of nobody", []edit{
 		{"    check: web\n", "    check: web\n    communities: [\"0:1:2\", \"65010:0:1\"]\n"}}, []string{

@@ -1,0 +1,179 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"rhid/internal/config/strict"
+	"rhid/services"
+)
+
+// These complete the times that the configuration gives.
+const (
+	// routingTime covers the wait for the next probe, gossip and the routers' update.
+	routingTime = 500 * time.Millisecond
+	// ospfDeadInterval is the default of RFC 2328. The real one is the routing daemon's secret.
+	ospfDeadInterval = 40 * time.Second
+	// detourPrepends outweigh the routers between two sites in different ASes.
+	detourPrepends = 2
+)
+
+// heartbeatTime is how long gossip takes at most to declare a node dead.
+func (c *Cluster) heartbeatTime() time.Duration {
+	return map[string]time.Duration{"fast": 700 * time.Millisecond, "lan": 4 * time.Second, "wan": 15 * time.Second}[c.Detection]
+}
+
+// StaleRouteTime is how long the routers may keep a node's BGP routes after it has gone silent.
+func (c *Config) StaleRouteTime(node string) (longest time.Duration) {
+	for _, r := range c.RoutersOf(node) {
+		longest = max(longest, r.Hold)
+	}
+	return longest
+}
+
+// Recovery estimates how long clients wait when a service moves from one node to another.
+func (c *Config) Recovery(s *Service, from, to string) services.Recovery {
+	return services.Recovery{FailedCheck: c.failedCheckRecovery(s), SilentHost: c.silentHostRecovery(s, from, to)}
+}
+
+// AddRecovery estimates the outage of each service that moves in an outlook.
+func (c *Config) AddRecovery(outlook *services.Outlook) {
+	parts, byName := c.Parts(), map[string]*Service{}
+	for i := range parts {
+		byName[parts[i].Name] = &parts[i]
+	}
+	for i := range outlook.Services {
+		e := &outlook.Services[i]
+		left := slices.IndexFunc(e.Before, func(node string) bool { return !slices.Contains(e.After, node) })
+		if left >= 0 && len(e.After) > 0 {
+			e.Recovery = new(c.Recovery(byName[e.Service], e.Before[left], e.After[0]))
+		}
+	}
+}
+
+func newOutage(detection time.Duration, detectedBy, advice string) services.Outage {
+	return services.Outage{
+		DetectionMS: detection.Milliseconds(), TotalMS: (detection + routingTime).Milliseconds(), DetectedBy: detectedBy, Advice: advice,
+	}
+}
+
+// failedCheckRecovery assumes that the slowest active check is the one to notice, and that its probes time out.
+func (c *Config) failedCheckRecovery(s *Service) services.Outage {
+	slowest, by := time.Duration(0), "its passive checks, once they have seen enough traffic"
+	for _, leaf := range c.Leaves(s) {
+		t := &leaf.Check.Timing
+		took := t.Interval + time.Duration(t.Fall-1)*t.FastInterval + t.Jitter + t.Timeout
+		if kind, _ := TypeOf(leaf.Check.Type); !kind.Passive && took > slowest {
+			slowest, by = took, fmt.Sprintf("check %s, %d failures %s apart", leaf.Name, t.Fall, t.FastInterval)
+		}
+	}
+	if slowest == 0 {
+		return newOutage(0, by, "add an active check: this estimate leaves out the wait for traffic")
+	}
+	return newOutage(slowest, by, "lower the check's interval, fast_interval, timeout or fall")
+}
+
+func (c *Config) silentHostRecovery(s *Service, from, to string) services.Outage {
+	heartbeat := c.Cluster.heartbeatTime()
+	switch {
+	case s.DNSOnly():
+		return newOutage(heartbeat, "the heartbeat; cached DNS answers last for their TTL on top", "lower the TTL of its names")
+	case s.HasVia(ViaKernel):
+		outage := newOutage(ospfDeadInterval, "OSPF's dead interval, assumed to be the default",
+			"use BFD or a short dead interval in the routing daemon; rhid cannot see either")
+		outage.Assumed = true
+		return outage
+	}
+	wait, by, advice := c.StaleRouteTime(from), "the BGP hold time", "use BFD, or lower cluster.loss_time"
+	if obstacle := c.takeoverObstacle(s, from, to); obstacle != "" {
+		advice = obstacle + ", or use BFD"
+	} else if c.Cluster.LossTime < wait {
+		wait, by = c.Cluster.LossTime, "probes, after cluster.loss_time"
+	}
+	if bfd := c.bfdTime(from); bfd > 0 && bfd < wait {
+		wait, by, advice = bfd, "BFD", "lower the interval of BFD"
+	}
+	if heartbeat > wait {
+		if wait, by, advice = heartbeat, "the heartbeat", ""; c.Cluster.Detection != "fast" {
+			advice = "use cluster.detection: fast"
+		}
+	}
+	return newOutage(wait, by, advice)
+}
+
+// bfdTime is how long BFD takes to remove a node's routes from all its routers; 0 if one has none.
+func (c *Config) bfdTime(node string) (longest time.Duration) {
+	for _, r := range c.RoutersOf(node) {
+		if r.BFD == nil {
+			return 0
+		}
+		longest = max(longest, r.BFD.Detection())
+	}
+	return longest
+}
+
+// takeoverObstacle says why the takeover route of one node would not beat the stale route of another, with the
+// correction, or returns "". It cannot know of a router's own policy, such as a local preference.
+func (c *Config) takeoverObstacle(s *Service, from, to string) string {
+	if !c.Cluster.PathProbes {
+		return "set cluster.path_probes to true"
+	}
+	old, _ := c.Node(from)
+	successor, _ := c.Node(to)
+	oldRouters, newRouters := c.RoutersOf(from), c.RoutersOf(to)
+	for i := range oldRouters {
+		stale, obstacle := oldRouters[i].Attributes.BestRow(s), ""
+		for j := range newRouters {
+			r := &newRouters[j]
+			if !r.Tells(s.Of()) || !oldRouters[i].Tells(s.Of()) {
+				continue
+			}
+			sameRouterAS, sameOwnAS := r.ASN == oldRouters[i].ASN, old.LocalASN(&oldRouters[i]) == successor.LocalASN(r)
+			if obstacle = compareRoutes(r.Attributes.TakeoverRow(s, 1), stale, sameRouterAS, sameOwnAS); obstacle == "" {
+				break
+			}
+		}
+		if obstacle != "" {
+			return fmt.Sprintf("the takeover route of %s cannot displace that of %s: %s", to, from, obstacle)
+		}
+	}
+	return ""
+}
+
+// compareRoutes follows the BGP decision process (RFC 4271, 9.1.2.2), and says why a takeover route does not win it.
+func compareRoutes(takeover, stale Row, sameRouterAS, sameOwnAS bool) string {
+	shorter := *stale.Prepend - *takeover.Prepend
+	switch {
+	case !sameRouterAS && shorter < detourPrepends:
+		return fmt.Sprintf("their routers are in different ASes; give rank 0 a prepend of %d in attributes", *takeover.Prepend+detourPrepends)
+	case sameRouterAS && *takeover.LocalPref < *stale.LocalPref:
+		return "its local preference is lower; raise that of attributes.takeover"
+	case *takeover.LocalPref > *stale.LocalPref, shorter > 0:
+		return ""
+	case shorter < 0:
+		return "it has more prepends; lower those of attributes.takeover"
+	case !sameOwnAS:
+		return "routers do not compare the MED of nodes in different ASes; give rank 0 a prepend of 1 in attributes"
+	case *takeover.MED >= *stale.MED:
+		return fmt.Sprintf("its MED of %d is not below %d; raise metric.base, or lower that of attributes.takeover", *takeover.MED, *stale.MED)
+	default:
+		return ""
+	}
+}
+
+// warnOfFutileTakeovers covers each service's first failover, and names each obstacle once.
+func warnOfFutileTakeovers(cfg *Config, doc *strict.Document) {
+	named := map[string]bool{"": true}
+	for i := range cfg.Services {
+		s := &cfg.Services[i]
+		if len(s.Order) < 2 || s.DNSOnly() || !s.HasVia(ViaBGP) || !cfg.Cluster.PathProbes || cfg.bfdTime(s.Order[0]) > 0 {
+			continue
+		}
+		if obstacle := cfg.takeoverObstacle(s, s.Order[0], s.Order[1]); !named[obstacle] {
+			named[obstacle] = true
+			doc.Errorf(strict.Path{"services", i}, "if %s goes silent, clients wait for the BGP hold time of %s, because %s, or use BFD",
+				s.Order[0], cfg.StaleRouteTime(s.Order[0]), obstacle)
+		}
+	}
+}

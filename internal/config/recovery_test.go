@@ -1,0 +1,65 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// pairText has a node in each of two sites. The arguments are further keys of the cluster, of each site's router, and of the service.
+func pairText(cluster, routerA, routerB, service string) string {
+	return fmt.Sprintf(`cluster: {insecure: true, %s}
+bgp: {asn: 65010}
+sites:
+- {name: a, routers: [{address: 10.0.1.1, asn: 65000, %s}]}
+- {name: b, routers: [{address: 10.0.2.1, %s}]}
+nodes: [{name: a1, site: a, address: 10.0.1.2}, {name: b1, site: b, address: 10.0.2.2}]
+services:
+- {name: atm, vips: [10.255.0.1/32], order: [a1, b1], check: {type: tcp, address: "self:1"}, %s}
+`, cluster, routerA, routerB, service)
+}
+
+func TestRecoveryAfterSilentHost(t *testing.T) {
+	const sameAS, otherAS, prepends = "asn: 65000", "asn: 65001", "attributes: {ranks: [{prepend: 2}], worst: {prepend: 5}}"
+	for _, tt := range []struct {
+		text    string
+		totalMS int64
+		warning string
+	}{
+		{pairText("", "", sameAS, ""), 2500, ""},
+		{pairText("loss_time: 400ms", "", sameAS, ""), 1200, ""},
+		{pairText("detection: lan", "", sameAS, ""), 4500, ""},
+		{pairText("path_probes: false", "", sameAS, ""), 9500, ""},
+		{pairText("", "", otherAS, ""), 9500, "different ASes; give rank 0 a prepend of 2"},
+		{pairText("", prepends, otherAS+", "+prepends, ""), 2500, ""},
+		{pairText("", "bfd: {interval: 300ms, multiplier: 3}", otherAS, ""), 1400, ""},
+		{pairText("", "", sameAS, "metric: {base: 0}"), 9500, "its MED of 0 is not below 0"},
+		{pairText("", "", sameAS+", attributes: {takeover: {prepend: 1}}", ""), 9500, "it has more prepends"},
+	} {
+		cfg := mustParse(t, tt.text)
+		got, warning := cfg.Recovery(&cfg.Services[0], "a1", "b1").SilentHost, cfg.Written.Warnings.Error()
+		if got.TotalMS != tt.totalMS || !strings.Contains(warning, tt.warning) || (warning == "") != (tt.warning == "") {
+			t.Errorf("%s\ngot %+v and %q, want %d ms and %q", tt.text, got, warning, tt.totalMS, tt.warning)
+		}
+	}
+}
+
+func TestRecoveryAfterFailedCheck(t *testing.T) {
+	const slow = "type: tcp, interval: 5s, fast_interval: 1s, timeout: 900ms, fall: 4"
+	text := strings.Replace(pairText("", "", "asn: 65000", ""), "type: tcp", slow, 1)
+	cfg := mustParse(t, text)
+	if got := cfg.Recovery(&cfg.Services[0], "a1", "b1").FailedCheck; got.DetectionMS < 8900 || got.DetectionMS > 9900 || got.Advice == "" {
+		t.Errorf("got %+v, want an interval, three fast intervals, the timeout and some jitter", got)
+	}
+}
+
+func TestWrongPorts(t *testing.T) {
+	for ports, want := range map[string]string{
+		"[443, 443]": "port 443 is listed twice", "[0]": "ports[0]", "[65536]": "65535", "[1, 2, 3, 4, 5, 6, 7, 8, 9]": "has 9 ports",
+	} {
+		_, err := Parse("rhid.yaml", []byte(pairText("", "", "asn: 65000", "ports: "+ports)), nil)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", ports, err, want)
+		}
+	}
+}
