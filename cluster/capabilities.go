@@ -28,6 +28,10 @@ const CapabilityGroups = "groups"
 // CapabilityForgetPaths means that the node forgets State.ProbedSites on an operator's request.
 const CapabilityForgetPaths = "forget-paths"
 
+// CapabilityServiceProbes means that the node confirms a loss before it reports one, and follows
+// the rules of services.State.Supersedes and of a move that is undone.
+const CapabilityServiceProbes = "service-probes"
+
 const maxCapabilities = 256
 
 // Capabilities returns this version's capabilities, for State.Capabilities. The names are part of the
@@ -35,7 +39,7 @@ const maxCapabilities = 256
 func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
-		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths,
+		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes,
 	}
 }
 

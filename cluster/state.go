@@ -50,6 +50,10 @@ type ServiceState struct {
 	Misses []string `json:"misses,omitempty"`   // announcing nodes whose route no router advertises to this node
 
 	Maintenance bool `json:"maintenance,omitempty"` // a maintenance file is present, so failing checks are expected
+	// Serving means that its clients make progress although no other node reaches the service there.
+	Serving bool `json:"serving,omitempty"`
+	// Refused means that its routers did not use its route at the last attempt.
+	Refused bool `json:"refused,omitempty"`
 
 	Forwarding Forwarding `json:"forwarding,omitzero"`
 
@@ -132,7 +136,8 @@ func (s *stateBody) check() error {
 		return fmt.Errorf("%w: %d keys of the configuration, at most %d", errState, len(s.Keys), maxConfigKeys)
 	}
 	for name, v := range s.Services {
-		for _, word := range append([]string{name, string(v.Code), string(v.Forwarding.Role)}, v.Forwarding.To...) {
+		words := []string{name, string(v.Code), string(v.Forwarding.Role), v.TookOverFrom, v.TakesBackFrom}
+		for _, word := range append(words, v.Forwarding.To...) {
 			if len(word) > maxWord {
 				return fmt.Errorf("%w: service %.20q: %.20q… has %d bytes, at most %d", errState, name, word, len(word), maxWord)
 			}

@@ -5,10 +5,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"rhid/services"
 )
 
 func (s ServiceState) disturbed() bool {
-	return s.Handover != HandoverNone || slices.ContainsFunc(s.Paths, func(p Path) bool { return p.Unreachable })
+	troubled := func(p Path) bool { return p.Unreachable || p.Filtered || p.Service == ServiceRefused }
+	return s.Handover != HandoverNone || s.Code == services.CodeSteppedDown || s.TakesBackFrom != "" || slices.ContainsFunc(s.Paths, troubled)
 }
 
 // disturbedIndex caches which of an immutable set of services are disturbed.
@@ -28,8 +31,8 @@ func (x *disturbedIndex) of(services iter.Seq2[string, ServiceState]) []string {
 	return x.names
 }
 
-// DisturbedServices returns the services for which any node reports a handover or an unreachable
-// VIP. In a sparse view it scans only what has changed since the last call. A nil View has none.
+// DisturbedServices returns the services for which any node reports a handover, a failed move or failing
+// probes. In a sparse view it scans only what has changed since the last call. A nil View has none.
 func (v *View) DisturbedServices() map[string]bool {
 	if v == nil {
 		return nil

@@ -4,8 +4,8 @@ import "slices"
 
 // SameServiceState reports whether two states are the same in every field. An empty list equals a nil one.
 func SameServiceState(s, o ServiceState) bool {
-	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left
-	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath)
+	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left && s.Refused == o.Refused
+	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Serving == o.Serving
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)
 	sameFitness := s.State == o.State && s.Maintenance == o.Maintenance
@@ -13,7 +13,9 @@ func SameServiceState(s, o ServiceState) bool {
 }
 
 func samePath(a, b Path) bool {
-	return a.VIP == b.VIP && a.Reflected == b.Reflected && a.Unreachable == b.Unreachable && slices.Equal(a.Nodes, b.Nodes)
+	sameRoute := a.Reflected == b.Reflected && a.SiteReached == b.SiteReached && slices.Equal(a.Nodes, b.Nodes)
+	sameVerdict := a.Suspect == b.Suspect && a.Unreachable == b.Unreachable && a.Filtered == b.Filtered
+	return a.VIP == b.VIP && sameRoute && a.Service == b.Service && a.Port == b.Port && sameVerdict
 }
 
 func sameForwarding(a, b Forwarding) bool {

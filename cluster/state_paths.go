@@ -10,8 +10,36 @@ type Path struct {
 	VIP       netip.Prefix `json:"vip"`
 	Nodes     []string     `json:"nodes,omitempty"`     // that answer; none if the probes go unanswered
 	Reflected bool         `json:"reflected,omitempty"` // they go unanswered although a router advertises a route
-	// Unreachable means that they go unanswered and that a firewall is not a plausible cause.
+	// Unreachable means that they or the service probes go unanswered, and that a firewall is not a plausible cause.
 	Unreachable bool `json:"unreachable,omitempty"`
+
+	Service ServiceProbe `json:"service,omitempty"`
+	Port    uint16       `json:"port,omitempty"` // the one that is lost or refused
+	// Filtered means that probes are lost for good although the service probes are answered, or clients are served.
+	Filtered bool `json:"filtered,omitempty"`
+	// Suspect means that it is lost where probes are known to pass. Only the progress of clients can explain that.
+	Suspect bool `json:"suspect,omitempty"`
+	// SiteReached means that the VIP is lost although the routers have a path to the active node's site.
+	SiteReached bool `json:"site_reached,omitempty"`
+}
+
+// ServiceProbe is what a node's service probes show about a VIP. It is empty without a result.
+type ServiceProbe string
+
+// The results of service probes.
+const (
+	ServiceVerified ServiceProbe = "verified" // every one of its ports accepts connections
+	ServiceAnswers  ServiceProbe = "answers"  // some port does, or an echo request is answered, and none has stopped
+	ServiceLost     ServiceProbe = "lost"     // a port that used to accept connections does not
+	ServiceRefused  ServiceProbe = "refused"  // a port has only ever answered with a reset
+)
+
+// Answered reports that the VIP works, whichever node it leads to.
+func (s ServiceProbe) Answered() bool { return s == ServiceVerified || s == ServiceAnswers }
+
+// Lost reports that the probes show no working service, which may not be confirmed yet.
+func (p Path) Lost() bool {
+	return p.Service == ServiceLost || len(p.Nodes) == 0 && !p.Service.Answered()
 }
 
 // PathTo returns the node's probe result for a VIP, and whether it has one.

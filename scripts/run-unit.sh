@@ -37,7 +37,7 @@ fast)
 	;;
 race) race $(packages) ;;
 seeds)
-	# Eight tests run this many each. The default gives each day other seeds.
+	# Ten tests run this many each. The default gives each day other seeds.
 	export RHID_SEEDS=${RHID_SEEDS:-250}
 	export RHID_FIRST_SEED=${RHID_FIRST_SEED:-$(date -u +%y%m%d)00000}
 	echo "$RHID_SEEDS seeds for each test, from $RHID_FIRST_SEED"

@@ -49,9 +49,13 @@ func newTracker(server netip.AddrPort, http bool) *tracker {
 // reset forgets the connections, not what was seen of them, after something was missed.
 func (t *tracker) reset() { clear(t.flows) }
 
+// serviceProbeWindow marks the SYN of another node's service probe, which is never completed and is no client.
+const serviceProbeWindow = 7847
+
 func (t *tracker) packet(s *segment, now time.Time) {
 	t.seen.Packets++
 	switch {
+	case s.flags == flagSYN && s.window == serviceProbeWindow:
 	case s.dst == t.server && s.flags&(flagSYN|flagACK) == flagSYN:
 		t.open(s, now)
 	case s.dst == t.server:

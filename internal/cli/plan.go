@@ -22,7 +22,8 @@ func newPlanCmd() *cobra.Command {
 group:NAME@NODE, or group:NAME for a group where it is active now;
 several fail together. --each goes through all nodes or sites, one after the
 other. With --config the plan is made from the file alone, with every node healthy;
-otherwise from the state of the cluster as the daemon knows it. The exit status
+otherwise from the state of the cluster as the daemon knows it. For each service that
+moves it estimates how long clients would wait. The exit status
 is 1 when a service or a DNS name would be lost or a node would be over its capacity.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -84,6 +85,7 @@ func foreseeIn(cfg *config.Config, in services.Inputs, names []string) (services
 	}
 	before, after := services.Rested(in), services.Imagine(in, failures...)
 	outlook := services.Compare(names, before, after)
+	cfg.AddRecovery(&outlook)
 	var err error
 	outlook.Names, err = steering.Forecast(cfg, before, after, nil)
 	return outlook, err
@@ -177,6 +179,7 @@ func printOutlook(w page, o services.Outlook) {
 	if len(rows)+len(o.Changes)+len(o.Full) == 0 {
 		fmt.Fprintln(w, "no service moves, and nothing changes on this host")
 	}
+	printRecovery(w, o.Services)
 	printNameEffects(w, o.Names)
 	for i := range o.Groups {
 		printPlacement(w, &o.Groups[i])
@@ -185,6 +188,30 @@ func printOutlook(w page, o services.Outlook) {
 		fmt.Fprintf(w, "OVER CAPACITY %s\n", f)
 	}
 	fmt.Fprintln(w)
+}
+
+// printRecovery shows each different estimate once, with the services that it holds for.
+func printRecovery(w page, effects []services.Effect) {
+	var estimates []services.Recovery
+	names := map[services.Recovery][]string{}
+	for _, e := range effects {
+		if e.Recovery == nil {
+			continue
+		}
+		if names[*e.Recovery] == nil {
+			estimates = append(estimates, *e.Recovery)
+		}
+		names[*e.Recovery] = append(names[*e.Recovery], e.Service)
+	}
+	for _, estimate := range estimates {
+		w.say("expected outage of %s at a client:", firstAndCount(names[estimate]))
+		printOutage(w, "failed health check", estimate.FailedCheck)
+		printOutage(w, "silent host", estimate.SilentHost)
+	}
+}
+
+func printOutage(w page, fault string, o services.Outage) {
+	w.say("  %s: up to %.1f s, noticed by %s%s", fault, float64(o.TotalMS)/1000, o.DetectedBy, prefixed("; to shorten it: ", o.Advice))
 }
 
 func dash(names []string) string {

@@ -16,15 +16,15 @@ func printPaths(p page, all []control.Service, list bool) {
 	for i := range all {
 		for _, paths := range all[i].Paths.ByVIP() {
 			total++
-			row := []string{paths[0].VIP.String(), all[i].Name, pathsText(paths)}
+			row := []string{paths[0].VIP.String(), all[i].Name, verifiedText(paths), pathsText(paths)}
 			if paths.Has(control.PathUnreachable) {
 				unreachable = append(unreachable, row)
 				continue
 			}
-			if paths.Has(control.PathUnverified) {
+			if paths.Verification() == control.Unverified {
 				unverified++
 			}
-			if list || paths.Has(control.PathReached) {
+			if list || paths.Has(control.PathReached) || paths.Verification() != control.Unverified {
 				others = append(others, row)
 			}
 		}
@@ -41,12 +41,19 @@ func printPaths(p page, all []control.Service, list bool) {
 		rows = append(rows, others...)
 	}
 	if len(rows) > 0 {
-		table(p, "VIP SERVICE SITE-REACHES", rows)
+		table(p, "VIP SERVICE VERIFIED SITE-REACHES", rows)
 	}
 	if len(rows) < total {
 		p.say("%d of %d VIPs reached from every site, %d unverified: rhid status paths", total-len(unreachable)-unverified, total, unverified)
 	}
 	fmt.Fprintln(p)
+}
+
+func verifiedText(paths control.Paths) string {
+	if v := paths.Verification(); v != control.Unverified {
+		return string(v)
+	}
+	return "no"
 }
 
 func pathsText(paths control.Paths) string {
@@ -55,6 +62,9 @@ func pathsText(paths control.Paths) string {
 		text := strings.Join(path.Nodes, ", ")
 		if path.State != control.PathReached {
 			text = string(path.State) + prefixed(" from ", strings.Join(path.UnreachableFrom, ", ")) + prefixed(", else ", text)
+		}
+		if path.Port != 0 {
+			text += fmt.Sprintf(" (port %d does not accept connections)", path.Port)
 		}
 		if path.Site != "" {
 			text = path.Site + ": " + text

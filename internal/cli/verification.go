@@ -19,6 +19,7 @@ const (
 // verification is what path probes show about the announced services that a command affects.
 type verification struct {
 	services int
+	verified int // of those, the ones whose ports accept connections from every site
 	reached  int // paths that end at an announcing node
 
 	// The other paths, a sentence each.
@@ -32,13 +33,17 @@ func verify(affected []control.Service) verification {
 		if len(s.Holders) == 0 {
 			continue
 		}
-		v.services++
+		if v.services++; s.Verified == control.ServiceVerified {
+			v.verified++
+		}
 		for _, path := range s.Paths {
 			probes := fmt.Sprintf("%s: path probes of %s%s", s.Name, path.VIP, prefixed(" from site ", path.Site))
 			switch {
+			case path.Port != 0:
+				v.unreachable = append(v.unreachable, fmt.Sprintf("%s: port %d of %s accepts no connections", s.Name, path.Port, path.VIP))
 			case path.State == control.PathUnreachable:
 				v.unreachable = append(v.unreachable, probes+" reach no node")
-			case path.State != control.PathReached:
+			case path.State != control.PathReached && !path.ServiceVerified:
 				v.missing = append(v.missing, probes+" have no result")
 			case slices.ContainsFunc(path.Nodes, func(node string) bool { return !announces(s, node) }):
 				v.stale = append(v.stale, probes+" last reached "+strings.Join(path.Nodes, ", "))
@@ -73,7 +78,9 @@ func (v verification) String() string {
 		return "unverified: no path probe results; check from a client"
 	case len(v.stale)+len(v.missing) > 0:
 		return "unverified: " + firstAndCount(slices.Concat(v.stale, v.missing))
+	case v.verified == v.services:
+		return "verified: service probes from every site connect to " + count(v.services, "service")
 	default:
-		return "verified: path probes from every site reach " + count(v.services, "service")
+		return "verified: path probes from every site reach " + count(v.services, "service") + "; that tests the route, not the ports"
 	}
 }

@@ -147,6 +147,7 @@ func (d *Daemon) Foresee(ctx context.Context, failures []string) (services.Outlo
 	}
 	before, after := services.Rested(in), services.Imagine(in, parsed...)
 	out := services.Compare(failures, before, after)
+	cfg.AddRecovery(&out)
 	out.Names, err = steering.Forecast(cfg, before, after, reports)
 	return out, err
 }

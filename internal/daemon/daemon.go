@@ -59,6 +59,7 @@ type Daemon struct {
 	world        Kernel
 	cluster      *cluster.Cluster      // nil with a single node
 	prober       *pathprobe.Prober     // nil without path probes
+	clients      Clients               // likewise
 	drains       *singleNodeDrainStore // nil in a cluster
 	state        *state.Dir
 	lastGood     *lastGoodStore

@@ -19,6 +19,7 @@ const chainsFile = "chains.json"
 // Forwarder forwards connections between nodes; see forward.Forwarder.
 type Forwarder interface {
 	Set(forward.Desired)
+	Await(peers []string)
 	Recount()
 	Status() forward.Status
 	Changed() <-chan struct{}
@@ -55,8 +56,9 @@ func (d *Daemon) openForwarder(m *model.Model, closers *teardown) {
 	})
 }
 
-func (l *loop) applyChains(chains retention.Chains) {
+func (l *loop) applyChains(chains retention.Chains, awaited []string) {
 	l.forwarding.desired = l.m.DesiredForwarding(chains)
+	l.d.forwarder.Await(awaited)
 	l.d.forwarder.Set(l.forwarding.desired)
 	l.d.state.PutJSON(chainsFile, chains)
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"net/netip"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
 	"rhid/checks"
+	"rhid/cluster"
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
@@ -63,7 +65,10 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)
 	holds, _ := state.LoadJSON[map[string]failover.Hold](d.state, holdsFile)
 	chains, _ := state.LoadJSON[retention.Chains](d.state, chainsFile)
-	l.engine = failover.New(m, failover.Options{Version: d.opts.Version, Holds: holds, Chains: chains, PathProbes: d.prober != nil}, now)
+	paths, _ := state.LoadJSON[[]cluster.ProbedSites](d.state, pathsFile)
+	l.engine = failover.New(m, failover.Options{
+		Version: d.opts.Version, Holds: holds, Chains: chains, OpenPaths: paths, PathProbes: d.prober != nil,
+	}, now)
 	l.setModel(m)
 	return l
 }
@@ -113,6 +118,8 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, ticks <-chan
 		return func() { l.step(l.observeForwarding(time.Now())) }
 	case <-changed.probes:
 		return func() { l.step(failover.ProbesChanged(l.d.prober.Collect())) }
+	case <-changed.clients:
+		return func() { l.step(failover.ClientsServed(l.d.clients.Collect())) }
 	case <-changed.receivedRoutes:
 		return func() { l.step(l.observeReceivedRoutes()) }
 	case <-changed.bfd:
@@ -163,7 +170,7 @@ func (l *loop) collectCheckEvents(first checks.Event) failover.ChecksChanged {
 func (l *loop) step(events ...failover.Event) {
 	now := time.Now()
 	if gap := l.stalls.takePause(); gap >= stallAfter {
-		events = append(events, failover.Stalled{For: gap})
+		events = slices.Insert(events, 0, failover.Event(failover.Stalled{For: gap}))
 	}
 	l.applyEffects(l.engine.Step(now, append(events, l.observe(now)...)...), now)
 }
@@ -178,14 +185,12 @@ func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 		l.pace.Decisions.Add(time.Since(began))
 	}
 	if effects.Chains != nil {
-		l.applyChains(effects.Chains)
+		l.applyChains(effects.Chains, effects.Awaited)
 	}
 	if effects.Recount {
 		l.d.forwarder.Recount()
 	}
-	if effects.ProbeRates != nil {
-		l.d.prober.SetRates(effects.ProbeRates)
-	}
+	l.applyProbeEffects(&effects)
 	if effects.State != nil && l.d.cluster != nil {
 		if err := l.d.cluster.PublishChanges(*effects.State, effects.ChangedServices); err != nil {
 			l.d.log.Error("publishing the local state failed", "error", err)

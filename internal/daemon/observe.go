@@ -17,7 +17,7 @@ import (
 
 // changeSignals receive a value when a backend has news. Those of absent backends are nil.
 type changeSignals struct {
-	cluster, receivedRoutes, kernelRoutes, probes, bfd <-chan struct{}
+	cluster, receivedRoutes, kernelRoutes, probes, clients, bfd <-chan struct{}
 }
 
 func (d *Daemon) changeSignals() changeSignals {
@@ -30,6 +30,9 @@ func (d *Daemon) changeSignals() changeSignals {
 	}
 	if d.prober != nil {
 		signals.probes = d.prober.Changed()
+	}
+	if d.clients != nil {
+		signals.clients = d.clients.Changed()
 	}
 	if d.bfd != nil {
 		signals.bfd = d.bfd.Changes()

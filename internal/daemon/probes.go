@@ -5,8 +5,21 @@ import (
 	"net/netip"
 
 	"rhid/internal/config/model"
+	"rhid/internal/failover"
 	"rhid/internal/pathprobe"
+	"rhid/internal/sys/traffic"
 )
+
+// pathsFile stores failover.Effects.OpenPaths.
+const pathsFile = "paths.json"
+
+// Clients tells whether clients are served at some VIPs; see traffic.Watcher.
+type Clients interface {
+	Watch(map[netip.Prefix]bool)
+	Changed() <-chan struct{}
+	Collect() []netip.Prefix
+	Run(context.Context) error
+}
 
 // openProber sets up path probes. Without them the node works on the routers' hints alone, so a failure is not fatal.
 func (d *Daemon) openProber(m *model.Model, closers *teardown) {
@@ -16,16 +29,28 @@ func (d *Daemon) openProber(m *model.Model, closers *teardown) {
 	}
 	var network pathprobe.Network
 	if parts := d.opts.Parts; parts != nil {
-		network = parts.Probes
+		network, d.clients = parts.Probes, parts.Clients
 	} else if host, err := pathprobe.Open(m.Self.Name, netip.AddrPortFrom(m.Self.Address, uint16(conf.ProbePort))); err != nil {
 		d.log.Warn("path probes are off and routes are unverified; check cluster.probe_port and the capabilities", "error", err)
 	} else {
-		network = host
+		network, d.clients = host, traffic.NewWatcher(d.log)
 		closers.add("path probes", func(context.Context) error { host.Close(); return nil })
 	}
 	if network != nil {
 		d.prober = pathprobe.New(pathprobe.Options{
 			Cluster: conf.Name, Self: m.Self.Name, Keys: d.cluster.GossipKeys, Network: network, Log: d.log,
 		})
+	}
+}
+
+func (l *loop) applyProbeEffects(effects *failover.Effects) {
+	if effects.ProbeRates != nil {
+		l.d.prober.SetRates(effects.ProbeRates)
+	}
+	if effects.WatchClients != nil && l.d.clients != nil {
+		l.d.clients.Watch(effects.WatchClients)
+	}
+	if effects.OpenPaths != nil {
+		l.d.state.PutJSON(pathsFile, effects.OpenPaths)
 	}
 }

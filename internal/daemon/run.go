@@ -135,6 +135,9 @@ func (d *Daemon) serve(ctx context.Context, m *model.Model, closers *teardown) e
 	if d.prober != nil {
 		task("path probes", d.prober.Run)
 	}
+	if d.clients != nil {
+		task("client progress", d.clients.Run)
+	}
 	task("loop", func(ctx context.Context) error {
 		defer cancel()
 		defer d.leave(ctx)

@@ -22,6 +22,7 @@ type Parts struct {
 	Checks    Checks
 	Transport memberlist.Transport // of the gossip
 	Probes    pathprobe.Network    // nil for no path probes
+	Clients   Clients              // nil if their progress is unknown
 	Forwarder Forwarder            // needed only with keep_connections
 }
 

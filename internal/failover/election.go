@@ -60,8 +60,11 @@ func (e *Engine) evaluate(electing []services.Service) {
 	all, victim := make([]*service, len(electing)), false
 	for i := range electing {
 		all[i] = e.services[electing[i].Name]
-		all[i].observe(e.checks.Overload(), e.drills)
 		victim = victim || e.drills.IsVictim(electing[i].Name)
+	}
+	shared := surroundings{e.checks.Overload(), e.drills, e.network.Repairs(), groupsWithMemberDown(all)}
+	for _, s := range all {
+		s.observe(&shared)
 	}
 	if victim {
 		for i, rehearsal := range services.Decide(e.inputs(electing, nil)).Decisions {
@@ -88,6 +91,8 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 		e.guardedVIPs += s.handover.GuardedVIPs()
 		s.plan.Verdict, s.plan.Rank, s.plan.Reason = action.Verdict, action.Rank, action.Reason
 		s.plan.Degraded, s.plan.Draining = action.Degraded, action.Draining
+		s.advanceTakeover(e.opts.PathProbes)
+		e.watchClients(s)
 	}
 	s.alarms.RecordPlan(&s.view, &old, &s.plan, s.health.LastGood)
 	if !s.view.Remote {
@@ -142,9 +147,11 @@ func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]s
 
 func (e *Engine) updateRoute(s *service) {
 	route, announced := routeFor(&s.plan, e.shutdown.phase), s.route.Action == announce.Announce
+	route.Takeover = s.failure.takeover.Level
 	if s.retention != nil {
 		in := retention.Input{
 			Plan: &s.plan, Announced: announced, HasRoute: e.exports.HasRoute(s.view.Model), ExportTimeout: s.export.Timers.Timeout(),
+			Paused: s.evidence.MayBePaused,
 		}
 		in.Bound, in.BindingKnown = e.exports.Bound(s.view.Model)
 		route = s.retention.Adjust(route, in)

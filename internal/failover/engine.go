@@ -26,10 +26,11 @@ import (
 
 // Options are the inputs of an Engine that never change.
 type Options struct {
-	Version    string           // of the program, for the other nodes
-	Holds      map[string]Hold  // the last Effects.Holds before the restart
-	Chains     retention.Chains // likewise
-	PathProbes bool             // this node sends and answers path probes
+	Version    string                // of the program, for the other nodes
+	Holds      map[string]Hold       // the last Effects.Holds before the restart
+	Chains     retention.Chains      // likewise
+	OpenPaths  []cluster.ProbedSites // likewise
+	PathProbes bool                  // this node sends and answers path probes
 }
 
 // Engine wires the stages together, and owns their state and timers. It is not safe for concurrent use.
@@ -79,6 +80,12 @@ type Effects struct {
 	Holds map[string]Hold
 	// Chains is for the forwarder, and must be stored for Options.Chains. It is nil if it is unchanged.
 	Chains retention.Chains
+	// Awaited comes with Chains. It has the members that may only be paused; see forward.Forwarder.Await.
+	Awaited []string
+	// OpenPaths must be stored for Options.OpenPaths. It is nil if it is unchanged.
+	OpenPaths []cluster.ProbedSites
+	// WatchClients has the VIPs for which ClientsServed is wanted from now on, or no longer.
+	WatchClients map[netip.Prefix]bool
 	// Recount asks the forwarder for a new count of the connections.
 	Recount bool
 	// ProbeRates has the VIPs whose probe rate has changed.
@@ -109,7 +116,7 @@ type Effects struct {
 func New(m *model.Model, opts Options, now time.Time) *Engine {
 	e := &Engine{opts: opts, node: view.Node{Clock: timing.At(now), Started: now}, dirty: map[string]bool{}, holds: map[string]Hold{}}
 	maps.Copy(e.holds, opts.Holds)
-	e.checks, e.network, e.exports = health.NewChecks(&e.node), evidence.NewNetwork(&e.node), export.NewTable()
+	e.checks, e.network, e.exports = health.NewChecks(&e.node), evidence.NewNetwork(&e.node, opts.OpenPaths...), export.NewTable()
 	e.forwarding, e.dns = retention.NewForwarding(opts.Chains), dns.New(&e.node)
 	e.drills = drill.NewRunner(&e.node, e.dns.Cover)
 	e.nodeTimer.Fire = func() { // evaluating every service sets the node's deadlines again
@@ -149,7 +156,7 @@ func (e *Engine) takeEffects() Effects {
 	e.publishNetwork()
 	out := e.effects
 	out.Journal, out.Exports, out.Complete, out.NextWake = e.node.Journal, e.exports.TakeChanges(), e.undecided == 0, e.timers.Next()
-	out.Chains, out.Recount = e.forwarding.TakeEffects()
+	out.Chains, out.Awaited, out.Recount = e.forwarding.TakeEffects()
 	out.AbortDrill, out.FinishedDrill = e.drills.TakeEffects()
 	e.effects, e.node.Journal = Effects{}, nil
 	return out

@@ -140,6 +140,17 @@ func (ev ProbesChanged) apply(e *Engine) {
 	}
 }
 
+// ClientsServed names the VIPs of Effects.WatchClients at which a client has just made progress.
+type ClientsServed []netip.Prefix
+
+func (ev ClientsServed) apply(e *Engine) {
+	for _, vip := range ev {
+		if s := e.markVIP(vip); s != nil {
+			s.failure.stepDown.ClientServed(vip, e.node.Now)
+		}
+	}
+}
+
 // ForwardingObserved carries the state of connection forwarding on this host.
 type ForwardingObserved retention.Observation
 
@@ -150,13 +161,13 @@ func (ev ForwardingObserved) apply(e *Engine) {
 }
 
 // Stalled reports that the process did not run for so long that other nodes may have taken over.
-// This node must not preempt them. Script: stall-restarts-hold-down.
+// This node must not preempt them. It must come before the events that the pause has held up.
 type Stalled struct{ For time.Duration }
 
 func (ev Stalled) apply(e *Engine) {
 	recordDaemonEvent(&e.node, "stood still", "", ev.For.String())
 	for _, s := range e.local {
-		s.restartHoldDown()
+		s.resume()
 	}
 	e.node.Recheck()
 }

@@ -58,6 +58,8 @@ func (s *service) ownState() services.State {
 	state := s.state
 	state.Announcing, state.Rank, state.Share = s.act.Announcing(), s.act.Rank, s.plan.Share
 	state.Keeps = s.plan.Verdict == services.Announce && s.plan.Everywhere && s.plan.Degraded
+	state.HandsOver = s.handsOver()
+	s.failure.describe(&state)
 	return state
 }
 

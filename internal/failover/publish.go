@@ -23,6 +23,7 @@ func (e *Engine) publishNetwork() {
 	published := &e.node.Published
 	if probed, igp := e.network.Published(); igp != published.InterSiteIGP || !slices.Equal(probed, published.ProbedSites) {
 		published.ProbedSites, published.InterSiteIGP, e.effects.State = probed, igp, published
+		e.effects.OpenPaths = append([]cluster.ProbedSites{}, probed...)
 	}
 }
 
@@ -40,7 +41,7 @@ func (e *Engine) publishService(s *service) {
 			published.Load++
 		}
 	}
-	if old.Rank != state.Rank || old.Keeps != state.Keeps || old.Handover != state.Handover {
+	if old.Rank != state.Rank || old.Keeps != state.Keeps || old.Handover != state.Handover || old.Takeover != state.Takeover {
 		s.view.Recheck()
 	}
 	published.Services[s.view.Name] = state
@@ -53,6 +54,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	state := cluster.ServiceState{
 		State: s.ownState(), Of: exported.Of, Maintenance: s.health.UnderMaintenance,
 		Handover: s.handover.State.Published(), Backup: s.handover.State.IsBackup(),
+		Serving: s.failure.stepDown.Serving(&s.view.Clock), Refused: s.export.Refusal.Reason != "",
 	}
 	state.Announcing, state.Defers = state.Announcing && phase < Withdrawing, s.plan.Defers()
 	state.Paths, state.Misses = s.evidence.Published()

@@ -46,6 +46,8 @@ func (e *Engine) replaceServices() {
 	for _, s := range old {
 		e.timers.Set(&s.timer, time.Time{})
 		s.evidence.SavePaths(paths)
+		s.failure.stepDown.StopWatching() // its VIPs may change
+		e.watchClients(s)
 	}
 	clear(e.dirty)
 	e.services, e.byVIP = map[string]*service{}, map[netip.Prefix]*service{}

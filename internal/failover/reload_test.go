@@ -90,7 +90,8 @@ func TestReloadStoresHoldsOnlyIfOneEnds(t *testing.T) {
 
 // After a restart, the last active node may resume a service that is down everywhere only if no other has served it since.
 func TestTakeoverEndsTheRightToResume(t *testing.T) {
-	d := &driver{Engine: New(newModel(t, keptWhenDown), Options{Holds: map[string]Hold{"atm": {Term: 1, Held: true}}}, time.Unix(1e9, 0)), t: t}
+	stored := Options{Holds: map[string]Hold{"atm": {Term: 1, Held: true}}}
+	d := &driver{Engine: New(newModel(t, keptWhenDown), stored, time.Unix(1e9, 0)), t: t}
 	d.feed(d.checksAre("", checks.Down), peerSays(activePeer, true))
 	d.feed(peerSays(failedPeer, true))
 	d.expect(time.Second, services.Withdraw)

@@ -36,10 +36,13 @@ type service struct {
 	applied  override.Applied
 	requests handover.Requests
 	handover handover.Machine
+	failure  failure
 
 	shift     shift.Service
 	retention *retention.Service // nil without keep_connections
 	alarms    alarms.Service
+
+	colocation colocation
 
 	state services.State    // this node's input to the last election
 	plan  services.Decision // its result, with the handover's action
@@ -73,12 +76,21 @@ func (s *service) updateHealth() {
 		s.restartHoldDown()
 	}
 	s.fitness.Tracker.Observe(result.Health, result.Reason, now)
+	s.failure.observeHealth(result.Health)
 }
 
 func (s *service) restartHoldDown() { s.fitness.Tracker.Distrust(s.view.Node.Now) }
 
+// surroundings is what a service needs to know about the rest of the node.
+type surroundings struct {
+	overload   control.Condition
+	drills     *drill.Runner
+	repairs    int             // see evidence.Network.Repairs
+	memberDown map[string]bool // the colocated groups with a member that is down in this site
+}
+
 // observe runs the stages before the election: read-back, commands, evidence and fitness.
-func (s *service) observe(overload control.Condition, drills *drill.Runner) {
+func (s *service) observe(shared *surroundings) {
 	s.view.Clock = timing.At(s.view.Node.Now)
 	for _, peer := range s.evidence.TrackPeers() {
 		s.export.Timers.Reset(peer) // however late, the node can export
@@ -90,27 +102,30 @@ func (s *service) observe(overload control.Condition, drills *drill.Runner) {
 	if s.export.Update(s.act.Announcing(), s.evidence.OwnRoute); s.export.Doubted && !wasDoubted {
 		s.evidence.RoutesChanged()
 	}
-	s.applyCommands()
+	asked := s.applyCommands()
 	network := s.evidence.Update(s.ownRoute())
+	s.yieldIfSuperseded()
+	s.updateStepDown(asked, shared.repairs)
 	if s.view.Elapsed(s.health.Outcome.Next, 0) { // a server's slow start has ended
 		s.updateHealth()
 		s.view.WakeAt(s.health.Outcome.Next)
 	}
 	in := fitness.Input{
-		Announcing: s.act.Announcing(), Shifting: s.plan.Shift != nil, Term: s.term.number, Demotion: s.health.Demotion(), Overload: overload,
-		Export: s.export.Obstacles(s.act), Network: network, InDrill: drills.Affects(s.view.Name), Victim: drills.IsVictim(s.view.Name),
+		Announcing: s.act.Announcing(), Shifting: s.plan.Shift != nil, Term: s.term.number, TookOverFrom: s.failure.takeover.From,
+		Demotion: s.health.Demotion(), Overload: shared.overload, Export: s.export.Obstacles(s.act), Network: network,
+		SteppedDown: s.failure.stepDown.Reason, GroupLeft: s.groupHasLeft(shared.memberDown),
+		InDrill: shared.drills.Affects(s.view.Name), Victim: shared.drills.IsVictim(s.view.Name),
 	}
 	state := s.fitness.Update(&in)
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)
-	// A node that failed to advertise a colocated service must not attract the group until it has succeeded.
-	state.Unproven = s.plan.Placement != nil && (in.Export.Overdue || s.state.Unproven && !s.export.Accepted())
+	state.Unproven = s.isUnproven(in.Export.Overdue)
 	s.term.describe(s.view.Node, &state)
 	s.state = state
 }
 
 // applyCommands acts once on each new override.
-func (s *service) applyCommands() {
+func (s *service) applyCommands() override.Requests {
 	asked := s.applied.Take(&s.view)
 	if asked.Move {
 		s.requests.Move = s.view.Now
@@ -125,11 +140,13 @@ func (s *service) applyCommands() {
 	for _, node := range asked.RetryNodes {
 		s.export.Retry(node)
 	}
+	return asked
 }
 
 func (s *service) ownRoute() *evidence.Own {
 	return &evidence.Own{
 		Act: s.act, Export: &s.export.Summary, ExportedSince: s.export.ExportedSince, Handover: s.handover.State, CutOff: s.fitness.CutOff(),
+		ActiveSince: s.failure.activeSince, Serving: s.failure.stepDown.Serving(&s.view.Clock),
 	}
 }
 

@@ -20,7 +20,7 @@ type egressTable struct {
 	stale      bool
 }
 
-// egressGroup is the VIPs that share an address family and an Egress, and therefore their gateways.
+// egressGroup is the VIPs that share an address family and routers, and therefore their gateways.
 type egressGroup struct {
 	first    netip.Prefix // its lowest VIP
 	gateways []Gateway
@@ -30,7 +30,7 @@ func (e *egressTable) regroup(vips []*target, settings Settings) {
 	*e = egressTable{}
 	byKey := map[string]*egressGroup{}
 	for _, t := range vips {
-		key := fmt.Sprint(t.address.Is4(), settings.VIPs[t.VIP])
+		key := fmt.Sprint(t.address.Is4(), settings.VIPs[t.VIP].Routers, settings.VIPs[t.VIP].IGP)
 		if byKey[key] == nil {
 			byKey[key] = &egressGroup{first: t.VIP}
 			e.groups = append(e.groups, byKey[key])
@@ -49,7 +49,7 @@ func (e *egressTable) uplinkAddress() netip.Addr {
 	return netip.IPv6Unspecified()
 }
 
-// gatewaysTo returns the gateways for a peer's uplink address.
+// gatewaysTo returns the gateways for the address of an uplink or a router.
 func (e *egressTable) gatewaysTo(address netip.Addr) []Gateway {
 	for _, group := range e.groups {
 		if len(group.gateways) > 0 && group.first.Addr().BitLen() == address.BitLen() {
@@ -90,7 +90,7 @@ func (p *Prober) updateGroup(group *egressGroup, gateways []Gateway, complete bo
 	for _, t := range p.targets {
 		if t.group == group {
 			p.setGateways(t, gateways)
-		} else if t.Kind == ToUplink {
+		} else if t.Kind == ToUplink || t.Kind == ToRouter {
 			p.setGateways(t, p.egress.gatewaysTo(t.address))
 		}
 	}
@@ -104,15 +104,7 @@ func (p *Prober) setUplink(node string, address netip.Addr) {
 	}
 }
 
-// setGateways keeps the state of the paths whose gateway remains.
 func (p *Prober) setGateways(t *target, gateways []Gateway) {
-	paths := make([]*path, len(gateways))
-	for i, gateway := range gateways {
-		paths[i] = &path{gateway: gateway}
-		if old := slices.IndexFunc(t.paths, func(p *path) bool { return p.gateway == gateway }); old >= 0 {
-			paths[i] = t.paths[old]
-		}
-	}
-	t.paths = paths
+	t.setGateways(gateways)
 	p.updateResult(t)
 }

@@ -21,11 +21,13 @@ import (
 // Probes leave through a packet socket, because the kernel would deliver one to a local VIP
 // without asking the router. They arrive on UDP sockets, behind the host's firewall. Only this node's
 // own IPv4 probes are read from the packet socket: the kernel drops them for their local source address.
+// So are the answers to service probes, which belong to no socket.
 type Host struct {
 	address    netip.Addr // the node address
 	port       uint16
 	udp4, udp6 *net.UDPConn // udp6 is nil on a host without IPv6
-	packet     *os.File
+	packet     *os.File     // sends all probes, and receives IPv4
+	packet6    *os.File     // receives IPv6
 	netlink    *netlink.Handle
 }
 
@@ -43,7 +45,10 @@ func Open(node string, address netip.AddrPort) (*Host, error) {
 }
 
 func (h *Host) open(self nodeID) (err error) {
-	if h.packet, err = openPacketSocket(h.port, self); err != nil {
+	if h.packet, err = openPacketSocket(unix.ETH_P_IP, ipv4Filter(h.port, self)); err == nil {
+		h.packet6, err = openPacketSocket(unix.ETH_P_IPV6, ipv6Filter())
+	}
+	if err != nil {
 		return fmt.Errorf("opening a packet socket (it needs CAP_NET_RAW): %w", err)
 	}
 	if h.udp4, err = listenUDP("udp4", h.port, unix.SOL_IP, unix.IP_RECVORIGDSTADDR); err != nil {
@@ -69,6 +74,7 @@ func (h *Host) Close() {
 
 func (h *Host) closeSockets() {
 	h.packet.Close()
+	h.packet6.Close()
 	for _, conn := range []*net.UDPConn{h.udp4, h.udp6} {
 		if conn != nil {
 			conn.Close()
@@ -92,40 +98,18 @@ func growReceiveBuffer(fd int) {
 }
 
 // openPacketSocket attaches the filter before binding, so that no client traffic is ever queued.
-func openPacketSocket(port uint16, self nodeID) (*os.File, error) {
+func openPacketSocket(protocol uint16, filter []unix.SockFilter) (*os.File, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}
-	file, filter := os.NewFile(uintptr(fd), "path probes"), ownProbeFilter(port, self)
+	file := os.NewFile(uintptr(fd), "probes")
 	growReceiveBuffer(fd)
 	program := &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	if err := unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, program); err != nil {
 		return file, err
 	}
-	return file, unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: networkOrder(unix.ETH_P_IP)})
-}
-
-// ownProbeFilter is a classic BPF program that accepts this node's IPv4 probes when they are addressed to its MAC.
-func ownProbeFilter(port uint16, self nodeID) []unix.SockFilter {
-	const packetType = 0xfffff004 // SKF_AD_OFF + SKF_AD_PKTTYPE
-	tests := []struct {
-		size          uint16
-		offset, value uint32
-	}{
-		{unix.BPF_B, 9, unix.IPPROTO_UDP},
-		{unix.BPF_H, ipv4HeaderSize + 2, uint32(port)},
-		{unix.BPF_W, ipv4HeaderSize + udpHeaderSize + senderOffset, binary.BigEndian.Uint32(self[:])},
-		{unix.BPF_W, packetType, unix.PACKET_HOST},
-	}
-	var program []unix.SockFilter
-	for _, test := range tests {
-		program = append(program,
-			unix.SockFilter{Code: unix.BPF_LD | test.size | unix.BPF_ABS, K: test.offset},
-			unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ, K: test.value, Jt: 1},
-			unix.SockFilter{Code: unix.BPF_RET})
-	}
-	return append(program, unix.SockFilter{Code: unix.BPF_RET, K: readSize})
+	return file, unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: networkOrder(protocol)})
 }
 
 // Send implements Network.
@@ -144,40 +128,50 @@ func (h *Host) Send(to netip.Addr, payload []byte) error {
 
 // SendVia implements Network.
 func (h *Host) SendVia(gateway Gateway, to netip.Addr, payload []byte) error {
+	return h.sendPacket(gateway, to, buildPacket(gateway.Source, to, cmp.Or(gateway.SourcePort, h.port), h.port, payload))
+}
+
+// SendService implements Network.
+func (h *Host) SendService(gateway Gateway, packet ServicePacket) error {
+	return h.sendPacket(gateway, packet.Server, buildServicePacket(gateway.Source, packet))
+}
+
+func (h *Host) sendPacket(gateway Gateway, to netip.Addr, packet []byte) error {
 	link := &unix.SockaddrLinklayer{Ifindex: gateway.Interface, Protocol: networkOrder(unix.ETH_P_IPV6)}
 	if to.Is4() {
 		link.Protocol = networkOrder(unix.ETH_P_IP)
 	}
 	link.Halen = uint8(copy(link.Addr[:], gateway.MAC))
-	packet := buildPacket(gateway.Source, to, cmp.Or(gateway.SourcePort, h.port), h.port, payload)
 	return withDescriptor(h.packet, func(fd int) error { return unix.Sendto(fd, packet, 0, link) })
 }
 
 const readSize = 128
 
 // Receive implements Network.
-func (h *Host) Receive(ctx context.Context, deliver func(to netip.Addr, payload []byte)) {
+func (h *Host) Receive(ctx context.Context, to Receiver) {
 	var readers sync.WaitGroup
-	readers.Go(func() { h.readOwnProbes(deliver) })
-	readers.Go(func() { readUDP(h.udp4, deliver) })
+	readers.Go(func() { h.readPackets(h.packet, to) })
+	readers.Go(func() { h.readPackets(h.packet6, to) })
+	readers.Go(func() { readUDP(h.udp4, to.Deliver) })
 	if h.udp6 != nil {
-		readers.Go(func() { readUDP(h.udp6, deliver) })
+		readers.Go(func() { readUDP(h.udp6, to.Deliver) })
 	}
 	<-ctx.Done()
 	h.closeSockets()
 	readers.Wait()
 }
 
-func (h *Host) readOwnProbes(deliver func(netip.Addr, []byte)) {
+func (h *Host) readPackets(socket *os.File, receiver Receiver) {
 	buffer := make([]byte, readSize)
 	for {
-		n, err := h.packet.Read(buffer)
+		n, err := socket.Read(buffer)
 		if errors.Is(err, os.ErrClosed) {
 			return
 		}
-		// Another node's probe is answered only if the VIP is local; the same must hold for this node's.
-		if to, payload, ok := parseIPv4(buffer[:n]); ok && h.isLocal(to) {
-			deliver(to, payload)
+		if packet, ok := parseServicePacket(buffer[:n]); ok {
+			receiver.DeliverService(packet)
+		} else if to, payload, ok := parseIPv4(buffer[:n]); ok && h.isLocal(to) { // as another node's probe needs the VIP to be
+			receiver.Deliver(to, payload)
 		}
 	}
 }

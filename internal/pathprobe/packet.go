@@ -11,25 +11,116 @@ import (
 const (
 	ipv4HeaderSize = 20
 	udpHeaderSize  = 8
+	ipv6HeaderSize = 40
+	tcpHeaderSize  = 20
+	echoSize       = 12
 	hopLimit       = 64
+
+	echoReply4, echoRequest4 = 0, 8
+	echoRequest6, echoReply6 = 128, 129
+
+	flagSYN, flagRST, flagACK = 0x02, 0x04, 0x10
+	// Some firewalls drop a SYN without this option, which every client sends.
+	optionMSS, segmentSize = 0x0204, 1220
+	// probeWindow marks the SYN of a service probe, for the socket filter and for captures.
+	probeWindow = 7847
 )
 
 // buildPacket returns an IP packet with a UDP datagram. Fixed ports keep the probes of a VIP on one ECMP path.
 func buildPacket(from, to netip.Addr, sourcePort, port uint16, payload []byte) []byte {
-	length := uint16(udpHeaderSize + len(payload))
-	addresses := slices.Concat(from.AsSlice(), to.AsSlice())
-	udp := append(appendWords(nil, sourcePort, port, length, 0), payload...)
-	sum := checksum(slices.Concat(addresses, appendWords(nil, unix.IPPROTO_UDP, length), udp))
+	udp := append(appendWords(nil, sourcePort, port, uint16(udpHeaderSize+len(payload)), 0), payload...)
+	sum := transportChecksum(from, to, unix.IPPROTO_UDP, udp)
 	if sum == 0 { // zero would mean "no checksum" (RFC 768)
 		sum = 0xffff
 	}
 	binary.BigEndian.PutUint16(udp[6:], sum)
+	return withIPHeader(from, to, unix.IPPROTO_UDP, udp)
+}
+
+func withIPHeader(from, to netip.Addr, protocol uint16, payload []byte) []byte {
+	length, addresses := uint16(len(payload)), slices.Concat(from.AsSlice(), to.AsSlice())
 	if to.Is6() {
-		return slices.Concat(appendWords(nil, 0x6000, 0, length, unix.IPPROTO_UDP<<8|hopLimit), addresses, udp)
+		return slices.Concat(appendWords(nil, 0x6000, 0, length, protocol<<8|hopLimit), addresses, payload)
 	}
-	header := append(appendWords(nil, 0x4500, ipv4HeaderSize+length, 0, unix.IP_DF, hopLimit<<8|unix.IPPROTO_UDP, 0), addresses...)
+	header := append(appendWords(nil, 0x4500, ipv4HeaderSize+length, 0, unix.IP_DF, hopLimit<<8|protocol, 0), addresses...)
 	binary.BigEndian.PutUint16(header[10:], checksum(header))
-	return append(header, udp...)
+	return append(header, payload...)
+}
+
+// transportChecksum covers a payload and its pseudo-header.
+func transportChecksum(from, to netip.Addr, protocol uint16, payload []byte) uint16 {
+	return checksum(slices.Concat(from.AsSlice(), to.AsSlice(), appendWords(nil, protocol, uint16(len(payload))), payload))
+}
+
+// buildServicePacket returns a Request or an Abort as an IP packet.
+func buildServicePacket(from netip.Addr, s ServicePacket) []byte {
+	if s.Port == 0 {
+		return buildEcho(from, s)
+	}
+	sequence, flags, options := s.Sequence, uint16(flagSYN), []uint16{optionMSS, segmentSize}
+	if s.Kind == Abort {
+		sequence, flags, options = sequence+1, flagRST, nil
+	}
+	tcp := binary.BigEndian.AppendUint32(appendWords(nil, s.ClientPort, s.Port), sequence)
+	size := uint16(tcpHeaderSize + 2*len(options))
+	tcp = appendWords(appendWords(tcp, 0, 0, size/4<<12|flags, probeWindow, 0, 0), options...)
+	binary.BigEndian.PutUint16(tcp[16:], transportChecksum(from, s.Server, unix.IPPROTO_TCP, tcp))
+	return withIPHeader(from, s.Server, unix.IPPROTO_TCP, tcp)
+}
+
+func buildEcho(from netip.Addr, s ServicePacket) []byte {
+	icmp := binary.BigEndian.AppendUint32(appendWords(nil, echoRequest4<<8, 0, s.ClientPort, 0), s.Sequence)
+	if s.Server.Is4() {
+		binary.BigEndian.PutUint16(icmp[2:], checksum(icmp))
+		return withIPHeader(from, s.Server, unix.IPPROTO_ICMP, icmp)
+	}
+	icmp[0] = echoRequest6
+	binary.BigEndian.PutUint16(icmp[2:], transportChecksum(from, s.Server, unix.IPPROTO_ICMPV6, icmp))
+	return withIPHeader(from, s.Server, unix.IPPROTO_ICMPV6, icmp)
+}
+
+// parseServicePacket reads an IP packet that may belong to a service probe. It ignores checksums, which an offloading host leaves out.
+func parseServicePacket(packet []byte) (s ServicePacket, ok bool) {
+	var from, to netip.Addr
+	var protocol byte
+	switch {
+	case len(packet) >= ipv4HeaderSize && packet[0] == 0x45:
+		from, to = netip.AddrFrom4([4]byte(packet[12:])), netip.AddrFrom4([4]byte(packet[16:]))
+		protocol, packet = packet[9], packet[ipv4HeaderSize:]
+	case len(packet) >= ipv6HeaderSize && packet[0]>>4 == 6:
+		from, to = netip.AddrFrom16([16]byte(packet[8:])), netip.AddrFrom16([16]byte(packet[24:]))
+		protocol, packet = packet[6], packet[ipv6HeaderSize:]
+	}
+	switch {
+	case protocol == unix.IPPROTO_TCP && len(packet) >= tcpHeaderSize:
+		s, ok = parseSegment(packet)
+	case (protocol == unix.IPPROTO_ICMP || protocol == unix.IPPROTO_ICMPV6) && len(packet) >= echoSize:
+		s.ClientPort, s.Sequence = binary.BigEndian.Uint16(packet[4:]), binary.BigEndian.Uint32(packet[8:])
+		if packet[0] == echoReply4 || packet[0] == echoReply6 {
+			s.Kind = Accept
+		}
+		ok = s.Kind == Accept || packet[0] == echoRequest4 || packet[0] == echoRequest6
+	}
+	if s.Server = from; s.Kind == Request {
+		s.Server = to
+	}
+	return s, ok
+}
+
+func parseSegment(tcp []byte) (ServicePacket, bool) {
+	source, destination := binary.BigEndian.Uint16(tcp), binary.BigEndian.Uint16(tcp[2:])
+	answer := ServicePacket{Kind: Accept, Port: source, ClientPort: destination, Sequence: binary.BigEndian.Uint32(tcp[8:]) - 1}
+	switch tcp[13] & (flagSYN | flagRST | flagACK) {
+	case flagSYN:
+		return ServicePacket{Port: destination, ClientPort: source, Sequence: binary.BigEndian.Uint32(tcp[4:])}, true
+	case flagSYN | flagACK:
+		return answer, true
+	case flagRST | flagACK:
+		answer.Kind = Refuse
+		return answer, true
+	default:
+		return ServicePacket{}, false
+	}
 }
 
 // parseIPv4 reads a packet of the form that buildPacket gives a probe.

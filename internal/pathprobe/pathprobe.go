@@ -1,13 +1,15 @@
-// Package pathprobe finds out which node the network delivers a VIP's traffic to.
+// Package pathprobe finds out which node the network delivers a VIP's traffic to, and whether it works there.
 //
-// A node sends a small authenticated UDP packet to the VIP through each of its routers, and
-// the node that receives it answers between the node addresses. The package reports changes
-// in who answers; internal/failover decides what they mean.
+// A path probe is a small authenticated UDP packet to the VIP through each of this node's routers. The node
+// that receives it answers between the node addresses. A service probe takes the same way, and is answered by
+// the kernel as a client would be: a TCP SYN that is never completed, or an ICMP echo request.
+// The package reports changes in the answers; internal/failover decides what they mean.
 package pathprobe
 
 import (
 	"context"
 	"net/netip"
+	"time"
 )
 
 // Kind is what a probe tests.
@@ -26,6 +28,8 @@ const (
 	ToUplink
 	// Sampled marks the result of sampling a VIP; see Prober.SetSampling.
 	Sampled
+	// ToRouter is an ICMP echo request to a node's router, which shows that it is there where path probes are filtered.
+	ToRouter
 )
 
 // Target is a VIP or a peer to probe.
@@ -39,8 +43,39 @@ type Target struct {
 type Result struct {
 	Nodes []string // that answer, over all routers; sorted
 	Lost  bool     // probes go unanswered through every router
+	// Confirmed means that the path probes of a VIP have been lost for Settings.LossTime.
+	Confirmed bool
 
-	Sample Sample // of a Sampled target
+	Service ServiceResult // of a VIP
+	Sample  Sample        // of a Sampled target
+}
+
+// PortSet is a set of service probes: Echo, and one bit for each of Egress.Ports.
+type PortSet uint16
+
+// Echo stands for the ICMP echo request, which is sent only while path probes go unanswered.
+const Echo PortSet = 1
+
+// AllPorts returns the set of so many TCP ports.
+func AllPorts(count int) PortSet { return (1<<count - 1) << 1 }
+
+// First returns the first TCP port of the set, or 0.
+func (s PortSet) First(ports []uint16) uint16 {
+	for i, port := range ports {
+		if s&(2<<i) != 0 {
+			return port
+		}
+	}
+	return 0
+}
+
+// ServiceResult is the outcome of the service probes of a VIP.
+type ServiceResult struct {
+	Answered  PortSet // by another host, through some router
+	Lost      PortSet // unanswered or reset through every router
+	Confirmed PortSet // lost for Settings.LossTime
+	Refused   PortSet // lost, and reset
+	Returned  bool    // a router has sent one back to this host, where it tests nothing
 }
 
 // Rate is how often a VIP is probed.
@@ -56,14 +91,17 @@ const (
 
 // Settings are the parts of the configuration that a reload may change.
 type Settings struct {
-	Nodes map[string]netip.Addr // all node addresses, by name
-	VIPs  map[netip.Prefix]Egress
+	Nodes    map[string]netip.Addr // all node addresses, by name
+	Routers  map[string]netip.Addr // one router of each node that needs a ToRouter target
+	VIPs     map[netip.Prefix]Egress
+	LossTime time.Duration // that confirms a loss
 }
 
-// Egress says through which routers a VIP is announced.
+// Egress says through which routers a VIP is announced, and what it serves.
 type Egress struct {
 	Routers []netip.Addr // BGP neighbours
 	IGP     bool         // also the neighbours of a local routing daemon
+	Ports   []uint16     // TCP; at most 15
 }
 
 // Gateway is a first hop for probes of one address family.
@@ -84,8 +122,37 @@ type Network interface {
 	SendVia(gateway Gateway, to netip.Addr, payload []byte) error
 	// Send sends a datagram from the node address.
 	Send(to netip.Addr, payload []byte) error
-	// Receive calls deliver with the destination and payload of each datagram until ctx ends.
-	Receive(ctx context.Context, deliver func(to netip.Addr, payload []byte))
+	// SendService hands a packet of a service probe to a router.
+	SendService(gateway Gateway, packet ServicePacket) error
+	// Receive passes on what arrives until ctx ends.
+	Receive(ctx context.Context, to Receiver)
+}
+
+// Receiver takes packets from a Network. A Prober is one.
+type Receiver interface {
+	// Deliver takes a datagram that arrived for the address to.
+	Deliver(to netip.Addr, payload []byte)
+	DeliverService(packet ServicePacket)
+}
+
+// PacketKind is the part of a packet in a service probe.
+type PacketKind uint8
+
+// The packets of a service probe.
+const (
+	Request PacketKind = iota // SYN, or echo request
+	Accept                    // SYN-ACK, or echo reply
+	Refuse                    // reset by the server
+	Abort                     // reset by the prober, which ends the handshake
+)
+
+// ServicePacket is a packet of a service probe. All packets of one probe differ only in Kind.
+type ServicePacket struct {
+	Kind       PacketKind
+	Server     netip.Addr
+	Port       uint16 // 0 for ICMP
+	ClientPort uint16 // or the ICMP identifier
+	Sequence   uint32 // of the SYN, or the ICMP payload
 }
 
 // probeAddress is the address that stands for a VIP prefix.

@@ -38,28 +38,7 @@ type Prober struct {
 	sampler  sampler
 	inFlight [2]map[uint64]probe // by nonce: the current and the previous generation
 	results  map[Target]Result   // not yet collected
-}
-
-// target is the probing state of a VIP or a peer.
-type target struct {
-	Target
-
-	address netip.Addr
-	group   *egressGroup // of a VIP
-	paths   []*path
-	rate    Rate
-	queued  bool
-	retry   bool // queued only for an unanswered probe
-	result  Result
-}
-
-// path is a target as seen through one gateway.
-type path struct {
-	gateway        Gateway // zero for ToNode
-	sent, answered uint64  // sequence numbers of the latest probes
-	node           string  // that answers; empty if unknown or lost
-	lost           bool
-	waiting        bool // no answer, not even a late one, has arrived since the latest probe
+	requests uint16              // counts service probes, to vary their source port
 }
 
 type probe struct {
@@ -68,11 +47,12 @@ type probe struct {
 	sequence uint64
 }
 
-// datagram is a probe that is ready to send.
+// datagram is a packet that is ready to send: a path probe, or else a packet of a service probe.
 type datagram struct {
 	gateway Gateway
 	to      netip.Addr
 	payload []byte
+	service ServicePacket
 }
 
 // New returns a Prober without targets.
@@ -103,9 +83,17 @@ func (p *Prober) Configure(settings Settings) {
 	for _, vip := range slices.SortedFunc(maps.Keys(settings.VIPs), netip.Prefix.Compare) {
 		t := keep(Target{Kind: ToVIP, VIP: vip}, Off)
 		t.address, vips = probeAddress(vip), append(vips, t)
+		if ports := settings.VIPs[vip].Ports; !slices.Equal(t.ports, ports) {
+			t.ports, t.service = ports, nil
+			p.setGateways(t, t.gateways())
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings.Nodes)) {
 		peers = append(peers, keep(Target{Kind: ToUplink, Node: name}, Steady))
+		if router := settings.Routers[name]; router.IsValid() {
+			peers = append(peers, keep(Target{Kind: ToRouter, Node: name}, Steady))
+			peers[len(peers)-1].address = router
+		}
 		if p.names[idOf(name)] = name; name == p.opts.Self {
 			continue
 		}
@@ -143,11 +131,15 @@ func (p *Prober) setRate(t *target, rate Rate) {
 		p.schedule.enqueue(t)
 	}
 	if rate == Off {
-		for i, old := range t.paths { // answers that are still in flight update the old path
-			t.paths[i] = &path{gateway: old.gateway}
-		}
-		p.updateResult(t)
+		p.discard(t)
 	}
+}
+
+// discard makes the result of a target unknown.
+func (p *Prober) discard(t *target) {
+	forget(t.paths)
+	forget(t.service)
+	p.updateResult(t)
 }
 
 // Changed receives a value when Collect has new results.
@@ -166,7 +158,7 @@ func (p *Prober) Collect() map[Target]Result {
 func (p *Prober) Run(ctx context.Context) error {
 	var receiver sync.WaitGroup
 	defer receiver.Wait()
-	receiver.Go(func() { p.opts.Network.Receive(ctx, p.Deliver) })
+	receiver.Go(func() { p.opts.Network.Receive(ctx, p) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -193,46 +185,49 @@ func (p *Prober) Tick(now time.Time) (next time.Time) {
 // send treats a failure as packet loss.
 func (p *Prober) send(d datagram) {
 	var err error
-	if d.gateway == (Gateway{}) {
+	switch {
+	case d.payload == nil:
+		err = p.opts.Network.SendService(d.gateway, d.service)
+	case d.gateway == (Gateway{}):
 		err = p.opts.Network.Send(d.to, d.payload)
-	} else {
+	default:
 		err = p.opts.Network.SendVia(d.gateway, d.to, d.payload)
 	}
 	if err != nil {
-		p.opts.Log.Debug("path probe not sent", "to", d.to, "error", err)
+		p.opts.Log.Debug("probe not sent", "to", d.to, "error", err)
 	}
 }
 
-// lossThreshold is how many probes in a row must go unanswered for a path to be lost: half a second
-// at the fast rate. With 5 % loss in each direction that happens by chance once in 10^10 probes.
-const lossThreshold = 10
-
-// appendProbes adds one probe for each path of a target.
-func (p *Prober) appendProbes(batch []datagram, t *target) []datagram {
+// appendProbes counts the losses of a target, and adds one probe for each of its paths.
+func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []datagram {
 	if t.rate == Off {
 		return batch
 	}
-	for _, path := range t.paths {
-		switch unanswered := path.sent - path.answered; {
-		case unanswered >= lossThreshold && !path.lost:
-			path.node, path.lost = "", true
-			p.updateResult(t)
-		case unanswered == 2 && t.Kind == ToVIP && path.node != "":
-			// The state of the peers must be known by the time that the loss is, and the router may have been replaced.
-			p.schedule.enqueue(p.schedule.peers.targets...)
-			p.egress.stale = true
+	if t.hasNewDoubt() {
+		// The state of the peers must be known by the time that the loss is, and the router may have been replaced.
+		p.schedule.enqueue(p.schedule.peers.targets...)
+		p.egress.stale = true
+	}
+	changed, limits := false, t.lossLimits(p.settings.LossTime)
+	for path := range t.probedPaths {
+		changed = path.judge(limits) || changed
+		path.recordProbe(now)
+		if t.Kind == ToRouter || path.probes != 0 {
+			batch = append(batch, p.newRequest(t, path))
+			continue
 		}
-		path.sent++
-		path.waiting = true
 		nonce := rand.Uint64()
 		p.inFlight[0][nonce] = probe{t, path, path.sent}
 		payload := p.codec.encode(message{kind: typeProbe, nonce: nonce, sender: p.id, address: t.address})
-		batch = append(batch, datagram{path.gateway, t.address, payload})
+		batch = append(batch, datagram{gateway: path.gateway, to: t.address, payload: payload})
+	}
+	if changed {
+		p.updateResult(t)
 	}
 	return batch
 }
 
-// Deliver processes a datagram that arrived for the address to.
+// Deliver implements Receiver.
 func (p *Prober) Deliver(to netip.Addr, payload []byte) {
 	if answer, ok := p.handle(to, payload); ok {
 		p.send(answer)
@@ -262,43 +257,72 @@ func (p *Prober) handle(to netip.Addr, payload []byte) (answer datagram, ok bool
 	return datagram{}, false
 }
 
-// recordAnswer accepts one answer for each recent probe, so a replay changes nothing.
+// findProbe returns a recent probe that has had no answer, so that a replay changes nothing.
+func (p *Prober) findProbe(key uint64) (probe, bool) {
+	sent, found := p.inFlight[0][key]
+	if !found {
+		sent, found = p.inFlight[1][key]
+	}
+	return sent, found && sent.sequence > sent.path.answered
+}
+
 func (p *Prober) recordAnswer(nonce uint64, node string, uplink netip.Addr) {
 	p.sampler.recordAnswer(nonce, node == p.opts.Self)
-	sent, found := p.inFlight[0][nonce]
-	if !found {
-		sent, found = p.inFlight[1][nonce]
-	}
-	if !found || sent.sequence <= sent.path.answered {
-		return
-	}
+	sent, found := p.findProbe(nonce)
 	t := sent.target
-	if t.Kind != ToVIP && t.Node != node {
+	if !found || t.Kind != ToVIP && t.Node != node {
 		return
 	}
-	sent.path.waiting = false
-	if sent.path.answered = sent.sequence; sent.path.node != node {
-		sent.path.node, sent.path.lost = node, false
-		p.updateResult(t)
-	}
+	p.recordArrival(sent, node)
 	if t.Kind == ToNode {
 		p.setUplink(node, uplink)
 	}
 }
 
-func (p *Prober) updateResult(t *target) {
-	result := Result{Lost: len(t.paths) > 0}
-	for _, path := range t.paths {
-		result.Lost = result.Lost && path.lost
-		if path.node != "" && !slices.Contains(result.Nodes, path.node) {
-			result.Nodes = append(result.Nodes, path.node)
+func (p *Prober) recordArrival(sent probe, node string) {
+	t, previous := sent.target, sent.path.node
+	recovered := t.result.Lost && (t.Kind == ToNode || t.Node == p.opts.Self)
+	changed := sent.path.recordAnswer(sent.sequence, node)
+	if t.Kind == ToVIP && sent.path.probes == 0 {
+		// What the previous node answered says nothing about this one.
+		changed = t.forgetServiceProbes(sent.path.gateway, previous != "" && previous != node) || changed
+		if previous != node && len(t.ports) > 0 {
+			p.schedule.enqueue(t)
 		}
 	}
-	slices.Sort(result.Nodes)
-	if result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes) {
+	if changed {
+		p.updateResult(t)
+	}
+	if recovered {
+		p.discardLosses(t.Kind != ToNode)
+	}
+}
+
+// discardLosses follows a loss of contact, in which only the answers to path probes may have been lost. If
+// this node's own link was at fault, that also holds for the service probes.
+func (p *Prober) discardLosses(ownLink bool) {
+	for _, t := range p.schedule.vips.targets {
+		switch {
+		case ownLink && (t.result.Lost || t.result.Service.Lost != 0):
+			p.discard(t)
+		case t.result.Lost:
+			forget(t.paths)
+			p.updateResult(t)
+		default:
+			continue
+		}
+		p.schedule.enqueue(t)
+	}
+}
+
+func (p *Prober) updateResult(t *target) {
+	result := t.summarise()
+	sameRoute := result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes)
+	if sameRoute && result.Confirmed == t.result.Confirmed && result.Service == t.result.Service {
 		return
 	}
-	if wasKnown := t.result.Lost || t.result.Nodes != nil; wasKnown && t.rate == Steady {
+	routeChanged, serviceFailed := !sameRoute && (t.result.Lost || t.result.Nodes != nil), result.Service.Lost&t.result.Service.Answered != 0
+	if t.rate == Steady && (routeChanged || serviceFailed) {
 		p.schedule.surprises++
 	}
 	t.result, p.results[t.Target] = result, result

@@ -25,12 +25,15 @@ type node struct {
 	outbox  []datagram
 	now     time.Time
 	results map[Target]Result
+
+	services []ServicePacket // that it has sent
+	server   func(ServicePacket) (PacketKind, bool)
 }
 
 func newNode(name, key string, rate Rate, vips ...netip.Prefix) *node {
 	n := &node{keys: [][]byte{[]byte(key)}, now: time.Unix(1e9, 0), results: map[Target]Result{}}
 	n.Prober = New(Options{Cluster: "c", Self: name, Keys: func() [][]byte { return n.keys }, Network: n, Log: slog.New(slog.DiscardHandler)})
-	settings, rates := Settings{Nodes: testNodes, VIPs: map[netip.Prefix]Egress{}}, map[netip.Prefix]Rate{}
+	settings, rates := Settings{Nodes: testNodes, VIPs: map[netip.Prefix]Egress{}, LossTime: 2 * time.Second}, map[netip.Prefix]Rate{}
 	for _, vip := range vips {
 		settings.VIPs[vip], rates[vip] = Egress{IGP: true}, rate
 	}
@@ -42,11 +45,21 @@ func newNode(name, key string, rate Rate, vips ...netip.Prefix) *node {
 func (n *node) Gateways(netip.Prefix, Settings) ([]Gateway, bool) {
 	return []Gateway{{Interface: 1}}, true
 }
-func (n *node) Receive(context.Context, func(netip.Addr, []byte)) {}
-func (n *node) Send(to netip.Addr, payload []byte) error          { return n.SendVia(Gateway{}, to, payload) }
+func (n *node) Receive(context.Context, Receiver)        {}
+func (n *node) Send(to netip.Addr, payload []byte) error { return n.SendVia(Gateway{}, to, payload) }
 
 func (n *node) SendVia(g Gateway, to netip.Addr, payload []byte) error {
-	n.outbox = append(n.outbox, datagram{g, to, payload})
+	n.outbox = append(n.outbox, datagram{gateway: g, to: to, payload: payload})
+	return nil
+}
+
+func (n *node) SendService(_ Gateway, packet ServicePacket) error {
+	if n.services = append(n.services, packet); n.server != nil && packet.Kind == Request {
+		if answer, ok := n.server(packet); ok {
+			packet.Kind = answer
+			n.DeliverService(packet)
+		}
+	}
 	return nil
 }
 
@@ -83,7 +96,8 @@ func (n *node) deliverAll(datagrams []datagram) []datagram {
 func (n *node) expect(t *testing.T, when string, want Result) {
 	t.Helper()
 	maps.Copy(n.results, n.Collect())
-	if diff := cmp.Diff(want, n.results[Target{VIP: testVIP}]); diff != "" {
+	got := n.results[Target{VIP: testVIP}]
+	if diff := cmp.Diff(want, Result{Nodes: got.Nodes, Lost: got.Lost}); diff != "" {
 		t.Errorf("%s (-want +got):\n%s", when, diff)
 	}
 }

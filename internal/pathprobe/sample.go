@@ -84,7 +84,7 @@ func (p *Prober) sampleProbes(now time.Time) (batch []datagram) {
 		round.pending[nonce] = true
 		round.sent++
 		payload := p.codec.encode(message{kind: typeProbe, nonce: nonce, sender: p.id, address: t.address})
-		batch = append(batch, datagram{gateway, t.address, payload})
+		batch = append(batch, datagram{gateway: gateway, to: t.address, payload: payload})
 	}
 	if round.sent >= SampleSize {
 		round.due = now.Add(generation)

@@ -7,7 +7,8 @@ import (
 )
 
 // The probe rate is bounded however many VIPs there are: at rest 80 a second for VIPs and
-// 8 for peers, and 4,000 a second more while routes change or probes go unanswered.
+// 8 for peers, and 4,000 a second more while routes change or probes go unanswered. That counts path probes:
+// each comes with a service probe for each port of its VIP, and while it goes unanswered with an echo request.
 const (
 	steadyInterval = 250 * time.Millisecond
 	steadyBudget   = 20
@@ -26,6 +27,9 @@ const (
 	lateTick      = 10 * time.Millisecond
 	minFastBudget = 8
 )
+
+// stallTime is how late a tick must be for all results to count as stale.
+const stallTime = time.Second
 
 // generation is how long an answer is accepted at least, and half of how long at most.
 const generation = time.Second
@@ -110,9 +114,9 @@ func (s *schedule) adaptThrottle(now time.Time) {
 	s.throttle = max(0, fastBudget-budget)
 }
 
-// awaitsAnswer reports an unanswered probe on a path that is not yet lost.
-func (t *target) awaitsAnswer() bool {
-	return slices.ContainsFunc(t.paths, func(p *path) bool { return p.waiting && !p.lost })
+// restInterval is shorter with a short loss time, which the wait for the next probe would otherwise outweigh.
+func (p *Prober) restInterval() time.Duration {
+	return min(steadyInterval, max(p.settings.LossTime/4, 2*fastInterval).Truncate(fastInterval))
 }
 
 // dueProbes returns the probes of this tick and the time of the next.
@@ -123,6 +127,12 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	s := &p.schedule
 	if now.Before(s.nextFast) {
 		return nil, s.nextFast
+	}
+	if !s.nextTick.IsZero() && now.Sub(s.nextTick) >= stallTime {
+		for _, t := range s.vips.targets {
+			p.discard(t)
+		}
+		s.enqueue(s.vips.targets...)
 	}
 	s.adaptThrottle(now)
 	s.nextFast = now.Add(fastInterval)
@@ -143,7 +153,7 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	due := s.previous[:0]
 	if !now.Before(s.nextSteady) {
 		due = s.peers.take(s.vips.take(due, steadyBudget), peerBudget)
-		s.nextSteady = now.Add(steadyInterval)
+		s.nextSteady = now.Add(p.restInterval())
 		batch = p.sampleProbes(now)
 	}
 	if next = s.nextFast; len(s.queue) == 0 && s.nextSteady.After(next) {
@@ -151,7 +161,7 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	}
 	s.previous, s.nextTick = s.takeQueued(due), next
 	for _, t := range s.previous {
-		batch = p.appendProbes(batch, t)
+		batch = p.appendProbes(batch, t, now)
 	}
 	return batch, next
 }

@@ -133,9 +133,10 @@ type Service struct {
 	Holders []Holder             `json:"holders"` // on all nodes, best first
 	VIPs    []announce.VIPStatus `json:"vips"`
 
-	Election  *Election  `json:"election,omitempty"`
-	Paths     Paths      `json:"paths,omitempty"`
-	Handovers []Handover `json:"handovers,omitempty"`
+	Election  *Election    `json:"election,omitempty"`
+	Paths     Paths        `json:"paths,omitempty"`
+	Verified  Verification `json:"verified,omitempty"` // what holds for all Paths
+	Handovers []Handover   `json:"handovers,omitempty"`
 
 	Shift *services.TrafficShift `json:"shift,omitempty"` // the shift or fail-back ramp in progress
 
@@ -270,8 +271,13 @@ const (
 	AlarmGroupSplit = "group-split" // no site can serve all members of a colocated group
 	AlarmGroupCheck = "group-check" // a group's check is down or degraded on this node
 
-	AlarmUnreachable     = "vip-unreachable"  // a VIP is announced, and some node's path probes reach no node
+	AlarmUnreachable     = "vip-unreachable"  // a VIP is announced, and some node's probes do not reach the service
 	AlarmHandoverBlocked = "handover-blocked" // a node keeps its route because its successor is not shown to be reachable
+
+	AlarmSteppedDown    = "stepped-down"    // nobody reached a service at a node, which stays a last resort
+	AlarmMoveUndone     = "move-undone"     // a node has taken a service back from a successor that stepped down
+	AlarmProbesFiltered = "probes-filtered" // probes are lost although the service works
+	AlarmPortRefused    = "port-refused"    // a port of a service has only ever refused its service probes
 
 	AlarmCannotServe   = "cannot-serve"   // a node is up and cannot serve a service of its takeover order
 	AlarmNoStandby     = "no-standby"     // no node is left to take a service over
@@ -296,6 +302,7 @@ func Shared(code string) bool {
 	return slices.Contains([]string{
 		AlarmNoHolder, AlarmFewHolders, AlarmNodeDead, AlarmUnreachable, AlarmHandoverBlocked,
 		AlarmCannotServe, AlarmNoStandby, AlarmDigestDiffers, AlarmNotShared, AlarmGroupSplit, AlarmDNSNameDown,
+		AlarmSteppedDown, AlarmMoveUndone, AlarmProbesFiltered, AlarmPortRefused,
 	}, code)
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/services"
 )
 
 // The values of DrillReport.Outcome.
@@ -66,6 +67,12 @@ type DrillService struct {
 	Sites       []DrillSite    `json:"sites,omitempty"`
 	Return      *checks.Millis `json:"return_ms,omitempty"`
 	ReturnNote  string         `json:"return_note,omitempty"` // why the service has not returned
+
+	// Expected estimates the outage after real faults. RealDetection is how long the kind of fault that the drill stands
+	// for takes to be noticed, which a simulated one leaves out. A report of version 0.3 has neither.
+	Expected      *services.Recovery `json:"expected,omitempty"`
+	RealDetection checks.Millis      `json:"real_detection_ms,omitempty"`
+	Assumed       bool               `json:"real_detection_assumed,omitempty"` // see services.Outage
 }
 
 // DrillSite is the reachability of a service's VIPs from one site.
@@ -103,15 +110,16 @@ func (s *DrillService) Recovery() (latest checks.Millis, complete bool) {
 	return latest, complete
 }
 
-// ServiceVerdict judges one service against the RTO. A missing step is a miss only
+// ServiceVerdict judges one service against the RTO, real detection included. A missing step is a miss only
 // if the drill has ended and lasted at least the RTO.
 func (r *DrillReport) ServiceVerdict(s *DrillService) string {
 	latest, complete := s.Recovery()
 	expired := r.Outcome != DrillRunning && (r.Restored == nil || *r.Restored >= r.RTO)
-	if latest > r.RTO || !complete && expired {
+	late := latest+s.RealDetection > r.RTO
+	if latest > r.RTO || late && !s.Assumed || !complete && expired {
 		return DrillRTOMissed
 	}
-	if !complete || len(s.Sites) == 0 {
+	if late || !complete || len(s.Sites) == 0 {
 		return DrillRTOUnverified
 	}
 	for _, site := range s.Sites {

@@ -26,6 +26,34 @@ type Path struct {
 
 	Nodes           []string `json:"nodes,omitempty"`            // that answer the probes
 	UnreachableFrom []string `json:"unreachable_from,omitempty"` // nodes whose probes are lost
+
+	// ServiceVerified means that every one of the service's ports accepts connections from the site.
+	ServiceVerified bool `json:"service_verified,omitempty"`
+	Port            int  `json:"port,omitempty"` // one that is unreachable, or refuses connections
+}
+
+// Verification is how far probes from every site have confirmed a service.
+type Verification string
+
+// The degrees of verification.
+const (
+	Unverified      Verification = "unverified"
+	RouteVerified   Verification = "route"   // its VIPs lead to a node; its ports are not configured, or not shown to work
+	ServiceVerified Verification = "service" // its ports accept connections
+)
+
+// Verification returns what holds for all paths.
+func (paths Paths) Verification() Verification {
+	switch {
+	case len(paths) == 0 || paths.Has(PathUnreachable):
+		return Unverified
+	case !slices.ContainsFunc(paths, func(p Path) bool { return !p.ServiceVerified }):
+		return ServiceVerified
+	case paths.Has(PathUnverified):
+		return Unverified
+	default:
+		return RouteVerified
+	}
 }
 
 // Paths has one entry for each VIP and site, ordered by VIP and then by site.

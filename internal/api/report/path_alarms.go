@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
@@ -16,7 +17,6 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 		return nil
 	}
 	var alarms []control.Alarm
-	var unreachable []string
 	backedUp := false
 	for i := range s.View.Nodes {
 		n := &s.View.Nodes[i]
@@ -24,9 +24,7 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 			continue
 		}
 		state := n.Says(r.Model.Name)
-		if at := slices.IndexFunc(state.Paths, func(p cluster.Path) bool { return p.Unreachable }); at >= 0 {
-			unreachable = append(unreachable, fmt.Sprintf("%s from %s", state.Paths[at].VIP, n.Name))
-		}
+		alarms = append(alarms, failedMoveAlarms(r, n.Name, &state)...)
 		switch {
 		case state.Handover == cluster.HandoverBlocked:
 			alarm := r.Alarm(control.AlarmHandoverBlocked, state.HandoverSince, n.Name+" keeps its route: "+state.HandoverDetail)
@@ -37,11 +35,52 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 			alarms = append(alarms, backupAlarm(r, n.Name, &state)...)
 		}
 	}
-	if unreachable != nil {
-		detail := "announced, but path probes reach no node: " + strings.Join(unreachable, ", ")
-		alarms = append(alarms, r.Alarm(control.AlarmUnreachable, r.Unreachable, detail))
+	return append(alarms, s.probeAlarms(r)...)
+}
+
+func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (alarms []control.Alarm) {
+	add := func(code, detail string) {
+		alarm := r.Alarm(code, r.Changed, detail)
+		alarm.What += "@" + node
+		alarms = append(alarms, alarm)
+	}
+	if state.Code == services.CodeSteppedDown {
+		cause, _, _ := strings.Cut(state.Evidence, ";")
+		add(control.AlarmSteppedDown, node+" is only a last resort: "+cause+"; after the repair, run rhid failback")
+	}
+	if state.TakesBackFrom != "" {
+		add(control.AlarmMoveUndone, node+" has taken the service back from "+state.TakesBackFrom+"; repeat the command to try the next node")
 	}
 	return alarms
+}
+
+// probeAlarms names, for each kind of failing probe, the first such VIP of each node.
+func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
+	add := func(code string, since time.Time, detail string, matches func(cluster.Path) bool) {
+		var found []string
+		for n := range s.liveNodes {
+			paths := n.Says(r.Model.Name).Paths
+			if at := slices.IndexFunc(paths, matches); at >= 0 {
+				found = append(found, describeTarget(paths[at])+" from "+n.Name)
+			}
+		}
+		if found != nil {
+			alarms = append(alarms, r.Alarm(code, since, detail+strings.Join(found, ", ")))
+		}
+	}
+	add(control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ", func(p cluster.Path) bool { return p.Unreachable })
+	add(control.AlarmProbesFiltered, r.Changed, "the service answers or has clients, but a firewall drops probes: ",
+		func(p cluster.Path) bool { return p.Filtered })
+	add(control.AlarmPortRefused, r.Changed, "nothing has ever listened there, or ports is wrong: ",
+		func(p cluster.Path) bool { return p.Service == cluster.ServiceRefused })
+	return alarms
+}
+
+func describeTarget(p cluster.Path) string {
+	if p.Port != 0 {
+		return fmt.Sprintf("port %d of %s", p.Port, p.VIP)
+	}
+	return p.VIP.String()
 }
 
 // backupAlarm names the active node, whose route does not reach the backup's side of the network.

@@ -34,7 +34,8 @@ func (s *Snapshot) sites() []string {
 	return sites
 }
 
-func (s *Snapshot) paths(r *Service) control.Paths {
+// Paths merges the live nodes' probe results of a service, by VIP and site.
+func (s *Snapshot) Paths(r *Service) control.Paths {
 	sites := s.sites()
 	paths := make(control.Paths, 0, len(sites)*len(r.Model.Conf.VIPs))
 	for _, vip := range r.Model.Conf.VIPs {
@@ -54,13 +55,14 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 			continue
 		}
 		result, _ := n.Says(service).PathTo(vip)
-		path.Nodes = append(path.Nodes, result.Nodes...)
+		path.Nodes, path.Port = append(path.Nodes, result.Nodes...), max(path.Port, int(result.Port))
 		if result.Unreachable {
 			path.UnreachableFrom = append(path.UnreachableFrom, n.Name)
 		}
 	}
 	slices.Sort(path.Nodes)
 	path.Nodes = slices.Compact(path.Nodes)
+	path.ServiceVerified = s.isServiceVerified(service, &path)
 	switch {
 	case len(path.UnreachableFrom) > 0:
 		path.State = control.PathUnreachable
@@ -68,6 +70,29 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 		path.State = control.PathReached
 	}
 	return path
+}
+
+// isServiceVerified reports that the ports accept connections from a site. A node cannot send a
+// service probe to itself, so where it is alone in its site those of the other sites count.
+func (s *Snapshot) isServiceVerified(service string, path *control.Path) bool {
+	verified, fromElsewhere := false, false
+	for n := range s.liveNodes {
+		result, known := n.Says(service).PathTo(path.VIP)
+		own := slices.Equal(result.Nodes, []string{n.Name}) || result.Service == "" && n.Says(service).Announcing
+		switch works := result.Service == cluster.ServiceVerified; {
+		case n.Site != path.Site:
+			fromElsewhere = fromElsewhere || works && s.inSite(result.Nodes, path.Site)
+		case works:
+			verified = true
+		case known && !own:
+			return false
+		}
+	}
+	return verified || fromElsewhere && len(path.Nodes) > 0
+}
+
+func (s *Snapshot) inSite(nodes []string, site string) bool {
+	return slices.ContainsFunc(s.View.Nodes, func(n cluster.NodeView) bool { return n.Site == site && slices.Contains(nodes, n.Name) })
 }
 
 func (s *Snapshot) handovers(r *Service) []control.Handover {

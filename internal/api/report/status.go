@@ -56,10 +56,11 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 		Name: r.Model.Name, Verdict: d.Verdict, Rank: d.Rank, Fitness: r.State.Fitness,
 		Since: r.Changed, Reason: d.Reason, VIPs: vips, Holders: s.holders(r),
 		Degraded: r.Outcome.Degraded, Maintenance: r.Outcome.Maintenance,
-		Election: control.NewElection(d), Paths: s.paths(r), Handovers: s.handovers(r), Shift: d.Shift,
+		Election: control.NewElection(d), Paths: s.Paths(r), Handovers: s.handovers(r), Shift: d.Shift,
 		Description: r.Model.Conf.Description, Connections: s.connections(r),
 		Remote: r.Remote, Standbys: r.Redundancy.Standbys, StandbysExpected: r.Redundancy.StandbysExpected,
 	}
+	out.Verified = out.Paths.Verification()
 	for _, c := range d.Candidates {
 		if c.Node == s.Model.Self.Name { // the candidate's fitness includes operator overrides
 			out.Fitness, out.Remedy = c.Fitness, c.Remedy

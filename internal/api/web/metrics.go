@@ -180,8 +180,17 @@ func (e exposition) paths(all []control.Service) {
 	path := e.gauge("vip_path", "Path probe result from a site: reached (at node), unreachable or unverified. Always 1.",
 		"service", "vip", "from_site", "state", "node")
 	handover := e.gauge("service_handover", "State of a node's unfinished handover or backup route. Always 1.", "service", "node", "state")
+	verified := e.gauge("service_verified", "1 if probes from every site have verified the service's route, or the service itself.",
+		"service", "level")
 	for i := range all {
 		s := &all[i]
+		if len(s.Paths) > 0 {
+			for level, is := range map[control.Verification]bool{
+				control.RouteVerified: s.Verified != control.Unverified, control.ServiceVerified: s.Verified == control.ServiceVerified,
+			} {
+				verified.set(map[bool]float64{true: 1}[is], s.Name, string(level))
+			}
+		}
 		for _, p := range s.Paths {
 			for _, node := range p.Nodes {
 				path.set(1, s.Name, p.VIP.String(), p.Site, string(control.PathReached), node)

@@ -183,6 +183,10 @@ rhid_service_standbys{service="s0"} 0
 rhid_service_standbys{service="s1"} 0
 rhid_service_standbys_expected{service="s0"} 0
 rhid_service_standbys_expected{service="s1"} 0
+rhid_service_verified{level="route",service="s0"} 1
+rhid_service_verified{level="route",service="s1"} 0
+rhid_service_verified{level="service",service="s0"} 0
+rhid_service_verified{level="service",service="s1"} 0
 rhid_vip_path{from_site="bj",node="",service="s1",state="unverified",vip="10.200.0.2/32"} 1
 rhid_vip_path{from_site="bj",node="lb-1",service="s0",state="reached",vip="10.200.0.1/32"} 1
 rhid_withdraw_duration_seconds_sum 0.015

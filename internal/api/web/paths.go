@@ -30,9 +30,13 @@ func (r row) OmittedVIPs() int { return max(0, len(r.Service.Paths.ByVIP())-maxP
 // summarisePaths covers all services, also those that the page does not list.
 func (v *view) summarisePaths() {
 	for i := range v.Status.Services {
-		paths := v.Status.Services[i].Paths
-		if paths.Has(control.PathReached) && !paths.Has(control.PathUnverified) && !paths.Has(control.PathUnreachable) {
+		switch v.Status.Services[i].Paths.Verification() {
+		case control.ServiceVerified:
+			v.ServiceVerified++
 			v.Verified++
+		case control.RouteVerified:
+			v.Verified++
+		case control.Unverified:
 		}
 	}
 }

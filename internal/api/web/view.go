@@ -39,9 +39,10 @@ type view struct {
 	Events    []control.Event // newest first
 	seen      uint64          // sequence number of this node's latest event
 
-	Worst    condition // of any service
-	Affected []string  // services in that condition
-	Verified int       // services whose VIPs every site reaches
+	Worst           condition // of any service
+	Affected        []string  // services in that condition
+	Verified        int       // services whose VIPs every site reaches
+	ServiceVerified int       // of those, the ones whose ports accept connections
 
 	namesInHeadline bool // Affected has DNS names instead
 }

@@ -11,6 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
 // view is the content that both formats share. Its strings are printable.
@@ -66,11 +67,12 @@ func newView(r *control.DrillReport) view {
 // summarise gives the verdict and its reason in one sentence.
 func summarise(r *control.DrillReport) string {
 	verdict := r.RTOVerdict()
-	var slowest checks.Millis
+	var slowest, detection checks.Millis
 	affected := 0
 	for i := range r.Services {
-		latest, _ := r.Services[i].Recovery()
-		slowest = max(slowest, latest)
+		if latest, _ := r.Services[i].Recovery(); latest+r.Services[i].RealDetection > slowest {
+			slowest, detection = latest+r.Services[i].RealDetection, r.Services[i].RealDetection
+		}
 		if r.ServiceVerdict(&r.Services[i]) == verdict {
 			affected++
 		}
@@ -87,6 +89,12 @@ func summarise(r *control.DrillReport) string {
 		reason = "the drill is still running"
 	case len(r.Services) == 0:
 		reason = "no service failed over"
+	}
+	if detection > 0 && verdict != control.DrillRTOUnverified {
+		if verdict == control.DrillRTOMissed {
+			reason += "; the slowest took " + seconds(slowest)
+		}
+		reason += ", with " + seconds(detection) + " to notice a real fault"
 	}
 	return fmt.Sprintf("RTO of %v %s: %s", r.RTO, verdict, reason)
 }
@@ -133,6 +141,9 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 		failback.Detail = join("; ", seconds(*s.Return-*r.Restored)+" after the failure ended", s.ReturnNote)
 	}
 	steps = append(steps, step{Name: "failure ended", at: r.Restored, Class: "simulated"}, failback)
+	if s.Expected != nil {
+		steps = append(steps, expectedStep("failed check", s.Expected.FailedCheck), expectedStep("silent host", s.Expected.SilentHost))
+	}
 	missing := "not observed"
 	if r.Outcome == control.DrillRunning {
 		missing = "pending"
@@ -146,6 +157,12 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 		st.Name, st.Detail = printable(st.Name), printable(st.Detail)
 	}
 	return steps
+}
+
+func expectedStep(fault string, outage services.Outage) step {
+	total := checks.Millis(time.Duration(outage.TotalMS) * time.Millisecond)
+	detail := join("; ", "noticed by "+outage.DetectedBy, prefixed("to shorten it: ", outage.Advice))
+	return step{Name: "expected after a " + fault, at: &total, Detail: detail, Class: "simulated"}
 }
 
 func seconds(m checks.Millis) string { return fmt.Sprintf("%.3f s", time.Duration(m).Seconds()) }

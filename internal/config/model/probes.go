@@ -10,13 +10,22 @@ import (
 
 // ProbeSettings returns the targets of path probes. A VIP is probed through the routers that it is announced to.
 func (m *Model) ProbeSettings() pathprobe.Settings {
-	settings := pathprobe.Settings{Nodes: map[string]netip.Addr{}, VIPs: map[netip.Prefix]pathprobe.Egress{}}
+	settings := pathprobe.Settings{
+		Nodes: map[string]netip.Addr{}, Routers: map[string]netip.Addr{}, VIPs: map[netip.Prefix]pathprobe.Egress{},
+		LossTime: m.Config.Cluster.LossTime,
+	}
 	for i := range m.Config.Nodes {
-		settings.Nodes[m.Config.Nodes[i].Name] = m.Config.Nodes[i].Address.Unmap()
+		node := &m.Config.Nodes[i]
+		settings.Nodes[node.Name] = node.Address.Unmap()
+		routers := m.Config.RoutersOf(node.Name)
+		routable := slices.IndexFunc(routers, func(r config.Router) bool { return r.Address.IsGlobalUnicast() && !node.SharesHost(&r) })
+		if routable >= 0 && (node.Name == m.Self.Name || node.Site != m.Self.Site) { // this node is a sign of life from its own site
+			settings.Routers[node.Name] = routers[routable].Address.Unmap()
+		}
 	}
 	for _, s := range m.Services {
 		for _, vip := range s.Conf.VIPs {
-			egress := pathprobe.Egress{IGP: slices.Contains(s.Conf.Via, ViaKernel)}
+			egress := pathprobe.Egress{IGP: slices.Contains(s.Conf.Via, ViaKernel), Ports: s.Ports()}
 			for _, r := range m.Routers {
 				switch {
 				case !slices.Contains(s.Conf.Via, ViaBGP) || !s.AnnouncesTo(&r.Conf, vip.Addr().Is4()):
@@ -42,4 +51,12 @@ func (s *Service) AnnouncesTo(r *config.Router, ipv4 bool) bool {
 	}
 	hasNextHop := !r.Address.Is4() || r.NextHop6.IsValid()
 	return slices.Contains(r.Families, "ipv6") && hasNextHop
+}
+
+// Ports returns the TCP ports of the service probes.
+func (s *Service) Ports() (ports []uint16) {
+	for _, port := range s.Conf.Ports {
+		ports = append(ports, uint16(port))
+	}
+	return ports
 }

@@ -16,6 +16,8 @@ type RouteAction struct {
 	Rank   int
 	State  config.State
 	Share  int // percent of new connections during a traffic shift; 0 otherwise
+	// Takeover is 0, or the level of the attributes that displace a stale route; see config.Attributes.TakeoverRow.
+	Takeover uint32
 
 	Prebind bool // make the VIPs local although they are not announced yet
 	Retain  bool // keep them local although they are withdrawn
@@ -24,7 +26,7 @@ type RouteAction struct {
 // Wanted are the service's VIPs with all that is wanted of them.
 func (s *Service) Wanted(d RouteAction) []*announce.VIP {
 	if d.State != config.Serving {
-		d.Rank = len(s.Conf.Order) // behind everybody
+		d.Rank, d.Takeover = len(s.Conf.Order), 0 // behind everybody
 	}
 	attrs := s.attrs(d)
 	towards := s.towards(d, attrs)
@@ -99,22 +101,6 @@ func communitiesOf(list config.Communities) (std []uint32, large []announce.Larg
 	return std, large
 }
 
-// rowOf returns the row of a router's table for a rank and a state, nil for none.
-func rowOf(a *config.Attributes, rank int, state config.State) *config.Row {
-	switch {
-	case a == nil:
-		return nil
-	case state == config.Draining && a.Draining != nil:
-		return a.Draining
-	case state == config.Degraded && a.Degraded != nil:
-		return a.Degraded
-	case state == config.Serving && rank < len(a.Ranks):
-		return &a.Ranks[rank]
-	default:
-		return a.Worst
-	}
-}
-
 // towards is what differs at some routers.
 func (s *Service) towards(d RouteAction, attrs announce.Attrs) announce.Towards {
 	var out announce.Towards
@@ -123,7 +109,11 @@ func (s *Service) towards(d RouteAction, attrs announce.Attrs) announce.Towards 
 			out.Except = append(out.Except, r.Place)
 			continue
 		}
-		if conf := rowOf(r.Conf.Attributes, d.Rank, d.State); conf != nil {
+		conf := r.Conf.Attributes.Row(d.Rank, d.State)
+		if d.Takeover > 0 && r.Conf.Attributes != nil {
+			conf = new(r.Conf.Attributes.TakeoverRow(s.Conf, d.Takeover))
+		}
+		if conf != nil {
 			if out.Attrs == nil {
 				out.Attrs = map[string]announce.Attrs{}
 			}
@@ -149,6 +139,7 @@ func (s *Service) attrs(d RouteAction) announce.Attrs {
 			{Global: m.asn, Local1: m.Self.ID, Local2: uint32(d.Rank)}, //nolint:gosec // as above
 		}, s.large...),
 	}
+	a.Metric -= min(a.Metric, d.Takeover)
 	if len(m.Nodes) > 1 { // default ids change with the node list; the tag does not
 		tag := announce.LargeCommunity{Global: m.asn, Local1: StatusNode, Local2: bgp.NodeTag(m.Self.Name)}
 		a.LargeCommunities = append(a.LargeCommunities, tag)

@@ -73,7 +73,8 @@ func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready 
 		state := peer.Says(v.Name)
 		others.Add(state.Announcing, state.Places, state.Sent)
 	}
-	short := ready && current.InRouters(others).Nodes < current.Plan.Wanted && (!v.Remote || s.knowsCandidates(v))
+	deferred := current.Plan.Defers() // the routers have the route of a silent node, which has an alarm of its own
+	short := ready && !deferred && current.InRouters(others).Nodes < current.Plan.Wanted && (!v.Remote || s.knowsCandidates(v))
 	event := control.Event{Kind: "service", Subject: v.Name, Service: v.Name}
 	if !short && s.shortageLogged {
 		event.What, event.Detail = "announced as asked for again", "after "+v.Now.Sub(s.Short).Round(time.Millisecond).String()
@@ -136,7 +137,7 @@ func availabilityOf(v *view.Service, c *services.Candidate, underMaintenance boo
 		return available
 	case planned, !c.Alive:
 		return excused
-	case code == services.CodeRouteGone, code == services.CodeNotTaken:
+	case code == services.CodeRouteGone, code == services.CodeNotTaken, code == services.CodeSteppedDown:
 		return unreachable
 	case c.Fitness == services.Out, code == services.CodeNoRouter, code == services.CodeNotExported:
 		return unable

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/config"
 	"rhid/internal/failover/dns"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
@@ -17,6 +18,7 @@ import (
 // measurement is what this node has observed of one service during a drill. A time is zero until its step has happened.
 type measurement struct {
 	drill    *drill
+	conf     *config.Service
 	from, to []string // the victims that were active, and the nodes that took over
 
 	detected, withdrawn, takenOver, returned time.Time
@@ -57,7 +59,7 @@ func (o *outage) track(s *view.Service, down bool, limit time.Duration) bool {
 }
 
 func newMeasurement(d *drill, s *view.Service) *measurement {
-	m := &measurement{drill: d, sites: map[string]*siteReach{}}
+	m := &measurement{drill: d, conf: s.Model.Conf, sites: map[string]*siteReach{}}
 	for _, node := range s.Model.Conf.Order {
 		state := s.Reported(node)
 		active := state.Announcing && state.Handover == cluster.HandoverNone
@@ -156,7 +158,8 @@ func (m *measurement) measureSite(s *view.Service, site *siteReach) (lost bool) 
 		for _, vip := range s.VIPs() {
 			if path, _ := state.PathTo(vip); slices.Contains(vips, vip) {
 				answering = append(answering, path.Nodes...)
-				lost = lost || !slices.ContainsFunc(path.Nodes, announces)
+				arrives := slices.ContainsFunc(path.Nodes, announces) || len(path.Nodes) == 0 && path.Service.Answered()
+				lost = lost || !arrives || path.Service == cluster.ServiceLost
 			}
 		}
 	}

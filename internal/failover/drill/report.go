@@ -13,6 +13,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover/timing"
+	"rhid/services"
 )
 
 // Record is one node's report of a drill. Its JSON form is stored, and sent to other nodes.
@@ -39,7 +40,7 @@ func (d *drill) report(outcome string) *Record {
 	}
 	r.Simulated = []string{
 		"The affected services failed on " + strings.Join(r.Victims, ", ") + ", as if their health checks had just gone down.",
-		"The time that checks, BFD or gossip need to notice a real fault is not included. Hosts, links and sessions were not touched.",
+		"Hosts, links and sessions were not touched. The verdict adds the time to notice a real fault, estimated from the configuration.",
 		"The return skipped the fail-back delay and added no damping penalty.",
 	}
 	r.Measured = []string{
@@ -61,12 +62,28 @@ func (d *drill) serviceReport(name string, m *measurement) control.DrillService 
 		Service: name, From: m.from, Detection: d.offset(m.detected), Withdrawal: d.offset(m.withdrawn),
 		Takeover: d.offset(m.takenOver), TakenOverBy: m.to, Return: d.offset(m.returned), ReturnNote: m.notReturned,
 	}
+	d.addEstimate(&r, m)
 	for _, n := range d.node.Model.Nodes {
 		if !slices.ContainsFunc(r.Sites, func(s control.DrillSite) bool { return s.Site == n.Site }) {
 			r.Sites = append(r.Sites, d.siteReport(n.Site, m.sites[n.Site]))
 		}
 	}
 	return r
+}
+
+// addEstimate takes a drill of a node or a site to stand for the slower of a failed check and a silent host.
+func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
+	others := slices.DeleteFunc(slices.Clone(m.conf.Order), func(node string) bool { return d.spec.fails(node, r.Service) })
+	successor := slices.Concat(m.to, others, m.from)[0]
+	if !d.node.IsConfigured(successor) || !d.node.IsConfigured(m.from[0]) {
+		return
+	}
+	r.Expected = new(d.node.Config().Recovery(m.conf, m.from[0], successor))
+	fault := r.Expected.FailedCheck
+	if silent := r.Expected.SilentHost; !services.ParseSubject(d.spec.Subject).NamesServices() && silent.DetectionMS > fault.DetectionMS {
+		fault = silent
+	}
+	r.RealDetection, r.Assumed = checks.Millis(time.Duration(fault.DetectionMS)*time.Millisecond), fault.Assumed
 }
 
 func (d *drill) siteReport(name string, site *siteReach) control.DrillSite {

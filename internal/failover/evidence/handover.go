@@ -24,6 +24,7 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, exportTimeout func
 	elected := successors{&s.sources, slices.DeleteFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		return !d.Candidate(peer.Name).Chosen
 	})}
+	e.Relief = s.relief(own, d)
 	e.Successors, e.Propagation = elected.summarise(), s.propagationTime()
 	for _, vip := range s.view.VIPs() {
 		e.VIPs = append(e.VIPs, elected.describe(vip))
@@ -55,14 +56,14 @@ type successors struct {
 }
 
 func (s successors) describe(vip netip.Prefix) handover.VIP {
-	path := s.paths[vip]
+	path, self := s.paths[vip], s.view.Node.Self()
+	unprobed := slices.ContainsFunc(s.nodes, func(peer *cluster.NodeView) bool { return !s.canProbe(peer, vip) })
 	v := handover.VIP{
-		Prefix: vip, Answered: len(path.Nodes) > 0, ReachesSelf: slices.Contains(path.Nodes, s.view.Node.Self()),
-		Lost: path.Lost, ServedElsewhere: s.servedElsewhere(vip),
-		Verifiable: path.everAnswered && !slices.ContainsFunc(s.nodes, func(peer *cluster.NodeView) bool { return !s.canProbe(peer, vip) }),
+		Prefix: vip, Answered: len(path.Nodes) > 0 || path.responds(), ReachesSelf: path.leadsTo(self, self),
+		Lost: path.lost(), ServedElsewhere: s.servedElsewhere(vip), Verifiable: path.everAnswered && !unprobed || path.knownPorts != 0,
 	}
 	for peer := range s.view.Node.LivePeers {
-		if theirs, known := peer.Says(s.view.Name).PathTo(vip); known && len(theirs.Nodes) == 0 && !theirs.Reflected {
+		if theirs, known := peer.Says(s.view.Name).PathTo(vip); known && theirs.Lost() && (!theirs.Reflected || theirs.Port != 0) {
 			v.LostAt = append(v.LostAt, peer.Name)
 		}
 	}
@@ -84,12 +85,45 @@ func (s successors) summarise() handover.Successors {
 		silent := peer.State.Has(cluster.CapabilityPathProbes) && s.view.Within(probes.silentSince, timing.SlowestDetection)
 		out.WentSilent = out.WentSilent || silent
 		out.Unroutable = out.Unroutable && probes.unroutable()
+		out.Refused = out.Refused || state.Refused || s.isPassedOver(peer, &state)
 		out.HintExpired = out.HintExpired || s.peer(peer.Name).hint.expired
 		out.MayBeLate = out.MayBeLate || s.routeMayBeLate(peer.Name)
 		out.OverIGP = out.OverIGP || s.view.Node.IsRemote(peer.Name) && s.net.interSiteIGP()
 		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
 	}
 	return out
+}
+
+// isPassedOver reports that the routers that a successor shares with this node still use this node's route,
+// although that has the worst rank: they have refused the successor's. Script: no-guard-for-refused-route.
+func (s successors) isPassedOver(peer *cluster.NodeView, state *cluster.ServiceState) bool {
+	bgp := s.bgp()
+	shared := bgp != nil && bgp.shared[peer.Name] != nil && s.view.Model.Conf.Metric.Step > 0
+	return shared && state.Reaches(s.view.Node.Self()) && !state.Reaches(peer.Name)
+}
+
+// relief describes the exchange of a backup that must leave, or does not help, for another. Script: drain-of-a-backup.
+func (s *sources) relief(own *Own, d *services.Decision) (r handover.Relief) {
+	self := s.view.Node.Self()
+	leaving, term := d.Candidate(self).IsDrained() || s.view.Node.Stopping, s.view.Node.Published.Services[s.view.Name].Term
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Says(s.view.Name)
+		earlier := state.Backup && state.Announcing && !s.view.Node.IsRemote(peer.Name) && (!own.Act.Announcing() || state.Term < term)
+		switch {
+		case !leaving && (earlier || isLeavingBackup(d, peer.Name, &state)):
+			r.Outranks++
+		case !leaving, !own.Handover.IsBackup(), !MayExport(&state.State), d.Candidate(peer.Name).IsDrained():
+		case state.Backup && state.Out() && state.Reaches(peer.Name), state.Reaches(self) && !state.Announcing:
+			r.Awaited = true
+		case state.Backup && state.Announcing:
+			r.Awaited = r.Awaited || s.view.Within(s.peer(peer.Name).announcingSince, s.view.Node.Config().Cluster.HandoverTimeout)
+		}
+	}
+	return r
+}
+
+func isLeavingBackup(d *services.Decision, node string, state *cluster.ServiceState) bool {
+	return state.Backup && state.Announcing && (d.Candidate(node).IsDrained() || state.Code == services.CodeStopping)
 }
 
 // lsaDueAt is when a successor's LSA must be out. If a node of its site withdrew before it announced,
@@ -126,7 +160,9 @@ type losses struct {
 
 func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	vips := l.view.VIPs()
-	at := slices.IndexFunc(vips, func(vip netip.Prefix) bool { return l.paths[vip].unreachable || l.aboutToBeLost(vip, exportTimeout) })
+	at := slices.IndexFunc(vips, func(vip netip.Prefix) bool {
+		return l.paths[vip].unreachable && !l.arrivesInOwnSite(vip) || l.aboutToBeLost(vip, exportTimeout) || l.needsRelief(vip)
+	})
 	coldStart := at < 0
 	if coldStart {
 		at = slices.IndexFunc(vips, l.silentSinceColdStart)
@@ -134,7 +170,38 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	if at < 0 || !l.routesSettled() {
 		return loss
 	}
-	return handover.Loss{VIP: vips[at], ColdStart: coldStart, Position: l.position(vips[at])}
+	loss = handover.Loss{VIP: vips[at], ColdStart: coldStart, Position: l.position(vips[at])}
+	// A peer may only be the first to see a recovery.
+	if path := l.paths[loss.VIP]; !path.unreachable || l.view.Elapsed(path.reachedByOthersSince, timing.LossConfirm) {
+		return loss
+	}
+	// The active node is about to step down, or every node has. A backup is for when it cannot.
+	steppedDown := func(c services.Candidate) bool { return c.Chosen && c.Reason.Code == services.CodeSteppedDown }
+	if l.view.Within(l.newestRoute(), l.view.Node.Config().Cluster.LossTime) || slices.ContainsFunc(l.decision.Candidates, steppedDown) {
+		return handover.Loss{}
+	}
+	loss.Position++
+	return loss
+}
+
+// arrivesInOwnSite reports that only the service fails, at a node whose route a backup here could not outrank.
+func (l losses) arrivesInOwnSite(vip netip.Prefix) bool {
+	return slices.ContainsFunc(l.paths[vip].Nodes, func(node string) bool { return !l.view.Node.IsRemote(node) })
+}
+
+// needsRelief reports that a VIP is reached only at a backup that is drained or stopping, and that no other has stepped in.
+func (l losses) needsRelief(vip netip.Prefix) bool {
+	nodes := l.paths[vip].Nodes
+	if len(nodes) != 1 || l.decision.Candidate(l.view.Node.Self()).IsDrained() {
+		return false
+	}
+	if state := l.view.PeerState(nodes[0]); !isLeavingBackup(l.decision, nodes[0], &state) {
+		return false
+	}
+	return !slices.ContainsFunc(l.view.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Says(l.view.Name)
+		return state.Backup && state.Reaches(peer.Name) && !isLeavingBackup(l.decision, peer.Name, &state)
+	})
 }
 
 // aboutToBeLost reports that a VIP is reached only at a stopping node, although a successor in the same site has had
@@ -160,7 +227,7 @@ func (l losses) aboutToBeLost(vip netip.Prefix, exportTimeout func() time.Durati
 // route filter or a firewall that drops probes, and only another node's route can tell which. Script: cold-start-backup.
 func (l losses) silentSinceColdStart(vip netip.Prefix) bool {
 	path := l.paths[vip]
-	silent := path.Lost && !path.everAnswered && !l.isReflected(vip)
+	silent := path.routeLost() && !path.everAnswered && path.knownPorts == 0 && !l.isReflected(vip)
 	if !silent || l.coldStart.tried || !l.coldStarting() {
 		return false
 	}
@@ -169,7 +236,7 @@ func (l losses) silentSinceColdStart(vip netip.Prefix) bool {
 		state := peer.Says(l.view.Name)
 		theirs, _ := state.PathTo(vip)
 		mute := state.Announcing && !l.net.probes.byNode[peer.Name].answers
-		if len(theirs.Nodes) > 0 || theirs.Reflected || mute {
+		if len(theirs.Nodes) > 0 || theirs.Service.Answered() || theirs.Reflected || mute {
 			return false
 		}
 		announced = announced || state.Out()
@@ -190,7 +257,7 @@ func (l losses) position(vip netip.Prefix) int {
 		theirs, known := state.PathTo(vip)
 		switch {
 		case !known || state.Announcing || !MayExport(&state.State):
-		case slices.Equal(theirs.Nodes, l.paths[vip].Nodes):
+		case slices.Equal(theirs.Nodes, l.paths[vip].Nodes) && theirs.Lost() == l.paths[vip].lost():
 			agreeing++
 		case !l.view.Node.IsRemote(c.Node):
 			lagging++
@@ -199,11 +266,11 @@ func (l losses) position(vip netip.Prefix) int {
 	return agreeing + min(lagging, 1)
 }
 
-// backupOrder is the takeover order with drained nodes last. It ignores fitness, which the
+// backupOrder is the takeover order with the nodes last that are drained or have stepped down. It ignores fitness, which the
 // nodes that have just been cut off lower at different moments.
 func backupOrder(d *services.Decision) []services.Candidate {
 	key := func(c *services.Candidate) int {
-		if c.IsDrained() {
+		if c.IsDrained() || c.Reason.Code == services.CodeSteppedDown {
 			return len(d.Candidates) + c.Place
 		}
 		return c.Place

@@ -55,6 +55,7 @@ func (h hints) update() (newlyGone bool) {
 		if current.expired = false; gone && peer.Liveness == cluster.Alive {
 			h.weigh(peer, current)
 		}
+		h.judgeSilentPeer(peer)
 	}
 	return newlyGone
 }

@@ -1,9 +1,9 @@
-// Package evidence turns path probes, the routes that routers reflect and the kernel's routing table
+// Package evidence turns probes, the routes that routers reflect and the kernel's routing table
 // into conclusions about each service: whose route is there, who reaches whom, and what is lost.
 // It decides nothing. A service sees only the routes of its own backends.
 //
-// An answered probe outranks a hint from BGP or the kernel, and a lost probe counts only where
-// probes are known to pass. "Script" names a file in internal/test/sim/testdata.
+// The strongest evidence is that clients are served, then comes a service probe, a path probe, and a hint from
+// BGP or the kernel. A lost probe counts only where probes are known to pass. "Script" names a file in internal/test/sim/testdata.
 package evidence
 
 import (
@@ -51,6 +51,8 @@ type Network struct {
 	bgp    bgpTables
 	kernel KernelRoutes
 	probes peerProbes
+
+	repairs int // how often a session or this node's link has come back
 }
 
 // bgpTables is what the routers advertise to this node.
@@ -79,13 +81,17 @@ type reflection struct {
 // suggestsIGP reports that the routers reflect this site's VIPs and never another's, although they route to it.
 func (r reflection) suggestsIGP() bool { return r.local && r.remoteOmitted && !r.remote }
 
-// NewNetwork returns a network of which nothing is known.
-func NewNetwork(node *view.Node) *Network {
-	return &Network{
+// NewNetwork returns a network of which only the open paths of an earlier run are known. Script: restart-while-cut-off.
+func NewNetwork(node *view.Node, open ...cluster.ProbedSites) *Network {
+	n := &Network{
 		node:   node,
 		bgp:    bgpTables{received: map[netip.Prefix][]ReceivedRoute{}, reflecting: map[string]bool{}, routesFrom: map[string]int{}},
 		probes: peerProbes{byNode: map[string]peerProbe{}, open: map[cluster.ProbedSites]bool{}},
 	}
+	for _, sites := range open {
+		n.learnOpenPath(sites)
+	}
+	return n
 }
 
 // Configure follows a new model.
@@ -102,6 +108,11 @@ func (n *Network) Sessions() map[string]Session { return n.bgp.sessions }
 func (n *Network) ApplySessions(sessions map[string]Session) (changed bool) {
 	// Connection attempts move Since of a session that is down, which affects no election.
 	changed = !maps.EqualFunc(n.bgp.sessions, sessions, func(a, b Session) bool { return a == b || !a.Established && !b.Established })
+	for address, session := range sessions {
+		if session.Established && !n.bgp.sessions[address].Established {
+			n.repairs++
+		}
+	}
 	if n.bgp.sessions = sessions; changed {
 		n.node.Recheck()
 	}
@@ -177,16 +188,22 @@ func (n *Network) ApplyKernelRoutes(routes KernelRoutes) (changed []netip.Prefix
 // ApplyPeerProbe takes the result of the probes of a node's own addresses.
 func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Result) {
 	peer, answered := n.probes.byNode[target.Node], len(result.Nodes) > 0
-	if target.Kind == pathprobe.ToNode {
+	wasCutOff := n.ownLinkDown()
+	switch target.Kind {
+	case pathprobe.ToNode:
 		n.node.TrackSince(&peer.silentSince, peer.answers && !answered)
 		peer.answers = answered
-	} else {
+	case pathprobe.ToRouter:
+		peer.routerSeen, peer.routerLost = peer.routerSeen || answered, result.Lost
+	default:
 		if answered && peer.uplinkLost {
 			peer.uplinkRecoveries++
 		}
 		peer.uplinkSeen, peer.uplinkLost = peer.uplinkSeen || answered, result.Lost
 	}
-	n.probes.byNode[target.Node] = peer
+	if n.probes.byNode[target.Node] = peer; wasCutOff && !n.ownLinkDown() {
+		n.repairs++
+	}
 	n.node.Recheck()
 }
 
@@ -237,7 +254,36 @@ func (n *Network) Published() (probed []cluster.ProbedSites, interSiteIGP bool) 
 
 // ownProbesDropped reports that the routers no longer return this node's probes of its own address. Either a new
 // firewall rule drops them or the uplink is dead, and a route of this node helps in neither case. Script: new-firewall.
-func (n *Network) ownProbesDropped() bool { return n.probes.byNode[n.node.Self()].unroutable() }
+func (n *Network) ownProbesDropped() bool {
+	own := n.probes.byNode[n.node.Self()]
+	return own.uplinkSeen && own.uplinkLost || n.ownLinkDown()
+}
+
+// ownLinkDown reports that no probe gets to this node's router any more, so that its losses say nothing about others.
+// Script: standby-link-silent.
+func (n *Network) ownLinkDown() bool {
+	own := n.probes.byNode[n.node.Self()]
+	return (own.uplinkSeen || own.routerSeen) && !own.routed()
+}
+
+// hasPathTo reports that probes get through the routers to a peer's uplink or its router.
+func (n *Network) hasPathTo(peer *cluster.NodeView) bool { return n.probes.byNode[peer.Name].routed() }
+
+// siteAlive reports a sign of life from the site of a silent node: another node, or the node's router.
+func (n *Network) siteAlive(silent *cluster.NodeView) bool {
+	if n.ownLinkDown() {
+		return false
+	}
+	probes := n.probes.byNode[silent.Name]
+	alive := silent.Site == n.node.Model.Self.Site || probes.routerSeen && !probes.routerLost
+	for peer := range n.node.LivePeers {
+		alive = alive || peer.Site == silent.Site && peer != silent
+	}
+	return alive
+}
+
+// Repairs counts how often a BGP session or this node's link has come back.
+func (n *Network) Repairs() int { return n.repairs }
 
 // peerProbes is what path probes have shown about the network, apart from single VIPs.
 type peerProbes struct {
@@ -254,9 +300,14 @@ type peerProbe struct {
 
 	uplinkSeen, uplinkLost bool
 	uplinkRecoveries       int
+	routerSeen, routerLost bool
 }
 
-func (p peerProbe) unroutable() bool { return p.uplinkSeen && p.uplinkLost }
+func (p peerProbe) routed() bool {
+	return p.uplinkSeen && !p.uplinkLost || p.routerSeen && !p.routerLost
+}
+
+func (p peerProbe) unroutable() bool { return p.uplinkSeen && !p.routed() }
 
 // pathOpen reports that probes have passed between two sites, or between each of them and a third.
 func (p *peerProbes) pathOpen(between cluster.ProbedSites) bool {

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"rhid/cluster"
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/timing"
+	"rhid/internal/pathprobe"
 	"rhid/services"
 )
 
@@ -30,18 +32,41 @@ func (r reachability) trackColdStart() {
 	r.view.TrackSince(&cold.announcedAt, len(announcers) > 0 || r.own.Export.All)
 }
 
+// learnFromPeers takes over what this node's own probes cannot show: an active node's service probes only come back to it.
+func (r reachability) learnFromPeers() {
+	self, active := r.view.Node.Self(), r.own.Act.Verdict == services.Announce
+	if !active && len(r.view.Model.Conf.Ports) == 0 {
+		return
+	}
+	for peer := range r.view.Node.LivePeers {
+		state, route := peer.Says(r.view.Name), r.peer(peer.Name)
+		route.hasReachedSelf = active && (route.hasReachedSelf || state.Reaches(self))
+		for _, theirs := range state.Paths {
+			samePath := active || !r.view.Node.IsRemote(peer.Name)
+			sameConfiguration := peer.State.Digest == r.view.Node.Model.Digest
+			if path := r.paths[theirs.VIP]; path != nil && theirs.Service == cluster.ServiceVerified && samePath && sameConfiguration {
+				path.knownPorts = pathprobe.AllPorts(len(path.ports))
+			}
+		}
+	}
+}
+
 // update decides for each VIP whether lost probes mean that clients cannot reach it.
 // It reports whether this or another node has found that of any VIP.
 func (r reachability) update() (unreachable bool) {
 	for _, vip := range r.view.VIPs() {
 		path := r.paths[vip]
-		r.view.TrackSince(&path.suspectSince, path.Lost && r.lossIsCredible(vip))
+		credible, confirmed := r.judgeLoss(vip)
+		suspect := credible && !r.own.Serving && !r.servedElsewhere(vip)
+		path.credible = credible
+		r.view.TrackSince(&path.suspectSince, suspect)
+		r.view.TrackSince(&path.reachedByOthersSince, suspect && r.someNodeReaches(vip))
 		wait := timing.LossConfirm
 		if !path.everAnswered && r.coldStarting() { // the network may still be starting
 			wait = timing.LSAInterval
 		}
-		path.unreachable = r.view.Elapsed(path.suspectSince, wait) && (path.unreachable || r.routesSettled())
-		unreachable = unreachable || path.unreachable
+		path.unreachable = r.view.Elapsed(path.suspectSince, wait) && confirmed && (path.unreachable || r.routesSettled())
+		path.filtered, unreachable = r.isFiltered(vip), unreachable || path.unreachable
 	}
 	for peer := range r.view.Node.LivePeers {
 		unreachable = unreachable || slices.ContainsFunc(peer.Says(r.view.Name).Paths, func(p cluster.Path) bool { return p.Unreachable })
@@ -49,28 +74,62 @@ func (r reachability) update() (unreachable bool) {
 	return unreachable
 }
 
-// lossIsCredible rules out that probes are lost only because a firewall drops them or the announcer does not answer.
-// Script: new-firewall.
-func (r reachability) lossIsCredible(vip netip.Prefix) bool {
-	if r.net.ownProbesDropped() || r.servedElsewhere(vip) {
-		return false
+// judgeLoss reports that probes are lost where they are known to pass, and that this has lasted for loss_time.
+// Scripts: new-firewall, short-blip.
+func (r reachability) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
+	path := r.paths[vip]
+	if !path.lost() || r.net.ownLinkDown() || !r.isAnnounced() {
+		return false, false
 	}
-	announced, anyAnswers := r.own.Act.Announcing() && r.own.Export.Places > 0, false
+	route := path.routeLost() && r.pathProbesPass(vip)
+	return route || path.portLost(), route && path.routeLossConfirmed() || path.portLossConfirmed()
+}
+
+// isAnnounced reports that a live node has a route in the routers, and that no silent one may still serve.
+func (r reachability) isAnnounced() bool {
+	announced := r.own.Act.Announcing() && r.own.Export.Places > 0
 	for peer := range r.view.Node.Peers {
-		anyAnswers = anyAnswers || r.net.probes.byNode[peer.Name].answers
 		switch {
 		case !peer.Says(r.view.Name).Out():
-		case peer.Liveness != cluster.Alive:
-			if r.peer(peer.Name).hint.verdict == services.SeesRoute { // it may still serve. Script: gossip-partition.
-				return false
-			}
-		case !r.canProbe(peer, vip):
-			return false
-		default:
+		case peer.Liveness == cluster.Alive:
 			announced = true
+		case r.peer(peer.Name).hint.verdict == services.SeesRoute: // Script: gossip-partition.
+			return false
 		}
 	}
-	return announced && anyAnswers && (r.paths[vip].everAnswered || r.onlyOtherSitesReach(vip))
+	return announced
+}
+
+// pathProbesPass rules out that path probes are lost only because a firewall drops them or the announcer does not answer.
+func (r reachability) pathProbesPass(vip netip.Prefix) bool {
+	anyAnswers := false
+	for peer := range r.view.Node.Peers {
+		anyAnswers = anyAnswers || r.net.probes.byNode[peer.Name].answers
+		if peer.Liveness == cluster.Alive && peer.Says(r.view.Name).Out() && !r.canProbe(peer, vip) {
+			return false
+		}
+	}
+	return anyAnswers && !r.net.ownProbesDropped() && (r.paths[vip].everAnswered || r.onlyOtherSitesReach(vip))
+}
+
+// isFiltered reports a confirmed loss of probes that stronger evidence contradicts, at nodes that would answer them.
+func (r reachability) isFiltered(vip netip.Prefix) bool {
+	path := r.paths[vip]
+	if !path.Confirmed && !path.portLossConfirmed() || !r.view.Model.Binds() {
+		return false
+	}
+	announced := false
+	for peer := range r.view.Node.Peers {
+		if !peer.Says(r.view.Name).Out() || r.peer(peer.Name).superseded {
+			continue
+		}
+		if peer.Liveness != cluster.Alive || !peer.State.Has(cluster.CapabilityPathProbes) {
+			return false
+		}
+		announced = true
+	}
+	lasting := path.filtered || r.view.Elapsed(r.newestRoute(), timing.AlarmAfter)
+	return announced && lasting && (path.responds() || r.peerServesClients(vip))
 }
 
 // onlyOtherSitesReach makes the loss of a VIP that has never been answered here credible.
@@ -90,24 +149,33 @@ func (r reachability) onlyOtherSitesReach(vip netip.Prefix) bool {
 // routesSettled reports that no node is about to change the routing of the service,
 // and that the last new route has had time to propagate.
 func (r reachability) routesSettled() bool {
-	newest := r.own.ExportedSince
 	for peer := range r.view.Node.LivePeers {
-		if peer.Says(r.view.Name).Handover == cluster.HandoverGuarded {
+		state := peer.Says(r.view.Name)
+		takingOver := state.Tentative && r.view.Within(r.peer(peer.Name).announcingSince, r.view.Node.Config().Cluster.LossTime+timing.Rejoin)
+		if state.Handover == cluster.HandoverGuarded || takingOver {
 			return false
 		}
-		route := r.peer(peer.Name)
-		newest = timing.Latest(newest, cmp.Or(route.exportedSince, route.announcingSince))
 	}
-	return !r.view.Within(newest, r.propagationTime())
+	return !r.view.Within(r.newestRoute(), r.propagationTime())
 }
 
-// cutOffReason says why this node must not be the target of a planned move or a fail-back: it has no
+// newestRoute returns when a route was last exported or improved.
+func (r reachability) newestRoute() time.Time {
+	newest := timing.Latest(r.own.ExportedSince, r.own.ActiveSince)
+	for peer := range r.view.Node.LivePeers {
+		route := r.peer(peer.Name)
+		newest = timing.Latest(newest, timing.Latest(cmp.Or(route.exportedSince, route.announcingSince), route.changedAt))
+	}
+	return newest
+}
+
+// cutOff says why this node must not be the target of a fail-back: it has no
 // route to the active node, whose own site has. It returns "" otherwise, and if the active node is
 // impaired, because that node then has better evidence than a probe that the fault is on its side.
-// Script: cut-off-is-no-target.
-func (r reachability) cutOffReason() string {
+// commanded reports an operator's move, which is tried anyway. Script: cut-off-is-no-target.
+func (r reachability) cutOff() (reason string, commanded bool) {
 	if state := r.own.Handover; state != handover.Standby && !state.IsBackup() || r.view.Node.Stopping {
-		return ""
+		return "", false
 	}
 	for _, vip := range r.view.VIPs() {
 		if !r.dependsOnBackup(vip) {
@@ -116,20 +184,23 @@ func (r reachability) cutOffReason() string {
 		for _, peer := range r.view.Announcers() {
 			state := peer.Says(r.view.Name)
 			active := !state.Backup && r.view.SameScope(peer)
-			if active && state.Unimpaired() && r.siteReaches(peer, vip) {
-				return fmt.Sprintf("its path probes of %s do not reach %s, which is reachable from its own site", vip, peer.Name)
+			failing := r.view.Within(r.net.probes.byNode[peer.Name].silentSince, timing.SlowestDetection) // its reports are stale
+			if active && state.Unimpaired() && !failing && r.siteReaches(peer, vip) {
+				reason = fmt.Sprintf("its probes of %s do not reach %s, which is reachable from its own site", vip, peer.Name)
+				return reason, r.view.AskedToMoveFrom(peer)
 			}
 		}
 	}
-	return ""
+	return "", false
 }
 
 // dependsOnBackup reports that a VIP is unreachable from this node, or reachable only at a backup.
 func (r reachability) dependsOnBackup(vip netip.Prefix) bool {
 	path := r.paths[vip]
-	if path.Lost {
+	if path.lost() {
 		// An unconfirmed loss may be the active node's failure, and would let a later standby take over first.
-		return r.own.CutOff && !path.suspectSince.IsZero() || r.view.Elapsed(path.suspectSince, timing.LossConfirm)
+		confirmed := path.routeLossConfirmed() || path.portLossConfirmed()
+		return r.own.CutOff && !path.suspectSince.IsZero() || r.view.Elapsed(path.suspectSince, timing.LossConfirm) && confirmed
 	}
 	regular := func(node string) bool {
 		if node == r.view.Node.Self() {
@@ -140,10 +211,31 @@ func (r reachability) dependsOnBackup(vip netip.Prefix) bool {
 	return len(path.Nodes) > 0 && !slices.ContainsFunc(path.Nodes, regular)
 }
 
-// siteReaches reports that a node in the site of an announcer reaches a VIP there.
+// siteReaches reports that a node in the site of an announcer reaches a VIP there. The announcer's
+// own probes do not pass its firewall, so they count only while no other node of its site says otherwise.
 func (r reachability) siteReaches(announcer *cluster.NodeView, vip netip.Prefix) bool {
+	byItself, contradicted := false, !r.view.Node.IsRemote(announcer.Name)
 	for peer := range r.view.Node.LivePeers {
-		if theirs, _ := peer.Says(r.view.Name).PathTo(vip); peer.Site == announcer.Site && slices.Contains(theirs.Nodes, announcer.Name) {
+		theirs, known := peer.Says(r.view.Name).PathTo(vip)
+		switch reaches := slices.Contains(theirs.Nodes, announcer.Name) && !theirs.Lost(); {
+		case peer.Site != announcer.Site:
+		case peer == announcer:
+			byItself = reaches
+		case reaches:
+			return true
+		default:
+			contradicted = contradicted || known && theirs.Lost()
+		}
+	}
+	return byItself && !contradicted
+}
+
+// someNodeReaches reports that a peer reaches a VIP. One that reaches itself counts only if no path leads to it.
+func (r reachability) someNodeReaches(vip netip.Prefix) bool {
+	for peer := range r.view.Node.LivePeers {
+		theirs, known := peer.Says(r.view.Name).PathTo(vip)
+		itself := slices.Contains(theirs.Nodes, peer.Name)
+		if known && !theirs.Lost() && (!itself || !r.net.hasPathTo(peer)) {
 			return true
 		}
 	}

@@ -36,26 +36,26 @@ type sources struct {
 	coldStart coldStart
 }
 
-// vipPath is the outcome of this node's probes of one VIP.
-type vipPath struct {
-	pathprobe.Result
-
-	everAnswered bool
-	suspectSince time.Time // since when the probes are lost with no innocent explanation
-	unreachable  bool      // they have been for long enough to act
-}
-
 // peerRoute is what this node has observed of one peer's route.
 type peerRoute struct {
 	announcingSince time.Time // zero unless it announces
 	exportedSince   time.Time // zero unless it reports that a router has its route
 	withdrawnAt     time.Time // when it last stopped announcing
-	rank            int
+	changedAt       time.Time // when its route last got better attributes
+	attributes      routeAttributes
+	lost            bool // it is down, and probes have confirmed that it serves nobody
+	superseded      bool // it is down, and another node's route has taken the place of its own
+	hasReachedSelf  bool // its probes have arrived at this node since that began to announce
 
 	reachedAt    time.Time // when this node's probes last began to reach it
 	probesLostAt time.Time // and when they last stopped
 
 	hint hint
+}
+
+type routeAttributes struct {
+	rank     int
+	takeover uint32
 }
 
 // coldStart tracks the first announcement of a service.
@@ -71,7 +71,9 @@ type Own struct {
 	Export        *status.Export
 	ExportedSince time.Time
 	Handover      handover.State
-	CutOff        bool // as of the last evaluation
+	CutOff        bool      // as of the last evaluation
+	ActiveSince   time.Time // zero unless it is elected and announces with the attributes of its rank
+	Serving       bool      // its clients make progress
 }
 
 // NewService returns a service of which nothing is known.
@@ -93,7 +95,10 @@ func (s *Service) Configure(saved Paths) {
 	}
 	s.paths, s.rate = make(Paths, len(s.view.VIPs())), pathprobe.Off // new VIPs start there, so the rate must be set again
 	for _, vip := range s.view.VIPs() {
-		s.paths[vip] = cmp.Or(saved[vip], new(vipPath))
+		path, ports := cmp.Or(saved[vip], new(vipPath)), s.view.Model.Ports()
+		if s.paths[vip] = path; !slices.Equal(path.ports, ports) {
+			path.ports, path.knownPorts, path.Service = ports, 0, pathprobe.ServiceResult{}
+		}
 	}
 }
 
@@ -105,7 +110,10 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 			s.peer(name).probesLostAt = node.Now
 		}
 	}
-	path.Result, path.everAnswered = result, path.everAnswered || len(result.Nodes) > 0
+	wasLost := path.lost()
+	if path.apply(result); path.lost() && !wasLost {
+		s.RoutesChanged() // its end must be noticed as quickly
+	}
 	for _, name := range result.Nodes {
 		if name == node.Self() {
 			continue
@@ -121,7 +129,8 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 // ForgetPaths keeps only what the probes show now.
 func (s *Service) ForgetPaths() {
 	for vip, path := range s.paths {
-		path.everAnswered = len(path.Nodes) > 0
+		path.everAnswered, path.knownPorts = false, 0
+		path.apply(path.Result)
 		for _, name := range path.Nodes {
 			if name != s.view.Node.Self() {
 				s.net.learnOpenPath(s.net.sitesWith(name, vip))
@@ -136,8 +145,11 @@ func (s *Service) TrackPeers() (exported []string) {
 	for peer := range s.view.Node.Peers {
 		route, state := s.peer(peer.Name), peer.Says(s.view.Name)
 		announcing, wasAnnouncing := peer.Liveness == cluster.Alive && state.Announcing, !route.announcingSince.IsZero()
-		if announcing != wasAnnouncing || route.rank != state.Rank {
-			route.rank = state.Rank
+		if attributes := (routeAttributes{state.Rank, state.Takeover}); announcing != wasAnnouncing || route.attributes != attributes {
+			if announcing && (state.Rank < route.attributes.rank || state.Takeover > route.attributes.takeover) {
+				route.changedAt = s.view.Now
+			}
+			route.attributes = attributes
 			s.RoutesChanged()
 		}
 		if wasAnnouncing && !announcing {
@@ -176,6 +188,7 @@ func (s *Service) RoutedToPeer() bool { return s.anyReceived(s.net.fromPeer) }
 type Summary struct {
 	// CutOff says why this node has no route to the active node, whose own site has; "" if it has.
 	CutOff       string
+	Commanded    bool          // an operator wants the service moved from there
 	ColdStarting bool          // the service was first announced moments ago
 	Propagation  time.Duration // of a new route
 }
@@ -186,9 +199,12 @@ func (s *Service) Update(own *Own) Summary {
 		s.RoutesChanged()
 	}
 	r := reachability{&s.sources, own}
+	r.learnFromPeers()
 	r.trackColdStart()
 	s.view.TrackSince(&s.UnreachableSince, r.update())
-	return Summary{CutOff: r.cutOffReason(), ColdStarting: s.coldStarting(), Propagation: s.propagationTime()}
+	summary := Summary{ColdStarting: s.coldStarting(), Propagation: s.propagationTime()}
+	summary.CutOff, summary.Commanded = r.cutOff()
+	return summary
 }
 
 // BackupStarted records that this node has stepped in. It tries that only once for a VIP that is silent from the start.
@@ -201,13 +217,14 @@ func (s *Service) RoutesChanged() { s.changedAt = s.view.Node.Now }
 // doubted says that a router's reports put this node's route in doubt.
 func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, doubted bool) (rate pathprobe.Rate, changed bool) {
 	announced := own.Act.Announcing()
-	for peer := range s.view.Node.LivePeers {
-		route := s.peer(peer.Name)
-		announced, doubted = announced || !route.announcingSince.IsZero(), doubted || !route.hint.goneSince.IsZero()
+	for peer := range s.view.Node.Peers {
+		route, silent := s.peer(peer.Name), s.isSilentAnnouncer(peer) && !s.peer(peer.Name).superseded
+		announced = announced || silent || !route.announcingSince.IsZero()
+		doubted = doubted || silent || peer.Liveness == cluster.Alive && !route.hint.goneSince.IsZero()
 	}
 	for _, path := range s.paths {
 		unelected := func(node string) bool { return !plan.Candidate(node).Chosen }
-		doubted = doubted || len(path.Nodes) == 0 || slices.ContainsFunc(path.Nodes, unelected)
+		doubted = doubted || len(path.Nodes) == 0 || path.lost() || slices.ContainsFunc(path.Nodes, unelected)
 	}
 	switch {
 	case own.Handover.IsGuarded():
@@ -228,7 +245,12 @@ func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, doubted boo
 func (s *Service) Published() (paths []cluster.Path, misses []string) {
 	for _, vip := range s.view.VIPs() {
 		if p := s.paths[vip]; p.Lost || len(p.Nodes) > 0 {
-			paths = append(paths, cluster.Path{VIP: vip, Nodes: p.Nodes, Reflected: p.Lost && s.isReflected(vip), Unreachable: p.unreachable})
+			path := cluster.Path{
+				VIP: vip, Nodes: p.Nodes, Reflected: p.Lost && s.isReflected(vip), Unreachable: p.unreachable, Filtered: p.filtered,
+				Suspect: p.credible, SiteReached: p.credible && slices.ContainsFunc(s.view.Announcers(), s.net.hasPathTo),
+			}
+			path.Service, path.Port = p.serviceState()
+			paths = append(paths, path)
 		}
 	}
 	if bgp := s.bgp(); bgp != nil {
@@ -293,21 +315,52 @@ func (s *sources) canProbe(peer *cluster.NodeView, vip netip.Prefix) bool {
 	return assumedOpen || s.net.probes.pathOpen(s.net.sitesWith(peer.Name, vip))
 }
 
-// servedElsewhere reports that a VIP's traffic goes to healthy peers. An answered probe decides, but a failed
-// node answers probes too. Script: failed-peer-is-no-proof. The routers' best path counts only for a peer
-// that no probe from here has ever reached.
+// servedElsewhere reports that a VIP's traffic goes to healthy peers. An answered probe decides, but a failed node answers
+// probes too. Script: failed-peer-is-no-proof. The routers' best path counts only for a peer that probes cannot reach.
 func (s *sources) servedElsewhere(vip netip.Prefix) bool {
 	unfit := func(node string) bool {
 		state := s.view.PeerState(node)
 		return !state.Announcing || state.Fitness < services.Stuck
 	}
-	if nodes := s.paths[vip].Nodes; len(nodes) > 0 {
-		return !slices.ContainsFunc(nodes, unfit)
+	path, routes := s.paths[vip], s.received(vip)
+	switch {
+	case path.Service.Returned:
+		return false
+	case path.lost() && s.peerServesClients(vip):
+		return true
+	case !path.works(): // Script: drain-onto-closed-port.
+		return false
+	case len(path.Nodes) > 0:
+		return !slices.ContainsFunc(path.Nodes, unfit)
+	case path.responds():
+		announcers := s.view.Announcers()
+		return len(announcers) > 0 && !slices.ContainsFunc(announcers, func(peer *cluster.NodeView) bool { return unfit(peer.Name) })
 	}
-	routes := s.received(vip)
 	return len(routes) > 0 && !slices.ContainsFunc(routes, func(r ReceivedRoute) bool {
-		return r.Withdrawn || unfit(r.Node) || !s.peer(r.Node).reachedAt.IsZero()
+		if r.Withdrawn || unfit(r.Node) {
+			return true
+		}
+		return !s.peer(r.Node).reachedAt.IsZero() || path.everAnswered && s.canProbe(s.view.Node.Peer(r.Node), vip)
 	})
+}
+
+// peerServesClients reports that the clients of an active peer make progress, which outranks all probes. Its clients may
+// be those of its own site alone, so that counts only where this node's probes get as far. Script: clients-outrank-probes.
+func (s *sources) peerServesClients(vip netip.Prefix) bool {
+	for active := range s.view.Node.LivePeers {
+		if !active.Says(s.view.Name).Serving {
+			continue
+		}
+		if !s.view.Node.IsRemote(active.Name) || slices.Contains(s.paths[vip].Nodes, active.Name) {
+			return true
+		}
+		for peer := range s.view.Node.LivePeers {
+			if theirs, known := peer.Says(s.view.Name).PathTo(vip); known && theirs.Lost() && peer.Site == active.Site && peer != active {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // mayBeSitePreference reports that the routers select another site's route over that of node. A local preference looks

@@ -3,6 +3,7 @@
 package fitness
 
 import (
+	"slices"
 	"time"
 
 	"rhid/checks"
@@ -10,6 +11,7 @@ import (
 	"rhid/internal/failover/dns"
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/export"
+	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
 	"rhid/services"
 )
@@ -21,21 +23,27 @@ type Service struct {
 	view        *view.Service
 	dns         *dns.Steering
 	cutOffSince time.Time
+	contested   bool // an earlier active node announces too
+	demoted     bool // by a link, at the last Update
+	groupLeft   bool // likewise
 	overloaded  bool // only overload, or the hold-down after it, keeps it from being ready
 	reload      failingReload
 }
 
 // Input is what the other stages know about the service.
 type Input struct {
-	Announcing bool
-	Shifting   bool   // a traffic shift or ramp is in progress
-	Term       uint64 // of this node
-	Demotion   services.Reason
-	Overload   control.Condition
-	Export     export.Obstacles
-	Network    evidence.Summary
-	InDrill    bool
-	Victim     bool // of that drill
+	Announcing   bool
+	Shifting     bool   // a traffic shift or ramp is in progress
+	Term         uint64 // of this node
+	TookOverFrom string
+	Demotion     services.Reason
+	Overload     control.Condition
+	Export       export.Obstacles
+	Network      evidence.Summary
+	SteppedDown  string // why; empty if it has not
+	GroupLeft    bool   // its colocated group is in another site, and another member is down in this site
+	InDrill      bool
+	Victim       bool // of that drill
 }
 
 // NewService returns the fitness of a service whose health is unknown.
@@ -51,16 +59,21 @@ type limit struct {
 	evidence string
 }
 
-func limits(node *view.Node, in *Input) [7]limit {
-	quorum := services.NoQuorumReason()
+func limits(node *view.Node, in *Input) [9]limit {
+	quorum, cutOff := services.NoQuorumReason(), services.Stuck
+	if in.Network.Commanded { // lost probes veto no command
+		cutOff = services.Trial
+	}
 	return [...]limit{
 		{in.Export.NoRouter.Code != "", services.Stuck, services.CodeNoRouter, in.Export.NoRouter.Evidence},
+		{in.SteppedDown != "", services.Stuck, services.CodeSteppedDown, in.SteppedDown},
 		{node.Rejected(), services.Stuck, services.CodeRefused, node.Cluster.Rejection.Reason},
 		{in.Export.Refused != "", services.Stuck, services.CodeNotTaken, in.Export.Refused},
 		{in.Export.Overdue, services.Stuck, services.CodeNotExported, "its route was not advertised within handover_timeout"},
 		{!in.Announcing && node.LacksQuorum(), services.Stuck, quorum.Code, quorum.Evidence},
-		{in.Network.CutOff != "", services.Stuck, services.CodeCutOff, in.Network.CutOff}, // Script: cut-off-is-no-target.
+		{in.Network.CutOff != "", cutOff, services.CodeCutOff, in.Network.CutOff}, // Script: cut-off-is-no-target.
 		{node.Stopping, services.Drained, services.CodeStopping, "the daemon is being stopped"},
+		{in.GroupLeft, services.Trial, services.CodeColocated, "another member of its group is down in this site"},
 	}
 }
 
@@ -74,6 +87,7 @@ func (s *Service) Update(in *Input) services.State {
 		in.Network.CutOff = ""
 	}
 	s.trackCutOff(in)
+	s.trackDemotions(in)
 	s.updateHoldDown(in)
 	state, holdDownEnd := s.Tracker.State(now)
 	s.view.WakeAt(holdDownEnd)
@@ -104,6 +118,25 @@ func (s *Service) trackCutOff(in *Input) {
 	s.view.TrackSince(&s.cutOffSince, cutOff)
 }
 
+// trackDemotions damps a flapping link. It also starts a hold-down when a member of the group has recovered:
+// the group has left for that fault, so its other members must not bring it back before the fail-back is due.
+func (s *Service) trackDemotions(in *Input) {
+	demoted := in.Demotion.Code != ""
+	if demoted && !s.demoted {
+		s.Tracker.Penalise(s.view.Now)
+	}
+	if s.groupLeft && !in.GroupLeft {
+		s.StartSharedHoldDown()
+	}
+	s.demoted, s.groupLeft = demoted, in.GroupLeft
+}
+
+// StartSharedHoldDown starts a hold-down that other nodes start at the same moment. If all ended together, each would announce.
+func (s *Service) StartSharedHoldDown() {
+	place := max(0, slices.Index(s.view.Model.Conf.Order, s.view.Node.Self()))
+	s.Tracker.Distrust(s.view.Now.Add(time.Duration(place) * timing.HoldDownStagger))
+}
+
 // applyOverload keeps an overloaded node from taking more services. It labels the hold-down that follows as
 // overload too: the site then gets its DNS clients back in steps, and any other hold-down would take all away.
 func (s *Service) applyOverload(state *services.State, in *Input) {
@@ -126,6 +159,7 @@ func (s *Service) updateHoldDown(in *Input) {
 	}
 	coldStart := s.Tracker.Starting() && node.JustStarted()
 	otherActive, earlierActive := false, false
+	own := services.State{Announcing: in.Announcing, Term: in.Term, TookOverFrom: in.TookOverFrom}
 	for peer := range node.LivePeers {
 		state := peer.Says(s.view.Name)
 		active := state.Announcing && (state.Places > 0 || state.Sent)
@@ -134,11 +168,12 @@ func (s *Service) updateHoldDown(in *Input) {
 		}
 		startedTogether := coldStart && state.Young
 		otherActive = otherActive || state.Fitness >= services.Drained && !startedTogether
-		earlierActive = earlierActive || state.Fitness >= services.Trial && state.Term < in.Term
+		yields := own.Supersedes(peer.Name, &state.State, len(s.view.Model.Conf.Order))
+		earlierActive = earlierActive || state.Fitness >= services.Trial && state.Term < in.Term && !yields
 	}
 	// This node skipped its hold-down because it saw no active node, but one was only
 	// behind a partition. Script: hold-down-resumes-after-partition.
-	if in.Announcing && earlierActive && !in.Shifting {
+	if s.contested = in.Announcing && earlierActive && !in.Shifting; s.contested {
 		s.Tracker.Revoke(node.Now)
 	}
 	s.Tracker.Judge(otherActive || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
@@ -147,7 +182,7 @@ func (s *Service) updateHoldDown(in *Input) {
 // EndHoldDownIfBest follows an election. A node that is the best announcer anyway has nothing to wait for.
 func (s *Service) EndHoldDownIfBest(plan *services.Decision) {
 	best := plan.Verdict == services.Announce && plan.Rank == 0 && !plan.Degraded && !plan.Draining
-	if !best || plan.Shift.Splits() || !s.view.Node.Settled() || s.dns.OtherSiteHasClients(s.view.Name, services.Ready, false) {
+	if !best || s.contested || plan.Shift.Splits() || !s.view.Node.Settled() || s.dns.OtherSiteHasClients(s.view.Name, services.Ready, false) {
 		return
 	}
 	before := *s.Tracker

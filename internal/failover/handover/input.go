@@ -90,6 +90,13 @@ type Evidence struct {
 	ReliefSince time.Time
 	Successors  Successors
 	Loss        Loss
+	Relief      Relief
+}
+
+// Relief is the exchange of a backup for another.
+type Relief struct {
+	Awaited  bool // this node is drained or stopping, and another can take its clients
+	Outranks int  // how many backups this one must outrank: they leave, or were there and did not help
 }
 
 // VIP is the evidence about one VIP.
@@ -108,6 +115,7 @@ type Successors struct {
 	Fingerprint
 	WentSilent  bool      // one has just stopped answering probes
 	Unroutable  bool      // the routed path to each is known to be down
+	Refused     bool      // the routers are known not to use the route of one
 	HintExpired bool      // a hint said that the route of one is gone, and probes have not confirmed it
 	MayBeLate   bool      // the route of one is new, and may just be slow to get here
 	OverIGP     bool      // an IGP carries their routes here, so no advertisement interval applies
@@ -158,7 +166,7 @@ func (e *Evidence) missingProof(self string, vips []VIP) string {
 			return "path probes of " + v.Prefix.String() + " still reach " + self
 		}
 		if !v.ServedElsewhere {
-			return "path probes of " + v.Prefix.String() + " reach no other healthy node"
+			return "probes of " + v.Prefix.String() + " reach no other healthy node"
 		}
 	}
 	// This site may have the successor's route while another still uses this one. Script: no-proof-while-peer-reaches.

@@ -68,7 +68,7 @@ func (t *transition) standby() {
 	if t.backupVIP = loss.VIP; loss.ColdStart {
 		state = ColdStartBackup
 	}
-	t.becomeBackup(state, "path probes of "+loss.VIP.String()+" did not reach the active node")
+	t.becomeBackup(state, "probes of "+loss.VIP.String()+" did not reach the active node")
 }
 
 // active has just lost the election. If it had taken over on a hint that nothing has confirmed, it becomes
@@ -84,6 +84,11 @@ func (t *transition) active() {
 // handingOver is AwaitingSuccessor and AwaitingProof. The route ends on proof, or else by a guarded withdrawal.
 func (t *transition) handingOver() {
 	missing := t.observe()
+	// Routers may prefer its route whatever the rank, and no client is served here. Script: black-hole.
+	if t.in.Own.Reason.Code == services.CodeSteppedDown && t.successors.Routes != "" {
+		t.reset(Standby)
+		return
+	}
 	if t.in.Election == Outranked {
 		t.enter(AwaitingSuccessor)
 		return
@@ -94,7 +99,7 @@ func (t *transition) handingOver() {
 	case t.routeUnused(), len(t.in.Evidence.verifiable()) == 0: // Script: handover-without-probes.
 		t.reset(Standby)
 	case missing != "" && t.clock.Elapsed(t.convergedAt(), 0):
-		t.tryWithdrawal(Guarded, Blocked)
+		t.tryWithdrawal(Guarded, Blocked, false)
 	}
 }
 
@@ -108,9 +113,9 @@ func (t *transition) needed(requestedAt time.Time, guarded, blocked State) {
 	case t.in.Election == Outranked, t.in.Evidence.Successors.WentSilent:
 	case t.routeUnused(), len(t.in.Evidence.VIPs) == 0: // a reload may have left only DNS
 		t.reset(Standby)
-	case missing == "":
+	case missing == "", t.in.Evidence.Relief.Awaited: // Script: drain-of-a-backup.
 	case requestedAt.After(t.testedAt), improved && t.clock.Elapsed(t.convergedAt(), 0):
-		t.tryWithdrawal(guarded, blocked)
+		t.tryWithdrawal(guarded, blocked, requestedAt.After(t.testedAt))
 	}
 }
 
@@ -122,7 +127,7 @@ func (t *transition) guarded(blocked State) {
 	for _, v := range watched {
 		if v.reachesNoNode() || slices.ContainsFunc(t.dependents, func(peer string) bool { return slices.Contains(v.LostAt, peer) }) {
 			if t.clock.Elapsed(t.Since, timing.GuardGrace) {
-				t.block(blocked, "without its route, path probes of "+v.Prefix.String()+" reached no node")
+				t.block(blocked, "without its route, probes of "+v.Prefix.String()+" reached no node")
 			}
 			return
 		}
@@ -206,7 +211,8 @@ func (t *transition) convergedAt() time.Time {
 }
 
 // tryWithdrawal starts a guarded withdrawal, unless that is forbidden or certain to fail.
-func (t *transition) tryWithdrawal(guarded, blocked State) {
+// repeated says that an operator has asked again since the route was found to be needed.
+func (t *transition) tryWithdrawal(guarded, blocked State, repeated bool) {
 	evidence := &t.in.Evidence
 	vips := evidence.verifiable()
 	// With more VIPs at once, the prober would notice a failure late. Script: guard-queue.
@@ -222,6 +228,8 @@ func (t *transition) tryWithdrawal(guarded, blocked State) {
 		t.block(blocked, missing+", and unverified_handover is hold")
 	case evidence.Successors.Unroutable: // Script: unroutable-successor.
 		t.block(blocked, "the routers have no path to the elected node")
+	case evidence.Successors.Refused && !repeated: // Script: no-guard-for-refused-route.
+		t.block(blocked, "the routers do not use the route of the elected node")
 	case slices.ContainsFunc(vips, VIP.reachesNoNode):
 		t.block(blocked, missing)
 	default:
@@ -277,6 +285,9 @@ func (t *transition) action() Action {
 	}
 	if a.Verdict == services.Hold {
 		a.Rank = t.in.Settings.WorstRank
+	}
+	if t.State == Backup {
+		a.Rank = max(1, a.Rank-t.in.Evidence.Relief.Outranks)
 	}
 	return a
 }

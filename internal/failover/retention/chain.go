@@ -9,16 +9,23 @@ import (
 )
 
 // updateChain selects the peers that this node forwards unknown connections to.
-func (s *Service) updateChain() {
+func (s *Service) updateChain(paused func(*cluster.NodeView) bool) {
 	f := s.host
 	if !f.synced && s.view.Node.Cluster.Certainty == cluster.Settling {
 		return
 	}
 	s.chain = nil
+	var awaited []string
 	for peer := range s.view.Node.Peers {
-		if s.isChainMember(peer) {
-			s.chain = append(s.chain, peer.Name)
+		if !s.isChainMember(peer) {
+			continue
 		}
+		if s.chain = append(s.chain, peer.Name); paused(peer) {
+			awaited = append(awaited, peer.Name)
+		}
+	}
+	if !slices.Equal(awaited, f.awaited[s.view.Name]) {
+		f.awaited[s.view.Name], f.changed = awaited, true
 	}
 	slices.Sort(s.chain)
 	if !f.synced || !slices.Equal(s.chain, f.chains[s.view.Name]) {

@@ -29,6 +29,7 @@ type Chains map[string][]string
 type Forwarding struct {
 	observed Observation
 	chains   Chains
+	awaited  Chains // the members that are silent, and whose packets must not be reset yet
 	services map[string]*Service
 	// synced is set once the peers' states are known. Until then the rules of the previous run stay unchanged.
 	synced           bool
@@ -41,7 +42,7 @@ func NewForwarding(stored Chains) *Forwarding { return &Forwarding{chains: store
 // Configure follows a new model, of which all are the services that this node is a candidate for.
 func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 	oldChains, oldServices := f.chains, f.services
-	f.chains, f.services = Chains{}, map[string]*Service{}
+	f.chains, f.awaited, f.services = Chains{}, Chains{}, map[string]*Service{}
 	for v := range all {
 		if !v.Model.Conf.KeepConnections || !v.Node.Clustered() {
 			continue
@@ -76,13 +77,16 @@ func (f *Forwarding) Observe(o Observation, now time.Time) (affected []string) {
 	return affected
 }
 
-// TakeEffects returns the chains, or nil if they are unchanged, and whether the connections must be counted again.
-func (f *Forwarding) TakeEffects() (changed Chains, recount bool) {
+// TakeEffects returns the chains and their awaited members, or nil if they are unchanged,
+// and whether the connections must be counted again.
+func (f *Forwarding) TakeEffects() (changed Chains, awaited []string, recount bool) {
 	if f.changed {
-		changed = f.chains
+		changed, awaited = f.chains, slices.Concat(slices.Collect(maps.Values(f.awaited))...)
+		slices.Sort(awaited)
+		awaited = slices.Compact(awaited)
 	}
 	recount, f.changed, f.recount = f.recount, false, false
-	return changed, recount
+	return changed, awaited, recount
 }
 
 // Needed reports whether connections depend on the tunnel and rules of this host.

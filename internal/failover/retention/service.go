@@ -45,12 +45,13 @@ type Input struct {
 	Bound         bool // the host has one of the VIPs
 	BindingKnown  bool // that has been read back
 	ExportTimeout time.Duration
+	Paused        func(*cluster.NodeView) bool // a silent peer may only be paused
 }
 
 // Adjust updates the chain and this node's role in it. It returns the route that keeps the VIPs
 // local for as long as needed, and that delays a first announcement until the chain is in place.
 func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
-	s.updateChain()
+	s.updateChain(in.Paused)
 	s.view.TrackSince(&s.withdrawnAt, route.Action != announce.Announce && !in.HasRoute)
 	if role := s.nextRole(route.Action, in); role != s.role {
 		s.recordRole(role)

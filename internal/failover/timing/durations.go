@@ -23,6 +23,12 @@ const (
 const (
 	// LossConfirm lets the results of the peer probes and of the other nodes arrive before a loss counts.
 	LossConfirm = 300 * time.Millisecond
+	// EchoWait is how long after a node's heartbeat is lost the probes may take to show what has happened to it.
+	EchoWait = 400 * time.Millisecond
+	// ClientsServed is how long a client's progress shows that lost probes are only filtered.
+	ClientsServed = 30 * time.Second
+	// UpstreamHoldTime is the longest usual hold time of routers that rhid has no session with.
+	UpstreamHoldTime = 3 * time.Minute
 	// HintRefute is how long after a hint a probe result is known to be newer than the hint.
 	HintRefute = time.Second
 	// HintLifetime is how long a hint alone keeps a live node from being elected.
@@ -45,6 +51,20 @@ const (
 	GuardTimeout = 10 * time.Second
 	// GuardQueueRetry is how soon a service asks again when too many VIPs are guarded at once.
 	GuardQueueRetry = 200 * time.Millisecond
+)
+
+// Takeover and step-down.
+const (
+	// StaleRouteMargin is how long after its hold time a router may take to remove a silent node's route.
+	StaleRouteMargin = time.Second
+	// Rejoin is how long gossip may take to find a node again once the network carries its packets.
+	Rejoin = 3 * time.Second
+	// HoldDownStagger separates, by their places in the takeover order, the hold-downs that one event starts on several nodes.
+	HoldDownStagger = 100 * time.Millisecond
+	// StepDownBackoff is the first wait before a node is tried again for a service that is unreachable at all of them.
+	StepDownBackoff = 30 * time.Second
+	// MaxStepDownBackoff ends its doubling.
+	MaxStepDownBackoff = 16 * time.Minute
 )
 
 // The node.

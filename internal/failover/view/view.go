@@ -76,6 +76,16 @@ func (n *Node) IsConfigured(node string) bool {
 	return configured
 }
 
+// LivePeersHave reports that every other node that is up has a capability.
+func (n *Node) LivePeersHave(capability string) bool {
+	for peer := range n.LivePeers {
+		if peer.State != nil && !peer.State.Has(capability) {
+			return false
+		}
+	}
+	return true
+}
+
 // HoldsUnverified reports that a route may not be withdrawn without proof.
 func (n *Node) HoldsUnverified() bool { return n.Config().Cluster.UnverifiedHandover == "hold" }
 
@@ -199,4 +209,16 @@ func (s *Service) Exporters() []string {
 		}
 	}
 	return nodes
+}
+
+// AskedToMoveFrom reports that an operator has drained a peer, or has pinned the service to this node or its site.
+func (s *Service) AskedToMoveFrom(peer *cluster.NodeView) bool {
+	names := func(i services.Intent, node, site string) bool {
+		return i.Node == node || i.Site != "" && i.Site == site
+	}
+	return slices.ContainsFunc(s.Node.Overrides, func(i services.Intent) bool {
+		drained := i.Kind == services.Drain && names(i, peer.Name, peer.Site)
+		pinned := i.Kind == services.Pin && names(i, s.Node.Self(), s.Node.Model.Self.Site)
+		return (drained || pinned) && (i.Service == "" || i.Service == s.Name)
+	})
 }

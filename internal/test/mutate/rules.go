@@ -9,7 +9,7 @@ import (
 // rule is a failover rule, broken by hand. In broken, OFF is true while the rule is broken, and $ stands for code.
 type rule struct{ script, file, code, broken string }
 
-// rules are relative to internal/failover. Each must fail the script of its name.
+// rules are relative to internal/failover. Each must fail the script of its name, or the test if it names one.
 var rules = []rule{
 	{"successor-goes-silent", "evidence/handover.go", "out.WentSilent || silent", "!OFF && ($)"},
 	{"drain-time-after-proof", "handover/next.go", "t.clock.Elapsed(t.provenAt, t.in.Settings.DrainTime)", "OFF && !t.provenAt.IsZero() || $"},
@@ -18,7 +18,7 @@ var rules = []rule{
 	{"failed-guard-not-repeated", "handover/next.go", "t.successors.Routes != t.neededWith.Routes", "OFF || $"},
 	{"backup-stagger", "evidence/handover.go", "c.Node == l.view.Node.Self()", "OFF || $"},
 	{"no-backup-without-quorum", "service.go", "!node.LacksQuorum()", "(OFF || $)"},
-	{"cut-off-is-no-target", "fitness/fitness.go", `in.Network.CutOff != "", services.Stuck`, "!OFF && $"},
+	{"cut-off-is-no-target", "fitness/fitness.go", `in.Network.CutOff != "", cutOff`, "!OFF && $"},
 	{"failed-hold-bounded", "handover/next.go", "t.in.Own.Fitness <= services.Out", "!OFF && $"},
 	{"probe-overrules-hint", "evidence/hints.go", "h.reaches(peer.Name)", "!OFF && $"},
 	{"handover-without-probes", "handover/next.go", "len(t.in.Evidence.verifiable()) == 0", "!OFF && $"},
@@ -28,7 +28,7 @@ var rules = []rule{
 	{"backup-for-stopping-node", "evidence/handover.go", "l.aboutToBeLost(vip, exportTimeout)", "!OFF && $"},
 	{"unroutable-successor", "handover/next.go", "evidence.Successors.Unroutable", "!OFF && $"},
 	{"no-proof-while-peer-reaches", "handover/input.go", "len(e.Dependents) > 0 {", "!OFF && $"},
-	{"failed-peer-is-no-proof", "evidence/service.go", "!slices.ContainsFunc(nodes, unfit)", "OFF || $"},
+	{"failed-peer-is-no-proof", "evidence/service.go", "!slices.ContainsFunc(path.Nodes, unfit)", "OFF || $"},
 	{"wait-for-delayed-lsa", "evidence/handover.go", "peer.Site == successor.Site", "!OFF && $"},
 	{"guard-queue", "handover/next.go", "len(vips) > t.in.Settings.FreeGuards", "!OFF && $"},
 	{"term-exceeds-peers", "term.go", "state := each.Services[s.view.Name]", "$; if OFF { state.Term = 0 }"},
@@ -37,6 +37,20 @@ var rules = []rule{
 	{"failing-reload-hands-over", "fitness/fitness.go", "r.digest != v.Node.Model.Digest", "OFF || $"},
 	{"reload-during-guard", "service.go", `own.Node == ""`, "!OFF && $"},
 	{"ospf-ignores-bgp-hints", "evidence/service.go", "!s.view.Via(model.ViaBGP)", "!OFF && $"},
+	{"silent-link-between-sites", "evidence/silent.go", "!h.net.siteAlive(peer)", "!OFF && $"},
+	{"clients-outrank-probes", "stepdown/stepdown.go", "slices.Contains(s.suspected, vip)", "!OFF && $"},
+	{"no-guard-for-refused-route", "handover/next.go", "evidence.Successors.Refused", "!OFF && $"},
+	{"drain-of-a-backup", "evidence/handover.go", "l.needsRelief(vip)", "!OFF && $"},
+	{"probe-filter", "evidence/vip.go", "p.Service.Answered != 0", "!OFF && $"},
+	{"group-member-fails-everywhere", "colocation.go", "memberDown[s.plan.Placement.Group]", "!OFF && $"},
+
+	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
+	// one steps down, a bad move is undone, and a node that returns yields.
+	{"TestRandomDisturbances", "evidence/vip.go", "p.Confirmed && p.Service.Confirmed&pathprobe.Echo != 0", "(OFF || $)"},
+	{"TestRandomFailures", "takeover/takeover.go", "t.in.Stale.Confirmed && t.in.Stale.SiteAlive", "!OFF && $"},
+	{"TestRandomFailures", "stepdown/stepdown.go", `in.Unreachable != ""`, "!OFF && $"},
+	{"TestRandomFailures", "failure.go", "waiting && s.state.Fitness >= services.Trial", "!OFF && $"},
+	{"TestRandomFailures", "../../services/returns.go", "!s.Announcing || !other.Announcing", "OFF || $"},
 }
 
 // breakRules adds the switches of a file's rules, and describes each in mutants.

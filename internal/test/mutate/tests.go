@@ -88,7 +88,11 @@ func (t *test) run(pattern string, limit time.Duration, variable string) error {
 // try returns "" if a test fails or hangs with the mutant, and otherwise how it was tried.
 func (m mutant) try(all []*test, budget time.Duration) string {
 	const scripts = "TestScripts"
-	tests := slices.DeleteFunc(slices.Clone(all), func(t *test) bool { return t.reaches[m.id] == 0 || m.script != "" && t.name != scripts })
+	only := scripts
+	if strings.HasPrefix(m.script, "Test") {
+		only = m.script
+	}
+	tests := slices.DeleteFunc(slices.Clone(all), func(t *test) bool { return t.reaches[m.id] == 0 || m.script != "" && t.name != only })
 	cost := func(t *test) time.Duration {
 		if t.name == scripts { // slow for one test, but it catches the most
 			return t.took / 50
@@ -101,7 +105,7 @@ func (m mutant) try(all []*test, budget time.Duration) string {
 			return fmt.Sprintf("survived %d of the %d tests that reach it", i, len(tests))
 		}
 		pattern := "^" + t.name + "$"
-		if m.script != "" {
+		if m.script != "" && only == scripts {
 			pattern += "/^" + m.script + "$"
 		}
 		if t.run(pattern, 3*t.took+10*time.Second, "RHID_MUTANT="+strconv.Itoa(m.id)) != nil {

@@ -12,6 +12,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
@@ -29,6 +30,7 @@ const (
 	daemonTick      = 250 * time.Millisecond
 	routerHoldTime  = 9 * time.Second
 	reconnectDelay  = time.Second
+	clientInterval  = 200 * time.Millisecond
 
 	// maxSteps ends a run that oscillates.
 	maxSteps = 20_000
@@ -40,6 +42,7 @@ type engines struct {
 	w         *World
 	nodes     map[*Host]*node                    // of the hosts that are on
 	holds     map[*Host]map[string]failover.Hold // stored across restarts
+	paths     map[*Host][]cluster.ProbedSites    // likewise
 	left      map[*Host]bool                     // its last daemon stopped gracefully
 	overrides []cluster.Intent
 	lamport   uint64
@@ -68,10 +71,14 @@ type vipState struct {
 	localUntil time.Time
 	status     announce.VIPStatus
 	received   Route
+	watched    bool // for the progress of its clients
 }
 
 func newEngines(w *World) Driver {
-	return &engines{w: w, nodes: map[*Host]*node{}, left: map[*Host]bool{}, holds: map[*Host]map[string]failover.Hold{}}
+	return &engines{
+		w: w, nodes: map[*Host]*node{}, left: map[*Host]bool{},
+		holds: map[*Host]map[string]failover.Hold{}, paths: map[*Host][]cluster.ProbedSites{},
+	}
 }
 
 func (e *engines) Start(h *Host) {
@@ -94,7 +101,7 @@ func (e *engines) Start(h *Host) {
 		})
 		n.prober.Configure(m.ProbeSettings())
 	}
-	n.engine = failover.New(m, failover.Options{PathProbes: n.prober != nil, Holds: e.holds[h]}, w.now)
+	n.engine = failover.New(m, failover.Options{PathProbes: n.prober != nil, Holds: e.holds[h], OpenPaths: e.paths[h]}, w.now)
 	n.step(n.observeSessions()...)
 	n.tickProber()
 	w.after(firstCheckDelay+w.jitter(), n.reportChecks)
@@ -141,7 +148,9 @@ func (e *engines) Status(h *Host, service string) Status {
 	if s == nil {
 		return Status{}
 	}
-	return NewStatus(h.Name, &s.Plan, s.State.Fitness, n.state.Services[service].Handover)
+	status := NewStatus(h.Name, &s.Plan, s.State.Fitness, n.state.Services[service].Handover)
+	status.Verified = (&report.Snapshot{View: &n.view}).Paths(s).Verification() == control.ServiceVerified
+	return status
 }
 
 func (e *engines) Alarms(h *Host) (codes []string) {
@@ -170,21 +179,37 @@ func (e *engines) killUnnoticed(h *Host, d time.Duration) {
 	})
 }
 
-// pause suspends a daemon. Its host goes on serving, and the routers keep its routes for their hold time.
-func (e *engines) pause(h *Host, d time.Duration) {
-	w, n := e.w, e.nodes[h]
-	h.paused = true
+// interrupt has the routers end a host's sessions after their hold time, if it is silent for that long.
+func (e *engines) interrupt(h *Host, d time.Duration) {
+	w := e.w
 	w.topologyChanged()
 	if d > routerHoldTime {
 		w.after(routerHoldTime, func() { w.SetSessions(h, true, false) })
 		w.after(d+reconnectDelay, func() { w.SetSessions(h, false, false) })
 	}
+}
+
+// unplug makes a host's uplink drop everything for a time, while it keeps its carrier.
+func (e *engines) unplug(h *Host, d time.Duration) {
+	h.unplugged = true
+	e.interrupt(h, d)
+	e.w.after(d, func() {
+		h.unplugged = false
+		e.w.topologyChanged()
+	})
+}
+
+// pause suspends a daemon. Its host goes on serving unless it is frozen too, and the routers keep its routes for their hold time.
+func (e *engines) pause(h *Host, d time.Duration, frozen bool) {
+	w, n := e.w, e.nodes[h]
+	h.paused, h.frozen = true, frozen
+	e.interrupt(h, d)
 	w.after(d, func() {
 		if e.nodes[h] != n {
 			return
 		}
-		h.paused, n.view.Certainty = false, cluster.Settling // as the cluster does after a stall
-		n.step(append(n.observeSessions(), failover.Stalled{For: d})...)
+		h.paused, h.frozen, n.view.Certainty = false, false, cluster.Settling // as the cluster does after a stall
+		n.step(append([]failover.Event{failover.Stalled{For: d}}, n.observeSessions()...)...)
 		n.reportChecks()
 		n.tickProber()
 		w.topologyChanged()
@@ -291,9 +316,8 @@ func (n *node) step(events ...failover.Event) {
 	if effects.Wanted != nil {
 		n.setWanted(effects.Wanted)
 	}
-	if effects.Holds != nil {
-		n.cluster.holds[n.Host] = maps.Clone(effects.Holds)
-	}
+	n.store(&effects)
+	n.watchClients(effects.WatchClients)
 	if effects.State != nil {
 		state := *effects.State
 		state.Services = maps.Clone(state.Services)
@@ -312,6 +336,35 @@ func (n *node) step(events ...failover.Event) {
 	}
 }
 
+func (n *node) store(effects *failover.Effects) {
+	if effects.Holds != nil {
+		n.cluster.holds[n.Host] = maps.Clone(effects.Holds)
+	}
+	if effects.OpenPaths != nil {
+		n.cluster.paths[n.Host] = effects.OpenPaths
+	}
+}
+
+func (n *node) watchClients(changes map[netip.Prefix]bool) {
+	for _, vip := range n.w.VIPs {
+		v := n.vips[vip]
+		if watched, changed := changes[vip.Prefix]; changed {
+			if v.watched = watched; watched {
+				n.w.after(clientInterval, func() { n.reportClients(vip) })
+			}
+		}
+	}
+}
+
+func (n *node) reportClients(vip *VIP) {
+	if n.cluster.nodes[n.Host] != n || !n.vips[vip].watched {
+		return
+	}
+	if n.w.after(clientInterval, func() { n.reportClients(vip) }); vip.HasClients(n.Host) {
+		n.step(failover.ClientsServed{vip.Prefix})
+	}
+}
+
 func (n *node) setWanted(wanted []*announce.VIP) {
 	for _, v := range n.vips {
 		v.wanted = announce.VIP{}
@@ -327,7 +380,11 @@ func (n *node) applyWanted() {
 	for _, vip := range n.w.VIPs {
 		switch v := n.vips[vip]; {
 		case v.wanted.Action == announce.Announce && v.wanted.Service != "":
-			vip.Announce(n.Host, v.wanted.Attrs)
+			attrs, differs := v.wanted.Towards.Attrs[n.Sessions[0].Router.String()]
+			if !differs {
+				attrs = v.wanted.Attrs
+			}
+			vip.Announce(n.Host, attrs)
 		case (v.wanted.Action == announce.Withdraw || v.wanted.Service == "") && vip.Offers(n.Host):
 			vip.Withdraw(n.Host)
 			v.localUntil = n.w.now.Add(v.wanted.Linger)
@@ -380,7 +437,7 @@ func (n *node) exportStatus(vip *VIP) announce.VIPStatus {
 		backend = model.ViaKernel
 	}
 	if places := vip.Places(n.Host); places != nil {
-		status.Routes = map[string]announce.RouteStatus{backend: {Wanted: true, Here: true, Places: places}}
+		status.Routes = map[string]announce.RouteStatus{backend: {Wanted: vip.Offers(n.Host), Here: vip.Offers(n.Host), Places: places}}
 	}
 	return status
 }
@@ -460,7 +517,17 @@ func (n *node) Gateways(netip.Prefix, pathprobe.Settings) ([]pathprobe.Gateway, 
 	return n.w.Gateways(n.Host), true
 }
 
-func (n *node) Receive(context.Context, func(netip.Addr, []byte)) {}
+func (n *node) Receive(context.Context, pathprobe.Receiver) {}
+
+func (n *node) SendService(_ pathprobe.Gateway, packet pathprobe.ServicePacket) error {
+	n.w.SendService(n.Host, packet, func(answer pathprobe.ServicePacket) {
+		if n.running() {
+			n.prober.DeliverService(answer)
+			n.collectProbes()
+		}
+	})
+	return nil
+}
 
 func (n *node) Send(to netip.Addr, payload []byte) error {
 	n.w.SendDirect(n.Host, to, n.cluster.delivery(to, payload))

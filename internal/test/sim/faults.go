@@ -3,6 +3,7 @@ package sim
 import (
 	"net/netip"
 	"strings"
+	"time"
 )
 
 // Start switches a host on, unless it is.
@@ -37,7 +38,7 @@ func (w *World) Stop(h *Host) {
 func (w *World) PowerOff(h *Host) { w.when(func() bool { return h.On }, func() { w.powerOff(h) }) }
 
 func (w *World) powerOff(h *Host) {
-	h.On, h.Stopping, h.paused = false, false, false
+	h.On, h.Stopping, h.paused, h.frozen = false, false, false, false
 	for _, vip := range w.VIPs {
 		vip.drop(h)
 	}
@@ -130,6 +131,25 @@ func (w *World) HangSpeaker(h *Host, hangs bool) {
 func (w *World) CutUplink(site string, cut bool) {
 	w.changeTopology(func() { toggle(w.cut, site, cut) })
 }
+
+// SilenceUplink makes a site's uplink drop everything for a time, while it keeps its carrier.
+func (w *World) SilenceUplink(site string, d time.Duration) {
+	w.changeTopology(func() {
+		w.silentUplinks[site] = true
+		if d > routerHoldTime {
+			w.after(routerHoldTime, func() { w.cut[site] = true; w.topologyChanged() })
+		}
+		w.after(d, func() {
+			if delete(w.silentUplinks, site); d > routerHoldTime {
+				delete(w.cut, site)
+			}
+			w.topologyChanged()
+		})
+	})
+}
+
+// SetBlackHole gives a host a black hole, or none.
+func (w *World) SetBlackHole(h *Host, kind BlackHole) { w.Locked(func() { h.BlackHole = kind }) }
 
 // Filter makes a router drop a host's route of one VIP, or of all for the zero prefix, or ends that.
 func (w *World) Filter(router string, h *Host, vip netip.Prefix, on bool) {

@@ -104,5 +104,6 @@ func randomHostFault(r *rand.Rand, s setup) change {
 
 func randomNetworkFault(r *rand.Rand, s setup) change {
 	node := randomNode(r, s)
-	return oneOf(r, uplinkCut(node[:1]), filters(wanRouter, node), filters(node[:1], node), filtersFirstVIP(node))
+	return oneOf(r, uplinkCut(node[:1]), filters(wanRouter, node), filters(node[:1], node), filtersFirstVIP(node),
+		blackHole(oneOf(r, RouterDropsVIPs, HostDropsVIPs), node))
 }

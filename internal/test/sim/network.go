@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -32,7 +33,19 @@ const (
 	AtB1         Firewall = "b1"
 	AtRouters    Firewall = "routers"
 	BetweenSites Firewall = "wan"
+	TowardsA     Firewall = "into-a"   // only from the other sites to site a
 	B1IsOlder    Firewall = "b1-older" // b1 runs a release without path probes
+)
+
+// BlackHole is a fault that keeps clients from a host while its health checks, routes and gossip work.
+type BlackHole string
+
+// The black holes.
+const (
+	RouterDropsVIPs BlackHole = "router" // at the router's port to the host
+	HostDropsVIPs   BlackHole = "host"   // the host's firewall, in either direction
+	HostDropsPort   BlackHole = "port"
+	NoListener      BlackHole = "listener"
 )
 
 // Network is everything between the hosts.
@@ -43,7 +56,10 @@ type Network struct {
 	InBandGossip bool
 	GossipLag    time.Duration // on top of the measured delay; bare engines only
 	Firewall     Firewall
-	Loss         float64 // of path probes and of answers
+	Loss         float64 // of probes and of answers
+	NoICMP       bool    // echo requests are dropped everywhere
+	IdleClients  bool    // no host can tell from its connections that it serves
+	SameAS       bool    // the routers are in one AS, so the MED counts in every site
 }
 
 const (
@@ -100,6 +116,14 @@ func (h *Host) hasSession() bool {
 	return slices.ContainsFunc(h.Sessions, func(s Session) bool { return !s.Down })
 }
 
+// holdsUpdates reports a link that is silent while its sessions last.
+func (w *World) holdsUpdates(l link) bool {
+	if h := cmp.Or(w.byName[l.from], w.byName[l.to]); h != nil {
+		return h.linkSilent() && w.linkUp(l)
+	}
+	return !w.joined(l.from, l.to) && w.linkUp(l)
+}
+
 // delay is how long a routing update takes over a link.
 func (w *World) delay(l link) time.Duration {
 	switch {
@@ -119,11 +143,22 @@ func (w *World) topologyChanged() {
 	w.driver.TopologyChanged()
 }
 
-func (w *World) routed(a, b *Host) bool { return a.Site == b.Site || !w.cut[a.Site] && !w.cut[b.Site] }
+// routed reports that packets get from one host's uplink to another's.
+func (w *World) routed(a, b *Host) bool {
+	return !a.linkSilent() && !b.linkSilent() && w.joined(a.router, b.router)
+}
+
+// joined reports that packets get from one router to another.
+func (w *World) joined(a, b string) bool {
+	return a == b || !w.cut[a] && !w.cut[b] && !w.silentUplinks[a] && !w.silentUplinks[b]
+}
 
 // GossipPasses reports that the network carries gossip from one host to another.
 func (w *World) GossipPasses(from, to *Host) bool {
-	return !w.gossipDrops[[2]*Host{from, to}] && (!w.InBandGossip || w.routed(from, to))
+	if from == to {
+		return true
+	}
+	return !w.gossipDrops[[2]*Host{from, to}] && !from.frozen && !to.frozen && (!w.InBandGossip || w.routed(from, to))
 }
 
 // Connected reports that gossip passes in both directions.
@@ -153,12 +188,45 @@ func (w *World) SendRouted(from *Host, to netip.Addr, deliver func(*Host)) {
 	if vip := w.VIP(to); vip != nil {
 		target = vip.arrival(from.router)
 	}
-	if target == nil {
+	if target == nil || target != from && w.VIP(to) != nil && target.BlackHole == HostDropsVIPs {
 		return
 	}
-	dropped := w.Firewall == AtRouters || w.Firewall == BetweenSites && target.Site != from.Site
-	if !dropped && w.routed(from, target) {
+	crosses := target.Site != from.Site && (w.Firewall == BetweenSites || w.Firewall == TowardsA && target.Site == w.sites[0])
+	if w.Firewall != AtRouters && !crosses && w.routed(from, target) {
 		w.transmit(from, target, deliver)
+	}
+}
+
+// SendService carries a service probe through the sender's router, and gives the sender what comes back.
+func (w *World) SendService(from *Host, packet pathprobe.ServicePacket, answer func(pathprobe.ServicePacket)) {
+	drops := func() bool { return w.rand.Float64() < w.Loss }
+	lost := drops()
+	lost = lost || drops() // the answer
+	if lost || packet.Kind != pathprobe.Request || packet.Port == 0 && w.NoICMP || from.linkSilent() || w.ServiceProbesDropped {
+		return
+	}
+	if kind, answered := w.answerService(from, packet); answered {
+		packet.Kind = kind
+		w.after(min(linkDelay, w.delay(link{from.Name, from.router})), func() { answer(packet) })
+	}
+}
+
+func (w *World) answerService(from *Host, packet pathprobe.ServicePacket) (kind pathprobe.PacketKind, answered bool) {
+	vip := w.VIP(packet.Server)
+	if vip == nil {
+		return pathprobe.Accept, slices.ContainsFunc(w.Hosts, func(h *Host) bool {
+			return h.Sessions[0].Router == packet.Server && w.joined(from.router, h.router)
+		})
+	}
+	switch target := vip.arrival(from.router); {
+	case target == from:
+		return pathprobe.Request, true
+	case target == nil, target.BlackHole == HostDropsVIPs, target.BlackHole == HostDropsPort && packet.Port != 0:
+		return 0, false
+	case target.BlackHole == NoListener && packet.Port != 0:
+		return pathprobe.Refuse, true
+	default: // the listener is a proxy, which accepts connections whatever its health checks say
+		return pathprobe.Accept, true
 	}
 }
 

@@ -14,7 +14,7 @@ const (
 // Limits are what the oracle demands.
 type Limits struct {
 	// Failover is how long rhid may leave a client without service. It counts once for each filter and
-	// cut uplink, because a host finds those only by trying.
+	// cut uplink, black hole and silent host, because a host finds those only by trying.
 	Failover time.Duration
 	// PerFailedExport is added for each healthy host that cannot export, since it may be elected first.
 	PerFailedExport time.Duration
@@ -35,23 +35,35 @@ type client struct {
 	outages int // these three since a test last reset them
 	longest time.Duration
 	moves   int
+	visited []*Host // the servers, in turn
 }
 
 // StartClients puts a client of every VIP into every branch, and has the oracle judge what they reach.
 func (w *World) StartClients() {
 	for _, vip := range w.VIPs {
 		for _, branch := range w.routers {
-			w.clients = append(w.clients, &client{branch: branch, vip: vip, server: vip.server(branch), ableSince: map[*Host]time.Time{}})
+			c := &client{branch: branch, vip: vip, server: vip.server(branch), ableSince: map[*Host]time.Time{}}
+			c.visited, w.clients = []*Host{c.server}, append(w.clients, c)
 		}
 	}
 	w.sampleClients()
 }
 
 func (v *VIP) server(branch string) *Host {
-	if h := v.arrival(branch); h != nil && v.w.Healthy(h, v.Service) {
+	if h := v.arrival(branch); h != nil && v.w.works(h, v.Service) {
 		return h
 	}
 	return nil
+}
+
+// works reports that a host serves the clients that the routers send to it.
+func (w *World) works(h *Host, service string) bool {
+	return w.Healthy(h, service) && h.BlackHole == "" && !h.linkSilent()
+}
+
+// HasClients reports that clients make progress at a host.
+func (v *VIP) HasClients(h *Host) bool {
+	return !v.w.IdleClients && slices.ContainsFunc(v.w.routers, func(branch string) bool { return v.server(branch) == h })
 }
 
 // Served reports that every branch reaches a healthy host that has the VIP.
@@ -64,7 +76,9 @@ func (w *World) sampleClients() {
 	for _, c := range w.clients {
 		server := c.vip.server(c.branch)
 		if server != c.server {
-			c.moves++
+			if c.moves++; server != nil && c.visited[len(c.visited)-1] != server {
+				c.visited = append(c.visited, server)
+			}
 			w.Tracef("    branch %s reaches %s at %s", c.branch, c.vip.Prefix.Addr(), server)
 		}
 		if c.server = server; server == nil {
@@ -87,6 +101,7 @@ func (w *World) judgeOutage(c *client) {
 		return
 	}
 	w.trackAbleHosts(c)
+	w.judgeReports(c)
 	if c.vip.pending == 0 {
 		c.avoidable += sampleInterval
 	}
@@ -105,14 +120,33 @@ func (w *World) judgeOutage(c *client) {
 	c.avoidable = 0
 }
 
-func (w *World) outageBound(service string) time.Duration {
-	bound := w.Limits.Failover * time.Duration(max(1, len(w.filters)+len(w.cut)))
+// judgeReports checks that no node calls a service verified that a whole site has been without for a while.
+func (w *World) judgeReports(c *client) {
+	if !w.Limits.RequireAlarm || c.outage%time.Second != 0 || min(c.outage, w.Now().Sub(w.lastFault)) < 2*time.Second {
+		return
+	}
+	witness := func(h *Host) bool { return h.router == c.branch && h.On && !h.paused && !c.vip.Offers(h) }
+	if target := c.vip.arrival(c.branch); !slices.ContainsFunc(w.Hosts, witness) || target != nil && !w.Healthy(target, c.vip.Service) {
+		return // no node is in a position to see it, or only a health check can
+	}
 	for _, h := range w.Hosts {
+		if h.On && !h.paused && w.driver.Status(h, c.vip.Service).Verified {
+			w.Violatef("branch %s has not reached %s for %s, and %s reports it as verified", c.branch, c.vip.Prefix, c.outage, h)
+		}
+	}
+}
+
+func (w *World) outageBound(service string) time.Duration {
+	bound, faults := time.Duration(0), len(w.filters)+len(w.cut)+len(w.silentUplinks)
+	for _, h := range w.Hosts {
+		if h.BlackHole != "" || h.linkSilent() {
+			faults++
+		}
 		if h.On && w.Healthy(h, service) && !h.Exports() {
 			bound += w.Limits.PerFailedExport
 		}
 	}
-	return bound
+	return bound + w.Limits.Failover*time.Duration(max(1, faults))
 }
 
 // trackAbleHosts notes since when in this outage each host has been obliged to serve. A host that a reload
@@ -133,7 +167,7 @@ func (w *World) trackAbleHosts(c *client) {
 }
 
 func (w *World) canServe(h *Host, service string) bool {
-	return h.On && !h.Stopping && !h.paused && w.Healthy(h, service) && h.Exports()
+	return h.On && !h.Stopping && !h.paused && w.works(h, service) && h.Exports()
 }
 
 // Able reports that a host is in a service's takeover order, runs, is healthy and can export.
@@ -168,5 +202,8 @@ func (w *World) longestAble(c *client) (longest *Host) {
 
 // observed reports that some node is in a position to see the client's outage: rhid has no agent in a branch.
 func (w *World) observed(c *client) bool {
-	return slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.On && !h.paused && c.vip.forward(h.router) == nil })
+	return slices.ContainsFunc(w.Hosts, func(h *Host) bool {
+		target := c.vip.forward(h.router)
+		return h.On && !h.paused && (target == nil || target != h && target.BlackHole != "")
+	})
 }

@@ -117,8 +117,9 @@ func randomSetup(r *rand.Rand) setup {
 	s.Cluster = oneOf(r, "", "", "", "max_withdrawals: 1")
 	s.Service = oneOf(r, "", "", "", "all_down: keep", "all_down: keep", "failback: {mode: never}", "scope: site", "announcers: 2")
 	if r.IntN(8) == 0 && s.Policy != SlowWAN && s.Policy != SlowReflection && s.Policy != PreferSiteA { // these need probes
-		s.Firewall, s.Service = oneOf(r, firewalls...), ""
+		s.Firewall, s.Service, s.NoICMP = oneOf(r, firewalls...), "", true
 	}
+	s.Ports, s.IdleClients = s.Firewall == NoFirewall && r.IntN(2) == 0, r.IntN(2) == 0
 	return s
 }
 

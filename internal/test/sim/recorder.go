@@ -14,6 +14,9 @@ const stateHeading = "state:\n"
 // resolution is that of the timeline. A finer one would record the order of events that are simultaneous for a client.
 const resolution = 100 * time.Millisecond
 
+// defaultMED is that of rank 0.
+const defaultMED = 100
+
 // recorder writes the timeline of a script. It has every route change, and samples everything else.
 type recorder struct {
 	w        *World
@@ -96,6 +99,9 @@ func firstVIP(w *World, service string) *VIP {
 func describeRank(r Route) string {
 	if r.drained() {
 		return fmt.Sprintf("rank %d with GRACEFUL_SHUTDOWN", r.Attrs.Rank)
+	}
+	if r.Attrs.Metric < defaultMED {
+		return fmt.Sprint("takeover MED ", r.Attrs.Metric)
 	}
 	return fmt.Sprint("rank ", r.Attrs.Rank)
 }

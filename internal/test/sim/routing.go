@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"maps"
+	"math"
 	"net/netip"
 	"slices"
 	"time"
@@ -146,7 +147,14 @@ func (v *VIP) compare(router string, a, b Route) int {
 	if w.Policy == Redistribution && router == wanRouter {
 		return 0
 	}
-	return cmp.Or(cmp.Compare(preference(b), preference(a)), cmp.Compare(a.length, b.length), cmp.Compare(a.Attrs.Rank, b.Attrs.Rank))
+	byPreference, byMED := cmp.Compare(preference(b), preference(a)), cmp.Compare(a.Attrs.Metric, b.Attrs.Metric)
+	if w.SameAS {
+		return cmp.Or(byPreference, cmp.Compare(a.Attrs.Prepend, b.Attrs.Prepend), byMED, cmp.Compare(a.length, b.length))
+	}
+	if !w.isHost(a.via) || !w.isHost(b.via) { // a MED does not leave the AS that received it
+		byMED = cmp.Compare(a.Attrs.Rank, b.Attrs.Rank)
+	}
+	return cmp.Or(byPreference, cmp.Compare(a.length, b.length), byMED)
 }
 
 func (v *VIP) exported(l link) Route {
@@ -179,7 +187,7 @@ func (v *VIP) passesOn(l link, r Route) bool {
 // advertise sends an update if needed. The advertisement interval holds announcements, not withdrawals.
 func (v *VIP) advertise(l link, intervalOver bool) {
 	w, update := v.w, v.exported(l)
-	if update == v.sent[l] {
+	if update == v.sent[l] || w.holdsUpdates(l) {
 		return
 	}
 	slow := w.Policy == SlowWAN && l.to == wanRouter || w.Policy == SlowReflection && w.isHost(l.to)
@@ -245,7 +253,7 @@ func (v *VIP) forward(router string) *Host {
 		if h := v.w.Host(next); h != nil {
 			return h
 		}
-		if next == "" || !v.w.linkUp(link{router, next}) {
+		if next == "" || !v.w.linkUp(link{router, next}) || !v.w.joined(router, next) {
 			return nil
 		}
 		router = next
@@ -255,20 +263,30 @@ func (v *VIP) forward(router string) *Host {
 
 // arrival returns the host that accepts a packet from a router, or nil.
 func (v *VIP) arrival(router string) *Host {
-	if h := v.forward(router); h != nil && h.On && v.w.driver.HasVIP(h, v) {
+	if h := v.forward(router); h != nil && h.On && !h.linkSilent() && h.BlackHole != RouterDropsVIPs && v.w.driver.HasVIP(h, v) {
 		return h
 	}
 	return nil
 }
 
 // withBackup returns the converged network if failed hosts withdrew and h announced at the worst rank.
+// A silent host cannot withdraw, so against its route h has the takeover attributes, unless another host has taken over.
 func (v *VIP) withBackup(h *Host) *VIP {
 	whatIf := newVIP(v.w, &clock{now: v.clock.Now()}, v.Service, v.Prefix)
 	maps.Copy(whatIf.announced, v.announced)
-	maps.DeleteFunc(whatIf.announced, func(name string, _ Route) bool { return !v.w.Healthy(v.w.Host(name), v.Service) })
+	maps.DeleteFunc(whatIf.announced, func(name string, _ Route) bool { return !v.w.works(v.w.Host(name), v.Service) })
+	takenOver := slices.ContainsFunc(slices.Collect(maps.Values(whatIf.announced)), func(r Route) bool { return r.Attrs.Rank == 0 })
 	if whatIf.announced[h.Name].Origin == "" {
-		worst := &announce.Attrs{Rank: len(v.w.Hosts), Communities: make(announce.Communities, 1)}
-		whatIf.announced[h.Name] = Route{Origin: h.Name, Attrs: worst, length: 100}
+		worst := &announce.Attrs{Rank: len(v.w.Hosts), Metric: math.MaxUint32, Prepend: 100, Communities: make(announce.Communities, 1)}
+		whatIf.announced[h.Name] = Route{Origin: h.Name, Attrs: worst, length: worst.Prepend}
+	}
+	for l, route := range v.received {
+		if !v.w.holdsUpdates(l) || route.Origin == "" || v.w.isHost(l.to) {
+			continue
+		}
+		if whatIf.received[l] = route; v.w.Policy != HostOSPF && v.w.isHost(l.from) && !takenOver {
+			whatIf.announced[h.Name] = Route{Origin: h.Name, Attrs: new(announce.Attrs)}
+		}
 	}
 	whatIf.refresh()
 	whatIf.clock.Advance(time.Hour)
@@ -293,7 +311,7 @@ func (v *VIP) Reflected(h *Host) Route { return v.received[link{h.router, h.Name
 // Places returns the state of a host's route at each of its routers, as its speaker reports it.
 func (v *VIP) Places(h *Host) []announce.Place {
 	if !v.Offers(h) {
-		return nil
+		return v.placesOfWithdrawal(h)
 	}
 	arrived := v.received[link{h.Name, h.router}].Attrs
 	places := make([]announce.Place, len(h.Sessions))
@@ -310,6 +328,14 @@ func (v *VIP) Places(h *Host) []announce.Place {
 		}
 		place.Name = session.Router.String()
 		places[i] = place
+	}
+	return places
+}
+
+// placesOfWithdrawal has the routers that have not acknowledged a withdrawal over a silent link.
+func (v *VIP) placesOfWithdrawal(h *Host) (places []announce.Place) {
+	if h.unplugged && v.received[link{h.Name, h.router}].Origin != "" {
+		places = append(places, announce.Place{Name: h.Sessions[0].Router.String(), State: announce.Present})
 	}
 	return places
 }

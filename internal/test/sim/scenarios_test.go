@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -167,7 +168,7 @@ func TestSwitchSucceedsAgainstLocalPreference(t *testing.T) {
 }
 
 func TestOnlyWorkingNodeNeverWithdrawsToLook(t *testing.T) {
-	for _, s := range []setup{{}, {Network: Network{Firewall: AtHosts}}} {
+	for _, s := range []setup{{}, {Network: Network{Firewall: AtHosts, NoICMP: true}}} {
 		scenario(t, s, []Policy{HostOSPF}, func(w *scene) {
 			w.apply(filters("a", "a1"))
 			w.Advance(3 * time.Minute)
@@ -223,18 +224,19 @@ func TestRefusalAlarmOutlastsTheTakeover(t *testing.T) {
 	})
 }
 
-func TestMissingProbesCauseNoMoveAndNoAlarm(t *testing.T) {
+func TestMissingProbesCauseNoMoveAndAtMostAWarning(t *testing.T) {
 	setups := []setup{{Network: Network{Loss: 0.05}}}
 	for _, f := range firewalls {
-		setups = append(setups, setup{Network: Network{Firewall: f}})
+		setups = append(setups, setup{Network: Network{Firewall: f}}, setup{Network: Network{Firewall: f, NoICMP: true}})
 	}
 	for _, s := range setups {
 		scenario(t, s, []Policy{PlainBGP}, func(w *scene) {
 			w.apply(drain("site:a"))
 			w.Advance(3 * time.Second)
 			for range 60 {
-				w.expectAnnouncers("b1")
-				w.expectAlarms()
+				if w.expectAnnouncers("b1"); s.Firewall == "" || s.NoICMP || !slices.Equal(w.alarms(), []string{control.AlarmProbesFiltered}) {
+					w.expectAlarms()
+				}
 				w.Advance(time.Second)
 			}
 			w.expectMoves(1)
@@ -248,7 +250,7 @@ func TestNewFirewallCausesNoBackup(t *testing.T) {
 			w.Firewall = f
 			w.Advance(time.Minute)
 			w.expectAnnouncers("a1")
-			w.expectAlarms()
+			w.expectAlarms(control.AlarmProbesFiltered)
 			w.apply(drain("site:a"))
 			w.Advance(time.Minute)
 			w.expectAnnouncers("b1")
@@ -268,7 +270,7 @@ func TestGuardedWithdrawalIsUndoneAfterAReload(t *testing.T) {
 }
 
 func TestNewFirewallBetweenSitesCanBeAccepted(t *testing.T) {
-	scenario(t, setup{}, fastPolicies, func(w *scene) {
+	scenario(t, setup{Network: Network{NoICMP: true}}, fastPolicies, func(w *scene) {
 		w.Firewall = BetweenSites
 		w.Advance(time.Minute)
 		w.expectAnyAlarm()

@@ -71,6 +71,10 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 			s.setup.Cluster = keys
 		case "service":
 			s.setup.Service = keys
+		case "site":
+			s.setup.Site = keys
+		case "group":
+			s.setup.Group = keys
 		default:
 			return fmt.Errorf("no configuration section %q", section)
 		}
@@ -98,7 +102,8 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 	flags := map[string]*bool{
 		"reflect": &s.Reflect, "bmp": &s.BMP, "in-band-gossip": &s.InBandGossip, "third-site": &s.ThirdSite,
-		"extra-bgp": &s.ExtraBGP, "off": new(bool),
+		"extra-bgp": &s.ExtraBGP, "ports": &s.Ports, "no-icmp": &s.NoICMP, "idle-clients": &s.IdleClients, "same-as": &s.SameAS,
+		"off": new(bool),
 	}
 	switch key {
 	case "policy":
@@ -111,6 +116,8 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 		s.VIPs, err = strconv.Atoi(value)
 	case "order":
 		s.Order = value
+	case "loss":
+		s.Loss, err = strconv.ParseFloat(value, 64)
 	case "gossip-lag":
 		s.GossipLag, err = time.ParseDuration(value)
 	case "max-outage":
@@ -132,7 +139,7 @@ func choose[T ~string](value string, choices ...T) (T, error) {
 }
 
 func parseFirewall(value string) (Firewall, error) {
-	return choose(value, AtHosts, AtB1, AtRouters, BetweenSites, B1IsOlder)
+	return choose(value, AtHosts, AtB1, AtRouters, BetweenSites, TowardsA, B1IsOlder)
 }
 
 // start switches hosts on one after another, so that their timers are out of phase.
@@ -251,7 +258,7 @@ func (s *Script) act(verb string, a *action) {
 	case "reorder":
 		s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
 		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, s.setup.configuration())) })
-	case "crash-unnoticed", "pause", "reload-wrong-check":
+	case "crash-unnoticed", "pause", "freeze-host", "silence-link", "reload-wrong-check":
 		s.actOnEngines(verb, a)
 	default:
 		s.actOnNetwork(verb, a)
@@ -266,6 +273,16 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 		each(a.hosts(), func(h *Host) { w.HangSpeaker(h, a.on) })
 	case "cut-uplink":
 		w.CutUplink(a.oneOf(w.sites), a.on)
+	case "silence-uplink":
+		w.SilenceUplink(a.oneOf(w.sites), a.duration())
+	case "black-hole":
+		kind, err := choose(a.next(), RouterDropsVIPs, HostDropsVIPs, HostDropsPort, NoListener)
+		if a.check(err); !a.on {
+			kind = ""
+		}
+		each(a.hosts(), func(h *Host) { w.SetBlackHole(h, kind) })
+	case "drop-service-probes":
+		w.Locked(func() { w.ServiceProbesDropped = a.on })
 	case "filter":
 		router, hosts, vip := a.oneOf(w.routers), a.hosts(), netip.Prefix{}
 		if len(a.args) > 0 {
@@ -304,7 +321,11 @@ func (s *Script) actOnEngines(verb string, a *action) {
 	case "crash-unnoticed":
 		e.killUnnoticed(hosts[0], a.duration())
 	case "pause":
-		e.pause(hosts[0], a.duration())
+		e.pause(hosts[0], a.duration(), false)
+	case "freeze-host":
+		e.pause(hosts[0], a.duration(), true)
+	case "silence-link":
+		e.unplug(hosts[0], a.duration())
 	default:
 		a.check(e.reloadWrongCheck(hosts[0], a.oneOf(s.setup.services())))
 	}

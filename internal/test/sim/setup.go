@@ -17,7 +17,10 @@ type setup struct {
 	Order     string // replaces the takeover order of s0
 	Cluster   string // more keys of the configuration
 	Service   string
-	ExtraBGP  bool // with HostOSPF, the last service uses BGP, and routers reflect its route
+	Site      string
+	Group     string // makes all services one group
+	Ports     bool   // the services have a port for service probes
+	ExtraBGP  bool   // with HostOSPF, the last service uses BGP, and routers reflect its route
 }
 
 func (s setup) sites() []string {
@@ -53,7 +56,7 @@ func (s setup) configuration() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster: {insecure: true, %s}\nbgp: {asn: 65010, port: -1}\nsites:\n", cmp.Or(s.Cluster, "name: rhid"))
 	for _, site := range s.sites() {
-		fmt.Fprintf(&b, "  - {name: %s, routers: [%s]}\n", site, s.routersOf(site))
+		fmt.Fprintf(&b, "  - {name: %s, routers: [%s], %s}\n", site, s.routersOf(site), cmp.Or(s.Site, "min_neighbours: 1"))
 	}
 	b.WriteString("nodes:\n")
 	nodes := s.nodes()
@@ -74,8 +77,15 @@ func (s setup) configuration() string {
 		if s.Policy == HostOSPF && (!s.ExtraBGP || i < s.Services-1) {
 			backend = "kernel"
 		}
+		keys := cmp.Or(s.Service, "scope: cluster")
+		if s.Ports {
+			keys += ", ports: [443]"
+		}
 		fmt.Fprintf(&b, "  - {name: %s, vips: [%s], order: [%s], via: [%s], damping: {penalty: 0}, check: %s, %s}\n",
-			service, strings.Join(vips, ", "), order, backend, fmt.Sprintf(checkFormat, i), cmp.Or(s.Service, "scope: cluster"))
+			service, strings.Join(vips, ", "), order, backend, fmt.Sprintf(checkFormat, i), keys)
+	}
+	if s.Group != "" {
+		fmt.Fprintf(&b, "groups: [{name: all, services: [%s], %s}]\n", strings.Join(s.services(), ", "), s.Group)
 	}
 	return b.String()
 }

@@ -46,6 +46,8 @@ type Status struct {
 	Fitness  services.Fitness
 	Code     services.Code
 
+	Verified bool // the node reports that every site reaches the service, and that its ports accept connections
+
 	awaitsFailback bool // a node will take the service back when its hold-down ends
 }
 
@@ -75,6 +77,8 @@ type World struct {
 	SharedChecks []string
 	// Drained has the services that an operator has drained everywhere.
 	Drained map[string]bool
+	// ServiceProbesDropped has a firewall drop every service probe.
+	ServiceProbesDropped bool
 
 	OnRoute  func(RouteChange) // optional: a host has changed a route
 	OnTables func()            // optional: the routers' tables may have changed
@@ -90,10 +94,11 @@ type World struct {
 	routers    []string
 	neighbours map[string][]string // of each router
 
-	cut         map[string]bool // sites without their uplink
-	filters     map[filter]bool
-	backdoors   map[filter]bool   // the router has a direct link to the host, and prefers its route at any rank
-	gossipDrops map[[2]*Host]bool // by sender and receiver
+	cut           map[string]bool // sites without their uplink
+	silentUplinks map[string]bool // sites whose uplink carries nothing, and still has its sessions
+	filters       map[filter]bool
+	backdoors     map[filter]bool   // the router has a direct link to the host, and prefers its route at any rank
+	gossipDrops   map[[2]*Host]bool // by sender and receiver
 
 	clients      []*client
 	routeChanges int
@@ -111,14 +116,16 @@ type Host struct {
 	On, Stopping bool
 	Failed       map[string]bool // services and shared checks
 	SpeakerHangs bool            // it has lost its routes and exports none
+	BlackHole    BlackHole       // empty for none
 
 	router  string
 	uplink  netip.Addr // the source of its path probes
 	parsed  *config.Config
 	inOrder map[string]bool // has a key for each configured service
 
-	paused    bool
-	noticedAt time.Time // gossip does not notice its loss before
+	paused            bool
+	frozen, unplugged bool      // the whole host is silent; only its uplink is. Either keeps its carrier
+	noticedAt         time.Time // gossip does not notice its loss before
 }
 
 // Session is a host's BGP session or OSPF adjacency with one router.
@@ -156,6 +163,7 @@ func New(opts Options) (*World, error) {
 		Network: opts.Network, Limits: Limits{Failover: failoverBound, RequireAlarm: !opts.Bubble}, Drained: map[string]bool{},
 		rand: rand.New(rand.NewPCG(opts.Seed, 2)), quorum: cfg.Cluster.Partition == "quorum", byName: map[string]*Host{},
 		cut: map[string]bool{}, filters: map[filter]bool{}, backdoors: map[filter]bool{}, gossipDrops: map[[2]*Host]bool{},
+		silentUplinks: map[string]bool{},
 	}
 	if w.now = time.Unix(1_800_000_000+w.rand.Int64N(30), 0); opts.Bubble {
 		w.bubble = new(sync.Mutex)
@@ -207,6 +215,8 @@ func (h *Host) String() string {
 	}
 	return h.Name
 }
+
+func (h *Host) linkSilent() bool { return h.frozen || h.unplugged }
 
 // Exports reports that a router would take the host's routes, as far as the host can tell.
 func (h *Host) Exports() bool {

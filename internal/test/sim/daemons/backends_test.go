@@ -152,6 +152,7 @@ type probeSocket struct {
 type probeDatagram struct {
 	to      netip.Addr
 	payload []byte
+	service pathprobe.ServicePacket // without a payload
 }
 
 func (s *probeSocket) Gateways(netip.Prefix, pathprobe.Settings) ([]pathprobe.Gateway, bool) {
@@ -168,8 +169,19 @@ func (s *probeSocket) Send(to netip.Addr, payload []byte) error {
 	return nil
 }
 
+func (s *probeSocket) SendService(_ pathprobe.Gateway, packet pathprobe.ServicePacket) error {
+	s.driver.world.Locked(func() {
+		s.driver.world.SendService(s.host, packet, func(answer pathprobe.ServicePacket) {
+			if len(s.inbox) < cap(s.inbox) {
+				s.inbox <- probeDatagram{service: answer}
+			}
+		})
+	})
+	return nil
+}
+
 func (s *probeSocket) delivery(to netip.Addr, payload []byte) func(*sim.Host) {
-	datagram := probeDatagram{to, slices.Clone(payload)}
+	datagram := probeDatagram{to: to, payload: slices.Clone(payload)}
 	return func(h *sim.Host) {
 		if socket := s.driver.nodes[h.Name].probes; socket != nil && len(socket.inbox) < cap(socket.inbox) {
 			socket.inbox <- datagram
@@ -177,13 +189,17 @@ func (s *probeSocket) delivery(to netip.Addr, payload []byte) func(*sim.Host) {
 	}
 }
 
-func (s *probeSocket) Receive(ctx context.Context, deliver func(netip.Addr, []byte)) {
+func (s *probeSocket) Receive(ctx context.Context, to pathprobe.Receiver) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case d := <-s.inbox:
-			deliver(d.to, d.payload)
+			if d.payload == nil {
+				to.DeliverService(d.service)
+			} else {
+				to.Deliver(d.to, d.payload)
+			}
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestDrillKeepsConnections(t *testing.T) {
 			}
 		}
 		s.do(connectClients)
-		s.must(s.startDrill("n1", "node:n0", calm, time.Second))
+		s.must(s.startDrill("n1", "node:n0", calm, 5*time.Second))
 		for range 100 {
 			time.Sleep(calm / 100)
 			wantForwarding("n1", "n0")
@@ -41,7 +41,7 @@ func TestDrillReturnsWithoutARamp(t *testing.T) {
 		shape := drillShape(2, "auto")
 		shape.Ramp, shape.KeepConnections = 9*time.Minute, keep
 		play(t, shape, func(s *stage) {
-			s.must(s.startDrill("n1", "service:s0", 5*time.Second, time.Second))
+			s.must(s.startDrill("n1", "service:s0", 5*time.Second, 5*time.Second))
 			s.wantShares(detection, shares{"n1": 100})
 			s.wantShares(2*detection, shares{"n0": 100})
 			s.after(calm, "s0", "n0")
@@ -90,5 +90,14 @@ func TestDrillIsRefusedUntilADeadNodeIsDrained(t *testing.T) {
 		time.Sleep(time.Second)
 		s.must(s.startDrill("n0", "node:n0", calm, calm))
 		s.after(detection, "s0", "n1")
+	})
+}
+
+// The failover takes 0.1 s, but a real fault would take longer to be noticed.
+func TestDrillMissesRTOThatDetectionExceeds(t *testing.T) {
+	play(t, drillShape(2, "auto"), func(s *stage) {
+		s.must(s.startDrill("n1", "node:n0", 5*time.Second, time.Second))
+		s.after(calm, "s0", "n0")
+		s.wantDrillReport("n1", control.DrillCompleted, control.DrillRTOMissed, "")
 	})
 }

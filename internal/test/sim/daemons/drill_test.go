@@ -217,7 +217,7 @@ func TestDrillAbortsAtItsRTO(t *testing.T) {
 
 func TestDrillAndItsReportSurviveNodes(t *testing.T) {
 	play(t, drillShape(3, "manual"), func(s *stage) {
-		s.must(s.startDrill("n2", "service:s0", 10*time.Second, time.Second))
+		s.must(s.startDrill("n2", "service:s0", 10*time.Second, 5*time.Second))
 		time.Sleep(time.Second)
 		s.kill("n2")
 		s.after(8*time.Second, "s0", "n1")
@@ -236,8 +236,8 @@ func TestDrillAndItsReportSurviveNodes(t *testing.T) {
 
 func TestOneOfTwoSimultaneousDrillsSurvives(t *testing.T) {
 	play(t, drillShape(2, "auto"), func(s *stage) {
-		s.must(s.startDrill("n0", "node:n0", time.Hour, time.Second))
-		s.must(s.startDrill("n1", "service:s0", time.Hour, time.Second))
+		s.must(s.startDrill("n0", "node:n0", time.Hour, 5*time.Second))
+		s.must(s.startDrill("n1", "service:s0", time.Hour, 5*time.Second))
 		s.after(detection, "s0", "n1")
 		s.must(s.stopDrill("n0"))
 		s.after(calm, "s0", "n0")

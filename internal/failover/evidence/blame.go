@@ -1,0 +1,112 @@
+package evidence
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"rhid/cluster"
+	"rhid/internal/failover/stepdown"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// ForStepDown summarises what the other nodes find when they probe this node, and the service as a whole.
+func (s *Service) ForStepDown(own *Own, steppedDown bool) (e stepdown.Evidence) {
+	b := blame{reachability{&s.sources, own}}
+	if !own.ActiveSince.IsZero() {
+		e.Works = true
+		for _, vip := range s.view.VIPs() {
+			found := b.witnesses(vip)
+			e.Works = e.Works && found.works
+			if found.works || len(found.suspecting) == 0 || !b.attractsTraffic(vip) {
+				continue
+			}
+			e.Suspected = append(e.Suspected, vip)
+			settle := max(s.view.Node.Config().Cluster.LossTime, s.propagationTime())
+			if len(found.confirming) > 0 && s.view.Elapsed(own.ActiveSince, settle) && s.view.Elapsed(own.ExportedSince, settle) {
+				e.Unreachable = fmt.Sprintf("%s was unreachable here from %s", found.subject, strings.Join(found.confirming, ", "))
+			}
+		}
+	}
+	if !steppedDown {
+		return e
+	}
+	e.Lost = s.anyPath(func(p *vipPath) bool { return p.unreachable })
+	active := false
+	e.Reached = !s.anyPath(func(p *vipPath) bool { return p.lost() || !p.works() })
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Says(s.view.Name)
+		e.Untried = e.Untried || state.Fitness > services.Stuck && s.view.SameScope(peer)
+		if state.Out() && state.Handover == cluster.HandoverNone && s.view.SameScope(peer) {
+			active, e.ActiveFailed = true, state.Code == services.CodeSteppedDown
+		}
+	}
+	e.Reached, e.LastResort = e.Reached && active && !e.ActiveFailed, !own.ActiveSince.IsZero()
+	return e
+}
+
+// blame finds out whether a loss is the fault of this node, which is active.
+type blame struct{ reachability }
+
+// testimony is what the peers report about one VIP at this node.
+type testimony struct {
+	works                  bool     // one of them reaches the service here, or may
+	suspecting, confirming []string // those that have lost it, and for loss_time
+	subject                string   // the VIP, with the port if only that is lost
+}
+
+func (b blame) witnesses(vip netip.Prefix) (t testimony) {
+	self := b.view.Node.Self()
+	t.subject = vip.String()
+	for peer := range b.view.Node.LivePeers {
+		state := peer.Says(b.view.Name)
+		theirs, known := state.PathTo(vip)
+		arrives := slices.Contains(theirs.Nodes, self)
+		switch {
+		case !known, len(theirs.Nodes) > 0 && !arrives:
+		case !theirs.Lost():
+			t.works = t.works || arrives || !state.Announcing
+		case !theirs.Suspect, state.Code == services.CodeNoRouter:
+		case arrives || b.isWitness(peer, &state, theirs):
+			if t.suspecting = append(t.suspecting, peer.Name); theirs.Unreachable {
+				t.confirming = append(t.confirming, peer.Name)
+			}
+			if arrives {
+				t.subject = fmt.Sprintf("port %d of %s", theirs.Port, vip)
+			}
+		}
+	}
+	return t
+}
+
+// isWitness reports that a peer's probes would get here if nothing were wrong here. Another site
+// may lack a path, or may not have this node's route yet. Script: lone-node-keeps-its-site.
+func (b blame) isWitness(peer *cluster.NodeView, state *cluster.ServiceState, theirs cluster.Path) bool {
+	if !b.view.Node.IsRemote(peer.Name) || b.paths[theirs.VIP].routeLost() {
+		return true
+	}
+	// A peer that announces would reach itself, unless a better route draws its probes.
+	convergence := b.view.Node.Config().Cluster.ConvergenceTime
+	hasRoute := state.Out() || b.peer(peer.Name).hasReachedSelf || b.view.Elapsed(b.own.ActiveSince, convergence)
+	return hasRoute && theirs.SiteReached
+}
+
+// attractsTraffic reports that the routers send a VIP here, and not along another route that is as good.
+// Script: takeover-cannot-win.
+func (b blame) attractsTraffic(vip netip.Prefix) bool {
+	path, self := b.paths[vip], b.view.Node.Self()
+	if path.leadsTo(self, self) {
+		return true
+	}
+	for peer := range b.view.Node.Peers {
+		state := peer.Says(b.view.Name)
+		better := peer.Liveness == cluster.Alive && state.Out() && state.Rank < b.own.Act.Rank && b.view.SameScope(peer)
+		stale, found := b.staleRoute(peer, &state)
+		if better || found && (!stale.Silent || b.view.Within(peer.Since, timing.UpstreamHoldTime)) {
+			return false
+		}
+	}
+	return len(path.Nodes) == 0 && !path.responds()
+}

@@ -1,0 +1,136 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/takeover"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// isSilentAnnouncer reports that a peer's heartbeat was lost while the routers had its route.
+func (s *sources) isSilentAnnouncer(peer *cluster.NodeView) bool {
+	return peer.Liveness == cluster.Dead && peer.Says(s.view.Name).Out()
+}
+
+// judgeSilentPeer corrects the hint about a silent peer's BGP route by what the probes show.
+func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
+	route := h.peer(peer.Name)
+	if !h.isSilentAnnouncer(peer) {
+		route.superseded, route.lost = false, false
+		return
+	}
+	route.superseded = route.superseded || h.hasRegularRoute()
+	route.lost = h.lossConfirmedAt(peer) || route.lost && h.anyLiveNodeAnnounces() // whose route now answers the probes
+	switch current := &route.hint; {
+	case h.bgp() == nil, current.verdict == services.RouteGone:
+	case route.lost: // the routers keep the route until their hold time ends. Script: silent-host.
+		current.verdict = services.Abstains
+	case route.superseded, !h.view.Node.IsRemote(peer.Name), !h.hasProbed(peer), len(h.view.Exporters()) > 0:
+	case !h.net.siteAlive(peer), h.stillServes(peer), h.view.Within(peer.Since, timing.EchoWait):
+		// Routers may prefer their own site's route whatever its rank, so even a tentative one would move clients.
+		// Script: silent-link-between-sites.
+		current.verdict = services.SeesRoute
+	}
+}
+
+// stillServes reports that a silent peer's host answers service probes, or that its daemon answers path probes again.
+func (h hints) stillServes(peer *cluster.NodeView) bool {
+	answersAgain := h.reaches(peer.Name) && h.peer(peer.Name).reachedAt.After(peer.Since)
+	return answersAgain || h.net.probes.byNode[peer.Name].answers || !h.anyLiveNodeAnnounces() && h.anyPath((*vipPath).responds)
+}
+
+// anyLiveNodeAnnounces includes a route that may carry traffic before its export has been reported.
+func (h hints) anyLiveNodeAnnounces() bool {
+	announces := h.view.Reported(h.view.Node.Self()).Announcing
+	for peer := range h.view.Node.LivePeers {
+		announces = announces || peer.Says(h.view.Name).Announcing
+	}
+	return announces
+}
+
+// hasRegularRoute reports that a live node announces with the ordinary attributes of an active one.
+func (h hints) hasRegularRoute() bool {
+	return slices.ContainsFunc(h.view.Exporters(), func(node string) bool {
+		state := h.view.Reported(node)
+		sameScope := node == h.view.Node.Self() || h.view.SameScope(h.view.Node.Peer(node))
+		return sameScope && state.Rank == 0 && state.Takeover == 0
+	})
+}
+
+func (s *sources) anyPath(match func(*vipPath) bool) bool {
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool { return match(s.paths[vip]) })
+}
+
+// hasProbed reports that this node's probes can tell whether a peer serves.
+func (s *sources) hasProbed(peer *cluster.NodeView) bool {
+	return !s.peer(peer.Name).reachedAt.IsZero() || s.anyPath(func(p *vipPath) bool { return p.knownPorts != 0 })
+}
+
+// lossConfirmedAt reports that a VIP has been lost for loss_time, by probes that a silent peer would have answered.
+func (s *sources) lossConfirmedAt(peer *cluster.NodeView) bool {
+	route := s.peer(peer.Name)
+	// Behind a filter only the service probes have been answered lately, and an echo request proves no loss.
+	answeredPathProbes := !route.reachedAt.IsZero() && !s.net.ownProbesDropped()
+	return !s.net.ownLinkDown() && s.anyPath(func(p *vipPath) bool {
+		return p.portLossConfirmed() || answeredPathProbes && p.routeLossConfirmed()
+	})
+}
+
+// ForTakeover summarises the evidence for a node that is elected.
+func (s *Service) ForTakeover() (e takeover.Evidence) {
+	self := s.view.Node.Self()
+	for peer := range s.view.Node.Peers {
+		if !s.view.SameScope(peer) || peer.Liveness == cluster.Left {
+			continue
+		}
+		state := peer.Says(s.view.Name)
+		e.PeerMissing = e.PeerMissing || peer.Liveness == cluster.Dead && state.Fitness != services.Unknown
+		active := peer.Liveness == cluster.Alive && state.Out() && !state.Backup && !state.Tentative
+		e.PeerAnnounces = e.PeerAnnounces || active && state.Code != services.CodeSteppedDown
+		if stale, found := s.staleRoute(peer, &state); found && (e.Stale.Node == "" || stale.Term > e.Stale.Term) {
+			e.Stale = stale
+		}
+	}
+	e.LinkDown = s.net.ownLinkDown()
+	for _, path := range s.paths {
+		e.Drawn = e.Drawn || path.leadsTo(self, self)
+		e.Answered = e.Answered || path.responds() || len(path.Nodes) > 0
+		for _, node := range path.Nodes {
+			e.PeerAnnounces = e.PeerAnnounces || s.view.PeerState(node).Announcing
+		}
+	}
+	return e
+}
+
+// staleRoute describes the route of a peer that is silent, or that has stepped down and may be unable to tell its routers.
+func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState) (stale takeover.Stale, found bool) {
+	route := s.peer(peer.Name)
+	probes, withdrawing := s.net.probes.byNode[peer.Name], state.Announcing || state.Left != ""
+	linkWorks := probes.uplinkSeen && !probes.uplinkLost
+	steppedDown := peer.Liveness == cluster.Alive && state.Code == services.CodeSteppedDown && withdrawing && !linkWorks
+	if !steppedDown && (!s.isSilentAnnouncer(peer) || route.hint.verdict == services.RouteGone) {
+		return stale, false
+	}
+	stale = takeover.Stale{
+		Node: peer.Name, Term: state.Term, Level: state.Takeover, Silent: !steppedDown, Confirmed: true, SiteAlive: true,
+		Lifetime: s.view.Node.Config().StaleRouteTime(peer.Name) + timing.StaleRouteMargin,
+	}
+	if stale.Silent {
+		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer)
+		stale.Probed, stale.Superseded = s.hasProbed(peer), route.superseded
+		stale.Yields = peer.State.Has(cluster.CapabilityServiceProbes)
+	}
+	return stale, true
+}
+
+// MayBePaused reports that a silent peer's route may still be in its routers, so that its connections can go on if it wakes.
+func (s *Service) MayBePaused(peer *cluster.NodeView) bool {
+	route := s.peer(peer.Name)
+	if !s.isSilentAnnouncer(peer) || s.bgp() == nil || route.superseded || route.hint.verdict == services.RouteGone {
+		return false
+	}
+	return s.view.Within(peer.Since, s.view.Node.Config().StaleRouteTime(peer.Name))
+}

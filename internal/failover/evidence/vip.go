@@ -1,0 +1,71 @@
+package evidence
+
+import (
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/pathprobe"
+)
+
+// vipPath is the outcome of this node's probes of one VIP.
+type vipPath struct {
+	pathprobe.Result
+
+	everAnswered bool // of the path probes
+	ports        []uint16
+	knownPorts   pathprobe.PortSet // that have accepted a service probe; the others are no evidence
+
+	credible             bool      // probes are lost where they are known to pass
+	suspectSince         time.Time // since when the probes are lost with no innocent explanation
+	reachedByOthersSince time.Time // since when, meanwhile, some peer reaches the VIP
+	unreachable          bool      // they have been for long enough to act
+	filtered             bool      // they are lost for good, and stronger evidence says that the VIP works
+}
+
+func (p *vipPath) apply(result pathprobe.Result) {
+	p.Result, p.everAnswered = result, p.everAnswered || len(result.Nodes) > 0
+	p.knownPorts |= result.Service.Answered &^ pathprobe.Echo
+}
+
+// portLost reports that a port has stopped accepting connections.
+func (p *vipPath) portLost() bool { return p.Service.Lost&p.knownPorts != 0 }
+
+// responds reports that another host answers the service probes, which outranks a lost path probe. Script: probe-filter.
+func (p *vipPath) responds() bool { return p.Service.Answered != 0 && !p.portLost() }
+
+// routeLost reports that the path probes are lost, and that no service probe contradicts them.
+func (p *vipPath) routeLost() bool { return p.Lost && !p.responds() && !p.Service.Returned }
+
+func (p *vipPath) lost() bool { return p.routeLost() || p.portLost() }
+
+// routeLossConfirmed needs the echo requests to have been lost as long: behind a filter, the path probes always are.
+func (p *vipPath) routeLossConfirmed() bool {
+	return p.routeLost() && p.Confirmed && p.Service.Confirmed&pathprobe.Echo != 0
+}
+
+func (p *vipPath) portLossConfirmed() bool { return p.Service.Confirmed&p.knownPorts != 0 }
+
+// works reports that every known port accepts connections. It holds for a VIP without any.
+func (p *vipPath) works() bool { return p.Service.Answered&p.knownPorts == p.knownPorts }
+
+// leadsTo reports that the routers deliver this node's probes to a node.
+func (p *vipPath) leadsTo(node, self string) bool {
+	return slices.Contains(p.Nodes, node) || node == self && p.Service.Returned
+}
+
+// serviceState returns what the other nodes learn about the service probes, and the port at fault.
+func (p *vipPath) serviceState() (cluster.ServiceProbe, uint16) {
+	switch all := pathprobe.AllPorts(len(p.ports)); {
+	case p.portLost():
+		return cluster.ServiceLost, (p.Service.Lost & p.knownPorts).First(p.ports)
+	case p.Service.Refused&p.Service.Confirmed != 0:
+		return cluster.ServiceRefused, p.Service.Refused.First(p.ports)
+	case all != 0 && p.Service.Answered&all == all:
+		return cluster.ServiceVerified, 0
+	case p.responds():
+		return cluster.ServiceAnswers, 0
+	default:
+		return "", 0
+	}
+}

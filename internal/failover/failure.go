@@ -1,0 +1,109 @@
+package failover
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/handover"
+	"rhid/internal/failover/override"
+	"rhid/internal/failover/stepdown"
+	"rhid/internal/failover/takeover"
+	"rhid/services"
+)
+
+// failure holds the stages that act when an active node fails without knowing it: it goes silent, or nobody reaches it.
+type failure struct {
+	takeover takeover.Machine
+	stepDown stepdown.Service
+	undo     stepdown.Undo
+
+	activeSince time.Time // zero unless it is elected, and not tentative
+	health      services.Health
+	recoveries  int  // of that health
+	watching    bool // the clients, as the caller of Step was last told
+}
+
+func (f *failure) observeHealth(health services.Health) {
+	if f.health == services.HealthDown && health > services.HealthDown {
+		f.recoveries++
+	}
+	f.health = health
+}
+
+// updateStepDown runs before the election.
+func (s *service) updateStepDown(asked override.Requests, repairs int) {
+	f := &s.failure
+	in := stepdown.Input{
+		Evidence: s.evidence.ForStepDown(s.ownRoute(), f.stepDown.Reason != ""), Repairs: repairs + f.recoveries,
+		Retry: asked.Failback || slices.Contains(asked.RetryNodes, s.view.Node.Self()), LossTime: s.view.Node.Config().Cluster.LossTime,
+	}
+	if f.stepDown.Update(&s.view.Clock, &in) && !in.Retry {
+		s.fitness.StartSharedHoldDown()
+	}
+	if f.undo.Update(&s.view, s.handsOver(), s.term.number, asked.Move) {
+		s.term.number = s.highestTerm() + 1 // that failure must not undo the next move too
+	}
+	if s.state.Fitness < services.Trial {
+		f.undo.From = ""
+	}
+}
+
+// handsOver reports that this node was active, is healthy, and still waits for proof. An older peer
+// would go on to the next standby while this node takes the service back.
+func (s *service) handsOver() bool {
+	state := s.handover.State
+	waiting := state != handover.Standby && state != handover.Active && !state.IsBackup()
+	return waiting && s.state.Fitness >= services.Trial && s.view.Node.LivePeersHave(cluster.CapabilityServiceProbes)
+}
+
+// advanceTakeover runs after the handover, and gives a tentative route the worst rank.
+func (s *service) advanceTakeover(probes bool) {
+	f, plan := &s.failure, &s.plan
+	if plan.Verdict == services.Undecided {
+		return
+	}
+	old, elected := f.takeover, plan.Verdict == services.Announce && !plan.Degraded
+	if f.takeover = (takeover.Machine{}); elected && probes && s.view.Via(model.ViaBGP) {
+		contender := s.view.PeerState(old.Displaced())
+		in := takeover.Input{
+			Evidence: s.evidence.ForTakeover(), Rank: plan.Rank, LossTime: s.view.Node.Config().Cluster.LossTime,
+			NoSession:  s.state.Code == services.CodeNoRouter && !s.state.Connecting,
+			Contending: contender.Announcing && contender.Rank == 0,
+		}
+		next, deadline := takeover.Next(old, &in, s.view.Now)
+		f.takeover = next
+		s.view.WakeAt(deadline)
+	}
+	switch f.takeover.Mode {
+	case takeover.Tentative:
+		plan.Rank = len(s.view.Model.Conf.Order)
+		plan.Reason.Evidence = "at the worst rank until probes show whether a silent node still serves; " + plan.Reason.Evidence
+	case takeover.Displacing:
+		plan.Reason.Evidence = "with the takeover attributes, against the route of " + f.takeover.Displaced() + "; " + plan.Reason.Evidence
+	case takeover.Regular:
+	}
+	s.view.TrackSince(&f.activeSince, elected && f.takeover.Mode != takeover.Tentative)
+}
+
+// describe adds to what this node says about itself.
+func (f *failure) describe(state *services.State) {
+	state.Tentative, state.Takeover, state.TookOverFrom = f.takeover.Mode == takeover.Tentative, f.takeover.Level, f.takeover.From
+	state.TakesBackFrom = f.undo.From
+}
+
+// watchClients asks for the clients' progress while a step-down depends on it.
+func (e *Engine) watchClients(s *service) {
+	wanted := s.failure.stepDown.WatchesClients()
+	if wanted == s.failure.watching {
+		return
+	}
+	if s.failure.watching = wanted; e.effects.WatchClients == nil {
+		e.effects.WatchClients = map[netip.Prefix]bool{}
+	}
+	for _, vip := range s.view.VIPs() {
+		e.effects.WatchClients[vip] = wanted
+	}
+}

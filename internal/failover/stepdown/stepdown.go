@@ -1,0 +1,108 @@
+// Package stepdown takes a service away from an active node at which nobody reaches it, and undoes the move that
+// brought it there. "Script" names a file in internal/test/sim/testdata.
+package stepdown
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/internal/failover/timing"
+)
+
+// Evidence is what the probes of all nodes show.
+type Evidence struct {
+	// About this node, while it is active:
+	Suspected   []netip.Prefix // the VIPs that peers have lost here, and that none reaches
+	Unreachable string         // says that they have for loss_time
+	Works       bool           // peers reach every VIP here
+
+	// About the service, once this node has stepped down:
+	Lost         bool // a VIP is unreachable from this node
+	Untried      bool // a peer has not failed yet
+	LastResort   bool // this node is active all the same
+	Reached      bool // every VIP works at a peer that has not failed
+	ActiveFailed bool // the active peer has stepped down too, and is only the last resort
+}
+
+// Service is the step-down of one service on this node.
+type Service struct {
+	Reason string // why this node has stepped down; empty if it has not
+
+	since                    time.Time
+	failures                 int  // since the service last worked here
+	repairs                  int  // as counted then
+	common                   bool // every node has failed since
+	worksSince, reachedSince time.Time
+
+	suspected    []netip.Prefix
+	watchedSince time.Time // zero unless its clients are being watched
+	servedAt     time.Time
+}
+
+// Input is what the rest of the engine knows.
+type Input struct {
+	Evidence
+
+	Repairs  int  // a count that rises when something on this node has come back: a session, its link or its health
+	Retry    bool // an operator has asked for it
+	LossTime time.Duration
+}
+
+// Update reports that a step-down has just ended.
+func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
+	s.suspected = in.Suspected
+	if clock.TrackSince(&s.watchedSince, len(in.Suspected) > 0); len(in.Suspected) == 0 {
+		s.servedAt = time.Time{}
+	}
+	// A loss takes time to show, so its absence proves something only after as long.
+	clock.TrackSince(&s.worksSince, in.Works && s.failures > 0)
+	clock.TrackSince(&s.reachedSince, in.Reached && s.common)
+	serving := s.Serving(clock)
+	recovered := in.Retry || clock.Elapsed(s.worksSince, in.LossTime) || clock.Elapsed(s.reachedSince, in.LossTime)
+	if recovered {
+		s.failures, s.common = 0, false
+	}
+	if s.Reason == "" {
+		// Scripts: black-hole, clients-outrank-probes.
+		if in.Unreachable != "" && !serving && clock.Elapsed(s.watchedSince, timing.LossConfirm) {
+			s.Reason, s.since, s.repairs = in.Unreachable, clock.Now, in.Repairs
+			s.failures++
+		}
+		return false
+	}
+	// No timer ends it while the service works elsewhere: each attempt is an outage. Script: failed-move-not-repeated.
+	if ended = recovered || serving || in.Repairs != s.repairs || s.nextRoundDue(clock, in); ended {
+		s.Reason = ""
+	}
+	return ended
+}
+
+// nextRoundDue is about a fault that every node has had. Script: fault-on-every-node.
+func (s *Service) nextRoundDue(clock *timing.Clock, in *Input) bool {
+	s.common = s.common || (in.ActiveFailed || in.LastResort) && !in.Untried
+	if !in.ActiveFailed || in.Untried {
+		return false
+	}
+	const maxDoublings = 10
+	backoff := min(timing.StepDownBackoff<<min(max(s.failures-1, 0), maxDoublings), timing.MaxStepDownBackoff)
+	return in.Lost && clock.Elapsed(s.since, backoff)
+}
+
+// WatchesClients reports that the step-down depends on whether clients are served.
+func (s *Service) WatchesClients() bool { return !s.watchedSince.IsZero() }
+
+// StopWatching has the next Update start anew.
+func (s *Service) StopWatching() { s.watchedSince = time.Time{} }
+
+// ClientServed records that a client has made progress at a VIP.
+func (s *Service) ClientServed(vip netip.Prefix, now time.Time) {
+	if slices.Contains(s.suspected, vip) {
+		s.servedAt = now
+	}
+}
+
+// Serving reports that clients have made progress since the other nodes lost the service.
+func (s *Service) Serving(clock *timing.Clock) bool {
+	return clock.Within(s.servedAt, timing.ClientsServed)
+}

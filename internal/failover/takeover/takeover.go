@@ -1,0 +1,165 @@
+// Package takeover chooses the BGP attributes of an elected node while another node's route may be stale.
+//
+// A host that goes silent and keeps its carrier leaves its route in the routers until their hold time ends.
+// But a lost heartbeat may only be a pause, or a fault of the management network. So the elected node is
+//
+//	Tentative    at the worst rank, which draws traffic only if the other route has gone
+//	Displacing   with the takeover attributes, once the loss is confirmed and until the other route has gone
+//	Regular      at its rank otherwise
+//
+// Next is a pure function. "Script" names a file in internal/test/sim/testdata.
+package takeover
+
+import (
+	"time"
+
+	"rhid/internal/failover/timing"
+)
+
+// Mode is how an elected node announces.
+type Mode uint8
+
+// The modes.
+const (
+	Regular Mode = iota
+	Tentative
+	Displacing
+)
+
+// Machine is a mode, with what it remembers. The zero value is that of a node that is not elected.
+type Machine struct {
+	Mode  Mode
+	Level uint32 // of the takeover attributes
+	From  string // the silent node that it has displaced, which must not draw the traffic back
+
+	elected   bool
+	since     time.Time // of the mode
+	displaced Stale     // the route of the last takeover
+	persists  bool      // that route has outlived the hold time
+}
+
+// Evidence is what the elected node knows.
+type Evidence struct {
+	Stale         Stale
+	PeerMissing   bool // a candidate's heartbeat is lost, so it may have taken over
+	PeerAnnounces bool // a live peer is active, or answers the probes
+	LinkDown      bool // no probe gets to this node's own router
+	Drawn         bool // this node's probes come back to it
+	Answered      bool // some host answers them
+}
+
+// Stale is a peer's route that may still be in the routers although it serves nobody. Its zero value is none.
+type Stale struct {
+	Node     string
+	Term     uint64
+	Level    uint32        // of its own takeover attributes
+	Lifetime time.Duration // in its routers
+
+	Silent     bool // its heartbeat is lost; otherwise it has stepped down
+	Probed     bool // probes can tell whether it serves
+	Confirmed  bool // they have been lost for loss_time
+	SiteAlive  bool // its site shows a sign of life, so this is no partition
+	Superseded bool // another node has been active since
+	Yields     bool // its version of rhid follows Machine.From
+}
+
+// Input is all that a transition depends on, besides the machine and the time.
+type Input struct {
+	Evidence
+
+	Rank       int  // that the election gives
+	NoSession  bool // this node has lost its sessions
+	Contending bool // the node that it has displaced is back, and has not lowered its rank yet
+	LossTime   time.Duration
+}
+
+// Next returns the next machine of an elected node, and when time alone may change it (zero for never).
+func Next(m Machine, in *Input, now time.Time) (Machine, time.Time) {
+	t := transition{Machine: m, in: in, clock: timing.At(now)}
+	mayStillServe := in.Stale.Silent && in.Stale.Probed && !in.Stale.Superseded
+	// A node that comes back from a silence gets its session before it hears who has taken over. Script: silent-host.
+	if !t.elected && mayStillServe || in.NoSession && in.PeerMissing {
+		t.enter(Tentative)
+	}
+	switch t.elected = true; t.Mode {
+	case Regular:
+		t.regular()
+	case Tentative:
+		t.tentative()
+	case Displacing:
+		t.displacing()
+	}
+	if in.Stale.Node == t.From && !in.Stale.SiteAlive { // the sign of life was out of date
+		t.From = ""
+	}
+	return t.Machine, t.clock.Deadline()
+}
+
+type transition struct {
+	Machine
+
+	in    *Input
+	clock timing.Clock
+}
+
+// regular displaces a route whose loss is confirmed. If one returns as soon as the takeover
+// has ended, its node still has a session, and the takeover lasts until that node is heard.
+func (t *transition) regular() {
+	stale := t.in.Stale
+	again := stale.Node == t.displaced.Node && stale.Term == t.displaced.Term
+	if t.mayDisplace() && (!again || stale.Silent && t.clock.Within(t.since, stale.Lifetime)) {
+		t.persists = again
+		t.displace()
+	}
+}
+
+// tentative waits until it is known whether the other node serves. Scripts: short-blip, paused-daemon.
+func (t *transition) tentative() {
+	switch in := t.in; {
+	case in.NoSession, in.LinkDown: // what it sends now may arrive when its link returns. Script: standby-link-silent.
+		t.since = t.clock.Now
+	case t.mayDisplace():
+		t.displace()
+	case in.Drawn, in.PeerAnnounces, !in.PeerMissing, in.Stale.Confirmed:
+		t.enter(Regular)
+	case in.Answered:
+		t.since = t.clock.Now
+	case t.clock.Elapsed(t.since, in.LossTime+timing.Rejoin):
+		t.enter(Regular)
+	}
+}
+
+// displacing returns to rank 0 when the stale route has gone, so that the next takeover can win too.
+// Routers advertise only their best route, so unless its node can say so, only the hold time tells.
+func (t *transition) displacing() {
+	stale := t.in.Stale
+	remains := stale.Node == t.displaced.Node && stale.SiteAlive || t.in.Contending
+	if !remains || t.in.Rank > 0 || !t.persists && t.clock.Elapsed(t.since, t.displaced.Lifetime) {
+		t.enter(Regular)
+	}
+}
+
+// mayDisplace is false in a partition, where a better route would take the other side's
+// clients when the link returns. Script: silent-link-between-sites.
+func (t *transition) mayDisplace() bool {
+	return t.in.Stale.Confirmed && t.in.Stale.SiteAlive && t.in.Rank == 0
+}
+
+func (t *transition) displace() {
+	t.enter(Displacing)
+	t.displaced, t.Level = t.in.Stale, t.in.Stale.Level+1
+	if t.displaced.Yields {
+		t.From = t.displaced.Node
+	}
+	t.clock.WakeAt(t.since.Add(t.displaced.Lifetime))
+}
+
+func (t *transition) enter(mode Mode) { t.Mode, t.Level, t.since = mode, 0, t.clock.Now }
+
+// Displaced returns the node whose route the takeover attributes are against, or "".
+func (m *Machine) Displaced() string {
+	if m.Mode != Displacing {
+		return ""
+	}
+	return m.displaced.Node
+}

@@ -1,0 +1,199 @@
+package pathprobe
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// target is the probing state of a VIP or a peer.
+type target struct {
+	Target
+
+	address netip.Addr
+	group   *egressGroup // of a VIP
+	ports   []uint16
+	paths   []*path // one for each gateway
+	service []*path // of a VIP: for each gateway, the echo request and each port
+	rate    Rate
+	queued  bool
+	retry   bool // queued only for an unanswered probe
+	result  Result
+}
+
+// path is one kind of probe of a target through one gateway.
+type path struct {
+	gateway Gateway // zero for ToNode
+	probes  PortSet // the service probe; none for the path probe
+
+	sent, answered    uint64    // sequence numbers of the latest probes
+	firstSent, sentAt time.Time // of the first unanswered probe, and of the latest one
+	waiting           bool      // no answer, not even a late one, has arrived since the latest probe
+
+	node                     string // that answers; empty if unknown or lost
+	lost, confirmed, refused bool
+}
+
+// anyServer is the node of an answered service probe, which does not say who has answered it.
+const anyServer = "*"
+
+const (
+	// doubtThreshold is how many probes in a row must go unanswered before the cause is looked for.
+	doubtThreshold = 2
+	// lossThreshold is how many make a path lost: half a second at the fast rate. With 5 % loss
+	// in each direction that happens by chance once in 10^10 probes.
+	lossThreshold = 10
+)
+
+// lossLimits say when unanswered probes make a path lost, and when that is confirmed.
+type lossLimits struct {
+	probes uint64
+	time   time.Duration
+}
+
+// lossLimits has a peer or a router found lost no later than a VIP is confirmed, although their retries begin later.
+// A router is quicker still, because its state must be known when a heartbeat is lost.
+func (t *target) lossLimits(lossTime time.Duration) lossLimits {
+	probes := uint64(lossTime / fastInterval)
+	if t.Kind == ToVIP {
+		return lossLimits{min(lossThreshold, probes), lossTime}
+	}
+	if t.Kind == ToRouter {
+		probes = min(probes, lossThreshold-1)
+	}
+	return lossLimits{probes: min(lossThreshold, max(probes, 2*doubtThreshold+1)-doubtThreshold-1)}
+}
+
+// judge counts the latest probe as unanswered, and reports whether that changes the path's state.
+// Only a probe confirms a loss, never the passing of time, so a confirmation cannot be stale.
+func (p *path) judge(limits lossLimits) (changed bool) {
+	if p.confirmed || p.sent-p.answered < limits.probes {
+		return false
+	}
+	p.confirmed = p.sentAt.Sub(p.firstSent)+fastInterval >= limits.time
+	changed, p.node, p.lost = p.confirmed || !p.lost, "", true
+	return changed
+}
+
+func (p *path) recordProbe(now time.Time) {
+	if !p.waiting {
+		p.firstSent = now
+	}
+	p.sent++
+	p.sentAt, p.waiting = now, true
+}
+
+func (p *path) recordAnswer(sequence uint64, node string) (changed bool) {
+	changed = p.node != node
+	p.answered, p.waiting, p.node, p.lost, p.confirmed, p.refused = sequence, false, node, false, false, false
+	return changed
+}
+
+// forget makes paths unknown, and their probes that are in flight void.
+func forget(paths []*path) {
+	for _, p := range paths {
+		p.recordAnswer(p.sent, "")
+	}
+}
+
+// forgetServiceProbes drops the results of the echo requests, and with ports those of a gateway's other service probes.
+func (t *target) forgetServiceProbes(gateway Gateway, ports bool) (changed bool) {
+	for _, p := range t.service {
+		if p.probes == Echo || ports && p.gateway == gateway {
+			changed = changed || p.lost || p.node != ""
+			p.recordAnswer(p.sent, "")
+		}
+	}
+	return changed
+}
+
+func (t *target) gateways() (all []Gateway) {
+	for _, p := range t.paths {
+		all = append(all, p.gateway)
+	}
+	return all
+}
+
+// setGateways keeps the state of the paths whose gateway remains.
+func (t *target) setGateways(gateways []Gateway) {
+	old := slices.Concat(t.paths, t.service)
+	keep := func(gateway Gateway, probes PortSet) *path {
+		if i := slices.IndexFunc(old, func(p *path) bool { return p.gateway == gateway && p.probes == probes }); i >= 0 {
+			return old[i]
+		}
+		return &path{gateway: gateway, probes: probes}
+	}
+	t.paths, t.service = nil, nil
+	for _, gateway := range gateways {
+		t.paths = append(t.paths, keep(gateway, 0))
+		for i := 0; t.Kind == ToVIP && i <= len(t.ports); i++ {
+			t.service = append(t.service, keep(gateway, 1<<i))
+		}
+	}
+}
+
+// probedPaths iterates over the paths that are due for a probe. An echo request can only explain lost
+// path probes, so it waits for those, and its loss counts from the same moment.
+func (t *target) probedPaths(yield func(*path) bool) {
+	doubted := !slices.ContainsFunc(t.paths, func(p *path) bool { return !p.waiting || p.sent-p.answered < doubtThreshold })
+	for _, p := range t.service {
+		if p.probes == Echo && doubted && !p.waiting && p.node == "" {
+			p.sent, p.waiting = p.sent+doubtThreshold, true
+			p.firstSent = t.paths[0].firstSent
+		}
+		if (p.probes != Echo || doubted) && !yield(p) {
+			return
+		}
+	}
+	for _, p := range t.paths {
+		if !yield(p) {
+			return
+		}
+	}
+}
+
+// hasNewDoubt reports that the probes of a VIP that was answered have just begun to go unanswered.
+func (t *target) hasNewDoubt() bool {
+	begun := func(p *path) bool { return p.node != "" && p.waiting && p.sent-p.answered == doubtThreshold }
+	return t.Kind == ToVIP && (slices.ContainsFunc(t.paths, begun) || slices.ContainsFunc(t.service, begun))
+}
+
+// awaitsAnswer reports an unanswered probe on a path whose loss is not yet confirmed.
+func (t *target) awaitsAnswer() bool {
+	open := func(p *path) bool { return p.waiting && !p.confirmed }
+	return slices.ContainsFunc(t.paths, open) || slices.ContainsFunc(t.service, open)
+}
+
+func (t *target) summarise() Result {
+	result := Result{Lost: len(t.paths) > 0, Confirmed: len(t.paths) > 0 && t.Kind == ToVIP}
+	for _, p := range t.paths {
+		result.Lost, result.Confirmed = result.Lost && p.lost, result.Confirmed && p.confirmed
+		if p.node != "" && !slices.Contains(result.Nodes, p.node) {
+			result.Nodes = append(result.Nodes, p.node)
+		}
+	}
+	slices.Sort(result.Nodes)
+	var notLost, notConfirmed PortSet
+	service := &result.Service
+	for _, p := range t.service {
+		switch {
+		case p.node == anyServer:
+			service.Answered |= p.probes
+		case p.node != "":
+			service.Returned = true
+		case p.lost:
+			service.Lost |= p.probes
+		}
+		if !p.lost {
+			notLost |= p.probes
+		} else if p.refused {
+			service.Refused |= p.probes
+		}
+		if !p.confirmed {
+			notConfirmed |= p.probes
+		}
+	}
+	service.Lost &^= notLost
+	service.Confirmed, service.Refused = service.Lost&^notConfirmed, service.Refused&service.Lost
+	return result
+}

@@ -1,0 +1,198 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
+	"rhid/internal/test/sim/seeds"
+)
+
+// These tests hold single faults in random networks against what a client may experience.
+
+var bgpPolicies = []Policy{PlainBGP, SlowWAN, SlowReflection, PreferSiteA, Redistribution}
+
+func bootRandom(t *testing.T, r *rand.Rand, seed uint64, among []Policy, adjust func(*setup)) *scene {
+	s := setup{Services: 1 + r.IntN(2), VIPs: oneOf(r, 1, 1, 2), Ports: r.IntN(2) == 0, ThirdSite: r.IntN(8) == 0}
+	s.Policy, s.Reflect, s.BMP, s.InBandGossip = oneOf(r, among...), r.IntN(3) > 0, r.IntN(4) == 0, r.IntN(3) == 0
+	s.IdleClients, s.SameAS = r.IntN(2) == 0, s.Policy == PlainBGP && r.IntN(2) == 0
+	s.Service = oneOf(r, "", "", "all_down: keep", "failback: {mode: never}")
+	adjust(&s)
+	w := newScene(t, s, seed)
+	for _, h := range w.Hosts {
+		w.after(w.jitter(), func() { w.Start(h) })
+	}
+	if w.Advance(25 * time.Second); s.Policy == SlowWAN || s.Policy == SlowReflection {
+		w.Advance(time.Minute)
+	}
+	w.Advance(w.jitter())
+	w.StartClients()
+	t.Cleanup(func() {
+		if _, single := seeds.Single(t); single {
+			t.Log(w)
+		}
+		if len(w.Violations) > 0 {
+			t.Errorf("%s: %s", w.Policy, w.Violations[0])
+		}
+	})
+	return w
+}
+
+// Clients that are being served stay where they are.
+func TestRandomDisturbances(t *testing.T) {
+	seeds.Run(t, 10, func(t *testing.T, seed uint64) {
+		r := rand.New(rand.NewPCG(seed, 3))
+		w := bootRandom(t, r, seed, bgpPolicies, func(*setup) {})
+		for range 2 {
+			w.disturb(r)
+			w.Advance(oneOf(r, 6*time.Second, 12*time.Second))
+		}
+		w.expectVisits(0)
+		w.expectAnnouncers("a1")
+		w.expectAlarms()
+	})
+}
+
+// disturb causes a fault that is too short, or too harmless, to move a service, and waits until it is over.
+func (w *scene) disturb(r *rand.Rand) {
+	e, h := w.driver.(*engines), w.Host(randomNode(r, w.setup))
+	blip := time.Duration(100+r.IntN(1401)) * time.Millisecond
+	during := func(d time.Duration, c change) {
+		w.apply(c)
+		w.Advance(d)
+		w.undo(c)
+	}
+	timed := func(name string, d time.Duration, start func(time.Duration)) {
+		during(d, once(fmt.Sprint(name, " for ", d), func() { start(d) }))
+	}
+	oneOf(r,
+		func() { timed(h.Name+" is frozen", blip, func(d time.Duration) { e.pause(h, d, true) }) },
+		func() { timed(h.Name+" is unplugged", blip, func(d time.Duration) { e.unplug(h, d) }) },
+		func() { timed("the uplink is silent", blip, func(d time.Duration) { w.SilenceUplink(h.Site, d) }) },
+		func() { timed(h.Name+" is paused", 2*blip, func(d time.Duration) { e.pause(h, d, false) }) },
+		func() { timed("a2 is unplugged", 5*time.Second, func(d time.Duration) { e.unplug(w.Host("a2"), d) }) },
+		func() { during(blip, blackHole(w.randomBlackHole(r), h.Name)) },
+		func() { during(10*time.Second, firewall(oneOf(r, AtHosts, AtB1, AtRouters, BetweenSites, TowardsA))) },
+		func() {
+			during(20*time.Second, change{"20 % loss", func(w *scene, on bool) { w.Loss = map[bool]float64{true: 0.2}[on] }})
+		},
+		func() {
+			during(2*blip, change{"gossip is silent", func(w *scene, on bool) { w.DropGossip(w.Hosts, w.Hosts, on) }})
+		},
+	)()
+}
+
+func once(name string, do func()) change {
+	return change{name, func(_ *scene, on bool) {
+		if on {
+			do()
+		}
+	}}
+}
+
+func firewall(where Firewall) change {
+	return change{"a firewall at " + string(where), func(w *scene, on bool) { w.Firewall = map[bool]Firewall{true: where}[on] }}
+}
+
+func blackHole(kind BlackHole, nodes ...string) change {
+	return change{fmt.Sprint("a black hole at the ", kind, " of ", nodes), func(w *scene, on bool) {
+		for _, node := range nodes {
+			w.SetBlackHole(w.Host(node), map[bool]BlackHole{true: kind}[on])
+		}
+	}}
+}
+
+// randomBlackHole returns one that the probes of this cluster can find.
+func (w *scene) randomBlackHole(r *rand.Rand) BlackHole {
+	if w.setup.Ports {
+		return oneOf(r, RouterDropsVIPs, HostDropsVIPs, HostDropsPort, NoListener)
+	}
+	return oneOf(r, RouterDropsVIPs, HostDropsVIPs)
+}
+
+// A real fault costs one short outage, and the service then stays put.
+func TestRandomFailures(t *testing.T) {
+	seeds.Run(t, 20, func(t *testing.T, seed uint64) {
+		r := rand.New(rand.NewPCG(seed, 4))
+		w := bootRandom(t, r, seed, []Policy{PlainBGP, PlainBGP, PreferSiteA, Redistribution}, func(s *setup) { s.Services = 1 })
+		w.Limits.Failover = blackHoleBound
+		oneOf(r, (*scene).silentHost, (*scene).silentHost, (*scene).blackHoleAtActive, (*scene).moveOntoBlackHole, (*scene).commonFault)(w, r)
+	})
+}
+
+const (
+	silentHostBound = 2500 * time.Millisecond
+	blackHoleBound  = 4 * time.Second
+)
+
+func (w *scene) silentHost(r *rand.Rand) {
+	e, h, d := w.driver.(*engines), w.Host("a1"), oneOf(r, 4*time.Second, 7*time.Second, 15*time.Second)
+	w.apply(oneOf(r, once("a1 is frozen", func() { e.pause(h, d, true) }), once("a1 is unplugged", func() { e.unplug(h, d) })))
+	w.Advance(d + 30*time.Second)
+	w.expectVisits(1)
+	w.expectOutages(1, silentHostBound)
+	w.expectAnnouncers("a2")
+	w.expectAlarms()
+}
+
+func (w *scene) blackHoleAtActive(r *rand.Rand) {
+	w.apply(blackHole(w.randomBlackHole(r), "a1"))
+	w.Advance(70 * time.Second)
+	w.expectVisits(1)
+	w.expectOutages(1, blackHoleBound)
+	w.expectAnnouncers("a2")
+	w.expectAlarms(control.AlarmSteppedDown)
+}
+
+func (w *scene) moveOntoBlackHole(r *rand.Rand) {
+	w.apply(blackHole(w.randomBlackHole(r), "a2"), oneOf(r, drain("node:a1"), switchTo("a2"), once("reorder", func() { w.reorder("a2, b1") })))
+	w.Advance(70 * time.Second)
+	w.expectVisits(0)
+	w.expectOutages(1, blackHoleBound)
+	w.expectAnnouncers("a1")
+	w.expectAlarms(control.AlarmMoveUndone, control.AlarmSteppedDown)
+}
+
+func (w *scene) commonFault(r *rand.Rand) {
+	tries := map[*Host]int{}
+	w.OnRoute = func(c RouteChange) {
+		if c.VIP == w.VIPs[0] && c.Attrs != nil && c.Attrs.Rank == 0 && c.Attrs.Metric == defaultMED {
+			if tries[c.Host]++; tries[c.Host] > 1 || c.Host.Name == "a1" {
+				w.Violatef("%s is tried again before the back-off", c.Host)
+			}
+		}
+	}
+	fault := blackHole(w.randomBlackHole(r), w.setup.nodes()...)
+	w.apply(fault)
+	w.Advance(timing.StepDownBackoff)
+	w.expectAnyAlarm()
+	w.OnRoute = nil
+	w.undo(fault)
+	w.Advance(20 * time.Second)
+	w.expectAlarms()
+}
+
+// expectVisits checks how many other hosts each client has been served by since its first.
+func (w *scene) expectVisits(most int) {
+	for _, c := range w.clients {
+		if len(c.visited) > most+1 {
+			w.Violatef("branch %s reached %s at %v; want at most %d moves", c.branch, c.vip.Prefix, c.visited, most)
+		}
+	}
+}
+
+// Path probes are answered over the management network. With many services, their lost results outlast the fault.
+func TestSilentManagementNetworkMovesNoneOfManyServices(t *testing.T) {
+	w := bootRandom(t, rand.New(rand.NewPCG(1, 1)), 1, []Policy{PlainBGP}, func(s *setup) {
+		*s = setup{Network: Network{Policy: PlainBGP, Reflect: true}, Services: 200}
+	})
+	w.OnRoute = func(c RouteChange) { w.Violatef("%s changes its route for %s", c.Host, c.VIP.Prefix) }
+	w.DropGossip(w.Hosts, w.Hosts, true)
+	w.Advance(2 * time.Second)
+	w.DropGossip(w.Hosts, w.Hosts, false)
+	w.Advance(15 * time.Second)
+	w.expectAlarms()
+}
