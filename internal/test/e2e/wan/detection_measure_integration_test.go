@@ -34,19 +34,21 @@ func TestDetectionAgainstRelease(t *testing.T) {
 	}
 	var mu sync.Mutex
 	samples := map[string][]time.Duration{}
-	for name, fail := range failures {
-		for run := range runs {
-			variants := map[string]string{fmt.Sprint(name, "/release/", run): "a2", fmt.Sprint(name, "/current/", run): ""}
-			runVariants(t, variants, func(t *testing.T, releasedNode string) {
-				detection, outage := measureDetection(t, releasedNode, fail)
-				row := name + ", " + map[string]string{"a2": "release", "": "current"}[releasedNode]
-				mu.Lock()
-				defer mu.Unlock()
-				samples[row+", detection"] = append(samples[row+", detection"], detection)
-				samples[row+", outage"] = append(samples[row+", outage"], outage)
-			})
+	t.Run("runs", func(t *testing.T) { // returns when its parallel subtests have
+		for name, fail := range failures {
+			for run := range runs {
+				variants := map[string]string{fmt.Sprint(name, "/release/", run): "a2", fmt.Sprint(name, "/current/", run): ""}
+				runVariants(t, variants, func(t *testing.T, releasedNode string) {
+					detection, outage := measureDetection(t, releasedNode, fail)
+					row := name + ", " + map[string]string{"a2": "release", "": "current"}[releasedNode]
+					mu.Lock()
+					defer mu.Unlock()
+					samples[row+", detection"] = append(samples[row+", detection"], detection)
+					samples[row+", outage"] = append(samples[row+", outage"], outage)
+				})
+			}
 		}
-	}
+	})
 	var rows []string
 	for row, times := range samples {
 		slices.Sort(times)
