@@ -33,6 +33,7 @@ checks:
 services:
   - name: atm
     vips: [10.255.0.10/32]
+    ports: [9101]
     order: [a1, a2, b1, b2]
     announcers: 1
     servers: {addresses: ["10.9.1.1:9101", "10.9.2.1:9101"], min_healthy: 1}
@@ -40,6 +41,7 @@ services:
     failback: {mode: auto, delay: 10s}
   - name: pos
     vips: [10.255.0.20/32]
+    ports: [9102]
     order: [a2, a1, b2, b1]
     announcers: 1
     servers: {addresses: ["10.9.1.1:9102", "10.9.2.1:9102"], min_healthy: 1}
@@ -47,6 +49,7 @@ services:
     failback: {mode: auto, delay: 10s}
   - name: counter
     vips: [10.255.0.30/32]
+    ports: [9103]
     order: [b1, b2, a1, a2]
     announcers: 1
     servers: {addresses: ["10.9.1.1:9103", "10.9.2.1:9103"], min_healthy: 1}
@@ -54,6 +57,7 @@ services:
     failback: {mode: auto, delay: 10s}
   - name: esign
     vips: [10.255.0.40/32]
+    ports: [9104]
     order: [b2, b1, a2, a1]
     announcers: 1
     servers: {addresses: ["10.9.1.1:9104", "10.9.2.1:9104"], min_healthy: 1}

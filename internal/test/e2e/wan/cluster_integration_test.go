@@ -62,9 +62,15 @@ func (n *network) awaitSteadyState() {
 		return time.Since(since) > rest
 	})
 	n.awaitServedBy("a1")
-	n.measuredFrom = time.Now()
-	n.awaitServedBy("a1") // so that the measurement begins with an answer
+	n.startMeasurement("a1")
 	n.monitor.reset()
+}
+
+// startMeasurement forgets the earlier requests. It begins with an answer from a host.
+func (n *network) startMeasurement(host string) {
+	n.t.Helper()
+	n.measuredFrom = time.Now()
+	n.awaitServedBy(host)
 }
 
 func (n *network) announcesAlone(host string) bool {

@@ -27,7 +27,11 @@ func TestOtherSiteServesWhileUplinkIsCut(t *testing.T) {
 		n.reconnectSiteA()
 		n.awaitActive("a1")
 		n.awaitAlarmsCleared()
-		n.expectOutage(networkFailureOutage)
+		limit := networkFailureOutage
+		if d.OnlyDaemon == bird { // loss_time, up to 0.3 s until the next probe, and up to 1 s until BIRD calculates its routes
+			limit = 3500 * time.Millisecond
+		}
+		n.expectOutage(limit)
 		n.expectServers("a1", "b1", "a1")
 	})
 }

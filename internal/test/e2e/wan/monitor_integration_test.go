@@ -24,6 +24,7 @@ type monitor struct {
 	status     map[string]*control.Status // of the nodes that answer
 	announcers []string                   // in the order in which they began to announce
 	alarms     map[string]bool            // all that were raised
+	ignored    string                     // the code of an alarm that is expected
 	timeline   []string
 }
 
@@ -31,13 +32,13 @@ func startMonitor(t *testing.T, l *lab.Lab) *monitor {
 	t.Helper()
 	m := &monitor{status: map[string]*control.Status{}, alarms: map[string]bool{}}
 	var polling sync.WaitGroup
-	polling.Go(func() {
-		for tick := time.Tick(statusInterval); t.Context().Err() == nil; <-tick {
-			for _, host := range hosts() {
+	for _, host := range hosts() { // a paused daemon must not hold up the others
+		polling.Go(func() {
+			for tick := time.Tick(statusInterval); t.Context().Err() == nil; <-tick {
 				m.poll(l.Node(host))
 			}
-		}
-	})
+		})
+	}
 	t.Cleanup(func() {
 		if polling.Wait(); t.Failed() {
 			slices.Sort(m.timeline)
@@ -69,10 +70,17 @@ func (m *monitor) update(host string, status *control.Status) (previous *control
 	if isAnnouncing(status) && !isAnnouncing(previous) {
 		m.announcers = append(m.announcers, host)
 	}
+	status.Alarms = slices.DeleteFunc(status.Alarms, func(a control.Alarm) bool { return a.Code == m.ignored })
 	for _, alarm := range status.Alarms {
 		m.alarms[alarm.Code+" on "+host] = true
 	}
 	return previous
+}
+
+func (m *monitor) ignore(code string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.ignored = code
 }
 
 func isAnnouncing(s *control.Status) bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"text/template"
@@ -167,6 +168,49 @@ func (n *network) dropPackets(nodes []string, hook, match string) {
 		n.Node(node).Must("nft", "table inet firewall { chain rules { type filter hook "+hook+" priority 0; "+match+" counter drop; }; }")
 		n.monitor.record(node, "drops "+match)
 	}
+}
+
+// passPackets ends dropPackets.
+func (n *network) passPackets(nodes ...string) {
+	n.t.Helper()
+	for _, node := range nodes {
+		n.Node(node).Must("nft", "delete table inet firewall")
+		n.monitor.record(node, "drops nothing")
+	}
+}
+
+// matchVIPs is a match of dropPackets for both VIPs as "saddr" or "daddr", after another match.
+func matchVIPs(match, field string) string {
+	return fmt.Sprintf("%[1]s ip %[2]s %[3]s counter drop; %[1]s ip6 %[2]s %[4]s", match, field, vip4, vip6)
+}
+
+// silence makes links lose every packet while they keep their carrier, and returns a function that ends it.
+func (n *network) silence(links ...string) (end func()) {
+	n.t.Helper()
+	for _, link := range links {
+		n.Blackhole(link)
+	}
+	n.monitor.record("test", fmt.Sprint(links, " silent"))
+	return func() {
+		for _, link := range links {
+			n.Unblackhole(link)
+		}
+		n.monitor.record("test", fmt.Sprint(links, " working"))
+	}
+}
+
+// pauseHost imitates a virtual machine that is suspended, and returns a function that resumes it.
+func (n *network) pauseHost(host string) (resume func()) {
+	n.t.Helper()
+	uplink := n.silence(fmt.Sprint(host, ":eth", 1+slices.Index(hosts(), host)))
+	daemon, gossip := n.pauseDaemon(host), n.silence(host+":eth9")
+	return func() { gossip(); uplink(); daemon() }
+}
+
+func (n *network) pauseDaemon(host string) (resume func()) {
+	n.daemons[host].Stop()
+	n.t.Cleanup(n.daemons[host].Cont)
+	return n.daemons[host].Cont
 }
 
 func (n *network) cutSiteA() {

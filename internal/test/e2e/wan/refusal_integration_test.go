@@ -19,7 +19,7 @@ func TestRefusedVIPIsTakenOverWithLastingAlarm(t *testing.T) {
 		refused []string
 		alarms  []string // any of them
 	}
-	either := []string{control.AlarmRouteRefused, control.AlarmRouteGone}
+	either := []string{control.AlarmRouteRefused, control.AlarmSteppedDown}
 	runVariants(t, map[string]variant{
 		"both VIPs":               {&design{}, []string{vip4, vip6}, []string{control.AlarmRouteRefused}},
 		"IPv4 VIP":                {&design{}, []string{vip4}, either},
@@ -27,13 +27,11 @@ func TestRefusedVIPIsTakenOverWithLastingAlarm(t *testing.T) {
 	}, func(t *testing.T, v variant) {
 		n := startServing(t, v.design)
 		removeFilter := n.filter("router-a", "FROM-a1", v.refused...)
-		successors := []string{"a2"}
-		if v.design.NoReflection {
-			successors = hosts()[1:]
-		}
-		n.awaitServedByOneOf(successors, v.refused...)
+		n.awaitServedBy("a2", v.refused...)
 		n.expectLastingAlarm(retryWindow(), v.alarms...)
-		removeFilter()
+		if removeFilter(); n.hasAlarm(control.AlarmSteppedDown) {
+			n.mustCommand("failback", "atm")
+		}
 		n.awaitActive("a1")
 		n.awaitAlarmsCleared()
 		n.expectOutage(networkFailureOutage)

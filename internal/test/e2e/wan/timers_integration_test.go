@@ -11,6 +11,8 @@ import (
 const (
 	guardedWithdrawalOutage = 1500 * time.Millisecond
 	networkFailureOutage    = 3 * time.Second
+	silentHostOutage        = 2500 * time.Millisecond
+	blackHoleOutage         = 4 * time.Second
 )
 
 // fullLength selects the vendors' advertisement interval and rhid's default timers.

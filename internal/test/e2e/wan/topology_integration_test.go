@@ -39,9 +39,13 @@ type design struct {
 	HostInterval time.Duration // the same towards the hosts
 	PreferSiteA  bool          // by local preference, on every router
 	NoReflection bool          // the routers advertise nothing to the hosts
+	OneAS        bool          // the routers speak iBGP, and wan reflects their routes
 
 	Order                        string // takeover order; a1, a2, b1, b2 by default
 	ClusterOption, ServiceOption string // a line of YAML each
+	RouterOption                 string // likewise
+	ServiceProbes                bool   // the service lists its TCP port, for service probes
+	SlowFailback                 bool   // leaves the fail-back delay at its default
 	FastCheck                    bool   // for tests in which the health check is part of the outage
 	ReleasedNode                 string // runs lab.OldestRelease instead of this tree
 	DefaultTimers                bool   // leaves convergence_time at its default
@@ -72,8 +76,13 @@ func (d device) IsHost() bool { return slices.Contains(hosts(), d.Name) }
 
 func (d device) IsRouter() bool { return slices.Contains(routers(), d.Name) }
 
-// ASN is 65000 for all hosts, and one of its own for each router.
-func (d device) ASN() int { return 65001 + slices.Index(routers(), d.Name) }
+// ASN is 65000 for all hosts. Each router has one of its own, unless the design says otherwise.
+func (d device) ASN() int {
+	if d.OneAS && d.IsRouter() {
+		return 65001
+	}
+	return 65001 + slices.Index(routers(), d.Name)
+}
 
 func (d device) RouterID() string { return d.Ports()[0].Local(4) }
 
@@ -122,6 +131,8 @@ type port struct {
 }
 
 func (p port) Uplink() bool { return p.end == 0 }
+
+func (p port) Internal() bool { return p.owner.ASN() == p.Peer.ASN() }
 
 func (p port) Interface() string { return fmt.Sprint("eth", p.Link) }
 

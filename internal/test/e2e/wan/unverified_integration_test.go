@@ -5,11 +5,13 @@ package wan
 import (
 	"strings"
 	"testing"
+
+	"rhid/internal/api/control"
 )
 
 // With RHID_FULL these tests use the default timers, and watch the idle cluster for 75 s.
 
-func TestDroppedProbesCauseNoMoveOrAlarm(t *testing.T) {
+func TestDroppedProbesCauseNoMove(t *testing.T) {
 	t.Parallel()
 	type variant struct {
 		nodes       []string
@@ -19,16 +21,18 @@ func TestDroppedProbesCauseNoMoveOrAlarm(t *testing.T) {
 	const probes = "udp dport 7847"
 	// Probes, gossip and BGP all suffer. The client is spared, so that what it loses is rhid's doing.
 	const lossy = "meta l4proto { tcp, udp } th dport { 179, 7847, 7946 } numgen random mod 100 < 5"
-	// A new firewall on router-a alone would look like a black hole from site b, so router-b gets it first.
 	runVariants(t, map[string]variant{
 		"host firewall":       {hosts(), "input", probes, true},
 		"new host firewall":   {hosts(), "input", probes, false},
 		"router firewall":     {routers(), "forward", probes, true},
-		"new router firewall": {[]string{"router-b", "router-a"}, "forward", probes, false},
+		"new router firewall": {[]string{"router-a"}, "forward", probes, false},
 		"WAN firewall":        {[]string{"wan"}, "forward", probes, true},
 		"5 percent loss":      {append(hosts(), "router-a", "router-b"), "prerouting", lossy, true},
 	}, func(t *testing.T, v variant) {
 		n := startNetwork(t, &design{})
+		if v.match == probes {
+			n.monitor.ignore(control.AlarmProbesFiltered)
+		}
 		if v.fromStart {
 			n.dropPackets(v.nodes, v.hook, v.match)
 		}
@@ -38,6 +42,10 @@ func TestDroppedProbesCauseNoMoveOrAlarm(t *testing.T) {
 			n.dropPackets(v.nodes, v.hook, v.match)
 		}
 		n.expectQuietRestAndDrain()
+		if v.match == probes {
+			n.monitor.ignore("")
+			n.awaitAlarm(control.AlarmProbesFiltered)
+		}
 		if rules := n.Node(v.nodes[0]).Must("nft", "list", "ruleset"); strings.Contains(rules, "packets 0 ") {
 			t.Errorf("the firewall dropped nothing:\n%s", rules)
 		}

@@ -1,0 +1,50 @@
+//go:build integration
+
+package wan
+
+import (
+	"testing"
+	"time"
+)
+
+// Without BFD the routers keep a silent host's route for 9 s. The second loss comes while they still have the first.
+func TestSilentHostIsDisplaced(t *testing.T) {
+	t.Parallel()
+	type variant struct {
+		design
+		limit time.Duration
+	}
+	// The heartbeat then decides, so this only shows that loss_time applies. `make bench-peers` has the figure.
+	const quick, quickOutage = "loss_time: 400ms", time.Second
+	runVariants(t, map[string]variant{
+		"FRR":         {design{OneAS: true, OnlyDaemon: frr}, silentHostOutage},
+		"BIRD":        {design{OneAS: true, OnlyDaemon: bird, ServiceProbes: true}, silentHostOutage},
+		"FRR 400 ms":  {design{OneAS: true, OnlyDaemon: frr, ServiceProbes: true, ClusterOption: quick}, quickOutage},
+		"BIRD 400 ms": {design{OneAS: true, OnlyDaemon: bird, ClusterOption: quick}, quickOutage},
+	}, func(t *testing.T, v variant) {
+		n := startServing(t, &v.design)
+		for _, move := range [][]string{{"a1", "a2"}, {"a2", "b1"}} {
+			n.startMeasurement(move[0])
+			n.pauseHost(move[0])
+			n.awaitServedBy(move[1])
+			n.observe(2 * time.Second)
+			n.expectOutage(v.limit)
+			n.expectServers(move...)
+		}
+		n.startMeasurement("b1")
+		n.observe(retryWindow()) // the stale routes go, and so do the takeover attributes
+		n.expectOutage(0)
+		n.expectServers("b1")
+	})
+}
+
+// This is the configuration of docs/bgp.md.
+func TestPrependsExtendTakeoverToAnotherAS(t *testing.T) {
+	t.Parallel()
+	n := startServing(t, &design{Order: "a1, b1, b2, a2", RouterOption: "attributes: {ranks: [{prepend: 2}], worst: {prepend: 5}}"})
+	n.pauseHost("a1")
+	n.awaitServedBy("b1")
+	n.observe(retryWindow())
+	n.expectOutage(silentHostOutage)
+	n.expectServers("a1", "b1")
+}
