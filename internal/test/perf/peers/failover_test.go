@@ -3,6 +3,7 @@
 package peers
 
 import (
+	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -18,20 +19,25 @@ const (
 	probeInterval   = 5 * time.Millisecond
 	// settleTime lets BFD and the standby return to their steady state after a fail-back.
 	settleTime = 3 * time.Second
+	// failoverLimit outlasts the BGP hold time.
+	failoverLimit = 11 * time.Second
+	blip, pause   = 1500 * time.Millisecond, 5 * time.Second
 )
 
 type failoverResult struct {
 	settings
 
-	removal, outage samples // seconds
-	lostConnections int
+	removal, outage                samples // seconds
+	serviceOutage, blackHoleOutage samples // seconds; infinite without a failover
+
+	lostConnections, lostInBlip, lostInPause int
 }
 
 // failoverBench injects faults into a deployment.
 type failoverBench struct {
 	*deployment
 
-	health *lab.Server // the target of the primary's check
+	health, service *lab.Server // on the primary
 }
 
 // measureFailovers runs one fault at a time. Each deployment recovers during the turns of the others.
@@ -42,23 +48,33 @@ func measureFailovers(t *testing.T, contenders []settings, runs int) []failoverR
 	for _, s := range contenders {
 		benches, results = append(benches, startFailoverBench(t, s)), append(results, failoverResult{settings: s})
 	}
+	eachPair := func(measure func(*failoverBench, *failoverResult)) {
+		for i, b := range benches {
+			if b.Pair {
+				measure(b, &results[i])
+			}
+		}
+	}
 	for range runs {
 		for i, b := range benches {
 			results[i].removal = append(results[i].removal, b.failService(t).Seconds())
 			t.Logf("%s: route removal: %.3f s", b.Name, results[i].removal)
 		}
-		for i, b := range benches {
-			if b.Pair {
-				results[i].outage = append(results[i].outage, b.loseHost(t).Seconds())
-				t.Logf("%s: client outage: %.3f s", b.Name, results[i].outage)
+		eachPair(func(b *failoverBench, r *failoverResult) {
+			r.outage = append(r.outage, b.measureOutage(t, b.silenceHost))
+		})
+		eachPair(func(b *failoverBench, r *failoverResult) {
+			r.serviceOutage = append(r.serviceOutage, b.measureOutage(t, b.stopService))
+		})
+		eachPair(func(b *failoverBench, r *failoverResult) {
+			if !slices.Contains(r.blackHoleOutage, math.Inf(1)) {
+				r.blackHoleOutage = append(r.blackHoleOutage, b.measureOutage(t, b.dropVIP))
 			}
-		}
+		})
 	}
-	for i, b := range benches {
-		if b.Pair {
-			results[i].lostConnections = b.moveConnections(t)
-		}
-	}
+	eachPair(func(b *failoverBench, r *failoverResult) { r.lostInBlip = b.holdThroughSilence(t, blip) })
+	eachPair(func(b *failoverBench, r *failoverResult) { r.lostInPause = b.holdThroughSilence(t, pause) })
+	eachPair(func(b *failoverBench, r *failoverResult) { r.lostConnections = b.moveConnections(t) })
 	return results
 }
 
@@ -67,7 +83,7 @@ func startFailoverBench(t *testing.T, s settings) *failoverBench {
 	s.Checks = 1
 	b := &failoverBench{deployment: newDeployment(t, s)}
 	b.health = b.primary.Serve(healthAddress)
-	b.primary.Serve(":9100")
+	b.service = b.primary.Serve(":9100")
 	b.Node("standby").Serve(":9100")
 	b.Node("standby").Serve(healthAddress)
 	b.start(t)
@@ -120,8 +136,42 @@ func (b *failoverBench) requirePrimary(t *testing.T) {
 	}
 }
 
-// loseHost silently disconnects the primary, and returns the time from its last answer to the standby's first.
-func (b *failoverBench) loseHost(t *testing.T) time.Duration {
+func (b *failoverBench) silenceHost() (repair func()) {
+	b.Blackhole("router:eth1")
+	return func() { b.Unblackhole("router:eth1") }
+}
+
+func (b *failoverBench) stopService() (repair func()) {
+	b.service.Stop()
+	b.health.Stop()
+	return func() { b.service.Resume(); b.health.Resume() }
+}
+
+func (b *failoverBench) dropVIP() (repair func()) {
+	b.primary.Must("nft", "table ip fault { chain drops { type filter hook input priority 0; ip daddr "+vipPrefix+" drop; }; }")
+	return func() {
+		if b.primary.Must("nft", "delete table ip fault"); b.Program == rhid {
+			b.primary.Rhid("failback")
+		}
+	}
+}
+
+// holdThroughSilence returns how many connections are lost when the primary is silent for a while.
+func (b *failoverBench) holdThroughSilence(t *testing.T, length time.Duration) int {
+	t.Helper()
+	b.awaitPrimary()
+	options := lab.TerminalOptions{Held: heldConnections, RequestEvery: 200 * time.Millisecond}
+	terminals := b.Node("client").StartTerminals(serviceAddress, options)
+	repair := b.silenceHost()
+	time.Sleep(length)
+	repair()
+	result := terminals.Stop()
+	t.Logf("%s: silent for %v: %v", b.Name, length, result)
+	return result.Losses()
+}
+
+// measureOutage returns the seconds from the primary's last answer before a fault to the standby's first.
+func (b *failoverBench) measureOutage(t *testing.T, fault func() (repair func())) float64 {
 	t.Helper()
 	b.awaitPrimary()
 	time.Sleep(rand.N(checkInterval)) // out of step with the programs' timers
@@ -129,15 +179,17 @@ func (b *failoverBench) loseHost(t *testing.T) time.Duration {
 	defer func() { go client.Stop() }() // Stop waits for the unanswered connections
 	b.awaitAnswer(client, "primary")
 	b.requirePrimary(t)
-	b.Blackhole("router:eth1")
-	defer b.Unblackhole("router:eth1")
-	b.awaitAnswer(client, "standby")
+	defer fault()()
+	if _, moved := lab.Poll(failoverLimit, func() bool { return len(answerTimes(client, "standby")) > 0 }); !moved {
+		return math.Inf(1)
+	}
 	last := slices.MaxFunc(answerTimes(client, "primary"), time.Time.Compare)
 	first := slices.MinFunc(answerTimes(client, "standby"), time.Time.Compare)
 	if !first.After(last) {
 		t.Fatalf("%s: the standby answered before the primary was lost", b.Name)
 	}
-	return first.Sub(last)
+	t.Logf("%s: client outage: %v", b.Name, first.Sub(last))
+	return first.Sub(last).Seconds()
 }
 
 func (b *failoverBench) awaitAnswer(client *lab.Prober, node string) {

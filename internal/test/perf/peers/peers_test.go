@@ -28,6 +28,8 @@ var (
 
 var failoverContenders = []settings{
 	{Name: "rhid, defaults", Program: rhid, Pair: true},
+	{Name: "rhid, keep_connections", Program: rhid, Pair: true, KeepConnections: true},
+	{Name: "rhid, loss time 0.4 s", Program: rhid, Pair: true, LossTime: 400 * time.Millisecond, KeepConnections: true},
 	{Name: "rhid, BFD 100 ms", Program: rhid, Pair: true, BFD: 100 * time.Millisecond, KeepConnections: true},
 	{Name: "rhid, BFD 30 ms", Program: rhid, Pair: true, BFD: 30 * time.Millisecond, KeepConnections: true},
 	{Name: "ExaBGP", Program: exabgp, Pair: true},
@@ -62,8 +64,8 @@ func TestPeers(t *testing.T) {
 		return // a report comes from one complete run
 	}
 
-	report := fmt.Sprintf("Times are medians, with their range (n = %d).\n\n%s\n%s\n![Times and CPU cost on logarithmic axes](%s)\n\n%s",
-		runs, failoverTable(failovers), costTable(costs), plotName, environment)
+	report := fmt.Sprintf("Times are medians, with their range (n = %d).\n\n%s\n%s\n%s\n![Times and CPU cost on logarithmic axes](%s)\n\n%s",
+		runs, failoverTable(failovers), faultTable(failovers), costTable(costs), plotName, environment)
 	fmt.Print("\n", report, "\n")
 	writeFile(t, filepath.Join(*outDir, "peers.md"), report)
 	svg := plot(t, failovers, costs)

@@ -38,6 +38,7 @@ type settings struct {
 	Name, Program   string
 	BFD             time.Duration // rhid's interval; the router then also reflects routes
 	KeepConnections bool
+	LossTime        time.Duration // rhid's; 0 for its default
 	Advert          time.Duration // keepalived's interval
 	Checks          int
 	HTTP            bool // otherwise TCP

@@ -4,6 +4,7 @@ package peers
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"regexp"
@@ -26,6 +27,9 @@ func (s samples) Median() float64 {
 }
 
 func (s samples) summary() string {
+	if math.IsInf(s.Max(), 1) {
+		return "no failover"
+	}
 	return fmt.Sprintf("%.2f s (%.2f–%.2f)", s.Median(), s.Min(), s.Max())
 }
 
@@ -41,6 +45,19 @@ func failoverTable(results []failoverResult) string {
 				r.outage.summary(), r.outage.Median()/reference.outage.Median(), r.lostConnections, heldConnections)
 		} else {
 			b.WriteString("– | – | – |\n")
+		}
+	}
+	return b.String()
+}
+
+func faultTable(results []failoverResult) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "| program | service failure to client recovery | black hole to client recovery | "+
+		"connections lost in a silence of %v | of %v |\n|---|---|---|---|---|\n", blip, pause)
+	for _, r := range results {
+		if r.Pair {
+			fmt.Fprintf(&b, "| %s | %s | %s | %d of %[6]d | %[5]d of %[6]d |\n",
+				r.Name, r.serviceOutage.summary(), r.blackHoleOutage.summary(), r.lostInBlip, r.lostInPause, heldConnections)
 		}
 	}
 	return b.String()
