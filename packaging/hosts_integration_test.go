@@ -315,9 +315,10 @@ func rotateUnderSystemd(t *testing.T, hosts []*host) {
 		if len(keys) != 1 || !bytes.Equal(keys[0], want[0]) || bytes.Equal(keys[0], first[0]) || look != "rhid:rhid 600" {
 			t.Errorf("%s has %d keys in a file of %s", h.name, len(keys), look)
 		}
-		if status := h.ask("rhid status"); h.alive() != 3 || strings.Contains(status, "keys-half-way") || strings.Contains(status, "wrong-") {
-			t.Errorf("%s says\n%s", h.name, status)
-		}
+		h.until("no alarm about keys", func() bool { // a peer's alarms take seconds to be withdrawn
+			status := h.ask("rhid status")
+			return h.alive() == 3 && !strings.Contains(status, "keys-half-way") && !strings.Contains(status, "wrong-")
+		})
 	}
 }
 

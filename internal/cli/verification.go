@@ -81,6 +81,6 @@ func (v verification) String() string {
 	case v.verified == v.services:
 		return "verified: service probes from every site connect to " + count(v.services, "service")
 	default:
-		return "verified: path probes from every site reach " + count(v.services, "service") + "; that tests the route, not the ports"
+		return "verified: path probes from every site reach " + count(v.services, "service")
 	}
 }

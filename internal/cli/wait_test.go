@@ -44,7 +44,7 @@ func activeOn(node string, stateFromA control.PathState, reachedFromA ...string)
 
 func TestWaitResult(t *testing.T) {
 	const probes = "atm: path probes of 10.255.0.10/32 from site a "
-	const verified = "verified: path probes from every site reach 1 service; that tests the route, not the ports"
+	const verified = "verified: path probes from every site reach 1 service"
 	done, stale := activeOn("b1", control.PathReached, "b1"), activeOn("b1", control.PathReached, "a1")
 	guarded, blocked := done, stale
 	guarded.Handovers = []control.Handover{{Node: "a1", State: "guarded-withdrawal", Detail: "probing"}}

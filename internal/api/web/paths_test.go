@@ -32,3 +32,22 @@ func TestPageShowsUnreachableVIP(t *testing.T) {
 		}
 	}
 }
+
+// lb-1 is alone in its site, so the service probes of lb-2 count for both.
+func TestPageTellsVerifiedServiceFromVerifiedRoute(t *testing.T) {
+	for result, want := range map[cluster.ServiceProbe]int{cluster.ServiceVerified: 2, cluster.ServiceAnswers: 0, "": 0} {
+		snap := busy(t, 1)
+		snap.View.Nodes[1].Site, snap.View.Nodes[1].Liveness = "sh", cluster.Alive
+		snap.View.Nodes[1].State = &cluster.State{Services: map[string]cluster.ServiceState{"s0": {
+			Paths: []cluster.Path{{VIP: snap.Services[0].Model.Conf.VIPs[0], Nodes: []string{"lb-1"}, Service: result}},
+		}}}
+		var page strings.Builder
+		if err := pages()["en"].Execute(&page, newView(snap, "")); err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Count(page.String(), ">service verified at lb-1<")
+		if got != want || !strings.Contains(page.String(), "1 with the route verified") {
+			t.Errorf("service probes %q: %d sites have verified the service, want %d, and the route", result, got, want)
+		}
+	}
+}

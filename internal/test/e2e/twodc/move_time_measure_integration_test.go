@@ -49,9 +49,10 @@ func (d *dc) measureMoves(binary func(*lab.Node) string) map[string]spread {
 	binaries := map[string]string{}
 	for _, h := range dcHosts() {
 		binaries[h.name] = binary(d.Node(h.name))
+		d.Node(h.name).WriteFile(dcConfig, withoutPorts(d.config(settings{})))
 	}
 	for name, path := range binaries {
-		d.proc[name] = d.Node(name).Start("rhid", path, "run", "--config", "/etc/rhid/rhid.yaml")
+		d.proc[name] = d.Node(name).Start("rhid", path, "run", "--config", dcConfig)
 	}
 	d.waitHolder("atm", "a1")
 	d.calm(2 * ospfRest) // and longer than the hold-down

@@ -112,7 +112,7 @@ func (s *soak) currentConfig() string {
 	set := keepSettings(true)
 	set.drain = ""
 	if !s.upgraded {
-		return strings.ReplaceAll(s.config(set), "    keep_connections: true\n", "")
+		return strings.ReplaceAll(withoutPorts(s.config(set)), "    keep_connections: true\n", "")
 	}
 	return s.config(set) + soakKeys
 }

@@ -94,7 +94,7 @@ func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 // the path of its binary there.
 func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
 	config := d.config(settings{detection: from.detection, failback: "failback: {mode: auto, delay: 1s}"})
-	config = regexp.MustCompile(`  - name: b2\n(    .*\n)+|, b2|b2, `).ReplaceAllString(config, "")
+	config = regexp.MustCompile(`  - name: b2\n(    .*\n)+|, b2|b2, `).ReplaceAllString(withoutPorts(config), "")
 	for _, node := range upgradeNodes {
 		binary = d.Node(node).InstallRelease(from.commit)
 		d.Node(node).WriteFile(dcConfig, config)
@@ -104,6 +104,11 @@ func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
 	}
 	d.able(services.Ready, upgradeNodes...)
 	return binary
+}
+
+// withoutPorts removes a key that the releases refuse.
+func withoutPorts(config string) string {
+	return regexp.MustCompile(`    ports: .*\n`).ReplaceAllString(config, "")
 }
 
 func (d *dc) startBinary(node, binary string) {
