@@ -160,10 +160,11 @@ bench: ## measure; figures with p50 and p99
 	if [ -z "$$pkgs" ]; then echo 'make bench: found no benchmark' >&2; exit 1; fi; \
 	$(GO) test -run '^$$' -bench . -benchmem -p 1 -timeout $(INTEGRATION_TIMEOUT) $$pkgs
 
+# The programs take turns, so all their labs are up at once.
 .PHONY: bench-peers
 bench-peers: build check-root ## compare with ExaBGP, keepalived and HAProxy; RHID_RUNS=N, UPDATE=1 writes the docs (needs root)
 	@EXTRA_PACKAGES='exabgp:exabgp keepalived:keepalived netcat-openbsd:nc.openbsd gnuplot-nox:gnuplot' scripts/install-test-deps.sh
-	RHID_BIN='$(abspath $(BIN))/rhid' $(GO) test -tags bench -count=1 -v -timeout $(MEASURE_TIMEOUT) \
+	RHID_LABS=16 RHID_BIN='$(abspath $(BIN))/rhid' $(GO) test -tags bench -count=1 -v -timeout $(MEASURE_TIMEOUT) \
 	  -exec '$(CURDIR)/scripts/in-namespace.sh' ./internal/test/perf/peers -out '$(abspath $(DIST))' $(if $(filter 1,$(UPDATE)),-update)
 
 demo: build ## one process tree on loopback: fail and heal a backend, watch the router
