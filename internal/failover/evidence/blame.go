@@ -89,7 +89,8 @@ func (b blame) isWitness(peer *cluster.NodeView, state *cluster.ServiceState, th
 	}
 	// A peer that announces would reach itself, unless a better route draws its probes.
 	convergence := b.view.Node.Config().Cluster.ConvergenceTime
-	hasRoute := state.Out() || b.peer(peer.Name).hasReachedSelf || b.view.Elapsed(b.own.ActiveSince, convergence)
+	drawn := state.Out() && state.Code != services.CodeSteppedDown
+	hasRoute := drawn || b.peer(peer.Name).hasReachedSelf || b.view.Elapsed(b.own.ActiveSince, convergence)
 	return hasRoute && theirs.SiteReached
 }
 
@@ -101,10 +102,14 @@ func (b blame) attractsTraffic(vip netip.Prefix) bool {
 		return true
 	}
 	for peer := range b.view.Node.Peers {
+		if !b.view.SameScope(peer) {
+			continue
+		}
 		state := peer.Says(b.view.Name)
-		better := peer.Liveness == cluster.Alive && state.Out() && state.Rank < b.own.Act.Rank && b.view.SameScope(peer)
+		better := peer.Liveness == cluster.Alive && state.Out() && state.Rank < b.own.Act.Rank
 		stale, found := b.staleRoute(peer, &state)
-		if better || found && (!stale.Silent || b.view.Within(peer.Since, timing.UpstreamHoldTime)) {
+		// If the better route works and can be reached, the routers must be using this one. Script: black-hole-beside-announcer.
+		if better && (!b.net.hasPathTo(peer) || !b.siteReaches(peer, vip)) || found && (!stale.Silent || b.view.Within(peer.Since, timing.UpstreamHoldTime)) {
 			return false
 		}
 	}

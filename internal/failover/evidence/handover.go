@@ -27,7 +27,12 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, exportTimeout func
 	e.Relief = s.relief(own, d)
 	e.Successors, e.Propagation = elected.summarise(), s.propagationTime()
 	for _, vip := range s.view.VIPs() {
-		e.VIPs = append(e.VIPs, elected.describe(vip))
+		v := elected.describe(vip)
+		// A backup that leaves for a drained one would be asked to relieve it, although it has failed to.
+		if own.Handover.IsBackup() && mayRelieve(d.Candidate(s.view.Node.Self())) && s.reachesLeavingBackup(d, vip) {
+			v.ServedElsewhere = false
+		}
+		e.VIPs = append(e.VIPs, v)
 	}
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Says(s.view.Name)
@@ -83,7 +88,7 @@ func (s successors) summarise() handover.Successors {
 		}
 		// A node that has just stopped answering is more likely dead than behind a new firewall.
 		silent := peer.State.Has(cluster.CapabilityPathProbes) && s.view.Within(probes.silentSince, timing.SlowestDetection)
-		out.WentSilent = out.WentSilent || silent
+		out.WentSilent = out.WentSilent || silent || s.mayStepDown(peer)
 		out.Unroutable = out.Unroutable && probes.unroutable()
 		out.Refused = out.Refused || state.Refused || s.isPassedOver(peer, &state)
 		out.HintExpired = out.HintExpired || s.peer(peer.Name).hint.expired
@@ -92,6 +97,16 @@ func (s successors) summarise() handover.Successors {
 		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
 	}
 	return out
+}
+
+// mayStepDown reports that a new successor's own site has lost a VIP. A withdrawal would only spread the outage.
+func (s successors) mayStepDown(successor *cluster.NodeView) bool {
+	for peer := range s.view.Node.LivePeers {
+		if peer.Site == successor.Site && slices.ContainsFunc(peer.Says(s.view.Name).Paths, func(p cluster.Path) bool { return p.Suspect }) {
+			return s.view.Within(s.peer(successor.Name).announcingSince, s.view.Node.Config().Cluster.LossTime+s.propagationTime()+timing.Rejoin)
+		}
+	}
+	return false
 }
 
 // isPassedOver reports that the routers that a successor shares with this node still use this node's route,
@@ -108,11 +123,11 @@ func (s *sources) relief(own *Own, d *services.Decision) (r handover.Relief) {
 	leaving, term := d.Candidate(self).IsDrained() || s.view.Node.Stopping, s.view.Node.Published.Services[s.view.Name].Term
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Says(s.view.Name)
-		earlier := state.Backup && state.Announcing && !s.view.Node.IsRemote(peer.Name) && (!own.Act.Announcing() || state.Term < term)
+		earlier := state.Backup && state.Announcing && (!own.Act.Announcing() || state.Term < term)
 		switch {
-		case !leaving && (earlier || isLeavingBackup(d, peer.Name, &state)):
+		case earlier && (!s.view.Node.IsRemote(peer.Name) || !leaving && isLeavingBackup(d, peer.Name, &state)):
 			r.Outranks++
-		case !leaving, !own.Handover.IsBackup(), !MayExport(&state.State), d.Candidate(peer.Name).IsDrained():
+		case !leaving, !own.Handover.IsBackup(), !MayExport(&state.State), !mayRelieve(d.Candidate(peer.Name)):
 		case state.Backup && state.Out() && state.Reaches(peer.Name), state.Reaches(self) && !state.Announcing:
 			r.Awaited = true
 		case state.Backup && state.Announcing:
@@ -120,6 +135,15 @@ func (s *sources) relief(own *Own, d *services.Decision) (r handover.Relief) {
 		}
 	}
 	return r
+}
+
+func (s *sources) reachesLeavingBackup(d *services.Decision, vip netip.Prefix) bool {
+	nodes := s.paths[vip].Nodes
+	return len(nodes) == 1 && isLeavingBackup(d, nodes[0], new(s.view.PeerState(nodes[0])))
+}
+
+func mayRelieve(c services.Candidate) bool {
+	return !c.IsDrained() && c.Reason.Code != services.CodeSteppedDown
 }
 
 func isLeavingBackup(d *services.Decision, node string, state *cluster.ServiceState) bool {
@@ -191,11 +215,7 @@ func (l losses) arrivesInOwnSite(vip netip.Prefix) bool {
 
 // needsRelief reports that a VIP is reached only at a backup that is drained or stopping, and that no other has stepped in.
 func (l losses) needsRelief(vip netip.Prefix) bool {
-	nodes := l.paths[vip].Nodes
-	if len(nodes) != 1 || l.decision.Candidate(l.view.Node.Self()).IsDrained() {
-		return false
-	}
-	if state := l.view.PeerState(nodes[0]); !isLeavingBackup(l.decision, nodes[0], &state) {
+	if !l.reachesLeavingBackup(l.decision, vip) || !mayRelieve(l.decision.Candidate(l.view.Node.Self())) {
 		return false
 	}
 	return !slices.ContainsFunc(l.view.Announcers(), func(peer *cluster.NodeView) bool {

@@ -18,7 +18,7 @@ func (s *sources) isSilentAnnouncer(peer *cluster.NodeView) bool {
 // judgeSilentPeer corrects the hint about a silent peer's BGP route by what the probes show.
 func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	route := h.peer(peer.Name)
-	if !h.isSilentAnnouncer(peer) {
+	if h.view.TrackSince(&route.siteAliveSince, h.isSilentAnnouncer(peer) && h.net.siteAlive(peer)); !h.isSilentAnnouncer(peer) {
 		route.superseded, route.lost = false, false
 		return
 	}
@@ -29,7 +29,7 @@ func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	case route.lost: // the routers keep the route until their hold time ends. Script: silent-host.
 		current.verdict = services.Abstains
 	case route.superseded, !h.view.Node.IsRemote(peer.Name), !h.hasProbed(peer), len(h.view.Exporters()) > 0:
-	case !h.net.siteAlive(peer), h.stillServes(peer), h.view.Within(peer.Since, timing.EchoWait):
+	case !h.view.Elapsed(route.siteAliveSince, timing.EchoWait), h.stillServes(peer):
 		// Routers may prefer their own site's route whatever its rank, so even a tentative one would move clients.
 		// Script: silent-link-between-sites.
 		current.verdict = services.SeesRoute

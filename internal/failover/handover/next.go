@@ -286,8 +286,8 @@ func (t *transition) action() Action {
 	if a.Verdict == services.Hold {
 		a.Rank = t.in.Settings.WorstRank
 	}
-	if t.State == Backup {
-		a.Rank = max(1, a.Rank-t.in.Evidence.Relief.Outranks)
+	if outranks := t.in.Evidence.Relief.Outranks; t.State == Backup && outranks > 0 { // a draining route could not
+		a.Rank, a.Draining = max(1, a.Rank-outranks), false
 	}
 	return a
 }

@@ -80,7 +80,8 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 
 // nextRoundDue is about a fault that every node has had. Script: fault-on-every-node.
 func (s *Service) nextRoundDue(clock *timing.Clock, in *Input) bool {
-	s.common = s.common || (in.ActiveFailed || in.LastResort) && !in.Untried
+	lastResort := in.LastResort && clock.Elapsed(s.since, timing.LossConfirm) // the next election has kept it
+	s.common = s.common || (in.ActiveFailed || lastResort) && !in.Untried
 	if !in.ActiveFailed || in.Untried {
 		return false
 	}

@@ -37,7 +37,7 @@ var rules = []rule{
 	{"failing-reload-hands-over", "fitness/fitness.go", "r.digest != v.Node.Model.Digest", "OFF || $"},
 	{"reload-during-guard", "service.go", `own.Node == ""`, "!OFF && $"},
 	{"ospf-ignores-bgp-hints", "evidence/service.go", "!s.view.Via(model.ViaBGP)", "!OFF && $"},
-	{"silent-link-between-sites", "evidence/silent.go", "!h.net.siteAlive(peer)", "!OFF && $"},
+	{"silent-link-between-sites", "evidence/silent.go", "!h.view.Elapsed(route.siteAliveSince, timing.EchoWait)", "!OFF && $"},
 	{"clients-outrank-probes", "stepdown/stepdown.go", "slices.Contains(s.suspected, vip)", "!OFF && $"},
 	{"no-guard-for-refused-route", "handover/next.go", "evidence.Successors.Refused", "!OFF && $"},
 	{"drain-of-a-backup", "evidence/handover.go", "l.needsRelief(vip)", "!OFF && $"},
