@@ -109,7 +109,8 @@ func (b blame) attractsTraffic(vip netip.Prefix) bool {
 		better := peer.Liveness == cluster.Alive && state.Out() && state.Rank < b.own.Act.Rank
 		stale, found := b.staleRoute(peer, &state)
 		// If the better route works and can be reached, the routers must be using this one. Script: black-hole-beside-announcer.
-		if better && (!b.net.hasPathTo(peer) || !b.siteReaches(peer, vip)) || found && (!stale.Silent || b.view.Within(peer.Since, timing.UpstreamHoldTime)) {
+		better = better && (!b.net.hasPathTo(peer) || !b.siteReaches(peer, vip))
+		if better || found && (!stale.Silent || b.view.Within(peer.Since, timing.UpstreamHoldTime)) {
 			return false
 		}
 	}
