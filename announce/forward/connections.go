@@ -16,6 +16,8 @@ const (
 	diagRequestSize = 56 // struct inet_diag_req_v2
 	diagMessageSize = 72 // struct inet_diag_msg
 
+	serviceProbePorts = 0xf000 // the first of their 256 source ports
+
 	// openStates are the TCP states in which data may still be in transit.
 	openStates = 1<<netlink.TCP_ESTABLISHED | 1<<netlink.TCP_SYN_RECV | 1<<netlink.TCP_FIN_WAIT1 | 1<<netlink.TCP_FIN_WAIT2 |
 		1<<netlink.TCP_CLOSE_WAIT | 1<<netlink.TCP_LAST_ACK | 1<<netlink.TCP_CLOSING
@@ -75,5 +77,7 @@ func parseConnection(message []byte) (local netip.Addr, ok bool) {
 	remote, _ := netip.AddrFromSlice(message[24 : 24+size])
 	closedAndDelivered := state == netlink.TCP_FIN_WAIT2 && inode == 0
 	fromThisHost := remote == local || remote.IsLoopback() // such as a health check
-	return local.Unmap(), !closedAndDelivered && !fromThisHost
+	// If the VIP has moved before a service probe was reset, its handshake stays open here for a minute.
+	serviceProbe := state == netlink.TCP_SYN_RECV && binary.BigEndian.Uint16(message[6:])&^0xff == serviceProbePorts
+	return local.Unmap(), !closedAndDelivered && !fromThisHost && !serviceProbe
 }

@@ -93,6 +93,20 @@ func FuzzParseReply(f *testing.F) {
 	})
 }
 
+func TestHandshakeOfServiceProbeIsNoConnection(t *testing.T) {
+	const established, synReceived = 1, 3
+	for _, tt := range []struct {
+		state, highByteOfPort byte
+		want                  bool
+	}{{synReceived, 0xf0, false}, {synReceived, 0xf1, true}, {established, 0xf0, true}} {
+		message := make([]byte, diagMessageSize)
+		message[1], message[6], message[7], message[8] = tt.state, tt.highByteOfPort, 7, 0xfd
+		if _, got := parseConnection(message); got != tt.want {
+			t.Errorf("%+v: counted is %v", tt, got)
+		}
+	}
+}
+
 func FuzzParseConnection(f *testing.F) {
 	f.Add([]byte(strings.Repeat("\x02\x01\x03", diagMessageSize/3)))
 	f.Fuzz(func(t *testing.T, message []byte) {
