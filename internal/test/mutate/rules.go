@@ -29,7 +29,7 @@ var rules = []rule{
 	{"unroutable-successor", "handover/next.go", "evidence.Successors.Unroutable", "!OFF && $"},
 	{"no-proof-while-peer-reaches", "handover/input.go", "len(e.Dependents) > 0 {", "!OFF && $"},
 	{"failed-peer-is-no-proof", "evidence/service.go", "!slices.ContainsFunc(path.Nodes, unfit)", "OFF || $"},
-	{"wait-for-delayed-lsa", "evidence/handover.go", "peer.Site == successor.Site", "!OFF && $"},
+	{"wait-for-delayed-lsa", "evidence/handover.go", "peer.Site == successor.Site && !flushed", "!OFF && $"},
 	{"guard-queue", "handover/next.go", "len(vips) > t.in.Settings.FreeGuards", "!OFF && $"},
 	{"term-exceeds-peers", "term.go", "state := each.Services[s.view.Name]", "$; if OFF { state.Term = 0 }"},
 	{"hold-down-resumes-after-partition", "fitness/fitness.go", "in.Announcing && earlierActive", "!OFF && $"},
