@@ -102,7 +102,7 @@ func reach(t *testing.T, want State) Machine {
 	if m.State != want {
 		t.Fatalf("the way to %s ends in %s", want, m.State)
 	}
-	// The clocks of the state start anew, so that a row shows what follows from its input alone.
+	// Reset the state's timers, so that a row shows what follows from its input alone.
 	now := start.Add(time.Hour)
 	for _, at := range []*time.Time{&m.Since, &m.DemotedAt, &m.successorsSince} {
 		if !at.IsZero() {

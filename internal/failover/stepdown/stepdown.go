@@ -93,7 +93,7 @@ func (s *Service) nextRoundDue(clock *timing.Clock, in *Input) bool {
 // WatchesClients reports that the step-down depends on whether clients are served.
 func (s *Service) WatchesClients() bool { return !s.watchedSince.IsZero() }
 
-// StopWatching has the next Update start anew.
+// StopWatching ends the watch of the clients. The next Update restarts it if it is still needed.
 func (s *Service) StopWatching() { s.watchedSince = time.Time{} }
 
 // ClientServed records that a client has made progress at a VIP.
