@@ -49,10 +49,6 @@ func TestRandomDisturbances(t *testing.T) {
 		for range 2 {
 			w.disturb(r)
 			w.Advance(oneOf(r, 6*time.Second, 12*time.Second))
-			if w.Policy == Redistribution { // a successor in another site would draw that site's clients at any rank
-				w.apply(failback())
-				w.Advance(time.Second)
-			}
 		}
 		w.expectVisits(0)
 		w.expectAnnouncers("a1")

@@ -139,7 +139,7 @@ func (w *World) judgeReports(c *client) {
 func (w *World) outageBound(service string) time.Duration {
 	bound, faults := time.Duration(0), len(w.filters)+len(w.cut)+len(w.silentUplinks)
 	for _, h := range w.Hosts {
-		if h.BlackHole != "" || h.linkSilent() || !h.On && len(w.filters) > 0 { // without its route, it may only be silent
+		if h.BlackHole != "" || h.linkSilent() {
 			faults++
 		}
 		if h.On && w.Healthy(h, service) && !h.Exports() {

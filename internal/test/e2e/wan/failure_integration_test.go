@@ -27,11 +27,7 @@ func TestOtherSiteServesWhileUplinkIsCut(t *testing.T) {
 		n.reconnectSiteA()
 		n.awaitActive("a1")
 		n.awaitAlarmsCleared()
-		limit := networkFailureOutage
-		if d.OnlyDaemon == bird { // loss_time, up to 0.3 s until the next probe, and up to 1 s until BIRD calculates its routes
-			limit = 3500 * time.Millisecond
-		}
-		n.expectOutage(limit)
+		n.expectOutage(networkFailureOutage)
 		n.expectServers("a1", "b1", "a1")
 	})
 }

@@ -83,6 +83,7 @@ func TestFaultOffTheClientsPathCostsNothing(t *testing.T) {
 		"standby's router":     {design{ServiceProbes: true}, long, silencing("a2:eth2")},
 		"other site's uplink":  {design{}, long, silencing("wan:eth6")},
 		"between the sites":    {design{}, long, partition},
+		"sites in one AS":      {design{OneAS: true}, long, partition},
 		"one-way probe filter": {design{}, long, dropping([]string{"wan"}, "forward", "iifname eth6 "+probes)},
 		"probe filter on a1":   {design{}, long, dropping([]string{"a1"}, "input", probes)},
 	}, func(t *testing.T, d *disturbance) {
