@@ -32,6 +32,7 @@ type options struct {
 	count  int
 	seed   uint64
 	only   string
+	pkg    string
 	budget time.Duration
 }
 
@@ -40,6 +41,7 @@ func main() {
 	flag.IntVar(&o.count, "n", 200, "how many generated mutants to try")
 	flag.Uint64Var(&o.seed, "seed", 1, "selects them")
 	flag.StringVar(&o.only, "only", "", "try these IDs instead, separated by commas")
+	flag.StringVar(&o.pkg, "package", "", "try every mutant of this directory instead, against its own tests only")
 	flag.DurationVar(&o.budget, "budget", time.Hour, "the test time after which a mutant counts as a survivor")
 	flag.Parse()
 	if err := run(o); err != nil {
@@ -54,7 +56,10 @@ func run(o options) error {
 		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // temporary
-	all, err := writeOverlay(dir)
+	if o.pkg != "" {
+		return runPackage(dir, filepath.Clean(o.pkg), o)
+	}
+	all, err := writeOverlay(dir, "")
 	if err != nil {
 		return err
 	}
@@ -69,6 +74,24 @@ func run(o options) error {
 	if caughtRules < len(rules) || 100*caught < minCaught*len(generated) {
 		return fmt.Errorf("want every rule and %d %% of the generated mutants caught", minCaught)
 	}
+	return nil
+}
+
+// runPackage takes seconds, because it leaves out the simulators.
+func runPackage(dir, pkg string, o options) error {
+	all, err := writeOverlay(dir, pkg)
+	if err != nil {
+		return err
+	}
+	tests, err := buildTests(dir, "./"+pkg)
+	if err != nil {
+		return err
+	}
+	generated := all[len(rules):]
+	if o.only != "" {
+		generated = choose(generated, o)
+	}
+	fmt.Printf("%s: %d of %d caught by its own tests\n", pkg, try(generated, tests, o.budget), len(generated))
 	return nil
 }
 
@@ -99,23 +122,26 @@ func try(mutants []mutant, tests []*test, budget time.Duration) (caught int) {
 }
 
 // writeOverlay writes the mutated sources and overlay.json into dir. The first mutants are the rules.
-func writeOverlay(dir string) ([]mutant, error) {
+// With a package, it mutates only that, and breaks no rule.
+func writeOverlay(dir, pkg string) ([]mutant, error) {
 	mutants, replace := make([]mutant, len(rules)), map[string]string{}
 	write := func(path, source string) error {
 		replace[path] = filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
 		return os.WriteFile(replace[path], []byte(source), 0o600)
 	}
 	visit := func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || pkg != "" && filepath.Dir(path) != pkg {
 			return err
 		}
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
-		source, err := breakRules(path, string(text), mutants)
-		if err != nil {
-			return err
+		source := string(text)
+		if pkg == "" {
+			if source, err = breakRules(path, source, mutants); err != nil {
+				return err
+			}
 		}
 		if source, mutants, err = instrument(path, source, mutants); err != nil {
 			return err
