@@ -485,13 +485,17 @@ func TestDetection(t *testing.T) {
 		low, high time.Duration
 	}{
 		{"fast", 350 * time.Millisecond, 800 * time.Millisecond},
+		{"fast with frequent probes", 300 * time.Millisecond, 500 * time.Millisecond},
 		{"lan", 1300 * time.Millisecond, 3 * time.Second},
 		{"wan", 5500 * time.Millisecond, 15 * time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			inWorld(t, 5, func(w *world) {
 				w.net.SetAll(memnet.Path{Delay: 2 * time.Millisecond})
-				list := w.whole(func(s *Settings) { s.Detection, s.SettleTimeout = tt.name, 3*time.Second })
+				list := w.whole(func(s *Settings) {
+					s.Detection, _, s.FrequentProbes = strings.Cut(tt.name, " with ")
+					s.SettleTimeout = 3 * time.Second
+				})
 				silent := w.nodes[4].Address
 				var deaths []time.Duration
 				for range 5 {

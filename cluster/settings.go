@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,6 +49,9 @@ type Settings struct {
 
 	// Detection is the failure detection profile: fast (default), lan or wan. The figures are in DESIGN.md.
 	Detection string
+	// FrequentProbes has the fast profile notice a failure about 0.15 s sooner. A suspect has the same time
+	// to reply, but the round trip between nodes should be under 40 ms.
+	FrequentProbes bool
 	// SettleTimeout is how long a starting node waits for missing peers. The default is 3 s for fast, 10 s for
 	// lan and 20 s for wan.
 	SettleTimeout time.Duration
@@ -118,6 +122,10 @@ func (s *Settings) complete() (profile, error) {
 	p, ok := profileOf(s.Detection)
 	if !ok {
 		return p, fmt.Errorf("detection %q: must be fast, lan or wan", s.Detection)
+	}
+	if s.FrequentProbes && cmp.Or(s.Detection, "fast") == "fast" {
+		p.ProbeInterval, p.ProbeTimeout = 60*time.Millisecond, 40*time.Millisecond
+		p.SuspicionMult, p.SuspicionMaxTimeoutMult = 5, 1
 	}
 	if s.Cluster == "" || len(s.label()) > maxName {
 		return p, fmt.Errorf("cluster name %.20q: must have 1 to %d bytes", s.Cluster, maxName)

@@ -24,6 +24,11 @@ func (c *Cluster) heartbeatTime() time.Duration {
 	return map[string]time.Duration{"fast": 700 * time.Millisecond, "lan": 4 * time.Second, "wan": 15 * time.Second}[c.Detection]
 }
 
+// FrequentHeartbeat reports that the heartbeat would otherwise take longer than loss_time, and delay a takeover.
+func (c *Cluster) FrequentHeartbeat() bool {
+	return c.Detection == "fast" && c.LossTime < c.heartbeatTime()
+}
+
 // StaleRouteTime is how long the routers may keep a node's BGP routes after it has gone silent.
 func (c *Config) StaleRouteTime(node string) (longest time.Duration) {
 	for _, r := range c.RoutersOf(node) {

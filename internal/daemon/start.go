@@ -117,7 +117,7 @@ func (d *Daemon) join(m *model.Model) error {
 func clusterSettings(m *model.Model) (cluster.Settings, error) {
 	c := m.Config.Cluster
 	set := cluster.Settings{
-		Cluster: c.Name, Self: m.Self.Name, Port: c.Port, Detection: c.Detection,
+		Cluster: c.Name, Self: m.Self.Name, Port: c.Port, Detection: c.Detection, FrequentProbes: c.FrequentHeartbeat(),
 		SettleTimeout: c.SettleTimeout, Insecure: c.Insecure, Dir: c.StateDir, Nodes: clusterNodes(m.Config),
 	}
 	if c.KeyFile == "" {

@@ -22,9 +22,10 @@ import (
 )
 
 const (
-	// gossipDelay and detectionTime were measured with `detection: fast`.
-	gossipDelay   = 15 * time.Millisecond
-	detectionTime = 600 * time.Millisecond
+	// These were measured with `detection: fast`.
+	gossipDelay           = 15 * time.Millisecond
+	detectionTime         = 600 * time.Millisecond
+	frequentDetectionTime = 400 * time.Millisecond
 
 	firstCheckDelay = time.Second
 	daemonTick      = 250 * time.Millisecond
@@ -133,7 +134,11 @@ func (e *engines) TopologyChanged() {
 			n.step(n.observeSessions()...)
 		}
 		e.w.after(2*linkDelay, n.reconcile)
-		e.w.after(detectionTime+e.w.jitter(), n.updateMembership)
+		detection := detectionTime
+		if h.parsed.Cluster.FrequentHeartbeat() {
+			detection = frequentDetectionTime
+		}
+		e.w.after(detection+e.w.jitter(), n.updateMembership)
 	}
 }
 

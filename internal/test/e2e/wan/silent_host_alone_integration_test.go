@@ -14,8 +14,7 @@ func TestSilentHostIsDisplaced(t *testing.T) {
 		design
 		limit time.Duration
 	}
-	// The heartbeat then decides, so this only shows that loss_time applies. `make bench-peers` has the figure.
-	const quick, quickOutage = "loss_time: 400ms", time.Second
+	const quick, quickOutage = "loss_time: 400ms", 700 * time.Millisecond
 	runVariants(t, map[string]variant{
 		"FRR":         {design{OneAS: true, OnlyDaemon: frr}, silentHostOutage},
 		"BIRD":        {design{OneAS: true, OnlyDaemon: bird, ServiceProbes: true}, silentHostOutage},
