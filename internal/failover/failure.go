@@ -90,6 +90,7 @@ func (s *service) advanceTakeover(probes bool) {
 
 // describe adds to what this node says about itself.
 func (f *failure) describe(state *services.State) {
+	state.FailedPartly = f.stepDown.FailedPartly()
 	state.Tentative, state.Takeover, state.TookOverFrom = f.takeover.Mode == takeover.Tentative, f.takeover.Level, f.takeover.From
 	state.TakesBackFrom = f.undo.From
 }

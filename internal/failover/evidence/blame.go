@@ -63,10 +63,11 @@ func (b blame) servesOtherScope(peer *cluster.NodeView) bool {
 	return b.inOtherScope(peer) && fit && b.net.hasPathTo(peer) && !slices.ContainsFunc(b.view.VIPs(), unreached)
 }
 
-// servesAsLastResort reports that a peer has failed too, but that some VIP works there.
+// servesAsLastResort reports that a peer has failed too, but that some VIP works there. This node's
+// route may hide that from the probes. Script: last-resort-hides-peer.
 func (b blame) servesAsLastResort(peer *cluster.NodeView) bool {
-	reached := func(vip netip.Prefix) bool { return b.siteReaches(peer, vip) }
-	return peer.Says(b.view.Name).Fitness == services.Stuck && b.net.hasPathTo(peer) && slices.ContainsFunc(b.view.VIPs(), reached)
+	state, reached := peer.Says(b.view.Name), func(vip netip.Prefix) bool { return b.siteReaches(peer, vip) }
+	return state.Fitness == services.Stuck && b.net.hasPathTo(peer) && (state.FailedPartly || slices.ContainsFunc(b.view.VIPs(), reached))
 }
 
 // blame finds out whether a loss is the fault of this node, which is active.

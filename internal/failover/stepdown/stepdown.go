@@ -113,6 +113,9 @@ func (s *Service) nextRoundDue(clock *timing.Clock, in *Input) bool {
 	return in.Lost && clock.Elapsed(s.since, backoff)
 }
 
+// FailedPartly reports that this node has stepped down although some of its VIPs worked.
+func (s *Service) FailedPartly() bool { return s.Reason != "" && !s.total }
+
 // WatchesClients reports that the step-down depends on whether clients are served.
 func (s *Service) WatchesClients() bool { return !s.watchedSince.IsZero() }
 

@@ -147,6 +147,10 @@ func (v *VIP) compare(router string, a, b Route) int {
 	if w.Policy == Redistribution && router == wanRouter {
 		return 0
 	}
+	if w.Policy == HostOSPF { // external routes of type 1
+		const linkCost = 10
+		return cmp.Compare(int(a.Attrs.Metric)+linkCost*a.length, int(b.Attrs.Metric)+linkCost*b.length)
+	}
 	byPreference, byMED := cmp.Compare(preference(b), preference(a)), cmp.Compare(a.Attrs.Metric, b.Attrs.Metric)
 	if w.SameAS {
 		return cmp.Or(byPreference, cmp.Compare(a.Attrs.Prepend, b.Attrs.Prepend), byMED, cmp.Compare(a.length, b.length))
