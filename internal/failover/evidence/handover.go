@@ -185,7 +185,8 @@ type losses struct {
 func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	vips := l.view.VIPs()
 	at := slices.IndexFunc(vips, func(vip netip.Prefix) bool {
-		return l.paths[vip].unreachable && !l.arrivesInOwnSite(vip) || l.aboutToBeLost(vip, exportTimeout) || l.needsRelief(vip)
+		lost := l.paths[vip].unreachable || l.aboutToBeConfirmed(vip)
+		return lost && !l.arrivesInOwnSite(vip) || l.aboutToBeLost(vip, exportTimeout) || l.needsRelief(vip)
 	})
 	coldStart := at < 0
 	if coldStart {
@@ -209,6 +210,20 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	}
 	loss.Position++
 	return loss
+}
+
+// aboutToBeConfirmed gives an OSPF backup route a head start, because routers may calculate routes only once a second.
+// At the worst metric it draws no traffic unless they have lost the active node's route. Script: ospf-backup-lead.
+func (l losses) aboutToBeConfirmed(vip netip.Prefix) bool {
+	path, wait := l.paths[vip], l.view.Node.Config().Cluster.LossTime-timing.LossNoticed-timing.OSPFBackupLead
+	harmless := l.bgp() == nil && l.view.Model.Conf.Metric.Step > 0
+	if !harmless || !path.everAnswered || !path.routeLost() || wait < timing.LossConfirm {
+		return false
+	}
+	if slices.ContainsFunc(l.view.Announcers(), l.net.hasPathTo) { // Script: ospf-no-lead-for-black-hole.
+		return false
+	}
+	return l.view.Elapsed(path.suspectSince, wait) && l.view.Elapsed(path.reachedByOthersSince, timing.LossConfirm)
 }
 
 // arrivesInOwnSite reports that only the service fails, at a node whose route a backup here could not outrank.

@@ -23,6 +23,8 @@ const (
 const (
 	// LossConfirm lets the results of the peer probes and of the other nodes arrive before a loss counts.
 	LossConfirm = 300 * time.Millisecond
+	// LossNoticed is how long probes go unanswered before they are reported lost, unless loss_time is shorter.
+	LossNoticed = 500 * time.Millisecond
 	// EchoWait is how long after a node's heartbeat is lost the probes may take to show what has happened to it.
 	EchoWait = 400 * time.Millisecond
 	// ClientsServed is how long a client's progress shows that lost probes are only filtered.
@@ -45,6 +47,8 @@ const (
 const (
 	// BackupStagger is the head start of each standby that comes earlier in the takeover order.
 	BackupStagger = 500 * time.Millisecond
+	// OSPFBackupLead is how long before a loss is confirmed an OSPF backup route is announced.
+	OSPFBackupLead = 500 * time.Millisecond
 	// GuardGrace is how long the routers have to switch to a route that this node's was hiding.
 	GuardGrace = 750 * time.Millisecond
 	// GuardTimeout ends the watch over a withdrawal that the routers have not acted on.
