@@ -38,12 +38,6 @@ type DNSShed struct {
 	Max   checks.Percent `yaml:"max" default:"50%" doc:"largest share that a busy site sheds"`
 }
 
-// DNSClients names the source of the clients' locations.
-type DNSClients struct {
-	File string `yaml:"file" doc:"CSV file with the columns prefix, region and ISP"`
-	MMDB string `yaml:"mmdb" default:"" doc:"MaxMind database, in place of file"`
-}
-
 // DNSZone is a delegated zone.
 type DNSZone struct {
 	Zone        string                  `yaml:"zone" required:"true" doc:"the zone's domain name"`

@@ -97,29 +97,6 @@ func (d *dnsValidator) shed(p strict.Path, shed DNSShed) {
 	}
 }
 
-func (d *dnsValidator) locations(p strict.Path, conf *DNS) {
-	switch c, at := conf.Clients, p.With("clients"); {
-	case c == nil:
-		d.refuse(len(conf.Regions) > 0, p.With("regions"), "have no effect without clients, which gives each network its region")
-	case count(c.File != "", c.MMDB != "") != 1:
-		d.fail(at, "needs either file or mmdb")
-	case c.File != "":
-		d.absolute(at.With("file"), c.File)
-	default:
-		d.absolute(at.With("mmdb"), c.MMDB)
-	}
-	seen := map[string]strict.Path{}
-	for _, region := range slices.Sorted(maps.Keys(conf.Regions)) {
-		at, sites := p.With("regions", region), conf.Regions[region]
-		unique(d.validator, seen, at, clients.Normalise(region), "regions are case-insensitive, and there is a region %q already", region)
-		d.refuse(len(sites) == 0, at, "must not be empty")
-		twice(d.validator, at, sites)
-		for i, site := range sites {
-			d.known(at.With(i), "site", site, d.siteNames)
-		}
-	}
-}
-
 func (d *dnsValidator) domain(p strict.Path, written, fqdn string) {
 	d.refuse(!domainName.MatchString(fqdn), p,
 		"%q is not a domain name: labels have 1 to 63 letters, digits and inner hyphens; write other scripts in Punycode (xn--)", written)
