@@ -50,6 +50,7 @@ const (
 	tierUp tier = iota
 	tierHoldDown
 	tierDrained
+	tierOutOfContact
 	tierSiteDown // better than a failed link: the load balancer can still show an error page
 	tierLinkDown
 	tierBothDown
@@ -153,6 +154,8 @@ func newCandidate(answer Answer, site, link Health) (candidate, error) {
 		return candidate{}, fmt.Errorf("unknown site state %q", site.State)
 	case !linkKnown:
 		return candidate{}, fmt.Errorf("unknown link state %q", link.State)
+	case link.State != Down && site.State == Down && site.OutOfContact:
+		siteTier = tierOutOfContact
 	case link.State == Down && site.State == Down:
 		linkTier = tierBothDown
 	case link.State == Down:

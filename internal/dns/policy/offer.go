@@ -20,7 +20,7 @@ func (p *Policy) Offer(name string) Offer {
 		for set := pool.offered(); set != 0; set = set.withoutFirst() {
 			c := &pool.candidates[set.first()]
 			offer.Answers = append(offer.Answers, c.Answer)
-			offer.AllDown = offer.AllDown || c.tier >= tierSiteDown
+			offer.AllDown = offer.AllDown || c.tier >= tierOutOfContact
 		}
 	}
 	return offer

@@ -22,6 +22,7 @@ const (
 	ReasonBackup
 	ReasonNoBackup
 	ReasonAllDown
+	ReasonOutOfContact
 	ReasonCount
 )
 
@@ -43,6 +44,8 @@ var reasons = [ReasonCount]struct{ code, text string }{
 	ReasonBackup:    {"backup", "a different site from the main name's"},
 	ReasonNoBackup:  {"no-backup", "the main name's site, because no other is available"},
 	ReasonAllDown:   {"all-down", "every answer is down, so one is given regardless"},
+
+	ReasonOutOfContact: {"out-of-contact", "no site is known to serve, so one that is out of contact is given"},
 }
 
 // String returns the stable code for JSON and metrics.

@@ -38,7 +38,9 @@ func (p *Policy) Resolve(name string, family Family, client netip.Addr, location
 	if n.backup {
 		chosen, reason = q.resolveBackup(chosen)
 	}
-	if chosen.tier >= tierSiteDown {
+	if chosen.tier == tierOutOfContact {
+		reason = ReasonOutOfContact
+	} else if chosen.tier >= tierSiteDown {
 		reason = ReasonAllDown
 	}
 	if client.Is4In6() && q.scope > 0 {
@@ -90,11 +92,12 @@ func (q *query) resolveMain() (*candidate, Reason) {
 }
 
 var failoverReasons = [...]Reason{
-	tierHoldDown: ReasonHoldDown,
-	tierDrained:  ReasonDrained,
-	tierSiteDown: ReasonSiteDown,
-	tierLinkDown: ReasonLinkDown,
-	tierBothDown: ReasonSiteDown,
+	tierHoldDown:     ReasonHoldDown,
+	tierDrained:      ReasonDrained,
+	tierOutOfContact: ReasonSiteDown,
+	tierSiteDown:     ReasonSiteDown,
+	tierLinkDown:     ReasonLinkDown,
+	tierBothDown:     ReasonSiteDown,
 }
 
 // resolveBackup answers a client that could not reach main: with another site, or else another address.

@@ -4,7 +4,7 @@
 // [Policy], whose [Policy.Resolve] is a pure function, so nodes with equal tables give equal answers.
 // The rules apply in this order:
 //
-//  1. Health: only the healthiest answers are eligible (up, in hold-down, drained, down), so one always is.
+//  1. Health: only the healthiest answers are eligible (up, in hold-down, drained, out of contact, down), so one always is.
 //  2. An operator's shift or pin selects the site, if it is up or in hold-down.
 //  3. Otherwise the active site does, if the name has one and it is eligible.
 //  4. The client's region and ISP narrow the answers, in the order of Name.Prefer.
@@ -87,6 +87,8 @@ type Health struct {
 	Reason string `json:"reason,omitempty"` // for people
 	Shed   int    `json:"shed,omitempty"`   // percent of its clients to send elsewhere: when busy, or in a fail-back ramp
 	Score  int    `json:"score,omitempty"`  // 0 to 100, for people; never changes an answer
+	// OutOfContact qualifies Down: the site's nodes are silent, so it may still serve. It ranks above one that is known to be unable to.
+	OutOfContact bool `json:"out_of_contact,omitempty"`
 }
 
 // State says how readily a site or link is used. The zero value means Normal.
