@@ -243,3 +243,49 @@ func TestForeseePlacesAColocatedGroupOnce(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestCompareTellsRemovedFromLost(t *testing.T) {
+	served, down, removed := on("a1=r+ b1=r").inputs(), on("a1=d b1=d").inputs(), on("a1=r b1=r").inputs()
+	removed.Services = nil
+	a1, none := []string{"a1"}, []string{}
+	for name, tt := range map[string]struct {
+		before, after Inputs
+		want          Effect
+	}{
+		"removed":      {served, removed, Effect{Before: a1, After: none, Moves: true, Removed: true}},
+		"lost":         {served, down, Effect{Before: a1, After: none, Moves: true, Lost: true}},
+		"already down": {down, down, Effect{Before: none, After: none}},
+	} {
+		tt.want.Service = "s"
+		if diff := cmp.Diff([]Effect{tt.want}, Compare(nil, tt.before, tt.after).Services); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}
+
+func TestSteadyStateKeepsOnlyTheBackupRoutesOfCutOffNodes(t *testing.T) {
+	cutOff := func(node string) setting { return edit(node, func(s *State) { s.Code = CodeCutOff }) }
+	in := Rested(on("a1=r+ b1=k+ b2=k+", cutOff("b1")).inputs())
+	got := map[string]bool{}
+	for node, v := range in.Views {
+		got[node] = v.Services["s"].Converged
+	}
+	if diff := cmp.Diff(map[string]bool{"a1": true, "b1": true, "b2": false}, got); diff != "" {
+		t.Error(diff)
+	}
+	if elected := Rested(on("b1=k~", cutOff("b1")).inputs()).Views["b1"].Services["s"]; !elected.Converged {
+		t.Errorf("as the elected node: %+v", elected)
+	}
+}
+
+func TestSteadyStateHasNoDeferredFailover(t *testing.T) {
+	if got := activeNodes(Rested(on("a1=r+!? a2=r").inputs())); got != "a2" {
+		t.Errorf("active on %s, want a2", got)
+	}
+}
+
+func TestGroupFollowsASuccessfulRetry(t *testing.T) {
+	if got := activeNodes(Rested(groupOf(on("a1=r b1=r+"), on("a1=r b1=r+", unproven("a1"))))); got != "a1 a1" {
+		t.Errorf("active on %s, want a1 a1", got)
+	}
+}
