@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"rhid/announce"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -27,4 +30,29 @@ func TestWantedByPhase(t *testing.T) {
 			t.Errorf("%s, %s: %s, want %s", c.phase, c.verdict, got, c.want)
 		}
 	}
+}
+
+func TestRouteStateFollowsTheDecision(t *testing.T) {
+	for name, tt := range map[string]struct {
+		decision services.Decision
+		want     model.RouteAction
+	}{
+		"handover": {services.Decision{Verdict: services.Hold}, model.RouteAction{}},
+		"drain":    {services.Decision{Verdict: services.Hold, Draining: true}, model.RouteAction{State: config.Draining}},
+		"degraded": {services.Decision{Verdict: services.Announce, Degraded: true}, model.RouteAction{State: config.Degraded}},
+	} {
+		tt.want.Action = announce.Announce
+		if got := routeFor(&tt.decision, Running); got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
+		}
+	}
+}
+
+func TestOnlyAChangeOfItsOwnStateIsFollowedUp(t *testing.T) {
+	r := standbyRig(t)
+	followsUp := func(event Event) bool {
+		return r.Step(r.node.Now, event).NextWake.Equal(r.node.Now.Add(timing.FollowUp))
+	}
+	r.equal("same verdict", followsUp(ExportsChanged{atmVIP: {Service: "atm"}}), false)
+	r.equal("new verdict", followsUp(r.says("peer", "atm", failedPeer)), true)
 }

@@ -6,7 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"rhid/announce"
 	"rhid/checks"
+	"rhid/cluster"
+	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
 	"rhid/services"
 )
@@ -108,5 +111,126 @@ func TestOnlyTheElectedLastResortSaysThatItKeeps(t *testing.T) {
 	d.feed(peerSays(failedPeer, true))
 	if d.expect(0, services.Announce); !d.node.Published.Services["atm"].Keeps {
 		t.Error("it does not say so as the last resort")
+	}
+}
+
+func TestCheckReload(t *testing.T) {
+	for name, tt := range map[string]struct {
+		order       string
+		active, far cluster.ServiceState
+		liveness    cluster.Liveness // of far
+		refused     bool
+	}{
+		"to a healthy node":       {"far", activeIn(1), healthyStandby(), cluster.Alive, false},
+		"to an unchecked node":    {"far", activeIn(1), cluster.ServiceState{}, cluster.Alive, false},
+		"to a failed node":        {"far", activeIn(1), failedPeer, cluster.Alive, true},
+		"to a dead node":          {"far", activeIn(1), healthyStandby(), cluster.Dead, true},
+		"to this node":            {"self", activeIn(1), failedPeer, cluster.Alive, false},
+		"service is down already": {"far", failedPeer, failedPeer, cluster.Alive, false},
+	} {
+		r := restingRig(t, threeNodes(atm("peer")), Options{})
+		r.send(r.says("peer", "atm", tt.active), r.says("far", "atm", tt.far), r.becomes("far", tt.liveness))
+		r.equal(name, r.CheckReload(newModel(t, threeNodes(atm(tt.order)))) != nil, tt.refused)
+	}
+}
+
+func TestAnnouncedIncludesAGuardedWithdrawal(t *testing.T) {
+	want := map[string]bool{"atm": true}
+	r := standbyRig(t)
+	r.equal("standby", len(r.Announced()), 0)
+	r.equal("active", activeRig(t).Announced(), want)
+	r.equal("guarded", guardedRig(t).Announced(), want)
+	r.equal("retaining", newRetainingDriver(t).Announced(), want)
+}
+
+// retire reloads as the daemon does when the order no longer names an announcing node: the service stays local.
+func (r *rig) retire() Event {
+	m, err := model.New(newModel(r.t, threeNodes(atm("peer"))).Config, "self", model.Extra{Holds: r.Announced()})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return Reloaded{m}
+}
+
+func TestServiceRetiresOnceItsRouteIsGone(t *testing.T) {
+	r := activeRig(t)
+	r.send(r.retire())
+	r.equal("while it announces", r.HasRetiredService(), false)
+	r.stalled = true
+	r.send(r.says("peer", "atm", activeIn(2)))
+	r.wait(time.Minute)
+	r.wantRoute("atm", noRoute)
+	r.equal("while the router has its route", r.HasRetiredService(), false)
+	r.send(hostHasVIP(false))
+	r.equal("afterwards", r.HasRetiredService(), true)
+	r.equal("a standby", standbyRig(t).HasRetiredService(), false)
+}
+
+func TestRetiringNodeCanUndoAGuardedWithdrawal(t *testing.T) {
+	r := guardedRig(t)
+	r.send(r.retire())
+	r.equal("retired", r.HasRetiredService(), false)
+	r.send(probesLost())
+	r.wait(5 * time.Second)
+	r.equal("announcing", r.published("atm").Announcing, true)
+}
+
+func TestExpectedRegressionIsHandedOver(t *testing.T) {
+	r := activeRig(t)
+	servable := func(node string) bool { return len(r.ServableKeys(node, services.Trial)) > 0 }
+	r.equal("servable here, at the peer, outside the order", []bool{servable("self"), servable("peer"), servable("far")},
+		[]bool{true, true, false})
+	r.send(RegressionsApplied{{r.node.Model.Services[0], "refused"}})
+	r.wantRoute("atm", worstRank)
+	r.wantCode("atm", services.CodeCheckDown)
+	r.equal("servable here, at the peer", []bool{len(r.ServableKeys("self", services.Stuck)) > 0, servable("peer")}, []bool{false, true})
+	r.send(r.becomes("peer", cluster.Dead))
+	r.equal("servable at a dead peer", servable("peer"), false)
+}
+
+func TestServiceThatIsDownCannotRegress(t *testing.T) {
+	r := restingRig(t, threeNodes(atm("self, peer"), pos("self, peer")), Options{})
+	r.send(r.checksAre("web", checks.Down))
+	id := r.checksAre("app", checks.Down)[0].ID
+	var got []string
+	for _, each := range r.ForecastRegressions(r.node.Model, map[string]checks.Member{id: {ID: id, State: checks.Down, Why: "refused"}}) {
+		got = append(got, each.Service.Name)
+	}
+	r.equal("regressions", got, []string{"pos"})
+}
+
+func TestAddedServiceUsesTheKnownChecksSessionsAndOverrides(t *testing.T) {
+	r := activeRig(t)
+	r.send(r.command(cluster.Intent{Kind: "pin", Subject: "service:pos", Arg: "self"}), r.says("peer", "pos", healthyStandby()))
+	r.send(r.reload(threeNodes(atm("self, peer"), strings.Replace(pos("peer, self"), "app", "web", 1))))
+	r.wantRoute("pos", bestRoute)
+	r.wantCode("pos", services.CodeHealthy)
+}
+
+func TestRemovedServiceLeavesNoTimer(t *testing.T) {
+	r := standbyRig(t)
+	r.send(Stalled{time.Minute})
+	r.send(r.checksAre("", checks.Up), r.reload(threeNodes(pos("peer"))), r.checksAre("", checks.Up))
+	r.wait(30 * time.Second)
+	r.equal("next wake-up", r.wake, time.Time{})
+	if r.Service("atm") != nil || r.Service("pos") != nil {
+		t.Error("a removed or remote service is reported as local")
+	}
+}
+
+func TestRouteStaysExportedWhileItsUpdateIsReadBack(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*rig) Event
+		want   bool
+	}{
+		"reload":    {func(r *rig) Event { return Reloaded{r.node.Model} }, true},
+		"new rank":  {func(r *rig) Event { return r.command(drainSelf()) }, true},
+		"no update": {func(*rig) Event { return session(true) }, false},
+	} {
+		r := activeRig(t)
+		r.send(tt.change(r))
+		r.routers = announce.Pending
+		r.send(ExportsChanged{atmVIP: r.readBack(new(r.routes["atm"]))})
+		r.equal(name, r.Service("atm").Exported.All, tt.want)
 	}
 }
