@@ -81,7 +81,7 @@ type Export struct {
 	Of     int
 
 	Sent      bool   // a route was sent and is not acknowledged yet
-	Taken     bool   // All, and confirmed by the routers
+	Taken     bool   // confirmed by the routers; meaningful only with All
 	Refused   string // rejection reason, if too few routers remain that could accept the route
 	RefusedAt string // the VIP and the router
 	Left      string // a router or table that may still have one of the routes
