@@ -40,15 +40,6 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// hashNetwork returns the hash and the prefix length of a client's network.
-func hashNetwork(client netip.Addr) (hash uint64, length int) {
-	b := client.As16()
-	if client.Is4() {
-		return mix(binary.BigEndian.Uint64(b[8:]) >> (32 - NetworkBitsIPv4)), NetworkBitsIPv4
-	}
-	return mix(binary.BigEndian.Uint64(b[:8]) >> (64 - NetworkBitsIPv6)), NetworkBitsIPv6
-}
-
 // hashAnswer includes labels, because a multihomed address may be listed once for each ISP.
 func hashAnswer(address netip.Addr, labels ...string) uint64 {
 	b := address.As16()

@@ -24,16 +24,25 @@ func (p *Policy) Has(name string) bool {
 	return exists
 }
 
-// Resolve chooses the answer for name, as FQDN returns it, without allocating. The client is the ECS address or
-// the resolver's; locations may be nil. It reports false only if no answer of that name and family is configured.
+// Resolve chooses the answer for name, as FQDN returns it, without allocating. The client is the ECS address;
+// locations may be nil. It reports false only if no answer of that name and family is configured.
 func (p *Policy) Resolve(name string, family Family, client netip.Addr, locations *clients.Map) (Result, bool) {
+	return p.resolve(name, family, client, locations, true)
+}
+
+// ResolveForResolver is Resolve for a query without a usable client subnet. Its result has no meaningful Scope.
+func (p *Policy) ResolveForResolver(name string, family Family, resolver netip.Addr, locations *clients.Map) (Result, bool) {
+	return p.resolve(name, family, resolver, locations, false)
+}
+
+func (p *Policy) resolve(name string, family Family, client netip.Addr, locations *clients.Map, scoped bool) (Result, bool) {
 	n, exists := p.names[name]
 	if !exists || n.pools[family].all == 0 {
 		return Result{}, false
 	}
 	location, locationBits := locations.Lookup(client)
 	q := query{pool: &n.pools[family], sites: p.regions[location.Region], isp: location.ISP, locationBits: locationBits}
-	q.network, q.networkBits = hashNetwork(client.Unmap())
+	q.network, q.scoped = networkOf(client.Unmap()), scoped
 	chosen, reason := q.resolveMain()
 	if n.backup {
 		chosen, reason = q.resolveBackup(chosen)
@@ -54,9 +63,10 @@ type query struct {
 	*pool
 	sites   []string // nearest first
 	isp     string
-	network uint64 // hash
+	network clientNetwork
 
-	locationBits, networkBits, scope int
+	scoped              bool // the caller needs the scope
+	locationBits, scope int
 }
 
 func (q *query) resolveMain() (*candidate, Reason) {
@@ -84,6 +94,7 @@ func (q *query) resolveMain() (*candidate, Reason) {
 	}
 	if q.eligible != q.all {
 		scratch := *q // the explanation must not lengthen the scope
+		scratch.scoped = false
 		if usual := scratch.choose(q.all.preferring(q.active)); usual.tier > chosen.tier {
 			reason = failoverReasons[usual.tier]
 		}
@@ -127,8 +138,11 @@ func (q *query) inShare(salt uint64, s share) bool {
 	if s == 0 || s == allClients {
 		return s == allClients
 	}
-	q.scope = max(q.scope, q.networkBits)
-	return share(mix(q.network^mix(salt))%uint64(allClients)) < s
+	salted := mix(salt)
+	contains := func(hash uint64) bool { return share(mix(hash^salted)%uint64(allClients)) < s }
+	member := contains(mix(q.network.number))
+	q.narrowScope(maxShareWidening, func(hash uint64) bool { return contains(hash) == member })
+	return member
 }
 
 func (q *query) choose(set answerSet) *candidate {
@@ -155,8 +169,9 @@ func (q *query) chooseWithReason(set answerSet) (*candidate, Reason) {
 	reason := ReasonRegionISP
 	switch {
 	case set.hasSeveral():
-		q.scope = max(q.scope, q.networkBits)
-		return q.pickByWeight(set, q.network), ReasonWeight
+		chosen := q.pickByWeight(set, mix(q.network.number))
+		q.narrowScope(maxWeightWidening, func(hash uint64) bool { return q.pickByWeight(set, hash) == chosen })
+		return chosen, ReasonWeight
 	case byISP == 0:
 		reason = ReasonRegion
 	case byRegion == 0:

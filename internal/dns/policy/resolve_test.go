@@ -107,7 +107,7 @@ func TestFamiliesAndScopes(t *testing.T) {
 	}
 	name.Answers = append(name.Answers, Answer{Address: netip.MustParseAddr("2001:db8::1"), Site: "bj"})
 	p = compile(t, table)
-	for client, scope := range map[string]int{"10.0.0.1": 24, "2001:db8::9": 48, "::ffff:10.0.0.1": 120} {
+	for client, scope := range map[string]int{"10.0.0.1": 24, "2001:db8::9": 47, "::ffff:10.0.0.1": 120} {
 		if r, _ := p.Resolve(backupName, IPv4, netip.MustParseAddr(client), nil); r.Scope != scope || !r.Address.Is4() || r.TTL != 5 {
 			t.Errorf("A for %s: %+v", client, r)
 		}
