@@ -1270,7 +1270,7 @@ dns:
         ns1: [203.0.113.53]
       # the steered names (required)
       names:
-        # relative to the zone; @ is the zone itself (required)
+        # relative to the zone; @ is the zone itself, and *.app every name below app (required)
         - name: ebank
           # how long resolvers may cache an answer (default 30s)
           ttl: 30s
@@ -1298,3 +1298,21 @@ dns:
           prefer: [region, isp]
           # another name: each client gets that name's address in the other site
           backup_of: ebank
+      # static records, which are the same for all clients
+      records:
+        # relative to the zone; @ is the zone itself; may be a steered name (required)
+        - name: ebank
+          # how long resolvers may cache these records (default 5m)
+          ttl: 1h
+          # plain text, one record each
+          txt: ["v=spf1 -all"]
+          # who may issue certificates, such as 0 issue ca.example
+          caa: ["0 issue ca.example"]
+          # preference and host, such as 10 mail.bank.example.
+          mx: ["0 ."]
+        - name: "_acme-challenge.ebank"
+          # the name that this one is an alias of; excludes all other records
+          cname: ebank.acme.bank.example.
+        - name: "_https._tcp"
+          # priority, weight, port and host, such as 0 5 443 ebank
+          srv: ["0 5 443 ebank"]

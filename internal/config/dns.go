@@ -43,11 +43,12 @@ type DNSZone struct {
 	Zone        string                  `yaml:"zone" required:"true" doc:"the zone's domain name"`
 	Nameservers map[string][]netip.Addr `yaml:"nameservers" required:"true" doc:"addresses of each NS; a name with a final dot is absolute"`
 	Names       []DNSName               `yaml:"names" required:"true" doc:"the steered names"`
+	Records     []DNSRecord             `yaml:"records" since:"0.4" doc:"static records, which are the same for all clients"`
 }
 
 // DNSName is a steered name.
 type DNSName struct {
-	Name     string         `yaml:"name" required:"true" doc:"relative to the zone; @ is the zone itself"`
+	Name     string         `yaml:"name" required:"true" doc:"relative to the zone; @ is the zone itself, and *.app every name below app"`
 	TTL      time.Duration  `yaml:"ttl" default:"30s" max:"24h" doc:"how long resolvers may cache an answer"`
 	Services []string       `yaml:"services" doc:"services that a site needs; each applies to the sites of its order"`
 	Optional []string       `yaml:"optional_services" doc:"services whose failure lowers a site's score, but changes no answer"`

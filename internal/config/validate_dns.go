@@ -18,7 +18,7 @@ import (
 // maxDomainName counts the final dot (RFC 1035, 2.3.4).
 const maxDomainName = 254
 
-var domainName = regexp.MustCompile(`^([a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?\.)+$`)
+var domainName = regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9])?\.)+$`)
 
 // dnsValidator holds what the names of all zones are checked against.
 type dnsValidator struct {
@@ -107,14 +107,22 @@ func inZone(fqdn, apex string) bool { return fqdn == apex || strings.HasSuffix(f
 
 // owner validates a name that has address records in a zone.
 func (d *dnsValidator) owner(p strict.Path, name, apex string) {
+	fqdn := d.nameInZone(p, name, apex)
+	unique(d.validator, d.owners, p, fqdn, "there is a name %s already", fqdn)
+}
+
+// nameInZone validates a name, which may be a wildcard, and returns it in full.
+func (d *dnsValidator) nameInZone(p strict.Path, name, apex string) string {
 	fqdn := policy.FQDN(name, apex)
-	d.domain(p, name, fqdn)
+	d.refuse(strings.Contains(strings.TrimPrefix(fqdn, "*."), "*"), p, "a wildcard must be the whole first label, as in *.app")
+	d.domain(p, name, strings.Replace(fqdn, "*", "x", 1))
+	d.refuse(fqdn == policy.FQDN("_health", apex), p, "the server answers this name itself; choose another")
 	d.refuse(inZone(strings.ToLower(name)+".", apex), p, "would be %s; leave the zone out, or add a final dot", fqdn)
 	d.refuse(!inZone(fqdn, apex), p, "%s is outside the zone %s", fqdn, apex)
 	for _, other := range slices.Sorted(maps.Keys(d.zones)) {
 		d.refuse(len(other) > len(apex) && inZone(fqdn, other), p, "%s belongs in the zone %s", fqdn, other)
 	}
-	unique(d.validator, d.owners, p, fqdn, "there is a name %s already", fqdn)
+	return fqdn
 }
 
 func (d *dnsValidator) zone(p strict.Path, zone *DNSZone) {
@@ -141,6 +149,7 @@ func (d *dnsValidator) zone(p strict.Path, zone *DNSZone) {
 			d.backupName(at, name, apex)
 		}
 	}
+	d.records(p.With("records"), zone, apex)
 }
 
 func (d *dnsValidator) recordAddress(p strict.Path, a netip.Addr) {
@@ -161,7 +170,9 @@ func (d *dnsValidator) backupName(p strict.Path, name *DNSName, apex string) {
 func (d *dnsValidator) mainName(p strict.Path, name *DNSName) {
 	d.refuse(len(name.Services) == 0, p.With("services"), "is required without backup_of: their health decides which sites are used")
 	d.refuse(len(name.Answers) == 0, p.With("answers"), "is required without backup_of")
-	d.refuse(len(name.Answers) > policy.MaxAnswers, p.With("answers"), "there are %d; the limit is %d", len(name.Answers), policy.MaxAnswers)
+	ipv4 := len(slices.DeleteFunc(slices.Clone(name.Answers), func(a DNSAnswer) bool { return !a.Address.Is4() }))
+	most := max(ipv4, len(name.Answers)-ipv4)
+	d.refuse(most > policy.MaxAnswers, p.With("answers"), "there are %d of one address family; the limit is %d", most, policy.MaxAnswers)
 	d.refuse(len(name.Prefer) == 0, p.With("prefer"), "must not be empty")
 	twice(d.validator, p.With("prefer"), name.Prefer)
 	listed := map[string]strict.Path{}

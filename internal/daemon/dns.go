@@ -13,17 +13,27 @@ import (
 	"rhid/internal/sys/state"
 )
 
-// dnsClientsFile stores the last valid client map, for a start with an invalid client file.
-const dnsClientsFile = "dns-clients.json"
+const (
+	// dnsClientsFile stores the last valid client map, for a start with an invalid client file.
+	dnsClientsFile = "dns-clients.json"
+	// dnsServerFile stores a dnsServer, for a start without the dns section.
+	dnsServerFile = "dns-server.json"
+)
 
-// dnsFeed is the loop's end of the connection to `rhid dns`. It is zero without a dns section.
+// dnsServer is where a DNS process may be waiting with a table from this node.
+type dnsServer struct {
+	Socket string `json:"socket,omitempty"`
+}
+
+// dnsFeed is the loop's end of the connection to `rhid dns`. Without a dns section it has at most retiring.
 type dnsFeed struct {
 	report.DNS
 
 	conf       *config.DNS
 	publisher  *feed.Publisher
-	hasClients bool   // the first attempt to read the client file has ended
-	awaited    uint64 // the generation that BehindSince refers to
+	retiring   *feed.Publisher // of a section that has been removed
+	hasClients bool            // the first attempt to read the client file has ended
+	awaited    uint64          // the generation that BehindSince refers to
 }
 
 // openDNSSocket returns the publisher for m: the current one, a new one, or nil.
@@ -33,6 +43,7 @@ func (l *loop) openDNSSocket(m *model.Model) (publisher *feed.Publisher, err err
 	case l.dns.conf != nil && l.dns.conf.Socket == conf.Socket:
 		publisher = l.dns.publisher
 	default:
+		l.closeUnusedDNSSocket(l.dns.retiring)
 		publisher, err = feed.Listen(conf.Socket, l.d.log)
 	}
 	return publisher, err
@@ -47,18 +58,55 @@ func (l *loop) closeUnusedDNSSocket(publisher *feed.Publisher) {
 
 // configureDNS switches to a dns section, or to none, and starts to read its client file.
 func (l *loop) configureDNS(conf *config.DNS, publisher *feed.Publisher) {
-	defer l.closeUnusedDNSSocket(l.dns.publisher)
 	if conf == nil {
-		l.dns = dnsFeed{}
+		l.retireDNSServer(l.dns.publisher)
 		return
 	}
+	defer l.closeUnusedDNSSocket(l.dns.publisher)
 	if publisher != l.dns.publisher {
 		l.dns.publisher, l.dns.awaited = publisher, 0
+		l.d.state.PutJSON(dnsServerFile, dnsServer{conf.Socket})
 	}
 	if conf != l.dns.conf {
 		l.dns.conf = conf
 		go l.d.loadDNSClients(conf)
 	}
+}
+
+// startDNS opens the socket of the dns section. Without one, it retires the DNS process of an earlier run.
+func (l *loop) startDNS() error {
+	publisher, err := l.openDNSSocket(l.m)
+	if err != nil {
+		return err
+	}
+	l.configureDNS(l.m.Config.DNS, publisher)
+	if l.m.Config.DNS != nil || l.d.parts != nil {
+		return nil
+	}
+	if earlier, _ := state.LoadJSON[dnsServer](l.d.state, dnsServerFile); earlier.Socket != "" {
+		if publisher, err = feed.Listen(earlier.Socket, l.d.log); err != nil {
+			l.d.log.Warn("cannot tell rhid dns that the dns section is gone; stop it", "error", err)
+		}
+		l.retireDNSServer(publisher)
+	}
+	return nil
+}
+
+// retireDNSServer stops the answers of the DNS process at a publisher, which may be nil.
+func (l *loop) retireDNSServer(publisher *feed.Publisher) {
+	if l.dns = (dnsFeed{retiring: l.dns.retiring}); publisher != nil {
+		publisher.Retire()
+		l.dns.retiring = publisher
+		l.d.state.PutJSON(dnsServerFile, dnsServer{})
+	}
+}
+
+// stopDNS leaves the DNS process its table, for the time until the next start.
+func (l *loop) stopDNS() {
+	old := l.dns
+	l.dns = dnsFeed{}
+	l.closeUnusedDNSSocket(old.publisher)
+	l.closeUnusedDNSSocket(old.retiring)
 }
 
 func (d *Daemon) loadDNSClients(conf *config.DNS) {
@@ -94,7 +142,7 @@ func (l *loop) publishDNS(table *policy.Table) {
 	if f.Table = table; table == nil || f.publisher == nil || !f.hasClients {
 		return
 	}
-	f.publisher.Publish(feed.Snapshot{Table: *table, Clients: f.Clients, Settings: feed.Settings{
+	f.publisher.Publish(feed.Snapshot{Table: *table, Records: f.conf.Records(), Clients: f.Clients, Settings: feed.Settings{
 		Listen: f.conf.ListenAddresses(&l.m.Self), StaleAfter: f.conf.StaleAfter,
 		TCPConnections: f.conf.TCPConnections, RateLimit: feed.RateLimit(f.conf.RateLimit),
 	}})

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -28,7 +29,7 @@ dns:
   clients: {file: %[1]s/clients.csv}
   zones:
     - zone: example
-      nameservers: {ns: [192.0.2.53]}
+      nameservers: {ns: [127.101.0.53]}
       names:
         - {name: www, services: [web], answers: [{address: 192.0.2.1, site: a, isp: one}, {address: 192.0.2.2, site: a, isp: two}]}
 `
@@ -117,7 +118,27 @@ func TestDNSServerFollowsReloads(t *testing.T) {
 	put(t, r.file(), withoutDNS)
 	r.wantReload("")
 	r.awaitAlarm(control.AlarmDNSClients, "", false)
-	if _, err := os.Stat(r.dir + "/dns"); err == nil {
-		t.Error("the socket outlives the dns section")
-	}
+	r.awaitRetiredDNSServer(port)
+
+	put(t, clients, "127.0.0.0/8,north,two\n")
+	put(t, r.file(), withDNS)
+	r.wantReload("")
+	r.awaitAnswer(port, "192.0.2.2")
+	r.daemon.kill()
+	put(t, r.file(), withoutDNS)
+	r.start()
+	r.awaitRetiredDNSServer(port)
+}
+
+func (r *rig) awaitRetiredDNSServer(port int) {
+	r.t.Helper()
+	r.eventually("the end of the DNS server's answers", func() error {
+		if conn, err := new(net.Dialer).DialContext(r.t.Context(), "tcp", fmt.Sprint("127.101.0.53:", port)); err == nil {
+			return errors.Join(errors.New("it still listens"), conn.Close())
+		}
+		if _, err := os.Stat(r.dir + "/dns"); err == nil {
+			return errors.New("the socket outlives the dns section")
+		}
+		return nil
+	})
 }

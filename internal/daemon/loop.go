@@ -83,12 +83,10 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 	defer l.clearingShifts.Wait()
 	defer close(l.stopped)
 	defer l.d.pulse.end()
-	publisher, err := l.openDNSSocket(l.m)
-	if err != nil {
+	if err := l.startDNS(); err != nil {
 		return err
 	}
-	l.configureDNS(l.m.Config.DNS, publisher)
-	defer l.configureDNS(nil, nil)
+	defer l.stopDNS()
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	changed := l.d.changeSignals()

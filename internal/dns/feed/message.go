@@ -11,6 +11,7 @@ import (
 
 	"rhid/internal/dns/clients"
 	"rhid/internal/dns/policy"
+	"rhid/internal/dns/records"
 )
 
 const (
@@ -18,11 +19,12 @@ const (
 	DefaultSocket = "/run/rhid/dns.sock"
 	// Group may connect to the socket. Where it does not exist, the daemon's own group may.
 	Group = "rhid-dns"
-	// HealthLabel is a name in each zone with a TXT record "ok", which gives SERVFAIL while the table is stale.
+	// HealthLabel is a name in each zone with a TXT record "ok", which gives SERVFAIL while the table is unreliable.
 	HealthLabel = "_health"
 
 	heartbeatInterval = time.Second
 	reportTimeout     = 10 * time.Second
+	retireTimeout     = 5 * time.Second
 	retryInterval     = 100 * time.Millisecond
 )
 
@@ -34,9 +36,10 @@ const (
 
 // Snapshot is everything that the DNS process needs.
 type Snapshot struct {
-	Settings Settings     `json:"settings"`
-	Table    policy.Table `json:"table"`
-	Clients  *clients.Map `json:"clients,omitempty"` // may be nil; sent again only when the pointer changes
+	Settings Settings         `json:"settings"`
+	Table    policy.Table     `json:"table"`
+	Records  []records.Record `json:"records,omitempty"`
+	Clients  *clients.Map     `json:"clients,omitempty"` // may be nil; sent again only when the pointer changes
 }
 
 // Settings configure the DNS server.

@@ -34,6 +34,7 @@ type Publisher struct {
 	pending chan struct{}
 	changed chan struct{}
 	cancel  context.CancelFunc
+	done    <-chan struct{}
 	running sync.WaitGroup
 
 	mu       sync.Mutex // never held during I/O or encoding
@@ -53,7 +54,7 @@ func Listen(path string, log *slog.Logger) (*Publisher, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &Publisher{
-		log: log, cancel: cancel, status: Status{Since: time.Now(), Confirmed: time.Now()},
+		log: log, cancel: cancel, done: ctx.Done(), status: Status{Since: time.Now(), Confirmed: time.Now()},
 		pending: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 	}
 	p.running.Go(func() { p.accept(ctx, listener) })
@@ -83,6 +84,24 @@ func (p *Publisher) Status() Status {
 
 // Changed receives a value when Connected, Generation or Error of the Status has changed.
 func (p *Publisher) Changed() <-chan struct{} { return p.changed }
+
+// Retire has the DNS process stop answering, and then removes the socket. It does not block, and Close ends it early.
+func (p *Publisher) Retire() {
+	p.Publish(Snapshot{})
+	p.running.Go(func() {
+		defer p.cancel()
+		timeout := time.After(retireTimeout)
+		for status := p.Status(); status.Generation != status.Published; status = p.Status() {
+			select {
+			case <-p.changed:
+			case <-timeout:
+				return
+			case <-p.done:
+				return
+			}
+		}
+	})
+}
 
 // Close removes the socket. The DNS process keeps its last snapshot.
 func (p *Publisher) Close() {

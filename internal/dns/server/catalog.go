@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -25,16 +26,34 @@ type catalog struct {
 	settings feed.Settings
 	policy   *policy.Policy
 	clients  *clients.Map
-	zones    map[string]*dns.SOA
+	zones    map[string]*zone
 	domains  map[string]*domain
+}
+
+type zone struct {
+	soa         *dns.SOA
+	nameservers []netip.Addr
+	onlyGuesses bool // see policy.Policy.OnlyGuesses
+	otherServer *otherServer
 }
 
 // domain is a name that exists, possibly without records (an empty non-terminal).
 type domain struct {
-	records  []dns.RR // the same for all clients
-	glue     []dns.RR // addresses of its NS records
-	health   bool     // is a zone's feed.HealthLabel
-	answered []*siteCounter
+	name     string
+	zone     *zone
+	wildcard *domain             // its child "*"
+	records  map[uint16][]dns.RR // by type; the same for all clients
+	glue     []dns.RR            // addresses of its NS records
+	health   bool                // is a zone's feed.HealthLabel
+	answered []*siteCounter      // nil unless it is steered
+}
+
+// add ignores a duplicate, because zones may share a name server.
+func (d *domain) add(record dns.RR) {
+	recordType := record.Header().Rrtype
+	if !slices.ContainsFunc(d.records[recordType], func(r dns.RR) bool { return dns.IsDuplicate(r, record) }) {
+		d.records[recordType] = append(d.records[recordType], record)
+	}
 }
 
 // newCatalog continues the counters of previous, which may be nil.
@@ -45,17 +64,35 @@ func newCatalog(snapshot feed.Snapshot, previous *catalog) (*catalog, error) {
 	}
 	c := &catalog{
 		settings: snapshot.Settings, policy: compiled, clients: snapshot.Clients,
-		zones: map[string]*dns.SOA{}, domains: map[string]*domain{},
+		zones: map[string]*zone{}, domains: map[string]*domain{},
 	}
-	for _, zone := range snapshot.Table.Zones {
-		soa := newSOA(zone)
-		c.zones[soa.Hdr.Name] = soa
+	previous = cmp.Or(previous, &catalog{})
+	for i := range snapshot.Table.Zones {
+		c.addZone(&snapshot.Table.Zones[i], previous)
 	}
-	for _, zone := range snapshot.Table.Zones {
-		c.addStaticRecords(zone)
+	for _, conf := range snapshot.Table.Zones {
+		c.addApexRecords(conf)
 	}
-	c.addSteeredNames(snapshot.Table.Zones, cmp.Or(previous, &catalog{}))
+	c.addSteeredNames(snapshot.Table.Zones, previous)
+	for _, conf := range snapshot.Records {
+		record, err := conf.Parse()
+		if err != nil {
+			return nil, fmt.Errorf("record of %s: %w", policy.FQDN(conf.Name, conf.Zone), err)
+		}
+		c.addDomain(record.Header().Name).add(record)
+	}
 	return c, nil
+}
+
+func (c *catalog) addZone(conf *policy.Zone, previous *catalog) {
+	z := &zone{soa: newSOA(*conf), onlyGuesses: c.policy.OnlyGuesses(conf), otherServer: new(otherServer)}
+	if old := previous.zones[z.soa.Hdr.Name]; old != nil {
+		z.otherServer = old.otherServer
+	}
+	for _, nameserver := range conf.Nameservers {
+		z.nameservers = append(z.nameservers, nameserver.Addresses...)
+	}
+	c.zones[z.soa.Hdr.Name] = z
 }
 
 // newSOA uses a constant serial and timers: only secondaries read them, and transfers are refused.
@@ -71,13 +108,14 @@ func newSOA(zone policy.Zone) *dns.SOA {
 	return soa
 }
 
-func (c *catalog) addStaticRecords(zone policy.Zone) {
+// addApexRecords adds the SOA, the name servers and the health name.
+func (c *catalog) addApexRecords(zone policy.Zone) {
 	apexName := policy.FQDN("@", zone.Zone)
 	apex := c.addDomain(apexName)
-	apex.records = append(apex.records, c.zones[apexName])
+	apex.add(apex.zone.soa)
 	for _, nameserver := range zone.Nameservers {
 		name := policy.FQDN(nameserver.Name, zone.Zone)
-		apex.records = append(apex.records, &dns.NS{Hdr: recordHeader(apexName, dns.TypeNS, nameserverTTL), Ns: name})
+		apex.add(&dns.NS{Hdr: recordHeader(apexName, dns.TypeNS, nameserverTTL), Ns: name})
 		if c.zoneOf(name) == nil {
 			continue
 		}
@@ -85,15 +123,13 @@ func (c *catalog) addStaticRecords(zone policy.Zone) {
 		for _, address := range nameserver.Addresses {
 			record := addressRecord(name, address, nameserverTTL)
 			apex.glue = append(apex.glue, record)
-			if !slices.ContainsFunc(host.records, func(r dns.RR) bool { return dns.IsDuplicate(r, record) }) { // zones may share it
-				host.records = append(host.records, record)
-			}
+			host.add(record)
 		}
 	}
 	healthName := policy.FQDN(feed.HealthLabel, zone.Zone)
 	health := c.addDomain(healthName)
 	health.health = true
-	health.records = append(health.records, &dns.TXT{Hdr: recordHeader(healthName, dns.TypeTXT, 0), Txt: []string{"ok"}})
+	health.add(&dns.TXT{Hdr: recordHeader(healthName, dns.TypeTXT, 0), Txt: []string{"ok"}})
 }
 
 func (c *catalog) addSteeredNames(zones []policy.Zone, previous *catalog) {
@@ -119,19 +155,40 @@ func (c *catalog) addSteeredNames(zones []policy.Zone, previous *catalog) {
 // addDomain also adds the name's ancestors: NXDOMAIN for one would deny all names below it (RFC 8020).
 func (c *catalog) addDomain(name string) *domain {
 	if c.domains[name] == nil {
-		c.domains[name] = &domain{}
-		if _, parent, _ := strings.Cut(name, "."); c.zoneOf(parent) != nil {
-			c.addDomain(parent)
+		d := &domain{name: name, zone: c.zoneOf(name), records: map[uint16][]dns.RR{}}
+		c.domains[name] = d
+		if label, rest, _ := strings.Cut(name, "."); c.zoneOf(rest) != nil {
+			if parent := c.addDomain(rest); label == "*" {
+				parent.wildcard = d
+			}
 		}
 	}
 	return c.domains[name]
 }
 
-// zoneOf returns the SOA of the closest enclosing zone, or nil.
-func (c *catalog) zoneOf(name string) *dns.SOA {
+// find returns the domain that answers for a name: itself, or the wildcard below its closest
+// existing ancestor (RFC 4592). The domain is nil if there is none, and the zone outside all zones.
+func (c *catalog) find(name []byte) (*domain, *zone) {
+	if d := c.domains[string(name)]; d != nil {
+		return d, d.zone
+	}
+	for i := 0; i < len(name); i++ {
+		if name[i] == '\\' {
+			i++
+		} else if name[i] == '.' {
+			if ancestor := c.domains[string(name[i+1:])]; ancestor != nil {
+				return ancestor.wildcard, ancestor.zone
+			}
+		}
+	}
+	return nil, nil
+}
+
+// zoneOf returns the closest enclosing zone, or nil.
+func (c *catalog) zoneOf(name string) *zone {
 	for offset, end := 0, false; !end; offset, end = dns.NextLabel(name, offset) {
-		if soa := c.zones[name[offset:]]; soa != nil {
-			return soa
+		if z := c.zones[name[offset:]]; z != nil {
+			return z
 		}
 	}
 	return nil

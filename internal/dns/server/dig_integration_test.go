@@ -105,7 +105,7 @@ func TestDNSProtocolWithDig(t *testing.T) {
 		"ns1.g.test +subnet=10.2.3.0/24":              {"IN A 192.0.2.53", "10.2.3.0/24/0"},
 		"www.g.test +subnet=10.2.3.0/24":              {"IN A 192.0.2.2", "10.2.3.0/24/16"},
 		"www.g.test +subnet=fd00:2:3::/56":            {"IN A 192.0.2.2", "fd00:2:3::/56/32"},
-		"www.g.test +subnet=10.9.9.9/32":              {"10.9.9.9/32/24"},
+		"www.g.test +subnet=10.9.9.9/32":              {"IN A 192.0.2.1", "10.9.9.9/32/13"},
 		"www.g.test +subnet=0":                        {"IN A 192.0.2.1", "/0/0"},
 		"no.g.test +subnet=10.2.3.0/24":               {"NXDOMAIN", "qr aa rd;", soa, "10.2.3.0/24/0"},
 		"no.large.sub.g.test":                         {"NXDOMAIN", "SOA ns.large.sub.g.test."},

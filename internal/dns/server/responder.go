@@ -2,15 +2,13 @@ package server
 
 import (
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/miekg/dns"
 
+	"rhid/internal/dns/clients"
 	"rhid/internal/dns/policy"
 )
-
-const headerSize = 12
 
 // responder turns queries into responses for one goroutine, reusing its memory.
 type responder struct {
@@ -18,13 +16,10 @@ type responder struct {
 	udp    bool
 
 	// The rest describes the current query.
-	catalog      *catalog
-	query, reply dns.Msg
-	edns         edns
-	class        responseClass
-	steered      *siteCounter // nil unless the policy chose the answer
-	reason       policy.Reason
-	record       dns.A
+	catalog *catalog
+	query   query
+	reply   reply
+	class   responseClass
 }
 
 // respond returns the response to packet, in buffer if it fits, or nil to send none.
@@ -32,66 +27,48 @@ func (r *responder) respond(packet []byte, source netip.Addr, now time.Time, buf
 	if len(packet) < headerSize {
 		return nil
 	}
-	r.query = dns.Msg{}
-	err := r.query.Unpack(packet)
-	if r.query.Response { // answering it could start a loop between two servers
+	rcode := r.query.parse(packet)
+	if r.query.flags&flagResponse != 0 { // answering it could start a loop between two servers
 		return nil
 	}
 	source = source.Unmap().WithZone("")
-	r.startReply()
-	if err != nil {
-		r.reply.Rcode = dns.RcodeFormatError
-	} else if r.reply.Rcode = r.validate(); r.reply.Rcode == dns.RcodeSuccess {
-		r.reply.Rcode = r.answer(source, now)
+	r.catalog, r.class, r.reply = r.server.catalog.Load(), responseClass{}, reply{rcode: rcode}
+	if rcode == dns.RcodeSuccess {
+		r.reply.rcode = r.validate()
 	}
-	counters := &r.server.counters
+	if r.reply.rcode == dns.RcodeSuccess {
+		r.reply.rcode = r.answer(source, now)
+	}
+	counters, limit := &r.server.counters, dns.MaxMsgSize
 	if r.udp {
-		switch r.server.limiter.decide(&r.catalog.settings.RateLimit, source, r.class, now) {
+		switch limit = r.query.edns.udpLimit(); r.server.limiter.decide(&r.catalog.settings.RateLimit, source, r.class, now) {
 		case drop:
 			counters.dropped.Add(1)
 			return nil
 		case slip:
 			counters.slipped.Add(1)
-			r.truncate()
+			r.reply.truncate()
 		}
 	}
-	response := r.pack(buffer[:cap(buffer)])
-	counters.responses[r.reply.Rcode].Add(1)
-	if r.steered != nil {
-		r.steered.count.Add(1)
-		counters.reasons[r.reason].Add(1)
+	response := r.reply.pack(&r.query, buffer, limit)
+	counters.responses[r.reply.rcode].Add(1)
+	if steered := &r.reply.steered; steered.Address.IsValid() {
+		r.reply.counter.count.Add(1)
+		counters.reasons[steered.Reason].Add(1)
 	}
 	return response
 }
 
-func (r *responder) startReply() {
-	r.catalog, r.edns, r.class, r.steered = r.server.catalog.Load(), edns{}, responseClass{}, nil
-	r.reply = dns.Msg{
-		MsgHdr: dns.MsgHdr{
-			Id: r.query.Id, Response: true, Opcode: r.query.Opcode,
-			RecursionDesired: r.query.RecursionDesired, CheckingDisabled: r.query.CheckingDisabled,
-		},
-		Answer: r.reply.Answer[:0], Ns: r.reply.Ns[:0], Extra: r.reply.Extra[:0],
-	}
-	// Unpack accepts a question that is cut short, and leaves its class 0.
-	if len(r.query.Question) == 1 && r.query.Question[0].Qclass != 0 {
-		r.reply.Question = r.query.Question
-	}
-}
-
 // validate returns the response code for a query that is not to be looked up, or NOERROR.
 func (r *responder) validate() int {
-	switch rcode := r.edns.read(&r.query); {
-	case rcode != dns.RcodeSuccess:
-		return rcode
-	case r.query.Opcode == dns.OpcodeUpdate, r.query.Opcode == dns.OpcodeNotify:
+	switch q := &r.query; {
+	case q.opcode() == dns.OpcodeUpdate, q.opcode() == dns.OpcodeNotify:
 		return dns.RcodeRefused
-	case r.query.Opcode != dns.OpcodeQuery:
+	case q.opcode() != dns.OpcodeQuery:
 		return dns.RcodeNotImplemented
-	case len(r.reply.Question) == 0:
+	case q.question == nil:
 		return dns.RcodeFormatError
-	}
-	if q := r.query.Question[0]; q.Qclass != dns.ClassINET || q.Qtype == dns.TypeAXFR || q.Qtype == dns.TypeIXFR {
+	case q.qclass != dns.ClassINET, q.qtype == dns.TypeAXFR, q.qtype == dns.TypeIXFR:
 		return dns.RcodeRefused
 	}
 	return dns.RcodeSuccess
@@ -99,107 +76,69 @@ func (r *responder) validate() int {
 
 // answer adds the records to the reply, and returns its response code.
 func (r *responder) answer(source netip.Addr, now time.Time) int {
-	question := r.query.Question[0]
-	name := strings.ToLower(question.Name)
-	d := r.catalog.domains[name]
-	if d == nil {
-		soa := r.catalog.zoneOf(name)
-		if soa == nil {
-			return dns.RcodeRefused
-		}
-		r.class = responseClass{name: soa.Hdr.Name, nxdomain: true}
-		r.reply.Authoritative, r.reply.Ns = true, append(r.reply.Ns, soa)
+	d, z := r.catalog.find(r.query.name)
+	switch {
+	case z == nil:
+		return dns.RcodeRefused
+	case d == nil:
+		r.class = responseClass{name: z.soa.Hdr.Name, nxdomain: true}
+		r.reply.authoritative, r.reply.authority = true, z.soa
 		return dns.RcodeNameError
 	}
-	r.class = responseClass{name: name, perHost: d.health}
-	if d.health && now.After(*r.server.freshUntil.Load()) {
+	r.class = responseClass{name: d.name, perHost: d.health}
+	if (d.health || d.answered != nil) && r.server.isUnreliable(z, now) && (d.health || z.otherServer.works(now)) {
 		return dns.RcodeServerFailure
 	}
-	r.reply.Authoritative = true
-	types := []uint16{question.Qtype}
-	if question.Qtype == dns.TypeANY { // gets only one RRset (RFC 8482)
-		types = []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeSOA, dns.TypeTXT}
+	r.reply.authoritative = true
+	types := []uint16{r.query.qtype, dns.TypeCNAME} // the resolver follows an alias itself
+	if r.query.qtype == dns.TypeANY {               // gets only one RRset (RFC 8482)
+		types = []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeSOA, dns.TypeTXT, dns.TypeCNAME, dns.TypeMX, dns.TypeSRV, dns.TypeCAA}
 	}
 	for _, recordType := range types {
-		if r.addSteered(d, name, recordType, source) || r.addStatic(d, recordType) {
+		if r.addSteered(d, recordType, source) || r.addStatic(d, recordType) {
 			r.class.recordType = recordType
 			return dns.RcodeSuccess
 		}
 	}
-	if soa := r.catalog.zoneOf(name); soa != nil {
-		r.reply.Ns = append(r.reply.Ns, soa) // NODATA
-	}
+	r.reply.authority = z.soa // NODATA
 	return dns.RcodeSuccess
 }
 
-func (r *responder) addSteered(d *domain, name string, recordType uint16, source netip.Addr) bool {
+func (r *responder) addSteered(d *domain, recordType uint16, source netip.Addr) (found bool) {
 	family := policy.IPv4
 	if recordType == dns.TypeAAAA {
 		family = policy.IPv6
 	} else if recordType != dns.TypeA {
 		return false
 	}
-	result, found := r.catalog.policy.Resolve(name, family, r.edns.clientOr(source), r.catalog.clients)
-	if found {
-		r.reply.Answer = append(r.reply.Answer, r.steeredRecord(result.Address, result.TTL))
-		r.edns.setScope(result.Scope)
-		r.steered, r.reason = d.counter(result.Site), result.Reason
+	edns, result := &r.query.edns, &r.reply.steered
+	if usable, unusableBits := r.subnetIsUsable(); usable {
+		*result, found = r.catalog.policy.Resolve(d.name, family, edns.client, r.catalog.clients)
+		edns.scope = result.Scope
+	} else if *result, found = r.catalog.policy.ResolveForResolver(d.name, family, source, r.catalog.clients); found {
+		edns.scope = unusableBits
 	}
+	r.reply.counter = d.counter(result.Site)
 	return found
 }
 
+// subnetIsUsable rejects a private client subnet, as forwarders send it, unless the client file has it.
+// It then returns the scope in which all subnets are rejected.
+func (r *responder) subnetIsUsable() (usable bool, scope int) {
+	client := r.query.edns.client
+	if !client.IsValid() {
+		return false, 0
+	}
+	if scope = privateBits(client); scope == 0 {
+		return true, 0
+	}
+	location, bits := r.catalog.clients.Lookup(client)
+	return location != clients.Location{}, max(scope, bits+client.BitLen()-client.Unmap().BitLen())
+}
+
 func (r *responder) addStatic(d *domain, recordType uint16) bool {
-	for _, record := range d.records {
-		if record.Header().Rrtype == recordType {
-			record = dns.Copy(record)
-			record.Header().Name = r.query.Question[0].Name // preserves the case
-			r.reply.Answer = append(r.reply.Answer, record)
-		}
+	if r.reply.answer = d.records[recordType]; recordType == dns.TypeNS {
+		r.reply.glue = d.glue
 	}
-	if recordType == dns.TypeNS {
-		r.reply.Extra = append(r.reply.Extra, d.glue...)
-	}
-	return len(r.reply.Answer) > 0
-}
-
-// truncate empties the reply and tells the client to use TCP.
-func (r *responder) truncate() {
-	r.reply.Truncated, r.steered = true, nil
-	r.reply.Answer, r.reply.Ns, r.reply.Extra = r.reply.Answer[:0], r.reply.Ns[:0], r.reply.Extra[:0]
-}
-
-// pack encodes the reply within the client's size limit. It omits the additional
-// addresses before it truncates, and never sends part of an RRset (RFC 2181, section 9).
-func (r *responder) pack(buffer []byte) []byte {
-	limit := dns.MaxMsgSize
-	if r.udp {
-		limit = r.edns.udpLimit()
-	}
-	r.reply.Compress = r.steered == nil // slow, and saves little on a single address
-	for {
-		glue := r.reply.Extra
-		r.reply.Extra = r.edns.appendOPT(glue)
-		packet, err := r.reply.PackBuffer(buffer)
-		switch {
-		case err != nil:
-			return nil
-		case len(packet) <= limit, r.reply.Truncated:
-			return packet
-		case len(glue) > 0, !r.reply.Compress:
-			r.reply.Extra, r.reply.Compress = glue[:0], true
-		default:
-			r.truncate()
-		}
-	}
-}
-
-// steeredRecord is addressRecord for the queried name, without allocations for IPv4.
-func (r *responder) steeredRecord(address netip.Addr, ttl uint32) dns.RR {
-	name := r.query.Question[0].Name
-	if !address.Is4() {
-		return addressRecord(name, address, ttl)
-	}
-	octets := address.As4()
-	r.record = dns.A{Hdr: recordHeader(name, dns.TypeA, ttl), A: append(r.record.A[:0], octets[:]...)}
-	return &r.record
+	return len(r.reply.answer) > 0
 }

@@ -1,5 +1,5 @@
 // Package server is the authoritative DNS server of `rhid dns`. It answers from the latest
-// snapshot that the daemon sent, for as long as it runs.
+// snapshot that the daemon sent, unless that is unreliable and another name server's is not.
 package server
 
 import (
@@ -22,6 +22,7 @@ import (
 func Run(ctx context.Context, socket string, log *slog.Logger) {
 	s := newServer(log)
 	defer s.close()
+	s.running.Go(func() { s.watchOtherServers(ctx, queryHealth) })
 	feed.Subscribe(ctx, socket, s, log)
 }
 
@@ -30,6 +31,7 @@ type server struct {
 	log         *slog.Logger
 	catalog     atomic.Pointer[catalog]
 	freshUntil  atomic.Pointer[time.Time]
+	applied     chan struct{} // signals a new catalog
 	limiter     *rateLimiter
 	counters    counters
 	connections connectionPool
@@ -41,7 +43,9 @@ type server struct {
 }
 
 func newServer(log *slog.Logger) *server {
-	return &server{log: log, limiter: newRateLimiter(), listeners: map[netip.AddrPort]*listener{}}
+	s := &server{log: log, applied: make(chan struct{}, 1), limiter: newRateLimiter(), listeners: map[netip.AddrPort]*listener{}}
+	s.freshUntil.Store(new(time.Time))
+	return s
 }
 
 func (s *server) Apply(snapshot feed.Snapshot) error {
@@ -51,6 +55,10 @@ func (s *server) Apply(snapshot feed.Snapshot) error {
 	}
 	s.catalog.Store(next)
 	s.Confirm()
+	select {
+	case s.applied <- struct{}{}:
+	default:
+	}
 	return nil
 }
 

@@ -1,0 +1,102 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/internal/config/strict"
+	"rhid/internal/dns/policy"
+	"rhid/internal/dns/records"
+)
+
+// Limits of one name's static records, so that each response fits into a TCP message.
+const (
+	maxRecordValues = 32
+	maxTXTValue     = 1500
+	maxCAAValue     = 500
+)
+
+// DNSRecord has the static records of one name.
+type DNSRecord struct {
+	Name  string        `yaml:"name" required:"true" doc:"relative to the zone; @ is the zone itself; may be a steered name"`
+	TTL   time.Duration `yaml:"ttl" default:"5m" max:"24h" doc:"how long resolvers may cache these records"`
+	TXT   []string      `yaml:"txt" doc:"plain text, one record each"`
+	CNAME string        `yaml:"cname" doc:"the name that this one is an alias of; excludes all other records"`
+	CAA   []string      `yaml:"caa" doc:"who may issue certificates, such as 0 issue ca.example"`
+	MX    []string      `yaml:"mx" doc:"preference and host, such as 10 mail.bank.example."`
+	SRV   []string      `yaml:"srv" doc:"priority, weight, port and host, such as 0 5 443 ebank"`
+}
+
+// each passes every record with its path below the entry.
+func (r *DNSRecord) each(zone string, visit func(record records.Record, key strict.Path)) {
+	record := records.Record{Zone: zone, Name: r.Name, TTL: uint32(r.TTL / time.Second)} //nolint:gosec // at most a day
+	if r.CNAME != "" {
+		record.Type, record.Value = "CNAME", r.CNAME
+		visit(record, strict.Path{"cname"})
+	}
+	for _, set := range []struct {
+		key    string
+		values []string
+	}{{"txt", r.TXT}, {"caa", r.CAA}, {"mx", r.MX}, {"srv", r.SRV}} {
+		for i, value := range set.values {
+			record.Type, record.Value = strings.ToUpper(set.key), value
+			visit(record, strict.Path{set.key, i})
+		}
+	}
+}
+
+// Records returns the static records of all zones.
+func (d *DNS) Records() (all []records.Record) {
+	for _, zone := range d.Zones {
+		for i := range zone.Records {
+			zone.Records[i].each(zone.Zone, func(record records.Record, _ strict.Path) { all = append(all, record) })
+		}
+	}
+	return all
+}
+
+// records validates a zone's static records, after its name servers and steered names.
+func (d *dnsValidator) records(p strict.Path, zone *DNSZone, apex string) {
+	seen := map[string]strict.Path{}
+	for i := range zone.Records {
+		entry, at := &zone.Records[i], p.With(i)
+		fqdn, count := d.nameInZone(at.With("name"), entry.Name, apex), 0
+		unique(d.validator, seen, at.With("name"), fqdn, "%s has an entry already; put all its records there", fqdn)
+		d.wholeSeconds(at.With("ttl"), entry.TTL)
+		values := map[records.Record]strict.Path{}
+		entry.each(zone.Zone, func(record records.Record, key strict.Path) {
+			count++
+			unique(d.validator, values, at.With(key...), record, "%q is listed twice", record.Value)
+			d.recordValue(at.With(key...), record, zone)
+		})
+		d.refuse(count == 0, at, "needs txt, cname, caa, mx or srv")
+		d.refuse(count > maxRecordValues, at, "has %d records; the limit is %d", count, maxRecordValues)
+		_, hasAddresses := d.owners[fqdn]
+		d.refuse(entry.CNAME != "" && (count > 1 || hasAddresses || fqdn == apex), at.With("cname"),
+			"an alias cannot have other records, and %s has; use another name", fqdn)
+	}
+}
+
+func (d *dnsValidator) recordValue(p strict.Path, record records.Record, zone *DNSZone) {
+	if _, err := record.Parse(); err != nil {
+		d.fail(p, "%v", err)
+		return
+	}
+	limit := maxCAAValue
+	if record.Type == "TXT" {
+		limit = maxTXTValue
+	}
+	d.refuse(len(record.Value) > limit, p, "has %d bytes; the limit is %d", len(record.Value), limit)
+	target := record.Target()
+	if target == "" || target == "." {
+		return
+	}
+	fqdn := policy.FQDN(target, zone.Zone)
+	d.domain(p, target, fqdn)
+	d.refuse(record.Type == "CNAME" && fqdn == policy.FQDN(record.Name, zone.Zone), p, "is an alias of itself; name another target")
+	_, hasAddresses := d.owners[fqdn]
+	hasRecords := slices.ContainsFunc(zone.Records, func(r DNSRecord) bool { return policy.FQDN(r.Name, zone.Zone) == fqdn })
+	d.refuse(!strings.HasSuffix(target, ".") && !hasAddresses && !hasRecords, p,
+		"would point to %s, which the zone does not have; a full name is written with a final dot", fqdn)
+}
