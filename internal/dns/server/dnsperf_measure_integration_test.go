@@ -44,7 +44,7 @@ func benchQuery(random *rand.Rand) *dns.Msg {
 	prefix, _ := benchClient(random.IntN(benchPrefixes))
 	query := new(dns.Msg).SetQuestion(fmt.Sprintf("n%d.g.test.", random.IntN(benchNames)), dns.TypeA).SetEdns0(maxUDPSize, false)
 	query.IsEdns0().Option = []dns.EDNS0{
-		&dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: ecsFamilyIPv4, SourceNetmask: 24, Address: prefix.Addr().AsSlice()},
+		&dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: familyIPv4, SourceNetmask: 24, Address: prefix.Addr().AsSlice()},
 	}
 	return query
 }
