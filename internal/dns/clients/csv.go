@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
 	"golang.org/x/text/width"
 )
@@ -20,63 +18,40 @@ const (
 	maxCSVBytes   = 64 << 20
 	maxLineBytes  = 64 << 10
 	maxLabelBytes = 255
+	separators    = ",;\t|"
 )
-
-// The fields of a row, in the order of a file without a header.
-const (
-	fieldPrefix = iota
-	fieldRegion
-	fieldISP
-)
-
-var headerFields = map[string]int{
-	"prefix": fieldPrefix, "network": fieldPrefix, "subnet": fieldPrefix, "cidr": fieldPrefix, "网段": fieldPrefix, "地址段": fieldPrefix,
-	"region": fieldRegion, "区域": fieldRegion, "地区": fieldRegion,
-	"isp": fieldISP, "carrier": fieldISP, "运营商": fieldISP,
-}
-
-var ignoredHeaders = []string{"", "note", "notes", "comment", "comments", "remark", "remarks", "description", "备注", "说明"}
 
 // addressLike also matches mistyped prefixes, so that a bad first row is not skipped as a title.
-var addressLike = regexp.MustCompile(`(^|[^\d.])\d{1,3}(\.\w{1,3}){2}\b|[.:]\w*/\d|::`)
+var addressLike = regexp.MustCompile(`(^|[^\d.])\d{1,3}(\.\w{1,3}){2}\b|[.:]\w*/\d|::|([[:xdigit:]]{1,4}:){7}`)
 
-// LoadCSV reads a client file; see ParseCSV.
+// integerRange matches two neighbouring cells with integers, the second as large as an address.
+var integerRange = regexp.MustCompile(`(^|[\s,;|"])\d+[\s,;|"]+\d{8,}($|[\s,;|"])`)
+
+// formulaError matches a row that starts with a failed spreadsheet formula, and would pass for a comment.
+var formulaError = regexp.MustCompile(`^"?#(N/A|(VALUE|REF|NUM|NULL|DIV/0)!|NAME\?)`)
+
+// LoadCSV reads one client file without configured names; see Load.
 func LoadCSV(path string) (*Map, error) {
-	data, err := readFile(path, maxCSVBytes)
-	if err != nil {
-		return nil, err
-	}
-	m, err := ParseCSV(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return m, nil
+	return Source{Path: path}.read(newMatcher(Names{}, true))
 }
 
-// ParseCSV parses rows of prefix, region and ISP as spreadsheets save them. A header may reorder
-// the columns. Titles, blank rows, # comments and further columns are ignored. Errors name the line.
+// ParseCSV is LoadCSV for a file's content.
 func ParseCSV(data []byte) (*Map, error) {
-	switch {
-	case len(data) > maxCSVBytes:
-		return nil, fmt.Errorf("larger than %d MiB; aggregate the prefixes or cover fewer clients", maxCSVBytes>>20)
-	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
-		return nil, errors.New("the file is a workbook; save it as CSV")
-	}
-	text, err := decodeText(data)
+	return parseCSV(data, Source{}, newMatcher(Names{}, true))
+}
+
+// parseCSV parses a table of networks as spreadsheets save it. Titles, blank rows and # comments are ignored. Errors name the line.
+func parseCSV(data []byte, source Source, labels *matcher) (*Map, error) {
+	text, err := csvText(data)
 	if err != nil {
 		return nil, err
 	}
-	number := 0
-	for line := range bytes.Lines(text) {
-		if number++; len(line) > maxLineBytes {
-			return nil, fmt.Errorf("line %d: longer than %d KiB; put each prefix on its own line", number, maxLineBytes>>10)
-		}
-	}
-	text = width.Fold.Bytes(text) // Chinese input methods type full-width commas and digits
+	p := rowParser{separator: detectSeparator(text), blank: layout{named: source.Columns.byField(), headings: knownHeadings(), labels: labels}}
+	p.blank.fixed[fieldRegion], p.blank.fixed[fieldISP] = Normalise(source.Fixed.Region), Normalise(source.Fixed.ISP)
+	p.uncommentHeaders(text)
 	reader := csv.NewReader(bytes.NewReader(text))
-	reader.Comma, reader.Comment, reader.FieldsPerRecord, reader.ReuseRecord = detectSeparator(text), '#', -1, true
+	reader.Comma, reader.Comment, reader.FieldsPerRecord, reader.ReuseRecord = p.separator, '#', -1, true
 	reader.TrimLeadingSpace = reader.Comma != '\t' // it would swallow empty cells
-	p := rowParser{seen: map[netip.Prefix]seenRow{}}
 	for {
 		cells, err := reader.Read()
 		if syntax, ok := errors.AsType[*csv.ParseError](err); ok {
@@ -86,132 +61,219 @@ func ParseCSV(data []byte) (*Map, error) {
 			break
 		}
 		line, _ := reader.FieldPos(0)
-		if err := p.parseRow(cells, line); err != nil {
-			return nil, fmt.Errorf("line %d: %w", line, err)
+		if err := p.parseRow(p.clean(cells), line); err != nil {
+			return nil, err
 		}
 	}
-	if len(p.seen) == 0 {
+	if err := cmp.Or(p.endLayout(), nest(&p.ipv4), nest(&p.ipv6)); err != nil {
+		return nil, err
+	}
+	if p.len() == 0 {
 		return nil, errors.New("no prefixes; write rows such as 192.0.2.0/24,north,telecom")
+	}
+	if p.tooNarrow > 0 {
+		labels.warnf("%s: line %d: ranges inside one /64 are ignored (%d in all); widen or remove them", source.Path, p.firstNarrow, p.tooNarrow)
 	}
 	return p.build(), nil
 }
 
-// detectSeparator returns the separator next to the first prefix; other cells may contain any of them as text.
-func detectSeparator(text []byte) rune {
-	const separators = ",;\t|"
+// csvText returns a decoded copy of a file that is within the limits.
+func csvText(data []byte) ([]byte, error) {
+	switch {
+	case len(data) > maxCSVBytes:
+		return nil, fmt.Errorf("larger than %d MiB; aggregate the prefixes or cover fewer clients", maxCSVBytes>>20)
+	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
+		return nil, errors.New("the file is a workbook; save it as CSV")
+	case bytes.HasPrefix(data, []byte("\x1f\x8b")):
+		return nil, errors.New("the file is compressed; unpack it")
+	case bytes.Contains(data, []byte("\xab\xcd\xefMaxMind.com")):
+		return nil, errors.New("the file is a MaxMind database; give it as mmdb instead of file")
+	}
+	text, err := decodeText(data)
+	if err != nil {
+		return nil, err
+	}
+	const titleRows = 1000 // the estimate may count these; the builder has the exact limit
+	number, rows := 0, 0
 	for line := range bytes.Lines(text) {
-		at := addressLike.FindIndex(line)
-		if at == nil || bytes.HasPrefix(bytes.TrimSpace(line), []byte("#")) {
+		if number++; len(line) > maxLineBytes {
+			return nil, fmt.Errorf("line %d: longer than %d KiB; put each prefix on its own line", number, maxLineBytes>>10)
+		}
+		if cell := formulaError.Find(line); cell != nil {
+			return nil, fmt.Errorf("line %d: %s is a spreadsheet error; correct the cell or remove the row", number, bytes.Trim(cell, `"`))
+		}
+		if line[0] != '#' && bytes.ContainsAny(line, "0123456789") {
+			rows++
+		}
+	}
+	if rows > MaxPrefixes+titleRows {
+		return nil, tooManyPrefixes()
+	}
+	return width.Fold.Bytes(text), nil // Chinese input methods type full-width commas and digits
+}
+
+// detectSeparator returns the separator next to the first address; other cells may contain any of them as text.
+func detectSeparator(text []byte) rune {
+	for line := range bytes.Lines(text) {
+		if bytes.HasPrefix(bytes.TrimSpace(line), []byte("#")) {
 			continue
 		}
-		if i := bytes.IndexAny(line[at[1]:], separators); i >= 0 {
-			return rune(line[at[1]+i])
+		line, _, _ = bytes.Cut(line, []byte(" #"))
+		from := 0
+		if at := addressLike.FindIndex(line); at != nil {
+			from = at[1]
+		} else if at := integerRange.FindIndex(line); at != nil {
+			from = at[0]
+		} else {
+			continue
+		}
+		if i := bytes.IndexAny(line[from:], separators); i >= 0 {
+			return rune(line[from+i])
 		}
 		if i := bytes.LastIndexAny(line, separators); i >= 0 {
 			return rune(line[i])
 		}
+		return ' '
+	}
+	if i := bytes.IndexAny(text, separators); i >= 0 { // so that a header is found, and the error names the bad address
+		return rune(text[i])
 	}
 	return ','
 }
 
+// rowParser tells titles, headers and networks apart, and collects the networks.
 type rowParser struct {
 	builder
-	columns []int // by field, -1 if absent; nil before the header or first prefix
-	seen    map[netip.Prefix]seenRow
+	separator rune
+	blank     layout  // what is known before any row
+	layout    *layout // nil until the first network below a header
+	doubtLine int
+
+	header, title         []string // a title may be a header in unknown words
+	headerLine, titleLine int
+
+	tooNarrow, firstNarrow int
 }
 
-type seenRow struct {
-	line     int32
-	location uint16
+// uncommentHeaders blanks the # of comments such as "# cidr,isp,province".
+func (p *rowParser) uncommentHeaders(text []byte) {
+	for line := range bytes.Lines(text) {
+		if line[0] != '#' || bytes.ContainsRune(line, '"') {
+			continue
+		}
+		cells := strings.Split(string(line[1:]), string(p.separator))
+		if cells = p.clean(cells); p.blank.headings.isHeader(cells, p.blank.named[:], true) && !hasAddress(cells) {
+			line[0] = ' '
+		}
+	}
 }
 
-func (p *rowParser) parseRow(cells []string, line int) error {
+// clean normalises cells. Between spaces, it also drops a trailing comment and rejoins "first - last".
+func (p *rowParser) clean(cells []string) []string {
 	for i, cell := range cells {
 		cells[i] = Normalise(cell)
 	}
-	if first := cmp.Or(cells...); first == "" || first[0] == '#' || p.parseHeader(cells) {
-		return nil
+	if p.separator != ' ' {
+		return cells
 	}
-	if p.columns == nil {
-		at := slices.IndexFunc(cells, addressLike.MatchString)
-		if at < 0 {
-			return nil // a title, or a header in unknown words
+	if i := slices.IndexFunc(cells, func(cell string) bool { return strings.HasPrefix(cell, "#") }); i >= 0 {
+		cells = cells[:i]
+	}
+	for i := 1; i+1 < len(cells); i++ {
+		if strings.Trim(cells[i], rangeSigns) == "" && isAddress(cells[i-1]) && isAddress(cells[i+1]) {
+			return slices.Replace(cells, i-1, i+2, cells[i-1]+"-"+cells[i+1])
 		}
-		p.columns = []int{at, at + 1, at + 2}
 	}
-	cell := func(field int) string {
-		if i := p.columns[field]; i >= 0 && i < len(cells) {
-			return cells[i]
-		}
-		return ""
-	}
-	prefix, err := parsePrefix(cell(fieldPrefix))
-	location := Location{cell(fieldRegion), cell(fieldISP)}
-	if err = cmp.Or(err, checkLabel(location.Region), checkLabel(location.ISP)); err != nil {
-		return err
-	}
-	if location == (Location{}) {
-		return fmt.Errorf("%s has neither a region nor an ISP; add one or remove the row", prefix)
-	}
-	if earlier, repeated := p.seen[prefix]; repeated {
-		if earlier.location != p.indexes[location] {
-			return fmt.Errorf("%s has a different region or ISP on line %d; remove one of the rows", prefix, earlier.line)
-		}
-		return nil
-	}
-	err = p.add(prefix, location)
-	p.seen[prefix] = seenRow{int32(line), p.indexes[location]}
-	return err
+	return cells
 }
 
-// parseHeader reports whether cells name the columns, and adopts them. Concatenated files have several headers.
-func (p *rowParser) parseHeader(cells []string) bool {
-	columns, named := [...]int{-1, -1, -1}, 0
-	for i, cell := range cells {
-		if field, known := headerFields[cell]; known && columns[field] < 0 {
-			columns[field] = i
-			named++
+func hasAddress(cells []string) bool {
+	return slices.ContainsFunc(cells, addressLike.MatchString) || integerRange.MatchString(strings.Join(cells, ","))
+}
+
+func (p *rowParser) parseRow(cells []string, line int) error {
+	if first := cmp.Or(cells...); first == "" || first[0] == '#' {
+		return nil
+	}
+	if p.layout == nil {
+		if isData, err := p.beginLayout(cells, line); !isData || err != nil {
+			return err
 		}
 	}
-	if named < 2 || slices.ContainsFunc(cells, addressLike.MatchString) {
+	n, err := p.layout.network(cells)
+	if errors.Is(err, errNoWholeSubnet) {
+		p.tooNarrow, p.firstNarrow = p.tooNarrow+1, cmp.Or(p.firstNarrow, line)
+		return nil
+	}
+	if err != nil && p.takeHeader(cells, line) { // concatenated files have several headers
+		return p.endLayout()
+	}
+	var location Location
+	if err == nil {
+		location, err = p.layout.location(cells)
+	}
+	if err == nil {
+		err = p.add(n, location, line)
+	}
+	if err != nil {
+		return fmt.Errorf("line %d: %w", line, err)
+	}
+	if p.layout.doubt != nil {
+		p.doubtLine = cmp.Or(p.doubtLine, line)
+	}
+	return nil
+}
+
+func (p *rowParser) takeHeader(cells []string, line int) bool {
+	if hasAddress(cells) || !p.blank.headings.isHeader(cells, p.blank.named[:], false) {
 		return false
 	}
-	// A third column under an unknown name, such as "province", holds the third field.
-	if missing := slices.Index(columns[:], -1); missing >= 0 {
-		for i := columns[fieldPrefix] + 1; i < len(cells) && columns[missing] < 0; i++ {
-			if !slices.Contains(ignoredHeaders, cells[i]) && !slices.Contains(columns[:], i) {
-				columns[missing] = i
-			}
-		}
-	}
-	p.columns = slices.Clone(columns[:])
+	p.header, p.headerLine = slices.Clone(cells), line
 	return true
 }
 
-// parsePrefix also accepts a single IPv4 address, such as a resolver's.
-func parsePrefix(text string) (netip.Prefix, error) {
-	prefix, err := netip.ParsePrefix(text)
-	if err != nil {
-		addr, err := netip.ParseAddr(text)
-		if err != nil {
-			return prefix, fmt.Errorf("%.60q is not a prefix; write rows such as 192.0.2.0/24,north,telecom", text)
-		}
-		prefix = netip.PrefixFrom(addr, addr.BitLen())
+// beginLayout takes a row before the first network as a header, as a title, or as that network, which settles the layout.
+func (p *rowParser) beginLayout(cells []string, line int) (isData bool, err error) {
+	if p.takeHeader(cells, line) {
+		return false, nil
 	}
-	if prefix != prefix.Masked() {
-		return prefix, fmt.Errorf("%s has host bits set; write %s or correct the length", prefix, prefix.Masked())
+	if p.header == nil && !hasAddress(cells) && !p.startsWithInteger(cells) {
+		p.title, p.titleLine = slices.Clone(cells), line
+		return false, nil
 	}
-	return prefix, nil
+	l := p.blank
+	l.header, p.layout = p.header, &l
+	if err := l.resolve(cells); err != nil {
+		return false, fmt.Errorf("line %d: %w", cmp.Or(p.headerLine, line), err)
+	}
+	if l.doubt != nil {
+		p.doubtLine = p.headerLine
+	} else if p.hasUnknownHeader() && l.cell(cells, fieldRegion)+l.cell(cells, fieldISP) != "" {
+		l.doubt, p.doubtLine = fmt.Errorf("the headers %s are unknown; rename them to prefix, region and isp, "+
+			"or name the columns in dns.clients", quoteSome(p.title)), p.titleLine
+	}
+	return true, nil
 }
 
-func checkLabel(label string) error {
-	if len(label) > maxLabelBytes || strings.ContainsFunc(label, unicode.IsControl) {
-		return fmt.Errorf("%.60q is not a region or ISP; use at most %d bytes and no control characters", label, maxLabelBytes)
-	}
-	if strings.ContainsAny(label, ".:") {
-		if _, err := parsePrefix(label); err == nil {
-			return fmt.Errorf("%s is not a region or ISP; write a range or netmask as one prefix, such as 192.0.2.0/24", label)
+// startsWithInteger reports whether the row has an integer in the column whose number columns.start gives.
+func (p *rowParser) startsWithInteger(cells []string) bool {
+	for i, cell := range cells {
+		if p.blank.named[fieldStart] == fmt.Sprint(i+1) {
+			return isInteger(cell)
 		}
+	}
+	return false
+}
+
+func (p *rowParser) hasUnknownHeader() bool {
+	return p.header == nil && !p.layout.namesLabels() && len(p.title) == p.layout.width && cmp.Or(p.title[1:]...) != ""
+}
+
+// endLayout refuses the rows since the last header if their layout is still in doubt.
+func (p *rowParser) endLayout() error {
+	l, line := p.layout, p.doubtLine
+	if p.layout, p.doubtLine = nil, 0; l != nil && l.doubt != nil && !l.confirmed {
+		return fmt.Errorf("line %d: %w", line, l.doubt)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func spreadsheetForms(t testing.TB) map[string]string {
 func TestCSVSpreadsheetForms(t *testing.T) {
 	for name, text := range spreadsheetForms(t) {
 		t.Run(name, func(t *testing.T) {
-			m, err := LoadCSV(writeFile(t, []byte(text)))
+			m, err := Load([]Source{{Path: writeFile(t, []byte(text))}}, Names{Regions: []string{"北方"}})
 			must(t, err)
 			for addr, want := range map[string]Location{"10.1.2.3": {"北方", "联通"}, "2001:db8::1": {"", "telecom"}, "192.0.2.1": {}} {
 				if got, _ := m.Lookup(netip.MustParseAddr(addr)); got != want || m.Len() != 2 {
@@ -49,14 +49,19 @@ func TestCSVErrorsNameTheLine(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"", "no prefixes"},
 		{"prefix,region,isp\n", "no prefixes"},
+		{"\x1f\x8b", "the file is compressed"},
+		{"\xab\xcd\xefMaxMind.com", "the file is a MaxMind database"},
+		{strings.Repeat("1\n", MaxPrefixes*2), "more than 1000000 prefixes"},
+		{plainCSV + "#N/A,a,b", "line 3: #N/A is a spreadsheet error"},
+		{"start;end;isp\n168 296 448;168 361 983;a", `line 2: "168 361 983" is not an address`},
 		{"PK\x03\x04", "the file is a workbook"},
 		{"10.0.0/24,a,b\n" + plainCSV, `line 1: "10.0.0/24" is not a prefix`},
 		{"1O.0.0.0/8,a,b\n" + plainCSV, `line 1: "1o.0.0.0/8" is not a prefix`},
 		{plainCSV + "\r\nbranch,a,b", `line 4: "branch" is not a prefix`},
 		{plainCSV + "10.1.0.0/8,a,b", "line 3: 10.1.0.0/8 has host bits set"},
-		{plainCSV + "10.0.0.0/8,a,b", "line 3: 10.0.0.0/8 has a different region or ISP on line 1"},
+		{plainCSV + "10.0.0.0/8,a,b", "line 3: the network has a different region or ISP on line 1"},
 		{plainCSV + "10.1.0.0/16,,", "line 3: 10.1.0.0/16 has neither"},
-		{plainCSV + "10.1.0.0,10.1.0.255,a,b", "line 3: 10.1.0.255 is not a region or ISP"},
+		{plainCSV + "10.1.0.0,10.1.0.255,a,b", "line 3: \"10.1.0.255\" after the address 10.1.0.0 may be"},
 		{plainCSV + "2001:db8::1,a,b", "line 3: 2001:db8::1/128 is not supported"},
 		{plainCSV + "10.1.0.0/16,\"a\n" + plainCSV, "line 3: extraneous or missing"},
 		{plainCSV + "10.1.0.0/16,\xb1\xb1", "line 3: not UTF-8, unlike line 1"},
@@ -86,11 +91,32 @@ func TestFileLimits(t *testing.T) {
 
 func FuzzParseCSV(f *testing.F) {
 	for _, text := range spreadsheetForms(f) {
-		f.Add([]byte(text))
+		f.Add([]byte(text), "", "", "", "", "")
 	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		if m, err := ParseCSV(data); err == nil {
+	for _, c := range ordinaryLayouts() {
+		f.Add([]byte(c.text), c.columns.Start, c.columns.End, c.columns.Region, c.columns.ISP, "")
+	}
+	f.Add([]byte("10.0.0.0/8\n"), "", "", "", "", "telecom")
+	f.Fuzz(func(t *testing.T, data []byte, start, end, region, isp, fixed string) {
+		source := Source{Columns: Columns{Start: start, End: end, Region: region, ISP: isp}, Fixed: Location{ISP: fixed}}
+		if m, err := parseCSV(data, source, newMatcher(testNames(), false)); err == nil {
 			checkRoundTrip(t, m)
 		}
+	})
+}
+
+func FuzzParseNetwork(f *testing.F) {
+	for _, seed := range []string{"10.0.0.0/8", "10.0.0.0/255.0.0.0", "10.0.0.1 - 10.0.0.9", "2001:db8::1~2001:db9::", "1-4294967296"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		check := func(n network, err error) {
+			if err == nil && (n.first > n.last || n.is4 && (n.first<<32 != 0 || ^n.last<<32 != 0)) {
+				t.Errorf("%q gives %+v", text, n)
+			}
+		}
+		check(parseNetwork(text))
+		start, end, _ := strings.Cut(text, "-")
+		check(parseRange(start, end))
 	})
 }

@@ -15,8 +15,8 @@ import (
 	"rhid/internal/sys/textfile"
 )
 
-// readFile checks the type and size of a file before it opens it: opening a FIFO would block.
-func readFile(path string, limit int64) ([]byte, error) {
+// statFile checks the type and size of a file without opening it: opening a FIFO would block.
+func statFile(path string, limit int64) (os.FileInfo, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
@@ -25,6 +25,14 @@ func readFile(path string, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("%s: not a regular file", path)
 	case info.Size() > limit:
 		return nil, fmt.Errorf("%s: larger than %d MiB; aggregate the prefixes or cover fewer clients", path, limit>>20)
+	}
+	return info, nil
+}
+
+func readFile(path string, limit int64) ([]byte, error) {
+	info, err := statFile(path, limit)
+	if err != nil {
+		return nil, err
 	}
 	file, err := os.Open(path)
 	if err != nil {

@@ -17,9 +17,10 @@ type encodedMap struct {
 
 const encodedRangeSize = 8 + 2 // start and location index, big-endian
 
-// MarshalJSON encodes the map for the DNS process.
+// MarshalJSON encodes the map for the DNS process. Maps that give every address the same location have the same
+// JSON, whatever the order, layout and number of their files.
 func (m *Map) MarshalJSON() ([]byte, error) {
-	return json.Marshal(encodedMap{m.prefixes, m.locations, m.ipv4.encode(), m.ipv6.encode()})
+	return json.Marshal(encodedMap{m.networks(), m.locations, m.ipv4.encode(), m.ipv6.encode()})
 }
 
 // UnmarshalJSON decodes and validates the output of MarshalJSON.

@@ -17,7 +17,8 @@ func checkRoundTrip(t *testing.T, m *Map) {
 	must(t, err)
 	var decoded *Map
 	must(t, json.Unmarshal(data, &decoded))
-	if diff := cmp.Diff(m, decoded, cmp.AllowUnexported(Map{}, ranges{})); diff != "" {
+	want := Map{ipv4: m.ipv4, ipv6: m.ipv6, locations: m.locations, prefixes: m.networks()}
+	if diff := cmp.Diff(&want, decoded, cmp.AllowUnexported(Map{}, ranges{})); diff != "" {
 		t.Fatal(diff)
 	}
 }

@@ -6,9 +6,11 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/maxmind/mmdbwriter"
 	mm "github.com/maxmind/mmdbwriter/mmdbtype"
 )
@@ -27,7 +29,7 @@ func writeFile(t *testing.T, data []byte) string {
 	return path
 }
 
-func encodeMMDB(t *testing.T, records map[string]mm.Map) []byte {
+func encodeMMDB(t testing.TB, records map[string]mm.Map) []byte {
 	t.Helper()
 	tree, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "test", IncludeReservedNetworks: true})
 	must(t, err)
@@ -85,4 +87,63 @@ func TestMMDBErrors(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+}
+
+// alternatingMMDB returns a database of 2,097,152 IPv4 networks that alternate between the ISPs a and b.
+func alternatingMMDB(t *testing.T) []byte {
+	t.Helper()
+	tree, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "test", IncludeReservedNetworks: true, IPVersion: 4, RecordSize: 24})
+	must(t, err)
+	for third, isp := range map[byte]mm.String{0: "a", 8: "b"} {
+		must(t, tree.Insert(&net.IPNet{IP: net.IP{0, 0, third, 0}, Mask: net.CIDRMask(21, 32)}, mm.Map{"isp": isp}))
+	}
+	var file bytes.Buffer
+	_, err = tree.WriteTo(&file)
+	must(t, err)
+	for node := range slices.Chunk(file.Bytes()[:20*6], 6) {
+		copy(node[3:], node[:3]) // both halves of each of the first 20 levels share a subtree
+	}
+	return file.Bytes()
+}
+
+func TestMMDBLimitCountsMergedNetworks(t *testing.T) {
+	sources := []Source{{Path: writeFile(t, alternatingMMDB(t)), MMDB: true}}
+	m, err := Load(sources, Names{ISPs: []string{"telecom"}, ISPLabels: map[string][]string{"telecom": {"a", "b"}}})
+	must(t, err)
+	if got, scope := m.Lookup(netip.MustParseAddr("203.0.113.1")); got.ISP != "telecom" || scope != 0 || m.Len() != 1 {
+		t.Errorf("got %v with scope %d from %d networks, want telecom from one", got, scope, m.Len())
+	}
+	if _, err = Load(sources, Names{ISPs: []string{"a", "b"}}); err == nil || !strings.Contains(err.Error(), "after merging neighbours") {
+		t.Errorf("got %v, want the limit", err)
+	}
+}
+
+func TestMMDBFilesAreCombinedMappedAndWarnedOf(t *testing.T) {
+	provinces := writeFile(t, encodeMMDB(t, map[string]mm.Map{
+		"10.8.0.0/16": {"province": mm.String("北京")}, "10.9.0.0/16": {"province": mm.String("天津")},
+	}))
+	operators := writeFile(t, encodeMMDB(t, map[string]mm.Map{
+		"10.8.0.0/15": {"autonomous_system_number": mm.Uint32(4134)}, "10.10.0.0/16": {"autonomous_system_number": mm.Uint32(4837)},
+	}))
+	m, err := Load([]Source{{Path: provinces, MMDB: true}, {Path: operators, MMDB: true}}, Names{
+		Regions: []string{"north"}, RegionLabels: map[string][]string{"north": {"北京"}},
+		ISPs: []string{"telecom"}, ISPLabels: map[string][]string{"telecom": {"AS4134"}},
+	})
+	must(t, err)
+	checkNetworks(t, m, map[string]Location{"10.8.0.0/16": {"north", "telecom"}, "10.9.0.0/16": {"", "telecom"}, "10.10.0.0/15": {}})
+	if diff := cmp.Diff([]string{
+		provinces + `: no configured region matches "天津", so these clients' region is unknown; list such labels in region_labels`,
+		operators + `: no configured ISP matches "as4837", so these clients' ISP is unknown; list such labels in isp_labels`,
+	}, m.Warnings()); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func FuzzParseMMDB(f *testing.F) {
+	f.Add(encodeMMDB(f, map[string]mm.Map{"10.0.0.0/8": {"region": mm.String("bj")}, "2001:db8::/80": {"isp": mm.String("telecom")}}))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if m, err := parseMMDB(data, newMatcher(testNames(), false)); err == nil {
+			checkRoundTrip(t, m)
+		}
+	})
 }
