@@ -60,6 +60,9 @@ status.`,
 			if err == nil && !noFiles {
 				err = checkHost(cfg, node)
 			}
+			if err == nil && !noFiles {
+				err = addClientWarnings(file, cfg)
+			}
 			if err != nil && !noFiles && validWithoutHost(file, node) {
 				err = suggestNoFiles(err)
 			}
@@ -93,6 +96,13 @@ func checkHost(cfg *config.Config, node string) (err error) {
 		}
 	}
 	return daemon.Preflight(cfg, node, true)
+}
+
+// addClientWarnings adds the labels in the DNS client files, and the configured names, that match nothing.
+func addClientWarnings(file string, cfg *config.Config) error {
+	warnings, err := cfg.DNS.ClientWarnings(file)
+	cfg.Written.Warnings = append(cfg.Written.Warnings, warnings...)
+	return err
 }
 
 // validWithoutHost reports whether the check passes with --no-files.
