@@ -264,7 +264,7 @@ func (n *node) missingSecret() string {
 	return ""
 }
 
-// filesFor returns the configuration, the DNS client file, and the shared secrets that the node lacks.
+// filesFor returns the configuration, the DNS client files, and the shared secrets that the node lacks.
 func (r *Rollout) filesFor(n *node) ([]file, error) {
 	files := []file{{Path: n.host.Path, Content: n.sources[0].Content}}
 	for _, include := range n.sources[1:] {
@@ -276,9 +276,9 @@ func (r *Rollout) filesFor(n *node) ([]file, error) {
 		}
 		files = append(files, file{Path: path, Content: include.Content})
 	}
-	if dns := n.cfg.DNS; dns != nil && cmp.Or(dns.Clients.File, dns.Clients.MMDB) != "" {
-		path := cmp.Or(dns.Clients.File, dns.Clients.MMDB)
-		content, err := r.readLocal(path)
+	clientFiles := n.cfg.DNS.ClientFiles()
+	for _, path := range clientFiles {
+		content, err := r.readLocal(path, distinctName(path, clientFiles))
 		if err != nil {
 			return nil, err
 		}
@@ -292,13 +292,27 @@ func (r *Rollout) filesFor(n *node) ([]file, error) {
 		}
 		if content == nil {
 			var err error
-			if content, err = r.readLocal(path); err != nil {
+			if content, err = r.readLocal(path, filepath.Base(path)); err != nil {
 				return nil, err
 			}
 		}
 		files = append(files, file{Path: path, Content: content, Private: true})
 	}
 	return files, nil
+}
+
+// distinctName returns the file name of path, with as many directories as tell it from the other paths: v4/cn.txt and v6/cn.txt.
+func distinctName(path string, paths []string) string {
+	path = filepath.Clean(path)
+	name := filepath.Base(path)
+	sameEnd := func(other string) bool {
+		other = filepath.Clean(other)
+		return other != path && strings.HasSuffix(other, "/"+name)
+	}
+	for dir := filepath.Dir(path); dir != filepath.Dir(dir) && slices.ContainsFunc(paths, sameEnd); dir = filepath.Dir(dir) {
+		name = filepath.Join(filepath.Base(dir), name)
+	}
+	return name
 }
 
 // runningSecret prefers the cluster's copy, because a gossip key may have been rotated.

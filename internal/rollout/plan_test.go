@@ -67,3 +67,44 @@ func TestFilesOfARunningAndANewNode(t *testing.T) {
 		t.Errorf("without the client file: %v", err)
 	}
 }
+
+func TestEveryClientFileIsCopied(t *testing.T) {
+	for clients, want := range map[string][]string{
+		"": nil,
+		"clients: {file: /srv/own.csv, files: [{mmdb: /srv/asn.mmdb}, {file: /srv/own.csv}]}": {"own.csv", "asn.mmdb"},
+		"clients: {files: [{file: /srv/v4/cn.txt}, {file: /srv/v6/cn.txt}]}":                  {"v4/cn.txt", "v6/cn.txt"},
+	} {
+		dir := t.TempDir()
+		contents := map[string]string{
+			"rhid.yaml":      strings.Replace(steered, "clients: {file: /srv/rhid-test/clients.csv}", clients, 1),
+			"teams/atm.yaml": "services: [{name: atm, vips: [10.255.0.10/32], check: {type: interface, device: lo}}]",
+			"gossip.keys":    "key", "bgp.password": "password", "cn.txt": "of neither family",
+		}
+		for _, name := range want {
+			contents[name] = name
+		}
+		for name, content := range contents {
+			path := filepath.Join(dir, name)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r := Rollout{File: filepath.Join(dir, "rhid.yaml")}
+		if err := r.load(); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range r.nodes {
+			n.host = &hostState{Path: "/etc/rhid/rhid.yaml"}
+		}
+		files, err := r.filesFor(r.nodes[0])
+		var got []string
+		for _, f := range files {
+			if f.Path == "/srv/"+string(f.Content) {
+				got = append(got, string(f.Content))
+			}
+		}
+		if diff := cmp.Diff(want, got); diff != "" || err != nil {
+			t.Errorf("%q: %v\n%s", clients, err, diff)
+		}
+	}
+}

@@ -39,9 +39,9 @@ type Rollout struct {
 	before *control.Status // of any node; nil if none ran
 }
 
-// readLocal looks for a node's file beside the configuration, and then at its own path.
-func (r *Rollout) readLocal(path string) ([]byte, error) {
-	beside := filepath.Join(filepath.Dir(r.File), filepath.Base(path))
+// readLocal looks for a node's file under name beside the configuration, and then at its own path.
+func (r *Rollout) readLocal(path, name string) ([]byte, error) {
+	beside := filepath.Join(filepath.Dir(r.File), name)
 	content, err := os.ReadFile(beside)
 	if errors.Is(err, fs.ErrNotExist) {
 		content, err = os.ReadFile(path)
