@@ -17,7 +17,7 @@ type DNSClients struct {
 	File    string            `yaml:"file" doc:"CSV file with the columns prefix, region and ISP"`
 	MMDB    string            `yaml:"mmdb" default:"" doc:"MaxMind database, in place of file"`
 	Columns *DNSClientColumns `yaml:"columns" since:"0.4" doc:"the columns of file, where its headers do not tell"`
-	Files   []DNSClientFile   `yaml:"files" since:"0.4" doc:"several files; the first that knows a client's region gives it, and likewise its ISP"`
+	Files   []DNSClientFile   `yaml:"files" since:"0.4" doc:"several files; the first that has a client's region or ISP gives it"`
 
 	RegionLabels map[string][]string `yaml:"region_labels" since:"0.4" doc:"for each of regions, the files' labels that belong to it"`
 	ISPLabels    map[string][]string `yaml:"isp_labels" since:"0.4" doc:"for each isp of the answers, the files' labels that mean it"`
