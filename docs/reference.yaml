@@ -1258,6 +1258,38 @@ dns:
     file: /etc/rhid/clients.csv
     # MaxMind database, in place of file
     mmdb: ""
+    # the columns of file, where its headers do not tell
+    columns:
+      # header, or number from 1, of the column with a prefix, range or address
+      prefix: ip
+      # column with the netmask or length, if prefix has only the address
+      mask: netmask
+      # column with the region; if only isp is named, no region is read
+      region: province
+      # column with the ISP; if only region is named, no ISP is read
+      isp: operator
+    # several files; the first that has a client's region or ISP gives it
+    files:
+      # CSV file, or list of prefixes or ranges
+      - file: /etc/rhid/chinanet.txt
+        # the columns of file, where its headers do not tell
+        columns:
+          # column with the first address of a range, in place of prefix
+          start: 1
+          # column with the last address of a range
+          end: 2
+        # the region of every network in file
+        region: north
+        # the ISP of every network in file
+        isp: telecom
+      # MaxMind database, in place of file
+      - mmdb: /etc/rhid/asn.mmdb
+    # for each of regions, the files' labels that belong to it
+    region_labels:
+      north: [CN-BJ]
+    # for each isp of the answers, the files' labels that mean it
+    isp_labels:
+      telecom: [AS4134]
   # the sites of each region, nearest first
   regions:
     north: [beijing]

@@ -150,7 +150,7 @@ func TestNameCommands(t *testing.T) {
 		"explain name:ebank --client 10.8.1.1":         "A 192.0.2.2 a 10.8.0.0/16 isp: the client's ISP AAAA 2001:db8::1",
 		"explain name:ebank --client 10.8.1.0/24":      "region north, ISP unicom",
 		"explain name:ebank --client ::ffff:10.8.1.1":  "a 10.8.0.0/16 isp",
-		"explain name:ebank --client 2001:db8:1::9":    "2001:db8:1::/48 weight",
+		"explain name:ebank --client 2001:db8:1::9":    "2001:db8::/47 weight",
 		"explain name:ebank --client 10.8.1.1 -o json": `"reason": "isp"`,
 		"explain name:ebank2 --client 10.8.1.1":        "A 192.0.2.1 a 10.8.0.0/16 no-backup",
 		"explain name:ebank --client 10.8.1":           `--client: "10.8.1" is not an IP address`,

@@ -31,7 +31,7 @@ node by node, standbys first. Each step waits until the services are verified.
 At the first harm every node returns to its previous file; if this command is
 killed, the nodes do that by themselves.
 
-It copies included files and the DNS client file, starts new nodes, stops removed
+It copies included files and the DNS client files, starts new nodes, stops removed
 ones, and drains a node around a restart. It logs in to each node's address.`,
 		Example: "  rhid rollout rhid.yaml --dry-run\n  rhid rollout --restart --ssh 'ssh -l admin' --sudo",
 		Args:    cobra.MaximumNArgs(1),
