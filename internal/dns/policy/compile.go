@@ -41,6 +41,8 @@ type candidate struct {
 	sameSite answerSet
 	shed     share
 	tier     tier
+
+	linkPath, sitePath uint64 // see Path.key
 }
 
 // tier ranks answers by health, best first.
@@ -116,12 +118,12 @@ func compilePools(name *Name, links map[string]Health) (*[2]pool, error) {
 		return nil, errors.New("needs answers or backup_of")
 	}
 	prefer := slices.Clone(name.Prefer)
-	if len(prefer) == 0 {
-		prefer = []Criterion{PreferRegion, PreferISP}
+	if len(prefer) == 0 || slices.Equal(prefer, []Criterion{PreferLatency}) {
+		prefer = append(prefer, PreferRegion, PreferISP)
 	}
 	for _, criterion := range prefer {
-		if criterion != PreferRegion && criterion != PreferISP {
-			return nil, fmt.Errorf("cannot prefer %q; use region or isp", criterion)
+		if criterion != PreferRegion && criterion != PreferISP && criterion != PreferLatency {
+			return nil, fmt.Errorf("cannot prefer %q; use region, isp or latency", criterion)
 		}
 	}
 	candidates := make([]candidate, len(name.Answers))
@@ -165,6 +167,7 @@ func newCandidate(answer Answer, site, link Health) (candidate, error) {
 	c := candidate{Answer: answer, isp: clients.Normalise(answer.ISP), tier: max(siteTier, linkTier)}
 	c.shed = percentShare(float64(max(site.Shed, link.Shed)))
 	c.seed = hashAnswer(c.Address, c.Site, c.isp)
+	c.linkPath, c.sitePath = Path{c.Site, c.Link}.key(), Path{Site: c.Site}.key()
 	return c, nil
 }
 

@@ -23,6 +23,7 @@ const (
 	ReasonNoBackup
 	ReasonAllDown
 	ReasonOutOfContact
+	ReasonLatency
 	ReasonCount
 )
 
@@ -31,6 +32,7 @@ var reasons = [ReasonCount]struct{ code, text string }{
 	ReasonRegion:    {"region", "the nearest site for the client's region"},
 	ReasonISP:       {"isp", "the client's ISP"},
 	ReasonRegionISP: {"region-isp", "the nearest site with the client's ISP"},
+	ReasonLatency:   {"latency", "the shortest round trip to the resolver"},
 	ReasonWeight:    {"weight", "chosen by weight for the client's network"},
 	ReasonActive:    {"active", "the active site"},
 	ReasonLinkDown:  {"link-down", "the client's usual link is down"},

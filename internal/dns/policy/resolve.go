@@ -3,6 +3,7 @@ package policy
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 
 	"rhid/internal/dns/clients"
 )
@@ -27,22 +28,33 @@ func (p *Policy) Has(name string) bool {
 // Resolve chooses the answer for name, as FQDN returns it, without allocating. The client is the ECS address;
 // locations may be nil. It reports false only if no answer of that name and family is configured.
 func (p *Policy) Resolve(name string, family Family, client netip.Addr, locations *clients.Map) (Result, bool) {
-	return p.resolve(name, family, client, locations, true)
+	return p.resolve(name, family, client, locations, true, nil)
 }
 
 // ResolveForResolver is Resolve for a query without a usable client subnet. Its result has no meaningful Scope.
 func (p *Policy) ResolveForResolver(name string, family Family, resolver netip.Addr, locations *clients.Map) (Result, bool) {
-	return p.resolve(name, family, resolver, locations, false)
+	return p.resolve(name, family, resolver, locations, false, nil)
 }
 
-func (p *Policy) resolve(name string, family Family, client netip.Addr, locations *clients.Map, scoped bool) (Result, bool) {
+// ResolveRanked is ResolveForResolver with the resolver's ranking, which may be nil.
+func (p *Policy) ResolveRanked(name string, family Family, resolver netip.Addr, locations *clients.Map, r *Ranking) (Result, bool) {
+	return p.resolve(name, family, resolver, locations, false, r)
+}
+
+// PrefersLatency reports whether a ranking can change the answers of name, as FQDN returns it.
+func (p *Policy) PrefersLatency(name string, family Family) bool {
+	n, exists := p.names[name]
+	return exists && n.pools[family].all != 0 && slices.Contains(n.pools[family].prefer, PreferLatency)
+}
+
+func (p *Policy) resolve(name string, family Family, client netip.Addr, locations *clients.Map, scoped bool, r *Ranking) (Result, bool) {
 	n, exists := p.names[name]
 	if !exists || n.pools[family].all == 0 {
 		return Result{}, false
 	}
 	location, locationBits := locations.Lookup(client)
 	q := query{pool: &n.pools[family], sites: p.regions[location.Region], isp: location.ISP, locationBits: locationBits}
-	q.network, q.scoped = networkOf(client.Unmap()), scoped
+	q.network, q.scoped, q.ranking = networkOf(client.Unmap()), scoped, r
 	chosen, reason := q.resolveMain()
 	if n.backup {
 		chosen, reason = q.resolveBackup(chosen)
@@ -64,6 +76,7 @@ type query struct {
 	sites   []string // nearest first
 	isp     string
 	network clientNetwork
+	ranking *Ranking // nil unless the client is a measured resolver
 
 	scoped              bool // the caller needs the scope
 	locationBits, scope int
@@ -150,24 +163,33 @@ func (q *query) choose(set answerSet) *candidate {
 	return chosen
 }
 
-// chooseWithReason applies region, ISP and weights to a set that is not empty.
+// chooseWithReason applies region, ISP, latency and weights to a set that is not empty.
 func (q *query) chooseWithReason(set answerSet) (*candidate, Reason) {
 	if set = set.preferring(q.weighted); !set.hasSeveral() {
 		return &q.candidates[set.first()], ReasonOnly
 	}
 	q.scope = max(q.scope, q.locationBits)
 	var byRegion, byISP answerSet
+	byLatency := false
 	for _, criterion := range q.prefer {
-		if criterion == PreferRegion {
+		switch criterion {
+		case PreferRegion:
 			byRegion = q.nearest(set, q.sites)
 			set = set.preferring(byRegion)
-		} else {
+		case PreferISP:
 			byISP = q.onISP(set, q.isp)
 			set = set.preferring(byISP)
+		case PreferLatency:
+			fastest := q.fastest(set, q.ranking)
+			if byLatency, set = fastest != set, fastest; !set.hasSeveral() && byLatency {
+				return &q.candidates[set.first()], ReasonLatency
+			}
 		}
 	}
 	reason := ReasonRegionISP
 	switch {
+	case byLatency:
+		return q.pickByWeight(set, mix(q.network.number)), ReasonLatency
 	case set.hasSeveral():
 		chosen := q.pickByWeight(set, mix(q.network.number))
 		q.narrowScope(maxWeightWidening, func(hash uint64) bool { return q.pickByWeight(set, hash) == chosen })

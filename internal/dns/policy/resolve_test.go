@@ -125,7 +125,7 @@ func TestCompileRejectsInvalidTables(t *testing.T) {
 		"more than 64":       func(n *Name) { n.Answers = slices.Repeat(n.Answers, 17) },
 		"has no address":     func(n *Name) { n.Answers[0] = Answer{} },
 		"weight -1":          func(n *Name) { n.Answers[0].Weight = -1 },
-		"cannot prefer":      func(n *Name) { n.Prefer = []Criterion{"latency"} },
+		"cannot prefer":      func(n *Name) { n.Prefer = []Criterion{"distance"} },
 		"unknown site state": func(n *Name) { n.Sites["bj"] = Health{State: "odd"} },
 	} {
 		table, name := twoSites()

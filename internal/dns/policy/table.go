@@ -7,7 +7,7 @@
 //  1. Health: only the healthiest answers are eligible (up, in hold-down, drained, out of contact, down), so one always is.
 //  2. An operator's shift or pin selects the site, if it is up or in hold-down.
 //  3. Otherwise the active site does, if the name has one and it is eligible.
-//  4. The client's region and ISP narrow the answers, in the order of Name.Prefer.
+//  4. The client's region and ISP, and its resolver's latency, narrow the answers, in the order of Name.Prefer.
 //  5. Weights divide the client networks between the remaining answers.
 //  6. Unless rule 2 applied, shedding and the trickle move a share to another eligible site.
 package policy
@@ -77,8 +77,9 @@ type Criterion string
 
 // The values of Name.Prefer.
 const (
-	PreferRegion Criterion = "region"
-	PreferISP    Criterion = "isp"
+	PreferRegion  Criterion = "region"
+	PreferISP     Criterion = "isp"
+	PreferLatency Criterion = "latency" // by itself, it is followed by region and ISP
 )
 
 // Health is the condition of a link, or of a site for one name.
