@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,8 +24,9 @@ var discard = slog.New(slog.DiscardHandler)
 
 // recorder is a Subscriber that rejects tables without zones, and reports its confirmations as queries.
 type recorder struct {
-	applied       chan Snapshot
-	confirmations uint64
+	applied               chan Snapshot
+	confirmations         uint64
+	plans, latencyReports atomic.Uint64
 }
 
 func (r *recorder) Apply(s Snapshot) error {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rhid/internal/dns/clients"
+	"rhid/internal/dns/latency"
 	"rhid/internal/dns/policy"
 	"rhid/internal/dns/records"
 )
@@ -63,6 +64,7 @@ type Report struct {
 	Error      string           `json:"error,omitempty"` // a rejected snapshot, or an address that cannot be bound
 	Listening  []netip.AddrPort `json:"listening"`
 	Counters   Counters         `json:"counters"`
+	Latency    *latency.Report  `json:"latency,omitempty"` // nil unless it measures; sent only on request
 }
 
 // Counters count from the start of the DNS process.
@@ -90,4 +92,7 @@ type update struct {
 	Snapshot    *Snapshot `json:"snapshot,omitempty"`
 	SameClients bool      `json:"same_clients,omitempty"` // as in this connection's previous snapshot
 	SameAnswers bool      `json:"same_answers,omitempty"` // likewise, for every name
+
+	Latency     *latency.Plan `json:"latency,omitempty"`      // only when it has changed
+	WantLatency bool          `json:"want_latency,omitempty"` // asks for Report.Latency
 }

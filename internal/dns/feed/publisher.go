@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"rhid/internal/dns/latency"
 	"rhid/internal/sys/unixsocket"
 )
 
@@ -39,6 +40,7 @@ type Publisher struct {
 
 	mu       sync.Mutex // never held during I/O or encoding
 	snapshot Snapshot
+	plan     *latency.Plan
 	status   Status
 }
 
@@ -72,6 +74,15 @@ func (p *Publisher) Publish(s Snapshot) {
 	defer p.mu.Unlock()
 	p.snapshot = s
 	p.status.Published++
+	signal(p.pending)
+}
+
+// PublishLatency replaces the latency plan and never blocks. nil only ends the exchange:
+// the DNS process stops measuring when no name of its snapshot prefers latency.
+func (p *Publisher) PublishLatency(plan *latency.Plan) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.plan = plan
 	signal(p.pending)
 }
 
@@ -133,10 +144,12 @@ func (p *Publisher) serve(ctx context.Context, conn net.Conn) error {
 	reports.Buffer(nil, maxReportSize)
 	var sent Snapshot
 	var sentGeneration uint64
+	var measuring latencyExchange
 	for {
 		p.mu.Lock()
-		snapshot, next := p.snapshot, update{Generation: p.status.Published}
+		snapshot, plan, next := p.snapshot, p.plan, update{Generation: p.status.Published}
 		p.mu.Unlock()
+		measuring.prepare(&next, plan)
 		if next.Generation != sentGeneration {
 			next.Snapshot, next.SameClients = &snapshot, snapshot.Clients == sent.Clients
 			next.SameAnswers = sameAnswers(snapshot.Table.Zones, sent.Table.Zones)
@@ -152,6 +165,7 @@ func (p *Publisher) serve(ctx context.Context, conn net.Conn) error {
 		if err != nil {
 			return err
 		}
+		measuring.complete(&next, &report)
 		p.setReport(true, report)
 		select {
 		case <-ctx.Done():

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+
+	"rhid/internal/dns/latency"
 )
 
 // Subscriber is the DNS process's end of the feed. Its methods are called from one goroutine.
@@ -15,8 +17,12 @@ type Subscriber interface {
 	Apply(Snapshot) error
 	// Confirm is called at least every second while the snapshot in use is the daemon's latest.
 	Confirm()
-	// Report returns the current state, apart from the generation.
+	// Report returns the current state, apart from the generation and latency.
 	Report() Report
+	// ApplyLatency replaces the plan for the names that prefer latency.
+	ApplyLatency(*latency.Plan)
+	// LatencyReport returns nil unless it measures latency.
+	LatencyReport() *latency.Report
 }
 
 // Subscribe passes the daemon's snapshots to s until ctx ends, reconnecting as needed.
@@ -74,7 +80,13 @@ func receive(ctx context.Context, conn net.Conn, s Subscriber, log *slog.Logger)
 		if applied != 0 && applied == u.Generation {
 			s.Confirm()
 		}
+		if u.Latency != nil {
+			s.ApplyLatency(u.Latency)
+		}
 		report := s.Report()
+		if u.WantLatency {
+			report.Latency = s.LatencyReport()
+		}
 		report.Generation = applied
 		if rejected != nil {
 			report.Error = "answer table rejected: " + rejected.Error()

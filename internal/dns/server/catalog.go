@@ -28,6 +28,8 @@ type catalog struct {
 	clients  *clients.Map
 	zones    map[string]*zone
 	domains  map[string]*domain
+
+	byLatency bool // some name prefers latency
 }
 
 type zone struct {
@@ -39,13 +41,14 @@ type zone struct {
 
 // domain is a name that exists, possibly without records (an empty non-terminal).
 type domain struct {
-	name     string
-	zone     *zone
-	wildcard *domain             // its child "*"
-	records  map[uint16][]dns.RR // by type; the same for all clients
-	glue     []dns.RR            // addresses of its NS records
-	health   bool                // is a zone's feed.HealthLabel
-	answered []*siteCounter      // nil unless it is steered
+	name      string
+	zone      *zone
+	wildcard  *domain             // its child "*"
+	records   map[uint16][]dns.RR // by type; the same for all clients
+	glue      []dns.RR            // addresses of its NS records
+	health    bool                // is a zone's feed.HealthLabel
+	answered  []*siteCounter      // nil unless it is steered
+	byLatency [2]bool             // by policy.Family
 }
 
 // add ignores a duplicate, because zones may share a name server.
@@ -143,6 +146,8 @@ func (c *catalog) addSteeredNames(zones []policy.Zone, previous *catalog) {
 		for _, name := range zone.Names {
 			fqdn := policy.FQDN(name.Name, zone.Zone)
 			d := c.addDomain(fqdn)
+			d.byLatency = [2]bool{c.policy.PrefersLatency(fqdn, policy.IPv4), c.policy.PrefersLatency(fqdn, policy.IPv6)}
+			c.byLatency = c.byLatency || d.byLatency != [2]bool{}
 			for _, answer := range answers[policy.FQDN(cmp.Or(name.BackupOf, name.Name), zone.Zone)] {
 				if d.counter(answer.Site) == nil {
 					d.answered = append(d.answered, cmp.Or(previous.domains[fqdn].counter(answer.Site), &siteCounter{site: answer.Site}))

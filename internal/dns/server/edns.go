@@ -33,6 +33,8 @@ type edns struct {
 	client netip.Addr // zero without ECS, or if its source prefix length is 0
 	scope  int        // of the reply
 	cookie []byte     // the option's data (RFC 7873), or nil
+
+	replyCookie []byte // nil unless the server measures latency
 }
 
 // newEDNS takes the fixed part of an OPT record, and its data.
@@ -116,6 +118,9 @@ func (e *edns) appendOPT(message []byte, rcode int) []byte {
 	if e.subnet != nil {
 		message = appendOption(message, dns.EDNS0SUBNET, e.subnet)
 		message[start+optionHeaderSize+subnetFixedSize-1] = byte(e.scope)
+	}
+	if e.replyCookie != nil {
+		message = appendOption(message, dns.EDNS0COOKIE, e.replyCookie)
 	}
 	binary.BigEndian.PutUint16(message[start-2:], uint16(len(message)-start)) //nolint:gosec // a few bytes
 	return message

@@ -30,6 +30,7 @@ const (
 // options of the wrong length, and does not return the OPT record that a FORMERR must echo.
 type query struct {
 	id, flags     uint16
+	questions     int
 	question      []byte // as received; nil unless there is exactly one, and it is complete
 	name          []byte // in lower case with a final dot; dots and backslashes within labels are escaped
 	qtype, qclass uint16
@@ -41,7 +42,7 @@ func (q *query) opcode() int { return int(q.flags >> opcodeShift & opcodeMask) }
 // parse reads a packet of at least headerSize bytes, and returns a response code. q refers to the packet afterwards.
 func (q *query) parse(packet []byte) int {
 	word := func(i int) uint16 { return binary.BigEndian.Uint16(packet[2*i:]) }
-	*q = query{id: word(0), flags: word(1), name: q.name[:0]}
+	*q = query{id: word(0), flags: word(1), questions: int(word(2)), name: q.name[:0]}
 	rest, ok := packet[headerSize:], true
 	for i := 0; ok && i < int(word(2)); i++ {
 		if word(2) == 1 {

@@ -7,6 +7,7 @@ import (
 	"github.com/miekg/dns"
 
 	"rhid/internal/dns/clients"
+	"rhid/internal/dns/latency"
 	"rhid/internal/dns/policy"
 )
 
@@ -20,6 +21,11 @@ type responder struct {
 	query   query
 	reply   reply
 	class   responseClass
+
+	monitor   *latency.Monitor // nil unless the server measures latency
+	cookie    [latency.CookieSize]byte
+	proven    bool // the source address is not forged
+	challenge bool
 }
 
 // respond returns the response to packet, in buffer if it fits, or nil to send none.
@@ -33,11 +39,14 @@ func (r *responder) respond(packet []byte, source netip.Addr, now time.Time, buf
 	}
 	source = source.Unmap().WithZone("")
 	r.catalog, r.class, r.reply = r.server.catalog.Load(), responseClass{}, reply{rcode: rcode}
-	if rcode == dns.RcodeSuccess {
-		r.reply.rcode = r.validate()
+	r.verifySource(source, now)
+	if rcode == dns.RcodeSuccess && !r.asksOnlyForCookie() {
+		if r.reply.rcode = r.validate(); r.reply.rcode == dns.RcodeSuccess {
+			r.reply.rcode = r.answer(source, now)
+		}
 	}
-	if r.reply.rcode == dns.RcodeSuccess {
-		r.reply.rcode = r.answer(source, now)
+	if r.challenge {
+		r.reply.truncate()
 	}
 	counters, limit := &r.server.counters, dns.MaxMsgSize
 	if r.udp {
@@ -115,7 +124,7 @@ func (r *responder) addSteered(d *domain, recordType uint16, source netip.Addr) 
 	if usable, unusableBits := r.subnetIsUsable(); usable {
 		*result, found = r.catalog.policy.Resolve(d.name, family, edns.client, r.catalog.clients)
 		edns.scope = result.Scope
-	} else if *result, found = r.catalog.policy.ResolveForResolver(d.name, family, source, r.catalog.clients); found {
+	} else if *result, found = r.catalog.policy.ResolveRanked(d.name, family, source, r.catalog.clients, r.observe(d, family, source)); found {
 		edns.scope = unusableBits
 	}
 	r.reply.counter = d.counter(result.Site)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rhid/internal/dns/feed"
+	"rhid/internal/dns/latency"
 )
 
 // Run serves the snapshots from the daemon's socket until ctx ends. It binds no address before the first one.
@@ -31,19 +32,23 @@ type server struct {
 	log         *slog.Logger
 	catalog     atomic.Pointer[catalog]
 	freshUntil  atomic.Pointer[time.Time]
-	applied     chan struct{} // signals a new catalog
+	applied     chan struct{}                   // signals a new catalog
+	monitor     atomic.Pointer[latency.Monitor] // nil unless a name prefers latency
+	probe       latency.ProbeFunc
 	limiter     *rateLimiter
 	counters    counters
 	connections connectionPool
 	running     sync.WaitGroup
 
 	// Only the feed's goroutine uses these.
-	listeners map[netip.AddrPort]*listener
-	bindError string
+	listeners   map[netip.AddrPort]*listener
+	bindError   string
+	latencyPlan *latency.Plan
 }
 
 func newServer(log *slog.Logger) *server {
 	s := &server{log: log, applied: make(chan struct{}, 1), limiter: newRateLimiter(), listeners: map[netip.AddrPort]*listener{}}
+	s.probe = latency.Probe
 	s.freshUntil.Store(new(time.Time))
 	return s
 }
@@ -54,6 +59,7 @@ func (s *server) Apply(snapshot feed.Snapshot) error {
 		return err
 	}
 	s.catalog.Store(next)
+	s.updateMonitor()
 	s.Confirm()
 	select {
 	case s.applied <- struct{}{}:
@@ -109,5 +115,6 @@ func (s *server) updateListeners(addresses []netip.AddrPort) {
 
 func (s *server) close() {
 	s.updateListeners(nil)
+	s.stopMonitor()
 	s.running.Wait()
 }

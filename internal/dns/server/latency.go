@@ -1,0 +1,66 @@
+package server
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"rhid/internal/dns/latency"
+	"rhid/internal/dns/policy"
+)
+
+func (s *server) ApplyLatency(plan *latency.Plan) {
+	s.latencyPlan = plan
+	if monitor := s.monitor.Load(); monitor != nil {
+		monitor.SetPlan(plan)
+	}
+	s.updateMonitor()
+}
+
+func (s *server) LatencyReport() *latency.Report {
+	if monitor := s.monitor.Load(); monitor != nil {
+		return monitor.Report()
+	}
+	return nil
+}
+
+// updateMonitor measures while there are both a plan and a name that needs it. Either may arrive first.
+func (s *server) updateMonitor() {
+	switch c := s.catalog.Load(); {
+	case c == nil || !c.byLatency:
+		s.stopMonitor()
+	case s.latencyPlan != nil && s.monitor.Load() == nil:
+		s.monitor.Store(latency.StartMonitor(s.latencyPlan, s.probe, func() bool { return time.Now().Before(*s.freshUntil.Load()) }))
+	}
+}
+
+// stopMonitor forgets the plan, whose proofs may have expired by the time that latency is used again.
+func (s *server) stopMonitor() {
+	if monitor := s.monitor.Swap(nil); monitor != nil {
+		monitor.Stop()
+		s.latencyPlan = nil
+	}
+}
+
+// verifySource exchanges cookies, if the server measures latency. A wrong cookie is no error: it may be another node's.
+func (r *responder) verifySource(source netip.Addr, now time.Time) {
+	r.monitor, r.proven, r.challenge = r.server.monitor.Load(), !r.udp, false
+	if edns := &r.query.edns; r.monitor != nil && edns.cookie != nil {
+		r.proven = r.monitor.Cookies.Reply(&r.cookie, edns.cookie, source, now) || r.proven
+		edns.replyCookie = r.cookie[:]
+	}
+}
+
+// asksOnlyForCookie matches the query without a question of RFC 7873, section 5.4.
+func (r *responder) asksOnlyForCookie() bool {
+	return r.query.edns.replyCookie != nil && r.query.questions == 0 && r.query.opcode() == dns.OpcodeQuery
+}
+
+// observe counts a query without a usable client subnet, and returns the resolver's ranking or nil.
+func (r *responder) observe(d *domain, family policy.Family, source netip.Addr) (ranking *policy.Ranking) {
+	if r.monitor != nil && d.byLatency[family] {
+		ranking, r.challenge = r.monitor.Observe(source, r.proven)
+	}
+	return ranking
+}
