@@ -40,7 +40,8 @@ func (t *Table) Find(address netip.Addr) *Entry {
 
 // Preferred reports whether a path is faster than another, and slower than none.
 func (t Target) Preferred(path int) bool {
-	return path < len(t.Faster) && t.Faster[path] == 0 && slices.ContainsFunc(t.Faster, func(s policy.PathSet) bool { return s&(1<<path) != 0 })
+	beaten := func(faster policy.PathSet) bool { return faster&(1<<path) != 0 }
+	return path < len(t.Faster) && t.Faster[path] == 0 && slices.ContainsFunc(t.Faster, beaten)
 }
 
 // conformed returns the table within a node's own limits and paths, which differ from its peers' during a rollout.

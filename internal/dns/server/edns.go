@@ -40,7 +40,8 @@ type edns struct {
 // newEDNS takes the fixed part of an OPT record, and its data.
 func newEDNS(fixed, options []byte) edns {
 	return edns{
-		present: true, udpSize: int(binary.BigEndian.Uint16(fixed[2:])), version: fixed[5], dnssecOK: fixed[6]&flagDNSSECOK != 0, options: options,
+		present: true, udpSize: int(binary.BigEndian.Uint16(fixed[2:])), version: fixed[5], dnssecOK: fixed[6]&flagDNSSECOK != 0,
+		options: options,
 	}
 }
 

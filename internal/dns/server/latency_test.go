@@ -91,7 +91,8 @@ func TestLatencyDecidesOnlyWithoutAUsableSubnet(t *testing.T) {
 	for subnet, want := range map[string]string{"": beijing, "192.168.0.0": beijing, "10.2.0.0": shanghai} {
 		r, query := newMeasuringResponder(t, feed.Settings{}, latencyPlan(resolver), nil), queryWithOptions()
 		if subnet != "" {
-			query = queryWithOptions(&dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: familyIPv4, SourceNetmask: 24, Address: addr(subnet).AsSlice()})
+			ecs := &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: familyIPv4, SourceNetmask: 24, Address: addr(subnet).AsSlice()}
+			query = queryWithOptions(ecs)
 		}
 		if got, _ := r.exchangeCookie(query, resolver.Next()); got != want {
 			t.Errorf("subnet %q: %s, want %s", subnet, got, want)
@@ -149,7 +150,8 @@ func TestSpoofedSourcesCauseNoProbe(t *testing.T) {
 		byCookie, byTCP := addr("198.51.100.53"), addr("2001:db8::53")
 		_, cookie := r.exchangeCookie(queryWithOptions(cookieOption(clientCookie)), byCookie)
 		var packets [][]byte // the last has a cookie that is valid for another address
-		for _, options := range [][]dns.EDNS0{nil, {cookieOption(clientCookie)}, {cookieOption(cookie[:32] + clientCookie)}, {cookieOption(cookie)}} {
+		guessed := cookie[:32] + clientCookie
+		for _, options := range [][]dns.EDNS0{nil, {cookieOption(clientCookie)}, {cookieOption(guessed)}, {cookieOption(cookie)}} {
 			packets = append(packets, must(queryWithOptions(options...).Pack()))
 		}
 		const sources, seconds = 100_000, 20
