@@ -32,6 +32,9 @@ const CapabilityForgetPaths = "forget-paths"
 // the rules of services.State.Supersedes and of a move that is undone.
 const CapabilityServiceProbes = "service-probes"
 
+// CapabilityDNSLatency means that the node answers requests for its measurements of resolver latency.
+const CapabilityDNSLatency = "dns-latency"
+
 const maxCapabilities = 256
 
 // Capabilities returns this version's capabilities, for State.Capabilities. The names are part of the
@@ -39,7 +42,7 @@ const maxCapabilities = 256
 func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
-		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes,
+		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes, CapabilityDNSLatency,
 	}
 }
 

@@ -18,6 +18,7 @@ type DNS struct {
 	RateLimit      DNSRateLimit  `yaml:"rate_limit" doc:"response rate limiting for UDP"`
 	Shed           DNSShed       `yaml:"shed" doc:"how a site sends clients elsewhere while the overload check is down"`
 	LinkHoldDown   time.Duration `yaml:"link_hold_down" default:"60s" max:"24h" doc:"how long a recovered link is only a last resort"`
+	Latency        DNSLatency    `yaml:"latency" since:"0.4" doc:"probing of resolvers, for the names that prefer latency"`
 
 	Clients *DNSClients         `yaml:"clients" doc:"the region and ISP of each client network; without it, weights decide"`
 	Regions map[string][]string `yaml:"regions" doc:"the sites of each region, nearest first"`
@@ -52,7 +53,7 @@ type DNSName struct {
 	TTL      time.Duration  `yaml:"ttl" default:"30s" max:"24h" doc:"how long resolvers may cache an answer"`
 	Services []string       `yaml:"services" doc:"services that a site needs; each applies to the sites of its order"`
 	Optional []string       `yaml:"optional_services" doc:"services whose failure lowers a site's score, but changes no answer"`
-	Prefer   []string       `yaml:"prefer" default:"region,isp" enum:"region,isp" doc:"what an answer should match, most important first"`
+	Prefer   []string       `yaml:"prefer" default:"region,isp" enum:"region,isp,latency" doc:"what decides the answer, most important first"`
 	Trickle  checks.Percent `yaml:"trickle" doc:"share of clients sent to their second site, to keep that path in use"`
 	Answers  []DNSAnswer    `yaml:"answers" doc:"the name's addresses; required without backup_of"`
 	BackupOf string         `yaml:"backup_of" doc:"another name: each client gets that name's address in the other site"`

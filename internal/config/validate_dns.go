@@ -39,6 +39,7 @@ func (v *validator) dns() {
 	d.server(p, conf)
 	d.shed(p.With("shed"), conf.Shed)
 	d.locations(p, conf)
+	d.latency(p.With("latency"), conf)
 	for i, zone := range conf.Zones {
 		at, apex := p.With("zones", i, "zone"), policy.FQDN("@", zone.Zone)
 		d.domain(at, zone.Zone, apex)

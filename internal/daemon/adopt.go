@@ -43,6 +43,7 @@ func (l *loop) applyModel(m *model.Model, handOver ...failover.Regression) error
 	}
 	l.setModel(m)
 	l.configureDNS(m.Config.DNS, publisher)
+	l.configureLatency(m)
 	l.backends, l.wide = wide, true
 	l.step(failover.Reloaded{Model: m}, failover.RegressionsApplied(handOver), l.observeReceivedRoutes())
 	return nil

@@ -55,6 +55,8 @@ func (d *Daemon) answer(ctx context.Context, from, subject, argument string) ([]
 		return d.answerDoctor(ctx)
 	case askSigns:
 		return d.answerSigns()
+	case askLatency:
+		return d.latency.Load().Answer(argument)
 	case askAlarms:
 		return d.notices.exchange.answer()
 	case askLocal:

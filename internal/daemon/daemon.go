@@ -14,6 +14,7 @@ import (
 	"rhid/announce/bfd"
 	"rhid/cluster"
 	"rhid/internal/config"
+	"rhid/internal/dns/latency"
 	"rhid/internal/pathprobe"
 	"rhid/internal/sys/state"
 )
@@ -76,6 +77,7 @@ type Daemon struct {
 	closers      *teardown
 	turns        atomic.Uint64                       // of the loop
 	reported     atomic.Pointer[map[string][]string] // see model.Reported; of the model in force
+	latency      atomic.Pointer[latency.Coordinator] // nil unless a name prefers latency
 	stopBy       time.Time                           // when the end must be over; set by the loop
 }
 

@@ -54,6 +54,7 @@ type loop struct {
 	foreignRoutes foreignRoutes
 	forwarding    forwarding
 	dns           dnsFeed
+	latency       latencyTask
 }
 
 func newLoop(d *Daemon, m *model.Model) *loop {
@@ -87,6 +88,8 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 		return err
 	}
 	defer l.stopDNS()
+	l.configureLatency(l.m)
+	defer l.configureLatency(nil)
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	changed := l.d.changeSignals()

@@ -95,7 +95,7 @@ func (l *loop) fill(s *report.Snapshot) {
 	s.SetEngine(l.engine.Status(s.Services))
 	s.Forwarding, s.DNS = l.forwarding.report, l.dns.observe(time.Now())
 	s.Now, s.Loaded, s.Refused, s.Pace, s.Strangers = time.Now(), l.loaded, l.lastErr, l.pace, l.foreignRoutes.alarms
-	s.RefusedAt = l.failedAt
+	s.RefusedAt, s.Latency = l.failedAt, l.d.latency.Load().Status()
 	if pending := l.d.reloads.rollback; pending != nil {
 		s.RollbackAt = pending.at
 	}

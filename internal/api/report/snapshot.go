@@ -14,6 +14,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
+	"rhid/internal/dns/latency"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 )
@@ -53,6 +54,7 @@ type Snapshot struct {
 	DriftSince           time.Time        // when a peer's configuration began to differ
 	Forwarding           Forwarding
 	DNS                  DNS
+	Latency              *latency.Status // nil unless a name prefers latency
 	Pace                 Pace
 	Shadow               *control.Shadow // nil unless the daemon runs in shadow mode
 }
