@@ -34,6 +34,10 @@ func printNames(p page, dns *control.DNS, list bool, now time.Time) {
 		return
 	}
 	p.say("DNS server: %s; client prefixes: %d", dnsServerText(dns, now), dns.ClientPrefixes)
+	if l := dns.Latency; l != nil {
+		p.say("latency: %d of at most %d resolver networks, %d with a faster path; chosen by %s%s",
+			l.Resolvers, l.Limit, l.Steered, l.Chooser, prefixed("; cannot probe from ", l.Error))
+	}
 	if len(dns.Names) == 0 {
 		p.say("this node has no answer table yet")
 	}
@@ -141,6 +145,7 @@ func printNameExplanation(p page, e control.NameExplanation) {
 			rows = append(rows, []string{r.Type, r.Address.String(), r.Site, r.Scope.String(), r.Reason + ": " + r.Detail})
 		}
 		table(p, "TYPE ANSWER SITE SCOPE WHY", rows)
+		printResolver(p, c.Resolver)
 	}
 	name := *cmp.Or(e.Main, &e.Name)
 	var sites, answers [][]string
@@ -162,6 +167,28 @@ func printNameExplanation(p page, e control.NameExplanation) {
 		fmt.Fprintln(p)
 		table(p, "ADDRESS SITE ISP LINK WEIGHT ELIGIBLE", answers)
 	}
+}
+
+func printResolver(p page, r *control.DNSResolver) {
+	if r == nil {
+		return
+	}
+	fmt.Fprintln(p)
+	p.say("resolver network %s, probed at %s; queries with a client subnet ignore these round trips", r.Network, r.Target)
+	var rows [][]string
+	for _, path := range r.Paths {
+		median, spread, note := "-", "-", "not measured"
+		if path.MedianMS > 0 {
+			median, spread, note = fmt.Sprintf("%.1fms", path.MedianMS), fmt.Sprintf("%.1f-%.1fms", path.MinMS, path.MaxMS), ""
+		}
+		if path.Silent {
+			note = "no reply"
+		} else if path.Preferred {
+			note = "preferred"
+		}
+		rows = append(rows, []string{path.Site, cmp.Or(path.Link, "-"), median, spread, note})
+	}
+	table(p, "SITE LINK RTT RANGE NOTE", rows)
 }
 
 func printNameEffects(p page, effects []services.NameEffect) {

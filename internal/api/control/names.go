@@ -22,6 +22,44 @@ type DNS struct {
 	Error          string           `json:"error,omitempty"`
 	ClientPrefixes int              `json:"client_prefixes"`
 	Names          []DNSName        `json:"names"`
+	Latency        *DNSLatency      `json:"latency,omitempty"` // only if a name prefers latency
+}
+
+// DNSLatency summarises the measurements of resolvers.
+type DNSLatency struct {
+	Chooser   string        `json:"chooser"`   // the node whose choices all nodes use
+	Resolvers int           `json:"resolvers"` // networks in the table
+	Limit     int           `json:"limit"`
+	Steered   int           `json:"steered"`         // networks for which some path is clearly faster
+	Error     string        `json:"error,omitempty"` // why this node could not send a probe
+	Paths     []DNSPath     `json:"paths"`
+	Busiest   []DNSResolver `json:"busiest"` // at most 20
+}
+
+// DNSPath summarises the measurements from a site or one of its links.
+type DNSPath struct {
+	policy.Path
+	Answering int     `json:"answering"` // resolver networks
+	Preferred int     `json:"preferred"` // those for which it is chosen
+	MedianMS  float64 `json:"median_ms"` // over those that answer
+}
+
+// DNSResolver is a resolver network with its measurements.
+type DNSResolver struct {
+	Network netip.Prefix   `json:"network"`
+	Target  netip.Addr     `json:"target"`  // the proven address that is probed
+	Queries uint64         `json:"queries"` // halved every ten minutes
+	Paths   []DNSRoundTrip `json:"paths"`
+}
+
+// DNSRoundTrip is the round trip of one path over the last rounds. The times are 0 without enough replies.
+type DNSRoundTrip struct {
+	policy.Path
+	MinMS     float64 `json:"min_ms"`
+	MedianMS  float64 `json:"median_ms"`
+	MaxMS     float64 `json:"max_ms"`
+	Silent    bool    `json:"silent,omitempty"` // the resolver does not answer probes
+	Preferred bool    `json:"preferred"`        // faster than another path, and slower than none
 }
 
 // DNSName is a steered domain name. A backup name has no sites.
@@ -44,6 +82,8 @@ type DNSSite struct {
 	Shed    int          `json:"shed_percent"`
 	Score   int          `json:"score"`
 	Answers []DNSAnswer  `json:"answers"`
+
+	OutOfContact bool `json:"out_of_contact,omitempty"` // down only because its nodes are silent, so it may still serve
 }
 
 // DNSAnswer is one configured address of a name.
@@ -81,6 +121,10 @@ type DNSClient struct {
 	Region  string      `json:"region,omitempty"`
 	ISP     string      `json:"isp,omitempty"`
 	Results []DNSResult `json:"results"`
+
+	// Resolver is set if the name prefers latency and the address is in a measured network.
+	// Results then apply to that resolver's queries without a client subnet.
+	Resolver *DNSResolver `json:"resolver,omitempty"`
 }
 
 // DNSResult is a client's answer for one record type.

@@ -23,7 +23,7 @@ func (s *Snapshot) dnsStatus() *control.DNS {
 	status := &control.DNS{
 		Connected: server.Connected, Since: server.Since, Listening: server.Listening, Error: server.Error,
 		Current:        server.Connected && server.Generation != 0 && server.Generation == server.Published,
-		ClientPrefixes: s.DNS.Clients.Len(), Names: []control.DNSName{},
+		ClientPrefixes: s.DNS.Clients.Len(), Names: []control.DNSName{}, Latency: s.latencyStatus(),
 	}
 	if s.DNS.Table == nil {
 		return status
@@ -66,6 +66,7 @@ func describeSites(name *policy.Name, links map[string]policy.Health, offer poli
 			health := cmp.Or(name.Sites[a.Site], policy.Health{Score: 100})
 			i, sites = len(sites), append(sites, control.DNSSite{
 				Site: a.Site, State: cmp.Or(health.State, policy.Normal), Reason: health.Reason, Shed: health.Shed, Score: health.Score,
+				OutOfContact: health.OutOfContact,
 			})
 		}
 		a.Address = a.Address.Unmap()
@@ -101,18 +102,31 @@ func ExplainName(s *Snapshot, name string, client netip.Addr) (control.NameExpla
 	if !client.IsValid() {
 		return out, nil
 	}
+	out.Client = s.explainClient(compiled, out.Name.Name+".", client)
+	return out, nil
+}
+
+func (s *Snapshot) explainClient(compiled *policy.Policy, fqdn string, client netip.Addr) *control.DNSClient {
 	location, _ := s.DNS.Clients.Lookup(client)
-	out.Client = &control.DNSClient{Address: client, Region: location.Region, ISP: location.ISP}
+	out := &control.DNSClient{Address: client, Region: location.Region, ISP: location.ISP}
+	resolver, ranking := s.measuredResolver(client)
 	recordTypes := [...]string{policy.IPv4: "A", policy.IPv6: "AAAA"}
 	for _, family := range []policy.Family{policy.IPv4, policy.IPv6} {
-		if r, ok := compiled.Resolve(out.Name.Name+".", family, client, s.DNS.Clients); ok {
-			out.Client.Results = append(out.Client.Results, control.DNSResult{
-				Type: recordTypes[family], Address: r.Address, Site: r.Site, Scope: netip.PrefixFrom(client, r.Scope).Masked(),
-				Reason: r.Reason.String(), Detail: r.Reason.Describe(),
-			})
+		r, ok := compiled.Resolve(fqdn, family, client, s.DNS.Clients)
+		if !ok {
+			continue
 		}
+		if resolver != nil && compiled.PrefersLatency(fqdn, family) {
+			scope := max(r.Scope, resolver.Network.Bits())
+			r, _ = compiled.ResolveRanked(fqdn, family, client, s.DNS.Clients, ranking)
+			out.Resolver, r.Scope = resolver, scope
+		}
+		out.Results = append(out.Results, control.DNSResult{
+			Type: recordTypes[family], Address: r.Address, Site: r.Site, Scope: netip.PrefixFrom(client, r.Scope).Masked(),
+			Reason: r.Reason.String(), Detail: r.Reason.Describe(),
+		})
 	}
-	return out, nil
+	return out
 }
 
 // findName accepts a full name, or first labels that only one name has.

@@ -7,6 +7,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/dns/feed"
+	"rhid/internal/dns/latency"
 	"rhid/internal/dns/policy"
 )
 
@@ -20,6 +21,30 @@ func (e exposition) dns(snap *report.Snapshot, status *control.DNS) {
 	e.gauge("dns_client_prefixes", "Prefixes loaded from the client file.").set(float64(status.ClientPrefixes))
 	e.dnsNames(status.Names)
 	e.dnsCounters(&snap.DNS.Server.Counters)
+	if status.Latency != nil {
+		e.dnsLatency(status.Latency, &snap.Latency.Report.Counters)
+	}
+}
+
+// dnsLatency has no series for single resolvers: strangers would decide their number.
+func (e exposition) dnsLatency(l *control.DNSLatency, c *latency.Counters) {
+	e.gauge("dns_latency_resolvers", "Resolver networks in the latency table.").set(float64(l.Resolvers))
+	e.gauge("dns_latency_resolvers_limit", "Size limit of the latency table.").set(float64(l.Limit))
+	answering := e.gauge("dns_latency_answering_resolvers", "Resolver networks that answer the probes of a path.", "site", "link")
+	preferred := e.gauge("dns_latency_preferring_resolvers", "Resolver networks for which a path is chosen.", "site", "link")
+	rtt := e.gauge("dns_latency_rtt_seconds", "Median round trip of a path, over the resolver networks that answer.", "site", "link")
+	for _, p := range l.Paths {
+		answering.set(float64(p.Answering), p.Site, p.Link)
+		preferred.set(float64(p.Preferred), p.Site, p.Link)
+		if p.Answering > 0 {
+			rtt.set(p.MedianMS/1000, p.Site, p.Link)
+		}
+	}
+	probes := e.counter("dns_latency_probes_total", "Latency probes of this node.", "result")
+	probes.set(float64(c.Answered), "answered")
+	probes.set(float64(c.Lost), "lost")
+	probes.set(float64(c.Unsent), "unsent")
+	e.counter("dns_latency_challenges_total", "Responses truncated so that a resolver proves its address.").set(float64(c.Challenges))
 }
 
 func (e exposition) dnsNames(names []control.DNSName) {

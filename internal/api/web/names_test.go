@@ -34,7 +34,7 @@ func metricsIn(text string) []string {
 // A panel or an alert that asks for what does not exist stays empty, and looks as if
 // all were well. The manual has every metric.
 func TestQueriesNameMetricsThatExist(t *testing.T) {
-	snap := withNames(busy(t, 2))
+	snap := withLatency(busy(t, 2))
 	snap.Model.Groups = []config.ServiceGroup{{Name: "payments", Colocate: "site"}}
 	snap.Services[0].Plan.Placement = &services.Placement{Group: "payments", Site: "bj"}
 	snap.Services[0].Redundancy.Faults = []status.Fault{{Node: "lb-2", CannotServe: true}}
