@@ -31,6 +31,7 @@ vsftpd          vsftpd
 exim4-daemon-light exim4
 dnsmasq-base    dnsmasq
 gdnsd           gdnsd
+bind9           named
 bind9-dnsutils  dig
 unbound         unbound
 dnsperf         dnsperf
