@@ -244,7 +244,7 @@ func TestLatencyDoesNotAllocate(t *testing.T) {
 	})
 }
 
-// BenchmarkLatency alternates between off and on, and compares the medians, so that other work on the machine cancels out.
+// BenchmarkLatency alternates between off and on, and compares the first deciles, which other work on the machine has not interrupted.
 func BenchmarkLatency(b *testing.B) {
 	for _, kind := range []string{"subnet", "plain", "cookie"} {
 		b.Run(kind, func(b *testing.B) {
@@ -255,14 +255,14 @@ func BenchmarkLatency(b *testing.B) {
 					times[i] = append(times[i], load.run())
 				}
 			}
-			median := func(i int) float64 {
+			decile := func(i int) float64 {
 				slices.Sort(times[i])
-				return float64(times[i][len(times[i])/2]) / float64(len(loads[i].sources))
+				return float64(times[i][len(times[i])/10]) / float64(len(loads[i].sources))
 			}
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(median(0), "ns/query-off")
-			b.ReportMetric(median(1), "ns/query-on")
-			b.ReportMetric(100*median(0)/median(1), "%-of-rate")
+			b.ReportMetric(decile(0), "ns/query-off")
+			b.ReportMetric(decile(1), "ns/query-on")
+			b.ReportMetric(100*decile(0)/decile(1), "%-of-rate")
 		})
 	}
 }
