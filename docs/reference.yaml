@@ -1252,6 +1252,32 @@ dns:
     max: 50%
   # how long a recovered link is only a last resort (default 60s)
   link_hold_down: 1m
+  # probing of resolvers, for the names that prefer latency
+  latency:
+    # source addresses of probes; by default, each site measures its default route
+    sources:
+      # the site whose nodes send the probes (required)
+      - site: beijing
+        # measure for the answers on this link; by default, for the site's other answers
+        link: core
+        # each node uses the first that it has, of the resolver's family (required)
+        addresses: [203.0.113.11]
+    # probe only these resolvers; by default, any that has proven its address
+    allow: [0.0.0.0/0]
+    # never probe these, even if allowed
+    deny: [10.0.0.0/8]
+    # limit of probes per second, for all nodes together (default 500)
+    rate: 500
+    # size of the table, in networks (/24 or /48) (default 500)
+    max_resolvers: 500
+    # time between rounds, unless rate makes them longer (default 5s)
+    interval: 5s
+    # rounds that must agree before a choice changes (default 5)
+    rounds: 5
+    # how much shorter a round trip must be to count as faster (default 25%)
+    margin: 25%
+    # smaller differences never count (default 5ms)
+    min_margin: 5ms
   # the region and ISP of each client network; without it, weights decide
   clients:
     # CSV file with the columns prefix, region and ISP
@@ -1310,7 +1336,7 @@ dns:
           services: [atm]
           # services whose failure lowers a site's score, but changes no answer
           optional_services: [branch]
-          # what an answer should match, most important first (region, isp; default region,isp)
+          # what decides the answer, most important first (region, isp, latency; default region,isp)
           prefer: [region, isp]
           # share of clients sent to their second site, to keep that path in use
           trickle: 1%
