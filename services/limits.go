@@ -16,8 +16,8 @@ func NoQuorumReason() Reason {
 // Unimpaired reports that an active node knows of no fault of its own. Only then is a standby that cannot reach it cut off.
 func (s *State) Unimpaired() bool { return s.Fitness == Ready || s.Code == CodeStopping }
 
-// lacksQuorum reports that partition: quorum applies and the live nodes are no majority.
-func (in Inputs) lacksQuorum() bool { return in.Quorum && !IsMajority(in.liveNodes(), len(in.Nodes)) }
+// LacksQuorum reports that partition: quorum applies and the live nodes are no majority.
+func (in Inputs) LacksQuorum() bool { return in.Quorum && !IsMajority(in.liveNodes(), len(in.Nodes)) }
 
 func (in Inputs) liveNodes() (alive int) {
 	for _, n := range in.Nodes {
@@ -30,12 +30,12 @@ func (in Inputs) liveNodes() (alive int) {
 
 // barredByQuorum reports that a candidate may not start to announce. A service's only node needs no quorum.
 func (in Inputs) barredByQuorum(s *Service, c *Candidate) bool {
-	return !c.state.Announcing && len(s.Order) > 1 && in.lacksQuorum()
+	return !c.state.Announcing && len(s.Order) > 1 && in.LacksQuorum()
 }
 
 // demoteMinorityStandbys keeps the standbys of a minority from displacing a node that announces.
 func (in Inputs) demoteMinorityStandbys() {
-	if !in.lacksQuorum() {
+	if !in.LacksQuorum() {
 		return
 	}
 	for _, view := range in.Views {

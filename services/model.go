@@ -56,6 +56,10 @@ type State struct {
 	HandsOver     bool   `json:"hands_over,omitempty"`      // it was active, and will return if its successor steps down
 	TakesBackFrom string `json:"takes_back_from,omitempty"` // the successor that has; this outranks operator overrides
 
+	// KeepsClients means that only a graceful restart of its daemon, which may be under way, has interrupted
+	// the service. The hold-down or ramp that follows does not keep DNS clients away.
+	KeepsClients bool `json:"keeps_clients,omitempty"`
+
 	Share int           `json:"share,omitempty"` // percent of new connections that its route asks for; 0 without a shift
 	Shift ShiftProgress `json:"shift,omitzero"`  // as the target of a shift or ramp
 
@@ -72,6 +76,8 @@ type View struct {
 	Fresh    bool             // started within the settle timeout
 	Lost     bool             // heartbeat lost within the last witness_hold, without a graceful leave
 	Services map[string]State // by service name; a missing entry is Unknown
+
+	Outdated bool // it is down, and another node of its site has reported since
 }
 
 // Inputs is all that a decision depends on.

@@ -7,4 +7,12 @@ type NameEffect struct {
 	After  []string `json:"after"`
 	Moves  bool     `json:"moves"` // the eligible addresses change
 	Lost   bool     `json:"lost"`  // clients would be given an address that is down
+
+	Stranded []StrandedFamily `json:"stranded,omitempty"` // the address families that cannot leave a drained or failed site
+}
+
+// StrandedFamily is an address family of a name whose answers are all drained or down. They are given regardless.
+type StrandedFamily struct {
+	Type  string   `json:"type"`  // A or AAAA
+	Sites []string `json:"sites"` // those that have an answer of that type
 }

@@ -10,6 +10,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/failover/dns"
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/export"
 	"rhid/internal/failover/override"
@@ -172,6 +173,11 @@ func (ev Stalled) apply(e *Engine) {
 	e.node.Recheck()
 }
 
+// DNSClientsLoaded carries a digest of the client data that this node's DNS answers go by.
+type DNSClientsLoaded struct{ Digest string }
+
+func (ev DNSClientsLoaded) apply(e *Engine) { e.dns.SetClients(ev.Digest) }
+
 // StopRequested starts a graceful shutdown. Each further request skips one phase of it.
 type StopRequested struct{}
 
@@ -249,5 +255,5 @@ func sameNodeState(a, b *cluster.State) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.InterSiteIGP == b.InterSiteIGP && slices.Equal(a.Capabilities, b.Capabilities)
+	return a.InterSiteIGP == b.InterSiteIGP && slices.Equal(a.Capabilities, b.Capabilities) && dns.SameWitness(a.DNS, b.DNS)
 }

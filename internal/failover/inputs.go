@@ -48,6 +48,7 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 			Lost:     peer.Liveness == cluster.Dead && clock.Within(peer.Since, node.Config().Cluster.WitnessHold),
 			Fresh:    clock.Within(peer.Since, node.SettleTimeout()),
 			Services: peerInputs(peer, all, query),
+			Outdated: e.dns.Outdated(peer),
 		}
 	}
 	return in

@@ -16,6 +16,9 @@ func (e *Engine) resetPublished() {
 	if e.opts.PathProbes {
 		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityPathProbes)
 	}
+	if m.Config.DNS != nil {
+		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityDNSRestart)
+	}
 	e.effects.State = &e.node.Published
 }
 

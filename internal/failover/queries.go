@@ -72,6 +72,9 @@ func (e *Engine) NeedsForwarding() bool { return e.forwarding.Needed() }
 // DNSReports returns the live nodes' reports as of the last Step, for steering.Plan. They are never modified.
 func (e *Engine) DNSReports() steering.Reports { return e.dns.Reports() }
 
+// DNSOtherClientData returns the live peers whose client data differs from this node's, and since when.
+func (e *Engine) DNSOtherClientData() map[string]time.Time { return e.dns.OtherClientData() }
+
 // CheckShift refuses a shift that cannot work now, and shift settings on any other command.
 func (e *Engine) CheckShift(i control.Intent) error { return shift.Check(&e.node, i, e.Inputs) }
 

@@ -6,4 +6,7 @@
 //
 // A site is as good as its best node for a service, and as bad as its worst service for a name. A service
 // applies only to the sites of its order. Standby nodes count, because DNS uses all healthy sites at once.
+//
+// A site with no live node is out of contact, unless its last report says that it cannot serve. It ranks below
+// every site that serves, even drained, and above every site that is known to be unable to.
 package steering

@@ -23,7 +23,7 @@ func Forecast(cfg *config.Config, from, to services.Inputs, reports Reports) ([]
 		return nil, fmt.Errorf("compiling the answer table: %w", err)
 	}
 	var effects []services.NameEffect
-	for _, zone := range before.Zones {
+	for _, zone := range after.Zones {
 		for i := range zone.Names {
 			if zone.Names[i].BackupOf != "" {
 				continue
@@ -32,7 +32,7 @@ func Forecast(cfg *config.Config, from, to services.Inputs, reports Reports) ([]
 			now, then := current.Offer(fqdn), future.Offer(fqdn)
 			effects = append(effects, services.NameEffect{
 				Name: strings.TrimSuffix(fqdn, "."), Before: now.Sites(), After: then.Sites(),
-				Moves: !slices.Equal(now.Answers, then.Answers), Lost: then.AllDown,
+				Moves: !slices.Equal(now.Answers, then.Answers), Lost: then.AllDown, Stranded: Stranded(&zone.Names[i], after.Links),
 			})
 		}
 	}

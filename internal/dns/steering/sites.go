@@ -37,7 +37,7 @@ func (b *builder) siteHealth(site string, required, optional []Summary) policy.H
 			reasons = append(reasons, label+": "+string(s.code))
 		}
 	}
-	health := policy.Health{State: worst.state(), Score: fullScore * serving / max(total, 1)}
+	health := policy.Health{State: worst.state(), Score: fullScore * serving / max(total, 1), OutOfContact: worst == silent}
 	if worst <= standby {
 		health.Shed = min(max(overloadShed, rampShed), services.AllTraffic)
 		if rampShed > overloadShed {
@@ -97,29 +97,57 @@ func applyOverrides(name *policy.Name, required []Summary) {
 func (b *builder) failUnreachableSites(name *policy.Name) {
 	for site, h := range name.Sites {
 		reachable := func(a policy.Answer) bool { return a.Site == site && b.links[a.Link].State != policy.Down }
-		if h.State != policy.Down && !slices.ContainsFunc(name.Answers, reachable) {
+		if (h.State != policy.Down || h.OutOfContact) && !slices.ContainsFunc(name.Answers, reachable) {
 			name.Sites[site] = policy.Health{State: policy.Down, Reason: "all its links are down"}
 		}
 	}
 }
 
-// preferLeastDamagedSite breaks the tie when every site is drained or down. Otherwise one
-// service that fails everywhere would send clients back to a site that has lost power.
+func inMinority(required []Summary) bool { return len(required) > 0 && required[0].minority }
+
+// rankSilentSites settles what a site that is out of contact is preferred to, beyond the sites that cannot serve.
+func rankSilentSites(name *policy.Name, required []Summary) {
+	weighted := map[string]bool{}
+	for _, a := range name.Answers {
+		weighted[a.Site] = weighted[a.Site] || a.Weight > 0
+	}
+	activeIsSilent, drillIsOn := false, false
+	for site, h := range name.Sites {
+		activeIsSilent = activeIsSilent || h.OutOfContact && weighted[site]
+		drillIsOn = drillIsOn || slices.Max(append(damage(site, required), healthy)) == drilled
+	}
+	for site, h := range name.Sites {
+		switch {
+		case h.OutOfContact && drillIsOn: // the drilled site is known to serve
+			h.OutOfContact = false
+		case h.OutOfContact:
+			h.Reason = "out of contact; " + h.Reason
+		case activeIsSilent && inMinority(required) && !weighted[site] && h.State != policy.Down:
+			h = policy.Health{State: policy.Down, Score: h.Score, Reason: "a standby site, and a takeover requires quorum"}
+		}
+		name.Sites[site] = h
+	}
+}
+
+// damage returns the grades of the required services in a site, worst first.
+func damage(site string, required []Summary) []grade {
+	grades := make([]grade, len(required))
+	for i := range required {
+		grades[i] = required[i].sites[site].grade
+	}
+	slices.SortFunc(grades, func(a, b grade) int { return cmp.Compare(b, a) })
+	return grades
+}
+
+// preferLeastDamagedSite breaks the tie when every site is drained or down. Otherwise one service that fails everywhere
+// would send clients back to a site that has lost power. A silent site may be in use, and a minority elects no site.
 func preferLeastDamagedSite(name *policy.Name, required []Summary) {
 	for _, h := range name.Sites {
-		if isInUse(h) {
+		if isInUse(h) || h.OutOfContact || inMinority(required) {
 			return
 		}
 	}
-	damage := func(site string) []grade { // worst first
-		grades := make([]grade, len(required))
-		for i := range required {
-			grades[i] = required[i].sites[site].grade
-		}
-		slices.SortFunc(grades, func(a, b grade) int { return cmp.Compare(b, a) })
-		return grades
-	}
-	byDamage := func(a, b string) int { return slices.Compare(damage(a), damage(b)) }
+	byDamage := func(a, b string) int { return slices.Compare(damage(a, required), damage(b, required)) }
 	if sites := slices.SortedFunc(maps.Keys(name.Sites), byDamage); len(sites) > 1 && byDamage(sites[0], sites[1]) < 0 {
 		name.Active = sites[0]
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"rhid/internal/config"
 	"rhid/internal/dns/policy"
 	"rhid/services"
 )
@@ -18,6 +19,7 @@ type Summary struct {
 	groupSite      string // of its colocated group
 	move           move
 	siteSwitches   []services.Intent // oldest first
+	minority       bool              // partition: quorum applies, and this side has none
 }
 
 // move is an operator's pin or shift between sites.
@@ -36,65 +38,49 @@ type siteSummary struct {
 	rampShed int // percent of clients that a fail-back ramp has yet to return
 }
 
-// grade ranks a node for DNS, best first.
-type grade int
-
-const (
-	healthy grade = iota
-	standby       // in hold-down, or impaired
-	drained
-	drilled // counts as down, but could serve
-	unrouted
-	failed
-	absent
-)
-
-func (g grade) state() policy.State {
-	return [...]policy.State{policy.Normal, policy.HoldDown, policy.Drained, policy.Down}[min(g, drilled)]
-}
-
-func gradeOf(c *services.Candidate, reported services.Code) grade {
-	switch {
-	case !c.Alive:
-		return absent
-	case c.Fitness == services.Ready, c.Fitness == services.Trial && reported == services.CodeOverloaded: // shedding handles overload
-		return healthy
-	case c.Fitness == services.Trial:
-		return standby
-	case c.Fitness == services.Drained, c.Reason.Code == services.CodeDrained:
-		return drained
-	case c.Drilled():
-		return drilled
-	case c.Fitness == services.Stuck:
-		return unrouted
-	default:
-		return failed
+// DNSOnly returns the configured services that have no VIPs, for Summarise.
+func DNSOnly(cfg *config.Config) map[string]bool {
+	names := map[string]bool{}
+	for i := range cfg.Services {
+		names[cfg.Services[i].Name] = cfg.Services[i].DNSOnly()
 	}
+	return names
 }
 
 // Summarise elects in.Services on gossip alone. A node's own route evidence is left out, because its peers may lack it.
-func Summarise(in services.Inputs) Summaries {
-	in.Views = withoutLocalEvidence(in.Views)
+func Summarise(in services.Inputs, dnsOnly map[string]bool) Summaries {
+	minority, inContact := in.LacksQuorum(), map[string]bool{}
+	in.Views = sharedViews(in.Views, minority)
+	for _, node := range in.Nodes {
+		inContact[node.Site] = inContact[node.Site] || in.Views[node.Name].Alive
+	}
 	all := make(Summaries, len(in.Services))
 	for i, d := range services.Decide(in).Decisions {
 		service := &in.Services[i]
-		s := Summary{configuredName: cmp.Or(service.PartOf, service.Name), sites: summariseSites(&d, len(service.Order), in.Views)}
+		s := Summary{configuredName: cmp.Or(service.PartOf, service.Name), minority: minority}
+		g := grader{in: &in, decision: &d, perSite: service.PerSite, dnsOnly: dnsOnly[s.configuredName], inContact: inContact}
+		s.sites = g.summariseSites(len(service.Order))
 		if d.Placement != nil && d.Placement.Split == "" && len(s.sites) > 1 {
 			s.groupSite = d.Placement.Site
 		}
 		s.applyPins(&d, service, in.Intents)
-		s.applyShift(&d)
+		s.applyShift(&d, in.Views)
 		all[service.Name] = s
 	}
 	return all
 }
 
-func withoutLocalEvidence(views map[string]services.View) map[string]services.View {
+// sharedViews drops local evidence. In a minority it demotes the standbys at once: until each
+// has reported that itself, it would be elected, and its site would become the active one.
+func sharedViews(views map[string]services.View, minority bool) map[string]services.View {
 	shared := make(map[string]services.View, len(views))
 	for node, view := range views {
 		states := make(map[string]services.State, len(view.Services))
 		for name, state := range view.Services {
 			state.Witness, state.Overdue = services.Abstains, false
+			if minority && view.Alive && !state.Announcing && state.Fitness >= services.Trial {
+				state.Limit(services.Stuck, services.NoQuorumReason())
+			}
 			states[name] = state
 		}
 		view.Services = states
@@ -103,23 +89,22 @@ func withoutLocalEvidence(views map[string]services.View) map[string]services.Vi
 	return shared
 }
 
-func summariseSites(d *services.Decision, orderLength int, views map[string]services.View) map[string]siteSummary {
+func (g *grader) summariseSites(orderLength int) map[string]siteSummary {
 	sites := map[string]siteSummary{}
-	for i := range d.Candidates {
-		c := &d.Candidates[i]
+	for i := range g.decision.Candidates {
+		c := &g.decision.Candidates[i]
 		if c.Place >= orderLength {
 			continue
 		}
-		reported := views[c.Node].Services[d.Service].Code
 		site, seen := sites[c.Site]
-		g := gradeOf(c, reported)
-		if !seen || g < site.grade {
-			site = siteSummary{grade: g, code: c.Reason.Code, elected: site.elected}
-			if g <= standby { // the election may have replaced it
-				site.code = reported
+		own := g.grade(c)
+		if !seen || own < site.grade {
+			site = siteSummary{grade: own, code: c.Reason.Code, elected: site.elected}
+			if own <= standby { // the election may have replaced it
+				site.code = g.report(c.Node).Code
 			}
 		}
-		if g == site.grade {
+		if own == site.grade {
 			site.nodes = append(site.nodes, c.Node)
 		}
 		if c.Chosen {
@@ -155,7 +140,7 @@ func (s *Summary) applyPins(d *services.Decision, service *services.Service, ove
 	}
 }
 
-func (s *Summary) applyShift(d *services.Decision) {
+func (s *Summary) applyShift(d *services.Decision, views map[string]services.View) {
 	shift := d.Shift
 	if shift == nil || shift.Ended != "" || shift.From == "" {
 		return
@@ -168,7 +153,7 @@ func (s *Summary) applyShift(d *services.Decision) {
 	case from == to:
 	case !shift.Ramp:
 		s.move = move{clock: shift.Override.Clock, shift: &policy.Shift{From: from, To: to, Percent: shift.Percent}}
-	case !servedThroughout(d, to):
+	case !servedThroughout(d, to) && !views[shift.To].Services[d.Service].KeepsClients:
 		target.rampShed = services.AllTraffic - shift.Percent
 		s.sites[to] = target
 	}

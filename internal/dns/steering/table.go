@@ -1,6 +1,7 @@
 package steering
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -19,12 +20,13 @@ type Reports map[string]cluster.DNSState
 func Plan(cfg *config.Config, in services.Inputs, reports Reports) policy.Table {
 	live := maps.Clone(reports)
 	maps.DeleteFunc(live, func(node string, _ cluster.DNSState) bool { return !in.Views[node].Alive })
-	return Table(cfg, Summarise(in), live)
+	return Table(cfg, Summarise(in, DNSOnly(cfg)), live)
 }
 
 type builder struct {
 	cfg     *config.Config
 	reports Reports
+	last    Reports              // of the sites that are out of contact
 	parts   map[string][]Summary // by configured service
 	dnsOnly map[string]bool
 	links   map[string]policy.Health
@@ -32,13 +34,17 @@ type builder struct {
 
 // Table returns the answer table of a configuration that has a dns section. The result must not be modified.
 func Table(cfg *config.Config, summaries Summaries, reports Reports) policy.Table {
-	b := builder{cfg: cfg, reports: reports, parts: map[string][]Summary{}, dnsOnly: map[string]bool{}, links: map[string]policy.Health{}}
+	return TableWithLastReports(cfg, summaries, reports, nil)
+}
+
+// TableWithLastReports is Table with the last reports from the sites that are out of contact. A link that was down in them stays down.
+func TableWithLastReports(cfg *config.Config, summaries Summaries, reports, last Reports) policy.Table {
+	b := builder{
+		cfg: cfg, reports: reports, last: last, parts: map[string][]Summary{}, dnsOnly: DNSOnly(cfg), links: map[string]policy.Health{},
+	}
 	for _, name := range slices.Sorted(maps.Keys(summaries)) {
 		s := summaries[name]
 		b.parts[s.configuredName] = append(b.parts[s.configuredName], s)
-	}
-	for i := range cfg.Services {
-		b.dnsOnly[cfg.Services[i].Name] = cfg.Services[i].DNSOnly()
 	}
 	table := policy.Table{Regions: cfg.DNS.Regions, Links: b.links}
 	for _, conf := range cfg.DNS.Zones {
@@ -76,6 +82,7 @@ func (b *builder) buildName(conf *config.DNSName) policy.Name {
 	}
 	applyOverrides(&name, required)
 	b.failUnreachableSites(&name)
+	rankSilentSites(&name, required)
 	preferLeastDamagedSite(&name, required)
 	return name
 }
@@ -93,7 +100,7 @@ func (b *builder) linkHealth(site, link string) policy.Health {
 	reporters := map[cluster.LinkState][]string{}
 	for i := range b.cfg.Nodes {
 		if n := &b.cfg.Nodes[i]; n.Site == site {
-			state := b.reports[n.Name].Links[link]
+			state := cmp.Or(b.reports[n.Name].Links[link], b.last[n.Name].Links[link])
 			reporters[state] = append(reporters[state], n.Name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"rhid/internal/config"
 	"rhid/internal/dns/policy"
+	"rhid/internal/dns/steering"
 )
 
 // Cover says where DNS sends the clients of each name. It never changes.
@@ -14,8 +15,8 @@ type Cover struct {
 }
 
 // Successors reports whether clients can do without a DNS-only service of one site: each name that requires
-// it has another site in use, apart from the excluded ones. It returns those sites, as site:NAME.
-// A VIP is never given up, as resolvers have cached it.
+// it has another site in use, apart from the excluded ones, for each address family that this site answers.
+// It returns those sites, as site:NAME. A VIP is never given up, as resolvers have cached it.
 func (c Cover) Successors(service *config.Service, excluded ...string) (sites []string, covered bool) {
 	if !service.DNSOnly() || c.sites == nil || len(c.config.SitesOf(service)) > 1 {
 		return nil, false
@@ -26,17 +27,33 @@ func (c Cover) Successors(service *config.Service, excluded ...string) (sites []
 			if !slices.Contains(zone.Names[i].Services, service.Name) {
 				continue
 			}
-			before := len(sites)
+			var inUse []string
 			for site, h := range c.sites[displayName(zone.Names[i].Name, zone.Zone)] {
 				if h.State != policy.Down && h.State != policy.Drained && !slices.Contains(excluded, site) {
-					sites = append(sites, "site:"+site)
+					sites, inUse = append(sites, "site:"+site), append(inUse, site)
 				}
 			}
-			if len(sites) == before {
+			if inUse == nil || !coversFamilies(&zone.Names[i], c.config.SitesOf(service), inUse) {
 				return nil, false
 			}
 		}
 	}
 	slices.Sort(sites)
 	return slices.Compact(sites), true
+}
+
+// coversFamilies reports that the successors have an answer of each address family that the vacated sites have.
+func coversFamilies(name *config.DNSName, vacated, successors []string) bool {
+	covered := map[string]bool{}
+	for _, a := range name.Answers {
+		if slices.Contains(successors, a.Site) {
+			covered[steering.RecordType(a.Address)] = true
+		}
+	}
+	for _, a := range name.Answers {
+		if slices.Contains(vacated, a.Site) && !covered[steering.RecordType(a.Address)] {
+			return false
+		}
+	}
+	return true
 }

@@ -23,7 +23,17 @@ type ownReport struct {
 }
 
 // SameReport reports that two nodes' reports, or two versions of one, say the same.
-func SameReport(a, b cluster.DNSState) bool { return a.Shed == b.Shed && maps.Equal(a.Links, b.Links) }
+func SameReport(a, b cluster.DNSState) bool {
+	return a.Shed == b.Shed && maps.Equal(a.Links, b.Links) && a.Clients == b.Clients && a.Stopping == b.Stopping && SameWitness(&a, &b)
+}
+
+// SameWitness reports that two reports say the same about other nodes, which affects every service. Either may be nil.
+func SameWitness(a, b *cluster.DNSState) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return slices.Equal(a.Missing, b.Missing) && maps.EqualFunc(a.Restarting, b.Restarting, slices.Equal)
+}
 
 func (r *ownReport) configure(m *model.Model) {
 	old := r.links

@@ -26,14 +26,20 @@ type Steering struct {
 	clock     timing.Clock // of the last Update
 	enabledAt time.Time
 	roles     map[string]role // of the services that names list
+	dnsOnly   map[string]bool
 
 	summaries steering.Summaries
 	reports   steering.Reports
-	outdated  bool          // an input has changed since the table was built
-	table     *policy.Table // nil until this node has settled
-	sites     siteStates    // of the table
+	last      steering.Reports // of the sites that are out of contact
+	outdated  bool             // an input has changed since the table was built
+	table     *policy.Table    // nil until this node has settled
+	sites     siteStates       // of the table
 
-	own ownReport
+	own     ownReport
+	stopped map[string]stoppedPeer
+
+	clients      string               // digest of this node's client data
+	otherClients map[string]time.Time // the live peers that have another, and since when
 }
 
 // role is a service's part in DNS steering.
@@ -55,6 +61,9 @@ func (s *Steering) Configure() {
 	}
 	s.node.TrackSince(&s.enabledAt, true)
 	s.roles, s.summaries, s.outdated = rolesOf(s.node.Config()), steering.Summaries{}, true
+	if s.dnsOnly = steering.DNSOnly(s.node.Config()); s.stopped == nil {
+		s.stopped = map[string]stoppedPeer{}
+	}
 	s.own.configure(s.node.Model)
 }
 
@@ -100,7 +109,8 @@ func (s *Steering) OtherSiteHasClients(service string, least services.Fitness, c
 	for peer := range s.node.LivePeers {
 		for name := range own.companions {
 			state := peer.Says(name)
-			serves, startedTogether := state.Out() && state.Fitness >= least, coldStart && state.Young
+			fit := state.Fitness >= least || state.KeepsClients && state.Code == services.CodeFailback
+			serves, startedTogether := state.Out() && fit, coldStart && state.Young
 			if peer.Site != s.node.Model.Self.Site && serves && !startedTogether {
 				return true
 			}
@@ -115,7 +125,7 @@ func (s *Steering) Summarise(in services.Inputs) {
 		return
 	}
 	in.Covered = nil // cover follows from the table, and must not feed back into it
-	for name, summary := range steering.Summarise(in) {
+	for name, summary := range steering.Summarise(in, s.dnsOnly) {
 		if s.Lists(name) && !reflect.DeepEqual(s.summaries[name], summary) {
 			s.summaries[name], s.outdated = summary, true
 		}
@@ -135,19 +145,21 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 		return nil, nil
 	}
 	own := s.own.update(&s.clock, s.node.Config().DNS, health, s.latestFailback())
+	own.Clients, own.Missing, own.Stopping, own.Restarting = s.clients, missingNodes(s.node), s.node.Stopping, s.trackRestarts()
+	s.trackClientData()
 	reports := steering.Reports{s.node.Self(): own}
 	for peer := range s.node.LivePeers {
 		if peer.State != nil && peer.State.DNS != nil {
 			reports[peer.Name] = *peer.State.DNS
 		}
 	}
-	if !maps.EqualFunc(reports, s.reports, SameReport) {
-		s.reports, s.outdated = reports, true
+	if last := s.lastReports(); !maps.EqualFunc(reports, s.reports, SameReport) || !maps.EqualFunc(last, s.last, SameReport) {
+		s.reports, s.last, s.outdated = reports, last, true
 	}
 	if !s.outdated || s.table == nil && !s.mayPublishFirstTable(health) {
 		return &own, nil
 	}
-	table := steering.Table(s.node.Config(), s.summaries, reports)
+	table := steering.TableWithLastReports(s.node.Config(), s.summaries, reports, s.last)
 	if s.outdated = false; reflect.DeepEqual(s.table, &table) {
 		return &own, nil
 	}

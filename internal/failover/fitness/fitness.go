@@ -28,12 +28,14 @@ type Service struct {
 	groupLeft   bool // likewise
 	overloaded  bool // only overload, or the hold-down after it, keeps it from being ready
 	reload      failingReload
+	restart     dns.Restart
 }
 
 // Input is what the other stages know about the service.
 type Input struct {
 	Announcing   bool
 	Shifting     bool   // a traffic shift or ramp is in progress
+	Ramping      bool   // this node is the target of that ramp
 	Term         uint64 // of this node
 	TookOverFrom string
 	Demotion     services.Reason
@@ -98,6 +100,7 @@ func (s *Service) Update(in *Input) services.State {
 		state.Impair(in.Demotion)
 	}
 	s.applyOverload(&state, in)
+	state.KeepsClients = s.restart.KeepsClients(s.dns, s.view, &state, in.Ramping)
 	for _, l := range limits(s.view.Node, in) {
 		if l.applies {
 			state.Limit(l.most, services.Reason{Code: l.code, Evidence: l.evidence})
@@ -156,6 +159,7 @@ func (s *Service) applyOverload(state *services.State, in *Input) {
 // preemption, so it does not apply where no node is.
 func (s *Service) updateHoldDown(in *Input) {
 	node := s.view.Node
+	resumes := s.restart.Resumes(s.dns, s.view, s.Tracker.Starting(), in.Export.HadRouter)
 	if !node.Settled() {
 		return
 	}
@@ -179,6 +183,10 @@ func (s *Service) updateHoldDown(in *Input) {
 		s.Tracker.Revoke(node.Now)
 	}
 	s.Tracker.Judge(otherActive || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
+	// After a graceful restart, a hold-down is only for a VIP that another node has taken over.
+	if resumes && (s.view.DNSOnly() || !otherActive) {
+		s.Tracker.Trust()
+	}
 }
 
 // EndHoldDownIfBest follows an election. A node that is the best announcer anyway has nothing to wait for.

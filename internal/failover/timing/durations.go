@@ -79,6 +79,8 @@ const (
 	Ready = 10 * time.Second
 	// FirstCheck is how long the health checks of a starting node may take to produce a result.
 	FirstCheck = 10 * time.Second
+	// Restart is how long a daemon may be away after a graceful stop, and get its DNS clients back without a hold-down.
+	Restart = 30 * time.Second
 	// WithdrawalWindow is the period over which max_withdrawals counts.
 	WithdrawalWindow = time.Minute
 	// AlarmAfter is how long actual state may differ from desired state without an alarm.

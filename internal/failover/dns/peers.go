@@ -1,0 +1,81 @@
+package dns
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/dns/steering"
+	"rhid/internal/failover/view"
+)
+
+// reportOf returns a peer's last report, or the zero value.
+func reportOf(peer *cluster.NodeView) cluster.DNSState {
+	if peer.State == nil || peer.State.DNS == nil {
+		return cluster.DNSState{}
+	}
+	return *peer.State.DNS
+}
+
+// missingNodes returns the nodes of this site that are down.
+func missingNodes(node *view.Node) (names []string) {
+	for peer := range node.Peers {
+		if peer.Liveness != cluster.Alive && peer.Site == node.Model.Self.Site {
+			names = append(names, peer.Name)
+		}
+	}
+	return names
+}
+
+// Outdated reports that a peer is down, and that another node of its site has reported since. Otherwise a node
+// that crashed in good health would speak for its site for ever. Two nodes that had lost each other both count.
+func (s *Steering) Outdated(peer *cluster.NodeView) bool {
+	if peer.Liveness == cluster.Alive {
+		return false
+	}
+	for other := range s.node.Peers {
+		if slices.Contains(reportOf(other).Missing, peer.Name) && !slices.Contains(reportOf(peer).Missing, other.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+// lastReports returns the last word of the sites that have no live node.
+func (s *Steering) lastReports() steering.Reports {
+	inContact := map[string]bool{s.node.Model.Self.Site: true}
+	for peer := range s.node.LivePeers {
+		inContact[peer.Site] = true
+	}
+	last := steering.Reports{}
+	for peer := range s.node.Peers {
+		if !inContact[peer.Site] && !s.Outdated(peer) {
+			last[peer.Name] = reportOf(peer)
+		}
+	}
+	return last
+}
+
+// SetClients records the digest of this node's client data.
+func (s *Steering) SetClients(digest string) { s.clients = digest }
+
+// trackClientData notes since when each live peer has had other client data.
+func (s *Steering) trackClientData() {
+	var differing map[string]time.Time
+	for peer := range s.node.LivePeers {
+		if theirs := reportOf(peer).Clients; theirs == "" || s.clients == "" || theirs == s.clients {
+			continue
+		}
+		if differing == nil {
+			differing = map[string]time.Time{}
+		}
+		since := s.otherClients[peer.Name]
+		s.clock.TrackSince(&since, true)
+		differing[peer.Name] = since
+	}
+	s.otherClients = differing
+}
+
+// OtherClientData returns the live peers whose client data differs from this node's, and since when.
+func (s *Steering) OtherClientData() map[string]time.Time { return maps.Clone(s.otherClients) }

@@ -1,0 +1,61 @@
+package dns
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/cluster"
+	"rhid/internal/config"
+	"rhid/internal/dns/policy"
+)
+
+func TestOtherClientDataIsTracked(t *testing.T) {
+	s := newSteering(t)
+	start, peer := s.node.Now, &s.node.Cluster.Nodes[0]
+	for _, tt := range []struct {
+		name, own, theirs string
+		liveness          cluster.Liveness
+		want              map[string]time.Time
+	}{
+		{"they differ", "1", "2", cluster.Alive, map[string]time.Time{"peer": start}},
+		{"they still differ", "1", "3", cluster.Alive, map[string]time.Time{"peer": start}},
+		{"they agree", "3", "3", cluster.Alive, nil},
+		{"an older peer", "3", "", cluster.Alive, nil},
+		{"not loaded yet", "", "3", cluster.Alive, nil},
+		{"a dead peer", "1", "3", cluster.Dead, nil},
+	} {
+		s.SetClients(tt.own)
+		peer.Liveness, peer.State = tt.liveness, &cluster.State{DNS: &cluster.DNSState{Clients: tt.theirs}}
+		if report, _ := s.Update(linkUp()); report.Clients != tt.own || !cmp.Equal(s.OtherClientData(), tt.want) {
+			t.Errorf("%s: reports %q; differing %v, want %v", tt.name, report.Clients, s.OtherClientData(), tt.want)
+		}
+		s.node.Now = s.node.Now.Add(time.Second)
+	}
+}
+
+func TestRestartNeedsPeersThatUnderstandIt(t *testing.T) {
+	s := newSteering(t)
+	state := &cluster.State{DNS: &cluster.DNSState{Restarting: map[string][]string{"self": {"web-a"}}}}
+	s.node.Cluster.Nodes[0].State = state
+	if s.vouchedFor("both") {
+		t.Error("an older peer would give other answers")
+	}
+	if state.Capabilities = []string{cluster.CapabilityDNSRestart}; !s.vouchedFor("both") || s.vouchedFor("web-a") {
+		t.Error("want only the service that had clients vouched for")
+	}
+}
+
+func TestCoverNeedsEveryAddressFamily(t *testing.T) {
+	cfg := newSteering(t).node.Config()
+	up, www := policy.Health{State: policy.Normal}, &cfg.DNS.Zones[0].Names[1]
+	www.Answers = append(www.Answers, config.DNSAnswer{Address: netip.MustParseAddr("2001:db8::1"), Site: "a"})
+	cover := Cover{cfg, siteStates{"www.example": {"a": up, "b": up}}}
+	for i, want := range []bool{false, true} {
+		if _, covered := cover.Successors(&cfg.Services[i]); covered != want {
+			t.Errorf("%s: covered %t, want %t", cfg.Services[i].Name, covered, want)
+		}
+	}
+}

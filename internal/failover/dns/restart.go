@@ -1,0 +1,133 @@
+package dns
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// A hold-down waits for proof that a failure is over. A graceful restart is no failure, but the restarted node cannot
+// tell it from a crash or a long absence. So its peers, which saw it go, vouch for it for timing.Restart.
+
+// stoppedPeer is a peer that is stopping, or has stopped gracefully.
+type stoppedPeer struct {
+	at       time.Time // zero while it is stopping
+	excepted []string  // the services for which it was not taking DNS clients
+	state    *cluster.State
+}
+
+// trackRestarts returns the value of cluster.DNSState.Restarting.
+func (s *Steering) trackRestarts() (restarting map[string][]string) {
+	for peer := range s.node.Peers {
+		stopped, known := s.stopped[peer.Name]
+		stopping := reportOf(peer).Stopping
+		switch {
+		case peer.Liveness == cluster.Dead, !stopping && !known:
+			delete(s.stopped, peer.Name)
+			continue
+		case stopping && peer.Liveness == cluster.Alive:
+			stopped.at = time.Time{}
+		case !known: // its last report came with its leave. Since is zero if this node never saw it
+			stopped.at = peer.Since
+		case stopped.at.IsZero():
+			stopped.at = s.clock.Now
+		}
+		if underWay := stopping && peer.Liveness == cluster.Alive; !underWay && !s.clock.Within(stopped.at, timing.Restart) {
+			delete(s.stopped, peer.Name)
+			continue
+		}
+		if stopping && peer.State != stopped.state {
+			stopped.state, stopped.excepted = peer.State, s.servicesWithoutClients(peer)
+		}
+		if restarting == nil {
+			restarting = map[string][]string{}
+		}
+		s.stopped[peer.Name], restarting[peer.Name] = stopped, stopped.excepted
+	}
+	return restarting
+}
+
+func (s *Steering) servicesWithoutClients(peer *cluster.NodeView) (names []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.roles)) {
+		if state := peer.Says(name); state.Code != "" && !state.KeepsClients {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// vouchedFor reports that a peer saw this node stop gracefully a moment ago, while it was taking a service's clients.
+// An older peer would go on giving other answers for the hold-down, so all must understand.
+func (s *Steering) vouchedFor(service string) bool {
+	for peer := range s.node.LivePeers {
+		if excepted, seen := reportOf(peer).Restarting[s.node.Self()]; seen && !slices.Contains(excepted, service) {
+			return s.node.LivePeersHave(cluster.CapabilityDNSRestart)
+		}
+	}
+	return false
+}
+
+// Restart carries a node's DNS clients of one service across a graceful restart of its daemon.
+type Restart struct {
+	phase      restartPhase
+	readySince time.Time // while resuming, and not in a ramp
+	hasClients bool      // until the stop began, and nothing has failed since
+}
+
+type restartPhase uint8
+
+const (
+	starting  restartPhase = iota
+	vouched                // a peer has vouched for it, and it waits for its router session
+	resuming               // it has its clients, while the election holds it down or ramps it up
+	concluded              // the usual rules apply
+)
+
+// Resumes reports that the hold-down after this node's start does not apply to its DNS clients.
+// unfailed says that the service has not failed since the start, and routed that its VIPs can be announced.
+func (r *Restart) Resumes(s *Steering, v *view.Service, unfailed, routed bool) bool {
+	if r.phase == concluded {
+		return false
+	}
+	if r.phase == starting && s.Lists(v.Name) && s.vouchedFor(v.Name) {
+		r.phase = vouched
+	}
+	switch {
+	case !unfailed, isDrained(v), r.phase != resuming && !v.Node.JustStarted():
+		r.phase = concluded
+	case r.phase == vouched && routed && v.Node.Settled():
+		r.phase = resuming
+	}
+	return r.phase == resuming
+}
+
+// isDrained reports that an operator has moved this node's clients. They return as the fail-back policy says.
+func isDrained(v *view.Service) bool {
+	self := &v.Node.Model.Self
+	return slices.ContainsFunc(v.Node.Overrides, func(i services.Intent) bool {
+		here := i.Node == self.Name || i.Site != "" && i.Site == self.Site
+		return i.Kind == services.Drain && here && (i.Service == "" || i.Service == v.Name)
+	})
+}
+
+// KeepsClients returns the value of services.State.KeepsClients. state is this node's, before the limits that a stop brings.
+func (r *Restart) KeepsClients(s *Steering, v *view.Service, state *services.State, ramping bool) bool {
+	resumed := r.phase == resuming
+	fit := state.Fitness == services.Ready || state.Code == services.CodeOverloaded || resumed && state.Code == services.CodeFailback
+	// A ramp begins a moment after the node is ready.
+	v.TrackSince(&r.readySince, resumed && state.Fitness == services.Ready && !ramping)
+	if impaired := !fit && state.Fitness != services.Unknown; resumed && impaired || v.Elapsed(r.readySince, timing.Rejoin) {
+		r.phase = concluded
+	}
+	if !v.Node.Stopping {
+		r.hasClients = fit && (resumed || !ramping)
+		return r.phase == resuming
+	}
+	r.hasClients = r.hasClients && fit
+	return r.hasClients && s.Lists(v.Name)
+}
