@@ -181,6 +181,7 @@ func printOutlook(w page, o services.Outlook) {
 	}
 	printRecovery(w, o.Services)
 	printNameEffects(w, o.Names)
+	printStrandedFamilies(w, o.Names)
 	for i := range o.Groups {
 		printPlacement(w, &o.Groups[i])
 	}
@@ -188,6 +189,15 @@ func printOutlook(w page, o services.Outlook) {
 		fmt.Fprintf(w, "OVER CAPACITY %s\n", f)
 	}
 	fmt.Fprintln(w)
+}
+
+func printStrandedFamilies(w page, effects []services.NameEffect) {
+	for _, e := range effects {
+		for _, family := range e.Stranded {
+			w.say("%s: %s clients cannot move: the only %[2]s answers are in %s, and are drained or down",
+				e.Name, family.Type, strings.Join(family.Sites, ", "))
+		}
+	}
 }
 
 // printRecovery shows each different estimate once, with the services that it holds for.

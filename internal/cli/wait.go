@@ -72,7 +72,7 @@ func (w *waiter) poll(ctx context.Context) (pending []string, err error) {
 		return nil, err
 	}
 	if w.drain {
-		if pending = stillServes(w.status, w.subject); len(pending) > 0 {
+		if pending = append(stillAnswered(&w.status, w.subject), stillServes(w.status, w.subject)...); len(pending) > 0 {
 			return pending, nil
 		}
 	}

@@ -275,6 +275,9 @@ const (
 	AlarmDNSClients    = "dns-clients"     // the client file is invalid
 	AlarmDNSNameDown   = "dns-name-down"   // no site can serve a name
 
+	AlarmDNSFamilyDown    = "dns-family-down"    // a name's only A or AAAA answers are drained or down
+	AlarmDNSClientsDiffer = "dns-clients-differ" // live nodes have different client data
+
 	AlarmGroupSplit = "group-split" // no site can serve all members of a colocated group
 	AlarmGroupCheck = "group-check" // a group's check is down or degraded on this node
 

@@ -12,6 +12,8 @@ import (
 	"rhid/internal/dns/clients"
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/policy"
+	"rhid/internal/dns/steering"
+	"rhid/services"
 )
 
 // DNS is the state of DNS steering; zero without a dns section. Its table and client map are never modified.
@@ -21,6 +23,7 @@ type DNS struct {
 
 	ClientsError    string // why the client file was last rejected
 	ClientsFailedAt time.Time
+	OtherClientData map[string]time.Time // the live peers whose client data differs, and since when
 
 	Server      *feed.Status // nil in simulations
 	BehindSince time.Time    // since when the server lacks the latest table
@@ -29,9 +32,12 @@ type DNS struct {
 // dnsServerGrace lets the DNS process start or restart without an alarm.
 const dnsServerGrace = 5 * time.Second
 
+// dnsClientsGrace lets a new client file be reloaded on one node after another without an alarm.
+const dnsClientsGrace = time.Minute
+
 func (s *Snapshot) dnsAlarms() []control.Alarm {
 	d := &s.DNS
-	alarms := d.nameAlarms()
+	alarms := slices.Concat(d.nameAlarms(), d.familyAlarms(), d.clientDataAlarms(s.Now))
 	add := func(code string, since time.Time, detail string) {
 		alarms = append(alarms, control.Alarm{Code: code, What: s.Model.Self.Name, Since: since, Detail: detail})
 	}
@@ -94,4 +100,60 @@ func isDownEverywhere(name *policy.Name) bool {
 		}
 	}
 	return len(name.Sites) > 0
+}
+
+// familyAlarms returns one alarm for each zone with names whose A or AAAA clients cannot leave a drained or failed site.
+func (d *DNS) familyAlarms() []control.Alarm {
+	if d.Table == nil {
+		return nil
+	}
+	var alarms []control.Alarm
+	for _, zone := range d.Table.Zones {
+		var details []string
+		drill := true
+		for i := range zone.Names {
+			name := &zone.Names[i]
+			for _, family := range steering.Stranded(name, d.Table.Links) {
+				details = append(details, fmt.Sprintf("%s has %s answers only in %s, and still gives them",
+					name.Name, family.Type, describeUnusableSites(name, family.Sites)))
+				drill = drill && slices.ContainsFunc(family.Sites, func(site string) bool { return isOnlyDrilled(name.Sites[site]) })
+			}
+		}
+		if details == nil {
+			continue
+		}
+		if len(details) > 1 {
+			details[0] += fmt.Sprintf("; and %d more", len(details)-1)
+		}
+		alarms = append(alarms, control.Alarm{Code: control.AlarmDNSFamilyDown, What: zone.Zone, Detail: details[0], Drill: drill})
+	}
+	return alarms
+}
+
+// isOnlyDrilled reports that a site is down, and would serve every service but for a drill.
+func isOnlyDrilled(h policy.Health) bool {
+	return strings.Count(h.Reason, ": "+string(services.CodeDrill)) == strings.Count(h.Reason, "; ")+1
+}
+
+func describeUnusableSites(name *policy.Name, sites []string) string {
+	described := make([]string, len(sites))
+	for i, site := range sites {
+		cause := "their link is down"
+		if h := name.Sites[site]; h.State == policy.Drained || h.State == policy.Down {
+			cause = h.Reason
+		}
+		described[i] = fmt.Sprintf("%s (%s)", site, cause)
+	}
+	return strings.Join(described, ", ")
+}
+
+func (d *DNS) clientDataAlarms(now time.Time) []control.Alarm {
+	var alarms []control.Alarm
+	for _, peer := range slices.Sorted(maps.Keys(d.OtherClientData)) {
+		if since := d.OtherClientData[peer]; now.Sub(since) >= dnsClientsGrace {
+			detail := "its client data differs from this node's, so the two may give a client different answers"
+			alarms = append(alarms, control.Alarm{Code: control.AlarmDNSClientsDiffer, What: peer, Since: since, Detail: detail})
+		}
+	}
+	return alarms
 }
