@@ -2,6 +2,9 @@ package daemon
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
 	"time"
 
 	"rhid/internal/api/report"
@@ -10,6 +13,7 @@ import (
 	"rhid/internal/dns/clients"
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover"
 	"rhid/internal/sys/state"
 )
 
@@ -30,9 +34,11 @@ type dnsFeed struct {
 	report.DNS
 
 	conf       *config.DNS
+	engine     *failover.Engine // nil without a dns section
 	publisher  *feed.Publisher
 	retiring   *feed.Publisher // of a section that has been removed
 	hasClients bool            // the first attempt to read the client file has ended
+	digest     string          // of Clients
 	awaited    uint64          // the generation that BehindSince refers to
 }
 
@@ -68,7 +74,7 @@ func (l *loop) configureDNS(conf *config.DNS, publisher *feed.Publisher) {
 		l.d.state.PutJSON(dnsServerFile, dnsServer{conf.Socket})
 	}
 	if conf != l.dns.conf {
-		l.dns.conf = conf
+		l.dns.conf, l.dns.engine = conf, l.engine
 		go l.d.loadDNSClients(conf)
 	}
 }
@@ -116,24 +122,33 @@ func (d *Daemon) loadDNSClients(conf *config.DNS) {
 	} else if locations != nil {
 		d.state.PutJSON(dnsClientsFile, locations)
 	}
+	digest := digestOf(locations)
 	_ = d.inLoop(context.Background(), func(l *loop) error { // fails only when the daemon stops
 		if l.dns.conf == conf {
-			l.applyDNSClients(locations, err)
+			l.applyDNSClients(locations, digest, err)
 		}
 		return nil
 	})
 }
 
+// digestOf identifies client data, or its absence, to the other nodes. A large map takes too long for the loop.
+func digestOf(locations *clients.Map) string {
+	text, _ := json.Marshal(locations) // strings and bytes always encode
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:8])
+}
+
 // applyDNSClients takes the new client map or, with an error, the stored one.
-func (l *loop) applyDNSClients(locations *clients.Map, err error) {
+func (l *loop) applyDNSClients(locations *clients.Map, digest string, err error) {
 	f := &l.dns
 	if err == nil || f.Clients == nil {
-		f.Clients = locations
+		f.Clients, f.digest = locations, digest
 	}
 	if f.hasClients, f.ClientsError = true, ""; err != nil {
 		f.ClientsError, f.ClientsFailedAt = err.Error(), time.Now()
 	}
 	l.publishDNS(f.Table)
+	l.step(failover.DNSClientsLoaded{Digest: f.digest})
 }
 
 // publishDNS sends nothing incomplete: until then, the DNS process answers from the previous run's table.
@@ -150,6 +165,9 @@ func (l *loop) publishDNS(table *policy.Table) {
 
 // observe returns the current state. A server that keeps up with a stream of tables is never behind for long.
 func (f *dnsFeed) observe(now time.Time) report.DNS {
+	if f.engine != nil {
+		f.OtherClientData = f.engine.DNSOtherClientData()
+	}
 	if f.publisher == nil {
 		return f.DNS
 	}
