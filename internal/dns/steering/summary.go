@@ -98,7 +98,8 @@ func (g *grader) summariseSites(orderLength int) map[string]siteSummary {
 		}
 		site, seen := sites[c.Site]
 		own := g.grade(c)
-		if !seen || own < site.grade {
+		// A node without a result does not contradict one that has found a failure. That one comes first.
+		if !seen || own < site.grade && (own != unchecked || site.grade != failed) {
 			site = siteSummary{grade: own, code: c.Reason.Code, elected: site.elected}
 			if own <= standby { // the election may have replaced it
 				site.code = g.report(c.Node).Code

@@ -1,8 +1,13 @@
 package daemons
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
+
+	"rhid/internal/api/control"
 )
 
 // oneNodePerSite has n0 in site A and n1 in site B.
@@ -197,4 +202,33 @@ func TestDNSHoldDownFollowsAllButARestart(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDNSAlarmForDifferentClientData(t *testing.T) {
+	play(t, oneNodePerSite(), func(s *stage) {
+		load := func(node, content string) {
+			path := filepath.Join(s.t.TempDir(), "clients.csv")
+			s.must(os.WriteFile(path, []byte(content), 0o600))
+			section := "\ndns:\n  regions: {north: [A, B]}\n  clients: {file: " + path + "}\n"
+			s.must(s.Reload(s.Host(node), strings.Replace(s.file.text(), "\ndns:\n", section, 1)))
+		}
+		wantAlarm := func(after time.Duration, want bool) {
+			s.t.Helper()
+			time.Sleep(after)
+			for _, node := range s.names {
+				if s.alarmed(node, control.AlarmDNSClientsDiffer) != want {
+					s.t.Errorf("%s: want the alarm: %t; has %+v", node, want, s.status(node).Alarms)
+				}
+			}
+		}
+		const first, second = "10.8.0.0/16,north,telecom\n", "10.9.0.0/16,north,telecom\n"
+		load("n0", first)
+		load("n1", first)
+		wantAlarm(2*time.Minute, false)
+		load("n0", second)
+		wantAlarm(50*time.Second, false)
+		wantAlarm(20*time.Second, true)
+		load("n1", second)
+		wantAlarm(time.Second, false)
+	})
 }
