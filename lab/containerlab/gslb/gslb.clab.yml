@@ -110,6 +110,7 @@ topology:
         - ip route add 198.51.100.0/25 via 10.2.101.2
         - ip route add 10.2.0.0/16 via 10.2.101.2
         - ip route add 100.64.0.0/11 via 100.66.1.10
+        - ip route add 198.18.0.0/15 via 100.66.1.10
         - ip route add 100.96.0.0/11 via 10.0.1.2
         - ip route add 203.0.113.128/25 via 10.0.1.2
         - ip route add 198.51.100.128/25 via 10.0.1.2
@@ -119,7 +120,7 @@ topology:
         - ip addr add 100.66.1.10/24 dev eth1
         - ip route replace default via 100.66.1.1
         - ip route add local 100.64.0.0/15 dev lo # any of these may be a source address
-        - ip route add local 100.80.0.0/12 dev lo
+        - ip route add local 198.18.0.0/15 dev lo
     dns-telecom:
       binds: [unbound.conf:/etc/unbound/lab.conf:ro]
       exec:

@@ -5,7 +5,9 @@ package gslb
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,10 +20,13 @@ func TestDaemonCrashLosesNoQuery(t *testing.T) {
 	// With an answer that depends on gossip, a table built before the daemon has rejoined would show.
 	n.Node("srv-sh").RefuseTCP(appPort)
 	n.waitAnswers("Shanghai down", expected{"ebank": allBeijing})
-	defer n.streamQueries(monitor, nodeAddresses["bj1"], southTelecom.address, bjTelecom)()
-	defer n.streamQueries(southTelecom, ns1, "", bjTelecom)()
-	defer n.streamQueries(southTelecom, publicResolver, "", bjTelecom)()
+	// Once its table is stale, bj1 itself leaves the answers to the other name servers.
+	var stale atomic.Bool
+	defer n.streamQueries(monitor, nodeAddresses["bj1"], southTelecom.address, bjTelecom, &stale)()
+	defer n.streamQueries(southTelecom, ns1, "", bjTelecom, new(atomic.Bool))()
+	defer n.streamQueries(southTelecom, publicResolver, "", bjTelecom, new(atomic.Bool))()
 
+	time.AfterFunc(time.Second, func() { stale.Store(true) })
 	n.daemons["bj1"].Kill()
 	n.waitRoute(ns1, "bj2")
 	n.waitHealthCode("bj1", dns.RcodeServerFailure)
@@ -30,8 +35,9 @@ func TestDaemonCrashLosesNoQuery(t *testing.T) {
 	n.waitRoute(ns1, "bj1")
 }
 
-// streamQueries asks for ebank every 5 ms until stop is called. One lost or different answer fails the test.
-func (n *network) streamQueries(from user, server, subnet, want string) (stop func()) {
+// streamQueries asks for ebank every 5 ms until stop is called. One lost or different answer fails the test,
+// except for SERVFAIL while mayDecline is set.
+func (n *network) streamQueries(from user, server, subnet, want string, mayDecline *atomic.Bool) (stop func()) {
 	conn := n.dialDNS(from, server)
 	ctx, cancel := context.WithCancel(n.t.Context())
 	var stream sync.WaitGroup
@@ -39,7 +45,9 @@ func (n *network) streamQueries(from user, server, subnet, want string) (stop fu
 		defer conn.Close()
 		count := 0
 		for ; count == 0 || ctx.Err() == nil; count++ {
-			if got, err := n.query(conn, "ebank", subnet); err != nil || got != want {
+			got, err := n.query(conn, "ebank", subnet)
+			declined := err != nil && strings.HasSuffix(err.Error(), "SERVFAIL") && mayDecline.Load()
+			if !declined && (err != nil || got != want) {
 				n.t.Errorf("query %d to %s: %q (%v), want %s", count+1, server, got, err, want)
 				return
 			}

@@ -31,7 +31,7 @@ var (
 	northUnicom  = user{"users-unicom", "100.96.0.10"}
 	southTelecom = user{"users-telecom", "100.65.0.10"}
 	southUnicom  = user{"users-unicom", "100.97.0.10"}
-	unlisted     = user{"users-telecom", "100.80.0.10"}
+	unlisted     = user{"users-telecom", "198.18.0.10"}
 	// monitor reaches every node's own address, and is exempt from the rate limit.
 	monitor = user{"srv-sh", "10.2.9.1"}
 )
