@@ -108,6 +108,10 @@ func (w *harness) dnsFault() string {
 			if name == "local" && !slices.ContainsFunc(nodes, linked) {
 				delete(able, "A")
 			}
+			// A site that cannot announce its VIP ranks below one that is out of contact.
+			if name == "vip" && len(nodes) < len(w.names) && !slices.ContainsFunc(nodes, func(n string) bool { return w.able(n, "s0") }) {
+				clear(able)
+			}
 		})
 		for site := range w.dnsShares(table, name) {
 			if site == "" || len(able) > 0 && !able[site] {
@@ -186,8 +190,8 @@ func TestDNSFailoverAndHoldDown(t *testing.T) {
 			s.kill("n2")
 			s.kill("n3")
 			s.wantInA(calm, 100)
-			s.do(fails("n0", "n1")) // a site that can show an error page is better than a dead one
-			if s.wantInA(gossipTime, 100); !s.alarmed("n0", control.AlarmDNSNameDown) {
+			s.do(fails("n0", "n1")) // a silent site may still serve, and this one cannot
+			if s.wantInA(gossipTime, 0); !s.alarmed("n0", control.AlarmDNSNameDown) {
 				t.Error("no alarm for names that are down everywhere")
 			}
 			s.do(works("n0", "n1"))
