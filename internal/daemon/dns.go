@@ -120,6 +120,7 @@ func (d *Daemon) loadDNSClients(conf *config.DNS) {
 	if err != nil {
 		locations, _ = state.LoadJSON[*clients.Map](d.state, dnsClientsFile)
 	} else if locations != nil {
+		locations.LogWarnings(d.log)
 		d.state.PutJSON(dnsClientsFile, locations)
 	}
 	digest := digestOf(locations)
