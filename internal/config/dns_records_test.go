@@ -51,7 +51,8 @@ func TestStaticRecordErrors(t *testing.T) {
 	} {
 		_, err := parseRecords(entries)
 		var errs Errors
-		if !errors.As(err, &errs) || len(errs) != 1 || !strings.HasPrefix(err.Error(), "rhid.yaml:17:") || !strings.Contains(err.Error(), message) {
+		single := errors.As(err, &errs) && len(errs) == 1
+		if !single || !strings.HasPrefix(err.Error(), "rhid.yaml:17:") || !strings.Contains(err.Error(), message) {
 			t.Errorf("%.60s: got %v, want one error in line 17 with %q", entries, err, message)
 		}
 	}
@@ -61,7 +62,8 @@ func TestAnswerLimitCountsEachFamily(t *testing.T) {
 	for count, accepted := range map[int]bool{62: true, 63: false} { // the example has two A answers
 		more := ""
 		for i := range count {
-			more += fmt.Sprintf("\n            - {address: 192.0.2.%d, site: beijing}\n            - {address: '2001:db8::%[1]d', site: beijing}", i+1)
+			const answer = "\n            - {address: '%s%d', site: beijing}"
+			more += fmt.Sprintf(answer+answer, "192.0.2.", i+1, "2001:db8::", i+1)
 		}
 		if _, err := parseDNSExample("bj", "weight: 30}", "weight: 30}"+more); (err == nil) != accepted {
 			t.Errorf("%d A and %d AAAA answers: %v", count+2, count, err)

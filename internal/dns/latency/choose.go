@@ -116,7 +116,7 @@ func rank(paths []PathRecord, previous []policy.PathSet, s *Settings) []policy.P
 			if !a.Answered() || !b.Answered() {
 				continue
 			}
-			held := previous != nil && previous[i]&(1<<j) != 0 && !s.clearlyFaster(a.Measurement, b.Measurement)
+			held := i < len(previous) && previous[i]&(1<<j) != 0 && !s.clearlyFaster(a.Measurement, b.Measurement)
 			if held || s.clearlyFaster(b.Measurement, a.Measurement) {
 				faster[i] |= 1 << j
 			}

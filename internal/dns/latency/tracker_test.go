@@ -57,9 +57,11 @@ func (r *trackerRig) after(d time.Duration) (listed []netip.Addr) {
 
 func TestBusyResolverIsChallengedOncePerPeriod(t *testing.T) {
 	r := newTrackerRig()
-	got := []int{r.query(resolver, false, busyQueries-1), r.query(resolver, false, 1000), len(r.after(time.Second))}
-	got = append(got, r.query(resolver, false, 1000), len(r.after(decayPeriod)), r.query(resolver, false, 1000))
-	got = append(got, r.query(resolver, true, 1), len(r.after(decayPeriod)), r.query(resolver, false, 1000))
+	got := []int{
+		r.query(resolver, false, busyQueries-1), r.query(resolver, false, 1000), len(r.after(time.Second)),
+		r.query(resolver, false, 1000), len(r.after(decayPeriod)), r.query(resolver, false, 1000),
+		r.query(resolver, true, 1), len(r.after(decayPeriod)), r.query(resolver, false, 1000),
+	}
 	if want := []int{0, 1, 0, 0, 0, 1, 0, 1, 0}; !cmp.Equal(got, want) {
 		t.Errorf("challenges and table sizes %v, want %v", got, want)
 	}

@@ -183,8 +183,14 @@ func (s *Service) updateHoldDown(in *Input) {
 		s.Tracker.Revoke(node.Now)
 	}
 	s.Tracker.Judge(otherActive || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
-	// After a graceful restart, a hold-down is only for a VIP that another node has taken over.
-	if resumes && (s.view.DNSOnly() || !otherActive) {
+	if resumes {
+		s.resume(otherActive)
+	}
+}
+
+// resume follows a graceful restart, after which a hold-down is only for a VIP that another node has taken over.
+func (s *Service) resume(otherActive bool) {
+	if s.view.DNSOnly() || !otherActive {
 		s.Tracker.Trust()
 	}
 }
