@@ -89,13 +89,20 @@ func (w *renderer) fields(v reflect.Value) *yaml.Node {
 
 // omitsNewDefault leaves out an unused key of a later version, so that the text loads in an older daemon.
 func (w *renderer) omitsNewDefault(value reflect.Value, info strict.FieldInfo) bool {
-	if info.Since == "" || w.as == renderDocs {
-		return false
-	}
-	if info.HasDef {
+	return info.Since != "" && w.as != renderDocs && w.isDefault(value, info)
+}
+
+// isDefault also holds for a section whose keys all have their defaults.
+func (w *renderer) isDefault(value reflect.Value, info strict.FieldInfo) bool {
+	switch {
+	case info.HasDef:
 		return w.value(value).Value == info.Default
+	case value.IsZero() || value.Kind() != reflect.Struct:
+		return value.IsZero()
 	}
-	return value.IsZero()
+	fields := strict.Fields(value.Type())
+	changed := func(field strict.FieldInfo) bool { return !w.isDefault(value.FieldByIndex(field.Index), field) }
+	return len(fields) > 0 && !slices.ContainsFunc(fields, changed)
 }
 
 // omitsClusterDefault leaves out the defaults that would keep the text from loading. An older
