@@ -118,7 +118,7 @@ func (s *Service) CutOff() bool { return !s.cutOffSince.IsZero() }
 func (s *Service) trackCutOff(in *Input) {
 	cutOff, expected := in.Network.CutOff != "", in.Network.ColdStarting || in.InDrill
 	if !cutOff && !expected && s.view.Elapsed(s.cutOffSince, in.Network.Propagation) {
-		s.Tracker.Distrust(s.view.Now)
+		s.StartSharedHoldDown() // the whole site was cut off. Script: site-returns-in-order.
 	}
 	s.view.TrackSince(&s.cutOffSince, cutOff)
 }

@@ -64,7 +64,8 @@ const (
 	// Rejoin is how long gossip may take to find a node again once the network carries its packets.
 	Rejoin = 3 * time.Second
 	// HoldDownStagger separates, by their places in the takeover order, the hold-downs that one event starts on several nodes.
-	HoldDownStagger = 100 * time.Millisecond
+	// Each node may notice that event up to one probe interval, 250 ms, after another.
+	HoldDownStagger = 300 * time.Millisecond
 	// StepDownBackoff is the first wait before a node is tried again for a service that is unreachable at all of them.
 	StepDownBackoff = 30 * time.Second
 	// MaxStepDownBackoff ends its doubling.
