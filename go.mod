@@ -2,7 +2,7 @@ module rhid
 
 go 1.26.0
 
-// GoBGP v3 cannot set MD5 or the TTL on a multipath TCP listener, which Go opens by default.
+// Linux cannot set TCP MD5 or a minimum TTL on a multipath TCP listener, which Go opens by default.
 godebug multipathtcp=0
 
 // Some appliances have certificates with a negative serial number, which Go refuses to parse by default.

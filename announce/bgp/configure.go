@@ -14,13 +14,15 @@ import (
 
 // Configure applies st. It resets only the sessions whose settings changed, and withdraws prefixes that are no
 // longer allowed. If it fails part-way, the new settings stay in force and the call can be retried.
-func (s *Speaker) Configure(ctx context.Context, st Settings) error {
+func (s *Speaker) Configure(_ context.Context, st Settings) error {
 	if err := st.checkSources(); err != nil {
 		return err
 	}
+	s.configuring.Lock()
+	defer s.configuring.Unlock()
 	// Withdraw explicitly: the new export filter would only prevent re-announcement.
 	s.removeAll(func(p netip.Prefix) bool { return !slices.Contains(st.Allowed, p) })
-	return s.call(ctx, "configuring", func() error { return s.reconfigure(st) })
+	return s.reconfigure(st)
 }
 
 // reconfigure switches the settings and the export filter atomically, then updates the neighbours.
@@ -77,8 +79,6 @@ func (s *Speaker) addPeer(n *neighbour) error {
 	}
 	n.ctx, n.cancel = context.WithCancel(s.life)
 	s.mu.Lock()
-	s.lastInner++
-	n.inner = netip.AddrFrom4([4]byte{127, 83 + byte(s.lastInner>>16), byte(s.lastInner >> 8), byte(s.lastInner)})
 	s.neighbours = append(slices.Clone(s.neighbours), n)
 	slices.SortFunc(s.neighbours, func(a, b *neighbour) int { return strings.Compare(a.place, b.place) })
 	s.mu.Unlock()

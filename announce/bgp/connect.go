@@ -81,7 +81,7 @@ func (s *Speaker) keepDialling(n *neighbour) {
 		if slices.ContainsFunc(n.conns, func(x *session) bool { return x.dialled || x.confirmed }) {
 			wait = neverPassed
 		} else if wait <= 0 {
-			n.dialAt = time.Now().Add(n.conf.ConnectRetry)
+			n.dialAt = time.Now().Add(jitter(n.conf.ConnectRetry))
 		}
 		s.mu.Unlock()
 		if wait > 0 {

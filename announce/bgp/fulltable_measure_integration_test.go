@@ -25,8 +25,8 @@ import (
 const fullTable = 200_000
 
 const (
-	// shortestHold is what no withdraw may take, even while GoBGP drops all that
-	// it took: with the shortest hold time a router would have noticed by itself.
+	// shortestHold is what no withdraw may take, even while a full table
+	// arrives: with the shortest hold time a router would have noticed by itself.
 	shortestHold = 3 * time.Second
 	// attempts are made at a steady measurement: something else on the machine
 	// may spoil one, but what spoils all of them is rhid.

@@ -80,8 +80,6 @@ func startWith(t testing.TB, st Settings) *bench {
 	ran := make(chan error, 1)
 	go func() { ran <- s.Run(ctx) }()
 	t.Cleanup(func() {
-		// GoBGP has global variables: the next test must not start a speaker
-		// while this one still works. To drop a whole table takes it a while.
 		stop, done := context.WithTimeout(context.Background(), 5*deadline)
 		defer done()
 		if err := s.Stop(stop, "test over"); err != nil && !errors.Is(err, errStopped) {
@@ -91,7 +89,6 @@ func startWith(t testing.TB, st Settings) *bench {
 		if err := <-ran; err != nil {
 			t.Errorf("Run: %v", err)
 		}
-		finish(stop, s)
 	})
 	b := &bench{Speaker: s, t: t}
 	if len(st.ListenAddresses) > 0 {
@@ -100,19 +97,7 @@ func startWith(t testing.TB, st Settings) *bench {
 	return b
 }
 
-// finish waits for calls of GoBGP that went on when their context ended.
-func finish(ctx context.Context, s *Speaker) {
-	select {
-	case s.peerOps <- struct{}{}:
-	case <-ctx.Done():
-	}
-	select {
-	case <-s.ended:
-	case <-ctx.Done():
-	}
-}
-
-// testWriter keeps late log lines of GoBGP's goroutines out of ended tests.
+// testWriter keeps late log lines of the sessions out of ended tests.
 type testWriter struct {
 	t      testing.TB
 	mu     sync.Mutex

@@ -28,7 +28,7 @@ func newNeighbour(conf Neighbour, asn uint32) *neighbour {
 	now := time.Now()
 	return &neighbour{
 		conf: conf, name: conf.Name, place: conf.Address.String(), ibgp: conf.ASN == conf.localASN(asn),
-		since: now, failing: now, kick: make(chan struct{}, 1), inside: make(chan struct{}, 1),
+		since: now, failing: now, kick: make(chan struct{}, 1),
 		adjOut: adjout.Table{Routes: map[netip.Prefix]adjout.Route{}}, echoes: newEchoes(),
 	}
 }
@@ -118,10 +118,6 @@ func (n *neighbour) backOff(d Down) time.Duration {
 		return 0
 	}
 	return min(firstPause<<min(n.attempts-1, 8), longestPause)
-}
-
-func (x *session) hold() time.Duration {
-	return min(x.n.conf.Hold, time.Duration(x.open.Hold)*time.Second)
 }
 
 func (x *session) localASN() uint32 { return x.n.conf.localASN(x.s.asn) }

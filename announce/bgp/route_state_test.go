@@ -26,7 +26,7 @@ func TestRouteStateAccountsForQueuedUpdates(t *testing.T) {
 	n := newNeighbour(Neighbour{Address: netip.MustParseAddr("192.0.2.1"), IPv4: true}, ourASN)
 	s := &Speaker{
 		seen: newSightings([]netip.Prefix{p}), neighbours: []*neighbour{n}, news: make(chan struct{}),
-		table: map[netip.Prefix]*announce.Route{}, behind: map[netip.Prefix]bool{},
+		table: map[netip.Prefix]*announce.Route{},
 	}
 	x := &session{s: s, n: n, due: map[netip.Prefix]bool{}}
 	n.session, n.local = x, netip.MustParseAddr("192.0.2.2")

@@ -185,7 +185,7 @@ func established(b *bench) {
 }
 
 // backSoon waits until a router that is being started has its three sessions, and
-// says if that took too long. GoBGP alone would wait for 5 s.
+// says if that took too long.
 func backSoon(b *bench, h *host) (misses []string) {
 	b.t.Helper()
 	begin := h.listening(b)

@@ -4,9 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
-	"net"
 	"net/netip"
 	"os"
 	"runtime/debug"
@@ -20,7 +18,6 @@ const (
 	setupPatience   = 3 * time.Second // initial timeout for the reply to an OPEN
 	longestPatience = 30 * time.Second
 	turnMost        = time.Second // longest wait for an earlier connection, which may be stalled
-	aliveEvery      = time.Second // interval of KEEPALIVEs to GoBGP that replace messages not forwarded
 	refreshEvery    = time.Second // rate limit per family: each refresh resends the whole table
 	ackFast         = 200 * time.Microsecond
 )
@@ -32,15 +29,14 @@ func (x *session) serve() {
 		x.end(f)
 		return
 	}
-	select { // GoBGP holds one session per neighbour at a time
-	case x.n.inside <- struct{}{}:
-	case <-x.over:
+	if f := x.confirm(r, buf); f != nil {
+		x.end(f)
 		return
 	}
-	defer func() { <-x.n.inside }()
-	defer x.s.detach(x)
-	defer x.recoverPanic()
-	x.end(x.relay(r, buf))
+	go x.sendKeepalives()
+	go x.writeUpdatesLoop()
+	go x.acknowledge()
+	x.end(x.receiveLoop(r, buf))
 }
 
 // recoverPanic confines a panic to this session by ending it.
@@ -121,17 +117,22 @@ func (s *Speaker) ownOpen(n Neighbour) codec.OpenMessage {
 }
 
 // resolveCollision keeps the connection initiated by the side with the higher BGP identifier (RFC 4271 6.8,
-// RFC 6286). Of two in the same direction, it keeps the newer.
+// RFC 6286). Of two in the same direction, it keeps the newer, whichever OPEN is read first.
 func (x *session) resolveCollision() *fault {
 	x.s.mu.Lock()
 	n := x.n
 	ours := cmp.Or(slices.Compare(x.s.routerID[:], x.open.ID[:]), cmp.Compare(x.localASN(), x.open.ASN)) > 0
 	var losers []*session
-	for _, o := range n.conns {
+	position := slices.Index(n.conns, x)
+	if position < 0 { // it has ended meanwhile
+		x.s.mu.Unlock()
+		return collision()
+	}
+	for i, o := range n.conns {
 		if o == x || !o.confirmed {
 			continue
 		}
-		if n.established() || o.dialled != x.dialled && x.dialled != ours {
+		if n.established() || o.dialled != x.dialled && x.dialled != ours || o.dialled == x.dialled && i > position {
 			x.s.mu.Unlock()
 			return collision()
 		}
@@ -149,26 +150,7 @@ func collision() *fault {
 	return &fault{down: Down{Kind: DownCollision, Text: "connection collision"}, note: &codec.Notification{Code: 6, Subcode: 7}}
 }
 
-// relay attaches GoBGP and runs the session until it ends.
-func (x *session) relay(r io.Reader, buf []byte) *fault {
-	in, err := x.s.attach(x)
-	if errors.Is(err, net.ErrClosed) {
-		return x.lost(err) // lost a connection collision
-	}
-	if err != nil {
-		x.s.log.Error("cannot begin a session", "neighbour", x.n.place, "error", err)
-		return failed("this host cannot begin the session: %v", err)
-	}
-	if f := x.confirm(r, buf); f != nil {
-		return f
-	}
-	go x.relayFromGoBGP(in)
-	go x.writeUpdatesLoop()
-	go x.acknowledge()
-	return x.receiveLoop(r, buf)
-}
-
-// confirm exchanges the KEEPALIVEs that establish the session, with the router and then with GoBGP.
+// confirm exchanges the KEEPALIVEs that establish the session.
 func (x *session) confirm(r io.Reader, buf []byte) *fault {
 	_ = x.conn.SetDeadline(time.Now().Add(x.setupTimeout()))
 	if _, err := x.conn.Write(codec.Pack(codec.MsgKeepalive, nil)); err != nil {
@@ -183,7 +165,7 @@ func (x *session) confirm(r io.Reader, buf []byte) *fault {
 	}
 	_ = x.conn.SetDeadline(time.Time{})
 	x.s.sessionUp(x)
-	return x.writeToGoBGP(codec.Pack(codec.MsgKeepalive, nil))
+	return nil
 }
 
 // read reads a message from the router. A NOTIFICATION is returned as a fault.
@@ -193,6 +175,8 @@ func (x *session) read(r io.Reader, buf []byte) (codec.Message, *fault) {
 	switch {
 	case errors.As(err, &note):
 		return m, refuse(note)
+	case errors.Is(err, os.ErrDeadlineExceeded) && x.isUp():
+		return m, x.holdTimerExpired()
 	case err != nil:
 		return m, x.lost(err)
 	case m.Type == codec.MsgNotification:
@@ -201,12 +185,12 @@ func (x *session) read(r io.Reader, buf []byte) (codec.Message, *fault) {
 	return m, nil
 }
 
-// receiveLoop handles the router's messages. GoBGP gets only synthesised KEEPALIVEs, so received routes are
-// never installed or propagated.
-func (x *session) receiveLoop(r io.Reader, buf []byte) *fault {
+// receiveLoop handles the router's messages.
+func (x *session) receiveLoop(r *bufio.Reader, buf []byte) *fault {
 	received := newReceiver(x)
 	repeats := map[byte]time.Time{} // latest refresh per family; a scheduled one covers further requests
 	for {
+		x.restartHoldTimer(r)
 		m, f := x.read(r, buf)
 		if f != nil {
 			return f
@@ -228,29 +212,7 @@ func (x *session) receiveLoop(r io.Reader, buf []byte) *fault {
 				time.AfterFunc(next.Sub(now), func() { x.repeat(v4) })
 			}
 		}
-		if m.Type == codec.MsgKeepalive || time.Since(x.fed) > aliveEvery {
-			x.fed = time.Now()
-			if f := x.writeToGoBGP(codec.Pack(codec.MsgKeepalive, nil)); f != nil {
-				return f
-			}
-		}
 	}
-}
-
-// readFromGoBGP reads a message from GoBGP. A NOTIFICATION is returned as a fault.
-func (x *session) readFromGoBGP(in io.Reader, buf []byte) (codec.Message, *fault) {
-	m, err := codec.ReadMessage(in, buf)
-	switch {
-	case err != nil:
-		return m, failed("GoBGP ended the session: %v", err)
-	case m.Type == codec.MsgNotification:
-		f := refuse(codec.ParseNotification(m.Body()))
-		if f.note.Code == 4 {
-			f.down = Down{Kind: DownHoldTimer, Code: 4, Text: fmt.Sprintf("hold timer expired: nothing heard for %v", x.hold())}
-		}
-		return m, f
-	}
-	return m, nil
 }
 
 func (x *session) acknowledge() {

@@ -24,8 +24,7 @@ func (s *Speaker) sessionUp(x *session) {
 		s.mu.Unlock()
 		return
 	}
-	x.entered = time.Now()
-	n.sessionUp(x.entered, x.open)
+	n.sessionUp(time.Now(), x.open)
 	s.newsLocked()
 	logged := n.logged()
 	others := slices.DeleteFunc(slices.Clone(n.conns), func(o *session) bool { return o == x })
@@ -99,12 +98,9 @@ func (s *Speaker) sessionOver(x *session, d Down) {
 			n.dialAt = now.Add(n.backOff(d))
 		}
 	}
-	in, rest, logged := x.inner, x.settling(), append(n.logged(), "kind", d.Kind, "reason", d.Text)
+	logged := append(n.logged(), "kind", d.Kind, "reason", d.Text)
 	s.newsLocked()
 	s.mu.Unlock()
-	if in != nil {
-		time.AfterFunc(rest, func() { _ = in.Close() }) // else GoBGP may wait for us to read
-	}
 	switch {
 	case wasUp && d.Kind == DownStopped:
 		s.log.Info("session ended", logged...)

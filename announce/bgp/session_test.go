@@ -16,8 +16,7 @@ import (
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
 )
 
-// The speaker dials, the router comes and goes: GoBGP alone would wait 5 s in
-// Idle before it tried again.
+// The speaker dials, the router comes and goes. No Idle state delays the next session.
 func TestReconnect(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	port := freePort(t)
@@ -61,7 +60,7 @@ func TestReconnect(t *testing.T) {
 	took := time.Since(back)
 	r.update()
 	t.Logf("established %v after the router listened again", took)
-	if took > 4*time.Second { // GoBGP dials every 1 to 2 s, and waits 5 s in Idle
+	if took > 4*time.Second {
 		t.Errorf("the session came back after %v", took)
 	}
 	if st := b.state("127.0.1.1", "established"); st.Flaps != 1 || st.LastDown == nil {
@@ -83,7 +82,7 @@ func TestAcceptAfterLoss(t *testing.T) {
 }
 
 // A connection that ends while its session is being set up, as one of two that
-// collide does, does not hold up the next: GoBGP would let it wait for 5 s.
+// collide does, does not hold up the next.
 func TestSetupAfterOneCutShort(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	b := start(t, "192.0.2.10/32", r.neighbour())
@@ -194,7 +193,7 @@ func TestSetupFails(t *testing.T) {
 	b.until("a refusal", func() (bool, string) {
 		c, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP("127.0.1.1")}}).Dial("tcp", b.addr.String())
 		if err == nil {
-			err = r.open(c, 2*time.Second) // closed without a word until GoBGP left idle
+			err = r.open(c, 2*time.Second)
 		}
 		return err != nil && strings.Contains(err.Error(), "refused"), fmt.Sprint(err)
 	})

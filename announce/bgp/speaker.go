@@ -3,7 +3,6 @@ package bgp
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -17,20 +16,14 @@ import (
 	"rhid/announce/bgp/internal/codec"
 	"rhid/announce/bgp/internal/collector"
 	"rhid/announce/bgp/internal/diagnose"
-
-	"github.com/osrg/gobgp/v3/pkg/server"
 )
 
 // errStopped is returned for calls after Stop.
 var errStopped = errors.New("bgp: the speaker is stopped")
 
-// gobgpTimeout limits one call into GoBGP.
-const gobgpTimeout = 5 * time.Second
-
 // Speaker is a BGP speaker. It is an announce.Target.
 type Speaker struct {
 	log *slog.Logger
-	bgp *server.BgpServer
 
 	asn       uint32
 	routerID  [4]byte
@@ -38,18 +31,11 @@ type Speaker struct {
 	station   net.Listener    // BMP listener; nil if disabled
 	life      context.Context //nolint:containedctx // of all connections
 	finish    context.CancelFunc
-	innerPort uint16 // where GoBGP listens on lo
-	signed    bool   // connections to GoBGP use TCP MD5
-	lastInner uint32 // counter that allocates neighbour.inner; guarded by mu
 
-	// peerOps serialises peer operations, so that calls that time out while GoBGP is blocked neither pile up nor reorder.
-	peerOps chan struct{}
+	configuring sync.Mutex // serialises Configure; taken before mu
 
 	seen    sightings
 	changes chan struct{} // for announce.Target
-	failed  chan error    // for Run
-	lags    chan struct{} // signals that GoBGP's table needs syncing
-	ended   chan struct{} // closed when syncGoBGPTable returns
 
 	rereadAll atomic.Bool // a change may concern any prefix
 
@@ -59,25 +45,21 @@ type Speaker struct {
 	clusterVIPs map[netip.Prefix]bool            // replaced, never changed
 	neighbours  []*neighbour                     // sorted by place
 	table       map[netip.Prefix]*announce.Route // attributes normalised
-	behind      map[netip.Prefix]bool            // prefixes to sync to GoBGP's table
 	news        chan struct{}                    // closed and replaced at every change of a session
 	stopping    bool
-	failure     error
 }
 
-// neighbour is the state of one peer. Speaker.mu guards all but the immutable fields: conf, place, inner,
+// neighbour is the state of one peer. Speaker.mu guards all but the immutable fields: conf, place,
 // ibgp, the context and the channels.
 type neighbour struct {
 	conf  Neighbour
 	name  string // display name; conf.Name may be outdated
 	ibgp  bool
-	place string     // the address with its zone
-	inner netip.Addr // its loopback address in GoBGP
+	place string // the address with its zone
 
 	ctx     context.Context //nolint:containedctx // ends with the neighbour
 	cancel  context.CancelFunc
 	kick    chan struct{} // a connection has ended
-	inside  chan struct{} // semaphore held by the session attached to GoBGP
 	conns   []*session    // all connections
 	session *session      // the winner of collision resolution, if any
 
@@ -107,7 +89,7 @@ type neighbour struct {
 	attempts int       // connections since the last stable session
 }
 
-// session is one TCP connection to a router, paired with a loopback connection to GoBGP.
+// session is one TCP connection to a router.
 type session struct {
 	s       *Speaker
 	n       *neighbour
@@ -117,7 +99,6 @@ type session struct {
 	capture diagnose.Capture  // until the router has sent something in the session
 
 	writeMu sync.Mutex // serialises writes to conn
-	inner   net.Conn   // to GoBGP
 	over    chan struct{}
 	parted  chan struct{} // closed after any NOTIFICATION is sent and conn is closed
 	once    sync.Once
@@ -126,52 +107,14 @@ type session struct {
 
 	due map[netip.Prefix]bool // Speaker.mu: prefixes to send; true forces a resend if unchanged
 
-	confirmed bool      // Speaker.mu: the router's OPEN was accepted
-	written   uint64    // Speaker.mu: bytes
-	entered   time.Time // Speaker.mu: when GoBGP was last sent a setup message
-	fed       time.Time
-}
-
-// call serialises f, which calls GoBGP, and returns early when ctx ends. GoBGP ignores contexts and can block
-// for the hold time on a neighbour that stops reading; f then still runs to completion, and the next call
-// waits for it.
-func (s *Speaker) call(ctx context.Context, what string, f func() error) error {
-	select {
-	case s.peerOps <- struct{}{}:
-	case <-ctx.Done():
-		return fmt.Errorf("bgp: %s: an earlier call has not returned: %w", what, ctx.Err())
-	}
-	done := make(chan error, 1)
-	go func() {
-		err := f()
-		<-s.peerOps
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		if err != nil {
-			return fmt.Errorf("bgp: %s: %w", what, err)
-		}
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("bgp: %s: GoBGP did not return: %w", what, ctx.Err())
-	}
+	confirmed bool   // Speaker.mu: the router's OPEN was accepted
+	written   uint64 // Speaker.mu: bytes
 }
 
 func (s *Speaker) isStopping() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stopping
-}
-
-// fail makes Run return err.
-func (s *Speaker) fail(err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.failure == nil {
-		s.failure = err
-		s.failed <- err
-	}
 }
 
 // changed tells the reconciler that Read may return something new.

@@ -1,18 +1,15 @@
 package bgp
 
 import (
-	"context"
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
 
-	"rhid/announce"
-
 	"github.com/google/go-cmp/cmp"
-	api "github.com/osrg/gobgp/v3/api"
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
+
+	"rhid/announce"
 )
 
 func TestAttributesOnTheWire(t *testing.T) {
@@ -85,48 +82,6 @@ func TestReadAndSame(t *testing.T) {
 	}
 }
 
-// A router that comes late is told all, though somebody changed GoBGP's own table: a
-// look at it finds what is missing there, and what is too much.
-func TestTableIsCompared(t *testing.T) {
-	r := newRouter(t, "127.0.1.1", routeASN)
-	b := start(t, "192.0.2.10/32 192.0.2.11/32", r.neighbour())
-	has := func(want ...string) {
-		t.Helper()
-		b.until(fmt.Sprintf("GoBGP to have %q", want), func() (bool, string) {
-			var got []string
-			err := b.bgp.ListPath(t.Context(), &api.ListPathRequest{TableType: api.TableType_GLOBAL, Family: families[0]}, func(d *api.Destination) {
-				got = append(got, d.GetPrefix())
-			})
-			return err == nil && slices.Equal(got, want), fmt.Sprint(got, err)
-		})
-	}
-	b.put("192.0.2.10/32", announce.Attrs{Metric: 1})
-	has("192.0.2.10/32")
-	mine, err := globalPath(netip.MustParsePrefix("192.0.2.10/32"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	other, err := globalPath(netip.MustParsePrefix("192.0.2.11/32"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := b.bgp.DeletePath(t.Context(), &api.DeletePathRequest{Path: mine}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := b.bgp.AddPath(t.Context(), &api.AddPathRequest{Path: other}); err != nil {
-		t.Fatal(err)
-	}
-	has("192.0.2.11/32")
-	if err := b.compare(); err != nil {
-		t.Fatal(err)
-	}
-	signal(b.lags)
-	has("192.0.2.10/32")
-	b.join(r)
-	r.wants("+192.0.2.10/32, path [65010], via 127.0.0.1, med 1")
-	r.quiet()
-}
-
 func TestOnlyVIPsAreExported(t *testing.T) {
 	b, r := joined(t, "192.0.2.10/32 192.0.2.11/32")
 	b.put("198.51.100.1/32", announce.Attrs{})
@@ -155,11 +110,8 @@ func TestNothingReceivedIsSentOn(t *testing.T) {
 		got := b.Sightings()
 		return len(got) == 1, fmt.Sprint(got)
 	})
-	err := b.bgp.ListPath(t.Context(), &api.ListPathRequest{TableType: api.TableType_GLOBAL, Family: families[0]}, func(d *api.Destination) {
-		t.Errorf("a received route got into the table: %v", d)
-	})
-	if err != nil {
-		t.Error(err)
+	if seen, err := b.Read(t.Context()); err != nil || len(seen) > 0 {
+		t.Errorf("a received route got into the table: %v, %v", seen, err)
 	}
 	b.put("192.0.2.11/32", announce.Attrs{})
 	to.wants("+192.0.2.11/32, path [65010], via 127.0.0.1, med 0")
@@ -236,27 +188,4 @@ func TestRouteRefresh(t *testing.T) {
 	r.send(bgp.NewBGPRouteRefreshMessage(bgp.AFI_IP, 0, bgp.SAFI_UNICAST))
 	r.wants(first)
 	b.place("192.0.2.10/32", "127.0.1.1", "present", "")
-}
-
-func TestReadAfterFailure(t *testing.T) {
-	r := newRouter(t, "127.0.1.1", routeASN)
-	s, err := Start(t.Context(), settings(func(st *Settings, n *Neighbour) { st.Port, *n = freePort(t), r.neighbour() }), discard())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := s.Stop(t.Context(), ""); err != nil {
-			t.Error(err)
-		}
-		finish(t.Context(), s)
-	}()
-	(&gobgpLogger{s: s, log: discard()}).Panic("code logic bug", nil)
-	ctx, cancel := context.WithTimeout(t.Context(), deadline)
-	defer cancel()
-	if err := s.Run(ctx); err == nil || !strings.Contains(err.Error(), "code logic bug") {
-		t.Errorf("Run returned %v, want what GoBGP reported", err)
-	}
-	if _, err := s.Read(t.Context()); err == nil {
-		t.Error("Read knows something although GoBGP failed")
-	}
 }

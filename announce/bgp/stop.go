@@ -10,8 +10,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	api "github.com/osrg/gobgp/v3/api"
-
 	"rhid/announce/bgp/internal/codec"
 )
 
@@ -22,8 +20,8 @@ const maxCommunication = 128
 // defaultStopWait is how long Stop waits for withdrawals if ctx has no deadline.
 const defaultStopWait = 10 * time.Second
 
-// Stop withdraws all routes, waits until the withdrawals are written, ends each session with Cease 6/2 and the
-// shutdown communication (RFC 8203), and stops GoBGP. Withdrawals get three quarters of the time until ctx's
+// Stop withdraws all routes, waits until the withdrawals are written, and ends each session with Cease 6/2 and the
+// shutdown communication (RFC 8203). Withdrawals get three quarters of the time until ctx's
 // deadline. Stop returns when ctx ends even if a router stalls; the error names the neighbours that may have
 // missed withdrawals.
 func (s *Speaker) Stop(ctx context.Context, communication string) error {
@@ -50,24 +48,7 @@ func (s *Speaker) Stop(ctx context.Context, communication string) error {
 	}
 	wg.Wait()
 	s.shut()
-	ctx, cancel = context.WithTimeout(ctx, gobgpTimeout) // the routers are notified; leave time for the rest of the shutdown
-	defer cancel()
-	settled := s.call(ctx, "ending the sessions", s.settled)
-	return errors.Join(append(results, settled, s.stopInner(ctx))...)
-}
-
-// settled waits until no GoBGP peer is in OpenSent, because handling an OPEN needs state that StopBgp clears.
-func (s *Speaker) settled() error {
-	for end := time.Now().Add(time.Second); time.Now().Before(end); pause(nil, 2*time.Millisecond) {
-		waits := false
-		err := s.bgp.ListPeer(context.Background(), &api.ListPeerRequest{}, func(p *api.Peer) {
-			waits = waits || p.GetState().GetSessionState() == api.PeerState_OPENSENT
-		})
-		if err != nil || !waits {
-			return err
-		}
-	}
-	return nil
+	return errors.Join(results...)
 }
 
 func (s *Speaker) shut() {

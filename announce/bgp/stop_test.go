@@ -6,12 +6,11 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"rhid/announce"
-
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
+
+	"rhid/announce"
 )
 
 func TestStopWithdrawsThenSaysWhy(t *testing.T) {
@@ -36,20 +35,6 @@ func TestStopWithdrawsThenSaysWhy(t *testing.T) {
 	if err := b.Put(ctx, announce.Route{Prefix: netip.MustParsePrefix("192.0.2.10/32")}); !errors.Is(err, errStopped) {
 		t.Errorf("Put after Stop: %v", err)
 	}
-}
-
-// A GoBGP that does not return leaves time for what ends after it, such as BFD.
-func TestStopWithStuckGoBGP(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := &Speaker{peerOps: make(chan struct{}, 1), finish: func() {}}
-		s.peerOps <- struct{}{} // an earlier call
-		ctx, cancel := context.WithTimeout(t.Context(), deadline)
-		defer cancel()
-		began := time.Now()
-		if err := s.Stop(ctx, ""); err == nil || time.Since(began) > gobgpTimeout {
-			t.Errorf("Stop returned %v after %v", err, time.Since(began))
-		}
-	})
 }
 
 // A router that reads nothing holds nobody up, and the other one gets its

@@ -77,8 +77,6 @@ func (s *Speaker) queueUpdate(p netip.Prefix) {
 		}
 	}
 	s.markReread(p)
-	s.behind[p] = true
-	signal(s.lags)
 }
 
 // Read returns the routes that are to be announced and those whose withdraw is not
@@ -89,9 +87,6 @@ func (s *Speaker) Read(ctx context.Context) (map[netip.Prefix]announce.Seen, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failure != nil {
-		return nil, s.failure
-	}
 	s.rereadAll.Store(false)
 	s.reread = nil
 	out := make(map[netip.Prefix]announce.Seen, len(s.table))
@@ -106,7 +101,7 @@ func (s *Speaker) Read(ctx context.Context) (map[netip.Prefix]announce.Seen, err
 func (s *Speaker) ReadChanges() (map[netip.Prefix]announce.Seen, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failure != nil || s.rereadAll.Load() {
+	if s.rereadAll.Load() {
 		return nil, false
 	}
 	changed := s.reread

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net"
 	"net/netip"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,7 +21,10 @@ func TestNotificationExplainsFailedWrite(t *testing.T) {
 		Code, Subcode uint8
 	}
 	writeUpdate := (*session).writeUpdatesLoop
-	writeKeepalive := func(x *session) { x.relayFromGoBGP(bytes.NewReader(codec.Pack(codec.MsgKeepalive, nil))) }
+	writeKeepalive := func(x *session) {
+		x.n.conf.Hold, x.open.Hold = 3*time.Second, 3
+		x.sendKeepalives()
+	}
 	prefixLimit := codec.Pack(codec.MsgNotification, []byte{6, 1})
 
 	for _, tt := range []struct {
@@ -39,6 +43,9 @@ func TestNotificationExplainsFailedWrite(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				x := establishedSession(conn)
 				go tt.write(x)
+				if strings.HasPrefix(tt.name, "KEEPALIVE") {
+					<-time.After(minKeepalive)
+				}
 				synctest.Wait()
 				if tt.unread != nil {
 					_, f := x.read(bytes.NewReader(tt.unread), make([]byte, codec.MaxMessage))

@@ -1,5 +1,4 @@
-// GoBGP v3 cannot set MD5 or the TTL on a multipath TCP listener, which Go
-// opens by default (osrg/gobgp PR 3021 came after v3).
+// Linux cannot set TCP MD5 or a minimum TTL on a multipath TCP listener, which Go opens by default.
 //
 //go:debug multipathtcp=0
 

@@ -16,8 +16,7 @@ import (
 )
 
 // childEnv makes the test binary run a daemon: "file node". Each daemon under
-// test is a process of its own, because GoBGP keeps package state: two
-// speakers in one process would race for it.
+// test is a process of its own, so that tests can kill it and send it signals.
 const childEnv = "RHID_TEST_DAEMON"
 
 func TestMain(m *testing.M) {

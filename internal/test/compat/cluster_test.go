@@ -45,8 +45,7 @@ type node struct {
 	process *exec.Cmd
 }
 
-// newCluster configures the nodes n1, n2, ... without starting them. Starting the router writes
-// global variables of GoBGP, so no other router may be in use; see runInParallel.
+// newCluster configures the nodes n1, n2, ... without starting them.
 func newCluster(t *testing.T, size int) *testCluster {
 	t.Helper()
 	return newClusterFrom(t, "testdata/rhid.yaml.tmpl", size)
