@@ -1,0 +1,143 @@
+// Package rawsock uses sockets without entering the Go scheduler.
+//
+// Every ordinary system call wakes the runtime's monitor thread, which then polls for a while. That is most of
+// what a packet costs a process at rest. A call on a non-blocking socket returns at once, and needs no monitor.
+package rawsock
+
+import (
+	"encoding/binary"
+	"net/netip"
+	"syscall"
+	"unsafe" //nolint:depguard // x/sys has no raw form of these calls
+
+	"golang.org/x/sys/unix"
+)
+
+// Datagram is a received datagram. Its slices are valid until the next Read.
+type Datagram struct {
+	Payload, Control []byte
+	From             netip.AddrPort // without a zone; zero unless the socket is an IP socket
+}
+
+// Reader reads one non-blocking socket from one goroutine.
+type Reader struct {
+	conn             syscall.RawConn
+	payload, control []byte
+	receive          func(fd uintptr) bool
+
+	from   unix.RawSockaddrAny
+	vector unix.Iovec
+	header unix.Msghdr
+	size   uintptr
+	errno  syscall.Errno
+}
+
+// NewReader returns a reader of datagrams with up to size bytes, and up to controlSize bytes of control messages.
+func NewReader(socket syscall.Conn, size, controlSize int) (*Reader, error) {
+	conn, err := socket.SyscallConn()
+	r := &Reader{conn: conn, payload: make([]byte, size), control: make([]byte, controlSize)}
+	r.receive = func(fd uintptr) (done bool) {
+		r.header = message(&r.vector, r.payload, r.control, unsafe.Pointer(&r.from), unix.SizeofSockaddrAny)
+		r.size, _, r.errno = unix.RawSyscall(unix.SYS_RECVMSG, fd, uintptr(unsafe.Pointer(&r.header)), unix.MSG_DONTWAIT)
+		return r.errno != unix.EAGAIN
+	}
+	return r, err
+}
+
+// Read waits for a datagram. It reports false once the socket is closed, and skips errors such as
+// an ICMP message about an earlier packet.
+func (r *Reader) Read() (Datagram, bool) {
+	for r.conn.Read(r.receive) == nil {
+		if r.errno == 0 {
+			return Datagram{Payload: r.payload[:r.size], Control: r.control[:r.header.Controllen], From: addressOf(&r.from)}, true
+		}
+	}
+	return Datagram{}, false
+}
+
+// Address is an IP address and port in the kernel's form.
+type Address struct {
+	raw  unix.RawSockaddrInet6
+	size uintptr
+}
+
+// NewAddress takes the index of the address's interface, or 0.
+func NewAddress(to netip.AddrPort, zone uint32) Address {
+	port := binary.NativeEndian.Uint16([]byte{byte(to.Port() >> 8), byte(to.Port())})
+	a := Address{unix.RawSockaddrInet6{Family: unix.AF_INET6, Port: port, Addr: to.Addr().As16(), Scope_id: zone}, unix.SizeofSockaddrInet6}
+	if to.Addr().Is4() {
+		*(*unix.RawSockaddrInet4)(unsafe.Pointer(&a.raw)) = unix.RawSockaddrInet4{Family: unix.AF_INET, Port: port, Addr: to.Addr().As4()}
+		a.size = unix.SizeofSockaddrInet4
+	}
+	return a
+}
+
+// Connect starts to connect a non-blocking socket, or reports how far that has come.
+func Connect(fd int, to *Address) error {
+	if _, _, errno := unix.RawSyscall(unix.SYS_CONNECT, uintptr(fd), uintptr(unsafe.Pointer(&to.raw)), to.size); errno != 0 {
+		return errno
+	}
+	return nil
+}
+
+// Send sends a datagram with optional control messages. If the socket's buffer is full, it fails with EAGAIN.
+// The address must have the socket's family, and its zone is ignored.
+func Send(socket syscall.Conn, to netip.AddrPort, payload, control []byte) error {
+	address := NewAddress(to, 0)
+	return send(socket, unsafe.Pointer(&address.raw), address.size, payload, control)
+}
+
+// SendOnLink is Send for a packet socket of the type SOCK_DGRAM. The protocol is an EtherType.
+func SendOnLink(socket syscall.Conn, ifindex int, hardwareAddress string, protocol uint16, packet []byte) error {
+	// This is struct sockaddr_ll with room for any hardware address. The kernel refuses one that is shorter than the
+	// device's, and the usual 8 bytes hold neither that of an IPv6 tunnel nor that of InfiniBand.
+	var link struct {
+		Family   uint16
+		Protocol [2]byte
+		Ifindex  int32
+		Hatype   uint16
+		Pkttype  uint8
+		Halen    uint8
+		Addr     [32]byte
+	}
+	link.Family, link.Ifindex, link.Halen = unix.AF_PACKET, int32(ifindex), uint8(copy(link.Addr[:], hardwareAddress)) //nolint:gosec // small
+	binary.BigEndian.PutUint16(link.Protocol[:], protocol)
+	return send(socket, unsafe.Pointer(&link), unsafe.Sizeof(link), packet, nil)
+}
+
+func send(socket syscall.Conn, address unsafe.Pointer, addressSize uintptr, payload, control []byte) error {
+	conn, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var errno syscall.Errno
+	err = conn.Control(func(fd uintptr) {
+		header := message(new(unix.Iovec), payload, control, address, addressSize)
+		_, _, errno = unix.RawSyscall(unix.SYS_SENDMSG, fd, uintptr(unsafe.Pointer(&header)), unix.MSG_DONTWAIT)
+	})
+	if err == nil && errno != 0 {
+		return errno
+	}
+	return err
+}
+
+func message(vector *unix.Iovec, payload, control []byte, address unsafe.Pointer, addressSize uintptr) unix.Msghdr {
+	vector.Base = unsafe.SliceData(payload)
+	vector.SetLen(len(payload))
+	header := unix.Msghdr{Name: (*byte)(address), Namelen: uint32(addressSize), Iov: vector, Iovlen: 1, Control: unsafe.SliceData(control)}
+	header.SetControllen(len(control))
+	return header
+}
+
+func addressOf(raw *unix.RawSockaddrAny) netip.AddrPort {
+	v4, v6 := (*unix.RawSockaddrInet4)(unsafe.Pointer(raw)), (*unix.RawSockaddrInet6)(unsafe.Pointer(raw))
+	port := binary.BigEndian.Uint16((*[2]byte)(unsafe.Pointer(&v4.Port))[:]) // at the same offset in both
+	switch raw.Addr.Family {
+	case unix.AF_INET:
+		return netip.AddrPortFrom(netip.AddrFrom4(v4.Addr), port)
+	case unix.AF_INET6:
+		return netip.AddrPortFrom(netip.AddrFrom16(v6.Addr), port)
+	default:
+		return netip.AddrPort{}
+	}
+}
