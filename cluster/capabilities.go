@@ -35,6 +35,9 @@ const CapabilityServiceProbes = "service-probes"
 // CapabilityDNSLatency means that the node answers requests for its measurements of resolver latency.
 const CapabilityDNSLatency = "dns-latency"
 
+// CapabilityJournalPush means that the node asks its peers to fetch its journal whenever that has grown.
+const CapabilityJournalPush = "journal-push"
+
 const maxCapabilities = 256
 
 // Capabilities returns this version's capabilities, for State.Capabilities. The names are part of the
@@ -42,7 +45,7 @@ const maxCapabilities = 256
 func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
-		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes, CapabilityDNSLatency,
+		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes, CapabilityDNSLatency, CapabilityJournalPush,
 	}
 }
 

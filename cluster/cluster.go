@@ -30,6 +30,8 @@ type Cluster struct {
 	queue    *memberlist.TransmitLimitedQueue
 
 	heartbeats heartbeats
+	burst      gossipBurst
+	tick       *time.Ticker // of the loop
 
 	inbox   chan inbound
 	wake    chan struct{}

@@ -23,7 +23,8 @@ func (c *Cluster) memberlistConfig() (*memberlist.Config, error) {
 	m.Name = c.s.Self
 	m.Label = c.s.label()
 	m.AdvertiseAddr, m.AdvertisePort = self.Address.String(), c.s.Port
-	m.RetransmitMult = 8
+	m.RetransmitMult = retransmitMult
+	c.slowDownGossip()
 	m.DeadNodeReclaimTime = time.Millisecond
 	m.EnableCompression = false // bodies are deflated already
 	m.Keyring = c.keyring
@@ -129,6 +130,7 @@ func (h *delegate) NotifyUpdate(n *memberlist.Node) { h.markAlive(n) }
 
 func (h *delegate) markAlive(n *memberlist.Node) {
 	c := h.c
+	defer signal(c.burst.news)
 	m, _ := parseMeta(n.Meta)
 	now := time.Now()
 	c.mu.Lock()
@@ -175,6 +177,7 @@ func (c *Cluster) queueOwnRecords(p *peer) {
 
 // NotifyLeave is called for failures and graceful leaves, and by pending timers after Shutdown.
 func (h *delegate) NotifyLeave(n *memberlist.Node) {
+	defer signal(h.c.burst.news)
 	h.c.mu.Lock()
 	defer h.c.mu.Unlock()
 	if p := h.c.peers[n.Name]; p != nil && !h.c.ended && p.alive {

@@ -36,6 +36,7 @@ func (c *Cluster) Leave(ctx context.Context, reason string) error {
 	if ended {
 		return nil
 	}
+	signal(c.burst.news)
 	if err = errors.Join(err, c.list.Leave(timeout)); err != nil {
 		return fmt.Errorf("cluster: leave: %w", err)
 	}

@@ -25,6 +25,9 @@ const foreignLabel = "it sends for cluster "
 // Write is called once for each line.
 func (l *memberlistLogWriter) Write(b []byte) (int, error) {
 	how, text, _ := strings.Cut(strings.TrimSpace(string(b)), " memberlist: ")
+	if isMembershipNews(text) {
+		signal(l.c.burst.news)
+	}
 	level := slog.LevelDebug
 	if how == "[ERR]" && !strings.Contains(text, emptyStream) {
 		code, evidence := classify(text)

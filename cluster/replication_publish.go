@@ -133,6 +133,7 @@ func (c *Cluster) gossip(e *entry) {
 	b := &broadcast{from: c.s.Self, version: c.protocolVersion(), entry: *e}
 	b.stampOnly = len(b.Message()) > c.packetLimit()
 	c.queue.QueueBroadcast(b)
+	signal(c.burst.records)
 }
 
 // refute raises the incarnation when a peer has a later version of this node's record. Either the
@@ -165,6 +166,7 @@ func (c *Cluster) refute(s stamp, now time.Time) {
 	}
 	c.dirty = true
 	c.spawn(func() {
+		defer signal(c.burst.news)
 		// UpdateNode queues the new metadata; there is no need to wait for the broadcast.
 		if err := c.list.UpdateNode(time.Millisecond); err != nil {
 			c.log.Debug("cluster meta data is on its way", "error", err)

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	tickEvery  = 100 * time.Millisecond // of the loop
-	gossipMult = 3                      // retransmissions per record and node, scaled by log10 of the cluster size
+	tickEvery      = 100 * time.Millisecond // of the loop
+	gossipMult     = 3                      // retransmissions per record and node, scaled by log10 of the cluster size
+	retransmitMult = 8                      // the same for memberlist's own messages
 )
 
 // Start restores the stored state and listens, so that peers can join. Call Run next.
@@ -52,6 +53,7 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 	if c.list, err = memberlist.Create(conf); err != nil {
 		return nil, fmt.Errorf("cluster: start memberlist: %w", err)
 	}
+	c.tick = time.NewTicker(tickEvery) // in phase with memberlist's timers, so that they share their wake-ups
 	return c, nil
 }
 
@@ -70,18 +72,18 @@ func (c *Cluster) Run(ctx context.Context) error {
 	c.workers.Go(func() { c.persistLoop(ctx) })
 	c.workers.Go(func() { c.disk.Run(ctx) })
 	c.workers.Go(func() { c.sendHeartbeats(ctx) })
+	c.workers.Go(func() { c.sendBursts(ctx) })
 	c.loop(ctx)
 	return c.shutdown()
 }
 
 func (c *Cluster) loop(ctx context.Context) {
-	tick := time.NewTicker(tickEvery)
-	defer tick.Stop()
+	defer c.tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-c.tick.C:
 		case <-c.wake:
 		}
 		c.step(time.Now())

@@ -10,7 +10,7 @@ type arrivals struct{ packet, heartbeat time.Time }
 
 // SendHeartbeat sends an empty UDP packet, which older versions ignore.
 func (t *Transport) SendHeartbeat(to netip.AddrPort) {
-	_, _ = t.udp.WriteToUDPAddrPort(nil, to) // best effort
+	_ = t.send(nil, to) // best effort
 }
 
 // LastPacket returns when the latest UDP packet of any kind, and the latest heartbeat, came from an

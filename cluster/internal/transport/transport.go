@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rhid/internal/sys/rawsock"
 )
 
 const (
@@ -54,29 +57,31 @@ func Listen(bind netip.Addr, port int, g *Gate) (*Transport, error) {
 	if err := udp.SetReadBuffer(packetBuffer); err != nil {
 		return nil, errors.Join(err, tcp.Close(), udp.Close())
 	}
+	reader, err := rawsock.NewReader(udp, packetMax, 0)
+	if err != nil {
+		return nil, errors.Join(err, tcp.Close(), udp.Close())
+	}
 	t := &Transport{
 		address: bind, gate: g, udp: udp, tcp: tcp, streams: make(chan net.Conn),
 		packets: make(chan *memberlist.Packet, packetQueue), arrivals: map[netip.Addr]arrivals{},
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.readers.Go(t.readPackets)
+	t.readers.Go(func() { t.readPackets(reader) })
 	t.readers.Go(t.accept)
 	return t, nil
 }
 
-func (t *Transport) readPackets() {
-	buf := make([]byte, packetMax)
-	for t.ctx.Err() == nil {
-		n, from, err := t.udp.ReadFromUDPAddrPort(buf)
-		if err != nil || n == 0 && !t.gate.allows(from.Addr()) || !t.gate.packet(from.Addr()) {
-			continue // an ICMP error for an earlier packet, or a rejected packet; an empty one is not reported
+func (t *Transport) readPackets(reader *rawsock.Reader) {
+	for d, open := reader.Read(); open; d, open = reader.Read() {
+		from, heartbeat := d.From, len(d.Payload) == 0
+		if heartbeat && !t.gate.allows(from.Addr()) || !t.gate.packet(from.Addr()) {
+			continue // rejected; an empty packet is not reported
 		}
 		now := time.Now()
-		heartbeat := n == 0
 		if t.recordArrival(from.Addr(), heartbeat, now); heartbeat {
 			continue
 		}
-		p := &memberlist.Packet{Buf: append([]byte(nil), buf[:n]...), From: net.UDPAddrFromAddrPort(from), Timestamp: now}
+		p := &memberlist.Packet{Buf: slices.Clone(d.Payload), From: net.UDPAddrFromAddrPort(from), Timestamp: now}
 		select {
 		case t.packets <- p:
 		case <-t.ctx.Done():
@@ -128,8 +133,17 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, fmt.Errorf("send a packet: %w", err)
 	}
-	_, err = t.udp.WriteToUDPAddrPort(b, to)
+	err = t.send(b, to)
 	return time.Now(), err
+}
+
+// send waits only if the socket's buffer is full.
+func (t *Transport) send(b []byte, to netip.AddrPort) error {
+	err := rawsock.Send(t.udp, netip.AddrPortFrom(to.Addr().Unmap(), to.Port()), b, nil)
+	if err != nil {
+		_, err = t.udp.WriteToUDPAddrPort(b, to)
+	}
+	return err
 }
 
 // DialTimeout connects from the bound address.

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"rhid/internal/sys/beat"
 )
 
 const retryInterval = 500 * time.Millisecond
@@ -99,14 +101,13 @@ func (d *Dir) WriteOnce(name string, content []byte, mode os.FileMode) error {
 
 // Run writes queued files, retries failed writes and clears resolved faults until ctx ends.
 func (d *Dir) Run(ctx context.Context) {
-	retry := time.NewTicker(retryInterval)
-	defer retry.Stop()
-	for {
+	for retry := beat.After(retryInterval); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-d.wake:
-		case <-retry.C:
+		case <-retry:
+			retry = beat.After(retryInterval)
 			d.clearResolvedFaults()
 		}
 		_ = d.Flush() // reported by Faults
