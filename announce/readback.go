@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/netip"
 	"time"
+
+	"rhid/internal/sys/beat"
 )
 
 // readSoon schedules a read as early as ReadGap allows.
@@ -28,7 +30,7 @@ func (r *Reconciler) read(ctx context.Context) {
 		return err
 	})
 	r.lastRead = time.Now()
-	r.readDue = r.lastRead.Add(r.pace.Resync)
+	r.readDue = beat.Next(r.lastRead, r.pace.Resync)
 	if err != nil {
 		if ctx.Err() == nil && r.readErr == "" {
 			r.log.Error("reading back failed", "error", err)
@@ -63,7 +65,7 @@ func (r *Reconciler) read(ctx context.Context) {
 // readChanges reports false if the whole target must be read.
 func (r *Reconciler) readChanges() bool {
 	target, ok := r.target.(ChangeReader)
-	resync := r.lastFull.Add(r.pace.Resync)
+	resync := beat.Next(r.lastFull, r.pace.Resync)
 	if !ok || r.readErr != "" || !time.Now().Before(resync) {
 		return false
 	}

@@ -78,7 +78,7 @@ func Open(s Settings, log *slog.Logger) (*World, error) {
 
 // newWorld returns a World backed by k, without a netlink subscription.
 func newWorld(k stack, s Settings, log *slog.Logger) *World {
-	w := &World{log: log, stack: k, lease: lease{gone: make(chan struct{}, 1)}}
+	w := &World{log: log, stack: k, lease: lease{gone: make(chan struct{}, 1), configured: make(chan struct{}, 1)}}
 	w.conf.Store(new(conf).next(s))
 	w.address = &addresses{w: w, changes: make(chan struct{}, 1), own: map[netip.Prefix]*local{}, borrowed: map[netip.Prefix]bool{}}
 	w.route = &routes{w: w, changes: make(chan struct{}, 1), own: map[netip.Prefix][]route{}, changed: map[netip.Prefix]lastChange{}}
@@ -100,6 +100,7 @@ func (w *World) Configure(s Settings) {
 		next.shared = w.owner.take(s)
 	}
 	w.conf.Store(next)
+	announce.Signal(w.lease.configured)
 	w.compare()
 }
 

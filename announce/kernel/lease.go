@@ -32,8 +32,9 @@ const (
 func leaseAddress() netip.Prefix { return netip.MustParsePrefix("169.254.151.1/32") }
 
 type lease struct {
-	renewed atomic.Pointer[time.Time] // nil before the first renewal
-	gone    chan struct{}             // signalled when the address is deleted
+	renewed    atomic.Pointer[time.Time] // nil before the first renewal
+	configured chan struct{}             // signalled when the settings have changed
+	gone       chan struct{}             // signalled when the address is deleted
 }
 
 var errNoLease = errors.New("the lease has expired because this process stalled or could not renew it")
@@ -78,12 +79,17 @@ func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) 
 		if w.lease.held() {
 			begun.Do(first)
 		}
+		ticks := ticker.C
+		if !w.conf.Load().leased() {
+			ticks = nil // a ticker that nobody waits for costs nothing
+		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-w.lease.gone:
 			stolen = w.lease.held()
-		case <-ticker.C:
+		case <-w.lease.configured:
+		case <-ticks:
 			stolen = false
 		}
 	}
