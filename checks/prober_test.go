@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rhid/internal/sys/beat"
 )
 
 // fixed are options whose prober says what it is told, by address.
@@ -170,9 +172,10 @@ func TestJitter(t *testing.T) {
 		p := newScript(good)
 		s := specOf("a", p)
 		s.Timing.Jitter, s.Timing.Timeout = 300*time.Millisecond, 500*time.Millisecond
+		firstBeat := beat.Until(heartbeat)
 		startRunner(t, s)
 		elapse(100 * time.Second)
-		slot := offset("a", time.Second) + slotGrain
+		slot := offset("a", time.Second).Truncate(heartbeat) + firstBeat
 		distances := map[time.Duration]bool{}
 		for _, at := range p.times() {
 			d := (at - slot) % time.Second

@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"time"
+
+	"rhid/internal/sys/beat"
 )
 
 // Run runs the checks until ctx ends, once. It returns nil.
@@ -24,7 +26,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(parent, cancel)()
 	now := time.Now()
-	r.ctx, r.lastBeat, r.origin = ctx, now, now
+	r.ctx, r.lastBeat, r.origin = ctx, now, beat.Next(now, heartbeat).Add(-heartbeat)
 	for _, e := range r.entries {
 		r.begin(e, now)
 	}
@@ -76,7 +78,7 @@ func (r *Runner) pass(ctx context.Context) (wake time.Time, from *entry, event *
 
 // attendAll looks at the times of all checks. Nothing has to keep them in order.
 func (r *Runner) attendAll(ctx context.Context, now time.Time) {
-	r.wakeAt = now.Add(heartbeat)
+	r.wakeAt = beat.Next(now, heartbeat)
 	for i := range r.plan {
 		s := &r.plan[i]
 		if !s.at.IsZero() && !s.at.After(now) {

@@ -207,8 +207,9 @@ func (r *Runner) begin(e *entry, now time.Time) {
 		return
 	}
 	// Checks that were added at different times share places, too.
-	origin := slotAfter(now, r.origin.Add(slotGrain), grainFor(e.spec.Timing.Interval))
-	e.phase = origin.Add(offset(e.spec.ID, e.spec.Timing.Interval))
+	interval := e.spec.Timing.Interval
+	grain := grainFor(interval, len(r.entries))
+	e.phase = slotAfter(now, r.origin, grain).Add(offset(e.spec.ID, interval).Truncate(grain))
 	e.next = e.slot(now)
 }
 

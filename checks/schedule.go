@@ -12,13 +12,20 @@ import (
 // waking up for each would be a good part of the cost of 1,000 a second.
 const slotGrain = 5 * time.Millisecond
 
-// grainFor returns the spacing of start times for checks with this interval. Long intervals
-// share fewer wake-ups, and are still spread over at least 50 start times.
-func grainFor(interval time.Duration) time.Duration {
-	if interval >= time.Second {
+// fewChecks is how many checks are too few to make a burst.
+const fewChecks = 64
+
+// grainFor returns the spacing of start times for checks with this interval. Long intervals share fewer wake-ups.
+// A few checks start with the scheduler's heartbeat; many are spread over at least 50 start times.
+func grainFor(interval time.Duration, checks int) time.Duration {
+	switch {
+	case interval < time.Second:
+		return slotGrain
+	case checks <= fewChecks:
+		return heartbeat
+	default:
 		return 4 * slotGrain
 	}
-	return slotGrain
 }
 
 // offset is where within a step a check has its place. It follows from the ID alone, so
@@ -29,7 +36,7 @@ func offset(id string, step time.Duration) time.Duration {
 	}
 	sum := sha256.Sum256([]byte(id))
 	slots := binary.BigEndian.Uint64(sum[:]) % uint64(step/slotGrain)
-	return (time.Duration(slots) * slotGrain).Truncate(grainFor(step))
+	return time.Duration(slots) * slotGrain
 }
 
 // slotAfter returns the first time after now that is a whole number of steps from

@@ -8,8 +8,15 @@ import (
 
 // Checks share wake-ups even if reloads add them at different times, and none waits longer than its interval.
 func TestChecksShareStartTimes(t *testing.T) {
-	for interval, want := range map[time.Duration]int{100 * time.Millisecond: 20, time.Second: 50, 2 * time.Second: 100} {
-		r := &Runner{origin: time.Unix(1000, 0)}
+	for _, tt := range []struct {
+		interval     time.Duration
+		checks, want int
+	}{{100 * time.Millisecond, 1, 20}, {time.Second, fewChecks, 4}, {time.Second, fewChecks + 1, 50}, {2 * time.Second, 2000, 100}} {
+		interval, want := tt.interval, tt.want
+		r := &Runner{origin: time.Unix(1000, 0), entries: map[string]*entry{}}
+		for i := range tt.checks {
+			r.entries[strconv.Itoa(i)] = nil
+		}
 		starts := map[time.Duration]bool{}
 		for i := range 2000 {
 			e := &entry{spec: specOf(strconv.Itoa(i), ProbeFunc(good))}

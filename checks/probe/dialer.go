@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks"
+	"rhid/internal/sys/rawsock"
 )
 
 // dialer makes the sockets that lead to a Target.
@@ -66,12 +67,12 @@ func (d dialer) open(ctx context.Context, kind, proto int, to netip.AddrPort, se
 
 // handshake opens a TCP connection and closes it. It uses the poller only if it must wait.
 func (d dialer) handshake(ctx context.Context, to netip.AddrPort) error {
-	sock, err := d.startConnect(ctx, unix.SOCK_STREAM, 0, to, nil)
+	sock, err := d.startConnect(ctx, unix.SOCK_STREAM, 0, to, deferHandshakeAck)
 	if err != nil {
 		return err
 	}
 	if !sock.pending {
-		_ = unix.Close(sock.fd) // an error would say nothing about the target
+		_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(sock.fd), 0, 0) // cannot block; an error would say nothing about the target
 		return nil
 	}
 	f, err := sock.await(ctx)
@@ -82,10 +83,15 @@ func (d dialer) handshake(ctx context.Context, to netip.AddrPort) error {
 	return nil
 }
 
+// deferHandshakeAck saves a segment where this side sends or closes first: that then completes the handshake.
+func deferHandshakeAck(fd int) error {
+	return os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK, 0))
+}
+
 // rawSocket is a non-blocking socket that is not yet registered with the poller.
 type rawSocket struct {
 	fd      int
-	peer    unix.Sockaddr
+	peer    rawsock.Address
 	pending bool // the handshake is in progress
 }
 
@@ -95,10 +101,11 @@ func (d dialer) startConnect(ctx context.Context, kind, proto int, to netip.Addr
 	if to.Addr().Is4() {
 		family = unix.AF_INET
 	}
-	sa, err := sockaddr(to)
+	zone, err := zoneID(to.Addr().Zone())
 	if err != nil {
 		return rawSocket{}, err
 	}
+	sa := rawsock.NewAddress(to, zone)
 	fd, err := unix.Socket(family, kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, proto)
 	if err != nil {
 		return rawSocket{}, os.NewSyscallError("socket", err)
@@ -135,8 +142,8 @@ func (s rawSocket) await(ctx context.Context) (*os.File, error) {
 }
 
 // tryConnect starts a non-blocking connect, or reports the state of the one in progress.
-func tryConnect(fd int, sa unix.Sockaddr) (pending bool, err error) {
-	switch err := unix.Connect(fd, sa); {
+func tryConnect(fd int, sa rawsock.Address) (pending bool, err error) {
+	switch err := rawsock.Connect(fd, &sa); {
 	case err == nil, errors.Is(err, unix.EISCONN):
 		return false, nil
 	case errors.Is(err, unix.EINPROGRESS), errors.Is(err, unix.EALREADY), errors.Is(err, unix.EINTR):
@@ -190,7 +197,7 @@ func lacks(what string, err error) error {
 	return hostLacks(fmt.Sprintf("%s cannot be used: %v", what, err))
 }
 
-func connected(ctx context.Context, f *os.File, sa unix.Sockaddr) error {
+func connected(ctx context.Context, f *os.File, sa rawsock.Address) error {
 	defer bind(ctx, f)()
 	raw, err := f.SyscallConn()
 	if err != nil {

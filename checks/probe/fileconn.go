@@ -13,7 +13,7 @@ import (
 // connectPlain opens a TCP session for one request without TLS. It saves the dozen system calls
 // of net.FileConn, and so sets neither TCP_NODELAY nor keepalives.
 func (d dialer) connectPlain(ctx context.Context, to netip.AddrPort) *session {
-	f, err := d.open(ctx, unix.SOCK_STREAM, 0, to, nil)
+	f, err := d.open(ctx, unix.SOCK_STREAM, 0, to, deferHandshakeAck)
 	if err != nil {
 		return &session{dialer: d, ctx: ctx, failed: d.dialFailure(ctx, err)}
 	}
