@@ -66,7 +66,9 @@ func (d *Daemon) configure(b model.Backends) error {
 }
 
 func (l *loop) setModel(m *model.Model) {
-	l.m = m
+	if l.m = m; l.d.parts == nil {
+		tuneGC(len(m.Services))
+	}
 	reported := m.Reported()
 	l.d.reported.Store(&reported)
 	l.d.notices.adopt(m)

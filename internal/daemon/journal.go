@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
+	"rhid/internal/sys/beat"
 )
 
 const (
@@ -26,34 +28,47 @@ func (d *Daemon) copyJournals(ctx context.Context) error {
 		return nil
 	}
 	var schedule copySchedule
-	for pause := copySoon; ; {
+	var pushed uint64
+	for pause, periodic := copySoon, beat.After(copyEvery); ; {
+		changed := false
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(copyEvery):
+		case <-periodic:
+			periodic, pushed = beat.After(copyEvery), d.pushNewRecords(ctx, pushed)
 		case <-d.copy:
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(pause):
+			changed = true
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(pause):
+			}
 		}
 		if d.overrideSeen.Swap(false) { // a command need not change the state of the node that took it
 			schedule = copySchedule{}
 		}
 		var due []string
-		due, pause = schedule.next(d.cluster.SparseView(), time.Now())
+		due, pause = schedule.next(d.cluster.SparseView(), time.Now(), changed)
 		d.withPeers(due, func(node string) error { return d.copyJournal(ctx, node) })
 	}
+}
+
+// pushNewRecords returns the ID up to which every live peer has been told of this node's records.
+func (d *Daemon) pushNewRecords(ctx context.Context, pushed uint64) uint64 {
+	last := d.journal.kept.LastID()
+	if last != pushed && !d.pushJournal(ctx) {
+		return pushed
+	}
+	return last
 }
 
 func (d *Daemon) copyAll(ctx context.Context) {
 	d.withPeers(d.livePeers(), func(node string) error { return d.copyJournal(ctx, node) })
 }
 
-// pushJournal makes the other nodes fetch this node's new records now.
-func (d *Daemon) pushJournal(ctx context.Context) {
-	d.withPeers(d.livePeers(), func(node string) error {
+// pushJournal makes the other nodes fetch this node's new records now, and reports whether all have.
+func (d *Daemon) pushJournal(ctx context.Context) bool {
+	return d.withPeers(d.livePeers(), func(node string) error {
 		_, err := d.cluster.Ask(ctx, node, askCopy, "")
 		return err
 	})
@@ -72,17 +87,20 @@ func (d *Daemon) livePeers() []string {
 	return names
 }
 
-// withPeers runs a request for several nodes concurrently.
-func (d *Daemon) withPeers(nodes []string, request func(node string) error) {
+// withPeers runs a request for several nodes concurrently, and reports whether all succeeded.
+func (d *Daemon) withPeers(nodes []string, request func(node string) error) bool {
+	var failed atomic.Bool
 	var all sync.WaitGroup
 	for _, node := range nodes {
 		all.Go(func() {
 			if err := request(node); err != nil {
+				failed.Store(true)
 				d.log.Debug("the journals of two nodes differ for now", "node", node, "error", err)
 			}
 		})
 	}
 	all.Wait()
+	return !failed.Load()
 }
 
 // askSoon fetches the records of a cluster change while the node that made it is still up.

@@ -10,6 +10,7 @@ import (
 // smallCluster peers the fetches slow down, so that their total does not grow quadratically.
 const (
 	copyEvery    = 2 * time.Second        // from a peer that shows no change
+	copyRarely   = 30 * time.Second       // from one that pushes its records, in case a push was lost
 	copySoon     = 100 * time.Millisecond // after a change in the cluster
 	smallCluster = 4
 )
@@ -24,8 +25,8 @@ type lastFetch struct {
 	state *cluster.State // as published then; each change is a new pointer
 }
 
-// next returns the peers that are due, and the pause before the round after this one.
-func (s *copySchedule) next(view cluster.View, now time.Time) (due []string, pause time.Duration) {
+// next returns the peers that are due, and the pause before the round after this one. changed reports a change in the cluster.
+func (s *copySchedule) next(view cluster.View, now time.Time, changed bool) (due []string, pause time.Duration) {
 	peers := time.Duration(max(smallCluster, len(view.Nodes)-1))
 	fetched := make(map[string]lastFetch, len(view.Nodes))
 	for i := range view.Nodes {
@@ -34,7 +35,11 @@ func (s *copySchedule) next(view cluster.View, now time.Time) (due []string, pau
 			continue
 		}
 		last := s.fetched[n.Name]
-		if peers == smallCluster || last.state != n.State || now.Sub(last.at) >= copyEvery*peers/smallCluster {
+		every := copyEvery*peers/smallCluster - copySoon
+		if n.State.Has(cluster.CapabilityJournalPush) {
+			every = max(every, copyRarely)
+		}
+		if changed && peers == smallCluster || last.state != n.State || now.Sub(last.at) >= every {
 			due, last = append(due, n.Name), lastFetch{now, n.State}
 		}
 		fetched[n.Name] = last

@@ -29,12 +29,31 @@ func TestJournalFetchesSlowDownInALargeCluster(t *testing.T) {
 		}
 		var schedule copySchedule
 		start := time.Now()
-		schedule.next(view, start)
+		schedule.next(view, start, true)
 		for i := range tt.changed {
 			view.Nodes[1+i].State = new(cluster.State)
 		}
-		if due, pause := schedule.next(view, start.Add(tt.after)); len(due) != tt.due || pause != tt.pause {
+		if due, pause := schedule.next(view, start.Add(tt.after), true); len(due) != tt.due || pause != tt.pause {
 			t.Errorf("%s: %d peers are due, then a pause of %v; want %d and %v", tt.name, len(due), pause, tt.due, tt.pause)
 		}
+	}
+}
+
+func TestJournalsAtRestAreFetchedRarelyFromPeersThatPush(t *testing.T) {
+	view := cluster.View{Self: "self"}
+	for name, capabilities := range map[string][]string{"older": nil, "current": cluster.Capabilities()} {
+		state := &cluster.State{Capabilities: capabilities}
+		view.Nodes = append(view.Nodes, cluster.NodeView{Node: cluster.Node{Name: name}, Liveness: cluster.Alive, State: state})
+	}
+	var schedule copySchedule
+	fetches, start := map[string]int{}, time.Now()
+	for at := time.Duration(0); at < time.Minute; at += copyEvery {
+		due, _ := schedule.next(view, start.Add(at), false)
+		for _, name := range due {
+			fetches[name]++
+		}
+	}
+	if fetches["older"] != 30 || fetches["current"] != 2 {
+		t.Errorf("fetches in a minute: %v, want 30 and 2", fetches)
 	}
 }

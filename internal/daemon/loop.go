@@ -16,6 +16,7 @@ import (
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/retention"
+	"rhid/internal/sys/beat"
 	"rhid/internal/sys/state"
 	"rhid/services"
 )
@@ -30,6 +31,7 @@ type loop struct {
 	ask     chan func()
 	stopped chan struct{} // closed when run has returned
 	timer   *time.Timer   // for Effects.NextWake
+	polls   *time.Timer
 
 	clearingShifts sync.WaitGroup
 
@@ -90,8 +92,8 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 	defer l.stopDNS()
 	l.configureLatency(l.m)
 	defer l.configureLatency(nil)
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
+	l.polls = time.NewTimer(beat.Until(tick))
+	defer l.polls.Stop()
 	changed := l.d.changeSignals()
 	l.stalls = newStallDetector()
 	turn := func() { l.step(l.observeReceivedRoutes()) }
@@ -103,13 +105,13 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 		if l.engine.Phase() == failover.Stopped {
 			break
 		}
-		turn = l.nextTurn(ctx, changed, ticker.C, stop, reload)
+		turn = l.nextTurn(ctx, changed, stop, reload)
 	}
 	return nil
 }
 
 // nextTurn waits for work, and returns nil when ctx ends.
-func (l *loop) nextTurn(ctx context.Context, changed changeSignals, ticks <-chan time.Time, stop, reload <-chan struct{}) func() {
+func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload <-chan struct{}) func() {
 	select {
 	case <-ctx.Done():
 		return nil
@@ -127,7 +129,8 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, ticks <-chan
 		return func() { l.step(l.observeReceivedRoutes()) }
 	case <-changed.bfd:
 		return func() { l.recordBFDChanges(time.Now()) }
-	case <-ticks:
+	case <-l.polls.C:
+		l.polls.Reset(beat.Until(tick))
 		return l.poll
 	case command := <-l.ask:
 		return command

@@ -9,6 +9,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/beat"
 )
 
 // alarmKey identifies an alarm.
@@ -39,7 +40,7 @@ func (d *Daemon) watchAlarms(ctx context.Context) error {
 		if raised == nil {
 			raised = d.lastAlarms()
 		}
-		pause = alarmsEvery
+		pause = beat.Until(alarmsEvery)
 		s, err := d.alarming(ctx, d.announcer.Troubled, buffer)
 		if err != nil {
 			buffer = nil // the loop may still write to it

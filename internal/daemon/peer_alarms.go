@@ -12,6 +12,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/beat"
 )
 
 // alarmExchange holds the alarms that only one node can detect, such as a lost BGP session,
@@ -25,7 +26,8 @@ type alarmExchange struct {
 type peerAlarms struct {
 	alarms  []control.Alarm
 	started time.Time // identifies the run of the peer that raised them
-	stale   bool      // the peer's journal shows a later change
+	fetched time.Time
+	stale   bool // the peer's journal shows a later change
 }
 
 func (x *alarmExchange) publish(raised []control.Alarm) {
@@ -67,7 +69,11 @@ func (x *alarmExchange) ofLivePeers(view *cluster.View) []control.Alarm {
 	return alarms
 }
 
-const peerAlarmsEvery = time.Second
+const (
+	peerAlarmsEvery = time.Second
+	// peerAlarmsRefresh updates the details of alarms that stand, which the journal does not show.
+	peerAlarmsRefresh = 10 * time.Second
+)
 
 // followPeerAlarms keeps the exchange up to date. The replicated journal shows when a
 // peer's alarms change, so a cluster without alarms sends nothing for this.
@@ -77,7 +83,7 @@ func (d *Daemon) followPeerAlarms(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(peerAlarmsEvery):
+		case <-beat.After(peerAlarmsEvery):
 		}
 		records, next := d.journal.kept.Follow(cursor)
 		cursor = next
@@ -99,14 +105,15 @@ func (d *Daemon) followPeerAlarms(ctx context.Context) {
 
 func (d *Daemon) refreshPeerAlarms(ctx context.Context, n *cluster.NodeView, changed bool) {
 	known := d.notices.exchange.get(n.Name)
-	known.stale = known.stale || changed || len(known.alarms) > 0 || !known.started.Equal(n.Started)
+	outdated := len(known.alarms) > 0 && time.Since(known.fetched) >= peerAlarmsRefresh
+	known.stale = known.stale || changed || outdated || !known.started.Equal(n.Started)
 	// By then the peer has published its first alarms, also those that outlasted a restart and are not journalled again.
 	hasStarted := time.Since(n.Started) >= timing.Ready+alarmsEvery
 	if known.stale && n.Liveness == cluster.Alive && (hasStarted || n.State.Has(cluster.CapabilityAlarms)) {
 		if alarms, err := d.fetchAlarms(ctx, n); err != nil {
 			d.log.Debug("a peer's alarms are not known for now", "node", n.Name, "error", err)
 		} else {
-			known = peerAlarms{alarms: alarms, started: n.Started, stale: !hasStarted}
+			known = peerAlarms{alarms: alarms, started: n.Started, fetched: time.Now(), stale: !hasStarted}
 		}
 	}
 	d.notices.exchange.set(n.Name, known)

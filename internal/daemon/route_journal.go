@@ -23,11 +23,30 @@ type routeJournal struct {
 
 // serviceRoutes are the VIPs of one service and what the journal says about them.
 type serviceRoutes struct {
-	vips      map[netip.Prefix]announce.VIPStatus
-	announced map[string]bool      // by backend
+	vips      []announce.VIPStatus // sorted
+	announced []string             // backends
 	refused   map[string]bool      // by router
 	lost      map[string]time.Time // the last removal by another program, by backend
 	back      map[string]time.Time // the last repair, by backend
+}
+
+// set stores a VIP's status, or removes it if that is nil.
+func (s *serviceRoutes) set(vip netip.Prefix, status *announce.VIPStatus) {
+	i, found := slices.BinarySearchFunc(s.vips, vip, func(v announce.VIPStatus, p netip.Prefix) int { return v.Prefix.Compare(p) })
+	if found {
+		s.vips = slices.Delete(s.vips, i, i+1)
+	}
+	if status != nil {
+		s.vips = slices.Insert(s.vips, i, *status)
+	}
+}
+
+// setEntry makes a map on first use, because most services never need these.
+func setEntry[V any](m *map[string]V, key string, value V) {
+	if *m == nil {
+		*m = map[string]V{}
+	}
+	(*m)[key] = value
 }
 
 func newRouteJournal(journal *events, onWithdrawn func(string, time.Time)) routeJournal {
@@ -38,7 +57,7 @@ func (j *routeJournal) update(changed map[netip.Prefix]announce.VIPStatus, now t
 	touched := map[string]bool{}
 	for vip, status := range changed {
 		if old := j.owners[vip]; old != "" && old != status.Service {
-			delete(j.services[old].vips, vip)
+			j.services[old].set(vip, nil)
 			touched[old] = true
 		}
 		if status.Service == "" { // the announcer has forgotten it
@@ -46,12 +65,10 @@ func (j *routeJournal) update(changed map[netip.Prefix]announce.VIPStatus, now t
 			continue
 		}
 		if j.services[status.Service] == nil {
-			j.services[status.Service] = &serviceRoutes{
-				vips: map[netip.Prefix]announce.VIPStatus{}, announced: map[string]bool{}, refused: map[string]bool{},
-				lost: map[string]time.Time{}, back: map[string]time.Time{},
-			}
+			j.services[status.Service] = new(serviceRoutes)
 		}
-		j.owners[vip], j.services[status.Service].vips[vip], touched[status.Service] = status.Service, status, true
+		j.owners[vip], touched[status.Service] = status.Service, true
+		j.services[status.Service].set(vip, &status)
 	}
 	for _, name := range slices.Sorted(maps.Keys(touched)) {
 		j.record(name, j.services[name], now)
@@ -62,14 +79,14 @@ func (j *routeJournal) update(changed map[netip.Prefix]announce.VIPStatus, now t
 }
 
 func (j *routeJournal) record(service string, of *serviceRoutes, now time.Time) {
-	vips := slices.SortedFunc(maps.Values(of.vips), func(a, b announce.VIPStatus) int { return a.Prefix.Compare(b.Prefix) })
+	vips := of.vips
 	for _, target := range [...]string{model.ViaBGP, model.ViaKernel} {
 		switch out, gone := report.Reached(vips, target); {
-		case out && !of.announced[target]:
-			of.announced[target] = true
+		case out && !slices.Contains(of.announced, target):
+			of.announced = append(of.announced, target)
 			j.journal.add(report.RoutesChanged(service, target, "announced", vips, now))
-		case gone && of.announced[target]:
-			delete(of.announced, target)
+		case gone && slices.Contains(of.announced, target):
+			of.announced = slices.DeleteFunc(of.announced, func(each string) bool { return each == target })
 			j.onWithdrawn(service, now)
 			j.journal.add(report.RoutesChanged(service, target, "withdrawn", vips, now))
 		}
@@ -77,7 +94,7 @@ func (j *routeJournal) record(service string, of *serviceRoutes, now time.Time) 
 	refused := report.At(vips, announce.Refused)
 	for _, router := range slices.Sorted(maps.Keys(refused)) {
 		if !of.refused[router] {
-			of.refused[router] = true
+			setEntry(&of.refused, router, true)
 			j.journal.record(slog.LevelError, report.RouteRefused(service, router, refused[router], now))
 		}
 	}
@@ -91,11 +108,11 @@ func (j *routeJournal) record(service string, of *serviceRoutes, now time.Time) 
 	for _, target := range [...]string{announce.AddressTarget, model.ViaKernel} {
 		r := report.RepairsOf(vips, target)
 		if r.Lost.After(of.lost[target]) {
-			of.lost[target] = r.Lost
+			setEntry(&of.lost, target, r.Lost)
 			j.journal.record(slog.LevelWarn, report.RouteRemoved(service, target, r, now))
 		}
 		if r.Back.After(of.back[target]) && !r.Back.Before(r.Lost) {
-			of.back[target] = r.Back
+			setEntry(&of.back, target, r.Back)
 			j.journal.add(report.RouteRestored(service, target, r))
 		}
 	}

@@ -13,10 +13,11 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-	"unsafe" //nolint:depguard // unix.SockaddrLinklayer cannot hold a long hardware address
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/rawsock"
 )
 
 // Host is the Network of this machine. It needs CAP_NET_RAW and CAP_NET_ADMIN.
@@ -122,12 +123,8 @@ func (h *Host) Send(to netip.Addr, payload []byte) error {
 	if h.address.Is4() {
 		conn, source = h.udp4, unix.PktInfo4(&unix.Inet4Pktinfo{Spec_dst: h.address.As4()})
 	}
-	var destination unix.Sockaddr = &unix.SockaddrInet6{Addr: to.As16(), Port: int(h.port)}
-	if to.Is4() {
-		destination = &unix.SockaddrInet4{Addr: to.As4(), Port: int(h.port)}
-	}
 	// A full send buffer, as behind an unresolved neighbour, must drop the datagram and not block.
-	return withDescriptor(conn, func(fd int) error { return unix.Sendmsg(fd, payload, source, destination, 0) })
+	return rawsock.Send(conn, netip.AddrPortFrom(to, h.port), payload, source)
 }
 
 // SendVia implements Network.
@@ -141,29 +138,11 @@ func (h *Host) SendService(gateway Gateway, packet ServicePacket) error {
 }
 
 func (h *Host) sendPacket(gateway Gateway, to netip.Addr, packet []byte) error {
-	link := linkAddress{Family: unix.AF_PACKET, Ifindex: int32(gateway.Interface), Protocol: networkOrder(unix.ETH_P_IPV6)}
+	var protocol uint16 = unix.ETH_P_IPV6
 	if to.Is4() {
-		link.Protocol = networkOrder(unix.ETH_P_IP)
+		protocol = unix.ETH_P_IP
 	}
-	link.Halen = uint8(copy(link.Addr[:], gateway.MAC))
-	return withDescriptor(h.packet, func(fd int) error {
-		_, _, errno := unix.Syscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&packet[0])), uintptr(len(packet)), 0,
-			uintptr(unsafe.Pointer(&link)), unsafe.Sizeof(link))
-		if errno != 0 {
-			return errno
-		}
-		return nil
-	})
-}
-
-// linkAddress is struct sockaddr_ll with room for any hardware address. The kernel refuses one that is shorter than the
-// device's, and the usual 8 bytes hold neither that of an IPv6 tunnel nor that of InfiniBand.
-type linkAddress struct {
-	Family, Protocol uint16
-	Ifindex          int32
-	Hatype           uint16
-	Pkttype, Halen   uint8
-	Addr             [32]byte
+	return rawsock.SendOnLink(h.packet, gateway.Interface, gateway.MAC, protocol, packet)
 }
 
 // Redirect is an ICMP redirect that a router has sent to this host.
@@ -181,44 +160,35 @@ const readSize = 128
 // Receive implements Network.
 func (h *Host) Receive(ctx context.Context, to Receiver) {
 	var readers sync.WaitGroup
-	readers.Go(func() { h.readPackets(h.packet, to) })
-	readers.Go(func() { h.readPackets(h.packet6, to) })
-	readers.Go(func() { readUDP(h.udp4, to.Deliver) })
+	packet := func(d rawsock.Datagram) { h.deliverPacket(d.Payload, to) }
+	udp := func(d rawsock.Datagram) { to.Deliver(destinationOf(d.Control), d.Payload) }
+	readers.Go(func() { read(h.packet, packet) })
+	readers.Go(func() { read(h.packet6, packet) })
+	readers.Go(func() { read(h.udp4, udp) })
 	if h.udp6 != nil {
-		readers.Go(func() { readUDP(h.udp6, to.Deliver) })
+		readers.Go(func() { read(h.udp6, udp) })
 	}
 	<-ctx.Done()
 	h.closeSockets()
 	readers.Wait()
 }
 
-func (h *Host) readPackets(socket *os.File, receiver Receiver) {
-	buffer := make([]byte, readSize)
-	for {
-		n, err := socket.Read(buffer)
-		if errors.Is(err, os.ErrClosed) {
-			return
-		}
-		if packet, ok := parseServicePacket(buffer[:n]); ok {
-			receiver.DeliverService(packet)
-		} else if router, destination, ok := parseRedirect(buffer[:n]); ok {
-			h.redirect.Store(&Redirect{router, destination, time.Now()})
-		} else if to, payload, ok := parseProbe(buffer[:n]); ok && h.isLocal(to) { // as another node's probe needs the VIP to be
-			receiver.Deliver(to, payload)
+// read passes on a socket's datagrams until it is closed.
+func read(socket syscall.Conn, deliver func(rawsock.Datagram)) {
+	if reader, err := rawsock.NewReader(socket, readSize, readSize); err == nil {
+		for d, open := reader.Read(); open; d, open = reader.Read() {
+			deliver(d)
 		}
 	}
 }
 
-func readUDP(conn *net.UDPConn, deliver func(netip.Addr, []byte)) {
-	buffer, control := make([]byte, readSize), make([]byte, readSize)
-	for {
-		n, controlSize, _, _, err := conn.ReadMsgUDPAddrPort(buffer, control)
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if err == nil {
-			deliver(destinationOf(control[:controlSize]), buffer[:n])
-		}
+func (h *Host) deliverPacket(data []byte, receiver Receiver) {
+	if packet, ok := parseServicePacket(data); ok {
+		receiver.DeliverService(packet)
+	} else if router, destination, ok := parseRedirect(data); ok {
+		h.redirect.Store(&Redirect{router, destination, time.Now()})
+	} else if to, payload, ok := parseProbe(data); ok && h.isLocal(to) { // as another node's probe needs the VIP to be
+		receiver.Deliver(to, payload)
 	}
 }
 

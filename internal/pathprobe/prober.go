@@ -23,6 +23,8 @@ type Options struct {
 	Keys          func() [][]byte // the current gossip keys
 	Network       Network
 	Log           *slog.Logger
+	// Align, if set, returns when the next probes at rest are due, at most one interval from now.
+	Align func(now time.Time, interval time.Duration) time.Time
 }
 
 // Prober sends and answers path probes. It is safe for concurrent use.

@@ -153,7 +153,9 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	due := s.previous[:0]
 	if !now.Before(s.nextSteady) {
 		due = s.peers.take(s.vips.take(due, steadyBudget), peerBudget)
-		s.nextSteady = now.Add(p.restInterval())
+		if s.nextSteady = now.Add(p.restInterval()); p.opts.Align != nil {
+			s.nextSteady = p.opts.Align(now, p.restInterval())
+		}
 		batch = p.sampleProbes(now)
 	}
 	if next = s.nextFast; len(s.queue) == 0 && s.nextSteady.After(next) {

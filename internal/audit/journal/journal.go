@@ -93,6 +93,13 @@ func (j *Journal) Add(e control.Event) {
 	j.put(Record{ID: j.last, Event: e})
 }
 
+// LastID returns the ID of this node's latest record.
+func (j *Journal) LastID() uint64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.last
+}
+
 // put is called with the lock held.
 func (j *Journal) put(r Record) {
 	evicted := max(0, len(j.kept)+1-Size)

@@ -12,6 +12,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/audit/journal"
 	"rhid/internal/config"
+	"rhid/internal/sys/beat"
 )
 
 const (
@@ -108,7 +109,7 @@ func (n *Notifier) Run(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(pollInterval):
+		case <-beat.After(pollInterval):
 		}
 	}
 }

@@ -44,7 +44,11 @@ func (t *Timers) Overdue(clock *timing.Clock, node string) bool {
 }
 
 // Reset makes a node that failed to export eligible again at once.
-func (t *Timers) Reset(node string) { delete(t.byNode, node) }
+func (t *Timers) Reset(node string) {
+	if delete(t.byNode, node); len(t.byNode) == 0 {
+		t.byNode = nil // at rest no timer runs, and an empty map would still take half a kilobyte
+	}
+}
 
 // Configure forgets the nodes that a reload has removed.
 func (t *Timers) Configure() {
