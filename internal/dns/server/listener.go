@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -13,12 +14,13 @@ import (
 
 const (
 	udpBufferSize = 1 << 20 // bytes; the kernel caps it at net.core.rmem_max and wmem_max
+	maxUDPSockets = 8
 	errorBackoff  = 100 * time.Millisecond
 )
 
-// listener is the pair of sockets of one address.
+// listener has the sockets of one address. The kernel spreads the resolvers over the UDP sockets, one for each core.
 type listener struct {
-	udp *net.UDPConn
+	udp []*net.UDPConn
 	tcp *net.TCPListener
 }
 
@@ -32,19 +34,25 @@ func listen(address netip.AddrPort) (*listener, error) {
 	// The address may be a VIP that the host gets later. The option applies to IPv6 too.
 	freeBind := socketOption{unix.IPPROTO_IP, unix.IP_FREEBIND, 1}
 	udpOptions := []socketOption{
-		freeBind, packetInfo, {unix.SOL_SOCKET, unix.SO_RCVBUF, udpBufferSize}, {unix.SOL_SOCKET, unix.SO_SNDBUF, udpBufferSize},
-	}
-	udp, err := listenConfig(udpOptions...).ListenPacket(context.Background(), "udp"+family, address.String())
-	if err != nil {
-		return nil, err
+		freeBind, packetInfo, {unix.SOL_SOCKET, unix.SO_REUSEPORT, 1},
+		{unix.SOL_SOCKET, unix.SO_RCVBUF, udpBufferSize}, {unix.SOL_SOCKET, unix.SO_SNDBUF, udpBufferSize},
 	}
 	tcpOptions := []socketOption{freeBind, {unix.SOL_SOCKET, unix.SO_RCVBUF, tcpBufferSize}, {unix.SOL_SOCKET, unix.SO_SNDBUF, tcpBufferSize}}
+	// TCP comes first, because it is not shared: a second server fails here, before it can take any query.
 	tcp, err := listenConfig(tcpOptions...).Listen(context.Background(), "tcp"+family, address.String())
 	if err != nil {
-		udp.Close()
 		return nil, err
 	}
-	return &listener{udp: udp.(*net.UDPConn), tcp: tcp.(*net.TCPListener)}, nil //nolint:errcheck // the networks determine the types
+	l := &listener{tcp: tcp.(*net.TCPListener)} //nolint:errcheck // the network determines the type
+	for range min(runtime.GOMAXPROCS(0), maxUDPSockets) {
+		udp, err := listenConfig(udpOptions...).ListenPacket(context.Background(), "udp"+family, address.String())
+		if err != nil {
+			l.close()
+			return nil, err
+		}
+		l.udp = append(l.udp, udp.(*net.UDPConn)) //nolint:errcheck // likewise
+	}
+	return l, nil
 }
 
 func listenConfig(options ...socketOption) *net.ListenConfig {
@@ -60,7 +68,9 @@ func listenConfig(options ...socketOption) *net.ListenConfig {
 }
 
 func (l *listener) close() {
-	l.udp.Close()
+	for _, udp := range l.udp {
+		udp.Close()
+	}
 	l.tcp.Close()
 }
 

@@ -103,7 +103,9 @@ func (s *server) updateListeners(addresses []netip.AddrPort) {
 			continue
 		}
 		s.listeners[address] = l
-		s.running.Go(func() { s.serveUDP(l.udp) })
+		for _, udp := range l.udp {
+			s.running.Go(func() { s.serveUDP(udp) })
+		}
 		s.running.Go(func() { s.acceptTCP(l.tcp) })
 		s.log.Info("listening", "address", address)
 	}
