@@ -20,6 +20,7 @@ const (
 	// failable is how many services have a check of their own. The rest share one, so that
 	// the cost of checking is the same at every size.
 	failable   = 20
+	checkPort  = 8000
 	configFile = "/etc/rhid/rhid.yaml"
 	deadline   = 2 * time.Minute
 )
@@ -29,6 +30,7 @@ type clusterSpec struct {
 	nodes, services int
 	ownChecks       int      // services with a check of their own
 	checkTimers     string   // of those checks
+	tcpChecks       bool     // connect to checkPort and the following ports, instead of reading files
 	options         []string // lines of the cluster section
 	reflect         bool     // the router sends the VIPs' routes back to the nodes
 }
@@ -62,6 +64,10 @@ nodes:
 	}
 	b.WriteString("checks:\n")
 	for i := range c.ownChecks {
+		if c.tcpChecks {
+			fmt.Fprintf(&b, "  c%d: {type: tcp, address: 'self:%d'}\n", i, checkPort+i)
+			continue
+		}
 		fmt.Fprintf(&b, "  c%d: {type: file, path: %s, %s, fall: 1, rise: 1}\n", i, checkFile(i), c.checkTimers)
 	}
 	fmt.Fprintf(&b, "  c%d: {type: file, path: %s}\nservices:\n", c.ownChecks, checkFile(c.ownChecks))

@@ -1,0 +1,53 @@
+// Package figures writes the results of `make bench-peers`.
+package figures
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Publish prints a section of the results, unless the test has failed. If RHID_FIGURES names a directory, it writes
+// NAME.md there. If RHID_FIGURES_PAGE names a page, it replaces the text between that page's markers for the section.
+func Publish(t *testing.T, name, text string) {
+	t.Helper()
+	if t.Failed() {
+		return // a report comes from one complete run
+	}
+	fmt.Fprint(t.Output(), "\n", text, "\n") //nolint:errcheck // the test's log
+	if dir := os.Getenv("RHID_FIGURES"); dir != "" {
+		write(t, filepath.Join(dir, name+".md"), text)
+	}
+	page := os.Getenv("RHID_FIGURES_PAGE")
+	if page == "" {
+		return
+	}
+	old, err := os.ReadFile(page) //nolint:gosec // chosen by the developer
+	begin, end := "<!-- "+name+": begin -->\n", "<!-- "+name+": end -->\n"
+	before, rest, _ := strings.Cut(string(old), begin)
+	_, after, found := strings.Cut(rest, end)
+	if !found {
+		t.Fatalf("%s: add the lines %q and %q where the results belong (%v)", page, begin, end, err)
+	}
+	write(t, page, before+begin+"\n"+text+"\n"+end+after)
+}
+
+// Attach writes a file that a section refers to, beside each copy of the section.
+func Attach(t *testing.T, name, content string) {
+	t.Helper()
+	if dir := os.Getenv("RHID_FIGURES"); dir != "" {
+		write(t, filepath.Join(dir, name), content)
+	}
+	if page := os.Getenv("RHID_FIGURES_PAGE"); page != "" {
+		write(t, filepath.Join(filepath.Dir(page), name), content)
+	}
+}
+
+func write(t *testing.T, file, text string) {
+	t.Helper()
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil { //nolint:gosec // part of the manual
+		t.Fatal(err)
+	}
+}
