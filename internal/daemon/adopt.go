@@ -66,9 +66,7 @@ func (d *Daemon) configure(b model.Backends) error {
 }
 
 func (l *loop) setModel(m *model.Model) {
-	if l.m = m; l.d.parts == nil {
-		tuneGC(len(m.Services))
-	}
+	l.m = m
 	reported := m.Reported()
 	l.d.reported.Store(&reported)
 	l.d.notices.adopt(m)

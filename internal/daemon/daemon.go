@@ -54,6 +54,7 @@ type Daemon struct {
 	notices      notices
 	copy         chan struct{} // receives a value when another node has something for the journal
 	overrideSeen atomic.Bool   // a peer has sent an override since the journals were last fetched
+	copying      sync.Map      // by node: the semaphore of copyJournal
 	notify       *notifier
 	runner       Checks
 	announcer    *announce.Announcer

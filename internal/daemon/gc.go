@@ -3,22 +3,49 @@ package daemon
 import (
 	"os"
 	"runtime/debug"
+	"time"
 )
 
-// With many services the heap is most of a node's memory, and hardly changes. Go's default would reserve as much again.
+// With many services the heap is most of a node's memory, and at rest it hardly changes. Go's default reserves as
+// much again. A tight collector would slow down a start or a large failover by a third, so it is only for rest.
 const (
 	manyServices     = 500
+	burstServices    = 100 // whose state changes at once
+	restAfterBurst   = 10 * time.Second
 	defaultGCPercent = 100
 	tightGCPercent   = 25
 )
 
-// tuneGC leaves the collector alone if the operator has set GOGC.
-func tuneGC(services int) {
-	switch {
-	case os.Getenv("GOGC") != "":
-	case services >= manyServices:
-		debug.SetGCPercent(tightGCPercent)
-	default:
-		debug.SetGCPercent(defaultGCPercent)
+// gcPolicy chooses how much free heap the collector keeps.
+type gcPolicy struct {
+	apply     func(percent int) // nil leaves the collector alone
+	lastBurst time.Time
+	tight     bool
+}
+
+func newGCPolicy(now time.Time, simulated bool) gcPolicy {
+	if simulated || os.Getenv("GOGC") != "" {
+		return gcPolicy{}
+	}
+	return gcPolicy{lastBurst: now, apply: func(percent int) {
+		if debug.SetGCPercent(percent); percent == tightGCPercent {
+			go debug.FreeOSMemory()
+		}
+	}}
+}
+
+// observe follows a step of the engine, in which the state of some of this node's services has changed.
+func (p *gcPolicy) observe(now time.Time, services, changed int) {
+	if changed >= burstServices {
+		p.lastBurst = now
+	}
+	tight := services >= manyServices && now.Sub(p.lastBurst) >= restAfterBurst
+	if tight == p.tight || p.apply == nil {
+		return
+	}
+	if p.tight = tight; tight {
+		p.apply(tightGCPercent)
+	} else {
+		p.apply(defaultGCPercent)
 	}
 }

@@ -111,7 +111,16 @@ func (d *Daemon) askSoon() {
 	}
 }
 
+// copyJournal waits for a copy that is under way, because two would fetch the same records.
 func (d *Daemon) copyJournal(ctx context.Context, node string) error {
+	stored, _ := d.copying.LoadOrStore(node, make(chan struct{}, 1))
+	turn, _ := stored.(chan struct{})
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	for {
 		after, err := d.journal.kept.ResumeID(ctx, node)
 		if err != nil {

@@ -32,6 +32,7 @@ type loop struct {
 	stopped chan struct{} // closed when run has returned
 	timer   *time.Timer   // for Effects.NextWake
 	polls   *time.Timer
+	gc      gcPolicy
 
 	clearingShifts sync.WaitGroup
 
@@ -64,7 +65,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l := &loop{
 		d: d, journal: d.journal, ask: make(chan func()), stopped: make(chan struct{}), timer: time.NewTimer(time.Hour),
 		loaded: now, failedAt: now, backends: m.Backends, foreignRoutes: newForeignRoutes(),
-		received: map[netip.Prefix][]evidence.ReceivedRoute{},
+		received: map[netip.Prefix][]evidence.ReceivedRoute{}, gc: newGCPolicy(now, d.parts != nil),
 	}
 	l.routeJournal = newRouteJournal(d.journal, l.timeWithdrawal)
 	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)
@@ -183,6 +184,7 @@ func (l *loop) step(events ...failover.Event) {
 
 // applyEffects serves the routers first, then the other nodes, then the journal.
 func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
+	l.gc.observe(time.Now(), len(l.m.Services), len(effects.ChangedServices))
 	if effects.Wanted != nil {
 		l.d.announcer.Set(effects.Wanted, effects.Complete)
 		runtime.Gosched()
