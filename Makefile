@@ -162,10 +162,13 @@ bench: ## measure; figures with p50 and p99
 
 # The programs take turns, so all their labs are up at once.
 .PHONY: bench-peers
-bench-peers: build check-root ## compare with ExaBGP, keepalived and HAProxy; RHID_RUNS=N, UPDATE=1 writes the docs (needs root)
+bench-peers: build check-root ## compare with other programs and the last release; RHID_RUNS=N, UPDATE=1 writes the docs (needs root)
 	@EXTRA_PACKAGES='exabgp:exabgp keepalived:keepalived netcat-openbsd:nc.openbsd gnuplot-nox:gnuplot' scripts/install-test-deps.sh
-	RHID_LABS=16 RHID_BIN='$(abspath $(BIN))/rhid' $(GO) test -tags bench -count=1 -v -timeout $(MEASURE_TIMEOUT) \
-	  -exec '$(CURDIR)/scripts/in-namespace.sh' ./internal/test/perf/peers -out '$(abspath $(DIST))' $(if $(filter 1,$(UPDATE)),-update)
+	@mkdir -p '$(DIST)'
+	RHID_LABS=16 RHID_BIN='$(abspath $(BIN))/rhid' RHID_FIGURES='$(abspath $(DIST))' \
+	  RHID_FIGURES_PAGE='$(if $(filter 1,$(UPDATE)),$(CURDIR)/docs/figures.md)' \
+	  $(GO) test -tags integration,bench -vet=off -count=1 -v -p 1 -timeout $(MEASURE_TIMEOUT) -exec '$(CURDIR)/scripts/in-namespace.sh' \
+	  -run '^(TestPeers|TestFootprint|TestDNSEfficiencyBesideGdnsd)$$' ./internal/test/perf/peers ./internal/test/perf/scale ./internal/dns/server
 
 demo: build ## one process tree on loopback: fail and heal a backend, watch the router
 	$(BIN)/rhid demo

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	"rhid/internal/dns/clients"
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/policy"
+	"rhid/internal/test/perf/figures"
 )
 
 const (
@@ -76,7 +78,7 @@ func writeFile(t *testing.T, path string, content []byte) {
 	}
 }
 
-// startGdnsd serves the equivalent of benchSnapshot, with one UDP thread like rhid.
+// startGdnsd serves the equivalent of benchSnapshot, with a UDP thread for each core like rhid.
 func startGdnsd(t *testing.T) (pid int) {
 	var nets, resources []byte
 	zone := []byte("@ SOA ns1 hostmaster 1 7200 1800 1209600 60\n@ NS ns1\nns1 A 192.0.2.53\n")
@@ -92,9 +94,9 @@ func startGdnsd(t *testing.T) (pid int) {
 	writeFile(t, dir+"/geoip/nets", nets)
 	writeFile(t, dir+"/zones/g.test", zone)
 	writeFile(t, dir+"/config", fmt.Appendf(nil, `
-options => {listen => %s, udp_threads => 1, tcp_threads => 1, run_dir => %s/run, state_dir => %[2]s/state}
-plugins => {geoip => {maps => {m => {datacenters => [bj, sh], nets => nets}}, resources => {%s}}}
-`, gdnsdAddress, dir, resources))
+options => {listen => %[1]s, udp_threads => %[4]d, tcp_threads => 1, run_dir => %[2]s/run, state_dir => %[2]s/state}
+plugins => {geoip => {maps => {m => {datacenters => [bj, sh], nets => nets}}, resources => {%[3]s}}}
+`, gdnsdAddress, dir, resources, min(runtime.GOMAXPROCS(0), maxUDPSockets)))
 	pid = startProcess(t, "gdnsd", "-c", dir, "start")
 	waitFor(t, "gdnsd answers", func() bool { return strings.Contains(dig(gdnsdAddress, "n0.g.test"), "ANSWER: 1") })
 	return pid
@@ -132,7 +134,7 @@ func peakMiB(t *testing.T, pid int) float64 {
 
 func queriesPerCPUSecond(t *testing.T, address string, pid int, queries string) float64 {
 	before := cpuSeconds(pid)
-	out, err := exec.Command("dnsperf", "-s", address, "-B", "-d", queries, "-l", "4").CombinedOutput()
+	out, err := exec.Command("dnsperf", "-s", address, "-B", "-d", queries, "-l", "4", "-c", "8").CombinedOutput()
 	if err != nil {
 		t.Fatalf("dnsperf: %v\n%s", err, out)
 	}
@@ -161,8 +163,9 @@ func TestDNSEfficiencyBesideGdnsd(t *testing.T) {
 	slices.Sort(rhidRates)
 	slices.Sort(gdnsdRates)
 	rhidRate, gdnsdRate := rhidRates[benchRounds/2], gdnsdRates[benchRounds/2]
-	t.Logf("median queries per CPU-second: rhid %.0f, gdnsd %.0f (ratio %.2f); peak RSS: rhid %.0f MiB, gdnsd %.0f MiB",
-		rhidRate, gdnsdRate, rhidRate/gdnsdRate, peakMiB(t, rhid), peakMiB(t, gdnsd))
+	figures.Publish(t, "dns-rate", fmt.Sprintf("| server | queries per CPU-second | relative to gdnsd | peak memory |\n|---|---|---|---|\n"+
+		"| `rhid dns` | %.0f | %.2f × | %.0f MiB |\n| gdnsd | %.0f | 1.00 × | %.0f MiB |\n",
+		rhidRate, rhidRate/gdnsdRate, peakMiB(t, rhid), gdnsdRate, peakMiB(t, gdnsd)))
 	if rhidRate < gdnsdRate/2 || peakMiB(t, rhid) >= 100 {
 		t.Error("want at least half of gdnsd's rate, in under 100 MiB")
 	}

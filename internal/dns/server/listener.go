@@ -34,8 +34,11 @@ func listen(address netip.AddrPort) (*listener, error) {
 	// The address may be a VIP that the host gets later. The option applies to IPv6 too.
 	freeBind := socketOption{unix.IPPROTO_IP, unix.IP_FREEBIND, 1}
 	udpOptions := []socketOption{
-		freeBind, packetInfo, {unix.SOL_SOCKET, unix.SO_REUSEPORT, 1},
+		freeBind, {unix.SOL_SOCKET, unix.SO_REUSEPORT, 1},
 		{unix.SOL_SOCKET, unix.SO_RCVBUF, udpBufferSize}, {unix.SOL_SOCKET, unix.SO_SNDBUF, udpBufferSize},
+	}
+	if address.Addr().Unmap().IsUnspecified() { // it costs a route lookup for each query
+		udpOptions = append(udpOptions, packetInfo)
 	}
 	tcpOptions := []socketOption{freeBind, {unix.SOL_SOCKET, unix.SO_RCVBUF, tcpBufferSize}, {unix.SOL_SOCKET, unix.SO_SNDBUF, tcpBufferSize}}
 	// TCP comes first, because it is not shared: a second server fails here, before it can take any query.

@@ -6,24 +6,18 @@ package peers
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
+
+	"rhid/internal/test/perf/figures"
 )
 
 const (
-	figuresFile = "../../../../docs/figures.md"
 	plotName    = "peers.svg"
 	fastAdvert  = 100 * time.Millisecond
-)
-
-var (
-	outDir = flag.String("out", "../../../../dist", "directory for the tables and the plot")
-	update = flag.Bool("update", false, "also write the results into docs/figures.md")
 )
 
 var failoverContenders = []settings{
@@ -51,9 +45,6 @@ func TestPeers(t *testing.T) {
 	if err != nil || runs < 1 {
 		t.Fatalf("RHID_RUNS is %q; set it to a whole number of at least 1", os.Getenv("RHID_RUNS"))
 	}
-	if err := os.MkdirAll(*outDir, 0o755); err != nil {
-		t.Fatal(err)
-	}
 	environment := describeEnvironment(t)
 
 	var failovers []failoverResult
@@ -66,13 +57,6 @@ func TestPeers(t *testing.T) {
 
 	report := fmt.Sprintf("Times are medians, with their range (n = %d).\n\n%s\n%s\n%s\n![Times and CPU cost on logarithmic axes](%s)\n\n%s",
 		runs, failoverTable(failovers), faultTable(failovers), costTable(costs), plotName, environment)
-	fmt.Print("\n", report, "\n")
-	writeFile(t, filepath.Join(*outDir, "peers.md"), report)
-	svg := plot(t, failovers, costs)
-	writeFile(t, filepath.Join(*outDir, plotName), svg)
-	if *update {
-		before, after := splitFigures(t)
-		writeFile(t, figuresFile, before+report+after)
-		writeFile(t, filepath.Join(filepath.Dir(figuresFile), plotName), svg)
-	}
+	figures.Publish(t, "peers", report)
+	figures.Attach(t, plotName, plot(t, failovers, costs))
 }

@@ -120,18 +120,6 @@ func plot(t *testing.T, failovers []failoverResult, costs []costResult) string {
 	return output(t, render(t, "plot", panels), "gnuplot") + "\n"
 }
 
-// splitFigures returns the text of the figures page before and after the generated part.
-func splitFigures(t *testing.T) (before, after string) {
-	t.Helper()
-	const begin, end = "<!-- bench-peers: begin -->\n", "<!-- bench-peers: end -->\n"
-	before, rest, _ := strings.Cut(readFile(t, figuresFile), begin)
-	_, after, found := strings.Cut(rest, end)
-	if !found {
-		t.Fatalf("%s: add the lines %q and %q where the results belong", figuresFile, begin, end)
-	}
-	return before + begin + "\n", "\n" + end + after
-}
-
 func output(t *testing.T, input string, argv ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
@@ -152,10 +140,3 @@ func readFile(t *testing.T, file string) string {
 	return string(text)
 }
 
-func writeFile(t *testing.T, file, text string) {
-	t.Helper()
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("wrote %s", file)
-}
