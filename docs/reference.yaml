@@ -177,7 +177,7 @@ notify:
       # file whose first line is the community, for v2c
       community_file: /etc/rhid/snmp.community
 
-# the embedded BGP speaker
+# the built-in BGP speaker
 bgp:
   # autonomous system number of all hosts; a node may have its own
   asn: 65010

@@ -18,7 +18,7 @@ type Config struct {
 	Log      Log               `yaml:"log" doc:"logging"`
 	Journal  Journal           `yaml:"journal" doc:"the audit journal, in cluster.state_dir; see docs/audit.md"`
 	Notify   []Notify          `yaml:"notify" doc:"receivers of alarms and events; one node sends for all; none by default"`
-	BGP      BGP               `yaml:"bgp" doc:"the embedded BGP speaker"`
+	BGP      BGP               `yaml:"bgp" doc:"the built-in BGP speaker"`
 	BMP      *BMP              `yaml:"bmp" doc:"BMP collector (RFC 7854), which shows the VIP routes that routers accepted; off by default"`
 	Kernel   Kernel            `yaml:"kernel" doc:"announcing as kernel routes for FRR or BIRD to export"`
 	VIP      VIP               `yaml:"vip" doc:"how VIPs are made local on the host; a service may differ"`
