@@ -150,13 +150,16 @@ func queryName(client *lab.Node, server host) (address string, err error) {
 	if err != nil {
 		return "", err
 	}
+	if reply.Rcode == dns.RcodeServerFailure { // a stale server sends resolvers to another
+		return "", fmt.Errorf("SERVFAIL from %s", server.name)
+	}
 	if len(reply.Answer) != 1 {
 		return fmt.Sprintf("%s with %d records", dns.RcodeToString[reply.Rcode], len(reply.Answer)), nil
 	}
 	return dns.Field(reply.Answer[0], 1), nil
 }
 
-// resolveName tries the servers in turn and takes the first response, as a resolver does.
+// resolveName tries the servers in turn and takes the first answer, as a resolver does.
 func resolveName(client *lab.Node, first int) (err error) {
 	servers := dcHosts()
 	for i := range servers {
