@@ -15,14 +15,16 @@ const (
 	filterTime = 6 * time.Second
 )
 
-// pauseHost stops the daemon and drops all packets, as a paused virtual machine does. The links keep their carrier.
+// pauseHost stops the daemon and HAProxy, and drops all packets, as a paused virtual machine does. The links keep their carrier.
 func (s *soak) pauseHost(h host) (resume func()) {
+	s.Node(h.name).Freeze("haproxy") // or its own checks would mark the servers down
 	s.Blackhole(h.name + ":eth1")
 	s.proc[h.name].Stop()
 	s.Blackhole(h.name + ":eth2")
 	return func() {
 		s.Unblackhole(h.name + ":eth2")
 		s.Unblackhole(h.name + ":eth1")
+		s.Node(h.name).Thaw("haproxy")
 		s.proc[h.name].Cont()
 	}
 }
