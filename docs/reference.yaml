@@ -92,7 +92,7 @@ log:
   # form of a log line (text, json; default text)
   format: text
 
-# the audit journal, in cluster.state_dir; see docs/audit.md
+# the audit journal, in cluster.state_dir; see docs/how-to/audit.md
 journal:
   # how long records are kept (default 9600h)
   max_age: 9600h
@@ -124,7 +124,7 @@ notify:
   - name: chat
     webhook:
       url: "https://chat.example.com/hook"
-      # file with a custom body, as a Go text/template; see docs/notifications.md
+      # file with a custom body, as a Go text/template; see docs/how-to/notifications.md
       template_file: /etc/rhid/chat.tmpl
   - name: dingtalk
     webhook:
@@ -1200,7 +1200,7 @@ services:
       type: icmp
       address: 10.1.0.1
 
-# named sets of services that are moved together; see docs/groups.md
+# named sets of services that are moved together; see docs/how-to/groups.md
 groups:
   # the group's name; commands take it as group:NAME (required)
   - name: payments
@@ -1215,7 +1215,7 @@ groups:
     # node eligibility while the group's check is down (standby, down; default standby)
     effect: standby
 
-# the tunnel for services with keep_connections; see docs/connections.md
+# the tunnel for services with keep_connections; see docs/how-to/connections.md
 forwarding:
   # UDP port of the VXLAN tunnel, the same on every node (default 4151)
   port: 4151
@@ -1224,7 +1224,7 @@ forwarding:
   # rhid uses this bit of the packet mark and the next higher one (default 24)
   mark_bit: 24
 
-# DNS steering (GSLB), served by rhid dns; off by default; see docs/dns.md
+# DNS steering (GSLB), served by rhid dns; off by default; see docs/how-to/dns.md
 dns:
   # IP addresses and ports of rhid dns; self is the node's own address (default self:53)
   listen: ["self:53"]

@@ -94,7 +94,7 @@ func TestLinksOfTheManualLeadSomewhere(t *testing.T) {
 
 // TestStartPagesAgree: both languages have the same commands, files and output.
 func TestStartPagesAgree(t *testing.T) {
-	english, chinese := fences.FindAllString(text(t, "..", "docs/start.md"), -1), fences.FindAllString(text(t, "..", "docs/start.zh.md"), -1)
+	english, chinese := fences.FindAllString(text(t, "..", "docs/getting-started/start.md"), -1), fences.FindAllString(text(t, "..", "docs/getting-started/start.zh.md"), -1)
 	if diff := cmp.Diff(english, chinese); diff != "" || len(english) < 9 {
 		t.Errorf("(-start.md +start.zh.md):\n%s", diff)
 	}

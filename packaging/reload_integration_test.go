@@ -39,7 +39,7 @@ func reloadUnderShippedUnit(t *testing.T, deb string) {
 	h.until("the signal reloads with another socket", func() bool { return strings.Contains(h.ask("ip route"), "10.255.0.3 ") })
 
 	// The manual's drop-in for another socket.
-	_, dropin, found := strings.Cut(text(t, "..", "docs/operations.md"), "[Service]\nExecReload=\n")
+	_, dropin, found := strings.Cut(text(t, "..", "docs/how-to/operations.md"), "[Service]\nExecReload=\n")
 	if !found {
 		t.Fatal("the manual has no drop-in for ExecReload")
 	}

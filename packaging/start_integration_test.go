@@ -18,14 +18,14 @@ import (
 	"rhid/internal/test/lab"
 )
 
-var update = flag.Bool("update", false, "write what was printed into docs/start.md")
+var update = flag.Bool("update", false, "write what was printed into docs/getting-started/start.md")
 
 const (
-	startPage = "../docs/start.md"
+	startPage = "../docs/getting-started/start.md"
 	startWait = time.Minute // until what the page shows is so
 )
 
-// TestStartPage types docs/start.md in, on machines that have a Debian with FRR or
+// TestStartPage types docs/getting-started/start.md in, on machines that have a Debian with FRR or
 // HAProxy and nothing of rhid, and compares what they print with the page, but for
 // times. With -update the page shows what they printed.
 func TestStartPage(t *testing.T) {

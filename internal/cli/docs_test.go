@@ -174,7 +174,7 @@ func entered(t *testing.T, text string) error {
 // configuration and each part of one, and rhid each command. What rhid cannot judge says
 // so: "text" is not to be copied, "… fragment" is a part of another program's file.
 func TestWhatTheManualShowsIsAccepted(t *testing.T) {
-	pages, err := filepath.Glob("../../docs/*.md")
+	pages, err := filepath.Glob("../../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,9 +22,9 @@ import (
 	"rhid/services"
 )
 
-var update = flag.Bool("update", false, "write docs/json.md anew")
+var update = flag.Bool("update", false, "write docs/reference/json.md anew")
 
-const jsonPage = "../../docs/json.md"
+const jsonPage = "../../docs/reference/json.md"
 
 // meaningsFile has a line "Type.field meaning" for each JSON field.
 const meaningsFile = "testdata/json-fields.txt"
@@ -177,7 +177,7 @@ func TestJSONIsInOneStyle(t *testing.T) {
 	now := lines(j.out.String())
 	for line := range lines(string(page)) {
 		if !now[line] {
-			t.Errorf("docs/json.md promises what is no longer so: %s", line)
+			t.Errorf("docs/reference/json.md promises what is no longer so: %s", line)
 		}
 	}
 }

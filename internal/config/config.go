@@ -16,7 +16,7 @@ type Config struct {
 	Control  Control           `yaml:"control" doc:"the control socket"`
 	Web      *Web              `yaml:"web" doc:"read-only HTTP for metrics and the status page; off by default"`
 	Log      Log               `yaml:"log" doc:"logging"`
-	Journal  Journal           `yaml:"journal" doc:"the audit journal, in cluster.state_dir; see docs/audit.md"`
+	Journal  Journal           `yaml:"journal" doc:"the audit journal, in cluster.state_dir; see docs/how-to/audit.md"`
 	Notify   []Notify          `yaml:"notify" doc:"receivers of alarms and events; one node sends for all; none by default"`
 	BGP      BGP               `yaml:"bgp" doc:"the built-in BGP speaker"`
 	BMP      *BMP              `yaml:"bmp" doc:"BMP collector (RFC 7854), which shows the VIP routes that routers accepted; off by default"`
@@ -29,10 +29,10 @@ type Config struct {
 	Nodes    []Node            `yaml:"nodes" doc:"the load-balancer hosts"`
 	Checks   map[string]*Check `yaml:"checks" doc:"named health checks, shared by services"`
 	Services []Service         `yaml:"services" doc:"the business services"`
-	Groups   []ServiceGroup    `yaml:"groups" doc:"named sets of services that are moved together; see docs/groups.md"`
+	Groups   []ServiceGroup    `yaml:"groups" doc:"named sets of services that are moved together; see docs/how-to/groups.md"`
 
-	Forwarding *Forwarding `yaml:"forwarding" doc:"the tunnel for services with keep_connections; see docs/connections.md"`
-	DNS        *DNS        `yaml:"dns" doc:"DNS steering (GSLB), served by rhid dns; off by default; see docs/dns.md"`
+	Forwarding *Forwarding `yaml:"forwarding" doc:"the tunnel for services with keep_connections; see docs/how-to/connections.md"`
+	DNS        *DNS        `yaml:"dns" doc:"DNS steering (GSLB), served by rhid dns; off by default; see docs/how-to/dns.md"`
 
 	Written Written `yaml:"-"`
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-const mistakesPage = "../../docs/troubleshooting.md"
+const mistakesPage = "../../docs/how-to/troubleshooting.md"
 
 // mistakesHead starts the generated table, which ends the page.
 const mistakesHead = `<!-- Generated from here on: go test ./internal/config -run TestMistakes -update -->
@@ -30,7 +30,7 @@ var shownMistakes = []string{
 	"socket", "endpoint for reports on the network, in the clear",
 }
 
-// TestMistakesInTheManual makes sure that docs/troubleshooting.md has the sentences as they
+// TestMistakesInTheManual makes sure that docs/how-to/troubleshooting.md has the sentences as they
 // are; TestWrong makes sure that they are what comes of each mistake.
 func TestMistakesInTheManual(t *testing.T) {
 	current, err := os.ReadFile(mistakesPage)
@@ -62,6 +62,6 @@ func TestMistakesInTheManual(t *testing.T) {
 		}
 	}
 	if text, err := os.ReadFile(mistakesPage); err != nil || !bytes.Equal(text, page.Bytes()) {
-		t.Errorf("docs/troubleshooting.md is not up to date (%v): go test ./internal/config -run TestMistakes -update", err)
+		t.Errorf("docs/how-to/troubleshooting.md is not up to date (%v): go test ./internal/config -run TestMistakes -update", err)
 	}
 }

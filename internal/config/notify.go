@@ -36,7 +36,7 @@ type Notify struct {
 type Webhook struct {
 	URL        string `yaml:"url" required:"true" secret:"true" doc:"http or https; a status of 2xx is success"`
 	Format     string `yaml:"format" default:"json" enum:"json,alertmanager,slack,dingtalk,wecom,feishu" doc:"format of the body"`
-	Template   string `yaml:"template_file" doc:"file with a custom body, as a Go text/template; see docs/notifications.md"`
+	Template   string `yaml:"template_file" doc:"file with a custom body, as a Go text/template; see docs/how-to/notifications.md"`
 	TokenFile  string `yaml:"token_file" doc:"file whose first line is sent as a bearer token"`
 	SecretFile string `yaml:"secret_file" doc:"file whose first line is the signing secret of a dingtalk or feishu bot"`
 }

@@ -11,21 +11,21 @@ import (
 	"rhid/internal/config/strict"
 )
 
-const manualFile = "../../docs/checks.md"
+const manualFile = "../../docs/reference/checks.md"
 
 const manualHead = `# Check types
 
     rhid checks types radius      # type-specific and common options
 
-[reference.yaml](reference.yaml) has an example of each type with all of its keys, and
-[health.md](health.md) explains how checks determine service health. Passive types observe
-existing traffic: [passive.md](passive.md).
+[reference.yaml](../reference.yaml) has an example of each type with all of its keys, and
+[health.md](../how-to/health.md) explains how checks determine service health. Passive types observe
+existing traffic: [passive.md](../how-to/passive.md).
 
 | type | target | what it does |
 |---|---|---|
 `
 
-// manual returns docs/checks.md, whose sections after the table are written by hand.
+// manual returns docs/reference/checks.md, whose sections after the table are written by hand.
 func manual(text []byte) []byte {
 	b := bytes.NewBufferString(manualHead)
 	for _, t := range DescribeTypes() {
@@ -43,7 +43,7 @@ func manual(text []byte) []byte {
 // cell makes a text fit for a cell of a table.
 func cell(s string) string { return strings.ReplaceAll(s, "|", "\\|") }
 
-// TestReferenceOfChecks makes sure that docs/checks.md says what the program says.
+// TestReferenceOfChecks makes sure that docs/reference/checks.md says what the program says.
 func TestReferenceOfChecks(t *testing.T) {
 	text, err := os.ReadFile(manualFile)
 	if err != nil {
@@ -56,7 +56,7 @@ func TestReferenceOfChecks(t *testing.T) {
 			t.Fatal(err)
 		}
 	case !bytes.Equal(text, want):
-		t.Error("docs/checks.md is not up to date: go test ./internal/config -run TestReference -update")
+		t.Error("docs/reference/checks.md is not up to date: go test ./internal/config -run TestReference -update")
 	}
 }
 

@@ -176,6 +176,6 @@ func shadowFinding(node string) control.Finding {
 	return control.Finding{
 		Severity: control.SeverityProblem, Code: "shadow", Node: node,
 		Evidence:   "the daemon runs in shadow mode: it announces nothing, and no session, route or path has been verified",
-		Correction: "rhid status # shows the agreement; docs/migration.md has the cutover",
+		Correction: "rhid status # shows the agreement; docs/how-to/migration.md has the cutover",
 	}
 }

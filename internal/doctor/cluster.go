@@ -138,6 +138,6 @@ func alarmCorrection(alarm *control.Alarm, cfg *config.Config) string {
 	case alarm.Service != "":
 		return "rhid explain " + Quote(alarm.Service)
 	default:
-		return "grep -A3 -F " + Quote("`"+code+"`") + " /usr/share/doc/rhid/docs/alarms.md"
+		return "grep -A3 -F " + Quote("`"+code+"`") + " /usr/share/doc/rhid/docs/reference/alarms.md"
 	}
 }

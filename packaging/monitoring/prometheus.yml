@@ -1,4 +1,4 @@
-# Example: scrape every node with the viewer role (docs/monitoring.md).
+# Example: scrape every node with the viewer role (docs/how-to/monitoring.md).
 rule_files: [rhid.rules.yml]
 scrape_configs:
   - job_name: rhid

@@ -1,4 +1,4 @@
-# Alerts on rhid, for Prometheus. What to do is in docs/alarms.md.
+# Alerts on rhid, for Prometheus. What to do is in docs/reference/alarms.md.
 # Every node reports the whole cluster, so service alerts aggregate across nodes.
 groups:
   - name: rhid

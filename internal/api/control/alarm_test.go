@@ -20,7 +20,7 @@ func read(t *testing.T, path string) string {
 	return string(b)
 }
 
-// TestEachAlarmSaysWhatToDo: whoever is woken by a code finds it in docs/alarms.md,
+// TestEachAlarmSaysWhatToDo: whoever is woken by a code finds it in docs/reference/alarms.md,
 // and finds nothing there that rhid never says.
 func TestEachAlarmSaysWhatToDo(t *testing.T) {
 	files, err := filepath.Glob("*.go")
@@ -35,7 +35,7 @@ func TestEachAlarmSaysWhatToDo(t *testing.T) {
 		}
 	}
 	var documented []string
-	for line := range strings.Lines(read(t, "../../../docs/alarms.md")) {
+	for line := range strings.Lines(read(t, "../../../docs/reference/alarms.md")) {
 		cells := strings.Split(line, " | ")
 		if !strings.HasPrefix(line, "| `") || len(cells) != 3 {
 			continue
@@ -48,13 +48,13 @@ func TestEachAlarmSaysWhatToDo(t *testing.T) {
 	known = slices.Compact(known) // both packages name digest-differs
 	slices.Sort(documented)
 	if diff := cmp.Diff(known, documented); diff != "" || len(known) < 30 {
-		t.Errorf("docs/alarms.md (-code +page):\n%s", diff)
+		t.Errorf("docs/reference/alarms.md (-code +page):\n%s", diff)
 	}
 }
 
 // TestReasonsAreInTheManual: a program that reads a decision knows each of its codes.
 func TestReasonsAreInTheManual(t *testing.T) {
-	_, listed, _ := strings.Cut(read(t, "../../../docs/control.md"), "\nReasons: ")
+	_, listed, _ := strings.Cut(read(t, "../../../docs/reference/control.md"), "\nReasons: ")
 	listed, _, _ = strings.Cut(listed, "\n\n")
 	var known, documented []string
 	code := read(t, "../../../services/reasons.go")
@@ -65,7 +65,7 @@ func TestReasonsAreInTheManual(t *testing.T) {
 		documented = append(documented, m[1])
 	}
 	if diff := cmp.Diff(known, documented); diff != "" || len(known) < 20 {
-		t.Errorf("docs/control.md (-code +page):\n%s", diff)
+		t.Errorf("docs/reference/control.md (-code +page):\n%s", diff)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestAlarmsHaveCodesOfTheList(t *testing.T) {
 			continue
 		}
 		if found := alarm.FindString(read(t, f)); found != "" {
-			t.Errorf("%s: %s: the code belongs into internal/api/control/api.go and docs/alarms.md", f, found)
+			t.Errorf("%s: %s: the code belongs into internal/api/control/api.go and docs/reference/alarms.md", f, found)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // WithAliases returns a value that encodes as v does, plus the deprecated JSON field names
-// listed in docs/upgrading.md. A value that has none is returned unchanged.
+// listed in docs/how-to/upgrading.md. A value that has none is returned unchanged.
 //
 // Aliases are added only on output, which keeps them out of gossip and the public Go types.
 // Each wrapper embeds the current type and shadows the fields that lead to an alias.

@@ -208,7 +208,7 @@ type Condition struct {
 
 // Alarm is something that a person should look at.
 type Alarm struct {
-	Code    string    `json:"code"` // docs/alarms.md lists them
+	Code    string    `json:"code"` // docs/reference/alarms.md lists them
 	What    string    `json:"what"`
 	Service string    `json:"service,omitempty"` // where it is about one
 	Node    string    `json:"node,omitempty"`    // the node that raised it, unless that is this one
@@ -242,7 +242,7 @@ type Problem struct {
 }
 
 // Codes of alarms, besides those of the cluster's own problems (cluster.ProblemCode).
-// Monitoring matches on them; docs/alarms.md says of each what to do.
+// Monitoring matches on them; docs/reference/alarms.md says of each what to do.
 const (
 	AlarmNoHolder       = "no-holder"         // no router has a route of any node
 	AlarmFewHolders     = "few-holders"       // fewer nodes announce a service than should

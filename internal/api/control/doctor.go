@@ -18,7 +18,7 @@ const (
 // Finding is one result of `rhid doctor`.
 type Finding struct {
 	Severity   FindingSeverity `json:"severity"`
-	Code       string          `json:"code"` // of a check in docs/doctor.md, or of an alarm
+	Code       string          `json:"code"` // of a check in docs/how-to/doctor.md, or of an alarm
 	Node       string          `json:"node"`
 	Evidence   string          `json:"evidence"`
 	Correction string          `json:"correction,omitempty"` // a shell command; a part after # is advice

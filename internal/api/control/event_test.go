@@ -12,10 +12,10 @@ import (
 )
 
 func TestEventKindsAreCompleteAndDocumented(t *testing.T) {
-	_, listed, _ := strings.Cut(read(t, "../../../docs/control.md"), "\nEvent kinds: ")
+	_, listed, _ := strings.Cut(read(t, "../../../docs/reference/control.md"), "\nEvent kinds: ")
 	listed, _, _ = strings.Cut(listed, ".")
 	if diff := cmp.Diff("`"+strings.Join(EventKinds(), "`, `")+"`", strings.ReplaceAll(listed, "\n", " ")); diff != "" {
-		t.Errorf("docs/control.md (-code +page):\n%s", diff)
+		t.Errorf("docs/reference/control.md (-code +page):\n%s", diff)
 	}
 	literal := regexp.MustCompile(`control\.Event\{[^}]*?Kind: "([a-z-]+)"`)
 	for _, dir := range []string{"../report", "../../daemon", "../../failover"} {

@@ -14,7 +14,7 @@ const (
 	maxConnections = 1000 // held, and again short ones in progress
 )
 
-// Options are the settings of a run; docs/probe.md describes them.
+// Options are the settings of a run; docs/how-to/probe.md describes them.
 type Options struct {
 	Target       netip.AddrPort
 	For          time.Duration // 0 runs until the context ends

@@ -8,5 +8,5 @@
 //	go test ./internal/test/sim -run TestScripts -rewrite        # record the output of testdata/*.txt
 //	go test ./internal/test/sim -v -run TestRandomNetworks -seed 42 # one run, with its trace
 //
-// docs/simulator.md describes the model and the script language.
+// docs/internals/simulator.md describes the model and the script language.
 package sim

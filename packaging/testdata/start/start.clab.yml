@@ -1,4 +1,4 @@
-# The machines of docs/start.md, before anything of rhid is on them: two data
+# The machines of docs/getting-started/start.md, before anything of rhid is on them: two data
 # centres with a router (FRR) and load balancers (HAProxy on port 8080) each, and a
 # client of the first. The routers know each other and nothing of rhid.
 name: start

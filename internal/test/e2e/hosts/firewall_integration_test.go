@@ -51,7 +51,7 @@ func TestStrictIPv6FilterRaisesNoAlarm(t *testing.T) {
 // The manual's rule set is loaded as it stands.
 func TestManualsRuleSet(t *testing.T) {
 	t.Parallel()
-	manual, err := os.ReadFile("../../../../docs/firewall.md")
+	manual, err := os.ReadFile("../../../../docs/how-to/firewall.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,7 +37,7 @@ func TestSilentHostIsDisplaced(t *testing.T) {
 	})
 }
 
-// This is the configuration of docs/bgp.md.
+// This is the configuration of docs/how-to/bgp.md.
 func TestPrependsExtendTakeoverToAnotherAS(t *testing.T) {
 	t.Parallel()
 	n := startServing(t, &design{Order: "a1, b1, b2, a2", RouterOption: "attributes: {ranks: [{prepend: 2}], worst: {prepend: 5}}"})

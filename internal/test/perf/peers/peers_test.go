@@ -1,7 +1,7 @@
 //go:build bench
 
 // Package peers compares rhid with ExaBGP, keepalived and HAProxy for `make bench-peers`.
-// docs/figures.md describes the method.
+// docs/reference/figures.md describes the method.
 package peers
 
 import (

@@ -147,7 +147,7 @@ func measureLargeStart(t *testing.T, binary string) usage {
 	return u
 }
 
-// TestFootprint is part of `make bench-peers`. docs/figures.md describes the method.
+// TestFootprint is part of `make bench-peers`. docs/reference/figures.md describes the method.
 func TestFootprint(t *testing.T) {
 	release, current := lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)
 	var b strings.Builder
