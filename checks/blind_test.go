@@ -7,13 +7,12 @@ import (
 	"time"
 )
 
-// lacking is a probe on a host without means.
-func lacking(context.Context) Result { return Blindf("no file descriptor left").Result("") }
+// blindProbe is a probe on a host that is out of resources.
+func blindProbe(context.Context) Result { return Blindf("no file descriptor left").Result("") }
 
-// A host that runs out of descriptors withdraws nothing for it: its checks keep
-// their states whatever their rule is, say that they are blind, and go on from
-// there when they can see again.
-func TestHostWithoutMeansKeepsItsWord(t *testing.T) {
+// A host that runs out of descriptors withdraws nothing: under every rule its checks keep their states,
+// report that they are blind, and resume once they can probe again.
+func TestBlindCheckKeepsItsState(t *testing.T) {
 	for name, rules := range map[string]Rules{
 		"rise and fall": {}, "window": {Window: Window{Size: 4, Fail: 2}}, "link": {Link: Link{Size: 10, MaxLoss: 20}},
 		"rate": {Rate: Rate{Over: time.Minute, Min: 90, MinSamples: 2}},
@@ -28,7 +27,7 @@ func TestHostWithoutMeansKeepsItsWord(t *testing.T) {
 					t.Fatalf("%+v", ev)
 				}
 				elapse(20 * time.Second)
-				p.set(lacking)
+				p.set(blindProbe)
 				ev := <-r.Events()
 				if ev.State != Up || !ev.Blind || ev.Result.Cause != CauseInternal || !strings.Contains(ev.Why, "no file descriptor left") {
 					t.Errorf("blind: %+v", ev)
@@ -51,10 +50,10 @@ func TestHostWithoutMeansKeepsItsWord(t *testing.T) {
 	}
 }
 
-// A host without means from the start knows nothing.
-func TestHostWithoutMeansKnowsNothing(t *testing.T) {
+// A check that is blind from the start stays unknown.
+func TestCheckBlindFromStartStaysUnknown(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		p := newScript(lacking)
+		p := newScript(blindProbe)
 		r := startRunner(t, specOf("a", p))
 		if ev := <-r.Events(); ev.State != Unknown || !ev.Blind {
 			t.Errorf("%+v", ev)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Cause says in one word why a probe failed. It is stable and documented, so
-// that alarms and tests can match on it; Result.Detail is for people.
+// Cause classifies a failed probe. Its values are stable and documented, so that alarms and tests can
+// match on them; Result.Detail is the human-readable form.
 type Cause string
 
 // The causes of a failed probe.
@@ -17,38 +17,37 @@ const (
 	CauseTimeout  Cause = "timeout"  // no answer within the timeout
 	CauseRefused  Cause = "refused"  // the target refused the connection
 	CauseNetwork  Cause = "network"  // unreachable, reset, no route
-	CauseAnswer   Cause = "answer"   // it answered, but not what was expected
+	CauseAnswer   Cause = "answer"   // the response was not the expected one
 	CauseTLS      Cause = "tls"      // handshake or certificate
 	CauseResolve  Cause = "resolve"  // the name has no address
 	CauseExec     Cause = "exec"     // the command could not be run, or died
-	CauseInternal Cause = "internal" // this host lacks something: descriptors, permission
+	CauseInternal Cause = "internal" // a problem on this host, such as descriptors or permissions
 )
 
 // Result is the outcome of one probe.
 type Result struct {
 	OK       bool      `json:"ok"`
 	Degraded bool      `json:"degraded,omitempty"` // OK, but needs attention: an expiring certificate, slow responses
-	Cause    Cause     `json:"cause,omitempty"`    // why not, CauseNone when OK
+	Cause    Cause     `json:"cause,omitempty"`    // CauseNone when OK
 	Detail   string    `json:"detail"`             // one sentence an operator understands, without the target's name
 	Start    time.Time `json:"start,omitzero"`     // when the probe began
 	Took     Millis    `json:"took_ms"`            // end to end
 
-	// Warning says that a command exited 1 and that this was taken as OK.
+	// Warning is set when a command exited with status 1 and this counted as OK.
 	Warning bool `json:"warning,omitempty"`
 
-	// Blind says that this host had no means to probe (descriptors, memory,
-	// ports): the result says nothing of the target, and changes no state.
+	// Blind is set when this host lacked the resources to probe (descriptors, memory, ports). The result
+	// is no evidence about the target and changes no state.
 	Blind bool `json:"blind,omitempty"`
 
-	// Inconclusive says that the target does not know its own health yet. The
-	// result changes no state and, unlike Blind, is no fault of this host.
+	// Inconclusive is set when the target does not know its own health yet. The result changes no state
+	// and, unlike Blind, is not a fault of this host.
 	Inconclusive bool `json:"-"`
 
-	// Counts is what a probe of a passive type saw. It is judged in place of
-	// OK, which then says only that there was something to look at.
+	// Counts is the traffic that a passive probe observed. The rules evaluate it instead of OK, which then
+	// only means that the observation succeeded.
 	Counts *Counts `json:"counts,omitempty"`
-	// Maintenance says that the check's maintenance file is there. The result
-	// counts all the same.
+	// Maintenance is set when the check's maintenance file exists. The result still counts.
 	Maintenance bool `json:"maintenance,omitempty"`
 }
 
@@ -58,7 +57,7 @@ type Prober interface {
 	Probe(ctx context.Context) Result
 }
 
-// State is what a check says after its rules were applied.
+// State is the state of a check after its rules were applied.
 type State uint8
 
 // The states of a check. An active check is Unknown until its rules decide for
@@ -84,10 +83,10 @@ func (s *State) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// End is when the probe was over.
+// End returns the time at which the probe ended.
 func (r *Result) End() time.Time { return r.Start.Add(time.Duration(r.Took)) }
 
-// Timing is when a check runs and how many results change its state.
+// Timing sets when a check runs and how many results change its state.
 type Timing struct {
 	Interval     time.Duration `yaml:"interval" default:"1s" min:"10ms" max:"1h" doc:"time between the starts of two probes"`
 	FastInterval time.Duration `yaml:"fast_interval" min:"10ms" max:"1h" doc:"interval while a state change is pending; interval by default"`
@@ -108,33 +107,33 @@ func (t *Timing) Resolve() {
 // Spec is one check of one target, ready to run.
 type Spec struct {
 	ID     string // unique, stable across reloads: "atm-echo@10.9.1.1:9100"
-	Name   string // of the check
+	Name   string // the check's name
 	Type   string // "tcp", "http", …
-	Target string // as configured; empty where the type has none
-	Key    string // two Specs with the same ID and Key are the same check: it keeps its state at a reload
-	Timing Timing // one that the configuration takes: a probe ends before the next begins
+	Target string // as configured; empty if the type has none
+	Key    string // a check keeps its state across a reload if ID and Key are unchanged
+	Timing Timing // must be valid: a probe ends before the next begins
 	Rules  Rules
-	Prober Prober // may be nil for a passive check: then it lives on Runner.Feed
+	Prober Prober // may be nil for a passive check that gets its results from Runner.Feed
 
-	// Passive says that the check is judged by counted evidence, with
-	// Rules.Rate: by Result.Counts of its probes, or by Runner.Feed.
+	// Passive checks are evaluated by Rules.Rate, on counts from their probes (Result.Counts) or from
+	// Runner.Feed.
 	Passive bool
 }
 
-// Event tells that a check changed: its state, or what stands beside it.
+// Event reports a change of a check's state or flags.
 type Event struct {
 	ID          string
 	State       State
 	Degraded    bool      // Up, but needs attention
-	Maintenance bool      // its maintenance file is there
-	Blind       bool      // this host cannot probe, and the state is what it was before
-	At          time.Time // end of the probe that decided, or when the evidence was judged
-	Why         string    // one sentence: what the rules saw
+	Maintenance bool      // its maintenance file exists
+	Blind       bool      // this host cannot probe, so the state is unchanged
+	At          time.Time // end of the deciding probe, or when the counts were evaluated
+	Why         string    // the reason, in one sentence
 	Result      Result    // of the last probe
 	LastGood    time.Time // start of the last successful probe; zero for a passive check
 }
 
-// Status is what is known of one check, for people.
+// Status is a snapshot of one check, for display.
 type Status struct {
 	ID     string    `json:"id"`
 	Name   string    `json:"name"`
@@ -142,22 +141,22 @@ type Status struct {
 	Target string    `json:"target,omitempty"`
 	State  State     `json:"state"`
 	Since  time.Time `json:"since,omitzero"`
-	Streak int       `json:"streak"` // results in a row against the state, towards Rise or Fall
+	Streak int       `json:"streak"` // consecutive results that contradict the state, towards Rise or Fall
 	Last   Result    `json:"last"`
 	Runs   uint64    `json:"runs"`
 	Fails  uint64    `json:"fails"`
 
-	Causes map[Cause]uint64 `json:"causes,omitempty"` // of Fails
+	Causes map[Cause]uint64 `json:"causes,omitempty"` // Fails by cause
 	Took   Durations        `json:"-"`                // all runs
 
-	NextRun time.Time `json:"next_run,omitzero"` // zero where nothing is run: evidence is fed
+	NextRun time.Time `json:"next_run,omitzero"` // zero for a check without probes
 
-	Interval    Millis      `json:"interval_ms"` // as things stand
-	Why         string      `json:"why"`         // what the rules say, as one sentence
+	Interval    Millis      `json:"interval_ms"` // the current interval
+	Why         string      `json:"why"`         // the reason for the state, in one sentence
 	Passive     bool        `json:"passive,omitempty"`
 	Degraded    bool        `json:"degraded,omitempty"`
 	Maintenance bool        `json:"maintenance,omitempty"`
-	Blind       bool        `json:"blind,omitempty"` // this host cannot probe, and the state is what it was before
-	Rate        *RateStatus `json:"rate,omitempty"`  // with a rate rule
-	Link        *LinkStatus `json:"link,omitempty"`  // of a link
+	Blind       bool        `json:"blind,omitempty"` // this host cannot probe, so the state is unchanged
+	Rate        *RateStatus `json:"rate,omitempty"`  // set with a rate rule
+	Link        *LinkStatus `json:"link,omitempty"`  // set with a link rule
 }

@@ -8,87 +8,87 @@ import (
 	"time"
 )
 
-// Op is how a Term joins others.
+// Op is the operator with which a Term combines its operands.
 type Op uint8
 
-// The ways to join.
+// The operators.
 const (
-	OpCheck   Op = iota // none: one check of this node
+	OpCheck   Op = iota // no operator: one check of this node
 	OpAll               // up when all are
 	OpAny               // up when one is
 	OpAtLeast           // up when enough are
-	OpScore             // up and down by the weight of what is up, with two thresholds
-	OpPool              // Of[0] judged for each server, and the servers by the pool
+	OpScore             // weighted score with two thresholds
+	OpPool              // Of[0] is evaluated for each server, then the Pool's quorum applies
 )
 
-// Term is a composition of checks by name: one check, or terms joined. What abstains
-// does not count; when all do, so does the term.
+// Term is an expression over checks: one named check, or a combination of terms. Operands that abstain are
+// ignored; if all abstain, so does the term.
 type Term struct {
 	Op         Op
 	Check      string     // OpCheck: its name
-	Silent     bool       // OpCheck: evidence that may pull down and not raise, so that it abstains where it is not Down
+	Silent     bool       // OpCheck: abstains unless Down, so it can only lower the result
 	Dependency Dependency // OpCheck
-	Withdraw   bool       // OpCheck: maintenance of it is as if it failed, and not a last choice
+	Withdraw   bool       // OpCheck: maintenance counts as a failure instead of making the node a last resort
 	Of         []Term
 	Need       Quorum // OpAtLeast
-	Up, Down   int    // OpScore: percent of the weight from which on it is up, and below which it is down
-	Weight     int    // within an OpScore; 0 is 1
+	Up, Down   int    // OpScore: up from Up percent of the weight, down below Down percent
+	Weight     int    // within an OpScore; 0 means 1
 }
 
-// Outcome is what a Composition says.
+// Outcome is the result of evaluating a Composition.
 type Outcome struct {
 	State       State
 	Maintenance bool       // it is Down only because of maintenance, and could still serve
 	Degraded    bool       // Up, but needs attention
-	Blame       Dependency // what is to blame when it is Down
+	Blame       Dependency // the kind of dependency that failed, when Down
 	Detail      string     // one sentence
-	Next        time.Time  // when it changes by time alone; zero when it will not
+	Next        time.Time  // when it changes without a new result; zero for never
 }
 
-// Composition joins the checks of one service, and remembers for its hysteresis.
+// Composition combines the checks of one service, and keeps the state that hysteresis needs.
 type Composition struct {
 	term   *Term
 	pool   Pool
 	memory memory
 }
 
-// memory is what was said before, as far as it matters.
+// memory is the state that is kept between evaluations.
 type memory struct {
 	last   State
-	fell   bool                 // the pool is below Low, and not at High since
-	warm   map[string]time.Time // when a server that fell counts again; zero while it is not back
+	fell   bool                 // the pool fell below Low and has not reached High since
+	warm   map[string]time.Time // when a recovered server counts again; zero while it is down
 	scores map[scored]State
 }
 
-// scored is a term of OpScore for a server, or for noServer.
+// scored identifies an OpScore term for one server, or for noServer.
 type scored struct {
 	*Term
 	server int
 }
 
-// noServer stands for what is not asked of each server.
+// noServer is the server index of terms outside the pool.
 const noServer = -1
 
-// NewComposition remembers nothing yet. pool is for the term's OpPool.
+// NewComposition returns a Composition without history. pool applies to the OpPool terms in t.
 func NewComposition(t Term, pool Pool) *Composition {
 	return &Composition{&t, pool, memory{warm: map[string]time.Time{}, scores: map[scored]State{}}}
 }
 
-// Inherit takes over, at a reload, what another Composition remembers.
+// Inherit takes over the hysteresis state of the previous Composition at a reload.
 func (c *Composition) Inherit(old *Composition) {
 	c.memory = old.memory
 	if reflect.DeepEqual(c.term, old.term) && reflect.DeepEqual(c.pool, old.pool) {
-		c.term = old.term // by which scores are remembered
+		c.term = old.term // scores are keyed by term pointer
 	} else {
 		c.memory.scores = map[scored]State{}
 	}
 }
 
-// Look tells what is known of a check: of one of the pool's servers, by its
-// place, or of the node's own where that is below 0.
+// Look returns the state of a check: for the pool's server with that index, or for the node itself if
+// server is negative.
 type Look func(check string, server int) Member
 
-// Judge says how the service stands at time now.
+// Judge evaluates the service's health at time now.
 func (c *Composition) Judge(look Look, now time.Time) Outcome {
 	v := &view{pool: &c.pool, memory: &c.memory, look: look, now: now, maintenance: true}
 	root := v.ask(c.term, noServer)
@@ -97,7 +97,7 @@ func (c *Composition) Judge(look Look, now time.Time) Outcome {
 		out.Detail = "check " + root.ID + " is " + root.State.String() + ": " + root.reason()
 	}
 	if out.State == Down {
-		out.Maintenance = c.would(look, now, false) == Up
+		out.Maintenance = c.hypothetical(look, now, false) == Up
 		out.Blame = c.blame(look, now)
 	}
 	c.memory.last = out.State
@@ -107,8 +107,9 @@ func (c *Composition) Judge(look Look, now time.Time) Outcome {
 // PoolDown reports whether too few servers were up at the last Judge.
 func (c *Composition) PoolDown() bool { return c.memory.fell }
 
-// would says what the state would be with excuses. Nothing is remembered of it.
-func (c *Composition) would(look Look, now time.Time, maintenance bool, excused ...Dependency) State {
+// hypothetical returns the state if failures of the excused dependencies were ignored. It leaves the
+// hysteresis state unchanged.
+func (c *Composition) hypothetical(look Look, now time.Time, maintenance bool, excused ...Dependency) State {
 	scratch := c.memory
 	scratch.warm, scratch.scores = maps.Clone(scratch.warm), maps.Clone(scratch.scores)
 	v := &view{pool: &c.pool, memory: &scratch, look: look, now: now, maintenance: maintenance}
@@ -118,28 +119,28 @@ func (c *Composition) would(look Look, now time.Time, maintenance bool, excused 
 	return v.ask(c.term, noServer).State
 }
 
-// blame says whose fault it is that the service is Down: of local checks when
-// they suffice for it, of shared ones when it would not be Down without them.
+// blame classifies why the service is Down: DependsLocal if local checks alone take it down, DependsShared
+// if it would not be Down without the shared ones.
 func (c *Composition) blame(look Look, now time.Time) Dependency {
 	switch {
-	case c.would(look, now, true, DependsAuto, DependsShared) == Down:
+	case c.hypothetical(look, now, true, DependsAuto, DependsShared) == Down:
 		return DependsLocal
-	case c.would(look, now, true, DependsShared) != Down:
+	case c.hypothetical(look, now, true, DependsShared) != Down:
 		return DependsShared
 	default:
 		return DependsAuto
 	}
 }
 
-// view is one judgement.
+// view is one evaluation of a Composition.
 type view struct {
 	*memory
 	pool        *Pool
 	look        Look
 	now         time.Time
-	maintenance bool      // maintenance is as good as down
+	maintenance bool      // maintenance counts as down
 	excuse      [3]bool   // failures of these dependencies do not count
-	next        time.Time // when something changes by time alone
+	next        time.Time // when the result changes without a new probe
 }
 
 func (v *view) ask(t *Term, server int) Member {
@@ -182,8 +183,8 @@ func (v *view) check(t *Term, server int) Member {
 // sum is the weight of members by their state.
 type sum struct {
 	up, down, unknown int
-	abstain           int  // how many do
-	degraded          bool // one that is up
+	abstain           int  // number of members that abstain
+	degraded          bool // a member that is up is degraded
 }
 
 func (s *sum) add(m *Member, weight int) {
@@ -202,8 +203,8 @@ func (s *sum) add(m *Member, weight int) {
 
 func (s *sum) total() int { return s.up + s.down + s.unknown }
 
-// reaches is Up as soon as enough are, and Down as soon as the unknown ones cannot make
-// it up.
+// reaches returns Up if the weight that is up meets need, and Down if it cannot even with the unknown
+// members.
 func (s *sum) reaches(need int) State {
 	switch {
 	case s.up >= need:
@@ -215,7 +216,7 @@ func (s *sum) reaches(need int) State {
 	}
 }
 
-// count joins terms by how many are up: all, any, or at least so many.
+// count evaluates OpAll, OpAny and OpAtLeast.
 func (t *Term) count(all *sum, members []Member) Member {
 	need := 1
 	switch t.Op {
@@ -245,7 +246,7 @@ func (v *view) score(t *Term, server int, all *sum, members []Member) Member {
 	return Member{ID: t.label(), State: state, Degraded: all.degraded, Why: sentence(text, members)}
 }
 
-// between applies two thresholds to a score from low to high, as the unknown turns out.
+// between applies the two thresholds to a score that lies between low and high, depending on the unknown members.
 func (v *view) between(t *Term, server, low, high, total int) State {
 	was := v.scores[scored{t, server}]
 	switch {
@@ -255,7 +256,7 @@ func (v *view) between(t *Term, server, low, high, total int) State {
 		return Down
 	case was == Up || was == Down:
 		return was
-	case low < high: // it depends on what is unknown
+	case low < high: // the unknown members decide
 		return Unknown
 	case v.last == Down:
 		return Down
@@ -264,7 +265,7 @@ func (v *view) between(t *Term, server, low, high, total int) State {
 	}
 }
 
-// sentence names the first of the members that are not up.
+// sentence appends to text the first members that are down or unknown, with their reasons.
 func sentence(text string, members []Member) string {
 	named, more := 0, 0
 	for _, m := range members {

@@ -2,26 +2,26 @@ package checks
 
 import "time"
 
-// evaluator applies the rules of one check to its results. It is told the time.
+// evaluator applies the rules of one check to its results. It never reads the clock.
 type evaluator struct {
 	by   criteria
-	base verdict      // rise and fall, or what is in their place
+	base verdict      // rise and fall, or the window that replaces them
 	rate *successRate // nil without a rate
-	slow *slowness    // nil without a limit
+	slow *slowness    // nil without a latency rule
 
 	reportedState
-	warned bool   // the last success was one to look at
-	lacks  string // why this host cannot probe
-	detail string // of the last result, or of the last counts that said something
+	warned      bool   // the last success was degraded
+	blindReason string // why this host cannot probe
+	detail      string // from the last result, or the last counts that had one
 }
 
-// reportedState is what is said of a check. Each change of it is an Event.
+// reportedState is the visible state of a check. Each change of it is an Event.
 type reportedState struct {
 	state                        State
 	degraded, maintenance, blind bool
 }
 
-// criteria are what a check is judged by.
+// criteria are the settings by which a check is evaluated.
 type criteria struct {
 	passive    bool
 	rise, fall int
@@ -36,24 +36,24 @@ func criteriaOf(s *Spec) criteria {
 	return c
 }
 
-// verdict is a rule that makes Up or Down of results, one after the other.
+// verdict is a rule that derives Up or Down from a sequence of results.
 type verdict interface {
 	observe(Result)
-	says() State
-	streak() int      // how many results speak against it
-	sentence() string // why, where the last result alone does not say so
+	current() State
+	streak() int      // number of results that contradict the state
+	sentence() string // the reason, if the last result does not explain the state
 }
 
 func newEvaluator(s *Spec) evaluator {
 	j := evaluator{}
-	j.follow(criteriaOf(s))
+	j.setCriteria(criteriaOf(s))
 	j.decide()
 	return j
 }
 
-// follow changes the rules. The state stays in force until the new rules
-// come to an answer; what was counted under other rules is dropped.
-func (j *evaluator) follow(by criteria) {
+// setCriteria changes the rules. It keeps the state until the new rules decide, and drops the counts of
+// the old ones.
+func (j *evaluator) setCriteria(by criteria) {
 	j.by = by
 	switch {
 	case by.Link.Size > 0:
@@ -74,8 +74,8 @@ func (j *evaluator) follow(by criteria) {
 
 func (j *evaluator) observe(res Result) {
 	j.maintenance, j.blind = res.Maintenance, res.Blind
-	if res.Blind { // no evidence: the word that was given stands
-		j.lacks = res.Detail
+	if res.Blind { // no evidence: keep the previous state
+		j.blindReason = res.Detail
 		return
 	}
 	j.detail = res.Detail
@@ -95,7 +95,7 @@ func (j *evaluator) observe(res Result) {
 	case res.OK && res.Counts != nil:
 		j.feed(*res.Counts, at)
 	default:
-		j.age(at) // there was nothing to look at, which is no evidence
+		j.age(at) // a failed observation is no evidence
 	}
 }
 
@@ -112,7 +112,7 @@ func (j *evaluator) feed(c Counts, at time.Time) {
 	j.decide()
 }
 
-// age looks whether the evidence of a passive check became too old by time now.
+// age expires the evidence of a passive check that is too old at time now.
 func (j *evaluator) age(now time.Time) {
 	j.rate.evaluate(now)
 	if j.slow != nil {
@@ -121,8 +121,8 @@ func (j *evaluator) age(now time.Time) {
 	j.decide()
 }
 
-// due is when a passive check may change by time alone, zero when it will not.
-// An active one is judged at its results.
+// due returns when a passive check may change without a new result, or zero for never. An active check
+// changes only on a result.
 func (j *evaluator) due() time.Time {
 	if !j.by.passive {
 		return time.Time{}
@@ -141,12 +141,12 @@ func (j *evaluator) decide() {
 	case j.rate != nil && j.rate.state == Down:
 		j.state = Down
 	default:
-		j.state = j.base.says()
+		j.state = j.base.current()
 	}
 	j.degraded = j.state == Up && (j.warned || j.slow != nil && j.slow.slow)
 }
 
-// streak is how many results speak against the state.
+// streak returns the number of results that contradict the state.
 func (j *evaluator) streak() int {
 	if j.by.passive {
 		return 0
@@ -154,19 +154,19 @@ func (j *evaluator) streak() int {
 	return j.base.streak()
 }
 
-// inDoubt says whether the next results matter more than usual: the state is Unknown,
-// or results speak against it. A window of a link needs probes at even distances.
+// inDoubt reports whether fast_interval applies: the state is Unknown, or results contradict it. It never
+// applies to a link window, which needs evenly spaced probes.
 func (j *evaluator) inDoubt() bool {
-	return !j.by.passive && j.by.Link.Size == 0 && (j.base.says() == Unknown || j.base.streak() > 0)
+	return !j.by.passive && j.by.Link.Size == 0 && (j.base.current() == Unknown || j.base.streak() > 0)
 }
 
 func (j *evaluator) why() string {
 	switch {
 	case j.blind:
-		return joined("this host cannot probe, and the state is unchanged: "+j.lacks, j.detail)
+		return joined("this host cannot probe, and the state is unchanged: "+j.blindReason, j.detail)
 	case j.by.passive:
 		return joined(j.rate.sentence(), j.detail)
-	case j.state == Down && j.base.says() != Down:
+	case j.state == Down && j.base.current() != Down:
 		return joined(j.rate.sentence(), "last: "+j.detail)
 	case j.base.sentence() != "":
 		return joined(j.base.sentence(), "last: "+j.detail)
@@ -189,8 +189,8 @@ func joined(a, b string) string {
 type inARow struct {
 	rise, fall int
 	state      State
-	n          int  // results in a row against the state, or equal ones while it is Unknown
-	good       bool // what they are
+	n          int  // consecutive results that contradict the state, or equal ones while it is Unknown
+	good       bool // whether those results are successes
 }
 
 func newInARow(rise, fall int, state State) *inARow {
@@ -214,6 +214,6 @@ func (h *inARow) observe(r Result) {
 	}
 }
 
-func (h *inARow) says() State      { return h.state }
+func (h *inARow) current() State   { return h.state }
 func (h *inARow) streak() int      { return h.n }
 func (h *inARow) sentence() string { return "" }

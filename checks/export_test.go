@@ -1,6 +1,6 @@
 package checks
 
-// StatusOf returns what is known of one check.
+// StatusOf returns the status of one check.
 func (r *Runner) StatusOf(id string) (Status, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"unicode"
 )
 
-// QuoteLimit is how many bytes of an answer a sentence shows.
+// QuoteLimit is the maximum number of response bytes quoted in a message.
 const QuoteLimit = 60
 
 // Failure is why a probe failed; nil is success. It is not an error, so that no typed
@@ -19,20 +19,20 @@ const QuoteLimit = 60
 type Failure struct {
 	Cause  Cause
 	Detail string
-	Blind  bool // this host had no means to probe, which says nothing of the target
+	Blind  bool // this host lacked the resources to probe: no evidence about the target
 }
 
-// Failf makes a Failure with a sentence for Result.Detail.
+// Failf returns a Failure with a formatted message for Result.Detail.
 func Failf(c Cause, format string, args ...any) *Failure {
 	return &Failure{Cause: c, Detail: fmt.Sprintf(format, args...)}
 }
 
-// Blindf is a Failure of this host, which had no means to probe.
+// Blindf returns a Failure for a host that lacks the resources to probe.
 func Blindf(format string, args ...any) *Failure {
 	return &Failure{Cause: CauseInternal, Detail: fmt.Sprintf(format, args...), Blind: true}
 }
 
-// Result joins a sentence for success and a failure, if any, to a Result.
+// Result converts f to a Result. A nil f is a success with the message good.
 func (f *Failure) Result(good string) Result {
 	if f == nil {
 		return Result{OK: true, Detail: good}
@@ -40,13 +40,13 @@ func (f *Failure) Result(good string) Result {
 	return Result{Cause: f.Cause, Detail: f.Detail, Blind: f.Blind}
 }
 
-// ProbeFunc is a Prober that needs no more than a function.
+// ProbeFunc adapts a function to the Prober interface.
 type ProbeFunc func(ctx context.Context) Result
 
-// Probe makes one probe.
+// Probe calls p.
 func (p ProbeFunc) Probe(ctx context.Context) Result { return p(ctx) }
 
-// Starved is the Failure for an error that means that this host lacks what is needed.
+// Starved returns a Failure if err means that this host is out of resources, and nil otherwise.
 func Starved(err error) *Failure {
 	var errno syscall.Errno
 	if errors.As(err, &errno) {
@@ -57,8 +57,8 @@ func Starved(err error) *Failure {
 	return nil
 }
 
-// ErrnoFailure is the Failure for those errors of the kernel that mean the same wherever
-// in a probe they come up, nil for the others.
+// ErrnoFailure returns the Failure for an errno that means the same in every phase of a probe, and nil for
+// other values.
 func ErrnoFailure(e syscall.Errno) *Failure {
 	switch e {
 	case syscall.ECONNREFUSED:
@@ -92,7 +92,7 @@ func ErrnoFailure(e syscall.Errno) *Failure {
 	}
 }
 
-// NetFailure turns an error of the network into a failure; late says that time ran out.
+// NetFailure converts a network error to a Failure. late is the message for a timeout.
 func NetFailure(ctx context.Context, err error, late string) *Failure {
 	var errno syscall.Errno
 	if errors.As(err, &errno) {
@@ -110,8 +110,8 @@ func NetFailure(ctx context.Context, err error, late string) *Failure {
 	return Failf(CauseNetwork, "%v", BareError(err))
 }
 
-// BareError drops the addresses that package net puts before the reason; who
-// prints the result names the target already.
+// BareError strips the addresses that package net prepends to an error, because the caller already names
+// the target.
 func BareError(err error) error {
 	var oe *net.OpError
 	for errors.As(err, &oe) && oe.Err != nil {
@@ -120,8 +120,8 @@ func BareError(err error) error {
 	return err
 }
 
-// Quoted shows an answer in a sentence: at most QuoteLimit bytes of it, in Go
-// syntax, so that nothing in it can spoil a log line or a terminal.
+// Quoted quotes at most QuoteLimit bytes of a response in Go syntax, so that it cannot corrupt a log line
+// or a terminal.
 func Quoted[T ~string | ~[]byte](b T) string {
 	if len(b) > QuoteLimit {
 		return fmt.Sprintf("%q…", b[:QuoteLimit])
@@ -129,8 +129,8 @@ func Quoted[T ~string | ~[]byte](b T) string {
 	return fmt.Sprintf("%q", b)
 }
 
-// OneLine makes text of a foreign program fit for a sentence: its first line
-// that is not empty, without control characters, at most limit bytes long.
+// OneLine sanitises another program's output for a message: it returns the first non-empty line, without
+// control characters and at most limit bytes long.
 func OneLine(b []byte, limit int) string {
 	for line := range strings.Lines(strings.ToValidUTF8(string(b), "?")) {
 		line = strings.Map(func(r rune) rune {

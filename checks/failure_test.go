@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// An error of the network says whose fault it is: the target's, the network's or this
-// host's, in which case nothing is said of the target.
+// A network error is attributed to the target, the network or this host. The last is no evidence about the
+// target.
 func TestNetFailure(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
@@ -52,8 +52,8 @@ func TestNetFailure(t *testing.T) {
 	}
 }
 
-// What a foreign program says spoils no sentence, however long and odd it is.
-func TestForeignText(t *testing.T) {
+// Long or malformed text from another program cannot corrupt a message.
+func TestUntrustedTextIsSanitised(t *testing.T) {
 	long := strings.Repeat("x", QuoteLimit)
 	for got, want := range map[string]string{
 		Quoted("a\n"):      `"a\n"`,

@@ -9,9 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestHealth feeds results, + for a success and - for a failure, and looks at
-// the state after each: u(p), d(own), ? for unknown, capital where it changed,
-// and the streak.
+// TestHealth feeds results, + for a success and - for a failure, and checks the state and streak after
+// each. States are u(p), d(own) and ? for unknown, in capitals after a change.
 func TestHealth(t *testing.T) {
 	tests := []struct {
 		name       string
@@ -66,13 +65,13 @@ func TestInDoubt(t *testing.T) {
 	}
 }
 
-// New limits keep the state, and begin to count anew.
+// New limits keep the state, and restart the count.
 func TestNewLimitsKeepState(t *testing.T) {
 	j := newEvaluator(&Spec{Timing: Timing{Rise: 1, Fall: 3}})
 	for _, ok := range []bool{true, false, false} {
 		j.observe(Result{OK: ok})
 	}
-	j.follow(criteria{rise: 2, fall: 2})
+	j.setCriteria(criteria{rise: 2, fall: 2})
 	if j.state != Up || j.streak() != 0 {
 		t.Fatalf("after new limits: %s, streak %d; want up, 0", j.state, j.streak())
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// along feeds a window with letters: '.' an answer in 1 ms, 's' one in 200 ms,
-// 'x' none. It returns the state after each as letters: ?, u, d.
-func along(w *linkWindow, probes string) string {
+// feedLink feeds a window with probes: '.' is a reply in 1 ms, 's' one in 200 ms, 'x' a loss. It returns
+// the state after each: ?, u or d.
+func feedLink(w *linkWindow, probes string) string {
 	out := ""
 	for _, p := range probes {
 		switch p {
@@ -73,7 +73,7 @@ func TestLinkWindow(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			w := &linkWindow{rule: tt.rule}
-			if d := cmp.Diff(tt.want, along(w, tt.probes)); d != "" {
+			if d := cmp.Diff(tt.want, feedLink(w, tt.probes)); d != "" {
 				t.Errorf("states (-want +got):\n%s", d)
 			}
 			if d := cmp.Diff(tt.sentence, w.sentence()); d != "" {
@@ -88,7 +88,7 @@ func TestLinkStatus(t *testing.T) {
 	if s := w.sentence(); s != "no probe has ended yet" {
 		t.Error(s)
 	}
-	along(w, "..........sx.")
+	feedLink(w, "..........sx.")
 	want := &LinkStatus{Probes: 10, Size: 10, Lost: 1, Slow: 1, Delay: Millis(time.Millisecond), Allowed: 2,
 		MaxDelay: Millis(100 * time.Millisecond)}
 	if d := cmp.Diff(want, w.status()); d != "" {
@@ -96,13 +96,13 @@ func TestLinkStatus(t *testing.T) {
 	}
 }
 
-// How soon the default window sees loss, and how often chance alone raises an
-// alarm: figures of many links, by a random sequence that is always the same.
-func TestLinkFigures(t *testing.T) {
+// Simulates many links with a fixed seed, to measure how soon the default window detects loss and how
+// often random loss raises a false alarm.
+func TestLinkDetectionAndFalseAlarms(t *testing.T) {
 	rule := Link{Size: 50, MaxLoss: 10}
 	rng := rand.New(rand.NewPCG(1, 2))
-	// until returns how many probes of a given loss it takes until Down, at
-	// most limit, after a clean window.
+	// until returns the number of probes from a clean window to Down at a loss rate, or limit+1 if it
+	// stays up.
 	until := func(loss float64, limit int) int {
 		w := &linkWindow{rule: rule}
 		for range rule.Size {

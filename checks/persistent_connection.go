@@ -2,25 +2,22 @@ package checks
 
 import "time"
 
-// Holder is a Prober that holds something between its probes, a connection
-// say, and learns at once when it breaks. The Runner counts that as a failed
-// result there and then, without waiting for the next probe.
-//
-// The methods beside Probe are called with the Runner locked, so none of them
-// waits for anything, or calls broken.
+// Holder is a Prober that keeps a resource, such as a connection, between probes and detects its loss at
+// once. The Runner counts the loss as a failed result without waiting for the next probe. All methods but
+// Probe are called with the Runner locked, so they must not block or call broken.
 type Holder interface {
 	Prober
-	// Watch names who is to be told when what is held breaks.
+	// Watch registers a callback for the loss of the connection.
 	Watch(broken func(Result))
-	// Inherit takes over what the former prober of the same check holds, so
-	// that a reload breaks nothing. A probe of that one may be under way.
+	// Inherit takes over the connection of the check's previous prober, so that a reload does not
+	// interrupt it. That prober may have a probe in flight.
 	Inherit(from Holder)
 	// Release closes the connection, including one that a probe in flight may still open. It reports no event, and no
 	// probe follows.
 	Release()
 }
 
-// holderOf is p as a Holder, if only of nothing.
+// holderOf returns p as a Holder, with no-op methods if it holds nothing.
 func holderOf(p Prober) Holder {
 	if h, ok := p.(Holder); ok {
 		return h
@@ -34,8 +31,8 @@ func (noopHolder) Watch(func(Result))  {}
 func (noopHolder) Inherit(from Holder) { from.Release() }
 func (noopHolder) Release()            {}
 
-// handOver gives what the old prober of a check holds to the new one, or lets go of
-// it, and has the Runner told when what that one holds breaks.
+// handOver passes the old prober's connection to the new one, or releases it if the check changed, and
+// registers the callback for its loss.
 func (r *Runner) handOver(e *entry, old *Spec) {
 	key, from, to := e.spec.Key, holderOf(old.Prober), holderOf(e.spec.Prober)
 	if old.Key == key {
@@ -43,28 +40,26 @@ func (r *Runner) handOver(e *entry, old *Spec) {
 	} else {
 		from.Release()
 	}
-	to.Watch(func(res Result) { r.broke(e, key, res) })
+	to.Watch(func(res Result) { r.connectionLost(e, key, res) })
 }
 
-// broke counts the failure of what a check held, if that is still the check it was.
-func (r *Runner) broke(e *entry, key string, res Result) {
+// connectionLost records the loss of a check's connection, unless the check was changed or removed.
+func (r *Runner) connectionLost(e *entry, key string, res Result) {
 	r.locked(func(now time.Time) {
 		if r.entries[e.spec.ID] != e || e.spec.Key != key || r.ctx == nil || r.ctx.Err() != nil {
 			return
 		}
 		r.record(e, res)
-		// The next probe keeps its distance, so that a server that drops each
-		// connection at once is not asked without end.
+		// Wait for the next slot, so that a server that drops every connection causes no reconnect loop.
 		e.next = e.slot(now)
-		r.hurry(e)
+		r.reschedule(e)
 	})
 }
 
-// Feed counts results of time at for a passive check, and reports whether that check exists. It is cheap and never
-// blocks, but a caller with a high rate may still batch its results.
-//
-// The evidence is judged by the check's rate rule, at once and again when it
-// becomes too old (Rate.Over). Without enough of it the check abstains.
+// Feed counts results observed at time at for a passive check, and reports whether that check exists. It
+// is cheap and never blocks, but a caller with a high rate may still batch its results. The check's rate
+// rule evaluates the counts at once, and again when they expire (Rate.Over). With too few of them the
+// check abstains.
 func (r *Runner) Feed(id string, c Counts, at time.Time) (known bool) {
 	r.locked(func(now time.Time) {
 		e := r.entries[id]
@@ -81,7 +76,7 @@ func (r *Runner) Feed(id string, c Counts, at time.Time) (known bool) {
 		r.count(e, res) // a batch is one result
 		e.judge.feed(c, at)
 		r.report(e, at)
-		r.hurry(e)
+		r.reschedule(e)
 	})
 	return known
 }

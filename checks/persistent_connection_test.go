@@ -8,43 +8,43 @@ import (
 	"time"
 )
 
-// grip is a Holder that holds nothing, and breaks when a test says so.
-type grip struct {
+// fakeHolder is a Holder whose connection breaks when the test calls breaks.
+type fakeHolder struct {
 	*script
 	mu       sync.Mutex
 	broken   func(Result)
-	from     *grip
+	from     *fakeHolder
 	released bool
 }
 
-func (g *grip) Watch(broken func(Result)) {
+func (g *fakeHolder) Watch(broken func(Result)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.broken = broken
 }
 
-func (g *grip) Inherit(from Holder) { g.from, _ = from.(*grip) }
-func (g *grip) Release()            { g.released = true }
+func (g *fakeHolder) Inherit(from Holder) { g.from, _ = from.(*fakeHolder) }
+func (g *fakeHolder) Release()            { g.released = true }
 
-func (g *grip) breaks() {
+func (g *fakeHolder) breaks() {
 	g.mu.Lock()
 	broken := g.broken
 	g.mu.Unlock()
 	broken(Result{Cause: CauseNetwork, Detail: "broke", Start: time.Now()})
 }
 
-func newGrip() *grip { return &grip{script: newScript(good)} }
+func newFakeHolder() *fakeHolder { return &fakeHolder{script: newScript(good)} }
 
-func heldSpec(key string, g *grip) Spec {
+func heldSpec(key string, g *fakeHolder) Spec {
 	s := specOf("a", g)
 	s.Key = key
 	s.Timing = Timing{Interval: 10 * time.Second, Timeout: time.Second, Rise: 1, Fall: 1}
 	return s
 }
 
-func TestBreakCountsBetweenProbes(t *testing.T) {
+func TestConnectionLossCountsBetweenProbes(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		g := newGrip()
+		g := newFakeHolder()
 		r := startRunner(t, heldSpec("1", g))
 		if ev := <-r.Events(); ev.State != Up {
 			t.Fatalf("first event %+v", ev)
@@ -68,10 +68,10 @@ func TestBreakCountsBetweenProbes(t *testing.T) {
 	})
 }
 
-// A server that drops each connection at once is asked no more often for it.
-func TestBreaksKeepTheirDistance(t *testing.T) {
+// A server that drops every connection at once is not probed more often.
+func TestConnectionLossCausesNoReconnectLoop(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		g := newGrip()
+		g := newFakeHolder()
 		g.set(func(ctx context.Context) Result {
 			go g.breaks()
 			return good(ctx)
@@ -97,7 +97,7 @@ func TestBreaksKeepTheirDistance(t *testing.T) {
 
 func TestReloadHandsOver(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		g, same, other := newGrip(), newGrip(), newGrip()
+		g, same, other := newFakeHolder(), newFakeHolder(), newFakeHolder()
 		r := startRunner(t, heldSpec("1", g))
 		<-r.Events()
 		mustUpdate(t, r, heldSpec("1", same))
@@ -108,7 +108,7 @@ func TestReloadHandsOver(t *testing.T) {
 		if other.from != nil || !same.released {
 			t.Errorf("another check: %+v inherited, released %t", other.from, same.released)
 		}
-		same.breaks() // which was under way
+		same.breaks() // a late report from the old prober
 		elapse(time.Millisecond)
 		wantState(t, r, "a", Up)
 		mustUpdate(t, r)
@@ -124,7 +124,7 @@ func TestReloadHandsOver(t *testing.T) {
 
 func TestStopReleases(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		g := newGrip()
+		g := newFakeHolder()
 		r := NewRunner(slog.New(slog.DiscardHandler), RunnerOptions{})
 		mustUpdate(t, r, heldSpec("1", g))
 		ctx, cancel := context.WithCancel(t.Context())
@@ -145,24 +145,24 @@ func TestStopReleases(t *testing.T) {
 	})
 }
 
-// Common settings amend what a holder tells, and do not come between it and
-// the runner.
-func TestAmendedHolder(t *testing.T) {
-	made := map[string]*grip{}
+// The common settings apply to a holder's reports, and its other methods pass through.
+func TestCommonSettingsApplyToHolder(t *testing.T) {
+	made := map[string]*fakeHolder{}
 	holds := Type{Target: TargetPort, Holds: true}
 	prober := func(name string) Holder {
-		made[name] = newGrip()
-		p, err := holds.NewProber(gripOptions{made[name]}, Target{Host: "10.0.0.1", Port: 1}, Common{Invert: true, MaintenanceFile: t.TempDir()})
+		made[name] = newFakeHolder()
+		settings := Common{Invert: true, MaintenanceFile: t.TempDir()}
+		p, err := holds.NewProber(holderOptions{made[name]}, Target{Host: "10.0.0.1", Port: 1}, settings)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return p.(Holder)
 	}
 	first, next := prober("first"), prober("next")
-	told := make(chan Result, 1)
-	first.Watch(func(res Result) { told <- res })
+	reported := make(chan Result, 1)
+	first.Watch(func(res Result) { reported <- res })
 	made["first"].breaks()
-	if res := <-told; !res.OK || !res.Maintenance || res.Detail != "failed, which inverted is a success: broke" {
+	if res := <-reported; !res.OK || !res.Maintenance || res.Detail != "failed, which inverted is a success: broke" {
 		t.Errorf("told %+v", res)
 	}
 	next.Inherit(first)
@@ -170,12 +170,12 @@ func TestAmendedHolder(t *testing.T) {
 	if made["next"].from != made["first"] || !made["next"].released {
 		t.Errorf("%+v: it was not asked to inherit and to release", made["next"])
 	}
-	if _, err := holds.NewProber(gripOptions{newGrip()}, Target{Host: "host.example", Port: 1}, Common{ResolveAll: true}); err == nil {
+	if _, err := holds.NewProber(holderOptions{newFakeHolder()}, Target{Host: "host.example", Port: 1}, Common{ResolveAll: true}); err == nil {
 		t.Error("one connection to many addresses")
 	}
 }
 
-type gripOptions struct{ g *grip }
+type holderOptions struct{ g *fakeHolder }
 
-func (gripOptions) Problems() Problems              { return nil }
-func (o gripOptions) Prober(Target) (Prober, error) { return o.g, nil }
+func (holderOptions) Problems() Problems              { return nil }
+func (o holderOptions) Prober(Target) (Prober, error) { return o.g, nil }

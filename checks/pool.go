@@ -7,39 +7,39 @@ import (
 	"time"
 )
 
-// poolNames bounds how many servers or checks a sentence names.
+// poolNames is the maximum number of servers or checks named in a message.
 const poolNames = 5
 
 // Server is one server of a pool.
 type Server struct {
-	ID     string // how people know it: "10.9.1.1:9100"
-	Weight int    // 0 is 1
-	Backup bool   // counts only while the others are too few
+	ID     string // display name: "10.9.1.1:9100"
+	Weight int    // 0 means 1
+	Backup bool   // counts only while too few other servers are up
 }
 
 func (s Server) weight() int { return max(s.Weight, 1) }
 
-// Pool says when servers together are up. They are counted by their weight,
-// which is 1 unless it is set; percentages are of those that are no backups.
+// Pool is a set of servers and the quorum that must be up. Servers count by weight, 1 by default;
+// percentages exclude backup servers.
 type Pool struct {
 	Servers   []Server
-	Low       Quorum        // Down with fewer
-	High      Quorum        // once Down, Up again with as many; zero is Low
+	Low       Quorum        // Down below this
+	High      Quorum        // once Down, Up again from this; zero means Low
 	SlowStart time.Duration // a server that was down counts when it has been up this long
 }
 
-// Member is what is said of one server, or of one check.
+// Member is the state of one server or one check.
 type Member struct {
-	ID          string // how people know it
+	ID          string // display name
 	State       State
 	Why         string // one sentence
 	Degraded    bool
 	Maintenance bool
 }
 
-// servers joins what a term says of each server of the pool. It is Up as soon as enough
-// are, Down as soon as the unknown ones cannot make it up, and Unknown in between.
-// Servers that abstain are left out; a pool of which all do abstains.
+// servers evaluates t for each server of the pool. The result is Up if enough servers are, Down if the
+// quorum cannot be reached even with the unknown ones, and Unknown otherwise. Servers that abstain are
+// ignored; if all abstain, so does the pool.
 func (v *view) servers(t *Term) Member {
 	members := make([]Member, len(v.pool.Servers))
 	var main, backup sum
@@ -88,7 +88,7 @@ func (v *view) servers(t *Term) Member {
 	return Member{ID: "servers", State: state, Why: sentence(text, members), Degraded: degraded}
 }
 
-// slowStart is from when on a server that is back counts, zero when it does.
+// slowStart returns when a recovered server starts to count, or zero if it is not in slow start.
 func (v *view) slowStart(id string, state State) time.Time {
 	from, fell := v.warm[id]
 	switch {
@@ -106,7 +106,7 @@ func (v *view) slowStart(id string, state State) time.Time {
 	return from
 }
 
-// noun is what is counted.
+// noun names the unit of the pool's counts in messages.
 func (p *Pool) noun() string {
 	switch {
 	case slices.ContainsFunc(p.Servers, func(s Server) bool { return s.weight() > 1 }):

@@ -10,9 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// said makes members of a short form: u(p), d(own), ? for unknown, - for one
-// that abstains.
-func said(states string) []Member {
+// membersOf creates members from letters: u(p), d(own), ? for unknown, - for abstaining.
+func membersOf(states string) []Member {
 	kinds := map[rune]State{'u': Up, 'd': Down, '?': Unknown, '-': Abstains}
 	var ms []Member
 	for i, c := range states {
@@ -25,8 +24,7 @@ func said(states string) []Member {
 	return ms
 }
 
-// poolOf makes the servers of a short form: each its weight, with a b behind
-// it for a backup.
+// poolOf creates a pool from a list of weights. The suffix b marks a backup.
 func poolOf(servers string) Pool {
 	var p Pool
 	for i, text := range strings.Fields(servers) {
@@ -41,9 +39,9 @@ func poolOf(servers string) Pool {
 	return p
 }
 
-// ask judges the servers of a pool by what is said of them.
-func ask(c *Composition, states string, now time.Time) Outcome {
-	return c.Judge(func(_ string, i int) Member { return said(states)[i] }, now)
+// judgePool evaluates a pool whose servers have the given states.
+func judgePool(c *Composition, states string, now time.Time) Outcome {
+	return c.Judge(func(_ string, i int) Member { return membersOf(states)[i] }, now)
 }
 
 func ofServers(p Pool) *Composition { return NewComposition(join(OpPool, leaf("a")), p) }
@@ -77,7 +75,7 @@ func TestPool(t *testing.T) {
 			"up degraded: 2 of 4 servers up, 2 needed (with backup servers); s2: refused; s3: refused"},
 		{"backups do not suffice", "1 1 1b", Quorum{N: 2}, "ddu",
 			"down: 1 of 3 servers up, 2 needed (with backup servers); s1: refused; s2: refused"},
-		{"who abstains is left out", "1 1 1 1", Quorum{Percent: 50}, "u-d-", "up: 1 of 2 servers up, 1 needed, 2 abstain; s3: refused"},
+		{"abstaining servers are ignored", "1 1 1 1", Quorum{Percent: 50}, "u-d-", "up: 1 of 2 servers up, 1 needed, 2 abstain; s3: refused"},
 		{"… and is not needed", "1 1 1", Quorum{N: 2}, "u--", "up: 1 of 1 servers up, 1 needed, 2 abstain"},
 		{"all abstain", "1 1", Quorum{N: 1}, "--", "abstains: 0 of 0 servers up, 1 needed, 2 abstain"},
 		{"a sentence names five", "1 1 1 1 1 1 1", Quorum{N: 1}, "ddddddd",
@@ -87,7 +85,7 @@ func TestPool(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			p := poolOf(tt.servers)
 			p.Low = tt.low
-			out := ask(ofServers(p), tt.states, time.Now())
+			out := judgePool(ofServers(p), tt.states, time.Now())
 			got := out.State.String()
 			if out.Degraded {
 				got += " degraded"
@@ -99,7 +97,7 @@ func TestPool(t *testing.T) {
 	}
 }
 
-// TestPoolWatermarks: it goes down below two, and comes back with three.
+// The pool goes down below two servers, and recovers with three.
 func TestPoolWatermarks(t *testing.T) {
 	p := poolOf("1 1 1 1")
 	p.Low, p.High = Quorum{N: 2}, Quorum{N: 3}
@@ -112,7 +110,7 @@ func TestPoolWatermarks(t *testing.T) {
 		{"uudd", Up}, {"uddd", Down}, {"uu?d", Unknown}, {"uuud", Up},
 	}
 	for i, s := range steps {
-		got := ask(c, s.states, now)
+		got := judgePool(c, s.states, now)
 		if got.State != s.want {
 			t.Errorf("step %d, %s: %s (%s), want %s", i, s.states, got.State, got.Detail, s.want)
 		}
@@ -120,14 +118,13 @@ func TestPoolWatermarks(t *testing.T) {
 			t.Errorf("%s, want %s", got.Detail, want)
 		}
 		allDown := func(string, int) Member { return Member{State: Down} }
-		if got := c.would(allDown, now, true); got != Down { // only a look
+		if got := c.hypothetical(allDown, now, true); got != Down { // must not change the hysteresis state
 			t.Errorf("step %d: %s", i, got)
 		}
 	}
 }
 
-// TestPoolSlowStart: a server that was down counts after ten seconds, at the
-// start all count at once.
+// A recovered server counts after ten seconds. At the start, all count at once.
 func TestPoolSlowStart(t *testing.T) {
 	p := poolOf("1 1")
 	p.Low, p.SlowStart = Quorum{N: 2}, 10*time.Second
@@ -143,7 +140,7 @@ func TestPoolSlowStart(t *testing.T) {
 	}
 	for _, s := range steps {
 		now := began.Add(s.at * time.Second)
-		got := ask(c, s.states, now)
+		got := judgePool(c, s.states, now)
 		if got.State != s.want {
 			t.Errorf("after %d s: %s (%s), want %s", s.at, got.State, got.Detail, s.want)
 		}
@@ -153,9 +150,9 @@ func TestPoolSlowStart(t *testing.T) {
 	}
 }
 
-// What is asked of each server is joined server by server before these are counted.
+// Per-server checks are combined for each server before the servers are counted.
 func TestPooled(t *testing.T) {
-	a, b, c := leaf("a"), leaf("b"), leaf("c") // of which c is of the node
+	a, b, c := leaf("a"), leaf("b"), leaf("c") // c is a check of the node
 	pool := func(t Term) Term { return join(OpPool, t) }
 	for _, tt := range []struct{ term, want Term }{
 		{a, pool(a)}, {c, c}, {join(OpAny, a, b), pool(join(OpAny, a, b))},

@@ -11,30 +11,28 @@ import (
 	"time"
 )
 
-// Options are the type-specific settings of a check, as written in the
-// configuration. Each type is a struct with yaml tags for its keys, doc tags
-// for one line of description, and enum, min, max and default tags: the
-// configuration, the JSON schema and the manual are all made from them. The
-// zero value of each field means its default.
+// Options are the type-specific settings of a check, as written in the configuration. Each type is a
+// struct with yaml tags for its keys, doc tags for one line of description, and enum, min, max and default
+// tags. The parser, the JSON schema and the manual all use these tags. The zero value of each field means
+// its default.
 type Options interface {
-	// Problems lists what the tags cannot say: what is wrong with the settings
-	// together, or with what a text stands for.
+	// Problems validates what struct tags cannot: combinations of settings, and the syntax of text values.
 	Problems() Problems
-	// Prober makes the prober for one target, which is of the type's kind. It
-	// is nil where the type lives on what it is fed alone (Runner.Feed).
+	// Prober creates the prober for one target of the type's TargetKind. It returns nil for a type that
+	// only receives results through Runner.Feed.
 	Prober(t Target) (Prober, error)
 }
 
-// Problem is one thing wrong with Options, at one key.
+// Problem is a validation error at one key of Options.
 type Problem struct {
-	Key string // the yaml key, "" for the whole
-	Msg string // what is wrong and what would be right
+	Key string // the yaml key; empty for the options as a whole
+	Msg string // what is wrong and how to fix it
 }
 
-// Problems are all the things wrong with Options.
+// Problems is a list of validation errors.
 type Problems []Problem
 
-// Add adds one.
+// Add appends a problem at key.
 func (ps *Problems) Add(key, format string, args ...any) {
 	*ps = append(*ps, Problem{key, fmt.Sprintf(format, args...)})
 }
@@ -46,18 +44,15 @@ type Type struct {
 	Target TargetKind
 	New    func() Options
 
-	// Passive says that the type watches traffic instead of making some: it is
-	// judged by Result.Counts with the rate rule.
+	// Passive types observe traffic instead of generating it. The rate rule evaluates their Result.Counts.
 	Passive bool
-	// PerService says that each service that uses the check has one of its
-	// own, whose ID is NAME@SERVICE.
+	// PerService gives each service that uses the check its own instance, with the ID NAME@SERVICE.
 	PerService bool
-	// Holds says that it holds one connection (Holder), so that its target is
-	// one address.
+	// Holds marks a type that keeps one connection (Holder), and so can probe only one address.
 	Holds bool
 }
 
-// NeedsTarget is the kind of target that a check with these options has.
+// NeedsTarget returns the kind of target that a check with these options needs.
 func (t Type) NeedsTarget(o Options) TargetKind {
 	if local, ok := o.(interface{ Local() bool }); ok && local.Local() {
 		return TargetNone
@@ -67,14 +62,14 @@ func (t Type) NeedsTarget(o Options) TargetKind {
 
 // Common are the settings that the probes of all types share.
 type Common struct {
-	ResolveAll      bool   // probe every address of a name, in place of the preferred one
-	ResolveMin      Quorum // how many of them must answer; zero is all
-	Invert          bool   // a failed probe is a success, and the other way round
-	MaintenanceFile string // while it exists what is checked is under maintenance
+	ResolveAll      bool   // probe every address of a name, not only the preferred one
+	ResolveMin      Quorum // how many addresses must pass; zero means all
+	Invert          bool   // swap success and failure
+	MaintenanceFile string // the target is under maintenance while this file exists
 }
 
-// NewProber makes the prober of one target, nil where the type lives on what it is fed.
-// Errors say what about options or target is wrong.
+// NewProber creates the prober for one target, or returns nil for a type that only uses Runner.Feed. An
+// error describes the invalid option or target.
 func (t Type) NewProber(o Options, to Target, c Common) (Prober, error) {
 	if ps := o.Problems(); len(ps) > 0 {
 		return nil, fmt.Errorf("%s check: %s %s", t.Name, ps[0].Key, ps[0].Msg)
@@ -101,7 +96,7 @@ func (t Type) NewProber(o Options, to Target, c Common) (Prober, error) {
 	return common{holderOf(p), to, c}, nil
 }
 
-// common is a prober with what all types share.
+// common wraps a prober with the behaviour that all types share.
 type common struct {
 	Holder
 	target Target
@@ -115,15 +110,15 @@ func (c common) Probe(ctx context.Context) Result {
 		ctx = context.WithValue(ctx, foundKey{}, &found)
 	}
 	res := c.Holder.Probe(ctx)
-	res.began(start)
+	res.setTimes(start)
 	if found.IsValid() && !res.OK {
 		res.Detail = fmt.Sprintf("%s; %s is %s", res.Detail, c.target.Host, found)
 	}
 	return c.amend(res)
 }
 
-// began is for a probe that did not say itself when it was made.
-func (r *Result) began(at time.Time) {
+// setTimes fills in Start and Took, unless the probe set them.
+func (r *Result) setTimes(at time.Time) {
 	if r.Start.IsZero() {
 		r.Start, r.Took = at, Millis(time.Since(at))
 	}
@@ -133,7 +128,7 @@ func (c common) Watch(broken func(Result)) {
 	c.Holder.Watch(func(res Result) { broken(c.amend(res)) })
 }
 
-// Inherit hands over between probers of the same check, which are made alike.
+// Inherit unwraps from: both probers of a check are wrapped in the same way.
 func (c common) Inherit(from Holder) {
 	if old, ok := from.(common); ok {
 		from = old.Holder
@@ -151,7 +146,7 @@ func (c common) amend(res Result) Result {
 	return res
 }
 
-// inverted turns a result round, unless this host could not probe.
+// inverted swaps success and failure, unless this host could not probe.
 func inverted(res Result) Result {
 	switch {
 	case res.OK:
@@ -164,8 +159,8 @@ func inverted(res Result) Result {
 	return res
 }
 
-// maintained looks for a maintenance file. The probe was made all the same, so
-// that people see when the work is done.
+// maintained marks the result if the maintenance file exists. The probe still runs, so that operators see
+// when the target works again.
 func maintained(res Result, file string) Result {
 	_, err := os.Stat(file)
 	switch {
@@ -179,8 +174,8 @@ func maintained(res Result, file string) Result {
 	return res
 }
 
-// Later is the prober of a check that lacks a file. Each probe tries to make it: a
-// certificate that is missing at the start takes one service down and not all.
+// Later returns a prober for a check whose file is missing. Each probe retries creating the real prober,
+// so a certificate that is missing at the start takes down one service, not all.
 func Later(prober func() (Prober, error)) Prober {
 	var made Prober
 	return ProbeFunc(func(ctx context.Context) Result {
@@ -219,6 +214,6 @@ func ProbeOnce(ctx context.Context, p Prober, timeout time.Duration) Result {
 	case <-late.C:
 		res = Result{Cause: CauseTimeout, Detail: fmt.Sprintf("no result within %s", timeout)}
 	}
-	res.began(start)
+	res.setTimes(start)
 	return res
 }

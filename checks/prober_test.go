@@ -12,15 +12,15 @@ import (
 	"rhid/internal/sys/beat"
 )
 
-// fixed are options whose prober says what it is told, by address.
+// fixed are options whose prober returns a preset result for each address.
 type fixed struct {
-	says map[netip.Addr]Result
+	results map[netip.Addr]Result
 }
 
 func (f fixed) Problems() Problems { return nil }
 
 func (f fixed) Prober(t Target) (Prober, error) {
-	return ProbeFunc(func(context.Context) Result { return f.says[t.Addr] }), nil
+	return ProbeFunc(func(context.Context) Result { return f.results[t.Addr] }), nil
 }
 
 func TestInvert(t *testing.T) {
@@ -32,7 +32,7 @@ func TestInvert(t *testing.T) {
 		{Result{Cause: CauseInternal, Detail: "no descriptor left"}, Result{Cause: CauseInternal, Detail: "no descriptor left"}},
 	}
 	for _, tt := range tests {
-		p, err := Type{}.NewProber(fixed{says: map[netip.Addr]Result{{}: tt.res}}, Target{}, Common{Invert: true})
+		p, err := Type{}.NewProber(fixed{results: map[netip.Addr]Result{{}: tt.res}}, Target{}, Common{Invert: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func TestInvert(t *testing.T) {
 
 func TestMaintenanceFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "maintenance")
-	p, err := Type{}.NewProber(fixed{says: map[netip.Addr]Result{{}: {OK: true, Detail: "fine"}}}, Target{}, Common{MaintenanceFile: file})
+	p, err := Type{}.NewProber(fixed{results: map[netip.Addr]Result{{}: {OK: true, Detail: "fine"}}}, Target{}, Common{MaintenanceFile: file})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,8 +58,8 @@ func TestMaintenanceFile(t *testing.T) {
 	if res := p.Probe(t.Context()); !res.Maintenance || !res.OK || res.Degraded {
 		t.Errorf("with the file: %+v", res)
 	}
-	// A file that could be there and cannot be looked for.
-	p, err = Type{}.NewProber(fixed{says: map[netip.Addr]Result{{}: {OK: true, Detail: "fine"}}}, Target{},
+	// A path for which stat fails with an error other than ENOENT.
+	p, err = Type{}.NewProber(fixed{results: map[netip.Addr]Result{{}: {OK: true, Detail: "fine"}}}, Target{},
 		Common{MaintenanceFile: file + "/" + strings.Repeat("x", 300)})
 	if err != nil {
 		t.Fatal(err)
@@ -69,8 +69,7 @@ func TestMaintenanceFile(t *testing.T) {
 	}
 }
 
-// TestMaintenanceEvents: the beginning and the end of maintenance are events,
-// and do not touch the state.
+// The start and end of maintenance are events, and do not change the state.
 func TestMaintenanceEvents(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		p := newScript(good)
@@ -95,10 +94,10 @@ func TestEveryAddress(t *testing.T) {
 	a, b, c := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2"), netip.MustParseAddr("fd00::3")
 	fine, refused := Result{OK: true, Detail: "fine"}, Result{Cause: CauseRefused, Detail: "connection refused"}
 	tests := []struct {
-		name  string
-		least Quorum
-		says  map[netip.Addr]Result
-		want  Result
+		name    string
+		least   Quorum
+		results map[netip.Addr]Result
+		want    Result
 	}{
 		{"all answer", Quorum{Percent: 100}, map[netip.Addr]Result{a: fine, b: fine, c: fine},
 			Result{OK: true, Detail: "3 of 3 addresses of web passed, 3 required"}},
@@ -111,14 +110,14 @@ func TestEveryAddress(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			e := &everyAddress{target: Target{Host: "web"}, options: fixed{says: tt.says}, min: tt.least}
+			e := &everyAddress{target: Target{Host: "web"}, options: fixed{results: tt.results}, min: tt.least}
 			var addrs []netip.Addr
 			for _, x := range []netip.Addr{a, b, c} {
-				if _, there := tt.says[x]; there {
+				if _, there := tt.results[x]; there {
 					addrs = append(addrs, x)
 				}
 			}
-			if err := e.follow(addrs); err != nil {
+			if err := e.updateProbers(addrs); err != nil {
 				t.Fatal(err)
 			}
 			got := e.join(addrs, e.probeAll(t.Context(), addrs))
@@ -129,7 +128,7 @@ func TestEveryAddress(t *testing.T) {
 	}
 }
 
-// panics is a prober with a fault.
+// panics are options whose prober panics.
 type panics struct{}
 
 func (panics) Problems() Problems { return nil }
@@ -138,12 +137,11 @@ func (panics) Prober(Target) (Prober, error) {
 	return ProbeFunc(func(context.Context) Result { panic("a fault") }), nil
 }
 
-// TestFaultsOfOneProbe: a panic in a goroutine of a probe ends neither the
-// process nor the test.
-func TestFaultsOfOneProbe(t *testing.T) {
+// A panic in one of a probe's goroutines becomes a failed result.
+func TestPanicInAddressProbeFailsTheProbe(t *testing.T) {
 	e := &everyAddress{target: Target{Host: "web"}, options: panics{}}
 	addrs := []netip.Addr{netip.MustParseAddr("10.0.0.1")}
-	if err := e.follow(addrs); err != nil {
+	if err := e.updateProbers(addrs); err != nil {
 		t.Fatal(err)
 	}
 	res := ProbeOnce(t.Context(), ProbeFunc(func(ctx context.Context) Result { return e.join(addrs, e.probeAll(ctx, addrs)) }), time.Second)
@@ -152,7 +150,7 @@ func TestFaultsOfOneProbe(t *testing.T) {
 	}
 }
 
-// TestProbeOnce: it returns at the timeout, whatever the probe does.
+// ProbeOnce returns at the timeout even if the probe hangs.
 func TestProbeOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		began := time.Now()
@@ -165,8 +163,7 @@ func TestProbeOnce(t *testing.T) {
 	})
 }
 
-// TestJitter: probes start within the jitter after their slots, and not all at
-// the same distance.
+// Probes start at varying delays after their slots, within the jitter.
 func TestJitter(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		p := newScript(good)

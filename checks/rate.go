@@ -56,17 +56,17 @@ func (r *successRate) status() *RateStatus {
 	return &RateStatus{OK: r.tally.ok, Fail: r.tally.fail, Percent: r.tally.percent(), Min: float64(r.rule.Min), Needed: r.rule.MinSamples}
 }
 
-// percentText cuts, so that 89.96 % is not said to be the 90 % that it lacks.
+// percentText truncates instead of rounding, so that 89.96 % is not shown as meeting a threshold of 90 %.
 func percentText(p float64) string {
 	return strconv.FormatFloat(float64(int64(p*10+1e-6))/10, 'f', -1, 64) + " %"
 }
 
-// slowness applies a Latency to the time that successes took.
+// slowness applies a Latency rule to the durations of successful probes.
 type slowness struct {
 	rule    Latency
 	tally   tally // ok is fast, fail is slow
 	slow    bool
-	pending time.Time // since when the other answer has been right, zero when it is not
+	pending time.Time // since when the samples have contradicted slow; zero if they agree
 }
 
 func newSlowness(rule Latency) *slowness {
@@ -82,8 +82,8 @@ func (s *slowness) add(n uint64, took time.Duration, at time.Time) {
 	s.evaluate(at)
 }
 
-// evaluate works out at time now whether answers are slow: their 95th percentile
-// is above the limit exactly when more than 5 % of them are.
+// evaluate updates slow at time now. The 95th percentile is above the limit exactly when more than 5 % of
+// the samples are.
 func (s *slowness) evaluate(now time.Time) {
 	s.tally.trim(now)
 	n := s.tally.total()
@@ -100,7 +100,7 @@ func (s *slowness) evaluate(now time.Time) {
 	}
 }
 
-// due is when the answer may change by time alone, zero when it will not.
+// due returns when slow may change without a new sample, or zero for never.
 func (s *slowness) due() time.Time {
 	due := s.tally.due()
 	if !s.pending.IsZero() {
@@ -114,7 +114,7 @@ func (s *slowness) sentence() string {
 		s.tally.fail, s.tally.total(), s.rule.Over, s.rule.P95)
 }
 
-// sooner is the earlier of two times, of which zero means never.
+// sooner returns the earlier of two times, where zero means never.
 func sooner(a, b time.Time) time.Time {
 	switch {
 	case a.IsZero():
@@ -126,15 +126,15 @@ func sooner(a, b time.Time) time.Time {
 	}
 }
 
-// tallyBuckets is into how many parts a tally divides its time where it does
-// not keep single results: what it says is at most 1/64 of Over too young.
+// tallyBuckets is the number of buckets of a tally that does not keep single results. A result expires at
+// most 1/64 of Over early.
 const tallyBuckets = 64
 
-// tally counts results not older than over, and at most the last ones, in little memory.
+// tally counts results in a sliding window, limited by age (over) and by number (last), in little memory.
 type tally struct {
 	over    time.Duration
-	grain   time.Duration // results within it share a bucket; 0 keeps each
-	last    uint64        // 0 is all
+	grain   time.Duration // bucket width; 0 gives each result its own
+	last    uint64        // 0 means no limit
 	buckets []bucket      // the oldest first
 	ok      uint64
 	fail    uint64
@@ -145,8 +145,8 @@ type bucket struct {
 	ok, fail uint64
 }
 
-// newTally returns an empty tally. single says that results come one by one:
-// then the last ones are counted exactly.
+// newTally returns an empty tally. Set single if results arrive one at a time: the limit last is then
+// exact.
 func newTally(over time.Duration, last int, single bool) tally {
 	t := tally{over: over, last: uint64(max(last, 0)), grain: max(over/tallyBuckets, 1), buckets: make([]bucket, 0, tallyBuckets+1)}
 	if single && last > 0 {
@@ -172,7 +172,7 @@ func (t *tally) add(ok, fail uint64, at time.Time) {
 	t.trim(at)
 }
 
-// trim drops what is too old, and what is not among the last.
+// trim drops the buckets that are outside the window.
 func (t *tally) trim(now time.Time) {
 	n := 0
 	for _, b := range t.buckets {

@@ -65,7 +65,7 @@ func TestUpdateChangedKeyKeepsStateUntilDecided(t *testing.T) {
 	})
 }
 
-func TestUpdateVoidsProbeUnderWay(t *testing.T) {
+func TestUpdateDiscardsProbeInFlight(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result { <-ctx.Done(); return bad(ctx) })
 		s := specOf("a", p)
@@ -118,8 +118,8 @@ func TestUpdateRemovedStops(t *testing.T) {
 	})
 }
 
-// A check that is removed while it hangs, and comes back, must not run twice
-// at once; and it starts anew once it can.
+// A check that is removed while it hangs, and added again, must not run twice at once. It resumes when the
+// old probe ends.
 func TestUpdateHungCheckComesBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		release := make(chan struct{})

@@ -8,31 +8,28 @@ import (
 	"time"
 )
 
-// Rules are the rules of health besides Timing.Rise and Timing.Fall. Each that
-// is zero is off.
-//
-// A check is Down as soon as one of its rules says so. It is Up when rise and
-// fall, or the window in their place, say Up and the rate does not object; a
-// rate with too few samples abstains, which is no objection.
+// Rules are the health rules besides Timing.Rise and Timing.Fall. A zero rule is disabled. A check is Down
+// as soon as one rule is Down. It is Up when rise and fall, or the window that replaces them, is Up and
+// the rate is not Down. A rate with too few samples abstains, and does not prevent Up.
 type Rules struct {
-	Window  Window  // in place of Rise and Fall
-	Link    Link    // in place of both, for a path that is probed
-	Rate    Rate    // of success; the only rule of a passive check
-	Latency Latency // makes Degraded, never Down
+	Window  Window  // replaces Rise and Fall
+	Link    Link    // replaces Rise, Fall and Window, for path probes
+	Rate    Rate    // success rate; the only rule that takes a passive check down
+	Latency Latency // causes Degraded, never Down
 }
 
-// Window is N of M: Down by Fail failures of the last Size results, Up by Recover.
+// Window is an N-of-M rule: Down at Fail failures in the last Size results, Up at Recover successes.
 type Window struct {
-	Size    int `yaml:"size" required:"true" min:"1" max:"64" doc:"number of recent results evaluated"` // 0 is no window
+	Size    int `yaml:"size" required:"true" min:"1" max:"64" doc:"number of recent results evaluated"` // 0 disables the window
 	Fail    int `yaml:"fail" required:"true" min:"1" max:"64" doc:"failures among them that make it down"`
 	Recover int `yaml:"recover" min:"1" max:"64" doc:"successes among them that make it up again; all of them by default"`
 }
 
-// MaxWindow is how many results a Window can look at.
+// MaxWindow is the largest Window.Size.
 const MaxWindow = 64
 
-// Rate is the share of the Last results not older than Over that succeeded. A batch of
-// counts that is partly among the last counts whole.
+// Rate is a rule on the success rate of the Last results not older than Over. A batch of counts that is
+// partly within the last results counts in full.
 type Rate struct {
 	Over       time.Duration `yaml:"over" default:"10m" min:"1s" max:"24h" doc:"older results do not count"`
 	Last       int           `yaml:"last" min:"1" max:"10000" doc:"maximum number of recent results counted; all by default"`
@@ -41,7 +38,7 @@ type Rate struct {
 	MinSamples int           `yaml:"min_samples" min:"1" max:"10000" doc:"minimum number of results; 20 by default, or last if less"`
 }
 
-// DefaultRate is the rule of a passive check that has none.
+// DefaultRate returns the rule for a passive check that configures none.
 func DefaultRate() Rate { return Rate{Over: time.Minute, Min: 90} }
 
 const defaultMinSamples = 20
@@ -57,8 +54,8 @@ func (r *Rate) Resolve() {
 	}
 }
 
-// Latency limits the 95th percentile of successes. The check is degraded when it was
-// exceeded for the time For, until it was kept for as long.
+// Latency limits the 95th percentile of the durations of successful probes. The check becomes degraded
+// after exceeding the limit for the time For, and recovers after meeting it for as long.
 type Latency struct {
 	P95        time.Duration `yaml:"p95" required:"true" min:"1ns" doc:"95 of 100 successes must take no longer than this"`
 	Over       time.Duration `yaml:"over" default:"1m" min:"1s" max:"24h" doc:"older results do not count"`
@@ -70,18 +67,18 @@ type Latency struct {
 type Counts struct {
 	OK      uint64 `json:"ok"`
 	Fail    uint64 `json:"fail"`
-	Latency Millis `json:"latency_ms,omitempty"` // of each of the OK ones, where known; their mean will do
+	Latency Millis `json:"latency_ms,omitempty"` // per success, if known; the mean is sufficient
 	Detail  string `json:"detail,omitempty"`     // one sentence on the failures, or on why there is nothing to count
 }
 
-// Counted is the result of a probe that looked at traffic.
+// Counted returns the result of a passive probe that observed c.
 func Counted(c Counts) Result { return Result{OK: true, Detail: c.Detail, Counts: &c} }
 
-// RateStatus is how a rate rule stands.
+// RateStatus is the current state of a rate rule.
 type RateStatus struct {
 	OK      uint64  `json:"ok"`
 	Fail    uint64  `json:"fail"`
-	Percent float64 `json:"percent"` // of success, 0 without samples
+	Percent float64 `json:"percent"` // success rate; 0 without samples
 	Min     float64 `json:"min"`
 	Needed  int     `json:"min_samples"`
 }
@@ -91,7 +88,7 @@ type nOfM struct {
 	Window
 	state State
 	bits  uint64 // the last results, the newest lowest; 1 is a success
-	n     int    // how many there are, up to Size
+	n     int    // number of results, up to Size
 }
 
 func newNOfM(w Window, state State) *nOfM {
@@ -119,7 +116,7 @@ func (m *nOfM) succeeded() int { return bits.OnesCount64(m.bits) }
 
 func (m *nOfM) failed() int { return m.n - m.succeeded() }
 
-func (m *nOfM) says() State { return m.state }
+func (m *nOfM) current() State { return m.state }
 
 func (m *nOfM) streak() int {
 	if m.state == Down {
@@ -135,35 +132,32 @@ func (m *nOfM) sentence() string {
 	return fmt.Sprintf("%d of the last %d results failed", m.failed(), m.n)
 }
 
-// Link is the rule for a path that several probes a second go along, over a
-// sliding window of the last Size probes.
+// Link is the rule for a path that is probed several times a second, over a sliding window of the last
+// Size probes.
 //
-// It is Down as soon as more than MaxLoss percent of Size probes were lost,
-// full window or not, so that a dead path is found in a part of the window; or
-// when the answers of more than half of Size probes took longer than MaxDelay,
-// which is to say that their median did. It is Up again when a whole window has
-// at most half as many of each. An answer that comes after the probe's timeout
-// counts as lost.
+// The path is Down as soon as more than MaxLoss percent of Size probes were lost, even before the window
+// is full, so that a dead path is detected early. It is also Down when more than half of Size probes, and
+// hence the median, took longer than MaxDelay. It is Up again when a full window has at most half as many
+// of each. A reply after the probe's timeout counts as lost.
 //
-// With Fall it is Down after so many lost probes in a row. If that is more than
-// MaxLoss allows, a run of lost probes counts as one in the window, which would
-// otherwise decide first. With Rise it is Up after so many timely answers in a
-// row and no sooner, and the window starts afresh.
+// With Fall, it is Down after that many consecutive losses. If Fall is more than MaxLoss allows, a run of
+// losses counts as one in the window, which would otherwise decide first. With Rise, it is Up after that
+// many consecutive timely replies and no sooner, and the window restarts.
 type Link struct {
-	Size     int           // probes in the window; 0 is no such rule
-	MaxLoss  int           // percent; 100 does not look at loss
-	MaxDelay time.Duration // 0 does not look at delay
+	Size     int           // probes in the window; 0 disables the rule
+	MaxLoss  int           // percent; 100 ignores loss
+	MaxDelay time.Duration // 0 ignores delay
 	Fall     int           // 0 leaves it to the window
 	Rise     int           // 0 leaves it to the window
 }
 
-// allowed is how many probes of a whole window may be lost.
+// allowed returns how many probes of a full window may be lost.
 func (l Link) allowed() int { return l.Size * l.MaxLoss / 100 }
 
 type linkWindow struct {
 	rule       Link
 	last       []Result // up to Size, the oldest first
-	lost, slow int      // of them
+	lost, slow int      // counts within last
 	state      State
 
 	lostInARow, goodInARow int
@@ -214,11 +208,11 @@ func (w *linkWindow) count(r Result, n int) {
 	}
 }
 
-func (w *linkWindow) says() State { return w.state }
+func (w *linkWindow) current() State { return w.state }
 
 func (w *linkWindow) streak() int { return 0 }
 
-// evaluate says Unknown at the beginning, until the state could have become Down.
+// evaluate updates the state. It stays Unknown until there are enough probes for it to have become Down.
 func (w *linkWindow) evaluate() {
 	allowed, n := w.rule.allowed(), len(w.last)
 	switch {
@@ -257,7 +251,7 @@ func (w *linkWindow) sentence() string {
 	return text
 }
 
-// median is that of the answers' delays.
+// median returns the median delay of the replies.
 func (w *linkWindow) median() time.Duration {
 	var took []time.Duration
 	for _, r := range w.last {
@@ -272,14 +266,14 @@ func (w *linkWindow) median() time.Duration {
 	return took[len(took)/2]
 }
 
-// LinkStatus is how a Link stands.
+// LinkStatus is the current state of a Link rule.
 type LinkStatus struct {
 	Probes   int    `json:"probes"` // in the window
 	Size     int    `json:"size"`
 	Lost     int    `json:"lost"`
 	Slow     int    `json:"slow"` // answers that took longer than allowed
 	Delay    Millis `json:"median_delay_ms"`
-	Allowed  int    `json:"may_be_lost"` // of Size
+	Allowed  int    `json:"may_be_lost"` // losses allowed per Size probes
 	MaxDelay Millis `json:"max_delay_ms,omitempty"`
 }
 

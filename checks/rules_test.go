@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// feedJudge gives a judge one result a second, + for a success and - for a
-// failure, and returns the state after each: u(p), d(own), ? for unknown, a for
-// one that abstains, in capitals when the check is degraded. why is what it says then.
+// feedJudge gives an evaluator one result a second: + for a success, - for a failure, s for a slow
+// success. It returns the final reason, and the state after each result: u(p), d(own), a(bstains) or ? for
+// unknown, in capitals if degraded.
 func feedJudge(s Spec, results string) (states, why string) {
 	letters := [...]string{Unknown: "?", Up: "u", Down: "d", Abstains: "a"}
 	j := newEvaluator(&s)
@@ -48,7 +48,7 @@ func TestRules(t *testing.T) {
 		passive bool
 		results string
 		want    string
-		why     string // in the end, where it matters
+		why     string // the final reason; empty is not checked
 	}{
 		{"three of five fail", Rules{Window: Window{Size: 5, Fail: 3}}, false,
 			"+++++-+-+-+++++", "????uuuuudddddu", ""},
@@ -76,7 +76,7 @@ func TestRules(t *testing.T) {
 		{"slow for ten seconds",
 			Rules{Latency: Latency{P95: 100 * time.Millisecond, Over: 20 * time.Second, For: 10 * time.Second, MinSamples: 10}}, false,
 			n("+", 20) + n("s", 15) + n("+", 35), "?" + n("u", 30) + n("U", 32) + n("u", 7), ""},
-		{"one slow answer of twenty is none of anybody's business",
+		{"one slow answer of twenty is tolerated",
 			Rules{Latency: Latency{P95: 100 * time.Millisecond, Over: 20 * time.Second, MinSamples: 10}}, false,
 			n("+", 30) + "s" + n("+", 19), "?" + n("u", 49), ""},
 		{"a few slow answers are too few to judge",
@@ -102,8 +102,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// TestFeed: evidence is judged as it comes, abstains when there is too little,
-// and is forgotten by time alone.
+// Fed counts are evaluated at once. The check abstains with too few, and when they expire.
 func TestFeed(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := Spec{ID: "report@atm", Name: "report", Passive: true, Rules: Rules{Rate: Rate{Over: time.Minute, Min: 90, MinSamples: 20}}}
@@ -144,9 +143,8 @@ func TestFeed(t *testing.T) {
 	})
 }
 
-// TestSampler: a passive check that looks by itself; that there is nothing to
-// look at is no evidence.
-func TestSampler(t *testing.T) {
+// A passive check with its own probes takes a failed observation as no evidence.
+func TestFailedPassiveProbeIsNoEvidence(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		p := newScript(func(context.Context) Result {
 			return Result{OK: true, Counts: &Counts{OK: 5, Fail: 5, Detail: "resets"}}
@@ -164,9 +162,9 @@ func TestSampler(t *testing.T) {
 	})
 }
 
-// Connections that were counted by a probe that took too long count all the same: no
-// other probe sees them, and the servers that reset them would stay in service.
-func TestEvidenceOfALateProbe(t *testing.T) {
+// The counts of an overdue probe are still used. No other probe sees those connections, so a server that
+// resets them would stay in service.
+func TestCountsOfOverdueProbeAreKept(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		nothing := func(context.Context) Result { return Result{OK: true, Counts: &Counts{}} }
 		p := newScript(nothing)
@@ -184,8 +182,8 @@ func TestEvidenceOfALateProbe(t *testing.T) {
 	})
 }
 
-// TestMillions: counts of any size are judged in constant memory.
-func TestMillions(t *testing.T) {
+// Counts of any size are evaluated in constant memory.
+func TestRateUsesConstantMemory(t *testing.T) {
 	r := newSuccessRate(Rate{Over: time.Minute, Min: 50}, false)
 	at := time.Unix(1000, 0)
 	for i := range 100000 {

@@ -12,15 +12,14 @@ import (
 	"rhid/internal/sys/beat"
 )
 
-// Run runs the checks until ctx ends, once. It returns nil.
+// Run runs the checks until ctx ends, and then returns nil. A second call returns an error.
 func (r *Runner) Run(ctx context.Context) error {
 	r.mu.Lock()
 	if r.ctx != nil {
 		r.mu.Unlock()
 		return errors.New("the checks were started before")
 	}
-	// A deadline of ctx is not to become one of the probes under way: they
-	// would take it for their own, and blame the target.
+	// Probes must not inherit a deadline of ctx: they would report it as a timeout of the target.
 	parent := ctx
 	ctx, cancel := context.WithCancel(context.WithValue(context.WithoutCancel(parent), sessionsKey{}, r.opts.Sessions))
 	defer cancel()
@@ -55,13 +54,13 @@ func (r *Runner) Run(ctx context.Context) error {
 	return nil
 }
 
-// pass does all that is due. It returns when to pass again at the latest, and the
-// event to deliver meanwhile, if there is one.
+// pass does all work that is due. It returns the latest time for the next pass, and the event to deliver
+// meanwhile, if any.
 func (r *Runner) pass(ctx context.Context) (wake time.Time, from *entry, event *Event) {
 	r.beats.Add(1)
 	r.locked(func(now time.Time) {
 		r.noticeStall(now)
-		if !now.Before(r.wakeAt) { // an event waits for no look at all checks
+		if !now.Before(r.wakeAt) { // delivering an event needs no scan of all checks
 			r.attendAll(ctx, now)
 		}
 		for len(r.outbox) > 0 && r.outbox[0].event == nil {
@@ -76,7 +75,7 @@ func (r *Runner) pass(ctx context.Context) (wake time.Time, from *entry, event *
 	return wake, from, event
 }
 
-// attendAll looks at the times of all checks. Nothing has to keep them in order.
+// attendAll handles every check that is due. It scans them all, so the plan needs no sorting.
 func (r *Runner) attendAll(ctx context.Context, now time.Time) {
 	r.wakeAt = beat.Next(now, heartbeat)
 	for i := range r.plan {
@@ -89,7 +88,7 @@ func (r *Runner) attendAll(ctx context.Context, now time.Time) {
 	}
 }
 
-// delivered takes an event out of the outbox, unless a newer one is in its place.
+// delivered removes an event from the outbox, unless a newer one has replaced it.
 func (r *Runner) delivered(e *entry, event *Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,7 +97,7 @@ func (r *Runner) delivered(e *entry, event *Event) {
 	}
 }
 
-// attend gives up a probe that does not end, or starts the next.
+// attend times out an overdue probe, or starts the next one.
 func (r *Runner) attend(ctx context.Context, e *entry, now time.Time) {
 	if e.spec.Passive {
 		e.judge.age(now)
@@ -121,7 +120,7 @@ func (r *Runner) attend(ctx context.Context, e *entry, now time.Time) {
 	case u == nil:
 		r.launch(ctx, e, now)
 	}
-	e.next, e.putOff = e.slot(now), false
+	e.next, e.postponed = e.slot(now), false
 }
 
 func (r *Runner) launch(ctx context.Context, e *entry, now time.Time) {
@@ -132,13 +131,13 @@ func (r *Runner) launch(ctx context.Context, e *entry, now time.Time) {
 	r.probes.Go(func() {
 		defer cancel()
 		res := r.guarded(ctx, p)
-		res.began(now)
+		res.setTimes(now)
 		r.locked(func(now time.Time) { r.conclude(u, res, now) })
 	})
 }
 
-// guarded turns a panic in a prober into a failed result: a fault in one check
-// is not to take the routes of all services with it.
+// guarded turns a panic in a prober into a failed result: a bug in one check must not withdraw the routes
+// of all services.
 func (r *Runner) guarded(ctx context.Context, p Prober) (res Result) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -149,18 +148,18 @@ func (r *Runner) guarded(ctx context.Context, p Prober) (res Result) {
 	return p.Probe(ctx)
 }
 
-// conclude takes in the result of a probe that ended.
+// conclude processes the result of a finished probe.
 func (r *Runner) conclude(u *run, res Result, now time.Time) {
 	r.noticeStall(now)
-	e := u.entry // which may be another than at the start
+	e := u.entry // may have changed since the probe started
 	if e == nil {
 		maps.DeleteFunc(r.left, func(_ string, left *run) bool { return left == u })
 		return
 	}
 	e.run = nil
 	switch {
-	case r.ctx.Err() != nil || u.void || u.settled && res.Counts == nil: // what was counted, no other probe will see
-	case u.spans && !res.OK && e.discarded < maxDiscards:
+	case r.ctx.Err() != nil || u.void || u.settled && res.Counts == nil: // late counts are kept: no later probe sees them
+	case u.stalled && !res.OK && e.discarded < maxDiscards:
 		e.discarded++
 		e.next = now
 		r.trace(e, &res, true)
@@ -169,10 +168,10 @@ func (r *Runner) conclude(u *run, res Result, now time.Time) {
 		r.record(e, res)
 		e.next = e.slot(now)
 	}
-	r.hurry(e)
+	r.reschedule(e)
 }
 
-// record counts a result, by which the check may change.
+// record counts a result and applies the check's rules to it.
 func (r *Runner) record(e *entry, res Result) {
 	r.count(e, res)
 	e.judge.observe(res)
@@ -202,12 +201,12 @@ func (r *Runner) count(e *entry, res Result) {
 }
 
 func (r *Runner) trace(e *entry, res *Result, void bool) {
-	r.say(slog.LevelDebug, "probe",
+	r.queueLog(slog.LevelDebug, "probe",
 		slog.String("check", e.spec.Name), slog.String("target", e.spec.Target), slog.Bool("ok", res.OK), slog.Bool("void", void),
 		slog.String("cause", string(res.Cause)), slog.String("detail", res.Detail), slog.Duration("took", time.Duration(res.Took)))
 }
 
-// report queues an event when the check changed, at the time at.
+// report queues an event with the time at if the check changed.
 func (r *Runner) report(e *entry, at time.Time) {
 	is, was, last := e.judge.reportedState, e.reported, e.stats.Last
 	if is == was {
@@ -225,15 +224,14 @@ func (r *Runner) report(e *entry, at time.Time) {
 		At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood,
 	}
 	r.wakeUp()
-	r.say(slog.LevelInfo, "check changed its state",
+	r.queueLog(slog.LevelInfo, "check changed its state",
 		slog.String("check", e.spec.Name), slog.String("target", e.spec.Target), slog.String("state", is.state.String()),
 		slog.Bool("degraded", is.degraded), slog.Bool("blind", is.blind), slog.Bool("maintenance", is.maintenance),
 		slog.String("cause", string(last.Cause)), slog.String("detail", e.event.Why), slog.Duration("took", time.Duration(last.Took)))
 }
 
-// stop lets go of all that probers hold, and waits for probes that end soon. One that
-// does not is left behind: the process is about to end, or the check hangs in the
-// kernel.
+// stop releases the probers' connections and waits briefly for probes in flight. It abandons the rest: the
+// process is about to exit, or the check hangs in the kernel.
 func (r *Runner) stop(timer *time.Timer) {
 	r.mu.Lock()
 	for _, e := range r.entries {

@@ -13,22 +13,22 @@ import (
 )
 
 const (
-	// History is how many results of a check Recent knows.
+	// History is the number of results that Recent keeps for each check.
 	History = 10
 
-	heartbeat   = 250 * time.Millisecond // how often Progress grows at the least
+	heartbeat   = 250 * time.Millisecond // Progress increases at least this often
 	lateWaking  = 500 * time.Millisecond // a longer delay is a stall of the process
-	maxDiscards = 3                      // results in a row that a stall may make void
-	stopWait    = time.Second            // for probes that are stopped at the end of Run
+	maxDiscards = 3                      // consecutive results that may be discarded because of stalls
+	stopWait    = time.Second            // how long Run waits for cancelled probes
 )
 
-// Sessions says whether the BFD session with a router is up, and where not, why.
+// Sessions reports whether the BFD session with a router is up, and the reason if it is not.
 type Sessions func(router string) (up bool, why string)
 
-// sessionsKey is under which a Runner hands RunnerOptions.Sessions to probes.
+// sessionsKey is the context key under which a Runner passes RunnerOptions.Sessions to probes.
 type sessionsKey struct{}
 
-// SessionsOf returns the Sessions of the Runner that makes a probe, nil without any.
+// SessionsOf returns the Sessions of the Runner that started the probe, or nil.
 func SessionsOf(ctx context.Context) Sessions {
 	sessions, _ := ctx.Value(sessionsKey{}).(Sessions)
 	return sessions
@@ -36,7 +36,7 @@ func SessionsOf(ctx context.Context) Sessions {
 
 // RunnerOptions are the settings of a Runner.
 type RunnerOptions struct {
-	// Sessions answers bfd checks; without it they fail. It must not wait.
+	// Sessions serves bfd checks, which fail without it. It must not block.
 	Sessions Sessions
 }
 
@@ -46,50 +46,50 @@ type Runner struct {
 	opts RunnerOptions
 
 	events chan Event
-	poke   chan struct{} // makes the scheduler look again
+	poke   chan struct{} // wakes the scheduler
 	beats  atomic.Uint64
-	probes sync.WaitGroup // under way
+	probes sync.WaitGroup // in flight
 
-	mu       sync.Mutex
-	ctx      context.Context // of Run, nil while it does not run
-	entries  map[string]*entry
-	plan     []turn          // of all entries
-	left     map[string]*run // under way for checks that are no longer there
-	outbox   []*entry        // whose event is to be delivered, the oldest first
-	said     []slog.Record   // to be logged when mu is free
-	wakeAt   time.Time       // when the scheduler looks again
-	lastBeat time.Time
-	origin   time.Time // of all phases, when Run began
+	mu         sync.Mutex
+	ctx        context.Context // nil until Run starts
+	entries    map[string]*entry
+	plan       []turn          // one element for each entry
+	left       map[string]*run // probes in flight whose checks were removed
+	outbox     []*entry        // entries with an undelivered event, oldest first
+	queuedLogs []slog.Record   // logged after mu is released
+	wakeAt     time.Time       // the scheduler's next pass
+	lastBeat   time.Time
+	origin     time.Time // base of all phases, set when Run starts
 }
 
 type entry struct {
 	spec      Spec
 	judge     evaluator
-	reported  reportedState // what the last event said
-	run       *run          // under way, nil when there is none
-	turn      int           // in the runner's plan
-	next      time.Time     // the next slot; zero where nothing is run
+	reported  reportedState // state in the last event
+	run       *run          // the probe in flight, or nil
+	turn      int           // index in Runner.plan
+	next      time.Time     // the next slot; zero for a check without probes
 	phase     time.Time     // a slot; all others are whole intervals away
-	putOff    bool          // its slot was put off because of a stall
-	discarded int           // void results in a row
-	event     *Event        // waiting for delivery, nil without one
+	postponed bool          // its slot was postponed because of a stall
+	discarded int           // consecutive results discarded because of stalls
+	event     *Event        // undelivered event, or nil
 
 	lastGood time.Time // start of the last successful probe
-	recent   []Result  // the last ones, up to History
-	stats    Status    // what is counted: Since, Last, Runs, Fails, Causes, Took
+	recent   []Result  // the last History results
+	stats    Status    // only Since, Last, Runs, Fails, Causes and Took are set
 }
 
 type run struct {
-	entry   *entry // nil when its check is gone
+	entry   *entry // nil if its check was removed
 	start   time.Time
-	giveUp  time.Time // when it counts as failed although it has not ended
+	giveUp  time.Time // when it counts as failed if it is still running
 	cancel  context.CancelFunc
-	settled bool // given up: its result no longer counts, but for evidence
-	void    bool // meant for another Spec: nothing counts
-	spans   bool // the process was stalled meanwhile
+	settled bool // timed out: its result is ignored unless it has Counts
+	void    bool // started for an earlier Spec: its result is ignored
+	stalled bool // the process stalled while it ran
 }
 
-// NewRunner logs probes at debug and changes of state at info.
+// NewRunner returns a Runner that logs probes at debug level and state changes at info level.
 func NewRunner(log *slog.Logger, opts RunnerOptions) *Runner {
 	return &Runner{
 		log:     log,
@@ -105,7 +105,7 @@ func NewRunner(log *slog.Logger, opts RunnerOptions) *Runner {
 // reader sees the latest state and delays no probe. An event of a check that was just removed may still arrive.
 func (r *Runner) Events() <-chan Event { return r.events }
 
-// Progress grows four times a second while the scheduler lives, for a watchdog.
+// Progress returns a counter for a watchdog. It increases at least four times a second while the scheduler runs.
 func (r *Runner) Progress() uint64 { return r.beats.Load() }
 
 // Update replaces the set of checks. A check with an unchanged ID and Key keeps its state and phase, and continues
@@ -142,29 +142,29 @@ func (r *Runner) Update(specs []Spec) error {
 	return nil
 }
 
-// locked runs f, and then logs what it had to say: a log may be slow.
+// locked runs f with the lock held. It writes f's log records after unlocking, because logging may block.
 func (r *Runner) locked(f func(now time.Time)) {
 	r.mu.Lock()
 	f(time.Now())
-	said := r.said
-	r.said = nil
+	queuedLogs := r.queuedLogs
+	r.queuedLogs = nil
 	r.mu.Unlock()
-	for _, record := range said {
-		_ = r.log.Handler().Handle(context.Background(), record) // a Logger has no use for the error either
+	for _, record := range queuedLogs {
+		_ = r.log.Handler().Handle(context.Background(), record) // slog.Logger ignores this error too
 	}
 }
 
-// say is for functions that run locked.
-func (r *Runner) say(level slog.Level, msg string, attrs ...slog.Attr) {
+// queueLog queues a log record. The caller must hold the lock.
+func (r *Runner) queueLog(level slog.Level, msg string, attrs ...slog.Attr) {
 	if r.log.Enabled(context.Background(), level) {
 		record := slog.NewRecord(time.Now(), level, msg, 0)
 		record.AddAttrs(attrs...)
-		r.said = append(r.said, record)
+		r.queuedLogs = append(r.queuedLogs, record)
 	}
 }
 
-// add begins a check. A probe of it that has not ended since the check was removed
-// keeps the next from beginning.
+// add starts a check. If it was removed earlier and still has a probe in flight, the next probe waits for
+// that one.
 func (r *Runner) add(s Spec, now time.Time) {
 	e := &entry{spec: s, judge: newEvaluator(&s), run: r.left[s.ID], stats: Status{Since: now}}
 	e.reported = e.judge.reportedState
@@ -188,7 +188,7 @@ func (r *Runner) replace(e *entry, s Spec, now time.Time) {
 	}
 	same := old.Key == s.Key && e.judge.by == by
 	if !same {
-		e.judge.follow(by)
+		e.judge.setCriteria(by)
 	}
 	switch {
 	case r.ctx == nil:
@@ -206,15 +206,15 @@ func (r *Runner) begin(e *entry, now time.Time) {
 	if e.spec.Prober == nil {
 		return
 	}
-	// Checks that were added at different times share places, too.
+	// Align with origin, so that checks added at different times also share wake-ups.
 	interval := e.spec.Timing.Interval
 	grain := grainFor(interval, len(r.entries))
 	e.phase = slotAfter(now, r.origin, grain).Add(offset(e.spec.ID, interval).Truncate(grain))
 	e.next = e.slot(now)
 }
 
-// drop ends a check. A probe that is under way is remembered, so that the same
-// check, should it come back, does not run twice at once.
+// drop removes a check. It remembers a probe in flight, so that the check never runs twice at once if it
+// is added again.
 func (r *Runner) drop(e *entry) {
 	e.abandon()
 	holderOf(e.spec.Prober).Release()
@@ -226,7 +226,7 @@ func (r *Runner) drop(e *entry) {
 	}
 }
 
-// abandon stops the probe under way and makes its result void.
+// abandon cancels the probe in flight and discards its result.
 func (e *entry) abandon() {
 	if e.run != nil {
 		e.run.settled, e.run.void = true, true
@@ -234,7 +234,7 @@ func (e *entry) abandon() {
 	}
 }
 
-// Status returns what is known of all checks, sorted by ID.
+// Status returns the status of all checks, sorted by ID.
 func (r *Runner) Status() []Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -272,10 +272,10 @@ func (e *entry) status() Status {
 	return st
 }
 
-// wakeUp makes the scheduler look again, now or when it next gets round to it.
+// wakeUp requests another pass of the scheduler, without blocking.
 func (r *Runner) wakeUp() {
 	select {
 	case r.poke <- struct{}{}:
-	default: // it was woken already
+	default: // a wake-up is already pending
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// script is a prober whose results a test can change at any time. It notes
-// when it was called, and whether two calls ever overlapped.
+// script is a prober whose results a test can change at any time. It records its start times, and whether
+// two calls overlapped.
 type script struct {
 	mu      sync.Mutex
 	f       func(ctx context.Context) Result
@@ -358,10 +358,9 @@ func TestRunnerStopCancelsProbes(t *testing.T) {
 	})
 }
 
-// bubble is synctest.Test on one processor. With -race and more of them, Go 1.26
-// lets all use one context of the race detector for a bubble's timers, and now
-// and then ends with a SIGSEGV in it (golang/go#78156). The detector goes by the
-// order of events, not by chance, so one processor finds as much.
+// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race
+// context among a bubble's timers, and sometimes crashes with SIGSEGV (golang/go#78156). The race detector
+// uses happens-before order, so one processor finds the same races.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// slotGrain is what the places of checks are rounded to, so that a few start together:
-// waking up for each would be a good part of the cost of 1,000 a second.
+// slotGrain is the granularity of start times, so that several checks start together. At 1,000 checks a
+// second, one wake-up for each would be much of the CPU cost.
 const slotGrain = 5 * time.Millisecond
 
-// fewChecks is how many checks are too few to make a burst.
+// fewChecks is the number of checks that can start together without causing a burst.
 const fewChecks = 64
 
 // grainFor returns the spacing of start times for checks with this interval. Long intervals share fewer wake-ups.
@@ -28,8 +28,8 @@ func grainFor(interval time.Duration, checks int) time.Duration {
 	}
 }
 
-// offset is where within a step a check has its place. It follows from the ID alone, so
-// that checks are spread, and keep their places over restarts.
+// offset returns a check's phase within a step. It depends only on the ID, so that checks are spread and
+// keep their phases across restarts.
 func offset(id string, step time.Duration) time.Duration {
 	if step < slotGrain {
 		return 0
@@ -50,7 +50,7 @@ func slotAfter(now, phase time.Time, step time.Duration) time.Time {
 	return phase.Add((k + 1) * step)
 }
 
-// step is the time between two probes of e as things stand.
+// step returns the current interval between probes of e.
 func (e *entry) step() time.Duration {
 	t := e.spec.Timing
 	if t.FastInterval > 0 && e.judge.inDoubt() {
@@ -59,7 +59,7 @@ func (e *entry) step() time.Duration {
 	return t.Interval
 }
 
-// slot is when the next probe after now starts.
+// slot returns the start of the first probe after now.
 func (e *entry) slot(now time.Time) time.Time {
 	at := slotAfter(now, e.phase, e.step())
 	if j := e.spec.Timing.Jitter; j > 0 {
@@ -68,7 +68,7 @@ func (e *entry) slot(now time.Time) time.Time {
 	return at
 }
 
-// wake is when something is to be done about e, zero for never.
+// wake returns when the scheduler must next handle e, or zero for never.
 func (e *entry) wake() time.Time {
 	if r := e.run; r != nil && !r.settled && r.giveUp.Before(e.next) {
 		return r.giveUp
@@ -76,13 +76,13 @@ func (e *entry) wake() time.Time {
 	return sooner(e.next, e.judge.due())
 }
 
-// grace is how much longer than its timeout a probe may take, before the next is due.
+// grace returns how long a probe may overrun its timeout before it counts as failed.
 func grace(timeout time.Duration) time.Duration {
 	return min(timeout/8, 100*time.Millisecond)
 }
 
-// turn is when the scheduler is to look at a check, zero for never. The times stand
-// together: it reads them at each slot.
+// turn is when the scheduler must next handle a check, or zero for never. Turns are kept in one slice,
+// because every slot scans them all.
 type turn struct {
 	at    time.Time
 	entry *entry
@@ -97,8 +97,8 @@ func (r *Runner) replan() {
 	}
 }
 
-// hurry follows a change of e, and makes the scheduler look again where it would come too late.
-func (r *Runner) hurry(e *entry) {
+// reschedule updates the turn of e, and wakes the scheduler if it would otherwise be late.
+func (r *Runner) reschedule(e *entry) {
 	at := e.wake()
 	r.plan[e.turn].at = at
 	if !at.IsZero() && at.Before(r.wakeAt) {
@@ -118,12 +118,11 @@ func (r *Runner) noticeStall(now time.Time) {
 	if gap <= heartbeat+lateWaking {
 		return
 	}
-	r.say(slog.LevelWarn, "process stalled; ignoring failures of probes in flight", slog.Duration("took", gap))
+	r.queueLog(slog.LevelWarn, "process stalled; ignoring failures of probes in flight", slog.Duration("took", gap))
 	for _, e := range r.entries {
 		if u := e.run; u != nil {
-			u.spans = true
-			// It may be about to return: the end of its context, too, was
-			// noticed only now.
+			u.stalled = true
+			// It may be about to return, because the stall also delayed the end of its context.
 			if end := now.Add(grace(e.spec.Timing.Timeout)); end.After(u.giveUp) {
 				u.giveUp = end
 			}
@@ -131,8 +130,8 @@ func (r *Runner) noticeStall(now time.Time) {
 		// Checks that became due meanwhile must not start together. They are postponed by the length of the stall, which
 		// keeps their spacing, or to their next slot if that is earlier. This happens only once, so that repeated stalls
 		// cannot starve them.
-		if !e.next.IsZero() && !e.next.After(now) && !e.putOff {
-			e.putOff = true
+		if !e.next.IsZero() && !e.next.After(now) && !e.postponed {
+			e.postponed = true
 			e.next = sooner(e.next.Add(gap), e.slot(now))
 		}
 	}

@@ -6,21 +6,20 @@ import (
 	"time"
 )
 
-// standStill makes the runner believe that the process was not run for d up
-// to now.
-func standStill(r *Runner, d time.Duration) {
+// simulateStall makes the runner see a process stall of length d that ends now.
+func simulateStall(r *Runner, d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lastBeat = r.lastBeat.Add(-d)
 }
 
-// hangs is a probe that runs into its timeout.
+// hangs is a probe that times out.
 func hangs(ctx context.Context) Result {
 	<-ctx.Done()
 	return Result{Cause: CauseTimeout, Detail: "no answer within 800ms"}
 }
 
-func TestStallVoidsFailuresUnderWay(t *testing.T) {
+func TestStallDiscardsFailuresInFlight(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		p := newScript(good)
 		s := specOf("a", p)
@@ -34,7 +33,7 @@ func TestStallVoidsFailuresUnderWay(t *testing.T) {
 		}
 		p.set(good)
 		elapse(400 * time.Millisecond)
-		standStill(r, 10*time.Second)
+		simulateStall(r, 10*time.Second)
 		begun := len(p.times())
 		elapse(400 * time.Millisecond)
 		wantState(t, r, "a", Up)
@@ -53,7 +52,7 @@ func TestStallVoidsFailuresUnderWay(t *testing.T) {
 	})
 }
 
-// A success of the time of a stall counts: the target did answer.
+// A success during a stall counts, because the target did answer.
 func TestStallKeepsSuccesses(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		p := newScript(func(ctx context.Context) Result {
@@ -64,7 +63,7 @@ func TestStallKeepsSuccesses(t *testing.T) {
 		for len(p.times()) == 0 {
 			elapse(50 * time.Millisecond)
 		}
-		standStill(r, 10*time.Second)
+		simulateStall(r, 10*time.Second)
 		elapse(600 * time.Millisecond)
 		if st, _ := r.StatusOf("a"); st.Runs != 1 {
 			t.Errorf("%d results, want 1", st.Runs)
@@ -72,9 +71,8 @@ func TestStallKeepsSuccesses(t *testing.T) {
 	})
 }
 
-// A host that is always late does not go blind: after maxDiscards void
-// results, a failure counts.
-func TestStallForgivesOnlySoOften(t *testing.T) {
+// A host that keeps stalling still detects failures: after maxDiscards discarded results, one counts.
+func TestStallDiscardsAreLimited(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		p := newScript(hangs)
 		s := specOf("a", p)
@@ -82,19 +80,19 @@ func TestStallForgivesOnlySoOften(t *testing.T) {
 		r := startRunner(t, s)
 		for len(p.times()) < maxDiscards+1 {
 			elapse(100 * time.Millisecond)
-			standStill(r, 10*time.Second)
+			simulateStall(r, 10*time.Second)
 		}
 		wantState(t, r, "a", Unknown)
 		for range 9 {
 			elapse(100 * time.Millisecond)
-			standStill(r, 10*time.Second)
+			simulateStall(r, 10*time.Second)
 		}
 		wantState(t, r, "a", Down)
 	})
 }
 
-// Checks that became due while the process stood still do not start at once.
-func TestStallDoesNotBunch(t *testing.T) {
+// Checks that became due during a stall do not all start at once.
+func TestStallDoesNotStartChecksTogether(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		var specs []Spec
 		var ps []*script
@@ -108,7 +106,7 @@ func TestStallDoesNotBunch(t *testing.T) {
 		elapse(20 * time.Second)
 		r.mu.Lock()
 		now := time.Now()
-		for _, e := range r.entries { // as if it had not been run for 5 s
+		for _, e := range r.entries { // simulate a stall of 5 s
 			e.next = e.next.Add(-5 * time.Second)
 			e.phase = e.phase.Add(-5 * time.Second)
 		}

@@ -13,30 +13,29 @@ import (
 	"time"
 )
 
-// TargetKind is what form of target a check type needs.
+// TargetKind is the form of target that a check type needs.
 type TargetKind uint8
 
 // The kinds of target.
 const (
-	TargetNone  TargetKind = iota // the check knows by itself what to look at
+	TargetNone  TargetKind = iota // no target
 	TargetHost                    // an address or name
 	TargetPort                    // an address or name, and a port
-	TargetMaybe                   // either, or none: the check is told where there is one
+	TargetMaybe                   // optional: passed to the check if there is one
 )
 
 // Target is what a prober probes, with the options that all types share.
 type Target struct {
 	Host   string        // address or name, without brackets
-	Addr   netip.Addr    // what Host stands for, where it need not be looked up
-	Port   uint16        // 0 where the kind has none
-	Source netip.Addr    // local address to leave from; zero lets the kernel choose
-	Device string        // interface to leave by (SO_BINDTODEVICE); empty lets the routing table choose
-	Mark   uint32        // of the packets, for ip rule and nftables (SO_MARK); 0 is none
+	Addr   netip.Addr    // address of Host, if it needs no lookup
+	Port   uint16        // 0 if the kind has none
+	Source netip.Addr    // source address; zero lets the kernel choose
+	Device string        // outgoing interface (SO_BINDTODEVICE); empty lets the routing table choose
+	Mark   uint32        // packet mark for ip rule and nftables (SO_MARK); 0 for none
 	Limit  time.Duration // the check's timeout, for types that divide it
 }
 
-// checked returns t ready for probing: what can be found out once is found out
-// once. Errors say what about the target is wrong.
+// checked validates t for a kind of target and parses a literal address once, so that probes need not.
 func (t Target) checked(kind TargetKind) (Target, error) {
 	t.Addr, t.Source = t.Addr.Unmap(), t.Source.Unmap()
 	if addr, err := netip.ParseAddr(t.Host); err == nil {
@@ -54,11 +53,11 @@ func (t Target) checked(kind TargetKind) (Target, error) {
 	return t, nil
 }
 
-// foundKey is under which a probe is asked for the address of its name.
+// foundKey is the context key under which Resolve stores the resolved address.
 type foundKey struct{}
 
-// Resolve returns the address to probe: the first that the resolver prefers (RFC 6724).
-// Trying others would hide that one does not work.
+// Resolve returns the address to probe: the resolver's first choice (RFC 6724). Falling back to others
+// would hide its failure.
 func (t Target) Resolve(ctx context.Context) (netip.AddrPort, *Failure) {
 	addr := t.Addr
 	if !addr.IsValid() {
@@ -73,7 +72,7 @@ func (t Target) Resolve(ctx context.Context) (netip.AddrPort, *Failure) {
 	return netip.AddrPortFrom(addr, t.Port), nil
 }
 
-// Lookup returns the preferred address that can be reached from the source.
+// Lookup returns the preferred address of name in the source's address family.
 func (t Target) Lookup(ctx context.Context, name string) (netip.Addr, *Failure) {
 	addrs, f := t.lookupAll(ctx, name)
 	if f != nil {
@@ -82,7 +81,7 @@ func (t Target) Lookup(ctx context.Context, name string) (netip.Addr, *Failure) 
 	return addrs[0], nil
 }
 
-// lookupAll returns all of them, the preferred one first.
+// lookupAll returns all addresses of name in the source's address family, the preferred one first.
 func (t Target) lookupAll(ctx context.Context, name string) ([]netip.Addr, *Failure) {
 	network := "ip"
 	if t.Source.IsValid() {
@@ -103,7 +102,7 @@ func (t Target) lookupAll(ctx context.Context, name string) ([]netip.Addr, *Fail
 
 func (t Target) lookupFailure(ctx context.Context, name string, err error) *Failure {
 	var de *net.DNSError
-	if errors.As(err, &de) { // which keeps only the text of the kernel's error
+	if errors.As(err, &de) { // DNSError keeps only the text of the errno
 		for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM} {
 			if strings.HasSuffix(de.Err, errno.Error()) {
 				return ErrnoFailure(errno)
@@ -124,7 +123,7 @@ func (t Target) lookupFailure(ctx context.Context, name string, err error) *Fail
 	}
 }
 
-// Within is the time a probe has, for sentences.
+// Within returns the probe's timeout as text for messages.
 func (t Target) Within() string {
 	if t.Limit > 0 {
 		return t.Limit.String()
@@ -134,7 +133,7 @@ func (t Target) Within() string {
 
 const maxAddresses = 32
 
-// everyAddress probes all addresses of a name at once, and joins the results.
+// everyAddress probes all addresses of a name concurrently and combines the results.
 type everyAddress struct {
 	options Options
 	target  Target
@@ -143,7 +142,7 @@ type everyAddress struct {
 }
 
 func newEveryAddress(o Options, t Target, least Quorum) (Prober, error) {
-	if _, err := o.Prober(t); err != nil { // says at once what is wrong with the options
+	if _, err := o.Prober(t); err != nil { // reports invalid options before the first probe
 		return nil, err
 	}
 	if least == (Quorum{}) {
@@ -160,13 +159,13 @@ func (e *everyAddress) Probe(ctx context.Context) Result {
 	if len(addrs) > maxAddresses {
 		return Failf(CauseResolve, "name %s has %d addresses, at most %d are probed", e.target.Host, len(addrs), maxAddresses).Result("")
 	}
-	if err := e.follow(addrs); err != nil {
+	if err := e.updateProbers(addrs); err != nil {
 		return Failf(CauseInternal, "%v", err).Result("")
 	}
 	return e.join(addrs, e.probeAll(ctx, addrs))
 }
 
-func (e *everyAddress) follow(addrs []netip.Addr) error {
+func (e *everyAddress) updateProbers(addrs []netip.Addr) error {
 	next := make(map[netip.Addr]Prober, len(addrs))
 	for _, addr := range addrs {
 		p := e.probers[addr]
@@ -199,7 +198,7 @@ func (e *everyAddress) probeAll(ctx context.Context, addrs []netip.Addr) []Resul
 	}
 	all.Wait()
 	if fault := strings.Join(faults, ""); fault != "" {
-		panic(fault) // in the goroutine whose panics are caught
+		panic(fault) // re-raise it in the goroutine that recovers panics
 	}
 	return results
 }

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// asks are options whose prober looks for the target's address, and says which it is.
-type asks struct{ fixed }
+// resolvingOptions create a prober that resolves the target and reports its address.
+type resolvingOptions struct{ fixed }
 
-func (asks) Prober(t Target) (Prober, error) {
+func (resolvingOptions) Prober(t Target) (Prober, error) {
 	if t.Port == 1 {
 		return nil, errors.New("not this port")
 	}
@@ -26,7 +26,7 @@ func (asks) Prober(t Target) (Prober, error) {
 	}), nil
 }
 
-// What is wrong with a target is said before the first probe.
+// An invalid target is reported before the first probe.
 func TestTargets(t *testing.T) {
 	v4, v6 := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("::1")
 	all := Common{ResolveAll: true}
@@ -34,7 +34,7 @@ func TestTargets(t *testing.T) {
 		kind   TargetKind
 		to     Target
 		common Common
-		want   string // an error, or what the probe says
+		want   string // the error, or the probe's Detail
 	}{
 		{TargetPort, Target{}, Common{}, "tcp check: the check needs a target"},
 		{TargetPort, Target{Host: "web"}, Common{}, "tcp check: target web has no port"},
@@ -50,7 +50,7 @@ func TestTargets(t *testing.T) {
 		{TargetPort, Target{Host: "localhost", Port: 80, Addr: v6}, all, "[::1]:80"},
 	}
 	for _, tt := range tests {
-		p, err := Type{Name: "tcp", Target: tt.kind}.NewProber(asks{}, tt.to, tt.common)
+		p, err := Type{Name: "tcp", Target: tt.kind}.NewProber(resolvingOptions{}, tt.to, tt.common)
 		got := ""
 		if err != nil {
 			got = err.Error()
@@ -63,7 +63,7 @@ func TestTargets(t *testing.T) {
 	}
 }
 
-// A name that is not resolved is no fault of the target where this host lacks something.
+// A lookup that fails for lack of local resources is not blamed on the target.
 func TestLookupFailure(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
 	stop()

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// Quorum is how many of several must be up: N of them, or a percentage of all
-// when Percent is not 0. It is written 2 or "50%".
+// Quorum is how many members must be up: N, or a percentage of all if Percent is not 0. It is written 2 or
+// "50%".
 type Quorum struct {
 	N       int
 	Percent int // 1 to 100
 }
 
-// Need is how many of total must be up: a percentage rounded up, and one at least.
+// Need returns how many of total must be up. A percentage is rounded up, and the result is at least 1.
 func (q Quorum) Need(total int) int {
 	n := q.N
 	if q.Percent > 0 {
@@ -28,19 +28,19 @@ func (q Quorum) Need(total int) int {
 // Percent is a share, written 99.5%.
 type Percent float64
 
-// Dependency is what fails when a check fails.
+// Dependency classifies what a check depends on.
 type Dependency uint8
 
 // The kinds of dependency.
 const (
-	DependsAuto   Dependency = iota // not said: it shows in whether others fail, too
-	DependsLocal                    // something of this node only
-	DependsShared                   // something that all nodes use
+	DependsAuto   Dependency = iota // unspecified: inferred from whether other nodes fail too
+	DependsLocal                    // a resource of this node only
+	DependsShared                   // a resource that all nodes use
 )
 
 func dependencies() []string { return []string{"auto", "local", "shared"} }
 
-// UnmarshalText reads the word for a Dependency.
+// UnmarshalText parses "auto", "local" or "shared".
 func (d *Dependency) UnmarshalText(text []byte) error {
 	i := slices.Index(dependencies(), string(text))
 	if i < 0 {
@@ -99,26 +99,26 @@ func (q Quorum) String() string {
 	return strconv.Itoa(q.N)
 }
 
-// classes are the upper bounds of what Durations tells apart; one more is open.
+// classes are the upper bounds of the buckets of Durations. A last bucket is unbounded.
 var classes = [...]time.Duration{
 	time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond, 500 * time.Millisecond,
 	2 * time.Second, 10 * time.Second,
 }
 
-// Durations counts how long something took each time.
+// Durations is a histogram of durations.
 type Durations struct {
 	counts [len(classes) + 1]uint64
 	sum    time.Duration
 }
 
-// Add counts one.
+// Add records one duration.
 func (d *Durations) Add(t time.Duration) {
 	i, _ := slices.BinarySearch(classes[:], t)
 	d.counts[i]++
 	d.sum += t
 }
 
-// Merge counts all of another one.
+// Merge adds the observations of o.
 func (d *Durations) Merge(o Durations) {
 	for i, n := range o.counts {
 		d.counts[i] += n
@@ -126,7 +126,7 @@ func (d *Durations) Merge(o Durations) {
 	d.sum += o.sum
 }
 
-// Histogram returns number, sum in seconds, and how many took no longer than a bound.
+// Histogram returns the count, the sum in seconds, and the cumulative count for each upper bound.
 func (d *Durations) Histogram() (n uint64, sum float64, upTo map[float64]uint64) {
 	upTo = make(map[float64]uint64, len(classes))
 	for i, c := range classes {
@@ -136,13 +136,13 @@ func (d *Durations) Histogram() (n uint64, sum float64, upTo map[float64]uint64)
 	return n + d.counts[len(classes)], d.sum.Seconds(), upTo
 }
 
-// Millis is a duration that is a number of milliseconds in JSON, where the key says so.
+// Millis is a duration that JSON encodes as milliseconds. Its keys end in _ms.
 type Millis time.Duration
 
-// String is as that of time.Duration.
+// String formats m like a time.Duration.
 func (m Millis) String() string { return time.Duration(m).String() }
 
-// Rounded is the duration for people, to ten microseconds.
+// Rounded formats m for display, rounded to ten microseconds.
 func (m Millis) Rounded() string { return time.Duration(m).Round(10 * time.Microsecond).String() }
 
 // MarshalJSON writes 0.25 for 250 microseconds.

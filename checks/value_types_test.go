@@ -9,8 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A duration on a bound belongs below it, as Prometheus has it, and the longest are
-// counted too.
+// Bucket bounds are inclusive, as in Prometheus, and durations above the last bound are counted too.
 func TestDurations(t *testing.T) {
 	var d, other Durations
 	for _, took := range []time.Duration{0, time.Millisecond, 2 * time.Millisecond, 10 * time.Second} {
@@ -25,8 +24,7 @@ func TestDurations(t *testing.T) {
 	}
 }
 
-// What people write in a configuration is read, refused with what would be right, and
-// written the same way.
+// Valid values survive a round trip, and invalid ones are rejected with the correct form.
 func TestValueTypesRoundTrip(t *testing.T) {
 	type word interface {
 		encoding.TextMarshaler
@@ -58,7 +56,7 @@ func TestValueTypesRoundTrip(t *testing.T) {
 	}
 }
 
-// A timeout fits into the shorter interval, whatever else is set.
+// The default timeout fits within the shorter interval.
 func TestTimingDefaults(t *testing.T) {
 	const ms = time.Millisecond
 	tests := []struct{ set, want Timing }{
@@ -66,7 +64,7 @@ func TestTimingDefaults(t *testing.T) {
 		{Timing{Interval: time.Second, FastInterval: 500 * ms, Jitter: 100 * ms},
 			Timing{Interval: time.Second, FastInterval: 500 * ms, Jitter: 100 * ms, Timeout: 320 * ms}},
 		{Timing{Interval: time.Second, Timeout: 100 * ms}, Timing{Interval: time.Second, FastInterval: time.Second, Timeout: 100 * ms}},
-		// Such a jitter is refused.
+		// Validation rejects this jitter.
 		{Timing{Interval: time.Second, Jitter: time.Second}, Timing{Interval: time.Second, FastInterval: time.Second, Jitter: time.Second}},
 	}
 	for _, tt := range tests {

@@ -1,4 +1,4 @@
-// Package checktest helps the tests of check types, wherever they are.
+// Package checktest has helpers for the tests of check types.
 package checktest
 
 import (
@@ -13,13 +13,13 @@ import (
 	"rhid/checks"
 )
 
-// ProbeLimit only bounds a test that fails; probes are to run into ShortLimit.
+// ProbeLimit is the timeout of probes that should finish; ShortLimit is for those that should time out.
 const (
 	ProbeLimit = 10 * time.Second
 	ShortLimit = 300 * time.Millisecond
 )
 
-// ProbeWithin makes one probe that is stopped after its limit.
+// ProbeWithin runs one probe with the timeout limit, and checks the times in its result.
 func ProbeWithin(t *testing.T, p checks.Prober, limit time.Duration) checks.Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
@@ -45,7 +45,7 @@ func ProbeOnce(t *testing.T, p checks.Prober, limit time.Duration) (res checks.R
 	return res
 }
 
-// WantProblems compares problems of options with the beginnings of "key: message".
+// WantProblems asserts that the problems of o, formatted as "key: message", have the prefixes in want.
 func WantProblems(t *testing.T, o checks.Options, want ...string) {
 	t.Helper()
 	got := o.Problems()
@@ -59,7 +59,7 @@ func WantProblems(t *testing.T, o checks.Options, want ...string) {
 	}
 }
 
-// Accept listens, and hands each connection to f, one after the other.
+// Accept listens on addr and calls f for each connection in turn.
 func Accept(t *testing.T, network, addr string, f func(net.Conn)) net.Addr {
 	t.Helper()
 	l, err := net.Listen(network, addr)
@@ -79,7 +79,7 @@ func Accept(t *testing.T, network, addr string, f func(net.Conn)) net.Addr {
 	return l.Addr()
 }
 
-// StoodStill is the longest time in which a goroutine that was due did not run.
+// StoodStill runs f and returns the longest scheduling stall of this process meanwhile.
 func StoodStill(f func()) time.Duration {
 	last, longest := time.Now(), time.Duration(0)
 	over, done := make(chan struct{}), make(chan struct{})
@@ -113,12 +113,12 @@ func OpenFiles(t *testing.T) int {
 	return len(es)
 }
 
-// Eventually waits until a condition holds that others bring about.
+// Eventually polls until a condition holds, and fails the test after a minute.
 func Eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	end := time.Now().Add(time.Minute) // it costs nothing where it does
+	end := time.Now().Add(time.Minute) // generous: only a failing test waits this long
 	for !holds() {
 		if time.Now().After(end) {
 			t.Fatalf("did not come about: %s", what)
@@ -134,14 +134,14 @@ func OwnedDir(t *testing.T, user string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { // a process that its daemon has left behind may still write there
+	t.Cleanup(func() { // a child of the daemon may still write there
 		Eventually(t, "its files are gone", func() bool { return os.RemoveAll(dir) == nil })
 	})
 	Own(t, user, dir)
 	return dir
 }
 
-// Own gives files to a user.
+// Own changes the owner of files, recursively.
 func Own(t *testing.T, user string, files ...string) {
 	t.Helper()
 	if out, err := exec.Command("chown", append([]string{"-R", user}, files...)...).CombinedOutput(); err != nil {
@@ -149,7 +149,7 @@ func Own(t *testing.T, user string, files ...string) {
 	}
 }
 
-// Command runs a command to its end.
+// Command runs a command, and fails the test if it fails.
 func Command(t *testing.T, name string, args ...string) {
 	t.Helper()
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
@@ -157,7 +157,7 @@ func Command(t *testing.T, name string, args ...string) {
 	}
 }
 
-// Keep writes a file for a daemon.
+// Keep writes a file that only user can read.
 func Keep(t *testing.T, user, file, text string) {
 	t.Helper()
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -17,7 +17,7 @@ type captureOptions struct {
 	MaxPackets int    `yaml:"max_packets" default:"5000" min:"0" max:"1000000" doc:"packets per second above which sampling is reduced"`
 }
 
-// What can be counted besides connections.
+// Values of count, besides the default.
 const (
 	countRequests = "requests"
 	countSegments = "segments"
@@ -69,8 +69,8 @@ func (o *captureOptions) counts(s *tcpwatch.Seen) (c checks.Counts) {
 }
 
 func (o *captureOptions) sentence(s *tcpwatch.Seen) string {
-	var said []string
-	add := func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }
+	var parts []string
+	add := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
 	if s.Good+s.Bad() > 0 {
 		add("%s", connectionsText(s))
 	}
@@ -90,5 +90,5 @@ func (o *captureOptions) sentence(s *tcpwatch.Seen) string {
 	if s.Sample != 1 {
 		add("one connection in %d is sampled", s.Sample)
 	}
-	return strings.Join(said, "; ")
+	return strings.Join(parts, "; ")
 }

@@ -32,7 +32,7 @@ const (
 	execDefaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 )
 
-// Problems leaves it to each probe whether the command exists on the host.
+// Problems does not check that the command exists; each probe does.
 func (o *execOptions) Problems() checks.Problems {
 	var ps checks.Problems
 	switch {
@@ -56,15 +56,15 @@ func (o *execOptions) Problems() checks.Problems {
 	return ps
 }
 
-// execProbe is a command to be run, here or by ServeExec.
+// execProbe is a command to run, locally or through ServeExec.
 type execProbe struct {
 	Argv, Env []string
 	WarnOK    bool
-	Limit     string        // for people
-	Within    time.Duration // until it is killed, where ServeExec runs it
+	Limit     string        // the timeout as text for messages
+	Within    time.Duration // the timeout that ServeExec applies
 	as        *syscall.Credential
 
-	keepHelpers bool // what the command leaves running when it exits is not killed
+	keepHelpers bool // do not kill the processes that the command leaves running
 }
 
 func (o *execOptions) Prober(t checks.Target) (checks.Prober, error) {
@@ -82,8 +82,8 @@ func (o *execOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return p, nil
 }
 
-// environment is small on purpose: what the daemon's own environment holds
-// (a watchdog, a notify socket, perhaps a secret) is no business of a command.
+// environment is minimal on purpose: a command must not see the daemon's watchdog, notify socket or
+// secrets.
 func (o *execOptions) environment(t checks.Target) []string {
 	env := []string{"PATH=" + cmp.Or(os.Getenv("PATH"), execDefaultPath), "LANG=C.UTF-8"}
 	if t.Host != "" {
@@ -104,8 +104,8 @@ func (o *execOptions) environment(t checks.Target) []string {
 	return env
 }
 
-// Probe runs the command once, until it is gone. Where the kernel cannot end it, the
-// missing result says that no second one may start.
+// Probe runs the command and returns once it has exited. If the kernel cannot kill it, Probe blocks, which
+// keeps the Runner from starting a second one.
 func (p *execProbe) Probe(ctx context.Context) checks.Result {
 	if ctx.Err() != nil {
 		return checks.Failf(checks.CauseInternal, "the probe was stopped").Result("")
@@ -123,7 +123,7 @@ func (p *execProbe) Probe(ctx context.Context) checks.Result {
 	case <-g.flooded:
 		flooded = true
 	}
-	ended = ended || p.keepHelpers && g.hasExited() // it may be a helper that floods
+	ended = ended || p.keepHelpers && g.hasExited() // the flood may come from a background helper
 	state := g.finish(ended && p.keepHelpers)
 	line := g.firstLine()
 	switch {
@@ -138,7 +138,7 @@ func (p *execProbe) Probe(ctx context.Context) checks.Result {
 	}
 }
 
-// evaluate takes the exit status as Nagios plugins mean it.
+// evaluate interprets the exit status by the Nagios plugin convention.
 func (p *execProbe) evaluate(state *os.ProcessState, line string) checks.Result {
 	if state == nil {
 		return checks.Failf(checks.CauseExec, "its exit status was lost").Result("")
@@ -177,7 +177,7 @@ func startFailure(name string, err error) *checks.Failure {
 		return checks.Blindf("this host cannot start another process")
 	case errors.Is(err, exec.ErrNotFound):
 		return checks.Failf(checks.CauseExec, "cannot run %s: not found in PATH", name)
-	case errors.As(err, &errno): // without the names of what failed
+	case errors.As(err, &errno): // drop the operation and path
 		err = errno
 	}
 	return cmp.Or(checks.Starved(err), checks.Failf(checks.CauseExec, "cannot run %s: %v", name, err))

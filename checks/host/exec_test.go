@@ -73,7 +73,7 @@ func TestExecEnvironment(t *testing.T) {
 	wantOutcome(t, probeOnce(t, o, checks.Target{Limit: probeLimit}), outcome{true, checks.CauseNone, "none none"})
 }
 
-// pidsFrom reads process numbers that a monster wrote, one a line.
+// pidsFrom reads the PIDs that a script wrote, one per line.
 func pidsFrom(t *testing.T, file string, n int) []int {
 	t.Helper()
 	var pids []int
@@ -93,8 +93,7 @@ func pidsFrom(t *testing.T, file string, n int) []int {
 	return pids
 }
 
-// gone says whether a process has ended; one that nobody has reaped counts as
-// ended.
+// gone reports whether a process has exited, including a zombie.
 func gone(pid int) bool {
 	if err := syscall.Kill(pid, 0); errors.Is(err, syscall.ESRCH) {
 		return true
@@ -107,13 +106,13 @@ func gone(pid int) bool {
 	return strings.HasPrefix(rest, "Z")
 }
 
-// The monsters: each must be over soon after its time, with all its processes.
-func TestExecMonsters(t *testing.T) {
-	const limit = 3 * time.Second // of those that are to run into it, after some work
+// A misbehaving command must end soon after its timeout, with all its processes.
+func TestExecKillsMisbehavingCommands(t *testing.T) {
+	const limit = 3 * time.Second // for commands that should time out after some work
 	tests := []struct {
 		name   string
 		limit  time.Duration
-		script string // writes process numbers to $PIDS
+		script string // writes PIDs to $PIDS
 		pids   int
 		want   outcome
 	}{
@@ -162,8 +161,8 @@ func TestExecStopped(t *testing.T) {
 	wantOutcome(t, p.Probe(ctx), outcome{false, checks.CauseInternal, "the probe was stopped"})
 }
 
-// Many runs leave nothing behind.
-func TestExecLeavesNothing(t *testing.T) {
+// Repeated runs leak no descriptors, goroutines or child processes.
+func TestExecLeaksNothing(t *testing.T) {
 	run := func(n int) {
 		for range n {
 			probeOnce(t, sh("sleep 1000 & echo x"), checks.Target{Limit: probeLimit})
@@ -205,9 +204,8 @@ func TestExecUnusable(t *testing.T) {
 	}
 }
 
-// A process that left the group cannot be killed with it. It may hold the output open as
-// long as it likes: the command counts when it exits, with what it printed. The machine
-// may be busy, so the best of several runs is looked at.
+// A process that left the group survives, and may keep the output open. The probe must still end when the
+// command exits. The machine may be busy, so the test takes the fastest of several runs.
 func TestExecEndsWhenItExits(t *testing.T) {
 	best, files := time.Hour, checktest.OpenFiles(t)
 	for range 10 {

@@ -22,14 +22,13 @@ import (
 // group is a command and the processes that stayed in its process group.
 type group struct {
 	cmd         *exec.Cmd
-	exited      chan struct{} // closed when the command ended; it is not reaped then
+	exited      chan struct{} // closed when the command has exited, before it is reaped
 	flooded     chan struct{} // closed when it printed too much
 	out, errout output
 }
 
-// startGroup starts a command in a process group of its own, with nothing to read. It
-// is a session of its own as well: where the kernel shares processors out by session
-// (sched(7)), the command then takes nothing from the daemon's share.
+// startGroup starts a command in a new process group, with empty input. It also gets a new session: with
+// autogroup scheduling (sched(7)), it then takes no CPU time from the daemon's share.
 func startGroup(argv, env []string, as *syscall.Credential) (*group, error) {
 	g := &group{cmd: exec.Command(argv[0], argv[1:]...), exited: make(chan struct{}), flooded: make(chan struct{})}
 	err := errors.Join(g.out.open(&g.cmd.Stdout), g.errout.open(&g.cmd.Stderr))
@@ -39,7 +38,7 @@ func startGroup(argv, env []string, as *syscall.Credential) (*group, error) {
 	if err == nil {
 		err = startPlain(g.cmd)
 	}
-	g.out.w.Close() // the command has its own; a nil one has nothing to close
+	g.out.w.Close() // the command has its own copy; closing nil is harmless
 	g.errout.w.Close()
 	if err != nil {
 		g.out.r.Close()
@@ -76,15 +75,15 @@ func (g *group) hasExited() bool {
 	}
 }
 
-// finish kills what is left of the group, unless keepHelpers is set, reaps the command
-// and collects its output. The state is nil where the command's was lost.
+// finish kills the rest of the group, unless keepHelpers is set, reaps the command and collects its
+// output. It returns nil if the exit status was lost.
 func (g *group) finish(keepHelpers bool) *os.ProcessState {
 	if !keepHelpers {
 		g.kill()
 		<-g.exited
-		g.kill() // what the command started between the first signal and its end
+		g.kill() // processes started between the first signal and the exit
 	}
-	_ = g.cmd.Wait() // the state says more
+	_ = g.cmd.Wait() // ProcessState has the details
 	for _, o := range []*output{&g.out, &g.errout} {
 		o.finish()
 		if keepHelpers && hasWriter(o.r) {
@@ -96,10 +95,10 @@ func (g *group) finish(keepHelpers bool) *os.ProcessState {
 	return g.cmd.ProcessState
 }
 
-// kill signals the whole group. That there is nothing left to kill is fine.
+// kill signals the whole group, which may already be empty.
 func (g *group) kill() { _ = unix.Kill(-g.cmd.Process.Pid, unix.SIGKILL) }
 
-// firstLine is the first line of output, or of errors, without performance data.
+// firstLine returns the first line of stdout, or else of stderr, without Nagios performance data.
 func (g *group) firstLine() string {
 	for _, o := range []*output{&g.out, &g.errout} {
 		text, _, _ := strings.Cut(checks.OneLine(o.head, execLineLimit), "|")
@@ -110,7 +109,7 @@ func (g *group) firstLine() string {
 	return ""
 }
 
-// output is a pipe that a command prints to, and the beginning of what came.
+// output is a pipe from a command, and the first bytes read from it.
 type output struct {
 	r, w *os.File
 	done chan struct{} // closed when drain has ended
@@ -124,8 +123,8 @@ func (o *output) open(of *io.Writer) (err error) {
 	return err
 }
 
-// drain reads until the end or until too much has come, so that a talkative command
-// does not block, and an endless one uses up no core.
+// drain reads until EOF or execOutputLimit, so that a verbose command does not block and endless output
+// does not occupy a core.
 func (o *output) drain(flood func()) {
 	defer close(o.done)
 	buf := make([]byte, execKeepLimit)
@@ -134,7 +133,7 @@ func (o *output) drain(flood func()) {
 		total += n
 		o.keep(buf[:n])
 		if err != nil {
-			return // the end, or finish does not wait any longer
+			return // EOF, or the deadline that finish sets
 		}
 	}
 	flood()
@@ -144,10 +143,10 @@ func (o *output) keep(b []byte) {
 	o.head = append(o.head, b[:min(len(b), execKeepLimit-len(o.head))]...)
 }
 
-// finish ends the output once its command is gone, and takes what is in the pipe
-// already: only a process that was not killed could add more.
+// finish stops drain after the command has exited, and reads what is left in the pipe. Only a surviving
+// process could write more.
 func (o *output) finish() {
-	_ = o.r.SetReadDeadline(time.Unix(1, 0)) // ends drain; pipes take deadlines
+	_ = o.r.SetReadDeadline(time.Unix(1, 0)) // stops drain; pipes support deadlines
 	<-o.done
 	raw, err := o.r.SyscallConn()
 	if err != nil {
@@ -165,7 +164,7 @@ func (o *output) finish() {
 	})
 }
 
-// credential is who a command runs as, without other groups; nil is the daemon's user.
+// credential returns the IDs and groups of the named user, or nil for the daemon's own user.
 func credential(name string) (*syscall.Credential, error) {
 	if name == "" {
 		return nil, nil //nolint:nilnil // nil selects the daemon's user
@@ -193,27 +192,26 @@ func credential(name string) (*syscall.Credential, error) {
 	return c, err
 }
 
-// startPlain starts a command without the daemon's capabilities and priority. Both
-// belong to a thread, so one is spent on this: it ends with the goroutine, which never
-// unlocks it.
+// startPlain starts a command without the daemon's capabilities and priority. Both are per thread, so it
+// uses a disposable thread: the goroutine never unlocks it, and it exits with the goroutine.
 func startPlain(cmd *exec.Cmd) error {
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread()
-		if unix.Gettid() == unix.Getpid() { // the first thread never ends; another goroutine gets another one
+		if unix.Gettid() == unix.Getpid() { // the main thread never exits; holding it forces another thread
 			defer runtime.UnlockOSThread()
 			started <- startPlain(cmd)
 			return
 		}
 		started <- func() error {
-			// Ambient capabilities are what a command would inherit. Those that the
-			// thread itself keeps let it change its user below.
+			// A command would inherit the ambient capabilities. The thread keeps its others, which it
+			// needs to change the command's user.
 			if err := unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0); err != nil {
 				return fmt.Errorf("giving up capabilities: %w", err)
 			}
-			const zero = 20 // the system call's form of nice 0; more is more
+			const zero = 20 // nice 0 as the system call returns it; larger means higher priority
 			if own, err := unix.Getpriority(unix.PRIO_PROCESS, 0); err == nil && own > zero {
-				_ = unix.Setpriority(unix.PRIO_PROCESS, 0, 0) // to give up priority is allowed
+				_ = unix.Setpriority(unix.PRIO_PROCESS, 0, 0) // lowering the priority needs no privilege
 			}
 			return cmd.Start()
 		}()

@@ -32,8 +32,8 @@ func discardUntilClosed(pipe *os.File) {
 	if startPlain(cat) == nil && cat.Wait() == nil {
 		return
 	}
-	_ = pipe.SetReadDeadline(time.Time{}) // pipes take deadlines
-	_, _ = io.Copy(io.Discard, pipe)      // an error is an end too
+	_ = pipe.SetReadDeadline(time.Time{}) // pipes support deadlines
+	_, _ = io.Copy(io.Discard, pipe)      // an error also ends the output
 }
 
 // wrapForOldServer returns a command line whose helpers survive the ServeExec of 0.3, which kills the

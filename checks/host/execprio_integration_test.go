@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The daemon runs at nice -5. What it starts to check something must not.
+// The daemon runs at nice -5, which its commands must not inherit.
 func TestExecPriority(t *testing.T) {
-	runtime.LockOSThread() // and never let go: the thread with this priority ends with the test
+	runtime.LockOSThread() // never unlocked, so that the thread exits with the test
 	if err := unix.Setpriority(unix.PRIO_PROCESS, 0, -5); err != nil {
 		t.Fatalf("raising the priority (needs root): %v", err)
 	}

@@ -13,9 +13,9 @@ import (
 	"rhid/checks"
 )
 
-// ExecSocket names the environment variable with the socket of a ServeExec. With it
-// commands run there, as another user than the daemon: they read no keys, and use no
-// control socket. Only a command with a user of its own is started by the daemon.
+// ExecSocket names the environment variable with the socket of a ServeExec. If it is set, commands run
+// there as another user, without access to the daemon's keys and control socket. The daemon starts only
+// the commands that configure their own user.
 const ExecSocket = "RHID_EXEC_SOCKET"
 
 const execRequestLimit = 1 << 20 // bytes
@@ -26,7 +26,7 @@ type execRequest struct {
 	Script []string `json:",omitempty"` // replaces Argv, and its helpers are kept; 0.3 ignores it
 }
 
-// remoteExec has a ServeExec run the command. The answer is a checks.Result.
+// remoteExec runs a command through ServeExec, which replies with a checks.Result.
 type remoteExec struct {
 	socket  string
 	command execProbe
@@ -47,8 +47,8 @@ func (r *remoteExec) Probe(ctx context.Context) checks.Result {
 	return res
 }
 
-// ask waits for the answer also after ctx has ended: it tells that the command is
-// gone. To end one early the connection is closed for writing.
+// ask waits for the reply even after ctx has ended, because the reply confirms that the command has
+// exited. It cancels a command by closing the connection for writing.
 func (r *remoteExec) ask(ctx context.Context, q execRequest) (res checks.Result, err error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: r.socket, Net: "unix"})
 	if err != nil {
@@ -57,7 +57,7 @@ func (r *remoteExec) ask(ctx context.Context, q execRequest) (res checks.Result,
 	defer func() { err = errors.Join(err, conn.Close()) }()
 	defer context.AfterFunc(ctx, func() {
 		if !errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-			_ = conn.CloseWrite() // one that is closed has answered
+			_ = conn.CloseWrite() // fails only after the reply has arrived
 		}
 	})()
 	if err := json.NewEncoder(conn).Encode(q); err != nil {
@@ -66,9 +66,9 @@ func (r *remoteExec) ask(ctx context.Context, q execRequest) (res checks.Result,
 	return res, json.NewDecoder(conn).Decode(&res)
 }
 
-// Run runs a command as exec checks do theirs, until ctx ends: in the process behind
-// ExecSocket, or as the daemon's own user without capabilities. It is OK with status 0.
-// Unlike a check, a command that exits in time may leave processes running.
+// Run runs a command like an exec check, until ctx ends: in the process behind ExecSocket, or as the
+// daemon's own user without capabilities. Exit status 0 is OK. Unlike a check, a command that exits in
+// time may leave processes running.
 func Run(ctx context.Context, argv, env []string) checks.Result {
 	env = append((&execOptions{}).environment(checks.Target{}), env...)
 	p := execProbe{Argv: argv, Env: env, Limit: "its timeout", keepHelpers: true}
@@ -78,8 +78,8 @@ func Run(ctx context.Context, argv, env []string) checks.Result {
 	return p.Probe(ctx)
 }
 
-// ServeExec runs the commands of exec checks for the daemon that connects to l, one
-// for each connection, until l is closed. Who may connect may run anything.
+// ServeExec runs the commands of exec checks, one for each connection to l, until l is closed. Any client
+// that can connect can run any command.
 func ServeExec(l net.Listener) error {
 	for {
 		conn, err := l.Accept()
@@ -107,9 +107,9 @@ func serveExec(conn net.Conn) {
 	stopped, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
-		_, _ = io.Copy(io.Discard, conn) // nothing more comes but the end
+		_, _ = io.Copy(io.Discard, conn) // returns when the client closes its side
 		stop()
 	}()
 	res := q.Probe(stopped)
-	_ = json.NewEncoder(conn).Encode(res) // the client has gone
+	_ = json.NewEncoder(conn).Encode(res) // fails only if the client has gone
 }

@@ -11,8 +11,8 @@ import (
 	"rhid/checks"
 )
 
-// An exec check that another process runs says the same as one that the daemon runs.
-func TestExecOfAnotherProcess(t *testing.T) {
+// An exec check gives the same result through ServeExec as in the daemon.
+func TestExecThroughServer(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", path)
 	if err != nil {

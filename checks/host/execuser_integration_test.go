@@ -48,7 +48,7 @@ func runExec(t *testing.T, o execOptions) checks.Result {
 	return p.Probe(ctx)
 }
 
-// An exec check had rhid's capabilities: it could change routes and addresses.
+// An exec check must not inherit rhid's capabilities, with which it could change routes and addresses.
 func TestExecHasNoCapabilities(t *testing.T) {
 	dir := t.TempDir()
 	for d := dir; d != "/tmp" && d != "/"; d = filepath.Dir(d) {
@@ -62,7 +62,7 @@ func TestExecHasNoCapabilities(t *testing.T) {
 	}
 	copied := filepath.Join(dir, "test")
 	lab.Command(t, "install -m 755 "+self+" "+copied)
-	const caps = "+net_admin,+net_raw,+net_bind_service" // as the unit has them
+	const caps = "+net_admin,+net_raw,+net_bind_service" // those of the systemd unit
 	cmd := exec.Command("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--inh-caps="+caps, "--ambient-caps="+caps,
 		copied, "-test.run=^TestPlainHelper$", "-test.v")
 	cmd.Dir, cmd.Env = "/", append(os.Environ(), plainHelper+"=1")
@@ -71,8 +71,8 @@ func TestExecHasNoCapabilities(t *testing.T) {
 	}
 }
 
-// A check of another user reads neither keys nor the control socket.
-func TestExecOfAnotherUser(t *testing.T) {
+// A check that runs as another user cannot read the daemon's private files.
+func TestExecAsAnotherUser(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(key, []byte("secret"), 0o600); err != nil {
 		t.Fatal(err)

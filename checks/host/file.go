@@ -16,7 +16,7 @@ import (
 	"rhid/checks"
 )
 
-const fileReadLimit = 64 << 10 // bytes of a file that are looked at
+const fileReadLimit = 64 << 10 // bytes of a file that are searched
 
 type fileOptions struct {
 	Path   string        `yaml:"path" required:"true" doc:"the file, as an absolute path"`
@@ -75,7 +75,7 @@ func (p *fileProbe) look(now time.Time) checks.Result {
 	return checks.Result{OK: true, Detail: fmt.Sprintf("%s was changed %s ago", p.Path, age)}
 }
 
-// read looks for the expression. O_NONBLOCK is for a pipe in the file's place.
+// read matches the file against expect. O_NONBLOCK avoids blocking if a FIFO has replaced the file.
 func (p *fileProbe) read() *checks.Failure {
 	f, err := os.OpenFile(p.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -101,7 +101,7 @@ func (p *fileProbe) failure(err error) *checks.Failure {
 		return checks.Failf(checks.CauseInternal, "this process may not read %s", p.Path)
 	}
 	var errno syscall.Errno
-	if errors.As(err, &errno) { // without the name of what failed
+	if errors.As(err, &errno) { // drop the operation and path
 		err = errno
 	}
 	return cmp.Or(checks.Starved(err), checks.Failf(checks.CauseAnswer, "%s cannot be read: %v", p.Path, err))

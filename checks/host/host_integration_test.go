@@ -15,18 +15,17 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// hostState is one state of this host, and what is said of it.
+// hostState is a state of this host, and the expected result of a check.
 type hostState struct {
 	name string
-	make string // commands that bring it about, one after the other, by semicolons
+	make string // setup commands, separated by semicolons
 	opts checks.Options
 	want outcome
 }
 
-// showHost brings the states about, one after the other: nothing heals. It waits for each,
-// as the kernel takes a moment to notice that a carrier is lost, and prints a line of the
-// manual's table.
-func showHost(t *testing.T, typ string, all []hostState) {
+// wantHostStates sets up the states in order, each on top of the last. It polls for each result, because
+// the kernel is slow to notice a lost carrier, and logs a table row.
+func wantHostStates(t *testing.T, typ string, all []hostState) {
 	t.Helper()
 	for _, s := range all {
 		for line := range strings.SplitSeq(s.make, ";") {
@@ -45,7 +44,7 @@ func showHost(t *testing.T, typ string, all []hostState) {
 	}
 }
 
-// Every way in which an interface is of no use to a service.
+// Covers each failure that an interface check detects.
 func TestInterfaceCheckFailures(t *testing.T) {
 	lab.InNamespace(t, func(t *testing.T) {
 		lab.Command(t, "ip link add name near type veth peer name distant")
@@ -54,12 +53,12 @@ func TestInterfaceCheckFailures(t *testing.T) {
 		lab.Command(t, "ip address add 10.1.1.1/24 dev near")
 		lab.Command(t, "ip address add 10.9.9.1 peer 10.9.9.2 dev near")
 		lab.Command(t, "ip address add fd00:1::1/64 dev near nodad")
-		lab.Command(t, "sysctl -q net.ipv6.conf.near.dad_transmits=100") // questions to the neighbours, one a second
+		lab.Command(t, "sysctl -q net.ipv6.conf.near.dad_transmits=100") // one neighbour solicitation a second
 		near := &interfaceOptions{Device: "near"}
 		with := func(addrs ...string) checks.Options { return &interfaceOptions{Device: "near", Addresses: addrs} }
 		good := outcome{true, checks.CauseNone, "up, with carrier, all wanted addresses present"}
 		bad := func(text string) outcome { return outcome{false, checks.CauseAnswer, text} }
-		showHost(t, "interface", []hostState{
+		wantHostStates(t, "interface", []hostState{
 			{"healthy", "", near, outcome{true, checks.CauseNone, "up, with carrier"}},
 			{"healthy, with addresses", "", with("10.1.1.1", "10.1.1.1/24", "fd00:1::1", "10.9.9.1"), good},
 			{"another prefix length", "", with("10.1.1.1/25"), bad("address 10.1.1.1/25 is not on near")},
@@ -74,7 +73,7 @@ func TestInterfaceCheckFailures(t *testing.T) {
 	})
 }
 
-// Duplicate address detection takes a second, and its end is another sentence.
+// Duplicate address detection takes a second, and its failure has its own message.
 func TestInterfaceDuplicate(t *testing.T) {
 	lab.InNamespace(t, func(t *testing.T) {
 		lab.Command(t, "ip link add name near type veth peer name distant")
@@ -82,14 +81,14 @@ func TestInterfaceDuplicate(t *testing.T) {
 		lab.Command(t, "ip link set dev distant up")
 		lab.Command(t, "ip address add fd00:1::2/64 dev distant nodad")
 		lab.Command(t, "ip address add fd00:1::2/64 dev near")
-		showHost(t, "interface", []hostState{{
+		wantHostStates(t, "interface", []hostState{{
 			"duplicate address, found", "", &interfaceOptions{Device: "near", Addresses: []string{"fd00:1::2"}},
 			outcome{false, checks.CauseAnswer, "address fd00:1::2 is on near, but another host has it too (duplicate address detection failed)"},
 		}})
 	})
 }
 
-// Every way in which the kernel's table does not lead where it should.
+// Covers each failure that a route check detects.
 func TestRouteCheckFailures(t *testing.T) {
 	lab.InNamespace(t, func(t *testing.T) {
 		for i := range 2 {
@@ -103,7 +102,7 @@ func TestRouteCheckFailures(t *testing.T) {
 		v6 := &routeOptions{Prefix: netip.MustParsePrefix("fd00:100::/32"), Via: []netip.Addr{netip.MustParseAddr("fd00:0::2")}}
 		other := &routeOptions{Prefix: netip.MustParsePrefix("10.0.0.0/8"), Table: 1000, Device: "near1"}
 		bad := func(text string) outcome { return outcome{false, checks.CauseAnswer, text} }
-		showHost(t, "route", []hostState{
+		wantHostStates(t, "route", []hostState{
 			{"no route", "", v4, bad("no route for 10.0.0.0/8 in table 254")},
 			{"healthy", "ip route add 10.0.0.0/8 via 10.1.0.2 metric 20", v4,
 				outcome{true, checks.CauseNone, "in the table, via 10.1.0.2 dev near0"}},
@@ -134,8 +133,8 @@ func TestRouteCheckFailures(t *testing.T) {
 	})
 }
 
-// The connections of a namespace count as its own; the processors are this
-// machine's. TestLoad has what cannot be brought about here.
+// The conntrack count is per namespace, but CPU usage is this machine's. TestLoad covers the states that
+// cannot be created here.
 func TestLoadCheckFailures(t *testing.T) {
 	lab.InNamespace(t, func(t *testing.T) {
 		lab.Command(t, "nft add table ip watch")
@@ -167,7 +166,7 @@ func TestLoadCheckFailures(t *testing.T) {
 		if res := p.Probe(t.Context()); res.Detail != "nothing is known yet" {
 			t.Errorf("%+v", res)
 		}
-		lab.Command(t, "dd if=/dev/zero of=/dev/null bs=1M count=10000") // which uses a processor for a while
+		lab.Command(t, "dd if=/dev/zero of=/dev/null bs=1M count=10000") // keeps a CPU busy for a while
 		busy := p.Probe(t.Context())
 		t.Logf("load      | processors                         | %s", busy.Detail)
 		if busy.OK {
@@ -176,8 +175,7 @@ func TestLoadCheckFailures(t *testing.T) {
 	})
 }
 
-// fillConntrack makes n connections that the kernel tracks: one packet each,
-// to its own address.
+// fillConntrack creates n conntrack entries, with one loopback packet each.
 func fillConntrack(t *testing.T, n int) {
 	t.Helper()
 	c, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -188,6 +186,6 @@ func fillConntrack(t *testing.T, n int) {
 	defer c.Close()
 	for i := range n {
 		to := &net.UDPAddr{IP: net.IPv4(127, 1, byte(i>>8), byte(i)), Port: 9}
-		_, _ = c.WriteTo([]byte{0}, to) // refused by the host itself, which is of no interest
+		_, _ = c.WriteTo([]byte{0}, to) // a refusal does not matter
 	}
 }

@@ -17,13 +17,13 @@ type interfaceOptions struct {
 	Addresses []string `yaml:"addresses" doc:"addresses that must be on it, alone or with their prefix length"`
 }
 
-// Problems leaves it to each probe whether the interface exists on the host.
+// Problems does not check that the interface exists; each probe does.
 func (o *interfaceOptions) Problems() checks.Problems {
 	_, ps := o.wanted()
 	return append(deviceProblems(o.Device, true), ps...)
 }
 
-// wanted are the addresses as prefixes, of -1 bits where any length will do.
+// wanted parses the addresses as prefixes. Bits is -1 for an address without a prefix length.
 func (o *interfaceOptions) wanted() (out []netip.Prefix, ps checks.Problems) {
 	for _, text := range o.Addresses {
 		p, err := netip.ParsePrefix(text)
@@ -55,7 +55,7 @@ type interfaceProbe struct {
 }
 
 func (o *interfaceOptions) Prober(t checks.Target) (checks.Prober, error) {
-	want, _ := o.wanted() // which has no problems here
+	want, _ := o.wanted() // already validated
 	return &interfaceProbe{o.Device, want, t.Within()}, nil
 }
 

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	kernelWait     = 2 * time.Second // where the probe has no limit of its own
-	kernelAttempts = 3               // a list that a change ran into is asked for again
+	kernelWait     = 2 * time.Second // for a probe without a deadline
+	kernelAttempts = 3               // a dump that a change interrupted is retried
 )
 
-// fromKernel asks the kernel's tables (rtnetlink(7)) in the network namespace of
-// the calling thread, until the answer is whole. within is the probe's time.
+// fromKernel runs an rtnetlink(7) query in the calling thread's network namespace, and retries an
+// interrupted dump. within is the probe's timeout, for messages.
 func fromKernel[T any](ctx context.Context, within string, ask func(*netlink.Handle) (T, error)) (answer T, f *checks.Failure) {
 	h, err := netlink.NewHandle(unix.NETLINK_ROUTE)
 	if err != nil {
@@ -34,16 +34,15 @@ func fromKernel[T any](ctx context.Context, within string, ask func(*netlink.Han
 	if err := h.SetSocketTimeout(wait); err != nil {
 		return answer, kernelFailure(ctx, err, within)
 	}
-	// The kernel then sends only what is asked for; before 4.20 it sends more,
-	// which is sorted out here.
+	// Lets the kernel filter the dump. Before Linux 4.20 it sends more, and the client filters.
 	_ = h.SetStrictCheck(true)
 	for range kernelAttempts {
-		// A signal may interrupt the wait, too, because it has a time limit.
+		// A signal can also interrupt the call, because the socket has a timeout.
 		if answer, err = ask(h); !errors.Is(err, netlink.ErrDumpInterrupted) && !errors.Is(err, unix.EINTR) {
 			break
 		}
 	}
-	// That there is no IPv6, or no such table, is an empty answer.
+	// Disabled IPv6 or a missing table is an empty result.
 	if err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
 		return answer, kernelFailure(ctx, err, within)
 	}
@@ -97,7 +96,7 @@ func linkFailure(name string, flags uint32) *checks.Failure {
 		text = "interface %s is switched off (administratively down)"
 	case flags&unix.IFF_LOWER_UP == 0:
 		text = "interface %s has no carrier"
-	case flags&unix.IFF_RUNNING == 0: // RFC 2863: dormant, or down below
+	case flags&unix.IFF_RUNNING == 0: // RFC 2863: dormant or lowerLayerDown
 		text = "interface %s has carrier, but is not operational"
 	default:
 		return nil

@@ -39,7 +39,7 @@ func (p *loadProbe) Probe(context.Context) checks.Result {
 	for _, of := range []struct {
 		what  string
 		limit int
-		read  func() (used, all uint64, err error) // of which all is 0 while nothing is known
+		read  func() (used, all uint64, err error) // all is 0 while there is no data
 	}{
 		{"cpu", cmp.Or(p.CPU, 90), p.cpu}, {"memory", cmp.Or(p.Memory, 90), p.memory},
 		{"files", cmp.Or(p.Files, 80), p.files}, {"conntrack", cmp.Or(p.Conntrack, 80), p.conntrack},
@@ -114,7 +114,7 @@ func (p *loadProbe) conntrack() (used, all uint64, err error) {
 	return count[0], limit[0], nil
 }
 
-// read returns the first n numbers behind a word at the beginning of a line.
+// read returns the first n numbers after word, on the first line that starts with it.
 func (p *loadProbe) read(file, word string, n int) ([]uint64, error) {
 	text, err := os.ReadFile(filepath.Join(p.proc, file))
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"rhid/checks"
 )
 
-// procFiles writes what a prober reads in the place of /proc.
+// procFiles writes a fake /proc into dir.
 func procFiles(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	for name, text := range files {
@@ -32,7 +32,7 @@ func calmHost() map[string]string {
 	}
 }
 
-// withFiles are those of a calm host, with some put in their place.
+// withFiles returns the files of calmHost, with some replaced.
 func withFiles(files map[string]string) map[string]string {
 	out := calmHost()
 	maps.Copy(out, files)
@@ -84,7 +84,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// This host, whatever it is, can be read.
+// The real /proc of this host can be read.
 func TestLoadOfThisHost(t *testing.T) {
 	p, err := newProber(&loadOptions{CPU: 100, Memory: 99, Files: 99, Conntrack: 99}, checks.Target{Limit: time.Second})
 	if err != nil {

@@ -29,7 +29,7 @@ func TestLocalProblems(t *testing.T) {
 	checktest.WantProblems(t, &unitOptions{Unit: "haproxy", Socket: "x"}, `unit: "haproxy" is not`, `socket: "x" is not`)
 }
 
-// here is a target of checks that look at this host.
+// here returns the target for checks of this host.
 func here(limit time.Duration) checks.Target { return checks.Target{Limit: limit} }
 
 func TestFile(t *testing.T) {
@@ -101,7 +101,7 @@ func sleeper(t *testing.T, name string) *exec.Cmd {
 	}
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have ended
-		_ = cmd.Wait()         // its status is that of a killed one
+		_ = cmd.Wait()         // reports the kill
 	})
 	return cmd
 }
@@ -111,7 +111,7 @@ func TestProcess(t *testing.T) {
 	cmd := sleeper(t, short)
 	sleeper(t, long)
 	pidFile, stale := filepath.Join(t.TempDir(), "pid"), filepath.Join(t.TempDir(), "stale")
-	const beyond = "4194305\n" // process numbers end before it
+	const beyond = "4194305\n" // above the highest possible PID
 	for file, text := range map[string]string{pidFile: fmt.Sprintln(cmd.Process.Pid), stale: beyond} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -158,7 +158,7 @@ func contents(t *testing.T, file string) string {
 	return string(text)
 }
 
-// A manager that does not answer holds nothing up and leaves nothing behind.
+// An unresponsive systemd causes a timeout, and leaks no descriptors.
 func TestUnitWithoutSystemd(t *testing.T) {
 	dir := t.TempDir()
 	socket := filepath.Join(dir, "private")

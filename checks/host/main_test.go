@@ -11,9 +11,9 @@ import (
 	"rhid/checks/checktest"
 )
 
-const probeLimit = checktest.ProbeLimit // of probes that are to end by themselves
+const probeLimit = checktest.ProbeLimit // for probes that should finish
 
-// shortLimit is the timeout of probes that are to run into it.
+// shortLimit is the timeout of probes that should time out.
 const shortLimit = checktest.ShortLimit
 
 // probeOnce makes one probe, see checktest.ProbeOnce.
@@ -40,7 +40,7 @@ func wantOutcome(t *testing.T, res checks.Result, want outcome) {
 	}
 }
 
-// typeOfOptions finds the type that options are of.
+// typeOfOptions returns the check type of o.
 func typeOfOptions(o checks.Options) checks.Type {
 	for _, typ := range Types() {
 		if reflect.TypeOf(typ.New()) == reflect.TypeOf(o) {
@@ -50,7 +50,7 @@ func typeOfOptions(o checks.Options) checks.Type {
 	panic(fmt.Sprintf("%T are the options of no type", o))
 }
 
-// newProber makes a prober as whoever runs checks does.
+// newProber creates a prober through Type.NewProber, as the daemon does.
 func newProber(o checks.Options, to checks.Target) (checks.Prober, error) {
 	return typeOfOptions(o).NewProber(o, to, checks.Common{})
 }

@@ -50,7 +50,7 @@ func (o *processOptions) Problems() checks.Problems {
 
 type processProbe struct {
 	processOptions
-	starved *checks.Failure // what a probe under way lacked
+	starved *checks.Failure // set if the current probe ran out of resources
 
 	pids      []string // found by the last scan
 	scannedAt time.Time
@@ -63,7 +63,7 @@ func (o *processOptions) Prober(checks.Target) (checks.Prober, error) {
 func (p *processProbe) Probe(ctx context.Context) checks.Result {
 	p.starved = nil
 	res := p.look(ctx)
-	if p.starved != nil { // then what seems to be missing only could not be seen
+	if p.starved != nil { // the process may exist, but could not be seen
 		return p.starved.Result("")
 	}
 	return res
@@ -73,7 +73,7 @@ func (p *processProbe) look(ctx context.Context) checks.Result {
 	if p.PIDFile != "" {
 		return p.byFile()
 	}
-	// A scan reads a file of every process, so one check per process would cost the square.
+	// A scan reads a file of every process, so scanning at each probe would be quadratic with one check per process.
 	least := max(p.Min, 1)
 	gone := func(pid string) bool { return !p.named(pid) || !p.alive(pid) }
 	if len(p.pids) >= least && time.Since(p.scannedAt) < rescanInterval && !slices.ContainsFunc(p.pids, gone) {
@@ -137,12 +137,12 @@ func (p *processProbe) byFile() checks.Result {
 	return checks.Result{OK: true, Detail: fmt.Sprintf("process %s runs", pid)}
 }
 
-// named says whether a process is of the program, by its name, of which the kernel
-// keeps the beginning only, and by its command line.
+// named reports whether a process has the configured name. The kernel truncates comm, so a long name is
+// also compared with the command line.
 func (p *processProbe) named(pid string) bool {
 	comm, err := p.read(filepath.Join(procfs, pid, "comm"))
 	if err != nil || string(bytes.TrimRight(comm, "\n")) != p.Name[:min(len(p.Name), commLength)] {
-		return false // gone meanwhile, or another
+		return false // exited meanwhile, or another program
 	}
 	if len(p.Name) <= commLength {
 		return true
@@ -152,13 +152,13 @@ func (p *processProbe) named(pid string) bool {
 	return err == nil && filepath.Base(string(first)) == p.Name
 }
 
-// alive says whether a process is there and more than a zombie.
+// alive reports whether a process exists and is not a zombie.
 func (p *processProbe) alive(pid string) bool {
 	stat, err := p.read(filepath.Join(procfs, pid, "stat"))
 	if err != nil {
 		return false
 	}
-	// The name stands in parentheses and may have some itself.
+	// The name is in parentheses, and may itself contain some.
 	after := bytes.TrimLeft(stat[bytes.LastIndexByte(stat, ')')+1:], " ")
 	return len(after) > 0 && after[0] != 'Z' && after[0] != 'X'
 }

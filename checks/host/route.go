@@ -148,13 +148,13 @@ func deadEnd(kind int) string {
 }
 
 type nextHop struct {
-	gateway netip.Addr // invalid where the destination is on the link
+	gateway netip.Addr // invalid for a directly connected route
 	device  string
 	dead    bool // its link is down, or lost its carrier
 }
 
-// hopsOf lists the next hops of a route. One over a nexthop object seems to have none
-// where net.ipv4.nexthop_compat_mode was switched off.
+// hopsOf lists the next hops of a route. A route that uses a nexthop object shows none if
+// net.ipv4.nexthop_compat_mode is off.
 func hopsOf(r netlink.Route, names map[int]string) []nextHop {
 	hops := r.MultiPath
 	if len(hops) == 0 {

@@ -12,12 +12,12 @@ import (
 	"rhid/checks"
 )
 
-// hopVia is a next hop by eth1.
+// hopVia returns a next hop on eth1.
 func hopVia(text string) *netlink.NexthopInfo {
 	return &netlink.NexthopInfo{Gw: net.ParseIP(text), LinkIndex: 1}
 }
 
-func TestRouteJudge(t *testing.T) {
+func TestRouteEvaluation(t *testing.T) {
 	one := func(h ...*netlink.NexthopInfo) netlink.Route {
 		return netlink.Route{Type: unix.RTN_UNICAST, Protocol: 188, MultiPath: h}
 	}
@@ -70,7 +70,7 @@ func TestRouteJudge(t *testing.T) {
 	}
 }
 
-// Every host has lo; whoever may look at nothing else may look at this.
+// Every host has lo, and reading it needs no privilege.
 func TestInterfaceOfThisHost(t *testing.T) {
 	to := checks.Target{Limit: probeLimit}
 	res := probeOnce(t, &interfaceOptions{Device: "lo"}, to)

@@ -22,30 +22,30 @@ func (o *tcpDiagOptions) Prober(t checks.Target) (checks.Prober, error) {
 	}, nil
 }
 
-// counts has the round trip time of the live connections stand for the latency.
+// counts reports the round-trip time of the open connections as the latency.
 func (o *tcpDiagOptions) counts(s *tcpwatch.Seen) checks.Counts {
 	c := checks.Counts{OK: s.Good, Fail: s.Bad(), Latency: checks.Millis(s.RTT)}
 	if o.Count == countSegments {
 		c.Fail = min(s.Retransmits, s.Segments)
 		c.OK = s.Segments - c.Fail
 	}
-	var said []string
+	var parts []string
 	if s.Good+s.Bad() > 0 {
-		said = append(said, connectionsText(s))
+		parts = append(parts, connectionsText(s))
 	}
 	if s.Segments+s.Retransmits > 0 {
-		said = append(said, fmt.Sprintf("%d segments sent, %d retransmitted", s.Segments, s.Retransmits))
+		parts = append(parts, fmt.Sprintf("%d segments sent, %d retransmitted", s.Segments, s.Retransmits))
 	}
 	if s.Missed > 0 {
-		said = append(said, "more connections ended than could be read")
+		parts = append(parts, "more connections ended than could be read")
 	}
-	if said == nil {
-		return c // nothing to say but that there was nothing
+	if parts == nil {
+		return c // no activity
 	}
 	text := fmt.Sprintf("%d open", s.Open)
 	if s.RTT > 0 {
 		text += ", round trip time " + c.Latency.Rounded()
 	}
-	c.Detail = strings.Join(append(said, text), "; ")
+	c.Detail = strings.Join(append(parts, text), "; ")
 	return c
 }

@@ -2,7 +2,7 @@ package host
 
 import "rhid/checks"
 
-// Types returns the check types that look at this host, in the order of the manual.
+// Types returns the check types that inspect this host, in the order of the manual.
 func Types() []checks.Type {
 	return []checks.Type{
 		{Name: "exec", Target: checks.TargetMaybe, New: func() checks.Options { return new(execOptions) },

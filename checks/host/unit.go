@@ -38,7 +38,7 @@ func (o *unitOptions) Problems() checks.Problems {
 
 type unitProbe struct {
 	unitOptions
-	limit string // the probe's time, for sentences
+	limit string // the timeout as text for messages
 }
 
 func (o *unitOptions) Prober(t checks.Target) (checks.Prober, error) {
@@ -66,7 +66,7 @@ func (p *unitProbe) Probe(ctx context.Context) checks.Result {
 	return p.evaluate(props)
 }
 
-// connect opens a connection that ends with ctx. Systemd's own socket wants no hello.
+// connect opens a connection that ends with ctx. Systemd's private socket takes no Hello call.
 func (p *unitProbe) connect(ctx context.Context) (*godbus.Conn, error) {
 	bus, err := godbus.Dial("unix:path="+godbus.EscapeBusAddressValue(p.Socket), godbus.WithContext(ctx))
 	if err != nil {
@@ -84,7 +84,7 @@ func (p *unitProbe) connect(ctx context.Context) (*godbus.Conn, error) {
 
 func (p *unitProbe) evaluate(props map[string]godbus.Variant) checks.Result {
 	text := func(key string) string {
-		s, _ := props[key].Value().(string) // empty when it is something else, which no state is
+		s, _ := props[key].Value().(string) // empty for another type, which matches no state
 		return s
 	}
 	state, sub, load := text("ActiveState"), text("SubState"), text("LoadState")
@@ -99,15 +99,15 @@ func (p *unitProbe) evaluate(props map[string]godbus.Variant) checks.Result {
 	return checks.Failf(checks.CauseAnswer, "%s is %s (%s), wanted %s", p.Unit, state, sub, strings.Join(p.States, " or ")).Result("")
 }
 
-// failure says why nothing is known of the unit: as a rule the host's fault.
+// failure explains why the unit's state could not be read, which is usually this host's fault.
 func (p *unitProbe) failure(ctx context.Context, what string, err error) *checks.Failure {
 	if f := checks.Starved(err); f != nil {
 		return f
 	}
-	var said godbus.Error
+	var busErr godbus.Error
 	switch {
-	case errors.As(err, &said):
-		return checks.Failf(checks.CauseAnswer, "%s: %s", what, checks.OneLine([]byte(said.Error()), 120))
+	case errors.As(err, &busErr):
+		return checks.Failf(checks.CauseAnswer, "%s: %s", what, checks.OneLine([]byte(busErr.Error()), 120))
 	case ctx.Err() != nil, errors.Is(err, os.ErrDeadlineExceeded):
 		return checks.NetFailure(ctx, os.ErrDeadlineExceeded, "systemd did not answer within "+p.limit)
 	}

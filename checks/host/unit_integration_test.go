@@ -14,9 +14,8 @@ import (
 	"rhid/checks/checktest"
 )
 
-// userManager runs a real systemd as a user's manager, in a mount namespace
-// that looks as if the host had been booted with one. The tests need none of
-// the host's own.
+// userManager runs a real systemd as a user manager, in a mount namespace that looks booted with systemd.
+// The tests do not need systemd on the host.
 const userManager = `
 mount -t cgroup2 cgroup2 /sys/fs/cgroup && mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system || exit 1
 group=/sys/fs/cgroup/rhid-unit-$$
@@ -28,7 +27,7 @@ wait; wait
 find $group -depth -type d -exec rmdir {} +
 `
 
-// units are those that the manager has.
+// units returns the manager's unit files.
 func units() map[string]string {
 	return map[string]string{
 		"good.service":    "[Service]\nExecStart=/bin/sleep 1000\n",
@@ -93,7 +92,7 @@ func TestUnitFailureModes(t *testing.T) {
 	good := func(text string) outcome { return outcome{true, checks.CauseNone, text} }
 	bad := func(text string) outcome { return outcome{false, checks.CauseAnswer, text} }
 	hung := outcome{false, checks.CauseTimeout, "systemd did not answer within 1s"}
-	showHost(t, "unit", []hostState{
+	wantHostStates(t, "unit", []hostState{
 		{"healthy", "", unit("good.service"), good("good.service is active (running)")},
 		{"healthy, over the bus", "", onBus, good("good.service is active (running)")},
 		{"healthy, meant to be off", "", unit("stopped.service", "inactive"), good("stopped.service is inactive (dead)")},
@@ -105,6 +104,6 @@ func TestUnitFailureModes(t *testing.T) {
 			outcome{false, checks.CauseInternal, "cannot connect to systemd at " + missing + ": connect: no such file or directory"}},
 		{"hung systemd", "kill -STOP " + manager, unit("good.service"), hung},
 		{"hung systemd, over the bus", "", onBus, hung},
-		{"it goes on", "kill -CONT " + manager, onBus, good("good.service is active (running)")},
+		{"resumed", "kill -CONT " + manager, onBus, good("good.service is active (running)")},
 	})
 }

@@ -21,17 +21,17 @@ type watchProbe struct {
 	keep   *keeper
 }
 
-// watch tells what it has seen since it was last read.
+// watch reports the traffic seen since the last Read.
 type watch interface {
 	io.Closer
 	Read() (tcpwatch.Seen, error)
 }
 
-// keeper is what a watchProbe keeps between probes, and hands over at a reload.
+// keeper is the state that a watchProbe keeps between probes and across reloads.
 type keeper struct {
 	mu       sync.Mutex
-	watch    watch          // nil while there is none
-	of       netip.AddrPort // what it watches
+	watch    watch          // nil until opened
+	of       netip.AddrPort // the watched server
 	released bool
 }
 
@@ -43,7 +43,7 @@ func (p *watchProbe) Inherit(from checks.Holder) {
 	}
 }
 
-// A probe may be under way, so it is not waited for.
+// Release does not wait for the lock, which a probe in flight may hold.
 func (p *watchProbe) Release() {
 	keep := p.keep
 	go func() {
@@ -56,7 +56,7 @@ func (p *watchProbe) Release() {
 
 func (k *keeper) close() {
 	if k.watch != nil {
-		_ = k.watch.Close() // it was only read from
+		_ = k.watch.Close() // read-only, so nothing is lost
 		k.watch = nil
 	}
 }
@@ -74,9 +74,9 @@ func (p *watchProbe) Probe(ctx context.Context) checks.Result {
 	}
 	counts, err := p.look(to)
 	if err != nil {
-		k.close() // the next probe starts again
+		k.close() // the next probe reopens it
 	}
-	if err != nil && counts.OK+counts.Fail == 0 { // what was counted before it failed is right
+	if err != nil && counts.OK+counts.Fail == 0 { // counts from before the error are valid
 		return cmp.Or(checks.Starved(err), checks.Failf(checks.CauseInternal, "%s", checks.Cut(err.Error(), 200))).Result("")
 	}
 	return checks.Counted(counts)

@@ -11,7 +11,7 @@ import (
 	"rhid/checks/tcpwatch"
 )
 
-// counter is a watch that counts how often it was read.
+// counter is a fake watch that returns fixed counts.
 type counter struct {
 	good   uint64
 	broken error
@@ -25,7 +25,7 @@ func (c *counter) Close() error {
 	return nil
 }
 
-// watching is a watchProbe of counters, which it appends to opened.
+// watching returns a watchProbe that opens counters and appends them to opened.
 func watching(opened *[]*counter) *watchProbe {
 	return &watchProbe{
 		target: checks.Target{Addr: netip.MustParseAddr("127.0.0.1"), Port: 80, Limit: probeLimit},
@@ -39,8 +39,7 @@ func watching(opened *[]*counter) *watchProbe {
 	}
 }
 
-// A watch goes on over a reload, begins anew after an error, and ends when it
-// is let go, for good.
+// A watch survives a reload, reopens after an error, and stays closed after Release.
 func TestWatchProbe(t *testing.T) {
 	var opened []*counter
 	p := watching(&opened)
@@ -68,7 +67,7 @@ func TestWatchProbe(t *testing.T) {
 		t.Errorf("what it read before an error: %s", d)
 	}
 	<-opened[0].closed
-	counts(next) // begins to watch
+	counts(next) // opens a new watch
 	opened[1].good, opened[1].broken = 0, opened[0].broken
 	if res := next.Probe(t.Context()); res.OK || res.Cause != checks.CauseInternal || res.Detail != "the kernel is out of sorts" {
 		t.Errorf("%+v", res)

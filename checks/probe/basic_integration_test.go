@@ -13,8 +13,8 @@ import (
 	"rhid/checks"
 )
 
-// webConfig has a path for each state, %s after the port is for TLS. The
-// server of backend late does not answer in time, backend empty has none.
+// webConfig has a path for each state. The %s after the port is for TLS options. Backend late has a server
+// that times out, and backend empty has none.
 const webConfig = `
 defaults
   mode http
@@ -42,8 +42,7 @@ func startWeb(t *testing.T, port int, secure string) *server {
 	return startServer(t, fmt.Sprint("tcp ", port), "haproxy", "-db", "-f", path)
 }
 
-// The http and https checks against HAProxy, which chooses the certificate by the name
-// asked for, and against openssl.
+// The http and https checks against HAProxy, which selects the certificate by SNI, and against openssl.
 func TestWebFailureModes(t *testing.T) {
 	ca, other := newAuthority(t, "ours"), newAuthority(t, "theirs")
 	inNamespace(t, func(t *testing.T) {
@@ -90,7 +89,7 @@ func TestWebFailureModes(t *testing.T) {
 	})
 }
 
-// What the kernel of the namespace says of a target, to icmp and to the others.
+// Checks report the kernel's reason why a target is unreachable.
 func TestUnreachable(t *testing.T) {
 	inNamespace(t, func(t *testing.T) {
 		for _, line := range []string{
@@ -106,7 +105,7 @@ func TestUnreachable(t *testing.T) {
 		} {
 			ipCommand(t, line)
 		}
-		setSysctl(t, "net.ipv4.neigh.near.retrans_time_ms", "50") // 3 requests without answer, and the neighbour is dead
+		setSysctl(t, "net.ipv4.neigh.near.retrans_time_ms", "50") // the neighbour fails after 3 unanswered requests
 		to := func(host string, limit time.Duration) checks.Target { return checks.Target{Host: host, Limit: limit} }
 		alien := to("10.1.1.1", probeLimit)
 		alien.Source = netip.MustParseAddr("10.1.9.9")

@@ -14,8 +14,8 @@ import (
 	"rhid/checks"
 )
 
-// benchTargets is how many ports share the load: with all connections going to
-// one, the kernel's search for a free local port would be what is measured.
+// benchTargets is the number of ports that share the load. With a single one, the kernel's search for a
+// free local port would dominate the measurement.
 const benchTargets = 100
 
 // acceptAll returns targets that accept connections, in another process.
@@ -51,9 +51,8 @@ func BenchmarkTCPProbe(b *testing.B) {
 	}
 }
 
-// BenchmarkRunner1000 runs 1,000 tcp checks a second for five seconds and
-// reports the share of one core that the process took, and the memory it got
-// from the system.
+// BenchmarkRunner1000 runs 1,000 tcp checks a second for five seconds, and reports CPU usage as a share of
+// one core, and the memory obtained from the system.
 func BenchmarkRunner1000(b *testing.B) {
 	const length = 5 * time.Second
 	targets := acceptAll(b)
@@ -94,7 +93,7 @@ func BenchmarkRunner1000(b *testing.B) {
 	}
 }
 
-// cpuTime is what the process has used so far, of all cores.
+// cpuTime returns the CPU time that the process has used.
 func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage

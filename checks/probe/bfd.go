@@ -11,10 +11,10 @@ type BFDOptions struct {
 	Router string `yaml:"router" required:"true" doc:"name of a router with a bfd section; on a node without that router the check fails"`
 }
 
-// Problems has none: the routers are elsewhere in the configuration.
+// Problems returns nil: the router's name is validated with the rest of the configuration.
 func (o *BFDOptions) Problems() checks.Problems { return nil }
 
-// Prober makes a prober that sends nothing: the sessions are the daemon's.
+// Prober returns a prober that sends nothing, and reads the state of the daemon's BFD sessions.
 func (o *BFDOptions) Prober(checks.Target) (checks.Prober, error) {
 	return checks.ProbeFunc(func(ctx context.Context) checks.Result {
 		return o.look(ctx).Result("BFD session with " + o.Router + " is up")

@@ -11,7 +11,7 @@ import (
 	"rhid/checks"
 )
 
-func TestBFDCheckAsksTheSessions(t *testing.T) {
+func TestBFDCheckFollowsSessionState(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		var up atomic.Bool
 		up.Store(true)
@@ -51,10 +51,9 @@ func TestBFDCheckAsksTheSessions(t *testing.T) {
 	}
 }
 
-// bubble is synctest.Test on one processor. With -race and more of them, Go 1.26
-// lets all use one context of the race detector for a bubble's timers, and now
-// and then ends with a SIGSEGV in it (golang/go#78156). The detector goes by the
-// order of events, not by chance, so one processor finds as much.
+// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race
+// context among a bubble's timers, and sometimes crashes with SIGSEGV (golang/go#78156). The race detector
+// uses happens-before order, so one processor finds the same races.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

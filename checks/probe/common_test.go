@@ -9,7 +9,7 @@ import (
 	"rhid/checks"
 )
 
-// TestResolveAll asks a name that every host knows, with all that lies between.
+// TestResolveAll probes localhost through the real resolver.
 func TestResolveAll(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -25,7 +25,7 @@ func TestResolveAll(t *testing.T) {
 	if res := p.Probe(t.Context()); !res.OK || !strings.Contains(res.Detail, "127.0.0.1") {
 		t.Errorf("%+v", res)
 	}
-	to.Addr = netip.MustParseAddr("127.0.0.9") // where nobody listens
+	to.Addr = netip.MustParseAddr("127.0.0.9") // no listener at this address
 	if p, err = typeOfOptions(&tcpOptions{}).NewProber(&tcpOptions{}, to, checks.Common{}); err != nil {
 		t.Fatal(err)
 	}
@@ -34,9 +34,8 @@ func TestResolveAll(t *testing.T) {
 	}
 }
 
-// A name may stand for a host without a server: whatever the type, the sentence
-// says which address that was.
-func TestNameOfHostWithoutServer(t *testing.T) {
+// If a name resolves to a host without a server, every type reports the resolved address.
+func TestFailureNamesResolvedAddress(t *testing.T) {
 	closed := closedPort(t)
 	to := checks.Target{Host: "localhost", Port: closed.Port(), Source: netip.MustParseAddr("127.0.0.1"), Limit: probeLimit}
 	for _, typ := range Types() {
@@ -47,7 +46,7 @@ func TestNameOfHostWithoutServer(t *testing.T) {
 			"udp": {"Send": "x"}, "dns": {"Query": "a.example"}, "radius": {"Secret": "x", "User": "x"}, "haproxy": {"Backend": "a"},
 			"haproxy-rate": {"Backend": "a"},
 		}[typ.Name])
-		if res := probeOnce(t, o, to); !says(res, "refused: ...; localhost is 127.0.0.1") {
+		if res := probeOnce(t, o, to); !matches(res, "refused: ...; localhost is 127.0.0.1") {
 			t.Errorf("%s: %+v", typ.Name, res)
 		}
 	}

@@ -17,10 +17,10 @@ import (
 	"rhid/internal/sys/rawsock"
 )
 
-// dialer makes the sockets that lead to a Target.
+// dialer opens sockets to a Target.
 type dialer struct{ checks.Target }
 
-// dial opens a connection, or a socket that sends to one address and hears from it only.
+// dial opens a TCP connection or a connected UDP socket.
 func (d dialer) dial(ctx context.Context, network string, to netip.AddrPort) (net.Conn, *checks.Failure) {
 	kind := unix.SOCK_STREAM
 	if network == "udp" {
@@ -46,7 +46,7 @@ func (d dialer) dialFailure(ctx context.Context, err error) *checks.Failure {
 	f := checks.NetFailure(ctx, err, "no answer within "+d.Within()+" (SYN not answered)")
 	var call *os.SyscallError
 	if errors.As(err, &call) && call.Syscall == "connect" && errors.Is(err, syscall.EADDRNOTAVAIL) {
-		f.Blind = true // connect chooses the port, see leaveBy
+		f.Blind = true // connect chooses the port; see bindSource
 	}
 	if d.Source.IsValid() && errors.Is(err, syscall.EADDRNOTAVAIL) {
 		f.Detail = fmt.Sprintf("source address %s is not on this host, or it has no free port left", d.Source)
@@ -54,9 +54,8 @@ func (d dialer) dialFailure(ctx context.Context, err error) *checks.Failure {
 	return f
 }
 
-// open makes a connected socket with few system calls: a thousand tcp checks a second
-// are to cost little, and net.Dialer would start a goroutine and set options. All sockets
-// of probes come from here; set, if any, sets options of their own.
+// open returns a connected socket. It uses few system calls, to keep a thousand tcp checks a second cheap:
+// net.Dialer would start a goroutine and set options. If set is not nil, it sets further socket options.
 func (d dialer) open(ctx context.Context, kind, proto int, to netip.AddrPort, set func(fd int) error) (*os.File, error) {
 	sock, err := d.startConnect(ctx, kind, proto, to, set)
 	if err != nil {
@@ -115,7 +114,7 @@ func (d dialer) startConnect(ctx context.Context, kind, proto int, to netip.Addr
 		err = set(fd)
 	}
 	if err == nil {
-		err = d.leaveBy(fd, proto == 0)
+		err = d.bindSource(fd, proto == 0)
 	}
 	if err == nil {
 		sock.pending, err = tryConnect(fd, sa)
@@ -153,8 +152,8 @@ func tryConnect(fd int, sa rawsock.Address) (pending bool, err error) {
 	}
 }
 
-// leaveBy sets device, mark and source address. ICMP has no ports.
-func (d dialer) leaveBy(fd int, hasPorts bool) error {
+// bindSource sets the device, mark and source address. hasPorts is false for ICMP.
+func (d dialer) bindSource(fd int, hasPorts bool) error {
 	if d.Device != "" {
 		if err := unix.BindToDevice(fd, d.Device); err != nil {
 			return lacks("interface "+d.Device, err)
@@ -168,8 +167,8 @@ func (d dialer) leaveBy(fd int, hasPorts bool) error {
 	if !d.Source.IsValid() {
 		return nil
 	}
-	// The kernel is to choose the port at connect, not at bind, which would take it from
-	// all targets at once: with a thousand checks a second ports could run out.
+	// Let the kernel choose the port at connect. Choosing it at bind would reserve it for all targets, and
+	// a thousand checks a second could exhaust the ports.
 	if hasPorts {
 		if err := unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1); err != nil {
 			return os.NewSyscallError("setsockopt", err)
@@ -182,7 +181,7 @@ func (d dialer) leaveBy(fd int, hasPorts bool) error {
 	return os.NewSyscallError("bind", unix.Bind(fd, sa))
 }
 
-// hostLacks says what this host lacks for a socket.
+// hostLacks is an error about a device or privilege that this host lacks for a socket.
 type hostLacks string
 
 func (l hostLacks) Error() string { return string(l) }
@@ -205,10 +204,9 @@ func connected(ctx context.Context, f *os.File, sa rawsock.Address) error {
 	}
 	var outcome error
 	err = raw.Write(func(fd uintptr) (done bool) {
-		// Asking again tells how it went, or that it still goes on: before the
-		// wait, because the socket may have become ready since, which the
-		// poller tells only once; and after it, should it have ended for
-		// nothing.
+		// Calling connect again returns the outcome, or that it is still pending. This is needed before
+		// the wait, because the poller reports readiness only once, and after it, in case of a spurious
+		// wake-up.
 		var pending bool
 		pending, outcome = tryConnect(int(fd), sa)
 		return !pending
@@ -216,14 +214,13 @@ func connected(ctx context.Context, f *os.File, sa rawsock.Address) error {
 	return errors.Join(err, outcome)
 }
 
-// deadliner is what has a deadline: a net.Conn, a file that can be polled.
+// deadliner is a net.Conn or a pollable file.
 type deadliner interface{ SetDeadline(time.Time) error }
 
-// bind makes reads and writes fail once ctx ends. The returned function unties it.
+// bind makes reads and writes fail once ctx ends. The returned function cancels that.
 func bind(ctx context.Context, conn deadliner) (unbind func() bool) {
 	if d, ok := ctx.Deadline(); ok {
-		// A connection refuses a deadline only when it is closed already, and
-		// then the next read says so.
+		// This fails only on a closed connection, which the next read reports.
 		_ = conn.SetDeadline(d)
 	}
 	return context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	dnsUDPSize = 1232 // bytes of an answer that pass every network unfragmented (DNS flag day 2020)
-	dnsStrays  = 16   // answers to something else that one probe passes over
-	dnsNames   = 4    // answers that a sentence lists
+	dnsUDPSize = 1232 // largest response that avoids fragmentation (DNS flag day 2020)
+	dnsStrays  = 16   // unrelated responses that one probe skips
+	dnsNames   = 4    // records listed in a message
 )
 
 type dnsOptions struct {
@@ -54,7 +54,7 @@ func (o *dnsOptions) record() uint16 { return dns.StringToType[cmp.Or(o.Record, 
 
 func (o *dnsOptions) rcode() int { return dns.StringToRcode[cmp.Or(o.ExpectRcode, "NOERROR")] }
 
-// wantedRecord brings a record to the form in which answers are compared.
+// wantedRecord normalises a configured record for comparison with answers.
 func wantedRecord(record uint16, text string) (string, error) {
 	if strings.ContainsAny(text, "\r\n") {
 		return "", errors.New("has a line end")
@@ -69,8 +69,8 @@ func wantedRecord(record uint16, text string) (string, error) {
 	return recordText(rr), nil
 }
 
-// recordText is a record without name, class and lifetime. Names in it have no
-// case (RFC 4343); texts do.
+// recordText returns a record's data, without name, class and TTL. Names are case-insensitive (RFC 4343);
+// TXT data is not.
 func recordText(rr dns.RR) string {
 	if txt, ok := rr.(*dns.TXT); ok {
 		return fmt.Sprintf("%q", strings.Join(txt.Txt, ""))
@@ -79,12 +79,12 @@ func recordText(rr dns.RR) string {
 }
 
 func (o *dnsOptions) Prober(t checks.Target) (checks.Prober, error) {
-	var want []string // as recordText has them
+	var want []string // in the form of recordText
 	for _, text := range o.Expect {
-		w, _ := wantedRecord(o.record(), text) // Problems has looked at it
+		w, _ := wantedRecord(o.record(), text) // validated by Problems
 		want = append(want, w)
 	}
-	return speaks(t, cmp.Or(o.Transport, "udp"), "DNS", func(s *session) string {
+	return newSessionProber(t, cmp.Or(o.Transport, "udp"), "DNS", func(s *session) string {
 		ask := new(dns.Msg)
 		ask.SetQuestion(strings.ReplaceAll(dns.Fqdn(o.Query), "{random}", fmt.Sprintf("%08x", rand.Uint32())), o.record())
 		ask.RecursionDesired, ask.CheckingDisabled = !o.NoRecursion, o.NoValidation
@@ -108,7 +108,7 @@ func dnsExchange(s *session, ask *dns.Msg) *dns.Msg {
 			answer, err = conn.ReadMsg()
 		}
 		if err != nil {
-			s.failed = s.lost(err, "answer")
+			s.failed = s.readFailure(err, "answer")
 			return nil
 		}
 		if answer.Id == ask.Id && answer.Response {

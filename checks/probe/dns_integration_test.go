@@ -18,7 +18,7 @@ func TestDNSFailureModes(t *testing.T) {
 			"--mx-host=bank.example,mail.bank.example,10", "--txt-record=bank.example,v=spf1 -all",
 			"--server=/slow.example/127.0.0.1#7302")
 		checktest.Eventually(t, "dnsmasq listens on TCP, too", func() bool { return listening(t, "tcp", "7301") })
-		startServer(t, "udp 7302", "socat", "-u", "UDP4-RECV:7302", "OPEN:/dev/null") // whom dnsmasq asks in vain
+		startServer(t, "udp 7302", "socat", "-u", "UDP4-RECV:7302", "OPEN:/dev/null") // an upstream that never answers
 		www := &dnsOptions{Query: "www.bank.example", Expect: []string{"10.1.2.3", "10.1.2.4"}, Match: "exact"}
 		moved := &dnsOptions{Query: "www.bank.example", Expect: []string{"10.1.2.9"}}
 		tcp := &dnsOptions{Query: "www.bank.example", Record: "AAAA", Expect: []string{"fd00::3"}, Transport: "tcp"}

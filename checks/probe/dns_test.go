@@ -10,7 +10,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// reply makes what a name server would answer.
+// reply builds a name server's response.
 func reply(t testing.TB, ask *dns.Msg, change func(m *dns.Msg), records ...string) []byte {
 	t.Helper()
 	m := new(dns.Msg)
@@ -34,7 +34,7 @@ func reply(t testing.TB, ask *dns.Msg, change func(m *dns.Msg), records ...strin
 
 func rcode(code int) func(*dns.Msg) { return func(m *dns.Msg) { m.Rcode = code } }
 
-// dnsServer answers what f makes of a question, over one of the two transports.
+// dnsServer answers each query with the result of f, over UDP or TCP.
 func dnsServer(t *testing.T, transport string, f func(ask *dns.Msg) []byte) any {
 	answer := func(b []byte) []byte {
 		ask := new(dns.Msg)
@@ -54,7 +54,7 @@ func dnsServer(t *testing.T, transport string, f func(ask *dns.Msg) []byte) any 
 			return
 		}
 		b := answer(buf[2:n])
-		_, _ = c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(b))), b...)) // the probe may have seen enough
+		_, _ = c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(b))), b...)) // the probe may have closed already
 	}
 }
 
@@ -63,7 +63,7 @@ func TestDNSAnswers(t *testing.T) {
 	with := func(change func(*dns.Msg), records ...string) server {
 		return func(ask *dns.Msg) []byte { return reply(t, ask, change, records...) }
 	}
-	says := func(text string) server { return func(*dns.Msg) []byte { return []byte(text) } }
+	rawReply := func(text string) server { return func(*dns.Msg) []byte { return []byte(text) } }
 	two := []string{"a.example. 60 IN A 10.0.0.2", "a.example. 60 IN A 10.0.0.1"}
 	plain := &dnsOptions{}
 	states := []state{
@@ -95,8 +95,8 @@ func TestDNSAnswers(t *testing.T) {
 			`answer: answered "v=spf1 -all", wanted "v=spf1 -ALL"`},
 		{"texts in parts", &dnsOptions{Record: "TXT", Expect: []string{`"v=spf1 -a" "ll"`}},
 			with(nil, `a.example. 60 IN TXT "v=spf1 " "-all"`), `ok: answered "v=spf1 -all"`},
-		{"not DNS", plain, says("SSH-2.0-OpenSSH\r\n"), "answer: the answer is not DNS: ..."},
-		{"too short", plain, says("no"), "answer: the answer is not DNS: ..."},
+		{"not DNS", plain, rawReply("SSH-2.0-OpenSSH\r\n"), "answer: the answer is not DNS: ..."},
+		{"too short", plain, rawReply("no"), "answer: the answer is not DNS: ..."},
 	}
 	for _, transport := range []string{"udp", "tcp"} {
 		for _, s := range states {
@@ -106,14 +106,14 @@ func TestDNSAnswers(t *testing.T) {
 		}
 	}
 	wantStates(t, []state{
-		{"to nobody's question", &dnsOptions{Query: "a.example"}, dnsServer(t, "udp", with(func(m *dns.Msg) { m.Id++ })),
+		{"unrelated response", &dnsOptions{Query: "a.example"}, dnsServer(t, "udp", with(func(m *dns.Msg) { m.Id++ })),
 			"timeout: no answer within 300ms"},
-		{"to nobody's question, TCP", &dnsOptions{Query: "a.example", Transport: "tcp"}, dnsServer(t, "tcp", with(func(m *dns.Msg) { m.Id++ })),
+		{"unrelated response, TCP", &dnsOptions{Query: "a.example", Transport: "tcp"}, dnsServer(t, "tcp", with(func(m *dns.Msg) { m.Id++ })),
 			"answer: the target closed the connection without a whole answer"},
 	})
 }
 
-func TestDNSAsks(t *testing.T) {
+func TestDNSQueryFlags(t *testing.T) {
 	for _, recursion := range []bool{true, false} {
 		at := dnsServer(t, "udp", func(ask *dns.Msg) []byte {
 			if ask.RecursionDesired != recursion || ask.IsEdns0() == nil || ask.IsEdns0().UDPSize() != dnsUDPSize {
@@ -126,8 +126,8 @@ func TestDNSAsks(t *testing.T) {
 	}
 }
 
-// A resolver whose upstream is gone answers from its cache.
-func TestDNSAsksWhatNoCacheKnows(t *testing.T) {
+// A resolver without its upstream still answers from its cache, so {random} must differ in each probe.
+func TestDNSRandomLabelBypassesCache(t *testing.T) {
 	seen := map[string]bool{}
 	for range 2 {
 		at := dnsServer(t, "udp", func(ask *dns.Msg) []byte {

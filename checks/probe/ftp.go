@@ -28,7 +28,7 @@ type ftpOptions struct {
 func (o *ftpOptions) Problems() checks.Problems {
 	ps := secretProblems("password", o.Password, o.PasswordFile)
 	for i, value := range []string{o.User, o.Password, o.Directory, o.File} {
-		if unsayable(value) {
+		if hasControlChars(value) {
 			ps.Add([]string{"user", "password", "directory", "file"}[i], "has characters that are invalid in an FTP command")
 		}
 	}
@@ -40,14 +40,14 @@ func (o *ftpOptions) Prober(t checks.Target) (checks.Prober, error) {
 	if err != nil {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}
-	if unsayable(password) {
+	if hasControlChars(password) {
 		return nil, fmt.Errorf("the password in %s has characters that are invalid in an FTP command", o.PasswordFile)
 	}
 	cfg, err := o.tlsConfig()
-	return speaks(t, "tcp", "FTP", func(s *session) string {
+	return newSessionProber(t, "tcp", "FTP", func(s *session) string {
 		p := ftpSession{s, cfg.Clone()}
-		// Servers ask that a data connection resumes the session of the control
-		// connection, as proof that both are of the same client.
+		// Servers require the data connection to resume the control connection's TLS session, as proof
+		// that both belong to the same client.
 		p.tls.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 		return p.visit(o, password)
 	}), err
@@ -55,7 +55,7 @@ func (o *ftpOptions) Prober(t checks.Target) (checks.Prober, error) {
 
 type ftpSession struct {
 	*session
-	tls *tls.Config // of this probe
+	tls *tls.Config // this probe's copy
 }
 
 func (p ftpSession) visit(o *ftpOptions, password string) (good string) {
@@ -67,7 +67,7 @@ func (p ftpSession) visit(o *ftpOptions, password string) (good string) {
 		p.command("PROT P", 200)
 	}
 	code, _ := p.command("USER "+cmp.Or(o.User, "anonymous"), 331, 230)
-	if code == 331 { // a password is wanted
+	if code == 331 { // password required
 		code, _ = p.command("PASS "+password, 230, 202)
 		// Servers delay a rejection, often beyond the timeout.
 		if p.failed != nil && p.failed.Cause == checks.CauseTimeout {
@@ -107,22 +107,22 @@ func (p ftpSession) fetch(file string, secure bool) int64 {
 	var n int64
 	if p.failed == nil && data.failed == nil {
 		var err error
-		if n, err = io.Copy(io.Discard, io.LimitReader(data.said.Conn, ftpFileLimit)); err != nil {
-			data.failed = data.broke(err, fmt.Sprintf("only %d bytes of the file within %s", n, p.Within()))
+		if n, err = io.Copy(io.Discard, io.LimitReader(data.bounded.Conn, ftpFileLimit)); err != nil {
+			data.failed = data.connFailure(err, fmt.Sprintf("only %d bytes of the file within %s", n, p.Within()))
 		}
 	}
 	if data.failed != nil {
 		p.fail(data.failed.Cause, "data connection: %s", data.failed.Detail)
 	}
 	if n < ftpFileLimit { // otherwise the rest is left unread
-		data.close() // servers wait for the farewell of TLS
+		data.close() // servers wait for the TLS close_notify
 		p.reply("after the file", 226, 250)
 	}
 	return n
 }
 
-// passive asks for a port, with EPSV (RFC 2428) or else PASV. The address is the
-// target's in any case: what PASV answers may be anybody's.
+// passive requests a data port, with EPSV (RFC 2428) or else PASV. It ignores the address in a PASV reply,
+// which could point to any host.
 func (p ftpSession) passive() uint16 {
 	verb, parse := "EPSV", parseEPSV
 	code, text := p.command(verb, 229)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// startFTP starts vsftpd, which lets anonymous see dir.
+// startFTP starts vsftpd with anonymous access to dir.
 func startFTP(t *testing.T, port, dir, more string) *server {
 	t.Helper()
 	conf := filepath.Join(t.TempDir(), "vsftpd.conf")

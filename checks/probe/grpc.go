@@ -22,12 +22,12 @@ import (
 )
 
 const (
-	grpcMessageLimit = 64 << 10  // bytes of an answer
-	grpcHeaderLimit  = 64 << 10  // bytes of its headers
-	grpcBytesLimit   = 256 << 10 // bytes of all that comes
+	grpcMessageLimit = 64 << 10  // bytes of a response message
+	grpcHeaderLimit  = 64 << 10  // bytes of response headers
+	grpcBytesLimit   = 256 << 10 // total bytes received
 )
 
-// grpcOptions are of one call of Check of grpc.health.v1.Health.
+// grpcOptions are the settings of a grpc check, which calls grpc.health.v1.Health/Check once.
 type grpcOptions struct {
 	Service   string `yaml:"service" doc:"the service to ask for; the server as a whole by default"`
 	Authority string `yaml:"authority" doc:"the :authority to send; server_name or the target by default"`
@@ -46,15 +46,15 @@ func (o *grpcOptions) Problems() checks.Problems {
 	return ps
 }
 
-// Prober makes one that connects by itself, so that it knows in which phase it failed, and
-// gives the one connection to the library, which may not make another.
+// Prober returns a prober that opens the connection itself, so that it knows which phase failed. The
+// library gets that connection and cannot open another.
 func (o *grpcOptions) Prober(t checks.Target) (checks.Prober, error) {
 	authority := cmp.Or(o.Authority, net.JoinHostPort(cmp.Or(o.ServerName, t.Host), strconv.Itoa(int(t.Port))))
 	cfg, err := o.tlsConfig("h2")
-	return speaks(t, "tcp", "gRPC", func(s *session) string {
+	return newSessionProber(t, "tcp", "gRPC", func(s *session) string {
 		if o.TLS {
 			s.secure(cfg)
-			if tc, ok := s.said.Conn.(*tls.Conn); ok && tc.ConnectionState().NegotiatedProtocol != "h2" {
+			if tc, ok := s.bounded.Conn.(*tls.Conn); ok && tc.ConnectionState().NegotiatedProtocol != "h2" {
 				s.fail(checks.CauseTLS, "the target speaks TLS, but not HTTP/2 (ALPN)")
 			}
 		}
@@ -66,7 +66,7 @@ func (o *grpcOptions) Prober(t checks.Target) (checks.Prober, error) {
 }
 
 func (o *grpcOptions) ask(s *session, authority string) (good string) {
-	s.said.most = grpcBytesLimit
+	s.bounded.most = grpcBytesLimit
 	var given atomic.Bool
 	client, err := grpc.NewClient("passthrough:///"+authority,
 		grpc.WithAuthority(authority),
@@ -75,7 +75,7 @@ func (o *grpcOptions) ask(s *session, authority string) (good string) {
 			if given.Swap(true) {
 				return nil, errors.New("a probe has one connection")
 			}
-			return s.said, nil
+			return s.bounded, nil
 		}),
 		grpc.WithUserAgent("rhid"),
 		grpc.WithDisableServiceConfig(),
@@ -104,10 +104,10 @@ func (o *grpcOptions) ask(s *session, authority string) (good string) {
 }
 
 func (s *session) callFailure(err error, what string) *checks.Failure {
-	said := status.Convert(err)
-	text := checks.OneLine([]byte(said.Message()), 160)
-	_, ended := s.said.state()
-	switch code := said.Code(); {
+	rpcStatus := status.Convert(err)
+	text := checks.OneLine([]byte(rpcStatus.Message()), 160)
+	_, ended := s.bounded.state()
+	switch code := rpcStatus.Code(); {
 	case code == codes.NotFound:
 		return checks.Failf(checks.CauseAnswer, "the server does not know %s", what)
 	case code == codes.Unimplemented:
@@ -115,9 +115,9 @@ func (s *session) callFailure(err error, what string) *checks.Failure {
 	case code == codes.DeadlineExceeded, code == codes.Canceled, errors.Is(ended, os.ErrDeadlineExceeded):
 		return checks.NetFailure(s.ctx, errors.Join(err, ended), "connected, but no gRPC answer within "+s.Within())
 	case ended != nil && !errors.Is(ended, net.ErrClosed):
-		return s.lost(ended, "answer")
+		return s.readFailure(ended, "answer")
 	case code == codes.Unavailable, code == codes.Internal, code == codes.Unknown && strings.Contains(text, "HTTP"):
-		return checks.Failf(checks.CauseAnswer, "the target violates the gRPC protocol: %s", bareMessage(said.Message()))
+		return checks.Failf(checks.CauseAnswer, "the target violates the gRPC protocol: %s", bareMessage(rpcStatus.Message()))
 	default:
 		return checks.Failf(checks.CauseAnswer, "the server refused with %s: %s", code, text)
 	}
@@ -130,7 +130,7 @@ func bareMessage(s string) string {
 	return checks.OneLine([]byte(s), 160)
 }
 
-// credentials tell the library that TLS, if any, is taken care of.
+// credentials keep the library from doing TLS, which the session has already set up.
 func (o *grpcOptions) credentials() credentials.TransportCredentials {
 	if !o.TLS {
 		return insecure.NewCredentials()
@@ -138,7 +138,7 @@ func (o *grpcOptions) credentials() credentials.TransportCredentials {
 	return secured{insecure.NewCredentials()}
 }
 
-// secured are credentials for a connection that has its TLS already.
+// secured are the credentials for a connection that already uses TLS.
 type secured struct {
 	credentials.TransportCredentials
 }

@@ -47,8 +47,7 @@ func grpcServer(t *testing.T, cert *tls.Certificate, without bool, options ...gr
 	return addrPort(t, l.Addr())
 }
 
-// The grpc check against servers of google.golang.org/grpc, which is where the
-// health protocol comes from.
+// The grpc check against servers of google.golang.org/grpc, the reference for the health protocol.
 func TestGRPCFailureModes(t *testing.T) {
 	const day = 24 * time.Hour
 	ours, other := newAuthority(t, "Bank CA"), newAuthority(t, "Other CA")
@@ -81,7 +80,7 @@ func TestGRPCFailureModes(t *testing.T) {
 		{"certificate of another name", &grpcOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "pos.example"}, TLS: true}, secure,
 			"tls: certificate is for atm.example, not for pos.example"},
 		{"no TLS where wanted", trusting, plain, "tls: ...does not speak TLS..."},
-		// By way of the relay, because the server's end may be a reset.
+		// Through the relay, because the server may close with a reset.
 		{"TLS where not wanted", whole, relay(secure, 0, 1<<20), "answer: ...closed the connection without a whole answer..."},
 	})
 }

@@ -19,7 +19,7 @@ import (
 // haproxySeparators would end a name in a command to the runtime socket.
 const haproxySeparators = " \t\r\n;\\"
 
-// haproxyAccess says where HAProxy's statistics are read.
+// haproxyAccess holds the settings for reading HAProxy's statistics.
 type haproxyAccess struct {
 	Socket       string `yaml:"socket" doc:"path of HAProxy's runtime socket, in place of the target's statistics page"`
 	Path         string `yaml:"path" default:"/haproxy?stats;csv" doc:"path of the statistics page in CSV form, where there is no socket"`
@@ -54,17 +54,17 @@ func (a *haproxyAccess) Problems() checks.Problems {
 	return ps
 }
 
-// Local says that there is no target: the runtime socket needs none.
+// Local reports whether the check uses the runtime socket, and so needs no target.
 func (a *haproxyAccess) Local() bool { return a.Socket != "" }
 
 type haproxyReader struct {
 	*haproxyAccess
-	http *httpProbe // of the statistics page
+	http *httpProbe // for the statistics page
 
 	frontend              string // read along with the backend; empty for none
 	frontendRequired      bool
 	backendID, frontendID string    // set where the name selects another section
-	lastRead              time.Time // or when the reader was made
+	lastRead              time.Time // initially the reader's creation time
 }
 
 func (a *haproxyAccess) reader(t checks.Target) (*haproxyReader, error) {
@@ -80,7 +80,7 @@ func (a *haproxyAccess) reader(t checks.Target) (*haproxyReader, error) {
 	return &haproxyReader{haproxyAccess: a, http: page, lastRead: time.Now()}, err
 }
 
-// read returns the backend, and the line of it that is judged: its own or that of a server.
+// read returns the backend and the row to evaluate: the backend's own, or the configured server's.
 func (r *haproxyReader) read(ctx context.Context) (b *haproxyBackend, row *haproxyRow, f *checks.Failure) {
 	b, f = r.readBackend(ctx)
 	switch {
@@ -123,11 +123,11 @@ func (r *haproxyReader) parse(ctx context.Context, s *session, stats io.Reader) 
 	if s.failed != nil {
 		return nil, s.failed
 	}
-	s.said.most = haproxyStatsLimit + answerLimit // headers take some of it
+	s.bounded.most = haproxyStatsLimit + answerLimit // allow for the headers
 	b, err := readHAProxyStats(stats, r.Backend, r.frontend)
 	switch {
-	case err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)): // the latter may be first
-		return nil, s.broke(err, "connected, but not all of HAProxy's statistics came within "+s.Within())
+	case err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)): // the socket's deadline may fire before ctx
+		return nil, s.connFailure(err, "connected, but not all of HAProxy's statistics came within "+s.Within())
 	case err != nil:
 		return nil, checks.Failf(checks.CauseAnswer, "%s", checks.Cut(err.Error(), 200))
 	}
@@ -138,7 +138,7 @@ type haproxyRateOptions struct {
 	haproxyAccess `yaml:",inline"`
 }
 
-// Prober makes one that counts what came since the probe before.
+// Prober returns a prober that reports the counters' increase since the previous probe.
 func (o *haproxyRateOptions) Prober(t checks.Target) (checks.Prober, error) {
 	r, err := o.reader(t)
 	var last *haproxyRow

@@ -21,10 +21,9 @@ import (
 	"rhid/checks/checktest"
 )
 
-// haproxyConfig has a backend for each way of being sick, each behind a
-// frontend of its own. The health checks of HAProxy are off, but in backend
-// pair, where a busy machine may make some of server a fail: what is seen there
-// is traffic. On one thread, all that a client has seen the end of is counted.
+// haproxyConfig has a backend for each failure mode, behind its own frontend. Only backend pair has health
+// checks; its server a tolerates the failures that a busy machine may cause. With one thread, HAProxy has
+// counted a request by the time the client sees it end.
 const haproxyConfig = `
 global
   stats socket %s/admin.sock mode 600 level admin
@@ -107,7 +106,7 @@ func startHAProxy(t *testing.T) (*server, string) {
 		t.Fatal(err)
 	}
 	ha, socket := startServer(t, "tcp 8404", "haproxy", "-db", "-f", path), filepath.Join(dir, "admin.sock")
-	// The socket gets its name last, when all ports are open.
+	// HAProxy creates the socket last, after all ports are open.
 	for end := time.Now().Add(probeLimit); ; time.Sleep(5 * time.Millisecond) {
 		conn, err := net.Dial("unix", socket)
 		if err == nil {
@@ -131,10 +130,9 @@ func answering(t *testing.T, addr string, f func(net.Conn)) {
 	})
 }
 
-// ask makes n HTTP requests, each on a connection of its own, eight at once, and
-// returns how many answers there were of each status; 0 is none. It calls
-// meanwhile again and again while it waits.
-func ask(t *testing.T, port uint16, n int, meanwhile func()) map[int]int {
+// sendRequests makes n HTTP requests, eight at a time and each on its own connection. It returns the
+// number of responses by status, with 0 for no response. It calls meanwhile repeatedly while it waits.
+func sendRequests(t *testing.T, port uint16, n int, meanwhile func()) map[int]int {
 	t.Helper()
 	got := map[int]int{}
 	for left := n; left > 0; left -= 8 {
@@ -177,8 +175,8 @@ func answered(conn net.Conn, meanwhile func()) int {
 	return resp.StatusCode
 }
 
-// tell gives HAProxy a command on its runtime socket.
-func tell(t *testing.T, socket, line string) {
+// haproxyCommand sends a command to HAProxy's runtime socket.
+func haproxyCommand(t *testing.T, socket, line string) {
 	t.Helper()
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
@@ -208,8 +206,8 @@ func TestHAProxyFailureModes(t *testing.T) {
 		}
 		admin := func(line, undo string) func(*testing.T) func() {
 			return func(t *testing.T) func() {
-				tell(t, socket, line)
-				return func() { tell(t, socket, undo) }
+				haproxyCommand(t, socket, line)
+				return func() { haproxyCommand(t, socket, undo) }
 			}
 		}
 		none, limit := checks.Target{Limit: probeLimit}, checks.Target{Limit: shortLimit}
@@ -276,7 +274,7 @@ func TestHAProxyFailureModes(t *testing.T) {
 	})
 }
 
-// The rates of a haproxy check lie between two probes.
+// A haproxy check computes its rates from the traffic between two probes.
 func TestHAProxyRatesOfRealTraffic(t *testing.T) {
 	inNamespace(t, func(t *testing.T) {
 		_, socket := startHAProxy(t)
@@ -285,7 +283,7 @@ func TestHAProxyRatesOfRealTraffic(t *testing.T) {
 			port    uint16
 			n       int
 			ok      bool
-			says    string
+			detail  string
 		}{
 			{"third", 8001, 30, false, "33.3 % of 30 answers were of class 5xx"},
 			{"reset", 8002, 30, false, "100 % of 30 sessions had a connection that failed or broke"},
@@ -303,11 +301,11 @@ func TestHAProxyRatesOfRealTraffic(t *testing.T) {
 			if res := p.Probe(t.Context()); !res.OK {
 				t.Errorf("%s, without traffic: %+v", tt.backend, res)
 			}
-			answers := ask(t, tt.port, tt.n, func() {})
+			answers := sendRequests(t, tt.port, tt.n, func() {})
 			res := p.Probe(t.Context())
 			t.Logf("%-5s | answers by status %v | %s", tt.backend, answers, res.Detail)
-			if res.OK != tt.ok || !strings.Contains(res.Detail, tt.says) {
-				t.Errorf("%s: %+v, want %t, %q", tt.backend, res, tt.ok, tt.says)
+			if res.OK != tt.ok || !strings.Contains(res.Detail, tt.detail) {
+				t.Errorf("%s: %+v, want %t, %q", tt.backend, res, tt.ok, tt.detail)
 			}
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"rhid/checks"
 )
 
-// haproxyHead are the columns that are of use, in another order than HAProxy's.
+// haproxyHead lists the columns that the check uses, in a different order than HAProxy's.
 const haproxyHead = "# pxname,svname,status,qcur,scur,stot,econ,eresp,wretr,weight,uweight,act,bck," +
 	"hrsp_1xx,hrsp_2xx,hrsp_3xx,hrsp_4xx,hrsp_5xx,hrsp_other,\n"
 
@@ -103,8 +103,7 @@ func FuzzReadHAProxyStats(f *testing.F) {
 	})
 }
 
-// The rates need two readings and enough between them, and a HAProxy that was
-// started anew begins from nothing.
+// Rates need two readings with enough samples between them, and start over when HAProxy restarts.
 func TestHAProxyRates(t *testing.T) {
 	probe := &haproxyProbe{haproxyOptions: &haproxyOptions{Max5xx: 10, MaxErrors: 5, MinSamples: 20}}
 	start := time.Now()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A page of 1.2 million columns took 212 MiB and three seconds.
+// Without the limit, a page of 1.2 million columns takes 212 MiB and three seconds.
 func TestHAProxyPageWithTooManyColumnsIsRefused(t *testing.T) {
 	for name, page := range map[string]string{
 		"plain":  "# pxname,svname" + strings.Repeat(",a", 400_000),

@@ -36,7 +36,7 @@ func (o *haproxyOptions) Problems() checks.Problems {
 	return ps
 }
 
-// haproxyProbe remembers readings, so that it can say how much counters grew of late.
+// haproxyProbe keeps recent readings, to compute rates from the counters.
 type haproxyProbe struct {
 	*haproxyReader
 	*haproxyOptions
@@ -50,8 +50,8 @@ type haproxyReading struct {
 }
 
 const (
-	haproxyReadings = 64 // at the most, within over
-	defaultSamples  = 20 // fewer results are too few to speak of a rate
+	haproxyReadings = 64 // maximum number kept within over
+	defaultSamples  = 20 // minimum for computing a rate
 )
 
 func (o *haproxyOptions) Prober(t checks.Target) (checks.Prober, error) {
@@ -131,7 +131,7 @@ func (p *haproxyProbe) limits(b *haproxyBackend, row *haproxyRow) (good string, 
 	return fmt.Sprintf("%s, %d sessions, %d waiting", good, row.sessions, row.queued), wrong
 }
 
-func (p *haproxyProbe) rates(now haproxyCounters, at time.Time) (said, wrong []string) {
+func (p *haproxyProbe) rates(now haproxyCounters, at time.Time) (notes, wrong []string) {
 	if p.Max5xx == 0 && p.MaxErrors == 0 {
 		return nil, nil
 	}
@@ -141,22 +141,22 @@ func (p *haproxyProbe) rates(now haproxyCounters, at time.Time) (said, wrong []s
 		switch {
 		case limit == 0:
 		case all < uint64(cmp.Or(p.MinSamples, defaultSamples)):
-			said = append(said, fmt.Sprintf("%d %s in %s, too few to judge %s", all, strings.Fields(of)[0], age, key))
+			notes = append(notes, fmt.Sprintf("%d %s in %s, too few to judge %s", all, strings.Fields(of)[0], age, key))
 		default:
 			text := fmt.Sprintf("%g %% of %d %s in %s", percentOf(part, all), all, of, age)
 			if part*100 > uint64(limit)*all {
 				wrong = append(wrong, fmt.Sprintf("%s, %s is %d %%", text, key, limit))
 			}
-			said = append(said, text)
+			notes = append(notes, text)
 		}
 	}
 	evaluate(p.Max5xx, d.status5xx, d.answers, "answers were of class 5xx", "max_5xx")
 	evaluate(p.MaxErrors, min(d.failed, d.sessions), d.sessions, "sessions had a connection that failed or broke", "max_errors")
-	return said, wrong
+	return notes, wrong
 }
 
-// since notes a reading and returns the one to compare it with: the youngest that is at
-// least so old as over says, or the oldest there is.
+// since stores a reading and returns the baseline for it: the newest reading that is at least p.Over old,
+// or else the oldest.
 func (p *haproxyProbe) since(now haproxyCounters, at time.Time) haproxyReading {
 	over := cmp.Or(p.Over, 10*time.Second)
 	n := len(p.past)

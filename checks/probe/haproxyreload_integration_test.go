@@ -128,7 +128,7 @@ backend pool:name-longer-than-a-scope
 				}
 			}
 			for _, name := range []string{"both", "same", "first", "empty"} {
-				tell(t, filepath.Join(h.dir, "admin.sock"), "disable frontend "+name)
+				haproxyCommand(t, filepath.Join(h.dir, "admin.sock"), "disable frontend "+name)
 			}
 			for i, tt := range tests {
 				for _, p := range probers[i] {

@@ -15,7 +15,7 @@ import (
 // A request for one backend costs HAProxy about five times that backend's part of the
 // full statistics. So when most backends are checked often, their checks share one reading.
 const (
-	haproxyShareRate    = 80               // probes a second from which they share
+	haproxyShareRate    = 80               // probes a second from which readings are shared
 	haproxyShareBackoff = 10 * time.Second // after a failed reading
 	haproxySourceIdle   = time.Minute      // until an unused source is forgotten
 )
@@ -152,7 +152,7 @@ func readAllStats(s *session, in io.Reader) []byte {
 	if s.failed != nil {
 		return nil
 	}
-	s.said.most = haproxyStatsLimit + answerLimit
+	s.bounded.most = haproxyStatsLimit + answerLimit
 	stats, err := io.ReadAll(io.LimitReader(in, haproxyStatsLimit))
 	if err != nil {
 		return nil

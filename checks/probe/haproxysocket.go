@@ -100,7 +100,7 @@ func (r *haproxyReader) askSocket(ctx context.Context, command string) *session 
 	case errors.Is(err, fs.ErrPermission):
 		s.fail(checks.CauseInternal, "this process may not use %s: put its user into the group of the socket", r.Socket)
 	default:
-		s.failed = s.broke(err, "HAProxy did not accept the connection to its socket within "+s.Within())
+		s.failed = s.connFailure(err, "HAProxy did not accept the connection to its socket within "+s.Within())
 	}
 	return s
 }

@@ -16,17 +16,17 @@ const (
 	haproxyServersLimit = 4096    // servers of one backend (HAProxy's own limits are far below)
 )
 
-// haproxyRow is one line of HAProxy's statistics, as far as it is of use: a
-// server, or the sum of a backend (HAProxy management guide, 9.1).
+// haproxyRow holds the needed columns of one line of HAProxy's statistics: a server, or a backend's total
+// (HAProxy management guide, 9.1).
 type haproxyRow struct {
 	name     string
 	status   string // UP, UP 1/3, UP (UNPUB), DOWN, MAINT, NOLB, DRAIN, no check
-	active   uint64 // 1 for an active server, 0 for a backup; of a backend the number of active ones that are up
-	weight   uint64 // in force
+	active   uint64 // 1 for an active server, 0 for a backup; for a backend, the number of active servers that are up
+	weight   uint64 // effective weight
 	uweight  uint64 // as configured, or as set by an operator
 	queued   uint64
-	sessions uint64 // at this moment
-	http     bool   // else TCP, which knows no answers
+	sessions uint64 // current sessions
+	http     bool   // false in TCP mode, which counts no responses
 	counters haproxyCounters
 
 	unchecked bool // up only because HAProxy assumes so until its first health check
@@ -34,10 +34,10 @@ type haproxyRow struct {
 
 // haproxyCounters count since the start of HAProxy.
 type haproxyCounters struct {
-	sessions  uint64 // begun; each HTTP request is one; without those tried again
-	answers   uint64 // with any status; of a backend also those that HAProxy made itself
-	status5xx uint64 // of them of class 5xx
-	failed    uint64 // sessions whose connection could not be made, or broke before the answer
+	sessions  uint64 // sessions started, without retries; each HTTP request is one
+	answers   uint64 // responses with any status; for a backend, including HAProxy's own
+	status5xx uint64 // responses with a 5xx status
+	failed    uint64 // sessions whose connection failed, or broke before the response
 }
 
 type haproxyBackend struct {
@@ -58,10 +58,10 @@ type haproxyFrontend struct {
 // closed is false for FULL: at maxconn clients wait, and are not refused.
 func (f haproxyFrontend) closed() bool { return f.status == "PAUSED" || f.status == "STOP" }
 
-// readHAProxyStats reads HAProxy's statistics in CSV and returns one backend
-// and one frontend. Columns are found by name: their order is not promised.
+// readHAProxyStats reads HAProxy's statistics in CSV and returns one backend and one frontend. It finds
+// columns by name, because their order is not guaranteed.
 func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, error) {
-	r := csv.NewReader(&narrow{in: io.LimitReader(in, haproxyStatsLimit)})
+	r := csv.NewReader(&columnLimiter{in: io.LimitReader(in, haproxyStatsLimit)})
 	r.ReuseRecord, r.FieldsPerRecord = true, -1
 	head, err := r.Read()
 	switch {
@@ -90,7 +90,7 @@ func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, 
 
 func readHAProxyRows(r *csv.Reader, at map[string]int, backend, frontend string) (*haproxyBackend, error) {
 	b := &haproxyBackend{}
-	secondReply := false // to a command of its own for the frontend
+	secondReply := false // the reply to the separate command for the frontend
 	for {
 		rec, err := r.Read()
 		if errors.Is(err, io.EOF) {
@@ -118,8 +118,8 @@ func readHAProxyRows(r *csv.Reader, at map[string]int, backend, frontend string)
 		}
 	}
 	if b.sum.http {
-		// What HAProxy had to answer itself is what failed; econ and eresp
-		// count some of it twice, and some not at all.
+		// Count the 5xx responses that HAProxy generated itself as failures. econ and eresp count some
+		// failures twice and miss others.
 		b.sum.counters.failed = b.sum.counters.status5xx
 		for i := range b.servers {
 			b.sum.counters.failed = less(b.sum.counters.failed, b.servers[i].counters.status5xx)
@@ -149,7 +149,7 @@ func newHAProxyRow(rec []string, at map[string]int) (row haproxyRow, err error) 
 	// A server that tracks another has no check status, but starts as "UP 1/N" like it.
 	tracksUnchecked := get("tracked") != "" && strings.HasPrefix(row.status, "UP 1/")
 	row.unchecked = strings.HasPrefix(row.status, "UP") && strings.HasSuffix(get("check_status"), "INI") || tracksUnchecked
-	// An empty field is 0: HAProxy leaves out what has no meaning in a line.
+	// An empty field is 0: HAProxy omits values that do not apply to a row.
 	number := func(col string) uint64 {
 		text := get(col)
 		if text == "" {
@@ -171,7 +171,7 @@ func newHAProxyRow(rec []string, at map[string]int) (row haproxyRow, err error) 
 	c.status5xx = number("hrsp_5xx")
 	c.sessions, c.failed = number("stot"), number("econ")+number("eresp")
 	if row.name != "BACKEND" {
-		c.sessions = less(c.sessions, number("wretr")) // a server's include what was tried again
+		c.sessions = less(c.sessions, number("wretr")) // a server's count includes retries
 	}
 	if row.http && row.name != "BACKEND" {
 		c.failed = min(c.failed, less(c.sessions, c.answers)) // a broken answer counts twice in eresp
@@ -182,7 +182,7 @@ func newHAProxyRow(rec []string, at map[string]int) (row haproxyRow, err error) 
 // less subtracts without going below 0.
 func less(a, b uint64) uint64 { return a - min(a, b) }
 
-// before tells counters of an earlier reading, or of a HAProxy started since.
+// before reports whether a counter of c is lower than in o, as after a restart of HAProxy.
 func (c haproxyCounters) before(o haproxyCounters) bool {
 	return c.sessions < o.sessions || c.answers < o.answers || c.status5xx < o.status5xx
 }
@@ -200,13 +200,13 @@ func (r *haproxyRow) judged() (all, bad uint64) {
 	case !r.http:
 		return c.sessions, min(c.failed, c.sessions)
 	case r.name == "BACKEND":
-		return c.answers, c.status5xx // HAProxy answers 502, 503 or 504 for what failed
+		return c.answers, c.status5xx // HAProxy answers failures with 502, 503 or 504
 	default:
 		return c.answers + c.failed, c.status5xx + c.failed
 	}
 }
 
-// since counts what came after an earlier reading.
+// since returns the counts since an earlier reading.
 func (r *haproxyRow) since(before *haproxyRow) checks.Counts {
 	all, bad := r.judged()
 	allBefore, badBefore := before.judged()
@@ -216,14 +216,14 @@ func (r *haproxyRow) since(before *haproxyRow) checks.Counts {
 		return out
 	}
 	c := r.counters.minus(before.counters)
-	var said []string
+	var parts []string
 	if c.answers > 0 {
-		said = append(said, fmt.Sprintf("%d of %d answers were of class 5xx", c.status5xx, c.answers))
+		parts = append(parts, fmt.Sprintf("%d of %d answers were of class 5xx", c.status5xx, c.answers))
 	}
 	if c.failed > 0 || !r.http {
-		said = append(said, fmt.Sprintf("%d of %d sessions had a connection that failed or broke", c.failed, c.sessions))
+		parts = append(parts, fmt.Sprintf("%d of %d sessions had a connection that failed or broke", c.failed, c.sessions))
 	}
-	out.Detail = strings.Join(said, "; ")
+	out.Detail = strings.Join(parts, "; ")
 	return out
 }
 
@@ -232,9 +232,9 @@ func (r *haproxyRow) up() bool {
 	return strings.HasPrefix(r.status, "UP") && !strings.Contains(r.status, "UNPUB") || r.status == "no check"
 }
 
-// active returns how many active servers are up, of how many, and with what part of
-// their weight, in percent. Backup servers do not count. HAProxy before 2.4 has no column
-// uweight; the weight in force stands for it.
+// active returns the number of active servers that are up, their total number, and the percentage of their
+// weight that is up. Backup servers do not count. HAProxy before 2.4 has no uweight column, so the
+// effective weight is used instead.
 func (b *haproxyBackend) active() (up, all, percent int) {
 	var weightUp, weight float64
 	for i := range b.servers {
@@ -272,18 +272,18 @@ func (b *haproxyBackend) failUnchecked() (unchecked int) {
 	return unchecked
 }
 
-// haproxyColumns is some times what HAProxy's statistics have.
+// haproxyColumns is several times the number of columns in HAProxy's statistics.
 const haproxyColumns = 1000
 
-// narrow passes lines of CSV on that have no more than haproxyColumns columns.
-// Each column of a record costs the reader memory, however empty it is.
-type narrow struct {
+// columnLimiter fails on a CSV line with more than haproxyColumns columns. Every column costs the CSV
+// reader memory, even an empty one.
+type columnLimiter struct {
 	in     io.Reader
 	quoted bool
-	commas int // of this line
+	commas int // in the current line
 }
 
-func (n *narrow) Read(b []byte) (int, error) {
+func (n *columnLimiter) Read(b []byte) (int, error) {
 	got, err := n.in.Read(b)
 	for _, c := range b[:got] {
 		switch {

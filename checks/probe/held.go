@@ -14,7 +14,7 @@ import (
 	"rhid/checks"
 )
 
-// heldLost is how many TCP keepalives in a row break the connection when unanswered.
+// heldLost is the number of consecutive unanswered TCP keepalives that break the connection.
 const heldLost = 3
 
 type heldOptions struct {
@@ -33,37 +33,36 @@ func (o *heldOptions) Problems() checks.Problems {
 
 func (o *heldOptions) Prober(t checks.Target) (checks.Prober, error) {
 	cfg, err := o.tlsConfig()
-	return &heldProbe{dialer: dialer{t}, heldOptions: o, config: cfg, line: new(line)}, err
+	return &heldProbe{dialer: dialer{t}, heldOptions: o, config: cfg, heldConn: new(heldConn)}, err
 }
 
-// heldProbe is a held check of one target: a probe makes the connection where
-// there is none, and is content with the one that is there.
+// heldProbe is a held check of one target. A probe connects if there is no connection, and otherwise
+// succeeds at once.
 type heldProbe struct {
 	dialer
 	*heldOptions
-	config *tls.Config
-	line   *line
+	config   *tls.Config
+	heldConn *heldConn
 }
 
-func (p *heldProbe) Watch(broken func(checks.Result)) { p.line.watch(broken) }
+func (p *heldProbe) Watch(broken func(checks.Result)) { p.heldConn.watch(broken) }
 
-// From then on both have the same line, so that a
-// connection that the other one is just making is not lost either.
+// Inherit shares the old prober's heldConn, so that a connection that it is still opening is kept too.
 func (p *heldProbe) Inherit(from checks.Holder) {
 	if old, ok := from.(*heldProbe); ok {
-		p.line = old.line
+		p.heldConn = old.heldConn
 	}
 }
 
-func (p *heldProbe) Release() { p.line.release() }
+func (p *heldProbe) Release() { p.heldConn.release() }
 
 func (p *heldProbe) Probe(ctx context.Context) checks.Result {
-	if age, held := p.line.age(); held {
+	if age, held := p.heldConn.age(); held {
 		return checks.Result{OK: true, Detail: "held for " + age}
 	}
 	s := p.connect(ctx, "tcp")
 	if tcp, ok := s.conn.(*net.TCPConn); ok {
-		// The kernel is to ask whether a target that says nothing is there.
+		// TCP keepalives detect a dead target on an idle connection.
 		every := cmp.Or(p.Keepalive, time.Second)
 		err := tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: every, Interval: every, Count: heldLost})
 		if err != nil {
@@ -74,7 +73,7 @@ func (p *heldProbe) Probe(ctx context.Context) checks.Result {
 		s.secure(p.config)
 		s.awaitClientAuth(false)
 	}
-	if s.failed == nil && !p.line.hold(s) {
+	if s.failed == nil && !p.heldConn.hold(s) {
 		s.fail(checks.CauseInternal, "the probe was stopped")
 	}
 	if s.failed != nil {
@@ -83,29 +82,29 @@ func (p *heldProbe) Probe(ctx context.Context) checks.Result {
 	return s.failed.Result("connected, and held from now on")
 }
 
-// line is a held connection, from one probe to the next and over reloads.
-type line struct {
+// heldConn is a connection that is kept between probes and across reloads.
+type heldConn struct {
 	mu       sync.Mutex
-	conn     net.Conn // of TCP, nil while none is held
+	conn     net.Conn // the TCP connection, or nil
 	since    time.Time
 	broken   func(checks.Result)
 	released bool
 }
 
-func (l *line) watch(broken func(checks.Result)) {
+func (l *heldConn) watch(broken func(checks.Result)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.broken = broken
 }
 
-func (l *line) age() (age string, held bool) {
+func (l *heldConn) age() (age string, held bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Since(l.since).Round(time.Second).String(), l.conn != nil
 }
 
-// hold takes the connection of a probe. It refuses after release.
-func (l *line) hold(s *session) bool {
+// hold takes over a probe's connection. It fails after release.
+func (l *heldConn) hold(s *session) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.released || !s.unbind() || s.conn.SetDeadline(time.Time{}) != nil {
@@ -117,7 +116,7 @@ func (l *line) hold(s *session) bool {
 }
 
 // release closes the TCP connection: closing TLS would write and might wait.
-func (l *line) release() {
+func (l *heldConn) release() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.released = true
@@ -127,11 +126,11 @@ func (l *line) release() {
 	}
 }
 
-// listen reads, whatever the target says, until the connection breaks, and tells it.
-func (l *line) listen(s *session) {
+// listen discards the target's data until the connection breaks, and then reports the loss.
+func (l *heldConn) listen(s *session) {
 	var err error
 	for buf := make([]byte, 512); err == nil; {
-		_, err = s.said.Conn.Read(buf)
+		_, err = s.bounded.Conn.Read(buf)
 	}
 	l.mu.Lock()
 	if l.conn != s.conn {
@@ -143,15 +142,15 @@ func (l *line) listen(s *session) {
 	l.mu.Unlock()
 	s.conn.Close()
 	if broken != nil {
-		s.ctx = context.Background() // that of the probe has ended
+		s.ctx = context.Background() // the probe's context has ended
 		broken(s.breakOf(err, age))
 	}
 }
 
 func (s *session) breakOf(err error, age time.Duration) checks.Result {
 	f := checks.Failf(checks.CauseNetwork, "the target closed it")
-	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) { // the latter is TLS without its farewell
-		f = s.broke(err, "it was silent for too long")
+	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) { // the latter is TLS without close_notify
+		f = s.connFailure(err, "it was silent for too long")
 	}
 	res := f.Result("")
 	res.Start = time.Now()

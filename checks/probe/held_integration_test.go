@@ -12,8 +12,7 @@ import (
 	"rhid/checks"
 )
 
-// The held check against socat and openssl: what comes when it cannot connect,
-// and what when the connection that it holds breaks.
+// The held check against socat and openssl: failures to connect, and the loss of an open connection.
 func TestHeldFailureModes(t *testing.T) {
 	ca := newAuthority(t, "ours")
 	inNamespace(t, func(t *testing.T) {
@@ -35,7 +34,7 @@ func TestHeldFailureModes(t *testing.T) {
 		killed := func(s *server) func(*testing.T) func() {
 			return func(*testing.T) func() { s.end(); return func() {} }
 		}
-		showBreaks(t, []state{
+		wantBreaks(t, []state{
 			{"process killed", plain, while{7101, killed(socat)}, "network: the held connection broke after ..."},
 			{"process killed, TLS", secure, while{7102, killed(s1)}, "network: the held connection broke after ..."},
 			{"black hole", plain, while{limited{7106, 30 * time.Second}, dropped("tcp dport 7106")}, "timeout: ...the kernel gave up waiting..."},
@@ -43,9 +42,8 @@ func TestHeldFailureModes(t *testing.T) {
 	})
 }
 
-// showBreaks makes connections, brings a state about, and waits for the prober to tell
-// by itself.
-func showBreaks(t *testing.T, states []state) {
+// wantBreaks connects, injects each fault, and waits for the prober to report the loss without a probe.
+func wantBreaks(t *testing.T, states []state) {
 	t.Helper()
 	for _, s := range states {
 		breaks := s.at.(while)
@@ -67,8 +65,7 @@ func showBreaks(t *testing.T, states []state) {
 	}
 }
 
-// A server of a check that probes every 10 s is killed: the Runner says so at
-// once.
+// The Runner reports a killed server at once, although the check's interval is 10 s.
 func TestHeldServerKilled(t *testing.T) {
 	const port = 17107
 	s := startServer(t, "tcp 17107", "socat", "TCP4-LISTEN:17107,fork,reuseaddr", "SYSTEM:cat >/dev/null")

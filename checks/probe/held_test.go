@@ -14,8 +14,8 @@ import (
 	"rhid/checks/checktest"
 )
 
-// doorman accepts connections and lets a test do with them as it likes.
-func doorman(t *testing.T) (to checks.Target, came chan net.Conn) {
+// acceptingServer accepts connections and passes them to the test.
+func acceptingServer(t *testing.T) (to checks.Target, came chan net.Conn) {
 	t.Helper()
 	came = make(chan net.Conn)
 	ap := serve(t, "127.0.0.1:0", func(c net.Conn) {
@@ -28,7 +28,7 @@ func doorman(t *testing.T) (to checks.Target, came chan net.Conn) {
 	return targetOf(ap, probeLimit), came
 }
 
-// heldProber makes a held check, which lets go at the end of the test.
+// heldProber creates a held check, which is released when the test ends.
 func heldProber(t *testing.T, o *heldOptions, to checks.Target) (checks.Holder, chan checks.Result) {
 	t.Helper()
 	p, err := newProber(o, to)
@@ -76,7 +76,7 @@ func TestHeldBreaks(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			to, came := doorman(t)
+			to, came := acceptingServer(t)
 			h, broke := heldProber(t, &heldOptions{}, to)
 			server := connect(t, h, came)
 			wantHeld(t, h)
@@ -93,7 +93,7 @@ func TestHeldBreaks(t *testing.T) {
 }
 
 func TestHeldOverReload(t *testing.T) {
-	to, came := doorman(t)
+	to, came := acceptingServer(t)
 	h, broke := heldProber(t, &heldOptions{}, to)
 	server := connect(t, h, came)
 	next, brokeNext := heldProber(t, &heldOptions{}, to)
@@ -110,7 +110,7 @@ func TestHeldOverReload(t *testing.T) {
 }
 
 func TestHeldRelease(t *testing.T) {
-	to, came := doorman(t)
+	to, came := acceptingServer(t)
 	before := runtime.NumGoroutine()
 	h, broke := heldProber(t, &heldOptions{}, to)
 	server := connect(t, h, came)

@@ -32,12 +32,11 @@ type httpOptions struct {
 const (
 	httpBodyLimit    = 256 << 10 // bytes of a body that expect_body sees
 	httpMaxRedirects = 5
-	httpMaxInterim   = 8 // answers of class 1xx before the real one
+	httpMaxInterim   = 8 // 1xx responses before the final one
 )
 
-// httpProbe is an http or https check. It speaks HTTP/1.1 by itself on a fresh
-// connection for each request: so it knows in which phase it failed, and nothing lives
-// on into the next.
+// httpProbe is an http or https check. It speaks HTTP/1.1 itself, on a new connection for each request, so
+// that it knows which phase failed and no state carries over.
 type httpProbe struct {
 	dialer
 	req      *http.Request
@@ -46,14 +45,14 @@ type httpProbe struct {
 	wantText string
 	body     *regexp.Regexp
 	follow   bool
-	tls      *tls.Config // its ServerName, if any, holds after redirects, too
+	tls      *tls.Config // its ServerName, if set, also applies after redirects
 }
 
 func (o *httpOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return o.probeOf(t, "http", &clientTLS{})
 }
 
-// probeOf makes the probe that http and https have in common.
+// probeOf creates the prober for both http and https.
 func (o *httpOptions) probeOf(t checks.Target, scheme string, secure *clientTLS) (*httpProbe, error) {
 	var err error
 	p := &httpProbe{dialer: dialer{t}, follow: o.FollowRedirects}
@@ -65,7 +64,7 @@ func (o *httpOptions) probeOf(t checks.Target, scheme string, secure *clientTLS)
 			return nil, fmt.Errorf("expect_body: %w", err)
 		}
 	}
-	if p.tls, err = secure.tlsConfig("http/1.1"); err != nil { // of use to http after a redirect
+	if p.tls, err = secure.tlsConfig("http/1.1"); err != nil { // http needs it after a redirect to https
 		return nil, err
 	}
 	if p.req, err = o.request(scheme, net.JoinHostPort(t.Host, strconv.Itoa(int(t.Port)))); err != nil {
@@ -77,7 +76,7 @@ func (o *httpOptions) probeOf(t checks.Target, scheme string, secure *clientTLS)
 
 func encodeRequest(req *http.Request) []byte {
 	var b bytes.Buffer
-	_ = req.Write(&b) // to memory
+	_ = req.Write(&b) // writes to memory
 	return b.Bytes()
 }
 
@@ -122,7 +121,7 @@ func (p *httpProbe) Probe(ctx context.Context) checks.Result {
 	return f.Result("")
 }
 
-// exchange returns the sentence of success, or the request that a redirect asks for.
+// exchange sends one request. It returns the success message, or the next request after a redirect.
 func (p *httpProbe) exchange(ctx context.Context, req *http.Request, to netip.AddrPort) (string, *http.Request, *checks.Failure) {
 	var s *session
 	if req.URL.Scheme == "https" {
@@ -148,8 +147,7 @@ func (p *httpProbe) exchange(ctx context.Context, req *http.Request, to netip.Ad
 	return "HTTP status " + strconv.Itoa(resp.StatusCode), nil, s.failed
 }
 
-// ask sends a request, and reads status line and headers of the answer. It passes over
-// interim ones.
+// ask sends a request and reads the response's status line and headers, skipping 1xx responses.
 func (p *httpProbe) ask(s *session, req *http.Request) *http.Response {
 	s.protocol = "HTTP"
 	if req.URL.Scheme == "https" {
@@ -169,7 +167,7 @@ func (p *httpProbe) ask(s *session, req *http.Request) *http.Response {
 		resp, err := http.ReadResponse(s.in, req)
 		switch {
 		case err != nil:
-			s.failed = s.lost(err, "answer")
+			s.failed = s.readFailure(err, "answer")
 		case resp.StatusCode >= 200 || resp.StatusCode == http.StatusSwitchingProtocols:
 			return resp
 		}
@@ -179,20 +177,20 @@ func (p *httpProbe) ask(s *session, req *http.Request) *http.Response {
 }
 
 func (p *httpProbe) judgeBody(s *session, body io.Reader) {
-	s.said.most = httpBodyLimit + 2*answerLimit // headers and chunking take some of it
+	s.bounded.most = httpBodyLimit + 2*answerLimit // allow for headers and chunk framing
 	text, err := io.ReadAll(io.LimitReader(body, httpBodyLimit))
 	switch {
-	case p.body.Match(text): // whatever became of the rest
+	case p.body.Match(text): // a match wins over a later read error
 	case errors.Is(err, io.ErrUnexpectedEOF) && len(text) < httpBodyLimit:
 		s.fail(checks.CauseAnswer, "the body broke off after %d bytes and does not match %s", len(text), checks.Quoted(p.body.String()))
 	case err != nil:
-		s.failed = s.broke(err, fmt.Sprintf("only %d bytes of the body within %s", len(text), p.Within()))
+		s.failed = s.connFailure(err, fmt.Sprintf("only %d bytes of the body within %s", len(text), p.Within()))
 	default:
 		s.fail(checks.CauseAnswer, "the body %s does not match %s", checks.Quoted(text), checks.Quoted(p.body.String()))
 	}
 }
 
-// locate finds where a redirect leads.
+// locate resolves the target of a redirect.
 func (p *httpProbe) locate(ctx context.Context, u *url.URL) (netip.AddrPort, *checks.Failure) {
 	port, err := net.DefaultResolver.LookupPort(ctx, "tcp", cmp.Or(u.Port(), u.Scheme))
 	if err != nil {
@@ -221,8 +219,7 @@ func redirected(req *http.Request, resp *http.Response) (*http.Request, *checks.
 		next.Host = u.Host
 	}
 	if away || req.URL.Scheme == "https" && u.Scheme == "http" {
-		// What the configuration adds, credentials as a rule, is meant for the target
-		// only, and not for everybody on the way.
+		// Configured headers usually hold credentials, which must not go to another host or in clear text.
 		next.Header = http.Header{}
 		for _, own := range []string{"User-Agent", "Accept", "Connection"} {
 			if v := req.Header.Get(own); v != "" {

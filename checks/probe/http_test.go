@@ -17,7 +17,7 @@ import (
 	"rhid/checks/checktest"
 )
 
-// site is a web server with a path for each thing that can happen.
+// site is a web server with a path for each test case.
 func site(t *testing.T) *httptest.Server {
 	t.Helper()
 	mux := http.NewServeMux()
@@ -113,7 +113,7 @@ func TestHTTPBadServers(t *testing.T) {
 	})
 }
 
-// Each probe has a connection of its own, and no proxy stands between.
+// Each probe opens its own connection, and ignores proxy settings.
 func TestHTTPFreshConnections(t *testing.T) {
 	t.Setenv("http_proxy", "http://127.0.0.1:1")
 	t.Setenv("HTTP_PROXY", "http://127.0.0.1:1")
@@ -142,7 +142,7 @@ func TestHTTPFreshConnections(t *testing.T) {
 	}
 }
 
-// What is meant for the target does not follow a redirect to another host.
+// Configured headers are not sent to another host after a redirect.
 func TestHTTPRedirectToAnotherHost(t *testing.T) {
 	got := make(chan *http.Request, 1)
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { got <- r }))

@@ -16,8 +16,8 @@ import (
 
 type statusRange struct{ from, to int }
 
-// parseStatuses reads ranges such as 200-299 and single codes, and returns
-// them with their text for sentences. None means 200-299.
+// parseStatuses parses ranges such as 200-299 and single codes, and also returns them as text for
+// messages. An empty list means 200-299.
 func parseStatuses(list []string) ([]statusRange, string, error) {
 	if len(list) == 0 {
 		list = []string{"200-299"}

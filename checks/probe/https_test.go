@@ -66,8 +66,7 @@ func writePEM(t *testing.T, kind string, der []byte) string {
 	return file
 }
 
-// issue makes a certificate for names that is valid from one time, relative to
-// now, to another.
+// issue creates a certificate for names. Its validity, from and to, is relative to now.
 func (a *authority) issue(t *testing.T, from, to time.Duration, names ...string) tls.Certificate {
 	t.Helper()
 	key := newKey(t)
@@ -90,8 +89,8 @@ func secure(t *testing.T, c *tls.Config) checks.Target {
 		fmt.Fprint(w, r.TLS.ServerName+" "+r.Proto)
 	}))
 	s.TLS = c
-	s.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // failed handshakes are meant
-	s.EnableHTTP2 = true                                                        // so that a probe could choose it, and must not
+	s.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // failed handshakes are expected
+	s.EnableHTTP2 = true                                                        // offered, but a probe must not choose it
 	s.StartTLS()
 	t.Cleanup(s.Close)
 	return serverTarget(t, s, probeLimit)
@@ -155,7 +154,7 @@ func TestHTTPSNoHandshake(t *testing.T) {
 		{"closed", &httpsOptions{}, answers(true), "tls: the target closed the connection during the TLS handshake"},
 		{"mute", &httpsOptions{}, holds(), "timeout: connected, but the TLS handshake did not end within 300ms"},
 		{"old TLS", &httpsOptions{}, func(c net.Conn) {
-			_ = tls.Server(c, &tls.Config{MaxVersion: tls.VersionTLS11, MinVersion: tls.VersionTLS10}).Handshake() // fails as it should
+			_ = tls.Server(c, &tls.Config{MaxVersion: tls.VersionTLS11, MinVersion: tls.VersionTLS10}).Handshake() // expected to fail
 			holds()(c)
 		}, "tls: the target refused the TLS connection: protocol version not supported"},
 	})

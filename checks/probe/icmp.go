@@ -29,7 +29,7 @@ type icmpOptions struct {
 const (
 	icmpDefaultSpacing = 100 * time.Millisecond
 	icmpPayload        = 56 // what ping sends
-	icmpNonce          = 8  // bytes of the payload that tell our packets from others'
+	icmpNonce          = 8  // payload bytes that identify this probe's packets
 )
 
 func (o *icmpOptions) Problems() checks.Problems {
@@ -55,7 +55,7 @@ func (o *icmpOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return p, nil
 }
 
-// echoes is one probe under way.
+// echoes is the state of one probe.
 type echoes struct {
 	conn  *os.File
 	id    uint16
@@ -64,8 +64,8 @@ type echoes struct {
 	v4    bool
 	sent  []time.Time
 	back  []bool
-	n     int           // answers
-	total time.Duration // sum of their round trips
+	n     int           // replies received
+	total time.Duration // sum of their round-trip times
 }
 
 func (p *icmpProbe) Probe(ctx context.Context) checks.Result {
@@ -90,16 +90,14 @@ func (p *icmpProbe) Probe(ctx context.Context) checks.Result {
 	return p.evaluate(ctx, e)
 }
 
-// openICMP returns a connected socket, so that the kernel delivers what is of one
-// address only. Datagram sockets need no privilege where net.ipv4.ping_group_range
-// allows them; raw ones need CAP_NET_RAW.
+// openICMP returns a connected socket, so that the kernel delivers packets from one address only. Datagram
+// sockets need no privilege where net.ipv4.ping_group_range allows them; raw ones need CAP_NET_RAW.
 func (p *icmpProbe) openICMP(ctx context.Context, to netip.Addr) (conn *os.File, raw bool, err error) {
 	proto, level, option := unix.IPPROTO_ICMPV6, unix.SOL_IPV6, unix.IPV6_RECVERR
 	if to.Is4() {
 		proto, level, option = unix.IPPROTO_ICMP, unix.SOL_IP, unix.IP_RECVERR
 	}
-	// Reads are to fail when the target cannot be reached: otherwise the kernel keeps to
-	// itself what may be temporary.
+	// Make reads fail when the target is unreachable. By default the kernel hides soft errors.
 	reportErrors := func(fd int) error {
 		return os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, level, option, 1))
 	}
@@ -113,7 +111,7 @@ func (p *icmpProbe) openICMP(ctx context.Context, to netip.Addr) (conn *os.File,
 	return conn, true, err
 }
 
-// onlyReplies keeps a host with much ICMP from waking every check for each packet.
+// onlyReplies filters out all but echo replies, so that other ICMP traffic does not wake every check.
 func onlyReplies(fd int, v4 bool) error {
 	if v4 {
 		const solRaw, icmpFilter = 255, 1 // linux/icmp.h
@@ -129,8 +127,8 @@ func onlyReplies(fd int, v4 bool) error {
 	return os.NewSyscallError("setsockopt", unix.SetsockoptICMPv6Filter(fd, unix.SOL_ICMPV6, unix.ICMPV6_FILTER, &filter))
 }
 
-// run sends the echo requests and collects answers. What the network says meanwhile
-// counts only when nothing was answered at all.
+// run sends the echo requests and collects the replies. A network error counts only if no request was
+// answered.
 func (p *icmpProbe) run(ctx context.Context, e *echoes) (trouble *checks.Failure) {
 	end, bounded := ctx.Deadline()
 	if !bounded {
@@ -164,7 +162,7 @@ func (p *icmpProbe) run(ctx context.Context, e *echoes) (trouble *checks.Failure
 	return nil
 }
 
-// unlessAnswered is trouble when it is all that came.
+// unlessAnswered returns trouble, or nil if any reply arrived.
 func (e *echoes) unlessAnswered(trouble *checks.Failure) *checks.Failure {
 	if e.n > 0 {
 		return nil
@@ -191,7 +189,7 @@ func (p *icmpProbe) evaluate(ctx context.Context, e *echoes) checks.Result {
 	return checks.Result{OK: true, Detail: fmt.Sprintf("%d of %d echo requests answered, round trip %s on average", e.n, p.Count, rtt)}
 }
 
-// send counts a request as sent even when the kernel refuses it: then it is lost.
+// send counts a request as sent even if the kernel rejects it, so that it counts as lost.
 func (e *echoes) send() error {
 	data := make([]byte, icmpPayload)
 	copy(data, e.nonce[:])
@@ -211,7 +209,7 @@ func (e *echoes) send() error {
 	return err
 }
 
-// receive waits for one packet, and counts an answer once.
+// receive waits for one packet. It ignores duplicate replies.
 func (e *echoes) receive(ctx context.Context, until time.Time) error {
 	if err := e.conn.SetReadDeadline(until); err != nil {
 		return err
@@ -235,8 +233,8 @@ func (e *echoes) receive(ctx context.Context, until time.Time) error {
 	return nil
 }
 
-// match says which of our echo requests a packet answers. On a datagram socket the
-// kernel sets the identifier, and delivers only what bears it.
+// match returns the sequence number of the echo request that a packet answers. On a datagram socket the
+// kernel sets the identifier and filters by it.
 func (e *echoes) match(b []byte) (seq int, ok bool) {
 	proto, reply := 58, icmp.Type(ipv6.ICMPTypeEchoReply)
 	if e.v4 {
@@ -281,8 +279,8 @@ func (p *icmpProbe) icmpFailure(ctx context.Context, err error) *checks.Failure 
 	return f
 }
 
-// openFailure explains why there is no socket to send from. What connect refuses
-// is a route that prohibits, and no lack of privilege.
+// openFailure explains why the socket could not be opened. A permission error from connect means a
+// prohibit route, not a missing privilege.
 func (p *icmpProbe) openFailure(ctx context.Context, err error) *checks.Failure {
 	var call *os.SyscallError
 	if errors.Is(err, os.ErrPermission) && (!errors.As(err, &call) || call.Syscall != "connect") {

@@ -15,8 +15,8 @@ import (
 	"rhid/checks"
 )
 
-// Where this process may send echo requests, they must be answered on the
-// loopback; where it may not, the result must say what is missing.
+// With permission to send echo requests, the loopback address must answer them. Without it, the result
+// must name the missing privilege.
 func TestICMPLoopback(t *testing.T) {
 	tests := []struct {
 		name string
@@ -47,7 +47,7 @@ func TestICMPLoopback(t *testing.T) {
 	}
 }
 
-// mayPing asks the kernel, by the other way to the same sockets.
+// mayPing reports whether this process can open an ICMP socket, independently of the code under test.
 func mayPing(t *testing.T) bool {
 	t.Helper()
 	for _, network := range []string{"udp4", "ip4:icmp"} {
@@ -63,7 +63,7 @@ func mayPing(t *testing.T) bool {
 	return false
 }
 
-func TestICMPJudge(t *testing.T) {
+func TestICMPEvaluation(t *testing.T) {
 	ms := time.Millisecond
 	tests := []struct {
 		name  string

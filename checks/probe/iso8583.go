@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	isoMaxForeign  = 8 // messages of the target's own that are passed over
+	isoMaxForeign  = 8 // requests from the target that one probe skips
 	isoMaxSTAN     = 999999
 	isoTPDULength  = 5       // bytes
 	isoHeaderLimit = 64      // bytes of message_header
@@ -33,7 +33,7 @@ const (
 	isoManagement   = 70 // network management information code
 )
 
-// iso8583Options are of a network management request (0800) and its response (0810).
+// iso8583Options describe a network management request (0800) and its response (0810).
 type iso8583Options struct {
 	Header        string            `yaml:"header" default:"binary2" enum:"binary2,ascii4,bcd2,none" doc:"length before each message"`
 	HeaderCounted bool              `yaml:"header_counted" doc:"the length counts its own bytes, too"`
@@ -131,8 +131,8 @@ func (o *iso8583Options) fieldProblems() checks.Problems {
 
 func digits(s string) bool { return strings.Trim(s, "0123456789") == "" }
 
-// responseType is the message type of the response to a request; empty when
-// mti is none. The third digit is the function: even for a request.
+// responseType returns the message type of the response to mti, or "" if mti is not a request. The third
+// digit is the function, which is even for a request.
 func responseType(mti string) string {
 	if len(mti) != 4 || !digits(mti) || (mti[2]-'0')%2 != 0 {
 		return ""
@@ -140,26 +140,26 @@ func responseType(mti string) string {
 	return mti[:2] + string(mti[2]+1) + mti[3:]
 }
 
-// is1993 says whether the messages are of the edition of 1993, whose types begin with
-// 1: it has function codes, and response codes of three digits.
+// is1993 reports whether the messages follow ISO 8583:1993, whose types begin with 1. That edition has
+// function codes, and three-digit response codes.
 func (o *iso8583Options) is1993() bool { return strings.HasPrefix(o.MTI, "1") }
 
-// isoProbe knows what a request is, and what is to come back.
+// isoProbe builds the requests of an iso8583 check and verifies the responses.
 type isoProbe struct {
 	*iso8583Options
 	spec     *iso8583.MessageSpec
 	before   []byte // TPDU and header, as they are sent
-	response string // message type
+	response string // expected message type
 	want     []string
 	stan     uint32 // of the last request
 }
 
 func (o *iso8583Options) Prober(t checks.Target) (checks.Prober, error) {
-	return speaks(t, "tcp", "ISO 8583 as configured", o.probe().talk), nil
+	return newSessionProber(t, "tcp", "ISO 8583 as configured", o.probe().talk), nil
 }
 
 func (o *iso8583Options) probe() *isoProbe {
-	tpdu, _ := unhex(o.TPDU) // Problems has looked at it
+	tpdu, _ := unhex(o.TPDU) // validated by Problems
 	binaryHeader, _ := unhex(o.MessageHeaderHex)
 	p := &isoProbe{
 		iso8583Options: o, spec: o.spec(), response: responseType(cmp.Or(o.MTI, "0800")),
@@ -190,14 +190,14 @@ func (p *isoProbe) talk(s *session) (good string) {
 			return ""
 		case answer.mti == p.response:
 			return p.conclude(s, answer)
-		case foreign == isoMaxForeign || responseType(answer.mti) == "": // else it is a request of the target's own
+		case foreign == isoMaxForeign || responseType(answer.mti) == "": // a request from the target is skipped
 			s.fail(checks.CauseAnswer, "answered with message type %s, wanted %s", checks.Quoted(answer.mti), p.response)
 			return ""
 		}
 	}
 }
 
-// length is the form of what stands before each message, nil for nothing, and its bytes.
+// length returns the encoding and the size in bytes of the length prefix, or nil if there is none.
 func (p *isoProbe) length() (form prefix.Prefixer, size int) {
 	switch p.Header {
 	case "none":
@@ -227,8 +227,7 @@ func (p *isoProbe) request(now time.Time) ([]byte, error) {
 	return append(length, message...), err
 }
 
-// receive reads the next message. Where messages have no length, it is all that has come,
-// as soon as that is one.
+// receive reads the next message. Without a length prefix, it reads until the data parses as a message.
 func (p *isoProbe) receive(s *session) (answer isoAnswer) {
 	form, size := p.length()
 	if form == nil {
@@ -249,7 +248,7 @@ func (p *isoProbe) receive(s *session) (answer isoAnswer) {
 	}
 	answer, err := p.unpack(message[size+len(p.before):])
 	if err != nil {
-		s.failed = s.lost(err, "answer")
+		s.failed = s.readFailure(err, "answer")
 	}
 	return answer
 }
@@ -258,7 +257,7 @@ func (p *isoProbe) receiveAll(s *session) isoAnswer {
 	if s.failed != nil {
 		return isoAnswer{}
 	}
-	s.said.most = isoFrameLimit
+	s.bounded.most = isoFrameLimit
 	var got []byte
 	for part := make([]byte, 1<<10); ; {
 		n, err := s.in.Read(part)
@@ -271,7 +270,7 @@ func (p *isoProbe) receiveAll(s *session) isoAnswer {
 			s.fail(checks.CauseAnswer, "the answer of %d bytes is not %s: %v", len(got), s.protocol, trouble)
 			return answer
 		case err != nil:
-			s.failed = s.lost(err, "answer")
+			s.failed = s.readFailure(err, "answer")
 			return answer
 		}
 	}
@@ -294,7 +293,7 @@ func (p *isoProbe) conclude(s *session, a isoAnswer) (good string) {
 
 func stanText(n uint32) string { return fmt.Sprintf("%06d", n) }
 
-// printable is a short value of the target, quoted where it could spoil a sentence.
+// printable returns a value from the target, quoted and shortened if it is long or has special characters.
 func printable(s string) string {
 	if q := strconv.Quote(s); q != `"`+s+`"` || len(s) > checks.QuoteLimit {
 		return checks.Cut(q, checks.QuoteLimit)
@@ -302,7 +301,7 @@ func printable(s string) string {
 	return s
 }
 
-// responseMeaning is the standard's meaning of codes in network management.
+// responseMeaning returns the standard meaning of a response code in network management.
 func responseMeaning(code string) string {
 	switch code {
 	case "12", "902":

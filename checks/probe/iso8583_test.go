@@ -84,13 +84,13 @@ func TestISO8583Request(t *testing.T) {
 
 func hexOf(s string) string { return hex.EncodeToString([]byte(s)) }
 
-// isoAnswers reads a request of the default form and answers messages with a length before
-// each; [STAN] in them is that of the request.
+// isoAnswers reads a request in the default format, and replies with length-prefixed messages. It replaces
+// [STAN] with the request's STAN.
 func isoAnswers(messages ...string) func(net.Conn) {
 	return func(c net.Conn) {
 		var request [2 + 55]byte
 		if _, err := io.ReadFull(c, request[:]); err != nil {
-			return // the probe has a complaint of its own
+			return // the probe reports the failure
 		}
 		for _, m := range messages {
 			m = strings.ReplaceAll(m, "[STAN]", string(request[2+4+32+10:2+4+32+16]))
@@ -118,7 +118,7 @@ func TestISO8583Answers(t *testing.T) {
 		{"private fields of another format", echo, isoAnswers("0810" + "0220000002010002" + "1130010807" + "[STAN]" + "00" + "\x01\xff"),
 			"ok: 0810 with response code 00"},
 		{"refused", echo, isoAnswers(with + "[STAN]" + "91" + "301"), "answer: response code 91 (issuer or switch inoperative), wanted 00"},
-		{"refused in no words", echo, isoAnswers(with + "[STAN]" + "\n1" + "301"), `answer: response code "\n1", wanted 00`},
+		{"refused without text", echo, isoAnswers(with + "[STAN]" + "\n1" + "301"), `answer: response code "\n1", wanted 00`},
 		{"another STAN", echo, isoAnswers(with + "999999" + "00" + "301"), `answer: the response has STAN "999999", the request had ...`},
 		{"no STAN", echo, isoAnswers("0810" + "0200000002000000" + "1130010807" + "00"), "answer: the response has no STAN (field 11)"},
 		{"no response code", echo, isoAnswers("0810" + "0220000000000000" + "1130010807" + "[STAN]"),
@@ -149,8 +149,8 @@ func TestISO8583Answers(t *testing.T) {
 	})
 }
 
-// isoSwitch is a peer made of the library, with its own description of ISO 8583:1987 or
-// with one in BCD: there is no switch in Debian. It answers until the probe closes.
+// isoSwitch is a server built on the library, because Debian has no payment switch. spec is the library's
+// own ISO 8583:1987 or one in BCD. It answers until the probe closes.
 func isoSwitch(spec *iso8583.MessageSpec, length prefix.Prefixer, size, tpdu int) func(net.Conn) {
 	exchange := func(c net.Conn) error {
 		head := make([]byte, size)
@@ -197,7 +197,7 @@ func TestISO8583Switches(t *testing.T) {
 		39: text(2), 41: text(8), 70: digits(3),
 	}}
 	ascii := isoSwitch(iso8583.Spec87, prefix.Binary.LL, 2, 0)
-	more := map[string]string{"39": "00"} // what a switch sends back as it came
+	more := map[string]string{"39": "00"} // the switch echoes these fields
 	wantStates(t, []state{
 		{"ASCII", &iso8583Options{Fields: more}, ascii, "ok: 0810 with response code 00"},
 		{"BCD with TPDU", &iso8583Options{Encoding: "bcd", TPDU: "6000010000",
@@ -215,7 +215,7 @@ func TestISO8583STAN(t *testing.T) {
 	p := (&iso8583Options{}).probe()
 	p.stan = isoMaxSTAN - 1
 	for _, want := range []string{"999999", "000001", "000002"} {
-		conn := newMemory(nil)
+		conn := newFakeConn(nil)
 		p.talk(dialer{}.begin(t.Context(), conn))
 		if got := conn.sent.String()[2+4+32+10:][:6]; got != want {
 			t.Errorf("STAN %s, want %s", got, want)

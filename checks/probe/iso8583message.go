@@ -19,9 +19,9 @@ import (
 	"github.com/moov-io/iso8583/prefix"
 )
 
-// isoFormats are the data elements of ISO 8583:1987 in the standard's notation: n
-// digits; a, an, ans text; b bytes; a fixed length, or the most after two or three
-// dots. Tracks (35, 36, 45) are left out: a network message has none.
+// isoFormats are the data elements of ISO 8583:1987 in the standard's notation: n for digits; a, an and
+// ans for text; b for bytes; then a fixed length, or a maximum length after two or three dots. Track data
+// (35, 36, 45) is omitted, because network management messages have none.
 const isoFormats = `
 2 n..19, 3 n6, 4-6 n12, 7 n10, 8-10 n8, 11-12 n6, 13-18 n4, 19-24 n3, 25-26 n2, 27 n1, 28-31 an9, 32-33 n..11, 34 ans..28,
 37 an12, 38 an6, 39 an2, 40 an3, 41 ans8, 42 ans15, 43 ans40, 44 ans..25, 46-48 ans...999, 49-51 an3, 52 b8, 53 n16,
@@ -29,22 +29,22 @@ const isoFormats = `
 90 n42, 91 an1, 92 an2, 93 an5, 94 an7, 95 an42, 96 b8, 97 an17, 98 ans25, 99-100 n..11, 101 ans..17, 102-103 ans..28,
 104 ans...100, 105-127 ans...999, 128 b8`
 
-// isoNow in place of a field's value is the time of the probe, on the host's clock.
+// isoNow as a field's value means the time of the probe, in the host's time zone.
 const isoNow = "now"
 
-// isoTimes are the forms of a time by the length of its field.
+// isoTimes maps the length of a field to its time layout.
 var isoTimes = map[int]string{4: "0102", 6: "150405", 10: "0102150405", 12: "060102150405"}
 
 var isoFormat = regexp.MustCompile(`^(n|a|an|ans|b)(\.{2,3})?([1-9][0-9]{0,2})$`)
 
-// field is a data element of a format such as n6, an..25 or ans...999. Nothing is padded:
-// what is written is what was asked for.
+// field returns a data element for a format such as n6, an..25 or ans...999. Values are written as
+// configured, without padding.
 func (o *iso8583Options) field(format string) (field.Field, error) {
 	m := isoFormat.FindStringSubmatch(format)
 	if len(m) == 0 || m[2] == ".." && len(m[3]) > 2 {
 		return nil, fmt.Errorf("%q is not a format such as n6, an..25, ans...999 or b8", format)
 	}
-	length, _ := strconv.Atoi(m[3]) // digits
+	length, _ := strconv.Atoi(m[3]) // the pattern admits only digits
 	set, digits := prefix.ASCII, encoding.Encoder(encoding.ASCII)
 	if o.Encoding == "bcd" {
 		set, digits = prefix.BCD, encoding.BCD
@@ -61,13 +61,13 @@ func (o *iso8583Options) field(format string) (field.Field, error) {
 	case "n":
 		s.Enc = digits
 	case "ans":
-		s.Enc = encoding.Binary // national characters, too
+		s.Enc = encoding.Binary // allows national characters
 	}
 	return field.NewString(s), nil
 }
 
-// leftAlignedBCD gives the library's decoder only the bytes of one field: it would
-// go on into the following fields, and fail on those that are not BCD.
+// leftAlignedBCD gives the library's decoder only the bytes of one field. Otherwise it reads into the
+// following fields, and fails on those that are not BCD.
 type leftAlignedBCD struct{ encoding.Encoder }
 
 func (e leftAlignedBCD) Decode(src []byte, length int) (value []byte, read int, err error) {
@@ -83,7 +83,7 @@ func (o *iso8583Options) spec() *iso8583.MessageSpec {
 	fields := map[int]field.Field{1: field.NewBitmap(bitmap)}
 	add := func(numbers, format string) {
 		first, last, _ := strings.Cut(numbers, "-")
-		from, _ := strconv.Atoi(first) // the table is right, and Problems has looked at the others
+		from, _ := strconv.Atoi(first) // a constant, or validated by Problems
 		to, _ := strconv.Atoi(cmp.Or(last, first))
 		for ; from <= to; from++ {
 			fields[from], _ = o.field(format)
@@ -118,7 +118,7 @@ func (o *iso8583Options) codeField() int {
 	return isoManagement
 }
 
-// pack makes the request, each time with another time and number.
+// pack encodes a request with the given STAN and time.
 func (o *iso8583Options) pack(spec *iso8583.MessageSpec, stan uint32, now time.Time) ([]byte, error) {
 	values := map[string]string{}
 	maps.Copy(values, o.Fields)
@@ -164,13 +164,13 @@ func (o *iso8583Options) pack(spec *iso8583.MessageSpec, stan uint32, now time.T
 	return m.Pack()
 }
 
-// isoAnswer is what counts of a message; what it lacks is empty.
+// isoAnswer holds the relevant fields of a message. Missing fields are empty.
 type isoAnswer struct {
 	mti, stan, code string
 }
 
-// unpack reads a message up to the response code: beyond it every switch has its own
-// form. A panic in the library is an error.
+// unpack parses a message up to the response code, because later fields differ between switches. It
+// returns a panic in the library as an error.
 func (p *isoProbe) unpack(message []byte) (a isoAnswer, err error) {
 	defer func() {
 		if r := recover(); r != nil {

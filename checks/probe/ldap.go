@@ -18,8 +18,7 @@ const (
 	ldapExtended = 24 // tag of an ExtendedResponse
 )
 
-// ldapOptions are the settings of an ldap check. Without any it reads the root
-// DSE, which every server shows to everybody.
+// ldapOptions are the settings of an ldap check. By default it reads the root DSE, which needs no bind.
 type ldapOptions struct {
 	BindDN       string `yaml:"bind_dn" doc:"DN to bind as; no bind by default"`
 	Password     string `yaml:"password" secret:"true" doc:"password of bind_dn"`
@@ -39,7 +38,7 @@ func (o *ldapOptions) Problems() checks.Problems {
 	case o.BindDN == "" && secret:
 		ps.Add("bind_dn", "is missing: the password belongs to it")
 	}
-	// A directory may take another name to bind as: user@domain, DOMAIN\user.
+	// Some directories also accept bind names that are not DNs: user@domain, DOMAIN\user.
 	if _, err := ldap.ParseDN(o.BindDN); err != nil && strings.Contains(o.BindDN, "=") {
 		ps.Add("bind_dn", "%q is not a distinguished name: %v", o.BindDN, err)
 	}
@@ -63,7 +62,7 @@ func (o *ldapOptions) Prober(t checks.Target) (checks.Prober, error) {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}
 	cfg, err := o.tlsConfig()
-	return speaks(t, "tcp", "LDAP", func(s *session) string {
+	return newSessionProber(t, "tcp", "LDAP", func(s *session) string {
 		if o.TLS == "starttls" {
 			ldapStartTLS(s)
 		}
@@ -79,20 +78,20 @@ func ldapEntry(base, filter string) *ldap.SearchRequest {
 	return ldap.NewSearchRequest(base, ldap.ScopeBaseObject, ldap.NeverDerefAliases, 1, 0, false, filter, []string{"1.1"}, nil)
 }
 
-// ask binds and searches. A panic of the library over an answer is the target's fault.
+// ask binds and searches. If a response makes the library panic, the probe fails with CauseAnswer.
 func (o *ldapOptions) ask(s *session, password string) (good string) {
 	if s.failed != nil {
 		return ""
 	}
-	s.said.begins = ldapSequence
-	client := ldap.NewConn(s.said, o.overTLS())
+	s.bounded.begins = ldapSequence
+	client := ldap.NewConn(s.bounded, o.overTLS())
 	if d, ok := s.ctx.Deadline(); ok {
-		client.SetTimeout(time.Until(d) + time.Second) // the connection's own deadline is first
+		client.SetTimeout(time.Until(d) + time.Second) // the connection's deadline fires first
 	}
 	client.Start()
 	defer client.Close()
 	defer func() { _ = client.Unbind() }() // servers log a bare close as a lost connection
-	defer s.blameLDAP()
+	defer s.recoverLDAP()
 	if o.BindDN != "" {
 		if err := client.Bind(o.BindDN, password); err != nil {
 			s.failed = s.ldapFailure("the bind", err)
@@ -117,63 +116,63 @@ func (o *ldapOptions) ask(s *session, password string) (good string) {
 	return "the server showed " + what
 }
 
-// blameLDAP recovers from a panic of the library over an answer.
-func (s *session) blameLDAP() {
+// recoverLDAP turns a panic of the library on a malformed response into a failure.
+func (s *session) recoverLDAP() {
 	if r := recover(); r != nil {
 		s.failed = checks.Failf(checks.CauseAnswer, "the answer is not LDAP: %v", r)
 	}
 }
 
 func (s *session) ldapFailure(what string, err error) *checks.Failure {
-	var said *ldap.Error
-	if errors.As(err, &said) && said.ResultCode < ldap.ErrorNetwork {
-		return checks.Failf(checks.CauseAnswer, "the server refused %s: %s", what, ldapText(said.ResultCode, bareLDAP(err)))
+	var ldapErr *ldap.Error
+	if errors.As(err, &ldapErr) && ldapErr.ResultCode < ldap.ErrorNetwork {
+		return checks.Failf(checks.CauseAnswer, "the server refused %s: %s", what, ldapText(ldapErr.ResultCode, bareLDAP(err)))
 	}
-	if _, ended := s.said.state(); errors.Is(ended, errForeign) {
-		s.foreign()
+	if _, ended := s.bounded.state(); errors.Is(ended, errForeign) {
+		s.wrongProtocol()
 		return s.failed
 	}
-	return s.lost(errors.New(bareLDAP(err)), "answer to "+what)
+	return s.readFailure(errors.New(bareLDAP(err)), "answer to "+what)
 }
 
-// ldapStartTLS asks for TLS (RFC 4511, 4.14). It does so by itself, because the
-// library would make the handshake, too, and say little of how it failed.
+// ldapStartTLS sends the StartTLS request (RFC 4511, 4.14). The library would also do the handshake, and
+// report too little about its failure.
 func ldapStartTLS(s *session) {
 	const oid = "1.3.6.1.4.1.1466.20037"
 	s.send(append([]byte{ldapSequence, 29, 0x02, 1, 1, 0x77, 24, 0x80, byte(len(oid))}, oid...))
 	if s.failed != nil {
 		return
 	}
-	defer s.blameLDAP()
-	s.said.begins = ldapSequence
+	defer s.recoverLDAP()
+	s.bounded.begins = ldapSequence
 	packet, err := ber.ReadPacket(s.in)
-	if _, ended := s.said.state(); err != nil && !errors.Is(ended, errForeign) {
-		s.failed = s.lost(err, "StartTLS answer")
+	if _, ended := s.bounded.state(); err != nil && !errors.Is(ended, errForeign) {
+		s.failed = s.readFailure(err, "StartTLS answer")
 		return
 	}
 	if err != nil || len(packet.Children) < 2 || packet.Children[1].Tag != ldapExtended {
-		s.foreign()
+		s.wrongProtocol()
 		return
 	}
-	var said *ldap.Error
-	if err := ldap.GetLDAPError(packet); errors.As(err, &said) {
-		s.fail(checks.CauseTLS, "the server refused StartTLS: %s", ldapText(said.ResultCode, bareLDAP(err)))
+	var ldapErr *ldap.Error
+	if err := ldap.GetLDAPError(packet); errors.As(err, &ldapErr) {
+		s.fail(checks.CauseTLS, "the server refused StartTLS: %s", ldapText(ldapErr.ResultCode, bareLDAP(err)))
 	}
 }
 
-func ldapText(code uint16, said string) string {
+func ldapText(code uint16, ldapErr string) string {
 	name := cmp.Or(ldap.LDAPResultCodeMap[code], "result code")
 	text := fmt.Sprintf("%s (%d)", strings.ToLower(name), code)
-	if said = checks.OneLine([]byte(said), 120); said != "" {
-		text += ": " + said
+	if ldapErr = checks.OneLine([]byte(ldapErr), 120); ldapErr != "" {
+		text += ": " + ldapErr
 	}
 	return text
 }
 
 func bareLDAP(err error) string {
-	var said *ldap.Error
-	if errors.As(err, &said) && said.Err != nil {
-		return strings.TrimPrefix(said.Err.Error(), "ldap: ")
+	var ldapErr *ldap.Error
+	if errors.As(err, &ldapErr) && ldapErr.Err != nil {
+		return strings.TrimPrefix(ldapErr.Err.Error(), "ldap: ")
 	}
 	return strings.TrimPrefix(err.Error(), "ldap: ")
 }

@@ -14,12 +14,12 @@ import (
 	"rhid/checks/checktest"
 )
 
-// startSlapd makes a directory of one entry, dc=bank, and starts its server for
-// plain LDAP and ldaps. more are further lines of its configuration.
+// startSlapd creates a directory with one entry, dc=bank, and starts its server for plain LDAP and ldaps.
+// more has additional configuration lines.
 func startSlapd(t *testing.T, cert tls.Certificate, plain, secure int, more ...string) *server {
 	t.Helper()
 	dir := checktest.OwnedDir(t, "root")
-	keepPair(t, "root", dir, cert)
+	writeKeyPair(t, "root", dir, cert)
 	data, conf := filepath.Join(dir, "data"), filepath.Join(dir, "slapd.conf")
 	if err := os.Mkdir(data, 0o700); err != nil {
 		t.Fatal(err)

@@ -20,11 +20,11 @@ func TestLDAPProblems(t *testing.T) {
 		`bind_dn: "cn=x,"`, `base: "bank" is not a distinguished name`, `filter: "uid=a)" is not a filter`)
 }
 
-// The library's own words for a refusal that a real server seldom gives.
+// Encoded responses, including refusals that a real server seldom gives.
 const (
 	ldapBusy  = "\x30\x0c\x02\x01\x01\x65\x07\x0a\x01\x33\x04\x00\x04\x00"
 	ldapTLSOK = "\x30\x0c\x02\x01\x01\x78\x07\x0a\x01\x00\x04\x00\x04\x00"
-	// Its lengths are as Active Directory writes them.
+	// Its lengths use the long form, as in Active Directory.
 	ldapTLSNo  = "\x30\x84\x00\x00\x00\x10\x02\x01\x01\x78\x84\x00\x00\x00\x07\x0a\x01\x34\x04\x00\x04\x00"
 	ldapNoBind = "\x30\x0c\x02\x01\x01\x61\x07\x0a\x01\x31\x04\x00\x04\x00"
 )

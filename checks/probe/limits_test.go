@@ -11,7 +11,7 @@ import (
 	"rhid/checks"
 )
 
-// A process without descriptors left says so, and blames no target.
+// A process that is out of descriptors reports blind results, and blames no target.
 func TestNoDescriptorsLeft(t *testing.T) {
 	to := targetOf(serve(t, "127.0.0.1:0", holds()), probeLimit)
 	options := []checks.Options{&tcpOptions{}, &httpOptions{}, &httpsOptions{}, &icmpOptions{},
@@ -27,7 +27,7 @@ func TestNoDescriptorsLeft(t *testing.T) {
 	probers := make([]checks.Prober, len(options))
 	for i, o := range options {
 		var err error
-		if i == names { // its name cannot be looked up either
+		if i == names { // the name lookup fails too
 			to.Host = "host.example"
 		}
 		if probers[i], err = newProber(o, to); err != nil {

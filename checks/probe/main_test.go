@@ -16,8 +16,7 @@ import (
 	"rhid/checks"
 )
 
-// helperEnv makes the test binary do something else than test: be the other
-// side of a test that needs another process.
+// helperEnv makes the test binary run as a helper process instead of running tests.
 const helperEnv = "RHID_CHECKS_HELPER"
 
 func TestMain(m *testing.M) {
@@ -61,9 +60,8 @@ func startHelper(tb testing.TB, what string, args ...string) (*os.Process, *bufi
 	return cmd.Process, bufio.NewScanner(out)
 }
 
-// acceptHelper opens ports, prints their addresses on one line, and accepts
-// connections, each of which it closes a while later, when the other side has
-// done so: who closes first keeps the port pair busy.
+// acceptHelper opens ports, prints their addresses on one line, and accepts connections. It closes each
+// one after the client has, because the side that closes first keeps the port pair in TIME_WAIT.
 func acceptHelper() int {
 	var addrs []string
 	for range benchTargets {
@@ -101,9 +99,8 @@ func untilInputEnds() int {
 	return 0
 }
 
-// runnerHelper runs 40 checks of the target in its first argument that fall at
-// the first failure, prints a line for each change of state, and ends with the
-// number of probes of each check.
+// runnerHelper runs 40 checks with fall 1 against the target in its first argument, and prints a line for
+// each state change until its input ends.
 func runnerHelper() int {
 	host, port, err := net.SplitHostPort(os.Args[1])
 	if err != nil {

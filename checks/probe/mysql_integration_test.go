@@ -22,7 +22,7 @@ func startMariaDB(t *testing.T, dir string, args ...string) *server {
 	checktest.Command(t, "mariadb-install-db", "--no-defaults", "--datadir="+data, "--user="+user, "--auth-root-authentication-method=normal",
 		"--skip-test-db")
 	checktest.Keep(t, user, filepath.Join(dir, "init.sql"), "CREATE USER IF NOT EXISTS 'nobody'@'near.example' IDENTIFIED BY 'x';\n")
-	// Only a host with a name has its failed handshakes counted.
+	// The server counts failed handshakes only for hosts that have a name.
 	hosts := filepath.Join(dir, "hosts")
 	checktest.Keep(t, user, hosts, "127.0.0.1 localhost\n10.1.1.1 near.example\n10.1.1.2 far.example\n")
 	return startServer(t, "tcp 3306", "unshare", append([]string{
@@ -34,8 +34,8 @@ func startMariaDB(t *testing.T, dir string, args ...string) *server {
 	}, args...)...)
 }
 
-// greeted connects so often and closes without a login.
-func greeted(t *testing.T, from string, n int) {
+// abortHandshakes connects n times and closes without logging in.
+func abortHandshakes(t *testing.T, from string, n int) {
 	t.Helper()
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
 	for range n {
@@ -99,11 +99,11 @@ func TestMySQLFailureModes(t *testing.T) {
 		ipCommand(t, "ip address add 10.1.1.1/32 dev lo")
 		ipCommand(t, "ip address add 10.1.1.2/32 dev lo")
 		dir := checktest.OwnedDir(t, "mysql")
-		keepPair(t, "mysql", dir, ours.issue(t, -day, day, "db.example"))
+		writeKeyPair(t, "mysql", dir, ours.issue(t, -day, day, "db.example"))
 		db := startMariaDB(t, dir)
 		checktest.Eventually(t, "the server is up", func() bool { return probeOnce(t, plain, on(3306, probeLimit)).OK })
 		full := func(t *testing.T) func() {
-			leave := heldOpen(t, "127.0.0.1:3306", 11) // one more than max-connections is for administrators
+			leave := heldOpen(t, "127.0.0.1:3306", 11) // the server allows one extra connection for administrators
 			return func() {
 				leave()
 				checktest.Eventually(t, "there is room again", func() bool { return probeOnce(t, plain, on(3306, probeLimit)).OK })
@@ -112,7 +112,7 @@ func TestMySQLFailureModes(t *testing.T) {
 		remote, foreign := on(3306, probeLimit), on(3306, probeLimit)
 		remote.Host, foreign.Host = "10.1.1.1", "10.1.1.2"
 		blocked := func(t *testing.T) func() {
-			greeted(t, "10.1.1.1", 4)
+			abortHandshakes(t, "10.1.1.1", 4)
 			checktest.Eventually(t, "the host is blocked", func() bool { return !probeOnce(t, plain, remote).OK })
 			return func() {}
 		}

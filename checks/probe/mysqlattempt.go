@@ -56,7 +56,7 @@ func (a *mysqlAttempt) run() {
 	start, good := time.Now(), ""
 	defer func() {
 		if r := recover(); r != nil { // the driver trusts the lengths in some packets
-			a.foreign()
+			a.wrongProtocol()
 		}
 		a.close()
 		a.result, a.duration = cmp.Or(a.tlsFailure.Load(), a.failed).Result(good), time.Since(start)
@@ -89,7 +89,7 @@ func (a *mysqlAttempt) login() (good string) {
 	greeting := a.message("MySQL greeting", mysqlHeaderLen, func(head []byte) int {
 		n := int(head[0]) | int(head[1])<<8 | int(head[2])<<16
 		if n == 0 || n > mysqlGreetingLimit {
-			a.foreign()
+			a.wrongProtocol()
 		}
 		return n
 	})
@@ -116,7 +116,7 @@ func (a *mysqlAttempt) login() (good string) {
 	if refusal, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		a.fail(checks.CauseAnswer, "the query failed: %s", mysqlErrorText(refusal))
 	} else if err != nil {
-		a.failed = a.lost(err, "MySQL answer to the query")
+		a.failed = a.readFailure(err, "MySQL answer to the query")
 	}
 	return a.options.compareResult(a.session, value)
 }
@@ -144,7 +144,7 @@ func (a *mysqlAttempt) authenticate(transport net.Conn, useTLS bool) (driver.Con
 	return connector.Connect(context.Background()) // the socket has the deadline
 }
 
-// driverTLS lets an anonymous attempt complete its handshake despite a bad certificate. The probe fails all the same.
+// driverTLS lets an anonymous attempt complete its handshake despite a bad certificate. The probe still fails.
 func (a *mysqlAttempt) driverTLS() *tls.Config {
 	cfg := withCurrentCAs(a.tls)
 	cfg.ServerName = cmp.Or(cfg.ServerName, a.Host)
@@ -197,7 +197,7 @@ func (a *mysqlAttempt) classifyLoginError(err error, loginSent bool) (good strin
 			a.loginRejected()
 		}
 	case !loginSent:
-		a.foreign()
+		a.wrongProtocol()
 	default:
 		a.failHandshake(err)
 	}
@@ -205,12 +205,12 @@ func (a *mysqlAttempt) classifyLoginError(err error, loginSent bool) (good strin
 }
 
 func (a *mysqlAttempt) failHandshake(err error) {
-	_, networkErr := a.said.state()
+	_, networkErr := a.bounded.state()
 	switch {
 	case a.options.TLS && !a.secured.Load():
 		a.failed = a.handshakeFailure(err, cmp.Or(a.tls.ServerName, a.Host), time.Now())
 	case networkErr != nil:
-		a.failed = a.lost(err, "MySQL answer to the login")
+		a.failed = a.readFailure(err, "MySQL answer to the login")
 	default:
 		a.fail(checks.CauseAnswer, "the login failed: %s", checks.OneLine([]byte(err.Error()), 120))
 	}
@@ -255,7 +255,7 @@ type replayConn struct {
 }
 
 func (s *session) replay(read []byte) *replayConn {
-	return &replayConn{Conn: s.said, in: io.MultiReader(bytes.NewReader(read), s.in)}
+	return &replayConn{Conn: s.bounded, in: io.MultiReader(bytes.NewReader(read), s.in)}
 }
 
 func (c *replayConn) Read(b []byte) (int, error) { return c.in.Read(b) }

@@ -12,11 +12,11 @@ import (
 	"rhid/checks"
 )
 
-// witness is one evidence of the traffic to a server, with its own rules.
+// witness is one passive observer of a server's traffic, with its own rules.
 type witness struct {
 	name   string
 	prober checks.Prober  // nil for reports
-	runner *checks.Runner // which judges
+	runner *checks.Runner // evaluates the counts
 	ok     uint64
 	fail   uint64
 	last   string
@@ -28,15 +28,15 @@ func newWitness(t *testing.T, name string, o checks.Options, to checks.Target, r
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &witness{name: name, prober: p, runner: judging(t, rules)}
+	w := &witness{name: name, prober: p, runner: passiveRunner(t, rules)}
 	if h, ok := p.(checks.Holder); ok {
 		t.Cleanup(h.Release)
 	}
-	w.look(t) // the first reading is what others are compared with
+	w.look(t) // the first reading is the baseline
 	return w
 }
 
-// look makes one probe on the calling thread, as the Runner does on another.
+// look runs one probe on the calling thread, to stay in its namespace.
 func (w *witness) look(t *testing.T) {
 	t.Helper()
 	res := w.prober.Probe(t.Context())
@@ -55,8 +55,8 @@ func (w *witness) note(c *checks.Counts) {
 	}
 }
 
-// Each evidence sees by itself what is wrong with a server behind HAProxy, and
-// abstains where there is no traffic. The figures are printed.
+// Each passive type independently detects a failing server behind HAProxy, and abstains without traffic.
+// The test logs the figures.
 func TestPassiveEvidence(t *testing.T) {
 	inNamespace(t, func(t *testing.T) {
 		_, socket := startHAProxy(t)
@@ -65,7 +65,7 @@ func TestPassiveEvidence(t *testing.T) {
 			name, backend string
 			front, back   uint16
 			n             int
-			// What part must be bad, in percent, by requests and by connections.
+			// The expected failure percentages, by requests and by connections.
 			requests, connections float64
 		}{
 			{"no traffic", "third", 8001, 9001, 0, 0, 0},
@@ -84,9 +84,9 @@ func TestPassiveEvidence(t *testing.T) {
 				newWitness(t, "capture, connections", optionsOf("capture", map[string]any{"Device": "lo"}), back, rules),
 				newWitness(t, "capture, requests", optionsOf("capture", map[string]any{"Device": "lo", "Count": "requests"}), back, rules),
 			}
-			reports := &witness{name: "report", runner: judging(t, rules)}
-			diag := all[2] // it is told of some connections only while they live
-			answers := ask(t, tt.front, tt.n, func() { diag.look(t) })
+			reports := &witness{name: "report", runner: passiveRunner(t, rules)}
+			diag := all[2] // it sees some connections only while they are open
+			answers := sendRequests(t, tt.front, tt.n, func() { diag.look(t) })
 			for status, n := range answers {
 				c := checks.Counts{OK: uint64(n)}
 				if status >= 500 || status == 0 {
@@ -94,7 +94,7 @@ func TestPassiveEvidence(t *testing.T) {
 				}
 				reports.note(&c)
 			}
-			time.Sleep(synPatience) // a capture calls a SYN unanswered after a second
+			time.Sleep(synTimeout) // a capture counts a SYN as unanswered after a second
 			for _, w := range all {
 				w.look(t)
 			}
@@ -123,11 +123,11 @@ func TestPassiveEvidence(t *testing.T) {
 	})
 }
 
-// synPatience is more than a capture waits for the answer to a SYN.
-const synPatience = 1500 * time.Millisecond
+// synTimeout is longer than a capture waits for the reply to a SYN.
+const synTimeout = 1500 * time.Millisecond
 
-// judging is a Runner of one check, which lives on what it is fed.
-func judging(t *testing.T, rules checks.Rules) *checks.Runner {
+// passiveRunner returns a Runner with one check, which gets its results from Feed.
+func passiveRunner(t *testing.T, rules checks.Rules) *checks.Runner {
 	t.Helper()
 	r := checks.NewRunner(slog.New(slog.DiscardHandler), checks.RunnerOptions{})
 	if err := r.Update([]checks.Spec{{ID: "evidence", Passive: true, Rules: rules}}); err != nil {

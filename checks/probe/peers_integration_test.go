@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// relay stands before a real server in the namespace of the tests. It passes on
-// what the server says a while later, and only so many bytes of it. Then it ends
-// its side, and reads on: to close at once might be to reset.
+// relay is a proxy in front of a real server. After a delay, it forwards a limited number of the server's
+// bytes. It then half-closes and keeps reading, because closing at once could send a reset.
 func relay(to netip.AddrPort, delay time.Duration, most int64) func(net.Conn) {
 	return func(c net.Conn) {
 		s, err := net.Dial("tcp", to.String())
@@ -22,7 +21,7 @@ func relay(to netip.AddrPort, delay time.Duration, most int64) func(net.Conn) {
 		go func() {
 			defer close(asked)
 			_, _ = io.Copy(s, c)
-			_, _ = io.Copy(io.Discard, c) // where the server has ended before
+			_, _ = io.Copy(io.Discard, c) // if the server closed first
 			s.Close()                     // so that the copy below ends
 		}()
 		timer := time.NewTimer(delay)

@@ -23,7 +23,7 @@ const (
 	pgTerminate  = "X\x00\x00\x00\x04"
 )
 
-// SQLSTATE codes that tell what state a server is in.
+// SQLSTATE codes that show the state of a server.
 const (
 	pgCannotConnectNow = "57P03" // starting up, shutting down, in recovery
 	pgTooMany          = "53300"
@@ -65,7 +65,7 @@ func (o *postgresOptions) Prober(t checks.Target) (checks.Prober, error) {
 		return nil, err
 	}
 	cfg, err := o.tlsConfig("postgresql")
-	return speaks(t, "tcp", "PostgreSQL", func(s *session) string {
+	return newSessionProber(t, "tcp", "PostgreSQL", func(s *session) string {
 		if o.TLS {
 			pgSecure(s, cfg)
 		}
@@ -103,7 +103,7 @@ func (o *postgresOptions) login(s *session, cfg *pgconn.Config) (good string) {
 		if dialled.Swap(true) { // for a cancel request, which statement_timeout makes unnecessary
 			return nil, net.ErrClosed
 		}
-		return pgDriverConn{s.said}, nil
+		return pgDriverConn{s.bounded}, nil
 	}
 	conn, err := pgconn.ConnectConfig(s.ctx, cfg)
 	if err != nil {
@@ -117,7 +117,7 @@ func (o *postgresOptions) login(s *session, cfg *pgconn.Config) (good string) {
 	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok {
 		s.fail(checks.CauseAnswer, "the query failed: %s", pgErrorText(refusal))
 	} else if err != nil {
-		s.failed = s.lost(err, "PostgreSQL answer to the query")
+		s.failed = s.readFailure(err, "PostgreSQL answer to the query")
 	}
 	return o.compareResult(s, value)
 }
@@ -158,7 +158,7 @@ func pgSecure(s *session, cfg *tls.Config) {
 	case "E":
 		s.fail(checks.CauseAnswer, "the server answered the request for TLS with an error: it cannot serve connections now")
 	default:
-		s.foreign()
+		s.wrongProtocol()
 	}
 }
 
@@ -169,12 +169,12 @@ func (o *postgresOptions) classifyLoginError(s *session, err error) (good string
 	var oversized *pgproto3.ExceededMaxBodyLenErr
 	switch {
 	case errors.As(err, &oversized):
-		s.foreign()
+		s.wrongProtocol()
 	case !strings.Contains(err.Error(), "require_auth check failed"): // pgconn has no type for this error
 		for errors.Unwrap(err) != nil { // the wrappers name the placeholder address
 			err = errors.Unwrap(err)
 		}
-		s.failed = s.lost(err, "PostgreSQL answer")
+		s.failed = s.readFailure(err, "PostgreSQL answer")
 	case o.Query != "":
 		s.fail(checks.CauseAnswer, "the server asks for a password; set password_file")
 	case o.User != "":
@@ -184,7 +184,7 @@ func (o *postgresOptions) classifyLoginError(s *session, err error) (good string
 }
 
 func (o *postgresOptions) classifyRefusal(s *session, refusal *pgconn.PgError) (good string) {
-	code, said := pgStandardCode(refusal), pgErrorText(refusal)
+	code, text := pgStandardCode(refusal), pgErrorText(refusal)
 	what := "refused"
 	switch {
 	case code == pgCannotConnectNow:
@@ -192,11 +192,11 @@ func (o *postgresOptions) classifyRefusal(s *session, refusal *pgconn.PgError) (
 	case code == pgTooMany:
 		what = "has too many connections"
 	case o.User == "" && (strings.HasPrefix(code, pgLoginClass) || code == pgNoDatabase || code == pgNoPrivilege):
-		return acceptsConnections + ", and refused this login: " + said
+		return acceptsConnections + ", and refused this login: " + text
 	case o.hasPassword() && strings.HasPrefix(code, pgLoginClass):
 		s.loginRejected()
 	}
-	s.fail(checks.CauseAnswer, "the server %s: %s", what, said)
+	s.fail(checks.CauseAnswer, "the server %s: %s", what, text)
 	return ""
 }
 

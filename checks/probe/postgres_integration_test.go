@@ -18,9 +18,9 @@ import (
 	"rhid/checks/checktest"
 )
 
-// keepPair writes a certificate and its key for a daemon: server.crt and
+// writeKeyPair writes a certificate and its key for a daemon: server.crt and
 // server.key.
-func keepPair(t *testing.T, user, dir string, cert tls.Certificate) {
+func writeKeyPair(t *testing.T, user, dir string, cert tls.Certificate) {
 	t.Helper()
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
 	if err != nil {
@@ -50,7 +50,7 @@ func startPostgres(t *testing.T, cert tls.Certificate) (s *server, data string) 
 	data = filepath.Join(dir, "data")
 	as := []string{"--reuid", user, "--regid", user, "--clear-groups"}
 	checktest.Command(t, "setpriv", append(as, filepath.Join(bin, "initdb"), "-D", data, "-A", "trust", "--no-sync", "--no-instructions")...)
-	keepPair(t, user, data, cert)
+	writeKeyPair(t, user, data, cert)
 	checktest.Keep(t, user, filepath.Join(data, "pg_hba.conf"), strings.Join([]string{
 		"host all postgres 127.0.0.1/32 trust", "host all blocked 127.0.0.1/32 reject", "host all all 127.0.0.1/32 scram-sha-256", "",
 	}, "\n"))
@@ -75,8 +75,8 @@ func loggedIn(t *testing.T, n int) (heal func()) {
 	})
 }
 
-// occupy makes n connections that a server takes, which it does not as long as
-// it has not cleared away those of before. It returns what closes them.
+// occupy opens n connections that the server accepts, and retries while the server is still cleaning up
+// earlier ones. It returns a function that closes them.
 func occupy(t *testing.T, addr string, n int, taken func(net.Conn) bool) (heal func()) {
 	t.Helper()
 	var open []net.Conn
@@ -142,7 +142,7 @@ func TestPostgresFailureModes(t *testing.T) {
 		db, data := startPostgres(t, good)
 		checktest.Eventually(t, "the server is up", func() bool { return probeOnce(t, plain, on(5432, probeLimit)).OK })
 		expire := func(t *testing.T) func() {
-			keepPair(t, "postgres", data, expired)
+			writeKeyPair(t, "postgres", data, expired)
 			if err := db.cmd.Process.Signal(syscall.SIGHUP); err != nil {
 				t.Error(err)
 			}

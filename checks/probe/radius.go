@@ -8,7 +8,7 @@ import (
 	"rhid/checks"
 )
 
-const radiusStrays = 16 // packets that belong to no request of the probe and are passed over
+const radiusStrays = 16 // unrelated packets that one probe skips
 
 type radiusOptions struct {
 	Request      string `yaml:"request" default:"access" enum:"access,status" doc:"an Access-Request for user, or a Status-Server (RFC 5997)"`
@@ -73,7 +73,7 @@ func (o *radiusOptions) Prober(t checks.Target) (checks.Prober, error) {
 	if len(password) > radiusMaxPassword {
 		return nil, fmt.Errorf("password_file: the password is longer than the %d bytes that RADIUS allows", radiusMaxPassword)
 	}
-	return speaks(t, "udp", "RADIUS", func(s *session) string {
+	return newSessionProber(t, "udp", "RADIUS", func(s *session) string {
 		var nonce [17]byte
 		_, _ = rand.Read(nonce[:]) // it never fails
 		id, auth := nonce[16], radiusAuthenticator(nonce[:16])
@@ -115,7 +115,7 @@ func (o *radiusOptions) await(s *session, id byte, auth radiusAuthenticator, sec
 		}
 		n, err := s.conn.Read(buf)
 		if err != nil {
-			s.failed = s.broke(err, "no answer within "+s.Within()+
+			s.failed = s.connFailure(err, "no answer within "+s.Within()+
 				"; a RADIUS server silently discards requests from an unknown client or with a wrong secret")
 			if s.failed.Cause == checks.CauseTimeout && doubt != nil {
 				s.failed = doubt
@@ -153,7 +153,7 @@ func (o *radiusOptions) evaluate(s *session, answer *radiusReply) (good string) 
 	case radiusAccessChallenge:
 		ok = expect == "any"
 	case radiusAccountingResponse:
-		ok = status // of an accounting port
+		ok = status // from an accounting port
 	}
 	if !ok {
 		want := map[string]string{"accept": "Access-Accept", "reject": "Access-Reject", "any": "a decision"}[expect]

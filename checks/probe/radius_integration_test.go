@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// freeradiusConf is a whole server: everybody has the password let-me-in,
-// and long a longer one, but slow is kept waiting, other is asked for more, and what signed is told
-// has a Message-Authenticator.
+// freeradiusConf is a complete server. Every user has the password let-me-in, except that user long has a
+// longer one. User slow is delayed, user other gets a challenge, and user signed gets a
+// Message-Authenticator.
 const freeradiusConf = `
 name = rhid
 libdir = /usr/lib/freeradius

@@ -47,8 +47,7 @@ func TestRADIUSExampleOfTheRFC(t *testing.T) {
 	}
 }
 
-// radiusAnswer makes the packet that a server with this secret would answer,
-// with a Message-Authenticator where mac says so.
+// radiusAnswer builds the response of a server with this secret. mac adds a Message-Authenticator.
 func radiusAnswer(request []byte, code byte, secret string, mac bool, message string) []byte {
 	b := append([]byte{code, request[1], 0, 0}, request[4:radiusHead]...)
 	if mac {
@@ -74,7 +73,7 @@ func TestRADIUSAnswers(t *testing.T) {
 		return func(b []byte) []byte { return radiusAnswer(b, code, secret, mac, message) }
 	}
 	accept, reject := with(radiusAccessAccept, "s", true, ""), with(radiusAccessReject, "s", true, "no\x1b[31m")
-	changed := func(b []byte) []byte { // by somebody who can make the response authenticator right
+	changed := func(b []byte) []byte { // tampered with, but with a valid response authenticator
 		a := accept(b)
 		a[radiusHead+5] ^= 1
 		copy(a[4:], b[4:radiusHead])
@@ -112,7 +111,7 @@ func TestRADIUSAnswers(t *testing.T) {
 	})
 }
 
-// A forged answer does not keep the real one from being heard.
+// A forged response does not hide the real one.
 func TestRADIUSWaitsForTheRealAnswer(t *testing.T) {
 	pc, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -126,7 +125,7 @@ func TestRADIUSWaitsForTheRealAnswer(t *testing.T) {
 			return
 		}
 		for _, secret := range []string{"forged", "s"} {
-			_, _ = pc.WriteTo(radiusAnswer(buf[:n], radiusAccessAccept, secret, true, "from who has "+secret), from) // it shows below
+			_, _ = pc.WriteTo(radiusAnswer(buf[:n], radiusAccessAccept, secret, true, "from who has "+secret), from) // a failure shows in the result
 		}
 	}()
 	res := probeOnce(t, &radiusOptions{Secret: "s", User: "u"}, targetOf(addrPort(t, pc.LocalAddr()), probeLimit))

@@ -13,8 +13,8 @@ import (
 	"rhid/checks"
 )
 
-// What is needed of RADIUS: RFC 2865 (packets, PAP, CHAP), RFC 3579 3.2
-// (Message-Authenticator), RFC 5997 (Status-Server).
+// The subset of RADIUS in use: RFC 2865 (packets, PAP, CHAP), RFC 3579 3.2 (Message-Authenticator), RFC
+// 5997 (Status-Server).
 const (
 	radiusAccessRequest      = 1
 	radiusAccessAccept       = 2
@@ -36,11 +36,11 @@ const (
 	radiusMaxPassword = 128  // bytes that User-Password can carry
 )
 
-// radiusAuthenticator is what ties an answer to its request and to the secret.
+// radiusAuthenticator ties a response to its request and to the secret.
 type radiusAuthenticator [md5.Size]byte
 
-// radiusRequest is a request in the making. Its Message-Authenticator comes first, so
-// that an attacker can put nothing before it (CVE-2024-3596).
+// radiusRequest builds a request. Its Message-Authenticator comes first, so that an attacker can put
+// nothing before it (CVE-2024-3596).
 type radiusRequest struct {
 	buf  []byte
 	auth radiusAuthenticator
@@ -58,7 +58,7 @@ func (r *radiusRequest) add(attr byte, value []byte) {
 	r.buf = append(append(r.buf, attr, byte(2+len(value))), value...)
 }
 
-// addPAP hides the password as RFC 2865, 5.2 says.
+// addPAP adds the password, obfuscated as in RFC 2865, 5.2.
 func (r *radiusRequest) addPAP(password, secret []byte) {
 	blocks := max(1, (len(password)+md5.Size-1)/md5.Size)
 	hidden := make([]byte, blocks*md5.Size)
@@ -80,7 +80,7 @@ func (r *radiusRequest) addCHAP(password []byte, id byte) {
 	r.add(attrCHAPPassword, append([]byte{id}, sum[:]...))
 }
 
-// sealed sets length and Message-Authenticator; nothing may follow.
+// sealed sets the length and the Message-Authenticator, and returns the finished packet.
 func (r *radiusRequest) sealed(secret []byte) []byte {
 	binary.BigEndian.PutUint16(r.buf[2:], uint16(len(r.buf)))
 	mac := hmac.New(md5.New, secret)
@@ -89,15 +89,15 @@ func (r *radiusRequest) sealed(secret []byte) []byte {
 	return r.buf
 }
 
-// radiusReply has the right form. Nothing of it can be believed before verify.
+// radiusReply is a well-formed response. It is untrusted until verify succeeds.
 type radiusReply struct {
 	code, id byte
-	raw      []byte // as long as the packet says
-	message  []byte // Reply-Message, all of them
-	mac      int    // where the value of the Message-Authenticator is, 0 without one
+	raw      []byte // cut to the packet's length field
+	message  []byte // all Reply-Message attributes, concatenated
+	mac      int    // offset of the Message-Authenticator's value; 0 without one
 }
 
-// parseRadius looks at the form of a packet (RFC 2865, 3 and 5).
+// parseRadius checks the structure of a packet (RFC 2865, 3 and 5).
 func parseRadius(b []byte) (*radiusReply, error) {
 	if len(b) < radiusHead {
 		return nil, fmt.Errorf("%d bytes are too short for a packet", len(b))
@@ -106,7 +106,7 @@ func parseRadius(b []byte) (*radiusReply, error) {
 	if length < radiusHead || length > radiusLimit || length > len(b) {
 		return nil, fmt.Errorf("%d bytes with a length field of %d", len(b), length)
 	}
-	p := &radiusReply{code: b[0], id: b[1], raw: b[:length]} // what follows is padding
+	p := &radiusReply{code: b[0], id: b[1], raw: b[:length]} // the rest is padding
 	for at := radiusHead; at < length; {
 		if at+2 > length || b[at+1] < 2 || at+int(b[at+1]) > length {
 			return nil, errors.New("an attribute is longer than the packet")
@@ -126,9 +126,8 @@ func parseRadius(b []byte) (*radiusReply, error) {
 	return p, nil
 }
 
-// verify says whether who answered the request with this authenticator has the
-// secret: by the response authenticator (RFC 2865, 3) and, where there is one
-// or has to be, by the Message-Authenticator (RFC 3579, 3.2).
+// verify checks that the sender of the response knows the secret: by the response authenticator (RFC 2865,
+// 3) and, if present or required, by the Message-Authenticator (RFC 3579, 3.2).
 func (p *radiusReply) verify(request radiusAuthenticator, secret []byte, needMAC bool) *checks.Failure {
 	signed := slices.Concat(p.raw[:4], request[:], p.raw[radiusHead:])
 	sum := md5.Sum(append(signed, secret...))

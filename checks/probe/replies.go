@@ -9,19 +9,19 @@ import (
 	"rhid/checks"
 )
 
-const farewellWait = 200 * time.Millisecond // for the reply to QUIT, which decides nothing
+const quitWait = 200 * time.Millisecond // for the reply to QUIT, which does not affect the result
 
-// Conversations as of SMTP and FTP (RFC 5321 4.2, RFC 959 4.2).
+// This file has the command and reply format of SMTP and FTP (RFC 5321 4.2, RFC 959 4.2).
 
-// command sends a line. Sentences name its first word only: the rest may be a password.
+// command sends a line and reads the reply. Messages name only the verb, because the rest may be a password.
 func (s *session) command(line string, want ...int) (int, string) {
 	verb, _, _ := strings.Cut(line, " ")
 	s.send([]byte(line + "\r\n"))
 	return s.reply("to "+verb, want...)
 }
 
-// reply refuses a code that is not wanted. about says what it is the reply to. The texts
-// of its lines are joined.
+// reply reads a reply, joins its lines, and fails the session unless its code is in want. about describes
+// the reply in messages.
 func (s *session) reply(about string, want ...int) (code int, text string) {
 	if s.failed != nil {
 		return 0, ""
@@ -30,21 +30,21 @@ func (s *session) reply(about string, want ...int) (code int, text string) {
 	for more := true; more; {
 		line, err := s.in.ReadString('\n')
 		if err != nil {
-			s.failed = s.lost(err, "reply "+about)
+			s.failed = s.readFailure(err, "reply "+about)
 			return 0, ""
 		}
 		line = strings.TrimRight(line, "\r\n")
-		n, rest, goesOn, ok := splitReply(line)
+		n, rest, continued, ok := splitReply(line)
 		switch {
 		case code == 0 && !ok:
 			s.fail(checks.CauseAnswer, "the reply %s is not %s: %s", about, s.protocol, checks.Quoted(line))
 			return 0, ""
 		case code == 0:
 			code = n
-		case !ok || n != code: // a line in the middle, which FTP lets look like anything
-			rest, goesOn = line, true
+		case !ok || n != code: // FTP allows any text in a continuation line
+			rest, continued = line, true
 		}
-		lines, more = append(lines, rest), goesOn
+		lines, more = append(lines, rest), continued
 	}
 	if text = strings.Join(lines, "\n"); !slices.Contains(want, code) {
 		s.fail(checks.CauseAnswer, "answered %d %s %s, wanted %d", code, quotedLine(text), about, want[0])
@@ -52,23 +52,23 @@ func (s *session) reply(about string, want ...int) (code int, text string) {
 	return code, text
 }
 
-// quotedLine is what a target says of itself, for a sentence.
+// quotedLine quotes the first line of a target's text for a message.
 func quotedLine(text string) string {
 	return checks.Quoted(checks.OneLine([]byte(text), checks.QuoteLimit))
 }
 
-// quit takes leave, so that the server has nothing to complain of in its log.
+// quit sends QUIT, so that the server logs no aborted connection.
 func (s *session) quit() {
 	if s.failed != nil && s.failed.Cause == checks.CauseAnswer {
-		_, _ = s.said.Write([]byte("QUIT\r\n")) // due after an error reply too (RFC 5321, 4.1.1.10)
+		_, _ = s.bounded.Write([]byte("QUIT\r\n")) // due after an error reply too (RFC 5321, 4.1.1.10)
 	}
-	if s.failed == nil && s.conn.SetDeadline(time.Now().Add(farewellWait)) == nil {
+	if s.failed == nil && s.conn.SetDeadline(time.Now().Add(quitWait)) == nil {
 		s.command("QUIT", 221)
 		s.failed = nil
 	}
 }
 
-// splitReply takes a line with a code apart; more says that others follow.
+// splitReply parses a reply line. more is set if further lines follow.
 func splitReply(line string) (code int, rest string, more, ok bool) {
 	head, rest := line, ""
 	if len(line) > 3 {
@@ -82,7 +82,7 @@ func splitReply(line string) (code int, rest string, more, ok bool) {
 	return code, rest, more, err == nil && code >= 100 && code <= 599
 }
 
-// unsayable says why text cannot be part of a command.
-func unsayable(text string) bool {
+// hasControlChars reports whether text has control characters, which a command must not contain.
+func hasControlChars(text string) bool {
 	return strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
 }

@@ -15,7 +15,7 @@ func TestReplies(t *testing.T) {
 	tests := []struct {
 		in   string
 		code int
-		text string // or why there is none
+		text string // or the failure's message
 	}{
 		{"220 ready\r\n", 220, "ready"},
 		{"220\r\n", 220, ""},
@@ -30,7 +30,7 @@ func TestReplies(t *testing.T) {
 		{"099 x\r\n", 0, `the reply to X is not SMTP: "099 x"`},
 	}
 	for _, tt := range tests {
-		s := dialer{}.begin(t.Context(), newMemory([]byte(tt.in)))
+		s := dialer{}.begin(t.Context(), newFakeConn([]byte(tt.in)))
 		s.protocol = "SMTP"
 		code, text := s.command("X", 220, 230, 250)
 		if s.failed != nil {
@@ -92,7 +92,7 @@ func FuzzPassivePorts(f *testing.F) {
 // converse answers each line with the reply for its first word.
 func converse(greeting string, replies map[string]string) func(net.Conn) {
 	return func(c net.Conn) {
-		_, _ = io.WriteString(c, greeting) // the probe may have seen enough, here and below
+		_, _ = io.WriteString(c, greeting) // the probe may have closed already, here and below
 		for in := bufio.NewScanner(c); in.Scan(); {
 			verb, _, _ := strings.Cut(in.Text(), " ")
 			if _, err := io.WriteString(c, replies[verb]); err != nil {
@@ -132,7 +132,7 @@ func TestFTPDialogues(t *testing.T) {
 		return converse("220-hello\r\n220 x\r\n", replies)
 	}
 	epsv := "229 ok (|||" + data.String()[len("127.0.0.1:"):] + "|)\r\n"
-	pasv := fmt.Sprintf("227 ok (192,0,2,1,%d,%d)\r\n", data.Port()>>8, data.Port()&0xff) // of a host that is not there
+	pasv := fmt.Sprintf("227 ok (192,0,2,1,%d,%d)\r\n", data.Port()>>8, data.Port()&0xff) // an address that the probe must ignore
 	file := &ftpOptions{File: "f"}
 	wantStates(t, []state{
 		{"login", &ftpOptions{User: "u", Password: "p"}, with("USER", "331 who\r\n"), "ok: logged in"},

@@ -12,7 +12,7 @@ import (
 
 const secretLimit = 4 << 10 // bytes of a secret
 
-// secretProblems are those of the key password, say, and of password_file.
+// secretProblems rejects setting both a secret key, such as password, and its _file variant.
 func secretProblems(key, inline, file string) checks.Problems {
 	if inline != "" && file != "" {
 		return checks.Problems{{Key: key + "_file", Msg: "cannot be combined with " + key + "; use one of them"}}
@@ -20,8 +20,8 @@ func secretProblems(key, inline, file string) checks.Problems {
 	return nil
 }
 
-// secretOf returns the secret that stands in the configuration, or else the
-// first line of the file; it is empty without either. No error has any of it.
+// secretOf returns the first line of file if that is set, and otherwise the inline secret. Errors never
+// contain the secret.
 func secretOf(inline, file string) (string, error) {
 	if file == "" {
 		return inline, nil

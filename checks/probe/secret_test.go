@@ -35,9 +35,8 @@ func TestSecretOf(t *testing.T) {
 	}
 }
 
-// What is secret by its name is marked as such, so that nobody prints it, and
-// can be kept in a file. What is sent may hold a secret, and is not printed
-// either.
+// Keys with secret names are tagged, so that they are never printed, and have a _file variant. Request
+// data may hold a secret, and is tagged too.
 func TestSecretsAreMarked(t *testing.T) {
 	sent := []string{"send", "send_hex", "headers"}
 	for _, typ := range Types() {

@@ -17,18 +17,18 @@ import (
 	"rhid/checks"
 )
 
-const answerLimit = 64 << 10 // bytes that a target can say in one session, unless its type takes more
+const answerLimit = 64 << 10 // bytes received in one session, unless the type raises the limit
 
-// session is the connection of one probe. After the first failure its steps do nothing
-// more, so that they can stand one after the other.
+// session is the connection of one probe. After the first failure its steps are no-ops, so callers need no
+// error check between them.
 type session struct {
 	dialer
-	protocol string          // for sentences
-	ctx      context.Context // of the probe
+	protocol string          // for messages
+	ctx      context.Context // the probe's context
 	to       netip.AddrPort
-	conn     net.Conn      // the socket's own
-	said     *boundedConn  // over it, or over its TLS
-	in       *bufio.Reader // of said
+	conn     net.Conn      // the underlying socket
+	bounded  *boundedConn  // wraps conn, or its TLS layer
+	in       *bufio.Reader // buffers bounded
 	unbind   func() bool
 	failed   *checks.Failure
 
@@ -36,20 +36,20 @@ type session struct {
 	certPending  bool          // the server has yet to accept or refuse the client certificate, or its absence
 }
 
-// speaker is the prober of a type that holds one conversation.
-type speaker struct {
+// sessionProber is the prober of a type that runs one session for each probe.
+type sessionProber struct {
 	dialer
 	network  string // "tcp" or "udp"
-	protocol string // for sentences
+	protocol string // for messages
 	talk     func(s *session) (good string)
 	backoff  backoff
 }
 
-func speaks(t checks.Target, network, protocol string, talk func(s *session) (good string)) checks.Prober {
-	return &speaker{dialer: dialer{t}, network: network, protocol: protocol, talk: talk}
+func newSessionProber(t checks.Target, network, protocol string, talk func(s *session) (good string)) checks.Prober {
+	return &sessionProber{dialer: dialer{t}, network: network, protocol: protocol, talk: talk}
 }
 
-func (p *speaker) Probe(ctx context.Context) checks.Result {
+func (p *sessionProber) Probe(ctx context.Context) checks.Result {
 	if res, active := p.backoff.active(); active {
 		return res
 	}
@@ -59,7 +59,7 @@ func (p *speaker) Probe(ctx context.Context) checks.Result {
 	return res
 }
 
-func (p *speaker) over(s *session) checks.Result {
+func (p *sessionProber) over(s *session) checks.Result {
 	defer s.close()
 	if s.failed != nil {
 		return s.failed.Result("")
@@ -77,7 +77,7 @@ func (d dialer) connect(ctx context.Context, network string) *session {
 	return d.connectTo(ctx, network, to)
 }
 
-// connectTo connects to another address than the target's, too.
+// connectTo opens a session to the given address, which need not be the target's.
 func (d dialer) connectTo(ctx context.Context, network string, to netip.AddrPort) *session {
 	conn, f := d.dial(ctx, network, to)
 	if f != nil {
@@ -95,14 +95,14 @@ func (d dialer) begin(ctx context.Context, conn net.Conn) *session {
 }
 
 func (s *session) over(conn net.Conn) {
-	s.said = &boundedConn{Conn: conn, most: answerLimit}
-	s.in = bufio.NewReader(s.said)
+	s.bounded = &boundedConn{Conn: conn, most: answerLimit}
+	s.in = bufio.NewReader(s.bounded)
 }
 
 func (s *session) close() {
 	if s.conn != nil {
 		s.unbind()
-		s.said.Close()
+		s.bounded.Close()
 	}
 }
 
@@ -140,13 +140,12 @@ func (s *session) send(b []byte) {
 	if s.failed != nil {
 		return
 	}
-	if _, err := s.said.Write(b); err != nil {
-		s.failed = s.broke(err, "connected, but could not send within "+s.Within())
+	if _, err := s.bounded.Write(b); err != nil {
+		s.failed = s.connFailure(err, "connected, but could not send within "+s.Within())
 	}
 }
 
-// message reads one that begins with its length: of the first bytes, so many as head
-// says, rest tells how many follow.
+// message reads a length-prefixed message. It reads head bytes, from which rest computes how many follow.
 func (s *session) message(what string, head int, rest func(head []byte) int) []byte {
 	if s.failed != nil {
 		return nil
@@ -162,28 +161,28 @@ func (s *session) message(what string, head int, rest func(head []byte) int) []b
 		_, err = io.ReadFull(s.in, m[head:])
 	}
 	if err != nil {
-		s.failed = s.lost(err, what)
+		s.failed = s.readFailure(err, what)
 		return nil
 	}
 	return m
 }
 
-// foreign is a failure of a target that does not speak the protocol.
-func (s *session) foreign() {
-	received, _ := s.said.state()
+// wrongProtocol fails the session because the target speaks another protocol.
+func (s *session) wrongProtocol() {
+	received, _ := s.bounded.state()
 	s.fail(checks.CauseAnswer, "the target does not speak %s: answered %s", s.protocol, checks.Quoted(received))
 }
 
-// lost explains an error in place of what was to come: "answer to the bind". Of the
-// network's own errors a library says only a part.
-func (s *session) lost(err error, what string) *checks.Failure {
-	received, ended := s.said.state()
+// readFailure explains an error while waiting for what, such as "answer to the bind". It prefers the
+// connection's own error, which libraries report only in part.
+func (s *session) readFailure(err error, what string) *checks.Failure {
+	received, ended := s.bounded.state()
 	if ended != nil {
 		err = ended
 	}
 	switch {
 	case errors.Is(err, errTooMuch):
-		return checks.Failf(checks.CauseAnswer, "the target sends more than %d bytes and no whole %s", s.said.most, what)
+		return checks.Failf(checks.CauseAnswer, "the target sends more than %d bytes and no whole %s", s.bounded.most, what)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return checks.Failf(checks.CauseAnswer, "the target closed the connection without a whole %s", what)
 	}
@@ -195,7 +194,7 @@ func (s *session) lost(err error, what string) *checks.Failure {
 	if !s.datagrams() {
 		late = "connected, but " + late
 	}
-	f := s.broke(err, late)
+	f := s.connFailure(err, late)
 	if f.Cause == checks.CauseTimeout && received != nil {
 		return checks.Failf(checks.CauseAnswer, "no whole %s within %s", what, s.Within())
 	}
@@ -207,8 +206,8 @@ func (s *session) datagrams() bool {
 	return is
 }
 
-// broke explains an error of the connection; late says that time ran out.
-func (s *session) broke(err error, late string) *checks.Failure {
+// connFailure explains a connection error. late is the message for a timeout.
+func (s *session) connFailure(err error, late string) *checks.Failure {
 	var oe *net.OpError
 	if errors.As(err, &oe) && oe.Op == "remote error" {
 		return checks.Failf(checks.CauseTLS, "the target refused the TLS connection: %s", strings.TrimPrefix(oe.Err.Error(), "tls: "))
@@ -228,16 +227,16 @@ var (
 	errForeign = errors.New("the target speaks another protocol")
 )
 
-// boundedConn is a connection that ends after so many bytes, or where the first cannot be
-// right. A library may still read it while the probe concludes.
+// boundedConn is a connection whose reads fail after a byte limit, or on an unexpected first byte. A
+// library may still read from it while the probe finishes.
 type boundedConn struct {
 	net.Conn
 	most   int
-	begins byte // the first byte of an answer; 0 is any
+	begins byte // the required first byte of a response; 0 accepts any
 
 	mu       sync.Mutex
 	came     int
-	received []byte // the beginning of what came since something was last sent
+	received []byte // the first bytes received since the last write
 	ended    error
 	frozen   bool
 }

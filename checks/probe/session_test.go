@@ -19,10 +19,10 @@ func answers(read bool, parts ...string) func(net.Conn) {
 	return func(c net.Conn) {
 		if read {
 			var buf [2048]byte
-			_, _ = c.Read(buf[:]) // the answer is the same whatever came
+			_, _ = c.Read(buf[:]) // the reply does not depend on the request
 		}
 		for _, p := range parts {
-			_, _ = io.WriteString(c, p) // the probe may have seen enough
+			_, _ = io.WriteString(c, p) // the probe may have closed already
 		}
 	}
 }
@@ -36,7 +36,7 @@ func holds(parts ...string) func(net.Conn) {
 	}
 }
 
-// asked answers the first question, and waits.
+// asked answers the first request, and then keeps the connection open.
 func asked(answer string) func(net.Conn) {
 	return func(c net.Conn) {
 		answers(true, answer)(c)
@@ -44,8 +44,7 @@ func asked(answer string) func(net.Conn) {
 	}
 }
 
-// halfCloses answers when it was asked, ends its own side, and reads on: to close at once
-// might be to reset.
+// halfCloses answers a request, half-closes and keeps reading, because closing at once could send a reset.
 func halfCloses(parts ...string) func(net.Conn) {
 	return func(c net.Conn) {
 		answers(len(parts) > 0, parts...)(c)
@@ -54,7 +53,7 @@ func halfCloses(parts ...string) func(net.Conn) {
 	}
 }
 
-// inTurn says one part after each packet of the probe; the first before it.
+// inTurn sends the first part at once, and each further part after a packet from the probe.
 func inTurn(parts ...string) func(net.Conn) {
 	return func(c net.Conn) {
 		for _, p := range parts {
@@ -65,9 +64,9 @@ func inTurn(parts ...string) func(net.Conn) {
 	}
 }
 
-// memory is a connection to somebody who says data, whatever he hears, after the first
-// word where he is to be asked.
-type memory struct {
+// fakeConn is a connection that returns fixed data, whatever is written to it. Reads block until the first
+// write or Close.
+type fakeConn struct {
 	net.Conn
 	data  io.Reader
 	sent  bytes.Buffer
@@ -75,29 +74,29 @@ type memory struct {
 	asked chan struct{}
 }
 
-func newMemory(data []byte) *memory {
-	return &memory{data: bytes.NewReader(data), asked: make(chan struct{})}
+func newFakeConn(data []byte) *fakeConn {
+	return &fakeConn{data: bytes.NewReader(data), asked: make(chan struct{})}
 }
 
-func (m *memory) Read(b []byte) (int, error) {
+func (m *fakeConn) Read(b []byte) (int, error) {
 	<-m.asked
 	return m.data.Read(b)
 }
 
-func (m *memory) Write(b []byte) (int, error) {
+func (m *fakeConn) Write(b []byte) (int, error) {
 	m.once.Do(func() { close(m.asked) })
 	return m.sent.Write(b)
 }
 
-func (m *memory) Close() error {
+func (m *fakeConn) Close() error {
 	m.once.Do(func() { close(m.asked) })
 	return nil
 }
 
-func (m *memory) SetDeadline(time.Time) error { return nil }
+func (m *fakeConn) SetDeadline(time.Time) error { return nil }
 
-// fuzzSession gives any bytes to probes as what a server says. Whatever they are, the probe
-// says something of them, and no library fails.
+// fuzzSession feeds arbitrary bytes to probes as the server's response. Each probe must return a
+// well-formed result, and no library may panic.
 func fuzzSession(f *testing.F, options []checks.Options, seeds ...string) {
 	f.Helper()
 	for i := range options {
@@ -113,13 +112,13 @@ func fuzzSession(f *testing.F, options []checks.Options, seeds ...string) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), probeLimit)
 		defer cancel()
-		conn := newMemory(data)
+		conn := newFakeConn(data)
 		var res checks.Result
 		switch p := prober.(type) {
 		case *mysqlProber:
 			conn.Close()
 			res = p.probeOver(ctx, conn)
-		case *speaker:
+		case *sessionProber:
 			if slices.Contains(greets, p.protocol) {
 				conn.Close()
 			}

@@ -48,11 +48,11 @@ func startServer(t *testing.T, listens, name string, args ...string) *server {
 	return s
 }
 
-// end kills the server with all that it started; once is enough.
+// end kills the server and its children. Further calls do nothing.
 func (s *server) end() {
 	if s.cmd.ProcessState == nil {
 		_ = syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL) // it may have ended by itself
-		_ = s.cmd.Wait()                                      // its status is that of a killed one
+		_ = s.cmd.Wait()                                      // reports the kill
 	}
 }
 
@@ -79,19 +79,18 @@ func listening(t *testing.T, protocol, port string) bool {
 	return false
 }
 
-// hung stops all processes of a server: the kernel still answers for it, but
-// nobody else does.
+// hung stops all processes of a server with SIGSTOP. The kernel still accepts its connections.
 func (s *server) hung(t *testing.T) (heal func()) {
 	t.Helper()
 	if err := syscall.Kill(-s.cmd.Process.Pid, syscall.SIGSTOP); err != nil {
 		t.Error(err)
 	}
-	// The signal takes its time.
+	// Signal delivery is asynchronous.
 	checktest.Eventually(t, s.cmd.Path+" stops", func() bool { return stopped(t, s.cmd.Process.Pid) })
 	return func() { _ = syscall.Kill(-s.cmd.Process.Pid, syscall.SIGCONT) } // it ends with the test otherwise
 }
 
-// stopped says whether all threads of a process stand still.
+// stopped reports whether all threads of a process are stopped.
 func stopped(t *testing.T, pid int) bool {
 	t.Helper()
 	stats, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
@@ -110,8 +109,8 @@ func stopped(t *testing.T, pid int) bool {
 	return true
 }
 
-// dropped makes a black hole of a port in the thread's namespace:
-// "tcp dport 25", say.
+// dropped drops the packets that match an nftables expression, such as "tcp dport 25", in the thread's
+// namespace.
 func dropped(what string) func(t *testing.T) (heal func()) {
 	return func(t *testing.T) func() {
 		t.Helper()
@@ -125,8 +124,7 @@ func dropped(what string) func(t *testing.T) (heal func()) {
 	}
 }
 
-// certFiles issues a certificate and writes it and its key to PEM files, for
-// servers that are not ours.
+// certFiles issues a certificate and writes it and its key to PEM files, for external servers.
 func (a *authority) certFiles(t *testing.T, from, to time.Duration, names ...string) (cert, key string) {
 	t.Helper()
 	c := a.issue(t, from, to, names...)

@@ -17,7 +17,7 @@ type smtpOptions struct {
 
 func (o *smtpOptions) Problems() checks.Problems {
 	ps := o.tlsProblems(o.TLS == "starttls" || o.TLS == "implicit", "tls: starttls or implicit")
-	if unsayable(o.Helo) || strings.Contains(o.Helo, " ") {
+	if hasControlChars(o.Helo) || strings.Contains(o.Helo, " ") {
 		ps.Add("helo", "%q is not a name", o.Helo)
 	}
 	return ps
@@ -32,7 +32,7 @@ func (o *smtpOptions) Prober(t checks.Target) (checks.Prober, error) {
 		}
 	}
 	cfg, err := o.tlsConfig()
-	return speaks(t, "tcp", "SMTP", func(s *session) string {
+	return newSessionProber(t, "tcp", "SMTP", func(s *session) string {
 		if o.TLS == "implicit" {
 			s.secure(cfg)
 		}
@@ -44,14 +44,14 @@ func (o *smtpOptions) Prober(t checks.Target) (checks.Prober, error) {
 			}
 			s.command("STARTTLS", 220)
 			s.secure(cfg)
-			s.command("EHLO "+helo, 250) // again, as RFC 3207 asks for
+			s.command("EHLO "+helo, 250) // RFC 3207 requires a second EHLO
 		}
 		s.quit()
 		return "greeted as " + quotedLine(banner)
 	}), err
 }
 
-// offered looks for an extension in the reply to EHLO, after the line that greets.
+// offered reports whether the reply to EHLO lists an extension after its greeting line.
 func offered(reply, extension string) bool {
 	return slices.ContainsFunc(strings.Split(reply, "\n")[1:], func(line string) bool {
 		return strings.EqualFold(strings.TrimSpace(line), extension)

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// eximConf is a server that greets: 7501 without TLS, 7502 with STARTTLS, 7503
-// with a certificate that has expired, 7504 with TLS from the start.
+// eximConf listens on 7501 without TLS, on 7502 with STARTTLS, on 7503 with an expired certificate, and on
+// 7504 with implicit TLS.
 const eximConf = `
 primary_hostname = mail.example
 local_interfaces = 127.0.0.1
@@ -41,7 +41,7 @@ func TestSMTPFailureModes(t *testing.T) {
 		if err := os.WriteFile(conf, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		for _, file := range []string{good, goodKey, old, oldKey} { // which exim reads as a user of its own
+		for _, file := range []string{good, goodKey, old, oldKey} { // exim reads them as its own user
 			for at := file; at != os.TempDir(); at = filepath.Dir(at) {
 				if err := os.Chmod(at, 0o755); err != nil {
 					t.Fatal(err)

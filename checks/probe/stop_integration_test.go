@@ -13,13 +13,12 @@ import (
 	"time"
 )
 
-// A process that was stopped for two seconds, with a quarter of its probes under
-// way, must not take its targets for failed; and it must still see a failure
-// that is one.
-func TestStoppedProcessBlamesNobody(t *testing.T) {
+// A process that is stopped for two seconds, with a quarter of its probes in flight, must not report its
+// targets as failed. It must still detect a real failure.
+func TestStoppedProcessReportsNoFailures(t *testing.T) {
 	var mute atomic.Bool
 	target := serve(t, "127.0.0.1:0", func(c net.Conn) {
-		wait := time.NewTimer(500 * time.Millisecond) // so that many are under way
+		wait := time.NewTimer(500 * time.Millisecond) // keeps many probes in flight
 		defer wait.Stop()
 		<-wait.C
 		if !mute.Load() {

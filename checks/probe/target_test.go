@@ -18,13 +18,13 @@ import (
 	"rhid/checks/host"
 )
 
-const probeLimit = checktest.ProbeLimit // of probes that are to end by themselves
+const probeLimit = checktest.ProbeLimit // for probes that should finish
 
-// shortLimit is the timeout of probes that are to run into it.
+// shortLimit is the timeout of probes that should time out.
 const shortLimit = checktest.ShortLimit
 
-// partLimit is the timeout of probes that are to run into it once they have
-// heard something, which a busy machine must not keep from them.
+// partLimit is the timeout of probes that should time out after a partial response. It leaves a busy
+// machine time to deliver that part.
 const partLimit = time.Second
 
 // serve accepts connections on a loopback address and gives each to f in a
@@ -48,8 +48,8 @@ func addrPort(t *testing.T, a net.Addr) netip.AddrPort {
 	return ap
 }
 
-// closedPort is a port of a loopback address where nobody listens: it is bound
-// until the test ends, so that nobody else begins to.
+// closedPort returns a loopback port without a listener. It stays bound until the test ends, so that no
+// other process takes it.
 func closedPort(t *testing.T) netip.AddrPort {
 	t.Helper()
 	_, at := bound(t)
@@ -74,8 +74,7 @@ func bound(t *testing.T) (fd int, at netip.AddrPort) {
 	return fd, netip.AddrPortFrom(netip.AddrFrom4(local), uint16(sa.(*unix.SockaddrInet4).Port))
 }
 
-// blackHole is a port that does not answer a SYN: its queue of connections is
-// full, and nobody accepts any.
+// blackHole returns a port that does not answer a SYN, because its accept queue is full.
 func blackHole(t *testing.T) netip.AddrPort {
 	t.Helper()
 	fd, to := bound(t)
@@ -89,7 +88,7 @@ func blackHole(t *testing.T) netip.AddrPort {
 	t.Cleanup(func() { c.Close() })
 	checktest.Eventually(t, "the queue of the listener is full", func() bool {
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-		return err == nil && info.Unacked > 0 // of a listener: how many wait to be accepted
+		return err == nil && info.Unacked > 0 // for a listener, the length of the accept queue
 	})
 	return to
 }
@@ -109,21 +108,21 @@ func probeOnce(t *testing.T, o checks.Options, to checks.Target) checks.Result {
 	return checktest.ProbeOnce(t, p, to.Limit)
 }
 
-// state is one state of a target, and what its check must say of it.
+// state is a state of a target, and the expected result of its check.
 type state struct {
 	name string
 	opts checks.Options
-	at   any    // a port of this host, an address, a Target, what serves a connection or answers a datagram, or a while
-	want string // as wantOutcome takes it; who is to run into shortLimit or partLimit names the time
+	at   any    // a local port, an address, a Target, a TCP or UDP handler, a limited or a while
+	want string // pattern for wantOutcome; "within" and shortLimit or partLimit selects that timeout
 }
 
-// while is a state that something brings about and heals again.
+// while is a target with a fault that is injected for one probe, and then healed.
 type while struct {
 	at    any
 	makes func(t *testing.T) (heal func())
 }
 
-// limited is a place for a probe that runs into its timeout, and does not say so.
+// limited is a target with an explicit timeout, for a result that does not mention it.
 type limited struct {
 	at    any
 	limit time.Duration
@@ -145,8 +144,8 @@ func wantStates(t *testing.T, states []state) {
 		}
 		res := probeOnce(t, s.opts, place(t, at, limit))
 		heal()
-		if !says(res, s.want) {
-			t.Errorf("%s:\n%s, want\n%s", s.name, spoken(res), s.want)
+		if !matches(res, s.want) {
+			t.Errorf("%s:\n%s, want\n%s", s.name, resultText(res), s.want)
 		}
 	}
 }
@@ -172,13 +171,13 @@ func place(t *testing.T, at any, limit time.Duration) checks.Target {
 	return checks.Target{}
 }
 
-// on is a target on the loopback.
+// on returns a target on the loopback address.
 func on(port uint16, limit time.Duration) checks.Target {
 	return checks.Target{Host: "127.0.0.1", Port: port, Limit: limit}
 }
 
-// spoken is a result as "ok: sentence", or with degraded or the cause in place of ok.
-func spoken(res checks.Result) string {
+// resultText formats a result as "ok: detail", "degraded: detail" or "cause: detail".
+func resultText(res checks.Result) string {
 	word := string(res.Cause)
 	if res.OK {
 		word += map[bool]string{false: "ok", true: "degraded"}[res.Degraded]
@@ -186,9 +185,9 @@ func spoken(res checks.Result) string {
 	return word + ": " + res.Detail
 }
 
-// says compares a result with what is wanted, in which ... stands for anything.
-func says(res checks.Result, want string) bool {
-	got, parts := spoken(res), strings.Split(want, "...")
+// matches compares a result with a pattern in which ... matches any text.
+func matches(res checks.Result, want string) bool {
+	got, parts := resultText(res), strings.Split(want, "...")
 	if !strings.HasPrefix(got, parts[0]) || !strings.HasSuffix(got, parts[len(parts)-1]) {
 		return false
 	}
@@ -204,12 +203,12 @@ func says(res checks.Result, want string) bool {
 
 func wantOutcome(t *testing.T, res checks.Result, want string) {
 	t.Helper()
-	if !says(res, want) {
-		t.Errorf("%s, want\n%s", spoken(res), want)
+	if !matches(res, want) {
+		t.Errorf("%s, want\n%s", resultText(res), want)
 	}
 }
 
-// typeOfOptions finds the type that options are of.
+// typeOfOptions returns the check type of o.
 func typeOfOptions(o checks.Options) checks.Type {
 	for _, typ := range append(Types(), host.Types()...) {
 		if reflect.TypeOf(typ.New()) == reflect.TypeOf(o) {
@@ -219,13 +218,12 @@ func typeOfOptions(o checks.Options) checks.Type {
 	panic(fmt.Sprintf("%T are the options of no type", o))
 }
 
-// newProber makes a prober as whoever runs checks does.
+// newProber creates a prober through Type.NewProber, as the daemon does.
 func newProber(o checks.Options, to checks.Target) (checks.Prober, error) {
 	return typeOfOptions(o).NewProber(o, to, checks.Common{})
 }
 
-// optionsOf makes options of a type with some fields set, of those that look at
-// this host, too.
+// optionsOf creates the options of a type, including those of package host, with the given fields set.
 func optionsOf(name string, fields map[string]any) checks.Options {
 	types := append(Types(), host.Types()...)
 	i := slices.IndexFunc(types, func(typ checks.Type) bool { return typ.Name == name })

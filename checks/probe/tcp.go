@@ -23,7 +23,7 @@ type tcpOptions struct {
 }
 
 const (
-	tcpAnswerLimit = 64 << 10 // bytes of an answer that are looked at
+	tcpAnswerLimit = 64 << 10 // bytes of a response that are searched
 	tcpFirstBuffer = 512      // enough for a banner or a status line
 )
 
@@ -72,11 +72,11 @@ func (o *tcpOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return &p, nil
 }
 
-// probeOf makes what tcp and udp have in common.
+// probeOf creates the prober state that tcp and udp share.
 func (o *tcpOptions) probeOf(t checks.Target) tcpProbe {
 	p := tcpProbe{dialer: dialer{t}, send: []byte(o.Send), want: []byte(o.Expect), prefix: o.Match == "prefix"}
 	if o.SendHex != "" {
-		p.send, _ = unhex(o.SendHex) // Problems has looked at it
+		p.send, _ = unhex(o.SendHex) // validated by Problems
 	}
 	if o.ExpectHex != "" {
 		p.want, _ = unhex(o.ExpectHex)
@@ -119,7 +119,7 @@ func (p *tcpProbe) await(ctx context.Context, conn io.Reader) *checks.Failure {
 	n := 0
 	for {
 		m, err := conn.Read(p.buf[n:])
-		// What came before may end with the beginning of what is wanted.
+		// The expected text may span two reads.
 		from := max(0, n-len(p.want)+1)
 		n += m
 		if done, f := p.evaluate(p.buf[:n], from); done {
@@ -140,8 +140,8 @@ func (p *tcpProbe) await(ctx context.Context, conn io.Reader) *checks.Failure {
 	}
 }
 
-// evaluate looks at the answer so far, of which the bytes before from have been
-// searched. It is done when the answer is right or can no longer become so.
+// evaluate checks the response so far; the bytes before from were already searched. done is set once it
+// matches or can no longer match.
 func (p *tcpProbe) evaluate(got []byte, from int) (done bool, f *checks.Failure) {
 	if !p.prefix {
 		return bytes.Contains(got[from:], p.want), nil

@@ -40,7 +40,7 @@ func TestTCPAnswers(t *testing.T) {
 	})
 }
 
-// from is a target that is to be reached from a source address.
+// from returns a target with a source address.
 func from(source string, to netip.AddrPort) checks.Target {
 	return checks.Target{Host: to.Addr().String(), Port: to.Port(), Source: netip.MustParseAddr(source)}
 }
@@ -54,7 +54,7 @@ func TestConnections(t *testing.T) {
 	}
 	named := from("127.0.0.77", serve(t, "127.0.0.1:0", note))
 	named.Host = "localhost"
-	// A port that is there for one peer alone: nobody else gets it meanwhile.
+	// A connected UDP socket reserves its port, and refuses all other peers.
 	taken, err := net.Dial("udp", "127.0.0.1:9")
 	if err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func (o *tlsOptions) Prober(t checks.Target) (checks.Prober, error) {
 		if s.failed != nil {
 			return s.failed.Result("")
 		}
-		return o.evaluate(s.said.Conn.(*tls.Conn).ConnectionState(), time.Now())
+		return o.evaluate(s.bounded.Conn.(*tls.Conn).ConnectionState(), time.Now())
 	}), err
 }
 
@@ -59,8 +59,8 @@ func (o *tlsOptions) evaluate(cs tls.ConnectionState, now time.Time) checks.Resu
 	return checks.Result{OK: true, Detail: fmt.Sprintf("%s; %s", tls.VersionName(cs.Version), until)}
 }
 
-// endsFirst returns the certificate whose end makes the target's one
-// worthless: of the chain that lasts longest, the one that ends first.
+// endsFirst returns the certificate that limits the target's validity: the first to expire in the
+// longest-lived chain.
 func endsFirst(cs tls.ConnectionState) (cert *x509.Certificate, which string) {
 	cert = cs.PeerCertificates[0] // a TLS server always has one
 	var last time.Time

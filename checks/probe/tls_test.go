@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func TestTLSJudgesDays(t *testing.T) {
+func TestTLSExpiryThresholds(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	ending := func(in time.Duration, name string) *x509.Certificate {
 		return &x509.Certificate{Raw: []byte(name), NotAfter: now.Add(in), Subject: pkix.Name{CommonName: name}}

@@ -13,7 +13,7 @@ import (
 	"rhid/checks"
 )
 
-// clientTLS are the keys of TLS, which types have beside their own.
+// clientTLS holds the TLS keys that check types embed in their options.
 type clientTLS struct {
 	CAFile     string `yaml:"ca_file" doc:"PEM file of the authorities to trust; those of the system by default"`
 	CertFile   string `yaml:"cert_file" doc:"PEM file of the client certificate and its chain"`
@@ -27,8 +27,8 @@ type clientTLS struct {
 
 var tlsVersions = map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
 
-// tlsProblems are those of its keys, not of the files. Where another setting, on, says
-// whether there is TLS, no key has an effect without it.
+// tlsProblems validates the TLS keys without reading the files. If TLS is not used it rejects them all; on
+// names the setting that enables it.
 func (s *clientTLS) tlsProblems(used bool, on string) checks.Problems {
 	var ps checks.Problems
 	if !used {
@@ -101,7 +101,7 @@ func legacyCipherSuites() []uint16 {
 	return ids
 }
 
-// handshakeFailure says what is wrong with TLS or a certificate that is to be for name.
+// handshakeFailure explains a failed TLS handshake or certificate verification for the server name.
 func (s *session) handshakeFailure(err error, name string, now time.Time) *checks.Failure {
 	var record tls.RecordHeaderError
 	var invalid x509.CertificateInvalidError
@@ -128,7 +128,7 @@ func (s *session) handshakeFailure(err error, name string, now time.Time) *check
 		return checks.Failf(checks.CauseTLS, "certificate was not accepted: %s",
 			checks.Cut(strings.TrimPrefix(verify.Err.Error(), "x509: "), 120))
 	}
-	return s.broke(err, "connected, but the TLS handshake did not end within "+s.Within())
+	return s.connFailure(err, "connected, but the TLS handshake did not end within "+s.Within())
 }
 
 func certNames(c *x509.Certificate) string {
@@ -142,7 +142,7 @@ func certNames(c *x509.Certificate) string {
 	return checks.Cut(strings.Join(names, ", "), 120)
 }
 
-// span is a length of time in the unit that people would use.
+// span formats a duration in minutes, hours or days.
 func span(d time.Duration) string {
 	n, unit := int(d/time.Minute), "minute"
 	switch {

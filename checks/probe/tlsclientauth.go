@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// maxAlertWait bounds the wait for a server that accepts a client and then says nothing.
+// maxAlertWait bounds the wait for a server that accepts a client and then sends nothing.
 const maxAlertWait = time.Second
 
 // watchCertificateRequest changes cfg, which must serve one handshake only, to note a request for a client certificate.
@@ -31,7 +31,7 @@ func (s *session) awaitClientAuth(hangUp bool) {
 	if s.failed != nil || !s.certPending {
 		return
 	}
-	conn, wait := s.said.Conn.(*tls.Conn), maxAlertWait
+	conn, wait := s.bounded.Conn.(*tls.Conn), maxAlertWait
 	if deadline, ok := s.ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2)
 	}
@@ -41,6 +41,6 @@ func (s *session) awaitClientAuth(hangUp bool) {
 	_ = conn.SetReadDeadline(time.Now().Add(wait)) // fails on a closed connection, as does the read
 	_, err := conn.Read(make([]byte, 1))
 	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
-		s.failed = s.broke(err, "")
+		s.failed = s.connFailure(err, "")
 	}
 }

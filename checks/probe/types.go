@@ -2,7 +2,7 @@ package probe
 
 import "rhid/checks"
 
-// Types returns the check types that ask other hosts, in the order of the manual.
+// Types returns the check types that probe over the network, in the order of the manual.
 func Types() []checks.Type {
 	return []checks.Type{
 		{Name: "tcp", Target: checks.TargetPort, New: func() checks.Options { return new(tcpOptions) },
@@ -48,8 +48,8 @@ func Types() []checks.Type {
 	}
 }
 
-// reportOptions are of a report check, which makes no probes: applications make the
-// results, and Runner.Feed takes them in.
+// reportOptions are the settings of a report check. It has no probes: applications report results, which
+// arrive through Runner.Feed.
 type reportOptions struct{}
 
 func (*reportOptions) Problems() checks.Problems { return nil }

@@ -14,8 +14,8 @@ import (
 	"rhid/checks/host"
 )
 
-// Every option needs what the configuration, its schema and the manual are
-// made from, and must not hide a key that all checks have.
+// Every option needs the tags that the parser, the schema and the manual use, and must not shadow a key
+// that all checks have.
 func TestTypesAreDescribed(t *testing.T) {
 	common := "type interval fast_interval timeout fall rise address source allow_vip"
 	plain := map[reflect.Type]bool{
@@ -51,7 +51,7 @@ func TestTypesAreDescribed(t *testing.T) {
 }
 
 func TestNeedsTarget(t *testing.T) {
-	others := map[string]checks.TargetKind{ // than a host and a port
+	others := map[string]checks.TargetKind{ // types whose target is not a host and port
 		"icmp": checks.TargetHost, "exec": checks.TargetMaybe, "interface": checks.TargetNone, "route": checks.TargetNone,
 		"load": checks.TargetNone, "bfd": checks.TargetNone, "file": checks.TargetNone, "process": checks.TargetNone,
 		"unit": checks.TargetNone, "report": checks.TargetNone,
@@ -64,8 +64,8 @@ func TestNeedsTarget(t *testing.T) {
 	}
 }
 
-// What is wrong with a target or a file is said when the prober is made.
-func TestUnusable(t *testing.T) {
+// An invalid target or file is reported when the prober is created.
+func TestNewProberRejectsInvalidSettings(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty.pem")
 	if err := os.WriteFile(empty, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func TestUnusable(t *testing.T) {
 }
 
 func TestZeroOptionsHaveNoProblems(t *testing.T) {
-	required := map[string]map[string]any{ // what has no default
+	required := map[string]map[string]any{ // keys without a default
 		"exec": {"Command": []string{"true"}}, "udp": {"Send": "x"}, "dns": {"Query": "a.example"}, "radius": {"Secret": "x", "User": "x"},
 		"file": {"Path": "/x"}, "process": {"Name": "x"}, "unit": {"Unit": "x.service"}, "interface": {"Device": "eth0"},
 		"route": {"Prefix": netip.MustParsePrefix("10.0.0.0/8")}, "bfd": {"Router": "tor-1"},

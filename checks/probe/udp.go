@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	udpAnswerLimit = 8 << 10 // bytes of an answer that are looked at; a check keeps as many
+	udpAnswerLimit = 8 << 10 // bytes of a response that are searched, and the size of a check's buffer
 	maxDatagram    = 65507   // bytes that one datagram carries over IPv4 (65535 - 20 - 8)
 )
 
@@ -41,20 +41,20 @@ func (o *udpOptions) Problems() checks.Problems {
 	return append(ps, o.exchange().Problems()...)
 }
 
-// exchange returns the settings that tcp has, too.
+// exchange returns the settings that udp shares with tcp.
 func (o *udpOptions) exchange() *tcpOptions {
 	return &tcpOptions{Send: o.Send, SendHex: o.SendHex, Expect: o.Expect, ExpectHex: o.ExpectHex, Match: o.Match}
 }
 
 func (o *udpOptions) Prober(t checks.Target) (checks.Prober, error) {
 	p := o.exchange().probeOf(t)
-	return speaks(t, "udp", "UDP", func(s *session) string {
+	return newSessionProber(t, "udp", "UDP", func(s *session) string {
 		s.send(p.send)
 		if s.failed != nil {
 			return ""
 		}
 		if d, ok := s.ctx.Deadline(); ok && o.Silence == "ok" {
-			_ = s.conn.SetReadDeadline(time.Now().Add(time.Until(d) / 2)) // it can be set, as bind did
+			_ = s.conn.SetReadDeadline(time.Now().Add(time.Until(d) / 2)) // cannot fail where bind succeeded
 		}
 		if p.buf == nil {
 			p.buf = make([]byte, udpAnswerLimit)
@@ -64,7 +64,7 @@ func (o *udpOptions) Prober(t checks.Target) (checks.Prober, error) {
 			s.failed = p.judgeDatagram(p.buf[:n])
 			return "answered as expected"
 		}
-		s.failed = s.lost(err, "answer")
+		s.failed = s.readFailure(err, "answer")
 		if o.Silence == "ok" && s.failed.Cause == checks.CauseTimeout && s.ctx.Err() == nil {
 			s.failed = nil
 		}
@@ -72,7 +72,7 @@ func (o *udpOptions) Prober(t checks.Target) (checks.Prober, error) {
 	}), nil
 }
 
-// judgeDatagram takes the first answer: a fresh port hears none to an earlier probe.
+// judgeDatagram evaluates the first response. Each probe uses a new port, so it cannot belong to an earlier probe.
 func (p *tcpProbe) judgeDatagram(got []byte) *checks.Failure {
 	done, f := p.evaluate(got, 0)
 	if done {

@@ -9,8 +9,7 @@ import (
 	"rhid/checks"
 )
 
-// serveUDP answers each datagram with what f makes of it, nil meaning nothing,
-// until the test ends.
+// serveUDP answers each datagram with the result of f, unless that is nil, until the test ends.
 func serveUDP(t *testing.T, addr string, f func(got []byte) []byte) netip.AddrPort {
 	t.Helper()
 	pc, err := net.ListenPacket("udp", addr)
@@ -27,7 +26,7 @@ func serveUDP(t *testing.T, addr string, f func(got []byte) []byte) netip.AddrPo
 				return
 			}
 			if answer := f(buf[:n]); answer != nil {
-				_, _ = pc.WriteTo(answer, from) // the probe may have seen enough
+				_, _ = pc.WriteTo(answer, from) // the probe may have closed already
 			}
 		}
 	}()

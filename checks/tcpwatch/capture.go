@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	pause       = 25 * time.Millisecond  // between two looks for packets: being woken for each costs more than reading it
-	beat        = 250 * time.Millisecond // between two looks at what time alone changes
-	calmPeriods = 30                     // seconds with few packets after which more connections are looked at
+	pause       = 25 * time.Millisecond  // polling interval: a wake-up for each packet would cost more than reading it
+	beat        = 250 * time.Millisecond // interval for expiring flows and adjusting the sampling
+	calmPeriods = 30                     // quiet seconds after which more connections are sampled
 )
 
-// Settings say what is captured.
+// Settings select the traffic to capture.
 type Settings struct {
 	Server     netip.AddrPort
-	Interface  string // where its packets pass
-	Sample     int    // one connection of so many, a power of two up to MaxSample; 0 is 1
-	MaxPackets int    // a second, above which fewer connections are looked at; 0 is 5,000
-	HTTP       bool   // look for HTTP/1 in the data
+	Interface  string // the interface that carries the server's packets
+	Sample     int    // sample one connection in N, a power of two up to MaxSample; 0 means 1
+	MaxPackets int    // packets a second above which fewer connections are sampled; 0 means 5,000
+	HTTP       bool   // parse HTTP/1 in the payload
 }
 
-// Capture is a capture under way.
+// Capture is a running packet capture.
 type Capture struct {
 	set      Settings
 	fd       int
@@ -39,7 +39,7 @@ type Capture struct {
 
 	mu      sync.Mutex
 	tracker *tracker
-	sample  int // now
+	sample  int // the current sampling ratio
 	err     error
 }
 
@@ -50,7 +50,7 @@ func OpenCapture(set Settings) (*Capture, error) {
 	set.Server = netip.AddrPortFrom(set.Server.Addr().Unmap().WithZone(""), set.Server.Port())
 	ifi, err := net.InterfaceByName(set.Interface)
 	if err != nil {
-		return nil, fmt.Errorf("interface %s: %w", set.Interface, errors.Unwrap(err)) // without what package net puts before
+		return nil, fmt.Errorf("interface %s: %w", set.Interface, errors.Unwrap(err)) // without package net's prefix
 	}
 	c := &Capture{
 		set: set, sample: set.Sample, stop: make(chan struct{}), done: make(chan struct{}), loopback: ifi.Flags&net.FlagLoopback != 0,
@@ -64,7 +64,7 @@ func OpenCapture(set Settings) (*Capture, error) {
 }
 
 func (c *Capture) open(index int) error {
-	// Protocol 0: nothing comes in before the filter is set and it is bound.
+	// With protocol 0, no packet arrives before the filter is attached and the socket is bound.
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
 		return fmt.Errorf("opening a packet socket, which needs CAP_NET_RAW: %w", os.NewSyscallError("socket", err))
@@ -80,7 +80,7 @@ func (c *Capture) open(index int) error {
 	return nil
 }
 
-// filter has the kernel let through one of sample connections, none with 0.
+// filter attaches a kernel filter that accepts one in sample connections, or none if sample is 0.
 func (c *Capture) filter(sample int) error {
 	if sample == 0 {
 		return attach(c.fd)
@@ -88,15 +88,14 @@ func (c *Capture) filter(sample int) error {
 	return attach(c.fd, packets(c.set.Server, false, sample, c.loopback), packets(c.set.Server, true, sample, c.loopback))
 }
 
-// Close ends the capture. It is called once.
+// Close ends the capture. It must be called only once.
 func (c *Capture) Close() error {
 	close(c.stop)
 	<-c.done
 	return os.NewSyscallError("close", unix.Close(c.fd))
 }
 
-// Read returns what was seen since the reading before. After an error the capture has
-// ended.
+// Read returns the statistics since the previous Read. After an error the capture has ended.
 func (c *Capture) Read() (Seen, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +131,7 @@ func (c *Capture) run() {
 	}
 }
 
-// drain takes in the packets that have come, up to the pacer's limit.
+// drain processes the queued packets, up to the pacer's limit.
 func (c *Capture) drain(p *pacer) error {
 	var buf [snap]byte
 	var oob [64]byte
@@ -153,7 +152,7 @@ func (c *Capture) drain(p *pacer) error {
 	return nil
 }
 
-// discard drops the packets that have come, which an earlier filter let through.
+// discard drops the queued packets, which an earlier filter accepted.
 func (c *Capture) discard() {
 	var b [1]byte
 	for {
@@ -163,8 +162,8 @@ func (c *Capture) discard() {
 	}
 }
 
-// packetTime returns the kernel's time of a packet that was read at time now,
-// with a monotonic reading: several may have waited to be read.
+// packetTime returns the kernel's timestamp of a packet that was read at time now, with a monotonic
+// reading. The packet may have waited in the queue.
 func packetTime(oob []byte, now time.Time) time.Time {
 	msgs, err := unix.ParseSocketControlMessage(oob)
 	if err != nil {
@@ -215,16 +214,16 @@ func (c *Capture) turn(p *pacer, now time.Time) error {
 	return nil
 }
 
-// pacer chooses how many connections are looked at by how many packets come.
+// pacer adapts the sampling ratio to the packet rate.
 type pacer struct {
 	limit   int // packets a second
-	floor   int // the sample that was asked for
+	floor   int // the configured sampling ratio
 	packets int // in this second
 	since   time.Time
-	calm    int // seconds in a row with few packets
+	calm    int // consecutive seconds with few packets
 }
 
-// next returns the sample to use from now on, 0 for no packet at all.
+// next returns the new sampling ratio, or 0 to pause the capture.
 func (p *pacer) next(sample int, now time.Time) int {
 	if p.packets > p.limit {
 		p.packets, p.since, p.calm = 0, now, 0

@@ -12,7 +12,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// settled looks until done says that all has come, or a while has passed.
+// settled polls the capture until done is satisfied, or 30 s have passed.
 func settled(t *testing.T, c *Capture, done func(Seen) bool) Seen {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
@@ -28,8 +28,8 @@ func settled(t *testing.T, c *Capture, done func(Seen) bool) Seen {
 	}
 }
 
-// A receiver that reads nothing closes its window, and segments that get lost
-// are seen again.
+// The capture sees the zero window of a receiver that does not read, and the retransmission of lost
+// segments.
 func TestCaptureWindowsAndLoss(t *testing.T) {
 	lab.InNamespace(t, func(t *testing.T) {
 		seen := make(chan struct{})
@@ -90,8 +90,7 @@ func TestCaptureWindowsAndLoss(t *testing.T) {
 	})
 }
 
-// Under more traffic than it is to look at, the capture looks at fewer
-// connections, and its use of the processor stays small.
+// Above MaxPackets the capture samples fewer connections, so that its CPU usage stays small.
 func TestCaptureIsBounded(t *testing.T) {
 	lab.InNamespace(t, func(t *testing.T) {
 		echo := serve(t, "127.0.0.1:0", func(c *net.TCPConn) {
@@ -138,8 +137,8 @@ func TestCaptureIsBounded(t *testing.T) {
 		sent := rounds * connections * 2
 		t.Logf("at least %d packets in %s, %d looked at with a limit of %d a second; one connection in %d in the end; %d missed",
 			sent, took, got.Packets, limit, got.Sample, got.Missed)
-		// As many seconds at the limit, begun ones too, and ten times the limit until
-		// one connection in 1,024 is looked at.
+		// The limit for each started second, and ten more times the limit until the sample is down to one
+		// in 1,024.
 		if most := uint64((took/time.Second + 11) * limit); got.Packets > most {
 			t.Errorf("%d packets were looked at, at most %d may be", got.Packets, most)
 		}

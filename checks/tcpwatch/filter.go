@@ -15,27 +15,27 @@ const (
 	// and an HTTP status line.
 	snap = 60 + 60 + 16
 
-	// MaxSample is the largest number of connections of which one is looked at.
+	// MaxSample is the sparsest sampling ratio: one connection in MaxSample.
 	MaxSample = 1024
 )
 
-// pattern is a part of a filter in the kernel. What fails one of its tests goes on
-// behind it.
+// pattern is one alternative of a BPF filter. A packet that fails one of its tests continues with the next
+// pattern.
 type pattern []bpf.Instruction
 
-// must tests what the instructions load.
+// must appends the load instructions and a test of the loaded value.
 func (p *pattern) must(cond bpf.JumpTest, val uint32, load ...bpf.Instruction) {
 	*p = append(append(*p, load...), bpf.JumpIf{Cond: cond, Val: val})
 }
 
-// be tests the bytes at an offset.
-func (p *pattern) be(addr netip.Addr, at uint32) {
+// matchAddr appends a test for addr at the offset at.
+func (p *pattern) matchAddr(addr netip.Addr, at uint32) {
 	for b := addr.AsSlice(); len(b) > 0; b, at = b[4:], at+4 {
 		p.must(bpf.JumpEqual, binary.BigEndian.Uint32(b), bpf.LoadAbsolute{Off: at, Size: 4})
 	}
 }
 
-// pass ends the pattern: what has passed all tests is let through, up to a length.
+// pass ends the pattern: it accepts up to length bytes of a packet that passed all tests.
 func (p pattern) pass(length uint32) pattern {
 	p = append(p, bpf.RetConstant{Val: length})
 	for i := range p {
@@ -47,7 +47,7 @@ func (p pattern) pass(length uint32) pattern {
 	return p
 }
 
-// attach has the kernel drop what fits none of the patterns before it takes room.
+// attach installs a filter that drops packets matching no pattern before they are queued.
 func attach(fd int, patterns ...pattern) error {
 	var prog pattern
 	for _, p := range patterns {
@@ -66,9 +66,8 @@ func attach(fd int, patterns ...pattern) error {
 	return os.NewSyscallError("setsockopt SO_ATTACH_FILTER", err)
 }
 
-// setBuffer asks for 2 MiB of the kernel's memory for what is not read yet, which it
-// doubles. Without CAP_NET_ADMIN it stays within the system's limit, and more is missed
-// on a busy host.
+// setBuffer requests a receive buffer of 2 MiB, which the kernel doubles. Without CAP_NET_ADMIN the
+// system's limit applies, and a busy host drops more.
 func setBuffer(fd int) error {
 	const size = 2 << 20
 	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, size) == nil {
@@ -77,16 +76,15 @@ func setBuffer(fd int) error {
 	return os.NewSyscallError("setsockopt SO_RCVBUF", unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, size))
 }
 
-// packets fits TCP from or to the server, of one in sample connections, by a hash of the
-// client's port. loopback leaves out the second sight of a packet that leaves and comes
-// in again.
+// packets matches TCP from or to the server, for one in sample connections, chosen by a hash of the
+// client's port. With loopback it skips outgoing packets, which would be seen twice.
 func packets(server netip.AddrPort, from bool, sample int, loopback bool) pattern {
 	var p pattern
 	proto, next, addr := uint32(unix.ETH_P_IP), uint32(9), uint32(12)
 	if server.Addr().Is6() {
 		proto, next, addr = unix.ETH_P_IPV6, 6, 8
 	}
-	ours, theirs := uint32(0), uint32(2) // the ports
+	ours, theirs := uint32(0), uint32(2) // offsets of the ports
 	if !from {
 		addr += uint32(server.Addr().BitLen() / 8) //nolint:gosec // 4 or 16
 		ours, theirs = theirs, ours
@@ -96,14 +94,14 @@ func packets(server netip.AddrPort, from bool, sample int, loopback bool) patter
 		p.must(bpf.JumpNotEqual, unix.PACKET_OUTGOING, bpf.LoadExtension{Num: bpf.ExtType})
 	}
 	p.must(bpf.JumpEqual, unix.IPPROTO_TCP, bpf.LoadAbsolute{Off: next, Size: 1})
-	p.be(server.Addr(), addr)
+	p.matchAddr(server.Addr(), addr)
 	header := bpf.Instruction(bpf.LoadConstant{Dst: bpf.RegX, Val: ipv6Header})
 	if server.Addr().Is4() {
-		p.must(bpf.JumpBitsNotSet, 0x1fff, bpf.LoadAbsolute{Off: 6, Size: 2}) // no fragment but the first
+		p.must(bpf.JumpBitsNotSet, 0x1fff, bpf.LoadAbsolute{Off: 6, Size: 2}) // first fragments only
 		header = bpf.LoadMemShift{Off: 0}
 	}
 	p.must(bpf.JumpEqual, uint32(server.Port()), header, bpf.LoadIndirect{Off: ours, Size: 2})
-	// Ports are given out in steps of two; the multiplication (Knuth's) spreads them.
+	// The kernel assigns ports in steps of two; Knuth's multiplicative hash spreads them.
 	p.must(bpf.JumpEqual, 0, bpf.LoadIndirect{Off: theirs, Size: 2},
 		bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: 2654435761},
 		bpf.ALUOpConstant{Op: bpf.ALUOpShiftRight, Val: 20},

@@ -6,32 +6,32 @@ import (
 )
 
 const (
-	maxFlows   = 4096                 // connections followed at once, 128 bytes each
-	synWait    = time.Second          // after which a SYN counts as unanswered: the kernel sends it again then
-	idle       = 5 * time.Minute      // after which a silent connection is forgotten
-	idleReset  = time.Second          // the same after a reset, which segments under way may follow
-	idleSYN    = 20 * time.Second     // the same where the SYN has no answer; a fifth SYN would come 16 s after the fourth
-	reordering = 3 * time.Millisecond // a gap that is filled within it was never a loss
+	maxFlows   = 4096                 // connections tracked at once, 128 bytes each
+	synWait    = time.Second          // until a SYN counts as unanswered; the kernel retransmits it then
+	idle       = 5 * time.Minute      // until an idle connection is forgotten
+	idleReset  = time.Second          // the same after a reset, which segments in flight may follow
+	idleSYN    = 20 * time.Second     // the same for an unanswered SYN; a fifth SYN would come 16 s after the fourth
+	reordering = 3 * time.Millisecond // a gap filled within this time is reordering, not loss
 )
 
 type flow struct {
-	last    time.Time // when it was last heard of
-	synAt   time.Time // zero where the beginning was not seen
-	reqAt   time.Time // of a request that waits for its answer, zero with none
+	last    time.Time // time of the last packet
+	synAt   time.Time // zero if the SYN was not seen
+	reqAt   time.Time // time of the unanswered request; zero if there is none
 	synSeq  uint32
-	counted bool // among the connections
+	counted bool // already in the connection counters
 	opened  bool // the SYN was answered
-	reset   bool // it is over
+	reset   bool // a RST was seen
 	up      stream
 	down    stream
 }
 
 type stream struct {
-	next  uint32 // the sequence number after the last that was seen
+	next  uint32 // the next expected sequence number
 	known bool
 	fin   bool
-	gap   uint32    // where a gap begins that was not filled yet
-	gapAt time.Time // when it was noticed, zero with none
+	gap   uint32    // start of an unfilled gap
+	gapAt time.Time // when the gap was seen; zero if there is none
 }
 
 // tracker follows the connections to one server. It is a pure state machine.
@@ -46,7 +46,7 @@ func newTracker(server netip.AddrPort, http bool) *tracker {
 	return &tracker{server: server, http: http, flows: map[netip.AddrPort]*flow{}}
 }
 
-// reset forgets the connections, not what was seen of them, after something was missed.
+// reset forgets the connections after packets were missed. It keeps the counters.
 func (t *tracker) reset() { clear(t.flows) }
 
 // serviceProbeWindow marks the SYN of another node's service probe, which is never completed and is no client.
@@ -75,8 +75,8 @@ func (t *tracker) packet(s *segment, now time.Time) {
 	}
 }
 
-// flow finds a connection, or begins to follow it in the middle. What has no
-// data may be the end of one that is forgotten already.
+// flow finds a connection, or starts tracking it mid-stream. A segment without data starts none, because
+// it may be the tail of a forgotten connection.
 func (t *tracker) flow(client netip.AddrPort, s *segment, now time.Time) *flow {
 	f := t.flows[client]
 	if f == nil {
@@ -105,7 +105,7 @@ func (t *tracker) room(client netip.AddrPort) *flow {
 	return f
 }
 
-// open takes in a SYN: a new connection, or the same attempt again.
+// open handles a SYN: a new connection, or a retransmission.
 func (t *tracker) open(s *segment, now time.Time) {
 	f := t.flows[s.src]
 	if f != nil && !f.opened && !f.reset && f.synSeq == s.seq {
@@ -130,7 +130,7 @@ func (t *tracker) unanswered(f *flow) {
 
 func (t *tracker) fromClient(f *flow, s *segment, now time.Time) {
 	if s.flags&flagRST != 0 {
-		f.reset = true // the client's own decision, whatever its reason
+		f.reset = true // a client's reset is not the server's failure
 		return
 	}
 	again := t.advance(&f.up, s, now)
@@ -221,7 +221,7 @@ func (t *tracker) advance(st *stream, s *segment, now time.Time) (again bool) {
 	return again
 }
 
-// close takes in a FIN. The connection is done once both sides have sent one.
+// close handles a FIN. The connection is done once both sides have sent one.
 func (t *tracker) close(st *stream, f *flow, s *segment, client netip.AddrPort) {
 	if s.flags&flagFIN == 0 {
 		return

@@ -84,7 +84,7 @@ func TestTracker(t *testing.T) {
 			Seen{Good: 1, Handshake: hs, Segments: 2, Answers: 1}},
 		{"aborted by the client", false, after(step{3 * ms, true, flagRST, 100, "", 0}, step{at: 2000 * ms}),
 			Seen{Handshake: hs}},
-		{"ended in order without a word", false, after(step{3 * ms, false, flagFIN | flagACK, 500, "", 0},
+		{"ended in order without data", false, after(step{3 * ms, false, flagFIN | flagACK, 500, "", 0},
 			step{4 * ms, true, flagFIN | flagACK, 100, "", 0}, step{5 * ms, false, flagACK, 501, "", 0}),
 			Seen{Good: 1, Handshake: hs, Answers: 2}},
 		{"sent again", false, after(step{3 * ms, true, flagACK, 100, "hello", 0}, step{203 * ms, true, flagACK, 100, "hello", 0},
@@ -126,8 +126,7 @@ func TestTracker(t *testing.T) {
 	}
 }
 
-// However many clients there are, the memory is bounded, and those that are
-// left out are counted. What is silent is forgotten.
+// The flow table is bounded, connections beyond it are counted, and idle ones expire.
 func TestTrackerIsBounded(t *testing.T) {
 	tr := newTracker(serverAddr, false)
 	now := time.Unix(1000, 0)
@@ -166,7 +165,7 @@ func TestPacer(t *testing.T) {
 		expect(want)
 	}
 	second(0)
-	expect(MaxSample) // it rested for a second
+	expect(MaxSample) // after a pause of one second
 	for range calmPeriods {
 		second(24)
 	}
@@ -205,7 +204,7 @@ func packet6(data string) []byte {
 }
 
 func TestParsePacket(t *testing.T) {
-	got, ok := parsePacket(packet4("GET /", 12)[:ipv4Header+tcpHeader+12+3]) // as it was cut
+	got, ok := parsePacket(packet4("GET /", 12)[:ipv4Header+tcpHeader+12+3]) // truncated by the capture
 	want := segment{src: clientAddr, dst: serverAddr, seq: 7, flags: flagACK, window: 512, length: 5, data: []byte("GET")}
 	same := cmp.Options{cmp.AllowUnexported(segment{}), cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })}
 	if d := cmp.Diff(want, got, same); !ok || d != "" {
@@ -250,8 +249,8 @@ func TestStatusOf(t *testing.T) {
 	}
 }
 
-// FuzzPackets follows whatever comes: 1 byte for the time that passes, 1 for
-// the length, then a packet, and so on.
+// FuzzPackets tracks arbitrary packets. The input repeats one byte of elapsed time, one byte of length,
+// and a packet.
 func FuzzPackets(f *testing.F) {
 	seed := func(packets ...[]byte) {
 		var b []byte

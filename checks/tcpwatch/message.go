@@ -30,7 +30,7 @@ func openSocket(groups ...uint) (*nl.NetlinkSocket, error) {
 	return s, nil
 }
 
-// dump asks for all live connections to targets, which are of one address family.
+// dump lists the open connections to targets, which must share an address family.
 func dump(from *nl.SocketHandle, targets []netip.AddrPort) (out map[netip.AddrPort][]Socket, err error) {
 	for range dumpAttempts {
 		var bad error
@@ -56,7 +56,7 @@ func dump(from *nl.SocketHandle, targets []netip.AddrPort) (out map[netip.AddrPo
 	return out, nil
 }
 
-// drain calls f with connections that ended. lost says that some are missing.
+// drain calls f for each connection that has ended. lost is set if notifications were dropped.
 func drain(from *nl.NetlinkSocket, f func(Socket)) (lost bool, err error) {
 	buf := make([]byte, nl.RECEIVE_BUFFER_SIZE)
 	for {
@@ -90,17 +90,17 @@ func drain(from *nl.NetlinkSocket, f func(Socket)) (lost bool, err error) {
 	}
 }
 
-// messages fits those of connections to target.
+// messages matches the sock_diag messages about connections to target.
 func messages(target netip.AddrPort) pattern {
 	const base = unix.SizeofNlMsghdr
 	var p pattern
 	p.must(bpf.JumpEqual, uint32(family(target.Addr())), bpf.LoadAbsolute{Off: base, Size: 1})
 	p.must(bpf.JumpEqual, uint32(target.Port()), bpf.LoadAbsolute{Off: base + 6, Size: 2})
-	p.be(target.Addr(), base+24)
+	p.matchAddr(target.Addr(), base+24)
 	return p.pass(1 << 16)
 }
 
-// Of linux/inet_diag.h and linux/tcp.h, what x/sys/unix does not have.
+// Constants from linux/inet_diag.h and linux/tcp.h that x/sys/unix lacks.
 const (
 	sockDiagByFamily = 20
 	destroyTCP4      = 1 // multicast groups SKNLGRP_INET_TCP_DESTROY
@@ -117,7 +117,7 @@ const (
 	infoSize    = 216
 )
 
-const timerRetransmit = 1 // of idiag_timer
+const timerRetransmit = 1 // a value of idiag_timer
 
 // States of a TCP socket (net/tcp_states.h).
 const (
@@ -128,15 +128,15 @@ const (
 
 // Socket is one TCP socket as the kernel describes it.
 type Socket struct {
-	Cookie   uint64 // identifies it as long as it lives
+	Cookie   uint64 // unique for the socket's lifetime
 	State    uint8
-	Timeouts uint8         // retransmission timeouts in a row
-	Waits    time.Duration // since the last segment that waits for its acknowledgement was sent; 0 when none does
+	Timeouts uint8         // consecutive retransmission timeouts
+	Waits    time.Duration // time since the unacknowledged segment was last sent; 0 if there is none
 	RTT      time.Duration
 
-	Retransmits uint32 // segments sent again, SYN included
+	Retransmits uint32 // retransmitted segments, including SYNs
 	SegsIn      uint32
-	DataOut     uint32 // segments with data, those sent again included
+	DataOut     uint32 // data segments sent, including retransmissions
 	Acked       uint64 // bytes the other side acknowledged; SYN and FIN count as one each
 	Sent        uint64 // bytes sent for the first time
 	Received    uint64 // bytes received
@@ -144,7 +144,7 @@ type Socket struct {
 
 var errShort = errors.New("the kernel's message is too short")
 
-// parse reads a struct inet_diag_msg and the tcp_info behind it.
+// parse reads a struct inet_diag_msg and the tcp_info that follows it.
 func parse(b []byte) (Socket, error) {
 	if len(b) < messageSize {
 		return Socket{}, errShort
@@ -163,7 +163,7 @@ func parse(b []byte) (Socket, error) {
 	u32 := func(at int) uint32 { return binary.NativeEndian.Uint32(info[at:]) }
 	u64 := func(at int) uint64 { return binary.NativeEndian.Uint64(info[at:]) }
 	s.RTT = time.Duration(u32(68)) * time.Microsecond
-	if b[2] == timerRetransmit { // it runs from the timeout down to 0
+	if b[2] == timerRetransmit { // the timer counts down from the timeout
 		timeout := time.Duration(u32(8)) * time.Microsecond
 		s.Waits = max(0, timeout-time.Duration(binary.NativeEndian.Uint32(b[52:]))*time.Millisecond)
 	}
@@ -175,7 +175,7 @@ func parse(b []byte) (Socket, error) {
 	return s, nil
 }
 
-// attribute does not panic, as the library's, where the last padding is missing.
+// attribute finds a netlink attribute. Unlike the library, it does not panic if the final padding is missing.
 func attribute(b []byte, typ uint16) ([]byte, error) {
 	for len(b) >= unix.SizeofRtAttr {
 		size := int(binary.NativeEndian.Uint16(b))
@@ -200,7 +200,7 @@ func destination(b []byte) netip.AddrPort {
 	return netip.AddrPortFrom(addr, binary.BigEndian.Uint16(b[6:]))
 }
 
-// request asks for the live connections to targets alone.
+// request builds a dump request for the open connections to targets.
 func request(targets []netip.AddrPort) []byte {
 	var b [requestSize]byte
 	b[0], b[1], b[2] = family(targets[0].Addr()), unix.IPPROTO_TCP, 1<<(attrInfo-1)

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// message makes what the kernel sends for one socket.
+// message builds the kernel's sock_diag message for one socket.
 func message(remote netip.AddrPort, state byte, cookie uint64, fill func(info []byte)) []byte {
 	b := make([]byte, messageSize+unix.SizeofRtAttr+infoSize)
 	b[0], b[1], b[2] = family(remote.Addr()), state, timerRetransmit
@@ -48,7 +48,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// A kernel that says less than is needed is told from a message that is broken.
+// The short tcp_info of an old kernel is distinguished from a truncated message.
 func TestParseRefuses(t *testing.T) {
 	whole := message(netip.MustParseAddrPort("10.9.1.1:9100"), stateEstablished, 1, nil)
 	for n := range len(whole) {
@@ -74,7 +74,7 @@ func TestEnded(t *testing.T) {
 		{"answered", Socket{Acked: 12, Sent: 10, SegsIn: 5, Received: 100}, Seen{Good: 1}},
 		{"answered, then reset", Socket{Acked: 11, Sent: 10, SegsIn: 5, Received: 100}, Seen{Good: 1}},
 		{"one-way, ended in order", Socket{Acked: 12, Sent: 10, SegsIn: 4}, Seen{Good: 1}},
-		{"closed without a word", Socket{Acked: 2, SegsIn: 3}, Seen{Good: 1}},
+		{"closed without data", Socket{Acked: 2, SegsIn: 3}, Seen{Good: 1}},
 		{"reset after the request", Socket{Acked: 11, Sent: 10, SegsIn: 3}, Seen{Reset: 1}},
 		{"reset with the request under way", Socket{Acked: 1, Sent: 10, SegsIn: 2}, Seen{Reset: 1}},
 		{"reset at once", Socket{Acked: 1, SegsIn: 2}, Seen{Reset: 1}},
@@ -88,12 +88,12 @@ func TestEnded(t *testing.T) {
 	}
 }
 
-// A connection is counted once, whatever is seen of it and however often; and
-// those of before are not judged.
+// A connection is counted once, however often it is seen. Connections older than the watch are not
+// counted.
 func TestWatcherCounts(t *testing.T) {
 	now := time.Now()
 	w := &Sockets{known: map[uint64]known{}}
-	w.see(Socket{Cookie: 1, State: stateEstablished, Received: 50, DataOut: 100, Retransmits: 9}, now) // there already
+	w.see(Socket{Cookie: 1, State: stateEstablished, Received: 50, DataOut: 100, Retransmits: 9}, now) // older than the watch
 	w.begun, w.seen = true, Seen{}
 	w.see(Socket{Cookie: 1, State: stateEstablished, Received: 60, DataOut: 110, Retransmits: 10}, now)
 	w.see(Socket{Cookie: 2, State: stateSynSent}, now)
@@ -105,8 +105,8 @@ func TestWatcherCounts(t *testing.T) {
 	w.end(Socket{Cookie: 2, Retransmits: 3})
 	w.end(Socket{Cookie: 1, Acked: 200, Received: 70, DataOut: 111, Retransmits: 10})
 	w.end(Socket{Cookie: 4, SegsIn: 1})
-	w.see(Socket{Cookie: 5, State: stateSynSent, Waits: synPatience - 1}, now)
-	w.see(Socket{Cookie: 6, State: stateSynSent, Waits: synPatience}, now)
+	w.see(Socket{Cookie: 5, State: stateSynSent, Waits: synTimeout - 1}, now)
+	w.see(Socket{Cookie: 6, State: stateSynSent, Waits: synTimeout}, now)
 	w.see(Socket{Cookie: 5, State: stateEstablished, Received: 1}, now)
 	w.end(Socket{Cookie: 5, Acked: 2, SegsIn: 1, Received: 1})
 	w.end(Socket{Cookie: 6})

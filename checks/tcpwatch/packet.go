@@ -26,12 +26,12 @@ type segment struct {
 	seq      uint32
 	flags    byte
 	window   uint16
-	length   uint32 // of the data, also where not all of it was captured
-	data     []byte // what was captured of it; valid until the next packet
+	length   uint32 // payload length, even if the capture was truncated
+	data     []byte // the captured payload; valid until the next packet
 }
 
-// parsePacket reads a packet from its IP header on. It takes neither fragments nor IPv6
-// extension headers: the filter lets none through.
+// parsePacket parses a packet from its IP header on. It rejects later fragments and IPv6 extension
+// headers, as does the filter.
 func parsePacket(b []byte) (s segment, ok bool) {
 	if len(b) < ipv4Header {
 		return s, false
@@ -74,7 +74,7 @@ func parsePacket(b []byte) (s segment, ok bool) {
 	return s, true
 }
 
-// isRequest says whether data begins an HTTP/1 request: capital letters and a blank.
+// isRequest reports whether data starts an HTTP/1 request: upper-case letters and a space.
 func isRequest(data []byte) bool {
 	for i, c := range data {
 		if c == ' ' {
@@ -87,7 +87,7 @@ func isRequest(data []byte) bool {
 	return false
 }
 
-// statusOf reads the status code of an HTTP/1 answer; 0 when data begins none.
+// statusOf returns the status code if data starts an HTTP/1 response, and otherwise 0.
 func statusOf(data []byte) int {
 	const line = "HTTP/1.x 200"
 	if len(data) < len(line) || string(data[:7]) != line[:7] || data[8] != ' ' {

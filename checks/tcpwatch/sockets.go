@@ -16,19 +16,19 @@ import (
 // maxKnown bounds how many live connections are remembered (56 bytes each).
 const maxKnown = 32 << 10
 
-// forgetAfter is how long a connection is remembered that is in no dump any
-// more and was not reported as ended: its application has not closed it yet.
+// forgetAfter is how long a connection is remembered after it left the dumps without being reported as
+// ended, because its application has not closed it yet.
 const forgetAfter = 10 * time.Minute
 
-// synPatience is how long the answer to a SYN may take: many times a round trip
-// within or between data centres, and less than any sensible connect timeout.
-const synPatience = 250 * time.Millisecond
+// synTimeout is how long the reply to a SYN may take: many times a round trip within or between data
+// centres, and less than any sensible connect timeout.
+const synTimeout = 250 * time.Millisecond
 
-// Sockets watches this host's connections to one server, for one goroutine.
+// Sockets watches this host's connections to one server. It is not safe for concurrent use.
 type Sockets struct {
 	target netip.AddrPort
 	live   *nl.SocketHandle
-	ended  *nl.NetlinkSocket // of a multicast group; it is read without waiting
+	ended  *nl.NetlinkSocket // joined to a multicast group, and read without blocking
 	known  map[uint64]known
 	seen   Seen
 	begun  bool
@@ -40,12 +40,11 @@ type known struct {
 	counted     bool // in Good, Unanswered, Refused or Reset
 	retransmits uint32
 	dataOut     uint32
-	at          time.Time // of the last dump that had it
+	at          time.Time // time of the last dump that listed it
 }
 
-// OpenSockets begins to watch in the thread's network namespace, and does not judge the
-// connections that are there. With CAP_NET_ADMIN it copes with more that end between
-// two reads.
+// OpenSockets starts watching in the thread's network namespace, and ignores connections that are already
+// established. With CAP_NET_ADMIN it can buffer more ended connections between two reads.
 func OpenSockets(target netip.AddrPort) (*Sockets, error) {
 	target = netip.AddrPortFrom(target.Addr().Unmap().WithZone(""), target.Port())
 	group := uint(destroyTCP6)
@@ -90,7 +89,7 @@ func (w *Sockets) Close() error {
 	return nil
 }
 
-// Read returns what happened since the reading before.
+// Read returns the statistics since the previous Read.
 func (w *Sockets) Read() (Seen, error) {
 	err := w.look(time.Now())
 	seen := w.seen
@@ -148,14 +147,14 @@ func (w *Sockets) see(s Socket, now time.Time) {
 	case !ok && len(w.known) >= maxKnown:
 		return
 	case !ok && !w.begun && s.State != stateSynSent:
-		k = known{counted: true, retransmits: s.Retransmits, dataOut: s.DataOut} // of before our time
+		k = known{counted: true, retransmits: s.Retransmits, dataOut: s.DataOut} // older than the watch
 	}
 	k.at = now
 	w.progress(&k, &s)
 	if !k.counted {
 		switch {
 		case s.State == stateSynSent:
-			if s.Timeouts > 0 || s.Waits >= synPatience {
+			if s.Timeouts > 0 || s.Waits >= synTimeout {
 				w.seen.Unanswered++
 				k.counted = true
 			}
@@ -167,7 +166,7 @@ func (w *Sockets) see(s Socket, now time.Time) {
 	w.known[s.Cookie] = k
 }
 
-// progress adds what was sent since the connection was last looked at.
+// progress adds the segments sent since the connection was last seen.
 func (w *Sockets) progress(k *known, s *Socket) {
 	if s.DataOut >= k.dataOut {
 		w.seen.Segments += uint64(s.DataOut - k.dataOut)
@@ -188,8 +187,8 @@ func (w *Sockets) end(s Socket) {
 	w.seen.ended(&s)
 }
 
-// ended judges a connection by its last counters. Acknowledged bytes count SYN and
-// FIN as one each, so who is one short was broken off.
+// ended classifies a connection by its final counters. SYN and FIN count as one acknowledged byte each, so
+// a connection that is one short was aborted.
 func (seen *Seen) ended(s *Socket) {
 	switch {
 	case s.Acked == 0 && s.SegsIn == 0:
@@ -199,7 +198,7 @@ func (seen *Seen) ended(s *Socket) {
 	case s.Received > 0, s.Acked >= s.Sent+2:
 		seen.Good++
 	case s.Sent == 0 && s.SegsIn <= 1:
-		// This host broke off itself: that is how HAProxy ends its own checks.
+		// This host aborted it, which is how HAProxy ends its own checks.
 	default:
 		seen.Reset++
 	}

@@ -28,8 +28,8 @@ func reset(c *net.TCPConn) {
 	c.Close()
 }
 
-// ask makes one HTTP request on a connection of its own, for which it waits until limit.
-func ask(to netip.AddrPort, limit time.Duration) error {
+// httpGet makes one HTTP request on its own connection, with limit as the connect timeout.
+func httpGet(to netip.AddrPort, limit time.Duration) error {
 	d := net.Dialer{Timeout: limit, KeepAlive: -1}
 	c, err := d.Dial("tcp", to.String())
 	if err != nil {
@@ -53,11 +53,10 @@ func abort(to netip.AddrPort) error {
 	return err
 }
 
-// patience is how long a connection that ends by itself may take.
-const patience = 30 * time.Second
+// waitLimit bounds the operations that should finish.
+const waitLimit = 30 * time.Second
 
-// Each thing that can become of a connection is seen as what it is, by the kernel's
-// sockets and by the packets, over both address families.
+// Both Sockets and Capture classify each outcome of a connection correctly, over both address families.
 func TestOutcomes(t *testing.T) {
 	for _, ip := range []string{"127.0.0.1", "::1"} {
 		asked := 0
@@ -66,7 +65,7 @@ func TestOutcomes(t *testing.T) {
 			if _, err := c.Read(make([]byte, 100)); err != nil {
 				return
 			}
-			time.Sleep(20 * time.Millisecond) // of which a busy machine may hide some from the capture
+			time.Sleep(20 * time.Millisecond) // on a busy machine the capture may measure less
 			status := "200 OK"
 			if asked++; asked%3 == 0 {
 				status = "500 Oh no"
@@ -78,21 +77,21 @@ func TestOutcomes(t *testing.T) {
 			reset(c)
 		}
 		request := func(limit time.Duration) func(netip.AddrPort) error {
-			return func(to netip.AddrPort) error { return ask(to, limit) }
+			return func(to netip.AddrPort) error { return httpGet(to, limit) }
 		}
 		tests := []struct {
 			name string
-			to   any // a port, or what serves it
+			to   any // a port or a handler
 			n    int
 			act  func(netip.AddrPort) error
 			want Seen
 		}{
-			{"500 to every third", third, 30, request(patience), Seen{Good: 30, Status: [6]uint64{2: 20, 5: 10}}},
-			{"resets at once", reset, 30, request(patience), Seen{Reset: 30}},
-			{"resets when asked", resetLater, 10, request(patience), Seen{Reset: 10}},
-			{"refuses", uint16(9), 30, request(patience), Seen{Refused: 30}},
+			{"500 to every third", third, 30, request(waitLimit), Seen{Good: 30, Status: [6]uint64{2: 20, 5: 10}}},
+			{"resets at once", reset, 30, request(waitLimit), Seen{Reset: 30}},
+			{"resets when asked", resetLater, 10, request(waitLimit), Seen{Reset: 10}},
+			{"refuses", uint16(9), 30, request(waitLimit), Seen{Refused: 30}},
 			{"silent", uint16(7), 10, request(50 * time.Millisecond), Seen{Unanswered: 10}},
-			{"silent, and asked again", uint16(7), 2, request(2 * time.Second), Seen{Unanswered: 2}}, // the kernel sends a SYN again after one
+			{"silent, and asked again", uint16(7), 2, request(2 * time.Second), Seen{Unanswered: 2}}, // the kernel retransmits the SYN after 1 s
 			{"aborted by this host", resetLater, 10, abort, Seen{}},
 		}
 		for _, tt := range tests {
@@ -140,7 +139,7 @@ func TestOutcomes(t *testing.T) {
 					t.Errorf("%s, %s: %+v", ip, tt.name, packets)
 				}
 				tt.want.Status = [6]uint64{}
-				for end := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
+				for end := time.Now().Add(waitLimit); ; time.Sleep(time.Millisecond) {
 					if err = w.look(time.Now()); outcome(w.seen) == tt.want || time.Now().After(end) {
 						break
 					}
@@ -154,9 +153,9 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// A SYN without an answer counts while its connection still waits: whoever
-// breaks it off himself, as HAProxy does, leaves nothing behind to count.
-func TestUnansweredWhileItWaits(t *testing.T) {
+// An unanswered SYN must count while its connection is still open: a client that aborts it, as HAProxy
+// does, leaves no counters.
+func TestUnansweredSYNCountsWhileOpen(t *testing.T) {
 	lab.InNamespace(t, func(t *testing.T) {
 		lab.Command(t, "nft add table ip t")
 		lab.Command(t, "nft add chain ip t i { type filter hook input priority 0 ; }")
@@ -174,9 +173,9 @@ func TestUnansweredWhileItWaits(t *testing.T) {
 			return
 		}
 		defer unix.Close(fd)
-		_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: to.Addr().As4(), Port: int(to.Port())}) // it is under way
+		_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: to.Addr().As4(), Port: int(to.Port())}) // returns EINPROGRESS
 		var got Seen
-		for end := time.Now().Add(patience); got.Unanswered == 0 && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		for end := time.Now().Add(waitLimit); got.Unanswered == 0 && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 			if got, err = w.Read(); err != nil {
 				t.Error(err)
 				return
@@ -185,7 +184,7 @@ func TestUnansweredWhileItWaits(t *testing.T) {
 		if got.Unanswered != 1 {
 			t.Errorf("%+v", got)
 		}
-		// A reading never waits for something to happen.
+		// Read does not block.
 		best := time.Hour
 		for range 10 {
 			begin := time.Now()
@@ -200,8 +199,7 @@ func TestUnansweredWhileItWaits(t *testing.T) {
 	})
 }
 
-// What a reading costs, with many connections to the server and as many to
-// another one.
+// Measures a Read with many connections to the server, and as many to another one.
 func TestCost(t *testing.T) {
 	const n = 1000
 	lab.InNamespace(t, func(t *testing.T) {

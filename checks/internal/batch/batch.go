@@ -18,7 +18,7 @@ const MaxQueries = 1024
 // Group batches the queries Q for each table T. The zero value is ready to use.
 type Group[T comparable, Q, R any] struct {
 	mu      sync.Mutex
-	origin  time.Time // of all windows
+	origin  time.Time // base of all windows
 	batches map[batchKey[T]]*batch[Q, R]
 }
 
