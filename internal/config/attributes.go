@@ -11,8 +11,8 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// Attributes say how routes look to a router, by rank and by state. What a row
-// leaves out is as the service has it.
+// Attributes is a router's table of BGP path attributes, by rank and by state. Values that a row omits
+// come from the service.
 type Attributes struct {
 	Ranks    []Row `yaml:"ranks" doc:"attributes for rank 0, 1, …"`
 	Worst    *Row  `yaml:"worst" doc:"for ranks not listed; also the default for draining and degraded"`
@@ -70,7 +70,7 @@ func (a *Attributes) TakeoverRow(s *Service, level uint32) Row {
 	return row
 }
 
-// State is what a node is about with a service, as far as routers are told.
+// State is a node's state for a service, as signalled to routers.
 type State uint8
 
 // The states.
@@ -80,7 +80,7 @@ const (
 	Degraded
 )
 
-// Tells says whether the router is told of a service.
+// Tells reports whether a service is announced to the router.
 func (r *Router) Tells(service string) bool {
 	return len(r.Services) == 0 || slices.Contains(r.Services, service)
 }
@@ -107,8 +107,8 @@ func wellKnown(name string) (std uint32, ok bool) {
 // Community is a standard community (RFC 1997), or a large one (RFC 8092).
 type Community struct {
 	Text  string    // as it is written
-	Std   uint32    // where large is zero
-	Large [3]uint32 // no AS has the number 0, with which it would begin
+	Std   uint32    // used if Large is zero
+	Large [3]uint32 // never zero when set, because AS 0 is reserved
 }
 
 // MarshalText returns the community as it was written.
@@ -147,7 +147,7 @@ func (c *Community) UnmarshalText(b []byte) error {
 	}
 }
 
-// allowed refuses communities that would break what rhid is for.
+// allowed rejects communities that would break failover or drop the service's traffic.
 func allowed(std uint32) error {
 	switch std {
 	case communityGracefulShutdown:
@@ -162,7 +162,7 @@ func allowed(std uint32) error {
 type Communities []Community
 
 func (v *validator) attributeTable(p strict.Path, a *Attributes) {
-	if a == nil || !v.doc.Has(p) { // absent, or the site's
+	if a == nil || !v.doc.Has(p) { // absent, or inherited from the site
 		return
 	}
 	v.refuse(len(a.Ranks) == 0 && a.Worst == nil && a.Draining == nil && a.Degraded == nil && a.Takeover == nil,
@@ -181,7 +181,7 @@ func (a *Attributes) each(p strict.Path, f func(strict.Path, *Row)) {
 	}
 }
 
-// rowsFit refuses what the session of a node with a router never carries.
+// rowsFit rejects attributes that the session type, iBGP or eBGP, does not carry.
 func (v *validator) rowsFit(n *Node, r placedRouter) {
 	p := r.path.With("attributes")
 	if r.Attributes == nil || !v.doc.Has(p) {
@@ -195,7 +195,7 @@ func (v *validator) rowsFit(n *Node, r placedRouter) {
 	})
 }
 
-// communityList validates communities that rhid is to set besides its own.
+// communityList validates configured communities, which must not collide with those that rhid sets.
 func (v *validator) communityList(p strict.Path, list Communities) {
 	seen := map[Community]strict.Path{}
 	for i, c := range list {
@@ -208,7 +208,7 @@ func (v *validator) communityList(p strict.Path, list Communities) {
 	}
 }
 
-func (v *validator) told(p strict.Path, r *Router) {
+func (v *validator) routerServices(p strict.Path, r *Router) {
 	v.refuse(r.Services != nil && len(r.Services) == 0, p, "must not be empty; without it all services are announced to the router")
 	seen := map[string]strict.Path{}
 	for i, name := range r.Services {

@@ -14,8 +14,7 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// UnmarshalNode decodes a check: the keys that all types share, and beside
-// them those of its type.
+// UnmarshalNode decodes a check: the keys that all types share, and those of its own type.
 func (c *Check) UnmarshalNode(d *strict.Decoder, n *strict.Node) {
 	var typ checks.Type
 	known := false
@@ -50,7 +49,7 @@ func TypeOf(name string) (checks.Type, bool) {
 	return types[i], true
 }
 
-// NeedsTarget is the kind of target that the check has.
+// NeedsTarget returns the kind of target that the check needs.
 func (c *Check) NeedsTarget() checks.TargetKind {
 	typ, _ := TypeOf(c.Type)
 	return typ.NeedsTarget(c.Options)
@@ -64,7 +63,7 @@ func typeNames() []string {
 	return names
 }
 
-// UnmarshalNode decodes the name of a check, a check in place, or a composition.
+// UnmarshalNode decodes the name of a check, an inline check, or a composition.
 func (r *CheckRef) UnmarshalNode(d *strict.Decoder, n *strict.Node) {
 	switch {
 	case n.Kind != strict.Map:
@@ -78,7 +77,7 @@ func (r *CheckRef) UnmarshalNode(d *strict.Decoder, n *strict.Node) {
 	}
 }
 
-// isGroup says whether a mapping is a composition rather than a check.
+// isGroup reports whether a mapping is a composition rather than a check.
 func isGroup(n *strict.Node) bool {
 	return n.Get("type") == nil &&
 		slices.ContainsFunc([]string{"all", "any", "at_least", "of", "score"}, func(key string) bool { return n.Get(key) != nil })
@@ -94,8 +93,8 @@ func (s *Server) UnmarshalNode(d *strict.Decoder, n *strict.Node) {
 	d.Decode(n, &s.Address)
 }
 
-// Check is a named or inline check: what all types share, and the options of
-// its type (checks.Options), which stand beside them in the same mapping.
+// Check is a named or inline check. Its mapping holds both the keys that all types share and the options
+// of its type (checks.Options).
 type Check struct {
 	Type            string `yaml:"type" required:"true" doc:"the check type"`
 	checks.Timing   `yaml:",inline"`
@@ -115,7 +114,7 @@ type Check struct {
 	Maintenance     string            `yaml:"maintenance" default:"standby" enum:"standby,withdraw" doc:"action during maintenance"`
 	AllowVIP        bool              `yaml:"allow_vip" doc:"let the probe go to one of rhid's own VIPs"`
 
-	Options checks.Options `yaml:",inline"` // of the type
+	Options checks.Options `yaml:",inline"` // specific to the type
 }
 
 // Servers is a pool of servers behind a service.
@@ -133,14 +132,14 @@ type Server struct {
 	Backup  bool   `yaml:"backup" doc:"it counts only while the others are fewer than min_healthy, and the service is degraded then"`
 }
 
-// CheckRef is the name of a check, a check written in place, or a composition.
+// CheckRef is the name of a check, an inline check, or a composition.
 type CheckRef struct {
 	Name   string
 	Inline *Check
 	Group  *Group
 }
 
-// Group joins checks by name. One of all, any, at_least and score is set.
+// Group combines named checks. One of all, any, at_least and score is set.
 type Group struct {
 	All     []CheckRef    `yaml:"all" doc:"names of checks, or compositions, that must all be up"`
 	Any     []CheckRef    `yaml:"any" doc:"checks of which at least one must be up"`
@@ -149,14 +148,14 @@ type Group struct {
 	Score   *Score        `yaml:"score" doc:"up and down by the weight of what is up"`
 }
 
-// Score judges several indicators together.
+// Score combines checks by weight, with two thresholds.
 type Score struct {
 	Up   int      `yaml:"up" required:"true" min:"1" max:"100" doc:"up when what is up has this percentage of the weight, or more"`
 	Down int      `yaml:"down" required:"true" min:"1" max:"100" doc:"down below this percentage; in between it stays what it was"`
 	Of   []Scored `yaml:"of" required:"true" doc:"the weighted checks"`
 }
 
-// Scored is one indicator of a score.
+// Scored is one weighted check of a Score.
 type Scored struct {
 	Check  CheckRef `yaml:"check" required:"true" doc:"name of a check, or a composition"`
 	Weight int      `yaml:"weight" default:"1" min:"1" max:"1000" doc:"its weight"`
@@ -164,9 +163,9 @@ type Scored struct {
 
 // Leaf is a check that a service uses.
 type Leaf struct {
-	Name        string // a check in place has the service's
+	Name        string // an inline check takes the service's name
 	Check       *Check
-	OverServers bool // it runs for each of the service's servers, and not for the node
+	OverServers bool // runs once for each of the service's servers, instead of once for the node
 	Targets     []string
 }
 
@@ -191,14 +190,14 @@ func (c *Config) Leaves(s *Service) []Leaf {
 	return out
 }
 
-// CheckOf returns the check that a reference without a group is to. It is nil
-// only where validation failed.
+// CheckOf returns the name and the check of a reference that is not a group. The check is nil only if
+// validation failed.
 func (c *Config) CheckOf(s *Service, r *CheckRef) (string, *Check) {
 	return cmp.Or(r.Name, s.Of()), c.CheckOfRef(r)
 }
 
-// overServers says whether a check runs for each of the service's servers: one
-// that can be aimed, and has no address of its own.
+// overServers reports whether a check runs for each of the service's servers: it takes a target, and has
+// no address of its own.
 func (s *Service) overServers(c *Check) bool {
 	if s.Servers == nil || c.Address != "" || c.Options == nil {
 		return false
@@ -207,7 +206,7 @@ func (s *Service) overServers(c *Check) bool {
 	return c.NeedsTarget() != checks.TargetNone && !typ.PerService
 }
 
-// each visits the references without a group, in the order of the file.
+// each visits the references that are not groups, in the order of the file.
 func (r *CheckRef) each(visit func(*CheckRef)) {
 	if r.Group == nil {
 		visit(r)
@@ -219,7 +218,7 @@ func (r *CheckRef) each(visit func(*CheckRef)) {
 	}
 }
 
-// Members returns what a group joins.
+// Members returns the operands of a group.
 func (g *Group) Members() []*CheckRef {
 	var out []*CheckRef
 	for _, list := range [][]CheckRef{g.All, g.Any, g.Of} {
@@ -235,7 +234,7 @@ func (g *Group) Members() []*CheckRef {
 	return out
 }
 
-// Rules are the rules of health of the check.
+// Rules returns the check's window, rate and latency rules.
 func (c *Check) Rules() checks.Rules {
 	var out checks.Rules
 	if c.Window != nil {

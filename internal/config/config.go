@@ -37,7 +37,7 @@ type Config struct {
 	Written Written `yaml:"-"`
 }
 
-// Cluster says how the nodes keep in touch. With one node nothing of it is used.
+// Cluster configures membership, gossip and failure detection.
 type Cluster struct {
 	Name            string        `yaml:"name" default:"rhid" doc:"the cluster's name; hosts with another name are kept out"`
 	Port            int           `yaml:"port" default:"7946" min:"1" max:"65535" doc:"UDP and TCP port of the gossip, the same on every node"`
@@ -71,25 +71,25 @@ type Control struct {
 	Report *Report `yaml:"report" doc:"where applications report their results over HTTP; nowhere by default"`
 }
 
-// Report is an HTTP endpoint for reports alone.
+// Report is the HTTP endpoint at which applications report their results.
 type Report struct {
 	Endpoint  `yaml:",inline"`
 	TokenFile string `yaml:"token_file" required:"true" doc:"file whose first line is the token of each request, 16 bytes or more"`
 }
 
-// Endpoint is where HTTP is answered on the network.
+// Endpoint is an HTTP listener.
 type Endpoint struct {
 	Listen string       `yaml:"listen" required:"true" doc:"IP address and port, as 127.0.0.1:9151; self is the node's own address"`
 	TLS    *EndpointTLS `yaml:"tls" doc:"for HTTPS, without which only loopback may be listened on: the token would be read on the network"`
 }
 
-// EndpointTLS is what an endpoint shows its clients.
+// EndpointTLS is the server certificate of an Endpoint.
 type EndpointTLS struct {
 	CertFile string `yaml:"cert_file" required:"true" doc:"file with the certificate and its chain, in PEM form"`
 	KeyFile  string `yaml:"key_file" required:"true" doc:"file with the certificate's key, in PEM form"`
 }
 
-// Web is the HTTP listener for monitoring and people.
+// Web is the HTTP listener for metrics and the status page.
 type Web struct {
 	Endpoint `yaml:",inline"`
 	ClientCA string   `yaml:"client_ca_file" doc:"file with the roots of clients' certificates, in PEM form"`
@@ -97,19 +97,19 @@ type Web struct {
 	Operator *WebRole `yaml:"operator" doc:"who may also run a check once now"`
 }
 
-// WebRole says who has a role.
+// WebRole lists the credentials that grant a role.
 type WebRole struct {
 	TokenFile    string   `yaml:"token_file" doc:"file whose first line is a token, 16 bytes or more; in a browser the password"`
 	Certificates []string `yaml:"certificates" doc:"common or DNS names in clients' certificates"`
 }
 
-// Log says how much is logged and in which form.
+// Log configures the log level and format.
 type Log struct {
 	Level  string `yaml:"level" default:"info" enum:"debug,info,warn,error" doc:"debug also logs every probe"`
 	Format string `yaml:"format" default:"text" enum:"text,json" doc:"form of a log line"`
 }
 
-// Journal bounds the record of what happened.
+// Journal limits the age and size of the audit journal.
 type Journal struct {
 	MaxAge       time.Duration `yaml:"max_age" default:"9600h" min:"24h" doc:"how long records are kept"`
 	MaxMegabytes int           `yaml:"max_megabytes" default:"256" min:"16" max:"1000000" doc:"size limit; the oldest go first"`
@@ -128,7 +128,7 @@ type BGP struct {
 	AcceptTimeout time.Duration `yaml:"accept_timeout" default:"3s" min:"1s" max:"1m" doc:"how long a router may take to use a route"`
 }
 
-// BMP is where routers say by BMP (RFC 7854) what they made of the VIPs' routes.
+// BMP is the collector (RFC 7854) to which routers report the VIP routes that they accepted.
 type BMP struct {
 	Listen netip.AddrPort `yaml:"listen" required:"true" doc:"IP address and port that the routers connect to, as 0.0.0.0:11019"`
 	Allow  []netip.Prefix `yaml:"allow" doc:"who may connect besides the BGP neighbours, by address or network"`
@@ -147,7 +147,7 @@ type Kernel struct {
 	WitnessHold time.Duration `yaml:"witness_hold" max:"1h" doc:"as cluster.witness_hold, by the kernel's routes; 0 goes by gossip"`
 }
 
-// Readback says which routing daemons on the host are asked, and where.
+// Readback selects the local routing daemons to query, and their sockets.
 type Readback struct {
 	From         []string      `yaml:"from" enum:"frr,bird" doc:"local routing daemons to query; none by default"`
 	Interval     time.Duration `yaml:"interval" default:"1s" min:"1s" max:"1m" doc:"polling interval in the steady state"`
@@ -155,7 +155,7 @@ type Readback struct {
 	BIRDSocket   string        `yaml:"bird_socket" default:"/run/bird/bird.ctl" doc:"BIRD's control socket (group bird)"`
 }
 
-// VIP says how VIPs are made local.
+// VIP configures how VIPs are bound on the host.
 type VIP struct {
 	Bind   string        `yaml:"bind" default:"announcing" enum:"announcing,always,never" doc:"when rhid makes the VIP local on the host"`
 	Mode   string        `yaml:"mode" default:"auto" enum:"auto,address,anyip" doc:"address on lo, or local route; auto: anyip via kernel"`
@@ -163,14 +163,14 @@ type VIP struct {
 	Label  string        `yaml:"label" default:"lo:rhid" doc:"label of the IPv4 addresses, lo: and at most 12 characters"`
 }
 
-// ServiceVIP is what a service may set other than the top-level VIP.
+// ServiceVIP overrides the top-level VIP settings for one service.
 type ServiceVIP struct {
 	Bind   string        `yaml:"bind" enum:"announcing,always,never" doc:"when rhid makes the VIP local on the host; vip.bind by default"`
 	Mode   string        `yaml:"mode" enum:"auto,address,anyip" doc:"an address on lo, or a local route (AnyIP); vip.mode by default"`
 	Linger time.Duration `yaml:"linger" max:"10m" doc:"how long the VIP stays local after its route; vip.linger by default"`
 }
 
-// Stop bounds the end of the daemon.
+// Stop configures the graceful shutdown.
 type Stop struct {
 	DrainTime time.Duration `yaml:"drain_time" default:"2s" max:"10m" doc:"how long a route stays after the next node announces"`
 	Timeout   time.Duration `yaml:"timeout" default:"15s" min:"1s" max:"10m" doc:"time limit for a graceful shutdown"`
@@ -278,7 +278,7 @@ type Service struct {
 	PartOf string `yaml:"-"` // see Of
 }
 
-// Failback says when a node that failed takes the service back.
+// Failback configures when a recovered node takes the service back.
 type Failback struct {
 	Mode  services.FailbackMode `yaml:"mode" default:"auto" enum:"auto,manual,never" doc:"after delay, by rhid failback, or never"`
 	Delay time.Duration         `yaml:"delay" default:"60s" max:"24h" doc:"how long it must have been healthy (auto)"`

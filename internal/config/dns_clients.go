@@ -43,7 +43,7 @@ type DNSClientColumns struct {
 }
 
 // LoadClients reads the client files, which may take seconds. It returns nil if d is nil or has none.
-// The map's Warnings tell which labels and configured names match nothing.
+// The map's Warnings list which labels and configured names match nothing.
 func (d *DNS) LoadClients() (locations *clients.Map, err error) {
 	if sources := d.clientSources(); sources != nil {
 		locations, err = clients.Load(sources, clients.Names{

@@ -11,9 +11,8 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// A pipe in the configuration's place blocked the event loop until the watchdog
-// ended the daemon.
-func TestConfigurationThatIsNoFileDoesNotBlock(t *testing.T) {
+// A pipe in place of the configuration must not block the event loop until the watchdog kills the daemon.
+func TestNonRegularFileDoesNotBlock(t *testing.T) {
 	dir := t.TempDir()
 	fifo := filepath.Join(dir, "fifo")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
@@ -45,7 +44,7 @@ func TestConfigurationThatIsNoFileDoesNotBlock(t *testing.T) {
 	}
 }
 
-// 400,000 keys kept the reader busy for more than a minute.
+// Without the limits, 400,000 keys take more than a minute to parse.
 func TestConfigurationTooLargeIsRefusedQuickly(t *testing.T) {
 	many := strings.Repeat
 	const parts = "a list or mapping has more than 20000 parts"
@@ -59,19 +58,19 @@ func TestConfigurationTooLargeIsRefusedQuickly(t *testing.T) {
 		"variables": {"nodes: [{name: a, vars: {v: " + many("x", 100_000) + "}}]\nweb: {viewer: {certificates: [" +
 			many(`"${v}",`, 100) + "]}}\n", "the variables expand beyond the limit"},
 	} {
-		began := worked(t)
+		began := cpuTime(t)
 		_, err := Parse("rhid.yaml", []byte(tt.text), nil)
 		if err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %.200v", name, err)
 		}
-		if took := worked(t) - began; took > 10*time.Second {
+		if took := cpuTime(t) - began; took > 10*time.Second {
 			t.Errorf("%s: refused after %v", name, took)
 		}
 	}
 }
 
-// worked is the time that this process had a processor, however busy the machine is.
-func worked(t *testing.T) time.Duration {
+// cpuTime returns the CPU time of this process, which does not depend on the machine's load.
+func cpuTime(t *testing.T) time.Duration {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
 		t.Fatal(err)
@@ -79,8 +78,9 @@ func worked(t *testing.T) time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// What "rhid config diff FILE" sends has every key of every service; a tenth is for all else.
-func TestAsManyServicesAsAClusterCarriesCanBeSentInWhole(t *testing.T) {
+// "rhid config diff FILE" sends every key of every service. That must fit the limits, with a tenth left
+// for the other sections.
+func TestTextOfMaxServicesFitsTheLimits(t *testing.T) {
 	cfg, err := LoadAlone(referenceFile, "")
 	if err != nil {
 		t.Fatal(err)
@@ -93,7 +93,7 @@ func TestAsManyServicesAsAClusterCarriesCanBeSentInWhole(t *testing.T) {
 	}
 }
 
-// A password that everybody on the host may read was used without a word.
+// A secret file that other users can access is rejected.
 func TestSecretsThatOthersMayReadAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "secret")
@@ -129,7 +129,7 @@ func TestSecretsThatOthersMayReadAreRefused(t *testing.T) {
 	}
 }
 
-// systemd gives a unit's user an access list, which looks like a right of the group.
+// systemd grants a unit's user access by an ACL, which looks like a group permission.
 func TestCredentialsOfSystemdArePrivate(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("CREDENTIALS_DIRECTORY", dir)

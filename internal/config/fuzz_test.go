@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// FuzzParse makes sure that no text makes the parser panic, that all errors have
-// a place, and that what is accepted can be shown and read again.
+// FuzzParse checks that no input makes the parser panic, that every error has a position, and that an
+// accepted configuration can be shown and read again.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(right))
 	f.Add([]byte(awkward))

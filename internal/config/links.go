@@ -8,7 +8,7 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// Link is a path that a node depends on, watched by several probes a second.
+// Link is a network path that a node depends on, probed several times a second.
 type Link struct {
 	Name       string        `yaml:"name" required:"true" doc:"the link's name"`
 	Check      CheckRef      `yaml:"check" required:"true" doc:"named or inline check, by default every 300ms"`
@@ -21,8 +21,8 @@ type Link struct {
 	Backends   []string      `yaml:"backends" enum:"bgp,kernel" doc:"only services that are announced by these; all by default"`
 }
 
-// linkInterval is the default for a link's check in place: a window of 50 probes takes
-// 15 s, and delays of up to 240 ms can be told from loss.
+// linkInterval is the default interval of a link's inline check: a window of 50 probes takes 15 s, and
+// delays of up to 240 ms are distinguished from loss.
 const linkInterval = 300 * time.Millisecond
 
 // LinksOf returns the links of a node with defaults: its site's, then its own.
@@ -40,8 +40,8 @@ func (c *Config) CheckOfRef(ref *CheckRef) *Check {
 	return c.Checks[ref.Name]
 }
 
-// Concerns says whether a service depends on the link: all backends that announce it
-// are among the link's. One with another way goes on by that.
+// Concerns reports whether a service depends on the link: all backends that announce it are among the
+// link's. A service with another backend remains reachable through that one.
 func (l *Link) Concerns(s *Service) bool {
 	unaffected := func(via string) bool { return !slices.Contains(l.Backends, via) }
 	return len(l.Backends) == 0 || !s.DNSOnly() && !slices.ContainsFunc(s.Via, unaffected)
@@ -86,7 +86,7 @@ func (l *Link) resolveThresholds(c *Check, doc *strict.Document, link strict.Pat
 	hasFall, hasRise := doc.Has(at.With("fall")), doc.Has(at.With("rise"))
 	if l.Check.Inline == nil {
 		looksDefault := hasFall && c.Fall == checkFall || hasRise && c.Rise == checkRise
-		spelledOut := doc.Has(at.With("may_raise")) // nobody else writes it in an active check
+		spelledOut := doc.Has(at.With("may_raise")) // only a stored copy writes this key in an active check
 		if !looksDefault || spelledOut {
 			return
 		}

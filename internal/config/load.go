@@ -18,18 +18,17 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// Errors are all the things wrong in a configuration, by position.
+// Errors lists the errors of a configuration, sorted by position.
 type Errors = strict.Errors
 
-// ErrUnreadable is wrapped where a file cannot be read at all.
+// ErrUnreadable is wrapped in the error for a file that cannot be read.
 var ErrUnreadable = errors.New("reading the configuration")
 
-// Load reads, completes and validates the configuration as a node reads it, or as the
-// first one where none has that name, and looks at its password files. What is wrong
-// with it is returned as Errors, or is ErrUnreadable.
+// Load reads, completes and validates the configuration for the named node, or for the first node if none
+// has that name. It also checks the password files. The error is of type Errors, or wraps ErrUnreadable.
 func Load(path, node string) (*Config, error) { return load(path, node, ReadFile) }
 
-// LoadAlone is like Load, but looks at no file other than those that are included.
+// LoadAlone is like Load, but reads only the file and its includes.
 func LoadAlone(path, node string) (*Config, error) { return load(path, node, nil) }
 
 func load(path, node string, readFile func(string) ([]byte, error)) (*Config, error) {
@@ -40,9 +39,9 @@ func load(path, node string, readFile func(string) ([]byte, error)) (*Config, er
 	return parse(path, data, node, ReadFile, readFile)
 }
 
-// Parse completes and validates a configuration, which cannot include files. file is
-// only used in messages. readFile reads the password files that the configuration
-// names; with nil they are not looked at. The error is of type Errors.
+// Parse completes and validates a configuration, which cannot include files. file is only used in
+// messages. readFile reads the password files that the configuration names; nil skips them. The error is
+// of type Errors.
 func Parse(file string, data []byte, readFile func(string) ([]byte, error)) (*Config, error) {
 	return parse(file, data, "", nil, readFile)
 }
@@ -72,7 +71,7 @@ func parseAsWritten(file string, data []byte, node string, include, readFile fun
 	resolve(cfg, doc)
 	v := newValidator(cfg, doc, readFile)
 	v.all()
-	v.ofOneHost(&strict.Document{Root: written})
+	v.sharedHostAddresses(&strict.Document{Root: written})
 	if err := doc.Err(); err != nil {
 		return nil, err
 	}
@@ -81,8 +80,8 @@ func parseAsWritten(file string, data []byte, node string, include, readFile fun
 	return cfg, nil
 }
 
-// Written tells how a configuration is written. Digests tell two apart without showing
-// them; they do not go by the defaults, which another version of rhid may add to.
+// Written describes a configuration's source text. Its digests compare two configurations without
+// revealing them. They exclude defaults, because another version of rhid may have more.
 type Written struct {
 	Digest string // SHA-256 of everything, in hexadecimal
 	Varies bool   // variables make it differ between nodes
@@ -91,19 +90,19 @@ type Written struct {
 
 	LenientChecks []string // sorted names of the exec checks that leave warning_is at its default
 
-	// Shared has a short digest of each key at the top, as far as the other hosts need
-	// the same: where only a host looks, a variable counts by its name.
+	// Shared has a short digest of each top-level key, for comparison between nodes. In host-local keys, a
+	// variable counts by its name instead of its value.
 	Shared map[string]string
 }
 
-// hostsOwn are the keys whose values matter to the host alone that reads them.
-var hostsOwn = []string{
+// hostLocalKeys are the keys whose values matter only to the host that reads them.
+var hostLocalKeys = []string{
 	"check", "checks", "servers", "vip", "sites", "routers", "links", "overload",
 	"control", "log", "bmp", "kernel", "stop", "key_file", "state_dir",
 }
 
-// writtenAs takes the document with its variables as they are defined, without the
-// definitions, and as the host reads it.
+// writtenAs computes the digests from three forms of the document: with the variable definitions, without
+// them, and with the variables substituted.
 func writtenAs(root, written, filled *strict.Node) Written {
 	sum := sha256.New()
 	digest(sum, root, root)
@@ -114,7 +113,7 @@ func writtenAs(root, written, filled *strict.Node) Written {
 		if f.Key == "dns" {
 			read = withHostKeysAsWritten(f.Value, read)
 		}
-		if slices.Contains(hostsOwn, f.Key) {
+		if slices.Contains(hostLocalKeys, f.Key) {
 			read = f.Value
 		}
 		digest(sum, f.Value, read)
@@ -123,7 +122,7 @@ func writtenAs(root, written, filled *strict.Node) Written {
 	return out
 }
 
-// digest adds a part of the document; the two are the same but for variables.
+// digest hashes a subtree. written and filled differ only in the substitution of variables.
 func digest(sum hash.Hash, written, filled *strict.Node) {
 	fmt.Fprintf(sum, "%q[", filled.Text)
 	for i, item := range written.Items {
@@ -136,7 +135,7 @@ func digest(sum hash.Hash, written, filled *strict.Node) {
 	slices.SortFunc(order, func(a, b int) int { return strings.Compare(written.Fields[a].Key, written.Fields[b].Key) })
 	for _, i := range order {
 		f, read := written.Fields[i], filled.Fields[i].Value
-		if slices.Contains(hostsOwn, f.Key) {
+		if slices.Contains(hostLocalKeys, f.Key) {
 			read = f.Value
 		}
 		fmt.Fprintf(sum, "%q:", f.Key)
@@ -148,10 +147,10 @@ func digest(sum hash.Hash, written, filled *strict.Node) {
 // maxPassword is the longest TCP MD5 key (TCP_MD5SIG_MAXKEYLEN).
 const maxPassword = 80
 
-// credentialName is what systemd takes for the name of a credential.
+// credentialName matches a valid systemd credential name.
 var credentialName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,255}$`)
 
-// credentialsDir is where systemd has put credentials; "" without any.
+// credentialsDir returns the directory of the systemd credentials, or "".
 func credentialsDir() string { return os.Getenv("CREDENTIALS_DIRECTORY") }
 
 func (v *validator) password(p strict.Path, r *Router) {
@@ -187,8 +186,8 @@ func (r *Router) Password(readFile func(string) ([]byte, error)) (string, error)
 	}
 }
 
-// readPassword returns the first line of a password file, which must have 1 to 80
-// bytes, as TCP MD5 takes them. No error has the password.
+// readPassword returns the first line of a password file. TCP MD5 requires 1 to 80 bytes. Errors never
+// contain the password.
 func readPassword(path string, readFile func(string) ([]byte, error)) (string, error) {
 	first, err := firstLine("password", path, readFile)
 	switch {
@@ -202,8 +201,8 @@ func readPassword(path string, readFile func(string) ([]byte, error)) (string, e
 	return first, nil
 }
 
-// ReadFile reads a file of the configuration. It must be a regular one: a pipe or a
-// device would keep the daemon waiting. Its size is bounded.
+// ReadFile reads a configuration file of limited size. It must be a regular file, because a pipe or a
+// device could block the daemon.
 func ReadFile(path string) ([]byte, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0)
 	if err != nil {

@@ -47,7 +47,7 @@ type Hook struct {
 	Keepalived bool     `yaml:"keepalived" doc:"call it as keepalived calls a notify script, each host for its services"`
 }
 
-// Syslog is a server of RFC 5424.
+// Syslog is a syslog server (RFC 5424).
 type Syslog struct {
 	Server   string `yaml:"server" required:"true" doc:"udp://host:514, tcp://host:601 or tls://host:6514"`
 	Facility int    `yaml:"facility" default:"3" min:"0" max:"23" doc:"number of the facility; 3 is daemon, 16 to 23 are local0 to local7"`
@@ -151,7 +151,7 @@ func (v *validator) notify(p strict.Path, all []Notify) {
 
 func (v *validator) webhook(p strict.Path, w *Webhook) {
 	u, err := url.Parse(w.URL)
-	v.refuse(w.URL != hidden && (err != nil || u.Host == "" || !strings.HasPrefix(u.Scheme, "http")), // what is shown shall load
+	v.refuse(w.URL != hidden && (err != nil || u.Host == "" || !strings.HasPrefix(u.Scheme, "http")), // the masked output of Show must load
 		p.With("url"), "must begin with http:// or https:// and a host")
 	usable(v, p.With("template_file"), w.Body)
 	if at := p.With("secret_file"); w.SecretFile != "" && v.absolute(at, w.SecretFile) {

@@ -10,7 +10,7 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// Values of fate and families, and the host that stands for the service's own VIPs.
+// Values of fate and families, and the host name that means the service's own VIPs.
 const (
 	fateAny       = "any"
 	fatePerVIP    = "per-vip"
@@ -18,10 +18,10 @@ const (
 	ownVIP        = "vip"
 )
 
-// MaxServices is how many services and parts the nodes can tell each other of.
+// MaxServices is the maximum number of services and parts that gossip can carry.
 const MaxServices = 4096
 
-// Of is the service's name in the configuration; a part has another in Name.
+// Of returns the service's configured name, which differs from Name for a part.
 func (s *Service) Of() string {
 	if s.PartOf != "" {
 		return s.PartOf
@@ -29,8 +29,8 @@ func (s *Service) Of() string {
 	return s.Name
 }
 
-// Parts returns what is decided on by itself: each service, or one for each address
-// family (families: apart) or VIP (fate: per-vip), with its own servers.
+// Parts returns the units of the election: each service, or one part for each address family (families:
+// apart) or VIP (fate: per-vip), with its own servers.
 func (c *Config) Parts() []Service {
 	out := slices.Grow([]Service(nil), len(c.Services))
 	for i := range c.Services {
@@ -88,7 +88,7 @@ func (s *Service) part(name string, vips []netip.Prefix) Service {
 	return p
 }
 
-// servers is what a server of the service is in a part of it.
+// servers returns the servers that srv expands to in the part s.
 func (s *Service) servers(srv Server) []Server {
 	host, port, err := splitTarget(srv.Address)
 	switch {
@@ -120,7 +120,7 @@ func isOwnVIP(srv Server) bool {
 	return err == nil && host == ownVIP
 }
 
-// parts validates what makes a service several. names has all parts' names so far.
+// parts validates the settings that split a service. names has the names of all parts so far.
 func (v *validator) parts(p strict.Path, s *Service, names map[string]strict.Path) {
 	own := s.checksVIPs()
 	if s.Fate == fatePerVIP && s.Families == familiesApart {
@@ -153,7 +153,7 @@ func (v *validator) ownVIPs(p strict.Path, s *Service) {
 	}
 }
 
-// apart makes sure that both families are there, and can be told apart.
+// apart verifies that both address families have VIPs and servers of their own.
 func (v *validator) apart(p strict.Path, s *Service) {
 	for _, part := range s.parts() {
 		family := strings.TrimPrefix(part.Name, s.Name+"-")

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// What is decided on by itself, with which VIPs, by which servers.
+// Each part of a service gets the right VIPs and servers.
 func TestParts(t *testing.T) {
 	const text = `
 bgp: {asn: 65010}

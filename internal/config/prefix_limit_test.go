@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// withVIPs has one service with so many IPv4 VIPs and one IPv6 VIP, and services that lb1 never sends to its router.
+// withVIPs has one service with count IPv4 VIPs and one IPv6 VIP, and services that lb1 never sends to its router.
 func withVIPs(count int) *Config {
 	vips := append(slices.Repeat([]netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}, count), netip.MustParsePrefix("fd00::1/128"))
 	tor := Router{Name: "tor", Families: []string{"ipv4", "ipv6"}, Services: []string{"standby", "elsewhere", "ospf"}}

@@ -9,11 +9,11 @@ import (
 	"rhid/services"
 )
 
-// These complete the times that the configuration gives.
+// Constants of the outage estimate that the configuration does not supply.
 const (
 	// routingTime covers the wait for the next probe, gossip and the routers' update.
 	routingTime = 500 * time.Millisecond
-	// ospfDeadInterval is the default of RFC 2328. The real one is the routing daemon's secret.
+	// ospfDeadInterval is the default of RFC 2328. rhid cannot see the routing daemon's actual value.
 	ospfDeadInterval = 40 * time.Second
 	// detourPrepends outweigh the routers between two sites in different ASes.
 	detourPrepends = 2
@@ -118,7 +118,7 @@ func (c *Config) bfdTime(node string) (longest time.Duration) {
 	return longest
 }
 
-// takeoverObstacle says why the takeover route of one node would not beat the stale route of another, with the
+// takeoverObstacle explains why the takeover route of one node would not beat the stale route of another, with the
 // correction, or returns "". It cannot know of a router's own policy, such as a local preference.
 func (c *Config) takeoverObstacle(s *Service, from, to string) string {
 	if !c.Cluster.PathProbes {
@@ -146,7 +146,7 @@ func (c *Config) takeoverObstacle(s *Service, from, to string) string {
 	return ""
 }
 
-// compareRoutes follows the BGP decision process (RFC 4271, 9.1.2.2), and says why a takeover route does not win it.
+// compareRoutes follows the BGP decision process (RFC 4271, 9.1.2.2), and explains why a takeover route does not win it.
 func compareRoutes(takeover, stale Row, sameRouterAS, sameOwnAS bool) string {
 	shorter := *stale.Prepend - *takeover.Prepend
 	switch {

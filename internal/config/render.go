@@ -38,13 +38,13 @@ func Show(cfg *Config) ([]byte, error) {
 // Text returns the resolved configuration with its secrets, without other files.
 func Text(cfg *Config) string { return string(render(cfg, renderAll)) }
 
-// rendering is what is written besides keys and values, or in their place.
+// rendering selects whether the output masks secrets or adds documentation.
 type rendering uint8
 
 const (
 	renderAll   rendering = iota
-	renderShown           // stars for secrets
-	renderDocs            // above a key, where it comes first, its description and its default; after that no defaults
+	renderShown           // masks secrets
+	renderDocs            // documents each key at its first occurrence, and omits its default afterwards
 )
 
 func render(cfg any, as rendering) []byte {
@@ -52,18 +52,18 @@ func render(cfg any, as rendering) []byte {
 	out, err := yaml.Dump(w.fields(reflect.ValueOf(cfg).Elem()),
 		yaml.WithIndent(2), yaml.WithCompactSeqIndent(false), yaml.WithLineWidth(-1))
 	if err != nil {
-		panic(err) // it is made of texts alone
+		panic(err) // cannot happen: all scalars are strings
 	}
-	if as == renderDocs { // a blank line before each key at the top
+	if as == renderDocs { // a blank line before each top-level key
 		return bytes.ReplaceAll(append([]byte("\n"), out...), []byte("\n# "), []byte("\n\n# "))[1:]
 	}
 	return out
 }
 
-// renderer makes YAML's nodes of values.
+// renderer converts values to YAML nodes.
 type renderer struct {
 	as        rendering
-	explained map[string]bool // keys that had their comment, by struct
+	explained map[string]bool // keys that already have their comment, as type.key
 }
 
 // fields returns a struct as a mapping.
@@ -118,7 +118,7 @@ func (w *renderer) omitsClusterDefault(section reflect.Value, info strict.FieldI
 	return info.Name == "probe_port" && value.Equal(section.FieldByName("Port"))
 }
 
-// hide puts stars in the place of secrets. What is shown shall load.
+// hide masks secrets with asterisks, in a form that still loads.
 func hide(n *yaml.Node, inHex bool) {
 	switch n.Kind {
 	case yaml.MappingNode:
@@ -134,7 +134,7 @@ func hide(n *yaml.Node, inHex bool) {
 	}
 }
 
-// omits leaves out of the reference also what was explained and is as by default.
+// omits extends omit: the reference also leaves out a documented key that has its default value.
 func (w *renderer) omits(t reflect.Type, v reflect.Value, info strict.FieldInfo) bool {
 	if omit(v, info) {
 		return true
@@ -158,14 +158,14 @@ func (w *renderer) omits(t reflect.Type, v reflect.Value, info strict.FieldInfo)
 	}
 }
 
-// omit leaves out what is the same when it is absent.
+// omit reports whether leaving out a key would give the same value.
 func omit(v reflect.Value, info strict.FieldInfo) bool {
 	emptyList := (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
 	if info.HasDef || info.Required || !v.IsZero() && !emptyList {
 		return false
 	}
-	// A zero that could have been written is shown: it may differ from what the
-	// key inherits, and from the defaults of the keys in a mapping.
+	// Show a zero that could have been written: it may differ from the inherited value, or from the
+	// defaults of a mapping's keys.
 	switch {
 	case v.Kind() == reflect.Struct:
 		_, isText := v.Interface().(encoding.TextMarshaler)
@@ -176,7 +176,7 @@ func omit(v reflect.Value, info strict.FieldInfo) bool {
 	return v.Kind() != reflect.Bool
 }
 
-// comment explains a key where it comes first.
+// comment returns a key's documentation at its first occurrence.
 func (w *renderer) comment(t reflect.Type, info strict.FieldInfo) string {
 	key := t.String() + "." + info.Name
 	if w.as != renderDocs || w.explained[key] {
@@ -226,14 +226,14 @@ func (w *renderer) mapping(v reflect.Value) *yaml.Node {
 	for _, k := range slices.Sorted(maps.Keys(values)) {
 		key := quoted(k)
 		if _, err := strconv.Atoi(k); err == nil {
-			key.Style = yaml.DoubleQuotedStyle // a number is a text where one is wanted, but for some readers not as a key
+			key.Style = yaml.DoubleQuotedStyle // some parsers reject a number as a key
 		}
 		out.Content = append(out.Content, key, w.value(values[k]))
 	}
 	return out
 }
 
-// list is in brackets where its items are single words.
+// list uses flow style if all items are scalars.
 func (w *renderer) list(v reflect.Value) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 	for i := range v.Len() {
@@ -241,7 +241,7 @@ func (w *renderer) list(v reflect.Value) *yaml.Node {
 		if item.Kind != yaml.ScalarNode {
 			out.Style = 0
 		}
-		if len(item.Content) > 0 { // the first key has its comment above the dash
+		if len(item.Content) > 0 { // move the first key's comment above the dash
 			item.HeadComment, item.Content[0].HeadComment = item.Content[0].HeadComment, ""
 		}
 		out.Content = append(out.Content, item)
@@ -249,7 +249,7 @@ func (w *renderer) list(v reflect.Value) *yaml.Node {
 	return out
 }
 
-// written returns what stands in the file for a value that has a short form.
+// written returns the form in which a value with a short form appears in the file.
 func written(v reflect.Value) reflect.Value {
 	switch x := v.Interface().(type) {
 	case CheckRef:
@@ -268,7 +268,7 @@ func written(v reflect.Value) reflect.Value {
 	return v
 }
 
-// scalar returns a value that is a single word, nil for others.
+// scalar returns the node for a scalar value, and nil for other values.
 func scalar(v reflect.Value) *yaml.Node {
 	word := func(s string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Value: s} }
 	switch x := v.Interface().(type) {
@@ -304,15 +304,14 @@ func durationText(d time.Duration) string {
 	return text
 }
 
-// plainText is what every YAML reader takes for a string, an address, a prefix
-// or a whole number without quotes, inside of brackets, too.
+// plainText matches the strings, addresses, prefixes and integers that every YAML parser reads correctly
+// without quotes, even in flow style.
 var plainText = regexp.MustCompile(`^([A-Za-z/][A-Za-z0-9_./%+-]*|[0-9]+(\.[0-9]+){3}(/[0-9]+)?|[1-9][0-9]*%?)$`)
 
-// stringNode returns a string that is read as it, whatever is in it.
+// stringNode returns a node that loads as exactly s, with variables escaped.
 func stringNode(s string) *yaml.Node { return quoted(strict.Escape(s)) }
 
-// quoted returns a string or key, in quotes where some reader might take it for
-// something else.
+// quoted returns a string or key, in quotes if a parser might misread it.
 func quoted(s string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Value: s}
 	ambiguous := slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off", "y", "n"}, strings.ToLower(s))

@@ -56,7 +56,7 @@ func (v *validator) endpointTLS(p strict.Path, t *EndpointTLS) {
 	usable(v, p, t.Certificate)
 }
 
-// Certificate returns the certificate with its key, which no error has.
+// Certificate loads the certificate and its key. Errors never contain the key.
 func (t *EndpointTLS) Certificate(readFile func(string) ([]byte, error)) (*tls.Certificate, error) {
 	cert, err := readNamed(t.CertFile, readFile)
 	if err != nil {
@@ -104,7 +104,7 @@ func firstLine(kind, path string, readFile func(string) ([]byte, error)) (string
 	return strings.TrimSuffix(first, "\r"), nil
 }
 
-// Token returns the first line of a token file, which no error has.
+// Token returns the first line of a token file. Errors never contain the token.
 func Token(path string, readFile func(string) ([]byte, error)) (string, error) {
 	token, err := firstLine("token", path, readFile)
 	switch n := len(token); {
@@ -147,7 +147,7 @@ func (v *validator) webRole(p strict.Path, w *Web, r *WebRole) {
 	v.refuse(len(r.Certificates) > 0 && w.ClientCA == "", p.With("certificates"), "need client_ca_file, which lists the trusted CAs")
 }
 
-// ClientCAs returns what clients' certificates must come from, nil for none.
+// ClientCAs returns the CAs for client certificates, or nil if none are configured.
 func (w *Web) ClientCAs(readFile func(string) ([]byte, error)) (*x509.CertPool, error) {
 	if w.ClientCA == "" {
 		return nil, nil

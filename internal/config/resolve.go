@@ -42,8 +42,8 @@ func keepaliveFor(hold time.Duration) time.Duration {
 	return max(time.Second, (hold / 3).Truncate(time.Second))
 }
 
-// spacingFor is a little more than what keeps two LSAs of one prefix apart:
-// MinLSArrival, and MinLSInterval in BIRD (RFC 2328, appendix B).
+// spacingFor returns slightly more than the minimum time between two LSAs of one prefix: MinLSArrival, or
+// MinLSInterval for BIRD (RFC 2328, appendix B).
 func spacingFor(daemons []string) time.Duration {
 	if slices.Contains(daemons, "bird") {
 		return 5100 * time.Millisecond
@@ -134,12 +134,12 @@ func resolveService(cfg *Config, doc *strict.Document, index int) {
 	}
 	s.VIP.Bind = cmp.Or(s.VIP.Bind, cfg.VIP.Bind)
 	s.VIP.Mode = cmp.Or(s.VIP.Mode, cfg.VIP.Mode)
-	if !doc.Has(p.With("linger")) { // 0s is a value of its own
+	if !doc.Has(p.With("linger")) { // an explicit 0s overrides it
 		s.VIP.Linger = cfg.VIP.Linger
 	}
 }
 
-// Words of the configuration that code has to compare with.
+// Configuration keywords.
 const (
 	ViaBGP    = "bgp"
 	ViaKernel = "kernel"
@@ -191,7 +191,7 @@ func (c *Config) RoutersOf(node string) []Router {
 	return slices.Concat(site.Routers, n.Routers)
 }
 
-// AnnouncersN is how many nodes announce the service at once; 0 is all.
+// AnnouncersN returns how many nodes announce the service at once; 0 means all.
 func (s *Service) AnnouncersN() int {
 	n, err := strconv.Atoi(s.Announcers)
 	if err != nil {
@@ -200,19 +200,19 @@ func (s *Service) AnnouncersN() int {
 	return n
 }
 
-// HasVia says whether the service is announced by ViaBGP or ViaKernel.
+// HasVia reports whether the service is announced by backend, ViaBGP or ViaKernel.
 func (s *Service) HasVia(backend string) bool { return slices.Contains(s.Via, backend) }
 
-// Fingerprint is the same for two checks exactly when all of their settings are.
+// Fingerprint returns a string that is equal for two checks exactly when all their settings are.
 func (c *Check) Fingerprint() string { return string(render(c, renderAll)) }
 
-// IBGP says whether the session with the router is internal for the node.
+// IBGP reports whether the node's session with the router is iBGP.
 func (n *Node) IBGP(r *Router) bool { return r.ASN == n.LocalASN(r) }
 
 // LocalASN returns the node's AS number in its session with the router.
 func (n *Node) LocalASN(r *Router) uint32 { return cmp.Or(r.LocalASN, n.ASN) }
 
-// anyRouter says whether the service's nodes have an internal or external session.
+// anyRouter reports whether a node of the service has an iBGP session, or an eBGP one if internal is false.
 func (c *Config) anyRouter(s *Service, internal bool) bool {
 	return slices.ContainsFunc(s.Order, func(name string) bool {
 		n, ok := c.Node(name)
@@ -220,7 +220,7 @@ func (c *Config) anyRouter(s *Service, internal bool) bool {
 	})
 }
 
-// DecisionNodes returns the nodes as the decision sees them.
+// DecisionNodes returns the nodes as input for the election.
 func (c *Config) DecisionNodes() []services.Node {
 	out := make([]services.Node, len(c.Nodes))
 	for i, n := range c.Nodes {
@@ -229,7 +229,7 @@ func (c *Config) DecisionNodes() []services.Node {
 	return out
 }
 
-// DecisionServices returns the services as the decision sees them.
+// DecisionServices returns the services and parts as input for the election.
 func (c *Config) DecisionServices() []services.Service {
 	parts, groups := c.Parts(), c.decisionGroups()
 	out := make([]services.Service, len(parts))

@@ -173,8 +173,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// TestPasswordCredential: systemd puts credentials into a directory that only
-// the unit's processes are told of.
+// systemd passes the directory of the credentials only to the unit's processes.
 func TestPasswordCredential(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "bgp.tor-1"), []byte("secret\n"), 0o600); err != nil {
@@ -219,8 +218,8 @@ func TestOptionKeys(t *testing.T) {
 	}
 }
 
-// A link that only BGP needs is no reason to leave a service that has another way.
-func TestLinkConcernsWhatHasNoOtherWay(t *testing.T) {
+// A link that only BGP needs does not affect a service that has another backend.
+func TestLinkConcernsOnlyServicesWithoutOtherBackend(t *testing.T) {
 	for _, tt := range []struct {
 		backends, via []string
 		want          bool

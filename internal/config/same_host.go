@@ -14,13 +14,13 @@ func (n *Node) SharesHost(r *Router) bool {
 	return local && !n.Address.IsLoopback()
 }
 
-// listensAt reports whether the speaker's listener takes an address and port.
+// listensAt reports whether the speaker listens on an address and port.
 func (b *BGP) listensAt(address netip.Addr, port int) bool {
 	covers := func(a netip.Addr) bool { return a == address || a.IsUnspecified() && a.Is4() == address.Is4() }
 	return b.Port == port && (b.ListenAddresses == nil || slices.ContainsFunc(b.ListenAddresses, covers))
 }
 
-// warnOfSameHostRouters says what a session with a routing daemon on the node's host lacks.
+// warnOfSameHostRouters warns of missing settings for a session with a routing daemon on the node's own host.
 func warnOfSameHostRouters(cfg *Config, doc *strict.Document) {
 	v := &validator{cfg: cfg, doc: doc, siteNames: names(cfg.Sites, (*Site).name)}
 	for i := range cfg.Nodes {

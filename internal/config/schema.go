@@ -19,8 +19,8 @@ const durationPattern = `^(0|([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+)$`
 // schemaNode is a JSON schema, or a part of one. encoding/json sorts its keys.
 type schemaNode map[string]any
 
-// Schema returns the JSON schema of the configuration, from the tags that decoding
-// uses. Rules between values are for "config check".
+// Schema returns the JSON schema of the configuration, generated from the decoder's struct tags. Rules
+// that span several values are left to "config check".
 func Schema() ([]byte, error) {
 	g := &schemaMaker{defs: schemaNode{}}
 	root := g.object(reflect.TypeFor[Config](), reflect.TypeFor[Sharing]())
@@ -63,7 +63,7 @@ func (g *schemaMaker) object(types ...reflect.Type) schemaNode {
 	return out
 }
 
-// shares are the keys that are gone once a mapping of the type is decoded.
+// shares returns the types with the keys that unfolding removes from a mapping of type t.
 func shares(t reflect.Type) []reflect.Type {
 	switch t {
 	case reflect.TypeFor[Site](), reflect.TypeFor[Node]():
@@ -83,7 +83,7 @@ func (g *schemaMaker) ref(name string, build func() schemaNode) schemaNode {
 	return schemaNode{"$ref": "#/$defs/" + name}
 }
 
-// value is the schema of a value, in whose place a text may have a variable.
+// value returns the schema of a value, which may also be written as a string with a variable.
 func (g *schemaMaker) value(t reflect.Type, info strict.FieldInfo) schemaNode {
 	s := g.plain(t, info)
 	_, mapping := s["$ref"]
@@ -227,7 +227,7 @@ func (g *schemaMaker) check() schemaNode {
 	})
 }
 
-// textOrNumber is a string; a plain number is taken as it is written.
+// textOrNumber is the schema of a string. An unquoted number is accepted as its text.
 func textOrNumber() schemaNode { return schemaNode{"type": []string{"string", "number"}} }
 
 func number(t reflect.Type, info strict.FieldInfo) schemaNode {
@@ -251,7 +251,7 @@ func withDefault(s schemaNode, info strict.FieldInfo) schemaNode {
 	return s
 }
 
-// typedDefault is the text of a default tag as the JSON type says.
+// typedDefault converts the text of a default tag to the given JSON type.
 func typedDefault(text string, typ any) any {
 	switch typ {
 	case "integer":

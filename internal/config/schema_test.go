@@ -41,7 +41,7 @@ func anyValue(t *testing.T, text []byte) any {
 	return out
 }
 
-// examples are the configurations that the project hands out.
+// examples returns the configurations that the project ships.
 func examples(t *testing.T) map[string][]byte {
 	t.Helper()
 	out := map[string][]byte{"right": []byte(right), "awkward": []byte(awkward)}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// config show printed the tokens in headers, commands, environments and requests.
+// config show must mask the tokens in headers, commands, environments and requests.
 func TestShowHidesWhatMayBeSecret(t *testing.T) {
 	text := right + `
 `

@@ -10,7 +10,7 @@ import (
 // minRamp gives the routers a second for each step.
 const minRamp = 10 * time.Second
 
-// ShiftObstacle says why the service's traffic cannot be divided by percent, or returns "".
+// ShiftObstacle explains why the service's traffic cannot be divided by percent, or returns "".
 func (s *Service) ShiftObstacle() string {
 	switch {
 	case s.HasVia(ViaKernel) && !s.DNSOnly():

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// comparer compares addresses by value, and takes an empty list for none.
+// comparer compares addresses by value, and treats an empty list as nil.
 func comparer() cmp.Option {
 	ofChecks := func(t reflect.Type) bool { return strings.HasPrefix(t.PkgPath(), "rhid/checks") }
 	return cmp.Options{cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{}, netip.AddrPort{}), cmpopts.EquateEmpty(), cmp.Exporter(ofChecks),
@@ -28,7 +28,7 @@ func mustParse(t *testing.T, text string) *Config {
 	return cfg
 }
 
-// awkward has values that need care when they are written again.
+// awkward has values that need quoting or escaping when they are rendered.
 const awkward = `
 bgp: {asn: 65010, hold: 90s}
 nodes:
@@ -95,7 +95,7 @@ func TestShowHidesSecrets(t *testing.T) {
 	}
 }
 
-func TestDigestTellsChanges(t *testing.T) {
+func TestDigestReflectsChanges(t *testing.T) {
 	first := mustParse(t, right).Written.Digest
 	if len(first) != 64 {
 		t.Errorf("digest %q is not SHA-256 in hexadecimal", first)

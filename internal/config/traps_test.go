@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestErrorsOfYAMLAreInWordsOfRhid: what an editor or a missing quote does to a file.
-func TestErrorsOfYAMLAreInWordsOfRhid(t *testing.T) {
+// A byte order mark and unquoted addresses are accepted, and long values are shortened in errors.
+func TestBOMUnquotedAndLongValues(t *testing.T) {
 	const file = `bgp: {asn: 65010}
 nodes: [{name: lb1, address: 10.1.0.11, routers: [{address: 10.1.0.1, asn: 65001}]}]
 services: [{name: atm, vips: [10.255.0.10/32], servers: {addresses: ["10.9.1.1:80"]}, check: {type: tcp}}]

@@ -56,7 +56,7 @@ func targetText(k checks.TargetKind) string {
 	}
 }
 
-// describe lists the keys of a struct, and of a mapping in it with a dot in between.
+// describe lists the keys of a struct, and those of its nested mappings as parent.key.
 func describe(t reflect.Type, prefix string) []KeyDoc {
 	var out []KeyDoc
 	for _, f := range strict.Fields(t) {
@@ -77,7 +77,7 @@ func describe(t reflect.Type, prefix string) []KeyDoc {
 	return out
 }
 
-// kindText is the form of a value in a word.
+// kindText names the type of a value for the manual.
 func kindText(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[time.Duration]():
@@ -103,7 +103,7 @@ func kindText(t reflect.Type) string {
 	}
 }
 
-// DefaultText is the default in words.
+// DefaultText returns the default for display, or "required".
 func (k *KeyDoc) DefaultText() string {
 	if k.Required {
 		return "required"

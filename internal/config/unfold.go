@@ -9,35 +9,35 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// Sharing are keys that unfold has taken out before the configuration is decoded.
+// Sharing holds the keys that unfolding removes before the configuration is decoded.
 type Sharing struct {
 	Include   []string           `yaml:"include" doc:"further files, whose lists and checks are added; * stands for any name"`
 	Defaults  Service            `yaml:"defaults" doc:"default values for every service"`
 	Templates map[string]Service `yaml:"templates" doc:"named sets of keys, for services that name one in template"`
 }
 
-// Variables are what sites and nodes set for ${name} in the texts that they read.
+// Variables holds the values that a site or node defines for ${name}.
 type Variables struct {
 	Vars map[string]string `yaml:"vars" doc:"values for ${name} in any text; a node's come before its site's"`
 }
 
-// FromTemplate are the keys with which a service takes from a template.
+// FromTemplate holds the keys with which a service uses a template.
 type FromTemplate struct {
 	Template string            `yaml:"template" doc:"template to inherit unset keys from"`
 	Vars     map[string]string `yaml:"vars" doc:"values for ${name} in the template and in the service"`
 }
 
-// unfolding turns a document as it is written into the one that is decoded.
+// unfolding expands the includes, templates and variables of a document before it is decoded.
 type unfolding struct {
 	doc  *strict.Document
-	node string                       // that reads it
-	read func(string) ([]byte, error) // nil where no other file may be read
-	seen []string                     // files
+	node string                       // the node that reads the document
+	read func(string) ([]byte, error) // nil if includes are not allowed
+	seen []string                     // files included so far
 
 	defined map[string]bool // names in the vars of any site, node or service
 }
 
-// isMap reports what is no mapping.
+// isMap reports whether n is a mapping, and records an error if not.
 func (u *unfolding) isMap(n *strict.Node, p strict.Path) bool {
 	if n.Kind != strict.Map {
 		u.errorf(n, p, "must be a mapping, not %s", n.Kind)
@@ -49,7 +49,7 @@ func (u *unfolding) errorf(n *strict.Node, p strict.Path, format string, args ..
 	u.doc.ErrorAt(n, p, fmt.Sprintf(format, args...))
 }
 
-// include adds the files that a file names. Each may come once.
+// include merges the files that a file includes. Each may be included only once.
 func (u *unfolding) include(file string, n *strict.Node) *strict.Node {
 	list := n.Get("include")
 	n = n.With("include", nil)
@@ -80,7 +80,7 @@ func (u *unfolding) include(file string, n *strict.Node) *strict.Node {
 	return n
 }
 
-// files are those that an item of include names, as seen from the file it is in.
+// files expands an item of include, relative to the file that contains it.
 func (u *unfolding) files(file string, item *strict.Node, p strict.Path) []string {
 	switch {
 	case u.read == nil:
@@ -104,7 +104,7 @@ func (u *unfolding) files(file string, item *strict.Node, p strict.Path) []strin
 	return names
 }
 
-// join adds what an included file has: lists grow, and so do checks and templates.
+// join merges an included file: it concatenates lists, checks and templates.
 func (u *unfolding) join(n, more *strict.Node) *strict.Node {
 	for _, f := range more.Fields {
 		own, p := n.Get(f.Key), strict.Path{f.Key}
@@ -128,8 +128,7 @@ func (u *unfolding) join(n, more *strict.Node) *strict.Node {
 	return n
 }
 
-// services gives each service what its template and the defaults have for it, and puts
-// in its variables.
+// services applies its template and the defaults to each service, and substitutes its variables.
 func (u *unfolding) services(root *strict.Node) *strict.Node {
 	templates, defaults := root.Get("templates"), root.Get("defaults")
 	root = root.With("templates", nil).With("defaults", nil)
@@ -202,15 +201,15 @@ func (u *unfolding) vars(of *strict.Node, p strict.Path) *strict.Node {
 	return vars
 }
 
-// place is a site or node with the variables that count in its texts.
+// place is a site or node with the variables in its scope.
 type place struct {
 	name, site string
 	vars       *strict.Node
 }
 
-// variables replaces the variables of nodes and sites. In the text of a node its own
-// count; elsewhere those of the node that reads the file, or of a site's first one. It
-// returns the document as written and as read, both without the definitions.
+// variables substitutes the variables of nodes and sites. A node's entry uses its own. Other entries use
+// those of the node that reads the file, and another site those of its first node. It returns the document
+// before and after substitution, both without the definitions.
 func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) {
 	places := map[string][]place{}
 	written = root
@@ -253,7 +252,7 @@ func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) 
 	})
 }
 
-// readerOf is the node as which a site is read.
+// readerOf returns the node whose variables apply to a site's entry.
 func readerOf(site, reader *place, nodes []place) *place {
 	if reader.site == site.name {
 		return reader

@@ -22,8 +22,8 @@ func write(t *testing.T, files ...string) string {
 	return filepath.Join(dir, files[0])
 }
 
-// as reads a file as a node does.
-func as(t *testing.T, path, node string) *Config {
+// loadAs loads a file as the named node.
+func loadAs(t *testing.T, path, node string) *Config {
 	t.Helper()
 	cfg, err := LoadAlone(path, node)
 	if err != nil {
@@ -32,8 +32,8 @@ func as(t *testing.T, path, node string) *Config {
 	return cfg
 }
 
-// 200 services on six hosts in two sites are a file that a person reads.
-func TestManyServicesNeedNoRepeating(t *testing.T) {
+// A configuration of 200 services on six nodes in two sites stays short enough to read.
+func TestLargeExampleStaysShort(t *testing.T) {
 	const file = "../../packaging/examples/two-sites.yaml"
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -45,9 +45,9 @@ func TestManyServicesNeedNoRepeating(t *testing.T) {
 	sockets := map[string]string{
 		"lb-bj-1": "/run/haproxy/admin.sock", "lb-bj-3": "/run/haproxy-new/admin.sock", "lb-sh-2": "/var/lib/haproxy/stats",
 	}
-	first := as(t, file, "lb-bj-1").Written
+	first := loadAs(t, file, "lb-bj-1").Written
 	for node, socket := range sockets {
-		cfg := as(t, file, node)
+		cfg := loadAs(t, file, node)
 		last := cfg.Services[len(cfg.Services)-1]
 		if len(cfg.Services) != 200 || len(cfg.Nodes) != 6 || len(cfg.Sites) != 2 || last.Name != "counter-100" ||
 			last.Failback.Delay.Minutes() != 5 {
@@ -71,11 +71,11 @@ nodes:
   - {name: b, site: north, address: 10.1.0.12, vars: {uplink: bond0}}
 `
 
-// What a host sets for itself alone is no difference that others need to know of.
-func TestOwnVariablesDifferFreely(t *testing.T) {
+// Host-local variables do not change the digests that nodes compare.
+func TestHostLocalVariablesKeepSharedDigests(t *testing.T) {
 	const services = "services:\n  - {name: s, vips: [10.255.0.1/32], order: [a, b], check: {type: interface, device: \"${uplink}\"}}\n"
-	told := func(text string) Written { return as(t, write(t, "rhid.yaml", text), "b").Written }
-	first := told(shared + services)
+	writtenOf := func(text string) Written { return loadAs(t, write(t, "rhid.yaml", text), "b").Written }
+	first := writtenOf(shared + services)
 	tests := map[string]struct {
 		old, new string
 		differs  []string
@@ -87,7 +87,7 @@ func TestOwnVariablesDifferFreely(t *testing.T) {
 		"the check":            {"type: interface,", "type: interface, interval: 7s,", []string{"services"}},
 	}
 	for name, tt := range tests {
-		now := told(strings.Replace(shared+services, tt.old, tt.new, 1))
+		now := writtenOf(strings.Replace(shared+services, tt.old, tt.new, 1))
 		var differs []string
 		for key := range now.Shared {
 			if now.Shared[key] != first.Shared[key] {
@@ -105,15 +105,15 @@ func TestIncludedFilesAddListsAndChecks(t *testing.T) {
 		"teams-1.yaml", "services: [{name: s1, vips: [10.255.0.1/32], servers: {addresses: [\"10.9.0.1:80\"]}, check: web}]\n",
 		"teams-2.yaml", "checks: {port: {type: tcp}}\nservices: [{name: s2, vips: [10.255.0.2/32], servers: {addresses: [\"10.9.0.1:80\"]}, "+
 			"check: port}]\n")
-	cfg := as(t, path, "a")
+	cfg := loadAs(t, path, "a")
 	if len(cfg.Services) != 2 || cfg.Services[1].Name != "s2" || len(cfg.Checks) != 2 {
 		t.Errorf("services %+v, checks %+v", cfg.Services, cfg.Checks)
 	}
 }
 
-// The texts of shells have ${…}, too.
-func TestTextItselfMayLookLikeAVariable(t *testing.T) {
-	cfg := as(t, write(t, "rhid.yaml",
+// Shell commands use ${…} too.
+func TestEscapedVariableStaysLiteral(t *testing.T) {
+	cfg := loadAs(t, write(t, "rhid.yaml",
 		shared+"services: [{name: s, vips: [10.255.0.1/32], check: {type: exec, command: [/bin/sh, -c, \"test -e $${HOME} -a ${1:-x} = "+
 			"${uplink}\"]}}]\n"), "a")
 	if text := string(render(cfg, renderAll)); !strings.Contains(text, `"test -e $${HOME} -a ${1:-x} = eth0"`) {
@@ -124,7 +124,7 @@ func TestTextItselfMayLookLikeAVariable(t *testing.T) {
 	}
 }
 
-func TestErrorsOfSharedTextNameTheirPlace(t *testing.T) {
+func TestUnfoldingErrorsHavePositions(t *testing.T) {
 	const rest = "services:\n  - {name: s, vips: [10.255.0.1/32], check: {type: interface, device: \"${uplink}\"}}\n"
 	const web = "checks: {web: {type: http}}\n"
 	tests := map[string]struct {
@@ -187,7 +187,7 @@ func TestCommandsKeepShellVariables(t *testing.T) {
 		"named check":  service + "check: c}]\nchecks: {c: " + check + "}",
 		"template":     service + "template: t}]\ntemplates: {t: {check: " + check + "}}",
 	} {
-		cfg := as(t, write(t, "rhid.yaml", shared+text), "a")
+		cfg := loadAs(t, write(t, "rhid.yaml", shared+text), "a")
 		if got := string(render(cfg, renderAll)); !strings.Contains(got, "ls $${HOME} eth0") { // render escapes it
 			t.Errorf("%s: wrong command in\n%s", name, got)
 		}

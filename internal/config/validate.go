@@ -23,7 +23,7 @@ var (
 	addrLabel  = regexp.MustCompile(`^lo:[A-Za-z0-9._-]+$`)
 )
 
-// validator applies the rules that need more than one value, one file a section.
+// validator applies the rules that span several values. Each section has its own file.
 type validator struct {
 	cfg      *Config
 	doc      *strict.Document
@@ -31,8 +31,8 @@ type validator struct {
 
 	nodeNames, siteNames, serviceNames, checkNames []string
 
-	vips  vips                    // the first of those that have an address in common
-	taken map[netip.Addr][]string // addresses that cannot be VIPs, and what they are
+	vips  vips                    // of overlapping VIPs, only the first
+	taken map[netip.Addr][]string // addresses that cannot be VIPs, with their uses
 
 	secretWarnings Errors
 }
@@ -82,8 +82,7 @@ func (v *validator) fail(p strict.Path, format string, args ...any) {
 	v.doc.Errorf(p, format, args...)
 }
 
-// refuse reports what is wrong at a place when something is so. Of several things that
-// are, the first one is reported.
+// refuse records an error at p if when is true. Only the first error at a path is reported.
 func (v *validator) refuse(when bool, p strict.Path, format string, args ...any) {
 	if when {
 		v.fail(p, format, args...)
@@ -144,7 +143,7 @@ func (v *validator) name(p strict.Path, name string) {
 		p, "%q is not a name: letters, digits, '.', '_' and '-', at most 63, the first a letter or digit", name)
 }
 
-// unique reports a key that was there before, in words such as "site".
+// unique records an error if key is already in seen, and otherwise adds it.
 func unique[K comparable](v *validator, seen map[K]strict.Path, p strict.Path, key K, format string, args ...any) {
 	if first, dup := seen[key]; dup {
 		v.fail(p, "%s, first in %s", fmt.Sprintf(format, args...), v.doc.Line(first))
@@ -153,7 +152,7 @@ func unique[K comparable](v *validator, seen map[K]strict.Path, p strict.Path, k
 	seen[key] = p
 }
 
-// count is how many are so.
+// count returns the number of true arguments.
 func count(set ...bool) int {
 	n := 0
 	for _, is := range set {
@@ -177,7 +176,7 @@ func (v *validator) absolute(p strict.Path, path string) bool {
 	return filepath.IsAbs(path)
 }
 
-// known says whether a name is one of those that there are, and reports one that is not.
+// known reports whether name is in names, and records an error if not.
 func (v *validator) known(p strict.Path, kind, name string, names []string) bool {
 	is := slices.Contains(names, name)
 	if !is {
@@ -190,7 +189,7 @@ func (v *validator) known(p strict.Path, kind, name string, names []string) bool
 	return is
 }
 
-// usable reports why something cannot be read from its files, where files are looked at.
+// usable records an error if read fails. It does nothing if files are not being read.
 func usable[T any](v *validator, p strict.Path, read func(readFile func(string) ([]byte, error)) (T, error)) {
 	if v.readFile != nil {
 		_, err := read(v.readFile)
@@ -198,7 +197,7 @@ func usable[T any](v *validator, p strict.Path, read func(readFile func(string) 
 	}
 }
 
-// wholeSeconds reports a time in the file that BGP cannot express.
+// wholeSeconds rejects a written duration with a fraction of a second, which BGP and DNS cannot express.
 func (v *validator) wholeSeconds(p strict.Path, d time.Duration) {
 	v.refuse(d%time.Second != 0 && v.doc.Has(p), p, "%s must be whole seconds", d)
 }
@@ -240,7 +239,7 @@ func (v *validator) kernel() {
 	v.absolute(strict.Path{"kernel", "readback", "bird_socket"}, k.Readback.BIRDSocket)
 }
 
-// tierDevices leaves it to the host whether the devices are there.
+// tierDevices does not check that the devices exist, which depends on the host.
 func (v *validator) tierDevices(k *Kernel) {
 	at := strict.Path{"kernel", "tier_devices"}
 	for i, name := range k.TierDevices {

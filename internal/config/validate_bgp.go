@@ -38,7 +38,7 @@ func (v *validator) routerID(p strict.Path, id netip.Addr) {
 		p, "%s must be written as an IPv4 address, and not 0.0.0.0", id)
 }
 
-// timers validates timers where they stand in the file, not where they are inherited.
+// timers validates timers where they are written, not where they are inherited.
 func (v *validator) timers(p strict.Path, r *Router) {
 	hold, keepalive := p.With("hold"), p.With("keepalive")
 	v.wholeSeconds(hold, r.Hold)
@@ -58,7 +58,7 @@ func (v *validator) routers(routers []placedRouter) {
 	}
 }
 
-// distinct makes sure that the neighbours of one node can be told apart.
+// distinct rejects neighbours of one node that share an address, interface or name.
 func (v *validator) distinct(routers []placedRouter) {
 	addrs, names := map[netip.Addr]strict.Path{}, map[string]strict.Path{}
 	links := map[netip.Addr]*Router{} // by link-local address without the interface
@@ -106,14 +106,14 @@ func (v *validator) router(p strict.Path, r *Router) {
 	v.refuse(r.linkLocal() && (r.PasswordFile != "" || r.PasswordCred != ""),
 		p.With("address"), "%s may be on other links, too, so it cannot have a password", r.Address)
 	v.attributeTable(p.With("attributes"), r.Attributes)
-	v.told(p.With("services"), r)
+	v.routerServices(p.With("services"), r)
 	v.bfd(p.With("bfd"), r)
 }
 
-// interfaceName is what Linux takes (IFNAMSIZ without the final 0).
+// interfaceName matches a valid Linux interface name (IFNAMSIZ without the final 0).
 var interfaceName = regexp.MustCompile(`^[^/:\s]{1,15}$`)
 
-// unnumbered validates a router that is known by its interface.
+// unnumbered validates a router that is identified by its interface.
 func (v *validator) unnumbered(p strict.Path, r *Router) {
 	if r.Interface == "" {
 		v.refuse(!r.Address.IsValid() && !v.doc.Has(p.With("address")), p, "has neither an address nor an interface")
@@ -152,19 +152,19 @@ func (v *validator) nextHops(p strict.Path, r *Router) {
 // maxBFDKey is the longest key of SHA-1 authentication (RFC 5880, 4.4).
 const maxBFDKey = 20
 
-// Words of bfd.multihop.
+// Values of bfd.multihop.
 const (
 	BFDMultihopAlways = "always"
 	BFDMultihopNever  = "never"
 )
 
-// Words of bfd.auth.
+// Values of bfd.auth.
 const (
 	BFDKeyedSHA1      = "keyed-sha1"
 	BFDMeticulousSHA1 = "meticulous-keyed-sha1"
 )
 
-// BFD is a BFD session beside the BGP session with a router.
+// BFD configures the BFD session that accompanies the BGP session with a router.
 type BFD struct {
 	Interval   time.Duration `yaml:"interval" default:"300ms" min:"10ms" max:"10s" doc:"packet interval; the slower side's applies"`
 	Multiplier int           `yaml:"multiplier" default:"3" min:"1" max:"255" doc:"consecutive lost packets until the session is down"`
@@ -175,7 +175,7 @@ type BFD struct {
 	KeyFile    string        `yaml:"key_file" doc:"file whose first line is the key, of at most 20 bytes"`
 }
 
-// Detection is the least time in which a router and this host find the other silent.
+// Detection returns the minimum BFD detection time.
 func (b *BFD) Detection() time.Duration { return time.Duration(b.Multiplier) * b.Interval }
 
 // Key returns the key of the session, "" without authentication; see readPassword.

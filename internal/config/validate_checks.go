@@ -48,13 +48,13 @@ func (v *validator) check(p strict.Path, c *Check) {
 	}
 }
 
-// checkTiming reports a timeout at the interval that it does not fit into.
+// checkTiming verifies that the timeout and jitter fit within both intervals.
 func (v *validator) checkTiming(p strict.Path, c *Check) {
 	v.refuse(c.FastInterval > c.Interval,
 		p.With("fast_interval"), "%s must not be longer than interval %s", c.FastInterval, c.Interval)
 	least := min(c.Interval, c.FastInterval)
 	switch {
-	case c.Interval == 0: // could not be read
+	case c.Interval == 0: // invalid, and reported already
 	case c.Jitter > 0 && c.Timeout+c.Jitter >= least:
 		v.fail(p.With("jitter"), "%s and timeout %s together must be shorter than interval and fast_interval, %s",
 			c.Jitter, c.Timeout, least)
@@ -72,7 +72,7 @@ func (v *validator) target(p strict.Path, c *Check, text string) (t checks.Targe
 	}
 	addr, err := netip.ParseAddr(t.Host)
 	if err != nil {
-		return t, true // a name; what it stands for is only known when probing
+		return t, true // a name, which is resolved only when probing
 	}
 	addr = addr.Unmap()
 	owner, isVIP := v.ownerOf(addr)
@@ -84,7 +84,7 @@ func (v *validator) target(p strict.Path, c *Check, text string) (t checks.Targe
 	return t, !v.doc.Failed(p)
 }
 
-// Words of a check's resolve; anything else is an address.
+// Keywords of a check's resolve; anything else is an address.
 const (
 	resolveFirst = "first"
 	resolveAll   = "all"
@@ -151,7 +151,7 @@ func (v *validator) resolving(p strict.Path, c *Check) {
 	}
 }
 
-// hostName is an RFC 1123 host name; underscores are in use, too.
+// hostName matches an RFC 1123 host name, and allows underscores because they are common.
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?)*\.?$`)
 
 // ParseTarget reads a check's target: address:port for checks.TargetPort, an address
@@ -208,7 +208,7 @@ func checkHost(host string) error {
 	return nil
 }
 
-// sameTarget is a form of the target in which equal ones are equal.
+// sameTarget returns a target's canonical form, for finding duplicates.
 func sameTarget(t checks.Target) string {
 	host := strings.ToLower(strings.TrimSuffix(t.Host, "."))
 	if a, err := netip.ParseAddr(host); err == nil {

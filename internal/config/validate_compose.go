@@ -80,7 +80,7 @@ func (v *validator) members(p strict.Path, s *Service, g *Group, depth int) {
 	}
 }
 
-// evidence makes sure that a service has something that can bring it up.
+// evidence verifies that a service has a check that can bring it up.
 func (v *validator) evidence(p strict.Path, s *Service) {
 	for _, l := range v.cfg.Leaves(s) {
 		if typ, known := TypeOf(l.Check.Type); !known || !typ.Passive || l.Check.MayRaise {

@@ -28,9 +28,9 @@ func (v *validator) sites() {
 	}
 }
 
-// ofOneHost refuses an address of one host that a site gives to all of its hosts: the
-// others could not connect from it. The document is as it is written, with variables.
-func (v *validator) ofOneHost(written *strict.Document) {
+// sharedHostAddresses rejects a host-specific address that a site sets for all its nodes, because the
+// other nodes could not connect from it. written is the document before variables are substituted.
+func (v *validator) sharedHostAddresses(written *strict.Document) {
 	for i := range v.cfg.Sites {
 		hosts := 0
 		for j := range v.cfg.Nodes {
@@ -115,7 +115,7 @@ func placed(p strict.Path, routers []Router) []placedRouter {
 	return out
 }
 
-// placedRouters are those of a node's site, and its own.
+// placedRouters returns the routers of a node's site and its own, with their paths.
 func (v *validator) placedRouters(p strict.Path, n *Node) []placedRouter {
 	own := placed(p.With("routers"), n.Routers)
 	if i := slices.Index(v.siteNames, n.Site); i >= 0 {
@@ -124,7 +124,7 @@ func (v *validator) placedRouters(p strict.Path, n *Node) []placedRouter {
 	return own
 }
 
-// routerIDs wants one of its own for each node that speaks BGP.
+// routerIDs requires a unique router ID for each node that speaks BGP.
 func (v *validator) routerIDs() {
 	seen := map[netip.Addr]string{}
 	for i := range v.cfg.Nodes {

@@ -10,7 +10,7 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// kernelMetrics keeps the top byte free, which FRR takes for the distance.
+// kernelMetrics keeps the top byte free, which FRR reads as the administrative distance.
 const kernelMetrics = 1 << 24
 
 // The metrics of the routes that routing daemons put into the kernel: zebra's
@@ -70,7 +70,7 @@ func (v *validator) order(p strict.Path, s *Service) {
 		v.fail(at, "must not be empty")
 		return
 	}
-	if s.Main != "" { // for services without an order, or agrees with it
+	if s.Main != "" { // must agree with the order, if there is one
 		v.known(p.With("main"), "node", s.Main, v.nodeNames)
 		v.refuse(s.Order[0] != s.Main, p.With("main"), "is %s, but the order begins with %s; leave one of them out", s.Main, s.Order[0])
 	}
@@ -88,8 +88,8 @@ func (v *validator) announcers(p strict.Path, s *Service) {
 	v.refuse(len(s.Order) > 0 && n > len(s.Order), at, "%d is more than the %d of the order", n, len(s.Order))
 }
 
-// metric validates the metrics of all ranks; one more than there are nodes,
-// because a draining node goes behind all others.
+// metric validates the metrics of all ranks. There is one more rank than nodes, because a draining node
+// ranks after all others.
 func (v *validator) metric(p strict.Path, s *Service) {
 	worst := uint64(s.Metric.Base) + uint64(s.Metric.Step)*uint64(max(1, len(s.Order)))
 	at := p.With("metric")
@@ -132,7 +132,7 @@ func (v *validator) via(p strict.Path, s *Service) {
 	}
 }
 
-// viaBGP makes sure that each node of the order can tell each VIP to a router.
+// viaBGP verifies that each node of the order can announce each VIP to a router.
 func (v *validator) viaBGP(p strict.Path, s *Service) bool {
 	var noASN, noRouter []string
 	for _, name := range s.Order {
@@ -156,7 +156,7 @@ func (v *validator) viaBGP(p strict.Path, s *Service) bool {
 	return false
 }
 
-// families wants for every VIP a router that takes its family, with a next hop.
+// families requires, for every VIP, a router with its address family and a next hop.
 func (v *validator) families(p strict.Path, s *Service) bool {
 	ok := true
 	for _, name := range s.Order {

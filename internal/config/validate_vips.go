@@ -10,8 +10,8 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// The shortest prefixes that rhid announces without being asked twice: one mistyped
-// digit must not draw a whole network's traffic to a load balancer.
+// The shortest prefixes that rhid announces without short_prefixes: one mistyped digit must not draw a
+// whole network's traffic to a load balancer.
 const (
 	shortest4 = 24
 	shortest6 = 48
@@ -23,7 +23,7 @@ type vipAt struct {
 	path    strict.Path
 }
 
-// vips are those of all services by prefix, and the blocks, which may overlap with others.
+// vips indexes the VIPs of all services by prefix. It lists the blocks separately, because they can overlap other VIPs.
 type vips struct {
 	all    map[netip.Prefix]vipAt
 	blocks []vipAt
@@ -68,7 +68,7 @@ func (v *validator) ownerOf(a netip.Addr) (service string, isVIP bool) {
 func (v *validator) serviceVIPs(p strict.Path, s *Service) {
 	for i, vip := range s.VIPs {
 		at := p.With("vips", i)
-		if !vip.IsValid() || !v.vipForm(at, s, vip) { // could not be read, or is wrong by itself
+		if !vip.IsValid() || !v.vipForm(at, s, vip) { // unparsable or invalid, and reported already
 			continue
 		}
 		first, _ := v.vips.overlaps(vip)
@@ -104,7 +104,7 @@ func (v *validator) vipForm(at strict.Path, s *Service, vip netip.Prefix) bool {
 	return !v.doc.Failed(at)
 }
 
-// takenIn says what an address of the VIP is that cannot be one.
+// takenIn describes a node or router address within the VIP, or returns "".
 func (v *validator) takenIn(vip netip.Prefix) string {
 	if vip.IsSingleIP() {
 		if what := v.taken[vip.Addr()]; what != nil {
@@ -142,7 +142,7 @@ func unusableVIP(a netip.Addr) string {
 
 type guard struct {
 	allow []netip.Prefix
-	of    string // in words
+	of    string // the list's owner, for messages
 }
 
 func (c *Config) guards(n *Node) []guard {

@@ -9,7 +9,7 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// NeedsQuorum reports whether a node takes services over only while it hears a majority of the nodes.
+// NeedsQuorum reports whether a node takes services over only while it reaches a majority of the nodes.
 func (c *Cluster) NeedsQuorum() bool { return c.Partition == "quorum" }
 
 // findWarnings returns the valid settings that are unlikely to do what the operator expects.

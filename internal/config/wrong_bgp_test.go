@@ -2,7 +2,7 @@ package config
 
 const router = "{address: 10.1.0.1, asn: 65000"
 
-// wrongBGP are wrong guards, attributes and sessions.
+// wrongBGP are mistakes in allow-lists, attributes and sessions.
 var wrongBGP = []mistake{
 	{"default routes", []edit{{"10.255.0.10/32", `0.0.0.0/0, "::/0"`}}, []string{
 		`13:12: services[0] "atm": vips[0]: 0.0.0.0/0 is the default route, which rhid never announces`,
@@ -112,12 +112,12 @@ var wrongBGP = []mistake{
 	{"attributes of nothing", []edit{{"    routers:\n", "    attributes: {}\n    routers:\n"}}, []string{
 		`4:17: sites[0] "beijing": attributes: is empty: set ranks, worst, draining, degraded or takeover`,
 	}},
-	{"large community of nobody", []edit{
+	{"large community with AS 0", []edit{
 		{"    check: web\n", "    check: web\n    communities: [\"0:1:2\", \"65010:0:1\"]\n"}}, []string{
 		`17:19: services[0] "atm": communities[0]: "0:1:2" begins with 0, which no AS has (RFC 8092)`,
 		`17:28: services[0] "atm": communities[1]: 65010:0:1 is of the form that rhid sets by itself: ASN, node id, rank`,
 	}},
-	{"told of what is not there", []edit{{router, router + ", services: [atm, atn, atm]"}}, []string{
+	{"a router lists an unknown service", []edit{{router, router + ", services: [atm, atn, atm]"}}, []string{
 		`5:57: sites[0] "beijing": routers[0].services[1]: there is no service "atn"; did you mean "atm"?`,
 		`5:62: sites[0] "beijing": routers[0].services[2]: "atm" is listed twice, first in line 5`,
 		`18:12: services[1] "pos": vips[0]: no router of node "lb-2" takes ipv4 of this service`,
@@ -189,10 +189,10 @@ var wrongBGP = []mistake{
 		`7:21: sites[0] "beijing": routers[2].interface: there is a router at eth1 already, first in line 6`,
 		`8:21: sites[0] "beijing": routers[3].interface: "e:1" is not the name of an interface`,
 	}},
-	{"a router that is told of nothing", []edit{{router, router + ", services: []"}}, []string{
+	{"a router with an empty service list", []edit{{router, router + ", services: []"}}, []string{
 		`5:51: sites[0] "beijing": routers[0].services: must not be empty; without it all services are announced to the router`,
 	}},
-	{"a router that is told of what bgp does not announce", []edit{{router, router + ", services: [atm, pos]"},
+	{"a router lists a service without bgp", []edit{{router, router + ", services: [atm, pos]"},
 		{"    check: web\n", "    check: web\n    via: [kernel]\n"}}, []string{
 		`5:52: sites[0] "beijing": routers[0].services[0]: service "atm" is not announced by bgp`,
 	}},
@@ -236,7 +236,7 @@ var wrongBGP = []mistake{
 		`20:15: services[1] "pos": families: apart: no check distinguishes the health of the two families; give the service ` +
 			"servers of both",
 	}},
-	{"traps for nobody, and routes of another daemon", []edit{
+	{"traps without credentials, and routes of another daemon", []edit{
 		{"", "notify: [{name: a, snmp: {server: \"10.0.0.9:162\"}}]\nkernel: {protocol: 9}\n"}}, []string{
 		`23:26: notify[0] "a": snmp: needs community_file, for v2c, or user, for v3`,
 		"24:20: kernel.protocol: 9 belongs to another routing daemon; choose an unused number, such as 151",

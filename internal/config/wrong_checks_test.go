@@ -2,8 +2,7 @@ package config
 
 import "testing"
 
-// wrongChecks are checks in place of the one named web. The schema refuses those that it
-// can know to be wrong.
+// wrongChecks replace the check named web. schema is set where the JSON schema also rejects them.
 var wrongChecks = []struct {
 	check  string
 	schema bool

@@ -2,8 +2,8 @@ package config
 
 import "testing"
 
-// wrongHealth are wrong rules of health: a check in place of the one named web,
-// a check: of the service atm, its servers:, and all that must be said.
+// wrongHealth are invalid health rules. Each replaces the check named web, or the check or servers of the
+// service atm, and lists all expected errors.
 var wrongHealth = []struct {
 	check, composition, servers string
 	want                        []string

@@ -1,6 +1,6 @@
 package config
 
-// wrongServices are mistakes in services, their checks, and what the daemon needs.
+// wrongServices are mistakes in services, their checks, and the daemon's settings.
 var wrongServices = []mistake{
 	{"VIP twice in a service", []edit{{"10.255.0.10/32", "10.255.0.10/32, 10.255.0.10/32"}}, []string{
 		`13:28: services[0] "atm": vips[1]: 10.255.0.10/32 is listed twice`,
@@ -366,7 +366,7 @@ var wrongServices = []mistake{
 	{"overload by a check that is not there", []edit{{"", "overload: load\n"}}, []string{
 		`23:11: overload: there is no check "load"`,
 	}},
-	{"receivers that would never be told", []edit{{"", `notify:
+	{"unusable receivers", []edit{{"", `notify:
   - {name: a, webhook: {url: hooks.bank}, services: [atn], sites: [shanghai]}
   - {name: a, syslog: {server: log.bank}}
   - {name: b}

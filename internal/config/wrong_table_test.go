@@ -2,8 +2,8 @@ package config
 
 import "strings"
 
-// mistake is made of a right configuration; it must be answered with these errors, and
-// no others, each with its line and column.
+// mistake is a set of edits to a valid configuration, and exactly the errors that they must cause, each
+// with its line and column.
 type mistake struct {
 	name  string
 	edits []edit

@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// TestBoundsOfOptions: a word that a type does not know and a number beyond its
-// bounds are refused at their key, before any prober is made of them; and at
-// the bounds nothing is.
+// An unknown keyword or an out-of-range number is rejected at its key, before a prober is created. Values
+// at the bounds are accepted.
 func TestBoundsOfOptions(t *testing.T) {
 	tests := []struct{ options, key, wrong, right string }{
 		{"type: tcp, expect: x", "match", "suffix", "prefix"},
@@ -61,7 +60,7 @@ func TestBoundsOfOptions(t *testing.T) {
 	for _, tt := range tests {
 		errs := func(value string) Errors {
 			text := apply(t, []edit{{"{type: http, interval: 1s}", "{" + tt.options + ", " + tt.key + ": " + value + ", address: self}"}})
-			_, err := Parse("rhid.yaml", []byte(text), noFiles)
+			_, err := Parse("rhid.yaml", []byte(text), fakeFiles)
 			var out Errors
 			if err != nil && !errors.As(err, &out) {
 				t.Fatal(err)

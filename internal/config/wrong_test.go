@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// right is a valid configuration; the wrong ones are made from bare.
+// right is a valid configuration. The invalid ones are edits of bare.
 const right = bare + insecure
 
-// bare lacks what several nodes need.
+// bare lacks the cluster section that several nodes need.
 const bare = `bgp: {asn: 65010}
 sites:
   - name: beijing
@@ -37,8 +37,7 @@ services:
       address: 10.9.1.3:9100
 `
 
-// insecure is what several nodes need at the least; it comes last, where it
-// moves no line.
+// insecure is the minimal cluster section. It comes last, so that it shifts no line numbers.
 const insecure = "cluster: {insecure: true}\n"
 
 // edit replaces the first occurrence of old by new; an empty old appends new
@@ -64,7 +63,7 @@ func apply(t *testing.T, edits []edit) string {
 	return text
 }
 
-// What is next to a mistake, and none, is accepted.
+// Valid configurations that resemble a mistake are accepted.
 func TestRight(t *testing.T) {
 	t.Setenv("CREDENTIALS_DIRECTORY", "")
 	_, services, _ := strings.Cut(bare, "services:")
@@ -88,15 +87,15 @@ func TestRight(t *testing.T) {
 			"  - {name: d, snmp: {server: \"10.0.0.9:162\", user: u, auth_file: /etc/a, priv_file: /etc/b}}\n"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := Parse("rhid.yaml", []byte(apply(t, edits)), noFiles); err != nil {
+			if _, err := Parse("rhid.yaml", []byte(apply(t, edits)), fakeFiles); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 }
 
-// noFiles stands for a host that has a few files of passwords, one of them empty.
-func noFiles(path string) ([]byte, error) {
+// fakeFiles reads from a fixed set of password and token files.
+func fakeFiles(path string) ([]byte, error) {
 	switch path {
 	case "/etc/rhid/empty":
 		return []byte("\nsecret\n"), nil
@@ -119,10 +118,10 @@ func TestWrong(t *testing.T) {
 	}
 }
 
-// refused makes sure that a configuration has these errors, and no others.
+// refused asserts that a configuration has exactly these errors.
 func refused(t *testing.T, text string, want []string) {
 	t.Helper()
-	_, err := Parse("rhid.yaml", []byte(text), noFiles)
+	_, err := Parse("rhid.yaml", []byte(text), fakeFiles)
 	var errs Errors
 	if !errors.As(err, &errs) {
 		t.Fatalf("error is %v, want Errors; the configuration:\n%s", err, text)

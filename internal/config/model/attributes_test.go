@@ -9,7 +9,7 @@ import (
 	"rhid/internal/config"
 )
 
-const toldConfig = `
+const attributesConfig = `
 bgp: {asn: 65010}
 sites:
   - name: beijing
@@ -31,9 +31,9 @@ services:
   - {name: pos, vips: [10.255.0.11/32], order: [lb-1, lb-2], check: web, all_down: keep, link_bandwidth: {lb-1: 25000}}
 `
 
-// What each router is told, by rank and by state.
-func TestTold(t *testing.T) {
-	cfg, err := config.Parse("rhid.yaml", []byte(toldConfig), nil)
+// Each router gets its own attributes, by rank and by state.
+func TestAttributesPerRouter(t *testing.T) {
+	cfg, err := config.Parse("rhid.yaml", []byte(attributesConfig), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func TestTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	large := func(rank uint32, more ...announce.LargeCommunity) []announce.LargeCommunity {
-		tag := announce.LargeCommunity{Global: 65010, Local2: 2998397081} // of the node's name
+		tag := announce.LargeCommunity{Global: 65010, Local2: 2998397081} // derived from the node's name
 		return append([]announce.LargeCommunity{{Global: 65010, Local1: 1, Local2: rank}, tag}, more...)
 	}
 	degraded := announce.LargeCommunity{Global: 65010, Local2: 1}

@@ -14,17 +14,17 @@ import (
 	"rhid/internal/config"
 )
 
-// Backends are the settings of what brings routes out.
+// Backends are the settings of the backends that announce routes.
 type Backends struct {
 	Kernel kernel.Settings
 	BGP    *bgp.Settings // nil when no service of this node is, or was, announced over BGP
 	Peers  []bfd.Peer    // BFD sessions with the neighbours
 }
 
-// ViaKernel says whether a service of this node is announced as kernel route.
+// ViaKernel reports whether a service of this node is announced as a kernel route.
 func (b *Backends) ViaKernel() bool { return len(b.Kernel.Routed) > 0 }
 
-// Unread are routing daemons that may carry routes into OSPF and are not asked.
+// Unread returns the local routing daemons that may export the routes to OSPF, if readback queries none.
 func (b *Backends) Unread() []string {
 	if !b.ViaKernel() || len(b.Kernel.Readback.From) > 0 {
 		return nil
@@ -32,8 +32,8 @@ func (b *Backends) Unread() []string {
 	return b.Kernel.Readback.Beside()
 }
 
-// Besides are the backends, still responsible for the VIPs of an earlier configuration,
-// which must get out in order first.
+// Besides returns b extended with the VIPs of an earlier configuration, which must still be withdrawn
+// gracefully.
 func (b Backends) Besides(old Backends) Backends {
 	b.Kernel.VIPs = union(old.Kernel.VIPs, b.Kernel.VIPs)
 	b.Kernel.Routed = union(old.Kernel.Routed, b.Kernel.Routed)
@@ -105,8 +105,8 @@ func (m *Model) addBGP() error {
 	return nil
 }
 
-// listenAddresses are the unspecified address of each family that a router is reached by,
-// where none are configured, so that a host without IPv6 can start.
+// listenAddresses returns the configured addresses, or else the unspecified address of each family that a
+// router uses, so that a host without IPv6 can start.
 func (m *Model) listenAddresses() []netip.Addr {
 	conf := m.Config.BGP
 	if conf.Port < 0 || conf.ListenAddresses != nil {
@@ -142,7 +142,7 @@ func newNeighbour(r config.Router) (bgp.Neighbour, error) {
 	return n, nil
 }
 
-// NeedsRestart says what of a new model a running daemon cannot change.
+// NeedsRestart returns an error if the new model changes a setting that cannot change at run time.
 func (m *Model) NeedsRestart(now *Model) error {
 	switch old := m; {
 	case (old.BGP == nil) != (now.BGP == nil):
@@ -180,7 +180,7 @@ const maxTTL = 255
 
 func (m *Model) addPeer(r config.Router) error {
 	c := r.BFD
-	if c == nil || !r.Address.IsValid() { // the second is refused by config
+	if c == nil || !r.Address.IsValid() { // validation rejects BFD without an address
 		return nil
 	}
 	p := bfd.Peer{
@@ -188,7 +188,7 @@ func (m *Model) addPeer(r config.Router) error {
 		MinTTL: minTTL(r), Interval: c.Interval, Multiplier: uint8(c.Multiplier), //nolint:gosec // 1 to 255
 	}
 	if r.TTLSecurity || r.Multihop > 0 {
-		p.Hops = bfd.HopsMulti // FRR takes ttl-security for a sort of multihop
+		p.Hops = bfd.HopsMulti // FRR treats ttl-security as multihop
 	}
 	switch {
 	case c.Multihop == config.BFDMultihopAlways:
@@ -210,34 +210,34 @@ func (m *Model) addPeer(r config.Router) error {
 	return nil
 }
 
-// minTTL is what a packet of a multihop session must have left: all of 255 from a
-// router on the link (GTSM). From farther away it says nothing: BIRD begins with 64.
+// minTTL returns the lowest TTL accepted in a multihop session: 255 for a router on the link (GTSM). For a
+// more distant router the TTL proves nothing, because BIRD starts at 64.
 func minTTL(r config.Router) uint8 {
 	far := r.Multihop > 0 || r.BFD.Multihop == config.BFDMultihopAlways
 	switch {
 	case r.BFD.MinTTL != 0:
 		return uint8(r.BFD.MinTTL) //nolint:gosec // 200 to 255
 	case far && !r.TTLSecurity:
-		return 1 // authenticated; config sees to that
+		return 1 // validation requires authentication here
 	}
 	return maxTTL
 }
 
-// Found is a router that was found at an interface.
+// Found is a router that was discovered on an interface.
 type Found struct {
 	Interface string
 	Address   netip.Addr
 }
 
-// Unusable is a router known by an interface that is no neighbour, and why.
+// Unusable is an unnumbered router that cannot be used as a neighbour, with the reason.
 type Unusable struct {
 	config.Router
 
 	Why string
 }
 
-// RouterAt returns the address of the router at an interface, or why it cannot be a
-// neighbour. Of two with the same link-local address only the first is one.
+// RouterAt returns the address of the router on an interface, or why it cannot be a neighbour. If two
+// routers have the same link-local address, only the first is usable.
 func (m *Model) RouterAt(iface string) (netip.Addr, string) {
 	at := m.foundAt(iface)
 	if at < 0 {
@@ -249,7 +249,7 @@ func (m *Model) RouterAt(iface string) (netip.Addr, string) {
 		if r.Interface != "" {
 			o := m.foundAt(r.Interface)
 			if o < 0 || o >= at {
-				continue // it is the same one, or the second of two
+				continue // not discovered, the same router, or discovered later
 			}
 			other = m.extra.Found[o].Address
 		}
@@ -261,12 +261,12 @@ func (m *Model) RouterAt(iface string) (netip.Addr, string) {
 	return address, ""
 }
 
-// foundAt is the place of an interface among those found, -1 for none.
+// foundAt returns the index of an interface in Extra.Found, or -1.
 func (m *Model) foundAt(iface string) int {
 	return slices.IndexFunc(m.extra.Found, func(h Found) bool { return h.Interface == iface })
 }
 
-// Interfaces are those at which unnumbered routers are.
+// Interfaces returns the sorted interfaces of the unnumbered routers.
 func (m *Model) Interfaces() []string {
 	var out []string
 	for _, r := range m.Config.RoutersOf(m.Self.Name) {
@@ -278,19 +278,19 @@ func (m *Model) Interfaces() []string {
 	return out
 }
 
-// Next is what the next model depends on: what was found and what is announced.
+// Next returns the Extra for the next model: the discovered routers and the announced services.
 func (m *Model) Next(holds map[string]bool) Extra {
 	return Extra{Found: m.extra.Found, Holds: holds, Speaks: m.BGP != nil}
 }
 
-// Holding is the model of the same configuration with other services held.
+// Holding rebuilds the model with another set of announced services (Extra.Holds).
 func (m *Model) Holding(holds map[string]bool) (*Model, error) {
 	next := m.Next(holds)
 	next.Lacking = true
 	return New(m.Config, m.Self.Name, next)
 }
 
-// WithRouter is the model with a router that was found in the place of an earlier one.
+// WithRouter rebuilds the model with a discovered router, which replaces any earlier one on its interface.
 func (m *Model) WithRouter(h Found, holds map[string]bool) (*Model, error) {
 	found := slices.DeleteFunc(slices.Clone(m.extra.Found), func(o Found) bool { return o.Interface == h.Interface })
 	return New(m.Config, m.Self.Name, Extra{Found: append(found, h), Holds: holds, Speaks: true, Lacking: true})

@@ -8,12 +8,11 @@ import (
 	"testing"
 )
 
-// An OSPF daemon beside rhid carries the VIPs, and nobody looks whether it has them:
-// it is found, so that an alarm can ask for it.
-func TestOSPFDaemonThatNobodyAsks(t *testing.T) {
+// A local OSPF daemon that readback does not query is detected, so that an alarm can report it.
+func TestUnqueriedOSPFDaemonIsDetected(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
-		socket     string // of a daemon that runs
+		socket     string // of the running daemon
 		via, asked bool
 		want       []string
 	}{

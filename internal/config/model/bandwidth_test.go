@@ -17,7 +17,7 @@ func TestBandwidthKeepsItsRatioWithin32Bits(t *testing.T) {
 		{40000, 0}:      {20000, 0},
 	} {
 		text := strings.NewReplacer("link_bandwidth: 10000", fmt.Sprint("link_bandwidth: ", configured[0]),
-			"lb-1: 25000", fmt.Sprint("lb-2: ", configured[1])).Replace(toldConfig)
+			"lb-1: 25000", fmt.Sprint("lb-2: ", configured[1])).Replace(attributesConfig)
 		cfg, err := config.Parse("rhid.yaml", []byte(text), nil)
 		if err != nil {
 			t.Fatal(err)

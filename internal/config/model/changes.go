@@ -10,8 +10,8 @@ import (
 	"rhid/checks"
 )
 
-// Changes says what a daemon that runs m does when it goes over to next, besides what
-// the decision moves: sessions, checks and attributes, a line each.
+// Changes describes how a reload from m to next affects sessions, checks and VIPs, one line each. It
+// excludes the moves that the election makes.
 func (m *Model) Changes(next *Model) []string {
 	var out []string
 	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
@@ -40,7 +40,7 @@ const (
 	changes = "changes"
 )
 
-// compare tells what is new, gone or changed between two lists, by key.
+// compare calls tell for each element that was added, removed or changed between two lists, matched by key.
 func compare[T any](old, now []T, key func(T) string, same func(a, b T) bool, tell func(T, string)) {
 	for _, o := range old {
 		i := slices.IndexFunc(now, func(n T) bool { return key(n) == key(o) })

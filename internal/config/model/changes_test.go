@@ -9,8 +9,8 @@ import (
 	"rhid/internal/config"
 )
 
-// TestOperatorSeesWhatAReloadTouches, and that the rest is left alone.
-func TestOperatorSeesWhatAReloadTouches(t *testing.T) {
+// Changes lists what a reload affects, and nothing else.
+func TestChangesListsReloadEffects(t *testing.T) {
 	const file = `bgp: {asn: 65010}
 nodes: [{name: lb1, address: 10.1.0.11, routers: [{name: a, address: 10.1.0.1, asn: 65001}, {name: b, address: 10.1.0.2, asn: 65001}]}]
 services:

@@ -7,8 +7,8 @@ import (
 	"rhid/services"
 )
 
-// What a check says of its dependency means the same to the decision.
-func TestDependencyMeansTheSame(t *testing.T) {
+// The Dependency constants of checks and services have the same values.
+func TestDependencyConstantsMatch(t *testing.T) {
 	for c, s := range map[checks.Dependency]services.Dependency{
 		checks.DependsAuto: services.DependsAuto, checks.DependsLocal: services.DependsLocal, checks.DependsShared: services.DependsShared,
 	} {

@@ -9,8 +9,7 @@ import (
 	"rhid/internal/config"
 )
 
-// TestOneMissingCertificateStopsOneService: a file that one check names kept the whole
-// host from announcing anything.
+// A missing file fails only the check that names it. The node still announces its other services.
 func TestOneMissingCertificateStopsOneService(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	cfg, err := config.Parse("rhid.yaml", []byte(`bgp: {asn: 65010}

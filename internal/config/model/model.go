@@ -1,6 +1,6 @@
-// Package model is a configuration as one node runs it: its services, checks
-// and links, the settings of what stands around the event loop, and what is
-// wanted of each VIP. It knows no state, and a Model never changes once built.
+// Package model derives one node's runtime configuration: its services, checks and links, the settings of
+// its backends, and the desired state of each VIP. It holds no runtime state, and a Model never changes
+// once built.
 package model
 
 import (
@@ -34,16 +34,16 @@ type Model struct {
 	Specs         []checks.Spec
 	Groups        []config.ServiceGroup
 	Links         []*Link
-	Overload      string // ID of the check that says whether this node is overloaded, empty for none
-	MinNeighbours int    // BGP sessions without which the node's routes do not get out
+	Overload      string // ID of this node's overload check; empty for none
+	MinNeighbours int    // BGP sessions that the node needs to serve as a first choice
 
 	Backends
-	Routers  []*Router  // those of BGP
-	Unusable []Unusable // routers known by an interface that are no neighbours yet
+	Routers  []*Router  // the BGP neighbours
+	Unusable []Unusable // unnumbered routers that are not neighbours yet
 
 	asn     uint32
 	decide  []services.Service
-	at      map[string]int // place in decide, by name
+	at      map[string]int // index in decide, by name
 	recipes []recipe       // how to recreate each of Specs
 	extra   Extra
 
@@ -53,12 +53,12 @@ type Model struct {
 
 // Extra is what a node's model depends on besides the configuration.
 type Extra struct {
-	Found  []Found         // routers that are known by an interface, in the order in which they were found
-	Holds  map[string]bool // services that the node announces, in which it has a part though their order no longer names it
-	Speaks bool            // BGP runs already, and goes on when the last service leaves
+	Found  []Found         // unnumbered routers, in the order of discovery
+	Holds  map[string]bool // services that the node announces, kept even if their order no longer names it
+	Speaks bool            // the BGP speaker is running, and stays when its last service is removed
 
-	// Lacking says that a check that lacks a file is made all the same, and fails: no
-	// other service waits for that file. A reload is refused in place of that.
+	// Lacking creates a check whose file is missing in the failed state, so that other services need not
+	// wait for the file. A reload leaves it unset, and is refused instead.
 	Lacking bool
 }
 
@@ -74,7 +74,7 @@ type Service struct {
 	GroupChecks []GroupCheck // Members includes their IDs
 
 	model *Model
-	ids   map[string][]string // of each check: one for each server, or the node's own
+	ids   map[string][]string // by check name: one ID for each server, or one for the node
 	std   []uint32
 	large []announce.LargeCommunity
 }
@@ -151,7 +151,7 @@ func (m *Model) addService(c *config.Service, specs map[string]bool) error {
 	return nil
 }
 
-// addChecks makes the checks of a service, but those that another has already.
+// addChecks creates the checks of a service, and shares those that exist already.
 func (m *Model) addChecks(s *Service, specs map[string]bool) error {
 	s.Term, s.Pool = m.compositionOf(s.Conf)
 	s.ids = map[string][]string{}
@@ -172,14 +172,14 @@ func (m *Model) addChecks(s *Service, specs map[string]bool) error {
 	return nil
 }
 
-// Check is the ID of a server's check, or of the node's own where server is below 0.
+// Check returns the ID of a server's check, or of the node's own if server is negative.
 func (s *Service) Check(name string, server int) string { return s.ids[name][max(server, 0)] }
 
-// Ordered says whether the service's order names this node.
+// Ordered reports whether the service's order names this node.
 func (s *Service) Ordered() bool { return slices.Contains(s.Conf.Order, s.model.Self.Name) }
 
-// OwnTarget puts the node's own address in the place of the host self, so that
-// one configuration lets every node check its own load balancer.
+// OwnTarget replaces the host name self with the node's address, so that one configuration lets every node
+// check its own load balancer.
 func (m *Model) OwnTarget(target string) string {
 	switch port, ok := strings.CutPrefix(target, "self:"); {
 	case ok:
@@ -191,7 +191,7 @@ func (m *Model) OwnTarget(target string) string {
 	}
 }
 
-// vips returns the VIPs of this node's services, of those via a target unless empty.
+// vips returns the VIPs of this node's services that use the backend via, or of all if via is empty.
 func (m *Model) vips(via string) []netip.Prefix {
 	var out []netip.Prefix
 	for _, s := range m.Services {

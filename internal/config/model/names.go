@@ -10,7 +10,8 @@ import (
 	"rhid/services"
 )
 
-// Deciding returns some services, nil for all, also those of other nodes.
+// Deciding returns the election input for the named services, or for all if some is nil. It includes the
+// services of other nodes.
 func (m *Model) Deciding(some map[string]bool) []services.Service {
 	if some == nil {
 		return m.decide
@@ -24,7 +25,7 @@ func (m *Model) Deciding(some map[string]bool) []services.Service {
 	return out
 }
 
-// Order is the takeover order of a service or part, nil where there is none.
+// Order returns the takeover order of a service or part, or nil if it is unknown.
 func (m *Model) Order(service string) []string {
 	if i, ok := m.at[service]; ok {
 		return m.decide[i].Order
@@ -43,7 +44,7 @@ func (m *Model) Called(name string) []string {
 	return out
 }
 
-// Parts are the services that are decided on in parts, each with these.
+// Parts maps each service that is split into parts to their names.
 func (m *Model) Parts() map[string][]string {
 	var out map[string][]string
 	for _, s := range m.decide {
@@ -58,8 +59,7 @@ func (m *Model) Parts() map[string][]string {
 	return out
 }
 
-// Reported are the IDs of the checks that live on what is reported, by service and
-// part, and by what these are parts of.
+// Reported returns the IDs of the report checks, by service, by part and by group.
 func (m *Model) Reported() map[string][]string {
 	fed := map[string]bool{}
 	for i := range m.Specs {
@@ -84,7 +84,7 @@ func (m *Model) Reported() map[string][]string {
 	return out
 }
 
-// RouterName is a router's name by its address, with the address if that is another.
+// RouterName returns "name (address)" for the router with an address, or only the address if it has no name.
 func (m *Model) RouterName(address string) string {
 	for _, r := range m.Routers {
 		if r.Place == address && r.Conf.Name != address {
@@ -94,7 +94,7 @@ func (m *Model) RouterName(address string) string {
 	return address
 }
 
-// Ours says whether a route carries the community of a node of the cluster.
+// Ours reports whether a route carries the community of a node of the cluster.
 func (m *Model) Ours(communities []announce.LargeCommunity) bool {
 	for _, c := range communities {
 		identifies := func(n config.Node) bool {
@@ -108,7 +108,7 @@ func (m *Model) Ours(communities []announce.LargeCommunity) bool {
 	return false
 }
 
-// OurAS says whether a route comes from the cluster; an empty path is of the own AS.
+// OurAS reports whether an AS path originates in the cluster. An empty path means the local AS.
 func (m *Model) OurAS(path []uint32) bool {
 	if len(path) == 0 {
 		return true
@@ -121,7 +121,7 @@ func (m *Model) OurAS(path []uint32) bool {
 	})
 }
 
-// Overlaps returns BGP's VIPs that a prefix contains, and the one that it is in.
+// Overlaps returns the BGP VIPs within a prefix, and the VIP that contains it.
 func (m *Model) Overlaps(p netip.Prefix) (inside []netip.Prefix, around netip.Prefix) {
 	for _, v := range m.vips(ViaBGP) {
 		switch {

@@ -19,7 +19,7 @@ type recipe struct {
 	check   *config.Check
 	target  string
 	service string
-	id      string // of the spec that it makes
+	id      string // ID of the resulting spec
 
 	fingerprint string // of check
 }
@@ -46,8 +46,8 @@ func (m *Model) NewProber(id string) (checks.Prober, error) {
 	return spec.Prober, err
 }
 
-// make lets a check lack a file where lacking says so.
-func (r *recipe) make(lacking bool) (checks.Spec, error) {
+// make creates the spec. With allowMissingFiles, a missing file fails the check's probes instead of causing an error.
+func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 	c := r.check
 	t, err := newTarget(c, r.target)
 	if err != nil {
@@ -60,7 +60,7 @@ func (r *recipe) make(lacking bool) (checks.Spec, error) {
 	typ, _ := config.TypeOf(c.Type)
 	prober := func() (checks.Prober, error) { return typ.NewProber(c.Options, t, common) }
 	p, err := prober()
-	if err != nil && lacking {
+	if err != nil && allowMissingFiles {
 		p, err = checks.Later(prober), nil
 	}
 	if err != nil {
@@ -166,7 +166,7 @@ func (m *Model) addLinks(specs map[string]bool) error {
 	return nil
 }
 
-// Judge joins the states of a link's checks.
+// Judge combines the states of a link's checks.
 func (k *Link) Judge(of func(id string) checks.Member) (checks.State, string) {
 	if len(k.Members) == 1 {
 		only := of(k.Members[0])
@@ -198,7 +198,7 @@ func (m *Model) compositionOf(s *config.Service) (checks.Term, checks.Pool) {
 	return checks.Pooled(t, over), pool
 }
 
-// termOf returns a reference as a term in which servers play no part yet.
+// termOf converts a reference to a term, before the server pool is applied.
 func termOf(cfg *config.Config, s *config.Service, r *config.CheckRef) checks.Term {
 	if r.Group == nil {
 		name, check := cfg.CheckOf(s, r)

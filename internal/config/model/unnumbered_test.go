@@ -8,9 +8,9 @@ import (
 	"rhid/internal/config"
 )
 
-// Of two routers with the same link-local address the first found is a
-// neighbour, and one that is configured comes before it.
-func TestMeeting(t *testing.T) {
+// Of two routers with the same link-local address, the first one discovered is the neighbour. A configured
+// address takes precedence.
+func TestDuplicateLinkLocalRouters(t *testing.T) {
 	cfg, err := config.Parse("rhid.yaml", []byte(`
 bgp: {asn: 65010}
 nodes:

@@ -26,10 +26,10 @@ type RouteAction struct {
 	Retain  bool // keep them local although they are withdrawn
 }
 
-// Wanted are the service's VIPs with all that is wanted of them.
+// Wanted returns the desired state of the service's VIPs.
 func (s *Service) Wanted(d RouteAction) []*announce.VIP {
 	if d.State != config.Serving {
-		d.Rank, d.Takeover = len(s.Conf.Order), 0 // behind everybody
+		d.Rank, d.Takeover = len(s.Conf.Order), 0 // after all other nodes
 	}
 	attrs := s.attrs(d)
 	attrs, towards := d.concede(attrs), s.towards(d, attrs)
@@ -53,7 +53,7 @@ func (d RouteAction) concede(a announce.Attrs) announce.Attrs {
 	return a
 }
 
-// Binds says whether rhid ever makes the service's VIPs local on the host.
+// Binds reports whether rhid ever binds the service's VIPs on the host.
 func (s *Service) Binds() bool { return s.Conf.VIP.Bind != "never" && !s.Conf.DNSOnly() }
 
 func bindOf(s string) announce.Bind {
@@ -83,19 +83,19 @@ func (s *Service) localOf(p netip.Prefix) announce.LocalMode {
 // gracefulShutdown (RFC 8326) has routers lower the preference of a route.
 const gracefulShutdown = 0xFFFF0000
 
-// The large community <asn>:0:1 marks a route that is kept without a fit node.
+// The large community <asn>:0:1 marks a route that is kept although no node is healthy.
 const (
 	StatusNode     = 0
 	statusDegraded = 1
 )
 
-// Router is a BGP neighbour as far as routes look different to it.
+// Router is a BGP neighbour, which may get its own route attributes.
 type Router struct {
 	Conf  config.Router
 	Place string // see announce.Place
 }
 
-// communitiesOf returns the standard communities and the large ones, each in order.
+// communitiesOf returns the standard and the large communities, each sorted.
 func communitiesOf(list config.Communities) (std []uint32, large []announce.LargeCommunity) {
 	list = slices.Clone(list)
 	slices.SortFunc(list, func(a, b config.Community) int {
@@ -111,7 +111,7 @@ func communitiesOf(list config.Communities) (std []uint32, large []announce.Larg
 	return std, large
 }
 
-// towards is what differs at some routers.
+// towards returns the per-router exclusions and attributes.
 func (s *Service) towards(d RouteAction, attrs announce.Attrs) announce.Towards {
 	var out announce.Towards
 	for _, r := range s.model.Routers {
@@ -134,8 +134,8 @@ func (s *Service) towards(d RouteAction, attrs announce.Attrs) announce.Towards 
 	return out
 }
 
-// attrs makes a service's attributes for routers without a table. The large
-// community <asn>:<node id>:<rank> tells other nodes whose route it is.
+// attrs returns a service's attributes for routers without a table. The large community <asn>:<node
+// id>:<rank> identifies the announcing node to the others.
 func (s *Service) attrs(d RouteAction) announce.Attrs {
 	m := s.model
 	a := announce.Attrs{
@@ -165,7 +165,7 @@ func (s *Service) attrs(d RouteAction) announce.Attrs {
 	return a
 }
 
-// overlay puts what a row has in the place of what the service has.
+// overlay applies a row's values on top of the service's attributes.
 func overlay(a announce.Attrs, conf *config.Row) announce.Attrs {
 	if conf.MED != nil {
 		a.Metric = *conf.MED

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Decoder is at one place of a document, decodes what is below and reports errors.
+// Decoder decodes the subtree at one path of a document, and records errors there.
 type Decoder struct {
 	doc  *Document
 	path Path
@@ -18,18 +18,18 @@ type Decoder struct {
 	fieldsByType map[reflect.Type][]FieldInfo
 }
 
-// Errorf reports an error at the node n, at the decoder's place.
+// Errorf records an error at the node n and the decoder's path.
 func (d *Decoder) Errorf(n *Node, format string, args ...any) {
 	d.doc.ErrorAt(n, d.path, fmt.Sprintf(format, args...))
 }
 
-// Decode decodes n into what into points to.
+// Decode decodes n into the value that into points to.
 func (d *Decoder) Decode(n *Node, into any) {
 	d.value(n, reflect.ValueOf(into).Elem(), FieldInfo{})
 }
 
-// DecodeFields decodes a mapping into several structs (pointers to them) whose
-// keys stand side by side in it. With loose, keys of none of them are ignored.
+// DecodeFields decodes one mapping into several structs, given as pointers. With loose, unknown keys are
+// ignored.
 func (d *Decoder) DecodeFields(n *Node, loose bool, into ...any) {
 	if !d.must(n, Map) {
 		return
@@ -48,7 +48,7 @@ func (d *Decoder) must(n *Node, k Kind) bool {
 	return n.Kind == k
 }
 
-// at runs f one step further down.
+// at runs f with step appended to the path.
 func (d *Decoder) at(step any, f func()) {
 	d.path = append(d.path, step)
 	f()
@@ -201,7 +201,7 @@ func (d *Decoder) mapping(n *Node, v reflect.Value, info FieldInfo) {
 			e := reflect.New(v.Type().Elem()).Elem()
 			if f.Value.Kind != Null {
 				d.value(f.Value, e, elem)
-			} else if e.Kind() == reflect.Pointer { // a key alone: all defaults
+			} else if e.Kind() == reflect.Pointer { // a key without a value gets all defaults
 				e.Set(reflect.New(e.Type().Elem()))
 				d.absent(f.Value, e.Elem(), FieldInfo{})
 			}
@@ -229,12 +229,12 @@ func (d *Decoder) list(n *Node, v reflect.Value, info FieldInfo) {
 	}
 }
 
-// FieldInfo is a struct field as its tags say, for decoding, schema and printing.
+// FieldInfo describes a struct field by its tags, for decoding, the schema and printing.
 type FieldInfo struct {
 	Name     string // the key
 	Index    []int  // for reflect.Value.FieldByIndex
 	Type     reflect.Type
-	Inline   bool // an interface, whose keys stand beside the others
+	Inline   bool // an interface whose keys are in the same mapping
 	Required bool
 	Secret   bool   // not to be printed
 	ASN      bool   // an AS number, which may be in asdot notation

@@ -1,4 +1,4 @@
-// Package strict decodes a YAML document into Go structs and forgives nothing:
+// Package strict decodes a YAML document into Go structs, with strict validation:
 // unknown and repeated keys, wrong types, values out of range and missing keys
 // are all reported, all at once, each with file, line, column and path. It
 // keeps the document's positions, so that later rules can report theirs the
@@ -12,7 +12,7 @@
 //	default:"text"    used where the key is absent; comma-separated for lists
 //	enum:"a,b,c"      the only values of a string (or of a list's strings)
 //	min:"1" max:"9"   bounds of a number or a duration, both included
-//	doc:"text"        one line for people; not used here
+//	doc:"text"        one line of description; not used here
 //
 // Fields may be structs, pointers, maps with string keys, slices, strings,
 // whole numbers, booleans, time.Duration, netip types, any encoding.TextUnmarshaler,

@@ -10,9 +10,9 @@ import (
 )
 
 // A file that is not UTF-8 may be GBK, Big5, Latin-1 or another superset of ASCII.
-// The encoding cannot be told from the bytes, and does not matter for comments.
+// The encoding cannot be detected from the bytes, and does not matter for comments.
 
-// maskedByte stands for each non-ASCII byte of such a file while it is parsed.
+// maskedByte replaces each non-ASCII byte of such a file while it is parsed.
 const maskedByte = "¿"
 
 // maskNonASCII also masks valid UTF-8 sequences: GBK text can form them by chance.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// Error is one thing wrong in a document.
+// Error is one error in a document, with its position.
 type Error struct {
 	File   string `json:"file"`
 	Line   int    `json:"line"`           // from 1
@@ -38,7 +38,7 @@ func (e Error) Error() string {
 	return b.String()
 }
 
-// Errors are all the things wrong in a document, by position.
+// Errors lists the errors of a document, sorted by position.
 type Errors []Error
 
 // Error returns one line for each error.
@@ -52,8 +52,8 @@ func (es Errors) Error() string {
 
 var listIndex = regexp.MustCompile(`\[[0-9]+\]`)
 
-// sorted returns the errors in the order of the files, each once: what is wrong in a
-// text that many list items share is wrong once.
+// sorted returns the errors in file order, without duplicates: an error in text that many list items share
+// is reported once.
 func (es Errors) sorted() Errors {
 	slices.SortStableFunc(es, func(a, b Error) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column),
@@ -68,7 +68,7 @@ func (es Errors) sorted() Errors {
 	})
 }
 
-// longest is how much of a quoted value a message needs.
+// longest is the maximum length of a quoted value in a message.
 const longest = 60
 
 // shortened abbreviates the quoted values of a message.
@@ -120,8 +120,8 @@ func DidYouMean(word string, candidates []string) string {
 	return fmt.Sprintf("; did you mean %q?", best)
 }
 
-// distance is the number of characters to insert, delete, replace or swap to make b of
-// a (optimal string alignment). Long words are not compared.
+// distance returns the number of insertions, deletions, substitutions and transpositions that turn a into
+// b (optimal string alignment). Long words are not compared.
 func distance(a, b string) int {
 	const longest = 64
 	if max(len(a), len(b)) > longest*utf8.UTFMax {
@@ -155,12 +155,12 @@ func distance(a, b string) int {
 	return rows[len(x)][len(y)]
 }
 
-// Path leads to a place in a document: strings are keys, ints are indices.
+// Path locates a node in a document: strings are keys, ints are indices.
 type Path []any
 
 var plainKey = regexp.MustCompile(`^[\pL\pN_-]+$`)
 
-// String returns the path as people write it: services[1].check.timeout, checks["a.b"].
+// String formats the path: services[1].check.timeout, checks["a.b"].
 func (p Path) String() string {
 	var b strings.Builder
 	for _, step := range p {
@@ -179,12 +179,12 @@ func (p Path) String() string {
 	return b.String()
 }
 
-// With returns a new path that leads further.
+// With returns a copy of p with steps appended.
 func (p Path) With(steps ...any) Path {
 	return append(append(make(Path, 0, len(p)+len(steps)), p...), steps...)
 }
 
-// within says whether p is at or below q.
+// within reports whether p is at or below q.
 func (p Path) within(q Path) bool {
 	if len(p) < len(q) {
 		return false

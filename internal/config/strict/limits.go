@@ -8,7 +8,7 @@ const (
 	MaxValues = 400_000 // lines and commas of a file
 	MaxParts  = 20_000  // items of one list, or keys and values of one mapping
 	MaxDepth  = 64
-	MaxNodes  = 1 << 20  // of what files unfold to, aliases counted as often as they are used
+	MaxNodes  = 1 << 20  // after expansion; an alias counts at each use
 	MaxText   = 32 << 20 // bytes of keys and values, counted likewise: 8 KiB for each of 4,096 services
 )
 

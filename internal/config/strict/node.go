@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Kind is what a node of the document is.
+// Kind is the type of a node.
 type Kind uint8
 
 // The kinds of node. A quoted or block scalar is always a String.
@@ -29,7 +29,7 @@ var kindNames = [...]string{
 // String returns the kind with its article, for messages.
 func (k Kind) String() string { return kindNames[k] }
 
-// Place is where something begins in a file.
+// Place is a position in a file.
 type Place struct {
 	File         string
 	Line, Column int // from 1; the column in characters
@@ -62,8 +62,8 @@ type Field struct {
 	Place // of the key
 	Value *Node
 
-	merged bool // came in by a merge key, so that others may take its place
-	first  int  // of a repeated key: the line in which the first one is
+	merged bool // from a merge key, so an explicit key overrides it
+	first  int  // for a repeated key, the line of its first occurrence
 }
 
 // Get returns the value of a key, nil where the node has no such key.
@@ -76,7 +76,7 @@ func (n *Node) Get(key string) *Node {
 	return nil
 }
 
-// Keys are those of a mapping.
+// Keys returns the keys of a mapping.
 func (n *Node) Keys() []string {
 	keys := make([]string, len(n.Fields))
 	for i, f := range n.Fields {
@@ -85,7 +85,7 @@ func (n *Node) Keys() []string {
 	return keys
 }
 
-// add puts a field in. A repeated key goes to Dups, unless one of them was merged in.
+// add appends a field. A repeated key goes to Dups, unless either occurrence comes from a merge key.
 func (n *Node) add(f Field, seen map[string]int) {
 	i, dup := seen[f.Key]
 	switch {
@@ -119,11 +119,11 @@ func (n *Node) measure() {
 	}
 }
 
-// A tree may be changed before it is decoded. What these functions return are new
-// nodes where something differs, and the old ones elsewhere, with their places.
+// The functions below transform a tree before it is decoded. They copy the nodes that change and share the
+// others, and all keep their positions.
 
-// Over returns a mapping with the keys of n and those of base that n lacks. Mappings
-// that both have are joined in the same way, but for the keys named whole.
+// Over returns a mapping with the keys of n and those of base that n lacks. It merges nested mappings
+// recursively, except under the keys in whole.
 func (n *Node) Over(base *Node, whole ...string) *Node {
 	if n.Kind != Map || base == nil || base.Kind != Map {
 		return n
@@ -144,7 +144,7 @@ func (n *Node) Over(base *Node, whole ...string) *Node {
 	return &out
 }
 
-// With returns a mapping in which a key has another value; nil takes the key out.
+// With returns a mapping with key set to value; nil removes the key.
 func (n *Node) With(key string, value *Node) *Node {
 	i := slices.IndexFunc(n.Fields, func(f Field) bool { return f.Key == key })
 	if n.Kind != Map || i < 0 && value == nil || i >= 0 && n.Fields[i].Value == value {
@@ -172,7 +172,7 @@ func (n *Node) Append(items ...*Node) *Node {
 	return &out
 }
 
-// Each returns a list or mapping with its parts changed; step is a part's key or index.
+// Each returns a list or mapping with change applied to each child; step is the child's key or index.
 func (n *Node) Each(change func(step any, part *Node) *Node) *Node {
 	out, changed := *n, false
 	out.Items, out.Fields = slices.Clone(n.Items), slices.Clone(n.Fields)
@@ -191,10 +191,10 @@ func (n *Node) Each(change func(step any, part *Node) *Node) *Node {
 	return &out
 }
 
-// Variable matches ${name}, and $${name}, which stands for that text itself.
+// variable matches ${name} and its escaped form, $${name}.
 var variable = regexp.MustCompile(`\$?\$\{([A-Za-z_][A-Za-z0-9_-]*)\}`)
 
-// HasVariables says whether a text has any.
+// HasVariables reports whether text contains a variable.
 func HasVariables(text string) bool {
 	return strings.Contains(text, "${") && variable.MatchString(text)
 }
@@ -202,9 +202,9 @@ func HasVariables(text string) bool {
 // Escape returns a text that Fill turns into the given one.
 func Escape(text string) string { return variable.ReplaceAllString(text, "$$$0") }
 
-// Fill returns the node with ${name} replaced in all texts by the variables of vars. A
-// text that is nothing but a variable has its type, too. unknown makes the error for
-// another name, or returns "" to leave it as text; with nil those stay for a later Fill.
+// Fill returns the node with ${name} replaced from vars in all scalars. A scalar that is only a variable
+// also takes its type. For any other name, unknown returns the error message, or "" to keep it as text. If
+// unknown is nil, such names are left for a later Fill.
 func (doc *Document) Fill(n *Node, p Path, vars *Node, unknown func(at Path, name string) string) *Node {
 	if doc.overLimit || doc.more {
 		return n

@@ -16,7 +16,7 @@ import (
 
 const invalidYAML = "not valid YAML: "
 
-// tooDeep is asked for each level that something begins in.
+// tooDeep is the parser's callback for each new level of nesting.
 func tooDeep(depth int, _ *yaml.DepthContext) error {
 	if depth > MaxDepth {
 		return fmt.Errorf("nested deeper than %d levels", MaxDepth)
@@ -24,22 +24,22 @@ func tooDeep(depth int, _ *yaml.DepthContext) error {
 	return nil
 }
 
-// builder turns the library's nodes into ours.
+// builder converts the library's nodes to Nodes.
 type builder struct {
 	file     string
-	anchors  map[*yaml.Node]*Node // what aliases may stand for: nodes that are complete
-	unfolded Budget               // by aliases
+	anchors  map[*yaml.Node]*Node // the completed nodes that aliases may refer to
+	unfolded Budget               // size of the expanded aliases
 	report   func(at Place, msg string)
 }
 
-// parse returns the root of a text; what is wrong goes to report.
+// parse returns the root node of data, and passes errors to report.
 func parse(file string, data []byte, report func(Place, string)) *Node {
 	top := Place{file, 1, 1}
 	if len(data) > MaxBytes {
 		report(top, fmt.Sprintf("the file has %d bytes, more than the limit of %d", len(data), MaxBytes))
 		return nil
 	}
-	if bytes.Count(data, []byte(","))+bytes.Count(data, []byte("\n")) > MaxValues { // before the library keeps them all
+	if bytes.Count(data, []byte(","))+bytes.Count(data, []byte("\n")) > MaxValues { // checked before the library allocates a node for each
 		report(top, fmt.Sprintf("the file has more than %d lines and commas", MaxValues))
 		return nil
 	}
@@ -78,8 +78,8 @@ func parse(file string, data []byte, report func(Place, string)) *Node {
 	return nil
 }
 
-// next returns the next document. No text must end the daemon, whatever it makes the
-// library do.
+// next returns the next document. It recovers from a panic in the library, so that no input can crash the
+// daemon.
 func next(loader *yaml.Loader) (doc *yaml.Node, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -110,8 +110,8 @@ var inWords = map[string]string{
 
 var neverEnded = []string{"could not find expected ':'", "found unexpected end of stream"}
 
-// syntaxError says where the library found what. Of a byte that is no text it only
-// knows how many are before it, or before one that comes a little later.
+// syntaxError returns the position and message of a library error. For an invalid byte the library reports
+// only an offset, which may be slightly past it.
 func syntaxError(err error, data []byte) (at yaml.Mark, msg string) {
 	var e *yaml.LoadError
 	if !errors.As(err, &e) {
@@ -127,13 +127,13 @@ func syntaxError(err error, data []byte) (at yaml.Mark, msg string) {
 			fmt.Sprintf("byte 0x%02x is not UTF-8 text", data[i])
 	}
 	last := bytes.Count(bytes.TrimRight(data, "\n"), []byte("\n")) + 1
-	if at = e.Mark; at.Line > last || slices.Contains(neverEnded, e.Message) { // then it is of use to know where it begins
+	if at = e.Mark; at.Line > last || slices.Contains(neverEnded, e.Message) { // the start of the construct is the useful position
 		at = e.ContextMark
 	}
 	return yaml.Mark{Line: min(max(1, at.Line), last), Column: max(1, at.Column)}, invalidYAML + cmp.Or(inWords[e.Message], e.Message)
 }
 
-// build returns what stands for n. A fault is reported, and what it is in goes on.
+// build converts n. It records an error and continues with the parent node.
 func (b *builder) build(n *yaml.Node, depth int) *Node {
 	out := &Node{Place: Place{b.file, n.Line, n.Column}, size: 1}
 	switch {
@@ -165,7 +165,7 @@ func (b *builder) build(n *yaml.Node, depth int) *Node {
 	return out
 }
 
-// kindOf is what YAML takes a scalar for.
+// kindOf returns the type that YAML resolves a scalar to.
 func kindOf(n *yaml.Node) Kind {
 	switch n.ShortTag() {
 	case "!!null":
@@ -216,7 +216,7 @@ func (b *builder) merge(out *Node, f Field, seen map[string]int) {
 	}
 }
 
-// alias returns the node with the anchor, or none in its place.
+// alias returns the node with the anchor, or none after an error.
 func (b *builder) alias(n *yaml.Node, none *Node, depth int) *Node {
 	v := b.anchors[n.Alias]
 	switch {

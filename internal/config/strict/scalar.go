@@ -19,7 +19,7 @@ var wholeNumber = regexp.MustCompile(`^[-+]?(0|[1-9][0-9]*)$`)
 
 func is[T any](v reflect.Value) bool { return v.Type() == reflect.TypeFor[T]() }
 
-// textKind is the kind a text has when it stands in a document unquoted.
+// textKind returns the kind that text has when it is written without quotes.
 func textKind(text string) Kind {
 	switch {
 	case text == "true" || text == "false":
@@ -45,7 +45,7 @@ func (d *Decoder) scalar(n *Node, v reflect.Value, info FieldInfo) {
 	}
 }
 
-// set decodes a single word, or says what is wrong with it.
+// set decodes a scalar into v. It returns an error message, or "".
 func set(n *Node, v reflect.Value, enum []string) string {
 	u, isText := v.Addr().Interface().(encoding.TextUnmarshaler)
 	switch {
@@ -68,7 +68,7 @@ func set(n *Node, v reflect.Value, enum []string) string {
 	}
 }
 
-// wanted says in words what v can hold.
+// wanted describes the values that v accepts, for messages.
 func wanted(v reflect.Value) string {
 	switch {
 	case is[time.Duration](v):
@@ -111,10 +111,10 @@ func setDuration(n *Node, v reflect.Value) string {
 	return ""
 }
 
-// unmarshalText also says what to write where the library only says what is wrong.
+// unmarshalText decodes n through u, and replaces netip's errors with messages that show the correct form.
 func unmarshalText(n *Node, v reflect.Value, u encoding.TextUnmarshaler) string {
 	err := u.UnmarshalText([]byte(n.Text))
-	if n.Text == "" && v.Type().PkgPath() == "net/netip" { // which takes it for no address
+	if n.Text == "" && v.Type().PkgPath() == "net/netip" { // netip accepts it as the zero value
 		return "must not be empty"
 	}
 	if err == nil {

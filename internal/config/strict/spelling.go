@@ -29,7 +29,7 @@ func foldToASCII(text string) string {
 }
 
 // standardSpelling rewrites a keyword, number, duration or address for decoding into v,
-// or says why it is ambiguous. Free text only loses the blanks that were pasted around it.
+// or explains why it is ambiguous. Free text only loses the blanks that were pasted around it.
 func standardSpelling(n *Node, v reflect.Value, info FieldInfo) (out *Node, problem string) {
 	text, retype := n.Value(), false
 	switch {

@@ -10,7 +10,7 @@ import (
 	"rhid/internal/sys/textfile"
 )
 
-// Unmarshaler decodes itself from n, and reports what is wrong to d.
+// Unmarshaler decodes itself from n, and reports errors to d.
 type Unmarshaler interface {
 	UnmarshalNode(d *Decoder, n *Node)
 }
@@ -22,7 +22,7 @@ func Read(file string, data []byte) (*Document, error) {
 	return doc, doc.Err()
 }
 
-// Add reads a further file into the document, nil where the text cannot be used.
+// Add parses another file of the document and returns its root, or nil after an error.
 func (doc *Document) Add(file string, data []byte) *Node {
 	data, err := textfile.Decode(data)
 	if err != nil {
@@ -48,12 +48,12 @@ func (doc *Document) Decode(into any) error {
 
 // Document has the positions of a decoded document and its errors.
 type Document struct {
-	Root         *Node // what is decoded, and what paths lead through
-	NullIsAbsent bool  // a key without a value is as if it were not there, in place of an error
+	Root         *Node // the tree that Decode and paths use
+	NullIsAbsent bool  // treat a key without a value as absent, not as an error
 
 	file  string
 	errs  []located
-	more  bool // than MaxErrors
+	more  bool // errors were dropped because of the limits
 	grown int  // bytes of the texts that had variables
 
 	sources    map[string][]byte // text by file name, for error messages
@@ -61,7 +61,7 @@ type Document struct {
 	errorBytes int               // of all messages before they were shortened
 }
 
-// located is an error with the path in steps.
+// located is an Error with its structured path.
 type located struct {
 	Error
 	path Path
@@ -76,7 +76,7 @@ func (doc *Document) Find(p Path) *Node {
 	return n
 }
 
-// Has tells a value of the document from a default.
+// Has reports whether the document sets a value at p, as opposed to a default.
 func (doc *Document) Has(p Path) bool { return doc.Find(p) != nil }
 
 func child(n *Node, step any) *Node {
@@ -104,7 +104,7 @@ func (doc *Document) walk(p Path) (n *Node, all bool) {
 	return n, true
 }
 
-// Line says where a value, or its nearest parent, begins: "line 3 of services.yaml".
+// Line returns the position of a value, or of its nearest parent: "line 3 of services.yaml".
 func (doc *Document) Line(p Path) string {
 	n, _ := doc.walk(p)
 	return doc.lineOf(n)
@@ -117,14 +117,14 @@ func (doc *Document) lineOf(at *Node) string {
 	return fmt.Sprintf("line %d", at.Line)
 }
 
-// Failed says whether an error is known at the path, above it or below it.
+// Failed reports whether there is an error at, above or below the path.
 func (doc *Document) Failed(p Path) bool {
 	return doc.more || slices.ContainsFunc(doc.errs, func(e located) bool {
 		return p.within(e.path) || e.path.within(p)
 	})
 }
 
-// Errorf adds an error, unless the value could not be read: what follows is noise.
+// Errorf adds an error, unless the path has failed already: follow-up errors are noise.
 func (doc *Document) Errorf(p Path, format string, args ...any) {
 	if !doc.Failed(p) {
 		n, _ := doc.walk(p)
@@ -138,7 +138,7 @@ const MaxErrors = 1000
 // maxErrorBytes ends the reporting early when errors keep quoting a long value.
 const maxErrorBytes = 1 << 20
 
-// ErrorAt adds an error at a node, and says which variables its text came from.
+// ErrorAt adds an error at a node, and names the variables that its text came from.
 func (doc *Document) ErrorAt(n *Node, p Path, msg string) {
 	if what, marked := strings.CutPrefix(n.Text, "TODO "); marked { // as rhid import writes it
 		msg = "is not filled in; replace TODO with " + what
