@@ -80,7 +80,7 @@ func (d *Daemon) findRouters(ctx context.Context, interfaces []string) error {
 	for _, name := range interfaces {
 		wg.Go(func() {
 			ra.Watch(ctx, name, d.log, func(a netip.Addr) {
-				_ = d.inLoop(ctx, func(l *loop) error { // or it ends
+				_ = d.inLoop(ctx, func(l *loop) error { // fails only when the daemon stops
 					l.addRouter(model.Found{Interface: name, Address: a}, time.Now())
 					return nil
 				})
@@ -91,7 +91,7 @@ func (d *Daemon) findRouters(ctx context.Context, interfaces []string) error {
 	return nil
 }
 
-// addRouter makes a found router a neighbour, in the place of the last at its interface.
+// addRouter makes a discovered router a neighbour, replacing the previous one on its interface.
 func (l *loop) addRouter(h model.Found, now time.Time) {
 	ev := control.Event{Time: now, Kind: "neighbour", Subject: h.Interface, What: "found"}
 	ev.Detail = "router advertisement from " + h.Address.String()

@@ -16,34 +16,33 @@ import (
 	"rhid/internal/failover/override"
 )
 
-// Subjects of questions between nodes.
+// Subjects of requests between nodes.
 const (
 	askChecks = "checks" // the checks of a node
-	askAlarms = "alarms" // the alarms that only it can detect
-	askLocal  = "local"  // what its page shows of itself
+	askAlarms = "alarms" // the alarms that only that node can detect
+	askLocal  = "local"  // the node's own part of the status page
 )
 
-// Limits of an answer about checks. It comes in pages, so that thousands of
-// checks fit into messages that are bounded.
+// Checks are returned in pages, so that thousands of them fit into messages of bounded size.
 const (
 	pageChecks = 100
 	maxPages   = 256
 )
 
-// checksQuestion is what a node is asked about its checks.
+// checksQuestion requests one page of a node's checks.
 type checksQuestion struct {
-	Of    string `json:"of,omitempty"`    // a service; empty is all
-	After string `json:"after,omitempty"` // the ID of the last check that is known already
+	Of    string `json:"of,omitempty"`    // a service; empty means all
+	After string `json:"after,omitempty"` // the ID of the last check on the previous page
 }
 
-// checksAnswer is one page of them, ordered by ID. The last is not full.
+// checksAnswer is one page of checks, ordered by ID. A page that is not full is the last.
 type checksAnswer struct {
-	Now     time.Time            `json:"now"` // by the clock that all times in it are of
+	Now     time.Time            `json:"now"` // the sender's clock, to which all timestamps refer
 	Checks  []control.CheckState `json:"checks"`
-	Missing string               `json:"missing,omitempty"` // what was asked for is not there, and why
+	Missing string               `json:"missing,omitempty"` // why the requested service was not found
 }
 
-// answer answers the questions of other nodes.
+// answer handles a request from another node.
 func (d *Daemon) answer(ctx context.Context, from, subject, argument string) ([]byte, error) {
 	switch subject {
 	case askChecks:
@@ -86,7 +85,7 @@ func (d *Daemon) answer(ctx context.Context, from, subject, argument string) ([]
 	return json.Marshal(a)
 }
 
-// Local asks another node for what it alone knows.
+// Local fetches the state that only the given node has.
 func (d *Daemon) Local(ctx context.Context, node string) (*report.Local, error) {
 	return d.askForLocal(ctx, node, askLocal)
 }
@@ -106,9 +105,9 @@ func (d *Daemon) askForLocal(ctx context.Context, node, subject string) (*report
 	return out, nil
 }
 
-// Checks are those of a service, or all, at this node or another.
+// Checks returns the checks of a service, or all checks, on this node or another.
 func (d *Daemon) Checks(ctx context.Context, of, node string) ([]control.CheckState, error) {
-	err := d.inLoop(ctx, func(l *loop) (err error) { node, of, err = l.asked(of, node); return err })
+	err := d.inLoop(ctx, func(l *loop) (err error) { node, of, err = l.resolveChecksQuery(of, node); return err })
 	switch {
 	case err != nil:
 		return nil, err
@@ -119,9 +118,8 @@ func (d *Daemon) Checks(ctx context.Context, of, node string) ([]control.CheckSt
 	}
 }
 
-// asked says which node is asked for the checks of what, and "" for this one:
-// of a service those of this node are meant, unless a node is named.
-func (l *loop) asked(of, node string) (string, string, error) {
+// resolveChecksQuery returns the node to query ("" for this one) and the service. of may name a node instead of a service.
+func (l *loop) resolveChecksQuery(of, node string) (string, string, error) {
 	_, isNode := l.m.Config.Node(of)
 	if node == "" && isNode && len(l.m.Called(of)) == 0 {
 		node = of
@@ -135,7 +133,7 @@ func (l *loop) asked(of, node string) (string, string, error) {
 	return node, of, override.RequireNode(l.m, node)
 }
 
-// ownChecks returns the checks of this node, or of a service on it, by ID.
+// ownChecks returns this node's checks, or those of one service, sorted by ID.
 func (d *Daemon) ownChecks(ctx context.Context, of string) ([]control.CheckState, error) {
 	var users map[string][]string
 	if err := d.inLoop(ctx, func(l *loop) (err error) { users, err = l.usersOf(of); return err }); err != nil {
@@ -150,7 +148,7 @@ func (d *Daemon) ownChecks(ctx context.Context, of string) ([]control.CheckState
 	return out, nil
 }
 
-// usersOf returns the checks of a service or this node, each with its services.
+// usersOf maps the checks of a service, or of the whole node, to the services that use them.
 func (l *loop) usersOf(of string) (map[string][]string, error) {
 	out := map[string][]string{}
 	called, local := l.m.Called(of), false
@@ -176,7 +174,7 @@ func (l *loop) usersOf(of string) (map[string][]string, error) {
 	}
 }
 
-// pageOf are the checks after the one of an ID, as many as a page holds.
+// pageOf returns the page of checks that follows the ID after.
 func pageOf(all []control.CheckState, after string) []control.CheckState {
 	i := slices.IndexFunc(all, func(c control.CheckState) bool { return c.ID > after })
 	if i < 0 {
@@ -185,7 +183,7 @@ func pageOf(all []control.CheckState, after string) []control.CheckState {
 	return all[i:min(i+pageChecks, len(all))]
 }
 
-// askForChecks asks another node for its checks.
+// askForChecks fetches all pages of another node's checks.
 func (d *Daemon) askForChecks(ctx context.Context, node, of string) ([]control.CheckState, error) {
 	all := []control.CheckState{}
 	q := checksQuestion{Of: of}
@@ -221,9 +219,8 @@ var (
 	errTimes = errors.New("the answer has invalid timestamps")
 )
 
-// readChecks reads a page that follows a check. Its times become those of this
-// node's clock, so that a difference of the clocks does not show in how long
-// ago something was.
+// readChecks decodes the page that follows the ID after. It converts timestamps to the local clock, so that clock skew
+// does not distort their age.
 func readChecks(b []byte, after string, now time.Time) ([]control.CheckState, error) {
 	var a checksAnswer
 	if err := json.Unmarshal(b, &a); err != nil {
@@ -244,8 +241,7 @@ func readChecks(b []byte, after string, now time.Time) ([]control.CheckState, er
 	return a.Checks, nil
 }
 
-// shiftCheck moves all times of a check, unless one is not a time that can be
-// told in JSON.
+// shiftCheck adds by to all timestamps of c. It reports false if one of them can no longer be encoded as JSON.
 func shiftCheck(c *control.CheckState, by time.Duration) bool {
 	times := []*time.Time{&c.Since, &c.NextRun, &c.Last.Start}
 	for i := range c.Recent {

@@ -16,8 +16,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// TestChecksOfOtherNodes: the checks of any node are seen from any other, with
-// what they said last; and of one that does not answer it is said why.
+// Any node shows the checks of any other with their recent results, or explains why that node does not answer.
 func TestChecksOfOtherNodes(t *testing.T) {
 	port := freePort(t, "127.101.1.3")
 	servers := map[string]net.Listener{}
@@ -35,7 +34,7 @@ func TestChecksOfOtherNodes(t *testing.T) {
 		all, err := f.nodes["a1"].client.Checks(t.Context(), of, node)
 		return all, time.Since(began), err
 	}
-	// until asks a1 for the checks of a node until there is one as wanted.
+	// until polls a1 until the given node's only check satisfies is.
 	until := func(node string, is func(c *control.CheckState) bool) control.CheckState {
 		t.Helper()
 		for end := time.Now().Add(limit); ; <-time.After(10 * time.Millisecond) {
@@ -56,7 +55,7 @@ func TestChecksOfOtherNodes(t *testing.T) {
 		time.Duration(up.Interval) != 500*time.Millisecond {
 		t.Errorf("the check of b1: %+v", up)
 	}
-	f.namesOfChecks(ask, id)
+	f.verifyCheckQueries(ask, id)
 
 	began := time.Now()
 	servers["b1"].Close() //nolint:errcheck,gosec // a test server
@@ -88,8 +87,8 @@ func TestChecksOfOtherNodes(t *testing.T) {
 	})
 }
 
-// namesOfChecks asks a1 in all ways for checks, of which b1 has one.
-func (f *fleet) namesOfChecks(ask func(of, node string) ([]control.CheckState, time.Duration, error), ofB1 string) {
+// verifyCheckQueries queries a1 with each combination of service and node. ofB1 is the ID of b1's check.
+func (f *fleet) verifyCheckQueries(ask func(of, node string) ([]control.CheckState, time.Duration, error), ofB1 string) {
 	f.t.Helper()
 	own := strings.Replace(ofB1, "127.101.1.3", "127.101.1.1", 1)
 	for _, tt := range []struct{ of, node, want, err string }{

@@ -14,7 +14,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// manyChecks makes checks as a node with many servers has them.
+// manyChecks returns the checks of a node with n servers.
 func manyChecks(n int, now time.Time) []control.CheckState {
 	all := make([]control.CheckState, n)
 	for i := range all {
@@ -33,8 +33,7 @@ func manyChecks(n int, now time.Time) []control.CheckState {
 	return all
 }
 
-// TestPagesOfChecks: thousands of checks come in pages, each within bounds, and
-// with the times of the clock of whoever asked.
+// Thousands of checks arrive in pages of bounded size, with timestamps converted to the requester's clock.
 func TestPagesOfChecks(t *testing.T) {
 	for _, n := range []int{0, 1, pageChecks, 600} {
 		here := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -89,8 +88,7 @@ func TestReadChecks(t *testing.T) {
 	}
 }
 
-// What another node answers is read without harm, and each page goes on where
-// the one before ended.
+// No response from a peer causes a panic, and each accepted page advances the cursor.
 func FuzzReadChecks(f *testing.F) {
 	b, err := json.Marshal(checksAnswer{Now: time.Unix(5, 0), Checks: manyChecks(2, time.Unix(0, 0))})
 	if err != nil {

@@ -10,9 +10,8 @@ import (
 	"rhid/internal/config"
 )
 
-// What `config check` passes, the nodes can tell each other of: one service more than
-// that would be refused by every other node, and only once it is in operation.
-func TestWhatIsPassedCanBeCarried(t *testing.T) {
+// `config check` must enforce the gossip limit on services. Otherwise peers would reject the node's state only at run time.
+func TestConfigCheckEnforcesGossipServiceLimit(t *testing.T) {
 	text := func(n int) string {
 		var out strings.Builder
 		out.WriteString("cluster: {insecure: true}\nbgp: {asn: 65010}\n" +

@@ -12,14 +12,13 @@ import (
 	"rhid/internal/api/control"
 )
 
-// TestChecksCommand: what `rhid checks` and `rhid checks test` show, from the
-// daemon and from the file alone.
+// `rhid checks` and `rhid checks test` work through the daemon; the latter also from the file alone.
 func TestChecksCommand(t *testing.T) {
 	r := newRig(t)
 	a := listen(t, "")
 	dead := "127.101.0.3:1"
 	r.write(svc("a", vipA, a.Addr().String(), dead), svc("b", vipB, a.Addr().String()))
-	r.edit("interval: 200ms, timeout: 150ms", "interval: 2s, fast_interval: 1100ms, timeout: 1s") // for a busy machine, too
+	r.edit("interval: 200ms, timeout: 150ms", "interval: 2s, fast_interval: 1100ms, timeout: 1s") // tolerates a busy machine
 	r.start()
 	r.routes(vipA, vipB)
 	var ofA []control.CheckState
@@ -71,7 +70,7 @@ func TestChecksCommand(t *testing.T) {
 	}
 }
 
-// until waits for a status that is as wanted.
+// until waits for a status that satisfies is.
 func (r *rig) until(what string, is func(control.Status) bool) {
 	r.t.Helper()
 	r.eventually(what, func() error {
@@ -82,8 +81,7 @@ func (r *rig) until(what string, is func(control.Status) bool) {
 	})
 }
 
-// TestMaintenanceFile: while the file exists, the service is only standby, for
-// which there is a reason of its own; with one node it goes on.
+// A maintenance file makes the node a standby, with its own reason code. A single node keeps announcing.
 func TestMaintenanceFile(t *testing.T) {
 	r := newRig(t)
 	a := listen(t, "")

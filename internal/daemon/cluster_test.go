@@ -17,7 +17,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// fleet is several daemons in one process, on loopback, against one router.
+// fleet is several daemon processes on loopback, peering with one router.
 type fleet struct {
 	*rig
 	nodes  map[string]*member
@@ -30,11 +30,11 @@ type member struct {
 	*process
 }
 
-// newFleet prepares nodes named by site and number: a1, a2, b1. Their checks are
-// patient and nothing is damped, because a busy machine fails some of them.
+// newFleet prepares nodes named by site and number: a1, a2, b1. Checks have long timeouts and damping is off, because a
+// busy machine fails some health checks.
 func newFleet(t *testing.T, service string, names ...string) *fleet {
 	t.Helper()
-	t.Setenv("TMPDIR", "/dev/shm") // builds beside the tests can stop a disk for a minute
+	t.Setenv("TMPDIR", "/dev/shm") // concurrent builds can block the disk for a minute
 	service = strings.ReplaceAll(service, "check: echo", "damping: {penalty: 0}, check: echo")
 	f := &fleet{rig: &rig{t: t, dir: t.TempDir()}, nodes: map[string]*member{}, names: names, gossip: freePort(t, "127.101.1.1")}
 	addr := func(i int) string { return fmt.Sprintf("127.101.1.%d", i+1) }
@@ -71,9 +71,8 @@ services:
 
 func (f *fleet) config(n string) string { return filepath.Join(f.dir, n+".yaml") }
 
-// freePort finds a port below those that the kernel gives to connections: one of
-// them could take it before the daemon listens. The tests of package bgp, which
-// may run beside these and listen on all addresses, have ports of their own.
+// freePort finds a port below the ephemeral range, where an outgoing connection could take it before the daemon
+// listens. The tests of package bgp, which may run concurrently and listen on all addresses, use another range.
 func freePort(t *testing.T, addr string) int {
 	t.Helper()
 	for range 100 {
@@ -88,7 +87,7 @@ func freePort(t *testing.T, addr string) int {
 	return 0
 }
 
-// start starts nodes, and waits until each can be asked.
+// start starts nodes, and waits until each answers on its control socket.
 func (f *fleet) start(names ...string) {
 	f.t.Helper()
 	for _, n := range names {
@@ -102,7 +101,7 @@ func (f *fleet) start(names ...string) {
 	}
 }
 
-// holders waits until exactly these nodes announce, as the router sees it.
+// holders waits until the router has routes from exactly these nodes.
 func (f *fleet) holders(want ...string) {
 	f.t.Helper()
 	f.eventually("who announces", func() error {
@@ -115,7 +114,7 @@ func (f *fleet) holders(want ...string) {
 	})
 }
 
-// stays proves that nothing changes for a while.
+// stays checks the announcing nodes repeatedly for d.
 func (f *fleet) stays(d time.Duration, want ...string) {
 	f.t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); {
@@ -124,8 +123,8 @@ func (f *fleet) stays(d time.Duration, want ...string) {
 	}
 }
 
-// told waits until a node's events say this of another node, in this order.
-func (f *fleet) told(node, of string, want ...string) {
+// awaitNodeEvents waits until node has recorded these events about the node of, in this order.
+func (f *fleet) awaitNodeEvents(node, of string, want ...string) {
 	f.t.Helper()
 	f.eventually(node+" tells people of "+of, func() error {
 		evs, err := f.nodes[node].client.Events(f.t.Context(), 0, 0)
@@ -145,7 +144,7 @@ func (f *fleet) told(node, of string, want ...string) {
 	})
 }
 
-// TestTakeover: the order a1, a2, b1; death, stop and return, which are events on b1.
+// The service follows the order a1, a2, b1 through a crash, a stop and a restart, and b1 records each as an event.
 func TestTakeover(t *testing.T) {
 	srv := listen(t, "")
 	f := newFleet(t, `- {name: s, vips: [10.255.0.10/32], order: [a1, a2, b1], failback: {delay: 500ms}, check: echo, `+
@@ -164,8 +163,8 @@ func TestTakeover(t *testing.T) {
 	f.nodes["a2"].ended()
 	f.start("a1")
 	f.holders("a1")
-	f.told("b1", "a1", "alive", "dead", "alive")
-	f.told("b1", "a2", "alive", "left")
+	f.awaitNodeEvents("b1", "a1", "alive", "dead", "alive")
+	f.awaitNodeEvents("b1", "a2", "alive", "left")
 	f.stays(time.Second, "a1")
 	srv.Close() //nolint:errcheck,gosec // a test server
 	f.holders()
@@ -173,8 +172,7 @@ func TestTakeover(t *testing.T) {
 	f.holders("a1")
 }
 
-// TestWarmStandby: two announce, at different ranks, and the second carries on
-// when the first dies.
+// Two nodes announce at different ranks, and the second keeps serving when the first dies.
 func TestWarmStandby(t *testing.T) {
 	srv := listen(t, "")
 	f := newFleet(t,
@@ -182,7 +180,7 @@ func TestWarmStandby(t *testing.T) {
 		"a1", "a2", "b1")
 	f.start("a1", "a2", "b1")
 	f.holders("a1", "a2")
-	f.eventually("a1 is first", func() error { // a2 may have been the first that was ready
+	f.eventually("a1 is first", func() error { // a2 may have become ready first
 		if paths := f.router.Paths(); len(paths) != 2 || paths[0].From != "a1" || paths[0].MED != 100 || paths[1].MED != 200 {
 			return fmt.Errorf("got %+v", paths)
 		}

@@ -18,16 +18,16 @@ import (
 	"rhid/services"
 )
 
-var errAlone = fmt.Errorf("%w: the configuration has one node, so there is no standby to hand over to", control.ErrRefused)
+var errSingleNode = fmt.Errorf("%w: the configuration has one node, so there is no standby to hand over to", control.ErrRefused)
 
-// oneTimeCommandTTL is how long a fail-back or forget-paths command stays in force, so that
-// a node that is away for a moment learns of it, and one that comes back next week does not.
+// oneTimeCommandTTL is how long a fail-back or forget-paths command stays in force, so that it reaches a node that is
+// briefly unreachable, but not one that returns much later.
 const oneTimeCommandTTL = time.Minute
 
-// Intend takes what an operator asks for, and spreads it.
+// Intend sets or clears an operator override and replicates it.
 func (d *Daemon) Intend(ctx context.Context, i control.Intent) error {
 	if d.cluster == nil && i.Kind != override.Drain {
-		return errAlone
+		return errSingleNode
 	}
 	stored := d.storedIntents()
 	var subjects []string
@@ -65,18 +65,18 @@ func (d *Daemon) intend(i control.Intent) error {
 		what = "cleared"
 	}
 	if d.cluster == nil {
-		err = d.drainAlone(i)
+		err = d.drainSingleNode(i)
 	} else {
 		err = d.submitIntent(i)
 	}
 	if err != nil {
 		return err
 	}
-	d.intended(control.Event{Subject: i.Subject, What: i.Kind + " " + what, Who: i.Who}, i.Target(), "by "+i.Who, i.Why)
+	d.recordIntent(control.Event{Subject: i.Subject, What: i.Kind + " " + what, Who: i.Who}, i.Target(), "by "+i.Who, i.Why)
 	return nil
 }
 
-// remoteIntent notes what an operator asked for at another node.
+// remoteIntent records an override that was set or cleared on another node.
 func (d *Daemon) remoteIntent(h cluster.RemoteIntent) {
 	if h.Kind == drill.Kind { // the engine journals drills
 		return
@@ -90,12 +90,12 @@ func (d *Daemon) remoteIntent(h cluster.RemoteIntent) {
 		by += ", passed on by " + h.From
 	}
 	target := control.DescribeTarget(h.Kind, h.Arg, h.Schedule)
-	d.intended(control.Event{Node: h.Node, Subject: h.Subject, What: h.Kind + " " + what, Who: h.Who}, target, by, h.Why)
+	d.recordIntent(control.Event{Node: h.Node, Subject: h.Subject, What: h.Kind + " " + what, Who: h.Who}, target, by, h.Why)
 	d.overrideSeen.Store(true)
-	d.askSoon()
+	d.requestJournalFetch()
 }
 
-func (d *Daemon) intended(e control.Event, arg, by, why string) {
+func (d *Daemon) recordIntent(e control.Event, arg, by, why string) {
 	e.Kind, e.Detail = "intent", strings.TrimSpace(arg+" "+by)
 	if subject := services.ParseSubject(e.Subject); subject.Kind == services.SubjectService {
 		e.Service = subject.Name
@@ -106,9 +106,9 @@ func (d *Daemon) intended(e control.Event, arg, by, why string) {
 	d.journal.add(e)
 }
 
-// drainAlone sets or clears a drain on a single node. With no standby to hand over to,
+// drainSingleNode sets or clears a drain on a single node. With no standby to hand over to,
 // the services are withdrawn; the BGP sessions stay up.
-func (d *Daemon) drainAlone(i control.Intent) error {
+func (d *Daemon) drainSingleNode(i control.Intent) error {
 	d.drains.apply(i, time.Now())
 	defer d.flushState() // after the decision, which a slow disk must not delay
 	return d.inLoop(context.Background(), func(l *loop) error {
@@ -152,10 +152,10 @@ func (d *Daemon) Foresee(ctx context.Context, failures []string) (services.Outlo
 	return out, err
 }
 
-// RotateKey has all nodes encrypt with a new key.
+// RotateKey switches all nodes to a new gossip key.
 func (d *Daemon) RotateKey(ctx context.Context, key []byte) error {
 	if d.cluster == nil {
-		return errAlone
+		return errSingleNode
 	}
 	err := d.cluster.RotateKey(ctx, key)
 	ev := control.Event{Kind: "daemon", Subject: "gossip key", What: "rotated", Detail: cluster.KeyID(key)}
@@ -169,10 +169,10 @@ func (d *Daemon) RotateKey(ctx context.Context, key []byte) error {
 	return nil
 }
 
-// AddKey has this node alone accept a key.
+// AddKey makes this node accept a gossip key; other nodes are unaffected.
 func (d *Daemon) AddKey(_ context.Context, key []byte) error {
 	if d.cluster == nil {
-		return errAlone
+		return errSingleNode
 	}
 	if err := d.cluster.AddKey(key); err != nil {
 		return err
@@ -181,10 +181,10 @@ func (d *Daemon) AddKey(_ context.Context, key []byte) error {
 	return nil
 }
 
-// TrustNode takes the key that a node shows now for its own.
+// TrustNode accepts the public key that a node currently presents.
 func (d *Daemon) TrustNode(_ context.Context, t control.Trust) (control.Trust, error) {
 	if d.cluster == nil {
-		return t, errAlone
+		return t, errSingleNode
 	}
 	key, err := d.cluster.Trust(t.Node)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// command is "rhid ARGS" as typed on a host.
+// command returns "rhid ARGS" for the control socket of node at.
 func (f *fleet) command(at, args string) *exec.Cmd {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), 2*limit)
@@ -26,8 +26,8 @@ func (f *fleet) command(at, args string) *exec.Cmd {
 	return exec.CommandContext(ctx, lab.BuildRhid(f.t, false), append(strings.Fields(args), "--socket", filepath.Join(f.dir, at+".s"))...)
 }
 
-// types runs a command to its end, and says its exit status and what it printed.
-func (f *fleet) types(at, args string) (int, string) {
+// runCommand returns a command's exit status and output.
+func (f *fleet) runCommand(at, args string) (int, string) {
 	f.t.Helper()
 	out, err := f.command(at, args).CombinedOutput()
 	var exit *exec.ExitError
@@ -40,67 +40,66 @@ func (f *fleet) types(at, args string) (int, string) {
 	return 0, string(out)
 }
 
-// answers runs a command whose status and sentences are known.
-func (f *fleet) answers(at, args string, status int, says ...string) {
+// wantOutput runs a command, and checks its exit status and output.
+func (f *fleet) wantOutput(at, args string, status int, output ...string) {
 	f.t.Helper()
-	got, text := f.types(at, args)
-	for _, want := range says {
+	got, text := f.runCommand(at, args)
+	for _, want := range output {
 		if got != status || !strings.Contains(text, want) {
 			f.t.Fatalf("rhid %s at %s: exit status %d, want %d and %q:\n%s", args, at, got, status, want, text)
 		}
 	}
 }
 
-// What --wait promises is so at the routers when the command ends; what does not come
-// to be ends with 1 and the reason, after the time that was given.
-func TestWaitingForWhatWasAsked(t *testing.T) {
+// With --wait, a command succeeds only once the routers show the change. After the timeout it exits 1 with the reason.
+func TestWaitFlag(t *testing.T) {
 	srv := listen(t, "")
 	f := newFleet(t, sharing(srv.Addr().String()), "a1", "a2", "b1")
 	f.start(f.names...)
 	f.holders("a1")
-	// Who was just started or drained may be on trial, and another host serves until that is over.
-	for _, s := range []struct{ at, args, says, holder string }{
+	// A node that was just started or undrained may be in its hold-down, during which another node serves.
+	for _, s := range []struct{ at, args, output, holder string }{
 		{"b1", "switch s --to a2 --wait 2m", "s: announced by a2", "a2"},
 		{"a1", "switch s --auto --wait 2m", "s: announced by a1", "a1"},
 		{"a1", "drain node:a1 --wait 2m", "node:a1: safe to stop\ns: announced by ", "a2"},
 		{"a2", "undrain node:a1 --wait 2m", "s: announced by a1", "a1"},
 	} {
-		f.answers(s.at, s.args, 0, s.says)
+		f.wantOutput(s.at, s.args, 0, s.output)
 		f.holders(s.holder)
 	}
 	f.edit("order: [a1, a2, b1]", "order: [b1, a2, a1]")
-	f.answers("a1", "reload", 0, "is in force")
-	f.answers("a2", "reload", 0, "is in force")
-	f.answers("b1", "reload --wait 2m", 0, "is in force")
+	f.wantOutput("a1", "reload", 0, "is in force")
+	f.wantOutput("a2", "reload", 0, "is in force")
+	f.wantOutput("b1", "reload --wait 2m", 0, "is in force")
 	f.holders("b1")
 
 	f.nodes["a2"].kill()
-	f.answers("a1", "switch s --to a2 --wait 2s", 1, "in force: pin service:s to a2", "service:s: not done after 2s:\n  s: ")
-	f.answers("a1", "switch s --auto --wait 2m", 0, "s: announced by ")
-	f.answers("a1", "drain site:a --wait 2m", 0, "site:a: safe to stop")
-	f.answers("a1", "drain node:b1 --wait 2s", 1, "node:b1: not safe to stop after 2s:\n  b1 still announces s")
+	f.wantOutput("a1", "switch s --to a2 --wait 2s", 1, "in force: pin service:s to a2", "service:s: not done after 2s:\n  s: ")
+	f.wantOutput("a1", "switch s --auto --wait 2m", 0, "s: announced by ")
+	f.wantOutput("a1", "drain site:a --wait 2m", 0, "site:a: safe to stop")
+	f.wantOutput("a1", "drain node:b1 --wait 2s", 1, "node:b1: not safe to stop after 2s:\n  b1 still announces s")
 
-	patient := f.command("a1", "drain node:b1 --wait 1h")
-	said, err := patient.StdoutPipe()
+	waiting := f.command("a1", "drain node:b1 --wait 1h")
+	stdout, err := waiting.StdoutPipe()
 	if err == nil {
-		err = patient.Start()
+		err = waiting.Start()
 	}
 	if err == nil {
-		_, err = said.Read(make([]byte, 1)) // it is in force, and the waiting begins
+		_, err = stdout.Read(make([]byte, 1)) // the drain is in force and the command is waiting
 	}
 	if err == nil {
-		err = patient.Process.Signal(os.Interrupt)
+		err = waiting.Process.Signal(os.Interrupt)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := patient.Wait(); err == nil {
+	if err := waiting.Wait(); err == nil {
 		t.Error("an interrupted command ends as if it were done")
 	}
-	f.answers("a1", "undrain node:b1", 0, "cleared: drain node:b1")
+	f.wantOutput("a1", "undrain node:b1", 0, "cleared: drain node:b1")
 }
 
-// terminal starts a command on a terminal of its own, which is returned.
+// terminal starts cmd on a new pseudo-terminal and returns the master side.
 func terminal(t *testing.T, cmd *exec.Cmd) *os.File {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -128,8 +127,7 @@ func terminal(t *testing.T, cmd *exec.Cmd) *os.File {
 	return master
 }
 
-// Whoever watches sees what changes, also that the daemon dies and comes back, until
-// Ctrl-C; in colours where the environment allows them.
+// `status --watch` shows changes, including a daemon restart, until Ctrl-C. It uses colour unless NO_COLOR is set.
 func TestWatchingOnATerminal(t *testing.T) {
 	srv := listen(t, "")
 	f := newFleet(t, sharing(srv.Addr().String()), "a1", "a2")
@@ -153,9 +151,9 @@ func TestWatchingOnATerminal(t *testing.T) {
 			}
 		}
 		until("a1: running")
-		f.answers("a2", "drain node:a1", 0, "in force")
+		f.wantOutput("a2", "drain node:a1", 0, "in force")
 		until("drain node:a1")
-		f.answers("a2", "undrain node:a1", 0, "cleared")
+		f.wantOutput("a2", "undrain node:a1", 0, "cleared")
 		f.nodes["a1"].kill()
 		until("rhid: ")
 		f.start("a1")

@@ -1,5 +1,5 @@
-// Package daemon is rhid at run time: one goroutine that owns all state, the
-// backends and checks around it, and the order in which they start and stop.
+// Package daemon runs rhid: the event loop that owns all state, the backends and health checks around it, and their
+// start and stop order.
 package daemon
 
 import (
@@ -19,29 +19,27 @@ import (
 	"rhid/internal/sys/state"
 )
 
-// Options are what a daemon is started with.
+// Options configures a daemon.
 type Options struct {
-	File    string // the configuration
-	Node    string // the node's name in it
+	File    string // path of the configuration
+	Node    string // this node's name in the configuration
 	Version string
 	Log     *slog.Logger
-	Stop    <-chan struct{} // each value asks to stop; the second skips the drain
-	Reload  <-chan struct{} // each value asks to read the configuration again
-	// Wall is the wall clock that other nodes compare with theirs; nil is
-	// time.Now. Nothing is decided by it.
+	Stop    <-chan struct{} // each value requests a stop; the second skips the drain
+	Reload  <-chan struct{} // each value requests a reload
+	// Wall is the clock that peers compare with theirs to detect skew; nil means time.Now. No decision depends on it.
 	Wall func() time.Time
-	// Guard is the command line of a process that runs kernel.Guard, to which the
-	// flags of its settings are added; without one, only the kernel itself takes
-	// routes out when the lease lapses.
+	// Guard is the command line of the process that runs kernel.Guard; the flags for its settings are appended. Without
+	// it, only the kernel removes routes when the lease expires.
 	Guard []string
-	// Parts are in place of the host's own, for simulations; nil is those of the host.
+	// Parts replaces the backends in simulations; nil uses the host's.
 	Parts *Parts
-	// Shadow runs checks, gossip and elections, and compares them with what the hosts do. It changes nothing.
+	// Shadow runs checks, gossip and elections, and compares the results with the real active nodes. It changes nothing.
 	Shadow bool
 
-	Config      *config.Config // to start with; nil loads File
+	Config      *config.Config // the initial configuration; nil loads File
 	FileError   error          // why Config is the last good copy and not File
-	LastGoodDir string         // where that copy is kept; empty keeps none
+	LastGoodDir string         // directory of the last good copy; empty disables it
 }
 
 // Daemon is one running daemon.
@@ -52,7 +50,7 @@ type Daemon struct {
 	log          *slog.Logger
 	journal      *events
 	notices      notices
-	copy         chan struct{} // receives a value when another node has something for the journal
+	copy         chan struct{} // signals that a peer may have new journal records
 	overrideSeen atomic.Bool   // a peer has sent an override since the journals were last fetched
 	copying      sync.Map      // by node: the semaphore of copyJournal
 	notify       *notifier
@@ -61,11 +59,11 @@ type Daemon struct {
 	forwarder    Forwarder
 	speaker      Speaker      // nil without BGP
 	bfd          *bfd.Speaker // nil without BGP
-	pulse        *pulse       // what BFD vouches for
+	pulse        *pulse       // the daemon's liveness, on which BFD depends
 	world        Kernel
 	cluster      *cluster.Cluster  // nil with a single node
 	prober       *pathprobe.Prober // nil without path probes
-	clients      Clients           // likewise
+	clients      Clients           // nil without path probes
 	probeHost    *pathprobe.Host   // nil in a simulation too
 	hostWatch    hostWatch
 	drains       *singleNodeDrainStore // nil in a cluster
@@ -76,15 +74,15 @@ type Daemon struct {
 	endpoints    []*endpoint
 	loop         *loop
 	closers      *teardown
-	turns        atomic.Uint64                       // of the loop
-	reported     atomic.Pointer[map[string][]string] // see model.Reported; of the model in force
+	turns        atomic.Uint64                       // iterations of the event loop
+	reported     atomic.Pointer[map[string][]string] // model.Reported of the current model
 	latency      atomic.Pointer[latency.Coordinator] // nil unless a name prefers latency
-	stopBy       time.Time                           // when the end must be over; set by the loop
+	stopBy       time.Time                           // the shutdown deadline; set by the loop
 }
 
 var errEnded = errors.New("the daemon is shutting down")
 
-// inLoop runs f in the event loop, and returns what it does.
+// inLoop runs f in the event loop and returns its error.
 func (d *Daemon) inLoop(ctx context.Context, f func(*loop) error) error {
 	done := make(chan error, 1)
 	select {

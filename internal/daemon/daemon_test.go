@@ -17,8 +17,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// rig is a daemon against a real BGP neighbour in the same process, without
-// root: the VIPs stay off the host.
+// rig is a daemon that peers with a real BGP speaker in the test process. It needs no root, because no VIP is bound.
 type rig struct {
 	t      *testing.T
 	dir    string
@@ -28,7 +27,7 @@ type rig struct {
 	daemon *process
 }
 
-// limit is how long a test waits for what must come; it only bounds one that fails.
+// limit is the timeout for an expected condition. Only a failing test waits that long.
 const limit = 2 * time.Minute
 
 func newRig(t *testing.T) *rig {
@@ -39,7 +38,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// connect starts the router of these hosts.
+// connect starts a router that peers with hosts.
 func (r *rig) connect(hosts ...router.Host) {
 	r.t.Helper()
 	r.port = freePort(r.t, "127.101.0.1")
@@ -56,7 +55,7 @@ func (r *rig) connect(hosts ...router.Host) {
 	})
 }
 
-// eventually tries until nothing is wrong any more.
+// eventually retries wrong until it returns nil.
 func (r *rig) eventually(what string, wrong func() error) {
 	r.t.Helper()
 	for end := time.Now().Add(limit); ; {
@@ -74,7 +73,7 @@ func (r *rig) eventually(what string, wrong func() error) {
 	}
 }
 
-// same is wrong unless both are equal.
+// same returns an error unless got equals want.
 func same(got, want []string) error {
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("%q, want %q", got, want)
@@ -123,8 +122,7 @@ func (r *rig) start() {
 	r.daemon = spawn(r.t, r.file(), "lb")
 }
 
-// routes waits until the neighbour has exactly the wanted VIPs, with their
-// attributes where given after a blank.
+// routes waits until the neighbour has exactly the wanted VIPs. An entry may list route attributes after a space.
 func (r *rig) routes(want ...string) {
 	r.t.Helper()
 	r.eventually("the neighbour's routes", func() error {
@@ -140,7 +138,7 @@ func (r *rig) routes(want ...string) {
 	})
 }
 
-// exportable waits until the export filter lets exactly these VIPs out.
+// exportable waits until the export filter permits exactly these VIPs.
 func (r *rig) exportable(want ...string) {
 	r.t.Helper()
 	r.eventually("the export filter", func() error {
@@ -213,7 +211,7 @@ func TestAnnounceWithdrawStop(t *testing.T) {
 	r.routes(vipA+" MED 100, AS path 65010, 65010:1:0", vipB)
 	a.Close() //nolint:errcheck,gosec // it is a test server
 	r.routes(vipB)
-	r.until("it tells why", func(s control.Status) bool { // the newest probe may have come too late on a busy machine
+	r.until("it tells why", func(s control.Status) bool { // the latest health check may have timed out on a busy machine
 		return s.Services[0].Verdict.String() == "withdraw" && strings.Contains(s.Services[0].Reason.Evidence, "refused")
 	})
 	if e, err := r.client.Explain(t.Context(), "a"); err != nil || e.Service.Verdict.String() != "withdraw" {
@@ -257,7 +255,7 @@ func TestReload(t *testing.T) {
 	before := r.status()
 	r.exportable(vipA, vipB)
 
-	// What is wrong changes nothing, and is told.
+	// An invalid file changes nothing, and the error is reported.
 	put(t, r.file(), "services: [")
 	if err := r.client.Reload(t.Context(), false); err == nil || !strings.Contains(err.Error(), "rhid.yaml:1:") {
 		t.Errorf("a broken file: %v", err)
@@ -267,8 +265,7 @@ func TestReload(t *testing.T) {
 	}
 	r.routes(vipA)
 
-	// A withdrawn VIP stays withdrawn, a removed one goes, a new one comes,
-	// and the session is the same.
+	// A withdrawn VIP stays withdrawn, a removed one is withdrawn, a new one is announced, and the session stays up.
 	third := "10.255.0.30/32"
 	r.write(svc("down", vipB, dead), svc("c", third, b.Addr().String()))
 	r.daemon.signal(syscall.SIGHUP)

@@ -24,12 +24,12 @@ const (
 	dnsServerFile = "dns-server.json"
 )
 
-// dnsServer is where a DNS process may be waiting with a table from this node.
+// dnsServer records the socket of a DNS process that may still hold a table from this node.
 type dnsServer struct {
 	Socket string `json:"socket,omitempty"`
 }
 
-// dnsFeed is the loop's end of the connection to `rhid dns`. Without a dns section it has at most retiring.
+// dnsFeed is the loop's end of the connection to `rhid dns`. Without a dns section, only retiring may be set.
 type dnsFeed struct {
 	report.DNS
 
@@ -107,7 +107,7 @@ func (l *loop) retireDNSServer(publisher *feed.Publisher) {
 	}
 }
 
-// stopDNS leaves the DNS process its table, for the time until the next start.
+// stopDNS closes the sockets. The DNS process keeps answering from its table until the next start.
 func (l *loop) stopDNS() {
 	old := l.dns
 	l.dns = dnsFeed{}

@@ -76,7 +76,7 @@ func latencySettings(cfg *config.Config, self *config.Node) *latency.Settings {
 	return s
 }
 
-// exchangeLatency runs beside the loop, because it waits for other nodes and encodes large tables.
+// exchangeLatency runs outside the loop, because it waits for other nodes and encodes large tables.
 func (d *Daemon) exchangeLatency(ctx context.Context, coordinator *latency.Coordinator) {
 	publish := func(plan *latency.Plan) {
 		_ = d.inLoop(ctx, func(l *loop) error { // fails only when the exchange ends

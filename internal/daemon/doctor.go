@@ -16,7 +16,7 @@ import (
 	"rhid/internal/doctor"
 )
 
-// askDoctor has a node examine its host.
+// askDoctor is the subject of the request that makes a peer examine its host.
 const askDoctor = "doctor"
 
 const (
@@ -81,7 +81,7 @@ func (d *Daemon) addHostAlarms(s *report.Snapshot) {
 	}
 }
 
-// examineHost finds nothing in a simulation, whose host is not its own.
+// examineHost returns nothing in a simulation, which does not use the real host.
 func (d *Daemon) examineHost(m *model.Model) []control.Finding {
 	if d.opts.Parts != nil {
 		return nil

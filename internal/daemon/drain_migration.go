@@ -13,8 +13,8 @@ import (
 
 const modeFile = "mode.json"
 
-// storedMode tells whether drains.json or cluster.json has the current drains, without
-// relying on clocks. It is written after those files, so an interrupted migration is repeated.
+// storedMode records whether drains.json or cluster.json has the current drains, without relying on clocks. It is
+// written after those files, so an interrupted migration is repeated.
 type storedMode struct {
 	Clustered     bool     `json:"clustered"`
 	ClusterStarts uint64   `json:"cluster_starts,omitempty"` // of cluster.json, when the node became single

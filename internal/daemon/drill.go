@@ -36,7 +36,7 @@ func (d *Daemon) StopDrill(ctx context.Context, id, who string) (control.DrillRe
 func (d *Daemon) commandDrill(ctx context.Context, plan func(*drill.Planner) (cluster.Intent, string, error)) (control.DrillRef, error) {
 	var ref control.DrillRef
 	if d.cluster == nil {
-		return ref, errAlone
+		return ref, errSingleNode
 	}
 	if d.opts.Shadow {
 		return ref, errShadowDrill

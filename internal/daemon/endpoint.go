@@ -17,34 +17,32 @@ import (
 )
 
 const (
-	// endpointRetry is how long the daemon waits before it tries again to open
-	// an endpoint: that it cannot is no reason to announce nothing.
+	// endpointRetry is the delay between attempts to open an endpoint. A failure must not stop the announcements.
 	endpointRetry = 5 * time.Second
-	// certificateEnds is how long before its end a certificate is an alarm.
-	certificateEnds = 14 * 24 * time.Hour
-	// crowdEnds is how long after the last connection too many the alarm ends.
-	crowdEnds = time.Minute
+	// certificateExpiryWarning is how long before its expiry a certificate raises an alarm.
+	certificateExpiryWarning = 14 * 24 * time.Hour
+	// overflowAlarmHold is how long the alarm lasts after the connection limit was last exceeded.
+	overflowAlarmHold = time.Minute
 )
 
 type endpoint struct {
-	key, code  string // its name in the configuration, and the code of its alarms
+	key, code  string // configuration key and alarm code
 	conf       *config.Endpoint
 	listen     string // address and port
 	handler    http.Handler
-	handshakes int // of TLS a second
-	// secrets reads what else is in files: who may ask, and what clients'
-	// certificates must come from. After an error nothing of it has changed.
+	handshakes int // TLS handshakes per second
+	// secrets reloads the tokens and returns the client CAs. After an error, the previous credentials stay in use.
 	secrets func() (*x509.CertPool, error)
 	// clientCAs reads only the client CAs; nil if the endpoint takes no client certificates.
 	clientCAs func(readFile func(string) ([]byte, error)) (*x509.CertPool, error)
 	log       *slog.Logger
 	retry     time.Duration
-	tls       atomic.Pointer[tls.Config] // nil without TLS, and before it was read
+	tls       atomic.Pointer[tls.Config] // nil without TLS, and until the files are loaded
 
-	mu    sync.Mutex
-	wrong string // why it is not open, or not as configured
-	since time.Time
-	crowd crowd
+	mu       sync.Mutex
+	fault    string // why it is not open, or not as configured
+	since    time.Time
+	overflow overflow
 }
 
 func (e *endpoint) serve(ctx context.Context) error {
@@ -55,7 +53,7 @@ func (e *endpoint) serve(ctx context.Context) error {
 	}
 	for ctx.Err() == nil {
 		if err := e.serveOnce(ctx); err != nil {
-			e.note(err)
+			e.setFault(err)
 		}
 		select {
 		case <-ctx.Done():
@@ -73,15 +71,15 @@ func (e *endpoint) serveOnce(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", e.key, err)
 	}
-	e.note(nil)
-	at := control.Endpoint{Handler: e.handler, Handshakes: e.handshakes, Crowded: e.crowded}
+	e.setFault(nil)
+	at := control.Endpoint{Handler: e.handler, Handshakes: e.handshakes, Crowded: e.recordOverflow}
 	if e.conf.TLS != nil {
 		at.TLS = e.tls.Load
 	}
 	return control.ServeEndpoint(ctx, l, at, e.log)
 }
 
-// read takes tokens and certificates from files. What cannot be read stays as it was.
+// read loads the tokens and certificates. Whatever fails to load keeps its previous value.
 func (e *endpoint) read() error {
 	clients, err := e.secrets()
 	if err != nil {
@@ -102,35 +100,35 @@ func (e *endpoint) read() error {
 	return nil
 }
 
-func (e *endpoint) note(err error) {
+func (e *endpoint) setFault(err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
 	case err == nil:
-		e.wrong = ""
-	case err.Error() != e.wrong:
-		e.wrong, e.since = err.Error(), time.Now()
+		e.fault = ""
+	case err.Error() != e.fault:
+		e.fault, e.since = err.Error(), time.Now()
 		e.log.Error("HTTP endpoint is not as configured", "endpoint", e.key, "listen", e.listen, "error", err, "retry", e.retry)
 	}
 }
 
-type crowd struct {
-	turned      int // away, or closed for others
+type overflow struct {
+	closed      int // connections refused or evicted
 	from        string
 	since, last time.Time
 }
 
-// crowded notes a connection that was turned away, or closed for another one.
-func (e *endpoint) crowded(from string) {
+// recordOverflow counts a connection that was refused or evicted.
+func (e *endpoint) recordOverflow(from string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now()
-	if now.Sub(e.crowd.last) > crowdEnds {
-		e.crowd = crowd{since: now}
+	if now.Sub(e.overflow.last) > overflowAlarmHold {
+		e.overflow = overflow{since: now}
 		e.log.Error("HTTP endpoint has too many connections", "endpoint", e.key, "listen", e.listen, "from", from)
 	}
-	e.crowd.turned++
-	e.crowd.from, e.crowd.last = from, now
+	e.overflow.closed++
+	e.overflow.from, e.overflow.last = from, now
 }
 
 func (e *endpoint) alarms(now time.Time) []control.Alarm {
@@ -140,18 +138,18 @@ func (e *endpoint) alarms(now time.Time) []control.Alarm {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.wrong != "" {
-		add(e.since, e.wrong)
+	if e.fault != "" {
+		add(e.since, e.fault)
 	}
-	if c := e.crowd; c.turned > 0 && now.Sub(c.last) <= crowdEnds {
-		add(c.since, fmt.Sprintf("too many connections: %d were closed, the last from %s", c.turned, c.from))
+	if c := e.overflow; c.closed > 0 && now.Sub(c.last) <= overflowAlarmHold {
+		add(c.since, fmt.Sprintf("too many connections: %d were closed, the last from %s", c.closed, c.from))
 	}
 	if c := e.tls.Load(); c != nil {
 		switch end := c.Certificates[0].Leaf.NotAfter; {
 		case !now.Before(end):
 			add(end, "the certificate in "+e.conf.TLS.CertFile+" expired "+end.UTC().Format(time.RFC3339))
-		case end.Sub(now) < certificateEnds:
-			add(end.Add(-certificateEnds), "the certificate in "+e.conf.TLS.CertFile+" expires "+end.UTC().Format(time.RFC3339))
+		case end.Sub(now) < certificateExpiryWarning:
+			add(end.Add(-certificateExpiryWarning), "the certificate in "+e.conf.TLS.CertFile+" expires "+end.UTC().Format(time.RFC3339))
 		}
 	}
 	return out

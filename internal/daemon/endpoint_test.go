@@ -24,8 +24,7 @@ import (
 	"rhid/internal/config/model"
 )
 
-// certify writes a certificate for 127.0.0.1 that ends at a time, with its key,
-// and returns it.
+// certify writes a certificate for 127.0.0.1 that expires at end, and its key. It returns the certificate.
 func certify(t *testing.T, c *config.EndpointTLS, end time.Time) *x509.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -60,7 +59,7 @@ func put(t *testing.T, path, text string) {
 	}
 }
 
-// ask sends a report over a connection of its own, trusting one certificate.
+// ask posts a report on a new connection that trusts only root.
 func (e *endpoint) ask(ctx context.Context, token string, root *x509.Certificate) (int, error) {
 	pool := x509.NewCertPool()
 	pool.AddCert(root)
@@ -78,7 +77,7 @@ func (e *endpoint) ask(ctx context.Context, token string, root *x509.Certificate
 	return resp.StatusCode, resp.Body.Close()
 }
 
-// alarm is the one alarm of the endpoint, or empty.
+// alarm returns the endpoint's alarms, one per line.
 func (e *endpoint) alarm(now time.Time) string {
 	var all []string
 	for _, a := range e.alarms(now) {
@@ -87,8 +86,8 @@ func (e *endpoint) alarm(now time.Time) string {
 	return strings.Join(all, "\n")
 }
 
-// TestEndpoint: that it cannot open is an alarm and not the daemon's end; it
-// opens as soon as it can; and a reload reads token and certificate anew.
+// An endpoint that cannot open raises an alarm and retries, without stopping the daemon. A reload rereads the token and
+// certificate.
 func TestEndpoint(t *testing.T) {
 	d := reporting(t)
 	busy, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1")))
@@ -115,12 +114,12 @@ func TestEndpoint(t *testing.T) {
 			}
 		}
 	}
-	says := func(want string) func() bool {
+	alarmContains := func(want string) func() bool {
 		return func() bool { return strings.Contains(e.alarm(now), want) }
 	}
-	until("there is no token", says("reports "+e.listen+": control.report: token file "+r.TokenFile+" cannot be read: no such file"))
+	until("there is no token", alarmContains("reports "+e.listen+": control.report: token file "+r.TokenFile+" cannot be read: no such file"))
 	put(t, r.TokenFile, "0123456789abcdef")
-	until("the port is in use", says("address already in use"))
+	until("the port is in use", alarmContains("address already in use"))
 	busy.Close()
 	works := func(token string, cert *x509.Certificate) func() bool {
 		return func() bool {
@@ -140,7 +139,7 @@ func TestEndpoint(t *testing.T) {
 	renewed := certify(t, r.TLS, now.Add(900*time.Hour))
 	until("the renewed certificate is used without a reload", works("0123456789abcdef", renewed))
 	put(t, r.TokenFile, "another-token-1234")
-	e.note(e.read())
+	e.setFault(e.read())
 	if got := e.alarm(now); got != "" {
 		t.Errorf("alarms after the certificate was renewed: %s", got)
 	}
@@ -154,8 +153,8 @@ func TestEndpoint(t *testing.T) {
 		t.Error("the old certificate is still shown")
 	}
 	put(t, r.TLS.KeyFile, "no key")
-	e.note(e.read())
-	if !says("control.report.tls: the certificate in ")() || !works("another-token-1234", renewed)() {
+	e.setFault(e.read())
+	if !alarmContains("control.report.tls: the certificate in ")() || !works("another-token-1234", renewed)() {
 		t.Errorf("with files that do not fit, those before are not in force: %s", e.alarm(now))
 	}
 	cancel()
@@ -164,19 +163,18 @@ func TestEndpoint(t *testing.T) {
 	}
 }
 
-// Somebody took the endpoint's connections, and nobody was told.
-func TestCrowdedEndpointIsAnAlarm(t *testing.T) {
+func TestConnectionLimitRaisesAlarm(t *testing.T) {
 	e := &endpoint{code: control.AlarmReports, listen: "127.0.0.1:9151", conf: &config.Endpoint{}, log: slog.New(slog.DiscardHandler)}
 	if got := e.alarm(time.Now()); got != "" {
 		t.Errorf("at first: %s", got)
 	}
-	e.crowded("10.9.9.8")
-	e.crowded("10.9.9.9")
+	e.recordOverflow("10.9.9.8")
+	e.recordOverflow("10.9.9.9")
 	now := time.Now()
 	if want := "reports 127.0.0.1:9151: too many connections: 2 were closed, the last from 10.9.9.9"; e.alarm(now) != want {
 		t.Errorf("got %q, want %q", e.alarm(now), want)
 	}
-	if got := e.alarm(now.Add(crowdEnds + time.Second)); got != "" {
+	if got := e.alarm(now.Add(overflowAlarmHold + time.Second)); got != "" {
 		t.Errorf("when it is over: %s", got)
 	}
 }

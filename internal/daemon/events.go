@@ -12,12 +12,12 @@ import (
 	"rhid/internal/audit/journal"
 )
 
-// eventsSize is how many events are kept for `rhid events`: a thousand services that
-// fail at once are some thousand events, and what caused them must still be there.
+// eventsSize is how many events are kept for `rhid events`. A thousand services that fail at once produce several
+// thousand events, which must not displace the cause.
 const eventsSize = 10_000
 
-// events keeps the last events and wakes those who follow. It writes each into the log
-// and the journal, but for those of checks, which log themselves.
+// events keeps the latest events and wakes their followers. It also writes them to the log and the journal, except for
+// check events, which the checks log themselves.
 type events struct {
 	log  *slog.Logger
 	node string
@@ -29,12 +29,12 @@ type events struct {
 	seq     uint64
 	events  []control.Event
 	grown   chan struct{} // closed and replaced at every event
-	lines   []line        // not in the log yet
-	busy    bool          // they are being written
+	lines   []line        // waiting to be logged
+	busy    bool          // the writer goroutine is running
 	writing sync.WaitGroup
 }
 
-// line is an event on its way into the log.
+// line is an event waiting to be logged.
 type line struct {
 	level slog.Level
 	control.Event
@@ -46,7 +46,7 @@ func newEvents(log *slog.Logger, node string, kept *journal.Journal) *events {
 
 func (j *events) add(e control.Event) { j.record(slog.LevelInfo, e) }
 
-// record does not wait for the log: one that takes nothing delays no decision.
+// record logs asynchronously, so that a blocked log cannot delay a decision.
 func (j *events) record(level slog.Level, e control.Event) {
 	if j.reword != nil {
 		var keep bool
@@ -62,7 +62,7 @@ func (j *events) record(level slog.Level, e control.Event) {
 		e.Time = time.Now()
 	}
 	e.Node = cmp.Or(e.Node, j.node)
-	if j.kept != nil && e.Kind != "check" && e.Node == j.node { // the others keep their own, and give it
+	if j.kept != nil && e.Kind != "check" && e.Node == j.node { // a peer journals its own events and replicates them
 		j.kept.Add(e)
 	}
 	evicted := max(0, len(j.events)+1-eventsSize)
@@ -92,7 +92,7 @@ func (j *events) write() {
 		for _, e := range lines {
 			r := slog.NewRecord(e.Time, e.level, "event", 0)
 			r.Add("kind", e.Kind, "what", e.What, "subject", e.Subject, "code", e.Code, "detail", e.Detail)
-			j.log.Handler().Handle(context.Background(), r) //nolint:errcheck,gosec // there is nowhere else to say it
+			j.log.Handler().Handle(context.Background(), r) //nolint:errcheck,gosec // there is nowhere else to report it
 		}
 	}
 }

@@ -37,7 +37,7 @@ func TestEventsFollow(t *testing.T) {
 	})
 }
 
-// The oldest events make room, and numbers go on.
+// The oldest events are evicted, and sequence numbers keep increasing.
 func TestEventsAreBounded(t *testing.T) {
 	j := newEvents(quiet(), "a", nil)
 	for range eventsSize + 500 {
@@ -56,7 +56,7 @@ func TestEventsAreBounded(t *testing.T) {
 	}
 }
 
-// hung is a log that takes nothing until it is let go.
+// hung is a log handler that blocks until free is closed.
 type hung struct {
 	slog.Handler
 
@@ -72,9 +72,8 @@ func (h *hung) Handle(context.Context, slog.Record) error {
 	return nil
 }
 
-// A thousand services fail while nobody reads the log: no decision waits for it,
-// and every line is there at the end.
-func TestLogThatHangsDelaysNoDecision(t *testing.T) {
+// A thousand services fail while the log is blocked: recording does not wait, and no line is lost.
+func TestBlockedLogDoesNotDelayEvents(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		h := &hung{free: make(chan struct{})}
 		j := newEvents(slog.New(h), "a", nil)

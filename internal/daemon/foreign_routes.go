@@ -10,7 +10,7 @@ import (
 	"rhid/internal/config/model"
 )
 
-// foreignRoutes are received routes that overlap a VIP and are not the cluster's. They raise alarms and move nothing.
+// foreignRoutes are received routes from outside the cluster that overlap a VIP. They raise alarms, but cause no failover.
 type foreignRoutes struct {
 	alarms           report.ForeignRoutes
 	keepsCommunities map[string]bool                 // routers that have reflected a community of the cluster, by address

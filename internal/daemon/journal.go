@@ -53,7 +53,7 @@ func (d *Daemon) copyJournals(ctx context.Context) error {
 	}
 }
 
-// pushNewRecords returns the ID up to which every live peer has been told of this node's records.
+// pushNewRecords returns the ID up to which every live peer has fetched this node's records.
 func (d *Daemon) pushNewRecords(ctx context.Context, pushed uint64) uint64 {
 	last := d.journal.kept.LastID()
 	if last != pushed && !d.pushJournal(ctx) {
@@ -103,8 +103,8 @@ func (d *Daemon) withPeers(nodes []string, request func(node string) error) bool
 	return !failed.Load()
 }
 
-// askSoon fetches the records of a cluster change while the node that made it is still up.
-func (d *Daemon) askSoon() {
+// requestJournalFetch fetches the records of a cluster change while the node that made it is still up.
+func (d *Daemon) requestJournalFetch() {
 	select {
 	case d.copy <- struct{}{}:
 	default:
@@ -141,7 +141,7 @@ func (d *Daemon) copyJournal(ctx context.Context, node string) error {
 	}
 }
 
-// answerJournal answers another node.
+// answerJournal returns the page of this node's records that follows the ID after.
 func (d *Daemon) answerJournal(after string) ([]byte, error) {
 	id, err := strconv.ParseUint(after, 10, 64)
 	if err != nil {
@@ -150,8 +150,8 @@ func (d *Daemon) answerJournal(after string) ([]byte, error) {
 	return json.Marshal(d.journal.kept.After(id, journalPage))
 }
 
-// Held says who held each service. Who holds one may do so since a moment ago: the
-// others are asked for what they did, or it would seem to have held it for ever.
+// Held returns the history of each service's active nodes. It fetches the peers' journals first: without the record of
+// a recent takeover, the new node would appear to have always been active.
 func (d *Daemon) Held(ctx context.Context, since time.Time) ([]control.Held, error) {
 	snap, err := d.Snapshot(ctx)
 	if err != nil || d.journal.kept == nil {

@@ -17,7 +17,7 @@ import (
 	"rhid/internal/audit/journal"
 )
 
-// records are those of one node in the journal of another.
+// records returns the records of node of in the journal of node at.
 func (f *fleet) records(at, of string) ([]journal.Record, error) {
 	all, err := journal.Read(filepath.Join(f.dir, at, "journal"), func(r *journal.Record) bool { return r.Node == of && r.Kind != "journal" })
 	for i := range all {
@@ -26,9 +26,9 @@ func (f *fleet) records(at, of string) ([]journal.Record, error) {
 	return all, err
 }
 
-// TestAuditorsQuestion: who moved the service last night, on what evidence, and what did
-// clients see? Every host has the same answer, also that of a host that has died since.
-func TestAuditorsQuestion(t *testing.T) {
+// Every node's journal shows who moved a service, why, and which nodes were active, including the records of a node
+// that has died since.
+func TestJournalHistoryIsTheSameOnEveryNode(t *testing.T) {
 	srv := listen(t, "")
 	f := newFleet(t, sharing(srv.Addr().String()), "a1", "a2", "b1")
 	f.start(f.names...)
@@ -39,9 +39,9 @@ func TestAuditorsQuestion(t *testing.T) {
 	f.announced("a2")
 	f.nodes["a2"].kill()
 	f.holders("b1")
-	// The router knows that b1 holds it before the others do.
+	// The router sees b1's route before the other nodes learn of it.
 	for _, at := range []string{"a1", "b1"} {
-		f.eventually(at+" has the answer", func() error { return f.lacks(at, "a1", "a2", "b1") })
+		f.eventually(at+" has the answer", func() error { return f.verifyHistory(at, "a1", "a2", "b1") })
 	}
 	for _, of := range f.names {
 		f.eventually("a1 and b1 have the same record of "+of, func() error {
@@ -60,8 +60,8 @@ func TestAuditorsQuestion(t *testing.T) {
 	}
 }
 
-// announced waits until a1 and b1 have it in their journals that a node has read its route
-// back. A router has that route before, and the next node may be as quick.
+// announced waits until the journals of a1 and b1 show that a node has read its route back. The router has the route
+// earlier, so the next takeover could otherwise come first.
 func (f *fleet) announced(of string) {
 	f.t.Helper()
 	for _, at := range []string{"a1", "b1"} {
@@ -75,9 +75,8 @@ func (f *fleet) announced(of string) {
 	}
 }
 
-// lacks says what is missing in a node's answer: the evidence, or who held the service,
-// one after the other.
-func (f *fleet) lacks(at string, want ...string) error {
+// verifyHistory returns an error if a node's journal lacks the evidence, or the wanted sequence of active nodes.
+func (f *fleet) verifyHistory(at string, want ...string) error {
 	all, err := journal.Read(filepath.Join(f.dir, at, "journal"), func(*journal.Record) bool { return true })
 	if err != nil {
 		return err
@@ -100,11 +99,11 @@ func (f *fleet) lacks(at string, want ...string) error {
 		if h.From.IsZero() {
 			f.t.Errorf("%s says that %s holds it for ever", at, h.Node)
 		}
-		if h.Node != "" && h.Rank == 0 && (len(got) == 0 || got[len(got)-1] != h.Node) { // one that hands over has a worse rank
+		if h.Node != "" && h.Rank == 0 && (len(got) == 0 || got[len(got)-1] != h.Node) { // a node that is handing over has a worse rank
 			got = append(got, h.Node)
 		}
 	}
-	got = got[max(0, len(got)-len(want)):] // at the start another one may have been ready first
+	got = got[max(0, len(got)-len(want)):] // another node may have been ready first at the start
 	if d := cmp.Diff(want, got); d != "" || err != nil {
 		return errors.Join(err, fmt.Errorf("%s\n%+v", d, held))
 	}

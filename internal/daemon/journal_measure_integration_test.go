@@ -20,9 +20,9 @@ import (
 	"rhid/internal/audit/journal"
 )
 
-// TestFullDisk: the disk of the journal is full while 10,000 events come each second, a
-// webhook hangs and syslog is gone. A withdraw takes as long as on a quiet day, and what the journal had no room for is
-// counted, once there is room again. RHID_RUNS withdraws are timed of each kind.
+// The journal's disk is full, 10,000 events arrive per second, a webhook hangs and syslog is unreachable. A withdrawal
+// takes no longer than usual, and the lost records are counted once there is space again. RHID_RUNS withdrawals are
+// timed with and without the load.
 func TestFullDisk(t *testing.T) {
 	srv := listen(t, "")
 	addr := srv.Addr().String()
@@ -40,7 +40,7 @@ func TestFullDisk(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	hangs, err := net.Listen("tcp", "127.101.0.4:0") // it accepts, and answers nothing
+	hangs, err := net.Listen("tcp", "127.101.0.4:0") // connections succeed, but get no response
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func (f *fleet) alarmed(node, code string) {
 	})
 }
 
-// failed is when the last check of a node went down.
+// failed returns when a check of the node last went down.
 func (f *fleet) failed(node string) (at time.Time) {
 	f.t.Helper()
 	evs, err := f.nodes[node].client.Events(f.t.Context(), 0, 0)
@@ -122,8 +122,7 @@ func (f *fleet) failed(node string) (at time.Time) {
 	return at
 }
 
-// complete says whether a journal is whole, has its last event, and each of the flood or
-// its loss.
+// complete verifies that a journal is intact, has the final event, and has each flood event either stored or counted as lost.
 func complete(dir string) error {
 	if c, err := journal.Verify(dir); err != nil || len(c.Problems) > 0 {
 		return fmt.Errorf("%+v, %w", c, err)

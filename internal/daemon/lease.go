@@ -15,8 +15,8 @@ import (
 	"rhid/announce/kernel"
 )
 
-// alive returns a function that says whether the event loop and the checks have made
-// progress since it last said yes. Each caller needs its own.
+// alive returns a function that reports whether both the event loop and the checks have made progress since it last
+// returned true. Each caller needs its own.
 func (d *Daemon) alive() func() bool {
 	var turns, beats uint64
 	return func() bool {
@@ -29,7 +29,7 @@ func (d *Daemon) alive() func() bool {
 	}
 }
 
-// guardPause is how long to wait before a guard that ended is started again.
+// guardPause is the delay before a guard that has exited is restarted.
 const guardPause = time.Second
 
 // keepLease renews the lease, and supervises the process that acts when the lease expires.
@@ -64,12 +64,12 @@ func (d *Daemon) keepGuard(ctx context.Context, s kernel.Settings) {
 	}
 }
 
-// runGuard runs one guard. The pipe to it ends with this process.
+// runGuard runs one guard process. Its standard input closes when this process exits.
 func runGuard(ctx context.Context, argv []string) error {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	cmd.Args[0] = "rhid" // for people who look at processes
+	cmd.Args[0] = "rhid" // the name that ps shows
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for rhid
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not reach the guard
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return err

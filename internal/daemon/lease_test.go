@@ -11,22 +11,21 @@ import (
 	"rhid/checks"
 )
 
-// bubble is synctest.Test on one processor. With -race and more of them, Go 1.26
-// lets all use one context of the race detector for a bubble's timers, and now
-// and then ends with a SIGSEGV in it (golang/go#78156). The detector goes by the
-// order of events, not by chance, so one processor finds as much.
+// bubble is synctest.Test with GOMAXPROCS=1. With -race and more processors, Go 1.26 shares one race detector context
+// between a bubble's timers, and occasionally crashes in it (golang/go#78156). The detector tracks happens-before
+// order, so it finds the same races on one processor.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, f)
 }
 
-// TestAlive needs progress of both the loop and the checks, and anew each time.
+// Each call needs new progress of both the loop and the checks.
 func TestAlive(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		d := &Daemon{runner: checks.NewRunner(slog.New(slog.DiscardHandler), checks.RunnerOptions{})}
 		alive := d.alive()
-		// The checks' own timers end at the same instants: let them finish first.
+		// The checks' timers fire at the same instants: let them finish first.
 		wait := func() { <-time.After(time.Second); synctest.Wait() }
 		d.turns.Add(1)
 		if alive() {

@@ -9,9 +9,8 @@ import (
 	"rhid/internal/api/control"
 )
 
-// A host without others refused to be drained: the way to take it out for maintenance
-// was to stop the daemon.
-func TestLoneHostCanBeDrained(t *testing.T) {
+// A single node can be drained for maintenance without stopping the daemon.
+func TestSingleNodeCanBeDrained(t *testing.T) {
 	r := newRig(t)
 	a, b := listen(t, "").Addr().String(), listen(t, "").Addr().String()
 	r.write(svc("a", vipA, a), svc("b", vipB, b))
@@ -40,7 +39,7 @@ func TestLoneHostCanBeDrained(t *testing.T) {
 	if s.Cluster == nil || len(s.Cluster.Intents) != 1 || s.Cluster.Intents[0].Why != "CHG1" || len(s.Cluster.Nodes[0].Announcing) > 0 {
 		t.Errorf("the status does not show the drain: %+v", s.Cluster)
 	}
-	r.daemon.kill() // a drained host that restarts stays drained
+	r.daemon.kill() // the drain survives a restart
 	r.start()
 	r.event("daemon", "ready")
 	r.until("it stays drained", func(s control.Status) bool { return strings.Contains(s.Services[0].Reason.Evidence, "drained") })

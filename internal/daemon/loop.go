@@ -40,13 +40,13 @@ type loop struct {
 	pace   report.Pace
 	drills []drill.Record // finished ones, oldest first
 
-	reading  []request // reloads that wait for the file being read; nil if none is
-	requests []request // reloads requested since
+	reading  []request // reloads that wait for the file being read; nil if no read is in progress
+	requests []request // reloads requested during that read
 	loaded   time.Time
 	lastErr  string         // of a refused reload
 	failedAt time.Time      // when lastErr was last set
 	backends model.Backends // the settings that the backends have
-	wide     bool           // they still include VIPs of an earlier configuration
+	wide     bool           // the backends still include VIPs of an earlier configuration
 	retiring bool           // the model has services that this node keeps only until it has handed them over
 
 	sessions      failover.SessionsObserved
@@ -140,7 +140,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 	case <-stop:
 		return l.requestStop
 	case <-changed.cluster:
-		l.d.askSoon()
+		l.d.requestJournalFetch()
 	case <-changed.kernelRoutes:
 	case <-l.timer.C:
 	}
@@ -182,7 +182,7 @@ func (l *loop) step(events ...failover.Event) {
 	l.applyEffects(l.engine.Step(now, append(events, l.observe(now)...)...), now)
 }
 
-// applyEffects serves the routers first, then the other nodes, then the journal.
+// applyEffects updates the routes first, then the gossip, then the journal.
 func (l *loop) applyEffects(effects failover.Effects, began time.Time) {
 	l.gc.observe(time.Now(), len(l.m.Services), len(effects.ChangedServices))
 	if effects.Wanted != nil {

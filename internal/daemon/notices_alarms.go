@@ -20,8 +20,8 @@ type alarmKey struct {
 
 const alarmsEvery = 2 * time.Second
 
-// watchAlarms journals alarms that fire and resolve. It waits until the daemon has settled,
-// so that an alarm continues across a restart.
+// watchAlarms journals alarms that fire and resolve. It waits until the daemon has settled, so that an alarm continues
+// across a restart.
 func (d *Daemon) watchAlarms(ctx context.Context) error {
 	if d.cluster != nil {
 		var following sync.WaitGroup
@@ -41,7 +41,7 @@ func (d *Daemon) watchAlarms(ctx context.Context) error {
 			raised = d.lastAlarms()
 		}
 		pause = beat.Until(alarmsEvery)
-		s, err := d.alarming(ctx, d.announcer.Troubled, buffer)
+		s, err := d.alarmSnapshot(ctx, d.announcer.Troubled, buffer)
 		if err != nil {
 			buffer = nil // the loop may still write to it
 			continue

@@ -32,9 +32,8 @@ func (f *fleet) append(node, text string) {
 	}
 }
 
-// TestSenderDies: an alarm lasts, and the host that tells of it for all is killed, once
-// before the receiver has answered and once after. Only the first time it comes again, as
-// nobody can know whether it came, and with the same ID. The last host tells of the end.
+// The node that sends a cluster alarm is killed twice: before the receiver has responded, and after. Only the first
+// kill repeats the alert, with the same ID, because its delivery is unknown. The remaining node sends the resolution.
 func TestSenderDies(t *testing.T) {
 	var mu sync.Mutex
 	var got, from []string
@@ -62,7 +61,7 @@ func TestSenderDies(t *testing.T) {
 	f.start(f.names...)
 	f.holders("a1")
 	srv.Close() //nolint:errcheck,gosec // a test server
-	heard := func(want ...string) {
+	awaitAlerts := func(want ...string) {
 		t.Helper()
 		f.eventually("people hear of it", func() error {
 			mu.Lock()
@@ -74,7 +73,7 @@ func TestSenderDies(t *testing.T) {
 		})
 	}
 	begins := "no-holder s: begins <nil>"
-	heard(begins, begins)
+	awaitAlerts(begins, begins)
 	began := time.Now()
 	mu.Lock()
 	sender := from[1]
@@ -90,5 +89,5 @@ func TestSenderDies(t *testing.T) {
 	t.Logf("%s has it on disk after %s", last, time.Since(began).Round(time.Millisecond))
 	f.nodes[sender].kill()
 	listen(t, srv.Addr().String())
-	heard(begins, begins, "no-holder s: ends <nil>")
+	awaitAlerts(begins, begins, "no-holder s: ends <nil>")
 }

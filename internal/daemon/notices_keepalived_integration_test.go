@@ -47,7 +47,7 @@ func TestKeepalivedScriptFollowsTransitions(t *testing.T) {
 	beforeReload := awaitState("a1", "FAULT")
 	awaitState("b1", "FAULT")
 	f.edit("timeout: 41s", "timeout: 42s")
-	f.answers("a1", "reload", 0)
+	f.wantOutput("a1", "reload", 0)
 	<-time.After(2 * time.Second) // nothing may happen
 	if diff := cmp.Diff(beforeReload, awaitState("a1", "FAULT")); diff != "" {
 		t.Errorf("the reload replayed calls:\n%s", diff)

@@ -10,13 +10,13 @@ import (
 	"rhid/cluster"
 )
 
-// Who tells for all, as each host sees the others: "+" is there for long, "~" since a moment
-// ago, "!" was lost a moment ago, "-" long ago, and "*" is the host itself.
+// Each string is one node's view: "*" is itself, "+" has long been up, "~" has just started, "!" was just lost, and "-"
+// was lost long ago. want lists the nodes that elect themselves.
 func TestSenderElection(t *testing.T) {
 	now := time.Now()
 	for _, tt := range []struct {
 		name, want string
-		seen       []string // by each host
+		seen       []string // one view for each node
 	}{
 		{"all are there", "a", []string{"a* b+ c+", "a+ b* c+", "a+ b+ c*"}},
 		{"the first dies", "b", []string{"a! b* c+", "a! b+ c*"}},

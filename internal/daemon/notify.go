@@ -15,10 +15,10 @@ import (
 	"rhid/internal/config/model"
 )
 
-// notifier speaks to systemd, and does nothing without it (sd_notify(3)).
+// notifier sends state changes to systemd (sd_notify(3)). Without systemd it does nothing.
 type notifier struct {
 	log      *slog.Logger
-	off      bool // the daemon is not the service that the process was started as
+	off      bool // in simulations, where the daemon is not the systemd service
 	watchdog bool
 	progress uint64
 }
@@ -63,7 +63,7 @@ func (n *notifier) alive(progress uint64) {
 }
 
 type notices struct {
-	model    chan *model.Model // that came into force; the last one
+	model    chan *model.Model // the latest applied model
 	exchange alarmExchange
 
 	mu  sync.Mutex
@@ -88,22 +88,21 @@ func (n *notices) adopt(m *model.Model) {
 	n.model <- m
 }
 
-// pulse says whether the daemon is alive. Only one goroutine at a time may ask.
+// pulse reports whether the daemon is alive. alive must not be called concurrently.
 type pulse struct {
-	moved func() bool // since it was asked last; see Daemon.alive
-	last  time.Time   // when it had; zero before the first time
+	moved func() bool // reports progress since its previous call; see Daemon.alive
+	last  time.Time   // the last progress; zero before the first
 	over  atomic.Bool
 }
 
-// stallAfter is how long a standstill must be for others to have taken over.
+// stallAfter is the pause after which peers may have taken over.
 const stallAfter = 2 * time.Second
 
-// end says that the event loop has ended in order. What it leaves behind is
-// closed in bounded time and counts as alive until then.
+// end marks a clean exit of the event loop. The teardown that follows is bounded in time, and counts as alive.
 func (p *pulse) end() { p.over.Store(true) }
 
-// alive says whether the last move is not longer ago than what counts as a
-// stall. Before the first one nothing is decided, and nothing to vouch for.
+// alive reports whether there was progress within stallAfter. It is false before the first progress, when nothing has
+// been decided yet.
 func (p *pulse) alive() bool {
 	if p.over.Load() {
 		return true

@@ -15,7 +15,7 @@ import (
 	"rhid/internal/failover/evidence"
 )
 
-// changeSignals receive a value when a backend has news. Those of absent backends are nil.
+// changeSignals receive a value when a backend's state changes. Those of absent backends are nil.
 type changeSignals struct {
 	cluster, receivedRoutes, kernelRoutes, probes, clients, bfd <-chan struct{}
 }

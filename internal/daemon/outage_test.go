@@ -10,7 +10,7 @@ import (
 	"rhid/services"
 )
 
-// One missing CA kept a host from announcing anything.
+// A missing CA file fails only the service whose check needs it.
 func TestMissingCertificateTakesOneServiceDown(t *testing.T) {
 	r := newRig(t)
 	a := listen(t, "").Addr().String()

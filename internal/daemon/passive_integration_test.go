@@ -32,9 +32,8 @@ services:
   - {name: by-capture, vips: [10.255.0.2/32], via: [kernel], failback: {delay: 0s}, check: {all: [echo, packets]}}
 `
 
-// A daemon that watches the connections of other programs: without traffic it
-// abstains and announces, connections that are reset take the services down,
-// also over a reload, and when the evidence is too old they come back.
+// Passive checks of another program's connections abstain without traffic, so the services are announced. Resets take
+// the services down, with counts kept across a reload, and they recover when those results expire.
 func TestWatchedConnections(t *testing.T) { lab.InNamespace(t, watchedConnections) }
 
 func watchedConnections(t *testing.T) {
@@ -43,19 +42,19 @@ func watchedConnections(t *testing.T) {
 		t.Error(err)
 	}
 	listen(t, "127.0.0.1:9001")
-	sick, err := net.Listen("tcp", "127.0.0.1:9002")
+	failing, err := net.Listen("tcp", "127.0.0.1:9002")
 	if err != nil {
 		t.Error(err)
 		return
 	}
-	defer sick.Close() //nolint:errcheck // a test server
+	defer failing.Close() //nolint:errcheck // a test server
 	go func() {
 		for {
-			c, err := sick.Accept()
+			c, err := failing.Accept()
 			if err != nil {
 				return
 			}
-			_, _ = c.Read(make([]byte, 10)) // one that is reset before it asks is no failure
+			_, _ = c.Read(make([]byte, 10)) // a reset before the request is not a failure
 			_ = c.(*net.TCPConn).SetLinger(0)
 			c.Close() //nolint:errcheck,gosec // it is reset
 		}
@@ -82,7 +81,7 @@ func watchedConnections(t *testing.T) {
 		return evidence
 	}
 	both("announce")
-	watching(t, client, "by-diag", "by-capture")
+	awaitFirstRuns(t, client, "by-diag", "by-capture")
 	ask := func() {
 		for range 15 {
 			if c, err := net.Dial("tcp", "127.0.0.1:9002"); err == nil {
@@ -93,10 +92,10 @@ func watchedConnections(t *testing.T) {
 		}
 	}
 	ask()
-	d.signal(syscall.SIGHUP) // what is watched and counted stays
+	d.signal(syscall.SIGHUP) // the counts survive a reload
 	ask()
 	began := time.Now()
-	// The verdict may come while the last are still counted, but 15 are too few for one.
+	// The verdict may precede the last results, but needs more than the first 15.
 	counted := regexp.MustCompile(`0 of the last (2[0-9]|30) results within 5s succeeded \(0 %\)`)
 	for _, e := range both("withdraw") {
 		t.Log(e)
@@ -110,8 +109,8 @@ func watchedConnections(t *testing.T) {
 	d.ended()
 }
 
-// watching waits until all checks of the services have made a probe.
-func watching(t *testing.T, client *control.Client, services ...string) {
+// awaitFirstRuns waits until every check of the services has run.
+func awaitFirstRuns(t *testing.T, client *control.Client, services ...string) {
 	t.Helper()
 	for _, name := range services {
 		for end := time.Now().Add(limit); ; <-time.After(20 * time.Millisecond) {

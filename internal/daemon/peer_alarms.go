@@ -71,7 +71,7 @@ func (x *alarmExchange) ofLivePeers(view *cluster.View) []control.Alarm {
 
 const (
 	peerAlarmsEvery = time.Second
-	// peerAlarmsRefresh updates the details of alarms that stand, which the journal does not show.
+	// peerAlarmsRefresh is how often the details of firing alarms are refetched, since the journal does not show their changes.
 	peerAlarmsRefresh = 10 * time.Second
 )
 
@@ -134,7 +134,7 @@ func (d *Daemon) fetchAlarms(ctx context.Context, n *cluster.NodeView) ([]contro
 	for i := range alarms {
 		alarm := &alarms[i]
 		alarm.Node = n.Name
-		if !alarm.Since.IsZero() { // keep its age, whatever the peer's clock says
+		if !alarm.Since.IsZero() { // preserve its age despite clock skew
 			alarm.Since = time.Now().Add(alarm.Since.Sub(local.Now))
 		}
 	}

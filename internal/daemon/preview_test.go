@@ -10,14 +10,14 @@ import (
 	"rhid/internal/config"
 )
 
-// seen is what can be seen of a daemon from outside: at its router, and of its checks.
-type seen struct {
-	sessions, checks, vips map[string]string // by name, with all that may change
+// observation is a daemon's externally visible state: sessions, checks and the routes at its router.
+type observation struct {
+	sessions, checks, vips map[string]string // by name; the value has everything that a reload may change
 }
 
-func (r *rig) see() seen {
+func (r *rig) observe() observation {
 	r.t.Helper()
-	s := seen{map[string]string{}, map[string]string{}, map[string]string{}}
+	s := observation{map[string]string{}, map[string]string{}, map[string]string{}}
 	status := r.status()
 	for _, n := range status.Neighbours {
 		s.sessions[fmt.Sprintf("BGP session with %s (%s)", n.Name, n.Address)] = n.Since.String()
@@ -35,8 +35,8 @@ func (r *rig) see() seen {
 	return s
 }
 
-// since says what became different, in the words in which a reload is foreseen.
-func (s seen) since(before seen) []string {
+// since lists the differences from before, in the format of a reload preview.
+func (s observation) since(before observation) []string {
 	var out []string
 	for i, now := range []map[string]string{s.sessions, s.checks, s.vips} {
 		old := []map[string]string{before.sessions, before.checks, before.vips}[i]
@@ -57,8 +57,8 @@ func (s seen) since(before seen) []string {
 	return out
 }
 
-// What config diff says of a reload is what the reload then does, and all of it.
-func TestReloadDoesWhatWasForeseen(t *testing.T) {
+// A reload makes exactly the changes that `config diff` predicts.
+func TestReloadMatchesPreview(t *testing.T) {
 	r := newRig(t)
 	a, b, c := listen(t, "").Addr().String(), listen(t, "").Addr().String(), listen(t, "").Addr().String()
 	r.write(svc("a", vipA, a), svc("b", vipB, b))
@@ -85,22 +85,22 @@ func TestReloadDoesWhatWasForeseen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		before := r.see()
-		foreseen, err := r.client.Preview(t.Context(), config.Text(cfg))
-		if err != nil || len(foreseen.Changes) == 0 {
-			t.Fatalf("%s: foreseen %q, %v", tt.name, foreseen.Changes, err)
+		before := r.observe()
+		preview, err := r.client.Preview(t.Context(), config.Text(cfg))
+		if err != nil || len(preview.Changes) == 0 {
+			t.Fatalf("%s: foreseen %q, %v", tt.name, preview.Changes, err)
 		}
 		if err := os.WriteFile(r.file(), text, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if own, err := r.client.Preview(t.Context(), ""); err != nil || !slices.Equal(own.Changes, foreseen.Changes) {
+		if own, err := r.client.Preview(t.Context(), ""); err != nil || !slices.Equal(own.Changes, preview.Changes) {
 			t.Errorf("%s: the daemon's own file gives %q, %v", tt.name, own.Changes, err)
 		}
 		if err := r.client.Reload(t.Context(), false); err != nil {
 			t.Fatal(err)
 		}
 		var want []string
-		for _, line := range foreseen.Changes { // a router does not know the service
+		for _, line := range preview.Changes { // a router does not know the service
 			if strings.Contains(line, " -> ") { // a setting, not its effect
 				continue
 			}
@@ -108,7 +108,7 @@ func TestReloadDoesWhatWasForeseen(t *testing.T) {
 			want = append(want, line)
 		}
 		slices.Sort(want)
-		r.eventually(tt.name+" does what was foreseen", func() error { return same(r.see().since(before), want) })
-		t.Logf("%s: %s", tt.name, strings.Join(foreseen.Changes, "; "))
+		r.eventually(tt.name+" does what was foreseen", func() error { return same(r.observe().since(before), want) })
+		t.Logf("%s: %s", tt.name, strings.Join(preview.Changes, "; "))
 	}
 }

@@ -14,7 +14,7 @@ import (
 // pathsFile stores failover.Effects.OpenPaths.
 const pathsFile = "paths.json"
 
-// Clients tells whether clients are served at some VIPs; see traffic.Watcher.
+// Clients reports whether clients are being served at the watched VIPs; see traffic.Watcher.
 type Clients interface {
 	Watch(map[netip.Prefix]bool)
 	Changed() <-chan struct{}

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// child runs a daemon whose signals mean what they mean to rhid run.
+// child runs a daemon that handles signals as `rhid run` does.
 func child(what string) int {
 	var file, node string
 	if _, err := fmt.Sscan(what, &file, &node); err != nil {
@@ -60,7 +60,7 @@ func child(what string) int {
 	return 0
 }
 
-// flood makes 10,000 events a second while a file beside the configuration is there.
+// flood records 10,000 events per second while file+".flood" exists.
 func flood(d *Daemon, file string) {
 	n := 0
 	for range time.Tick(10 * time.Millisecond) {
@@ -74,8 +74,7 @@ func flood(d *Daemon, file string) {
 	}
 }
 
-// steppedClock is the wall clock, off by as much as a file beside the
-// configuration says.
+// steppedClock returns the wall clock plus the offset in file+".clock".
 func steppedClock(file string) time.Time {
 	b, err := os.ReadFile(file + ".clock")
 	if err != nil {
@@ -88,7 +87,7 @@ func steppedClock(file string) time.Time {
 	return time.Now().Round(0).Add(off)
 }
 
-// process is a daemon that runs.
+// process is a daemon's process.
 type process struct {
 	t    *testing.T
 	node string
@@ -131,7 +130,7 @@ func (p *process) signal(s syscall.Signal) {
 	}
 }
 
-// kill ends the daemon without a word.
+// kill ends the daemon with SIGKILL.
 func (p *process) kill() {
 	if p.over {
 		return

@@ -17,7 +17,7 @@ import (
 
 var errReload = errors.New("the new configuration was refused, the old one stays active")
 
-// request is one wish to read the configuration again; done gets the outcome.
+// request is one reload request; done receives the outcome.
 type request struct {
 	control.ReloadRequest
 
@@ -36,24 +36,23 @@ type reloadState struct {
 type reading struct {
 	m     *model.Model
 	err   error
-	from  *model.Model    // that was in force when it began
+	from  *model.Model    // the current model when the read began
 	holds map[string]bool // services that this node announced then
 
 	changes  []string // see config.Diff
 	forecast forecast
 }
 
-// reload begins to read the configuration again, all of which takes effect or nothing.
-// What is asked meanwhile is done in one when that is over.
+// reload starts an atomic reload. Requests that arrive meanwhile are merged into one that follows it.
 func (l *loop) reload(r request) {
 	l.requests = append(l.requests, r)
 	if l.reading == nil {
 		l.d.notify.reloading()
-		l.read()
+		l.startReload()
 	}
 }
 
-// Reload takes over the configuration as the file has it now.
+// Reload applies the current contents of the configuration file.
 func (d *Daemon) Reload(ctx context.Context, force bool) error {
 	_, err := d.ReloadWith(ctx, control.ReloadRequest{Force: force})
 	return err
@@ -79,7 +78,7 @@ func (d *Daemon) ReloadWith(ctx context.Context, r control.ReloadRequest) (contr
 	}
 }
 
-// Preview says what would follow from another configuration.
+// Preview predicts the effects of a reload, without applying it.
 func (d *Daemon) Preview(ctx context.Context, configuration string) (services.Outlook, error) {
 	var from *model.Model
 	var holds map[string]bool
@@ -107,7 +106,7 @@ func (d *Daemon) Preview(ctx context.Context, configuration string) (services.Ou
 	return out, errors.Join(err, expected.outage)
 }
 
-// newModel makes the next model of a text, or of the file where that is empty.
+// newModel builds the next model from configuration, or from the file if that is empty.
 func (d *Daemon) newModel(configuration string, from *model.Model, holds map[string]bool) (*model.Model, error) {
 	cfg, err := config.Load(d.opts.File, d.opts.Node)
 	if configuration != "" {
@@ -121,8 +120,8 @@ func (d *Daemon) newModel(configuration string, from *model.Model, holds map[str
 	return model.New(cfg, d.opts.Node, from.Next(holds))
 }
 
-// read reads and makes the model beside the loop.
-func (l *loop) read() {
+// startReload loads the configuration for the queued requests in a goroutine.
+func (l *loop) startReload() {
 	l.reading, l.requests = l.requests, nil
 	l.prepareModel()
 }
@@ -146,13 +145,13 @@ func (l *loop) prepareModel() {
 			r.changes = config.Diff(r.from.Config, r.m.Config)
 			r.forecast, r.err = l.d.forecastReload(ctx, r.from, r.m, false)
 		}
-		_ = l.d.inLoop(ctx, func(l *loop) error { l.take(r, time.Now()); return nil }) // or it ends
+		_ = l.d.inLoop(ctx, func(l *loop) error { l.finishRead(r, time.Now()); return nil }) // fails only when the daemon stops
 	}()
 }
 
-func (l *loop) take(r *reading, now time.Time) {
+func (l *loop) finishRead(r *reading, now time.Time) {
 	if r.err == nil && (r.from != l.m || !maps.Equal(r.holds, l.engine.Announced())) {
-		l.prepareModel() // it was made for what is no longer so
+		l.prepareModel() // the model or the announced services changed meanwhile
 		return
 	}
 	err := r.err
@@ -169,7 +168,7 @@ func (l *loop) take(r *reading, now time.Time) {
 	}
 	l.d.notify.ready()
 	if l.reading = nil; len(l.requests) > 0 {
-		l.read()
+		l.startReload()
 	}
 }
 
@@ -195,7 +194,7 @@ func (l *loop) tryReload(r *reading, now time.Time) error {
 		l.d.reloads.unsettled = append(l.d.reloads.unsettled, r.forecast)
 	}
 	for _, e := range l.d.endpoints {
-		e.note(e.read())
+		e.setFault(e.read())
 	}
 	return nil
 }

@@ -17,8 +17,8 @@ import (
 	"rhid/services"
 )
 
-// askServable asks a peer which VIPs and DNS-only services it can go on serving. Gossip cannot tell: a peer
-// that has just loaded the same typo looks healthy until its checks have fallen.
+// askServable asks a peer which VIPs and DNS-only services it can continue to serve. Gossip is not enough: a peer that
+// has just loaded the same typo looks healthy until its checks have fallen.
 const (
 	askServable        = "servable"
 	askServableTimeout = 3 * time.Second
@@ -103,7 +103,7 @@ func (d *Daemon) verifyServable(ctx context.Context, node string, keys map[strin
 	defer cancel()
 	answer, err := d.cluster.Ask(ctx, node, askServable, "")
 	if err != nil && ctx.Err() == nil && !errors.Is(err, cluster.ErrUnanswered) {
-		return // an older release rejects the question, so its gossip must do
+		return // an older release rejects the request, so rely on its gossip
 	}
 	var offered map[string]bool
 	if err != nil || json.Unmarshal(answer, &offered) != nil {
@@ -112,13 +112,13 @@ func (d *Daemon) verifyServable(ctx context.Context, node string, keys map[strin
 	maps.DeleteFunc(keys, func(key string, _ bool) bool { return !offered[key] })
 }
 
-// answerPeer answers askServable, and passes other questions on.
+// answerPeer handles askServable, and delegates other requests to answer.
 func (d *Daemon) answerPeer(ctx context.Context, from, subject, argument string) ([]byte, error) {
 	if subject != askServable {
 		return d.answer(ctx, from, subject, argument)
 	}
 	var keys map[string]bool
-	_ = d.inLoop(ctx, func(l *loop) error { keys = l.offeredKeys(); return nil }) // a daemon that ends offers none
+	_ = d.inLoop(ctx, func(l *loop) error { keys = l.offeredKeys(); return nil }) // a stopping daemon offers none
 	return json.Marshal(keys)
 }
 

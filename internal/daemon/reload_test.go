@@ -11,9 +11,8 @@ import (
 	"rhid/internal/failover"
 )
 
-// Reading the configuration is not done by the loop, so that a disk that hangs
-// hangs nobody else; and what is asked meanwhile is done in one afterwards.
-func TestReloadsAreReadBesideTheLoop(t *testing.T) {
+// The file is read outside the loop, so that a hung disk cannot block it. Requests that arrive meanwhile are merged.
+func TestReloadReadsFileOutsideTheLoop(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	d := &Daemon{opts: Options{File: filepath.Join(t.TempDir(), "missing.yaml")}, log: log, journal: newEvents(log, "a", nil),
 		notify: newNotifier(log, false)}
@@ -23,9 +22,9 @@ func TestReloadsAreReadBesideTheLoop(t *testing.T) {
 	d.loop = l
 	done := make(chan error, 3)
 	for range 3 {
-		l.reload(request{done: done}) // returns, whatever the file does
+		l.reload(request{done: done}) // does not wait for the file
 	}
-	for i, want := range []int{1, 3} { // the first, and the other two in one
+	for i, want := range []int{1, 3} { // the first request, then the other two together
 		(<-l.ask)()
 		if len(done) != want {
 			t.Errorf("after reading %d %d have their answer, want %d", i, len(done), want)

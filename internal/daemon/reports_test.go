@@ -15,8 +15,7 @@ import (
 	"rhid/internal/config/model"
 )
 
-// reporting is a daemon whose checks do not run, with two services: atm has a
-// report check, pos has none.
+// reporting returns a daemon whose checks are not running. Services atm and web (in two parts) have a report check; pos has none.
 func reporting(t *testing.T) *Daemon {
 	t.Helper()
 	d := &Daemon{log: slog.New(slog.DiscardHandler), runner: checks.NewRunner(slog.New(slog.DiscardHandler), checks.RunnerOptions{})}
@@ -58,7 +57,7 @@ func TestReport(t *testing.T) {
 	if got := rate(); got.OK != 35 || got.Fail != 10 {
 		t.Errorf("%+v, want 35 and 10", got)
 	}
-	// All or none of a batch.
+	// A batch is atomic.
 	for name, want := range map[string]error{"pos": control.ErrRefused, "none": control.ErrNotFound} {
 		if err := d.Report(t.Context(), []control.Report{{Service: "atm", OK: 1}, {Service: name, OK: 1}}); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", name, err, want)
@@ -73,7 +72,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// What is reported of a service counts for each of its parts.
+// A report for a service counts for each of its parts.
 func TestReportOfParts(t *testing.T) {
 	d := reporting(t)
 	if err := d.Report(t.Context(), []control.Report{{Service: "web", OK: 7}, {Service: "web-ipv6", OK: 2}}); err != nil {
@@ -87,17 +86,16 @@ func TestReportOfParts(t *testing.T) {
 	}
 }
 
-// What applications report takes a service down, with their words in the
-// explanation; too old, it says nothing any more. Good reports alone never
-// bring a service up.
-func TestReportsPullDown(t *testing.T) {
+// Failure reports take a service down until they expire, and their detail appears in the explanation. Success reports
+// alone never bring a service up.
+func TestFailureReportsWithdrawService(t *testing.T) {
 	r := newRig(t)
 	a := listen(t, "")
 	r.write(`- {name: a, vips: [10.255.0.10/32], check: {all: [echo, business]}, failback: {delay: 0s}, servers: {addresses: ["` +
 		a.Addr().String() + `"]}}`)
 	r.edit("checks:\n", "checks:\n  business: {type: report, rate: {over: 5s, min: 90%}}\n")
 	r.start()
-	r.routes(vipA) // nobody reports, so the check abstains
+	r.routes(vipA) // without reports the check abstains
 	if err := r.client.Report(t.Context(), []control.Report{{Service: "a", OK: 5, Fail: 20, Detail: "the host does not answer"}}); err != nil {
 		t.Fatal(err)
 	}

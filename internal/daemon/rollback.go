@@ -24,12 +24,12 @@ func (l *loop) scheduleRollback(to *config.Config, after time.Duration) {
 	}
 	pending := &rollback{to: to, at: time.Now().Add(after)}
 	pending.timer = time.AfterFunc(after, func() {
-		_ = l.d.inLoop(context.Background(), func(l *loop) error { l.beginRollback(pending); return nil }) // or it ends
+		_ = l.d.inLoop(context.Background(), func(l *loop) error { l.beginRollback(pending); return nil }) // fails only when the daemon stops
 	})
 	l.d.reloads.rollback = pending
 }
 
-// beginRollback goes the way of any reload, so a timer cannot take a service's last node down either.
+// beginRollback runs as an ordinary reload, so it too is refused if it would take a service's last node down.
 func (l *loop) beginRollback(due *rollback) {
 	switch {
 	case l.d.reloads.rollback != due: // confirmed or moved while the timer fired

@@ -21,7 +21,7 @@ type routeJournal struct {
 	owners      map[netip.Prefix]string
 }
 
-// serviceRoutes are the VIPs of one service and what the journal says about them.
+// serviceRoutes are the VIPs of one service and their last journalled state.
 type serviceRoutes struct {
 	vips      []announce.VIPStatus // sorted
 	announced []string             // backends

@@ -15,8 +15,7 @@ import (
 	"rhid/services"
 )
 
-// Sixty VIPs of a service go out and come back one by one, as routers take them:
-// people read one event for each way, not sixty.
+// Sixty VIPs of a service are announced and withdrawn one by one. The journal has one event for each direction.
 func TestOneEventForTheRoutesOfAService(t *testing.T) {
 	j := newRouteJournal(newEvents(slog.New(slog.DiscardHandler), "a", nil), func(string, time.Time) {})
 	const vips = 60
@@ -29,7 +28,7 @@ func TestOneEventForTheRoutesOfAService(t *testing.T) {
 			j.update(map[netip.Prefix]announce.VIPStatus{p: status}, time.Now())
 		}
 	}
-	each(true, announce.Pending) // the announcer knows all of them from the first wanted set on
+	each(true, announce.Pending) // the announcer lists all VIPs from the first Set on
 	each(true, announce.Present)
 	each(true, announce.Present) // read again
 	each(false, announce.Gone)
@@ -48,9 +47,8 @@ func TestOneEventForTheRoutesOfAService(t *testing.T) {
 	}
 }
 
-// A host without others said after handover_timeout that its route did not get out,
-// while the router had it.
-func TestRouteOfASingleHostIsNotStuck(t *testing.T) {
+// A single node must not report its route as stuck after handover_timeout while the router has it.
+func TestSingleNodeRouteIsNotStuck(t *testing.T) {
 	r := newRig(t)
 	r.write(svc("a", vipA, listen(t, "").Addr().String()))
 	r.edit("cluster: {", "cluster: {handover_timeout: 100ms, ")

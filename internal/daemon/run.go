@@ -18,9 +18,8 @@ import (
 	"rhid/internal/shadow"
 )
 
-// Run loads the configuration and runs until asked to stop, with everything
-// withdrawn as far as stop.timeout allows, or until something fails for good.
-// When ctx ends it stops at once, without withdrawing.
+// Run loads the configuration and runs until a stop request or a fatal error. A stop withdraws all routes, within
+// stop.timeout. When ctx ends, Run returns at once without withdrawing.
 func Run(ctx context.Context, opts Options) error {
 	d, err := New(ctx, opts)
 	if err != nil {
@@ -29,7 +28,7 @@ func Run(ctx context.Context, opts Options) error {
 	return d.Run(ctx)
 }
 
-// New opens all that can fail. Nothing is announced before Run, which must follow.
+// New performs all initialisation that can fail. The caller must then call Run; nothing is announced before.
 func New(ctx context.Context, opts Options) (*Daemon, error) {
 	cfg := opts.Config
 	if cfg == nil {
@@ -59,7 +58,7 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 	return d, nil
 }
 
-// Run is the life of the daemon; see the function Run.
+// Run runs the daemon and releases its resources; see the function Run.
 func (d *Daemon) Run(ctx context.Context) error {
 	err := d.serve(ctx, d.loop.m, d.closers)
 	return errors.Join(err, d.closers.run())
@@ -91,7 +90,7 @@ func (d *Daemon) openJournal(m *model.Model) {
 	d.journal.add(control.Event{Kind: "daemon", Subject: m.Self.Name, What: control.Started, Detail: "version " + d.opts.Version})
 }
 
-// serve runs every task; the first that fails ends all.
+// serve runs every task. The first failure cancels the others.
 func (d *Daemon) serve(ctx context.Context, m *model.Model, closers *teardown) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -130,7 +129,7 @@ func (d *Daemon) serve(ctx context.Context, m *model.Model, closers *teardown) e
 	return err
 }
 
-// startTasks starts everything that runs beside the event loop.
+// startTasks starts every goroutine other than the event loop.
 func (d *Daemon) startTasks(m *model.Model, task func(name string, f func(context.Context) error)) {
 	for _, e := range d.endpoints {
 		task(e.key, e.serve)
@@ -179,9 +178,8 @@ func (d *Daemon) leave(ctx context.Context) {
 	}
 }
 
-// Preflight looks for what would stop the daemon of a node and does not show in its
-// configuration: files, keys, directories. It changes nothing. Files of checks are
-// errors, too, if all is set, as for a daemon that runs.
+// Preflight checks the files, keys and directories that a node's daemon needs in order to start. It changes nothing.
+// With all set, missing files of health checks are errors too, as they are in a reload.
 func Preflight(cfg *config.Config, node string, all bool) error {
 	_, err := model.New(cfg, node, model.Extra{Lacking: !all})
 	errs := []error{err}

@@ -78,7 +78,7 @@ func TestSimultaneousReloadsSpareOneNode(t *testing.T) {
 	}
 	refused := 0
 	for _, node := range f.names {
-		if status, text := f.types(node, "reload"); status == 1 && strings.Contains(text, "last node able to serve") {
+		if status, text := f.runCommand(node, "reload"); status == 1 && strings.Contains(text, "last node able to serve") {
 			refused++
 		}
 	}
@@ -102,15 +102,15 @@ func TestLastNodeRefusesFailingReload(t *testing.T) {
 		{server, closedPort},
 	} {
 		put(t, f.config("a1"), strings.NewReplacer(edits...).Replace(string(good)))
-		f.answers("a1", "reload --dry-run", 1, "last node able to serve")
-		f.answers("a1", "reload", 1, "last node able to serve", "--force")
+		f.wantOutput("a1", "reload --dry-run", 1, "last node able to serve")
+		f.wantOutput("a1", "reload", 1, "last node able to serve", "--force")
 	}
-	f.answers("a1", "reload --force --wait 1m", 1, "is in force", "service s fails on this node")
+	f.wantOutput("a1", "reload --force --wait 1m", 1, "is in force", "service s fails on this node")
 	f.holders()
-	f.answers("a1", "events -o json", 0, `"who"`, "forced: services.s.servers.addresses")
+	f.wantOutput("a1", "events -o json", 0, `"who"`, "forced: services.s.servers.addresses")
 
 	f.edit(closedPort, closedPort+`", "`+server) // one server of two is enough
-	f.answers("a1", "reload --wait 1m", 0, "is in force")
+	f.wantOutput("a1", "reload --wait 1m", 0, "is in force")
 	f.holders("a1")
 }
 
@@ -118,36 +118,36 @@ func TestUnconfirmedReloadRollsBack(t *testing.T) {
 	f, server := newSingleNode(t)
 	f.start("a1")
 	f.routes(vipA)
-	f.answers("a1", "reload --confirm 0s", 2, "must be positive")
+	f.wantOutput("a1", "reload --confirm 0s", 2, "must be positive")
 	f.edit(vipA, vipB)
-	f.answers("a1", "config diff", 0, "services.s.vips: ["+vipA+"] -> ["+vipB+"]")
-	f.answers("a1", "reload --confirm 1h", 0, "rolls back at")
+	f.wantOutput("a1", "config diff", 0, "services.s.vips: ["+vipA+"] -> ["+vipB+"]")
+	f.wantOutput("a1", "reload --confirm 1h", 0, "rolls back at")
 	f.routes(vipB)
-	f.answers("a1", "reload", 0, "rolls back at")
-	f.answers("a1", "reload --confirm 10ms", 0, "rolls back at")
+	f.wantOutput("a1", "reload", 0, "rolls back at")
+	f.wantOutput("a1", "reload --confirm 10ms", 0, "rolls back at")
 	f.routes(vipA)
 	f.waitConfigAlarm("rolled back")
-	f.answers("a1", "confirm", 1, "no reload awaits")
+	f.wantOutput("a1", "confirm", 1, "no reload awaits")
 
 	retired := listen(t, "")
 	f.edit(server, retired.Addr().String())
-	f.answers("a1", "reload --confirm 1h", 0, "rolls back at")
+	f.wantOutput("a1", "reload --confirm 1h", 0, "rolls back at")
 	if left := time.Until(f.status().Config.RollbackAt); left < 50*time.Minute || left > time.Hour {
 		t.Errorf("status has the rollback in %v, want in an hour", left)
 	}
-	f.answers("a1", "status", 0, "UNCONFIRMED RELOAD")
-	f.answers("a1", "confirm", 0, "confirmed")
+	f.wantOutput("a1", "status", 0, "UNCONFIRMED RELOAD")
+	f.wantOutput("a1", "confirm", 0, "confirmed")
 	if at := f.status().Config.RollbackAt; !at.IsZero() {
 		t.Errorf("status has a rollback at %v after the confirmation", at)
 	}
-	f.answers("a1", "confirm", 1, "no reload awaits")
+	f.wantOutput("a1", "confirm", 1, "no reload awaits")
 
 	f.edit(retired.Addr().String(), server)
-	f.answers("a1", "reload --confirm 1h", 0, "rolls back at")
+	f.wantOutput("a1", "reload --confirm 1h", 0, "rolls back at")
 	if err := retired.Close(); err != nil {
 		t.Fatal(err)
 	}
-	f.answers("a1", "reload --confirm 10ms", 0, "rolls back at")
+	f.wantOutput("a1", "reload --confirm 10ms", 0, "rolls back at")
 	f.waitConfigAlarm("rollback was refused")
 	f.routes(vipB)
 }
@@ -158,13 +158,13 @@ func TestStartFromLastGood(t *testing.T) {
 	f.restartBinary(binary, flags...)
 	good := f.status().Config.Digest
 	f.edit(vipA, vipB)
-	f.answers("a1", "reload --confirm 1h", 0, "rolls back at")
+	f.wantOutput("a1", "reload --confirm 1h", 0, "rolls back at")
 	f.restartBinary(binary, flags...)
 	f.waitConfigAlarm("never confirmed")
 	if got := f.status().Config.Digest; got != good {
 		t.Errorf("digest %s, want %s", got, good)
 	}
-	f.answers("a1", "reload", 0, "is in force")
+	f.wantOutput("a1", "reload", 0, "is in force")
 
 	f.edit("vips:", "vipz:")
 	f.restartBinary(binary, flags...)
@@ -177,7 +177,7 @@ func TestStartFromLastGood(t *testing.T) {
 		}
 	}
 	f.edit("vipz:", "vips:")
-	f.answers("a1", "reload", 0, "the same as before")
+	f.wantOutput("a1", "reload", 0, "the same as before")
 	f.until("the alarm ends", func(s control.Status) bool { return s.Config.LastError == "" })
 }
 
@@ -186,9 +186,9 @@ func TestReloadAcrossReleases(t *testing.T) {
 	released := lab.BuildRelease(t, lab.OldestRelease)
 	f.restartBinary(released)
 	f.edit(vipA, vipB)
-	f.answers("a1", "reload --confirm 2m", 1, "nothing was done")
-	f.answers("a1", "config diff "+f.config("a1"), 0, "is new")
-	f.answers("a1", "reload", 0, "is in force")
+	f.wantOutput("a1", "reload --confirm 2m", 1, "nothing was done")
+	f.wantOutput("a1", "config diff "+f.config("a1"), 0, "is new")
+	f.wantOutput("a1", "reload", 0, "is in force")
 
 	f.restartBinary(lab.BuildRhid(t, false))
 	f.edit(vipB, vipA)
@@ -246,7 +246,7 @@ func TestServiceDrainAsksOnTerminal(t *testing.T) {
 		if err := cmd.Run(); cmd.ProcessState.ExitCode() != tt.status {
 			t.Errorf("%+v: %v", tt, err)
 		}
-		f.answers("a1", "undrain "+tt.subject, tt.status, "clear") // fails if nothing was drained
+		f.wantOutput("a1", "undrain "+tt.subject, tt.status, "clear") // fails if nothing was drained
 	}
-	f.answers("a1", "drain service:s", 0, "in force")
+	f.wantOutput("a1", "drain service:s", 0, "in force")
 }

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	askSigns     = "signs" // request subject: what the peer's host shows of each service
+	askSigns     = "signs" // request subject: the evidence of each service on the peer's host
 	compareEvery = time.Second
 	signsLast    = 3 * time.Second // so that one lost answer does not hide a host
 )
@@ -39,7 +39,7 @@ func (d *Daemon) stateDir(m *model.Model) string {
 	return StateDir(m.Config.Cluster.StateDir, d.opts.Shadow)
 }
 
-// shadowWatch compares the elections of a shadow with what the hosts do.
+// shadowWatch compares a shadow's elections with the real active nodes.
 type shadowWatch struct {
 	host *shadow.Host
 

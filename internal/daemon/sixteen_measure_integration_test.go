@@ -13,9 +13,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestSixteenDaemons: sixteen whole daemons on loopback. How soon does each know
-// of a change on one of them, how large is each, and how soon is a dead holder's
-// service with the next?
+// With sixteen daemons on loopback, this measures the propagation time of an override, the memory of each, and the takeover time.
 func TestSixteenDaemons(t *testing.T) {
 	srv := listen(t, "")
 	var names, text []string
@@ -60,8 +58,7 @@ func TestSixteenDaemons(t *testing.T) {
 	}
 }
 
-// spread sets an intent on one daemon, and returns how long each other took to
-// show it.
+// spread sets an override on one daemon, and returns how long each daemon took to show it.
 func (f *fleet) spread(from string, round int) []time.Duration {
 	f.t.Helper()
 	why := fmt.Sprintf("round %d", round)

@@ -16,7 +16,7 @@ import (
 	"rhid/internal/config/model"
 )
 
-// Status is what rhid status shows.
+// Status returns the report for `rhid status`.
 func (d *Daemon) Status(ctx context.Context) (control.Status, error) {
 	snap, err := d.Snapshot(ctx)
 	if err != nil {
@@ -25,7 +25,7 @@ func (d *Daemon) Status(ctx context.Context) (control.Status, error) {
 	return report.Status(snap), nil
 }
 
-// Explain is what rhid explain shows of a service.
+// Explain returns the report for `rhid explain`.
 func (d *Daemon) Explain(ctx context.Context, name string) (control.Explanation, error) {
 	snap, err := d.Snapshot(ctx)
 	if err != nil {
@@ -34,9 +34,9 @@ func (d *Daemon) Explain(ctx context.Context, name string) (control.Explanation,
 	return report.Explain(snap, name)
 }
 
-// Snapshot takes what the loop knows, and besides it what the others know.
+// Snapshot collects the state of the event loop, the checks and the backends.
 func (d *Daemon) Snapshot(ctx context.Context) (*report.Snapshot, error) {
-	s, err := d.alarming(ctx, d.announcer.Status, nil)
+	s, err := d.alarmSnapshot(ctx, d.announcer.Status, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -49,11 +49,11 @@ func (d *Daemon) Snapshot(ctx context.Context) (*report.Snapshot, error) {
 	return s, nil
 }
 
-// alarming is the part of it that alarms depend on, which is looked at all the time.
-// The snapshot's Services overwrite buffer, which may be nil.
-func (d *Daemon) alarming(ctx context.Context, vips func() []announce.VIPStatus, buffer []report.Service) (*report.Snapshot, error) {
+// alarmSnapshot returns only the fields that alarms need, because it is called continually. The snapshot's Services
+// overwrite buffer, which may be nil.
+func (d *Daemon) alarmSnapshot(ctx context.Context, vips func() []announce.VIPStatus, buffer []report.Service) (*report.Snapshot, error) {
 	s := &report.Snapshot{Version: d.opts.Version, File: d.opts.File, Runs: map[string]checks.Status{}, Services: buffer}
-	var overrides []cluster.Intent // that the loop goes by
+	var overrides []cluster.Intent // those that the engine applies
 	if err := d.inLoop(ctx, func(l *loop) error { l.fill(s); overrides = l.engine.Overrides(); return nil }); err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (d *Daemon) alarming(ctx context.Context, vips func() []announce.VIPStatus,
 	if d.bfd != nil {
 		s.BFD = d.bfd.Sessions()
 	}
-	if d.opts.Parts == nil { // otherwise the host is not its own
+	if d.opts.Parts == nil { // a simulation does not use the real host
 		d.addHostAlarms(s)
 		s.Unread, s.Alone = s.Model.Backends.Unread(), d.world.Alone()
 	}
@@ -101,13 +101,12 @@ func (l *loop) fill(s *report.Snapshot) {
 	}
 }
 
-// Events waits for one where there is none after since.
+// Events returns the events after since, and waits if there are none.
 func (d *Daemon) Events(ctx context.Context, since uint64) ([]control.Event, error) {
 	return d.journal.after(ctx, since), nil
 }
 
-// Report does not go through the event loop,
-// which has nothing to do with a report unless a check changes by it.
+// Report feeds application results to the report checks. It bypasses the event loop, which only needs the resulting state changes.
 func (d *Daemon) Report(_ context.Context, rs []control.Report) error {
 	at := time.Now()
 	known := *d.reported.Load()
@@ -158,7 +157,7 @@ func TestCheckOf(ctx context.Context, cfg *config.Config, node, name string) ([]
 	return test(ctx, m, name)
 }
 
-// maxTests is how many targets of a check are probed at once by a test.
+// maxTests limits how many targets of a check are tested concurrently.
 const maxTests = 64
 
 // test runs a check once, for all its targets or, if name is an ID, for one. It creates new probers, because the

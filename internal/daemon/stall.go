@@ -5,15 +5,14 @@ import (
 	"time"
 )
 
-// stallDetector tells a suspended process from a busy loop. A stall restarts every hold-down,
-// which is work for every service: if that work counted as a stall too, an overloaded node
-// would never settle.
+// stallDetector distinguishes a suspended process from a busy loop. A stall restarts every hold-down, which is work for
+// every service: if that work counted as a stall too, an overloaded node would never settle.
 type stallDetector struct {
 	mu      sync.Mutex
 	lastRan time.Time
-	longest time.Duration // gap between two signs of running, since the last takePause
+	longest time.Duration // gap between two calls of markRunning, since the last takePause
 	busy    bool
-	timer   *time.Timer // gives those signs during a long turn
+	timer   *time.Timer // calls markRunning during a long turn
 }
 
 func newStallDetector() *stallDetector {

@@ -12,7 +12,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// sharing is a configuration of service s whose server is the same for all nodes.
+// sharing returns service s, with one server for all nodes.
 func sharing(server string) string {
 	return fmt.Sprintf(`- {name: s, vips: [10.255.0.10/32], order: [a1, a2, b1], failback: {delay: 1s}, check: echo, `+
 		`servers: {addresses: [%q]}}`, server)
@@ -26,7 +26,7 @@ func (f *fleet) edit(old, now string) {
 	}
 }
 
-// intend asks one node for something.
+// intend submits an override at one node.
 func (f *fleet) intend(at string, i control.Intent) {
 	f.t.Helper()
 	if err := f.nodes[at].client.Intend(f.t.Context(), i); err != nil {
@@ -34,8 +34,8 @@ func (f *fleet) intend(at string, i control.Intent) {
 	}
 }
 
-// TestStall: the holder stands still, another takes over, and the holder does
-// not take back what it lost until failback.delay is over.
+// The active node is suspended and another takes over. After resuming, it waits for failback.delay before it takes the
+// service back.
 func TestStall(t *testing.T) {
 	srv := listen(t, "")
 	f := newFleet(t, strings.Replace(sharing(srv.Addr().String()), "delay: 1s", "delay: 4s", 1), "a1", "a2", "b1")

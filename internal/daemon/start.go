@@ -33,7 +33,7 @@ func (d *Daemon) start(ctx context.Context, m *model.Model, closers *teardown) e
 	closers.add("kernel", func(context.Context) error { return world.Close() })
 	targets := []announce.Target{world.Routes()}
 	if m.BGP != nil {
-		closers.add("bfd", d.stopBFD) // after BGP: the other neighbours' sessions must stand while one takes its time
+		closers.add("bfd", d.stopBFD) // after BGP: sessions with other neighbours must stay up while one is slow to close
 		s, err := d.openSpeaker(ctx, m)
 		if err != nil {
 			return fmt.Errorf("starting the BGP speaker: %w", err)
@@ -132,26 +132,26 @@ func clusterSettings(m *model.Model) (cluster.Settings, error) {
 	return set, nil
 }
 
-// startBFD begins the sessions. Nothing is sent before the event loop turns.
+// startBFD starts the sessions. Nothing is sent until the event loop runs.
 func (d *Daemon) startBFD(m *model.Model) {
 	hooks := bfd.Hooks{Alive: d.pulse.alive, Down: func(peer netip.Addr, why string) { d.speaker.Lost(peer, "BFD: "+why) }}
 	d.bfd = bfd.Start(m.Peers, hooks, d.log)
 }
 
-// bfdAfterBGP is how much longer than BGP the BFD sessions live: FRR and BIRD take
-// AdminDown for a failure of the host while their end of the BGP session stands.
+// bfdAfterBGP is how long BFD sessions outlive BGP: FRR and BIRD treat AdminDown as a host failure while their end of
+// the BGP session is still up.
 const bfdAfterBGP = 500 * time.Millisecond
 
-// endBFD has no session come up again that a router ends because BGP ends.
+// endBFD keeps sessions from coming back up after a router closes them along with BGP.
 func (d *Daemon) endBFD(context.Context) error {
-	d.pulse.end() // also where the loop never ran
+	d.pulse.end() // in case the loop never ran
 	if d.bfd != nil {
 		d.bfd.BeginStop()
 	}
 	return nil
 }
 
-// stopBFD tells the routers that the end is meant.
+// stopBFD signals AdminDown to the routers.
 func (d *Daemon) stopBFD(ctx context.Context) error {
 	if d.bfd == nil {
 		return nil
@@ -187,7 +187,7 @@ func (d *Daemon) endpointsOf(m *model.Model) []*endpoint {
 func (d *Daemon) reportsEndpoint(r *config.Report) *endpoint {
 	var known atomic.Value
 	return &endpoint{
-		key: "control.report", code: control.AlarmReports, conf: &r.Endpoint, handshakes: 100, // a batch each
+		key: "control.report", code: control.AlarmReports, conf: &r.Endpoint, handshakes: 100, // one for each batch
 		handler: control.ReportsHandler(func() string { return known.Load().(string) }, d, d.log),
 		secrets: func() (*x509.CertPool, error) {
 			token, err := config.Token(r.TokenFile, config.ReadFile)
@@ -202,7 +202,7 @@ func (d *Daemon) reportsEndpoint(r *config.Report) *endpoint {
 func (d *Daemon) webEndpoint(w *config.Web) *endpoint {
 	var access atomic.Pointer[web.Access]
 	return &endpoint{
-		key: "web", code: control.AlarmWeb, conf: &w.Endpoint, handshakes: 20, // who watches keeps its connection
+		key: "web", code: control.AlarmWeb, conf: &w.Endpoint, handshakes: 20, // browsers and scrapers reuse their connections
 		handler: web.Handler(d, access.Load, d.log), clientCAs: w.ClientCAs,
 		secrets: func() (*x509.CertPool, error) {
 			a := web.Access{}

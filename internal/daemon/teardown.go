@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-const lastChance = 3 * time.Second
+const defaultTeardownTimeout = 3 * time.Second
 
-// teardown closes what was opened, last in first out.
+// teardown closes resources in reverse order of opening.
 type teardown struct {
 	log   *slog.Logger
-	by    time.Time // when all must be over; zero is lastChance from the start of run
+	by    time.Time // the deadline; zero means defaultTeardownTimeout after run starts
 	steps []step
 }
 
@@ -26,11 +26,11 @@ func (t *teardown) add(name string, f func(context.Context) error) {
 	t.steps = append(t.steps, step{name, f})
 }
 
-// run takes every step, however the others end.
+// run executes every step, even if some fail.
 func (t *teardown) run() error {
 	by := t.by
 	if by.IsZero() {
-		by = time.Now().Add(lastChance)
+		by = time.Now().Add(defaultTeardownTimeout)
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), by)
 	defer cancel()

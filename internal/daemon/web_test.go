@@ -14,7 +14,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// web opens the listener of a rig's configuration on loopback, and returns how to ask it.
+// web adds a loopback HTTP listener to the configuration, and returns a function that GETs a path from it.
 func (r *rig) web() func(path string) (int, string) {
 	r.t.Helper()
 	at := fmt.Sprint("127.101.0.2:", freePort(r.t, "127.101.0.2"))
@@ -37,9 +37,7 @@ func (r *rig) web() func(path string) (int, string) {
 	}
 }
 
-// Whoever asks /readyz knows whether the host carries its part: not before it has
-// decided, and not without its routers. A port that somebody else has is an alarm,
-// and the service is announced all the same.
+// /readyz fails without BGP sessions, while /healthz still passes. A port in use raises an alarm, but the service is announced.
 func TestHealthOverHTTP(t *testing.T) {
 	r := newRig(t)
 	a := listen(t, "")
