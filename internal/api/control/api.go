@@ -1,7 +1,6 @@
-// Package control is how people and programs talk to the daemon: HTTP and
-// JSON over a unix socket. It holds no state; every answer comes from the
-// daemon through Source. The JSON is stable: fields are added, never renamed
-// or given another meaning.
+// Package control implements the daemon's API and its client: HTTP and JSON over a unix socket. It holds no state;
+// every response comes from the daemon through Source. The JSON is stable: fields are added, never renamed or given
+// another meaning.
 package control
 
 import (
@@ -16,13 +15,13 @@ import (
 	"rhid/services"
 )
 
-// Intent is what an operator asks for.
+// Intent is an operator override.
 type Intent struct {
 	Kind    string        `json:"kind"`    // drain, pin, shift, freeze, failback
 	Subject string        `json:"subject"` // node:NAME, site:NAME, service:NAME[@NODE], group:NAME[@NODE] or cluster
 	Arg     string        `json:"arg,omitempty"`
 	Why     string        `json:"why,omitempty"`
-	For     checks.Millis `json:"for_ms,omitempty"` // 0 is until cleared
+	For     checks.Millis `json:"for_ms,omitempty"` // 0 means until cleared
 	Clear   bool          `json:"clear,omitempty"`
 	Who     string        `json:"who,omitempty"` // filled in by the daemon from the socket's peer
 	Node    string        `json:"node,omitempty"`
@@ -34,10 +33,10 @@ type Intent struct {
 	Every   checks.Millis `json:"every_ms,omitempty"` // duration of a step
 }
 
-// Trust is the answer to whether a node with a new key is the one it says it is.
+// Trust is the request to accept a node's new public key, and its response.
 type Trust struct {
 	Node      string `json:"node"`
-	PublicKey string `json:"public_key,omitempty"` // in base64; none: it shows none now, and the next is taken
+	PublicKey string `json:"public_key,omitempty"` // base64; empty if the node presents none now, so its next key is accepted
 	Who       string `json:"who,omitempty"`        // filled in by the daemon from the socket's peer
 }
 
@@ -47,12 +46,12 @@ type Cluster struct {
 	Certainty string    `json:"certainty"` // single, settling, settled, isolated
 	Since     time.Time `json:"since,omitzero"`
 	Encrypted bool      `json:"encrypted"`
-	Keys      []string  `json:"keys,omitempty"` // short names of them, the first encrypts
+	Keys      []string  `json:"keys,omitempty"` // key IDs; the first encrypts
 	Nodes     []Node    `json:"nodes"`
 	Intents   []Intent  `json:"intents"`
 }
 
-// Node is one node as this one sees it.
+// Node is this node's view of a cluster member.
 type Node struct {
 	Name       string    `json:"name"`
 	Site       string    `json:"site,omitempty"`
@@ -67,7 +66,7 @@ type Node struct {
 	Announcing []string  `json:"announcing"` // services
 
 	Leaving map[string]string `json:"leaving,omitempty"` // services whose routes may still be at a router, and where
-	Sees    []string          `json:"sees"`              // live nodes, as it says
+	Sees    []string          `json:"sees"`              // the nodes that it reports as alive
 
 	Capabilities []string `json:"capabilities,omitempty"` // optional features that its version supports
 
@@ -97,16 +96,16 @@ type Status struct {
 	Services   []Service   `json:"services"`
 	Neighbours []Neighbour `json:"neighbours"`
 	Links      []Link      `json:"links"`
-	Overload   *Condition  `json:"overload,omitempty"` // where a check looks at it
+	Overload   *Condition  `json:"overload,omitempty"` // only with an overload check
 	Alarms     []Alarm     `json:"alarms"`
 
 	Description     string `json:"description,omitempty"` // of this node
 	SiteDescription string `json:"site_description,omitempty"`
 
-	Exportable []netip.Prefix `json:"exportable,omitempty"` // what the BGP speaker's filter lets out, read back from it
+	Exportable []netip.Prefix `json:"exportable,omitempty"` // the prefixes that the BGP export filter permits, read back
 	Cluster    *Cluster       `json:"cluster,omitempty"`    // with several nodes
 
-	Parts map[string][]string `json:"parts,omitempty"` // of services that are decided on in parts, the names of these
+	Parts map[string][]string `json:"parts,omitempty"` // names of the parts of each service that is split into parts
 
 	Groups []Group `json:"groups,omitempty"` // configured groups of services
 
@@ -120,8 +119,8 @@ type Service struct {
 	Name    string           `json:"name"`
 	Verdict services.Verdict `json:"verdict"`
 	Rank    int              `json:"rank"`
-	Fitness services.Fitness `json:"fitness"`          // as the decision takes it
-	Remedy  string           `json:"remedy,omitempty"` // what would make this node fitter
+	Fitness services.Fitness `json:"fitness"`          // as used in the election
+	Remedy  string           `json:"remedy,omitempty"` // how to improve this node's fitness
 	Since   time.Time        `json:"since,omitzero"`   // of the verdict
 	Reason  services.Reason  `json:"reason"`
 
@@ -139,7 +138,7 @@ type Service struct {
 
 	Election  *Election    `json:"election,omitempty"`
 	Paths     Paths        `json:"paths,omitempty"`
-	Verified  Verification `json:"verified,omitempty"` // what holds for all Paths
+	Verified  Verification `json:"verified,omitempty"` // summary of all Paths
 	Handovers []Handover   `json:"handovers,omitempty"`
 
 	Shift *services.TrafficShift `json:"shift,omitempty"` // the shift or fail-back ramp in progress
@@ -148,13 +147,13 @@ type Service struct {
 	Connections     []Connections `json:"connections,omitempty"` // of this node, and those that other nodes retain
 }
 
-// Odd says whether a person who looks for what is out of the ordinary wants to see it.
+// Odd reports whether the service is in an abnormal state that deserves an operator's attention.
 func (s *Service) Odd() bool {
 	impaired := !s.Remote && (s.Fitness != services.Ready || s.Degraded || s.Verdict == services.Hold)
 	return impaired || len(s.Holders) == 0 || s.Paths.Has(PathUnreachable)
 }
 
-// Reached says whether a router has the holder's route, as far as anybody can tell.
+// Reached reports whether a router has the holder's route. It is true if no router can be observed.
 func (h Holder) Reached() bool { return h.Exported > 0 || h.Of == 0 }
 
 // Neighbour is one BGP neighbour.
@@ -162,8 +161,8 @@ type Neighbour struct {
 	bgp.NeighbourStatus
 
 	Established bool   `json:"established"`
-	Why         string `json:"why,omitempty"` // why there is no session that lasts
-	BFD         *BFD   `json:"bfd,omitempty"` // where it is configured
+	Why         string `json:"why,omitempty"` // why there is no stable session
+	BFD         *BFD   `json:"bfd,omitempty"` // nil unless configured
 }
 
 // BFD is the BFD session with a neighbour.
@@ -172,19 +171,19 @@ type BFD struct {
 	Since       time.Time `json:"since,omitzero"`
 	Why         string    `json:"why,omitempty"` // why it is not up
 	Hops        string    `json:"hops"`          // single or multi
-	IntervalMS  float64   `json:"interval_ms"`   // negotiated, between two packets to it
-	DetectionMS float64   `json:"detection_ms"`  // after which it counts as silent
+	IntervalMS  float64   `json:"interval_ms"`   // the negotiated transmit interval
+	DetectionMS float64   `json:"detection_ms"`  // the detection time
 	Diag        string    `json:"diag"`
 	RemoteDiag  string    `json:"remote_diag"`
 	Flaps       int       `json:"flaps"`   // sessions that were lost
-	Refused     uint64    `json:"refused"` // packets that were not taken
+	Refused     uint64    `json:"refused"` // packets that were discarded
 }
 
 // Link is a path that this node depends on.
 type Link struct {
 	Name     string       `json:"name"`
 	Effect   string       `json:"effect"`             // alarm, standby, down
-	Backends []string     `json:"backends,omitempty"` // of the services that depend on it; all where there are none
+	Backends []string     `json:"backends,omitempty"` // backends of the services that depend on it; empty means all
 	State    checks.State `json:"state"`
 	Since    time.Time    `json:"since,omitzero"`
 	Probes   []LinkProbe  `json:"probes"`
@@ -198,19 +197,18 @@ type LinkProbe struct {
 	Window *checks.LinkStatus `json:"window,omitempty"`
 }
 
-// Condition is a link, or the load of a node: Down where it has so much to do that it takes
-// nothing more over.
+// Condition is the state of a link, or of a node's load. An overloaded node is Down, and takes over no more services.
 type Condition struct {
 	State  checks.State `json:"state"`
 	Since  time.Time    `json:"since,omitzero"`
 	Detail string       `json:"detail"`
 }
 
-// Alarm is something that a person should look at.
+// Alarm is a condition that needs an operator's attention.
 type Alarm struct {
 	Code    string    `json:"code"` // docs/reference/alarms.md lists them
 	What    string    `json:"what"`
-	Service string    `json:"service,omitempty"` // where it is about one
+	Service string    `json:"service,omitempty"` // the affected service, if any
 	Node    string    `json:"node,omitempty"`    // the node that raised it, unless that is this one
 	Since   time.Time `json:"since,omitzero"`
 	Detail  string    `json:"detail"`
@@ -225,50 +223,50 @@ type Explanation struct {
 	Checks   []checks.Status   `json:"checks"`
 	Links    []Link            `json:"links"` // that the service depends on
 
-	Parts []Explanation `json:"parts,omitempty"` // of a service decided on in parts; of the rest only its name is set then
+	Parts []Explanation `json:"parts,omitempty"` // for a service in parts; the other fields then hold only its name
 
 	Shadow bool `json:"shadow,omitempty"` // in shadow mode: the verdict is not carried out
 }
 
-// Started is what happened when a daemon's life begins. Nothing of an earlier one is left.
+// Started is the event that a daemon records at its start. It supersedes the state of all earlier runs.
 const Started = "started"
 
 // EventFailover is the kind of the event that a node records when it replaces a failed active node.
 const EventFailover = "failover"
 
-// Problem is the body of every answer that is not 2xx.
+// Problem is the body of every response that is not 2xx.
 type Problem struct {
 	Error string `json:"error"`
 }
 
-// Codes of alarms, besides those of the cluster's own problems (cluster.ProblemCode).
-// Monitoring matches on them; docs/reference/alarms.md says of each what to do.
+// Alarm codes, in addition to those of cluster.ProblemCode. Monitoring matches on them; docs/reference/alarms.md gives
+// the remedy for each.
 const (
 	AlarmNoHolder       = "no-holder"         // no router has a route of any node
 	AlarmFewHolders     = "few-holders"       // fewer nodes announce a service than should
-	AlarmNotActual      = "wanted-not-actual" // a VIP or route is not as wanted for too long
+	AlarmNotActual      = "wanted-not-actual" // a VIP or route differs from its desired state for too long
 	AlarmRouteRefused   = "route-refused"     // a router was sent a route, and does not use it
-	AlarmRouteGone      = "route-gone"        // no router sends the route of a node that announces
-	AlarmLostAgain      = "lost-again"        // others take a VIP or route away again and again
+	AlarmRouteGone      = "route-gone"        // no router reflects the route of an announcing node
+	AlarmLostAgain      = "lost-again"        // another program repeatedly removes a VIP or route
 	AlarmReadbackOff    = "readback-off"      // routes are not read back from a routing daemon
-	AlarmDegraded       = "degraded"          // a service serves, but not as it should
-	AlarmBlind          = "blind"             // this host has no means to make a check
+	AlarmDegraded       = "degraded"          // a service is up, but degraded
+	AlarmBlind          = "blind"             // this host is unable to run a check
 	AlarmNeighbourDown  = "neighbour-down"
 	AlarmNeighbourFlood = "neighbour-floods" // a router sends more than VIPs
 	AlarmBFDDown        = "bfd-down"
 	AlarmStranger       = "vip-stranger" // a router has a VIP from outside the cluster
-	AlarmCovered        = "vip-covered"  // a router has a network around a VIP
-	AlarmSplit          = "vip-split"    // a router has a part of a VIP
+	AlarmCovered        = "vip-covered"  // a router has a less specific prefix that covers a VIP
+	AlarmSplit          = "vip-split"    // a router has a more specific prefix within a VIP
 	AlarmLinkDown       = "link-down"
 	AlarmOverloaded     = "overloaded"
 	AlarmConfig         = "config"  // a reload was refused
 	AlarmHost           = "host"    // a sysctl, a route or a listener is not as VIPs need it
 	AlarmReports        = "reports" // the endpoint for reports is not open
 	AlarmWeb            = "web"     // the HTTP listener is not open
-	AlarmJournal        = "journal" // what happened does not get on disk
-	AlarmNotify         = "notify"  // a receiver of notifications is not told
+	AlarmJournal        = "journal" // events cannot be written to disk
+	AlarmNotify         = "notify"  // notifications cannot be delivered to a receiver
 	AlarmNodeDead       = "node-dead"
-	AlarmIsolated       = "isolated" // no other node is heard
+	AlarmIsolated       = "isolated" // no other node is reachable
 
 	AlarmDNSServerDown = "dns-server-down" // rhid dns is not connected, or cannot listen
 	AlarmDNSStale      = "dns-stale"       // rhid dns does not use the latest answer table
@@ -284,7 +282,7 @@ const (
 	AlarmUnreachable     = "vip-unreachable"  // a VIP is announced, and some node's probes do not reach the service
 	AlarmHandoverBlocked = "handover-blocked" // a node keeps its route because its successor is not shown to be reachable
 
-	AlarmSteppedDown    = "stepped-down"    // nobody reached a service at a node, which stays a last resort
+	AlarmSteppedDown    = "stepped-down"    // no probe reached a service at a node, which remains only a last resort
 	AlarmMoveUndone     = "move-undone"     // a node has taken a service back from a successor that stepped down
 	AlarmProbesFiltered = "probes-filtered" // probes are lost although the service works
 	AlarmPortRefused    = "port-refused"    // a port of a service has only ever refused its service probes
@@ -295,7 +293,7 @@ const (
 	AlarmDigestDiffers = "digest-differs" // the nodes' configurations differ for longer than a rolling reload takes
 )
 
-// Severity of an alarm: critical where traffic is lost, or may be.
+// Severity returns an alarm's severity: critical if traffic is, or may be, lost.
 func Severity(code string) string {
 	switch code {
 	case AlarmNoHolder, AlarmNotActual, AlarmRouteRefused, AlarmRouteGone, AlarmStranger, AlarmSplit, AlarmUnreachable, AlarmDNSNameDown:
@@ -307,7 +305,7 @@ func Severity(code string) string {
 	}
 }
 
-// Shared says that all hosts raise an alarm of this code together: it is one.
+// Shared reports whether the code is cluster-wide: all nodes raise it together, and it counts as one alarm.
 func Shared(code string) bool {
 	return slices.Contains([]string{
 		AlarmNoHolder, AlarmFewHolders, AlarmNodeDead, AlarmUnreachable, AlarmHandoverBlocked,

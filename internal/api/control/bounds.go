@@ -15,36 +15,35 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// What a socket of the host takes from those who may open it: one script that
-// goes wrong must not keep operators from draining.
+// Limits of the unix sockets. A runaway script must not prevent an operator from draining.
 const (
-	socketConns    = 256 // connections at once
-	socketPerUser  = 64  // of one user
+	socketConns    = 256 // concurrent connections
+	socketPerUser  = 64  // concurrent connections of one user
 	socketIdle     = 30 * time.Second
 	requestTimeout = 5 * time.Second // for a whole request
-	// writeTimeout is longer than an events request waits and a profile lasts.
+	// writeTimeout exceeds the longest events poll and the duration of a profile.
 	writeTimeout = time.Minute
-	maxHeader    = 8 << 10  // bytes of a request's header
-	maxBody      = 64 << 10 // bytes, more than any request of ours needs but for one
+	maxHeader    = 8 << 10  // bytes
+	maxBody      = 64 << 10 // bytes; enough for every request except a preview
 
 	previewPath = "/v1/preview"
 	maxPreview  = strict.MaxBytes
-	previews    = 2 // at once
+	previews    = 2 // concurrent preview requests
 )
 
-// serveSocket answers on a socket of the host until ctx ends, then closes it.
+// serveSocket serves on a unix socket until ctx ends, then closes it.
 func serveSocket(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger) error {
-	l = limitGuests(l, socketConns, socketPerUser, func(from string) {
+	l = limitConnections(l, socketConns, socketPerUser, func(from string) {
 		log.Warn("control connection closed: connection limit reached", "socket", l.Addr().String(), "from", from)
 	})
-	return serveUntil(ctx, l, &http.Server{Handler: wholeRequest(h, log), IdleTimeout: socketIdle}, log)
+	return serveUntil(ctx, l, &http.Server{Handler: bufferBody(h, log), IdleTimeout: socketIdle}, log)
 }
 
-// serveUntil serves until ctx ends, and then lets requests under way end.
+// serveUntil serves until ctx ends, then gives requests in progress a second to finish.
 func serveUntil(ctx context.Context, l net.Listener, srv *http.Server, log *slog.Logger) error {
 	srv.ReadHeaderTimeout, srv.WriteTimeout, srv.MaxHeaderBytes = requestTimeout, writeTimeout, maxHeader
 	srv.BaseContext = func(net.Listener) context.Context { return ctx }
-	srv.ConnContext = withGuest
+	srv.ConnContext = withConn
 	srv.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelDebug)
 	done := make(chan error, 1)
 	go func() { done <- srv.Serve(l) }()
@@ -61,9 +60,9 @@ func serveUntil(ctx context.Context, l net.Listener, srv *http.Server, log *slog
 	return nil
 }
 
-// wholeRequest reads a request's body before anybody works on it, so that one that
-// is too long or never ends holds a connection for a few seconds, and nothing else.
-func wholeRequest(h http.Handler, log *slog.Logger) http.Handler {
+// bufferBody reads the whole body before calling h, so that an oversized or unfinished request ties up only its
+// connection, and only for a few seconds.
+func bufferBody(h http.Handler, log *slog.Logger) http.Handler {
 	large := make(chan struct{}, previews)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength == 0 {
@@ -94,16 +93,16 @@ func wholeRequest(h http.Handler, log *slog.Logger) http.Handler {
 			answer(w, code, Problem{Error: why}, log)
 			return
 		}
-		_ = c.SetReadDeadline(time.Time{}) // it could be set a moment ago
+		_ = c.SetReadDeadline(time.Time{}) // the same call succeeded above
 		Vouch(r)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		h.ServeHTTP(w, r)
 	})
 }
 
-// caller is the user at the other end of the socket, for the audit log.
+// caller names the user at the other end of the socket, for the audit log.
 func caller(r *http.Request) string {
-	g, ok := r.Context().Value(guestKey{}).(*guest)
+	g, ok := r.Context().Value(connKey{}).(*limitedConn)
 	if !ok || g.uid == "" {
 		return "unknown"
 	}

@@ -8,33 +8,32 @@ import (
 	"rhid/checks"
 )
 
-// CheckState is one check with what it said last.
+// CheckState is a check with its recent results.
 type CheckState struct {
 	checks.Status
 	Services []string        `json:"services"` // that use it
-	Recent   []checks.Result `json:"recent"`   // the oldest first
+	Recent   []checks.Result `json:"recent"`   // oldest first
 }
 
-// CheckTest is one check run once.
+// CheckTest is the result of running a check once.
 type CheckTest struct {
 	ID      string        `json:"id"`
 	Name    string        `json:"name"`
 	Type    string        `json:"type"`
 	Target  string        `json:"target,omitempty"`
 	Timeout checks.Millis `json:"timeout_ms"`
-	Fed     bool          `json:"fed"` // it has no probe and lives on what is reported
+	Fed     bool          `json:"fed"` // a passive check, fed only by reports
 	Result  checks.Result `json:"result"`
 }
 
-// Checks asks for the checks of a service on a node, or all of the node where of is empty
-// or the node's name. Without a node it is the daemon's own, unless of names another. An
-// error is ErrAway when that one does not answer.
+// Checks returns the checks of service of on a node, or all the node's checks if of is empty or the node's name. The
+// node defaults to the one that of names, or else the daemon's own. The error wraps ErrAway if that node does not
+// answer.
 func (c *Client) Checks(ctx context.Context, of, node string) ([]CheckState, error) {
 	return ask[[]CheckState](ctx, c, http.MethodGet, "/v1/checks?"+url.Values{"of": {of}, "node": {node}}.Encode(), nil)
 }
 
-// TestCheck runs a check once now, by its name or its ID, beside those that run at their
-// times. Nothing is changed by it.
+// TestCheck runs a check once, by name or ID, outside its schedule. It changes no state.
 func (c *Client) TestCheck(ctx context.Context, name string) ([]CheckTest, error) {
 	return ask[[]CheckTest](ctx, c, http.MethodPost, "/v1/checks/"+url.PathEscape(name)+"/test", nil)
 }

@@ -21,13 +21,13 @@ import (
 // ErrUnreachable is wrapped when no daemon answers on the socket.
 var ErrUnreachable = errors.New("the daemon does not answer")
 
-// Client talks to the daemon. No text of its answers has a line break, but for errors.
+// Client calls the daemon's API. It removes line breaks from all strings in responses, except errors.
 type Client struct {
 	socket string
 	http   *http.Client
 }
 
-// NewClient returns a Client for the socket at path. It connects only when asked.
+// NewClient returns a Client for the socket at path. It connects on first use.
 func NewClient(path string) *Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer
@@ -36,12 +36,12 @@ func NewClient(path string) *Client {
 	return &Client{socket: path, http: &http.Client{Transport: &http.Transport{DialContext: dial}}}
 }
 
-// Status asks for everything the daemon knows.
+// Status returns the daemon's status.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	return ask[Status](ctx, c, http.MethodGet, "/v1/status", nil)
 }
 
-// Explain asks for one service; errors.Is ErrNotFound when there is no such one.
+// Explain explains one service. The error wraps ErrNotFound if it does not exist.
 func (c *Client) Explain(ctx context.Context, service string) (Explanation, error) {
 	return ask[Explanation](ctx, c, http.MethodGet, "/v1/services/"+url.PathEscape(service), nil)
 }
@@ -52,8 +52,8 @@ func (c *Client) Events(ctx context.Context, since uint64, wait time.Duration) (
 	return ask[[]Event](ctx, c, http.MethodGet, "/v1/events?"+q.Encode(), nil)
 }
 
-// Held asks who held each service when, in the time before now, as far back as the daemon
-// has it in memory: days as a rule.
+// Held returns the history of each service's active nodes over the last period before. It is limited to what the daemon
+// has in memory, usually days.
 func (c *Client) Held(ctx context.Context, before time.Duration) ([]Held, error) {
 	return ask[[]Held](ctx, c, http.MethodGet, "/v1/held?since="+before.String(), nil)
 }
@@ -65,19 +65,18 @@ func (c *Client) Reload(ctx context.Context, force bool) error {
 	return err
 }
 
-// Preview asks what Reload would do, or why it would be refused. The configuration is
-// a text in the place of the daemon's file, unless it is empty.
+// Preview returns what Reload would do, or why it would be refused. A non-empty configuration is used in place of the
+// daemon's file.
 func (c *Client) Preview(ctx context.Context, configuration string) (services.Outlook, error) {
 	return ask[services.Outlook](ctx, c, http.MethodPost, previewPath, strings.NewReader(configuration))
 }
 
-// Intend makes an intent known to the whole cluster, or takes it back.
+// Intend sets or clears an operator override for the whole cluster.
 func (c *Client) Intend(ctx context.Context, i Intent) error {
 	return c.send(ctx, "/v1/intents", i)
 }
 
-// Report tells how results of services were. All of them count or none; errors.Is
-// ErrNotFound for a service that the node does not have.
+// Report submits application results as one atomic batch. The error wraps ErrNotFound for a service that the node does not have.
 func (c *Client) Report(ctx context.Context, rs []Report) error {
 	return c.send(ctx, "/v1/reports", rs)
 }
@@ -87,18 +86,17 @@ func (c *Client) RotateKey(ctx context.Context, key []byte) error {
 	return c.send(ctx, "/v1/keys", keyRequest{Key: key})
 }
 
-// AddKey lets the node read what is encrypted with a key.
+// AddKey makes the node accept gossip that is encrypted with key.
 func (c *Client) AddKey(ctx context.Context, key []byte) error {
 	return c.send(ctx, "/v1/keys", keyRequest{Key: key, Here: true})
 }
 
-// TrustNode takes the key that a node shows now for its own, and says which.
+// TrustNode accepts the public key that a node currently presents, and returns it.
 func (c *Client) TrustNode(ctx context.Context, node string) (Trust, error) {
 	return send[Trust](ctx, c, "/v1/trust", Trust{Node: node})
 }
 
-// Foresee asks what failures would do, as things are now. Each is node:NAME, site:NAME or
-// service:NAME@NODE.
+// Foresee predicts the effect of failures on the current state. Each is node:NAME, site:NAME or service:NAME@NODE.
 func (c *Client) Foresee(ctx context.Context, failures []string) (services.Outlook, error) {
 	return ask[services.Outlook](ctx, c, http.MethodGet, "/v1/foresee?"+url.Values{"fail": failures}.Encode(), nil)
 }
@@ -119,7 +117,7 @@ func send[T any](ctx context.Context, c *Client, path string, body any) (out T, 
 // answerTimeout bounds a request that the daemon answers from memory.
 const answerTimeout = 10 * time.Second
 
-// timeLimit gives requests that wait, compute or involve other nodes as long as the daemon gives itself.
+// timeLimit returns a request's timeout. Requests that wait, compute or involve other nodes get the server's own limit.
 func timeLimit(path string) time.Duration {
 	route, query, _ := strings.Cut(path, "?")
 	if values, _ := url.ParseQuery(query); route == "/v1/events" { //nolint:errcheck // Events has encoded it
@@ -133,7 +131,7 @@ func timeLimit(path string) time.Duration {
 	return answerTimeout
 }
 
-// unreachable explains a request that has failed on its way.
+// unreachable explains a transport error.
 func (c *Client) unreachable(req *http.Request, err error) error {
 	if limit := timeLimit(req.URL.RequestURI()); errors.Is(err, context.DeadlineExceeded) {
 		advice := "it may be stopped or frozen; see systemctl status rhid"
@@ -179,7 +177,7 @@ func ask[T any](ctx context.Context, c *Client, method, path string, body io.Rea
 	return out, nil
 }
 
-// answerError is the daemon's answer, and the error of this package that it is, if any.
+// answerError is an error from the daemon. It wraps the matching sentinel error, if any.
 type answerError struct {
 	text string
 	kind error
@@ -199,8 +197,8 @@ func kindOf(status int) error {
 	}
 }
 
-// oneLine takes the line breaks out of all strings of an answer, in which they are
-// escaped: what a service answered must not pass for a line of rhid's own.
+// oneLine replaces the escaped line breaks in a JSON response, so that text from a checked service cannot forge a line
+// of rhid's output.
 func oneLine(text []byte) []byte {
 	return []byte(strings.NewReplacer(
 		`\\`, `\\`, `\t`, " ", `\r\n`, "; ", `\n`, "; ", `\r`, "; ", `\f`, "; ",

@@ -152,7 +152,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// The first run without systemd: nobody made /run/rhid.
+// Without systemd, /run/rhid does not exist at the first run.
 func TestFirstRunMakesTheSocketsDirectory(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "rhid", "rhid.sock")
 	l, err := Listen(path, "")
@@ -198,7 +198,7 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// Who asks is taken from the socket, not from the request.
+// The caller's identity comes from the socket, not from the request.
 func TestIntend(t *testing.T) {
 	_, c, src := serve(t)
 	if err := c.Intend(t.Context(), Intent{Kind: "drain", Subject: "node:lb-1", Why: "CHG1", For: checks.Millis(time.Hour),

@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// FindingSeverity says what a finding means for a failover.
+// FindingSeverity grades a finding by its effect on a failover.
 type FindingSeverity string
 
 // The severities.
@@ -33,7 +33,7 @@ type Diagnosis struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Diagnoser is a Source that examines its host, and has the other nodes examine theirs.
+// Diagnoser is a Source that examines its host, and asks the other nodes to examine theirs.
 type Diagnoser interface {
 	Diagnose(ctx context.Context) (Diagnosis, error)
 }

@@ -13,29 +13,26 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// What an endpoint on the network takes from strangers.
+// Limits of a network endpoint, whose clients may be unauthenticated.
 const (
-	endpointConns  = 512             // connections at once
-	endpointSource = 64              // of one address
-	endpointIdle   = 3 * time.Minute // longer than monitoring rests between two requests
+	endpointConns  = 512             // concurrent connections
+	endpointSource = 64              // concurrent connections from one address
+	endpointIdle   = 3 * time.Minute // longer than the usual scrape interval
 )
 
-// Endpoint is how an HTTP endpoint on the network answers.
+// Endpoint configures an HTTP endpoint on the network.
 type Endpoint struct {
 	Handler http.Handler
-	TLS     func() *tls.Config // asked at each connection, so that it can change; nil is HTTP
-	// Handshakes of TLS that may begin in a second, a tenth of them at once: each takes
-	// a processor from what the daemon is for.
+	TLS     func() *tls.Config // called for each connection, so that certificates can change; nil means plain HTTP
+	// Handshakes limits the TLS handshakes per second, with a burst of a tenth, so that they cannot starve the daemon of CPU.
 	Handshakes int
-	// Crowded is called when there were too many connections, and one from this
-	// address was turned away, or closed for another.
+	// Crowded is called with the source address of a connection that was refused or evicted at the connection limit.
 	Crowded func(from string)
 }
 
-// ServeEndpoint answers on l until ctx ends, then closes it. Connections whose
-// requests the handler trusts are the last to go when there are too many.
+// ServeEndpoint serves on l until ctx ends, then closes it. At the connection limit, only unauthenticated connections are evicted.
 func ServeEndpoint(ctx context.Context, l net.Listener, at Endpoint, log *slog.Logger) error {
-	l = limitGuests(l, endpointConns, endpointSource, at.Crowded)
+	l = limitConnections(l, endpointConns, endpointSource, at.Crowded)
 	if at.TLS != nil {
 		limit := rate.NewLimiter(rate.Limit(at.Handshakes), max(1, at.Handshakes/10))
 		l = tls.NewListener(l, &tls.Config{
@@ -48,8 +45,7 @@ func ServeEndpoint(ctx context.Context, l net.Listener, at Endpoint, log *slog.L
 	return serveUntil(ctx, l, &http.Server{Handler: at.Handler, ReadTimeout: requestTimeout, IdleTimeout: endpointIdle}, log)
 }
 
-// SameToken compares tokens. It takes as long whatever they are, so that the time
-// tells nothing of the right one.
+// SameToken compares tokens in constant time, so that timing does not reveal the right one.
 func SameToken(a, b string) bool {
 	x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
 	return subtle.ConstantTimeCompare(x[:], y[:]) == 1

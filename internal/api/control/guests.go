@@ -13,118 +13,116 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// guests is a listener that bounds its connections, in all and from one source: an
-// address, or a user of this host. Where there are too many, the one that has been
-// strange for longest is closed for the new one, or else that one is turned away.
-type guests struct {
+// connLimiter is a listener that limits its connections, in total and per source (an address or a local user). At a
+// limit it evicts the oldest unauthenticated connection or, if there is none, refuses the new one.
+type connLimiter struct {
 	net.Listener
 	total, source int
 	crowded       func(from string) // called when a connection is refused or evicted
 
 	mu  sync.Mutex
-	all map[*guest]bool
+	all map[*limitedConn]bool
 }
 
-type guest struct {
+type limitedConn struct {
 	net.Conn
-	host  *guests
-	from  string
-	uid   string // of a user of this host
-	since time.Time
-	known bool // has shown who it is; under host.mu
-	once  sync.Once
+	limiter       *connLimiter
+	from          string
+	uid           string // of the peer on a unix socket
+	since         time.Time
+	authenticated bool // guarded by limiter.mu
+	once          sync.Once
 
-	streaming, keptAlive bool // its reservations; under host.mu
+	streaming, keptAlive bool // its reservations; guarded by limiter.mu
 }
 
-func limitGuests(l net.Listener, total, source int, crowded func(from string)) *guests {
-	return &guests{Listener: l, total: total, source: source, crowded: crowded, all: map[*guest]bool{}}
+func limitConnections(l net.Listener, total, source int, crowded func(from string)) *connLimiter {
+	return &connLimiter{Listener: l, total: total, source: source, crowded: crowded, all: map[*limitedConn]bool{}}
 }
 
-func (l *guests) Accept() (net.Conn, error) {
+func (l *connLimiter) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		g := &guest{Conn: c, host: l, since: time.Now()}
+		g := &limitedConn{Conn: c, limiter: l, since: time.Now()}
 		g.from, g.uid = origin(c)
-		out := l.admit(g)
-		if out != nil {
-			_ = out.Close() // the connection is being evicted
-			l.crowded(out.from)
+		evicted := l.admit(g)
+		if evicted != nil {
+			_ = evicted.Close() // the connection is being evicted
+			l.crowded(evicted.from)
 		}
-		if out != g {
+		if evicted != g {
 			return g, nil
 		}
 	}
 }
 
-// admit takes g in and returns who has to go for that, maybe g, or nil.
-func (l *guests) admit(g *guest) (out *guest) {
+// admit registers g and returns the connection to evict: g itself if it is refused, or nil.
+func (l *connLimiter) admit(g *limitedConn) (evicted *limitedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var all, mine []*guest
+	var all, sameSource []*limitedConn
 	for o := range l.all {
 		all = append(all, o)
 		if o.from == g.from {
-			mine = append(mine, o)
+			sameSource = append(sameSource, o)
 		}
 	}
 	switch {
-	case len(mine) >= l.source:
-		out = longestStrange(mine, g)
+	case len(sameSource) >= l.source:
+		evicted = oldestUnauthenticated(sameSource, g)
 	case len(all) >= l.total:
-		out = longestStrange(all, g)
+		evicted = oldestUnauthenticated(all, g)
 	}
-	delete(l.all, out)
-	if out != g {
+	delete(l.all, evicted)
+	if evicted != g {
 		l.all[g] = true
 	}
-	return out
+	return evicted
 }
 
-// longestStrange is the oldest that has not shown who it is, else or.
-func longestStrange(of []*guest, or *guest) *guest {
-	of = slices.DeleteFunc(of, func(g *guest) bool { return g.known })
-	if len(of) == 0 {
-		return or
+// oldestUnauthenticated returns the oldest connection that has not authenticated, or fallback.
+func oldestUnauthenticated(conns []*limitedConn, fallback *limitedConn) *limitedConn {
+	conns = slices.DeleteFunc(conns, func(g *limitedConn) bool { return g.authenticated })
+	if len(conns) == 0 {
+		return fallback
 	}
-	return slices.MinFunc(of, func(a, b *guest) int { return a.since.Compare(b.since) })
+	return slices.MinFunc(conns, func(a, b *limitedConn) int { return a.since.Compare(b.since) })
 }
 
-func (g *guest) Close() error {
+func (g *limitedConn) Close() error {
 	err := net.ErrClosed
 	g.once.Do(func() {
-		g.host.mu.Lock()
-		delete(g.host.all, g)
-		g.host.mu.Unlock()
+		g.limiter.mu.Lock()
+		delete(g.limiter.all, g)
+		g.limiter.mu.Unlock()
 		err = g.Conn.Close()
 	})
 	return err
 }
 
-// guestKey finds in a request's context its connection.
-type guestKey struct{}
+// connKey is the context key of a request's connection.
+type connKey struct{}
 
-func withGuest(ctx context.Context, c net.Conn) context.Context {
+func withConn(ctx context.Context, c net.Conn) context.Context {
 	if t, ok := c.(*tls.Conn); ok {
 		c = t.NetConn()
 	}
-	return context.WithValue(ctx, guestKey{}, c)
+	return context.WithValue(ctx, connKey{}, c)
 }
 
-// Vouch notes that the connection of a request has shown who it is.
+// Vouch marks the connection of a request as authenticated, which protects it from eviction.
 func Vouch(r *http.Request) {
-	if g, ok := r.Context().Value(guestKey{}).(*guest); ok {
-		g.host.mu.Lock()
-		g.known = true
-		g.host.mu.Unlock()
+	if g, ok := r.Context().Value(connKey{}).(*limitedConn); ok {
+		g.limiter.mu.Lock()
+		g.authenticated = true
+		g.limiter.mu.Unlock()
 	}
 }
 
-// origin is where a connection comes from: an address, or a user of this host, whose ID
-// is there too (SO_PEERCRED).
+// origin returns the source of a connection: an IP address or, on a unix socket, the peer's user and its ID (SO_PEERCRED).
 func origin(c net.Conn) (from, uid string) {
 	local, ok := c.(*net.UnixConn)
 	if !ok {

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// open connects and writes the beginning of something.
+// open connects and writes text, leaving the connection open.
 func open(t *testing.T, network, address, text string) net.Conn {
 	t.Helper()
 	c, err := net.Dial(network, address)
@@ -24,13 +24,13 @@ func open(t *testing.T, network, address, text string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	_, _ = io.WriteString(c, text) // the other end may have closed it for somebody else
+	_, _ = io.WriteString(c, text) // the server may already have evicted the connection
 	return c
 }
 
 const unfinished = "POST /v1/intents HTTP/1.1\r\nHost: rhid\r\nContent-Length: 100\r\n\r\n{"
 
-// A script that went wrong and left requests open kept operators out.
+// A runaway script that leaves requests unfinished must not lock operators out.
 func TestUnfinishedBodiesDoNotKeepOperatorsOut(t *testing.T) {
 	path, client, _ := serve(t)
 	for range 500 {
@@ -72,7 +72,7 @@ func TestBodyTooLongIsRefused(t *testing.T) {
 	}
 }
 
-// control.socket that named a file by mistake deleted it.
+// A control.socket that names a file by mistake must not delete it.
 func TestFileInTheSocketsPlaceIsLeftAlone(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "rhid.yaml")
@@ -93,7 +93,7 @@ func TestFileInTheSocketsPlaceIsLeftAlone(t *testing.T) {
 	}
 }
 
-// Monitoring sees what operators see, and can change nothing.
+// The monitoring socket serves the same reports as the control socket, and refuses every change.
 func TestMonitorOnlyReads(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "monitor")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -133,9 +133,8 @@ func TestMonitorOnlyReads(t *testing.T) {
 	}
 }
 
-// Strangers that connect and say nothing kept the applications' reports out, and
-// nobody was told.
-func TestIdleStrangersDoNotSilenceReports(t *testing.T) {
+// Idle unauthenticated connections must not block applications' reports, and their eviction is reported.
+func TestIdleConnectionsDoNotBlockReports(t *testing.T) {
 	const token = "0123456789abcdef"
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// Only the group that the socket is opened to, and its owner, may connect.
-func TestSocketOfAGroup(t *testing.T) {
+// Only the socket's owner and its group may connect.
+func TestSocketGroupPermissions(t *testing.T) {
 	g, err := user.LookupGroup("daemon")
 	if err != nil {
 		t.Fatal(err)

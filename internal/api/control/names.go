@@ -115,7 +115,7 @@ type NameExplanation struct {
 	Client *DNSClient `json:"client,omitempty"`
 }
 
-// DNSClient is where a client is, and what it is answered.
+// DNSClient is a client's location and the answers that it gets.
 type DNSClient struct {
 	Address netip.Addr  `json:"address"`
 	Region  string      `json:"region,omitempty"`

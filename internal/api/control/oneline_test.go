@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// What somebody gave as a name or a reason passed for a line of rhid's own.
+// Line breaks in a name or a reason must not forge a line of output.
 func TestAnswersForgeNoLines(t *testing.T) {
 	_, client, _ := serve(t)
 	s, err := client.Status(t.Context())

@@ -21,12 +21,12 @@ var update = flag.Bool("update", false, "write the OpenAPI document anew")
 // openAPI is what the HTTP listener serves as /static/openapi.json.
 const openAPI = "../web/static/openapi.json"
 
-// question is a parameter of a request.
-type question struct{ name, example, text string }
+// queryParameter describes a parameter in the document.
+type queryParameter struct{ name, example, text string }
 
-// questions are those of each request.
-func questions() map[string][]question {
-	return map[string][]question{
+// queryParameters returns the parameters of each path.
+func queryParameters() map[string][]queryParameter {
+	return map[string][]queryParameter{
 		"/v1/status":          nil,
 		"/v1/services/{name}": nil,
 		"/v1/names/{name}":    {{"client", "192.0.2.7", "the client whose answers are wanted"}},
@@ -40,10 +40,10 @@ func questions() map[string][]question {
 
 type object = map[string]any
 
-// schemas are the forms of answers, by the names of their Go types.
+// schemas are the response schemas, keyed by Go type name.
 type schemas object
 
-// of is the schema of a type, as encoding/json writes it.
+// of returns the schema of a type's JSON encoding.
 func (s schemas) of(t reflect.Type) object {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
@@ -97,12 +97,11 @@ func (s schemas) fields(t reflect.Type, into object) {
 	}
 }
 
-// TestOpenAPI makes the document from the handlers: their patterns, and the types of
-// what they return.
+// TestOpenAPI generates the document from the handlers' patterns and return types.
 func TestOpenAPI(t *testing.T) {
 	all, paths := schemas{}, object{}
-	asked := questions()
-	reading(func(pattern string, f func(*http.Request) (any, error)) {
+	asked := queryParameters()
+	handleReadOnly(func(pattern string, f func(*http.Request) (any, error)) {
 		method, path, _ := strings.Cut(pattern, " ")
 		known, ok := asked[path]
 		if !ok || method != http.MethodGet {
@@ -142,7 +141,7 @@ func TestOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now = bytes.ReplaceAll(now, []byte(`}},"`), []byte("}},\n\"")) // a change is a line
+	now = bytes.ReplaceAll(now, []byte(`}},"`), []byte("}},\n\"")) // line breaks keep diffs small
 	if *update {
 		if err := os.WriteFile(openAPI, append(now, '\n'), 0o644); err != nil { //nolint:gosec // it is served
 			t.Fatal(err)

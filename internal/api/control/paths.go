@@ -32,7 +32,7 @@ type Path struct {
 	Port            int  `json:"port,omitempty"` // one that is unreachable, or refuses connections
 }
 
-// Verification is how far probes from every site have confirmed a service.
+// Verification is the extent to which probes from every site have confirmed a service.
 type Verification string
 
 // The degrees of verification.

@@ -14,25 +14,25 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Report is how many good and bad results an application had with a service.
+// Report counts an application's successes and failures with a service.
 type Report struct {
 	Service   string  `json:"service"`
 	OK        uint64  `json:"ok,omitempty"`
 	Fail      uint64  `json:"fail,omitempty"`
-	LatencyMS float64 `json:"latency_ms,omitempty"` // milliseconds: the mean of the good ones, where known
-	Detail    string  `json:"detail,omitempty"`     // one sentence on the bad ones
+	LatencyMS float64 `json:"latency_ms,omitempty"` // mean of the successes, if known
+	Detail    string  `json:"detail,omitempty"`     // one line that describes the failures
 }
 
 const (
 	maxReports      = 1000      // of one batch
 	maxReported     = 1_000_000 // results in one report
 	maxReportDetail = 200       // bytes of a detail
-	reportsRate     = 100       // batches a second over HTTP
+	reportsRate     = 100       // batches per second over HTTP
 	reportsBurst    = 200       // batches at once
 	maxLatencyMS    = 3_600_000 // an hour
 )
 
-// decodeReports reads a batch, and looks at all of it before any counts.
+// decodeReports decodes a batch and validates all of it before any report is applied.
 func decodeReports(body io.Reader) ([]Report, error) {
 	var rs []Report
 	limited := &io.LimitedReader{R: body, N: maxBody + 1}
@@ -81,28 +81,27 @@ func (r *Report) Latency() time.Duration {
 	return time.Duration(r.LatencyMS * float64(time.Millisecond))
 }
 
-// ReportsHandler answers POST /v1/reports, at most 100 a second, with the token (RFC
-// 6750), which is asked for each time so that it can change. Who has the token can
-// report, and do no more.
+// ReportsHandler serves POST /v1/reports, limited to 100 requests per second. It calls token for each request, so the
+// bearer token (RFC 6750) can change. The token permits only reporting.
 func ReportsHandler(token func() string, src Source, log *slog.Logger) http.Handler {
-	// Strangers have a limit of their own, so that they cannot use up the other.
-	known, strangers := rate.NewLimiter(reportsRate, reportsBurst), rate.NewLimiter(reportsRate, reportsBurst)
+	// Unauthenticated requests have their own limit, so that they cannot exhaust that of the applications.
+	authenticated, anonymous := rate.NewLimiter(reportsRate, reportsBurst), rate.NewLimiter(reportsRate, reportsBurst)
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/reports", func(w http.ResponseWriter, r *http.Request) {
 		given, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-		right := bearer && SameToken(given, token())
-		limit := strangers
-		if right {
-			limit = known
+		valid := bearer && SameToken(given, token())
+		limit := anonymous
+		if valid {
+			limit = authenticated
 			Vouch(r)
 		} else {
-			w.Header().Set("Connection", "close") // a stranger has no connection to keep
+			w.Header().Set("Connection", "close") // no keep-alive for unauthenticated clients
 		}
 		switch {
 		case !limit.Allow():
 			w.Header().Set("Retry-After", "1")
 			answer(w, http.StatusTooManyRequests, Problem{Error: fmt.Sprintf("more than %d batches a second", reportsRate)}, log)
-		case !right:
+		case !valid:
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			answer(w, http.StatusUnauthorized, Problem{Error: "the token is missing or wrong"}, log)
 		default:

@@ -77,8 +77,7 @@ func FuzzDecodeReports(f *testing.F) {
 	})
 }
 
-// The endpoint takes a batch with the token and nothing else, and not too many
-// of them, right or wrong.
+// The endpoint serves only reports, requires the token, and rate-limits requests with and without it.
 func TestReportsOverHTTP(t *testing.T) {
 	const token = "0123456789abcdef"
 	const good = `[{"service":"atm","ok":1}]`

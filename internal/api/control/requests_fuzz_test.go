@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// Whatever somebody sends to the socket, the daemon answers it, in JSON.
+// No request causes a panic, and every successful response is JSON.
 func FuzzRequests(f *testing.F) {
 	f.Add("POST", "/v1/intents", `{"kind":"drain","subject":"node:lb-1","for":1}`)
 	f.Add("POST", "/v1/reports", `[{"service":"atm","ok":1}]`)
@@ -22,10 +22,10 @@ func FuzzRequests(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method, path, body string) {
 		u, err := url.ParseRequestURI(path)
 		if err != nil || !strings.HasPrefix(u.Path, "/v1/") || strings.ContainsAny(method, " \r\n") {
-			return // net/http refuses it; profiles take their time
+			return // net/http would reject it, or it is a slow profiling request
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		cancel() // whoever waits for events is gone
+		cancel() // so that an events request does not wait
 		h := Handler(&source{intent: make(chan Intent, 1)}, slog.New(slog.DiscardHandler))
 		r := &http.Request{Method: method, URL: u, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
 		w := httptest.NewRecorder()

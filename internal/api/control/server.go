@@ -17,30 +17,30 @@ import (
 	"rhid/internal/sys/duration"
 )
 
-// ErrRefused is wrapped by a Source that was asked for what makes no sense.
+// ErrRefused is wrapped by a Source that rejects a request as invalid.
 var ErrRefused = errors.New("refused")
 
-// ErrNotFound is wrapped by a Source that does not know what was asked for.
+// ErrNotFound is wrapped by a Source when the requested object does not exist.
 var ErrNotFound = errors.New("not found")
 
-// ErrAway is wrapped by a Source when the node that would know does not answer.
+// ErrAway is wrapped by a Source when the node that has the data does not answer.
 var ErrAway = errors.New("out of reach")
 
 // maxWait bounds how long an events request waits for an event.
 const maxWait = 30 * time.Second
 
-// Serve answers on l until ctx ends, then closes it.
+// Serve serves the control API on l until ctx ends, then closes it.
 func Serve(ctx context.Context, l net.Listener, src Source, log *slog.Logger) error {
 	return serveSocket(ctx, l, Handler(src, log), log)
 }
 
-// monitorRetry is how long ServeMonitor waits before it tries again.
+// monitorRetry is the delay between attempts to open the monitoring socket.
 const monitorRetry = 5 * time.Second
 
-// ServeMonitor answers on a second socket what only reads, until ctx ends. That it
-// cannot be opened is no reason to announce nothing: it is tried again.
+// ServeMonitor serves the read-only API on a second socket until ctx ends. It retries if the socket cannot be opened,
+// because that must not stop the announcements.
 func ServeMonitor(ctx context.Context, path, group string, src Source, log *slog.Logger) error {
-	for said := ""; ctx.Err() == nil; {
+	for lastError := ""; ctx.Err() == nil; {
 		l, err := Listen(path, group)
 		if err == nil {
 			err = serveSocket(ctx, l, MonitorHandler(src, log), log)
@@ -48,9 +48,9 @@ func ServeMonitor(ctx context.Context, path, group string, src Source, log *slog
 		if err == nil {
 			break
 		}
-		if text := err.Error(); text != said {
+		if text := err.Error(); text != lastError {
 			log.Error("socket for monitoring is not open", "socket", path, "error", err, "retry", monitorRetry)
-			said = text
+			lastError = text
 		}
 		select {
 		case <-ctx.Done():
@@ -60,7 +60,7 @@ func ServeMonitor(ctx context.Context, path, group string, src Source, log *slog
 	return nil
 }
 
-// keyRequest is a gossip key for every node, or one that this node alone adds.
+// keyRequest carries a gossip key: for all nodes or, with Here, for this one only.
 type keyRequest struct {
 	Key  []byte
 	Here bool `json:",omitempty"`
@@ -70,7 +70,7 @@ type keyRequest struct {
 func Handler(src Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
 	handle := aliasAnswers(routes(mux, log))
-	reading(handle, src)
+	handleReadOnly(handle, src)
 	handle("POST /v1/checks/{name}/test", func(r *http.Request) (any, error) {
 		return src.TestCheck(r.Context(), r.PathValue("name"))
 	})
@@ -121,10 +121,10 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 	return mux
 }
 
-// MonitorHandler is the part of Handler that changes nothing, and starts nothing.
+// MonitorHandler is the read-only subset of Handler.
 func MonitorHandler(src Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
-	reading(routes(mux, log), src)
+	handleReadOnly(routes(mux, log), src)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusForbidden, Problem{Error: "this socket is for monitoring: it is read-only"}, log)
 	})
@@ -142,8 +142,8 @@ func routes(mux *http.ServeMux, log *slog.Logger) route {
 	}
 }
 
-// aliasAnswers adds the deprecated field names to each answer. The monitoring interfaces
-// never had those names, and do without.
+// aliasAnswers adds the deprecated field names to each response. The monitoring interfaces never had those names, so
+// they omit them.
 func aliasAnswers(handle route) route {
 	return func(pattern string, f func(*http.Request) (any, error)) {
 		handle(pattern, func(r *http.Request) (any, error) {
@@ -153,8 +153,8 @@ func aliasAnswers(handle route) route {
 	}
 }
 
-// reading adds the requests that change nothing.
-func reading(handle route, src Source) {
+// handleReadOnly registers the read-only routes.
+func handleReadOnly(handle route, src Source) {
 	handleDrillReports(handle, src)
 	handleNames(handle, src)
 	handle("GET /v1/status", func(r *http.Request) (any, error) { return src.Status(r.Context()) })

@@ -5,7 +5,7 @@ import "time"
 // EventShadow is the kind of the events that begin and end a disagreement.
 const EventShadow = "shadow"
 
-// Agreement is how a shadow's election compares with what the hosts really do.
+// Agreement is how a shadow's election compares with the real active nodes.
 type Agreement string
 
 // The agreements.
@@ -16,7 +16,7 @@ const (
 	Unseen    Agreement = "unseen" // the active node cannot be seen
 )
 
-// What shows that a host really serves a VIP.
+// The evidence that a host really serves a VIP.
 const (
 	SeenByAddress     = "address"     // it is on a network interface, as with VRRP
 	SeenByConnections = "connections" // new TCP connections to it arrive
@@ -47,7 +47,7 @@ type ShadowService struct {
 type Disagreement struct {
 	Service string    `json:"service"`
 	From    time.Time `json:"from,omitzero"`
-	To      time.Time `json:"to,omitzero"` // none: it lasts
+	To      time.Time `json:"to,omitzero"` // zero while it lasts
 	Would   []string  `json:"would"`
 	Actual  []string  `json:"actual"`
 	Reason  string    `json:"reason,omitempty"` // of this node's verdict

@@ -49,7 +49,7 @@ func (i *Intent) CheckSchedule() error {
 	return nil
 }
 
-// Target is Arg for people: with the percentage and pace of a shift.
+// Target formats Arg for display, with the percentage and pace of a shift.
 func (i *Intent) Target() string { return DescribeTarget(i.Kind, i.Arg, i.Schedule()) }
 
 // DescribeTarget is Intent.Target for the fields of a replicated intent.

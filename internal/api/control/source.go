@@ -7,12 +7,11 @@ import (
 	"rhid/services"
 )
 
-// Source answers for the daemon what a Client asks, to many goroutines at once.
+// Source is the daemon's side of the API. It must be safe for concurrent use.
 type Source interface {
 	Status(ctx context.Context) (Status, error)
 	Explain(ctx context.Context, service string) (Explanation, error)
-	// Events returns those after the one numbered since, oldest first. With none it
-	// waits for one until ctx ends, and then returns none.
+	// Events returns the events after sequence number since, oldest first. If there are none, it waits for one until ctx ends.
 	Events(ctx context.Context, since uint64) ([]Event, error)
 	Held(ctx context.Context, since time.Time) ([]Held, error)
 	Checks(ctx context.Context, of, node string) ([]CheckState, error)
@@ -27,7 +26,7 @@ type Source interface {
 	TrustNode(ctx context.Context, t Trust) (Trust, error)
 }
 
-// ConfigState says which configuration runs.
+// ConfigState identifies the running configuration.
 type ConfigState struct {
 	File      string    `json:"file"`
 	Digest    string    `json:"digest"`

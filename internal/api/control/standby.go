@@ -6,7 +6,7 @@ import (
 	"rhid/services"
 )
 
-// What a service event says when the health of a node that does not announce the service changes.
+// Values of Event.What when the health of a standby changes.
 const (
 	StandbyFailed    = "standby failed"
 	StandbyRecovered = "standby recovered"

@@ -12,14 +12,14 @@ const (
 // ReserveStream reserves room for a long-lived response, and reports whether there was any.
 // If so, the caller calls release when the response ends.
 func ReserveStream(r *http.Request) (release func(), ok bool) {
-	conn, limited := r.Context().Value(guestKey{}).(*guest)
+	conn, limited := r.Context().Value(connKey{}).(*limitedConn)
 	if !limited {
 		return func() {}, true
 	}
-	listener := conn.host
+	listener := conn.limiter
 	listener.mu.Lock()
 	defer listener.mu.Unlock()
-	if !listener.hasRoom(conn, streamEighths, func(other *guest) bool { return other.streaming }) {
+	if !listener.hasRoom(conn, streamEighths, func(other *limitedConn) bool { return other.streaming }) {
 		return nil, false
 	}
 	conn.streaming = true
@@ -33,21 +33,21 @@ func ReserveStream(r *http.Request) (release func(), ok bool) {
 // ReserveKeepAlive reports whether the request's connection may stay open after the response.
 // The reservation ends with the connection.
 func ReserveKeepAlive(r *http.Request) bool {
-	conn, limited := r.Context().Value(guestKey{}).(*guest)
+	conn, limited := r.Context().Value(connKey{}).(*limitedConn)
 	if !limited {
 		return true
 	}
-	listener := conn.host
+	listener := conn.limiter
 	listener.mu.Lock()
 	defer listener.mu.Unlock()
 	if !conn.keptAlive {
-		conn.keptAlive = listener.hasRoom(conn, keepAliveEighths, func(other *guest) bool { return other.keptAlive })
+		conn.keptAlive = listener.hasRoom(conn, keepAliveEighths, func(other *limitedConn) bool { return other.keptAlive })
 	}
 	return conn.keptAlive
 }
 
 // hasRoom reports whether conn fits into a share of the limits. The caller holds l.mu.
-func (l *guests) hasRoom(conn *guest, eighths int, usesShare func(*guest) bool) bool {
+func (l *connLimiter) hasRoom(conn *limitedConn, eighths int, usesShare func(*limitedConn) bool) bool {
 	total, sameSource := 0, 0
 	for other := range l.all {
 		if !usesShare(other) {

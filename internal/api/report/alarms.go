@@ -95,7 +95,7 @@ func vipAlarms(v announce.VIPStatus, now time.Time, keepalive time.Duration) []c
 				add(control.AlarmRouteRefused, "at "+p.Name, p.Since, p.Why)
 			}
 		}
-		if r := st.Repairs; r != nil && target != model.ViaBGP && r.Count >= oftenRepairs && now.Sub(r.Lost) <= oftenWithin {
+		if r := st.Repairs; r != nil && target != model.ViaBGP && r.Count >= repairAlarmCount && now.Sub(r.Lost) <= repairAlarmWindow {
 			add(control.AlarmLostAgain, target, r.Lost, fmt.Sprintf(
 				"removed by another process and restored by rhid: %d times so far, the last time %s", r.Count, r.What))
 		}

@@ -14,8 +14,7 @@ import (
 	"rhid/services"
 )
 
-// Nobody announces a service: people are told within a second. While it changes
-// hands or its rank they are not.
+// A service without an announcer raises an alarm within a second. A handover or a rank change does not.
 func TestAlarmOfTooFewHolders(t *testing.T) {
 	now := time.Now()
 	for _, tt := range []struct {
@@ -56,9 +55,8 @@ func TestAlarmOfTooFewHolders(t *testing.T) {
 	}
 }
 
-// Somebody takes a VIP away again and again, and rhid puts it back each time: that is
-// an alarm from the third time on, until it has not happened for ten minutes.
-func TestAlarmOfRepairsAgainAndAgain(t *testing.T) {
+// A VIP that another program keeps removing raises an alarm from the third repair until ten minutes after the last.
+func TestRepeatedRepairsRaiseAlarm(t *testing.T) {
 	now := time.Now()
 	for _, tt := range []struct {
 		count  int
@@ -84,8 +82,7 @@ func TestAlarmOfRepairsAgainAndAgain(t *testing.T) {
 	}
 }
 
-// Each planned withdraw was an alarm where the hold time is long: until its next keepalive
-// a router does not show that it has read it.
+// A planned withdrawal raises no alarm before the router's next keepalive, which is what confirms it.
 func TestWithdrawThatWaitsForAKeepaliveIsNoAlarm(t *testing.T) {
 	now := time.Now()
 	alarms := func(wanted bool, ago time.Duration) int {
@@ -99,9 +96,8 @@ func TestWithdrawThatWaitsForAKeepaliveIsNoAlarm(t *testing.T) {
 	}
 }
 
-// An OSPF daemon beside rhid carries the VIPs, and nobody looks whether it has them:
-// an alarm asks for it.
-func TestAlarmOfReadbackThatIsOff(t *testing.T) {
+// An OSPF daemon on the host without read-back raises an alarm.
+func TestMissingReadbackRaisesAlarm(t *testing.T) {
 	var got []string
 	for _, a := range (&Snapshot{Unread: []string{"bird", "frr"}}).hostAlarms() {
 		got = append(got, a.Code+" "+a.What)

@@ -9,7 +9,7 @@ import (
 	"rhid/internal/failover/status"
 )
 
-// A host that cannot probe says so in one alarm, and for as long as it is so.
+// Checks that the host cannot run raise one alarm, until they can run again.
 func TestAlarmOfHostThatCannotProbe(t *testing.T) {
 	at := time.Now()
 	all := map[string]Check{}

@@ -12,7 +12,7 @@ import (
 // DriftGrace is how long the nodes' configurations may differ without an alarm: the time for a rolling reload.
 const DriftGrace = 5 * time.Minute
 
-// Difference says in which keys a peer's configuration differs from this node's.
+// Difference describes the keys in which a peer's configuration differs from this node's.
 type Difference struct{ Node, Detail string }
 
 // Differences returns the live peers with another configuration, without any grace period.

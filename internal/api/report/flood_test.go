@@ -34,8 +34,7 @@ func TestFloodAlarm(t *testing.T) {
 	}
 }
 
-// A session that comes and goes, as with a limit of prefixes, is an alarm all the
-// time, with its reason; one that is back has none.
+// A flapping session, as at a prefix limit, raises a continuous alarm with its reason. A recovered one raises none.
 func TestNeighbourDownAlarm(t *testing.T) {
 	now := time.Now()
 	limit := &bgp.Down{Text: "limit reached"}

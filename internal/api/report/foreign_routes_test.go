@@ -12,7 +12,7 @@ import (
 	"rhid/internal/config/model"
 )
 
-const strangerConfig = `
+const foreignRoutesConfig = `
 bgp: {asn: 65010}
 sites:
   - {name: beijing, routers: [{address: 10.1.0.1, asn: 65000, name: tor}, {address: 10.1.0.2, asn: 65000}]}
@@ -27,9 +27,9 @@ services:
   - {name: block, vips: [10.255.1.0/28], order: [lb-1, lb-2], check: web}
 `
 
-// Routes of somebody else are found and named; the cluster's own are not.
-func TestStrangers(t *testing.T) {
-	cfg, err := config.Parse("rhid.yaml", []byte(strangerConfig), nil)
+// Foreign routes are found and described; the cluster's own are ignored.
+func TestFindForeignRoutes(t *testing.T) {
+	cfg, err := config.Parse("rhid.yaml", []byte(foreignRoutesConfig), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

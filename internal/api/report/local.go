@@ -13,12 +13,12 @@ import (
 
 // Size limits of the report that a node sends to peers for their status pages.
 const (
-	MostLocal    = 256 << 10 // bytes of JSON; large enough for the limits below
-	mostAlarms   = 100
-	mostEvents   = 30
-	mostChecks   = 300
-	mostOfOne    = 10  // checks per service
-	mostSentence = 300 // bytes
+	MostLocal           = 256 << 10 // bytes of JSON; large enough for the limits below
+	maxAlarms           = 100
+	maxEvents           = 30
+	maxChecks           = 300
+	maxChecksPerService = 10  // checks per service
+	maxDetailBytes      = 300 // bytes
 )
 
 // Local is the node-local state that peers fetch for their status pages.
@@ -49,11 +49,11 @@ func (r *Router) Up() bool { return r.State == "" || r.State == Established }
 // Locally builds the node's Local report from a snapshot and its status st.
 func Locally(s *Snapshot, st *control.Status, events []control.Event) *Local {
 	out := &Local{
-		Now: s.Now, Events: slices.Clone(events[max(0, len(events)-mostEvents):]), Routers: s.routers(st),
+		Now: s.Now, Events: slices.Clone(events[max(0, len(events)-maxEvents):]), Routers: s.routers(st),
 		Checks: map[string][]checks.Status{}, More: map[string]int{},
 	}
 	for i := range out.Events {
-		out.Events[i].Detail = checks.Cut(out.Events[i].Detail, mostSentence)
+		out.Events[i].Detail = checks.Cut(out.Events[i].Detail, maxDetailBytes)
 	}
 	out.Alarms = NodeAlarms(st.Alarms)
 	n := 0
@@ -63,12 +63,12 @@ func Locally(s *Snapshot, st *control.Status, events []control.Event) *Local {
 			for _, id := range s.Services[i].Model.Members {
 				switch c, ok := s.Runs[id]; {
 				case !ok || (c.State == checks.Up) != up:
-				case n == mostChecks || len(out.Checks[name]) == mostOfOne:
+				case n == maxChecks || len(out.Checks[name]) == maxChecksPerService:
 					out.More[name]++
 				default:
 					n++
 					out.Checks[name] = append(out.Checks[name], checks.Status{
-						ID: id, State: c.State, Since: c.Since, Why: checks.Cut(c.Why, mostSentence), Last: checks.Result{Cause: c.Last.Cause},
+						ID: id, State: c.State, Since: c.Since, Why: checks.Cut(c.Why, maxDetailBytes), Last: checks.Result{Cause: c.Last.Cause},
 					})
 				}
 			}
@@ -81,8 +81,8 @@ func Locally(s *Snapshot, st *control.Status, events []control.Event) *Local {
 func NodeAlarms(all []control.Alarm) []control.Alarm {
 	var own []control.Alarm
 	for _, a := range all {
-		if a.Node == "" && !control.Shared(a.Code) && len(own) < mostAlarms {
-			a.Detail = checks.Cut(a.Detail, mostSentence)
+		if a.Node == "" && !control.Shared(a.Code) && len(own) < maxAlarms {
+			a.Detail = checks.Cut(a.Detail, maxDetailBytes)
 			own = append(own, a)
 		}
 	}
@@ -119,7 +119,7 @@ func (s *Snapshot) routers(st *control.Status) []Router {
 	}
 	slices.SortStableFunc(out[len(st.Neighbours):], func(a, b Router) int { return cmp.Compare(a.Name, b.Name) })
 	for i := range out {
-		out[i].Note = checks.Cut(out[i].Note, mostSentence)
+		out[i].Note = checks.Cut(out[i].Note, maxDetailBytes)
 	}
 	return out
 }

@@ -127,8 +127,8 @@ func RouteRestored(service, target string, r Repaired) control.Event {
 }
 
 const (
-	oftenRepairs = 3 // alarm threshold
-	oftenWithin  = 10 * time.Minute
+	repairAlarmCount  = 3 // alarm threshold
+	repairAlarmWindow = 10 * time.Minute
 )
 
 // onlyRefused reports whether the route has no fault other than rejection by routers.

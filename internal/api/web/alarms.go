@@ -26,7 +26,7 @@ type alarmGroup struct {
 }
 
 // Listed returns the alarms that the page has room for.
-func (g alarmGroup) Listed() []alarm { return g.Alarms[:min(len(g.Alarms), mostAlarms)] }
+func (g alarmGroup) Listed() []alarm { return g.Alarms[:min(len(g.Alarms), maxAlarms)] }
 
 // Omitted counts the rest.
 func (g alarmGroup) Omitted() int { return len(g.Alarms) - len(g.Listed()) }

@@ -33,7 +33,7 @@ func listNames(dns *control.DNS, find string) nameList {
 	})
 	urgency := func(n control.DNSName) float64 { return boolValue(n.AllDown) + boolValue(n.NeedsAttention()) }
 	slices.SortStableFunc(names, func(a, b control.DNSName) int { return cmp.Compare(urgency(b), urgency(a)) })
-	listed := min(len(names), mostServices)
+	listed := min(len(names), maxServices)
 	return nameList{Listed: names[:listed], Omitted: len(names) - listed, Total: len(dns.Names)}
 }
 

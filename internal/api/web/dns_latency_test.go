@@ -41,7 +41,7 @@ func withLatency(snap *report.Snapshot) *report.Snapshot {
 }
 
 func TestLatencyMetrics(t *testing.T) {
-	_, text := scrape(t, still{snap: withLatency(busy(t, 1))})
+	_, text := scrape(t, staticSource{snap: withLatency(busy(t, 1))})
 	if problems, err := promlint.New(strings.NewReader(text)).Lint(); err != nil || len(problems) > 0 {
 		t.Errorf("promlint: %v %v", problems, err)
 	}
@@ -63,7 +63,7 @@ func TestPageShowsLatency(t *testing.T) {
 }
 
 func TestNamesAPIExplainsLatencyAndContact(t *testing.T) {
-	source := still{snap: withLatency(busy(t, 1))}
+	source := staticSource{snap: withLatency(busy(t, 1))}
 	for _, tt := range []struct {
 		path, text string
 		want       bool

@@ -22,7 +22,7 @@ func withNames(snap *report.Snapshot) *report.Snapshot {
 		{Address: netip.MustParseAddr("192.0.2.2"), Site: "bj", Link: "unicom"},
 	}
 	var names []policy.Name
-	for i := range mostServices {
+	for i := range maxServices {
 		names = append(names, policy.Name{Name: fmt.Sprint("n", i), Answers: answers[:1]})
 	}
 	names = append(names,
@@ -41,7 +41,7 @@ func withNames(snap *report.Snapshot) *report.Snapshot {
 }
 
 func TestDNSMetrics(t *testing.T) {
-	_, text := scrape(t, still{snap: withNames(busy(t, 1))})
+	_, text := scrape(t, staticSource{snap: withNames(busy(t, 1))})
 	if problems, err := promlint.New(strings.NewReader(text)).Lint(); err != nil || len(problems) > 0 {
 		t.Errorf("promlint: %v %v", problems, err)
 	}
@@ -82,7 +82,7 @@ func TestNamesAPI(t *testing.T) {
 		{starting, "status", `"names":[]`, 200},
 		{busy(t, 1), "names/shop", "no dns section", 404},
 	} {
-		w := get(t, open(still{snap: tt.snap}), "GET /api/v1/"+tt.path, nil)
+		w := get(t, open(staticSource{snap: tt.snap}), "GET /api/v1/"+tt.path, nil)
 		if w.Code != tt.code || !strings.Contains(w.Body.String(), tt.want) {
 			t.Errorf("%s: got %d %s, want %d %s", tt.path, w.Code, w.Body, tt.code, tt.want)
 		}

@@ -8,7 +8,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-type drillSource struct{ still }
+type drillSource struct{ staticSource }
 
 func (drillSource) DrillReport(_ context.Context, id string) (report control.DrillReport, _ error) {
 	report.ID = id

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	askAgain  = 3 * time.Second        // minimum interval between queries to one peer, across all clients
-	firstWord = 300 * time.Millisecond // how long a page waits for a peer's first response
+	peerQueryInterval = 3 * time.Second        // minimum interval between queries to one peer, across all clients
+	firstResponseWait = 300 * time.Millisecond // how long a page waits for a peer's first response
 )
 
 // host is one node's local report.
@@ -40,12 +40,12 @@ func (s *server) hosts(ctx context.Context, own host, nodes []column) []host {
 			a = &peerQuery{last: host{Local: new(report.Local), Node: n.Name, Missing: "a query was sent recently"}, fresh: true}
 			s.others[n.Name] = a
 		}
-		if n.Name != own.Node && a.answer == nil && time.Since(a.at) >= askAgain {
+		if n.Name != own.Node && a.answer == nil && time.Since(a.at) >= peerQueryInterval {
 			a.at, a.answer = time.Now(), make(chan host, 1)
 			go s.ask(context.WithoutCancel(ctx), n.Name, a.answer)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, firstWord)
+	ctx, cancel := context.WithTimeout(ctx, firstResponseWait)
 	defer cancel()
 	out := make([]host, len(nodes))
 	for i, n := range nodes {

@@ -12,7 +12,7 @@ import (
 	"rhid/internal/api/report"
 )
 
-// others answers for host b, whose clock is an hour late. Host c hangs.
+// others answers for node b, whose clock is an hour behind. Node c hangs.
 type others struct {
 	Source
 	asked atomic.Int32
@@ -31,8 +31,8 @@ func (o *others) Local(_ context.Context, node string) (*report.Local, error) {
 	}}, nil
 }
 
-// Each browser made every host ask all others, and one host that hung kept the page away.
-func TestBrowsersShareWhatOtherHostsSay(t *testing.T) {
+// All browsers share the queries to peers, and a hung peer does not block the page.
+func TestBrowsersSharePeerQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src := &others{}
 		s, v := &server{src: src, others: map[string]*peerQuery{}}, &view{}
@@ -42,12 +42,12 @@ func TestBrowsersShareWhatOtherHostsSay(t *testing.T) {
 		for range 1000 {
 			at := time.Now()
 			v.Now, v.Told = at, s.hosts(t.Context(), host{Local: &report.Local{Now: at}, Node: "a"}, v.Hosts)
-			if d := time.Since(at); d > firstWord {
+			if d := time.Since(at); d > firstResponseWait {
 				t.Fatalf("a page took %v", d)
 			}
 			<-time.After(10 * time.Millisecond)
 		}
-		if n, most := src.asked.Load(), 2*int32(1+time.Since(began)/askAgain); n < most/2 || n > most {
+		if n, most := src.asked.Load(), 2*int32(1+time.Since(began)/peerQueryInterval); n < most/2 || n > most {
 			t.Errorf("%d questions in %v", n, time.Since(began))
 		}
 		if why := v.Told[2].Missing; why != "does not answer: it hangs" {
@@ -57,6 +57,6 @@ func TestBrowsersShareWhatOtherHostsSay(t *testing.T) {
 			t.Errorf("events: %+v", v.Events)
 		}
 		synctest.Wait()
-		<-time.After(askAgain)
+		<-time.After(peerQueryInterval)
 	})
 }

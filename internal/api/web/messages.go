@@ -37,7 +37,7 @@ func (c catalogue) label(group string, code any) string {
 	return cmp.Or(c.lookup(group, code), fmt.Sprint(code))
 }
 
-// describeEvent says what happened and why, from the event's codes.
+// describeEvent describes an event and its cause, from its codes.
 func (c catalogue) describeEvent(e control.Event) string {
 	action := cmp.Or(c.lookup("event", e.What), c.lookup("state", e.What), c.label("alarm", e.What))
 	var cause string

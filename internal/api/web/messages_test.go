@@ -91,7 +91,7 @@ func wantOnPage(t *testing.T, lang string, v *view, texts ...string) {
 	}
 }
 
-// sources are the texts of the daemon.
+// sources returns the concatenated Go source of the daemon.
 func sources(t *testing.T) string {
 	var out strings.Builder
 	root := os.DirFS("../../..")

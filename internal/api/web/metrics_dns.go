@@ -26,7 +26,7 @@ func (e exposition) dns(snap *report.Snapshot, status *control.DNS) {
 	}
 }
 
-// dnsLatency has no series for single resolvers: strangers would decide their number.
+// dnsLatency has no series for single resolvers, because outside clients would control the cardinality.
 func (e exposition) dnsLatency(l *control.DNSLatency, c *latency.Counters) {
 	e.gauge("dns_latency_resolvers", "Resolver networks in the latency table.").set(float64(l.Resolvers))
 	e.gauge("dns_latency_resolvers_limit", "Size limit of the latency table.").set(float64(l.Limit))

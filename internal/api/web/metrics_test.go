@@ -28,16 +28,15 @@ import (
 	"rhid/services"
 )
 
-// still is a daemon that knows the same at all times.
-type still struct {
+// staticSource is a fake daemon that always returns the same snapshot.
+type staticSource struct {
 	Source
 	snap *report.Snapshot
 }
 
-func (s still) Snapshot(context.Context) (*report.Snapshot, error) { return s.snap, nil }
+func (s staticSource) Snapshot(context.Context) (*report.Snapshot, error) { return s.snap, nil }
 
-// busy is what a host with n services knows, of all kinds: it announces every second
-// one, whose route half of its two routers have.
+// busy returns the snapshot of a node with n services. It announces every second one, and one of its two routers has the route.
 func busy(t testing.TB, n int) *report.Snapshot {
 	t.Helper()
 	var text strings.Builder
@@ -106,12 +105,12 @@ services:
 	return s
 }
 
-// open is a listener on loopback.
+// open returns a handler without access grants, as for a loopback listener.
 func open(src Source) http.Handler {
 	return Handler(src, func() *Access { return &Access{} }, slog.New(slog.DiscardHandler))
 }
 
-// scrape asks for the metrics as Prometheus does.
+// scrape gets /metrics.
 func scrape(t *testing.T, src Source) (int, string) {
 	t.Helper()
 	w := get(t, open(src), "GET /metrics", nil)
@@ -119,7 +118,7 @@ func scrape(t *testing.T, src Source) (int, string) {
 }
 
 func TestMetrics(t *testing.T) {
-	code, text := scrape(t, still{snap: busy(t, 2)})
+	code, text := scrape(t, staticSource{snap: busy(t, 2)})
 	if code != http.StatusOK {
 		t.Fatalf("%d %s", code, text)
 	}
@@ -193,21 +192,21 @@ rhid_withdraw_duration_seconds_sum 0.015
 rhid_withdraw_duration_seconds_count 1
 `
 
-// A fault in a scrape ended the daemon, and with it all routes.
-func TestFaultInAScrape(t *testing.T) {
+// A panic during a scrape must not crash the daemon, which would withdraw all routes.
+func TestPanicInScrapeIsRecovered(t *testing.T) {
 	snap := busy(t, 1)
 	snap.Services[0].Model = nil
-	if code, text := scrape(t, still{snap: snap}); !strings.Contains(text, "go_goroutines") ||
+	if code, text := scrape(t, staticSource{snap: snap}); !strings.Contains(text, "go_goroutines") ||
 		strings.Contains(text, "rhid_service_fitness{") {
 		t.Errorf("%d %s", code, text)
 	}
 }
 
-// BenchmarkScrape takes the processor time of a scrape with 1,000 services.
+// BenchmarkScrape measures the CPU time of a scrape with 1,000 services.
 func BenchmarkScrape(b *testing.B) {
-	srv := httptest.NewServer((&server{src: still{snap: busy(b, 1000)}, log: slog.New(slog.DiscardHandler)}).metrics())
+	srv := httptest.NewServer((&server{src: staticSource{snap: busy(b, 1000)}, log: slog.New(slog.DiscardHandler)}).metrics())
 	defer srv.Close()
-	before, size := processor(b), int64(0)
+	before, size := cpuTime(b), int64(0)
 	for b.Loop() {
 		resp, err := http.Get(srv.URL + "/metrics")
 		if err != nil {
@@ -218,12 +217,12 @@ func BenchmarkScrape(b *testing.B) {
 		}
 		resp.Body.Close()
 	}
-	b.ReportMetric(float64((processor(b)-before).Microseconds())/1e3/float64(b.N), "cpu-ms/op")
+	b.ReportMetric(float64((cpuTime(b)-before).Microseconds())/1e3/float64(b.N), "cpu-ms/op")
 	b.ReportMetric(float64(size), "bytes/op")
 }
 
-// processor is the time that this process has taken.
-func processor(b *testing.B) time.Duration {
+// cpuTime returns the CPU time that this process has used.
+func cpuTime(b *testing.B) time.Duration {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
 		b.Fatal(err)

@@ -18,7 +18,7 @@ import (
 	"rhid/services"
 )
 
-// metricsIn are the names of rhid's metrics in a text.
+// metricsIn returns the names of rhid's metrics in a text.
 func metricsIn(text string) []string {
 	var names []string
 	for _, name := range regexp.MustCompile(`\brhid_[a-z_]+\b`).FindAllString(text, -1) {
@@ -31,8 +31,8 @@ func metricsIn(text string) []string {
 	return slices.Compact(names)
 }
 
-// A panel or an alert that asks for what does not exist stays empty, and looks as if
-// all were well. The manual has every metric.
+// Dashboards and alert rules use only metrics that exist: a wrong name would stay empty and look healthy. The manual
+// lists every metric.
 func TestQueriesNameMetricsThatExist(t *testing.T) {
 	snap := withLatency(busy(t, 2))
 	snap.Model.Groups = []config.ServiceGroup{{Name: "payments", Colocate: "site"}}
@@ -42,9 +42,9 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 	snap.Alarms = append(snap.Alarms, control.Alarm{Code: control.AlarmNoStandby, Drill: true})
 	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmNeighbourDown, Node: "lb-2"}}
 	snap.Services[0].Model.Conf.KeepConnections = true
-	_, text := scrape(t, still{snap: snap})
+	_, text := scrape(t, staticSource{snap: snap})
 	snap.Shadow = &control.Shadow{Services: []control.ShadowService{{Name: "atm"}}}
-	_, ofShadow := scrape(t, still{snap: snap})
+	_, ofShadow := scrape(t, staticSource{snap: snap})
 	exist := metricsIn(text + ofShadow)
 	files, err := filepath.Glob("../../../packaging/monitoring/*")
 	if err != nil || len(files) < 4 {
@@ -70,9 +70,9 @@ func TestQueriesNameMetricsThatExist(t *testing.T) {
 	}
 }
 
-// A client that was made from the OpenAPI document reads what a host answers.
-func TestAnswersAreAsTheDocumentSays(t *testing.T) {
-	src := still{snap: busy(t, 2)}
+// Responses conform to the schemas of the OpenAPI document.
+func TestResponsesMatchOpenAPI(t *testing.T) {
+	src := staticSource{snap: busy(t, 2)}
 	text := get(t, open(src), "GET /static/openapi.json", nil).Body.Bytes()
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
 	if err != nil {

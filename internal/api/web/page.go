@@ -19,13 +19,13 @@ var files embed.FS
 
 // Size limits and refresh intervals of the status page.
 const (
-	mostServices = 60 // problems first; the rest are counted and can be searched for
-	mostAlarms   = 30 // per code
-	mostEvents   = 30
-	breath       = time.Second      // minimum interval between renders of a page, across all clients
-	pulse        = 2 * time.Second  // refresh interval without events: peer updates raise no local event
-	liveWrite    = 10 * time.Second // write timeout of one live update
-	mostEditions = 32               // cached pages
+	maxServices       = 60 // problems first; the rest are counted and can be searched for
+	maxAlarms         = 30 // per code
+	maxEvents         = 30
+	minRenderInterval = time.Second      // minimum interval between renders of a page, across all clients
+	refreshInterval   = 2 * time.Second  // refresh interval without events: peer updates raise no local event
+	liveWrite         = 10 * time.Second // write timeout of one live update
+	maxCachedPages    = 32               // cached pages
 )
 
 // renderedPage is a cached rendering of the status page.
@@ -96,11 +96,11 @@ func (s *server) live(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		select {
-		case <-time.After(breath):
+		case <-time.After(minRenderInterval):
 		case <-r.Context().Done():
 		}
-		wait, cancel := context.WithTimeout(r.Context(), pulse-breath)
-		s.src.Events(wait, p.seen) //nolint:errcheck,gosec // edition says what is wrong
+		wait, cancel := context.WithTimeout(r.Context(), refreshInterval-minRenderInterval)
+		s.src.Events(wait, p.seen) //nolint:errcheck,gosec // the next render reports the error
 		cancel()
 	}
 }
@@ -117,7 +117,7 @@ func (s *server) render(r *http.Request) (renderedPage, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := lang + " " + find
-	if p := s.editions[key]; time.Since(p.at) < breath {
+	if p := s.cache[key]; time.Since(p.at) < minRenderInterval {
 		return p, nil
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), loopTimeout)
@@ -132,10 +132,10 @@ func (s *server) render(r *http.Request) (renderedPage, error) {
 	if err := s.pages[lang].Execute(&out, v); err != nil {
 		return p, fmt.Errorf("writing the page: %w", err)
 	}
-	if p.text = out.Bytes(); len(s.editions) >= mostEditions {
-		clear(s.editions)
+	if p.text = out.Bytes(); len(s.cache) >= maxCachedPages {
+		clear(s.cache)
 	}
-	s.editions[key] = p
+	s.cache[key] = p
 	return p, nil
 }
 

@@ -18,10 +18,10 @@ import (
 	"rhid/services"
 )
 
-// evil is what a server may answer, and an operator give as a reason.
+// evil is an injection attempt in a server's response or an operator's reason.
 const evil = `"><script>alert(1)</script>`
 
-// hostile is a source all of whose texts are evil.
+// hostile is a source that puts evil into every string.
 type hostile struct{ source }
 
 func (*hostile) Snapshot(context.Context) (*report.Snapshot, error) {
@@ -42,7 +42,7 @@ func (*hostile) Snapshot(context.Context) (*report.Snapshot, error) {
 	return s, nil
 }
 
-// Local is what another host says, and it lies.
+// Local returns a malicious peer's report.
 func (*hostile) Local(context.Context, string) (*report.Local, error) {
 	return &report.Local{
 		Alarms:  []control.Alarm{{Code: evil, What: evil, Detail: evil}},
@@ -61,9 +61,8 @@ func (*hostile) Held(_ context.Context, since time.Time) ([]control.Held, error)
 
 func made[T any](p **T) { *p = new(T) }
 
-// A server answered with a script, and the sentence of its check ran it for whoever
-// looked.
-func TestScriptsStayText(t *testing.T) {
+// Untrusted text, such as a checked server's response, is escaped on the page.
+func TestPageEscapesUntrustedText(t *testing.T) {
 	h := Handler(&hostile{}, func() *Access { return &Access{} }, slog.New(slog.DiscardHandler))
 	for _, lang := range []string{"en", "zh"} {
 		w := get(t, h, "GET /?lang="+lang, nil)
@@ -74,7 +73,7 @@ func TestScriptsStayText(t *testing.T) {
 	}
 }
 
-// Nobody held a service for 300 ms, and the time line of six hours has a place for it.
+// A gap of 300 ms gets its own bar in a timeline of six hours.
 func TestTimeline(t *testing.T) {
 	now := time.Now()
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }

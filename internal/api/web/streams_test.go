@@ -15,9 +15,9 @@ import (
 	"rhid/internal/api/report"
 )
 
-// quiet is a daemon in which nothing happens, so long polls stay open.
+// quiet is a fake daemon without events, so long polls stay open.
 type quiet struct {
-	still
+	staticSource
 	polling chan struct{}
 }
 
@@ -66,7 +66,7 @@ func TestOpenConnectionsLeaveRoomForMetrics(t *testing.T) {
 				t.Fatal(err)
 			}
 			handled := make(chan struct{}, 2*clients)
-			endpoint := control.Endpoint{Handler: open(quiet{still{snap: busy(t, 2)}, handled}), Crowded: func(string) {}}
+			endpoint := control.Endpoint{Handler: open(quiet{staticSource{snap: busy(t, 2)}, handled}), Crowded: func(string) {}}
 			var running sync.WaitGroup
 			t.Cleanup(running.Wait)
 			running.Go(func() {
@@ -93,7 +93,7 @@ func TestOpenConnectionsLeaveRoomForMetrics(t *testing.T) {
 
 func TestBrowsersDoNotUseUpTheRateLimitOfMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		handler := open(still{snap: busy(t, 2)})
+		handler := open(staticSource{snap: busy(t, 2)})
 		for range requestBurst {
 			get(t, handler, "GET /static/page.css", nil)
 		}

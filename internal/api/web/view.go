@@ -110,7 +110,7 @@ func newView(s *report.Snapshot, find string) *view {
 		return cmp.Or(cmp.Compare(b.Condition, a.Condition), cmp.Compare(b.urgency(), a.urgency()))
 	})
 	v.Matches = len(v.Services)
-	v.More = max(0, v.Matches-mostServices)
+	v.More = max(0, v.Matches-maxServices)
 	v.Services = v.Services[:v.Matches-v.More]
 	return v
 }
@@ -267,5 +267,5 @@ func (v *view) events() {
 		}
 	}
 	slices.SortStableFunc(v.Events, func(a, b control.Event) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(b.Seq, a.Seq)) })
-	v.Events = v.Events[:min(len(v.Events), mostEvents)]
+	v.Events = v.Events[:min(len(v.Events), maxEvents)]
 }

@@ -36,9 +36,9 @@ type server struct {
 	log   *slog.Logger
 	pages map[string]*template.Template // by language
 
-	mu       sync.Mutex
-	editions map[string]renderedPage
-	others   map[string]*peerQuery // by name
+	mu     sync.Mutex
+	cache  map[string]renderedPage
+	others map[string]*peerQuery // by name
 }
 
 // route is one HTTP endpoint.
@@ -71,13 +71,13 @@ const (
 
 // Handler returns the HTTP handler for src. It calls access on each request, so that grants can change at run time.
 func Handler(src Source, access func() *Access, log *slog.Logger) http.Handler {
-	s := &server{src: newSharedSource(src), log: log, pages: pages(), editions: map[string]renderedPage{}, others: map[string]*peerQuery{}}
-	strangers := rate.NewLimiter(requestRate, requestBurst)
+	s := &server{src: newSharedSource(src), log: log, pages: pages(), cache: map[string]renderedPage{}, others: map[string]*peerQuery{}}
+	anonymous := rate.NewLimiter(requestRate, requestBurst)
 	mux := http.NewServeMux()
 	for _, r := range s.routes() {
 		known := rate.NewLimiter(requestRate, requestBurst) // for each route, so that browsers cannot starve /metrics
 		mux.HandleFunc(r.pattern, func(w http.ResponseWriter, q *http.Request) {
-			role, limit := access().role(q), strangers
+			role, limit := access().role(q), anonymous
 			if role > Anybody {
 				limit = known
 				control.Vouch(q)

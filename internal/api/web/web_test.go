@@ -20,7 +20,7 @@ import (
 	"rhid/internal/config/model"
 )
 
-// source is a daemon that knows nothing but its phase.
+// source is a fake daemon that has only a phase.
 type source struct {
 	Source
 	phase string
@@ -36,7 +36,7 @@ func (s *source) TestCheck(context.Context, string) ([]control.CheckTest, error)
 	return []control.CheckTest{{Name: "echo"}}, nil
 }
 
-// get asks h, and fails where an answer lets a browser trust anything else.
+// get sends a request to h, and checks the security headers of the response.
 func get(t *testing.T, h http.Handler, request string, change func(*http.Request)) *httptest.ResponseRecorder {
 	t.Helper()
 	method, path, _ := strings.Cut(request, " ")
@@ -72,8 +72,8 @@ func certificate(name string, verified bool) func(*http.Request) {
 	}
 }
 
-// Who shows nothing learns whether the daemon is well, and no more.
-func TestWhoMayAskForWhat(t *testing.T) {
+// Each endpoint requires its role. Anonymous clients get only liveness and readiness.
+func TestRolePermissions(t *testing.T) {
 	const viewer, operator = "a-viewer's-token", "an-operator's-token"
 	access := &Access{
 		{Role: Viewer, Token: viewer, Names: []string{"prometheus.bank.example"}},
@@ -119,9 +119,8 @@ func TestWhoMayAskForWhat(t *testing.T) {
 	}
 }
 
-// Without roles the listener is for the host itself. A page from elsewhere whose
-// name points to loopback read everything.
-func TestLoopbackIsForTheHostAlone(t *testing.T) {
+// Without roles, a foreign Host header is refused, which prevents DNS rebinding.
+func TestLoopbackRejectsForeignHostHeader(t *testing.T) {
 	h := Handler(&source{phase: "running"}, func() *Access { return &Access{} }, slog.New(slog.DiscardHandler))
 	for host, want := range map[string]int{
 		"127.0.0.1:9152": 200, "[::1]:9152": 200, "localhost:9152": 200, "localhost": 200,
@@ -133,8 +132,8 @@ func TestLoopbackIsForTheHostAlone(t *testing.T) {
 	}
 }
 
-// Strangers used up what those with a token may ask for.
-func TestStrangersDoNotKeepMonitoringOut(t *testing.T) {
+// Anonymous clients cannot exhaust the rate limit of authenticated ones.
+func TestAnonymousClientsHaveOwnRateLimit(t *testing.T) {
 	access := &Access{{Role: Viewer, Token: "0123456789abcdef"}}
 	h := Handler(&source{phase: "running"}, func() *Access { return access }, slog.New(slog.DiscardHandler))
 	turned := 0
@@ -151,8 +150,7 @@ func TestStrangersDoNotKeepMonitoringOut(t *testing.T) {
 	}
 }
 
-// Each of a thousand browsers made the event loop stand still for a moment. What one
-// is answered was taken after it had asked.
+// A thousand concurrent requests cost the event loop one snapshot, which is never older than a request.
 func TestBrowsersShareSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src := &source{}
