@@ -32,7 +32,7 @@ so they need no running daemon and also work on a copy of the directory.`,
 
 func newAuditVerifyCmd() *cobra.Command {
 	var dir string
-	cmd := prints(&cobra.Command{
+	cmd := withOutputFlag(&cobra.Command{
 		Use:   "verify",
 		Short: "Detect modified, inserted or deleted records",
 		Args:  cobra.NoArgs,
@@ -61,7 +61,7 @@ func newAuditVerifyCmd() *cobra.Command {
 func newAuditShowCmd() *cobra.Command {
 	var dir, since, until string
 	var q journal.Query
-	cmd := prints(&cobra.Command{
+	cmd := withOutputFlag(&cobra.Command{
 		Use:   "show",
 		Short: "Show past events, their evidence, and which node was active",
 		Example: `  rhid audit show --service pos --since 12h
@@ -69,9 +69,9 @@ func newAuditShowCmd() *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
-			q.From, err = moment("--since", since, time.Now())
+			q.From, err = parseTime("--since", since, time.Now())
 			if err == nil && until != "" {
-				q.To, err = moment("--until", until, time.Now())
+				q.To, err = parseTime("--until", until, time.Now())
 			}
 			if err != nil {
 				return err
@@ -88,8 +88,8 @@ func newAuditShowCmd() *cobra.Command {
 	return cmd
 }
 
-// moment reads a time, or how long ago it was.
-func moment(flag, text string, now time.Time) (time.Time, error) {
+// parseTime parses a time, or a duration before now.
+func parseTime(flag, text string, now time.Time) (time.Time, error) {
 	if d, err := duration.Parse(text); err == nil {
 		return now.Add(-d), nil
 	}

@@ -68,7 +68,7 @@ func TestAuditShow(t *testing.T) {
 func TestSinceAcceptsPrintedTimes(t *testing.T) {
 	want := time.Date(2026, 3, 1, 14, 0, 0, 0, time.UTC)
 	for _, text := range []string{timestamp(want), "2026-03-01 22:00:00.000 +0800", "2026-03-01 22:00 +0800", "24h"} {
-		if got, err := moment("--since", text, want.Add(24*time.Hour)); err != nil || !got.Equal(want) {
+		if got, err := parseTime("--since", text, want.Add(24*time.Hour)); err != nil || !got.Equal(want) {
 			t.Errorf("%s: %v, %v", text, got, err)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 func newChecksCmd() *cobra.Command {
 	var node string
-	cmd := asks(prints(&cobra.Command{
+	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
 		Use:   "checks [SERVICE|NODE]",
 		Short: "Show the health checks of a service or node",
 		Long: `Shows the health checks of a service or node: their state and its age,
@@ -30,7 +30,7 @@ rhid checks SERVICE --node lb-2. A service takes precedence over a node of the s
 
 The exit status is 1 when a check is down, and 3 when the node does not answer.`,
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: argument(func(s *control.Status) []string { return append(serviceNames(s), nodeNames(s)...) }),
+		ValidArgsFunction: completeArgument(func(s *control.Status) []string { return append(serviceNames(s), nodeNames(s)...) }),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := client(cmd).Checks(cmd.Context(), strings.Join(args, ""), node)
 			if err != nil {
@@ -41,7 +41,7 @@ The exit status is 1 when a check is down, and 3 when the node does not answer.`
 		},
 	}))
 	cmd.Flags().StringVar(&node, "node", "", "node to ask (default this one)")
-	must(cmd.RegisterFlagCompletionFunc("node", completing(nodeNames)))
+	must(cmd.RegisterFlagCompletionFunc("node", completeFlag(nodeNames)))
 	cmd.AddCommand(newChecksTestCmd(), newChecksTypesCmd())
 	return cmd
 }
@@ -58,7 +58,7 @@ func printChecks(w page, all []control.CheckState, now time.Time) {
 	table(w, "CHECK STATE SINCE LAST RATE NEXT SERVICES WHY", rows)
 }
 
-// lastResults has a sign for each result, the oldest first.
+// lastResults returns one character for each result, oldest first.
 func lastResults(recent []checks.Result) string {
 	var b strings.Builder
 	for i := range recent {
@@ -88,7 +88,7 @@ func nextText(c *control.CheckState, now time.Time) string {
 func newChecksTestCmd() *cobra.Command {
 	var file, node string
 	var worker bool
-	cmd := asks(prints(&cobra.Command{
+	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
 		Use:   "test NAME",
 		Short: "Run a check once now, for all its targets",
 		Long: `Runs a health check once and prints the result. NAME probes all targets of the
@@ -170,7 +170,7 @@ func printTests(w page, ran []control.CheckTest) {
 }
 
 func newChecksTypesCmd() *cobra.Command {
-	return prints(&cobra.Command{
+	return withOutputFlag(&cobra.Command{
 		Use:   "types [TYPE]",
 		Short: "Describe the check types, or the keys of one",
 		Args:  cobra.MaximumNArgs(1),

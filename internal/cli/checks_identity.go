@@ -35,7 +35,7 @@ func daemonCapabilities() []uintptr {
 	return caps
 }
 
-// identityError says why the daemon's identity cannot be taken. Nothing has run then.
+// identityError explains why the daemon's identity cannot be assumed. No check has run in that case.
 type identityError struct{ error }
 
 func currentUser() string {
@@ -45,7 +45,8 @@ func currentUser() string {
 	return "uid " + strconv.Itoa(os.Geteuid())
 }
 
-// runAsDaemon runs this program as rhid.service would, beside a process that serves its exec checks as rhid-exec.service would.
+// runAsDaemon runs this program as rhid.service would, with a second process that serves its exec checks as
+// rhid-exec.service would.
 func runAsDaemon(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) error {
 	if os.Geteuid() != 0 {
 		return &identityError{errors.New("only root can take the daemon's identity")}
@@ -108,7 +109,7 @@ func selfAs(ctx context.Context, name string, args ...string) (*exec.Cmd, error)
 	return cmd, nil
 }
 
-// listenFor opens a socket that only one user may connect to, in a directory that is root's alone so far.
+// listenFor opens a socket that only uid may connect to. Its directory is accessible only to root until then.
 func listenFor(uid uint32, path string) (*os.File, error) {
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {

@@ -26,7 +26,7 @@ const workerFlag = "worker"
 const sandboxNote = "The units also hide /home and /root (ProtectHome), have their own /tmp (PrivateTmp) and make " +
 	"the file system read-only (ProtectSystem). For the daemon's own result, run this without --config while it runs."
 
-// testWithoutDaemon runs a check from a file, with the daemon's identity if possible, and says what still differs.
+// testWithoutDaemon runs a check from a file, with the daemon's identity if possible, and prints what still differs.
 func testWithoutDaemon(cmd *cobra.Command, file, node, name string) ([]control.CheckTest, error) {
 	cfg, err := config.Load(file, node)
 	if err != nil {
@@ -103,5 +103,5 @@ func runTestWorker(cmd *cobra.Command, file, node, name string) error {
 	if err != nil {
 		reply.Error, reply.NotFound = err.Error(), errors.Is(err, control.ErrNotFound)
 	}
-	return json.NewEncoder(os.Stdout).Encode(reply) // not through the screen, which is for people
+	return json.NewEncoder(os.Stdout).Encode(reply) // bypass the screen, which escapes text for terminals
 }

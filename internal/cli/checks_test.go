@@ -12,8 +12,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// clustered is a daemon on node a1 that is asked about checks; b1 has one that
-// is down, and b2 is dead.
+// clustered is a fake daemon on node a1. Node b1 has a check that is down, and b2 is dead.
 type clustered struct{ control.Source }
 
 func (clustered) Status(context.Context) (control.Status, error) {
@@ -43,9 +42,9 @@ func (clustered) Checks(_ context.Context, of, node string) ([]control.CheckStat
 func TestChecksOfNodes(t *testing.T) {
 	socket := serving(t, clustered{})
 	for _, tt := range []struct {
-		args string
-		want int
-		says string // a part of what is printed
+		args   string
+		want   int
+		output string // a substring of the output
 	}{
 		{"checks", 0, "echo@10.9.1.1:9100  up"},
 		{"checks atm", 0, "echo@10.9.1.1:9100  up"},
@@ -66,8 +65,8 @@ func TestChecksOfNodes(t *testing.T) {
 		}
 		args = append(args[:i:i], append([]string{"--socket", socket}, args[i:]...)...)
 		var out, errs bytes.Buffer
-		if got := run(args, &out, &errs); got != tt.want || !strings.Contains(out.String()+errs.String(), tt.says) {
-			t.Errorf("rhid %s: exit status %d, want %d with %q:\n%s%s", tt.args, got, tt.want, tt.says, out.String(), errs.String())
+		if got := run(args, &out, &errs); got != tt.want || !strings.Contains(out.String()+errs.String(), tt.output) {
+			t.Errorf("rhid %s: exit status %d, want %d with %q:\n%s%s", tt.args, got, tt.want, tt.output, out.String(), errs.String())
 		}
 	}
 }

@@ -23,7 +23,7 @@ type cleanupFlags struct {
 
 func newCleanupCmd() *cobra.Command {
 	var f cleanupFlags
-	cmd := prints(&cobra.Command{
+	cmd := withOutputFlag(&cobra.Command{
 		Use:   "cleanup",
 		Short: "Remove the kernel routes and VIP addresses left by a crashed daemon",
 		Long: `Removes the routes with rhid's protocol number from all tables, and the VIP
@@ -61,7 +61,7 @@ status is 0 when nothing is left, and 1 when something could not be removed.`,
 // announcing VIPs that no daemon checks.
 func (f *cleanupFlags) settings(cmd *cobra.Command) (kernel.Settings, error) {
 	s := kernel.Settings{Protocol: f.protocol, Label: f.label}
-	// The password files are of no use here.
+	// LoadAlone, because the password files are not needed.
 	if cfg, err := config.LoadAlone(f.config, hostName()); err != nil {
 		cmd.PrintErrln("rhid: using the defaults:", err)
 	} else {

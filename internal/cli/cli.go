@@ -15,14 +15,13 @@ import (
 
 // Exit statuses of every command.
 const (
-	exitNo          = 1 // no, or failed
+	exitNo          = 1 // a negative answer, or a failure
 	exitUsage       = 2 // wrong usage or configuration
-	exitUnreachable = 3 // the daemon, or that of another node that was asked for, does not answer
+	exitUnreachable = 3 // the daemon, or the requested peer, does not answer
 )
 
-// exitError carries the exit status a command wants to end with, where that is not
-// what its error means anyway. A nil err ends silently: the command has printed what
-// there was to say.
+// exitError overrides the exit status that an error would imply. With a nil err nothing is printed, because the command
+// has already written its output.
 type exitError struct {
 	code int
 	err  error
@@ -37,7 +36,7 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// usageError is of a wrong command line, below which the right one is shown.
+// usageError reports an invalid command line. It is printed with the usage line.
 type usageError struct{ error }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
@@ -53,18 +52,18 @@ func Run(build Build, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	understood := false
-	root.PersistentPreRun = func(*cobra.Command, []string) { understood = true }
+	parsed := false
+	root.PersistentPreRun = func(*cobra.Command, []string) { parsed = true }
 	cmd, err := root.ExecuteContextC(context.Background())
 	if err == nil {
 		return 0
 	}
-	if !understood || errors.As(err, new(usageError)) {
+	if !parsed || errors.As(err, new(usageError)) {
 		fmt.Fprintf(stderr, "rhid: %v\nusage: %s\n", err, cmd.UseLine())
 		return exitUsage
 	}
 	var bad config.Errors
-	if errors.As(err, &bad) { // each begins with its place, for editors
+	if errors.As(err, &bad) { // each line starts with its position, for editors
 		fmt.Fprintln(stderr, bad)
 		return exitUsage
 	}

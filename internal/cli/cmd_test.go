@@ -64,7 +64,7 @@ func TestExitStatus(t *testing.T) {
 			if got := run(tt.args, &out, &errs); got != tt.want {
 				t.Errorf("exit status %d, want %d; %s", got, tt.want, errs.String())
 			}
-			// An error is one line; a wrong command line has the right one below it.
+			// An error is one line, followed by the usage line if the command line was invalid.
 			usage := strings.Contains(errs.String(), "\nusage: rhid")
 			if lines := strings.Count(errs.String(), "\n"); tt.want != 0 && lines != 1 && (!usage || lines != 2) {
 				t.Errorf("got %q", errs.String())

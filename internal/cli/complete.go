@@ -9,18 +9,18 @@ import (
 	"rhid/internal/api/control"
 )
 
-// argument completes the one argument of a command with names that the daemon knows.
-func argument(names func(*control.Status) []string) cobra.CompletionFunc {
+// completeArgument completes a command's only argument with names from the daemon's status.
+func completeArgument(names func(*control.Status) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return completing(names)(cmd, args, typed)
+		return completeFlag(names)(cmd, args, typed)
 	}
 }
 
-// completing is argument for a flag.
-func completing(names func(*control.Status) []string) cobra.CompletionFunc {
+// completeFlag completes a flag's value with names from the daemon's status.
+func completeFlag(names func(*control.Status) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		s, err := client(cmd).Status(cmd.Context())
 		if err != nil {

@@ -37,7 +37,7 @@ func configArgument(args []string) string {
 func newConfigCheckCmd() *cobra.Command {
 	var node string
 	var noFiles bool
-	cmd := prints(&cobra.Command{
+	cmd := withOutputFlag(&cobra.Command{
 		Use:   "check [FILE]",
 		Short: "Validate a configuration file",
 		Long: `Reads FILE (/etc/rhid/rhid.yaml by default) as the daemon would and reports
@@ -122,8 +122,7 @@ func suggestNoFiles(err error) error {
 	return fmt.Errorf("%w"+hint, err)
 }
 
-// checkOthers reads the configuration as each node does, where variables make that
-// differ, so that one host tells what is wrong for another.
+// checkOthers loads the configuration as each node would if it has per-node variables, so that one host finds the errors of all.
 func checkOthers(path string, cfg *config.Config) error {
 	if !cfg.Written.Varies {
 		return nil
@@ -201,7 +200,7 @@ func newConfigShowCmd() *cobra.Command {
 }
 
 func newConfigDiffCmd() *cobra.Command {
-	return asks(prints(&cobra.Command{
+	return withSocketFlag(withOutputFlag(&cobra.Command{
 		Use:   "diff [FILE]",
 		Short: "Show what a reload would do: settings, routes, sessions, checks",
 		Long: `Show what the running daemon would do if it read FILE now, or its own file as it
@@ -297,7 +296,7 @@ NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
 
 func routerPassword(r config.Router) (string, error) {
 	if r.PasswordFile == "" {
-		return "", nil // a credential is there for the unit only
+		return "", nil // a systemd credential is available only inside the unit
 	}
 	return r.Password(config.ReadFile)
 }

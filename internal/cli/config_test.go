@@ -151,7 +151,7 @@ func TestConfigRouter(t *testing.T) {
 	}
 }
 
-// TestCheckFindsWhatWouldStopRun: `config check` said ok, and the daemon ended at once.
+// `config check` reports everything that would make the daemon exit at its start.
 func TestCheckFindsWhatWouldStopRun(t *testing.T) {
 	const text = `cluster: {key_file: /nowhere/gossip.keys}
 control: {socket: /nowhere/at/all/rhid.sock}
@@ -169,8 +169,8 @@ services:
 		t.Fatal(err)
 	}
 	for _, tt := range []struct {
-		args []string
-		says []string
+		args   []string
+		output []string
 	}{
 		{[]string{"--node", "lb1"}, []string{
 			"service atm: ", "/nowhere/ca.pem", "service log: ", "/nowhere/secret",
@@ -181,10 +181,10 @@ services:
 	} {
 		var out, errs bytes.Buffer
 		status := run(append([]string{"config", "check", file}, tt.args...), &out, &errs)
-		if (status != 0) != (tt.says != nil) || status != 0 && status != exitUsage {
+		if (status != 0) != (tt.output != nil) || status != 0 && status != exitUsage {
 			t.Errorf("%v: status %d: %s", tt.args, status, errs.String())
 		}
-		for _, want := range tt.says {
+		for _, want := range tt.output {
 			if !strings.Contains(errs.String(), want) {
 				t.Errorf("%v: no %q in %s", tt.args, want, errs.String())
 			}
@@ -192,13 +192,13 @@ services:
 	}
 }
 
-// foreseeing is a daemon that is asked what a configuration would do.
-type foreseeing struct {
-	moving
+// previewSource is a fake daemon that answers reload previews.
+type previewSource struct {
+	fakePair
 	read string
 }
 
-func (f *foreseeing) Preview(_ context.Context, text string) (services.Outlook, error) {
+func (f *previewSource) Preview(_ context.Context, text string) (services.Outlook, error) {
 	f.read = text
 	return services.Outlook{
 		Changes: []string{"check atm@10.9.1.1:1 ends"},
@@ -208,7 +208,7 @@ func (f *foreseeing) Preview(_ context.Context, text string) (services.Outlook, 
 }
 
 func TestConfigDiffShowsWhatDiffers(t *testing.T) {
-	src := &foreseeing{}
+	src := &previewSource{}
 	socket := serving(t, src)
 	out, errOut, status := runConfig(t, "diff", "--socket", socket, exampleFile)
 	const want = "check atm@10.9.1.1:1 ends\nSERVICE  NOW  THEN  EFFECT\natm      a    b     moves\n\n"

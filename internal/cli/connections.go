@@ -86,7 +86,7 @@ func (w *waiter) forwardingFaults() (faults []string) {
 	return faults
 }
 
-// warnOfForwardingFaults says what a move is about to cost.
+// warnOfForwardingFaults warns that a move may lose established connections.
 func warnOfForwardingFaults(cmd *cobra.Command, status *control.Status) {
 	for _, a := range status.Alarms {
 		if a.Code == control.AlarmForwarding {
@@ -95,7 +95,8 @@ func warnOfForwardingFaults(cmd *cobra.Command, status *control.Status) {
 	}
 }
 
-// finishDrain follows the move of the routes. It waits up to limit for retained connections, and says what may be stopped.
+// finishDrain runs after the routes have moved. It waits up to limit for retained connections, and prints whether it is
+// safe to stop.
 func (w *waiter) finishDrain(cmd *cobra.Command, limit time.Duration) error {
 	if faults := w.forwardingFaults(); faults != nil {
 		return fmt.Errorf("%s: the routes have moved, but established connections are not kept: %s", w.subject, firstAndCount(faults))

@@ -39,14 +39,13 @@ func buildForAll(t *testing.T) string {
 	return bin
 }
 
-// demoCmd runs as nobody, when root runs the test: the demo must need no root.
-// Its files are in directory tmp beside the binary.
+// demoCmd runs as user nobody if the test runs as root, to show that the demo needs no privileges. tmp is its TMPDIR.
 func demoCmd(t *testing.T, bin string, out io.Writer) (cmd *exec.Cmd, tmp string) {
 	t.Helper()
 	tmp = filepath.Join(filepath.Dir(bin), "tmp")
 	err := os.Mkdir(tmp, 0o700)
 	if err == nil {
-		err = os.Chmod(tmp, 0o777) // whatever the umask
+		err = os.Chmod(tmp, 0o777) // regardless of the umask
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +96,7 @@ func TestDemoInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer out.Close()
-	said := func() string {
+	output := func() string {
 		b, err := os.ReadFile(out.Name())
 		if err != nil {
 			t.Fatal(err)
@@ -109,9 +108,9 @@ func TestDemoInterrupted(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); !strings.Contains(said(), " from b2: "); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !strings.Contains(output(), " from b2: "); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("no host of four announces:\n%s", said())
+			t.Fatalf("no host of four announces:\n%s", output())
 		}
 	}
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
@@ -124,8 +123,8 @@ func TestDemoInterrupted(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("the demo does not end")
 	}
-	if !strings.Contains(said(), "interrupted") {
-		t.Errorf("it does not say so:\n%s", said())
+	if !strings.Contains(output(), "interrupted") {
+		t.Errorf("it does not say so:\n%s", output())
 	}
 	exes, err := filepath.Glob("/proc/[0-9]*/exe")
 	if err != nil {

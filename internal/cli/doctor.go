@@ -32,7 +32,7 @@ type examination struct {
 func newDoctorCmd(build Build) *cobra.Command {
 	var e examination
 	var bundle string
-	cmd := asks(prints(&cobra.Command{
+	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
 		Use:   "doctor",
 		Short: "Find out whether a failover will work here",
 		Long: `Examines this host and its configuration, and changes nothing. Beside a running
@@ -61,9 +61,9 @@ if there is a problem; warnings do not change it.`,
 }
 
 func (e *examination) run(cmd *cobra.Command) error {
-	silence := e.findDaemon(cmd)
-	if errors.Is(silence, fs.ErrPermission) {
-		return fmt.Errorf("%w; run rhid doctor as root", silence)
+	daemonErr := e.findDaemon(cmd)
+	if errors.Is(daemonErr, fs.ErrPermission) {
+		return fmt.Errorf("%w; run rhid doctor as root", daemonErr)
 	}
 	if e.status != nil {
 		e.file, e.node = cmp.Or(e.file, e.status.Config.File), e.status.Node
@@ -80,8 +80,8 @@ func (e *examination) run(cmd *cobra.Command) error {
 	} else if m != nil {
 		d.Nodes, d.Findings = []string{e.node}, slices.Concat((&doctor.Host{Model: m}).Examine(), doctor.Configuration(e.cfg, e.node, e.file))
 	}
-	if silence != nil && !errors.Is(silence, fs.ErrNotExist) && !errors.Is(silence, syscall.ECONNREFUSED) {
-		e.add(control.SeverityProblem, "daemon", "systemctl restart rhid", silence.Error())
+	if daemonErr != nil && !errors.Is(daemonErr, fs.ErrNotExist) && !errors.Is(daemonErr, syscall.ECONNREFUSED) {
+		e.add(control.SeverityProblem, "daemon", "systemctl restart rhid", daemonErr.Error())
 	}
 	if fileErr != nil {
 		e.add(control.SeverityProblem, "config", "rhid config check "+doctor.Quote(e.file), "rhid cannot start from it: "+fileErr.Error())
@@ -90,7 +90,7 @@ func (e *examination) run(cmd *cobra.Command) error {
 	return nil
 }
 
-// findDaemon returns why none answers. A file that names another socket is about another daemon.
+// findDaemon connects to the daemon, by default on the socket that the file names. It returns the error if none answers.
 func (e *examination) findDaemon(cmd *cobra.Command) error {
 	e.client = client(cmd)
 	if !cmd.Flags().Changed("socket") {
@@ -105,7 +105,7 @@ func (e *examination) findDaemon(cmd *cobra.Command) error {
 	return err
 }
 
-// load returns a model also if the file is valid, and only the host lacks something for it.
+// load returns a model along with the error if the file is valid and only the host lacks something.
 func (e *examination) load() (m *model.Model, err error) {
 	if e.cfg, err = config.LoadAlone(e.file, cmp.Or(e.node, hostName())); err != nil {
 		e.cfg = nil
@@ -126,7 +126,7 @@ func (e *examination) load() (m *model.Model, err error) {
 	return m, daemon.Preflight(complete, e.node, true)
 }
 
-// askDaemon examines the host from here if the daemon is too old to do it. m may be nil.
+// askDaemon requests the diagnosis, and examines the host itself if the daemon is too old to do so. m may be nil.
 func (e *examination) askDaemon(cmd *cobra.Command, m *model.Model) {
 	d := &e.diagnosis
 	if answer, err := e.client.Diagnose(cmd.Context()); err == nil {

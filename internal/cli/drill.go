@@ -32,7 +32,7 @@ The drill ends by itself, even if this terminal or a node dies. Ctrl-C ends it
 early. The command exits 1 if the drill was aborted or missed its RTO, or if a
 service did not return.`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: argument(subjects),
+		ValidArgsFunction: completeArgument(subjects),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if strings.TrimSpace(request.Why) == "" {
 				return usagef("--why is required: give the reason for the drill")
@@ -104,7 +104,7 @@ func pendingDrillSteps(r *control.DrillReport) []string {
 }
 
 func newDrillStopCmd() *cobra.Command {
-	return asks(&cobra.Command{
+	return withSocketFlag(&cobra.Command{
 		Use:   "stop",
 		Short: "End the running drill early",
 		Args:  cobra.NoArgs,
@@ -144,7 +144,7 @@ type drillOutput struct {
 func (o *drillOutput) register(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&o.json, "json", false, "the same as -o json")
 	cmd.Flags().StringVar(&o.html, "html", "", "also write the report to this HTML `file`")
-	return prints(asks(cmd))
+	return withOutputFlag(withSocketFlag(cmd))
 }
 
 // checkWritable finds a wrong path before any traffic moves, and leaves the file as it was.

@@ -30,7 +30,7 @@ func TestDurationFlagsAcceptDays(t *testing.T) {
 func TestSinceAcceptsDays(t *testing.T) {
 	now := time.Now()
 	want := now.Add(-48 * time.Hour)
-	if got, err := moment("--since", "2d", now); !got.Equal(want) {
+	if got, err := parseTime("--since", "2d", now); !got.Equal(want) {
 		t.Errorf("audit: got %v, %v", got, err)
 	}
 	var filter eventFilter

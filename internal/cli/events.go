@@ -16,12 +16,12 @@ import (
 	"rhid/internal/sys/duration"
 )
 
-// eventFilter picks events. What is empty lets all pass.
+// eventFilter selects events. An empty field matches all.
 type eventFilter struct {
-	after    uint64    // the number of the last event that was seen
-	from     time.Time // or the time of the first
+	after    uint64    // sequence number of the last event seen
+	from     time.Time // earliest time
 	kinds    []string
-	subjects [][]string // an event's subject has a word of each list
+	subjects [][]string // an event's subject must match one name of each list
 }
 
 func (f *eventFilter) passes(e *control.Event) bool {
@@ -29,7 +29,7 @@ func (f *eventFilter) passes(e *control.Event) bool {
 		return false
 	}
 	words := strings.FieldsFunc(e.Subject, func(r rune) bool { return r == ' ' || r == '@' })
-	for i, w := range words { // of an intent
+	for i, w := range words { // strip the prefixes of an override's subject
 		words[i] = strings.TrimPrefix(strings.TrimPrefix(w, "service:"), "node:")
 	}
 	for _, list := range f.subjects {
@@ -44,7 +44,7 @@ func newEventsCmd() *cobra.Command {
 	var follow bool
 	var since, service, node string
 	var f eventFilter
-	cmd := asks(prints(&cobra.Command{
+	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
 		Use:   "events",
 		Short: "Show recent events; -f follows new ones",
 		Long:  "Shows recent events. A long one continues on lines that start with |; -o wide prints one event a line.",
@@ -67,7 +67,7 @@ func newEventsCmd() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				f.subjects = append(f.subjects, concerning(&e))
+				f.subjects = append(f.subjects, relatedSubjects(&e))
 			}
 			if node != "" {
 				f.subjects = append(f.subjects, []string{node})
@@ -81,8 +81,8 @@ func newEventsCmd() *cobra.Command {
 	cmd.Flags().StringVar(&service, "service", "", "only events of this service, its checks and its VIPs")
 	cmd.Flags().StringVar(&node, "node", "", "only events about this node")
 	must(cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(control.EventKinds(), cobra.ShellCompDirectiveNoFileComp)))
-	must(cmd.RegisterFlagCompletionFunc("service", completing(serviceNames)))
-	must(cmd.RegisterFlagCompletionFunc("node", completing(nodeNames)))
+	must(cmd.RegisterFlagCompletionFunc("service", completeFlag(serviceNames)))
+	must(cmd.RegisterFlagCompletionFunc("node", completeFlag(nodeNames)))
 	return cmd
 }
 
@@ -102,7 +102,7 @@ func (f *eventFilter) since(text string, now time.Time) error {
 	return nil
 }
 
-func concerning(e *control.Explanation) []string {
+func relatedSubjects(e *control.Explanation) []string {
 	all := []string{e.Service.Name}
 	for _, v := range e.Service.VIPs {
 		all = append(all, v.Prefix.String())
@@ -111,12 +111,12 @@ func concerning(e *control.Explanation) []string {
 		all = append(all, e.Checks[i].ID)
 	}
 	for i := range e.Parts {
-		all = append(all, concerning(&e.Parts[i])...)
+		all = append(all, relatedSubjects(&e.Parts[i])...)
 	}
 	return all
 }
 
-// showEvents prints events; with JSON one object a line, for streams.
+// showEvents prints events. JSON output has one object per line, for streaming.
 func showEvents(ctx context.Context, p page, c *control.Client, f eventFilter, follow bool) error {
 	var wait time.Duration
 	for {

@@ -14,11 +14,11 @@ import (
 
 func newExplainCmd() *cobra.Command {
 	var dnsClient string
-	cmd := asks(prints(&cobra.Command{
+	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
 		Use:               "explain SERVICE|name:NAME",
 		Short:             "Explain why a service is announced or withdrawn, or how a DNS name is answered",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: argument(explainSubjects),
+		ValidArgsFunction: completeArgument(explainSubjects),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if name, isName := strings.CutPrefix(args[0], namePrefix); isName {
 				return explainName(cmd, name, dnsClient)
@@ -39,12 +39,12 @@ func newExplainCmd() *cobra.Command {
 	return cmd
 }
 
-// said are sentences that stand above: the same cause is the reason of the verdict
-// and of a candidate, and a person needs it once. A check has no code to stand in for its reason, so it repeats it.
-type said []string
+// shownEvidence records the evidence that has been printed, so that a cause shared by the verdict and a candidate
+// appears once. A check has no code to print instead, so its row repeats the reason.
+type shownEvidence []string
 
-// once returns the code of a reason, with its evidence unless that was said.
-func (s *said) once(code, evidence string) string {
+// once returns a reason's code, with its evidence unless that has been printed.
+func (s *shownEvidence) once(code, evidence string) string {
 	if evidence == "" || slices.ContainsFunc(*s, func(have string) bool { return strings.Contains(have, evidence) }) {
 		return code
 	}
@@ -66,7 +66,7 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 		return
 	}
 	s := e.Service
-	var above said
+	var above shownEvidence
 	rank := ""
 	if s.Verdict == services.Announce {
 		rank = fmt.Sprintf(" at rank %d", s.Rank)

@@ -22,7 +22,7 @@ func TestUserTextForgesNoLine(t *testing.T) {
 	if err := os.WriteFile(file, []byte(yaml), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	fill := strings.NewReplacer("TEXT", forgedLine, "DIR", dir, "FILE", file, "SOCKET", serving(t, &moving{events: []control.Event{event}}))
+	fill := strings.NewReplacer("TEXT", forgedLine, "DIR", dir, "FILE", file, "SOCKET", serving(t, &fakePair{events: []control.Event{event}}))
 	for _, command := range []string{
 		"audit show --dir DIR --service pos", "audit show --dir DIR --service atm", "audit show --since=TEXT", "audit verify --dir TEXT",
 		"drain node:a --why TEXT --socket SOCKET", "status --socket SOCKET", "undrain node:a --socket SOCKET",

@@ -9,9 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// A certificate whose name clears the screen, sets the title or turns the line
-// round did that to whoever looked at the status.
-func TestHostileTextDoesNothingToTheTerminal(t *testing.T) {
+// Untrusted text, such as a certificate's name, must not clear the screen, set the title or reverse the text direction.
+func TestScreenEscapesControlCharacters(t *testing.T) {
 	for in, want := range map[string]string{
 		"plain, ünïcode, 中文\n":            "plain, ünïcode, 中文\n",
 		"\x1b[2J\x1b]0;title\a":           `\u001b[2J\u001b]0;title\u0007`,
@@ -21,7 +20,7 @@ func TestHostileTextDoesNothingToTheTerminal(t *testing.T) {
 		"broken \xff\xc3(":                `broken \xff\xc3(`,
 		"cut off \xe4\xb8":                `cut off \xe4\xb8`,
 	} {
-		for size := 1; size <= len(in); size++ { // however it is cut into writes
+		for size := 1; size <= len(in); size++ { // for every write size
 			var b bytes.Buffer
 			h := newScreen(&b)
 			for rest := in; rest != ""; {
@@ -38,13 +37,13 @@ func TestHostileTextDoesNothingToTheTerminal(t *testing.T) {
 	}
 }
 
-func TestHostileTextStaysJSON(t *testing.T) {
+func TestEscapedJSONRoundTrips(t *testing.T) {
 	const text = "\x1b[31m \u009b2J \u202e \x7f"
 	var b bytes.Buffer
 	if err := printJSON(newScreen(&b), text); err != nil {
 		t.Fatal(err)
 	}
-	if strings.ContainsFunc(b.String(), acts) {
+	if strings.ContainsFunc(b.String(), isTerminalControl) {
 		t.Errorf("%q acts on a terminal", b.String())
 	}
 	var again string
@@ -69,19 +68,19 @@ func TestCompletionComesThroughUnchanged(t *testing.T) {
 	}
 }
 
-// Every command writes through it, its errors too.
-func TestEveryCommandIsHarmless(t *testing.T) {
+// Every command writes its output and its errors through a screen.
+func TestEveryCommandEscapesItsOutput(t *testing.T) {
 	const name = "evil\x1b[2J\u202e"
 	for _, args := range [][]string{{name}, {"config", "check", name}, {"checks", "types", name}, {"drain", name}, {"help", name}} {
 		var out, errs bytes.Buffer
 		run(args, &out, &errs)
-		if all := out.String() + errs.String(); strings.ContainsFunc(all, acts) || !strings.Contains(all, `evil\`) {
+		if all := out.String() + errs.String(); strings.ContainsFunc(all, isTerminalControl) || !strings.Contains(all, `evil\`) {
 			t.Errorf("%q wrote %q", args, all)
 		}
 	}
 }
 
-// Whatever comes in, in whatever pieces, no sign that acts on a terminal comes out.
+// No input, however it is split into writes, produces a terminal control character.
 func FuzzHarmless(f *testing.F) {
 	f.Add([]byte("\x1b[2Jgone \xe2\x80\xae turned"), 3)
 	f.Add([]byte("\xe2\x80"), 1)
@@ -94,7 +93,7 @@ func FuzzHarmless(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
-		if err := h.end(); err != nil || !utf8.ValidString(out.String()) || strings.ContainsFunc(out.String(), acts) {
+		if err := h.end(); err != nil || !utf8.ValidString(out.String()) || strings.ContainsFunc(out.String(), isTerminalControl) {
 			t.Fatalf("%q became %q", b, out.String())
 		}
 	})

@@ -25,7 +25,7 @@ func TestImportPassesConfigCheck(t *testing.T) {
 	}
 }
 
-func TestImportWithoutFlagsSaysWhatIsMissing(t *testing.T) {
+func TestImportWithoutFlagsNamesMissingValues(t *testing.T) {
 	stdout, stderr, status := runImport("keepalived " + importSample)
 	const want = "bgp.asn: is not filled in; replace TODO with the nodes' AS number (--asn)"
 	if err := acceptable(t, stdout); status != 0 || !strings.Contains(stderr, want) || err == nil || !strings.Contains(err.Error(), want) {

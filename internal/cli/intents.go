@@ -14,8 +14,8 @@ import (
 	"rhid/services"
 )
 
-// ask holds the flags of every command that changes what the cluster does.
-type ask struct {
+// overrideFlags holds the flags of every command that sets or clears an operator override.
+type overrideFlags struct {
 	why  string
 	last time.Duration
 	wait time.Duration
@@ -23,8 +23,8 @@ type ask struct {
 	waitConnections time.Duration // of drain
 }
 
-func (a *ask) register(cmd *cobra.Command, lasting bool) {
-	asks(cmd)
+func (a *overrideFlags) register(cmd *cobra.Command, lasting bool) {
+	withSocketFlag(cmd)
 	cmd.Flags().StringVar(&a.why, "why", "", "reason, shown in the audit journal and the status")
 	cmd.Flags().DurationVar(&a.wait, "wait", 0, "wait this long for completion; exit with status 1 on timeout")
 	if lasting {
@@ -32,9 +32,9 @@ func (a *ask) register(cmd *cobra.Command, lasting bool) {
 	}
 }
 
-// command makes of cmd one that asks for what intent makes of its arguments. names are
-// for completion, nil for a command without arguments.
-func (a *ask) command(
+// command makes cmd submit the override that intent builds from its arguments. names supplies the completions, and is
+// nil for a command without arguments.
+func (a *overrideFlags) command(
 	cmd *cobra.Command, lasting bool, names func(*control.Status) []string, intent func(args []string) (control.Intent, error),
 ) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -45,13 +45,13 @@ func (a *ask) command(
 		return a.send(cmd, i)
 	}
 	if names != nil {
-		cmd.ValidArgsFunction = argument(names)
+		cmd.ValidArgsFunction = completeArgument(names)
 	}
 	a.register(cmd, lasting)
 	return cmd
 }
 
-func (a *ask) send(cmd *cobra.Command, i control.Intent) error {
+func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
 	i.Why, i.For = a.why, checks.Millis(a.last)
 	a.wait = cmp.Or(a.wait, a.waitConnections)
 	c := client(cmd)
@@ -67,9 +67,9 @@ func (a *ask) send(cmd *cobra.Command, i control.Intent) error {
 		return err
 	}
 	if i.Clear {
-		err = sayCleared(cmd, c, &before, i)
+		err = printCleared(cmd, c, &before, i)
 	} else {
-		err = saySet(cmd, c, i)
+		err = printSet(cmd, c, i)
 	}
 	if err != nil || a.wait == 0 {
 		return err
@@ -97,8 +97,8 @@ func (a *ask) send(cmd *cobra.Command, i control.Intent) error {
 	return nil
 }
 
-// same says whether an intent in force is what another one takes back.
-func same(have, i control.Intent, parts map[string][]string) bool {
+// isClearedBy reports whether request i clears the override have.
+func isClearedBy(have, i control.Intent, parts map[string][]string) bool {
 	if clearedWithPin := have.Kind == control.KindShift && i.Kind == "pin"; have.Kind != i.Kind && !clearedWithPin {
 		return false
 	}
@@ -107,12 +107,12 @@ func same(have, i control.Intent, parts map[string][]string) bool {
 	return part == whole || isPart && part.Node == whole.Node
 }
 
-// inForce lists the intents that one takes back.
+// inForce describes the current overrides that i would clear.
 func inForce(s *control.Status, i control.Intent) []string {
 	var all []string
 	if s.Cluster != nil {
 		for _, have := range s.Cluster.Intents {
-			if same(have, i, s.Parts) {
+			if isClearedBy(have, i, s.Parts) {
 				all = append(all, intentText(&have))
 			}
 		}
@@ -120,10 +120,9 @@ func inForce(s *control.Status, i control.Intent) []string {
 	return all
 }
 
-// sayCleared names what was cleared, once the daemon no longer goes by it. That there
-// was nothing is no success: the subject may be misspelt, or the other half of a divided
-// cluster knows of it.
-func sayCleared(cmd *cobra.Command, c *control.Client, before *control.Status, i control.Intent) error {
+// printCleared waits until the daemon has dropped the overrides, and prints them. Having nothing to clear is an error:
+// the subject may be misspelt, or the override may exist only on the other side of a partition.
+func printCleared(cmd *cobra.Command, c *control.Client, before *control.Status, i control.Intent) error {
 	all := inForce(before, i)
 	if len(all) == 0 {
 		return fmt.Errorf("nothing to clear: no %s of %s is in force; rhid status shows what is", i.Kind, i.Subject)
@@ -139,10 +138,9 @@ func sayCleared(cmd *cobra.Command, c *control.Client, before *control.Status, i
 	return nil
 }
 
-// saySet waits until the daemon goes by an intent, which is a matter of milliseconds,
-// and says how it stands on every host.
-func saySet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
-	var said string
+// printSet waits until the daemon has applied the override, normally for milliseconds, and prints it.
+func printSet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
+	var applied string
 	err := until(cmd, 5*time.Second, i.Kind+" "+i.Subject+": not in force", func() ([]string, error) {
 		s, err := c.Status(cmd.Context())
 		if err != nil || s.Cluster == nil {
@@ -150,7 +148,7 @@ func saySet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
 		}
 		for _, have := range s.Cluster.Intents {
 			if have.Kind == i.Kind && have.Subject == i.Subject && have.Target() == i.Target() {
-				said = intentText(&have)
+				applied = intentText(&have)
 				return nil, nil
 			}
 		}
@@ -159,7 +157,7 @@ func saySet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(cmd.OutOrStdout(), "in force:", said)
+	fmt.Fprintln(cmd.OutOrStdout(), "in force:", applied)
 	return nil
 }
 
@@ -188,7 +186,7 @@ many remain, and --wait-connections waits until they have closed.`,
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "on a terminal, do not ask before a service is withdrawn from all nodes")
-	var a ask
+	var a overrideFlags
 	cmd.Flags().DurationVar(&a.waitConnections, "wait-connections", 0, "after the routes have moved, wait this long for connections to close")
 	return a.command(cmd, true, subjects, func(args []string) (control.Intent, error) {
 		if a.waitConnections < 0 {
@@ -203,7 +201,7 @@ many remain, and --wait-connections waits until they have closed.`,
 }
 
 func newUndrainCmd() *cobra.Command {
-	return new(ask).command(&cobra.Command{
+	return new(overrideFlags).command(&cobra.Command{
 		Use:   "undrain node:NAME | site:NAME | service:NAME[@NODE] | group:NAME[@NODE]",
 		Short: "Clear a drain",
 		Args:  cobra.ExactArgs(1),
@@ -213,7 +211,7 @@ func newUndrainCmd() *cobra.Command {
 }
 
 func newSwitchCmd() *cobra.Command {
-	var a ask
+	var a overrideFlags
 	var to string
 	var auto bool
 	var shift shiftFlags
@@ -230,12 +228,12 @@ func newSwitchCmd() *cobra.Command {
 	cmd.Flags().StringVar(&to, "to", "", "node or site:NAME to make active")
 	cmd.Flags().BoolVar(&auto, "auto", false, "return to the configured failover order")
 	shift.register(cmd)
-	must(cmd.RegisterFlagCompletionFunc("to", completing(switchTargets)))
+	must(cmd.RegisterFlagCompletionFunc("to", completeFlag(switchTargets)))
 	return cmd
 }
 
 func newFreezeCmd() *cobra.Command {
-	return new(ask).command(&cobra.Command{
+	return new(overrideFlags).command(&cobra.Command{
 		Use:   "freeze",
 		Short: "Suspend preemption and fail-back; failover still happens",
 		Args:  cobra.NoArgs,
@@ -245,7 +243,7 @@ func newFreezeCmd() *cobra.Command {
 }
 
 func newUnfreezeCmd() *cobra.Command {
-	return new(ask).command(&cobra.Command{
+	return new(overrideFlags).command(&cobra.Command{
 		Use:   "unfreeze",
 		Short: "Clear a freeze",
 		Args:  cobra.NoArgs,
@@ -255,7 +253,7 @@ func newUnfreezeCmd() *cobra.Command {
 }
 
 func newFailbackCmd() *cobra.Command {
-	return new(ask).command(&cobra.Command{
+	return new(overrideFlags).command(&cobra.Command{
 		Use:   "failback [SERVICE | group:NAME]",
 		Short: "Fail back to healthy nodes without waiting; all services by default",
 		Args:  cobra.MaximumNArgs(1),
@@ -268,7 +266,7 @@ func newFailbackCmd() *cobra.Command {
 }
 
 func newForgetPathsCmd() *cobra.Command {
-	return new(ask).command(&cobra.Command{
+	return new(overrideFlags).command(&cobra.Command{
 		Use:   "forget-paths",
 		Short: "Accept that a new firewall rule drops path probes",
 		Long: "Make all nodes forget where path probes used to pass. Lost probes there no longer count as an outage,\n" +

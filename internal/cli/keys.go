@@ -34,7 +34,7 @@ func newKeysGenerateCmd() *cobra.Command {
 
 func newKeysRotateCmd() *cobra.Command {
 	var file string
-	cmd := asks(&cobra.Command{
+	cmd := withSocketFlag(&cobra.Command{
 		Use:   "rotate",
 		Short: "Rotate the gossip key and remove the old keys; all nodes must be up",
 		Long: `Rotate the gossip key and remove the old keys; all nodes must be up.
@@ -63,7 +63,7 @@ of them with --key FILE: it is not sent.`,
 }
 
 func newKeysAddCmd() *cobra.Command {
-	return asks(&cobra.Command{
+	return withSocketFlag(&cobra.Command{
 		Use:   "add FILE",
 		Short: "Install a key on this node only, ahead of rhid keys rotate --key",
 		Args:  cobra.ExactArgs(1),
@@ -90,7 +90,7 @@ func firstKey(file string) ([]byte, error) {
 }
 
 func newKeysShowCmd() *cobra.Command {
-	return asks(&cobra.Command{
+	return withSocketFlag(&cobra.Command{
 		Use:   "show",
 		Short: "Print each node's public key as this one knows it, for public_key in the configuration",
 		Args:  cobra.NoArgs,
@@ -112,7 +112,7 @@ func newKeysShowCmd() *cobra.Command {
 }
 
 func newKeysTrustCmd() *cobra.Command {
-	return asks(&cobra.Command{
+	return withSocketFlag(&cobra.Command{
 		Use:   "trust NODE",
 		Short: "Trust a reinstalled node's new identity key on this host",
 		Args:  cobra.ExactArgs(1),

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// newManCmd returns the command with which the packages make rhid(8).
+// newManCmd returns the command that generates rhid(8) for the packages.
 func newManCmd(version string) *cobra.Command {
 	return &cobra.Command{
 		Use:    "man",
@@ -20,7 +20,7 @@ func newManCmd(version string) *cobra.Command {
 	}
 }
 
-// roff makes a text stand for itself in a manual page.
+// roff escapes text for a manual page.
 func roff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`).Replace(strings.Trim(text, "\n"))
 	lines := strings.Split(text, "\n")

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// The manual page has every command that the help has, and nothing that would be taken
-// for a request to the formatter.
+// The manual page lists every command in the help, and no text in it is parsed as a roff request.
 func TestManualPageHasAllCommands(t *testing.T) {
 	var page, help strings.Builder
 	if status := run([]string{"man"}, &page, io.Discard); status != 0 {

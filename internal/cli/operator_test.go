@@ -21,8 +21,8 @@ import (
 	"rhid/services"
 )
 
-// moving is a daemon of two hosts, a and b, that go by what operators ask for.
-type moving struct {
+// fakePair is a fake daemon whose two nodes, a and b, follow operator overrides.
+type fakePair struct {
 	control.Source
 
 	mu      sync.Mutex
@@ -30,7 +30,7 @@ type moving struct {
 	events  []control.Event
 }
 
-func (m *moving) Intend(_ context.Context, i control.Intent) error {
+func (m *fakePair) Intend(_ context.Context, i control.Intent) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.intents = slices.DeleteFunc(m.intents, func(x control.Intent) bool { return x.Kind == i.Kind && x.Subject == i.Subject })
@@ -41,7 +41,7 @@ func (m *moving) Intend(_ context.Context, i control.Intent) error {
 	return nil
 }
 
-func (m *moving) holder() string {
+func (m *fakePair) holder() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, i := range m.intents {
@@ -52,7 +52,7 @@ func (m *moving) holder() string {
 	return "a"
 }
 
-func (m *moving) Status(context.Context) (control.Status, error) {
+func (m *fakePair) Status(context.Context) (control.Status, error) {
 	now := m.holder()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -65,7 +65,7 @@ func (m *moving) Status(context.Context) (control.Status, error) {
 	}, nil
 }
 
-func (m *moving) Explain(ctx context.Context, name string) (control.Explanation, error) {
+func (m *fakePair) Explain(ctx context.Context, name string) (control.Explanation, error) {
 	if name != "atm" {
 		return control.Explanation{}, fmt.Errorf("%w: %s", control.ErrNotFound, name)
 	}
@@ -76,13 +76,13 @@ func (m *moving) Explain(ctx context.Context, name string) (control.Explanation,
 		Decision: services.Decision{Candidates: []services.Candidate{{Node: "a", Chosen: now == "a"}, {Node: "b", Chosen: now == "b"}}}}, err
 }
 
-func (m *moving) Events(_ context.Context, since uint64) ([]control.Event, error) {
+func (m *fakePair) Events(_ context.Context, since uint64) ([]control.Event, error) {
 	return m.events[since:], nil
 }
 
-func (m *moving) Reload(context.Context, bool) error { return nil }
+func (m *fakePair) Reload(context.Context, bool) error { return nil }
 
-// serving has a source answer on a socket for as long as the test runs.
+// serving serves src on a socket until the test ends, and returns the path.
 func serving(t *testing.T, src control.Source) string {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
@@ -102,10 +102,9 @@ func serving(t *testing.T, src control.Source) string {
 	return socket
 }
 
-// TestCommandsSayWhatBecameOfThem: an operator who changes something at night sees
-// what is in force, who announces now, and that an undo had nothing to undo.
-func TestCommandsSayWhatBecameOfThem(t *testing.T) {
-	socket := serving(t, &moving{events: []control.Event{
+// Commands print the overrides in force and the announcing nodes, and fail if there is nothing to clear.
+func TestCommandsReportTheirOutcome(t *testing.T) {
+	socket := serving(t, &fakePair{events: []control.Event{
 		{Seq: 1, Time: time.Now().Add(-time.Hour), Kind: "service", Subject: "atm", What: "old"},
 		{Seq: 2, Time: time.Now(), Kind: "service", Subject: "atm", What: "announce"},
 		{Seq: 3, Time: time.Now(), Kind: "route", Subject: "10.255.0.10/32 bgp", What: "present"},
@@ -115,7 +114,7 @@ func TestCommandsSayWhatBecameOfThem(t *testing.T) {
 	for _, tt := range []struct {
 		args   string
 		status int
-		says   []string // in this order, and nothing before the first
+		output []string // in this order; the first is a prefix of the output
 	}{
 		{"undrain node:a", 1, []string{"rhid: nothing to clear: no drain of node:a is in force"}},
 		{"drain node:a --why CHG1 --wait 5s", 0,
@@ -146,10 +145,10 @@ func TestCommandsSayWhatBecameOfThem(t *testing.T) {
 		if args[0] == "__complete" {
 			text = out.String()
 		}
-		if status != tt.status || !strings.HasPrefix(text, tt.says[0]) && !strings.Contains(tt.says[0], "is in force: ") {
+		if status != tt.status || !strings.HasPrefix(text, tt.output[0]) && !strings.Contains(tt.output[0], "is in force: ") {
 			t.Errorf("rhid %s: status %d, want %d:\n%s", tt.args, status, tt.status, text)
 		}
-		for _, want := range tt.says {
+		for _, want := range tt.output {
 			_, rest, ok := strings.Cut(text, want)
 			if !ok {
 				t.Errorf("rhid %s: no %q in\n%s", tt.args, want, out.String()+errs.String())
@@ -159,24 +158,23 @@ func TestCommandsSayWhatBecameOfThem(t *testing.T) {
 	}
 }
 
-// troubled is a daemon with an alarm.
-type troubled struct{ control.Source }
+// alarmSource is a fake daemon with an alarm.
+type alarmSource struct{ control.Source }
 
-func (troubled) Status(context.Context) (control.Status, error) {
+func (alarmSource) Status(context.Context) (control.Status, error) {
 	return control.Status{Alarms: []control.Alarm{{Code: control.AlarmNoHolder, What: "atm"}}}, nil
 }
 
-// A total outage was green: a script that asks for the status was answered 0.
-func TestAlarmIsAnExitStatus(t *testing.T) {
+// `rhid status` exits 1 during an alarm, so that scripts can detect an outage.
+func TestStatusExitsNonZeroOnAlarm(t *testing.T) {
 	var out, errs bytes.Buffer
-	if got := run([]string{"status", "--socket", serving(t, troubled{})}, &out, &errs); got != exitNo ||
+	if got := run([]string{"status", "--socket", serving(t, alarmSource{})}, &out, &errs); got != exitNo ||
 		!strings.Contains(out.String(), "ALARM no-holder atm") {
 		t.Errorf("exit status %d:\n%s%s", got, out.String(), errs.String())
 	}
 }
 
-// TestHealthyClusterFitsOneScreen, however large it is, and never needs more than 80
-// columns.
+// The status of a healthy cluster fits 24 lines, whatever its size. No status exceeds 80 columns.
 func TestHealthyClusterFitsOneScreen(t *testing.T) {
 	now := time.Now()
 	s := control.Status{Node: "lb-bj-1", State: "running", Started: now.Add(-time.Hour),
@@ -221,8 +219,8 @@ func TestHealthyClusterFitsOneScreen(t *testing.T) {
 	}
 }
 
-// TestRouteThatNoRouterHasIsNotThere: "actual yes" stood beside "pending".
-func TestRouteThatNoRouterHasIsNotThere(t *testing.T) {
+// The ACTUAL column does not show "yes" while a route is still pending.
+func TestPendingRouteIsNotShownAsActual(t *testing.T) {
 	at := func(states ...announce.PlaceState) (out []announce.Place) {
 		for _, s := range states {
 			out = append(out, announce.Place{State: s})
@@ -247,8 +245,8 @@ func TestRouteThatNoRouterHasIsNotThere(t *testing.T) {
 	}
 }
 
-// TestExplainSaysEachThingOnce: only the check's row, which would be empty, repeats the cause.
-func TestExplainSaysEachThingOnce(t *testing.T) {
+// The cause is printed once, and repeated only in the check's row, which would otherwise be empty.
+func TestExplainDoesNotRepeatEvidence(t *testing.T) {
 	const cause = "0 of 1 servers up, 1 needed: 10.9.1.1:80: connection refused"
 	why := services.Reason{Code: services.CodePoolDown, Evidence: cause}
 	e := control.Explanation{
@@ -263,7 +261,7 @@ func TestExplainSaysEachThingOnce(t *testing.T) {
 	}
 }
 
-// TestColoursAreForTerminals that may have them; what colours is no part of the text.
+// Colour is used only on a terminal without NO_COLOR, and does not change the text.
 func TestColoursAreForTerminals(t *testing.T) {
 	for mono, want := range map[bool]string{
 		false: red + "ALARM no-holder atm" + plain + "\n" + bold + "HOST  SITE" + plain + "\nlb-1  x\nrest",
@@ -282,14 +280,14 @@ func TestColoursAreForTerminals(t *testing.T) {
 	}
 }
 
-// again is a daemon that ends the watching when it is asked for the second time.
-type again struct {
+// failOnceSource is a fake daemon that fails the first request, and ends the watch at the second.
+type failOnceSource struct {
 	control.Source
 	asked chan struct{}
 	end   func()
 }
 
-func (a again) Status(context.Context) (control.Status, error) {
+func (a failOnceSource) Status(context.Context) (control.Status, error) {
 	select {
 	case a.asked <- struct{}{}:
 		return control.Status{}, control.ErrNotFound
@@ -299,10 +297,10 @@ func (a again) Status(context.Context) (control.Status, error) {
 	}
 }
 
-// TestWatchGoesOnWhereTheDaemonFails for a while: it is what one looks at meanwhile.
-func TestWatchGoesOnWhereTheDaemonFails(t *testing.T) {
+// --watch continues while the daemon is failing, which is when it is needed most.
+func TestWatchContinuesAfterDaemonError(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	socket := serving(t, again{asked: make(chan struct{}, 1), end: cancel})
+	socket := serving(t, failOnceSource{asked: make(chan struct{}, 1), end: cancel})
 	cmd := newStatusCmd()
 	var out bytes.Buffer
 	cmd.SetOut(&out)

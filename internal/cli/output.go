@@ -23,7 +23,7 @@ func printJSON(w io.Writer, v any) error {
 	return nil
 }
 
-// show prints v as JSON, or as text. Where something is bad the exit status is 1.
+// show prints v as JSON or as text. If bad is set, the exit status is 1.
 func show(cmd *cobra.Command, v any, bad bool, text func(page)) error {
 	p := newPage(cmd)
 	if !p.json {
@@ -37,8 +37,7 @@ func show(cmd *cobra.Command, v any, bad bool, text func(page)) error {
 	return nil
 }
 
-// page is where a command answers: for programs, or for people, in lines of so many
-// columns, or as long as they come where that is 0 (-o wide).
+// page is a command's output: JSON, or text that is wrapped at columns. 0 disables wrapping (-o wide).
 type page struct {
 	io.Writer
 	columns int
@@ -66,7 +65,7 @@ func addJSONFlag(cmd *cobra.Command) { cmd.Flags().Bool("json", false, "the same
 
 func (p page) wide() bool { return p.columns == 0 }
 
-// say writes a sentence; the lines after its first are indented by two.
+// say prints wrapped text, with continuation lines indented by two.
 func (p page) say(format string, args ...any) {
 	for i, line := range wrap(fmt.Sprintf(format, args...), p.columns, 2) {
 		if i > 0 {
@@ -76,8 +75,7 @@ func (p page) say(format string, args ...any) {
 	}
 }
 
-// wrap breaks a text at its spaces into lines of so many columns; those after the
-// first are shorter by indent. A word that is longer stays whole.
+// wrap breaks text at spaces into lines of at most columns; those after the first are shorter by indent. It never splits a word.
 func wrap(text string, columns, indent int) []string {
 	var lines []string
 	line := ""
@@ -110,11 +108,10 @@ func displayWidth(text string) int {
 	return total
 }
 
-// leastText is how narrow a last column may become before it has lines of its own.
-const leastText = 24
+// minTextColumn is the narrowest last column. With less room, its text moves to lines of its own.
+const minTextColumn = 24
 
-// table writes rows of cells in columns. The last column is text that goes on in the
-// next line where the page ends.
+// table prints aligned rows. The last column wraps at the page's width.
 func table(p page, header string, rows [][]string) {
 	rows = append([][]string{strings.Fields(header)}, rows...)
 	last := len(rows[0]) - 1
@@ -127,7 +124,7 @@ func table(p page, header string, rows [][]string) {
 		at += widths[i] + 2
 	}
 	room := p.columns - at
-	below := !p.wide() && room < leastText
+	below := !p.wide() && room < minTextColumn
 	if p.wide() {
 		room = 0
 	}
@@ -155,7 +152,7 @@ func table(p page, header string, rows [][]string) {
 	}
 }
 
-// singleLine keeps foreign text from starting a line. The screen escapes all other control characters.
+// singleLine keeps untrusted text from starting a line. The screen escapes all other control characters.
 func singleLine(text string) string { return strings.ReplaceAll(text, "\n", `\n`) }
 
 // zonedDateTime has a numeric zone, because abbreviations such as CST are ambiguous.

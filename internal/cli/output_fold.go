@@ -5,15 +5,15 @@ import (
 	"unicode/utf8"
 )
 
-// Fold returns a record as lines of the page's width. Those after the first begin with lead.
-// Foreign text never starts a line. A word that fits no line is split, or the terminal would do it without a lead.
+// Fold wraps a record to the page's width, starting each continuation line with lead. Untrusted text never starts a
+// line. An overlong word is split, because the terminal would split it without the lead.
 func (p page) Fold(text, lead string) string {
 	rest := singleLine(text)
 	if p.wide() {
 		return rest + "\n"
 	}
 	// Escapes take columns, so they cannot be left to the screen.
-	rest = strings.TrimRight(strings.ReplaceAll(harmless([]byte(rest)), "\t", " "), " ")
+	rest = strings.TrimRight(strings.ReplaceAll(escapeControls([]byte(rest)), "\t", " "), " ")
 	var out strings.Builder
 	for room := p.columns; ; room = p.columns - displayWidth(lead) {
 		end := fitting(rest, room)
@@ -28,7 +28,7 @@ func (p page) Fold(text, lead string) string {
 	}
 }
 
-// fitting returns the length in bytes of the longest prefix of text that fits so many columns.
+// fitting returns the length in bytes of the longest prefix of text that fits into columns.
 func fitting(text string, columns int) int {
 	for i, r := range text {
 		if columns--; r >= utf8.RuneSelf {

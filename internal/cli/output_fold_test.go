@@ -37,8 +37,8 @@ func TestRecordsFitThePage(t *testing.T) {
 	event := control.Event{Seq: 1, Time: time.Now().Add(-time.Minute), Kind: "route", Service: service, What: "announced", Detail: longText()}
 	appendToJournal(t, dir, "lb-shanghai-1", event)
 	for command, lines := range map[string]int{
-		"events --socket " + serving(t, &moving{events: []control.Event{event}}): 1,
-		"audit show --service " + service + " --dir " + dir:                      4,
+		"events --socket " + serving(t, &fakePair{events: []control.Event{event}}): 1,
+		"audit show --service " + service + " --dir " + dir:                        4,
 	} {
 		var narrow, wide bytes.Buffer
 		run(strings.Fields(command), &narrow, &narrow)

@@ -15,7 +15,7 @@ import (
 func newPlanCmd() *cobra.Command {
 	var fail []string
 	var each, file string
-	cmd := asks(prints(&cobra.Command{
+	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
 		Use:   "plan (--fail WHAT ... | --each node|site)",
 		Short: "Show what failures would do, from the live cluster or from a file alone",
 		Long: `Show what failures would do. WHAT is node:NAME, site:NAME, service:NAME@NODE,
@@ -168,7 +168,7 @@ func printOutlook(w page, o services.Outlook) {
 			note = "moves"
 		case e.OneSite:
 			note = "stays, and only one site is left that can serve it"
-		case len(o.Fail) == 0: // a reload leaves most as it is
+		case len(o.Fail) == 0: // a reload leaves most services unchanged
 			continue
 		}
 		rows = append(rows, []string{e.Service, dash(e.Before), dash(e.After), note})

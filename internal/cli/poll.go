@@ -12,7 +12,7 @@ import (
 
 const (
 	pollInterval     = 200 * time.Millisecond
-	progressInterval = time.Second // least time between two progress reports
+	progressInterval = time.Second // minimum time between two progress reports
 	maxProgressLines = 8           // more conditions than this are summarised in one line
 	maxTimeoutLines  = 20
 )

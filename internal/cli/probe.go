@@ -16,7 +16,7 @@ import (
 func newProbeCmd() *cobra.Command {
 	var o clientprobe.Options
 	var asJSON bool
-	cmd := prints(&cobra.Command{
+	cmd := withOutputFlag(&cobra.Command{
 		Use:   "probe VIP:PORT",
 		Short: "Measure outages and connection resets as a client sees them",
 		Long: `Open short TCP connections to a VIP and hold others open. Print outages and lost

@@ -11,7 +11,7 @@ import (
 	"rhid/services"
 )
 
-// preview shows what a reload would do, with a configuration unless that is empty.
+// preview shows what a reload would do. A non-empty configuration is used in place of the daemon's file.
 func preview(cmd *cobra.Command, configuration string) error {
 	foresee := func([]string) (services.Outlook, error) { return client(cmd).Preview(cmd.Context(), configuration) }
 	return showPlans(newPage(cmd), [][]string{nil}, foresee)
@@ -21,7 +21,7 @@ func newReloadCmd() *cobra.Command {
 	var request control.ReloadRequest
 	var dry bool
 	var wait time.Duration
-	cmd := asks(&cobra.Command{
+	cmd := withSocketFlag(&cobra.Command{
 		Use:   "reload",
 		Short: "Reload the configuration atomically",
 		Args:  cobra.NoArgs,
@@ -85,7 +85,7 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 }
 
 func newConfirmCmd() *cobra.Command {
-	return asks(&cobra.Command{
+	return withSocketFlag(&cobra.Command{
 		Use:   "confirm",
 		Short: "Keep the configuration of rhid reload --confirm on this node",
 		Args:  cobra.NoArgs,

@@ -12,7 +12,7 @@ func newReportCmd() *cobra.Command {
 	var detail string
 	var count uint64
 	var latency time.Duration
-	cmd := asks(&cobra.Command{
+	cmd := withSocketFlag(&cobra.Command{
 		Use:   "report SERVICE ok|fail",
 		Short: "Submit application results to a passive health check (type report)",
 		Long: `Submit an application's results for a service on this host. The service's check

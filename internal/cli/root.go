@@ -41,8 +41,8 @@ func newRootCmd(build Build) *cobra.Command {
 	return root
 }
 
-// asks declares where the daemon is, for a command that asks it.
-func asks(cmd *cobra.Command) *cobra.Command {
+// withSocketFlag adds --socket to a command that calls the daemon.
+func withSocketFlag(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().String("socket", defaultSocket, "control socket of the daemon")
 	return cmd
 }
@@ -51,8 +51,8 @@ func client(cmd *cobra.Command) *control.Client {
 	return control.NewClient(cmd.Flag("socket").Value.String())
 }
 
-// prints declares the forms in which a command answers; see newPage.
-func prints(cmd *cobra.Command) *cobra.Command {
+// withOutputFlag adds --output; see newPage.
+func withOutputFlag(cmd *cobra.Command) *cobra.Command {
 	output := cmd.Flags().StringP("output", "o", "table", "table, wide or json")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if !slices.Contains(outputs(), *output) {
@@ -64,11 +64,10 @@ func prints(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// outputs are the forms of an answer: lines of 80 columns, all there is to say in
-// lines as long as they come, and what programs read.
+// outputs returns the output formats: text wrapped at 80 columns, unwrapped text with all details, and JSON.
 func outputs() []string { return []string{"table", "wide", "json"} }
 
-// must is for errors that only a mistake in this program can cause.
+// must panics on an error that only a programming mistake can cause.
 func must(err error) {
 	if err != nil {
 		panic(err)

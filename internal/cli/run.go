@@ -122,7 +122,7 @@ func runDaemon(ctx context.Context, opts daemon.Options) error {
 				}
 				select {
 				case to <- struct{}{}:
-				default: // one is waiting already
+				default: // a request is already queued
 				}
 			}
 		}
@@ -130,10 +130,10 @@ func runDaemon(ctx context.Context, opts daemon.Options) error {
 	return daemon.Run(ctx, opts)
 }
 
-// guardName is the command that the daemon runs itself as.
+// guardName is the subcommand that the daemon starts as its lease guard.
 const guardName = "lease-guard"
 
-// newGuardCmd returns what takes routes out when its parent, the daemon, fails.
+// newGuardCmd returns the command that removes the routes when its parent, the daemon, fails.
 func newGuardCmd() *cobra.Command {
 	var s kernel.Settings
 	cmd := &cobra.Command{

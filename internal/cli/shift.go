@@ -57,7 +57,7 @@ func (w *waiter) checkShiftInForce() error {
 	return nil
 }
 
-// pendingShift says what a service's shift has yet to achieve. Only the shift's own command waits for an operator's steps.
+// pendingShift describes what a service's shift has yet to achieve. Only the shift's own command waits for an operator's steps.
 func (w *waiter) pendingShift(s *control.Service) []string {
 	shift := s.Shift
 	if shift == nil || !shift.Ramp && !w.shift {

@@ -16,7 +16,7 @@ import (
 
 func newStatusCmd() *cobra.Command {
 	var watch bool
-	cmd := asks(prints(&cobra.Command{
+	cmd := withSocketFlag(withOutputFlag(&cobra.Command{
 		Use:   "status [services|routes|paths|neighbours|nodes|names]",
 		Short: "Show alarms, active nodes, routes and sessions",
 		Long: `Shows alarms first, then the active nodes of each service. Healthy rows are
@@ -48,7 +48,7 @@ In shadow mode, "services" compares each election with the real active node.`,
 	return cmd
 }
 
-// watchStatus shows the status every second, and waits for a daemon that is away.
+// watchStatus prints the status every second, and keeps trying while the daemon is unreachable.
 func watchStatus(cmd *cobra.Command, c *control.Client, p page, args []string) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -68,7 +68,7 @@ func watchStatus(cmd *cobra.Command, c *control.Client, p page, args []string) e
 	}
 }
 
-// many is how much of one kind, with nothing wrong in it, is counted and not listed.
+// many is the number of rows of one kind above which they are summarised instead of listed.
 const many = 12
 
 func printStatus(p page, s control.Status, parts []string, now time.Time) {
@@ -143,8 +143,7 @@ func printHead(p page, s control.Status, now time.Time) {
 
 func short(digest string) string { return digest[:min(12, len(digest))] }
 
-// printServices lists what is out of the ordinary first; the rest is counted where
-// it is much, unless it is asked for.
+// printServices lists abnormal services first. Healthy ones are only counted if there are many, unless list is set.
 func printServices(p page, s control.Status, list bool, now time.Time) {
 	var odd, rows [][]string
 	for i := range s.Services {
@@ -185,7 +184,7 @@ func printServices(p page, s control.Status, list bool, now time.Time) {
 	fmt.Fprintln(p)
 }
 
-// marked adds to a state what else its checks say.
+// marked appends the degraded and maintenance flags to a state.
 func marked(state fmt.Stringer, degraded, maintenance bool) string {
 	text := state.String()
 	if degraded {
@@ -260,8 +259,8 @@ func routeRow(prefix, target string, st announce.RouteStatus, now time.Time) []s
 	return []string{prefix, target, wanted, actual, strings.Join(places, ", ")}
 }
 
-// actualText says where a route is, by its places: what no place has is not there,
-// whatever rhid has done for it.
+// actualText summarises where a route is present. A route that no router or interface has counts as absent, even if
+// rhid has sent it.
 func actualText(st *announce.RouteStatus) string {
 	there := 0
 	for _, p := range st.Places {
@@ -279,8 +278,7 @@ func actualText(st *announce.RouteStatus) string {
 	}
 }
 
-// printNeighbours lists the routers; those that are well are counted where they are
-// many.
+// printNeighbours lists the routers. Healthy ones are only counted if there are many, unless list is set.
 func printNeighbours(p page, s control.Status, list bool, now time.Time) {
 	var rows [][]string
 	header := "NEIGHBOUR STATE SINCE SENT NOTE"

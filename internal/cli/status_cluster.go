@@ -10,7 +10,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// printCluster shows who is there and, where that is not everybody, who sees whom.
+// printCluster prints the members, and their connectivity if some live nodes cannot see each other.
 func printCluster(p page, s control.Status, now time.Time) {
 	var rows [][]string
 	header := "HOST SITE STATE SINCE TAKEN-OVER ANNOUNCES"

@@ -14,15 +14,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// screen writes lines that a terminal takes for text and nothing else: names in
-// certificates, answers and reasons must neither move its cursor nor turn its letters
-// round. What would is written as \u001b, which means the same in JSON. On a terminal
-// it colours lines by what they begin with: alarms red, headers of tables bold.
+// screen is a writer that escapes terminal control characters, so that certificate names, responses and reasons cannot
+// move the cursor or reverse the text direction. It writes them in the form \u001b, which has the same meaning in JSON.
+// On a terminal it prints alarms in red and table headers in bold.
 type screen struct {
 	w        io.Writer
-	terminal bool   // that understands more than text
+	terminal bool   // supports escape sequences
 	mono     bool   // no colours (no-color.org)
-	line     []byte // the beginning of one that has not ended
+	line     []byte // the incomplete last line
 
 	multiline []string // arguments with a line break, which is escaped wherever a message repeats them
 }
@@ -74,18 +73,18 @@ const (
 )
 
 var (
-	alarming = regexp.MustCompile(`^(ALARM|OVER CAPACITY|rhid:) `)
-	heading  = regexp.MustCompile(`^[A-Z][A-Z/-]+( +[A-Z][A-Z/-]+)+\n$`)
+	alarmLine = regexp.MustCompile(`^(ALARM|OVER CAPACITY|rhid:) `)
+	heading   = regexp.MustCompile(`^[A-Z][A-Z/-]+( +[A-Z][A-Z/-]+)+\n$`)
 )
 
-// end writes the line as far as it has come.
+// end flushes the current line.
 func (s *screen) end() error {
-	text := harmless(s.line)
+	text := escapeControls(s.line)
 	s.line = s.line[:0]
 	colour := ""
 	switch {
 	case !s.terminal || s.mono:
-	case alarming.MatchString(text):
+	case alarmLine.MatchString(text):
 		colour = red
 	case heading.MatchString(text):
 		colour = bold
@@ -97,7 +96,7 @@ func (s *screen) end() error {
 	return err
 }
 
-func harmless(line []byte) string {
+func escapeControls(line []byte) string {
 	if !slices.ContainsFunc(line, func(c byte) bool { return c > '~' || c < ' ' && c != '\n' }) {
 		return string(line)
 	}
@@ -107,7 +106,7 @@ func harmless(line []byte) string {
 		switch {
 		case r == utf8.RuneError && size == 1:
 			fmt.Fprintf(&out, `\x%02x`, line[0])
-		case acts(r):
+		case isTerminalControl(r):
 			fmt.Fprintf(&out, `\u%04x`, r)
 		default:
 			out.Write(line[:size])
@@ -117,9 +116,9 @@ func harmless(line []byte) string {
 	return out.String()
 }
 
-// acts says whether a terminal does something at r instead of showing it: control
-// characters but line end and tab, and those that change the direction.
-func acts(r rune) bool {
+// isTerminalControl reports whether a terminal interprets r instead of showing it: control characters other than
+// newline and tab, bidirectional controls, and the line and paragraph separators.
+func isTerminalControl(r rune) bool {
 	return r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
 }
 

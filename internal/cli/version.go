@@ -41,7 +41,7 @@ func (b buildInfo) String() string {
 }
 
 func newVersionCmd(build Build) *cobra.Command {
-	return prints(&cobra.Command{
+	return withOutputFlag(&cobra.Command{
 		Use:   "version",
 		Short: "Show the version",
 		Args:  cobra.NoArgs,

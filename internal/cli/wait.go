@@ -18,7 +18,7 @@ import (
 // waiter implements --wait: it follows the services that a command affects until their routes are in place.
 type waiter struct {
 	client  *control.Client
-	before  *control.Status // the command
+	before  *control.Status // the status before the command
 	subject string          // as in an intent
 	target  string          // the node or site:NAME of a switch
 	drain   bool            // wait only until the subject can be stopped
@@ -119,7 +119,7 @@ func (w *waiter) selectAffected(ctx context.Context) error {
 	return nil
 }
 
-// targetRefusal says why the target of a switch is not elected, if so.
+// targetRefusal explains why the target of a switch is not elected, if so.
 func (w *waiter) targetRefusal(ctx context.Context, s *control.Service) ([]string, error) {
 	subject, target := newScope(&w.status, w.subject), scope{nodes: []string{w.target}}
 	if services.ParseTarget(w.target).Kind == services.SubjectSite {

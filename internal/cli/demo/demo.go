@@ -23,15 +23,15 @@ import (
 // Options of a demonstration.
 type Options struct {
 	Exe  string    // the rhid binary
-	Keep bool      // go on after the script, until ctx ends
-	Web  bool      // each host serves its page
-	Out  io.Writer // what people see
+	Keep bool      // continue after the script, until ctx ends
+	Web  bool      // each node serves its status page
+	Out  io.Writer // receives the output
 
 	Verbose bool // also print every route change
 }
 
 const (
-	limit      = 2 * time.Minute // of one step, also on a slow machine
+	limit      = 2 * time.Minute // for one step; generous for slow machines
 	routerAddr = "127.100.0.1"
 	routerASN  = 65000
 	hostASN    = 65010
@@ -46,10 +46,10 @@ func nodes() []node {
 	}
 }
 
-type business struct{ name, vip, order string }
+type demoService struct{ name, vip, order string }
 
-func businesses() []business {
-	return []business{
+func demoServices() []demoService {
+	return []demoService{
 		{"atm", "10.255.0.10/32", "a1, a2, b1, b2"},
 		{"pos", "10.255.0.20/32", "a2, a1, b2, b1"},
 		{"counter", "10.255.0.30/32", "b1, b2, a1, a2"},
@@ -72,7 +72,7 @@ type line struct {
 	what, seen string
 }
 
-// Run shows the script and returns an error when a step did not happen.
+// Run plays the script, and returns an error if a step does not have its expected effect.
 func Run(ctx context.Context, opts Options) (err error) {
 	dir, err := os.MkdirTemp("", "rhid-demo-")
 	if err != nil {
@@ -105,7 +105,7 @@ func (d *demo) build(ctx context.Context) error {
 	for _, p := range nodes() {
 		set.Hosts = append(set.Hosts, router.Host{Name: p.name, Address: netip.MustParseAddr(p.addr), ASN: hostASN})
 		d.hosts[p.name] = &host{exe: d.opts.Exe, name: p.name, file: d.file(), dir: d.dir}
-		for _, b := range businesses() {
+		for _, b := range demoServices() {
 			srv, err := newBackend(ctx, p.addr, d.ports.service[b.name])
 			if err != nil {
 				return err
@@ -128,7 +128,7 @@ func (d *demo) build(ctx context.Context) error {
 		d.say("  %s in %-8s %s", p.name, p.site, p.addr)
 	}
 	d.say("Four services, each with its VIP and failover order:")
-	for _, b := range businesses() {
+	for _, b := range demoServices() {
 		d.say("  %-8s %-15s %s", b.name, b.vip, b.order)
 	}
 	if d.opts.Web {
@@ -146,8 +146,8 @@ func (d *demo) keys() string { return filepath.Join(d.dir, "gossip.keys") }
 
 func (d *demo) file() string { return filepath.Join(d.dir, "rhid.yaml") }
 
-// configure writes the configuration, one for all hosts. VIPs stay off the host (bind:
-// never), because putting them there needs root. There is no damping.
+// configure writes the configuration that all nodes share. VIPs are not bound (bind: never), because that needs root.
+// Damping is off.
 func (d *demo) configure(announcers string) error {
 	if _, err := os.Stat(d.keys()); err != nil {
 		if err := cluster.WriteKeys(d.keys(), [][]byte{cluster.GenerateKey()}); err != nil {
@@ -171,7 +171,7 @@ sites: [{name: beijing}, {name: shanghai}]
 `, n.name, n.site, n.addr, filepath.Join(d.dir, n.name), routerAddr, routerASN, d.ports.bgp, n.addr)
 	}
 	text += "checks:\n  web: {type: http, path: /health, interval: 500ms, timeout: 450ms, fall: 2, rise: 2}\nservices:\n"
-	for _, b := range businesses() {
+	for _, b := range demoServices() {
 		text += fmt.Sprintf(`  - {name: %s, vips: [%s], order: [%s], announcers: %s, failback: {delay: 2s},
      damping: {penalty: 0}, check: web, servers: {addresses: ["self:%d"]}}
 `, b.name, b.vip, b.order, announcers, d.ports.service[b.name])
@@ -184,13 +184,13 @@ sites: [{name: beijing}, {name: shanghai}]
 
 func (d *demo) say(format string, args ...any) { fmt.Fprintf(d.opts.Out, format+"\n", args...) }
 
-// cleanup ends everything; after a failure it shows what the daemons said.
+// cleanup stops everything. After a failure it prints the daemons' logs.
 func (d *demo) cleanup(failed error) error {
 	var errs []error
 	for _, p := range nodes() {
 		if h := d.hosts[p.name]; h != nil {
 			if h.done != nil {
-				_ = h.signal(syscall.SIGKILL) // unless it has ended
+				_ = h.signal(syscall.SIGKILL) // fails if it has already exited
 			}
 			errs = append(errs, h.ended())
 			if failed != nil && !errors.Is(failed, context.Canceled) {

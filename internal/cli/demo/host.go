@@ -19,10 +19,10 @@ import (
 type host struct {
 	exe, name, file, dir string
 	process              *os.Process
-	done                 chan error // nil: there is no daemon
+	done                 chan error // nil if no daemon is running
 }
 
-// start starts the daemon, once the one before has ended.
+// start waits for the previous daemon to exit, and starts a new one.
 func (h *host) start() error {
 	if err := h.ended(); err != nil {
 		return err
@@ -52,8 +52,7 @@ func (h *host) signal(s syscall.Signal) error {
 	return nil
 }
 
-// ended waits for a daemon that was told to end. One that was asked to must have done
-// so in order.
+// ended waits for a signalled daemon to exit. A non-zero exit status is an error; death by a signal is not.
 func (h *host) ended() error {
 	if h.done == nil {
 		return nil
@@ -90,7 +89,7 @@ func newBackend(ctx context.Context, addr string, port int) (*backend, error) {
 		}
 		fmt.Fprintln(w, "ok")
 	})}
-	go b.srv.Serve(l) //nolint:errcheck // it ends with Close, and tells nothing else
+	go b.srv.Serve(l) //nolint:errcheck // it returns only after Close
 	return b, nil
 }
 
@@ -133,7 +132,7 @@ func freePorts(ctx context.Context) (ports, error) {
 	take(&p.bgp)
 	take(&p.gossip)
 	take(&p.web)
-	for _, b := range businesses() {
+	for _, b := range demoServices() {
 		var n int
 		take(&n)
 		p.service[b.name] = n

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// step is one cause and what the router must see of it.
+// step is one action and its expected effect at the router.
 type step struct {
 	what string
 	do   func() error
@@ -15,7 +15,7 @@ type step struct {
 	want holders
 }
 
-// holders are who announces the four services, best first: "atm" → "a1".
+// holders maps each service to the nodes that announce it: "atm" → "a1".
 type holders map[string]string
 
 func bound(change ...string) holders {
@@ -28,7 +28,7 @@ func bound(change ...string) holders {
 
 func everyone() holders {
 	h := holders{}
-	for _, b := range businesses() {
+	for _, b := range demoServices() {
 		h[b.name] = "a1 a2 b1 b2"
 	}
 	return h
@@ -75,7 +75,7 @@ func (d *demo) play(ctx context.Context, s step) error {
 }
 
 func (h holders) hold(rows map[string]string) bool {
-	for _, b := range businesses() {
+	for _, b := range demoServices() {
 		if from(rows, b.vip) != h[b.name] {
 			return false
 		}
@@ -83,7 +83,7 @@ func (h holders) hold(rows map[string]string) bool {
 	return true
 }
 
-// each does something to hosts.
+// each returns an action that applies do to the named hosts.
 func (d *demo) each(do func(*host) error, names ...string) func() error {
 	return func() error {
 		for _, n := range names {
@@ -101,7 +101,7 @@ func (d *demo) signal(s syscall.Signal, names ...string) func() error {
 	return d.each(func(h *host) error { return h.signal(s) }, names...)
 }
 
-// bind lets every service be announced by one host only.
+// bind reconfigures every service to have one announcer.
 func (d *demo) bind() error {
 	if err := d.configure("1"); err != nil {
 		return err

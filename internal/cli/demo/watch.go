@@ -19,7 +19,7 @@ type watcher struct {
 	start  time.Time
 
 	mu    sync.Mutex
-	rows  map[string]string // what is known of a path, by prefix and host
+	rows  map[string]string // route attributes, by prefix and node
 	at    time.Time         // of the newest change
 	grown chan struct{}     // closed and replaced at every change
 }

@@ -156,7 +156,7 @@ func (c *check) exec(argv ...string) {
 
 var addressLike = regexp.MustCompile(`[0-9]+(\.[0-9]+){3}|[0-9A-Fa-f]*(:[0-9A-Fa-f]*){2,}`)
 
-// asksVIP keeps the VIP local where a check connects to it: a standby could never become healthy otherwise.
+// asksVIP keeps the VIP bound if a check connects to it: a standby could never become healthy otherwise.
 func (in *instance) asksVIP(c *check, command string) {
 	for _, word := range addressLike.FindAllString(command, -1) {
 		if a, err := netip.ParseAddr(word); err == nil && in.hasVIP(a) && in.bind != "never" {

@@ -182,7 +182,7 @@ func (d *directive) boolean(absent bool) bool {
 	return false
 }
 
-// reasons say why directives are not translated.
+// reasons explain why directives are not translated.
 type reasons []struct {
 	keywords string // separated by spaces
 	text     string

@@ -29,8 +29,8 @@ type Node struct {
 	Address netip.Addr
 }
 
-// Options are what the source files cannot tell. They take precedence over the files;
-// a value that neither gives is written as TODO.
+// Options supply what the source files do not contain. They take precedence over the files; a value that neither gives
+// is written as TODO.
 type Options struct {
 	Nodes     []Node // one for each file, in order; further nodes get the first file's services
 	Routers   []netip.Addr
@@ -82,7 +82,7 @@ type cluster struct {
 	notify   []*notifier
 }
 
-// host is what one node's files say.
+// host is the translation of one node's files.
 type host struct {
 	file       string // empty for a node that only --node names
 	files      []string
@@ -114,7 +114,7 @@ type instance struct {
 	host     *host
 	name     string
 	vips     []netip.Prefix
-	noVIPs   string // why the files do not tell the VIPs
+	noVIPs   string // why the VIPs cannot be derived from the files
 	priority int    // keepalived's, with all checks passing
 	master   bool
 	med      int // -1 where the source has none

@@ -13,7 +13,7 @@ type keepalivedParser struct {
 	*tree
 	node       string // for @ conditions
 	parameters map[string]string
-	includes   []*directive // kept apart, because an include can stand in any block
+	includes   []*directive // kept apart, because an include can appear in any block
 }
 
 var (

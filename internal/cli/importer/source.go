@@ -120,7 +120,7 @@ func (s *source) locate(from, path string) string {
 	return path
 }
 
-// includeError says which directive named a file that cannot be read.
+// includeError adds the directive that named an unreadable file to the error.
 func includeError(d *directive, err error) error {
 	if _, unreadable := errors.AsType[*os.PathError](err); unreadable {
 		return d.errorf("%s: %v; copy the node's whole configuration directory", d.keyword(), err)

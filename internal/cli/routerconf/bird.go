@@ -37,8 +37,8 @@ func list(ps []permit) string {
 	return strings.Join(out, ", ")
 }
 
-// birdTransport says how a node on another host is reached. BIRD takes iBGP for multihop
-// by default, and multihop BFD needs a source address.
+// birdTransport writes how a node on another host is reached. BIRD treats iBGP as multihop by default, and multihop BFD
+// needs a source address.
 func birdTransport(t *text, s session) {
 	if s.isLinkLocal() {
 		t.line("  interface %q;", s.link)

@@ -13,7 +13,7 @@ import (
 
 const mainTable = 254
 
-// host is a node whose VIPs go out as kernel routes.
+// host is a node whose VIPs are announced as kernel routes.
 type host struct {
 	options  Options
 	node     string
@@ -137,8 +137,8 @@ func frrCost(t *text, h host) {
 	}
 }
 
-// frrCost6 is the cost of IPv6 routes. The kernel takes no next hop over lo there:
-// each tier has a device of its own, or all ranks the same cost.
+// frrCost6 writes the cost of IPv6 routes. The kernel accepts no IPv6 next hop over lo, so each tier needs its own
+// device; otherwise all ranks have the same cost.
 func frrCost6(t *text, h host) {
 	for i, device := range h.devices {
 		t.line("route-map RHID-OSPF6 permit %d", 10*(i+1))

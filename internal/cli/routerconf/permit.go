@@ -13,8 +13,8 @@ import (
 // most keep it down until an operator clears it.
 const limitRestartMinutes = 1
 
-// permit lets prefixes of a block pass that are at least so long: of an allow-list's
-// block, so that one more service changes nothing at the router, or just the VIP.
+// permit is a prefix-list entry: a block and a minimum prefix length. The block comes from an allow-list, so that a new
+// service needs no change at the router, or else is the VIP itself.
 type permit struct {
 	netip.Prefix
 	least int
@@ -29,7 +29,7 @@ func (p permit) ranged() string {
 	return fmt.Sprintf("%s ge %d", p, p.least)
 }
 
-// permits adds what a VIP needs, as the narrowest list that has it says.
+// permits adds the entry for a VIP, using the first list that covers it.
 func permits(have []permit, vip netip.Prefix, lists ...[]netip.Prefix) []permit {
 	p := permit{vip, vip.Bits()}
 	for _, list := range lists {
@@ -46,7 +46,7 @@ func permits(have []permit, vip netip.Prefix, lists ...[]netip.Prefix) []permit 
 	return append(have, p)
 }
 
-// allowed are the lists that bind a node, the narrowest first.
+// allowed returns the allow-lists that apply to a node, narrowest first.
 func allowed(cfg *config.Config, n *config.Node) [][]netip.Prefix {
 	lists := [][]netip.Prefix{n.Allow}
 	for i := range cfg.Sites {
@@ -71,16 +71,16 @@ func (r *router) addVIPs(cfg *config.Config, n config.Node, of config.Router) {
 	}
 }
 
-// family is what there is to say of one address family.
+// family holds the names, VIPs and sessions of one address family.
 type family struct {
 	name, short string // "ipv4" and "4"
 	ip, list    string // "ip" and its list of VIPs, as FRR and Cisco call them
 	ospf        string // FRR's daemon
 	vips        []permit
-	sessions    []session // those with a BGP router that carry it
+	sessions    []session // the sessions that carry this family
 }
 
-// families returns those that have VIPs.
+// families returns the address families that have VIPs.
 func families(vips []permit) []family {
 	out := []family{
 		{name: "ipv4", short: "4", ip: "ip", list: "RHID-VIPS", ospf: "ospf"},
@@ -96,15 +96,15 @@ func families(vips []permit) []family {
 	return slices.DeleteFunc(out, func(f family) bool { return f.vips == nil })
 }
 
-// prefixList is the list of VIPs for FRR and Cisco.
+// prefixList writes the VIP prefix list for FRR and Cisco.
 func (f *family) prefixList(t *text) {
 	for i, p := range f.vips {
 		t.line("%s prefix-list %s seq %d permit %s", f.ip, f.list, 5*(i+1), p.ranged())
 	}
 }
 
-// peerOf is how a router names a host. Which address the host takes towards a router of
-// another family may not be known: then there is a word that no router accepts.
+// peerOf returns the address or interface by which a router names a host. If the host's address in the router's family
+// is unknown, it returns a placeholder that no router accepts.
 func peerOf(n config.Node, r config.Router, o Options) string {
 	switch {
 	case r.Interface != "":

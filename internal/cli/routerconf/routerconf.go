@@ -1,5 +1,4 @@
-// Package routerconf writes the other side's configuration: what a router, or the
-// routing daemon beside rhid, must be told so that it fits rhid's own.
+// Package routerconf generates the configuration that a router, or the routing daemon on a node, needs in order to work with rhid.
 package routerconf
 
 import (
@@ -14,7 +13,7 @@ import (
 	"rhid/internal/config"
 )
 
-// What text is written for.
+// The vendors and sides for which configuration is generated.
 const (
 	FRR    = "frr"
 	BIRD   = "bird"
@@ -32,7 +31,7 @@ const (
 	SideBoth   = "both"
 )
 
-// Vendors are all that text is written for.
+// Vendors returns the supported vendors.
 func Vendors() []string { return []string{FRR, BIRD, Cisco, Huawei, H3C, NXOS, EOS, Junos} }
 
 // Options choose what to write.
@@ -40,7 +39,7 @@ type Options struct {
 	For  string // one of Vendors
 	Via  string // config.ViaBGP or config.ViaKernel
 	Side string // SideHost, SideRouter or SideBoth; BGP has no host's side
-	Node string // the host; all that concern a router where it is empty
+	Node string // one node; empty means all
 	// Routers are names or addresses of BGP neighbours that are one router; by
 	// default each name is a router.
 	Routers []string
@@ -51,8 +50,7 @@ type Options struct {
 	FRRVersion      string // with OSPF: as "7.5.1"; empty for 8.1 or later
 	BIRDVersion     string // with BFD: as "2.0.7"; empty for 2.0.8 or later
 
-	// Password returns the MD5 password of a router's sessions. Without it, the
-	// text says where it is.
+	// Password returns the MD5 password of a router's sessions. If it is nil, the output names the password's source instead.
 	Password func(config.Router) (string, error)
 	// BFDKey does the same for the BFD key, which is printed for BIRD only.
 	BFDKey func(*config.BFD) (string, error)
@@ -147,7 +145,7 @@ func routersOf(cfg *config.Config, o Options) ([]router, error) {
 				continue
 			}
 			if r.Interface != "" && o.For != FRR {
-				continue // only FRR is known to do without addresses as rhid does
+				continue // unnumbered sessions are generated only for FRR
 			}
 			s, err := newSession(cfg, n, r, o)
 			if err != nil {
@@ -202,7 +200,7 @@ func (s *session) hasMultihopBFD() bool {
 	return b != nil && (s.router.Multihop > 0 || b.Multihop == config.BFDMultihopAlways)
 }
 
-// isOnLink reports whether the settings imply a shared link. iBGP has no multihop key that would tell.
+// isOnLink reports whether the settings imply a shared link. iBGP has no multihop key to indicate that.
 func (s *session) isOnLink() bool {
 	hasSingleHopBFD := s.router.BFD != nil && !s.hasMultihopBFD()
 	return s.link != "" || s.router.TTLSecurity || hasSingleHopBFD
@@ -210,12 +208,12 @@ func (s *session) isOnLink() bool {
 
 func (s *session) carries(family string) bool { return slices.Contains(s.router.Families, family) }
 
-// extended says whether IPv4 VIPs have an IPv6 next hop (RFC 8950).
+// extended reports whether IPv4 VIPs have an IPv6 next hop (RFC 8950).
 func (s *session) extended() bool {
 	return s.carries("ipv4") && (!s.router.Address.Is4() && !s.router.NextHop.Is4() || s.router.NextHop.Is6())
 }
 
-// families are those that some session of the router carries.
+// families returns the address families that some session of the router carries.
 func (r *router) families() []family {
 	out := families(r.vips)
 	for i := range out {

@@ -229,9 +229,8 @@ func TestFRRImportTableRankChanges(t *testing.T) {
 	}
 }
 
-// TestRouterThatIsNoPlainIPv4Neighbour: the text named the host by an address that
-// the router never hears from, or had nothing to say.
-func TestRouterThatIsNoPlainIPv4Neighbour(t *testing.T) {
+// Unnumbered, link-local and IPv6 sessions name the host by the address or interface that the router actually sees.
+func TestNeighbourAddressOfEachSessionKind(t *testing.T) {
 	for router, want := range map[string]string{
 		"interface: eth1":                              " neighbor swp7 interface v6only remote-as 65010\n",
 		`address: "fe80::1%eth1"`:                      " neighbor LINK-LOCAL-ADDRESS-OF-lb1 remote-as 65010\n",

@@ -7,9 +7,9 @@ const (
 	placeholderHop6 = "100::8"
 )
 
-// frrSameHost amends the sessions of an FRR that runs beside rhid. FRR drops a route whose next hop
-// is its own address, in 8.4 even with allow-martian-nexthop, but checks after the import policy.
-// The weight makes it pass on the local route at any rank, so that the upstream routers choose.
+// frrSameHost amends the sessions of an FRR that runs on the node itself. FRR drops a route whose next hop is its own
+// address, in 8.4 even with allow-martian-nexthop, but checks after the import policy. The weight makes it pass on the
+// local route at any rank, so that the upstream routers choose.
 func frrSameHost(t *text, r router) {
 	t.line("! This FRR runs on %s itself, and refuses its own address as a next hop, so the VIPs", r.host)
 	t.line("! get a placeholder. Its other iBGP neighbours need `next-hop-self force`.")
@@ -36,8 +36,8 @@ func frrSameHost(t *text, r router) {
 	t.line("!")
 }
 
-// birdSameHostChannel lets the local route win: BIRD takes its own address for an unreachable
-// next hop, and would prefer any other host's route.
+// birdSameHostChannel lets the local route win: BIRD treats its own address as an unreachable next hop, and would
+// prefer any other host's route.
 const birdSameHostChannel = " preference 200;"
 
 // birdSameHost writes the session options of a BIRD that runs beside rhid, which is on none of its links.

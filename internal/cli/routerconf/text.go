@@ -149,7 +149,7 @@ func (t *text) compareMED(r router, command string) {
 	}
 }
 
-// passwordLine completes command with the session's password, or says in a comment where that is.
+// passwordLine completes command with the session's password, or writes a comment that names its source.
 func (t *text) passwordLine(s session, command string) {
 	switch {
 	case s.password != "":

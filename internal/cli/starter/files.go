@@ -29,7 +29,7 @@ const ConfigName = "rhid.yaml"
 //go:embed rhid.yaml.tmpl
 var configTemplate string
 
-// File is one to write.
+// File is a generated file.
 type File struct {
 	Name, Purpose, Content string
 	Secret                 bool
@@ -91,7 +91,7 @@ func (s *Setup) configuration() (string, *config.Config, error) {
 		return "", nil, err
 	}
 	cfg, err := config.Parse(ConfigName, text.Bytes(), nil)
-	if err != nil { // without its type: the places are in a file that nobody has seen
+	if err != nil { // not wrapped, because the positions refer to a file that the user has not seen
 		return "", nil, errors.New("the flags give an invalid configuration:\n" + position.ReplaceAllString(err.Error(), "  "))
 	}
 	return text.String(), cfg, nil

@@ -11,14 +11,14 @@ import (
 	"strings"
 )
 
-// Answers are the words that a user has given.
+// Answers are the user's unparsed input.
 type Answers struct {
 	Service, Vendor string
 
 	nodes, routers, routerASN, asn, vips, ports []string
 }
 
-// Setup is what they mean.
+// Setup is the parsed form of Answers.
 type Setup struct {
 	Service, Vendor string
 	Nodes           []Node // in takeover order
@@ -50,7 +50,7 @@ func (q *Question) Parse(s *Setup) error {
 	return q.parse(s, *q.Words)
 }
 
-// Questions returns all that has no default.
+// Questions returns the settings that have no default.
 func (a *Answers) Questions() []Question {
 	return []Question{
 		{"node", "a load balancer's host name and address, as `NAME=ADDRESS`; the first is active", "The nodes, the active one first",
@@ -98,7 +98,7 @@ func oneASN(field func(*Setup) *uint32) func(*Setup, []string) error {
 	}
 }
 
-// plainName may stand in YAML between double quotes, and in a router's configuration.
+// plainName matches names that are safe in a double-quoted YAML string and in a router's configuration.
 var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 func parseNode(text string) (Node, error) {
