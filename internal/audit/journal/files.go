@@ -21,24 +21,24 @@ import (
 	"rhid/internal/api/control"
 )
 
-// Keep bounds what is kept on disk.
+// Keep sets the retention limits on disk.
 type Keep struct {
 	Age   time.Duration
 	Bytes int64
 }
 
 const (
-	headFile  = "head"   // says which line was written last
-	suffix    = ".jsonl" // of the other files, named by their first line
-	fileBytes = 2 << 20  // after which a new one begins, as it does after so long …
+	headFile  = "head"   // has the number and hash of the last line written
+	suffix    = ".jsonl" // of the record files, which are named by their first line's number
+	fileBytes = 2 << 20  // a new file starts after this size, or after fileAge
 	fileAge   = 24 * time.Hour
-	lastFiles = 4 // that are read at the start
+	lastFiles = 4 // files that are read at the start
 	hashField = `,"hash":"`
 	hashTail  = len(hashField) + 2*sha256.Size + len(`"}`)
 )
 
-// files are a directory of lines. The head is written after the line that it names is
-// on disk: lines that were cut off at the end are missed.
+// files is a directory of journal files. The head is updated after the line that it names is synced, so that a
+// truncation of the last lines can be detected.
 type files struct {
 	dir  string
 	keep Keep
@@ -50,10 +50,10 @@ type files struct {
 	n     uint64    // of the last line
 	hash  string
 
-	removed uint64 // records up to this one were no longer to be kept
+	removed uint64 // records up to this number were removed by retention
 }
 
-// open finds the last line, and returns the records of the last two files.
+// open finds the last line, and returns the records of the newest files (see lastFiles).
 func (f *files) open() ([]Record, error) {
 	if err := os.Mkdir(f.dir, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("making the directory of the journal: %w", err)
@@ -79,7 +79,7 @@ func (f *files) open() ([]Record, error) {
 			return nil, err
 		}
 	}
-	// What the head names and is not there stays missing: its numbers are not used again.
+	// If the head is ahead of the files, keep the gap visible: its record numbers are not reused.
 	if n, hash := readHead(f.head); n > f.n {
 		f.n = n
 		f.hash = cmp.Or(f.hash, hash)
@@ -87,7 +87,7 @@ func (f *files) open() ([]Record, error) {
 	return old, nil
 }
 
-// load reads a file, and cuts off half a line, as a power loss leaves it.
+// load reads a file, and truncates the partial last line that a power loss may leave.
 func (f *files) load(name string, into *[]Record) error {
 	whole := int64(0)
 	err := read(name, func(line []byte) {
@@ -114,8 +114,7 @@ func (f *files) close() {
 	f.f, f.head = nil, nil
 }
 
-// append writes records, and returns when they are on disk. After an error it is as if
-// nothing had been written.
+// append writes records and syncs them. After an error, none of them counts as written.
 func (f *files) append(records []Record, copied map[string]uint64) error {
 	var old []string
 	if f.f == nil || f.size > fileBytes || time.Since(f.began) > fileAge {
@@ -146,7 +145,7 @@ func (f *files) append(records []Record, copied map[string]uint64) error {
 		text.Write(line)
 		text.WriteString(hashField + hash + "\"}\n")
 	}
-	err := f.f.Truncate(f.size) // what an earlier attempt left
+	err := f.f.Truncate(f.size) // discard the remains of a failed attempt
 	if err == nil {
 		_, err = f.f.WriteAt(text.Bytes(), f.size)
 	}
@@ -161,7 +160,7 @@ func (f *files) append(records []Record, copied map[string]uint64) error {
 		return err
 	}
 	f.size, f.n, f.hash = f.size+int64(text.Len()), n, hash
-	f.head.WriteAt(headOf(n, hash), 0) //nolint:errcheck,gosec // the next write says what is wrong with the disk
+	f.head.WriteAt(headOf(n, hash), 0) //nolint:errcheck,gosec // the next write reports a disk error
 	for _, name := range old {
 		os.Remove(name) //nolint:errcheck,gosec // the next file tries again
 	}
@@ -186,8 +185,8 @@ func (f *files) begin() error {
 	return dir.Sync()
 }
 
-// surplus are the files that are too old or too many. What is missing for any other
-// reason must not look as if it had been removed for that one.
+// surplus returns the files that exceed the age or size limit. It records their range, so that Verify can distinguish
+// retention from any other deletion.
 func (f *files) surplus() ([]string, error) {
 	names, err := list(f.dir)
 	if err != nil {
@@ -225,7 +224,7 @@ func list(dir string) ([]string, error) {
 	return names, err
 }
 
-// firstOf is the number of the first line of a file, by its name.
+// firstOf returns the number of a file's first line, from its name.
 func firstOf(name string) (n uint64) {
 	fmt.Sscanf(filepath.Base(name), "%d"+suffix, &n) //nolint:errcheck,gosec // 0 then
 	return n
@@ -249,7 +248,7 @@ func hashOf(body []byte) string {
 
 var errChanged = errors.New("the line does not have its hash")
 
-// parse reads a line, and makes sure that it has its hash.
+// parse decodes a line and verifies its hash.
 func parse(line []byte) (r Record, hash string, err error) {
 	at := len(line) - hashTail
 	if at < 0 || !bytes.HasPrefix(line[at:], []byte(hashField)) {
@@ -261,7 +260,7 @@ func parse(line []byte) (r Record, hash string, err error) {
 	return r, hash, json.Unmarshal(line, &r)
 }
 
-// read gives each whole line of a file, without its end.
+// read calls f with each complete line of a file, without the newline.
 func read(name string, f func(line []byte)) error {
 	file, err := os.Open(name)
 	if err != nil {

@@ -30,7 +30,7 @@ func newTimeline(since time.Time) *Timeline {
 	}
 }
 
-// finish follows the last record.
+// finish completes the timeline after the last record.
 func (h *Timeline) finish(present []control.Held) {
 	for node, at := range h.silent {
 		h.leave(node, at)
@@ -60,10 +60,10 @@ type Timeline struct {
 	since  time.Time
 	all    []*control.Held
 	open   map[holding]*control.Held
-	routes map[holding]map[string]bool // that are out, by the subject of their events
+	routes map[holding]map[string]bool // announced routes, by the subject of their events
 	ranks  map[holding]int
-	leaves map[holding]time.Time // since when it is to be withdrawn
-	silent map[string]time.Time  // nodes that others lost, and that have said nothing since
+	leaves map[holding]time.Time // when the withdrawal was decided
+	silent map[string]time.Time  // nodes that peers declared lost, with no record of their own since
 
 	outages   []*Outage
 	failed    map[holding]bool     // the health checks are down
@@ -168,8 +168,8 @@ func (h *Timeline) Held() iter.Seq[control.Held] {
 
 // withGaps visits the periods, and the gaps in which no node announced a service, after the first that did.
 func withGaps(all []*control.Held, visit func(control.Held)) {
-	var until time.Time // when the last holder so far left
-	stays := false      // … or one is still there
+	var until time.Time // the latest end of a period so far
+	stays := false      // some period is still open
 	for i, o := range all {
 		if i == 0 || all[i-1].Service != o.Service {
 			until, stays = o.From, false

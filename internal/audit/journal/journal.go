@@ -15,27 +15,26 @@ import (
 	"rhid/internal/api/control"
 )
 
-// Size is how many records are kept in memory: so many may wait for a disk that takes
-// nothing, or for another node that was away.
+// Size is how many records are kept in memory. It bounds the backlog for a stalled disk, or for a peer that was down.
 const Size = 1 << 14
 
 const (
 	batch     = 512                    // records that are written at once
-	gather    = 100 * time.Millisecond // between two writes: each waits for the disk
-	retry     = time.Second            // after a write that failed
-	late      = 5 * time.Second        // a write that takes longer is an alarm
-	lostAlarm = 10 * time.Minute       // is how long lost records are one
+	gather    = 100 * time.Millisecond // pause between writes, because each one syncs
+	retry     = time.Second            // after a failed write
+	late      = 5 * time.Second        // a write that takes longer raises an alarm
+	lostAlarm = 10 * time.Minute       // how long the alarm lasts after records were lost
 )
 
 // Record is one line of the journal.
 type Record struct {
-	N    uint64 `json:"n,omitempty"`    // its place in this journal, from 1
-	Prev string `json:"prev,omitempty"` // the hash of the line before
-	ID   uint64 `json:"id"`             // of the event at its node, where it rises: microseconds since 1970
+	N    uint64 `json:"n,omitempty"`    // position in this journal, from 1
+	Prev string `json:"prev,omitempty"` // hash of the previous line
+	ID   uint64 `json:"id"`             // Unix time in microseconds, strictly increasing for each node
 
 	control.Event
 
-	// In the first line of a file.
+	// Set only in the first line of a file.
 	Removed uint64            `json:"removed,omitempty"` // records up to this one are no longer kept
 	Copied  map[string]uint64 `json:"copied,omitempty"`  // ID of the last record of each other node
 }
@@ -46,33 +45,33 @@ type Journal struct {
 
 	node  string
 	log   *slog.Logger
-	files *files // nil keeps all in memory alone
+	files *files // nil keeps records in memory only
 	stop  chan struct{}
 	ended chan struct{}
 
 	mu    sync.Mutex
 	kept  []*Record // the most recent ones; immutable
-	total uint64    // number of the next that comes
-	taken uint64    // of the next that is to be written
+	total uint64    // index of the next record to be added
+	taken uint64    // index of the next record to be written
 
-	last   uint64 // ID of the last one of this node
+	last   uint64 // ID of this node's latest record
 	copied map[string]uint64
 	grown  chan struct{} // closed and replaced with every record
 
-	lost       uint64    // that made room for others before they were taken
-	unrecorded uint64    // of them, not in the journal yet
-	lostAt     time.Time // the last of them
-	busy       time.Time // since when the present write lasts; zero for none
-	wrong      string    // why it failed so far
+	lost       uint64    // records evicted before they were written
+	unrecorded uint64    // of those, the ones that the journal does not report yet
+	lostAt     time.Time // time of the latest loss
+	busy       time.Time // start of the write in progress; zero for none
+	lastError  string    // its latest error
 }
 
-// Open returns the journal of a node, whose files are in dir; "" is for none. Files
-// that cannot be read or written are an alarm, and tried again. Close must follow.
+// Open returns a node's journal with its files in dir, or in memory only if dir is "". File errors raise an alarm and
+// are retried. The caller must call Close.
 func Open(dir, node string, keep Keep, log *slog.Logger) *Journal {
 	j := &Journal{
 		node: node, log: log, stop: make(chan struct{}), ended: make(chan struct{}), loaded: make(chan struct{}),
 		grown: make(chan struct{}), copied: map[string]uint64{},
-		total: Size, taken: Size, // there is room before them, see remember
+		total: Size, taken: Size, // leaves room for the stored records; see remember
 	}
 	if dir == "" {
 		close(j.loaded)
@@ -84,7 +83,7 @@ func Open(dir, node string, keep Keep, log *slog.Logger) *Journal {
 	return j
 }
 
-// Add takes an event of this node.
+// Add appends an event of this node.
 func (j *Journal) Add(e control.Event) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -113,21 +112,21 @@ func (j *Journal) put(r Record) {
 	j.grown = make(chan struct{})
 }
 
-// Recent returns the last records, of every node, in the order in which they came here.
+// Recent returns the records in memory, of all nodes, in order of arrival.
 func (j *Journal) Recent() []Record {
 	all, _ := j.Follow(0)
 	return all
 }
 
-// Follow returns the records that came since the last call, which returned next.
+// Follow returns the records from the cursor next on, and the cursor for the following call.
 func (j *Journal) Follow(next uint64) ([]Record, uint64) {
 	all, total := j.from(next)
 	return copies(all), total
 }
 
-// from returns the records from a number on, and that of the next.
+// from returns the records from index i on, and the index that follows them.
 func (j *Journal) from(i uint64) ([]*Record, uint64) {
-	j.mu.Lock() // not for long: who adds records must not wait
+	j.mu.Lock() // held briefly, so that Add does not wait
 	defer j.mu.Unlock()
 	first := j.total - uint64(len(j.kept))
 	return slices.Clone(j.kept[max(i, first)-first:]), j.total
@@ -173,14 +172,14 @@ func (j *Journal) ResumeID(ctx context.Context, node string) (uint64, error) {
 	}
 }
 
-// Copied is the ID of the last record that came from another node.
+// Copied returns the ID of the last record copied from node.
 func (j *Journal) Copied(node string) uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.copied[node]
 }
 
-// Copy takes the records that another node gave of itself.
+// Copy adds a peer's own records, skipping those already copied.
 func (j *Journal) Copy(node string, records []Record) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -192,7 +191,7 @@ func (j *Journal) Copy(node string, records []Record) {
 	}
 }
 
-// Alarms say that records wait for the disk, or were lost.
+// Alarms reports a slow or failing disk, and recently lost records.
 func (j *Journal) Alarms(now time.Time) []control.Alarm {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -200,8 +199,8 @@ func (j *Journal) Alarms(now time.Time) []control.Alarm {
 	switch {
 	case !j.busy.IsZero() && now.Sub(j.busy) > late:
 		a.Detail = "the disk does not answer"
-		if j.wrong != "" {
-			a.Detail = j.wrong
+		if j.lastError != "" {
+			a.Detail = j.lastError
 		}
 	case j.lost > 0 && now.Sub(j.lostAt) < lostAlarm:
 		a.Since, a.Detail = j.lostAt, "the disk was slower than the events"
@@ -229,7 +228,7 @@ func (j *Journal) write() {
 	defer j.files.close()
 	markLoaded := sync.OnceFunc(func() { close(j.loaded) })
 	var stored map[string]uint64
-	if !j.insist(func() error {
+	if !j.retryUntilClosed(func() error {
 		old, err := j.files.open()
 		stored = j.remember(old)
 		markLoaded()
@@ -247,15 +246,15 @@ func (j *Journal) write() {
 		if len(records) == 0 {
 			continue
 		}
-		if !j.insist(func() error { return j.files.append(records, copied) }) {
+		if !j.retryUntilClosed(func() error { return j.files.append(records, copied) }) {
 			return
 		}
 		j.pause(gather)
 	}
 }
 
-// insist tries until it succeeds, or the journal is closed.
-func (j *Journal) insist(try func() error) bool {
+// retryUntilClosed retries try until it succeeds, and reports false if the journal is closed first.
+func (j *Journal) retryUntilClosed(try func() error) bool {
 	j.state(time.Now(), "")
 	for {
 		err := try()
@@ -263,7 +262,7 @@ func (j *Journal) insist(try func() error) bool {
 			j.state(time.Time{}, "")
 			return true
 		}
-		if text := err.Error(); text != j.wrong { // only this goroutine changes it
+		if text := err.Error(); text != j.lastError { // only this goroutine changes it
 			j.log.Error("the journal is not written", "error", err, "retry", retry)
 			j.state(j.busy, text)
 		}
@@ -273,10 +272,10 @@ func (j *Journal) insist(try func() error) bool {
 	}
 }
 
-func (j *Journal) state(busy time.Time, wrong string) {
+func (j *Journal) state(busy time.Time, lastError string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.busy, j.wrong = busy, wrong
+	j.busy, j.lastError = busy, lastError
 }
 
 func (j *Journal) pause(d time.Duration) bool {
@@ -288,7 +287,7 @@ func (j *Journal) pause(d time.Duration) bool {
 	}
 }
 
-// take waits for records to write. After the end it returns false once there are none.
+// take waits for records to write. It returns false once the journal is closed and none are left.
 func (j *Journal) take() ([]Record, map[string]uint64, bool) {
 	for {
 		j.mu.Lock()

@@ -23,7 +23,7 @@ func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 var plenty = Keep{Age: 1000 * time.Hour, Bytes: 1 << 30}
 
-// written makes a journal of several lives, each with a file of its own.
+// written writes a journal of several daemon runs, each with its own file.
 func written(t *testing.T, dir string, keep Keep, lives, events int) {
 	t.Helper()
 	for life := range lives {
@@ -38,8 +38,8 @@ func written(t *testing.T, dir string, keep Keep, lives, events int) {
 	}
 }
 
-// An auditor gets a directory that somebody has worked on: what was done is named.
-func TestVerifyNamesWhatWasDone(t *testing.T) {
+// Verify locates each kind of tampering.
+func TestVerifyLocatesTampering(t *testing.T) {
 	const second = "000000000007.jsonl" // records 7 to 12
 	lines := func(f func([][]byte) [][]byte) func([]byte) []byte {
 		return func(b []byte) []byte { return bytes.Join(f(bytes.SplitAfter(b, []byte("\n"))), nil) }
@@ -94,7 +94,7 @@ func TestVerifyNamesWhatWasDone(t *testing.T) {
 			if d := cmp.Diff(tt.want, c.Problems); d != "" {
 				t.Error(d)
 			}
-			// A daemon that goes on writing does not heal it.
+			// Further writes do not hide the damage.
 			written(t, dir, plenty, 1, 5)
 			if c, err = Verify(dir); err != nil || len(tt.want) > 0 && tt.file != headFile && len(c.Problems) == 0 {
 				t.Errorf("after the next life: %q, %v", c.Problems, err)
@@ -103,8 +103,8 @@ func TestVerifyNamesWhatWasDone(t *testing.T) {
 	}
 }
 
-// What is removed because it is old is no trace of tampering.
-func TestOldFilesGo(t *testing.T) {
+// Files removed by retention do not count as tampering.
+func TestRetentionIsNotTampering(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "journal")
 	written(t, dir, plenty, 3, 5)
 	old := time.Now().Add(-48 * time.Hour)
@@ -124,8 +124,8 @@ func TestOldFilesGo(t *testing.T) {
 	}
 }
 
-// A power loss leaves half a line, which nobody was promised.
-func TestHalfALine(t *testing.T) {
+// A partial line after a power loss does not count as tampering.
+func TestPartialLineIsTruncated(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "journal")
 	written(t, dir, plenty, 1, 5)
 	f, err := os.OpenFile(filepath.Join(dir, "000000000001.jsonl"), os.O_APPEND|os.O_WRONLY, 0)
@@ -144,12 +144,12 @@ func TestHalfALine(t *testing.T) {
 	}
 }
 
-// The disk cannot be written, and more happens than waits for it: nobody is kept, an
-// alarm says how much is lost, and once the disk is back the journal does.
-func TestDiskThatTakesNothing(t *testing.T) {
+// The disk is unwritable and the backlog overflows. Add never blocks, an alarm counts the lost records, and the journal
+// records the loss once the disk is back.
+func TestUnwritableDisk(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	synctest.Test(t, func(t *testing.T) {
-		j := Open(filepath.Join(dir, "journal"), "a", plenty, quiet()) // its parent is not there
+		j := Open(filepath.Join(dir, "journal"), "a", plenty, quiet()) // its parent does not exist
 		for i := range Size + 100 {
 			j.Add(control.Event{Time: time.Now(), Kind: "service", Detail: fmt.Sprint(i)})
 		}
@@ -271,7 +271,7 @@ func TestLateReadStoresNoRecordTwice(t *testing.T) {
 	})
 }
 
-// A node that was away gets what it missed, once, and also after it was started anew.
+// A peer gets each record it missed exactly once, also across a restart.
 func TestCopies(t *testing.T) {
 	dir := t.TempDir()
 	a, b := Open(filepath.Join(dir, "a"), "a", plenty, quiet()), Open(filepath.Join(dir, "b"), "b", plenty, quiet())
@@ -297,7 +297,7 @@ func TestCopies(t *testing.T) {
 		t.Fatal(err)
 	}
 	b = Open(filepath.Join(dir, "b"), "b", plenty, quiet())
-	for b.Copied("a") == 0 { // it reads its files beside
+	for b.Copied("a") == 0 { // the files are read in the background
 		<-time.After(time.Millisecond)
 	}
 	a.Add(control.Event{Kind: "service"})
@@ -305,7 +305,7 @@ func TestCopies(t *testing.T) {
 	if got := count(); got != 4 {
 		t.Errorf("%d copies of 4 after a restart", got)
 	}
-	b.Copy("a", []Record{{ID: 1 << 62, Event: control.Event{Node: "c", Kind: "service"}}}) // a speaks for c
+	b.Copy("a", []Record{{ID: 1 << 62, Event: control.Event{Node: "c", Kind: "service"}}}) // a forges a record of c
 	if len(b.After(0, Size)) != 1 || slices.ContainsFunc(b.Recent(), func(r Record) bool { return r.Node == "c" }) {
 		t.Errorf("a node speaks for another: %+v", b.Recent())
 	}

@@ -14,7 +14,7 @@ type Outage struct {
 	Service  string    `json:"service"`
 	Node     string    `json:"node"`
 	LastGood time.Time `json:"last_good"`         // the last good probe, or the last heartbeat of a dead node
-	Restored time.Time `json:"restored,omitzero"` // when routes led to a healthy node again; none: not yet
+	Restored time.Time `json:"restored,omitzero"` // when routes led to a healthy node again; zero if not yet
 }
 
 // Outages yields the outages in the order of their detection.

@@ -30,7 +30,7 @@ type Reader struct {
 	buffer   []byte
 }
 
-// topic stands for all records with the same node, kind, subject, service and what.
+// topic groups the records with the same node, kind, subject, service and what.
 type topic struct {
 	concerned, selected bool
 	history             []position

@@ -9,29 +9,29 @@ import (
 	"time"
 )
 
-// Checked is what Verify found.
+// Checked is the result of Verify.
 type Checked struct {
 	Files    int       `json:"files"`
 	Records  int       `json:"records"`
 	From     time.Time `json:"from,omitzero"`
 	To       time.Time `json:"to,omitzero"`
 	Last     uint64    `json:"last"` // number of the last record
-	Hash     string    `json:"hash"` // and its hash, which stands for all before it
+	Hash     string    `json:"hash"` // its hash, which covers all earlier records
 	Problems []string  `json:"problems"`
 
 	removed uint64
-	known   bool // Last and Hash are of a line that is as it was
+	known   bool // Last and Hash come from an intact line
 }
 
-func (c *Checked) say(format string, args ...any) {
+func (c *Checked) problemf(format string, args ...any) {
 	c.Problems = append(c.Problems, fmt.Sprintf(format, args...))
 }
 
-// Verify reads all files of a journal, also while it is written, and names what was
-// changed, put in or taken out. An error is a directory that cannot be read.
+// Verify reads all files of a journal, even while it is being written, and lists the modified, inserted and deleted
+// records. It returns an error only if the files cannot be read.
 func Verify(dir string) (*Checked, error) {
 	c := &Checked{Problems: []string{}}
-	var n uint64 // before the files: these may grow meanwhile
+	var n uint64 // read the head first, because the files may grow meanwhile
 	var hash string
 	head, err := os.Open(filepath.Join(dir, headFile))
 	if err == nil {
@@ -43,7 +43,7 @@ func Verify(dir string) (*Checked, error) {
 		return nil, fmt.Errorf("there is no journal in %s: %w", dir, fs.ErrNotExist)
 	}
 	if hash == "" {
-		c.say("%s: it is missing or unreadable, so a loss of the last records cannot be detected", headFile)
+		c.problemf("%s: it is missing or unreadable, so a loss of the last records cannot be detected", headFile)
 	}
 	first := n + 1
 	if len(names) > 0 {
@@ -56,7 +56,7 @@ func Verify(dir string) (*Checked, error) {
 			at++
 			c.line(fmt.Sprintf("%s:%d", filepath.Base(name), at), line)
 			if c.Last == n && c.known && c.Hash != hash && hash != "" {
-				c.say("%s:%d: record %d is not the one that was written", filepath.Base(name), at, n)
+				c.problemf("%s:%d: record %d is not the one that was written", filepath.Base(name), at, n)
 			}
 		})
 		if err != nil {
@@ -75,9 +75,9 @@ func Verify(dir string) (*Checked, error) {
 
 func (c *Checked) missing(where string, from, to uint64) {
 	if from == to {
-		c.say("%s: record %d before it is missing", where, from)
+		c.problemf("%s: record %d before it is missing", where, from)
 	} else {
-		c.say("%s: records %d to %d before it are missing", where, from, to)
+		c.problemf("%s: records %d to %d before it are missing", where, from, to)
 	}
 }
 
@@ -87,16 +87,16 @@ func (c *Checked) line(where string, line []byte) {
 	if err != nil {
 		c.Last++
 		c.known = false
-		c.say("%s: record %d was changed", where, c.Last)
+		c.problemf("%s: record %d was changed", where, c.Last)
 		return
 	}
 	switch {
 	case r.N > c.Last+1:
 		c.missing(where, c.Last+1, r.N-1)
 	case r.N <= c.Last:
-		c.say("%s: record %d stands after record %d", where, r.N, c.Last)
+		c.problemf("%s: record %d stands after record %d", where, r.N, c.Last)
 	case c.known && r.Prev != c.Hash:
-		c.say("%s: record %d was written after another record %d than the one before it", where, r.N, c.Last)
+		c.problemf("%s: record %d was written after another record %d than the one before it", where, r.N, c.Last)
 	}
 	c.Last, c.Hash, c.known, c.removed = r.N, hash, true, max(c.removed, r.Removed)
 	if c.To = r.Time; c.From.IsZero() {
@@ -104,8 +104,7 @@ func (c *Checked) line(where string, line []byte) {
 	}
 }
 
-// Read returns the records of a journal's files that pass, in the order of their own
-// times. Lines that were changed are left out: Verify names them.
+// Read returns the records that pass, sorted by time. It skips modified lines, which Verify reports.
 func Read(dir string, passes func(*Record) bool) ([]Record, error) {
 	names, err := list(dir)
 	if err == nil && len(names) == 0 {

@@ -95,7 +95,7 @@ func (n *Notifier) resendsAlarms() bool {
 	return n.conf.Webhook != nil && n.conf.Webhook.Format == "alertmanager"
 }
 
-// pruneAlarms discards resolved alarms that the receiver needs to hear no more of.
+// pruneAlarms discards resolved alarms that need no further delivery.
 func (n *Notifier) pruneAlarms() {
 	maps.DeleteFunc(n.resolvedAt, func(_ string, at time.Time) bool { return !n.resendsAlarms() || time.Since(at) >= resolvedRetention })
 	maps.DeleteFunc(n.alarms, func(id string, a *alarm) bool {

@@ -18,7 +18,7 @@ import (
 	"rhid/internal/config"
 )
 
-// peer is one host of a cluster, with what its notifier sent.
+// peer is a cluster node, with the alerts that its notifier has sent.
 type peer struct {
 	*Notifier
 	elected bool
@@ -59,12 +59,12 @@ func (h *peer) start(t *testing.T) {
 	go h.Run(ctx)
 }
 
-// alarm has a host raise an alarm, or end it.
+// alarm records that an alarm begins or ends on this node.
 func (h *peer) alarm(code, what, state string) {
 	h.Journal.Add(control.Event{Time: time.Now(), Kind: "alarm", Code: code, Subject: what, What: state})
 }
 
-// copies has hosts take over each other's records, as the daemon does.
+// copies replicates the journals between the nodes, as the daemon does.
 func copies(all ...*peer) {
 	for _, to := range all {
 		for _, from := range all {
@@ -75,8 +75,7 @@ func copies(all ...*peer) {
 	synctest.Wait()
 }
 
-// The host that tells for all dies while an alarm lasts. People hear once that it began,
-// and from another host that it ended.
+// The elected sender dies while an alarm is firing. The receiver gets the alarm once, and its resolution from the next sender.
 func TestSenderDiesDuringAnAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b, c := newHost(t, "a", config.Notify{}), newHost(t, "b", config.Notify{}), newHost(t, "c", config.Notify{})
@@ -85,13 +84,13 @@ func TestSenderDiesDuringAnAlarm(t *testing.T) {
 			h.start(t)
 		}
 		defer func() { b.end(); c.end() }()
-		for _, h := range []*peer{c, a, b} { // all see it
+		for _, h := range []*peer{c, a, b} { // every node raises it
 			h.alarm(control.AlarmNoHolder, "pos", "begins")
 		}
 		copies(a, b, c)
 		b.alarm(control.AlarmConfig, "rhid.yaml", "begins")
 		copies(a, b, c)
-		copies(a, b, c) // what a told too
+		copies(a, b, c) // also replicates a's delivery notices
 		a.end()
 		b.elected = true
 		copies(b, c)
@@ -104,7 +103,7 @@ func TestSenderDiesDuringAnAlarm(t *testing.T) {
 			t.Errorf("it lasts at c: %v", b.got)
 		}
 		c.alarm(control.AlarmNoHolder, "pos", "ends")
-		c.Journal.Add(control.Event{Time: time.Now(), Kind: "node", Subject: "a", What: "dead"}) // and says nothing more
+		c.Journal.Add(control.Event{Time: time.Now(), Kind: "node", Subject: "a", What: "dead"}) // so a never resolves the alarm
 		copies(b, c)
 		if d := cmp.Diff([]string{"no-holder pos ends"}, b.got); d != "" {
 			t.Error(d)
@@ -112,8 +111,8 @@ func TestSenderDiesDuringAnAlarm(t *testing.T) {
 	})
 }
 
-// A receiver that was away learns how things are, and not each time that they changed.
-func TestReceiverThatWasAway(t *testing.T) {
+// A receiver that was down gets the current state, not every change that it missed.
+func TestReceiverGetsCurrentStateAfterOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newHost(t, "a", config.Notify{Events: []string{"intent"}})
 		a.elected, a.fails = true, true
@@ -139,9 +138,9 @@ func TestReceiverThatWasAway(t *testing.T) {
 	})
 }
 
-// A total outage lasts while the hosts do not hear each other. When they do again, the word
-// of the other side that this host was dead must not end the outage for people.
-func TestOutageIsOverForPeopleWhenACutHeals(t *testing.T) {
+// A total outage continues through a partition. When that heals, the peer's record that this node was dead must not
+// resolve the alarm.
+func TestHealedPartitionDoesNotResolveOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newHost(t, "a", config.Notify{}), newHost(t, "b", config.Notify{})
 		a.elected = true

@@ -23,7 +23,7 @@ import (
 
 const limit = time.Minute
 
-// receiver is a real one, whose files are in a directory of its own.
+// receiver is a real receiving program, with its own directory.
 type receiver struct {
 	t   *testing.T
 	dir string
@@ -66,7 +66,7 @@ func (r *receiver) read(name string) string {
 	return string(b)
 }
 
-// has waits for a file that has all of these.
+// has waits until a file contains all the wanted texts.
 func (r *receiver) has(name string, want ...string) {
 	r.t.Helper()
 	r.until(name, func() string { return r.read(name) }, want...)
@@ -90,8 +90,7 @@ func (r *receiver) until(what string, get func() string, want ...string) {
 	}
 }
 
-// TestReceivers: Alertmanager, rsyslog, snmptrapd, a TLS server and scripts are told that
-// an alarm begins and ends.
+// Alertmanager, rsyslog, snmptrapd, a TLS server and scripts each receive a firing and a resolved alarm.
 func TestReceivers(t *testing.T) {
 	for name, start := range map[string]func(*receiver) (config.Notify, func()){
 		"alertmanager": alertmanager, "rsyslog over UDP": rsyslog("udp"), "rsyslog over TCP": rsyslog("tcp"),
@@ -175,7 +174,7 @@ action(type="omfile" file="%[2]s/got" template="all")
 	}
 }
 
-// listening says whether somebody listens on a port of IPv4.
+// listening returns "yes" if a socket listens on a port of 127.0.0.1.
 func listening(protocol string, port int) string {
 	b, _ := os.ReadFile("/proc/net/" + protocol) //nolint:errcheck // it is always there
 	if strings.Contains(string(b), fmt.Sprintf("0100007F:%04X 00000000:0000", port)) {
@@ -197,7 +196,7 @@ func (r *receiver) selfSignedCertificate() string {
 
 func syslogTLS(r *receiver) (config.Notify, func()) {
 	cert := r.selfSignedCertificate()
-	r.t.Setenv("SSL_CERT_FILE", cert) // the roots that this host trusts; read once, by the first that needs them
+	r.t.Setenv("SSL_CERT_FILE", cert) // the trusted roots, which Go loads once on first use
 	r.run("socat", "-u", "OPENSSL-LISTEN:16514,bind=127.0.0.1,reuseaddr,fork,verify=0,cert="+cert+",key="+cert+".key",
 		"OPEN:"+r.dir+"/got,creat,append")
 	r.until("socat", func() string { return listening("tcp", 16514) }, "yes")
@@ -206,7 +205,7 @@ func syslogTLS(r *receiver) (config.Notify, func()) {
 	}
 }
 
-// What RHID-MIB imports: Debian has the modules of the IETF outside of its main part.
+// The modules that RHID-MIB imports. Debian's main archive does not have the IETF's MIBs.
 const (
 	smi = `SNMPv2-SMI DEFINITIONS ::= BEGIN
 org OBJECT IDENTIFIER ::= { iso 3 }

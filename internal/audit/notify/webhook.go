@@ -91,7 +91,7 @@ func checkResponse(w *config.Webhook, response *http.Response) error {
 		return throttled
 	}
 	switch response.StatusCode {
-	case http.StatusBadRequest, http.StatusForbidden, // a web application firewall dislikes the text
+	case http.StatusBadRequest, http.StatusForbidden, // a web application firewall may reject the text
 		http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity, http.StatusInternalServerError:
 		return rejectedError{err}
 	default:
