@@ -22,7 +22,7 @@ type Buffer struct {
 	lines    [][]byte
 	size     int // bytes queued or being written
 	dropped  uint64
-	reported uint64        // drops that the log has been told of
+	reported uint64        // drops that have been reported in the log
 	drained  chan struct{} // closed when the writing goroutine ends; nil while there is none
 }
 

@@ -61,7 +61,7 @@ func (w *Watcher) Watch(vips map[netip.Prefix]bool) {
 	signal(w.wake)
 }
 
-// Changed receives a value when Collect has news.
+// Changed receives a value when Collect has new results.
 func (w *Watcher) Changed() <-chan struct{} { return w.changed }
 
 // Collect returns the VIPs at which, since the last call, a client has connected or has acknowledged data.
@@ -73,7 +73,7 @@ func (w *Watcher) Collect() []netip.Prefix {
 	return slices.Collect(maps.Keys(w.served))
 }
 
-// Run works until ctx ends.
+// Run samples the watched VIPs until ctx ends.
 func (w *Watcher) Run(ctx context.Context) error {
 	var previous *sample
 	for {

@@ -85,8 +85,8 @@ func protect(kind, path, group string) error {
 	return nil
 }
 
-// groupOnly is an access list (acl(5)) for the owner and one group. Unlike a change of
-// the group it needs no right that the unit takes away, nor membership.
+// groupOnly returns an ACL (acl(5)) for the owner and one group. Unlike chown, it needs neither a privilege that the
+// systemd unit drops nor membership of the group.
 func groupOnly(gid uint32) []byte {
 	const (
 		version                              = 2
