@@ -204,7 +204,7 @@ func (e *engines) unplug(h *Host, d time.Duration) {
 	})
 }
 
-// pause suspends a daemon. Its host goes on serving unless it is frozen too, and the routers keep its routes for their hold time.
+// pause suspends a daemon. Its host keeps serving unless it is frozen too, and the routers keep its routes for their hold time.
 func (e *engines) pause(h *Host, d time.Duration, frozen bool) {
 	w, n := e.w, e.nodes[h]
 	h.paused, h.frozen = true, frozen
@@ -221,7 +221,7 @@ func (e *engines) pause(h *Host, d time.Duration, frozen bool) {
 	})
 }
 
-// reloadWrongCheck reloads a node as the daemon does if it foresees that a service's check will fail while peers can serve.
+// reloadWrongCheck reloads a node as the daemon does if it predicts that a service's check will fail while peers can serve.
 func (e *engines) reloadWrongCheck(h *Host, service string) error {
 	n := e.nodes[h]
 	n.wrongCheck = service
@@ -406,7 +406,7 @@ func (n *node) reconcile() {
 	}
 }
 
-// readBack tells the engine what the announcer and the routing backends would.
+// readBack gives the engine the events that the announcer and the routing backends would.
 func (n *node) readBack(vips ...*VIP) {
 	if !n.running() {
 		return

@@ -11,7 +11,7 @@ import (
 	"rhid/internal/test/sim/seeds"
 )
 
-// These tests hold single faults in random networks against what a client may experience.
+// These tests inject single faults into random networks, and check the outages that clients see.
 
 var bgpPolicies = []Policy{PlainBGP, SlowWAN, SlowReflection, PreferSiteA, Redistribution}
 

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Start switches a host on, unless it is.
+// Start switches a host on if it is off.
 func (w *World) Start(h *Host) {
 	if !w.when(func() bool { return !h.On }, func() {
 		h.On = true

@@ -225,7 +225,7 @@ func (w *World) answerService(from *Host, packet pathprobe.ServicePacket) (kind 
 		return 0, false
 	case target.BlackHole == NoListener && packet.Port != 0:
 		return pathprobe.Refuse, true
-	default: // the listener is a proxy, which accepts connections whatever its health checks say
+	default: // the listener is a proxy, which accepts connections even if its health checks fail
 		return pathprobe.Accept, true
 	}
 }

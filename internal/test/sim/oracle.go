@@ -11,7 +11,7 @@ const (
 	failoverBound = 3 * time.Second
 )
 
-// Limits are what the oracle demands.
+// Limits are the bounds that the oracle enforces.
 type Limits struct {
 	// Failover is how long rhid may leave a client without service. It counts once for each filter and
 	// cut uplink, black hole and silent host, because a host finds those only by trying.
@@ -120,7 +120,7 @@ func (w *World) judgeOutage(c *client) {
 	c.avoidable = 0
 }
 
-// judgeReports checks that no node calls a service verified that a whole site has been without for a while.
+// judgeReports checks that no node reports a service as verified after a whole site has lost it for 2 s.
 func (w *World) judgeReports(c *client) {
 	if !w.Limits.RequireAlarm || c.outage%time.Second != 0 || min(c.outage, w.Now().Sub(w.lastFault)) < 2*time.Second {
 		return

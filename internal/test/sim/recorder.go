@@ -84,7 +84,7 @@ func (r *recorder) flush() string {
 		if c.longest > 0 && !slices.Contains(outages, text) {
 			outages = append(outages, text)
 		}
-		if c.outages, c.longest = 0, 0; c.server == nil { // it goes on in the next directive
+		if c.outages, c.longest = 0, 0; c.server == nil { // the outage continues in the next directive
 			c.outages = 1
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // override is an operator override that a node has accepted, and its expiry.
 type override struct {
 	control.Intent
-	until time.Time // zero for ever
+	until time.Time // zero for no expiry
 }
 
 // command gives an operator's command to the first node that runs, and records it if it is accepted.
@@ -42,7 +42,7 @@ func (w *harness) command(i control.Intent) {
 	if taken := filter(to, func(n string) bool { return w.intend(n, i) }); len(taken) == 0 {
 		w.setOverrides(old)
 	}
-	time.Sleep(time.Millisecond + w.shape.Delay) // who alone knows it may die before it has told the others
+	time.Sleep(time.Millisecond + w.shape.Delay) // let it replicate, because the next step may kill the only node that has it
 }
 
 // setOverrides records the operator overrides, and tells the oracle which services they drain everywhere.
@@ -57,12 +57,12 @@ func (w *harness) setOverrides(overrides []override) {
 	w.Locked(func() { w.Drained = drained })
 }
 
-// filter returns those that pass, in a slice of its own.
+// filter returns a new slice of the elements that pass.
 func filter[T any](all []T, pass func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !pass(x) })
 }
 
-// inForce are the overrides that hold now.
+// inForce returns the overrides that have not expired.
 func (w *harness) inForce() []override {
 	now := time.Now()
 	return filter(w.overrides, func(o override) bool { return o.until.IsZero() || now.Before(o.until) })
@@ -71,12 +71,12 @@ func (w *harness) inForce() []override {
 // quiet is how long nothing may move in a world at rest.
 const quiet = 6 * time.Second
 
-// restless is more often than a host may change its route while nothing happens:
-// it goes behind one that is refused and tried again, less and less often.
-const restless = 8
+// maxRouteChanges limits how often a node may change its route at rest. It is not zero, because a refused node is
+// retried with back-off, which changes the others' ranks.
+const maxRouteChanges = 8
 
-// atRest holds what must be so once nothing happens any more.
-func (w *harness) atRest() {
+// checkAtRest checks the invariants of a world that has converged.
+func (w *harness) checkAtRest() {
 	whole, now := false, time.Now()
 	w.Locked(func() {
 		whole = w.unpartitioned()
@@ -86,37 +86,35 @@ func (w *harness) atRest() {
 			}
 		}
 		for key, n := range w.routes.changed {
-			if n > restless {
+			if n > maxRouteChanges {
 				w.Violatef("%s changed its route of %s %d times in %s, though nothing happens", key[0], key[1], n, rest)
 			}
 		}
 	})
 	if whole {
-		w.agreed()
+		w.checkAgreement()
 		w.checkDNSAtRest()
 		w.noDrillRemains()
-		w.nothingComesBack()
+		w.checkNoStaleOverrides()
 	}
 }
 
-// refusing says whether a host's routes do not get out, which is tried again and again.
-// The caller holds the lock.
+// refusing reports whether some node cannot export its routes, and is therefore retried repeatedly. The caller holds the lock.
 func (w *harness) refusing() bool {
 	return slices.ContainsFunc(w.Hosts, func(h *sim.Host) bool {
 		return h.On && (h.SpeakerHangs || slices.ContainsFunc(h.Sessions, func(s sim.Session) bool { return s.Refuses }))
 	})
 }
 
-// agreed holds that every host decides the same, and that the right hosts
-// announce.
-func (w *harness) agreed() {
+// checkAgreement checks that all nodes elect the same nodes, and that the right ones announce.
+func (w *harness) checkAgreement() {
 	wait := time.Duration(0)
 	w.Locked(func() {
-		if w.refusing() { // not every host begins and ends a try in the same instant
+		if w.refusing() { // the nodes do not begin and end a retry at the same instant
 			wait = 3 * handover
 		}
 	})
-	for wrong := w.disagree(); wrong != ""; wrong = w.disagree() {
+	for wrong := w.disagreement(); wrong != ""; wrong = w.disagreement() {
 		if wait <= 0 {
 			w.Locked(func() { w.Violatef("%s", wrong) })
 			break
@@ -126,14 +124,14 @@ func (w *harness) agreed() {
 	}
 	w.Locked(func() {
 		for _, s := range w.shape.units() {
-			w.right(s)
+			w.checkAnnouncers(s)
 		}
 		w.requireColocation()
 	})
 }
 
-// disagree says which hosts choose others than the first does; empty for none.
-func (w *harness) disagree() string {
+// disagreement describes the first two nodes whose elections differ, or returns "".
+func (w *harness) disagreement() string {
 	for _, s := range w.shape.units() {
 		first, from := "", ""
 		for _, n := range w.names {
@@ -160,9 +158,9 @@ func (w *harness) disagree() string {
 	return ""
 }
 
-// right holds who announces a service at rest: no more and no fewer than asked,
-// and none that cannot serve while one can. The caller holds the lock.
-func (w *harness) right(s string) {
+// checkAnnouncers checks that a service at rest has the configured number of announcers, and no failed one while
+// another node can serve. The caller holds the lock.
+func (w *harness) checkAnnouncers(s string) {
 	holders := w.announcers(s)
 	var able []string
 	for _, n := range w.names {
@@ -177,13 +175,13 @@ func (w *harness) right(s string) {
 		}
 		return
 	case len(able) == 0:
-		one := w.shape.Keep && !w.shape.Quorum // a minority keeps what it has
+		one := w.shape.Keep && !w.shape.Quorum // with quorum, a minority keeps its routes
 		for _, group := range w.groups() {
 			if in := filter(holders, func(n string) bool { return slices.Contains(group, n) }); one && len(in) > 1 {
 				w.Violatef("nobody can serve %s, and more than one of %v goes on: %v", s, group, in)
 			}
 		}
-		failed := func(n string) bool { return w.nodes[n].Failed[s] } // not only out of the order, where it goes on until another can
+		failed := func(n string) bool { return w.nodes[n].Failed[s] } // a node that is merely out of the order may announce until another can
 		if slices.ContainsFunc(holders, failed) && !w.shape.Keep && w.shape.Brake == 0 && !w.shape.Quorum {
 			w.Violatef("nobody can serve %s, and %v announce it", s, holders)
 		}
@@ -199,7 +197,7 @@ func (w *harness) right(s string) {
 	}
 	overridden, frozen := w.overridden(s)
 	fit := filter(able, func(n string) bool { return overridden[n] != "drained" })
-	if frozen || len(fit) == 0 { // nothing is gained by moving among those that are to leave
+	if frozen || len(fit) == 0 { // moving between drained nodes gains nothing
 		return
 	}
 	for n, state := range overridden {
@@ -225,7 +223,7 @@ func (w *harness) right(s string) {
 			w.Violatef("%s should be announced by %d of %v, and is by %v", s, n, group, got)
 		}
 		want, ordered := w.expected(s, in, overridden, len(group))
-		if !ordered || w.refusing() { // who is tried is first meanwhile, and the others come after it
+		if !ordered || w.refusing() { // a node that is being retried ranks first meanwhile
 			slices.Sort(want)
 			slices.Sort(got)
 		}
@@ -235,7 +233,7 @@ func (w *harness) right(s string) {
 	}
 }
 
-// groups are the hosts of each scope.
+// groups returns the nodes of each election scope.
 func (w *harness) groups() [][]string {
 	if !w.shape.PerSite {
 		return [][]string{w.names}
@@ -268,19 +266,18 @@ func (w *harness) overridden(unit string) (of map[string]string, frozen bool) {
 	return of, false
 }
 
-// expected is who of the fit hosts of a group should announce a service at rest,
-// worked out apart from the code under test; nil where it depends on what was
-// before. ordered says that their ranks do not.
+// expected computes, independently of the code under test, which of a scope's eligible nodes should announce a service
+// at rest. want is nil if that depends on history; ordered reports that their ranks do not.
 func (w *harness) expected(unit string, fit []string, overridden map[string]string, size int) (want []string, ordered bool) {
 	k := cmp.Or(w.shape.Announcers, size)
-	if w.shape.Failback != "auto" && len(fit) > k { // whoever came first keeps it
+	if w.shape.Failback != "auto" && len(fit) > k { // the first to announce keeps the service
 		return nil, false
 	}
-	if w.shape.Damped || w.shape.Capacity > 0 && len(w.shape.units()) > 1 { // or how often a host failed, and the other services
+	if w.shape.Damped || w.shape.Capacity > 0 && len(w.shape.units()) > 1 { // it depends on past failures, or on the other services
 		return nil, false
 	}
 	linked := filter(fit, func(n string) bool { return !w.nodes[n].Failed[uplink] || overridden[n] == "pinned" })
-	if len(linked) < len(fit) && len(linked) < k { // which of those without an uplink goes on depends on what was before
+	if len(linked) < len(fit) && len(linked) < k { // the choice among nodes without an uplink depends on history
 		return nil, false
 	}
 	fit = linked
@@ -297,8 +294,8 @@ func (w *harness) expected(unit string, fit []string, overridden map[string]stri
 	return want, w.shape.Failback == "auto"
 }
 
-// nothingComesBack holds that no host obeys an override that was cleared or ran out.
-func (w *harness) nothingComesBack() {
+// checkNoStaleOverrides checks that no node applies a cleared or expired override.
+func (w *harness) checkNoStaleOverrides() {
 	overrides := w.inForce()
 	for _, n := range w.names {
 		if on, stopping := w.power(n); !on || stopping {

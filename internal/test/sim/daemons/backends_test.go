@@ -204,7 +204,7 @@ func (s *probeSocket) Receive(ctx context.Context, to pathprobe.Receiver) {
 	}
 }
 
-// memory is a target that has what it is given: addresses, kernel routes.
+// memory is an in-memory target for addresses or kernel routes.
 type memory struct {
 	name    string
 	mu      sync.Mutex
@@ -275,10 +275,10 @@ func (g *fakeKernel) KeepLease(ctx context.Context, _ func() bool, first func())
 	return nil
 }
 
-// answerAfter is how long a check takes to come to its first answer.
-const answerAfter = 500 * time.Millisecond
+// firstResultDelay is how long a check takes to produce its first result.
+const firstResultDelay = 500 * time.Millisecond
 
-// checker is the checks of a host: their results are the world's.
+// checker simulates a host's health checks, with results from the world.
 type checker struct {
 	mu     sync.Mutex
 	passes func(checks.Spec) bool
@@ -319,10 +319,10 @@ func (p *checker) Update(specs []checks.Spec) error {
 	return nil
 }
 
-// answer gives a new check its first answer.
+// answer reports a new check's first result.
 func (p *checker) answer(id string) {
 	select {
-	case <-time.After(answerAfter):
+	case <-time.After(firstResultDelay):
 		p.report(id)
 	case <-p.ctx.Done():
 	}

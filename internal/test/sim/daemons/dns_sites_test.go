@@ -62,7 +62,7 @@ func TestDNSPrefersSilentSiteToFailedOne(t *testing.T) {
 	}
 }
 
-func TestDNSGoesByTheLastReportOfASilentSite(t *testing.T) {
+func TestDNSUsesLastReportOfSilentSite(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before func(*stage)
 		inA    map[string]float64 // once site B has failed too

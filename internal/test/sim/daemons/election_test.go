@@ -300,7 +300,7 @@ func TestMaxWithdrawalsLimitsOnlyClusterWideFailures(t *testing.T) {
 			if !strings.HasSuffix(o.historyOf(service), "-") {
 				kept = append(kept, service)
 			}
-			if o.says("n0", service) == services.CodeBrake {
+			if o.reasonCode("n0", service) == services.CodeBrake {
 				braked = append(braked, service)
 			}
 		}

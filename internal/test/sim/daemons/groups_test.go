@@ -200,7 +200,7 @@ func TestNewMemberDoesNotMoveTheGroup(t *testing.T) {
 	play(t, groupShape("auto"), func(s *stage) {
 		with, without := s.file, s.file.clone()
 		delete(without.orders, "s2")
-		s.hostByHost(without, time.Second)
+		s.rollingReload(without, time.Second)
 		time.Sleep(calm)
 		before := s.moves("s0")
 		s.file = with

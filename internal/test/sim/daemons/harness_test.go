@@ -32,7 +32,7 @@ type harness struct {
 	overrides []override // oldest first
 }
 
-// uplink is the link that a host depends on: while it is down, others come first.
+// uplink is the link that a host depends on. By default other nodes are preferred while it is down.
 const uplink = "uplink"
 
 func newHarness(t *testing.T, s Shape, seed uint64) *harness {
@@ -171,7 +171,7 @@ func (w *harness) ranked(unit string) (names []string) {
 	return names
 }
 
-// announcers is ranked, by name.
+// announcers is ranked, sorted by name.
 func (w *harness) announcers(unit string) []string {
 	return slices.Sorted(slices.Values(w.ranked(unit)))
 }

@@ -26,7 +26,7 @@ func play(t *testing.T, s Shape, scene func(*stage)) {
 		for _, n := range w.names {
 			w.start(n, false)
 		}
-		time.Sleep(5 * settle) // nobody counts as one that has just started any more
+		time.Sleep(5 * settle) // past every node's start-up period
 		scene(&stage{w, t})
 		w.driver.close()
 		for _, b := range w.Violations {
@@ -38,8 +38,7 @@ func play(t *testing.T, s Shape, scene func(*stage)) {
 	})
 }
 
-// after lets time pass, and then has a service announced by these hosts, best
-// first.
+// after sleeps for d, and then expects these nodes to announce the service, best first.
 func (s *stage) after(d time.Duration, service string, want ...string) {
 	s.t.Helper()
 	time.Sleep(d)
@@ -56,14 +55,14 @@ func (s *stage) do(steps ...func(*harness)) {
 	}
 }
 
-// moves is how often the hosts that announce a service have changed.
+// moves returns how often a service's announcers have changed.
 func (s *stage) moves(service string) (moves int) {
 	s.Locked(func() { moves = s.routes.moves[service] })
 	return moves
 }
 
-// foresees has a host say who would announce s0 after a reload.
-func (s *stage) foresees(n string, f *file, want ...string) {
+// wantPreview checks which nodes a reload preview on n predicts for s0.
+func (s *stage) wantPreview(n string, f *file, want ...string) {
 	s.t.Helper()
 	h := s.nodes[n]
 	s.Locked(func() { h.file = f })
@@ -92,13 +91,12 @@ func works(ns ...string) func(*harness) {
 
 var freeze = intent("freeze", "cluster", "", 0)
 
-// The others have a standby that nothing is wrong with, and the service goes to
-// it, or stays, whatever the holder has lost.
+// A healthy standby takes over from an active node that has lost its sessions, in every fail-back mode and during a freeze.
 func TestActiveNodeWithoutRoutersIsReplaced(t *testing.T) {
 	for _, mode := range []string{"manual", "auto", "never"} {
 		t.Run(mode, func(t *testing.T) {
 			shape := two(mode)
-			shape.Blind = true // the routers tell nobody that they lost its route
+			shape.Blind = true // without reflection, the standby cannot see that the route is gone
 			play(t, shape, func(s *stage) {
 				s.after(0, "s0", "n0")
 				s.do(lose("n0"))
@@ -139,7 +137,7 @@ func TestLinkOfEffectStandbyReachesANodeInHoldDown(t *testing.T) {
 	})
 }
 
-func TestSwitchToARouteThatDoesNotGetOut(t *testing.T) {
+func TestSwitchToNodeThatCannotExport(t *testing.T) {
 	for name, broken := range map[string]func(*harness){"refused": refuse("n1"), "no session": lose("n1")} {
 		t.Run(name, func(t *testing.T) {
 			play(t, two("auto"), func(s *stage) {
@@ -154,7 +152,7 @@ func TestSwitchToARouteThatDoesNotGetOut(t *testing.T) {
 	}
 }
 
-func TestFailbackToARouteThatDoesNotGetOut(t *testing.T) {
+func TestFailbackToNodeThatCannotExport(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		s.do(fails("n0"))
 		s.after(detection, "s0", "n1")
@@ -163,18 +161,17 @@ func TestFailbackToARouteThatDoesNotGetOut(t *testing.T) {
 	})
 }
 
-func TestOrderChangedHostByHostHalfAMinuteApart(t *testing.T) {
+func TestSlowRollingOrderChange(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		f := s.file.clone()
 		slices.Reverse(f.orders["s0"])
-		s.hostByHost(f, 30*time.Second)
+		s.rollingReload(f, 30*time.Second)
 		s.after(calm, "s0", "n1")
 	})
 }
 
-// One node is away while a drain is given, runs out, and is forgotten; it must
-// not learn of it when it comes back.
-func TestDrainThatRanOutStaysOut(t *testing.T) {
+// A drain is set and expires while one node is down. That node must not apply it when it returns.
+func TestExpiredDrainIsNotRevived(t *testing.T) {
 	shape := two("auto")
 	for _, delay := range []time.Duration{0, 50 * time.Millisecond} {
 		shape.Delay = delay
@@ -185,14 +182,13 @@ func TestDrainThatRanOutStaysOut(t *testing.T) {
 				time.Sleep(4 * time.Minute)
 				s.start("n1", false)
 				s.after(calm, "s0", "n0")
-				s.nothingComesBack()
+				s.checkNoStaleOverrides()
 			})
 		})
 	}
 }
 
-// The clock of a node is an hour off when it restarts: its own drain is neither
-// lost nor held too long once another node is heard that knows better.
+// A node restarts with its clock off by an hour. Once it reaches a peer, its drain is neither lost nor extended.
 func TestDrainSurvivesAWrongClock(t *testing.T) {
 	for _, skew := range []time.Duration{time.Hour, -time.Hour} {
 		t.Run(skew.String(), func(t *testing.T) {
@@ -205,13 +201,13 @@ func TestDrainSurvivesAWrongClock(t *testing.T) {
 				s.after(time.Minute, "s0", "n1") // still drained
 				time.Sleep(time.Minute)
 				s.after(calm, "s0", "n0")
-				s.nothingComesBack()
+				s.checkNoStaleOverrides()
 			})
 		})
 	}
 }
 
-func TestHandoverBeginsAnewForTheNextSuccessor(t *testing.T) {
+func TestHandoverRestartsForNextSuccessor(t *testing.T) {
 	play(t, Shape{Nodes: 3, Sites: 1, Services: 1, Announcers: 1, Failback: "auto"}, func(s *stage) {
 		s.do(refuse("n1"), drain("n0"))
 		time.Sleep(handover - 200*time.Millisecond)
@@ -224,8 +220,8 @@ func TestReloadThatTakesTheActiveNodeOutOfTheOrder(t *testing.T) {
 	play(t, Shape{Nodes: 3, Sites: 1, Services: 1, Announcers: 1, Failback: "auto"}, func(s *stage) {
 		f := s.file.clone()
 		f.orders["s0"] = []string{"n1", "n2"}
-		s.foresees("n0", f, "n1")
-		s.hostByHost(f, 2*time.Second)
+		s.wantPreview("n0", f, "n1")
+		s.rollingReload(f, 2*time.Second)
 		s.after(calm, "s0", "n1")
 	})
 }
@@ -251,8 +247,7 @@ func TestDrainWhereAllAnnounce(t *testing.T) {
 	})
 }
 
-// The hosts of a site are drained. That the routers have not sent the other site's
-// route to them yet, which their own has hidden so far, says nothing against it.
+// A site is drained. Its own routes hide the other site's, so the missing reflection must not count as evidence against that site.
 func TestDrainedSiteTrustsTheOther(t *testing.T) {
 	play(t, Shape{Nodes: 3, Sites: 2, Services: 2, Announcers: 0, PerSite: true, Failback: "manual", Keep: true}, func(s *stage) {
 		s.do(intent("drain", "site:A", "", 0))
@@ -268,7 +263,7 @@ func TestDrainOfAServiceThatIsKeptOrBraked(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, shape, func(s *stage) {
-				s.failCheck("s2", true, s.names...) // uses up what the brake allows
+				s.failCheck("s2", true, s.names...) // uses up max_withdrawals
 				time.Sleep(detection)
 				s.do(fails("n1", "n0"))
 				s.after(detection, "s0", "n0")
@@ -289,8 +284,7 @@ func TestDrainTimeLongerThanHandoverTimeout(t *testing.T) {
 	})
 }
 
-// With two announcers a node that comes back is second, and stays so as long as
-// its trial lasts.
+// With two announcers, a recovered node ranks second for the length of its hold-down.
 func TestNodeThatComesBackAmongTwoAnnouncers(t *testing.T) {
 	for _, mode := range []string{"manual", "never", "auto"} {
 		t.Run(mode, func(t *testing.T) {
@@ -311,7 +305,7 @@ func TestNodeThatComesBackAmongTwoAnnouncers(t *testing.T) {
 	}
 }
 
-func TestSessionsThatComeAndGo(t *testing.T) {
+func TestFlappingSessionsAreDamped(t *testing.T) {
 	shape := two("auto")
 	shape.Damped = true
 	play(t, shape, func(s *stage) {
@@ -329,8 +323,8 @@ func TestSessionsThatComeAndGo(t *testing.T) {
 	})
 }
 
-// A gossip isolation of five seconds undoes neither manual nor never.
-func TestIsolationUndoesNoFailbackRule(t *testing.T) {
+// Five seconds of gossip isolation cause no fail-back in the modes manual and never.
+func TestIsolationCausesNoFailback(t *testing.T) {
 	for _, mode := range []string{"manual", "never"} {
 		t.Run(mode, func(t *testing.T) {
 			shape := two(mode)
@@ -362,16 +356,16 @@ func TestFreezeMovesNothingItself(t *testing.T) {
 	})
 }
 
-// While everything is frozen one of two announcers loses its route. The other goes
-// first, and stays there: that its new rank is not read back yet is no loss.
-func TestFrozenRanksDoNotSwing(t *testing.T) {
+// During a freeze, one of two announcers loses its route. The other takes rank 0 and keeps it: a rank change that has
+// not been read back yet is not a lost route.
+func TestFrozenRanksDoNotOscillate(t *testing.T) {
 	shape := two("never")
 	shape.Announcers = 2
 	play(t, shape, func(s *stage) {
 		s.do(freeze, func(w *harness) { w.hangSpeaker("n0", true) })
 		time.Sleep(rest)
 		s.Locked(func() {
-			if n := s.routes.changed[[2]string{"n1", "s0"}]; n > restless {
+			if n := s.routes.changed[[2]string{"n1", "s0"}]; n > maxRouteChanges {
 				t.Errorf("n1 changed its route %d times", n)
 			}
 		})
@@ -379,7 +373,7 @@ func TestFrozenRanksDoNotSwing(t *testing.T) {
 	})
 }
 
-func TestKeptServiceGoesOnWhereTheRoutersHaveIt(t *testing.T) {
+func TestKeptServiceStaysOnNodeWithRoute(t *testing.T) {
 	shape := Shape{Nodes: 2, Sites: 1, Services: 1, Announcers: 2, Failback: "auto", Keep: true}
 	play(t, shape, func(s *stage) {
 		s.do(lose("n0"), fails("n0", "n1"))
@@ -402,8 +396,7 @@ func TestKeptServiceGoesOnWhereTheRoutersHaveIt(t *testing.T) {
 	})
 }
 
-// All servers die at once, and every host finds out in its own time: the routers
-// are never without a route of the service that is kept.
+// All servers fail, and the nodes notice at different times. With all_down: keep, the routers always have a route.
 func TestAllServersDieAndTheLastActiveNodeStays(t *testing.T) {
 	for first, delay := range map[string]time.Duration{"n0": 0, "n1": 30 * time.Millisecond, "n3": 2 * time.Millisecond} {
 		t.Run(first+" finds out first, "+delay.String(), func(t *testing.T) {
@@ -425,8 +418,8 @@ func TestAllServersDieAndTheLastActiveNodeStays(t *testing.T) {
 	}
 }
 
-// All hosts announce a service that is kept, and find out in the same instant that
-// its servers are dead: each left it to the others, and nobody was left.
+// Several announcers notice at the same instant that the servers have failed. With all_down: keep, they must not all
+// withdraw and rely on each other.
 func TestAllServersDieWhereAllAnnounce(t *testing.T) {
 	for _, k := range []int{2, 0} {
 		t.Run(fmt.Sprint(k), func(t *testing.T) {
@@ -466,7 +459,7 @@ func TestReloadThatAddsACheckMovesNothing(t *testing.T) {
 		before := s.moves("s0")
 		f := s.file.clone()
 		f.checks["s0"]++
-		s.hostByHost(f, time.Second)
+		s.rollingReload(f, time.Second)
 		s.after(calm, "s0", "n0")
 		if s.moves("s0") != before {
 			t.Error("it moved")
@@ -474,36 +467,34 @@ func TestReloadThatAddsACheckMovesNothing(t *testing.T) {
 	})
 }
 
-// A host that is stopped waits for the next of its own site.
-func TestStopWithAActiveNodeInEachSite(t *testing.T) {
+// A stopping node waits for the successor in its own site.
+func TestStopWaitsForSuccessorInSameSite(t *testing.T) {
 	play(t, Shape{Nodes: 4, Sites: 2, Services: 1, Announcers: 1, PerSite: true, Failback: "auto"}, func(s *stage) {
 		s.do(refuse("n1"))
 		s.stop("n0")
-		s.after(drainTime+time.Second, "s0", "n2", "n0") // n1 does not get out: n0 is not in a hurry
+		s.after(drainTime+time.Second, "s0", "n2", "n0") // n1's route is refused, so n0 keeps announcing
 		s.do(regain("n1"))
 		s.after(stopTimeout, "s0", "n1", "n2")
 	})
 }
 
-// A standby has no other service, and the order no longer names it. That was refused: its
-// BGP speaker would have had to end.
+// A reload may remove a standby from the order of its only service, and another may add it back.
 func TestReloadThatTakesAStandbysLastService(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		f := s.file.clone()
 		f.orders["s0"] = []string{"n0"}
-		s.hostByHost(f, time.Second)
+		s.rollingReload(f, time.Second)
 		s.do(fails("n0"))
 		s.after(detection, "s0")
 		f = f.clone()
 		f.orders["s0"] = []string{"n0", "n1"}
-		s.hostByHost(f, time.Second)
+		s.rollingReload(f, time.Second)
 		s.after(detection, "s0", "n1")
 	})
 }
 
-// A configuration after which nobody could serve what somebody serves now is
-// refused, and the old one runs on.
-func TestReloadThatLeavesNobody(t *testing.T) {
+// A reload that would leave a served service without an able node is refused, and the old configuration stays.
+func TestReloadWithoutAbleNodeIsRefused(t *testing.T) {
 	play(t, Shape{Nodes: 3, Sites: 1, Services: 2, Announcers: 1, Failback: "auto"}, func(s *stage) {
 		s.kill("n2")
 		s.after(detection, "s0", "n0")
@@ -513,8 +504,8 @@ func TestReloadThatLeavesNobody(t *testing.T) {
 			h := s.nodes[n]
 			s.Locked(func() { h.file = f })
 			s.driver.writeConfig(n, f.text())
-			_, foreseen := h.daemon.Preview(s.t.Context(), "")
-			for _, err := range []error{foreseen, h.daemon.Reload(s.t.Context(), false)} {
+			_, previewErr := h.daemon.Preview(s.t.Context(), "")
+			for _, err := range []error{previewErr, h.daemon.Reload(s.t.Context(), false)} {
 				if err == nil || !strings.Contains(err.Error(), "none of n2 is up and able to serve it") {
 					t.Errorf("%s: %v", n, err)
 				}
@@ -522,13 +513,12 @@ func TestReloadThatLeavesNobody(t *testing.T) {
 		}
 		s.after(calm, "s0", "n0")
 		s.file = f
-		s.reload("n0") // forced: the holder stays all the same
+		s.reload("n0") // forced: the active node still keeps announcing
 		s.after(calm, "s0", "n0")
 	})
 }
 
-// A total outage was green: it is an alarm on every host of the order, and an
-// error in each log.
+// A total outage raises an alarm and logs an error on every node of the order.
 func TestTotalOutageIsAnAlarmEverywhere(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		codes := func(n string) string {
@@ -564,8 +554,7 @@ func TestTotalOutageIsAnAlarmEverywhere(t *testing.T) {
 	})
 }
 
-// A host was stopped whose only successors were drained themselves, and the routers had
-// nobody: it took the service for given away as soon as they were chosen.
+// A stopping node whose only successors are drained waits for their routes, not just for their election.
 func TestStopWaitsForADrainedSuccessor(t *testing.T) {
 	shape := Shape{Nodes: 3, Sites: 2, Services: 1, Announcers: 1, PerSite: true, Failback: "auto", Far: true}
 	play(t, shape, func(s *stage) {
@@ -578,9 +567,9 @@ func TestStopWaitsForADrainedSuccessor(t *testing.T) {
 	})
 }
 
-// With failback never the holder lost its route, another host took over, and gave the
-// service back before the holder had said so itself: seconds without anybody.
-func TestActiveNodeWithoutARouteIsNoActiveNode(t *testing.T) {
+// With failback never, the active node loses its route and another takes over. That one must not hand the service back
+// while the first still gossips that it is active.
+func TestNodeWithoutRouteIsNotReportedActive(t *testing.T) {
 	shape := Shape{Nodes: 3, Sites: 1, Services: 2, Announcers: 1, PerSite: true, Failback: "never", Far: true}
 	both := filter(steps(shape), func(x step) bool {
 		return x.kind == "reload" && x.of == "s1" || x.kind == "export" && x.of == "n1" && x.ends == ""

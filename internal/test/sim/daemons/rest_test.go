@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// rests lets time pass in which nothing may move.
+// rests sleeps for d, and expects no service to move.
 func (s *stage) rests(d time.Duration) {
 	s.t.Helper()
 	before := map[string]int{}
@@ -21,9 +21,9 @@ func (s *stage) rests(d time.Duration) {
 	}
 }
 
-// A host that is refused is tried again now and then. Meanwhile the holder that
-// goes on has no more room than before, so that nothing else moves to it and back.
-func TestTriesOfARefusedHostMoveNothingElse(t *testing.T) {
+// A refused node is retried periodically. That must not free capacity on the node that still announces, or other
+// services would move there and back.
+func TestRetriesOfRefusedNodeMoveNoOtherService(t *testing.T) {
 	play(t, Shape{Nodes: 5, Sites: 2, Services: 2, Announcers: 2, Apart: true, Failback: "auto", Capacity: 1, Far: true}, func(s *stage) {
 		s.do(refuse("n3"))
 		time.Sleep(rest)
@@ -31,21 +31,19 @@ func TestTriesOfARefusedHostMoveNothingElse(t *testing.T) {
 	})
 }
 
-// The order is turned round slowly, host by host: those that have it already wait
-// in vain for its new first. Once that one is in the routers, none of them takes
-// the service from it because of that.
+// The order is reversed by a slow rolling reload, so the early nodes time out waiting for the new first node. Once its
+// route is exported, they must not take the service from it.
 func TestLateSuccessorKeepsTheService(t *testing.T) {
 	play(t, Shape{Nodes: 6, Sites: 1, Services: 1, Announcers: 1, Failback: "auto", Far: true}, func(s *stage) {
 		f := s.file.clone()
 		slices.Reverse(f.orders["s0"])
-		s.hostByHost(f, 2*handover)
+		s.rollingReload(f, 2*handover)
 		s.after(0, "s0", "n5")
 		s.rests(time.Minute)
 	})
 }
 
-// Both hosts have lost their uplink, the first in the order before the other:
-// nothing is gained by moving the service back to it.
+// Both nodes lose their uplink, the preferred one first. Moving the service back to it would gain nothing.
 func TestActiveNodeStaysWhereTheOtherIsNoBetter(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		s.do(func(w *harness) { w.failCheck(uplink, true, "n0") })
@@ -55,25 +53,23 @@ func TestActiveNodeStaysWhereTheOtherIsNoBetter(t *testing.T) {
 	})
 }
 
-// A host has lost its routers for good, and nobody tells it of routes any more. It
-// took the other, which went on alone, for one that is refused, and said so to people.
-func TestHostWithoutRoutersKnowsNothingAgainstTheOther(t *testing.T) {
+// A node without sessions receives no routes. It must not conclude that the other node's route is refused.
+func TestNodeWithoutSessionsDoesNotDoubtPeerRoute(t *testing.T) {
 	shape := two("auto")
 	shape.Announcers = 2
 	play(t, shape, func(s *stage) {
-		time.Sleep(100 * time.Millisecond) // its daemon hears of routes before it looks at sessions
+		time.Sleep(100 * time.Millisecond) // its daemon sees the route change before it polls the sessions
 		s.do(lose("n1"))
 		time.Sleep(calm)
-		s.agreed()
+		s.checkAgreement()
 	})
 }
 
-// A host lost its routers, and said first that its route was not out, and then why. The
-// other, which had seen that and taken over, changed its route there and back meanwhile:
-// enough for route dampening to suppress it, with nobody else left.
-func TestWhoTakesOverChangesItsRouteNoMore(t *testing.T) {
+// A node that loses its sessions gossips first that its route is gone, and then why. Its successor must not change its
+// route in between: route dampening could suppress the only route left.
+func TestSuccessorAnnouncesOnce(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
-		time.Sleep(100 * time.Millisecond) // between two looks at the sessions
+		time.Sleep(100 * time.Millisecond) // between two polls of the sessions
 		s.Locked(func() { clear(s.routes.changed) })
 		s.do(lose("n0"))
 		s.after(calm, "s0", "n1")
@@ -85,18 +81,17 @@ func TestWhoTakesOverChangesItsRouteNoMore(t *testing.T) {
 	})
 }
 
-// Two hosts hear the others and are not heard. Others' gossip called those alive again and
-// again, and each time the ranks of the two changed, for half a minute.
-func TestRanksRestAfterAOneWayCut(t *testing.T) {
+// Two nodes receive gossip, but theirs is dropped. Third-party gossip must not keep reviving their peers and changing their ranks.
+func TestRanksSettleAfterOneWayPartition(t *testing.T) {
 	shape := Shape{Nodes: 5, Sites: 1, Services: 1, Failback: "auto", Far: true, Delay: 43 * time.Millisecond, Loss: 0.02}
 	play(t, shape, func(s *stage) {
 		s.cut([]string{"n1", "n3"}, []string{"n0", "n2", "n4"}, false, true)
 		time.Sleep(detection + witnessHold)
 		s.Locked(func() { clear(s.routes.changed) })
-		time.Sleep(farewells)
+		time.Sleep(gossipToDead)
 		s.Locked(func() {
 			for of, n := range s.routes.changed {
-				if n > 2 { // once for each whose death was found out late
+				if n > 2 { // once for each peer whose loss is detected late
 					s.t.Errorf("%v changed its route %d times", of, n)
 				}
 			}
@@ -104,22 +99,21 @@ func TestRanksRestAfterAOneWayCut(t *testing.T) {
 	})
 }
 
-// The servers of one site are dead, and the service is kept where all are. It was kept
-// in that site too, whose branches found nothing, though the other site's hosts serve.
+// With all_down: keep, a site whose servers have failed withdraws while the other site can serve.
 func TestDeadSiteLeavesItsBranchesToTheOther(t *testing.T) {
 	play(t, Shape{Nodes: 4, Sites: 2, Services: 1, Announcers: 1, PerSite: true, Failback: "auto", Keep: true}, func(s *stage) {
 		s.after(0, "s0", "n0", "n2")
 		s.do(fails("n2", "n3"))
 		s.after(drainTime+detection, "s0", "n0")
-		s.do(fails("n0", "n1")) // now all are: the site that serves last goes on
+		s.do(fails("n0", "n1")) // all have failed: the site that served last keeps announcing
 		s.after(calm, "s0", "n0")
 		s.do(works("n3"))
 		s.after(drainTime+detection, "s0", "n3")
 	})
 }
 
-// The servers of a host are dead, and the other of its site has no router: the first went
-// on for ever, though the other site serves.
+// A node's servers fail and its site's other node has no session. With all_down: keep, it must still withdraw, because
+// the other site serves.
 func TestDeadActiveNodeLeavesWhereOnlyTheOtherSiteServes(t *testing.T) {
 	play(t, Shape{Nodes: 4, Sites: 2, Services: 1, Announcers: 2, PerSite: true, Failback: "manual", Keep: true}, func(s *stage) {
 		s.do(lose("n1"))
@@ -129,8 +123,8 @@ func TestDeadActiveNodeLeavesWhereOnlyTheOtherSiteServes(t *testing.T) {
 	})
 }
 
-// All servers die with the first host, and it comes back while the second takes over. Both
-// went on for ever: the first waited to see the other's route, which its own hid.
+// All servers fail as the first node crashes, and it restarts while the second takes over. Only one may keep
+// announcing, although the first node's route hides the second's.
 func TestKeptServiceHasOneActiveNodeAfterARestart(t *testing.T) {
 	shape := Shape{Nodes: 3, Sites: 1, Services: 1, Announcers: 1, Failback: "auto", Keep: true, Far: true, Delay: 100 * time.Millisecond}
 	for off := 200 * time.Millisecond; off < 300*time.Millisecond; off += 10 * time.Millisecond {

@@ -11,7 +11,7 @@ import (
 	"rhid/services"
 )
 
-// status is what a host's daemon says.
+// status returns a node's status.
 func (s *stage) status(n string) control.Status {
 	s.t.Helper()
 	st, err := s.nodes[n].daemon.Status(s.t.Context())
@@ -19,14 +19,14 @@ func (s *stage) status(n string) control.Status {
 	return st
 }
 
-// alarmed says whether a host raises an alarm.
+// alarmed reports whether a node itself raises an alarm.
 func (s *stage) alarmed(n, code string) bool {
 	s.t.Helper()
 	return slices.ContainsFunc(s.status(n).Alarms, func(a control.Alarm) bool { return a.Code == code && a.Node == "" })
 }
 
-// says is why a host does what it does for a service.
-func (s *stage) says(n, service string) services.Code {
+// reasonCode returns the reason for a node's verdict on a service.
+func (s *stage) reasonCode(n, service string) services.Code {
 	s.t.Helper()
 	for _, of := range s.status(n).Services {
 		if of.Name == service {
@@ -36,8 +36,8 @@ func (s *stage) says(n, service string) services.Code {
 	return ""
 }
 
-// Four services fail everywhere at once: each host lets one of its two go, and the brake
-// holds the other. It holds nothing where what fails is marked as each host's own.
+// Four services fail everywhere at once. With max_withdrawals: 1, each node withdraws one of its two and keeps the
+// other. Checks with dependency: local are exempt.
 func TestBrake(t *testing.T) {
 	for depends, want := range map[string]int{"auto": 2, "local": 0} {
 		t.Run(depends, func(t *testing.T) {
@@ -50,7 +50,7 @@ func TestBrake(t *testing.T) {
 				for _, service := range s.shape.units() {
 					s.Locked(func() { left += len(s.announcers(service)) })
 					for _, n := range s.names {
-						if s.says(n, service) == services.CodeBrake {
+						if s.reasonCode(n, service) == services.CodeBrake {
 							braked++
 						}
 					}
@@ -63,7 +63,7 @@ func TestBrake(t *testing.T) {
 	}
 }
 
-// Services that fail on one host alone move, whatever the brake.
+// max_withdrawals does not limit services that fail on one node only.
 func TestLocalFailuresAreNotBraked(t *testing.T) {
 	play(t, Shape{Nodes: 2, Sites: 1, Services: 3, Announcers: 1, Failback: "auto", Brake: 1}, func(s *stage) {
 		s.failCheck("s0", true, "n0")
@@ -73,8 +73,8 @@ func TestLocalFailuresAreNotBraked(t *testing.T) {
 	})
 }
 
-// What all checks share dies: the service leaves everywhere, and comes back with it; or one
-// host of each site goes on, where it is kept.
+// A dependency of all checks fails. The service is withdrawn everywhere until it recovers; with all_down: keep, one
+// node of each site keeps announcing.
 func TestSharedDependencyDies(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		s.do(fails(s.names...))
@@ -84,7 +84,7 @@ func TestSharedDependencyDies(t *testing.T) {
 	})
 	play(t, Shape{Nodes: 4, Sites: 2, Services: 1, Announcers: 1, PerSite: true, Failback: "auto", Keep: true}, func(s *stage) {
 		s.do(fails("n0", "n1"))
-		time.Sleep(drainTime / 2) // the other site's checks find out later, and its route is the best meanwhile
+		time.Sleep(drainTime / 2) // the other site's checks fail later, and its route is the best meanwhile
 		s.do(fails("n3", "n2"))
 		s.after(calm, "s0", "n0", "n2")
 		s.do(works(s.names...))
@@ -92,8 +92,7 @@ func TestSharedDependencyDies(t *testing.T) {
 	})
 }
 
-// What an operator asks for on one host holds on all. It ends by itself where that was
-// said, and otherwise outlives all of them.
+// An override that is set on one node applies on all. It expires after --for, and otherwise survives a restart of every node.
 func TestOperatorOverrides(t *testing.T) {
 	play(t, Shape{Nodes: 3, Sites: 2, Services: 1, Announcers: 1, Failback: "auto"}, func(s *stage) {
 		s.do(intent("pin", "service:s0", "n2", 5*time.Second))
@@ -118,15 +117,15 @@ func TestOperatorOverrides(t *testing.T) {
 	})
 }
 
-// Who had taken a drain back was told that it was done: by a host whose last decision still
-// went by it, or while the other went on only until the trial of the first was over.
+// An undrain must not look complete while the election still reflects the drain, or while another node serves only
+// until the hold-down ends.
 func TestUndrainIsDoneWhenTheHostServes(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		undrain := func(want string, returns bool) {
 			t.Helper()
-			said := make(chan struct{})
+			cleared := make(chan struct{})
 			go func() {
-				defer close(said)
+				defer close(cleared)
 				s.do(clearOverride("drain", "node:n0"))
 			}()
 			var plan services.Decision
@@ -135,14 +134,14 @@ func TestUndrainIsDoneWhenTheHostServes(t *testing.T) {
 				s.must(err)
 				drained, plan = len(now.View.Intents) > 0, now.Services[0].Plan
 			}
-			<-said
+			<-cleared
 			is := slices.ContainsFunc(plan.Candidates, func(c services.Candidate) bool { return c.Returns })
 			if got := services.Holders(plan); !slices.Equal(got, []string{want}) || is != returns {
 				t.Errorf("%v is chosen, and another returns: %v; want %s, %v", got, is, want, returns)
 			}
 			s.after(calm, "s0", "n0")
 		}
-		for range 10 { // the host may or may not have decided anew when it is asked meanwhile
+		for range 10 { // the snapshot races with the next election
 			s.do(drain("n0"))
 			s.after(detection, "s0", "n1")
 			undrain("n0", false)
@@ -156,8 +155,7 @@ func TestUndrainIsDoneWhenTheHostServes(t *testing.T) {
 	})
 }
 
-// What an operator asks of a service whose VIPs are decided on apart reaches both, and
-// what he asks of one of them stays with it.
+// With fate: per-vip, an override of the service applies to both parts, and an override of one part only to that part.
 func TestOverridesOfServiceParts(t *testing.T) {
 	play(t, Shape{Nodes: 2, Sites: 1, Services: 1, Announcers: 1, Apart: true, Failback: "auto"}, func(s *stage) {
 		one, other := s.shape.units()[0], s.shape.units()[1]
@@ -191,8 +189,7 @@ func TestOverridesOfServiceParts(t *testing.T) {
 	})
 }
 
-// While frozen a failure is taken over and nothing is taken back; a later failback
-// command overrules the freeze.
+// A freeze permits failover but no fail-back. A later failback command overrules it.
 func TestFreezeAndFailback(t *testing.T) {
 	play(t, two("manual"), func(s *stage) {
 		s.do(freeze)
@@ -222,8 +219,8 @@ func TestFreezeAppliesAgainAfterAFailback(t *testing.T) {
 	})
 }
 
-// A service leaves a host whose link is down if the link says so, and comes back once it
-// has been up for failback.delay. A link of effect standby keeps nobody from serving.
+// Depending on the link's effect, a service leaves a node whose link is down, and returns after failback.delay. With
+// effect standby, the node can still serve as a last resort.
 func TestLinkDown(t *testing.T) {
 	for uplink, want := range map[string]string{"effect: down": "n1", "effect: standby": "n1",
 		"effect: down, backends: [kernel]": "n0", "effect: alarm": "n0"} {
@@ -233,8 +230,8 @@ func TestLinkDown(t *testing.T) {
 			play(t, shape, func(s *stage) {
 				s.failCheck("uplink", true, "n0")
 				s.after(detection, "s0", want)
-				if !s.alarmed("n0", control.AlarmLinkDown) || want == "n1" && s.says("n0", "s0") != services.CodeLinkDown {
-					t.Errorf("n0 says %s, and alarms are %+v", s.says("n0", "s0"), s.status("n0").Alarms)
+				if !s.alarmed("n0", control.AlarmLinkDown) || want == "n1" && s.reasonCode("n0", "s0") != services.CodeLinkDown {
+					t.Errorf("n0 says %s, and alarms are %+v", s.reasonCode("n0", "s0"), s.status("n0").Alarms)
 				}
 				s.failCheck("uplink", false, "n0")
 				s.after(calm, "s0", "n0")
@@ -251,8 +248,7 @@ func TestLinkDown(t *testing.T) {
 	}
 }
 
-// An overloaded host takes nothing over while another can, goes on with what it has, and
-// serves when nobody else can.
+// An overloaded node keeps its services, and takes over others only if no other node can.
 func TestOverload(t *testing.T) {
 	play(t, Shape{Nodes: 3, Sites: 1, Services: 2, Announcers: 1, Failback: "auto", Busy: true}, func(s *stage) {
 		announced := func(first, second string) {
@@ -277,15 +273,14 @@ func TestOverload(t *testing.T) {
 	})
 }
 
-// The holder's wall clock is an hour off, which the other says, and is then stepped back
-// and to 1970. Nothing else happens.
+// The active node's wall clock is an hour ahead, then an hour behind, then in 1970. Its peer raises an alarm, and nothing moves.
 func TestClockSteps(t *testing.T) {
 	play(t, two("auto"), func(s *stage) {
 		before := s.moves("s0")
 		s.kill("n1")
 		for _, skew := range []time.Duration{time.Hour, -time.Hour, time.Until(time.Unix(0, 0))} {
 			s.Locked(func() { s.nodes["n0"].skew = skew })
-			s.start("n1", false) // unless it runs
+			s.start("n1", false) // unless it is running
 			s.after(calm, "s0", "n0")
 		}
 		if !s.alarmed("n1", string(cluster.ProblemClock)) {

@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// Times of every world. They are shorter than the defaults, so that a world
-// comes to rest sooner; their order is the same.
+// The timers of every world. They are shorter than the defaults, so that a world converges sooner, but keep the same order.
 const (
 	drainTime    = time.Second
 	handover     = 4 * time.Second
@@ -20,31 +19,31 @@ const (
 	failback     = 8 * time.Second
 	stopTimeout  = 20 * time.Second
 	witnessHold  = 6 * time.Second
-	detection    = 3 * time.Second  // how long a failure may go unnoticed, with all that follows
-	rest         = 30 * time.Second // after which nothing moves any more
-	calm         = 12 * time.Second // longer than any time that one of these, or an operator override, can still end
-	farewells    = 35 * time.Second // how long hosts still speak to one that they take for dead, who may hear them
+	detection    = 3 * time.Second  // bounds the detection of a failure and the reaction to it
+	rest         = 30 * time.Second // the longest wait for convergence
+	calm         = 12 * time.Second // longer than any of these timers or a timed override
+	gossipToDead = 35 * time.Second // how long nodes keep gossiping to a peer that they consider dead
 	routersCount = 2
 )
 
-// Shape is what a world is made of.
+// Shape describes a simulated cluster.
 type Shape struct {
 	Nodes, Sites, Services int
 	Announcers             int // 0 is all
 	PerSite                bool
-	Apart                  bool   // each service has two VIPs that are decided on by themselves
+	Apart                  bool   // each service has two VIPs with fate: per-vip
 	Failback               string // auto, manual, never
 	Keep                   bool   // all_down: keep
 	Brake                  int    // max_withdrawals
 	Quorum                 bool
 	Capacity               int
-	Far                    bool          // gossip as between data centres, which finds deaths out later
-	Blind                  bool          // routers send nothing back
+	Far                    bool          // detection: lan, which notices a dead node later than fast
+	Blind                  bool          // routers do not reflect routes
 	Probes                 bool          // hosts send path probes
 	Damped                 bool          // with the default damping
-	Uplink                 string        // keys of the link; by default others come first while it is down
-	Depends                string        // what fails with a check, auto where it is not said
-	Busy                   bool          // a check called load says whether a host is overloaded
+	Uplink                 string        // keys of the link; effect: standby by default
+	Depends                string        // the checks' dependency; auto by default
+	Busy                   bool          // adds the overload check "load"
 	Group                  string        // keys of a group of all services; empty for no group
 	DrainTime              time.Duration // 0 is drainTime
 	Ramp                   time.Duration // failback.ramp
@@ -55,7 +54,7 @@ type Shape struct {
 	TwoDC                  bool // the takeover orders and fail-back delay of the two-dc lab; default timers and VIP binding
 }
 
-// randomShape is a world for 2 to 6 nodes.
+// randomShape returns a cluster of 2 to 6 nodes.
 func randomShape(r *rand.Rand) Shape {
 	s := Shape{
 		Nodes: 2 + r.IntN(3), Services: 1 + r.IntN(2), Sites: 1 + r.IntN(2),
@@ -92,7 +91,7 @@ func nodeName(i int) string    { return fmt.Sprintf("n%d", i) }
 func serviceName(i int) string { return fmt.Sprintf("s%d", i) }
 func routerAddr(i int) string  { return fmt.Sprintf("10.0.0.%d", 250+i) }
 
-// checkName is one check of a service; the service's name comes first in it.
+// checkName names a service's ith check. It starts with the service's name.
 func checkName(service string, i int) string { return fmt.Sprintf("%s-c%d", service, i) }
 
 func nodeAddr(name string) netip.Addr {
@@ -101,7 +100,7 @@ func nodeAddr(name string) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, 0, 1, byte(i + 1)})
 }
 
-// units are what is decided on by itself: the services, or the two VIPs of each.
+// units returns the subjects of elections: the services or, with Apart, their parts.
 func (s Shape) units() []string {
 	var out []string
 	for i := range s.Services {
@@ -119,7 +118,7 @@ func (s Shape) vips() int {
 	return 1
 }
 
-// unit is what a VIP is of, by the name that rhid gives it.
+// unit returns rhid's name for the service or part that has a VIP.
 func (s Shape) unit(vip netip.Prefix) string {
 	name := serviceName(int(vip.Addr().As4()[3]) - 1)
 	if s.Apart {
@@ -151,8 +150,7 @@ func (s Shape) site(node string) string {
 	return string(rune('A' + i*s.Sites/s.Nodes))
 }
 
-// order is the takeover order of a service, turned so that each has a main node
-// of its own.
+// order returns a service's takeover order, rotated so that each service prefers another node.
 func (s Shape) order(service int) []string {
 	out := make([]string, s.Nodes)
 	for i := range out {

@@ -186,7 +186,7 @@ func TestShiftRefusals(t *testing.T) {
 				t.Errorf("got %v, want a refusal with %q", err, want)
 			}
 		}
-		s.nothingComesBack()
+		s.checkNoStaleOverrides()
 	})
 }
 
@@ -216,7 +216,7 @@ func TestFailbackRamp(t *testing.T) {
 
 // checkSharesAtRest is the invariant of shifts: the routers have the goal that every node reports.
 func (w *harness) checkSharesAtRest() {
-	time.Sleep(rest + farewells)
+	time.Sleep(rest + gossipToDead)
 	stable := false
 	w.Locked(func() { stable = w.unpartitioned() && !w.refusing() })
 	for _, n := range w.names {

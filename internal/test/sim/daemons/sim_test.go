@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// run runs one world in a bubble, and returns what was broken, and its trace.
+// run runs one world in a bubble, and returns its violations and its trace.
 func run(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration) (broken []string, trace string) {
 	// Go 1.26 may crash in bubbles on several processors (golang/go#78156).
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -78,7 +78,7 @@ func TestRandomWorlds(t *testing.T) {
 	})
 }
 
-// report shrinks a world that violates an invariant: steps that are not needed go.
+// report shrinks a failing world by dropping the steps that are not needed, and reports it.
 func report(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration, broken []string) {
 	for again := true; again; {
 		again = false
@@ -101,13 +101,11 @@ type pair struct {
 	pause time.Duration
 }
 
-// pairs are all pairs of steps that may show more than either step alone:
-//   - What undoes something comes only after a step that it undoes. Alone it changes
-//     nothing in a world in which nothing has happened.
-//   - An override that ends by itself is that override and its end, which is a pair of its own;
-//     and a wrong clock matters to nothing else.
-//   - Two hosts have one path between them: what cuts it for one cuts it for the other.
-//   - Services know of each other only by capacity, so there are two only with that.
+// pairs returns the pairs of steps that may reveal more than either step alone:
+//   - An undo step only follows a step that it undoes, because alone it changes nothing.
+//   - A timed override equals an override and its removal, which is already a pair. A wrong clock affects nothing else.
+//   - Two hosts have one path between them, so only one host's partitions are needed.
+//   - Services interact only through capacity, so only that shape has two.
 func pairs() []pair {
 	var out []pair
 	for _, s := range []Shape{
@@ -124,13 +122,13 @@ func pairs() []pair {
 				if a.ends != "" || b.ends != "" && !undoes {
 					continue
 				}
-				for _, pause := range []time.Duration{300 * time.Millisecond, 7 * time.Second} { // amid what follows, and after it
+				for _, pause := range []time.Duration{300 * time.Millisecond, 7 * time.Second} { // during the reaction to the first step, and after it
 					out = append(out, pair{s, a, b, pause})
 				}
 			}
 		}
 	}
-	r := rand.New(rand.NewPCG(1, 2)) // the same order each time: a part of them can be run again
+	r := rand.New(rand.NewPCG(1, 2)) // a fixed order, so that a subset can be rerun
 	r.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
 	return out
 }

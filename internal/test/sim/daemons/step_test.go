@@ -11,17 +11,17 @@ import (
 	"rhid/internal/api/control"
 )
 
-// step is one thing that happens to a world.
+// step is one fault, command or reload.
 type step struct {
-	kind  string // of the statistics
-	of    string // the host, site or service that it happens to
+	kind  string // pick gives each kind the same probability
+	of    string // the affected node, site or service
 	text  string
-	ends  string // kinds of steps that it undoes: without one of them nothing happens
-	brief bool   // an override that ends by itself, or what matters only to those
+	ends  string // the kinds of step that it undoes; without one of them it has no effect
+	brief bool   // a timed override, or a step that matters only to those
 	do    func(*harness)
 }
 
-// list is steps in the making.
+// list builds a list of steps.
 type list struct {
 	of    string
 	steps []step
@@ -36,14 +36,14 @@ func (l *list) undo(kind, ends, text string, do func(*harness)) {
 	l.steps = append(l.steps, step{kind: kind, of: l.of, text: text, ends: ends, do: do})
 }
 
-// override adds an operator override, for ever and for a time.
+// override adds an operator override, both permanent and timed.
 func (l *list) override(kind, text, command, subject, arg string) {
 	l.add(kind, text, intent(command, subject, arg, 0))
 	l.steps = append(l.steps, step{kind: kind, of: l.of, text: text + " for 10 s", brief: true,
 		do: intent(command, subject, arg, 10*time.Second)})
 }
 
-// steps are all that can happen to a world of a shape, in a fixed order.
+// steps returns all possible steps for a shape, in a fixed order.
 func steps(s Shape) []step {
 	l := &list{}
 	for i := range s.Nodes {
@@ -67,21 +67,21 @@ func steps(s Shape) []step {
 		for name, o := range f.orders {
 			f.orders[name] = append(slices.Clone(o[1:]), o[0])
 		}
-		w.hostByHost(f, 2*time.Second)
+		w.rollingReload(f, 2*time.Second)
 	})
 	l.add("order", "every order is turned round, slowly host by host", func(w *harness) {
 		f := w.file.clone()
 		for _, o := range f.orders {
 			slices.Reverse(o)
 		}
-		w.hostByHost(f, 8*time.Second)
+		w.rollingReload(f, 8*time.Second)
 	})
 	l.add("check", "every service gets one check more, host by host", func(w *harness) {
 		f := w.file.clone()
 		for name := range f.checks {
 			f.checks[name]++
 		}
-		w.hostByHost(f, time.Second)
+		w.rollingReload(f, time.Second)
 	})
 	return l.steps
 }
@@ -167,10 +167,10 @@ func serviceSteps(s Shape, i int, l *list) {
 			}
 			delete(f.orders, name)
 			delete(f.checks, name)
-			w.hostByHost(f, 3*drainTime/2) // not as the next in the order is done taking over
+			w.rollingReload(f, 3*drainTime/2) // avoids the instant at which the successor completes its takeover
 			f = f.clone()
 			f.orders[name], f.checks[name] = o, c
-			w.hostByHost(f, time.Second)
+			w.rollingReload(f, time.Second)
 		})
 	}
 	l.add("order", name+"'s order loses its first, host by host", func(w *harness) {
@@ -178,7 +178,7 @@ func serviceSteps(s Shape, i int, l *list) {
 		if len(f.orders[name]) > max(1, s.Announcers) {
 			f.orders[name] = f.orders[name][1:]
 		}
-		w.hostByHost(f, 2*time.Second)
+		w.rollingReload(f, 2*time.Second)
 	})
 }
 
@@ -193,8 +193,8 @@ func clearOverride(kind, subject string) func(*harness) {
 	return func(w *harness) { w.command(control.Intent{Kind: kind, Subject: subject, Clear: true}) }
 }
 
-// hostByHost reloads one host after the other.
-func (w *harness) hostByHost(f *file, pause time.Duration) {
+// rollingReload reloads one node after the other.
+func (w *harness) rollingReload(f *file, pause time.Duration) {
 	w.file = f
 	for _, n := range w.names {
 		w.reload(n)
@@ -202,8 +202,7 @@ func (w *harness) hostByHost(f *file, pause time.Duration) {
 	}
 }
 
-// run makes the steps happen, each after a pause, and lets the world come to
-// rest.
+// run executes the steps, each followed by its pause, waits for convergence and checks the invariants.
 func (w *harness) run(all []step, pauses []time.Duration) {
 	for _, n := range w.names {
 		w.start(n, false)
@@ -216,7 +215,7 @@ func (w *harness) run(all []step, pauses []time.Duration) {
 		time.Sleep(pauses[i])
 	}
 	if w.Locked(func() { whole = w.unpartitioned() }); !whole {
-		time.Sleep(farewells)
+		time.Sleep(gossipToDead)
 	}
 	w.Locked(func() { clear(w.routes.changed) })
 	for waited, last := time.Duration(0), time.Now(); waited < rest && time.Since(last) < calm; waited += time.Second {
@@ -227,10 +226,10 @@ func (w *harness) run(all []step, pauses []time.Duration) {
 			}
 		})
 	}
-	w.atRest()
+	w.checkAtRest()
 }
 
-// pick chooses steps by chance; more often one of a kind that matters more.
+// pick chooses n random steps: first a kind, then a step of that kind.
 func pick(r *rand.Rand, s Shape, n int) ([]step, []time.Duration) {
 	byKind := map[string][]step{}
 	for _, st := range steps(s) {

@@ -77,8 +77,8 @@ func requested(t *testing.T) (first, count uint64) {
 	return max(first, 1), count
 }
 
-// number reads an environment variable, and returns 0 if it is not set. A typing error fails the
-// test, because falling back to the default seeds would pass for a long run.
+// number reads an environment variable, and returns 0 if it is not set. An invalid value fails the test, because a run
+// of the default seeds could be mistaken for a long run.
 func number(t *testing.T, variable string) uint64 {
 	t.Helper()
 	text := os.Getenv(variable)
