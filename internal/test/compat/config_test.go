@@ -19,7 +19,7 @@ func TestExampleConfigurations(t *testing.T) {
 	forEachRelease(t, "examples", func(t *testing.T, dir string) {
 		if recording() {
 			copyDir(t, sourceDir()+"/packaging/examples", dir)
-			writeFile(t, dir+"/reference.yaml", readFile(t, sourceDir()+"/docs/reference.yaml"))
+			writeFile(t, dir+"/reference.yaml", readManual(t, "reference.yaml"))
 			for _, file := range glob(t, sourceDir()+"/lab/containerlab/*/rhid.yaml") {
 				writeFile(t, dir+"/lab-"+filepath.Base(filepath.Dir(file))+".yaml", readFile(t, file))
 			}

@@ -35,6 +35,34 @@ func readFile(t *testing.T, path string) string {
 	return string(content)
 }
 
+// readManual returns a file of the manual under test, by its path below docs/.
+func readManual(t *testing.T, name string) string {
+	t.Helper()
+	return readFile(t, manualPath(sourceDir(), name))
+}
+
+// manualPath falls back to the flat docs/ directory of versions up to 0.3.0.
+func manualPath(root, name string) string {
+	path := filepath.Join(root, "docs", name)
+	if _, err := os.Stat(path); err == nil {
+		return path
+	}
+	return filepath.Join(root, "docs", filepath.Base(name))
+}
+
+func TestManualIsFoundInBothLayouts(t *testing.T) {
+	t.Parallel()
+	for _, stored := range []string{"docs/monitoring.md", "docs/how-to/monitoring.md"} {
+		root := t.TempDir()
+		want := filepath.Join(root, stored)
+		check(t, os.MkdirAll(filepath.Dir(want), 0o750))
+		writeFile(t, want, "# Monitoring\n")
+		if got := manualPath(root, "how-to/monitoring.md"); got != want {
+			t.Errorf("manualPath = %s, want %s", got, want)
+		}
+	}
+}
+
 func readLines(t *testing.T, path string) []string {
 	t.Helper()
 	return strings.Split(strings.TrimSpace(readFile(t, path)), "\n")
