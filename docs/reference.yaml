@@ -1,10 +1,9 @@
-# Every key of rhid's configuration, with its default and what it means. This is
-# one valid file: of things that exclude each other, each is used somewhere. A key
-# is explained where it comes first, and for a check where its type does; after that
-# it stands only where it differs from its default. README.md begins with the ten
-# lines that one needs.
+# Every key of rhid's configuration, with its default and its meaning. This file is
+# valid, but it is a reference and not a starting point: use "rhid init" for that.
+# A key is explained at its first occurrence, and a check's keys under its type.
+# Later occurrences appear only where the value differs from the default.
 #
-# The comments and defaults are made from the program. After changing a key:
+# The comments and defaults are generated from the code. After changing a key:
 #   go test ./internal/config -run TestReference -update
 
 # the cluster of load-balancer hosts

@@ -32,10 +32,10 @@ const meaningsFile = "testdata/json-fields.txt"
 const jsonHead = `# The fields of -o json
 
 What commands print with ` + "`-o json`" + `, and what the [control socket](control.md) answers.
-Times are RFC 3339, and left out where there is none; a number has its unit in its name.
-A field that is in this list stays, under its name, until the next major version.
+Times are RFC 3339, and omitted if they are not set. A number has its unit in its name.
+A later release may add fields, but does not remove, rename or retype these. [All pages](../README.md)
 
-Made from the program: ` + "`go test ./internal/cli -run TestJSON -update`" + `.
+<!-- Generated: go test ./internal/cli -run TestJSON -update -->
 `
 
 // printed are the commands with what they print.

@@ -5,33 +5,24 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 )
 
 const mistakesPage = "../../docs/how-to/troubleshooting.md"
 
-// mistakesHead starts the generated table, which ends the page.
-const mistakesHead = `<!-- Generated from here on: go test ./internal/config -run TestMistakes -update -->
+// mistakesHead starts the generated block, which ends the page.
+const mistakesHead = "<!-- Generated from here on: go test ./internal/config -run TestMistakes -update -->\n\n```text\n"
 
-| input | error |
-|---|---|
-`
+const mistakesTail = "```\n\n[All pages](../README.md)\n"
 
-// shownMistakes are those of the table wrong that the manual shows.
+// shownMistakes names the entries of wrong and wrongServices that the manual shows.
 var shownMistakes = []string{
-	"not YAML", "unknown key at the top", "unknown key of another check type", "list in place of a mapping",
-	"node address twice", "node in no site", "node without a router id", "router is the node",
-	"router address without interface", "hold time too short", "hold time in fractions", "keepalive too long",
-	"TTL security and multihop", "multihop of iBGP", "source of another family", "IPv6 VIP without a next hop",
-	"password file not there", "password file relative", "VIP of two services", "VIP is a node", "order with unknown node",
-	"order with a node twice", "more healthy servers than there are", "min_healthy in words", "server twice", "unknown check",
-	"timeout against the fast interval", "exec without command", "kernel witness", "stop before the drain is over",
-	"socket", "endpoint for reports on the network, in the clear",
+	"unknown key at the top", "node in no site", "hold time too short", "VIP of two services", "order with unknown node",
+	"timeout against the fast interval",
 }
 
-// TestMistakesInTheManual makes sure that docs/how-to/troubleshooting.md has the sentences as they
-// are; TestWrong makes sure that they are what comes of each mistake.
+// TestMistakesInTheManual checks that docs/how-to/troubleshooting.md quotes the current error messages.
+// TestWrong checks that each mistake produces its message.
 func TestMistakesInTheManual(t *testing.T) {
 	current, err := os.ReadFile(mistakesPage)
 	if err != nil {
@@ -39,7 +30,7 @@ func TestMistakesInTheManual(t *testing.T) {
 	}
 	prose, _, found := bytes.Cut(current, []byte(mistakesHead))
 	if !found {
-		t.Fatalf("%s lacks the start of the generated table:\n%s", mistakesPage, mistakesHead)
+		t.Fatalf("%s lacks the start of the generated block:\n%s", mistakesPage, mistakesHead)
 	}
 	var page bytes.Buffer
 	page.Write(prose)
@@ -49,12 +40,12 @@ func TestMistakesInTheManual(t *testing.T) {
 		if !slices.Contains(shownMistakes, w.name) {
 			continue
 		}
-		_, sentence, _ := strings.Cut(w.want[0], ": ")
-		fmt.Fprintf(&page, "| `%s` | %s |\n", cell(strings.TrimSpace(w.edits[0].new)), cell(sentence))
+		fmt.Fprintf(&page, "rhid.yaml:%s\n", w.want[0])
 		rows++
 	}
-	if rows != len(shownMistakes) || rows < 30 {
-		t.Errorf("%d of %d mistakes are in the table", rows, len(shownMistakes))
+	page.WriteString(mistakesTail)
+	if rows != len(shownMistakes) {
+		t.Errorf("%d of %d mistakes are on the page", rows, len(shownMistakes))
 	}
 	if *update {
 		if err := os.WriteFile(mistakesPage, page.Bytes(), 0o644); err != nil {

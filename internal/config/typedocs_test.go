@@ -17,9 +17,9 @@ const manualHead = `# Check types
 
     rhid checks types radius      # type-specific and common options
 
-[reference.yaml](../reference.yaml) has an example of each type with all of its keys, and
-[health.md](../how-to/health.md) explains how checks determine service health. Passive types observe
-existing traffic: [passive.md](../how-to/passive.md).
+[reference.yaml](../reference.yaml) has an example of each type with all of its keys.
+[Health checks](../how-to/health.md) explains how results determine a service's health.
+[Passive checks](../how-to/passive.md) observe existing traffic.
 
 | type | target | what it does |
 |---|---|---|

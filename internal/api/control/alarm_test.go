@@ -20,39 +20,129 @@ func read(t *testing.T, path string) string {
 	return string(b)
 }
 
-// TestEachAlarmSaysWhatToDo: whoever is woken by a code finds it in docs/reference/alarms.md,
-// and finds nothing there that rhid never says.
-func TestEachAlarmSaysWhatToDo(t *testing.T) {
+const (
+	manualDir     = "../../../docs/"
+	monitoringDir = "../../../packaging/monitoring/"
+)
+
+// checkPage compares a page with its generated text, or writes it with -update.
+func checkPage(t *testing.T, page, want string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(manualDir+page, []byte(want), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if diff := cmp.Diff(want, read(t, manualDir+page)); diff != "" {
+		t.Errorf("docs/%s is out of date: go test ./internal/api/control -update (-code +page):\n%s", page, diff)
+	}
+}
+
+// checkParagraph generates the line of a page that starts with label, as a list of names.
+func checkParagraph(t *testing.T, page, label string, names []string) {
+	t.Helper()
+	before, rest, found := strings.Cut(read(t, manualDir+page), "\n"+label)
+	if !found {
+		t.Fatalf("docs/%s has no line that starts with %q", page, label)
+	}
+	_, after, _ := strings.Cut(rest, "\n")
+	list := "none"
+	if len(names) > 0 {
+		list = "`" + strings.Join(names, "`, `") + "`"
+	}
+	checkPage(t, page, before+"\n"+label+list+".\n"+after)
+}
+
+// submatches returns the first group of each match.
+func submatches(pattern, text string) []string {
+	var all []string
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		all = append(all, m[1])
+	}
+	return all
+}
+
+// alarmCodes returns the values of the alarm constants, sorted.
+func alarmCodes(t *testing.T) []string {
+	t.Helper()
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	constant := regexp.MustCompile(`(?m)^(?:\t|const )(?:Alarm|Problem)\w+ +(?:ProblemCode )?= "([a-z-]+)"`)
-	var known []string
+	const constant = `(?m)^(?:\t|const )(?:Alarm|Problem)\w+ +(?:ProblemCode )?= "([a-z-]+)"`
+	var codes []string
 	for _, file := range append(files, "../../../cluster/problem.go") {
-		for _, m := range constant.FindAllStringSubmatch(read(t, file), -1) {
-			known = append(known, m[1])
-		}
+		codes = append(codes, submatches(constant, read(t, file))...)
 	}
-	var documented []string
-	for line := range strings.Lines(read(t, "../../../docs/reference/alarms.md")) {
-		cells := strings.Split(line, " | ")
-		if !strings.HasPrefix(line, "| `") || len(cells) != 3 {
-			continue
-		}
-		for _, m := range regexp.MustCompile("`([a-z-]+)`").FindAllStringSubmatch(cells[0], -1) {
-			documented = append(documented, m[1])
-		}
+	if len(codes) < 30 {
+		t.Fatalf("found only %d alarm constants", len(codes))
 	}
-	slices.Sort(known)
-	known = slices.Compact(known) // both packages name digest-differs
-	slices.Sort(documented)
-	if diff := cmp.Diff(known, documented); diff != "" || len(known) < 30 {
-		t.Errorf("docs/reference/alarms.md (-code +page):\n%s", diff)
-	}
+	slices.Sort(codes)
+	return slices.Compact(codes) // both packages define digest-differs
 }
 
-// TestReasonsAreInTheManual: a program that reads a decision knows each of its codes.
+func criticalAlarms(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(alarmCodes(t), func(code string) bool { return Severity(code) != "critical" })
+}
+
+// TestEachAlarmSaysWhatToDo checks that the manual has exactly the code's alarms, each with its severity.
+func TestEachAlarmSaysWhatToDo(t *testing.T) {
+	const page = "reference/alarms.md"
+	var documented []string
+	var want strings.Builder
+	for line := range strings.Lines(read(t, manualDir+page)) {
+		cells := strings.Split(line, " | ")
+		if strings.HasPrefix(line, "| `") && len(cells) == 4 {
+			codes := submatches("`([a-z-]+)`", cells[0])
+			documented = append(documented, codes...)
+			var severities []string
+			for _, code := range codes {
+				severities = append(severities, Severity(code))
+			}
+			cells[1] = strings.Join(slices.Compact(severities), ", ")
+		}
+		want.WriteString(strings.Join(cells, " | "))
+	}
+	slices.Sort(documented)
+	if diff := cmp.Diff(alarmCodes(t), documented); diff != "" {
+		t.Errorf("docs/%s (-code +page):\n%s", page, diff)
+	}
+	checkPage(t, page, want.String())
+	checkParagraph(t, "how-to/notifications.md", "Critical alarms: ", criticalAlarms(t))
+}
+
+// TestAlertRulesAgreeWithSeverities checks that each critical Prometheus rule is named after a critical alarm,
+// that Alertmanager pages only for such rules, and that the manual lists both.
+func TestAlertRulesAgreeWithSeverities(t *testing.T) {
+	var critical []string
+	withoutRule := criticalAlarms(t)
+	for _, rule := range strings.Split(read(t, monitoringDir+"rhid.rules.yml"), "- alert: ")[1:] {
+		if !strings.Contains(rule, "severity: critical") {
+			continue
+		}
+		name, _, _ := strings.Cut(rule, "\n")
+		critical = append(critical, name)
+		i := slices.IndexFunc(withoutRule, func(code string) bool { return strings.EqualFold(name, "rhid"+strings.ReplaceAll(code, "-", "")) })
+		if i < 0 {
+			t.Fatalf("the rule %s is critical, but no critical alarm has that name", name)
+		}
+		withoutRule = slices.Delete(withoutRule, i, i+1)
+	}
+	matchers := submatches(`alertname=~"([\w|]+)".*\n\s*receiver: on-duty`, read(t, monitoringDir+"alertmanager.yml"))
+	paged := strings.Split(strings.Join(matchers, "|"), "|")
+	for _, name := range paged {
+		if !slices.Contains(critical, name) {
+			t.Errorf("alertmanager.yml pages for %q, which is not a critical rule", name)
+		}
+	}
+	const page = "how-to/monitoring.md"
+	checkParagraph(t, page, "Critical rules: ", critical)
+	checkParagraph(t, page, "Rules for which the Alertmanager example pages: ", paged)
+	checkParagraph(t, page, "Critical alarms that the rules report only as warnings: ", withoutRule)
+}
+
+// TestReasonsAreInTheManual checks that the manual lists every reason code.
 func TestReasonsAreInTheManual(t *testing.T) {
 	_, listed, _ := strings.Cut(read(t, "../../../docs/reference/control.md"), "\nReasons: ")
 	listed, _, _ = strings.Cut(listed, "\n\n")
@@ -69,7 +159,7 @@ func TestReasonsAreInTheManual(t *testing.T) {
 	}
 }
 
-// TestAlarmsHaveCodesOfTheList: an alarm with a word of its own would be in no page.
+// TestAlarmsHaveCodesOfTheList rejects alarm codes written as literals, which the manual's tests would miss.
 func TestAlarmsHaveCodesOfTheList(t *testing.T) {
 	var files []string
 	for _, dir := range []string{"../report", "../../daemon"} {

@@ -7,16 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func TestEventKindsAreCompleteAndDocumented(t *testing.T) {
-	_, listed, _ := strings.Cut(read(t, "../../../docs/reference/control.md"), "\nEvent kinds: ")
-	listed, _, _ = strings.Cut(listed, ".")
-	if diff := cmp.Diff("`"+strings.Join(EventKinds(), "`, `")+"`", strings.ReplaceAll(listed, "\n", " ")); diff != "" {
-		t.Errorf("docs/reference/control.md (-code +page):\n%s", diff)
-	}
+	checkParagraph(t, "reference/control.md", "Event kinds: ", EventKinds())
 	literal := regexp.MustCompile(`control\.Event\{[^}]*?Kind: "([a-z-]+)"`)
 	for _, dir := range []string{"../report", "../../daemon", "../../failover"} {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
