@@ -123,7 +123,9 @@ func TestAlertRulesAgreeWithSeverities(t *testing.T) {
 		}
 		name, _, _ := strings.Cut(rule, "\n")
 		critical = append(critical, name)
-		i := slices.IndexFunc(withoutRule, func(code string) bool { return strings.EqualFold(name, "rhid"+strings.ReplaceAll(code, "-", "")) })
+		i := slices.IndexFunc(withoutRule, func(code string) bool {
+			return strings.EqualFold(name, "rhid"+strings.ReplaceAll(code, "-", ""))
+		})
 		if i < 0 {
 			t.Fatalf("the rule %s is critical, but no critical alarm has that name", name)
 		}
