@@ -38,10 +38,10 @@ type Rules struct {
 // sum reaches Suppress, the node stays in Trial until it decays to Reuse. The default threshold is below
 // the routers' usual 2000, so that rhid damps a flapping node before they suppress its route.
 type Damping struct {
-	Penalty  int           `yaml:"penalty" default:"1000" min:"0" doc:"of one loss; 0 switches damping off"`
-	Suppress int           `yaml:"suppress" default:"1500" min:"1" doc:"from this sum on the node is standby"`
-	Reuse    int           `yaml:"reuse" default:"750" min:"1" doc:"below this sum it is ready again"`
-	HalfLife time.Duration `yaml:"half_life" default:"15m" min:"1s" max:"24h" doc:"in which the sum halves"`
+	Penalty  int           `yaml:"penalty" default:"1000" min:"0" doc:"penalty added for each failure; 0 disables damping"`
+	Suppress int           `yaml:"suppress" default:"1500" min:"1" doc:"total penalty at which the node is held down"`
+	Reuse    int           `yaml:"reuse" default:"750" min:"1" doc:"total penalty below which the node is ready again"`
+	HalfLife time.Duration `yaml:"half_life" default:"15m" min:"1s" max:"24h" doc:"time in which the total penalty halves"`
 }
 
 // Tracker derives this node's fitness for one service from its health and its ability to advertise. It

@@ -16,9 +16,9 @@ import (
 // tcpOptions are the settings of a tcp check. Without any it only connects.
 type tcpOptions struct {
 	Send      string `yaml:"send" secret:"true" doc:"text to send once connected; write line ends as \\r\\n in double quotes"`
-	SendHex   string `yaml:"send_hex" secret:"true" doc:"the same as hexadecimal digits, spaces allowed; instead of send"`
+	SendHex   string `yaml:"send_hex" secret:"true" doc:"data to send, in hexadecimal, spaces allowed; replaces send"`
 	Expect    string `yaml:"expect" doc:"text that must come within the first 64 KiB of the answer"`
-	ExpectHex string `yaml:"expect_hex" doc:"the same as hexadecimal digits, spaces allowed; instead of expect"`
+	ExpectHex string `yaml:"expect_hex" doc:"expected response, in hexadecimal, spaces allowed; replaces expect"`
 	Match     string `yaml:"match" default:"contains" enum:"contains,prefix" doc:"whether that is anywhere in the answer, or at its start"`
 }
 

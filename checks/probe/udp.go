@@ -14,9 +14,9 @@ const (
 
 type udpOptions struct {
 	Send      string `yaml:"send" secret:"true" doc:"text of the datagram to send; this or send_hex is required"`
-	SendHex   string `yaml:"send_hex" secret:"true" doc:"the same as hexadecimal digits, spaces allowed; instead of send"`
+	SendHex   string `yaml:"send_hex" secret:"true" doc:"data to send, in hexadecimal, spaces allowed; replaces send"`
 	Expect    string `yaml:"expect" doc:"text within the first 8 KiB of the datagram that comes back; any by default"`
-	ExpectHex string `yaml:"expect_hex" doc:"the same as hexadecimal digits, spaces allowed; instead of expect"`
+	ExpectHex string `yaml:"expect_hex" doc:"expected response, in hexadecimal, spaces allowed; replaces expect"`
 	Match     string `yaml:"match" default:"contains" enum:"contains,prefix" doc:"whether that is anywhere in the answer, or at its start"`
 	Silence   string `yaml:"silence" default:"fail" enum:"fail,ok" doc:"what no answer means; ok is for servers that never answer"`
 }

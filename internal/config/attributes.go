@@ -17,7 +17,7 @@ type Attributes struct {
 	Ranks    []Row `yaml:"ranks" doc:"attributes for rank 0, 1, …"`
 	Worst    *Row  `yaml:"worst" doc:"for ranks not listed; also the default for draining and degraded"`
 	Draining *Row  `yaml:"draining" doc:"for a draining node; GRACEFUL_SHUTDOWN (RFC 8326) is always added"`
-	Degraded *Row  `yaml:"degraded" doc:"of a route that is kept although no node can serve (all_down: keep)"`
+	Degraded *Row  `yaml:"degraded" doc:"for a route that is kept although no node can serve (all_down: keep)"`
 	Takeover *Row  `yaml:"takeover" since:"0.4" doc:"to displace a silent node's route; as rank 0, with one MED less and no prepends"`
 }
 

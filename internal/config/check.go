@@ -104,7 +104,7 @@ type Check struct {
 	MayRaise        bool              `yaml:"may_raise" doc:"for passive checks: successes count as up"`
 	Dependency      checks.Dependency `yaml:"dependency" default:"auto" enum:"auto,local,shared" doc:"failure scope: this node or all"`
 	Address         string            `yaml:"address" doc:"the target, in place of the service's servers; self is the node"`
-	Resolve         string            `yaml:"resolve" default:"first" doc:"of a name's addresses: probe the preferred one, or all"`
+	Resolve         string            `yaml:"resolve" default:"first" doc:"which of a name's addresses to check: first or all"`
 	ResolveMin      checks.Quorum     `yaml:"resolve_min" doc:"with resolve all: how many of the addresses must answer; all by default"`
 	Source          netip.Addr        `yaml:"source" doc:"source address of probes"`
 	Interface       string            `yaml:"interface" doc:"interface probes leave by (SO_BINDTODEVICE), whatever the routing table says"`
@@ -129,7 +129,7 @@ type Servers struct {
 type Server struct {
 	Address string `yaml:"address" required:"true" doc:"address:port, or address for checks without a port; self is the node's own address"`
 	Weight  int    `yaml:"weight" default:"1" min:"1" max:"1000" doc:"weight towards min_healthy"`
-	Backup  bool   `yaml:"backup" doc:"it counts only while the others are fewer than min_healthy, and the service is degraded then"`
+	Backup  bool   `yaml:"backup" doc:"counts only while fewer than min_healthy others are up; the service is then degraded"`
 }
 
 // CheckRef is the name of a check, an inline check, or a composition.

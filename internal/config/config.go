@@ -45,7 +45,7 @@ type Cluster struct {
 	Insecure        bool          `yaml:"insecure" doc:"run without key_file: anyone who reaches the port can withdraw all VIPs"`
 	Detection       string        `yaml:"detection" default:"fast" enum:"fast,lan,wan" doc:"speed of node failure detection"`
 	SettleTimeout   time.Duration `yaml:"settle_timeout" max:"10m" doc:"how long a starting node waits for others; 3s to 20s by detection"`
-	Partition       string        `yaml:"partition" default:"announce" enum:"announce,quorum" doc:"when under half of the nodes are reachable"`
+	Partition       string        `yaml:"partition" default:"announce" enum:"announce,quorum" doc:"quorum: take nothing over while half of the nodes or fewer are seen"`
 	WitnessHold     time.Duration `yaml:"witness_hold" default:"10s" max:"1h" doc:"hold-down if gossip lost a node but routers did not"`
 	HandoverTimeout time.Duration `yaml:"handover_timeout" default:"10s" max:"10m" doc:"time limit for the next node to announce its route"`
 	MaxWithdrawals  int           `yaml:"max_withdrawals" min:"0" doc:"withdrawals per minute if all nodes fail; 0: no limit"`
@@ -80,7 +80,7 @@ type Report struct {
 // Endpoint is an HTTP listener.
 type Endpoint struct {
 	Listen string       `yaml:"listen" required:"true" doc:"IP address and port, as 127.0.0.1:9151; self is the node's own address"`
-	TLS    *EndpointTLS `yaml:"tls" doc:"for HTTPS, without which only loopback may be listened on: the token would be read on the network"`
+	TLS    *EndpointTLS `yaml:"tls" doc:"HTTPS certificate; required unless the listener is on loopback"`
 }
 
 // EndpointTLS is the server certificate of an Endpoint.
@@ -93,8 +93,8 @@ type EndpointTLS struct {
 type Web struct {
 	Endpoint `yaml:",inline"`
 	ClientCA string   `yaml:"client_ca_file" doc:"file with the roots of clients' certificates, in PEM form"`
-	Viewer   *WebRole `yaml:"viewer" doc:"who may read; without any role everybody on the host, on loopback only"`
-	Operator *WebRole `yaml:"operator" doc:"who may also run a check once now"`
+	Viewer   *WebRole `yaml:"viewer" doc:"role that may read; without roles, the listener is open, on loopback only"`
+	Operator *WebRole `yaml:"operator" doc:"role that may also run a health check on demand"`
 }
 
 // WebRole lists the credentials that grant a role.
@@ -131,7 +131,7 @@ type BGP struct {
 // BMP is the collector (RFC 7854) to which routers report the VIP routes that they accepted.
 type BMP struct {
 	Listen netip.AddrPort `yaml:"listen" required:"true" doc:"IP address and port that the routers connect to, as 0.0.0.0:11019"`
-	Allow  []netip.Prefix `yaml:"allow" doc:"who may connect besides the BGP neighbours, by address or network"`
+	Allow  []netip.Prefix `yaml:"allow" doc:"addresses or networks that may connect, besides the BGP neighbours"`
 }
 
 // Kernel is the kernel backend.
@@ -144,7 +144,7 @@ type Kernel struct {
 	Readback    Readback      `yaml:"readback" doc:"whether a route counts only once the routing daemon has it in OSPF"`
 	Spacing     time.Duration `yaml:"spacing" min:"1ms" max:"1m" doc:"minimum time between changes of a route; 1.1s, with BIRD 5.1s"`
 	Lease       bool          `yaml:"lease" default:"true" doc:"the routes leave the kernel within two seconds when the daemon dies or hangs"`
-	WitnessHold time.Duration `yaml:"witness_hold" max:"1h" doc:"as cluster.witness_hold, by the kernel's routes; 0 goes by gossip"`
+	WitnessHold time.Duration `yaml:"witness_hold" max:"1h" doc:"how long a silent peer's kernel route delays a failover"`
 }
 
 // Readback selects the local routing daemons to query, and their sockets.
@@ -202,7 +202,7 @@ type Router struct {
 	Multihop     int           `yaml:"multihop" min:"2" max:"255" doc:"TTL of packets to an eBGP neighbour that is not on a shared link"`
 	TTLSecurity  bool          `yaml:"ttl_security" doc:"GTSM (RFC 5082): accept only packets with TTL 255; not together with multihop"`
 	PasswordFile string        `yaml:"password_file" doc:"file whose first line is the TCP MD5 password (RFC 2385)"`
-	PasswordCred string        `yaml:"password_credential" doc:"the same as a credential of the systemd unit (LoadCredential=), by its name"`
+	PasswordCred string        `yaml:"password_credential" doc:"name of a systemd credential (LoadCredential=) with the TCP MD5 password"`
 	Source       netip.Addr    `yaml:"source" doc:"local address of the session"`
 	Hold         time.Duration `yaml:"hold" min:"3s" max:"18h12m15s" doc:"bgp.hold by default"`
 	Keepalive    time.Duration `yaml:"keepalive" min:"1s" doc:"a third of hold by default"`
@@ -255,7 +255,7 @@ type Service struct {
 	Main        string           `yaml:"main" doc:"the main node where there is no order; hashing chooses it by default"`
 	Announcers  string           `yaml:"announcers" default:"1" doc:"how many nodes announce at once: a number or all"`
 	Scope       string           `yaml:"scope" default:"cluster" enum:"cluster,site" doc:"whether announcers counts for all or for each site"`
-	Priority    int              `yaml:"priority" doc:"services with a higher one are assigned first"`
+	Priority    int              `yaml:"priority" doc:"higher is assigned first; order ranks nodes"`
 	Via         []string         `yaml:"via" default:"bgp" enum:"bgp,kernel" doc:"how the VIPs get into the network"`
 	Servers     *Servers         `yaml:"servers" doc:"the servers whose health decides"`
 	Check       CheckRef         `yaml:"check" required:"true" doc:"named or inline check, or all, any, at_least, score"`
@@ -273,7 +273,7 @@ type Service struct {
 	KeepConnections    bool          `yaml:"keep_connections" doc:"forward established TCP connections to their node when the VIP moves"`
 	KeepConnectionsFor time.Duration `yaml:"keep_connections_for" min:"1s" max:"8760h" doc:"time limit after a move; 24h by default"`
 
-	VIP *ServiceVIP `yaml:"vip" doc:"what differs from the top-level vip"`
+	VIP *ServiceVIP `yaml:"vip" doc:"overrides of the top-level vip settings"`
 
 	PartOf string `yaml:"-"` // see Of
 }
@@ -287,6 +287,6 @@ type Failback struct {
 
 // Metric is MED or kernel metric by rank: base + rank × step.
 type Metric struct {
-	Base uint32 `yaml:"base" default:"100" doc:"of rank 0"`
+	Base uint32 `yaml:"base" default:"100" doc:"metric of the rank 0 route"`
 	Step uint32 `yaml:"step" default:"100" doc:"increment per rank"`
 }

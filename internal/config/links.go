@@ -17,7 +17,7 @@ type Link struct {
 	Window     int           `yaml:"window" default:"50" min:"1" max:"1000" doc:"number of recent probes evaluated per address"`
 	MaxLoss    int           `yaml:"max_loss" default:"10" min:"0" max:"100" doc:"percentage of the window that may be lost; 100: any"`
 	MaxDelay   time.Duration `yaml:"max_delay" doc:"limit of the answers' median delay; none by default"`
-	Effect     string        `yaml:"effect" default:"alarm" enum:"alarm,standby,down" doc:"for services: only an alarm, last choice, or out"`
+	Effect     string        `yaml:"effect" default:"alarm" enum:"alarm,standby,down" doc:"what its failure does to services"`
 	Backends   []string      `yaml:"backends" enum:"bgp,kernel" doc:"only services that are announced by these; all by default"`
 }
 
