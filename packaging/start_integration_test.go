@@ -18,16 +18,15 @@ import (
 	"rhid/internal/test/lab"
 )
 
-var update = flag.Bool("update", false, "write what was printed into docs/getting-started/start.md")
+var update = flag.Bool("update", false, "write the actual output into docs/getting-started/start.md")
 
 const (
 	startPage = "../docs/getting-started/start.md"
-	startWait = time.Minute // until what the page shows is so
+	startWait = time.Minute // for a query to print what the page shows
 )
 
-// TestStartPage types docs/getting-started/start.md in, on machines that have a Debian with FRR or
-// HAProxy and nothing of rhid, and compares what they print with the page, but for
-// times. With -update the page shows what they printed.
+// TestStartPage runs the commands of docs/getting-started/start.md on Debian hosts without rhid, and
+// compares their output with the page, ignoring times. -update writes the output into the page.
 func TestStartPage(t *testing.T) {
 	deb := one(t, filepath.Join(buildPackages(t, "package"), "*.deb"))
 	l := lab.Start(t, "testdata/start/start.clab.yml", lab.Options{})
@@ -48,7 +47,7 @@ func TestStartPage(t *testing.T) {
 	}
 }
 
-// reader does what somebody who reads the page does.
+// reader follows the page's instructions.
 type reader struct {
 	t      *testing.T
 	lab    *lab.Lab
@@ -61,7 +60,7 @@ type reader struct {
 
 var prompt = regexp.MustCompile(`(?s)^([a-z0-9-]+)[#$] (.*)$`)
 
-// read goes through the page and returns it with what was printed.
+// read runs the page and returns it with the actual output.
 func (r *reader) read(page string) string {
 	var out []string
 	blocks := strings.Split(page, "```")
@@ -78,7 +77,7 @@ func (r *reader) read(page string) string {
 	return strings.Join(out, "```")
 }
 
-// console types the commands of a block in, one after the other.
+// console runs the commands of a block in order.
 func (r *reader) console(text string) string {
 	var out strings.Builder
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
@@ -104,25 +103,24 @@ func (r *reader) console(text string) string {
 	return out.String()
 }
 
-// enter runs a command and sees to it that it prints what the page shows. What only
-// looks is asked again until it does, as people do.
+// enter runs a command and compares its output with the page. Read-only commands are retried until they match.
 func (r *reader) enter(host, line, shown string) string {
 	r.t.Helper()
 	began := time.Now()
-	looks := regexp.MustCompile(`^(rhid status|rhid doctor|vtysh -c|curl)`).MatchString(line)
+	readOnly := regexp.MustCompile(`^(rhid status|rhid doctor|vtysh -c|curl)`).MatchString(line)
 	last := "none"
 	for {
 		printed, err := r.run(host, line)
 		printed = strings.TrimRight(printed, "\n")
 		same := timeless(printed) == timeless(shown)
 		if r.update {
-			same = !looks || timeless(printed) == last && time.Since(began) > 8*time.Second
+			same = !readOnly || timeless(printed) == last && time.Since(began) > 8*time.Second
 		}
 		if same && err == nil {
 			return strings.TrimPrefix(printed+"\n", "\n")
 		}
 		last = timeless(printed)
-		if !looks || time.Since(began) > startWait {
+		if !readOnly || time.Since(began) > startWait {
 			r.t.Fatalf("%s# %s: %v; printed (-page +here):\n%s", host, line, err, cmp.Diff(shown, printed))
 		}
 		time.Sleep(time.Second)
@@ -134,7 +132,7 @@ var (
 	spaces = regexp.MustCompile(`[ -]{2,}|\s+\n`)
 )
 
-// timeless is what was printed without times and digests, which are others every time.
+// timeless masks times and digests, which differ between runs.
 func timeless(text string) string {
 	return spaces.ReplaceAllString(times.ReplaceAllString(text, "T"), " ")
 }
@@ -168,7 +166,7 @@ func (r *reader) run(host, line string) (string, error) {
 	return n.Run("sh", "-c", "cd /root && "+line)
 }
 
-// copy takes a file from one /root to another.
+// copy copies a file between two hosts' /root.
 func (r *reader) copy(from, file, to string) {
 	r.t.Helper()
 	text, err := r.run(from, "cat "+file)
@@ -178,7 +176,7 @@ func (r *reader) copy(from, file, to string) {
 	r.lab.Node(strings.TrimSuffix(to, ":")).WriteFile("/root/"+file, text)
 }
 
-// systemctl does with a unit what systemd would, as the unit says.
+// systemctl emulates systemd, following the unit file.
 func (r *reader) systemctl(n *lab.Node, unit, verb string) {
 	r.t.Helper()
 	if unit == "haproxy" {
@@ -196,15 +194,16 @@ func (r *reader) systemctl(n *lab.Node, unit, verb string) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	says := func(key string) string {
+	setting := func(key string) string {
 		_, rest, _ := strings.Cut(text, "\n"+key+"=")
 		value, _, _ := strings.Cut(rest, "\n")
 		return value
 	}
-	user, caps := says("User"), "+"+strings.ReplaceAll(strings.ToLower(strings.ReplaceAll(says("AmbientCapabilities"), "CAP_", "")), " ", ",+")
-	n.Must("install", "-d", "-o", user, "-g", user, "/run/"+says("RuntimeDirectory"), "/var/lib/"+says("StateDirectory"))
-	argv := []string{"setpriv", "--reuid", user, "--regid", says("Group"), "--init-groups", "--inh-caps", caps, "--ambient-caps", caps}
-	p := n.Start("rhid", append(argv, strings.Fields(says("ExecStart"))...)...)
+	user := setting("User")
+	caps := "+" + strings.ReplaceAll(strings.ToLower(strings.ReplaceAll(setting("AmbientCapabilities"), "CAP_", "")), " ", ",+")
+	n.Must("install", "-d", "-o", user, "-g", user, "/run/"+setting("RuntimeDirectory"), "/var/lib/"+setting("StateDirectory"))
+	argv := []string{"setpriv", "--reuid", user, "--regid", setting("Group"), "--init-groups", "--inh-caps", caps, "--ambient-caps", caps}
+	p := n.Start("rhid", append(argv, strings.Fields(setting("ExecStart"))...)...)
 	r.rhid[n.Name] = p
 	r.lab.WaitFor("the first decision on "+n.Name, startWait, func() bool {
 		if !p.Running() {
