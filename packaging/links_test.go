@@ -19,8 +19,7 @@ var (
 	unslug   = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
-// brokenLinks lists the links of all Markdown files below a directory that lead to no
-// file in it, or to no heading.
+// brokenLinks lists the links in the Markdown files whose target is not among files, or lacks the heading.
 func brokenLinks(t *testing.T, root string, files []string) []string {
 	t.Helper()
 	var broken []string
@@ -28,22 +27,36 @@ func brokenLinks(t *testing.T, root string, files []string) []string {
 		if !strings.HasSuffix(name, ".md") {
 			continue
 		}
-		for _, m := range link.FindAllStringSubmatch(fences.ReplaceAllString(text(t, root, name), ""), -1) {
-			to, anchor, _ := strings.Cut(m[1], "#")
-			if strings.Contains(to, "://") {
-				continue
-			}
-			target := name
-			if to != "" {
-				target = filepath.Join(filepath.Dir(name), to)
-			}
-			there := slices.ContainsFunc(files, func(f string) bool { return f == target || strings.HasPrefix(f, target+"/") })
-			if !there || anchor != "" && !slices.Contains(anchors(text(t, root, target)), anchor) {
-				broken = append(broken, name+": "+m[1])
+		for _, target := range linkTargets(t, root, name) {
+			if !resolves(t, root, files, target) {
+				broken = append(broken, name+": "+target)
 			}
 		}
 	}
 	return broken
+}
+
+// linkTargets returns a page's local links, relative to root and with their anchors.
+func linkTargets(t *testing.T, root, page string) []string {
+	t.Helper()
+	var targets []string
+	for _, m := range link.FindAllStringSubmatch(fences.ReplaceAllString(text(t, root, page), ""), -1) {
+		switch to := m[1]; {
+		case strings.HasPrefix(to, "#"):
+			targets = append(targets, page+to)
+		case !strings.Contains(to, "://"):
+			targets = append(targets, filepath.Join(filepath.Dir(page), to))
+		}
+	}
+	return targets
+}
+
+// resolves reports whether target is one of files or their directories, and has the heading that it names.
+func resolves(t *testing.T, root string, files []string, target string) bool {
+	t.Helper()
+	path, anchor, _ := strings.Cut(target, "#")
+	exists := slices.ContainsFunc(files, func(f string) bool { return f == path || strings.HasPrefix(f, path+"/") })
+	return exists && (anchor == "" || slices.Contains(anchors(text(t, root, path)), anchor))
 }
 
 func text(t *testing.T, root, name string) string {
@@ -55,7 +68,7 @@ func text(t *testing.T, root, name string) string {
 	return string(b)
 }
 
-// anchors are the headings of a file as links name them.
+// anchors returns the link anchors of a page's headings.
 func anchors(markdown string) []string {
 	var all []string
 	for _, m := range headings.FindAllStringSubmatch(fences.ReplaceAllString(markdown, ""), -1) {
@@ -83,18 +96,81 @@ func filesBelow(t *testing.T, root string, names ...string) []string {
 	return all
 }
 
-// TestLinksOfTheManualLeadSomewhere, in the tree and among what packages ship of it.
-func TestLinksOfTheManualLeadSomewhere(t *testing.T) {
-	files := filesBelow(t, "..", "README.md", "README.zh.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE",
-		"docs", "lab", "packaging/monitoring")
-	if diff := cmp.Diff([]string(nil), brokenLinks(t, "..", files)); diff != "" {
-		t.Error(diff)
+// sourceFiles lists the source tree without build output and hidden files. It does not need git.
+func sourceFiles(t *testing.T) []string {
+	t.Helper()
+	entries, err := os.ReadDir("..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, e := range entries {
+		if name := e.Name(); name != "bin" && name != "dist" && !strings.HasPrefix(name, ".") {
+			names = append(names, name)
+		}
+	}
+	return filesBelow(t, "..", names...)
+}
+
+// releasedPages are the paths that released messages, units and alert rules point to.
+func releasedPages() []string {
+	return []string{
+		"docs/alarms.md", "docs/audit.md", "docs/connection-forwarding.md", "docs/connections.md", "docs/dns.md",
+		"docs/groups.md", "docs/migration.md", "docs/monitoring.md", "docs/notifications.md", "docs/operations.md",
+		"docs/probe.md", "docs/start.md", "docs/upgrading.md",
 	}
 }
 
-// TestStartPagesAgree: both languages have the same commands, files and output.
+func TestMarkdownLinksResolve(t *testing.T) {
+	for _, broken := range brokenLinks(t, "..", sourceFiles(t)) {
+		t.Error("broken link in", broken)
+	}
+}
+
+func TestReleasedPathsPointToTheirPages(t *testing.T) {
+	for _, old := range releasedPages() {
+		targets := linkTargets(t, "..", old)
+		if len(targets) != 1 || targets[0] == old || filepath.Base(targets[0]) != filepath.Base(old) {
+			t.Errorf("%s links to %q, want only its new location", old, targets)
+		}
+	}
+}
+
+// Messages, comments, units and alert rules name pages by their path in the tree.
+func TestMentionedPagesExist(t *testing.T) {
+	mention := regexp.MustCompile(`docs/[\w./-]+\.(md|yaml|txt|png|svg)\b(#[\w-]+)?`)
+	files, mentions := sourceFiles(t), 0
+	for _, name := range files {
+		for _, page := range mention.FindAllString(text(t, "..", name), -1) {
+			mentions++
+			if !resolves(t, "..", files, page) {
+				t.Errorf("%s mentions %s, which does not exist", name, page)
+			}
+		}
+	}
+	if mentions == 0 {
+		t.Error("found no mention of a page")
+	}
+}
+
+func TestIndexListsEveryPageOnce(t *testing.T) {
+	const index = "docs/README.md"
+	listed := map[string]int{}
+	for _, target := range linkTargets(t, "..", index) {
+		listed[target]++
+	}
+	for _, page := range filesBelow(t, "..", "docs") {
+		isImage := strings.HasSuffix(page, ".png") || strings.HasSuffix(page, ".svg")
+		if page != index && !isImage && !slices.Contains(releasedPages(), page) && listed[page] != 1 {
+			t.Errorf("%s lists %s %d times, want once", index, page, listed[page])
+		}
+	}
+}
+
+// TestStartPagesAgree checks that both languages have the same commands, files and output.
 func TestStartPagesAgree(t *testing.T) {
-	english, chinese := fences.FindAllString(text(t, "..", "docs/getting-started/start.md"), -1), fences.FindAllString(text(t, "..", "docs/getting-started/start.zh.md"), -1)
+	english := fences.FindAllString(text(t, "..", "docs/getting-started/start.md"), -1)
+	chinese := fences.FindAllString(text(t, "..", "docs/getting-started/start.zh.md"), -1)
 	if diff := cmp.Diff(english, chinese); diff != "" || len(english) < 9 {
 		t.Errorf("(-start.md +start.zh.md):\n%s", diff)
 	}
