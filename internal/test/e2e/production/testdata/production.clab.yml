@@ -1,0 +1,42 @@
+# The machines of docs/getting-started/production.md, and a client. The test configures them from that page.
+name: production
+topology:
+  defaults:
+    kind: linux
+    image: rhid-lab:latest
+    cap-add: [NET_ADMIN, NET_RAW, SYS_ADMIN]
+    sysctls: # as the package sets them
+      net.ipv4.conf.all.arp_ignore: 1
+      net.ipv4.conf.all.arp_announce: 2
+  nodes:
+    lb-1:
+      binds: [../../../../../bin/rhid:/usr/bin/rhid:ro]
+      exec: [ip addr add 10.1.0.11/24 dev eth1, ip route add default via 10.1.0.1]
+    lb-2:
+      binds: [../../../../../bin/rhid:/usr/bin/rhid:ro]
+      exec: [ip addr add 10.1.0.12/24 dev eth1, ip route add default via 10.1.0.1]
+    client:
+      exec: [ip addr add 10.3.0.2/24 dev eth1, ip route add default via 10.3.0.1]
+    prometheus:
+      exec: [ip addr add 10.4.0.2/24 dev eth1, ip route add default via 10.4.0.1]
+    servers:
+      exec: [ip addr add 10.9.1.1/24 dev eth1, ip addr add 10.9.1.2/24 dev eth1, ip route add default via 10.9.1.254]
+    router:
+      sysctls: {net.ipv4.ip_forward: 1}
+      exec:
+        - ip link add lan type bridge
+        - ip link set eth1 master lan
+        - ip link set eth2 master lan
+        - ip link set lan up
+        - ip addr add 10.1.0.1/24 dev lan
+        - ip addr add 10.3.0.1/24 dev eth3
+        - ip addr add 10.4.0.1/24 dev eth4
+        - ip addr add 10.9.1.254/24 dev eth5
+        - sed -i -e s/bgpd=no/bgpd=yes/ -e s/bfdd=no/bfdd=yes/ /etc/frr/daemons
+        - /usr/lib/frr/frrinit.sh start
+  links:
+    - endpoints: [lb-1:eth1, router:eth1]
+    - endpoints: [lb-2:eth1, router:eth2]
+    - endpoints: [client:eth1, router:eth3]
+    - endpoints: [prometheus:eth1, router:eth4]
+    - endpoints: [servers:eth1, router:eth5]
