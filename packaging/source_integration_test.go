@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
+	"time"
 
 	"rhid/internal/test/lab"
 )
@@ -15,27 +17,15 @@ import (
 // starts a single node until a client reaches the VIP through FRR. TestStartPage does the same
 // for the package.
 func TestInstallFromClone(t *testing.T) {
-	checkout, err := filepath.Abs("..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	clone, staged, gobin := t.TempDir(), t.TempDir(), t.TempDir()
-	output(t, "git", "clone", "--quiet", "--depth=1", "file://"+checkout, clone)
-	commit := output(t, "git", "-C", clone, "rev-parse", "HEAD")[:12]
+	clone, commit := cloneLastCommit(t)
+	staged := t.TempDir()
 	output(t, "make", "-C", clone, "install", "DESTDIR="+staged)
-	// No linker flags; the other settings only share the build cache with make.
-	output(t, "env", "GOBIN="+gobin, "CGO_ENABLED=0", "go", "install", "-C", clone, "-trimpath", "-buildvcs=auto", "./cmd/rhid")
 	if err := os.RemoveAll(clone); err != nil {
 		t.Fatal(err)
 	}
 
 	prefix := filepath.Join(staged, "usr/local")
-	wantVersion := regexp.MustCompile(`^rhid v?\d+\.\d+\.\d+\S* \(commit ` + commit)
-	for _, dir := range []string{filepath.Join(prefix, "bin"), gobin} {
-		if got := output(t, filepath.Join(dir, "rhid"), "--version"); !wantVersion.MatchString(got) {
-			t.Errorf("%s/rhid --version prints %q, want %s", dir, got, wantVersion)
-		}
-	}
+	checkVersion(t, filepath.Join(prefix, "bin/rhid"), commit)
 	for _, file := range filesBelow(t, prefix, "lib") {
 		if path := regexp.MustCompile(`/usr/(bin|lib|share/doc)/rhid`).FindString(text(t, prefix, file)); path != "" {
 			t.Errorf("%s refers to %s, outside the prefix", file, path)
@@ -59,4 +49,58 @@ via "bgp"
 client$ curl -s http://10.255.0.10:8080/
 lb-bj-1
 `)
+}
+
+// TestGoInstall runs the binary of `go install` alone, without the clone, units or users, until
+// a client reaches the VIP through FRR.
+func TestGoInstall(t *testing.T) {
+	clone, commit := cloneLastCommit(t)
+	gobin := t.TempDir()
+	// No linker flags. -buildvcs=auto is Go's default; the other settings share the build cache with make.
+	output(t, "env", "GOBIN="+gobin, "CGO_ENABLED=0", "go", "install", "-C", clone, "-trimpath", "-buildvcs=auto", "./cmd/rhid")
+	if err := os.RemoveAll(clone); err != nil {
+		t.Fatal(err)
+	}
+	checkVersion(t, filepath.Join(gobin, "rhid"), commit)
+
+	l := lab.Start(t, "testdata/start/start.clab.yml", lab.Options{Binds: map[string]string{"/root/gobin": gobin}})
+	node, router := l.Node("lb-bj-1"), l.Node("tor-bj")
+	node.Must("sh", "-ec", `cd /root
+gobin/rhid init --node lb-bj-1=10.1.0.11 --router 10.1.0.1 --router-asn 65000 --asn 65010 --vip 10.255.0.10 --port 8080
+install -D -m 600 -t /etc/rhid rhid.yaml bgp.password
+install -D -m 600 -t /var/lib/rhid gossip.keys`)
+	router.WriteFile("/root/rhid.conf", node.Must("cat", "/root/router-10.1.0.1.conf")+"\n")
+	router.Must("vtysh", "-f", "/root/rhid.conf")
+	daemon := node.Start("rhid", "/root/gobin/rhid", "run", "--config", "/etc/rhid/rhid.yaml")
+	l.WaitFor("the VIP in the router's table", time.Minute, func() bool {
+		if !daemon.Running() {
+			t.Fatalf("rhid exited: %s", daemon.Output())
+		}
+		return router.BGP("10.255.0.10/32").Best && len(router.Kernel("10.255.0.10/32")) > 0
+	})
+	if got := strings.TrimSpace(l.Node("client").Must("curl", "-sS", "-m", "10", "http://10.255.0.10:8080/")); got != "lb-bj-1" {
+		t.Errorf("the VIP answers %q, want lb-bj-1", got)
+	}
+}
+
+// cloneLastCommit returns a file:// clone of the checkout, and its commit as rhid prints it.
+func cloneLastCommit(t *testing.T) (dir, commit string) {
+	t.Helper()
+	checkout, err := filepath.Abs("..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir = t.TempDir()
+	output(t, "git", "clone", "--quiet", "--depth=1", "file://"+checkout, dir)
+	return dir, output(t, "git", "-C", dir, "rev-parse", "HEAD")[:12]
+}
+
+func checkVersion(t *testing.T, binary, commit string) {
+	t.Helper()
+	want := regexp.MustCompile(`^rhid v?\d+\.\d+\.\d+\S* \(commit ` + commit + `, built \d{4}-`)
+	got := output(t, binary, "--version")
+	if !want.MatchString(got) {
+		t.Errorf("%s --version prints %q, want %s", binary, got, want)
+	}
+	t.Log(strings.TrimSpace(got))
 }
