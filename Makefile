@@ -26,22 +26,25 @@ LAB_TOPOLOGY ?= lab/containerlab/one-site/one-site.clab.yml
 VERSION ?= $(shell sed -n 's/^const release = "\(.*\)"/\1/p' cmd/rhid/version.go)
 COMMIT  ?= $(shell git rev-parse --short=12 HEAD 2>/dev/null || echo unknown)
 # The commit's own time, so that the same commit gives the same binary.
-DATE    ?= $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)
+DATE    ?= $(shell TZ=UTC git log -1 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format=%cd 2>/dev/null || echo unknown)
 LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 BUILD    = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
 
 # The commit time makes apt and dnf treat a later commit of the same version as an upgrade.
 PKG_VERSION ?= $(VERSION:v%=%)$(shell TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=+%cd.g%h --abbrev=7 2>/dev/null)
 ARCH        ?= $(shell $(GO) env GOARCH)
+ARCHES       = amd64 arm64
 
 LINT = $(GO) tool -modfile=tools/lint/go.mod golangci-lint
 NFPM = $(GO) tool -modfile=tools/nfpm/go.mod nfpm
+SBOM = $(GO) tool -modfile=tools/sbom/go.mod cyclonedx-gomod
+VULN = $(GO) tool -modfile=tools/vuln/go.mod govulncheck
 
 # packages_with PATTERN FILES lists the packages that have a matching line in a matching file.
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
 
 .PHONY: test test-all unit race seeds mutate smoke core-labs integration compat interop measure soak
-.PHONY: build install lint fmt fuzz bench demo lab package packages clean help check-root check-modules check-way
+.PHONY: build install lint fmt fuzz bench demo lab package packages release vuln clean help check-root check-modules check-way
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -179,11 +182,20 @@ lab: build check-root ## bring up a topology in network namespaces (needs root)
 
 package: build ## build a .deb and an .rpm for ARCH (this machine's) into dist/
 	GOOS=linux GOARCH=$(ARCH) $(BUILD) -o $(BIN)/$(ARCH)/rhid ./cmd/rhid
+	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) list -deps -json=ImportPath,Dir,Root,Standard,Module ./cmd/rhid | \
+	  $(GO) run ./packaging/notices "$$($(GO) env GOVERSION)" >$(BIN)/$(ARCH)/THIRD_PARTY_NOTICES
 	BIN='$(BIN)' DIST='$(DIST)' ARCH='$(ARCH)' PKG_VERSION='$(PKG_VERSION)' NFPM='$(NFPM)' packaging/build.sh
 
 packages: ## build the packages for amd64 and arm64
-	$(MAKE) --no-print-directory package ARCH=amd64
-	$(MAKE) --no-print-directory package ARCH=arm64
+	for arch in $(ARCHES); do $(MAKE) --no-print-directory package ARCH=$$arch; done
+
+release: export MAKE := $(MAKE)
+release: ## packages, archives, SBOMs, licence notices and checksums of a clean commit, into dist/
+	@BIN='$(BIN)' DIST='$(DIST)' ARCHES='$(ARCHES)' PKG_VERSION='$(PKG_VERSION)' SBOM='$(SBOM)' packaging/release.sh
+
+# Not in CI: it needs the network, and its result changes without a commit.
+vuln: ## known vulnerabilities that rhid's code can reach; VULNFLAGS='-db file:///copy' works offline
+	$(VULN) $(VULNFLAGS) ./cmd/rhid
 
 clean: ## remove what was built
 	rm -rf $(BIN) $(DIST)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds the packages from bin/ARCH/rhid; called by `make package`, which sets BIN,
-# DIST, ARCH, PKG_VERSION and NFPM. The native bin/rhid writes the completions and the man page.
+# Builds the packages from the binary and the licence notices in bin/ARCH; called by `make package`,
+# which sets BIN, DIST, ARCH, PKG_VERSION and NFPM.
+# The native bin/rhid writes the completions and the man page.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 : "${BIN:?}" "${DIST:?}" "${ARCH:?}" "${PKG_VERSION:?}" "${NFPM:?}"
@@ -14,12 +15,13 @@ done
 "$BIN/rhid" man | gzip -9n >"$STAGE/rhid.8.gz"
 
 # A tree keeps its files' modes, which must not depend on the checkout's umask.
-cp -R docs lab "$STAGE"
-chmod -R u=rwX,go=rX "$STAGE/docs" "$STAGE/lab"
+cp -R docs lab packaging/monitoring "$STAGE"
+chmod -R u=rwX,go=rX,a-s "$STAGE"/{docs,lab,monitoring}
 
 # The same commit gives the same package.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 export BIN ARCH PKG_VERSION STAGE SOURCE_DATE_EPOCH
+find "$STAGE" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
 
 mkdir -p "$DIST"
 for format in deb rpm; do

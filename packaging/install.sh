@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Copies rhid, its units and its manual to $DESTDIR$PREFIX; called by `make install`.
 # It writes nothing elsewhere: lib/rhid/setup creates the users and directories.
+# BINARY names a binary of another architecture to install in place of $BIN/rhid.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 : "${BIN:?}" "${PREFIX:?}"
@@ -30,7 +31,7 @@ relocate() {
 	sed -E "s#/usr/(bin|lib|share/doc)/rhid#$prefix/\1/rhid#g" "packaging/$1"
 }
 
-install -m 755 "$BIN/rhid" "$root/bin/rhid"
+install -m 755 "${BINARY:-$BIN/rhid}" "$root/bin/rhid"
 for unit in rhid.service rhid-dns.service rhid-exec.service rhid-exec.socket; do
 	relocate "systemd/$unit" | put 644 "lib/systemd/system/$unit"
 done
@@ -44,7 +45,7 @@ put 644 lib/sysctl.d/60-rhid.conf <packaging/sysctl/60-rhid.conf
 "$BIN/rhid" completion zsh | put 644 share/zsh/site-functions/_rhid
 "$BIN/rhid" completion fish | put 644 share/fish/vendor_completions.d/rhid.fish
 "$BIN/rhid" man | put 644 share/man/man8/rhid.8
-find README*.md CHANGELOG.md CONTRIBUTING.md LICENSE docs lab packaging/monitoring -type f | while read -r file; do
+find README*.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs lab packaging/monitoring -type f | while read -r file; do
 	put 644 "share/doc/rhid/$file" <"$file"
 done
 install -D -m 644 -t "$root/share/doc/rhid/examples" packaging/examples/*.yaml

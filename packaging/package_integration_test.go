@@ -3,6 +3,7 @@
 package packaging
 
 import (
+	"debug/buildinfo"
 	"debug/elf"
 	"maps"
 	"os"
@@ -41,7 +42,9 @@ func common() map[string]string {
 		"/usr/share/doc/rhid/CHANGELOG.md":               "-rw-r--r--",
 		"/usr/share/doc/rhid/README.zh.md":               "-rw-r--r--",
 		"/usr/share/doc/rhid/CONTRIBUTING.md":            "-rw-r--r--",
+		"/usr/share/doc/rhid/SECURITY.md":                "-rw-r--r--",
 		"/usr/share/doc/rhid/LICENSE":                    "-rw-r--r--",
+		"/usr/share/doc/rhid/THIRD_PARTY_NOTICES":        "-rw-r--r--",
 	}
 }
 
@@ -82,6 +85,7 @@ func TestPackages(t *testing.T) {
 		want := common()
 		want["/usr/share/zsh/site-functions/_rhid"] = "-rw-r--r--"
 		want["/usr/share/licenses/rhid/LICENSE"] = "-rw-r--r--"
+		want["/usr/share/licenses/rhid/THIRD_PARTY_NOTICES"] = "-rw-r--r--"
 		checkContents(t, rpmContents(t, rpm), want)
 		if got := output(t, "rpm", "-qp", "--qf", "%{NAME} %{VERSION}", rpm); got != "rhid "+testVersion {
 			t.Errorf("header says %q", got)
@@ -115,6 +119,12 @@ func TestPackages(t *testing.T) {
 			t.Errorf("broken: %q", broken)
 		}
 	})
+	t.Run("the whole manual is packaged", func(t *testing.T) {
+		if d := cmp.Diff(filesBelow(t, "..", "docs"), filesBelow(t, filepath.Join(root, "usr/share/doc/rhid"), "docs")); d != "" {
+			t.Errorf("(-tree +package):\n%s", d)
+		}
+	})
+	t.Run("notices name every linked module", func(t *testing.T) { checkNotices(t, root) })
 	t.Run("systemd takes the unit", func(t *testing.T) { checkUnit(t, root) })
 	t.Run("deb installs and goes", func(t *testing.T) { installAndPurge(t, deb) })
 	t.Run("rpm installs and verifies", func(t *testing.T) { installRPM(t, rpm) })
@@ -195,6 +205,25 @@ func checkStatic(t *testing.T, bin string) {
 	}
 	if out := output(t, bin, "version"); !strings.Contains(out, testVersion) {
 		t.Errorf("rhid version says %q", out)
+	}
+}
+
+// checkNotices compares the notices with the modules that the linker recorded in the binary.
+func checkNotices(t *testing.T, root string) {
+	t.Helper()
+	info, err := buildinfo.ReadFile(filepath.Join(root, "usr/bin/rhid"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"Go standard library " + info.GoVersion}
+	for _, module := range info.Deps {
+		want = append(want, module.Path+" "+module.Version)
+	}
+	lines := strings.Split(text(t, root, "usr/share/doc/rhid/THIRD_PARTY_NOTICES"), "\n")
+	for _, title := range want {
+		if !slices.Contains(lines, title) {
+			t.Errorf("no notice for %s", title)
+		}
 	}
 }
 

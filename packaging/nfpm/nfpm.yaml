@@ -34,7 +34,7 @@ contents:
   - {dst: /etc/rhid, type: dir, packager: rpm, file_info: {mode: 0750, group: rhid}}
   - {src: packaging/examples/one-node.yaml, dst: /etc/rhid/rhid.yaml.example, type: config, file_info: {mode: 0644}}
   - {src: "packaging/examples/*.yaml", dst: /usr/share/doc/rhid/examples/, file_info: {mode: 0644}}
-  - {src: packaging/monitoring, dst: /usr/share/doc/rhid/packaging/monitoring, type: tree}
+  - {src: "${STAGE}/monitoring", expand: true, dst: /usr/share/doc/rhid/packaging/monitoring, type: tree}
 
   - {src: "${STAGE}/completion.bash", expand: true, dst: /usr/share/bash-completion/completions/rhid, file_info: {mode: 0644}}
   - {src: "${STAGE}/completion.fish", expand: true, dst: /usr/share/fish/vendor_completions.d/rhid.fish, file_info: {mode: 0644}}
@@ -48,11 +48,19 @@ contents:
   - {src: README.zh.md, dst: /usr/share/doc/rhid/README.zh.md, file_info: {mode: 0644}}
   - {src: CHANGELOG.md, dst: /usr/share/doc/rhid/CHANGELOG.md, file_info: {mode: 0644}}
   - {src: CONTRIBUTING.md, dst: /usr/share/doc/rhid/CONTRIBUTING.md, file_info: {mode: 0644}}
+  - {src: SECURITY.md, dst: /usr/share/doc/rhid/SECURITY.md, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/rhid/LICENSE, file_info: {mode: 0644}}
+  - {src: "${BIN}/${ARCH}/THIRD_PARTY_NOTICES", expand: true, dst: /usr/share/doc/rhid/THIRD_PARTY_NOTICES, file_info: {mode: 0644}}
   - {src: "${STAGE}/docs", expand: true, dst: /usr/share/doc/rhid/docs, type: tree}
   - {src: "${STAGE}/lab", expand: true, dst: /usr/share/doc/rhid/lab, type: tree}
   - {src: LICENSE, dst: /usr/share/doc/rhid/copyright, packager: deb, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/licenses/rhid/LICENSE, packager: rpm, type: license, file_info: {mode: 0644}}
+  - src: ${BIN}/${ARCH}/THIRD_PARTY_NOTICES
+    expand: true
+    dst: /usr/share/licenses/rhid/THIRD_PARTY_NOTICES
+    packager: rpm
+    type: license
+    file_info: {mode: 0644}
 
 scripts:
   postinstall: packaging/nfpm/postinstall.sh
@@ -65,5 +73,6 @@ overrides:
       preinstall: packaging/nfpm/preinstall.sh
 
 rpm:
+  buildhost: localhost # the default, this host's name, would differ between builds
   group: System Environment/Daemons
   summary: Route health injection daemon
