@@ -182,8 +182,8 @@ lab: build check-root ## bring up a topology in network namespaces (needs root)
 
 package: build ## build a .deb and an .rpm for ARCH (this machine's) into dist/
 	GOOS=linux GOARCH=$(ARCH) $(BUILD) -o $(BIN)/$(ARCH)/rhid ./cmd/rhid
-	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) list -deps -json=ImportPath,Dir,Root,Standard,Module ./cmd/rhid | \
-	  $(GO) run ./packaging/notices "$$($(GO) env GOVERSION)" >$(BIN)/$(ARCH)/THIRD_PARTY_NOTICES
+	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) list -deps -json=ImportPath,Dir,Standard,Module ./cmd/rhid | \
+	  $(GO) run ./packaging/notices "$$($(GO) env GOROOT)" "$$($(GO) env GOVERSION)" >$(BIN)/$(ARCH)/THIRD_PARTY_NOTICES
 	BIN='$(BIN)' DIST='$(DIST)' ARCH='$(ARCH)' PKG_VERSION='$(PKG_VERSION)' NFPM='$(NFPM)' packaging/build.sh
 
 packages: ## build the packages for amd64 and arm64

@@ -1,7 +1,7 @@
 // Command notices prints the licence texts of the Go standard library and of every module in a binary.
 // It reads the output of "go list -deps -json PACKAGE", and fails if a module has no licence file.
 //
-//	go list -deps -json ./cmd/rhid | go run ./packaging/notices "$(go env GOVERSION)"
+//	go list -deps -json ./cmd/rhid | go run ./packaging/notices "$(go env GOROOT)" "$(go env GOVERSION)"
 package main
 
 import (
@@ -35,9 +35,9 @@ is available under its path and version: go mod download PATH@VERSION
 
 // listedPackage is the part of go list's output that locates a package's licence.
 type listedPackage struct {
-	ImportPath, Dir, Root string
-	Standard              bool
-	Module                *listedModule
+	ImportPath, Dir string
+	Standard        bool
+	Module          *listedModule
 }
 
 type listedModule struct {
@@ -56,9 +56,9 @@ type component struct {
 }
 
 func main() {
-	err := errors.New("usage: go list -deps -json PACKAGE | notices GOVERSION")
-	if len(os.Args) == 2 {
-		err = run(os.Stdin, os.Stdout, os.Args[1])
+	err := errors.New("usage: go list -deps -json PACKAGE | notices GOROOT GOVERSION")
+	if len(os.Args) == 3 {
+		err = run(os.Stdin, os.Stdout, os.Args[1], os.Args[2])
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "notices:", err)
@@ -67,8 +67,8 @@ func main() {
 }
 
 // run writes nothing unless every component has a licence.
-func run(list io.Reader, out io.Writer, goVersion string) error {
-	components, err := readComponents(list, goVersion)
+func run(list io.Reader, out io.Writer, goRoot, goVersion string) error {
+	components, err := readComponents(list, goRoot, goVersion)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func run(list io.Reader, out io.Writer, goVersion string) error {
 }
 
 // readComponents groups the listed packages by module path, without the main module.
-func readComponents(list io.Reader, goVersion string) (map[string]*component, error) {
+func readComponents(list io.Reader, goRoot, goVersion string) (map[string]*component, error) {
 	components := map[string]*component{}
 	for decoder := json.NewDecoder(list); ; {
 		var p listedPackage
@@ -98,7 +98,7 @@ func readComponents(list io.Reader, goVersion string) (map[string]*component, er
 		} else if err != nil {
 			return nil, fmt.Errorf("reading the package list: %w", err)
 		}
-		name, title, root := standardLibrary, standardLibrary+" "+goVersion, p.Root
+		name, title, root := standardLibrary, standardLibrary+" "+goVersion, goRoot
 		switch m := p.Module; {
 		case p.Standard:
 		case m == nil:

@@ -13,7 +13,7 @@ import (
 
 // Lines of go list's output. ROOT stands for the test's directory.
 const (
-	std     = `{"ImportPath": "fmt", "Standard": true, "Root": "ROOT/go", "Dir": "ROOT/go/src/fmt"}`
+	std     = `{"ImportPath": "fmt", "Standard": true, "Dir": "ROOT/go/src/fmt"}`
 	own     = `{"ImportPath": "rhid", "Dir": "ROOT/rhid", "Module": {"Path": "rhid", "Main": true, "Dir": "ROOT/rhid"}}`
 	a       = `{"ImportPath": "a", "Dir": "ROOT/a", "Module": {"Path": "a", "Version": "v1.0.0", "Dir": "ROOT/a"}}`
 	aNested = `{"ImportPath": "a/x/y", "Dir": "ROOT/a/x/y", "Module": {"Path": "a", "Version": "v1.0.0", "Dir": "ROOT/a"}}`
@@ -40,7 +40,7 @@ func generate(t *testing.T, list, files string) (string, error) {
 		}
 	}
 	var out strings.Builder
-	err := run(strings.NewReader(strings.ReplaceAll(list, "ROOT", root)), &out, "go1.26.0")
+	err := run(strings.NewReader(strings.ReplaceAll(list, "ROOT", root)), &out, filepath.Join(root, "go"), "go1.26.0")
 	if strings.Contains(out.String(), root) {
 		t.Errorf("the notices depend on the build directory:\n%s", &out)
 	}
