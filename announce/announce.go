@@ -110,13 +110,13 @@ const (
 
 var placeNames = [...]string{"pending", "sent", "present", "leaving", "unconfirmed", "gone", "refused"}
 
-// String returns the state in one word.
+// String returns the name of the state.
 func (s PlaceState) String() string { return placeNames[s] }
 
 // MarshalText makes a PlaceState readable in JSON.
 func (s PlaceState) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText is the inverse of MarshalText; an unknown word is Pending.
+// UnmarshalText is the inverse of MarshalText; an unknown name is Pending.
 func (s *PlaceState) UnmarshalText(b []byte) error {
 	*s = parseEnum[PlaceState](placeNames[:], string(b))
 	return nil

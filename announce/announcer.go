@@ -26,13 +26,13 @@ const (
 
 var actionNames = []string{"leave", "withdraw", "announce"}
 
-// String returns the action in one word.
+// String returns the name of the action.
 func (a Action) String() string { return actionNames[a] }
 
 // MarshalText makes an Action readable in JSON.
 func (a Action) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
-// UnmarshalText is the inverse of MarshalText; an unknown word is Leave.
+// UnmarshalText is the inverse of MarshalText; an unknown name is Leave.
 func (a *Action) UnmarshalText(b []byte) error {
 	*a = parseEnum[Action](actionNames, string(b))
 	return nil

@@ -20,35 +20,34 @@ const (
 )
 
 func TestAddressFirstRouteLast(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
-		r.story("up", "0s address put 10.255.0.10/32 metric 0", "0s bgp put 10.255.0.10/32 metric 100")
+		r.wantTrace("up", "0s address put 10.255.0.10/32 metric 0", "0s bgp put 10.255.0.10/32 metric 100")
 		r.set(Withdraw, 100, 3*time.Second+time.Millisecond)
-		r.story("down", "0s bgp remove 10.255.0.10/32", "3s address remove 10.255.0.10/32")
+		r.wantTrace("down", "0s bgp remove 10.255.0.10/32", "3s address remove 10.255.0.10/32")
 		r.set(Announce, 100, time.Second)
-		r.story("up again", "0s address put 10.255.0.10/32 metric 0", "0s bgp put 10.255.0.10/32 metric 100")
+		r.wantTrace("up again", "0s address put 10.255.0.10/32 metric 0", "0s bgp put 10.255.0.10/32 metric 100")
 		r.Set(nil, true)
 		wait(10 * time.Second)
-		r.story("no longer configured", "0s bgp remove 10.255.0.10/32", "3s address remove 10.255.0.10/32")
+		r.wantTrace("no longer configured", "0s bgp remove 10.255.0.10/32", "3s address remove 10.255.0.10/32")
 		if got := r.Status(); len(got)+len(r.address.objects)+len(r.routes[0].objects) != 0 {
 			t.Errorf("not forgotten: %+v", got)
 		}
 	})
 }
 
-// A withdraw that has not left the host keeps the VIP local, however long, and one that
-// is not confirmed keeps it in the status.
-func TestAddressWaitsForTheWithdrawToLeave(t *testing.T) {
-	rigged(t, func(r *rig) {
+// The VIP stays local until the withdrawal has been sent, and stays in the status until the withdrawal is confirmed.
+func TestAddressStaysUntilWithdrawalIsSent(t *testing.T) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, time.Second)
-		r.forget()
-		r.bgp.says(Place{Name: "here", State: Leaving})
+		r.resetTrace()
+		r.bgp.overridePlace(Place{Name: "here", State: Leaving})
 		r.set(Withdraw, 100, 30*time.Second)
-		r.story("while leaving", "0s bgp remove 10.255.0.10/32")
-		r.addr.world("while leaving", address)
-		r.bgp.says(Place{Name: "here", State: Unconfirmed}) // it has left; nobody confirmed it
+		r.wantTrace("while leaving", "0s bgp remove 10.255.0.10/32")
+		r.addr.wantRoutes("while leaving", address)
+		r.bgp.overridePlace(Place{Name: "here", State: Unconfirmed}) // sent, but not confirmed
 		wait(10 * time.Second)
-		r.addr.world("after")
+		r.addr.wantRoutes("after")
 		if st := r.status(); st.Settled() || st.Differs.IsZero() {
 			t.Errorf("an unconfirmed withdraw passes for settled: %+v", st)
 		}
@@ -57,7 +56,7 @@ func TestAddressWaitsForTheWithdrawToLeave(t *testing.T) {
 		if n := len(r.Status()); n != 1 {
 			t.Errorf("%d VIPs in the status while the withdraw is not confirmed, want 1", n)
 		}
-		r.bgp.says()
+		r.bgp.overridePlace()
 		wait(time.Second)
 		if n := len(r.Status()); n != 0 {
 			t.Errorf("%d VIPs in the status after that", n)
@@ -65,14 +64,13 @@ func TestAddressWaitsForTheWithdrawToLeave(t *testing.T) {
 	})
 }
 
-// What the target took is announced only once it was read back: before that
-// not even the places are known where it may be missing. That takes no second.
+// A route is settled only after read-back, because its places are unknown until then. Read-back follows within two ReadGaps.
 func TestAnnouncedMeansReadBack(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		wait(time.Second)
 		r.bgp.set("read", errTest)
 		r.set(Announce, 100, 10*time.Second)
-		r.bgp.world("taken", route)
+		r.bgp.wantRoutes("taken", route)
 		if st := r.status(); st.Settled() || time.Since(st.Differs) < 9*time.Second {
 			t.Errorf("what was not read back passes for settled: %+v", st)
 		}
@@ -90,10 +88,9 @@ func TestAnnouncedMeansReadBack(t *testing.T) {
 	})
 }
 
-// A daemon that is stopped while its first announcement is on its way out must not
-// take the route for gone because it has not heard of it yet.
+// A daemon that stops during its first announcement must not treat the route as withdrawn because it has not been read back yet.
 func TestStopDuringTheAnnouncementWaitsForTheWithdraw(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		wait(time.Second)
 		r.bgp.slow = time.Second
 		r.set(Announce, 100, 500*time.Millisecond)
@@ -102,91 +99,89 @@ func TestStopDuringTheAnnouncementWaitsForTheWithdraw(t *testing.T) {
 			t.Errorf("while the announcement is on its way: known %v, %+v", known, st)
 		}
 		wait(5 * time.Second)
-		r.bgp.world("in the end")
+		r.bgp.wantRoutes("in the end")
 		if st := r.status(); !st.Released() || !st.Settled() {
 			t.Errorf("after the withdraw: %+v", st)
 		}
 	})
 }
 
-func TestTakenBackWhileLingering(t *testing.T) {
-	rigged(t, func(r *rig) {
+func TestReannounceWhileLingering(t *testing.T) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, time.Second)
 		r.set(Withdraw, 100, 2*time.Second)
-		r.forget()
+		r.resetTrace()
 		r.set(Announce, 100, 10*time.Second)
-		r.story("taken back", "0s bgp put 10.255.0.10/32 metric 100")
-		r.addr.world("taken back", address)
+		r.wantTrace("taken back", "0s bgp put 10.255.0.10/32 metric 100")
+		r.addr.wantRoutes("taken back", address)
 	})
 }
 
 func TestNoRouteWithoutTheAddress(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		r.addr.set("put", errTest)
-		r.bgp.leave(Route{Prefix: pfx(vip1)}) // of an earlier life
+		r.bgp.addLeftovers(Route{Prefix: pfx(vip1)}) // left by an earlier process
 		r.set(Announce, 100, 10*time.Second)
-		r.bgp.world("without the address")
+		r.bgp.wantRoutes("without the address")
 		if st := r.Status()[0].Local; st.Err != errTest.Error() || st.Attempts < 9 || st.Differs.IsZero() {
 			t.Errorf("status does not tell: %+v", st)
 		}
 		r.addr.set("put", nil)
 		wait(1100 * time.Millisecond) // the longest pause between attempts is 1 s
-		r.bgp.world("with it", route)
+		r.bgp.wantRoutes("with it", route)
 	})
 }
 
-// An address that others take away is put back at the next look, and its
-// route does not move; one that cannot be put back takes the route out.
+// An address that is removed externally is restored at the next read, without touching its route. If it cannot be
+// restored, the route is withdrawn.
 func TestForeignRemoval(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
-		r.forget()
-		r.addr.steal()
+		r.resetTrace()
+		r.addr.removeExternally()
 		wait(5 * time.Second)
-		r.story("the address", "0s address put 10.255.0.10/32 metric 0")
-		r.bgp.steal()
+		r.wantTrace("the address", "0s address put 10.255.0.10/32 metric 0")
+		r.bgp.removeExternally()
 		wait(5 * time.Second)
-		r.story("the route", "0s bgp put 10.255.0.10/32 metric 100")
+		r.wantTrace("the route", "0s bgp put 10.255.0.10/32 metric 100")
 		r.addr.set("put", errTest)
-		r.addr.steal()
+		r.addr.removeExternally()
 		wait(time.Second)
-		r.bgp.world("VIP lost for a second", route)
+		r.bgp.wantRoutes("VIP lost for a second", route)
 		wait(2 * time.Second)
-		r.bgp.world("VIP lost for longer")
+		r.bgp.wantRoutes("VIP lost for longer")
 	})
 }
 
-// An address that is there but does not do its work (its local route is gone)
-// is not local: after the grace its route goes.
+// An address without its local route does not make the VIP local, so the route is withdrawn after the grace period.
 func TestAddressWithoutEffect(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
-		r.addr.says(Place{Name: "here", State: Pending})
+		r.addr.overridePlace(Place{Name: "here", State: Pending})
 		wait(time.Second)
-		r.bgp.world("within the grace", route)
+		r.bgp.wantRoutes("within the grace", route)
 		wait(2 * time.Second)
-		r.bgp.world("after it")
-		r.addr.says()
+		r.bgp.wantRoutes("after it")
+		r.addr.overridePlace()
 		wait(1100 * time.Millisecond)
-		r.bgp.world("repaired", route)
+		r.bgp.wantRoutes("repaired", route)
 	})
 }
 
-// Leftovers stay until the inputs are complete; those still wanted are kept
-// without being touched.
+// Leftovers stay until the inputs are complete. Those that are still desired are adopted unchanged.
 func TestAdoption(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		stale := Route{Prefix: pfx("10.255.0.99/32")}
-		r.addr.leave(stale, Route{Prefix: pfx(vip1), Local: LocalAddress})
-		r.bgp.leave(stale, Route{Prefix: pfx(vip1), Attrs: Attrs{Metric: 100}})
+		r.addr.addLeftovers(stale, Route{Prefix: pfx(vip1), Local: LocalAddress})
+		r.bgp.addLeftovers(stale, Route{Prefix: pfx(vip1), Attrs: Attrs{Metric: 100}})
 		r.Set(one(Leave, 100), false)
 		wait(20 * time.Second)
-		r.story("before the inputs are complete")
+		r.wantTrace("before the inputs are complete")
 		r.set(Announce, 100, 20*time.Second)
-		r.addr.world("leftovers", address)
-		r.bgp.world("leftovers", route)
-		if story := strings.Join(r.diary, "\n"); strings.Contains(story, vip1) {
-			t.Errorf("adoption touched what was wanted:\n%s", story)
+		r.addr.wantRoutes("leftovers", address)
+		r.bgp.wantRoutes("leftovers", route)
+		if wantTrace := strings.Join(r.trace, "\n"); strings.Contains(wantTrace, vip1) {
+			t.Errorf("adoption touched what was wanted:\n%s", wantTrace)
 		}
 	})
 }
@@ -200,29 +195,28 @@ func TestBindModes(t *testing.T) {
 		{BindAlways, []string{address}, []string{address}, []string{address}},
 		{BindNever, nil, nil, nil},
 	} {
-		rigged(t, func(r *rig) {
+		withRig(t, func(r *rig) {
 			set := func(action Action, local, routes []string) {
 				v := one(action, 100)
 				v[0].Bind = tt.bind
 				r.Set(v, true)
 				wait(10 * time.Second)
-				r.addr.world(fmt.Sprint(tt.bind, action), local...)
-				r.bgp.world(fmt.Sprint(tt.bind, action), routes...)
+				r.addr.wantRoutes(fmt.Sprint(tt.bind, action), local...)
+				r.bgp.wantRoutes(fmt.Sprint(tt.bind, action), routes...)
 			}
 			set(Withdraw, tt.before, nil)
 			set(Announce, tt.up, []string{route})
 			set(Withdraw, tt.down, nil)
 			r.Set(nil, true)
 			wait(10 * time.Second)
-			r.addr.world("no longer configured")
+			r.addr.wantRoutes("no longer configured")
 		})
 	}
 }
 
-// Whatever changes of a VIP reaches its target, as one announcement in the place of the
-// last, and what stays the same does not.
+// Each change to a VIP reaches the target as one replacing announcement. An unchanged VIP is not sent again.
 func TestEveryChangeReachesTheTarget(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		v := one(Announce, 100)
 		for name, change := range map[string]func(*VIP){
 			"nothing yet":       func(*VIP) {},
@@ -246,15 +240,15 @@ func TestEveryChangeReachesTheTarget(t *testing.T) {
 				t.Errorf("%s: there is %+v, want %+v", name, got, next)
 			}
 			again := next
-			r.forget()
+			r.resetTrace()
 			r.Set([]*VIP{&again}, true)
 			wait(time.Minute)
-			r.story(name + ", and the same again")
+			r.wantTrace(name + ", and the same again")
 		}
 	})
 }
 
-// many are so many VIPs, announced but for one.
+// many returns n VIPs, all announced except the one at index without.
 func many(n, without int) []*VIP {
 	out := make([]*VIP, n)
 	for i := range out {
@@ -268,10 +262,9 @@ func many(n, without int) []*VIP {
 	return out
 }
 
-// Of a set of VIPs only those are touched that differ, wherever they stand in it, and all
-// of them at once.
-func TestOneOfMany(t *testing.T) {
-	rigged(t, func(r *rig) {
+// Only the VIPs that changed are touched, regardless of their position in the set, and all in one pass.
+func TestOnlyChangedVIPsAreTouched(t *testing.T) {
+	withRig(t, func(r *rig) {
 		all := many(20, 10)
 		r.Set(all, true)
 		wait(time.Millisecond)
@@ -279,25 +272,25 @@ func TestOneOfMany(t *testing.T) {
 			t.Errorf("%d routes are there at once, want 19", n)
 		}
 		wait(5 * time.Second)
-		r.forget()
+		r.resetTrace()
 		changed := *all[15]
 		changed.Attrs.Metric = 300
 		all = slices.Concat(all[:15], []*VIP{&changed}, all[16:19])
 		r.Set(all, true)
 		wait(5 * time.Second)
-		if len(r.diary) != 2 || len(r.Status()) != 19 { // the last one goes
-			t.Errorf("changes are %q, want two; status has %d", r.diary, len(r.Status()))
+		if len(r.trace) != 2 || len(r.Status()) != 19 { // the last one is removed
+			t.Errorf("changes are %q, want two; status has %d", r.trace, len(r.Status()))
 		}
-		r.forget()
-		other := slices.Concat(many(20, 12)[12:13], all[13:]) // the first 12 go, and the rest moves up
+		r.resetTrace()
+		other := slices.Concat(many(20, 12)[12:13], all[13:]) // the first 12 are removed, and the rest move up
 		r.Set(other, true)
 		wait(time.Millisecond)
 		if n := len(r.bgp.have); n != 6 {
 			t.Errorf("%d routes are left at once, want 6", n)
 		}
 		wait(5 * time.Second)
-		if n := len(r.diary); n != 12 { // of the first 13 one was not there
-			t.Errorf("%d changes, want 12:\n%s", n, strings.Join(r.diary, "\n"))
+		if n := len(r.trace); n != 12 { // one of the first 13 was not announced
+			t.Errorf("%d changes, want 12:\n%s", n, strings.Join(r.trace, "\n"))
 		}
 		if got := r.Status(); len(got) != 7 || got[0].Prefix != other[0].Prefix || got[6].Prefix != all[18].Prefix {
 			t.Errorf("status has %+v", got)
@@ -305,9 +298,9 @@ func TestOneOfMany(t *testing.T) {
 	})
 }
 
-// News are told once, soon, and about what they are of.
-func TestNewsAreTold(t *testing.T) {
-	rigged(t, func(r *rig) {
+// Each change is signalled promptly and once, and Collect returns only the affected VIPs.
+func TestChangesAreSignalled(t *testing.T) {
+	withRig(t, func(r *rig) {
 		told := func(what string, want ...string) {
 			t.Helper()
 			news := map[netip.Prefix]VIPStatus{}
@@ -334,9 +327,9 @@ func TestNewsAreTold(t *testing.T) {
 		r.Set(one(Announce, 100), true)
 		told("announced", `10.255.0.10/32 "atm" announce 1`)
 		told("nothing happened")
-		r.bgp.says(Place{Name: "here", State: Refused})
+		r.bgp.overridePlace(Place{Name: "here", State: Refused})
 		told("refused", `10.255.0.10/32 "atm" announce 1`)
-		r.bgp.says()
+		r.bgp.overridePlace()
 		told("taken", `10.255.0.10/32 "atm" announce 1`)
 		r.Set(nil, true)
 		told("withdrawn", `10.255.0.10/32 "atm" withdraw 0`)
@@ -345,7 +338,7 @@ func TestNewsAreTold(t *testing.T) {
 	})
 }
 
-// What rhid status prints as JSON can be read again, by the same words.
+// The JSON that rhid status prints survives a round trip.
 func TestStatusAsJSON(t *testing.T) {
 	const text = `{"prefix":"10.255.0.10/32","service":"atm","action":"withdraw",` +
 		`"attrs":{"rank":1,"metric":200,"communities":["65010:100"],"large_communities":["65010:1:0"],"origin":"incomplete"},` +
@@ -371,7 +364,7 @@ func TestStatusAsJSON(t *testing.T) {
 }
 
 func TestTroubledListsVIPsThatDifferOrWereRepaired(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		want := func(when string, count int) {
 			if wait(2 * time.Second); len(r.Troubled()) != count {
 				t.Errorf("%s: %+v, want %d VIPs", when, r.Troubled(), count)
@@ -379,11 +372,11 @@ func TestTroubledListsVIPsThatDifferOrWereRepaired(t *testing.T) {
 		}
 		r.set(Announce, 1, time.Second)
 		want("announced", 0)
-		r.bgp.says(Place{Name: "router", State: Refused})
+		r.bgp.overridePlace(Place{Name: "router", State: Refused})
 		want("refused", 1)
-		r.bgp.says()
+		r.bgp.overridePlace()
 		want("accepted", 0)
-		r.bgp.steal()
+		r.bgp.removeExternally()
 		want("repaired", 1)
 	})
 }

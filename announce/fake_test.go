@@ -23,8 +23,8 @@ const vip1 = "10.255.0.10/32"
 
 func pfx(s string) netip.Prefix { return netip.MustParsePrefix(s) }
 
-// rig is an Announcer over two fake targets, which write what happens to them into one
-// diary, so that tests can compare the order of things across targets.
+// rig is an Announcer with two fake targets. They share one trace, so that tests can check the order of operations
+// across targets.
 type rig struct {
 	*Announcer
 	t         *testing.T
@@ -33,11 +33,11 @@ type rig struct {
 
 	mu    sync.Mutex
 	start time.Time
-	diary []string
+	trace []string
 }
 
-// rigged runs f in a bubble, with an Announcer at work until f returns.
-func rigged(t *testing.T, f func(r *rig)) {
+// withRig runs f in a synctest bubble with a running Announcer.
+func withRig(t *testing.T, f func(r *rig)) {
 	t.Helper()
 	bubble(t, func(t *testing.T) {
 		r := &rig{t: t, start: time.Now()}
@@ -61,23 +61,22 @@ func rigged(t *testing.T, f func(r *rig)) {
 	})
 }
 
-// bubble is synctest.Test on one processor. With -race and more of them, Go 1.26
-// lets all use one context of the race detector for a bubble's timers, and now
-// and then ends with a SIGSEGV in it (golang/go#78156). The detector goes by the
-// order of events, not by chance, so one processor finds as much.
+// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race detector
+// context among a bubble's timers and occasionally crashes with SIGSEGV (golang/go#78156). The detector uses
+// happens-before order, so one processor finds the same races.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, f)
 }
 
-// wait lets d pass in the bubble and everything come to rest.
+// wait advances virtual time by d and waits until all goroutines are blocked.
 func wait(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
 }
 
-// set wants the test VIP so, and waits.
+// set sets the desired state of the test VIP and waits for d.
 func (r *rig) set(action Action, metric uint32, d time.Duration) {
 	r.Set(one(action, metric), true)
 	wait(d)
@@ -90,34 +89,34 @@ func one(action Action, metric uint32) []*VIP {
 	}}
 }
 
-// status is that of the test VIP's route.
+// status returns the status of the test VIP's route.
 func (r *rig) status() RouteStatus { return r.Status()[0].Routes["bgp"] }
 
 func (r *rig) note(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.diary = append(r.diary, fmt.Sprintf("%v ", time.Since(r.start).Round(time.Millisecond))+fmt.Sprintf(format, args...))
+	r.trace = append(r.trace, fmt.Sprintf("%v ", time.Since(r.start).Round(time.Millisecond))+fmt.Sprintf(format, args...))
 }
 
-// story compares the diary and begins a new one.
-func (r *rig) story(what string, want ...string) {
+// wantTrace checks the trace and resets it.
+func (r *rig) wantTrace(what string, want ...string) {
 	r.t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if d := cmp.Diff(want, r.diary); d != "" {
+	if d := cmp.Diff(want, r.trace); d != "" {
 		r.t.Errorf("%s (-want +got):\n%s", what, d)
 	}
-	r.diary, r.start = nil, time.Now()
+	r.trace, r.start = nil, time.Now()
 }
 
-// forget begins a new diary.
-func (r *rig) forget() {
+// resetTrace clears the trace and restarts its clock.
+func (r *rig) resetTrace() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.diary, r.start = nil, time.Now()
+	r.trace, r.start = nil, time.Now()
 }
 
-// fake is a Target over a map.
+// fake is a Target backed by a map.
 type fake struct {
 	r       *rig
 	name    string
@@ -125,12 +124,12 @@ type fake struct {
 
 	mu    sync.Mutex
 	have  map[netip.Prefix]Route
-	place map[netip.Prefix]Place // overrides what Read says of a place
+	place map[netip.Prefix]Place // overrides the place that Read returns
 	fail  map[string]error       // by operation: "put", "remove", "read"
-	other bool                   // nothing is the same any more, though it looks so
-	anew  bool                   // … and Read says so
+	other bool                   // Same returns false, even for equal routes
+	anew  bool                   // Read sets Seen.Anew
 	reads int
-	slow  time.Duration // that a Put takes until it returns
+	slow  time.Duration // duration of a Put
 }
 
 func newFake(r *rig, name string) *fake {
@@ -190,27 +189,27 @@ func (f *fake) Remove(_ context.Context, p netip.Prefix) error {
 	return nil
 }
 
-// others change the target behind the reconciler's back, which hears of it.
-func (f *fake) others(change func()) {
+// changeExternally changes the target, bypassing the reconciler, and signals Changes.
+func (f *fake) changeExternally(change func()) {
 	f.mu.Lock()
 	change()
 	f.mu.Unlock()
 	Signal(f.changes)
 }
 
-func (f *fake) steal() { f.others(func() { delete(f.have, pfx(vip1)) }) }
+func (f *fake) removeExternally() { f.changeExternally(func() { delete(f.have, pfx(vip1)) }) }
 
-func (f *fake) leave(routes ...Route) {
-	f.others(func() {
+func (f *fake) addLeftovers(routes ...Route) {
+	f.changeExternally(func() {
 		for _, r := range routes {
 			f.have[r.Prefix] = r
 		}
 	})
 }
 
-// says has the place of the test VIP in a state, whatever became of it; none ends that.
-func (f *fake) says(places ...Place) {
-	f.others(func() {
+// overridePlace fixes the place that Read returns for the test VIP. Without arguments it ends the override.
+func (f *fake) overridePlace(places ...Place) {
+	f.changeExternally(func() {
 		delete(f.place, pfx(vip1))
 		for _, p := range places {
 			f.place[pfx(vip1)] = p
@@ -224,8 +223,8 @@ func (f *fake) set(op string, err error) {
 	f.fail[op] = err
 }
 
-// looks is how often the target is read while d passes.
-func (f *fake) looks(d time.Duration) int {
+// countReads returns how often the target is read during d.
+func (f *fake) countReads(d time.Duration) int {
 	count := func() int {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -236,8 +235,8 @@ func (f *fake) looks(d time.Duration) int {
 	return count() - before
 }
 
-// world compares the metrics of what is there.
-func (f *fake) world(what string, want ...string) {
+// wantRoutes checks the installed routes and their metrics.
+func (f *fake) wantRoutes(what string, want ...string) {
 	f.r.t.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()

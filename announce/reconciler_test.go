@@ -6,37 +6,35 @@ import (
 	"time"
 )
 
-// TestLater has a target that needs time between two changes: the reconciler
-// comes back when it said, makes the newest goal true, and takes nothing for a
-// failure.
-func TestLater(t *testing.T) {
-	rigged(t, func(r *rig) {
+// When a target defers a change, the reconciler retries at the given time, applies the latest desired state, and
+// counts no failure.
+func TestDeferredChangeIsRetriedOnTime(t *testing.T) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, time.Second)
-		r.forget()
+		r.resetTrace()
 		r.bgp.set("put", &Later{At: time.Now().Add(2 * time.Second)})
 		r.set(Announce, 200, time.Second)
 		if st := r.status(); st.Attempts != 0 || st.Err == "" || st.Differs.IsZero() {
 			t.Errorf("put off: %+v", st)
 		}
-		r.story("put off", "0s bgp put 10.255.0.10/32 failed")
+		r.wantTrace("put off", "0s bgp put 10.255.0.10/32 failed")
 		r.bgp.set("put", nil)
 		wait(1500 * time.Millisecond)
-		r.story("when it may", "1s bgp put 10.255.0.10/32 metric 200")
+		r.wantTrace("when it may", "1s bgp put 10.255.0.10/32 metric 200")
 		if st := r.status(); st.Err != "" || !st.Settled() {
 			t.Errorf("in the end: %+v", st)
 		}
 		r.bgp.set("remove", &Later{At: time.Now().Add(time.Minute)})
 		r.set(Withdraw, 200, time.Second)
-		r.forget()
+		r.resetTrace()
 		r.set(Announce, 200, 2*time.Minute)
-		r.story("a withdraw that is no longer wanted")
+		r.wantTrace("a withdraw that is no longer wanted")
 	})
 }
 
-// What somebody else took away and rhid put back is not kept from people: what it
-// was, how long it was gone, and how often that has happened.
-func TestRepairsAreTold(t *testing.T) {
-	rigged(t, func(r *rig) {
+// The status reports each repair of an external removal: what was lost, for how long, and how often.
+func TestRepairsAreReported(t *testing.T) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		r.set(Announce, 200, 5*time.Second) // rhid's own change is no repair
 		if st := r.Status()[0]; st.Local.Repairs != nil || st.Routes["bgp"].Repairs != nil {
@@ -44,22 +42,22 @@ func TestRepairsAreTold(t *testing.T) {
 		}
 		changed := func(place Place) func() {
 			return func() {
-				r.bgp.others(func() { r.bgp.have[pfx(vip1)], r.bgp.place[pfx(vip1)] = Route{}, place })
+				r.bgp.changeExternally(func() { r.bgp.have[pfx(vip1)], r.bgp.place[pfx(vip1)] = Route{}, place })
 			}
 		}
 		for i, tt := range []struct {
 			what string
 			do   func()
 		}{
-			{"gone", r.bgp.steal},
-			{"gone", r.bgp.steal},
+			{"gone", r.bgp.removeExternally},
+			{"gone", r.bgp.removeExternally},
 			{"changed", changed(Place{Name: "here", State: Present})},
 			{"here: is another", changed(Place{Name: "here", State: Present, Why: "is another"})},
-			{"frr: has lost it", func() { r.bgp.says(Place{Name: "frr", State: Pending, Why: "has lost it", Lost: true}) }},
+			{"frr: has lost it", func() { r.bgp.overridePlace(Place{Name: "frr", State: Pending, Why: "has lost it", Lost: true}) }},
 		} {
 			tt.do()
 			wait(200 * time.Millisecond)
-			r.bgp.says()
+			r.bgp.overridePlace()
 			wait(5 * time.Second)
 			got := r.status().Repairs
 			if got == nil || got.Count != i+1 || got.What != tt.what || got.Back.Before(got.Lost) ||
@@ -67,7 +65,7 @@ func TestRepairsAreTold(t *testing.T) {
 				t.Errorf("repair %d: %+v, want %s", i+1, got, tt.what)
 			}
 		}
-		r.bgp.says(Place{Name: "here", State: Present, Why: "sent, not confirmed"})
+		r.bgp.overridePlace(Place{Name: "here", State: Present, Why: "sent, not confirmed"})
 		wait(time.Second)
 		if got := r.status().Repairs; got.Count != 5 {
 			t.Errorf("a new sentence passes for a repair: %+v", got)
@@ -80,32 +78,31 @@ func TestRepairsAreTold(t *testing.T) {
 	})
 }
 
-// What a target takes for the same may depend on more than can be seen, such as new
-// settings. It is put right within a second; and at once where the target says so, such as
-// of a route that the routing daemon beside rhid has forgotten.
+// Target.Same may depend on more than Seen, such as new settings. Such a difference is corrected within a second,
+// or immediately if the target sets Seen.Anew, as for a route that the local routing daemon has lost.
 func TestHiddenDifference(t *testing.T) {
 	for said, within := range map[bool]time.Duration{false: 1100 * time.Millisecond, true: 150 * time.Millisecond} {
-		rigged(t, func(r *rig) {
+		withRig(t, func(r *rig) {
 			r.set(Announce, 100, 5*time.Second)
-			r.forget()
-			r.bgp.others(func() { r.bgp.other, r.bgp.anew = true, said })
+			r.resetTrace()
+			r.bgp.changeExternally(func() { r.bgp.other, r.bgp.anew = true, said })
 			wait(within)
-			if len(r.diary) != 1 || !strings.HasSuffix(r.diary[0], "bgp put 10.255.0.10/32 metric 100") {
-				t.Errorf("said: %v: what follows is %q, want one put", said, r.diary)
+			if len(r.trace) != 1 || !strings.HasSuffix(r.trace[0], "bgp put 10.255.0.10/32 metric 100") {
+				t.Errorf("said: %v: what follows is %q, want one put", said, r.trace)
 			}
 		})
 	}
 }
 
-// A read that fails does not hold up a withdraw.
+// A failing read does not delay a withdrawal.
 func TestWithdrawWithoutReading(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		r.bgp.set("read", errTest)
 		wait(5 * time.Second)
-		r.forget()
+		r.resetTrace()
 		r.set(Withdraw, 100, time.Second)
-		r.story("withdraw", "0s bgp remove 10.255.0.10/32")
+		r.wantTrace("withdraw", "0s bgp remove 10.255.0.10/32")
 		r.bgp.set("read", nil)
 		wait(2 * time.Second)
 		wantLog(r, `level=ERROR msg="reading back failed" target=bgp error="made to fail"`,
@@ -121,14 +118,13 @@ func wantLog(r *rig, lines ...string) {
 	}
 }
 
-// A withdraw that fails is tried again, at least once a second, until it works. The log
-// tells of it twice, and the target is left in peace between.
+// A failing withdrawal is retried with backoff, at least once a second, until it succeeds. It is logged only twice.
 func TestWithdrawIsRetried(t *testing.T) {
-	rigged(t, func(r *rig) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		r.bgp.set("remove", errTest)
 		r.Set(one(Withdraw, 100), true)
-		if n := r.bgp.looks(60 * time.Second); n > 130 {
+		if n := r.bgp.countReads(60 * time.Second); n > 130 {
 			t.Errorf("%d reads in a minute of failures", n)
 		}
 		if st := r.status(); st.Err == "" || st.Attempts < 60 || time.Since(st.Differs) < 59*time.Second {
@@ -136,33 +132,33 @@ func TestWithdrawIsRetried(t *testing.T) {
 		}
 		r.bgp.set("remove", nil)
 		wait(1050 * time.Millisecond)
-		r.bgp.world("in the end")
+		r.bgp.wantRoutes("in the end")
 		wantLog(r,
 			`level=ERROR msg="operation failed; retrying" target=bgp operation=withdraw prefix=10.255.0.10/32 error="made to fail" failures=1`,
 			`level=INFO msg="succeeded after failures" target=bgp operation=withdraw prefix=10.255.0.10/32 failures=64`)
 	})
 }
 
-// A withdraw that fails until somebody else takes the route out is over then.
-func TestOthersDoTheWithdraw(t *testing.T) {
-	rigged(t, func(r *rig) {
+// A failing withdrawal is complete once another program removes the route.
+func TestExternalRemovalCompletesWithdrawal(t *testing.T) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		r.bgp.set("remove", errTest)
 		r.set(Withdraw, 100, 5*time.Second)
-		r.bgp.steal()
+		r.bgp.removeExternally()
 		wait(5 * time.Second)
 		if st := r.status(); st.Err != "" || !st.Settled() {
 			t.Errorf("nothing is left to do: %+v", st)
 		}
-		if n := r.bgp.looks(10 * time.Second); n > 10 {
+		if n := r.bgp.countReads(10 * time.Second); n > 10 {
 			t.Errorf("%d reads in 10 s of rest", n)
 		}
 	})
 }
 
-// Since when a place is as it is outlasts new sentences about it.
-func TestSince(t *testing.T) {
-	rigged(t, func(r *rig) {
+// A place's Since changes with its state or name, but not with its reason.
+func TestSinceSurvivesChangeOfReason(t *testing.T) {
+	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		for _, tt := range []struct {
 			place Place
@@ -173,7 +169,7 @@ func TestSince(t *testing.T) {
 			{Place{Name: "here", State: Present}, 5 * time.Second},
 			{Place{Name: "there", State: Present}, 5 * time.Second},
 		} {
-			r.bgp.says(tt.place)
+			r.bgp.overridePlace(tt.place)
 			wait(5 * time.Second)
 			if got := r.status().Places[0]; time.Since(got.Since).Round(time.Second) != tt.since || got.Why != tt.place.Why {
 				t.Errorf("%+v, want it so for %v", got, tt.since)

@@ -1,33 +1,26 @@
-// Package bfd speaks Bidirectional Forwarding Detection with the routers: the
-// asynchronous mode of RFC 5880 over UDP, single-hop (RFC 5881, port 3784) and
-// multihop (RFC 5883, port 4784), IPv4 and IPv6. Echo and demand mode are not
-// used; a peer that asks for demand mode is obeyed.
+// Package bfd implements Bidirectional Forwarding Detection towards the routers: the asynchronous mode of RFC 5880
+// over UDP, single-hop (RFC 5881, port 3784) and multihop (RFC 5883, port 4784), for IPv4 and IPv6. It uses
+// neither echo nor demand mode, but honours a peer's request for demand mode.
 //
-// # What it promises
+// # Guarantees
 //
-// A session tells the router that rhid decides, not that a process exists: a
-// packet is sent only while the function Alive that the Speaker was given says
-// so. The kernel stops a process that is frozen, and Alive stops one whose event
-// loop hangs; the router takes its routes out after its detection time, a few
-// hundred milliseconds, where BGP needs its hold time.
+// A session shows the router that rhid's event loop is running, not just that its process exists: packets are sent
+// only while Hooks.Alive returns true. If the process freezes or its loop hangs, the router removes the routes
+// after the detection time, a few hundred milliseconds, instead of after the BGP hold time.
 //
-// A peer is called down only after everything that has arrived was read.
-// Reading and the timers work under one lock, and a timer that finds a detection
-// time over first empties the sockets. So a process that was held up itself does
-// not take that for the peer's silence.
+// A peer is declared down only after all received packets have been read. Reception and timers share one lock, and
+// an expired detection timer drains the sockets first. A stall of this process is therefore not mistaken for a
+// silent peer.
 //
-// A planned end is not a failure: Stop, and Configure for a peer that is gone,
-// send AdminDown until the peer has answered, and AdminDown from a peer ends the
-// session without a call of Down (RFC 5882, 3.2).
+// A planned shutdown is not a failure. Stop, and Configure for a removed peer, send AdminDown until the peer
+// answers. AdminDown from a peer ends the session without calling Hooks.Down (RFC 5882, 3.2).
 //
-// # How packets find their session
+// # Demultiplexing
 //
-// By the discriminator that rhid gave the session, and where the peer does not
-// know that yet by the peer's address. Either way the source address must be the
-// peer's, and the TTL 255 on the single-hop port (RFC 5881, 5; GTSM) and at least
-// Peer.MinTTL on the other.
+// A packet is matched by the local discriminator or, if the peer has not learnt that yet, by its source address.
+// In both cases the source must be the peer's address. The TTL must be 255 on the single-hop port (RFC 5881, 5;
+// GTSM), and at least Peer.MinTTL on the multihop port.
 //
-// With Peer.Auto the session uses the port on which the router speaks. Routers
-// differ: FRR opens a multihop session to a neighbour on the link that has
-// ttl-security, BIRD a single-hop one.
+// With Peer.Auto, the session follows the port that the router uses. Routers differ: for a directly connected
+// neighbour with ttl-security, FRR opens a multihop session and BIRD a single-hop one.
 package bfd

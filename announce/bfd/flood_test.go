@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// A flood from strangers must not take the socket's buffer from the router.
-func TestFloodOfStrangersLeavesRoomForTheRouter(t *testing.T) {
+// A flood from unknown sources must not crowd the router's packets out of the socket buffer.
+func TestFloodFromUnknownSourcesIsFiltered(t *testing.T) {
 	l, err := listen(listenKey{hops: HopsMulti}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.conn.Close()
 	router := netip.MustParseAddr("127.0.0.1")
-	if err := l.admit([]netip.Addr{netip.MustParseAddr("10.0.0.1"), router}); err != nil {
+	if err := l.setFilter([]netip.Addr{netip.MustParseAddr("10.0.0.1"), router}); err != nil {
 		t.Fatal(err)
 	}
 	to := l.conn.LocalAddr().(*net.UDPAddr).AddrPort().Port()
@@ -46,7 +46,7 @@ func TestFilterOfIPv6Addresses(t *testing.T) {
 		{[]netip.Addr{netip.MustParseAddr("::2"), netip.MustParseAddr("fe80::1%lo")}, false},
 		{[]netip.Addr{netip.MustParseAddr("fd00::1"), own, netip.MustParseAddr("fd00::2")}, true},
 	} {
-		if err := l.admit(c.from); err != nil {
+		if err := l.setFilter(c.from); err != nil {
 			t.Fatal(err)
 		}
 		write(t, "::1", own, to, 1)
@@ -70,9 +70,8 @@ func write(t *testing.T, from string, to netip.Addr, port uint16, times int) {
 	}
 }
 
-// Forged packets that begin a session cost no digests without end, and the session
-// that is up goes on beside them.
-func TestFloodOfForgedCallsLeavesTheSessionUp(t *testing.T) {
+// Forged session-initiating packets are rate-limited before their digests are checked, and the established session stays up.
+func TestSessionSurvivesFloodOfForgedPackets(t *testing.T) {
 	t.Parallel()
 	p := loopback("127.0.0.1")
 	p.Auth = Auth{Type: MeticulousKeyedSHA1, KeyID: 1, Key: "secret"}
@@ -86,7 +85,7 @@ func TestFloodOfForgedCallsLeavesTheSessionUp(t *testing.T) {
 	for range flood {
 		a.locked(func(now time.Time) {
 			a.deliver(now, datagram{from: p.Address, ttl: ttl, hops: HopsSingle, body: forged})
-			switch err := a.entries[0].rejectAs; {
+			switch err := a.entries[0].rejectErr; {
 			case errors.Is(err, errAuth):
 				digests++
 			case errors.Is(err, errFlood):
@@ -105,15 +104,15 @@ func TestFloodOfForgedCallsLeavesTheSessionUp(t *testing.T) {
 	b.stop()
 }
 
-// accepted says whether the last packet was taken.
+// accepted reports whether the last packet was accepted.
 func (e *end) accepted() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.entries[0].rejectAs == nil
+	return e.entries[0].rejectErr == nil
 }
 
-// One forged packet with discriminator 0, sent from anywhere, ended the session.
-func TestMultihopNeedsAWallAgainstForgedPackets(t *testing.T) {
+// Without a safeguard, one forged packet with discriminator 0 from any host could end a multihop session.
+func TestMultihopRejectsForgedPackets(t *testing.T) {
 	p := loopback("127.0.0.1")
 	p.Hops, p.Auto, p.MinTTL = HopsMulti, false, 254
 	a, b := startTwo(t, p, p)

@@ -24,7 +24,7 @@ func (s State) String() string {
 	return [...]string{"admin-down", "down", "init", "up"}[s&3]
 }
 
-// Diag is why a session went down last (RFC 5880, 4.1).
+// Diag is the reason for a session's last transition to down (RFC 5880, 4.1).
 type Diag uint8
 
 // The diagnostic codes that rhid sends.
@@ -59,7 +59,7 @@ const (
 
 var errMalformed = errors.New("malformed BFD packet")
 
-// packet is the mandatory section of a control packet (RFC 5880, 4.1), as far as used.
+// packet holds the fields that rhid uses of a control packet's mandatory section (RFC 5880, 4.1).
 type packet struct {
 	diag                Diag
 	state               State
@@ -70,8 +70,8 @@ type packet struct {
 	minTx, minRx        time.Duration // whole microseconds
 }
 
-// parse reads a control packet and applies those reception rules of RFC 5880,
-// 6.8.6 that need no session. It returns the packet without what follows it.
+// parse decodes a control packet and applies the reception rules of RFC 5880, 6.8.6 that need no session. It also
+// returns the packet's bytes, without any trailing data.
 func parse(b []byte) (packet, []byte, error) {
 	bad := func(format string, a ...any) (packet, []byte, error) {
 		return packet{}, nil, fmt.Errorf("%w: %s", errMalformed, fmt.Sprintf(format, a...))
@@ -132,8 +132,7 @@ func (p packet) append(b []byte) []byte {
 // AuthType is how packets are authenticated.
 type AuthType uint8
 
-// The types of RFC 5880, 4.1 that rhid has. Without one, the TTL keeps strangers
-// out.
+// The supported authentication types (RFC 5880, 4.1). With AuthNone, only the TTL check keeps out forged packets.
 const (
 	AuthNone            AuthType = 0
 	KeyedSHA1           AuthType = 4
@@ -190,10 +189,10 @@ func (a Auth) verify(b []byte) (seq uint32, err error) {
 	return binary.BigEndian.Uint32(s[4:]), nil
 }
 
-// inWindow says whether a sequence number may follow the last (RFC 5880, 6.7.4): at
-// most three times the multiplier on, and with meticulous authentication not the same.
+// inWindow reports whether seq may follow last (RFC 5880, 6.7.4): it is at most three times the multiplier ahead
+// and, with meticulous authentication, not equal.
 func (a Auth) inWindow(last, seq uint32, mult uint8) bool {
-	ahead := seq - last // circular
+	ahead := seq - last // wraps around
 	if a.Type == MeticulousKeyedSHA1 && ahead == 0 {
 		return false
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// up is a packet of an established session.
+// upPacket returns a packet of an established session.
 func upPacket() packet {
 	return packet{state: Up, mult: 3, my: 0x01020304, your: 0x0a0b0c0d, minTx: 100 * time.Millisecond, minRx: 50 * time.Millisecond}
 }
@@ -127,7 +127,7 @@ func FuzzParse(f *testing.F) {
 		if _, err := auth.verify(raw); err == nil && !p.auth {
 			t.Fatalf("verified without authentication: %x", b)
 		}
-		p.auth = false // append writes none
+		p.auth = false // append writes no authentication section
 		again, _, err := parse(p.append(nil))
 		if err != nil || again != p {
 			t.Fatalf("wrote %+v, read %+v, %v", p, again, err)

@@ -16,7 +16,7 @@ const (
 	portMulti  = 4784
 )
 
-// Hops says on which port a session runs.
+// Hops selects single-hop or multihop operation, and with it the UDP port.
 type Hops uint8
 
 // The kinds of sessions.
@@ -27,30 +27,29 @@ const (
 
 func (h Hops) String() string { return [...]string{"single", "multi"}[h] }
 
-// Peer is a router to have a session with, as the configuration has checked it.
+// Peer configures the session with one router. The caller validates it.
 type Peer struct {
-	Name       string     // for people
-	Address    netip.Addr // with its zone where it is link-local
-	Source     netip.Addr // local address; the kernel's choice when not valid
+	Name       string     // display name
+	Address    netip.Addr // with its zone if link-local
+	Source     netip.Addr // local address; if invalid, the kernel chooses
 	Hops       Hops
-	Auto       bool  // Hops is only to begin with: then it is as the router speaks
-	MinTTL     uint8 // of packets received on the multihop port; on the other it is always 255
+	Auto       bool  // start with Hops, then follow the port that the router uses
+	MinTTL     uint8 // of packets received on the multihop port; single-hop always requires 255
 	Interval   time.Duration
 	Multiplier uint8
 	Auth       Auth
 }
 
-// leastTTL is what a packet must have left that came in on the port of a kind:
-// over one hop all of the 255 it began with (RFC 5881, 5).
-func (p Peer) leastTTL(h Hops) int {
+// minTTL returns the minimum TTL of a packet received on the port for h. Single-hop requires 255 (RFC 5881, 5).
+func (p Peer) minTTL(h Hops) int {
 	if h == HopsSingle {
 		return ttl
 	}
 	return int(p.MinTTL)
 }
 
-// takes says whether a packet that came in on the port of a kind may be p's.
-func (p Peer) takes(h Hops) bool { return p.Auto || p.Hops == h }
+// usesPort reports whether p's packets may arrive on the port for h.
+func (p Peer) usesPort(h Hops) bool { return p.Auto || p.Hops == h }
 
 // sameSession reports whether a session with p can continue with q. Only names, which are not sent, and timers,
 // which are negotiated, may differ.
@@ -59,40 +58,40 @@ func (p Peer) sameSession(q Peer) bool {
 	return p == q
 }
 
-// How many packets without rhid's discriminator are taken from a peer's address, as
-// anybody can make them up. A router sends one a second until it was answered.
+// Rate limit for packets without the local discriminator, which are easy to forge. A router sends one per second
+// until it gets a reply.
 const (
-	callsRate  = 100 // a second
-	callsBurst = 100
+	initRate  = 100 // per second
+	initBurst = 100
 )
 
 var errFlood = errors.New("too many session-initiating packets: possible flood")
 
-// entry is a session with its socket and what people want to know of it.
+// entry is a session with its socket and statistics.
 type entry struct {
 	*session
 	conn    *net.UDPConn
-	openErr error // why there is none
+	openErr error // why conn is nil
 	sendErr error // of the last packet
 
-	since    time.Time // of the state
-	flaps    int       // how often it was lost
-	rejected uint64
-	calls    *rate.Limiter
-	rejectAs error // why the last packet was refused; nil once one was accepted
+	since       time.Time // time of the last state change
+	flaps       int       // unplanned transitions from Up
+	rejected    uint64
+	initLimiter *rate.Limiter
+	rejectErr   error // why the last packet was refused; nil once one was accepted
 
-	ending bool // the speaker stops: once it is not up it shall not come up again
+	ending bool // the speaker is stopping: once down, the session must stay down
 
-	// The farewell: AdminDown at the pace of the session, until it is answered.
-	closing  bool
-	said     int
-	sayEvery time.Duration
-	sayAgain time.Time
+	// Shutdown: AdminDown is repeated at the session's interval until the peer answers.
+	closing           bool
+	adminDownSent     int
+	adminDownInterval time.Duration
+	nextAdminDown     time.Time
 }
 
 func (e *entry) close() {
 	if e.conn != nil {
-		_ = e.conn.Close() // every packet stands for itself
+		_ = e.conn.Close() // UDP: nothing to flush
 		e.conn = nil
 	}
 }
@@ -102,55 +101,55 @@ func (e *entry) expired(now time.Time) bool {
 	return !end.IsZero() && !now.Before(end)
 }
 
-func (e *entry) leave(now time.Time) {
-	e.sayEvery = min(max(e.interval(), leastPause), slow)
-	e.closing, e.sayAgain, e.since = true, now, now
+func (e *entry) shutDown(now time.Time) {
+	e.adminDownInterval = min(max(e.interval(), minAdminDownGap), slowInterval)
+	e.closing, e.nextAdminDown, e.since = true, now, now
 	e.adminDown(now)
 }
 
-func (e *entry) bidFarewell(now time.Time) {
-	if e.closing && e.said < farewells && !now.Before(e.sayAgain) {
+func (e *entry) scheduleAdminDown(now time.Time) {
+	if e.closing && e.adminDownSent < maxAdminDowns && !now.Before(e.nextAdminDown) {
 		e.nextTx = now
-		e.said++
-		e.sayAgain = now.Add(e.sayEvery)
+		e.adminDownSent++
+		e.nextAdminDown = now.Add(e.adminDownInterval)
 	}
 }
 
-// farewellDone says whether the peer knows of the end, or was told often enough.
-func (e *entry) farewellDone(now time.Time) bool {
-	if !e.closing || e.said == 0 {
+// shutdownDone reports whether the peer has acknowledged the shutdown, or all AdminDown packets have been sent.
+func (e *entry) shutdownDone(now time.Time) bool {
+	if !e.closing || e.adminDownSent == 0 {
 		return false
 	}
-	knows := e.remote == 0 || e.remoteState == Down || e.remoteState == AdminDown
-	return knows || e.said >= farewells && !now.Before(e.sayAgain)
+	acknowledged := e.remote == 0 || e.remoteState == Down || e.remoteState == AdminDown
+	return acknowledged || e.adminDownSent >= maxAdminDowns && !now.Before(e.nextAdminDown)
 }
 
-// due is when something is to be done next; zero is never.
+// due returns the next deadline, or zero if there is none.
 func (e *entry) due() time.Time {
 	next := e.session.due()
-	if e.closing && (next.IsZero() || e.sayAgain.Before(next)) {
-		return e.sayAgain
+	if e.closing && (next.IsZero() || e.nextAdminDown.Before(next)) {
+		return e.nextAdminDown
 	}
 	return next
 }
 
-// planned says whether the session ended because one side wants it so.
+// planned reports whether either side shut the session down administratively.
 func (e *entry) planned() bool { return e.state == AdminDown || e.remoteState == AdminDown }
 
-// Status is what people want to know of a session.
+// Status describes a session for operators.
 type Status struct {
 	Name       string
 	Address    netip.Addr
 	State      State
-	Since      time.Time // of State
-	Diag       Diag      // why it went down last
+	Since      time.Time // when State last changed
+	Diag       Diag      // why it last went down
 	RemoteDiag Diag
 	Hops       Hops          // in use
-	Interval   time.Duration // between two packets, before jitter; 0 sends none
-	Detection  time.Duration // after which the peer counts as silent; 0 before it was heard
-	Flaps      int           // how often it was lost, planned ends left out
-	Refused    uint64        // packets from the peer's address that were not taken
-	Why        string        // why it is not up, as a sentence
+	Interval   time.Duration // transmit interval before jitter; 0 if transmission is suspended
+	Detection  time.Duration // detection time; 0 until a packet has been received
+	Flaps      int           // session losses, excluding planned shutdowns
+	Refused    uint64        // rejected packets from the peer's address
+	Why        string        // why the session is not up
 }
 
 // Sessions returns the state of all sessions, sorted by address.
@@ -192,8 +191,8 @@ func (e *entry) why() string {
 		return e.openErr.Error()
 	case e.sendErr != nil:
 		return e.sendErr.Error()
-	case e.rejectAs != nil:
-		return "packets of the neighbour are refused: " + e.rejectAs.Error()
+	case e.rejectErr != nil:
+		return "packets of the neighbour are refused: " + e.rejectErr.Error()
 	case e.remoteState == AdminDown:
 		return "the neighbour has it administratively down"
 	case e.diag == DiagExpired && e.lastRx.IsZero():

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// slow is the least interval of a session that is not up (RFC 5880, 6.8.3).
-const slow = time.Second
+// slowInterval is the minimum transmit interval of a session that is not up (RFC 5880, 6.8.3).
+const slowInterval = time.Second
 
 var errStray = errors.New("not of this session")
 
@@ -25,25 +25,24 @@ type session struct {
 	remoteState State
 	remoteDiag  Diag
 
-	// Timers, each as it is sent and as it is in force. They differ while a
-	// poll sequence has not ended (6.8.3).
+	// The advertised and the effective value of each timer. They differ during a poll sequence (6.8.3).
 	desiredTx, activeTx  time.Duration
 	requiredRx, activeRx time.Duration
 	remoteTx, remoteRx   time.Duration
 	remoteMult           uint8
 	remoteDemand         bool
 	poll                 bool
-	pollAgain            bool // timers changed while polling: its end says nothing of them
-	final                bool // to be answered
+	pollAgain            bool // the timers changed during the poll sequence, so another is needed
+	final                bool // a received poll awaits its Final
 
-	sent   packet // last one, without poll and final
+	sent   packet // last packet sent, without Poll and Final
 	lastTx time.Time
 	nextTx time.Time
-	paced  time.Duration // the interval that nextTx was worked out with
+	paced  time.Duration // the interval from which nextTx was computed
 	lastRx time.Time     // last valid packet; zero: none within the detection time
 
 	seq        uint32 // bfd.XmitAuthSeq
-	rcvSeq     uint32 // bfd.RcvAuthSeq, where rcvSeqAt is not zero
+	rcvSeq     uint32 // bfd.RcvAuthSeq; valid if rcvSeqAt is not zero
 	rcvSeqAt   time.Time
 	rcvSeqLife time.Duration
 }
@@ -60,16 +59,15 @@ func newSession(p Peer, local, seq uint32, now time.Time, random func() float64)
 	return s
 }
 
-// wantedTx is bfd.DesiredMinTxInterval as it should be.
+// wantedTx returns bfd.DesiredMinTxInterval for the current state.
 func (s *session) wantedTx() time.Duration {
 	if s.state == Up {
 		return s.peer.Interval
 	}
-	return max(s.peer.Interval, slow)
+	return max(s.peer.Interval, slowInterval)
 }
 
-// accept decides whether a packet that was demultiplexed to s is one of it, and
-// takes it in. raw is the packet with its authentication section.
+// accept validates a demultiplexed packet and processes it. raw is the packet with its authentication section.
 func (s *session) accept(now time.Time, p packet, raw []byte, hops Hops) error {
 	if s.state == Up && hops != s.hops {
 		return fmt.Errorf("%w: it runs on the other port", errStray)
@@ -100,7 +98,7 @@ func (s *session) authenticate(now time.Time, raw []byte) error {
 	return nil
 }
 
-// receive takes in a valid packet (6.8.6).
+// receive processes a valid packet (6.8.6).
 func (s *session) receive(now time.Time, p packet) {
 	s.lastRx = now
 	s.remote, s.remoteState, s.remoteDiag = p.my, p.state, p.diag
@@ -126,7 +124,7 @@ func (s *session) receive(now time.Time, p packet) {
 	s.pace(now)
 }
 
-// expire ends a detection time that is over, and says whether one was (6.8.4).
+// expire handles the expiry of the detection time, and reports whether it had expired (6.8.4).
 func (s *session) expire(now time.Time) bool {
 	if end := s.detectAt(); end.IsZero() || now.Before(end) {
 		return false
@@ -140,14 +138,14 @@ func (s *session) expire(now time.Time) bool {
 	return true
 }
 
-// enter changes the state, and with it the interval to send at.
+// enter changes the state, and with it the transmit interval.
 func (s *session) enter(to State, diag Diag) {
 	s.state, s.diag = to, diag
 	s.setTimers(s.wantedTx(), s.requiredRx)
 }
 
-// setTimers changes what is sent of the timers. A longer interval to send at
-// and a shorter one to hear at come into force when the peer has confirmed them.
+// setTimers changes the advertised timers. A longer transmit interval or a shorter receive interval takes effect
+// only when the peer has confirmed it.
 func (s *session) setTimers(tx, rx time.Duration) {
 	if tx == s.desiredTx && rx == s.requiredRx {
 		return
@@ -163,7 +161,7 @@ func (s *session) setTimers(tx, rx time.Duration) {
 	s.poll = true
 }
 
-// endPoll is the peer's answer to a poll sequence.
+// endPoll handles the peer's Final.
 func (s *session) endPoll() {
 	if s.pollAgain {
 		s.pollAgain = false
@@ -179,13 +177,13 @@ func (s *session) configure(now time.Time, p Peer) {
 	s.pace(now)
 }
 
-// adminDown ends the session on purpose (6.8.16).
+// adminDown shuts the session down administratively (6.8.16).
 func (s *session) adminDown(now time.Time) {
 	s.enter(AdminDown, DiagAdmin)
 	s.pace(now)
 }
 
-// interval is the time between two packets; 0 sends none (6.8.7).
+// interval returns the transmit interval, or 0 if transmission is suspended (6.8.7).
 func (s *session) interval() time.Duration {
 	quiet := s.remoteDemand && s.state == Up && s.remoteState == Up && !s.poll
 	if s.remoteRx == 0 || quiet {
@@ -194,7 +192,7 @@ func (s *session) interval() time.Duration {
 	return max(s.activeTx, s.remoteRx)
 }
 
-// pace works out when to send next: at once when there is news for the peer.
+// pace schedules the next transmission: immediately if the packet's contents have changed.
 func (s *session) pace(now time.Time) {
 	i := s.interval()
 	switch {
@@ -208,8 +206,7 @@ func (s *session) pace(now time.Time) {
 	s.paced = i
 }
 
-// jittered shortens an interval by up to a quarter, and by a tenth at least
-// where one lost packet is one too many (6.8.7).
+// jittered shortens an interval by up to 25 %, and by at least 10 % if the multiplier is 1 (6.8.7).
 func (s *session) jittered(i time.Duration) time.Duration {
 	from, width := 0.75, 0.25
 	if s.peer.Multiplier == 1 {
@@ -218,12 +215,12 @@ func (s *session) jittered(i time.Duration) time.Duration {
 	return time.Duration(float64(i) * (from + width*s.random()))
 }
 
-// detection is the detection time; 0 before the peer was heard.
+// detection returns the detection time, or 0 until a packet has been received.
 func (s *session) detection() time.Duration {
 	return time.Duration(s.remoteMult) * max(s.activeRx, s.remoteTx)
 }
 
-// detectAt is when the peer counts as silent; zero when it does already.
+// detectAt returns when the detection time expires, or zero if it is not running.
 func (s *session) detectAt() time.Time {
 	if s.lastRx.IsZero() {
 		return time.Time{}
@@ -236,7 +233,7 @@ func (s *session) transmit(now time.Time) []byte {
 	p := s.build()
 	switch {
 	case s.final:
-		p.final, s.final = true, false // whatever the timer says, and without moving it
+		p.final, s.final = true, false // a Final is sent immediately and leaves the transmit timer unchanged
 	case !s.nextTx.IsZero() && !now.Before(s.nextTx):
 		s.lastTx, s.nextTx = now, now.Add(s.jittered(s.paced))
 		s.sent = p
@@ -252,7 +249,7 @@ func (s *session) transmit(now time.Time) []byte {
 	return b
 }
 
-// build is the packet to send, without poll and final.
+// build returns the packet to send, without Poll and Final.
 func (s *session) build() packet {
 	return packet{
 		state: s.state, diag: s.diag, mult: s.peer.Multiplier, my: s.local, your: s.remote,

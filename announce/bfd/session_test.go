@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// pair is two sessions and the wire between them, in a time of its own.
+// pair is two sessions and the link between them, in simulated time.
 type pair struct {
 	t     *testing.T
 	now   time.Time
@@ -39,7 +39,7 @@ func newPair(t *testing.T, a, b Peer) *pair {
 	return p
 }
 
-// run lets time pass, from one thing that is due to the next.
+// run advances time by d, from one deadline to the next.
 func (p *pair) run(d time.Duration) {
 	end := p.now.Add(d)
 	for {
@@ -123,7 +123,7 @@ func (p *pair) want(a, b State) {
 	}
 }
 
-// until runs in steps of a millisecond until cond holds, and returns how long.
+// until runs in steps of a millisecond until cond holds, and returns the elapsed time.
 func (p *pair) until(limit time.Duration, cond func() bool) time.Duration {
 	p.t.Helper()
 	for d := time.Duration(0); d < limit; d += time.Millisecond {
@@ -188,11 +188,11 @@ func TestSilenceIsDetected(t *testing.T) {
 	p := newPair(t, peerWith(hundred, 3), peerWith(50*time.Millisecond, 5))
 	p.until(3*time.Second, func() bool { return p.bothUp() && !p.a.poll && !p.b.poll })
 	p.run(time.Second)
-	p.drop = func(from *session, _ packet) bool { return from == p.b } // a hears nothing, b hears all
+	p.drop = func(from *session, _ packet) bool { return from == p.b } // drop only b's packets
 	p.run(2 * p.delay)
 	lastRx := p.a.lastRx
 	p.until(2*time.Second, func() bool { return p.a.state == Down })
-	// b sends at a's pace, and says so with its own multiplier
+	// b sends at a's interval, and advertises its own multiplier.
 	if took := p.now.Sub(lastRx); took < 500*time.Millisecond || took > 502*time.Millisecond {
 		t.Errorf("detected %v after the last packet, want 5 × max(100 ms, 50 ms)", took)
 	}
@@ -216,8 +216,7 @@ func TestTimersAreNegotiated(t *testing.T) {
 	}
 }
 
-// A longer interval comes into force only when the peer has said yes to it, so
-// that it never takes the longer pause for silence.
+// A longer interval takes effect only after the peer's Final, so that the peer never mistakes the longer gap for a failure.
 func TestLongerIntervalWaitsForTheFinal(t *testing.T) {
 	p := newPair(t, peerWith(hundred, 3), peerWith(hundred, 3))
 	p.until(5*time.Second, func() bool { return p.bothUp() && !p.a.poll && !p.b.poll })
@@ -232,7 +231,7 @@ func TestLongerIntervalWaitsForTheFinal(t *testing.T) {
 	if p.a.interval() != 500*time.Millisecond || p.b.detection() != 1500*time.Millisecond {
 		t.Errorf("interval %v, the peer's detection %v", p.a.interval(), p.b.detection())
 	}
-	// and back, as often as one likes
+	// Switch back and forth repeatedly.
 	for range 20 {
 		p.a.configure(p.now, peerWith(hundred, 3))
 		p.run(7 * time.Millisecond)
@@ -256,10 +255,10 @@ func TestAdminDownIsNoFailure(t *testing.T) {
 		t.Errorf("the peer knows %v (%v) and says %v", p.b.remoteState, p.b.remoteDiag, p.b.diag)
 	}
 	p.run(time.Minute)
-	p.want(AdminDown, Down) // and stays there
+	p.want(AdminDown, Down) // the states are stable
 }
 
-func TestPeerThatRestartsIsFollowed(t *testing.T) {
+func TestSessionRecoversAfterPeerRestart(t *testing.T) {
 	p := newPair(t, peerWith(hundred, 3), peerWith(hundred, 3))
 	p.until(3*time.Second, p.bothUp)
 	p.b = newSession(peerWith(hundred, 3), 77, 5, p.now, rand.New(rand.NewPCG(3, 4)).Float64)
@@ -271,7 +270,7 @@ func TestPeerThatRestartsIsFollowed(t *testing.T) {
 	}
 }
 
-func TestPeerThatWantsNoPacketsGetsNone(t *testing.T) {
+func TestPeerCanSuspendTransmission(t *testing.T) {
 	s := newSession(peerWith(hundred, 3), 1, 1, time.Unix(0, 0), rand.New(rand.NewPCG(1, 2)).Float64)
 	now := time.Unix(10, 0)
 	s.receive(now, packet{state: Down, mult: 3, my: 2, minTx: time.Second})
@@ -326,7 +325,7 @@ func TestAuthenticatedPair(t *testing.T) {
 	p.want(Down, Down)
 }
 
-// FuzzSession throws any sequence of packets, pauses and changes at a session.
+// FuzzSession applies arbitrary sequences of packets, pauses and configuration changes to a session.
 func FuzzSession(f *testing.F) {
 	f.Add([]byte{0x40, 3, 1, 10, 10, 0x80, 3, 1, 10, 10, 0xc0, 3, 1, 1, 1})
 	f.Add([]byte{0x80, 3, 1, 10, 10, 0x01, 200, 0, 0, 0, 0x02, 5, 0, 0, 0, 0xe0, 1, 0, 0, 0})
@@ -341,11 +340,11 @@ func FuzzSession(f *testing.F) {
 				now = now.Add(time.Duration(in[1]) * 10 * time.Millisecond)
 				s.expire(now)
 			case v < 0x20 && v%4 == 2:
-				s.configure(now, peerWith(time.Duration(max(1, in[1]))*leastPause, max(1, in[2])))
+				s.configure(now, peerWith(time.Duration(max(1, in[1]))*minAdminDownGap, max(1, in[2])))
 			case v < 0x20 && v%4 == 3:
 				s.adminDown(now)
 			default:
-				// as from the wire: only what parse lets through
+				// Only packets that parse accepts reach a session.
 				p := packet{
 					state: State(v >> 6), poll: v&flagPoll != 0, final: v&flagFinal != 0, demand: v&flagDemand != 0, mult: in[1],
 					my: uint32(in[2]), your: 7, minTx: time.Duration(in[3]) * 5 * time.Millisecond, minRx: time.Duration(in[4]) * 5 * time.Millisecond,
@@ -360,7 +359,7 @@ func FuzzSession(f *testing.F) {
 	})
 }
 
-// invariants are those of RFC 5880, 6.8.
+// invariants checks the rules of RFC 5880, 6.8.
 func invariants(t *testing.T, s *session, before State, now time.Time) {
 	t.Helper()
 	switch {
@@ -372,7 +371,7 @@ func invariants(t *testing.T, s *session, before State, now time.Time) {
 		t.Fatalf("%v with an unknown peer", s.state)
 	case (s.state == Up || s.state == Init) && s.detectAt().IsZero():
 		t.Fatalf("%v without a detection time", s.state)
-	case s.state != Up && s.desiredTx < slow:
+	case s.state != Up && s.desiredTx < slowInterval:
 		t.Fatalf("%v in state %v", s.desiredTx, s.state)
 	case s.activeTx < s.desiredTx && !s.poll, s.activeRx > s.requiredRx && !s.poll:
 		t.Fatal("other timers in force than sent, and no poll")

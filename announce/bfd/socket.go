@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// The ports that a session sends from (RFC 5881, 4).
+	// The source port range (RFC 5881, 4).
 	firstPort, lastPort = 49152, 65535
 
 	ttl = 255
-	tos = 0xc0 // CS6, as routing protocols have it
+	tos = 0xc0 // CS6, network control
 
-	// portTries is how many ports are tried, at random.
+	// portTries is how many random source ports are tried.
 	portTries = 100
 )
 
@@ -41,7 +41,7 @@ func (k listenKey) network() string {
 	return "udp4"
 }
 
-// ports are the well-known ones, or a test's.
+// ports are the well-known ports, unless a test overrides them.
 type ports struct {
 	listen, dial map[Hops]uint16
 }
@@ -54,9 +54,9 @@ type listener struct {
 	oob  [128]byte
 }
 
-// datagram is a packet as it came in. body is only valid until the next read.
+// datagram is a received packet. body is valid only until the next read.
 type datagram struct {
-	from netip.Addr // with its zone where it is link-local
+	from netip.Addr // with its zone if link-local
 	ttl  int
 	hops Hops
 	body []byte
@@ -99,8 +99,8 @@ func setOptions(c syscall.RawConn, set func(fd int) error) error {
 	return errors.Join(c.Control(func(fd uintptr) { err = os.NewSyscallError("setsockopt", set(int(fd))) }), err)
 }
 
-// serve calls ready whenever something has come in, until the socket is closed.
-// ready must read until it is empty: the poller tells of changes only.
+// serve calls ready whenever the socket becomes readable, until it is closed. ready must drain the socket, because
+// the poller is edge-triggered.
 func (l *listener) serve(ready func()) error {
 	return l.raw.Read(func(uintptr) bool {
 		ready()
@@ -110,14 +110,14 @@ func (l *listener) serve(ready func()) error {
 
 func (l *listener) next() (d datagram, ok bool) {
 	cerr := l.raw.Control(func(fd uintptr) { d, ok = l.recv(int(fd)) })
-	return d, ok && cerr == nil // closed: nothing comes in any more
+	return d, ok && cerr == nil // cerr means that the socket is closed
 }
 
 func (l *listener) recv(fd int) (datagram, bool) {
 	for {
 		n, oobn, _, from, err := unix.Recvmsg(fd, l.buf[:], l.oob[:], unix.MSG_DONTWAIT)
 		if err != nil && !errors.Is(err, unix.EINTR) {
-			return datagram{}, false // mostly EAGAIN; whatever it is, the next call shows
+			return datagram{}, false // usually EAGAIN; other errors are left to the next call
 		}
 		if err == nil {
 			return datagram{from: address(from), ttl: l.ttlOf(l.oob[:oobn]), hops: l.key.hops, body: l.buf[:n]}, true
@@ -125,7 +125,7 @@ func (l *listener) recv(fd int) (datagram, bool) {
 	}
 }
 
-// ttlOf reads the TTL or hop limit beside a packet; 0 where the kernel put none.
+// ttlOf returns the TTL or hop limit from a control message, or 0 if it is absent.
 func (l *listener) ttlOf(oob []byte) int {
 	if l.key.v6 {
 		var cm ipv6.ControlMessage
@@ -159,7 +159,7 @@ func address(sa unix.Sockaddr) netip.Addr {
 	}
 }
 
-// dial opens the socket that packets to a peer are sent from.
+// dial opens the sending socket for a peer.
 func dial(p Peer) (*net.UDPConn, error) {
 	k := listenKey{v6: p.Address.Is6()}
 	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
@@ -192,19 +192,17 @@ func dial(p Peer) (*net.UDPConn, error) {
 }
 
 const (
-	// netOff is where a filter of a UDP socket finds the IP header (SKF_NET_OFF).
+	// netOff is the offset of the IP header in a socket filter (SKF_NET_OFF).
 	netOff = 0xfff00000
 
 	source4, source6 = netOff + 12, netOff + 8
 
-	// maxFiltered is how many peers a filter may name; a program has at most 4096
-	// instructions, and nine for an IPv6 address.
+	// maxFiltered limits the peers in a filter: a program has at most 4096 instructions, and an IPv6 address takes nine.
 	maxFiltered = 400
 )
 
-// admit has the kernel drop what comes from other addresses before it takes room in the
-// socket's buffer. The filter needs no capability.
-func (l *listener) admit(from []netip.Addr) error {
+// setFilter makes the kernel drop packets from other addresses before they occupy the socket buffer. It needs no capability.
+func (l *listener) setFilter(from []netip.Addr) error {
 	if len(from) > maxFiltered {
 		return nil
 	}
@@ -227,8 +225,8 @@ func (l *listener) admit(from []netip.Addr) error {
 	return os.NewSyscallError("setsockopt", bad)
 }
 
-// admit has the kernel drop what comes from anybody but the peers.
-func (s *Speaker) admit() {
+// setFilter restricts every listener to the configured peers.
+func (s *Speaker) setFilter() {
 	for k, l := range s.listeners {
 		var from []netip.Addr
 		for _, e := range s.entries {
@@ -236,13 +234,13 @@ func (s *Speaker) admit() {
 				from = append(from, e.peer.Address)
 			}
 		}
-		if err := l.admit(from); err != nil { // deliver looks, too
+		if err := l.setFilter(from); err != nil { // deliver checks the source too
 			s.log.Warn("cannot filter bfd packets in the kernel", "network", k.network(), "hops", k.hops.String(), "error", err)
 		}
 	}
 }
 
-// sources is the program that lets packets from these addresses through.
+// sources returns a BPF program that accepts only packets from these addresses.
 func sources(from []netip.Addr) []bpf.Instruction {
 	const whole = 1 << 16
 	var prog []bpf.Instruction

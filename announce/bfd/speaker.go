@@ -16,44 +16,43 @@ import (
 )
 
 const (
-	openAgain  = time.Second           // after a socket could not be opened
-	aliveAgain = 10 * time.Millisecond // between two questions while Alive says no
-	farewells  = 3                     // AdminDown packets at the most
-	leastPause = 10 * time.Millisecond // between two of them
-	idle       = time.Hour             // without sessions
+	reopenInterval    = time.Second           // retry interval after a socket failed to open
+	alivePollInterval = 10 * time.Millisecond // polling interval while Alive returns false
+	maxAdminDowns     = 3                     // AdminDown packets per shutdown
+	minAdminDownGap   = 10 * time.Millisecond // minimum interval between them
+	idle              = time.Hour             // timer value when nothing is due
 
-	// batch is how many packets are read before others get their turn. A socket's
-	// buffer holds fewer, so that one batch has all that waited when it began.
+	// batch is how many packets are read before the lock is released. A socket buffer holds fewer, so one batch covers
+	// all packets that were queued at its start.
 	batch = 512
 )
 
-// Hooks are called without locks held and must not wait.
+// Hooks are called without locks held and must not block.
 type Hooks struct {
-	// Alive says whether what the sessions vouch for is alive. While it is not,
-	// nothing is sent.
+	// Alive reports whether the caller is healthy. While it returns false, nothing is sent.
 	Alive func() bool
-	// Down is called when a session that was up is lost: not at a planned end.
+	// Down is called when an established session is lost, except by a planned shutdown.
 	Down func(peer netip.Addr, why string)
 }
 
-// Speaker has the sessions with all routers.
+// Speaker runs the sessions with all routers.
 type Speaker struct {
 	log     *slog.Logger
 	hooks   Hooks
 	ports   ports
 	changes chan struct{}
 	wake    chan struct{}
-	gone    chan struct{} // sessions have left
+	gone    chan struct{} // signalled when sessions are removed
 	quit    chan struct{}
 	tasks   sync.WaitGroup
 
 	mu        sync.Mutex
-	entries   []*entry // sorted by address; leaving ones too
+	entries   []*entry // sorted by address; includes those that are shutting down
 	listeners map[listenKey]*listener
 	listenErr map[listenKey]error
-	openAt    time.Time   // when to try again what could not be opened
-	lost      []loss      // to be told once mu is free
-	unused    []*listener // to be closed once mu is free
+	openAt    time.Time   // when to retry the sockets that failed to open
+	lost      []loss      // to be reported after mu is released
+	unused    []*listener // to be closed after mu is released
 }
 
 type loss struct {
@@ -61,8 +60,7 @@ type loss struct {
 	why  string
 }
 
-// Start begins sessions with peers. A port that another BFD daemon holds is no
-// error: it is in the status, and tried again.
+// Start starts sessions with peers. If another BFD daemon holds a port, the error appears in the status and binding is retried.
 func Start(peers []Peer, hooks Hooks, log *slog.Logger) *Speaker {
 	m := map[Hops]uint16{HopsSingle: portSingle, HopsMulti: portMulti}
 	return start(peers, hooks, log, ports{listen: m, dial: m})
@@ -83,8 +81,7 @@ func start(peers []Peer, hooks Hooks, log *slog.Logger, at ports) *Speaker {
 // Changes receives a value when Sessions may return something new.
 func (s *Speaker) Changes() <-chan struct{} { return s.changes }
 
-// Configure makes peers the set of sessions. Timers are negotiated within a session;
-// one that changed otherwise ends by AdminDown.
+// Configure replaces the set of peers. New timers are negotiated within a session; any other change ends it with AdminDown.
 func (s *Speaker) Configure(peers []Peer) {
 	want := slices.Clone(peers)
 	s.locked(func(now time.Time) {
@@ -96,7 +93,7 @@ func (s *Speaker) Configure(peers []Peer) {
 				e.configure(now, want[i])
 				want = slices.Delete(want, i, i+1)
 			default:
-				e.leave(now)
+				e.shutDown(now)
 			}
 		}
 		for _, p := range want {
@@ -104,7 +101,7 @@ func (s *Speaker) Configure(peers []Peer) {
 		}
 		slices.SortStableFunc(s.entries, func(a, b *entry) int { return a.peer.Address.Compare(b.peer.Address) })
 		s.openAt = now
-		s.admit()
+		s.setFilter()
 		signal(s.changes)
 	})
 	signal(s.wake)
@@ -121,13 +118,13 @@ func (s *Speaker) run() {
 		case <-timer.C:
 		}
 		next := time.Time{}
-		s.locked(func(now time.Time) { next = s.turn(now) })
+		s.locked(func(now time.Time) { next = s.runTimers(now) })
 		timer.Reset(time.Until(next))
 	}
 }
 
-// locked runs f with mu held, then tells what is lost, and closes listeners: Close
-// waits for a reader that may be waiting for mu.
+// locked runs f with mu held. After unlocking, it reports lost sessions and closes unused listeners: Close waits
+// for the reader, which may be waiting for mu.
 func (s *Speaker) locked(f func(now time.Time)) {
 	s.mu.Lock()
 	f(time.Now())
@@ -138,16 +135,16 @@ func (s *Speaker) locked(f func(now time.Time)) {
 		s.hooks.Down(l.peer, l.why)
 	}
 	for _, l := range unused {
-		_ = l.conn.Close() // nothing was written through it
+		_ = l.conn.Close() // receive-only socket
 	}
 }
 
-// turn does what is due, and returns when the next thing is.
-func (s *Speaker) turn(now time.Time) time.Time {
+// runTimers handles all expired timers and returns the next deadline.
+func (s *Speaker) runTimers(now time.Time) time.Time {
 	s.reopen(now)
 	if slices.ContainsFunc(s.entries, func(e *entry) bool { return e.expired(now) }) {
 		for _, l := range s.listeners {
-			s.read(l, now) // who has been heard is not silent
+			s.read(l, now) // a queued packet may restart the detection timer
 		}
 	}
 	alive := s.hooks.Alive()
@@ -155,34 +152,34 @@ func (s *Speaker) turn(now time.Time) time.Time {
 	for _, e := range s.entries {
 		s.step(e, now, func() { e.expire(now) })
 		if alive {
-			s.pump(e, now)
+			s.sendDue(e, now)
 		}
 		if due := e.due(); !due.IsZero() && due.Before(next) {
 			next = due
 		}
 	}
-	s.forget(now)
+	s.removeClosed(now)
 	if !s.openAt.IsZero() && s.openAt.Before(next) {
 		next = s.openAt
 	}
-	if !alive && next.Before(now.Add(aliveAgain)) {
-		next = now.Add(aliveAgain)
+	if !alive && next.Before(now.Add(alivePollInterval)) {
+		next = now.Add(alivePollInterval)
 	}
 	return next
 }
 
-func (s *Speaker) pump(e *entry, now time.Time) {
-	e.bidFarewell(now)
+func (s *Speaker) sendDue(e *entry, now time.Time) {
+	e.scheduleAdminDown(now)
 	for b := e.transmit(now); b != nil; b = e.transmit(now) {
 		if e.conn == nil {
-			continue // in the status already, and opened again by and by
+			continue // the status has the error, and reopen retries
 		}
 		to := netip.AddrPortFrom(e.peer.Address, s.ports.dial[e.hops])
 		_, e.sendErr = e.conn.WriteToUDPAddrPort(b, to)
 	}
 }
 
-// step runs f, which may change the state of e, and notes if it did.
+// step runs f and records any resulting state change of e.
 func (s *Speaker) step(e *entry, now time.Time, f func()) {
 	was := e.state
 	f()
@@ -190,7 +187,7 @@ func (s *Speaker) step(e *entry, now time.Time, f func()) {
 		return
 	}
 	if e.ending && was == Up && !e.closing {
-		e.leave(now)
+		e.shutDown(now)
 	}
 	e.since = now
 	signal(s.changes)
@@ -206,7 +203,7 @@ func (s *Speaker) step(e *entry, now time.Time, f func()) {
 	}
 }
 
-// read takes in one batch of l, and says whether there may be more.
+// read processes one batch from l, and reports whether more packets may be queued.
 func (s *Speaker) read(l *listener, now time.Time) (more bool) {
 	for range batch {
 		d, ok := l.next()
@@ -218,51 +215,50 @@ func (s *Speaker) read(l *listener, now time.Time) (more bool) {
 	return true
 }
 
-// deliver gives a packet to its session. What costs little comes first, so that a flood
-// costs little: whose it is, the TTL, and last its digest.
+// deliver passes a packet to its session. The cheap checks come first to limit the cost of a flood: source, TTL, then the digest.
 func (s *Speaker) deliver(now time.Time, d datagram) {
-	least := s.leastTTL(d)
+	least := s.minTTL(d)
 	if least == 0 || len(d.body) > maxPacket {
-		return // a stranger's
+		return // unknown source or oversized packet
 	}
 	p, raw, err := parse(d.body)
 	e := s.find(p, d)
 	switch {
-	case err != nil || e == nil: // noise
+	case err != nil || e == nil: // malformed, or for no session
 		return
 	case d.ttl < least:
 		err = fmt.Errorf("TTL %d below %d: the sender is more hops away than the peer", d.ttl, least)
-	case p.your == 0 && !e.calls.AllowN(now, 1):
+	case p.your == 0 && !e.initLimiter.AllowN(now, 1):
 		err = errFlood
 	default:
 		s.step(e, now, func() { err = e.accept(now, p, raw, d.hops) })
 	}
-	e.rejectAs = err
+	e.rejectErr = err
 	if err != nil {
 		e.rejected++
 		s.log.Debug("bfd packet refused", "from", d.from.String(), "error", err)
 		return
 	}
 	if s.hooks.Alive() {
-		s.pump(e, now)
+		s.sendDue(e, now)
 	}
 }
 
-// leastTTL returns the minimum TTL of a packet, or 0 if its source is not a configured peer.
-func (s *Speaker) leastTTL(d datagram) int {
+// minTTL returns the minimum TTL of a packet, or 0 if its source is not a configured peer.
+func (s *Speaker) minTTL(d datagram) int {
 	for _, e := range s.entries {
-		if e.peer.Address == d.from && e.peer.takes(d.hops) {
-			return e.peer.leastTTL(d.hops)
+		if e.peer.Address == d.from && e.peer.usesPort(d.hops) {
+			return e.peer.minTTL(d.hops)
 		}
 	}
 	return 0
 }
 
-// find demultiplexes: by the discriminator rhid has given, or else by address.
+// find demultiplexes by the local discriminator or, without one, by address.
 func (s *Speaker) find(p packet, d datagram) *entry {
 	for _, e := range s.entries {
 		mine := p.your == e.local || p.your == 0 && !e.closing
-		if mine && e.peer.Address == d.from && e.peer.takes(d.hops) {
+		if mine && e.peer.Address == d.from && e.peer.usesPort(d.hops) {
 			return e
 		}
 	}
@@ -280,12 +276,12 @@ func (s *Speaker) reopen(now time.Time) {
 			e.conn, e.openErr = dial(e.peer)
 		}
 		for _, h := range []Hops{HopsSingle, HopsMulti} {
-			if e.peer.takes(h) {
+			if e.peer.usesPort(h) {
 				need[listenKey{e.peer.Address.Is6(), h}] = true
 			}
 		}
 		if e.openErr != nil {
-			s.openAt = now.Add(openAgain)
+			s.openAt = now.Add(reopenInterval)
 		}
 	}
 	for k := range need {
@@ -307,14 +303,14 @@ func (s *Speaker) listen(k listenKey, now time.Time) {
 		if s.listenErr[k] == nil {
 			s.log.Error("cannot listen for bfd", "network", k.network(), "hops", k.hops.String(), "error", err)
 		}
-		s.listenErr[k], s.openAt = err, now.Add(openAgain)
+		s.listenErr[k], s.openAt = err, now.Add(reopenInterval)
 		return
 	}
 	delete(s.listenErr, k)
 	s.listeners[k] = l
-	s.admit()
+	s.setFilter()
 	s.tasks.Go(func() {
-		_ = l.serve(func() { // the error is that the socket was closed
+		_ = l.serve(func() { // fails only when the socket is closed
 			for more := true; more; {
 				s.locked(func(now time.Time) { more = s.read(l, now) })
 				signal(s.wake)
@@ -323,10 +319,10 @@ func (s *Speaker) listen(k listenKey, now time.Time) {
 	})
 }
 
-func (s *Speaker) forget(now time.Time) {
+func (s *Speaker) removeClosed(now time.Time) {
 	n := len(s.entries)
 	s.entries = slices.DeleteFunc(s.entries, func(e *entry) bool {
-		if !e.farewellDone(now) {
+		if !e.shutdownDone(now) {
 			return false
 		}
 		e.close()
@@ -334,7 +330,7 @@ func (s *Speaker) forget(now time.Time) {
 	})
 	if len(s.entries) != n {
 		s.openAt = now // a listener may not be needed any more
-		s.admit()
+		s.setFilter()
 		signal(s.gone)
 	}
 }
@@ -343,15 +339,15 @@ func (s *Speaker) newEntry(p Peer, now time.Time) *entry {
 	taken := func(d uint32) bool {
 		return d == 0 || slices.ContainsFunc(s.entries, func(e *entry) bool { return e.local == d })
 	}
-	local := unguessable()
+	local := randomUint32()
 	for taken(local) {
-		local = unguessable()
+		local = randomUint32()
 	}
-	return &entry{session: newSession(p, local, unguessable(), now, mrand.Float64), since: now,
-		calls: rate.NewLimiter(callsRate, callsBurst)}
+	return &entry{session: newSession(p, local, randomUint32(), now, mrand.Float64), since: now,
+		initLimiter: rate.NewLimiter(initRate, initBurst)}
 }
 
-func unguessable() uint32 {
+func randomUint32() uint32 {
 	var b [4]byte
 	_, _ = rand.Read(b[:]) // never fails
 	return binary.BigEndian.Uint32(b[:])

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// patience is how long a test waits for what is to happen.
-const patience = time.Minute
+// waitTimeout bounds every wait in these tests.
+const waitTimeout = time.Minute
 
-// end is one of two speakers that talk over loopback, each on ports of its own.
+// end is one of two speakers on loopback, each with its own ports.
 type end struct {
 	*Speaker
 	t     *testing.T
@@ -21,7 +21,7 @@ type end struct {
 	lost  chan string
 }
 
-// newEnd begins on ports that the kernel chooses.
+// newEnd starts a speaker on ephemeral ports.
 func newEnd(t *testing.T, p Peer) *end {
 	t.Helper()
 	e := &end{t: t, lost: make(chan string, 10)}
@@ -34,7 +34,7 @@ func newEnd(t *testing.T, p Peer) *end {
 
 func (e *end) stop() {
 	e.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	if err := e.Stop(ctx, 0); err != nil {
 		e.t.Error(err)
@@ -49,8 +49,8 @@ func (e *end) wait(what State) Status {
 
 func (e *end) until(cond func(Status) bool) Status {
 	e.t.Helper()
-	late := time.After(patience)
-	look := time.NewTicker(time.Millisecond) // counters send no signal
+	late := time.After(waitTimeout)
+	look := time.NewTicker(time.Millisecond) // counter changes are not signalled
 	defer look.Stop()
 	for {
 		if st := e.Sessions(); len(st) == 1 && cond(st[0]) {
@@ -65,7 +65,7 @@ func (e *end) until(cond func(Status) bool) Status {
 	}
 }
 
-// discriminator is the one that the only session was given.
+// discriminator returns the local discriminator of the only session.
 func (e *end) discriminator() uint32 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -75,11 +75,11 @@ func (e *end) discriminator() uint32 {
 func loopback(address string) Peer {
 	return Peer{
 		Name: "other", Address: netip.MustParseAddr(address), Source: netip.MustParseAddr(address),
-		Hops: HopsSingle, Auto: true, MinTTL: 255, Interval: 20 * time.Millisecond, Multiplier: 150, // more than a machine stands still for
+		Hops: HopsSingle, Auto: true, MinTTL: 255, Interval: 20 * time.Millisecond, Multiplier: 150, // outlasts a machine stall
 	}
 }
 
-// startTwo starts two ends and tells each where the other is.
+// startTwo starts two speakers that peer with each other.
 func startTwo(t *testing.T, p, q Peer) (a, b *end) {
 	t.Helper()
 	a, b = newEnd(t, p), newEnd(t, q)
@@ -119,8 +119,8 @@ func TestSpeakersOverLoopback(t *testing.T) {
 	}
 }
 
-// A speaker that stops lets its peer end the session first.
-func TestStopIsPatient(t *testing.T) {
+// A stopping speaker gives its peer time to end the session first.
+func TestStopLetsPeerEndSessionFirst(t *testing.T) {
 	t.Parallel()
 	const waits = 300 * time.Millisecond
 	for name, peer := range map[string]func(b *end){
@@ -137,7 +137,7 @@ func TestStopIsPatient(t *testing.T) {
 			stopped := make(chan error)
 			limit := waits
 			if name != "that waits" {
-				limit = time.Hour // it must not be used up
+				limit = time.Hour // Stop must return before this
 			}
 			a.BeginStop()
 			peer(b)
@@ -161,7 +161,7 @@ func TestStopIsPatient(t *testing.T) {
 	}
 }
 
-// restart begins the session anew, as if the one before had never been.
+// restart replaces the session with a new one that has no state.
 func (e *end) restart() {
 	e.locked(func(now time.Time) {
 		e.entries[0].close()
@@ -170,7 +170,7 @@ func (e *end) restart() {
 	signal(e.wake)
 }
 
-// What the sessions vouch for has stopped: the other side must find out.
+// While Alive returns false, the peer must detect a failure.
 func TestNothingIsSentWhenNotAlive(t *testing.T) {
 	t.Parallel()
 	p := loopback("127.0.0.1")
@@ -183,7 +183,7 @@ func TestNothingIsSentWhenNotAlive(t *testing.T) {
 	if st := b.wait(Down); st.Diag != DiagExpired || st.Flaps != 1 {
 		t.Errorf("the other side: %+v", st)
 	}
-	if took := time.Since(began); took < time.Second { // when a stood still before that, b has counted already
+	if took := time.Since(began); took < time.Second { // if a stalled earlier, b's timer is already running
 		t.Errorf("down after %v already", took)
 	}
 	<-b.lost
@@ -196,8 +196,8 @@ func TestNothingIsSentWhenNotAlive(t *testing.T) {
 	b.stop()
 }
 
-// The one that is told to find out by itself follows the one that speaks multihop.
-func TestAutoFollowsTheOther(t *testing.T) {
+// A speaker with Auto follows a multihop peer.
+func TestAutoFollowsMultihopPeer(t *testing.T) {
 	t.Parallel()
 	multi := loopback("127.0.0.1")
 	multi.Hops, multi.Auto = HopsMulti, false
@@ -235,8 +235,8 @@ func TestConfigure(t *testing.T) {
 	}
 }
 
-// Packets that are not from the peer, or came from too far away, do not count.
-func TestStrangersAreIgnored(t *testing.T) {
+// Packets from another source, or with too low a TTL, are ignored.
+func TestWrongSourceOrTTLIsIgnored(t *testing.T) {
 	t.Parallel()
 	p := loopback("127.0.0.1")
 	a, b := startTwo(t, p, p)
@@ -244,7 +244,7 @@ func TestStrangersAreIgnored(t *testing.T) {
 	b.wait(Up)
 	to := netip.AddrPortFrom(p.Address, b.ports.dial[HopsSingle]) // where a listens
 	down := packet{state: Down, mult: 3, my: 99, your: a.discriminator(), minTx: time.Second, minRx: time.Second}.append(nil)
-	for _, from := range []string{"127.0.0.2:0", "127.0.0.1:0"} { // another host; the right one with the system's TTL
+	for _, from := range []string{"127.0.0.2:0", "127.0.0.1:0"} { // a wrong address; the right one with the default TTL
 		la, err := net.ResolveUDPAddr("udp4", from)
 		if err != nil {
 			t.Fatal(err)

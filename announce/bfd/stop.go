@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// BeginStop says that Stop follows. A session that its peer ends meanwhile does not
-// come up again: BIRD begins a new one at once.
+// BeginStop prepares for Stop. From now on, a session that the peer ends stays down, although BIRD starts a new one immediately.
 func (s *Speaker) BeginStop() {
 	s.locked(func(time.Time) {
 		for _, e := range s.entries {
@@ -18,23 +17,23 @@ func (s *Speaker) BeginStop() {
 	})
 }
 
-// Stop tells every peer that this end is meant (AdminDown), until they know or ctx
-// ends, and closes the sockets. A session that is up goes on for patience, or half of
-// the time, so that its peer can end it first. It must be called once.
-func (s *Speaker) Stop(ctx context.Context, patience time.Duration) error {
+// Stop sends AdminDown to every peer until it is acknowledged or ctx ends, then closes the sockets. An established
+// session first continues for grace, at most half the time until ctx's deadline, so that the peer can end it. Stop
+// must be called only once.
+func (s *Speaker) Stop(ctx context.Context, grace time.Duration) error {
 	if end, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(end)/2)
+		grace = min(grace, time.Until(end)/2)
 	}
 	s.BeginStop()
 	s.locked(func(now time.Time) {
 		for _, e := range s.entries {
 			if e.state != Up && !e.closing {
-				e.leave(now)
+				e.shutDown(now)
 			}
 		}
 	})
 	signal(s.wake)
-	late := time.NewTimer(patience)
+	late := time.NewTimer(grace)
 	defer late.Stop()
 	var err error
 	for s.closing() && err == nil {

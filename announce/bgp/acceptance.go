@@ -9,9 +9,9 @@ import (
 	"rhid/announce/bgp/internal/adjout"
 )
 
-// refusalSettles is how long a BMP withdrawal must persist to count as a rejection: the report of an earlier
+// refusalDelay is how long a BMP withdrawal must persist to count as a rejection: the report of an earlier
 // withdrawal may arrive after the route was re-announced.
-const refusalSettles = 250 * time.Millisecond
+const refusalDelay = 250 * time.Millisecond
 
 // notConfirmed describes a route whose acceptance the router has not reported.
 const notConfirmed = "sent, not confirmed"
@@ -39,7 +39,7 @@ func (s *Speaker) sentPlace(n *neighbour, p netip.Prefix, sent adjout.Route) ann
 		}
 		return announce.Place{Name: n.place, State: announce.Pending, Doubt: doubt, Why: meanwhile}
 	}
-	rejected := !view.WithdrawnAt.Before(sent.At) && now.Sub(view.WithdrawnAt) >= refusalSettles
+	rejected := !view.WithdrawnAt.Before(sent.At) && now.Sub(view.WithdrawnAt) >= refusalDelay
 	switch {
 	case rejected && !n.mayBeResolving(p):
 		return refused(announce.DoubtMissing, refusedBy(view.Received))

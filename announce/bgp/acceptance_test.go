@@ -21,7 +21,7 @@ type reporter struct {
 	net.Conn
 }
 
-// report connects from an address to the station.
+// report connects to the BMP station from an address.
 func report(t testing.TB, from string, to netip.AddrPort) *reporter {
 	t.Helper()
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
@@ -53,7 +53,7 @@ func wire(t testing.TB, msgs ...*bmp.BMPMessage) []byte {
 	return out
 }
 
-// session is the Peer Up of a router at 127.0.1.1 for its session with this host.
+// sessionOf returns the Peer Up message of router 127.0.1.1 for its session with this host.
 func sessionOf(flags uint8) *bmp.BMPMessage {
 	open := bgp.NewBGPOpenMessage(uint16(ourASN%65536), 9, "192.0.2.1", nil)
 	return bmp.NewBMPPeerUpNotification(*takenPeer(bmp.BMP_PEER_TYPE_GLOBAL, flags), "127.0.1.1", 179, 40000, open, open)
@@ -63,8 +63,8 @@ func takenPeer(kind, flags uint8) *bmp.BMPPeerHeader {
 	return bmp.NewBMPPeerHeader(kind, flags, 0, "127.0.0.1", ourASN, "192.0.2.200", 0)
 }
 
-// holds says that the router has a route, or no longer.
-func holds(kind, flags uint8, here bool, node uint32) *bmp.BMPMessage {
+// routeReport returns a BMP message that announces or withdraws a route.
+func routeReport(kind, flags uint8, here bool, node uint32) *bmp.BMPMessage {
 	p := netip.MustParsePrefix(takenVIP)
 	list := []*bgp.IPAddrPrefix{bgp.NewIPAddrPrefix(uint8(p.Bits()), p.Addr().String())}
 	u := bgp.NewBGPUpdateMessage(list, nil, nil)
@@ -75,8 +75,8 @@ func holds(kind, flags uint8, here bool, node uint32) *bmp.BMPMessage {
 	return bmp.NewBMPRouteMonitoring(*takenPeer(kind, flags), u)
 }
 
-// A router that refuses a VIP is known for it, whatever its TCP acknowledged; and
-// one that cannot say is not taken for one that has it.
+// A route that the router rejects is reported as refused despite the TCP acknowledgement. Without BMP evidence, a
+// route is not reported as accepted.
 func TestBMPReportsRouteAcceptance(t *testing.T) {
 	const post = bmp.BMP_PEER_FLAG_POST_POLICY
 	r := newRouter(t, "127.0.1.1", routeASN)
@@ -104,30 +104,30 @@ func TestBMPReportsRouteAcceptance(t *testing.T) {
 			return p.Why == "" && p.Best == best, p.Why
 		})
 	}
-	says := report(t, "127.0.1.1", station)
-	says.send(sessionOf(0), holds(0, post, true, 7))
+	monitor := report(t, "127.0.1.1", station)
+	monitor.send(sessionOf(0), routeReport(0, post, true, 7))
 	taken(false)
-	says.send(holds(0, post, false, 7))
+	monitor.send(routeReport(0, post, false, 7))
 	b.place(takenVIP, "127.0.1.1", "refused", "RFC 8212")
-	says.send(holds(0, post, true, 7))
+	monitor.send(routeReport(0, post, true, 7))
 	taken(false)
-	says.send(holds(bmp.BMP_PEER_TYPE_LOCAL_RIB, 0, true, 7), holds(bmp.BMP_PEER_TYPE_LOCAL_RIB, 0, false, 7))
+	monitor.send(routeReport(bmp.BMP_PEER_TYPE_LOCAL_RIB, 0, true, 7), routeReport(bmp.BMP_PEER_TYPE_LOCAL_RIB, 0, false, 7))
 	b.place(takenVIP, "127.0.1.1", "refused", "dampening")
-	says.send(holds(bmp.BMP_PEER_TYPE_LOCAL_RIB, 0, true, 8))
+	monitor.send(routeReport(bmp.BMP_PEER_TYPE_LOCAL_RIB, 0, true, 8))
 	taken(false)
-	says.send(holds(bmp.BMP_PEER_TYPE_LOCAL_RIB, 0, true, 7))
+	monitor.send(routeReport(bmp.BMP_PEER_TYPE_LOCAL_RIB, 0, true, 7))
 	taken(true)
 
-	_ = says.Close()
+	_ = monitor.Close()
 	b.place(takenVIP, "127.0.1.1", "present", notConfirmed)
 }
 
-// FuzzMonitor has a router send anything by BMP: that ends its connection at most.
+// FuzzMonitor sends arbitrary BMP data. At worst, the connection is closed.
 func FuzzMonitor(f *testing.F) {
 	const post = bmp.BMP_PEER_FLAG_POST_POLICY
 	for _, flags := range []uint8{0, post, bmp.BMP_PEER_FLAG_TWO_AS, bmp.BMP_PEER_FLAG_ADJ_RIB_TYP} {
-		f.Add(wire(f, sessionOf(0), holds(0, flags, true, 7), holds(0, flags, false, 7)))
-		f.Add(wire(f, holds(bmp.BMP_PEER_TYPE_LOCAL_RIB, flags, true, 7)))
+		f.Add(wire(f, sessionOf(0), routeReport(0, flags, true, 7), routeReport(0, flags, false, 7)))
+		f.Add(wire(f, routeReport(bmp.BMP_PEER_TYPE_LOCAL_RIB, flags, true, 7)))
 	}
 	f.Add([]byte{3, 0, 0, 0, 48, 3})
 	f.Add([]byte{3, 255, 255, 255, 255, 0})

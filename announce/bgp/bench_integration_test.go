@@ -25,7 +25,7 @@ const (
 	vip6     = "2001:db8:200::1/128"
 )
 
-// TestMain lets a child be a speaker.
+// TestMain lets a child process run as a speaker.
 func TestMain(m *testing.M) {
 	if os.Getenv(speakerEnv) != "" {
 		if err := speakerMain(); err != nil {
@@ -37,8 +37,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// inside runs the rest of a test in a copy of this process with a network
-// namespace of its own, which vanishes with it. It returns true in the copy.
+// inside re-executes the test in a child process with its own temporary network namespace. It returns true in the child.
 func inside(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(insideEnv) != "" {
@@ -74,8 +73,8 @@ type host struct {
 	dir string
 }
 
-// newHost makes the namespace and a link to it: lb0 here, r0 there, and the
-// loopback addresses 10.99.0.1 and 10.99.0.254 for a multihop session.
+// newHost creates the namespace and a link to it (lb0 here, r0 there), with the loopback addresses 10.99.0.1 and
+// 10.99.0.254 for a multihop session.
 func newHost(t testing.TB) *host {
 	t.Helper()
 	holder := exec.Command("sleep", "infinity")
@@ -89,7 +88,7 @@ func newHost(t testing.TB) *host {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	if err := os.Chmod(dir, 0o777); err != nil { // the daemons give up root
+	if err := os.Chmod(dir, 0o777); err != nil { // the daemons drop root
 		t.Fatal(err)
 	}
 	h := &host{t: t, pid: holder.Process.Pid, dir: dir}
@@ -111,7 +110,7 @@ func newHost(t testing.TB) *host {
 	return h
 }
 
-// enter is a command line that runs another one in the namespace.
+// enter returns a command that runs in the namespace.
 func (h *host) enter(name string, args ...string) *exec.Cmd {
 	return exec.Command("nsenter", append([]string{fmt.Sprintf("--net=/proc/%d/ns/net", h.pid), name}, args...)...)
 }
@@ -125,7 +124,7 @@ func (h *host) run(name string, args ...string) string {
 	return string(out)
 }
 
-// daemon starts a daemon in the foreground and has it killed at the end.
+// daemon starts a daemon in the foreground and kills it when the test ends.
 func (h *host) daemon(name string, args ...string) *exec.Cmd {
 	h.t.Helper()
 	cmd := h.enter(name, args...)
@@ -146,9 +145,8 @@ func (h *host) daemon(name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// listening waits until something in the namespace listens for BGP, and returns
-// when that was seen.
-func (h *host) listening(b *bench) time.Time {
+// listening waits for a BGP listener in the namespace, and returns when it appeared.
+func (h *host) listening(b *harness) time.Time {
 	h.t.Helper()
 	b.until("the router to listen", func() (bool, string) {
 		sockets, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp", h.pid))

@@ -9,8 +9,8 @@ import (
 	"rhid/announce"
 )
 
-// manyRoutes is a speaker with 1,000 VIPs and four routers.
-func manyRoutes(b testing.TB) (*bench, []string) {
+// manyRoutes starts a speaker with 1,000 VIPs and four routers.
+func manyRoutes(b testing.TB) (*harness, []string) {
 	b.Helper()
 	var prefixes []string
 	for i := range 1000 {
@@ -20,7 +20,7 @@ func manyRoutes(b testing.TB) (*bench, []string) {
 	var routers []*router
 	for i := range 4 {
 		r := newRouter(b, netip.AddrFrom4([4]byte{127, 0, 1, byte(i + 1)}).String(), routeASN)
-		r.in = nil // nobody looks at what it receives
+		r.in = nil // discard received messages
 		routers, neighbours = append(routers, r), append(neighbours, r.neighbour())
 	}
 	s := start(b, strings.Join(prefixes, " "), neighbours...)
@@ -50,7 +50,7 @@ func BenchmarkChange(b *testing.B) {
 	}
 }
 
-// BenchmarkWithdrawAll takes 1,000 routes out, until every withdraw is written.
+// BenchmarkWithdrawAll withdraws 1,000 routes and waits until all withdrawals are written.
 func BenchmarkWithdrawAll(b *testing.B) {
 	s, prefixes := manyRoutes(b)
 	for b.Loop() {

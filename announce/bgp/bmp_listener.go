@@ -19,7 +19,7 @@ type Station struct {
 }
 
 const (
-	mostMonitors = 64 // limit on concurrent BMP connections
+	maxMonitors = 64 // limit on concurrent BMP connections
 )
 
 func listenBMP(ctx context.Context, st Station) (net.Listener, error) {
@@ -35,7 +35,7 @@ func listenBMP(ctx context.Context, st Station) (net.Listener, error) {
 
 // acceptMonitors accepts BMP connections until the listener is closed.
 func (s *Speaker) acceptMonitors(ctx context.Context, l net.Listener) {
-	slots := make(chan struct{}, mostMonitors)
+	slots := make(chan struct{}, maxMonitors)
 	var failures, strangers, crowds logLimiter
 	for {
 		c, err := l.Accept()
@@ -60,7 +60,7 @@ func (s *Speaker) acceptMonitors(ctx context.Context, l net.Listener) {
 				s.serveMonitor(c, from)
 			}()
 		default:
-			crowds.log(s.log.Warn, "closed BMP connections: there are too many", "last", from, "limit", mostMonitors)
+			crowds.log(s.log.Warn, "closed BMP connections: there are too many", "last", from, "limit", maxMonitors)
 			_ = c.Close()
 		}
 	}
@@ -92,7 +92,7 @@ func (s *Speaker) serveMonitor(c net.Conn, from netip.Addr) {
 
 func newBMPConn(s *Speaker) *collector.Conn {
 	return collector.NewConn(collector.Speaker{
-		Mutex: &s.mu, RouterID: s.routerID, Settle: refusalSettles, Sessions: s.bmpSessions, IsOwn: s.isOwn, Changed: s.changed,
+		Mutex: &s.mu, RouterID: s.routerID, Settle: refusalDelay, Sessions: s.bmpSessions, IsOwn: s.isOwn, Changed: s.changed,
 		IsVIP: func(p netip.Prefix) bool { return s.seen.watched.allowed[p] },
 	})
 }

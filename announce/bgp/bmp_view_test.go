@@ -75,16 +75,16 @@ func TestBMPViewCountsWhereItHasShownARoute(t *testing.T) {
 		refused   bool
 	}{
 		{"post-policy without the VIP", takenVIP, stream{otherRoute(0, post)}, true},
-		{"post-policy withdrawal", takenVIP, stream{holds(0, post, false, 7)}, true},
+		{"post-policy withdrawal", takenVIP, stream{routeReport(0, post, false, 7)}, true},
 		{"post-policy for the other family", vip6, stream{otherRoute(0, post)}, false},
-		{"pre-policy with a post-policy End-of-RIB", takenVIP, stream{holds(0, 0, true, 7), endOfRIB}, false},
+		{"pre-policy with a post-policy End-of-RIB", takenVIP, stream{routeReport(0, 0, true, 7), endOfRIB}, false},
 		{"Loc-RIB without the VIP", takenVIP, stream{otherRoute(loc, 0)}, true},
 		{"Loc-RIB for the other family", vip6, stream{otherRoute(loc, 0)}, false},
 		{"filtered Loc-RIB", takenVIP, stream{otherRoute(loc, collector.LocRIBFiltered)}, false},
 		{"Loc-RIB no longer monitored", takenVIP, stream{otherRoute(loc, 0), locRIBDown}, false},
 		{"Loc-RIB of a second VRF only", takenVIP, stream{in(loc, 2, otherRoute(loc, 0))}, false},
-		{"a second VRF comes up", takenVIP, stream{holds(loc, 0, true, 7), in(loc, 2, sessionOf(0))}, false},
-		{"a second VRF loses the prefix", takenVIP, stream{holds(loc, 0, true, 7), in(loc, 2, holds(loc, 0, false, 7))}, false},
+		{"a second VRF comes up", takenVIP, stream{routeReport(loc, 0, true, 7), in(loc, 2, sessionOf(0))}, false},
+		{"a second VRF loses the prefix", takenVIP, stream{routeReport(loc, 0, true, 7), in(loc, 2, routeReport(loc, 0, false, 7))}, false},
 		{"a second VRF has the same addresses", takenVIP, stream{namesake, in(1, 2, otherRoute(0, post))}, false},
 		{"the session's own VRF lacks the VIP", takenVIP, stream{in(1, 2, sessionOf(0)), in(loc, 2, otherRoute(loc, 0))}, true},
 	} {

@@ -14,17 +14,16 @@ import (
 	"rhid/announce"
 )
 
-// AlarmsOf are the alarms of sessions, by name. internal/api/report, which makes them, stands
-// on this package: they come from outside.
+// AlarmsOf returns the sessions' alarms by name. It is injected, because internal/api/report imports this package.
 var AlarmsOf func([]NeighbourStatus) map[string]string //nolint:gochecknoglobals // set once
 
-// cause is a mistake in the configuration of one session, and what a person is told.
-// FRR and BIRD are the lines that are wrong at the router, here what is wrong here.
+// cause is a misconfiguration of one session, with the expected diagnosis. frr and bird are the router's faulty
+// lines; here introduces a fault on this host.
 type cause struct {
 	name      string
 	frr, bird string
 	here      func(*Neighbour)
-	want      string // a part of the sentence
+	want      string // substring of the diagnosis
 }
 
 func causes() []cause {
@@ -46,12 +45,12 @@ func causes() []cause {
 	}
 }
 
-// The two ends of the session with a cause.
+// ends returns the two addresses of the session for cause i.
 func (causeLab) ends(i int) (here, router netip.Addr) {
 	return netip.AddrFrom4([4]byte{192, 0, 2, byte(101 + i)}), netip.AddrFrom4([4]byte{192, 0, 2, byte(201 + i)})
 }
 
-// causeVIPs are one more than FRR takes where the limit is one: it looks before it counts.
+// causeVIPs returns enough VIPs to exceed FRR's prefix limit of one: FRR checks the limit before it counts a new prefix.
 func causeVIPs() (out []netip.Prefix) {
 	for i := range byte(3) {
 		out = append(out, netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 200, 0, i}), 32))
@@ -61,7 +60,7 @@ func causeVIPs() (out []netip.Prefix) {
 
 type causeLab struct {
 	*host
-	b *bench
+	b *harness
 }
 
 func startCauses(h *host) *causeLab {
@@ -76,7 +75,7 @@ func startCauses(h *host) *causeLab {
 	return l
 }
 
-// settings are this host's, with the mistakes or without.
+// settings returns this host's settings, with or without the faults.
 func (l *causeLab) settings(mistakes bool) Settings {
 	st := Settings{ASN: ourASN, RouterID: netip.MustParseAddr("192.0.2.1"), Port: 179,
 		Allowed: causeVIPs()}
@@ -91,15 +90,15 @@ func (l *causeLab) settings(mistakes bool) Settings {
 	return st
 }
 
-// seen is what was said of one cause.
+// seen records the diagnoses reported for one cause.
 type seen struct {
 	after time.Duration
-	texts []string // since the right one came
-	over  int      // how often there was no trouble since then
+	texts []string // since the first correct one
+	over  int      // how often the session was reported healthy since then
 }
 
-// judge has all mistakes made at once, waits until each is named, watches that nothing else
-// is said after that, and then how it ends when mend has been called.
+// judge applies all faults at once, waits until each is diagnosed, and checks that the diagnosis stays stable. It
+// then calls mend and checks the recovery.
 func (l *causeLab) judge(router string, mend func()) {
 	t := l.t
 	l.b = startWith(t, l.settings(true))
@@ -113,7 +112,7 @@ func (l *causeLab) judge(router string, mend func()) {
 			i := slices.IndexFunc(causes(), func(c cause) bool { return c.name == st.Name })
 			text := ""
 			if st.LastDown != nil {
-				text, _, _ = strings.Cut(st.LastDown.Text, "; since then: ") // on a busy machine there may be more
+				text, _, _ = strings.Cut(st.LastDown.Text, "; since then: ") // a busy machine may append later failures
 			}
 			s := &all[i]
 			if s.texts != nil && st.Failing.IsZero() {
@@ -179,7 +178,7 @@ func (l *causeLab) judge(router string, mend func()) {
 	}
 }
 
-// Why there is no session with FRR: one right sentence until it is over.
+// Each misconfiguration against FRR gets one correct diagnosis, which lasts until it is fixed.
 func TestFRRCauses(t *testing.T) {
 	if !inside(t) {
 		return

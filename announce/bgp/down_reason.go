@@ -45,8 +45,8 @@ type Down struct {
 	noCarrier bool // the link to the router failed
 }
 
-// knownStays is how long a diagnosed cause still explains timeouts: a router may connect only every two minutes.
-const knownStays = 5 * time.Minute
+// diagnosisLifetime is how long a diagnosed cause still explains timeouts: a router may connect only every two minutes.
+const diagnosisLifetime = 5 * time.Minute
 
 // explains reports whether a NOTIFICATION gives a useful reason. An FSM error does not, nor does a Cease
 // without a subcode during setup, which BIRD sometimes sends.
@@ -65,7 +65,7 @@ func (d Down) after(old *Down) Down {
 	kept.Text = old.cause
 	said := old.explains() || old.Kind == DownBFD || old.noCarrier
 	switch {
-	case said && d.closed, old.known && d.silent && !d.known && d.At.Sub(old.seen) < knownStays:
+	case said && d.closed, old.known && d.silent && !d.known && d.At.Sub(old.seen) < diagnosisLifetime:
 		return kept
 	case said:
 		kept.Text += "; since then: " + d.Text

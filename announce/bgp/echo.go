@@ -9,15 +9,15 @@ import (
 )
 
 // An echo is this node's own route, advertised back by a router. A missing echo shows a refusal only if the router
-// was echoing when it selected that route. That can differ by family and change with its update groups. A router that
-// never echoes still seems to when a session starts: it advertises the node's routes as it has learnt them from another
-// router, and withdraws them when it selects the direct ones.
-// So the evidence is always another echo, of the same family and from the same moment, that still stands.
+// was echoing when it selected that route. That can differ by family and change with its update groups. A router
+// that never echoes still seems to when a session starts: it advertises the node's routes as it has learnt them
+// from another router, and withdraws them when it selects the direct ones. So the evidence is always another echo,
+// of the same family and from the same moment, that has not been withdrawn.
 
 const (
 	// selectionDelay is how long FRR collects UPDATEs before it selects and advertises their routes together.
 	selectionDelay = 50 * time.Millisecond
-	// sameSelection is the most that lies between the UPDATEs that result from one selection.
+	// sameSelection is the longest gap between the UPDATEs that result from one selection.
 	sameSelection = selectionDelay / 2
 )
 
@@ -31,7 +31,7 @@ type echoes struct {
 	batchOpen        bool
 }
 
-// echoIndex summarises the standing echoes of one family.
+// echoIndex summarises the current echoes of one family.
 type echoIndex struct {
 	oldest  time.Time               // when one was first received
 	batches map[time.Time]time.Time // by batch: when its last echo was received
@@ -76,7 +76,7 @@ func (s *Speaker) echoIsMissing(n *neighbour, p netip.Prefix, sent adjout.Route,
 		return false
 	}
 	others := s.echoIndex(n)[p.Addr().Is4()]
-	// A withdrawal dates the router's selection: echoes from before it say nothing.
+	// A withdrawal dates the router's selection: earlier echoes are no evidence.
 	selected := later(sent.At, back.At.Add(-sameSelection))
 	span := others.seconds[n.second(sent)]
 	sentTogether := others.batches[sent.Batch].After(selected)

@@ -8,7 +8,7 @@ import (
 	"rhid/announce/bgp/internal/codec"
 )
 
-// FuzzReadMessage reads a stream of messages, and each as its type says.
+// FuzzReadMessage reads a stream of messages and parses each according to its type.
 func FuzzReadMessage(f *testing.F) {
 	f.Add(codec.Pack(codec.MsgKeepalive, nil))
 	f.Add(append(codec.Pack(codec.MsgRefresh, []byte{0, 1, 0, 1}), codec.Pack(codec.MsgNotification, []byte{6, 2, 3, 'b', 'y', 'e'})...))

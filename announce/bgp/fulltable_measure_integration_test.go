@@ -20,22 +20,20 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// fullTable is how many prefixes BIRD sends, as if somebody had forgotten its
-// export filter.
+// fullTable is the number of prefixes that BIRD sends, simulating a missing export filter.
 const fullTable = 200_000
 
 const (
-	// shortestHold is what no withdraw may take, even while a full table
-	// arrives: with the shortest hold time a router would have noticed by itself.
+	// shortestHold bounds a withdrawal, even while a full table arrives: by then, a router with the shortest hold time
+	// would have detected the failure itself.
 	shortestHold = 3 * time.Second
-	// attempts are made at a steady measurement: something else on the machine
-	// may spoil one, but what spoils all of them is rhid.
+	// attempts is how often a measurement is tried: other load may spoil one attempt, but a failure of all is rhid's.
 	attempts = 5
-	// floods are measured together: into one of them fit too few withdraws for a p99.
+	// floods is the number of table transfers measured together: one has too few withdrawals for a p99.
 	floods = 20
 )
 
-// birdFlood is BIRD with a table of n prefixes and one session.
+// birdFlood returns a BIRD configuration with n prefixes and one session.
 func birdFlood(n int) string {
 	var b strings.Builder
 	b.WriteString(`
@@ -57,14 +55,14 @@ protocol static {
 	return b.String()
 }
 
-// cost is what the process holds, and how long withdraws take.
+// cost is the heap usage and the withdrawal latencies.
 type cost struct {
-	heap, peak    uint64          // bytes: at the end, and the most meanwhile, garbage included
-	took          []time.Duration // in order
+	heap, peak    uint64          // bytes: final and peak, including garbage
+	took          []time.Duration // sorted
 	p50, p99, max time.Duration
 }
 
-// and adds a measurement of the same thing.
+// and merges two measurements.
 func (c cost) and(o cost) cost {
 	took := slices.Sorted(slices.Values(append(c.took, o.took...)))
 	return cost{
@@ -78,10 +76,9 @@ func (c cost) String() string {
 		len(c.took), c.p50.Round(time.Microsecond), c.p99.Round(time.Microsecond), c.max.Round(time.Microsecond))
 }
 
-// measure announces and withdraws a VIP again and again until done, and times
-// how long the withdraw takes to arrive at r. The pauses spread the withdraws
-// over all that the process does meanwhile.
-func (b *bench) measure(r *router, done func() bool) cost {
+// measure repeatedly announces and withdraws a VIP until done, and times the withdrawal's arrival at r. Pauses
+// spread the samples over the process's other work.
+func (b *harness) measure(r *router, done func() bool) cost {
 	b.t.Helper()
 	var c cost
 	var took []time.Duration
@@ -110,11 +107,10 @@ func (b *bench) measure(r *router, done func() bool) cost {
 	return c.and(cost{took: took})
 }
 
-// times ends a measurement after n withdraws.
+// times ends a measurement after n withdrawals.
 func times(n int) func() bool { return func() bool { n--; return n < 0 } }
 
-// A neighbour that sends a whole table: it costs no memory, and nobody else waits
-// longer for a withdraw, neither while the table arrives nor after that.
+// A full table from one neighbour costs no memory and does not delay withdrawals to others, during or after the transfer.
 func TestFullTable(t *testing.T) {
 	if !inside(t) {
 		return
@@ -122,7 +118,7 @@ func TestFullTable(t *testing.T) {
 	h := newHost(t)
 	run(t, "ip", "addr", "add", "127.0.1.1/8", "dev", "lo")
 	conf := h.file("bird.conf", birdFlood(fullTable))
-	// The router would be another machine: here it must not take the processor from rhid.
+	// A real router is another machine, so it must not compete with rhid for the CPU here.
 	run(t, "chrt", "--all-tasks", "--rr", "--pid", "20", strconv.Itoa(os.Getpid()))
 	h.daemon("chrt", "--other", "0", "bird", "-f", "-c", conf, "-s", filepath.Join(h.dir, "bird.ctl"), "-P", filepath.Join(h.dir, "bird.pid"))
 
@@ -171,7 +167,7 @@ func TestFullTable(t *testing.T) {
 		lab.Measure(t, func() []string {
 			var all cost
 			for range floods {
-				for _, set := range []Settings{quiet, st} { // the session begins anew
+				for _, set := range []Settings{quiet, st} { // resets the session
 					if err := b.Configure(t.Context(), set); err != nil {
 						t.Fatal(err)
 					}

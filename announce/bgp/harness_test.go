@@ -21,15 +21,15 @@ import (
 
 func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// bench is a running speaker.
-type bench struct {
+// harness is a running speaker with test helpers.
+type harness struct {
 	*Speaker
 	t    testing.TB
 	addr netip.AddrPort
 }
 
 // start runs a speaker on a free port of 127.0.0.1 (and ::1) with neighbours.
-func start(t testing.TB, allowed string, neighbours ...Neighbour) *bench {
+func start(t testing.TB, allowed string, neighbours ...Neighbour) *harness {
 	t.Helper()
 	st := Settings{ASN: ourASN, RouterID: netip.MustParseAddr("192.0.2.200"), Port: freePort(t), Neighbours: neighbours}
 	for _, n := range neighbours {
@@ -47,7 +47,7 @@ func start(t testing.TB, allowed string, neighbours ...Neighbour) *bench {
 	return startWith(t, st)
 }
 
-// complete fills in what the configuration gives.
+// complete fills in the defaults that the configuration would supply.
 func complete(st Settings) Settings {
 	st.AcceptTimeout = cmp.Or(st.AcceptTimeout, 3*time.Second)
 	if st.Port > 0 && st.ListenAddresses == nil {
@@ -63,11 +63,11 @@ func complete(st Settings) Settings {
 	return st
 }
 
-func (b *bench) Configure(ctx context.Context, st Settings) error {
+func (b *harness) Configure(ctx context.Context, st Settings) error {
 	return b.Speaker.Configure(ctx, complete(st))
 }
 
-func startWith(t testing.TB, st Settings) *bench {
+func startWith(t testing.TB, st Settings) *harness {
 	t.Helper()
 	st = complete(st)
 	out := &testWriter{t: t}
@@ -90,14 +90,14 @@ func startWith(t testing.TB, st Settings) *bench {
 			t.Errorf("Run: %v", err)
 		}
 	})
-	b := &bench{Speaker: s, t: t}
+	b := &harness{Speaker: s, t: t}
 	if len(st.ListenAddresses) > 0 {
 		b.addr = netip.AddrPortFrom(st.ListenAddresses[0], uint16(st.Port))
 	}
 	return b
 }
 
-// testWriter keeps late log lines of the sessions out of ended tests.
+// testWriter drops lines that sessions log after the test has ended.
 type testWriter struct {
 	t      testing.TB
 	mu     sync.Mutex
@@ -119,8 +119,7 @@ func (w *testWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// freePort finds a port below those that the kernel gives to connections: one of
-// them could take it before the speaker listens.
+// freePort picks a port below the ephemeral range, so that no connection can take it before the speaker listens.
 func freePort(t testing.TB) int {
 	t.Helper()
 	for range 100 {
@@ -135,8 +134,8 @@ func freePort(t testing.TB) int {
 	return 0
 }
 
-// joined is a speaker with a session to one router.
-func joined(t testing.TB, allowed string) (*bench, *router) {
+// joined starts a speaker with an established session to one router.
+func joined(t testing.TB, allowed string) (*harness, *router) {
 	t.Helper()
 	r := newRouter(t, "127.0.1.1", routeASN)
 	b := start(t, allowed, r.neighbour())
@@ -144,8 +143,8 @@ func joined(t testing.TB, allowed string) (*bench, *router) {
 	return b, r
 }
 
-// join has r dial until both sides are in Established.
-func (b *bench) join(r *router) {
+// join connects r and waits until both sides are Established.
+func (b *harness) join(r *router) {
 	b.t.Helper()
 	before := b.flaps(r)
 	r.connect(b.addr)
@@ -157,8 +156,8 @@ func (b *bench) join(r *router) {
 	})
 }
 
-// dial is a connection of r's on which it has said nothing.
-func (b *bench) dial(r *router) net.Conn {
+// dial opens a connection from r without sending anything.
+func (b *harness) dial(r *router) net.Conn {
 	b.t.Helper()
 	c, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: r.addr.AsSlice()}}).Dial("tcp", b.addr.String())
 	if err != nil {
@@ -168,8 +167,8 @@ func (b *bench) dial(r *router) net.Conn {
 	return c
 }
 
-// flaps is the number of flaps of r when its present session has ended.
-func (b *bench) flaps(r *router) int {
+// flaps returns the flap count that r will have once its current session has ended.
+func (b *harness) flaps(r *router) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.neighbourAt(r.addr)
@@ -179,23 +178,23 @@ func (b *bench) flaps(r *router) int {
 	return n.flaps
 }
 
-func (b *bench) put(prefix string, a announce.Attrs) {
+func (b *harness) put(prefix string, a announce.Attrs) {
 	b.t.Helper()
 	if err := b.Put(b.t.Context(), announce.Route{Prefix: netip.MustParsePrefix(prefix), Attrs: a}); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-func (b *bench) remove(prefix string) {
+func (b *harness) remove(prefix string) {
 	b.t.Helper()
 	if err := b.Remove(b.t.Context(), netip.MustParsePrefix(prefix)); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-// place waits until the state of a prefix at a neighbour is want and contains
-// why; "" for a prefix that Read does not return.
-func (b *bench) place(prefix, at, want, why string) announce.Place {
+// place waits until a prefix has the state want at a neighbour, with a reason that contains why. want is "" for a
+// prefix that Read does not return.
+func (b *harness) place(prefix, at, want, why string) announce.Place {
 	b.t.Helper()
 	var got announce.Place
 	b.until(fmt.Sprintf("%s at %s to be %q (%s)", prefix, at, want, why), func() (bool, string) {
@@ -218,8 +217,8 @@ func (b *bench) place(prefix, at, want, why string) announce.Place {
 	return got
 }
 
-// alive has r send keepalives until the state of a prefix at it is want.
-func (b *bench) alive(r *router, prefix, want string) {
+// alive sends keepalives from r until a prefix has the state want there.
+func (b *harness) alive(r *router, prefix, want string) {
 	b.t.Helper()
 	b.until(prefix+" to be confirmed by "+r.addr.String(), func() (bool, string) {
 		r.keepalive()
@@ -238,7 +237,7 @@ func (b *bench) alive(r *router, prefix, want string) {
 }
 
 // state waits for the state of a session.
-func (b *bench) state(at, want string) NeighbourStatus {
+func (b *harness) state(at, want string) NeighbourStatus {
 	b.t.Helper()
 	var got NeighbourStatus
 	b.until(at+" to be "+want, func() (bool, string) {
@@ -253,8 +252,8 @@ func (b *bench) state(at, want string) NeighbourStatus {
 	return got
 }
 
-// down waits until there is no session with the first neighbour, for this reason.
-func (b *bench) down(kind DownKind, text string) {
+// down waits until the first neighbour's session is down for the given reason.
+func (b *harness) down(kind DownKind, text string) {
 	b.t.Helper()
 	b.until("the reason "+text, func() (bool, string) {
 		d := b.Neighbours()[0].LastDown
@@ -262,8 +261,8 @@ func (b *bench) down(kind DownKind, text string) {
 	})
 }
 
-// until polls cond at every change, and every 20 ms for what is no change.
-func (b *bench) until(what string, cond func() (bool, string)) {
+// until evaluates cond at every signalled change, and every 20 ms.
+func (b *harness) until(what string, cond func() (bool, string)) {
 	b.t.Helper()
 	end := time.NewTimer(deadline)
 	defer end.Stop()

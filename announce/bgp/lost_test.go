@@ -10,13 +10,13 @@ import (
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
 )
 
-// Another witness than BGP says that the neighbour is gone: the session ends at
-// once, with that reason, and may come back at once.
+// When an external detector reports a neighbour lost, the session ends immediately with that reason, and can
+// re-establish without delay.
 func TestLostEndsSession(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	b := start(t, "192.0.2.10/32", r.neighbour())
 	b.put("192.0.2.10/32", announce.Attrs{})
-	b.Lost(r.addr, "nobody is there yet") // without a session nothing happens
+	b.Lost(r.addr, "nobody is there yet") // a no-op without a session
 	for i := range 3 {
 		b.join(r)
 		r.update()

@@ -15,12 +15,12 @@ import (
 	"rhid/announce/bgp/internal/codec"
 )
 
-// attribute is one path attribute on the wire.
+// attribute encodes one path attribute.
 func attribute(flags, kind byte, value ...byte) []byte {
 	return append([]byte{flags | codec.FlagExtLength, kind, byte(len(value) >> 8), byte(len(value))}, value...)
 }
 
-// updateOf is an UPDATE that announces 192.0.2.10/32 with good attributes and more.
+// updateOf returns an UPDATE for 192.0.2.10/32 with valid attributes, followed by more.
 func updateOf(more ...byte) []byte { return updateFrom(routeASN, 127, more) }
 
 func updateFrom(asn uint16, net byte, more []byte) []byte {
@@ -32,7 +32,7 @@ func updateFrom(asn uint16, net byte, more []byte) []byte {
 	return codec.Pack(codec.MsgUpdate, body)
 }
 
-// hostile are messages that end a process with GoBGP v3 in it, or nearly.
+// hostile returns messages that crash, or nearly crash, GoBGP v3.
 func hostile() map[string][]byte {
 	return map[string][]byte{
 		"Tunnel Encapsulation, SR policy with an empty segment": updateOf(attribute(0xc0, 23, 0, 15, 0, 9, 128, 0, 6, 0, 1, 0, 0, 0, 0)...),
@@ -53,8 +53,8 @@ func hostile() map[string][]byte {
 	}
 }
 
-// witnessed runs f beside a session that must not notice anything.
-func witnessed(t *testing.T, f func(b *bench, evil *router)) {
+// withBystander runs f alongside a second session, which must be unaffected.
+func withBystander(t *testing.T, f func(b *harness, evil *router)) {
 	t.Helper()
 	evil, good := newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", routeASN)
 	evil.in = nil
@@ -62,7 +62,7 @@ func witnessed(t *testing.T, f func(b *bench, evil *router)) {
 	b.join(good)
 	since := b.state("127.0.1.2", stateEstablished).Since
 	done := make(chan struct{})
-	go func() { // the long forms last longer than the hold time
+	go func() { // long runs outlast the hold time
 		for {
 			select {
 			case <-done:
@@ -82,30 +82,30 @@ func witnessed(t *testing.T, f func(b *bench, evil *router)) {
 	}
 }
 
-// A message that would end the process ends at most the session of who sent it.
+// A hostile message ends at most its sender's session.
 func TestHostileMessages(t *testing.T) {
-	witnessed(t, func(b *bench, evil *router) {
+	withBystander(t, func(b *harness, evil *router) {
 		for name, raw := range hostile() {
 			b.join(evil)
-			evil.shout(raw)
+			evil.writeRaw(raw)
 			evil.cut()
 			evil.forget()
-			b.raw(evil, raw) // in the place of the OPEN
+			b.raw(evil, raw) // instead of the OPEN
 			b.raw(evil, append(codec.OpenMessage{ASN: routeASN, Hold: 90, ID: [4]byte{1}, FourOctet: true}.Pack(), raw...))
 			t.Log(name)
 		}
 	})
 }
 
-// shout writes bytes to the speaker, whatever becomes of them.
-func (r *router) shout(raw []byte) {
+// writeRaw writes bytes to the speaker and ignores errors.
+func (r *router) writeRaw(raw []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, _ = r.conn.Write(raw)
 }
 
-// raw dials the speaker, writes bytes, and waits for the end.
-func (b *bench) raw(r *router, raw []byte) {
+// raw dials the speaker, writes bytes, and waits until the connection closes.
+func (b *harness) raw(r *router, raw []byte) {
 	b.t.Helper()
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: r.addr.AsSlice()}}
 	c, err := d.Dial("tcp", b.addr.String())
@@ -119,7 +119,7 @@ func (b *bench) raw(r *router, raw []byte) {
 	_ = c.Close()
 }
 
-// malformed are attributes of all types with contents that nobody wants.
+// malformed returns attributes of every type with invalid contents.
 func malformed(random *rand.Rand) (out [][]byte) {
 	for kind := range 256 {
 		for _, n := range []int{0, 1, 3, 5, 7, 40} {
@@ -133,9 +133,7 @@ func malformed(random *rand.Rand) (out [][]byte) {
 	return out
 }
 
-// Each attribute with each kind of malformed contents, and messages that were
-// changed at random: no end of the process, no other session touched, no memory
-// kept.
+// Malformed attributes and randomly mutated messages must not crash the process, affect another session or leak memory.
 func TestMutatedMessages(t *testing.T) {
 	const seed = 11
 	messages := uint64(10_000)
@@ -151,7 +149,7 @@ func TestMutatedMessages(t *testing.T) {
 		seeds = append(seeds, updateOf(a...))
 	}
 	mutate := func(raw []byte) []byte {
-		from, to := 23, len(raw)-5 // the attributes, whose faults end no session
+		from, to := 23, len(raw)-5 // the attributes, where errors do not reset the session
 		if to <= from || random.IntN(256) == 0 {
 			from, to = 0, len(raw)
 		}
@@ -160,7 +158,7 @@ func TestMutatedMessages(t *testing.T) {
 		}
 		return raw
 	}
-	witnessed(t, func(b *bench, evil *router) {
+	withBystander(t, func(b *harness, evil *router) {
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
@@ -169,7 +167,7 @@ func TestMutatedMessages(t *testing.T) {
 			raw, n := slices.Clone(seeds[done%uint64(len(seeds))]), uint64(1)
 			if done >= uint64(len(seeds)) {
 				raw = mutate(raw)
-				for ; n < 32; n++ { // of which those after the end of the session do not count
+				for ; n < 32; n++ { // those after a session reset do not count
 					raw = append(raw, mutate(slices.Clone(seeds[random.IntN(len(seeds))]))...)
 				}
 			}
@@ -181,8 +179,8 @@ func TestMutatedMessages(t *testing.T) {
 				sessions++
 			}
 			heard, now := b.Neighbours()[0].MessagesIn, uint64(0)
-			evil.shout(raw)
-			// A length that was changed may have the speaker wait for more.
+			evil.writeRaw(raw)
+			// A mutated length may leave the speaker waiting for more data.
 			for end := time.Now().Add(5 * time.Millisecond); !evil.over() && now < n; runtime.Gosched() {
 				if more := b.Neighbours()[0].MessagesIn - heard; more > now {
 					now, end = more, time.Now().Add(5*time.Millisecond)
@@ -206,7 +204,7 @@ func TestMutatedMessages(t *testing.T) {
 	})
 }
 
-// over says whether the speaker has ended the connection.
+// over reports whether the speaker has closed the connection.
 func (r *router) over() bool {
 	select {
 	case <-r.closed():

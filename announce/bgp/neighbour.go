@@ -18,10 +18,10 @@ const (
 )
 
 const (
-	// lastingSession is the uptime after which a session counts as stable, and is redialled without backoff if lost.
-	lastingSession = 5 * time.Second
-	firstPause     = 200 * time.Millisecond
-	longestPause   = time.Second
+	// stableUptime is the uptime after which a session counts as stable, and is redialled without backoff if lost.
+	stableUptime = 5 * time.Second
+	firstPause   = 200 * time.Millisecond
+	longestPause = time.Second
 )
 
 func newNeighbour(conf Neighbour, asn uint32) *neighbour {
@@ -63,7 +63,7 @@ func (n *neighbour) state() string {
 // messages.
 func (n *neighbour) failingSince(now time.Time) time.Time {
 	deaf := n.brief || n.down != nil && n.down.known
-	if !n.established() || n.brief && now.Sub(n.up) <= lastingSession || n.quiet && deaf {
+	if !n.established() || n.brief && now.Sub(n.up) <= stableUptime || n.quiet && deaf {
 		return n.failing
 	}
 	return time.Time{}
@@ -89,7 +89,7 @@ func (n *neighbour) sessionDown(now time.Time, d Down) {
 	if d.Kind == DownReceived { // a neighbour that sent a NOTIFICATION has dropped the routes
 		clear(n.adjOut.Routes)
 	}
-	if n.brief = n.quiet || now.Sub(n.up) <= lastingSession; !n.brief {
+	if n.brief = n.quiet || now.Sub(n.up) <= stableUptime; !n.brief {
 		n.attempts, n.failing, n.down = 0, now, nil
 	}
 	n.up, n.since, n.open, n.received, n.bmpView = time.Time{}, now, codec.OpenMessage{}, receivedCount{}, nil

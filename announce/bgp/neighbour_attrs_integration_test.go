@@ -14,8 +14,8 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// towardsRoute looks different to each of routerNeighbours: the first has it
-// as it is, the second not at all, the third with attributes of its own.
+// towardsRoute differs for each of routerNeighbours: the first gets it unchanged, the second not at all, and the
+// third with its own attributes.
 func towardsRoute(prefix string) announce.Route {
 	return announce.Route{
 		Prefix: netip.MustParsePrefix(prefix),
@@ -30,8 +30,8 @@ func towardsRoute(prefix string) announce.Route {
 	}
 }
 
-// What differs between neighbours, as FRR has it; and a change of it.
-func TestFRRTowards(t *testing.T) {
+// FRR receives the per-neighbour attributes, and later changes to them.
+func TestFRRPerNeighbourAttributes(t *testing.T) {
 	if !inside(t) {
 		return
 	}
@@ -64,8 +64,7 @@ func TestFRRTowards(t *testing.T) {
 	})
 }
 
-// A new password on a running session: the others are not touched, and the
-// route is away for no longer than a reconnect takes.
+// Changing a session's password leaves the other sessions alone, and loses the route only for the reconnection.
 func TestFRRNewPassword(t *testing.T) {
 	if !inside(t) {
 		return
@@ -90,7 +89,7 @@ func TestFRRNewPassword(t *testing.T) {
 			got := b.state("192.0.2.254", stateEstablished).Since
 			return got.After(was), fmt.Sprint("established ", got)
 		})
-		b.until("the route to be back", func() (bool, string) { // FRR takes no new session before it has dropped what the old one told
+		b.until("the route to be back", func() (bool, string) { // FRR drops the old session's routes before it accepts a new one
 			got := routesText(f.paths(vip4))
 			return strings.Contains(got, "from 192.0.2.1 "), got
 		})

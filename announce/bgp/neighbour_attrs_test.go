@@ -7,8 +7,7 @@ import (
 	"rhid/announce"
 )
 
-// Each neighbour gets the attributes meant for it, all of them replaced, and
-// one that is not to be told gets nothing.
+// Each neighbour gets its own complete set of attributes, and an excluded one gets nothing.
 func TestPerNeighbourAttributes(t *testing.T) {
 	plain, other, inner := newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", routeASN), newRouter(t, "127.0.1.3", ourASN)
 	b := start(t, "192.0.2.10/32 2001:db8::10/128", plain.neighbour(), other.neighbour(), inner.neighbour())

@@ -20,11 +20,10 @@ import (
 const (
 	ourASN   = 65010
 	routeASN = 65000
-	deadline = time.Minute // of everything a test waits for
+	deadline = time.Minute // bounds every wait
 )
 
-// router is a small BGP peer that does only what a test tells it to: it sends
-// no keepalive by itself, and can stop reading.
+// router is a scripted BGP peer. It sends no keepalives by itself, and can stop reading.
 type router struct {
 	t       testing.TB
 	addr    netip.Addr
@@ -37,9 +36,9 @@ type router struct {
 
 	mu   sync.Mutex
 	conn net.Conn
-	gate sync.Mutex // held: the router does not read
+	gate sync.Mutex // while held, the router does not read
 	in   chan *bgp.BGPMessage
-	gone chan struct{} // closed when the present connection ended
+	gone chan struct{} // closed when the current connection ends
 }
 
 func newRouter(t testing.TB, addr string, asn uint32) *router {
@@ -52,7 +51,7 @@ func newRouter(t testing.TB, addr string, asn uint32) *router {
 	return r
 }
 
-// neighbour is the router as the speaker's passive neighbour.
+// neighbour returns the speaker's settings for this router, as a passive neighbour.
 func (r *router) neighbour() Neighbour {
 	return Neighbour{Address: r.addr, ASN: r.asn, Passive: true, Hold: 90 * time.Second, IPv4: true, IPv6: true}
 }
@@ -87,7 +86,7 @@ func (r *router) connect(to netip.AddrPort) {
 	}
 }
 
-// hello is the router's OPEN.
+// hello returns the router's OPEN.
 func (r *router) hello() *bgp.BGPMessage {
 	as := uint16(bgp.AS_TRANS)
 	if r.asn < 65536 {
@@ -97,7 +96,7 @@ func (r *router) hello() *bgp.BGPMessage {
 	return bgp.NewBGPOpenMessage(as, r.hold, id, []bgp.OptionParameterInterface{bgp.NewOptionParameterCapability(r.caps)})
 }
 
-// open brings a connection to Established and begins to read it.
+// open brings a connection to Established and starts reading from it.
 func (r *router) open(c net.Conn, within time.Duration) error {
 	_ = c.SetDeadline(time.Now().Add(within))
 	if err := write(c, r.hello()); err != nil {
@@ -150,7 +149,7 @@ func (r *router) read(c net.Conn, gone chan struct{}) {
 	}
 }
 
-// cut ends the connection without a word.
+// cut closes the connection without a NOTIFICATION.
 func (r *router) cut() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -159,7 +158,7 @@ func (r *router) cut() {
 	}
 }
 
-// forget drops what was received in a connection that has ended.
+// forget discards the messages received on an earlier connection.
 func (r *router) forget() {
 	<-r.closed()
 	for len(r.in) > 0 {
@@ -167,7 +166,7 @@ func (r *router) forget() {
 	}
 }
 
-// closed is closed when the speaker ended the present connection.
+// closed returns a channel that is closed when the speaker ends the current connection.
 func (r *router) closed() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -185,7 +184,7 @@ func (r *router) send(m *bgp.BGPMessage) {
 
 func (r *router) keepalive() { r.t.Helper(); r.send(bgp.NewBGPKeepAliveMessage()) }
 
-// next is the next message that is no keepalive.
+// next returns the next message other than a keepalive.
 func (r *router) next() *bgp.BGPMessage {
 	r.t.Helper()
 	select {
@@ -197,7 +196,7 @@ func (r *router) next() *bgp.BGPMessage {
 	}
 }
 
-// update is the next message, which must be an UPDATE, in readable form.
+// update returns the next message, which must be an UPDATE, as text.
 func (r *router) update() string {
 	r.t.Helper()
 	m := r.next()
@@ -208,7 +207,7 @@ func (r *router) update() string {
 	return describe(u)
 }
 
-// wants fails when the next message is not this UPDATE.
+// wants fails unless the next message is this UPDATE.
 func (r *router) wants(text string) {
 	r.t.Helper()
 	if got := r.update(); got != text {
@@ -216,13 +215,13 @@ func (r *router) wants(text string) {
 	}
 }
 
-// attributes are those of a router's route.
+// attributes returns the path attributes of a route from the router.
 func attributes(hop string, path ...uint32) []bgp.PathAttributeInterface {
 	return []bgp.PathAttributeInterface{bgp.NewPathAttributeOrigin(0), bgp.NewPathAttributeNextHop(hop),
 		bgp.NewPathAttributeAsPath([]bgp.AsPathParamInterface{bgp.NewAs4PathParam(bgp.BGP_ASPATH_ATTR_TYPE_SEQ, path)})}
 }
 
-// quiet fails when a message other than keepalives was received.
+// quiet fails if any message other than a keepalive was received.
 func (r *router) quiet() {
 	r.t.Helper()
 	select {

@@ -9,9 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A route has a place at the neighbours of its family, and nowhere else is it
-// missing; but where nobody takes its family, that must be seen.
-func TestPlacesAreOfTheFamily(t *testing.T) {
+// A route has places only at neighbours of its family. If no neighbour has that family, it must be reported as missing.
+func TestPlacesMatchAddressFamily(t *testing.T) {
 	peer := func(address string, v4, v6 bool) *neighbour {
 		return newNeighbour(Neighbour{Address: netip.MustParseAddr(address), ASN: routeASN, IPv4: v4, IPv6: v6}, ourASN)
 	}
@@ -20,7 +19,7 @@ func TestPlacesAreOfTheFamily(t *testing.T) {
 		name       string
 		neighbours []*neighbour
 		prefix     string
-		want       map[string]string // why by place
+		want       map[string]string // reason by place
 	}{
 		{"IPv4", []*neighbour{four, six}, "192.0.2.10/32", map[string]string{"192.0.2.1": "session not established: active"}},
 		{"IPv6", []*neighbour{four, six}, "2001:db8:ff::10/128", map[string]string{"2001:db8::1": "session not established: active"}},

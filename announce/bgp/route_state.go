@@ -32,7 +32,7 @@ func (s *Speaker) exportFilter(n *neighbour, p netip.Prefix) string {
 	switch {
 	case !s.seen.watched.allowed[p]:
 		return "rejected by the export filter: not a configured VIP"
-	case !n.conf.takes(v4):
+	case !n.conf.hasFamily(v4):
 		return "family " + familyName(v4) + " not configured"
 	case !v4 && n.conf.Address.Is4() && !n.conf.NextHop6.IsValid():
 		return "no IPv6 next hop on an IPv4 session: set next_hop6"
@@ -82,10 +82,10 @@ func (n *neighbour) unwantedPlace(p netip.Prefix) announce.Place {
 }
 
 // takes reports whether the family is configured for n.
-func (n Neighbour) takes(v4 bool) bool { return v4 && n.IPv4 || !v4 && n.IPv6 }
+func (n Neighbour) hasFamily(v4 bool) bool { return v4 && n.IPv4 || !v4 && n.IPv6 }
 
 func (n *neighbour) negotiated(v4 bool) bool {
-	return n.conf.takes(v4) && (v4 && n.open.V4 || !v4 && n.open.V6)
+	return n.conf.hasFamily(v4) && (v4 && n.open.V4 || !v4 && n.open.V6)
 }
 
 func familyName(v4 bool) string {

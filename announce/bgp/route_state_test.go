@@ -18,9 +18,9 @@ import (
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
 )
 
-// While an UPDATE waits for a router that takes nothing, no host hears that its route is
-// out, and takes the address away, or that it is there, and the other holder leaves. Nor
-// is a route lost for a moment when the router asks for it again.
+// While an UPDATE is queued for a stalled router, the route must be reported neither as gone, which would remove
+// the address, nor as present, which would let the previous active node withdraw. A route refresh must not make
+// the route appear lost.
 func TestRouteStateAccountsForQueuedUpdates(t *testing.T) {
 	p := netip.MustParsePrefix("192.0.2.10/32")
 	n := newNeighbour(Neighbour{Address: netip.MustParseAddr("192.0.2.1"), IPv4: true}, ourASN)
@@ -64,7 +64,7 @@ func TestRouteStateAccountsForQueuedUpdates(t *testing.T) {
 	}
 }
 
-// Whatever happens in whatever order, routers have in the end what Read says of them.
+// After any sequence of operations, the routers' tables converge to what Read reports.
 func TestReportedStateMatchesRouters(t *testing.T) {
 	routers := []*router{newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", routeASN)}
 	b := start(t, "192.0.2.0/32 192.0.2.1/32 192.0.2.2/32 192.0.2.3/32 192.0.2.4/32", routers[0].neighbour(), routers[1].neighbour())
@@ -80,7 +80,7 @@ func TestReportedStateMatchesRouters(t *testing.T) {
 			case 0:
 				if r.cut(); random.IntN(2) == 0 {
 					st.Neighbours = slices.Clone(st.Neighbours)
-					st.Neighbours[i].MaxPrefixes++ // another session
+					st.Neighbours[i].MaxPrefixes++ // resets the session
 					err = b.Configure(t.Context(), st)
 				}
 				r.forget()
@@ -108,7 +108,7 @@ func TestReportedStateMatchesRouters(t *testing.T) {
 		}
 		for i, r := range routers {
 			b.until(r.addr.String()+" to have what Read says", func() (bool, string) {
-				said := b.saidOf(r)
+				said := b.reportedRoutes(r)
 				r.take(has[i])
 				return maps.Equal(said, has[i]), fmt.Sprintf("%v, and Read says %v", has[i], said)
 			})
@@ -116,8 +116,8 @@ func TestReportedStateMatchesRouters(t *testing.T) {
 	}
 }
 
-// saidOf is what Read says of the routes that a router has, or may have.
-func (b *bench) saidOf(r *router) map[string]string {
+// reportedRoutes returns the routes that r has, or may have, according to Read.
+func (b *harness) reportedRoutes(r *router) map[string]string {
 	seen, _ := b.Read(b.t.Context())
 	said := map[string]string{}
 	for p, s := range seen {
@@ -130,7 +130,7 @@ func (b *bench) saidOf(r *router) map[string]string {
 	return said
 }
 
-// take takes what was received into the router's table.
+// take applies the received UPDATEs to table.
 func (r *router) take(table map[string]string) {
 	for len(r.in) > 0 {
 		if u, ok := (<-r.in).Body.(*bgp.BGPUpdate); ok {

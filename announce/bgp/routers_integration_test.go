@@ -66,7 +66,7 @@ protocol bgp far from lb { source address 10.99.0.254; neighbor 10.99.0.1 as 650
 protocol bgp ll from lb { neighbor fe80::1%r0 as 65010; }
 `
 
-// path is what FRR says of one path of a prefix.
+// path is one path of a prefix in FRR's JSON output.
 type path struct {
 	ASPath struct {
 		String string `json:"string"`
@@ -126,7 +126,7 @@ func (f *frr) killBGP() {
 	_ = f.bgpd.Wait()
 }
 
-// paths asks FRR for the paths of a prefix; nil also while bgpd does not answer.
+// paths queries FRR for the paths of a prefix. It also returns nil if bgpd does not respond.
 func (f *frr) paths(prefix string) (out []path) {
 	family := "ipv4"
 	if strings.Contains(prefix, ":") {
@@ -139,12 +139,12 @@ func (f *frr) paths(prefix string) (out []path) {
 	var answer struct {
 		Paths []path `json:"paths"`
 	}
-	_ = json.Unmarshal(b, &answer) // no such prefix: {} or a sentence
+	_ = json.Unmarshal(b, &answer) // an unknown prefix yields {} or plain text
 	return answer.Paths
 }
 
-// has waits until FRR has exactly these paths of a prefix, as far as they are given.
-func (f *frr) has(b *bench, prefix string, want ...string) {
+// has waits until FRR has exactly these paths for a prefix, comparing only the given part of each.
+func (f *frr) has(b *harness, prefix string, want ...string) {
 	f.t.Helper()
 	begin := time.Now()
 	b.until("FRR to have "+strings.Join(want, ", "), func() (bool, string) {
@@ -170,23 +170,22 @@ func routesText(paths []path) string {
 	return strings.Join(lines, "\n")
 }
 
-func putBoth(b *bench) {
+func putBoth(b *harness) {
 	a := announce.Attrs{Metric: 200, Prepend: 1, Communities: []uint32{65010<<16 | 7},
 		LargeCommunities: []announce.LargeCommunity{{Global: ourASN, Local1: 3, Local2: 1}}}
 	b.put(vip4, a)
 	b.put(vip6, a)
 }
 
-func established(b *bench) {
+func established(b *harness) {
 	b.t.Helper()
 	for _, n := range routerNeighbours() {
 		b.state(n.Address.String(), stateEstablished)
 	}
 }
 
-// backSoon waits until a router that is being started has its three sessions, and
-// says if that took too long.
-func backSoon(b *bench, h *host) (misses []string) {
+// awaitSessions waits until a starting router has its three sessions, and reports any that took too long.
+func awaitSessions(b *harness, h *host) (misses []string) {
 	b.t.Helper()
 	begin := h.listening(b)
 	established(b)
@@ -227,11 +226,11 @@ func TestFRR(t *testing.T) {
 		b.place(vip6, "192.0.2.254", "pending", "session not established")
 		b.place(vip6, "2001:db8:1::254", "pending", "session not established")
 		f.startBGP()
-		return backSoon(b, f.host)
+		return awaitSessions(b, f.host)
 	})
 	f.has(b, vip6, "med 200", "med 200")
 
-	// Reload: a password is taken off one session; the others stay.
+	// A reload removes one session's password; the other sessions stay up.
 	since := b.state("2001:db8:1::254", stateEstablished).Since
 	st := routerSettings()
 	st.Neighbours[0].Password = ""
@@ -271,9 +270,8 @@ func (f *frr) vty(commands ...string) string {
 	return run(f.t, "vtysh", args...)
 }
 
-// A withdraw that the router never reads: known to be unconfirmed, first
-// because nothing was heard, then because the session ended, until the router
-// is back.
+// A withdrawal that the router never reads stays unconfirmed until the router returns: first for lack of a reply,
+// then because the session has ended.
 func TestFRRLosesWithdraw(t *testing.T) {
 	if !inside(t) {
 		return
@@ -299,8 +297,7 @@ func TestFRRLosesWithdraw(t *testing.T) {
 	f.has(b, vip4)
 }
 
-// speakerMain is a speaker in a process of its own that announces until it is
-// killed.
+// speakerMain runs a speaker in a child process, which announces until it is killed.
 func speakerMain() error {
 	s, err := Start(context.Background(), complete(routerSettings()), discard())
 	if err != nil {
@@ -317,7 +314,7 @@ func TestFRRKillSpeaker(t *testing.T) {
 		return
 	}
 	f := startFRR(t)
-	b := &bench{t: t, Speaker: &Speaker{}} // only for its patience
+	b := &harness{t: t, Speaker: &Speaker{}} // only for its wait helpers
 	lab.Measure(t, func() (misses []string) {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), speakerEnv+"=1")
@@ -352,7 +349,7 @@ func TestBIRD(t *testing.T) {
 	}
 	show := func(prefix string) string {
 		out, err := exec.Command("birdc", "-s", sock, "show", "route", prefix, "all").CombinedOutput()
-		return fmt.Sprint(string(out), err) // no such route is an error of birdc
+		return fmt.Sprint(string(out), err) // birdc fails for an unknown route
 	}
 	bird := start()
 	st := routerSettings()
@@ -390,6 +387,6 @@ func TestBIRD(t *testing.T) {
 		b.place(vip6, "192.0.2.254", "pending", "session not established")
 		b.place(vip6, "2001:db8:1::254", "pending", "session not established")
 		bird = start()
-		return backSoon(b, h)
+		return awaitSessions(b, h)
 	})
 }

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	setupPatience   = 3 * time.Second // initial timeout for the reply to an OPEN
-	longestPatience = 30 * time.Second
-	turnMost        = time.Second // longest wait for an earlier connection, which may be stalled
-	refreshEvery    = time.Second // rate limit per family: each refresh resends the whole table
-	ackFast         = 200 * time.Microsecond
+	initialSetupTimeout = 3 * time.Second // initial timeout for the reply to an OPEN
+	maxSetupTimeout     = 30 * time.Second
+	maxCollisionWait    = time.Second // longest wait for an earlier connection, which may be stalled
+	refreshEvery        = time.Second // rate limit per family: each refresh resends the whole table
+	ackFast             = 200 * time.Microsecond
 )
 
 func (x *session) serve() {
@@ -81,7 +81,7 @@ func (x *session) turn() bool {
 	x.s.mu.Lock()
 	first := slices.Clone(x.n.conns[:max(0, slices.Index(x.n.conns, x))])
 	x.s.mu.Unlock()
-	late := time.After(turnMost)
+	late := time.After(maxCollisionWait)
 	for _, o := range first {
 		if o.dialled == x.dialled {
 			continue
@@ -105,7 +105,7 @@ func (x *session) turn() bool {
 func (x *session) setupTimeout() time.Duration {
 	x.s.mu.Lock()
 	defer x.s.mu.Unlock()
-	return min(setupPatience<<min(x.n.attempts, 4), longestPatience)
+	return min(initialSetupTimeout<<min(x.n.attempts, 4), maxSetupTimeout)
 }
 
 func (s *Speaker) ownOpen(n Neighbour) codec.OpenMessage {

@@ -14,8 +14,8 @@ import (
 	"rhid/announce/bgp/internal/diagnose"
 )
 
-// noteTime is the time allowed to deliver a NOTIFICATION before the connection closes.
-const noteTime = 200 * time.Millisecond
+// notificationTimeout is the time allowed to deliver a NOTIFICATION before the connection closes.
+const notificationTimeout = 200 * time.Millisecond
 
 func (s *Speaker) sessionUp(x *session) {
 	s.mu.Lock()
@@ -63,8 +63,8 @@ func (x *session) notifyAndClose(note *codec.Notification) {
 	if note == nil {
 		return
 	}
-	_ = x.conn.SetDeadline(time.Now().Add(noteTime))
-	late := time.AfterFunc(noteTime, func() { _ = x.conn.Close() }) // the setup may set another deadline meanwhile
+	_ = x.conn.SetDeadline(time.Now().Add(notificationTimeout))
+	late := time.AfterFunc(notificationTimeout, func() { _ = x.conn.Close() }) // the setup may set another deadline meanwhile
 	defer late.Stop()
 	x.writeMu.Lock() // the deadline releases a blocked writer
 	_, err := x.conn.Write(codec.Pack(codec.MsgNotification, append([]byte{note.Code, note.Subcode}, note.Data...)))

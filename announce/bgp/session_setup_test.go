@@ -13,8 +13,7 @@ import (
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
 )
 
-// A router that forgot its connections, such as after a crash during their setup, is
-// let in at once.
+// A router that abandoned its connections, such as by crashing during setup, can reconnect immediately.
 func TestHungConnectionsDoNotBlockSetup(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	b := start(t, "192.0.2.10/32", r.neighbour())
@@ -23,13 +22,13 @@ func TestHungConnectionsDoNotBlockSetup(t *testing.T) {
 	}
 	began := time.Now()
 	b.join(r)
-	if took := time.Since(began); took >= setupPatience {
+	if took := time.Since(began); took >= initialSetupTimeout {
 		t.Errorf("the session came after %v", took)
 	}
 }
 
-// A connection of a router's that says nothing keeps this host from no dialling.
-func TestSilentConnectionStopsNoDialling(t *testing.T) {
+// An idle inbound connection does not stop this host from dialling.
+func TestIdleConnectionDoesNotStopDialling(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	n := r.neighbour()
 	n.Passive, n.Port = false, freePort(t)
@@ -50,14 +49,14 @@ func TestSilentConnectionStopsNoDialling(t *testing.T) {
 	if err := r.open(c, deadline); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took >= setupPatience {
+	if took := time.Since(began); took >= initialSetupTimeout {
 		t.Errorf("the session came after %v", took)
 	}
 }
 
-// A router that gets an OPEN on both connections, because both sides dialled, may end
-// the one that is a session here already, and nobody serves until the next attempt.
-func TestBothDialAndOneSpeaks(t *testing.T) {
+// In a connection collision, only one connection may get an OPEN. Otherwise the router might close the one that is
+// already established here, leaving no session until the next retry.
+func TestCollisionSendsOneOpen(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	l, err := net.Listen("tcp", "127.0.1.1:0")
 	if err != nil {
@@ -82,12 +81,11 @@ func TestBothDialAndOneSpeaks(t *testing.T) {
 	}
 }
 
-// What a router said of a prefix before that was a VIP is asked for, or another
-// host's route for a new VIP would not be seen.
+// A new VIP triggers a route refresh. Otherwise another node's route for it, received and discarded earlier, would be missed.
 func TestNewVIPRequestsRouteRefresh(t *testing.T) {
 	b, r := joined(t, "192.0.2.10/32")
 	st := b.set
-	if err := b.Configure(t.Context(), st); err != nil { // nothing new
+	if err := b.Configure(t.Context(), st); err != nil { // no new VIP
 		t.Fatal(err)
 	}
 	st.Allowed = append(st.Allowed, netip.MustParsePrefix("192.0.2.11/32"))
@@ -110,10 +108,9 @@ func TestNewVIPRequestsRouteRefresh(t *testing.T) {
 	b.place("192.0.2.11/32", "127.0.1.1", "present", "")
 }
 
-// A router that asks for everything without end gets it once a second, its session
-// stays, and the other one's withdraws go out.
+// Continuous refresh requests are answered once a second. The session stays up, and withdrawals still reach the other router.
 func TestRefreshFlood(t *testing.T) {
-	witnessed(t, func(b *bench, evil *router) {
+	withBystander(t, func(b *harness, evil *router) {
 		b.put("192.0.2.10/32", announce.Attrs{})
 		b.join(evil)
 		since := b.state("127.0.1.1", stateEstablished).Since
@@ -133,7 +130,7 @@ func TestRefreshFlood(t *testing.T) {
 	})
 }
 
-// A router that asked for its routes often and then restarts is let in at once.
+// A router that restarts after many refresh requests can reconnect immediately.
 func TestRestartAfterRefreshes(t *testing.T) {
 	b, r := joined(t, "192.0.2.10/32")
 	for range 30 {
@@ -142,12 +139,12 @@ func TestRestartAfterRefreshes(t *testing.T) {
 	began := time.Now()
 	r.cut()
 	b.join(r)
-	if took := time.Since(began); took >= setupPatience {
+	if took := time.Since(began); took >= initialSetupTimeout {
 		t.Errorf("the session came after %v", took)
 	}
 }
 
-// A neighbour at an address of this host, and nobody but rhid listens there.
+// The neighbour's address is local, and the only listener there is rhid itself.
 func TestSessionWithItself(t *testing.T) {
 	port := freePort(t)
 	n := Neighbour{Address: netip.MustParseAddr("127.0.0.1"), ASN: routeASN, Port: port, IPv4: true}

@@ -16,7 +16,7 @@ import (
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
 )
 
-// The speaker dials, the router comes and goes. No Idle state delays the next session.
+// The speaker redials a router that restarts repeatedly, without an Idle delay.
 func TestReconnect(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	port := freePort(t)
@@ -68,7 +68,7 @@ func TestReconnect(t *testing.T) {
 	}
 }
 
-// A router that dials is let in at once after each loss.
+// A router's connection is accepted immediately after each session loss.
 func TestAcceptAfterLoss(t *testing.T) {
 	b, r := joined(t, "192.0.2.10/32")
 	for i := range 3 {
@@ -81,9 +81,8 @@ func TestAcceptAfterLoss(t *testing.T) {
 	}
 }
 
-// A connection that ends while its session is being set up, as one of two that
-// collide does, does not hold up the next.
-func TestSetupAfterOneCutShort(t *testing.T) {
+// A connection that ends during setup, such as the loser of a collision, does not delay the next.
+func TestSetupAfterInterruptedSetup(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	b := start(t, "192.0.2.10/32", r.neighbour())
 	for i := range 100 {
@@ -91,7 +90,7 @@ func TestSetupAfterOneCutShort(t *testing.T) {
 		if err := write(c, r.hello()); err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(time.Duration(i%10) * 200 * time.Microsecond) // this deep into the setup
+		<-time.After(time.Duration(i%10) * 200 * time.Microsecond) // vary the point of interruption
 		_ = c.Close()
 		begin := time.Now()
 		r.connect(b.addr)
@@ -103,8 +102,8 @@ func TestSetupAfterOneCutShort(t *testing.T) {
 	}
 }
 
-// A router that dials twice speaks on one connection only. The other one ends with the
-// setup, and not with a NOTIFICATION seconds later, in the middle of something else.
+// A router that dials twice uses only one connection. The other must close when setup completes, not with a
+// NOTIFICATION seconds later.
 func TestSilentConnectionEndsWithTheSetup(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	b := start(t, "192.0.2.10/32", r.neighbour())
@@ -113,7 +112,7 @@ func TestSilentConnectionEndsWithTheSetup(t *testing.T) {
 		t.Fatalf("this host's OPEN: %v", err)
 	}
 	r.connect(b.addr)
-	_ = silent.SetReadDeadline(time.Now().Add(setupPatience / 2))
+	_ = silent.SetReadDeadline(time.Now().Add(initialSetupTimeout / 2))
 	if m, err := codec.ReadMessage(silent, make([]byte, codec.MaxMessage)); err != nil || m.Type != codec.MsgNotification {
 		t.Errorf("the silent connection got a message of kind %d (%v), want a NOTIFICATION at once", m.Type, err)
 	}
@@ -140,7 +139,7 @@ func TestDownReasons(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			r := newRouter(t, "127.0.1.1", routeASN)
-			if tt.kind == DownHoldTimer { // the others have time
+			if tt.kind == DownHoldTimer { // the other cases must not hit the hold timer
 				r.hold = 3
 			}
 			b := start(t, "192.0.2.10/32", r.neighbour())
@@ -155,8 +154,7 @@ func TestDownReasons(t *testing.T) {
 	}
 }
 
-// A router that sends its whole table costs nothing, and its session stays; of what
-// concerns VIPs no more is kept than max_prefixes.
+// A full table is discarded and the session stays up. Of the prefixes that overlap VIPs, at most max_prefixes are stored.
 func TestTooManyRoutes(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	n := r.neighbour()
@@ -184,7 +182,7 @@ func TestTooManyRoutes(t *testing.T) {
 	b.until("room again", func() (bool, string) { return len(b.Overlaps()) == 99, fmt.Sprint(len(b.Overlaps())) })
 }
 
-// A router that has another ASN than configured.
+// The router's ASN differs from the configured one.
 func TestSetupFails(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	n := r.neighbour()
@@ -250,7 +248,7 @@ func TestWithdrawIsConfirmed(t *testing.T) {
 
 	announced()
 	heard := b.Neighbours()[0].MessagesIn
-	r.keepalive() // heard before the withdraw: proves nothing
+	r.keepalive() // received before the withdrawal, so it confirms nothing
 	b.until("the keepalive to be counted", func() (bool, string) {
 		got := b.Neighbours()[0].MessagesIn
 		return got > heard, fmt.Sprint(got)
@@ -260,7 +258,7 @@ func TestWithdrawIsConfirmed(t *testing.T) {
 
 	announced()
 	withdrawn()
-	r.cut() // the router has seen the end of the session, but we cannot know that
+	r.cut() // the speaker cannot know that the router saw the session end
 	b.place(vip, "127.0.1.1", "unconfirmed", "session lost (connection lost")
 	b.join(r)
 	b.place(vip, "127.0.1.1", "", "")
@@ -280,7 +278,7 @@ func TestWithdrawIsConfirmed(t *testing.T) {
 	other.update()
 	b.alive(other, vip, "")
 
-	announced() // an announcement takes the place of a withdraw under way
+	announced() // an announcement supersedes a pending withdrawal
 	b.remove(vip)
 	b.put(vip, announce.Attrs{Metric: 9})
 	b.place(vip, "127.0.1.1", "present", "")
@@ -294,7 +292,7 @@ func TestConfigure(t *testing.T) {
 		b.join(r)
 	}
 	b.put("192.0.2.10/32", announce.Attrs{})
-	b.put("192.0.2.11/32", announce.Attrs{Metric: 1}) // so that they do not leave in one UPDATE
+	b.put("192.0.2.11/32", announce.Attrs{Metric: 1}) // differs, to force separate UPDATEs
 	for _, r := range []*router{kept, changed, gone} {
 		r.update()
 		r.update()
@@ -312,7 +310,7 @@ func TestConfigure(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range []*router{changed, gone} {
-		m := r.next() // the withdraw of the VIP that is none any more, unless the end overtakes it
+		m := r.next() // the withdrawal of the removed VIP, unless the session ends first
 		if u, ok := m.Body.(*bgp.BGPUpdate); ok && describe(u) == "-192.0.2.10/32" {
 			m = r.next()
 		}
@@ -329,7 +327,7 @@ func TestConfigure(t *testing.T) {
 		b.place("192.0.2.12/32", r.addr.String(), "present", "")
 	}
 	var got []string
-	for range 3 { // it is asked for what it has of the new VIP while the old one leaves
+	for range 3 { // route refreshes for the new VIP, and the withdrawal of the old one
 		got = append(got, fmt.Sprintf("%T", kept.next().Body))
 	}
 	slices.Sort(got)

@@ -18,7 +18,7 @@ func TestWatched(t *testing.T) {
 	w := watch([]netip.Prefix{netip.MustParsePrefix("10.255.0.10/32"), netip.MustParsePrefix("10.254.0.0/28"),
 		netip.MustParsePrefix("2001:db8::10/128")})
 	for prefix, want := range map[string]bool{
-		"0.0.0.0/0": false, "::/0": false, // everybody has a default route
+		"0.0.0.0/0": false, "::/0": false, // default routes are ignored
 		"0.0.0.0/1": true, "10.0.0.0/8": true, "10.255.0.0/24": true, "10.255.0.10/31": true,
 		"10.255.0.10/32": false, "10.254.0.0/28": false, // allowed ones
 		"10.254.0.0/27": true, "10.254.0.0/29": true, "10.254.0.15/32": true,
@@ -31,8 +31,7 @@ func TestWatched(t *testing.T) {
 	}
 }
 
-// What a router has besides: of a whole table only what has addresses in
-// common with a VIP is kept, and only as long as the router has it.
+// Of a full table, only prefixes that overlap a VIP are stored, and only until the router withdraws them.
 func TestOverlaps(t *testing.T) {
 	b, r := joined(t, "192.0.2.10/32 198.51.100.0/28")
 	attrs := func(path ...uint32) []bgp.PathAttributeInterface {
@@ -83,7 +82,7 @@ func TestOverlaps(t *testing.T) {
 	r.cut()
 }
 
-// A route via 127.0.0.1 is of no use to a BGP daemon on the same host, which cannot say so.
+// A BGP daemon on the same host silently ignores a route via 127.0.0.1, so the status must point that out.
 func TestPeerOnThisHostNeedsANextHop(t *testing.T) {
 	for hop, want := range map[string]string{
 		"":          "a next hop: a loopback address is advertised (set next_hop)",
@@ -107,7 +106,7 @@ func TestPeerOnThisHostNeedsANextHop(t *testing.T) {
 	}
 }
 
-// What a router does not offer is named.
+// The status lists the capabilities that a router lacks.
 func TestMissingCapabilitiesAreReported(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	r.caps = []bgp.ParameterCapabilityInterface{bgp.NewCapMultiProtocol(bgp.RF_IPv4_UC)}

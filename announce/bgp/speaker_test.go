@@ -28,14 +28,14 @@ func TestAttributesOnTheWire(t *testing.T) {
 	b.place("192.0.2.10/32", "127.0.1.1", "present", "")
 	b.place("192.0.2.10/32", "127.0.1.2", "present", "")
 
-	// Other attributes: one UPDATE, no withdraw, and the old ones do not count.
+	// New attributes cause one UPDATE and no withdrawal, and the old attributes no longer count.
 	b.put("192.0.2.10/32", announce.Attrs{Metric: 100})
 	ext.wants("+192.0.2.10/32, path [65010], via 127.0.0.1, med 100")
 	internal.wants("+192.0.2.10/32, path [], via 127.0.0.1, med 100, pref 100")
 	b.place("192.0.2.10/32", "127.0.1.1", "present", "")
 
 	b.remove("192.0.2.10/32")
-	b.remove("192.0.2.10/32") // that there is none is no error
+	b.remove("192.0.2.10/32") // removing a missing route is not an error
 	ext.wants("-192.0.2.10/32")
 	internal.wants("-192.0.2.10/32")
 }
@@ -85,7 +85,7 @@ func TestReadAndSame(t *testing.T) {
 func TestOnlyVIPsAreExported(t *testing.T) {
 	b, r := joined(t, "192.0.2.10/32 192.0.2.11/32")
 	b.put("198.51.100.1/32", announce.Attrs{})
-	b.put("192.0.2.10/31", announce.Attrs{}) // covers VIPs and is none
+	b.put("192.0.2.10/31", announce.Attrs{}) // a supernet of VIPs, but not a VIP
 	b.place("198.51.100.1/32", "127.0.1.1", "pending", "rejected by the export filter")
 	b.put("192.0.2.10/32", announce.Attrs{})
 	r.wants("+192.0.2.10/32, path [65010], via 127.0.0.1, med 0")
@@ -98,7 +98,7 @@ func TestOnlyVIPsAreExported(t *testing.T) {
 	b.place("198.51.100.1/32", "127.0.1.1", "present", "")
 }
 
-func TestNothingReceivedIsSentOn(t *testing.T) {
+func TestReceivedRoutesAreNotPropagated(t *testing.T) {
 	from, to := newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", 65001)
 	b := start(t, "192.0.2.10/32 192.0.2.11/32", from.neighbour(), to.neighbour())
 	b.join(from)
@@ -148,8 +148,7 @@ func TestIPv6(t *testing.T) {
 	without.quiet()
 }
 
-// An IPv4 VIP over an IPv6 session goes out when the router takes IPv6 next
-// hops for it (RFC 8950), in this session.
+// An IPv4 VIP is sent over an IPv6 session only if that session negotiated IPv6 next hops (RFC 8950).
 func TestIPv4OverIPv6NextHop(t *testing.T) {
 	r := newRouter(t, "::1", routeASN)
 	plain := r.caps
@@ -166,7 +165,7 @@ func TestIPv4OverIPv6NextHop(t *testing.T) {
 		bgp.NewCapExtendedNexthopTuple(bgp.RF_IPv4_UC, bgp.AFI_IP6)}))
 	r.cut()
 	b.join(r)
-	for got := ""; got != "+192.0.2.10/32 via ::1, path [65010], med 7"; { // IPv6 before, and once more with it
+	for got := ""; got != "+192.0.2.10/32 via ::1, path [65010], med 7"; { // skip the UPDATEs for IPv6
 		got = r.update()
 	}
 	b.place("192.0.2.10/32", "::1", "present", "")

@@ -57,7 +57,7 @@ func (n *neighbour) status(now time.Time, vips map[bool]bool) NeighbourStatus {
 		switch {
 		case n.negotiated(v4):
 			st.Families = append(st.Families, familyName(v4))
-		case n.conf.takes(v4) && vips[v4]:
+		case n.conf.hasFamily(v4) && vips[v4]:
 			st.Missing = append(st.Missing, familyName(v4))
 			st.Lacks = append(st.Lacks, "family "+familyName(v4))
 		}

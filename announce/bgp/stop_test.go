@@ -13,7 +13,7 @@ import (
 	"rhid/announce"
 )
 
-func TestStopWithdrawsThenSaysWhy(t *testing.T) {
+func TestStopWithdrawsThenSendsCease(t *testing.T) {
 	b, r := joined(t, "192.0.2.10/32")
 	b.put("192.0.2.10/32", announce.Attrs{})
 	r.update()
@@ -37,8 +37,7 @@ func TestStopWithdrawsThenSaysWhy(t *testing.T) {
 	}
 }
 
-// A router that reads nothing holds nobody up, and the other one gets its
-// withdraws and its text.
+// A router that stops reading does not block Stop, and the other router gets its withdrawals and the shutdown communication.
 func TestStopWithBlackHole(t *testing.T) {
 	r, healthy := newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", routeASN)
 	r.segment, r.hold = 536, 30
@@ -51,8 +50,7 @@ func TestStopWithBlackHole(t *testing.T) {
 	for i := range uint32(900) {
 		many = append(many, i)
 	}
-	// Until the socket's buffers are full: nothing is written any more, however
-	// much the other router is sent meanwhile.
+	// Send until the socket buffers are full: writes to this router stall while those to the other continue.
 	for i, stuck := uint32(0), 0; stuck < 50; i++ {
 		b.put("192.0.2.10/32", announce.Attrs{Metric: i, Communities: many})
 		b.place("192.0.2.10/32", "127.0.1.2", "present", "")

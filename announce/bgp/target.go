@@ -79,8 +79,7 @@ func (s *Speaker) queueUpdate(p netip.Prefix) {
 	s.markReread(p)
 }
 
-// Read returns the routes that are to be announced and those whose withdraw is not
-// confirmed everywhere.
+// Read returns the desired routes, and those whose withdrawal is not yet confirmed by every neighbour.
 func (s *Speaker) Read(ctx context.Context) (map[netip.Prefix]announce.Seen, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("bgp: reading: %w", err)
@@ -121,22 +120,22 @@ func (s *Speaker) markReread(p netip.Prefix) {
 
 // readInto adds the prefixes that out does not have yet. s.mu is held.
 func (s *Speaker) readInto(out map[netip.Prefix]announce.Seen, prefixes iter.Seq[netip.Prefix]) {
-	takers := map[bool][]*neighbour{true: s.takers(true), false: s.takers(false)}
+	neighboursFor := map[bool][]*neighbour{true: s.neighboursFor(true), false: s.neighboursFor(false)}
 	for p := range prefixes {
 		if _, done := out[p]; done {
 			continue
 		}
-		out[p] = s.readPrefix(p, takers[p.Addr().Is4()])
+		out[p] = s.readPrefix(p, neighboursFor[p.Addr().Is4()])
 		if slices.ContainsFunc(s.neighbours, func(n *neighbour) bool { return n.adjOut.InFlight(p) }) {
 			s.markReread(p)
 		}
 	}
 }
 
-func (s *Speaker) readPrefix(p netip.Prefix, takers []*neighbour) announce.Seen {
+func (s *Speaker) readPrefix(p netip.Prefix, neighboursFor []*neighbour) announce.Seen {
 	places := make([]announce.Place, 0, len(s.neighbours))
 	if r := s.table[p]; r != nil {
-		for _, n := range takers {
+		for _, n := range neighboursFor {
 			if a, told := towards(r, n.place); told {
 				places = append(places, s.wantedPlace(n, p, a))
 			} else if n.adjOut.Routes[p].State != adjout.None {
@@ -156,17 +155,17 @@ func (s *Speaker) readPrefix(p netip.Prefix, takers []*neighbour) announce.Seen 
 
 // takers returns the neighbours configured for a family. If there are none it returns all, so that the route
 // is reported as missing.
-func (s *Speaker) takers(v4 bool) []*neighbour {
-	var takers []*neighbour
+func (s *Speaker) neighboursFor(v4 bool) []*neighbour {
+	var neighboursFor []*neighbour
 	for _, n := range s.neighbours {
-		if n.conf.takes(v4) {
-			takers = append(takers, n)
+		if n.conf.hasFamily(v4) {
+			neighboursFor = append(neighboursFor, n)
 		}
 	}
-	if len(takers) == 0 {
+	if len(neighboursFor) == 0 {
 		return s.neighbours
 	}
-	return takers
+	return neighboursFor
 }
 
 // Exportable returns the prefixes that the export filter permits, sorted.

@@ -18,8 +18,7 @@ import (
 
 const farASN = 64999
 
-// What a third AS sends, and BIRD passes on to this host with its attributes as they
-// are, ends neither the process nor the session.
+// Malformed transitive attributes from a third AS, relayed by BIRD, end neither the process nor the session.
 func TestMalformedTransitiveAttributesKeepSession(t *testing.T) {
 	if !inside(t) {
 		return
@@ -45,8 +44,8 @@ protocol bgp near from any { neighbor 192.0.2.1 as 65010; }
 
 	random := rand.New(rand.NewPCG(1, 1))
 	var bodies [][]byte
-	for _, a := range malformed(random) { // as what routers must pass on, whatever is in it
-		if a[1] != codec.AttrMPReach && a[1] != codec.AttrMPUnreach { // which end where they come from
+	for _, a := range malformed(random) { // sent as optional transitive, so that BIRD relays them
+		if a[1] != codec.AttrMPReach && a[1] != codec.AttrMPUnreach { // these are never relayed
 			bodies = append(bodies, slices.Concat([]byte{codec.FlagOptional | codec.FlagTransitive | codec.FlagExtLength}, a[1:]))
 		}
 	}
@@ -59,11 +58,11 @@ protocol bgp near from any { neighbor 192.0.2.1 as 65010; }
 			far.connect(bird)
 			sessions++
 		}
-		far.shout(updateFrom(farASN, 192, a))
+		far.writeRaw(updateFrom(farASN, 192, a))
 	}
 	for _, a := range bodies {
 		send(a)
-		<-time.After(2 * time.Millisecond) // what follows an error is lost
+		<-time.After(2 * time.Millisecond) // messages after an error are lost
 	}
 	b.until("the last route from afar", func() (bool, string) {
 		send(attribute(0xc0, codec.AttrLarge, 0, 0, 0, 7, 0, 0, 0, 8, 0, 0, 0, 9))
@@ -81,7 +80,7 @@ protocol bgp near from any { neighbor 192.0.2.1 as 65010; }
 	}
 }
 
-// inUse is the size of the heap without garbage.
+// inUse returns the size of the live heap.
 func inUse() float64 {
 	var m runtime.MemStats
 	runtime.GC()

@@ -79,8 +79,7 @@ func TestStartReportsBusyPort(t *testing.T) {
 	}
 }
 
-// One cause is kept until it is over: what a side said is not covered up by what
-// follows from it, and what is wrong besides is added.
+// A cause is kept until it is resolved. Its consequences do not replace it, and unrelated failures are appended.
 func TestCauseIsKept(t *testing.T) {
 	now := time.Now()
 	limit := Down{Kind: DownReceived, Code: 6, Subcode: 1, Text: "limit reached"}
@@ -100,7 +99,7 @@ func TestCauseIsKept(t *testing.T) {
 		{0, refused, true, "refused"},
 		{time.Second, refused, false, "refused"},
 		{2 * time.Second, limit, true, "limit reached"},
-		{3 * time.Second, closed, false, "limit reached"}, // so it refuses from now on
+		{3 * time.Second, closed, false, "limit reached"}, // a consequence of the prefix limit
 		{time.Hour, refused, true, "limit reached; since then: refused"},
 		{2 * time.Hour, silence, true, "limit reached; since then: timed out"},
 		{2 * time.Hour, Down{Kind: DownCollision, Text: "both dialled"}, false, "limit reached; since then: timed out"},
@@ -114,13 +113,13 @@ func TestCauseIsKept(t *testing.T) {
 		{3*time.Hour + 6*time.Minute, silence, false, "no password"},
 		{4 * time.Hour, silence, true, "timed out"},
 		{5 * time.Hour, password, true, "no password"},
-		{5 * time.Hour, confused, false, "no password"}, // both dialled, and the router was late
+		{5 * time.Hour, confused, false, "no password"}, // a collision that the router lost
 		{5 * time.Hour, limit, true, "limit reached"},
 		{5 * time.Hour, confused, false, "limit reached"},
 		{5 * time.Hour, cease, false, "limit reached"},
 		{6 * time.Hour, Down{Kind: DownClosed, Text: "lost"}, true, "lost"},
 		{6 * time.Hour, cease, true, "cease"},
-		{6 * time.Hour, password, true, "no password"}, // and not "cease" for ever
+		{6 * time.Hour, password, true, "no password"}, // replaces the Cease
 	} {
 		if fresh := n.setDown(now.Add(step.after), step.d); fresh != step.fresh || n.down.Text != step.want {
 			t.Errorf("%v, %s: news %v, reason %q; want %v, %q", step.after, step.d.Text, fresh, n.down.Text, step.fresh, step.want)
@@ -128,8 +127,7 @@ func TestCauseIsKept(t *testing.T) {
 	}
 }
 
-// A session that comes and goes is no session, for whoever is to be alarmed; and a
-// reason ends with the trouble it was for.
+// A flapping session counts as failing for alarms. The reason is cleared once the session is stable.
 func TestFlappingIsFailing(t *testing.T) {
 	now := time.Now()
 	n := newNeighbour(Neighbour{}, ourASN)
@@ -150,7 +148,7 @@ func TestFlappingIsFailing(t *testing.T) {
 	n.sessionDown(at(time.Minute), Down{})
 	n.setDown(at(time.Minute), Down{Kind: DownReceived, Code: 6, Subcode: 1, Text: "limit reached"})
 	check(2*time.Minute, time.Minute)
-	for i := range time.Duration(5) { // a limit of prefixes, and a router that tries again
+	for i := range time.Duration(5) { // a router that hits its prefix limit and reconnects
 		when := 2*time.Minute + i*time.Second
 		up(when)
 		if i > 0 {
@@ -161,7 +159,7 @@ func TestFlappingIsFailing(t *testing.T) {
 	}
 	up(time.Hour)
 	check(time.Hour, time.Minute)
-	check(time.Hour+2*lastingSession, -1)
+	check(time.Hour+2*stableUptime, -1)
 	n.sessionDown(at(2*time.Hour), Down{})
 	n.setDown(at(2*time.Hour), Down{Kind: DownSetup, closed: true, Text: "closed"})
 	if n.down.Text != "closed" {
@@ -169,10 +167,9 @@ func TestFlappingIsFailing(t *testing.T) {
 	}
 }
 
-// A router that drops what this host sends, for its TTL or its password, still answers
-// the first messages. Nobody must take that for the end of the trouble, however long it
-// takes until the hold timer ends it.
-func TestHalfASessionIsFailing(t *testing.T) {
+// A router that drops this host's packets, because of their TTL or password, still answers the first messages.
+// That must not count as a recovery, however long the hold timer runs.
+func TestOneWaySessionIsFailing(t *testing.T) {
 	now := time.Now()
 	n := newNeighbour(Neighbour{}, ourASN)
 	n.failing = now
@@ -193,7 +190,7 @@ func TestHalfASessionIsFailing(t *testing.T) {
 	}
 	n.sessionUp(now.Add(time.Hour), codec.OpenMessage{})
 	n.quiet = false
-	if got := n.failingSince(now.Add(time.Hour + 2*lastingSession)); !got.IsZero() {
+	if got := n.failingSince(now.Add(time.Hour + 2*stableUptime)); !got.IsZero() {
 		t.Errorf("a session that is heard fails since %v", got)
 	}
 }
@@ -215,7 +212,7 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// What is told of a route in one session is one UPDATE that can be read, or several.
+// Any route encodes to one or more UPDATEs that can be parsed.
 func FuzzWireUpdate(f *testing.F) {
 	f.Add(uint32(100), uint8(2), uint32(0), uint32(65535), uint16(7), uint8(0))
 	f.Add(uint32(0), uint8(253), uint32(150), uint32(70_000), uint16(299), uint8(5))
@@ -269,8 +266,7 @@ func TestBackOff(t *testing.T) {
 	}
 }
 
-// How many prefixes a router sends is known well enough to say that it sends too
-// many, without keeping any.
+// The estimate is accurate enough to detect too many prefixes, without storing them.
 func TestPrefixCounterEstimate(t *testing.T) {
 	var ta prefixCounter
 	for i := range 200_000 {
@@ -286,7 +282,7 @@ func TestPrefixCounterEstimate(t *testing.T) {
 	}
 }
 
-// Whoever connects without end fills no log.
+// Repeated connections from an unknown peer do not flood the log.
 func TestUnknownPeerLoggingIsRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines []string

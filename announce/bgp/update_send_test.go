@@ -13,9 +13,8 @@ import (
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
 )
 
-// VIPs that change together leave in few UPDATEs, with IPv4 and IPv6 apart and in
-// whatever order they were put; one that changes alone waits for nobody.
-func TestChangesOfOneMomentSharePackets(t *testing.T) {
+// VIPs that change together are batched into few UPDATEs per family, in any order of Put. A single change is sent without delay.
+func TestSimultaneousChangesAreBatched(t *testing.T) {
 	const each = 60
 	var vips []string
 	for i := range each {
@@ -49,7 +48,7 @@ func TestChangesOfOneMomentSharePackets(t *testing.T) {
 		}
 		took := time.Since(began)
 		t.Logf("%s of %d VIPs: %d UPDATEs in %v", what, len(vips), updates, took)
-		if most := 2 * (int(took/gatherFor) + 2); updates > most { // one of each family at a time
+		if most := 2 * (int(took/gatherFor) + 2); updates > most { // one per family and batch
 			t.Errorf("%s of %d VIPs took %d UPDATEs in %v, want %d at most", what, len(vips), updates, took, most)
 		}
 	}
@@ -66,7 +65,7 @@ func TestChangesOfOneMomentSharePackets(t *testing.T) {
 	t.Logf("a change alone: at the router after %v at the latest", worst)
 }
 
-// What says the same is one UPDATE, however fast the machine is; two where one is too long.
+// Routes with equal attributes share one UPDATE regardless of timing, or two if one would be too long.
 func TestEqualAttributesShareOneUpdate(t *testing.T) {
 	const each = 1000
 	var vips []string
@@ -81,17 +80,17 @@ func TestEqualAttributesShareOneUpdate(t *testing.T) {
 		all = append(all, p)
 		b.table[p] = &announce.Route{Prefix: p, Attrs: announce.Attrs{Metric: uint32(i % 2)}}
 	}
-	owe := func() { // in one moment
+	queueAll := func() { // queue all under one lock
 		for _, p := range all {
 			b.queueUpdate(p)
 		}
 		b.mu.Unlock()
 	}
-	owe()
+	queueAll()
 	b.place(vips[0], r.addr.String(), "present", "")
 	b.mu.Lock()
 	clear(b.table)
-	owe()
+	queueAll()
 	var got []int
 	for range 4 {
 		u, _ := r.next().Body.(*bgp.BGPUpdate)
@@ -102,7 +101,7 @@ func TestEqualAttributesShareOneUpdate(t *testing.T) {
 	}
 }
 
-// prefixesOf are those of an UPDATE, whatever it says of them.
+// prefixesOf returns the prefixes that an UPDATE announces or withdraws.
 func prefixesOf(u *bgp.BGPUpdate) []string {
 	var out []string
 	for _, p := range append(u.NLRI, u.WithdrawnRoutes...) {

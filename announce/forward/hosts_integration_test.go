@@ -34,7 +34,7 @@ func (n *network) onHosts(rules string) {
 	}
 }
 
-// forgetConnections has a host's TCP lose its connections without telling the clients.
+// forgetConnections destroys a host's TCP connections without notifying the clients.
 func (n *network) forgetConnections(host string) {
 	n.Node(host).Must("nft", "table inet mute { chain output { type filter hook output priority -400; tcp sport 80 drop; }; }")
 	n.shell(host, "ss -Kt state established sport = :80 >/dev/null; nft delete table inet mute")

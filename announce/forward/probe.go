@@ -123,7 +123,7 @@ func (p *prober) runRound() (changed bool) {
 	return changed
 }
 
-// send reports whether the probe reached the device. A local failure says nothing about the peer.
+// send reports whether the probe reached the device. A local failure is no evidence about the peer.
 func (p *prober) send(to [6]byte, target string, size int) bool {
 	packet := make([]byte, size)
 	copy(packet, arpRequestHeader)

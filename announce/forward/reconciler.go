@@ -28,7 +28,7 @@ func newReconciler(options Options, flowLimit uint32) *reconciler {
 	return &reconciler{options: options, prober: newProber(options), tables: tables{options: options, flowLimit: flowLimit}}
 }
 
-// claimName stands for the device and the tables, of which a host has one set.
+// claimName covers the device and the tables, of which a host has one set.
 const claimName = "forward"
 
 func (r *reconciler) close() {

@@ -39,7 +39,7 @@ func TestAddressesPutAndRemove(t *testing.T) {
 	}
 }
 
-// TestAddressesPutTwice is the reconciler acting on an old picture.
+// The reconciler may repeat a Put, because it acts on a stale read.
 func TestAddressesPutTwice(t *testing.T) {
 	f, w := testWorld()
 	for _, mode := range []announce.LocalMode{announce.LocalAddress, announce.LocalAnyIP} {
@@ -52,7 +52,7 @@ func TestAddressesPutTwice(t *testing.T) {
 	wantDump(t, f, anyIP4, anyIP6)
 }
 
-// TestAddressesChangeOfMode checks that a VIP is local all the time.
+// The VIP stays local throughout a change of mode.
 func TestAddressesChangeOfMode(t *testing.T) {
 	for _, r := range []func(announce.LocalMode) announce.Route{local4, local6} {
 		f, w := testWorld()
@@ -81,7 +81,7 @@ func TestAddressesInterruptedChangeIsSeen(t *testing.T) {
 	wantDump(t, f, address4)
 }
 
-// foreign addresses: what an operator might have set by hand.
+// foreignAddr returns an address as an operator would add it.
 func foreignAddr(prefix string, link int) addr {
 	a := addr{prefix: pfx(prefix), link: link}
 	if a.prefix.Addr().Is4() {
@@ -90,9 +90,8 @@ func foreignAddr(prefix string, link int) addr {
 	return a
 }
 
-// TestAddressesOfOthersOnLo leaves an operator's address where it is, and takes its place
-// when he takes it away again.
-func TestAddressesOfOthersOnLo(t *testing.T) {
+// An operator's address on lo is left alone, and rhid adds its own once the operator removes it.
+func TestForeignAddressOnLoIsKept(t *testing.T) {
 	for vip, own := range map[string]string{vip4: address4, vip6: address6} {
 		f, w := testWorld()
 		if err := f.addAddr(foreignAddr(vip, loopback), 0); err != nil {
@@ -101,7 +100,7 @@ func TestAddressesOfOthersOnLo(t *testing.T) {
 		before := dump(f)
 		r := announce.Route{Prefix: pfx(vip), Local: announce.LocalAddress}
 		wantPlaces(t, w.address, vip, announce.Place{Name: "lo", State: announce.Gone, Why: "another program added the address to lo"})
-		settle(t, w.address, r) // it is local, which is what was asked for
+		settle(t, w.address, r) // the foreign address already makes it local
 		wantPlaces(t, w.address, vip, announce.Place{Name: "lo", State: announce.Present,
 			Why: "the address on lo belongs to another program and is kept"})
 		remove(t, w.address, vip)
@@ -120,7 +119,7 @@ func TestAddressesOfOthersOnLo(t *testing.T) {
 	}
 }
 
-func TestAddressesOfOthersElsewhere(t *testing.T) {
+func TestForeignAddressOnOtherInterface(t *testing.T) {
 	f, w := testWorld()
 	if err := f.addAddr(foreignAddr(vip4, 2), 0); err != nil {
 		t.Fatal(err)
@@ -133,7 +132,7 @@ func TestAddressesOfOthersElsewhere(t *testing.T) {
 	wantDump(t, f, "address 10.255.0.10/32 dev #2 label eth0")
 }
 
-// TestAddressesLoDown takes lo down: what is there works even so.
+// Existing addresses keep working while lo is down.
 func TestAddressesLoDown(t *testing.T) {
 	f, w := testWorld()
 	settle(t, w.address, local4(announce.LocalAddress))
@@ -143,8 +142,7 @@ func TestAddressesLoDown(t *testing.T) {
 		"add local fd00:255::10/128 dev lo table 255 proto 151 metric 1024: lo is down: network is down")
 }
 
-// TestAddressesLocalRouteLost is somebody flushing table local: the address is
-// still there, and of no use.
+// After a flush of table local, the address remains but no longer works.
 func TestAddressesLocalRouteLost(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f, w := testWorld()
@@ -155,7 +153,7 @@ func TestAddressesLocalRouteLost(t *testing.T) {
 		if w.address.Same(want, announce.Seen{Here: true}) {
 			t.Error("an address without its route is taken for good")
 		}
-		put(t, w.address, want, "") // the kernel may yet be about to add it
+		put(t, w.address, want, "") // the kernel may still add the route
 		if len(f.rs) != 0 {
 			t.Errorf("renewed at once: %v", f.rs)
 		}
@@ -182,9 +180,8 @@ func TestAddressesOfEarlierSettings(t *testing.T) {
 	wantDump(t, f)
 }
 
-// TestAddressesOldKernelKnowsIPv6 is a kernel without IFA_PROTO: only a VIP
-// with rhid's flags is rhid's.
-func TestAddressesOldKernelKnowsIPv6(t *testing.T) {
+// Without IFA_PROTO, an IPv6 address counts as rhid's only if it is a VIP with rhid's flags.
+func TestIPv6OwnershipWithoutIFAProto(t *testing.T) {
 	f, w := testWorld()
 	f.old = true
 	mine := addr{prefix: pfx(vip6), link: loopback, flags: vip6Flags | unix.IFA_F_PERMANENT}
@@ -208,7 +205,7 @@ func TestAddressesOldKernelKnowsIPv6(t *testing.T) {
 	wantDump(t, f, "address fd00:255::11/128 dev lo", "address fd00:255::99/128 dev lo")
 }
 
-func TestAddressesReportWhatFails(t *testing.T) {
+func TestAddressErrorsAreReported(t *testing.T) {
 	f, w := testWorld()
 	settle(t, w.address, local4(announce.LocalAddress))
 	f.refuse["del 10.255.0.10/32 dev lo label lo:rhid proto 151"] = unix.EPERM
@@ -217,7 +214,7 @@ func TestAddressesReportWhatFails(t *testing.T) {
 		t.Errorf("Remove says %v\nwant %s", err, want)
 	}
 	clear(f.refuse)
-	remove(t, w.address, vip4) // tried again without a Read in between
+	remove(t, w.address, vip4) // retried without a Read in between
 	wantDump(t, f)
 	f.refuse["list addresses"] = unix.EPERM
 	if _, err := w.address.Read(t.Context()); !errors.Is(err, unix.EPERM) {

@@ -17,20 +17,19 @@ import (
 	"rhid/announce"
 )
 
-// patience is how long a test waits for what is to happen: nobody measures that.
-const patience = 30 * time.Second
+// waitTimeout bounds waits whose duration is not under test.
+const waitTimeout = 30 * time.Second
 
-// bench is a fresh network namespace without a name, with lo up. It goes away
-// with the test's thread.
-type bench struct {
+// harness is a new anonymous network namespace with lo up. It ends with the test's thread.
+type harness struct {
 	t  *testing.T
 	h  *netlink.Handle
 	lo netlink.Link
 }
 
-func newBench(t *testing.T) *bench {
+func newHarness(t *testing.T) *harness {
 	t.Helper()
-	runtime.LockOSThread() // and never unlocked: the thread ends with the test
+	runtime.LockOSThread() // never unlocked: the thread ends with the test
 	ns, err := netns.New()
 	if err != nil {
 		t.Fatalf("new network namespace: %v", err)
@@ -45,7 +44,7 @@ func newBench(t *testing.T) *bench {
 			t.Error(err)
 		}
 	})
-	b := &bench{t: t, h: h}
+	b := &harness{t: t, h: h}
 	if b.lo, err = h.LinkByName("lo"); err != nil {
 		t.Fatal(err)
 	}
@@ -53,15 +52,15 @@ func newBench(t *testing.T) *bench {
 	return b
 }
 
-func (b *bench) must(err error) {
+func (b *harness) must(err error) {
 	b.t.Helper()
 	if err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-// stack opens a stack of the namespace.
-func (b *bench) stack() *rtnetlink {
+// stack opens an rtnetlink socket in the namespace.
+func (b *harness) stack() *rtnetlink {
 	b.t.Helper()
 	k, err := openRtnetlink()
 	b.must(err)
@@ -69,8 +68,8 @@ func (b *bench) stack() *rtnetlink {
 	return k
 }
 
-// world opens a World that is being watched.
-func (b *bench) world(s Settings) *World {
+// world opens and runs a World.
+func (b *harness) world(s Settings) *World {
 	b.t.Helper()
 	w, err := Open(s, slog.New(slog.DiscardHandler))
 	b.must(err)
@@ -82,7 +81,7 @@ func (b *bench) world(s Settings) *World {
 }
 
 // run runs f until the test ends.
-func (b *bench) run(f func(context.Context) error) {
+func (b *harness) run(f func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- f(ctx) }()
@@ -98,13 +97,13 @@ func await(t *testing.T, target announce.Target, what string) time.Duration {
 	start := time.Now()
 	select {
 	case <-target.Changes():
-	case <-time.After(patience):
-		t.Fatalf("%s: no signal from target %s within %v", what, target.Name(), patience)
+	case <-time.After(waitTimeout):
+		t.Fatalf("%s: no signal from target %s within %v", what, target.Name(), waitTimeout)
 	}
 	return time.Since(start)
 }
 
-// quiet takes signals that wait, until none came for a while.
+// quiet drains the targets' signals until none has arrived for a while.
 func quiet(targets ...announce.Target) {
 	for _, target := range targets {
 		for idle := false; !idle; {
@@ -118,15 +117,15 @@ func quiet(targets ...announce.Target) {
 }
 
 // addr returns prefix as an address for the netlink library.
-func (b *bench) addr(prefix string) *netlink.Addr {
+func (b *harness) addr(prefix string) *netlink.Addr {
 	b.t.Helper()
 	a, err := netlink.ParseAddr(prefix)
 	b.must(err)
 	return a
 }
 
-// veth makes a pair of interfaces x0 and x1, up, and returns x0.
-func (b *bench) veth() netlink.Link {
+// veth creates the pair x0 and x1, brings both up, and returns x0.
+func (b *harness) veth() netlink.Link {
 	b.t.Helper()
 	b.must(b.h.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "x0"}, PeerName: "x1"}))
 	var x0 netlink.Link
@@ -140,7 +139,7 @@ func (b *bench) veth() netlink.Link {
 }
 
 // flush deletes all routes of a protocol, as ip route flush does.
-func (b *bench) flush(proto int) {
+func (b *harness) flush(proto int) {
 	b.t.Helper()
 	for _, family := range []int{netlink.FAMILY_V4, netlink.FAMILY_V6} {
 		rs, err := b.h.RouteListFiltered(family, &netlink.Route{Protocol: netlink.RouteProtocol(proto), Table: unix.RT_TABLE_UNSPEC},

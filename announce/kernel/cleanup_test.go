@@ -10,8 +10,7 @@ import (
 	"rhid/announce"
 )
 
-// occupied is a kernel with something of rhid's in every place, and something
-// of others beside it.
+// occupied returns a kernel with every kind of rhid's objects, alongside foreign ones.
 func occupied(t *testing.T) *fake {
 	t.Helper()
 	f, w := testWorld()
@@ -55,7 +54,7 @@ func TestCleanup(t *testing.T) {
 	}
 }
 
-func TestCleanupGoesOn(t *testing.T) {
+func TestCleanupContinuesAfterError(t *testing.T) {
 	f := occupied(t)
 	f.refuse["del 10.255.0.10/32 dev lo table 99 proto 151 metric 7"] = unix.EPERM
 	f.refuse["del 10.255.0.10/32 dev lo label lo:rhid proto 151"] = unix.EPERM

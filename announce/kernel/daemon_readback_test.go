@@ -12,7 +12,7 @@ import (
 	"rhid/announce/kernel/readback"
 )
 
-func TestPlaceOfADaemon(t *testing.T) {
+func TestRouteStateInRoutingDaemon(t *testing.T) {
 	d := &readback.Daemon{Name: readback.FRR, Title: "FRR"}
 	now := time.Now()
 	const silent = "ospfd does not answer since 12:00:00 UTC"
@@ -63,9 +63,8 @@ func TestPlaceOfADaemon(t *testing.T) {
 	}
 }
 
-// TestHealing has FRR lose a route for good: it is added anew once FRR had its
-// time, a few times with growing pauses, and then no more.
-func TestHealing(t *testing.T) {
+// A route that FRR keeps losing is reinstalled after FRR's normal delay, a limited number of times and with backoff.
+func TestLostRouteIsReinstalled(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		back := readback.New(readback.Settings{From: []string{readback.FRR}, Interval: time.Second}, slog.New(slog.DiscardHandler))
 		k, w := testWorld()
@@ -103,10 +102,9 @@ func TestHealing(t *testing.T) {
 	})
 }
 
-// TestHealingLeavesTheSlowTheirTime has FRR lose a route, which it never finds by
-// itself. Adding it anew heals that, but BIRD takes its time to announce again what
-// it had to withdraw.
-func TestHealingLeavesTheSlowTheirTime(t *testing.T) {
+// FRR never rediscovers a lost route by itself. Reinstalling repairs that, but must allow for BIRD's delay in
+// re-announcing the route.
+func TestReinstallAllowsForSlowDaemon(t *testing.T) {
 	f := newConfirmation(readback.New(readback.Settings{From: []string{readback.BIRD, readback.FRR}, Interval: time.Second},
 		slog.New(slog.DiscardHandler)))
 	bird, frr := f.back.Daemons[:1], f.back.Daemons[1:]
@@ -126,8 +124,8 @@ func TestHealingLeavesTheSlowTheirTime(t *testing.T) {
 	}
 }
 
-// TestWithdrawIsNotHeldUp removes a route although nobody answers.
-func TestWithdrawIsNotHeldUp(t *testing.T) {
+// A route is removed even if no routing daemon responds.
+func TestWithdrawalDoesNotWaitForDaemon(t *testing.T) {
 	k, w := testWorld()
 	w.route.confirmation = newConfirmation(readback.New(readback.Settings{From: []string{readback.FRR}, Interval: time.Second},
 		slog.New(slog.DiscardHandler)))

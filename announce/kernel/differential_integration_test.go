@@ -16,18 +16,18 @@ import (
 	"rhid/announce"
 )
 
-// step is one order to a kernel.
+// step is one operation on a kernel.
 type step struct {
 	name string
 	do   func(stack) error
 }
 
-// to makes orders of a sort.
-func to[T fmt.Stringer](name string, do func(stack, T) error) func(T) step {
+// stepsOf returns a constructor for steps of one kind.
+func stepsOf[T fmt.Stringer](name string, do func(stack, T) error) func(T) step {
 	return func(x T) step { return step{name + " " + x.String(), func(k stack) error { return do(k, x) }} }
 }
 
-// errnoName is the error a kernel gave, without its words.
+// errnoName returns the name of a kernel error, without its message.
 func errnoName(err error) string {
 	var errno unix.Errno
 	if errors.As(err, &errno) {
@@ -55,7 +55,7 @@ func (s step) compare(t *testing.T, f *fake, k *rtnetlink) {
 	}
 }
 
-// locals is what dump leaves out: the kernel's own local routes.
+// locals returns what dump omits: the kernel's own local routes.
 func locals(k stack) []string {
 	rs, err := k.routes(0, unix.RT_TABLE_LOCAL)
 	if err != nil {
@@ -71,7 +71,7 @@ func locals(k stack) []string {
 	return lines
 }
 
-// script visits every answer that the targets rely on.
+// script covers all kernel behaviour that the targets rely on.
 func script(dev link) []step {
 	var steps []step
 	for _, want := range []announce.Route{want4(50, 1), want6(50, 1)} {
@@ -92,7 +92,7 @@ func script(dev link) []step {
 }
 
 func routeSteps(r, plain route) []step {
-	add, replace, del := to("add", stack.addRoute), to("replace", stack.replaceRoute), to("del", stack.delRoute)
+	add, replace, del := stepsOf("add", stack.addRoute), stepsOf("replace", stack.replaceRoute), stepsOf("del", stack.delRoute)
 	high, foreign, table := r, r, r
 	high.metric, foreign.proto, table.table = 60, 200, 151
 	return []step{
@@ -103,8 +103,8 @@ func routeSteps(r, plain route) []step {
 }
 
 func addressSteps(vip netip.Prefix) []step {
-	add, del := to("add", stack.addRoute), to("del", stack.delRoute)
-	addA, delA := to("add", func(k stack, a addr) error { return k.addAddr(a, 0) }), to("del", stack.delAddr)
+	add, del := stepsOf("add", stack.addRoute), stepsOf("del", stack.delRoute)
+	addA, delA := stepsOf("add", func(k stack, a addr) error { return k.addAddr(a, 0) }), stepsOf("del", stack.delAddr)
 	c := new(conf).next(testSettings())
 	a, l, other := c.address(vip), c.anyIP(vip), foreignAddr(vip.String(), loopback)
 	return []step{
@@ -114,7 +114,7 @@ func addressSteps(vip netip.Prefix) []step {
 }
 
 func TestFakeIsLikeTheKernel(t *testing.T) {
-	b := newBench(t)
+	b := newHarness(t)
 	f, k := newFake(), b.stack()
 	dev := b.veth().Attrs()
 	f.names = map[int]string{loopback: "lo", dev.Index: dev.Name}

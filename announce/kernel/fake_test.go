@@ -18,8 +18,7 @@ import (
 	"rhid/announce"
 )
 
-// fake is a kernel in memory. What it answers is compared with the real one in
-// TestFakeIsLikeTheKernel.
+// fake is an in-memory kernel. TestFakeIsLikeTheKernel compares it with the real one.
 type fake struct {
 	mu      sync.Mutex
 	old     bool // before 5.18: addresses have no protocol number
@@ -28,7 +27,7 @@ type fake struct {
 	names   map[int]string
 	down    map[string]bool  // interfaces by name
 	refuse  map[string]error // by the text of the operation
-	journal []string         // every change that was tried
+	journal []string         // every attempted change
 	changes uint32           // of the lease
 }
 
@@ -36,7 +35,7 @@ func newFake() *fake {
 	return &fake{names: map[int]string{loopback: "lo", 2: "eth0"}, down: map[string]bool{}, refuse: map[string]error{}}
 }
 
-// hold is for tests with several goroutines.
+// hold locks the fake, for tests with several goroutines.
 func (f *fake) hold() (release func()) {
 	f.mu.Lock()
 	return f.mu.Unlock
@@ -115,7 +114,7 @@ func (f *fake) delRoute(r route) error {
 	return nil
 }
 
-// localRoute is what the kernel adds for an address.
+// localRoute returns the route that the kernel adds for an address.
 func localRoute(a addr) route {
 	r := route{
 		kind: unix.RTN_LOCAL, dst: netip.PrefixFrom(a.prefix.Addr(), a.prefix.Addr().BitLen()),
@@ -168,8 +167,7 @@ func (f *fake) delAddr(a addr) error {
 	return nil
 }
 
-// dump is what k has of rhid's test prefixes, one line each, sorted. The local
-// routes that the kernel adds by itself are left out.
+// dump lists k's objects for the test prefixes, one per line and sorted. It omits the kernel's own local routes.
 func dump(k stack) string {
 	rs, errR := k.routes(0, 0)
 	as, errA := k.addrs(unix.AF_INET, unix.AF_INET6)
@@ -209,7 +207,7 @@ func testSettings() Settings {
 	}
 }
 
-// testWorld is a World over a kernel in memory, with some settings changed.
+// testWorld returns a World on a fake kernel, with optional changes to the settings.
 func testWorld(change ...func(*Settings)) (*fake, *World) {
 	f, s := newFake(), testSettings()
 	for _, c := range change {
@@ -218,7 +216,7 @@ func testWorld(change ...func(*Settings)) (*fake, *World) {
 	return f, newWorld(f, s, slog.New(slog.DiscardHandler))
 }
 
-// want4 and want6 ask for the test VIPs.
+// want4 and want6 return the desired routes of the test VIPs.
 func want4(metric uint32, rank int) announce.Route {
 	return announce.Route{Prefix: pfx(vip4), Attrs: announce.Attrs{Metric: metric, Rank: rank}}
 }
@@ -231,7 +229,7 @@ func local4(m announce.LocalMode) announce.Route { return announce.Route{Prefix:
 
 func local6(m announce.LocalMode) announce.Route { return announce.Route{Prefix: pfx(vip6), Local: m} }
 
-// read is what a target sees, by prefix.
+// read returns a target's observed state by prefix.
 func read(t *testing.T, target announce.Target) map[string]announce.Seen {
 	t.Helper()
 	seen, err := target.Read(t.Context())
@@ -245,8 +243,8 @@ func read(t *testing.T, target announce.Target) map[string]announce.Seen {
 	return out
 }
 
-// settle does what the reconciler does for wanted routes: read, and put what is not the
-// same. Once must be enough, but where an IPv6 address has to work before the rest goes.
+// settle acts as the reconciler: it reads, and puts each route that differs. One Put must suffice, except that an
+// IPv6 address needs a second to remove the previous form.
 func settle(t *testing.T, target announce.Target, all ...announce.Route) {
 	t.Helper()
 	for _, r := range all {
@@ -267,7 +265,7 @@ func settle(t *testing.T, target announce.Target, all ...announce.Route) {
 	}
 }
 
-// put expects what Put says.
+// put calls Put and checks its error.
 func put(t *testing.T, target announce.Target, r announce.Route, want string) {
 	t.Helper()
 	got := ""
@@ -302,10 +300,9 @@ func wantDump(t *testing.T, k stack, lines ...string) {
 	}
 }
 
-// bubble is synctest.Test on one processor. With -race and more of them, Go 1.26
-// lets all use one context of the race detector for a bubble's timers, and now
-// and then ends with a SIGSEGV in it (golang/go#78156). The detector goes by the
-// order of events, not by chance, so one processor finds as much.
+// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race detector
+// context among a bubble's timers and occasionally crashes with SIGSEGV (golang/go#78156). The detector uses
+// happens-before order, so one processor finds the same races.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

@@ -14,10 +14,9 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestFigures prints how long the kernel takes with 2,000 routes and 1,000
-// addresses beside 10,000 routes of others.
+// TestFigures measures kernel operations with 2,000 routes and 1,000 addresses, alongside 10,000 foreign routes.
 func TestFigures(t *testing.T) {
-	b := newBench(t)
+	b := newHarness(t)
 	s := testSettings()
 	s.VIPs = nil
 	for i := range 2000 {
@@ -31,7 +30,7 @@ func TestFigures(t *testing.T) {
 	var misses []string
 	measure := func(what string, tries int, most time.Duration, do func() error) {
 		took := time.Hour
-		for range tries { // the best: other work on the machine is not ours
+		for range tries { // take the best, to exclude other load
 			start := time.Now()
 			b.must(do())
 			took = min(took, time.Since(start))

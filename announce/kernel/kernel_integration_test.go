@@ -19,9 +19,9 @@ import (
 	"rhid/announce"
 )
 
-// kept has a VIP of each family as address and announced, and kept so by the real
-// reconciler. Nothing is read but after events, so that what is repaired was heard of.
-func (b *bench) kept(s Settings) (addresses *announce.Reconciler) {
+// startReconcilers binds and announces a VIP of each family with real reconcilers. Periodic resync is off, so
+// every repair must be triggered by an event.
+func (b *harness) startReconcilers(s Settings) (addresses *announce.Reconciler) {
 	b.t.Helper()
 	w := b.world(s)
 	pace := announce.DefaultPace()
@@ -43,36 +43,35 @@ func (b *bench) kept(s Settings) (addresses *announce.Reconciler) {
 	return addresses
 }
 
-// whole is what the VIPs that are kept look like.
-const whole = "address 10.255.0.10/32 dev lo label lo:rhid proto 151\n" +
+// intactDump is the kernel state that startReconcilers maintains.
+const intactDump = "address 10.255.0.10/32 dev lo label lo:rhid proto 151\n" +
 	"address fd00:255::10/128 dev lo proto 151\n" +
 	"route 10.255.0.10/32 via 169.254.100.100 dev lo table 254 proto 151 metric 100\n" +
 	"route fd00:255::10/128 dev lo table 254 proto 151 metric 100"
 
-// isWhole waits until nothing is missing, and nothing is there twice.
-func isWhole(t *testing.T, k stack, after string) {
+// awaitIntact waits until no object is missing or duplicated.
+func awaitIntact(t *testing.T, k stack, after string) {
 	t.Helper()
 	start, got := time.Now(), ""
-	for time.Since(start) < patience {
-		if got = dump(k); got == whole && len(locals(k)) == 2 {
+	for time.Since(start) < waitTimeout {
+		if got = dump(k); got == intactDump && len(locals(k)) == 2 {
 			t.Logf("%s: as wanted after %v", after, time.Since(start).Round(time.Millisecond))
 			return
 		}
 		time.Sleep(time.Millisecond)
 	}
-	t.Fatalf("%s (-want +got):\n%s\nlocal routes: %q", after, cmp.Diff(whole, got), locals(k))
+	t.Fatalf("%s (-want +got):\n%s\nlocal routes: %q", after, cmp.Diff(intactDump, got), locals(k))
 }
 
-// TestForeignRemoval is what others do to rhid's objects: each must be heard
-// of, read truly, and repaired without doubles.
+// Each external removal of rhid's objects must be signalled, read back correctly and repaired without duplicates.
 func TestForeignRemoval(t *testing.T) {
-	b := newBench(t)
+	b := newHarness(t)
 	b.must(b.h.AddrReplace(b.lo, b.addr("127.0.0.1/8")))
 	s := testSettings()
 	s.NextHop = NextHopTier
-	b.kept(s)
+	b.startReconcilers(s)
 	k := b.stack()
-	isWhole(t, k, "start")
+	awaitIntact(t, k, "start")
 	for _, e := range []struct {
 		name string
 		do   func()
@@ -104,12 +103,12 @@ func TestForeignRemoval(t *testing.T) {
 		}},
 	} {
 		e.do()
-		isWhole(t, k, e.name)
+		awaitIntact(t, k, e.name)
 	}
 }
 
 // flushLocal deletes the local routes of the VIPs' addresses.
-func (b *bench) flushLocal() {
+func (b *harness) flushLocal() {
 	b.t.Helper()
 	for _, vip := range []string{vip4, vip6} {
 		family := netlink.FAMILY_V4
@@ -127,16 +126,15 @@ func (b *bench) flushLocal() {
 	}
 }
 
-// TestOtherInterface is what happens to other links: VIPs do not suffer, and
-// a VIP that an operator puts there is told of.
+// Changes to other links do not affect the VIPs, and a VIP that an operator adds to one is reported.
 func TestOtherInterface(t *testing.T) {
-	b := newBench(t)
+	b := newHarness(t)
 	x0 := b.veth()
 	b.must(b.h.AddrAdd(x0, b.addr("192.0.2.1/24")))
 	s := testSettings()
 	s.NextHop = NextHopTier
-	addresses, k := b.kept(s), b.stack()
-	isWhole(t, k, "start")
+	addresses, k := b.startReconcilers(s), b.stack()
+	awaitIntact(t, k, "start")
 	for _, e := range []struct {
 		name    string
 		do      func() error
@@ -152,21 +150,20 @@ func TestOtherInterface(t *testing.T) {
 			st := addresses.Status(pfx(vip4))
 			return slices.ContainsFunc(st.Places, func(p announce.Place) bool { return p.Name == "x0" }) == e.foreign && st.Settled()
 		}
-		for end := time.Now().Add(patience); !reported(); time.Sleep(time.Millisecond) {
+		for end := time.Now().Add(waitTimeout); !reported(); time.Sleep(time.Millisecond) {
 			if time.Now().After(end) {
-				t.Fatalf("%s: not told of within %v", e.name, patience)
+				t.Fatalf("%s: not told of within %v", e.name, waitTimeout)
 			}
 		}
 		if !e.foreign {
-			isWhole(t, k, e.name)
+			awaitIntact(t, k, e.name)
 		}
 	}
 }
 
-// TestOwnChangesAreNotHeard puts and removes; only IPv6 addresses, which the
-// kernel completes by itself, may say something.
-func TestOwnChangesAreNotHeard(t *testing.T) {
-	b := newBench(t)
+// rhid's own changes raise no signal, except for IPv6 addresses, which the kernel completes asynchronously.
+func TestOwnChangesRaiseNoSignal(t *testing.T) {
+	b := newHarness(t)
 	w := b.world(testSettings())
 	quiet(w.Addresses(), w.Routes())
 	for metric := range uint32(50) {
@@ -183,11 +180,10 @@ func TestOwnChangesAreNotHeard(t *testing.T) {
 	wantDump(t, w.stack)
 }
 
-// TestChangeOfModeOnTheWire probes while a VIP changes from one form to the
-// other: it must be local at every moment.
+// The VIP must answer throughout a change between address and AnyIP route.
 func TestChangeOfModeOnTheWire(t *testing.T) {
 	for _, r := range []func(announce.LocalMode) announce.Route{local4, local6} {
-		b := newBench(t)
+		b := newHarness(t)
 		w := b.world(testSettings())
 		watcher := b.stack()
 		vip := r(announce.LocalAddress).Prefix
@@ -221,12 +217,12 @@ func TestChangeOfModeOnTheWire(t *testing.T) {
 
 func settleSoon(t *testing.T, w *World, r announce.Route) {
 	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(waitTimeout); ; time.Sleep(time.Millisecond) {
 		if s := read(t, w.Addresses())[r.Prefix.String()]; s.Here && w.Addresses().Same(r, s) {
 			return
 		}
 		if time.Now().After(end) {
-			t.Fatalf("%s is not local within %v", r.Prefix, patience)
+			t.Fatalf("%s is not local within %v", r.Prefix, waitTimeout)
 		}
 		if err := w.Addresses().Put(t.Context(), r); err != nil {
 			t.Fatal(err)
@@ -234,15 +230,14 @@ func settleSoon(t *testing.T, w *World, r announce.Route) {
 	}
 }
 
-// TestOverflow floods the subscription with 5,000 routes of others while
-// nobody reads it; a change amid the flood must be heard of all the same.
+// A change must be detected even if 5,000 foreign routes overflow the subscription.
 func TestOverflow(t *testing.T) {
-	b := newBench(t)
+	b := newHarness(t)
 	var journal bytes.Buffer
 	w, err := Open(testSettings(), slog.New(slog.NewTextHandler(&journal, nil)))
 	b.must(err)
 	defer func() { b.must(w.Close()) }()
-	b.must(w.sub.SetReceiveBufferSize(8192, true)) // small, to be sure
+	b.must(w.sub.SetReceiveBufferSize(8192, true)) // forces the overflow
 	settle(t, w.Routes(), want4(100, 0))
 	flood := func(from, to int) {
 		for i := range to - from {
@@ -272,10 +267,9 @@ func TestOverflow(t *testing.T) {
 	}
 }
 
-// TestTierDevice takes the device of a route away: rhid hears of it, says what is
-// wrong, and puts the route back once the device can take it.
+// When a route's device disappears, rhid reports the fault, and restores the route once the device is usable again.
 func TestTierDevice(t *testing.T) {
-	b := newBench(t)
+	b := newHarness(t)
 	x0 := b.veth()
 	s := testSettings()
 	s.NextHop, s.Tiers, s.Devices = NextHopTier, []int{10}, []string{"x0"}
@@ -306,10 +300,9 @@ func TestTierDevice(t *testing.T) {
 	wantDump(t, w.stack)
 }
 
-// TestLeaseInTheKernel has the real kernel keep the lease: it takes the IPv4
-// routes out when that lapses, and the guard the IPv6 ones, a good deal before.
+// A real kernel removes the IPv4 routes when the lease expires. The guard removes the IPv6 routes well before that.
 func TestLeaseInTheKernel(t *testing.T) {
-	b := newBench(t)
+	b := newHarness(t)
 	s := testSettings()
 	s.Lease, s.LeaseSource, s.Routed = true, TellsOfSource(), s.VIPs
 	w := b.world(s)

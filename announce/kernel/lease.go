@@ -23,10 +23,10 @@ import (
 // therefore does not wait for expiry: after leaseMissed without a renewal it deletes the routes, including the
 // IPv4 ones.
 const (
-	leaseLife   = 2 * time.Second
-	leaseRenew  = 500 * time.Millisecond
-	leaseMissed = 1100 * time.Millisecond
-	leaseLook   = 50 * time.Millisecond // polling interval of KeepLease and the guard
+	leaseLife         = 2 * time.Second
+	leaseRenew        = 500 * time.Millisecond
+	leaseMissed       = 1100 * time.Millisecond
+	leasePollInterval = 50 * time.Millisecond // polling interval of KeepLease and the guard
 )
 
 func leaseAddress() netip.Prefix { return netip.MustParsePrefix("169.254.151.1/32") }
@@ -42,7 +42,7 @@ var errNoLease = errors.New("the lease has expired because this process stalled 
 // held reports whether the lease is valid, with a safety margin.
 func (l *lease) held() bool {
 	at := l.renewed.Load()
-	return at != nil && time.Since(*at) < leaseMissed-4*leaseLook
+	return at != nil && time.Since(*at) < leaseMissed-4*leasePollInterval
 }
 
 func (c *conf) leased() bool { return c.Lease && len(c.routed) > 0 }
@@ -59,7 +59,7 @@ func findLease(k stack) (addr, error) {
 // KeepLease renews the lease while alive returns true, until ctx ends. It calls first once, when the lease is
 // first held. It always returns nil.
 func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) error {
-	ticker := time.NewTicker(leaseLook)
+	ticker := time.NewTicker(leasePollInterval)
 	defer ticker.Stop()
 	var failed string
 	stolen := false // deleted externally before expiry
@@ -81,7 +81,7 @@ func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) 
 		}
 		ticks := ticker.C
 		if !w.conf.Load().leased() {
-			ticks = nil // a ticker that nobody waits for costs nothing
+			ticks = nil // an unread ticker causes no wake-ups
 		}
 		select {
 		case <-ctx.Done():
@@ -143,7 +143,7 @@ func Guard(ctx context.Context, s Settings, parent <-chan struct{}, log *slog.Lo
 
 func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, log *slog.Logger) error {
 	w := newWorld(k, s, log)
-	ticker := time.NewTicker(leaseLook)
+	ticker := time.NewTicker(leasePollInterval)
 	defer ticker.Stop()
 	watch := leaseWatch{renewed: time.Now()}
 	var orphaned time.Time
@@ -179,8 +179,8 @@ type leaseWatch struct {
 // poll reports whether a lease renewal was missed. Time during which the guard itself stalled is
 // ignored: usually the whole host did.
 func (l *leaseWatch) poll(k stack, now time.Time) (missed bool, err error) {
-	if gap := now.Sub(l.looked); !l.looked.IsZero() && gap > 2*leaseLook {
-		l.renewed = l.renewed.Add(gap - leaseLook)
+	if gap := now.Sub(l.looked); !l.looked.IsZero() && gap > 2*leasePollInterval {
+		l.renewed = l.renewed.Add(gap - leasePollInterval)
 	}
 	l.looked = now
 	lease, err := findLease(k)

@@ -17,9 +17,8 @@ import (
 
 func leased(s *Settings) { s.Lease, s.LeaseSource, s.Routed = true, true, s.VIPs }
 
-// TestLeaseIsKeptByTheLiving renews the lease twice a second, and not at all
-// while nothing is alive.
-func TestLeaseIsKeptByTheLiving(t *testing.T) {
+// The lease is renewed twice a second, and only while alive returns true.
+func TestLeaseIsRenewedOnlyWhileAlive(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k, w := testWorld(leased)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -30,10 +29,10 @@ func TestLeaseIsKeptByTheLiving(t *testing.T) {
 		go func() { done <- w.KeepLease(ctx, alive.Load, func() { begun.Add(1) }) }()
 		renewals := func(d time.Duration) int {
 			synctest.Wait()
-			before := k.tried()
+			before := k.renewalAttempts()
 			<-time.After(d)
 			synctest.Wait()
-			return k.tried() - before
+			return k.renewalAttempts() - before
 		}
 		if n := renewals(10 * time.Second); n != 20 || begun.Load() != 1 || !w.lease.held() {
 			t.Errorf("alive: renewed %d times in 10 s, begun %d, held %v", n, begun.Load(), w.lease.held())
@@ -41,10 +40,10 @@ func TestLeaseIsKeptByTheLiving(t *testing.T) {
 		if err := w.route.Put(ctx, want4(100, 0)); err != nil {
 			t.Errorf("with the lease: %v", err)
 		}
-		before := k.tried()
+		before := k.renewalAttempts()
 		w.lease.gone <- struct{}{}
 		synctest.Wait()
-		if n := k.tried() - before; n != 1 {
+		if n := k.renewalAttempts() - before; n != 1 {
 			t.Errorf("stolen: renewed %d times, want once and at once", n)
 		}
 		alive.Store(false)
@@ -74,8 +73,8 @@ func TestLeaseIsKeptByTheLiving(t *testing.T) {
 	})
 }
 
-// TestLeaseIsNoVIP keeps the address target away from the lease.
-func TestLeaseIsNoVIP(t *testing.T) {
+// The address target must not manage the lease.
+func TestLeaseIsNotTreatedAsVIP(t *testing.T) {
 	k, w := testWorld(leased)
 	if err := w.renewLease(w.conf.Load()); err != nil {
 		t.Fatal(err)
@@ -117,11 +116,11 @@ func TestSourceOfAnnouncements(t *testing.T) {
 	}
 }
 
-// renewal is the text of a renewal.
+// renewal is the journal entry of a lease renewal.
 const renewal = "add 169.254.151.1/32 dev lo label lo:rhid proto 151"
 
-// tried is how often a renewal was tried.
-func (f *fake) tried() (n int) {
+// renewalAttempts counts the attempted renewals.
+func (f *fake) renewalAttempts() (n int) {
 	defer f.hold()()
 	for _, op := range f.journal {
 		if op == renewal {
@@ -131,14 +130,13 @@ func (f *fake) tried() (n int) {
 	return n
 }
 
-// deny has renewals fail with err.
+// deny makes renewals fail with err.
 func (f *fake) deny(err error) {
 	defer f.hold()()
 	f.refuse[renewal] = err
 }
 
-// guarded is a guard over a kernel with announcements, and a lease that is renewed
-// until stop is called.
+// guarded starts a guard on a kernel with announcements, and renews the lease until stop is called.
 func guarded(t *testing.T) (k *fake, stop func(), parent chan struct{}, done chan error) {
 	t.Helper()
 	k, w := testWorld(leased)
@@ -150,7 +148,7 @@ func guarded(t *testing.T) (k *fake, stop func(), parent chan struct{}, done cha
 	settle(t, w.address, local4(announce.LocalAnyIP))
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
-		_ = w.KeepLease(ctx, func() bool { return true }, func() {}) // it returns nil
+		_ = w.KeepLease(ctx, func() bool { return true }, func() {}) // always nil
 	}()
 	go func() {
 		done <- guard(t.Context(), k, testSettings(), parent, slog.New(slog.DiscardHandler))
@@ -161,17 +159,17 @@ func guarded(t *testing.T) (k *fake, stop func(), parent chan struct{}, done cha
 	return k, cancel, parent, done
 }
 
-// leasedDump is what guarded has in the kernel; what the guard leaves is last.
+// leasedDump is the kernel state that guarded sets up. The guard leaves only the last entry.
 var leasedDump = []string{
 	"route 10.255.0.10/32 dev lo src 169.254.151.1 table 254 proto 151 metric 100",
 	"route fd00:255::10/128 dev lo table 254 proto 151 metric 100",
 	"route local 10.255.0.10/32 dev lo table 255 proto 151 metric 1024",
 }
 
-func TestGuardTakesRoutesOut(t *testing.T) {
+func TestGuardWithdrawsRoutes(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k, stop, parent, done := guarded(t)
-		// Somebody takes the address: it is back at the next renewal.
+		// An externally deleted address returns at the next renewal.
 		if err := k.delAddr(addr{prefix: leaseAddress(), link: loopback, label: "lo:rhid"}); err != nil {
 			t.Error(err)
 		}
@@ -179,10 +177,10 @@ func TestGuardTakesRoutesOut(t *testing.T) {
 		synctest.Wait()
 		wantDump(t, k, leasedDump...)
 		stop()
-		<-time.After(leaseMissed - leaseRenew - leaseLook)
+		<-time.After(leaseMissed - leaseRenew - leasePollInterval)
 		synctest.Wait()
 		wantDump(t, k, leasedDump...)
-		<-time.After(leaseRenew + 2*leaseLook)
+		<-time.After(leaseRenew + 2*leasePollInterval)
 		synctest.Wait()
 		wantDump(t, k, leasedDump[2:]...)
 		<-time.After(time.Minute)
@@ -208,15 +206,14 @@ func TestGuardOfADeadParent(t *testing.T) {
 			t.Error(err)
 		}
 		wantDump(t, k, leasedDump[2:]...)
-		if took := time.Since(died); took > leaseMissed+2*leaseLook {
+		if took := time.Since(died); took > leaseMissed+2*leasePollInterval {
 			t.Errorf("took %v", took)
 		}
 	})
 }
 
-// TestGuardGivesWay has another life of rhid keep the lease: its guard looks
-// after the routes now.
-func TestGuardGivesWay(t *testing.T) {
+// If a new rhid process renews the lease, the old guard exits and leaves the routes to the new one.
+func TestGuardExitsWhenNewDaemonRenews(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k, stop, parent, done := guarded(t)
 		close(parent)
@@ -229,9 +226,8 @@ func TestGuardGivesWay(t *testing.T) {
 	})
 }
 
-// TestGuardThatStoodStill has the whole host stand still, for long and for less
-// than the lease may be missed: neither counts.
-func TestGuardThatStoodStill(t *testing.T) {
+// A stall of the whole host, long or short, does not count as a missed renewal.
+func TestGuardIgnoresHostStall(t *testing.T) {
 	k := newFake()
 	if err := k.addAddr(addr{prefix: leaseAddress(), link: loopback}, leaseLife); err != nil {
 		t.Fatal(err)
@@ -247,19 +243,19 @@ func TestGuardThatStoodStill(t *testing.T) {
 	}
 	look(0, false)
 	const stood = 3
-	for _, still := range [stood]time.Duration{10 * time.Second, leaseMissed / 2, 4 * leaseLook} {
-		look(leaseLook, false)
-		look(still, false) // counts as one more look
+	for _, still := range [stood]time.Duration{10 * time.Second, leaseMissed / 2, 4 * leasePollInterval} {
+		look(leasePollInterval, false)
+		look(still, false) // counts as one polling interval
 	}
-	for range int(leaseMissed/leaseLook) - 2*stood - 1 {
-		look(leaseLook, false)
+	for range int(leaseMissed/leasePollInterval) - 2*stood - 1 {
+		look(leasePollInterval, false)
 	}
-	look(leaseLook, true)
-	look(leaseLook, true)
+	look(leasePollInterval, true)
+	look(leasePollInterval, true)
 	if err := k.addAddr(addr{prefix: leaseAddress(), link: loopback}, leaseLife); err != nil {
 		t.Fatal(err)
 	}
-	if missed, err := w.poll(k, now.Add(leaseLook)); missed || err != nil {
+	if missed, err := w.poll(k, now.Add(leasePollInterval)); missed || err != nil {
 		t.Errorf("renewed: missed %v, %v", missed, err)
 	}
 }

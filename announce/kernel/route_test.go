@@ -72,7 +72,7 @@ func TestRoutesChangeOfFormReplacesOwn(t *testing.T) {
 	})
 }
 
-// wantNoDel sees to it that a route was not away for a moment.
+// wantNoDel checks that no route was deleted, even briefly.
 func wantNoDel(t *testing.T, f *fake) {
 	t.Helper()
 	for _, op := range f.journal {
@@ -96,7 +96,7 @@ func TestRoutesChangeOfTable(t *testing.T) {
 	wantDump(t, f, "route fd00:255::10/128 dev lo table 151 proto 151 metric 100")
 }
 
-func TestRoutesOfOthersStay(t *testing.T) {
+func TestForeignRoutesAreKept(t *testing.T) {
 	foreign := func(metric uint32, proto uint8) route {
 		return route{kind: unix.RTN_UNICAST, dst: pfx(vip4), link: loopback, table: 254, metric: metric, proto: proto}
 	}
@@ -110,14 +110,13 @@ func TestRoutesOfOthersStay(t *testing.T) {
 		"protocol bird owns a route to 10.255.0.10/32 with metric 100 in table 254")
 	remove(t, w.route, vip4)
 	wantDump(t, f, before)
-	settle(t, w.route, want4(200, 0)) // beside them is no harm
+	settle(t, w.route, want4(200, 0)) // another metric does not conflict
 	remove(t, w.route, vip4)
 	wantDump(t, f, before)
 }
 
-// TestRoutesOfAnEarlierLife finds one route to adopt, one with a metric too
-// many, and two that are no longer wanted.
-func TestRoutesOfAnEarlierLife(t *testing.T) {
+// An earlier process left one route to adopt, one prefix with two metrics, and two routes that are no longer desired.
+func TestRoutesOfEarlierProcess(t *testing.T) {
 	f, old := testWorld()
 	settle(t, old.route, want4(100, 0), want6(100, 0))
 	gone := old.conf.Load().announcement(want4(100, 0))
@@ -148,7 +147,7 @@ func TestRoutesOfAnEarlierLife(t *testing.T) {
 	}
 }
 
-func TestRoutesRefuse(t *testing.T) {
+func TestInvalidRoutesAreRejected(t *testing.T) {
 	f, w := testWorld()
 	put(t, w.route, announce.Route{Prefix: pfx("0.0.0.0/0")}, "add announcement route: 0.0.0.0/0 is not a configured VIP")
 	for metric, name := range map[uint32]string{0: "0", 1 << 24: "16777216"} {
@@ -159,7 +158,7 @@ func TestRoutesRefuse(t *testing.T) {
 	put(t, w.route, want4(100, 0), "add 10.255.0.10/32 dev lo table 254 proto 151 metric 100: lo is down: network is down")
 }
 
-func TestRoutesReportWhatFails(t *testing.T) {
+func TestRouteErrorsAreReported(t *testing.T) {
 	f, w := testWorld()
 	settle(t, w.route, want4(100, 0))
 	f.refuse["del 10.255.0.10/32 dev lo table 254 proto 151 metric 100"] = unix.EPERM
@@ -169,7 +168,7 @@ func TestRoutesReportWhatFails(t *testing.T) {
 		t.Errorf("Remove says %v\nwant %s", err, refused)
 	}
 	clear(f.refuse)
-	remove(t, w.route, vip4) // tried again without a Read in between
+	remove(t, w.route, vip4) // retried without a Read in between
 	wantDump(t, f)
 	f.refuse["list routes"] = unix.ENOBUFS
 	if _, err := w.route.Read(t.Context()); !errors.Is(err, unix.ENOBUFS) {
@@ -194,14 +193,14 @@ func TestRoutesLeaveAnyIPAlone(t *testing.T) {
 	}
 }
 
-// devicesWorld is a World whose tiers have the devices t0, t1 and t2.
+// devicesWorld returns a World whose tiers have the devices t0, t1 and t2.
 func devicesWorld() (*fake, *World) {
 	f, w := testWorld(func(s *Settings) { s.NextHop, s.Devices = NextHopTier, []string{"t0", "t1", "t2"} })
 	f.names = map[int]string{loopback: "lo", 5: "t0", 6: "t1", 7: "t2"}
 	return f, w
 }
 
-func TestDevicesOfTheRanks(t *testing.T) {
+func TestDeviceFollowsRank(t *testing.T) {
 	f, w := devicesWorld()
 	for rank, link := range map[int]string{0: "#5", 1: "#6", 2: "#7", 9: "#7"} {
 		settle(t, w.route, want6(100, rank), want4(100, rank))
@@ -223,10 +222,9 @@ func TestDevicesOfTheRanks(t *testing.T) {
 	wantDump(t, f)
 }
 
-// TestDevicesComeAndGo has a route over lo replaced when devices are configured,
-// and without any back again. A device that is deleted and made again has another index,
-// and has lost its routes.
-func TestDevicesComeAndGo(t *testing.T) {
+// A route via lo is replaced when devices are configured, and restored when they are removed. A recreated device
+// has a new index and has lost its routes.
+func TestDevicesAddedAndRemoved(t *testing.T) {
 	f, w := devicesWorld()
 	with, without := w.conf.Load().Settings, testSettings()
 	without.NextHop = NextHopTier
@@ -247,7 +245,7 @@ func TestDevicesComeAndGo(t *testing.T) {
 	wantDump(t, f, "route fd00:255::10/128 dev #9 table 254 proto 151 metric 100")
 }
 
-func TestDevicesRefuse(t *testing.T) {
+func TestUnusableDevicesAreRejected(t *testing.T) {
 	f, w := devicesWorld()
 	settle(t, w.route, want6(100, 0))
 	delete(f.names, 6)
@@ -263,9 +261,8 @@ func TestDevicesRefuse(t *testing.T) {
 	}
 }
 
-// TestSpacing changes one announcement again and again: each change is told when
-// it may be made. A withdraw after a quiet time, and one after any change, waits
-// no longer than routers need.
+// Rapid changes to an announcement are deferred, each with the time when it is allowed. A withdrawal waits no
+// longer than the routers need.
 func TestSpacing(t *testing.T) {
 	put := func(metric uint32) func(*routes) error {
 		return func(r *routes) error { return r.Put(context.Background(), want4(metric, 0)) }
@@ -279,7 +276,7 @@ func TestSpacing(t *testing.T) {
 	type step struct {
 		what string
 		do   func(*routes) error
-		wait time.Duration // what it is told
+		wait time.Duration // expected deferral
 	}
 	const spacing = 5100 * time.Millisecond
 	for name, steps := range map[string][]step{
@@ -313,7 +310,7 @@ func TestSpacing(t *testing.T) {
 	}
 }
 
-// pause lets time pass.
+// pause returns a step that waits for d.
 func pause(d time.Duration) func(*routes) error {
 	return func(*routes) error { <-time.After(d); return nil }
 }

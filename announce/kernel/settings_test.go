@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestSettingsValidate is what keeps rhid cleanup from taking out the routes of others.
+// Validation keeps rhid cleanup from removing other programs' routes.
 func TestSettingsValidate(t *testing.T) {
 	const owned, label = "protocol number %d belongs to the kernel or to a routing daemon", "label %q is not lo: and 1 to 12 characters"
 	for _, tt := range []struct {

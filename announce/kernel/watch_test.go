@@ -20,7 +20,7 @@ func bytesOf(parts []nl.NetlinkRequestData) []byte {
 	return b.Bytes()
 }
 
-// wire is what the kernel would send of r.
+// wire encodes r as the kernel would.
 func wire(r route) []byte { return bytesOf(routeMessage(r)) }
 
 func wireAddr(a addr) []byte { return bytesOf(addrMessage(a)) }
@@ -39,7 +39,7 @@ const (
 	otherPort = 4712
 )
 
-// signals are those that wait, and are taken.
+// signals drains c and returns the number of pending signals.
 func signals(c <-chan struct{}) int {
 	n := len(c)
 	for range n {
@@ -48,8 +48,7 @@ func signals(c <-chan struct{}) int {
 	return n
 }
 
-// TestEvents has the targets compared, and the routes of routing daemons looked at again,
-// after events that may have changed what they were.
+// Relevant netlink events trigger a re-read of the targets and of the learned routes.
 func TestEvents(t *testing.T) {
 	_, w := testWorld()
 	w.self = testPort
@@ -90,7 +89,7 @@ func TestEvents(t *testing.T) {
 		{"a link is deleted", unix.RTM_DELLINK, 0, wireLink(7, false), 1, 1},
 		{"half a link", unix.RTM_NEWLINK, 0, []byte{0}, 1, 1},
 	} {
-		for range 3 { // signals do not pile up
+		for range 3 { // signals are coalesced
 			w.handle(syscall.NetlinkMessage{Header: syscall.NlMsghdr{Type: tt.kind, Pid: tt.from}, Data: tt.data})
 		}
 		got := []int{signals(w.Addresses().Changes()), signals(w.Routes().Changes()), signals(w.Sighted())}
@@ -102,7 +101,7 @@ func TestEvents(t *testing.T) {
 
 func TestSightings(t *testing.T) {
 	f, w := testWorld()
-	by := func(proto uint8, prefix string) route { // a route that a routing daemon put in
+	by := func(proto uint8, prefix string) route { // a route installed by a routing daemon
 		via := netip.MustParseAddr("10.1.0.1")
 		return route{kind: unix.RTN_UNICAST, dst: pfx(prefix), proto: proto, gateway: via, metric: 20, table: unix.RT_TABLE_MAIN}
 	}
@@ -116,7 +115,7 @@ func TestSightings(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", name, d)
 		}
 	}
-	blackhole := by(unix.RTPROT_BIRD, "10.255.0.11/32") // of BIRD's configuration: nobody has told it
+	blackhole := by(unix.RTPROT_BIRD, "10.255.0.11/32") // configured in BIRD, not learned
 	blackhole.gateway = netip.Addr{}
 	all := Sightings{VIPs: map[netip.Prefix]bool{pfx(vip4): true}, IPv4: 1, IPv6: 1}
 	f.rs = []route{
@@ -132,8 +131,7 @@ func TestSightings(t *testing.T) {
 	look("gone", Sightings{VIPs: map[netip.Prefix]bool{}})
 }
 
-// TestGateway reads the routes that routing daemons put in for several next hops, and for
-// one of the other family.
+// Routing daemons install routes with several next hops, or with a next hop of the other family.
 func TestGateway(t *testing.T) {
 	_, w := testWorld()
 	r := w.conf.Load().announcement(want4(100, 0))
@@ -159,8 +157,7 @@ func TestGateway(t *testing.T) {
 	}
 }
 
-// FuzzEvents feeds the parsers of kernel messages. What they accept must
-// come out the same when written and read again.
+// FuzzEvents checks that any kernel message that the parsers accept survives a round trip.
 func FuzzEvents(f *testing.F) {
 	_, w := testWorld()
 	c := w.conf.Load()
@@ -180,7 +177,7 @@ func FuzzEvents(f *testing.F) {
 			}
 		}
 		if a, ok := parseAddr(data); ok {
-			a.stamp = 0 // only the kernel gives one
+			a.stamp = 0 // set only by the kernel
 			if again, ok := parseAddr(wireAddr(a)); !ok || again != a {
 				t.Errorf("address %v reads back as %v", a, again)
 			}

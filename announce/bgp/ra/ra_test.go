@@ -8,8 +8,8 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// Who becomes the neighbour, and who is answered.
-func TestHear(t *testing.T) {
+// Checks which router becomes the neighbour, and which messages are answered.
+func TestRouterDiscovery(t *testing.T) {
 	var found []string
 	w := &watcher{iface: "eth1", found: func(a netip.Addr) { found = append(found, a.String()) }}
 	begin := time.Now()
@@ -18,7 +18,7 @@ func TestHear(t *testing.T) {
 		kind   ipv6.ICMPType
 		from   string
 		answer bool
-		found  string // of all so far, the last
+		found  string // the latest router found so far
 	}{
 		{0, ipv6.ICMPTypeRouterAdvertisement, "2001:db8::1", false, ""},
 		{0, ipv6.ICMPTypeRouterSolicitation, "fe80::1%eth1", true, ""},

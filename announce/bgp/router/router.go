@@ -45,8 +45,8 @@ type Router struct {
 	ended   bool
 }
 
-// Start listens and waits for the hosts to connect. It sees paths within 10.0.0.0/8 and
-// fd00::/8. Only one Router and no other Speaker may live in a process.
+// Start listens and waits for the hosts to connect. It sees paths within 10.0.0.0/8 and fd00::/8. A process may
+// have only one Router, and no other Speaker.
 func Start(ctx context.Context, set Settings) (*Router, error) {
 	r := &Router{hosts: map[string]string{}}
 	st := bgp.Settings{

@@ -56,11 +56,11 @@ type acks struct {
 }
 
 // learn updates the timestamps from two consecutive responses.
-func (a *acks) learn(old, said answer, at time.Time) {
+func (a *acks) learn(old, response answer, at time.Time) {
 	if a.turned == nil {
 		a.turned = map[netip.Prefix]time.Time{}
 	}
-	for _, pair := range [...][2]map[netip.Prefix]bool{{old.has, said.has}, {said.has, old.has}} {
+	for _, pair := range [...][2]map[netip.Prefix]bool{{old.has, response.has}, {response.has, old.has}} {
 		for p := range pair[0] {
 			if !pair[1][p] {
 				a.turned[p] = at
@@ -68,25 +68,25 @@ func (a *acks) learn(old, said answer, at time.Time) {
 		}
 	}
 	switch {
-	case said.full > 0:
+	case response.full > 0:
 		a.hadNeighbour, a.alone = true, time.Time{}
 	case a.hadNeighbour && a.alone.IsZero():
 		a.alone = at
 	}
-	if !said.onlyStub() {
+	if !response.onlyStub() {
 		a.stubSince = time.Time{}
 	} else if a.stubSince.IsZero() {
 		a.stubSince = at
 	}
-	if said.full < old.full { // the remaining neighbours may lack LSAs that the lost one acknowledged
+	if response.full < old.full { // the remaining neighbours may lack LSAs that the lost one acknowledged
 		a.some, a.fell = time.Time{}, time.Time{}
-	} else if said.unacked < old.unacked {
+	} else if response.unacked < old.unacked {
 		a.fell = at
 	}
-	if said.some {
+	if response.some {
 		a.some = at
 	}
-	if said.unacked == 0 && (a.alone.IsZero() || at.Sub(a.alone) >= deadInterval) {
+	if response.unacked == 0 && (a.alone.IsZero() || at.Sub(a.alone) >= deadInterval) {
 		a.every = at
 	}
 }

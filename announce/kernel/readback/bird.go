@@ -28,24 +28,24 @@ func askBIRD(c *conn) (answer, error) {
 	}
 	out := answer{has: map[netip.Prefix]bool{}, adjacencies: adjacencies{withdrawsOnly: true}}
 	for _, name := range ospfProtocols(list) {
-		var said [4][]string
+		var replies [4][]string
 		for i, question := range [...]string{"state ", "neighbors ", "lsadb self ", ""} {
-			if said[i], err = bird(c, "show ospf "+question+name); err != nil {
+			if replies[i], err = bird(c, "show ospf "+question+name); err != nil {
 				return answer{}, err
 			}
 		}
-		if err := ownExternals(said[0], out.has); err != nil {
+		if err := ownExternals(replies[0], out.has); err != nil {
 			return answer{}, err
 		}
-		out.adjacencies = birdAdjacencies(out.adjacencies, said[1], said[2])
-		stub := birdStubNeighbours(said[3])
+		out.adjacencies = birdAdjacencies(out.adjacencies, replies[1], replies[2])
+		stub := birdStubNeighbours(replies[3])
 		out.full, out.stub = max(0, out.full-stub), out.stub+stub
 	}
 	return out, nil
 }
 
 func bird(c *conn, command string) ([]string, error) {
-	if err := c.say(command + "\n"); err != nil {
+	if err := c.sendCommand(command + "\n"); err != nil {
 		return nil, err
 	}
 	lines, err := birdAnswer(c)

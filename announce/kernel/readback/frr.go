@@ -26,7 +26,7 @@ func vtyEnd(b []byte) int {
 
 // vty runs one command on an FRR daemon using the vtysh protocol.
 func vty(c *conn, command string) ([]byte, error) {
-	if err := c.say(command + "\x00"); err != nil {
+	if err := c.sendCommand(command + "\x00"); err != nil {
 		return nil, err
 	}
 	b, err := c.until(vtyEnd)

@@ -126,8 +126,8 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// TestHelp tells a daemon that zebra does not know from one that it does.
-func TestHelp(t *testing.T) {
+// Answer.Helper reports an OSPF daemon that is not connected to zebra.
+func TestDaemonDisconnectedFromZebra(t *testing.T) {
 	d := New(Settings{From: []string{FRR}, Interval: time.Second}, slog.New(slog.DiscardHandler)).Daemons[0]
 	if a := d.Answer(vip); a.Helper != "" {
 		t.Errorf("before zebra was asked: %q", a.Helper)
@@ -142,9 +142,8 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// TestAnswersInPieces has answers arrive byte by byte, with the next one's
-// beginning behind them.
-func TestAnswersInPieces(t *testing.T) {
+// Responses arrive byte by byte, followed by the start of the next response.
+func TestFragmentedResponses(t *testing.T) {
 	for _, tt := range []struct {
 		name, sent, want, rest string
 		end                    func([]byte) int
@@ -175,8 +174,7 @@ func TestAnswersInPieces(t *testing.T) {
 	}
 }
 
-// FuzzParse feeds all parsers: none may fail in another way than by an error, and
-// none may invent a prefix that is not valid.
+// FuzzParse checks that no parser panics or returns an invalid prefix.
 func FuzzParse(f *testing.F) {
 	for _, s := range []string{ospfdReply, ospf6dReply, birdProtocols, birdState, "8003 no\n", "0000 ", "\x00\x00\x00\x00"} {
 		f.Add([]byte(s))

@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	patience  = time.Second            // timeout after which a process counts as unresponsive
-	hotGap    = 30 * time.Millisecond  // polling interval just after a change
-	hotFor    = 2 * time.Second        // how long hotGap applies
-	warmGap   = 250 * time.Millisecond // polling interval while a change remains unconfirmed
-	workShare = 10                     // minimum ratio of pause to query duration
-	redial    = time.Second            // maximum interval between connection attempts
-	maxAnswer = 64 << 20               // bytes
+	responseTimeout = time.Second            // timeout after which a process counts as unresponsive
+	hotGap          = 30 * time.Millisecond  // polling interval just after a change
+	hotFor          = 2 * time.Second        // how long hotGap applies
+	warmGap         = 250 * time.Millisecond // polling interval while a change remains unconfirmed
+	workShare       = 10                     // minimum ratio of pause to query duration
+	redial          = time.Second            // maximum interval between connection attempts
+	maxAnswer       = 64 << 20               // bytes
 )
 
 type process struct {
@@ -118,7 +118,7 @@ func (p *process) redialPause() time.Duration {
 }
 
 func (p *process) session(ctx context.Context) error {
-	dctx, cancel := context.WithTimeout(ctx, patience)
+	dctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	c, err := p.dial(dctx)
 	if err != nil {
@@ -131,11 +131,11 @@ func (p *process) session(ctx context.Context) error {
 	for ctx.Err() == nil {
 		began := time.Now()
 		talk.late = func() { p.late(began) }
-		said, err := p.ask(talk)
+		response, err := p.ask(talk)
 		if err != nil {
 			return err
 		}
-		p.learn(said, began)
+		p.learn(response, began)
 		if err := talk.idle(ctx, p.wake, p.pause()); err != nil {
 			return err
 		}
@@ -181,14 +181,14 @@ func (p *process) lost(err error) {
 	}
 }
 
-func (p *process) learn(said answer, asked time.Time) {
+func (p *process) learn(response answer, asked time.Time) {
 	p.mu.Lock()
 	back := !p.silent.IsZero()
 	// The first response after a change is signalled even if identical, because the previous one could not confirm it.
-	news := back || !p.asked.After(p.poked) || p.adjacencies != said.adjacencies ||
-		!maps.Equal(p.has, said.has) || !maps.Equal(p.clients, said.clients)
-	p.acks.learn(p.answer, said, asked)
-	p.answer, p.asked, p.took = said, asked, min(time.Since(asked), patience) // any excess was a stall, not query cost
+	news := back || !p.asked.After(p.poked) || p.adjacencies != response.adjacencies ||
+		!maps.Equal(p.has, response.has) || !maps.Equal(p.clients, response.clients)
+	p.acks.learn(p.answer, response, asked)
+	p.answer, p.asked, p.took = response, asked, min(time.Since(asked), responseTimeout) // any excess was a stall, not query cost
 	p.silent, p.refused = time.Time{}, nil
 	p.mu.Unlock()
 	if back {
@@ -309,7 +309,7 @@ func (c *conn) idle(ctx context.Context, wake <-chan struct{}, d time.Duration) 
 func (c *conn) more() error {
 	chunk := make([]byte, 64<<10)
 	for {
-		if err := c.SetReadDeadline(time.Now().Add(patience)); err != nil {
+		if err := c.SetReadDeadline(time.Now().Add(responseTimeout)); err != nil {
 			return err
 		}
 		n, err := c.Read(chunk)
@@ -328,8 +328,8 @@ func (c *conn) more() error {
 }
 
 // say sends a command. Commands fit in the socket buffer, so a hung process cannot block the write.
-func (c *conn) say(text string) error {
-	if err := c.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+func (c *conn) sendCommand(text string) error {
+	if err := c.SetWriteDeadline(time.Now().Add(responseTimeout)); err != nil {
 		return err
 	}
 	_, err := io.WriteString(c, text)

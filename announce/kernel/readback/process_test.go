@@ -19,12 +19,12 @@ import (
 
 var vip = netip.MustParsePrefix("10.255.0.20/32")
 
-// daemon is an ospfd that answers from memory.
+// daemon is a fake ospfd.
 type daemon struct {
 	mu          sync.Mutex
 	has         bool
-	adjacencies string        // its neighbours; "" is one that has acknowledged everything
-	frozen      chan struct{} // answers wait until it is closed
+	adjacencies string        // its neighbours; "" means one that has acknowledged everything
+	frozen      chan struct{} // responses block until it is closed
 	refuses     error
 	question    int
 }
@@ -76,7 +76,7 @@ func (d *daemon) serve(c net.Conn) {
 	}
 }
 
-// neighbours is an ospfd's answer on some that have so many LSAs to acknowledge.
+// neighbours returns ospfd's response for neighbours with the given numbers of unacknowledged LSAs.
 func neighbours(unacked ...int) string {
 	var all []string
 	for _, n := range unacked {
@@ -91,8 +91,8 @@ func (d *daemon) set(f func()) {
 	f()
 }
 
-// asks is how often it was asked in a time.
-func (d *daemon) asks(during time.Duration) int {
+// countQueries returns the number of queries during a period.
+func (d *daemon) countQueries(during time.Duration) int {
 	synctest.Wait()
 	d.mu.Lock()
 	before := d.question
@@ -104,18 +104,17 @@ func (d *daemon) asks(during time.Duration) int {
 	return d.question - before
 }
 
-// bubble is synctest.Test on one processor. With -race and more of them, Go 1.26
-// lets all use one context of the race detector for a bubble's timers, and now
-// and then ends with a SIGSEGV in it (golang/go#78156). The detector goes by the
-// order of events, not by chance, so one processor finds as much.
+// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race detector
+// context among a bubble's timers and occasionally crashes with SIGSEGV (golang/go#78156). The detector uses
+// happens-before order, so one processor finds the same races.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, f)
 }
 
-// world is a Readback of one daemon, in virtual time.
-func world(t *testing.T, d *daemon) (*Readback, func() Answer) {
+// startReadback runs a Readback of one daemon in virtual time.
+func startReadback(t *testing.T, d *daemon) (*Readback, func() Answer) {
 	t.Helper()
 	r := New(Settings{From: []string{FRR}, Interval: time.Second, FRRDirectory: "/nowhere"}, slog.New(slog.DiscardHandler))
 	frr := r.Daemons[0]
@@ -151,14 +150,14 @@ func heard(r *Readback) bool {
 	}
 }
 
-func TestAsksOftenWhileOtherThanExpected(t *testing.T) {
+func TestPollsFastWhileChangeIsPending(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		d := &daemon{}
-		r, answer := world(t, d)
+		r, answer := startReadback(t, d)
 		if a := answer(); a.Has || a.Asked.IsZero() || a.Fault != "" {
 			t.Fatalf("at first: %+v", a)
 		}
-		if n := d.asks(10 * time.Second); n != 10 {
+		if n := d.countQueries(10 * time.Second); n != 10 {
 			t.Errorf("at rest: asked %d times in 10 s, want 10", n)
 		}
 		heard(r)
@@ -167,10 +166,10 @@ func TestAsksOftenWhileOtherThanExpected(t *testing.T) {
 		if !heard(r) || answer().Asked.Before(changed) {
 			t.Error("not asked at once after a change")
 		}
-		if n := d.asks(hotFor); n < 50 || n > 70 {
+		if n := d.countQueries(hotFor); n < 50 || n > 70 {
 			t.Errorf("after a change: asked %d times in %v", n, hotFor)
 		}
-		if n := d.asks(10 * time.Second); n < 38 || n > 42 {
+		if n := d.countQueries(10 * time.Second); n < 38 || n > 42 {
 			t.Errorf("while lost: asked %d times in 10 s, want some 40", n)
 		}
 		d.set(func() { d.has = true })
@@ -178,29 +177,29 @@ func TestAsksOftenWhileOtherThanExpected(t *testing.T) {
 		if !heard(r) || !answer().Has {
 			t.Errorf("the change was not heard: %+v", answer())
 		}
-		d.asks(time.Second)
-		if n := d.asks(10 * time.Second); n != 10 {
+		d.countQueries(time.Second)
+		if n := d.countQueries(10 * time.Second); n != 10 {
 			t.Errorf("at rest again: asked %d times in 10 s, want 10", n)
 		}
 	})
 }
 
-func TestSilence(t *testing.T) {
+func TestUnresponsiveDaemon(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		d := &daemon{has: true}
-		r, answer := world(t, d)
+		r, answer := startReadback(t, d)
 		answer()
 		frozen := time.Now()
 		d.set(func() { d.frozen = make(chan struct{}) })
 		r.Expect(vip, false)
 		synctest.Wait()
 		heard(r)
-		<-time.After(patience)
+		<-time.After(responseTimeout)
 		a := answer()
 		if want := "ospfd does not answer since " + clock(frozen); !heard(r) || a.Fault != want || a.Gone || !a.Has {
 			t.Errorf("frozen: %+v, want fault %q", a, want)
 		}
-		if n := d.asks(30 * time.Second); n != 0 {
+		if n := d.countQueries(30 * time.Second); n != 0 {
 			t.Errorf("frozen: asked again %d times", n)
 		}
 		if heard(r) || answer() != a {
@@ -210,22 +209,21 @@ func TestSilence(t *testing.T) {
 		if a := answer(); !heard(r) || a.Fault != "" || a.Has || a.Asked.Before(frozen) {
 			t.Errorf("as it goes on: %+v", a)
 		}
-		// It was not at work for 30 s, so it need not rest for minutes.
-		if n := d.asks(workShare * patience); n == 0 {
-			t.Errorf("not asked again within %v", workShare*patience)
+		// The 30 s stall must not count as query cost, or the next query would be minutes away.
+		if n := d.countQueries(workShare * responseTimeout); n == 0 {
+			t.Errorf("not asked again within %v", workShare*responseTimeout)
 		}
-		if n := d.asks(10 * time.Second); n != 10 {
+		if n := d.countQueries(10 * time.Second); n != 10 {
 			t.Errorf("at rest again: asked %d times in 10 s, want 10", n)
 		}
 	})
 }
 
-// TestAcknowledged follows a route into and out of another router's database, and the
-// neighbour as it goes and comes.
+// Acknowledgements are tracked while a route is announced and withdrawn, and neighbours come and go.
 func TestAcknowledged(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		d := &daemon{}
-		r, answer := world(t, d)
+		r, answer := startReadback(t, d)
 		answer()
 		for _, step := range []struct {
 			name        string
@@ -248,9 +246,9 @@ func TestAcknowledged(t *testing.T) {
 			{"it is back", true, neighbours(0), 1, Acked, false},
 			{"another one, which acknowledges nothing", true, neighbours(0, 9), 2, Acked, false},
 			{"and now alone", true, neighbours(9), 1, Unacked, false},
-			{"gone, and the route too", false, "{}", 0, Unacked, true}, // it was not told
+			{"gone, and the route too", false, "{}", 0, Unacked, true}, // the neighbour missed the withdrawal
 		} {
-			<-time.After(700 * time.Millisecond) // never at the moment of a question
+			<-time.After(700 * time.Millisecond) // avoid coinciding with a query
 			d.set(func() { d.has, d.adjacencies = step.has, step.adjacencies })
 			r.Expect(vip, step.has)
 			if a := answer(); a.Has != step.has || a.Full != step.full || a.Ack != step.ack {
@@ -267,12 +265,12 @@ func TestAcknowledged(t *testing.T) {
 	})
 }
 
-// TestAlwaysSomethingLeft has a neighbour that has never acknowledged everything: a busy
-// network, or one LSA that it does not take. What it acknowledges may be the route.
-func TestAlwaysSomethingLeft(t *testing.T) {
+// A neighbour's retransmission list may never drain, on a busy network or because it rejects one LSA. Any
+// acknowledgement may then be for the route.
+func TestRetransmissionListNeverDrains(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
-		later int // what is left a second after the route came
+		later int // unacknowledged LSAs one second after the announcement
 		want  Ack
 	}{
 		{"it acknowledges nothing", 3, Unacked},
@@ -282,7 +280,7 @@ func TestAlwaysSomethingLeft(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				d := &daemon{adjacencies: neighbours(2)}
-				r, answer := world(t, d)
+				r, answer := startReadback(t, d)
 				answer()
 				d.set(func() { d.has, d.adjacencies = true, neighbours(3) })
 				r.Expect(vip, true)
@@ -307,10 +305,10 @@ func TestAlwaysSomethingLeft(t *testing.T) {
 	}
 }
 
-func TestNobodyListens(t *testing.T) {
+func TestDaemonNotListening(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		d := &daemon{refuses: &net.OpError{Op: "dial", Err: errors.New("connection refused")}}
-		r, answer := world(t, d)
+		r, answer := startReadback(t, d)
 		a := answer()
 		if !heard(r) || !a.Gone || !strings.HasPrefix(a.Fault, "ospfd has been unreachable since ") ||
 			!strings.HasSuffix(a.Fault, ": connection refused") {
@@ -324,12 +322,11 @@ func TestNobodyListens(t *testing.T) {
 	})
 }
 
-// TestSlowDaemon has a daemon that needs long for an answer: it is not asked for
-// more than a tenth of its time.
+// Queries occupy at most a tenth of a slow daemon's time.
 func TestSlowDaemon(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		d := &daemon{}
-		r, answer := world(t, d)
+		r, answer := startReadback(t, d)
 		answer()
 		slow := r.Daemons[0].processes[0]
 		slow.mu.Lock()

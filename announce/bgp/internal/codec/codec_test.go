@@ -25,8 +25,7 @@ func TestNotificationNames(t *testing.T) {
 	}
 }
 
-// What a malformed attribute means (RFC 7606): never the end of the session, when
-// it can come from afar.
+// A malformed attribute that a remote AS can cause must never reset the session (RFC 7606).
 func TestMalformedAttributes(t *testing.T) {
 	all := func(netip.Prefix, bool) bool { return true }
 	bare := func(attrs ...[]byte) []byte {

@@ -116,7 +116,7 @@ func (c Capture) Explain(n Neighbour, r Stage) string {
 			if err != nil {
 				return
 			}
-			if addressOf(from) != n.Address.WithZone("") { // until it was connected, the socket received from everyone
+			if addressOf(from) != n.Address.WithZone("") { // before it was connected, the socket received from any source
 				continue
 			}
 			if s, ok := parseSegment(buf[:size], oob[:more], n.Address.Is4()); ok {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// control4 is the message of the kernel with a TTL.
+// control4 returns a control message with an IPv4 TTL.
 func control4(ttl uint32) []byte {
 	b := make([]byte, unix.CmsgSpace(4))
 	binary.NativeEndian.PutUint64(b, uint64(unix.CmsgLen(4)))
@@ -31,8 +31,8 @@ func FuzzSegment(f *testing.F) {
 	})
 }
 
-// A signed segment is known by its option, and a router that froze right after the
-// setup of a session is not accused of another password.
+// A signed segment is recognised by its option. A router that freezes just after session setup is not diagnosed
+// with a wrong password.
 func TestSegments(t *testing.T) {
 	header := make([]byte, tcpHeaderLen, 64)
 	header[12] = 10 << 4
