@@ -15,7 +15,7 @@ import (
 	"rhid/services"
 )
 
-// ready is what a node says of a service that it announces.
+// ready returns the published state of a service that the node announces.
 func ready(evidence string, args ...any) ServiceState {
 	why := services.Reason{Code: services.CodeHealthy, Evidence: fmt.Sprintf(evidence, args...)}
 	return ServiceState{State: services.State{Fitness: services.Ready, Reason: why, Announcing: true}, Places: 2, Of: 2}
@@ -24,13 +24,13 @@ func ready(evidence string, args ...any) ServiceState {
 func TestColdStartSettlesAtOnce(t *testing.T) {
 	inWorld(t, 4, func(w *world) {
 		list := w.startAll()
-		took := w.within(lost, "all are settled", all(list, settled))
+		took := w.within(gossipTimeout, "all are settled", all(list, settled))
 		if took > 200*time.Millisecond {
 			t.Errorf("settled after %s although all were there", took)
 		}
 		w.ready(list)
 		want := []string{"n1", "n2", "n3"}
-		w.within(lost, "n1 knows whom n0 sees", func() bool { return slices.Equal(list[1].see("n0").Sees, want) })
+		w.within(gossipTimeout, "n1 knows whom n0 sees", func() bool { return slices.Equal(list[1].see("n0").Sees, want) })
 	})
 }
 
@@ -41,7 +41,7 @@ func TestSingle(t *testing.T) {
 	})
 }
 
-func TestSettleWaitsForTheMissing(t *testing.T) {
+func TestSettleWaitsForMissingPeers(t *testing.T) {
 	inWorld(t, 4, func(w *world) {
 		list := []*member{w.start("n0"), w.start("n1"), w.start("n2")}
 		w.pass(2500 * time.Millisecond)
@@ -54,11 +54,11 @@ func TestSettleWaitsForTheMissing(t *testing.T) {
 		if got := list[0].see("n3").Liveness; got != Unknown {
 			t.Errorf("n3 is %s, want unknown: it was never seen", got)
 		}
-		// One that starts now can ask those that have settled.
+		// A node that starts now can rely on the settled peers.
 		list[0].kill()
-		w.within(lost, "n0 is gone", func() bool { return list[1].see("n0").Liveness == Dead })
+		w.within(gossipTimeout, "n0 is gone", func() bool { return list[1].see("n0").Liveness == Dead })
 		m := w.start("n0")
-		if took := w.within(lost, "settled again", func() bool { return settled(m) }); took > time.Second {
+		if took := w.within(gossipTimeout, "settled again", func() bool { return settled(m) }); took > time.Second {
 			t.Errorf("settled after %s although n1 and n2 know that n3 is not there", took)
 		}
 	})
@@ -80,13 +80,13 @@ func TestIsolated(t *testing.T) {
 	})
 }
 
-func TestAloneAfterFarewellsIsNotIsolated(t *testing.T) {
+func TestNotIsolatedAfterGracefulLeaves(t *testing.T) {
 	inCluster(t, 3, func(w *world, list []*member) {
 		for _, m := range list[1:] {
 			w.must(m.Leave(w.t.Context(), "maintenance"))
 			m.kill()
 		}
-		w.within(lost, "both have left", func() bool {
+		w.within(gossipTimeout, "both have left", func() bool {
 			return list[0].see("n1").Liveness == Left && list[0].see("n2").Liveness == Left
 		})
 		w.pass(5 * time.Second)
@@ -101,14 +101,14 @@ func TestDeathAndRestart(t *testing.T) {
 		var deaths, returns []time.Duration
 		for round := range 5 {
 			list[3].kill()
-			dead := w.within(lost, "n3 is dead", all(list[:3], func(m *member) bool { return m.see("n3").Liveness == Dead }))
+			dead := w.within(gossipTimeout, "n3 is dead", all(list[:3], func(m *member) bool { return m.see("n3").Liveness == Dead }))
 			deaths = append(deaths, dead)
 			if s := list[0].see("n3").State; s == nil || s.Load != 1 {
 				t.Errorf("the last word of n3 is gone: %+v", s)
 			}
 			list[3] = w.start("n3")
 			w.publish(list[3], 1)
-			back := w.within(lost, "n3 is back", all(list[:3], func(m *member) bool {
+			back := w.within(gossipTimeout, "n3 is back", all(list[:3], func(m *member) bool {
 				v := m.see("n3")
 				return v.Liveness == Alive && v.State != nil && v.Synced
 			}))
@@ -123,8 +123,7 @@ func TestDeathAndRestart(t *testing.T) {
 	})
 }
 
-// A node that is started again within the time of its detection never was
-// dead, but what it said before does not hold.
+// A node that restarts within the detection time is never reported dead, but its earlier state is discarded.
 func TestQuickRestart(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		dir := t.TempDir()
@@ -134,12 +133,12 @@ func TestQuickRestart(t *testing.T) {
 		was := list[0].version("n2").hi
 		list[2].kill()
 		list[2] = w.start("n2", keep)
-		w.within(lost, "the old state is no longer believed", func() bool {
+		w.within(gossipTimeout, "the old state is no longer believed", func() bool {
 			v := list[0].see("n2")
 			return v.Liveness == Alive && v.State == nil
 		})
 		w.publish(list[2], 5)
-		w.within(lost, "the new state is there", func() bool {
+		w.within(gossipTimeout, "the new state is there", func() bool {
 			v := list[0].see("n2")
 			return v.State != nil && v.State.Load == 5 && list[0].version("n2").hi > was
 		})
@@ -149,7 +148,7 @@ func TestQuickRestart(t *testing.T) {
 func TestLeave(t *testing.T) {
 	inCluster(t, 4, func(w *world, list []*member) {
 		w.must(list[3].Leave(w.t.Context(), "upgrade"))
-		took := w.within(lost, "n3 has left", all(list[:3], func(m *member) bool {
+		took := w.within(gossipTimeout, "n3 has left", all(list[:3], func(m *member) bool {
 			v := m.see("n3")
 			return v.Liveness == Left && v.Leaving == "upgrade"
 		}))
@@ -163,13 +162,13 @@ func TestLeave(t *testing.T) {
 		if err := list[3].Leave(w.t.Context(), "too late"); err != nil {
 			t.Errorf("Leave after the end: %v", err)
 		}
-		// One that starts now learns it too.
+		// A node that starts later also learns of the leave.
 		list[2].kill()
 		list[2] = w.start("n2")
-		w.within(lost, "n2 knows that n3 has left",
+		w.within(gossipTimeout, "n2 knows that n3 has left",
 			func() bool { return list[2].see("n3").Leaving == "upgrade" && list[2].see("n3").Liveness == Left })
 		list[3] = w.start("n3")
-		w.within(lost, "n3 is back", all(list[:2], func(m *member) bool {
+		w.within(gossipTimeout, "n3 is back", all(list[:2], func(m *member) bool {
 			return m.see("n3").Liveness == Alive && m.see("n3").Leaving == ""
 		}))
 	})
@@ -179,8 +178,7 @@ func TestNewAddress(t *testing.T) {
 	inCluster(t, 3, func(w *world, list []*member) {
 		list[2].kill()
 		w.nodes[2].Address = netip.MustParseAddr("10.0.9.9")
-		// It is started at its new address before the others have noticed its
-		// death, and they are reloaded only after that.
+		// The node starts at its new address before its failure is detected, and before its peers are reloaded.
 		list[2] = w.start("n2")
 		w.pass(300 * time.Millisecond)
 		for _, m := range list[:2] {
@@ -189,7 +187,7 @@ func TestNewAddress(t *testing.T) {
 			}
 			w.must(m.SetNodes(w.nodes))
 		}
-		took := w.within(lost, "n2 is back", all(list[:2], func(m *member) bool { return m.see("n2").Liveness == Alive }))
+		took := w.within(gossipTimeout, "n2 is back", all(list[:2], func(m *member) bool { return m.see("n2").Liveness == Alive }))
 		t.Log("back after", took)
 	})
 }
@@ -208,7 +206,7 @@ func TestNodeAddedAndRemoved(t *testing.T) {
 		for _, m := range list[:3] {
 			w.must(m.SetNodes(four))
 		}
-		w.within(lost, "n3 is one of them", all(list, func(m *member) bool { return m.see("n3").Liveness == Alive && settled(m) }))
+		w.within(gossipTimeout, "n3 is one of them", all(list, func(m *member) bool { return m.see("n3").Liveness == Alive && settled(m) }))
 		for _, m := range list[:3] {
 			w.must(m.SetNodes(four[:3]))
 			if n := len(m.View().Nodes); n != 3 {
@@ -225,7 +223,7 @@ func TestNodeAddedAndRemoved(t *testing.T) {
 	})
 }
 
-// cut separates the first n nodes from the rest.
+// cutAfter separates the first n nodes from the rest.
 func cutAfter(n int) func(from, to netip.Addr) bool {
 	side := func(a netip.Addr) bool { return int(a.As4()[3]) <= n }
 	return func(from, to netip.Addr) bool { return side(from) != side(to) }
@@ -236,7 +234,7 @@ func TestPartition(t *testing.T) {
 		t.Run(d.String(), func(t *testing.T) {
 			inCluster(t, 4, func(w *world, list []*member) {
 				w.cut(cutAfter(2))
-				w.within(lost, "each side sees its own", func() bool {
+				w.within(gossipTimeout, "each side sees its own", func() bool {
 					return list[0].see("n1").Liveness == Alive && list[0].see("n2").Liveness == Dead &&
 						list[3].see("n2").Liveness == Alive && list[3].see("n1").Liveness == Dead
 				})
@@ -263,7 +261,7 @@ func TestOneWayLoss(t *testing.T) {
 		w.pass(3 * time.Second)
 		for i := range 5 {
 			w.publish(list[0], 10+i)
-			took := w.within(lost, "n3 hears of n0 by others", func() bool {
+			took := w.within(gossipTimeout, "n3 hears of n0 by others", func() bool {
 				s := list[3].see("n0").State
 				return s != nil && s.Load == 10+i
 			})
@@ -291,7 +289,7 @@ func TestUDPLost(t *testing.T) {
 			t.Errorf("problems:\n%s", p)
 		}
 		w.publish(list[0], 10)
-		if took := w.within(lost, "the change is there over TCP", all(list, func(m *member) bool {
+		if took := w.within(gossipTimeout, "the change is there over TCP", all(list, func(m *member) bool {
 			return m.see("n0").State.Load == 10
 		})); took > 50*time.Millisecond {
 			t.Errorf("after %s", took)
@@ -299,8 +297,7 @@ func TestUDPLost(t *testing.T) {
 	})
 }
 
-// A tunnel between the hosts that loses large packets, and the ICMP that would say so:
-// pings pass, and the state of many services does not.
+// A path MTU black hole drops large packets without ICMP errors: pings pass, but a large state does not.
 func TestLargeGossipLost(t *testing.T) {
 	inCluster(t, 2, func(w *world, list []*member) {
 		w.paths(func(_, _ netip.Addr, p *memnet.Path) { p.MTU = 1300 })
@@ -314,7 +311,7 @@ func TestLargeGossipLost(t *testing.T) {
 			t.Errorf("%s: %s", list[1].see("n0").Liveness, got)
 		}
 		w.paths(func(_, _ netip.Addr, p *memnet.Path) { p.MTU = 0 })
-		w.within(lost, "the state is there, and the problem over", func() bool {
+		w.within(gossipTimeout, "the state is there, and the problem over", func() bool {
 			return list[1].see("n0").State.Load == 2 && list[1].problemSummary() == ""
 		})
 	})
@@ -326,7 +323,7 @@ func TestLoss(t *testing.T) {
 		gone, late := 0, 0
 		for i := range 60 {
 			w.publish(list[i%4], 100+i)
-			took := w.within(lost, "the change is there", all(list, func(m *member) bool {
+			took := w.within(gossipTimeout, "the change is there", all(list, func(m *member) bool {
 				return m.see(fmt.Sprint("n", i%4)).State.Load == 100+i
 			}))
 			if took > time.Second {
@@ -348,8 +345,7 @@ func TestLoss(t *testing.T) {
 	})
 }
 
-// A state of many services does not fit a packet, and a change of it is there
-// as soon as any other.
+// A state that exceeds one packet propagates as quickly as a small one.
 func TestLargeState(t *testing.T) {
 	inCluster(t, 4, func(w *world, list []*member) {
 		s := State{Site: "a", Version: "1", Digest: "d", Services: map[string]ServiceState{}}
@@ -357,7 +353,7 @@ func TestLargeState(t *testing.T) {
 			s.Services[fmt.Sprintf("service-%04d", i)] = ready("HTTP 200 in %d.%d ms from 10.9.%d.%d:8080 %x", i%7, i, i%250, i%249, i*i*7919)
 		}
 		w.must(list[0].Publish(s))
-		took := w.within(lost, "all have it", all(list, func(m *member) bool { return len(m.see("n0").State.Services) == 2000 }))
+		took := w.within(gossipTimeout, "all have it", all(list, func(m *member) bool { return len(m.see("n0").State.Services) == 2000 }))
 		t.Log(took)
 		if took > 50*time.Millisecond {
 			t.Errorf("after %s", took)
@@ -368,8 +364,7 @@ func TestLargeState(t *testing.T) {
 	})
 }
 
-// After a stall the view is not trusted before all were asked again, not even
-// by a reader that is quicker than the loop.
+// After a stall, the view is unsettled until all peers are resynchronised, even for a reader that runs before the loop does.
 func TestStall(t *testing.T) {
 	inCluster(t, 3, func(w *world, list []*member) {
 		m := list[0]
@@ -380,7 +375,7 @@ func TestStall(t *testing.T) {
 		if got := m.View().Certainty; got != Settling {
 			t.Errorf("%s right after the stall", got)
 		}
-		took := w.within(lost, "settled again", func() bool {
+		took := w.within(gossipTimeout, "settled again", func() bool {
 			m.mu.Lock()
 			again := m.sync.nonce != was
 			m.mu.Unlock()
@@ -410,15 +405,14 @@ func TestStallDoesNotBlamePeers(t *testing.T) {
 	})
 }
 
-// What a cluster says costs the hosts and their network next to nothing: a state goes to
-// each node about once, and one that is idle only looks whether the others are there.
+// Gossip traffic is low: a state reaches each node about once, and an idle node sends only liveness probes.
 func TestTraffic(t *testing.T) {
 	inWorld(t, 5, func(w *world) {
 		list := w.startAll()
 		for _, m := range list {
 			w.must(m.Publish(largeState(1)))
 		}
-		w.within(lost, "all are settled", all(list, func(m *member) bool { return settled(m) && m.gone() == "" }))
+		w.within(gossipTimeout, "all are settled", all(list, func(m *member) bool { return settled(m) && m.gone() == "" }))
 		list[0].mu.Lock()
 		size := uint64(len(list[0].store.entries[recordKey{recordState, "n1"}].body))
 		list[0].mu.Unlock()
@@ -438,7 +432,7 @@ func TestTraffic(t *testing.T) {
 	})
 }
 
-// largeState is a state that does not become small when it is packed.
+// largeState returns a state that does not compress well.
 func largeState(load int) State {
 	s := State{Site: "a", Version: "1", Digest: "d", Load: load, Services: map[string]ServiceState{}}
 	for i := range 200 {
@@ -478,7 +472,7 @@ func TestPublishNotifiesOnce(t *testing.T) {
 	})
 }
 
-// The times that DESIGN.md gives for the three detections.
+// Checks the detection times that DESIGN.md gives for the three profiles.
 func TestDetection(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
@@ -510,7 +504,7 @@ func TestDetection(t *testing.T) {
 					w.cut(nil)
 					w.within(20*time.Second, "all are back", all(list, func(m *member) bool { return m.gone() == "" && settled(m) }))
 				}
-				// Whom a node asks next is chance: a death may wait for another round.
+				// Probe targets are random, so a detection may take an extra round.
 				slices.Sort(deaths)
 				if deaths[0] < tt.low || deaths[2] > tt.high || deaths[4] > 2*tt.high {
 					t.Errorf("dead after %v, want %s to %s", deaths, tt.low, tt.high)

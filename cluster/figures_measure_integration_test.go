@@ -23,8 +23,7 @@ func (f figures) String() string {
 	return fmt.Sprintf("n=%d p50=%v p99=%v max=%v", len(s), at(.5), at(.99), at(1))
 }
 
-// rounds is how often a thing is measured: often when RHID_FULL is set, for the
-// figures of DESIGN.md, and seldom in CI.
+// rounds returns the number of repetitions: many with RHID_FULL, for the figures in DESIGN.md, and few in CI.
 func rounds(full, ci int) int {
 	if os.Getenv("RHID_FULL") != "" {
 		return full
@@ -41,7 +40,7 @@ func (w *world) serve(m *member, services, load int) {
 	w.must(m.Publish(s))
 }
 
-// each waits until something is so at every node but one, and returns when it was.
+// each waits until ok holds on every node except but, and returns the time that each took.
 func each(t *testing.T, list []*member, but *member, what string, ok func(*member) bool) (took figures) {
 	began := time.Now()
 	left := slices.DeleteFunc(slices.Clone(list), func(m *member) bool { return m == but })
@@ -58,11 +57,11 @@ func each(t *testing.T, list []*member, but *member, what string, ok func(*membe
 	return took
 }
 
-// TestChanges has 64 nodes of 200 services each in one process.
+// TestChanges runs 64 nodes with 200 services each in one process.
 func TestChanges(t *testing.T) {
 	const nodes, services = 64, 200
 	mem := memnet.New(1, memnet.Path{Delay: 200 * time.Microsecond})
-	// Two cores for 64 nodes: with fast they would take each other for dead.
+	// With 64 nodes on two cores, the fast profile would cause false failure detections.
 	w, list := inRealTime(t, nodes, mem, func(s *Settings) { s.Detection = "lan" })
 	for _, m := range list {
 		w.serve(m, services, 0)
@@ -93,7 +92,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// used is the traffic so far, and what this process has taken of the host.
+// used returns the traffic and the process's resource usage so far.
 func used(t *testing.T, mem *memnet.Network) [4]float64 {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// memberlist's gossip timer fires whether or not there is news, and would be most of a resting node's wake-ups. In a
-// small cluster it therefore runs only with the probes. News goes out at once, on pings, which carry queued broadcasts too.
+// memberlist's gossip timer fires even with nothing to send, and would cause most of an idle node's wake-ups. In a
+// small cluster it therefore runs only with the probes. Updates go out immediately on pings, which also carry
+// queued broadcasts.
 const (
 	// maxBurstNodes is where one node's transmissions of a message stop reaching all others.
 	maxBurstNodes = retransmitMult + 1
@@ -20,7 +21,7 @@ const (
 type gossipBurst struct {
 	interval time.Duration
 	news     chan struct{} // memberlist has queued a broadcast
-	records  chan struct{} // this node has
+	records  chan struct{} // this node has queued a record
 }
 
 // slowDownGossip must be called before memberlist starts.
@@ -31,7 +32,7 @@ func (c *Cluster) slowDownGossip() {
 	}
 }
 
-// isMembershipNews recognises the broadcasts of which memberlist tells only its log.
+// isMembershipNews recognises the broadcasts that memberlist reports only in its log.
 func isMembershipNews(line string) bool {
 	return strings.HasPrefix(line, "Suspect ") || strings.HasPrefix(line, "Refuting ") || strings.HasPrefix(line, "Marking ")
 }
@@ -69,7 +70,7 @@ func (c *Cluster) pingPeers() (sent bool) {
 	for name, p := range c.peers {
 		if address := net.UDPAddrFromAddrPort(c.addressOf(p)); p.alive {
 			sent = true
-			c.spawn(func() { _, _ = c.list.Ping(name, address) }) // only what it carries matters
+			c.spawn(func() { _, _ = c.list.Ping(name, address) }) // sent only for the piggybacked broadcasts
 		}
 	}
 	return sent

@@ -18,8 +18,7 @@ import (
 
 const testPort = 7946
 
-// world is a cluster in memory, in a synctest bubble: time is virtual, and
-// passes only when nobody has anything left to do.
+// world is an in-memory cluster in a synctest bubble: virtual time advances only when all goroutines are blocked.
 type world struct {
 	t     *testing.T
 	net   *memnet.Network
@@ -39,10 +38,9 @@ type member struct {
 
 func inWorld(t *testing.T, n int, f func(w *world)) {
 	t.Helper()
-	// With -race, Go 1.26 lets all processors use one context of the race
-	// detector for a bubble's timers, and about one run in fifteen ends with a
-	// SIGSEGV in it (golang/go#78156). The detector goes by the order of
-	// events, not by chance, so one processor finds as much.
+	// With -race, Go 1.26 shares one race detector context among a bubble's timers, and about one run in fifteen
+	// crashes with SIGSEGV (golang/go#78156). The detector uses happens-before order, so one processor finds the same
+	// races.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
 		level := slog.LevelError + 8
@@ -58,14 +56,14 @@ func inWorld(t *testing.T, n int, f func(w *world)) {
 			for _, m := range w.live {
 				m.kill()
 			}
-			// memberlist's probes under way end by their own timers.
+			// Let memberlist's pending probes time out.
 			w.pass(10 * time.Second)
 		}()
 		f(w)
 	})
 }
 
-// inCluster begins with all nodes settled, which know a first state of each other.
+// inCluster runs f once all nodes are settled and have each other's initial state.
 func inCluster(t *testing.T, n int, f func(w *world, list []*member)) {
 	t.Helper()
 	inWorld(t, n, func(w *world) { f(w, w.whole()) })
@@ -114,7 +112,7 @@ func nodeList(n int) []Node {
 	return list
 }
 
-// start starts a node; change, when given, changes its settings.
+// start starts a node, with optional changes to its settings.
 func (w *world) start(name string, change ...func(*Settings)) *member {
 	w.t.Helper()
 	s := Settings{Cluster: "test", Self: name, Nodes: slices.Clone(w.nodes), Port: testPort, Keys: w.keys}
@@ -144,7 +142,7 @@ func (w *world) startAll(change ...func(*Settings)) []*member {
 	return list
 }
 
-// kill ends a node without a word.
+// kill stops a node without a graceful leave.
 func (m *member) kill() {
 	m.w.t.Helper()
 	m.cancel()
@@ -156,8 +154,8 @@ func (m *member) kill() {
 	}
 }
 
-// hears has a node take a message at once.
-func (m *member) hears(from string, msg *message) {
+// inject delivers a message to the node synchronously.
+func (m *member) inject(from string, msg *message) {
 	msg.from = from
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -173,14 +171,14 @@ func (m *member) see(name string) NodeView {
 	return v.Nodes[i]
 }
 
-// version is that of what a node publishes, as this one has it.
+// version returns the version of a node's state in this member's store.
 func (m *member) version(name string) version {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.current(recordKey{recordState, name}).ver
 }
 
-// gone are those that are not alive to this one, or have not told it their state.
+// gone lists the nodes that this member does not see as alive, or whose state it lacks.
 func (m *member) gone() string {
 	var b strings.Builder
 	for _, n := range m.View().Nodes {
@@ -199,7 +197,7 @@ func (m *member) problemSummary() string {
 	return b.String()
 }
 
-// pass lets virtual time pass.
+// pass advances virtual time.
 func (w *world) pass(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()
@@ -234,20 +232,19 @@ func all(list []*member, ok func(*member) bool) func() bool {
 	}
 }
 
-// lost is how long it may take until all know something that gossip lost by
-// chance: each node exchanges all it knows with another one each 5 s, which may
-// have lost it as well.
-const lost = 21 * time.Second
+// gossipTimeout bounds the recovery of a lost gossip message: each node synchronises every 5 s with one peer,
+// which may have missed it too.
+const gossipTimeout = 21 * time.Second
 
 func settled(m *member) bool { return m.View().Certainty == Settled }
 
-// ready settles all and publishes a first state of each.
+// ready waits until all nodes are settled, and publishes an initial state for each.
 func (w *world) ready(list []*member) {
 	w.t.Helper()
 	for _, m := range list {
 		w.publish(m, 1)
 	}
-	w.within(3*time.Second+lost, "all are settled and know each other's state", all(list, func(m *member) bool {
+	w.within(3*time.Second+gossipTimeout, "all are settled and know each other's state", all(list, func(m *member) bool {
 		for _, o := range list {
 			if v := m.see(o.name); v.State == nil || v.State.Load != 1 {
 				return false

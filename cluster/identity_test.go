@@ -29,7 +29,7 @@ func withKeys(t *testing.T) func(*Settings) {
 	return func(s *Settings) { s.Dir = filepath.Join(base, s.Self) }
 }
 
-// send has a node read what one who has the gossip key sends in a node's name.
+// send delivers a message that a holder of the gossip key sends in a node's name.
 func (m *member) send(from string, msg *message, with *identity.Keys) {
 	msg.from = from
 	b := msg.encode(1)
@@ -39,8 +39,7 @@ func (m *member) send(from string, msg *message, with *identity.Keys) {
 	m.delegate.NotifyMsg(b)
 }
 
-// A leaked gossip key, or one node that was taken over, is enough to withdraw
-// everything in the name of the others.
+// A leaked gossip key or one compromised node must not suffice to withdraw VIPs in other nodes' names.
 func TestGossipKeyAloneCannotImpersonateANode(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		list := w.whole(withKeys(t))
@@ -62,7 +61,7 @@ func TestGossipKeyAloneCannotImpersonateANode(t *testing.T) {
 			m.send("n1",
 				&message{kind: messageRecords, records: []record{{stamp: i, body: text(i, `{"kind":"drain","subject":"node:n0"}`)}}}, signed)
 			m.send("n2", &message{kind: messageKeyChange, nonce: 1 << 60, op: keyring.Add, key: []byte("the thief's key.")}, signed)
-			// The operator's own drain, which is real, is said to be over.
+			// Forge the expiry of a genuine drain.
 			over, _ := m.store.get(intentKey("drain", "node:n1"), time.Now())
 			over.ttl.left = 0
 			m.send("n1", &message{kind: messageRecords, records: []record{over}}, signed)
@@ -81,11 +80,11 @@ func TestGossipKeyAloneCannotImpersonateANode(t *testing.T) {
 			}
 		}
 		w.publish(list[2], 7)
-		w.within(lost, "the cluster goes on", all(list, func(m *member) bool { return m.see("n2").State.Load == 7 && settled(m) }))
+		w.within(gossipTimeout, "the cluster goes on", all(list, func(m *member) bool { return m.see("n2").State.Load == 7 && settled(m) }))
 	})
 }
 
-// A change of keys that was recorded brings removed keys back.
+// A replayed key change must not restore removed keys.
 func TestReplayedKeyChangeIsRejected(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		keep := withKeys(t)
@@ -110,8 +109,7 @@ func TestReplayedKeyChangeIsRejected(t *testing.T) {
 	})
 }
 
-// A host that was reinstalled has another key: the others refuse it, say what to
-// do, and take it once they are told to.
+// A reinstalled host has a new key. Peers reject it and report the remedy, and accept it once the operator trusts it.
 func TestReinstalledHostNeedsItsNewKeyTrusted(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		keep := withKeys(t)
@@ -120,7 +118,7 @@ func TestReinstalledHostNeedsItsNewKeyTrusted(t *testing.T) {
 		w.pass(2 * time.Second)
 		list[2].kill()
 		list[0].kill()
-		list[0] = w.start("n0", keep) // what is known of others outlives a restart
+		list[0] = w.start("n0", keep) // pinned keys survive a restart
 		w.pass(5 * time.Second)
 		list[2] = w.start("n2", func(s *Settings) { s.Dir = t.TempDir() })
 		w.publish(list[2], 66)
@@ -141,7 +139,7 @@ func TestReinstalledHostNeedsItsNewKeyTrusted(t *testing.T) {
 				t.Errorf("%s trusts %q: %v", m.name, KeyID([]byte(key)), err)
 			}
 		}
-		w.within(lost, "it is one of them", all(list, func(m *member) bool {
+		w.within(gossipTimeout, "it is one of them", all(list, func(m *member) bool {
 			v := m.see("n2")
 			return v.Liveness == Alive && v.State != nil && v.State.Load == 66 && strings.HasPrefix(intentSummary(m), "drain node:n1 by anna at n")
 		}))
@@ -154,8 +152,8 @@ func TestReinstalledHostNeedsItsNewKeyTrusted(t *testing.T) {
 	})
 }
 
-// A cluster is given a gossip key, and with it its nodes have keys of their own; then one
-// of them is replaced by a host with another name. No intent is lost on the way.
+// No intent is lost when a cluster gains a gossip key, and with it node keys, or when a node is then replaced by
+// one with another name.
 func TestDrainSurvivesEnablingKeys(t *testing.T) {
 	inWorld(t, 4, func(w *world) {
 		nodes := w.nodes
@@ -184,7 +182,7 @@ func TestDrainSurvivesEnablingKeys(t *testing.T) {
 	})
 }
 
-// A key that others can read, or that is none, is an alarm for as long as it is so.
+// A node key that is readable by others or invalid raises a problem until it is fixed.
 func TestExposedOrInvalidNodeKeyIsReported(t *testing.T) {
 	for text, want := range map[string]string{"": "chmod 600", "not a key": "holds none"} {
 		inWorld(t, 2, func(w *world) {
@@ -209,7 +207,7 @@ func TestExposedOrInvalidNodeKeyIsReported(t *testing.T) {
 	}
 }
 
-// What is signed is read back as it was; anything else is not taken for signed.
+// Signed data survives a round trip, and nothing else verifies.
 func FuzzSigned(f *testing.F) {
 	id := testIdentity(f)
 	s := stamp{recordKey{recordState, "n1"}, version{1, 2, "n1"}}

@@ -39,7 +39,7 @@ type Intent struct {
 
 	Schedule services.Schedule `json:"schedule,omitzero"` // of a traffic shift
 
-	// Data holds parameters that are not meant for people; at most MaxIntentData bytes.
+	// Data holds machine-readable parameters; at most MaxIntentData bytes.
 	Data string `json:"data,omitempty"`
 
 	// The rest is filled in by the cluster.

@@ -11,9 +11,8 @@ import (
 	"rhid/cluster/memnet"
 )
 
-// everyDelay runs a world with the delay of its network at which most was lost.
-// RHID_FULL=1 runs three delays, and 20 worlds of each: what comes first on the
-// way is chance.
+// everyDelay runs f with the network delay that exposed the most failures. RHID_FULL=1 runs three delays 20 times
+// each, because message order is random.
 func everyDelay(t *testing.T, n int, f func(w *world)) {
 	t.Helper()
 	seeds, delays := uint64(1), []time.Duration{50 * time.Millisecond}
@@ -34,7 +33,7 @@ func everyDelay(t *testing.T, n int, f func(w *world)) {
 	}
 }
 
-// never looks at the nodes for a while, again and again.
+// never checks repeatedly for d that bad holds on no node.
 func (w *world) never(d time.Duration, what string, list []*member, bad func(*member) bool) {
 	w.t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); w.pass(20 * time.Millisecond) {
@@ -47,14 +46,13 @@ func (w *world) never(d time.Duration, what string, list []*member, bad func(*me
 	}
 }
 
-// forgotten is after how long memberlist no longer sends to a dead node, so that
-// what it has to spread waits for whoever comes next.
-const forgotten = 35 * time.Second
+// deadGossipTime is when memberlist stops gossiping to a dead node, so that broadcasts stay queued for the next node that joins.
+const deadGossipTime = 35 * time.Second
 
 func hasIntents(m *member) bool { return len(m.View().Intents) > 0 }
 
-// kept gives a node a state directory and a wall clock that a test may set.
-func kept(base string, clocks map[string]time.Duration) func(*Settings) {
+// withStateAndClock gives a node a state directory and an adjustable wall clock.
+func withStateAndClock(base string, clocks map[string]time.Duration) func(*Settings) {
 	return func(s *Settings) {
 		s.Dir = filepath.Join(base, s.Self)
 		name := s.Self
@@ -62,13 +60,12 @@ func kept(base string, clocks map[string]time.Duration) func(*Settings) {
 	}
 }
 
-// An operator drains a host for a while. The host comes back after that, and
-// must not be drained anew for the whole time.
+// A host that returns after its timed drain has expired must not be drained again for the full duration.
 func TestDrainExpiredDuringDowntimeStaysExpired(t *testing.T) {
 	everyDelay(t, 2, func(w *world) {
 		list := w.whole()
 		list[1].kill()
-		w.pass(forgotten)
+		w.pass(deadGossipTime)
 		w.set(list[0], "drain", "node:n1", 20*time.Second)
 		w.pass(40 * time.Second)
 		list[1] = w.start("n1")
@@ -84,7 +81,7 @@ func TestDrainExpiredDuringPartitionStaysExpired(t *testing.T) {
 	everyDelay(t, 3, func(w *world) {
 		list := w.whole()
 		w.cut(cutAfter(1))
-		w.pass(forgotten)
+		w.pass(deadGossipTime)
 		w.set(list[0], "drain", "node:n2", 20*time.Second)
 		w.pass(40 * time.Second)
 		w.cut(nil)
@@ -92,7 +89,7 @@ func TestDrainExpiredDuringPartitionStaysExpired(t *testing.T) {
 	})
 }
 
-// What is left when the other one comes back is what is left, not more.
+// A node that joins late gets only the remaining duration.
 func TestDrainExpiresOnTimeOnALateJoiner(t *testing.T) {
 	everyDelay(t, 2, func(w *world) {
 		list := []*member{w.start("n0")}
@@ -108,14 +105,14 @@ func TestDrainExpiresOnTimeOnALateJoiner(t *testing.T) {
 	})
 }
 
-// The node on which a drain was given is restarted with a wrong clock. It must
-// neither lose the drain nor keep it longer, once it hears a node that was on.
+// The node that originated a drain restarts with a wrong clock. Once it reaches a peer that kept running, it must
+// neither lose nor extend the drain.
 func TestDrainTTLSurvivesRestartWithClockSkew(t *testing.T) {
 	for _, off := range []time.Duration{time.Hour, -time.Hour} {
 		t.Run(off.String(), func(t *testing.T) {
 			everyDelay(t, 3, func(w *world) {
 				clocks := map[string]time.Duration{}
-				keep := kept(w.t.TempDir(), clocks)
+				keep := withStateAndClock(w.t.TempDir(), clocks)
 				list := w.whole(keep)
 				w.set(list[0], "drain", "node:n1", 20*time.Second)
 				w.pass(time.Second)
@@ -123,7 +120,7 @@ func TestDrainTTLSurvivesRestartWithClockSkew(t *testing.T) {
 				w.pass(8 * time.Second)
 				clocks["n0"] = off
 				list[0] = w.start("n0", keep)
-				w.within(lost, "settled", all(list, settled))
+				w.within(gossipTimeout, "settled", all(list, settled))
 				for _, m := range list {
 					v := m.View()
 					if len(v.Intents) != 1 {
@@ -141,12 +138,11 @@ func TestDrainTTLSurvivesRestartWithClockSkew(t *testing.T) {
 	}
 }
 
-// All are restarted, one of them with a clock that is behind. What ran out
-// before is known to have run out.
+// All nodes restart, one with its clock set back. A drain that had expired stays expired.
 func TestExpiredDrainStaysExpiredAfterClockStep(t *testing.T) {
 	everyDelay(t, 2, func(w *world) {
 		clocks := map[string]time.Duration{}
-		keep := kept(w.t.TempDir(), clocks)
+		keep := withStateAndClock(w.t.TempDir(), clocks)
 		list := w.whole(keep)
 		w.set(list[0], "drain", "node:n1", 20*time.Second)
 		w.pass(30 * time.Second)
@@ -159,12 +155,11 @@ func TestExpiredDrainStaysExpiredAfterClockStep(t *testing.T) {
 	})
 }
 
-// A drain that only the wall clock says is over is not written down as over:
-// two restarts with a wrong clock must not lose it for all.
+// A drain that has expired only by the wall clock is not saved as expired, so two restarts with a wrong clock cannot lose it.
 func TestDrainSurvivesTwoRestartsWithAWrongClock(t *testing.T) {
 	everyDelay(t, 2, func(w *world) {
 		clocks := map[string]time.Duration{}
-		keep := kept(w.t.TempDir(), clocks)
+		keep := withStateAndClock(w.t.TempDir(), clocks)
 		list := w.whole(keep)
 		w.set(list[0], "drain", "node:n1", time.Minute)
 		w.pass(time.Second)
@@ -184,13 +179,12 @@ func TestDrainSurvivesTwoRestartsWithAWrongClock(t *testing.T) {
 		}
 		list[0] = w.start("n0", keep)
 		w.cut(nil)
-		w.within(lost, "settled", all(list, settled))
+		w.within(gossipTimeout, "settled", all(list, settled))
 		w.within(2*time.Second, "both obey", all(list, hasIntents))
 	})
 }
 
-// What a node said before a partition is not what it says now. Until its present
-// word is here, the cut goes on.
+// A peer's state from before a partition is stale. The peer counts as unreachable until its current state has arrived.
 func TestStateFromBeforeAPartitionIsNotShownAsCurrent(t *testing.T) {
 	everyDelay(t, 4, func(w *world) {
 		list := w.whole()
@@ -209,16 +203,15 @@ func TestStateFromBeforeAPartitionIsNotShownAsCurrent(t *testing.T) {
 			}
 			return false
 		})
-		w.within(lost, "all are there again", all(list, func(m *member) bool { return m.gone() == "" && settled(m) }))
+		w.within(gossipTimeout, "all are there again", all(list, func(m *member) bool { return m.gone() == "" && settled(m) }))
 	})
 }
 
-// A node that hears nothing from a partition-off one but is heard by it, and the
-// other way round, is no reason for an old word either.
+// A node behind a one-way partition, restarted with its clock set back, must not revive a cleared drain.
 func TestDrainClearedDuringPartitionStaysCleared(t *testing.T) {
 	everyDelay(t, 3, func(w *world) {
 		clocks := map[string]time.Duration{}
-		keep := kept(w.t.TempDir(), clocks)
+		keep := withStateAndClock(w.t.TempDir(), clocks)
 		list := w.whole(keep)
 		for i, d := range []time.Duration{0, time.Minute} {
 			w.set(list[i], "drain", fmt.Sprint("node:n", i), d)
@@ -236,6 +229,6 @@ func TestDrainClearedDuringPartitionStaysCleared(t *testing.T) {
 		w.pass(4 * time.Second)
 		w.cut(nil)
 		w.never(4*time.Second, "the drain is back", list[:2], hasIntents)
-		w.within(lost, "n2 knows", func() bool { return !hasIntents(list[2]) })
+		w.within(gossipTimeout, "n2 knows", func() bool { return !hasIntents(list[2]) })
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"rhid/cluster/internal/wire"
 )
 
-// Whoever is drained by another host's operator reads on each host who did it.
+// Every node reports who issued a drain on another node.
 func TestRemoteDrainIsReported(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		var mu sync.Mutex
@@ -44,8 +44,7 @@ func TestRemoteDrainIsReported(t *testing.T) {
 	})
 }
 
-// Intents of 300 KB took any memory, and made a file that the next start could not
-// read: the operator's own drain was lost with it.
+// Oversized intents must not exhaust memory or make the state file unreadable, which would lose the operator's drain.
 func TestDrainSurvivesOversizedIntents(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		dir := t.TempDir()
@@ -59,7 +58,7 @@ func TestDrainSurvivesOversizedIntents(t *testing.T) {
 				b := &intentBody{Intent: Intent{Kind: "drain", Subject: "node:x" + strconv.Itoa(i)}}
 				text := `{"kind":"drain","subject":"` + b.Subject + `","set":"2026-01-01T00:00:00Z","more":"` + more + `"}`
 				r := record{stamp: stamp{intentKey(b.Kind, b.Subject), version{9, 0, "n1"}}, body: append([]byte{wire.BodyPlain}, text...)}
-				m.hears("n1", &message{kind: messageRecords, records: []record{r}})
+				m.inject("n1", &message{kind: messageRecords, records: []record{r}})
 			}
 		}
 		send(3, 300_000)
@@ -83,42 +82,41 @@ func TestDrainSurvivesOversizedIntents(t *testing.T) {
 	})
 }
 
-// A host was stopped and started at once. What its new life publishes may be here before
-// memberlist has seen it, and people were told that the host had died.
+// After a quick restart, the new incarnation's state may arrive before memberlist reports the node. It must not be reported dead.
 func TestRestartedNodeIsNotReportedDead(t *testing.T) {
 	inCluster(t, 3, func(w *world, list []*member) {
 		began := list[0].see("n1").Started
 		w.must(list[1].Leave(w.t.Context(), "upgrade"))
 		list[1].kill()
-		w.within(lost, "n1 has left", func() bool { return list[0].see("n1").Liveness == Left })
+		w.within(gossipTimeout, "n1 has left", func() bool { return list[0].see("n1").Liveness == Left })
 		next := record{stamp: stamp{recordKey{recordState, "n1"}, version{5 << startCountShift, 1, "n1"}},
 			body: append([]byte{wire.BodyPlain}, "{}"...)}
-		list[0].hears("n2", &message{kind: messageRecords, records: []record{next}})
+		list[0].inject("n2", &message{kind: messageRecords, records: []record{next}})
 		if v := list[0].see("n1"); v.Liveness != Left || list[0].version("n1").lo != 1 {
 			t.Errorf("n1 is %s, its state is %v", v.Liveness, list[0].version("n1"))
 		}
 		again := w.start("n1")
-		w.within(lost, "n1 is back", func() bool { return list[0].see("n1").Liveness == Alive && settled(again) })
+		w.within(gossipTimeout, "n1 is back", func() bool { return list[0].see("n1").Liveness == Alive && settled(again) })
 		if v := list[0].see("n1"); !v.Started.After(began) {
 			t.Error("nothing shows that it is another life")
 		}
-		w.within(lost, "n1 has raised its incarnation above the injected one", func() bool {
+		w.within(gossipTimeout, "n1 has raised its incarnation above the injected one", func() bool {
 			list[0].mu.Lock()
 			defer list[0].mu.Unlock()
 			return list[0].peers["n1"].meta.incarnation > next.ver.hi
 		})
 		w.cut(func(from, _ netip.Addr) bool { return from == w.nodes[1].Address })
 		began = list[0].see("n1").Started
-		w.within(lost, "n1 is silent", func() bool { return list[0].see("n1").Liveness == Dead })
+		w.within(gossipTimeout, "n1 is silent", func() bool { return list[0].see("n1").Liveness == Dead })
 		w.cut(nil)
-		w.within(lost, "n1 is heard again", func() bool { return list[0].see("n1").Liveness == Alive })
+		w.within(gossipTimeout, "n1 is heard again", func() bool { return list[0].see("n1").Liveness == Alive })
 		if v := list[0].see("n1"); !v.Started.Equal(began) {
 			t.Error("a cut looks like a restart")
 		}
 	})
 }
 
-// A file that cannot be read is an alarm for as long as nobody has looked.
+// An unreadable state file stays reported until an operator deals with it.
 func TestUnreadableStateFileStaysReported(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		dir := t.TempDir()

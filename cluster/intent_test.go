@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// intentSummary writes intents as text, which is how a test says what it expects.
+// intentSummary formats a member's intents for comparison.
 func intentSummary(m *member) string {
 	var list []string
 	for _, i := range m.View().Intents {
@@ -37,7 +37,7 @@ func TestIntentIsEverywhere(t *testing.T) {
 	inCluster(t, 4, func(w *world, list []*member) {
 		i := Intent{Kind: "pin", Subject: "service:atm", Arg: "n2", Who: "anna", Why: "change 4711", For: time.Hour}
 		w.must(list[1].SetIntent(i))
-		took := w.within(lost, "all have it", all(list, func(m *member) bool { return len(m.View().Intents) == 1 }))
+		took := w.within(gossipTimeout, "all have it", all(list, func(m *member) bool { return len(m.View().Intents) == 1 }))
 		if took > 20*time.Millisecond {
 			t.Errorf("after %s", took)
 		}
@@ -54,17 +54,16 @@ func TestIntentIsEverywhere(t *testing.T) {
 				t.Errorf("%s: until %s", m.name, got.Until)
 			}
 		}
-		// A later one of the same kind and subject replaces it, from any node.
+		// A later intent of the same kind and subject replaces it, from any node.
 		i.Arg, i.Who = "n3", "bert"
 		w.must(list[3].SetIntent(i))
-		w.within(lost, "replaced", all(list, func(m *member) bool { return intentSummary(m) == "pin service:atm to n3 by bert at n3" }))
+		w.within(gossipTimeout, "replaced", all(list, func(m *member) bool { return intentSummary(m) == "pin service:atm to n3 by bert at n3" }))
 		w.must(list[0].ClearIntent("pin", "service:atm", "carl", ""))
-		w.within(lost, "cleared", all(list, func(m *member) bool { return intentSummary(m) == "" }))
+		w.within(gossipTimeout, "cleared", all(list, func(m *member) bool { return intentSummary(m) == "" }))
 	})
 }
 
-// The wall clock decides nothing: not when an intent is over, not which of two
-// came later.
+// Neither the expiry nor the order of intents depends on the wall clock.
 func TestIntentsWithWrongClocks(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		var step atomic.Int64
@@ -76,9 +75,9 @@ func TestIntentsWithWrongClocks(t *testing.T) {
 		w.ready(list)
 		w.set(list[0], "drain", "node:n1", 2*time.Minute)
 		w.set(list[2], "drain", "node:n2", 0)
-		w.within(lost, "both are known", all(list, func(m *member) bool { return len(m.View().Intents) == 2 }))
+		w.within(gossipTimeout, "both are known", all(list, func(m *member) bool { return len(m.View().Intents) == 2 }))
 		w.must(list[2].ClearIntent("drain", "node:n2", "bert", ""))
-		w.within(lost, "the clock of 1970 says the last word", all(list, func(m *member) bool { return len(m.View().Intents) == 1 }))
+		w.within(gossipTimeout, "the clock of 1970 says the last word", all(list, func(m *member) bool { return len(m.View().Intents) == 1 }))
 		for _, d := range []time.Duration{time.Hour, -time.Hour, 100 * 24 * time.Hour} {
 			step.Store(int64(d))
 			w.pass(30 * time.Second)
@@ -106,9 +105,9 @@ func TestIntentsWithWrongClocks(t *testing.T) {
 	})
 }
 
-// How long a node has been silent decides whether its route holds a takeover up
-// (witness_hold): a step of the wall clock must not shorten or lengthen that.
-func TestSilenceIsCountedThroughAStepOfTheClock(t *testing.T) {
+// The duration of a node's silence decides whether its route delays a takeover (witness_hold), so a wall clock
+// step must not change it.
+func TestSilenceIgnoresClockStep(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		var step atomic.Int64
 		here := w.start("n0", func(s *Settings) { s.Wall = func() time.Time { return time.Now().Add(time.Duration(step.Load())) } })
@@ -117,14 +116,14 @@ func TestSilenceIsCountedThroughAStepOfTheClock(t *testing.T) {
 		for _, d := range []time.Duration{time.Hour, -time.Hour} {
 			step.Store(int64(d))
 			there.kill()
-			w.within(lost, "n1 is dead", func() bool { return here.see("n1").Liveness == Dead })
+			w.within(gossipTimeout, "n1 is dead", func() bool { return here.see("n1").Liveness == Dead })
 			step.Store(-int64(d))
 			w.pass(5 * time.Second)
 			if silent := time.Since(here.see("n1").Since); silent < 5*time.Second || silent > 7*time.Second {
 				t.Errorf("clock stepped by %s: n1 has been dead for %s, want 5s", d, silent)
 			}
 			there = w.start("n1")
-			w.within(lost, "n1 is back", func() bool { return here.see("n1").Liveness == Alive })
+			w.within(gossipTimeout, "n1 is back", func() bool { return here.see("n1").Liveness == Alive })
 		}
 	})
 }
@@ -167,9 +166,8 @@ func TestIntentsSurviveTheRestartOfAll(t *testing.T) {
 	})
 }
 
-// What was undone while a node was away stays undone, and what was asked for
-// is known to it before it is settled.
-func TestIntentsOfANodeThatWasAway(t *testing.T) {
+// An intent that was cleared during a node's absence stays cleared, and the node learns new intents before it settles.
+func TestReturningNodeCatchesUpOnIntents(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		base := t.TempDir()
 		var jump time.Duration
@@ -187,14 +185,13 @@ func TestIntentsOfANodeThatWasAway(t *testing.T) {
 		w.must(list[0].ClearIntent("drain", "node:n1", "bert", ""))
 		w.set(list[1], "drain", "node:n2", 0)
 		w.pass(time.Minute)
-		// Its wall clock was set to next year meanwhile: by it, the freeze is
-		// over.
+		// Its wall clock has jumped a year ahead, past the freeze's expiry.
 		jump = 365 * 24 * time.Hour
 		list[2] = w.start("n2", keep)
 		if got := intentSummary(list[2]); got != "drain node:n1 by anna at n0" {
 			t.Errorf("from disk: %s", got)
 		}
-		w.within(lost, "settled", func() bool { return settled(list[2]) })
+		w.within(gossipTimeout, "settled", func() bool { return settled(list[2]) })
 		for _, m := range list {
 			if got := intentSummary(m); got != "freeze cluster by anna at n0, drain node:n2 by anna at n1" {
 				t.Errorf("%s: %s", m.name, got)
@@ -206,8 +203,7 @@ func TestIntentsOfANodeThatWasAway(t *testing.T) {
 	})
 }
 
-// How long a host without power was off it can only guess. What it reads then of a drain
-// must not be old on top of that.
+// After a power loss, a node can only estimate its downtime. A stale TTL on disk must not extend the drain further.
 func TestPowerLossDoesNotExtendADrain(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		m := w.start("n0", withKeys(t))
@@ -220,8 +216,8 @@ func TestPowerLossDoesNotExtendADrain(t *testing.T) {
 	})
 }
 
-// Both sides of a partition may ask for something. Afterwards all agree.
-func TestIntentsOfAPartition(t *testing.T) {
+// Both sides of a partition can set intents, and converge afterwards.
+func TestIntentsConvergeAfterPartition(t *testing.T) {
 	inCluster(t, 4, func(w *world, list []*member) {
 		w.cut(cutAfter(2))
 		w.pass(2 * time.Second)
@@ -283,8 +279,8 @@ func TestStateDirectoryUnusable(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		prepare func(t *testing.T, dir string) string
-		want    string // a problem
-		kept    bool   // the intents are on the disk at the end
+		want    string // expected problem
+		kept    bool   // the intents are on disk at the end
 	}{
 		{"not there yet", func(_ *testing.T, dir string) string { return filepath.Join(dir, "a", "b") }, "", true},
 		{"a file", func(t *testing.T, dir string) string {
@@ -316,7 +312,7 @@ func TestStateDirectoryUnusable(t *testing.T) {
 					t.Errorf("%d intents", n)
 				}
 				w.set(o, "freeze", "cluster", 0)
-				w.within(lost, "what others ask for holds anyway", func() bool { return strings.Contains(intentSummary(m), "freeze") })
+				w.within(gossipTimeout, "what others ask for holds anyway", func() bool { return strings.Contains(intentSummary(m), "freeze") })
 				m.cancel()
 				if err := <-m.ended; tt.kept != (err == nil) {
 					t.Errorf("end of Run: %v", err)
@@ -327,8 +323,7 @@ func TestStateDirectoryUnusable(t *testing.T) {
 	}
 }
 
-// A node is settled only when it has every state and intent that was listed to
-// it, and intents are listed.
+// A node settles only when it has every state and intent in its peers' digests.
 func TestNotSettledWithoutIntents(t *testing.T) {
 	inCluster(t, 2, func(w *world, list []*member) {
 		w.set(list[0], "drain", "node:n1", 0)
@@ -350,27 +345,27 @@ func TestNotSettledWithoutIntents(t *testing.T) {
 		m.nonce = c.sync.nonce
 		c.mu.Unlock()
 		m.stamps = append(m.stamps, r.stamp)
-		list[0].hears("n1", m)
+		list[0].inject("n1", m)
 		if p.synced || settled(list[0]) {
 			t.Error("settled although an intent is missing")
 		}
-		list[0].hears("n1", &message{kind: messageRecords, records: []record{r}})
+		list[0].inject("n1", &message{kind: messageRecords, records: []record{r}})
 		if !p.synced || !settled(list[0]) {
 			t.Error("not settled although nothing is missing")
 		}
 	})
 }
 
-// A disk that is full refused a drain, in the very hour in which it was needed.
-func TestFullDiskRefusesNoDrain(t *testing.T) {
+// A full disk must not prevent a drain.
+func TestDrainSucceedsWithFullDisk(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	inWorld(t, 2, func(w *world) {
 		list := []*member{w.start("n0", func(s *Settings) { s.Dir = dir }), w.start("n1")}
 		w.ready(list)
 		w.must(os.RemoveAll(dir))
-		w.must(os.WriteFile(dir, nil, 0o600)) // nothing can be written below it
+		w.must(os.WriteFile(dir, nil, 0o600)) // a file instead of the directory makes writes fail
 		w.must(list[0].SetIntent(Intent{Kind: "drain", Subject: "node:n0"}))
-		w.within(lost, "both go by it, and n0 says that it is in memory only", func() bool {
+		w.within(gossipTimeout, "both go by it, and n0 says that it is in memory only", func() bool {
 			return len(list[0].View().Intents) == 1 && len(list[1].View().Intents) == 1 &&
 				strings.Contains(list[0].problemSummary(), "in memory only")
 		})

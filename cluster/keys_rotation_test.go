@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// While keys are rotated, nobody is lost and every change arrives.
+// During a key rotation, no node is declared dead and every state change arrives.
 func TestRotateKey(t *testing.T) {
 	inWorld(t, 4, func(w *world) {
 		w.keys = append(w.keys, []byte("a second key....")) // two to be removed, of two sizes
@@ -37,7 +37,7 @@ func TestRotateKey(t *testing.T) {
 		go func() { done <- list[1].RotateKey(w.t.Context(), key) }()
 		for i := range 40 {
 			w.publish(list[i%4], 10+i)
-			w.within(lost, "changes arrive", all(list, func(m *member) bool { return m.see(w.nodes[i%4].Name).State.Load == 10+i }))
+			w.within(gossipTimeout, "changes arrive", all(list, func(m *member) bool { return m.see(w.nodes[i%4].Name).State.Load == 10+i }))
 		}
 		if err := <-done; err != nil {
 			t.Fatal(err)
@@ -104,20 +104,19 @@ func TestRotateKeyRefused(t *testing.T) {
 					t.Errorf("error %v, want %q", err, tt.want)
 				}
 				w.publish(m, 9)
-				w.within(lost, "the cluster goes on", func() bool { return w.live["n1"].see("n0").State.Load == 9 })
+				w.within(gossipTimeout, "the cluster goes on", func() bool { return w.live["n1"].see("n0").State.Load == 9 })
 			})
 		})
 	}
 }
 
-// A rotation that a node ends half-way is seen, and ended by another one, from
-// another node and with another key; one that fails before the new key is used
-// leaves nothing behind.
+// An interrupted rotation is reported, and can be completed from another node with another key. One that fails
+// before the new key is used is rolled back.
 func TestInterruptedRotationCanBeCompleted(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
-		saves int // that n2 can do
-		keys  int // that n1 then has
+		saves int // saves that succeed on n2
+		keys  int // expected keys on n1
 	}{
 		{"before the key is used", 1, 1},
 		{"before the old one is removed", 2, 2},
@@ -224,8 +223,8 @@ func TestWriteKeys(t *testing.T) {
 	}
 }
 
-// After a leak the new key comes to each node by its operators: whoever has the old one
-// would read it on the wire. Nobody is lost meanwhile.
+// After a leak, operators install the new key on each node, because a holder of the old key could read it on the
+// wire. No node is declared dead meanwhile.
 func TestPreinstalledKeyIsNeverSent(t *testing.T) {
 	key := []byte("carried by hand.")
 	inWorld(t, 3, func(w *world) {

@@ -40,7 +40,7 @@ func (p probingTransport) StartHandshake(netip.AddrPort) func() bool {
 	return func() bool { return established }
 }
 
-// withKernels begins with all nodes at rest.
+// withKernels runs test once all nodes are idle.
 func withKernels(t *testing.T, nodes int, test func(*world, *kernels, []*member)) {
 	t.Helper()
 	inWorld(t, nodes, func(w *world) {

@@ -11,8 +11,7 @@ import (
 	"rhid/cluster/memnet"
 )
 
-// Whoever has the gossip key says all day that a host is dead, which is alive and
-// answers: its services would be taken over again and again.
+// Forged death notices for a responsive node must not cause repeated failovers.
 func TestGossipKeyAloneCannotDeclareANodeDead(t *testing.T) {
 	inWorld(t, 4, func(w *world) {
 		keep := withKeys(t)
@@ -35,7 +34,7 @@ func TestGossipKeyAloneCannotDeclareANodeDead(t *testing.T) {
 			for inc := range uint32(3) {
 				inc += uint32(i / 10)
 				if i > 1000 {
-					inc = math.MaxUint32 // there is none above, with which n2 could contradict
+					inc = math.MaxUint32 // n2 cannot refute this with a higher incarnation
 				}
 				for _, b := range [][]byte{forger.Death("n2", "n1", inc), forger.Drain("n2", "node:n0", uint64(i))} {
 					if _, err := thief.WriteTo(b, to); err != nil {

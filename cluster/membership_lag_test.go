@@ -101,7 +101,7 @@ func TestOnlyAnOlderVersionsHelloCompactsDeltas(t *testing.T) {
 		n1.mu.Unlock()
 		w.within(time.Second, "n1 settles", func() bool { return settled(n1) })
 		n0.wantDeltas("n0", 1)
-		n0.hears("n1", &message{kind: messageHello, nonce: 1})
+		n0.inject("n1", &message{kind: messageHello, nonce: 1})
 		n0.wantDeltas("n0", 0)
 	})
 }

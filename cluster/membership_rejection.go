@@ -70,7 +70,7 @@ func (c *Cluster) notAddedBy(p *peer, now time.Time) bool {
 	return s != nil && !slices.Contains(s.Sees, c.s.Self) && c.nodeListDiffers(p)
 }
 
-// rejectionBy says why a peer rejects this node, or returns "".
+// rejectionBy returns why a peer rejects this node, or "".
 func (c *Cluster) rejectionBy(p *peer, now time.Time) string {
 	switch {
 	case c.removedBy(p, now), c.notAddedBy(p, now):
@@ -116,9 +116,8 @@ func (p *peer) resetsConnections() bool {
 	return !p.alive && (strings.Contains(p.lastError, "connection reset") || strings.Contains(p.lastError, "broken pipe"))
 }
 
-// Refusal says why peers seem to refuse this node, or returns "". Unlike Rejection it
-// includes unsigned evidence: a wrong gossip key, a duplicate name, reset connections.
-// Those count only while no peer is heard.
+// Refusal returns why peers seem to refuse this node, or "". Unlike Rejection it includes unsigned evidence: a
+// wrong gossip key, a duplicate name, reset connections. Those count only while no peer is heard.
 func (v *View) Refusal() string {
 	if v.Rejection.Reason != "" {
 		return v.Rejection.Reason

@@ -41,11 +41,11 @@ func TestReinstalledNodeIsRejectedUntilAllPeersTrustIt(t *testing.T) {
 				list[2] = w.start("n2", withKeys(t))
 				m := list[2]
 				w.publish(m, 1)
-				w.within(lost, "it has settled", func() bool { return m.View().Certainty != Settling })
+				w.within(gossipTimeout, "it has settled", func() bool { return m.View().Certainty != Settling })
 				if v := m.View(); v.Rejection.Reason == "" || v.Rejection.Unsynced != tt.unsynced || !tt.unsynced && len(v.Intents) != 1 {
 					w.t.Fatalf("on settling: %+v, intents %v", v.Rejection, v.Intents)
 				}
-				w.within(lost, "its old state no longer counts", all(list[:2], func(p *member) bool { return p.see("n2").Liveness == Dead }))
+				w.within(gossipTimeout, "its old state no longer counts", all(list[:2], func(p *member) bool { return p.see("n2").Liveness == Dead }))
 				w.publish(list[0], 2)
 				w.within(time.Second, "it follows its peers", func() bool { return m.see("n0").State.Load == 2 })
 				for _, p := range list[:2] {
@@ -56,7 +56,7 @@ func TestReinstalledNodeIsRejectedUntilAllPeersTrustIt(t *testing.T) {
 					_, err := p.Trust("n2")
 					w.must(err)
 				}
-				w.pass(lost)
+				w.pass(gossipTimeout)
 				w.ready(list)
 				w.wantNoProblems(list)
 			})
@@ -70,7 +70,7 @@ func TestRejectionEndsWhenPeersDie(t *testing.T) {
 		list[1].kill()
 		m := w.start("n1", withKeys(t))
 		w.publish(m, 1)
-		w.within(lost, "it is rejected", func() bool { return m.View().Rejection.Reason != "" })
+		w.within(gossipTimeout, "it is rejected", func() bool { return m.View().Rejection.Reason != "" })
 		list[0].kill()
 		w.within(3*time.Second, "it may announce", func() bool { return m.View().Rejection == Rejection{} })
 	})
@@ -89,7 +89,7 @@ func TestNewNodeIsRejectedUntilAllPeersListIt(t *testing.T) {
 		reload(list[0])
 		added := w.start("n2", keep)
 		reload(added)
-		w.within(lost, "it has settled", func() bool { return settled(added) })
+		w.within(gossipTimeout, "it has settled", func() bool { return settled(added) })
 		for range 20 {
 			if r := added.View().Rejection; !strings.Contains(r.Reason, "of n1") || strings.Contains(list[1].problemSummary(), "unknown-node") {
 				w.t.Fatalf("rejection %+v, problems of n1:\n%s", r, list[1].problemSummary())
@@ -97,7 +97,7 @@ func TestNewNodeIsRejectedUntilAllPeersListIt(t *testing.T) {
 			w.pass(time.Second)
 		}
 		reload(list[1])
-		w.within(lost, "it is accepted", func() bool { return added.View().Rejection == Rejection{} })
+		w.within(gossipTimeout, "it is accepted", func() bool { return added.View().Rejection == Rejection{} })
 		if got := added.see("n1").Liveness; got != Alive {
 			w.t.Errorf("n1 is %s when the rejection ends", got)
 		}

@@ -15,7 +15,7 @@ import (
 	"rhid/cluster/internal/wire"
 )
 
-// Who closes a connection before saying anything is no stranger.
+// A connection that closes before sending data raises no problem.
 func TestClassify(t *testing.T) {
 	for line, want := range map[string]ProblemCode{
 		`discarding stream with unacceptable label "other": from=10.0.0.4:7946`:  ProblemWrongCluster,
@@ -29,7 +29,7 @@ func TestClassify(t *testing.T) {
 	}
 }
 
-// Whoever does not belong here is named, and nobody is the worse for it.
+// A misconfigured node is reported, and does not disturb the others.
 func TestMisconfiguredNodesAreRejected(t *testing.T) {
 	otherKey := []byte("fedcba9876543210fedcba9876543210")
 	for _, tt := range []struct {
@@ -135,11 +135,11 @@ func TestMisconfiguredNodesAreRejected(t *testing.T) {
 					}
 				}
 				w.publish(list[0], 2)
-				w.within(lost, "changes go on", all(list, func(m *member) bool { return m.see("n0").State.Load == 2 }))
+				w.within(gossipTimeout, "changes go on", all(list, func(m *member) bool { return m.see("n0").State.Load == 2 }))
 				w.publish(list[0], 1)
 				odd.kill()
 				delete(w.live, "odd")
-				w.pass(time.Second) // what was under way has arrived
+				w.pass(time.Second) // let messages in flight arrive
 				list[0].mu.Lock()
 				for i := range list[0].problems {
 					list[0].problems[i].until = time.Now()
@@ -154,9 +154,8 @@ func TestMisconfiguredNodesAreRejected(t *testing.T) {
 	}
 }
 
-// Two processes under one name and address, as after a host was cloned: each
-// keeps raising its incarnation above the other's, which is noticed by the one that
-// was there first as soon as it hears of the other.
+// Two processes share a name and address, as after cloning a host, and keep raising their incarnations. The
+// original reports this as soon as it learns of the clone.
 func TestDuplicateNodeNameIsReported(t *testing.T) {
 	inCluster(t, 3, func(w *world, list []*member) {
 		w.pass(10 * time.Second)
@@ -185,7 +184,7 @@ func TestDuplicateNodeNameIsReported(t *testing.T) {
 func TestDigestDiffers(t *testing.T) {
 	inCluster(t, 3, func(w *world, list []*member) {
 		w.must(list[1].Publish(State{Site: "a", Digest: "e"}))
-		w.within(lost, "n0 says so", func() bool {
+		w.within(gossipTimeout, "n0 says so", func() bool {
 			return strings.Contains(list[0].problemSummary(), `digest-differs n1 10.0.0.2: its configuration has digest "e", this node's "d"`)
 		})
 		publish := func(n int, s State) {
@@ -194,16 +193,15 @@ func TestDigestDiffers(t *testing.T) {
 		publish(0, State{Site: "a", Digest: "d", Keys: map[string]string{"checks": "1", "nodes": "1"}})
 		publish(2, State{Site: "a", Digest: "d", Keys: map[string]string{"checks": "1", "nodes": "1"}})
 		publish(1, State{Site: "a", Digest: "e", Keys: map[string]string{"checks": "2", "nodes": "1", "services": "1"}})
-		w.within(lost, "n0 names the keys", func() bool {
+		w.within(gossipTimeout, "n0 names the keys", func() bool {
 			return strings.Contains(list[0].problemSummary(), `its configuration differs from this node's in checks, services`)
 		})
 		publish(1, State{Site: "a", Digest: "e", Keys: map[string]string{"checks": "1", "nodes": "1"}})
-		w.within(lost, "what is a node's own is no difference", func() bool { return list[0].problemSummary() == "" })
+		w.within(gossipTimeout, "what is a node's own is no difference", func() bool { return list[0].problemSummary() == "" })
 	})
 }
 
-// A rolling upgrade: the cluster speaks what the oldest understands, and the
-// new version once all have it.
+// In a rolling upgrade, the cluster uses the oldest node's protocol version until all support the new one.
 func TestUpgrade(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		speaks := func(low, high uint8) func(*Settings) {
@@ -218,15 +216,15 @@ func TestUpgrade(t *testing.T) {
 			if i == len(list)-1 {
 				want = 2
 			}
-			w.within(lost, "they agree", all(list, func(m *member) bool {
+			w.within(gossipTimeout, "they agree", all(list, func(m *member) bool {
 				m.mu.Lock()
 				defer m.mu.Unlock()
 				return m.protocolVersion() == want
 			}))
 			w.publish(list[i], 5)
-			w.within(lost, "they understand each other", all(list, func(m *member) bool { return m.see(w.nodes[i].Name).State.Load == 5 }))
+			w.within(gossipTimeout, "they understand each other", all(list, func(m *member) bool { return m.see(w.nodes[i].Name).State.Load == 5 }))
 			w.publish(list[i], 1)
-			w.within(lost, "back", all(list, func(m *member) bool { return m.see(w.nodes[i].Name).State.Load == 1 }))
+			w.within(gossipTimeout, "back", all(list, func(m *member) bool { return m.see(w.nodes[i].Name).State.Load == 1 }))
 		}
 		for _, m := range list {
 			if p := m.problemSummary(); p != "" {
@@ -236,8 +234,7 @@ func TestUpgrade(t *testing.T) {
 	})
 }
 
-// What a newer version puts into a state reaches a node that can read it by
-// way of nodes that cannot.
+// Older nodes relay the fields that a newer version adds to a state.
 func TestUnknownFieldsAreRelayed(t *testing.T) {
 	inCluster(t, 4, func(w *world, list []*member) {
 		a, b := w.nodes[0].Address, w.nodes[3].Address
@@ -249,7 +246,7 @@ func TestUnknownFieldsAreRelayed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.within(lost, "n3 has it", func() bool { return list[3].see("n0").State.Load == 42 })
+		w.within(gossipTimeout, "n3 has it", func() bool { return list[3].see("n0").State.Load == 42 })
 		list[3].mu.Lock()
 		body := string(list[3].store.entries[recordKey{recordState, "n0"}].body)
 		list[3].mu.Unlock()
@@ -259,8 +256,8 @@ func TestUnknownFieldsAreRelayed(t *testing.T) {
 	})
 }
 
-// A node whose state directory was lost counts from the beginning; it learns
-// from the others what it said last, and goes above.
+// A node that lost its state directory restarts its count. It learns its last version from peers and raises its
+// incarnation above that.
 func TestStateDirectoryLost(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		dir := t.TempDir()
@@ -278,7 +275,7 @@ func TestStateDirectoryLost(t *testing.T) {
 		empty := t.TempDir()
 		list[2] = w.start("n2", func(s *Settings) { s.Dir = empty })
 		w.publish(list[2], 77)
-		took := w.within(lost, "its state is believed", all(list[:2], func(m *member) bool {
+		took := w.within(gossipTimeout, "its state is believed", all(list[:2], func(m *member) bool {
 			v := m.see("n2")
 			return v.State != nil && v.State.Load == 77 && m.version("n2").hi > was
 		}))
@@ -295,7 +292,7 @@ func TestStateDirectoryLost(t *testing.T) {
 	})
 }
 
-// A shrunken replay of hostile bytes from a member: refused and named.
+// Malformed messages from a member are rejected and reported.
 func TestHostileMessages(t *testing.T) {
 	inCluster(t, 3, func(w *world, list []*member) {
 		bomb, err := wire.Pack([]byte(`{"site":"` + strings.Repeat("x", wire.MaxUnpacked-20) + `"}`))
@@ -347,13 +344,13 @@ func TestHostileMessages(t *testing.T) {
 		}
 		w.publish(list[1], 2)
 		w.publish(list[0], 3)
-		w.within(lost, "the cluster goes on", all(list, func(m *member) bool {
+		w.within(gossipTimeout, "the cluster goes on", all(list, func(m *member) bool {
 			return m.see("n1").State.Load == 2 && m.see("n0").State.Load == 3 && settled(m)
 		}))
 	})
 }
 
-// A body that unfolds to gigabytes costs no more than the limit.
+// A decompression bomb allocates no more than the limit.
 func TestDecompressionIsBounded(t *testing.T) {
 	var buf bytes.Buffer
 	buf.WriteByte(wire.BodyDeflate)

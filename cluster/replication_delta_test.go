@@ -146,7 +146,7 @@ func TestDeltasUnderLossShowOnlyPublishedStatesInOrder(t *testing.T) {
 				shown[m.name] = got.Load
 			}
 		}
-		w.within(lost, "the last change arrives", all(peers, n0.knownTo))
+		w.within(gossipTimeout, "the last change arrives", all(peers, n0.knownTo))
 	})
 }
 
@@ -170,7 +170,7 @@ func TestSettledNodeHasTheDeltasOfADeadNode(t *testing.T) {
 		n0.kill()
 		w.pass(5 * time.Second)
 		n1 := peers[0].restartWithState()
-		w.within(lost, "n1 settles", func() bool { return settled(n1) })
+		w.within(gossipTimeout, "n1 settles", func() bool { return settled(n1) })
 		if !n0.knownTo(n1) {
 			w.t.Errorf("n1 has settled on %+v", n1.see("n0").State)
 		}
@@ -178,13 +178,13 @@ func TestSettledNodeHasTheDeltasOfADeadNode(t *testing.T) {
 	})
 }
 
-func TestRestartDiscardsDeltasOfTheEarlierLife(t *testing.T) {
+func TestRestartDiscardsEarlierDeltas(t *testing.T) {
 	withDeltas(t, func(w *world, n0 *publisher, peers []*member) {
 		n0.change("s1")
 		w.pass(time.Second)
 		n0 = newPublisher(n0.restartWithState())
 		n0.change("s2")
-		w.within(lost, "the new state arrives", all(peers, n0.knownTo))
+		w.within(gossipTimeout, "the new state arrives", all(peers, n0.knownTo))
 	})
 }
 
@@ -205,7 +205,7 @@ func TestNewSyncRoundIsAnsweredWithAWholeState(t *testing.T) {
 	withDeltas(t, func(_ *world, n0 *publisher, _ []*member) {
 		for _, want := range []int{0, 1} { // the second hello repeats the first
 			n0.change("s1")
-			n0.hears("n1", &message{kind: messageHello, nonce: 7})
+			n0.inject("n1", &message{kind: messageHello, nonce: 7})
 			n0.wantDeltas("n0", want)
 		}
 	})
@@ -216,7 +216,7 @@ func TestUnsignedDeltaIsRefused(t *testing.T) {
 		next := n0.version("n0")
 		body := append([]byte{wire.BodyPlain}, `{"load":9,"previous":`+strconv.FormatUint(next.lo, 10)+"}"...)
 		next.lo++
-		peers[0].hears("n2", &message{kind: messageRecords, records: []record{{stamp: stamp{recordKey{recordDelta, "n0"}, next}, body: body}}})
+		peers[0].inject("n2", &message{kind: messageRecords, records: []record{{stamp: stamp{recordKey{recordDelta, "n0"}, next}, body: body}}})
 		if !n0.knownTo(peers[0]) || !strings.Contains(peers[0].problemSummary(), string(ProblemIdentity)) {
 			w.t.Errorf("load %d, problems %q", peers[0].see("n0").State.Load, peers[0].problemSummary())
 		}

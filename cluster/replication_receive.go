@@ -122,8 +122,8 @@ func (c *Cluster) dispatch(p *peer, m *message, now time.Time) {
 }
 
 func (c *Cluster) handleHello(p *peer, m *message, now time.Time) {
-	// A new nonce may mean a restart with an older version, whose hello can overtake the news of
-	// the restart. It must not settle on a state that lacks the deltas.
+	// A new nonce may mean a restart with an older version, whose hello can overtake the notice of the restart. It
+	// must not settle on a state that lacks the deltas.
 	if m.nonce != p.round && m.features&featureDeltas == 0 {
 		c.compactDeltas()
 	}

@@ -9,9 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// drawn makes records of few keys, versions and bodies, so that every kind of
-// collision happens.
-func drawn(pick func(n int) int, n int) []record {
+// randomRecords draws from few keys, versions and bodies, so that every kind of collision occurs.
+func randomRecords(pick func(n int) int, n int) []record {
 	list := make([]record, n)
 	for i := range list {
 		k := recordKey{recordKind(1 + pick(3)), fmt.Sprint("n", pick(2))}
@@ -27,7 +26,7 @@ func drawn(pick func(n int) int, n int) []record {
 	return list
 }
 
-// content is what matters of a store.
+// content returns a store's contents in comparable form.
 func content(s *store) map[string]string {
 	m := map[string]string{}
 	for k, e := range s.entries {
@@ -46,8 +45,8 @@ func merged(lists ...[]record) *store {
 	return s
 }
 
-// held are the records of a store, in the order of a map.
-func held(s *store) []record {
+// recordsOf returns a store's records in map order.
+func recordsOf(s *store) []record {
 	var list []record
 	for _, e := range s.entries {
 		list = append(list, e.record)
@@ -55,18 +54,18 @@ func held(s *store) []record {
 	return list
 }
 
-// checkMerge holds merge to what the package promises of it.
+// checkMerge checks the algebraic properties of merge.
 func checkMerge(t *testing.T, a, b, c []record, shuffle func(n int, swap func(i, j int))) {
 	t.Helper()
 	ab := content(merged(a, b))
 	if d := cmp.Diff(ab, content(merged(b, a))); d != "" {
 		t.Errorf("not commutative:\n%s", d)
 	}
-	if d := cmp.Diff(ab, content(merged(a, b, b, a, held(merged(a, b))))); d != "" {
+	if d := cmp.Diff(ab, content(merged(a, b, b, a, recordsOf(merged(a, b))))); d != "" {
 		t.Errorf("not idempotent:\n%s", d)
 	}
-	left := merged(held(merged(a, b)), c)
-	right := merged(a, held(merged(b, c)))
+	left := merged(recordsOf(merged(a, b)), c)
+	right := merged(a, recordsOf(merged(b, c)))
 	if d := cmp.Diff(content(left), content(right)); d != "" {
 		t.Errorf("not associative:\n%s", d)
 	}
@@ -85,10 +84,10 @@ func checkMerge(t *testing.T, a, b, c []record, shuffle func(n int, swap func(i,
 	}
 }
 
-// TestMerge merges states that chance has drawn; FuzzMerge looks for odder ones.
+// TestMerge merges random stores; FuzzMerge searches for edge cases.
 func TestMerge(t *testing.T) {
 	for _, b := range someBytes(1000) {
-		mergeDrawn(t, b)
+		mergeRandom(t, b)
 	}
 }
 
@@ -96,7 +95,7 @@ func FuzzMerge(f *testing.F) {
 	for _, b := range someBytes(20) {
 		f.Add(b)
 	}
-	f.Fuzz(mergeDrawn)
+	f.Fuzz(mergeRandom)
 }
 
 func someBytes(n int) [][]byte {
@@ -110,7 +109,7 @@ func someBytes(n int) [][]byte {
 	return out
 }
 
-func mergeDrawn(t *testing.T, b []byte) {
+func mergeRandom(t *testing.T, b []byte) {
 	i := 0
 	pick := func(n int) int {
 		if i >= len(b) {
@@ -120,7 +119,7 @@ func mergeDrawn(t *testing.T, b []byte) {
 		return int(b[i-1]) % n
 	}
 	size := 1 + pick(6)
-	x, y, z := drawn(pick, size), drawn(pick, size), drawn(pick, size)
+	x, y, z := randomRecords(pick, size), randomRecords(pick, size), randomRecords(pick, size)
 	checkMerge(t, x, y, z, func(n int, swap func(i, j int)) {
 		for j := n - 1; j > 0; j-- {
 			swap(j, pick(j+1))
@@ -128,8 +127,7 @@ func mergeDrawn(t *testing.T, b []byte) {
 	})
 }
 
-// A guess of what is left of an intent gives way to knowledge, and knowledge
-// to nothing.
+// A measured TTL replaces an estimate, and an estimate never replaces a measured TTL.
 func TestMergeTTL(t *testing.T) {
 	now := time.Unix(1000, 0)
 	at := stamp{recordKey{recordIntent, "drain/x"}, version{3, 0, "n1"}}

@@ -15,12 +15,12 @@ import (
 	"rhid/cluster/memnet"
 )
 
-// answering sets what a node answers.
+// answering sets Settings.Answer.
 func answering(f func(ctx context.Context, from, subject, argument string) ([]byte, error)) func(*Settings) {
 	return func(s *Settings) { s.Answer = f }
 }
 
-// sized answers with as many bytes as it is asked for.
+// sized answers with the requested number of bytes.
 func sized(_ context.Context, from, subject, argument string) ([]byte, error) {
 	var n int
 	if _, err := fmt.Sscan(argument, &n); err != nil {
@@ -29,7 +29,7 @@ func sized(_ context.Context, from, subject, argument string) ([]byte, error) {
 	return []byte(`"` + strings.Repeat("0123456789 10.9.1.1:9100 HTTP 200 ", n/30+1)[:n-2] + `"`), nil
 }
 
-// pendingRequests is how many requests a node has asked or is answering.
+// pendingRequests counts a node's outbound and inbound requests in progress.
 func pendingRequests(m *member) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -72,11 +72,11 @@ func TestAsk(t *testing.T) {
 	})
 }
 
-// Whoever does not answer, it is said what is seen of him.
+// The error for an unanswered request describes the node's status.
 func TestUnanswered(t *testing.T) {
 	never := func(ctx context.Context, _, _, _ string) ([]byte, error) {
 		<-ctx.Done()
-		<-time.After(time.Second) // it does not even end in time
+		<-time.After(time.Second) // overruns the deadline
 		return nil, ctx.Err()
 	}
 	for _, tt := range []struct {
@@ -143,7 +143,7 @@ func TestUnanswered(t *testing.T) {
 	}
 }
 
-// Questions that take their time are few, and nothing else waits for them.
+// Slow requests are limited in number and block nothing else.
 func TestConcurrentRequestsAreLimited(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		goOn := make(chan struct{})
@@ -183,9 +183,8 @@ func TestConcurrentRequestsAreLimited(t *testing.T) {
 	})
 }
 
-// Answers that nobody waits for, that another node gives, or that cannot be
-// read; and messages of a kind that only later versions know.
-func TestOddAnswers(t *testing.T) {
+// Covers answers that are unsolicited, from the wrong node or malformed, and message kinds of later versions.
+func TestUnexpectedAnswers(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		list := []*member{w.start("n0"), w.start("n1"), w.start("n2", answering(func(ctx context.Context, _, _, _ string) ([]byte, error) {
 			<-ctx.Done()
@@ -218,7 +217,7 @@ func TestOddAnswers(t *testing.T) {
 		if len(done) > 0 {
 			t.Errorf("it was taken: %v", <-done)
 		}
-		for range 3 { // only one is waited for
+		for range 3 { // only one is expected
 			hear(&message{kind: messageAnswer, from: "n2", nonce: pending(), body: []byte{wire.BodyDeflate, 0xff, 0xff}})
 		}
 		if err := <-done; err == nil || !strings.Contains(err.Error(), "the answer of n2: inflate a body") {
@@ -231,7 +230,7 @@ func TestOddAnswers(t *testing.T) {
 	})
 }
 
-// What a node publishes in memberlist's metadata, also of other versions.
+// Node metadata can be decoded, including that of other versions.
 func TestMeta(t *testing.T) {
 	id := testIdentity(t)
 	m := meta{low: 1, high: 2, incarnation: 1<<64 - 1}

@@ -2,7 +2,7 @@ package cluster
 
 import "testing"
 
-func TestPeerInOtherModeIsNoRefusal(t *testing.T) {
+func TestPeerInOtherModeIsNotARefusal(t *testing.T) {
 	for _, tt := range []struct {
 		shadow    bool
 		peerLabel string

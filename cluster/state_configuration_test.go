@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestDifferentStartIsToldFromRollout(t *testing.T) {
+func TestConfigMismatchAtStartIsNotARollout(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		list := w.startAll()
 		expect := func(when, first, second string, want bool) {

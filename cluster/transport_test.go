@@ -18,8 +18,7 @@ import (
 	"rhid/cluster/memnet"
 )
 
-// inRealTime starts nodes with real time, and with real sockets on loopback where there is
-// no network in memory.
+// inRealTime starts nodes in real time, on loopback sockets if mem is nil.
 func inRealTime(t *testing.T, n int, mem *memnet.Network, change func(*Settings)) (*world, []*member) {
 	t.Helper()
 	w := &world{t: t, net: mem, nodes: nodeList(n), keys: [][]byte{GenerateKey()},
@@ -44,7 +43,7 @@ func whole(m *member) bool {
 	return settled(m) && m.gone() == ""
 }
 
-// floodTarget are three nodes on loopback, watched while somebody attacks n0.
+// floodTarget is three nodes on loopback, monitored while n0 is flooded.
 type floodTarget struct {
 	*world
 	list  []*member
@@ -58,13 +57,13 @@ type floodTarget struct {
 
 func startFloodTarget(t *testing.T) *floodTarget {
 	t.Helper()
-	// With fast a machine that is busy with something else looks like an attack.
+	// With the fast profile, unrelated load would look like an effect of the flood.
 	w, list := inRealTime(t, 3, nil, func(s *Settings) { s.Detection, s.SettleTimeout = "wan", time.Second })
 	runtime.GC()
 	return &floodTarget{world: w, list: list, files: openFiles(t), heap: heapNow()}
 }
 
-// eventually waits in real time, as these connections are real, and returns how long.
+// eventually waits in real time until ok holds, and returns how long that took.
 func eventually(t *testing.T, what string, ok func() bool) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -91,8 +90,7 @@ func heapNow() uint64 {
 	return m.HeapAlloc
 }
 
-// during looks at the nodes until attack ends. Descriptors of the attacker are
-// those of this process too: clients counts them.
+// during monitors the nodes until attack ends. The flood's descriptors belong to this process too; clients counts them.
 func (b *floodTarget) during(clients *atomic.Int64, attack func()) {
 	done := make(chan struct{})
 	go func() { defer close(done); attack() }()
@@ -127,8 +125,7 @@ func dialFrom(from netip.Addr, to netip.Addr) (net.Conn, error) {
 	return d.Dial("tcp", netip.AddrPortFrom(to, testPort).String())
 }
 
-// Connections from addresses of no node exhausted the descriptors, so that
-// checks failed and healthy VIPs were withdrawn.
+// Connections from unknown addresses must not exhaust descriptors, which would fail health checks and withdraw healthy VIPs.
 func TestUnknownSourcesHoldNoDescriptors(t *testing.T) {
 	b := startFloodTarget(t)
 	var clients, closed atomic.Int64
@@ -160,12 +157,12 @@ func TestUnknownSourcesHoldNoDescriptors(t *testing.T) {
 	}
 }
 
-// With encryption memberlist reads up to 20 MiB of a stream before it can tell
-// that the key is wrong: 400 streams from a node's address took 4.4 GiB.
+// With encryption, memberlist reads up to 20 MiB of a stream before it detects a wrong key. Without a limit, 400
+// streams from a node's address take 4.4 GiB.
 func TestStreamsWithoutTheKeyTakeLittleMemory(t *testing.T) {
 	b := startFloodTarget(t)
 	var clients, open atomic.Int64
-	head := append([]byte{244, 4}, "test"...) // memberlist's label, and then a stream that says it is encrypted
+	head := append([]byte{244, 4}, "test"...) // memberlist's label, then the header of an encrypted stream
 	head = binary.BigEndian.AppendUint32(append(head, 10), 19<<20)
 	b.during(&clients, func() {
 		var wg sync.WaitGroup

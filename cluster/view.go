@@ -75,8 +75,8 @@ func (c *Cluster) View() View {
 	return v
 }
 
-// SparseView is View at a cost that does not depend on the number of services. State.Services
-// may be nil in it: use Says, Services and ChangedSince of NodeView.
+// SparseView is View at a cost that does not depend on the number of services. State.Services may be nil in it:
+// use Service, Services and ChangedSince of NodeView.
 func (c *Cluster) SparseView() View {
 	c.mu.Lock()
 	defer c.mu.Unlock()

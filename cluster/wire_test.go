@@ -47,7 +47,7 @@ func TestMessages(t *testing.T) {
 		if d := cmp.Diff(m, got, messageOptions); d != "" {
 			t.Errorf("kind %d (-want +got):\n%s", m.kind, d)
 		}
-		// A field that a later version put behind.
+		// A trailing field from a later version is ignored.
 		if got, err = decode(append(b, 1, 2, 3), 1, 1); err != nil || !cmp.Equal(m, got, messageOptions) {
 			t.Errorf("kind %d with more behind it: %v", m.kind, err)
 		}
@@ -71,7 +71,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// Counts and lengths that promise more than there is cost nothing.
+// Counts and lengths that exceed the input allocate nothing.
 func TestCountsAreBounded(t *testing.T) {
 	huge := []byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}
 	for _, kind := range []messageKind{messageRecords, messageWant, messageDigest} {
@@ -115,7 +115,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// Whatever a body is, reading it ends, and what is taken is within bounds.
+// Parsing any body terminates, and an accepted body is within the limits.
 func FuzzBody(f *testing.F) {
 	for _, text := range []string{
 		`{}`, `{"load":1,"services":{"atm":{"readiness":"ready","since":"2026-01-02T03:04:05Z"}}}`,

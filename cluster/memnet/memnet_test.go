@@ -31,7 +31,7 @@ func inNet(t *testing.T, p Path, f func(t *testing.T, w two)) {
 	})
 }
 
-// got is after how long a packet arrives, and -1 when it does not.
+// got returns a packet's transit time, or -1 if it is lost.
 func got(t *testing.T, from, to *Transport) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -49,7 +49,7 @@ func got(t *testing.T, from, to *Transport) time.Duration {
 	}
 }
 
-func TestPacketsTakeTheirTimeAndStopOneWay(t *testing.T) {
+func TestPacketDelayAndOneWayCut(t *testing.T) {
 	inNet(t, Path{Delay: 20 * time.Millisecond}, func(t *testing.T, w two) {
 		if d := got(t, w.a, w.b); d != 20*time.Millisecond {
 			t.Errorf("after %s", d)
@@ -93,7 +93,7 @@ func TestConnectionLivesAsLongAsItsPath(t *testing.T) {
 		}
 		w.net.Set(w.a.addr.Addr(), w.b.addr.Addr(), Path{CutStreams: true})
 		write(t, c, "lost")
-		synctest.Wait() // it has met the cut
+		synctest.Wait() // the write has reached the cut path
 		w.net.SetAll(Path{})
 		write(t, c, "and gone")
 		if err := s.SetReadDeadline(time.Now().Add(time.Second)); err != nil {
@@ -119,7 +119,7 @@ func write(t *testing.T, c net.Conn, text string) {
 	}
 }
 
-func TestEndOfANodeEndsItsConnections(t *testing.T) {
+func TestShutdownClosesConnections(t *testing.T) {
 	inNet(t, Path{}, func(t *testing.T, w two) {
 		c, err := w.a.DialTimeout(w.b.addr.String(), time.Second)
 		if err != nil {

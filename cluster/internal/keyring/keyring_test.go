@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The ring is read while keys are taken off it.
-func TestKeysAreTakenOffARingThatIsRead(t *testing.T) {
+// Keys can be removed while the keyring is being read.
+func TestKeyRemovalDuringReads(t *testing.T) {
 	k := func(names string) (keys [][]byte) {
 		for _, c := range names {
 			keys = append(keys, bytes.Repeat([]byte{byte(c)}, 16))

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// What one node has open leaves room for the others, and they all for the host.
-func TestWhatIsReadIsBounded(t *testing.T) {
+// The per-node limit leaves room for other nodes, and the total limit protects the host.
+func TestGateLimitsBytesRead(t *testing.T) {
 	addr := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}) }
 	g := NewGate(nil)
 	for i := range 6 {
