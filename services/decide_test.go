@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// view says of a node that it is alive and what it is for service "s".
+// view returns a live node with the given fitness for service "s".
 func view(r Fitness) View {
 	code := CodeHealthy
 	if r == Trial {
@@ -19,7 +19,7 @@ func view(r Fitness) View {
 	return View{Alive: true, Services: map[string]State{"s": {Fitness: r, Reason: Reason{code, "said so"}}}}
 }
 
-// brief is a decision as one line: the announcers by rank, then the verdict.
+// brief formats a decision as one line: the elected nodes by rank, then the verdict.
 func brief(d Decision) string {
 	var chosen []string
 	for _, c := range d.Candidates {
@@ -73,8 +73,8 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// Capacity goes to the services with the highest priority, and never keeps a
-// node from its main service or leaves a service without a holder.
+// Capacity goes to the services with the highest priority. It never keeps a node from its main service, or leaves
+// a service without an active node.
 func TestDecideCapacity(t *testing.T) {
 	views := map[string]View{"a": {Alive: true, Services: map[string]State{}}, "b": {Alive: true, Services: map[string]State{}}}
 	for _, s := range []string{"own", "x", "y", "z"} {
@@ -98,19 +98,19 @@ func TestDecideCapacity(t *testing.T) {
 	}
 	want := []string{
 		"own [a:0] announce chosen",
-		"x [a:0] announce chosen", // full, and nobody else can
+		"x [a:0] announce chosen", // full, and no other node can serve
 		"y [a:0] announce chosen",
-		"z [b:0] withdraw better-node", // full, and b can
+		"z [b:0] withdraw better-node", // full, and b can serve
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("-want +got:\n%s", d)
 	}
 }
 
-// unexportedOf compares what others see of a candidate.
+// unexportedOf compares only the exported fields of a candidate.
 var unexportedOf = cmpopts.IgnoreUnexported(Candidate{})
 
-// FuzzDecide holds the promises of the decision against arbitrary inputs.
+// FuzzDecide checks the election's invariants on arbitrary inputs.
 func FuzzDecide(f *testing.F) {
 	f.Add(uint64(1), uint64(2))
 	f.Add(uint64(7), uint64(99))
@@ -182,10 +182,9 @@ func randomInputs(r *rand.Rand) Inputs {
 	return in
 }
 
-// checkDecision holds the law for one node and service: while one host can
-// serve, somebody is chosen; a fitter host never stands back for one that is
-// drained, stuck or out; and who can serve never leaves before another leads
-// every router to it.
+// checkDecision checks the invariants for one node and service. If any node can serve, one is elected. A fitter
+// node never yields to one that is drained, stuck or out. A node that can serve never withdraws before its
+// successor's route has converged.
 func checkDecision(t *testing.T, in Inputs, s Service, d Decision) {
 	t.Helper()
 	left, right, ranks := Unknown, Ready, map[string]int{}
@@ -247,8 +246,7 @@ func BenchmarkDecide(b *testing.B) {
 	}
 }
 
-// TestDecidePriority: where a node has room for one service more, the one with
-// the higher priority gets it, and the other goes on in its order.
+// If a node has capacity for one more service, the higher priority gets it, and the other service moves on to its next node.
 func TestDecidePriority(t *testing.T) {
 	all := map[string]State{"p": {Fitness: Ready}, "q": {Fitness: Ready}}
 	plan := Decide(Inputs{

@@ -17,13 +17,13 @@ const (
 
 var fitnessNames = []string{"unknown", "out", "stuck", "drained", "trial", "ready"}
 
-// String returns the fitness in one word.
+// String returns the name of the fitness.
 func (f Fitness) String() string { return fitnessNames[f] }
 
 // MarshalText makes a Fitness readable in JSON.
 func (f Fitness) MarshalText() ([]byte, error) { return []byte(f.String()), nil }
 
-// UnmarshalText is the inverse of MarshalText; an unknown word is Unknown.
+// UnmarshalText is the inverse of MarshalText; an unknown name is Unknown.
 func (f *Fitness) UnmarshalText(b []byte) error {
 	*f = Fitness(nameIndex(fitnessNames, b)) //nolint:gosec // an index of six words
 	return nil
@@ -77,13 +77,13 @@ const (
 
 var verdictNames = []string{"undecided", "withdraw", "hold", "announce"}
 
-// String returns the verdict in one word.
+// String returns the name of the verdict.
 func (v Verdict) String() string { return verdictNames[v] }
 
 // MarshalText makes a Verdict readable in JSON.
 func (v Verdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
 
-// UnmarshalText is the inverse of MarshalText; an unknown word is Undecided.
+// UnmarshalText is the inverse of MarshalText; an unknown name is Undecided.
 func (v *Verdict) UnmarshalText(b []byte) error {
 	*v = Verdict(nameIndex(verdictNames, b)) //nolint:gosec // an index of four words
 	return nil

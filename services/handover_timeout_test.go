@@ -16,16 +16,16 @@ func TestHandoverTimeout(t *testing.T) {
 	}{
 		{0, false, false, false, 0},
 		{1 * time.Second, true, false, false, 11 * time.Second},
-		{5 * time.Second, true, false, false, 11 * time.Second}, // still the same
+		{5 * time.Second, true, false, false, 11 * time.Second}, // the timer keeps running
 		{11 * time.Second, true, false, true, 0},
-		{12 * time.Second, false, false, true, 32 * time.Second}, // let go, and tried again after twice the time
+		{12 * time.Second, false, false, true, 32 * time.Second}, // deselected while overdue: backoff of twice the timeout
 		{32 * time.Second, false, false, false, 0},
 		{33 * time.Second, true, false, false, 43 * time.Second},
-		{38 * time.Second, false, false, false, 0}, // let go in time: begins anew
+		{38 * time.Second, false, false, false, 0}, // deselected in time: the timer is reset
 		{39 * time.Second, true, false, false, 49 * time.Second},
 		{49 * time.Second, true, false, true, 0},
-		{50 * time.Second, false, false, true, 90 * time.Second}, // four times
-		{60 * time.Second, true, false, true, 90 * time.Second},  // the last that is left is asked all the same
+		{50 * time.Second, false, false, true, 90 * time.Second}, // backoff of four times the timeout
+		{60 * time.Second, true, false, true, 90 * time.Second},  // the last remaining node is elected despite the backoff
 		{61 * time.Second, true, true, false, 0},
 		{62 * time.Second, true, false, false, 72 * time.Second},
 	}
@@ -44,10 +44,10 @@ func TestHandoverTimeout(t *testing.T) {
 	}
 }
 
-// A router that refuses a route need not be waited for: the next host takes over at once.
+// If a router refuses the route, the standby takes over without waiting for the timeout.
 func TestRefusedRouteIsOverdueAtOnce(t *testing.T) {
 	now := time.Date(2026, 12, 17, 3, 0, 0, 0, time.UTC)
-	for _, asked := range []time.Duration{0, 3 * time.Second} { // not asked yet, or a moment ago
+	for _, asked := range []time.Duration{0, 3 * time.Second} { // the timer is stopped, or has just started
 		var p Patience
 		if asked > 0 {
 			p.Observe(true, false, time.Minute, now.Add(-asked))

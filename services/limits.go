@@ -5,7 +5,7 @@ import "slices"
 // These limits depend on the other nodes. The failover engine applies them to its own fitness, and a plan
 // applies the same rules to every node again, because a simulated failure changes their outcome.
 
-// IsMajority reports that so many of all nodes have quorum.
+// IsMajority reports whether alive out of nodes is a quorum.
 func IsMajority(alive, nodes int) bool { return 2*alive > nodes }
 
 // NoQuorumReason is why a standby in a minority is Stuck.

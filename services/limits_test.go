@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestForeseeWithQuorumAndCutOff(t *testing.T) {
+func TestPredictWithQuorumAndCutOff(t *testing.T) {
 	cutOff := State{Fitness: Stuck, Reason: Reason{Code: CodeCutOff}}
 	backup, heldDown := cutOff, cutOff
 	backup.Announcing, backup.Rank, heldDown.Soon = true, 4, true
@@ -47,7 +47,7 @@ func TestForeseeWithQuorumAndCutOff(t *testing.T) {
 	}
 }
 
-func TestImagineEndsTheCutOffOfEveryBackup(t *testing.T) {
+func TestSimulateEndsTheCutOffOfEveryBackup(t *testing.T) {
 	in, backups := twoSites(), []string{"b1", "b2"}
 	for _, node := range backups {
 		in.Views[node].Services["atm"] = State{Fitness: Stuck, Reason: Reason{Code: CodeCutOff}, Announcing: true}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// All words survive their way through JSON; one of a newer version is the least.
+// Every enumeration value survives a JSON round trip, and an unknown name from a newer version maps to the lowest.
 func TestEnumerationsAsText(t *testing.T) {
 	for _, want := range []interface {
 		encoding.TextMarshaler
@@ -17,26 +17,26 @@ func TestEnumerationsAsText(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, said := range []string{string(text), "newer"} {
+		for _, name := range []string{string(text), "newer"} {
 			var got fmt.Stringer
 			switch want.(type) {
 			case Fitness:
 				f := Ready
-				err, got = f.UnmarshalText([]byte(said)), &f
+				err, got = f.UnmarshalText([]byte(name)), &f
 			case Verdict:
 				v := Announce
-				err, got = v.UnmarshalText([]byte(said)), &v
+				err, got = v.UnmarshalText([]byte(name)), &v
 			}
-			least := map[bool]string{true: want.String(), false: "unknown undecided"}[said != "newer"]
+			least := map[bool]string{true: want.String(), false: "unknown undecided"}[name != "newer"]
 			if err != nil || !strings.Contains(least, got.String()) {
-				t.Errorf("%s became %s, %v", said, got, err)
+				t.Errorf("%s became %s, %v", name, got, err)
 			}
 		}
 	}
 }
 
-// How many nodes should announce: fewer than that is an alarm. Who is drained, or
-// no longer in the order, is not asked for.
+// Wanted is the desired number of active nodes; fewer raise an alarm. It excludes nodes that are drained or no
+// longer in the order.
 func TestWanted(t *testing.T) {
 	for _, tt := range []struct {
 		nodes string
@@ -46,11 +46,11 @@ func TestWanted(t *testing.T) {
 		{"a1=r+ a2=r", nil, 1},
 		{"a1=d a2=d", nil, 1},
 		{"a1=r+ a2=r+ b1=d", with(announcers(0)), 3},
-		{"a1=r+ a2=r+ b1=r+", with(announcers(0), said("drain a2")), 2},
-		{"a1=r+ a2=r+ b1=r+", with(announcers(2), said("drain a2")), 2},
+		{"a1=r+ a2=r+ b1=r+", with(announcers(0), withOverrides("drain a2")), 2},
+		{"a1=r+ a2=r+ b1=r+", with(announcers(2), withOverrides("drain a2")), 2},
 		{"a1=r+ a2=r+ b1=r+", with(announcers(0), order("a1", "a2")), 2},
 		{"a1=r+ a2=r b1=r+ b2=r", with(perSite), 2},
-		{"a1=r+ a2=r+", with(announcers(0), said("drain s")), 0},
+		{"a1=r+ a2=r+", with(announcers(0), withOverrides("drain s")), 0},
 	} {
 		if d := (rule{nodes: tt.nodes, self: "a1", set: tt.set}).decide(); d.Wanted != tt.want {
 			t.Errorf("%s: %d, want %d", tt.nodes, d.Wanted, tt.want)
@@ -58,7 +58,7 @@ func TestWanted(t *testing.T) {
 	}
 }
 
-// Who is chosen announces at its rank, and who holds on at the worst, behind all.
+// An elected node announces at its rank, and a node in Hold at the worst rank.
 func TestRankOfTheVerdict(t *testing.T) {
 	for self, want := range map[string]int{"a1": 0, "a2": 1, "b1": 4} {
 		d := rule{nodes: "a1=r+ a2=r~ b1=r+ b2=r", self: self, set: with(announcers(2))}.decide()
@@ -68,7 +68,7 @@ func TestRankOfTheVerdict(t *testing.T) {
 	}
 }
 
-// What is announced though its node is out is marked degraded, and nothing else is.
+// A decision is degraded exactly if the node announces while it is Out.
 func TestDegraded(t *testing.T) {
 	for _, tt := range []struct {
 		nodes string
@@ -95,7 +95,7 @@ func TestDegraded(t *testing.T) {
 	}
 }
 
-// What a node says of checks that have not come to an answer is not replaced.
+// A node's own reason for Unknown is kept.
 func TestReasonOfUnknown(t *testing.T) {
 	d := rule{nodes: "a1=u a2=r", self: "a1"}.decide()
 	for _, c := range d.Candidates {
@@ -105,7 +105,7 @@ func TestReasonOfUnknown(t *testing.T) {
 	}
 }
 
-// Evidence is one sentence, whatever is behind it.
+// Evidence is always one sentence.
 func TestEvidence(t *testing.T) {
 	r := Reason{CodeDrained, "an operator drains it"}
 	if got := r.and("").and("healthy").Evidence; got != "an operator drains it; healthy" {

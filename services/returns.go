@@ -2,8 +2,8 @@ package services
 
 import "math"
 
-// These rules are about a node that comes back to a service. Every node applies them to what the others say,
-// so that none acts on the moment before the returning node has said it itself.
+// These rules concern a node that returns to a service. Every node applies them to its peers' states, so that none
+// acts in the interval before the returning node has published its own conclusion.
 
 // Supersedes reports that s has taken a service over while another node, which still announces it, was
 // silent or paused. worstRank is the length of the takeover order.
@@ -43,7 +43,7 @@ func (c *Candidate) failedSuccessor(all []Candidate) string {
 	return c.state.TakesBackFrom
 }
 
-// takeBack puts c first, whatever the operator has asked for so far.
+// takeBack puts c first, overriding all earlier operator overrides.
 func (c *Candidate) takeBack(from string, w overrides) {
 	c.takesBack, c.overrideClock, c.drained = true, math.MaxUint64, w.drainClock(c.Node, c.Site) > 0
 	c.Reason = Reason{CodeMoveUndone, "the service was unreachable at " + from + ", so the move is undone"}

@@ -45,11 +45,11 @@ func steppedDown(node string) setting { return edit(node, func(s *State) { s.Cod
 
 func TestMoveIsUndoneWhenTheSuccessorStepsDown(t *testing.T) {
 	const undone, goesOn = "[a1:0] announce move-undone", "[b1:0] hold handover"
-	drain, waits, failed := said("drain a1"), handsOver("a1"), steppedDown("a2")
+	drain, waits, failed := withOverrides("drain a1"), handsOver("a1"), steppedDown("a2")
 	takesBack := edit("a1", func(s *State) { s.TakesBackFrom = "a2" })
 	for _, tt := range []rule{
 		{"in spite of the drain", "a1=r+1 a2=k2 b1=r", "a1", with(drain, waits, failed), undone},
-		{"in spite of a pin", "a1=t+1 a2=k2 b1=r", "a1", with(said("pin b1"), waits, failed), undone},
+		{"in spite of a pin", "a1=t+1 a2=k2 b1=r", "a1", with(withOverrides("pin b1"), waits, failed), undone},
 		{"for as long as the node says so", "a1=r+3 a2=k2 b1=r", "a1", with(drain, takesBack), undone},
 		{"not once the handover is complete", "a1=r+1 a2=k2 b1=r", "a1", with(drain, failed), goesOn},
 		{"not for a failure in an earlier term", "a1=r+2 a2=k2 b1=r", "a1", with(drain, waits, failed), goesOn},
@@ -57,7 +57,7 @@ func TestMoveIsUndoneWhenTheSuccessorStepsDown(t *testing.T) {
 		{"not for a successor that is down", "a1=r+1 a2=k2! b1=r", "a1", with(drain, waits, failed), goesOn},
 		{"not to a node that is stuck", "a1=k+1 a2=k2 b1=r", "a1", with(waits, failed), goesOn},
 		{"not to a silent node", "a1=r+1!? a2=k2 b1=r", "b1", with(drain, waits, failed), "[b1:0] announce chosen"},
-		{"not for a service drained everywhere", "a1=r+1 a2=k2 b1=r", "a1", with(said("drain s"), waits, failed), "[] hold drained"},
+		{"not for a service drained everywhere", "a1=r+1 a2=k2 b1=r", "a1", with(withOverrides("drain s"), waits, failed), "[] hold drained"},
 	} {
 		t.Run(tt.name, tt.run)
 	}
@@ -66,7 +66,7 @@ func TestMoveIsUndoneWhenTheSuccessorStepsDown(t *testing.T) {
 func TestUndoneMoveStillShowsTheDrain(t *testing.T) {
 	got := map[string]bool{}
 	for _, command := range []string{"drain a1", "pin a2"} {
-		d := rule{nodes: "a1=r+1 a2=k2", self: "a1", set: with(said(command), handsOver("a1"), steppedDown("a2"))}.decide()
+		d := rule{nodes: "a1=r+1 a2=k2", self: "a1", set: with(withOverrides(command), handsOver("a1"), steppedDown("a2"))}.decide()
 		got[command] = d.Candidate("a1").IsDrained()
 	}
 	if diff := cmp.Diff(map[string]bool{"drain a1": true, "pin a2": false}, got); diff != "" {

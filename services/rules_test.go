@@ -5,15 +5,16 @@ import (
 	"testing"
 )
 
-// nodeSays is a short form of what a node says of service "s": its fitness (u
-// unknown, d out, k stuck, l drained, t trial, r ready), then what it does: +
-// announces and every router leads there, = is exported just now, ~ is not
-// exported yet, * only came up
-// first, c has had no session yet,
-// & started just now, $ goes on though nobody can serve, a digit is its term, : its rank is 1, @ it resumes, then what
-// others know: ! lost by gossip, ? routers see its route, x routers lost its
-// route, % nobody knows whether it is back, ^ it was asked in vain.
-func nodeSays(text string) View {
+// parseView builds a node's view for service "s" from a short notation. The first letter is the fitness: u
+// unknown, d out, k stuck, l drained, t trial, r ready.
+//
+// Then comes its own state: + announces and has converged, = is exported, ~ is not exported yet, * is active only
+// because it started first, c has had no session yet, & has just started, $ announces as a last resort, : has rank
+// 1, @ resumes. A digit is its term.
+//
+// Last come its peers' observations: ! heartbeat lost, ? routers have its route, x routers lost its route, % its
+// route is in doubt, ^ overdue.
+func parseView(text string) View {
 	st := State{
 		Fitness: map[byte]Fitness{'u': Unknown, 'd': Out, 'k': Stuck, 'l': Drained, 't': Trial, 'r': Ready}[text[0]],
 		Reason:  Reason{CodeHealthy, "said so"},
@@ -67,7 +68,7 @@ type rule struct {
 	nodes string // "a1=r+ a2=r", in takeover order
 	self  string
 	set   []func(*Inputs, *Service)
-	want  string // the announcers by rank, the verdict, its reason
+	want  string // the elected nodes by rank, the verdict and its reason
 }
 
 func (r rule) run(t *testing.T) {
@@ -84,7 +85,7 @@ func (r rule) inputs() Inputs {
 	for _, f := range strings.Fields(r.nodes) {
 		name, says, _ := strings.Cut(f, "=")
 		in.Nodes = append(in.Nodes, Node{Name: name, Site: strings.ToUpper(name[:1])})
-		in.Views[name] = nodeSays(says)
+		in.Views[name] = parseView(says)
 		s.Order = append(s.Order, name)
 	}
 	for _, set := range r.set {
@@ -94,7 +95,7 @@ func (r rule) inputs() Inputs {
 	return in
 }
 
-// These set what a row needs besides its nodes.
+// A setting adjusts a row's inputs.
 type setting = func(*Inputs, *Service)
 
 func with(s ...setting) []setting { return s }
@@ -119,9 +120,9 @@ func order(names ...string) setting {
 	return func(_ *Inputs, s *Service) { s.Order = names }
 }
 
-// said are words of operators, the first said first: "drain a1", "drain @A",
-// "drain s", "drain s a1", "pin a1", "freeze", "failback".
-func said(words ...string) setting {
+// withOverrides adds operator overrides, oldest first: "drain a1", "drain @A", "drain s", "drain s a1", "pin a1",
+// "freeze", "failback".
+func withOverrides(words ...string) setting {
 	return func(in *Inputs, _ *Service) {
 		for i, text := range words {
 			f := strings.Fields(text)
@@ -143,7 +144,7 @@ func said(words ...string) setting {
 	}
 }
 
-// blame says what is to blame for every node that is out.
+// blame sets the failure domain of every node's failed checks.
 func blame(on Dependency) setting {
 	return func(in *Inputs, _ *Service) {
 		for name := range in.Views {
@@ -168,16 +169,15 @@ func rejected(unsynced bool) setting {
 	}
 }
 
-// isolated adds the node a2 itself: it hears nobody.
+// isolated makes a2 the local node, with no reachable peer.
 func isolated(in *Inputs, s *Service) {
 	in.Certainty = Isolated
 	in.Nodes = append(in.Nodes, Node{Name: "a2", Site: "A"})
-	in.Views["a2"] = nodeSays("r")
+	in.Views["a2"] = parseView("r")
 	s.Order = append(s.Order, "a2")
 }
 
-// TestRules goes through the rules of the decision. a1 and a2 stand in site A,
-// b1 and b2 in site B.
+// TestRules covers the election rules. a1 and a2 are in site A, b1 and b2 in site B.
 func TestRules(t *testing.T) {
 	for _, tt := range []rule{
 		{"the main node fails, the next of the site takes over", "a1=d a2=r b1=r", "a2", nil, "[a2:0] announce chosen"},
@@ -219,47 +219,47 @@ func TestRules(t *testing.T) {
 		{"… and serves while nobody else can", "a1=d b1=r+", "b1", with(order("a1")), "[b1:0] announce chosen"},
 		{"… and others see it, too", "a1=d b1=r+", "a1", with(order("a1")), "[b1:0] withdraw pool-down"},
 
-		{"pinned goes first", "a1=r+ a2=r", "a2", with(said("pin a2")), "[a2:0] announce pinned"},
-		{"pinned to a node that is out changes nothing", "a1=r+ a2=d", "a1", with(said("pin a2")), "[a1:0] announce chosen"},
+		{"pinned goes first", "a1=r+ a2=r", "a2", with(withOverrides("pin a2")), "[a2:0] announce pinned"},
+		{"pinned to a node that is out changes nothing", "a1=r+ a2=d", "a1", with(withOverrides("pin a2")), "[a1:0] announce chosen"},
 		{"a pin never darkens: pinned to a node whose route does not get out", "a1=r+ a2=r~^", "a1",
-			with(said("pin a2")), "[a1:0] announce chosen"},
-		{"a drained node holds until the next leads every router", "a1=r+ a2=r=", "a1", with(said("drain a1")), "[a2:0] hold handover"},
-		{"… and for drain_time", "a1=r+ a2=r+", "a1", with(said("drain a1")), "[a2:0] hold drained"},
-		{"… and then leaves", "a1=r+ a2=r+", "a1", with(said("drain a1"), waited), "[a2:0] withdraw drained"},
-		{"a drained node serves when nobody else can", "a1=r+ a2=d", "a1", with(said("drain a1")), "[a1:0] announce chosen"},
-		{"… also when the other has no router", "a1=k a2=r+", "a2", with(said("drain a2")), "[a2:0] announce chosen"},
-		{"drained on one node only", "a1=r+ a2=r", "a2", with(said("drain s a1")), "[a2:0] announce chosen"},
-		{"a drained site goes to the other", "a1=r+ a2=r b1=r", "b1", with(said("drain @A")), "[b1:0] announce chosen"},
-		{"a drained node leaves where all announce, too", "a1=r+ a2=r+ b1=r+", "a2", with(announcers(0), said("drain a2"), waited),
+			with(withOverrides("pin a2")), "[a1:0] announce chosen"},
+		{"a drained node holds until the next leads every router", "a1=r+ a2=r=", "a1", with(withOverrides("drain a1")), "[a2:0] hold handover"},
+		{"… and for drain_time", "a1=r+ a2=r+", "a1", with(withOverrides("drain a1")), "[a2:0] hold drained"},
+		{"… and then leaves", "a1=r+ a2=r+", "a1", with(withOverrides("drain a1"), waited), "[a2:0] withdraw drained"},
+		{"a drained node serves when nobody else can", "a1=r+ a2=d", "a1", with(withOverrides("drain a1")), "[a1:0] announce chosen"},
+		{"… also when the other has no router", "a1=k a2=r+", "a2", with(withOverrides("drain a2")), "[a2:0] announce chosen"},
+		{"drained on one node only", "a1=r+ a2=r", "a2", with(withOverrides("drain s a1")), "[a2:0] announce chosen"},
+		{"a drained site goes to the other", "a1=r+ a2=r b1=r", "b1", with(withOverrides("drain @A")), "[b1:0] announce chosen"},
+		{"a drained node leaves where all announce, too", "a1=r+ a2=r+ b1=r+", "a2", with(announcers(0), withOverrides("drain a2"), waited),
 			"[a1:0 b1:1] withdraw drained"},
 		{"… and where no more are left than should announce", "a1=r+ a2=r+", "a2",
-			with(announcers(2), said("drain a2"), waited), "[a1:0] withdraw drained"},
+			with(announcers(2), withOverrides("drain a2"), waited), "[a1:0] withdraw drained"},
 		{"… and a whole site where the other serves", "a1=r+ a2=r b1=r+ b2=r", "a1",
-			with(perSite, said("drain @A"), waited), "[b1:0] withdraw drained"},
-		{"… but not before that is exported", "a1=r+ a2=r b1=r~ b2=r", "a1", with(perSite, said("drain @A")), "[b1:0] hold handover"},
-		{"… and stays where it does not", "a1=r+ a2=r b1=d b2=d", "a1", with(perSite, said("drain @A")), "[a1:0] announce chosen"},
+			with(perSite, withOverrides("drain @A"), waited), "[b1:0] withdraw drained"},
+		{"… but not before that is exported", "a1=r+ a2=r b1=r~ b2=r", "a1", with(perSite, withOverrides("drain @A")), "[b1:0] hold handover"},
+		{"… and stays where it does not", "a1=r+ a2=r b1=d b2=d", "a1", with(perSite, withOverrides("drain @A")), "[a1:0] announce chosen"},
 		{"a daemon that is being stopped hands over", "a1=l+ a2=t", "a1", nil, "[a2:0] hold handover"},
-		{"… also to one that an operator drains", "a1=l+ a2=r", "a2", with(said("drain a2")), "[a2:0] announce chosen"},
-		{"… although it is pinned and frozen", "a1=l+ a2=r+", "a1", with(said("pin a1", "freeze"), waited), "[a2:0] withdraw stopping"},
-		{"a drained service leaves everywhere, after drain_time", "a1=r+ a2=r", "a1", with(said("drain s")), "[] hold drained"},
-		{"… and is then withdrawn", "a1=r+ a2=r", "a1", with(said("drain s"), waited), "[] withdraw drained"},
-		{"… also one that all_down keeps", "a1=d+ a2=d", "a1", with(keep, said("drain s")), "[] withdraw pool-down"},
-		{"… or that the brake holds", "a1=d+ a2=d", "a1", with(budget(0), said("drain s")), "[] withdraw pool-down"},
-		{"… and a pin does not bring it back", "a1=r a2=r", "a1", with(said("drain s", "pin a1")), "[] withdraw drained"},
+		{"… also to one that an operator drains", "a1=l+ a2=r", "a2", with(withOverrides("drain a2")), "[a2:0] announce chosen"},
+		{"… although it is pinned and frozen", "a1=l+ a2=r+", "a1", with(withOverrides("pin a1", "freeze"), waited), "[a2:0] withdraw stopping"},
+		{"a drained service leaves everywhere, after drain_time", "a1=r+ a2=r", "a1", with(withOverrides("drain s")), "[] hold drained"},
+		{"… and is then withdrawn", "a1=r+ a2=r", "a1", with(withOverrides("drain s"), waited), "[] withdraw drained"},
+		{"… also one that all_down keeps", "a1=d+ a2=d", "a1", with(keep, withOverrides("drain s")), "[] withdraw pool-down"},
+		{"… or that the brake holds", "a1=d+ a2=d", "a1", with(budget(0), withOverrides("drain s")), "[] withdraw pool-down"},
+		{"… and a pin does not bring it back", "a1=r a2=r", "a1", with(withOverrides("drain s", "pin a1")), "[] withdraw drained"},
 
-		{"frozen: nothing that serves is displaced", "a1=r a2=t+", "a2", with(said("freeze")), "[a2:0] announce chosen"},
-		{"frozen: a failure still moves", "a1=r a2=d+", "a1", with(said("freeze")), "[a1:0] announce chosen"},
-		{"frozen: lost routers still move it", "a1=t a2=k+", "a1", with(said("freeze")), "[a1:0] announce chosen"},
+		{"frozen: nothing that serves is displaced", "a1=r a2=t+", "a2", with(withOverrides("freeze")), "[a2:0] announce chosen"},
+		{"frozen: a failure still moves", "a1=r a2=d+", "a1", with(withOverrides("freeze")), "[a1:0] announce chosen"},
+		{"frozen: lost routers still move it", "a1=t a2=k+", "a1", with(withOverrides("freeze")), "[a1:0] announce chosen"},
 		{"frozen: a second that is fitter stays second", "a1=t+ a2=r+:", "a2",
-			with(announcers(2), said("freeze")), "[a1:0 a2:1] announce chosen"},
-		{"the later word wins: drained after a freeze", "a1=r+ a2=r", "a2", with(said("freeze", "drain a1")), "[a2:0] announce chosen"},
-		{"… frozen after a drain", "a1=r+ a2=r", "a1", with(said("drain a1", "freeze")), "[a1:0] announce chosen"},
-		{"… drained after a pin", "a1=r+ a2=r", "a2", with(said("pin a1", "drain a1")), "[a2:0] announce chosen"},
-		{"… pinned after a drain", "a1=r a2=r+", "a1", with(said("drain a1", "pin a1")), "[a1:0] announce pinned"},
-		{"… pinned after a freeze", "a1=r a2=r+", "a1", with(said("freeze", "pin a1")), "[a1:0] announce pinned"},
-		{"… frozen after a pin", "a1=r a2=r+", "a2", with(said("pin a1", "freeze")), "[a2:0] announce chosen"},
-		{"… the last of two pins", "a1=r a2=r", "a2", with(said("pin a1", "pin a2")), "[a2:0] announce pinned"},
-		{"… failback after a freeze", "a1=r a2=r+", "a1", with(said("freeze", "failback")), "[a1:0] announce chosen"},
+			with(announcers(2), withOverrides("freeze")), "[a1:0 a2:1] announce chosen"},
+		{"the later word wins: drained after a freeze", "a1=r+ a2=r", "a2", with(withOverrides("freeze", "drain a1")), "[a2:0] announce chosen"},
+		{"… frozen after a drain", "a1=r+ a2=r", "a1", with(withOverrides("drain a1", "freeze")), "[a1:0] announce chosen"},
+		{"… drained after a pin", "a1=r+ a2=r", "a2", with(withOverrides("pin a1", "drain a1")), "[a2:0] announce chosen"},
+		{"… pinned after a drain", "a1=r a2=r+", "a1", with(withOverrides("drain a1", "pin a1")), "[a1:0] announce pinned"},
+		{"… pinned after a freeze", "a1=r a2=r+", "a1", with(withOverrides("freeze", "pin a1")), "[a1:0] announce pinned"},
+		{"… frozen after a pin", "a1=r a2=r+", "a2", with(withOverrides("pin a1", "freeze")), "[a2:0] announce chosen"},
+		{"… the last of two pins", "a1=r a2=r", "a2", with(withOverrides("pin a1", "pin a2")), "[a2:0] announce pinned"},
+		{"… failback after a freeze", "a1=r a2=r+", "a1", with(withOverrides("freeze", "failback")), "[a1:0] announce chosen"},
 
 		{"all out: withdraw", "a1=d+ a2=d", "a1", nil, "[] withdraw pool-down"},
 		{"all out: keep", "a1=d+ a2=d", "a1", with(keep), "[] announce kept-down"},
@@ -278,7 +278,7 @@ func TestRules(t *testing.T) {
 		{"… and nobody held it later", "a1=d4@ a2=d3@", "a2", with(keep), "[] withdraw better-node"},
 		{"… and only what is kept", "a1=d a2=d3@", "a2", nil, "[] withdraw pool-down"},
 		{"… and not what somebody can serve", "a1=r a2=d3@", "a2", with(keep, budget(0), blame(DependsShared)), "[a1:0] withdraw pool-down"},
-		{"… nor what an operator drained", "a1=d a2=d3@", "a2", with(keep, said("drain s")), "[] withdraw pool-down"},
+		{"… nor what an operator drained", "a1=d a2=d3@", "a2", with(keep, withOverrides("drain s")), "[] withdraw pool-down"},
 		{"the brake does not count a node that only resumes", "a1=d3@ a2=d~", "a2", with(budget(0), blameOf("a2", DependsShared)),
 			"[] announce brake"},
 		{"keep: a node that never announced is not kept", "a1=d a2=d", "a2", with(keep), "[] withdraw pool-down"},
@@ -325,8 +325,8 @@ func TestRules(t *testing.T) {
 
 		{"per site: each has its own holder", "a1=r+ a2=r b1=r b2=r", "b1", with(perSite), "[a1:0 b1:0] announce chosen"},
 		{"per site: a handover waits for no other site", "a1=r+ a2=r+ b1=r~", "a2", with(perSite), "[a1:0 b1:0] withdraw better-node"},
-		{"DNS cover releases only the drained node", "a1=r+ a2=r+", "a1", with(covered, said("drain a2")), "[a1:0] announce chosen"},
-		{"… even as the last one", "a1=r+", "a1", with(covered, said("drain a1")), "[] withdraw drained"},
+		{"DNS cover releases only the drained node", "a1=r+ a2=r+", "a1", with(covered, withOverrides("drain a2")), "[a1:0] announce chosen"},
+		{"… even as the last one", "a1=r+", "a1", with(covered, withOverrides("drain a1")), "[] withdraw drained"},
 		{"per site: a site without a healthy node has none", "a1=r+ a2=r b1=d+ b2=d", "b1", with(perSite), "[a1:0] withdraw pool-down"},
 	} {
 		t.Run(tt.name, tt.run)

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// edit changes what a node says.
+// edit changes a node's state.
 func edit(node string, change func(*State)) setting {
 	return func(in *Inputs, _ *Service) {
 		state := in.Views[node].Services["s"]

@@ -47,18 +47,18 @@ type Damping struct {
 // Tracker derives this node's fitness for one service from its health and its ability to advertise. It
 // applies hold-down and flap damping.
 type Tracker struct {
-	rules     Rules
-	health    Health
-	reason    Reason
-	noRoute   Reason    // why routes cannot be advertised; no Code if they can
-	since     time.Time // when it last became eligible: healthy and able to advertise
-	judged    bool      // Judge has run since then
-	trusted   bool      // hold-down has ended or was skipped
-	earned    bool      // hold-down was ended by Earn, so Revoke can resume it
-	failed    bool      // it has failed at least once since start-up
-	penalty   float64   // as of penaltyAt
-	penaltyAt time.Time
-	damped    bool
+	rules        Rules
+	health       Health
+	reason       Reason
+	noRoute      Reason    // why routes cannot be advertised; no Code if they can
+	since        time.Time // when it last became eligible: healthy and able to advertise
+	decided      bool      // DecideHoldDown has run since then
+	holdDownOver bool      // hold-down has ended or was skipped
+	resumable    bool      // hold-down was ended by EndHoldDown, so ResumeHoldDown can undo that
+	failed       bool      // it has failed at least once since start-up
+	penalty      float64   // as of penaltyAt
+	penaltyAt    time.Time
+	damped       bool
 }
 
 // NewTracker returns a Tracker with unknown health.
@@ -112,8 +112,8 @@ func (t *Tracker) Starting() bool { return !t.failed }
 // Judge keeps a newly eligible node in hold-down only if another node is active. Only the first call
 // after recovery counts.
 func (t *Tracker) Judge(held bool) {
-	if t.eligible() && !t.judged {
-		t.judged, t.trusted = true, t.trusted || !held
+	if t.eligible() && !t.decided {
+		t.decided, t.holdDownOver = true, t.holdDownOver || !held
 	}
 }
 
@@ -121,47 +121,47 @@ func (t *Tracker) Judge(held bool) {
 // eligible. It ends damping but keeps the penalty, so a node that keeps flapping is damped again.
 func (t *Tracker) Trust() bool {
 	if t.eligible() {
-		t.trusted, t.earned, t.damped = true, false, false
+		t.holdDownOver, t.resumable, t.damped = true, false, false
 	}
 	return t.eligible()
 }
 
 // Earn ends hold-down because the node is the best announcer.
 func (t *Tracker) Earn() {
-	if t.eligible() && !t.trusted {
-		t.trusted, t.earned = true, true
+	if t.eligible() && !t.holdDownOver {
+		t.holdDownOver, t.resumable = true, true
 	}
 }
 
 // Revoke undoes Earn: an earlier active node was only partitioned.
 func (t *Tracker) Revoke(now time.Time) {
-	if t.earned {
+	if t.resumable {
 		t.Distrust(now)
-		t.judged = true
+		t.decided = true
 	}
 }
 
 // Distrust restarts hold-down after a recovery or a stall, during which another node may have taken
 // over.
 func (t *Tracker) Distrust(now time.Time) {
-	t.since, t.judged, t.trusted, t.earned = now, false, false, false
+	t.since, t.decided, t.holdDownOver, t.resumable = now, false, false, false
 }
 
 // State returns the fitness, and when its hold-down or damping timer expires (zero if none is running).
 func (t *Tracker) State(now time.Time) (State, time.Time) {
-	say := func(f Fitness, r Reason) State { return State{Fitness: f, Reason: r} }
+	state := func(f Fitness, r Reason) State { return State{Fitness: f, Reason: r} }
 	wait := func(r Reason, until time.Time) (State, time.Time) {
 		return State{Fitness: Trial, Reason: r, Soon: true}, until
 	}
 	switch {
 	case t.health == HealthUnknown:
-		return say(Unknown, t.reason), time.Time{}
+		return state(Unknown, t.reason), time.Time{}
 	case t.health == HealthDown:
-		return say(Out, t.reason), time.Time{}
+		return state(Out, t.reason), time.Time{}
 	case t.noRoute.Code != "":
-		return say(Stuck, t.noRoute.and(t.reason.Evidence)), time.Time{}
+		return state(Stuck, t.noRoute.and(t.reason.Evidence)), time.Time{}
 	case t.health == HealthLimited:
-		return say(Trial, t.reason), time.Time{}
+		return state(Trial, t.reason), time.Time{}
 	}
 	if until := t.dampedUntil(now); !until.IsZero() {
 		why := fmt.Sprintf("flapping, damped until %s", until.Format("15:04:05 -0700"))
@@ -169,11 +169,11 @@ func (t *Tracker) State(now time.Time) (State, time.Time) {
 	}
 	ready := t.since.Add(t.rules.Delay)
 	switch mode := t.rules.Failback; {
-	case t.trusted, mode == FailbackNever, mode != FailbackManual && !now.Before(ready):
-		t.trusted = true
-		return say(Ready, t.reason), time.Time{}
+	case t.holdDownOver, mode == FailbackNever, mode != FailbackManual && !now.Before(ready):
+		t.holdDownOver = true
+		return state(Ready, t.reason), time.Time{}
 	case mode == FailbackManual:
-		return say(Trial, Reason{CodeFailback, t.reason.Evidence}.and("fail-back waits for an operator")), time.Time{}
+		return state(Trial, Reason{CodeFailback, t.reason.Evidence}.and("fail-back waits for an operator")), time.Time{}
 	default:
 		why := fmt.Sprintf("healthy since %s, ready after %s", t.since.Format("15:04:05 -0700"), t.rules.Delay)
 		return wait(Reason{CodeFailback, t.reason.Evidence}.and(why), ready)

@@ -28,7 +28,7 @@ func TestTracker(t *testing.T) {
 			{61 * time.Second, HealthUnknown, Ready, CodeHealthy, 0},
 			{70 * time.Second, HealthDown, Out, CodePoolDown, 0},
 			{80 * time.Second, HealthUp, Trial, CodeFailback, 140 * time.Second},
-			{100 * time.Second, HealthUp, Trial, CodeFailback, 140 * time.Second}, // said again: no new start
+			{100 * time.Second, HealthUp, Trial, CodeFailback, 140 * time.Second}, // a repeated result does not restart the hold-down
 			{140 * time.Second, HealthUnknown, Ready, CodeHealthy, 0},
 		}},
 		{"limited: standby, and ready at once when that is over", FailbackAuto, []step{
@@ -77,17 +77,16 @@ func TestTracker(t *testing.T) {
 	}
 }
 
-// A node that becomes able when nobody holds the service does not wait; one that
-// comes back while another holds it does.
+// A node that becomes eligible while no node is active skips the hold-down. One that recovers while another is active does not.
 func TestHoldDownOnlyPreventsPreemption(t *testing.T) {
 	now := time.Date(2026, 11, 29, 3, 0, 0, 0, time.UTC)
 	for _, mode := range []FailbackMode{FailbackAuto, FailbackManual} {
 		for held, want := range map[bool]Fitness{false: Ready, true: Trial} {
 			tr := NewTracker(Rules{Failback: mode, Delay: time.Minute})
-			tr.Judge(!held) // nothing to judge yet
+			tr.Judge(!held) // ignored: not eligible yet
 			tr.Observe(HealthUp, Reason{}, now)
 			tr.Judge(held)
-			tr.Judge(false) // who holds it later says nothing of what it came back to
+			tr.Judge(false) // only the first call after recovery counts
 			if st, _ := tr.State(now); st.Fitness != want {
 				t.Errorf("mode %s, held %v: %s, want %s", mode, held, st.Fitness, want)
 			}
@@ -95,8 +94,7 @@ func TestHoldDownOnlyPreventsPreemption(t *testing.T) {
 	}
 }
 
-// Lost BGP sessions are a failure like any other: the node is on trial when they
-// are back, and damped when they come and go.
+// Losing all BGP sessions counts as a failure: the node is in hold-down when they return, and damped if they flap.
 func TestTrackerLostSessions(t *testing.T) {
 	now := time.Date(2026, 11, 29, 3, 0, 0, 0, time.UTC)
 	tr := NewTracker(Rules{Failback: FailbackAuto, Delay: time.Minute,
@@ -125,8 +123,7 @@ func TestTrackerLostSessions(t *testing.T) {
 	}
 }
 
-// Only a node that was found unable once has failed: one that is slow to start, or
-// that has no session yet, has not.
+// Session resets in quick succession count as one failure for flap damping.
 func TestSessionResetsOfOneIncidentAreOneFlap(t *testing.T) {
 	t0 := time.Date(2026, 11, 29, 3, 0, 0, 0, time.UTC)
 	for name, tt := range map[string]struct {
@@ -180,9 +177,9 @@ func TestTrackerStarting(t *testing.T) {
 	}
 }
 
-// What a node earned by serving while an earlier holder was only out of sight is
-// taken back; what time or an operator gave is not.
-func TestTrackerRevoke(t *testing.T) {
+// A hold-down that ended while an earlier active node was only partitioned resumes. One ended by its timer or an
+// operator does not.
+func TestTrackerResumeHoldDown(t *testing.T) {
 	now := time.Date(2026, 11, 29, 3, 0, 0, 0, time.UTC)
 	for _, tt := range []struct {
 		name string
@@ -208,7 +205,7 @@ func TestTrackerRevoke(t *testing.T) {
 }
 
 // A reload that adds a check does not make a serving node unknown.
-func TestTrackerKeepsWhatItKnew(t *testing.T) {
+func TestUnknownHealthKeepsLastResult(t *testing.T) {
 	now := time.Now()
 	tr := NewTracker(Rules{Failback: FailbackNever})
 	tr.Observe(HealthUp, Reason{CodeHealthy, "up"}, now)
@@ -218,7 +215,7 @@ func TestTrackerKeepsWhatItKnew(t *testing.T) {
 	}
 }
 
-func TestTrackerTrust(t *testing.T) {
+func TestTrackerApproveFailback(t *testing.T) {
 	tr := NewTracker(Rules{Failback: FailbackManual, Delay: time.Minute})
 	now := time.Now()
 	tr.Trust()
@@ -237,8 +234,7 @@ func TestTrackerTrust(t *testing.T) {
 	}
 }
 
-// Five losses in a row damp; the penalty decays, and a long way later the node
-// is ready again. It is never damped into silence: Trial is usable.
+// Five consecutive failures damp the node until the penalty has decayed. A damped node is in Trial, so it can still serve.
 func TestTrackerDamping(t *testing.T) {
 	tr := NewTracker(Rules{Failback: FailbackNever, Damping: Damping{Penalty: 1000, Suppress: 3000, Reuse: 750, HalfLife: time.Minute}})
 	now := time.Date(2026, 11, 29, 3, 0, 0, 0, time.UTC)
@@ -254,7 +250,7 @@ func TestTrackerDamping(t *testing.T) {
 	tr.Observe(HealthUp, Reason{}, now)
 	st, due := tr.State(now)
 	seen = append(seen, st.Fitness)
-	want := []Fitness{Ready, Ready, Ready, Ready, Trial, Trial} // 3 losses are just below the limit by decay
+	want := []Fitness{Ready, Ready, Ready, Ready, Trial, Trial} // with decay, 3 failures stay just below the limit
 	if !slices.Equal(seen, want) {
 		t.Errorf("got %v, want %v", seen, want)
 	}

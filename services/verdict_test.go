@@ -10,7 +10,7 @@ import (
 func TestVerdictsAcrossSites(t *testing.T) {
 	for _, tt := range []rule{
 		{"a stopping node yields to another site", "a1=l+ b1=r+", "a1", with(perSite, waited), "[b1:0] withdraw stopping"},
-		{"also to a drained one", "a1=l+ b1=r+", "a1", with(perSite, said("drain b1"), waited), "[b1:0] withdraw stopping"},
+		{"also to a drained one", "a1=l+ b1=r+", "a1", with(perSite, withOverrides("drain b1"), waited), "[b1:0] withdraw stopping"},
 		{"not to one that cannot advertise", "a1=l+ b1=k", "a1", with(perSite), "[a1:0 b1:0] announce chosen"},
 		{"a rejected node leaves it to another site", "a2=r b1=r+", "a2", with(perSite, rejected(false)), "[a2:0 b1:0] withdraw gossip-refused"},
 		{"not if that is stuck", "a2=r b1=k+", "a2", with(perSite, rejected(false)), "[a2:0 b1:0] announce chosen"},
@@ -54,7 +54,7 @@ func TestNodesOutsideTheOrderAreRankedByName(t *testing.T) {
 }
 
 func TestDNSCoverReleasesEveryDrainedNode(t *testing.T) {
-	rule{nodes: "b1=r+ a1=r+", self: "a1", set: with(covered, announcers(2), said("drain a1")),
+	rule{nodes: "b1=r+ a1=r+", self: "a1", set: with(covered, announcers(2), withOverrides("drain a1")),
 		want: "[b1:0] withdraw drained"}.run(t)
 }
 

@@ -19,10 +19,10 @@ func twoSites() Inputs {
 	})
 }
 
-func TestForesee(t *testing.T) {
+func TestPredict(t *testing.T) {
 	tests := []struct {
 		fail []string
-		want []string // service: after, and what is said of it
+		want []string // each service's active nodes afterwards, with its flags
 		full []string
 	}{
 		{nil, []string{"atm [a1]", "pos [a2]", "counter [b1]", "esign [b2]"}, []string{}},
@@ -94,8 +94,8 @@ func TestParseFailureErrors(t *testing.T) {
 	}
 }
 
-// A service that is decided on in parts fails with all of them.
-func TestForeseeParts(t *testing.T) {
+// Failing a service fails all of its parts.
+func TestPredictParts(t *testing.T) {
 	nodes := []Node{{Name: "a"}, {Name: "b"}}
 	order := []string{"a", "b"}
 	in := AllWell(nodes, []Service{
@@ -117,8 +117,8 @@ func TestForeseeParts(t *testing.T) {
 	}
 }
 
-// Imagining changes nothing.
-func TestImagineCopies(t *testing.T) {
+// Simulate does not modify its input.
+func TestSimulateCopies(t *testing.T) {
 	in := twoSites()
 	f := Failure{Kind: "service", Name: "atm", Node: "a1"}
 	if d := Decide(Imagine(in, f)); Holders(d.Decisions[0])[0] != "a2" {
@@ -141,14 +141,13 @@ func FuzzParseFailure(f *testing.F) {
 	})
 }
 
-// What is looked ahead to is where the cluster comes to rest: who announces then,
-// each since which hold, and nobody waits for anybody.
-func TestRested(t *testing.T) {
+// SteadyState yields the final active nodes with their ranks and terms, and no pending handover.
+func TestSteadyState(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		nodes string
 		set   []setting
-		want  string // who announces, with rank and term
+		want  string // the active nodes, with rank and term
 	}{
 		{"a cold start", "a1=r a2=r", nil, "a1:0:1"},
 		{"the main node is back", "a1=r3 a2=r+4", nil, "a1:0:5"},
@@ -190,8 +189,8 @@ func TestSteadyStateMayTakeSeveralMoves(t *testing.T) {
 	}
 }
 
-// A node defers to one that gossip lost only where it would be chosen.
-func TestDefers(t *testing.T) {
+// Failover is deferred for a node with a lost heartbeat only if it would be elected.
+func TestDeferredFailover(t *testing.T) {
 	for nodes, want := range map[string]bool{"a1=r+!? a2=r": true, "a1=r+! a2=r": false, "a1=r+ a2=r": false, "a1=r+ a2=r!": false} {
 		if got := (rule{nodes: nodes, self: "a2"}).decide().Defers(); got != want {
 			t.Errorf("%s: %v", nodes, got)
@@ -199,9 +198,8 @@ func TestDefers(t *testing.T) {
 	}
 }
 
-// Only what leaves for a reason that others have too counts towards
-// max_withdrawals.
-func TestCounts(t *testing.T) {
+// Only a withdrawal for a fault that other nodes share counts towards max_withdrawals.
+func TestOnlySharedFaultsCountTowardsMaxWithdrawals(t *testing.T) {
 	for _, tt := range []struct {
 		nodes string
 		on    Dependency
@@ -234,7 +232,7 @@ func TestOnlyANodeWhoseWaitEndsByItselfReturns(t *testing.T) {
 	}
 }
 
-func TestForeseePlacesAColocatedGroupOnce(t *testing.T) {
+func TestPredictPlacesAColocatedGroupOnce(t *testing.T) {
 	in := twoSites()
 	for i := range 2 {
 		in.Services[i].Groups = []Group{{Name: "payments", Sites: []string{"A", "B"}}}
