@@ -14,18 +14,17 @@ type BGPPath struct {
 	Present          bool
 	Best             bool // the router uses it
 	From             netip.Addr
-	NextHop          netip.Addr // the global one, where there are two
+	NextHop          netip.Addr // the global one, if there are two
 	Origin           string     // igp, egp or incomplete
-	MED              uint32     // 0 also where there is none
-	LocalPref        uint32     // 0 also where the router does not show its default
+	MED              uint32     // 0 if absent
+	LocalPref        uint32     // 0 if the router does not show its default
 	ASPath           []uint32
 	Communities      []string // "65000:100"; well-known ones as numbers too, "65535:0"
 	LargeCommunities []string // "65010:1:0"
 }
 
-// BGP returns the path that the router in the node uses for exactly the prefix,
-// from FRR's bgpd or from BIRD, whichever runs there. What cannot be asked
-// fails the test.
+// BGP returns the node's best path for exactly the prefix, from FRR's bgpd or BIRD, whichever runs there. A failed
+// query fails the test.
 func (n *Node) BGP(prefix string) BGPPath {
 	n.lab.tb.Helper()
 	for _, p := range n.BGPPaths(prefix) {
@@ -36,7 +35,7 @@ func (n *Node) BGP(prefix string) BGPPath {
 	return BGPPath{}
 }
 
-// BGPPaths returns all paths of exactly the prefix, those not used as well.
+// BGPPaths returns all paths for exactly the prefix, including unused ones.
 func (n *Node) BGPPaths(prefix string) []BGPPath {
 	n.lab.tb.Helper()
 	if len(n.Pids("bgpd")) > 0 {
@@ -45,7 +44,7 @@ func (n *Node) BGPPaths(prefix string) []BGPPath {
 	return n.BirdBGP(prefix)
 }
 
-// FRRBGP is BGPPaths of FRR's bgpd.
+// FRRBGP is BGPPaths for FRR's bgpd.
 func (n *Node) FRRBGP(prefix string) []BGPPath {
 	n.lab.tb.Helper()
 	paths, err := parseFRRPaths(n.Must("vtysh", "-c", "show bgp "+frrFamily(prefix)+" unicast "+prefix+" json"))
@@ -55,7 +54,7 @@ func (n *Node) FRRBGP(prefix string) []BGPPath {
 	return paths
 }
 
-// FRRView is FRRBGP of another instance of bgpd, a view or VRF.
+// FRRView is FRRBGP for another bgpd instance: a view or VRF.
 func (n *Node) FRRView(view, prefix string) []BGPPath {
 	n.lab.tb.Helper()
 	paths, err := parseFRRPaths(n.Must("vtysh", "-c", "show bgp view "+view+" "+frrFamily(prefix)+" unicast "+prefix+" json"))
@@ -65,8 +64,7 @@ func (n *Node) FRRView(view, prefix string) []BGPPath {
 	return paths
 }
 
-// BirdBGP is BGPPaths of BIRD, which does not say from whom a path came: From
-// is the next hop.
+// BirdBGP is BGPPaths for BIRD. BIRD does not show a path's sender, so From is the next hop.
 func (n *Node) BirdBGP(prefix string) []BGPPath {
 	n.lab.tb.Helper()
 	var paths []BGPPath
@@ -90,7 +88,7 @@ func frrFamily(prefix string) string {
 	return "ipv4"
 }
 
-// frrPath is a path as `show bgp … json` has it.
+// frrPath is a path in the output of `show bgp … json`.
 type frrPath struct {
 	ASPath struct {
 		Segments []struct {
@@ -151,8 +149,7 @@ func parseFRRPaths(text string) ([]BGPPath, error) {
 	return paths, nil
 }
 
-// communityNumber undoes FRR's names of the well-known communities (RFC 1997,
-// 3765, 7999, 8326, 9494).
+// communityNumber converts FRR's names of well-known communities to numbers (RFC 1997, 3765, 7999, 8326, 9494).
 func communityNumber(c string) string {
 	switch c {
 	case "gracefulShutdown":
@@ -178,8 +175,7 @@ func communityNumber(c string) string {
 	}
 }
 
-// BGPUp says whether the router in the node has an established session with the
-// neighbour at an address, by FRR or BIRD.
+// BGPUp reports whether the node's FRR or BIRD has an established session with a neighbour.
 func (n *Node) BGPUp(neighbour string) bool {
 	n.lab.tb.Helper()
 	if len(n.Pids("bgpd")) == 0 {
@@ -195,8 +191,7 @@ func (n *Node) BGPUp(neighbour string) bool {
 	return reply[neighbour].State == "Established"
 }
 
-// birdEstablished reads `show protocols all`, where each protocol begins at the
-// margin.
+// birdEstablished parses `show protocols all`, in which each protocol starts at an unindented line.
 func birdEstablished(text, neighbour string) bool {
 	var state string
 	for line := range strings.Lines(text) {
@@ -216,9 +211,8 @@ func birdEstablished(text, neighbour string) bool {
 	return false
 }
 
-// OSPFCost returns the cost of exactly the prefix by OSPF in the router in the
-// node, FRR or BIRD: the whole path's where it is internal or of external type
-// 1. ok is false where there is no OSPF route.
+// OSPFCost returns the OSPF cost of exactly the prefix in the node's FRR or BIRD: the total path cost for an
+// internal or type 1 external route. ok is false if there is no OSPF route.
 func (n *Node) OSPFCost(prefix string) (cost int, ok bool) {
 	n.lab.tb.Helper()
 	if len(n.Pids("ospfd")) == 0 {

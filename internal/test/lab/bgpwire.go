@@ -26,8 +26,7 @@ type bgpMessage struct {
 	body []byte // after the header
 }
 
-// messages takes the whole messages out of the stream. What is no BGP message
-// empties it.
+// messages removes and returns the complete messages in the stream. Data that is not BGP empties it.
 func (s *stream) messages() []bgpMessage {
 	marker := bytes.Repeat([]byte{0xff}, 16)
 	var out []bgpMessage
@@ -46,7 +45,7 @@ func (s *stream) messages() []bgpMessage {
 	return out
 }
 
-// event fills in what the message means; false for a KEEPALIVE and the like.
+// event fills in e from the message. It returns false for irrelevant types, such as KEEPALIVE.
 func (m bgpMessage) event(e *Event) bool {
 	e.Announced, e.Withdrawn = nil, nil
 	switch m.kind {
@@ -101,7 +100,7 @@ func parseUpdate(b []byte) (announced, withdrawn []netip.Prefix) {
 	return announced, withdrawn
 }
 
-// lengthPrefixed splits off a field that follows its two bytes of length.
+// lengthPrefixed splits off a field with a two-byte length prefix.
 func lengthPrefixed(b []byte) (field, rest []byte, ok bool) {
 	if len(b) < 2 {
 		return nil, nil, false
@@ -123,7 +122,7 @@ func parseReach(v []byte) []netip.Prefix {
 
 func isIPv6(v []byte) bool { return binary.BigEndian.Uint16(v) == afiIPv6 }
 
-// parseNLRI reads prefixes, each a length in bits and as many bytes as it takes.
+// parseNLRI parses prefixes, each a length in bits followed by its significant bytes.
 func parseNLRI(b []byte, v6 bool) []netip.Prefix {
 	size := 4
 	if v6 {

@@ -14,7 +14,7 @@ type birdRoute struct {
 	attrs map[string]string // "BGP.med" and the like
 }
 
-// birdRoutes asks the BIRD in the node for exactly the prefix.
+// birdRoutes queries the node's BIRD for exactly the prefix.
 func (n *Node) birdRoutes(prefix string) []birdRoute {
 	n.lab.tb.Helper()
 	out, err := n.Run("birdc", "show route "+prefix+" all")
@@ -24,9 +24,8 @@ func (n *Node) birdRoutes(prefix string) []birdRoute {
 	return parseBirdRoutes(out)
 }
 
-// birdHead is the first line of a route: the network (left out for the second
-// route of one), the kind, and in brackets the protocol and the time; then a
-// star for the one in use.
+// birdHead matches the first line of a route: the network (omitted for further routes to it), the kind, the
+// protocol and time in brackets, and a star for the selected route.
 var birdHead = regexp.MustCompile(`^(\S+)?\s+(unicast|blackhole|unreachable|prohibit) \[[^]]*\]( \*)?`)
 
 func parseBirdRoutes(text string) []birdRoute {
@@ -46,7 +45,7 @@ func parseBirdRoutes(text string) []birdRoute {
 	return routes
 }
 
-// number returns an attribute that is a number; 0 where there is none.
+// number returns a numeric attribute, or 0 if it is absent.
 func (r birdRoute) number(key string) int {
 	v, err := strconv.ParseUint(r.attrs[key], 10, 32)
 	if err != nil {

@@ -29,9 +29,8 @@ func containerCaps() []string {
 
 func capName(s string) string { return strings.TrimPrefix(strings.ToUpper(s), "CAP_") }
 
-// limitCaps drops everything but the container's capabilities and add from the
-// calling thread's bounding set: what it starts afterwards cannot have more.
-// The thread itself keeps what it has, for building the node.
+// limitCaps reduces the calling thread's bounding set to the container's capabilities and add, which limits the
+// processes that it starts. The thread keeps its own capabilities for building the node.
 func limitCaps(add []string) error {
 	keep := map[int]bool{}
 	for _, c := range append(containerCaps(), add...) {

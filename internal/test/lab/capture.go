@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// EventKind is what a captured packet was.
+// EventKind is the type of a captured packet.
 type EventKind string
 
 // The kinds of Event.
@@ -27,29 +27,28 @@ const (
 	Unreachable     EventKind = "icmp unreachable" // ICMP and ICMPv6 destination unreachable
 )
 
-// Event is one thing seen on a node's interface.
+// Event is one packet or BGP message seen on a node's interface.
 type Event struct {
-	At        time.Time // the kernel's time of the packet
+	At        time.Time // kernel timestamp
 	Kind      EventKind
-	Sent      bool // by the node; else received
+	Sent      bool // sent by the node, not received
 	Iface     string
-	Src, Dst  netip.AddrPort // without ports where it is not TCP
+	Src, Dst  netip.AddrPort // without ports unless TCP
 	Announced []netip.Prefix // by a BGP UPDATE, or external LSAs
 	Withdrawn []netip.Prefix // by a BGP UPDATE, or external LSAs of age MaxAge
 }
 
-// Announces says whether the event announces a prefix, "10.255.0.10/32".
+// Announces reports whether the event announces a prefix, such as "10.255.0.10/32".
 func (e Event) Announces(prefix string) bool { return hasPrefix(e.Announced, prefix) }
 
-// Withdraws says whether the event withdraws a prefix.
+// Withdraws reports whether the event withdraws a prefix.
 func (e Event) Withdraws(prefix string) bool { return hasPrefix(e.Withdrawn, prefix) }
 
 func hasPrefix(list []netip.Prefix, prefix string) bool {
 	return slices.ContainsFunc(list, func(p netip.Prefix) bool { return p.String() == prefix })
 }
 
-// Capture collects what routing protocols and the kernel's refusals put on the
-// wire at a node: BGP on port 179, OSPF, TCP resets, ICMP unreachables.
+// Capture collects a node's routing traffic and rejections: BGP on port 179, OSPF, TCP resets and ICMP unreachables.
 type Capture struct {
 	node  *Node
 	file  *os.File
@@ -62,9 +61,8 @@ type Capture struct {
 	wake   chan struct{}
 }
 
-// Capture collects events at one interface of the node, or at all of them (""),
-// until Close or the end of the lab. BGP messages are read from the TCP stream;
-// one whose beginning was not seen is left out.
+// Capture collects events on one interface of the node, or on all (""), until Close or the end of the lab. BGP
+// messages are reassembled from the TCP stream; one whose start was missed is skipped.
 func (n *Node) Capture(iface string) *Capture {
 	n.lab.tb.Helper()
 	c := &Capture{node: n, done: make(chan struct{}), flows: map[flow]*stream{}, wake: make(chan struct{})}
@@ -81,7 +79,7 @@ func (n *Node) Capture(iface string) *Capture {
 // packetSocket must run in the node's network namespace.
 func (n *Node) packetSocket(iface string) (*os.File, error) {
 	all := uint16(unix.ETH_P_ALL>>8 | unix.ETH_P_ALL<<8&0xff00) // in network order
-	// protocol 0: nothing comes in before the filter is set and it is bound
+	// With protocol 0, no packet arrives before the socket has its filter and is bound.
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
 		return nil, fmt.Errorf("opening a packet socket: %w", err)
@@ -144,7 +142,7 @@ func (c *Capture) read() {
 	}
 }
 
-// packetTime returns the kernel's time of a packet, with a monotonic reading.
+// packetTime returns a packet's kernel timestamp, with a monotonic reading.
 func packetTime(oob []byte) time.Time {
 	now := time.Now()
 	msgs, err := unix.ParseSocketControlMessage(oob)
@@ -154,7 +152,7 @@ func packetTime(oob []byte) time.Time {
 	for _, m := range msgs {
 		if m.Header.Level == unix.SOL_SOCKET && m.Header.Type == unix.SCM_TIMESTAMPNS && len(m.Data) >= 16 {
 			ts := time.Unix(int64(binary.NativeEndian.Uint64(m.Data)), int64(binary.NativeEndian.Uint64(m.Data[8:])))
-			return now.Add(ts.Sub(now.Round(0))) // by the wall clock, which only labs with a stepped clock would notice
+			return now.Add(ts.Sub(now.Round(0))) // uses the wall clock, which matters only if that is stepped
 		}
 	}
 	return now
@@ -185,8 +183,7 @@ func (c *Capture) Close() {
 	<-c.done
 }
 
-// Events returns what was seen so far, or since Reset, in order, of which match
-// is true; a nil match takes all.
+// Events returns the matching events since the start or Reset, in order. A nil match selects all.
 func (c *Capture) Events(match func(Event) bool) []Event {
 	c.node.lab.tb.Helper()
 	events, _ := c.snapshot()
@@ -196,8 +193,7 @@ func (c *Capture) Events(match func(Event) bool) []Event {
 	return slices.DeleteFunc(events, func(e Event) bool { return !match(e) })
 }
 
-// Since returns what was seen after the first n events, for one who has read
-// those and goes on; not together with Reset.
+// Since returns the events after the first n, for incremental readers. Do not combine it with Reset.
 func (c *Capture) Since(n int) []Event {
 	c.node.lab.tb.Helper()
 	c.mu.Lock()
@@ -208,14 +204,13 @@ func (c *Capture) Since(n int) []Event {
 	return slices.Clone(c.events[n:])
 }
 
-// Count returns how many events of a kind were seen that the node sent, or else
-// received.
+// Count returns the number of sent or received events of a kind.
 func (c *Capture) Count(kind EventKind, sent bool) int {
 	c.node.lab.tb.Helper()
 	return len(c.Events(func(e Event) bool { return e.Kind == kind && e.Sent == sent }))
 }
 
-// Reset forgets what was seen.
+// Reset discards the collected events.
 func (c *Capture) Reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -232,8 +227,7 @@ func (c *Capture) snapshot() ([]Event, <-chan struct{}) {
 	return slices.Clone(c.events), c.wake
 }
 
-// Wait returns the first event that match is true for, seen since the capture
-// began or Reset, and fails the test when there is none within limit.
+// Wait returns the first matching event since the start or Reset, and fails the test if there is none within limit.
 func (c *Capture) Wait(what string, limit time.Duration, match func(Event) bool) Event {
 	c.node.lab.tb.Helper()
 	timeout := time.After(limit)

@@ -7,16 +7,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// captureFilter lets through what parsePacket knows, so that bulk traffic does
-// not fill the socket: OSPF, ICMP, TCP of port 179 or with RST. Packets begin
-// with the IP header.
+// captureFilter accepts only what parsePacket handles, so that bulk traffic does not fill the socket: OSPF, ICMP,
+// and TCP on port 179 or with RST. Packets begin with the IP header.
 func captureFilter() (*unix.SockFprog, error) {
-	const v6, tcp, reject, accept = 8, 13, 19, 20 // places in the program
+	const v6, tcp, reject, accept = 8, 13, 19, 20 // jump targets
 	var prog []bpf.Instruction
 	add := func(i bpf.Instruction) { prog = append(prog, i) }
 	jump := func(to int) uint8 { return uint8(to - len(prog) - 1) }
 	load := func(off uint32) { add(bpf.LoadAbsolute{Off: off, Size: 1}) }
-	// accepts the protocols in A, goes to tcp or rejects the rest
+	// protocols tests register A: it accepts OSPF and ICMP, jumps to tcp for TCP, and rejects the rest.
 	protocols := func(icmp uint32) {
 		add(bpf.JumpIf{Cond: bpf.JumpEqual, Val: protoOSPF, SkipTrue: jump(accept)})
 		add(bpf.JumpIf{Cond: bpf.JumpEqual, Val: icmp, SkipTrue: jump(accept)})
@@ -28,7 +27,7 @@ func captureFilter() (*unix.SockFprog, error) {
 	add(bpf.LoadMemShift{Off: 0}) // X = length of the IPv4 header
 	load(9)
 	protocols(unix.IPPROTO_ICMP)
-	// v6: extension headers are not looked at; none of these packets has any
+	// v6: these packets have no extension headers
 	add(bpf.LoadConstant{Dst: bpf.RegX, Val: ipv6Header})
 	load(6)
 	protocols(unix.IPPROTO_ICMPV6)

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ConnError is what went wrong with a connection, in one word.
+// ConnError classifies a connection failure.
 type ConnError string
 
 // The kinds of ConnError.
@@ -26,7 +26,7 @@ const (
 	ConnOther       ConnError = "other"
 )
 
-// connError says which kind an error is.
+// connError classifies an error.
 func connError(err error) ConnError {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -44,8 +44,7 @@ func connError(err error) ConnError {
 	}
 }
 
-// Dial opens a TCP connection from the node to a literal address and port.
-// Nothing answers within limit: an error that is os.ErrDeadlineExceeded.
+// Dial opens a TCP connection from the node to a literal address and port. After limit, the error matches os.ErrDeadlineExceeded.
 func (n *Node) Dial(addr netip.AddrPort, limit time.Duration) (net.Conn, error) {
 	f, err := n.connect(addr, time.Now().Add(limit))
 	if err != nil {
@@ -55,8 +54,8 @@ func (n *Node) Dial(addr netip.AddrPort, limit time.Duration) (net.Conn, error) 
 	return conn, errors.Join(err, f.Close())
 }
 
-// connect makes a socket in the node and connects it. Only the making happens
-// on the node's thread, so any number of attempts may wait at once.
+// connect creates a socket in the node and connects it. Only the creation uses the node's thread, so any number of
+// attempts can wait concurrently.
 func (n *Node) connect(addr netip.AddrPort, deadline time.Time) (*os.File, error) {
 	family, sa := sockaddr(addr)
 	var fd int
@@ -71,7 +70,7 @@ func (n *Node) connect(addr netip.AddrPort, deadline time.Time) (*os.File, error
 		return nil, errors.Join(err, unix.Close(fd))
 	}
 	err = unix.Connect(fd, sa)
-	f := os.NewFile(uintptr(fd), addr.String()) // only now: a socket that is not connected yet looks closed to the poller
+	f := os.NewFile(uintptr(fd), addr.String()) // not earlier: an unconnected socket looks closed to the poller
 	if err == nil || errors.Is(err, unix.EINPROGRESS) {
 		err = waitConnected(f, deadline)
 	}
@@ -81,7 +80,7 @@ func (n *Node) connect(addr netip.AddrPort, deadline time.Time) (*os.File, error
 	return f, nil
 }
 
-// localEnd returns the own address and port of a connected socket.
+// localEnd returns the local address and port of a connected socket.
 func localEnd(f *os.File) (netip.AddrPort, error) {
 	raw, err := f.SyscallConn()
 	if err != nil {
@@ -102,7 +101,7 @@ func localEnd(f *os.File) (netip.AddrPort, error) {
 	}
 }
 
-// resentBy returns how many packets a connected socket has sent again.
+// resentBy returns a connected socket's number of retransmissions.
 func resentBy(f *os.File) (int, error) {
 	raw, err := f.SyscallConn()
 	if err != nil {
@@ -124,7 +123,7 @@ func sockaddr(a netip.AddrPort) (int, unix.Sockaddr) {
 	return unix.AF_INET6, &unix.SockaddrInet6{Port: int(a.Port()), Addr: a.Addr().As16()}
 }
 
-// waitConnected waits until a connect in progress has ended, and returns how.
+// waitConnected waits for the result of a connect in progress.
 func waitConnected(f *os.File, deadline time.Time) error {
 	if err := f.SetWriteDeadline(deadline); err != nil {
 		return err

@@ -1,6 +1,6 @@
-// Package lab is the test bench: it reads a containerlab topology file, builds
-// it out of network namespaces and veth pairs, starts the routing daemons the
-// file names, and gives tests the words to cut, freeze, kill and measure with.
+// Package lab is the network test harness: it reads a containerlab topology file, builds
+// it out of network namespaces and veth pairs, starts the routing daemons that the
+// file names, and lets tests cut links, freeze or kill processes, and measure.
 //
 // It needs root, Linux 5.8 or later, overlayfs, and what the file's commands
 // call (FRR, BIRD, HAProxy, nftables, tcpdump). It never touches the host:
@@ -15,12 +15,12 @@
 //     mounts, namespaces and links.
 //
 // Start builds a topology for a test and takes it down when the test ends, and
-// prints what the daemons said when it failed. Up does the same outside tests.
+// prints the daemons' logs if it failed. Up does the same outside tests.
 // The commands of a node run with the capabilities that a container of the file
 // would have, and /proc/sys is read-only in it, so that a file which works here
 // works under containerlab too.
 //
 // Where a method takes a command, its first word is looked up in the node.
-// Times are monotonic (time.Time with a monotonic reading) and of one clock for
-// all nodes, so events of different nodes can be compared.
+// Times are monotonic (time.Time with a monotonic reading) and share one clock
+// across nodes, so events of different nodes can be compared.
 package lab

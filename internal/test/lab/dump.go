@@ -10,8 +10,7 @@ import (
 // dumpLines is how much of each log a failure prints.
 const dumpLines = 60
 
-// dump prints the state of the nodes and what their programs said, for the
-// report of a failed test.
+// dump prints the nodes' state and logs, for the report of a failed test.
 func (l *Lab) dump() {
 	for _, n := range l.Nodes() {
 		var b strings.Builder
@@ -32,7 +31,7 @@ func (l *Lab) dump() {
 	}
 }
 
-// dumpCommands asks the kernel and the routing daemons that run in the node.
+// dumpCommands queries the node's kernel and routing daemons.
 func (n *Node) dumpCommands(b *strings.Builder) {
 	cmds := [][]string{{"ip", "-br", "address"}, {"ip", "route"}, {"ip", "-6", "route"}}
 	if len(n.Pids("zebra")) > 0 {
@@ -56,7 +55,7 @@ func (n *Node) dumpCommands(b *strings.Builder) {
 	}
 }
 
-// dumpLogs runs in the node's files.
+// dumpLogs must run in the node's mount namespace.
 func dumpLogs(b *strings.Builder) {
 	var files []string
 	for _, pattern := range []string{"/var/log/*.log", "/var/log/*/*.log"} {

@@ -14,13 +14,12 @@ import (
 
 const (
 	forwardFrame  = 70 << 10 // bytes: the largest frame with offload
-	forwardQueue  = 4096     // frames on their way in one direction; more are dropped
+	forwardQueue  = 4096     // frames queued per direction; more are dropped
 	forwardBuffer = 4 << 20  // bytes of a socket's receive buffer
 )
 
-// Forwarder is a wire through a node, which takes time: what comes in at one
-// interface goes out at the other after a while, in order. The kernel's own
-// delay (netem) is not in every kernel.
+// Forwarder is a link with delay, through a node: frames that arrive on one interface leave by the other after the
+// delay, in order. It replaces netem, which some kernels lack.
 type Forwarder struct {
 	node  *Node
 	delay atomic.Int64 // nanoseconds
@@ -29,14 +28,13 @@ type Forwarder struct {
 	once  sync.Once
 }
 
-// frame is one on its way.
+// frame is a queued Ethernet frame.
 type frame struct {
 	due  time.Time
 	data []byte
 }
 
-// Forward joins two interfaces of the node, which should have no addresses,
-// until the lab ends. It begins without delay.
+// Forward bridges two interfaces of the node, which should have no addresses, until the lab ends. The initial delay is zero.
 func (n *Node) Forward(one, other string) *Forwarder {
 	n.lab.tb.Helper()
 	f := &Forwarder{node: n}
@@ -56,7 +54,7 @@ func (n *Node) Forward(one, other string) *Forwarder {
 	return f
 }
 
-// SetDelay changes how long frames take, in each direction.
+// SetDelay sets the one-way delay.
 func (f *Forwarder) SetDelay(d time.Duration) { f.delay.Store(int64(d)) }
 
 func (f *Forwarder) close() {
@@ -68,9 +66,8 @@ func (f *Forwarder) close() {
 	})
 }
 
-// frameSocket must run in the node's network namespace. Frames carry the
-// header that says what of them is left to be done by a network card:
-// checksums, segmentation.
+// frameSocket must run in the node's network namespace. Frames carry a header with their pending offloads:
+// checksums and segmentation.
 func (n *Node) frameSocket(iface string) (*os.File, error) {
 	link, err := n.nl.LinkByName(iface)
 	if err != nil {
@@ -92,7 +89,7 @@ func (n *Node) frameSocket(iface string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), "forward "+iface), nil
 }
 
-// read takes frames in until the file is closed.
+// read queues frames until the file is closed.
 func (f *Forwarder) read(from *os.File, queue chan<- frame) {
 	defer close(queue)
 	buf := make([]byte, forwardFrame)
@@ -106,18 +103,18 @@ func (f *Forwarder) read(from *os.File, queue chan<- frame) {
 		}
 		select {
 		case queue <- frame{time.Now().Add(time.Duration(f.delay.Load())), append([]byte(nil), buf[:n]...)}:
-		default: // the wire is full
+		default: // the queue is full
 		}
 	}
 }
 
-// write lets frames out, each at its time.
+// write sends each frame when it is due.
 func write(to *os.File, queue <-chan frame) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for fr := range queue {
 		timer.Reset(time.Until(fr.due))
 		<-timer.C
-		_, _ = to.Write(fr.data) // a wire that is cut loses frames
+		_, _ = to.Write(fr.data) // a cut link loses frames
 	}
 }

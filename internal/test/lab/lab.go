@@ -22,11 +22,11 @@ type Options struct {
 	// file or folder of the host. A path that the topology does not bind is
 	// bound in every node.
 	Binds map[string]string
-	// Skip says which exec lines to leave out; nil leaves out none.
+	// Skip selects the exec lines to omit; nil omits none.
 	Skip func(node, line string) bool
 	// Env is added to the environment of every command.
 	Env map[string]string
-	// Log receives one line for each step; nil says nothing.
+	// Log, if set, receives one line for each step.
 	Log io.Writer
 }
 
@@ -42,9 +42,8 @@ type Lab struct {
 	peers  map[endpoint]endpoint
 }
 
-// Start builds the topology of a containerlab file for a test and takes it down
-// when the test ends. What goes wrong fails the test. It first waits until the machine
-// has room for another lab, so a test must not start a second one beside its first.
+// Start builds the topology of a containerlab file and takes it down when the test ends. Any error fails the test.
+// It first waits for a free lab slot, so a test must not start a second lab while its first is running.
 func Start(tb testing.TB, file string, opts Options) *Lab {
 	tb.Helper()
 	limit, err := machineSlots()
@@ -98,7 +97,7 @@ func up(ctx context.Context, tb testing.TB, file string, opts Options) (*Lab, er
 	return l, nil
 }
 
-// build makes nodes, then links, then runs what the file says, all nodes at once.
+// build creates the nodes and links, then boots all nodes concurrently.
 func (l *Lab) build(ctx context.Context) error {
 	for _, name := range l.Topology.names() {
 		spec := l.Topology.Topology.Nodes[name]
@@ -154,11 +153,11 @@ func (n *Node) boot(ctx context.Context) error {
 	return n.awaitFRR(ctx)
 }
 
-// frrStart is how long FRR's daemons may take to start and read what they are to do.
+// frrStart is how long FRR's daemons may take to start and load their configuration.
 const frrStart = 5 * time.Minute
 
-// awaitFRR waits until the node's FRR, if it runs one, has read its configuration:
-// the init script returns as soon as the daemons run, and gives it to them later.
+// awaitFRR waits until the node's FRR, if any, has loaded its configuration. The init script returns before that,
+// as soon as the daemons run.
 func (n *Node) awaitFRR(ctx context.Context) error {
 	if len(n.Pids("watchfrr")) == 0 {
 		return nil
@@ -215,7 +214,7 @@ func (l *Lab) Find(name string) (*Node, bool) {
 	return n, ok
 }
 
-// Node returns the node with a name; that there is none fails the test.
+// Node returns the named node, and fails the test if there is none.
 func (l *Lab) Node(name string) *Node {
 	l.tb.Helper()
 	n, ok := l.Find(name)
@@ -235,8 +234,7 @@ func (l *Lab) Nodes() []*Node {
 	return nodes
 }
 
-// WaitFor asks cond every 10 ms until it is true, and fails the test when it is
-// not within limit. It returns how long it took.
+// WaitFor polls cond every 10 ms, and fails the test unless it becomes true within limit. It returns the elapsed time.
 func (l *Lab) WaitFor(what string, limit time.Duration, cond func() bool) time.Duration {
 	l.tb.Helper()
 	took, ok := Poll(limit, cond)
@@ -246,9 +244,8 @@ func (l *Lab) WaitFor(what string, limit time.Duration, cond func() bool) time.D
 	return took
 }
 
-// Poll asks cond until it is true, for as long as limit, and returns how long that
-// took and whether it is. It asks every 10 ms, but less often where the answer
-// takes long: many wait at once.
+// Poll polls cond until it is true or limit has passed, and returns the elapsed time and the result. The interval
+// is 10 ms, or longer if cond is slow, because many tests poll at once.
 func Poll(limit time.Duration, cond func() bool) (took time.Duration, ok bool) {
 	began := time.Now()
 	pause := time.NewTimer(0)
@@ -263,10 +260,10 @@ func Poll(limit time.Duration, cond func() bool) (took time.Duration, ok bool) {
 	}
 }
 
-// pollPause is between two looks at something that is waited for.
+// pollPause is the minimum polling interval.
 const pollPause = 10 * time.Millisecond
 
-// outside stands for the test where there is none: what would fail it panics.
+// outside replaces testing.TB outside a test: a failure panics.
 type outside struct{ testing.TB }
 
 func (outside) Helper() {}

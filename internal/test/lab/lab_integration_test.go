@@ -14,7 +14,7 @@ import (
 
 const pair = "testdata/pair/pair.clab.yml"
 
-func TestNodesAreApart(t *testing.T) {
+func TestNodesAreIsolated(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -95,8 +95,8 @@ func TestProcesses(t *testing.T) {
 	}
 }
 
-// On a busy machine FRR gets its configuration long after its daemons run. A lab
-// that is up has it; watchfrr's 20 s, after which nobody gives it, do not hold.
+// On a busy machine FRR gets its configuration long after its daemons start. Start must wait for that, beyond
+// watchfrr's default limit of 20 s.
 func TestSlowFRRHasItsConfiguration(t *testing.T) {
 	slow := filepath.Join(t.TempDir(), "vtysh")
 	script := "#!/bin/sh\n[ \"$1\" = -b ] && sleep 3\nexec /usr/bin/vtysh.quick \"$@\"\n"

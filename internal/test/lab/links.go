@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// link makes one veth pair straight between two nodes, up at both ends.
+// link creates a veth pair between two nodes, and brings both ends up.
 func (l *Lab) link(spec LinkSpec) error {
 	ends, err := spec.ends()
 	if err != nil {
@@ -94,12 +94,11 @@ func (l *Lab) end(at string) (*Node, endpoint) {
 	return l.nodes[node], e
 }
 
-// Cut parts the link whose end is at "node:interface": that end goes down, the
-// other loses its carrier. Both keep their addresses, as when a cable is pulled.
+// Cut simulates a pulled cable: the end at "node:interface" goes down, and the other loses carrier. Both keep their addresses.
 func (l *Lab) Cut(at string) {
 	l.tb.Helper()
 	n, e := l.end(at)
-	// else Linux drops the IPv6 addresses of an interface that is set down
+	// Otherwise Linux drops the IPv6 addresses of an interface that is set down.
 	if err := n.sysctl("net.ipv6.conf."+e.iface+".keep_addr_on_down", "1"); err != nil {
 		l.tb.Fatalf("%v", err)
 	}
@@ -108,7 +107,7 @@ func (l *Lab) Cut(at string) {
 	}
 }
 
-// Heal ends Cut.
+// Heal undoes Cut.
 func (l *Lab) Heal(at string) {
 	l.tb.Helper()
 	n, e := l.end(at)
@@ -117,9 +116,8 @@ func (l *Lab) Heal(at string) {
 	}
 }
 
-// Blackhole makes the link that ends at "node:interface" lose every packet in
-// both directions, ARP too, without a sign to anybody: each end drops what
-// comes in. A Capture still sees what arrives.
+// Blackhole silently drops all packets, including ARP, in both directions of the link that ends at
+// "node:interface". Each end drops on ingress, so a Capture still sees them.
 func (l *Lab) Blackhole(at string) {
 	l.tb.Helper()
 	_, e := l.end(at)
@@ -133,7 +131,7 @@ func (l *Lab) Blackhole(at string) {
 	}
 }
 
-// Unblackhole ends Blackhole.
+// Unblackhole undoes Blackhole.
 func (l *Lab) Unblackhole(at string) {
 	l.tb.Helper()
 	_, e := l.end(at)
@@ -154,11 +152,9 @@ func (n *Node) nft(rules string) error {
 	return err
 }
 
-// RefuseTCP has the node answer every TCP packet to or from a port with a
-// reset, and lose the sessions it has there at once: as when the program on the
-// port is gone for good. Sessions with MD5 signatures (RFC 2385) get a signed
-// reset; later attempts of theirs get unsigned ones, which the other side must
-// not believe, so to them the port is a black hole.
+// RefuseTCP resets the node's connections on a port, and answers every further packet to or from it with a reset,
+// as if the program had exited. Existing sessions with MD5 signatures (RFC 2385) get a signed reset. Later
+// attempts get unsigned ones, which the peer ignores, so to them the port is a black hole.
 func (n *Node) RefuseTCP(port int) {
 	n.lab.tb.Helper()
 	rules := fmt.Sprintf(`table inet lab_refuse_%[1]d {
@@ -168,14 +164,14 @@ func (n *Node) RefuseTCP(port int) {
 			tcp sport %[1]d reject with tcp reset
 		}
 	}`, port)
-	// first the rule, else the session could be back before it
+	// Add the rule first, or the session could reconnect.
 	if err := n.nft(rules); err != nil {
 		n.lab.tb.Fatalf("%v", err)
 	}
 	n.ResetTCP(port)
 }
 
-// AcceptTCP ends RefuseTCP or DropTCP.
+// AcceptTCP undoes RefuseTCP or DropTCP.
 func (n *Node) AcceptTCP(port int) {
 	n.lab.tb.Helper()
 	for _, what := range []string{"refuse", "drop"} {
@@ -186,8 +182,7 @@ func (n *Node) AcceptTCP(port int) {
 	}
 }
 
-// DropTCP has the node drop every TCP packet that arrives to or from a port,
-// silently: connections hang, new ones get no answer.
+// DropTCP silently drops every inbound TCP packet to or from a port: connections hang, and new ones get no answer.
 func (n *Node) DropTCP(port int) {
 	n.lab.tb.Helper()
 	rules := fmt.Sprintf(`table inet lab_drop_%[1]d {
@@ -198,8 +193,7 @@ func (n *Node) DropTCP(port int) {
 	}
 }
 
-// ResetTCP resets the TCP sessions that the node has to or from a port now.
-// New ones are possible at once.
+// ResetTCP resets the node's current TCP connections to or from a port. New ones are still accepted.
 func (n *Node) ResetTCP(port int) {
 	n.lab.tb.Helper()
 	n.Must("ss", "-K", "-t", "state", "connected", fmt.Sprintf("( sport = %[1]d or dport = %[1]d )", port))

@@ -9,16 +9,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// InNamespace runs f in a network namespace of its own that has nothing but
-// loopback, on a thread that ends with it: sockets that f makes belong there, those
-// of goroutines that f starts do not. f must not end its goroutine, so no
-// testing.TB.Fatal in it.
+// InNamespace runs f on a temporary thread in a new network namespace that has only loopback. Sockets that f
+// creates belong to it; those of goroutines that f starts do not. f must not exit its goroutine, so it must not
+// call testing.TB.Fatal.
 func InNamespace(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // and never unlocked: the thread is not fit for anything else
+		runtime.LockOSThread() // never unlocked, so that the thread is not reused
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 			t.Errorf("making a network namespace (needs root): %v", err)
 			return
@@ -29,8 +28,7 @@ func InNamespace(t *testing.T, f func(t *testing.T)) {
 	<-done
 }
 
-// Command runs a command in the namespaces of the calling thread. That it fails
-// fails the test.
+// Command runs a command in the calling thread's namespaces. An error fails the test.
 func Command(t *testing.T, line string) {
 	t.Helper()
 	args := strings.Fields(line)

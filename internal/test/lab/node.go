@@ -16,9 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Node is one node of a running lab. Its methods may be used from several
-// goroutines. Those without an error result fail the test when they cannot do
-// what they say (and panic in a lab that was not started for a test).
+// Node is one node of a running lab. It is safe for concurrent use. Methods without an error result fail the test
+// on error, or panic in a lab that was started outside a test.
 type Node struct {
 	Name string
 
@@ -26,16 +25,16 @@ type Node struct {
 	spec  NodeSpec
 	hold  *holder
 	exec  *thread // in all of the node's namespaces: starts commands, reads its files
-	net   *thread // in its network namespace, the host's files: makes sockets, sets sysctls
+	net   *thread // in its network namespace only: creates sockets, sets sysctls
 	nsfd  int     // its network namespace
 	nl    *netlink.Handle
-	rhid  *http.Client // asks the rhid in it
+	rhid  *http.Client // client of the node's rhid
 	mu    sync.Mutex
 	procs []*Proc
 	links map[int]string // names of interfaces by index
 }
 
-// newNode makes a node without links and runs nothing in it.
+// newNode creates a node without links or processes.
 func newNode(l *Lab, name string, spec NodeSpec, binds []bind) (n *Node, err error) {
 	n = &Node{Name: name, lab: l, spec: spec, nsfd: -1, links: map[int]string{}}
 	defer func() {
@@ -85,7 +84,7 @@ func (n *Node) prepare() error {
 	return n.setUp("lo", true)
 }
 
-// close ends all that runs in the node and drops its namespaces.
+// close kills the node's processes and releases its namespaces.
 func (n *Node) close() error {
 	var err error
 	if n.hold != nil {
@@ -135,9 +134,8 @@ func (n *Node) sysctl(key, value string) error {
 	return nil
 }
 
-// Go runs f on an OS thread that is in the node's network namespace, and waits
-// for it. Sockets that f makes itself belong to the node wherever they are used
-// later; those of goroutines that f starts do not. The files are the host's.
+// Go runs f on an OS thread in the node's network namespace, and waits for it. Sockets that f creates belong to
+// the node wherever they are used later; those of goroutines that f starts do not. f sees the host's file system.
 func (n *Node) Go(f func()) {
 	n.lab.tb.Helper()
 	errc := make(chan error)
@@ -185,7 +183,7 @@ func (n *Node) Listen(addr string) (net.Listener, error) {
 	var err error
 	derr := n.net.do(func() {
 		lc := net.ListenConfig{}
-		lc.SetMultipathTCP(false) // a plain socket, like that of the programs it stands for
+		lc.SetMultipathTCP(false) // plain TCP, like the programs that it simulates
 		lis, err = lc.Listen(n.lab.ctx, "tcp", addr)
 	})
 	if err = errors.Join(derr, err); err != nil {

@@ -13,7 +13,7 @@ import (
 
 const oneSite = "../../../lab/containerlab/one-site/one-site.clab.yml"
 
-// vias are the gateways of a prefix in a node's kernel.
+// vias returns the gateways of a prefix in a node's kernel.
 func vias(n *lab.Node, prefix string) []string {
 	var out []string
 	for _, r := range n.Kernel(prefix) {
@@ -22,8 +22,8 @@ func vias(n *lab.Node, prefix string) []string {
 	return out
 }
 
-// TestOneSiteWithoutRhid puts in by hand what rhid's kernel backend would, and
-// looks at what the routing daemons of the scenario make of it.
+// TestOneSiteWithoutRhid installs the routes that rhid's kernel backend would, and checks how the scenario's
+// routing daemons propagate them.
 func TestOneSiteWithoutRhid(t *testing.T) {
 	l := lab.Start(t, oneSite, lab.Options{Rhid: "/bin/true"})
 	lb1, branch := l.Node("lb1"), l.Node("branch")
@@ -62,7 +62,7 @@ func TestOneSiteWithoutRhid(t *testing.T) {
 	l.WaitFor("the IPv6 VIP at branch by both cores", time.Minute, func() bool { return len(branch.Kernel(vip6)) == 2 })
 	for node, want := range map[string]int{"branch": 30, "core-frr": 20, "core-bird": 20} {
 		for _, p := range []string{vip, vip6} {
-			l.WaitFor(fmt.Sprintf("cost %d of %s at %s", want, p, node), time.Minute, func() bool { // BIRD works out its routes once a second
+			l.WaitFor(fmt.Sprintf("cost %d of %s at %s", want, p, node), time.Minute, func() bool { // BIRD recalculates its routes once a second
 				cost, ok := l.Node(node).OSPFCost(p)
 				return ok && cost == want
 			})
@@ -79,7 +79,7 @@ func TestOneSiteWithoutRhid(t *testing.T) {
 	lb1.Must("ip", "route", "del", vip, "proto", "151")
 	gone := wire.Wait("the LSA's withdrawal", time.Minute,
 		func(e lab.Event) bool { return e.Kind == lab.OSPFUpdate && e.Sent && e.Withdraws(vip) })
-	// What came before may be of the link that was healed last.
+	// Earlier events may stem from the last healed link.
 	if e := fib.WaitGone(time.Minute); e.At.Before(gone.At) {
 		t.Errorf("branch lost its route %v before the withdrawal left lb1: %+v", gone.At.Sub(e.At), e)
 	}

@@ -23,8 +23,7 @@ const (
 // flow is one direction of a TCP connection.
 type flow struct{ src, dst netip.AddrPort }
 
-// parsePacket reads an IP packet and returns what it means: copies of e with
-// the rest filled in. TCP streams of BGP are followed in flows.
+// parsePacket parses an IP packet into events, which are completed copies of e. It reassembles BGP streams in flows.
 func parsePacket(b []byte, e Event, flows map[flow]*stream) []Event {
 	src, dst, proto, payload, ok := parseIP(b)
 	if !ok {
@@ -53,8 +52,7 @@ func parsePacket(b []byte, e Event, flows map[flow]*stream) []Event {
 	return nil
 }
 
-// parseIP takes an IP header off. Later fragments and IPv6 extension headers
-// are not understood.
+// parseIP strips an IP header. It does not support later fragments or IPv6 extension headers.
 func parseIP(b []byte) (src, dst netip.Addr, proto byte, payload []byte, ok bool) {
 	if len(b) < 20 {
 		return
@@ -86,7 +84,7 @@ func parseIP(b []byte) (src, dst netip.Addr, proto byte, payload []byte, ok bool
 	return
 }
 
-// parseTCP reports a reset, and what BGP says on port 179.
+// parseTCP returns the events for a reset, and for BGP messages on port 179.
 func parseTCP(b []byte, e Event, flows map[flow]*stream) []Event {
 	if len(b) < 20 {
 		return nil
@@ -130,8 +128,8 @@ func parseTCP(b []byte, e Event, flows map[flow]*stream) []Event {
 	return events
 }
 
-// stream puts one direction of a TCP connection in order. After a gap it goes
-// on at the next segment that begins with a BGP message.
+// stream reassembles one direction of a TCP connection. After a gap it resumes at the next segment that starts
+// with a BGP message.
 type stream struct {
 	next uint32 // sequence number of the first byte not yet in buf
 	buf  []byte
@@ -141,10 +139,10 @@ func (s *stream) push(seq uint32, data []byte) {
 	ahead := int32(seq - s.next) // modulo 2^32, as TCP counts
 	switch {
 	case len(data) == 0:
-	case ahead > 0: // something was not seen
+	case ahead > 0: // a gap
 		s.buf = append([]byte(nil), data...)
 		s.next = seq + uint32(len(data))
-	case int(-ahead) < len(data): // new, perhaps with a repetition before it
+	case int(-ahead) < len(data): // new data, possibly after retransmitted bytes
 		s.buf = append(s.buf, data[-ahead:]...)
 		s.next = seq + uint32(len(data))
 	}

@@ -9,11 +9,11 @@ import (
 
 const (
 	pauseTick = 5 * time.Millisecond
-	latePause = 20 * time.Millisecond // shorter ones are those of any busy machine
+	latePause = 20 * time.Millisecond // shorter delays are normal on a busy machine
 )
 
-// Pauses notes how late the machine wakes one who sleeps: a virtual machine
-// stands still now and then, and every program in it with it.
+// Pauses detects machine stalls by measuring how late a sleeping goroutine wakes. A virtual machine stalls
+// occasionally, along with all its programs.
 type Pauses struct {
 	stop chan struct{}
 	done sync.WaitGroup
@@ -23,10 +23,10 @@ type Pauses struct {
 	pauses  []pause
 }
 
-// pause is a time in which the machine stood still.
+// pause is one machine stall.
 type pause struct{ from, to time.Time }
 
-// WatchPauses begins to watch.
+// WatchPauses starts measuring stalls.
 func WatchPauses() *Pauses {
 	p := &Pauses{stop: make(chan struct{})}
 	p.done.Go(func() {
@@ -46,7 +46,7 @@ func WatchPauses() *Pauses {
 	return p
 }
 
-// add takes in one sleep: when it was to end and when it did.
+// add records one sleep by its scheduled and actual end.
 func (p *Pauses) add(due, woke time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -57,8 +57,7 @@ func (p *Pauses) add(due, woke time.Time) {
 	}
 }
 
-// Within is how long the machine stood still between two times, all pauses
-// together but for very short ones.
+// Within returns the total stall time between two times, excluding very short stalls.
 func (p *Pauses) Within(from, to time.Time) (still time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -75,7 +74,7 @@ func (p *Pauses) Within(from, to time.Time) (still time.Duration) {
 	return still
 }
 
-// Longest is the longest time so far that the machine stood still.
+// Longest returns the longest stall so far.
 func (p *Pauses) Longest() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// verdict is a test that notes whether it failed.
+// verdict is a testing.TB that records failures.
 type verdict struct {
 	testing.TB
 	failed []string
@@ -48,10 +48,9 @@ func TestPausesWithin(t *testing.T) {
 	}
 }
 
-// bubble is synctest.Test on one processor. With -race and more of them, Go 1.26
-// lets all use one context of the race detector for a bubble's timers, and now
-// and then ends with a SIGSEGV in it (golang/go#78156). The detector goes by the
-// order of events, not by chance, so one processor finds as much.
+// bubble is synctest.Test on one processor. With -race and several processors, Go 1.26 shares one race detector
+// context among a bubble's timers and occasionally crashes with SIGSEGV (golang/go#78156). The detector uses
+// happens-before order, so one processor finds the same races.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

@@ -14,26 +14,25 @@ import (
 	"time"
 )
 
-// probeLimit is how long one attempt of a Prober may take. It is longer than
-// TCP's first repetition of a lost SYN, 1 s.
+// probeLimit bounds one attempt of a Prober. It exceeds TCP's first SYN retransmission, at 1 s.
 const probeLimit = 1500 * time.Millisecond
 
 // Attempt is one connection that a Prober tried.
 type Attempt struct {
 	Start  time.Time
 	Took   time.Duration
-	Local  netip.AddrPort // its own end; zero when it was not connected
-	Resent int            // packets that the kernel sent again, its SYN among them, while it was connected
-	Who    string         // what the server called itself, "" on failure
+	Local  netip.AddrPort // local address; zero if it never connected
+	Resent int            // retransmissions, including of the SYN, if it connected
+	Who    string         // the name that the server sent; "" on failure
 	Error  ConnError      // "" on success
 }
 
-// Prober connects again and again from a node, each time anew.
+// Prober repeatedly opens new connections from a node.
 type Prober struct {
 	node    *Node
 	addr    netip.AddrPort
 	request string
-	most    int32 // attempts under way at once; 0 is any number
+	most    int32 // limit on concurrent attempts; 0 is unlimited
 	under   atomic.Int32
 	stop    chan struct{}
 	running sync.WaitGroup
@@ -43,7 +42,7 @@ type Prober struct {
 	attempts []Attempt
 }
 
-// ProbeResult is what a Prober has found.
+// ProbeResult summarises a Prober's attempts.
 type ProbeResult struct {
 	OK, Failed int
 	Who        map[string]int    // how often each server answered
@@ -55,22 +54,21 @@ type ProbeResult struct {
 	OutageFrom    time.Time
 }
 
-// Probe connects from the node to a TCP server every so often, until Stop: an
-// attempt is good when the server sends a line, its name (see Serve).
+// Probe connects from the node to a TCP server at an interval, until Stop. An attempt succeeds if the server sends
+// a line with its name (see Serve).
 func (n *Node) Probe(addr string, every time.Duration) *Prober {
 	n.lab.tb.Helper()
 	return n.probe(addr, every, "", 0)
 }
 
-// ProbeAtMost is Probe with at most so many attempts under way at once: no more
-// than a busy machine has the time for. Those that hang keep others from
-// beginning, so how long an outage lasts is for Probe.
+// ProbeAtMost is Probe with a limit on concurrent attempts, to avoid overloading a busy machine. Hanging attempts
+// delay new ones, so use Probe to measure outages.
 func (n *Node) ProbeAtMost(addr string, every time.Duration, most int32) *Prober {
 	n.lab.tb.Helper()
 	return n.probe(addr, every, "", most)
 }
 
-// ProbeHTTP is Probe of an HTTP server whose body is its name.
+// ProbeHTTP is Probe for an HTTP server that responds with its name.
 func (n *Node) ProbeHTTP(addr string, every time.Duration) *Prober {
 	n.lab.tb.Helper()
 	return n.probe(addr, every, "GET / HTTP/1.0\r\n\r\n", 0)
@@ -106,7 +104,7 @@ func (n *Node) probe(addr string, every time.Duration, request string, most int3
 	return p
 }
 
-// attempt makes one connection and notes what came of it.
+// attempt makes one connection and records the result.
 func (p *Prober) attempt() {
 	defer p.running.Done()
 	defer p.under.Add(-1)
@@ -126,8 +124,7 @@ func (p *Prober) attempt() {
 	p.attempts = append(p.attempts, a)
 }
 
-// ask connects, notes in a what it saw of the connection, asks, and returns what
-// the server calls itself.
+// ask connects, records the connection's details in a, and returns the server's name.
 func (p *Prober) ask(a *Attempt) (who string, err error) {
 	deadline := time.Now().Add(probeLimit)
 	f, err := p.node.connect(p.addr, deadline)
@@ -177,7 +174,7 @@ func readName(f *os.File) (string, error) {
 	return strings.TrimSpace(line), nil
 }
 
-// Stop ends the probing, waits for what is under way and returns the result.
+// Stop stops probing, waits for attempts in progress, and returns the result.
 func (p *Prober) Stop() ProbeResult {
 	p.mu.Lock()
 	if !p.stopped {
@@ -189,7 +186,7 @@ func (p *Prober) Stop() ProbeResult {
 	return p.Result()
 }
 
-// Attempts returns what was tried and has ended, by start.
+// Attempts returns the completed attempts, sorted by start time.
 func (p *Prober) Attempts() []Attempt {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -198,10 +195,10 @@ func (p *Prober) Attempts() []Attempt {
 	return attempts
 }
 
-// Result returns what was found so far.
+// Result returns the result so far.
 func (p *Prober) Result() ProbeResult { return summarise(p.Attempts()) }
 
-// Reset forgets what was found.
+// Reset discards the recorded attempts.
 func (p *Prober) Reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -211,7 +208,7 @@ func (p *Prober) Reset() {
 // summarise counts attempts, which are sorted by start.
 func summarise(attempts []Attempt) ProbeResult {
 	r := ProbeResult{Who: map[string]int{}, Errors: map[ConnError]int{}}
-	var down time.Time // start of the first of the failures in a row
+	var down time.Time // start of the current outage
 	outage := func(until time.Time) {
 		if d := until.Sub(down); !down.IsZero() && d > r.LongestOutage {
 			r.LongestOutage, r.OutageFrom = d, down

@@ -20,13 +20,13 @@ import (
 )
 
 const (
-	runLimit   = 60 * time.Second // of a command that should end by itself
+	runLimit   = 60 * time.Second // for a command that should exit by itself
 	pipeLimit  = 2 * time.Second  // for output after the command itself has ended
-	outputKept = 1 << 20          // bytes of a process's output, the last ones
+	outputKept = 1 << 20          // bytes kept from the end of a process's output
 )
 
-// command makes an exec.Cmd of the node. It must run on the exec thread, where
-// the first word is looked up and /dev/null is the node's.
+// command builds an exec.Cmd for the node. It must run on the exec thread, so that the program and /dev/null are
+// resolved in the node.
 func (n *Node) command(ctx context.Context, argv []string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	env := joinMaps(map[string]string{
@@ -37,20 +37,20 @@ func (n *Node) command(ctx context.Context, argv []string) *exec.Cmd {
 	for _, k := range slices.Sorted(maps.Keys(env)) {
 		cmd.Env = append(cmd.Env, k+"="+env[k])
 	}
-	cmd.WaitDelay = pipeLimit                            // a daemon that keeps its output open does not hold us up
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C is for us, not for the node
+	cmd.WaitDelay = pipeLimit                            // do not wait for a daemon that keeps the output open
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // keep Ctrl-C from reaching the node's processes
 	return cmd
 }
 
-// Run runs a command in the node to its end, at most a minute, and returns its
-// standard output. The error tells the command and what it said.
+// Run runs a command in the node for at most a minute, and returns its standard output. The error includes the
+// command and its output.
 func (n *Node) Run(argv ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(n.lab.ctx, runLimit)
 	defer cancel()
 	return n.RunContext(ctx, argv...)
 }
 
-// RunContext is Run with an end of its own.
+// RunContext is Run with the caller's context.
 func (n *Node) RunContext(ctx context.Context, argv ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
 	var cmd *exec.Cmd
@@ -91,8 +91,7 @@ type Proc struct {
 	err  error // of Wait, valid once done is closed
 }
 
-// Start starts a command that goes on, under a name for the logs. It is killed
-// with the lab.
+// Start starts a long-running command, with a name for the logs. It is killed with the lab.
 func (n *Node) Start(name string, argv ...string) *Proc {
 	n.lab.tb.Helper()
 	p, err := n.start(name, argv)
@@ -129,8 +128,8 @@ func (n *Node) startTo(name string, argv []string, w io.Writer) (*Proc, error) {
 	return p, nil
 }
 
-// Follow starts a command line of the node's shell that goes on, and copies what
-// it prints to w, each line behind the node's name. w is used until the lab ends.
+// Follow starts a long-running shell command in the node, and copies its output to w with the node's name before
+// each line. w is used until the lab ends.
 func (n *Node) Follow(line string, w io.Writer) error {
 	r, pw := io.Pipe()
 	p, err := n.startTo(line, []string{"sh", "-c", line}, pw)
@@ -154,18 +153,17 @@ func (n *Node) Follow(line string, w io.Writer) error {
 // Pid returns the process id as the host sees it.
 func (p *Proc) Pid() int { return p.cmd.Process.Pid }
 
-// Uses says how much memory a process has, in KiB, and how many descriptors it has
-// open; 0 when it has ended.
+// Uses returns a process's memory in KiB and its number of open descriptors, or zeros if it has exited.
 func Uses(pid int) (kib, files int) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // it has ended
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // fails if it has exited
 	if _, rest, ok := strings.Cut(string(status), "VmRSS:"); ok {
 		kib, _ = strconv.Atoi(strings.Fields(rest)[0])
 	}
-	open, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid)) // … as well
+	open, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid)) // likewise
 	return kib, len(open)
 }
 
-// Signal sends a signal; that the process has ended already is no error.
+// Signal sends a signal. A process that has already exited is not an error.
 func (p *Proc) Signal(s syscall.Signal) {
 	p.node.lab.tb.Helper()
 	if err := p.cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
@@ -176,7 +174,7 @@ func (p *Proc) Signal(s syscall.Signal) {
 // Stop freezes the process (SIGSTOP).
 func (p *Proc) Stop() { p.Signal(syscall.SIGSTOP) }
 
-// Cont lets it go on.
+// Cont resumes the process (SIGCONT).
 func (p *Proc) Cont() { p.Signal(syscall.SIGCONT) }
 
 // Kill kills it (SIGKILL) and waits until it is gone.
@@ -185,8 +183,7 @@ func (p *Proc) Kill() {
 	<-p.done
 }
 
-// Wait waits for the end of the process, at most as long as limit, and returns
-// how it ended; nil is exit status 0.
+// Wait waits up to limit for the process to exit. It returns nil for exit status 0.
 func (p *Proc) Wait(limit time.Duration) error {
 	select {
 	case <-p.done:
@@ -196,7 +193,7 @@ func (p *Proc) Wait(limit time.Duration) error {
 	}
 }
 
-// Running says whether the process has not ended.
+// Running reports whether the process is still running.
 func (p *Proc) Running() bool {
 	select {
 	case <-p.done:
@@ -232,8 +229,7 @@ func (t *tail) String() string {
 	return string(t.buf)
 }
 
-// Pids returns the processes of the node with a name (the kernel's, 15 bytes:
-// "bgpd"), as the host numbers them, in order.
+// Pids returns the sorted host PIDs of the node's processes with a name, such as "bgpd". The kernel truncates names to 15 bytes.
 func (n *Node) Pids(name string) []int {
 	want, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/pid", n.hold.pid()))
 	if err != nil {
@@ -247,7 +243,7 @@ func (n *Node) Pids(name string) []int {
 	for _, d := range dirs {
 		comm, err := os.ReadFile(d + "/comm")
 		if err != nil || strings.TrimSpace(string(comm)) != name {
-			continue // also when it ended meanwhile
+			continue // or it has exited meanwhile
 		}
 		pid, aerr := strconv.Atoi(filepath.Base(d))
 		if ns, err := os.Readlink(d + "/ns/pid"); err == nil && aerr == nil && ns == want {
@@ -258,8 +254,7 @@ func (n *Node) Pids(name string) []int {
 	return pids
 }
 
-// SignalAll sends a signal to the node's processes with a name. That there is
-// none fails the test.
+// SignalAll signals the node's processes with a name, and fails the test if there are none.
 func (n *Node) SignalAll(name string, s syscall.Signal) {
 	n.lab.tb.Helper()
 	pids := n.Pids(name)
@@ -273,12 +268,11 @@ func (n *Node) SignalAll(name string, s syscall.Signal) {
 	}
 }
 
-// Freeze stops the node's processes with a name (SIGSTOP). FRR's watchfrr takes
-// a daemon that is frozen for 90 s for dead and restarts it.
+// Freeze suspends the node's processes with a name (SIGSTOP). FRR's watchfrr restarts a daemon that is frozen for 90 s.
 func (n *Node) Freeze(name string) { n.SignalAll(name, syscall.SIGSTOP) }
 
-// Thaw lets them go on.
+// Thaw resumes the node's processes with a name (SIGCONT).
 func (n *Node) Thaw(name string) { n.SignalAll(name, syscall.SIGCONT) }
 
-// KillAll kills them (SIGKILL).
+// KillAll kills the node's processes with a name (SIGKILL).
 func (n *Node) KillAll(name string) { n.SignalAll(name, syscall.SIGKILL) }

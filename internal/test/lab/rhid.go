@@ -23,9 +23,8 @@ const (
 	rhidReady  = time.Minute           // until it answers on the socket
 )
 
-// BuildRhid builds the command rhid and returns its path, for Options.Rhid.
-// Where RHID_BIN is set that file is taken as it is. race builds with the race
-// detector. Building again what has not changed is quick.
+// BuildRhid builds rhid and returns its path, for Options.Rhid. If RHID_BIN is set, it returns that instead. race
+// enables the race detector. An unchanged tree rebuilds quickly.
 func BuildRhid(tb testing.TB, race bool) string {
 	tb.Helper()
 	if bin := os.Getenv("RHID_BIN"); bin != "" {
@@ -57,10 +56,9 @@ func moduleRoot() (string, error) {
 	return filepath.Dir(strings.TrimSpace(string(out))), nil
 }
 
-// StartRhid starts `rhid run` in the node with a configuration file of the node
-// (see WriteFile) and waits until it answers on its control socket. Arguments
-// follow those. That it ends with the race detector's report, or ends before it
-// answers, fails the test.
+// StartRhid starts `rhid run` in the node with one of the node's configuration files (see WriteFile) and further
+// arguments, and waits for its control socket. The test fails if rhid exits before that, or with a race detector
+// report.
 func (n *Node) StartRhid(config string, args ...string) *Proc {
 	n.lab.tb.Helper()
 	p := n.Start("rhid", slices.Concat([]string{rhidInNode, "run", "--config", config}, args)...)
@@ -78,7 +76,7 @@ func (n *Node) StartRhid(config string, args ...string) *Proc {
 	return p
 }
 
-// answers says whether something accepts on a unix socket of the node.
+// answers reports whether a Unix socket in the node accepts connections.
 func (n *Node) answers(path string) bool {
 	var err error
 	derr := n.exec.do(func() {
@@ -90,9 +88,8 @@ func (n *Node) answers(path string) bool {
 	return derr == nil && err == nil
 }
 
-// Ask asks the node's rhid on its control socket, for instance "/v1/status", and
-// reads the answer: a command of rhid every few milliseconds would keep the machine
-// busy.
+// Ask requests a path such as "/v1/status" on the node's control socket, and decodes the response. Running the CLI
+// every few milliseconds would load the machine.
 func (n *Node) Ask(path string, into any) (err error) {
 	ctx, cancel := context.WithTimeout(n.lab.ctx, runLimit)
 	defer cancel()
@@ -117,7 +114,7 @@ func (n *Node) Ask(path string, into any) (err error) {
 // ControlSocket is the path of the node's control socket, as seen from outside the node.
 func (n *Node) ControlSocket() string { return fmt.Sprintf("/proc/%d/root%s", n.Pid(), rhidSocket) }
 
-// askRhid is the client for that, which connects when asked.
+// askRhid returns the HTTP client for the control socket, which connects on demand.
 func (n *Node) askRhid() *http.Client {
 	path := n.ControlSocket()
 	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -126,8 +123,7 @@ func (n *Node) askRhid() *http.Client {
 	}}}
 }
 
-// StopRhid asks rhid to end (SIGTERM) and waits for it; longer than limit fails
-// the test. It returns how long it took.
+// StopRhid sends SIGTERM, waits for rhid to exit and returns the elapsed time. Exceeding limit fails the test.
 func (n *Node) StopRhid(p *Proc, limit time.Duration) time.Duration {
 	n.lab.tb.Helper()
 	began := time.Now()

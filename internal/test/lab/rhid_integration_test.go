@@ -53,7 +53,7 @@ func TestOneSiteWithRhid(t *testing.T) {
 	for _, p := range probers {
 		both := func() bool { r := p.Result(); return r.Who["srv1"] > 2 && r.Who["srv2"] > 2 }
 		l.WaitFor("answers of both servers", time.Minute, both)
-		since := time.Now() // before, a router may have told of a route that its own kernel did not have yet
+		since := time.Now() // until now, a router may have advertised a route that its kernel did not have yet
 		p.Reset()
 		l.WaitFor("answers of both servers again", time.Minute, both)
 		p.Stop()
@@ -81,8 +81,8 @@ func TestOneSiteWithRhid(t *testing.T) {
 	l.WaitFor("the VIPs to be gone with rhid", time.Minute, nowhere)
 }
 
-// TestKilledRhidIsForgotten kills rhid as soon as its VIP is at the branch, when
-// the routers have only just come up: none of them may hold on to it.
+// TestKilledRhidIsForgotten kills rhid as soon as the branch has its VIP, just after the routers have started. No
+// router may keep the route.
 func TestKilledRhidIsForgotten(t *testing.T) {
 	bin := lab.BuildRhid(t, false)
 	lab.Measure(t, func() (misses []string) {

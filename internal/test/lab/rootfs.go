@@ -12,19 +12,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// scratch is where a node's root is put together, inside its own mount
-// namespace, before it becomes the root. It must exist on the host.
+// scratch is where a node's root is assembled, in its own mount namespace, before pivot_root. It must exist on the host.
 const scratch = "/mnt"
 
-// tree is a mount taken from the host before the node's root changed, with the
-// place where it goes.
+// tree is a mount cloned from the host before the node's root changed, with its target.
 type tree struct {
 	fd   int
 	bind bind
 	dir  bool
 }
 
-// grab takes what b names from the host, detached.
+// grab clones the source of b from the host as a detached mount.
 func grab(b bind) (tree, error) {
 	st, err := os.Stat(b.source)
 	if err != nil {
@@ -37,7 +35,7 @@ func grab(b bind) (tree, error) {
 	return tree{fd: fd, bind: b, dir: st.IsDir()}, nil
 }
 
-// put mounts the tree at its place in the node's root.
+// put mounts the tree at its target in the node's root.
 func (t tree) put() error {
 	err := makeMountPoint(t.bind.target, t.dir)
 	if err == nil {
@@ -69,7 +67,7 @@ func makeMountPoint(path string, dir bool) error {
 // buildRoot gives the calling thread's mount namespace, which must be a fresh
 // copy of the host's, a root of its own with binds in it.
 func buildRoot(hostname string, binds []bind) error {
-	// nothing that is mounted from here on may show up on the host
+	// Keep later mounts from propagating to the host.
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("making the mounts private: %w", err)
 	}
@@ -87,7 +85,7 @@ func buildRoot(hostname string, binds []bind) error {
 	if err := pivotToOverlay(); err != nil {
 		return err
 	}
-	if err := os.RemoveAll("/var/lib/rhid"); err != nil { // that of a daemon on this machine
+	if err := os.RemoveAll("/var/lib/rhid"); err != nil { // hide the state of a daemon on the host
 		return err
 	}
 	if err := mountOwn(); err != nil {
@@ -101,11 +99,10 @@ func buildRoot(hostname string, binds []bind) error {
 	if err := mountProc(); err != nil {
 		return err
 	}
-	return errors.Join(makeRunDirs(), nameNode(hostname), patientFRR())
+	return errors.Join(makeRunDirs(), nameNode(hostname), extendFRRStartTimeout())
 }
 
-// pivotToOverlay makes an overlay of the host's root file system the root;
-// what is written goes to memory.
+// pivotToOverlay switches the root to an overlay of the host's root file system, with writes kept in memory.
 func pivotToOverlay() error {
 	if err := unix.Mount("lab", scratch, "tmpfs", 0, "mode=755"); err != nil {
 		return fmt.Errorf("mounting memory at %s: %w", scratch, err)
@@ -134,7 +131,7 @@ func pivotToOverlay() error {
 	return unix.Chdir("/")
 }
 
-// mountOwn mounts the file systems that every node has empty.
+// mountOwn mounts the node's private, empty file systems.
 func mountOwn() error {
 	mounts := []struct{ fs, path, data string }{
 		{"tmpfs", "/run", "mode=755"},
@@ -168,8 +165,8 @@ func mountOwn() error {
 	return nil
 }
 
-// mountProc mounts /proc of the node's pid namespace, with a process that is in
-// it: the calling thread is not.
+// mountProc mounts /proc for the node's pid namespace. It needs a child process, because the calling thread is not
+// in that namespace.
 func mountProc() error {
 	if out, err := exec.Command("mount", "-n", "-t", "proc", "proc", "/proc").CombinedOutput(); err != nil {
 		return fmt.Errorf("mounting /proc: %w: %s", err, out)
@@ -201,7 +198,7 @@ func makeRunDirs() error {
 		}
 		u, err := user.Lookup(d.owner)
 		if err != nil {
-			continue // that program is not installed, so nobody needs it
+			continue // the program is not installed
 		}
 		uid, uerr := strconv.Atoi(u.Uid)
 		gid, gerr := strconv.Atoi(u.Gid)
@@ -212,10 +209,9 @@ func makeRunDirs() error {
 	return nil
 }
 
-// patientFRR gives the start of FRR's daemons the time that it takes where many
-// networks start at once. watchfrr kills it after 20 s, also while it hands the
-// daemons their configuration, and then they run without one for good.
-func patientFRR() error {
+// extendFRRStartTimeout allows for FRR's slow start when many labs start at once. By default watchfrr kills the
+// start after 20 s, even while the configuration is being loaded, which leaves the daemons unconfigured.
+func extendFRRStartTimeout() error {
 	f, err := os.OpenFile("/etc/frr/daemons", os.O_APPEND|os.O_WRONLY, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil // not installed

@@ -20,8 +20,8 @@ import (
 // several of them.
 type KernelRoute struct {
 	Prefix netip.Prefix
-	Via    netip.Addr // zero where the route has no gateway
-	Dev    string     // "" where it has no device (blackhole)
+	Via    netip.Addr // zero without a gateway
+	Dev    string     // "" without a device (blackhole)
 	Metric int
 	Proto  int // 151 is rhid, 186 bgp, 188 ospf, 12 BIRD, 4 static; see rtnetlink(7)
 	Table  int // 254 is main, 255 local
@@ -52,7 +52,7 @@ func (n *Node) KernelTable(table int, prefix string) []KernelRoute {
 	for {
 		found, err = n.nl.RouteListFiltered(family, filter, netlink.RT_FILTER_DST|netlink.RT_FILTER_TABLE)
 		if !errors.Is(err, netlink.ErrDumpInterrupted) {
-			break // else something changed meanwhile: read again
+			break // otherwise the dump was interrupted: retry
 		}
 	}
 	if err != nil {
@@ -117,7 +117,7 @@ func (n *Node) kernelRoutes(r netlink.Route) []KernelRoute {
 	return sortRoutes(routes)
 }
 
-// linkName returns an interface's name; one that has gone is "#7".
+// linkName returns an interface's name, or its index, such as "#7", if it no longer exists.
 func (n *Node) linkName(index int) string {
 	if index == 0 {
 		return ""
@@ -135,7 +135,7 @@ func (n *Node) linkName(index int) string {
 	return link.Attrs().Name
 }
 
-// FIBKind is what happened to a route in the kernel.
+// FIBKind is the type of a kernel route change.
 type FIBKind string
 
 // The kinds of FIBEvent.
@@ -147,7 +147,7 @@ const (
 
 // FIBEvent is one change of a route in a node's kernel.
 type FIBEvent struct {
-	At   time.Time // when this process was told
+	At   time.Time // when this process received the event
 	Kind FIBKind
 	Hops []KernelRoute
 }
@@ -231,7 +231,7 @@ func (w *FIBWatch) collect(updates <-chan netlink.RouteUpdate) {
 	}
 }
 
-// Events returns what has happened since the watch began, or since Reset.
+// Events returns the changes since the start or Reset.
 func (w *FIBWatch) Events() []FIBEvent {
 	w.node.lab.tb.Helper()
 	events, _ := w.snapshot()
@@ -248,15 +248,14 @@ func (w *FIBWatch) snapshot() ([]FIBEvent, <-chan struct{}) {
 	return slices.Clone(w.events), w.wake
 }
 
-// Reset forgets what has happened.
+// Reset discards the collected changes.
 func (w *FIBWatch) Reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.events = nil
 }
 
-// Wait returns the first event, since the watch began or Reset, that match is
-// true for, and fails the test when there is none within limit.
+// Wait returns the first matching event since the start or Reset, and fails the test if there is none within limit.
 func (w *FIBWatch) Wait(what string, limit time.Duration, match func(FIBEvent) bool) FIBEvent {
 	w.node.lab.tb.Helper()
 	timeout := time.After(limit)
@@ -273,7 +272,7 @@ func (w *FIBWatch) Wait(what string, limit time.Duration, match func(FIBEvent) b
 	}
 }
 
-// WaitThere waits for an add or replace, WaitGone for a delete.
+// WaitThere waits for an add or replace.
 func (w *FIBWatch) WaitThere(limit time.Duration) FIBEvent {
 	w.node.lab.tb.Helper()
 	return w.Wait("added", limit, func(e FIBEvent) bool { return e.Kind != FIBDelete })

@@ -64,7 +64,7 @@ func TestBGPOnTheWire(t *testing.T) {
 	l := lab.Start(t, "testdata/bgp/bgp.clab.yml", lab.Options{})
 	a, b := l.Node("a"), l.Node("b")
 	statics := map[string]string{"10.255.0.10/32": "vip4", "fd00:255::10/128": "vip6"}
-	for prefix := range statics { // the first announcements may have come before anybody looks
+	for prefix := range statics { // the first announcements may have preceded the capture
 		l.WaitFor("b's path of "+prefix+" at a", 30*time.Second, func() bool {
 			return slices.ContainsFunc(a.BGPPaths(prefix), func(p lab.BGPPath) bool { return slices.Contains(p.ASPath, 65002) })
 		})
@@ -83,7 +83,7 @@ func TestBGPOnTheWire(t *testing.T) {
 			}
 		}
 	}
-	updates := wire.Events(func(e lab.Event) bool { // not those that say that all was told (RFC 4724)
+	updates := wire.Events(func(e lab.Event) bool { // excluding End-of-RIB (RFC 4724)
 		return e.Kind == lab.BGPUpdate && !e.Sent && len(e.Announced)+len(e.Withdrawn) > 0
 	})
 	if len(updates) != 2 {

@@ -27,10 +27,9 @@ type Server struct {
 	conns map[net.Conn]bool
 }
 
-// Serve starts a TCP server in the node: it sends the node's name and a newline
-// and then echoes what it gets. addr is a literal address and port, or ":9100"
-// for all addresses of both families. Where a topology has a server of its own
-// on the port, end that first (KillAll).
+// Serve starts a TCP server in the node, which sends the node's name and a newline and then echoes its input. addr
+// is a literal address and port, or ":9100" for all addresses of both families. If the topology runs its own
+// server on the port, stop that first (KillAll).
 func (n *Node) Serve(addr string) *Server {
 	n.lab.tb.Helper()
 	s := &Server{node: n, addr: addr, conns: map[net.Conn]bool{}}
@@ -55,11 +54,10 @@ func (n *Node) ServeHTTP(addr string) *Server {
 // SetStatus sets the status of HTTP answers from now on.
 func (s *Server) SetStatus(code int) { s.status.Store(int32(code)) }
 
-// Mute makes the server accept connections and say nothing on them, or ends it.
-// What is connected already goes on.
+// Mute sets whether the server accepts new connections without responding. Existing connections are unaffected.
 func (s *Server) Mute(on bool) { s.mute.Store(on) }
 
-// Reset makes the server accept connections and reset them at once, or ends it.
+// Reset sets whether the server resets new connections immediately after accepting them.
 func (s *Server) Reset(on bool) { s.reset.Store(on) }
 
 // Stop stops listening, so that the kernel refuses connections, and resets
@@ -103,7 +101,7 @@ func (s *Server) accept(lis net.Listener) {
 			return
 		}
 		if err != nil {
-			continue // a connection that was gone before it was accepted
+			continue // the connection closed before it was accepted
 		}
 		s.mu.Lock()
 		s.conns[conn] = true
@@ -127,7 +125,7 @@ func (s *Server) serve(conn net.Conn) {
 	finish(conn)
 }
 
-// close stops listening and resets what is connected.
+// close stops listening and resets the open connections.
 func (s *Server) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,7 +143,7 @@ func abort(conn net.Conn) {
 	finish(conn)
 }
 
-// finish closes a connection that may be closed; nobody is told how that went.
+// finish closes a connection and ignores errors, as it may already be closed.
 func finish(conn net.Conn) { _ = conn.Close() }
 
 // drain reads until the other side ends.
@@ -164,7 +162,7 @@ func (s *Server) http(conn net.Conn) {
 	for {
 		req, err := http.ReadRequest(r)
 		if err != nil {
-			return // the client has ended it
+			return // the client has closed it
 		}
 		if _, err := io.Copy(io.Discard, req.Body); err != nil {
 			return

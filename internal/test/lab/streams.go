@@ -15,11 +15,11 @@ import (
 
 const (
 	streamEvery = 10 * time.Millisecond // between two lines of a stream
-	streamLimit = 30 * time.Second      // without an answer: broken
+	streamLimit = 30 * time.Second      // a stream without an answer for this long is broken
 	streamOpen  = 10 * time.Second      // for a stream to be opened
 )
 
-// Break is how a long stream ended.
+// Break describes how a long stream failed.
 type Break struct {
 	At    time.Time
 	Kind  ConnError
@@ -27,7 +27,7 @@ type Break struct {
 	After time.Duration // how long it had lasted
 }
 
-// Streams are long TCP connections on which data flows all the time.
+// Streams are long-lived TCP connections with continuous traffic.
 type Streams struct {
 	node    *Node
 	running sync.WaitGroup
@@ -39,9 +39,8 @@ type Streams struct {
 	stall  time.Duration
 }
 
-// LongStreams opens n connections to an echo server (see Serve) and sends and
-// receives a line on each every 10 ms until Close. It returns when all are
-// open; that one cannot be opened fails the test.
+// LongStreams opens count connections to an echo server (see Serve) and exchanges a line on each every 10 ms until
+// Close. It returns when all are open, or fails the test.
 func (n *Node) LongStreams(addr string, count int) *Streams {
 	n.lab.tb.Helper()
 	ap, err := netip.ParseAddrPort(addr)
@@ -80,7 +79,7 @@ func greeting(f *os.File, r *bufio.Reader, timeout time.Duration) (string, error
 	return line[:len(line)-1], nil
 }
 
-// run keeps one stream, open since began, going until it breaks or is closed.
+// run drives one stream, opened at began, until it breaks or is closed.
 func (s *Streams) run(f *os.File, r *bufio.Reader, who string, began time.Time) {
 	defer s.running.Done()
 	tick := time.NewTicker(streamEvery)
@@ -124,7 +123,7 @@ func (s *Streams) Breaks() []Break {
 	return slices.Clone(s.breaks)
 }
 
-// LongestStall returns the longest time between a line and its return.
+// LongestStall returns the longest round-trip time of a line.
 func (s *Streams) LongestStall() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -43,8 +43,8 @@ func child() int {
 	select {}
 }
 
-// namespaces returns the identities of the namespaces of processes. Until forget is
-// called no others get them: the kernel gives an identity that is free to the next one.
+// namespaces returns the IDs of the processes' namespaces. It keeps them open until forget is called, because the
+// kernel reuses free IDs.
 func namespaces(t *testing.T, pids []string) (ids []string, forget func()) {
 	t.Helper()
 	var files []*os.File
@@ -84,8 +84,8 @@ func users(t *testing.T, namespaces []string) []string {
 	return out
 }
 
-// hostState is what a lab must leave as it was: the host's mounts, and routes
-// that look like rhid's. Named namespaces are left out: other tests make some.
+// hostState returns what a lab must leave unchanged: the host's mounts, and routes that look like rhid's. It omits
+// named namespaces, which other tests create.
 func hostState(t *testing.T) string {
 	t.Helper()
 	data, err := os.ReadFile("/proc/self/mounts")
@@ -116,7 +116,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	waitUntil(t, "all files to be closed", func() bool { return openFiles(t) <= files })
 }
 
-// useAndClose has everything of a lab in use when it is closed.
+// useAndClose closes a lab while all its features are in use.
 func useAndClose(t *testing.T) {
 	t.Helper()
 	before := hostState(t)
@@ -195,8 +195,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 	sameHost(t, before)
 }
 
-// sameHost waits until nothing is on the host that was not there before. What
-// others take away meanwhile is none of a lab's.
+// sameHost waits until the host has nothing that it did not have before. Removals by other programs are ignored.
 func sameHost(t *testing.T, before string) {
 	t.Helper()
 	waitUntil(t, "the host to have nothing more than\n"+before, func() bool {
@@ -214,7 +213,7 @@ func sameHost(t *testing.T, before string) {
 
 func waitUntil(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute) // the host's init may be slow to reap what was orphaned
+	deadline := time.Now().Add(time.Minute) // the host's init may be slow to reap orphans
 	for !cond() {
 		if time.Now().After(deadline) {
 			t.Fatalf("waited in vain for %s", what)

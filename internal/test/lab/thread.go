@@ -13,16 +13,15 @@ import (
 // errClosed is what a node's methods return once its lab is down.
 var errClosed = errors.New("the lab is down")
 
-// thread runs functions one at a time on an OS thread of its own, which may be
-// in other namespaces than the rest of the process. The OS thread ends with it.
+// thread runs functions one at a time on a dedicated OS thread, which may be in different namespaces from the rest
+// of the process. The OS thread ends with it.
 type thread struct {
 	work chan func()
 	quit chan struct{}
 	done chan struct{}
 }
 
-// newThread starts a thread and runs setup on it; where setup fails there is
-// no thread.
+// newThread starts a thread and runs setup on it. If setup fails, the thread ends.
 func newThread(setup func() error) (*thread, error) {
 	t := &thread{work: make(chan func()), quit: make(chan struct{}), done: make(chan struct{})}
 	ready := make(chan error)
@@ -49,9 +48,8 @@ func newThread(setup func() error) (*thread, error) {
 	return t, nil
 }
 
-// onOwnThread runs f in a goroutine with an OS thread of its own, which ends
-// with f, whatever namespaces it is in by then. It is never the process's first
-// thread: that one never ends, and /proc/self shows its namespaces.
+// onOwnThread runs f on a dedicated OS thread, which ends with f, in whatever namespaces. It never uses the main
+// thread, which cannot end and whose namespaces /proc/self shows.
 func onOwnThread(f func()) {
 	go func() {
 		runtime.LockOSThread()
@@ -89,15 +87,14 @@ func (t *thread) stop() {
 	<-t.done
 }
 
-// holder is the process that keeps a node's namespaces: pid 1 in them. It does
-// nothing, has the kernel reap orphans for it (SIGCHLD ignored), and dies with
-// the thread that started it.
+// holder is the process that keeps a node's namespaces alive, as their pid 1. It is idle, lets the kernel reap
+// orphans (SIGCHLD ignored), and dies with the thread that started it.
 type holder struct {
 	cmd   *exec.Cmd
 	pidfd int
 }
 
-// startHolder must run on the thread that shall live as long as the node.
+// startHolder must run on a thread that lives as long as the node.
 func startHolder() (*holder, error) {
 	cmd := exec.Command("env", "--ignore-signal=CHLD", "cat")
 	// The pipe is never written to. It ends with this process, which covers the
@@ -121,15 +118,14 @@ func startHolder() (*holder, error) {
 	return &holder{cmd: cmd, pidfd: fd}, nil
 }
 
-// pid is the holder's, as the host sees it.
+// pid returns the holder's PID on the host.
 func (h *holder) pid() int { return h.cmd.Process.Pid }
 
-// enter moves the calling thread into the holder's namespaces named by flags.
-// Children of the thread are then in its pid namespace too, where asked for.
+// enter moves the calling thread into the holder's namespaces named by flags. For the pid namespace, that affects
+// only the thread's children.
 func (h *holder) enter(flags int) error {
 	if flags&unix.CLONE_NEWNS != 0 {
-		// a thread shares its root and working directory with the process
-		// until it says otherwise, and setns refuses while it does
+		// setns fails while the thread shares its root and working directory with the process.
 		if err := unix.Unshare(unix.CLONE_FS); err != nil {
 			return fmt.Errorf("unsharing the working directory: %w", err)
 		}
@@ -140,8 +136,7 @@ func (h *holder) enter(flags int) error {
 	return nil
 }
 
-// kill ends the holder and with it all that runs in its pid namespace, and
-// waits until it is gone.
+// kill kills the holder, and with it every process in its pid namespace, and waits until it has exited.
 func (h *holder) kill() error {
 	err := h.cmd.Process.Kill()
 	var exit *exec.ExitError

@@ -14,9 +14,8 @@ import (
 // defaultMTU is what containerlab gives a link without an mtu of its own.
 const defaultMTU = 9500
 
-// Topology is the part of a containerlab file that this package understands.
-// Anything else in the file is an error, so that no line is silently without
-// effect here.
+// Topology is the subset of a containerlab file that this package supports. Any other key is an error, so that
+// none is silently ignored.
 type Topology struct {
 	Name     string       `yaml:"name"`
 	Prefix   *string      `yaml:"prefix"`
@@ -94,8 +93,8 @@ func parseTopology(file string, data []byte) (*Topology, error) {
 	return &t, nil
 }
 
-// merge lays a node over the defaults: maps are joined, binds and exec follow
-// the defaults' ones, everything else is replaced where the node has it.
+// merge applies a node to the defaults: maps are merged, binds and exec are appended, and other fields are
+// replaced if the node sets them.
 func merge(d, n NodeSpec) NodeSpec {
 	m := n
 	m.Kind = first(n.Kind, d.Kind)
@@ -130,7 +129,7 @@ func joinMaps[V any](a, b map[string]V) map[string]V {
 	return m
 }
 
-// problems says what is wrong with the topology, all of it.
+// problems returns all of the topology's errors.
 func (t *Topology) problems() error {
 	var errs []error
 	bad := func(format string, a ...any) { errs = append(errs, fmt.Errorf(format, a...)) }
@@ -208,14 +207,13 @@ func (l LinkSpec) mtu() int {
 	return l.MTU
 }
 
-// bind is one entry of binds, taken apart.
+// bind is one parsed entry of binds.
 type bind struct {
 	source, target string
 	readOnly       bool
 }
 
-// parseBind takes "source:target[:options]" apart; a relative source is under
-// dir.
+// parseBind parses "source:target[:options]". A relative source is resolved against dir.
 func parseBind(dir, s string) (bind, error) {
 	parts := strings.Split(s, ":")
 	if len(parts) < 2 || len(parts) > 3 || parts[0] == "" || !strings.HasPrefix(parts[1], "/") {

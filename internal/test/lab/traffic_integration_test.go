@@ -89,8 +89,7 @@ func TestOutageIsMeasured(t *testing.T) {
 	t.Logf("an outage of %v was measured as %v, with attempts that are up to %v apart", resume.Sub(stopped), r.LongestOutage, off)
 }
 
-// grain is the longest that an attempt took, or that passed between two: no
-// measurement is finer.
+// grain returns the resolution of a measurement: the longest attempt, or gap between two.
 func grain(attempts []lab.Attempt) time.Duration {
 	longest := time.Duration(0)
 	for i, a := range attempts {

@@ -12,7 +12,7 @@ import (
 
 var comparePrefixes = cmp.Comparer(func(a, b netip.Prefix) bool { return a == b })
 
-// nlri writes prefixes as BGP has them.
+// nlri encodes prefixes as BGP NLRI.
 func nlri(list ...string) []byte {
 	var out []byte
 	for _, s := range list {
@@ -182,7 +182,7 @@ func TestParsePacket(t *testing.T) {
 	}
 }
 
-// lsa is an LSA with a header of which only what matters is set.
+// lsa builds an LSA with only the relevant header fields set.
 func lsa(age uint16, kind []byte, id []byte, body ...byte) []byte {
 	b := binary.BigEndian.AppendUint16(nil, age)
 	b = append(b, kind...)

@@ -12,9 +12,9 @@ func splitWords(line string) ([]string, error) {
 	var (
 		words []string
 		word  strings.Builder
-		open  bool // a word has begun, be it empty ('')
-		quote rune // the quote we are in, or 0
-		esc   bool // the rune before was a backslash
+		open  bool // a word has begun, possibly an empty one ('')
+		quote rune // the open quote, or 0
+		esc   bool // the previous rune was a backslash
 	)
 	for _, r := range line {
 		switch {

@@ -1,7 +1,6 @@
 //go:build integration
 
-// Package bfd holds the tests of rhid's BFD against FRR's and BIRD's: the
-// sessions alone, without what routers make of them.
+// Package bfd tests rhid's BFD sessions against FRR and BIRD, without their effect on routing.
 package bfd
 
 import (
@@ -32,7 +31,7 @@ type path struct {
 	family    string
 	hops      string // "single" or "multi"
 	near, far string // addresses of host and router
-	cut       string // the end of a link that this path needs
+	cut       string // the link end to cut in order to break this path
 }
 
 func paths() []path {
@@ -48,23 +47,23 @@ func paths() []path {
 	}
 }
 
-// full says whether to measure everything, which takes its time.
+// full reports whether to run the long measurements.
 func full() bool { return os.Getenv("RHID_FULL") != "" }
 
-// bench is the topology with both routers' BFD at one interval.
-type bench struct {
+// bfdLab is the topology, with both routers using one BFD interval.
+type bfdLab struct {
 	*lab.Lab
 	t        *testing.T
 	host     *lab.Node
 	interval time.Duration
-	auth     bool // between rhid and BIRD over one hop, too; over several it always is
+	auth     bool // also authenticate single-hop sessions with BIRD; multihop ones always are
 	rhid     *lab.Proc
 	wire     map[string]*wire // by router
 }
 
-func newBench(t *testing.T, interval time.Duration, auth bool) *bench {
+func newBFDLab(t *testing.T, interval time.Duration, auth bool) *bfdLab {
 	t.Helper()
-	b := &bench{
+	b := &bfdLab{
 		Lab: lab.Start(t, benchFile, lab.Options{Rhid: lab.BuildRhid(t, false)}),
 		t:   t, interval: interval, auth: auth, wire: map[string]*wire{},
 	}
@@ -72,7 +71,7 @@ func newBench(t *testing.T, interval time.Duration, auth bool) *bench {
 	frr, bird := b.Node("frr"), b.Node("bird")
 	frr.WriteFile("/etc/frr/frr.conf", b.frrConfig())
 	frr.Must("sed", "-i", "s/bfdd=no/bfdd=yes/", "/etc/frr/daemons")
-	frr.Must("nice", "-n", "-5", "/usr/lib/frr/frrinit.sh", "start") // as its unit does
+	frr.Must("nice", "-n", "-5", "/usr/lib/frr/frrinit.sh", "start") // as its systemd unit does
 	bird.WriteFile("/tmp/bird.conf", b.birdConfig())
 	bird.Must("bird", "-c", "/tmp/bird.conf", "-s", "/run/bird/bird.ctl")
 	for _, n := range []*lab.Node{frr, bird} {
@@ -81,7 +80,7 @@ func newBench(t *testing.T, interval time.Duration, auth bool) *bench {
 	return b
 }
 
-func (b *bench) frrConfig() string {
+func (b *bfdLab) frrConfig() string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "hostname frr\nlog file /var/log/frr/frr.log\nbfd\n profile t\n  receive-interval %[1]d\n"+
 		"  transmit-interval %[1]d\n  detect-multiplier 3\n",
@@ -98,7 +97,7 @@ func (b *bench) frrConfig() string {
 	return out.String()
 }
 
-func (b *bench) birdConfig() string {
+func (b *bfdLab) birdConfig() string {
 	var out strings.Builder
 	const key = ` authentication meticulous keyed sha1; password "bench" { id 1; };`
 	auth := ""
@@ -121,9 +120,9 @@ func (b *bench) birdConfig() string {
 	return out.String() + "}\n"
 }
 
-// config is rhid's: BGP as well, which nobody answers here. With RHID_BURN it has a
-// check that keeps every processor busy with ten processes.
-func (b *bench) config() string {
+// config returns rhid's configuration. Its BGP neighbours never answer. RHID_BURN adds a health check that loads
+// every processor with ten processes.
+func (b *bfdLab) config() string {
 	var out strings.Builder
 	out.WriteString("bgp: {asn: 65010}\nsites:\n  - name: here\n    routers:\n")
 	for _, p := range paths() {
@@ -162,14 +161,14 @@ services:
 
 func (p path) name() string { return p.router + "-" + strings.ToLower(p.family) + "-" + p.hops }
 
-// start starts rhid and waits until all sessions are up at the pace of the test.
-func (b *bench) start() {
+// start starts rhid and waits until all sessions are up at the test's interval.
+func (b *bfdLab) start() {
 	b.t.Helper()
 	b.host.WriteFile("/tmp/bfd.key", "bench\n")
 	b.host.Must("chmod", "600", "/tmp/bfd.key")
 	b.host.WriteFile(rhidConfig, b.config())
 	b.rhid = b.host.StartRhid(rhidConfig)
-	b.prefer(b.rhid)
+	b.raisePriority(b.rhid)
 	want := float64(3 * b.interval.Milliseconds())
 	b.WaitFor("all BFD sessions", comeUp, func() bool {
 		for _, n := range b.neighbours() {
@@ -179,11 +178,11 @@ func (b *bench) start() {
 		}
 		return true
 	})
-	time.Sleep(2 * time.Second) // both sides have answered every poll
+	time.Sleep(2 * time.Second) // let both sides finish their poll sequences
 }
 
-// prefer gives all threads of rhid the priority that its unit gives it.
-func (b *bench) prefer(p *lab.Proc) {
+// raisePriority gives all of rhid's threads the priority set by its systemd unit.
+func (b *bfdLab) raisePriority(p *lab.Proc) {
 	b.t.Helper()
 	const nice = -5
 	proc := fmt.Sprintf("/proc/%d/", p.Pid())
@@ -193,7 +192,7 @@ func (b *bench) prefer(p *lab.Proc) {
 		if terr == nil {
 			terr = unix.Setpriority(unix.PRIO_PROCESS, tid, nice)
 		}
-		if !errors.Is(terr, unix.ESRCH) { // it has ended
+		if !errors.Is(terr, unix.ESRCH) { // ESRCH: the thread has exited
 			err = errors.Join(err, terr)
 		}
 	}
@@ -202,8 +201,8 @@ func (b *bench) prefer(p *lab.Proc) {
 	}
 }
 
-// neighbours asks rhid. An alarm, that nobody speaks BGP, is expected.
-func (b *bench) neighbours() []control.Neighbour {
+// neighbours queries rhid. An alarm about the missing BGP sessions is expected.
+func (b *bfdLab) neighbours() []control.Neighbour {
 	b.t.Helper()
 	out, _ := b.host.Run("/usr/bin/rhid", "status", "-o", "json")
 	var st control.Status

@@ -22,10 +22,9 @@ const (
 	slack = 100 * time.Millisecond
 )
 
-// TestInterop has sessions with FRR and BIRD, over IPv4 and IPv6, one hop and
-// two, and ends them in three ways: rhid is stopped, is killed, or cut off. Each
-// cell is how long the router takes to say Down after that; RHID_FULL has all
-// timers, CI one.
+// TestInterop runs sessions with FRR and BIRD, over IPv4 and IPv6, single-hop and multihop, and ends them by
+// stopping, killing or cutting off rhid. Each cell is the time until the router signals Down. RHID_FULL tests all
+// intervals, CI only one.
 func TestInterop(t *testing.T) {
 	intervals := []time.Duration{100 * time.Millisecond}
 	if full() {
@@ -33,7 +32,7 @@ func TestInterop(t *testing.T) {
 	}
 	var rows []string
 	for _, i := range intervals {
-		b := newBench(t, i, false)
+		b := newBFDLab(t, i, false)
 		for _, end := range []struct {
 			name string
 			do   func() (took map[string]time.Duration, misses []string)
@@ -53,10 +52,9 @@ func TestInterop(t *testing.T) {
 	t.Logf("router, family, hops, timers, end, until the router says Down:\n%s", strings.Join(rows, "\n"))
 }
 
-// TestInteropAuthentication is the same with BIRD and meticulous keyed SHA-1,
-// which FRR does not have.
+// TestInteropAuthentication repeats that with meticulous keyed SHA-1, which only BIRD supports.
 func TestInteropAuthentication(t *testing.T) {
-	b := newBench(t, 100*time.Millisecond, true)
+	b := newBFDLab(t, 100*time.Millisecond, true)
 	lab.Measure(t, func() []string {
 		b.start()
 		all, misses := b.kill()
@@ -69,16 +67,14 @@ func TestInteropAuthentication(t *testing.T) {
 	})
 }
 
-// TestNoFalseLoss has all sessions up at 100 ms × 3 while every processor is busy
-// with something else, and counts the sessions that are lost: ten minutes with
-// RHID_FULL; otherwise a quarter of one.
-// RHID_BUSY is how many processes keep it busy, one for each processor otherwise.
+// TestNoFalseLoss counts session losses at 100 ms × 3 while all processors are busy: for ten minutes with
+// RHID_FULL, otherwise for 15 s. RHID_BUSY sets the number of busy processes; the default is one per processor.
 func TestNoFalseLoss(t *testing.T) {
 	lasts := 15 * time.Second
 	if full() {
 		lasts = 10 * time.Minute
 	}
-	b := newBench(t, 100*time.Millisecond, false)
+	b := newBFDLab(t, 100*time.Millisecond, false)
 	b.start()
 	busy := runtime.NumCPU()
 	if n, err := strconv.Atoi(os.Getenv("RHID_BUSY")); err == nil {
@@ -91,8 +87,8 @@ func TestNoFalseLoss(t *testing.T) {
 	lab.Measure(t, func() []string { return b.losses(lasts) })
 }
 
-// losses lets time pass, and returns what was no session in the state up.
-func (b *bench) losses(lasts time.Duration) (lost []string) {
+// losses waits for the given time, and returns any evidence of a session that was not up.
+func (b *bfdLab) losses(lasts time.Duration) (lost []string) {
 	b.t.Helper()
 	flaps := map[string]int{}
 	for _, n := range b.neighbours() {
@@ -122,21 +118,20 @@ func (b *bench) losses(lasts time.Duration) (lost []string) {
 	return lost
 }
 
-// allUp says whether rhid has every session.
-func (b *bench) allUp() bool {
+// allUp reports whether all of rhid's sessions are up.
+func (b *bfdLab) allUp() bool {
 	return !slices.ContainsFunc(b.neighbours(), func(n control.Neighbour) bool { return n.BFD.State != "up" })
 }
 
-// stop stops rhid as an administrator does. The routers must be told, and must
-// not find out by silence. It returns how long each of them took, and what was not
-// as it must be.
-func (b *bench) stop() (took map[string]time.Duration, misses []string) {
+// stop stops rhid gracefully. The routers must be notified rather than time out. It returns each router's reaction
+// time and the failed expectations.
+func (b *bfdLab) stop() (took map[string]time.Duration, misses []string) {
 	b.t.Helper()
 	began := time.Now()
 	b.host.StopRhid(b.rhid, comeUp)
 	took = map[string]time.Duration{}
 	for _, p := range paths() {
-		down := b.says(p, "down", began)
+		down := b.awaitState(p, "down", began)
 		var told time.Time
 		for _, k := range b.wire[p.router].of(p, began) {
 			if !k.out && k.state == "admin-down" && told.IsZero() {
@@ -146,7 +141,7 @@ func (b *bench) stop() (took map[string]time.Duration, misses []string) {
 		if took[p.name()] = down.Sub(told); told.IsZero() || down.Before(told) {
 			misses = append(misses, fmt.Sprintf("%s: the router said Down %v before it was told of the end", p.name(), told.Sub(down)))
 		}
-		if took[p.name()] > b.interval+slack { // BIRD says so in its next packet
+		if took[p.name()] > b.interval+slack { // BIRD reports it in its next packet
 			misses = append(misses, fmt.Sprintf("%s: the router answered AdminDown after %v", p.name(), took[p.name()]))
 		}
 	}
@@ -154,7 +149,7 @@ func (b *bench) stop() (took map[string]time.Duration, misses []string) {
 }
 
 // kill kills rhid.
-func (b *bench) kill() (took map[string]time.Duration, misses []string) {
+func (b *bfdLab) kill() (took map[string]time.Duration, misses []string) {
 	b.t.Helper()
 	began := time.Now()
 	b.rhid.Signal(syscall.SIGKILL)
@@ -168,19 +163,19 @@ func (b *bench) kill() (took map[string]time.Duration, misses []string) {
 	return took, misses
 }
 
-// silent waits until the router finds the host silent, and compares that with
-// what was negotiated: the last packet came up to one interval before the end.
-func (b *bench) silent(p path, began time.Time) (took time.Duration, misses []string) {
+// silent waits until the router detects the failure, and compares that with the negotiated detection time. The
+// last packet may have been sent up to one interval before the failure.
+func (b *bfdLab) silent(p path, began time.Time) (took time.Duration, misses []string) {
 	b.t.Helper()
-	took = b.says(p, "down", began).Sub(began)
+	took = b.awaitState(p, "down", began).Sub(began)
 	if took < 2*b.interval-slack/10 || took > 3*b.interval+slack {
 		misses = append(misses, fmt.Sprintf("%s: Down after %v, want %v to %v", p.name(), took, 2*b.interval, 3*b.interval))
 	}
 	return took, misses
 }
 
-// cut loses every packet on every link, and sees to it that rhid notices too.
-func (b *bench) cut() (took map[string]time.Duration, misses []string) {
+// cut drops all packets on every link, and checks that rhid detects it too.
+func (b *bfdLab) cut() (took map[string]time.Duration, misses []string) {
 	b.t.Helper()
 	since := map[string]time.Time{}
 	for _, p := range paths() {

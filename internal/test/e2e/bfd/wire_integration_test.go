@@ -27,14 +27,14 @@ type packet struct {
 	final    bool
 }
 
-// wire collects the control packets at one node. The decoders at hand take those
-// from FRR's first source port for another protocol, so it reads them itself.
+// wire captures the control packets at one node. It decodes them itself, because the available decoders mistake
+// FRR's first source port for another protocol.
 type wire struct {
 	mu  sync.Mutex
 	all []packet
 }
 
-// listen collects until the test ends.
+// listen captures until the test ends.
 func listen(t *testing.T, n *lab.Node) *wire {
 	t.Helper()
 	var f *os.File
@@ -45,7 +45,7 @@ func listen(t *testing.T, n *lab.Node) *wire {
 		if fd, err = unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, everything); err == nil {
 			f = os.NewFile(uintptr(fd), "packets")
 			err = errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1),
-				unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 4<<20)) // the reader may be late
+				unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 4<<20)) // the reader may fall behind
 		}
 	})
 	if err != nil {
@@ -92,7 +92,7 @@ func (w *wire) read(f *os.File) error {
 	}
 }
 
-// stamp is the kernel's time of a packet, which the test's own pauses do not move.
+// stamp returns a packet's kernel timestamp, which stalls of the test do not affect.
 func stamp(oob []byte) time.Time {
 	messages, err := unix.ParseSocketControlMessage(oob)
 	if err != nil || len(messages) == 0 || len(messages[0].Data) < 16 {
@@ -127,7 +127,7 @@ func decode(b []byte) (packet, bool) {
 	return p, true
 }
 
-// of are the packets of a path since a moment.
+// of returns the packets of a path since a given time.
 func (w *wire) of(p path, since time.Time) []packet {
 	near, far := netip.MustParseAddr(p.near), netip.MustParseAddr(p.far)
 	w.mu.Lock()
@@ -141,8 +141,8 @@ func (w *wire) of(p path, since time.Time) []packet {
 	return all
 }
 
-// says waits until the router sends a state on a path, and returns when.
-func (b *bench) says(p path, state string, since time.Time) time.Time {
+// awaitState waits until the router sends a state on a path, and returns the time.
+func (b *bfdLab) awaitState(p path, state string, since time.Time) time.Time {
 	b.t.Helper()
 	var at time.Time
 	b.WaitFor(fmt.Sprintf("%s: the router says %s", p.name(), state), comeUp, func() bool {

@@ -11,7 +11,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// What the router and the branch run before rhid is deployed: one BGP session with one route and BFD.
+// The configuration of the router and the branch before rhid is deployed: one BGP session with one route and BFD.
 const (
 	branchPrefix = "10.3.0.0/24"
 	branchBIRD   = `router id 10.2.0.2;

@@ -18,19 +18,19 @@ import (
 
 const acceptedFile = "testdata/accepted/accepted.clab.yml"
 
-// acceptedRouters are the routers of that topology, in the order of their networks:
-// 10.255.1.0/24 has the VIPs that frr-bmp is told of, and so on.
+// acceptedRouters lists the topology's routers in the order of their networks: frr-bmp receives the VIPs in
+// 10.255.1.0/24, and so on.
 var acceptedRouters = []string{"frr-bmp", "frr-back", "frr-mute", "bird"}
 
 const (
-	refusalSeen   = 45 * time.Second // until a host knows, and the other one serves
+	refusalSeen   = 45 * time.Second // until a host detects the refusal and the other serves
 	refusalOutage = 8 * time.Second  // accept_timeout, the start of both hosts, and a busy machine
 	refusalProbe  = 50 * time.Millisecond
 )
 
-// acceptedConfig has five services for each router. The main node of b is lb2, and of
-// the others lb1. Two routers are told of one more, and the first does not permit it;
-// and of f in a session of its own, where lb1 names a next hop that they do not reach.
+// acceptedConfig has five services for each router. The main node is lb2 for service b, and lb1 for the others.
+// The first two routers also share a service, which the first rejects. They receive service f in a separate
+// session, in which lb1 sets an unreachable next hop.
 func acceptedConfig() string {
 	var out strings.Builder
 	out.WriteString(`cluster: {name: accepted, insecure: true, detection: fast, settle_timeout: 2s}
@@ -78,8 +78,7 @@ type accepted struct {
 	rows  []string
 }
 
-// startAccepted starts the topology, with the services' server on both hosts. One of
-// the routers reports as `rhid config router` prints it.
+// startAccepted starts the topology, with the services' server on both hosts. One router runs the output of `rhid config router`.
 func startAccepted(t *testing.T) *accepted {
 	t.Helper()
 	a := &accepted{Lab: lab.Start(t, acceptedFile, lab.Options{Rhid: lab.BuildRhid(t, false)}), t: t}
@@ -91,13 +90,12 @@ func startAccepted(t *testing.T) *accepted {
 	}
 	text := a.hosts[0].Rhid("config", "router", siteConfig, "--for", "frr", "--router", "frr-bmp")
 	_, bmp, _ := strings.Cut(text, "/etc/frr/daemons.\n")
-	takesText(t, a.Node("frr-bmp"), nil, bmp)
+	loadFRRText(t, a.Node("frr-bmp"), nil, bmp)
 	return a
 }
 
-// TestDrainWaitsForTheLastRoute drains a host while one of its routers is frozen, and
-// may still send clients there: it is not safe to stop the host before that router has
-// let its routes go.
+// TestDrainWaitsForTheLastRoute drains a node while one of its routers is frozen and may still send it traffic.
+// The node is not safe to stop until that router has dropped its routes.
 func TestDrainWaitsForTheLastRoute(t *testing.T) {
 	t.Parallel()
 	a := startAccepted(t)
@@ -105,7 +103,7 @@ func TestDrainWaitsForTheLastRoute(t *testing.T) {
 		n.StartRhid(siteConfig, "--node", n.Name)
 	}
 	a.WaitFor("a at lb1", siteUp, func() bool {
-		return !slices.ContainsFunc([]string{"a1", "a2", "a3", "a4"}, func(s string) bool { return a.holders(s) != "lb1" })
+		return !slices.ContainsFunc([]string{"a1", "a2", "a3", "a4"}, func(s string) bool { return a.activeNodes(s) != "lb1" })
 	})
 	atLB1 := func() (left []string) {
 		for i, router := range acceptedRouters {
@@ -136,9 +134,9 @@ func TestDrainWaitsForTheLastRoute(t *testing.T) {
 	t.Logf("safe to stop %v after the router goes on", time.Since(began).Round(time.Millisecond))
 }
 
-// TestRefusedRoutesCauseFailover shows what becomes of a VIP that a router does not take,
-// though the session stands and its TCP acknowledged the UPDATE: what status says, and
-// after how long; who announces in the end; and for how long clients were without it.
+// TestRefusedRoutesCauseFailover covers a VIP that a router rejects although the session is up and TCP
+// acknowledged the UPDATE. It records what the status reports and when, which node announces in the end, and the
+// client outage.
 func TestRefusedRoutesCauseFailover(t *testing.T) {
 	t.Parallel()
 	a := startAccepted(t)
@@ -159,7 +157,7 @@ func TestRefusedRoutesCauseFailover(t *testing.T) {
 		}
 	}
 	a.row("next hop out of reach", "route-refused", 2, 0, far)
-	for i, n := range a.hosts { // only lb1 tells routers of another next hop
+	for i, n := range a.hosts { // only lb1 sets another next hop
 		for _, service := range []string{"f1", "f2"} {
 			// The successor's failover event quotes lb1's reason, so only the other events are a node's own.
 			said := regexp.MustCompile(`.* failover .*`).ReplaceAllString(n.Rhid("events", "--service", service, "-o", "wide"), "")
@@ -184,7 +182,7 @@ func TestRefusedRoutesCauseFailover(t *testing.T) {
 	a.switchTo("b", "--to", "lb1")
 	a.WaitFor("b at lb1", refusalSeen, func() bool {
 		for i := range acceptedRouters {
-			if a.holders(fmt.Sprint("b", i+1)) != "lb1" {
+			if a.activeNodes(fmt.Sprint("b", i+1)) != "lb1" {
 				return false
 			}
 		}
@@ -193,7 +191,7 @@ func TestRefusedRoutesCauseFailover(t *testing.T) {
 	w = a.watch("b")
 	a.switchTo("b", "--auto")
 	a.row("dampening", "route-refused", 3, 1, w)
-	for i := range 3 { // what follows moves services, too
+	for i := range 3 { // the following steps move services too
 		a.frr(i, "router bgp 65000", "address-family ipv4 unicast", "no bgp dampening")
 	}
 
@@ -214,8 +212,8 @@ func TestRefusedRoutesCauseFailover(t *testing.T) {
 	t.Logf("| the router | | status of the host | announces | clients without it |\n|---|---|---|---|---|\n%s", strings.Join(a.rows, "\n"))
 }
 
-// oneOfTwo looks at a VIP that one of two routers refuses: an alarm names that router,
-// and the host goes on, for the other one leads to it.
+// oneOfTwo covers a VIP that one of two routers rejects. An alarm names that router, and the node stays active
+// because the other router reaches it.
 func (a *accepted) oneOfTwo() {
 	a.t.Helper()
 	refused := func() bool {
@@ -224,9 +222,9 @@ func (a *accepted) oneOfTwo() {
 		})
 	}
 	a.WaitFor("an alarm of the router that refuses a VIP", refusalSeen, refused)
-	clients := a.Node("client").Probe("10.255.2.9:9100", refusalProbe) // behind the other
+	clients := a.Node("client").Probe("10.255.2.9:9100", refusalProbe) // behind the other router
 	time.Sleep(time.Second)
-	got, by := clients.Stop(), a.holders("two")
+	got, by := clients.Stop(), a.activeNodes("two")
 	if by != "lb1" || got.OK == 0 || got.Failed > 0 {
 		a.t.Errorf("one of two routers refuses a VIP: it is announced by %q, and clients of the other router found %+v", by, got)
 	}
@@ -234,14 +232,14 @@ func (a *accepted) oneOfTwo() {
 		by, got.LongestOutage.Seconds()))
 }
 
-// watched are the clients of one service at each router, since a moment.
+// watchedVIPs are the clients of one service behind each router, with their start time.
 type watchedVIPs struct {
 	service string
 	since   time.Time
 	probes  []*lab.Prober
 }
 
-// watch has clients of a service connect behind each router.
+// watch starts clients of a service behind each router.
 func (a *accepted) watch(service string) watchedVIPs {
 	a.t.Helper()
 	w := watchedVIPs{service: service, since: time.Now()}
@@ -251,14 +249,14 @@ func (a *accepted) watch(service string) watchedVIPs {
 	return w
 }
 
-// birdRefuses has BIRD refuse VIPs of lb1.
+// birdRefuses makes BIRD reject VIPs from lb1.
 func (a *accepted) birdRefuses(vips string) {
 	a.t.Helper()
 	a.bird("neighbor 10.4.1.1 as 65010;",
 		"neighbor 10.4.1.1 as 65010; ipv4 { import filter { if net ~ [ "+vips+" ] then reject; accept; }; export filter vips; };")
 }
 
-// switchTo pins a service of every router, or takes that back.
+// switchTo runs rhid switch for one service of every router.
 func (a *accepted) switchTo(service string, how ...string) {
 	a.t.Helper()
 	for i := range acceptedRouters {
@@ -266,21 +264,20 @@ func (a *accepted) switchTo(service string, how ...string) {
 	}
 }
 
-// row waits until somebody knows of a fault of a host's routes, and notes for the first
-// of the routers what came of it. Where a router can say what it has, or sends VIPs back,
-// clients are served in the end.
+// row waits until a fault in a host's routes is detected, and records the outcome for the first routers in the
+// list. Clients must recover wherever the router uses BMP or advertises VIPs back.
 func (a *accepted) row(fault, code string, routers, host int, w watchedVIPs) {
 	a.t.Helper()
 	of, other := a.hosts[host], a.hosts[1-host]
 	lab.Poll(refusalSeen, func() bool {
 		for i, router := range acceptedRouters[:routers] {
-			if router != "frr-mute" && (a.known(of, other, w, i, code) == "" || a.holders(fmt.Sprint(w.service, i+1)) == of.Name) {
+			if router != "frr-mute" && (a.detection(of, other, w, i, code) == "" || a.activeNodes(fmt.Sprint(w.service, i+1)) == of.Name) {
 				return false
 			}
 		}
 		return true
 	})
-	time.Sleep(2 * time.Second) // what was put right stays so
+	time.Sleep(2 * time.Second) // the recovery must last
 	for i, router := range acceptedRouters {
 		got := w.probes[i].Stop()
 		if i >= routers {
@@ -292,10 +289,10 @@ func (a *accepted) row(fault, code string, routers, host int, w watchedVIPs) {
 		if last[len(last)-1].Error != "" {
 			outage = "until somebody sees it"
 		}
-		said := a.known(of, other, w, i, code)
+		said := a.detection(of, other, w, i, code)
 		if router != "frr-mute" && (said == "" || last[len(last)-1].Error != "" || got.LongestOutage > refusalOutage) {
 			a.t.Errorf("%s at %s: %s is announced by %q in the end, clients were without it for %s; %s says %s, %s says %s",
-				fault, router, name, a.holders(name), outage, of.Name, a.stands(of, name), other.Name, a.stands(other, name))
+				fault, router, name, a.activeNodes(name), outage, of.Name, a.routeState(of, name), other.Name, a.routeState(other, name))
 			for _, n := range a.hosts {
 				a.t.Logf("%s:\n%s%s", n.Name, n.Rhid("explain", name), n.Rhid("events", "--service", name))
 			}
@@ -304,13 +301,12 @@ func (a *accepted) row(fault, code string, routers, host int, w watchedVIPs) {
 			}
 		}
 		a.rows = append(a.rows, fmt.Sprintf("| %s | %s | %s | %s | %s |",
-			fault, router, cmp.Or(said, a.stands(of, name)), a.holders(name), outage))
+			fault, router, cmp.Or(said, a.routeState(of, name)), a.activeNodes(name), outage))
 	}
 }
 
-// known says after how long a host knew that its router does not take a service, or
-// else that the other one did.
-func (a *accepted) known(of, other *lab.Node, w watchedVIPs, i int, code string) string {
+// detection describes which node detected that a router rejects a service, and after how long. It returns "" if neither has.
+func (a *accepted) detection(of, other *lab.Node, w watchedVIPs, i int, code string) string {
 	a.t.Helper()
 	service := fmt.Sprint(w.service, i+1)
 	for _, e := range a.eventsSince(of, w.since) {
@@ -335,7 +331,7 @@ func (a *accepted) eventsSince(n *lab.Node, since time.Time) []control.Event {
 	return slices.DeleteFunc(events, func(e control.Event) bool { return !e.Time.After(since) })
 }
 
-// status asks a host's rhid.
+// status queries a host's daemon.
 func (a *accepted) status(n *lab.Node) control.Status {
 	a.t.Helper()
 	var st control.Status
@@ -345,8 +341,8 @@ func (a *accepted) status(n *lab.Node) control.Status {
 	return st
 }
 
-// stands is how a host says that a VIP stands at its router.
-func (a *accepted) stands(n *lab.Node, service string) string {
+// routeState returns the state that a host reports for a VIP at its router.
+func (a *accepted) routeState(n *lab.Node, service string) string {
 	a.t.Helper()
 	for _, s := range a.status(n).Services {
 		if s.Name != service {
@@ -363,8 +359,8 @@ func (a *accepted) stands(n *lab.Node, service string) string {
 	return "nothing"
 }
 
-// holders are the nodes that announce a service.
-func (a *accepted) holders(service string) string {
+// activeNodes returns the nodes that announce a service.
+func (a *accepted) activeNodes(service string) string {
 	a.t.Helper()
 	for _, s := range a.status(a.hosts[0]).Services {
 		if s.Name == service {
@@ -378,7 +374,7 @@ func (a *accepted) holders(service string) string {
 	return ""
 }
 
-// frr has a router take a configuration.
+// frr applies configuration lines to an FRR router.
 func (a *accepted) frr(i int, lines ...string) {
 	a.t.Helper()
 	argv := []string{"vtysh", "-c", "configure terminal"}
@@ -388,7 +384,7 @@ func (a *accepted) frr(i int, lines ...string) {
 	a.Node(acceptedRouters[i]).Must(argv...)
 }
 
-// bird has the BIRD router take its configuration with changes.
+// bird edits and reloads the BIRD router's configuration.
 func (a *accepted) bird(old, now string) {
 	a.t.Helper()
 	n := a.Node("bird")

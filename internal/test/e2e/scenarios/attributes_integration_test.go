@@ -17,13 +17,12 @@ import (
 )
 
 const (
-	attrPatience = time.Minute      // with a machine that has other things to do
-	attrStop     = 15 * time.Second // stop.timeout and some more
+	attrTimeout = time.Minute      // allows for a busy machine
+	attrStop    = 15 * time.Second // stop.timeout plus a margin
 )
 
-// attrConfig has lb1 behind two more hosts, which run on the servers. Each
-// router has an eBGP session for IPv4 and an iBGP session for IPv6, and is not
-// told of the other's service.
+// attrConfig has lb1 and two more nodes, which run on the servers. Each router has an eBGP session for IPv4 and an
+// iBGP session for IPv6, and does not receive the other router's service.
 const attrConfig = `
 cluster: {name: attributes, insecure: true, detection: fast, settle_timeout: 2s}
 bgp: {asn: 65010, hold: 3s}
@@ -61,19 +60,18 @@ services:
   - {name: for-bird, vips: [10.255.0.31/32], order: [lb1], servers: {addresses: ["10.9.1.1:9100"]}, check: pool}
 `
 
-// attrState is what all routers must have of atm from lb1 in a state, over eBGP
-// and iBGP. Of the next hops one router has lb1's own, and one that was given.
+// attrState is the path for atm that every router must have from lb1 in one state, over eBGP and iBGP. One router
+// gets lb1's own address as next hop, and the other a configured one.
 type attrState struct{ name, ebgp, ibgp string }
 
 // attrLab is the one-site scenario with three hosts.
 type attrLab struct {
 	*siteLab
 	rhids map[string]*lab.Proc
-	lines []string // of the table
+	lines []string // rows of the result table
 }
 
-// startAttributes starts the network with iBGP sessions besides, and two more
-// hosts' way to tor-frr.
+// startAttributes starts the network, adding iBGP sessions and two more nodes' sessions with tor-frr.
 func startAttributes(t *testing.T) *attrLab {
 	t.Helper()
 	s := &attrLab{siteLab: startBGPSite(t), rhids: map[string]*lab.Proc{}}
@@ -122,8 +120,7 @@ func (s *attrLab) start(name, config string) {
 	s.rhids[name] = n.StartRhid(siteConfig, "--node", name)
 }
 
-// attrText is a path as the table has it. An eBGP session carries no local
-// preference, so it does not count there.
+// attrText formats a path for the table. It ignores the local preference on eBGP, which does not carry it.
 func attrText(session string, p lab.BGPPath) string {
 	slices.Sort(p.Communities)
 	slices.Sort(p.LargeCommunities)
@@ -136,7 +133,7 @@ func attrText(session string, p lab.BGPPath) string {
 	return text
 }
 
-// paths are what the routers have of atm from lb1.
+// paths returns the routers' paths for atm from lb1.
 func (s *attrLab) paths() map[string]lab.BGPPath {
 	s.t.Helper()
 	out := map[string]lab.BGPPath{}
@@ -150,11 +147,11 @@ func (s *attrLab) paths() map[string]lab.BGPPath {
 	take("FRR eBGP", s.torFRR.FRRBGP(siteATM), "10.1.1.1")
 	take("FRR iBGP", s.torFRR.FRRView("INNER", siteATM6), "fd00:1:1::1")
 	take("BIRD eBGP", s.torBird.BirdBGP(siteATM), "10.1.2.1")
-	take("BIRD iBGP", s.torBird.BirdBGP(siteATM6), "fd00:1:2::99") // the next hop that lb1 was given
+	take("BIRD iBGP", s.torBird.BirdBGP(siteATM6), "fd00:1:2::99") // lb1's configured next hop
 	return out
 }
 
-// expect waits until every session has what belongs to a state.
+// expect waits until every session has the attributes of a state.
 func (s *attrLab) expect(want attrState) {
 	s.t.Helper()
 	hops := map[string]string{"FRR eBGP": "10.1.1.1", "BIRD eBGP": "10.1.2.1", "FRR iBGP": "fd00:1:1::99", "BIRD iBGP": "fd00:1:2::99"}
@@ -173,7 +170,7 @@ func (s *attrLab) expect(want attrState) {
 				wrong++
 			}
 		}
-		if wrong == 0 || time.Since(began) > attrPatience {
+		if wrong == 0 || time.Since(began) > attrTimeout {
 			break
 		}
 	}
@@ -186,9 +183,8 @@ func (s *attrLab) expect(want attrState) {
 	}
 }
 
-// TestAttributesAtRouters drives one host through its ranks and states and reads
-// what FRR and BIRD have, over eBGP and iBGP. Which services a router is told of
-// is read there, too.
+// TestAttributesAtRouters takes one node through its ranks and states, and checks the attributes at FRR and BIRD
+// over eBGP and iBGP. It also checks which services each router receives.
 func TestAttributesAtRouters(t *testing.T) {
 	t.Parallel()
 	s := startAttributes(t)
@@ -200,7 +196,7 @@ func TestAttributesAtRouters(t *testing.T) {
 		"rank 2, worst", "med 99, path [65010 65010 65010 65010 65010], incomplete, 65000:9 65010:7, 65010:0:2371786766 65010:1:2",
 		"med 99, path [], incomplete, 65000:9 65010:7, 65010:0:2371786766 65010:1:2, preference 50",
 	})
-	s.toldApart()
+	s.wantServicesSeparated()
 	s.lb.Rhid("drain", "node:lb3")
 	s.expect(attrState{
 		"rank 1", "med 200, path [65010 65010 65010], egp, 65000:2 65010:7, 65010:0:2371786766 65010:1:1 65010:9:2",
@@ -212,7 +208,7 @@ func TestAttributesAtRouters(t *testing.T) {
 		"med 11, path [], igp, 65000:1 65010:7, 65010:0:2371786766 65010:1:0, preference 300",
 	}
 	s.expect(best)
-	for _, n := range []string{"lb2", "lb3"} { // else these are the last holders as well
+	for _, n := range []string{"lb2", "lb3"} { // otherwise they would keep announcing too
 		s.rhids[n].Signal(syscall.SIGKILL)
 	}
 	s.WaitFor("lb1 to be alone", siteUp, func() bool { return len(s.status().Services[0].Holders) == 1 })
@@ -232,8 +228,8 @@ func TestAttributesAtRouters(t *testing.T) {
 		strings.Join(s.lines, "\n"))
 }
 
-// toldApart sees to it that each router has its own service and not the other's.
-func (s *attrLab) toldApart() {
+// wantServicesSeparated checks that each router has its own service and not the other's.
+func (s *attrLab) wantServicesSeparated() {
 	s.t.Helper()
 	for _, tt := range []struct {
 		router *lab.Node

@@ -10,13 +10,12 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestBFDComesAndGoes has rhid want BFD of routers that do not speak it yet, but
-// speak it later, and then change its timers: no BGP session may notice. BFD that
-// never was up says nothing. Then rhid wants it no more.
+// TestBFDComesAndGoes enables BFD in rhid before the routers do, then changes its timers, and finally disables it.
+// No BGP session may flap until then: a BFD session that was never up is no evidence of failure.
 func TestBFDComesAndGoes(t *testing.T) {
 	t.Parallel()
 	s := &bfdSite{siteLab: startBGPSite(t), watches: map[string]*lab.FIBWatch{}}
-	s.rhid = s.run(s.speaking(bfdCalm))
+	s.rhid = s.run(s.configWithBFD(bfdCalm))
 	s.overBGP()
 	s.WaitFor("an alarm of each session's BFD", siteUp, func() bool {
 		alarms := 0
@@ -36,7 +35,7 @@ func TestBFDComesAndGoes(t *testing.T) {
 	s.routersSpeakBFD()
 	s.bfdUp("the routers speak BFD", bfdCalm)
 	const longer = 800 * time.Millisecond
-	s.configure(s.speaking(longer))
+	s.configure(s.configWithBFD(longer))
 	s.lb.Rhid("reload")
 	s.bfdUp("longer timers", longer)
 	for _, n := range s.status().Neighbours {
@@ -45,9 +44,8 @@ func TestBFDComesAndGoes(t *testing.T) {
 		}
 	}
 
-	// FRR and BIRD take AdminDown from a host for a failure of BGP, too. That is
-	// why rhid says it after BGP when it stops; taken out by reload, it costs a
-	// reconnect.
+	// FRR and BIRD reset BGP on AdminDown. rhid therefore sends it after closing BGP when it stops, and removing BFD
+	// by a reload costs a reconnection.
 	s.configure(s.unleased())
 	s.lb.Rhid("reload")
 	began := time.Now()
@@ -67,7 +65,7 @@ func TestBFDComesAndGoes(t *testing.T) {
 	}
 }
 
-// until waits until all neighbours are so.
+// until waits until all neighbours satisfy a condition.
 func (s *bfdSite) until(what string, is func(control.Neighbour) bool) {
 	s.t.Helper()
 	s.WaitFor(what, siteUp, func() bool {

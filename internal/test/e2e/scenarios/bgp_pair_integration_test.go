@@ -64,7 +64,7 @@ func startBGPPair(t *testing.T, setup pairSetup) *bgpPair {
 	if setup.router != nil {
 		text = setup.router(text)
 	}
-	takesText(t, p.Node("router"), nil, text)
+	loadFRRText(t, p.Node("router"), nil, text)
 	for _, n := range hosts {
 		daemon := n.StartRhid(siteConfig, "--node", n.Name)
 		p.WaitFor("BMP at "+n.Name, siteUp, func() bool { return strings.Contains(daemon.Output(), "a router reports by BMP") })

@@ -17,36 +17,33 @@ import (
 
 const (
 	bankPort   = 9100                   // of every VIP, at the load balancer
-	bankLinger = 3 * time.Second        // vip.linger, its default; BIRD's OSPF may take a second (its tick) to act on an LSA
-	bankProbe  = 300 * time.Millisecond // between two checks of a pool
-	bankRise   = 30 * time.Second       // until a healthy pool is announced: BIRD's OSPF lets 5 s pass between two LSAs of one prefix
+	bankLinger = 3 * time.Second        // the default vip.linger; BIRD's OSPF may need its 1 s tick to act on an LSA
+	bankProbe  = 300 * time.Millisecond // interval of a pool's health check
+	bankRise   = 30 * time.Second       // until a healthy pool is announced: BIRD keeps 5 s between two LSAs of one prefix
 )
 
-// way is one router that rhid's announcements reach: the router, the interface
-// of lb1 towards it, and what carries them there.
-type way struct {
+// uplink is one router that receives rhid's announcements, with lb1's interface towards it and the protocol.
+type uplink struct {
 	router string
 	iface  string
 	kind   lab.EventKind
 }
 
-// bankWays are the routers of each backend. lb1's own FRR speaks to core-frr,
-// its BIRD to core-bird.
-func bankWays(via string) []way {
+// bankUplinks returns the routers of a backend. lb1's FRR peers with core-frr, and its BIRD with core-bird.
+func bankUplinks(via string) []uplink {
 	if via == "bgp" {
-		return []way{{"tor-frr", "eth1", lab.BGPUpdate}, {"tor-bird", "eth2", lab.BGPUpdate}}
+		return []uplink{{"tor-frr", "eth1", lab.BGPUpdate}, {"tor-bird", "eth2", lab.BGPUpdate}}
 	}
-	return []way{{"core-frr", "eth3", lab.OSPFUpdate}, {"core-bird", "eth4", lab.OSPFUpdate}}
+	return []uplink{{"core-frr", "eth3", lab.OSPFUpdate}, {"core-bird", "eth4", lab.OSPFUpdate}}
 }
 
-// bankService is a service whose servers are checked on a port of its own. So
-// its pool can die while the load balancer still answers on the VIP, and what
-// breaks then is broken by rhid or the network and not by the servers.
+// bankService is a service whose servers are checked on a separate port. Its pool can fail while the load balancer
+// still answers on the VIP, so any client failure is caused by rhid or the network.
 type bankService struct {
 	name   string
 	via    string
 	number int
-	health *lab.Server // on srv1, what rhid checks
+	health *lab.Server // on srv1; the target of the health check
 }
 
 // vips are the service's VIPs, IPv4 and IPv6.
@@ -54,12 +51,12 @@ func (b *bankService) vips() []string {
 	return []string{fmt.Sprintf("10.255.0.%d/32", b.number), fmt.Sprintf("fd00:255::%d/128", b.number)}
 }
 
-// addr is where clients find a VIP.
+// bankAddr returns the address that clients use for a VIP.
 func bankAddr(vip string) string {
 	return netip.AddrPortFrom(netip.MustParsePrefix(vip).Addr(), bankPort).String()
 }
 
-// bank is the one-site scenario with services of its own.
+// bank is the one-site scenario with test-specific services.
 type bank struct {
 	*siteLab
 	services []*bankService
@@ -84,7 +81,7 @@ func openBank(s *siteLab, services ...*bankService) *bank {
 		for _, vip := range svc.vips() {
 			b.watch("lb1", vip)
 			b.watch("branch", vip)
-			for _, w := range bankWays(svc.via) {
+			for _, w := range bankUplinks(svc.via) {
 				b.watch(w.router, vip)
 			}
 		}
@@ -94,7 +91,7 @@ func openBank(s *siteLab, services ...*bankService) *bank {
 	return b
 }
 
-// announce starts rhid and waits until all VIPs are at every router, and at rest.
+// announce starts rhid and waits until every router has all VIPs and the network has converged.
 func (b *bank) announce(config string) {
 	b.t.Helper()
 	b.run(config)
@@ -116,7 +113,7 @@ func (b *bank) watch(node, vip string) {
 	b.watches[node][vip] = b.Node(node).WatchFIB(vip)
 }
 
-// forget empties the watches of a service.
+// forget resets the watches of a service.
 func (b *bank) forget(svc *bankService) {
 	for _, node := range b.watches {
 		for _, vip := range svc.vips() {
@@ -127,19 +124,18 @@ func (b *bank) forget(svc *bankService) {
 	}
 }
 
-// waitAnnounced waits until the service is at its routers, from lb1 and not
-// from the other one by way of the branch, and at the branch.
+// waitAnnounced waits until the branch has the service, and its routers have it directly from lb1 rather than through the branch.
 func (b *bank) waitAnnounced(svc *bankService) {
 	b.t.Helper()
 	for _, vip := range svc.vips() {
-		for _, w := range bankWays(svc.via) {
+		for _, w := range bankUplinks(svc.via) {
 			b.fromHost(b.Node(w.router), vip)
 		}
 		b.WaitFor(vip+" at branch by both ways", bankRise, func() bool { return len(b.branch.Kernel(vip)) == 2 })
 	}
 }
 
-// balancer is the load balancer's configuration.
+// balancer returns the load balancer's configuration.
 func (b *bank) balancer() string {
 	var out strings.Builder
 	out.WriteString(`global
@@ -163,8 +159,7 @@ frontend bank
 	return out.String()
 }
 
-// config is rhid's configuration: the shipped one's routers with other
-// services, checks that are quick and a short linger.
+// config returns rhid's configuration: the shipped routers with other services, fast health checks and a short linger.
 func (b *bank) config() string {
 	b.t.Helper()
 	head, _, ok := strings.Cut(b.shipped(), "checks:\n")
@@ -187,7 +182,7 @@ func (b *bank) config() string {
 	return out.String()
 }
 
-// isDelete matches the end of a route at a router.
+// isDelete matches the deletion of a route at a router.
 func isDelete(e lab.FIBEvent) bool { return e.Kind == lab.FIBDelete }
 
 // isLocalGone matches the VIP ceasing to be local on the host.
@@ -195,12 +190,12 @@ func isLocalGone(e lab.FIBEvent) bool {
 	return e.Kind == lab.FIBDelete && e.Hops[0].Table == unix.RT_TABLE_LOCAL && e.Hops[0].Type == unix.RTN_LOCAL
 }
 
-// withdraws matches the packet with which lb1 withdraws a VIP on a way.
-func (w way) withdraws(vip string) func(lab.Event) bool {
+// withdraws matches the packet in which lb1 withdraws a VIP on this uplink.
+func (w uplink) withdraws(vip string) func(lab.Event) bool {
 	return func(e lab.Event) bool { return e.Sent && e.Iface == w.iface && e.Kind == w.kind && e.Withdraws(vip) }
 }
 
-// spread are figures of one kind.
+// spread is a set of samples of one measurement.
 type spread []time.Duration
 
 func (s spread) String() string {
@@ -212,11 +207,10 @@ func (s spread) String() string {
 		ms(sorted[0]), ms(sorted.percentile(50)), ms(sorted.percentile(99)), ms(sorted[len(sorted)-1]), len(sorted))
 }
 
-// percentile is the least of the figures, which are sorted, that so many in a
-// hundred do not exceed.
+// percentile returns the nearest-rank percentile p of the sorted samples.
 func (s spread) percentile(p int) time.Duration { return s[(len(s)*p+99)/100-1] }
 
-// earliest and latest leave out the zero time.
+// earliest and latest ignore the zero time.
 func earliest(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b

@@ -59,7 +59,7 @@ func watchKernel(t *testing.T, n *lab.Node) *siteKernel {
 		t.Fatalf("%s: opening netlink: %v", n.Name, err)
 	}
 	done := make(chan struct{})
-	t.Cleanup(func() { // before the lab goes: what its end changes is nobody's business
+	t.Cleanup(func() { // stop before the lab's teardown causes changes
 		close(done)
 		k.nl.Close()
 		if err := ns.Close(); err != nil {
@@ -136,8 +136,7 @@ func (k *siteKernel) where(match func(siteChange) bool) []siteChange {
 	return slices.DeleteFunc(slices.Clone(k.changes), func(c siteChange) bool { return !match(c) })
 }
 
-// gone waits until the watch has told of the end of an address of the node and of
-// its local route, and returns the first.
+// gone waits until an address and its local route have been deleted, and returns the first of those changes.
 func (k *siteKernel) gone(s *siteLab, prefix string) siteChange {
 	k.t.Helper()
 	var address []siteChange
@@ -157,8 +156,7 @@ func (k *siteKernel) reset() {
 	k.changes = nil
 }
 
-// addresses returns how often a prefix is an address of the node, on all of
-// its interfaces.
+// addresses counts the node's interfaces that have a prefix as an address.
 func (k *siteKernel) addresses(prefix string) int {
 	k.t.Helper()
 	var all []netlink.Addr
@@ -166,7 +164,7 @@ func (k *siteKernel) addresses(prefix string) int {
 	for {
 		all, err = k.nl.AddrList(nil, netlink.FAMILY_ALL)
 		if !errors.Is(err, netlink.ErrDumpInterrupted) {
-			break // else something changed meanwhile: read again
+			break // otherwise the dump was interrupted: retry
 		}
 	}
 	if err != nil {
@@ -181,14 +179,14 @@ func (k *siteKernel) addresses(prefix string) int {
 	return n
 }
 
-// siteForm is in which objects a VIP stands in the kernel.
+// siteForm counts the kernel objects of a VIP.
 type siteForm struct {
 	Addresses int // on all interfaces
 	Local     int // routes of type local in table local
 	Announced int // routes with rhid's protocol number in the main table
 }
 
-// The forms that rhid gives a VIP.
+// siteWhole returns the objects that rhid installs for a VIP.
 func siteWhole(prefix string) siteForm {
 	if prefix == siteATM || prefix == siteATM6 {
 		return siteForm{Addresses: 1, Local: 1}
@@ -196,7 +194,7 @@ func siteWhole(prefix string) siteForm {
 	return siteForm{Local: 1, Announced: 1}
 }
 
-// form reads the form of a VIP.
+// form reads the kernel objects of a VIP.
 func (s *siteLab) form(k *siteKernel, prefix string) siteForm {
 	s.t.Helper()
 	f := siteForm{Addresses: k.addresses(prefix)}
@@ -213,8 +211,7 @@ func (s *siteLab) form(k *siteKernel, prefix string) siteForm {
 	return f
 }
 
-// wholeAt waits until all the VIPs have the form that rhid gives them, and
-// returns when that was.
+// wholeAt waits until all the VIPs have their expected kernel objects, and returns the time.
 func (s *siteLab) wholeAt(k *siteKernel, limit time.Duration, vips ...string) time.Time {
 	s.t.Helper()
 	for _, v := range vips {

@@ -16,10 +16,10 @@ import (
 // closes the sessions at once, FRR needs some 60 ms.
 const killLimit = 500 * time.Millisecond
 
-// guardComm is what the kernel calls the process that guards the lease.
+// guardComm is the process name of the lease guard.
 const guardComm = "exe"
 
-// crash is the scenario under way.
+// crash is the state of the crash scenario.
 type crash struct {
 	*siteLab
 	rhid          *lab.Proc
@@ -28,9 +28,8 @@ type crash struct {
 	client, other *lab.Prober              // of the kernel backend's VIPs
 }
 
-// TestCrash kills rhid without a lease. Over BGP its VIPs are gone at once. What
-// it left in the kernel serves on, is adopted by the next life without a touch, or
-// removed by that when it is no longer wanted, or by `rhid cleanup`. With the
+// TestCrash kills rhid without a lease. Its BGP routes disappear immediately. Its kernel objects keep serving
+// until the next process adopts them unchanged or removes the undesired ones, or `rhid cleanup` runs. For the
 // lease, which is the default, see TestHostLossRemovesOSPFRoutes and TestLeaseIsAdopted.
 func TestCrash(t *testing.T) {
 	t.Parallel()
@@ -41,7 +40,7 @@ func TestCrash(t *testing.T) {
 		s.far[v] = s.branch.WatchFIB(v)
 	}
 	lab.Measure(t, s.goneAtOnce)
-	time.Sleep(1500 * time.Millisecond) // longer than any timer of a dead process would run
+	time.Sleep(1500 * time.Millisecond) // longer than any timer that the process could have left
 	for _, m := range append(s.moved("while rhid is dead"), s.adopted()...) {
 		t.Error(m)
 	}
@@ -49,14 +48,13 @@ func TestCrash(t *testing.T) {
 	s.unwantedRemoved()
 }
 
-// probe begins to connect from the client, no more often than a busy machine's
-// load balancer can accept.
+// probe starts client connections, at a rate that the load balancer can accept on a busy machine.
 func (s *crash) probe() {
 	s.client = s.siteLab.client.ProbeHTTP("10.255.0.20:9200", 20*time.Millisecond)
 	s.other = s.siteLab.client.ProbeHTTP("[fd00:255::20]:9200", 20*time.Millisecond)
 }
 
-// atRest waits until everything is announced and forgets how that came.
+// atRest waits until everything is announced, then resets the watches.
 func (s *crash) atRest() {
 	s.t.Helper()
 	s.settled()
@@ -71,8 +69,7 @@ func (s *crash) forget() {
 	}
 }
 
-// goneAtOnce kills rhid and looks at the BGP routers. It returns which limits
-// were missed.
+// goneAtOnce kills rhid, checks the BGP routers, and returns the missed limits.
 func (s *crash) goneAtOnce() (misses []string) {
 	s.t.Helper()
 	if !s.rhid.Running() {
@@ -108,8 +105,7 @@ func (s *crash) goneAtOnce() (misses []string) {
 	return misses
 }
 
-// moved is what changed of what rhid left in the kernel, on the host and at the
-// branch, and what clients noticed of it: nothing, if all is well.
+// moved lists any changes to rhid's leftovers on the host or at the branch, and any client failures.
 func (s *crash) moved(when string) (all []string) {
 	s.t.Helper()
 	bad := func(format string, args ...any) { all = append(all, when+": "+fmt.Sprintf(format, args...)) }
@@ -136,8 +132,8 @@ func (s *crash) moved(when string) (all []string) {
 	return all
 }
 
-// changes leaves out what a routing daemon took out and put in again unchanged
-// within one run of SPF, as FRR does for each external route when another one goes.
+// changes omits routes that a routing daemon deleted and re-added unchanged within one SPF run, as FRR does for
+// every external route when one is withdrawn.
 func changes(all []lab.FIBEvent) (out []lab.FIBEvent) {
 	for _, e := range all {
 		if n := len(out) - 1; n >= 0 && e.At.Sub(out[n].At) < time.Millisecond && out[n].Kind != e.Kind &&
@@ -150,7 +146,7 @@ func changes(all []lab.FIBEvent) (out []lab.FIBEvent) {
 	return out
 }
 
-// adopted starts rhid again over its own leftovers. It returns what moved.
+// adopted restarts rhid over its leftovers, and returns any changes.
 func (s *crash) adopted() (moved []string) {
 	s.t.Helper()
 	began := time.Now()
@@ -159,7 +155,7 @@ func (s *crash) adopted() (moved []string) {
 	ready := time.Since(began)
 	s.settled()
 	s.t.Logf("restart: ready after %v, all VIPs at branch after %v", ready.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
-	time.Sleep(1500 * time.Millisecond) // a full comparison with everything decided
+	time.Sleep(1500 * time.Millisecond) // allow for a full comparison after every service is decided
 	moved = s.moved("restart")
 	s.client.Stop()
 	s.other.Stop()
@@ -181,9 +177,8 @@ func (s *crash) adopted() (moved []string) {
 	return moved
 }
 
-// unwantedRemoved starts rhid over leftovers of a service that is no longer
-// configured and of one whose servers have died meanwhile. Both go, and not
-// before everything is decided.
+// unwantedRemoved starts rhid over the leftovers of a service that is no longer configured, and of one whose
+// servers have failed meanwhile. Both are removed, but only after every service is decided.
 func (s *crash) unwantedRemoved() {
 	s.t.Helper()
 	s.rhid = s.lb.StartRhid(siteConfig)
@@ -223,7 +218,7 @@ func (s *siteLab) unleased() string {
 	return text
 }
 
-// cleanedUp kills rhid and removes by hand what it left.
+// cleanedUp kills rhid and removes its leftovers with rhid cleanup.
 func (s *crash) cleanedUp() {
 	s.t.Helper()
 	const others = "ip -o addr; ip -4 route show table all; ip -6 route show table all"

@@ -16,8 +16,8 @@ import (
 
 const twoRoutersAcceptTimeout = time.Second
 
-// twoRouters is two hosts that each peer with two FRR routers. Without BMP and path probes,
-// only the routes that come back tell whether a route was accepted.
+// twoRouters is two hosts that each peer with two FRR routers. Without BMP and path probes, only the routes
+// advertised back show whether a route was accepted.
 type twoRouters struct {
 	*lab.Lab
 	t *testing.T
@@ -50,7 +50,7 @@ nodes:
 	}
 	for router, other := range map[string]string{"r1": "10.3.0.2", "r2": "10.3.0.1"} {
 		text := l.Node("lb1").Rhid("config", "router", siteConfig, "--router", router, "--router-wide")
-		takesText(t, l.Node(router), nil, text+strings.ReplaceAll(`router bgp 65000
+		loadFRRText(t, l.Node(router), nil, text+strings.ReplaceAll(`router bgp 65000
  neighbor @ remote-as 65000
  neighbor @ timers connect 1
  address-family ipv4 unicast
@@ -74,7 +74,7 @@ func (l *twoRouters) awaitRoutes(router, via string) {
 
 func (l *twoRouters) configure(router string, lines ...string) {
 	l.t.Helper()
-	takesText(l.t, l.Node(router), nil, "router bgp 65000\n"+strings.Join(lines, "\n")+"\n")
+	loadFRRText(l.t, l.Node(router), nil, "router bgp 65000\n"+strings.Join(lines, "\n")+"\n")
 }
 
 // refusals reads the routes' states, because the alarm is raised only after a delay.

@@ -26,8 +26,8 @@ services:
 `
 )
 
-// TestVIPFateSharing has VIPs of one service die one by one and family by family, on real
-// routers; and a block of VIPs that clients reach at each of its addresses.
+// TestVIPFateSharing fails a service's VIPs individually and by family, on real routers. It also checks that every
+// address of a VIP block is reachable.
 func TestVIPFateSharing(t *testing.T) {
 	t.Parallel()
 	s := startBGPSite(t)
@@ -53,7 +53,7 @@ func TestVIPFateSharing(t *testing.T) {
 		srv.Stop()
 		s.WaitFor(gone+" gone from tor-frr", siteUp, func() bool { return !at(gone) })
 		t.Logf("%s: %s left tor-frr after %v", what, gone, time.Since(began).Round(time.Millisecond))
-		time.Sleep(1200 * time.Millisecond) // a check takes 300 to 850 ms to turn
+		time.Sleep(1200 * time.Millisecond) // a health check takes 300 to 850 ms to change state
 		for _, vip := range stay {
 			if !at(vip) {
 				t.Errorf("%s: %s left, too", what, vip)
@@ -63,7 +63,7 @@ func TestVIPFateSharing(t *testing.T) {
 	dies("per-vip", one, fateOne, fateTwo, fateV4, fateV6, fateBlock)
 	dies("families apart", v6, fateV6, fateTwo, fateV4, fateBlock)
 	for _, addr := range []string{"10.255.0.128", "10.255.0.135", "10.255.0.143"} {
-		s.torFRR.Must("ping", "-c1", "-w20", addr) // as many as it takes
+		s.torFRR.Must("ping", "-c1", "-w20", addr) // retries until the deadline
 	}
 	dies("the block", v4, fateBlock, fateTwo)
 }

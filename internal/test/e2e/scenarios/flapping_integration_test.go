@@ -14,13 +14,13 @@ import (
 
 const (
 	flapToggle  = 300 * time.Millisecond
-	flapSpacing = 5100 * time.Millisecond // kernel.spacing, as the shipped configuration has BIRD
-	flapArrival = 1100 * time.Millisecond // that a withdraw keeps
+	flapSpacing = 5100 * time.Millisecond // kernel.spacing when BIRD is in use, as in the shipped configuration
+	flapArrival = 1100 * time.Millisecond // minimum spacing before a withdrawal
 	flapBird    = 6 * time.Second         // MinLSInterval and tick of lb1's BIRD
-	flapSlack   = 1500 * time.Millisecond // of checks, and of routers
+	flapSlack   = 1500 * time.Millisecond // for health checks and routers
 )
 
-// flapTime is how long to toggle, and how long to listen to what is at rest.
+// flapTime returns how long to flap, and how long to observe the stable state.
 func flapTime() (toggle, rest time.Duration) {
 	if os.Getenv("RHID_FULL") != "" {
 		return 10 * time.Minute, 10 * time.Minute
@@ -28,10 +28,9 @@ func flapTime() (toggle, rest time.Duration) {
 	return 13 * time.Second, 8 * time.Second
 }
 
-// TestFlappingServiceConverges has a service die and live again every 300 ms, for ten minutes
-// with RHID_FULL: what leaves the host is bounded by kernel.spacing over OSPF, and
-// by what the checks can see over BGP. Once the service is stable, its routes are
-// back in time. What does not change sends nothing.
+// TestFlappingServiceConverges toggles a service every 300 ms, for ten minutes with RHID_FULL. The host's updates
+// are limited by kernel.spacing for OSPF, and by the health checks for BGP. Once the service is stable, its routes
+// return in time and no more updates are sent.
 func TestFlappingServiceConverges(t *testing.T) {
 	t.Parallel()
 	s := &lostWithdrawLab{
@@ -51,17 +50,16 @@ func TestFlappingServiceConverges(t *testing.T) {
 		t.Logf("toggled %d times in %v", toggles, time.Since(began).Round(time.Millisecond))
 		misses := s.backInTime(stable)
 		misses = append(misses, s.bounded(toggles, time.Since(began))...)
-		time.Sleep(time.Until(stable.Add(flapSpacing + flapBird + flapSlack))) // for what BIRD still has to say
+		time.Sleep(time.Until(stable.Add(flapSpacing + flapBird + flapSlack))) // wait for BIRD's delayed LSAs
 		return misses
 	})
-	// A check that one missed probe turns is no state that does not change.
+	// Use a health check that a single lost result cannot flip.
 	s.configure(calm)
 	s.lb.Rhid("reload")
 	s.silent()
 }
 
-// toggle lets both services die and live, and leaves them alive. It says how often
-// and since when.
+// toggle fails and restores both services repeatedly, ending healthy. It returns the count and the time of the last recovery.
 func (s *lostWithdrawLab) toggle() (toggles int, stable time.Time) {
 	s.t.Helper()
 	ticker := time.NewTicker(flapToggle)
@@ -87,7 +85,7 @@ func (s *lostWithdrawLab) backInTime(stable time.Time) (late []string) {
 	s.t.Helper()
 	for _, svc := range s.services {
 		for _, vip := range svc.vips() {
-			for _, w := range bankWays(svc.via) {
+			for _, w := range bankUplinks(svc.via) {
 				s.WaitFor(vip+" at "+w.router+" from lb1", siteUp, func() bool {
 					rs := s.Node(w.router).Kernel(vip)
 					return len(rs) == 1 && rs[0].Dev == "eth1"
@@ -110,15 +108,14 @@ func (s *lostWithdrawLab) backInTime(stable time.Time) (late []string) {
 	return late
 }
 
-// bounded counts what left the host, and returns what is too much. Each
-// announcement is followed by one withdraw; two of a kind are at least the spacing
-// apart in OSPF.
+// bounded counts the host's updates and reports any excess. Announcements and withdrawals alternate; in OSPF, two
+// of the same kind are at least the spacing apart.
 func (s *lostWithdrawLab) bounded(toggles int, took time.Duration) (wrong []string) {
 	s.t.Helper()
 	for _, svc := range s.services {
 		for _, vip := range svc.vips() {
 			changes := len(s.watches["lb1"][vip].Events())
-			for _, w := range bankWays(svc.via) {
+			for _, w := range bankUplinks(svc.via) {
 				of := func(e lab.Event) bool {
 					return e.Sent && e.Iface == w.iface && e.Kind == w.kind && (e.Announces(vip) || e.Withdraws(vip))
 				}
@@ -143,9 +140,8 @@ func (s *lostWithdrawLab) bounded(toggles int, took time.Duration) (wrong []stri
 	return wrong
 }
 
-// fresh counts updates of what was announced before. One that says the same as
-// that before it is its retransmission: ospf6d acknowledges later than the second
-// after which lb1's repeats.
+// fresh counts the changes to an announced VIP. A repeated update is a retransmission: ospf6d acknowledges later
+// than lb1's 1 s retransmission interval.
 func fresh(events []lab.Event, vip string) (n int) {
 	last := "announced"
 	for _, e := range events {
@@ -157,7 +153,7 @@ func fresh(events []lab.Event, vip string) (n int) {
 	return n
 }
 
-// silent listens to a state that does not change.
+// silent checks that a stable state causes no updates.
 func (s *lostWithdrawLab) silent() {
 	s.t.Helper()
 	s.wire.Reset()

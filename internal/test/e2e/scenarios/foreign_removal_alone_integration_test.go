@@ -18,83 +18,83 @@ import (
 // repairLimit is how long a repair may take.
 const repairLimit = 2 * time.Second
 
-// removalProbe is the time between two connections to each VIP: no more of them than a
-// busy machine's load balancer can accept.
+// removalProbe is the interval between connections to each VIP, which the load balancer can sustain on a busy machine.
 const removalProbe = 50 * time.Millisecond
 
-// foreignRemoval is something that somebody else does to lb1.
+// foreignRemoval is an external change to lb1's kernel state.
 type foreignRemoval struct {
-	name  string
-	lines []string // commands
-	after []string // commands that put back what is not rhid's
-	hurts []string // VIPs that must be repaired
-	far   []string // VIPs whose route may leave the far routers meanwhile
-	stays []string // VIPs of hurts that the kernel itself puts back
-	deaf  bool     // clients have no answers meanwhile, for reasons of the network's own
-	once  bool     // rhid must not repair anything between two lines
+	name              string
+	lines             []string // commands
+	after             []string // commands that restore objects that rhid does not own
+	affected          []string // VIPs that must be repaired
+	far               []string // VIPs whose route may leave the far routers meanwhile
+	stays             []string // VIPs in affected that the kernel restores itself
+	interruptsClients bool     // the change itself interrupts client traffic
+	once              bool     // rhid must not repair anything between two commands
 }
 
-// spares are the VIPs that a removal must leave alone.
+// spares returns the VIPs that must be unaffected.
 func (r foreignRemoval) spares() []string {
-	return slices.DeleteFunc(siteVIPs(), func(v string) bool { return slices.Contains(r.hurts, v) })
+	return slices.DeleteFunc(siteVIPs(), func(v string) bool { return slices.Contains(r.affected, v) })
 }
 
 func foreignRemovals() []foreignRemoval {
 	four := []string{siteATM, siteCounter}
 	others := []string{"ip addr add 127.0.0.1/8 dev lo", "ip addr add 10.1.0.11/32 dev lo"}
 	return []foreignRemoval{
-		{name: "address deleted", lines: []string{"ip addr del " + siteATM + " dev lo"}, hurts: []string{siteATM}},
-		{name: "only the IPv6 address deleted", lines: []string{"ip addr del " + siteATM6 + " dev lo"}, hurts: []string{siteATM6}},
+		{name: "address deleted", lines: []string{"ip addr del " + siteATM + " dev lo"}, affected: []string{siteATM}},
+		{name: "only the IPv6 address deleted", lines: []string{"ip addr del " + siteATM6 + " dev lo"}, affected: []string{siteATM6}},
 		{name: "local route of the address deleted",
-			lines: []string{"ip route del local " + siteATM + " dev lo table local"}, hurts: []string{siteATM}},
+			lines: []string{"ip route del local " + siteATM + " dev lo table local"}, affected: []string{siteATM}},
 		{name: "IPv6 local route of the address deleted",
-			lines: []string{"ip -6 route del local " + siteATM6 + " dev lo table local"}, hurts: []string{siteATM6}},
-		{name: "AnyIP route deleted", lines: []string{"ip route del local " + siteCounter + " dev lo table local"}, hurts: []string{siteCounter}},
+			lines: []string{"ip -6 route del local " + siteATM6 + " dev lo table local"}, affected: []string{siteATM6}},
+		{name: "AnyIP route deleted", lines: []string{"ip route del local " + siteCounter + " dev lo table local"},
+			affected: []string{siteCounter}},
 		{name: "IPv6 AnyIP route deleted",
-			lines: []string{"ip -6 route del local " + siteCounter6 + " dev lo table local"}, hurts: []string{siteCounter6}},
+			lines: []string{"ip -6 route del local " + siteCounter6 + " dev lo table local"}, affected: []string{siteCounter6}},
 		{name: "announcement deleted", lines: []string{"ip route del " + siteCounter + " proto 151"},
-			hurts: []string{siteCounter}, far: []string{siteCounter}},
+			affected: []string{siteCounter}, far: []string{siteCounter}},
 		{name: "IPv6 announcement deleted", lines: []string{"ip -6 route del " + siteCounter6 + " proto 151"},
-			hurts: []string{siteCounter6}, far: []string{siteCounter6}},
-		{name: "route flush", lines: []string{"ip -4 route flush table all proto 151"}, hurts: []string{siteCounter}, far: []string{siteCounter}},
+			affected: []string{siteCounter6}, far: []string{siteCounter6}},
+		{name: "route flush", lines: []string{"ip -4 route flush table all proto 151"},
+			affected: []string{siteCounter}, far: []string{siteCounter}},
 		{name: "IPv6 route flush", lines: []string{"ip -6 route flush table all proto 151"},
-			hurts: []string{siteCounter6}, far: []string{siteCounter6}},
+			affected: []string{siteCounter6}, far: []string{siteCounter6}},
 		{
 			name:  "last other address of lo deleted",
 			lines: []string{"ip addr del 127.0.0.1/8 dev lo", "ip addr del 10.1.0.11/32 dev lo"}, after: others,
 		},
-		{ // the kernel then takes out every IPv4 route over lo, and tells nobody
+		{ // the kernel then silently deletes every IPv4 route via lo
 			name: "every IPv4 address of lo deleted, the VIP as the last",
 			lines: []string{"ip addr del 127.0.0.1/8 dev lo", "ip addr del 10.1.0.11/32 dev lo", "ip addr del " + siteATM + " dev lo",
 				"ip addr del " + siteLease + " dev lo"}, after: others,
-			hurts: four, far: four[1:], once: true,
+			affected: four, far: four[1:], once: true,
 		},
-		{ // the kernel takes the IPv4 routes out, and the guard the IPv6 ones if it comes before the renewal
+		{ // the kernel deletes the IPv4 routes; the guard deletes the IPv6 ones if it polls before the renewal
 			name: "the lease deleted", lines: []string{"ip addr del " + siteLease + " dev lo"},
-			hurts: []string{siteCounter, siteCounter6}, far: []string{siteCounter, siteCounter6}, stays: []string{siteCounter6},
+			affected: []string{siteCounter, siteCounter6}, far: []string{siteCounter, siteCounter6}, stays: []string{siteCounter6},
 		},
 		{name: "every IPv6 address of lo flushed", lines: []string{"ip -6 addr flush dev lo"},
-			after: []string{"ip addr add ::1/128 dev lo"}, hurts: []string{siteATM6}},
-		{name: "lo down and up", lines: []string{"ip link set lo down", "ip link set lo up"}, hurts: siteVIPs(),
+			after: []string{"ip addr add ::1/128 dev lo"}, affected: []string{siteATM6}},
+		{name: "lo down and up", lines: []string{"ip link set lo down", "ip link set lo up"}, affected: siteVIPs(),
 			far: []string{siteCounter, siteCounter6}, stays: []string{siteATM}},
 	}
 }
 
-// foreignRemovalLab is the scenario under way.
+// foreignRemovalLab is the state of the scenario.
 type foreignRemovalLab struct {
 	*siteLab
 	host   *siteKernel
 	wire   *lab.Capture // at tor-frr
 	far    map[string]*lab.FIBWatch
 	probes map[string]*lab.Prober
-	since  time.Time // of forget
+	since  time.Time // time of the last forget
 	rhid   *lab.Proc
-	misses []string // of the removal under way
+	misses []string // of the current removal
 }
 
-// TestDeletedRoutesAreRestored has somebody else take away what rhid put into the
-// kernel. All of it comes back in time, once, and without a touch of the VIPs
-// that were not concerned, on the host and at the routers behind it.
+// TestDeletedRoutesAreRestored removes rhid's kernel objects externally. Each is restored in time and exactly
+// once, without disturbing other VIPs on the host or at the routers.
 func TestDeletedRoutesAreRestored(t *testing.T) {
 	t.Parallel()
 	s := &foreignRemovalLab{siteLab: startSite(t, lab.Options{}), far: map[string]*lab.FIBWatch{}, probes: map[string]*lab.Prober{}}
@@ -115,7 +115,7 @@ func TestDeletedRoutesAreRestored(t *testing.T) {
 	for _, r := range foreignRemovals() {
 		lab.Measure(t, func() []string { return s.remove(r) })
 	}
-	lab.Measure(t, s.forgotten)
+	lab.Measure(t, s.lostInFRR)
 	s.calm(slices.Collect(maps.Values(s.far))...)
 	s.restartZebra()
 	for _, p := range s.probes {
@@ -123,8 +123,7 @@ func TestDeletedRoutesAreRestored(t *testing.T) {
 	}
 }
 
-// remove makes one removal and sees to it that it is repaired. It returns what
-// was not as it must be.
+// remove performs one removal, checks the repair, and returns the failed expectations.
 func (s *foreignRemovalLab) remove(r foreignRemoval) []string {
 	s.t.Helper()
 	s.forget()
@@ -139,13 +138,13 @@ func (s *foreignRemovalLab) remove(r foreignRemoval) []string {
 	if r.once {
 		s.rhid.Cont()
 	}
-	repaired := s.wholeAt(s.host, siteUp, r.hurts...)
+	repaired := s.wholeAt(s.host, siteUp, r.affected...)
 	began = s.removedAt(r, began)
 	hostTook := max(0, repaired.Sub(began))
 	if hostTook > repairLimit {
 		s.bad("%s: repaired on the host after %v, limit %v", r.name, hostTook, repairLimit)
 	}
-	farTook := time.Duration(0) // 0 where no route went
+	farTook := time.Duration(0) // 0 if no route was lost
 	for _, v := range r.far {
 		s.WaitFor(v+" at branch again", siteUp, func() bool { return len(s.branch.Kernel(v)) > 0 })
 		if at := s.lastThere(v); !at.IsZero() {
@@ -158,7 +157,7 @@ func (s *foreignRemovalLab) remove(r foreignRemoval) []string {
 	for _, line := range r.after {
 		s.lb.Must("sh", "-c", line)
 	}
-	time.Sleep(1200 * time.Millisecond) // a full comparison of rhid's: nothing more may come of it
+	time.Sleep(1200 * time.Millisecond) // rhid's next full comparison must change nothing
 	s.t.Logf("%-58s host %9s, branch %9s, longest outages %s", r.name, ms(hostTook), ms(farTook), s.outages())
 	s.check(r)
 	return s.misses
@@ -168,12 +167,11 @@ func (s *foreignRemovalLab) bad(format string, args ...any) {
 	s.misses = append(s.misses, fmt.Sprintf(format, args...))
 }
 
-// removedAt is when the kernel told of the first loss, or else when the last
-// command began: it is silent about some.
+// removedAt returns the time of the first deletion event, or began if there was none: the kernel does not report every deletion.
 func (s *foreignRemovalLab) removedAt(r foreignRemoval, began time.Time) time.Time {
 	s.t.Helper()
 	lost := s.host.where(func(c siteChange) bool {
-		return c.Gone && c.At.After(began) && slices.Contains(r.hurts, c.Prefix.String())
+		return c.Gone && c.At.After(began) && slices.Contains(r.affected, c.Prefix.String())
 	})
 	if len(lost) > 0 {
 		return lost[0].At
@@ -181,7 +179,7 @@ func (s *foreignRemovalLab) removedAt(r foreignRemoval, began time.Time) time.Ti
 	return began
 }
 
-// check looks for what must not have happened.
+// check verifies that the removal had no side effects.
 func (s *foreignRemovalLab) check(r foreignRemoval) {
 	s.t.Helper()
 	for _, v := range siteVIPs() {
@@ -189,7 +187,7 @@ func (s *foreignRemovalLab) check(r foreignRemoval) {
 			s.bad("%s: %s stands in the kernel as %+v, want %+v", r.name, v, got, siteWhole(v))
 		}
 	}
-	for _, v := range r.hurts {
+	for _, v := range r.affected {
 		if slices.Contains(r.stays, v) {
 			continue
 		}
@@ -201,7 +199,7 @@ func (s *foreignRemovalLab) check(r foreignRemoval) {
 		if got := s.host.of(v); len(got) > 0 {
 			s.bad("%s: %s was touched: %v", r.name, v, got)
 		}
-		if failed := s.failures(v); len(failed) > 0 && !r.deaf {
+		if failed := s.failures(v); len(failed) > 0 && !r.interruptsClients {
 			s.bad("%s: %d connections to %s failed, the first: %+v", r.name, len(failed), v, failed[0])
 		}
 	}
@@ -218,7 +216,7 @@ func (s *foreignRemovalLab) check(r foreignRemoval) {
 	}
 }
 
-// forget waits until the network is at rest and forgets what happened so far.
+// forget waits until the network has converged, then resets the recorded events.
 func (s *foreignRemovalLab) forget() {
 	s.t.Helper()
 	s.settled()
@@ -231,8 +229,7 @@ func (s *foreignRemovalLab) forget() {
 	}
 }
 
-// lastThere is when a route last came to the branch router, zero if it never
-// went.
+// lastThere returns when a route last returned to the branch router, or zero if it never left.
 func (s *foreignRemovalLab) lastThere(vip string) time.Time {
 	s.t.Helper()
 	var at time.Time
@@ -247,14 +244,14 @@ func (s *foreignRemovalLab) lastThere(vip string) time.Time {
 	return at
 }
 
-// failures are the attempts to reach a VIP that began since forget and failed.
+// failures returns the failed connections to a VIP since forget.
 func (s *foreignRemovalLab) failures(vip string) []lab.Attempt {
 	return slices.DeleteFunc(s.probes[vip].Attempts(), func(a lab.Attempt) bool {
 		return a.Error == "" || a.Start.Before(s.since)
 	})
 }
 
-// outages are the longest times without an answer, for the figures.
+// outages formats the longest outages for the report.
 func (s *foreignRemovalLab) outages() string {
 	out := ""
 	for _, v := range siteVIPs() {
@@ -263,31 +260,30 @@ func (s *foreignRemovalLab) outages() string {
 	return out
 }
 
-// healLimit is how soon a route that FRR has forgotten is at the far router
-// again: rhid looks once a second, gives FRR half a second of its own, and adds it anew.
+// healLimit is how soon a route that FRR lost must be back at the far router: rhid polls once a second, gives FRR
+// another half second, and reinstalls it.
 const healLimit = 3 * time.Second
 
-// forgotten has FRR lose routes that stand in the kernel: somebody adds one with
-// the same destination and metric and takes it out again, and FRR takes that for
-// the only one. rhid sees it in FRR's database, says so, and heals it. It returns
-// what was not as it must be.
-func (s *foreignRemovalLab) forgotten() []string {
+// lostInFRR makes FRR lose routes that are still in the kernel, by adding and deleting a route with the same
+// destination and metric. rhid must notice that in FRR's database, report it and repair it. It returns the failed
+// expectations.
+func (s *foreignRemovalLab) lostInFRR() []string {
 	s.t.Helper()
-	s.calm(slices.Collect(maps.Values(s.far))...) // FRR sends one LSA anew 5 s after the last (MinLSInterval, RFC 2328)
+	s.calm(slices.Collect(maps.Values(s.far))...) // FRR re-originates an LSA only 5 s after the last (MinLSInterval, RFC 2328)
 	s.forget()
 	s.WaitFor("an end of what is told of the removals before", siteUp, func() bool {
 		return !slices.ContainsFunc(s.status().Services, func(of control.Service) bool {
 			return slices.ContainsFunc(of.VIPs, func(v announce.VIPStatus) bool { return !v.Routes["kernel"].Differs.IsZero() })
 		})
 	})
-	last := s.lastEvent() // BIRD may lose the routes to the appended ones
+	last := s.lastEvent() // BIRD may lose its routes to the appended ones
 	for _, line := range []string{
 		"ip route append " + siteCounter + " dev lo metric 10 proto static",
 		"ip -6 route append " + siteCounter6 + " via fd00:9:1::99 dev eth5 metric 10 proto static",
 	} {
 		s.lb.Must("sh", "-c", line)
 	}
-	time.Sleep(200 * time.Millisecond) // for FRR to have seen it
+	time.Sleep(200 * time.Millisecond) // let FRR see the change
 	began := time.Now()
 	s.lb.Must("ip", "route", "del", siteCounter, "dev", "lo", "metric", "10", "proto", "static")
 	s.lb.Must("ip", "-6", "route", "del", siteCounter6, "via", "fd00:9:1::99", "dev", "eth5", "metric", "10", "proto", "static")
@@ -316,7 +312,7 @@ func (s *foreignRemovalLab) forgotten() []string {
 	return s.misses
 }
 
-// lostByFRR says whether status tells that FRR does not have a route.
+// lostByFRR reports whether the status shows a route as missing from FRR.
 func (s *foreignRemovalLab) lostByFRR(vip string) bool {
 	s.t.Helper()
 	for _, svc := range s.status().Services {
@@ -332,8 +328,8 @@ func (s *foreignRemovalLab) lostByFRR(vip string) bool {
 	return false
 }
 
-// restartZebra restarts lb1's zebra. Nobody touches what rhid put into the
-// kernel, the routers behind keep it, and FRR takes up the next change of it.
+// restartZebra restarts lb1's zebra. rhid's kernel objects stay untouched, the routers keep their routes, and FRR
+// handles the next change.
 func (s *foreignRemovalLab) restartZebra() {
 	s.t.Helper()
 	s.forget()
@@ -348,12 +344,12 @@ func (s *foreignRemovalLab) restartZebra() {
 		return err == nil && strings.Contains(out, `Known via "kernel"`)
 	})
 	s.WaitFor("ospfd on lb1 being zebra's client again", siteUp, func() bool { // FRR tries every 10 s
-		time.Sleep(200 * time.Millisecond) // vtysh without a pause would be load of its own
+		time.Sleep(200 * time.Millisecond) // polling vtysh without a pause would add load
 		return strings.Contains(s.lb.Must("vtysh", "-c", "show zebra client summary"), "ospf ")
 	})
 	s.t.Logf("zebra restarted: it has the kernel's routes after %v, ospfd's after %v",
 		read.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
-	s.check(foreignRemoval{name: "zebra restarted", deaf: true}) // the ways back to the client are FRR's
+	s.check(foreignRemoval{name: "zebra restarted", interruptsClients: true}) // the return routes to the client come from FRR
 	for _, m := range s.misses {
 		s.t.Error(m)
 	}
@@ -362,7 +358,7 @@ func (s *foreignRemovalLab) restartZebra() {
 	})
 	again := foreignRemoval{
 		name: "announcement deleted after zebra's restart", lines: []string{"ip route del " + siteCounter + " proto 151"},
-		hurts: []string{siteCounter}, far: []string{siteCounter},
+		affected: []string{siteCounter}, far: []string{siteCounter},
 	}
 	lab.Measure(s.t, func() []string { return s.remove(again) })
 }

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// TestForeignRoutesRaiseAlarms has tor-frr carry what should not be there: the VIP from somebody
-// else, and a network that contains it. rhid says so, in its status and its
-// events, and says when it is over. Nothing that rhid does depends on it.
+// TestForeignRoutesRaiseAlarms gives tor-frr a foreign route for the VIP, and one for a network that contains it.
+// rhid raises and clears alarms in its status and events, but does not act on them.
 func TestForeignRoutesRaiseAlarms(t *testing.T) {
 	t.Parallel()
 	s := startBGPSite(t)
@@ -30,7 +29,7 @@ func TestForeignRoutesRaiseAlarms(t *testing.T) {
 	const covering = "10.255.0.0/24"
 	const cover = "router tor-frr (10.1.1.2) has 10.255.0.0/24 from AS 65001 (path 65001), which contains 10.255.0.10/32: " +
 		"where the VIP is withdrawn, traffic follows it"
-	// The router lets rhid see VIPs only; to be warned of this, let it see what contains them.
+	// The router advertises only VIPs to rhid, so permit their supernets too.
 	g.frr("ip prefix-list VIPS seq 5 permit 10.255.0.0/24 le 32", "ip route 10.255.0.0/24 blackhole",
 		"router bgp 65001", "address-family ipv4 unicast", "network 10.255.0.0/24")
 	g.alarm("vip-covered", covering, cover)
@@ -51,7 +50,7 @@ func (g *guards) frr(lines ...string) {
 	g.torFRR.Must(args...)
 }
 
-// found are the alarms of the guards.
+// found returns the guards' alarms.
 func (g *guards) found() (out []string) {
 	g.t.Helper()
 	for _, a := range g.status().Alarms {
@@ -86,7 +85,7 @@ func (g *guards) alarm(code, prefix, detail string) {
 	g.t.Logf("%s %s: said %v after it was configured: %s", code, prefix, took.Round(time.Millisecond), detail)
 }
 
-// gone waits until the alarm is over.
+// gone waits until the alarm has cleared.
 func (g *guards) gone(prefix string) {
 	g.t.Helper()
 	g.WaitFor("the end of the alarm of "+prefix, siteUp, func() bool { return len(g.found()) == 0 })

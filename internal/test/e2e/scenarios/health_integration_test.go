@@ -49,7 +49,7 @@ services:
 const healthRate = `  - {name: rate, vips: [10.255.0.32/32], servers: {addresses: ["10.9.1.1:9312"]}, check: hundred}
 `
 
-// healthLab is a load balancer with services of its own and one real router.
+// healthLab is a load balancer with test-specific services and one real router.
 type healthLab struct {
 	*siteLab
 	watches map[string]*lab.FIBWatch // at the router, by VIP
@@ -66,7 +66,7 @@ func startHealth(t *testing.T) *healthLab {
 
 func healthVIP(n int) string { return fmt.Sprintf("10.255.0.%d/32", n) }
 
-// watch begins to watch a VIP at the router.
+// watch starts watching a VIP at the router.
 func (h *healthLab) watch(n int) { h.watches[healthVIP(n)] = h.torFRR.WatchFIB(healthVIP(n)) }
 
 // comes, comesAfter and goes wait for the router's next change of a VIP.
@@ -86,7 +86,7 @@ func (h *healthLab) goes(n int) time.Time {
 	return h.watches[healthVIP(n)].Wait("the end of the route of "+healthVIP(n), siteUp, isDelete).At
 }
 
-// still fails the test when anything happens to a VIP for a while.
+// still fails the test if a VIP's route changes during d.
 func (h *healthLab) still(n int, d time.Duration, when string) {
 	h.t.Helper()
 	time.Sleep(d)
@@ -95,18 +95,18 @@ func (h *healthLab) still(n int, d time.Duration, when string) {
 	}
 }
 
-// there waits until a VIP is at the router, and forgets how it came.
+// there waits until the router has a VIP, then resets its watch.
 func (h *healthLab) there(n int) {
 	h.t.Helper()
 	h.WaitFor("the route of "+healthVIP(n), siteUp, func() bool { return len(h.torFRR.Kernel(healthVIP(n))) == 1 })
-	time.Sleep(100 * time.Millisecond) // until this process has been told, too
+	time.Sleep(100 * time.Millisecond) // until the event has reached this process too
 	h.forget(n)
 }
 
 func (h *healthLab) forget(n int) { h.watches[healthVIP(n)].Reset() }
 
-// pattern is an HTTP server that answers as it is told: . is 200, x is 500;
-// and over and over again with what it was told to repeat.
+// pattern is an HTTP server with scripted responses: . is 200 and x is 500. After the queue, it cycles through the
+// repeating part.
 type pattern struct {
 	mu     sync.Mutex
 	queue  string
@@ -137,7 +137,7 @@ func (p *pattern) answer(queue, repeat string) {
 	p.queue, p.repeat, p.asked = queue, repeat, nil
 }
 
-// done waits until the queue is used up and the answer taken in.
+// done waits until the queue is empty and the last response has been processed.
 func (p *pattern) done() {
 	for {
 		p.mu.Lock()
@@ -151,7 +151,7 @@ func (p *pattern) done() {
 	}
 }
 
-// count is how many were asked for until a time.
+// count returns the number of requests before a time.
 func (p *pattern) count(until time.Time) (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -173,13 +173,12 @@ func (h *healthLab) servePattern(addr string) *pattern {
 	p := new(pattern)
 	srv := &http.Server{Handler: p, ReadHeaderTimeout: time.Second}
 	go srv.Serve(lis)                       //nolint:errcheck // it ends with the test
-	h.t.Cleanup(func() { _ = srv.Close() }) // its connections are gone with the namespace
+	h.t.Cleanup(func() { _ = srv.Close() }) // its connections end with the namespace
 	return p
 }
 
-// TestHealthRules: the seed rules, evidence, a pool with watermarks and checks
-// of the host itself, against real servers, with a real router that says when
-// routes change.
+// TestHealthRules tests rate and window rules, reported evidence, pool watermarks and checks of the host itself
+// against real servers. A real router shows when routes change.
 func TestHealthRules(t *testing.T) {
 	t.Parallel()
 	h := startHealth(t)
@@ -190,7 +189,7 @@ func TestHealthRules(t *testing.T) {
 	}
 	h.srv1.Serve("10.9.1.1:9303")
 	own := h.lb.Serve("10.1.0.11:9334")
-	// The next holder of the VIP answers wherever it is not local.
+	// Simulate a standby, which answers for the VIP whenever it is not local here.
 	h.lb.Must("ip", "route", "add", "10.255.0.35/32", "via", "10.9.1.1")
 	h.srv1.Must("ip", "addr", "add", "10.255.0.35/32", "dev", "lo")
 	h.srv1.Serve("10.255.0.35:9335")
@@ -211,8 +210,7 @@ func TestHealthRules(t *testing.T) {
 	})
 }
 
-// rate: with 87.5 % the route comes, because fewer than 60 results are too few
-// to judge, and goes with the 60th.
+// rate: at 87.5 % success the route is announced while there are fewer than 60 results, and withdrawn at the 60th.
 func (h *healthLab) rate(t *testing.T, p *pattern) {
 	for _, n := range []int{30, 31, 33, 34, 35} {
 		h.there(n)
@@ -225,7 +223,7 @@ func (h *healthLab) rate(t *testing.T, p *pattern) {
 	e := h.waitEvent(last, "check", "down", siteUp)
 	t.Logf("withdrawn %s after it was announced: %s", down.Sub(up).Round(10*time.Millisecond), e.Detail)
 	var good, n int
-	// A failure is the eighth of each eight.
+	// Every eighth result is a failure.
 	if _, err := fmt.Sscanf(e.Detail, "%d of the last %d results", &good, &n); err != nil || n < 60 || n > 75 {
 		t.Errorf("withdrawn at probe %d (%v), want soon after the 60th", n, err)
 	}
@@ -240,9 +238,8 @@ func (h *healthLab) rate(t *testing.T, p *pattern) {
 	}
 }
 
-// window: two failures of five change nothing, three do, though no two of them
-// are in a row; five good ones bring it back. How many probes rhid needed is told
-// by its own word, since the router and this process take their time.
+// window: two failures out of five change nothing, three withdraw the route even if not consecutive, and five
+// successes restore it. The count is taken from rhid's event, because the router and this process lag.
 func (h *healthLab) window(t *testing.T, p *pattern) {
 	judged := func(since uint64, what string) int { return p.count(h.waitEvent(since, "check", what, siteUp).Time) }
 	lab.Measure(t, func() (misses []string) {
@@ -273,8 +270,7 @@ func (h *healthLab) window(t *testing.T, p *pattern) {
 	})
 }
 
-// evidence: ten bad reports are too few, twenty more pull the service down,
-// and once they are old it comes back.
+// evidence: ten failure reports are too few, twenty more take the service down, and it recovers when they expire.
 func (h *healthLab) evidence(t *testing.T) {
 	lab.Measure(t, func() []string {
 		h.there(33)
@@ -293,8 +289,8 @@ func (h *healthLab) evidence(t *testing.T) {
 	})
 }
 
-// pool: of four servers one, three and four die and return. Below two the
-// route goes, with three it comes, and nothing else touches it.
+// pool fails and restores one, three and four of four servers. The route is withdrawn below two, announced at
+// three, and otherwise unchanged.
 func (h *healthLab) pool(t *testing.T, servers []*lab.Server) {
 	const n = 30
 	step := func(up int, what string, change func(), wait func(int) time.Time) {
@@ -326,7 +322,7 @@ func (h *healthLab) pool(t *testing.T, servers []*lab.Server) {
 	step(4, "2 up: the others return, the route comes", func() { servers[2].Resume(); servers[3].Resume() }, h.comes)
 }
 
-// serversUp is how many servers of a service rhid takes for up.
+// serversUp returns how many of a service's servers rhid considers up.
 func (h *healthLab) serversUp(service string) (n int) {
 	h.t.Helper()
 	var e control.Explanation
@@ -341,8 +337,7 @@ func (h *healthLab) serversUp(service string) (n int) {
 	return n
 }
 
-// local: the service on the host dies, which is seen here although the next
-// holder answers for the VIP; and so is its return.
+// local: the failure and recovery of the service on this host are detected although a standby answers for the VIP.
 func (h *healthLab) local(t *testing.T, n int, server *lab.Server) {
 	h.forget(n)
 	began := time.Now()
@@ -350,7 +345,7 @@ func (h *healthLab) local(t *testing.T, n int, server *lab.Server) {
 	down := h.goes(n)
 	time.Sleep(100 * time.Millisecond)
 	h.forget(n)
-	h.still(n, time.Second, "the service is dead here") // vip.linger is long over
+	h.still(n, time.Second, "the service is dead here") // vip.linger has long expired
 	again := time.Now()
 	server.Resume()
 	back := h.comes(n)

@@ -19,13 +19,11 @@ const (
 	// bfdGoal is how soon the router's kernel must have dropped the routes of a
 	// silent host, with BFD at 100 ms × 3.
 	bfdGoal = 400 * time.Millisecond
-	// bfdQuick are the timers of the goals. Where nothing is measured, bfdCalm
-	// are those that a machine which stands still does not run out of.
+	// bfdQuick is the interval for measurements. Other tests use bfdCalm, which outlasts a machine stall.
 	bfdQuick, bfdCalm = 100 * time.Millisecond, 600 * time.Millisecond
 )
 
-// bfdDeath is a way for a host to be lost. do says since when it is, for each of
-// the routers.
+// bfdDeath is one kind of host failure. do returns its start time for each router.
 type bfdDeath struct {
 	name  string
 	limit time.Duration
@@ -45,8 +43,7 @@ func bfdDeaths() []bfdDeath {
 		{"kill -9", bfdGoal, once(func(s *bfdSite) { s.rhid.Signal(syscall.SIGKILL) }), func(*bfdSite) {}},
 		{"SIGSTOP", bfdGoal, once(func(s *bfdSite) { s.rhid.Stop() }), func(*bfdSite) {}},
 		{"host cut off, silently", bfdGoal, func(s *bfdSite) (time.Time, time.Time) {
-			// The router is the second end of each link to become deaf, and is when
-			// the command ends, which may take a while to begin.
+			// The router's end of each link is blocked last, so the failure begins when the command returns.
 			s.Blackhole("lb1:eth1")
 			frr := time.Now()
 			s.Blackhole("lb1:eth2")
@@ -65,9 +62,8 @@ type bfdSite struct {
 	watches map[string]*lab.FIBWatch // by router and VIP
 }
 
-// TestBFDDetectsHostLoss loses the host in each way that routers cannot see from the TCP
-// session, or not at once, and measures until their kernels have dropped its
-// routes: FRR and BIRD, IPv4 and IPv6, BFD at 100 ms × 3. RHID_RUNS repeats it.
+// TestBFDDetectsHostLoss fails the host in each way that TCP does not reveal promptly, and measures the time until
+// the routers' kernels drop its routes: FRR and BIRD, IPv4 and IPv6, BFD at 100 ms × 3. RHID_RUNS repeats it.
 func TestBFDDetectsHostLoss(t *testing.T) {
 	s := &bfdSite{siteLab: startBGPSite(t), watches: map[string]*lab.FIBWatch{}}
 	s.routersSpeakBFD()
@@ -90,7 +86,7 @@ func TestBFDDetectsHostLoss(t *testing.T) {
 	}
 }
 
-// late are the routers and VIPs whose median is beyond the limit.
+// late returns the routers and VIPs whose median exceeds the limit.
 func (d bfdDeath) late(took map[string]spread) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(took)), func(what string) bool {
 		figures := slices.Sorted(slices.Values(took[what]))
@@ -124,21 +120,20 @@ func (s *bfdSite) routersSpeakBFD() {
 // start starts rhid with BFD and waits until it is announced and BFD is up.
 func (s *bfdSite) start(interval time.Duration) {
 	s.t.Helper()
-	text := "stop: {drain_time: 500ms}\nvip: {linger: 300ms}\n" + s.speaking(interval)
+	text := "stop: {drain_time: 500ms}\nvip: {linger: 300ms}\n" + s.configWithBFD(interval)
 	s.rhid = s.run(text)
 	s.overBGP()
 	s.bfdUp("BFD with every router", interval)
-	time.Sleep(500 * time.Millisecond) // BIRD takes an answer to a poll into account at its next packet
+	time.Sleep(500 * time.Millisecond) // BIRD applies a completed poll sequence at its next packet
 }
 
-// speaking is the shipped configuration with BFD, without the lease: its guard
-// would outlive a killed rhid.
-func (s *bfdSite) speaking(interval time.Duration) string {
+// configWithBFD returns the shipped configuration with BFD and without the lease, whose guard would outlive a killed rhid.
+func (s *bfdSite) configWithBFD(interval time.Duration) string {
 	s.t.Helper()
 	return strings.ReplaceAll(s.unleased(), "families: [ipv", fmt.Sprintf("bfd: {interval: %v, multiplier: 3}, families: [ipv", interval))
 }
 
-// bfdUp waits until BFD is up with all routers, which multiply by 3.
+// bfdUp waits until BFD is up with all routers, at multiplier 3.
 func (s *bfdSite) bfdUp(what string, interval time.Duration) {
 	s.t.Helper()
 	each := float64(interval / time.Millisecond)
@@ -147,7 +142,7 @@ func (s *bfdSite) bfdUp(what string, interval time.Duration) {
 	})
 }
 
-// die loses the host once, and adds the time until each router dropped each route.
+// die fails the host once, and records when each router dropped each route.
 func (s *bfdSite) die(d bfdDeath, took map[string]spread) {
 	s.t.Helper()
 	s.start(bfdQuick)

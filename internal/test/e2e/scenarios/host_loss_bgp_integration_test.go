@@ -14,10 +14,9 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestHostLossRemovesBGPRoutes measures how long a VIP over BGP outlives its host at the first FRR
-// and the first BIRD router, without BFD: with hold time 3 s, and 9 s where
-// RHID_FULL is set. A killed process closes its sessions; one that is stopped or
-// cut off is missed after the hold time. RHID_RUNS repeats it.
+// TestHostLossRemovesBGPRoutes measures how long a BGP route outlives its host at the first FRR and BIRD routers,
+// without BFD. The hold time is 3 s, and also 9 s with RHID_FULL. A killed process closes its sessions; a frozen
+// or cut-off one is detected after the hold time. RHID_RUNS repeats it.
 func TestHostLossRemovesBGPRoutes(t *testing.T) {
 	t.Parallel()
 	s := &hostLossLab{siteLab: startBGPSite(t), watches: map[string]*lab.FIBWatch{}, figures: map[string]spread{}}
@@ -47,7 +46,7 @@ func TestHostLossRemovesBGPRoutes(t *testing.T) {
 	}
 }
 
-// holdTime sets the BGP routers' side; the lower of both sides counts.
+// holdTime sets the routers' BGP hold time; the lower of the two sides' values applies.
 func (s *siteLab) holdTime(hold time.Duration) {
 	s.t.Helper()
 	seconds := int(hold.Seconds())
@@ -67,12 +66,11 @@ func (s *siteLab) holdTime(hold time.Duration) {
 	}
 }
 
-// dieBGP has the host end once and come back. It returns which limits were
-// missed.
+// dieBGP fails and restores the host once, and returns the missed limits.
 func (s *hostLossLab) dieBGP(d hostLossDeath, hold time.Duration) (misses []string) {
 	s.t.Helper()
 	s.overBGP()
-	time.Sleep(time.Second) // for keepalives to have gone both ways
+	time.Sleep(time.Second) // let keepalives pass both ways
 	for _, w := range s.watches {
 		w.Reset()
 	}

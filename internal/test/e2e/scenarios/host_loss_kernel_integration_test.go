@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	hostLossLease = 2500 * time.Millisecond // until a route under lease has left the far router's kernel
-	hostLossStays = 5 * time.Second         // how long a route without lease is watched for not leaving
-	hostLossLimit = 30 * time.Second        // of everything else
+	hostLossLease = 2500 * time.Millisecond // until a leased route has left the far router's kernel
+	hostLossStays = 5 * time.Second         // how long a route without a lease must stay
+	hostLossLimit = 30 * time.Second        // for all other waits
 )
 
-// hostLossDeath is a way for a host to end.
+// hostLossDeath is one kind of host failure.
 type hostLossDeath struct {
 	name  string
 	do    func(s *hostLossLab)
 	undo  func(s *hostLossLab)
-	alone bool // the routing daemons beside rhid live on
+	alone bool // the local routing daemons keep running
 }
 
 func hostLossDeaths() []hostLossDeath {
@@ -38,10 +38,9 @@ func hostLossDeaths() []hostLossDeath {
 	}
 }
 
-// TestHostLossRemovesOSPFRoutes measures how long a VIP in OSPF outlives its host: the time until
-// the first FRR and the first BIRD router have lost the route, with the lease and
-// without. A cut link is seen by OSPF's dead interval (4 s here) and by nothing of
-// rhid's. Once by default, RHID_RUNS times where that is set.
+// TestHostLossRemovesOSPFRoutes measures how long an OSPF route outlives its host at the first FRR and BIRD
+// routers, with and without the lease. Only OSPF's dead interval (4 s here) detects a cut link. RHID_RUNS repeats
+// it.
 func TestHostLossRemovesOSPFRoutes(t *testing.T) {
 	t.Parallel()
 	s := &hostLossLab{siteLab: startSite(t, lab.Options{}), watches: map[string]*lab.FIBWatch{}, figures: map[string]spread{}}
@@ -68,7 +67,7 @@ func TestHostLossRemovesOSPFRoutes(t *testing.T) {
 	}
 }
 
-// runs is how often to measure.
+// runs returns the number of repetitions.
 func runs(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("RHID_RUNS")
@@ -89,18 +88,18 @@ type hostLossLab struct {
 	figures map[string]spread
 }
 
-// links does something to all of lb1's links to routers.
+// links applies do to each of lb1's links to routers.
 func (s *hostLossLab) links(do func(string)) {
 	for i := 1; i <= 4; i++ {
 		do(fmt.Sprintf("lb1:eth%d", i))
 	}
 }
 
-// die has the host end once and come back. It returns what was not as it must be.
+// die fails and restores the host once, and returns the failed expectations.
 func (s *hostLossLab) die(d hostLossDeath, lease bool) (misses []string) {
 	s.t.Helper()
 	s.settled()
-	if lease && d.alone { // a router takes a change within 1 s of the last one only 5 s later (MinLSArrival, RFC 2328)
+	if lease && d.alone { // an LSA within 1 s of the last is dropped and resent 5 s later (MinLSArrival, RFC 2328)
 		s.calm(slices.Collect(maps.Values(s.watches))...)
 	}
 	for _, w := range s.watches {
@@ -133,14 +132,14 @@ func (s *hostLossLab) die(d hostLossDeath, lease bool) (misses []string) {
 	return misses
 }
 
-// lostFromLB says whether a router no longer has a VIP from lb1. It may have one
-// from the other side for a moment: the other daemon's LSA by way of the branch.
+// lostFromLB reports whether a router has lost lb1's direct route to a VIP. It may briefly have the other daemon's
+// route through the branch.
 func (s *hostLossLab) lostFromLB(router, vip string) bool {
 	s.t.Helper()
 	return !slices.ContainsFunc(s.Node(router).Kernel(vip), func(r lab.KernelRoute) bool { return r.Dev == "eth1" })
 }
 
-// lastLoss is since when the router has had no route from lb1, zero if it has one.
+// lastLoss returns when the router lost its route from lb1, or zero if it has one.
 func (s *hostLossLab) lastLoss(w *lab.FIBWatch) time.Time {
 	s.t.Helper()
 	var at time.Time
@@ -155,8 +154,7 @@ func (s *hostLossLab) lastLoss(w *lab.FIBWatch) time.Time {
 	return at
 }
 
-// TestLeaseIsAdopted kills rhid and starts it again before the lease has lapsed:
-// nothing moves.
+// TestLeaseIsAdopted kills rhid and restarts it before the lease expires. No route may change.
 func TestLeaseIsAdopted(t *testing.T) {
 	t.Parallel()
 	s := &crash{siteLab: startSite(t, lab.Options{}), far: map[string]*lab.FIBWatch{}}
@@ -168,19 +166,19 @@ func TestLeaseIsAdopted(t *testing.T) {
 	lab.Measure(t, s.leaseAdopted)
 }
 
-// leaseAdopted returns what moved.
+// leaseAdopted returns any route changes.
 func (s *crash) leaseAdopted() (moved []string) {
 	s.t.Helper()
 	s.atRest()
 	s.probe()
-	// Just renewed, the lease has all its time left.
+	// Kill just after a renewal, so that the whole lease remains.
 	s.WaitFor("the lease being renewed", siteUp, func() bool { return len(s.host.of(siteLease)) > 0 })
-	s.rhid.Signal(syscall.SIGKILL) // its guard, which lives on, has the output open, and Kill would wait for that
+	s.rhid.Signal(syscall.SIGKILL) // Kill would wait for the guard, which keeps the output open
 	for syscall.Kill(s.rhid.Pid(), 0) == nil {
-		time.Sleep(time.Millisecond) // or its socket would pass for the next one's
+		time.Sleep(time.Millisecond) // otherwise its socket could be mistaken for the next process's
 	}
 	moved = s.adopted()
-	// the old life's guard gives way, and the new one's does nothing
+	// The old guard exits, and the new one stays idle.
 	s.WaitFor("the end of the old life's guard", siteUp, func() bool { return len(s.lb.Pids(guardComm)) == 1 })
 	s.host.reset()
 	time.Sleep(2 * time.Second)

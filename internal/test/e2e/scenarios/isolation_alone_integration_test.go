@@ -24,14 +24,14 @@ const (
 	isoTimeout  = 400 * time.Millisecond
 	isoFall     = 2
 	isoServices = 200
-	isoLimit    = isoFall*isoInterval + isoTimeout // from a death until it is seen
+	isoLimit    = isoFall*isoInterval + isoTimeout // from a failure to its detection
 
 	isoVictim, isoVictimK = "10.255.0.1/32", "10.255.0.2/32" // of the services that fail, over BGP and by the kernel
 	isoPort, isoHolePort  = 9300, 9400
 )
 
-// isoServicesText are 200 services with a server each: the first two have the
-// server that fails, every fifth goes out by kernel routes.
+// isoServicesText returns 200 services with one server each. The first two use the server that fails, and every
+// fifth is announced by kernel routes.
 func isoServicesText() string {
 	var b strings.Builder
 	for i := 1; i <= isoServices; i++ {
@@ -47,7 +47,7 @@ func isoServicesText() string {
 	return b.String()
 }
 
-// isoMonsters are services whose checks do all that a check must not.
+// isoMonsters are services whose health checks misbehave in every way.
 const isoMonsters = `
   - name: deaf
     vips: [10.255.0.201/32]
@@ -86,18 +86,18 @@ services:
 	return text
 }
 
-// iso is the scenario under way.
+// iso is the state of the isolation scenario.
 type iso struct {
 	*siteLab
 	rhid      *lab.Proc
-	server    *lab.Server // of the victims
+	server    *lab.Server // of the two services that fail
 	wire      *lab.Capture
 	host, far *siteKernel
 	bgp       siteSession // at tor-frr, once all is up
 }
 
-// TestBadChecksDoNotAffectOtherServices: a check that behaves badly, or a service that is down, has
-// no effect on another service. RHID_FULL=1 watches for ten minutes that nothing grows.
+// TestBadChecksDoNotAffectOtherServices checks that neither a misbehaving health check nor a failed service
+// affects another service. RHID_FULL=1 also watches for resource leaks for ten minutes.
 func TestBadChecksDoNotAffectOtherServices(t *testing.T) {
 	s := startIso(t)
 	quiet := s.flaps("without monsters", 4)
@@ -117,7 +117,7 @@ func TestBadChecksDoNotAffectOtherServices(t *testing.T) {
 	if lab.Measuring() && ratio > 1.25 {
 		t.Errorf("the monsters delay the detection of another service's failure: %v to %v", median(quiet), median(loud))
 	}
-	s.reload(false, func() { s.tamed(files) })
+	s.reload(false, func() { s.wantNoLeftovers(files) })
 }
 
 func startIso(t *testing.T) *iso {
@@ -147,20 +147,18 @@ func startIso(t *testing.T) *iso {
 	})
 	s.WaitFor("all kernel services on lb1", siteUp, func() bool { return s.announcedHere() == isoServices/5 })
 	s.allAnnounced()
-	time.Sleep(time.Second) // for what this process has yet to be told of that
+	time.Sleep(time.Second) // let pending events reach this process
 	return s
 }
 
-// allAnnounced waits until all services are, but for the monsters, and takes down
-// how the session is then.
+// allAnnounced waits until all well-behaved services are announced, and records the session's state.
 func (s *iso) allAnnounced() {
 	s.t.Helper()
 	s.WaitFor("every service settled", siteUp, func() bool { return !slices.ContainsFunc(s.status().Services, unsettled) })
 	s.bgp = s.session(s.torFRR, "10.1.1.1")
 }
 
-// unsettled says whether a service, no monster, is not announced, or rhid has not
-// seen yet that it is.
+// unsettled reports whether a well-behaved service is not yet announced and read back.
 func unsettled(v control.Service) bool {
 	if !strings.HasPrefix(v.Name, "svc-") {
 		return false
@@ -194,12 +192,11 @@ func (s *iso) forget() {
 	s.far.reset()
 }
 
-// touched says what happened to any VIP but the victims', on the wire, in the
-// router's kernel and on the host.
+// touched lists changes to any VIP but the victims', on the wire, in the router's kernel and on the host.
 func (s *iso) touched(when string) (wrong []string) {
 	s.t.Helper()
 	victim := func(p netip.Prefix) bool { return p.String() == isoVictim || p.String() == isoVictimK }
-	updates := s.wire.Events(func(e lab.Event) bool { // not the router's own: after a reload it is asked for its routes anew
+	updates := s.wire.Events(func(e lab.Event) bool { // ignore the router's own, which answer the route refresh after a reload
 		return e.Kind == lab.BGPUpdate && !e.Sent &&
 			slices.ContainsFunc(slices.Concat(e.Announced, e.Withdrawn), func(p netip.Prefix) bool { return !victim(p) })
 	})
@@ -215,8 +212,8 @@ func (s *iso) touched(when string) (wrong []string) {
 	return wrong
 }
 
-// flaps has the victims' server die and live again, and returns how long each
-// death took to be seen, from the death to the withdraw at the router.
+// flaps repeatedly fails and restores the victims' server, and returns the time from each failure to the
+// withdrawal at the router.
 func (s *iso) flaps(when string, count int) []time.Duration {
 	s.t.Helper()
 	var bgp, kernel []time.Duration
@@ -233,7 +230,7 @@ func (s *iso) flaps(when string, count int) []time.Duration {
 	return bgp
 }
 
-// flap is one death and the return.
+// flap performs one failure and recovery.
 func (s *iso) flap(when string, number int) (bgp, kernel time.Duration, wrong []string) {
 	s.t.Helper()
 	s.allAnnounced()
@@ -244,7 +241,7 @@ func (s *iso) flap(when string, number int) (bgp, kernel time.Duration, wrong []
 	gone := s.wire.Wait("the withdraw", siteUp, func(e lab.Event) bool { return e.Kind == lab.BGPUpdate && e.Withdraws(isoVictim) })
 	s.WaitFor("the kernel route going", siteUp, func() bool { return len(s.hostRoutes(true)) > 0 })
 	bgp, kernel = gone.At.Sub(died), s.hostRoutes(true)[0].At.Sub(died)
-	time.Sleep(200 * time.Millisecond) // linger, and the addresses
+	time.Sleep(200 * time.Millisecond) // until the addresses are removed after linger
 	s.server.Resume()
 	s.wire.Wait("the announcement", siteUp, func(e lab.Event) bool { return e.Kind == lab.BGPUpdate && e.Announces(isoVictim) })
 	s.WaitFor("the kernel route coming", siteUp, func() bool { return len(s.hostRoutes(false)) > 0 })
@@ -263,7 +260,7 @@ func (s *iso) flap(when string, number int) (bgp, kernel time.Duration, wrong []
 	return bgp, kernel, append(wrong, s.touched(when)...)
 }
 
-// hostRoutes are the changes of the second victim's announcement on lb1.
+// hostRoutes returns the changes to the second victim's announcement route on lb1.
 func (s *iso) hostRoutes(gone bool) []siteChange {
 	s.t.Helper()
 	return s.host.where(func(c siteChange) bool {
@@ -271,8 +268,7 @@ func (s *iso) hostRoutes(gone bool) []siteChange {
 	})
 }
 
-// sleepToMidSlot waits until the victims' next probe is half an interval away,
-// so that the time to the detection does not depend on luck.
+// sleepToMidSlot waits until the victims' next health check is half an interval away, so that the detection time is repeatable.
 func (s *iso) sleepToMidSlot() {
 	s.t.Helper()
 	var e control.Explanation
@@ -296,8 +292,7 @@ func (s *iso) monstersDown() bool {
 	return down == 6
 }
 
-// reload takes the monsters into the configuration, or out of it, and waits until
-// that has happened: no other service is touched.
+// reload adds or removes the misbehaving services, waits for the effect, and checks that no other service is touched.
 func (s *iso) reload(monsters bool, happened func()) {
 	s.t.Helper()
 	load := func(monsters bool) {
@@ -315,8 +310,8 @@ func (s *iso) reload(monsters bool, happened func()) {
 	})
 }
 
-// tamed waits until nothing of the monsters is left.
-func (s *iso) tamed(files int) {
+// wantNoLeftovers waits until the misbehaving checks' processes and descriptors are gone.
+func (s *iso) wantNoLeftovers(files int) {
 	s.t.Helper()
 	took := s.WaitFor("no process of the monsters being left", siteUp, func() bool {
 		return len(s.lb.Pids("yes"))+len(s.lb.Pids("sleep"))+len(s.lb.Pids("sh")) == 1 // the node's own `sleep infinity`
@@ -328,7 +323,7 @@ func (s *iso) tamed(files int) {
 	})
 }
 
-// growth is what a process has in use over time.
+// growth samples a process's resource usage over time.
 type growth struct {
 	s               *iso
 	stop            chan struct{}
@@ -337,12 +332,12 @@ type growth struct {
 	memory          []int // KiB
 }
 
-// watchGrowth counts twice a second, for as long as it is told at the least.
+// watchGrowth samples every 300 ms, for at least the given time.
 func (s *iso) watchGrowth(atLeast time.Duration) *growth {
 	g := &growth{s: s, stop: make(chan struct{}), done: make(chan struct{})}
 	go func() {
 		defer close(g.done)
-		tick := time.NewTicker(300 * time.Millisecond) // not a part of the interval: no strobe effect
+		tick := time.NewTicker(300 * time.Millisecond) // does not divide the check interval, to avoid aliasing
 		defer tick.Stop()
 		stop := g.stop
 		for end := time.Now().Add(atLeast); stop != nil || time.Now().Before(end); {
@@ -359,8 +354,8 @@ func (s *iso) watchGrowth(atLeast time.Duration) *growth {
 	return g
 }
 
-// report fails the test when the last third has more than the first, in its least
-// count: what leaks is in all of them, probes under way are not.
+// report fails the test if the minimum of the last third exceeds that of the first. A leak shows in every sample,
+// whereas running checks do not.
 func (g *growth) report() {
 	close(g.stop)
 	<-g.done
@@ -378,11 +373,11 @@ func (g *growth) report() {
 // descendants counts the processes below pid, zombies too.
 func descendants(pid int) int {
 	n := 0
-	kids, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // the pattern is right
+	kids, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // the pattern is valid
 	for _, k := range kids {
 		text, err := os.ReadFile(k)
 		if err != nil {
-			continue // the thread has ended
+			continue // the thread has exited
 		}
 		for _, f := range strings.Fields(string(text)) {
 			if child, err := strconv.Atoi(f); err == nil {

@@ -13,9 +13,8 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestKernelModes withdraws under traffic in every form that a kernel route of
-// rhid's may have, IPv4 and IPv6, and with the VIP as an address, which is for
-// BIRD alone. Each must keep the order of scenario S1.
+// TestKernelModes withdraws under traffic with every form of kernel route, in IPv4 and IPv6, and with the VIP as
+// an address, which works only with BIRD. Each must keep the order that TestRouteIsWithdrawnBeforeAddress checks.
 func TestKernelModes(t *testing.T) {
 	t.Parallel()
 	svc := &bankService{name: "kernel", via: "kernel", number: 40}
@@ -32,7 +31,7 @@ func TestKernelModes(t *testing.T) {
 		}
 		b.configure(text)
 		b.lb.Rhid("reload")
-		for _, vip := range svc.vips() { // kernel.spacing puts a change of form off for 5 s
+		for _, vip := range svc.vips() { // kernel.spacing defers a change of form by 5 s
 			b.WaitFor(vip+" on lb1 as "+form, bankRise, func() bool {
 				return slices.ContainsFunc(b.lb.Kernel(vip), func(r lab.KernelRoute) bool { return kernelForm(r) == form })
 			})
@@ -45,7 +44,7 @@ func TestKernelModes(t *testing.T) {
 	s.address(svc)
 }
 
-// kernelForm is the form of an announcement: a tier is a next hop, in IPv6 a device.
+// kernelForm describes an announcement route: a tier is a next hop in IPv4 and a device in IPv6.
 func kernelForm(r lab.KernelRoute) string {
 	switch {
 	case r.Proto != siteProto:
@@ -59,8 +58,7 @@ func kernelForm(r lab.KernelRoute) string {
 	}
 }
 
-// address has the VIP be an address on lo. FRR prefers its connected route to the
-// kernel route and exports nothing; BIRD does not mind.
+// address binds the VIP as an address on lo. FRR then prefers the connected route and exports nothing; BIRD is unaffected.
 func (s *withdrawOrderLab) address(svc *bankService) {
 	s.t.Helper()
 	s.lb.SignalAll("rhid", syscall.SIGTERM)
@@ -86,7 +84,7 @@ func (s *withdrawOrderLab) address(svc *bankService) {
 	}
 }
 
-// fromLB says whether a router has a route straight from lb1.
+// fromLB reports whether a router has a route directly from lb1.
 func fromLB(n *lab.Node, vip string) bool {
 	return slices.ContainsFunc(n.Kernel(vip), func(r lab.KernelRoute) bool { return r.Dev == "eth1" })
 }

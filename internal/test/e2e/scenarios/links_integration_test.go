@@ -15,8 +15,8 @@ import (
 
 const (
 	linkWindow = 15 * time.Second // 50 probes, one every 300 ms
-	linkSlack  = 2 * time.Second  // for a machine that is busy, and may stand still
-	linkWait   = 30 * time.Second // of what has no bound of its own
+	linkSlack  = 2 * time.Second  // for a busy or stalling machine
+	linkWait   = 30 * time.Second // for waits without a specific bound
 )
 
 // linkLab is a host with three links, all of them checked by rhid.
@@ -25,13 +25,12 @@ type linkLab struct {
 	t    *testing.T
 	lb   *lab.Node
 	far  *lab.Node
-	wire *lab.Forwarder // along the link slow
+	wire *lab.Forwarder // on the link named slow
 }
 
-// TestLinkChecks: clean links raise nothing, while all of the machine's cores are
-// busy; RHID_FULL=1 watches them for ten minutes. A link that loses 30 % of its
-// packets and one that delays them by 200 ms more are seen within their window, and
-// are good again a window after they are.
+// TestLinkChecks checks that clean links raise no alarm while all cores are busy, for ten minutes with
+// RHID_FULL=1. A link with 30 % loss and one with 200 ms of extra delay must be detected within their window, and
+// recover within one window after repair.
 func TestLinkChecks(t *testing.T) {
 	t.Parallel()
 	l := startLinks(t)
@@ -45,7 +44,7 @@ func TestLinkChecks(t *testing.T) {
 
 	began := time.Now()
 	l.far.Must("nft", "add table ip loss; add chain ip loss in { type filter hook input priority 0; }; "+
-		"add rule ip loss in iifname eth1 numgen inc mod 10 < 3 drop") // not at random, which may spare a link for a window
+		"add rule ip loss in iifname eth1 numgen inc mod 10 < 3 drop") // deterministic: random loss might spare a window
 	l.wire.SetDelay(100 * time.Millisecond) // each way
 	lossy, slow := l.until("lossy", "down"), l.until("slow", "down")
 	t.Logf("30 %% loss seen after %s: %s", after(lossy, began), lossy.Probes[0].Detail)
@@ -90,7 +89,7 @@ func startLinks(t *testing.T) *linkLab {
 	return l
 }
 
-// link is the status of one.
+// link returns the status of one link.
 func (l *linkLab) link(name string) control.Link {
 	l.t.Helper()
 	var s control.Status
@@ -116,7 +115,7 @@ func (l *linkLab) until(name, state string) (k control.Link) {
 	return k
 }
 
-// quiet watches the links for a while in which nothing may change.
+// quiet checks that no link changes state during d.
 func (l *linkLab) quiet(d time.Duration) {
 	l.t.Helper()
 	began := time.Now()
@@ -132,7 +131,7 @@ func (l *linkLab) quiet(d time.Duration) {
 	l.t.Logf("%s with all processors busy, no alarm on three clean links: %s", d, k.Probes[0].Detail)
 }
 
-// keepBusy uses up all processors, from processes of their own, until rest.
+// keepBusy loads all processors with separate processes until rest is called.
 func (l *linkLab) keepBusy() (rest func()) {
 	var all []*lab.Proc
 	for range runtime.NumCPU() {
@@ -145,7 +144,7 @@ func (l *linkLab) keepBusy() (rest func()) {
 	}
 }
 
-// after is when a link changed, since a time.
+// after returns the time from began to a link's last change.
 func after(k control.Link, began time.Time) time.Duration {
 	return k.Since.Sub(began).Round(10 * time.Millisecond)
 }

@@ -16,21 +16,20 @@ import (
 )
 
 const (
-	retryFrozen   = 30 * time.Second       // how long a process is stopped
-	retryBound    = time.Second            // until what was lost is made good once the router is back
-	retryBirdTick = time.Second            // BIRD's OSPF works out its routes once in so long (tick, a whole number of seconds)
-	retryWork     = 250 * time.Millisecond // of BIRD, at its tick, on a busy machine
-	retryAcked    = 8 * time.Second        // until all routers have acknowledged a withdraw: it is sent again after 5 s
-	retryAlarm    = 3 * time.Second        // how long a difference lasts before it is an alarm
-	retrySpacing  = 6 * time.Second        // BIRD lets 5 s pass between two LSAs of one prefix
-	retryHold     = 9 * time.Second        // BGP's hold time: the time to see that a withdraw is not confirmed
-	retryLimit    = 30 * time.Second       // of everything else; how soon a session is back is another test's
+	retryFrozen   = 30 * time.Second       // how long a process is frozen
+	retryBound    = time.Second            // until a lost change is repaired after the router returns
+	retryBirdTick = time.Second            // interval of BIRD's route calculation (tick, in whole seconds)
+	retryWork     = 250 * time.Millisecond // BIRD's processing time per tick on a busy machine
+	retryAcked    = 8 * time.Second        // until all routers acknowledge a withdrawal, which is resent after 5 s
+	retryAlarm    = 3 * time.Second        // how long a difference lasts before it raises an alarm
+	retrySpacing  = 6 * time.Second        // BIRD keeps 5 s between two LSAs of one prefix
+	retryHold     = 9 * time.Second        // BGP hold time: the window for observing an unconfirmed withdrawal
+	retryLimit    = 30 * time.Second       // for all other waits; another test covers reconnection times
 )
 
-// TestWithdrawIsRetriedAfterLoss stops routers in the moment of a withdraw, resets and
-// refuses sessions, and stands in the way of announcements. As long as the
-// network is not as wanted, status says so, since when and why; and once the
-// router is back, it is made good within a second.
+// TestWithdrawIsRetriedAfterLoss freezes routers during a withdrawal, resets and refuses sessions, and blocks
+// announcements. While the network differs from the desired state, the status reports since when and why. Once the
+// router returns, the difference is repaired within a second.
 func TestWithdrawIsRetriedAfterLoss(t *testing.T) {
 	t.Parallel()
 	s := &lostWithdrawLab{
@@ -49,7 +48,7 @@ func TestWithdrawIsRetriedAfterLoss(t *testing.T) {
 	})
 	lab.Measure(t, func() []string {
 		s.announced()
-		s.frozenBeside(func() {
+		s.frozenLocalDaemons(func() {
 			s.refusedWithdraw()
 			s.refusedAnnounce()
 		})
@@ -66,19 +65,18 @@ type lostWithdrawLab struct {
 	*bank
 	bgp, kernel *bankService
 	wire        *lab.Capture
-	quiet       time.Time // since when OSPF has no kernel service
-	misses      []string  // of bounds
+	quiet       time.Time // when the kernel service was last withdrawn from OSPF
+	misses      []string  // missed bounds
 }
 
-// freeze stops processes, at most until the test ends: what is told of a failure
-// needs them.
+// freeze suspends processes, at most until the test ends: the failure report needs them running.
 func (s *lostWithdrawLab) freeze(n *lab.Node, name string) {
 	s.t.Helper()
 	s.t.Cleanup(func() { n.Thaw(name) })
 	n.Freeze(name)
 }
 
-// announced waits until all is as wanted, and begins a measurement.
+// announced waits for the desired state, and starts a measurement.
 func (s *lostWithdrawLab) announced() {
 	s.t.Helper()
 	for _, svc := range s.services {
@@ -88,7 +86,7 @@ func (s *lostWithdrawLab) announced() {
 	s.misses = nil
 }
 
-// recover brings the services back after a withdraw.
+// recover restores the services after a withdrawal.
 func (s *lostWithdrawLab) recover() {
 	s.t.Helper()
 	for _, svc := range s.services {
@@ -99,8 +97,7 @@ func (s *lostWithdrawLab) recover() {
 	}
 }
 
-// frozenRouters stops both BGP routers, a router of the OSPF side, and zebra
-// beside rhid, lets the pools die, and has them go on 30 s later.
+// frozenRouters freezes both BGP routers, one OSPF router and the local zebra, fails the pools, and thaws the routers 30 s later.
 func (s *lostWithdrawLab) frozenRouters() {
 	s.t.Helper()
 	s.forget(s.bgp)
@@ -114,7 +111,7 @@ func (s *lostWithdrawLab) frozenRouters() {
 	s.bgp.health.Stop()
 	s.kernel.health.Stop()
 	for _, vip := range s.bgp.vips() {
-		for _, w := range bankWays("bgp") {
+		for _, w := range bankUplinks("bgp") {
 			s.wire.Wait("the withdraw of "+vip+" to "+w.router, retryLimit, w.withdraws(vip))
 		}
 		s.differs(vip, "bgp", false, frozen, announce.Unconfirmed, "withdraw sent, and nothing was heard from the neighbour since")
@@ -143,7 +140,7 @@ func (s *lostWithdrawLab) frozenRouters() {
 	s.thawRouters()
 }
 
-// thawRouters lets all go on and takes the times.
+// thawRouters resumes them all and measures the recovery.
 func (s *lostWithdrawLab) thawRouters() {
 	s.t.Helper()
 	last := s.lastEvent()
@@ -155,28 +152,27 @@ func (s *lostWithdrawLab) thawRouters() {
 		back[p.node.Name] = time.Now()
 		p.node.Thaw(p.name)
 	}
-	s.birdLearns(back["core-bird"]) // first, because only asking tells
+	s.birdLearns(back["core-bird"]) // first, because it is timed by polling
 	for _, vip := range s.bgp.vips() {
-		for _, w := range bankWays("bgp") {
+		for _, w := range bankUplinks("bgp") {
 			s.goneBy(w.router, vip, "the router goes on", back[w.router], retryBound)
 		}
 	}
 	for _, vip := range s.kernel.vips() {
 		s.goneBy("core-frr", vip, "zebra goes on", back["lb1"], retryBound)
-		// BIRD's first tick comes as it goes on, before it has read a packet.
+		// BIRD's first tick runs as it resumes, before it has read a packet.
 		s.goneBy("core-bird", vip, "the router goes on", back["core-bird"], retryBirdTick+retryWork)
 	}
 	s.agreedOn(last, "withdrawn", s.kernel.name+" kernel", "zebra goes on", back["lb1"], retryAcked)
 	s.agreed(last, "withdrawn", s.sessions(back["tor-bird"]))
 }
 
-// frozenBeside stops the OSPF daemons beside rhid, so that the withdraw of the
-// kernel service is lost, does other things meanwhile, and has them go on 30 s
-// later. OSPF's dead interval takes the route out long before that. The routers
-// still have the old LSAs and bring them back with the adjacency; that must end.
-func (s *lostWithdrawLab) frozenBeside(meanwhile func()) {
+// frozenLocalDaemons freezes the local OSPF daemons for 30 s, so that the kernel service's withdrawal is lost, and
+// calls meanwhile. OSPF's dead interval removes the route long before the thaw. The routers still hold the old
+// LSAs and revive them with the adjacency; that must be only temporary.
+func (s *lostWithdrawLab) frozenLocalDaemons(meanwhile func()) {
 	s.t.Helper()
-	time.Sleep(retrySpacing) // a withdraw right after another change would wait, and the dead interval be first
+	time.Sleep(retrySpacing) // otherwise the withdrawal is deferred, and the dead interval expires first
 	s.forget(s.kernel)
 	s.freeze(s.lb, "ospfd")
 	s.freeze(s.lb, "ospf6d")
@@ -185,7 +181,7 @@ func (s *lostWithdrawLab) frozenBeside(meanwhile func()) {
 	s.kernel.health.Stop()
 	for _, vip := range s.kernel.vips() {
 		out := s.watches["lb1"][vip].Wait("no longer announced", retryLimit, isDelete).At
-		for _, w := range bankWays("kernel") {
+		for _, w := range bankUplinks("kernel") {
 			if at := s.watches[w.router][vip].WaitGone(retryLimit).At; at.Before(out) {
 				s.misses = append(s.misses, fmt.Sprintf("%s lost %s %v before the withdraw", w.router, vip, out.Sub(at)))
 			}
@@ -223,9 +219,8 @@ func (s *lostWithdrawLab) frozenBeside(meanwhile func()) {
 	s.quiet = time.Now()
 }
 
-// left waits until a node has no route to a VIP. It says whether that came: on a
-// machine that stood still, FRR may leave an LSA of its own that its neighbour
-// gives back to it.
+// left waits until a node has no route to a VIP, and reports whether that happened. After a machine stall, FRR may
+// keep one of its own LSAs that a neighbour returned to it.
 func (s *lostWithdrawLab) left(node, vip string) bool {
 	s.t.Helper()
 	until := time.Now().Add(retryLimit)
@@ -238,7 +233,7 @@ func (s *lostWithdrawLab) left(node, vip string) bool {
 	return true
 }
 
-// there is how long a node that now has no route to a VIP had one since forget.
+// there returns how long a node had a route to a VIP since forget. The route must be gone by now.
 func (s *lostWithdrawLab) there(node, vip string) (sum time.Duration) {
 	s.t.Helper()
 	var since time.Time
@@ -265,8 +260,8 @@ func (s *lostWithdrawLab) adjacent() {
 	})
 }
 
-// refuse resets the sessions with both BGP routers and refuses new ones: one
-// as a program that is gone, the other as an operator who shuts the session down.
+// refuse resets the sessions with both BGP routers and refuses new ones: one as if its daemon had exited, the
+// other by administrative shutdown.
 func (s *lostWithdrawLab) refuse() {
 	s.t.Helper()
 	s.torFRR.RefuseTCP(179)
@@ -275,8 +270,7 @@ func (s *lostWithdrawLab) refuse() {
 	}
 }
 
-// accept ends refuse, and waits until all sessions are there. It returns when
-// each neighbour's was, by its name.
+// accept undoes refuse, waits for all sessions, and returns when each was established, by neighbour name.
 func (s *lostWithdrawLab) accept() map[string]time.Time {
 	s.t.Helper()
 	began := time.Now()
@@ -305,8 +299,7 @@ func (s *lostWithdrawLab) sessions(back time.Time) map[string]time.Time {
 	return up
 }
 
-// refusedWithdraw lets the withdraw reach a router that does not look at it,
-// and then takes it away with the session.
+// refusedWithdraw delivers a withdrawal to a router that does not process it, and then resets the session.
 func (s *lostWithdrawLab) refusedWithdraw() {
 	s.t.Helper()
 	s.forget(s.bgp)
@@ -314,9 +307,9 @@ func (s *lostWithdrawLab) refusedWithdraw() {
 	s.freeze(s.torFRR, "bgpd")
 	began := time.Now()
 	s.bgp.health.Stop()
-	way := bankWays("bgp")[0]
+	uplink := bankUplinks("bgp")[0]
 	for _, vip := range s.bgp.vips() {
-		s.wire.Wait("the withdraw of "+vip+" to tor-frr", retryLimit, way.withdraws(vip))
+		s.wire.Wait("the withdraw of "+vip+" to tor-frr", retryLimit, uplink.withdraws(vip))
 	}
 	s.refuse()
 	back := time.Now()
@@ -334,7 +327,7 @@ func (s *lostWithdrawLab) refusedWithdraw() {
 	up := s.accept()
 	s.agreed(last, "withdrawn", up)
 	for _, vip := range s.bgp.vips() {
-		for _, w := range bankWays("bgp") {
+		for _, w := range bankUplinks("bgp") {
 			if events := s.watches[w.router][vip].Events(); len(events) > 0 {
 				s.t.Errorf("%s came back to %s with the session: %+v", vip, w.router, events)
 			}
@@ -342,7 +335,7 @@ func (s *lostWithdrawLab) refusedWithdraw() {
 	}
 }
 
-// refusedAnnounce has the pool come to life while no router is there.
+// refusedAnnounce restores the pool while no session is up.
 func (s *lostWithdrawLab) refusedAnnounce() {
 	s.t.Helper()
 	s.refuse()
@@ -362,7 +355,7 @@ func (s *lostWithdrawLab) refusedAnnounce() {
 	s.forget(s.bgp)
 	up := s.accept()
 	for i, vip := range s.bgp.vips() {
-		for _, w := range bankWays("bgp") {
+		for _, w := range bankUplinks("bgp") {
 			name := w.router + []string{"", "-6"}[i]
 			s.thereBy(w.router, vip, "the session is there", up[name], retryBound)
 		}
@@ -370,7 +363,7 @@ func (s *lostWithdrawLab) refusedAnnounce() {
 	s.agreed(last, "announced", up)
 }
 
-// foreignRoute puts somebody else's route in the place of the announcement.
+// foreignRoute replaces the announcement route with a foreign one.
 func (s *lostWithdrawLab) foreignRoute() {
 	s.t.Helper()
 	vip := s.kernel.vips()[0]

@@ -14,7 +14,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// route is the status of one VIP in one backend.
+// route returns the status of one VIP in one backend.
 func (s *lostWithdrawLab) route(st control.Status, vip, via string) announce.RouteStatus {
 	s.t.Helper()
 	for _, svc := range st.Services {
@@ -28,7 +28,7 @@ func (s *lostWithdrawLab) route(st control.Status, vip, via string) announce.Rou
 	return announce.RouteStatus{}
 }
 
-// settled waits until status says of a service that all is as wanted.
+// settled waits until the status shows a service in its desired state.
 func (s *lostWithdrawLab) settled(svc *bankService, wanted bool) {
 	s.t.Helper()
 	for _, vip := range svc.vips() {
@@ -39,8 +39,8 @@ func (s *lostWithdrawLab) settled(svc *bankService, wanted bool) {
 	}
 }
 
-// differs waits until status says that a VIP is not as wanted since some time
-// after began, with a place in a state for a reason.
+// differs waits until the status shows that a VIP has differed from its desired state since after began, with a
+// place in the given state and reason.
 func (s *lostWithdrawLab) differs(vip, via string, wanted bool, began time.Time, state announce.PlaceState, why string) {
 	s.t.Helper()
 	var st announce.RouteStatus
@@ -75,7 +75,7 @@ func (s *lostWithdrawLab) alarmed(vip, via string, wanted bool, began time.Time,
 	s.t.Logf("status: %s: %s", a.What, a.Detail)
 }
 
-// alarm waits for an alarm that is as it must be.
+// alarm waits for an alarm that satisfies is.
 func (s *lostWithdrawLab) alarm(code, what string, is func(control.Status, control.Alarm) bool) (found control.Alarm) {
 	s.t.Helper()
 	s.WaitFor("the alarm "+code+" of "+what, retryLimit, func() bool {
@@ -100,7 +100,7 @@ func (s *lostWithdrawLab) neighboursDown() {
 	}
 }
 
-// still expects that a router has not lost the route: the withdraw was lost.
+// still checks that a router still has the route, because the withdrawal was lost.
 func (s *lostWithdrawLab) still(n *lab.Node, vip string) {
 	s.t.Helper()
 	if len(n.Kernel(vip)) == 0 {
@@ -108,7 +108,7 @@ func (s *lostWithdrawLab) still(n *lab.Node, vip string) {
 	}
 }
 
-// goneBy waits for the end of a route at a router, within bound of back.
+// goneBy waits until a router drops a route, within bound of back.
 func (s *lostWithdrawLab) goneBy(router, vip, what string, back time.Time, bound time.Duration) {
 	s.t.Helper()
 	w := s.watches[router][vip]
@@ -130,7 +130,7 @@ func (s *lostWithdrawLab) thereBy(router, vip, what string, back time.Time, boun
 	s.judge(fmt.Sprintf("%s → %s at %s", what, vip, router), at.Sub(back), bound)
 }
 
-// judge compares a figure with its bound.
+// judge compares a measurement with its bound.
 func (s *lostWithdrawLab) judge(what string, took, bound time.Duration) {
 	s.t.Helper()
 	s.misses = append(s.misses, s.miss(what, took, bound)...)
@@ -145,9 +145,8 @@ func (s *lostWithdrawLab) miss(what string, took, bound time.Duration) []string 
 	return []string{fmt.Sprintf("%s: took %v, want at most %v", what, took, bound)}
 }
 
-// agreed waits for rhid's own word, an event after last, that the VIPs of the
-// BGP service are everywhere as wanted, within the bound of when the last of
-// the sessions came back.
+// agreed waits for an event after last which reports that the BGP service's VIPs are in their desired state. It
+// must come within the bound of the last session's return.
 func (s *lostWithdrawLab) agreed(last uint64, what string, up map[string]time.Time) {
 	s.t.Helper()
 	back := slices.MaxFunc(slices.Collect(maps.Values(up)), time.Time.Compare)
@@ -168,8 +167,8 @@ func (s *lostWithdrawLab) agreedOn(last uint64, what, subject, cause string, bac
 	s.judge(fmt.Sprintf("%s → status of %s agrees", cause, subject), at.Sub(back), bound)
 }
 
-// birdLearns tells when core-bird's database no longer has the kernel service,
-// which is what the network can do about it: its routes follow at its next tick.
+// birdLearns measures when the kernel service leaves core-bird's database. That is the network's part: BIRD's
+// routes follow at its next tick.
 func (s *lostWithdrawLab) birdLearns(back time.Time) {
 	s.t.Helper()
 	for i, vip := range s.kernel.vips() {

@@ -34,16 +34,15 @@ services:
   - {name: atm, vips: [10.255.0.10/32], order: [lb1, lb2], failback: {delay: 500ms}, servers: {addresses: ["10.9.1.1:9100"]}, check: pool}
 `
 
-// TestMinNeighbours takes one of a node's two routers away, where its site asks
-// for two: the node is standby then, another takes over, and gives back once the
-// router is there again. With nobody to take over, it goes on.
+// TestMinNeighbours removes one of a node's two routers where its site requires two. The node becomes standby and
+// another takes over until the router returns. If no other node can take over, it keeps announcing.
 func TestMinNeighbours(t *testing.T) {
 	t.Parallel()
 	s := startAttributes(t)
 	for _, n := range []string{"lb1", "lb2"} {
 		s.start(n, minConfig)
 	}
-	holders := func(what string, want ...string) {
+	activeNodes := func(what string, want ...string) {
 		t.Helper()
 		took := s.WaitFor(what, siteUp, func() bool {
 			var got []string
@@ -55,17 +54,17 @@ func TestMinNeighbours(t *testing.T) {
 		t.Logf("%s: after %v", what, took.Round(time.Millisecond))
 	}
 	atLB1, atLB2 := "10.1.1.1", "10.9.1.1"
-	holders("lb1 announces, with two routers", atLB1)
+	activeNodes("lb1 announces, with two routers", atLB1)
 	s.WaitFor("the VIP at tor-bird", siteUp, func() bool { return s.torBird.BGP(siteATM).Present })
 
 	s.torBird.KillAll("bird")
-	holders("tor-bird is killed: lb2 has taken over, lb1 is gone from tor-frr", atLB2)
+	activeNodes("tor-bird is killed: lb2 has taken over, lb1 is gone from tor-frr", atLB2)
 	s.WaitFor("lb1 saying that it is withdrawn", siteUp, func() bool { return s.status().Services[0].Verdict == services.Withdraw })
 	s.standby("BGP sessions established: 1, min_neighbours is 2")
 	s.birdAgain()
-	holders("tor-bird is started: lb1 is back, lb2 is gone", atLB1)
+	activeNodes("tor-bird is started: lb1 is back, lb2 is gone", atLB1)
 
-	// lb1 still announces while it is standby, when nobody else can.
+	// lb1 keeps announcing as a standby when no other node can.
 	s.rhids["lb2"].Signal(syscall.SIGTERM)
 	if err := s.rhids["lb2"].Wait(attrStop); err != nil {
 		t.Error(err)
@@ -77,7 +76,7 @@ func TestMinNeighbours(t *testing.T) {
 	if got := watch.Events(); len(got) > 0 {
 		t.Errorf("alone: the route at tor-frr changed: %v", got)
 	}
-	holders("alone: lb1 goes on", atLB1)
+	activeNodes("alone: lb1 goes on", atLB1)
 	if svc := s.status().Services[0]; svc.Verdict != services.Announce || !strings.Contains(svc.Reason.Evidence, "min_neighbours is 2") {
 		t.Errorf("alone: %+v, %+v", svc.Verdict, svc.Reason)
 	} else {
@@ -85,7 +84,7 @@ func TestMinNeighbours(t *testing.T) {
 	}
 }
 
-// standby sees to it that lb1 says that it is standby, and why.
+// standby checks that lb1 reports itself as standby, with the reason.
 func (s *attrLab) standby(why string) {
 	s.t.Helper()
 	svc := s.status().Services[0]
@@ -101,7 +100,7 @@ func (s *attrLab) standby(why string) {
 	s.t.Logf("rhid explain atm:\n%s", head)
 }
 
-// birdAgain starts BIRD on tor-bird again.
+// birdAgain restarts BIRD on tor-bird.
 func (s *attrLab) birdAgain() {
 	s.t.Helper()
 	s.torBird.Must("bird", "-c", "/tmp/bird.conf", "-s", "/run/bird/bird.ctl")

@@ -17,24 +17,24 @@ import (
 const (
 	siteFile = "../../../../lab/containerlab/one-site/one-site.clab.yml"
 
-	// The VIPs of the one-site scenario: atm is an address on lo and goes out by
-	// BGP, counter is a local route (AnyIP) and goes out by kernel routes.
+	// The VIPs of the one-site scenario. atm is an address on lo, announced by BGP; counter is an AnyIP route,
+	// announced by kernel routes.
 	siteATM, siteATM6         = "10.255.0.10/32", "fd00:255::10/128"
 	siteCounter, siteCounter6 = "10.255.0.20/32", "fd00:255::20/128"
 
-	// The devices of the tiers, of rank 0, 1 and all that follow.
+	// The tier devices for rank 0, rank 1 and all later ranks.
 	siteDevices = "tier_devices: [rhid-t0, rhid-t1, rhid-t2]"
 
 	siteLease = "169.254.151.1/32" // the address that announcement routes are leased by
 
 	siteProto = 151              // rhid's protocol number
-	siteUp    = 30 * time.Second // until a fresh network has learned everything
+	siteUp    = 30 * time.Second // until a new network has converged
 )
 
-// siteVIPs are all of them.
+// siteVIPs returns all of the scenario's VIPs.
 func siteVIPs() []string { return []string{siteATM, siteATM6, siteCounter, siteCounter6} }
 
-// siteLab is the one-site scenario with names for what the tests use of it.
+// siteLab is the one-site scenario, with shortcuts to its nodes.
 type siteLab struct {
 	*lab.Lab
 	t                          *testing.T
@@ -47,7 +47,7 @@ func startSite(t *testing.T, opts lab.Options) *siteLab {
 	t.Helper()
 	opts.Rhid = lab.BuildRhid(t, false)
 	l := lab.Start(t, siteFile, opts)
-	l.WaitFor("bgpd of tor-frr having read its configuration", siteUp, func() bool { // it takes no commands before
+	l.WaitFor("bgpd of tor-frr having read its configuration", siteUp, func() bool { // it accepts no commands until then
 		text, err := l.Node("tor-frr").ReadFile("/var/log/frr/frr.log")
 		return err == nil && slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
 			return strings.Contains(line, " BGP: ") && strings.Contains(line, "Configuration Read in Took")
@@ -61,8 +61,7 @@ func startSite(t *testing.T, opts lab.Options) *siteLab {
 	}
 }
 
-// startBGPSite is startSite for what is only about the BGP routers and the servers:
-// the daemons of the way by OSPF are not started.
+// startBGPSite is startSite without the OSPF daemons.
 func startBGPSite(t *testing.T) *siteLab {
 	t.Helper()
 	idle := []string{"core-frr", "core-bird", "branch", "client"}
@@ -72,8 +71,7 @@ func startBGPSite(t *testing.T) *siteLab {
 	}})
 }
 
-// run starts rhid with a configuration of the test's own, in a file that can
-// be changed.
+// run starts rhid with a test-specific configuration, in a writable file.
 func (s *siteLab) run(config string) *lab.Proc {
 	s.t.Helper()
 	s.configure(config)
@@ -87,7 +85,7 @@ func (s *siteLab) configure(config string) {
 	s.lb.WriteFile(siteConfig, config)
 }
 
-// shipped is the configuration that the scenario brings along.
+// shipped returns the scenario's own configuration.
 func (s *siteLab) shipped() string {
 	s.t.Helper()
 	text, err := s.lb.ReadFile("/etc/rhid/rhid.yaml")
@@ -97,7 +95,7 @@ func (s *siteLab) shipped() string {
 	return text
 }
 
-// vias are the gateways of a prefix in the main table of a node, in order.
+// vias returns the sorted gateways of a prefix in a node's main table.
 func (s *siteLab) vias(n *lab.Node, prefix string) []string {
 	s.t.Helper()
 	var out []string
@@ -107,8 +105,8 @@ func (s *siteLab) vias(n *lab.Node, prefix string) []string {
 	return out
 }
 
-// waitBranch waits until the branch router has each VIP by both of its ways:
-// those of BGP by the top-of-rack routers, those of OSPF by the cores.
+// waitBranch waits until the branch router has both paths to each VIP: through the top-of-rack routers for BGP,
+// and through the cores for OSPF.
 func (s *siteLab) waitBranch(vips ...string) time.Duration {
 	s.t.Helper()
 	began := time.Now()
@@ -118,10 +116,9 @@ func (s *siteLab) waitBranch(vips ...string) time.Duration {
 	return time.Since(began)
 }
 
-// settled waits until the branch has every VIP by both ways, and the routers on
-// these ways have them from lb1. BIRD is slow: it sends an LSA again only 5 s
-// after the last time (MinLSInterval, RFC 2328) and then looks once a second,
-// while the branch sends half of its packets there.
+// settled waits until the branch has both paths to every VIP, and the routers on them have it from lb1. BIRD is
+// slow: it re-originates an LSA only after 5 s (MinLSInterval, RFC 2328) and recalculates once a second, while the
+// branch already sends it half of the packets.
 func (s *siteLab) settled() {
 	s.t.Helper()
 	s.waitBranch(siteVIPs()...)
@@ -129,11 +126,11 @@ func (s *siteLab) settled() {
 	for _, n := range []*lab.Node{s.coreFRR, s.coreBird} {
 		s.fromHost(n, siteCounter, siteCounter6)
 	}
-	time.Sleep(50 * time.Millisecond) // for what was on its way when the last router turned
+	time.Sleep(50 * time.Millisecond) // for packets in flight when the last router converged
 }
 
-// calm waits until a fresh network has no more to say: BIRD may send an LSA of its
-// own once more, 5 s after the last, and routers then set their routes anew.
+// calm waits until a new network is quiet: BIRD may re-originate an LSA 5 s after the last, and the routers then
+// reinstall their routes.
 func (s *siteLab) calm(watches ...*lab.FIBWatch) {
 	s.t.Helper()
 	began := time.Now()
@@ -156,7 +153,7 @@ func (s *siteLab) overBGP() {
 	}
 }
 
-// fromHost waits until a router has VIPs from lb1 and from nobody else.
+// fromHost waits until a router has the VIPs from lb1 only.
 func (s *siteLab) fromHost(n *lab.Node, vips ...string) {
 	s.t.Helper()
 	for _, v := range vips {
@@ -167,7 +164,7 @@ func (s *siteLab) fromHost(n *lab.Node, vips ...string) {
 	}
 }
 
-// status asks the daemon.
+// status queries the daemon.
 func (s *siteLab) status() control.Status {
 	s.t.Helper()
 	var st control.Status
@@ -177,7 +174,7 @@ func (s *siteLab) status() control.Status {
 	return st
 }
 
-// events are what the daemon noted since the one numbered since.
+// events returns the daemon's events after number since.
 func (s *siteLab) events(since uint64) []control.Event {
 	s.t.Helper()
 	var all []control.Event
@@ -187,7 +184,7 @@ func (s *siteLab) events(since uint64) []control.Event {
 	return all
 }
 
-// lastEvent is the number of the newest event.
+// lastEvent returns the number of the latest event.
 func (s *siteLab) lastEvent() uint64 {
 	s.t.Helper()
 	all := s.events(0)
@@ -197,7 +194,7 @@ func (s *siteLab) lastEvent() uint64 {
 	return all[len(all)-1].Seq
 }
 
-// waitEvent waits for an event after since of a kind and what it says.
+// waitEvent waits for an event after since with the given kind and subject.
 func (s *siteLab) waitEvent(since uint64, kind, what string, limit time.Duration) control.Event {
 	s.t.Helper()
 	var found control.Event
@@ -212,7 +209,7 @@ func (s *siteLab) waitEvent(since uint64, kind, what string, limit time.Duration
 	return found
 }
 
-// siteSession is what an FRR router knows of a session's life.
+// siteSession is an FRR router's history of a session.
 type siteSession struct {
 	State       string `json:"bgpState"`
 	Established int    `json:"connectionsEstablished"` // how often
@@ -228,8 +225,8 @@ func (s *siteLab) session(n *lab.Node, neighbour string) siteSession {
 	return reply[neighbour]
 }
 
-// same says whether nothing happened to the session between o and n.
+// same reports whether the session was undisturbed between o and n.
 func (o siteSession) same(n siteSession) bool { return o == n }
 
-// ms is a duration for people.
+// ms formats a duration in milliseconds.
 func ms(d time.Duration) string { return fmt.Sprintf("%.1f ms", float64(d.Microseconds())/1000) }

@@ -14,14 +14,12 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// ranksDrain is how long rhid drains at its end, which the test cuts short: long
-// enough for kernel.spacing, and for BIRD, which lets 5 s pass between two LSAs.
+// ranksDrain is the drain time at shutdown, which the test cuts short. It covers kernel.spacing and BIRD's 5 s between two LSAs.
 const ranksDrain = 30 * time.Second
 
-// TestCostOfRanks has rhid drain at its end, with orders of one and of two nodes,
-// and so announce at rank 0, at 2, and with RHID_FULL at 1: the LSAs have the cost
-// of each, in IPv4 and in IPv6, through FRR by the tier's next hop or device and
-// through BIRD by the metric.
+// TestCostOfRanks makes rhid announce at rank 0, at rank 2 and, with RHID_FULL, at rank 1, by draining at shutdown
+// with orders of one and two nodes. The LSAs must carry each rank's cost in both families: FRR derives it from the
+// tier's next hop or device, and BIRD from the metric.
 func TestCostOfRanks(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, lab.Options{})
@@ -39,7 +37,7 @@ func TestCostOfRanks(t *testing.T) {
 		text := strings.Replace(s.shipped(), "  - {name: lb1, site: beijing, address: 10.1.0.11}\n", nodes, 1)
 		drain := ranksDrain
 		if rank == 0 {
-			drain = 300 * time.Millisecond // nobody looks at it
+			drain = 300 * time.Millisecond // this drain is not inspected
 		}
 		text = strings.Replace(text, "cluster:\n",
 			fmt.Sprintf("stop: {drain_time: %v, timeout: %v}\ncluster:\n  insecure: true\n  settle_timeout: 1s\n", drain, 2*ranksDrain), 1)
@@ -63,14 +61,14 @@ func TestCostOfRanks(t *testing.T) {
 			})
 			t.Logf("rank %d: %-17s %s: external cost %d", rank, c.vip, c.node.Name, c.cost)
 		}
-		p.Signal(syscall.SIGTERM) // the second one skips the drain
+		p.Signal(syscall.SIGTERM) // a second signal skips the drain
 		if err := p.Wait(ranksDrain); err != nil {
 			t.Errorf("the end of rhid: %v", err)
 		}
 	}
 }
 
-// order is an order of so many nodes, one at the least.
+// order returns a takeover order of n nodes, at least one.
 func order(n int) string {
 	out := "lb1"
 	for i := 1; i < n; i++ {
@@ -79,8 +77,7 @@ func order(n int) string {
 	return out
 }
 
-// ownCost is the metric of the LSA that the daemon of lb1 on a router's side has
-// originated.
+// ownCost returns the metric of the LSA that lb1's daemon originated towards a router.
 func (s *siteLab) ownCost(n *lab.Node, vip string) (int, bool) {
 	s.t.Helper()
 	id, family := "10.1.0.11", "o4"

@@ -14,19 +14,16 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// ospfOutage leaves room for a slow machine: rhid learns within a second at the most
-// that the neighbour is gone.
+// ospfOutage allows for a slow machine: rhid notices a lost neighbour within a second.
 const ospfOutage = 4 * time.Second
 
-// ospfMoved is how long after a move that goes well the old holder has left:
-// stop.drain_time, and a second for the routers.
+// ospfMoved is when the previous active node has withdrawn after a successful move: stop.drain_time, plus a second
+// for the routers.
 const ospfMoved = 3 * time.Second
 
-// TestOSPFNeighbour: a route that the daemon beside rhid has in its database is in the
-// network once another router has acknowledged it, which FRR says and BIRD does not. Until
-// then a holder that is drained goes on.
-// Then the holder's daemon loses its only neighbour, though the link stands: somebody
-// made the interface passive. That is an alarm, and the next host serves.
+// TestOSPFNeighbour checks that a route counts as exported only once another router has acknowledged its LSA,
+// which FRR reports and BIRD does not. Until then, a drained node keeps announcing. Then the active node loses its
+// only neighbour because its interface is made passive. That raises an alarm, and the standby takes over.
 func TestOSPFNeighbour(t *testing.T) {
 	t.Parallel()
 	for _, daemon := range []string{"frr", "bird"} {
@@ -34,18 +31,18 @@ func TestOSPFNeighbour(t *testing.T) {
 			t.Parallel()
 			s := startOSPFStop(t, daemon)
 			taken := map[string]string{"frr": "", "bird": "sent, not confirmed"}[daemon]
-			s.saysOf("lb1", daemon, "the route", func(p announce.Place) bool { return p.State == announce.Present && p.Why == taken })
+			s.awaitPlace("lb1", daemon, "the route", func(p announce.Place) bool { return p.State == announce.Present && p.Why == taken })
 			if daemon == "frr" {
-				lab.Measure(t, s.moveUnheard)
+				lab.Measure(t, s.moveUnacknowledged)
 			}
 			lab.Measure(t, func() []string { return s.goPassive(daemon) })
 		})
 	}
 }
 
-// moveUnheard drains lb1 while core loses all that lb2 floods, and they stay neighbours:
-// lb2's route is in its own database, and nowhere else.
-func (s *ospfStop) moveUnheard() []string {
+// moveUnacknowledged drains lb1 while core drops lb2's LSAs but keeps the adjacency, so that lb2's route is only
+// in its own database.
+func (s *ospfStop) moveUnacknowledged() []string {
 	s.t.Helper()
 	s.settled() // in a repeated measurement, lb2 is still handing back
 	s.serve()
@@ -54,7 +51,7 @@ func (s *ospfStop) moveUnheard() []string {
 		"add rule inet deaf in iifname eth2 meta l4proto ospf @th,8,8 4 drop") // link state updates (RFC 2328, A.3.1)
 	began := time.Now()
 	s.Node("lb2").Rhid("drain", "node:lb1")
-	s.saysOf("lb2", "frr", "its unheard route", func(p announce.Place) bool { return p.State == announce.Sent })
+	s.awaitPlace("lb2", "frr", "its unheard route", func(p announce.Place) bool { return p.State == announce.Sent })
 	<-time.After(ospfMoved)
 	for _, v := range s.vips {
 		if !s.leads(v, "lb1") {
@@ -69,8 +66,7 @@ func (s *ospfStop) moveUnheard() []string {
 	return s.lost()
 }
 
-// goPassive takes the holder's neighbour away and back. With it the host loses its way
-// to the clients.
+// goPassive removes and restores the active node's adjacency, and with it the host's route to the clients.
 func (s *ospfStop) goPassive(daemon string) []string {
 	s.t.Helper()
 	if daemon == "bird" {
@@ -91,7 +87,7 @@ func (s *ospfStop) goPassive(daemon string) []string {
 	began = time.Now()
 	s.passive(daemon, false)
 	s.leadsOnly("lb1", "neighbour back", began)
-	s.saysOf("lb1", daemon, "the route again", func(p announce.Place) bool { return p.State == announce.Present })
+	s.awaitPlace("lb1", daemon, "the route again", func(p announce.Place) bool { return p.State == announce.Present })
 	s.WaitFor("the end of the alarm", ospfUp, func() bool { return !alarm() })
 	s.t.Logf("no neighbour: clients were not served for %s", ms(outage))
 	if outage > ospfOutage {
@@ -100,7 +96,7 @@ func (s *ospfStop) goPassive(daemon string) []string {
 	return nil
 }
 
-// outage ends the clients and returns for how long none of them was served.
+// outage stops the clients and returns their longest outage.
 func (s *ospfStop) outage() (longest time.Duration) {
 	s.t.Helper()
 	for v, p := range s.probes {
@@ -116,7 +112,7 @@ func (s *ospfStop) outage() (longest time.Duration) {
 	return longest
 }
 
-// passive has OSPF on lb1 speak to nobody, or speak again.
+// passive sets or clears passive mode on lb1's OSPF interface.
 func (s *ospfStop) passive(daemon string, on bool) {
 	s.t.Helper()
 	lb := s.Node("lb1")
@@ -137,8 +133,8 @@ func (s *ospfStop) passive(daemon string, on bool) {
 	lb.Must("birdc", "-s", "/run/bird/bird.ctl", "configure")
 }
 
-// saysOf waits until a host says something of its VIPs at the daemon beside it.
-func (s *ospfStop) saysOf(host, daemon, what string, is func(announce.Place) bool) {
+// awaitPlace waits until a host reports a matching state for its VIPs at the local routing daemon.
+func (s *ospfStop) awaitPlace(host, daemon, what string, is func(announce.Place) bool) {
 	s.t.Helper()
 	began := time.Now()
 	s.WaitFor("what "+host+" says of "+what, ospfUp, func() bool {

@@ -17,7 +17,7 @@ func TestDrainInNSSA(t *testing.T) {
 		t.Run(daemon, func(t *testing.T) {
 			t.Parallel()
 			s := startOSPFPair(t, daemon, prepare)
-			s.saysOf("lb1", daemon, "the route", func(p announce.Place) bool { return p.State == announce.Present })
+			s.awaitPlace("lb1", daemon, "the route", func(p announce.Place) bool { return p.State == announce.Present })
 			lab.Measure(t, func() []string {
 				defer s.Node("lb2").Rhid("undrain", "node:lb1")
 				outage := outageDuring(s.Lab, "branch", "lb1", "lb2", func() { s.Node("lb2").Rhid("drain", "node:lb1", "--wait", "30s") })
@@ -36,7 +36,7 @@ func (s *ospfStop) frrNSSA() {
 	core.Must("bird", "-c", "/tmp/bird.conf", "-s", "/run/bird/bird.ctl")
 	move := []string{"interface eth1", "no ip ospf area", "ip ospf area 1", "no ipv6 ospf6 area", "ipv6 ospf6 area 1"}
 	for _, host := range []string{"lb1", "lb2"} {
-		takesText(s.t, s.Node(host), move, "router ospf\n area 1 nssa\nrouter ospf6\n area 1 nssa\n")
+		loadFRRText(s.t, s.Node(host), move, "router ospf\n area 1 nssa\nrouter ospf6\n area 1 nssa\n")
 	}
 }
 

@@ -16,16 +16,14 @@ import (
 )
 
 const (
-	ospfStopPort = 9100
-	ospfLost     = 900 * time.Millisecond // a connection takes that long at the least of which the first packet was lost
-	ospfTold     = 20 * time.Millisecond  // how much later a change of route may be noted than it was
+	ospfStopPort    = 9100
+	ospfLost        = 900 * time.Millisecond // minimum duration of a connection whose SYN was lost
+	ospfObserverLag = 20 * time.Millisecond  // maximum delay in observing a route change
 )
 
-// TestOSPFStop takes a holder out of service while clients connect to its VIP all
-// the time, and a second holder is there: by hand, by the end of its daemon, and
-// then its host goes. Nobody is lost. Hosts and the router between them and the
-// clients speak OSPF with FRR; with RHID_FULL a second time with BIRD, and 10,000
-// connections each.
+// TestOSPFStop takes the active node out of service under continuous connections, with a standby available: by a
+// drain, by stopping its daemon, and then by removing its host. No connection may be lost. All run OSPF with FRR;
+// RHID_FULL repeats the test with BIRD, with 10,000 connections each.
 func TestOSPFStop(t *testing.T) {
 	t.Parallel()
 	t.Run("FRR", func(t *testing.T) { startOSPFStop(t, "frr").measure() })
@@ -34,12 +32,12 @@ func TestOSPFStop(t *testing.T) {
 	}
 }
 
-// ospfStop is lb1, which holds atm, and lb2, which comes next.
+// ospfStop has lb1 as the active node of atm and lb2 as its standby.
 type ospfStop struct {
 	*ospfLab
 	connects int
 	probes   map[ospfVIP]*lab.Prober
-	from     time.Time // when clients were being served
+	from     time.Time // since when clients have been served
 }
 
 func startOSPFStop(t *testing.T, daemon string) *ospfStop {
@@ -63,7 +61,7 @@ func startOSPFStop(t *testing.T, daemon string) *ospfStop {
 	return s
 }
 
-// speakBIRD puts BIRD in the place of FRR on both hosts and on core.
+// speakBIRD replaces FRR with BIRD on both hosts and on core.
 func (s *ospfStop) speakBIRD() {
 	s.t.Helper()
 	host, err := s.Node("bird").ReadFile("/etc/bird/bird.conf")
@@ -105,7 +103,7 @@ func (s *ospfStop) measure() {
 	lab.Measure(s.t, s.run)
 }
 
-// serve has clients connect to the VIPs all the time, and returns once they are served.
+// serve starts continuous connections to the VIPs, and returns once they succeed.
 func (s *ospfStop) serve() {
 	s.t.Helper()
 	for _, v := range s.vips {
@@ -121,7 +119,7 @@ func (s *ospfStop) serve() {
 	s.from = time.Now()
 }
 
-// run returns what clients have lost.
+// run returns the clients' losses.
 func (s *ospfStop) run() []string {
 	s.t.Helper()
 	s.serve()
@@ -146,7 +144,7 @@ func (s *ospfStop) run() []string {
 	return s.lost()
 }
 
-// leadsOnly waits until core leads to a host alone, and says when it turned.
+// leadsOnly waits until core routes to one host only, and logs when it switched.
 func (s *ospfStop) leadsOnly(host, what string, began time.Time) {
 	s.t.Helper()
 	for _, v := range s.vips {
@@ -159,7 +157,7 @@ func (s *ospfStop) leadsOnly(host, what string, began time.Time) {
 	}
 }
 
-// hopsOf is where a route leads after an event.
+// hopsOf returns a route's next hops after an event.
 func hopsOf(e lab.FIBEvent) string {
 	if e.Kind == lab.FIBDelete {
 		return "gone"
@@ -175,8 +173,7 @@ func hopsOf(e lab.FIBEvent) string {
 	return strings.Join(out, " and ")
 }
 
-// attempts are the connections to a VIP since clients were being served. Those
-// before then may have met a branch that had no route.
+// attempts returns the connections to a VIP since clients were first served. Earlier ones may have preceded the branch's route.
 func (s *ospfStop) attempts(v ospfVIP) []lab.Attempt {
 	return slices.DeleteFunc(s.probes[v].Attempts(), func(a lab.Attempt) bool { return a.Start.Before(s.from) })
 }
@@ -189,8 +186,8 @@ func (s *ospfStop) count() int {
 	return n
 }
 
-// lost ends the clients and returns what was lost. A connection that was under way
-// when core turned from one host to the other may be: its packets went to both.
+// lost stops the clients and returns their losses. A connection in progress while core switched hosts is excused,
+// because its packets went to both.
 func (s *ospfStop) lost() (wrong []string) {
 	s.t.Helper()
 	for v, p := range s.probes {
@@ -201,7 +198,7 @@ func (s *ospfStop) lost() (wrong []string) {
 			switch {
 			case a.Error == "" && a.Took < ospfLost:
 			case slices.ContainsFunc(turns, func(e lab.FIBEvent) bool {
-				return a.ResetByMove(e.At) || a.Start.After(e.At.Add(-ospfTold-a.Took)) && a.Start.Before(e.At)
+				return a.ResetByMove(e.At) || a.Start.After(e.At.Add(-ospfObserverLag-a.Took)) && a.Start.Before(e.At)
 			}):
 				between++
 			default:

@@ -48,7 +48,7 @@ func (s *ospfStop) moveToStubArea(daemon string) {
 	if daemon == "frr" {
 		move := []string{"interface eth1", "no ip ospf area", "ip ospf area 1", "no ipv6 ospf6 area", "ipv6 ospf6 area 1"}
 		for _, node := range []string{"lb1", "core"} {
-			takesText(s.t, s.Node(node), move, "router ospf\n area 1 stub\nrouter ospf6\n area 1 stub\n")
+			loadFRRText(s.t, s.Node(node), move, "router ospf\n area 1 stub\nrouter ospf6\n area 1 stub\n")
 		}
 		return
 	}

@@ -19,19 +19,19 @@ import (
 )
 
 const (
-	timesAbove = 5 * time.Millisecond    // what rhid may add to the median of the bare route
-	timesFew   = 10                      // figures are needed for that: the bare route alone varies by more
-	timesGross = 30 * time.Millisecond   // what it may add to the least of fewer
-	timesMore  = 3                       // times that fewer are taken at most: the routers' own timers add to one at times
-	timesRest  = 1500 * time.Millisecond // FRR puts off what follows a change of the network by up to a second
-	timesPause = 6200 * time.Millisecond // BIRD keeps 5 s between two LSAs of a prefix, and looks once a second
+	timesAbove = 5 * time.Millisecond    // rhid's allowed overhead over the median of the bare route
+	timesFew   = 10                      // samples needed for that: with fewer, the bare route varies more
+	timesGross = 30 * time.Millisecond   // allowed overhead over the minimum, with fewer samples
+	timesMore  = 3                       // maximum rounds with few samples: router timers can inflate one
+	timesRest  = 1500 * time.Millisecond // FRR delays its reaction to a topology change by up to a second
+	timesPause = 6200 * time.Millisecond // BIRD keeps 5 s between two LSAs of a prefix, and recalculates once a second
 )
 
-// ospfPath is one way from lb1 to the branch over two OSPF hops.
+// ospfPath is one path from lb1 to the branch over two OSPF hops.
 type ospfPath struct {
-	daemon string // beside rhid
+	daemon string // the routing daemon on lb1
 	dev    string // at the branch
-	other  string // lb1's link of the other daemon, cut meanwhile
+	other  string // lb1's link for the other daemon, cut during the measurement
 	pause  time.Duration
 }
 
@@ -42,11 +42,10 @@ func ospfPaths() []ospfPath {
 	}
 }
 
-// TestOSPFTimes measures a route from lb1's kernel to the branch's, over two OSPF
-// hops, through FRR and through BIRD, IPv4 and IPv6: bare, by somebody who adds
-// and deletes it, and by rhid, from its decision. rhid adds at most 5 ms to the
-// median of RHID_RUNS=10; less often than that only something gross shows, and
-// not in one figure, which a router or a machine that stands still may spoil.
+// TestOSPFTimes measures route propagation from lb1's kernel to the branch's over two OSPF hops, through FRR and
+// BIRD, in IPv4 and IPv6. It compares a bare route, added and deleted directly, with rhid's, timed from its
+// decision. With RHID_RUNS=10, rhid may add 5 ms to the median. Fewer runs detect only gross regressions, because
+// router timers or a machine stall can spoil a single sample.
 func TestOSPFTimes(t *testing.T) {
 	s := &ospfTimes{siteLab: startSite(t, lab.Options{}), figures: map[string]spread{}, far: map[string]*lab.FIBWatch{}}
 	s.host = watchKernel(t, s.lb)
@@ -81,7 +80,7 @@ func TestOSPFTimes(t *testing.T) {
 	}
 }
 
-// adjacent says whether lb1's daemon has its neighbour in both families.
+// adjacent reports whether lb1's daemon has its neighbour in both families.
 func (s *ospfTimes) adjacent(p ospfPath) bool {
 	s.t.Helper()
 	if p.daemon == "BIRD" {
@@ -99,7 +98,7 @@ type ospfTimes struct {
 	figures map[string]spread
 }
 
-// config has rhid ask one daemon only, so that the spacing is that of this one.
+// config limits read-back to one daemon, so that its spacing applies.
 func (p ospfPath) config(text string) string {
 	return strings.Replace(text, "from: [frr, bird]", "from: ["+strings.ToLower(p.daemon)+"]", 1)
 }
@@ -176,7 +175,7 @@ func bareRoute(vip string, link int) *netlink.Route {
 
 func (s *ospfTimes) runs() int { return runs(s.t) }
 
-// byRhid has the pool live and die. The figures begin with rhid's decision.
+// byRhid restores and fails the pool. Times are measured from rhid's decision.
 func (s *ospfTimes) byRhid(p ospfPath, health *lab.Server) {
 	s.t.Helper()
 	s.announced(true)
@@ -190,7 +189,7 @@ func (s *ospfTimes) byRhid(p ospfPath, health *lab.Server) {
 	}
 }
 
-// decided makes rhid decide and takes the time from then.
+// decided triggers a decision in rhid and measures from its time.
 func (s *ospfTimes) decided(p ospfPath, what string, cause func(), seen func(*lab.FIBWatch) time.Time) {
 	s.t.Helper()
 	for _, w := range s.far {
@@ -208,10 +207,9 @@ func (s *ospfTimes) decided(p ospfPath, what string, cause func(), seen func(*la
 	}
 }
 
-// costs makes one daemon's cost worse and better again, with both ways open: the
-// branch leaves that way and comes back. The figures begin with the new route in
-// lb1's kernel. rhid asks FRR only, so that changes which do not concern BIRD need
-// not be as far apart as BIRD's.
+// costs raises and restores one daemon's cost with both paths up, so that the branch leaves that path and returns.
+// Times are measured from the new route in lb1's kernel. rhid reads back only from FRR, so that BIRD's spacing
+// does not slow down the other changes.
 func (s *ospfTimes) costs() {
 	s.t.Helper()
 	asking := ospfPaths()[0]
@@ -232,8 +230,7 @@ func (s *ospfTimes) costs() {
 	s.lb.StopRhid(rhid, siteUp)
 }
 
-// cost is one change of cost, after which the branch's way by a daemon is open or
-// not.
+// cost makes one change of cost. open is whether the branch uses that daemon's path afterwards.
 func (s *ospfTimes) cost(p ospfPath, near map[string]*lab.FIBWatch, what, text string, open bool) {
 	s.t.Helper()
 	time.Sleep(p.pause)
@@ -252,8 +249,7 @@ func (s *ospfTimes) cost(p ospfPath, near map[string]*lab.FIBWatch, what, text s
 	}
 }
 
-// announced waits until rhid's status has the routes as wanted in both kernels
-// and databases.
+// announced waits until rhid's status shows the desired routes in the kernel and both databases.
 func (s *ospfTimes) announced(wanted bool) {
 	s.t.Helper()
 	for _, vip := range []string{siteCounter, siteCounter6} {
@@ -270,8 +266,7 @@ func (s *ospfTimes) announced(wanted bool) {
 	}
 }
 
-// compare holds the medians together, of a path's figures so far, and returns
-// what is too much.
+// compare checks rhid's overhead over the bare route in a path's samples, and returns the exceeded limits.
 func (s *ospfTimes) compare(p ospfPath) (wrong []string) {
 	s.t.Helper()
 	for _, name := range slices.Sorted(maps.Keys(s.figures)) {

@@ -18,17 +18,16 @@ import (
 
 const (
 	ospfUp   = 40 * time.Second // until everything is announced: BIRD waits up to 5 s between two LSAs
-	ospfHold = 3 * time.Second  // kernel.witness_hold, where it is set
+	ospfHold = 3 * time.Second  // kernel.witness_hold, in the tests that set it
 
-	ospfRest  = 6 * time.Second // until BIRD announces a prefix again without delay: 5 s, and it looks once a second
-	ospfTrial = 3 * time.Second // how long a host that has started is on trial
+	ospfRest  = 6 * time.Second // until BIRD can re-announce a prefix without delay: 5 s plus its 1 s tick
+	ospfTrial = 3 * time.Second // hold-down of a node that has just started
 )
 
-// ospfVIP is a VIP of a service with its next host.
+// ospfVIP is a service's VIP with its standby.
 type ospfVIP struct{ prefix, service, next, family string }
 
-// ospfVIPs are those of atm, which lb1 holds, then lb2, FRR on both, and of pos,
-// which lb1 holds, then bird. IPv6 is for long runs.
+// ospfVIPs returns the VIPs of atm (order lb1, lb2, both with FRR) and pos (order lb1, bird). IPv6 is included only in long runs.
 func ospfVIPs() []ospfVIP {
 	vips := []ospfVIP{{"10.255.0.10/32", "atm", "lb2", "IPv4"}, {"10.255.0.11/32", "pos", "bird", "IPv4"}}
 	if os.Getenv("RHID_FULL") != "" {
@@ -37,18 +36,18 @@ func ospfVIPs() []ospfVIP {
 	return vips
 }
 
-// ospfLab is three hosts that announce over OSPF alone; lb1 holds all VIPs.
+// ospfLab is three hosts that announce over OSPF only; lb1 is active for all VIPs.
 type ospfLab struct {
 	*lab.Lab
 	t     *testing.T
 	procs map[string]*lab.Proc
-	file  string // the configuration, in each host
+	file  string // path of the configuration on each host
 	vips  []ospfVIP
 	via   map[ospfVIP]*lab.FIBWatch // at core
-	seen  map[ospfVIP]*lab.FIBWatch // at the next host
+	seen  map[ospfVIP]*lab.FIBWatch // at the standby
 }
 
-// ospfHosts are the hosts with core's device towards them.
+// ospfHosts maps each host to core's interface towards it.
 func ospfHosts() map[string]string {
 	return map[string]string{"lb1": "eth1", "lb2": "eth2", "bird": "eth3"}
 }
@@ -76,7 +75,7 @@ func startOSPF(t *testing.T) *ospfLab {
 	return l
 }
 
-// config is the shipped configuration, with the VIPs that the test looks at.
+// config returns the shipped configuration with the VIPs under test.
 func (l *ospfLab) config() string {
 	l.t.Helper()
 	text, err := l.Node("lb1").ReadFile("/etc/rhid/rhid.yaml")
@@ -107,13 +106,13 @@ func (l *ospfLab) start(host string) {
 	l.procs[host] = l.Node(host).StartRhid(l.file, "--node", host)
 }
 
-// leads says whether core's route for a VIP goes to exactly one host.
+// leads reports whether core routes a VIP to exactly this host.
 func (l *ospfLab) leads(v ospfVIP, host string) bool {
 	hops := l.Node("core").Kernel(v.prefix)
 	return len(hops) == 1 && hops[0].Dev == ospfHosts()[host]
 }
 
-// settled waits until lb1 alone holds all VIPs and the others' kernels show it.
+// settled waits until only lb1 announces the VIPs, and the other hosts' kernels show that.
 func (l *ospfLab) settled() {
 	l.t.Helper()
 	for _, v := range l.vips {
@@ -123,14 +122,13 @@ func (l *ospfLab) settled() {
 	}
 }
 
-// learned says whether the next host's kernel has a VIP's route from OSPF and
-// none of its own.
+// learned reports whether the standby's kernel has a VIP's route from OSPF and none of its own.
 func (l *ospfLab) learned(v ospfVIP) bool {
 	hops := l.Node(v.next).Kernel(v.prefix)
 	return len(hops) == 1 && hops[0].Dev == "eth1" && hops[0].Proto != siteProto
 }
 
-// takeover is how long after began core led a VIP to its next host.
+// takeover returns the time from began until core routed a VIP to its standby.
 func (l *ospfLab) takeover(v ospfVIP, began time.Time) time.Duration {
 	l.t.Helper()
 	e := l.via[v].Wait("leading to "+v.next, ospfUp, func(e lab.FIBEvent) bool {
@@ -140,8 +138,8 @@ func (l *ospfLab) takeover(v ospfVIP, began time.Time) time.Duration {
 	return e.At.Sub(began)
 }
 
-// reaction is how long after its kernel lost the last route of a service the next
-// host put its own in: a host that has one VIP in the network is there.
+// reaction returns the time from the standby's loss of a service's last route until it installed its own. A node
+// counts as present while any of its VIPs is routed.
 func (l *ospfLab) reaction(v ospfVIP, began time.Time) time.Duration {
 	l.t.Helper()
 	var gone time.Time
@@ -160,8 +158,7 @@ func (l *ospfLab) reaction(v ospfVIP, began time.Time) time.Duration {
 	return max(0, own.At.Sub(gone))
 }
 
-// rested waits until BIRD announces each prefix again without delay: it lets 5 s
-// pass between two LSAs of one prefix. And until no host is on trial any more.
+// rested waits until BIRD's 5 s between two LSAs of a prefix have passed, and no node is in hold-down.
 func (l *ospfLab) rested() {
 	l.t.Helper()
 	var last time.Time
@@ -183,7 +180,7 @@ func (l *ospfLab) powerOff() time.Time {
 	return began
 }
 
-// powerOn brings lb1 back as after a boot, and waits until it holds the VIPs.
+// powerOn restores lb1 as after a boot, and waits until it is active for the VIPs.
 func (l *ospfLab) powerOn() {
 	l.t.Helper()
 	if err := l.procs["lb1"].Wait(5 * time.Second); err == nil {
@@ -196,22 +193,20 @@ func (l *ospfLab) powerOn() {
 	l.settled()
 }
 
-// hold starts rhid anew on all hosts, with kernel.witness_hold and without the
-// lease, which takes the routes of a dead daemon out.
+// hold restarts rhid on all hosts with kernel.witness_hold, and without the lease, which would remove a dead daemon's routes.
 func (l *ospfLab) hold() {
 	l.t.Helper()
 	for host := range ospfHosts() {
 		l.Node(host).StopRhid(l.procs[host], 10*time.Second)
 	}
 	l.startAll("/tmp/hold.yaml", strings.Replace(l.config(), "kernel: {", "kernel: {lease: false, witness_hold: "+ospfHold.String()+", ", 1))
-	l.trusted()
+	l.awaitHoldDown()
 }
 
-// TestOSPFWitness: hosts that speak OSPF alone, with rhid's routes in the hands
-// of FRR and BIRD. The holder's host dies: gossip is first to know. Its data
-// network alone is cut: only the kernel's table knows. Its daemon alone dies: with
-// kernel.witness_hold nothing moves as long as its route is there, for which a
-// host that dies is found out later. RHID_RUNS repeats the first two.
+// TestOSPFWitness tests failure detection on hosts that use only OSPF, through FRR and BIRD. If the active host
+// fails, gossip detects it first. If only its data network is cut, only the kernel's table shows it. If only its
+// daemon dies, kernel.witness_hold prevents a failover while its route remains, at the cost of detecting a host
+// failure later. RHID_RUNS repeats the first two.
 func TestOSPFWitness(t *testing.T) {
 	t.Parallel()
 	l := startOSPF(t)
@@ -225,7 +220,7 @@ func TestOSPFWitness(t *testing.T) {
 	l.steady(figures, func() (all []ospfFigure) {
 		if off {
 			l.powerOn()
-			l.trusted()
+			l.awaitHoldDown()
 		}
 		l.rested()
 		began := l.powerOff()
@@ -241,14 +236,13 @@ func TestOSPFWitness(t *testing.T) {
 	}
 }
 
-// ospfFigure is how long something took, and how long it may.
+// ospfFigure is a measured time with its limit.
 type ospfFigure struct {
 	what        string
 	took, limit time.Duration
 }
 
-// steady keeps figures that are within their limits. Where one is not, and the
-// machine stood still meanwhile, all are taken anew.
+// steady runs a measurement, and keeps its figures if all are within their limits. Otherwise the test fails.
 func (l *ospfLab) steady(keep map[string]spread, measure func() []ospfFigure) {
 	l.t.Helper()
 	lab.Measure(l.t, func() (misses []string) {
@@ -267,14 +261,14 @@ func (l *ospfLab) steady(keep map[string]spread, measure func() []ospfFigure) {
 	})
 }
 
-// deaths has the holder's host die and come back, and then its data network.
+// deaths fails and restores the active host, and then its data network.
 func (l *ospfLab) deaths() (all []ospfFigure) {
 	l.t.Helper()
 	note := func(what string, took, limit time.Duration) { all = append(all, ospfFigure{what, took, limit}) }
 	l.rested()
 	began := l.powerOff()
 	for _, v := range l.vips {
-		note("power off, "+v.taken(), l.takeover(v, began), 1500*time.Millisecond) // that gossip keeps its bounds is shown in two-dc
+		note("power off, "+v.taken(), l.takeover(v, began), 1500*time.Millisecond) // two-dc tests gossip's own bounds
 	}
 	l.powerOn()
 	l.rested()
@@ -295,11 +289,10 @@ func (l *ospfLab) deaths() (all []ospfFigure) {
 	return all
 }
 
-// taken is who takes a VIP over.
+// taken labels the takeover of a VIP.
 func (v ospfVIP) taken() string { return v.next + " takes over, " + v.family }
 
-// daemonDies: rhid is killed on lb1, whose route stays: gossip misses it, the
-// kernel's table does not, and nothing moves.
+// daemonDies kills rhid on lb1, whose route stays. Gossip detects the failure, but the route prevents a failover.
 func (l *ospfLab) daemonDies() {
 	l.t.Helper()
 	began := time.Now()
@@ -319,13 +312,12 @@ func (l *ospfLab) daemonDies() {
 	}
 	l.t.Logf("rhid was killed on the holder: nothing has moved for %s", time.Since(began).Round(100*time.Millisecond))
 	l.start("lb1")
-	l.trusted()
+	l.awaitHoldDown()
 }
 
-// trusted waits until the hosts know each other after a start. One that has
-// started is on trial, and others may take over for that long; and it has no
-// witness before it has seen the holder's route and heard who holds it.
-func (l *ospfLab) trusted() {
+// awaitHoldDown waits out the hold-down after a start, during which other nodes may take over. A node also has no
+// route evidence until it has seen the active node's route and state.
+func (l *ospfLab) awaitHoldDown() {
 	l.t.Helper()
 	l.settled()
 	<-time.After(ospfTrial)

@@ -10,8 +10,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestPlannedStopIsNoAlarm stops rhid, which has BFD with both routers, and reads
-// what they log: that the host said farewell, and nothing of a failure.
+// TestPlannedStopIsNoAlarm stops rhid, which has BFD with both routers. They must log an administrative shutdown and no failure.
 func TestPlannedStopIsNoAlarm(t *testing.T) {
 	t.Parallel()
 	s := &bfdSite{siteLab: startBGPSite(t), watches: map[string]*lab.FIBWatch{}}
@@ -49,7 +48,7 @@ func TestPlannedStopIsNoAlarm(t *testing.T) {
 	}
 }
 
-// log returns how to read what a router logged since now.
+// log returns a function that reads what a router has logged since this call.
 func (s *bfdSite) log(n *lab.Node, path string) func() []string {
 	s.t.Helper()
 	read := func() []string {

@@ -45,7 +45,7 @@ func TestSurvivorStaysWithinPrefixLimit(t *testing.T) {
 	lb1, lb2 := g.Node("lb1"), g.Node("lb2")
 	lb1.WriteFile(siteConfig, manyVIPs(2200))
 	lb2.WriteFile(siteConfig, manyVIPs(2200))
-	takesText(t, g.router, nil, lb1.Rhid("config", "router", siteConfig, "--router-wide"))
+	loadFRRText(t, g.router, nil, lb1.Rhid("config", "router", siteConfig, "--router-wide"))
 	victim := lb1.StartRhid(siteConfig, "--node", "lb1")
 	lb2.StartRhid(siteConfig, "--node", "lb2")
 	g.awaitRouteCount("10.1.1.1", 1100)

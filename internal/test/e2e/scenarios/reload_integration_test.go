@@ -10,7 +10,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// refused reloads what cannot be taken over, wholly or in part: nothing changes.
+// refused reloads configurations that are wholly or partly invalid. Nothing may change.
 func (s *stopLab) refused() {
 	s.t.Helper()
 	typo := stopDefault()
@@ -39,8 +39,8 @@ func (s *stopLab) refused() {
 	}
 }
 
-// changed reloads a configuration without a service and with a new one, and
-// with all that a withdrawn service may have changed: it stays withdrawn.
+// changed reloads with one service removed and one added, and with every kind of change to a withdrawn service,
+// which must stay withdrawn.
 func (s *stopLab) changed() {
 	s.t.Helper()
 	for name, ebb := range map[string]string{
@@ -57,7 +57,7 @@ func (s *stopLab) changed() {
 		if what, detail := s.hup(c.String()); what != "reloaded" {
 			s.t.Errorf("reload with %s: %s: %s", name, what, detail)
 		}
-		time.Sleep(1500 * time.Millisecond) // three intervals: whatever the checks know, they know now
+		time.Sleep(1500 * time.Millisecond) // three intervals, so that the health checks have concluded
 		s.still("reload with "+name+" of a withdrawn service", nil)
 	}
 	c := stopDefault()
@@ -82,8 +82,7 @@ func (s *stopLab) changed() {
 	}
 }
 
-// metricChanged reloads another MED of one service: one UPDATE for each VIP,
-// and no withdraw.
+// metricChanged reloads a new MED for one service: one UPDATE per VIP, and no withdrawal.
 func (s *stopLab) metricChanged() {
 	s.t.Helper()
 	c := stopDefault()
@@ -99,8 +98,7 @@ func (s *stopLab) metricChanged() {
 	s.still("reload of another metric", []string{"+" + siteATM, "+" + siteATM6})
 }
 
-// routerRemoved takes one router's sessions out and back in: the other's are
-// not touched.
+// routerRemoved removes and restores one router's sessions, without disturbing the other's.
 func (s *stopLab) routerRemoved() {
 	s.t.Helper()
 	c := stopDefault()

@@ -55,8 +55,8 @@ nodes:
 		fmt.Sprint("--router-wide=", g.vendor == "bird")) // this BIRD has no bfd protocol yet
 	if g.vendor == "frr" {
 		g.router.Must("/usr/lib/frr/bfdd", "-d")
-		takesText(g.t, g.router, nil, text)
-		takesText(g.t, g.router, nil, text) // as after a node is added
+		loadFRRText(g.t, g.router, nil, text)
+		loadFRRText(g.t, g.router, nil, text) // as after a node is added
 	} else {
 		startBIRDWith(g.router, "router id 10.1.3.2;\nprotocol device {}\nprotocol direct { ipv4; }\n"+text)
 	}
@@ -173,7 +173,7 @@ services: [{name: atm, via: [kernel], metric: {step: 0}, vips: [`+generatedVIP+`
 			host.Must("ip", "route", "add", otherPrefix, "dev", "lo", "table", "151")
 			host.Must("/usr/lib/frr/zebra", "-d")
 			host.Must("/usr/lib/frr/ospfd", "-d")
-			takesText(t, host, nil, generate("frr", "host"))
+			loadFRRText(t, host, nil, generate("frr", "host"))
 			startBIRDWith(neighbour, "router id 10.1.3.2;\nprotocol device {}\nprotocol kernel { ipv4 { export all; }; }\n"+
 				generate("bird", "router"))
 			daemon := host.StartRhid(siteConfig, "--node", "lb1")

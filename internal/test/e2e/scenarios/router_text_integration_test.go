@@ -10,10 +10,9 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestRouterText has real FRR and BIRD run what `rhid config router` prints, in
-// the place of their own configurations: over BGP on both top-of-rack routers,
-// over OSPF beside rhid and on the routers behind it. Sessions come up, every VIP
-// arrives at the branch by both ways, and nothing else leaves.
+// TestRouterText replaces the configurations of real FRR and BIRD with the output of `rhid config router`: BGP on
+// both top-of-rack routers, and OSPF on lb1 and the routers behind it. Sessions come up, the branch gets both
+// paths to every VIP, and nothing else is exported.
 func TestRouterText(t *testing.T) {
 	t.Parallel()
 	s := &routerText{startSite(t, lab.Options{})}
@@ -57,14 +56,14 @@ func TestRouterText(t *testing.T) {
 
 type routerText struct{ *siteLab }
 
-// print is the output of the command on lb1.
+// print returns the command's output on lb1.
 func (s *routerText) print(args ...string) string {
 	s.t.Helper()
 	return s.lb.Rhid(append([]string{"config", "router", siteConfig, "--router-wide"}, args...)...)
 }
 
-// takesText has a running FRR take a configuration that was printed.
-func takesText(t *testing.T, n *lab.Node, before []string, text string) {
+// loadFRRText loads a generated configuration into a running FRR.
+func loadFRRText(t *testing.T, n *lab.Node, before []string, text string) {
 	t.Helper()
 	argv := []string{"vtysh", "-c", "configure terminal"}
 	for _, line := range before {
@@ -78,8 +77,7 @@ func takesText(t *testing.T, n *lab.Node, before []string, text string) {
 	}
 }
 
-// frrBGP has tor-frr forget its BGP, take what was printed, and its other
-// neighbours again.
+// frrBGP replaces tor-frr's BGP configuration with the generated one, and restores its other neighbours.
 func (s *routerText) frrBGP() {
 	s.t.Helper()
 	own, err := s.torFRR.ReadFile("/etc/frr/frr.conf")
@@ -95,7 +93,7 @@ func (s *routerText) frrBGP() {
 			branch.WriteString(line)
 		}
 	}
-	takesText(s.t, s.torFRR, []string{"no router bgp 65001"},
+	loadFRRText(s.t, s.torFRR, []string{"no router bgp 65001"},
 		s.print("--for", "frr", "--router", "tor-frr,tor-frr-6", "--secrets")+branch.String())
 }
 
@@ -109,7 +107,7 @@ func (s *routerText) birdBGP() {
 	s.bird(s.torBird, own[:from]+own[to:]+s.print("--for", "bird", "--router", "tor-bird,tor-bird-6", "--secrets"))
 }
 
-// bird has a running BIRD take a configuration.
+// bird loads a configuration into a running BIRD.
 func (s *routerText) bird(n *lab.Node, text string) {
 	s.t.Helper()
 	n.WriteFile("/tmp/printed.conf", text)
@@ -121,15 +119,15 @@ func (s *routerText) bird(n *lab.Node, text string) {
 func (s *routerText) frrOSPF() {
 	s.t.Helper()
 	host := s.print("--via", "kernel", "--side", "host", "--interface", "eth3")
-	takesText(s.t, s.lb, []string{"no router ospf", "no router ospf6", "no route-map RHID", "no route-map RHID6"}, host)
+	loadFRRText(s.t, s.lb, []string{"no router ospf", "no router ospf6", "no route-map RHID", "no route-map RHID6"}, host)
 	router := s.print("--via", "kernel", "--side", "router", "--router-interface", "eth1")
-	takesText(s.t, s.coreFRR, nil, router)
+	loadFRRText(s.t, s.coreFRR, nil, router)
 }
 
 func (s *routerText) birdOSPF() {
 	s.t.Helper()
 	host := s.print("--for", "bird", "--via", "kernel", "--side", "host", "--interface", "eth4")
-	s.bird(s.lb, strings.Replace(host, "router id 10.1.0.11;", "router id 10.1.0.12;", 1)) // FRR on the same host has the other
+	s.bird(s.lb, strings.Replace(host, "router id 10.1.0.11;", "router id 10.1.0.12;", 1)) // FRR on the same host uses the other ID
 	own, err := s.coreBird.ReadFile("/etc/bird/bird.conf")
 	if err != nil {
 		s.t.Fatal(err)
@@ -139,8 +137,7 @@ func (s *routerText) birdOSPF() {
 	s.bird(s.coreBird, own[:from]+strings.ReplaceAll(router, `interface "eth1"`, `interface "eth1", "eth2"`))
 }
 
-// nothingElse sees to it that lb1's OSPF daemons export the VIPs and nothing else
-// of the kernel's.
+// nothingElse checks that lb1's OSPF daemons export the VIPs and no other kernel routes.
 func (s *routerText) nothingElse() {
 	s.t.Helper()
 	s.lb.Must("ip", "route", "add", "10.77.0.0/24", "dev", "lo", "metric", "10", "proto", "151")

@@ -43,8 +43,8 @@ protocol bgp uplink {
 `
 )
 
-// Each node peers only with a daemon on its own host, FRR on lb1 and BIRD on lb2, which runs
-// the text of `rhid config router`. Clients follow a drain and the way back.
+// Each node peers only with a daemon on its own host, FRR on lb1 and BIRD on lb2, which runs the text of `rhid
+// config router`. Clients follow a drain and the fail-back.
 func TestSameHostDaemons(t *testing.T) {
 	t.Parallel()
 	l := lab.Start(t, "testdata/pair/pair.clab.yml", lab.Options{Rhid: lab.BuildRhid(t, false)})
@@ -59,10 +59,10 @@ services:
      check: {type: interface, device: lo, interval: 200ms}, failback: {delay: 500ms}, damping: {penalty: 0}}
 `)
 	}
-	takesText(t, router, nil, sameHostUpstream)
+	loadFRRText(t, router, nil, sameHostUpstream)
 	lb1.Must("sed", "-i", "s/bgpd=no/bgpd=yes/", "/etc/frr/daemons")
 	lb1.Must("/usr/lib/frr/frrinit.sh", "start")
-	takesText(t, lb1, nil, lb1.Rhid("config", "router", siteConfig, "--for", "frr", "--node", "lb1")+sameHostFRRUplink)
+	loadFRRText(t, lb1, nil, lb1.Rhid("config", "router", siteConfig, "--for", "frr", "--node", "lb1")+sameHostFRRUplink)
 	lb2.WriteFile("/tmp/bird.conf", sameHostBIRDUplink+lb2.Rhid("config", "router", siteConfig, "--for", "bird", "--node", "lb2"))
 	lb2.Start("bird", "bird", "-f", "-c", "/tmp/bird.conf")
 	l.WaitFor("both uplinks", ospfUp, func() bool { return router.BGPUp("10.1.1.1") && router.BGPUp("10.1.2.1") })

@@ -12,9 +12,8 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// TestSessionsAtRouters has rhid take its passwords from systemd credentials and
-// change one of them, both routers ask for everything again, and both lack what
-// rhid then names in its status.
+// TestSessionsAtRouters covers passwords from systemd credentials, a password change, route refreshes from both
+// routers, and the status report of capabilities that they lack.
 func TestSessionsAtRouters(t *testing.T) {
 	t.Parallel()
 	s := startBGPSite(t)
@@ -30,7 +29,7 @@ func TestSessionsAtRouters(t *testing.T) {
 	}
 	for _, router := range []string{"frr", "bird"} {
 		s.lb.WriteFile("/run/credentials/bgp-"+router, "lab-only-password\n")
-		s.lb.Must("chmod", "440", "/run/credentials/bgp-"+router) // as systemd's look
+		s.lb.Must("chmod", "440", "/run/credentials/bgp-"+router) // the mode that systemd gives them
 	}
 	s.configure(strings.Join(lines, ""))
 	s.lb.Start("rhid", "env", "CREDENTIALS_DIRECTORY=/run/credentials", "/usr/bin/rhid", "run", "--config", siteConfig)
@@ -81,7 +80,7 @@ func TestSessionsAtRouters(t *testing.T) {
 	} {
 		s.neighbour(tt.name, func(n control.Neighbour) bool { return n.Established && strings.Join(n.Lacks, ", ") == tt.lacks })
 		s.WaitFor("status naming what "+tt.name+" lacks", siteUp, func() bool {
-			text, _ := s.lb.Run("/usr/bin/rhid", "status", "neighbours", "-o", "wide") // with an alarm it ends with status 1
+			text, _ := s.lb.Run("/usr/bin/rhid", "status", "neighbours", "-o", "wide") // exits 1 if there is an alarm
 			return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
 				return strings.Contains(line, tt.name+" ") && strings.Contains(line, tt.lacks)
 			})
@@ -91,7 +90,7 @@ func TestSessionsAtRouters(t *testing.T) {
 	s.WaitFor("the VIP over a session without capabilities", siteUp, func() bool { return s.torFRR.BGP(siteATM).Present })
 }
 
-// neighbour waits until rhid says something of a neighbour.
+// neighbour waits until a neighbour's status satisfies is.
 func (s *siteLab) neighbour(name string, is func(control.Neighbour) bool) {
 	s.t.Helper()
 	var last control.Neighbour

@@ -30,13 +30,13 @@ services:
   - {name: s, vips: [%s], via: [%s], servers: {addresses: ["10.9.1.1:9100"]}, check: pool}
 `
 
-// boundedStop is an end of rhid while those that it talks to do not answer.
+// boundedStop is a shutdown of rhid while its peers are unresponsive.
 type boundedStop struct {
 	name   string
 	full   bool // with RHID_FULL only
 	via    string
 	vip    string
-	router []string // of those in boundedRouters
+	router []string // the routers to block; see boundedRouter
 	hide   func(s *siteLab)
 	back   func(s *siteLab)
 	stays  siteForm
@@ -67,14 +67,13 @@ func boundedStops() []boundedStop {
 		{
 			"kernel, zebra frozen", false, "kernel", siteCounter, nil,
 			func(s *siteLab) { s.lb.Freeze("zebra") }, func(s *siteLab) { s.lb.Thaw("zebra") },
-			siteForm{Local: 1}, // FRR still leads clients here: they are answered
+			siteForm{Local: 1}, // FRR still routes clients here, so the VIP stays local
 		},
 	}
 }
 
-// TestStopIsBounded stops rhid while nobody takes its withdraw. It ends within
-// stop.timeout all the same, and leaves no route on the host. The ways of BGP are
-// gone with RHID_FULL only: TestReloadAndStop has one of them.
+// TestStopIsBounded stops rhid while its withdrawals cannot be delivered. It must still exit within stop.timeout
+// and leave no route on the host. The BGP variants need RHID_FULL, because TestReloadAndStop covers one of them.
 func TestStopIsBounded(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, lab.Options{})
@@ -88,7 +87,7 @@ func TestStopIsBounded(t *testing.T) {
 	}
 }
 
-// end stops rhid once, and returns what was not as it must be.
+// end stops rhid once, and returns the failed expectations.
 func (b boundedStop) end(s *siteLab, host *siteKernel) (misses []string) {
 	s.t.Helper()
 	var routers []string
@@ -111,6 +110,6 @@ func (b boundedStop) end(s *siteLab, host *siteKernel) (misses []string) {
 		misses = append(misses, fmt.Sprintf("%s: on the host is %+v, want %+v", b.name, got, b.stays))
 	}
 	b.back(s)
-	s.torFRR.Must("vtysh", "-c", "clear bgp *") // its session has 60 s to live, and takes no other
+	s.torFRR.Must("vtysh", "-c", "clear bgp *") // the old session would block a new one for 60 s
 	return misses
 }

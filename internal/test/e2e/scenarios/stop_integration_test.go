@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	drainTime   = 4 * time.Second // the time to look at the drain at all routers
-	drainShort  = time.Second     // where nobody looks
+	drainTime   = 4 * time.Second // long enough to inspect the drain at all routers
+	drainShort  = time.Second     // for drains that are not inspected
 	stopTimeout = 10 * time.Second
 	stopLinger  = 500 * time.Millisecond
 
-	// VIPs of services that come and go with the configuration, over BGP.
+	// BGP VIPs of the services that reloads add and remove.
 	stopEbb, stopSpare, stopFresh = "10.255.0.40/32", "10.255.0.50/32", "10.255.0.60/32"
 	stopEbbPort                   = 9400
 )
 
-// stopText is a configuration; its parts are what the reloads change.
+// stopText is a configuration, with the parts that reloads change.
 type stopText struct {
 	asn      int
 	atmBase  int    // MED of atm
@@ -84,17 +84,16 @@ services:
 	return b.String() + c.appendix
 }
 
-// stopLab is the scenario under way.
+// stopLab is the state of the reload and stop scenario.
 type stopLab struct {
 	*siteLab
 	rhid      *lab.Proc
 	host      *siteKernel
-	frr, bird *lab.Capture // what lb1 and the routers say to each other, at the routers
+	frr, bird *lab.Capture // BGP traffic with lb1, captured at the routers
 	sessions  map[string]siteSession
 }
 
-// TestReloadAndStop goes through the life of a daemon after its start: reloads
-// that are refused, reloads that change something, and the ways to end.
+// TestReloadAndStop covers refused reloads, effective reloads and each way of stopping the daemon.
 func TestReloadAndStop(t *testing.T) {
 	t.Parallel()
 	s := &stopLab{siteLab: startSite(t, lab.Options{})}
@@ -127,7 +126,7 @@ func (s *stopLab) frrSessions() map[string]siteSession {
 	}
 }
 
-// sessionsLive sees to it that the sessions of tor-frr are those of the start.
+// sessionsLive checks that tor-frr's sessions have not been reset since the start.
 func (s *stopLab) sessionsLive(when string) {
 	s.t.Helper()
 	for neighbour, now := range s.frrSessions() {
@@ -137,15 +136,14 @@ func (s *stopLab) sessionsLive(when string) {
 	}
 }
 
-// forget forgets what happened so far.
+// forget resets the captures and watches.
 func (s *stopLab) forget() {
 	s.frr.Reset()
 	s.bird.Reset()
 	s.host.reset()
 }
 
-// hup changes the configuration and asks rhid to take it over. It returns what
-// rhid said to it: "reloaded" or "reload-refused".
+// hup changes the configuration and triggers a reload. It returns the resulting event: "reloaded" or "reload-refused".
 func (s *stopLab) hup(text string) (what, detail string) {
 	s.t.Helper()
 	since := s.lastEvent()
@@ -162,8 +160,7 @@ func (s *stopLab) hup(text string) (what, detail string) {
 	return what, detail
 }
 
-// stopUpdates are the prefixes in UPDATEs that a router received, in order: "+" for
-// announced, "-" for withdrawn.
+// stopUpdates returns the prefixes in the UPDATEs that a router received, in order: "+" for announced, "-" for withdrawn.
 func stopUpdates(c *lab.Capture) []string {
 	var out []string
 	for _, e := range c.Events(func(e lab.Event) bool { return e.Kind == lab.BGPUpdate && !e.Sent }) {
@@ -179,9 +176,8 @@ func stopUpdates(c *lab.Capture) []string {
 	return out
 }
 
-// still sees to it that exactly these UPDATEs arrived at both routers, that
-// the sessions of tor-frr live on, and that nothing but the given VIPs changed
-// on the host.
+// still checks that both routers received exactly these UPDATEs, that tor-frr's sessions stayed up, and that only
+// the given VIPs changed on the host.
 func (s *stopLab) still(when string, updates []string, vips ...string) {
 	s.t.Helper()
 	slices.Sort(updates)
@@ -201,8 +197,7 @@ func (s *stopLab) still(when string, updates []string, vips ...string) {
 	}
 }
 
-// end waits for the end of rhid, which was asked at a time, and returns how long
-// it took.
+// end waits for rhid to exit, and returns the time since asked.
 func (s *stopLab) end(when string, asked time.Time) time.Duration {
 	s.t.Helper()
 	err := s.rhid.Wait(siteUp)
@@ -213,7 +208,7 @@ func (s *stopLab) end(when string, asked time.Time) time.Duration {
 	return took
 }
 
-// nothingLeft sees to it that no VIP is on lb1.
+// nothingLeft checks that no VIP remains on lb1.
 func (s *stopLab) nothingLeft(when string) {
 	s.t.Helper()
 	for _, v := range append(siteVIPs(), stopEbb, stopSpare, stopFresh) {
@@ -223,7 +218,7 @@ func (s *stopLab) nothingLeft(when string) {
 	}
 }
 
-// drained stops rhid and looks at both routers while it drains.
+// drained stops rhid and inspects both routers during the drain.
 func (s *stopLab) drained() {
 	s.t.Helper()
 	s.settled()
@@ -258,9 +253,8 @@ func stopDrained(p lab.BGPPath) bool {
 	return p.Present && slices.Contains(p.Communities, "65535:0") && p.MED == 200 && slices.Equal(p.ASPath, []uint32{65010, 65010})
 }
 
-// order looks at the wire: the drain, then after drain_time the withdraws,
-// then the end of the sessions; and the VIP went from the host last, linger
-// after its withdraw.
+// order checks the sequence on the wire: the drain, the withdrawals after drain_time, then the end of the
+// sessions. The VIP must leave the host last, linger after its withdrawal.
 func (s *stopLab) order(router string, c *lab.Capture, began time.Time) {
 	s.t.Helper()
 	for _, v := range []string{siteATM, siteATM6} {
@@ -286,7 +280,7 @@ func (s *stopLab) order(router string, c *lab.Capture, began time.Time) {
 	}
 }
 
-// secondSignal stops rhid twice: the second one skips the drain.
+// secondSignal sends two stop signals: the second skips the drain.
 func (s *stopLab) secondSignal() {
 	s.t.Helper()
 	s.rhid = s.run(stopDefault().String())
@@ -294,7 +288,7 @@ func (s *stopLab) secondSignal() {
 	s.forget()
 	began := time.Now()
 	s.rhid.Signal(syscall.SIGTERM)
-	// Two signals at once would be one.
+	// Simultaneous signals would be merged.
 	s.frr.Wait("atm's drain", siteUp, func(e lab.Event) bool { return !e.Sent && e.Announces(siteATM) })
 	s.rhid.Signal(syscall.SIGTERM)
 	took := s.end("two signals", began)
@@ -306,16 +300,15 @@ func (s *stopLab) secondSignal() {
 	s.nothingLeft("two signals")
 }
 
-// stopBlackHoled is a configuration for a router with which the session has long
-// to live when the router does not hear anything any more.
+// stopBlackHoled returns a configuration whose hold time keeps the session up long after a router becomes unreachable.
 func stopBlackHoled() string {
 	c := stopDefault()
 	c.hold, c.drain = "60s", drainShort
 	return c.String()
 }
 
-// blackHoled stops rhid while one router does not hear it any more. The other
-// router is told all the same. It returns whether that was too late.
+// blackHoled stops rhid while one router is unreachable. The other must still get the withdrawals in time. It
+// returns the missed limits.
 func (s *stopLab) blackHoled() (misses []string) {
 	s.t.Helper()
 	s.rhid = s.run(stopBlackHoled())

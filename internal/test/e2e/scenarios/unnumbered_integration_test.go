@@ -16,9 +16,8 @@ import (
 // numbered matches the two sessions of the shipped configuration with tor-frr.
 var numbered = regexp.MustCompile(`(?m)^ +- \{name: tor-frr(-6)?, .*\n`)
 
-// TestUnnumbered has lb1 and tor-frr know each other by the link only: router
-// advertisements from both, a session between link-local addresses, IPv4 VIPs
-// with an IPv6 next hop. The router is found again with another address.
+// TestUnnumbered peers lb1 and tor-frr by interface only: both send router advertisements, the session uses
+// link-local addresses, and IPv4 VIPs have an IPv6 next hop. The router is rediscovered after its address changes.
 func TestUnnumbered(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, lab.Options{})
@@ -27,7 +26,7 @@ func TestUnnumbered(t *testing.T) {
 		"neighbor eth1 timers connect 1",
 		"address-family ipv4 unicast", "neighbor eth1 activate", "neighbor eth1 route-map VIPS in", "neighbor eth1 route-map VIPS out", "exit",
 		"address-family ipv6 unicast", "neighbor eth1 activate", "neighbor eth1 route-map VIPS in", "neighbor eth1 route-map VIPS out")
-	s.lb.Sysctl("net.ipv6.conf.eth1.accept_ra", "0") // else the host takes a default route and an address from the router
+	s.lb.Sysctl("net.ipv6.conf.eth1.accept_ra", "0") // otherwise the host takes a default route and an address from the router
 	text := strings.Replace(numbered.ReplaceAllString(s.shipped(), ""), "    routers:\n",
 		"    routers:\n      - {name: tor-frr, interface: eth1, asn: 65001, hold: 3s}\n", 1)
 	if strings.Count(text, "tor-frr") != 1 {
@@ -67,10 +66,9 @@ func TestUnnumbered(t *testing.T) {
 	t.Logf("the VIP was back %v after the link", time.Since(began).Round(time.Millisecond))
 }
 
-// TestUnnumberedTwins has two FRR routers on two links that both have fe80::1.
-// One is a neighbour, the other is refused with both named; once it has another
-// address it is a neighbour, too, and each has lb1's own address on its link as
-// next hop.
+// TestUnnumberedTwins has two FRR routers on two links, both with fe80::1. One becomes a neighbour, and the other
+// is refused with an error that names both. With another address it becomes a neighbour too, and each gets lb1's
+// address on its own link as next hop.
 func TestUnnumberedTwins(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, lab.Options{})
@@ -129,7 +127,7 @@ func TestUnnumberedTwins(t *testing.T) {
 
 	other.Must("ip", "-6", "address", "add", "fe80::2/64", "dev", "eth1", "nodad")
 	other.Must("ip", "-6", "address", "delete", "fe80::1/64", "dev", "eth1")
-	s.lb.StopRhid(rhid, siteUp) // a router that is silent counts as gone after 35 s only
+	s.lb.StopRhid(rhid, siteUp) // a silent router would be forgotten only after 35 s
 	began := time.Now()
 	s.run(text)
 	s.WaitFor("both neighbours", 2*siteUp, func() bool { names, _ := up(); return len(names) == 2 })

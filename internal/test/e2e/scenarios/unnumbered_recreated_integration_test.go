@@ -63,5 +63,5 @@ protocol bgp { local fe80::2 as 65000; neighbor fe80::1 as 65010; interface "eth
 			text += "neighbor " + peer + " " + command + "\n"
 		}
 	}
-	takesText(g.t, g.router, nil, text)
+	loadFRRText(g.t, g.router, nil, text)
 }

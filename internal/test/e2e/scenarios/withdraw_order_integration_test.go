@@ -16,22 +16,20 @@ import (
 )
 
 const (
-	withdrawRounds  = 4                      // at the least, of two services of each backend
-	withdrawTraffic = 400 * time.Millisecond // of undisturbed traffic before the pool dies
+	withdrawRounds  = 4                      // minimum; each has two services per backend
+	withdrawTraffic = 400 * time.Millisecond // undisturbed traffic before the pool fails
 	withdrawStreams = 2                      // for each VIP
 	withdrawEvery   = 20 * time.Millisecond  // between two new connections to each VIP
-	withdrawLimit   = 30 * time.Second       // of each step of a withdraw
-	withdrawJitter  = 20 * time.Millisecond  // until rhid knows of what it did
+	withdrawLimit   = 30 * time.Second       // for each step of a withdrawal
+	withdrawJitter  = 20 * time.Millisecond  // allowed lag of rhid's own read-back
 )
 
-// TestRouteIsWithdrawnBeforeAddress kills the pools of services under traffic, two of each
-// backend at a time, and looks at the order: first the withdraw leaves, then the
-// routers change their tables, and only after that the VIP goes. Until the
-// routers send no more traffic, nothing is refused. RHID_RUNS repeats it.
+// TestRouteIsWithdrawnBeforeAddress fails pools under traffic, two per backend at a time, and checks the order:
+// the withdrawal is sent, the routers update their tables, and only then is the VIP removed. No connection is
+// refused while routers still send traffic. RHID_RUNS repeats it.
 func TestRouteIsWithdrawnBeforeAddress(t *testing.T) {
 	t.Parallel()
-	// Two services of each backend at a time, and the others the next time, so
-	// that these come back to their routers meanwhile.
+	// Alternate between two sets of services, so that one is re-announced while the other is tested.
 	turns := [2][]*bankService{
 		{
 			{name: "bgp-a", via: "bgp", number: 30}, {name: "bgp-b", via: "bgp", number: 31},
@@ -68,27 +66,27 @@ type withdrawOrderLab struct {
 	figures map[string]spread
 }
 
-// withdrawRun is one withdraw of one service under traffic.
+// withdrawRun is one withdrawal of one service under traffic.
 type withdrawRun struct {
 	svc     *bankService
-	died    time.Time // the pool
+	died    time.Time // when the pool failed
 	ok      bool
 	streams map[string]*lab.Streams
 	probers map[string]*lab.Prober
 }
 
-// withdrawSequence is when what happened to one VIP.
+// withdrawSequence holds the time of each step for one VIP.
 type withdrawSequence struct {
-	left     map[string]time.Time // the withdraw, towards each router
-	fib      map[string]time.Time // the route's end in each router, and at the branch
-	first    time.Time            // of left
-	released time.Time            // the withdraw was over for rhid
+	left     map[string]time.Time // withdrawal sent, by router
+	fib      map[string]time.Time // route deleted, by router and at the branch
+	first    time.Time            // earliest of left
+	released time.Time            // rhid considered the withdrawal complete
 	change   time.Time            // the first change in any router's table
-	last     time.Time            // of fib
+	last     time.Time            // latest of fib
 	gone     time.Time            // the VIP is no longer local
 }
 
-// run kills the pools of the services at once, each with traffic to its VIPs.
+// run fails the services' pools simultaneously, with traffic to their VIPs.
 func (s *withdrawOrderLab) run(number int, services []*bankService) []*withdrawRun {
 	s.t.Helper()
 	var runs []*withdrawRun
@@ -115,7 +113,7 @@ func (s *withdrawOrderLab) run(number int, services []*bankService) []*withdrawR
 	return runs
 }
 
-// traffic opens long streams to the service's VIPs and connects anew all the time.
+// traffic opens long streams to the service's VIPs, and keeps opening new connections.
 func (s *withdrawOrderLab) traffic(svc *bankService) *withdrawRun {
 	s.t.Helper()
 	r := &withdrawRun{svc: svc, streams: map[string]*lab.Streams{}, probers: map[string]*lab.Prober{}}
@@ -126,8 +124,8 @@ func (s *withdrawOrderLab) traffic(svc *bankService) *withdrawRun {
 	return r
 }
 
-// rest ends the traffic, also in the kernels, which would go on trying to end
-// the streams in order when the VIP is back, and lets the pools live.
+// rest stops the traffic and restores the pools. It also destroys the sockets, whose kernels would otherwise keep
+// trying to close the streams once the VIP returns.
 func (s *withdrawOrderLab) rest(runs []*withdrawRun) {
 	s.t.Helper()
 	var ending sync.WaitGroup
@@ -145,27 +143,26 @@ func (s *withdrawOrderLab) rest(runs []*withdrawRun) {
 	}
 }
 
-// order waits for every step of a VIP's withdraw. It takes the last step first:
-// by then the others must have been seen.
+// order waits for every step of a VIP's withdrawal. It waits for the last step first, by when the others must have been seen.
 func (s *withdrawOrderLab) order(svc *bankService, vip string) withdrawSequence {
 	s.t.Helper()
 	o := withdrawSequence{left: map[string]time.Time{}, fib: map[string]time.Time{}}
 	host := s.watches["lb1"][vip]
 	o.gone = host.Wait("no longer local", withdrawLimit, isLocalGone).At
-	for _, w := range bankWays(svc.via) {
+	for _, w := range bankUplinks(svc.via) {
 		left := s.wire.Wait("the withdraw of "+vip+" to "+w.router, withdrawLimit, w.withdraws(vip)).At
 		o.left[w.router] = left
 		o.first, o.released = earliest(o.first, left), latest(o.released, left)
 		s.gone(&o, w.router, vip)
 	}
 	s.gone(&o, "branch", vip)
-	if svc.via == "kernel" { // rhid is done when its own route is out
+	if svc.via == "kernel" { // complete once rhid's own route is deleted
 		o.released = earliest(o.first, host.Wait("no longer announced", withdrawLimit, isDelete).At)
 	}
 	return o
 }
 
-// gone notes how a node lost a VIP's route.
+// gone records how a node lost a VIP's route.
 func (s *withdrawOrderLab) gone(o *withdrawSequence, node, vip string) {
 	s.t.Helper()
 	s.WaitFor(vip+" gone from "+node, withdrawLimit, func() bool { return len(s.Node(node).Kernel(vip)) == 0 })
@@ -179,14 +176,14 @@ func (s *withdrawOrderLab) gone(o *withdrawSequence, node, vip string) {
 	o.last = latest(o.last, o.fib[node])
 }
 
-// judge compares the steps of one VIP and what the clients saw.
+// judge checks the order of one VIP's steps and the clients' results.
 func (s *withdrawOrderLab) judge(number int, r *withdrawRun, vip string, o withdrawSequence) bool {
 	s.t.Helper()
 	var wrong []string
 	bad := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	var line strings.Builder
 	since := func(at time.Time) string { return ms(at.Sub(r.died)) }
-	for _, w := range bankWays(r.svc.via) {
+	for _, w := range bankUplinks(r.svc.via) {
 		left, fib := o.left[w.router], o.fib[w.router]
 		if !left.Before(fib) {
 			bad("%s lost its route %v before the withdraw left", w.router, left.Sub(fib))
@@ -221,10 +218,8 @@ func (s *withdrawOrderLab) note(name string, d time.Duration) {
 	s.figures[name] = append(s.figures[name], d)
 }
 
-// refusals are resets of connections to the VIP and ICMP unreachables on the
-// host's links to the routers, as long as the VIP was there. A connection that
-// had its answer is over: when the client repeats its last ACK, TCP answers
-// that with a reset, which nobody notices.
+// refusals returns the TCP resets from the VIP and the ICMP unreachables on the host's uplinks while the VIP was
+// local. It ignores completed connections: TCP answers a repeated last ACK with a reset that no client notices.
 func (s *withdrawOrderLab) refusals(r *withdrawRun, vip string, o withdrawSequence) []string {
 	s.t.Helper()
 	over := map[netip.AddrPort]bool{}
@@ -243,11 +238,9 @@ func (s *withdrawOrderLab) refusals(r *withdrawRun, vip string, o withdrawSequen
 	return out
 }
 
-// clients are failures that the clients saw: any before the first withdraw left,
-// and refusals as long as the VIP was there. What a client lacks between the
-// withdraw and the routers' change would be seen as a refusal; it is not compared
-// with the time of that change, which this process may be told of later than of
-// what came of it.
+// clients returns the client failures that count: any before the first withdrawal was sent, and refusals while the
+// VIP was local. A failure between the withdrawal and the routers' update would show as a refusal. The time of
+// that update is not used, because this process may observe it later than its effects.
 func (r *withdrawRun) clients(vip string, o withdrawSequence) []string {
 	var out []string
 	for _, brk := range r.streams[vip].Breaks() {

@@ -15,7 +15,7 @@ import (
 const (
 	promURL = "http://127.0.0.1:9090"
 	webConf = `web: {listen: "self:9152", tls: {cert_file: /tmp/web.crt, key_file: /tmp/web.key}, viewer: {token_file: /tmp/web.token}}` + "\n"
-	// scraped is Prometheus as the manual has it, in a hurry.
+	// scraped is the manual's Prometheus configuration, with shorter intervals.
 	scraped = `
 global: {scrape_interval: 1s, evaluation_interval: 1s}
 rule_files: [/tmp/rhid.rules.yml]
@@ -28,11 +28,10 @@ scrape_configs:
 `
 )
 
-// TestAlerts: Prometheus scrapes four hosts, and each of the alerts that rhid ships
-// fires in an outage, and ends with it.
+// TestAlerts has Prometheus scrape four hosts. Each shipped alert must fire during an outage and clear after it.
 func TestAlerts(t *testing.T) {
 	play(t, scenario{"Alerts", func(d *dc) {
-		d.watched()
+		d.prepareScraping()
 		d.up(settings{announcers: "announcers: 2",
 			failback: "failback: {mode: auto, delay: 1s}\n    damping: {penalty: 0}", more: webConf})
 		d.Node("a1").Start("prometheus", "prometheus", "--config.file=/tmp/prometheus.yml", "--storage.tsdb.path=/tmp/prometheus",
@@ -45,7 +44,7 @@ func TestAlerts(t *testing.T) {
 		})
 		d.alerts("nothing is wrong", nil, func(bool) {})
 		d.alerts("three hosts lose their way to the servers", []string{"RhidCannotServe", "RhidFewHolders", "RhidNoStandby"}, func(broken bool) {
-			d.wayToServers([]string{"a1", "a2", "b1"}, !broken)
+			d.routeToServers([]string{"a1", "a2", "b1"}, !broken)
 		})
 		d.alerts("a drain is forgotten", []string{"RhidIntentForgotten"}, func(broken bool) {
 			d.Node("a1").Must("rhid", map[bool]string{true: "drain", false: "undrain"}[broken], "node:b1")
@@ -69,9 +68,8 @@ func TestAlerts(t *testing.T) {
 	}})
 }
 
-// watched prepares the hosts for being scraped, with the shipped rules: only their
-// patience is shorter.
-func (d *dc) watched() {
+// prepareScraping prepares the hosts for scraping, and installs the shipped rules with shorter delays.
+func (d *dc) prepareScraping() {
 	d.t.Helper()
 	rules, err := os.ReadFile("../../../../packaging/monitoring/rhid.rules.yml")
 	if err != nil {
@@ -97,7 +95,7 @@ func (d *dc) watched() {
 	}
 }
 
-// query asks Prometheus; while that does not answer, why.
+// query returns Prometheus's response, or the error while it is unavailable.
 func (d *dc) query(expr string) string {
 	out, err := d.Node("a1").Run("promtool", "query", "instant", promURL, expr)
 	if err != nil {
@@ -106,8 +104,7 @@ func (d *dc) query(expr string) string {
 	return out
 }
 
-// alerts breaks something, waits until each of the alerts fires, mends it, and waits
-// until none of all does.
+// alerts applies a fault, waits until each wanted alert fires, repairs the fault, and waits until no alert fires.
 func (d *dc) alerts(what string, want []string, broken func(bool)) {
 	d.t.Helper()
 	firing := func() []string {

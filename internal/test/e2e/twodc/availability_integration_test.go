@@ -8,10 +8,9 @@ import (
 	"rhid/services"
 )
 
-const clientInterval = 10 * time.Millisecond // a client of each side connects so often
+const clientInterval = 10 * time.Millisecond // connection interval of each branch's client
 
-// sessionOf shuts down, or opens, the BGP session of a host of core-a at the
-// router.
+// sessionOf shuts down or restores a host's BGP session at core-a.
 func (d *dc) sessionOf(host string, open bool) {
 	d.t.Helper()
 	line := "neighbor " + addrOf(host) + " shutdown"
@@ -39,8 +38,7 @@ func (d *dc) longest(what string, l *load) time.Duration {
 	return outage
 }
 
-// testSwitchRefused: an operator switches to a host whose router refuses it. The
-// holder stays, and no connection is lost.
+// testSwitchRefused switches to a node whose router refuses it. The active node stays, and no connection is lost.
 func testSwitchRefused(d *dc) {
 	d.up(settings{failback: "failback: {mode: auto, delay: 1s}"})
 	d.sessionOf("a2", false)
@@ -55,8 +53,7 @@ func testSwitchRefused(d *dc) {
 	d.noneLost("switch to a host whose router refuses it", l)
 }
 
-// testDrainAll: where all hosts announce, one is drained: it leaves, and no
-// connection is lost.
+// testDrainAll drains one node while all announce. It withdraws, and no connection is lost.
 func testDrainAll(d *dc) {
 	d.configure(settings{announcers: "announcers: all"})
 	d.start("a1", "a2", "b1", "b2")

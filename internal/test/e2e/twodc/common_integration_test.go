@@ -1,8 +1,7 @@
 //go:build integration
 
-// Package twodc holds the tests of the cluster on real routers: the two-dc
-// scenario, four hosts in two data centres. What it asserts about who serves, it
-// reads from the routers, never from rhid.
+// Package twodc tests the cluster on real routers, in the two-dc scenario: four hosts in two data centres.
+// Assertions about the active node are based on the routers, never on rhid's own status.
 package twodc
 
 import (
@@ -21,7 +20,7 @@ import (
 const (
 	dcFile   = "../../../../lab/containerlab/two-dc/two-dc.clab.yml"
 	dcConfig = "/tmp/rhid.yaml"
-	dcUp     = 40 * time.Second // until a fresh network has learned everything
+	dcUp     = 40 * time.Second // until a new network has converged
 )
 
 // service is a service of the scenario.
@@ -29,10 +28,10 @@ type service struct {
 	name  string
 	vip   string
 	port  int      // HAProxy on the hosts, and on the servers
-	order []string // of takeover
+	order []string // takeover order
 }
 
-// dcServices are all of them, as rhid.yaml of the scenario has them.
+// dcServices returns the services in the scenario's rhid.yaml.
 func dcServices() []service {
 	return []service{
 		{"atm", "10.255.0.10/32", 9101, []string{"a1", "a2", "b1", "b2"}},
@@ -42,17 +41,16 @@ func dcServices() []service {
 	}
 }
 
-// serviceOf finds one by its name.
+// serviceOf looks up a service by name.
 func serviceOf(name string) service {
 	all := dcServices()
 	return all[slices.IndexFunc(all, func(s service) bool { return s.name == name })]
 }
 
-// addr is where clients find the service.
+// addr returns the address that clients connect to.
 func (s service) addr() string { return strings.TrimSuffix(s.vip, "/32") + ":" + strconv.Itoa(s.port) }
 
-// dcHosts are the load balancers: where each is plugged into its core, and its
-// address there.
+// dcHosts returns the load balancers, each with its interface and address at its core router.
 func dcHosts() []host {
 	return []host{
 		{"a1", "core-a", "eth1", "10.1.1.1"}, {"a2", "core-a", "eth2", "10.1.2.1"},
@@ -62,7 +60,7 @@ func dcHosts() []host {
 
 type host struct{ name, core, iface, addr string }
 
-// hostAt names the host that has an address towards its core; "" is none.
+// hostAt returns the host with the given uplink address, or "".
 func hostAt(addr string) string {
 	for _, h := range dcHosts() {
 		if h.addr == addr {
@@ -72,7 +70,7 @@ func hostAt(addr string) string {
 	return ""
 }
 
-// dc is the running scenario, and what one test of it uses.
+// dc is the running scenario, with the state of one test.
 type dc struct {
 	*lab.Lab
 	t *testing.T
@@ -88,7 +86,7 @@ type daemons struct {
 	proc map[string]*lab.Proc
 }
 
-// scenario is one test on the network, with daemons and a configuration of its own.
+// scenario is one test on the network, with its own daemons and configuration.
 type scenario struct {
 	name string
 	test func(*dc)
@@ -138,7 +136,7 @@ func TestAvailabilityGuarantee(t *testing.T) {
 	)
 }
 
-// play runs scenarios on a network of their own.
+// play runs scenarios on a new network.
 func play(t *testing.T, scenarios ...scenario) {
 	t.Helper()
 	l := lab.Start(t, dcFile, lab.Options{Rhid: lab.BuildRhid(t, false)})
@@ -152,7 +150,7 @@ func play(t *testing.T, scenarios ...scenario) {
 			sub.t = t
 			defer func() {
 				if t.Failed() || d.t.Failed() {
-					sub.tell()
+					sub.logDiagnostics()
 				}
 				sub.clear()
 			}()
@@ -181,18 +179,17 @@ func (d *dc) waitNetwork() {
 	}
 }
 
-// settings are what a test changes in the shipped configuration. Empty ones
-// leave it as it is.
+// settings are a test's changes to the shipped configuration. Empty fields change nothing.
 type settings struct {
 	announcers string
 	failback   string
 	detection  string
-	cluster    string // a further key of that section
+	cluster    string // an extra key for that section
 	drain      string // stop.drain_time, which is also how long a handover lasts
-	more       string // keys that it lacks
+	more       string // extra keys
 }
 
-// config is the shipped configuration with changes.
+// config returns the shipped configuration with changes.
 func (d *dc) config(s settings) string {
 	d.t.Helper()
 	text, err := d.Node("a1").ReadFile("/etc/rhid/rhid.yaml")
@@ -253,30 +250,28 @@ func (d *dc) kill(hosts ...string) {
 	}
 }
 
-// up starts the whole cluster and waits until each service has its first
-// announcers at the routers, nobody is on trial for having just started, and
-// nothing moves any more. A node whose check rose a moment sooner than another's
-// is ready a moment sooner, and would come before that in this moment.
+// up starts the whole cluster. It waits until the routers have each service's preferred nodes, the start-up
+// hold-downs have ended, and no route changes. Otherwise a node whose health check passed slightly earlier could
+// briefly outrank a preferred one.
 func (d *dc) up(s settings) {
 	d.t.Helper()
 	least := services.Ready
 	if strings.Contains(s.failback, "manual") {
-		least = services.Trial // for good, but for what a node serves
+		least = services.Trial // standbys stay in Trial until an operator's fail-back
 	}
 	d.configure(s)
 	d.start("a1", "a2", "b1", "b2")
 	for _, svc := range dcServices() {
-		d.waitHolder(svc.name, svc.order[0])
+		d.waitActive(svc.name, svc.order[0])
 		if s.announcers == "" { // a node that came up first may still be handing over
 			d.waitWire(svc.name, svc.order[0])
 		}
 	}
-	d.able(least, "a1", "a2", "b1", "b2")
+	d.awaitFitness(least, "a1", "a2", "b1", "b2")
 	d.calm(time.Second)
 }
 
-// clear ends all daemons and removes what they left, so that the next test
-// begins with an empty network.
+// clear kills all daemons and removes their leftovers, so that the next test starts with an empty network.
 func (d *dc) clear() {
 	d.kill("a1", "a2", "b1", "b2")
 	for _, h := range dcHosts() {
@@ -291,8 +286,8 @@ func (d *dc) clear() {
 	}
 }
 
-// tell prints what helps to understand a failure.
-func (d *dc) tell() {
+// logDiagnostics prints the state that helps to understand a failure.
+func (d *dc) logDiagnostics() {
 	for _, h := range dcHosts() {
 		out, err := d.Node(h.name).Run("sh", "-c", "rhid status; for s in atm pos counter esign; do rhid explain $s; done")
 		d.t.Logf("== %s: %v\n%s", h.name, err, out)
@@ -307,7 +302,7 @@ func (d *dc) tell() {
 	}
 }
 
-// spread are figures of one kind.
+// spread is a set of samples of one measurement.
 type spread []time.Duration
 
 func (s spread) median() time.Duration { return slices.Sorted(slices.Values(s))[len(s)/2] }
@@ -319,5 +314,5 @@ func (s spread) String() string {
 	return fmt.Sprintf("min %s, median %s, max %s (%d)", ms(slices.Min(s)), ms(s.median()), ms(slices.Max(s)), len(s))
 }
 
-// ms is a duration for people.
+// ms formats a duration in milliseconds.
 func ms(d time.Duration) string { return fmt.Sprintf("%.1f ms", float64(d.Microseconds())/1000) }

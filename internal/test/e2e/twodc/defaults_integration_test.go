@@ -14,8 +14,8 @@ const (
 	failbackDelay = 10 * time.Second // as in the lab's rhid.yaml
 )
 
-// TestShippedConfiguration takes one cluster through its life, with the lab's rhid.yaml as it is.
-// It is the one lab of `make test`.
+// TestShippedConfiguration takes one cluster through start, failures, drain and stop, with the lab's rhid.yaml
+// unchanged. It is the only lab of `make test`.
 func TestShippedConfiguration(t *testing.T) {
 	t.Parallel()
 	play(t, scenario{"Life", func(d *dc) {
@@ -51,7 +51,7 @@ func crashActiveNode(d *dc) {
 	d.is("a1", "atm", services.Trial)
 	d.moveWithoutLoss("fail-back on request", "a2", "a1", func() {
 		d.Node("b2").Rhid("failback", "atm")
-		d.waitHolder("atm", "a1")
+		d.waitActive("atm", "a1")
 		if took := time.Since(restarted); took >= failbackDelay {
 			d.t.Errorf("a1 had atm %s after its restart: the command did not end its hold-down", took)
 		}
@@ -76,7 +76,7 @@ func (d *dc) failOver(what string, fault func()) {
 	clients := d.load("atm", clientInterval, "client-a")
 	fault()
 	d.waitWire("atm", "a2")
-	d.waitHolder("atm", "a2")
+	d.waitActive("atm", "a2")
 	d.waitServed(clients.probes[0], "a2")
 	clients.probes[0].Stop()
 	if outage := d.longest(what, clients); outage > failureOutage {

@@ -9,9 +9,8 @@ import (
 	"rhid/services"
 )
 
-// testDrain: a host is drained from another data centre, under load. Once the
-// command says that it is safe, the host's daemon is killed, and no connection is
-// lost; when it comes back it is still drained, until that is cleared.
+// testDrain drains a node from the other data centre, under load. Once the command reports that it is safe, the
+// daemon is killed, and no connection is lost. After a restart it stays drained until the drain is cleared.
 func testDrain(d *dc) {
 	d.up(settings{failback: "failback: {mode: auto, delay: 1s}"})
 	d.forget()
@@ -34,7 +33,7 @@ func testDrain(d *dc) {
 	d.calm(time.Second)
 	d.want("atm", "a1 a2")
 	d.Node("a2").Must("rhid", "undrain", "node:a1")
-	d.waitHolder("atm", "a1")
+	d.waitActive("atm", "a1")
 	d.calm(time.Second)
 	d.want("atm", "a1 a2 a1")
 	d.noneLost("drain of a1, end and return", l)

@@ -38,7 +38,7 @@ func TestDrills(t *testing.T) {
 	}})
 }
 
-// startDrill returns once the routers lead to the successors, and the clients of both branches are served there.
+// startDrill returns once the routers use the successors, and they serve the clients of both branches.
 func (d *dc) startDrill(origin, subject, length string, successors map[string]string) (terminal *lab.Proc, loads []*load) {
 	d.t.Helper()
 	for name := range successors {
@@ -47,7 +47,7 @@ func (d *dc) startDrill(origin, subject, length string, successors map[string]st
 	d.forget()
 	terminal = d.Node(origin).Start("drill", "rhid", "drill", subject, "--for", length, "--rto", drillRTO.String(), "--why", "annual exercise")
 	for _, l := range loads {
-		d.waitHolder(l.service, successors[l.service])
+		d.waitActive(l.service, successors[l.service])
 	}
 	for _, l := range loads {
 		d.waitServedAfresh(l)
@@ -81,7 +81,7 @@ func (d *dc) waitDrillReport(node string, ready func(*control.DrillReport) bool)
 
 func drillFinished(r *control.DrillReport) bool { return r.Outcome != control.DrillRunning }
 
-// judgeClients holds the branches' outages against the RTO.
+// judgeClients compares the branches' outages with the RTO.
 func (d *dc) judgeClients(subject string, loads []*load) {
 	d.t.Helper()
 	for _, l := range loads {
@@ -118,7 +118,7 @@ func (d *dc) drill(subject string, successors map[string]string, end func(*lab.P
 		if s.Detection == nil || s.Withdrawal == nil || s.Return == nil || report.Outcome != outcome {
 			d.t.Errorf("%s: incomplete report:\n%s", subject, terminal.Output())
 		}
-		d.waitHolder(s.Service, serviceOf(s.Service).order[0])
+		d.waitActive(s.Service, serviceOf(s.Service).order[0])
 	}
 	if diff := cmp.Diff(successors, reported); diff != "" {
 		d.t.Errorf("%s: takeovers (-routers +report):\n%s", subject, diff)
@@ -133,8 +133,8 @@ func (d *dc) drillSiteAndKillItsOrigin() {
 	d.WaitFor("half of the drill", dcUp, func() bool { return time.Since(began) > 7*time.Second })
 	terminal.Kill()
 	d.kill("a2")
-	d.waitHolder("atm", "a1")
-	d.waitHolder("pos", "a1")
+	d.waitActive("atm", "a1")
+	d.waitActive("pos", "a1")
 	report := d.waitDrillReport("b1", drillFinished)
 	text := d.Node("b1").Must("sh", "-c", "rhid drill report --html /tmp/drill.html; true")
 	d.t.Log(text)

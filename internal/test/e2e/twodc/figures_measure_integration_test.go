@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// TestFailoverTimes measures every kind of death: how long clients are without the
-// service, how soon the router notices, and how soon the next is led to; and cold
-// starts.
+// TestFailoverTimes measures cold starts and every kind of failure: the client outage, the router's detection
+// time, and the time until it uses the standby.
 func TestFailoverTimes(t *testing.T) {
 	play(t, scenario{"Death", func(d *dc) {
 		d.die(runs(d.t), deaths()...)
@@ -30,7 +29,7 @@ func TestLongPartition(t *testing.T) {
 	}})
 }
 
-// runs is how often a figure is measured: RHID_RUNS times.
+// runs returns the number of repetitions, RHID_RUNS.
 func runs(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("RHID_RUNS")

@@ -20,7 +20,7 @@ func TestGroups(t *testing.T) {
 			d.Node(h.name).WriteFile(dcConfig, text)
 		}
 		d.start("a1", "a2", "b1", "b2")
-		d.able(services.Trial, "a1", "a2", "b1", "b2")
+		d.awaitFitness(services.Trial, "a1", "a2", "b1", "b2")
 		d.commandPrints("failback --wait 90s", "atm: announced by a1") // a slow starter may be in hold-down
 		d.paymentsOn("a1", "a2")
 		testGroupRefusals(d)
@@ -40,8 +40,8 @@ func (d *dc) commandPrints(command, want string) {
 
 func (d *dc) paymentsOn(atm, pos string) {
 	d.t.Helper()
-	d.waitHolder("atm", atm)
-	d.waitHolder("pos", pos)
+	d.waitActive("atm", atm)
+	d.waitActive("pos", pos)
 }
 
 func testGroupRefusals(d *dc) {
@@ -70,7 +70,7 @@ func testGroupCommands(d *dc) {
 	d.paymentsOn("b1", "b2")
 	d.commandPrints("switch site:b --to site:a --wait 90s", "esign: announced by a2\n")
 	d.paymentsOn("a1", "a2")
-	d.waitHolder("counter", "a1")
+	d.waitActive("counter", "a1")
 	d.commandPrints("switch group:payments --auto", "cleared")
 	d.commandPrints("switch site:b --auto", "cleared")
 	d.commandPrints("drain group:payments@a1 --wait 90s", "safe to stop\natm: announced by a2\n")

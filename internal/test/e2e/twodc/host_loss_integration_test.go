@@ -13,22 +13,21 @@ import (
 
 const (
 	deathProbe = 4 * time.Millisecond
-	// A connection that takes longer was lost for a while: a SYN is sent again
-	// only after a second.
+	// A slower connection lost a packet: a SYN is retransmitted only after a second.
 	deathSlow = 150 * time.Millisecond
 )
 
-// death is one way to lose the holder.
+// death is one kind of failure of the active node.
 type death struct {
 	name      string
 	set       settings
-	witness   bool   // the cores send VIPs back to the hosts
-	before    string // announcers of atm before, with a1 the holder; of counter alike
+	witness   bool   // the cores advertise VIPs back to the hosts
+	before    string // positions in the order that announce before the failure, such as "1+2"
 	after     string
-	power     bool          // the host is gone too, with its links; else only its daemon
-	goal      time.Duration // of the median of the client's outage at the FRR core
-	ownGoal   time.Duration // … without what the router itself took
-	gossipMin time.Duration // gossip alone cannot be quicker
+	power     bool          // the host and its links fail too, not only the daemon
+	goal      time.Duration // limit on the median client outage at the FRR core
+	ownGoal   time.Duration // the same, excluding the router's own time
+	gossipMin time.Duration // lower bound for detection by gossip alone
 }
 
 func deaths() []death {
@@ -46,7 +45,7 @@ func deaths() []death {
 	}
 }
 
-// victim is a host whose death is measured, by a client near it.
+// victim is a host whose failure is measured by a nearby client.
 type victim struct {
 	service service
 	core    string
@@ -57,7 +56,7 @@ func victims() []victim {
 	return []victim{{serviceOf("atm"), "core-a", "client-a"}, {serviceOf("counter"), "core-b", "client-b"}}
 }
 
-// places turns "1+2" into the names of the first and second of the order.
+// places converts positions in the order, such as "1+2", to node names.
 func (s service) places(text string) string {
 	var out []string
 	for p := range strings.SplitSeq(text, "+") {
@@ -66,14 +65,13 @@ func (s service) places(text string) string {
 	return join(out)
 }
 
-// testDeath is the death of which only the routers tell in time, once.
+// testDeath runs once the failure that only the routers detect in time.
 func testDeath(d *dc) {
 	d.die(1, deaths()[1])
 	d.sendBack(true)
 }
 
-// die measures what a client sees of the holder's death, at an FRR and at a BIRD
-// core by turns.
+// die measures the client outage when the active node fails, alternating between an FRR and a BIRD core.
 func (d *dc) die(times int, kinds ...death) {
 	d.t.Helper()
 	for _, k := range kinds {
@@ -82,7 +80,7 @@ func (d *dc) die(times int, kinds ...death) {
 		got := map[string]*deathFigures{"core-a": {}, "core-b": {}}
 		for i := range times {
 			for j, v := range victims() {
-				// Every other time is enough where only the routers' own time is measured.
+				// Every second run suffices where only the routers' own time is measured.
 				if i%2 == 0 || j == 0 && !k.power || times > 10 {
 					d.dies(k, v, got[v.core])
 				}
@@ -95,22 +93,22 @@ func (d *dc) die(times int, kinds ...death) {
 	}
 }
 
-// deathFigures are those of one kind of death at one core.
+// deathFigures are the measurements of one kind of failure at one core.
 type deathFigures struct {
-	outage   spread // of the client
-	detected spread // from the death until the core router no longer led to the host
-	taken    spread // from then until it led to the next
+	outage   spread // at the client
+	detected spread // from the failure until the core stopped routing to the host
+	taken    spread // from then until it routed to the standby
 	failed   int    // connections
 }
 
-// dies kills the holder of a service once, measures, and brings it back.
+// dies fails a service's active node once, measures the failover, and restores the node.
 func (d *dc) dies(k death, v victim, f *deathFigures) {
 	d.t.Helper()
 	s := v.service
 	first, second := s.order[0], s.order[1]
 	for _, each := range dcServices() {
 		d.waitWire(each.name, each.places(k.before))
-		d.waitLed(each.name, each.order[0])
+		d.waitRouted(each.name, each.order[0])
 	}
 	d.calm(300 * time.Millisecond)
 	d.forget()
@@ -121,7 +119,7 @@ func (d *dc) dies(k death, v victim, f *deathFigures) {
 		d.Cut(first + ":eth2")
 	}
 	d.kill(first)
-	d.waitLed(s.name, second)
+	d.waitRouted(s.name, second)
 	d.waitWire(s.name, s.places(k.after))
 	d.waitServed(clients.probes[0], second)
 	clients.probes[0].Stop()
@@ -142,8 +140,7 @@ func (d *dc) dies(k death, v victim, f *deathFigures) {
 	d.start(first)
 }
 
-// powerOn is a host that boots: its links are up, and its routes are as its
-// network configuration has them, which went with the link.
+// powerOn simulates a boot: it restores the host's links, and the static routes that were lost with them.
 func (d *dc) powerOn(host string) {
 	d.t.Helper()
 	d.Heal(host + ":eth1")
@@ -158,11 +155,10 @@ func (d *dc) powerOn(host string) {
 
 func bad(a lab.Attempt) bool { return a.Error != "" || a.Took > deathSlow }
 
-// outageOf is the longest time in which no connection worked at once: from the
-// start of the first of them to the start of the next that did. It also counts
-// those that failed for good.
+// outageOf returns the longest outage: from the start of the first slow or failed connection to the start of the
+// next good one. It also counts the failed connections.
 func outageOf(attempts []lab.Attempt) (longest time.Duration, failed int) {
-	var down time.Time // start of the first of those in a row
+	var down time.Time // start of the current outage
 	for _, a := range attempts {
 		if a.Error != "" {
 			failed++
@@ -178,9 +174,8 @@ func outageOf(attempts []lab.Attempt) (longest time.Duration, failed int) {
 	return longest, failed
 }
 
-// judge prints the figures of one kind of death and compares them with the
-// goals, which are for FRR: BIRD lets up to 5 s pass between two LSAs of one
-// prefix.
+// judge prints the measurements of one kind of failure and compares them with the goals. Those apply only to FRR,
+// because BIRD keeps up to 5 s between two LSAs of one prefix.
 func (d *dc) judge(k death, v victim, f *deathFigures) {
 	d.t.Helper()
 	d.t.Logf("%s, %s: client's outage %v, %d connections failed; router noticed after %v, led to the next %v later",
@@ -190,7 +185,7 @@ func (d *dc) judge(k death, v victim, f *deathFigures) {
 	}
 }
 
-// misses says which goals the figures miss.
+// misses returns the goals that the measurements miss.
 func (k death) misses(v victim, f *deathFigures) (all []string) {
 	if k.gossipMin > 0 && f.taken.median() >= k.gossipMin {
 		all = append(all, fmt.Sprintf("taken over only %s after the router noticed: that was gossip and no witness", ms(f.taken.median())))
@@ -204,8 +199,7 @@ func (k death) misses(v victim, f *deathFigures) (all []string) {
 	return all
 }
 
-// sendBack has the cores tell the hosts each other's VIPs, or nothing at all.
-// No daemon may be running.
+// sendBack sets whether the cores advertise the hosts' VIPs back to them. No daemon may be running.
 func (d *dc) sendBack(on bool) {
 	d.t.Helper()
 	name := "VIPS"

@@ -22,25 +22,23 @@ const (
 	strangers  = 10_000
 )
 
-// lying is how long a thief goes on; with RHID_FULL longer than memberlist remembers
-// the dead.
-func lying() time.Duration {
+// forgeryTime is how long forged packets are sent. With RHID_FULL it is longer than memberlist remembers dead nodes.
+func forgeryTime() time.Duration {
 	if os.Getenv("RHID_FULL") != "" {
 		return 2 * time.Minute
 	}
 	return 5 * time.Second
 }
 
-// siege is an attack on the gossip of the hosts that are left when b2 is taken over.
-type siege struct {
+// gossipAttack simulates an attack from a compromised b2 on the other nodes' gossip.
+type gossipAttack struct {
 	*dc
 	thief *memnet.Thief
 	udp   *net.UDPConn // from b2
 }
 
-// testHostileGossip: b2 was taken over. Whoever reaches the gossip port from there, with
-// nothing, with the gossip key or with the host's own key too, moves no VIP in the name
-// of another host; what he does in b2's name is in the log of each.
+// testHostileGossip treats b2 as compromised. With no key, the gossip key or also b2's node key, it cannot move a
+// VIP in another node's name. Actions in b2's own name are logged on every node.
 func testHostileGossip(d *dc) {
 	d.up(settings{})
 	d.kill("b2")
@@ -48,7 +46,7 @@ func testHostileGossip(d *dc) {
 	d.calm(3 * time.Second)
 	d.waitWire("esign", "b1") // a backup may have begun just as the LSA arrived
 	d.calm(time.Second)
-	s := &siege{dc: d}
+	s := &gossipAttack{dc: d}
 	s.arm()
 	defer s.udp.Close()
 	for _, a := range []struct {
@@ -58,7 +56,7 @@ func testHostileGossip(d *dc) {
 	}{
 		{"without a key, from no node's address", s.crowd, "unknown-node"},
 		{"without a key, from b2's address", s.junk, "wrong-key"},
-		{"with the gossip key, from b2's address", s.lie, "wrong-identity"},
+		{"with the gossip key, from b2's address", s.forge, "wrong-identity"},
 	} {
 		d.forget()
 		watch := s.watch("a1")
@@ -74,11 +72,11 @@ func testHostileGossip(d *dc) {
 			d.t.Errorf("%s: no alarm %s in\n%s", a.what, a.alarm, out)
 		}
 	}
-	s.confess()
+	s.drainAsB2()
 }
 
-// arm reads the key from the host that was taken over.
-func (s *siege) arm() {
+// arm reads the gossip key from the compromised host.
+func (s *gossipAttack) arm() {
 	s.t.Helper()
 	n := s.Node("b2")
 	text, err := n.ReadFile("/etc/rhid/gossip.keys")
@@ -103,7 +101,7 @@ func (s *siege) arm() {
 	n.Must("ip", "addr", "add", "10.7.0.99/24", "dev", "eth2")
 }
 
-// targets are where the gossip of the hosts that are left listens.
+// targets returns the gossip addresses of the other nodes.
 func targets() (list []netip.AddrPort) {
 	for _, a := range []string{"10.7.0.11", "10.7.0.12", "10.7.0.21"} {
 		list = append(list, netip.AddrPortFrom(netip.MustParseAddr(a), gossipPort))
@@ -111,15 +109,15 @@ func targets() (list []netip.AddrPort) {
 	return list
 }
 
-// connect makes connections from an address of b2; with hold they all stay open.
-func (s *siege) connect(from string, count int, hold bool) (open []net.Conn) {
+// connect opens connections from an address of b2; with hold, they stay open.
+func (s *gossipAttack) connect(from string, count int, hold bool) (open []net.Conn) {
 	s.t.Helper()
 	s.Node("b2").Go(func() {
 		dial := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}, Timeout: time.Second}
 		for i := range count {
 			c, err := dial.Dial("tcp", targets()[i%3].String())
 			if err != nil {
-				continue // reset before it was there
+				continue // reset during the handshake
 			}
 			if hold {
 				open = append(open, c)
@@ -131,37 +129,36 @@ func (s *siege) connect(from string, count int, hold bool) (open []net.Conn) {
 	return open
 }
 
-func (s *siege) crowd() { s.connect("10.7.0.99", strangers, false) }
+func (s *gossipAttack) crowd() { s.connect("10.7.0.99", strangers, false) }
 
-// junk holds connections open, sends nonsense on them, and by UDP.
-func (s *siege) junk() {
+// junk holds connections open, and sends garbage over them and over UDP.
+func (s *gossipAttack) junk() {
 	open := s.connect("10.7.0.22", 400, true)
 	began := time.Now()
-	for i := 0; time.Since(began) < lying(); i++ {
+	for i := 0; time.Since(began) < forgeryTime(); i++ {
 		for _, to := range targets() {
 			s.send(s.thief.Death("a1", "b2", 1)[:40], to)
 		}
 		if i < len(open) {
-			_, _ = open[i].Write([]byte("\xf4\x06two-dc\x0a\x01\x00\x00\x00junk")) // a closed one takes nothing
+			_, _ = open[i].Write([]byte("\xf4\x06two-dc\x0a\x01\x00\x00\x00junk")) // fails if the peer has closed it
 		}
 		<-time.After(2 * time.Millisecond)
 	}
 	for _, c := range open {
-		_ = c.Close() // most were closed at the other end
+		_ = c.Close() // the peer has closed most of them
 	}
 }
 
-// lie says that all are dead, with each incarnation there is, and drains them all in
-// the name of each other.
-func (s *siege) lie() {
+// forge declares every node dead, at any incarnation, and drains each in the other nodes' names.
+func (s *gossipAttack) forge() {
 	began := time.Now()
-	for i := uint32(0); time.Since(began) < lying(); i++ {
+	for i := uint32(0); time.Since(began) < forgeryTime(); i++ {
 		for _, to := range targets() {
 			for _, name := range []string{"a1", "a2", "b1"} {
 				s.send(s.thief.Death(name, "b2", i/10), to)
 				s.send(s.thief.Drain(name, "node:a1", uint64(i)), to)
-				if time.Since(began) > lying()/2 {
-					s.send(s.thief.Death(name, "b2", math.MaxUint32), to) // there is none above, to contradict with
+				if time.Since(began) > forgeryTime()/2 {
+					s.send(s.thief.Death(name, "b2", math.MaxUint32), to) // no higher incarnation can refute this
 				}
 			}
 		}
@@ -169,14 +166,14 @@ func (s *siege) lie() {
 	}
 }
 
-func (s *siege) send(b []byte, to netip.AddrPort) {
+func (s *gossipAttack) send(b []byte, to netip.AddrPort) {
 	if _, err := s.udp.WriteToUDPAddrPort(b, to); err != nil {
 		s.t.Error(err)
 	}
 }
 
-// watch looks at a host's daemon until it is asked what was the most.
-func (s *siege) watch(host string) func() string {
+// watch samples a daemon's resource usage. The returned function stops it and reports the peak.
+func (s *gossipAttack) watch(host string) func() string {
 	s.t.Helper()
 	pid := s.Node(host).Pids("rhid")[0]
 	kib, files := lab.Uses(pid)
@@ -204,8 +201,8 @@ func (s *siege) watch(host string) func() string {
 	}
 }
 
-// confess has b2 drain another host with its own key, as its operators may.
-func (s *siege) confess() {
+// drainAsB2 has b2 drain another node with its own key, which is permitted and must be logged.
+func (s *gossipAttack) drainAsB2() {
 	s.t.Helper()
 	s.start("b2")
 	s.WaitFor("b2 is back", dcUp, func() bool {

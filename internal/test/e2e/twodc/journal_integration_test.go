@@ -17,24 +17,23 @@ import (
 
 const bgpPort = 179
 
-// moment is who holds a service from a time on: "a1", "a1+b1", or "-".
+// moment is a service's active nodes from a given time: "a1", "a1+b1", or "-".
 type moment struct {
 	at      time.Time
 	holders string
 }
 
-// fibJournal is who the core routers lead to for one VIP, from their kernels: at
-// most one host of each data centre, the one whose route is in use.
+// fibJournal records which hosts the core routers' kernels route one VIP to: at most one per data centre.
 type fibJournal struct {
 	vip     string
 	routers [4]*lab.Node // the cores, then the branches
 	watches [4]*lab.FIBWatch
-	led     [4]bool   // there was a route at the beginning
-	first   [2]string // where the cores' led then
+	led     [4]bool   // had a route at the last reset
+	first   [2]string // the cores' next hops at that time
 	began   time.Time
 }
 
-// reset begins the journal anew with what is now.
+// reset restarts the journal from the current state.
 func (j *fibJournal) reset() {
 	j.began = time.Now()
 	j.first = [2]string{}
@@ -48,8 +47,8 @@ func (j *fibJournal) reset() {
 	}
 }
 
-// turns are the times since reset at which a router, a core or a branch, left the
-// way it had: packets of what was under way then may have gone to two hosts.
+// turns returns the times since reset at which a core or branch router changed its next hop. A connection in
+// progress then may have reached two hosts.
 func (j *fibJournal) turns() []time.Time {
 	var all []time.Time
 	for i, w := range j.watches {
@@ -68,7 +67,7 @@ func (j *fibJournal) turns() []time.Time {
 	return all
 }
 
-// moments are the changes since reset, the state at reset first.
+// moments returns the state at reset, followed by the changes since.
 func (j *fibJournal) moments() []moment {
 	type change struct {
 		lab.FIBEvent
@@ -97,7 +96,7 @@ func (j *fibJournal) moments() []moment {
 	return out
 }
 
-// since are times since the beginning.
+// since converts times to offsets from the last reset.
 func (j *fibJournal) since(times []time.Time) (out []time.Duration) {
 	for _, at := range times {
 		out = append(out, at.Sub(j.began).Round(time.Millisecond))
@@ -114,7 +113,7 @@ func join(hosts []string) string {
 	return strings.Join(hosts, "+")
 }
 
-// sequence is the holders in order, in words.
+// sequence formats the successive active nodes.
 func sequence(all []moment) string {
 	var out []string
 	for _, m := range all {
@@ -138,20 +137,18 @@ func (j *fibJournal) now() string {
 	return all[len(all)-1].holders
 }
 
-// wireJournal is who announces one VIP to its core router, from the BGP messages
-// that reach the cores, and the ends of sessions.
+// wireJournal records which hosts announce one VIP, from the BGP messages that reach the cores and the ends of sessions.
 type wireJournal struct {
 	vip      string
 	captures map[string]*lab.Capture // by host, shared with the other services
 
-	mu    sync.Mutex
-	read  map[string]int // how many events of each capture are in said
-	said  []saying       // since the lab began, in order once listen has returned
-	began time.Time
+	mu      sync.Mutex
+	read    map[string]int // how many events of each capture are in updates
+	updates []sessionEvent // since the lab started; sorted after listen
+	began   time.Time
 }
 
-// reset begins the journal anew. What a capture tells of later, though it was
-// before, still counts as before.
+// reset restarts the journal. Events are assigned by their timestamp, even if the capture delivers them later.
 func (j *wireJournal) reset() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -161,46 +158,43 @@ func (j *wireJournal) reset() {
 func (j *wireJournal) ended(host string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.said = append(j.said, saying{at: time.Now(), host: host})
+	j.updates = append(j.updates, sessionEvent{at: time.Now(), host: host})
 }
 
-// saying is one thing on a host's session: it announces the VIP, or does not, or
-// the session ends.
-type saying struct {
+// sessionEvent is an announcement, a withdrawal or the end of a host's session.
+type sessionEvent struct {
 	at   time.Time
 	host string
-	conn netip.AddrPort // the router's side of it where the router dialled; zero: all
+	conn netip.AddrPort // the endpoint that identifies the connection; zero means all
 	on   bool
 }
 
-// listen takes in what the captures have seen meanwhile.
+// listen collects the captures' new events.
 func (j *wireJournal) listen() {
 	for host, c := range j.captures {
 		events := c.Since(j.read[host])
 		j.read[host] += len(events)
 		for _, e := range events {
-			conn := e.Src // the end that is not the well-known port tells sessions apart
+			conn := e.Src // the ephemeral end identifies the session
 			if conn.Port() == bgpPort {
 				conn = e.Dst
 			}
 			switch {
 			case e.Kind == lab.BGPNotification:
-				j.said = append(j.said, saying{e.At, host, conn, false})
+				j.updates = append(j.updates, sessionEvent{e.At, host, conn, false})
 			case e.Kind != lab.BGPUpdate || e.Sent:
 			case e.Announces(j.vip):
-				j.said = append(j.said, saying{e.At, host, conn, true})
+				j.updates = append(j.updates, sessionEvent{e.At, host, conn, true})
 			case e.Withdraws(j.vip):
-				j.said = append(j.said, saying{e.At, host, conn, false})
+				j.updates = append(j.updates, sessionEvent{e.At, host, conn, false})
 			}
 		}
 	}
-	slices.SortStableFunc(j.said, func(a, b saying) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(j.updates, func(a, b sessionEvent) int { return a.at.Compare(b.at) })
 }
 
-// moments are the sets of announcers since reset. A connection that loses
-// against another of the same pair (RFC 4271 §6.8) ends with a NOTIFICATION, and
-// so does one from before a host was cut off; that says nothing of the session
-// that is.
+// moments returns the sets of announcing nodes since reset. It ignores the NOTIFICATION that ends another
+// connection: the loser of a collision (RFC 4271 §6.8), or one from before the host was cut off.
 func (j *wireJournal) moments() []moment {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -208,7 +202,7 @@ func (j *wireJournal) moments() []moment {
 	state := map[string]bool{}
 	conns := map[string]netip.AddrPort{} // of the hosts' last announcements
 	var all []moment
-	for _, s := range j.said {
+	for _, s := range j.updates {
 		if all == nil && !s.at.Before(j.began) {
 			all = []moment{{j.began, announcers(state)}}
 		}
@@ -244,7 +238,7 @@ func announcers(state map[string]bool) string {
 	return join(on)
 }
 
-// watchRouters begins the journals, which last as long as the lab.
+// watchRouters starts the journals, which last as long as the lab.
 func (d *dc) watchRouters() {
 	d.t.Helper()
 	captures := map[string]*lab.Capture{}
@@ -264,14 +258,14 @@ func (d *dc) watchRouters() {
 	}
 }
 
-// ended notes that a host's session ended with its daemon.
+// ended records that a host's session ended with its daemon.
 func (d *dc) ended(host string) {
 	for _, j := range d.wire {
 		j.ended(host)
 	}
 }
 
-// forget begins all journals anew. Nothing may be moving.
+// forget resets all journals. The routes must be stable.
 func (d *dc) forget() {
 	for name, j := range d.wire {
 		j.reset()

@@ -11,29 +11,27 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// load is clients that connect to a service all the time.
+// load is a set of clients that connect to a service continuously.
 type load struct {
 	service string
 	probes  []*lab.Prober
-	from    time.Time // when all of them were being served
+	from    time.Time // since when all of them have been served
 }
 
-// loadMost is how many connections of one client are under way at once: what a
-// busy machine cannot serve in time is not tried.
-const loadMost = 8
+// maxInFlight limits a client's concurrent connections, so that a busy machine is not overloaded.
+const maxInFlight = 8
 
-// load starts clients and waits until they are served: branch-b's BIRD needs up
-// to 5 s to learn of a holder.
+// load starts clients and waits until they are served: branch-b's BIRD needs up to 5 s to learn a route.
 func (d *dc) load(service string, every time.Duration, clients ...string) *load {
 	d.t.Helper()
 	var probes []*lab.Prober
 	for _, c := range clients {
-		probes = append(probes, d.Node(c).ProbeAtMost(serviceOf(service).addr(), every, loadMost))
+		probes = append(probes, d.Node(c).ProbeAtMost(serviceOf(service).addr(), every, maxInFlight))
 	}
 	return d.loadOf(service, probes...)
 }
 
-// loadOf is load of clients that have begun.
+// loadOf is load for clients that are already running.
 func (d *dc) loadOf(service string, probes ...*lab.Prober) *load {
 	d.t.Helper()
 	l := &load{service: service, probes: probes}
@@ -66,7 +64,7 @@ func (d *dc) waitServed(p *lab.Prober, by string) {
 	})
 }
 
-// attempts are the connections since all clients were served.
+// attempts returns the connections made since all clients were served.
 func (l *load) attempts() []lab.Attempt {
 	var all []lab.Attempt
 	for _, p := range l.probes {
@@ -75,7 +73,7 @@ func (l *load) attempts() []lab.Attempt {
 	return slices.DeleteFunc(all, func(a lab.Attempt) bool { return a.Start.Before(l.from) })
 }
 
-// connects is how many connections show that none is lost: 10,000 with RHID_FULL.
+// connects returns how many connections must succeed to show that none is lost: 10,000 with RHID_FULL.
 func connects() int {
 	if os.Getenv("RHID_FULL") != "" {
 		return 10_000
@@ -83,7 +81,7 @@ func connects() int {
 	return 3000
 }
 
-// connections waits until clients have connected so many times.
+// connections waits until the clients have made count connections.
 func (d *dc) connections(l *load, count int) {
 	d.t.Helper()
 	d.WaitFor(fmt.Sprintf("%d connections", count), 3*time.Minute, func() bool {
@@ -92,16 +90,13 @@ func (d *dc) connections(l *load, count int) {
 	})
 }
 
-// lostPacket is how long a connection takes at the least of which the first
-// packet was lost.
+// lostPacket is the minimum duration of a connection whose SYN was lost.
 const lostPacket = 900 * time.Millisecond
 
-// isLost says whether a connection failed, or the kernel sent its first packet
-// again: that it took long is no loss on a busy machine.
+// isLost reports whether a connection failed or needed a retransmission. Slowness alone is not a loss on a busy machine.
 func isLost(a lab.Attempt) bool { return a.Error != "" || a.Resent > 0 }
 
-// noneLost ends a load and fails the test for each connection that was lost; see
-// losses.
+// noneLost stops a load and fails the test for each lost connection; see losses.
 func (d *dc) noneLost(what string, l *load) {
 	d.t.Helper()
 	for _, miss := range d.losses(what, l) {
@@ -109,10 +104,8 @@ func (d *dc) noneLost(what string, l *load) {
 	}
 }
 
-// losses ends a load and says what is wrong with it: each connection that was
-// lost, but for one whose packets were on both sides of a change of route: anycast
-// sends them to two hosts. There cannot be more of those at a change than were
-// under way at once.
+// losses stops a load and returns its lost connections. It excuses those that straddle a route change, because
+// anycast sends their packets to two hosts, but no more per change than were in progress at once.
 func (d *dc) losses(what string, l *load) (misses []string) {
 	d.t.Helper()
 	for _, p := range l.probes {
@@ -139,25 +132,23 @@ func (d *dc) losses(what string, l *load) (misses []string) {
 	return nil
 }
 
-// straddles says whether a connection was under way when a router turned. One
-// that began long before was lost before: how long a connection takes is some
-// milliseconds.
+// straddles reports whether a connection was in progress at a route change. One that began much earlier was
+// already lost, because a connection takes only milliseconds.
 func (d *dc) straddles(a lab.Attempt, turns []time.Time) bool {
 	const (
-		told = 20 * time.Millisecond  // how much later a turn may be noted than it was
-		open = 100 * time.Millisecond // the longest time that a connection takes which is not lost
+		observerLag = 20 * time.Millisecond  // maximum delay in observing a route change
+		open        = 100 * time.Millisecond // longest duration of a connection without loss
 	)
 	return slices.ContainsFunc(turns, func(at time.Time) bool {
 		if a.ResetByMove(at) {
 			return true
 		}
 		before := at.Sub(a.Start)
-		return before >= 0 && before-d.pauses.Within(a.Start, at) < open && !a.Start.Add(a.Took).Before(at.Add(-told))
+		return before >= 0 && before-d.pauses.Within(a.Start, at) < open && !a.Start.Add(a.Took).Before(at.Add(-observerLag))
 	})
 }
 
-// underWay is how many connections were under way at once at the most, of those
-// that were not lost.
+// underWay returns the peak number of concurrent successful connections.
 func underWay(all []lab.Attempt) (most int) {
 	var begins, ends []time.Time
 	for _, a := range all {

@@ -68,7 +68,7 @@ func testReinstall(d *dc) {
 	d.wantOnlyATMMoved(loads)
 }
 
-// testRemoveRunning removes a drained node whose daemon was left running, and takes that back.
+// testRemoveRunning removes a drained node whose daemon is still running, and adds it back.
 func testRemoveRunning(d *dc) {
 	d.up(membershipSettings())
 	full := d.config(membershipSettings())

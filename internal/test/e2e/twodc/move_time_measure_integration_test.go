@@ -54,7 +54,7 @@ func (d *dc) measureMoves(binary func(*lab.Node) string) map[string]spread {
 	for name, path := range binaries {
 		d.proc[name] = d.Node(name).Start("rhid", path, "run", "--config", dcConfig)
 	}
-	d.waitHolder("atm", "a1")
+	d.waitActive("atm", "a1")
 	d.calm(2 * ospfRest) // and longer than the hold-down
 	times := map[string]spread{}
 	for range min(runs(d.t), 3) { // a round takes nearly a minute
@@ -62,7 +62,7 @@ func (d *dc) measureMoves(binary func(*lab.Node) string) map[string]spread {
 			began := time.Now()
 			d.Node("b2").Must(append([]string{binaries["b2"]}, strings.Fields(move.command)...)...)
 			d.waitWire("atm", move.to)
-			d.waitHolder("atm", move.to)
+			d.waitActive("atm", move.to)
 			times[move.command] = append(times[move.command], time.Since(began))
 			d.calm(ospfRest)
 		}

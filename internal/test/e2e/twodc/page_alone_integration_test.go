@@ -26,8 +26,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestPage looks at the page of one host in a browser while another dies, and then
-// every server. Its pictures are kept where -outputdir of go test says.
+// TestPage shows one host's page in a browser while another host fails, and then every server. Screenshots go to
+// go test's -outputdir.
 func TestPage(t *testing.T) {
 	scenarios := []scenario{{"States4", func(d *dc) { testPageStates(d, 4) }}}
 	if os.Getenv("RHID_FULL") != "" {
@@ -39,8 +39,7 @@ func TestPage(t *testing.T) {
 const (
 	pageAt = "127.0.0.1:9152"
 	evil   = `<script>document.title = "broken into"</script>`
-	// A letter is read from five metres when it is 25 mm high: 100 px of type on a
-	// screen of 24 inches with 1920 x 1080.
+	// A letter is legible from five metres if it is 25 mm high: 100 px type on a 24-inch screen with 1920 x 1080.
 	fromFiveMetres = 100
 )
 
@@ -83,18 +82,18 @@ func testPage(d *dc) {
 	b.until("the page says that it is old", `!document.querySelector('#lost').hidden`)
 }
 
-// browser is Chromium at the page of one host.
+// browser is Chromium showing one host's page.
 type browser struct {
 	t    *testing.T
 	ctx  context.Context //nolint:containedctx // chromedp keeps the browser in it
 	base string
 
-	mu   sync.Mutex
-	said []string // on the console
-	went []string // outside
+	mu       sync.Mutex
+	console  []string // console messages
+	external []string // requests to other hosts
 }
 
-// browse starts Chromium beside the network. A way of its own leads to the host.
+// browse starts Chromium outside the lab, with its own route to the host.
 func (d *dc) browse(host string) (b *browser, leave func()) {
 	d.t.Helper()
 	to := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: pageAt})
@@ -105,26 +104,26 @@ func (d *dc) browse(host string) (b *browser, leave func()) {
 	ctx, stop := chromedp.NewContext(d.t.Context(),
 		chromedp.WithAllocatorOptions(chromedp.NoSandbox, chromedp.DisableGPU, chromedp.ExecPath("chromium")))
 	b = &browser{t: d.t, ctx: ctx, base: way.URL}
-	if err := chromedp.Listen(ctx, b.hear); err != nil {
+	if err := chromedp.Listen(ctx, b.recordEvent); err != nil {
 		d.t.Fatalf("starting Chromium: %v", err)
 	}
 	return b, func() { stop(); way.Close() }
 }
 
-// hear notes what a page should not do.
-func (b *browser) hear(event any) {
+// recordEvent records console messages and external requests, which the page must not cause.
+func (b *browser) recordEvent(event any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch e := event.(type) {
 	case *runtime.EventConsoleAPICalled:
-		b.said = append(b.said, fmt.Sprint(e.Type, " ", e.Args))
+		b.console = append(b.console, fmt.Sprint(e.Type, " ", e.Args))
 	case *runtime.EventExceptionThrown:
-		b.said = append(b.said, e.ExceptionDetails.Text)
+		b.console = append(b.console, e.ExceptionDetails.Text)
 	case *cdplog.EventEntryAdded:
-		b.said = append(b.said, e.Entry.Text+" "+e.Entry.URL)
+		b.console = append(b.console, e.Entry.Text+" "+e.Entry.URL)
 	case *network.EventRequestWillBeSent:
 		if !strings.HasPrefix(e.Request.URL, b.base+"/") {
-			b.went = append(b.went, e.Request.URL)
+			b.external = append(b.external, e.Request.URL)
 		}
 	}
 }
@@ -133,12 +132,12 @@ func (b *browser) judge() {
 	b.t.Helper()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.said)+len(b.went) > 0 {
-		b.t.Errorf("on the console: %q; asked for outside: %q", b.said, b.went)
+	if len(b.console)+len(b.external) > 0 {
+		b.t.Errorf("on the console: %q; asked for outside: %q", b.console, b.external)
 	}
 }
 
-// ask has the browser do something, and returns what comes of it.
+// ask runs an action in the browser and returns its result.
 func ask[T any](b *browser, what string, do chromedp.Action[T]) T {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, dcUp)
@@ -171,7 +170,7 @@ func (b *browser) until(what, expression string) {
 	ask(b, "waiting until "+what, chromedp.Poll[bool](expression, chromedp.WithPollingTimeout(dcUp)))
 }
 
-// picture keeps what is on the screen, and returns how much of it is red.
+// picture saves a screenshot, and returns the fraction of it that is red.
 func (b *browser) picture(name string) float64 {
 	b.t.Helper()
 	text := ask(b, "taking a picture", chromedp.CaptureScreenshot())

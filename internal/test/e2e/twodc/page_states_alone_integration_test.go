@@ -28,7 +28,7 @@ func testPageStates(d *dc, count int) {
 	d.start("a1", "a2", "b1", "b2")
 	b, leave := d.browse("b1")
 	defer leave()
-	d.waitHolder("atm", "a1")
+	d.waitActive("atm", "a1")
 	b.open("en", 1440, "light")
 	b.until("all is well", `document.title.startsWith('All services are announced')`)
 	b.pictureInBothLanguages(fmt.Sprint("healthy-", count))

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// afterHeal is when the result must stand.
+	// afterHeal is how soon after the heal the result must be final.
 	afterHeal = 15 * time.Second
 )
 
-// cut is one way in which gossip fails while the data network is whole.
+// cut is one kind of gossip failure that leaves the data network intact.
 type cut struct {
 	name string
 	last time.Duration
@@ -24,13 +24,13 @@ type cut struct {
 	drop string // a chain of nftables' family netdev, %s is the rule's verdict
 }
 
-// ingress drops what comes in at an interface and matches.
+// ingress drops matching packets that arrive at an interface.
 func ingress(dev, match string) string {
 	return fmt.Sprintf(`table netdev cut { chain in { type filter hook ingress device %q priority -500; %s counter drop; }
 	}`, dev, match)
 }
 
-// cutBoth drops what comes in and goes out between the data centres.
+// cutBoth drops traffic in both directions between the data centres.
 const cutBoth = `table netdev cut {
 	chain in { type filter hook ingress device "eth3" priority -500; counter drop; }
 	chain out { type filter hook egress device "eth3" priority -500; counter drop; }
@@ -46,9 +46,8 @@ func cuts() []cut {
 	}
 }
 
-// testPartition: gossip is cut, the data network is whole. No service is ever
-// without a holder, each moves at most once for the cut and once for the heal,
-// and then the first of the order has it alone.
+// testPartition cuts gossip and leaves the data network intact. Every service always has an active node, moves at
+// most once at the cut and once at the heal, and ends on its main node alone.
 func testPartition(d *dc) { d.partitions(cuts()...) }
 
 // partitions makes one cut after another.
@@ -60,7 +59,7 @@ func (d *dc) partitions(all ...cut) {
 	}
 }
 
-// partition cuts and heals once, and returns what was not as it should be.
+// partition cuts and heals once, and returns the failed expectations.
 func (d *dc) partition(c cut) (misses []string) {
 	d.t.Helper()
 	d.calm(time.Second)
@@ -74,7 +73,7 @@ func (d *dc) partition(c cut) (misses []string) {
 	d.Node(c.node).Must("nft", "delete table netdev cut")
 	healed := time.Now()
 	for _, s := range dcServices() {
-		d.waitHolder(s.name, s.order[0])
+		d.waitActive(s.name, s.order[0])
 	}
 	d.calm(3 * time.Second)
 	for _, s := range dcServices() {
@@ -86,7 +85,7 @@ func (d *dc) partition(c cut) (misses []string) {
 	return misses
 }
 
-// settledAt is when the last announcer changed, and the last route in a core.
+// settledAt returns the time of the last change to an announcement or a core's route.
 func (d *dc) settledAt() time.Time {
 	var last time.Time
 	for name := range d.wire {
@@ -99,11 +98,11 @@ func (d *dc) settledAt() time.Time {
 	return last
 }
 
-// judgeCut says what is wrong with the holders of one service.
+// judgeCut checks the sequence of one service's active nodes.
 func (d *dc) judgeCut(s service, healed time.Time) (misses []string) {
 	d.t.Helper()
 	wire, fib := d.wire[s.name].moments(), d.fib[s.name].moments()
-	more, fewer := 0, 0 // the cut adds a holder, the heal takes it away
+	more, fewer := 0, 0 // the cut adds an active node, and the heal removes it
 	// Two standbys may step in before either has the other's gossip. The later one then leaves again.
 	const gossipDelay = 100 * time.Millisecond
 	var added time.Time
@@ -136,20 +135,19 @@ func (d *dc) judgeCut(s service, healed time.Time) (misses []string) {
 	return misses
 }
 
-// testDataCut: the data centres lose each other and gossip is intact. Each branch keeps
-// the services of its own site, and gets the others from a backup there until the links are back.
+// testDataCut separates the data centres while gossip stays intact. Each branch keeps its own site's services, and
+// gets the others from a local backup until the links return.
 func testDataCut(d *dc) {
 	d.up(settings{failback: "failback: {mode: auto, delay: 2s}"})
 	lab.Measure(d.t, d.cutData)
 }
 
-// cutData cuts and heals once, and returns what was not as it should be.
+// cutData cuts and heals once, and returns the failed expectations.
 func (d *dc) cutData() (misses []string) {
 	d.t.Helper()
 	d.calm(time.Second)
 	d.forget()
-	// What the hosts answer themselves: their HAProxy goes on asking the servers of
-	// the other data centre until its own checks have failed.
+	// Use the port that the hosts answer themselves: HAProxy keeps using the other data centre's servers until its own checks fail.
 	near := []*load{
 		d.loadOf("atm", d.Node("client-a").ProbeHTTP("10.255.0.10:9200", 20*time.Millisecond)),
 		d.loadOf("counter", d.Node("client-b").ProbeHTTP("10.255.0.30:9200", 20*time.Millisecond)),

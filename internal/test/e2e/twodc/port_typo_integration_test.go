@@ -30,7 +30,7 @@ func testPortTypo(d *dc) {
 	for _, node := range []string{"a1", "a2", "b1"} {
 		d.is(node, "atm", services.Out)
 	}
-	d.waitHolder("atm", "b2")
+	d.waitActive("atm", "b2")
 	d.calm(time.Second)
 	d.longest("port typo", traffic)
 	d.noneLost("port typo", traffic)

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// routes are the VIPs' routes in the routers.
+// routes counts the VIPs' routes in the routers.
 type routes struct {
 	bgp    int // paths in the cores' BGP tables that hosts announced
 	lsas   int // external LSAs of VIPs at branch-a
 	branch int // prefixes in the FIBs of both branches
-	near   int // of them, those that go to the branch's own data centre
+	near   int // those of them that point to the branch's own data centre
 }
 
 func (d *dc) routes() routes {
@@ -56,8 +56,7 @@ func liveLSAs(text string) map[string]int {
 	return count
 }
 
-// testRouteCount: bound services put 4 routes into the network, plain anycast
-// puts 4 × 4 there.
+// testRouteCount checks that active/standby services put 4 routes into the network, and plain anycast 4 × 4.
 func testRouteCount(d *dc) {
 	for _, c := range []struct {
 		announcers string
@@ -77,7 +76,7 @@ func testRouteCount(d *dc) {
 		began := time.Now()
 		d.start("a1", "a2", "b1", "b2")
 		for _, s := range dcServices() {
-			d.waitHolder(s.name, c.holder(s))
+			d.waitActive(s.name, c.holder(s))
 		}
 		counted := func() string {
 			if now := d.routes(); now != c.want {

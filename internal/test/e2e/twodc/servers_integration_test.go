@@ -4,7 +4,7 @@ package twodc
 
 import "strings"
 
-// servers ends all business servers, and has them back.
+// servers stops or restarts all backend servers.
 func (d *dc) servers(up bool) {
 	d.t.Helper()
 	for _, name := range []string{"srv-a", "srv-b"} {
@@ -21,8 +21,8 @@ func (d *dc) servers(up bool) {
 	}
 }
 
-// wayToServers gives hosts their way to the servers back, or takes it.
-func (d *dc) wayToServers(hosts []string, there bool) {
+// routeToServers restores or blocks the hosts' route to the servers.
+func (d *dc) routeToServers(hosts []string, there bool) {
 	d.t.Helper()
 	do := "add"
 	if there {

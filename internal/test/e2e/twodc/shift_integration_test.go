@@ -57,7 +57,7 @@ func testShares(d *dc) {
 	onBothNodes := branch.StartTerminals(atm.addr(), lab.TerminalOptions{Held: 200, Idle: 50})
 	for i, only := range []string{"a2", "a1"} {
 		shift(100-100*i, "--wait", "1m")
-		d.waitHolder("atm", only)
+		d.waitActive("atm", only)
 		if counts := branch.CountNewConnections(atm.addr(), 500); counts[only] != 500 {
 			d.t.Errorf("only %s should get connections: %v", only, counts)
 		}
@@ -99,9 +99,9 @@ func (d *dc) startForShifts() {
 		d.Node(h.name).WriteFile(dcConfig, text)
 	}
 	d.start("a1", "a2", "b1", "b2")
-	d.able(services.Ready, "a1", "a2", "b1", "b2")
+	d.awaitFitness(services.Ready, "a1", "a2", "b1", "b2")
 	d.waitWire("atm", "a1")
-	d.waitHolder("atm", "a1")
+	d.waitActive("atm", "a1")
 	d.WaitFor("a route at the branch", dcUp, func() bool { return len(d.Node("branch-a").Kernel(serviceOf("atm").vip)) > 0 })
 }
 

@@ -9,9 +9,9 @@ import (
 	"rhid/internal/api/control"
 )
 
-// testStall: the daemon of the holder stands still for 10 s. The next takes over
-// when the router gives the session up; the one that wakes takes nothing back
-// before the fail-back delay, and blames no server for its own sleep.
+// testStall freezes the active node's daemon for 10 s. The standby takes over when the router drops the session.
+// After resuming, the node does not preempt before the fail-back delay, and counts no health check as failed
+// because of its stall.
 func testStall(d *dc) {
 	const asleep, delay = 10 * time.Second, 4 * time.Second
 	d.up(settings{failback: "failback: {mode: auto, delay: 4s}"})
@@ -22,7 +22,7 @@ func testStall(d *dc) {
 	d.mu.Unlock()
 	began := time.Now()
 	p.Stop()
-	d.waitHolder("atm", "a2")
+	d.waitActive("atm", "a2")
 	took := time.Since(began)
 	time.Sleep(asleep - time.Since(began))
 	woke := time.Now()
@@ -32,7 +32,7 @@ func testStall(d *dc) {
 	if _, now := d.probes("a1", "atm"); now != failed {
 		d.t.Errorf("a1 counted %d failed probes of atm because of the stall", now-failed)
 	}
-	d.waitHolder("atm", "a1")
+	d.waitActive("atm", "a1")
 	back := time.Since(woke)
 	if back < delay {
 		d.t.Errorf("a1 took atm back %v after it woke, want no sooner than after the delay of %v", back, delay)
@@ -43,8 +43,7 @@ func testStall(d *dc) {
 		asleep, took.Round(time.Millisecond), back.Round(time.Millisecond))
 }
 
-// probes is how many probes of a service a host has made, and how many of them
-// have failed.
+// probes returns how often a host has run a service's health checks, and how often they failed.
 func (d *dc) probes(host, service string) (runs, fails uint64) {
 	d.t.Helper()
 	var ex control.Explanation

@@ -15,15 +15,15 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// testStop takes a1 out of service by hand and then by stopping its daemon,
-// while clients connect all the time: nobody is lost, the routers are told with
-// GRACEFUL_SHUTDOWN first, and the session stands until everything is withdrawn.
+// testStop takes a1 out of service under continuous connections, by a drain and then by stopping its daemon. No
+// connection is lost, the routers get GRACEFUL_SHUTDOWN first, and the session stays up until everything is
+// withdrawn.
 func testStop(d *dc) {
 	d.up(settings{announcers: "announcers: 2", failback: "failback: {mode: auto, delay: 1s}"})
 	d.forget()
 	core := d.Node("core-a")
 	wire := core.Capture("eth1")
-	// Of the session only: another connection may be refused beside it.
+	// Match only this session: a parallel connection may be refused.
 	notified := func(e lab.Event) bool {
 		ofSession := func(u lab.Event) bool {
 			return u.Kind == lab.BGPUpdate && (u.Src == e.Src && u.Dst == e.Dst || u.Src == e.Dst && u.Dst == e.Src)
@@ -35,12 +35,12 @@ func testStop(d *dc) {
 	seen := d.watchShutdown()
 	d.Node("b2").Must("rhid", "drain", "node:a1", "--wait", "30s", "--why", "maintenance")
 	d.t.Logf("drain: FRR has seen %s", seen())
-	d.waitHolder("atm", "a2+b1") // the two announcers then: each client goes to the nearer one
+	d.waitActive("atm", "a2+b1") // each client then uses the nearer of the two active nodes
 	if !core.BGPUp("10.1.1.1") || len(wire.Events(notified)) > 0 {
 		d.t.Errorf("drain: the session of core-a with a1 is not what it was")
 	}
 	d.Node("b2").Must("rhid", "undrain", "node:a1")
-	d.waitHolder("atm", "a1")
+	d.waitActive("atm", "a1")
 	d.calm(time.Second)
 
 	wire.Reset()
@@ -60,14 +60,14 @@ func testStop(d *dc) {
 	} else {
 		d.t.Logf("SIGTERM: withdraw after %s, NOTIFICATION after %s, end after %s", ms(gone[0].At.Sub(began)), ms(end.At.Sub(began)), ms(took))
 	}
-	d.waitHolder("atm", "a2+b1")
+	d.waitActive("atm", "a2+b1")
 	d.connections(l, connects())
 	d.t.Logf("atm: %s", d.fib["atm"])
 	d.noneLost("drain, then SIGTERM of a1", l)
 }
 
-// watchShutdown looks at core-a until its result is asked for: what a1's path
-// of atm looked like with GRACEFUL_SHUTDOWN. Never to have seen it is an error.
+// watchShutdown polls core-a. The returned function stops it and describes a1's path for atm with
+// GRACEFUL_SHUTDOWN. It is an error if there never was one.
 func (d *dc) watchShutdown() func() string {
 	d.t.Helper()
 	stop, found := make(chan struct{}), ""
@@ -100,8 +100,8 @@ func (d *dc) watchShutdown() func() string {
 // hopWeight matches a next hop of ip route.
 var hopWeight = regexp.MustCompile(`nexthop via (\S+) dev \S+ .*?weight (\d+)`)
 
-// testWeights: two announcers of the same rank share the traffic as the
-// announced bandwidths say, even above the 34,359 Mbit/s at which FRR 8.4 wraps.
+// testWeights checks that two nodes of equal rank share traffic by their announced bandwidths, even above the
+// 34,359 Mbit/s at which FRR 8.4 overflows.
 func testWeights(d *dc) {
 	d.configure(settings{announcers: "announcers: 2"})
 	for _, h := range dcHosts() {
@@ -128,7 +128,7 @@ func testWeights(d *dc) {
 		for _, m := range hopWeight.FindAllStringSubmatch(core.Must("ip", "route", "show", serviceOf("atm").vip), -1) {
 			weights[m[1]], _ = strconv.Atoi(m[2])
 		}
-		if a1, a2 := weights["10.1.1.1"], weights["10.1.2.1"]; a1 > 0 && 10*a2 >= 27*a1 && 10*a2 <= 33*a1 { // FRR makes percentages of them
+		if a1, a2 := weights["10.1.1.1"], weights["10.1.2.1"]; a1 > 0 && 10*a2 >= 27*a1 && 10*a2 <= 33*a1 { // FRR converts them to percentages
 			return ""
 		}
 		return fmt.Sprintf("it has %v", weights)

@@ -14,7 +14,7 @@ import (
 // delay nor start a service twice.
 func testColdStart(d *dc) { d.coldStarts(1) }
 
-// coldStarts starts the four nodes so many times.
+// coldStarts repeats coldStart.
 func (d *dc) coldStarts(times int) {
 	d.t.Helper()
 	d.configure(settings{cluster: "settle_timeout: 15s", failback: "failback: {mode: auto, delay: 60s}"})
@@ -29,7 +29,7 @@ func (d *dc) coldStarts(times int) {
 	d.t.Logf("cold start of four nodes, fail-back delay 60 s: all services at the routers after %v; each announced once", figures)
 }
 
-// coldStart starts the four nodes once and ends them.
+// coldStart starts the four nodes once and stops them.
 func (d *dc) coldStart() (took time.Duration, misses []string) {
 	d.t.Helper()
 	defer d.clear()
@@ -37,10 +37,10 @@ func (d *dc) coldStart() (took time.Duration, misses []string) {
 	began := time.Now()
 	d.start("a1", "a2", "b1", "b2")
 	for _, s := range dcServices() {
-		d.waitHolder(s.name, s.order[0])
+		d.waitActive(s.name, s.order[0])
 	}
-	took = time.Since(began) // waitHolder gives up before the fail-back delay ends
-	d.able(services.Trial, "a1", "a2", "b1", "b2")
+	took = time.Since(began) // waitActive gives up before the fail-back delay ends
+	d.awaitFitness(services.Trial, "a1", "a2", "b1", "b2")
 	d.calm(time.Second)
 	for _, s := range dcServices() {
 		if got := sequence(d.wire[s.name].moments()); got != "- "+s.order[0] {
@@ -50,16 +50,16 @@ func (d *dc) coldStart() (took time.Duration, misses []string) {
 	return took, misses
 }
 
-// testPlannedReturn: a1 takes back what a2 holds, under load.
+// testPlannedReturn fails a service back from a2 to a1, under load.
 func testPlannedReturn(d *dc) {
 	d.up(settings{failback: "failback: {mode: auto, delay: 2s}"})
 	d.kill("a1")
-	d.waitHolder("atm", "a2")
+	d.waitActive("atm", "a2")
 	d.calm(time.Second)
 	d.forget()
 	l := d.load("atm", 4*time.Millisecond, "client-a", "client-b")
 	d.start("a1")
-	d.waitHolder("atm", "a1")
+	d.waitActive("atm", "a1")
 	d.connections(l, connects())
 	d.want("atm", "a2 a1")
 	d.noneLost("planned return of atm", l)

@@ -40,7 +40,7 @@ func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 	a1.Must(released, "drain", "service:atm@a1", "--why", "new disk", "--wait", "60s")
 	a1.Must(current, "switch", "pos", "--to", "a1", "--for", "2h", "--wait", "60s")
 	a1.Must(current, "drain", "service:esign")
-	d.waitHolder("esign", "-")
+	d.waitActive("esign", "-")
 	overrides := d.overridesAt("a1", 3)
 	d.waitOverridesInForce(overrides, from.ignoredAlarm)
 	d.calm(time.Second)
@@ -102,7 +102,7 @@ func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
 	for _, node := range upgradeNodes {
 		d.startBinary(node, binary)
 	}
-	d.able(services.Ready, upgradeNodes...)
+	d.awaitFitness(services.Ready, upgradeNodes...)
 	return binary
 }
 
@@ -151,7 +151,7 @@ func (d *dc) waitOverridesInForce(want []control.Intent, ignoredAlarm string) {
 		d.is(node, "counter", services.Ready)
 	}
 	for service, active := range map[string]string{"atm": "a2", "pos": "a1", "counter": "b1"} {
-		d.waitHolder(service, active)
+		d.waitActive(service, active)
 		d.waitWire(service, active)
 	}
 }

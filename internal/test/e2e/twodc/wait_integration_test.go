@@ -14,13 +14,13 @@ import (
 	"rhid/services"
 )
 
-// able waits until hosts are at least so ready for all services.
-func (d *dc) able(least services.Fitness, hosts ...string) {
+// awaitFitness waits until the hosts have at least the given fitness for all services.
+func (d *dc) awaitFitness(least services.Fitness, hosts ...string) {
 	d.t.Helper()
 	d.eachIs(least.String()+" or better", func(r services.Fitness) bool { return r >= least }, hosts...)
 }
 
-// eachIs waits until the readiness of hosts for all services is as wanted.
+// eachIs waits until the hosts' fitness for every service satisfies want.
 func (d *dc) eachIs(what string, want func(services.Fitness) bool, hosts ...string) {
 	d.t.Helper()
 	for _, h := range hosts {
@@ -34,7 +34,7 @@ func (d *dc) eachIs(what string, want func(services.Fitness) bool, hosts ...stri
 	}
 }
 
-// is waits until a host says that of itself for one service.
+// is waits until a host reports a given fitness for one service.
 func (d *dc) is(host, service string, want services.Fitness) {
 	d.t.Helper()
 	d.until(host+" is "+want.String()+" for "+service, func() string {
@@ -45,8 +45,7 @@ func (d *dc) is(host, service string, want services.Fitness) {
 	})
 }
 
-// until waits until wrong has nothing to say any more, and fails the test with
-// what it says when that takes too long.
+// until waits until wrong returns "". On timeout it fails the test with the last result.
 func (d *dc) until(what string, wrong func() string) time.Duration {
 	d.t.Helper()
 	text := ""
@@ -57,8 +56,7 @@ func (d *dc) until(what string, wrong func() string) time.Duration {
 	return took
 }
 
-// readiness is what a host says of itself, by service; nothing as long as it does
-// not answer.
+// readiness returns a host's own fitness by service, or nothing if it does not respond.
 func (d *dc) readiness(host string) map[string]services.Fitness {
 	now := map[string]services.Fitness{}
 	for _, s := range d.status(host).Services {
@@ -67,7 +65,7 @@ func (d *dc) readiness(host string) map[string]services.Fitness {
 	return now
 }
 
-// status is what a host says; nothing as long as it does not answer.
+// status returns a host's status, or the zero value if it does not respond.
 func (d *dc) status(host string) control.Status {
 	var st control.Status
 	if d.Node(host).Ask("/v1/status", &st) != nil {
@@ -76,9 +74,8 @@ func (d *dc) status(host string) control.Status {
 	return st
 }
 
-// waitHolder waits until the routers lead to exactly these hosts, "a1" or
-// "a1+b1".
-func (d *dc) waitHolder(service, want string) {
+// waitActive waits until the routers use exactly these hosts, such as "a1" or "a1+b1".
+func (d *dc) waitActive(service, want string) {
 	d.t.Helper()
 	d.until("the routers lead to "+want+" for "+service, func() string {
 		if d.fib[service].now() == want {
@@ -118,8 +115,8 @@ func (d *dc) calm(quiet time.Duration) {
 	})
 }
 
-// waitLed waits until a core router leads to a host, whatever the others do.
-func (d *dc) waitLed(service, host string) {
+// waitRouted waits until any core router uses a host.
+func (d *dc) waitRouted(service, host string) {
 	d.t.Helper()
 	d.WaitFor(service+" led to "+host, dcUp, func() bool { return strings.Contains(d.fib[service].now(), host) })
 }

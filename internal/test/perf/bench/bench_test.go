@@ -27,7 +27,7 @@ const (
 	asn      = 65000
 )
 
-// rig is a daemon with its neighbour and business servers.
+// rig is a daemon with its BGP neighbour and backend servers.
 type rig struct {
 	sink    *sink
 	client  *control.Client
@@ -36,7 +36,7 @@ type rig struct {
 	servers []*server
 }
 
-// server is a TCP server that can be taken away and put back.
+// server is a TCP server that can be stopped and restarted.
 type server struct {
 	addr string
 	l    net.Listener
@@ -154,7 +154,7 @@ func figure(t *testing.T, name string, d []time.Duration, goal time.Duration) {
 	}
 }
 
-// TestStart: how soon after a start are 1,000 routes at the neighbour?
+// TestStart measures the time from start until the neighbour has 1,000 routes.
 func TestStart(t *testing.T) {
 	var afterUp, afterStart []time.Duration
 	for range 5 {
@@ -172,15 +172,15 @@ func TestStart(t *testing.T) {
 	figure(t, "process start -> 1,000 routes at the neighbour", afterStart, 10*time.Second)
 }
 
-// TestReaction: from the end of the deciding probe to the UPDATE off the
-// neighbour's socket, one service at a time among 1,000.
+// TestReaction measures the time from the end of the deciding health check until the neighbour reads the UPDATE,
+// for one service at a time among 1,000.
 func TestReaction(t *testing.T) {
 	down, back := start(t, services).reactions(t, 300)
 	figure(t, "end of the deciding probe -> withdraw at the neighbour", down, 5*time.Millisecond)
 	figure(t, "end of the deciding probe -> announcement at the neighbour", back, 5*time.Millisecond)
 }
 
-// reactions takes as many servers down, and has them back.
+// reactions stops and restarts rounds servers, and returns the reaction times.
 func (r *rig) reactions(t *testing.T, rounds int) (down, back []time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -253,9 +253,9 @@ func follow(ctx context.Context, c *control.Client, to chan<- control.Event) {
 	}
 }
 
-// TestMassDeath: one server behind 1,000 services dies; from the end of the
-// deciding probe to the last withdraw.
-func TestMassDeath(t *testing.T) {
+// TestMassFailure fails the one server behind 1,000 services, and measures from the end of the deciding health
+// check to the last withdrawal.
+func TestMassFailure(t *testing.T) {
 	r := start(t, 1)
 	var all []time.Duration
 	var since uint64
@@ -265,7 +265,7 @@ func TestMassDeath(t *testing.T) {
 		if _, err := r.sink.wait(0, 10*time.Second); err != nil {
 			t.Fatal(err)
 		}
-		news := r.sink.since(before)
+		events := r.sink.since(before)
 		evs, err := r.client.Events(t.Context(), since, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -277,7 +277,7 @@ func TestMassDeath(t *testing.T) {
 				decided = e.Time
 			}
 		}
-		all = append(all, news[len(news)-1].at.Sub(decided))
+		all = append(all, events[len(events)-1].at.Sub(decided))
 		if err := r.servers[0].open(); err != nil {
 			t.Fatal(err)
 		}
@@ -288,7 +288,7 @@ func TestMassDeath(t *testing.T) {
 	figure(t, "1,000 services die at once -> last withdraw at the neighbour", all, time.Second)
 }
 
-// TestFootprint: CPU and memory of 1,000 TCP checks at 1 s, nothing changing.
+// TestFootprint measures the CPU time and memory of 1,000 TCP checks at 1 s, in steady state.
 func TestFootprint(t *testing.T) {
 	r := start(t, services)
 	time.Sleep(3 * time.Second)

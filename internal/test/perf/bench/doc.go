@@ -1,4 +1,3 @@
-// Package bench measures a running daemon from outside: `make bench`. The
-// figures are of the real binary, real TCP checks, and what a BGP neighbour
-// read from its socket.
+// Package bench measures a running daemon from outside: `make bench`. It uses the real binary and real TCP checks,
+// and times what a BGP neighbour reads from its socket.
 package bench

@@ -12,21 +12,20 @@ import (
 	"time"
 )
 
-// sink is a BGP neighbour that only listens: it opens the session, keeps it
-// alive, and notes when each UPDATE came off the socket. What it reads is IPv4
-// unicast without add-path (RFC 4271).
+// sink is a receive-only BGP neighbour: it opens the session, keeps it alive, and timestamps each UPDATE. It
+// parses IPv4 unicast without add-path (RFC 4271).
 type sink struct {
 	l net.Listener
 
 	mu     sync.Mutex
 	up     time.Time
 	routes map[netip.Prefix]bool
-	news   []news
+	events []routeEvent
 	grown  chan struct{}
 }
 
-// news is one prefix announced or withdrawn, and when.
-type news struct {
+// routeEvent is the announcement or withdrawal of one prefix, with its time.
+type routeEvent struct {
 	prefix    netip.Prefix
 	announced bool
 	at        time.Time
@@ -144,7 +143,7 @@ func (s *sink) note(b []byte, announced bool, at time.Time) {
 		p := netip.PrefixFrom(netip.AddrFrom4(a), bits)
 		b = b[1+n:]
 		s.routes[p] = announced
-		s.news = append(s.news, news{p, announced, at})
+		s.events = append(s.events, routeEvent{p, announced, at})
 	}
 }
 
@@ -160,8 +159,8 @@ func (s *sink) wait(n int, limit time.Duration) (time.Time, error) {
 			}
 		}
 		at := time.Time{}
-		if len(s.news) > 0 {
-			at = s.news[len(s.news)-1].at
+		if len(s.events) > 0 {
+			at = s.events[len(s.events)-1].at
 		}
 		s.mu.Unlock()
 		if have == n {
@@ -175,15 +174,15 @@ func (s *sink) wait(n int, limit time.Duration) (time.Time, error) {
 	}
 }
 
-// since returns what came after the first n pieces of news.
-func (s *sink) since(n int) []news {
+// since returns the events after the first n.
+func (s *sink) since(n int) []routeEvent {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return append([]news(nil), s.news[n:]...)
+	return append([]routeEvent(nil), s.events[n:]...)
 }
 
 func (s *sink) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.news)
+	return len(s.events)
 }

@@ -21,7 +21,7 @@ const (
 	webToken = "0123456789abcdef"
 )
 
-// webConf is the HTTP listener, with a certificate of its own.
+// webConf returns the HTTP listener's configuration, with a new certificate.
 func webConf(t *testing.T, dir string) string {
 	t.Helper()
 	key, cert, token := filepath.Join(dir, "key"), filepath.Join(dir, "crt"), filepath.Join(dir, "token")
@@ -36,7 +36,7 @@ func webConf(t *testing.T, dir string) string {
 	return fmt.Sprintf("{listen: %q, tls: {cert_file: %s, key_file: %s}, viewer: {token_file: %s}}", webAt, cert, key, token)
 }
 
-// browser is a client from an address, that believes any certificate.
+// browser returns a client with a source address, which accepts any certificate.
 func browser(from string, keep bool) *http.Client {
 	dial := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
 	return &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
@@ -59,14 +59,14 @@ func ask(c *http.Client, path, token string) (int, error) {
 	return resp.StatusCode, err
 }
 
-// TestScrape: what a scrape of /metrics costs the daemon with 1,000 services.
+// TestScrape measures the cost of scraping /metrics with 1,000 services.
 func TestScrape(t *testing.T) {
 	const scrapes = 100
 	r, c := start(t, services), browser("127.0.0.1", true)
 	idle := func() time.Duration {
 		before, began := cpu(t, r.cmd.Process.Pid), time.Now()
 		time.Sleep(5 * time.Second)
-		return (cpu(t, r.cmd.Process.Pid) - before) * time.Second / time.Since(began) // a second
+		return (cpu(t, r.cmd.Process.Pid) - before) * time.Second / time.Since(began) // per second
 	}()
 	before, began := cpu(t, r.cmd.Process.Pid), time.Now()
 	for range scrapes {
@@ -83,8 +83,8 @@ func TestScrape(t *testing.T) {
 // attackEnv has the test binary attack the listener until it is killed.
 const attackEnv = "RHID_BENCH_ATTACK"
 
-// attack opens connections from 40 addresses as fast as they are taken, without the
-// token; and one client that has it asks without a pause.
+// attack opens unauthenticated connections from 40 addresses as fast as they are accepted, while one client with
+// the token sends continuous requests.
 func attack() {
 	var all sync.WaitGroup
 	for i := range 41 {
@@ -101,8 +101,8 @@ func attack() {
 	all.Wait()
 }
 
-// TestAttackedListener: withdraws go out as before while the listener is attacked.
-// Who attacks has the lowest priority: a real one has processors of its own.
+// TestAttackedListener checks that a flood on the listener does not delay withdrawals. The flood runs at the
+// lowest priority, because a real one would come from another machine.
 func TestAttackedListener(t *testing.T) {
 	const rounds = 100
 	r := start(t, services)

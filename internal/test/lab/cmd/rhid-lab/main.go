@@ -40,7 +40,7 @@ func main() {
 
 var errUsage = errors.New("wrong usage")
 
-// command is one -run: a command that goes on in a node.
+// command is one -run flag: a long-running command in a node.
 type command struct{ node, line string }
 
 func run(args []string, out io.Writer) error {
@@ -91,8 +91,7 @@ func up(ctx context.Context, file string, commands []command, out io.Writer) err
 	return l.Close()
 }
 
-// start runs the commands of -run; what they print goes to out, line by line
-// behind the node's name.
+// start runs the -run commands, and copies their output to out with the node's name before each line.
 func start(l *lab.Lab, commands []command, out io.Writer) error {
 	for _, c := range commands {
 		n, ok := l.Find(c.node)
