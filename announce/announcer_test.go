@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	address = "10.255.0.10/32 metric 0"   // as fake.world has it
+	address = "10.255.0.10/32 metric 0"   // in the format of wantRoutes
 	route   = "10.255.0.10/32 metric 100" // as above
 )
 

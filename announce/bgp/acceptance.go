@@ -95,7 +95,7 @@ func likely(has bool) string {
 const maxRouterASNs = 3
 
 // outranked reports that the router selects another node's route although its AS path is
-// certainly longer than this node's. Within one AS the length says nothing.
+// certainly longer than this node's. Within one AS the length is no evidence.
 func (s *Speaker) outranked(n *neighbour, a announce.Attrs, back Sighting) bool {
 	fromPeer := OriginatorOf(back.LargeCommunities, s.asn).ID != 0 && !s.isOwn(back.LargeCommunities)
 	if !back.Here || n.ibgp || !fromPeer {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	insideEnv  = "RHID_BGP_INSIDE"  // set in the copy of the test that runs in its own namespaces
-	speakerEnv = "RHID_BGP_SPEAKER" // set in a child that is a speaker to be killed
+	insideEnv  = "RHID_BGP_INSIDE"  // set in the child process that has its own namespaces
+	speakerEnv = "RHID_BGP_SPEAKER" // set in a child process that runs a speaker
 
 	password = "s3cret-bank"
 	vip4     = "10.200.0.1/32"

@@ -81,7 +81,7 @@ func (n *neighbour) unwantedPlace(p netip.Prefix) announce.Place {
 	return announce.Place{Name: n.place, State: state, Why: why}
 }
 
-// takes reports whether the family is configured for n.
+// hasFamily reports whether the family is configured for n.
 func (n Neighbour) hasFamily(v4 bool) bool { return v4 && n.IPv4 || !v4 && n.IPv6 }
 
 func (n *neighbour) negotiated(v4 bool) bool {

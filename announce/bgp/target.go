@@ -153,7 +153,7 @@ func (s *Speaker) readPrefix(p netip.Prefix, neighboursFor []*neighbour) announc
 	return announce.Seen{Route: announce.Route{Prefix: p}, Places: places}
 }
 
-// takers returns the neighbours configured for a family. If there are none it returns all, so that the route
+// neighboursFor returns the neighbours configured for a family. If there are none it returns all, so that the route
 // is reported as missing.
 func (s *Speaker) neighboursFor(v4 bool) []*neighbour {
 	var neighboursFor []*neighbour

@@ -20,7 +20,7 @@ const (
 	refusedSet    = "refused"    // flows that this host's TCP tried to reset
 	finalSet      = "final"      // flows that go no further, so their resets leave the host
 	relayedSet    = "relayed"    // flows that came through the tunnel, so they may only go to a later node
-	eventSet      = "events"     // what has happened lately
+	eventSet      = "events"     // recent faults, for diagnosis
 	translatedSet = "translated" // VIPs with connections that the host has translated to another destination
 
 	defaultFlowLimit  = 262144

@@ -21,8 +21,8 @@ const (
 	ConnRefused     ConnError = "refused"     // a reset in answer to SYN
 	ConnReset       ConnError = "reset"       // a reset later
 	ConnTimeout     ConnError = "timeout"     // no answer in time
-	ConnUnreachable ConnError = "unreachable" // ICMP said so, or there is no route
-	ConnClosed      ConnError = "closed"      // the other side ended it in order
+	ConnUnreachable ConnError = "unreachable" // ICMP unreachable, or no route
+	ConnClosed      ConnError = "closed"      // the peer closed it gracefully
 	ConnOther       ConnError = "other"
 )
 

@@ -25,7 +25,7 @@ const (
 	// The tier devices for rank 0, rank 1 and all later ranks.
 	siteDevices = "tier_devices: [rhid-t0, rhid-t1, rhid-t2]"
 
-	siteLease = "169.254.151.1/32" // the address that announcement routes are leased by
+	siteLease = "169.254.151.1/32" // the lease address of the announcement routes
 
 	siteProto = 151              // rhid's protocol number
 	siteUp    = 30 * time.Second // until a new network has converged

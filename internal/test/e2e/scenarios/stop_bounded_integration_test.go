@@ -36,7 +36,7 @@ type boundedStop struct {
 	full   bool // with RHID_FULL only
 	via    string
 	vip    string
-	router []string // the routers to block; see boundedRouter
+	router []string // names accepted by boundedRouter
 	hide   func(s *siteLab)
 	back   func(s *siteLab)
 	stays  siteForm

@@ -21,7 +21,7 @@ const (
 	withdrawStreams = 2                      // for each VIP
 	withdrawEvery   = 20 * time.Millisecond  // between two new connections to each VIP
 	withdrawLimit   = 30 * time.Second       // for each step of a withdrawal
-	withdrawJitter  = 20 * time.Millisecond  // allowed lag of rhid's own read-back
+	withdrawJitter  = 20 * time.Millisecond  // tolerance of the measured linger
 )
 
 // TestRouteIsWithdrawnBeforeAddress fails pools under traffic, two per backend at a time, and checks the order:
