@@ -64,8 +64,9 @@ type ServiceState struct {
 	HandoverSince  time.Time `json:"handover_since,omitzero"`   // by the node's wall clock; only shown
 }
 
-// Out reports whether the node announces the service and a router has its route.
-func (s ServiceState) Out() bool { return s.Announcing && s.Places > 0 }
+// IsExported reports whether the node announces the service and a router has its route. Unlike the
+// Exported field, which is a local observation, it is derived from the published state.
+func (s ServiceState) IsExported() bool { return s.Announcing && s.Places > 0 }
 
 // differs describes how two configurations differ in settings that must match, or returns "".
 func (s *State) differs(other *State) string {

@@ -41,7 +41,7 @@ func (v *View) DisturbedServices() map[string]bool {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		for _, name := range n.maybeDisturbed() {
-			if n.Says(name).disturbed() {
+			if n.Service(name).disturbed() {
 				disturbed[name] = true
 			}
 		}

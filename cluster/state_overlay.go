@@ -108,7 +108,7 @@ func (b *stateBody) whole() *State {
 // Services iterates over the node's service states, in no particular order.
 func (n *NodeView) Services(yield func(string, ServiceState) bool) {
 	for name := range n.baseServices() {
-		if !yield(name, n.Says(name)) {
+		if !yield(name, n.Service(name)) {
 			return
 		}
 	}
@@ -131,7 +131,7 @@ func (n *NodeView) baseServices() map[string]ServiceState {
 func (n *NodeView) ChangedSince(old *NodeView) []string {
 	var names []string
 	compare := func(name string) {
-		if !SameServiceState(old.Says(name), n.Says(name)) {
+		if !SameServiceState(old.Service(name), n.Service(name)) {
 			names = append(names, name)
 		}
 	}

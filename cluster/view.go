@@ -53,8 +53,8 @@ type NodeView struct {
 	sparse *stateBody // in a SparseView
 }
 
-// Says returns the node's published state for a service, or the zero value.
-func (n *NodeView) Says(service string) ServiceState {
+// Service returns the node's published state for a service, or the zero value.
+func (n *NodeView) Service(service string) ServiceState {
 	if n.State == nil {
 		return ServiceState{}
 	}

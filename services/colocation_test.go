@@ -17,7 +17,7 @@ func colocatedCluster() Inputs {
 	for i := range in.Services {
 		in.Services[i].Groups = []Group{{Name: "payments", Sites: []string{"A", "B"}}}
 	}
-	return Rested(in)
+	return SteadyState(in)
 }
 
 type clusterChange func(*Inputs)
@@ -42,7 +42,7 @@ func commands(override Intent) clusterChange {
 func activeNodes(in Inputs) string {
 	var out []string
 	for _, d := range Decide(in).Decisions {
-		out = append(out, cmp.Or(strings.Join(Holders(d), "+"), "-"))
+		out = append(out, cmp.Or(strings.Join(ElectedNodes(d), "+"), "-"))
 	}
 	return strings.Join(out, " ")
 }
@@ -102,7 +102,7 @@ func TestGroupAndSiteElection(t *testing.T) {
 			in := colocatedCluster()
 			for _, change := range tt.changes {
 				change(&in)
-				in = Rested(in)
+				in = SteadyState(in)
 			}
 			p := Decide(in).Decisions[0].Placement
 			if got, split := activeNodes(in), p != nil && p.Split != ""; got != tt.want || split != tt.split {
@@ -142,7 +142,7 @@ func TestPlanOfGroupFailure(t *testing.T) {
 		f, err := ParseFailure(text, colocatedCluster())
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = activeNodes(Imagine(colocatedCluster(), f))
+			got = activeNodes(Simulate(colocatedCluster(), f))
 		}
 		if got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)

@@ -2,9 +2,9 @@ package services
 
 import "time"
 
-// Patience is the handover timer of an elected node. One that does not advertise in time is considered
+// HandoverTimer is the handover timer of an elected node. One that does not advertise in time is considered
 // stuck and retried with exponential backoff.
-type Patience struct {
+type HandoverTimer struct {
 	asked time.Time // start of the wait for the route to be exported
 	until time.Time // end of the backoff
 	tries int
@@ -14,10 +14,10 @@ type Patience struct {
 const maxTries = 5
 
 // Observe records whether the node should announce, and whether its route is exported.
-func (p *Patience) Observe(asked, exported bool, timeout time.Duration, now time.Time) {
+func (p *HandoverTimer) Observe(asked, exported bool, timeout time.Duration, now time.Time) {
 	switch {
 	case asked && exported:
-		*p = Patience{}
+		*p = HandoverTimer{}
 	case asked && p.asked.IsZero():
 		p.asked = now
 	case !asked && !p.asked.IsZero():
@@ -30,14 +30,14 @@ func (p *Patience) Observe(asked, exported bool, timeout time.Duration, now time
 }
 
 // GiveUp expires the timer early, when advertising is already known to have failed.
-func (p *Patience) GiveUp(timeout time.Duration, now time.Time) {
+func (p *HandoverTimer) GiveUp(timeout time.Duration, now time.Time) {
 	if gone := now.Add(-timeout); p.asked.IsZero() || p.asked.After(gone) {
 		p.asked = gone
 	}
 }
 
 // Over reports whether the node is overdue, and when the running timer expires (zero if there is none).
-func (p *Patience) Over(timeout time.Duration, now time.Time) (bool, time.Time) {
+func (p *HandoverTimer) Over(timeout time.Duration, now time.Time) (bool, time.Time) {
 	ends := p.asked.Add(timeout)
 	switch waits := !p.asked.IsZero(); {
 	case waits && !now.Before(ends):

@@ -29,7 +29,7 @@ func TestPredictWithQuorumAndCutOff(t *testing.T) {
 		{"hold-down outlasts the cut-off", false, heldDown, "a1 b1 a2", "node:a1", "a2"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			in := AllWell(twoSites().Nodes, []Service{{Name: "atm", Order: strings.Fields(tt.order), Announcers: 1}})
+			in := AllHealthy(twoSites().Nodes, []Service{{Name: "atm", Order: strings.Fields(tt.order), Announcers: 1}})
 			in.Self, in.Quorum, in.Views["b1"].Services["atm"] = "a1", tt.quorum, tt.b1
 			var failures []Failure
 			for text := range strings.FieldsSeq(tt.fail) {
@@ -39,7 +39,7 @@ func TestPredictWithQuorumAndCutOff(t *testing.T) {
 				}
 				failures = append(failures, failure)
 			}
-			got, lost := Foresee(in, nil, failures...).Services[0], tt.want == ""
+			got, lost := Predict(in, nil, failures...).Services[0], tt.want == ""
 			if strings.Join(got.After, " ") != tt.want || got.Lost != lost || got.NoQuorum != lost {
 				t.Errorf("got %+v, want it at %q", got, tt.want)
 			}
@@ -52,7 +52,7 @@ func TestSimulateEndsTheCutOffOfEveryBackup(t *testing.T) {
 	for _, node := range backups {
 		in.Views[node].Services["atm"] = State{Fitness: Stuck, Reason: Reason{Code: CodeCutOff}, Announcing: true}
 	}
-	after := Imagine(in, Failure{Kind: "site", Name: "A"})
+	after := Simulate(in, Failure{Kind: "site", Name: "A"})
 	for _, node := range backups {
 		if state := after.Views[node].Services["atm"]; state.Fitness != Ready || state.Announcing != (node == "b1") {
 			t.Errorf("%s: %+v", node, state)

@@ -98,7 +98,7 @@ func TestSiteSwitchesApplyInLogicalOrder(t *testing.T) {
 func TestFailureOfAPlainGroupSparesTheStandbys(t *testing.T) {
 	in := groupOf(on("a1=r+ a2=r b1=r"), on("a1=r+ a2=r b1=r"))
 	in.Services[1].Groups = append(in.Services[1].Groups, Group{Name: "cards"})
-	if got := activeNodes(Imagine(in, Failure{Kind: "group", Name: "cards"})); got != "a1 a2" {
+	if got := activeNodes(Simulate(in, Failure{Kind: "group", Name: "cards"})); got != "a1 a2" {
 		t.Errorf("active on %s, want a1 a2", got)
 	}
 }

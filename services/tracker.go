@@ -98,7 +98,7 @@ func (t *Tracker) eligible() bool { return t.health >= HealthLimited && t.noRout
 func (t *Tracker) recordTransition(was, penalise bool, now time.Time) {
 	is := t.eligible()
 	if is && !was {
-		t.Distrust(now)
+		t.RestartHoldDown(now)
 	}
 	if was && !is && penalise {
 		t.Penalise(now)
@@ -109,41 +109,41 @@ func (t *Tracker) recordTransition(was, penalise bool, now time.Time) {
 // Starting reports that the node has not failed since start-up, so no peer has taken over from it.
 func (t *Tracker) Starting() bool { return !t.failed }
 
-// Judge keeps a newly eligible node in hold-down only if another node is active. Only the first call
+// DecideHoldDown keeps a newly eligible node in hold-down only if another node is active. Only the first call
 // after recovery counts.
-func (t *Tracker) Judge(held bool) {
+func (t *Tracker) DecideHoldDown(held bool) {
 	if t.eligible() && !t.decided {
 		t.decided, t.holdDownOver = true, t.holdDownOver || !held
 	}
 }
 
-// Trust ends an eligible node's hold-down on an operator's request, and reports whether the node is
+// ApproveFailback ends an eligible node's hold-down on an operator's request, and reports whether the node is
 // eligible. It ends damping but keeps the penalty, so a node that keeps flapping is damped again.
-func (t *Tracker) Trust() bool {
+func (t *Tracker) ApproveFailback() bool {
 	if t.eligible() {
 		t.holdDownOver, t.resumable, t.damped = true, false, false
 	}
 	return t.eligible()
 }
 
-// Earn ends hold-down because the node is the best announcer.
-func (t *Tracker) Earn() {
+// EndHoldDown ends hold-down because the node is the best announcer.
+func (t *Tracker) EndHoldDown() {
 	if t.eligible() && !t.holdDownOver {
 		t.holdDownOver, t.resumable = true, true
 	}
 }
 
-// Revoke undoes Earn: an earlier active node was only partitioned.
-func (t *Tracker) Revoke(now time.Time) {
+// ResumeHoldDown undoes EndHoldDown: an earlier active node was only partitioned.
+func (t *Tracker) ResumeHoldDown(now time.Time) {
 	if t.resumable {
-		t.Distrust(now)
+		t.RestartHoldDown(now)
 		t.decided = true
 	}
 }
 
-// Distrust restarts hold-down after a recovery or a stall, during which another node may have taken
+// RestartHoldDown restarts hold-down after a recovery or a stall, during which another node may have taken
 // over.
-func (t *Tracker) Distrust(now time.Time) {
+func (t *Tracker) RestartHoldDown(now time.Time) {
 	t.since, t.decided, t.holdDownOver, t.resumable = now, false, false, false
 }
 

@@ -83,10 +83,10 @@ func TestHoldDownOnlyPreventsPreemption(t *testing.T) {
 	for _, mode := range []FailbackMode{FailbackAuto, FailbackManual} {
 		for held, want := range map[bool]Fitness{false: Ready, true: Trial} {
 			tr := NewTracker(Rules{Failback: mode, Delay: time.Minute})
-			tr.Judge(!held) // ignored: not eligible yet
+			tr.DecideHoldDown(!held) // ignored: not eligible yet
 			tr.Observe(HealthUp, Reason{}, now)
-			tr.Judge(held)
-			tr.Judge(false) // only the first call after recovery counts
+			tr.DecideHoldDown(held)
+			tr.DecideHoldDown(false) // only the first call after recovery counts
 			if st, _ := tr.State(now); st.Fitness != want {
 				t.Errorf("mode %s, held %v: %s, want %s", mode, held, st.Fitness, want)
 			}
@@ -109,11 +109,11 @@ func TestTrackerLostSessions(t *testing.T) {
 		{lost, Stuck, CodeNoRouter}, {Reason{}, Trial, CodeDamped},
 	}
 	tr.Observe(HealthUp, Reason{}, now)
-	tr.Judge(false)
+	tr.DecideHoldDown(false)
 	for i, s := range steps {
 		now = now.Add(time.Second)
 		tr.Routed(s.why, now)
-		tr.Judge(true)
+		tr.DecideHoldDown(true)
 		if st, _ := tr.State(now); st.Fitness != s.want || st.Reason.Code != s.code {
 			t.Errorf("step %d: %s %s, want %s %s", i, st.Fitness, st.Reason.Code, s.want, s.code)
 		}
@@ -186,9 +186,9 @@ func TestTrackerResumeHoldDown(t *testing.T) {
 		how  func(*Tracker)
 		want Fitness
 	}{
-		{"earned", func(tr *Tracker) { tr.Earn() }, Trial},
-		{"an operator said so", func(tr *Tracker) { tr.Earn(); tr.Trust() }, Ready},
-		{"trusted before", func(tr *Tracker) { tr.Trust(); tr.Earn() }, Ready},
+		{"earned", func(tr *Tracker) { tr.EndHoldDown() }, Trial},
+		{"an operator said so", func(tr *Tracker) { tr.EndHoldDown(); tr.ApproveFailback() }, Ready},
+		{"trusted before", func(tr *Tracker) { tr.ApproveFailback(); tr.EndHoldDown() }, Ready},
 	} {
 		tr := NewTracker(Rules{Failback: FailbackManual})
 		tr.Observe(HealthUp, Reason{}, now)
@@ -196,8 +196,8 @@ func TestTrackerResumeHoldDown(t *testing.T) {
 		if st, _ := tr.State(now); st.Fitness != Ready {
 			t.Errorf("%s: %s before it is taken back, want ready", tt.name, st.Fitness)
 		}
-		tr.Revoke(now)
-		tr.Judge(false)
+		tr.ResumeHoldDown(now)
+		tr.DecideHoldDown(false)
 		if st, _ := tr.State(now); st.Fitness != tt.want {
 			t.Errorf("%s: %s, want %s", tt.name, st.Fitness, tt.want)
 		}
@@ -218,12 +218,12 @@ func TestUnknownHealthKeepsLastResult(t *testing.T) {
 func TestTrackerApproveFailback(t *testing.T) {
 	tr := NewTracker(Rules{Failback: FailbackManual, Delay: time.Minute})
 	now := time.Now()
-	tr.Trust()
+	tr.ApproveFailback()
 	if st, _ := tr.State(now); st.Fitness != Unknown {
 		t.Errorf("trusting a node nobody checked made it %s", st.Fitness)
 	}
 	tr.Observe(HealthUp, Reason{}, now)
-	tr.Trust()
+	tr.ApproveFailback()
 	if st, _ := tr.State(now); st.Fitness != Ready {
 		t.Errorf("got %s, want ready", st.Fitness)
 	}
@@ -288,7 +288,7 @@ func TestFailbackOverridesDampingUntilTheNextFailure(t *testing.T) {
 		if st, _ := tr.State(now); st.Code != CodeDamped {
 			t.Fatalf("after flapping: %+v, want damped", st)
 		}
-		tr.Trust()
+		tr.ApproveFailback()
 		if st, _ := tr.State(now); st.Fitness != Ready {
 			t.Fatalf("after failback: %+v, want ready", st)
 		}

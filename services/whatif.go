@@ -45,9 +45,9 @@ func ParseFailure(text string, in Inputs) (Failure, error) {
 	return f, nil
 }
 
-// Imagine simulates the failures and returns the resulting steady state.
-func Imagine(in Inputs, failures ...Failure) Inputs {
-	out := Rested(in)
+// Simulate simulates the failures and returns the resulting steady state.
+func Simulate(in Inputs, failures ...Failure) Inputs {
+	out := SteadyState(in)
 	for _, f := range failures {
 		if f.Kind == "group" {
 			out.failGroup(f)
@@ -64,7 +64,7 @@ func Imagine(in Inputs, failures ...Failure) Inputs {
 		}
 	}
 	out.endCutOffs()
-	return Rested(out)
+	return SteadyState(out)
 }
 
 // failService marks a service, or all its parts, as down in states.
@@ -78,8 +78,8 @@ func failService(states map[string]State, all []Service, name string) {
 	}
 }
 
-// Rested returns a copy of in at steady state, with all handovers complete.
-func Rested(in Inputs) Inputs {
+// SteadyState returns a copy of in at steady state, with all handovers complete.
+func SteadyState(in Inputs) Inputs {
 	out := in
 	out.Views = make(map[string]View, len(in.Views))
 	for name, v := range in.Views {
@@ -135,8 +135,8 @@ func (d Decision) Defers() bool {
 	return slices.ContainsFunc(d.Candidates, func(c Candidate) bool { return c.Chosen && !c.Alive })
 }
 
-// Holders returns the elected nodes, best first.
-func Holders(d Decision) []string {
+// ElectedNodes returns the elected nodes, best first.
+func ElectedNodes(d Decision) []string {
 	var chosen []Candidate
 	for _, c := range d.Candidates {
 		if c.Chosen {
@@ -177,9 +177,9 @@ type Outlook struct {
 	Names []NameEffect `json:"names,omitempty"` // filled in by callers that steer DNS names
 }
 
-// Foresee compares the current plan with the plan after the failures.
-func Foresee(in Inputs, names []string, failures ...Failure) Outlook {
-	return Compare(names, Rested(in), Imagine(in, failures...))
+// Predict compares the current plan with the plan after the failures.
+func Predict(in Inputs, names []string, failures ...Failure) Outlook {
+	return Compare(names, SteadyState(in), Simulate(in, failures...))
 }
 
 // Compare returns the differences between two steady states. names labels the causes, for Outlook.Fail.
@@ -200,7 +200,7 @@ func Compare(names []string, before, after Inputs) Outlook {
 	}
 	for _, b := range current {
 		a, still := then[b.Service]
-		e := Effect{Service: b.Service, Before: Holders(b), After: Holders(a), NoQuorum: denied[b.Service]}
+		e := Effect{Service: b.Service, Before: ElectedNodes(b), After: ElectedNodes(a), NoQuorum: denied[b.Service]}
 		e.Moves = !slices.Equal(e.Before, e.After)
 		e.Removed = !still
 		e.Lost = still && len(e.Before) > 0 && len(e.After) == 0
@@ -225,8 +225,8 @@ func sites(d Decision) map[string]bool {
 	return out
 }
 
-// AllWell returns inputs in which every node is healthy, for planning from a configuration alone.
-func AllWell(nodes []Node, services []Service) Inputs {
+// AllHealthy returns inputs in which every node is healthy, for planning from a configuration alone.
+func AllHealthy(nodes []Node, services []Service) Inputs {
 	in := Inputs{Nodes: nodes, Services: services, Views: map[string]View{}, Certainty: Settled, Budget: -1}
 	for _, n := range nodes {
 		v := View{Alive: true, Services: map[string]State{}}

@@ -11,7 +11,7 @@ import (
 // twoSites is four services on four nodes of two sites, each bound to one.
 func twoSites() Inputs {
 	nodes := []Node{{"a1", "A", 1}, {"a2", "A", 1}, {"b1", "B", 1}, {"b2", "B", 1}}
-	return AllWell(nodes, []Service{
+	return AllHealthy(nodes, []Service{
 		{Name: "atm", Order: []string{"a1", "a2", "b1", "b2"}, Announcers: 1},
 		{Name: "pos", Order: []string{"a2", "a1", "b2", "b1"}, Announcers: 1},
 		{Name: "counter", Order: []string{"b1", "b2", "a1", "a2"}, Announcers: 1},
@@ -45,7 +45,7 @@ func TestPredict(t *testing.T) {
 			}
 			fs = append(fs, f)
 		}
-		out := Foresee(in, tt.fail, fs...)
+		out := Predict(in, tt.fail, fs...)
 		var got []string
 		for _, e := range out.Services {
 			line := e.Service + " ["
@@ -98,7 +98,7 @@ func TestParseFailureErrors(t *testing.T) {
 func TestPredictParts(t *testing.T) {
 	nodes := []Node{{Name: "a"}, {Name: "b"}}
 	order := []string{"a", "b"}
-	in := AllWell(nodes, []Service{
+	in := AllHealthy(nodes, []Service{
 		{Name: "atm-ipv4", PartOf: "atm", Order: order, Announcers: 1}, {Name: "atm-ipv6", PartOf: "atm", Order: order, Announcers: 1},
 		{Name: "pos", Order: order, Announcers: 1},
 	})
@@ -108,7 +108,7 @@ func TestPredictParts(t *testing.T) {
 			t.Fatal(err)
 		}
 		var moves []bool
-		for _, e := range Foresee(in, []string{text}, f).Services {
+		for _, e := range Predict(in, []string{text}, f).Services {
 			moves = append(moves, e.Moves)
 		}
 		if d := cmp.Diff(want, moves); d != "" {
@@ -121,11 +121,11 @@ func TestPredictParts(t *testing.T) {
 func TestSimulateCopies(t *testing.T) {
 	in := twoSites()
 	f := Failure{Kind: "service", Name: "atm", Node: "a1"}
-	if d := Decide(Imagine(in, f)); Holders(d.Decisions[0])[0] != "a2" {
-		t.Errorf("imagined failure has no effect: %v", Holders(d.Decisions[0]))
+	if d := Decide(Simulate(in, f)); ElectedNodes(d.Decisions[0])[0] != "a2" {
+		t.Errorf("imagined failure has no effect: %v", ElectedNodes(d.Decisions[0]))
 	}
-	if d := Decide(in); Holders(d.Decisions[0])[0] != "a1" {
-		t.Errorf("imagining a failure changed the inputs: %v", Holders(d.Decisions[0]))
+	if d := Decide(in); ElectedNodes(d.Decisions[0])[0] != "a1" {
+		t.Errorf("imagining a failure changed the inputs: %v", ElectedNodes(d.Decisions[0]))
 	}
 }
 
@@ -136,7 +136,7 @@ func FuzzParseFailure(f *testing.F) {
 	in := twoSites()
 	f.Fuzz(func(t *testing.T, text string) {
 		if fail, err := ParseFailure(text, in); err == nil {
-			Foresee(in, []string{text}, fail)
+			Predict(in, []string{text}, fail)
 		}
 	})
 }
@@ -159,7 +159,7 @@ func TestSteadyState(t *testing.T) {
 		{"one can serve, and nothing need be kept", "a1=d+1 a2=r", with(keep), "a2:0:2"},
 		{"gossip lost the holder for good", "a1=r+1!? a2=r", nil, "a2:0:2"},
 	} {
-		in := Rested(rule{nodes: tt.nodes, self: "a1", set: tt.set}.inputs())
+		in := SteadyState(rule{nodes: tt.nodes, self: "a1", set: tt.set}.inputs())
 		var got []string
 		for _, n := range in.Nodes {
 			if st := in.Views[n.Name].Services["s"]; st.Announcing && in.Views[n.Name].Alive {
@@ -174,16 +174,16 @@ func TestSteadyState(t *testing.T) {
 
 // One service leaves a host, which then has room for another.
 func TestSteadyStateMayTakeSeveralMoves(t *testing.T) {
-	in := AllWell([]Node{{"a", "", 1}, {"b", "", 1}, {"c", "", 1}, {"d", "", 1}}, []Service{
+	in := AllHealthy([]Node{{"a", "", 1}, {"b", "", 1}, {"c", "", 1}, {"d", "", 1}}, []Service{
 		{Name: "s1", Order: []string{"b", "a"}, Announcers: 1}, {Name: "s2", Order: []string{"c", "a", "d"}, Announcers: 1},
 	})
 	in.Views["a"].Services["s1"] = State{Fitness: Ready, Announcing: true, Exported: true, Converged: true}
 	in.Views["c"].Services["s2"] = State{Fitness: Out}
 	in.Views["d"].Services["s2"] = State{Fitness: Ready, Announcing: true, Exported: true, Converged: true}
-	if now := Holders(Decide(in).Decisions[1]); now[0] != "d" {
+	if now := ElectedNodes(Decide(in).Decisions[1]); now[0] != "d" {
 		t.Errorf("%v have s2 before a has room", now)
 	}
-	then := Rested(in).Views
+	then := SteadyState(in).Views
 	if !then["a"].Services["s2"].Announcing || then["d"].Services["s2"].Announcing {
 		t.Errorf("at rest s2 has not moved to the node that has room again")
 	}
@@ -237,7 +237,7 @@ func TestPredictPlacesAColocatedGroupOnce(t *testing.T) {
 	for i := range 2 {
 		in.Services[i].Groups = []Group{{Name: "payments", Sites: []string{"A", "B"}}}
 	}
-	if diff := cmp.Diff([]Placement{{Group: "payments", Site: "B"}}, Foresee(in, nil, Failure{Kind: "site", Name: "A"}).Groups); diff != "" {
+	if diff := cmp.Diff([]Placement{{Group: "payments", Site: "B"}}, Predict(in, nil, Failure{Kind: "site", Name: "A"}).Groups); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -263,7 +263,7 @@ func TestCompareTellsRemovedFromLost(t *testing.T) {
 
 func TestSteadyStateKeepsOnlyTheBackupRoutesOfCutOffNodes(t *testing.T) {
 	cutOff := func(node string) setting { return edit(node, func(s *State) { s.Code = CodeCutOff }) }
-	in := Rested(on("a1=r+ b1=k+ b2=k+", cutOff("b1")).inputs())
+	in := SteadyState(on("a1=r+ b1=k+ b2=k+", cutOff("b1")).inputs())
 	got := map[string]bool{}
 	for node, v := range in.Views {
 		got[node] = v.Services["s"].Converged
@@ -271,19 +271,19 @@ func TestSteadyStateKeepsOnlyTheBackupRoutesOfCutOffNodes(t *testing.T) {
 	if diff := cmp.Diff(map[string]bool{"a1": true, "b1": true, "b2": false}, got); diff != "" {
 		t.Error(diff)
 	}
-	if elected := Rested(on("b1=k~", cutOff("b1")).inputs()).Views["b1"].Services["s"]; !elected.Converged {
+	if elected := SteadyState(on("b1=k~", cutOff("b1")).inputs()).Views["b1"].Services["s"]; !elected.Converged {
 		t.Errorf("as the elected node: %+v", elected)
 	}
 }
 
 func TestSteadyStateHasNoDeferredFailover(t *testing.T) {
-	if got := activeNodes(Rested(on("a1=r+!? a2=r").inputs())); got != "a2" {
+	if got := activeNodes(SteadyState(on("a1=r+!? a2=r").inputs())); got != "a2" {
 		t.Errorf("active on %s, want a2", got)
 	}
 }
 
 func TestGroupFollowsASuccessfulRetry(t *testing.T) {
-	if got := activeNodes(Rested(groupOf(on("a1=r b1=r+"), on("a1=r b1=r+", unproven("a1"))))); got != "a1 a1" {
+	if got := activeNodes(SteadyState(groupOf(on("a1=r b1=r+"), on("a1=r b1=r+", unproven("a1"))))); got != "a1 a1" {
 		t.Errorf("active on %s, want a1 a1", got)
 	}
 }

@@ -206,7 +206,7 @@ func (w *World) handle(m syscall.NetlinkMessage) {
 	if learnt {
 		w.invalidateLearnedRoutes(ofVIP)
 		if kind != unix.RTM_NEWROUTE && w.back != nil {
-			w.back.Hurry()
+			w.back.PollSoon()
 		}
 	}
 	if differs && (w.self == 0 || m.Header.Pid != w.self) {

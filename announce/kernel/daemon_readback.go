@@ -16,7 +16,7 @@ const (
 	repairMargin = 500 * time.Millisecond // added to a routing daemon's normal origination delay
 	repairTries  = 5                      // reinstallations of a lost route before giving up
 	unreadYet    = "not read back yet"
-	sentOnly     = "sent, not confirmed" // the daemon cannot say whether a router has acknowledged it
+	sentOnly     = "sent, not confirmed" // the daemon does not report acknowledgements
 )
 
 // confirmation tracks whether routing daemons export rhid's routes. The zero value disables read-back.
@@ -211,7 +211,7 @@ func (f *confirmation) recordLoss(p netip.Prefix, by []*readback.Daemon, now tim
 	due = due.Add(repairMargin)
 	if due != l.next && (l.tries == 0 || due.After(l.next)) {
 		l.next = due
-		f.back.Remind(due)
+		f.back.SignalAt(due)
 	}
 }
 

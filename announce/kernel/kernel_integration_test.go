@@ -304,7 +304,7 @@ func TestTierDevice(t *testing.T) {
 func TestLeaseInTheKernel(t *testing.T) {
 	b := newHarness(t)
 	s := testSettings()
-	s.Lease, s.LeaseSource, s.Routed = true, TellsOfSource(), s.VIPs
+	s.Lease, s.LeaseSource, s.Routed = true, NotifiesSourceRemoval(), s.VIPs
 	w := b.world(s)
 	k := b.stack()
 	put := func() (renewed time.Time) {

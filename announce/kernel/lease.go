@@ -113,9 +113,9 @@ func (c *conf) source(p netip.Prefix) netip.Addr {
 	return leaseAddress().Addr()
 }
 
-// TellsOfSource reports whether the kernel notifies routing daemons of routes deleted with their
+// NotifiesSourceRemoval reports whether the kernel notifies routing daemons of routes deleted with their
 // preferred source (Linux 6.7 and later).
-func TellsOfSource() bool {
+func NotifiesSourceRemoval() bool {
 	var u unix.Utsname
 	return unix.Uname(&u) == nil && notifiesSourceRemoval(unix.ByteSliceToString(u.Release[:]))
 }

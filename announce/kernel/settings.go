@@ -43,7 +43,7 @@ type Settings struct {
 	Spacing  time.Duration // minimum interval between changes of one announcement; 0 disables it
 
 	Lease       bool // announcement routes live only as long as KeepLease renews them
-	LeaseSource bool // IPv4: the kernel deletes the routes on expiry, see TellsOfSource
+	LeaseSource bool // IPv4: the kernel deletes the routes on expiry, see NotifiesSourceRemoval
 }
 
 // Validate rejects ownership marks that would make rhid claim objects of the kernel or a routing daemon.

@@ -75,7 +75,7 @@ func (s *service) ownInput(clock *timing.Clock) services.State {
 
 func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (states map[string]services.State) {
 	for i, s := range all {
-		reported := peer.Says(s.view.Name)
+		reported := peer.Service(s.view.Name)
 		if reported.State == (services.State{}) && !slices.Contains(s.view.Model.Conf.Order, peer.Name) {
 			continue // in a large cluster most nodes have no part in a service
 		}
@@ -83,7 +83,7 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (st
 			states = make(map[string]services.State, len(all)-i)
 		}
 		state, route, clock := reported.State, s.evidence.PeerRoute(peer.Name), cmp.Or(query, &s.view.Clock)
-		state.Exported, state.Witness = reported.Out(), route.Witness
+		state.Exported, state.Witness = reported.IsExported(), route.Witness
 		state.Converged = clock.Elapsed(route.ExportedSince, s.view.Node.Config().Stop.DrainTime) && !route.Pending
 		state.Overdue = s.export.Timers.Overdue(clock, peer.Name)
 		states[s.view.Name] = state

@@ -79,7 +79,7 @@ func (s *service) updateHealth() {
 	s.failure.observeHealth(result.Health)
 }
 
-func (s *service) restartHoldDown() { s.fitness.Tracker.Distrust(s.view.Node.Now) }
+func (s *service) restartHoldDown() { s.fitness.Tracker.RestartHoldDown(s.view.Node.Now) }
 
 // surroundings is what a service needs to know about the rest of the node.
 type surroundings struct {
@@ -134,7 +134,7 @@ func (s *service) applyCommands() override.Requests {
 	if asked.Withdrawal {
 		s.requests.Withdrawal = s.view.Now
 	}
-	if asked.Failback && s.fitness.Tracker.Trust() { // otherwise as soon as this node is healthy
+	if asked.Failback && s.fitness.Tracker.ApproveFailback() { // otherwise as soon as this node is healthy
 		s.applied.FailbackDone(asked)
 		s.export.Retry(s.view.Node.Self())
 	}

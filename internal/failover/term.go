@@ -81,7 +81,7 @@ func (s *service) keepsWhenAllDown() bool {
 func (s *service) highestTerm() uint64 {
 	highest := s.term.number
 	for peer := range s.view.Node.Peers {
-		highest = max(highest, peer.Says(s.view.Name).Term)
+		highest = max(highest, peer.Service(s.view.Name).Term)
 	}
 	return highest
 }
@@ -107,7 +107,8 @@ func (s *service) yieldIfSuperseded() {
 		own := services.State{Announcing: true}
 		t.describe(s.view.Node, &own)
 		for peer := range s.view.Node.LivePeers {
-			if state := peer.Says(s.view.Name); s.view.SameScope(peer) && state.Supersedes(s.view.Node.Self(), &own, len(s.view.Model.Conf.Order)) {
+			state := peer.Service(s.view.Name)
+			if s.view.SameScope(peer) && state.Supersedes(s.view.Node.Self(), &own, len(s.view.Model.Conf.Order)) {
 				t.number, t.initial, t.resumedAt = s.highestTerm()+1, false, time.Time{}
 				s.restartHoldDown()
 			}

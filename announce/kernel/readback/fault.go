@@ -29,8 +29,8 @@ const (
 // InStubArea follows the name of a process or daemon, to explain StubArea.
 const InStubArea = " has OSPF neighbours only in a stub area, which carries no external routes: make it a normal area or an NSSA"
 
-// Minds reports whether the fault affects p.
-func (a Alone) Minds(p netip.Prefix) bool {
+// Affects reports whether the fault affects p.
+func (a Alone) Affects(p netip.Prefix) bool {
 	return a.IPv4 && p.Addr().Is4() || a.IPv6 && p.Addr().Is6()
 }
 

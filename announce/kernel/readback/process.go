@@ -327,7 +327,7 @@ func (c *conn) more() error {
 	}
 }
 
-// say sends a command. Commands fit in the socket buffer, so a hung process cannot block the write.
+// sendCommand sends a command. Commands fit in the socket buffer, so a hung process cannot block the write.
 func (c *conn) sendCommand(text string) error {
 	if err := c.SetWriteDeadline(time.Now().Add(responseTimeout)); err != nil {
 		return err

@@ -33,8 +33,8 @@ func (s Settings) Equal(o Settings) bool {
 		s.FRRDirectory == o.FRRDirectory && s.BIRDSocket == o.BIRDSocket
 }
 
-// Beside returns the names of the routing daemons whose control sockets exist.
-func (s Settings) Beside() []string {
+// DetectDaemons returns the names of the routing daemons whose control sockets exist.
+func (s Settings) DetectDaemons() []string {
 	var out []string
 	for name, sockets := range map[string][]string{
 		FRR:  {filepath.Join(s.FRRDirectory, "ospfd.vty"), filepath.Join(s.FRRDirectory, "ospf6d.vty")},
@@ -145,8 +145,8 @@ func (r *Readback) Expect(p netip.Prefix, there bool) {
 	}
 }
 
-// Hurry requests an early, rate-limited poll: a deleted kernel route may indicate a lost neighbour.
-func (r *Readback) Hurry() {
+// PollSoon requests an early, rate-limited poll: a deleted kernel route may indicate a lost neighbour.
+func (r *Readback) PollSoon() {
 	for _, d := range r.Daemons {
 		for _, p := range d.processes {
 			p.mu.Lock()
@@ -159,8 +159,8 @@ func (r *Readback) Hurry() {
 	}
 }
 
-// Remind signals Changes at the given time, so that timed work runs even if no daemon's state changes.
-func (r *Readback) Remind(at time.Time) {
+// SignalAt signals Changes at the given time, so that timed work runs even if no daemon's state changes.
+func (r *Readback) SignalAt(at time.Time) {
 	time.AfterFunc(time.Until(at), func() { signal(r.changes) })
 }
 

@@ -33,13 +33,13 @@ func allWell(t *testing.T) (*config.Config, services.Inputs) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return cfg, services.Rested(services.AllWell(cfg.DecisionNodes(), cfg.DecisionServices()))
+	return cfg, services.SteadyState(services.AllHealthy(cfg.DecisionNodes(), cfg.DecisionServices()))
 }
 
 func TestMinorityKeepsItsRole(t *testing.T) {
 	cfg, in := allWell(t)
 	in.Quorum = true
-	table := Plan(cfg, services.Imagine(in, services.Failure{Kind: "site", Name: "a"}), nil)
+	table := Plan(cfg, services.Simulate(in, services.Failure{Kind: "site", Name: "a"}), nil)
 	compiled, err := policy.Compile(table)
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func TestMinorityKeepsItsRole(t *testing.T) {
 
 func TestDrilledSiteOutranksSilentOne(t *testing.T) {
 	cfg, in := allWell(t)
-	in = services.Imagine(in, services.Failure{Kind: "site", Name: "a"})
+	in = services.Simulate(in, services.Failure{Kind: "site", Name: "a"})
 	for code, want := range map[services.Code]bool{services.CodeCheckDown: true, services.CodeDrill: false} {
 		in.Views["b1"].Services["web"] = services.State{Fitness: services.Out, Reason: services.Reason{Code: code}}
 		if name := Plan(cfg, in, nil).Zones[0].Names[0]; name.Sites["a"].OutOfContact != want || (name.Active == "b") == want {
@@ -84,7 +84,7 @@ func TestForecastNamesStrandedFamilies(t *testing.T) {
 	} {
 		cfg, in := allWell(t)
 		in.Intents = tt.intents
-		effects, err := Forecast(cfg, in, services.Imagine(in, services.Failure{Kind: "site", Name: tt.fail}), nil)
+		effects, err := Forecast(cfg, in, services.Simulate(in, services.Failure{Kind: "site", Name: tt.fail}), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

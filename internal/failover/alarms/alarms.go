@@ -70,7 +70,7 @@ func recordStandbyHealth(v *view.Service, old, plan *services.Decision) {
 func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready bool) {
 	var others status.Routed
 	for peer := range v.Node.LivePeers {
-		state := peer.Says(v.Name)
+		state := peer.Service(v.Name)
 		others.Add(state.Announcing, state.Places, state.Sent)
 	}
 	deferred := current.Plan.Defers() // the routers have the route of a silent node, which has an alarm of its own
@@ -104,7 +104,7 @@ func (s *Service) knowsCandidates(v *view.Service) bool {
 		if s.shortageLogged || !slices.Contains(v.Model.Conf.Order, peer.Name) {
 			continue
 		}
-		if state := peer.Says(v.Name); state.Fitness == services.Unknown && (state.Code == "" || v.Within(peer.Started, timing.Ready)) {
+		if state := peer.Service(v.Name); state.Fitness == services.Unknown && (state.Code == "" || v.Within(peer.Started, timing.Ready)) {
 			return false
 		}
 	}
@@ -130,7 +130,7 @@ func availabilityOf(v *view.Service, c *services.Candidate, underMaintenance boo
 		if peer.Liveness == cluster.Dead {
 			return unreachable
 		}
-		planned = peer.Leaving != "" || peer.Says(v.Name).Maintenance
+		planned = peer.Leaving != "" || peer.Service(v.Name).Maintenance
 	}
 	switch code := c.Reason.Code; {
 	case c.Fitness >= services.Trial, code == services.CodeCutOff: // a cut-off node still takes over after a failure

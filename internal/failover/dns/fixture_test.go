@@ -70,12 +70,12 @@ func newSteering(t *testing.T) *Steering {
 }
 
 func allWell(s *Steering) services.Inputs {
-	return services.AllWell(s.node.Model.Nodes, s.node.Model.Deciding(nil))
+	return services.AllHealthy(s.node.Model.Nodes, s.node.Model.Deciding(nil))
 }
 
 // failing returns election inputs in which one service is down on one node.
 func failing(s *Steering, service, node string) services.Inputs {
-	return services.Imagine(allWell(s), services.Failure{Kind: "service", Name: service, Node: node})
+	return services.Simulate(allWell(s), services.Failure{Kind: "service", Name: service, Node: node})
 }
 
 func linkUp() Health {

@@ -54,7 +54,7 @@ func (s *Steering) trackRestarts() (restarting map[string][]string) {
 
 func (s *Steering) servicesWithoutClients(peer *cluster.NodeView) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.roles)) {
-		if state := peer.Says(name); state.Code != "" && !state.KeepsClients {
+		if state := peer.Service(name); state.Code != "" && !state.KeepsClients {
 			names = append(names, name)
 		}
 	}

@@ -108,9 +108,9 @@ func (s *Steering) OtherSiteHasClients(service string, least services.Fitness, c
 	}
 	for peer := range s.node.LivePeers {
 		for name := range own.companions {
-			state := peer.Says(name)
+			state := peer.Service(name)
 			fit := state.Fitness >= least || state.KeepsClients && state.Code == services.CodeFailback
-			serves, startedTogether := state.Out() && fit, coldStart && state.Young
+			serves, startedTogether := state.IsExported() && fit, coldStart && state.Young
 			if peer.Site != s.node.Model.Self.Site && serves && !startedTogether {
 				return true
 			}

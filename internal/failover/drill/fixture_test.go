@@ -103,7 +103,7 @@ func newRig(t *testing.T, text, self string) *rig {
 	}
 	r.at(-timing.DrillLead)
 	r.dns.Configure()
-	r.dns.Summarise(services.AllWell(m.Nodes, m.Deciding(nil)))
+	r.dns.Summarise(services.AllHealthy(m.Nodes, m.Deciding(nil)))
 	r.dns.Update(dns.Health{})
 	return r
 }

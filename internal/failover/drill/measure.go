@@ -175,7 +175,7 @@ func (m *measurement) measureReturn(s *view.Service, plan *services.Decision) {
 	m.notReturned = "the handover was not complete in time"
 	for _, node := range m.from {
 		switch c := plan.Candidate(node); {
-		case c.Drilled(), c.Chosen && !s.Reported(node).Out():
+		case c.Drilled(), c.Chosen && !s.Reported(node).IsExported():
 			return
 		case !c.Chosen:
 			m.notReturned = node + ": " + c.Reason.Evidence

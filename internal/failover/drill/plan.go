@@ -172,7 +172,7 @@ func (p *Planner) requireCalmCluster() error {
 // requireTakeover plans the failures as rhid plan does. Each affected service needs a healthy node that is not drained.
 func (p *Planner) requireTakeover(planned *spec, failures []services.Failure) error {
 	moves := false
-	for _, effect := range services.Foresee(p.Inputs, nil, failures...).Services {
+	for _, effect := range services.Predict(p.Inputs, nil, failures...).Services {
 		name, s := effect.Service, p.Services[effect.Service]
 		isVictim := func(node string) bool { return planned.fails(node, name) }
 		losesDNSSite := s.Steered && planned.takesWholeSite(&s.Plan)

@@ -20,9 +20,9 @@ import (
 func newPlanner(t *testing.T, text string, overrides ...services.Intent) *Planner {
 	t.Helper()
 	r := newRig(t, text, "a1")
-	in := services.AllWell(r.node.Model.Nodes, r.node.Model.Deciding(nil))
+	in := services.AllHealthy(r.node.Model.Nodes, r.node.Model.Deciding(nil))
 	in.Self, in.Intents, r.node.Overrides = "a1", overrides, overrides
-	p := &Planner{Node: *r.node, Ready: true, Inputs: services.Rested(in), Services: map[string]*Service{}, Cover: r.dns.Cover()}
+	p := &Planner{Node: *r.node, Ready: true, Inputs: services.SteadyState(in), Services: map[string]*Service{}, Cover: r.dns.Cover()}
 	for _, d := range services.Decide(p.Inputs).Decisions {
 		p.Services[d.Service] = &Service{Conf: r.services[d.Service].Model.Conf, Plan: d, Reachable: true, Steered: r.dns.Requires(d.Service)}
 	}
@@ -142,7 +142,7 @@ func TestStartNeedsATakeover(t *testing.T) {
 func TestStartKeepsTheQuorum(t *testing.T) {
 	p := newPlanner(t, routed)
 	p.Inputs.Quorum = true
-	p.Inputs = services.Imagine(p.Inputs, services.Failure{Kind: "node", Name: "b2"})
+	p.Inputs = services.Simulate(p.Inputs, services.Failure{Kind: "node", Name: "b2"})
 	_, _, err := p.Start(request("site:a"))
 	expectRefusal(t, "one of four nodes is left", err, "the others have no quorum without site:a")
 }

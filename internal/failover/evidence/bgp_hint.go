@@ -61,11 +61,11 @@ func (h hints) rankInRouters() int {
 
 // fromBGP judges a peer's route, and reports whether it is still expected to arrive.
 func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services.Witness, pending bool) {
-	state, current := peer.Says(h.view.Name), &h.peer(peer.Name).hint.bgp
+	state, current := peer.Service(h.view.Name), &h.peer(peer.Name).hint.bgp
 	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.
 	distant := bgp.shared[peer.Name] == nil && h.canProbe(peer, h.view.VIPs()[0])
 	claim := announcement{
-		exported: state.Out(), rank: state.Rank,
+		exported: state.IsExported(), rank: state.Rank,
 		hidden: h.own.Act.Announcing() && (h.rankInRouters() <= state.Rank || distant), leaving: state.Rank >= len(h.view.Model.Conf.Order),
 	}
 	if claim.exported && h.mayBeSitePreference(peer.Name) {

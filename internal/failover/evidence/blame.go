@@ -42,9 +42,9 @@ func (s *Service) addSuccessors(e *stepdown.Evidence, b blame, own *Own) {
 	active := false
 	e.Reached = !s.anyPath(func(p *vipPath) bool { return p.lost() || !p.works() })
 	for peer := range s.view.Node.LivePeers {
-		state := peer.Says(s.view.Name)
+		state := peer.Service(s.view.Name)
 		e.Untried = e.Untried || state.Fitness > services.Stuck && s.view.SameScope(peer)
-		if state.Out() && state.Handover == cluster.HandoverNone && s.view.SameScope(peer) {
+		if state.IsExported() && state.Handover == cluster.HandoverNone && s.view.SameScope(peer) {
 			active, e.ActiveFailed = true, state.Code == services.CodeSteppedDown
 		}
 	}
@@ -59,14 +59,14 @@ func (b blame) inOtherScope(peer *cluster.NodeView) bool { return !b.view.SameSc
 // servesOtherScope reports that the active node of another site works, and that the routers have a path to it.
 func (b blame) servesOtherScope(peer *cluster.NodeView) bool {
 	unreached := func(vip netip.Prefix) bool { return !b.siteReaches(peer, vip) }
-	fit := peer.Says(b.view.Name).Fitness > services.Stuck
+	fit := peer.Service(b.view.Name).Fitness > services.Stuck
 	return b.inOtherScope(peer) && fit && b.net.hasPathTo(peer) && !slices.ContainsFunc(b.view.VIPs(), unreached)
 }
 
 // servesAsLastResort reports that a peer has failed too, but that some VIP works there. This node's
 // route may hide that from the probes. Script: last-resort-hides-peer.
 func (b blame) servesAsLastResort(peer *cluster.NodeView) bool {
-	state, reached := peer.Says(b.view.Name), func(vip netip.Prefix) bool { return b.siteReaches(peer, vip) }
+	state, reached := peer.Service(b.view.Name), func(vip netip.Prefix) bool { return b.siteReaches(peer, vip) }
 	return state.Fitness == services.Stuck && b.net.hasPathTo(peer) && (state.FailedPartly || slices.ContainsFunc(b.view.VIPs(), reached))
 }
 
@@ -85,7 +85,7 @@ func (b blame) witnesses(vip netip.Prefix) (t testimony) {
 	t.subject = vip.String()
 	witnessed := false // by a node that could take over
 	for peer := range b.view.Node.LivePeers {
-		state := peer.Says(b.view.Name)
+		state := peer.Service(b.view.Name)
 		theirs, known := state.PathTo(vip)
 		witnessed = witnessed || known
 		arrives := slices.Contains(theirs.Nodes, self)
@@ -120,7 +120,7 @@ func (b blame) isWitness(peer *cluster.NodeView, state *cluster.ServiceState, th
 	}
 	// A peer that announces would reach itself, unless a better route draws its probes.
 	convergence := b.view.Node.Config().Cluster.ConvergenceTime
-	drawn := state.Out() && state.Code != services.CodeSteppedDown
+	drawn := state.IsExported() && state.Code != services.CodeSteppedDown
 	hasRoute := drawn || b.peer(peer.Name).hasReachedSelf || b.view.Elapsed(b.own.ActiveSince, convergence)
 	return hasRoute && theirs.SiteReached
 }
@@ -136,8 +136,8 @@ func (b blame) attractsTraffic(vip netip.Prefix) bool {
 		if !b.view.SameScope(peer) {
 			continue
 		}
-		state := peer.Says(b.view.Name)
-		better := peer.Liveness == cluster.Alive && state.Out() && state.Rank < b.own.Act.Rank
+		state := peer.Service(b.view.Name)
+		better := peer.Liveness == cluster.Alive && state.IsExported() && state.Rank < b.own.Act.Rank
 		stale, found := b.staleRoute(peer, &state)
 		// If the better route works and can be reached, the routers must be using this one. Script: black-hole-beside-announcer.
 		better = better && (!b.net.hasPathTo(peer) || !b.siteReaches(peer, vip))

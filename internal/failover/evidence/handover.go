@@ -35,7 +35,7 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, exportTimeout func
 		e.VIPs = append(e.VIPs, v)
 	}
 	for peer := range s.view.Node.LivePeers {
-		state := peer.Says(s.view.Name)
+		state := peer.Service(s.view.Name)
 		if s.net.probes.byNode[peer.Name].answers && state.Reaches(s.view.Node.Self()) {
 			e.Dependents = append(e.Dependents, peer.Name)
 		}
@@ -68,7 +68,7 @@ func (s successors) describe(vip netip.Prefix) handover.VIP {
 		Lost: path.lost(), ServedElsewhere: s.servedElsewhere(vip), Verifiable: path.everAnswered && !unprobed || path.knownPorts != 0,
 	}
 	for peer := range s.view.Node.LivePeers {
-		if theirs, known := peer.Says(s.view.Name).PathTo(vip); known && theirs.Lost() && (!theirs.Reflected || theirs.Port != 0) {
+		if theirs, known := peer.Service(s.view.Name).PathTo(vip); known && theirs.Lost() && (!theirs.Reflected || theirs.Port != 0) {
 			v.LostAt = append(v.LostAt, peer.Name)
 		}
 	}
@@ -79,7 +79,7 @@ func (s successors) summarise() handover.Successors {
 	out := handover.Successors{Unroutable: true, OverIGP: s.bgp() == nil}
 	out.Accepted = len(s.nodes) > 0
 	for _, peer := range s.nodes {
-		state, probes := peer.Says(s.view.Name), s.net.probes.byNode[peer.Name]
+		state, probes := peer.Service(s.view.Name), s.net.probes.byNode[peer.Name]
 		out.Routes += peer.Name + " " + strconv.FormatUint(state.Term, 10) + " " + strconv.Itoa(probes.uplinkRecoveries) + "\n"
 		for _, vip := range s.view.VIPs() {
 			if theirs, _ := state.PathTo(vip); s.paths[vip].everAnswered && !slices.Contains(theirs.Nodes, peer.Name) {
@@ -102,7 +102,7 @@ func (s successors) summarise() handover.Successors {
 // mayStepDown reports that a new successor's own site has lost a VIP. A withdrawal would only spread the outage.
 func (s successors) mayStepDown(successor *cluster.NodeView) bool {
 	for peer := range s.view.Node.LivePeers {
-		if peer.Site == successor.Site && slices.ContainsFunc(peer.Says(s.view.Name).Paths, func(p cluster.Path) bool { return p.Suspect }) {
+		if peer.Site == successor.Site && slices.ContainsFunc(peer.Service(s.view.Name).Paths, func(p cluster.Path) bool { return p.Suspect }) {
 			return s.view.Within(s.peer(successor.Name).announcingSince, s.view.Node.Config().Cluster.LossTime+s.propagationTime()+timing.Rejoin)
 		}
 	}
@@ -122,13 +122,13 @@ func (s *sources) relief(own *Own, d *services.Decision) (r handover.Relief) {
 	self := s.view.Node.Self()
 	leaving, term := d.Candidate(self).IsDrained() || s.view.Node.Stopping, s.view.Node.Published.Services[s.view.Name].Term
 	for peer := range s.view.Node.LivePeers {
-		state := peer.Says(s.view.Name)
+		state := peer.Service(s.view.Name)
 		earlier := state.Backup && state.Announcing && (!own.Act.Announcing() || state.Term < term)
 		switch {
 		case earlier && (!s.view.Node.IsRemote(peer.Name) || !leaving && isLeavingBackup(d, peer.Name, &state)):
 			r.Outranks++
 		case !leaving, !own.Handover.IsBackup(), !MayExport(&state.State), !mayRelieve(d.Candidate(peer.Name)):
-		case state.Backup && state.Out() && state.Reaches(peer.Name), state.Reaches(self) && !state.Announcing:
+		case state.Backup && state.IsExported() && state.Reaches(peer.Name), state.Reaches(self) && !state.Announcing:
 			r.Awaited = true
 		case state.Backup && state.Announcing:
 			r.Awaited = r.Awaited || s.view.Within(s.peer(peer.Name).announcingSince, s.view.Node.Config().Cluster.HandoverTimeout)
@@ -237,7 +237,7 @@ func (l losses) needsRelief(vip netip.Prefix) bool {
 		return false
 	}
 	return !slices.ContainsFunc(l.view.Announcers(), func(peer *cluster.NodeView) bool {
-		state := peer.Says(l.view.Name)
+		state := peer.Service(l.view.Name)
 		return state.Backup && state.Reaches(peer.Name) && !isLeavingBackup(l.decision, peer.Name, &state)
 	})
 }
@@ -251,7 +251,7 @@ func (l losses) aboutToBeLost(vip netip.Prefix, exportTimeout func() time.Durati
 	}
 	ineffective := false
 	for _, peer := range l.view.Announcers() {
-		if peer.Says(l.view.Name).Backup {
+		if peer.Service(l.view.Name).Backup {
 			return false
 		}
 		if l.decision.Candidate(peer.Name).Chosen && peer.Name != nodes[0] && peer.Site == l.view.Node.SiteOf(nodes[0]) {
@@ -271,13 +271,13 @@ func (l losses) silentSinceColdStart(vip netip.Prefix) bool {
 	}
 	announced := false
 	for peer := range l.view.Node.LivePeers {
-		state := peer.Says(l.view.Name)
+		state := peer.Service(l.view.Name)
 		theirs, _ := state.PathTo(vip)
 		mute := state.Announcing && !l.net.probes.byNode[peer.Name].answers
 		if len(theirs.Nodes) > 0 || theirs.Service.Answered() || theirs.Reflected || mute {
 			return false
 		}
-		announced = announced || state.Out()
+		announced = announced || state.IsExported()
 	}
 	return announced
 }

@@ -44,7 +44,7 @@ func (h hints) update() (newlyGone bool) {
 		} else {
 			current.bgp = bgpHint{}
 		}
-		tookOver := current.kernel != nil && h.view.Via(model.ViaKernel) && h.own.Act.Announcing() && peer.Says(h.view.Name).Out()
+		tookOver := current.kernel != nil && h.view.Via(model.ViaKernel) && h.own.Act.Announcing() && peer.Service(h.view.Name).IsExported()
 		if tookOver || peer == sole {
 			current.verdict = max(current.verdict, h.fromKernel(peer))
 		} else {

@@ -25,7 +25,7 @@ type kernelRouteHistory struct {
 func (h hints) soleAnnouncer() *cluster.NodeView {
 	var sole *cluster.NodeView
 	for peer := range h.view.Node.Peers {
-		if peer.Liveness == cluster.Left || !peer.Says(h.view.Name).Out() {
+		if peer.Liveness == cluster.Left || !peer.Service(h.view.Name).IsExported() {
 			continue
 		}
 		if sole != nil {

@@ -39,7 +39,7 @@ func (s *Service) OwnRoute(doubted bool) (own OwnRoute) {
 // routes, either may be the one that is filtered, and neither may withdraw. Script: refusal-seen-by-peer.
 func missedByPeer(v *view.Service, bgp *bgpTables) string {
 	for peer := range v.Node.LivePeers {
-		if bgp.routesFrom[peer.Name] > 0 && slices.Contains(peer.Says(v.Name).Misses, v.Node.Self()) {
+		if bgp.routesFrom[peer.Name] > 0 && slices.Contains(peer.Service(v.Name).Misses, v.Node.Self()) {
 			return fmt.Sprintf("no router sends its route to %s: an import filter, no policy (RFC 8212), dampening%s", peer.Name, nextHopCause(v))
 		}
 	}

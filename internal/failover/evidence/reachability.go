@@ -27,7 +27,7 @@ func (r reachability) trackColdStart() {
 		return
 	}
 	announcers := r.view.Announcers()
-	established := func(peer *cluster.NodeView) bool { return !peer.Says(r.view.Name).Young }
+	established := func(peer *cluster.NodeView) bool { return !peer.Service(r.view.Name).Young }
 	cold.observed = cold.observed || !slices.ContainsFunc(announcers, established)
 	r.view.TrackSince(&cold.announcedAt, len(announcers) > 0 || r.own.Export.All)
 }
@@ -39,7 +39,7 @@ func (r reachability) learnFromPeers() {
 		return
 	}
 	for peer := range r.view.Node.LivePeers {
-		state, route := peer.Says(r.view.Name), r.peer(peer.Name)
+		state, route := peer.Service(r.view.Name), r.peer(peer.Name)
 		route.hasReachedSelf = active && (route.hasReachedSelf || state.Reaches(self))
 		for _, theirs := range state.Paths {
 			samePath := active || !r.view.Node.IsRemote(peer.Name)
@@ -69,7 +69,7 @@ func (r reachability) update() (unreachable bool) {
 		path.filtered, unreachable = r.isFiltered(vip), unreachable || path.unreachable
 	}
 	for peer := range r.view.Node.LivePeers {
-		unreachable = unreachable || slices.ContainsFunc(peer.Says(r.view.Name).Paths, func(p cluster.Path) bool { return p.Unreachable })
+		unreachable = unreachable || slices.ContainsFunc(peer.Service(r.view.Name).Paths, func(p cluster.Path) bool { return p.Unreachable })
 	}
 	return unreachable
 }
@@ -90,7 +90,7 @@ func (r reachability) isAnnounced() bool {
 	announced := r.own.Act.Announcing() && r.own.Export.Places > 0
 	for peer := range r.view.Node.Peers {
 		switch {
-		case !peer.Says(r.view.Name).Out():
+		case !peer.Service(r.view.Name).IsExported():
 		case peer.Liveness == cluster.Alive:
 			announced = true
 		case r.peer(peer.Name).hint.verdict == services.SeesRoute: // Script: gossip-partition.
@@ -105,7 +105,7 @@ func (r reachability) pathProbesPass(vip netip.Prefix) bool {
 	anyAnswers := false
 	for peer := range r.view.Node.Peers {
 		anyAnswers = anyAnswers || r.net.probes.byNode[peer.Name].answers
-		if peer.Liveness == cluster.Alive && peer.Says(r.view.Name).Out() && !r.canProbe(peer, vip) {
+		if peer.Liveness == cluster.Alive && peer.Service(r.view.Name).IsExported() && !r.canProbe(peer, vip) {
 			return false
 		}
 	}
@@ -120,7 +120,7 @@ func (r reachability) isFiltered(vip netip.Prefix) bool {
 	}
 	announced := false
 	for peer := range r.view.Node.Peers {
-		if !peer.Says(r.view.Name).Out() || r.peer(peer.Name).superseded {
+		if !peer.Service(r.view.Name).IsExported() || r.peer(peer.Name).superseded {
 			continue
 		}
 		if peer.Liveness != cluster.Alive || !peer.State.Has(cluster.CapabilityPathProbes) {
@@ -136,7 +136,7 @@ func (r reachability) isFiltered(vip netip.Prefix) bool {
 func (r reachability) onlyOtherSitesReach(vip netip.Prefix) bool {
 	reached := false
 	for peer := range r.view.Node.LivePeers {
-		if theirs, _ := peer.Says(r.view.Name).PathTo(vip); len(theirs.Nodes) > 0 {
+		if theirs, _ := peer.Service(r.view.Name).PathTo(vip); len(theirs.Nodes) > 0 {
 			if !r.view.Node.IsRemote(peer.Name) {
 				return false
 			}
@@ -150,7 +150,7 @@ func (r reachability) onlyOtherSitesReach(vip netip.Prefix) bool {
 // and that the last new route has had time to propagate.
 func (r reachability) routesSettled() bool {
 	for peer := range r.view.Node.LivePeers {
-		state := peer.Says(r.view.Name)
+		state := peer.Service(r.view.Name)
 		takingOver := state.Tentative && r.view.Within(r.peer(peer.Name).announcingSince, r.view.Node.Config().Cluster.LossTime+timing.Rejoin)
 		if state.Handover == cluster.HandoverGuarded || takingOver {
 			return false
@@ -173,7 +173,7 @@ func (r reachability) newestRoute() time.Time {
 // takeoverFailed reports that not even a peer's own router follows its takeover attributes. Nothing is then
 // on its way to the other routers, and the peer will not step down. Script: crash-onto-filtered-successor.
 func (r reachability) takeoverFailed(peer *cluster.NodeView) bool {
-	state := peer.Says(r.view.Name)
+	state := peer.Service(r.view.Name)
 	return state.Takeover > 0 && !state.Reaches(peer.Name) && r.view.Elapsed(r.peer(peer.Name).changedAt, timing.EchoWait)
 }
 
@@ -190,7 +190,7 @@ func (r reachability) cutOff() (reason string, commanded bool) {
 			continue
 		}
 		for _, peer := range r.view.Announcers() {
-			state := peer.Says(r.view.Name)
+			state := peer.Service(r.view.Name)
 			active := !state.Backup && r.view.SameScope(peer)
 			failing := r.view.Within(r.net.probes.byNode[peer.Name].silentSince, timing.SlowestDetection) // its reports are stale
 			if active && state.Unimpaired() && !failing && r.siteReaches(peer, vip) {
@@ -224,7 +224,7 @@ func (r reachability) dependsOnBackup(vip netip.Prefix) bool {
 func (r reachability) siteReaches(announcer *cluster.NodeView, vip netip.Prefix) bool {
 	byItself, contradicted := false, !r.view.Node.IsRemote(announcer.Name)
 	for peer := range r.view.Node.LivePeers {
-		theirs, known := peer.Says(r.view.Name).PathTo(vip)
+		theirs, known := peer.Service(r.view.Name).PathTo(vip)
 		switch reaches := slices.Contains(theirs.Nodes, announcer.Name) && !theirs.Lost(); {
 		case peer.Site != announcer.Site:
 		case peer == announcer:
@@ -241,7 +241,7 @@ func (r reachability) siteReaches(announcer *cluster.NodeView, vip netip.Prefix)
 // someNodeReaches reports that a peer reaches a VIP. One that reaches itself counts only if no path leads to it.
 func (r reachability) someNodeReaches(vip netip.Prefix) bool {
 	for peer := range r.view.Node.LivePeers {
-		theirs, known := peer.Says(r.view.Name).PathTo(vip)
+		theirs, known := peer.Service(r.view.Name).PathTo(vip)
 		itself := slices.Contains(theirs.Nodes, peer.Name)
 		if known && !theirs.Lost() && (!itself || !r.net.hasPathTo(peer)) {
 			return true

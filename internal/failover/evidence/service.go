@@ -145,7 +145,7 @@ func (s *Service) ForgetPaths() {
 // The state of a peer that was unreachable may be stale, so it counts only once the peer is synchronised.
 func (s *Service) TrackPeers() (exported []string) {
 	for peer := range s.view.Node.Peers {
-		route, state := s.peer(peer.Name), peer.Says(s.view.Name)
+		route, state := s.peer(peer.Name), peer.Service(s.view.Name)
 		announcing, wasAnnouncing := peer.Liveness == cluster.Alive && state.Announcing, !route.announcingSince.IsZero()
 		if attributes := (routeAttributes{state.Rank, state.Takeover}); announcing != wasAnnouncing || route.attributes != attributes {
 			if announcing && (state.Rank < route.attributes.rank || state.Takeover > route.attributes.takeover) {
@@ -158,7 +158,7 @@ func (s *Service) TrackPeers() (exported []string) {
 			route.withdrawnAt = s.view.Now
 		}
 		s.view.TrackSince(&route.announcingSince, announcing)
-		inRouters := announcing && peer.Synced && state.Out()
+		inRouters := announcing && peer.Synced && state.IsExported()
 		if inRouters && route.exportedSince.IsZero() {
 			exported = append(exported, peer.Name)
 		}
@@ -350,14 +350,14 @@ func (s *sources) servedElsewhere(vip netip.Prefix) bool {
 // be those of its own site alone, so that counts only where this node's probes get as far. Script: clients-outrank-probes.
 func (s *sources) peerServesClients(vip netip.Prefix) bool {
 	for active := range s.view.Node.LivePeers {
-		if !active.Says(s.view.Name).Serving {
+		if !active.Service(s.view.Name).Serving {
 			continue
 		}
 		if !s.view.Node.IsRemote(active.Name) || slices.Contains(s.paths[vip].Nodes, active.Name) {
 			return true
 		}
 		for peer := range s.view.Node.LivePeers {
-			if theirs, known := peer.Says(s.view.Name).PathTo(vip); known && theirs.Lost() && peer.Site == active.Site && peer != active {
+			if theirs, known := peer.Service(s.view.Name).PathTo(vip); known && theirs.Lost() && peer.Site == active.Site && peer != active {
 				return true
 			}
 		}
@@ -374,7 +374,7 @@ func (s *sources) mayBeSitePreference(node string) bool {
 		if peer.Site == self.SiteOf(node) || !s.anyReceived(func(r ReceivedRoute) bool { return r.Node == peer.Name }) {
 			continue
 		}
-		disproved := peer.Says(s.view.Name).Handover == cluster.HandoverBlocked && !self.HoldsUnverified()
+		disproved := peer.Service(s.view.Name).Handover == cluster.HandoverBlocked && !self.HoldsUnverified()
 		if !disproved && s.canProbe(peer, s.view.VIPs()[0]) {
 			return true
 		}

@@ -13,7 +13,7 @@ import (
 
 // isSilentAnnouncer reports that a peer's heartbeat was lost while the routers had its route.
 func (s *sources) isSilentAnnouncer(peer *cluster.NodeView) bool {
-	return peer.Liveness == cluster.Dead && peer.Says(s.view.Name).Out()
+	return peer.Liveness == cluster.Dead && peer.Service(s.view.Name).IsExported()
 }
 
 // judgeSilentPeer corrects the hint about a silent peer's BGP route by what the probes show.
@@ -70,7 +70,7 @@ func (s *sources) mayAttractTraffic(peer *cluster.NodeView, stale takeover.Stale
 func (h hints) anyLiveNodeAnnounces() bool {
 	announces := h.view.Reported(h.view.Node.Self()).Announcing
 	for peer := range h.view.Node.LivePeers {
-		announces = announces || peer.Says(h.view.Name).Announcing
+		announces = announces || peer.Service(h.view.Name).Announcing
 	}
 	return announces
 }
@@ -110,9 +110,9 @@ func (s *Service) ForTakeover() (e takeover.Evidence) {
 		if !s.view.SameScope(peer) || peer.Liveness == cluster.Left {
 			continue
 		}
-		state := peer.Says(s.view.Name)
+		state := peer.Service(s.view.Name)
 		e.PeerMissing = e.PeerMissing || peer.Liveness == cluster.Dead && state.Fitness != services.Unknown
-		active := peer.Liveness == cluster.Alive && state.Out() && !state.Backup && !state.Tentative
+		active := peer.Liveness == cluster.Alive && state.IsExported() && !state.Backup && !state.Tentative
 		e.PeerAnnounces = e.PeerAnnounces || active && state.Code != services.CodeSteppedDown
 		if stale, found := s.staleRoute(peer, &state); found && (e.Stale.Node == "" || stale.Term > e.Stale.Term) {
 			e.Stale = stale

@@ -154,11 +154,11 @@ func (s *Service) attemptMovesClients() bool {
 func (s *Service) servedByPeers() bool {
 	active := 0
 	for peer := range s.view.Node.LivePeers {
-		state := peer.Says(s.view.Name)
+		state := peer.Service(s.view.Name)
 		if slices.ContainsFunc(state.Paths, func(p cluster.Path) bool { return p.Unreachable }) {
 			return false
 		}
-		if state.Out() && state.Fitness >= services.Trial && s.view.SameScope(peer) {
+		if state.IsExported() && state.Fitness >= services.Trial && s.view.SameScope(peer) {
 			active++
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // One that runs out makes the node stuck, with back-off. Script: export-timeout.
 type Timers struct {
 	view   *view.Service
-	byNode map[string]services.Patience // only those that run
+	byNode map[string]services.HandoverTimer // only those that run
 }
 
 // Timeout is how long an elected node may take. A stopping node can wait for only half of stop.timeout,
@@ -22,7 +22,7 @@ type Timers struct {
 func (t *Timers) Timeout() time.Duration {
 	stopping, conf := t.view.Node.Stopping, t.view.Node.Config()
 	for peer := range t.view.Node.LivePeers {
-		if state := peer.Says(t.view.Name); state.Announcing && state.Code == services.CodeStopping {
+		if state := peer.Service(t.view.Name); state.Announcing && state.Code == services.CodeStopping {
 			stopping = true
 		}
 	}
@@ -52,7 +52,7 @@ func (t *Timers) Reset(node string) {
 
 // Configure forgets the nodes that a reload has removed.
 func (t *Timers) Configure() {
-	maps.DeleteFunc(t.byNode, func(node string, _ services.Patience) bool { return !t.view.Node.IsConfigured(node) })
+	maps.DeleteFunc(t.byNode, func(node string, _ services.HandoverTimer) bool { return !t.view.Node.IsConfigured(node) })
 }
 
 func (t *Timers) giveUp(node string) {
@@ -68,11 +68,11 @@ func (t *Timers) observe(node string, elected, exported bool) {
 	}
 }
 
-func (t *Timers) set(node string, timer services.Patience) {
+func (t *Timers) set(node string, timer services.HandoverTimer) {
 	if t.byNode == nil {
-		t.byNode = map[string]services.Patience{}
+		t.byNode = map[string]services.HandoverTimer{}
 	}
-	if t.byNode[node] = timer; timer == (services.Patience{}) {
+	if t.byNode[node] = timer; timer == (services.HandoverTimer{}) {
 		t.Reset(node)
 	}
 }
@@ -99,11 +99,11 @@ func (t *Timers) Update(plan *services.Decision, views map[string]services.View,
 
 // PeerReturned follows a peer's return. If it was active all along, the standbys that saw it were right not to export.
 func (t *Timers) PeerReturned(returned *cluster.NodeView) {
-	if !returned.Says(t.view.Name).Out() {
+	if !returned.Service(t.view.Name).IsExported() {
 		return
 	}
 	for peer := range t.view.Node.Peers {
-		if !peer.Says(t.view.Name).Announcing {
+		if !peer.Service(t.view.Name).Announcing {
 			t.Reset(peer.Name)
 		}
 	}

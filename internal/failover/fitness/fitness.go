@@ -139,7 +139,7 @@ func (s *Service) trackDemotions(in *Input) {
 // StartSharedHoldDown starts a hold-down that other nodes start at the same moment. If all ended together, each would announce.
 func (s *Service) StartSharedHoldDown() {
 	place := max(0, slices.Index(s.view.Model.Conf.Order, s.view.Node.Self()))
-	s.Tracker.Distrust(s.view.Now.Add(time.Duration(place) * timing.HoldDownStagger))
+	s.Tracker.RestartHoldDown(s.view.Now.Add(time.Duration(place) * timing.HoldDownStagger))
 }
 
 // applyOverload keeps an overloaded node from taking more services. It labels the hold-down that follows as
@@ -167,7 +167,7 @@ func (s *Service) updateHoldDown(in *Input) {
 	otherActive, earlierActive := false, false
 	own := services.State{Announcing: in.Announcing, Term: in.Term, TookOverFrom: in.TookOverFrom}
 	for peer := range node.LivePeers {
-		state := peer.Says(s.view.Name)
+		state := peer.Service(s.view.Name)
 		active := state.Announcing && (state.Places > 0 || state.Sent)
 		if !active || !s.view.SameScope(peer) {
 			continue
@@ -180,9 +180,9 @@ func (s *Service) updateHoldDown(in *Input) {
 	// This node skipped its hold-down because it saw no active node, but one was only
 	// behind a partition. Script: hold-down-resumes-after-partition.
 	if s.contested = in.Announcing && earlierActive && !in.Shifting; s.contested {
-		s.Tracker.Revoke(node.Now)
+		s.Tracker.ResumeHoldDown(node.Now)
 	}
-	s.Tracker.Judge(otherActive || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
+	s.Tracker.DecideHoldDown(otherActive || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
 	if resumes {
 		s.resume(otherActive)
 	}
@@ -191,7 +191,7 @@ func (s *Service) updateHoldDown(in *Input) {
 // resume follows a graceful restart, after which a hold-down is only for a VIP that another node has taken over.
 func (s *Service) resume(otherActive bool) {
 	if s.view.DNSOnly() || !otherActive {
-		s.Tracker.Trust()
+		s.Tracker.ApproveFailback()
 	}
 }
 
@@ -202,7 +202,7 @@ func (s *Service) EndHoldDownIfBest(plan *services.Decision) {
 		return
 	}
 	before := *s.Tracker
-	if s.Tracker.Earn(); *s.Tracker != before {
+	if s.Tracker.EndHoldDown(); *s.Tracker != before {
 		s.view.Recheck()
 	}
 }

@@ -36,7 +36,7 @@ func (s *Service) updateChain(paused func(*cluster.NodeView) bool) {
 // isChainMember goes by the last role that a peer published. Its host serves while its daemon is down,
 // and the forwarder bypasses a host that stops answering, so liveness only starts the time limit.
 func (s *Service) isChainMember(peer *cluster.NodeView) bool {
-	role := peer.Says(s.view.Name).Forwarding.Role
+	role := peer.Service(s.view.Name).Forwarding.Role
 	member := role.IsMember()
 	if peer.State == nil || role == cluster.ChainStarting {
 		member = slices.Contains(s.host.chains[s.view.Name], peer.Name)
@@ -50,7 +50,7 @@ func (s *Service) isChainMember(peer *cluster.NodeView) bool {
 // isForwardedTo reports whether a live peer's rules include this node.
 func (s *Service) isForwardedTo() bool {
 	for peer := range s.view.Node.LivePeers {
-		if slices.Contains(peer.Says(s.view.Name).Forwarding.To, s.view.Node.Self()) {
+		if slices.Contains(peer.Service(s.view.Name).Forwarding.To, s.view.Node.Self()) {
 			return true
 		}
 	}
@@ -65,7 +65,7 @@ func (s *Service) followsStoppedNode() bool {
 		if peer.Liveness == cluster.Alive || !forwards {
 			continue
 		}
-		to := peer.Says(s.view.Name).Forwarding.To
+		to := peer.Service(s.view.Name).Forwarding.To
 		if next, _ := slices.BinarySearch(to, peer.Name); next < len(to) && to[next] == s.view.Node.Self() {
 			return true
 		}
@@ -87,7 +87,7 @@ func (s *Service) awaitsChain(in Input) bool {
 		if peer == nil {
 			continue
 		}
-		switch state := peer.Says(s.view.Name); {
+		switch state := peer.Service(s.view.Name); {
 		case !state.Announcing: // a route that is not read back yet may have clients already
 		case !c.Alive || c.Fitness < services.Drained:
 			return false

@@ -72,9 +72,9 @@ func TestCheckRefusesAShiftThatCannotWork(t *testing.T) {
 		"the whole group":            {shiftOf("group:pay", "b1", 30), nil, ""},
 	} {
 		err := Check(node, tt.command, func() services.Inputs {
-			in := services.AllWell(node.Model.Nodes, node.Model.Deciding(nil))
+			in := services.AllHealthy(node.Model.Nodes, node.Model.Deciding(nil))
 			in.Self, in.Intents = node.Self(), tt.stored
-			return services.Rested(in)
+			return services.SteadyState(in)
 		})
 		if (err != nil) != (tt.refused != "") ||
 			err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.refused)) {

@@ -16,7 +16,7 @@ type Undo struct {
 func (u *Undo) Update(v *view.Service, handsOver bool, term uint64, commanded bool) (began bool) {
 	if u.From != "" {
 		failed := v.Node.Peer(u.From)
-		repaired := failed == nil || failed.Liveness == cluster.Alive && failed.Says(v.Name).Fitness > services.Stuck
+		repaired := failed == nil || failed.Liveness == cluster.Alive && failed.Service(v.Name).Fitness > services.Stuck
 		if commanded || repaired {
 			u.From = ""
 		}
@@ -26,7 +26,7 @@ func (u *Undo) Update(v *view.Service, handsOver bool, term uint64, commanded bo
 		if !handsOver {
 			break
 		}
-		if state := peer.Says(v.Name); state.FailedAfter(term) {
+		if state := peer.Service(v.Name); state.FailedAfter(term) {
 			u.From = peer.Name
 		}
 	}

@@ -164,7 +164,7 @@ func (s *Service) Via(backend string) bool { return !s.DNSOnly() && s.Model.Conf
 // PeerState returns what a live peer reports about the service, or the zero value.
 func (s *Service) PeerState(node string) cluster.ServiceState {
 	if peer := s.Node.Peer(node); peer != nil && peer.Liveness == cluster.Alive {
-		return peer.Says(s.Name)
+		return peer.Service(s.Name)
 	}
 	return cluster.ServiceState{}
 }
@@ -173,7 +173,7 @@ func (s *Service) PeerState(node string) cluster.ServiceState {
 func (s *Service) Announcers() []*cluster.NodeView {
 	var nodes []*cluster.NodeView
 	for peer := range s.Node.LivePeers {
-		if peer.Says(s.Name).Out() {
+		if peer.Service(s.Name).IsExported() {
 			nodes = append(nodes, peer)
 		}
 	}
@@ -204,7 +204,7 @@ func (s *Service) Reported(node string) cluster.ServiceState {
 func (s *Service) Exporters() []string {
 	var nodes []string
 	for _, n := range s.Node.Model.Nodes {
-		if s.Reported(n.Name).Out() {
+		if s.Reported(n.Name).IsExported() {
 			nodes = append(nodes, n.Name)
 		}
 	}
