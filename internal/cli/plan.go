@@ -69,7 +69,7 @@ func forecaster(cmd *cobra.Command, file string) (foreseer, []services.Node, err
 	if err != nil {
 		return nil, nil, err
 	}
-	in := services.AllWell(cfg.DecisionNodes(), cfg.DecisionServices())
+	in := services.AllHealthy(cfg.DecisionNodes(), cfg.DecisionServices())
 	in.Quorum = cfg.Cluster.NeedsQuorum()
 	return func(f []string) (services.Outlook, error) { return foreseeIn(cfg, in, f) }, in.Nodes, nil
 }
@@ -83,7 +83,7 @@ func foreseeIn(cfg *config.Config, in services.Inputs, names []string) (services
 		}
 		failures = append(failures, f)
 	}
-	before, after := services.Rested(in), services.Imagine(in, failures...)
+	before, after := services.SteadyState(in), services.Simulate(in, failures...)
 	outlook := services.Compare(names, before, after)
 	cfg.AddRecovery(&outlook)
 	var err error

@@ -145,7 +145,7 @@ func (d *Daemon) Foresee(ctx context.Context, failures []string) (services.Outlo
 			return services.Outlook{}, fmt.Errorf("%w: %w", control.ErrRefused, err)
 		}
 	}
-	before, after := services.Rested(in), services.Imagine(in, parsed...)
+	before, after := services.SteadyState(in), services.Simulate(in, parsed...)
 	out := services.Compare(failures, before, after)
 	cfg.AddRecovery(&out)
 	out.Names, err = steering.Forecast(cfg, before, after, reports)

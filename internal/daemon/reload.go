@@ -96,7 +96,7 @@ func (d *Daemon) Preview(ctx context.Context, configuration string) (services.Ou
 	}
 	after := before
 	after.Nodes, after.Services = m.Nodes, m.Deciding(nil)
-	out := services.Compare([]string{}, services.Rested(before), services.Rested(after))
+	out := services.Compare([]string{}, services.SteadyState(before), services.SteadyState(after))
 	out.Changes = append(config.Diff(from.Config, m.Config), from.Changes(m)...)
 	if refusal != nil || configuration != "" { // probing a client's text would run its exec checks with the daemon's rights
 		return out, refusal

@@ -60,7 +60,7 @@ func (s *Snapshot) shortageAlarms(r *Service) []control.Alarm {
 	if s.View != nil {
 		for _, n := range s.View.Nodes {
 			if n.Name != s.Model.Self.Name && n.Liveness == cluster.Alive {
-				state := n.Says(r.Model.Name)
+				state := n.Service(r.Model.Name)
 				others.Add(state.Announcing, state.Places, state.Sent)
 			}
 		}

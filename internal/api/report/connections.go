@@ -16,7 +16,7 @@ func (s *Snapshot) connections(r *Service) []control.Connections {
 	var out []control.Connections
 	for i := range s.View.Nodes {
 		n := &s.View.Nodes[i]
-		state := n.Says(r.Model.Name).Forwarding
+		state := n.Service(r.Model.Name).Forwarding
 		entry := control.Connections{Node: n.Name, Count: state.Connections, Retained: state.Role == cluster.ChainRetaining}
 		listed := entry.Retained
 		switch {

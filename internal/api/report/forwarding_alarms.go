@@ -77,7 +77,7 @@ func (s *Snapshot) expectsTunnel(n *cluster.NodeView) bool {
 	}
 	for _, service := range s.Model.Services {
 		shared := service.Conf.KeepConnections && slices.Contains(service.Conf.Order, n.Name)
-		if shared && n.Says(service.Name).Forwarding.Role != cluster.ChainStarting {
+		if shared && n.Service(service.Name).Forwarding.Role != cluster.ChainStarting {
 			return true
 		}
 	}

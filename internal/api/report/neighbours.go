@@ -75,7 +75,7 @@ func (s *Snapshot) neighbourAlarms() []control.Alarm {
 		case readback.StubArea:
 			why = a.Name + readback.InStubArea
 			needs := func(v *model.Service) bool {
-				return v.Conf.HasVia(model.ViaKernel) && slices.ContainsFunc(v.Conf.VIPs, a.Minds)
+				return v.Conf.HasVia(model.ViaKernel) && slices.ContainsFunc(v.Conf.VIPs, a.Affects)
 			}
 			if !slices.ContainsFunc(s.Model.Services, needs) { // a family without VIPs may be in any area
 				continue

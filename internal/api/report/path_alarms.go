@@ -23,7 +23,7 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 		if n.Liveness != cluster.Alive {
 			continue
 		}
-		state := n.Says(r.Model.Name)
+		state := n.Service(r.Model.Name)
 		alarms = append(alarms, failedMoveAlarms(r, n.Name, &state)...)
 		switch {
 		case state.Handover == cluster.HandoverBlocked:
@@ -59,7 +59,7 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	add := func(code string, since time.Time, detail string, matches func(cluster.Path) bool) {
 		var found []string
 		for n := range s.liveNodes {
-			paths := n.Says(r.Model.Name).Paths
+			paths := n.Service(r.Model.Name).Paths
 			if at := slices.IndexFunc(paths, matches); at >= 0 {
 				found = append(found, describeTarget(paths[at])+" from "+n.Name)
 			}

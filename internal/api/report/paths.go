@@ -54,7 +54,7 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 		if n.Site != site {
 			continue
 		}
-		result, _ := n.Says(service).PathTo(vip)
+		result, _ := n.Service(service).PathTo(vip)
 		path.Nodes, path.Port = append(path.Nodes, result.Nodes...), max(path.Port, int(result.Port))
 		if result.Unreachable {
 			path.UnreachableFrom = append(path.UnreachableFrom, n.Name)
@@ -77,8 +77,8 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 func (s *Snapshot) isServiceVerified(service string, path *control.Path) bool {
 	verified, fromElsewhere := false, false
 	for n := range s.liveNodes {
-		result, known := n.Says(service).PathTo(path.VIP)
-		own := slices.Equal(result.Nodes, []string{n.Name}) || result.Service == "" && n.Says(service).Announcing
+		result, known := n.Service(service).PathTo(path.VIP)
+		own := slices.Equal(result.Nodes, []string{n.Name}) || result.Service == "" && n.Service(service).Announcing
 		switch works := result.Service == cluster.ServiceVerified; {
 		case n.Site != path.Site:
 			fromElsewhere = fromElsewhere || works && s.inSite(result.Nodes, path.Site)
@@ -98,7 +98,7 @@ func (s *Snapshot) inSite(nodes []string, site string) bool {
 func (s *Snapshot) handovers(r *Service) []control.Handover {
 	var handovers []control.Handover
 	for n := range s.liveNodes {
-		if state := n.Says(r.Model.Name); state.Handover != cluster.HandoverNone {
+		if state := n.Service(r.Model.Name); state.Handover != cluster.HandoverNone {
 			handovers = append(handovers, control.Handover{
 				Node: n.Name, State: string(state.Handover), Since: state.HandoverSince, Detail: state.HandoverDetail,
 			})

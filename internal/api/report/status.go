@@ -82,7 +82,7 @@ func (s *Snapshot) holders(r *Service) []control.Holder {
 	}
 	for i := range s.View.Nodes {
 		n := &s.View.Nodes[i]
-		if st := n.Says(r.Model.Name); st.Announcing && n.Liveness == cluster.Alive {
+		if st := n.Service(r.Model.Name); st.Announcing && n.Liveness == cluster.Alive {
 			out = append(out, control.Holder{Node: n.Name, Rank: st.Rank, Exported: st.Places, Of: st.Of, Share: st.Share})
 		}
 	}

@@ -29,7 +29,7 @@ func (b *Backends) Unread() []string {
 	if !b.ViaKernel() || len(b.Kernel.Readback.From) > 0 {
 		return nil
 	}
-	return b.Kernel.Readback.Beside()
+	return b.Kernel.Readback.DetectDaemons()
 }
 
 // Besides returns b extended with the VIPs of an earlier configuration, which must still be withdrawn
@@ -60,7 +60,7 @@ func (m *Model) kernel() kernel.Settings {
 	return kernel.Settings{
 		Protocol: c.Protocol, Table: c.Table, NextHop: c.NextHop, Tiers: c.Tiers, Devices: c.TierDevices,
 		Label: m.Config.VIP.Label, VIPs: m.vips(""), Routed: m.vips(ViaKernel),
-		Readback: readback.Settings(c.Readback), Spacing: c.Spacing, Lease: c.Lease, LeaseSource: kernel.TellsOfSource(),
+		Readback: readback.Settings(c.Readback), Spacing: c.Spacing, Lease: c.Lease, LeaseSource: kernel.NotifiesSourceRemoval(),
 	}
 }
 

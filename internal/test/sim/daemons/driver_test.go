@@ -185,7 +185,7 @@ func (d *driver) Status(h *sim.Host, service string) sim.Status {
 	self := &snapshot.View.Nodes[slices.Index(d.world.Hosts, h)]
 	for i := range snapshot.Services {
 		if s := &snapshot.Services[i]; s.Model.Name == service && !s.Remote {
-			return sim.NewStatus(h.Name, &s.Plan, s.State.Fitness, self.Says(service).Handover)
+			return sim.NewStatus(h.Name, &s.Plan, s.State.Fitness, self.Service(service).Handover)
 		}
 	}
 	return sim.Status{}

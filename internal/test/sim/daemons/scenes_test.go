@@ -136,7 +136,7 @@ func TestUndrainIsDoneWhenTheHostServes(t *testing.T) {
 			}
 			<-cleared
 			is := slices.ContainsFunc(plan.Candidates, func(c services.Candidate) bool { return c.Returns })
-			if got := services.Holders(plan); !slices.Equal(got, []string{want}) || is != returns {
+			if got := services.ElectedNodes(plan); !slices.Equal(got, []string{want}) || is != returns {
 				t.Errorf("%v is chosen, and another returns: %v; want %s, %v", got, is, want, returns)
 			}
 			s.after(calm, "s0", "n0")
