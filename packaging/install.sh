@@ -53,5 +53,5 @@ install -D -m 644 -t "$root/share/doc/rhid/examples" packaging/examples/*.yaml
 echo "Installed $root/bin/rhid."
 case $prefix in
 /usr | /usr/local) echo "Before starting the systemd service, run $prefix/lib/rhid/setup as root." ;;
-*) echo "systemd does not search $prefix: see \"Installing\" in docs/how-to/operations.md to run rhid as a service." ;;
+*) echo "systemd does not search $prefix: see docs/how-to/installing.md to run rhid as a service." ;;
 esac

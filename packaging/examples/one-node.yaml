@@ -25,7 +25,7 @@ services:
     servers:
       addresses: ["10.9.1.1:443", "10.9.1.2:443"]
       min_healthy: 1
-    check: web
+    check: web # also check this host's load balancer: see docs/how-to/load-balancers.md
 
   - name: pos
     vips: [10.255.0.11/32]
