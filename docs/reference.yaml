@@ -20,7 +20,7 @@ cluster:
   detection: fast
   # how long a starting node waits for others; 3s to 20s by detection
   settle_timeout: 0s
-  # when under half of the nodes are reachable (announce, quorum; default announce)
+  # quorum: take nothing over while half of the nodes or fewer are seen (announce, quorum; default announce)
   partition: announce
   # hold-down if gossip lost a node but routers did not (default 10s)
   witness_hold: 10s
@@ -55,7 +55,7 @@ control:
   report:
     # IP address and port, as 127.0.0.1:9151; self is the node's own address (required)
     listen: "self:9151"
-    # for HTTPS, without which only loopback may be listened on: the token would be read on the network
+    # HTTPS certificate; required unless the listener is on loopback
     tls:
       # file with the certificate and its chain, in PEM form (required)
       cert_file: /etc/rhid/report.crt
@@ -68,19 +68,19 @@ control:
 web:
   # IP address and port, as 127.0.0.1:9151; self is the node's own address (required)
   listen: "self:9152"
-  # for HTTPS, without which only loopback may be listened on: the token would be read on the network
+  # HTTPS certificate; required unless the listener is on loopback
   tls:
     cert_file: /etc/rhid/web.crt
     key_file: /etc/rhid/web.key
   # file with the roots of clients' certificates, in PEM form
   client_ca_file: /etc/rhid/web-clients.pem
-  # who may read; without any role everybody on the host, on loopback only
+  # role that may read; without roles, the listener is open, on loopback only
   viewer:
     # file whose first line is a token, 16 bytes or more; in a browser the password
     token_file: /etc/rhid/viewer.token
     # common or DNS names in clients' certificates
     certificates: [prometheus.bank.example]
-  # who may also run a check once now
+  # role that may also run a health check on demand
   operator:
     token_file: /etc/rhid/operator.token
 
@@ -199,7 +199,7 @@ bgp:
 bmp:
   # IP address and port that the routers connect to, as 0.0.0.0:11019 (required)
   listen: "0.0.0.0:11019"
-  # who may connect besides the BGP neighbours, by address or network
+  # addresses or networks that may connect, besides the BGP neighbours
   allow: [10.9.0.0/24]
 
 # announcing as kernel routes for FRR or BIRD to export
@@ -228,7 +228,7 @@ kernel:
   spacing: 1.1s
   # the routes leave the kernel within two seconds when the daemon dies or hangs (default true)
   lease: true
-  # as cluster.witness_hold, by the kernel's routes; 0 goes by gossip
+  # how long a silent peer's kernel route delays a failover
   witness_hold: 3s
 
 # how VIPs are made local on the host; a service may differ
@@ -335,7 +335,7 @@ sites:
       - address: "fd00:1::1"
         asn: 65010
         name: core-1
-        # the same as a credential of the systemd unit (LoadCredential=), by its name
+        # name of a systemd credential (LoadCredential=) with the TCP MD5 password
         password_credential: bgp-core-1
         families: [ipv6]
         attributes:
@@ -344,7 +344,7 @@ sites:
             # iBGP only; the service's by default
             local_preference: 10
             origin: incomplete
-          # of a route that is kept although no node can serve (all_down: keep)
+          # for a route that is kept although no node can serve (all_down: keep)
           degraded:
             local_preference: 20
           # to displace a silent node's route; as rank 0, with one MED less and no prepends
@@ -386,7 +386,7 @@ sites:
           may_raise: false
           # failure scope: this node or all (auto, local, shared; default auto)
           dependency: auto
-          # of a name's addresses: probe the preferred one, or all (default first)
+          # which of a name's addresses to check: first or all (default first)
           resolve: first
           # a probe that fails is a success, and one that succeeds a failure
           invert: false
@@ -412,7 +412,7 @@ sites:
         max_loss: 10
         # limit of the answers' median delay; none by default
         max_delay: 100ms
-        # for services: only an alarm, last choice, or out (alarm, standby, down; default alarm)
+        # what its failure does to services (alarm, standby, down; default alarm)
         effect: down
         # only services that are announced by these; all by default (bgp, kernel)
         backends: [bgp]
@@ -718,9 +718,9 @@ checks:
     backend: atm
   keepalive-udp:
     type: udp
-    # the same as hexadecimal digits, spaces allowed; instead of send
+    # data to send, in hexadecimal, spaces allowed; replaces send
     send_hex: "00 01"
-    # the same as hexadecimal digits, spaces allowed; instead of expect
+    # expected response, in hexadecimal, spaces allowed; replaces expect
     expect_hex: "00 02"
   limits-db:
     type: mysql
@@ -852,9 +852,9 @@ checks:
     max_packets: 5000
   pos-tcp:
     type: tcp
-    # the same as hexadecimal digits, spaces allowed; instead of send
+    # data to send, in hexadecimal, spaces allowed; replaces send
     send_hex: "30 00"
-    # the same as hexadecimal digits, spaces allowed; instead of expect
+    # expected response, in hexadecimal, spaces allowed; replaces expect
     expect_hex: "30 01"
   proxy-process:
     type: process
@@ -1092,7 +1092,7 @@ services:
     announcers: 1
     # whether announcers counts for all or for each site (cluster, site; default cluster)
     scope: cluster
-    # services with a higher one are assigned first
+    # higher is assigned first; order ranks nodes
     priority: 10
     # how the VIPs get into the network (bgp, kernel; default bgp)
     via: [bgp]
@@ -1105,7 +1105,7 @@ services:
         - address: "10.9.1.2:9100"
           # weight towards min_healthy (default 1)
           weight: 2
-          # it counts only while the others are fewer than min_healthy, and the service is degraded then
+          # counts only while fewer than min_healthy others are up; the service is then degraded
           backup: false
         - address: "10.9.1.3:9100"
           backup: true
@@ -1154,17 +1154,17 @@ services:
     all_down: withdraw
     # flap damping: keeps a flapping node on standby
     damping:
-      # of one loss; 0 switches damping off (default 1000)
+      # penalty added for each failure; 0 disables damping (default 1000)
       penalty: 1000
-      # from this sum on the node is standby (default 1500)
+      # total penalty at which the node is held down (default 1500)
       suppress: 1500
-      # below this sum it is ready again (default 750)
+      # total penalty below which the node is ready again (default 750)
       reuse: 750
-      # in which the sum halves (default 15m)
+      # time in which the total penalty halves (default 15m)
       half_life: 15m
     # MED (BGP) or metric (kernel) by rank
     metric:
-      # of rank 0 (default 100)
+      # metric of the rank 0 route (default 100)
       base: 100
       # increment per rank (default 100)
       step: 100
@@ -1181,7 +1181,7 @@ services:
     keep_connections: true
     # time limit after a move; 24h by default
     keep_connections_for: 24h
-    # what differs from the top-level vip
+    # overrides of the top-level vip settings
     vip:
       # when rhid makes the VIP local on the host; vip.bind by default (announcing, always, never)
       bind: announcing
