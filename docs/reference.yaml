@@ -20,7 +20,7 @@ cluster:
   detection: fast
   # how long a starting node waits for others; 3s to 20s by detection
   settle_timeout: 0s
-  # quorum: take nothing over while half of the nodes or fewer are seen (announce, quorum; default announce)
+  # quorum: only a majority may take over (announce, quorum; default announce)
   partition: announce
   # hold-down if gossip lost a node but routers did not (default 10s)
   witness_hold: 10s

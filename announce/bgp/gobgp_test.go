@@ -37,7 +37,8 @@ func startGoBGP(t *testing.T) (*server.BgpServer, Neighbour) {
 }
 
 func routesOf(ctx context.Context, router *server.BgpServer) (routes []string, err error) {
-	request := &api.ListPathRequest{TableType: api.TableType_GLOBAL, Family: &api.Family{Afi: api.Family_AFI_IP, Safi: api.Family_SAFI_UNICAST}}
+	ipv4 := &api.Family{Afi: api.Family_AFI_IP, Safi: api.Family_SAFI_UNICAST}
+	request := &api.ListPathRequest{TableType: api.TableType_GLOBAL, Family: ipv4}
 	err = router.ListPath(ctx, request, func(d *api.Destination) {
 		attributes, err := apiutil.GetNativePathAttributes(d.GetPaths()[0])
 		routes = append(routes, fmt.Sprint(d.GetPrefix(), attributes, err))

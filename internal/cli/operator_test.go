@@ -261,7 +261,7 @@ func TestExplainDoesNotRepeatEvidence(t *testing.T) {
 	}
 }
 
-// Colour is used only on a terminal without NO_COLOR, and does not change the text.
+// Colour is used only on a terminal, unless the environment turns it off, and does not change the text.
 func TestColoursAreForTerminals(t *testing.T) {
 	for mono, want := range map[bool]string{
 		false: red + "ALARM no-holder atm" + plain + "\n" + bold + "HOST  SITE" + plain + "\nlb-1  x\nrest",

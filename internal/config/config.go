@@ -45,7 +45,7 @@ type Cluster struct {
 	Insecure        bool          `yaml:"insecure" doc:"run without key_file: anyone who reaches the port can withdraw all VIPs"`
 	Detection       string        `yaml:"detection" default:"fast" enum:"fast,lan,wan" doc:"speed of node failure detection"`
 	SettleTimeout   time.Duration `yaml:"settle_timeout" max:"10m" doc:"how long a starting node waits for others; 3s to 20s by detection"`
-	Partition       string        `yaml:"partition" default:"announce" enum:"announce,quorum" doc:"quorum: take nothing over while half of the nodes or fewer are seen"`
+	Partition       string        `yaml:"partition" default:"announce" enum:"announce,quorum" doc:"quorum: only a majority may take over"`
 	WitnessHold     time.Duration `yaml:"witness_hold" default:"10s" max:"1h" doc:"hold-down if gossip lost a node but routers did not"`
 	HandoverTimeout time.Duration `yaml:"handover_timeout" default:"10s" max:"10m" doc:"time limit for the next node to announce its route"`
 	MaxWithdrawals  int           `yaml:"max_withdrawals" min:"0" doc:"withdrawals per minute if all nodes fail; 0: no limit"`

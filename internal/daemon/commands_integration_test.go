@@ -127,7 +127,7 @@ func terminal(t *testing.T, cmd *exec.Cmd) *os.File {
 	return master
 }
 
-// `status --watch` shows changes, including a daemon restart, until Ctrl-C. It uses colour unless NO_COLOR is set.
+// `status --watch` shows changes, including a daemon restart, until Ctrl-C. It uses colour unless that is turned off.
 func TestWatchingOnATerminal(t *testing.T) {
 	srv := listen(t, "")
 	f := newFleet(t, sharing(srv.Addr().String()), "a1", "a2")

@@ -46,7 +46,7 @@ func TestBatchRepliesToEachSender(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer client.Close()
+		t.Cleanup(func() { client.Close() })
 		clients = append(clients, client)
 	}
 	batch, err := NewBatch(server, 3, 16, 0)

@@ -31,7 +31,7 @@ func readFile(t *testing.T, name string) string {
 
 func readPage(t *testing.T) (blocks []block) {
 	t.Helper()
-	fenced := regexp.MustCompile("(?ms)^```(\\w+)[^\n]*\n(.*?)^```")
+	fenced := regexp.MustCompile("(?ms)^```(\\w+)[^\n]*\n(.*?\n)```")
 	for _, m := range fenced.FindAllStringSubmatch(readFile(t, "docs/getting-started/production.md"), -1) {
 		blocks = append(blocks, block{m[1], m[2]})
 	}

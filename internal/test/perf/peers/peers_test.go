@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	plotName    = "peers.svg"
-	fastAdvert  = 100 * time.Millisecond
+	plotName   = "peers.svg"
+	fastAdvert = 100 * time.Millisecond
 )
 
 var failoverContenders = []settings{

@@ -139,4 +139,3 @@ func readFile(t *testing.T, file string) string {
 	}
 	return string(text)
 }
-

@@ -81,7 +81,8 @@ func (c *testCluster) startKeepalived() {
 	for i := range c.nodes {
 		text := "global_defs {\n vrrp_version 3\n}\n"
 		for service := range c.services {
-			text += fmt.Sprintf("vrrp_instance s%d {\n interface eth1\n virtual_router_id %d\n priority %d\n virtual_ipaddress {\n 10.201.0.%[2]d/32\n }\n}\n",
+			text += fmt.Sprintf("vrrp_instance s%d {\n interface eth1\n virtual_router_id %d\n priority %d\n"+
+				" virtual_ipaddress {\n 10.201.0.%[2]d/32\n }\n}\n",
 				service, service+1, 200-(i+c.nodes-service%c.nodes)%c.nodes)
 		}
 		node := c.Node(c.nodeName(i))
