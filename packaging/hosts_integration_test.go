@@ -25,7 +25,7 @@ import (
 	"rhid/internal/test/lab"
 )
 
-// host is one with a systemd of its own, and the package.
+// host is a container with its own systemd and the package installed.
 type host struct {
 	t     *testing.T
 	name  string
@@ -219,7 +219,7 @@ func (h *host) daemon() int {
 	return 0
 }
 
-// keys are those in the host's key file, as it is named by its owner and mode.
+// keys returns the keys in the host's key file.
 func (h *host) keys() (keys [][]byte, look string) {
 	h.t.Helper()
 	keys, err := cluster.LoadKeys(h.file("/var/lib/rhid/gossip.keys"))
@@ -242,7 +242,7 @@ services:
   - {name: web, vips: [10.255.0.1/32], order: [lb-1, lb-2, lb-3], via: [kernel], check: curious}
 `
 
-// curious is an exec check that looks at what is none of its business.
+// curious is an exec check that tries to read what its sandbox must hide.
 const curious = `ip route add unreachable 192.0.2.0/24 >/tmp/ip.txt 2>&1; a=$?
 cat /var/lib/rhid/gossip.keys /var/lib/rhid/node.key >/dev/null 2>&1; b=$?
 rhid checks >/dev/null 2>&1; c=$?
@@ -276,7 +276,7 @@ func underSystemd(t *testing.T, deb string) {
 	t.Run("keys are rotated, also after a host died half-way", func(t *testing.T) { rotateUnderSystemd(t, hosts) })
 }
 
-// alive is how many hosts are there, as this one sees it.
+// alive returns the number of live nodes that this host reports.
 func (h *host) alive() int {
 	var s struct {
 		Cluster struct{ Nodes []struct{ Liveness string } }
@@ -293,8 +293,8 @@ func (h *host) alive() int {
 	return n
 }
 
-// rotateUnderSystemd rotates the keys: with all hosts there, with one that dies half-way,
-// for which the others wait, with the one that was asked dying, and after a leak.
+// rotateUnderSystemd rotates the keys: with all nodes up, with a peer that crashes half-way,
+// with an initiator that crashes, and after a leak.
 func rotateUnderSystemd(t *testing.T, hosts []*host) {
 	first, _ := hosts[2].keys()
 	t.Log("all there: " + hosts[0].run("rhid keys rotate"))
@@ -336,8 +336,8 @@ func rotateUnderSystemd(t *testing.T, hosts []*host) {
 	}
 }
 
-// dieHalfWay has a host rotate the keys and kills this one's daemon once it has the new
-// key and not yet that alone. Should the rotation be through by then, it begins anew.
+// dieHalfWay starts a key rotation, and kills this host's daemon while it has both keys.
+// It tries again if the rotation has already finished.
 func (h *host) dieHalfWay(asked *host) string {
 	h.t.Helper()
 	for range 20 {

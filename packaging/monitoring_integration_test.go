@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Rules that Prometheus refuses, or that wake nobody, are found before the night.
+// The alert rules must load in Prometheus, and fire.
 func TestAlertRules(t *testing.T) {
 	for _, args := range [][]string{
 		{"promtool", "check", "rules", "rhid.rules.yml"},

@@ -10,9 +10,8 @@ import (
 	"testing"
 )
 
-// TestStopPost runs the unit's ExecStopPost script with what systemd says of
-// the end of the service, and a command in the place of rhid that leaves a
-// trace of its argument.
+// TestStopPost runs the unit's ExecStopPost script with each SERVICE_RESULT.
+// A script that records its argument replaces rhid.
 func TestStopPost(t *testing.T) {
 	tests := []struct {
 		result  string // SERVICE_RESULT

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// What somebody who has taken rhid over can do with the host.
+// The unit must limit what a compromised daemon can do to the host.
 func TestUnitIsConfined(t *testing.T) {
 	for unit, most := range map[string]float64{"rhid.service": 2.0, "rhid-exec.service": 1.7, "rhid-dns.service": 1.7} {
 		out, err := exec.Command("systemd-analyze", "security", "--offline=true", "--threshold=100", "systemd/"+unit).CombinedOutput()

@@ -98,8 +98,8 @@ type seen struct {
 }
 
 // judge applies all faults at once, waits until each is diagnosed, and checks that the diagnosis stays stable. It
-// then calls mend and checks the recovery.
-func (l *causeLab) judge(router string, mend func()) {
+// then calls repair and checks the recovery.
+func (l *causeLab) judge(router string, repair func()) {
 	t := l.t
 	l.b = startWith(t, l.settings(true))
 	began := time.Now()
@@ -144,7 +144,7 @@ func (l *causeLab) judge(router string, mend func()) {
 		}
 	}
 	began = time.Now()
-	mend()
+	repair()
 	if err := l.b.Configure(t.Context(), l.settings(false)); err != nil {
 		t.Fatal(err)
 	}

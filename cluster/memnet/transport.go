@@ -143,7 +143,7 @@ func (n *Network) deliver(from, to netip.Addr, in, out net.Conn) {
 		for c := range queue {
 			<-time.After(time.Until(c.at))
 			if len(c.b) > 0 {
-				out.Write(c.b) //nolint:errcheck // who has closed misses nothing
+				out.Write(c.b) //nolint:errcheck // fails only if the reader has closed
 			} else {
 				out.Close()
 			}

@@ -15,8 +15,7 @@ import (
 	"rhid/internal/config"
 )
 
-// block is what a page has to be copied: between fences, with a word for what it is, or
-// indented, as commands of a shell.
+// block is a code block of a page: fenced and labelled, or indented shell commands.
 type block struct{ at, kind, text string }
 
 func blocks(file, page string) []block {
@@ -52,8 +51,8 @@ var frame = map[string]string{
 		"check: {type: tcp}, servers: {addresses: [\"self:80\"]}}]\n",
 }
 
-// acceptable says what "rhid config check" finds wrong with a configuration or a part of one.
-func acceptable(t *testing.T, text string) error {
+// validateConfig runs "rhid config check" on a configuration or a fragment.
+func validateConfig(t *testing.T, text string) error {
 	t.Helper()
 	if !strings.Contains("\n"+text, "\nservices:") {
 		for key, value := range frame {
@@ -79,7 +78,7 @@ var (
 	inline = regexp.MustCompile("`rhid ([^`]+)`")
 )
 
-// commands are those of rhid in a line of a shell, without what follows > or #.
+// commands returns the rhid commands in a shell line, without redirections and comments.
 func commands(line string) [][]string {
 	var all [][]string
 	begins := true
@@ -98,14 +97,13 @@ func commands(line string) [][]string {
 	return all
 }
 
-// understood says why rhid would not do what a command line says. With a|b in a word
-// that is a synopsis, and so are words in the middle of a sentence: only the names count.
-func understood(t *testing.T, words []string, whole bool) error {
+// validateCommand parses a command line. In a synopsis (a|b, or inline code) it checks only the names.
+func validateCommand(t *testing.T, words []string, whole bool) error {
 	t.Helper()
 	for i, w := range words {
 		if one, other, several := strings.Cut(w, "|"); several {
 			rest := append([]string{other}, words[i+1:]...)
-			if err := understood(t, append(words[:i:i], rest...), false); err != nil {
+			if err := validateCommand(t, append(words[:i:i], rest...), false); err != nil {
 				return err
 			}
 			words, whole = append(append(words[:i:i], one), words[i+1:]...), false
@@ -135,8 +133,8 @@ func understood(t *testing.T, words []string, whole bool) error {
 	return cmd.ValidateArgs(cmd.Flags().Args())
 }
 
-// sendable says what is wrong with a template of the messages of a webhook.
-func sendable(text string) error {
+// validateTemplate checks a webhook's message template.
+func validateTemplate(text string) error {
 	hook := config.Webhook{Template: "/template"}
 	form, err := hook.Body(func(string) ([]byte, error) { return []byte(text), nil })
 	var body bytes.Buffer
@@ -152,8 +150,8 @@ func sendable(text string) error {
 // others are the programs besides rhid that the manual calls.
 var others = regexp.MustCompile(`^(apt|chown|cp|curl|go|install|journalctl|make|sudo|openssl|scp|systemctl|vtysh) `)
 
-// entered says which lines of a shell rhid would not do, or are no commands at all.
-func entered(t *testing.T, text string) error {
+// validateShell reports invalid rhid commands and unknown programs.
+func validateShell(t *testing.T, text string) error {
 	t.Helper()
 	var errs []error
 	for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", "")) {
@@ -162,7 +160,7 @@ func entered(t *testing.T, text string) error {
 			errs = append(errs, fmt.Errorf("%q is no command", line))
 		}
 		for _, c := range all {
-			if err := understood(t, c, true); err != nil {
+			if err := validateCommand(t, c, true); err != nil {
 				errs = append(errs, fmt.Errorf("%s%w", line, err))
 			}
 		}
@@ -170,10 +168,9 @@ func entered(t *testing.T, text string) error {
 	return errors.Join(errs...)
 }
 
-// Whoever copies from the manual gets no error: "rhid config check" accepts each
-// configuration and each part of one, and rhid each command. What rhid cannot judge says
-// so: "text" is not to be copied, "… fragment" is a part of another program's file.
-func TestWhatTheManualShowsIsAccepted(t *testing.T) {
+// Every configuration and command in the manual must be valid. Two labels exempt a block:
+// "text" is not meant to be copied, and "… fragment" is part of another program's file.
+func TestManualExamplesAreValid(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
@@ -189,7 +186,7 @@ func TestWhatTheManualShowsIsAccepted(t *testing.T) {
 			}
 		}
 		for _, m := range inline.FindAllStringSubmatch(string(text), -1) {
-			if err := understood(t, strings.Fields(m[1]), false); err != nil {
+			if err := validateCommand(t, strings.Fields(m[1]), false); err != nil {
 				t.Errorf("%s: %s: %v", filepath.Base(page), m[0], err)
 			}
 		}
@@ -200,17 +197,17 @@ func (b *block) check(t *testing.T) error {
 	t.Helper()
 	switch {
 	case b.kind == "yaml":
-		return acceptable(t, b.text)
+		return validateConfig(t, b.text)
 	case b.kind == "json template":
-		return sendable(b.text)
+		return validateTemplate(b.text)
 	case b.kind == "sh":
-		return entered(t, b.text)
+		return validateShell(t, b.text)
 	case b.kind == "console":
 		var typed strings.Builder
 		for _, m := range prompt.FindAllStringSubmatch(b.text, -1) {
 			typed.WriteString(m[1] + "\n")
 		}
-		return entered(t, typed.String())
+		return validateShell(t, typed.String())
 	case b.kind == "text" || strings.HasSuffix(b.kind, " fragment"):
 		return nil
 	default:

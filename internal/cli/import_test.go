@@ -20,7 +20,7 @@ func TestImportPassesConfigCheck(t *testing.T) {
 	if status != 0 || stderr != "" || !strings.Contains(stdout, "\n    ports: [443]\n") || !strings.Contains(stdout, "ports: [9100]") {
 		t.Fatalf("status %d\n%s%s", status, stderr, stdout)
 	}
-	if err := acceptable(t, stdout); err != nil {
+	if err := validateConfig(t, stdout); err != nil {
 		t.Error(err)
 	}
 }
@@ -28,7 +28,7 @@ func TestImportPassesConfigCheck(t *testing.T) {
 func TestImportWithoutFlagsNamesMissingValues(t *testing.T) {
 	stdout, stderr, status := runImport("keepalived " + importSample)
 	const want = "bgp.asn: is not filled in; replace TODO with the nodes' AS number (--asn)"
-	if err := acceptable(t, stdout); status != 0 || !strings.Contains(stderr, want) || err == nil || !strings.Contains(err.Error(), want) {
+	if err := validateConfig(t, stdout); status != 0 || !strings.Contains(stderr, want) || err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("status %d, config check: %v\n%s", status, err, stderr)
 	}
 }

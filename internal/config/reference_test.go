@@ -25,8 +25,7 @@ const referenceHead = `# Every key of rhid's configuration, with its default and
 #   go test ./internal/config -run TestReference -update
 `
 
-// TestReference makes sure that docs/reference.yaml is valid, says what the
-// program says, and lacks no key.
+// TestReference checks that docs/reference.yaml is valid, up to date and has every key.
 func TestReference(t *testing.T) {
 	text, err := os.ReadFile(referenceFile)
 	if err != nil {
@@ -66,7 +65,7 @@ func TestReference(t *testing.T) {
 	}
 }
 
-// modelField is a field of the model, its name with the struct's: BGP.hold.
+// modelField is a configuration field with its qualified name, such as BGP.hold.
 type modelField struct {
 	strict.FieldInfo
 	name string
@@ -104,8 +103,7 @@ func modelFields() []modelField {
 	return out
 }
 
-// collect notes the fields that have a value somewhere in v, or that are
-// written even without.
+// collect records the fields that are set anywhere in v, or are written even when empty.
 func collect(v reflect.Value, found map[string]bool) {
 	if ref, ok := v.Interface().(CheckRef); ok {
 		collect(reflect.ValueOf(ref.Group), found)

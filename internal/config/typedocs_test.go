@@ -40,10 +40,10 @@ func manual(text []byte) []byte {
 	return b.Bytes()
 }
 
-// cell makes a text fit for a cell of a table.
+// cell escapes text for a Markdown table.
 func cell(s string) string { return strings.ReplaceAll(s, "|", "\\|") }
 
-// TestReferenceOfChecks makes sure that docs/reference/checks.md says what the program says.
+// TestReferenceOfChecks checks that docs/reference/checks.md is up to date.
 func TestReferenceOfChecks(t *testing.T) {
 	text, err := os.ReadFile(manualFile)
 	if err != nil {
@@ -60,9 +60,8 @@ func TestReferenceOfChecks(t *testing.T) {
 	}
 }
 
-// TestKeysOfTypesAreTheirOwn: a key of a type that is one of all types would be
-// set twice.
-func TestKeysOfTypesAreTheirOwn(t *testing.T) {
+// A type-specific key with the name of a common key would be set twice.
+func TestTypeKeysDoNotShadowCommonKeys(t *testing.T) {
 	common := map[string]bool{}
 	for _, f := range strict.Fields(reflect.TypeFor[Check]()) {
 		common[f.Name] = true

@@ -162,7 +162,7 @@ func (s segment) signedWith(password string, from netip.Addr, own unix.Sockaddr)
 	header := slices.Clone(s.tcp[:tcpHeaderLen])
 	header[16], header[17] = 0, 0 // the checksum
 	data := s.tcp[min(size, 4*int(s.tcp[12]>>4)):]
-	sum := md5.Sum(slices.Concat(from.AsSlice(), to, pseudo, header, data, []byte(password))) //nolint:gosec // so says the RFC
+	sum := md5.Sum(slices.Concat(from.AsSlice(), to, pseudo, header, data, []byte(password))) //nolint:gosec // required by RFC 2385
 	return bytes.Equal(sum[:], s.digest)
 }
 
