@@ -195,9 +195,11 @@ func (h *Host) checkStalledHandshakes(r *report, via uplinks) {
 // checkSubnets finds a VIP that the hosts on a link would look for with ARP, which the node must not answer.
 func (h *Host) checkSubnets(r *report) {
 	addresses, _ := netlink.AddrList(nil, netlink.FAMILY_ALL) //nolint:errcheck // an interrupted list is still of use
+	// Drop the bound VIPs first: there may be thousands.
+	addresses = slices.DeleteFunc(addresses, func(a netlink.Addr) bool { return a.LinkIndex == loopback || toPrefix(a.IPNet).IsSingleIP() })
 	for s, vip := range h.eachVIP {
 		for i := range addresses {
-			if subnet := toPrefix(addresses[i].IPNet); addresses[i].LinkIndex != loopback && !subnet.IsSingleIP() && subnet.Contains(vip.Addr()) {
+			if subnet := toPrefix(addresses[i].IPNet); subnet.Contains(vip.Addr()) {
 				r.warn("vip-in-subnet", fmt.Sprintf("ip route add %s via ROUTER # on each such host; better, move the VIP out of the subnet", vip),
 					"%s of service %s lies in %s on %s: hosts there look for it on the link instead of asking the router, and get no answer",
 					vip.Addr(), s.Name, subnet.Masked(), linkNames([]int{addresses[i].LinkIndex}))
