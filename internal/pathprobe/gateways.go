@@ -163,12 +163,6 @@ func (h *Host) chooseSource(hop *Gateway, uplink netlink.Link, vip netip.Prefix,
 	return false
 }
 
-// isLocal reports whether this host accepts packets for an address.
-func (h *Host) isLocal(address netip.Addr) bool {
-	routes, err := h.netlink.RouteGet(address.AsSlice())
-	return err == nil && len(routes) > 0 && routes[0].Type == unix.RTN_LOCAL
-}
-
 func family(a netip.Addr) int {
 	if a.Is4() {
 		return unix.AF_INET

@@ -33,6 +33,7 @@ type Host struct {
 	packet     *os.File     // sends all probes, and receives IPv4
 	packet6    *os.File     // receives IPv6
 	netlink    *netlink.Handle
+	local      localAddresses
 	redirect   atomic.Pointer[Redirect]
 }
 
@@ -63,7 +64,10 @@ func (h *Host) open(self nodeID) (err error) {
 	if withoutIPv6 := errors.Is(err, unix.EAFNOSUPPORT) && h.address.Is4(); err != nil && !withoutIPv6 {
 		return err
 	}
-	if h.netlink, err = netlink.NewHandle(unix.NETLINK_ROUTE); err != nil {
+	if h.netlink, err = netlink.NewHandle(unix.NETLINK_ROUTE); err == nil {
+		h.local, err = openLocalAddresses()
+	}
+	if err != nil {
 		return fmt.Errorf("opening the routing tables: %w", err)
 	}
 	return nil
@@ -72,6 +76,7 @@ func (h *Host) open(self nodeID) (err error) {
 // Close releases the sockets. Receive must have returned.
 func (h *Host) Close() {
 	h.closeSockets()
+	h.local.close()
 	if h.netlink != nil {
 		h.netlink.Close()
 	}
@@ -187,7 +192,7 @@ func (h *Host) deliverPacket(data []byte, receiver Receiver) {
 		receiver.DeliverService(packet)
 	} else if router, destination, ok := parseRedirect(data); ok {
 		h.redirect.Store(&Redirect{router, destination, time.Now()})
-	} else if to, payload, ok := parseProbe(data); ok && h.isLocal(to) { // as another node's probe needs the VIP to be
+	} else if to, payload, ok := parseProbe(data); ok && h.local.contains(to) { // as another node's probe needs the VIP to be
 		receiver.Deliver(to, payload)
 	}
 }
