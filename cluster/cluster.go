@@ -53,7 +53,7 @@ type Cluster struct {
 	lamport       uint64
 	own           State  // the last whole state
 	ownText       []byte // JSON of the state that was published last; nil after a delta
-	ownPeerReport []byte
+	ownPeerReport *peerReport
 	leaving       string // the reason, once Leave was called
 	ended         bool
 	sync          syncRound

@@ -66,15 +66,18 @@ func (c *Cluster) publishPeerReport(now time.Time) {
 			}
 		}
 	}
-	text, err := json.Marshal(s)
-	if err != nil || string(text) == string(c.ownPeerReport) {
+	if s.equal(c.ownPeerReport) {
 		return
 	}
-	if err := c.put(recordPeerReport, text, s); err != nil {
+	text, err := json.Marshal(s)
+	if err == nil {
+		err = c.put(recordPeerReport, text, s)
+	}
+	if err != nil {
 		c.problem(ProblemBadMessage, c.s.Self, "", err.Error())
 		return
 	}
-	c.ownPeerReport, c.peerReportAt = text, now
+	c.ownPeerReport, c.peerReportAt = s, now
 }
 
 func (c *Cluster) nextStamp(k recordKind) stamp {

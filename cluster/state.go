@@ -121,6 +121,11 @@ type peerReport struct {
 	NeverMatched []string `json:"never_matched,omitempty"` // live peers that it has only seen with another configuration
 }
 
+func (r *peerReport) equal(other *peerReport) bool {
+	return other != nil && r.Certainty == other.Certainty &&
+		slices.Equal(r.Sees, other.Sees) && slices.Equal(r.NeverMatched, other.NeverMatched)
+}
+
 var errState = errors.New("state out of bounds")
 
 func (s *stateBody) check() error {
