@@ -13,6 +13,7 @@ const (
 	burstServices    = 100 // whose state changes at once
 	restAfterBurst   = 10 * time.Second
 	defaultGCPercent = 100
+	burstGCPercent   = 50
 	tightGCPercent   = 25
 )
 
@@ -20,14 +21,14 @@ const (
 type gcPolicy struct {
 	apply     func(percent int) // nil leaves the collector alone
 	lastBurst time.Time
-	tight     bool
+	percent   int
 }
 
 func newGCPolicy(now time.Time, simulated bool) gcPolicy {
 	if simulated || os.Getenv("GOGC") != "" {
 		return gcPolicy{}
 	}
-	return gcPolicy{lastBurst: now, apply: func(percent int) {
+	return gcPolicy{lastBurst: now, percent: defaultGCPercent, apply: func(percent int) {
 		if debug.SetGCPercent(percent); percent == tightGCPercent {
 			go debug.FreeOSMemory()
 		}
@@ -39,13 +40,15 @@ func (p *gcPolicy) observe(now time.Time, services, changed int) {
 	if changed >= burstServices {
 		p.lastBurst = now
 	}
-	tight := services >= manyServices && now.Sub(p.lastBurst) >= restAfterBurst
-	if tight == p.tight || p.apply == nil {
-		return
+	percent := tightGCPercent
+	switch {
+	case services < manyServices:
+		percent = defaultGCPercent
+	case now.Sub(p.lastBurst) < restAfterBurst:
+		percent = burstGCPercent
 	}
-	if p.tight = tight; tight {
-		p.apply(tightGCPercent)
-	} else {
-		p.apply(defaultGCPercent)
+	if percent != p.percent && p.apply != nil {
+		p.percent = percent
+		p.apply(percent)
 	}
 }
