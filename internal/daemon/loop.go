@@ -73,7 +73,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	chains, _ := state.LoadJSON[retention.Chains](d.state, chainsFile)
 	paths, _ := state.LoadJSON[[]cluster.ProbedSites](d.state, pathsFile)
 	l.engine = failover.New(m, failover.Options{
-		Version: d.opts.Version, Holds: holds, Chains: chains, OpenPaths: paths, PathProbes: d.prober != nil,
+		Version: d.opts.Version, Holds: holds, Chains: chains, OpenPaths: paths, PathProbes: d.prober != nil, ClientWatch: d.clients != nil,
 	}, now)
 	l.setModel(m)
 	return l
@@ -125,7 +125,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 	case <-changed.probes:
 		return func() { l.step(failover.ProbesChanged(l.d.prober.Collect())) }
 	case <-changed.clients:
-		return func() { l.step(failover.ClientsServed(l.d.clients.Collect())) }
+		return l.collectClients
 	case <-changed.receivedRoutes:
 		return func() { l.step(l.observeReceivedRoutes()) }
 	case <-changed.bfd:

@@ -18,8 +18,13 @@ const pathsFile = "paths.json"
 type Clients interface {
 	Watch(map[netip.Prefix]bool)
 	Changed() <-chan struct{}
-	Collect() []netip.Prefix
+	Collect() (served, idle []netip.Prefix)
 	Run(context.Context) error
+}
+
+func (l *loop) collectClients() {
+	served, idle := l.d.clients.Collect()
+	l.step(failover.ClientsServed(served), failover.ClientsIdle(idle))
 }
 
 // openProber sets up path probes. Without them the node works on the routers' hints alone, so a failure is not fatal.

@@ -62,7 +62,7 @@ func (e *Engine) evaluate(electing []services.Service) {
 		all[i] = e.services[electing[i].Name]
 		victim = victim || e.drills.IsVictim(electing[i].Name)
 	}
-	shared := surroundings{e.checks.Overload(), e.drills, e.network.Repairs(), groupsWithMemberDown(all)}
+	shared := surroundings{e.checks.Overload(), e.drills, e.network.Repairs(), groupsWithMemberDown(all), e.opts.ClientWatch}
 	for _, s := range all {
 		s.observe(&shared)
 	}

@@ -26,11 +26,12 @@ import (
 
 // Options are the inputs of an Engine that never change.
 type Options struct {
-	Version    string                // of the program, for the other nodes
-	Holds      map[string]Hold       // the last Effects.Holds before the restart
-	Chains     retention.Chains      // likewise
-	OpenPaths  []cluster.ProbedSites // likewise
-	PathProbes bool                  // this node sends and answers path probes
+	Version     string                // of the program, for the other nodes
+	Holds       map[string]Hold       // the last Effects.Holds before the restart
+	Chains      retention.Chains      // likewise
+	OpenPaths   []cluster.ProbedSites // likewise
+	PathProbes  bool                  // this node sends and answers path probes
+	ClientWatch bool                  // the caller answers Effects.WatchClients, with ClientsServed or ClientsIdle
 }
 
 // Engine wires the stages together, and owns their state and timers. It is not safe for concurrent use.

@@ -152,6 +152,17 @@ func (ev ClientsServed) apply(e *Engine) {
 	}
 }
 
+// ClientsIdle names the VIPs of Effects.WatchClients whose first samples show no progress.
+type ClientsIdle []netip.Prefix
+
+func (ev ClientsIdle) apply(e *Engine) {
+	for _, vip := range ev {
+		if s := e.markVIP(vip); s != nil {
+			s.failure.stepDown.ClientsIdle()
+		}
+	}
+}
+
 // ForwardingObserved carries the state of connection forwarding on this host.
 type ForwardingObserved retention.Observation
 

@@ -34,11 +34,12 @@ func (f *failure) observeHealth(health services.Health) {
 }
 
 // updateStepDown runs before the election.
-func (s *service) updateStepDown(asked override.Requests, repairs int) {
+func (s *service) updateStepDown(asked override.Requests, shared *surroundings) {
 	f := &s.failure
 	in := stepdown.Input{
-		Evidence: s.evidence.ForStepDown(s.ownRoute(), f.stepDown.Reason != ""), Repairs: repairs + f.recoveries,
+		Evidence: s.evidence.ForStepDown(s.ownRoute(), f.stepDown.Reason != ""), Repairs: shared.repairs + f.recoveries,
 		Retry: asked.Failback || slices.Contains(asked.RetryNodes, s.view.Node.Self()), LossTime: s.view.Node.Config().Cluster.LossTime,
+		ClientWatch: shared.clientWatch,
 	}
 	if f.stepDown.Update(&s.view.Clock, &in) && !in.Retry {
 		s.fitness.StartSharedHoldDown()

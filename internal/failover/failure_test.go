@@ -125,6 +125,29 @@ func TestServedClientsPreventAStepDown(t *testing.T) {
 	r.equal("watched after a change of the VIP", r.watched, map[netip.Prefix]bool{atmVIP: false})
 }
 
+func TestStepDownWaitsForASampleOfTheClients(t *testing.T) {
+	for name, tt := range map[string]struct {
+		sample Event
+		wait   time.Duration
+		want   services.Code
+	}{
+		"progress":    {ClientsServed{atmVIP}, timing.ClientSample, services.CodeHealthy},
+		"no progress": {ClientsIdle{atmVIP}, 0, services.CodeSteppedDown},
+		"no sample":   {ClientsIdle{}, time.Second, services.CodeSteppedDown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := restingRig(t, threeNodes(atm("self, peer")), Options{PathProbes: true, ClientWatch: true})
+			r.send(ClientsIdle{atmVIP}) // of an earlier watch
+			r.send(r.says("peer", "atm", missesSelf()))
+			r.wait(timing.ClientSample - time.Second)
+			r.wantCode("atm", services.CodeHealthy)
+			r.send(tt.sample)
+			r.wait(tt.wait)
+			r.wantCode("atm", tt.want)
+		})
+	}
+}
+
 func TestTakeoverFromASilentNode(t *testing.T) {
 	r := standbyRig(t)
 	takeover := func() []any {

@@ -83,10 +83,11 @@ func (s *service) restartHoldDown() { s.fitness.Tracker.RestartHoldDown(s.view.N
 
 // surroundings is what a service needs to know about the rest of the node.
 type surroundings struct {
-	overload   control.Condition
-	drills     *drill.Runner
-	repairs    int             // see evidence.Network.Repairs
-	memberDown map[string]bool // the colocated groups with a member that is down in this site
+	overload    control.Condition
+	drills      *drill.Runner
+	repairs     int             // see evidence.Network.Repairs
+	memberDown  map[string]bool // the colocated groups with a member that is down in this site
+	clientWatch bool            // see Options.ClientWatch
 }
 
 // observe runs the stages before the election: read-back, commands, evidence and fitness.
@@ -105,7 +106,7 @@ func (s *service) observe(shared *surroundings) {
 	asked := s.applyCommands()
 	network := s.evidence.Update(s.ownRoute())
 	s.yieldIfSuperseded()
-	s.updateStepDown(asked, shared.repairs)
+	s.updateStepDown(asked, shared)
 	if s.view.Elapsed(s.health.Outcome.Next, 0) { // a server's slow start has ended
 		s.updateHealth()
 		s.view.WakeAt(s.health.Outcome.Next)

@@ -48,6 +48,7 @@ type Service struct {
 	suspected    []netip.Prefix
 	watchedSince time.Time // zero unless its clients are being watched
 	servedAt     time.Time
+	sampled      bool // the watch has had a result
 }
 
 // Input is what the rest of the engine knows.
@@ -57,13 +58,15 @@ type Input struct {
 	Repairs  int  // a count that rises when something on this node has come back: a session, its link or its health
 	Retry    bool // an operator has asked for it
 	LossTime time.Duration
+
+	ClientWatch bool // this node can sample the progress of its clients
 }
 
 // Update reports that a step-down has just ended.
 func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 	s.suspected = in.Suspected
 	if clock.TrackSince(&s.watchedSince, len(in.Suspected) > 0); len(in.Suspected) == 0 {
-		s.servedAt = time.Time{}
+		s.servedAt, s.sampled = time.Time{}, false
 	}
 	// A loss takes time to show, so its absence proves something only after as long.
 	clock.TrackSince(&s.worksSince, in.Works && s.failures > 0)
@@ -75,7 +78,7 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 	}
 	if s.Reason == "" {
 		// Scripts: black-hole, clients-outrank-probes.
-		if in.Unreachable != "" && !serving && clock.Elapsed(s.watchedSince, timing.LossConfirm) {
+		if in.Unreachable != "" && !serving && s.watchedLongEnough(clock, in) {
 			s.Reason, s.since, s.repairs, s.total = in.Unreachable, clock.Now, in.Repairs, in.AllSuspected
 			s.failures++
 			clock.Recheck() // the evidence about the service is collected only from now on
@@ -88,6 +91,14 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 	}
 	s.trackLastResort(clock, in)
 	return ended
+}
+
+// watchedLongEnough keeps a busy host, which is slow to list its sockets, from taking a late sample for an absence of clients.
+func (s *Service) watchedLongEnough(clock *timing.Clock, in *Input) bool {
+	if in.ClientWatch && !s.sampled {
+		return clock.Elapsed(s.watchedSince, timing.ClientSample)
+	}
+	return clock.Elapsed(s.watchedSince, timing.LossConfirm)
 }
 
 // trackLastResort keeps a node from being the last resort while its route would only hide that of
@@ -120,7 +131,10 @@ func (s *Service) FailedPartly() bool { return s.Reason != "" && !s.total }
 func (s *Service) WatchesClients() bool { return !s.watchedSince.IsZero() }
 
 // StopWatching ends the watch of the clients. The next Update restarts it if it is still needed.
-func (s *Service) StopWatching() { s.watchedSince = time.Time{} }
+func (s *Service) StopWatching() { s.watchedSince, s.sampled = time.Time{}, false }
+
+// ClientsIdle records that the first samples show no progress.
+func (s *Service) ClientsIdle() { s.sampled = true }
 
 // ClientServed records that a client has made progress at a VIP.
 func (s *Service) ClientServed(vip netip.Prefix, now time.Time) {

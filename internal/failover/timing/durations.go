@@ -27,6 +27,8 @@ const (
 	LossNoticed = 500 * time.Millisecond
 	// EchoWait is how long after a node's heartbeat is lost the probes may take to show what has happened to it.
 	EchoWait = 400 * time.Millisecond
+	// ClientSample is how long a step-down waits for the first sample of the clients' progress.
+	ClientSample = 3 * time.Second
 	// ClientsServed is how long a client's progress shows that lost probes are only filtered.
 	ClientsServed = 30 * time.Second
 	// UpstreamHoldTime is the longest usual hold time of routers that rhid has no session with.

@@ -22,6 +22,8 @@ const (
 	interval  = 100 * time.Millisecond
 	restRatio = 10 // with many sockets, rest this many times as long as a dump took
 	maxRest   = time.Second
+	// idleAfter is how long the dumps must show no progress before a VIP counts as idle.
+	idleAfter = 2 * interval
 	// maxTracked bounds the connections that are compared between two dumps.
 	maxTracked = 10_000
 
@@ -34,17 +36,24 @@ const (
 type Watcher struct {
 	log           *slog.Logger
 	wake, changed chan struct{}
+	dump          func([]netip.Prefix, func(netip.Prefix, connection)) error
 
 	mu      sync.Mutex
-	watched map[netip.Prefix]time.Time // since when
-	served  map[netip.Prefix]bool      // since the last Collect
+	watched map[netip.Prefix]*watch
+	served  map[netip.Prefix]bool // the results since the last Collect; false for idle
+}
+
+// watch is the state of one VIP. Only Run uses its fields.
+type watch struct {
+	baseline time.Time // the end of its first dump
+	reported bool      // as served or idle
 }
 
 // NewWatcher returns a Watcher without VIPs.
 func NewWatcher(log *slog.Logger) *Watcher {
 	return &Watcher{
 		log: log, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1),
-		watched: map[netip.Prefix]time.Time{}, served: map[netip.Prefix]bool{},
+		watched: map[netip.Prefix]*watch{}, served: map[netip.Prefix]bool{}, dump: eachClient,
 	}
 }
 
@@ -54,7 +63,7 @@ func (w *Watcher) Watch(vips map[netip.Prefix]bool) {
 	defer w.mu.Unlock()
 	for vip, on := range vips {
 		delete(w.served, vip)
-		if w.watched[vip] = time.Now(); !on {
+		if w.watched[vip] = new(watch); !on {
 			delete(w.watched, vip)
 		}
 	}
@@ -65,12 +74,19 @@ func (w *Watcher) Watch(vips map[netip.Prefix]bool) {
 func (w *Watcher) Changed() <-chan struct{} { return w.changed }
 
 // Collect returns the VIPs at which, since the last call, a client has connected or has acknowledged data.
-// Either needs packets to pass in both directions.
-func (w *Watcher) Collect() []netip.Prefix {
+// Either needs packets to pass in both directions. A VIP whose first dumps show neither is returned once as idle.
+func (w *Watcher) Collect() (served, idle []netip.Prefix) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	defer clear(w.served)
-	return slices.Collect(maps.Keys(w.served))
+	for vip, progress := range w.served {
+		if progress {
+			served = append(served, vip)
+		} else {
+			idle = append(idle, vip)
+		}
+	}
+	clear(w.served)
+	return served, idle
 }
 
 // Run samples the watched VIPs until ctx ends.
@@ -87,9 +103,12 @@ func (w *Watcher) Run(ctx context.Context) error {
 		} else {
 			previous = w.compare(previous, watched)
 			rest := min(max(interval, restRatio*time.Since(previous.at)), maxRest)
-			if previous.served == len(watched) { // the urgent question is answered, and a filter may last for days
+			switch {
+			case previous.served == len(watched): // the urgent question is answered, and a filter may last for days
 				rest = maxRest
-			} else {
+			case previous.pending: // a step-down waits for the result
+				rest, wake = interval, nil
+			default:
 				wake = nil
 			}
 			due = time.After(rest)
@@ -105,20 +124,21 @@ func (w *Watcher) Run(ctx context.Context) error {
 
 // sample is one dump of the clients' connections.
 type sample struct {
-	at     time.Time
-	acked  map[uint64]uint64 // bytes, by socket cookie
-	served int               // VIPs with progress since the previous one
-	intact bool              // it has every connection
+	at      time.Time
+	acked   map[uint64]uint64 // bytes, by socket cookie
+	served  int               // VIPs with progress since the previous one
+	intact  bool              // it has every connection
+	pending bool              // a VIP has no result yet
 }
 
 // compare takes a sample, and records the VIPs that have made progress since the previous one.
-func (w *Watcher) compare(previous *sample, watched map[netip.Prefix]time.Time) *sample {
+func (w *Watcher) compare(previous *sample, watched map[netip.Prefix]*watch) *sample {
 	current, served := &sample{at: time.Now(), acked: map[uint64]uint64{}, intact: true}, map[netip.Prefix]bool{}
-	err := eachClient(slices.Collect(maps.Keys(watched)), func(vip netip.Prefix, c connection) {
+	err := w.dump(slices.Collect(maps.Keys(watched)), func(vip netip.Prefix, c connection) {
 		if current.intact = len(current.acked) < maxTracked; current.intact {
 			current.acked[c.cookie] = c.acked
 		}
-		if previous != nil && previous.at.After(watched[vip]) {
+		if previous != nil && !watched[vip].baseline.IsZero() {
 			acked, known := previous.acked[c.cookie]
 			served[vip] = served[vip] || known && c.acked > acked || !known && previous.intact
 		}
@@ -129,12 +149,21 @@ func (w *Watcher) compare(previous *sample, watched map[netip.Prefix]time.Time) 
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for vip, progress := range served {
-		if progress && w.watched[vip].Equal(watched[vip]) {
-			w.served[vip] = true
+	for vip, state := range watched {
+		switch {
+		case w.watched[vip] != state: // stopped or restarted during the dump
+		case state.baseline.IsZero():
+			state.baseline = time.Now()
+		case served[vip]:
+			w.served[vip], state.reported = true, true
 			current.served++
-			signal(w.changed)
+		case !state.reported && current.at.Sub(state.baseline) >= idleAfter:
+			w.served[vip], state.reported = false, true
 		}
+		current.pending = current.pending || !state.reported
+	}
+	if len(w.served) > 0 {
+		signal(w.changed)
 	}
 	return current
 }

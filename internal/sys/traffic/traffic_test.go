@@ -2,15 +2,49 @@ package traffic
 
 import (
 	"encoding/binary"
+	"log/slog"
 	"net/netip"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
 
 // The labs test the Watcher against the kernel: TestProgressOfClientsOutranksLostProbes.
+
+func TestFirstResultComesPromptlyAfterSlowDumps(t *testing.T) {
+	const slow = 400 * time.Millisecond
+	for name, tt := range map[string]struct {
+		dumpTime, after time.Duration
+		bytesPerDump    uint64
+		served, idle    int
+	}{
+		"served":         {0, interval, 1, 1, 0},
+		"idle":           {0, idleAfter, 0, 0, 1},
+		"served, slowly": {slow, 2*slow + interval, 1, 1, 0},
+		"idle, slowly":   {slow, 3*slow + 2*interval, 0, 0, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w, client, began := NewWatcher(slog.New(slog.DiscardHandler)), connection{cookie: 7}, time.Now()
+			w.dump = func(vips []netip.Prefix, visit func(netip.Prefix, connection)) error {
+				<-time.After(tt.dumpTime)
+				client.acked += tt.bytesPerDump
+				visit(vips[0], client)
+				return nil
+			}
+			w.Watch(map[netip.Prefix]bool{netip.MustParsePrefix("192.0.2.1/32"): true})
+			<-w.wake              // as if Run had been waiting
+			go w.Run(t.Context()) //nolint:errcheck // always nil
+			<-w.Changed()
+			if served, idle := w.Collect(); len(served) != tt.served || len(idle) != tt.idle || time.Since(began) != tt.after {
+				t.Errorf("%s: served %v and idle %v after %v, want %+v", name, served, idle, time.Since(began), tt)
+			}
+		})
+	}
+}
 
 func encode(c connection) []byte {
 	message, info := make([]byte, messageSize), make([]byte, unix.SizeofRtAttr+bytesAckedOffset+8)

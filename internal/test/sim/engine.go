@@ -102,7 +102,8 @@ func (e *engines) Start(h *Host) {
 		})
 		n.prober.Configure(m.ProbeSettings())
 	}
-	n.engine = failover.New(m, failover.Options{PathProbes: n.prober != nil, Holds: e.holds[h], OpenPaths: e.paths[h]}, w.now)
+	opts := failover.Options{PathProbes: n.prober != nil, ClientWatch: true, Holds: e.holds[h], OpenPaths: e.paths[h]}
+	n.engine = failover.New(m, opts, w.now)
 	n.step(n.observeSessions()...)
 	n.tickProber()
 	w.after(firstCheckDelay+w.jitter(), n.reportChecks)
@@ -355,18 +356,20 @@ func (n *node) watchClients(changes map[netip.Prefix]bool) {
 		v := n.vips[vip]
 		if watched, changed := changes[vip.Prefix]; changed {
 			if v.watched = watched; watched {
-				n.w.after(clientInterval, func() { n.reportClients(vip) })
+				n.w.after(clientInterval, func() { n.reportClients(vip, true) })
 			}
 		}
 	}
 }
 
-func (n *node) reportClients(vip *VIP) {
+func (n *node) reportClients(vip *VIP, first bool) {
 	if n.cluster.nodes[n.Host] != n || !n.vips[vip].watched {
 		return
 	}
-	if n.w.after(clientInterval, func() { n.reportClients(vip) }); vip.HasClients(n.Host) {
+	if n.w.after(clientInterval, func() { n.reportClients(vip, false) }); vip.HasClients(n.Host) {
 		n.step(failover.ClientsServed{vip.Prefix})
+	} else if first {
+		n.step(failover.ClientsIdle{vip.Prefix})
 	}
 }
 
