@@ -80,6 +80,9 @@ func (t *test) run(pattern string, limit time.Duration, variable string) error {
 	cmd := exec.CommandContext(ctx, t.binary, "-test.failfast", "-test.run", pattern)
 	cmd.Dir, cmd.Env = t.dir, append(os.Environ(), "GOMAXPROCS=1", variable)
 	if out, err := cmd.CombinedOutput(); err != nil {
+		if ctx.Err() != nil { // on an overloaded machine this may not be the mutant's doing
+			fmt.Printf("%s: %s timed out, which counts as caught\n", variable, t.name)
+		}
 		return fmt.Errorf("%w\n%.2000s", err, out)
 	}
 	return nil
