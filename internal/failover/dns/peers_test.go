@@ -10,6 +10,8 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/dns/policy"
+	"rhid/internal/failover/view"
+	"rhid/services"
 )
 
 func TestOtherClientDataIsTracked(t *testing.T) {
@@ -45,6 +47,25 @@ func TestRestartNeedsPeersThatUnderstandIt(t *testing.T) {
 	}
 	if state.Capabilities = []string{cluster.CapabilityDNSRestart}; !s.vouchedFor("both") || s.vouchedFor("web-a") {
 		t.Error("want only the service that had clients vouched for")
+	}
+}
+
+func TestDrainedNodeDoesNotResumeAfterARestart(t *testing.T) {
+	s := newSteering(t)
+	for name, tt := range map[string]struct {
+		override services.Intent
+		resumes  bool
+	}{
+		"node":            {services.Intent{Kind: services.Drain, Node: "self"}, false},
+		"site":            {services.Intent{Kind: services.Drain, Site: s.node.Model.Self.Site}, false},
+		"another node":    {services.Intent{Kind: services.Drain, Node: "other"}, true},
+		"another service": {services.Intent{Kind: services.Drain, Node: "self", Service: "web-a"}, true},
+	} {
+		s.node.Overrides = []services.Intent{tt.override}
+		r := Restart{phase: resuming}
+		if got := r.Resumes(s, &view.Service{Node: s.node, Name: "both"}, true, true); got != tt.resumes {
+			t.Errorf("drain of %s: resumes %t", name, got)
+		}
 	}
 }
 
