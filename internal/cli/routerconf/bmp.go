@@ -24,17 +24,25 @@ func bmpStations(listen netip.AddrPort, r router) []netip.AddrPort {
 func frrBMP(t *text, r router) {
 	t.comment("BMP tells rhid which VIPs were accepted. FRR reports the routes of all its neighbours.")
 	t.comment("BMP is a module: add -M bmp to bgpd_options in /etc/frr/daemons.")
-	t.line("router bgp %d\n bmp targets RHID", r.asn)
-	for _, f := range r.families() {
-		t.line("  bmp monitor %s unicast post-policy", f.name)
+	t.line("router bgp %d", r.asn)
+	beginTarget := func(name string) {
+		t.line(" bmp targets %s", name)
+		for _, f := range r.families() {
+			t.line("  bmp monitor %s unicast post-policy", f.name)
+		}
 	}
+	// One target for each station: FRR 10.3 can skip a station's table dump once another of its target has finished.
 	for _, station := range r.stations {
-		t.line("  bmp connect %s port %d min-retry 1000 max-retry 2000", station.Addr(), station.Port())
+		beginTarget("RHID-" + station.Addr().String())
+		t.line("  bmp connect %s port %d min-retry 1000 max-retry 2000\n exit", station.Addr(), station.Port())
 	}
 	if len(r.stations) == 0 {
+		beginTarget("RHID")
 		t.comment("  Add by hand: bmp connect, with a routable address of each node. List the router in bmp.allow.")
+		t.comment("  Give each node a target of its own.")
+		t.line(" exit")
 	}
-	t.line(" exit\n!")
+	t.line("!")
 }
 
 // describeBMP prints no commands: they vary by release, and a numbered server could replace an existing one.
