@@ -121,9 +121,9 @@ type peerReport struct {
 	NeverMatched []string `json:"never_matched,omitempty"` // live peers that it has only seen with another configuration
 }
 
-func (r *peerReport) equal(other *peerReport) bool {
-	return other != nil && r.Certainty == other.Certainty &&
-		slices.Equal(r.Sees, other.Sees) && slices.Equal(r.NeverMatched, other.NeverMatched)
+func (s *peerReport) equal(other *peerReport) bool {
+	return other != nil && s.Certainty == other.Certainty &&
+		slices.Equal(s.Sees, other.Sees) && slices.Equal(s.NeverMatched, other.NeverMatched)
 }
 
 var errState = errors.New("state out of bounds")
