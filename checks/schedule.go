@@ -122,10 +122,9 @@ func (r *Runner) noticeStall(now time.Time) {
 	for _, e := range r.entries {
 		if u := e.run; u != nil {
 			u.stalled = true
-			// It may be about to return, because the stall also delayed the end of its context.
-			if end := now.Add(grace(e.spec.Timing.Timeout)); end.After(u.giveUp) {
-				u.giveUp = end
-			}
+			// It may only now begin, or be slow to return on a host that is catching up.
+			timeout := e.spec.Timing.Timeout
+			u.giveUp = now.Add(timeout + grace(timeout))
 		}
 		// Checks that became due meanwhile must not start together. They are postponed by the length of the stall, which
 		// keeps their spacing, or to their next slot if that is earlier. This happens only once, so that repeated stalls

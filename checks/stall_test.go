@@ -52,6 +52,27 @@ func TestStallDiscardsFailuresInFlight(t *testing.T) {
 	})
 }
 
+// A host that has just woken is busy, so a probe may return long after its context has ended.
+func TestStalledProbeMayReturnLate(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		p := newScript(func(ctx context.Context) Result {
+			defer func() { <-time.After(500 * time.Millisecond) }()
+			return hangs(ctx)
+		})
+		r := startRunner(t, specOf("a", p))
+		for len(p.times()) == 0 {
+			elapse(50 * time.Millisecond)
+		}
+		p.set(good)
+		elapse(700 * time.Millisecond)
+		simulateStall(r, 10*time.Second)
+		elapse(2 * time.Second)
+		if st, _ := r.StatusOf("a"); st.Fails != 0 || st.Runs == 0 {
+			t.Errorf("%d of %d probes failed, want none", st.Fails, st.Runs)
+		}
+	})
+}
+
 // A success during a stall counts, because the target did answer.
 func TestStallKeepsSuccesses(t *testing.T) {
 	bubble(t, func(t *testing.T) {
