@@ -417,7 +417,7 @@ func TestTraffic(t *testing.T) {
 		size := uint64(len(list[0].store.entries[recordKey{recordState, "n1"}].body))
 		list[0].mu.Unlock()
 		_, began := w.net.Traffic()
-		if times := float64(began) / float64(size*5*4); times > 2.5 {
+		if times := float64(began) / float64(size*5*4); times > 2 {
 			t.Errorf("each state was sent to each node %.1f times", times)
 		}
 		w.pass(5 * time.Second)

@@ -61,6 +61,9 @@ type peer struct {
 	hellos        int
 	round         uint64 // nonce of its last hello
 
+	stateSent   version   // of this node's whole state, as last sent to it
+	stateSentAt time.Time // monotonic
+
 	out    outbox
 	busy   bool // the worker is sending
 	wake   chan struct{}
@@ -140,6 +143,12 @@ func (p *peer) requestRecords(list []stamp) {
 // resetSync forgets which records the peer has.
 func (p *peer) resetSync() {
 	p.synced, p.digest, p.pendingTTLs, p.hellos = false, nil, nil, 0
+	p.stateSentAt = time.Time{}
+}
+
+// inTransit reports that a state was sent so recently that the peer's digest may predate its arrival.
+func (p *peer) inTransit(s stamp, now time.Time) bool {
+	return s.key.kind == recordState && s.ver == p.stateSent && now.Sub(p.stateSentAt) < helloInterval
 }
 
 // liveness tells a leave from a failure by the node's last state, as memberlist reports both alike.

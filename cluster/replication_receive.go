@@ -263,17 +263,18 @@ func (c *Cluster) handleDigest(p *peer, m *message, now time.Time) {
 	}
 	c.trackMissing(list, m.from, now)
 	if !same {
-		c.queueMissing(p, has)
+		c.queueMissing(p, has, now)
 	}
 }
 
 // queueMissing sends a peer the records that its digest lacks.
-func (c *Cluster) queueMissing(p *peer, has map[recordKey]version) {
+func (c *Cluster) queueMissing(p *peer, has map[recordKey]version, now time.Time) {
 	for _, e := range c.store.entries {
 		// Other nodes send their own records, but every node relays intents so that none is lost.
 		mine := e.ver.origin == c.s.Self || e.key.kind == recordIntent
 		switch v, ok := has[e.key]; {
 		case !mine || ok && e.ver.compare(v) <= 0:
+		case p.inTransit(e.stamp, now): // the peer requests it if it was lost
 		case e.key.kind == recordDelta:
 			p.queueStateAfter(e.key.name, cmp.Or(v, has[recordKey{recordState, e.key.name}]))
 		default:

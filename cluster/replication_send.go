@@ -86,7 +86,7 @@ func (c *Cluster) nextMessage(p *peer, now time.Time) *message {
 	switch {
 	case c.ended:
 	case len(o.records) > 0: // records are the most urgent
-		return c.batch(o.records, now)
+		return c.batch(p, now)
 	case len(o.statesAfter) > 0:
 		node := slices.Min(slices.Collect(maps.Keys(o.statesAfter)))
 		m := &message{kind: messageRecords, records: c.store.recordsAfter(node, o.statesAfter[node])}
@@ -128,8 +128,8 @@ func (c *Cluster) hello() *message {
 }
 
 // batch dequeues records into one message, up to batchBytes unless a single record is larger.
-func (c *Cluster) batch(give map[recordKey]bool, now time.Time) *message {
-	m, size := &message{kind: messageRecords}, 0
+func (c *Cluster) batch(p *peer, now time.Time) *message {
+	m, size, give := &message{kind: messageRecords}, 0, p.out.records
 	for _, k := range slices.SortedFunc(maps.Keys(give), recordKey.compare) {
 		r, ok := c.store.get(k, now)
 		if size += len(r.body); size > batchBytes && len(m.records) > 0 {
@@ -137,6 +137,9 @@ func (c *Cluster) batch(give map[recordKey]bool, now time.Time) *message {
 		}
 		if delete(give, k); ok {
 			m.records = append(m.records, r)
+		}
+		if k == (recordKey{recordState, c.s.Self}) {
+			p.stateSent, p.stateSentAt = r.ver, now
 		}
 	}
 	return m
