@@ -107,7 +107,9 @@ func (t *transition) handingOver() {
 // on better evidence or at an operator's request. Script: failed-guard-not-repeated.
 func (t *transition) needed(requestedAt time.Time, guarded, blocked State) {
 	missing := t.observe()
-	t.neededWith.Accepted = t.neededWith.Accepted && t.successors.Accepted
+	if t.successors.Routes == t.neededWith.Routes { // Script: no-guard-after-failed-retry.
+		t.neededWith.Accepted = t.neededWith.Accepted && t.successors.Accepted
+	}
 	improved := t.successors.Routes != t.neededWith.Routes || t.successors.Accepted && !t.neededWith.Accepted
 	switch {
 	case t.in.Election == Outranked, t.in.Evidence.Successors.WentSilent:
