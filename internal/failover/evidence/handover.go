@@ -123,7 +123,9 @@ func (s *sources) relief(own *Own, d *services.Decision) (r handover.Relief) {
 	leaving, term := d.Candidate(self).IsDrained() || s.view.Node.Stopping, s.view.Node.Published.Services[s.view.Name].Term
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
-		earlier := state.Backup && state.Announcing && (!own.Act.Announcing() || state.Term < term)
+		// A node that hands over has the worst rank too. Script: black-hole-during-handover.
+		worstRank := state.Backup || state.Handover != cluster.HandoverNone
+		earlier := worstRank && state.Announcing && (!own.Act.Announcing() || state.Term < term)
 		switch {
 		case earlier && (!s.view.Node.IsRemote(peer.Name) || !leaving && isLeavingBackup(d, peer.Name, &state)):
 			r.Outranks++

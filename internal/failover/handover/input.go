@@ -96,7 +96,7 @@ type Evidence struct {
 // Relief is the exchange of a backup for another.
 type Relief struct {
 	Awaited  bool // this node is drained or stopping, and another can take its clients
-	Outranks int  // how many backups this one must outrank: they leave, or were there and did not help
+	Outranks int  // how many worst-rank routes this one must outrank: they leave, or were there and did not help
 }
 
 // VIP is the evidence about one VIP.
