@@ -57,6 +57,7 @@ func (r reachability) update() (unreachable bool) {
 	for _, vip := range r.view.VIPs() {
 		path := r.paths[vip]
 		credible, confirmed := r.judgeLoss(vip)
+		confirmed = r.continuesFailure(path) || confirmed
 		suspect := credible && !r.own.Serving && !r.servedElsewhere(vip)
 		path.credible = credible
 		r.view.TrackSince(&path.suspectSince, suspect)
@@ -83,6 +84,18 @@ func (r reachability) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 	}
 	route := path.routeLost() && r.pathProbesPass(vip)
 	return route || path.portLost(), route && path.routeLossConfirmed() || path.portLossConfirmed()
+}
+
+// continuesFailure confirms a loss that follows a failed node's withdrawal: the clients were not served there either,
+// so that time counts towards loss_time. Script: failure-onto-filtered-successor.
+func (r reachability) continuesFailure(path *vipPath) bool {
+	if len(path.Nodes) > 0 || path.responds() {
+		mayServe := func(node string) bool { return r.view.Reported(node).Code != services.CodeCheckDown }
+		r.view.TrackSince(&path.unservedSince, len(path.Nodes) > 0 && !slices.ContainsFunc(path.Nodes, mayServe))
+		return false
+	}
+	return r.view.Elapsed(path.unservedSince, r.view.Node.Config().Cluster.LossTime) &&
+		r.view.Elapsed(path.suspectSince, r.propagationTime()-timing.LossNoticed)
 }
 
 // isAnnounced reports that a live node has a route in the routers, and that no silent one may still serve.
