@@ -37,7 +37,7 @@ func (f *failure) observeHealth(health services.Health) {
 func (s *service) updateStepDown(asked override.Requests, shared *surroundings) {
 	f := &s.failure
 	in := stepdown.Input{
-		Evidence: s.evidence.ForStepDown(s.ownRoute(), f.stepDown.Reason != ""), Repairs: shared.repairs + f.recoveries,
+		Evidence: s.evidence.ForStepDown(s.ownRoute(), &f.stepDown), Repairs: shared.repairs + f.recoveries,
 		Retry: asked.Failback || slices.Contains(asked.RetryNodes, s.view.Node.Self()), LossTime: s.view.Node.Config().Cluster.LossTime,
 		ClientWatch: shared.clientWatch,
 	}

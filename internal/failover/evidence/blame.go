@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -12,17 +13,21 @@ import (
 )
 
 // ForStepDown summarises what the other nodes find when they probe this node, and the service as a whole.
-func (s *Service) ForStepDown(own *Own, steppedDown bool) (e stepdown.Evidence) {
+func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.Evidence) {
 	b := blame{reachability{&s.sources, own}}
 	if !own.ActiveSince.IsZero() {
 		e.Works = true
 		for _, vip := range s.view.VIPs() {
 			found := b.witnesses(vip)
 			e.Works = e.Works && found.works
-			if found.works || len(found.suspecting) == 0 || !b.attractsTraffic(vip) {
+			if found.works || len(found.suspecting) == 0 {
 				continue
 			}
-			e.Suspected = append(e.Suspected, vip)
+			rival, suspected := b.mayBeAtFault(vip)
+			if !suspected {
+				continue
+			}
+			e.Suspected, e.Rival = append(e.Suspected, vip), cmp.Or(e.Rival, rival)
 			settle := max(s.view.Node.Config().Cluster.LossTime, s.propagationTime())
 			if len(found.confirming) > 0 && s.view.Elapsed(own.ActiveSince, settle) && s.view.Elapsed(own.ExportedSince, settle) {
 				e.Unreachable = fmt.Sprintf("%s was unreachable here from %s", found.subject, strings.Join(found.confirming, ", "))
@@ -30,7 +35,11 @@ func (s *Service) ForStepDown(own *Own, steppedDown bool) (e stepdown.Evidence) 
 		}
 		e.AllSuspected = len(e.Suspected) == len(s.view.VIPs())
 	}
-	if steppedDown {
+	if current.Trial.Rival != "" {
+		e.Answered = s.anyPath(func(p *vipPath) bool { return len(p.Nodes) > 0 })
+		e.RivalAnswers, e.Propagation = s.reaches(current.Trial.Rival), s.propagationTime()
+	}
+	if current.Reason != "" {
 		s.addSuccessors(&e, b, own)
 	}
 	return e
@@ -125,25 +134,52 @@ func (b blame) isWitness(peer *cluster.NodeView, state *cluster.ServiceState, th
 	return hasRoute && theirs.SiteReached
 }
 
-// attractsTraffic reports that the routers send a VIP here, and not along another route that is as good.
-// Script: takeover-cannot-win.
-func (b blame) attractsTraffic(vip netip.Prefix) bool {
+// mayBeAtFault reports that the routers may send a lost VIP here. rival names a peer whose route they may use instead.
+// Only a step-down can then tell, which is worth trying if this node's route may hide a healthy one.
+// Scripts: takeover-cannot-win, black-hole-in-partition.
+func (b blame) mayBeAtFault(vip netip.Prefix) (rival string, suspected bool) {
 	path, self := b.paths[vip], b.view.Node.Self()
 	if path.leadsTo(self, self) {
-		return true
+		return "", true
 	}
 	for peer := range b.view.Node.Peers {
-		if !b.view.SameScope(peer) {
-			continue
-		}
-		state := peer.Service(b.view.Name)
-		better := peer.Liveness == cluster.Alive && state.IsExported() && state.Rank < b.own.Act.Rank
-		stale, found := b.staleRoute(peer, &state)
-		// If the better route works and can be reached, the routers must be using this one. Script: black-hole-beside-announcer.
-		better = better && (!b.net.hasPathTo(peer) || !b.siteReaches(peer, vip))
-		if better || found && b.mayAttractTraffic(peer, stale) {
-			return false
+		switch competes, likely := b.competingRoute(peer, vip); {
+		case likely:
+			return "", false
+		case competes:
+			rival = cmp.Or(rival, peer.Name)
 		}
 	}
-	return len(path.Nodes) == 0 && !path.responds()
+	return rival, len(path.Nodes) == 0 && !path.responds() && (rival == "" || b.mayHidePeer(vip))
+}
+
+// competingRoute reports that the routers may prefer a peer's dead route to this node's. That is likely
+// unless the path to its site is down, or this node's takeover attributes should have won in their common site.
+func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (competes, likely bool) {
+	if !b.view.SameScope(peer) {
+		return false, false
+	}
+	state, remote := peer.Service(b.view.Name), b.view.Node.IsRemote(peer.Name)
+	if stale, found := b.staleRoute(peer, &state); found && b.mayAttractTraffic(peer, stale) {
+		outranked := !remote && b.view.Reported(b.view.Node.Self()).Takeover > stale.Level // Script: crash-onto-black-hole.
+		return true, stale.SiteAlive && !outranked
+	}
+	if peer.Liveness != cluster.Alive || !state.IsExported() || state.Rank >= b.own.Act.Rank {
+		return false, false
+	}
+	if !b.net.hasPathTo(peer) {
+		return true, !remote
+	}
+	// If the better route works and can be reached, the routers must be using this one. Script: black-hole-beside-announcer.
+	dead := !b.siteReaches(peer, vip)
+	return dead, dead
+}
+
+// mayHidePeer reports that a healthy peer has exported a route, and still reaches no node.
+func (b blame) mayHidePeer(vip netip.Prefix) bool {
+	return slices.ContainsFunc(b.view.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Service(b.view.Name)
+		theirs, _ := state.PathTo(vip)
+		return theirs.Unreachable && MayExport(&state.State) && state.Code != services.CodeSteppedDown
+	})
 }

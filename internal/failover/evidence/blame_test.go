@@ -24,7 +24,7 @@ func TestBlameOfTheActiveNode(t *testing.T) {
 	closed := finds(cluster.Path{Nodes: []string{"a1"}, Service: cluster.ServiceLost, Port: 80, Suspect: true, Unreachable: true})
 	second, silent := inTurn(activeAt(1), accused), inTurn(announces("a3"), dies("a3"), active, accused)
 	partition := inTurn(announces("b1"), dies("b1"), dies("b2"), active, accused)
-	check(t, func(w *world) evidence { return w.ForStepDown(&w.own, false) },
+	check(t, func(w *world) evidence { return w.ForStepDown(&w.own, new(stepdown.Service)) },
 		when("not active", none, says("a2", confirms)),
 		when("no witness", none, settled),
 		when("reached", works, settled, says("a2", reaching("a1"))),
@@ -80,7 +80,7 @@ func TestServiceAfterAStepDown(t *testing.T) {
 	siteFailed := together(says("a2", stuck), says("a3", stuck))
 	allFailed := together(siteFailed, says("b1", stuck), says("b2", stuck))
 	works := together(uplinkUp("b1"), announces("b1", reaching("b1")))
-	check(t, func(w *world) evidence { return w.ForStepDown(&w.own, true) },
+	check(t, func(w *world) evidence { return w.ForStepDown(&w.own, &stepdown.Service{Reason: "unreachable"}) },
 		when("no successor yet", evidence{Untried: true, NoneActive: true}),
 		when("it works at the successor", evidence{Untried: true, Reached: true}, steady("a2"), works),
 		when("it is lost there", evidence{Untried: true, Lost: true}, steady("a2"), outage),

@@ -12,10 +12,13 @@ import (
 
 // Evidence is what the probes of all nodes show.
 type Evidence struct {
+	TrialEvidence
+
 	// About this node, while it is active:
 	Suspected    []netip.Prefix // the VIPs that peers have lost here, and that none reaches
 	Unreachable  string         // says that they have for loss_time
 	AllSuspected bool           // those are all its VIPs
+	Rival        string         // a peer whose dead route may be the cause instead
 	Works        bool           // peers reach every VIP here
 
 	// About the service, once this node has stepped down:
@@ -34,6 +37,7 @@ type Evidence struct {
 type Service struct {
 	Reason   string // why this node has stepped down; empty if it has not
 	MakesWay bool   // it must not be the last resort, so that the clients go to another node
+	Trial    Trial
 
 	since                    time.Time
 	failures                 int  // since the service last worked here
@@ -46,6 +50,7 @@ type Service struct {
 	wayBlockedAt    time.Time // when the clients last failed to get to the other site
 
 	suspected    []netip.Prefix
+	rival        string    // as of the last Update
 	watchedSince time.Time // zero unless its clients are being watched
 	servedAt     time.Time
 	sampled      bool // the watch has had a result
@@ -62,9 +67,12 @@ type Input struct {
 	ClientWatch bool // this node can sample the progress of its clients
 }
 
-// Update reports that a step-down has just ended.
+// Update reports that a step-down has just ended, and that a hold-down follows.
 func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
-	s.suspected = in.Suspected
+	if in.Rival != s.rival { // the peers' reports are older than the end of its route
+		s.watchedSince = time.Time{}
+	}
+	s.suspected, s.rival = in.Suspected, in.Rival
 	if clock.TrackSince(&s.watchedSince, len(in.Suspected) > 0); len(in.Suspected) == 0 {
 		s.servedAt, s.sampled = time.Time{}, false
 	}
@@ -77,20 +85,36 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 		s.failures, s.common = 0, false
 	}
 	if s.Reason == "" {
-		// Scripts: black-hole, clients-outrank-probes.
-		if in.Unreachable != "" && !serving && s.watchedLongEnough(clock, in) {
-			s.Reason, s.since, s.repairs, s.total = in.Unreachable, clock.Now, in.Repairs, in.AllSuspected
-			s.failures++
-			clock.Recheck() // the evidence about the service is collected only from now on
-		}
+		s.beginIfDue(clock, in, serving)
 		return false
 	}
+	if s.Trial.failed(clock, &in.TrialEvidence, s.since) {
+		s.Reason, s.MakesWay, s.failures = "", false, max(0, s.failures-1)
+		return false
+	}
+	// The rival's route may have expired just as the trial began, so its return is new evidence too.
+	changed := in.Repairs != s.repairs || in.RivalAnswers
 	// No timer ends it while the service works elsewhere: each attempt is an outage. Script: failed-move-not-repeated.
-	if ended = recovered || serving || in.Repairs != s.repairs || s.nextRoundDue(clock, in); ended {
+	if ended = recovered || serving || changed || s.nextRoundDue(clock, in); ended {
 		s.Reason = ""
 	}
 	s.trackLastResort(clock, in)
 	return ended
+}
+
+// beginIfDue steps down on a confirmed loss. Scripts: black-hole, clients-outrank-probes.
+func (s *Service) beginIfDue(clock *timing.Clock, in *Input, serving bool) {
+	if in.Answered {
+		s.Trial = Trial{}
+	}
+	if in.Unreachable != "" && !serving && s.watchedLongEnough(clock, in) && s.Trial.allows(&in.Evidence) {
+		s.Reason, s.since, s.repairs, s.total = in.Unreachable, clock.Now, in.Repairs, in.AllSuspected
+		if s.Trial = (Trial{Rival: in.Rival}); in.Rival != "" {
+			s.Reason += ", unless a stale route of " + in.Rival + " drew the traffic"
+		}
+		s.failures++
+		clock.Recheck() // the evidence about the service is collected only from now on
+	}
 }
 
 // watchedLongEnough keeps a busy host, which is slow to list its sockets, from taking a late sample for an absence of clients.

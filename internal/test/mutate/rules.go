@@ -47,6 +47,12 @@ var rules = []rule{
 	{"drain-of-a-backup", "evidence/handover.go", "l.needsRelief(vip)", "!OFF && $"},
 	{"probe-filter", "evidence/vip.go", "p.Service.Answered != 0", "!OFF && $"},
 	{"group-member-fails-everywhere", "colocation.go", "memberDown[s.plan.Placement.Group]", "!OFF && $"},
+	{"black-hole-in-partition", "evidence/blame.go", "b.mayHidePeer(vip)", "!OFF && $"},
+	{"stale-route-in-partition", "stepdown/trial.go", "!t.helped", "!OFF && $"},
+	{"crash-onto-black-hole", "evidence/blame.go", "!outranked", "(OFF || $)"},
+	{"black-hole-during-handover", "evidence/handover.go", "state.Handover != cluster.HandoverNone", "!OFF && $"},
+	{"failure-onto-filtered-successor", "evidence/reachability.go", "r.continuesFailure(path)", "!OFF && $"},
+	{"no-guard-after-failed-retry", "handover/next.go", "t.successors.Routes == t.neededWith.Routes", "OFF || $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
