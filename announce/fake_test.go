@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,6 +119,8 @@ func (r *rig) resetTrace() {
 
 // fake is a Target backed by a map.
 type fake struct {
+	readDelay atomic.Int64 // of the next read; each is a little quicker
+
 	r       *rig
 	name    string
 	changes chan struct{}
@@ -149,6 +152,10 @@ func (f *fake) Same(r Route, s Seen) bool {
 }
 
 func (f *fake) Read(context.Context) (map[netip.Prefix]Seen, error) {
+	if delay := f.readDelay.Load(); delay > 0 {
+		f.readDelay.Add(-int64(time.Microsecond))
+		<-time.After(time.Duration(delay))
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.reads++

@@ -46,7 +46,7 @@ func (r *Reconciler) read(ctx context.Context) {
 		r.active.add(p)
 	}
 	// Target.Same may depend on state outside Seen, so unchanged prefixes are also compared periodically.
-	full := r.lastRead.Sub(r.lastFull) >= r.pace.Resync
+	full := !r.lastRead.Before(beat.Next(r.lastFull, r.pace.Resync))
 	if full {
 		r.lastFull = r.lastRead
 	}

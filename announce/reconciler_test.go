@@ -94,6 +94,23 @@ func TestHiddenDifference(t *testing.T) {
 	}
 }
 
+// Two periodic reads end less than a period apart if the second is quicker.
+func TestEveryPeriodicReadIsCompared(t *testing.T) {
+	for _, rest := range []time.Duration{5 * time.Second, 6 * time.Second} {
+		withRig(t, func(r *rig) {
+			r.bgp.readDelay.Store(int64(time.Millisecond))
+			r.set(Announce, 100, rest)
+			r.resetTrace()
+			r.bgp.mu.Lock()
+			r.bgp.other = true
+			r.bgp.mu.Unlock()
+			if wait(1010 * time.Millisecond); len(r.trace) == 0 {
+				t.Errorf("after %s at rest, a difference was not corrected within a period", rest)
+			}
+		})
+	}
+}
+
 // A failing read does not delay a withdrawal.
 func TestWithdrawWithoutReading(t *testing.T) {
 	withRig(t, func(r *rig) {
