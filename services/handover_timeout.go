@@ -29,6 +29,9 @@ func (p *HandoverTimer) Observe(asked, exported bool, timeout time.Duration, now
 	}
 }
 
+// Stop ends the wait and the backoff, but a further failure still gets a longer backoff.
+func (p *HandoverTimer) Stop() { *p = HandoverTimer{tries: p.tries} }
+
 // GiveUp expires the timer early, when advertising is already known to have failed.
 func (p *HandoverTimer) GiveUp(timeout time.Duration, now time.Time) {
 	if gone := now.Add(-timeout); p.asked.IsZero() || p.asked.After(gone) {

@@ -120,7 +120,7 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 	}
 	exported := refusal == "" && act.Announcing() && s.Summary.All
 	if exported && (s.refused == "" || s.Summary.Taken) {
-		s.Timers.Reset(self)
+		s.Timers.ownRouteExported()
 	}
 	if act.Verdict == services.Announce && refusal != "" {
 		s.refused, s.Refusal.Subject = refusal, cmp.Or(s.Summary.RefusedAt, s.view.Name+"@"+self)
@@ -179,6 +179,7 @@ func (s *Service) TrackRefusal(verdict services.Verdict) {
 	} else if s.Refusal.Reason != "" && (verdict == services.Withdraw || s.Accepted()) {
 		s.Refusal.Reason = ""
 	}
+	s.Timers.refusedBefore = s.Refusal.Reason != ""
 	s.view.TrackSince(&s.Refusal.Since, s.Refusal.Reason != "")
 }
 

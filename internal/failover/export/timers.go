@@ -15,6 +15,8 @@ import (
 type Timers struct {
 	view   *view.Service
 	byNode map[string]services.HandoverTimer // only those that run
+
+	refusedBefore bool // this node's last attempt was refused, and the present one may yet be
 }
 
 // Timeout is how long an elected node may take. A stopping node can wait for only half of stop.timeout,
@@ -61,6 +63,19 @@ func (t *Timers) giveUp(node string) {
 	t.set(node, timer)
 }
 
+// ownRouteExported stops this node's timer. A route can count as exported until its refusal shows,
+// which must not reset the back-off. Script: no-guard-after-failed-retry.
+func (t *Timers) ownRouteExported() {
+	self := t.view.Node.Self()
+	if !t.refusedBefore {
+		t.Reset(self)
+		return
+	}
+	timer := t.byNode[self]
+	timer.Stop()
+	t.set(self, timer)
+}
+
 func (t *Timers) observe(node string, elected, exported bool) {
 	if timer, runs := t.byNode[node]; runs || elected && !exported {
 		timer.Observe(elected, exported, t.Timeout(), t.view.Now)
@@ -84,6 +99,8 @@ func (t *Timers) Update(plan *services.Decision, views map[string]services.View,
 		c := &plan.Candidates[i]
 		state := views[c.Node].Services[t.view.Name]
 		switch {
+		case c.Node == t.view.Node.Self() && plan.Verdict == services.Announce && exported:
+			t.ownRouteExported()
 		case c.Node == t.view.Node.Self():
 			t.observe(c.Node, plan.Verdict == services.Announce, exported)
 		case DeclinesElection(&state), t.view.Node.Rejected(): // a rejected node sees only part of the election
