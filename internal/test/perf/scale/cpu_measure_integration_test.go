@@ -13,7 +13,9 @@ import (
 )
 
 const (
-	idleWindow = 10 * time.Second // a multiple of every periodic job
+	idleWindow = 30 * time.Second // a multiple of every periodic job, with several garbage collections
+	// quietCores is the load of a node below which its start is over.
+	quietCores = 0.2
 	// failureGap keeps failovers from sharing work, and is out of step with the periodic jobs.
 	failureGap = 1700 * time.Millisecond
 	aftermath  = 6 * time.Second // for the timers of the last failover
@@ -27,16 +29,16 @@ func TestCPUByServiceCount(t *testing.T) {
 		t.Run(fmt.Sprintf("%d/current", services), func(t *testing.T) { measureFailures(t, startCluster(t, current, services, "")) })
 		t.Run(fmt.Sprintf("%d/no-probes", services), func(t *testing.T) {
 			c := startCluster(t, current, services, "path_probes: false")
-			c.warmUp()
-			logIdle(t, c.idleCores(t), c.idleCores(t))
+			c.awaitRest(t)
+			logIdle(t, c.usedCores(t, idleWindow), c.usedCores(t, idleWindow))
 		})
 	}
 }
 
 func measureFailures(t *testing.T, c *testCluster) {
 	t.Helper()
-	c.warmUp()
-	before := c.idleCores(t)
+	c.awaitRest(t)
+	before := c.usedCores(t, idleWindow)
 	began, used := time.Now(), c.cpuTime(t)
 	for service := range failable {
 		c.fail(service)
@@ -46,7 +48,7 @@ func measureFailures(t *testing.T, c *testCluster) {
 	c.awaitRoutes(failable)
 	<-rest
 	used, elapsed := c.cpuTime(t)-used, time.Since(began)
-	after := c.idleCores(t)
+	after := c.usedCores(t, idleWindow)
 	logIdle(t, before, after)
 	cost := func(idle float64) float64 { return 1000 * (used.Seconds() - idle*elapsed.Seconds()) / failable }
 	t.Logf("CPU time of one failure: %.0f ms (%.0f and %.0f by either idle window)", cost((before+after)/2), cost(before), cost(after))
@@ -57,6 +59,17 @@ func (c *testCluster) warmUp() {
 	<-time.After(15*time.Second + time.Duration(c.services)*3*time.Millisecond)
 }
 
+// awaitRest also outlasts a start that a late BGP session has prolonged.
+func (c *testCluster) awaitRest(t *testing.T) {
+	t.Helper()
+	c.warmUp()
+	for began := time.Now(); c.usedCores(t, aftermath) > quietCores*nodeCount; {
+		if time.Since(began) > deadline {
+			t.Fatal("the nodes do not come to rest")
+		}
+	}
+}
+
 func logIdle(t *testing.T, first, second float64) {
 	t.Helper()
 	const percentPerNode = 100.0 / nodeCount
@@ -64,11 +77,11 @@ func logIdle(t *testing.T, first, second float64) {
 		(first+second)/2*percentPerNode, first*percentPerNode, second*percentPerNode)
 }
 
-// idleCores returns how many cores the daemons use together.
-func (c *testCluster) idleCores(t *testing.T) float64 {
+// usedCores returns how many cores the daemons use together.
+func (c *testCluster) usedCores(t *testing.T, window time.Duration) float64 {
 	t.Helper()
 	began, used := time.Now(), c.cpuTime(t)
-	<-time.After(idleWindow)
+	<-time.After(window)
 	return (c.cpuTime(t) - used).Seconds() / time.Since(began).Seconds()
 }
 

@@ -20,8 +20,6 @@ const (
 	typicalServices = 20
 	manyServices    = 4000
 	restWindow      = 20 * time.Second
-	// quietCores is the load of a node below which its start is over.
-	quietCores = 0.2
 )
 
 // usage is the average over some processes.

@@ -44,7 +44,7 @@ func measureGrowth(t *testing.T, c *testCluster) {
 
 	c.warmUp()
 	t.Logf("CPU time of all nodes until idle: %.2f s", c.cpuTime(t).Seconds())
-	logIdle(t, c.idleCores(t), c.idleCores(t))
+	logIdle(t, c.usedCores(t, idleWindow), c.usedCores(t, idleWindow))
 	residentKiB := 0
 	for _, daemon := range c.daemons {
 		kib, _ := lab.Uses(daemon.Pid())
