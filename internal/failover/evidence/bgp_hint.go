@@ -35,7 +35,7 @@ type receivedHistory struct {
 	lost   bool            // it was withdrawn and has not been seen since
 }
 
-// rankHistory is the last change in this node's rank while it was elected.
+// rankHistory is the last change in this node's rank while it announced.
 type rankHistory struct {
 	current, previous int
 	changedAt         time.Time
@@ -43,7 +43,7 @@ type rankHistory struct {
 
 func (h hints) trackOwnRank() {
 	switch r, act := &h.ownRank, h.own.Act; {
-	case act.Verdict != services.Announce:
+	case !act.Announcing():
 		*r = rankHistory{current: math.MaxInt}
 	case act.Rank != r.current:
 		*r = rankHistory{act.Rank, r.current, h.view.Now}
