@@ -194,7 +194,7 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	if coldStart {
 		at = slices.IndexFunc(vips, l.silentSinceColdStart)
 	}
-	if at < 0 || !l.routesSettled() {
+	if at < 0 || !l.routesSettled() || l.justSteppedDown() {
 		return loss
 	}
 	loss = handover.Loss{VIP: vips[at], ColdStart: coldStart, Position: l.position(vips[at])}
@@ -212,6 +212,12 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	}
 	loss.Position++
 	return loss
+}
+
+// justSteppedDown reports that the loss may still be the one that this node's own route caused.
+func (l losses) justSteppedDown() bool {
+	steppedDown := l.decision.Candidate(l.view.Node.Self()).Reason.Code == services.CodeSteppedDown
+	return steppedDown && l.view.Within(l.announcedUntil, l.propagationTime())
 }
 
 // aboutToBeConfirmed gives an OSPF backup route a head start, because routers may calculate routes only once a second.

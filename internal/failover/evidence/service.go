@@ -35,6 +35,8 @@ type sources struct {
 	peers     map[string]*peerRoute
 	coldStart coldStart
 	ownRank   rankHistory
+
+	announcedUntil time.Time // the last evaluation that found this node announcing
 }
 
 // peerRoute is what this node has observed of one peer's route.
@@ -199,6 +201,9 @@ type Summary struct {
 func (s *Service) Update(own *Own) Summary {
 	if (hints{&s.sources, own}).update() {
 		s.RoutesChanged()
+	}
+	if own.Act.Announcing() {
+		s.announcedUntil = s.view.Now
 	}
 	r := reachability{&s.sources, own}
 	r.learnFromPeers()
