@@ -44,6 +44,7 @@ type Service struct {
 	repairs                  int  // as counted then
 	total                    bool // it served no VIP when it stepped down
 	common                   bool // every node has failed since
+	relieved                 bool // the service has worked at a peer since
 	worksSince, reachedSince time.Time
 
 	noneActiveSince time.Time // while it makes way
@@ -112,7 +113,7 @@ func (s *Service) beginIfDue(clock *timing.Clock, in *Input, serving bool) {
 		if s.Trial = (Trial{Rival: in.Rival}); in.Rival != "" {
 			s.Reason += ", unless a stale route of " + in.Rival + " drew the traffic"
 		}
-		s.failures++
+		s.failures, s.relieved = s.failures+1, false
 		clock.Recheck() // the evidence about the service is collected only from now on
 	}
 }
@@ -140,8 +141,12 @@ func (s *Service) trackLastResort(clock *timing.Clock, in *Input) {
 func (s *Service) nextRoundDue(clock *timing.Clock, in *Input) bool {
 	lastResort := in.LastResort && clock.Elapsed(s.since, timing.LossConfirm) // the next election has kept it
 	s.common = s.common || (in.ActiveFailed || lastResort) && !in.Untried
+	s.relieved = s.relieved || in.Reached && clock.Elapsed(s.since, in.LossTime)
 	if !in.ActiveFailed || in.Untried {
 		return false
+	}
+	if s.relieved && s.failures == 1 { // this is another outage, in which it has not been tried. Script: second-black-hole.
+		return in.Lost
 	}
 	const maxDoublings = 10
 	backoff := min(timing.StepDownBackoff<<min(max(s.failures-1, 0), maxDoublings), timing.MaxStepDownBackoff)
