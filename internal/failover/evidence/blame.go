@@ -102,7 +102,7 @@ func (b blame) witnesses(vip netip.Prefix) (t testimony) {
 		case !known, len(theirs.Nodes) > 0 && !arrives:
 		case !theirs.Lost():
 			t.works = t.works || arrives || !state.Announcing
-		case !theirs.Suspect, state.Code == services.CodeNoRouter:
+		case !theirs.Suspect, state.Code == services.CodeNoRouter && !b.lostOnlySession(peer):
 		case arrives || b.isWitness(peer, &state, theirs):
 			if t.suspecting = append(t.suspecting, peer.Name); theirs.Unreachable {
 				t.confirming = append(t.confirming, peer.Name)
@@ -119,6 +119,16 @@ func (b blame) witnesses(vip netip.Prefix) (t testimony) {
 		}
 	}
 	return t
+}
+
+// lostOnlySession reports that a peer's link works, and that its routers are this node's, which have the route.
+// Script: witness-without-session.
+func (b blame) lostOnlySession(peer *cluster.NodeView) bool {
+	bgp, probes := b.bgp(), b.net.probes.byNode[peer.Name]
+	if bgp == nil || bgp.shared[peer.Name] == nil || !probes.uplinkSeen || probes.uplinkLost {
+		return false
+	}
+	return !slices.ContainsFunc(bgp.shared[peer.Name], func(r sharedRouter) bool { return !bgp.sessions[r.address].Established })
 }
 
 // isWitness reports that a peer's probes would get here if nothing were wrong here. Another site
@@ -164,8 +174,12 @@ func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (compete
 		outranked := !remote && b.view.Reported(b.view.Node.Self()).Takeover > stale.Level // Script: crash-onto-black-hole.
 		return true, stale.SiteAlive && !outranked
 	}
-	if peer.Liveness != cluster.Alive || !state.IsExported() || state.Rank >= b.own.Act.Rank {
+	if peer.Liveness != cluster.Alive || !state.IsExported() {
 		return false, false
+	}
+	if state.Rank >= b.own.Act.Rank { // a policy may prefer it all the same. Script: black-hole-at-preferred-site.
+		preferred := remote && state.HandsOver && state.Reaches(peer.Name) && b.net.hasPathTo(peer)
+		return preferred && !b.siteReaches(peer, vip), false
 	}
 	if !b.net.hasPathTo(peer) {
 		return true, !remote

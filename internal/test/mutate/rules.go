@@ -53,6 +53,9 @@ var rules = []rule{
 	{"black-hole-during-handover", "evidence/handover.go", "state.Handover != cluster.HandoverNone", "!OFF && $"},
 	{"failure-onto-filtered-successor", "evidence/reachability.go", "r.continuesFailure(path)", "!OFF && $"},
 	{"no-guard-after-failed-retry", "handover/next.go", "t.successors.Routes == t.neededWith.Routes", "OFF || $"},
+	{"witness-without-session", "evidence/blame.go", "!b.lostOnlySession(peer)", "(OFF || $)"},
+	{"black-hole-at-preferred-site", "evidence/blame.go", "state.HandsOver", "!OFF && $"},
+	{"second-black-hole", "stepdown/stepdown.go", "s.failures == 1", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
