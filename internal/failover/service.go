@@ -173,6 +173,10 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 			HoldUnverified: node.HoldsUnverified(), FreeGuards: pathprobe.MaxUrgent - guardedVIPs,
 		},
 	}
+	// Only once: if nothing else helps, it may announce a backup route again, as a last resort.
+	if s.act.Verdict == services.Hold && in.Election.NeedsEvidence() && s.failure.stepDown.JustBegan() {
+		in.Election = handover.Failed
+	}
 	if guardedVIPs == 0 { // a service with more VIPs than that must not wait for ever
 		in.Settings.FreeGuards = len(s.view.VIPs())
 	}

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"rhid/cluster"
 	"rhid/internal/failover/stepdown"
@@ -28,12 +29,14 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 				continue
 			}
 			e.Suspected, e.Rival = append(e.Suspected, vip), cmp.Or(e.Rival, rival)
-			settle := max(s.view.Node.Config().Cluster.LossTime, s.propagationTime())
+			settle := s.settleTime()
 			if len(found.confirming) > 0 && s.view.Elapsed(own.ActiveSince, settle) && s.view.Elapsed(own.ExportedSince, settle) {
 				e.Unreachable = fmt.Sprintf("%s was unreachable here from %s", found.subject, strings.Join(found.confirming, ", "))
 			}
 		}
 		e.AllSuspected = len(e.Suspected) == len(s.view.VIPs())
+	} else if own.Act.Verdict == services.Hold {
+		b.judgeHeldRoute(&e)
 	}
 	if current.Trial.Rival != "" {
 		e.Answered = s.anyPath(func(p *vipPath) bool { return len(p.Nodes) > 0 })
@@ -43,6 +46,11 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 		s.addSuccessors(&e, b, own)
 	}
 	return e
+}
+
+// settleTime is how long a route must have been in use before a loss is blamed on its node.
+func (s *sources) settleTime() time.Duration {
+	return max(s.view.Node.Config().Cluster.LossTime, s.propagationTime())
 }
 
 // addSuccessors adds how the service has fared since this node stepped down.
@@ -79,7 +87,7 @@ func (b blame) servesAsLastResort(peer *cluster.NodeView) bool {
 	return state.Fitness == services.Stuck && b.net.hasPathTo(peer) && (state.FailedPartly || slices.ContainsFunc(b.view.VIPs(), reached))
 }
 
-// blame finds out whether a loss is the fault of this node, which is active.
+// blame finds out whether a loss is the fault of this node.
 type blame struct{ reachability }
 
 // testimony is what the peers report about one VIP at this node.
@@ -194,6 +202,6 @@ func (b blame) mayHidePeer(vip netip.Prefix) bool {
 	return slices.ContainsFunc(b.view.Announcers(), func(peer *cluster.NodeView) bool {
 		state := peer.Service(b.view.Name)
 		theirs, _ := state.PathTo(vip)
-		return theirs.Unreachable && MayExport(&state.State) && state.Code != services.CodeSteppedDown
+		return theirs.Unreachable && mayServe(&state)
 	})
 }

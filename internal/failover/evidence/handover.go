@@ -214,10 +214,11 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	return loss
 }
 
-// justSteppedDown reports that the loss may still be the one that this node's own route caused.
+// justSteppedDown reports that the loss may still be the one that this node's own route caused,
+// or one that the next node has yet to step down for.
 func (l losses) justSteppedDown() bool {
 	steppedDown := l.decision.Candidate(l.view.Node.Self()).Reason.Code == services.CodeSteppedDown
-	return steppedDown && l.view.Within(l.announcedUntil, l.propagationTime())
+	return steppedDown && l.view.Within(l.announcedUntil, l.propagationTime()+l.settleTime())
 }
 
 // aboutToBeConfirmed gives an OSPF backup route a head start, because routers may calculate routes only once a second.

@@ -60,6 +60,7 @@ func (r reachability) update() (unreachable bool) {
 		confirmed = r.continuesFailure(path) || confirmed
 		suspect := credible && !r.own.Serving && !r.servedElsewhere(vip)
 		path.credible = credible
+		r.view.TrackSince(&path.drawnSince, path.leadsTo(r.view.Node.Self(), r.view.Node.Self()))
 		r.view.TrackSince(&path.suspectSince, suspect)
 		r.view.TrackSince(&path.reachedByOthersSince, suspect && r.someNodeReaches(vip))
 		wait := timing.LossConfirm

@@ -14,7 +14,7 @@ import (
 type Evidence struct {
 	TrialEvidence
 
-	// About this node, while it is active:
+	// About this node, while it announces:
 	Suspected    []netip.Prefix // the VIPs that peers have lost here, and that none reaches
 	Unreachable  string         // says that they have for loss_time
 	AllSuspected bool           // those are all its VIPs
@@ -40,6 +40,7 @@ type Service struct {
 	Trial    Trial
 
 	since                    time.Time
+	justBegan                bool
 	failures                 int  // since the service last worked here
 	repairs                  int  // as counted then
 	total                    bool // it served no VIP when it stepped down
@@ -73,7 +74,7 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 	if in.Rival != s.rival { // the peers' reports are older than the end of its route
 		s.watchedSince = time.Time{}
 	}
-	s.suspected, s.rival = in.Suspected, in.Rival
+	s.suspected, s.rival, s.justBegan = in.Suspected, in.Rival, false
 	if clock.TrackSince(&s.watchedSince, len(in.Suspected) > 0); len(in.Suspected) == 0 {
 		s.servedAt, s.sampled = time.Time{}, false
 	}
@@ -113,7 +114,7 @@ func (s *Service) beginIfDue(clock *timing.Clock, in *Input, serving bool) {
 		if s.Trial = (Trial{Rival: in.Rival}); in.Rival != "" {
 			s.Reason += ", unless a stale route of " + in.Rival + " drew the traffic"
 		}
-		s.failures, s.relieved = s.failures+1, false
+		s.failures, s.relieved, s.justBegan = s.failures+1, false, true
 		clock.Recheck() // the evidence about the service is collected only from now on
 	}
 }
@@ -152,6 +153,9 @@ func (s *Service) nextRoundDue(clock *timing.Clock, in *Input) bool {
 	backoff := min(timing.StepDownBackoff<<min(max(s.failures-1, 0), maxDoublings), timing.MaxStepDownBackoff)
 	return in.Lost && clock.Elapsed(s.since, backoff)
 }
+
+// JustBegan reports that the last Update made this node step down.
+func (s *Service) JustBegan() bool { return s.justBegan }
 
 // FailedPartly reports that this node has stepped down although some of its VIPs worked.
 func (s *Service) FailedPartly() bool { return s.Reason != "" && !s.total }

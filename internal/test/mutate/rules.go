@@ -56,6 +56,7 @@ var rules = []rule{
 	{"witness-without-session", "evidence/blame.go", "!b.lostOnlySession(peer)", "(OFF || $)"},
 	{"black-hole-at-preferred-site", "evidence/blame.go", "state.HandsOver", "!OFF && $"},
 	{"second-black-hole", "stepdown/stepdown.go", "s.failures == 1", "!OFF && $"},
+	{"black-hole-at-backup", "service.go", "s.failure.stepDown.JustBegan()", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.

@@ -1,0 +1,48 @@
+package evidence
+
+import (
+	"fmt"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/stepdown"
+	"rhid/services"
+)
+
+// judgeHeldRoute is for a backup or a handover. The worst rank should draw no traffic from a working node,
+// so this node is blamed only while its own probes show that it does. Script: black-hole-at-backup.
+func (b blame) judgeHeldRoute(e *stepdown.Evidence) {
+	healthy := func(peer *cluster.NodeView) bool {
+		return b.net.hasPathTo(peer) && mayServe(new(peer.Service(b.view.Name)))
+	}
+	if !slices.ContainsFunc(b.view.Announcers(), healthy) {
+		return
+	}
+	confirmed, reason := true, ""
+	for _, vip := range b.view.VIPs() {
+		found, drawnSince := b.witnesses(vip), b.paths[vip].drawnSince
+		if drawnSince.IsZero() || found.works || !slices.ContainsFunc(found.suspecting, b.usesSameRoute) {
+			return
+		}
+		at := slices.IndexFunc(found.confirming, b.usesSameRoute)
+		if confirmed = confirmed && at >= 0 && b.view.Elapsed(drawnSince, b.settleTime()); confirmed {
+			reason = fmt.Sprintf("%s was unreachable here from %s", found.subject, found.confirming[at])
+		}
+	}
+	if e.Suspected, e.AllSuspected = b.view.VIPs(), true; confirmed {
+		e.Unreachable = reason
+	}
+}
+
+// usesSameRoute reports that a peer's probes go where this node's do.
+func (b blame) usesSameRoute(node string) bool {
+	if bgp := b.bgp(); bgp != nil {
+		return bgp.shared[node] != nil
+	}
+	local := func(peer *cluster.NodeView) bool { return !b.view.Node.IsRemote(peer.Name) }
+	return !b.view.Node.IsRemote(node) && !slices.ContainsFunc(b.view.Announcers(), local)
+}
+
+func mayServe(state *cluster.ServiceState) bool {
+	return state.Fitness >= services.Stuck && state.Code != services.CodeSteppedDown
+}
