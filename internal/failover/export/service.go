@@ -122,7 +122,7 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 	if exported && (s.refused == "" || s.Summary.Taken) {
 		s.Timers.ownRouteExported()
 	}
-	if act.Verdict == services.Announce && refusal != "" {
+	if s.Timers.refusedNow = act.Verdict == services.Announce && refusal != ""; s.Timers.refusedNow {
 		s.refused, s.Refusal.Subject = refusal, cmp.Or(s.Summary.RefusedAt, s.view.Name+"@"+self)
 		s.Timers.giveUp(self)
 		s.retryMoves = s.attemptMovesClients()

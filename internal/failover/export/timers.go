@@ -16,6 +16,7 @@ type Timers struct {
 	view   *view.Service
 	byNode map[string]services.HandoverTimer // only those that run
 
+	refusedNow    bool // this node's route is sent, but not used
 	refusedBefore bool // this node's last attempt was refused, and the present one may yet be
 }
 
@@ -95,6 +96,7 @@ func (t *Timers) set(node string, timer services.HandoverTimer) {
 // Update starts the timer of each node that was elected, and stops the others.
 // views are the inputs of that election, and exported is about this node.
 func (t *Timers) Update(plan *services.Decision, views map[string]services.View, exported bool) {
+	exported = exported && !t.refusedNow
 	for i := range plan.Candidates {
 		c := &plan.Candidates[i]
 		state := views[c.Node].Services[t.view.Name]
