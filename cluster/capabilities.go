@@ -35,7 +35,7 @@ const CapabilityServiceProbes = "service-probes"
 // CapabilityDNSLatency means that the node answers requests for its measurements of resolver latency.
 const CapabilityDNSLatency = "dns-latency"
 
-// CapabilityJournalPush means that the node asks its peers to fetch its journal whenever that has grown.
+// CapabilityJournalPush means that the node sends its new journal records to its peers, or asks them to fetch them.
 const CapabilityJournalPush = "journal-push"
 
 const maxCapabilities = 256

@@ -14,14 +14,14 @@ import (
 // Limits of requests between nodes.
 const (
 	askTimeout   = 3 * time.Second // for a request and its answer
-	maxArgument  = 4 << 10         // bytes in a request's argument
+	MaxArgument  = 4 << 10         // bytes in the argument of Ask
 	maxAnswering = 4               // concurrent inbound requests
 )
 
 // ErrUnanswered is wrapped by Ask when the node does not respond.
 var ErrUnanswered = errors.New("does not answer")
 
-var errRequestSize = fmt.Errorf("a question has at most %d bytes of subject and %d of argument", maxName, maxArgument)
+var errRequestSize = fmt.Errorf("a question has at most %d bytes of subject and %d of argument", maxName, MaxArgument)
 
 type pendingRequest struct {
 	node   string
@@ -38,7 +38,7 @@ func (q pendingRequest) deliver(m *message) {
 // Ask sends a request to another node, waits up to 3 s, and returns the JSON from its Settings.Answer. An
 // error that wraps ErrUnanswered describes the node's status.
 func (c *Cluster) Ask(ctx context.Context, node, subject, argument string) ([]byte, error) {
-	if len(subject) > maxName || len(argument) > maxArgument {
+	if len(subject) > maxName || len(argument) > MaxArgument {
 		return nil, errRequestSize
 	}
 	began := time.Now()

@@ -49,7 +49,7 @@ func TestAsk(t *testing.T) {
 			{"all that a body may have", fmt.Sprint(wire.MaxUnpacked), wire.MaxUnpacked, ""},
 			{"more than that", fmt.Sprint(wire.MaxUnpacked + 1), 0, "n2 answers: an answer of 4194305 bytes: a body that is neither"},
 			{"unknown", "checks", 0, "n2 answers: n0 asks about size, which is unknown"},
-			{"too long to ask", strings.Repeat("1", maxArgument+1), 0, "a question has at most 255 bytes of subject and 4096 of argument"},
+			{"too long to ask", strings.Repeat("1", MaxArgument+1), 0, "a question has at most 255 bytes of subject and 4096 of argument"},
 		} {
 			began := time.Now()
 			text, err := list[0].Ask(w.t.Context(), "n2", "size", tt.argument)

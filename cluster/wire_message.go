@@ -147,7 +147,7 @@ func (m *message) fields(w *wire.Codec) {
 	case messageAsk:
 		w.Uvarint(&m.nonce)
 		wire.String(w, &m.subject, maxName)
-		wire.String(w, &m.argument, maxArgument)
+		wire.String(w, &m.argument, MaxArgument)
 	case messageAnswer:
 		w.Uvarint(&m.nonce)
 		wire.String(w, &m.text, maxErrorText)

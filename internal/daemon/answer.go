@@ -66,7 +66,7 @@ func (d *Daemon) answer(ctx context.Context, from, subject, argument string) ([]
 		st := report.Status(s)
 		return json.Marshal(report.Locally(s, &st, d.journal.after(ctx, 0)))
 	case askCopy:
-		return []byte("null"), d.copyJournal(ctx, from)
+		return []byte("null"), d.receivePush(ctx, from, argument)
 	default:
 		return nil, fmt.Errorf("version %s of rhid does not support %q", d.opts.Version, subject)
 	}

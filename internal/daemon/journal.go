@@ -18,7 +18,7 @@ import (
 
 const (
 	askJournal  = "journal" // request subject: the peer's journal records
-	askCopy     = "copy"    // request subject: makes the peer fetch this node's records now
+	askCopy     = "copy"    // request subject: gives the peer this node's new records, or makes it fetch them
 	journalPage = 1000      // records in an answer
 )
 
@@ -35,7 +35,7 @@ func (d *Daemon) copyJournals(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-periodic:
-			periodic, pushed = beat.After(copyEvery), d.pushNewRecords(ctx, pushed)
+			periodic = beat.After(copyEvery)
 		case <-d.copy:
 			changed = true
 			select {
@@ -47,31 +47,18 @@ func (d *Daemon) copyJournals(ctx context.Context) error {
 		if d.overrideSeen.Swap(false) { // a command need not change the state of the node that took it
 			schedule = copySchedule{}
 		}
+		view := d.cluster.SparseView()
+		if !changed || pushesOnChange(&view) {
+			pushed = d.pushNewRecords(ctx, pushed)
+		}
 		var due []string
-		due, pause = schedule.next(d.cluster.SparseView(), time.Now(), changed)
+		due, pause = schedule.next(view, time.Now(), changed)
 		d.withPeers(due, func(node string) error { return d.copyJournal(ctx, node) })
 	}
 }
 
-// pushNewRecords returns the ID up to which every live peer has fetched this node's records.
-func (d *Daemon) pushNewRecords(ctx context.Context, pushed uint64) uint64 {
-	last := d.journal.kept.LastID()
-	if last != pushed && !d.pushJournal(ctx) {
-		return pushed
-	}
-	return last
-}
-
 func (d *Daemon) copyAll(ctx context.Context) {
 	d.withPeers(d.livePeers(), func(node string) error { return d.copyJournal(ctx, node) })
-}
-
-// pushJournal makes the other nodes fetch this node's new records now, and reports whether all have.
-func (d *Daemon) pushJournal(ctx context.Context) bool {
-	return d.withPeers(d.livePeers(), func(node string) error {
-		_, err := d.cluster.Ask(ctx, node, askCopy, "")
-		return err
-	})
 }
 
 func (d *Daemon) livePeers() []string {
@@ -111,8 +98,13 @@ func (d *Daemon) requestJournalFetch() {
 	}
 }
 
-// copyJournal waits for a copy that is under way, because two would fetch the same records.
 func (d *Daemon) copyJournal(ctx context.Context, node string) error {
+	return d.updateCopy(ctx, node, journalPush{})
+}
+
+// updateCopy stores the pushed records of a node, or fetches them if they would leave a gap.
+// It waits for a copy that is under way, because two would fetch the same records.
+func (d *Daemon) updateCopy(ctx context.Context, node string, push journalPush) error {
 	stored, _ := d.copying.LoadOrStore(node, make(chan struct{}, 1))
 	turn, _ := stored.(chan struct{})
 	select {
@@ -125,6 +117,10 @@ func (d *Daemon) copyJournal(ctx context.Context, node string) error {
 		after, err := d.journal.kept.ResumeID(ctx, node)
 		if err != nil {
 			return err
+		}
+		if push.continues(after) {
+			d.journal.kept.Copy(node, push.Records)
+			return nil
 		}
 		b, err := d.cluster.Ask(ctx, node, askJournal, strconv.FormatUint(after, 10))
 		if err != nil {

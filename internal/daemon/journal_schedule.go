@@ -15,6 +15,9 @@ const (
 	smallCluster = 4
 )
 
+// pushesOnChange reports that the cluster is small enough for a node to answer the pushes of all peers at once.
+func pushesOnChange(view *cluster.View) bool { return len(view.Nodes)-1 <= smallCluster }
+
 // copySchedule chooses the peers whose journals are fetched.
 type copySchedule struct {
 	fetched map[string]lastFetch
@@ -36,10 +39,11 @@ func (s *copySchedule) next(view cluster.View, now time.Time, changed bool) (due
 		}
 		last := s.fetched[n.Name]
 		every := copyEvery*peers/smallCluster - copySoon
+		news := changed && peers == smallCluster || last.state != n.State
 		if n.State.Has(cluster.CapabilityJournalPush) {
-			every = max(every, copyRarely)
+			every, news = max(every, copyRarely), news && !pushesOnChange(&view)
 		}
-		if changed && peers == smallCluster || last.state != n.State || now.Sub(last.at) >= every {
+		if news || now.Sub(last.at) >= every {
 			due, last = append(due, n.Name), lastFetch{now, n.State}
 		}
 		fetched[n.Name] = last

@@ -39,7 +39,7 @@ func TestJournalFetchesSlowDownInALargeCluster(t *testing.T) {
 	}
 }
 
-func TestJournalsAtRestAreFetchedRarelyFromPeersThatPush(t *testing.T) {
+func TestJournalsAreFetchedRarelyFromPeersThatPush(t *testing.T) {
 	view := cluster.View{Self: "self"}
 	for name, capabilities := range map[string][]string{"older": nil, "current": cluster.Capabilities()} {
 		state := &cluster.State{Capabilities: capabilities}
@@ -48,7 +48,7 @@ func TestJournalsAtRestAreFetchedRarelyFromPeersThatPush(t *testing.T) {
 	var schedule copySchedule
 	fetches, start := map[string]int{}, time.Now()
 	for at := time.Duration(0); at < time.Minute; at += copyEvery {
-		due, _ := schedule.next(view, start.Add(at), false)
+		due, _ := schedule.next(view, start.Add(at), at%(2*copyEvery) == 0)
 		for _, name := range due {
 			fetches[name]++
 		}

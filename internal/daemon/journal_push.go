@@ -1,0 +1,59 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"rhid/cluster"
+	"rhid/internal/audit/journal"
+)
+
+// maxPushedRecords is more than fit into a request, and spares encoding a long backlog.
+const maxPushedRecords = 64
+
+// journalPush is the argument of askCopy. A node that gets none, or is too old to read it, fetches the records.
+type journalPush struct {
+	After   uint64           `json:"after"`
+	Records []journal.Record `json:"records"` // all that follow that ID
+}
+
+// encode returns "" if the records do not fit.
+func (p journalPush) encode() string {
+	text, err := json.Marshal(p)
+	if err != nil || len(text) > cluster.MaxArgument || len(p.Records) >= maxPushedRecords {
+		return ""
+	}
+	return string(text)
+}
+
+// continues reports that the push has all records after an ID.
+func (p journalPush) continues(id uint64) bool { return len(p.Records) > 0 && p.After <= id }
+
+// pushNewRecords returns the ID up to which every live peer has this node's records.
+func (d *Daemon) pushNewRecords(ctx context.Context, pushed uint64) uint64 {
+	last := d.journal.kept.LastID()
+	if last != pushed && !d.pushJournal(ctx, journalPush{pushed, d.journal.kept.After(pushed, maxPushedRecords)}) {
+		return pushed
+	}
+	return last
+}
+
+// pushJournal brings the other nodes' copies up to date, and reports whether all are.
+func (d *Daemon) pushJournal(ctx context.Context, push journalPush) bool {
+	argument := push.encode()
+	return d.withPeers(d.livePeers(), func(node string) error {
+		_, err := d.cluster.Ask(ctx, node, askCopy, argument)
+		return err
+	})
+}
+
+func (d *Daemon) receivePush(ctx context.Context, from, argument string) error {
+	var push journalPush
+	if argument != "" {
+		if err := json.Unmarshal([]byte(argument), &push); err != nil {
+			return fmt.Errorf("reading the request: %w", err)
+		}
+	}
+	return d.updateCopy(ctx, from, push)
+}
