@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -21,6 +22,7 @@ type addresses struct {
 	w       *World
 	changes chan struct{}
 	own     map[netip.Prefix]*local // as of the last Read, Put and Remove
+	spare   map[netip.Prefix]*local // of the Read before, reused because every VIP is listed each second
 	// borrowed holds the VIPs that Put found already on lo as foreign addresses. rhid uses them but never removes them.
 	borrowed map[netip.Prefix]bool
 	clients  localClients
@@ -47,11 +49,11 @@ func (t *addresses) Read(ctx context.Context) (map[netip.Prefix]announce.Seen, e
 	if err != nil {
 		return nil, err
 	}
-	own, err := t.list(ctx, c)
+	own, err := t.list(ctx, c, t.spare)
 	if err != nil {
 		return nil, err
 	}
-	t.own, t.clients = own, localClients{}
+	t.own, t.spare, t.clients = own, t.own, localClients{}
 	seen := make(map[netip.Prefix]announce.Seen, len(own))
 	for p, l := range own {
 		seen[p] = l.observedState(lo.up, t.borrowed[p])
@@ -60,7 +62,8 @@ func (t *addresses) Read(ctx context.Context) (map[netip.Prefix]announce.Seen, e
 	return seen, nil
 }
 
-func (t *addresses) list(ctx context.Context, c *conf) (map[netip.Prefix]*local, error) {
+// list overwrites spare, which may be nil.
+func (t *addresses) list(ctx context.Context, c *conf, spare map[netip.Prefix]*local) (map[netip.Prefix]*local, error) {
 	as, err := t.w.stack.addrs(unix.AF_INET, unix.AF_INET6)
 	if err != nil {
 		return nil, err
@@ -72,10 +75,20 @@ func (t *addresses) list(ctx context.Context, c *conf) (map[netip.Prefix]*local,
 	if err != nil {
 		return nil, err
 	}
-	own, now := make(map[netip.Prefix]*local, len(t.own)), time.Now()
+	own, now := spare, time.Now()
+	if own == nil {
+		own = map[netip.Prefix]*local{}
+	}
+	unused := slices.AppendSeq(make([]*local, 0, len(own)), maps.Values(own))
+	clear(own)
 	at := func(p netip.Prefix) *local {
-		if own[p] == nil {
+		switch {
+		case own[p] != nil:
+		case len(unused) == 0:
 			own[p] = &local{}
+		default:
+			own[p], unused = unused[0], unused[1:]
+			*own[p] = local{}
 		}
 		return own[p]
 	}

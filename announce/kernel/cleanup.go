@@ -40,7 +40,7 @@ func cleanup(ctx context.Context, k stack, s Settings, keep ...netip.Prefix) ([]
 	if err != nil {
 		return nil, err
 	}
-	locals, err := w.address.list(ctx, c)
+	locals, err := w.address.list(ctx, c, nil)
 	if err != nil {
 		return nil, err
 	}
