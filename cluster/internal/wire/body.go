@@ -15,8 +15,8 @@ const (
 	BodyDeflate = 1 // JSON in a DEFLATE stream (RFC 1951)
 )
 
-// deflateFrom is the size in bytes from which a body is worth deflating.
-const deflateFrom = 400
+// deflateFrom is the size in bytes from which a body is worth deflating. A smaller one fits into a packet anyway.
+const deflateFrom = 900
 
 // ErrBody reports an unknown encoding or an oversized body.
 var ErrBody = errors.New("a body that is neither plain nor deflated, or too large")
