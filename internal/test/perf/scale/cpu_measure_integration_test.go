@@ -23,10 +23,16 @@ const (
 
 // TestCPUByServiceCount measures the idle load, and the CPU time that one failing service costs all nodes together.
 func TestCPUByServiceCount(t *testing.T) {
+	t.Setenv("RHID_LABS", "2") // for the two versions
 	release, current := lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)
 	for _, services := range []int{100, 1000, 4000} {
-		t.Run(fmt.Sprintf("%d/release", services), func(t *testing.T) { measureFailures(t, startCluster(t, release, services, "")) })
-		t.Run(fmt.Sprintf("%d/current", services), func(t *testing.T) { measureFailures(t, startCluster(t, current, services, "")) })
+		t.Run(fmt.Sprintf("%d/failures", services), func(t *testing.T) {
+			old := startCluster(t, release, services, "")
+			old.awaitRest(t)
+			now := startCluster(t, current, services, "")
+			now.awaitRest(t)
+			measureFailures(t, [2]*testCluster{old, now})
+		})
 		t.Run(fmt.Sprintf("%d/no-probes", services), func(t *testing.T) {
 			c := startCluster(t, current, services, "path_probes: false")
 			c.awaitRest(t)
@@ -35,23 +41,35 @@ func TestCPUByServiceCount(t *testing.T) {
 	}
 }
 
-func measureFailures(t *testing.T, c *testCluster) {
+// measureFailures runs the release and this version side by side, because the machine's speed varies.
+func measureFailures(t *testing.T, clusters [2]*testCluster) {
 	t.Helper()
-	c.awaitRest(t)
-	before := c.usedCores(t, idleWindow)
-	began, used := time.Now(), c.cpuTime(t)
-	for service := range failable {
-		c.fail(service)
-		<-time.After(time.Until(began.Add(time.Duration(service+1) * failureGap)))
+	coresDuring := func(work func()) (cores [2]float64) {
+		began, used := time.Now(), [2]time.Duration{clusters[0].cpuTime(t), clusters[1].cpuTime(t)}
+		work()
+		for i, c := range clusters {
+			cores[i] = (c.cpuTime(t) - used[i]).Seconds() / time.Since(began).Seconds()
+		}
+		return cores
 	}
-	rest := time.After(aftermath)
-	c.awaitRoutes(failable)
-	<-rest
-	used, elapsed := c.cpuTime(t)-used, time.Since(began)
-	after := c.usedCores(t, idleWindow)
-	logIdle(t, before, after)
-	cost := func(idle float64) float64 { return 1000 * (used.Seconds() - idle*elapsed.Seconds()) / failable }
-	t.Logf("CPU time of one failure: %.0f ms (%.0f and %.0f by either idle window)", cost((before+after)/2), cost(before), cost(after))
+	idle := func() { <-time.After(idleWindow) }
+	before, began := coresDuring(idle), time.Now()
+	busy := coresDuring(func() {
+		for turn := range 2 * failable {
+			clusters[turn%2].fail(turn / 2)
+			<-time.After(time.Until(began.Add(time.Duration(turn+1) * failureGap / 2)))
+		}
+		<-time.After(aftermath)
+	})
+	elapsed := time.Since(began)
+	after := coresDuring(idle)
+	for i, version := range []string{"release", "current"} {
+		clusters[i].awaitRoutes(failable)
+		cost := func(idle float64) float64 { return 1000 * (busy[i] - idle) * elapsed.Seconds() / failable }
+		t.Logf("%s: CPU time of one failure: %.0f ms (%.0f and %.0f by either idle window)",
+			version, cost((before[i]+after[i])/2), cost(before[i]), cost(after[i]))
+		logIdle(t, before[i], after[i])
+	}
 }
 
 // warmUp outlasts the start-up timers, and the copying of the journals' first records.
