@@ -75,23 +75,8 @@ func (t *addresses) list(ctx context.Context, c *conf, spare map[netip.Prefix]*l
 	if err != nil {
 		return nil, err
 	}
-	own, now := spare, time.Now()
-	if own == nil {
-		own = map[netip.Prefix]*local{}
-	}
-	unused := slices.AppendSeq(make([]*local, 0, len(own)), maps.Values(own))
-	clear(own)
-	at := func(p netip.Prefix) *local {
-		switch {
-		case own[p] != nil:
-		case len(unused) == 0:
-			own[p] = &local{}
-		default:
-			own[p], unused = unused[0], unused[1:]
-			*own[p] = local{}
-		}
-		return own[p]
-	}
+	own, at := recycle(spare)
+	now := time.Now()
 	marks := slices.ContainsFunc(as, func(a addr) bool { return a.proto != 0 })
 	for _, a := range as {
 		host := netip.PrefixFrom(a.prefix.Addr(), a.prefix.Addr().BitLen())
@@ -121,6 +106,26 @@ func (t *addresses) list(ctx context.Context, c *conf, spare map[netip.Prefix]*l
 		}
 	}
 	return own, nil
+}
+
+// recycle empties a table. at returns the entry of a prefix, and makes a missing one from the old entries.
+func recycle(spare map[netip.Prefix]*local) (own map[netip.Prefix]*local, at func(netip.Prefix) *local) {
+	if own = spare; own == nil {
+		own = map[netip.Prefix]*local{}
+	}
+	unused := slices.AppendSeq(make([]*local, 0, len(own)), maps.Values(own))
+	clear(own)
+	return own, func(p netip.Prefix) *local {
+		switch {
+		case own[p] != nil:
+		case len(unused) == 0:
+			own[p] = &local{}
+		default:
+			own[p], unused = unused[0], unused[1:]
+			*own[p] = local{}
+		}
+		return own[p]
+	}
 }
 
 func (l *local) observedState(up, borrowed bool) announce.Seen {
