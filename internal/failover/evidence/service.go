@@ -49,6 +49,7 @@ type peerRoute struct {
 	lost            bool // it is down, and probes have confirmed that it serves nobody
 	superseded      bool // it is down, and another node's route has taken the place of its own
 	contest         contest
+	site            siteContact
 	hasReachedSelf  bool // its probes have arrived at this node since that began to announce
 
 	reachedAt    time.Time // when this node's probes last began to reach it

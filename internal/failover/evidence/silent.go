@@ -20,11 +20,12 @@ func (s *sources) isSilentAnnouncer(peer *cluster.NodeView) bool {
 func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	route := h.peer(peer.Name)
 	if !h.isSilentAnnouncer(peer) {
-		route.superseded, route.lost, route.contest = false, false, contest{}
+		route.superseded, route.lost, route.contest, route.site = false, false, contest{}, siteContact{}
 		return
 	}
 	route.superseded = route.superseded || h.hasRegularRoute()
 	h.trackContest(&route.contest)
+	route.site.observe(h.net.siteAlive(peer), h.view.Now)
 	route.lost = h.lossConfirmedAt(peer) || route.lost && h.anyLiveNodeAnnounces() // whose route now answers the probes
 	switch current := &route.hint; {
 	case h.bgp() == nil, current.verdict == services.RouteGone:
@@ -36,6 +37,20 @@ func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 		// Scripts: silent-link-between-sites, blip-with-remote-successor.
 		current.verdict = services.SeesRoute
 	}
+}
+
+// siteContact is the history of the signs of life from a silent peer's site. When a partition ends, its router
+// answers before its VIPs and its gossip do, which must not be taken for a silent host.
+type siteContact struct {
+	lost       bool
+	returnedAt time.Time
+}
+
+func (c *siteContact) observe(alive bool, now time.Time) {
+	if c.lost && alive {
+		c.returnedAt = now
+	}
+	c.lost = !alive
 }
 
 // contest is the outcome between this node's route and a silent peer's.
@@ -143,7 +158,7 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 		Lifetime: s.view.Node.Config().StaleRouteTime(peer.Name) + timing.StaleRouteMargin,
 	}
 	if stale.Silent {
-		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer)
+		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer) && !s.view.Within(route.site.returnedAt, timing.Rejoin)
 		stale.Probed, stale.Superseded = s.hasProbed(peer), route.superseded
 		stale.Yields = peer.State.Has(cluster.CapabilityServiceProbes)
 	}

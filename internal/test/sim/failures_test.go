@@ -196,3 +196,19 @@ func TestSilentManagementNetworkMovesNoneOfManyServices(t *testing.T) {
 	w.Advance(15 * time.Second)
 	w.expectAlarms()
 }
+
+// The other site takes over, adds a backup and steps down on trial. The link may return at any moment of that.
+func TestEndOfPartitionMovesNoClientOfTheActiveSite(t *testing.T) {
+	for silence := 2 * time.Second; silence < 8*time.Second; silence += 130 * time.Millisecond {
+		s := setup{Network: Network{Policy: PlainBGP, SameAS: true, InBandGossip: true}, Services: 1, VIPs: 1}
+		w := newScene(t, s, uint64(silence))
+		w.boot()
+		w.SilenceUplink("b", silence)
+		w.Advance(silence + 10*time.Second)
+		for _, c := range w.clients {
+			if c.branch != "b" && c.moves > 0 {
+				t.Fatalf("after a silence of %s, branch %s has moved: %s", silence, c.branch, w)
+			}
+		}
+	}
+}
