@@ -74,6 +74,7 @@ func (s *service) advanceTakeover(probes bool) {
 			NoSession:  s.state.Code == services.CodeNoRouter && !s.state.Connecting,
 			Contending: contender.Announcing && contender.Rank == 0,
 		}
+		in.Earlier = s.act.Verdict == services.Announce && s.term.number < in.Stale.Term
 		next, deadline := takeover.Next(old, &in, s.view.Now)
 		f.takeover = next
 		s.view.WakeAt(deadline)

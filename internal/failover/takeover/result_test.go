@@ -75,3 +75,13 @@ func TestResultAndDeadline(t *testing.T) {
 		}
 	}
 }
+
+// As a partition ends, a node may hear of the other side's route before it finds that side alive.
+func TestOnlyTheLaterNodeConcedes(t *testing.T) {
+	for _, earlier := range []bool{false, true} {
+		in := Input{Evidence: Evidence{Stale: Stale{Node: "b1", Silent: true}}, Earlier: earlier}
+		if next, _ := Next(Machine{elected: true}, &in, time.Unix(1e9, 0)); next.Concedes == earlier {
+			t.Errorf("earlier: %v, concedes: %v", earlier, next.Concedes)
+		}
+	}
+}

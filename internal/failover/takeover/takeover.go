@@ -70,6 +70,7 @@ type Input struct {
 	Evidence
 
 	Rank       int  // that the election gives
+	Earlier    bool // this node announced before the stale route's node did, so it is that node that concedes
 	NoSession  bool // this node has lost its sessions
 	Contending bool // the node that it has displaced is back, and has not lowered its rank yet
 	LossTime   time.Duration
@@ -94,7 +95,7 @@ func Next(m Machine, in *Input, now time.Time) (Machine, time.Time) {
 	if in.Stale.Node == t.From && !in.Stale.SiteAlive { // the sign of life was out of date
 		t.From = ""
 	}
-	t.Concedes = t.Mode == Regular && in.Stale.Silent && (t.Concedes || !in.Stale.SiteAlive)
+	t.Concedes = t.Mode == Regular && in.Stale.Silent && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
 	return t.Machine, t.clock.Deadline()
 }
 
