@@ -173,7 +173,7 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 			HoldUnverified: node.HoldsUnverified(), FreeGuards: pathprobe.MaxUrgent - guardedVIPs,
 		},
 	}
-	// Only once: if nothing else helps, it may announce a backup route again, as a last resort.
+	// A step-down withdraws a route of the worst rank. If nothing else helps, the node may become a backup again.
 	if s.act.Verdict == services.Hold && in.Election.NeedsEvidence() && s.failure.stepDown.JustBegan() {
 		in.Election = handover.Failed
 	}
