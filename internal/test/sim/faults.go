@@ -9,7 +9,7 @@ import (
 // Start switches a host on if it is off.
 func (w *World) Start(h *Host) {
 	if !w.when(func() bool { return !h.On }, func() {
-		h.On, h.startedAt = true, w.Now()
+		h.On = true
 		for i := range h.Sessions {
 			h.Sessions[i].Since = w.Now()
 		}

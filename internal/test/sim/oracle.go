@@ -102,7 +102,7 @@ func (w *World) judgeOutage(c *client) {
 	}
 	w.trackAbleHosts(c)
 	w.judgeReports(c)
-	if c.vip.pending == 0 && !w.unwitnessed(c) {
+	if c.vip.pending == 0 {
 		c.avoidable += sampleInterval
 	}
 	bound := w.outageBound(c.vip.Service)
@@ -138,10 +138,8 @@ func (w *World) judgeReports(c *client) {
 
 func (w *World) outageBound(service string) time.Duration {
 	bound, faults := time.Duration(0), len(w.filters)+len(w.cut)+len(w.silentUplinks)
-	// A successor that does not get its own probes back cannot tell a crash from a silent host.
-	crashLooksSilent := slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.On && h.BlackHole == RouterDropsVIPs })
 	for _, h := range w.Hosts {
-		if h.BlackHole != "" || h.linkSilent() || !h.On && crashLooksSilent {
+		if h.BlackHole != "" || h.linkSilent() {
 			faults++
 		}
 		if h.On && w.Healthy(h, service) && !h.Exports() {
@@ -200,16 +198,6 @@ func (w *World) longestAble(c *client) (longest *Host) {
 		}
 	}
 	return longest
-}
-
-// unwitnessed reports a fault in a host to which the routers send no other node's probes. Its own do not pass its firewall,
-// and those of a node that has started since were never answered, so they are no evidence.
-func (w *World) unwitnessed(c *client) bool {
-	target := c.vip.arrival(c.branch)
-	witness := func(h *Host) bool {
-		return h != target && h.On && w.Now().Sub(h.startedAt) > c.outage && c.vip.forward(h.router) == target
-	}
-	return target != nil && target.BlackHole != "" && w.Healthy(target, c.vip.Service) && !slices.ContainsFunc(w.Hosts, witness)
 }
 
 // observed reports that some node is in a position to see the client's outage: rhid has no agent in a branch.

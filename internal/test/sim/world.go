@@ -126,7 +126,6 @@ type Host struct {
 	paused            bool
 	frozen, unplugged bool      // the whole host is silent; only its uplink is. Either keeps its carrier
 	noticedAt         time.Time // gossip does not notice its loss before
-	startedAt         time.Time
 }
 
 // Session is a host's BGP session or OSPF adjacency with one router.
