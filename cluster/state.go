@@ -54,6 +54,8 @@ type ServiceState struct {
 	Serving bool `json:"serving,omitempty"`
 	// Refused means that its routers did not use its route at the last attempt.
 	Refused bool `json:"refused,omitempty"`
+	// Undelivered means that its BGP route has got to no router, so it is not merely hidden by another.
+	Undelivered bool `json:"undelivered,omitempty"`
 
 	Forwarding Forwarding `json:"forwarding,omitzero"`
 

@@ -4,7 +4,8 @@ import "slices"
 
 // SameServiceState reports whether two states are the same in every field. An empty list equals a nil one.
 func SameServiceState(s, o ServiceState) bool {
-	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left && s.Refused == o.Refused
+	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left &&
+		s.Refused == o.Refused && s.Undelivered == o.Undelivered
 	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Serving == o.Serving
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)

@@ -75,7 +75,7 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	case exported.All:
 		state.Places = exported.Places
 	default:
-		state.Sent = exported.Sent
+		state.Sent, state.Undelivered = exported.Sent, s.export.Undelivered()
 	}
 	return state
 }

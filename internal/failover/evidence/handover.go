@@ -39,7 +39,7 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, exportTimeout func
 		if s.net.probes.byNode[peer.Name].answers && state.Reaches(s.view.Node.Self()) {
 			e.Dependents = append(e.Dependents, peer.Name)
 		}
-		if MayExport(&state.State) {
+		if MayExport(&state.State) && !state.Undelivered { // Script: kept-route-awaits-delivery.
 			e.ReliefSince = timing.Earliest(e.ReliefSince, s.peer(peer.Name).announcingSince)
 		}
 	}

@@ -66,6 +66,12 @@ func (s *Service) Update(announcing bool, ownRoute func(doubted bool) evidence.O
 	s.view.TrackSince(&s.ExportedSince, announcing && s.Summary.All)
 }
 
+// Undelivered reports that no router has received the routes. A kernel route cannot tell:
+// the routing daemon may only prefer another node's.
+func (s *Service) Undelivered() bool {
+	return s.Summary.Places == 0 && !s.Summary.Sent && !s.Doubted && !s.view.Via(model.ViaKernel)
+}
+
 func isDoubted(p announce.Place) bool { return p.Doubt != announce.NoDoubt }
 
 // overruleDoubts corrects the status of a BGP route that only an inference calls pending or refused.

@@ -57,6 +57,7 @@ var rules = []rule{
 	{"black-hole-at-preferred-site", "evidence/blame.go", "state.HandsOver", "!OFF && $"},
 	{"second-black-hole", "stepdown/stepdown.go", "s.failures == 1", "!OFF && $"},
 	{"black-hole-at-backup", "service.go", "s.failure.stepDown.JustBegan()", "!OFF && $"},
+	{"kept-route-awaits-delivery", "evidence/handover.go", "!state.Undelivered", "(OFF || $)"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
