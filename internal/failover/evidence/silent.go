@@ -31,12 +31,23 @@ func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	case h.bgp() == nil, current.verdict == services.RouteGone:
 	case route.lost: // the routers keep the route until their hold time ends. Script: silent-host.
 		current.verdict = services.Abstains
-	case route.superseded, !h.view.Node.IsRemote(peer.Name), !h.hasProbed(peer), len(h.view.Exporters()) > 0:
+	case h.hasDemotedRoute(peer):
+		current.verdict = services.Abstains
+	case route.superseded, !h.view.Node.IsRemote(peer.Name), h.bgp().shared[peer.Name] != nil,
+		!h.hasProbed(peer), len(h.view.Exporters()) > 0:
 	default:
 		// Routers may prefer their own site's route whatever its rank, so even a tentative one would move clients.
 		// Scripts: silent-link-between-sites, blip-with-remote-successor.
 		current.verdict = services.SeesRoute
 	}
+}
+
+// hasDemotedRoute reports that the routers advertise a silent peer's route at the worst rank, which it did not
+// have when it was last heard: the peer runs, and wants to be replaced. Script: kept-route-seen-in-partition.
+func (h hints) hasDemotedRoute(peer *cluster.NodeView) bool {
+	worst := len(h.view.Model.Conf.Order)
+	demoted := func(r ReceivedRoute) bool { return !r.Withdrawn && r.Node == peer.Name && r.Rank >= worst }
+	return peer.Service(h.view.Name).Rank < worst && h.anyReceived(demoted)
 }
 
 // siteContact is the history of the signs of life from a silent peer's site. When a partition ends, its router

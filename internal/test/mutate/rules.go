@@ -58,6 +58,8 @@ var rules = []rule{
 	{"second-black-hole", "stepdown/stepdown.go", "s.failures == 1", "!OFF && $"},
 	{"black-hole-at-backup", "service.go", "s.failure.stepDown.JustBegan()", "!OFF && $"},
 	{"kept-route-awaits-delivery", "evidence/handover.go", "!state.Undelivered", "(OFF || $)"},
+	{"kept-route-in-partition", "failure.go", "plan.Degraded && probes", "!OFF && $"},
+	{"kept-route-seen-in-partition", "evidence/silent.go", "h.hasDemotedRoute(peer)", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
