@@ -175,7 +175,8 @@ func (b blame) mayBeAtFault(vip netip.Prefix) (rival string, suspected bool) {
 // unless the path to its site is down, or this node's takeover attributes should have won in their common site.
 func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (competes, likely bool) {
 	if !b.view.SameScope(peer) {
-		return false, false
+		preferred := b.prefersDeadSite(peer, vip)
+		return preferred, preferred
 	}
 	state, remote := peer.Service(b.view.Name), b.view.Node.IsRemote(peer.Name)
 	if stale, found := b.staleRoute(peer, &state); found && b.mayAttractTraffic(peer, stale) {
@@ -195,6 +196,14 @@ func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (compete
 	// If the better route works and can be reached, the routers must be using this one. Script: black-hole-beside-announcer.
 	dead := !b.siteReaches(peer, vip)
 	return dead, dead
+}
+
+// prefersDeadSite reports that the routers sent a VIP to another site in spite of this node's
+// route, and that it has failed there. Script: black-hole-at-preferred-scope.
+func (b blame) prefersDeadSite(peer *cluster.NodeView, vip netip.Prefix) bool {
+	inItsSite := func(node string) bool { return b.view.Node.SiteOf(node) == peer.Site }
+	routed := peer.Liveness == cluster.Alive && peer.Service(b.view.Name).IsExported() && b.net.hasPathTo(peer)
+	return routed && slices.ContainsFunc(b.paths[vip].lastReached, inItsSite) && !b.siteReaches(peer, vip)
 }
 
 // mayHidePeer reports that a healthy peer has exported a route, and still reaches no node.

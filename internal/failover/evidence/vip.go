@@ -12,7 +12,8 @@ import (
 type vipPath struct {
 	pathprobe.Result
 
-	everAnswered bool // of the path probes
+	everAnswered bool     // of the path probes
+	lastReached  []string // the nodes that answered them last
 	ports        []uint16
 	knownPorts   pathprobe.PortSet // that have accepted a service probe; the others are no evidence
 
@@ -27,6 +28,9 @@ type vipPath struct {
 
 func (p *vipPath) apply(result pathprobe.Result) {
 	p.Result, p.everAnswered = result, p.everAnswered || len(result.Nodes) > 0
+	if len(result.Nodes) > 0 {
+		p.lastReached = result.Nodes
+	}
 	p.knownPorts |= result.Service.Answered &^ pathprobe.Echo
 }
 
