@@ -14,7 +14,8 @@ func SameServiceState(s, o ServiceState) bool {
 }
 
 func samePath(a, b Path) bool {
-	sameRoute := a.Reflected == b.Reflected && a.SiteReached == b.SiteReached && slices.Equal(a.Nodes, b.Nodes)
+	sameRoute := a.Reflected == b.Reflected && a.SiteReached == b.SiteReached && a.PassedInSite == b.PassedInSite &&
+		slices.Equal(a.Nodes, b.Nodes)
 	sameVerdict := a.Suspect == b.Suspect && a.Unreachable == b.Unreachable && a.Filtered == b.Filtered
 	return a.VIP == b.VIP && sameRoute && a.Service == b.Service && a.Port == b.Port && sameVerdict
 }

@@ -21,6 +21,8 @@ type Path struct {
 	Suspect bool `json:"suspect,omitempty"`
 	// SiteReached means that the VIP is lost although the routers have a path to the active node's site.
 	SiteReached bool `json:"site_reached,omitempty"`
+	// PassedInSite tells a peer that has no answer yet that probes from their site have been answered before.
+	PassedInSite bool `json:"passed_in_site,omitempty"`
 }
 
 // ServiceProbe is what a node's service probes show about a VIP. It is empty without a result.

@@ -62,6 +62,9 @@ func (s *shutdown) advance(node *view.Node, local []*service, remainingVIP func(
 			return
 		}
 	case Withdrawing:
+		if slices.ContainsFunc(local, confirmsLoss) && node.Within(s.withdrawBy, 0) {
+			return
+		}
 		if remaining := remainingVIP(); remaining != "" {
 			if node.Within(s.withdrawBy, 0) {
 				return
@@ -82,6 +85,12 @@ func awaitsSuccessor(s *service) bool {
 	}
 	unchecked := func(c services.Candidate) bool { return c.Alive && c.Fitness == services.Unknown }
 	return s.act.Announcing() && (s.plan.Verdict == services.Hold || slices.ContainsFunc(s.plan.Candidates, unchecked))
+}
+
+// confirmsLoss reports that this node is about to confirm a loss, of which it may be the only witness. Script: witness-stops.
+func confirmsLoss(s *service) bool {
+	node := s.view.Node
+	return node.Within(s.evidence.LastSuspicion(), node.Config().Cluster.LossTime)
 }
 
 // remainingVIP describes a VIP that is not yet removed, or returns "".

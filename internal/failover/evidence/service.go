@@ -134,7 +134,7 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 // ForgetPaths keeps only what the probes show now.
 func (s *Service) ForgetPaths() {
 	for vip, path := range s.paths {
-		path.everAnswered, path.knownPorts = false, 0
+		path.everAnswered, path.passedInSite, path.forgotten, path.knownPorts = false, false, true, 0
 		path.apply(path.Result)
 		for _, name := range path.Nodes {
 			if name != s.view.Node.Self() {
@@ -208,6 +208,7 @@ func (s *Service) Update(own *Own) Summary {
 	}
 	r := reachability{&s.sources, own}
 	r.learnFromPeers()
+	s.shareProbeHistory()
 	r.trackColdStart()
 	s.view.TrackSince(&s.UnreachableSince, r.update())
 	summary := Summary{ColdStarting: s.coldStarting(), Propagation: s.propagationTime()}
@@ -257,6 +258,7 @@ func (s *Service) Published() (paths []cluster.Path, misses []string) {
 				VIP: vip, Nodes: p.Nodes, Reflected: p.Lost && s.isReflected(vip), Unreachable: p.unreachable, Filtered: p.filtered,
 				Suspect: p.credible, SiteReached: p.credible && slices.ContainsFunc(s.view.Announcers(), s.net.hasPathTo),
 			}
+			path.PassedInSite = p.passedInSite && s.hasUninformedWitness(vip)
 			path.Service, path.Port = p.serviceState()
 			paths = append(paths, path)
 		}

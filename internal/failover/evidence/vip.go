@@ -13,6 +13,8 @@ type vipPath struct {
 	pathprobe.Result
 
 	everAnswered bool     // of the path probes
+	passedInSite bool     // those of some node of this site have been answered by another node
+	forgotten    bool     // an operator has had that forgotten, so peers must not teach it again
 	lastReached  []string // the nodes that answered them last
 	ports        []uint16
 	knownPorts   pathprobe.PortSet // that have accepted a service probe; the others are no evidence

@@ -61,6 +61,8 @@ var rules = []rule{
 	{"kept-route-in-partition", "failure.go", "plan.Degraded && probes", "!OFF && $"},
 	{"kept-route-seen-in-partition", "evidence/silent.go", "h.hasDemotedRoute(peer)", "!OFF && $"},
 	{"black-hole-at-preferred-scope", "evidence/blame.go", "b.prefersDeadSite(peer, vip)", "!OFF && $"},
+	{"witness-restarts", "evidence/witness.go", "theirs.PassedInSite", "!OFF && $"},
+	{"witness-stops", "shutdown.go", "slices.ContainsFunc(local, confirmsLoss)", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.

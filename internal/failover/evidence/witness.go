@@ -1,0 +1,64 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+)
+
+// shareProbeHistory lets a node that starts during an outage be a witness of it. Its probes have never been
+// answered, but a peer in its site knows that they used to be. Script: witness-restarts.
+func (s *sources) shareProbeHistory() {
+	for vip, path := range s.paths {
+		path.passedInSite = path.passedInSite || containsOther(path.Nodes, s.view.Node.Self())
+		if path.passedInSite && path.everAnswered {
+			continue
+		}
+		for peer := range s.view.Node.LivePeers {
+			if s.view.Node.IsRemote(peer.Name) {
+				continue
+			}
+			theirs, _ := peer.Service(s.view.Name).PathTo(vip)
+			path.passedInSite = path.passedInSite || containsOther(theirs.Nodes, peer.Name)
+			// A firewall against probes may have been added since, but would also drop those of the peer's uplink.
+			probes := s.net.probes.byNode[peer.Name]
+			if theirs.PassedInSite && !path.forgotten && probes.uplinkSeen && !probes.uplinkLost {
+				path.everAnswered = true
+			}
+		}
+	}
+}
+
+func containsOther(nodes []string, sender string) bool {
+	return slices.ContainsFunc(nodes, func(node string) bool { return node != sender })
+}
+
+// hasUninformedWitness reports that a peer in this site has lost a VIP, and does not count that as evidence.
+// Only then is the history published, so that it costs nothing at rest.
+func (s *sources) hasUninformedWitness(vip netip.Prefix) bool {
+	return s.localPeerReports(vip, func(p cluster.Path) bool { return p.Lost() && !p.Suspect })
+}
+
+func (s *sources) localPeerReports(vip netip.Prefix, match func(cluster.Path) bool) bool {
+	for peer := range s.view.Node.LivePeers {
+		if s.view.Node.IsRemote(peer.Name) {
+			continue
+		}
+		if theirs, known := peer.Service(s.view.Name).PathTo(vip); known && match(theirs) {
+			return true
+		}
+	}
+	return false
+}
+
+// LastSuspicion returns when this node last began to suspect a loss that a peer in its site does not see, or zero.
+func (s *Service) LastSuspicion() (since time.Time) {
+	for vip, path := range s.paths {
+		if path.suspectSince.After(since) && s.localPeerReports(vip, func(p cluster.Path) bool { return !p.Lost() }) {
+			since = path.suspectSince
+		}
+	}
+	return since
+}
