@@ -10,6 +10,8 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/stepdown"
+	"rhid/internal/failover/timing"
+	"rhid/internal/pathprobe"
 	"rhid/services"
 )
 
@@ -29,7 +31,7 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 				continue
 			}
 			e.Suspected, e.Rival = append(e.Suspected, vip), cmp.Or(e.Rival, rival)
-			settle := s.settleTime()
+			settle := s.settleTimeAgainst(rival)
 			if len(found.confirming) > 0 && s.view.Elapsed(own.ActiveSince, settle) && s.view.Elapsed(own.ExportedSince, settle) {
 				e.Unreachable = fmt.Sprintf("%s was unreachable here from %s", found.subject, strings.Join(found.confirming, ", "))
 			}
@@ -51,6 +53,17 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 // settleTime is how long a route must have been in use before a loss is blamed on its node.
 func (s *sources) settleTime() time.Duration {
 	return max(s.view.Node.Config().Cluster.LossTime, s.propagationTime())
+}
+
+// settleTimeAgainst is shorter after a takeover within a site: the loss is confirmed already, and only their
+// common router has to act. Many routes take longer to install and to probe. Script: crash-onto-black-hole.
+func (s *sources) settleTimeAgainst(rival string) time.Duration {
+	node := s.view.Node
+	displaces := rival != "" && !node.IsRemote(rival) && s.view.Reported(node.Self()).Takeover > 0
+	if displaces && s.net.vipCount <= pathprobe.MaxPrompt {
+		return timing.TakeoverGrace
+	}
+	return s.settleTime()
 }
 
 // addSuccessors adds how the service has fared since this node stepped down.

@@ -52,7 +52,8 @@ type Network struct {
 	kernel KernelRoutes
 	probes peerProbes
 
-	repairs int // how often a session or this node's link has come back
+	vipCount int // of all services of this node
+	repairs  int // how often a session or this node's link has come back
 }
 
 // bgpTables is what the routers advertise to this node.
@@ -96,7 +97,10 @@ func NewNetwork(node *view.Node, open ...cluster.ProbedSites) *Network {
 
 // Configure follows a new model.
 func (n *Network) Configure() {
-	n.bgp.shared = sharedRouters(n.node.Model)
+	n.bgp.shared, n.vipCount = sharedRouters(n.node.Model), 0
+	for _, service := range n.node.Model.Services {
+		n.vipCount += len(service.Conf.VIPs)
+	}
 	maps.DeleteFunc(n.probes.byNode, func(name string, _ peerProbe) bool { return !n.node.IsConfigured(name) })
 	maps.DeleteFunc(n.bgp.routesFrom, func(_ string, count int) bool { return count == 0 })
 }

@@ -63,6 +63,8 @@ const (
 const (
 	// StaleRouteMargin is how long after its hold time a router may take to remove a silent node's route.
 	StaleRouteMargin = time.Second
+	// TakeoverGrace is how long a node's own router has to follow its takeover attributes.
+	TakeoverGrace = 750 * time.Millisecond
 	// Rejoin is how long gossip may take to find a node again once the network carries its packets.
 	Rejoin = 3 * time.Second
 	// HoldDownStagger separates, by their places in the takeover order, the hold-downs that one event starts on several nodes.

@@ -27,6 +27,7 @@ func TestInequalities(t *testing.T) {
 		{LSAInterval + 2*IGPPropagation, ColdStartWindow, "a cold-start backup could not conclude in time"},
 		{GuardTimeout, SlowestDetection, "a silent successor would be trusted sooner than an answering one"},
 		{LossConfirm, EchoWait, "a silent node would be judged before the peer probes have a result"},
+		{EchoWait, TakeoverGrace, "a successor would step down before a standby has tried a backup route"},
 		{LossConfirm, ClientSample, "a missing sample would count for more than one without progress"},
 		{LossConfirm, ClientsServed, "a node would step down between two signs of its clients' progress"},
 		{FollowUp, HoldDownStagger, "two nodes would end their hold-downs without having seen each other's"},
