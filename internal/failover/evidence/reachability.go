@@ -61,6 +61,9 @@ func (r reachability) update() (unreachable bool) {
 		suspect := credible && !r.own.Serving && !r.servedElsewhere(vip)
 		path.credible = credible
 		r.view.TrackSince(&path.drawnSince, path.leadsTo(r.view.Node.Self(), r.view.Node.Self()))
+		if !suspect && !path.suspectSince.IsZero() {
+			path.suspectUntil = r.view.Now
+		}
 		r.view.TrackSince(&path.suspectSince, suspect)
 		r.view.TrackSince(&path.reachedByOthersSince, suspect && r.someNodeReaches(vip))
 		wait := timing.LossConfirm
@@ -91,8 +94,8 @@ func (r reachability) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 // so that time counts towards loss_time. Script: failure-onto-filtered-successor.
 func (r reachability) continuesFailure(path *vipPath) bool {
 	if len(path.Nodes) > 0 || path.responds() {
-		mayServe := func(node string) bool { return r.view.Reported(node).Code != services.CodeCheckDown }
-		r.view.TrackSince(&path.unservedSince, len(path.Nodes) > 0 && !slices.ContainsFunc(path.Nodes, mayServe))
+		healthy := func(node string) bool { return r.view.Reported(node).Code != services.CodeCheckDown }
+		r.view.TrackSince(&path.unservedSince, len(path.Nodes) > 0 && !slices.ContainsFunc(path.Nodes, healthy))
 		return false
 	}
 	return r.view.Elapsed(path.unservedSince, r.view.Node.Config().Cluster.LossTime) &&
@@ -143,7 +146,9 @@ func (r reachability) isFiltered(vip netip.Prefix) bool {
 		announced = true
 	}
 	lasting := path.filtered || r.view.Elapsed(r.newestRoute(), timing.AlarmAfter)
-	return announced && lasting && (path.responds() || r.peerServesClients(vip))
+	// At the end of an outage the service probe may only be the first to be answered.
+	responds := path.responds() && !r.view.Within(path.suspectUntil, timing.LossConfirm)
+	return announced && lasting && (responds || r.peerServesClients(vip))
 }
 
 // onlyOtherSitesReach makes the loss of a VIP that has never been answered here credible.

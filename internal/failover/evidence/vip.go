@@ -21,6 +21,7 @@ type vipPath struct {
 
 	credible             bool      // probes are lost where they are known to pass
 	suspectSince         time.Time // since when the probes are lost with no innocent explanation
+	suspectUntil         time.Time // when that last ended
 	drawnSince           time.Time // since when they come back to this node
 	unservedSince        time.Time // since when they have reached only failed nodes, and then none
 	reachedByOthersSince time.Time // since when, meanwhile, some peer reaches the VIP
