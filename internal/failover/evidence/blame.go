@@ -43,11 +43,21 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 	if current.Trial.Rival != "" {
 		e.Answered = s.anyPath(func(p *vipPath) bool { return len(p.Nodes) > 0 })
 		e.RivalAnswers, e.Propagation = s.reaches(current.Trial.Rival), s.propagationTime()
+		e.PeerStarted = s.lastLocalStart()
 	}
 	if current.Reason != "" {
 		s.addSuccessors(&e, b, own)
 	}
 	return e
+}
+
+func (s *sources) lastLocalStart() (last time.Time) {
+	for peer := range s.view.Node.LivePeers {
+		if !s.view.Node.IsRemote(peer.Name) {
+			last = timing.Latest(last, peer.Since)
+		}
+	}
+	return last
 }
 
 // settleTime is how long a route must have been in use before a loss is blamed on its node.

@@ -106,7 +106,7 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 
 // beginIfDue steps down on a confirmed loss. Scripts: black-hole, clients-outrank-probes.
 func (s *Service) beginIfDue(clock *timing.Clock, in *Input, serving bool) {
-	if in.Answered {
+	if in.Answered || in.PeerStarted.After(s.since) {
 		s.Trial = Trial{}
 	}
 	if in.Unreachable != "" && !serving && s.watchedLongEnough(clock, in) && s.Trial.allows(&in.Evidence) {

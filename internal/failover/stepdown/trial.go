@@ -6,14 +6,16 @@ import (
 	"rhid/internal/failover/timing"
 )
 
-// TrialEvidence is what this node's own probes show after it has stepped down on trial.
+// TrialEvidence is what this node finds after it has stepped down on trial.
 type TrialEvidence struct {
 	Answered     bool          // they reach some node
 	RivalAnswers bool          // they reach the rival
+	PeerStarted  time.Time     // when a peer of its site last came up
 	Propagation  time.Duration // of a withdrawal
 }
 
-// Trial is a step-down for a loss that a peer's dead route may explain as well. There is at most one in an outage.
+// Trial is a step-down for a loss that a peer's dead route may explain as well. It is repeated in an outage
+// only for a peer that has started since.
 // Scripts: black-hole-in-partition, stale-route-in-partition.
 type Trial struct {
 	Rival  string // that peer; empty if there is no trial
