@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"rhid/cluster"
+	"rhid/internal/failover/handover"
 	"rhid/internal/failover/stepdown"
 	"rhid/services"
 )
@@ -16,6 +17,9 @@ func (b blame) judgeHeldRoute(e *stepdown.Evidence) {
 		return b.net.hasPathTo(peer) && mayServe(new(peer.Service(b.view.Name)))
 	}
 	if !slices.ContainsFunc(b.view.Announcers(), healthy) {
+		return
+	}
+	if b.own.Handover == handover.Backup && b.judgeOutrankingBackup(e) {
 		return
 	}
 	confirmed, reason := true, ""
@@ -32,6 +36,29 @@ func (b blame) judgeHeldRoute(e *stepdown.Evidence) {
 	if e.Suspected, e.AllSuspected = b.view.VIPs(), true; confirmed {
 		e.Unreachable = reason
 	}
+}
+
+// judgeOutrankingBackup blames a backup route that serves nothing, and with whose arrival
+// a VIP was lost that an earlier backup on the same routers served. Script: second-backup-is-black-hole.
+func (b blame) judgeOutrankingBackup(e *stepdown.Evidence) (suspected bool) {
+	if b.anyPath(func(p *vipPath) bool { return !p.lost() }) {
+		return false
+	}
+	outranked := func(node string) bool {
+		state := b.view.PeerState(node)
+		return state.Backup && state.IsExported() && state.Rank > b.own.Act.Rank && !b.view.Node.IsRemote(node)
+	}
+	for _, vip := range b.view.VIPs() {
+		path := b.paths[vip]
+		delay := path.suspectSince.Sub(b.own.ExportedSince)
+		if delay <= 0 || delay > b.settleTime() || !slices.ContainsFunc(path.lastReached, outranked) {
+			continue
+		}
+		if e.Suspected, e.AllSuspected = b.view.VIPs(), true; path.unreachable {
+			e.Unreachable = fmt.Sprintf("%s became unreachable when this node announced a backup route", vip)
+		}
+	}
+	return e.AllSuspected
 }
 
 // usesSameRoute reports that a peer's probes go where this node's do.

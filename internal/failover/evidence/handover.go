@@ -194,7 +194,7 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	if coldStart {
 		at = slices.IndexFunc(vips, l.silentSinceColdStart)
 	}
-	if at < 0 || !l.routesSettled() || l.justSteppedDown() {
+	if at < 0 || !l.routesSettled() || l.barredByStepDown() {
 		return loss
 	}
 	loss = handover.Loss{VIP: vips[at], ColdStart: coldStart, Position: l.position(vips[at])}
@@ -214,11 +214,15 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	return loss
 }
 
-// justSteppedDown reports that the loss may still be the one that this node's own route caused,
-// or one that the next node has yet to step down for.
-func (l losses) justSteppedDown() bool {
-	steppedDown := l.decision.Candidate(l.view.Node.Self()).Reason.Code == services.CodeSteppedDown
-	return steppedDown && l.view.Within(l.announcedUntil, l.propagationTime()+l.settleTime())
+// barredByStepDown reports that this node's route could take a working VIP from another backup. Or the loss may still
+// be the one that this node's own route caused, or one that the next node has yet to step down for.
+func (l losses) barredByStepDown() bool {
+	if l.decision.Candidate(l.view.Node.Self()).Reason.Code != services.CodeSteppedDown {
+		return false
+	}
+	isBackup := func(node string) bool { return l.view.PeerState(node).Backup }
+	atRisk := l.anyPath(func(p *vipPath) bool { return !p.lost() && slices.ContainsFunc(p.Nodes, isBackup) })
+	return atRisk || l.view.Within(l.announcedUntil, l.propagationTime()+l.settleTime())
 }
 
 // aboutToBeConfirmed gives an OSPF backup route a head start, because routers may calculate routes only once a second.
