@@ -582,11 +582,11 @@ func TestNodeWithoutRouteIsNotReportedActive(t *testing.T) {
 }
 
 // A healthy standby on the same routers takes over from a kept route, although it cannot hear of the failure.
-func TestKeptRouteYieldsToDeafStandby(t *testing.T) {
+func TestKeptRouteYieldsInGossipPartition(t *testing.T) {
 	for _, blind := range []bool{false, true} {
 		shape := Shape{Nodes: 2, Sites: 2, Services: 1, Announcers: 1, Failback: "manual", Keep: true, Probes: true, Blind: blind}
 		play(t, shape, func(s *stage) {
-			s.cut([]string{"n0"}, []string{"n1"}, false, true)
+			s.cut([]string{"n0"}, []string{"n1"}, true, true)
 			s.do(fails("n0"))
 			s.after(detection, "s0", "n1", "n0")
 		})

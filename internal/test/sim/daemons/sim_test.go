@@ -40,11 +40,12 @@ func checkInvariants(t *testing.T, s Shape, seed uint64, all []step, pauses []ti
 	}
 }
 
-// runTraced runs one world and returns its violations. It logs the trace if only one seed runs.
+// runTraced runs one world and returns its violations. It logs the trace if only one seed runs,
+// and on a violation, which another order of goroutines may not repeat.
 func runTraced(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration) []string {
 	t.Helper()
 	broken, trace := run(t, s, seed, all, pauses)
-	if _, single := seeds.Single(t); single {
+	if _, single := seeds.Single(t); single || len(broken) > 0 {
 		t.Logf("%s\n%s\n%s", s, describe(all, pauses), trace)
 	}
 	return broken
