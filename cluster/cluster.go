@@ -59,6 +59,7 @@ type Cluster struct {
 	sync          syncRound
 	refutedAt     time.Time
 	refutes       int // in the last minute
+	repeats       repeats
 	missing       map[recordKey]missingRecord
 	problems      []seenProblem
 	keyChanges    uint64                    // key changes that this node asked for

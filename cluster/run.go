@@ -32,7 +32,7 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 		s: s, profile: prof, log: log, disk: disk{state.NewDir(s.Dir)},
 		inbox: make(chan inbound, inboxSize), wake: make(chan struct{}, 1), save: make(chan struct{}, 1),
 		changed: make(chan struct{}, 1), flushed: make(chan struct{}, 1),
-		peers: map[string]*peer{}, store: newStore(s.Self), missing: map[recordKey]missingRecord{},
+		peers: map[string]*peer{}, store: newStore(s.Self), missing: map[recordKey]missingRecord{}, repeats: repeats{},
 		requests: map[uint64]pendingRequest{}, heartbeats: heartbeats{wake: make(chan struct{}, 1)},
 	}
 	c.delegate = &delegate{c}
@@ -95,6 +95,7 @@ func (c *Cluster) step(now time.Time) {
 	c.timerLag.observe(now.Sub(c.steppedAt)-tickEvery, now)
 	c.resyncAfterStall(now)
 	c.fetchMissing(now)
+	c.repeats.sendDue(c.peers, now)
 	c.sendHellos(now)
 	c.planHeartbeats(now)
 	c.checkSuspects(now)
