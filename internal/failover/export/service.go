@@ -36,6 +36,7 @@ type Service struct {
 	updatedAt       time.Time // when the attributes of its announced routes last changed
 	refused         string    // why the routers do not use its route, until the next attempt
 	retryMoves      bool      // another attempt would move clients, so no timer starts one
+	held            bool      // its route has the worst rank, at which no refusal shows
 	network         evidence.OwnRoute
 }
 
@@ -124,6 +125,7 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 	if s.Doubted && !s.Summary.All && s.Timers.Overdue(&s.view.Clock, self) { // a stopping node has cut accept_timeout short
 		refusal = cmp.Or(refusal, "the routers did not select its route in time")
 	}
+	s.held = act.Verdict == services.Hold
 	exported := refusal == "" && act.Announcing() && s.Summary.All
 	if exported && (s.refused == "" || s.Summary.Taken) {
 		s.Timers.ownRouteExported()
@@ -193,6 +195,9 @@ func (s *Service) TrackRefusal(verdict services.Verdict) {
 func (s *Service) Accepted() bool {
 	// A peer needs one accept_timeout to miss the route and another before it says so.
 	unchallenged := s.view.Elapsed(s.ExportedSince, 3*s.view.Node.Config().BGP.AcceptTimeout)
+	if s.held && s.retryMoves { // Script: partial-refusal-while-held.
+		return s.Summary.All && (s.Summary.Taken || len(s.network.Reached) == len(s.view.VIPs()))
+	}
 	return s.Summary.All && (s.Summary.Taken || s.network.Reached != nil || unchallenged)
 }
 

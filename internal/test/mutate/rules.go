@@ -64,6 +64,7 @@ var rules = []rule{
 	{"witness-restarts", "evidence/witness.go", "theirs.PassedInSite", "!OFF && $"},
 	{"witness-stops", "shutdown.go", "slices.ContainsFunc(local, confirmsLoss)", "!OFF && $"},
 	{"second-backup-is-black-hole", "evidence/blame_held.go", "b.judgeOutrankingBackup(e)", "!OFF && $"},
+	{"partial-refusal-while-held", "export/service.go", "s.held && s.retryMoves", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
