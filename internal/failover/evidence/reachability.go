@@ -98,8 +98,13 @@ func (r reachability) continuesFailure(path *vipPath) bool {
 		r.view.TrackSince(&path.unservedSince, len(path.Nodes) > 0 && !slices.ContainsFunc(path.Nodes, healthy))
 		return false
 	}
-	return r.view.Elapsed(path.unservedSince, r.view.Node.Config().Cluster.LossTime) &&
-		r.view.Elapsed(path.suspectSince, r.propagationTime()-timing.LossNoticed)
+	if !r.view.Elapsed(path.unservedSince, r.view.Node.Config().Cluster.LossTime) {
+		return false
+	}
+	// No route is on its way from a node that the routers have no path to.
+	routable := func(peer *cluster.NodeView) bool { return !r.net.probes.byNode[peer.Name].unroutable() }
+	awaited := r.own.Act.Announcing() || slices.ContainsFunc(r.view.Announcers(), routable)
+	return !awaited || r.view.Elapsed(path.suspectSince, r.propagationTime()-timing.LossNoticed)
 }
 
 // isAnnounced reports that a live node has a route in the routers, and that no silent one may still serve.
