@@ -209,9 +209,8 @@ func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (compete
 	if peer.Liveness != cluster.Alive || !state.IsExported() {
 		return false, false
 	}
-	if state.Rank >= b.own.Act.Rank { // a policy may prefer it all the same. Script: black-hole-at-preferred-site.
-		preferred := remote && state.HandsOver && state.Reaches(peer.Name) && b.net.hasPathTo(peer)
-		return preferred && !b.siteReaches(peer, vip), false
+	if state.Rank >= b.own.Act.Rank {
+		return b.competingWorseRoute(peer, &state, vip)
 	}
 	if !b.net.hasPathTo(peer) {
 		return true, !remote
@@ -219,6 +218,16 @@ func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (compete
 	// If the better route works and can be reached, the routers must be using this one. Script: black-hole-beside-announcer.
 	dead := !b.siteReaches(peer, vip)
 	return dead, dead
+}
+
+// competingWorseRoute is about a peer that hands over, and whose site a policy may prefer. If that
+// has been seen, the peer gets the time to step down first. Script: black-hole-at-preferred-site.
+func (b blame) competingWorseRoute(peer *cluster.NodeView, state *cluster.ServiceState, vip netip.Prefix) (competes, likely bool) {
+	if !b.view.Node.IsRemote(peer.Name) || !state.HandsOver || !b.net.hasPathTo(peer) || b.siteReaches(peer, vip) {
+		return false, false
+	}
+	likely = b.keptTrafficUntilLoss(peer.Name, vip) && b.view.Within(b.paths[vip].suspectSince, b.settleTime())
+	return likely || state.Reaches(peer.Name), likely
 }
 
 // prefersDeadSite reports that the routers sent a VIP to another site in spite of this node's

@@ -2,11 +2,13 @@ package evidence
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"rhid/cluster"
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/stepdown"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -16,10 +18,13 @@ func (b blame) judgeHeldRoute(e *stepdown.Evidence) {
 	healthy := func(peer *cluster.NodeView) bool {
 		return b.net.hasPathTo(peer) && mayServe(new(peer.Service(b.view.Name)))
 	}
-	if !slices.ContainsFunc(b.view.Announcers(), healthy) {
+	if b.view.DNSOnly() || !slices.ContainsFunc(b.view.Announcers(), healthy) {
 		return
 	}
 	if b.own.Handover == handover.Backup && b.judgeOutrankingBackup(e) {
+		return
+	}
+	if !b.own.Handover.IsBackup() && b.judgePreferredRoute(e) {
 		return
 	}
 	confirmed, reason := true, ""
@@ -36,6 +41,31 @@ func (b blame) judgeHeldRoute(e *stepdown.Evidence) {
 	if e.Suspected, e.AllSuspected = b.view.VIPs(), true; confirmed {
 		e.Unreachable = reason
 	}
+}
+
+// judgePreferredRoute blames a route that kept the traffic in spite of its successors', until they and
+// this node lost every VIP. Script: router-black-hole-at-preferred-site.
+func (b blame) judgePreferredRoute(e *stepdown.Evidence) (suspected bool) {
+	for _, vip := range b.view.VIPs() {
+		unaffected := func(peer *cluster.NodeView) bool {
+			theirs, _ := peer.Service(b.view.Name).PathTo(vip)
+			return !theirs.Suspect
+		}
+		if !b.keptTrafficUntilLoss(b.view.Node.Self(), vip) || slices.ContainsFunc(b.view.Announcers(), unaffected) {
+			return false
+		}
+	}
+	if e.Suspected, e.AllSuspected = b.view.VIPs(), true; !b.anyPath(func(p *vipPath) bool { return !p.unreachable }) {
+		e.Unreachable = fmt.Sprintf("%s became unreachable while the routers preferred this node's route", e.Suspected[0])
+	}
+	return true
+}
+
+// keptTrafficUntilLoss reports that a lost VIP still led to a node when all routes had had time to propagate.
+func (b blame) keptTrafficUntilLoss(node string, vip netip.Prefix) bool {
+	path := b.paths[vip]
+	settledAt := b.newestRoute().Add(b.propagationTime() + timing.LossNoticed)
+	return path.routeLost() && slices.Contains(path.lastReached, node) && path.suspectSince.After(settledAt)
 }
 
 // judgeOutrankingBackup blames a backup route that serves nothing, and with whose arrival

@@ -54,7 +54,7 @@ var rules = []rule{
 	{"failure-onto-filtered-successor", "evidence/reachability.go", "r.continuesFailure(path)", "!OFF && $"},
 	{"no-guard-after-failed-retry", "handover/next.go", "t.successors.Routes == t.neededWith.Routes", "OFF || $"},
 	{"witness-without-session", "evidence/blame.go", "!b.lostOnlySession(peer)", "(OFF || $)"},
-	{"black-hole-at-preferred-site", "evidence/blame.go", "state.HandsOver", "!OFF && $"},
+	{"black-hole-at-preferred-site", "evidence/blame.go", "!state.HandsOver", "OFF || $"},
 	{"second-black-hole", "stepdown/stepdown.go", "s.failures == 1", "!OFF && $"},
 	{"black-hole-at-backup", "service.go", "s.failure.stepDown.JustBegan()", "!OFF && $"},
 	{"kept-route-awaits-delivery", "evidence/handover.go", "!state.Undelivered", "(OFF || $)"},
@@ -65,6 +65,7 @@ var rules = []rule{
 	{"witness-stops", "shutdown.go", "slices.ContainsFunc(local, confirmsLoss)", "!OFF && $"},
 	{"second-backup-is-black-hole", "evidence/blame_held.go", "b.judgeOutrankingBackup(e)", "!OFF && $"},
 	{"partial-refusal-while-held", "export/service.go", "s.held && s.retryMoves", "!OFF && $"},
+	{"router-black-hole-at-preferred-site", "evidence/blame_held.go", "b.judgePreferredRoute(e)", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
