@@ -46,6 +46,7 @@ type State struct {
 
 	Displaced  bool `json:"displaced,omitempty"`  // it was active until the drill in progress failed it
 	Connecting bool `json:"connecting,omitempty"` // it has had no router session since it started
+	Settling   bool `json:"settling,omitempty"`   // it has just started, and does not know yet whether its hold-down applies
 	Unproven   bool `json:"unproven,omitempty"`   // its last attempt to advertise a colocated service failed
 
 	Tentative     bool   `json:"tentative,omitempty"`       // elected, but at the worst rank while a silent node may still serve

@@ -10,7 +10,7 @@ import (
 //
 // Then comes its own state: + announces and has converged, = is exported, ~ is not exported yet, * is active only
 // because it started first, c has had no session yet, & has just started, $ announces as a last resort, : has rank
-// 1, @ resumes. A digit is its term.
+// 1, @ resumes, y is settling. A digit is its term.
 //
 // Last come its peers' observations: ! heartbeat lost, ? routers have its route, x routers lost its route, % its
 // route is in doubt, ^ overdue.
@@ -40,6 +40,8 @@ func parseView(text string) View {
 			st.Resumes = true
 		case '$':
 			st.Keeps = true
+		case 'y':
+			st.Settling = true
 		case 'c':
 			st.Connecting = true
 		case '&':
@@ -310,6 +312,7 @@ func TestRules(t *testing.T) {
 			with(isolated, refused, func(in *Inputs, _ *Service) { in.Routed = nil }), "[a2:0] announce chosen"},
 		{"cold start: the second waits for the first to finish checking", "a1=u& a2=r&", "a2", nil, "[a2:0] undecided settling"},
 		{"… and to establish its first session", "a1=kc&~ a2=r&", "a2", nil, "[a2:0] undecided settling"},
+		{"… and to learn whether its hold-down applies", "a1=ty& a2=r&", "a2", nil, "[a2:0] undecided settling"},
 		{"… not for a session that was lost", "a1=k&~ a2=r&", "a2", nil, "[a2:0] announce chosen"},
 		{"… but only for that", "a1=t& a2=r&", "a2", nil, "[a2:0] announce chosen"},
 		{"… and not for one that is behind it", "a1=r& a2=u&", "a1", nil, "[a1:0] announce chosen"},

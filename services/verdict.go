@@ -90,9 +90,10 @@ func (d *decider) preferredStartingNode(s Service, group []Candidate, self Candi
 	return ""
 }
 
-// starting reports that the node has just started, and still waits for its health checks or sessions.
+// starting reports that the node has just started, and still waits for its health checks, its sessions or its peers' states.
 func (c Candidate) starting() bool {
-	return c.Alive && c.restarted && (c.Fitness == Unknown || c.Fitness == Stuck && c.state.Connecting)
+	waits := c.Fitness == Unknown || c.Fitness == Stuck && c.state.Connecting || c.Fitness == Trial && c.state.Settling
+	return c.Alive && c.restarted && waits
 }
 
 func (d *decider) liveNodeCount() int {

@@ -107,6 +107,7 @@ func (s *Service) Update(in *Input) services.State {
 		}
 	}
 	state.Connecting = in.Export.NoRouter.Code != "" && !in.Export.HadRouter
+	state.Settling = state.Code == services.CodeFailback && !s.view.Node.Settled() && s.view.Node.Fresh()
 	return state
 }
 

@@ -329,3 +329,13 @@ func TestFailingReloadEnds(t *testing.T) {
 		expect(t, name, f.update(Input{}), ready())
 	}
 }
+
+func TestUndecidedHoldDownIsPublished(t *testing.T) {
+	f := newFixture(t, "atm")
+	f.says("near", active(services.Ready))
+	f.v.Node.Started, f.v.Node.Cluster.Certainty = f.v.Now, cluster.Settling
+	f.v.Node.Config().Cluster.SettleTimeout = time.Second
+	expect(t, "while settling", f.Update(&Input{}).Settling, true)
+	f.v.Node.Cluster.Certainty = cluster.Settled
+	expect(t, "once settled", f.Update(&Input{}).Settling, false)
+}
