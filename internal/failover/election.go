@@ -147,7 +147,8 @@ func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]s
 
 func (e *Engine) updateRoute(s *service) {
 	route, announced := routeFor(&s.plan, e.shutdown.phase), s.route.Action == announce.Announce
-	route.Takeover, route.Concedes = s.failure.takeover.Level, s.failure.concedes()
+	route.Takeover, route.Concedes = s.failure.takeover.Level, s.failure.takeover.Concedes
+	route.Contests = s.contestsKeptRoute()
 	if s.retention != nil {
 		in := retention.Input{
 			Plan: &s.plan, Announced: announced, HasRoute: e.exports.HasRoute(s.view.Model), ExportTimeout: s.export.Timers.Timeout(),

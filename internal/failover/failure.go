@@ -23,7 +23,6 @@ type failure struct {
 	activeSince time.Time // zero unless it is elected, and not tentative
 	health      services.Health
 	recoveries  int  // of that health
-	makesWay    bool // its degraded route must lose against the tentative one of a peer that it cannot hear
 	watching    bool // the clients, as the caller of Step was last told
 }
 
@@ -80,7 +79,6 @@ func (s *service) advanceTakeover(probes bool) {
 		f.takeover = next
 		s.view.WakeAt(deadline)
 	}
-	f.makesWay = plan.Degraded && probes && s.view.Via(model.ViaBGP) && s.evidence.ForTakeover().PeerMissing
 	switch f.takeover.Mode {
 	case takeover.Tentative:
 		plan.Rank = len(s.view.Model.Conf.Order)
@@ -92,8 +90,12 @@ func (s *service) advanceTakeover(probes bool) {
 	s.view.TrackSince(&f.activeSince, elected && f.takeover.Mode != takeover.Tentative)
 }
 
-// concedes reports that this node's route must lose a tie. Script: kept-route-in-partition.
-func (f *failure) concedes() bool { return f.takeover.Concedes || f.makesWay }
+// contestsKeptRoute reports that this node's tentative route must win a tie at the worst rank: a peer
+// that it cannot hear may have failed, and keep its route. Script: kept-route-in-partition.
+func (s *service) contestsKeptRoute() bool {
+	mayKeep := s.keepsWhenAllDown() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
+	return s.failure.takeover.Mode == takeover.Tentative && mayKeep && s.view.Model.Conf.Metric.Step > 1
+}
 
 // describe adds to what this node says about itself.
 func (f *failure) describe(state *services.State) {

@@ -21,6 +21,8 @@ type RouteAction struct {
 	Takeover uint32
 	// Concedes adds one to the MED, to lose against another route of the same rank.
 	Concedes bool
+	// Contests subtracts one, to win against it.
+	Contests bool
 
 	Prebind bool // make the VIPs local although they are not announced yet
 	Retain  bool // keep them local although they are withdrawn
@@ -32,7 +34,7 @@ func (s *Service) Wanted(d RouteAction) []*announce.VIP {
 		d.Rank, d.Takeover = len(s.Conf.Order), 0 // after all other nodes
 	}
 	attrs := s.attrs(d)
-	attrs, towards := d.concede(attrs), s.towards(d, attrs)
+	attrs, towards := d.breakTie(attrs), s.towards(d, attrs)
 	out := make([]*announce.VIP, len(s.Conf.VIPs))
 	for i, p := range s.Conf.VIPs {
 		out[i] = &announce.VIP{
@@ -46,9 +48,12 @@ func (s *Service) Wanted(d RouteAction) []*announce.VIP {
 	return out
 }
 
-func (d RouteAction) concede(a announce.Attrs) announce.Attrs {
+func (d RouteAction) breakTie(a announce.Attrs) announce.Attrs {
 	if d.Concedes && a.Metric < math.MaxUint32 {
 		a.Metric++
+	}
+	if d.Contests && a.Metric > 0 {
+		a.Metric--
 	}
 	return a
 }
@@ -127,7 +132,7 @@ func (s *Service) towards(d RouteAction, attrs announce.Attrs) announce.Towards 
 			if out.Attrs == nil {
 				out.Attrs = map[string]announce.Attrs{}
 			}
-			out.Attrs[r.Place] = d.concede(overlay(attrs, conf))
+			out.Attrs[r.Place] = d.breakTie(overlay(attrs, conf))
 		}
 	}
 	slices.Sort(out.Except)

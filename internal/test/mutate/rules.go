@@ -58,7 +58,7 @@ var rules = []rule{
 	{"second-black-hole", "stepdown/stepdown.go", "s.failures == 1", "!OFF && $"},
 	{"black-hole-at-backup", "service.go", "s.failure.stepDown.JustBegan()", "!OFF && $"},
 	{"kept-route-awaits-delivery", "evidence/handover.go", "!state.Undelivered", "(OFF || $)"},
-	{"kept-route-in-partition", "failure.go", "plan.Degraded && probes", "!OFF && $"},
+	{"kept-route-in-partition", "election.go", "s.contestsKeptRoute()", "!OFF && $"},
 	{"kept-route-seen-in-partition", "evidence/silent.go", "h.hasDemotedRoute(peer)", "!OFF && $"},
 	{"black-hole-at-preferred-scope", "evidence/blame.go", "b.prefersDeadSite(peer, vip)", "!OFF && $"},
 	{"witness-restarts", "evidence/witness.go", "theirs.PassedInSite", "!OFF && $"},
