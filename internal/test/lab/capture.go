@@ -23,6 +23,7 @@ const (
 	BGPOpen         EventKind = "bgp open"
 	BGPNotification EventKind = "bgp notification"
 	OSPFUpdate      EventKind = "ospf update" // Link State Update, OSPFv2 and OSPFv3
+	OSPFAck         EventKind = "ospf ack"    // acknowledges LSAs
 	TCPReset        EventKind = "tcp reset"
 	Unreachable     EventKind = "icmp unreachable" // ICMP and ICMPv6 destination unreachable
 )

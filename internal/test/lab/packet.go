@@ -16,6 +16,7 @@ const (
 	tcpFIN          = 0x01
 	tcpSYN          = 0x02
 	tcpRST          = 0x04
+	ospfTypeAck     = 5 // RFC 2328, A.3.6
 	icmpUnreachable = 3 // RFC 792
 	icmp6NoRoute    = 1 // RFC 4443, destination unreachable
 )
@@ -34,6 +35,10 @@ func parsePacket(b []byte, e Event, flows map[flow]*stream) []Event {
 	case protoTCP:
 		return parseTCP(payload, e, flows)
 	case protoOSPF:
+		if len(payload) > 1 && payload[1] == ospfTypeAck {
+			e.Kind = OSPFAck
+			return []Event{e}
+		}
 		if announced, withdrawn, ok := parseOSPF(payload); ok {
 			e.Kind, e.Announced, e.Withdrawn = OSPFUpdate, announced, withdrawn
 			return []Event{e}

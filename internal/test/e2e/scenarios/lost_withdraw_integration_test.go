@@ -20,6 +20,7 @@ const (
 	retryBound    = time.Second            // until a lost change is repaired after the router returns
 	retryBirdTick = time.Second            // interval of BIRD's route calculation (tick, in whole seconds)
 	retryWork     = 250 * time.Millisecond // BIRD's processing time per tick on a busy machine
+	retryReadBack = 250 * time.Millisecond // until rhid has polled the routing daemon
 	retryAcked    = 8 * time.Second        // until all routers acknowledge a withdrawal, which is resent after 5 s
 	retryAlarm    = 3 * time.Second        // how long a difference lasts before it raises an alarm
 	retrySpacing  = 6 * time.Second        // BIRD keeps 5 s between two LSAs of one prefix
@@ -388,5 +389,10 @@ func (s *lostWithdrawLab) foreignRoute() {
 	s.thereBy("core-frr", vip, "the foreign route went", removed, retryBound)
 	s.thereBy("branch", vip, "the foreign route went", removed, retryBound)
 	s.thereBy("core-bird", vip, "the foreign route went", removed, retryBound+retryBirdTick)
-	s.agreedOn(last, "announced", s.kernel.name+" kernel", "the foreign route went", removed, retryBound)
+	// The status must wait for the acknowledgement, which FRR delays by up to a second.
+	acked := s.wire.Wait("core-frr's acknowledgement", retryLimit, func(e lab.Event) bool {
+		return e.Kind == lab.OSPFAck && !e.Sent && e.Iface == bankUplinks("kernel")[0].iface && e.Src.Addr().Is4() && e.At.After(removed)
+	}).At.Sub(removed)
+	s.t.Logf("the foreign route went → core-frr acknowledges: %s", ms(acked))
+	s.agreedOn(last, "announced", s.kernel.name+" kernel", "the foreign route went", removed, max(retryBound, acked+retryReadBack))
 }
