@@ -20,7 +20,6 @@ const (
 	retryBound    = time.Second            // until a lost change is repaired after the router returns
 	retryBirdTick = time.Second            // interval of BIRD's route calculation (tick, in whole seconds)
 	retryWork     = 250 * time.Millisecond // BIRD's processing time per tick on a busy machine
-	retryReadBack = 250 * time.Millisecond // until rhid has polled the routing daemon
 	retryAcked    = 8 * time.Second        // until all routers acknowledge a withdrawal, which is resent after 5 s
 	retryAlarm    = 3 * time.Second        // how long a difference lasts before it raises an alarm
 	retrySpacing  = 6 * time.Second        // BIRD keeps 5 s between two LSAs of one prefix
@@ -67,7 +66,8 @@ type lostWithdrawLab struct {
 	bgp, kernel *bankService
 	wire        *lab.Capture
 	quiet       time.Time // when the kernel service was last withdrawn from OSPF
-	misses      []string  // missed bounds
+	costChanges int
+	misses      []string // missed bounds
 }
 
 // freeze suspends processes, at most until the test ends: the failure report needs them running.
@@ -384,15 +384,25 @@ func (s *lostWithdrawLab) foreignRoute() {
 	time.Sleep(time.Until(s.quiet.Add(retrySpacing)))
 	last := s.lastEvent()
 	s.forget(s.kernel)
+	s.awaitAckPhase()
 	s.lb.Must("ip", "route", "del", vip, "proto", "static", "metric", "10")
 	removed := time.Now()
 	s.thereBy("core-frr", vip, "the foreign route went", removed, retryBound)
 	s.thereBy("branch", vip, "the foreign route went", removed, retryBound)
 	s.thereBy("core-bird", vip, "the foreign route went", removed, retryBound+retryBirdTick)
-	// The status must wait for the acknowledgement, which FRR delays by up to a second.
+	s.agreedOn(last, "announced", s.kernel.name+" kernel", "the foreign route went", removed, retryBound)
+}
+
+// awaitAckPhase returns halfway between two runs of core-frr's acknowledgement timer. The status must wait
+// for the next run, so a change just after one would leave rhid no part of the bound.
+func (s *lostWithdrawLab) awaitAckPhase() {
+	s.t.Helper()
+	const period = time.Second
+	s.wire.Reset()
+	s.costChanges++ // any new LSA will do
+	s.lb.Must("vtysh", "-c", "configure terminal", "-c", "interface eth3", "-c", fmt.Sprint("ip ospf cost ", 10+s.costChanges))
 	acked := s.wire.Wait("core-frr's acknowledgement", retryLimit, func(e lab.Event) bool {
-		return e.Kind == lab.OSPFAck && !e.Sent && e.Iface == bankUplinks("kernel")[0].iface && e.Src.Addr().Is4() && e.At.After(removed)
-	}).At.Sub(removed)
-	s.t.Logf("the foreign route went → core-frr acknowledges: %s", ms(acked))
-	s.agreedOn(last, "announced", s.kernel.name+" kernel", "the foreign route went", removed, max(retryBound, acked+retryReadBack))
+		return e.Kind == lab.OSPFAck && !e.Sent && e.Iface == "eth3" && e.Src.Addr().Is4()
+	})
+	time.Sleep(time.Until(acked.At.Add(period / 2)))
 }
