@@ -14,7 +14,7 @@ type vipPath struct {
 
 	everAnswered bool     // of the path probes
 	passedInSite bool     // those of some node of this site have been answered by another node
-	forgotten    bool     // an operator has had that forgotten, so peers must not teach it again
+	forgotten    bool     // `rhid forget-paths` has cleared that history, so it is not taken from peers
 	lastReached  []string // the nodes that answered them last
 	ports        []uint16
 	knownPorts   pathprobe.PortSet // that have accepted a service probe; the others are no evidence
