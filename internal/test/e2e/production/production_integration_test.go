@@ -76,10 +76,12 @@ func (p *pair) waitRedundant() {
 		if _, ok := lab.Poll(patience, func() bool {
 			last = p.status(n)
 			web := last.Services[0]
-			return web.Verified == control.ServiceVerified && web.Standbys == 1 &&
+			// A session that has flapped raises its alarm only after a delay.
+			unstable := slices.ContainsFunc(last.Neighbours, func(n control.Neighbour) bool { return !n.Failing.IsZero() })
+			return !unstable && web.Verified == control.ServiceVerified && web.Standbys == 1 &&
 				len(web.Holders) == 1 && web.Holders[0].Node == p.lb1.Name && len(last.Alarms) == 0
 		}); !ok {
-			p.t.Fatalf("%s: want a verified service with a standby and no alarm, got %+v", n.Name, last)
+			p.t.Fatalf("%s: want a verified service with a standby, stable sessions and no alarm, got %+v", n.Name, last)
 		}
 	}
 	p.WaitFor("two BFD sessions", patience, func() bool {
