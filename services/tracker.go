@@ -133,6 +133,9 @@ func (t *Tracker) EndHoldDown() {
 	}
 }
 
+// Withdrawn records that the node has no route, which makes an earlier EndHoldDown final.
+func (t *Tracker) Withdrawn() { t.resumable = false }
+
 // ResumeHoldDown undoes EndHoldDown: an earlier active node was only partitioned.
 func (t *Tracker) ResumeHoldDown(now time.Time) {
 	if t.resumable {

@@ -116,7 +116,7 @@ func (s *service) observe(shared *surroundings) {
 		Demotion: s.health.Demotion(), Overload: shared.overload, Export: s.export.Obstacles(s.act), Network: network,
 		SteppedDown: s.failure.stepDown.Reason, MakesWay: s.failure.stepDown.MakesWay, GroupLeft: s.groupHasLeft(shared.memberDown),
 		InDrill: shared.drills.Affects(s.view.Name), Victim: shared.drills.IsVictim(s.view.Name),
-		Ramping: s.plan.Shift != nil && s.plan.Shift.Ramp && s.plan.Shift.To == s.view.Node.Self(),
+		Plan: s.plan, Ramping: s.plan.Shift != nil && s.plan.Shift.Ramp && s.plan.Shift.To == s.view.Node.Self(),
 	}
 	state := s.fitness.Update(&in)
 	state.Depends = services.Dependency(s.health.Outcome.Blame)

@@ -38,6 +38,7 @@ type Input struct {
 	Ramping      bool   // this node is the target of that ramp
 	Term         uint64 // of this node
 	TookOverFrom string
+	Plan         services.Decision // of the last election
 	Demotion     services.Reason
 	Overload     control.Condition
 	Export       export.Obstacles
@@ -92,6 +93,9 @@ func (s *Service) Update(in *Input) services.State {
 	}
 	s.trackCutOff(in)
 	s.trackDemotions(in)
+	if !in.Announcing { // Script: skipped-hold-down-ends-with-route.
+		s.Tracker.Withdrawn()
+	}
 	s.updateHoldDown(in)
 	state, holdDownEnd := s.Tracker.State(now)
 	s.view.WakeAt(holdDownEnd)
@@ -176,6 +180,7 @@ func (s *Service) updateHoldDown(in *Input) {
 		startedTogether := coldStart && state.Young
 		otherActive = otherActive || state.Fitness >= services.Drained && !startedTogether
 		yields := own.Supersedes(peer.Name, &state.State, len(s.view.Model.Conf.Order))
+		yields = yields || in.Announcing && in.Plan.Candidate(peer.Name).IsDrained() // Script: drain-during-hold-down.
 		earlierActive = earlierActive || state.Fitness >= services.Trial && state.Term < in.Term && !yields
 	}
 	// This node skipped its hold-down because it saw no active node, but one was only

@@ -66,6 +66,8 @@ var rules = []rule{
 	{"second-backup-is-black-hole", "evidence/blame_held.go", "b.judgeOutrankingBackup(e)", "!OFF && $"},
 	{"partial-refusal-while-held", "export/service.go", "s.held && s.retryMoves", "!OFF && $"},
 	{"router-black-hole-at-preferred-site", "evidence/blame_held.go", "b.judgePreferredRoute(e)", "!OFF && $"},
+	{"skipped-hold-down-ends-with-route", "fitness/fitness.go", "s.Tracker.Withdrawn()", "if !OFF { $ }"},
+	{"drain-during-hold-down", "fitness/fitness.go", "in.Plan.Candidate(peer.Name).IsDrained()", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
