@@ -49,8 +49,9 @@ const (
 const (
 	// BackupStagger is the head start of each standby that comes earlier in the takeover order.
 	BackupStagger = 500 * time.Millisecond
-	// OSPFBackupLead is how long before a loss is confirmed an OSPF backup route is announced.
-	OSPFBackupLead = 500 * time.Millisecond
+	// OSPFBackupLead shortens the wait for an OSPF backup route. Probes at rest are 250 ms apart, so the
+	// route comes 1.55 to 1.8 s into an outage: after a blip of 1.5 s, and a route calculation before 3 s.
+	OSPFBackupLead = 650 * time.Millisecond
 	// GuardGrace is how long the routers have to switch to a route that this node's was hiding.
 	GuardGrace = 750 * time.Millisecond
 	// GuardTimeout ends the watch over a withdrawal that the routers have not acted on.
