@@ -19,6 +19,7 @@ type failure struct {
 	takeover takeover.Machine
 	stepDown stepdown.Service
 	undo     stepdown.Undo
+	rotation stepdown.Rotation
 
 	activeSince time.Time // zero unless it is elected, and not tentative
 	health      services.Health
@@ -46,6 +47,10 @@ func (s *service) updateStepDown(asked override.Requests, shared *surroundings) 
 	}
 	if f.undo.Update(&s.view, s.handsOver(), s.term.number, asked.Move) {
 		s.term.number = s.highestTerm() + 1 // that failure must not undo the next move too
+	}
+	if f.rotation.TurnDue(&s.view.Clock, s.evidence.ForRotation(s.ownRoute())) {
+		s.term.number = s.highestTerm() + 1 // the latest backup has the best rank
+		s.view.Recheck()
 	}
 	if s.state.Fitness < services.Trial {
 		f.undo.From = ""

@@ -103,3 +103,23 @@ func (b blame) usesSameRoute(node string) bool {
 func mayServe(state *cluster.ServiceState) bool {
 	return state.Fitness >= services.Stuck && state.Code != services.CodeSteppedDown
 }
+
+// ForRotation summarises whether another dead backup route may hide this node's.
+func (s *Service) ForRotation(own *Own) (e stepdown.BackupEvidence) {
+	e.Repairs = s.net.repairs + s.net.recoveredHere
+	e.Lost = own.Handover == handover.Backup && !s.anyPath(func(p *vipPath) bool { return !p.unreachable })
+	if !e.Lost || own.Act.Rank < len(s.view.Model.Conf.Order) {
+		return e
+	}
+	e.Hidden = slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Service(s.view.Name)
+		return state.Backup && state.Rank < own.Act.Rank && !s.view.Node.IsRemote(peer.Name) && s.mayBeSelected(peer.Name)
+	})
+	return e
+}
+
+// mayBeSelected is false if the routers advertise their best routes to this node, and a peer's is not among them.
+func (s *sources) mayBeSelected(node string) bool {
+	bgp := s.bgp()
+	return bgp == nil || !bgp.reflection.local || s.anyReceived(func(r ReceivedRoute) bool { return !r.Withdrawn && r.Node == node })
+}

@@ -52,8 +52,9 @@ type Network struct {
 	kernel KernelRoutes
 	probes peerProbes
 
-	vipCount int // of all services of this node
-	repairs  int // how often a session or this node's link has come back
+	vipCount      int // of all services of this node
+	repairs       int // how often a session or this node's link has come back
+	recoveredHere int // how often an unreachable VIP has begun to reach this node
 }
 
 // bgpTables is what the routers advertise to this node.

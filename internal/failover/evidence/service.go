@@ -115,6 +115,9 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 			s.peer(name).probesLostAt = node.Now
 		}
 	}
+	if path.unreachable && path.routeLost() && (result.Service.Returned || slices.Contains(result.Nodes, node.Self())) {
+		s.net.recoveredHere++
+	}
 	wasLost := path.lost()
 	if path.apply(result); path.lost() && !wasLost {
 		s.RoutesChanged() // its end must be noticed as quickly

@@ -149,9 +149,7 @@ func (s *Service) nextRoundDue(clock *timing.Clock, in *Input) bool {
 	if s.relieved && s.failures == 1 { // this is another outage, in which it has not been tried. Script: second-black-hole.
 		return in.Lost
 	}
-	const maxDoublings = 10
-	backoff := min(timing.StepDownBackoff<<min(max(s.failures-1, 0), maxDoublings), timing.MaxStepDownBackoff)
-	return in.Lost && clock.Elapsed(s.since, backoff)
+	return in.Lost && clock.Elapsed(s.since, backoff(s.failures))
 }
 
 // JustBegan reports that the last Update made this node step down.

@@ -52,6 +52,10 @@ const (
 	// OSPFBackupLead shortens the wait for an OSPF backup route. Probes at rest are 250 ms apart, so the
 	// route comes 1.55 to 1.8 s into an outage: after a blip of 1.5 s, and a route calculation before 3 s.
 	OSPFBackupLead = 650 * time.Millisecond
+	// BackupTurn is how long a backup route that does not help first keeps the best rank in its site. It outlasts LSAInterval.
+	BackupTurn = 10 * time.Second
+	// RepairPoll is how often a hidden backup looks for the recovery of another service. An event would re-evaluate all services.
+	RepairPoll = time.Second
 	// GuardGrace is how long the routers have to switch to a route that this node's was hiding.
 	GuardGrace = 750 * time.Millisecond
 	// GuardTimeout ends the watch over a withdrawal that the routers have not acted on.

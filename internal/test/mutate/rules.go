@@ -68,6 +68,7 @@ var rules = []rule{
 	{"router-black-hole-at-preferred-site", "evidence/blame_held.go", "b.judgePreferredRoute(e)", "!OFF && $"},
 	{"skipped-hold-down-ends-with-route", "fitness/fitness.go", "s.Tracker.Withdrawn()", "if !OFF { $ }"},
 	{"drain-during-hold-down", "fitness/fitness.go", "in.Plan.Candidate(peer.Name).IsDrained()", "!OFF && $"},
+	{"dead-backups-take-turns", "stepdown/rotation.go", "e.Lost && e.Hidden", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
