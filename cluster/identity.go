@@ -87,18 +87,18 @@ func (c *Cluster) checkChallenge(p *peer, now time.Time) {
 	}
 }
 
-// distrustedByPeers reports whether no established peer lists this node as alive.
+// distrustedByPeers reports whether no peer lists this node as alive, although one has had time to.
 func (c *Cluster) distrustedByPeers(now time.Time) bool {
 	heard := false
 	for name, p := range c.peers {
 		s := c.peerReportOf(name)
-		if c.ids.Private == nil || !p.alive || !c.compatible(p) || now.Sub(p.aliveAt) < c.profile.settle {
+		if c.ids.Private == nil || !p.alive || !c.compatible(p) {
 			continue
 		}
 		if c.removedBy(p, now) || s != nil && slices.Contains(s.Sees, c.s.Self) {
 			return false
 		}
-		heard = true
+		heard = heard || now.Sub(p.aliveAt) >= c.profile.settle
 	}
 	return heard
 }

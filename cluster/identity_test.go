@@ -228,3 +228,21 @@ func FuzzSigned(f *testing.F) {
 		}
 	})
 }
+
+func TestOneLateReportIsNoSignOfDistrust(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		m := w.whole(withKeys(t))[0]
+		w.pass(10 * time.Second)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.peers["n2"].aliveAt = time.Now()
+		m.store.entries[recordKey{recordPeerReport, "n1"}].value = new(peerReport)
+		if m.distrustedByPeers(time.Now()) {
+			t.Error("distrusted, although the peer that has just joined accepts it")
+		}
+		m.store.entries[recordKey{recordPeerReport, "n2"}].value = new(peerReport)
+		if !m.distrustedByPeers(time.Now()) {
+			t.Error("trusted, although no peer lists it")
+		}
+	})
+}
