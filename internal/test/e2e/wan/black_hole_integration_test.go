@@ -139,3 +139,21 @@ func TestBackupServesAfterRestartAndCanBeDrained(t *testing.T) {
 	n.expectOutage(0)
 	n.expectServers("b1", "b2")
 }
+
+// a2 cannot see that a1's route has gone, so it must not wait for that before it suspects itself.
+func TestCrashOntoBlackHoleMovesOn(t *testing.T) {
+	t.Parallel()
+	runVariants(t, map[string]*design{
+		"FRR":        {OnlyDaemon: frr, NoReflection: true},
+		"BIRD":       {OnlyDaemon: bird, NoReflection: true},
+		"reflection": {},
+	}, func(t *testing.T, d *design) {
+		n := startServing(t, d)
+		n.dropPackets([]string{"router-a"}, "forward", matchVIPs("oifname eth2", "daddr"))
+		n.daemons["a1"].Kill()
+		n.awaitActive("b1")
+		n.expectLastingAlarm(retryWindow(), control.AlarmSteppedDown)
+		n.expectOutage(blackHoleOutage)
+		n.expectServers("a1", "b1")
+	})
+}

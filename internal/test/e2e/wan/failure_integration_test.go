@@ -86,3 +86,23 @@ func TestLosingOnlyIPv4SessionFailsOver(t *testing.T) {
 	n.expectOutage(networkFailureOutage)
 	n.expectServers("a1", "a2")
 }
+
+// a1 hears no peer, so it keeps its route at the worst rank. The routers must prefer that of a2, which has the same rank.
+func TestStandbyBeatsRouteKeptInPartition(t *testing.T) {
+	t.Parallel()
+	runVariants(t, map[string]*design{
+		"FRR":        {OnlyDaemon: frr, NoReflection: true},
+		"BIRD":       {OnlyDaemon: bird, NoReflection: true},
+		"reflection": {},
+	}, func(t *testing.T, d *design) {
+		d.FastCheck, d.ServiceOption = true, "all_down: keep"
+		n := startServing(t, d)
+		n.silence("a1:eth9")
+		n.expectLastingAlarm(quietWindow(), control.AlarmNodeDead)
+		n.servers["a1"].stop()
+		n.awaitServedBy("a2")
+		n.observe(quietWindow())
+		n.expectOutage(networkFailureOutage)
+		n.expectServers("a1", "a2")
+	})
+}

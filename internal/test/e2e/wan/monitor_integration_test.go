@@ -26,6 +26,7 @@ type monitor struct {
 	alarms     map[string]bool            // all that were raised
 	ignored    string                     // the code of an alarm that is expected
 	timeline   []string
+	lastCause  string // of the latest announcement; a summary of failures leaves the timeline out
 }
 
 func startMonitor(t *testing.T, l *lab.Lab) *monitor {
@@ -41,6 +42,7 @@ func startMonitor(t *testing.T, l *lab.Lab) *monitor {
 	}
 	t.Cleanup(func() {
 		if polling.Wait(); t.Failed() {
+			t.Log("the last announcement came from", m.lastCause)
 			slices.Sort(m.timeline)
 			t.Logf("== timeline\n%s", strings.Join(m.timeline, "\n"))
 		}
@@ -69,6 +71,12 @@ func (m *monitor) update(host string, status *control.Status) (previous *control
 	}
 	if isAnnouncing(status) && !isAnnouncing(previous) {
 		m.announcers = append(m.announcers, host)
+		m.lastCause = fmt.Sprintf("%s (%s), beside", host, status.Services[0].Reason.Code)
+		for _, other := range hosts() {
+			if s := m.status[other]; s != nil && other != host {
+				m.lastCause += fmt.Sprintf(" %s (%s, %s)", other, s.Services[0].Fitness, s.Services[0].Reason.Code)
+			}
+		}
 	}
 	status.Alarms = slices.DeleteFunc(status.Alarms, func(a control.Alarm) bool { return a.Code == m.ignored })
 	for _, alarm := range status.Alarms {
