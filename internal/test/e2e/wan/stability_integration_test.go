@@ -51,6 +51,11 @@ func dropping(nodes []string, hook, match string) func(*network) func() {
 	}
 }
 
+// patientOSPF has the settings that the manual gives for tolerating blips and pauses with OSPF.
+func patientOSPF() design {
+	return design{Routing: ospf, KernelOption: "witness_hold: 3s, lease: false"}
+}
+
 func pausingHost(n *network) func() { return n.pauseHost("a1") }
 
 // The client's packets may be lost during these faults, but it stays with a1.
@@ -61,6 +66,7 @@ func TestBlipMovesNothing(t *testing.T) {
 	runVariants(t, map[string]*disturbance{
 		"host":            {ports, blip, pausingHost},
 		"link of a1":      {design{}, blip, silencing("a1:eth1")},
+		"host with OSPF":  {patientOSPF(), blip, pausingHost},
 		"uplink":          {design{Routing: bgpIntoOSPF}, blip, silencing(siteAUplink)},
 		"20 percent loss": {ports, retryWindow(), dropping([]string{"a1", "router-a"}, "prerouting", lossy)},
 	}, func(t *testing.T, d *disturbance) {
@@ -79,6 +85,7 @@ func TestFaultOffTheClientsPathCostsNothing(t *testing.T) {
 	runVariants(t, map[string]*disturbance{
 		"paused daemon":        {design{SlowFailback: true}, 3 * time.Second, func(n *network) func() { return n.pauseDaemon("a1") }},
 		"management network":   {design{}, 2 * time.Second, silencing("a1:eth9", "a2:eth9", "b1:eth9", "b2:eth9")},
+		"gossip with OSPF":     {patientOSPF(), 2 * time.Second, silencing("a1:eth9")},
 		"standby":              {design{}, long, silencing("a2:eth2", "a2:eth9")},
 		"standby's router":     {design{ServiceProbes: true}, long, silencing("a2:eth2")},
 		"other site's uplink":  {design{}, long, silencing("wan:eth6")},
