@@ -170,7 +170,6 @@ func (s *Service) updateHoldDown(in *Input) {
 	}
 	coldStart := s.Tracker.Starting() && node.JustStarted()
 	otherActive, earlierActive := false, false
-	own := services.State{Announcing: in.Announcing, Term: in.Term, TookOverFrom: in.TookOverFrom}
 	for peer := range node.LivePeers {
 		state := peer.Service(s.view.Name)
 		active := state.Announcing && (state.Places > 0 || state.Sent)
@@ -179,19 +178,24 @@ func (s *Service) updateHoldDown(in *Input) {
 		}
 		startedTogether := coldStart && state.Young
 		otherActive = otherActive || state.Fitness >= services.Drained && !startedTogether
-		yields := own.Supersedes(peer.Name, &state.State, len(s.view.Model.Conf.Order))
-		yields = yields || in.Announcing && in.Plan.Candidate(peer.Name).IsDrained() // Script: drain-during-hold-down.
-		earlierActive = earlierActive || state.Fitness >= services.Trial && state.Term < in.Term && !yields
+		earlierActive = earlierActive || in.Announcing && s.hasPriorClaim(in, peer.Name, &state.State)
 	}
 	// This node skipped its hold-down because it saw no active node, but one was only
 	// behind a partition. Script: hold-down-resumes-after-partition.
-	if s.contested = in.Announcing && earlierActive && !in.Shifting; s.contested {
+	if s.contested = earlierActive && !in.Shifting; s.contested {
 		s.Tracker.ResumeHoldDown(node.Now)
 	}
 	s.Tracker.DecideHoldDown(otherActive || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
 	if resumes {
 		s.resume(otherActive)
 	}
+}
+
+// hasPriorClaim reports that a peer announced before this node, and is not giving way to it. Script: drain-during-hold-down.
+func (s *Service) hasPriorClaim(in *Input, peer string, state *services.State) bool {
+	own := services.State{Announcing: true, Term: in.Term, TookOverFrom: in.TookOverFrom}
+	yields := own.Supersedes(peer, state, len(s.view.Model.Conf.Order)) || in.Plan.Candidate(peer).IsDrained()
+	return state.Fitness >= services.Trial && state.Term < in.Term && !yields
 }
 
 // resume follows a graceful restart, after which a hold-down is only for a VIP that another node has taken over.

@@ -32,7 +32,7 @@ var rules = []rule{
 	{"wait-for-delayed-lsa", "evidence/handover.go", "peer.Site == successor.Site && !flushed", "!OFF && $"},
 	{"guard-queue", "handover/next.go", "len(vips) > t.in.Settings.FreeGuards", "!OFF && $"},
 	{"term-exceeds-peers", "term.go", "state := each.Services[s.view.Name]", "$; if OFF { state.Term = 0 }"},
-	{"hold-down-resumes-after-partition", "fitness/fitness.go", "in.Announcing && earlierActive", "!OFF && $"},
+	{"hold-down-resumes-after-partition", "fitness/fitness.go", "earlierActive && !in.Shifting", "!OFF && $"},
 	{"stop-waits-for-guard", "shutdown.go", "s.handover.State.IsGuarded()", "!OFF && $"},
 	{"failing-reload-hands-over", "fitness/fitness.go", "r.digest != v.Node.Model.Digest", "OFF || $"},
 	{"reload-during-guard", "service.go", `own.Node == ""`, "!OFF && $"},
@@ -67,7 +67,7 @@ var rules = []rule{
 	{"partial-refusal-while-held", "export/service.go", "s.held && s.retryMoves", "!OFF && $"},
 	{"router-black-hole-at-preferred-site", "evidence/blame_held.go", "b.judgePreferredRoute(e)", "!OFF && $"},
 	{"skipped-hold-down-ends-with-route", "fitness/fitness.go", "s.Tracker.Withdrawn()", "if !OFF { $ }"},
-	{"drain-during-hold-down", "fitness/fitness.go", "in.Plan.Candidate(peer.Name).IsDrained()", "!OFF && $"},
+	{"drain-during-hold-down", "fitness/fitness.go", "in.Plan.Candidate(peer).IsDrained()", "!OFF && $"},
 	{"dead-backups-take-turns", "stepdown/rotation.go", "e.Lost && e.Hidden", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
