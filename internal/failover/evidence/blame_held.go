@@ -2,13 +2,11 @@ package evidence
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 
 	"rhid/cluster"
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/stepdown"
-	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -59,13 +57,6 @@ func (b blame) judgePreferredRoute(e *stepdown.Evidence) (suspected bool) {
 		e.Unreachable = fmt.Sprintf("%s became unreachable while the routers preferred this node's route", e.Suspected[0])
 	}
 	return true
-}
-
-// keptTrafficUntilLoss reports that a lost VIP still led to a node when all routes had had time to propagate.
-func (b blame) keptTrafficUntilLoss(node string, vip netip.Prefix) bool {
-	path := b.paths[vip]
-	settledAt := b.newestRoute().Add(b.propagationTime() + timing.LossNoticed)
-	return path.routeLost() && slices.Contains(path.lastReached, node) && path.suspectSince.After(settledAt)
 }
 
 // judgeOutrankingBackup blames a backup route that serves nothing, and with whose arrival

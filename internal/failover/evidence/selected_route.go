@@ -1,0 +1,91 @@
+package evidence
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+)
+
+// A lost probe does not say where it went. This file infers which route the routers have selected for a lost VIP.
+
+// mayBeAtFault reports that the routers may send a lost VIP here. rival names a peer whose route they may use instead.
+// Only a step-down can then tell, which is worth trying if this node's route may hide a healthy one.
+// Scripts: takeover-cannot-win, black-hole-in-partition.
+func (b blame) mayBeAtFault(vip netip.Prefix) (rival string, suspected bool) {
+	path, self := b.paths[vip], b.view.Node.Self()
+	if path.leadsTo(self, self) {
+		return "", true
+	}
+	for peer := range b.view.Node.Peers {
+		switch competes, likely := b.competingRoute(peer, vip); {
+		case likely:
+			return "", false
+		case competes:
+			rival = cmp.Or(rival, peer.Name)
+		}
+	}
+	return rival, len(path.Nodes) == 0 && !path.responds() && (rival == "" || b.mayHidePeer(vip))
+}
+
+// competingRoute reports that the routers may prefer a peer's dead route to this node's. That is likely
+// unless the path to its site is down, or this node's takeover attributes should have won in their common site.
+func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (competes, likely bool) {
+	if !b.view.SameScope(peer) {
+		preferred := b.prefersDeadSite(peer, vip)
+		return preferred, preferred
+	}
+	state, remote := peer.Service(b.view.Name), b.view.Node.IsRemote(peer.Name)
+	if stale, found := b.staleRoute(peer, &state); found && b.mayAttractTraffic(peer, stale) {
+		outranked := !remote && b.view.Reported(b.view.Node.Self()).Takeover > stale.Level // Script: crash-onto-black-hole.
+		return true, stale.SiteAlive && !outranked
+	}
+	if peer.Liveness != cluster.Alive || !state.IsExported() {
+		return false, false
+	}
+	if state.Rank >= b.own.Act.Rank {
+		return b.competingWorseRoute(peer, &state, vip)
+	}
+	if !b.net.hasPathTo(peer) {
+		return true, !remote
+	}
+	// If the better route works and can be reached, the routers must be using this one. Script: black-hole-beside-announcer.
+	dead := !b.siteReaches(peer, vip)
+	return dead, dead
+}
+
+// competingWorseRoute is about a peer that hands over, and whose site a policy may prefer. If that
+// has been seen, the peer gets the time to step down first. Script: black-hole-at-preferred-site.
+func (b blame) competingWorseRoute(peer *cluster.NodeView, state *cluster.ServiceState, vip netip.Prefix) (competes, likely bool) {
+	if !b.view.Node.IsRemote(peer.Name) || !state.HandsOver || !b.net.hasPathTo(peer) || b.siteReaches(peer, vip) {
+		return false, false
+	}
+	likely = b.keptTrafficUntilLoss(peer.Name, vip) && b.view.Within(b.paths[vip].suspectSince, b.settleTime())
+	return likely || state.Reaches(peer.Name), likely
+}
+
+// prefersDeadSite reports that the routers sent a VIP to another site in spite of this node's
+// route, and that it has failed there. Script: black-hole-at-preferred-scope.
+func (b blame) prefersDeadSite(peer *cluster.NodeView, vip netip.Prefix) bool {
+	inItsSite := func(node string) bool { return b.view.Node.SiteOf(node) == peer.Site }
+	routed := peer.Liveness == cluster.Alive && peer.Service(b.view.Name).IsExported() && b.net.hasPathTo(peer)
+	return routed && slices.ContainsFunc(b.paths[vip].lastReached, inItsSite) && !b.siteReaches(peer, vip)
+}
+
+// mayHidePeer reports that a healthy peer has exported a route, and still reaches no node.
+func (b blame) mayHidePeer(vip netip.Prefix) bool {
+	return slices.ContainsFunc(b.view.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Service(b.view.Name)
+		theirs, _ := state.PathTo(vip)
+		return theirs.Unreachable && mayServe(&state)
+	})
+}
+
+// keptTrafficUntilLoss reports that a lost VIP still led to a node when all routes had had time to propagate.
+func (b blame) keptTrafficUntilLoss(node string, vip netip.Prefix) bool {
+	path := b.paths[vip]
+	settledAt := b.newestRoute().Add(b.propagationTime() + timing.LossNoticed)
+	return path.routeLost() && slices.Contains(path.lastReached, node) && path.suspectSince.After(settledAt)
+}
