@@ -91,6 +91,7 @@ func (s *Service) addSuccessors(e *stepdown.Evidence, b blame, own *Own) {
 	e.Reached, e.LastResort = e.Reached && active && !e.ActiveFailed, !own.ActiveSince.IsZero()
 	e.NoneActive = len(slices.DeleteFunc(s.view.Announcers(), b.inOtherScope)) == 0 && !own.Act.Announcing()
 	e.OtherSiteServes = slices.ContainsFunc(s.view.Announcers(), b.servesOtherScope)
+	e.OtherSiteUntried = !e.OtherSiteServes && slices.ContainsFunc(s.view.Announcers(), b.isFitInOtherScope)
 	e.PeerServesPart = s.view.Model.Conf.AnnouncersN() != 1 && slices.ContainsFunc(s.view.Announcers(), b.servesAsLastResort)
 }
 
@@ -99,8 +100,11 @@ func (b blame) inOtherScope(peer *cluster.NodeView) bool { return !b.view.SameSc
 // servesOtherScope reports that the active node of another site works, and that the routers have a path to it.
 func (b blame) servesOtherScope(peer *cluster.NodeView) bool {
 	unreached := func(vip netip.Prefix) bool { return !b.siteReaches(peer, vip) }
-	fit := peer.Service(b.view.Name).Fitness > services.Stuck
-	return b.inOtherScope(peer) && fit && b.net.hasPathTo(peer) && !slices.ContainsFunc(b.view.VIPs(), unreached)
+	return b.isFitInOtherScope(peer) && !slices.ContainsFunc(b.view.VIPs(), unreached)
+}
+
+func (b blame) isFitInOtherScope(peer *cluster.NodeView) bool {
+	return b.inOtherScope(peer) && peer.Service(b.view.Name).Fitness > services.Stuck && b.net.hasPathTo(peer)
 }
 
 // servesAsLastResort reports that a peer has failed too, but that some VIP works there. This node's

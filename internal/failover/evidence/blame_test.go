@@ -92,7 +92,7 @@ func TestServiceAfterAStepDown(t *testing.T) {
 		when("another site serves", evidence{NoneActive: true, OtherSiteServes: true}, perSite, siteFailed, works),
 		when("… without a path to it", evidence{NoneActive: true}, perSite, siteFailed, works, uplinkDown("b1")),
 		when("… with a failed node", evidence{NoneActive: true}, perSite, allFailed, works),
-		when("… where the VIP is lost", evidence{NoneActive: true}, perSite, siteFailed, works, says("b2", losing)),
+		when("… where the VIP is lost", evidence{NoneActive: true, OtherSiteUntried: true}, perSite, siteFailed, works, says("b2", losing)),
 		when("a last resort serves", evidence{Reached: true, PeerServesPart: true}, several, allFailed, works),
 		when("… without a path to it", evidence{Reached: true}, several, allFailed, works, uplinkDown("b1")),
 		when("… nothing", evidence{Reached: true}, several, allFailed, works, says("b1", losing)),

@@ -19,6 +19,9 @@ func (b blame) mayBeAtFault(vip netip.Prefix) (rival string, suspected bool) {
 	if path.leadsTo(self, self) {
 		return "", true
 	}
+	if node := b.routeThatBroughtLoss(vip); node != "" {
+		return "", node == self
+	}
 	for peer := range b.view.Node.Peers {
 		switch competes, likely := b.competingRoute(peer, vip); {
 		case likely:
@@ -28,6 +31,37 @@ func (b blame) mayBeAtFault(vip netip.Prefix) (rival string, suspected bool) {
 		}
 	}
 	return rival, len(path.Nodes) == 0 && !path.responds() && (rival == "" || b.mayHidePeer(vip))
+}
+
+// routeThatBroughtLoss names the node with whose new route a VIP was lost, which until then had reached a node of another
+// site that is still active. A policy must prefer the new route, whatever its rank. Script: new-route-is-black-hole.
+func (b blame) routeThatBroughtLoss(vip netip.Prefix) string {
+	path, node := b.paths[vip], b.view.Node
+	if !path.routeLost() || len(path.lastReached) != 1 || !b.isActiveAndRoutable(path.lastReached[0]) {
+		return ""
+	}
+	for _, name := range b.view.Exporters() {
+		since := b.own.ActiveSince
+		if name != node.Self() {
+			if since = b.peer(name).announcingSince; b.siteReaches(node.Peer(name), vip) { // the timing was chance
+				continue
+			}
+		}
+		delay, otherSite := path.suspectSince.Sub(since), node.SiteOf(name) != node.SiteOf(path.lastReached[0])
+		if otherSite && delay > timing.LossConfirm && delay <= b.propagationTime() && b.isActiveAndRoutable(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+func (b blame) isActiveAndRoutable(name string) bool {
+	if name == b.view.Node.Self() {
+		return !b.own.ActiveSince.IsZero()
+	}
+	return slices.ContainsFunc(b.view.Announcers(), func(peer *cluster.NodeView) bool {
+		return peer.Name == name && peer.Service(b.view.Name).Handover == cluster.HandoverNone && b.net.hasPathTo(peer)
+	})
 }
 
 // competingRoute reports that the routers may prefer a peer's dead route to this node's. That is likely

@@ -29,8 +29,9 @@ type Evidence struct {
 	ActiveFailed bool // the active peer has stepped down too, and is only the last resort
 	NoneActive   bool // no node of this election announces
 
-	OtherSiteServes bool // with scope: site, clients could go there
-	PeerServesPart  bool // with several announcers, another last resort serves some VIP
+	OtherSiteServes  bool // with scope: site, clients could go there
+	OtherSiteUntried bool // its node has not failed, so this node's route may be why nothing reaches it
+	PeerServesPart   bool // with several announcers, another last resort serves some VIP
 }
 
 // Service is the step-down of one service on this node.
@@ -128,13 +129,13 @@ func (s *Service) watchedLongEnough(clock *timing.Clock, in *Input) bool {
 }
 
 // trackLastResort keeps a node from being the last resort while its route would only hide that of
-// one that works. Script: site-without-working-node.
+// one that works. Scripts: site-without-working-node, dead-preferred-site.
 func (s *Service) trackLastResort(clock *timing.Clock, in *Input) {
 	clock.TrackSince(&s.noneActiveSince, in.NoneActive && s.MakesWay)
 	if in.Lost && clock.Elapsed(s.noneActiveSince, timing.IGPPropagation) {
 		s.wayBlockedAt = clock.Now
 	}
-	hidesPeer := in.OtherSiteServes || s.total && in.PeerServesPart
+	hidesPeer := in.OtherSiteServes || s.total && (in.PeerServesPart || in.OtherSiteUntried)
 	s.MakesWay = s.Reason != "" && hidesPeer && !clock.Within(s.wayBlockedAt, timing.StepDownBackoff)
 }
 

@@ -69,6 +69,8 @@ var rules = []rule{
 	{"skipped-hold-down-ends-with-route", "fitness/fitness.go", "s.Tracker.Withdrawn()", "if !OFF { $ }"},
 	{"drain-during-hold-down", "fitness/fitness.go", "in.Plan.Candidate(peer).IsDrained()", "!OFF && $"},
 	{"dead-backups-take-turns", "stepdown/rotation.go", "e.Lost && e.Hidden", "!OFF && $"},
+	{"new-route-is-black-hole", "evidence/selected_route.go", "otherSite && delay", "!OFF && $"},
+	{"dead-preferred-site", "stepdown/stepdown.go", "in.OtherSiteUntried", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
