@@ -206,12 +206,23 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 		return loss
 	}
 	// The active node is about to step down, or every node has. A backup is for when it cannot.
-	steppedDown := func(c services.Candidate) bool { return c.Chosen && c.Reason.Code == services.CodeSteppedDown }
+	steppedDown := func(c services.Candidate) bool {
+		return c.Chosen && c.Reason.Code == services.CodeSteppedDown && !l.didBetterThan(c.Node, loss.VIP)
+	}
 	if l.view.Within(l.newestRoute(), l.view.Node.Config().Cluster.LossTime) || slices.ContainsFunc(l.decision.Candidates, steppedDown) {
 		return handover.Loss{}
 	}
 	loss.Position++
 	return loss
+}
+
+// didBetterThan reports that this node's router delivered a VIP to it until it withdrew,
+// which the last resort's router does not. Script: last-resort-is-worse.
+func (l losses) didBetterThan(lastResort string, vip netip.Prefix) bool {
+	path := l.paths[vip]
+	theirs, _ := l.view.PeerState(lastResort).PathTo(vip)
+	delivered := slices.Contains(path.lastReached, l.view.Node.Self()) && l.peer(l.view.Node.Self()).probesLostAt.After(l.announcedUntil)
+	return delivered && theirs.Unreachable && len(theirs.Nodes) == 0
 }
 
 // barredByStepDown reports that this node's route could take a working VIP from another backup. Or the loss may still

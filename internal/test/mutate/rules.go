@@ -71,6 +71,7 @@ var rules = []rule{
 	{"dead-backups-take-turns", "stepdown/rotation.go", "e.Lost && e.Hidden", "!OFF && $"},
 	{"new-route-is-black-hole", "evidence/selected_route.go", "otherSite && delay", "!OFF && $"},
 	{"dead-preferred-site", "stepdown/stepdown.go", "in.OtherSiteUntried", "!OFF && $"},
+	{"last-resort-is-worse", "evidence/handover.go", "delivered && theirs", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
