@@ -11,6 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// firstLinkIndex keeps the two ends of a link from having the same interface index. Linux would then report a
+// loss of carrier only a second after the last link event in any namespace, so that Cut began like Blackhole.
+const firstLinkIndex = 1000
+
 // link creates a veth pair between two nodes, and brings both ends up.
 func (l *Lab) link(spec LinkSpec) error {
 	ends, err := spec.ends()
@@ -20,7 +24,7 @@ func (l *Lab) link(spec LinkSpec) error {
 	a, b := l.nodes[ends[0].node], l.nodes[ends[1].node]
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name = ends[0].iface
-	attrs.MTU = spec.mtu()
+	attrs.MTU, attrs.Index = spec.mtu(), firstLinkIndex+len(l.peers)
 	veth := &netlink.Veth{LinkAttrs: attrs, PeerName: ends[1].iface, PeerMTU: uint32(spec.mtu()), PeerNamespace: netlink.NsFd(b.nsfd)}
 	if err := a.nl.LinkAdd(veth); err != nil {
 		return fmt.Errorf("link %s – %s: %w", ends[0], ends[1], err)
