@@ -226,7 +226,7 @@ kernel:
     bird_socket: /run/bird/bird.ctl
   # minimum time between changes of a route; 1.1s, with BIRD 5.1s
   spacing: 1.1s
-  # the routes leave the kernel within two seconds when the daemon dies or hangs (default true)
+  # the routes leave the kernel in one to two seconds if the daemon dies or hangs (default true)
   lease: true
   # how long a silent peer's kernel route delays a failover
   witness_hold: 3s

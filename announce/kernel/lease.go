@@ -21,13 +21,28 @@ import (
 //
 // The kernel counts lifetimes in whole seconds, and a router running BIRD adds another second. The guard
 // therefore does not wait for expiry: after leaseMissed without a renewal it deletes the routes, including the
-// IPv4 ones.
+// IPv4 ones. Settings.LeaseTimeout extends that for a daemon that may only be paused.
 const (
 	leaseLife         = 2 * time.Second
 	leaseRenew        = 500 * time.Millisecond
 	leaseMissed       = 1100 * time.Millisecond
 	leasePollInterval = 50 * time.Millisecond // polling interval of KeepLease and the guard
+
+	// With these the routes outlast a pause of 1.5 s, whenever it begins.
+	maxLeaseTimeout    = leaseLife - 2*leasePollInterval
+	frequentLeaseRenew = 200 * time.Millisecond
 )
+
+func (c *conf) leaseTimeout() time.Duration {
+	return min(max(c.LeaseTimeout, leaseMissed), maxLeaseTimeout)
+}
+
+func (c *conf) renewInterval() time.Duration {
+	if c.leaseTimeout() > leaseMissed {
+		return frequentLeaseRenew
+	}
+	return leaseRenew
+}
 
 func leaseAddress() netip.Prefix { return netip.MustParsePrefix("169.254.151.1/32") }
 
@@ -66,7 +81,7 @@ func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) 
 	var begun sync.Once
 	for {
 		at := w.lease.renewed.Load()
-		if c := w.conf.Load(); c.leased() && (at == nil || stolen || time.Since(*at) >= leaseRenew && alive()) {
+		if c := w.conf.Load(); c.leased() && (at == nil || stolen || time.Since(*at) >= c.renewInterval() && alive()) {
 			err := w.renewLease(c)
 			switch {
 			case err != nil && err.Error() != failed:
@@ -145,7 +160,7 @@ func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, log
 	w := newWorld(k, s, log)
 	ticker := time.NewTicker(leasePollInterval)
 	defer ticker.Stop()
-	watch := leaseWatch{renewed: time.Now()}
+	watch := leaseWatch{renewed: time.Now(), timeout: w.conf.Load().leaseTimeout()}
 	var orphaned time.Time
 	for {
 		missed, err := watch.poll(k, time.Now())
@@ -164,13 +179,14 @@ func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, log
 		case <-ctx.Done():
 			return nil
 		case <-parent:
-			parent, orphaned = nil, time.Now()
+			parent, orphaned, watch.timeout = nil, time.Now(), leaseMissed
 		case <-ticker.C:
 		}
 	}
 }
 
 type leaseWatch struct {
+	timeout time.Duration
 	stamp   uint32
 	looked  time.Time
 	renewed time.Time // when the stamp was first seen
@@ -190,7 +206,7 @@ func (l *leaseWatch) poll(k stack, now time.Time) (missed bool, err error) {
 	if lease.prefix.IsValid() && lease.stamp != l.stamp {
 		l.stamp, l.renewed = lease.stamp, now
 	}
-	return now.Sub(l.renewed) >= leaseMissed, nil
+	return now.Sub(l.renewed) >= l.timeout, nil
 }
 
 func (w *World) withdrawLeasedRoutes(ctx context.Context) error {

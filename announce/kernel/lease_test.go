@@ -137,9 +137,9 @@ func (f *fake) deny(err error) {
 }
 
 // guarded starts a guard on a kernel with announcements, and renews the lease until stop is called.
-func guarded(t *testing.T) (k *fake, stop func(), parent chan struct{}, done chan error) {
+func guarded(t *testing.T, changes ...func(*Settings)) (k *fake, stop func(), parent chan struct{}, done chan error) {
 	t.Helper()
-	k, w := testWorld(leased)
+	k, w := testWorld(append(changes, leased)...)
 	parent, done = make(chan struct{}), make(chan error, 1)
 	if err := w.renewLease(w.conf.Load()); err != nil {
 		t.Fatal(err)
@@ -151,7 +151,7 @@ func guarded(t *testing.T) (k *fake, stop func(), parent chan struct{}, done cha
 		_ = w.KeepLease(ctx, func() bool { return true }, func() {}) // always nil
 	}()
 	go func() {
-		done <- guard(t.Context(), k, testSettings(), parent, slog.New(slog.DiscardHandler))
+		done <- guard(t.Context(), k, w.conf.Load().Settings, parent, slog.New(slog.DiscardHandler))
 	}()
 	<-time.After(time.Minute)
 	synctest.Wait()
@@ -212,6 +212,35 @@ func TestGuardOfADeadParent(t *testing.T) {
 	})
 }
 
+func TestLeaseTimeoutAppliesOnlyToLivingDaemon(t *testing.T) {
+	for name, tt := range map[string]struct {
+		timeout, kept, removed time.Duration
+		dies                   bool
+	}{
+		"paused":        {timeout: time.Hour, kept: 1600 * time.Millisecond, removed: 2 * time.Second},
+		"dead":          {timeout: time.Hour, kept: 800 * time.Millisecond, removed: 1200 * time.Millisecond, dies: true},
+		"short timeout": {timeout: time.Millisecond, kept: 500 * time.Millisecond, removed: 1200 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for phase := time.Duration(0); phase < leaseRenew; phase += 70 * time.Millisecond {
+				bubble(t, func(t *testing.T) {
+					k, stop, parent, _ := guarded(t, func(s *Settings) { s.LeaseTimeout = tt.timeout })
+					<-time.After(phase)
+					if stop(); tt.dies {
+						close(parent)
+					}
+					<-time.After(tt.kept)
+					synctest.Wait()
+					wantDump(t, k, leasedDump...)
+					<-time.After(tt.removed - tt.kept)
+					synctest.Wait()
+					wantDump(t, k, leasedDump[2:]...)
+				})
+			}
+		})
+	}
+}
+
 // If a new rhid process renews the lease, the old guard exits and leaves the routes to the new one.
 func TestGuardExitsWhenNewDaemonRenews(t *testing.T) {
 	bubble(t, func(t *testing.T) {
@@ -233,7 +262,7 @@ func TestGuardIgnoresHostStall(t *testing.T) {
 		t.Fatal(err)
 	}
 	now := time.Now()
-	w := leaseWatch{renewed: now}
+	w := leaseWatch{renewed: now, timeout: leaseMissed}
 	look := func(after time.Duration, want bool) {
 		t.Helper()
 		now = now.Add(after)

@@ -44,6 +44,8 @@ type Settings struct {
 
 	Lease       bool // announcement routes live only as long as KeepLease renews them
 	LeaseSource bool // IPv4: the kernel deletes the routes on expiry, see NotifiesSourceRemoval
+	// LeaseTimeout is how long a daemon that still exists may go without a renewal. It is clamped to between 1.1 and 1.9 s.
+	LeaseTimeout time.Duration
 }
 
 // Validate rejects ownership marks that would make rhid claim objects of the kernel or a routing daemon.

@@ -152,6 +152,7 @@ func newGuardCmd() *cobra.Command {
 	}
 	cmd.Flags().IntVar(&s.Protocol, "protocol", 151, "rhid's protocol number in the kernel's tables")
 	cmd.Flags().StringVar(&s.Label, "label", "lo:rhid", "label of rhid's IPv4 addresses")
+	cmd.Flags().DurationVar(&s.LeaseTimeout, "lease-timeout", 0, "how long a living daemon may go without a renewal, from 1.1s to 1.9s")
 	return cmd
 }
 

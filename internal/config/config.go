@@ -143,7 +143,7 @@ type Kernel struct {
 	TierDevices []string      `yaml:"tier_devices" doc:"for IPv6 VIPs and FRR before 9.0: a device for each of tiers"`
 	Readback    Readback      `yaml:"readback" doc:"whether a route counts only once the routing daemon has it in OSPF"`
 	Spacing     time.Duration `yaml:"spacing" min:"1ms" max:"1m" doc:"minimum time between changes of a route; 1.1s, with BIRD 5.1s"`
-	Lease       bool          `yaml:"lease" default:"true" doc:"the routes leave the kernel within two seconds when the daemon dies or hangs"`
+	Lease       bool          `yaml:"lease" default:"true" doc:"the routes leave the kernel in one to two seconds if the daemon dies or hangs"`
 	WitnessHold time.Duration `yaml:"witness_hold" max:"1h" doc:"how long a silent peer's kernel route delays a failover"`
 }
 

@@ -52,7 +52,9 @@ func (d *Daemon) keepGuard(ctx context.Context, s kernel.Settings) {
 	if len(d.opts.Guard) == 0 {
 		return
 	}
-	argv := slices.Concat(d.opts.Guard, []string{"--protocol", strconv.Itoa(s.Protocol), "--label", s.Label})
+	argv := slices.Concat(d.opts.Guard, []string{
+		"--protocol", strconv.Itoa(s.Protocol), "--label", s.Label, "--lease-timeout", s.LeaseTimeout.String(),
+	})
 	for ctx.Err() == nil {
 		if err := runGuard(ctx, argv); ctx.Err() == nil {
 			d.log.Error("the lease guard exited, restarting it", "error", err)

@@ -57,11 +57,16 @@ func union(a, b []netip.Prefix) []netip.Prefix {
 
 func (m *Model) kernel() kernel.Settings {
 	c := &m.Config.Kernel
-	return kernel.Settings{
+	settings := kernel.Settings{
 		Protocol: c.Protocol, Table: c.Table, NextHop: c.NextHop, Tiers: c.Tiers, Devices: c.TierDevices,
 		Label: m.Config.VIP.Label, VIPs: m.vips(""), Routed: m.vips(ViaKernel),
 		Readback: readback.Settings(c.Readback), Spacing: c.Spacing, Lease: c.Lease, LeaseSource: kernel.NotifiesSourceRemoval(),
 	}
+	// A pause must not move clients sooner than lost probes would. Without probes, loss_time has no meaning.
+	if cluster := &m.Config.Cluster; cluster.PathProbes && len(m.Config.Nodes) > 1 {
+		settings.LeaseTimeout = cluster.LossTime
+	}
+	return settings
 }
 
 func (m *Model) addBGP() error {
