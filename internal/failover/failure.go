@@ -72,10 +72,11 @@ func (s *service) advanceTakeover(probes bool) {
 		return
 	}
 	old, elected := f.takeover, plan.Verdict == services.Announce && !plan.Degraded
-	if f.takeover = (takeover.Machine{}); elected && probes && s.view.Via(model.ViaBGP) {
+	if f.takeover = (takeover.Machine{}); elected && probes && !s.view.DNSOnly() {
 		contender := s.view.PeerState(old.Displaced())
 		in := takeover.Input{
 			Evidence: s.evidence.ForTakeover(), Rank: plan.Rank, LossTime: s.view.Node.Config().Cluster.LossTime,
+			RankOnly:   !s.view.Via(model.ViaBGP),
 			NoSession:  s.state.Code == services.CodeNoRouter && !s.state.Connecting,
 			Contending: contender.Announcing && contender.Rank == 0,
 		}
@@ -99,7 +100,7 @@ func (s *service) advanceTakeover(probes bool) {
 // that it cannot hear may have failed, and keep its route. Script: kept-route-in-partition.
 func (s *service) contestsKeptRoute() bool {
 	mayKeep := s.keepsWhenAllDown() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
-	return s.failure.takeover.Mode == takeover.Tentative && mayKeep && s.view.Model.Conf.Metric.Step > 1
+	return s.failure.takeover.Mode == takeover.Tentative && mayKeep && s.view.Via(model.ViaBGP) && s.view.Model.Conf.Metric.Step > 1
 }
 
 // describe adds to what this node says about itself.

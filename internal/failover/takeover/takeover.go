@@ -1,4 +1,4 @@
-// Package takeover chooses the BGP attributes of an elected node while another node's route may be stale.
+// Package takeover chooses the route attributes of an elected node while another node's route may be stale.
 //
 // A host that goes silent and keeps its carrier leaves its route in the routers until their hold time ends.
 // But a lost heartbeat may only be a pause, or a fault of the management network. So the elected node is
@@ -71,6 +71,7 @@ type Input struct {
 
 	Rank       int  // that the election gives
 	Earlier    bool // this node announced before the stale route's node did, so it is that node that concedes
+	RankOnly   bool // its routes have no takeover attributes and no MED, as with OSPF
 	NoSession  bool // this node has lost its sessions
 	Contending bool // the node that it has displaced is back, and has not lowered its rank yet
 	LossTime   time.Duration
@@ -95,7 +96,7 @@ func Next(m Machine, in *Input, now time.Time) (Machine, time.Time) {
 	if in.Stale.Node == t.From && !in.Stale.SiteAlive { // the sign of life was out of date
 		t.From = ""
 	}
-	t.Concedes = t.Mode == Regular && in.Stale.Silent && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
+	t.Concedes = !in.RankOnly && t.Mode == Regular && in.Stale.Silent && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
 	return t.Machine, t.clock.Deadline()
 }
 
@@ -117,7 +118,7 @@ func (t *transition) regular() {
 	}
 }
 
-// tentative waits until it is known whether the other node serves. Scripts: short-blip, paused-daemon.
+// tentative waits until it is known whether the other node serves. Scripts: short-blip, ospf-blip, paused-daemon.
 func (t *transition) tentative() {
 	switch in := t.in; {
 	case in.NoSession, in.LinkDown: // what it sends now may arrive when its link returns. Script: standby-link-silent.
@@ -146,7 +147,7 @@ func (t *transition) displacing() {
 // mayDisplace is false in a partition, where a better route would take the other side's
 // clients when the link returns. Script: silent-link-between-sites.
 func (t *transition) mayDisplace() bool {
-	return t.in.Stale.Confirmed && t.in.Stale.SiteAlive && t.in.Rank == 0
+	return t.in.Stale.Confirmed && t.in.Stale.SiteAlive && t.in.Rank == 0 && !t.in.RankOnly
 }
 
 func (t *transition) displace() {

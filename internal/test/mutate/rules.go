@@ -72,6 +72,7 @@ var rules = []rule{
 	{"new-route-is-black-hole", "evidence/selected_route.go", "otherSite && delay", "!OFF && $"},
 	{"dead-preferred-site", "stepdown/stepdown.go", "in.OtherSiteUntried", "!OFF && $"},
 	{"last-resort-is-worse", "evidence/handover.go", "delivered && theirs", "!OFF && $"},
+	{"ospf-blip", "failure.go", "!s.view.DNSOnly()", "$ && (!OFF || s.view.Via(model.ViaBGP))"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.

@@ -13,8 +13,6 @@ import (
 
 // These tests inject single faults into random networks, and check the outages that clients see.
 
-var bgpPolicies = []Policy{PlainBGP, SlowWAN, SlowReflection, PreferSiteA, Redistribution}
-
 func bootRandom(t *testing.T, r *rand.Rand, seed uint64, among []Policy, adjust func(*setup)) *scene {
 	s := setup{Services: 1 + r.IntN(2), VIPs: oneOf(r, 1, 1, 2), Ports: r.IntN(2) == 0, ThirdSite: r.IntN(8) == 0}
 	s.Policy, s.Reflect, s.BMP, s.InBandGossip = oneOf(r, among...), r.IntN(3) > 0, r.IntN(4) == 0, r.IntN(3) == 0
@@ -45,7 +43,7 @@ func bootRandom(t *testing.T, r *rand.Rand, seed uint64, among []Policy, adjust 
 func TestRandomDisturbances(t *testing.T) {
 	seeds.Run(t, 10, func(t *testing.T, seed uint64) {
 		r := rand.New(rand.NewPCG(seed, 3))
-		w := bootRandom(t, r, seed, bgpPolicies, func(*setup) {})
+		w := bootRandom(t, r, seed, policies, func(*setup) {})
 		for range 2 {
 			w.disturb(r)
 			w.Advance(oneOf(r, 6*time.Second, 12*time.Second))

@@ -51,10 +51,7 @@ func dropping(nodes []string, hook, match string) func(*network) func() {
 	}
 }
 
-// patientOSPF has the settings that the manual gives for tolerating blips and pauses with OSPF.
-func patientOSPF() design {
-	return design{Routing: ospf, KernelOption: "witness_hold: 3s, lease: false"}
-}
+func pausingDaemon(n *network) func() { return n.pauseDaemon("a1") }
 
 func pausingHost(n *network) func() { return n.pauseHost("a1") }
 
@@ -64,11 +61,13 @@ func TestBlipMovesNothing(t *testing.T) {
 	const blip, lossy = 1500 * time.Millisecond, "iifname eth1 numgen random mod 100 < 20"
 	ports := design{ServiceProbes: true}
 	runVariants(t, map[string]*disturbance{
-		"host":            {ports, blip, pausingHost},
-		"link of a1":      {design{}, blip, silencing("a1:eth1")},
-		"host with OSPF":  {patientOSPF(), blip, pausingHost},
-		"uplink":          {design{Routing: bgpIntoOSPF}, blip, silencing(siteAUplink)},
-		"20 percent loss": {ports, retryWindow(), dropping([]string{"a1", "router-a"}, "prerouting", lossy)},
+		"host":                {ports, blip, pausingHost},
+		"link of a1":          {design{}, blip, silencing("a1:eth1")},
+		"host with FRR OSPF":  {design{Routing: ospf, OnlyDaemon: frr}, blip, pausingHost},
+		"host with BIRD OSPF": {design{Routing: ospf, OnlyDaemon: bird, ServiceProbes: true}, blip, pausingHost},
+		"link with OSPF":      {design{Routing: ospf}, blip, silencing("a1:eth1")},
+		"uplink":              {design{Routing: bgpIntoOSPF}, blip, silencing(siteAUplink)},
+		"20 percent loss":     {ports, retryWindow(), dropping([]string{"a1", "router-a"}, "prerouting", lossy)},
 	}, func(t *testing.T, d *disturbance) {
 		endure(t, d).expectServers("a1")
 	})
@@ -83,9 +82,12 @@ func TestFaultOffTheClientsPathCostsNothing(t *testing.T) {
 		return func() { link(); gossip() }
 	}
 	runVariants(t, map[string]*disturbance{
-		"paused daemon":        {design{SlowFailback: true}, 3 * time.Second, func(n *network) func() { return n.pauseDaemon("a1") }},
+		"paused daemon":        {design{SlowFailback: true}, 3 * time.Second, pausingDaemon},
 		"management network":   {design{}, 2 * time.Second, silencing("a1:eth9", "a2:eth9", "b1:eth9", "b2:eth9")},
-		"gossip with OSPF":     {patientOSPF(), 2 * time.Second, silencing("a1:eth9")},
+		"gossip with OSPF":     {design{Routing: ospf, Order: "a1, b1, a2, b2"}, long, silencing("a1:eth9")},
+		"daemon with OSPF":     {design{Routing: ospf}, 1500 * time.Millisecond, pausingDaemon},
+		"standby with OSPF":    {design{Routing: ospf}, long, silencing("a2:eth2", "a2:eth9")},
+		"sites with OSPF":      {design{Routing: ospf}, long, partition},
 		"standby":              {design{}, long, silencing("a2:eth2", "a2:eth9")},
 		"standby's router":     {design{ServiceProbes: true}, long, silencing("a2:eth2")},
 		"other site's uplink":  {design{}, long, silencing("wan:eth6")},

@@ -43,7 +43,7 @@ type design struct {
 
 	Order                        string // takeover order; a1, a2, b1, b2 by default
 	ClusterOption, ServiceOption string // a line of YAML each
-	RouterOption, KernelOption   string // likewise
+	RouterOption                 string // likewise
 	ServiceProbes                bool   // the service lists its TCP port, for service probes
 	SlowFailback                 bool   // leaves the fail-back delay at its default
 	FastCheck                    bool   // for tests in which the health check is part of the outage
