@@ -11,7 +11,8 @@ func (s *State) Supersedes(node string, other *State, worstRank int) bool {
 	if !s.Announcing || !other.Announcing || s.Term <= other.Term {
 		return false
 	}
-	return s.TookOverFrom == node || other.PausedInTerm > 0 && s.Term > other.PausedInTerm && s.Rank < worstRank
+	active := s.Rank < worstRank && !s.Tentative
+	return s.TookOverFrom == node || other.PausedInTerm > 0 && s.Term > other.PausedInTerm && active
 }
 
 // holdDownSuperseded keeps a node that returns from drawing the traffic back.

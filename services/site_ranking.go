@@ -121,7 +121,7 @@ func (m member) fitnessIn(site string, established bool, assume assumption) (bes
 
 // activeOn reports that a node announces the member, other than at the worst rank of a handover or a backup route.
 func (m member) activeOn(c *Candidate) bool {
-	return c.Holds && !c.state.Unproven && c.state.Rank < len(m.service.Order)
+	return c.Holds && !c.state.Unproven && !c.state.Tentative && c.state.Rank < len(m.service.Order)
 }
 
 // addIncumbency counts a member's routes and overrides in the site.

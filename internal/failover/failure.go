@@ -65,7 +65,7 @@ func (s *service) handsOver() bool {
 	return waiting && s.state.Fitness >= services.Trial && s.view.Node.LivePeersHave(cluster.CapabilityServiceProbes)
 }
 
-// advanceTakeover runs after the handover, and gives a tentative route the worst rank.
+// advanceTakeover runs after the handover, and gives a tentative route its rank.
 func (s *service) advanceTakeover(probes bool) {
 	f, plan := &s.failure, &s.plan
 	if plan.Verdict == services.Undecided {
@@ -87,13 +87,23 @@ func (s *service) advanceTakeover(probes bool) {
 	}
 	switch f.takeover.Mode {
 	case takeover.Tentative:
-		plan.Rank = len(s.view.Model.Conf.Order)
-		plan.Reason.Evidence = "at the worst rank until probes show whether a silent node still serves; " + plan.Reason.Evidence
+		plan.Rank = s.tentativeRank()
+		plan.Reason.Evidence = "at a worse rank until probes show whether a silent node still serves; " + plan.Reason.Evidence
 	case takeover.Displacing:
 		plan.Reason.Evidence = "with the takeover attributes, against the route of " + f.takeover.Displaced() + "; " + plan.Reason.Evidence
 	case takeover.Regular:
 	}
 	s.view.TrackSince(&f.activeSince, elected && f.takeover.Mode != takeover.Tentative)
+}
+
+// tentativeRank is the worst with BGP. OSPF has no MED to win a tie there against
+// a failed node's kept route or a backup, so it uses the next rank. Script: ospf-kept-route.
+func (s *service) tentativeRank() int {
+	worst := len(s.view.Model.Conf.Order)
+	if !s.view.Via(model.ViaBGP) {
+		return min(s.plan.Rank+1, worst)
+	}
+	return worst
 }
 
 // contestsKeptRoute reports that this node's tentative route must win a tie at the worst rank: a peer

@@ -3,7 +3,7 @@
 // A host that goes silent and keeps its carrier leaves its route in the routers until their hold time ends.
 // But a lost heartbeat may only be a pause, or a fault of the management network. So the elected node is
 //
-//	Tentative    at the worst rank, which draws traffic only if the other route has gone
+//	Tentative    at a worse rank, which draws traffic only if the other route has gone
 //	Displacing   with the takeover attributes, once the loss is confirmed and until the other route has gone
 //	Regular      at its rank otherwise
 //
@@ -71,7 +71,7 @@ type Input struct {
 
 	Rank       int  // that the election gives
 	Earlier    bool // this node announced before the stale route's node did, so it is that node that concedes
-	RankOnly   bool // its routes have no takeover attributes and no MED, as with OSPF
+	RankOnly   bool // its routes have no takeover attributes, as with OSPF
 	NoSession  bool // this node has lost its sessions
 	Contending bool // the node that it has displaced is back, and has not lowered its rank yet
 	LossTime   time.Duration
