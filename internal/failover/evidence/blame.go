@@ -31,8 +31,7 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 				continue
 			}
 			e.Suspected, e.Rival = append(e.Suspected, vip), cmp.Or(e.Rival, rival)
-			settle := s.settleTimeAgainst(rival)
-			if len(found.confirming) > 0 && s.view.Elapsed(own.ActiveSince, settle) && s.view.Elapsed(own.ExportedSince, settle) {
+			if len(found.confirming) > 0 && b.routeSettled(vip, rival) {
 				e.Unreachable = fmt.Sprintf("%s was unreachable here from %s", found.subject, strings.Join(found.confirming, ", "))
 			}
 		}
@@ -58,6 +57,13 @@ func (s *sources) lastLocalStart() (last time.Time) {
 		}
 	}
 	return last
+}
+
+// routeSettled reports that the peers' results are about this node's route, and not about the one before it.
+func (b blame) routeSettled(vip netip.Prefix, rival string) bool {
+	settle := b.settleTimeAgainst(rival)
+	inUse := b.view.Elapsed(b.own.ActiveSince, settle) && b.view.Elapsed(b.own.ExportedSince, settle)
+	return inUse && !b.view.Within(b.paths[vip].drawnSince, timing.RecoveryNoticed)
 }
 
 // settleTime is how long a route must have been in use before a loss is blamed on its node.

@@ -78,7 +78,8 @@ func (h hints) trackContest(c *contest) {
 	if own.Takeover < c.level { // the results are those of the stronger route for a while
 		c.won, c.weakenedAt = false, h.view.Now
 	}
-	drawn := h.anyPath(func(p *vipPath) bool { return p.leadsTo(self, self) })
+	// OSPFv2 and OSPFv3 drop a stale route at different moments, so one VIP says nothing about another.
+	drawn := !h.anyPath(func(p *vipPath) bool { return !p.leadsTo(self, self) })
 	c.level = own.Takeover
 	c.won = own.Announcing && (c.won || drawn && !h.view.Within(c.weakenedAt, h.view.Node.Config().Cluster.LossTime))
 }
@@ -166,7 +167,7 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 	}
 	stale = takeover.Stale{
 		Node: peer.Name, Term: state.Term, Level: state.Takeover, Silent: !steppedDown, Confirmed: true, SiteAlive: true,
-		Lifetime: s.view.Node.Config().StaleRouteTime(peer.Name) + timing.StaleRouteMargin,
+		Lifetime: s.staleRouteTime(peer) + timing.StaleRouteMargin,
 	}
 	if stale.Silent {
 		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer) && !s.view.Within(route.site.returnedAt, timing.Rejoin)
@@ -174,6 +175,14 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 		stale.Yields = peer.State.Has(cluster.CapabilityServiceProbes)
 	}
 	return stale, true
+}
+
+// staleRouteTime is how long the routers keep the route of a peer that has gone silent. Script: ospf-silent-host.
+func (s *sources) staleRouteTime(peer *cluster.NodeView) time.Duration {
+	if s.bgp() == nil {
+		return timing.OSPFDeadInterval
+	}
+	return s.view.Node.Config().StaleRouteTime(peer.Name)
 }
 
 // MayBePaused reports that a silent peer's route may still be in its routers, so that its connections can go on if it wakes.

@@ -12,6 +12,8 @@ const (
 	IGPPropagation = 2200 * time.Millisecond
 	// LSAInterval is OSPF's MinLSInterval of 5 s (RFC 2328, appendix B) plus a route calculation at each end.
 	LSAInterval = 7 * time.Second
+	// OSPFDeadInterval is that of the router configuration that rhid prints. It cannot see the actual one.
+	OSPFDeadInterval = 4 * time.Second
 	// SPFSettle is how long a kernel route must be absent to count as lost. FRR and BIRD may remove
 	// and reinstall a route between two SPF runs, which the recommended timers keep 50 ms apart.
 	SPFSettle = 150 * time.Millisecond
@@ -25,6 +27,8 @@ const (
 	LossConfirm = 300 * time.Millisecond
 	// LossNoticed is how long probes go unanswered before they are reported lost, unless loss_time is shorter.
 	LossNoticed = 500 * time.Millisecond
+	// RecoveryNoticed is how long peers may go on reporting a loss that has ended: a probe interval at rest, and gossip.
+	RecoveryNoticed = 750 * time.Millisecond
 	// EchoWait is how long after a node's heartbeat is lost the probes may take to show what has happened to it.
 	EchoWait = 400 * time.Millisecond
 	// ClientSample is how long a step-down waits for the first sample of the clients' progress.

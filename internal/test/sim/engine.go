@@ -27,11 +27,12 @@ const (
 	detectionTime         = 600 * time.Millisecond
 	frequentDetectionTime = 400 * time.Millisecond
 
-	firstCheckDelay = time.Second
-	daemonTick      = 250 * time.Millisecond
-	routerHoldTime  = 9 * time.Second
-	reconnectDelay  = time.Second
-	clientInterval  = 200 * time.Millisecond
+	firstCheckDelay  = time.Second
+	daemonTick       = 250 * time.Millisecond
+	routerHoldTime   = 9 * time.Second
+	ospfDeadInterval = 4 * time.Second
+	reconnectDelay   = time.Second
+	clientInterval   = 200 * time.Millisecond
 
 	// maxSteps ends a run that oscillates.
 	maxSteps = 20_000
@@ -189,8 +190,12 @@ func (e *engines) killUnnoticed(h *Host, d time.Duration) {
 func (e *engines) interrupt(h *Host, d time.Duration) {
 	w := e.w
 	w.topologyChanged()
-	if d > routerHoldTime {
-		w.after(routerHoldTime, func() { w.SetSessions(h, true, false) })
+	holdTime := routerHoldTime
+	if w.Policy == HostOSPF {
+		holdTime = ospfDeadInterval
+	}
+	if d > holdTime {
+		w.after(holdTime, func() { w.SetSessions(h, true, false) })
 		w.after(d+reconnectDelay, func() { w.SetSessions(h, false, false) })
 	}
 }

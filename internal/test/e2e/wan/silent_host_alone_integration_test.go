@@ -47,3 +47,20 @@ func TestPrependsExtendTakeoverToAnotherAS(t *testing.T) {
 	n.expectOutage(silentHostOutage)
 	n.expectServers("a1", "b1")
 }
+
+// No OSPF route can displace another, so the outage lasts for the dead interval and two route calculations.
+func TestSilentOSPFHostMovesClientsOnce(t *testing.T) {
+	t.Parallel()
+	const deadInterval, calculation = 4 * time.Second, time.Second
+	runVariants(t, map[string]string{"FRR": frr, "BIRD": bird}, func(t *testing.T, daemon string) {
+		n := startServing(t, &design{Routing: ospf, OnlyDaemon: daemon, SlowFailback: true})
+		end := n.silence("a1:eth1", "a1:eth9")
+		n.awaitServedBy("a2")
+		n.observe(deadInterval)
+		end()
+		n.awaitActive("a2")
+		n.observe(retryWindow())
+		n.expectOutage(deadInterval + 2*calculation)
+		n.expectServers("a1", "a2")
+	})
+}

@@ -87,7 +87,7 @@ func TestFaultOffTheClientsPathCostsNothing(t *testing.T) {
 		"gossip with OSPF":     {design{Routing: ospf, Order: "a1, b1, a2, b2"}, long, silencing("a1:eth9")},
 		"daemon with OSPF":     {design{Routing: ospf}, 1500 * time.Millisecond, pausingDaemon},
 		"standby with OSPF":    {design{Routing: ospf}, long, silencing("a2:eth2", "a2:eth9")},
-		"sites with OSPF":      {design{Routing: ospf}, long, partition},
+		"sites with OSPF":      {design{Routing: ospf, EqualCosts: true}, long, partition},
 		"standby":              {design{}, long, silencing("a2:eth2", "a2:eth9")},
 		"standby's router":     {design{ServiceProbes: true}, long, silencing("a2:eth2")},
 		"other site's uplink":  {design{}, long, silencing("wan:eth6")},

@@ -40,6 +40,7 @@ type design struct {
 	PreferSiteA  bool          // by local preference, on every router
 	NoReflection bool          // the routers advertise nothing to the hosts
 	OneAS        bool          // the routers speak iBGP, and wan reflects their routes
+	EqualCosts   bool          // of all OSPF links
 
 	Order                        string // takeover order; a1, a2, b1, b2 by default
 	ClusterOption, ServiceOption string // a line of YAML each
@@ -147,8 +148,13 @@ func (p port) address(family, end int) string {
 	return fmt.Sprintf("fd00:%d::%d", p.Link, end+1)
 }
 
-// Cost differs between links, so that the branch never has equal-cost paths.
-func (p port) Cost() int { return p.Link }
+// Cost differs between links, so that the branch has equal-cost paths only if the design asks for them.
+func (p port) Cost() int {
+	if p.owner.EqualCosts {
+		return 1
+	}
+	return p.Link
+}
 
 func (p port) AdvertisementInterval() time.Duration {
 	if p.Peer.IsHost() {
