@@ -202,7 +202,7 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	if path := l.paths[loss.VIP]; !path.unreachable || l.view.Elapsed(path.reachedByOthersSince, timing.LossConfirm) {
 		return loss
 	}
-	if slices.ContainsFunc(l.view.Announcers(), l.takeoverFailed) {
+	if slices.ContainsFunc(l.view.Announcers(), l.takeoverFailed) || slices.ContainsFunc(l.view.Announcers(), l.needsWitness) {
 		return loss
 	}
 	// The active node is about to step down, or every node has. A backup is for when it cannot.
@@ -214,6 +214,19 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	}
 	loss.Position++
 	return loss
+}
+
+// needsWitness reports that a new active node is alone in another site. It takes a loss here for a late route
+// until a backup route fails to end it, so waiting for its step-down is futile. Script: crash-onto-host-firewall.
+func (l losses) needsWitness(active *cluster.NodeView) bool {
+	for peer := range l.view.Node.LivePeers {
+		if peer != active && peer.Site == active.Site {
+			return false
+		}
+	}
+	state, route := active.Service(l.view.Name), l.peer(active.Name)
+	unreached := l.view.Node.IsRemote(active.Name) && route.reachedAt.Before(route.announcingSince)
+	return unreached && state.Handover == cluster.HandoverNone && mayServe(&state) && state.Reaches(active.Name)
 }
 
 // didBetterThan reports that this node's router delivered a VIP to it until it withdrew,

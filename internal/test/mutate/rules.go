@@ -75,6 +75,7 @@ var rules = []rule{
 	{"ospf-blip", "failure.go", "!s.view.DNSOnly()", "$ && (!OFF || s.view.Via(model.ViaBGP))"},
 	{"ospf-kept-route", "failure.go", "return min(s.plan.Rank+1, worst)", "if !OFF { $ }"},
 	{"ospf-silent-host", "evidence/silent.go", "return timing.OSPFDeadInterval", "if !OFF { $ }"},
+	{"crash-onto-host-firewall", "evidence/handover.go", "slices.ContainsFunc(l.view.Announcers(), l.needsWitness)", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
