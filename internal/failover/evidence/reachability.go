@@ -40,7 +40,9 @@ func (r reachability) learnFromPeers() {
 	}
 	for peer := range r.view.Node.LivePeers {
 		state, route := peer.Service(r.view.Name), r.peer(peer.Name)
-		route.hasReachedSelf = active && (route.hasReachedSelf || state.Reaches(self))
+		if active && state.Reaches(self) {
+			route.reachedSelfAt = r.view.Now
+		}
 		for _, theirs := range state.Paths {
 			samePath := active || !r.view.Node.IsRemote(peer.Name)
 			sameConfiguration := peer.State.Digest == r.view.Node.Model.Digest

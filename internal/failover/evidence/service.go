@@ -50,7 +50,7 @@ type peerRoute struct {
 	superseded      bool // it is down, and another node's route has taken the place of its own
 	contest         contest
 	site            siteContact
-	hasReachedSelf  bool // its probes have arrived at this node since that began to announce
+	reachedSelfAt   time.Time // the last evaluation that found its probes arriving at this node as the active one
 
 	reachedAt    time.Time // when this node's probes last began to reach it
 	probesLostAt time.Time // and when they last stopped
