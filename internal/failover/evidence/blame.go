@@ -39,6 +39,10 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 	} else if own.Act.Verdict == services.Hold {
 		b.judgeHeldRoute(&e)
 	}
+	s.trackHostFilter(b, &e, current)
+	if !own.ActiveSince.IsZero() {
+		s.judgeUnwitnessed(b, &e)
+	}
 	if current.Trial.Rival != "" {
 		e.Answered = s.anyPath(func(p *vipPath) bool { return len(p.Nodes) > 0 })
 		e.RivalAnswers, e.Propagation = s.reaches(current.Trial.Rival), s.propagationTime()

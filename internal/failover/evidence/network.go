@@ -52,6 +52,8 @@ type Network struct {
 	kernel KernelRoutes
 	probes peerProbes
 
+	droppedByHost map[string]bool // the services that have stepped down because this host drops their packets
+
 	vipCount      int // of all services of this node
 	repairs       int // how often a session or this node's link has come back
 	recoveredHere int // how often an unreachable VIP has begun to reach this node
@@ -86,7 +88,7 @@ func (r reflection) suggestsIGP() bool { return r.local && r.remoteOmitted && !r
 // NewNetwork returns a network of which only the open paths of an earlier run are known. Script: restart-while-cut-off.
 func NewNetwork(node *view.Node, open ...cluster.ProbedSites) *Network {
 	n := &Network{
-		node:   node,
+		node: node, droppedByHost: map[string]bool{},
 		bgp:    bgpTables{received: map[netip.Prefix][]ReceivedRoute{}, reflecting: map[string]bool{}, routesFrom: map[string]int{}},
 		probes: peerProbes{byNode: map[string]peerProbe{}, open: map[cluster.ProbedSites]bool{}},
 	}
@@ -102,6 +104,9 @@ func (n *Network) Configure() {
 	for _, service := range n.node.Model.Services {
 		n.vipCount += len(service.Conf.VIPs)
 	}
+	maps.DeleteFunc(n.droppedByHost, func(name string, _ bool) bool {
+		return !slices.ContainsFunc(n.node.Model.Services, func(s *model.Service) bool { return s.Name == name })
+	})
 	maps.DeleteFunc(n.probes.byNode, func(name string, _ peerProbe) bool { return !n.node.IsConfigured(name) })
 	maps.DeleteFunc(n.bgp.routesFrom, func(_ string, count int) bool { return count == 0 })
 }

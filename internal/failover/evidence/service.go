@@ -23,8 +23,9 @@ type Service struct {
 
 	UnreachableSince time.Time // when some node's path probes stopped reaching one of the VIPs
 
-	rate      pathprobe.Rate
-	changedAt time.Time // of the last change in who announces the service, or in a hint
+	hostFilter hostFilter
+	rate       pathprobe.Rate
+	changedAt  time.Time // of the last change in who announces the service, or in a hint
 }
 
 // sources is what has been observed of a service, from which the rules of this package conclude.

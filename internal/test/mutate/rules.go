@@ -76,6 +76,7 @@ var rules = []rule{
 	{"ospf-kept-route", "failure.go", "return min(s.plan.Rank+1, worst)", "if !OFF { $ }"},
 	{"ospf-silent-host", "evidence/silent.go", "return timing.OSPFDeadInterval", "if !OFF { $ }"},
 	{"crash-onto-host-firewall", "evidence/handover.go", "slices.ContainsFunc(l.view.Announcers(), l.needsWitness)", "!OFF && $"},
+	{"host-firewall-without-witness", "evidence/blame.go", "s.judgeUnwitnessed(b, &e)", "if !OFF { $ }"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
