@@ -188,8 +188,12 @@ func (s *sources) staleRouteTime(peer *cluster.NodeView) time.Duration {
 // MayBePaused reports that a silent peer's route may still be in its routers, so that its connections can go on if it wakes.
 func (s *Service) MayBePaused(peer *cluster.NodeView) bool {
 	route := s.peer(peer.Name)
-	if !s.isSilentAnnouncer(peer) || s.bgp() == nil || route.superseded || route.hint.verdict == services.RouteGone {
+	if !s.isSilentAnnouncer(peer) || route.hint.verdict == services.RouteGone {
 		return false
 	}
-	return s.view.Within(peer.Since, s.view.Node.Config().StaleRouteTime(peer.Name))
+	if s.bgp() != nil {
+		return !route.superseded && s.view.Within(peer.Since, s.staleRouteTime(peer))
+	}
+	// With OSPF, rank 0 shows the end of the stale route only if the tentative route drew the traffic before a loss was confirmed.
+	return (!route.superseded || route.lost) && s.view.Within(peer.Since, s.staleRouteTime(peer)+timing.Rejoin)
 }

@@ -82,6 +82,9 @@ func TestMayBePaused(t *testing.T) {
 		when("after the hold time", false, silent, wait(holdTime)),
 		when("replaced", false, silent, active),
 		when("its route is gone", false, silent, withdrawn),
-		when("without BGP", false, with(viaKernel), silent),
+		when("with OSPF", true, with(viaKernel), silent),
+		when("… after the dead interval", false, with(viaKernel), silent, wait(timing.OSPFDeadInterval+timing.Rejoin)),
+		when("… replaced without a loss", false, with(viaKernel), silent, active),
+		when("… or only tied after one", true, with(viaKernel), steady("a2"), dies("a2"), outage, active),
 	)
 }

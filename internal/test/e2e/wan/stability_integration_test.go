@@ -115,11 +115,17 @@ func TestProgressOfClientsOutranksLostProbes(t *testing.T) {
 	n.expectServers("a1")
 }
 
-// a2 takes over after loss_time, and a1 wakes while its route is still in the routers.
+// a2 takes over, and a1 wakes while a2 still holds back the resets of its connections.
 func TestPausedHostKeepsConnections(t *testing.T) {
 	t.Parallel()
-	n := endure(t, &disturbance{design{ServiceOption: "keep_connections: true", SlowFailback: true}, 5 * time.Second, pausingHost})
-	n.expectServers("a1", "a2")
+	runVariants(t, map[string]design{
+		"BGP":       {},
+		"FRR OSPF":  {Routing: ospf, OnlyDaemon: frr},
+		"BIRD OSPF": {Routing: ospf, OnlyDaemon: bird},
+	}, func(t *testing.T, d design) {
+		d.ServiceOption, d.SlowFailback = "keep_connections: true", true
+		endure(t, &disturbance{d, 5 * time.Second, pausingHost}).expectServers("a1", "a2")
+	})
 }
 
 func TestReturningHostDoesNotDrawTrafficBack(t *testing.T) {
