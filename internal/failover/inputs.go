@@ -86,6 +86,10 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (st
 		state.Exported, state.Witness = reported.IsExported(), route.Witness
 		state.Converged = clock.Elapsed(route.ExportedSince, s.view.Node.Config().Stop.DrainTime) && !route.Pending
 		state.Overdue = s.export.Timers.Overdue(clock, peer.Name)
+		// Otherwise each node of the site would take itself for the only fit one. Script: crash-onto-host-firewall.
+		if state.Code == services.CodeCutOff && !s.view.Node.IsRemote(peer.Name) && s.fitness.CutOffJustEnded(clock) {
+			state.Fitness = max(state.Fitness, s.state.Fitness)
+		}
 		states[s.view.Name] = state
 	}
 	return states

@@ -23,10 +23,11 @@ type Service struct {
 	view        *view.Service
 	dns         *dns.Steering
 	cutOffSince time.Time
-	contested   bool // an earlier active node announces too
-	demoted     bool // by a link, at the last Update
-	groupLeft   bool // likewise
-	overloaded  bool // only overload, or the hold-down after it, keeps it from being ready
+	cutOffUntil time.Time // when that last ended
+	contested   bool      // an earlier active node announces too
+	demoted     bool      // by a link, at the last Update
+	groupLeft   bool      // likewise
+	overloaded  bool      // only overload, or the hold-down after it, keeps it from being ready
 	reload      failingReload
 	restart     dns.Restart
 }
@@ -118,12 +119,20 @@ func (s *Service) Update(in *Input) services.State {
 // CutOff reports that this node could not reach the active node at the last Update.
 func (s *Service) CutOff() bool { return !s.cutOffSince.IsZero() }
 
+// CutOffJustEnded reports that the other nodes of this site may not have said yet that theirs has ended too.
+func (s *Service) CutOffJustEnded(clock *timing.Clock) bool {
+	return clock.Within(s.cutOffUntil, timing.LossConfirm)
+}
+
 // trackCutOff starts a hold-down when a cut-off ends, as after any other recovery. That is not
 // needed if it was no longer than a route takes to propagate, or the routes were expected to change.
 func (s *Service) trackCutOff(in *Input) {
 	cutOff, expected := in.Network.CutOff != "", in.Network.ColdStarting || in.InDrill
 	if !cutOff && !expected && s.view.Elapsed(s.cutOffSince, in.Network.Propagation) {
 		s.StartSharedHoldDown() // the whole site was cut off. Script: site-returns-in-order.
+	}
+	if !cutOff && s.CutOff() {
+		s.cutOffUntil = s.view.Now
 	}
 	s.view.TrackSince(&s.cutOffSince, cutOff)
 }

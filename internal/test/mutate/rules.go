@@ -77,6 +77,7 @@ var rules = []rule{
 	{"ospf-silent-host", "evidence/silent.go", "return timing.OSPFDeadInterval", "if !OFF { $ }"},
 	{"crash-onto-host-firewall", "evidence/handover.go", "slices.ContainsFunc(l.view.Announcers(), l.needsWitness)", "!OFF && $"},
 	{"host-firewall-without-witness", "evidence/blame.go", "s.judgeUnwitnessed(b, &e)", "if !OFF { $ }"},
+	{"crash-onto-host-firewall", "inputs.go", "s.fitness.CutOffJustEnded(clock)", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
