@@ -60,14 +60,14 @@ func (b blame) judgePreferredRoute(e *stepdown.Evidence) (suspected bool) {
 }
 
 // judgeOutrankingBackup blames a backup route that serves nothing, and with whose arrival
-// a VIP was lost that an earlier backup on the same routers served. Script: second-backup-is-black-hole.
+// a VIP was lost that an earlier backup or handover on the same routers served. Script: second-backup-is-black-hole.
 func (b blame) judgeOutrankingBackup(e *stepdown.Evidence) (suspected bool) {
 	if b.anyPath(func(p *vipPath) bool { return !p.lost() }) {
 		return false
 	}
 	outranked := func(node string) bool {
 		state := b.view.PeerState(node)
-		return state.Backup && state.IsExported() && state.Rank > b.own.Act.Rank && !b.view.Node.IsRemote(node)
+		return state.Handover != cluster.HandoverNone && state.IsExported() && state.Rank > b.own.Act.Rank && !b.view.Node.IsRemote(node)
 	}
 	for _, vip := range b.view.VIPs() {
 		path := b.paths[vip]
@@ -87,8 +87,10 @@ func (b blame) usesSameRoute(node string) bool {
 	if bgp := b.bgp(); bgp != nil {
 		return bgp.shared[node] != nil
 	}
-	local := func(peer *cluster.NodeView) bool { return !b.view.Node.IsRemote(peer.Name) }
-	return !b.view.Node.IsRemote(node) && !slices.ContainsFunc(b.view.Announcers(), local)
+	competes := func(peer *cluster.NodeView) bool {
+		return !b.view.Node.IsRemote(peer.Name) && peer.Service(b.view.Name).Rank <= b.own.Act.Rank
+	}
+	return !b.view.Node.IsRemote(node) && !slices.ContainsFunc(b.view.Announcers(), competes)
 }
 
 func mayServe(state *cluster.ServiceState) bool {
