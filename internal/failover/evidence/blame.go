@@ -31,7 +31,7 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 				continue
 			}
 			e.Suspected, e.Rival = append(e.Suspected, vip), cmp.Or(e.Rival, rival)
-			if len(found.confirming) > 0 && b.routeSettled(vip, rival) {
+			if len(found.confirming) > 0 && b.routeSettled(vip, b.settleTimeFor(vip, rival, found.confirming)) {
 				e.Unreachable = fmt.Sprintf("%s was unreachable here from %s", found.subject, strings.Join(found.confirming, ", "))
 			}
 		}
@@ -64,8 +64,7 @@ func (s *sources) lastLocalStart() (last time.Time) {
 }
 
 // routeSettled reports that the peers' results are about this node's route, and not about the one before it.
-func (b blame) routeSettled(vip netip.Prefix, rival string) bool {
-	settle := b.settleTimeAgainst(rival)
+func (b blame) routeSettled(vip netip.Prefix, settle time.Duration) bool {
 	inUse := b.view.Elapsed(b.own.ActiveSince, settle) && b.view.Elapsed(b.own.ExportedSince, settle)
 	return inUse && !b.view.Within(b.paths[vip].drawnSince, timing.RecoveryNoticed)
 }
@@ -75,15 +74,15 @@ func (s *sources) settleTime() time.Duration {
 	return max(s.view.Node.Config().Cluster.LossTime, s.propagationTime())
 }
 
-// settleTimeAgainst is shorter after a takeover within a site: the loss is confirmed already, and only their
-// common router has to act. Many routes take longer to install and to probe. Script: crash-onto-black-hole.
-func (s *sources) settleTimeAgainst(rival string) time.Duration {
-	node := s.view.Node
-	displaces := rival != "" && !node.IsRemote(rival) && s.view.Reported(node.Self()).Takeover > 0
-	if displaces && s.net.vipCount <= pathprobe.MaxPrompt {
+// settleTimeFor is shorter after a takeover, whose loss is confirmed already, if only this node's own router has to act: it
+// is the rival's too, or that of a witness. Many routes take longer to install and to probe. Script: crash-onto-black-hole.
+func (b blame) settleTimeFor(vip netip.Prefix, rival string, witnesses []string) time.Duration {
+	node := b.view.Node
+	local := rival != "" && !node.IsRemote(rival) || !b.paths[vip].drawnSince.IsZero() && slices.ContainsFunc(witnesses, b.usesSameRoute)
+	if local && b.view.Reported(node.Self()).Takeover > 0 && b.net.vipCount <= pathprobe.MaxPrompt {
 		return timing.TakeoverGrace
 	}
-	return s.settleTime()
+	return b.settleTime()
 }
 
 // addSuccessors adds how the service has fared since this node stepped down.

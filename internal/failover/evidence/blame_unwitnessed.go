@@ -51,7 +51,7 @@ func (s *Service) judgeUnwitnessed(b blame, e *stepdown.Evidence) {
 	if b.hasWitness() || !b.onlyOwnProbesArrive() || !slices.ContainsFunc(s.view.Announcers(), b.servesOtherScope) {
 		return
 	}
-	if e.Suspected, e.AllSuspected = s.view.VIPs(), true; b.routeSettled(e.Suspected[0], "") {
+	if e.Suspected, e.AllSuspected = s.view.VIPs(), true; b.routeSettled(e.Suspected[0], b.settleTime()) {
 		other := slices.Min(slices.Collect(maps.Keys(s.net.droppedByHost)))
 		e.Unreachable = fmt.Sprintf("no probe or client reached %s here, and this host dropped the packets of %s", e.Suspected[0], other)
 	}

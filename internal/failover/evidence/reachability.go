@@ -189,7 +189,7 @@ func (r reachability) routesSettled() bool {
 func (r reachability) newestRoute() time.Time {
 	newest := timing.Latest(r.own.ExportedSince, r.own.ActiveSince)
 	for peer := range r.view.Node.LivePeers {
-		if route := r.peer(peer.Name); !r.takeoverFailed(peer) {
+		if route := r.peer(peer.Name); !r.takeoverFailed(peer) && !r.takeoverArrived(peer) {
 			newest = timing.Latest(newest, timing.Latest(cmp.Or(route.exportedSince, route.announcingSince), route.changedAt))
 		}
 	}
@@ -201,6 +201,15 @@ func (r reachability) newestRoute() time.Time {
 func (r reachability) takeoverFailed(peer *cluster.NodeView) bool {
 	state := peer.Service(r.view.Name)
 	return state.Takeover > 0 && !state.Reaches(peer.Name) && r.view.Elapsed(r.peer(peer.Name).changedAt, timing.EchoWait)
+}
+
+// takeoverArrived reports that the routers that this node shares with a peer follow its takeover attributes.
+func (r reachability) takeoverArrived(peer *cluster.NodeView) bool {
+	state, bgp := peer.Service(r.view.Name), r.bgp()
+	if state.Takeover == 0 || bgp == nil || bgp.shared[peer.Name] == nil || r.net.vipCount > pathprobe.MaxPrompt {
+		return false
+	}
+	return state.Reaches(peer.Name) && r.view.Elapsed(r.peer(peer.Name).changedAt, timing.TakeoverGrace)
 }
 
 // cutOff says why this node must not be the target of a fail-back: it has no
