@@ -178,7 +178,9 @@ func (r reachability) routesSettled() bool {
 	for peer := range r.view.Node.LivePeers {
 		state := peer.Service(r.view.Name)
 		takingOver := state.Tentative && r.view.Within(r.peer(peer.Name).announcingSince, r.view.Node.Config().Cluster.LossTime+timing.Rejoin)
-		if state.Handover == cluster.HandoverGuarded || takingOver {
+		// Probes of an older node are lost all along, so their loss means something only once its route has gone.
+		leaving := !peer.State.Has(cluster.CapabilityPathProbes) && r.view.Within(r.peer(peer.Name).withdrawnAt, r.propagationTime())
+		if state.Handover == cluster.HandoverGuarded || takingOver || leaving {
 			return false
 		}
 	}
