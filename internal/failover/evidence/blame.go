@@ -39,6 +39,7 @@ func (s *Service) ForStepDown(own *Own, current *stepdown.Service) (e stepdown.E
 	} else if own.Act.Verdict == services.Hold {
 		b.judgeHeldRoute(&e)
 	}
+	b.judgeBackupEffect(&e, current.Reason != "")
 	s.trackHostFilter(b, &e, current)
 	if !own.ActiveSince.IsZero() {
 		s.judgeUnwitnessed(b, &e)

@@ -238,7 +238,7 @@ func (l losses) didBetterThan(lastResort string, vip netip.Prefix) bool {
 	return delivered && theirs.Unreachable && len(theirs.Nodes) == 0
 }
 
-// barredByStepDown reports that this node's route could take a working VIP from another backup. Or the loss may still
+// barredByStepDown reports that this node's route could take a working VIP from another node. Or the loss may still
 // be the one that this node's own route caused, or one that the next node has yet to step down for.
 func (l losses) barredByStepDown() bool {
 	if l.decision.Candidate(l.view.Node.Self()).Reason.Code != services.CodeSteppedDown {
@@ -246,6 +246,7 @@ func (l losses) barredByStepDown() bool {
 	}
 	isBackup := func(node string) bool { return l.view.PeerState(node).Backup }
 	atRisk := l.anyPath(func(p *vipPath) bool { return !p.lost() && slices.ContainsFunc(p.Nodes, isBackup) })
+	atRisk = atRisk || l.backupEffect.harmful && l.reachedByAnyPeer()
 	return atRisk || l.view.Within(l.announcedUntil, l.propagationTime()+l.settleTime())
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"time"
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
@@ -47,12 +48,24 @@ func (b blame) routeThatBroughtLoss(vip netip.Prefix) string {
 				continue
 			}
 		}
-		delay, otherSite := path.suspectSince.Sub(since), node.SiteOf(name) != node.SiteOf(path.lastReached[0])
-		if otherSite && delay > timing.LossConfirm && delay <= b.propagationTime() && b.isActiveAndRoutable(name) {
+		otherSite := node.SiteOf(name) != node.SiteOf(path.lastReached[0])
+		if otherSite && b.followsRoute(path.suspectSince, since) && (b.isActiveAndRoutable(name) || b.mayBeHarmfulBackup(name, path)) {
 			return name
 		}
 	}
 	return ""
+}
+
+// followsRoute reports that a loss was noticed just when a new route would have caused it.
+func (b blame) followsRoute(lostAt, announcedAt time.Time) bool {
+	delay := lostAt.Sub(announcedAt)
+	return delay > timing.LossConfirm && delay <= b.propagationTime()
+}
+
+// mayBeHarmfulBackup gives a peer the time to withdraw its backup route; see judgeBackupEffect.
+func (b blame) mayBeHarmfulBackup(name string, path *vipPath) bool {
+	routable := b.view.PeerState(name).Backup && b.net.probes.byNode[name].routed()
+	return routable && b.view.Within(path.suspectSince, b.settleTime())
 }
 
 func (b blame) isActiveAndRoutable(name string) bool {

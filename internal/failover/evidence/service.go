@@ -37,6 +37,8 @@ type sources struct {
 	coldStart coldStart
 	ownRank   rankHistory
 
+	backupEffect backupEffect
+
 	announcedUntil time.Time // the last evaluation that found this node announcing
 }
 

@@ -19,6 +19,7 @@ type Evidence struct {
 	Unreachable  string         // says that they have for loss_time
 	AllSuspected bool           // those are all its VIPs
 	Rival        string         // a peer whose dead route may be the cause instead
+	Harmful      bool           // its backup route has spread the loss, and must go even if it has stepped down before
 	Works        bool           // peers reach every VIP here
 
 	// About the service, once this node has stepped down:
@@ -91,6 +92,7 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 		s.beginIfDue(clock, in, serving)
 		return false
 	}
+	s.justBegan = in.Harmful && !serving
 	if s.Trial.failed(clock, &in.TrialEvidence, s.since) {
 		s.Reason, s.MakesWay, s.failures = "", false, max(0, s.failures-1)
 		return false
@@ -153,7 +155,7 @@ func (s *Service) nextRoundDue(clock *timing.Clock, in *Input) bool {
 	return in.Lost && clock.Elapsed(s.since, backoff(s.failures))
 }
 
-// JustBegan reports that the last Update made this node step down.
+// JustBegan reports that the last Update made this node step down, or do so again.
 func (s *Service) JustBegan() bool { return s.justBegan }
 
 // FailedPartly reports that this node has stepped down although some of its VIPs worked.

@@ -69,7 +69,7 @@ var rules = []rule{
 	{"skipped-hold-down-ends-with-route", "fitness/fitness.go", "s.Tracker.Withdrawn()", "if !OFF { $ }"},
 	{"drain-during-hold-down", "fitness/fitness.go", "in.Plan.Candidate(peer).IsDrained()", "!OFF && $"},
 	{"dead-backups-take-turns", "stepdown/rotation.go", "e.Lost && e.Hidden", "!OFF && $"},
-	{"new-route-is-black-hole", "evidence/selected_route.go", "otherSite && delay", "!OFF && $"},
+	{"new-route-is-black-hole", "evidence/selected_route.go", "otherSite && b.followsRoute", "!OFF && $"},
 	{"dead-preferred-site", "stepdown/stepdown.go", "in.OtherSiteUntried", "!OFF && $"},
 	{"last-resort-is-worse", "evidence/handover.go", "delivered && theirs", "!OFF && $"},
 	{"ospf-blip", "failure.go", "!s.view.DNSOnly()", "$ && (!OFF || s.view.Via(model.ViaBGP))"},
@@ -78,6 +78,7 @@ var rules = []rule{
 	{"crash-onto-host-firewall", "evidence/handover.go", "slices.ContainsFunc(l.view.Announcers(), l.needsWitness)", "!OFF && $"},
 	{"host-firewall-without-witness", "evidence/blame.go", "s.judgeUnwitnessed(b, &e)", "if !OFF { $ }"},
 	{"crash-onto-host-firewall", "inputs.go", "s.fitness.CutOffJustEnded(clock)", "!OFF && $"},
+	{"preferred-backup-is-black-hole", "stepdown/stepdown.go", "in.Harmful && !serving", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
 	// one steps down, a bad move is undone, and a node that returns yields.
