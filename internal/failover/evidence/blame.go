@@ -185,11 +185,6 @@ func (b blame) isWitness(peer *cluster.NodeView, state *cluster.ServiceState, th
 	// A peer that announces would reach itself, unless a better route draws its probes.
 	convergence := b.view.Node.Config().Cluster.ConvergenceTime
 	drawn := state.IsExported() && state.Code != services.CodeSteppedDown
-	hasRoute := drawn || b.hasReachedSelf(peer) || b.view.Elapsed(b.own.ActiveSince, convergence)
+	hasRoute := drawn || slices.Contains(b.reachedBy, peer.Name) || b.view.Elapsed(b.own.ActiveSince, convergence)
 	return hasRoute && theirs.SiteReached
-}
-
-// hasReachedSelf reports that a peer's probes have arrived here since this node became active.
-func (b blame) hasReachedSelf(peer *cluster.NodeView) bool {
-	return !b.peer(peer.Name).reachedSelfAt.Before(b.own.ActiveSince)
 }

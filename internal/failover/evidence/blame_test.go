@@ -40,6 +40,8 @@ func TestBlameOfTheActiveNode(t *testing.T) {
 		when("the second VIP of two", evidence{Suspected: vips}, with("vips: [10.255.0.11/32, 10.255.0.10/32]"), settled, accused),
 		when("confirmed", unreachable(vip, "a2, a3"), settled, says("a2", confirms), says("a3", confirms)),
 		when("the route is new", suspected, settled, says("a2", confirms), func(w *world) { w.own.ExportedSince = w.node.Now }),
+		when("its probes have only just come back", suspected, settled, says("a2", confirms), reach("a1")),
+		when("… and the peer has had time", unreachable(vip, "a2"), settled, says("a2", confirms), reach("a1"), wait(timing.RecoveryNoticed)),
 		when("a closed port", unreachable("port 80 of "+vip, "b1"), settled, says("b1", closed)),
 		when("its own loss, beside a witness", suspected, settled, says("a2", losing), reach("a1"), blip),
 		when("… confirmed", unreachable(vip, "a1"), settled, says("a2", losing), reach("a1"), outage),

@@ -64,10 +64,5 @@ func (b blame) hasWitness() bool {
 			return true
 		}
 	}
-	for peer := range b.view.Node.Peers {
-		if b.hasReachedSelf(peer) {
-			return true
-		}
-	}
-	return false
+	return len(b.reachedBy) > 0
 }

@@ -35,13 +35,16 @@ func (r reachability) trackColdStart() {
 // learnFromPeers takes over what this node's own probes cannot show: an active node's service probes only come back to it.
 func (r reachability) learnFromPeers() {
 	self, active := r.view.Node.Self(), r.own.Act.Verdict == services.Announce
+	if !active {
+		r.reachedBy = nil
+	}
 	if !active && len(r.view.Model.Conf.Ports) == 0 {
 		return
 	}
 	for peer := range r.view.Node.LivePeers {
-		state, route := peer.Service(r.view.Name), r.peer(peer.Name)
-		if active && state.Reaches(self) {
-			route.reachedSelfAt = r.view.Now
+		state := peer.Service(r.view.Name)
+		if active && state.Reaches(self) && !slices.Contains(r.reachedBy, peer.Name) {
+			r.reachedBy = append(r.reachedBy, peer.Name)
 		}
 		for _, theirs := range state.Paths {
 			samePath := active || !r.view.Node.IsRemote(peer.Name)

@@ -39,6 +39,7 @@ type sources struct {
 
 	backupEffect backupEffect
 
+	reachedBy      []string  // the peers whose probes have arrived at this node since it became active
 	announcedUntil time.Time // the last evaluation that found this node announcing
 }
 
@@ -53,7 +54,6 @@ type peerRoute struct {
 	superseded      bool // it is down, and another node's route has taken the place of its own
 	contest         contest
 	site            siteContact
-	reachedSelfAt   time.Time // the last evaluation that found its probes arriving at this node as the active one
 
 	reachedAt    time.Time // when this node's probes last began to reach it
 	probesLostAt time.Time // and when they last stopped
