@@ -138,7 +138,9 @@ func (s *Service) trackLastResort(clock *timing.Clock, in *Input) {
 		s.wayBlockedAt = clock.Now
 	}
 	hidesPeer := in.OtherSiteServes || s.total && (in.PeerServesPart || in.OtherSiteUntried)
-	s.MakesWay = s.Reason != "" && hidesPeer && !clock.Within(s.wayBlockedAt, timing.StepDownBackoff)
+	// Another attempt would interrupt the VIPs that work here.
+	blocked := !s.total && s.wayBlockedAt.After(s.since) || clock.Within(s.wayBlockedAt, timing.StepDownBackoff)
+	s.MakesWay = s.Reason != "" && hidesPeer && !blocked
 }
 
 // nextRoundDue is about a fault that every node has had. Script: fault-on-every-node.

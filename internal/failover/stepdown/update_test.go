@@ -93,21 +93,24 @@ func TestWhenANodeMakesWay(t *testing.T) {
 
 func TestLastResortReturnsIfClientsDoNotGetToTheOtherSite(t *testing.T) {
 	for name, tt := range map[string]struct {
-		evidence Evidence
-		returns  bool
+		evidence        Evidence
+		returns, partly bool
 	}{
-		"lost, and no node announces": {Evidence{OtherSiteServes: true, NoneActive: true, Lost: true}, true},
-		"the clients get there":       {Evidence{OtherSiteServes: true, NoneActive: true}, false},
-		"a peer still announces":      {Evidence{OtherSiteServes: true, Lost: true}, false},
+		"lost, and no node announces": {Evidence{OtherSiteServes: true, NoneActive: true, Lost: true}, true, false},
+		"… and a VIP works here":      {Evidence{OtherSiteServes: true, NoneActive: true, Lost: true}, true, true},
+		"the clients get there":       {Evidence{OtherSiteServes: true, NoneActive: true}, false, true},
+		"a peer still announces":      {Evidence{OtherSiteServes: true, Lost: true}, false, true},
 	} {
-		n, in := steppedDown(t), Input{Evidence: tt.evidence}
+		n, in, lost := &node{now: time.Unix(1e9, 0)}, Input{Evidence: tt.evidence}, unreachable
+		lost.AllSuspected = !tt.partly
+		n.hold(lost)
 		n.update(0, in)
 		n.update(0, in)
 		if n.update(timing.IGPPropagation, in); n.MakesWay == tt.returns {
 			t.Errorf("%s: makes way is %t once the routes have spread", name, n.MakesWay)
 		}
-		if n.update(timing.StepDownBackoff, Input{Evidence: Evidence{OtherSiteServes: true}}); !n.MakesWay {
-			t.Errorf("%s: it does not make way after the back-off", name)
+		if n.update(timing.StepDownBackoff, Input{Evidence: Evidence{OtherSiteServes: true}}); n.MakesWay == (tt.returns && tt.partly) {
+			t.Errorf("%s: makes way is %t after the back-off", name, n.MakesWay)
 		}
 	}
 }
