@@ -206,8 +206,11 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 		return loss
 	}
 	// The active node is about to step down, or every node has. A backup is for when it cannot.
+	own := l.decision.Candidate(l.view.Node.Self())
 	steppedDown := func(c services.Candidate) bool {
-		return c.Chosen && c.Reason.Code == services.CodeSteppedDown && !l.didBetterThan(c.Node, loss.VIP)
+		// The last resort of another site's election does not show that this node has been tried.
+		tried := own.Reason.Code == services.CodeSteppedDown || l.view.Model.Conf.Scope != "site" || c.Site == own.Site
+		return tried && c.Chosen && c.Reason.Code == services.CodeSteppedDown && !l.didBetterThan(c.Node, loss.VIP)
 	}
 	if l.view.Within(l.newestRoute(), l.view.Node.Config().Cluster.LossTime) || slices.ContainsFunc(l.decision.Candidates, steppedDown) {
 		return handover.Loss{}
