@@ -62,7 +62,7 @@ func (r reachability) update() (unreachable bool) {
 	for _, vip := range r.view.VIPs() {
 		path := r.paths[vip]
 		credible, confirmed := r.judgeLoss(vip)
-		confirmed = r.continuesFailure(path) || confirmed
+		confirmed = r.continuesFailure(vip) || confirmed
 		suspect := credible && !r.own.Serving && !r.servedElsewhere(vip)
 		path.credible = credible
 		r.view.TrackSince(&path.drawnSince, path.leadsTo(r.view.Node.Self(), r.view.Node.Self()))
@@ -97,7 +97,8 @@ func (r reachability) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 
 // continuesFailure confirms a loss that follows a failed node's withdrawal: the clients were not served there either,
 // so that time counts towards loss_time. Script: failure-onto-filtered-successor.
-func (r reachability) continuesFailure(path *vipPath) bool {
+func (r reachability) continuesFailure(vip netip.Prefix) bool {
+	path := r.paths[vip]
 	if len(path.Nodes) > 0 || path.responds() {
 		healthy := func(node string) bool { return r.view.Reported(node).Code != services.CodeCheckDown }
 		r.view.TrackSince(&path.unservedSince, len(path.Nodes) > 0 && !slices.ContainsFunc(path.Nodes, healthy))
@@ -109,7 +110,15 @@ func (r reachability) continuesFailure(path *vipPath) bool {
 	// No route is on its way from a node that the routers have no path to.
 	routable := func(peer *cluster.NodeView) bool { return !r.net.probes.byNode[peer.Name].unroutable() }
 	awaited := r.own.Act.Announcing() || slices.ContainsFunc(r.view.Announcers(), routable)
-	return !awaited || r.view.Elapsed(path.suspectSince, r.propagationTime()-timing.LossNoticed)
+	return !awaited || r.siblingHasMoved(vip) || r.view.Elapsed(path.suspectSince, r.propagationTime()-timing.LossNoticed)
+}
+
+// siblingHasMoved reports that another VIP of the same family reaches a healthy node, whose routes have therefore arrived.
+func (r reachability) siblingHasMoved(vip netip.Prefix) bool {
+	healthy := func(node string) bool { return r.view.Reported(node).Fitness > services.Stuck }
+	return slices.ContainsFunc(r.view.VIPs(), func(other netip.Prefix) bool {
+		return other.Addr().Is4() == vip.Addr().Is4() && slices.ContainsFunc(r.paths[other].Nodes, healthy)
+	})
 }
 
 // isAnnounced reports that a live node has a route in the routers, and that no silent one may still serve.

@@ -51,7 +51,7 @@ var rules = []rule{
 	{"stale-route-in-partition", "stepdown/trial.go", "!t.helped", "!OFF && $"},
 	{"crash-onto-black-hole", "evidence/selected_route.go", "!outranked", "(OFF || $)"},
 	{"black-hole-during-handover", "evidence/handover.go", "state.Handover != cluster.HandoverNone", "!OFF && $"},
-	{"failure-onto-filtered-successor", "evidence/reachability.go", "r.continuesFailure(path)", "!OFF && $"},
+	{"failure-onto-filtered-successor", "evidence/reachability.go", "r.continuesFailure(vip)", "!OFF && $"},
 	{"no-guard-after-failed-retry", "handover/next.go", "t.successors.Routes == t.neededWith.Routes", "OFF || $"},
 	{"witness-without-session", "evidence/blame.go", "!b.lostOnlySession(peer)", "(OFF || $)"},
 	{"black-hole-at-preferred-site", "evidence/selected_route.go", "!state.HandsOver", "OFF || $"},
