@@ -75,11 +75,11 @@ func (s *sources) settleTime() time.Duration {
 	return max(s.view.Node.Config().Cluster.LossTime, s.propagationTime())
 }
 
-// settleTimeFor is shorter after a takeover, whose loss is confirmed already, if only this node's own router has to act: it
-// is the rival's too, or that of a witness. Many routes take longer to install and to probe. Script: crash-onto-black-hole.
+// settleTimeFor is shorter after a takeover, whose loss is confirmed already, if only this node's own router has to act:
+// against a rival, or for a witness. Many routes take longer to install and to probe. Script: crash-onto-black-hole.
 func (b blame) settleTimeFor(vip netip.Prefix, rival string, witnesses []string) time.Duration {
 	node := b.view.Node
-	local := rival != "" && !node.IsRemote(rival) || !b.paths[vip].drawnSince.IsZero() && slices.ContainsFunc(witnesses, b.usesSameRoute)
+	local := rival != "" || !b.paths[vip].drawnSince.IsZero() && slices.ContainsFunc(witnesses, b.usesSameRoute)
 	if local && b.view.Reported(node.Self()).Takeover > 0 && b.net.vipCount <= pathprobe.MaxPrompt {
 		return timing.TakeoverGrace
 	}

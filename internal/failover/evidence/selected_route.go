@@ -78,7 +78,7 @@ func (b blame) isActiveAndRoutable(name string) bool {
 }
 
 // competingRoute reports that the routers may prefer a peer's dead route to this node's. That is likely
-// unless the path to its site is down, or this node's takeover attributes should have won in their common site.
+// unless the path to its site is down, or this node's takeover attributes should have won at its own router.
 func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (competes, likely bool) {
 	if !b.view.SameScope(peer) {
 		preferred := b.prefersDeadSite(peer, vip)
@@ -86,7 +86,7 @@ func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (compete
 	}
 	state, remote := peer.Service(b.view.Name), b.view.Node.IsRemote(peer.Name)
 	if stale, found := b.staleRoute(peer, &state); found && b.mayAttractTraffic(peer, stale) {
-		outranked := !remote && b.view.Reported(b.view.Node.Self()).Takeover > stale.Level // Script: crash-onto-black-hole.
+		outranked := b.view.Reported(b.view.Node.Self()).Takeover > stale.Level // Script: crash-onto-black-hole.
 		return true, stale.SiteAlive && !outranked
 	}
 	if peer.Liveness != cluster.Alive || !state.IsExported() {
