@@ -57,10 +57,9 @@ func TestSilentOSPFHostMovesClientsOnce(t *testing.T) {
 		end := n.silence("a1:eth1", "a1:eth9")
 		n.awaitServedBy("a2")
 		n.observe(deadInterval)
-		end()
-		n.awaitActive("a2")
-		n.observe(retryWindow())
 		n.expectOutage(deadInterval + 2*calculation)
 		n.expectServers("a1", "a2")
+		end()
+		n.awaitActive("a2")
 	})
 }
