@@ -87,7 +87,9 @@ func (b blame) competingRoute(peer *cluster.NodeView, vip netip.Prefix) (compete
 	state, remote := peer.Service(b.view.Name), b.view.Node.IsRemote(peer.Name)
 	if stale, found := b.staleRoute(peer, &state); found && b.mayAttractTraffic(peer, stale) {
 		outranked := b.view.Reported(b.view.Node.Self()).Takeover > stale.Level // Script: crash-onto-black-hole.
-		return true, stale.SiteAlive && !outranked
+		// A policy may prefer another site, so the trial must end before that route can expire. Script: takeover-loses-to-preference.
+		inTime := !remote || b.view.Within(peer.Since, stale.Lifetime/3)
+		return true, stale.SiteAlive && (!outranked || !inTime)
 	}
 	if peer.Liveness != cluster.Alive || !state.IsExported() {
 		return false, false
