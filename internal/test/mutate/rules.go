@@ -74,7 +74,7 @@ var rules = []rule{
 	{"last-resort-is-worse", "evidence/handover.go", "delivered && theirs", "!OFF && $"},
 	{"ospf-blip", "failure.go", "!s.view.DNSOnly()", "$ && (!OFF || s.view.Via(model.ViaBGP))"},
 	{"ospf-kept-route", "failure.go", "return min(s.plan.Rank+1, worst)", "if !OFF { $ }"},
-	{"ospf-silent-host", "evidence/silent.go", "return timing.OSPFDeadInterval", "if !OFF { $ }"},
+	{"ospf-silent-host", "evidence/silent.go", "return timing.OSPFDeadInterval", "if OFF { return 0 }; $"},
 	{"crash-onto-host-firewall", "evidence/handover.go", "slices.ContainsFunc(l.view.Announcers(), l.needsWitness)", "!OFF && $"},
 	{"host-firewall-without-witness", "evidence/blame.go", "s.judgeUnwitnessed(b, &e)", "if !OFF { $ }"},
 	{"crash-onto-host-firewall", "inputs.go", "s.fitness.CutOffJustEnded(clock)", "!OFF && $"},
