@@ -121,6 +121,10 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 	if path.unreachable && path.routeLost() && (result.Service.Returned || slices.Contains(result.Nodes, node.Self())) {
 		s.net.recoveredHere++
 	}
+	if path.routeLost() && path.portLost() && len(result.Nodes) > 0 { // the ports were lost with the route, so they get new probes first
+		path.suspectSince = time.Time{}
+		s.RoutesChanged()
+	}
 	wasLost := path.lost()
 	if path.apply(result); path.lost() && !wasLost {
 		s.RoutesChanged() // its end must be noticed as quickly

@@ -210,3 +210,24 @@ func TestEndOfPartitionMovesNoClientOfTheActiveSite(t *testing.T) {
 		}
 	}
 }
+
+// A router can delay the first LSA by 5 s. The path probe may then be answered a moment before the service probe.
+func TestLateRouteAtColdStartCausesNoBackup(t *testing.T) {
+	for delay := 4 * time.Second; delay < 6*time.Second; delay += 10 * time.Millisecond {
+		s := setup{Network: Network{Policy: Redistribution, Reflect: true, Loss: 0.05}, Services: 2, VIPs: 1, Ports: true}
+		w := newScene(t, s, uint64(delay))
+		w.OnRoute = func(c RouteChange) {
+			if c.VIP == w.VIPs[1] && c.Host.Site == "a" {
+				t.Fatalf("with a route that is %s late, %s announces: %s", delay, c.Host, w)
+			}
+		}
+		late := filters(wanRouter, "b1")
+		w.apply(late)
+		for _, h := range w.Hosts {
+			w.after(w.jitter(), func() { w.Start(h) })
+		}
+		w.Advance(delay)
+		w.undo(late)
+		w.Advance(10 * time.Second)
+	}
+}
