@@ -49,7 +49,7 @@ type State struct {
 	Settling   bool `json:"settling,omitempty"`   // it has just started, and does not know yet whether its hold-down applies
 	Unproven   bool `json:"unproven,omitempty"`   // its last attempt to advertise a colocated service failed
 
-	Tentative     bool   `json:"tentative,omitempty"`       // elected, but at the worst rank while a silent node may still serve
+	Tentative     bool   `json:"tentative,omitempty"`       // elected, but at a worse rank while a silent node may still serve
 	FailedPartly  bool   `json:"failed_partly,omitempty"`   // it has stepped down, but some of its VIPs worked
 	Takeover      uint32 `json:"takeover,omitempty"`        // the level of its takeover attributes; 0 without them
 	TookOverFrom  string `json:"took_over_from,omitempty"`  // the silent node whose route it has displaced

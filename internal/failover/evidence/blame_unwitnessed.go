@@ -9,7 +9,7 @@ import (
 	"rhid/internal/failover/stepdown"
 )
 
-// A node's own probes do not pass its firewall. If every peer's probes go to another
+// A node's own probes bypass its firewall. If every peer's probes go to another
 // announcer, all that it knows about that firewall comes from its other services.
 
 // hostFilter is what one service has shown about this host's firewall.
@@ -18,7 +18,7 @@ type hostFilter struct {
 	servedAt  time.Time // the last evaluation that found clients making progress
 }
 
-// trackHostFilter tells the other services for how long this one has stepped down for such a firewall.
+// trackHostFilter tells the other services whether this one has stepped down for such a firewall.
 func (s *Service) trackHostFilter(b blame, e *stepdown.Evidence, current *stepdown.Service) {
 	if b.own.Serving {
 		s.hostFilter.servedAt = s.view.Now
