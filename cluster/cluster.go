@@ -60,6 +60,7 @@ type Cluster struct {
 	refutedAt     time.Time
 	refutes       int // in the last minute
 	repeats       repeats
+	notices       map[recordKey]stamp // relayed records that the peers have yet to be told of
 	missing       map[recordKey]missingRecord
 	problems      []seenProblem
 	keyChanges    uint64                    // key changes that this node asked for

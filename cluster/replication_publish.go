@@ -135,7 +135,9 @@ func (c *Cluster) accept(r record, value any, from string, now time.Time) {
 func (c *Cluster) gossip(e *entry) {
 	b := &broadcast{from: c.s.Self, version: c.protocolVersion(), entry: *e}
 	b.stampOnly = len(b.Message()) > c.packetLimit()
-	if e.ver.origin == c.s.Self && e.key.kind != recordPeerReport {
+	if e.ver.origin != c.s.Self {
+		c.scheduleNotice(e.stamp)
+	} else if e.key.kind != recordPeerReport {
 		c.repeats.schedule(e.key, !b.stampOnly, time.Now())
 	}
 	c.queue.QueueBroadcast(b)

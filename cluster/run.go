@@ -33,7 +33,7 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 		inbox: make(chan inbound, inboxSize), wake: make(chan struct{}, 1), save: make(chan struct{}, 1),
 		changed: make(chan struct{}, 1), flushed: make(chan struct{}, 1),
 		peers: map[string]*peer{}, store: newStore(s.Self), missing: map[recordKey]missingRecord{}, repeats: repeats{},
-		requests: map[uint64]pendingRequest{}, heartbeats: heartbeats{wake: make(chan struct{}, 1)},
+		notices: map[recordKey]stamp{}, requests: map[uint64]pendingRequest{}, heartbeats: heartbeats{wake: make(chan struct{}, 1)},
 	}
 	c.delegate = &delegate{c}
 	c.gate = transport.NewGate(c.reportRefusedSource)
@@ -84,6 +84,7 @@ func (c *Cluster) loop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-c.tick.C:
+			c.sendNotice()
 		case <-c.wake:
 		}
 		c.step(time.Now())

@@ -23,7 +23,7 @@ const (
 	messageDigest    messageKind = 2  // all stamps of the sender, its clock, and the nonce of the hello it answers
 	messageHello     messageKind = 3  // nonce, the sum of all stamps, features; asks for a digest
 	messageWant      messageKind = 4  // asks for the records of the stamps; for deltas, for all after the stamp
-	messageNotice    messageKind = 5  // some stamps, instead of records that do not fit a packet
+	messageNotice    messageKind = 5  // stamps of new records; the receiver fetches those that it lacks
 	messageKeyChange messageKind = 6  // nonce, op, key; acknowledged by messageAnswer
 	messageSame      messageKind = 8  // nonce, clock; replaces the digest when the hello's sum matches
 	messageAsk       messageKind = 9  // nonce, subject, argument
