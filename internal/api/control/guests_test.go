@@ -133,6 +133,24 @@ func TestMonitorOnlyReads(t *testing.T) {
 	}
 }
 
+// noTimeoutListener accepts connections whose reads never time out, so that only eviction frees a slot.
+type noTimeoutListener struct{ net.Listener }
+
+func (l noTimeoutListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return noTimeoutConn{c}, err
+}
+
+type noTimeoutConn struct{ net.Conn }
+
+// SetReadDeadline keeps a deadline in the past, with which net/http interrupts its own reads.
+func (c noTimeoutConn) SetReadDeadline(deadline time.Time) error {
+	if deadline.After(time.Now()) {
+		deadline = time.Time{}
+	}
+	return c.Conn.SetReadDeadline(deadline)
+}
+
 // Idle unauthenticated connections must not block applications' reports, and their eviction is reported.
 func TestIdleConnectionsDoNotBlockReports(t *testing.T) {
 	const token = "0123456789abcdef"
@@ -145,7 +163,7 @@ func TestIdleConnectionsDoNotBlockReports(t *testing.T) {
 	var turned atomic.Int64
 	src, log := &source{}, slog.New(slog.DiscardHandler)
 	at := Endpoint{Handler: ReportsHandler(func() string { return token }, src, log), Crowded: func(string) { turned.Add(1) }}
-	go func() { done <- ServeEndpoint(ctx, l, at, log) }()
+	go func() { done <- ServeEndpoint(ctx, noTimeoutListener{l}, at, log) }()
 	report := func(c *http.Client) error {
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+l.Addr().String()+"/v1/reports",
 			strings.NewReader(`[{"service":"atm","ok":1}]`))
