@@ -2,7 +2,6 @@ package services
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -144,7 +143,7 @@ func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) in
 	if least == Drained && served {
 		least = Trial
 	}
-	rank, asked := 0, 0
+	ranks, asked := ranking{want: want}, 0
 	for i := range group {
 		c := &group[i]
 		c.Remedy = c.Reason.Code.remedy()
@@ -153,13 +152,12 @@ func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) in
 		}
 		switch {
 		case !c.Usable(), c.offSite && c.Share == 0:
-		case rank < want && c.Fitness >= least:
-			c.Chosen, c.Rank = true, rank
-			rank++
+		case ranks.hasRoomFor(c) && c.Fitness >= least:
+			ranks.elect(c)
 		case c.Fitness == Ready:
-			c.Reason = Reason{CodeBetterNode, describePreferred(group[:i], rank, want)}
+			c.Reason = Reason{CodeBetterNode, ranks.describe(group[:i])}
 		default: // keep the reason, which explains the lower rank
-			c.Reason = c.Reason.and(describePreferred(group[:i], rank, want))
+			c.Reason = c.Reason.and(ranks.describe(group[:i]))
 		}
 		c.Returns = !c.Chosen && d.willFailBack(*c, group[:i])
 		if c.Place > 0 && (c.Chosen || c.Holds && c.Usable()) { // capacity is released only after the withdrawal
@@ -177,10 +175,6 @@ func (d *decider) willFailBack(c Candidate, better []Candidate) bool {
 	soon := c.Fitness == Trial && c.state.Soon || starts
 	c.Fitness = Ready
 	return soon && slices.ContainsFunc(better, func(b Candidate) bool { return b.Chosen && compareCandidates(c, b) < 0 })
-}
-
-func describePreferred(better []Candidate, rank, want int) string {
-	return fmt.Sprintf("%d of %d announcers rank higher: %s", rank, want, names(better, func(c Candidate) bool { return c.Chosen }))
 }
 
 // compareCandidates orders by traffic share, the group's site, latest operator override, frozen rank, fitness, incumbency

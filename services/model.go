@@ -48,6 +48,7 @@ type State struct {
 	Connecting bool `json:"connecting,omitempty"` // it has had no router session since it started
 	Settling   bool `json:"settling,omitempty"`   // it has just started, and does not know yet whether its hold-down applies
 	Unproven   bool `json:"unproven,omitempty"`   // its last attempt to advertise a colocated service failed
+	Retrying   bool `json:"retrying,omitempty"`   // its last attempt timed out, and no router has received its route since
 
 	Tentative     bool   `json:"tentative,omitempty"`       // elected, but at a worse rank while a silent node may still serve
 	FailedPartly  bool   `json:"failed_partly,omitempty"`   // it has stepped down, but some of its VIPs worked

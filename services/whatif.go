@@ -120,7 +120,8 @@ func (in Inputs) applyPlan(p Plan) bool {
 				st.Term = newest
 			}
 			changed = changed || st.Announcing != is || is && st.Rank != c.Rank
-			st.Unproven = st.Unproven && !is
+			changed = changed || is && st.Retrying
+			st.Unproven, st.Retrying = st.Unproven && !is, st.Retrying && !is
 			st.Announcing, st.Exported, st.Converged, st.Rank = is, is, is, c.Rank
 			if services := in.Views[c.Node].Services; services != nil {
 				services[d.Service] = st

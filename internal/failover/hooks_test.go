@@ -89,6 +89,25 @@ func TestDrillPlannerKnowsWhatIsReachable(t *testing.T) {
 func TestFailoverIsJournalledByTheNewActiveNode(t *testing.T) {
 	r := standbyRig(t)
 	r.send(r.says("peer", "atm", failedPeer))
+	r.equal("failovers", r.failovers(), []string{"atm"})
+}
+
+func TestFailedRetryIsNoFailover(t *testing.T) {
+	timedOut, refused := activePeer, activePeer
+	timedOut.Retrying, timedOut.Places, refused.Refused = true, 0, true
+	for name, tt := range map[string]struct {
+		attempt cluster.ServiceState
+		want    int
+	}{"after a timeout": {timedOut, 1}, "after a refusal": {refused, 1}, "a successful one": {activePeer, 2}} {
+		r, stuck := standbyRig(t), peerState(services.Stuck, services.CodeNotExported)
+		for _, state := range []cluster.ServiceState{stuck, tt.attempt, stuck} {
+			r.send(r.says("peer", "atm", state))
+		}
+		r.equal(name, len(r.failovers()), tt.want)
+	}
+}
+
+func (r *rig) failovers() []string {
 	var got []string
 	for _, effects := range r.effects {
 		for _, entry := range effects.Journal {
@@ -97,7 +116,7 @@ func TestFailoverIsJournalledByTheNewActiveNode(t *testing.T) {
 			}
 		}
 	}
-	r.equal("failovers", got, []string{"atm"})
+	return got
 }
 
 func TestDrainedSiteWithdrawsOnceDNSCoversIt(t *testing.T) {

@@ -121,7 +121,7 @@ func (s *service) observe(shared *surroundings) {
 	state := s.fitness.Update(&in)
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)
-	state.Unproven = s.isUnproven(in.Export.Overdue)
+	state.Unproven, state.Retrying = s.isUnproven(in.Export.Overdue), s.export.Retrying
 	s.term.describe(s.view.Node, &state)
 	s.state = state
 }

@@ -197,7 +197,7 @@ func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, drille
 	for i := range all {
 		c, at := &all[i], slices.Index(s.wasActive, all[i].Node)
 		switch planned := s.failedSince[c.Node].IsZero() && !isImpaired(c); {
-		case c.Chosen && at < 0 && c.Holds && c.Fitness > services.Stuck:
+		case c.Chosen && at < 0 && c.Holds && c.Fitness > services.Stuck && !retriesExport(v, c.Node):
 			s.wasActive = append(s.wasActive, c.Node)
 		case c.Chosen, at < 0:
 		case planned || best >= 0 && all[best].Holds:
@@ -207,6 +207,16 @@ func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, drille
 			}
 		}
 	}
+}
+
+// retriesExport reports that a peer's last route timed out or was refused. If its next one fails too, nothing has failed over.
+func retriesExport(v *view.Service, node string) bool {
+	peer := v.Node.Peer(node)
+	if peer == nil {
+		return false
+	}
+	state := peer.Service(v.Name)
+	return state.Retrying || state.Refused
 }
 
 // isImpaired reports that a fault has demoted a node that could still serve.

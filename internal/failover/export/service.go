@@ -25,6 +25,7 @@ type Service struct {
 	ExportedSince time.Time      // zero unless it announces, and all routes are exported
 	Refusal       status.Refusal // kept through the takeover and later attempts, for the alarm
 	Doubted       bool           // a router's reports suggest that it does not use a route
+	Retrying      bool           // its last attempt timed out, and no router has received its routes since
 	Timers        Timers
 
 	view  *view.Service
@@ -136,6 +137,7 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 		s.retryMoves = s.attemptMovesClients()
 	}
 	overdue := s.Timers.Overdue(&s.view.Clock, self)
+	s.trackRetry(act, overdue)
 	s.retryMoves = s.retryMoves && (!exported || !s.Accepted())
 	if s.retryMoves && s.refused != "" && s.servedByPeers() {
 		overdue = true
@@ -145,6 +147,14 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 	}
 	s.hadRouter = s.hadRouter || len(s.table.daemonFaults) > 0
 	return Obstacles{NoRouter: s.noRouter(), HadRouter: s.hadRouter, Refused: s.refused, Overdue: overdue}
+}
+
+// trackRetry remembers a timeout until a route is delivered. A lost session or a refusal is another fault.
+// Script: retry-changes-no-route.
+func (s *Service) trackRetry(act status.Act, overdue bool) {
+	if act.Announcing() {
+		s.Retrying = (s.Retrying || overdue) && s.Undelivered() && s.hasSessions && s.refused == ""
+	}
 }
 
 // attemptMovesClients reports that a refused attempt is not free: the routers take some of the VIPs, or

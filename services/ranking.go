@@ -1,0 +1,37 @@
+package services
+
+import "fmt"
+
+// ranking assigns the ranks of one election group, best candidate first.
+//
+// A node that retries after a handover timeout will probably fail again. Until a router has received its route, it takes
+// no rank from the others and displaces no active node, so a failed retry changes no route.
+type ranking struct {
+	want    int // announcers
+	elected int
+	retries int // among the elected
+}
+
+func (r *ranking) hasRoomFor(c *Candidate) bool {
+	if c.Holds && !c.retries() {
+		return r.elected-r.retries < r.want
+	}
+	return r.elected < r.want
+}
+
+func (r *ranking) elect(c *Candidate) {
+	c.Chosen, c.Rank = true, r.elected-r.retries
+	r.elected++
+	if c.retries() {
+		r.retries++
+	}
+}
+
+// describe tells a node that was not elected which of the better candidates were.
+func (r *ranking) describe(better []Candidate) string {
+	elected := names(better, func(c Candidate) bool { return c.Chosen })
+	return fmt.Sprintf("%d of %d announcers rank higher: %s", min(r.elected, r.want), r.want, elected)
+}
+
+// retries excludes a last resort and the nodes of a traffic shift, which have their own rules.
+func (c *Candidate) retries() bool { return c.state.Retrying && c.Fitness >= Trial && c.Share == 0 }

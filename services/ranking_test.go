@@ -1,0 +1,38 @@
+package services
+
+import "testing"
+
+func TestRetryDisplacesNoActiveNode(t *testing.T) {
+	standby, active := State{Fitness: Ready}, State{Fitness: Ready, Announcing: true}
+	retrying, stuck := State{Fitness: Ready, Announcing: true, Retrying: true}, State{Fitness: Stuck, Announcing: true, Retrying: true}
+	for name, tt := range map[string]struct {
+		announcers int
+		states     [3]State
+		want       string
+	}{
+		"one announcer":         {1, [3]State{retrying, active, standby}, "[a:0 b:0]"},
+		"two announcers":        {2, [3]State{retrying, active, active}, "[a:0 b:0 c:1]"},
+		"between two":           {2, [3]State{active, retrying, active}, "[a:0 b:1 c:1]"},
+		"one retry at a time":   {1, [3]State{retrying, retrying, active}, "[a:0 c:0]"},
+		"no standby joins it":   {1, [3]State{retrying, standby, standby}, "[a:0]"},
+		"its route has arrived": {1, [3]State{active, active, standby}, "[a:0]"},
+		"a last resort":         {1, [3]State{stuck, {Fitness: Stuck, Announcing: true}, {Fitness: Out}}, "[a:0]"},
+	} {
+		order := []string{"a", "b", "c"}
+		in := Inputs{Budget: -1, Self: "a", Services: []Service{{Name: "s", Order: order, Announcers: tt.announcers}}, Views: map[string]View{}}
+		for i, node := range order {
+			in.Nodes = append(in.Nodes, Node{Name: node})
+			in.Views[node] = View{Alive: true, Services: map[string]State{"s": tt.states[i]}}
+		}
+		if got, want := brief(Decide(in).Decisions[0]), tt.want+" announce chosen"; got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}
+
+func TestSteadyStateAssumesThatARetrySucceeds(t *testing.T) {
+	retrying := edit("a1", func(s *State) { s.Retrying = true })
+	if got := activeNodes(SteadyState(groupOf(on("a1=r+ a2=r+", retrying)))); got != "a1" {
+		t.Errorf("active nodes: %s, want a1", got)
+	}
+}
