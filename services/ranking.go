@@ -35,3 +35,6 @@ func (r *ranking) describe(better []Candidate) string {
 
 // retries excludes a last resort and the nodes of a traffic shift, which have their own rules.
 func (c *Candidate) retries() bool { return c.state.Retrying && c.Fitness >= Trial && c.Share == 0 }
+
+// IsRetrying reports that the node is elected again after a handover timeout, and that no router has received its route yet.
+func (c Candidate) IsRetrying() bool { return c.Chosen && c.retries() }

@@ -133,6 +133,8 @@ func availabilityOf(v *view.Service, c *services.Candidate, underMaintenance boo
 		planned = peer.Leaving != "" || peer.Service(v.Name).Maintenance
 	}
 	switch code := c.Reason.Code; {
+	case c.IsRetrying(): // only a route shows that it has recovered
+		return unable
 	case c.Fitness >= services.Trial, code == services.CodeCutOff: // a cut-off node still takes over after a failure
 		return available
 	case planned, !c.Alive:
@@ -144,6 +146,13 @@ func availabilityOf(v *view.Service, c *services.Candidate, underMaintenance boo
 	default:
 		return excused
 	}
+}
+
+func faultReason(c *services.Candidate) services.Reason {
+	if c.IsRetrying() {
+		return services.Reason{Code: services.CodeNotExported, Evidence: "its route was not advertised within handover_timeout; trying again"}
+	}
+	return c.Reason
 }
 
 // TrackRedundancy counts the standbys of a service and records which nodes have failed.
@@ -164,7 +173,8 @@ func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, unde
 			}
 			s.failedSince[c.Node] = cmp.Or(failedSince[c.Node], v.Now)
 			current.Faults = append(current.Faults, status.Fault{
-				Node: c.Node, Reason: c.Reason, Since: s.failedSince[c.Node], CannotServe: state == unable, QuietUntil: startupEnd(v.Node, c.Node),
+				Node: c.Node, Reason: faultReason(c), Since: s.failedSince[c.Node],
+				CannotServe: state == unable, QuietUntil: startupEnd(v.Node, c.Node),
 			})
 			expected++
 		}
