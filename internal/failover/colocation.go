@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"slices"
 	"time"
 
 	"rhid/services"
@@ -21,7 +22,21 @@ func (s *service) groupIsElsewhere() bool {
 // groupHasLeft reports that the group is in another site, and that this one cannot serve all its members.
 // Script: group-member-fails-everywhere.
 func (s *service) groupHasLeft(memberDown map[string]bool) bool {
-	return s.groupIsElsewhere() && s.act.Verdict != services.Announce && memberDown[s.plan.Placement.Group]
+	incomplete := s.plan.Placement != nil && memberDown[s.plan.Placement.Group]
+	return incomplete && s.act.Verdict != services.Announce && (s.groupIsElsewhere() || s.preferredPeerSawGroupLeave())
+}
+
+// preferredPeerSawGroupLeave keeps the order within a site: this node's placement is one election old, and it would
+// overtake a peer that was demoted first. Only earlier nodes count, so that two cannot keep each other demoted.
+func (s *service) preferredPeerSawGroupLeave() bool {
+	node, order := s.view.Node, s.view.Model.Conf.Order
+	preferred := order[:max(0, slices.Index(order, node.Self()))]
+	for peer := range node.LivePeers {
+		if slices.Contains(preferred, peer.Name) && !node.IsRemote(peer.Name) && peer.Service(s.view.Name).Code == services.CodeColocated {
+			return true
+		}
+	}
+	return false
 }
 
 // isUnproven reports that this node may serve the member alone, but must not attract its group: it has failed to advertise

@@ -44,6 +44,19 @@ func TestFailedMemberDemotesItsGroupOnlyIfTheWholeSiteLacksIt(t *testing.T) {
 	r.wantCode("pos", services.CodeColocated)
 }
 
+// Each site loses another member at once, and the nodes of this site hear of that in a different order.
+func TestGroupDemotionKeepsTheOrderWithinASite(t *testing.T) {
+	r := coldRig(t, colocated("far, peer, self"), Options{})
+	r.farTakesTheGroup()
+	r.send(r.checksAre("", checks.Up), session(true))
+	r.wait(time.Hour)
+	r.send(r.checksAre("web", checks.Down))
+	r.send(r.says("far", "pos", failedPeer))
+	r.wantRoute("pos", noRoute)
+	r.send(r.says("peer", "atm", failedPeer), r.says("peer", "pos", peerState(services.Trial, services.CodeColocated)))
+	r.wantRoute("pos", noRoute)
+}
+
 func TestMemberThatWasDownEverywhereDoesNotAttractItsGroup(t *testing.T) {
 	for order, want := range map[string]bool{"far, self": true, "self, far": false} {
 		r := restingRig(t, colocated(order), Options{})
