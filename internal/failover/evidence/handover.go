@@ -81,22 +81,37 @@ func (s successors) summarise() handover.Successors {
 	for _, peer := range s.nodes {
 		state, probes := peer.Service(s.view.Name), s.net.probes.byNode[peer.Name]
 		out.Routes += peer.Name + " " + strconv.FormatUint(state.Term, 10) + " " + strconv.Itoa(probes.uplinkRecoveries) + "\n"
-		for _, vip := range s.view.VIPs() {
-			if theirs, _ := state.PathTo(vip); s.paths[vip].everAnswered && !slices.Contains(theirs.Nodes, peer.Name) {
-				out.Accepted = false
-			}
-		}
+		hidden := s.isHidden(peer)
+		out.Accepted = out.Accepted && (hidden || s.probesArrive(peer, peer))
 		// A node that has just stopped answering is more likely dead than behind a new firewall.
 		silent := peer.State.Has(cluster.CapabilityPathProbes) && s.view.Within(probes.silentSince, timing.SlowestDetection)
 		out.WentSilent = out.WentSilent || silent || s.mayStepDown(peer)
 		out.Unroutable = out.Unroutable && probes.unroutable()
 		out.Refused = out.Refused || state.Refused || s.isPassedOver(peer, &state)
 		out.HintExpired = out.HintExpired || s.peer(peer.Name).hint.expired
-		out.MayBeLate = out.MayBeLate || s.routeMayBeLate(peer.Name)
+		out.MayBeLate = out.MayBeLate || !hidden && s.routeMayBeLate(peer.Name)
 		out.OverIGP = out.OverIGP || s.view.Node.IsRemote(peer.Name) && s.net.interSiteIGP()
 		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
 	}
 	return out
+}
+
+// isHidden reports that a successor's routers use the route of another successor in its site, whose rank is no worse.
+// Only that route spreads, so there is nothing to wait for. Scripts: hidden-successor, hidden-successor-is-not-late.
+func (s successors) isHidden(peer *cluster.NodeView) bool {
+	return !s.probesArrive(peer, peer) && slices.ContainsFunc(s.nodes, func(other *cluster.NodeView) bool {
+		noWorse := other.Service(s.view.Name).Rank <= peer.Service(s.view.Name).Rank
+		return noWorse && other.Site == peer.Site && s.probesArrive(peer, other) && s.probesArrive(other, other)
+	})
+}
+
+// probesArrive reports that one node's path probes arrive at another, for every VIP that is known to answer them.
+func (s successors) probesArrive(from, at *cluster.NodeView) bool {
+	state := from.Service(s.view.Name)
+	return !slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		theirs, _ := state.PathTo(vip)
+		return s.paths[vip].everAnswered && !slices.Contains(theirs.Nodes, at.Name)
+	})
 }
 
 // mayStepDown reports that a new successor's own site has lost a VIP. A withdrawal would only spread the outage.

@@ -125,7 +125,7 @@ type Successors struct {
 // Fingerprint is what the success of a guarded withdrawal depends on.
 type Fingerprint struct {
 	Routes   string // the successors' terms, and how often the routed path to each has recovered
-	Accepted bool   // every successor reaches itself, so its own routers use its routes
+	Accepted bool   // the routers of every successor use its routes, or those of a successor that hides them
 }
 
 // Loss is a VIP that the clients on this node's side cannot reach. Its zero value is none.

@@ -80,6 +80,8 @@ var rules = []rule{
 	{"crash-onto-host-firewall", "inputs.go", "s.fitness.CutOffJustEnded(clock)", "!OFF && $"},
 	{"preferred-backup-is-black-hole", "stepdown/stepdown.go", "in.Harmful && !serving", "!OFF && $"},
 	{"takeover-loses-to-preference", "evidence/selected_route.go", "b.view.Within(peer.Since, stale.Lifetime/3)", "OFF || $"},
+	{"hidden-successor", "evidence/handover.go", "s.isHidden(peer)", "!OFF && $"},
+	{"hidden-successor-is-not-late", "evidence/handover.go", "!hidden", "(OFF || $)"},
 	{"retry-changes-no-route", "export/service.go", "(s.Retrying || overdue)", "!OFF && $"},
 
 	// Random faults must find these too: a loss is confirmed, a silent node is displaced, an unreachable
