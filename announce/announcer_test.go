@@ -19,17 +19,20 @@ const (
 	route   = "10.255.0.10/32 metric 100" // as above
 )
 
+// The address lingers from the moment that the withdrawal is read back.
 func TestAddressFirstRouteLast(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		r.wantTrace("up", "0s address put 10.255.0.10/32 metric 0", "0s bgp put 10.255.0.10/32 metric 100")
-		r.set(Withdraw, 100, 3*time.Second+time.Millisecond)
-		r.wantTrace("down", "0s bgp remove 10.255.0.10/32", "3s address remove 10.255.0.10/32")
+		unbound := r.bgp.untilRead() + 3*time.Second
+		r.set(Withdraw, 100, unbound+time.Millisecond)
+		r.wantTrace("down", "0s bgp remove 10.255.0.10/32", unbound.String()+" address remove 10.255.0.10/32")
 		r.set(Announce, 100, time.Second)
 		r.wantTrace("up again", "0s address put 10.255.0.10/32 metric 0", "0s bgp put 10.255.0.10/32 metric 100")
+		unbound = r.bgp.untilRead() + 3*time.Second
 		r.Set(nil, true)
 		wait(10 * time.Second)
-		r.wantTrace("no longer configured", "0s bgp remove 10.255.0.10/32", "3s address remove 10.255.0.10/32")
+		r.wantTrace("no longer configured", "0s bgp remove 10.255.0.10/32", unbound.String()+" address remove 10.255.0.10/32")
 		if got := r.Status(); len(got)+len(r.address.objects)+len(r.routes[0].objects) != 0 {
 			t.Errorf("not forgotten: %+v", got)
 		}
@@ -138,12 +141,14 @@ func TestForeignRemoval(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.set(Announce, 100, 5*time.Second)
 		r.resetTrace()
+		read := r.addr.untilRead()
 		r.addr.removeExternally()
 		wait(5 * time.Second)
-		r.wantTrace("the address", "0s address put 10.255.0.10/32 metric 0")
+		r.wantTrace("the address", read.String()+" address put 10.255.0.10/32 metric 0")
+		read = r.bgp.untilRead()
 		r.bgp.removeExternally()
 		wait(5 * time.Second)
-		r.wantTrace("the route", "0s bgp put 10.255.0.10/32 metric 100")
+		r.wantTrace("the route", read.String()+" bgp put 10.255.0.10/32 metric 100")
 		r.addr.set("put", errTest)
 		r.addr.removeExternally()
 		wait(time.Second)

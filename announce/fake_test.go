@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/sys/beat"
 )
 
 const vip1 = "10.255.0.10/32"
@@ -37,8 +39,18 @@ type rig struct {
 	trace []string
 }
 
-// withRig runs f in a synctest bubble with a running Announcer.
+// withRig runs f at several phases of the periodic read. Tests mostly act on whole seconds, so the read falls
+// on an action, after it, or up to a ReadGap before it.
 func withRig(t *testing.T, f func(r *rig)) {
+	t.Helper()
+	for _, ms := range []time.Duration{0, 1, 50, 100, 500, 899, 900, 901, 950, 999} {
+		phase := ms * time.Millisecond
+		t.Run("phase="+phase.String(), func(t *testing.T) { withRigAt(t, phase, f) })
+	}
+}
+
+// withRigAt runs f in a synctest bubble with a running Announcer.
+func withRigAt(t *testing.T, phase time.Duration, f func(r *rig)) {
 	t.Helper()
 	bubble(t, func(t *testing.T) {
 		r := &rig{t: t, start: time.Now()}
@@ -50,7 +62,9 @@ func withRig(t *testing.T, f func(r *rig)) {
 			return a
 		}
 		log := slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
-		r.Announcer = New(r.addr, []Target{r.bgp}, DefaultPace(), log)
+		pace := DefaultPace()
+		pace.Phase = phase
+		r.Announcer = New(r.addr, []Target{r.bgp}, pace, log)
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- r.Run(ctx) }()
@@ -132,6 +146,7 @@ type fake struct {
 	other bool                   // Same returns false, even for equal routes
 	anew  bool                   // Read sets Seen.Anew
 	reads int
+	read  time.Time     // of the last Read
 	slow  time.Duration // duration of a Put
 }
 
@@ -159,6 +174,7 @@ func (f *fake) Read(context.Context) (map[netip.Prefix]Seen, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.reads++
+	f.read = time.Now()
 	out := map[netip.Prefix]Seen{}
 	for p, r := range f.have {
 		out[p] = Seen{Here: true, Route: r, Places: []Place{{Name: "here", State: Present}}, Anew: f.anew}
@@ -228,6 +244,15 @@ func (f *fake) set(op string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fail[op] = err
+}
+
+// untilRead returns when a change that is made now is read back: ReadGap after the last read, periodic or not,
+// or at the next periodic read if that is earlier.
+func (f *fake) untilRead() time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	pace := f.r.address.pace
+	return min(max(0, pace.ReadGap-time.Since(f.read)), beat.Phase(pace.Phase).Until(pace.Resync))
 }
 
 // countReads returns how often the target is read during d.

@@ -19,6 +19,11 @@ func (r *Reconciler) readSoon(now time.Time) {
 	}
 }
 
+// resyncAfter returns the time of the first periodic read after t.
+func (r *Reconciler) resyncAfter(t time.Time) time.Time {
+	return beat.Phase(r.pace.Phase).Next(t, r.pace.Resync)
+}
+
 // read refreshes the observed state. On error the previous state is kept, so that a failing read cannot block a withdrawal.
 func (r *Reconciler) read(ctx context.Context) {
 	if r.readChanges() {
@@ -30,7 +35,7 @@ func (r *Reconciler) read(ctx context.Context) {
 		return err
 	})
 	r.lastRead = time.Now()
-	r.readDue = beat.Next(r.lastRead, r.pace.Resync)
+	r.readDue = r.resyncAfter(r.lastRead)
 	if err != nil {
 		if ctx.Err() == nil && r.readErr == "" {
 			r.log.Error("reading back failed", "error", err)
@@ -46,7 +51,7 @@ func (r *Reconciler) read(ctx context.Context) {
 		r.active.add(p)
 	}
 	// Target.Same may depend on state outside Seen, so unchanged prefixes are also compared periodically.
-	full := !r.lastRead.Before(beat.Next(r.lastFull, r.pace.Resync))
+	full := !r.lastRead.Before(r.resyncAfter(r.lastFull))
 	if full {
 		r.lastFull = r.lastRead
 	}
@@ -65,7 +70,7 @@ func (r *Reconciler) read(ctx context.Context) {
 // readChanges reports false if the whole target must be read.
 func (r *Reconciler) readChanges() bool {
 	target, ok := r.target.(ChangeReader)
-	resync := beat.Next(r.lastFull, r.pace.Resync)
+	resync := r.resyncAfter(r.lastFull)
 	if !ok || r.readErr != "" || !time.Now().Before(resync) {
 		return false
 	}

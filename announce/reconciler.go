@@ -13,10 +13,11 @@ import (
 // Pace holds a Reconciler's timers. Start from DefaultPace, not the zero value.
 type Pace struct {
 	Resync   time.Duration // everything is read and compared at least this often
-	ReadGap  time.Duration // minimum interval between reads
+	ReadGap  time.Duration // a change is read back no sooner than this after the last read, or by the next periodic one
 	RetryMin time.Duration // initial per-object backoff; doubles with each failure
 	RetryMax time.Duration // maximum backoff
 	Timeout  time.Duration // limit for one target operation
+	Phase    time.Duration // periodic reads fall this long after each multiple of Resync, in Unix time
 }
 
 // DefaultPace returns timers that repair external changes within a second.

@@ -94,6 +94,16 @@ func TestHiddenDifference(t *testing.T) {
 	}
 }
 
+func TestPeriodicReadsFallOnThePhase(t *testing.T) {
+	const phase = 370 * time.Millisecond
+	withRigAt(t, phase, func(r *rig) {
+		r.set(Announce, 100, 5*time.Second)
+		if got := time.Duration(r.bgp.read.Nanosecond()); got != phase {
+			r.t.Errorf("the last read was %v into its second, want %v", got, phase)
+		}
+	})
+}
+
 // Two periodic reads end less than a period apart if the second is quicker.
 func TestEveryPeriodicReadIsCompared(t *testing.T) {
 	for _, rest := range []time.Duration{5 * time.Second, 6 * time.Second} {

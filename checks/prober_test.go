@@ -169,7 +169,7 @@ func TestJitter(t *testing.T) {
 		p := newScript(good)
 		s := specOf("a", p)
 		s.Timing.Jitter, s.Timing.Timeout = 300*time.Millisecond, 500*time.Millisecond
-		firstBeat := beat.Until(heartbeat)
+		firstBeat := beat.Phase(0).Until(heartbeat)
 		startRunner(t, s)
 		elapse(100 * time.Second)
 		slot := offset("a", time.Second).Truncate(heartbeat) + firstBeat

@@ -25,7 +25,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(parent, cancel)()
 	now := time.Now()
-	r.ctx, r.lastBeat, r.origin = ctx, now, beat.Next(now, heartbeat).Add(-heartbeat)
+	r.ctx, r.lastBeat, r.origin = ctx, now, beat.Phase(r.opts.Phase).Next(now, heartbeat).Add(-heartbeat)
 	for _, e := range r.entries {
 		r.begin(e, now)
 	}
@@ -77,7 +77,7 @@ func (r *Runner) pass(ctx context.Context) (wake time.Time, from *entry, event *
 
 // attendAll handles every check that is due. It scans them all, so the plan needs no sorting.
 func (r *Runner) attendAll(ctx context.Context, now time.Time) {
-	r.wakeAt = beat.Next(now, heartbeat)
+	r.wakeAt = beat.Phase(r.opts.Phase).Next(now, heartbeat)
 	for i := range r.plan {
 		s := &r.plan[i]
 		if !s.at.IsZero() && !s.at.After(now) {

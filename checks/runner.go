@@ -38,6 +38,9 @@ func SessionsOf(ctx context.Context) Sessions {
 type RunnerOptions struct {
 	// Sessions serves bfd checks, which fail without it. It must not block.
 	Sessions Sessions
+	// Phase delays the scheduler's wake-ups, which are aligned with Unix time. Give each host another, so that
+	// they do not all probe a target at the same moment.
+	Phase time.Duration
 }
 
 // Runner runs checks and keeps their states. No method waits for a probe.

@@ -12,6 +12,7 @@ import (
 
 	"rhid/cluster/internal/keyring"
 	"rhid/cluster/internal/transport"
+	"rhid/internal/sys/beat"
 	"rhid/internal/sys/state"
 )
 
@@ -70,7 +71,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	c.mu.Unlock()
 	c.workers.Go(func() { c.receive(ctx) })
 	c.workers.Go(func() { c.persistLoop(ctx) })
-	c.workers.Go(func() { c.disk.Run(ctx) })
+	c.workers.Go(func() { c.disk.Run(ctx, beat.Phase(c.s.Phase)) })
 	c.workers.Go(func() { c.sendHeartbeats(ctx) })
 	c.workers.Go(func() { c.sendBursts(ctx) })
 	c.loop(ctx)

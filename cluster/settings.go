@@ -68,6 +68,9 @@ type Settings struct {
 	// ordering. Nil means time.Now.
 	Wall func() time.Time
 
+	// Phase delays the periodic check of Dir, which is aligned with Unix time, so that it can share a wake-up with other jobs.
+	Phase time.Duration
+
 	// Transport replaces UDP and TCP, for tests: memnet.Network makes one.
 	Transport memberlist.Transport
 

@@ -16,6 +16,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/dns/latency"
 	"rhid/internal/pathprobe"
+	"rhid/internal/sys/beat"
 	"rhid/internal/sys/state"
 )
 
@@ -47,6 +48,7 @@ type Daemon struct {
 	opts         Options
 	parts        *Parts       // of a simulation or a shadow; nil if the daemon acts on its host
 	shadow       *shadowWatch // nil unless opts.Shadow
+	phase        beat.Phase   // of every periodic job
 	log          *slog.Logger
 	journal      *events
 	notices      notices

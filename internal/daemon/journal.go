@@ -13,7 +13,6 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
-	"rhid/internal/sys/beat"
 )
 
 const (
@@ -29,13 +28,13 @@ func (d *Daemon) copyJournals(ctx context.Context) error {
 	}
 	var schedule copySchedule
 	var pushed uint64
-	for pause, periodic := copySoon, beat.After(copyEvery); ; {
+	for pause, periodic := copySoon, d.phase.After(copyEvery); ; {
 		changed := false
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-periodic:
-			periodic = beat.After(copyEvery)
+			periodic = d.phase.After(copyEvery)
 		case <-d.copy:
 			changed = true
 			select {

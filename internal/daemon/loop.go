@@ -16,7 +16,6 @@ import (
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/retention"
-	"rhid/internal/sys/beat"
 	"rhid/internal/sys/state"
 	"rhid/services"
 )
@@ -93,7 +92,7 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 	defer l.stopDNS()
 	l.configureLatency(l.m)
 	defer l.configureLatency(nil)
-	l.polls = time.NewTimer(beat.Until(tick))
+	l.polls = time.NewTimer(l.d.phase.Until(tick))
 	defer l.polls.Stop()
 	changed := l.d.changeSignals()
 	l.stalls = newStallDetector()
@@ -131,7 +130,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 	case <-changed.bfd:
 		return func() { l.recordBFDChanges(time.Now()) }
 	case <-l.polls.C:
-		l.polls.Reset(beat.Until(tick))
+		l.polls.Reset(l.d.phase.Until(tick))
 		return l.poll
 	case command := <-l.ask:
 		return command

@@ -26,7 +26,7 @@ func (d *Daemon) notifyAll(ctx context.Context) error {
 	var descriptions atomic.Pointer[notify.Descriptions]
 	started := time.Now()
 	settings := notify.Settings{
-		Self: d.journal.node, Started: started, Since: d.journalledStart(), Descriptions: descriptions.Load,
+		Self: d.journal.node, Started: started, Since: d.journalledStart(), Descriptions: descriptions.Load, Phase: d.phase,
 		Journal: d.journal.kept, Replicate: func(ctx context.Context) { d.pushJournal(ctx, journalPush{}) }, Log: d.log,
 		IsSender:    func() bool { return d.isSender(started) },
 		EngineBoots: sync.OnceValue(func() uint32 { return notify.NextEngineBoots(d.state) }),

@@ -9,7 +9,6 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/failover/timing"
-	"rhid/internal/sys/beat"
 )
 
 // alarmKey identifies an alarm.
@@ -40,7 +39,7 @@ func (d *Daemon) watchAlarms(ctx context.Context) error {
 		if raised == nil {
 			raised = d.lastAlarms()
 		}
-		pause = beat.Until(alarmsEvery)
+		pause = d.phase.Until(alarmsEvery)
 		s, err := d.alarmSnapshot(ctx, d.announcer.Troubled, buffer)
 		if err != nil {
 			buffer = nil // the loop may still write to it

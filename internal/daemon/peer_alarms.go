@@ -12,7 +12,6 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/failover/timing"
-	"rhid/internal/sys/beat"
 )
 
 // alarmExchange holds the alarms that only one node can detect, such as a lost BGP session,
@@ -83,7 +82,7 @@ func (d *Daemon) followPeerAlarms(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-beat.After(peerAlarmsEvery):
+		case <-d.phase.After(peerAlarmsEvery):
 		}
 		records, next := d.journal.kept.Follow(cursor)
 		cursor = next

@@ -7,7 +7,6 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
 	"rhid/internal/pathprobe"
-	"rhid/internal/sys/beat"
 	"rhid/internal/sys/traffic"
 )
 
@@ -44,7 +43,7 @@ func (d *Daemon) openProber(m *model.Model, closers *teardown) {
 	}
 	if network != nil {
 		d.prober = pathprobe.New(pathprobe.Options{
-			Cluster: conf.Name, Self: m.Self.Name, Keys: d.cluster.GossipKeys, Network: network, Log: d.log, Align: beat.Next,
+			Cluster: conf.Name, Self: m.Self.Name, Keys: d.cluster.GossipKeys, Network: network, Log: d.log, Align: d.phase.Next,
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/shadow"
+	"rhid/internal/sys/beat"
 )
 
 // Run loads the configuration and runs until a stop request or a fatal error. A stop withdraws all routes, within
@@ -43,7 +44,10 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 	}
 	d := &Daemon{
 		opts: opts, parts: opts.Parts, log: opts.Log, copy: make(chan struct{}, 1), notices: notices{model: make(chan *model.Model, 1)},
-		notify: newNotifier(opts.Log, opts.Parts == nil), closers: &teardown{log: opts.Log},
+		notify: newNotifier(opts.Log, opts.Parts == nil), closers: &teardown{log: opts.Log}, phase: beat.PhaseOf(m.Self.Name),
+	}
+	if opts.Parts != nil {
+		d.phase = opts.Parts.Phase
 	}
 	if opts.Shadow {
 		if m, err = d.enterShadow(m); err != nil {

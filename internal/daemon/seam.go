@@ -13,6 +13,7 @@ import (
 	"rhid/announce/kernel/readback"
 	"rhid/checks"
 	"rhid/internal/pathprobe"
+	"rhid/internal/sys/beat"
 )
 
 // Parts replaces the daemon's backends. With them there is no BFD, router discovery, DNS feed or notification.
@@ -25,6 +26,7 @@ type Parts struct {
 	Probes    pathprobe.Network    // nil for no path probes
 	Clients   Clients              // nil if their progress is unknown
 	Forwarder Forwarder            // needed only with keep_connections
+	Phase     beat.Phase           // of the periodic jobs; replaces the one derived from the node's name
 }
 
 // Kernel is the network of the host; see kernel.World.

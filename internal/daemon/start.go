@@ -49,7 +49,9 @@ func (d *Daemon) start(ctx context.Context, m *model.Model, closers *teardown) e
 		}
 		d.openProber(m, closers)
 	}
-	d.announcer = announce.New(world.Addresses(), targets, announce.DefaultPace(), d.log)
+	pace := announce.DefaultPace()
+	pace.Phase = time.Duration(d.phase)
+	d.announcer = announce.New(world.Addresses(), targets, pace, d.log)
 	d.openForwarder(m, closers)
 	d.openChecks()
 	if err := d.runner.Update(m.Specs); err != nil {
@@ -91,7 +93,7 @@ func (d *Daemon) openChecks() {
 		d.runner = p.Checks
 		return
 	}
-	d.runner = checks.NewRunner(d.log, checks.RunnerOptions{Sessions: d.session})
+	d.runner = checks.NewRunner(d.log, checks.RunnerOptions{Sessions: d.session, Phase: time.Duration(d.phase)})
 }
 
 // join enters the cluster. Nothing is published before the first decision.
@@ -100,7 +102,7 @@ func (d *Daemon) join(m *model.Model) error {
 	if err != nil {
 		return err
 	}
-	set.Wall, set.Shadow = d.opts.Wall, d.opts.Shadow
+	set.Wall, set.Shadow, set.Phase = d.opts.Wall, d.opts.Shadow, time.Duration(d.phase)
 	set.Dir, set.KeyDir = d.stateDir(m), set.Dir // a shadow has the node's own key, which the configuration may pin
 	set.Answer, set.OnIntent = d.answerPeer, d.remoteIntent
 	if p := d.parts; p != nil {

@@ -22,7 +22,7 @@ func (d *Daemon) openState(m *model.Model, closers *teardown) {
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		d.state.Run(running)
+		d.state.Run(running, d.phase)
 		d.flushState()
 	}()
 	closers.add("state", func(ctx context.Context) error {

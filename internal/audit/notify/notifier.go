@@ -30,6 +30,7 @@ type Settings struct {
 	IsSender      func() bool          // whether this node is elected to send the cluster's alarms
 	Descriptions  func() *Descriptions // of the configuration in force; may be nil
 	EngineBoots   func() uint32        // of this node's SNMP engine
+	Phase         beat.Phase           // of the journal polls
 	Journal       *journal.Journal
 	Replicate     func(context.Context) // asks the other nodes to copy the journal now
 	Log           *slog.Logger
@@ -109,7 +110,7 @@ func (n *Notifier) Run(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-beat.After(pollInterval):
+		case <-n.Phase.After(pollInterval):
 		}
 	}
 }

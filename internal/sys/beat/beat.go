@@ -3,26 +3,30 @@
 package beat
 
 import (
-	"os"
-	"sync"
+	"crypto/sha256"
+	"encoding/binary"
 	"time"
 )
 
-// phase differs between processes, so that the nodes of a cluster do not all probe at the same moment.
-var phase = sync.OnceValue(func() time.Duration { //nolint:gochecknoglobals // a constant of the process
-	return time.Duration(os.Getpid()*619+time.Now().Nanosecond()/1e6) % 1000 * time.Millisecond
-})
+// Phase is how long after each multiple of a period, in Unix time, the beat falls. Jobs with the same Phase share their wake-ups.
+type Phase time.Duration
+
+// PhaseOf derives a phase of under a second from a node's name, so that nodes do not all probe at the same moment.
+func PhaseOf(node string) Phase {
+	sum := sha256.Sum256([]byte(node))
+	return Phase(binary.BigEndian.Uint64(sum[:]) % uint64(time.Second))
+}
 
 // Next returns the first beat of a period after now. It is at most one period away.
-func Next(now time.Time, period time.Duration) time.Time {
-	return now.Add(period - (time.Duration(now.UnixNano())+phase())%period)
+func (p Phase) Next(now time.Time, period time.Duration) time.Time {
+	return now.Add(period - (time.Duration(now.UnixNano())-time.Duration(p))%period)
 }
 
 // Until returns the time until the next beat of a period.
-func Until(period time.Duration) time.Duration {
+func (p Phase) Until(period time.Duration) time.Duration {
 	now := time.Now()
-	return Next(now, period).Sub(now)
+	return p.Next(now, period).Sub(now)
 }
 
 // After is time.After for the next beat of a period.
-func After(period time.Duration) <-chan time.Time { return time.After(Until(period)) }
+func (p Phase) After(period time.Duration) <-chan time.Time { return time.After(p.Until(period)) }

@@ -100,14 +100,14 @@ func (d *Dir) WriteOnce(name string, content []byte, mode os.FileMode) error {
 }
 
 // Run writes queued files, retries failed writes and clears resolved faults until ctx ends.
-func (d *Dir) Run(ctx context.Context) {
-	for retry := beat.After(retryInterval); ; {
+func (d *Dir) Run(ctx context.Context, phase beat.Phase) {
+	for retry := phase.After(retryInterval); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-d.wake:
 		case <-retry:
-			retry = beat.After(retryInterval)
+			retry = phase.After(retryInterval)
 			d.clearResolvedFaults()
 		}
 		_ = d.Flush() // reported by Faults

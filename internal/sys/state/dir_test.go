@@ -45,7 +45,7 @@ func TestFailedWritesAreRetriedInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := NewDir(t.TempDir())
 		must(t, os.Mkdir(d.Path("data"), 0o700)) // a file cannot replace a directory
-		go d.Run(t.Context())
+		go d.Run(t.Context(), 0)
 		d.PutJSON("data", 1)
 		d.PutJSON("marker", true)
 		d.PutJSON("data", 2)
@@ -73,7 +73,7 @@ func TestDamagedFileIsAFaultUntilRemoved(t *testing.T) {
 					t.Fatalf("%q, start %d: value %v, result %d, faults %v", content, start, got, result, d.Faults())
 				}
 			}
-			go d.Run(t.Context())
+			go d.Run(t.Context(), 0)
 			must(t, os.Remove(d.Path("list.unreadable")))
 			<-time.After(2 * retryInterval)
 			if faults := d.Faults(); len(faults) > 0 {
