@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,7 @@ type Cluster struct {
 
 	// memberlist's callbacks take mu under memberlist's own lock, so calling memberlist with mu held can deadlock.
 	mu            sync.Mutex
+	random        *rand.Rand
 	nodes         []Node
 	peers         map[string]*peer // all configured nodes but this one
 	store         *store

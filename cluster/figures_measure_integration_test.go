@@ -79,8 +79,9 @@ func TestChanges(t *testing.T) {
 	t.Logf("idle, a node sends %.0f packets/s, %.1f kB/s; all together use %.2f cores and %.0f MiB of heap; %d times one was taken for dead",
 		(now[0]-was[0])/d/nodes, (now[1]-was[1])/d/nodes/1000, (now[2]-was[2])/d, now[3]/(1<<20), gone)
 	var every, last figures
+	random := rand.New(rand.NewPCG(1, 2))
 	for i := range rounds(60, 20) {
-		from := list[rand.IntN(len(list))]
+		from := list[random.IntN(len(list))]
 		w.serve(from, services, 1+i)
 		took := each(t, list, from, "a change is there", func(m *member) bool { return m.see(from.name).State.Load == 1+i })
 		every, last = append(every, took...), append(last, slices.Max(took))

@@ -1,14 +1,19 @@
+//go:debug randseednop=0
+
 package cluster
 
 import (
 	"context"
 	"log/slog"
+	global "math/rand" //nolint:depguard // memberlist draws from it
+	"math/rand/v2"
 	"net/netip"
 	"os"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +31,8 @@ type world struct {
 	keys  [][]byte
 	log   *slog.Logger
 	live  map[string]*member
+
+	starts atomic.Uint64 // seeds each start differently
 }
 
 type member struct {
@@ -42,6 +49,7 @@ func inWorld(t *testing.T, n int, f func(w *world)) {
 	// crashes with SIGSEGV (golang/go#78156). The detector uses happens-before order, so one processor finds the same
 	// races.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	global.Seed(1) //nolint:staticcheck // memberlist accepts no other source
 	synctest.Test(t, func(t *testing.T) {
 		level := slog.LevelError + 8
 		if os.Getenv("CLUSTER_TEST_LOG") != "" {
@@ -116,6 +124,7 @@ func nodeList(n int) []Node {
 func (w *world) start(name string, change ...func(*Settings)) *member {
 	w.t.Helper()
 	s := Settings{Cluster: "test", Self: name, Nodes: slices.Clone(w.nodes), Port: testPort, Keys: w.keys}
+	s.Random = rand.NewPCG(1, w.starts.Add(1))
 	for _, f := range change {
 		f(&s)
 	}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -97,14 +96,14 @@ func (c *Cluster) maintainTTLs(now time.Time) {
 		return
 	}
 	var list []*peer
-	for _, p := range c.peers {
-		if p.alive && c.compatible(p) {
+	for _, n := range c.nodes {
+		if p := c.peers[n.Name]; p != nil && p.alive && c.compatible(p) {
 			list = append(list, p)
 		}
 	}
 	if len(list) > 0 {
 		c.verifiedAt = now
-		list[rand.IntN(len(list))].requestRecords(ask)
+		list[c.random.IntN(len(list))].requestRecords(ask)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"time"
 
 	"rhid/cluster/internal/identity"
@@ -167,7 +166,7 @@ func (c *Cluster) persist() error {
 // Unreadable state does not prevent the start, because peers have a copy.
 func (c *Cluster) restoreState() {
 	m, intents := c.disk.load(c.s.Wall())
-	c.incarnation = (m.Starts+1)<<startCountShift | uint64(rand.Uint32())
+	c.incarnation = (m.Starts+1)<<startCountShift | uint64(c.random.Uint32())
 	c.ids = identity.Keys{Cluster: c.s.label(), Pinned: m.Keys}
 	if c.ids.Pinned == nil {
 		c.ids.Pinned = map[string][]byte{}

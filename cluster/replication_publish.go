@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"time"
 
 	"rhid/cluster/internal/wire"
@@ -164,7 +163,7 @@ func (c *Cluster) refute(s stamp, now time.Time) {
 	}
 	life := s.ver.hi>>startCountShift + 1
 	c.logLater(slog.LevelWarn, "cluster incarnation raised", "seen", s.ver.hi>>startCountShift, "now", life)
-	c.incarnation = life<<startCountShift | uint64(rand.Uint32())
+	c.incarnation = life<<startCountShift | uint64(c.random.Uint32())
 	c.sequence, c.ownPeerReport = 0, nil
 	if c.stateOf(c.s.Self) != nil {
 		c.ownText = nil

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -27,17 +26,18 @@ func (c *Cluster) startWorker(p *peer) {
 	}
 	ctx, cancel := context.WithCancel(c.run)
 	p.cancel = cancel
+	// Stagger the joins: the first peer reached supplies the other members.
+	joinIn := time.Duration(c.random.Int64N(int64(c.size.Load()) * int64(startSpread)))
 	c.workers.Go(func() {
 		defer cancel()
-		c.runPeerWorker(ctx, p)
+		c.runPeerWorker(ctx, p, joinIn)
 	})
 }
 
 // runPeerWorker sends the peer's outbox, and retries joining for as long as the peer is down, because
 // memberlist never reconnects to dead nodes.
-func (c *Cluster) runPeerWorker(ctx context.Context, p *peer) {
-	// Stagger the joins: the first peer reached supplies the other members.
-	again := time.NewTimer(rand.N(time.Duration(c.size.Load()) * startSpread))
+func (c *Cluster) runPeerWorker(ctx context.Context, p *peer, joinIn time.Duration) {
+	again := time.NewTimer(joinIn)
 	defer again.Stop()
 	for ctx.Err() == nil {
 		select {

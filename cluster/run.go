@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -30,7 +32,7 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
 	c := &Cluster{
-		s: s, profile: prof, log: log, disk: disk{state.NewDir(s.Dir)},
+		s: s, profile: prof, log: log, disk: disk{state.NewDir(s.Dir)}, random: rand.New(s.Random),
 		inbox: make(chan inbound, inboxSize), wake: make(chan struct{}, 1), save: make(chan struct{}, 1),
 		changed: make(chan struct{}, 1), flushed: make(chan struct{}, 1),
 		peers: map[string]*peer{}, store: newStore(s.Self), missing: map[recordKey]missingRecord{}, repeats: repeats{},
@@ -65,8 +67,8 @@ func (c *Cluster) Run(ctx context.Context) error {
 	c.mu.Lock()
 	c.run = ctx
 	c.steppedAt = time.Now()
-	for _, p := range c.peers {
-		c.startWorker(p)
+	for _, name := range slices.Sorted(maps.Keys(c.peers)) { // each draws from c.random
+		c.startWorker(c.peers[name])
 	}
 	c.mu.Unlock()
 	c.workers.Go(func() { c.receive(ctx) })

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"net/netip"
 	"time"
 
@@ -73,6 +74,9 @@ type Settings struct {
 
 	// Transport replaces UDP and TCP, for tests: memnet.Network makes one.
 	Transport memberlist.Transport
+	// Random, for tests, draws the incarnation, the delays of first joins and the peers to ask. Each Start
+	// needs its own, with another seed. Nil means a randomly seeded source.
+	Random rand.Source
 
 	protocolMin, protocolMax uint8 // for upgrade tests; 0 selects the defaults
 }
@@ -155,6 +159,9 @@ func (s *Settings) complete() (profile, error) {
 	}
 	if s.Wall == nil {
 		s.Wall = time.Now
+	}
+	if s.Random == nil {
+		s.Random = rand.NewPCG(rand.Uint64(), rand.Uint64()) //nolint:forbidigo // tests set Random
 	}
 	if s.protocolMax == 0 {
 		s.protocolMin, s.protocolMax = protocolMin, protocolMax

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"math/rand/v2"
 	"net/netip"
 	"time"
 
@@ -23,6 +24,7 @@ type Parts struct {
 	Speaker   Speaker
 	Checks    Checks               // nil runs the real ones
 	Transport memberlist.Transport // of the gossip; nil is UDP and TCP
+	Random    rand.Source          // of the gossip; see cluster.Settings
 	Probes    pathprobe.Network    // nil for no path probes
 	Clients   Clients              // nil if their progress is unknown
 	Forwarder Forwarder            // needed only with keep_connections

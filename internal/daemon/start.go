@@ -106,7 +106,7 @@ func (d *Daemon) join(m *model.Model) error {
 	set.Dir, set.KeyDir = d.stateDir(m), set.Dir // a shadow has the node's own key, which the configuration may pin
 	set.Answer, set.OnIntent = d.answerPeer, d.remoteIntent
 	if p := d.parts; p != nil {
-		set.Transport = p.Transport
+		set.Transport, set.Random = p.Transport, p.Random
 	}
 	c, err := d.startCluster(set)
 	if err != nil {

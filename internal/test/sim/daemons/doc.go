@@ -8,6 +8,6 @@
 //	RHID_SEEDS=1000 RHID_FIRST_SEED=5000 go test -timeout 2h -run 'TestRandom|TestEveryPair' ./internal/test/sim/daemons
 //	go test -v -run 'TestRandomWorlds$' ./internal/test/sim/daemons -seed 5007   # one run, with its trace
 //
-// A seed fixes the cluster and the steps, but not the order in which goroutines run. A failure
-// that depends on that order may need -count to show again.
+// A seed fixes the cluster, the steps, the nodes' phases and the random sources of the gossip. It cannot fix the order of
+// goroutines, select cases and map iteration, so a failure that depends on these may need -count to show again.
 package daemons

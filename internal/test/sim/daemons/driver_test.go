@@ -1,9 +1,13 @@
+//go:debug randseednop=0
+
 package daemons
 
 import (
 	"context"
 	"fmt"
 	"log/slog"
+	global "math/rand" //nolint:depguard // memberlist draws from it
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,6 +20,7 @@ import (
 	"rhid/cluster/memnet"
 	"rhid/internal/api/control"
 	"rhid/internal/daemon"
+	"rhid/internal/sys/beat"
 	"rhid/internal/test/sim"
 )
 
@@ -46,6 +51,8 @@ type node struct {
 	file *file         // that the harness gave it last
 	skew time.Duration // of its wall clock
 
+	starts uint64 // of its daemon
+
 	daemon    *daemon.Daemon
 	checker   *checker
 	speaker   *speaker
@@ -59,6 +66,7 @@ type node struct {
 }
 
 func newDriver(t *testing.T, w *sim.World, opts driverOptions) *driver {
+	global.Seed(int64(opts.seed)) //nolint:staticcheck // memberlist accepts no other source
 	d := &driver{driverOptions: opts, t: t, world: w, dir: tempDir(t), wire: memnet.New(opts.seed, opts.gossip), nodes: map[string]*node{}}
 	for _, h := range w.Hosts {
 		d.nodes[h.Name] = &node{Host: h}
@@ -108,8 +116,11 @@ func (d *driver) Start(h *sim.Host) {
 		w.Locked(func() { passes = !h.Failed[d.unitOf(check)] })
 		return passes
 	})
+	n.starts++
+	phase := beat.PhaseOf(fmt.Sprint(h.Name, "/", d.seed))
 	parts := &daemon.Parts{
 		Kernel: n.kernel, Speaker: n.speaker, Checks: n.checker, Forwarder: n.forwarder, Transport: d.wire.Transport(h.Address, 7946),
+		Phase: phase, Random: rand.NewPCG(uint64(phase), n.starts),
 	}
 	if !d.noProbes && w.SendsProbes(h) {
 		parts.Probes = n.probes
