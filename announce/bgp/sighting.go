@@ -1,7 +1,7 @@
 package bgp
 
 import (
-	"hash/maphash"
+	"encoding/binary"
 	"math"
 	"net/netip"
 	"slices"
@@ -162,18 +162,22 @@ func (s *sightings) forget(place string) {
 type prefixCounter struct {
 	bits [1 << 12]uint64
 	ones int
-	seed maphash.Seed
 }
 
 func (t *prefixCounter) add(p netip.Prefix) {
-	if t.ones == 0 {
-		t.seed = maphash.MakeSeed()
-	}
-	i := maphash.Comparable(t.seed, p) >> (64 - 18)
+	a := p.Addr().As16()
+	i := mix(mix(mix(uint64(p.Bits()))^binary.BigEndian.Uint64(a[:8]))^binary.BigEndian.Uint64(a[8:])) >> (64 - 18)
 	if w, bit := &t.bits[i/64], uint64(1)<<(i%64); *w&bit == 0 {
 		*w |= bit
 		t.ones++
 	}
+}
+
+// mix is the finaliser of SplitMix64. It has no key, so that the same routes always give the same count.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
 }
 
 func (t *prefixCounter) count() int {
