@@ -123,7 +123,7 @@ func (w *testWriter) Write(b []byte) (int, error) {
 func freePort(t testing.TB) int {
 	t.Helper()
 	for range 100 {
-		port := 20000 + rand.IntN(10000)
+		port := 20000 + rand.IntN(10000) //nolint:forbidigo // concurrent test processes must differ
 		l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 		if err == nil {
 			_ = l.Close()

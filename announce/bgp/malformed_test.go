@@ -2,6 +2,7 @@ package bgp
 
 import (
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -142,8 +143,9 @@ func TestMutatedMessages(t *testing.T) {
 	}
 	random := rand.New(rand.NewPCG(seed, seed))
 	var seeds [][]byte
-	for _, raw := range hostile() {
-		seeds = append(seeds, raw)
+	known := hostile()
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		seeds = append(seeds, known[name])
 	}
 	for _, a := range malformed(random) {
 		seeds = append(seeds, updateOf(a...))

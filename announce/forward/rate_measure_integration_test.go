@@ -22,6 +22,7 @@ func TestLocalRequestRate(t *testing.T) {
 		n.desired.VIPs = append(n.desired.VIPs, VIP{netip.PrefixFrom(address, 32), hosts})
 	}
 	with, without := n.startForwarding(), newNetwork(t, underlay4)
+	random := rand.New(rand.NewPCG(1, 2))
 	for i, requests := range []int{100, 1} {
 		for _, target := range targets[:2] {
 			address := netip.AddrPortFrom(netip.MustParseAddrPort(target).Addr(), uint16(81+i))
@@ -30,7 +31,7 @@ func TestLocalRequestRate(t *testing.T) {
 			for round := range ratios {
 				// Short bursts in random order keep the scheduler's time slices from favouring one side.
 				var took [2]time.Duration
-				for _, side := range rand.Perm(2) {
+				for _, side := range random.Perm(2) {
 					took[side] = bursts[side]()
 				}
 				times[round], ratios[round] = took[0], float64(took[0])/float64(took[1])

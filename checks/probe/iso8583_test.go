@@ -106,7 +106,7 @@ func TestISO8583Answers(t *testing.T) {
 		with  = "0810" + "8220000002000000" + "0400000000000000" + "1130010807"
 		good  = with + "[STAN]" + "00" + "301"
 		own   = "0800" + "0220000000000000" + "1130010807" + "900001"
-		whole = "0810" + "0220000002000000" + "1130010807" + "000001" + "00"
+		whole = "0810" + "0220000002000000" + "1130010807" + "000000" + "00" // no request has this STAN
 	)
 	echo, none, long := &iso8583Options{}, &iso8583Options{Header: "none"}, map[string]string{}
 	for id := range 9 {
@@ -119,7 +119,7 @@ func TestISO8583Answers(t *testing.T) {
 			"ok: 0810 with response code 00"},
 		{"refused", echo, isoAnswers(with + "[STAN]" + "91" + "301"), "answer: response code 91 (issuer or switch inoperative), wanted 00"},
 		{"refused without text", echo, isoAnswers(with + "[STAN]" + "\n1" + "301"), `answer: response code "\n1", wanted 00`},
-		{"another STAN", echo, isoAnswers(with + "999999" + "00" + "301"), `answer: the response has STAN "999999", the request had ...`},
+		{"another STAN", echo, isoAnswers(with + "000000" + "00" + "301"), `answer: the response has STAN "000000", the request had ...`},
 		{"no STAN", echo, isoAnswers("0810" + "0200000002000000" + "1130010807" + "00"), "answer: the response has no STAN (field 11)"},
 		{"no response code", echo, isoAnswers("0810" + "0220000000000000" + "1130010807" + "[STAN]"),
 			"answer: the response has no response code (field 39)"},

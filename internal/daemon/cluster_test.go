@@ -76,7 +76,7 @@ func (f *fleet) config(n string) string { return filepath.Join(f.dir, n+".yaml")
 func freePort(t *testing.T, addr string) int {
 	t.Helper()
 	for range 100 {
-		port := 10000 + rand.IntN(10000)
+		port := 10000 + rand.IntN(10000) //nolint:forbidigo // concurrent test processes must differ
 		l, err := net.Listen("tcp", net.JoinHostPort(addr, strconv.Itoa(port)))
 		if err == nil {
 			l.Close() //nolint:errcheck,gosec // it only finds a port

@@ -216,15 +216,15 @@ func (w *drainWriter) verify(overrides []control.Intent) error {
 }
 
 // killDuringCommands kills every node while the writers run, and counts their acknowledgements.
-func (f storageFleet) killDuringCommands(writers []*drainWriter) (count int) {
+func (f storageFleet) killDuringCommands(random *rand.Rand, writers []*drainWriter) (count int) {
 	acknowledged := make(chan struct{})
 	var running sync.WaitGroup
 	for _, w := range writers {
-		client := f.nodes[f.names[rand.IntN(len(f.names))]].client
+		client := f.nodes[f.names[random.IntN(len(f.names))]].client
 		running.Go(func() { w.run(f.t, client, acknowledged) })
 	}
 	go func() { running.Wait(); close(acknowledged) }()
-	killAt := 1 + rand.IntN(40)
+	killAt := 1 + random.IntN(40)
 	for range acknowledged {
 		if count++; count == killAt {
 			for _, node := range f.nodes {
@@ -251,9 +251,9 @@ func TestAcknowledgedCommandsSurviveKill(t *testing.T) {
 				writers = append(writers, &drainWriter{subject: fmt.Sprint("service:s", n), possible: []string{""}})
 			}
 			f.start(names...)
-			total := 0
+			total, random := 0, rand.New(rand.NewPCG(1, 2))
 			for round := range rounds {
-				total += f.killDuringCommands(writers)
+				total += f.killDuringCommands(random, writers)
 				f.start(names...)
 				for _, name := range names {
 					f.eventually(fmt.Sprintf("round %d, node %s", round, name), func() (err error) {

@@ -94,8 +94,9 @@ func TestSiteIsAsFastAsItsBestNode(t *testing.T) {
 	for _, m := range []Measurement{silent, steady(90), steady(20), {}, silent} {
 		reports = append(reports, reportsOf(m)...)
 	}
+	random := rand.New(rand.NewPCG(1, 2))
 	for range 20 {
-		rand.Shuffle(len(reports), func(i, j int) { reports[i], reports[j] = reports[j], reports[i] })
+		random.Shuffle(len(reports), func(i, j int) { reports[i], reports[j] = reports[j], reports[i] })
 		if got := Choose(&Table{}, reports, defaults()).Entries[0].Paths[0].Measurement; got != steady(20) {
 			t.Fatalf("measurement %+v, want 20 ms", got)
 		}

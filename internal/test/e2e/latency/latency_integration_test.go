@@ -148,9 +148,10 @@ func (n *network) expectFromNameservers(what string, want func(resolver) site, w
 // jitter gives every wire the same delay, give or take 20%, and expects the answers to stay.
 func (n *network) jitter(duration time.Duration, want func(resolver) site) {
 	n.t.Helper()
+	random := rand.New(rand.NewPCG(1, 2))
 	for end := time.Now().Add(duration); time.Now().Before(end); <-time.After(250 * time.Millisecond) {
 		for _, wire := range n.wires {
-			wire.SetDelay(medium*8/10 + rand.N(medium*4/10))
+			wire.SetDelay(medium*8/10 + time.Duration(random.Int64N(int64(medium*4/10))))
 		}
 		if err := n.check(want, "latency"); err != nil {
 			n.t.Fatalf("with jitter: %v", err)

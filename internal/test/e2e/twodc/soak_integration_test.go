@@ -67,7 +67,7 @@ func TestSoak(t *testing.T) {
 	if err != nil || length <= 0 {
 		t.Fatalf("SOAK_TIME=%s: want a positive duration, such as 30m", os.Getenv("SOAK_TIME"))
 	}
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("SOAK_SEED"), fmt.Sprint(rand.Uint32())), 10, 64)
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("SOAK_SEED"), "1"), 10, 64)
 	if err != nil {
 		t.Fatalf("SOAK_SEED=%s: want a whole number, 0 or more", os.Getenv("SOAK_SEED"))
 	}

@@ -187,7 +187,7 @@ func (r *rig) reactions(t *testing.T, rounds int) (down, back []time.Duration) {
 	defer cancel()
 	ends := make(chan control.Event, 10000)
 	go follow(ctx, r.client, ends)
-	perm := rand.Perm(services)[:rounds]
+	perm := rand.New(rand.NewPCG(1, 2)).Perm(services)[:rounds]
 	seen := r.sink.count()
 	for _, up := range []bool{false, true} {
 		for _, i := range perm {

@@ -38,6 +38,7 @@ type failoverBench struct {
 	*deployment
 
 	health, service *lab.Server // on the primary
+	random          *rand.Rand
 }
 
 // measureFailovers runs one fault at a time. Each deployment recovers during the turns of the others.
@@ -81,7 +82,7 @@ func measureFailovers(t *testing.T, contenders []settings, runs int) []failoverR
 func startFailoverBench(t *testing.T, s settings) *failoverBench {
 	t.Helper()
 	s.Checks = 1
-	b := &failoverBench{deployment: newDeployment(t, s)}
+	b := &failoverBench{deployment: newDeployment(t, s), random: rand.New(rand.NewPCG(1, 2))}
 	b.health = b.primary.Serve(healthAddress)
 	b.service = b.primary.Serve(":9100")
 	b.Node("standby").Serve(":9100")
@@ -174,7 +175,7 @@ func (b *failoverBench) holdThroughSilence(t *testing.T, length time.Duration) i
 func (b *failoverBench) measureOutage(t *testing.T, fault func() (repair func())) float64 {
 	t.Helper()
 	b.awaitPrimary()
-	time.Sleep(rand.N(checkInterval)) // out of step with the programs' timers
+	time.Sleep(time.Duration(b.random.Int64N(int64(checkInterval)))) // out of step with the programs' timers
 	client := b.Node("client").Probe(serviceAddress, probeInterval)
 	defer func() { go client.Stop() }() // Stop waits for the unanswered connections
 	b.awaitAnswer(client, "primary")
