@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # record-release.sh COMMIT [FLAGS OF go test]: build a released commit and record its
-# compatibility fixtures in testdata/COMMIT of the compat package.
+# compatibility fixtures in testdata/COMMIT of the compat package. It needs root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 commit=${1:?usage: record-release.sh COMMIT [FLAGS OF go test]}
@@ -9,6 +9,9 @@ binary=$(scripts/build-release.sh "$commit")
 source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
 git archive "$commit" | tar -x -C "$source"
+"${GO:-go}" list -C "$source" -deps ./... >/dev/null # downloads the modules while there is a network
 package=$(find ./internal -type d -name compat)
 # The recorded state names the daemons' directories, so keep the caller's TMPDIR out of it.
-TMPDIR=/tmp "${GO:-go}" test -count=1 "$package" "$@" -args -record "$commit" -binary "$binary" -source "$source"
+# The network namespace keeps out the host's addresses, which can raise alarms.
+TMPDIR=/tmp "${GO:-go}" test -count=1 -exec "$PWD/scripts/in-namespace.sh" "$package" "$@" \
+	-args -record "$commit" -binary "$binary" -source "$source"

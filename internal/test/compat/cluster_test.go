@@ -27,12 +27,19 @@ const (
 	webPort = "19152"
 )
 
+// Patterns for what differs in each run.
+const (
+	recordedDir = `/tmp/rhid\d+/n1`
+	anySubnet   = `\b127\.\d+\.\d+\.`
+)
+
 const operatorToken = "compat-operator-0123456789abcdef0123456789"
 
 // testCluster is rhid daemons on loopback, with a BGP router and the servers that they check.
 type testCluster struct {
 	t           *testing.T
 	nodes       []*node
+	subnet      string // the addresses without their last number
 	router      netip.Addr
 	vaultServer *httptest.Server // of the service with all_down: keep
 }
@@ -62,7 +69,7 @@ func newClusterFrom(t *testing.T, configTemplate string, size int) *testCluster 
 	t.Cleanup(c.vaultServer.Close)
 
 	subnet := fmt.Sprintf("127.%d.%d.", 100+rand.IntN(150), rand.IntN(256))
-	c.router = netip.MustParseAddr(subnet + "100")
+	c.subnet, c.router = subnet, netip.MustParseAddr(subnet+"100")
 	settings := router.Settings{ASN: 65000, Address: c.router, Port: bgpPort}
 	for i := 1; i <= size; i++ {
 		name := fmt.Sprint("n", i)
@@ -112,6 +119,11 @@ func (n *node) start() {
 	n.t.Helper()
 	args := []string{"run", "--config", n.Dir + "/rhid.yaml", "--node", n.Name, "--log-level", "warn"}
 	n.process = startProcess(n.t, nil, append(args, n.flags...)...)
+	n.awaitAnswer()
+}
+
+func (n *node) awaitAnswer() {
+	n.t.Helper()
 	waitFor(n.t, n.Name+" to answer", func() bool {
 		code, _ := n.request("control GET /v1/status")
 		return code == http.StatusOK
@@ -162,13 +174,18 @@ func (n *node) request(line string) (code int, body string) {
 
 type status struct {
 	Config struct {
-		Digest    string
-		LastError string `json:"last_error"`
+		Digest     string
+		LastError  string `json:"last_error"`
+		RollbackAt string `json:"rollback_at"`
 	}
-	Services []struct{ Name, Verdict, Fitness string }
-	Cluster  struct {
-		Intents []map[string]any
-		Nodes   []struct {
+	Services []struct {
+		Name, Verdict, Fitness string
+		Holders                []struct{ Exported int }
+	}
+	Cluster struct {
+		Certainty string
+		Intents   []map[string]any
+		Nodes     []struct {
 			Name      string
 			PublicKey string `json:"public_key"`
 		}

@@ -35,9 +35,17 @@ func TestExampleConfigurations(t *testing.T) {
 			}
 			f := facts{}
 			f.addValues("", resolved)
+			f.addf("digest %s", configDigest(t, file)) // both ends of a rollout compute it
 			f.verify(t, strings.TrimSuffix(file, ".yaml")+".txt")
 		}
 	})
+}
+
+func configDigest(t *testing.T, file string) string {
+	t.Helper()
+	var checked struct{ Digest string }
+	check(t, json.Unmarshal([]byte(mustRun(t, "config check --no-files -o json "+file)), &checked))
+	return checked.Digest
 }
 
 func TestConfigurationKeys(t *testing.T) {

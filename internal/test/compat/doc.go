@@ -2,6 +2,7 @@
 //
 // Most fixtures are lists of facts, one a line, such as "rhid drain --for duration". The same
 // code observes a release when recording and this tree when testing. Every recorded fact must
-// still hold; new facts are ignored. The tests run the built binary and import no internal
-// package, so refactoring does not affect them. See docs/internals/compatibility.md.
+// still hold; new facts are ignored. The tests run the built binary, so refactoring does
+// not affect them. Only the rollout agent is also linked in, because the binary's has fixed paths.
+// See docs/internals/compatibility.md.
 package compat

@@ -80,6 +80,15 @@ func (f facts) addValues(path string, value any) {
 	walkScalars(path, value, true, func(path string, scalar any) { f.addf("%s = %#v", path, scalar) })
 }
 
+func jsonValues(t *testing.T, text string) facts {
+	t.Helper()
+	var value any
+	check(t, json.Unmarshal([]byte(text), &value))
+	f := facts{}
+	f.addValues("", value)
+	return f
+}
+
 func walkScalars(path string, value any, indexed bool, visit func(path string, scalar any)) {
 	switch value := value.(type) {
 	case nil:

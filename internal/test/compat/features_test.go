@@ -141,12 +141,14 @@ func TestFeatures(t *testing.T) {
 	forEachRelease(t, "features/state", func(_ *testing.T, dir string) { n.saveState(dir) })
 }
 
-// awaitRest waits until both nodes are ready for every service, and n1 alone announces the first.
+// awaitRest waits until both nodes are ready for every service and know of its route, and n1
+// alone announces the first.
 func (c *featureCluster) awaitRest() {
 	waitFor(c.t, "the cluster to be at rest", func() bool {
 		for i, n := range c.nodes {
 			for j, service := range n.status().Services {
-				if service.Fitness != "ready" || j == 0 && (service.Verdict == "announce") != (i == 0) {
+				exported := len(service.Holders) > 0 && service.Holders[0].Exported > 0
+				if service.Fitness != "ready" || !exported || j == 0 && (service.Verdict == "announce") != (i == 0) {
 					return false
 				}
 			}
@@ -188,13 +190,45 @@ func (c *featureCluster) adaptLastGood() {
 	check(c.t, json.Unmarshal([]byte(mustRun(c.t, "config check --node n1 -o json "+n.Dir+"/rhid.yaml")), &checked))
 	text := readFile(c.t, n.Dir+"/state/last-good.json")
 	for pattern, replacement := range map[string]string{
-		`/tmp/rhid\d+/n1`:         n.Dir,
-		`\b127\.\d+\.\d+\.`:       strings.TrimSuffix(n.Address, "1"),
+		recordedDir:               n.Dir,
+		anySubnet:                 c.subnet,
 		`"unconfirmed": ?"[^"]+"`: `"unconfirmed":"` + checked.Digest + `"`,
 	} {
 		text = regexp.MustCompile(pattern).ReplaceAllLiteralString(text, replacement)
 	}
 	writeFile(c.t, n.Dir+"/state/last-good.json", text)
+}
+
+// TestDNSServerState starts n1 without its dns section. Only dns-server.json then leads it
+// to the DNS process, whose answers it must end.
+func TestDNSServerState(t *testing.T) {
+	forEachRelease(t, "dns-server", func(t *testing.T, dir string) {
+		c := newFeatureCluster(t)
+		c.runInParallel()
+		n := c.nodes[0]
+		c.start()
+		startProcess(t, nil, "dns", "--socket", n.Dir+"/dns.sock", "--log-level", "warn")
+		waitFor(t, "a DNS answer", n.resolves)
+		n.stop()
+		stored, recorded := n.Dir+"/state/dns-server.json", dir+"/state/dns-server.json"
+		if recording() {
+			writeFile(t, recorded, readFile(t, stored))
+		}
+		want := regexp.MustCompile(recordedDir).ReplaceAllLiteralString(readFile(t, recorded), n.Dir)
+		if lost := jsonValues(t, readFile(t, stored)).missing(jsonValues(t, want).sorted()); len(lost) > 0 {
+			t.Errorf("dns-server.json is written without %v", lost)
+		}
+
+		writeFile(t, stored, want)
+		withoutDNS, _, _ := strings.Cut(readFile(t, n.Dir+"/rhid.yaml"), "\ndns:\n")
+		writeFile(t, n.Dir+"/rhid.yaml", withoutDNS)
+		if !n.resolves() {
+			t.Fatal("the answers have ended before the start")
+		}
+		n.start()
+		waitFor(t, "the answers to end", func() bool { return !n.resolves() })
+		waitFor(t, "the socket to be forgotten", func() bool { return !strings.Contains(readFile(t, stored), "dns.sock") })
+	})
 }
 
 // restoredFeatures lists what n1 can only know from the files in the recorded directory state.

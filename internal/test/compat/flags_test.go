@@ -7,18 +7,29 @@ import (
 )
 
 var (
-	flagLine    = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( \w+)?  .*?(\(default .*\))?$`)
+	flagLine    = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( \S+)?  .*?(\(default .*\))?$`)
 	commandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +[A-Z]`)
 )
 
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	f := facts{}
-	// The packages and the daemon call the hidden commands.
-	for _, command := range []string{"", " exec-checks", " lease-guard", " man"} {
+	// The packages, the daemon and rhid rollout call the hidden commands.
+	for _, command := range []string{"", " exec-checks", " lease-guard", " man", " rollout-agent"} {
 		addCommand(t, f, command)
 	}
 	forEachRelease(t, "flags.txt", f.verify)
+}
+
+// TestSetupCommands runs the commands that need no daemon, and lists the files that they write.
+func TestSetupCommands(t *testing.T) {
+	t.Parallel()
+	n := &node{t: t, Dir: t.TempDir()}
+	f := n.observeCommands(readLines(t, "testdata/setup.in")...)
+	for name := range readTree(t, n.Dir) {
+		f.addf("init writes %s", name)
+	}
+	forEachRelease(t, "setup.txt", f.verify)
 }
 
 // addCommand adds the flags in the help of a command and of its subcommands.

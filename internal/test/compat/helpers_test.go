@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -87,6 +88,19 @@ func copyDir(t *testing.T, from, to string) {
 			writeFile(t, target, readFile(t, source))
 		}
 	}
+}
+
+// readTree returns the content of each regular file below dir, by its relative path.
+func readTree(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	check(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			files[name] = readFile(t, filepath.Join(dir, name))
+		}
+		return err
+	}))
+	return files
 }
 
 func poll(done func() bool) bool {

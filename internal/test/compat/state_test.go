@@ -94,6 +94,33 @@ func TestShrunkState(t *testing.T) {
 	})
 }
 
+// TestPathsState covers paths.json. No interface shows it, but n1 gossips what it has read, and
+// n2 stores that in its empty directory.
+func TestPathsState(t *testing.T) {
+	forEachRelease(t, "paths", func(t *testing.T, dir string) {
+		c := newCluster(t, 2)
+		c.runInParallel()
+		if recording() {
+			// Loopback has no path probes, so the release learns the paths from its peer.
+			writeFile(t, c.nodes[0].Dir+"/state/paths.json",
+				`[{"sites": ["main", "main"]}, {"sites": ["main", "main"], "ipv6": true}, {"sites": ["backup", "main"]}]`)
+		} else {
+			c.nodes[0].restore(dir + "/state")
+		}
+		c.start()
+		learned := c.nodes[1].Dir + "/state/paths.json"
+		verifyEventually(t, dir+"/restored.txt", func() facts {
+			if text, err := os.ReadFile(learned); err == nil {
+				return jsonValues(t, string(text))
+			}
+			return nil
+		})
+		if recording() {
+			writeFile(t, dir+"/state/paths.json", readFile(t, learned))
+		}
+	})
+}
+
 // restore gives the node a copy of a recorded state directory.
 func (n *node) restore(state string) {
 	copyDir(n.t, state, n.Dir+"/state")

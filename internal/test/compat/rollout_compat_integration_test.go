@@ -1,0 +1,25 @@
+//go:build integration
+
+package compat
+
+import (
+	"testing"
+
+	"rhid/internal/test/lab"
+)
+
+// TestRolloutBetweenVersions runs the CLI of one version against the agents and daemons of the
+// other. The hosts must end as they do with the release alone.
+func TestRolloutBetweenVersions(t *testing.T) {
+	released, current := lab.BuildRelease(t, lab.LatestRelease), binary(t)
+	for _, test := range []struct{ name, cli, installed string }{
+		{"released nodes", current, released},
+		{"released CLI", released, current},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			f := newFleet(t, test.installed)
+			f.runInParallel()
+			f.rollOutWith(test.cli, "testdata/"+lab.LatestRelease+"/rollout")
+		})
+	}
+}

@@ -1,0 +1,331 @@
+package compat
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// exchange is a line of a recorded session.jsonl: an agent's start, a ping, or a request with its reply.
+type exchange struct {
+	Node     string         `json:"node"`
+	Greeting string         `json:"greeting,omitempty"`
+	Request  map[string]any `json:"request,omitempty"`
+	Reply    map[string]any `json:"reply,omitzero"`
+}
+
+func (e exchange) is(operation string) bool { return e.Request["op"] == operation }
+
+func readSession(t *testing.T, dir string) (session []exchange) {
+	for _, line := range readLines(t, dir+"/session.jsonl") {
+		var e exchange
+		check(t, json.Unmarshal([]byte(line), &e))
+		session = append(session, e)
+	}
+	return session
+}
+
+// TestRolloutAgent sends the requests of a released CLI to this tree's agents, beside this tree's
+// daemons. When recording, it records all rollout fixtures.
+func TestRolloutAgent(t *testing.T) {
+	forEachRelease(t, "rollout", func(t *testing.T, dir string) {
+		if recording() {
+			f := newFleet(t, *recordBinary)
+			f.rollOutWith(*recordBinary, dir)
+			copyDir(t, f.hosts[0].Dir+"/state/rollout", dir+"/state/rollout")
+			return
+		}
+		f := newFleet(t, "")
+		f.runInParallel()
+		f.runCases(dir, func(_ rolloutCase, dir, _ string) { f.replayRequests(dir) })
+	})
+}
+
+func (f *fleet) replayRequests(dir string) {
+	t, agents := f.t, map[string]*agentProcess{}
+	for _, e := range readSession(t, dir) {
+		h := f.host(e.Node)
+		if e.Greeting != "" {
+			agents[e.Node] = f.startAgent(h)
+			if line, err := agents[e.Node].replies.ReadString('\n'); line != e.Greeting {
+				t.Fatalf("the agent greets with %q, want %q: %v", line, e.Greeting, err)
+			}
+			continue
+		}
+		agent, request := agents[e.Node], f.localiseRequest(h, dir, e.Request)
+		var lost []string
+		poll(func() bool {
+			check(t, json.NewEncoder(agent.requests).Encode(request))
+			if e.is("ping") {
+				return true
+			}
+			line, err := agent.replies.ReadString('\n')
+			check(t, err)
+			var reply map[string]any
+			check(t, json.Unmarshal([]byte(strings.ReplaceAll(line, h.Dir, packagedDir)), &reply))
+			lost = replyFacts(reply).missing(replyFacts(e.Reply).sorted())
+			if failure, ok := reply["error"]; ok && len(lost) > 0 {
+				t.Log(failure)
+			}
+			return len(lost) == 0 || !e.is("status") // the CLI polls for the status too
+		})
+		if len(lost) > 0 {
+			t.Fatalf("%s: the reply of %s to %s lacks %q", dir, e.Node, e.Request["op"], lost)
+		}
+	}
+	for _, agent := range agents {
+		check(t, agent.requests.Close())
+		check(t, agent.cmd.Wait())
+	}
+}
+
+func (f *fleet) host(name string) *host {
+	return f.hosts[slices.IndexFunc(f.hosts, func(h *host) bool { return h.Name == name })]
+}
+
+// localiseRequest replaces the paths and addresses in a request, and the digest that depends on them.
+func (f *fleet) localiseRequest(h *host, dir string, request map[string]any) any {
+	var localise func(key string, value any) any
+	localise = func(key string, value any) any {
+		switch value := value.(type) {
+		case map[string]any:
+			for key, field := range value {
+				value[key] = localise(key, field)
+			}
+		case []any:
+			for i, item := range value {
+				value[i] = localise(key, item)
+			}
+		case string:
+			return f.localiseField(h, dir, key, value)
+		}
+		return value
+	}
+	return localise("", request)
+}
+
+func (f *fleet) localiseField(h *host, dir, key, value string) string {
+	switch {
+	case key == "content":
+		content, err := base64.StdEncoding.DecodeString(value)
+		check(f.t, err)
+		return base64.StdEncoding.EncodeToString([]byte(f.localise(h, string(content))))
+	case key == "digest" && value != "":
+		local := f.t.TempDir()
+		for _, path := range glob(f.t, dir+"/*.yaml") {
+			writeFile(f.t, filepath.Join(local, filepath.Base(path)), f.localise(h, readFile(f.t, path)))
+		}
+		return configDigest(f.t, local+"/rhid.yaml")
+	}
+	return f.localise(h, value)
+}
+
+// decisiveField matches the fields of a reply whose values steer the CLI, and are the same in each run.
+var decisiveField = regexp.MustCompile(
+	`^\.restart$|^\.host\.(path|files\[\]\.path|secrets\..*)$|\.status\.(node|state|config\.file|services\[\]\.(name|fitness))$`)
+
+// replyFacts lists the decisive values of a reply, and the types of its other fields. Those of
+// the status have their own fixtures.
+func replyFacts(reply map[string]any) facts {
+	f := facts{}
+	f.addf("fails: %t", reply["error"] != nil)
+	f.addf("is unchanged: %t", reply["note"] == "unchanged")
+	f.addf("needs a restart: %t", reply["restart"] == true)
+	walkScalars("", reply, false, func(path string, value any) {
+		if decisiveField.MatchString(path) {
+			f.addf("%s = %v", path, value)
+		} else if !strings.Contains(path, ".status.") {
+			f.addf("%s %T", path, value)
+		}
+	})
+	return f
+}
+
+// TestRolloutCLI gives this tree's CLI the replies of released agents. It must send the recorded
+// requests, and no others.
+func TestRolloutCLI(t *testing.T) {
+	if recording() {
+		return
+	}
+	t.Parallel()
+	forEachRelease(t, "rollout", func(t *testing.T, dir string) {
+		var rollouts sync.WaitGroup // they mostly wait
+		for _, c := range recordedCases(t, dir) {
+			dir := dir + "/" + c.name
+			session := readSession(t, dir)
+			login := func(node string, ssh invocation) { replayReplies(t, dir, session, node, ssh) }
+			rollouts.Go(func() { runRollout(t, binary(t), c, dir, dir, login) })
+		}
+		rollouts.Wait()
+	})
+}
+
+func replayReplies(t *testing.T, dir string, session []exchange, node string, ssh invocation) {
+	rest := slices.DeleteFunc(slices.Clone(session), func(e exchange) bool { return e.Node != node || e.is("ping") })
+	if len(rest) == 0 {
+		t.Errorf("%s: unexpected login to %s", dir, node)
+		return
+	}
+	fmt.Fprint(ssh.stdout, rest[0].Greeting)
+	last, rest := rest[0], rest[1:]
+	for requests := json.NewDecoder(ssh.stdin); ; {
+		var got exchange
+		if requests.Decode(&got.Request) != nil {
+			break
+		}
+		if got.is("ping") {
+			continue
+		}
+		if repeated := got.is("status") && last.is("status"); !repeated && len(rest) > 0 {
+			last, rest = rest[0], rest[1:]
+		}
+		if lost := requestFacts(got.Request).missing(requestFacts(last.Request).sorted()); len(lost) > 0 {
+			t.Errorf("%s: the request %q to %s lacks %q", dir, got.Request["op"], node, lost)
+			return
+		}
+		check(t, json.NewEncoder(ssh.stdout).Encode(last.Reply))
+	}
+	if len(rest) > 0 {
+		t.Errorf("%s: %s was not sent %q", dir, node, rest[0].Request["op"])
+	}
+}
+
+func requestFacts(request map[string]any) facts {
+	f := facts{}
+	walkScalars("", request, true, func(path string, value any) {
+		if request["op"] == "preview" && path == ".text" { // the layout of a resolved configuration may change
+			value = value != ""
+		}
+		f.addf("%s = %#v", path, value)
+	})
+	return f
+}
+
+var remoteCommand = regexp.MustCompile(` -- 127\.\d+\.\d+\.(\d) rhid rollout-agent$`)
+
+// runRollout rolls out the rhid.yaml in source, and verifies the result with the fixture in dir. login stands in for ssh.
+func runRollout(t *testing.T, cli string, c rolloutCase, source, dir string, login func(node string, ssh invocation)) {
+	ctx, cancel := context.WithTimeout(t.Context(), 3*timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, cli, strings.Fields("rollout rhid.yaml "+c.flags)...)
+	cmd.Dir = source
+	cmd.Env = standIn(t, "ssh", func(ssh invocation) {
+		if match := remoteCommand.FindStringSubmatch(ssh.arguments); match != nil {
+			login("n"+match[1], ssh)
+		} else {
+			t.Errorf("unexpected command: ssh %s", ssh.arguments)
+		}
+	})
+	output, err := cmd.CombinedOutput()
+	if !errors.As(err, new(*exec.ExitError)) {
+		check(t, err)
+	}
+	t.Logf("rollout %q:\n%s", c.name, output)
+	facts{fmt.Sprint("exits ", cmd.ProcessState.ExitCode()): true}.verify(t, dir+"/result.txt")
+}
+
+// rollOutWith runs the cases with a real CLI and the installed agents.
+func (f *fleet) rollOutWith(cli, dir string) {
+	f.runCases(dir, func(c rolloutCase, dir, config string) {
+		source := f.t.TempDir()
+		writeFile(f.t, source+"/rhid.yaml", config)
+		writeFile(f.t, source+"/checks.yaml", "checks: {spare: {type: interface, device: lo}}\n")
+		var r recorder
+		runRollout(f.t, cli, c, source, dir, func(node string, ssh invocation) { r.connect(f.t, node, ssh, f.startAgent(f.host(node))) })
+		if recording() {
+			copyDir(f.t, source, dir)
+			r.save(f.t, dir+"/session.jsonl")
+		}
+	})
+}
+
+// recorder keeps the exchanges of a rollout, with one ping for each agent and the last of repeated polls.
+type recorder struct {
+	mu      sync.Mutex
+	session []exchange
+}
+
+func (r *recorder) add(e exchange) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e.is("ping") && slices.ContainsFunc(r.session, func(old exchange) bool { return old.Node == e.Node && old.is("ping") }) {
+		return
+	}
+	for i, old := range slices.Backward(r.session) {
+		if old.Node == e.Node && old.is("status") && e.is("status") {
+			r.session = slices.Delete(r.session, i, i+1)
+		}
+		if !old.is("ping") {
+			break
+		}
+	}
+	r.session = append(r.session, e)
+}
+
+// connect passes the lines between a CLI and an agent unchanged, until the agent ends.
+func (r *recorder) connect(t *testing.T, node string, ssh invocation, agent *agentProcess) {
+	pending := make(chan exchange, 1)
+	go func() {
+		defer agent.requests.Close()
+		for line, err := ssh.stdin.ReadBytes('\n'); err == nil; line, err = ssh.stdin.ReadBytes('\n') {
+			e := exchange{Node: node}
+			if json.Unmarshal(line, &e.Request) == nil && e.is("ping") {
+				r.add(e)
+			} else {
+				pending <- e
+			}
+			_, _ = agent.requests.Write(line) // the CLI notices an agent's end
+		}
+	}()
+	greeting, err := agent.replies.ReadString('\n')
+	check(t, err)
+	r.add(exchange{Node: node, Greeting: greeting})
+	fmt.Fprint(ssh.stdout, greeting)
+	for line, err := agent.replies.ReadString('\n'); err == nil; line, err = agent.replies.ReadString('\n') {
+		e := <-pending
+		check(t, json.Unmarshal([]byte(line), &e.Reply))
+		r.add(e)
+		fmt.Fprint(ssh.stdout, line)
+	}
+	check(t, agent.cmd.Wait())
+}
+
+func (r *recorder) save(t *testing.T, path string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var text strings.Builder
+	for _, e := range r.session {
+		check(t, json.NewEncoder(&text).Encode(e))
+	}
+	writeFile(t, path, text.String())
+}
+
+// TestRolloutState starts a node on the files that released agents archived. They are for the
+// operator, so the daemon must leave them as they are.
+func TestRolloutState(t *testing.T) {
+	if recording() {
+		return
+	}
+	forEachRelease(t, "rollout/state", func(t *testing.T, state string) {
+		c := newCluster(t, 1)
+		c.runInParallel()
+		n := c.nodes[0]
+		copyDir(t, state, n.Dir+"/state")
+		c.start()
+		n.stop()
+		if diff := cmp.Diff(readTree(t, state+"/rollout"), readTree(t, n.Dir+"/state/rollout")); diff != "" {
+			t.Errorf("the archive has changed (-recorded +now):\n%s", diff)
+		}
+	})
+}
