@@ -10,8 +10,10 @@ import (
 
 // The released commits that tests run. scripts/build-release.sh reads these lines.
 const (
-	// LatestRelease is the release that this tree must run side by side with: version 0.3.0.
-	LatestRelease = "8fd8baa"
+	// LatestRelease is the release that this tree must run side by side with: version 0.4.0.
+	LatestRelease = "733620f8"
+	// V03Release is version 0.3.0. It has no service probes, doctor or rollout agent.
+	V03Release = "8fd8baa"
 	// OldestRelease is the oldest one that allows a rolling upgrade. It has no path probes,
 	// state deltas, drills, traffic shifts or site switches.
 	OldestRelease = "33e8ab0"

@@ -9,9 +9,15 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestRollingUpgradeFromV03Release(t *testing.T) {
+	from := upgradeSource{commit: lab.V03Release, lacksPorts: true}
+	play(t, scenario{from.commit, from.testUpgradeAndRollback})
+}
+
 func TestRollingUpgradeFromOldestRelease(t *testing.T) {
 	from := upgradeSource{
 		commit:            lab.OldestRelease,
+		lacksPorts:        true,
 		detection:         "detection: lan", // it cannot tell a busy peer from a failed one
 		ignoredAlarm:      "said-dead",      // sometimes raised after a planned restart
 		afterFirstUpgrade: (*dc).wantNewCommandsRefused,

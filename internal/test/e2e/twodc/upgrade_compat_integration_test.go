@@ -23,13 +23,26 @@ var upgradeNodes = []string{"a1", "a2", "b1"}
 // upgradeSource is a release that a cluster is upgraded from and rolled back to.
 type upgradeSource struct {
 	commit            string
+	lacksPorts        bool                     // it refuses that key
 	detection         string                   // empty for the shipped one
 	ignoredAlarm      string                   // code of a false alarm that the release is known to raise
 	afterFirstUpgrade func(d *dc, node string) // runs while the node's peers have the release
 }
 
 func TestRollingUpgradeAndRollback(t *testing.T) {
-	play(t, scenario{lab.LatestRelease, upgradeSource{commit: lab.LatestRelease}.testUpgradeAndRollback})
+	from := upgradeSource{commit: lab.LatestRelease, afterFirstUpgrade: (*dc).wantDoctorToReachAllNodes}
+	play(t, scenario{from.commit, from.testUpgradeAndRollback})
+}
+
+// wantDoctorToReachAllNodes asks a node of each version, which must get the findings of the other.
+func (d *dc) wantDoctorToReachAllNodes(string) {
+	for _, node := range upgradeNodes[:2] {
+		out, err := d.Node(node).Run("rhid", "doctor", "-o", "json") // a problem makes it exit 1
+		var diagnosis control.Diagnosis
+		if json.Unmarshal([]byte(out), &diagnosis) != nil || len(diagnosis.Nodes) != len(upgradeNodes) {
+			d.t.Errorf("rhid doctor on %s has not examined all nodes: %v\n%s", node, err, out)
+		}
+	}
 }
 
 func (from upgradeSource) testUpgradeAndRollback(d *dc) {
@@ -94,7 +107,10 @@ func (from upgradeSource) testUpgradeAndRollback(d *dc) {
 // the path of its binary there.
 func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
 	config := d.config(settings{detection: from.detection, failback: "failback: {mode: auto, delay: 1s}"})
-	config = regexp.MustCompile(`  - name: b2\n(    .*\n)+|, b2|b2, `).ReplaceAllString(withoutPorts(config), "")
+	config = regexp.MustCompile(`  - name: b2\n(    .*\n)+|, b2|b2, `).ReplaceAllString(config, "")
+	if from.lacksPorts {
+		config = withoutPorts(config)
+	}
 	for _, node := range upgradeNodes {
 		binary = d.Node(node).InstallRelease(from.commit)
 		d.Node(node).WriteFile(dcConfig, config)
@@ -106,7 +122,7 @@ func (d *dc) startReleasedCluster(from upgradeSource) (binary string) {
 	return binary
 }
 
-// withoutPorts removes a key that the releases refuse.
+// withoutPorts removes a key that the releases before 0.4.0 refuse.
 func withoutPorts(config string) string {
 	return regexp.MustCompile(`    ports: .*\n`).ReplaceAllString(config, "")
 }

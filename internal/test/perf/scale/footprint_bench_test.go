@@ -150,7 +150,7 @@ func measureLargeStart(t *testing.T, binary string) usage {
 func TestFootprint(t *testing.T) {
 	release, current := lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)
 	var b strings.Builder
-	b.WriteString("| a node of four | rhid 0.3 | rhid | ratio | keepalived | BIRD |\n|---|---|---|---|---|---|\n")
+	b.WriteString("| a node of four | rhid 0.4 | rhid | ratio | keepalived | BIRD |\n|---|---|---|---|---|---|\n")
 	row := func(measure, format string, of func(usage) float64, programs ...usage) {
 		cells := []string{"–", "–", "–", "–"}
 		for i, u := range programs {

@@ -8,6 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestV03NodeFollowsLargeStates(t *testing.T) {
+	testRollbackWithLargeStates(t, lab.V03Release)
+}
+
 // The oldest release does not read state deltas, so its peers must send it full states.
 func TestNodeWithoutDeltasFollowsLargeStates(t *testing.T) {
 	testRollbackWithLargeStates(t, lab.OldestRelease)
