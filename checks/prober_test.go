@@ -2,9 +2,12 @@ package checks
 
 import (
 	"context"
+	"errors"
+	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -161,6 +164,24 @@ func TestProbeOnce(t *testing.T) {
 		}
 		close(wait)
 	})
+}
+
+func TestProbesFallOnThePhase(t *testing.T) {
+	for _, phase := range []time.Duration{0, time.Nanosecond, 137 * time.Millisecond, time.Second - time.Nanosecond} {
+		bubble(t, func(t *testing.T) {
+			p := newScript(good)
+			r := NewRunner(slog.New(slog.DiscardHandler), RunnerOptions{Phase: phase})
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			if err := errors.Join(r.Update([]Spec{specOf("a", p)}), r.Run(ctx)); err != nil {
+				t.Fatal(err)
+			}
+			offBeat := func(at time.Duration) bool { return at%heartbeat != phase%heartbeat }
+			if starts := p.times(); len(starts) == 0 || slices.ContainsFunc(starts, offBeat) {
+				t.Errorf("phase %v: probes at %v", phase, starts)
+			}
+		})
+	}
 }
 
 // Probes start at varying delays after their slots, within the jitter.
