@@ -216,6 +216,13 @@ linters:
           msg: "the decision has no clock: the time is one of its inputs"
         - pattern: ^net\.(Dial.*|Listen.*|Lookup.*|Interface.*|Dialer.*|Resolve.*)$
           msg: "the configuration and the decision never touch the network"
+        - pattern: ^m?rand\.(N|Int.*|Uint.*|(Exp|Norm)?Float(32|64)|Perm|Shuffle)$
+          pkg: ^math/rand
+          msg: "unseeded randomness makes a test's result differ between runs; take a seeded source as an input"
+        - pattern: ^(maphash\.MakeSeed|quick\.Check.*)$
+          msg: "unseeded randomness makes a test's result differ between runs; take a seeded source as an input"
+        - pattern: ^(os|syscall|unix)\.Getpid$
+          msg: "the process id differs between runs; derive no behaviour from it"
 
     funlen:
       lines: 70
@@ -314,6 +321,24 @@ linters:
       - path-except: ^(services/|internal/config/(strict/|[^/]+$))
         linters: [forbidigo]
         text: never touch the network
+      # Unseeded values that tests do not depend on: nonces and identifiers, free ports and addresses,
+      # jitter that is tested against its bounds, and the keys of hash tables that others can fill.
+      - path: ^(announce/forward/(tables|selftest)|checks/probe/(dns|iso8583)|cluster/(request|replication_sync)|internal/pathprobe/(prober|sample|service))\.go$
+        linters: [forbidigo]
+        text: unseeded randomness
+      - path: ^(announce/bfd/socket|internal/cli/demo/host|internal/test/compat/cluster_test)\.go$
+        linters: [forbidigo]
+        text: unseeded randomness
+      - path: ^(announce/bfd/speaker|announce/bgp/timers|checks/schedule)\.go$
+        linters: [forbidigo]
+        text: unseeded randomness
+      - path: ^internal/(dns/latency/tracker(_test)?|dns/server/ratelimit|shadow/host)\.go$
+        linters: [forbidigo]
+        text: unseeded randomness
+      # The process id as a name, or to recognise the main thread.
+      - path: (_test\.go$|^internal/test/|^checks/host/execgroup\.go$|^internal/audit/notify/syslog\.go$)
+        linters: [forbidigo]
+        text: the process id differs
       # A table filled in where it stands is data, not state. An empty map or
       # slice would be filled later, and stays forbidden.
       - linters: [gochecknoglobals]
