@@ -43,7 +43,7 @@ VULN = $(GO) tool -modfile=tools/vuln/go.mod govulncheck
 # packages_with PATTERN FILES lists the packages that have a matching line in a matching file.
 packages_with = $(shell grep -rlE --include='$(2)' --exclude-dir=.git '$(1)' . 2>/dev/null | xargs -r -n1 dirname | sort -u)
 
-.PHONY: test test-all unit race seeds mutate smoke core-labs integration compat interop measure soak
+.PHONY: test test-all unit race matrix seeds mutate smoke core-labs integration compat interop measure soak
 .PHONY: build install lint fmt fuzz bench demo lab package packages release vuln clean help check-root check-modules check-way
 
 help: ## list the targets
@@ -72,8 +72,8 @@ test: ## unit and simulator tests; as root also one lab with real routers
 	@[ -n '$(IS_ROOT)' ] || printf '\n%s\n' \
 	  '== The lab did NOT run: it needs root. Run "make smoke" as root on a throwaway machine.'
 
-test-all: check-root ## every test, and thousands of new simulator seeds (needs root)
-	@$(call phases,unit integration compat race seeds)
+test-all: check-root ## every test, and the whole fault matrix (needs root)
+	@$(call phases,unit integration compat race matrix)
 
 unit: ## unit and simulator tests, no root needed
 	@scripts/run-unit.sh fast -timeout $(UNIT_TIMEOUT)
@@ -81,7 +81,12 @@ unit: ## unit and simulator tests, no root needed
 race: ## with the race detector, the tests that "unit" runs without it
 	@scripts/run-unit.sh race -timeout $(INTEGRATION_TIMEOUT)
 
-seeds: ## the simulators on new seeds; RHID_SEEDS=N, RHID_FIRST_SEED=N
+matrix: ## every single fault and pair of faults in the simulator, and 2,000 triples; UPDATE=1 rewrites the known failures
+	RHID_WHOLE_MATRIX=1 $(GO) test -vet=off -count=1 -v -timeout $(INTEGRATION_TIMEOUT) -run '^Test(Matrix|KnownFailuresAreCases)$$' \
+	  ./internal/test/sim $(if $(filter 1,$(UPDATE)),-update-known)
+
+# A search, not a test: it is part of no other target.
+seeds: ## search the simulators' new seeds for failures; RHID_SEEDS=N, RHID_FIRST_SEED=N
 	@scripts/run-unit.sh seeds -timeout 0
 
 mutate: ## mutation test of the failover engine and the election; MUTATE='-n 500 -seed 2'

@@ -37,11 +37,12 @@ fast)
 	;;
 race) race $(packages) ;;
 seeds)
-	# Ten tests run this many each. The default gives each day other seeds.
+	# Each random test runs this many. The default gives each day other seeds, so no other mode may use it.
 	export RHID_SEEDS=${RHID_SEEDS:-250}
 	export RHID_FIRST_SEED=${RHID_FIRST_SEED:-$(date -u +%y%m%d)00000}
 	echo "$RHID_SEEDS seeds for each test, from $RHID_FIRST_SEED"
-	run -count=1 -p 1 -run '^Test(Random|EveryPair)' ./internal/test/sim/...
+	run -count=1 -v -run '^TestRandomTriples$' ./internal/test/sim
+	run -count=1 -p 1 -run '^Test(Random|EveryPair)' -skip '^TestRandomTriples$' ./internal/test/sim/...
 	;;
 *) echo "run-unit: no mode $mode" >&2; exit 2 ;;
 esac

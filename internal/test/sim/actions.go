@@ -3,7 +3,9 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 )
@@ -22,10 +24,7 @@ func (s *Script) runActions(input string) error {
 		a.args = fields
 		verb := a.next()
 		if verb != "wait" {
-			w.Locked(func() {
-				w.Tracef("== %s", strings.TrimSpace(line))
-				w.lastFault = w.Now()
-			})
+			w.Locked(func() { w.Tracef("== %s", strings.TrimSpace(line)) })
 		}
 		s.act(verb, a)
 		if a.err == nil && len(a.args) > 0 {
@@ -89,6 +88,16 @@ func (a *action) hosts() (hosts []*Host) {
 	return hosts
 }
 
+// during begins or ends a fault. One that is given a duration ends by itself.
+func (a *action) during(set func(on bool)) {
+	set(a.on)
+	if len(a.args) > 0 && a.on {
+		a.w.after(a.duration(), func() { set(false) })
+	}
+}
+
+func (a *action) host() *Host { return a.w.Host(a.oneOf(slices.Sorted(maps.Keys(a.w.byName)))) }
+
 func each(hosts []*Host, f func(*Host)) {
 	for _, h := range hosts {
 		f(h)
@@ -109,13 +118,17 @@ func (s *Script) act(verb string, a *action) {
 		each(a.hosts(), w.Kill)
 	case "stop":
 		each(a.hosts(), w.Stop)
+	case "restart":
+		each(a.hosts(), w.restart)
 	case "fail":
 		service := a.oneOf(s.setup.services())
 		each(a.hosts(), func(h *Host) { w.FailCheck(h, service, a.on) })
 	case "reorder":
 		s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
-		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, s.setup.configuration())) })
-	case "crash-unnoticed", "pause", "freeze-host", "silence-link", "reload-wrong-check":
+		text, err := s.setup.configuration()
+		a.check(err)
+		each(w.Hosts, func(h *Host) { a.check(w.Reload(h, text)) })
+	case "crash-unnoticed", "pause", "freeze-host", "silence-link", "silence-uplink", "stall-router", "reload-wrong-check":
 		s.actOnEngines(verb, a)
 	default:
 		s.actOnNetwork(verb, a)
@@ -130,16 +143,11 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 		each(a.hosts(), func(h *Host) { w.HangSpeaker(h, a.on) })
 	case "cut-uplink":
 		w.CutUplink(a.oneOf(w.sites), a.on)
-	case "silence-uplink":
-		w.SilenceUplink(a.oneOf(w.sites), a.duration())
 	case "black-hole":
-		kind, err := choose(a.next(), RouterDropsVIPs, HostDropsVIPs, HostDropsPort, NoListener)
-		if a.check(err); !a.on {
-			kind = ""
-		}
-		each(a.hosts(), func(h *Host) { w.SetBlackHole(h, kind) })
+		kind := blackHoleNames()[a.oneOf(slices.Sorted(maps.Keys(blackHoleNames())))]
+		each(a.hosts(), func(h *Host) { w.SetBlackHole(h, kind, a.on) })
 	case "drop-service-probes":
-		w.Locked(func() { w.ServiceProbesDropped = a.on })
+		w.DropServiceProbes(a.on)
 	case "filter":
 		router, hosts, vip := a.oneOf(w.routers), a.hosts(), netip.Prefix{}
 		if len(a.args) > 0 {
@@ -160,7 +168,7 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 		if a.check(err); !a.on {
 			firewall = NoFirewall
 		}
-		w.Locked(func() { w.Firewall = firewall })
+		w.SetFirewall(firewall)
 	default:
 		a.check(errors.New("no such action"))
 	}
@@ -168,22 +176,31 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 
 // actOnEngines runs the actions that whole daemons have no seam for.
 func (s *Script) actOnEngines(verb string, a *action) {
-	e, ok := s.World.driver.(*engines)
-	hosts := a.hosts()
-	if !ok || len(hosts) != 1 || !hosts[0].On {
-		a.check(errors.New("needs bare engines, and one host that is on"))
+	w := s.World
+	e, ok := w.driver.(*engines)
+	if !ok {
+		a.check(errors.New("needs bare engines"))
 		return
 	}
-	switch verb {
-	case "crash-unnoticed":
-		e.killUnnoticed(hosts[0], a.duration())
-	case "pause":
-		e.pause(hosts[0], a.duration(), false)
-	case "freeze-host":
-		e.pause(hosts[0], a.duration(), true)
-	case "silence-link":
-		e.unplug(hosts[0], a.duration())
+	if verb == "silence-uplink" || verb == "stall-router" {
+		site, set := a.oneOf(w.sites), w.SilenceUplink
+		if verb == "stall-router" {
+			set = w.StallRouter
+		}
+		a.during(func(on bool) { set(site, on) })
+		return
+	}
+	switch h := a.host(); {
+	case h == nil:
+	case verb == "pause", verb == "freeze-host":
+		a.during(func(on bool) { e.pause(h, verb == "freeze-host", on) })
+	case verb == "silence-link":
+		a.during(func(on bool) { w.SilenceLink(h, on) })
+	case !h.On:
+		a.check(errors.New("the host is off"))
+	case verb == "crash-unnoticed":
+		e.killUnnoticed(h, a.duration())
 	default:
-		a.check(e.reloadWrongCheck(hosts[0], a.oneOf(s.setup.services())))
+		a.check(e.reloadWrongCheck(h, a.oneOf(s.setup.services())))
 	}
 }

@@ -73,6 +73,15 @@ func (c *clock) runUntil(end time.Time) {
 	}
 }
 
+// trackSince keeps in *since when a condition began to hold, or zero.
+func (c *clock) trackSince(since *time.Time, holds bool) {
+	if !holds {
+		*since = time.Time{}
+	} else if since.IsZero() {
+		*since = c.Now()
+	}
+}
+
 // rearm moves a timer, whose due time is in *due, to at.
 func (c *clock) rearm(due *time.Time, at time.Time, run func()) {
 	if due.Equal(at) {

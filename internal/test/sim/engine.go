@@ -27,12 +27,9 @@ const (
 	detectionTime         = 600 * time.Millisecond
 	frequentDetectionTime = 400 * time.Millisecond
 
-	firstCheckDelay  = time.Second
-	daemonTick       = 250 * time.Millisecond
-	routerHoldTime   = 9 * time.Second
-	ospfDeadInterval = 4 * time.Second
-	reconnectDelay   = time.Second
-	clientInterval   = 200 * time.Millisecond
+	firstCheckDelay = time.Second
+	daemonTick      = 250 * time.Millisecond
+	clientInterval  = 200 * time.Millisecond
 
 	// maxSteps ends a run that oscillates.
 	maxSteps = 20_000
@@ -61,6 +58,7 @@ type node struct {
 	engine                 *failover.Engine
 	prober                 *pathprobe.Prober
 	engineWake, proberWake time.Time
+	pausedAt               time.Time
 	view                   cluster.View
 	state                  *cluster.State
 	sessions               []Session // as the engine knows them
@@ -88,6 +86,7 @@ func (e *engines) Start(h *Host) {
 	m, err := model.New(h.parsed, h.Name, model.Extra{})
 	if err != nil {
 		w.Violatef("%s does not start: %v", h, err)
+		w.Kill(h)
 		return
 	}
 	n := &node{Host: h, w: w, cluster: e, model: m, vips: map[*VIP]*vipState{}, view: cluster.View{Self: h.Name, Certainty: cluster.Settling}}
@@ -160,7 +159,7 @@ func (e *engines) Status(h *Host, service string) Status {
 	return status
 }
 
-func (e *engines) Alarms(h *Host) (codes []string) {
+func (e *engines) Alarms(h *Host) []control.Alarm {
 	n := e.nodes[h]
 	snapshot := &report.Snapshot{Now: e.w.now, View: &n.view}
 	snapshot.SetEngine(n.engine.Status(nil))
@@ -169,10 +168,7 @@ func (e *engines) Alarms(h *Host) (codes []string) {
 			snapshot.VIPs = append(snapshot.VIPs, v.status)
 		}
 	}
-	for _, alarm := range snapshot.Raised() {
-		codes = append(codes, alarm.Code)
-	}
-	return codes
+	return snapshot.Raised()
 }
 
 // killUnnoticed cuts a host's power, and has gossip take that long to notice.
@@ -186,44 +182,30 @@ func (e *engines) killUnnoticed(h *Host, d time.Duration) {
 	})
 }
 
-// interrupt has the routers end a host's sessions after their hold time, if it is silent for that long.
-func (e *engines) interrupt(h *Host, d time.Duration) {
-	w := e.w
-	w.topologyChanged()
-	holdTime := routerHoldTime
-	if w.Policy == HostOSPF {
-		holdTime = ospfDeadInterval
-	}
-	if d > holdTime {
-		w.after(holdTime, func() { w.SetSessions(h, true, false) })
-		w.after(d+reconnectDelay, func() { w.SetSessions(h, false, false) })
-	}
-}
-
-// unplug makes a host's uplink drop everything for a time, while it keeps its carrier.
-func (e *engines) unplug(h *Host, d time.Duration) {
-	h.unplugged = true
-	e.interrupt(h, d)
-	e.w.after(d, func() {
-		h.unplugged = false
-		e.w.topologyChanged()
-	})
-}
-
-// pause suspends a daemon. Its host keeps serving unless it is frozen too, and the routers keep its routes for their hold time.
-func (e *engines) pause(h *Host, d time.Duration, frozen bool) {
-	w, n := e.w, e.nodes[h]
-	h.paused, h.frozen = true, frozen
-	e.interrupt(h, d)
-	w.after(d, func() {
-		if e.nodes[h] != n {
-			return
+// pause suspends a daemon, or resumes it. Its host keeps serving unless it is frozen too.
+func (e *engines) pause(h *Host, frozen, on bool) {
+	switch n := e.nodes[h]; {
+	case n == nil:
+	case on:
+		if !h.paused {
+			n.pausedAt = e.w.now
 		}
+		e.w.interrupt(h, func() { h.paused, h.frozen = true, h.frozen || frozen })
+	case h.paused:
+		e.resume(n)
+	}
+}
+
+func (e *engines) resume(n *node) {
+	h := n.Host
+	e.w.interrupt(h, func() {
 		h.paused, h.frozen, n.view.Certainty = false, false, cluster.Settling // as the cluster does after a stall
-		n.step(append([]failover.Event{failover.Stalled{For: d}}, n.observeSessions()...)...)
+		n.step(append([]failover.Event{failover.Stalled{For: e.w.now.Sub(n.pausedAt)}}, n.observeSessions()...)...)
 		n.reportChecks()
 		n.tickProber()
-		w.topologyChanged()
+		if h.Stopping && n.engine.Phase() == failover.Running { // the signal has waited
+			n.step(failover.StopRequested{})
+		}
 	})
 }
 
@@ -231,6 +213,7 @@ func (e *engines) pause(h *Host, d time.Duration, frozen bool) {
 func (e *engines) reloadWrongCheck(h *Host, service string) error {
 	n := e.nodes[h]
 	n.wrongCheck = service
+	e.w.noteCommand()
 	return n.reload()
 }
 
@@ -313,7 +296,7 @@ func (n *node) step(events ...failover.Event) {
 	}
 	w, view := n.w, n.view
 	if n.cluster.steps++; n.cluster.steps > maxSteps {
-		w.Violatef("%s does not come to rest", n.Name)
+		w.record(RestlessRoutes, NoException, "the engine of %s does not come to rest", n.Name)
 		w.Kill(n.Host)
 		return
 	}
@@ -371,7 +354,8 @@ func (n *node) reportClients(vip *VIP, first bool) {
 	if n.cluster.nodes[n.Host] != n || !n.vips[vip].watched {
 		return
 	}
-	if n.w.after(clientInterval, func() { n.reportClients(vip, false) }); vip.HasClients(n.Host) {
+	n.w.after(clientInterval, func() { n.reportClients(vip, false) })
+	if vip.TerminalAnsweredSince(n.Host, n.w.now.Add(-clientInterval)) {
 		n.step(failover.ClientsServed{vip.Prefix})
 	} else if first {
 		n.step(failover.ClientsIdle{vip.Prefix})

@@ -14,9 +14,12 @@ import (
 // These tests inject single faults into random networks, and check the outages that clients see.
 
 func bootRandom(t *testing.T, r *rand.Rand, seed uint64, among []Policy, adjust func(*setup)) *scene {
-	s := setup{Services: 1 + r.IntN(2), VIPs: oneOf(r, 1, 1, 2), Ports: r.IntN(2) == 0, ThirdSite: r.IntN(8) == 0}
+	s := setup{Services: 1 + r.IntN(2), VIPs: oneOf(r, 1, 1, 2), Ports: 1 - r.IntN(2)}
+	if r.IntN(8) == 0 {
+		s.Nodes = []string{"a1", "a2", "b1", "b2", "c1", "c2"}
+	}
 	s.Policy, s.Reflect, s.BMP, s.InBandGossip = oneOf(r, among...), r.IntN(3) > 0, r.IntN(4) == 0, r.IntN(3) == 0
-	s.IdleClients, s.SameAS = r.IntN(2) == 0, s.Policy == PlainBGP && r.IntN(2) == 0
+	s.Traffic, s.SameAS = trafficNames()[oneOf(r, "short", "busy")], s.Policy == PlainBGP && r.IntN(2) == 0
 	s.Service = oneOf(r, "", "", "all_down: keep", "failback: {mode: never}")
 	adjust(&s)
 	w := newScene(t, s, seed)
@@ -56,23 +59,22 @@ func TestRandomDisturbances(t *testing.T) {
 
 // disturb causes a fault that is too short, or too harmless, to move a service, and waits until it is over.
 func (w *scene) disturb(r *rand.Rand) {
-	e, h := w.driver.(*engines), w.Host(randomNode(r, w.setup))
+	node := randomNode(r, w.setup)
 	blip := time.Duration(100+r.IntN(1401)) * time.Millisecond
 	during := func(d time.Duration, c change) {
 		w.apply(c)
 		w.Advance(d)
 		w.undo(c)
 	}
-	timed := func(name string, d time.Duration, start func(time.Duration)) {
-		during(d, once(fmt.Sprint(name, " for ", d), func() { start(d) }))
-	}
 	oneOf(r,
-		func() { timed(h.Name+" is frozen", blip, func(d time.Duration) { e.pause(h, d, true) }) },
-		func() { timed(h.Name+" is unplugged", blip, func(d time.Duration) { e.unplug(h, d) }) },
-		func() { timed("the uplink is silent", blip, func(d time.Duration) { w.SilenceUplink(h.Site, d) }) },
-		func() { timed(h.Name+" is paused", 2*blip, func(d time.Duration) { e.pause(h, d, false) }) },
-		func() { timed("a2 is unplugged", 5*time.Second, func(d time.Duration) { e.unplug(w.Host("a2"), d) }) },
-		func() { during(blip, blackHole(w.randomBlackHole(r), h.Name)) },
+		func() { during(blip, paused(node, true)) },
+		func() { during(blip, unplugged(node)) },
+		func() {
+			during(blip, change{"the uplink is silent", func(w *scene, on bool) { w.SilenceUplink(node[:1], on) }})
+		},
+		func() { during(2*blip, paused(node, false)) },
+		func() { during(5*time.Second, unplugged("a2")) },
+		func() { during(blip, blackHole(w.randomBlackHole(r), node)) },
 		func() { during(10*time.Second, firewall(oneOf(r, AtHosts, AtB1, AtRouters, BetweenSites, TowardsA))) },
 		func() {
 			during(20*time.Second, change{"20 % loss", func(w *scene, on bool) { w.Loss = map[bool]float64{true: 0.2}[on] }})
@@ -91,21 +93,30 @@ func once(name string, do func()) change {
 	}}
 }
 
+func paused(node string, frozen bool) change {
+	name := fmt.Sprintf("%s is paused, with its host: %v", node, frozen)
+	return change{name, func(w *scene, on bool) { w.driver.(*engines).pause(w.Host(node), frozen, on) }}
+}
+
+func unplugged(node string) change {
+	return change{node + " is unplugged", func(w *scene, on bool) { w.SilenceLink(w.Host(node), on) }}
+}
+
 func firewall(where Firewall) change {
-	return change{"a firewall at " + string(where), func(w *scene, on bool) { w.Firewall = map[bool]Firewall{true: where}[on] }}
+	return change{"a firewall at " + string(where), func(w *scene, on bool) { w.SetFirewall(map[bool]Firewall{true: where}[on]) }}
 }
 
 func blackHole(kind BlackHole, nodes ...string) change {
 	return change{fmt.Sprint("a black hole at the ", kind, " of ", nodes), func(w *scene, on bool) {
 		for _, node := range nodes {
-			w.SetBlackHole(w.Host(node), map[bool]BlackHole{true: kind}[on])
+			w.SetBlackHole(w.Host(node), kind, on)
 		}
 	}}
 }
 
 // randomBlackHole returns one that the probes of this cluster can find.
 func (w *scene) randomBlackHole(r *rand.Rand) BlackHole {
-	if w.setup.Ports {
+	if w.setup.Ports > 0 {
 		return oneOf(r, RouterDropsVIPs, HostDropsVIPs, HostDropsPort, NoListener)
 	}
 	return oneOf(r, RouterDropsVIPs, HostDropsVIPs)
@@ -116,7 +127,7 @@ func TestRandomFailures(t *testing.T) {
 	seeds.Run(t, 20, func(t *testing.T, seed uint64) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		w := bootRandom(t, r, seed, []Policy{PlainBGP, PlainBGP, PreferSiteA, Redistribution}, func(s *setup) { s.Services = 1 })
-		w.Limits.Failover = blackHoleBound
+		w.SingleFaultBound = blackHoleBound
 		oneOf(r, (*scene).silentHost, (*scene).silentHost, (*scene).blackHoleAtActive, (*scene).moveOntoBlackHole, (*scene).commonFault)(w, r)
 	})
 }
@@ -127,9 +138,11 @@ const (
 )
 
 func (w *scene) silentHost(r *rand.Rand) {
-	e, h, d := w.driver.(*engines), w.Host("a1"), oneOf(r, 4*time.Second, 7*time.Second, 15*time.Second)
-	w.apply(oneOf(r, once("a1 is frozen", func() { e.pause(h, d, true) }), once("a1 is unplugged", func() { e.unplug(h, d) })))
-	w.Advance(d + 30*time.Second)
+	d, fault := oneOf(r, 4*time.Second, 7*time.Second, 15*time.Second), oneOf(r, paused("a1", true), unplugged("a1"))
+	w.apply(fault)
+	w.Advance(d)
+	w.undo(fault)
+	w.Advance(30 * time.Second)
 	w.expectVisits(1)
 	w.expectOutages(1, silentHostBound)
 	w.expectAnnouncers("a2")
@@ -201,8 +214,10 @@ func TestEndOfPartitionMovesNoClientOfTheActiveSite(t *testing.T) {
 		s := setup{Network: Network{Policy: PlainBGP, SameAS: true, InBandGossip: true}, Services: 1, VIPs: 1}
 		w := newScene(t, s, uint64(silence))
 		w.boot()
-		w.SilenceUplink("b", silence)
-		w.Advance(silence + 10*time.Second)
+		w.SilenceUplink("b", true)
+		w.Advance(silence)
+		w.SilenceUplink("b", false)
+		w.Advance(10 * time.Second)
 		for _, c := range w.clients {
 			if c.branch != "b" && c.moves > 0 {
 				t.Fatalf("after a silence of %s, branch %s has moved: %s", silence, c.branch, w)
@@ -214,7 +229,7 @@ func TestEndOfPartitionMovesNoClientOfTheActiveSite(t *testing.T) {
 // A router can delay the first LSA by 5 s. The path probe may then be answered a moment before the service probe.
 func TestLateRouteAtColdStartCausesNoBackup(t *testing.T) {
 	for delay := 4 * time.Second; delay < 6*time.Second; delay += 10 * time.Millisecond {
-		s := setup{Network: Network{Policy: Redistribution, Reflect: true, Loss: 0.05}, Services: 2, VIPs: 1, Ports: true}
+		s := setup{Network: Network{Policy: Redistribution, Reflect: true, Loss: 0.05}, Services: 2, VIPs: 1, Ports: 1}
 		w := newScene(t, s, uint64(delay))
 		w.OnRoute = func(c RouteChange) {
 			if c.VIP == w.VIPs[1] && c.Host.Site == "a" {

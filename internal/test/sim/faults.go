@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 )
@@ -9,7 +11,9 @@ import (
 // Start switches a host on if it is off.
 func (w *World) Start(h *Host) {
 	if !w.when(func() bool { return !h.On }, func() {
-		h.On = true
+		h.On, h.timedOut, h.neverConnected = true, h.unplugged, h.unplugged
+		w.noteFault("off", h.Name, false)
+		w.updateSessions(h)
 		for i := range h.Sessions {
 			h.Sessions[i].Since = w.Now()
 		}
@@ -29,9 +33,23 @@ func (w *World) Kill(h *Host) {
 
 // Stop begins a graceful shutdown.
 func (w *World) Stop(h *Host) {
-	if w.when(func() bool { return h.On && !h.Stopping }, func() { h.Stopping = true }) {
+	if w.when(func() bool { return h.On && !h.Stopping }, func() {
+		h.Stopping = true
+		w.noteFault("off", h.Name, true)
+	}) {
 		w.driver.Stop(h)
 	}
+}
+
+// restart stops a daemon gracefully, and starts it again when it has exited. Like systemd, it kills one that does not.
+func (w *World) restart(h *Host) {
+	const stopTimeout = 30 * time.Second
+	w.Stop(h)
+	for waited := time.Duration(0); waited < stopTimeout && w.stateOf(h) != "off"; waited += sampleInterval {
+		w.Advance(sampleInterval)
+	}
+	w.Kill(h)
+	w.Start(h)
 }
 
 // PowerOff ends a graceful shutdown.
@@ -39,13 +57,14 @@ func (w *World) PowerOff(h *Host) { w.when(func() bool { return h.On }, func() {
 
 func (w *World) powerOff(h *Host) {
 	h.On, h.Stopping, h.paused, h.frozen = false, false, false, false
+	w.noteFault("off", h.Name, true)
+	w.noteFault("paused", h.Name, false)
 	for _, vip := range w.VIPs {
 		vip.drop(h)
 	}
 	for _, c := range w.clients {
-		delete(c.ableSince, h)
-		if c.lastServer == h {
-			c.lastServer = nil
+		if c.availability.lastServer == h {
+			c.availability.lastServer = nil
 		}
 	}
 	w.topologyChanged()
@@ -70,6 +89,8 @@ func (w *World) Reload(h *Host, text string) error {
 	oldText, old, running := h.Config, h.parsed, false
 	w.Locked(func() {
 		h.configure(text, cfg)
+		w.configureServices(cfg)
+		w.noteCommand()
 		running = h.On && !h.Stopping
 	})
 	if !running {
@@ -83,42 +104,128 @@ func (w *World) Reload(h *Host, text string) error {
 
 // Override sets or clears an operator override.
 func (w *World) Override(o Override) error {
-	if service, ok := strings.CutPrefix(o.Subject, "service:"); ok && o.Kind == "drain" && !strings.Contains(service, "@") {
-		w.Locked(func() { w.Drained[service] = !o.Clear })
-	}
+	w.Locked(func() {
+		if service, ok := strings.CutPrefix(o.Subject, "service:"); ok && o.Kind == "drain" && !strings.Contains(service, "@") {
+			w.Drained[service] = !o.Clear
+		}
+		w.overrides[overrideKey{o.Kind, o.Subject}] = overrideValue{o.Arg, w.Now()}
+		if o.Clear {
+			delete(w.overrides, overrideKey{o.Kind, o.Subject})
+		}
+		w.noteCommand()
+	})
 	return w.driver.Override(o)
+}
+
+type overrideKey struct{ kind, subject string }
+
+type overrideValue struct {
+	arg string
+	at  time.Time
+}
+
+// noteCommand lets every client move once.
+func (w *World) noteCommand() {
+	w.lastEvent = w.Now()
+	for _, c := range w.clients {
+		c.allowMove(commandWindow)
+	}
+}
+
+func (w *World) isDrained(h *Host, service string) bool {
+	return w.Drained[service] || !w.drainedAt(h).IsZero()
+}
+
+// drainedAt returns when a host or its site was last drained; zero if neither is.
+func (w *World) drainedAt(h *Host) (latest time.Time) {
+	for key, value := range w.overrides {
+		if key.kind == "drain" && (key.subject == "node:"+h.Name || key.subject == "site:"+h.Site) && value.at.After(latest) {
+			latest = value.at
+		}
+	}
+	return latest
 }
 
 // FailCheck makes a service or a shared check fail on a host, or work again.
 func (w *World) FailCheck(h *Host, name string, fails bool) {
 	on := false
-	if w.Locked(func() { h.Failed[name], on = fails, h.On }); on {
+	w.Locked(func() {
+		h.Failed[name], on = fails, h.On
+		w.noteFault("check", name+"@"+h.Name, fails)
+	})
+	if on {
 		w.driver.ChecksChanged(h)
 	}
 }
 
 // SetSessions changes some sessions of a host, by index, or all of them.
 func (w *World) SetSessions(h *Host, down, refuses bool, indices ...int) {
-	set := func(s *Session) {
-		if s.Down != down {
-			s.Since = w.Now()
-		}
-		s.Down, s.Refuses = down, refuses
-	}
 	w.changeTopology(func() {
-		for _, i := range indices {
-			set(&h.Sessions[i])
+		for i := range h.Sessions {
+			if s := &h.Sessions[i]; indices == nil || slices.Contains(indices, i) {
+				s.dropped, s.Refuses = down, refuses
+			}
 		}
-		for i := 0; indices == nil && i < len(h.Sessions); i++ {
-			set(&h.Sessions[i])
+		w.noteFault("session", h.Name, slices.ContainsFunc(h.Sessions, func(s Session) bool { return s.dropped || s.Refuses }))
+		w.updateSessions(h)
+	})
+}
+
+func (w *World) updateSessions(h *Host) {
+	for i := range h.Sessions {
+		if s := &h.Sessions[i]; s.Down != (s.dropped || h.timedOut) {
+			s.Down, s.Since = !s.Down, w.Now()
+		}
+	}
+}
+
+// interrupt applies a change that may pause or silence a host, or end that. Its sessions follow after a delay.
+func (w *World) interrupt(h *Host, change func()) {
+	was := h.interrupted()
+	change()
+	w.noteFault("paused", h.Name, h.paused)
+	w.noteFault("unplugged", h.Name, h.unplugged)
+	w.topologyChanged()
+	if h.interrupted() == was {
+		return
+	}
+	delay := reconnectDelay
+	if h.interrupted() {
+		delay = w.holdTime(h)
+	} else if h.neverConnected {
+		delay = firstConnectDelay
+	}
+	w.rearm(&h.sessionTimer, w.Now().Add(delay), func() {
+		if h.timedOut != h.interrupted() {
+			h.timedOut, h.neverConnected = h.interrupted(), false
+			w.updateSessions(h)
+			w.topologyChanged()
 		}
 	})
+}
+
+// holdTime is how long the routers keep the routes of a host that they do not hear.
+func (w *World) holdTime(h *Host) time.Duration {
+	switch bfd := h.parsed.RoutersOf(h.Name)[0].BFD; {
+	case bfd != nil:
+		return bfd.Interval * time.Duration(bfd.Multiplier)
+	case w.Policy == HostOSPF:
+		return ospfDeadInterval
+	default:
+		return routerHoldTime
+	}
+}
+
+// SilenceLink makes a host's uplink drop everything while it keeps its carrier, or ends that.
+func (w *World) SilenceLink(h *Host, silent bool) {
+	w.Locked(func() { w.interrupt(h, func() { h.unplugged = silent }) })
 }
 
 // HangSpeaker makes a host lose its routes and export none while its sessions stay up, or ends that.
 func (w *World) HangSpeaker(h *Host, hangs bool) {
 	w.changeTopology(func() {
 		h.SpeakerHangs = hangs
+		w.noteFault("speaker", h.Name, hangs)
 		for _, vip := range w.VIPs {
 			if hangs {
 				vip.drop(h)
@@ -129,36 +236,82 @@ func (w *World) HangSpeaker(h *Host, hangs bool) {
 
 // CutUplink disconnects a site's router from the WAN, or reconnects it.
 func (w *World) CutUplink(site string, cut bool) {
-	w.changeTopology(func() { toggle(w.cut, site, cut) })
+	w.changeTopology(func() {
+		toggle(w.cut, site, cut)
+		w.noteFault("cut uplink", site, cut)
+	})
 }
 
-// SilenceUplink makes a site's uplink drop everything for a time, while it keeps its carrier.
-func (w *World) SilenceUplink(site string, d time.Duration) {
+// SilenceUplink makes a site's uplink drop everything while it keeps its carrier, or ends that.
+func (w *World) SilenceUplink(site string, silent bool) {
 	w.changeTopology(func() {
-		w.silentUplinks[site] = true
-		if d > routerHoldTime {
-			w.after(routerHoldTime, func() { w.cut[site] = true; w.topologyChanged() })
+		toggle(w.silentUplinks, site, silent)
+		w.noteFault("silent uplink", site, silent)
+		if w.uplinkTimers[site] == nil {
+			w.uplinkTimers[site] = new(time.Time)
 		}
-		w.after(d, func() {
-			if delete(w.silentUplinks, site); d > routerHoldTime {
-				delete(w.cut, site)
-			}
+		var expiry time.Time
+		if silent {
+			expiry = w.Now().Add(routerHoldTime)
+		} else {
+			delete(w.timedOut, site)
+		}
+		w.rearm(w.uplinkTimers[site], expiry, func() {
+			w.timedOut[site] = true
 			w.topologyChanged()
 		})
 	})
 }
 
-// SetBlackHole gives a host a black hole, or none.
-func (w *World) SetBlackHole(h *Host, kind BlackHole) { w.Locked(func() { h.BlackHole = kind }) }
+// StallRouter makes a site's router forward nothing while its sessions stay up, or ends that.
+func (w *World) StallRouter(site string, stalled bool) {
+	w.changeTopology(func() {
+		toggle(w.stalled, site, stalled)
+		w.noteFault("stalled router", site, stalled)
+	})
+}
+
+// SetBlackHole gives a host a black hole, or repairs it.
+func (w *World) SetBlackHole(h *Host, kind BlackHole, on bool) {
+	w.Locked(func() {
+		h.BlackHoles &^= kind
+		if on {
+			h.BlackHoles |= kind
+		}
+		w.noteFault("black hole: "+kind.String(), h.Name, on)
+	})
+}
+
+// DropServiceProbes makes a firewall drop every service probe, or ends that.
+func (w *World) DropServiceProbes(drop bool) {
+	w.Locked(func() {
+		w.serviceProbesDropped = drop
+		w.noteFault("service probes", "", drop)
+	})
+}
+
+// SetFirewall changes where path probes are dropped.
+func (w *World) SetFirewall(where Firewall) {
+	w.Locked(func() {
+		w.Firewall = where
+		w.noteFault("firewall", "", where != NoFirewall)
+	})
+}
 
 // Filter makes a router drop a host's route of one VIP, or of all for the zero prefix, or ends that.
 func (w *World) Filter(router string, h *Host, vip netip.Prefix, on bool) {
-	w.changeTopology(func() { toggle(w.filters, filter{router, h.Name, vip}, on) })
+	w.changeTopology(func() {
+		toggle(w.filters, filter{router, h.Name, vip}, on)
+		w.noteFault("filter", fmt.Sprint(router, h, vip), on)
+	})
 }
 
 // Backdoor makes a router send its own branch's traffic straight to a host whenever that announces, or ends that.
 func (w *World) Backdoor(router string, h *Host, on bool) {
-	w.changeTopology(func() { toggle(w.backdoors, filter{router: router, origin: h.Name}, on) })
+	w.changeTopology(func() {
+		toggle(w.backdoors, filter{router: router, origin: h.Name}, on)
+		w.noteFault("backdoor", fmt.Sprint(router, h), on)
+	})
 }
 
 // DropGossip drops the gossip from some hosts to others, in that direction only, or ends that.
@@ -169,6 +322,7 @@ func (w *World) DropGossip(from, to []*Host, drop bool) {
 				toggle(w.gossipDrops, [2]*Host{a, b}, drop && a != b)
 			}
 		}
+		w.noteFault("gossip", "", len(w.gossipDrops) > 0)
 	})
 }
 
@@ -180,7 +334,9 @@ func (w *World) changeTopology(change func()) {
 }
 
 func toggle[K comparable](set map[K]bool, key K, on bool) {
-	if set[key] = true; !on {
+	if on {
+		set[key] = true
+	} else {
 		delete(set, key)
 	}
 }

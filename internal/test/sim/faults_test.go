@@ -20,7 +20,6 @@ func (w *scene) switchAll(changes []change, on bool, prefix string) {
 		w.Tracef("== %s%s", prefix, c.name)
 		c.set(w, on)
 	}
-	w.lastFault = w.now
 }
 
 func drain(subject string) change {
@@ -65,12 +64,6 @@ func power(name, node string, off func(*World, *Host)) change {
 	}}
 }
 
-func sessionLost(node string) change {
-	return change{node + " loses its session", func(w *scene, on bool) {
-		w.SetSessions(w.Host(node), on, false)
-	}}
-}
-
 func uplinkCut(site string) change {
 	return change{"site " + site + " loses its uplink", func(w *scene, on bool) { w.CutUplink(site, on) }}
 }
@@ -92,18 +85,4 @@ func randomNode(r *rand.Rand, s setup) string {
 	return oneOf(r, append(s.nodes(), "a1", "a1", "b1")...)
 }
 
-func randomMove(r *rand.Rand, s setup) change {
-	node := randomNode(r, s)
-	return oneOf(r, drain("node:"+node), drain("site:"+node[:1]), switchTo(oneOf(r, s.nodes()...)))
-}
-
-func randomHostFault(r *rand.Rand, s setup) change {
-	node := randomNode(r, s)
-	return oneOf(r, serviceFails(node), serviceFails(node[:1]+"1", node[:1]+"2"), crash(node), sigterm(node), sessionLost(node))
-}
-
-func randomNetworkFault(r *rand.Rand, s setup) change {
-	node := randomNode(r, s)
-	return oneOf(r, uplinkCut(node[:1]), filters(wanRouter, node), filters(node[:1], node), filtersFirstVIP(node),
-		blackHole(oneOf(r, RouterDropsVIPs, HostDropsVIPs), node))
-}
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }

@@ -37,17 +37,6 @@ const (
 	B1IsOlder    Firewall = "b1-older" // b1 runs a release without path probes
 )
 
-// BlackHole is a fault that keeps clients from a host while its health checks, routes and gossip work.
-type BlackHole string
-
-// The black holes.
-const (
-	RouterDropsVIPs BlackHole = "router" // at the router's port to the host
-	HostDropsVIPs   BlackHole = "host"   // the host's firewall, in either direction
-	HostDropsPort   BlackHole = "port"
-	NoListener      BlackHole = "listener"
-)
-
 // Network is everything between the hosts.
 type Network struct {
 	Policy       Policy
@@ -58,8 +47,9 @@ type Network struct {
 	Firewall     Firewall
 	Loss         float64 // of probes and of answers
 	NoICMP       bool    // echo requests are dropped everywhere
-	IdleClients  bool    // no host can tell from its connections that it serves
-	SameAS       bool    // the routers are in one AS, so the MED counts in every site
+	ECMP         bool    // routers share the flows between equal routes
+	Traffic      Traffic
+	SameAS       bool // the routers are in one AS, so the MED counts in every site
 }
 
 const (
@@ -69,9 +59,23 @@ const (
 	linkDelay             = 10 * time.Millisecond
 	spfDelay              = 200 * time.Millisecond
 	advertisementInterval = 30 * time.Second
+	routerHoldTime        = 9 * time.Second
+	ospfDeadInterval      = 4 * time.Second
+	reconnectDelay        = time.Second
+	// firstConnectDelay is shorter than gossip's: a host that boots while its port blocks has a session before it hears a peer.
+	firstConnectDelay = 200 * time.Millisecond
 	// pairExportDelay is how long an announcement takes to a RouterPair. Everything else there is immediate.
 	pairExportDelay = 20 * time.Millisecond
 )
+
+// flow stands for the hash of a packet's addresses and ports. With ECMP, routers send the two values different ways.
+type flow uint8
+
+// path is where the packets of some clients enter the network.
+type path struct {
+	branch string
+	flow   flow
+}
 
 // filter drops a host's routes at a router: all, or those of one VIP. The host cannot see it without BMP or reflection.
 type filter struct {
@@ -89,12 +93,24 @@ func (w *World) connectRouters() {
 	}
 	if w.Policy == RouterPair {
 		w.routers = []string{pairRouter}
-		return
+	} else {
+		for _, site := range w.sites {
+			w.neighbours[site] = append(w.neighbours[site], wanRouter)
+		}
+		w.routers, w.neighbours[wanRouter] = append(slices.Clone(w.sites), wanRouter), w.sites
 	}
-	for _, site := range w.sites {
-		w.neighbours[site] = append(w.neighbours[site], wanRouter)
+	for _, router := range w.routers {
+		w.paths = append(w.paths, path{router, 0})
+		if w.ECMP {
+			w.paths = append(w.paths, path{router, 1})
+		}
 	}
-	w.routers, w.neighbours[wanRouter] = append(slices.Clone(w.sites), wanRouter), w.sites
+}
+
+// probeFlow hashes a probe's source.
+func (w *World) probeFlow(from *Host, port uint16) flow {
+	const golden = 0x9e3779b97f4a7c15
+	return flow((w.seed<<24 | uint64(from.index)<<16 | uint64(port)) * golden >> 63) //nolint:gosec // an index; one bit
 }
 
 func (w *World) isHost(name string) bool { return w.byName[name] != nil }
@@ -109,7 +125,7 @@ func (w *World) linkUp(l link) bool {
 			return h.On && h.hasSession()
 		}
 	}
-	return !w.cut[l.from] && !w.cut[l.to]
+	return !w.cut[l.from] && !w.cut[l.to] && !w.timedOut[l.from] && !w.timedOut[l.to]
 }
 
 func (h *Host) hasSession() bool {
@@ -136,19 +152,36 @@ func (w *World) delay(l link) time.Duration {
 	}
 }
 
+// convergenceTime is how long the routers need to replace one route by another.
+func (w *World) convergenceTime() time.Duration {
+	const hops = 3 // from a host to another site's router
+	switch w.Policy {
+	case SlowWAN:
+		return advertisementInterval + sampleInterval
+	case HostOSPF, Redistribution:
+		return hops * spfDelay
+	default:
+		return sampleInterval
+	}
+}
+
 func (w *World) topologyChanged() {
+	w.topology++
 	for _, vip := range w.VIPs {
 		vip.refresh()
 	}
 	w.driver.TopologyChanged()
 }
 
-// routed reports that packets get from one host's uplink to another's.
+// routed reports that packets get from one host's uplink to another's. Hosts of one router share a subnet.
 func (w *World) routed(a, b *Host) bool {
-	return !a.linkSilent() && !b.linkSilent() && w.joined(a.router, b.router)
+	return !a.linkSilent() && !b.linkSilent() && (a.router == b.router || w.forwards(a.router, b.router))
 }
 
-// joined reports that packets get from one router to another.
+// forwards reports that packets pass from one router to the hosts of another.
+func (w *World) forwards(a, b string) bool { return w.joined(a, b) && !w.stalled[a] && !w.stalled[b] }
+
+// joined reports that the links between two routers work.
 func (w *World) joined(a, b string) bool {
 	return a == b || !w.cut[a] && !w.cut[b] && !w.silentUplinks[a] && !w.silentUplinks[b]
 }
@@ -184,15 +217,15 @@ func (w *World) SendDirect(from *Host, to netip.Addr, deliver func(*Host)) {
 
 // SendRouted carries a path probe through the sender's router to a VIP or an uplink address.
 func (w *World) SendRouted(from *Host, to netip.Addr, deliver func(*Host)) {
-	target := w.hostAt(to)
-	if vip := w.VIP(to); vip != nil {
-		target = vip.arrival(from.router)
+	target, vip := w.hostAt(to), w.VIP(to)
+	if vip != nil {
+		target = vip.probeArrival(from, 0)
 	}
-	if target == nil || target != from && w.VIP(to) != nil && target.BlackHole == HostDropsVIPs {
+	if target == nil || target != from && vip != nil && target.BlackHoles.has(HostDropsVIPs) {
 		return
 	}
 	crosses := target.Site != from.Site && (w.Firewall == BetweenSites || w.Firewall == TowardsA && target.Site == w.sites[0])
-	if w.Firewall != AtRouters && !crosses && w.routed(from, target) {
+	if w.Firewall != AtRouters && !crosses && w.routed(from, target) && w.forwards(from.router, target.router) {
 		w.transmit(from, target, deliver)
 	}
 }
@@ -202,7 +235,7 @@ func (w *World) SendService(from *Host, packet pathprobe.ServicePacket, answer f
 	drops := func() bool { return w.rand.Float64() < w.Loss }
 	lost := drops()
 	lost = lost || drops() // the answer
-	if lost || packet.Kind != pathprobe.Request || packet.Port == 0 && w.NoICMP || from.linkSilent() || w.ServiceProbesDropped {
+	if lost || packet.Kind != pathprobe.Request || packet.Port == 0 && w.NoICMP || from.linkSilent() || w.serviceProbesDropped {
 		return
 	}
 	if kind, answered := w.answerService(from, packet); answered {
@@ -215,19 +248,27 @@ func (w *World) answerService(from *Host, packet pathprobe.ServicePacket) (kind 
 	vip := w.VIP(packet.Server)
 	if vip == nil {
 		return pathprobe.Accept, slices.ContainsFunc(w.Hosts, func(h *Host) bool {
-			return h.Sessions[0].Router == packet.Server && w.joined(from.router, h.router)
+			return h.Sessions[0].Router == packet.Server && (h.router == from.router || w.forwards(from.router, h.router))
 		})
 	}
-	switch target := vip.arrival(from.router); {
+	switch target := vip.probeArrival(from, packet.ClientPort); {
 	case target == from:
 		return pathprobe.Request, true
-	case target == nil, target.BlackHole == HostDropsVIPs, target.BlackHole == HostDropsPort && packet.Port != 0:
+	case target == nil, !target.BlackHoles.admit(packet.Port, false), target.BlackHoles.has(HostDropsServiceProbes) && packet.Port != 0:
 		return 0, false
-	case target.BlackHole == NoListener && packet.Port != 0:
+	case !target.BlackHoles.listens(packet.Port):
 		return pathprobe.Refuse, true
 	default: // the listener is a proxy, which accepts connections even if its health checks fail
 		return pathprobe.Accept, true
 	}
+}
+
+// probeArrival returns the host that accepts a probe from a source port, or nil.
+func (v *VIP) probeArrival(from *Host, port uint16) *Host {
+	if from.BlackHoles.has(RouterDropsProbesOfHost) {
+		return nil
+	}
+	return v.arrival(from.router, v.w.probeFlow(from, port))
 }
 
 func (w *World) transmit(from, to *Host, deliver func(*Host)) {

@@ -88,6 +88,11 @@ func (r *recorder) flush() string {
 			c.outages = 1
 		}
 	}
+	for _, service := range r.services {
+		if resets := r.w.takeResets(service); resets > 0 {
+			outages = append(outages, fmt.Sprintf("terminal resets of %s: %d\n", service, resets))
+		}
+	}
 	r.lines, r.began = nil, r.w.Now()
 	return b.String() + strings.Join(outages, "")
 }
@@ -141,17 +146,26 @@ func describeBranches(w *World, service string) string {
 		}
 		result := ""
 		for _, branch := range w.routers {
-			name := "none"
-			if h := vip.server(branch); h != nil {
-				name = h.Name
-			}
-			result += " " + branch + "->" + name
+			result += " " + branch + "->" + describeServers(vip, branch)
 		}
 		if !slices.Contains(results, result[1:]) {
 			results = append(results, result[1:])
 		}
 	}
 	return strings.Join(results, " | ")
+}
+
+// describeServers returns, for example, "a1", or "a1+none" if ECMP sends some flows into a black hole.
+func describeServers(vip *VIP, branch string) string {
+	var names []string
+	for _, p := range vip.w.paths {
+		if h := vip.server(p); p.branch == branch && h != nil {
+			names = append(names, h.Name)
+		} else if p.branch == branch {
+			names = append(names, "none")
+		}
+	}
+	return strings.Join(slices.Compact(names), "+")
 }
 
 func describeState(w *World, services []string) string {

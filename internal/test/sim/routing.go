@@ -2,8 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"maps"
-	"math"
 	"net/netip"
 	"slices"
 	"time"
@@ -38,15 +36,22 @@ type VIP struct {
 	sent      map[link]Route             // Adj-RIB-Out
 	received  map[link]Route             // Adj-RIB-In
 	best      map[string]Route           // by router
+	nextHops  map[string][2]string       // by router and flow
 	held      map[link]bool              // an update waits for the advertisement interval
 	pending   int                        // updates that routers have yet to receive
 	outranked map[*Host]time.Time        // since when its router reflects a much longer path than its own
+
+	conf       serviceConfig
+	clients    []*client
+	answeredAt map[*Host]time.Time // when it last answered a terminal
+	oracleState
 }
 
 func newVIP(w *World, c *clock, service string, prefix netip.Prefix) *VIP {
 	return &VIP{
 		w: w, clock: c, Service: service, Prefix: prefix, offered: map[string]*announce.Attrs{}, announced: map[string]Route{},
 		sent: map[link]Route{}, received: map[link]Route{}, best: map[string]Route{}, held: map[link]bool{}, outranked: map[*Host]time.Time{},
+		nextHops: map[string][2]string{}, answeredAt: map[*Host]time.Time{},
 	}
 }
 
@@ -89,7 +94,9 @@ func (v *VIP) drop(h *Host) {
 
 func (v *VIP) routeChanged(change RouteChange) {
 	v.w.routeChanges++
-	if v.refresh(); v.w.OnRoute != nil {
+	v.judgeRest(change.Host)
+	v.refresh()
+	if v.w.OnRoute != nil {
 		v.w.OnRoute(change)
 	}
 }
@@ -114,14 +121,17 @@ func (v *VIP) tablesChanged() {
 }
 
 func (v *VIP) selectBest(router string) {
-	var best Route
+	var best, lastEqual Route
 	for _, neighbour := range v.w.neighbours[router] {
-		candidate := v.accepted(link{neighbour, router})
-		if candidate.Origin != "" && (best.Origin == "" || v.compare(router, candidate, best) < 0) {
-			best = candidate
+		switch candidate := v.accepted(link{neighbour, router}); {
+		case candidate.Origin == "":
+		case best.Origin == "" || v.compare(router, candidate, best) < 0:
+			best, lastEqual = candidate, candidate
+		case v.w.ECMP && v.compare(router, candidate, best) == 0:
+			lastEqual = candidate
 		}
 	}
-	v.best[router] = best
+	v.best[router], v.nextHops[router] = best, [2]string{best.via, lastEqual.via}
 	for _, neighbour := range v.w.neighbours[router] {
 		v.advertise(link{router, neighbour}, false)
 	}
@@ -245,19 +255,19 @@ func (v *VIP) later(l link, d time.Duration, run func()) {
 	v.clock.after(d, func() { v.pending -= weight; run() })
 }
 
-// forward returns the host that a packet from a router is sent to, or nil.
-func (v *VIP) forward(router string) *Host {
+// forward returns the host that the routers' tables lead to from a router, or nil.
+func (v *VIP) forward(router string, f flow) *Host {
 	for _, h := range v.w.Hosts {
-		if v.w.backdoors[filter{router: router, origin: h.Name}] && v.announced[h.Name].Origin != "" {
+		if len(v.w.backdoors) > 0 && v.w.backdoors[filter{router: router, origin: h.Name}] && v.announced[h.Name].Origin != "" {
 			return h
 		}
 	}
 	for range 3 {
-		next := v.best[router].via
+		next := v.nextHops[router][f]
 		if h := v.w.Host(next); h != nil {
 			return h
 		}
-		if next == "" || !v.w.linkUp(link{router, next}) || !v.w.joined(router, next) {
+		if next == "" || !v.w.joined(router, next) {
 			return nil
 		}
 		router = next
@@ -265,36 +275,21 @@ func (v *VIP) forward(router string) *Host {
 	return nil
 }
 
+// deliver returns the host that a packet from a router gets to, or nil.
+func (v *VIP) deliver(router string, f flow) *Host {
+	h := v.forward(router, f)
+	if h == nil || !h.On || h.linkSilent() || v.w.stalled[router] || v.w.stalled[h.router] {
+		return nil
+	}
+	return h
+}
+
 // arrival returns the host that accepts a packet from a router, or nil.
-func (v *VIP) arrival(router string) *Host {
-	if h := v.forward(router); h != nil && h.On && !h.linkSilent() && h.BlackHole != RouterDropsVIPs && v.w.driver.HasVIP(h, v) {
+func (v *VIP) arrival(router string, f flow) *Host {
+	if h := v.deliver(router, f); h != nil && !h.BlackHoles.has(RouterDropsVIPs) && v.w.driver.HasVIP(h, v) {
 		return h
 	}
 	return nil
-}
-
-// withBackup returns the converged network if failed hosts withdrew and h announced at the worst rank.
-// A silent host cannot withdraw, so against its route h has the takeover attributes, unless another host has taken over.
-func (v *VIP) withBackup(h *Host) *VIP {
-	whatIf := newVIP(v.w, &clock{now: v.clock.Now()}, v.Service, v.Prefix)
-	maps.Copy(whatIf.announced, v.announced)
-	maps.DeleteFunc(whatIf.announced, func(name string, _ Route) bool { return !v.w.works(v.w.Host(name), v.Service) })
-	takenOver := slices.ContainsFunc(slices.Collect(maps.Values(whatIf.announced)), func(r Route) bool { return r.Attrs.Rank == 0 })
-	if whatIf.announced[h.Name].Origin == "" {
-		worst := &announce.Attrs{Rank: len(v.w.Hosts), Metric: math.MaxUint32, Prepend: 100, Communities: make(announce.Communities, 1)}
-		whatIf.announced[h.Name] = Route{Origin: h.Name, Attrs: worst, length: worst.Prepend}
-	}
-	for l, route := range v.received {
-		if !v.w.holdsUpdates(l) || route.Origin == "" || v.w.isHost(l.to) {
-			continue
-		}
-		if whatIf.received[l] = route; v.w.Policy != HostOSPF && v.w.isHost(l.from) && !takenOver {
-			whatIf.announced[h.Name] = Route{Origin: h.Name, Attrs: new(announce.Attrs)}
-		}
-	}
-	whatIf.refresh()
-	whatIf.clock.Advance(time.Hour)
-	return whatIf
 }
 
 // Routes returns the routes that the hosts' own routers have accepted, best rank first.

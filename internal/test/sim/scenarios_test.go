@@ -26,8 +26,20 @@ func scenario(t *testing.T, base setup, under []Policy, script func(*scene), bef
 	}
 }
 
-// fastPolicies deliver every update within a second.
-var fastPolicies = []Policy{PlainBGP, Redistribution, HostOSPF}
+var (
+	policies     = []Policy{PlainBGP, SlowWAN, SlowReflection, PreferSiteA, Redistribution, HostOSPF}
+	fastPolicies = []Policy{PlainBGP, Redistribution, HostOSPF} // deliver every update within a second
+	firewalls    = []Firewall{AtHosts, AtB1, AtRouters, BetweenSites, B1IsOlder}
+)
+
+// movePenalty is the outage of a planned move in a sound network: none, unless a policy hides the new route
+// until the old one is gone. Then the routers need one round of updates, whatever rhid does.
+func (w *World) movePenalty() (outages int, longest time.Duration) {
+	if w.Policy == PreferSiteA || w.Policy == Redistribution {
+		return 1, 2 * spfDelay
+	}
+	return 0, 0
+}
 
 func TestDrainWaitsForTheAdvertisementInterval(t *testing.T) {
 	scenario(t, setup{}, []Policy{SlowWAN, SlowReflection}, func(w *scene) {
@@ -97,7 +109,7 @@ func TestBackupServesWhileTheActiveSiteIsCutOff(t *testing.T) {
 			w.Advance(duration)
 			w.expectAnnouncers("a1", "b1")
 			w.expectAlarms(control.AlarmRouteGone)
-			w.expectOutages(1, failoverBound)
+			w.expectOutages(1, singleFaultBound)
 			w.undo(uplinkCut("a"))
 			w.Advance(time.Minute)
 			w.expectAnnouncers("a1")
@@ -117,7 +129,7 @@ func TestBackupFollowsTheTakeoverOrderWhenGossipIsSlow(t *testing.T) {
 			w.apply(uplinkCut("a"))
 			w.Advance(10 * time.Second)
 			w.expectAnnouncers("a1", "b1")
-			w.expectOutages(1, failoverBound)
+			w.expectOutages(1, singleFaultBound)
 			if changes := w.routeChanges - before; changes != 1 {
 				w.Violatef("%d route changes, want only b1's announcement", changes)
 			}
@@ -151,7 +163,7 @@ func TestFailedNodeWithdrawsAgainstLocalPreference(t *testing.T) {
 			w.apply(drain("node:a2"), serviceFails("a1"))
 			w.Advance(time.Minute)
 			w.expectAnnouncers("b1")
-			w.expectOutages(1, failoverBound)
+			w.expectOutages(1, singleFaultBound)
 		})
 	}
 }
@@ -172,7 +184,7 @@ func TestOnlyWorkingNodeNeverWithdrawsToLook(t *testing.T) {
 		scenario(t, s, []Policy{HostOSPF}, func(w *scene) {
 			w.apply(filters("a", "a1"))
 			w.Advance(3 * time.Minute)
-			w.expectOutages(1, failoverBound)
+			w.expectOutages(1, singleFaultBound)
 			w.expectAlarms(control.AlarmRouteGone)
 			w.undo(filters("a", "a1"))
 			w.apply(failback())
@@ -187,7 +199,7 @@ func TestOneFilteredVIPGetsABackup(t *testing.T) {
 	scenario(t, setup{VIPs: 2}, fastPolicies, func(w *scene) {
 		w.apply(filtersFirstVIP("a1"))
 		w.Advance(2 * time.Minute)
-		w.expectOutages(1, failoverBound)
+		w.expectOutages(1, singleFaultBound)
 		w.expectAnyAlarm()
 	})
 }
@@ -220,7 +232,7 @@ func TestRefusalAlarmOutlastsTheTakeover(t *testing.T) {
 		w.Advance(2 * time.Minute)
 		w.expectAnnouncers("a1")
 		w.expectAlarms()
-		w.expectOutages(1, failoverBound)
+		w.expectOutages(1, singleFaultBound)
 	})
 }
 
@@ -247,7 +259,7 @@ func TestMissingProbesCauseNoMoveAndAtMostAWarning(t *testing.T) {
 func TestNewFirewallCausesNoBackup(t *testing.T) {
 	for _, f := range []Firewall{AtHosts, AtRouters} {
 		scenario(t, setup{}, []Policy{PlainBGP}, func(w *scene) {
-			w.Firewall = f
+			w.SetFirewall(f)
 			w.Advance(time.Minute)
 			w.expectAnnouncers("a1")
 			w.expectAlarms(control.AlarmProbesFiltered)
@@ -271,7 +283,7 @@ func TestGuardedWithdrawalIsUndoneAfterAReload(t *testing.T) {
 
 func TestNewFirewallBetweenSitesCanBeAccepted(t *testing.T) {
 	scenario(t, setup{Network: Network{NoICMP: true}}, fastPolicies, func(w *scene) {
-		w.Firewall = BetweenSites
+		w.SetFirewall(BetweenSites)
 		w.Advance(time.Minute)
 		w.expectAnyAlarm()
 		w.override("forget-paths", "cluster", "", true)

@@ -21,11 +21,20 @@ type scene struct {
 
 func newScene(t *testing.T, s setup, seed uint64) *scene {
 	t.Helper()
-	w, err := New(Options{Network: s.Network, Config: s.configuration(), Seed: seed, Driver: newEngines})
+	w, err := s.newWorld(seed, newEngines)
 	if err != nil {
 		t.Fatal(err)
 	}
+	known.checkAtEnd(t, w)
 	return &scene{w, t, s}
+}
+
+func (s setup) newWorld(seed uint64, driver func(*World) Driver) (*World, error) {
+	text, err := s.configuration()
+	if err != nil {
+		return nil, err
+	}
+	return New(Options{Network: s.Network, Config: text, Seed: seed, Driver: driver})
 }
 
 func (w *scene) String() string { return fmt.Sprintf("%+v\n%s", w.setup, w.Trace()) }
@@ -40,9 +49,13 @@ func (w *scene) boot() {
 	w.StartClients()
 }
 
-// settle runs until no route has changed for longer than any default timer, or for five minutes.
+// settle runs until no route has changed for longer than any default timer.
 func (w *scene) settle() {
-	for quiet, waited := 0, 0; quiet < 45 && waited < 300; quiet, waited = quiet+1, waited+1 {
+	for quiet, waited := 0, 0; quiet < 45; quiet, waited = quiet+1, waited+1 {
+		if waited == 300 {
+			w.Violatef("the routes have not come to rest in five minutes")
+			return
+		}
 		before := w.routeChanges
 		if w.Advance(time.Second); w.routeChanges != before || w.holdDownRuns() {
 			quiet = 0
@@ -50,10 +63,10 @@ func (w *scene) settle() {
 	}
 }
 
-func (w *scene) holdDownRuns() bool {
+func (w *World) holdDownRuns() bool {
 	for _, h := range w.Hosts {
-		for _, service := range w.setup.services() {
-			if h.On && w.driver.Status(h, service).awaitsFailback {
+		for _, vip := range w.VIPs {
+			if h.On && w.driver.Status(h, vip.Service).awaitsFailback {
 				return true
 			}
 		}
@@ -71,7 +84,7 @@ func (w *scene) override(kind, subject, arg string, set bool) {
 func (w *scene) reorder(order string) {
 	w.setup.Order = order
 	for _, h := range w.Hosts {
-		if err := w.Reload(h, w.setup.configuration()); err != nil {
+		if err := w.Reload(h, w.setup.plainConfiguration()); err != nil {
 			w.t.Fatal(err)
 		}
 	}

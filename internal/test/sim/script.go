@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,7 +29,7 @@ type Script struct {
 	recorder *recorder
 }
 
-// Run executes a directive and returns its output. A violation of the availability guarantee fails the test.
+// Run executes a directive and returns its output. The oracle's findings stay in the World, for the caller to judge.
 func (s *Script) Run(t *testing.T, d *datadriven.TestData) string {
 	t.Helper()
 	var err error
@@ -58,7 +60,7 @@ func (s *Script) Run(t *testing.T, d *datadriven.TestData) string {
 
 func (s *Script) createWorld(d *datadriven.TestData) error {
 	s.setup.Policy = PlainBGP
-	bound := failoverBound
+	bound := singleFaultBound
 	for _, arg := range d.CmdArgs {
 		if err := s.setup.setOption(arg.Key, strings.Join(arg.Vals, ", "), &bound); err != nil {
 			return fmt.Errorf("%s: %w", arg.Key, err)
@@ -78,7 +80,11 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 			return fmt.Errorf("no configuration section %q", section)
 		}
 	}
-	opts := Options{Network: s.setup.Network, Config: s.setup.configuration(), Seed: 1, Driver: newEngines}
+	text, err := s.setup.configuration()
+	if err != nil {
+		return err
+	}
+	opts := Options{Network: s.setup.Network, Config: text, Seed: 1, Driver: newEngines}
 	if s.Driver != nil {
 		opts.Driver, opts.Bubble = s.Driver, true
 	}
@@ -86,12 +92,13 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 	if err != nil {
 		return err
 	}
-	s.World, w.Limits.Failover = w, bound
+	s.World, w.SingleFaultBound = w, bound
 	if !d.HasArg("off") {
 		s.start(w.Hosts)
 		w.Advance(bootTime)
 	}
-	if w.Locked(w.StartClients); s.Driver == nil {
+	w.Locked(w.StartClients)
+	if s.Driver == nil {
 		s.recorder = newRecorder(w, s.setup.services())
 		s.recorder.flush() // the first sample is no outage
 	}
@@ -100,9 +107,8 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 
 func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 	flags := map[string]*bool{
-		"reflect": &s.Reflect, "bmp": &s.BMP, "in-band-gossip": &s.InBandGossip, "third-site": &s.ThirdSite,
-		"extra-bgp": &s.ExtraBGP, "ports": &s.Ports, "no-icmp": &s.NoICMP, "idle-clients": &s.IdleClients, "same-as": &s.SameAS,
-		"off": new(bool),
+		"reflect": &s.Reflect, "bmp": &s.BMP, "in-band-gossip": &s.InBandGossip, "extra-bgp": &s.ExtraBGP,
+		"no-icmp": &s.NoICMP, "same-as": &s.SameAS, "bfd": &s.BFD, "ecmp": &s.ECMP, "init": &s.Init, "off": new(bool),
 	}
 	switch key {
 	case "policy":
@@ -113,6 +119,13 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 		s.Services, err = strconv.Atoi(value)
 	case "vips":
 		s.VIPs, err = strconv.Atoi(value)
+	case "ports":
+		s.Ports, err = strconv.Atoi(cmp.Or(value, "1"))
+	case "clients":
+		value, err = choose(value, slices.Sorted(maps.Keys(trafficNames()))...)
+		s.Traffic = trafficNames()[value]
+	case "nodes":
+		s.Nodes = strings.Split(value, ", ")
 	case "order":
 		s.Order = value
 	case "loss":

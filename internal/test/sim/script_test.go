@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -12,7 +13,17 @@ import (
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(1000)
-	os.Exit(m.Run())
+	flag.Parse()
+	if err := known.load(); err != nil {
+		panic(err)
+	}
+	code := m.Run()
+	if *updateKnown {
+		if err := known.save(); err != nil {
+			panic(err)
+		}
+	}
+	os.Exit(code)
 }
 
 func TestScripts(t *testing.T) {
@@ -30,6 +41,7 @@ func TestScripts(t *testing.T) {
 				}
 			}()
 			datadriven.RunTest(t, path, script.Run)
+			known.checkAtEnd(t, script.World)
 		})
 	}
 }

@@ -3,38 +3,43 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
+
+	"rhid/internal/cli/starter"
 )
 
-// setup describes a network and a cluster with the default timers. Sites a, b and c have two nodes each: a1, a2, b1 and so on.
+// setup describes a network and a cluster with the default timers.
 type setup struct {
 	Network
 
-	ThirdSite bool
-	Services  int    // s0 prefers site a, s1 site b, and so on in turn; 0 is one
-	VIPs      int    // of each service; 0 is one
-	Order     string // replaces the takeover order of s0
-	Cluster   string // more keys of the configuration
-	Service   string
-	Site      string
-	Group     string // makes all services one group
-	Ports     bool   // the services have a port for service probes
-	ExtraBGP  bool   // with HostOSPF, the last service uses BGP, and routers reflect its route
+	Nodes    []string // in takeover order; the first letter is the site. By default a1, a2, b1 and b2
+	Init     bool     // the configuration is what `rhid init` writes for the nodes, with the keys of Service
+	Services int      // s0 prefers site a, s1 site b, and so on in turn; 0 is one
+	VIPs     int      // of each service; 0 is one
+	Order    string   // replaces the takeover order of s0
+	Cluster  string   // more keys of the configuration
+	Service  string
+	Site     string
+	Group    string // makes all services one group
+	Ports    int    // how many of the two ports the services list for service probes
+	BFD      bool
+	ExtraBGP bool // with HostOSPF, the last service uses BGP, and routers reflect its route
 }
 
-func (s setup) sites() []string {
-	if s.ThirdSite {
-		return []string{"a", "b", "c"}
+func (s setup) nodes() []string {
+	if s.Nodes == nil {
+		return []string{"a1", "a2", "b1", "b2"}
 	}
-	return []string{"a", "b"}
+	return s.Nodes
 }
 
-func (s setup) nodes() (names []string) {
-	for _, site := range s.sites() {
-		names = append(names, site+"1", site+"2")
+func (s setup) sites() (names []string) {
+	for _, node := range s.nodes() {
+		names = append(names, node[:1])
 	}
-	return names
+	return slices.Compact(names)
 }
 
 func (s setup) services() (names []string) {
@@ -48,11 +53,45 @@ func (s setup) routersOf(site string) string {
 	if s.Policy == RouterPair {
 		return "{address: 10.1.0.253, asn: 65001}, {address: 10.1.0.254, asn: 65001}"
 	}
+	if s.BFD {
+		return fmt.Sprintf("{address: 10.1.%d.254, asn: 65001, bfd: {interval: 300ms}}", site[0])
+	}
 	return fmt.Sprintf("{address: 10.1.%d.254, asn: 65001}", site[0])
 }
 
-// configuration sets no timer. Damping is off only so that a run can come to rest in minutes.
-func (s setup) configuration() string {
+func (s setup) configuration() (string, error) {
+	if s.Init {
+		return s.initConfiguration()
+	}
+	return s.plainConfiguration(), nil
+}
+
+// initConfiguration renames the one site to "a", and leaves out the password, whose file a node would read.
+func (s setup) initConfiguration() (string, error) {
+	answers := starter.Setup{
+		Service: "s0", Vendor: "frr", Routers: []netip.Addr{netip.AddrFrom4([4]byte{10, 1, 'a', 254})}, RouterASN: 65001, ASN: 65010,
+		VIPs: []netip.Prefix{netip.MustParsePrefix("10.255.0.1/32")}, Ports: []uint16{firstPort, secondPort},
+	}
+	for _, node := range s.nodes() {
+		answers.Nodes = append(answers.Nodes, starter.Node{Name: node, Address: netip.AddrFrom4([4]byte{10, 7, node[0], node[1]})})
+	}
+	files, err := answers.Files()
+	if err != nil {
+		return "", err
+	}
+	keys := s.Service
+	if s.Policy == HostOSPF {
+		keys = strings.TrimSuffix("via: [kernel], "+keys, ", ")
+	}
+	service := "  - name: s0\n"
+	if keys != "" {
+		service += "    <<: {" + keys + "}\n"
+	}
+	return strings.NewReplacer(": main", ": a", "password_file:", "#", "  - name: s0\n", service).Replace(files[0].Content), nil
+}
+
+// plainConfiguration sets no timer. Damping is off only so that a run can come to rest in minutes.
+func (s setup) plainConfiguration() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster: {insecure: true, %s}\nbgp: {asn: 65010, port: -1}\nsites:\n", cmp.Or(s.Cluster, "name: rhid"))
 	for _, site := range s.sites() {
@@ -78,8 +117,11 @@ func (s setup) configuration() string {
 			backend = "kernel"
 		}
 		keys := cmp.Or(s.Service, "scope: cluster")
-		if s.Ports {
-			keys += ", ports: [443]"
+		switch s.Ports {
+		case 1:
+			keys += fmt.Sprintf(", ports: [%d]", firstPort)
+		case 2:
+			keys += fmt.Sprintf(", ports: [%d, %d]", firstPort, secondPort)
 		}
 		fmt.Fprintf(&b, "  - {name: %s, vips: [%s], order: [%s], via: [%s], damping: {penalty: 0}, check: %s, %s}\n",
 			service, strings.Join(vips, ", "), order, backend, fmt.Sprintf(checkFormat, i), keys)

@@ -11,6 +11,7 @@ import (
 
 	"rhid/announce"
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/services"
 )
@@ -25,7 +26,7 @@ type Driver interface {
 	Override(o Override) error
 	ChecksChanged(h *Host)
 	Status(h *Host, service string) Status
-	Alarms(h *Host) []string
+	Alarms(h *Host) []control.Alarm
 
 	// The world calls these with its lock, so they must not wait for a daemon.
 	RoutesChanged(h *Host, vip *VIP)
@@ -70,22 +71,22 @@ type World struct {
 	Network
 	clock
 
-	Hosts  []*Host
-	VIPs   []*VIP
-	Limits Limits
+	Hosts []*Host
+	VIPs  []*VIP
+	// SingleFaultBound is how long a client that could be served may wait after one fault.
+	SingleFaultBound time.Duration
 	// SharedChecks are the health checks whose failure takes every service of a host down.
 	SharedChecks []string
 	// Drained has the services that an operator has drained everywhere.
 	Drained map[string]bool
-	// ServiceProbesDropped has a firewall drop every service probe.
-	ServiceProbesDropped bool
 
 	OnRoute  func(RouteChange) // optional: a host has changed a route
 	OnTables func()            // optional: the routers' tables may have changed
 
-	Violations []string
+	Violations []string // of a test's own invariants
 
 	driver     Driver
+	seed       uint64
 	rand       *rand.Rand
 	began      time.Time
 	quorum     bool
@@ -93,17 +94,30 @@ type World struct {
 	sites      []string
 	routers    []string
 	neighbours map[string][]string // of each router
+	paths      []path
+	topology   int // counts its changes
 
 	cut           map[string]bool // sites without their uplink
 	silentUplinks map[string]bool // sites whose uplink carries nothing, and still has its sessions
+	stalled       map[string]bool // routers that forward nothing, and keep their sessions
+	uplinkTimers  map[string]*time.Time
+	timedOut      map[string]bool // silent uplinks whose sessions have ended
 	filters       map[filter]bool
 	backdoors     map[filter]bool   // the router has a direct link to the host, and prefers its route at any rank
 	gossipDrops   map[[2]*Host]bool // by sender and receiver
 
-	clients      []*client
-	routeChanges int
-	lastFault    time.Time
-	log          []string
+	serviceProbesDropped bool
+
+	clients               []*client
+	routeChanges          int
+	overrides             map[overrideKey]overrideValue
+	faults                []loggedFault
+	independentFaults     int       // if known: one cause, such as a failed database, may strike several hosts
+	lastEvent             time.Time // a fault, a repair or a command
+	lastFault, lastRepair time.Time
+	findings              []Finding
+	tracedMoves           []tracedMove
+	log                   []string
 }
 
 // Host is a machine, with the faults that outlast its daemon.
@@ -116,8 +130,9 @@ type Host struct {
 	On, Stopping bool
 	Failed       map[string]bool // services and shared checks
 	SpeakerHangs bool            // it has lost its routes and exports none
-	BlackHole    BlackHole       // empty for none
+	BlackHoles   BlackHole
 
+	index   int // in World.Hosts
 	router  string
 	uplink  netip.Addr // the source of its path probes
 	parsed  *config.Config
@@ -126,6 +141,9 @@ type Host struct {
 	paused            bool
 	frozen, unplugged bool      // the whole host is silent; only its uplink is. Either keeps its carrier
 	noticedAt         time.Time // gossip does not notice its loss before
+	timedOut          bool      // its sessions have ended, or not begun, because it is silent or paused
+	neverConnected    bool      // since its start
+	sessionTimer      time.Time
 }
 
 // Session is a host's BGP session or OSPF adjacency with one router.
@@ -134,6 +152,8 @@ type Session struct {
 	Down    bool
 	Refuses bool // the router takes no route, and the host can tell
 	Since   time.Time
+
+	dropped bool // by a fault of its own
 }
 
 // RouteChange is an announcement, an update or a withdrawal.
@@ -160,10 +180,11 @@ func New(opts Options) (*World, error) {
 		return nil, err
 	}
 	w := &World{
-		Network: opts.Network, Limits: Limits{Failover: failoverBound, RequireAlarm: !opts.Bubble}, Drained: map[string]bool{},
+		Network: opts.Network, SingleFaultBound: singleFaultBound, Drained: map[string]bool{}, seed: opts.Seed,
 		rand: rand.New(rand.NewPCG(opts.Seed, 2)), quorum: cfg.Cluster.Partition == "quorum", byName: map[string]*Host{},
 		cut: map[string]bool{}, filters: map[filter]bool{}, backdoors: map[filter]bool{}, gossipDrops: map[[2]*Host]bool{},
-		silentUplinks: map[string]bool{},
+		silentUplinks: map[string]bool{}, stalled: map[string]bool{}, timedOut: map[string]bool{}, uplinkTimers: map[string]*time.Time{},
+		overrides: map[overrideKey]overrideValue{},
 	}
 	if w.now = time.Unix(1_800_000_000+w.rand.Int64N(30), 0); opts.Bubble {
 		w.bubble = new(sync.Mutex)
@@ -176,19 +197,51 @@ func New(opts Options) (*World, error) {
 	parts := cfg.Parts()
 	for i := range parts {
 		for _, prefix := range parts[i].VIPs {
-			w.VIPs = append(w.VIPs, newVIP(w, &w.clock, parts[i].Name, prefix))
+			vip := newVIP(w, &w.clock, parts[i].Name, prefix)
+			vip.history = make([]hostHistory, len(w.Hosts))
+			w.VIPs = append(w.VIPs, vip)
 		}
 	}
+	w.configureServices(cfg)
 	w.driver = opts.Driver(w)
 	return w, nil
 }
 
 func parse(text string) (*config.Config, error) { return config.Parse("rhid.yaml", []byte(text), nil) }
 
+// serviceConfig is what the oracle needs of a service's configuration.
+type serviceConfig struct {
+	unit       string // the services that move together have the same
+	order      []string
+	ports      []uint16 // that are probed
+	announcers int      // 0 for all
+	perSite    bool
+	failback   config.Failback
+}
+
+func (w *World) configureServices(cfg *config.Config) {
+	for _, s := range cfg.Parts() { //nolint:gocritic // once for each reload
+		conf := serviceConfig{unit: s.Name, order: s.Order, announcers: s.AnnouncersN(), perSite: s.Scope == "site", failback: s.Failback}
+		for _, port := range s.Ports {
+			conf.ports = append(conf.ports, uint16(port)) //nolint:gosec // validated
+		}
+		for i := range cfg.Groups {
+			if group := &cfg.Groups[i]; group.Colocated() && slices.Contains(group.Services, s.Name) {
+				conf.unit = "group:" + group.Name
+			}
+		}
+		for _, vip := range w.VIPs {
+			if vip.Service == s.Name {
+				vip.conf = conf
+			}
+		}
+	}
+}
+
 func (w *World) addHost(node *config.Node, text string, cfg *config.Config) {
 	address := node.Address.As4()
 	h := &Host{
-		Name: node.Name, Site: node.Site, Address: node.Address, Failed: map[string]bool{},
+		Name: node.Name, Site: node.Site, Address: node.Address, Failed: map[string]bool{}, index: len(w.Hosts),
 		uplink: netip.AddrFrom4([4]byte{10, 1, address[2], address[3]}),
 	}
 	for _, router := range cfg.RoutersOf(h.Name) {
@@ -218,6 +271,9 @@ func (h *Host) String() string {
 
 func (h *Host) linkSilent() bool { return h.frozen || h.unplugged }
 
+// interrupted reports that the routers hear nothing from a host's daemon.
+func (h *Host) interrupted() bool { return h.paused || h.linkSilent() }
+
 // Exports reports that a router would take the host's routes, as far as the host can tell.
 func (h *Host) Exports() bool {
 	return !h.SpeakerHangs && slices.ContainsFunc(h.Sessions, func(s Session) bool { return !s.Down && !s.Refuses })
@@ -241,6 +297,35 @@ func (w *World) Healthy(h *Host, service string) bool {
 	return !h.Failed[service] && !slices.ContainsFunc(w.SharedChecks, func(check string) bool { return h.Failed[check] })
 }
 
+// works reports that a host serves every client that the routers send to it.
+func (w *World) works(h *Host, service string) bool {
+	return w.Healthy(h, service) && !h.BlackHoles.harmsClients() && !h.linkSilent()
+}
+
+// canServe reports that a host could announce a healthy service, whatever becomes of its clients' packets.
+func (w *World) canServe(h *Host, service string) bool {
+	return h.On && !h.Stopping && !h.interrupted() && w.Healthy(h, service) && h.Exports()
+}
+
+// Able reports that a host is in a service's takeover order, runs, works and can export.
+func (w *World) Able(h *Host, service string) bool {
+	return h.inOrder[service] && w.canServe(h, service) && w.works(h, service)
+}
+
+// HasQuorum is false if `partition: quorum` forbids a host to take a service over.
+func (w *World) HasQuorum(h *Host) bool {
+	if !w.quorum {
+		return true
+	}
+	reached := 0
+	for _, other := range w.Hosts {
+		if other.On && !other.paused && w.Connected(h, other) {
+			reached++
+		}
+	}
+	return 2*reached > len(w.Hosts)
+}
+
 // stateOf returns "off" or "paused" for a host whose daemon cannot answer, and otherwise "". It takes the lock.
 func (w *World) stateOf(h *Host) (state string) {
 	w.Locked(func() {
@@ -256,8 +341,11 @@ func (w *World) stateOf(h *Host) (state string) {
 // alarms returns the alarm codes of all nodes. It takes the lock.
 func (w *World) alarms() (codes []string) {
 	for _, h := range w.Hosts {
-		if w.stateOf(h) == "" {
-			codes = append(codes, w.driver.Alarms(h)...)
+		if w.stateOf(h) != "" {
+			continue
+		}
+		for _, alarm := range w.driver.Alarms(h) {
+			codes = append(codes, alarm.Code)
 		}
 	}
 	slices.Sort(codes)

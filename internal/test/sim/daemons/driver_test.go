@@ -202,15 +202,10 @@ func (d *driver) Status(h *sim.Host, service string) sim.Status {
 	return sim.Status{}
 }
 
-func (d *driver) Alarms(h *sim.Host) (codes []string) {
+func (d *driver) Alarms(h *sim.Host) []control.Alarm {
 	status, err := d.nodes[h.Name].daemon.Status(d.t.Context())
 	d.must(err)
-	for _, alarm := range status.Alarms {
-		if alarm.Code != "insecure" { // as every simulated cluster is
-			codes = append(codes, alarm.Code)
-		}
-	}
-	return codes
+	return slices.DeleteFunc(status.Alarms, func(a control.Alarm) bool { return a.Code == "insecure" }) // as every simulated cluster is
 }
 
 func (d *driver) RoutesChanged(h *sim.Host, _ *sim.VIP) { d.nodes[h.Name].speaker.wake() }

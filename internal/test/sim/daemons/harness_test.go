@@ -52,7 +52,7 @@ func newHarness(t *testing.T, s Shape, seed uint64) *harness {
 		t.Fatal(err)
 	}
 	w.World, w.nodes = world, w.driver.nodes
-	w.Limits, w.OnRoute = sim.Limits{Failover: detection + settle, PerFailedExport: handover}, w.routeChanged
+	w.SingleFaultBound, w.OnRoute = detection+settle, w.routeChanged
 	if s.Uplink == "effect: down" {
 		w.SharedChecks = append(w.SharedChecks, uplink)
 	}

@@ -29,7 +29,7 @@ func play(t *testing.T, s Shape, scene func(*stage)) {
 		time.Sleep(5 * settle) // past every node's start-up period
 		scene(&stage{w, t})
 		w.driver.close()
-		for _, b := range w.Violations {
+		for _, b := range w.Broken() {
 			t.Error(b)
 		}
 		if t.Failed() {

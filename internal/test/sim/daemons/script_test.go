@@ -41,6 +41,11 @@ func TestScriptsWithDaemons(t *testing.T) {
 					}
 				}()
 				datadriven.RunTestFromString(t, string(text), script.Run)
+				script.World.Locked(func() {
+					for _, broken := range script.World.Broken() {
+						t.Error(broken)
+					}
+				})
 			})
 		})
 	}

@@ -27,7 +27,7 @@ func run(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Duration)
 		w := newHarness(t, s, seed)
 		w.run(all, pauses)
 		w.driver.close()
-		broken, trace = w.Violations, w.Trace()
+		broken, trace = w.Broken(), w.Trace()
 	})
 	return broken, trace
 }

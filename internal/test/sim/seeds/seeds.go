@@ -40,7 +40,7 @@ var seedFlag = flag.Uint64("seed", 0, "run this seed and print its trace; with "
 // t must be a top-level test.
 func Run(t *testing.T, defaultCount uint64, test func(t *testing.T, seed uint64)) {
 	t.Helper()
-	first, count := requested(t)
+	first, count := Requested(t)
 	if count > 1 && os.Getenv(workerVariable) == "" {
 		runInProcesses(t, first, count)
 		return
@@ -62,12 +62,12 @@ func Run(t *testing.T, defaultCount uint64, test func(t *testing.T, seed uint64)
 // Single returns the seed if the user asked for exactly one. Tests then log their trace.
 func Single(t *testing.T) (seed uint64, ok bool) {
 	t.Helper()
-	first, count := requested(t)
+	first, count := Requested(t)
 	return first, count == 1
 }
 
-// requested returns the seeds that the user asked for. A count of 0 means the test's default.
-func requested(t *testing.T) (first, count uint64) {
+// Requested returns the seeds that the user asked for. A count of 0 means the test's default.
+func Requested(t *testing.T) (first, count uint64) {
 	t.Helper()
 	first = cmp.Or(number(t, firstVariable), *seedFlag)
 	count = cmp.Or(number(t, countVariable), number(t, "SIM_SEEDS"))

@@ -1,0 +1,62 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+)
+
+// BlackHole is a set of faults that keep packets from a host's service while its health checks, routes and gossip work.
+type BlackHole uint8
+
+// The black holes. The last two stop only probes.
+const (
+	RouterDropsVIPs BlackHole = 1 << iota // at the router's port to the host
+	HostDropsVIPs                         // the host's firewall, in either direction
+	HostDropsPort                         // both ports
+	HostDropsNewConnections
+	NoListener
+	NoSecondListener
+	HostDropsServiceProbes // it admits only the branches' subnets to the ports
+	RouterDropsProbesOfHost
+)
+
+func blackHoleNames() map[string]BlackHole {
+	return map[string]BlackHole{
+		"router": RouterDropsVIPs, "host": HostDropsVIPs, "port": HostDropsPort, "new-connections": HostDropsNewConnections,
+		"listener": NoListener, "second-listener": NoSecondListener,
+		"probes-to": HostDropsServiceProbes, "probes-from": RouterDropsProbesOfHost,
+	}
+}
+
+func (b BlackHole) String() string {
+	var names []string
+	for name, kind := range blackHoleNames() {
+		if b.has(kind) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
+func (b BlackHole) has(kinds BlackHole) bool { return b&kinds != 0 }
+
+// admit reports that the firewalls pass a client's packets to a port; 0 is ICMP.
+func (b BlackHole) admit(port uint16, established bool) bool {
+	switch {
+	case b.has(RouterDropsVIPs | HostDropsVIPs):
+		return false
+	case port == 0:
+		return true
+	default:
+		return !b.has(HostDropsPort) && (established || !b.has(HostDropsNewConnections))
+	}
+}
+
+func (b BlackHole) listens(port uint16) bool {
+	return port == 0 || !b.has(NoListener) && (port != secondPort || !b.has(NoSecondListener))
+}
+
+func (b BlackHole) harmsClients() bool {
+	return b&^(HostDropsServiceProbes|RouterDropsProbesOfHost) != 0
+}

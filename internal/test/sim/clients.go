@@ -1,0 +1,246 @@
+package sim
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// Pace is how often the clients of one kind send.
+type Pace uint8
+
+// The paces.
+const (
+	Busy Pace = iota
+	Quiet
+	Absent
+)
+
+// PortTraffic is what each branch sends to one port of every VIP.
+type PortTraffic struct {
+	Terminals   Pace // each keeps one long connection
+	Connections Pace // new, short ones
+}
+
+// Traffic has an entry for each of the two ports.
+type Traffic [2]PortTraffic
+
+func trafficNames() map[string]Traffic {
+	return map[string]Traffic{
+		"busy":      {},
+		"quiet":     {{Quiet, Quiet}, {Quiet, Quiet}},
+		"terminals": {{Quiet, Absent}, {Quiet, Absent}},
+		"short":     {{Absent, Busy}, {Absent, Busy}},
+		"one-port":  {{Quiet, Quiet}, {Absent, Absent}},
+	}
+}
+
+// The ports of every service.
+const (
+	firstPort  uint16 = 443
+	secondPort uint16 = 8583
+)
+
+const (
+	busyInterval            = 200 * time.Millisecond
+	quietConnectionInterval = 5 * time.Second
+	// quietTerminalInterval gives the six terminals of three branches one request every 5 s between them.
+	quietTerminalInterval = 30 * time.Second
+	// terminalTimeout is how long a terminal retransmits before it gives its connection up.
+	terminalTimeout = 15 * time.Second
+)
+
+// client is a terminal, or a stream of new connections, from the branch behind a router to one port of a VIP.
+type client struct {
+	branch   string
+	vip      *VIP
+	port     uint16
+	flow     flow
+	path     int // the index of its branch and flow in a routing
+	terminal bool
+	interval time.Duration
+
+	arrival    *Host         // that its packets get to
+	server     *Host         // that would answer it now; nil during an outage
+	connection *Host         // of a terminal that has one
+	due        time.Time     // of its next request or connection
+	failing    bool          // it has sent in this outage
+	outage     time.Duration // the length of the current one
+
+	availability clientAvailability
+	stability    clientStability
+	unalarmed    time.Duration // of this outage, in a row: a node could have raised an alarm, and none had one
+
+	outages int // these since a test last reset them
+	longest time.Duration
+	moves   int
+	resets  int     // of a terminal's connection
+	visited []*Host // the servers, in turn
+}
+
+func (c *client) String() string {
+	kind := "a new connection"
+	if c.terminal {
+		kind = "a terminal"
+	}
+	return fmt.Sprintf("%s from branch %s to port %d of %s", kind, c.branch, c.port, c.vip.Prefix.Addr())
+}
+
+// StartClients puts the clients of every VIP into every branch, and has the oracle judge what they experience.
+func (w *World) StartClients() {
+	for _, vip := range w.VIPs {
+		for i, port := range []uint16{firstPort, secondPort} {
+			vip.addClients(port, false, w.Traffic[i].Connections)
+			vip.addClients(port, true, w.Traffic[i].Terminals)
+		}
+		for i, c := range vip.clients { // out of phase
+			c.due = w.Now().Add(c.interval * time.Duration(i) / time.Duration(len(vip.clients)))
+		}
+		w.clients = append(w.clients, vip.clients...)
+	}
+	w.sampleClients()
+}
+
+func (v *VIP) addClients(port uint16, terminal bool, pace Pace) {
+	interval := busyInterval
+	switch {
+	case pace == Absent:
+		return
+	case pace == Quiet && terminal:
+		interval = quietTerminalInterval
+	case pace == Quiet:
+		interval = quietConnectionInterval
+	}
+	for i, p := range v.w.paths {
+		c := &client{branch: p.branch, vip: v, port: port, flow: p.flow, path: i, terminal: terminal, interval: interval}
+		if h := v.arrival(p.branch, p.flow); c.servedBy(h) {
+			c.server = h
+		}
+		if terminal {
+			c.connection = c.server
+		}
+		c.visited = []*Host{c.server}
+		v.clients = append(v.clients, c)
+	}
+}
+
+func (w *World) sampleClients() {
+	w.after(sampleInterval, w.sampleClients)
+	now, arrivals := w.Now(), make(routing, len(w.paths))
+	for _, vip := range w.VIPs {
+		for i, p := range w.paths {
+			arrivals[i] = vip.arrival(p.branch, p.flow)
+		}
+		for _, c := range vip.clients {
+			c.sample(arrivals[c.path])
+			if !now.Before(c.due) {
+				c.send(now)
+			}
+		}
+	}
+	w.judge()
+}
+
+// servedBy reports that a host answers this client, if its packets get there.
+func (c *client) servedBy(h *Host) bool {
+	if h == nil || !c.vip.w.Healthy(h, c.vip.Service) {
+		return false
+	}
+	return h.BlackHoles.admit(c.port, h == c.connection) && h.BlackHoles.listens(c.port)
+}
+
+func (c *client) sample(arrival *Host) {
+	w, server := c.vip.w, arrival
+	if h := c.connection; h != nil && (!h.On || !w.Healthy(h, c.vip.Service) || !h.BlackHoles.listens(c.port)) {
+		c.reset()
+	}
+	if !c.servedBy(arrival) {
+		server = nil
+	}
+	if server != c.server {
+		c.moves++
+		if server != nil && c.visited[len(c.visited)-1] != server {
+			c.visited = append(c.visited, server)
+		}
+		w.traceMove(c, server)
+	}
+	c.arrival, c.server = arrival, server
+	if server != nil {
+		c.outage, c.failing = 0, false
+		return
+	}
+	if c.outage == 0 {
+		c.outages++
+	}
+	c.outage += sampleInterval
+	c.longest = max(c.longest, c.outage)
+}
+
+// traceMove writes one line for the clients of a branch that move together.
+func (w *World) traceMove(c *client, to *Host) {
+	move := tracedMove{w.Now(), c.vip, c.branch, to}
+	if len(w.tracedMoves) > 0 && !w.tracedMoves[0].at.Equal(move.at) {
+		w.tracedMoves = w.tracedMoves[:0]
+	}
+	if !slices.Contains(w.tracedMoves, move) {
+		w.tracedMoves = append(w.tracedMoves, move)
+		w.Tracef("    branch %s reaches %s at %s", c.branch, netip.AddrPortFrom(c.vip.Prefix.Addr(), c.port), to)
+	}
+}
+
+type tracedMove struct {
+	at     time.Time
+	vip    *VIP
+	branch string
+	to     *Host
+}
+
+// send makes one attempt. The client repeats an unanswered one at every sample.
+func (c *client) send(now time.Time) {
+	refused := c.arrival != nil && c.arrival != c.connection && c.arrival.BlackHoles.admit(c.port, false)
+	if c.connection != nil && (refused || c.outage >= terminalTimeout) {
+		c.reset()
+	}
+	if c.server == nil {
+		c.failing = true
+		return
+	}
+	c.due = now.Add(c.interval)
+	if c.terminal {
+		c.connection, c.vip.answeredAt[c.server] = c.server, now
+	}
+}
+
+func (c *client) reset() {
+	c.connection = nil
+	c.resets++
+}
+
+// takeResets returns how many connections a service's terminals have lost since the last call.
+func (w *World) takeResets(service string) (resets int) {
+	for _, c := range w.clients {
+		if c.vip.Service == service {
+			resets, c.resets = resets+c.resets, 0
+		}
+	}
+	return resets
+}
+
+// TerminalAnsweredSince reports that a connection has made progress at a host. A short one is never seen in its socket list.
+func (v *VIP) TerminalAnsweredSince(h *Host, since time.Time) bool {
+	return v.answeredAt[h].After(since)
+}
+
+// server returns the host that accepts a branch's new connections on both ports, or nil.
+func (v *VIP) server(p path) *Host {
+	if h := v.arrival(p.branch, p.flow); h != nil && v.w.works(h, v.Service) {
+		return h
+	}
+	return nil
+}
+
+// Served reports that every branch reaches a healthy host that has the VIP.
+func (v *VIP) Served() bool {
+	return !slices.ContainsFunc(v.w.paths, func(p path) bool { return v.server(p) == nil })
+}

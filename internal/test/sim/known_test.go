@@ -1,0 +1,215 @@
+package sim
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"rhid/internal/test/sim/seeds"
+)
+
+const knownFile = "testdata/matrix/known-failures.txt"
+
+const knownHeader = `# The cases that break a guarantee today, by kind. A test fails if another case fails, or if one of these passes.
+# docs/internals/simulator.md explains the format, and how to run a case or update this file.
+`
+
+var (
+	updateKnown = flag.Bool("update-known", false, "write the results of the cases that run to "+knownFile)
+	known       knownFailures
+)
+
+// caseID names a run of the matrix by its faults and its world, and any other by its test.
+type caseID struct{ faults, world string }
+
+const noWorld = "-"
+
+func (id caseID) String() string { return id.faults + ": " + id.world }
+
+type knownFailures struct {
+	mu     sync.Mutex
+	cases  map[caseID][]Failure // sorted
+	index  map[Failure]map[string]bool
+	worlds map[*testing.T][]*World // for checkAtEnd
+}
+
+// load reads headings, each with a failure, and below them indented lines of "FAULTS: WORLD WORLD".
+func (k *knownFailures) load() error {
+	text, err := os.ReadFile(knownFile)
+	k.cases, k.worlds = map[caseID][]Failure{}, map[*testing.T][]*World{}
+	var failure Failure
+	for line := range strings.Lines(string(text)) {
+		left, right, found := strings.Cut(strings.TrimSpace(line), ": ")
+		switch {
+		case left == "" || left[0] == '#':
+		case !found:
+			return fmt.Errorf("%s: %q has no colon", knownFile, line)
+		case line[0] != ' ':
+			failure = Failure(left)
+		default:
+			for _, world := range strings.Fields(right) {
+				id := caseID{left, world}
+				k.cases[id] = slices.Sorted(slices.Values(append(k.cases[id], failure)))
+			}
+		}
+	}
+	return err
+}
+
+func (k *knownFailures) save() error {
+	kinds := map[string]map[string][]string{} // the worlds, by heading and faults
+	for id, failures := range k.cases {
+		for _, failure := range failures {
+			heading := string(failure) + ": " + k.cause(id, failure)
+			if kinds[heading] == nil {
+				kinds[heading] = map[string][]string{}
+			}
+			kinds[heading][id.faults] = append(kinds[heading][id.faults], id.world)
+		}
+	}
+	var b strings.Builder
+	b.WriteString(knownHeader)
+	for _, heading := range slices.Sorted(maps.Keys(kinds)) {
+		fmt.Fprintf(&b, "\n%s\n", heading)
+		for _, faults := range slices.Sorted(maps.Keys(kinds[heading])) {
+			fmt.Fprintf(&b, "  %s: %s\n", faults, strings.Join(slices.Sorted(slices.Values(kinds[heading][faults])), " "))
+		}
+	}
+	return os.WriteFile(knownFile, []byte(b.String()), 0o600)
+}
+
+// cause returns the kinds of the fewest of a case's faults that are known to cause a failure.
+func (k *knownFailures) cause(id caseID, failure Failure) string {
+	if id.world == noWorld {
+		return "other tests"
+	}
+	faults := strings.Split(id.faults, faultSeparator)
+	if fewer := k.explanation(faults, failure); fewer != nil {
+		faults = fewer
+	}
+	kinds := make([]string, len(faults))
+	for i, name := range faults {
+		kinds[i], _, _ = strings.Cut(name, "@")
+	}
+	return strings.Join(slices.Sorted(slices.Values(kinds)), faultSeparator)
+}
+
+// explanation returns one or two of some faults that are known to cause a failure in any world, or nil.
+func (k *knownFailures) explanation(faults []string, failure Failure) []string {
+	failing := k.failingFaults()[failure]
+	for _, one := range faults {
+		if failing[one] {
+			return []string{one}
+		}
+	}
+	for _, one := range faults {
+		for _, other := range faults {
+			if failing[one+faultSeparator+other] {
+				return []string{one, other}
+			}
+		}
+	}
+	return nil
+}
+
+// failingFaults indexes the cases on its first call after a change.
+func (k *knownFailures) failingFaults() map[Failure]map[string]bool {
+	if k.index != nil {
+		return k.index
+	}
+	k.index = map[Failure]map[string]bool{}
+	for id, failures := range k.cases {
+		for _, failure := range failures {
+			if k.index[failure] == nil {
+				k.index[failure] = map[string]bool{}
+			}
+			k.index[failure][id.faults] = true
+		}
+	}
+	return k.index
+}
+
+// failuresOf returns the failures that have no exception, sorted. A lasting outage is not also a late recovery.
+func failuresOf(findings []Finding) (failures []Failure) {
+	for _, f := range findings {
+		if f.Exception == NoException {
+			failures = append(failures, f.Failure)
+		}
+	}
+	if slices.Contains(failures, LastingOutage) {
+		failures = slices.DeleteFunc(failures, func(f Failure) bool { return f == LateRecovery })
+	}
+	slices.Sort(failures)
+	return slices.Compact(failures)
+}
+
+// checkAtEnd checks the findings of all worlds of a test as one case.
+func (k *knownFailures) checkAtEnd(t *testing.T, w *World) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.worlds[t] = append(k.worlds[t], w)
+	if len(k.worlds[t]) > 1 {
+		return
+	}
+	t.Cleanup(func() {
+		var findings []Finding
+		k.mu.Lock()
+		for _, w := range k.worlds[t] {
+			findings = append(findings, w.TakeFindings()...)
+		}
+		delete(k.worlds, t)
+		k.mu.Unlock()
+		if _, count := seeds.Requested(t); count > 0 {
+			k.checkOtherSeed(t, findings)
+		} else {
+			k.check(t, caseID{t.Name(), noWorld}, findings)
+		}
+	})
+}
+
+// checkOtherSeed accepts the failures that the list has for any seed of the same test.
+func (k *knownFailures) checkOtherSeed(t *testing.T, findings []Finding) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	test, _, _ := strings.Cut(t.Name(), "/")
+	for id, listed := range k.cases {
+		if strings.HasPrefix(id.faults+"/", test+"/") {
+			findings = slices.DeleteFunc(findings, func(f Finding) bool { return slices.Contains(listed, f.Failure) })
+		}
+	}
+	if failuresOf(findings) != nil {
+		t.Errorf("a failure that %s does not list for this test: %v", knownFile, findings)
+	}
+}
+
+// check compares what the oracle has found in a case with the list, and reports whether they agree.
+func (k *knownFailures) check(t *testing.T, id caseID, findings []Finding) bool {
+	t.Helper()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	got, listed := failuresOf(findings), k.cases[id]
+	switch {
+	case slices.Equal(got, listed):
+		return true
+	case *updateKnown:
+		k.cases[id], k.index = got, nil
+		return true
+	}
+	for _, failure := range got {
+		if !slices.Contains(listed, failure) {
+			first := slices.IndexFunc(findings, func(f Finding) bool { return f.Failure == failure && f.Exception == NoException })
+			t.Errorf("%s\n\t%s", id, findings[first])
+		}
+	}
+	for _, failure := range listed {
+		if !slices.Contains(got, failure) {
+			t.Errorf("%s\n\tno longer has the failure %s: remove it from %s", id, failure, knownFile)
+		}
+	}
+	return false
+}

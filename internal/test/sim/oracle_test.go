@@ -1,0 +1,142 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/announce"
+	"rhid/internal/api/control"
+)
+
+// wrongDriver runs the real engines, and changes what goes in or comes out.
+type wrongDriver struct {
+	Driver
+
+	w *World
+}
+
+type ignoresOverrides struct{ wrongDriver }
+
+func (ignoresOverrides) Override(Override) error { return nil }
+
+// swapsWhileANodeIsDown moves the service every 10 s, with a pin that the oracle is not told of.
+type swapsWhileANodeIsDown struct{ wrongDriver }
+
+func (d swapsWhileANodeIsDown) Kill(down *Host) {
+	d.Driver.Kill(down)
+	var swap func(to, next string)
+	swap = func(to, next string) {
+		if err := d.Override(Override{Kind: "pin", Subject: "service:s0", Arg: to, Clear: down.On}); err == nil && !down.On {
+			d.w.after(10*time.Second, func() { swap(next, to) })
+		}
+	}
+	swap("a1", "a2")
+}
+
+type hidesOutageAlarms struct{ wrongDriver }
+
+func (d hidesOutageAlarms) Alarms(h *Host) []control.Alarm {
+	return slices.DeleteFunc(d.Driver.Alarms(h), func(a control.Alarm) bool {
+		return a.Code == control.AlarmNoHolder || a.Code == control.AlarmUnreachable
+	})
+}
+
+type namesAnotherService struct{ wrongDriver }
+
+func (d namesAnotherService) Alarms(h *Host) []control.Alarm {
+	alarms := d.Driver.Alarms(h)
+	for i := range alarms {
+		alarms[i].Service = "s1"
+	}
+	return alarms
+}
+
+type takesADeadNodeForAnOutage struct{ wrongDriver }
+
+func (d takesADeadNodeForAnOutage) Alarms(h *Host) []control.Alarm {
+	alarms := d.Driver.Alarms(h)
+	if slices.ContainsFunc(alarms, func(a control.Alarm) bool { return a.Code == control.AlarmNodeDead }) {
+		alarms = append(alarms, control.Alarm{Code: control.AlarmNoHolder, Service: "s0"})
+	}
+	return alarms
+}
+
+type alwaysVerified struct{ wrongDriver }
+
+func (d alwaysVerified) Status(h *Host, service string) Status {
+	status := d.Driver.Status(h, service)
+	status.Verified = true
+	return status
+}
+
+type checksLate struct {
+	wrongDriver
+
+	delay time.Duration
+}
+
+func (d checksLate) ChecksChanged(h *Host) { d.w.after(d.delay, func() { d.Driver.ChecksChanged(h) }) }
+
+func TestOracleRejectsWrongEngines(t *testing.T) {
+	for _, tt := range []struct {
+		name, fault string
+		wrong       func(wrongDriver) Driver
+		want        []Failure
+	}{
+		{"ignores overrides", "drain@a1", func(d wrongDriver) Driver { return ignoresOverrides{d} }, []Failure{IgnoredDrain}},
+		{"swaps", "crash@b2", func(d wrongDriver) Driver { return swapsWhileANodeIsDown{d} }, []Failure{NeedlessMove}},
+		{"no alarm", "service-fails@all", func(d wrongDriver) Driver { return hidesOutageAlarms{d} }, []Failure{MissingAlarm}},
+		{"wrong service", "service-fails@all", func(d wrongDriver) Driver { return namesAnotherService{d} }, []Failure{MissingAlarm}},
+		{"false alarm", "crash@b2", func(d wrongDriver) Driver { return takesADeadNodeForAnOutage{d} }, []Failure{FalseAlarm}},
+		{"verified", "service-fails@all", func(d wrongDriver) Driver { return alwaysVerified{d} }, []Failure{FalseVerified}},
+		{
+			"late", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, 3200 * time.Millisecond} },
+			[]Failure{FalseVerified, LateRecovery},
+		},
+		{"in time", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, 2800 * time.Millisecond} }, nil},
+		{
+			"never", "service-fails@a1", func(d wrongDriver) Driver { return checksLate{d, time.Hour} },
+			[]Failure{FalseVerified, LastingOutage, MissingAlarm},
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			c := chosenCase("two-sites", PlainBGP, "busy", 0, tt.fault)
+			if right := c.run(newEngines); right.err != nil || len(right.before) > 0 {
+				t.Fatalf("the real engine fails: %v %v", right.err, right.before)
+			}
+			wrong := c.run(func(w *World) Driver { return tt.wrong(wrongDriver{newEngines(w), w}) })
+			if diff := cmp.Diff(tt.want, failuresOf(wrong.before)); diff != "" || wrong.err != nil {
+				t.Errorf("%v (-want +got):\n%s\n%s", wrong.err, diff, wrong.trace)
+			}
+		})
+	}
+}
+
+// With the only node of site b off, no node has that site's view of the WAN.
+func TestOracleExceptsWhatNoNodeCanObserve(t *testing.T) {
+	result := chosenCase("fail-open", PlainBGP, "busy", 45*time.Second, "crash@b1 wan-filter@a1").run(newEngines)
+	lasting := slices.IndexFunc(result.before, func(f Finding) bool { return f.Failure == LastingOutage })
+	if lasting < 0 || result.before[lasting].Exception != Unobservable || failuresOf(result.before) != nil {
+		t.Errorf("found %v, want a lasting outage that no node can observe\n%s", result.before, result.trace)
+	}
+}
+
+func TestOracleRejectsARouteThatNeverRests(t *testing.T) {
+	w, err := setup{Network: Network{Policy: PlainBGP}}.newWorld(1, newEngines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, period := range []time.Duration{20 * time.Second, 5 * time.Second} {
+		for range 10 {
+			w.Advance(period)
+			w.VIPs[0].Announce(w.Host("b2"), announce.Attrs{})
+			w.VIPs[0].Withdraw(w.Host("b2"))
+		}
+		if got, want := slices.Contains(failuresOf(w.TakeFindings()), RestlessRoutes), period < 20*time.Second; got != want {
+			t.Errorf("a route that comes and goes every %s is restless: %v, want %v", period, got, want)
+		}
+	}
+}

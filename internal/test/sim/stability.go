@@ -1,0 +1,236 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+const (
+	// outageWindow is how long after an outage a move may still be its result, once the routers have converged.
+	outageWindow = 5 * time.Second
+	// commandWindow is the same for a command, which may have to wait for convergence_time.
+	commandWindow = 45 * time.Second
+
+	// A host may change a route maxChanges times in a minute, from restAfter after the last fault, repair or command.
+	restAfter  = 20 * time.Second
+	maxChanges = 8
+)
+
+// clientStability is what decides whether a client may move.
+type clientStability struct {
+	home        *Host     // the server that it has a claim to; nil from a justified move until it is served again
+	mayMoveBy   time.Time // one move is justified until then
+	moved       bool      // it has made that move, and the routers may not have converged yet
+	interrupted bool      // it is waiting for its home
+}
+
+// hostHistory is what the oracle remembers of a host, for one VIP.
+type hostHistory struct {
+	unfitAt    time.Time // when it last could not serve, or was known to fail its clients
+	failsSince time.Time // since when clients have been sent to it in vain
+	faulty     bool      // that has lasted, and its fault is still there
+	announces  bool      // a healthy service, and its router has accepted the route
+	hadClients bool      // at the previous sample
+	changes    []time.Time
+}
+
+// judgeMoves checks that a served client changes node only for a command, a fail-back or an outage.
+func (w *World) judgeMoves() {
+	for _, vip := range w.VIPs {
+		vip.trackHosts()
+		for _, c := range vip.clients {
+			c.releaseIfFailed()
+		}
+	}
+	for _, vip := range w.VIPs {
+		for _, c := range vip.clients {
+			c.judgeMove()
+		}
+		for _, h := range w.Hosts {
+			vip.history[h.index].hadClients = vip.hasClients(h)
+		}
+	}
+}
+
+func (v *VIP) hasClients(h *Host) bool {
+	return slices.ContainsFunc(v.clients, func(c *client) bool { return c.server == h })
+}
+
+// releaseIfFailed frees a client whose server cannot keep it. Its outage then justifies moving the clients that it shares a network with.
+func (c *client) releaseIfFailed() {
+	s := &c.stability
+	switch {
+	case c.server != nil && (s.home == nil || s.home == c.server):
+		return
+	case s.home == nil:
+	case c.couldStayAt(s.home):
+		// The withdrawal for a fault that is over may still be on its way.
+		s.interrupted = s.interrupted || c.vip.Offers(s.home) && c.vip.pending > 0 && c.vip.forward(c.branch, c.flow) == nil
+		return
+	case c.outlastsOutage():
+		s.interrupted = true
+		return
+	default:
+		s.home = nil
+	}
+	for _, other := range c.vip.w.clients {
+		if other.vip.conf.unit == c.vip.conf.unit && c.vip.w.joined(other.branch, c.branch) {
+			other.allowMove(outageWindow)
+		}
+	}
+}
+
+// couldStayAt reports that a host would serve the client if it were the only announcer, and that no operator objects.
+func (c *client) couldStayAt(h *Host) bool {
+	w, service := c.vip.w, c.vip.Service
+	willing := h.On && !h.Stopping && h.Exports() && h.inOrder[service] && w.HasQuorum(h) && !w.isDrained(h, service)
+	return willing && c.servedBy(h) && c.vip.routingUnder(announcers{first: h})[c.path] == h
+}
+
+// outlastsOutage reports an outage that no move would end, and that a connection to the client's home may survive.
+func (c *client) outlastsOutage() bool {
+	v, h := c.vip, c.stability.home
+	hopeless := !slices.ContainsFunc(v.w.VIPs, func(other *VIP) bool {
+		return other.conf.unit == v.conf.unit && other.served()|other.avoidable != 0
+	})
+	return hopeless && c.outage < terminalTimeout && h.On && v.w.Healthy(h, v.Service) && h.BlackHoles.listens(c.port)
+}
+
+func (c *client) allowMove(window time.Duration) {
+	if s, end := &c.stability, c.vip.w.Now().Add(window); s.moved || end.After(s.mayMoveBy) {
+		s.mayMoveBy, s.moved = end, false
+	}
+}
+
+func (c *client) judgeMove() {
+	w, s := c.vip.w, &c.stability
+	allowed := w.Now().Before(s.mayMoveBy)
+	switch {
+	case c.server != nil && c.server == s.home:
+		s.interrupted = false
+		if allowed && c.vip.pending > 0 {
+			s.mayMoveBy = timing.Latest(s.mayMoveBy, w.Now().Add(outageWindow))
+		} else if s.moved {
+			s.mayMoveBy, s.moved = time.Time{}, false
+		}
+		return
+	case c.server == nil && (s.home == nil || s.interrupted):
+		return
+	case s.home != nil && !allowed && !c.rejoins() && !c.failsBack():
+		w.record(NeedlessMove, NoException, "%s leaves %s for %s", c, s.home, c.server)
+	}
+	s.home, s.interrupted, s.moved = c.server, false, true
+}
+
+// successors returns the host that the client is sent to or, while the routers have no route, those that announce.
+func (c *client) successors() []*Host {
+	if h := c.vip.forward(c.branch, c.flow); h != nil && h != c.stability.home {
+		return []*Host{h}
+	}
+	return slices.DeleteFunc(slices.Clone(c.vip.w.Hosts), func(h *Host) bool { return h == c.stability.home || !c.vip.Offers(h) })
+}
+
+// rejoins reports the end of a backup route or of a partition: after a repair, a move to a node that
+// serves other clients. With `scope: site`, a client may always return to its own site.
+func (c *client) rejoins() bool {
+	w := c.vip.w
+	repaired := w.Now().Sub(w.lastRepair) < commandWindow+w.convergenceTime() && !w.lastFault.After(w.lastRepair)
+	away := c.vip.conf.perSite && c.stability.home.router != c.branch
+	return slices.ContainsFunc(c.successors(), func(h *Host) bool {
+		return repaired && c.vip.history[h.index].hadClients || away && h.router == c.branch
+	})
+}
+
+// failsBack reports a move to a pinned node, or to a preferred one whose hold-down is over.
+func (c *client) failsBack() bool {
+	w, conf := c.vip.w, c.vip.conf
+	return slices.ContainsFunc(c.successors(), func(h *Host) bool {
+		history := &c.vip.history[h.index]
+		preferred := slices.Index(conf.order, h.Name) < slices.Index(conf.order, c.stability.home.Name)
+		due := conf.failback.Mode == services.FailbackAuto && w.Now().Sub(history.unfitAt) >= conf.failback.Delay-time.Second
+		_, commanded := w.overrides[overrideKey{"failback", "cluster"}]
+		pinned := w.overrides[overrideKey{"pin", "service:" + c.vip.Service}].arg == h.Name
+		return pinned && !history.faulty || preferred && (due || commanded)
+	})
+}
+
+func (v *VIP) trackHosts() {
+	w := v.w
+	for _, h := range w.Hosts {
+		history, works := &v.history[h.index], w.works(h, v.Service)
+		w.trackSince(&history.failsSince, !works && v.sentInVain(h))
+		// The nodes have seen a fault that clients have run into for that long, and so must remember it.
+		proven := !history.failsSince.IsZero() && w.Now().Sub(history.failsSince) >= h.parsed.Cluster.LossTime/2
+		history.faulty = !works && (history.faulty || proven)
+		fit := h.On && h.hasSession() && w.Healthy(h, v.Service)
+		if !fit || history.faulty {
+			history.unfitAt = w.Now()
+		}
+		if v.conf.announcers != 1 || v.conf.perSite {
+			v.trackMember(h, fit)
+		}
+	}
+}
+
+func (v *VIP) sentInVain(h *Host) bool {
+	return slices.ContainsFunc(v.clients, func(c *client) bool { return c.server == nil && v.forward(c.branch, c.flow) == h })
+}
+
+// trackMember lets a node draw its share of the clients if the service had fewer announcers than configured.
+func (v *VIP) trackMember(h *Host, fit bool) {
+	w, history := v.w, &v.history[h.index]
+	was := history.announces
+	history.announces = fit && !h.interrupted() && !w.isDrained(h, v.Service) && v.accepted(link{h.Name, h.router}).Origin != ""
+	if was || !history.announces {
+		return
+	}
+	others := 0
+	for _, other := range w.Hosts {
+		if other != h && v.history[other.index].announces && w.works(other, v.Service) && (!v.conf.perSite || other.Site == h.Site) {
+			others++
+		}
+	}
+	if v.conf.announcers == 0 || others < v.conf.announcers {
+		for _, c := range v.clients {
+			c.allowMove(outageWindow)
+		}
+	}
+}
+
+// judgeRest checks that routes come to rest.
+func (v *VIP) judgeRest(h *Host) {
+	w, history := v.w, &v.history[h.index]
+	if w.bubble != nil || w.Now().Sub(w.lastEvent) < restAfter {
+		history.changes = nil
+		return
+	}
+	history.changes = slices.DeleteFunc(append(history.changes, w.Now()), func(at time.Time) bool { return w.Now().Sub(at) > time.Minute })
+	if len(history.changes) > maxChanges {
+		w.record(RestlessRoutes, NoException, "%s has changed its route for %s %d times in a minute", h, v.Prefix, len(history.changes))
+	}
+}
+
+// judgeDrains checks that a drained node loses its clients if others could serve them all, unless an alarm says that the move has failed.
+func (v *VIP) judgeDrains() {
+	w := v.w
+	quiet := w.Now().Sub(w.lastEvent)
+	if len(w.overrides) == 0 || quiet < commandWindow || quiet%time.Second >= sampleInterval || v.pending > 0 {
+		return
+	}
+	for _, h := range w.Hosts {
+		pin := w.overrides[overrideKey{"pin", "service:" + v.Service}]
+		pinnedLater := pin.arg == h.Name && pin.at.After(w.drainedAt(h)) // the later command wins
+		if !w.isDrained(h, v.Service) || pinnedLater || !v.hasClients(h) {
+			continue
+		}
+		undrained := func(other *Host) bool { return !w.isDrained(other, v.Service) }
+		replaceable := w.Drained[v.Service] || v.bestServed(v.served(), undrained) != 0
+		if replaceable && v.findAlarm(isOneOf(control.AlarmHandoverBlocked, control.AlarmMoveUndone)) == nil {
+			w.record(IgnoredDrain, NoException, "%s is drained, and still serves %s", h, v.Prefix)
+		}
+	}
+}
