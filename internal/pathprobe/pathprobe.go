@@ -76,6 +76,8 @@ type ServiceResult struct {
 	Confirmed PortSet // lost for Settings.LossTime
 	Refused   PortSet // lost, and reset
 	Returned  bool    // a router has sent one back to this host, where it tests nothing
+	Proxied   PortSet // answered only as a SYN proxy does, which proves nothing; neither Answered nor Lost
+	Received  bool    // those of other nodes arrive at this host
 }
 
 // Rate is how often a VIP is probed.
@@ -102,6 +104,7 @@ type Egress struct {
 	Routers []netip.Addr // BGP neighbours
 	IGP     bool         // also the neighbours of a local routing daemon
 	Ports   []uint16     // TCP; at most 15
+	Shared  bool         // several nodes may announce it, so that the source port can decide where a probe goes
 }
 
 // Gateway is a first hop for probes of one address family.
@@ -144,6 +147,7 @@ const (
 	Accept                    // SYN-ACK, or echo reply
 	Refuse                    // reset by the server
 	Abort                     // reset by the prober, which ends the handshake
+	Proxy                     // SYN-ACK with a window of 0, as a SYN proxy sends
 )
 
 // ServicePacket is a packet of a service probe. All packets of one probe differ only in Kind.

@@ -26,6 +26,7 @@ func (m *Model) ProbeSettings() pathprobe.Settings {
 	for _, s := range m.Services {
 		for _, vip := range s.Conf.VIPs {
 			egress := pathprobe.Egress{IGP: slices.Contains(s.Conf.Via, ViaKernel), Ports: s.Ports()}
+			egress.Shared = s.Conf.AnnouncersN() != 1 || s.Conf.Scope == "site"
 			for _, r := range m.Routers {
 				switch {
 				case !slices.Contains(s.Conf.Via, ViaBGP) || !s.AnnouncesTo(&r.Conf, vip.Addr().Is4()):

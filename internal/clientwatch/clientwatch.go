@@ -1,0 +1,73 @@
+// Package clientwatch counts what becomes of the clients' packets at some VIPs of this host. It sees them on the
+// links, before the firewall, so it needs no socket on the host. It reads headers only, stores no client data, and does
+// nothing while no VIP is watched. It decides nothing; internal/failover does.
+package clientwatch
+
+import (
+	"net/netip"
+	"time"
+)
+
+// Interval is how often each watched VIP gets a Report.
+const Interval = 100 * time.Millisecond
+
+// Port is a TCP or UDP port of a VIP.
+type Port struct {
+	Number uint16 // 0 stands for all ports of both protocols that a Request does not list
+	UDP    bool
+}
+
+// Mode is how closely a VIP is watched.
+type Mode uint8
+
+// The modes.
+const (
+	Off     Mode = iota
+	Sockets      // a report has only the ports' Listener, once a second; no packet is captured
+	Packets      // a report has everything
+)
+
+// Request says how to watch a VIP. A change of it starts the watch again.
+type Request struct {
+	Mode  Mode
+	Ports []Port
+}
+
+// Report is what has happened at a VIP since its previous report.
+type Report struct {
+	Ports map[Port]PortReport // every listed port, and Port{} for the rest
+	// Packets means that something has arrived for the VIP from the network: from a client, or a probe of any node.
+	Packets bool
+	// Connections means that the VIP has, or may have, established connections that a move would reset.
+	Connections bool
+	// Blind says why the kernel cannot show the packets. The report then has no counts.
+	Blind string
+}
+
+// PortReport counts clients only: no probe of rhid, and nothing that this host sends to itself.
+type PortReport struct {
+	Completed int // handshakes that have completed, or UDP requests that were answered
+	Failed    int // SYNs, repeated ones too, that have led to no connection in time, or UDP requests without an answer
+	Refused   int // attempts that the host has answered with a reset or an ICMP error; not part of Failed
+
+	// These are distinct TCP connections that were seen in the last two seconds, so they do not add up over reports.
+	Working int // the server has sent data, and the client has acknowledged it
+	Stalled int // the client only retransmits, or the server does
+	Waiting int // the kernel has acknowledged the client's data, and for a second the server has sent none
+
+	Listener  Listener
+	QueueFull bool // the listener's accept queue is full
+}
+
+// Listener is whether anything on this host would accept a connection to a port.
+type Listener uint8
+
+// The states of a listener.
+const (
+	MayListen Listener = iota // there is no socket, but DNAT, a transparent proxy or IPVS may take the packets
+	Listens
+	NoListener
+)
+
+// Reports are by VIP.
+type Reports map[netip.Prefix]Report
