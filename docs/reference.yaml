@@ -1080,6 +1080,8 @@ services:
     vips: [10.255.0.10/32, "fd00:255::10/128"]
     # TCP ports that clients use, for service probes
     ports: [443, 8583]
+    # UDP ports that clients use, to judge lost probes
+    udp_ports: [443]
     # whether VIPs fail over together (servers at vip:PORT) (all, any, per-vip; default all)
     fate: all
     # whether IPv4 and IPv6 fail over together (together, apart; default together)

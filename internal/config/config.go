@@ -247,6 +247,7 @@ type Service struct {
 
 	VIPs          []netip.Prefix `yaml:"vips" doc:"the anycast VIPs: addresses (/32, /128) or small blocks; required unless used in dns"`
 	Ports         []int          `yaml:"ports" since:"0.4" min:"1" max:"65535" doc:"TCP ports that clients use, for service probes"`
+	UDPPorts      []int          `yaml:"udp_ports" since:"0.5" min:"1" max:"65535" doc:"UDP ports that clients use, to judge lost probes"`
 	Fate          string         `yaml:"fate" default:"all" enum:"all,any,per-vip" doc:"whether VIPs fail over together (servers at vip:PORT)"`
 	Families      string         `yaml:"families" default:"together" enum:"together,apart" doc:"whether IPv4 and IPv6 fail over together"`
 	ShortPrefixes bool           `yaml:"short_prefixes" doc:"let a VIP be a prefix shorter than /24 or /48"`

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // pairText has a node in each of two sites. The arguments are further keys of the cluster, of each site's router, and of the service.
@@ -57,9 +59,22 @@ func TestWrongPorts(t *testing.T) {
 	for ports, want := range map[string]string{
 		"[443, 443]": "port 443 is listed twice", "[0]": "ports[0]", "[65536]": "65535", "[1, 2, 3, 4, 5, 6, 7, 8, 9]": "has 9 ports",
 	} {
-		_, err := Parse("rhid.yaml", []byte(pairText("", "", "asn: 65000", "ports: "+ports)), nil)
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", ports, err, want)
+		for _, key := range []string{"ports: ", "udp_ports: "} {
+			_, err := Parse("rhid.yaml", []byte(pairText("", "", "asn: 65000", key+ports)), nil)
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s%s: got %v, want %q", key, ports, err, want)
+			}
 		}
+	}
+}
+
+func TestUDPPorts(t *testing.T) {
+	cfg := mustParse(t, pairText("", "", "asn: 65000", "ports: [53], udp_ports: [53, 443]"))
+	if diff := cmp.Diff([]int{53, 443}, cfg.Services[0].UDPPorts); diff != "" {
+		t.Error(diff)
+	}
+	// An older daemon must be able to load the saved text.
+	if text := Text(mustParse(t, pairText("", "", "asn: 65000", "ports: [53]"))); strings.Contains(text, "udp_ports") {
+		t.Errorf("the unused key is written:\n%s", text)
 	}
 }

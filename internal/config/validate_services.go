@@ -29,7 +29,8 @@ func (v *validator) services() {
 		v.description(p, s.Description)
 		unique(v, names, p.With("name"), s.Name, "there is a service %q already", s.Name)
 		v.serviceVIPs(p, s)
-		v.ports(p.With("ports"), s)
+		v.ports(p.With("ports"), s.Ports, s, "probing VIPs")
+		v.ports(p.With("udp_ports"), s.UDPPorts, s, "watching the clients of VIPs")
 		v.parts(p, s, names)
 		v.order(p, s)
 		d := s.Damping
@@ -49,14 +50,14 @@ func (v *validator) services() {
 		"there are %d, counting each part of a per-VIP or per-family service; the gossip limit is %d", n, MaxServices)
 }
 
-// maxPorts bounds the service probes of a VIP.
+// maxPorts bounds the service probes of a VIP, and its watched ports of each protocol.
 const maxPorts = 8
 
-func (v *validator) ports(at strict.Path, s *Service) {
-	v.refuse(len(s.Ports) > maxPorts, at, "has %d ports; list the %d most important ones at most", len(s.Ports), maxPorts)
-	v.refuse(len(s.Ports) > 0 && s.DNSOnly(), at, "is for probing VIPs, and the service has none; remove it, or add vips")
+func (v *validator) ports(at strict.Path, ports []int, s *Service, purpose string) {
+	v.refuse(len(ports) > maxPorts, at, "has %d ports; list the %d most important ones at most", len(ports), maxPorts)
+	v.refuse(len(ports) > 0 && s.DNSOnly(), at, "is for %s, and the service has none; remove it, or add vips", purpose)
 	seen := map[int]strict.Path{}
-	for i, port := range s.Ports {
+	for i, port := range ports {
 		unique(v, seen, at.With(i), port, "port %d is listed twice", port)
 	}
 }
