@@ -106,6 +106,9 @@ func parseSegment(tcp []byte) (ServicePacket, bool) {
 	case flagSYN:
 		return ServicePacket{Port: destination, ClientPort: source, Sequence: binary.BigEndian.Uint32(tcp[4:])}, true
 	case flagSYN | flagACK:
+		if window := binary.BigEndian.Uint16(tcp[14:]); window == 0 { // a proxy accepts no data before it has reached the server
+			answer.Kind = Proxy
+		}
 		return answer, true
 	case flagRST | flagACK:
 		answer.Kind = Refuse

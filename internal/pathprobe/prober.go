@@ -40,12 +40,13 @@ type Prober struct {
 	names    map[nodeID]string
 	codec    codec
 	targets  map[Target]*target
+	vipAt    map[netip.Addr]*target // by probe address
 	egress   egressTable
 	schedule schedule
 	sampler  sampler
 	inFlight [2]map[uint64]probe // by nonce: the current and the previous generation
 	results  map[Target]Result   // not yet collected
-	requests uint16              // counts service probes, to vary their source port
+	echoes   uint16              // counts echo requests to VIPs, to vary their identifier
 }
 
 type probe struct {
@@ -87,11 +88,13 @@ func (p *Prober) Configure(settings Settings) {
 		return t
 	}
 	var vips, peers []*target
+	p.vipAt = map[netip.Addr]*target{}
 	for _, vip := range slices.SortedFunc(maps.Keys(settings.VIPs), netip.Prefix.Compare) {
 		t := keep(Target{Kind: ToVIP, VIP: vip}, Off)
 		t.address, vips = probeAddress(vip), append(vips, t)
-		if ports := settings.VIPs[vip].Ports; !slices.Equal(t.ports, ports) {
-			t.ports, t.service = ports, nil
+		p.vipAt[t.address] = t
+		if egress := settings.VIPs[vip]; !slices.Equal(t.ports, egress.Ports) || t.shared != egress.Shared {
+			t.ports, t.shared, t.service = egress.Ports, egress.Shared, nil
 			p.setGateways(t, t.gateways())
 		}
 	}
@@ -146,6 +149,7 @@ func (p *Prober) setRate(t *target, rate Rate) {
 		p.schedule.enqueue(t)
 	}
 	if rate == Off {
+		t.arrivals = arrivals{}
 		p.discard(t)
 	}
 }
@@ -237,12 +241,12 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 		p.schedule.enqueue(p.schedule.peers.targets...)
 		p.egress.stale = true
 	}
-	changed, limits := false, t.lossLimits(p.settings.LossTime)
+	changed, limits := p.expireArrivals(t, now), t.lossLimits(p.settings.LossTime)
 	for path := range t.probedPaths {
 		changed = path.judge(limits) || changed
 		path.recordProbe(now)
 		if t.Kind == ToRouter || path.probes != 0 {
-			batch = append(batch, p.newRequest(t, path))
+			batch = p.appendRequest(batch, t, path)
 			continue
 		}
 		nonce := rand.Uint64()
@@ -349,7 +353,7 @@ func (p *Prober) discardLosses(ownLink bool) {
 }
 
 func (p *Prober) updateResult(t *target) {
-	result := t.summarise()
+	result := t.summarise(p.opts.Self)
 	sameRoute := result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes)
 	if sameRoute && result.Confirmed == t.result.Confirmed && result.Service == t.result.Service {
 		return

@@ -28,6 +28,7 @@ type node struct {
 
 	services []ServicePacket // that it has sent
 	server   func(ServicePacket) (PacketKind, bool)
+	onReset  func(ServicePacket)
 }
 
 func newNode(name, key string, rate Rate, vips ...netip.Prefix) *node {
@@ -54,7 +55,11 @@ func (n *node) SendVia(g Gateway, to netip.Addr, payload []byte) error {
 }
 
 func (n *node) SendService(_ Gateway, packet ServicePacket) error {
-	if n.services = append(n.services, packet); n.server != nil && packet.Kind == Request {
+	n.services = append(n.services, packet)
+	if n.onReset != nil && packet.Kind == Abort {
+		n.onReset(packet)
+	}
+	if n.server != nil && packet.Kind == Request {
 		if answer, ok := n.server(packet); ok {
 			packet.Kind = answer
 			n.DeliverService(packet)

@@ -1,9 +1,12 @@
 package pathprobe
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
 
-// Service probes come from these ports in turn, which Linux does not give to connections by default. A server
-// answers a second SYN from the same port only twice a second if the reset that ended the first has been lost.
+// Service probes come from these ports, which Linux does not give to connections by default.
 const (
 	firstClientPort = 0xf000
 	clientPorts     = 256
@@ -14,14 +17,28 @@ func (s ServicePacket) key() uint64 {
 	return uint64(s.Port)<<48 | uint64(s.ClientPort)<<32 | uint64(s.Sequence)
 }
 
-// newRequest returns a service probe. Its sequence number is unpredictable, so only a host on its path can answer it.
-func (p *Prober) newRequest(t *target, path *path) datagram {
-	p.requests++
-	request := ServicePacket{
-		Server: t.address, Port: path.probes.First(t.ports), ClientPort: firstClientPort + p.requests%clientPorts, Sequence: rand.Uint32(),
+// appendRequest adds a service probe, or an echo request to a router.
+func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagram {
+	request := ServicePacket{Server: t.address, Port: path.probes.First(t.ports), ClientPort: firstClientPort}
+	switch {
+	case path.flows != nil:
+		f, port := path.flows.next(p.opts.Self)
+		stale, reset := f.recordSYN(path.sent)
+		request.ClientPort, request.Sequence = port, f.sequence
+		if reset {
+			abort := request
+			abort.Kind, abort.Sequence = Abort, stale
+			batch = append(batch, datagram{gateway: path.gateway, to: t.address, service: abort})
+		}
+	case t.Kind == ToVIP:
+		// Nothing ends an echo session: a firewall would pass a reused identifier as established, whatever its rules now say.
+		p.echoes++
+		request.ClientPort, request.Sequence = firstClientPort+p.echoes%clientPorts, rand.Uint32()
+	default:
+		request.Sequence = rand.Uint32()
 	}
 	p.inFlight[0][request.key()] = probe{t, path, path.sent}
-	return datagram{gateway: path.gateway, to: t.address, service: request}
+	return append(batch, datagram{gateway: path.gateway, to: t.address, service: request})
 }
 
 // DeliverService implements Receiver.
@@ -38,20 +55,86 @@ func (p *Prober) handleService(packet ServicePacket) (gateway Gateway, open bool
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	sent, fresh := p.findProbe(packet.key())
-	if sent.target == nil || sent.target.address != packet.Server {
+	t := sent.target
+	if t == nil || t.address != packet.Server {
+		if packet.Kind == Request {
+			p.recordPeerRequest(packet)
+		}
 		return gateway, false
 	}
-	switch t := sent.target; {
+	node := p.answerer(t, packet.Kind)
+	flowChanged := sent.path.recordReply(packet, node)
+	switch {
 	case !fresh:
 	case packet.Kind == Refuse:
 		sent.path.refused = true
 		p.updateResult(t)
-	case t.Kind == ToRouter:
-		p.recordArrival(sent, t.Node)
-	case packet.Kind == Request:
-		p.recordArrival(sent, p.opts.Self)
 	default:
-		p.recordArrival(sent, anyServer)
+		p.recordArrival(sent, node)
 	}
-	return sent.path.gateway, packet.Kind == Accept && packet.Port != 0
+	if flowChanged {
+		p.updateResult(t)
+	}
+	return sent.path.gateway, packet.Port != 0 && (packet.Kind == Accept || packet.Kind == Proxy)
+}
+
+// answerer returns the path.node that a reply stands for. A refusal has none.
+func (p *Prober) answerer(t *target, reply PacketKind) string {
+	switch {
+	case reply == Refuse:
+		return ""
+	case t.Kind == ToRouter:
+		return t.Node
+	case reply == Request:
+		return p.opts.Self
+	case reply == Proxy:
+		return anyProxy
+	default:
+		return anyServer
+	}
+}
+
+// arrivals tracks the service probes of other nodes that reach this host for a VIP.
+type arrivals struct {
+	recent bool      // see ServiceResult.Received
+	unseen bool      // one has arrived since the VIP's last turn, which supplies the time
+	at     time.Time // of the latest
+}
+
+// recordPeerRequest notes another node's service probe. For a VIP with ports only a SYN counts:
+// an echo request also passes a SYN proxy, or a router that drops the port.
+func (p *Prober) recordPeerRequest(request ServicePacket) {
+	t := p.vipAt[request.Server]
+	if t == nil || t.rate == Off || len(t.ports) > 0 && !slices.Contains(t.ports, request.Port) {
+		return
+	}
+	t.arrivals.unseen = true
+	if !t.arrivals.recent {
+		t.arrivals.recent = true
+		p.updateResult(t)
+	}
+}
+
+// expireArrivals reports that the other nodes' service probes have just ceased to arrive.
+func (p *Prober) expireArrivals(t *target, now time.Time) (changed bool) {
+	a := &t.arrivals
+	if a.unseen {
+		a.unseen, a.at = false, now
+	}
+	if !a.recent || now.Sub(a.at) < p.arrivalTimeout(t) {
+		return false
+	}
+	a.recent = false
+	return true
+}
+
+// arrivalTimeout is a few of the rounds in which a peer at rest probes every VIP. A peer may have more routers than
+// this node, which slows its rounds, and of its flows to a shared VIP only one may lead here.
+func (p *Prober) arrivalTimeout(t *target) time.Duration {
+	rounds := 4
+	if t.shared {
+		rounds = flowsPerPath + 2
+	}
+	ticksPerRound := (len(p.schedule.vips.targets)*maxGateways + steadyBudget - 1) / steadyBudget
+	return time.Duration(rounds*ticksPerRound) * p.restInterval()
 }

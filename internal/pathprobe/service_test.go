@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
 )
 
 const https, iso8583 PortSet = 2, 4
@@ -51,7 +52,13 @@ func TestServiceResultFollowsThePorts(t *testing.T) {
 }
 
 func TestEveryAcceptedServiceProbeIsAborted(t *testing.T) {
-	a := newServiceProber(map[uint16]PacketKind{443: Accept, 8583: Refuse})
+	expectAborts(t, Accept)
+	expectAborts(t, Proxy)
+}
+
+func expectAborts(t *testing.T, answer PacketKind) {
+	t.Helper()
+	a := newServiceProber(map[uint16]PacketKind{443: answer, 8583: Refuse})
 	a.run(time.Second, newNode("b", "key", Off))
 	open, sequences := map[uint32]bool{}, map[uint32]bool{}
 	for _, packet := range a.services {
@@ -79,6 +86,59 @@ func TestForgedAnswersToServiceProbesChangeNothing(t *testing.T) {
 	a.expectService(t, "forged answers", ServiceResult{Lost: https | iso8583, Confirmed: https | iso8583})
 }
 
+func TestSYNProxyProvesNothing(t *testing.T) {
+	answers := map[uint16]PacketKind{443: Accept, 8583: Accept}
+	a, b := newServiceProber(answers), newNode("b", "key", Off)
+	a.run(time.Second, b)
+	answers[443] = Proxy
+	a.run(time.Second, b)
+	a.expectService(t, "a proxy for one port", ServiceResult{Answered: iso8583, Proxied: https})
+	answers[8583] = Proxy
+	a.run(3*time.Second, nil)
+	a.expect(t, "a black hole behind it", lost)
+	a.expectService(t, "a black hole behind it", ServiceResult{Proxied: https | iso8583, Lost: Echo, Confirmed: Echo})
+}
+
+func TestReceivedFollowsTheProbesOfOtherNodes(t *testing.T) {
+	a, b := newServiceProber(map[uint16]PacketKind{443: Request, 8583: Request}), newNode("b", "key", Off)
+	a.run(time.Second, b)
+	a.expectService(t, "its own probes", ServiceResult{Returned: true})
+	a.DeliverService(ServicePacket{Server: testVIP.Addr(), ClientPort: firstClientPort})
+	a.DeliverService(ServicePacket{Server: testNodes["a"], Port: 443, ClientPort: firstClientPort})
+	a.expectService(t, "an echo request, and a SYN to another address", ServiceResult{Returned: true})
+	syn := ServicePacket{Server: testVIP.Addr(), Port: 443, ClientPort: firstClientPort}
+	a.DeliverService(syn)
+	a.expectService(t, "a peer's SYN", ServiceResult{Returned: true, Received: true})
+	for range 20 {
+		a.run(2*steadyInterval, b)
+		a.DeliverService(syn)
+	}
+	a.expectNoChange(t)
+	a.run(1500*time.Millisecond, b)
+	a.expectService(t, "no more", ServiceResult{Returned: true})
+	a.DeliverService(syn)
+	a.SetRates(map[netip.Prefix]Rate{testVIP: Off})
+	a.DeliverService(syn)
+	a.expectService(t, "off", ServiceResult{})
+}
+
+func TestReceivedOutlastsARoundOfManyVIPs(t *testing.T) {
+	a, b := newNode("a", "key", Steady, manyVIPs()[:400]...), newNode("b", "key", Off)
+	a.DeliverService(ServicePacket{Server: testVIP.Addr(), ClientPort: firstClientPort})
+	a.run(15*time.Second, b)
+	a.expectService(t, "after three rounds", ServiceResult{Received: true})
+	a.run(80*time.Second, b)
+	a.expectService(t, "after many", ServiceResult{})
+}
+
+// expectNoChange fails if the result of the VIP has changed since it was last collected, even if it has changed back.
+func (n *node) expectNoChange(t *testing.T) {
+	t.Helper()
+	if result, changed := n.Collect()[Target{VIP: testVIP}]; changed {
+		t.Errorf("the result has changed at rest, last to %+v", result)
+	}
+}
+
 func TestStallDiscardsResults(t *testing.T) {
 	a := newServiceProber(nil)
 	a.run(3*time.Second, nil)
@@ -98,9 +158,26 @@ func FuzzParseServicePacket(f *testing.F) {
 			}
 			f.Add(packet)
 		}
+		server, client := netip.MustParseAddr(addresses[1]), netip.MustParseAddr(addresses[0])
+		for window, kind := range map[uint16]PacketKind{0: Proxy, 1: Accept, 64240: Accept} {
+			synAck := appendWords(nil, 443, firstClientPort, 0, 0, 0, 8, 5<<12|flagSYN|flagACK, window, 0, 0)
+			packet := withIPHeader(server, client, unix.IPPROTO_TCP, synAck)
+			want := ServicePacket{Kind: kind, Server: server, Port: 443, ClientPort: firstClientPort, Sequence: 7}
+			if got, ok := parseServicePacket(packet); !ok || got != want {
+				f.Errorf("a SYN-ACK with window %d is read as %+v, %v", window, got, ok)
+			}
+			f.Add(packet)
+		}
 	}
 	f.Fuzz(func(t *testing.T, packet []byte) {
-		if got, ok := parseServicePacket(packet); ok && (!got.Server.IsValid() || got.Kind == Abort) {
+		got, ok := parseServicePacket(packet)
+		if !ok {
+			return
+		}
+		_, _, protocol, tcp := splitIP(packet)
+		synAck := protocol == unix.IPPROTO_TCP && tcp[13]&(flagSYN|flagRST|flagACK) == flagSYN|flagACK
+		zeroWindow := synAck && tcp[14]|tcp[15] == 0
+		if !got.Server.IsValid() || got.Kind == Abort || zeroWindow != (got.Kind == Proxy) {
 			t.Errorf("% x is read as %+v", packet, got)
 		}
 	})

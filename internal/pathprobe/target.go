@@ -13,18 +13,22 @@ type target struct {
 	address netip.Addr
 	group   *egressGroup // of a VIP
 	ports   []uint16
+	shared  bool    // see Egress.Shared
 	paths   []*path // one for each gateway
 	service []*path // of a VIP: for each gateway, the echo request and each port
 	rate    Rate
 	queued  bool
 	retry   bool // queued only for an unanswered probe
 	result  Result
+
+	arrivals arrivals // of a VIP
 }
 
 // path is one kind of probe of a target through one gateway.
 type path struct {
-	gateway Gateway // zero for ToNode
-	probes  PortSet // the service probe; none for the path probe
+	gateway Gateway  // zero for ToNode
+	probes  PortSet  // the service probe; none for the path probe
+	flows   *flowSet // of a TCP port
 
 	sent, answered    uint64    // sequence numbers of the latest probes
 	firstSent, sentAt time.Time // of the first unanswered probe, and of the latest one
@@ -34,8 +38,11 @@ type path struct {
 	lost, confirmed, refused bool
 }
 
-// anyServer is the node of an answered service probe, which does not say who has answered it.
-const anyServer = "*"
+// The nodes of an answered service probe, which does not say who has answered it.
+const (
+	anyServer = "*"
+	anyProxy  = "*proxy"
+)
 
 const (
 	// doubtThreshold is how many probes in a row must go unanswered before the cause is looked for.
@@ -72,6 +79,9 @@ func (p *path) judge(limits lossLimits) (changed bool) {
 	}
 	p.confirmed = p.sentAt.Sub(p.firstSent)+fastInterval >= limits.time
 	changed, p.node, p.lost = p.confirmed || !p.lost, "", true
+	if p.flows != nil {
+		p.flows.forgetAnswers()
+	}
 	return changed
 }
 
@@ -89,10 +99,44 @@ func (p *path) recordAnswer(sequence uint64, node string) (changed bool) {
 	return changed
 }
 
-// forget makes paths unknown, and their probes that are in flight void.
+// recordReply ends the SYN of a flow, and reports that another host than before answers the flow. node is empty for a refusal.
+func (p *path) recordReply(reply ServicePacket, node string) (changed bool) {
+	if p.flows == nil {
+		return false
+	}
+	f := p.flows.find(reply)
+	if f == nil {
+		return false
+	}
+	f.tries = 0
+	if node == "" {
+		return false
+	}
+	changed = f.node != node
+	f.node, f.open = node, false
+	return changed
+}
+
+// answeredBy reports that node gave the latest answer, or for a shared VIP that of any flow.
+func (p *path) answeredBy(node string) bool {
+	if p.flows == nil || !p.flows.shared {
+		return p.node == node
+	}
+	return slices.ContainsFunc(p.flows.flows[:], func(f flow) bool { return f.node == node })
+}
+
+// forget makes a path unknown, and its probes that are in flight void.
+func (p *path) forget() {
+	p.recordAnswer(p.sent, "")
+	if p.flows != nil {
+		p.flows.forgetAnswers()
+		p.flows.restart()
+	}
+}
+
 func forget(paths []*path) {
 	for _, p := range paths {
-		p.recordAnswer(p.sent, "")
+		p.forget()
 	}
 }
 
@@ -101,7 +145,7 @@ func (t *target) forgetServiceProbes(gateway Gateway, ports bool) (changed bool)
 	for _, p := range t.service {
 		if p.probes == Echo || ports && p.gateway == gateway {
 			changed = changed || p.lost || p.node != ""
-			p.recordAnswer(p.sent, "")
+			p.forget()
 		}
 	}
 	return changed
@@ -121,14 +165,24 @@ func (t *target) setGateways(gateways []Gateway) {
 		if i := slices.IndexFunc(old, func(p *path) bool { return p.gateway == gateway && p.probes == probes }); i >= 0 {
 			return old[i]
 		}
-		return &path{gateway: gateway, probes: probes}
+		p := &path{gateway: gateway, probes: probes}
+		if probes > Echo {
+			p.flows = &flowSet{shared: t.shared}
+		}
+		return p
 	}
 	t.paths, t.service = nil, nil
+	var firstPort uint16 = firstClientPort
 	for _, gateway := range gateways {
 		t.paths = append(t.paths, keep(gateway, 0))
 		for i := 0; t.Kind == ToVIP && i <= len(t.ports); i++ {
-			t.service = append(t.service, keep(gateway, 1<<i))
+			p := keep(gateway, 1<<i)
+			if p.flows != nil {
+				p.flows.firstPort = firstPort
+			}
+			t.service = append(t.service, p)
 		}
+		firstPort += flowsPerPath // the routers may share a source address, and lead to one server
 	}
 }
 
@@ -164,7 +218,7 @@ func (t *target) awaitsAnswer() bool {
 	return slices.ContainsFunc(t.paths, open) || slices.ContainsFunc(t.service, open)
 }
 
-func (t *target) summarise() Result {
+func (t *target) summarise(self string) Result {
 	result := Result{Lost: len(t.paths) > 0, Confirmed: len(t.paths) > 0 && t.Kind == ToVIP}
 	for _, p := range t.paths {
 		result.Lost, result.Confirmed = result.Lost && p.lost, result.Confirmed && p.confirmed
@@ -173,16 +227,22 @@ func (t *target) summarise() Result {
 		}
 	}
 	slices.Sort(result.Nodes)
+	result.Service = t.summariseService(self)
+	return result
+}
+
+func (t *target) summariseService(self string) ServiceResult {
 	var notLost, notConfirmed PortSet
-	service := &result.Service
+	service := ServiceResult{Received: t.arrivals.recent}
 	for _, p := range t.service {
+		service.Returned = service.Returned || p.answeredBy(self)
 		switch {
-		case p.node == anyServer:
-			service.Answered |= p.probes
-		case p.node != "":
-			service.Returned = true
 		case p.lost:
 			service.Lost |= p.probes
+		case p.answeredBy(anyServer):
+			service.Answered |= p.probes
+		case p.answeredBy(anyProxy):
+			service.Proxied |= p.probes
 		}
 		if !p.lost {
 			notLost |= p.probes
@@ -195,5 +255,6 @@ func (t *target) summarise() Result {
 	}
 	service.Lost &^= notLost
 	service.Confirmed, service.Refused = service.Lost&^notConfirmed, service.Refused&service.Lost
-	return result
+	service.Proxied &^= service.Answered
+	return service
 }

@@ -1,0 +1,98 @@
+package pathprobe
+
+import "math/rand/v2"
+
+// flowsPerPath is how many source ports probe one port of a VIP through one router. They are few and are reused,
+// because IPVS, firewalls and NAT keep an entry for each, and some ignore the reset.
+const flowsPerPath = 8
+
+// flow is the TCP service probes from one source port.
+type flow struct {
+	sequence uint32 // of the SYN, which is retransmitted until it has a reply
+	previous uint32 // of the SYN before that one
+	tries    int    // SYNs with that sequence number; 0 once it has a reply
+	lastUsed uint64 // path.sent at the latest SYN
+	open     bool   // that SYN is unanswered or refused
+	node     string // that answered last, like path.node
+}
+
+// flowSet chooses the source port of each TCP service probe of a path.
+type flowSet struct {
+	firstPort uint16
+	shared    bool // see Egress.Shared
+	current   int
+	flows     [flowsPerPath]flow
+}
+
+// next returns the flow of the next probe and its source port.
+//
+// With several announcers the source port selects one of them. Answered flows then take turns, and one that fails
+// is repeated, so that the other announcers' answers cannot hide its loss. With one announcer the rule is the
+// reverse: a flow that works is kept, and one that fails is left, since IPVS may have bound it to a dead real server.
+func (s *flowSet) next(self string) (f *flow, port uint16) {
+	switch open := s.flows[s.current].open; {
+	case s.shared && !open:
+		s.current = s.longestIdle(self)
+	case !s.shared && open:
+		s.current = (s.current + 1) % flowsPerPath
+	}
+	return &s.flows[s.current], s.firstPort + uint16(s.current) //nolint:gosec // below flowsPerPath
+}
+
+// longestIdle avoids two probes in a row that return to this host, because they only delay the test of the others.
+func (s *flowSet) longestIdle(self string) int {
+	returned, best := s.flows[s.current].node == self, s.current
+	for i := range s.flows {
+		f, b := &s.flows[i], &s.flows[best]
+		switch {
+		case returned && (f.node == self) != (b.node == self):
+			if b.node == self {
+				best = i
+			}
+		case f.lastUsed < b.lastUsed:
+			best = i
+		}
+	}
+	return best
+}
+
+// find returns the flow whose current SYN a packet replies to, or nil.
+func (s *flowSet) find(reply ServicePacket) *flow {
+	i := int(reply.ClientPort) - int(s.firstPort)
+	if i < 0 || i >= flowsPerPath || s.flows[i].tries == 0 || s.flows[i].sequence != reply.Sequence {
+		return nil
+	}
+	return &s.flows[i]
+}
+
+// forgetAnswers makes it unknown who answers.
+func (s *flowSet) forgetAnswers() {
+	for i := range s.flows {
+		s.flows[i].node = ""
+	}
+}
+
+// restart gives each flow a new sequence number, so that no reply in flight matches a later SYN.
+func (s *flowSet) restart() {
+	for i := range s.flows {
+		s.flows[i].tries = 0
+	}
+}
+
+// recordSYN prepares the next SYN. Its sequence number is unpredictable, so only a host on its path can answer it.
+//
+// A retransmission needs a reset first, and stale is the SYN to reset. If the last reset was lost, the server still
+// holds the previous handshake and ignores this one. If the SYN-ACK was lost, Linux repeats it only twice a second.
+// The prober cannot tell which, so it resets the two in turn.
+func (f *flow) recordSYN(sent uint64) (stale uint32, reset bool) {
+	if f.tries == 0 {
+		f.previous, f.sequence = f.sequence, rand.Uint32()
+	}
+	stale, reset = f.sequence, f.tries > 0
+	if f.tries%2 == 1 && f.previous != 0 {
+		stale = f.previous
+	}
+	f.tries++
+	f.lastUsed, f.open = sent, true
+	return stale, reset
+}

@@ -1,0 +1,139 @@
+package pathprobe
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"testing"
+	"time"
+)
+
+// newFlowProber returns a node that probes one port, and a peer that answers its path probes.
+func newFlowProber(shared bool, server func(ServicePacket) (PacketKind, bool)) (a, b *node) {
+	a = newNode("a", "key", Steady, testVIP)
+	vips := map[netip.Prefix]Egress{testVIP: {IGP: true, Ports: []uint16{443}, Shared: shared}}
+	a.Configure(Settings{Nodes: testNodes, VIPs: vips, LossTime: 2 * time.Second})
+	a.server = server
+	return a, newNode("b", "key", Off)
+}
+
+func (n *node) sourcePorts() int {
+	ports := map[uint16]bool{}
+	for _, packet := range n.services {
+		ports[packet.ClientPort] = true
+	}
+	return len(ports)
+}
+
+func TestDeadMemberOfASharedVIPIsLost(t *testing.T) {
+	for name, fault := range map[string]struct {
+		replies bool
+		refused PortSet
+	}{"black hole": {}, "no listener": {true, https}} {
+		t.Run(name, func(t *testing.T) {
+			// Only one flow reaches the other member, and the fault begins in every phase of the rotation.
+			for phase := range 2 * flowsPerPath {
+				reply, replies := Accept, true
+				a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) {
+					if syn.ClientPort == firstClientPort+5 {
+						return reply, replies
+					}
+					return Request, true
+				})
+				a.run(3*time.Second, b)
+				a.expectService(t, "both work", ServiceResult{Answered: https, Returned: true})
+				a.run(5*time.Second+time.Duration(phase)*steadyInterval, b)
+				a.expectNoChange(t)
+				reply, replies = Refuse, fault.replies
+				a.run(2500*time.Millisecond, b)
+				dead := ServiceResult{Lost: https, Confirmed: https, Refused: fault.refused}
+				a.expectService(t, "one is dead", dead)
+				a.run(10*time.Second, b)
+				a.expectNoChange(t)
+				reply, replies = Request, true
+				a.run(steadyInterval, b)
+				a.expectService(t, "it has withdrawn", ServiceResult{Returned: true})
+			}
+		})
+	}
+}
+
+func TestAnswersOfOtherMembersDoNotHideADeadOne(t *testing.T) {
+	for dead := range uint16(flowsPerPath) {
+		a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) { return Accept, syn.ClientPort != firstClientPort+dead })
+		a.run(4500*time.Millisecond, b)
+		a.expectService(t, "one flow in eight", ServiceResult{Lost: https, Confirmed: https})
+	}
+}
+
+func TestSingleAnnouncerIsProbedFromAPortThatWorks(t *testing.T) {
+	var dead uint16
+	a, b := newFlowProber(false, func(syn ServicePacket) (PacketKind, bool) { return Accept, syn.ClientPort != dead })
+	a.run(time.Second, b)
+	a.expectService(t, "at rest", ServiceResult{Answered: https})
+	dead = a.services[0].ClientPort
+	a.run(time.Minute, b)
+	a.expectNoChange(t)
+	if got := a.sourcePorts(); got != 2 {
+		t.Errorf("%d source ports, want the dead one and one more", got)
+	}
+}
+
+func TestSourcePortsAreFew(t *testing.T) {
+	for _, c := range []struct {
+		shared, answered bool
+		want             int
+	}{{false, true, 1}, {false, false, flowsPerPath}, {true, true, flowsPerPath}, {true, false, 1}} {
+		a, b := newFlowProber(c.shared, func(ServicePacket) (PacketKind, bool) { return Accept, c.answered })
+		a.SetRates(map[netip.Prefix]Rate{testVIP: Fast})
+		a.run(time.Minute, b)
+		if got := a.sourcePorts(); got != c.want {
+			t.Errorf("%+v: %d source ports", c, got)
+		}
+	}
+}
+
+func TestRoutersDoNotShareSourcePorts(t *testing.T) {
+	vip := &target{ports: []uint16{443}}
+	vip.setGateways([]Gateway{{Interface: 1}, {Interface: 2}})
+	if first, second := vip.service[1].flows.firstPort, vip.service[3].flows.firstPort; second-first < flowsPerPath {
+		t.Errorf("the source ports begin at %d and %d", first, second)
+	}
+}
+
+// lossyListener is a TCP listener behind a link that loses a fifth of the packets in each direction.
+// Stricter than Linux, it ignores every SYN from a port whose handshake is open, and never times one out.
+type lossyListener struct {
+	rand *rand.Rand
+	open map[uint16]uint32 // sequence numbers by source port
+}
+
+func (l *lossyListener) passes() bool { return l.rand.IntN(5) != 0 }
+
+func (l *lossyListener) syn(packet ServicePacket) (PacketKind, bool) {
+	if _, open := l.open[packet.ClientPort]; !l.passes() || open {
+		return Accept, false
+	}
+	l.open[packet.ClientPort] = packet.Sequence
+	return Accept, l.passes()
+}
+
+func (l *lossyListener) reset(packet ServicePacket) {
+	if l.passes() && l.open[packet.ClientPort] == packet.Sequence {
+		delete(l.open, packet.ClientPort)
+	}
+}
+
+func TestRandomLossIsNotConfirmed(t *testing.T) {
+	for _, shared := range []bool{false, true} {
+		listener := &lossyListener{rand: rand.New(rand.NewPCG(1, 2)), open: map[uint16]uint32{}}
+		a, b := newFlowProber(shared, listener.syn)
+		a.onReset = listener.reset
+		a.SetRates(map[netip.Prefix]Rate{testVIP: Fast})
+		for range 20000 {
+			a.run(fastInterval, b)
+			if result := a.Collect()[Target{VIP: testVIP}]; result.Service.Confirmed != 0 {
+				t.Fatalf("shared %v: %+v", shared, result)
+			}
+		}
+	}
+}
