@@ -1,0 +1,233 @@
+//go:build integration
+
+package clients
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/test/lab"
+)
+
+const (
+	failoverLimit = 3 * time.Second
+	memberLimit   = 4 * time.Second // for a member of an active/active pair
+	// aftermath is long enough for a second move: it exceeds the default cluster.loss_time.
+	aftermath = 3 * time.Second
+)
+
+// runLabs runs a parallel subtest for each variant.
+func runLabs[V any](t *testing.T, variants map[string]V, run func(*testing.T, V)) {
+	t.Helper()
+	for name, v := range variants {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			run(t, v)
+		})
+	}
+}
+
+// wantWithin logs a measured time, and requires it to meet a limit.
+func (p *pair) wantWithin(what string, limit time.Duration, measure func() time.Duration) {
+	p.t.Helper()
+	lab.Measure(p.t, func() []string {
+		took := measure().Round(10 * time.Millisecond)
+		p.t.Logf("%s after %v", what, took)
+		if took > limit {
+			return []string{fmt.Sprintf("%s after %v, want at most %v", what, took, limit)}
+		}
+		return nil
+	})
+}
+
+// awaitServed returns the time from an event until a node has served a new connection and no later one has failed.
+// It stops the prober.
+func (p *pair) awaitServed(prober *lab.Prober, by *lab.Node, event time.Time) time.Duration {
+	p.t.Helper()
+	served := func(a lab.Attempt) bool { return a.Who == by.Name && a.Start.After(event) }
+	p.WaitFor("a new connection through "+by.Name, patience, func() bool { return slices.ContainsFunc(prober.Attempts(), served) })
+	time.Sleep(aftermath)
+	prober.Stop()
+	var recovered time.Time
+	for _, a := range prober.Attempts() {
+		end := a.Start.Add(a.Took)
+		switch {
+		case a.Error != "":
+			recovered = time.Time{}
+		case served(a) && (recovered.IsZero() || end.Before(recovered)):
+			recovered = end
+		}
+	}
+	if recovered.IsZero() {
+		p.t.Fatalf("new connections fail again: %+v; the route led to %q", prober.Result(), p.routeHistory())
+	}
+	return recovered.Sub(event)
+}
+
+// wantFailover requires that lb2 serves new connections soon after a fault, with one move.
+func (p *pair) wantFailover(address string, limit time.Duration, fault func(*pair)) {
+	p.t.Helper()
+	prober := p.newConnections(address, 20)
+	p.wantNoMove()
+	p.wantWithin("served again", limit, func() time.Duration {
+		fault(p)
+		return p.awaitServed(prober, p.lb2, time.Now())
+	})
+	p.wantRouteHistory("lb-1", "lb-2")
+}
+
+func TestNewConnectionsFailBesideTerminals(t *testing.T) {
+	t.Parallel()
+	runLabs(t, map[string]func(*pair){
+		"firewall": func(p *pair) {
+			loadFirewall(p.lb1, "443, 8583")
+			p.busyTerminals(secondPort)
+			p.wantFailover(secondPort, failoverLimit, func(p *pair) { loadFirewall(p.lb1, "443") })
+		},
+		"listener": func(p *pair) {
+			p.busyTerminals(firstPort)
+			p.newConnections(firstPort, 20)
+			p.wantFailover(secondPort, failoverLimit, func(p *pair) { closeSecondPort(p.lb1) })
+		},
+		"filtered probes": func(p *pair) {
+			p.busyTerminals(firstPort)
+			admitOnlyClients(p.hosts()...)
+			p.awaitAlarm(control.AlarmProbesFiltered)
+			p.wantFailover(firstPort, failoverLimit, hostDropsPorts)
+		},
+	}, func(t *testing.T, run func(*pair)) { run(startPair(t, design{})) })
+}
+
+func TestFailingClientsAreReportedWhereNoMoveHelps(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, design{})
+	defer busy(p)()
+	defer p.unharmedTerminals(p.busyTerminals(secondPort))()
+	p.newConnections(secondPort, 20)
+	closeSecondPort(p.lb2, p.lb1)
+
+	alarm := p.awaitAlarm("clients-failing")
+	t.Logf("alarm: %s", alarm.Detail)
+	if severity := control.Severity(alarm.Code); severity != "critical" {
+		t.Errorf("the alarm's severity is %s, want critical", severity)
+	}
+	time.Sleep(aftermath)
+	evidence := regexp.MustCompile(`port 8583[^:]*: 0 of \d+ new connections completed in [\d.]+ ?s; \d+ old ones work`)
+	status, _ := p.lb1.Run("rhid", "status") // exits 1 with an alarm
+	for source, text := range map[string]string{
+		"the alarm":    alarm.Detail,
+		"rhid status":  status,
+		"rhid explain": p.lb1.Rhid("explain", "web"),
+		"the journal":  p.lb1.Rhid("audit", "show"),
+	} {
+		if !evidence.MatchString(regexp.MustCompile(`\s+`).ReplaceAllString(text, " ")) {
+			t.Errorf("%s does not match %q:\n%s", source, evidence, text)
+		}
+	}
+	p.wantNoMove()
+}
+
+func TestTerminalsReconnectAfterBlackHole(t *testing.T) {
+	t.Parallel()
+	runLabs(t, map[string]func(*pair){"host": hostDropsVIP, "router": routerDropsVIP}, func(t *testing.T, fault func(*pair)) {
+		p := startPair(t, design{})
+		terminals := p.busyTerminals(firstPort)
+		p.WaitFor("answered requests", patience, func() bool { return terminals.Result().Requests >= 5*terminalCount })
+		p.wantWithin("reconnected", failoverLimit, func() time.Duration {
+			fault(p)
+			began := time.Now()
+			p.awaitRoute(p.lb2) // an earlier attempt would give rhid a failed handshake to see
+			if got := p.client.CountNewConnections(firstPort, terminalCount); got[p.lb2.Name] != terminalCount {
+				t.Errorf("the terminals reconnected to %v, want lb-2", got)
+			}
+			return time.Since(began)
+		})
+		time.Sleep(aftermath)
+		p.wantRouteHistory("lb-1", "lb-2")
+	})
+}
+
+func TestActiveMemberWithdrawsFromBlackHole(t *testing.T) {
+	t.Parallel()
+	faults := map[string]func(*pair){"host": hostDropsVIP, "port": hostDropsPorts, "router": routerDropsVIP}
+	runLabs(t, faults, func(t *testing.T, fault func(*pair)) {
+		p := startPair(t, design{activeBoth: true})
+		terminals, prober := p.busyTerminals(firstPort), p.newConnections(firstPort, 20)
+		p.WaitFor("connections through both nodes", patience, func() bool { return len(prober.Result().Who) == 2 })
+		p.wantWithin("no more failures", memberLimit, func() time.Duration {
+			fault(p)
+			began := time.Now()
+			p.wantUnverifiedUntilWithdrawal()
+			return p.awaitServed(prober, p.lb2, began)
+		})
+		p.wantRouteHistory("lb-1+lb-2", "lb-2")
+		if result := terminals.Result(); slices.ContainsFunc(result.Lost, func(b lab.Break) bool { return b.Who == p.lb2.Name }) {
+			t.Errorf("the healthy member lost terminals: %s", result)
+		}
+	})
+}
+
+// wantUnverifiedUntilWithdrawal requires that neither node calls the service verified by the time that the route changes.
+func (p *pair) wantUnverifiedUntilWithdrawal() {
+	p.t.Helper()
+	var last, current [2]control.Verification
+	_, withdrawn := lab.Poll(2*memberLimit, func() bool {
+		last = current
+		for i, n := range p.hosts() {
+			current[i] = p.status(n).Services[0].Verified
+		}
+		return len(p.routeHistory()) > 1
+	})
+	if slices.Contains(last[:], control.ServiceVerified) {
+		p.t.Errorf("with a black hole in the route, the nodes report the verification %q", last)
+	}
+	if !withdrawn {
+		p.t.Fatal("the member does not withdraw")
+	}
+}
+
+func TestSYNProxyOnGatewayHidesNoBlackHole(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, design{synProxy: func(p *pair) { installSYNProxy("forward", p.router) }})
+	p.busyTerminals(firstPort)
+	p.wantFailover(firstPort, failoverLimit, hostDropsVIP)
+}
+
+func TestDrainBehindSYNProxyToNodeWithoutListenerFails(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, design{synProxy: func(p *pair) { installSYNProxy("input", p.hosts()...) }})
+	p.startHAProxy(p.lb2, lb2Address) // its health check still passes
+	prober := p.newConnections(firstPort, 20)
+	began := time.Now()
+	out, err := p.lb1.Run("rhid", "drain", "node:lb-1", "--wait", "10s")
+	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 {
+		t.Fatalf("want the drain to exit with status 1, got %v:\n%s", err, out)
+	}
+	t.Logf("the drain failed after %v:\n%s", time.Since(began).Round(10*time.Millisecond), out)
+	p.awaitServed(prober, p.lb1, time.Now())
+	t.Logf("outage of %v", prober.Result().LongestOutage.Round(10*time.Millisecond))
+	if len(p.routeHistory()) > 1 {
+		p.wantRouteHistory("lb-1", "lb-2", "lb-1")
+	}
+}
+
+func TestRouteStaysWhenSuccessorOfStoppingNodeStepsDown(t *testing.T) {
+	t.Parallel()
+	const routeChange = 500 * time.Millisecond // a withdrawal and the announcement that answers it
+	p := startPair(t, design{})
+	p.newConnections(firstPort, 20)
+	filter("input", toPorts+" drop", p.lb2)
+	t.Logf("rhid stopped after %v", p.lb1.StopRhid(p.daemons[p.lb1], time.Minute).Round(10*time.Millisecond))
+	time.Sleep(2 * aftermath)
+	gap := p.longestWithoutRoute()
+	t.Logf("the route led to %q, and was missing for %v", p.routeHistory(), gap)
+	if gap > routeChange {
+		t.Errorf("the router had no route for %v, want at most %v", gap, routeChange)
+	}
+}

@@ -1,0 +1,154 @@
+//go:build integration
+
+package clients
+
+import (
+	"context"
+	"encoding/binary"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"rhid/internal/test/lab"
+)
+
+const terminalCount = 6
+
+// busyTerminals hold connections, with five requests a second on each.
+func (p *pair) busyTerminals(address string) *lab.Terminals {
+	p.t.Helper()
+	return p.client.StartTerminals(address, lab.TerminalOptions{Held: terminalCount, RequestEvery: 200 * time.Millisecond})
+}
+
+// quietTerminals hold connections, with one request every 5 s between them.
+func (p *pair) quietTerminals() *lab.Terminals {
+	p.t.Helper()
+	options := lab.TerminalOptions{Held: terminalCount, Idle: terminalCount - 1, RequestEvery: 5 * time.Second, Timeout: 5 * time.Second}
+	return p.client.StartTerminals(firstPort, options)
+}
+
+// newConnections opens some connections a second, and returns once the first are served.
+func (p *pair) newConnections(address string, perSecond int) *lab.Prober {
+	p.t.Helper()
+	prober := p.client.Probe(address, time.Second/time.Duration(perSecond))
+	p.WaitFor("served connections", patience, func() bool { return prober.Result().OK >= 5 })
+	return prober
+}
+
+// A load starts clients, and returns the function that stops them and requires that none has failed.
+type load func(*pair) (wantUnharmed func())
+
+func quiet(p *pair) func() { return p.unharmedTerminals(p.quietTerminals()) }
+
+func busy(p *pair) func() {
+	terminals, fresh := p.unharmedTerminals(p.busyTerminals(firstPort)), p.unharmedConnections(p.newConnections(firstPort, 20))
+	return func() { fresh(); terminals() }
+}
+
+func shortConnections(p *pair) func() { return p.unharmedConnections(p.newConnections(firstPort, 5)) }
+
+func (p *pair) unharmedTerminals(terminals *lab.Terminals) func() {
+	return func() {
+		p.t.Helper()
+		if result := terminals.Stop(); result.Losses() > 0 {
+			p.t.Errorf("want no terminal lost, got %s", result)
+		}
+	}
+}
+
+func (p *pair) unharmedConnections(prober *lab.Prober) func() {
+	return func() {
+		p.t.Helper()
+		if result := prober.Stop(); result.Failed > 0 {
+			p.t.Errorf("want no new connection failed, got %+v", result)
+		}
+	}
+}
+
+// udpRequests sends 20 requests a second to a server on each host, which answers with the host's name.
+func udpRequests(p *pair) func() {
+	for _, n := range p.hosts() {
+		n.Sysctl("net.ipv4.ip_nonlocal_bind", "1") // the standby does not have the VIP
+		server := p.listenPacket(n, "udp4", firstPort)
+		go func() {
+			for request := make([]byte, 64); ; {
+				_, from, err := server.ReadFrom(request)
+				if err != nil {
+					return
+				}
+				_, _ = server.WriteTo([]byte(n.Name), from) // the client reports a missing answer
+			}
+		}()
+	}
+	conn, to := p.listenPacket(p.client, "udp4", ":0"), net.UDPAddrFromAddrPort(netip.MustParseAddrPort(firstPort))
+	ctx, stop := context.WithCancel(p.t.Context())
+	answers := map[string]int{} // "" counts the unanswered requests
+	var running sync.WaitGroup
+	running.Go(func() {
+		for tick := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-tick {
+			answers[askUDP(conn, to)]++
+		}
+	})
+	return func() {
+		stop()
+		running.Wait()
+		if len(answers) != 1 || answers[p.lb1.Name] == 0 {
+			p.t.Errorf("want every UDP request answered by lb-1, got %v", answers)
+		}
+	}
+}
+
+func askUDP(conn net.PacketConn, server net.Addr) string {
+	if _, err := conn.WriteTo([]byte("who"), server); err != nil || conn.SetReadDeadline(time.Now().Add(time.Second)) != nil {
+		return ""
+	}
+	answer := make([]byte, 64)
+	size, _, _ := conn.ReadFrom(answer) // 0 after a timeout
+	return string(answer[:size])
+}
+
+func (p *pair) listenPacket(n *lab.Node, network, address string) (conn net.PacketConn) {
+	p.t.Helper()
+	var err error
+	n.Go(func() { conn, err = net.ListenPacket(network, address) })
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+// floodWithSYNs sends SYNs to the first port, each from another port of an address that ignores the answers.
+func (p *pair) floodWithSYNs(perSecond, seconds int) {
+	p.t.Helper()
+	const source, batchesPerSecond = "10.3.0.66", 50
+	p.client.Must("ip", "address", "add", source+"/24", "dev", "eth1")
+	filter("input", "ip daddr "+source+" drop", p.client)
+	conn := p.listenPacket(p.client, "ip4:tcp", source)
+	from, to := netip.MustParseAddr(source), netip.MustParseAddrPort(firstPort)
+	tick := time.Tick(time.Second / batchesPerSecond)
+	for i := range perSecond * seconds {
+		if i%(perSecond/batchesPerSecond) == 0 {
+			<-tick
+		}
+		if _, err := conn.WriteTo(syn(netip.AddrPortFrom(from, uint16(1024+i)), to), &net.IPAddr{IP: to.Addr().AsSlice()}); err != nil {
+			p.t.Fatal(err)
+		}
+	}
+}
+
+// syn returns a TCP segment for IPv4 (RFC 9293).
+func syn(from, to netip.AddrPort) []byte {
+	segment := []byte{0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 5 << 4, 0x02, 0xff, 0xff, 0, 0, 0, 0}
+	binary.BigEndian.PutUint16(segment, from.Port())
+	binary.BigEndian.PutUint16(segment[2:], to.Port())
+	var sum uint32
+	for word := range slices.Chunk(slices.Concat(from.Addr().AsSlice(), to.Addr().AsSlice(), []byte{0, 6, 0, 20}, segment), 2) {
+		sum += uint32(binary.BigEndian.Uint16(word))
+	}
+	sum = sum>>16 + sum&0xffff
+	binary.BigEndian.PutUint16(segment[16:], ^uint16(sum+sum>>16))
+	return segment
+}

@@ -1,0 +1,271 @@
+//go:build integration
+
+// Package clients tests that rhid moves a service when its clients fail, and only then. Each lab is a pair with
+// the files of `rhid init`, FRR with BFD, and HAProxy.
+package clients
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rhid/internal/api/control"
+	"rhid/internal/test/lab"
+)
+
+const (
+	vip, vip6             = "10.255.0.10", "fd00:255::10"
+	firstPort, secondPort = vip + ":443", vip + ":8583"
+	lb1Address            = "10.1.0.11"
+	lb2Address            = "10.1.0.12"
+	clientNetwork         = "10.3.0.0/24"
+
+	configFile = "/etc/rhid/rhid.yaml"
+	patience   = 30 * time.Second
+)
+
+// design is how a pair differs from the default.
+type design struct {
+	serviceKeys []string // added to the service that `rhid init` writes
+	activeBoth  bool
+	dualStack   bool
+	maxconn     int         // HAProxy's; default 4000
+	synProxy    func(*pair) // installs one before rhid starts
+}
+
+// pair is a running lab. Unless both are active, lb1 is the active node and lb2 its standby.
+type pair struct {
+	*lab.Lab
+	design
+
+	t                        *testing.T
+	lb1, lb2, router, client *lab.Node
+	daemons                  map[*lab.Node]*lab.Proc
+	route                    *lab.FIBWatch // the router's, to the IPv4 VIP
+}
+
+func startPair(t *testing.T, d design) *pair {
+	t.Helper()
+	l := lab.Start(t, "testdata/clients.clab.yml", lab.Options{Rhid: lab.BuildRhid(t, false)})
+	p := &pair{
+		Lab: l, design: d, t: t, daemons: map[*lab.Node]*lab.Proc{},
+		lb1: l.Node("lb-1"), lb2: l.Node("lb-2"), router: l.Node("router"), client: l.Node("client"),
+	}
+	l.Node("servers").ServeBackend(8443)
+	p.configure()
+	if d.synProxy != nil {
+		d.synProxy(p)
+	}
+	for _, n := range p.hosts() {
+		p.startHAProxy(n, "::")
+		p.daemons[n] = n.StartRhid(configFile)
+	}
+	t.Cleanup(p.explainFailure)
+	p.awaitSteadyState()
+	p.route = p.router.WatchFIB(vip + "/32")
+	return p
+}
+
+func (p *pair) hosts() []*lab.Node { return []*lab.Node{p.lb1, p.lb2} }
+
+// configure runs `rhid init`, and installs its files on the hosts and the router.
+func (p *pair) configure() {
+	p.t.Helper()
+	args := "init --dir /tmp --node lb-1=" + lb1Address + " --node lb-2=" + lb2Address +
+		" --router 10.1.0.1 --router-asn 65000 --asn 65010 --port 443 --port 8583 --vip " + vip
+	if p.dualStack {
+		args += " --router fd00:1::1 --vip " + vip6
+	}
+	p.lb1.Rhid(strings.Fields(args)...)
+
+	keys := p.serviceKeys
+	if p.activeBoth {
+		keys = append(keys, "announcers: 2", "metric: {step: 0}", "prepend: 0")
+	}
+	const service = "  - name: web\n"
+	before, after, found := strings.Cut(p.lb1.Must("cat", "/tmp/rhid.yaml"), service)
+	if !found {
+		p.t.Fatalf("rhid init wrote no service web:\n%s", before)
+	}
+	config := before + service
+	for _, key := range keys {
+		config += "    " + key + "\n"
+	}
+	gossipKeys, password := p.lb1.Must("cat", "/tmp/gossip.keys"), p.lb1.Must("cat", "/tmp/bgp.password")
+	for _, n := range p.hosts() {
+		n.WriteFile(configFile, config+after)
+		n.WriteFile("/var/lib/rhid/gossip.keys", gossipKeys)
+		n.WriteFile("/etc/rhid/bgp.password", password)
+		n.Must("chmod", "600", "/var/lib/rhid/gossip.keys", "/etc/rhid/bgp.password")
+	}
+
+	placeholders := strings.NewReplacer("IPV6-ADDRESS-OF-lb-1", "fd00:1::11", "IPV6-ADDRESS-OF-lb-2", "fd00:1::12")
+	p.router.WriteFile("/tmp/router.conf", placeholders.Replace(p.lb1.Must("sh", "-c", "cat /tmp/router-*.conf")))
+	p.router.Must("vtysh", "-f", "/tmp/router.conf")
+}
+
+// startHAProxy starts HAProxy with both ports on an address; "::" is every address of both families.
+func (p *pair) startHAProxy(n *lab.Node, address string) {
+	p.t.Helper()
+	n.WriteFile("/etc/haproxy/haproxy.cfg", fmt.Sprintf(`global
+  maxconn %d
+  nbthread 1
+  stats socket /run/haproxy.sock level admin
+defaults
+  mode tcp
+  timeout connect 5s
+  timeout client 1h
+  timeout server 1h
+frontend first
+  bind %[2]s:443 v4v6
+  default_backend servers
+frontend second
+  bind %[2]s:8583 v4v6
+  default_backend servers
+backend servers
+  server app 10.9.1.1:8443
+`, cmp.Or(p.maxconn, 4000), address))
+	// A running HAProxy is replaced, as in a reload.
+	n.Must("sh", "-c", "haproxy -D -f /etc/haproxy/haproxy.cfg -p /run/haproxy.pid -sf $(cat /run/haproxy.pid 2>/dev/null)")
+}
+
+func (p *pair) status(n *lab.Node) (status control.Status) {
+	p.t.Helper()
+	p.WaitFor("the status of "+n.Name, patience, func() bool { return n.Ask("/v1/status", &status) == nil && len(status.Services) == 1 })
+	return status
+}
+
+// awaitSteadyState waits for a verified service on the expected nodes, with BFD and without an alarm.
+func (p *pair) awaitSteadyState() {
+	p.t.Helper()
+	for _, n := range p.hosts() {
+		var last control.Status
+		if _, ok := lab.Poll(patience, func() bool { last = p.status(n); return p.steady(last) }); !ok {
+			p.t.Fatalf("%s: want a verified service, stable sessions and no alarm, got %+v", n.Name, last)
+		}
+	}
+	p.WaitFor("the route", patience, func() bool { return nextHops(p.router.Kernel(vip+"/32")) == p.initialNodes() })
+	p.WaitFor("the BFD sessions", patience, func() bool {
+		peers := p.router.Must("vtysh", "-c", "show bfd peers")
+		return strings.Count(peers, "Status: up") == 2*len(p.status(p.lb1).Neighbours)
+	})
+}
+
+func (p *pair) steady(s control.Status) bool {
+	web := s.Services[0]
+	var active []string
+	for _, h := range web.Holders {
+		active = append(active, h.Node)
+	}
+	slices.Sort(active)
+	// A SYN proxy's answers do not verify the ports.
+	verified := web.Verified == control.ServiceVerified || p.synProxy != nil && web.Verified == control.RouteVerified
+	redundant := strings.Join(active, "+") == p.initialNodes() && len(active)+web.Standbys == 2
+	unstable := slices.ContainsFunc(s.Neighbours, func(n control.Neighbour) bool { return !n.Failing.IsZero() })
+	return verified && redundant && !unstable && len(s.Alarms) == 0
+}
+
+func (p *pair) initialNodes() string {
+	if p.activeBoth {
+		return "lb-1+lb-2"
+	}
+	return "lb-1"
+}
+
+// explainFailure adds each node's view to the report of a failed test.
+func (p *pair) explainFailure() {
+	if !p.t.Failed() {
+		return
+	}
+	for _, n := range p.hosts() {
+		out, _ := n.Run("sh", "-c", "exec 2>&1; rhid status; rhid explain web") // status exits 1 with an alarm
+		p.t.Logf("%s:\n%s", n.Name, out)
+	}
+}
+
+// nextHops names the nodes of a route: "lb-1", "lb-1+lb-2", or "" for no route.
+func nextHops(route []lab.KernelRoute) string {
+	names := map[string]string{lb1Address: "lb-1", lb2Address: "lb-2"}
+	var nodes []string
+	for _, hop := range route {
+		nodes = append(nodes, names[hop.Via.String()])
+	}
+	return strings.Join(nodes, "+")
+}
+
+// routeHistory returns the successive next hops of the router's route.
+func (p *pair) routeHistory() []string {
+	history := []string{p.initialNodes()}
+	for _, e := range p.route.Events() {
+		if e.Kind != lab.FIBDelete {
+			history = append(history, nextHops(e.Hops))
+		}
+	}
+	return slices.Compact(history)
+}
+
+// longestWithoutRoute returns the longest time for which the router has had no route.
+func (p *pair) longestWithoutRoute() (longest time.Duration) {
+	events := append(p.route.Events(), lab.FIBEvent{At: time.Now()})
+	for i, e := range events {
+		if e.Kind == lab.FIBDelete {
+			longest = max(longest, events[i+1].At.Sub(e.At))
+		}
+	}
+	return longest.Round(time.Millisecond)
+}
+
+// awaitRoute waits until the route leads to a node alone, and returns since when it does.
+func (p *pair) awaitRoute(n *lab.Node) time.Time {
+	p.t.Helper()
+	return p.route.Wait("through "+n.Name, patience, func(e lab.FIBEvent) bool {
+		return e.Kind != lab.FIBDelete && nextHops(e.Hops) == n.Name
+	}).At
+}
+
+func (p *pair) wantRouteHistory(want ...string) {
+	p.t.Helper()
+	if got := p.routeHistory(); !slices.Equal(got, want) {
+		p.t.Fatalf("the route led to %q, want %q", got, want)
+	}
+}
+
+// wantNoMove requires a route that has neither changed nor been withdrawn.
+func (p *pair) wantNoMove() {
+	p.t.Helper()
+	p.wantRouteHistory(p.initialNodes())
+	if gap := p.longestWithoutRoute(); gap > 0 {
+		p.t.Fatalf("the router had no route for %v", gap)
+	}
+}
+
+// observe returns the codes of the alarms that any node has during a time.
+func (p *pair) observe(length time.Duration) (codes []string) {
+	p.t.Helper()
+	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+		for _, n := range p.hosts() {
+			for _, a := range p.status(n).Alarms {
+				codes = append(codes, a.Code)
+			}
+		}
+	}
+	slices.Sort(codes)
+	return slices.Compact(codes)
+}
+
+// awaitAlarm waits until any node has an alarm, and returns it.
+func (p *pair) awaitAlarm(code string) (alarm control.Alarm) {
+	p.t.Helper()
+	p.WaitFor("the alarm "+code, patience, func() bool {
+		alarms := slices.Concat(p.status(p.lb1).Alarms, p.status(p.lb2).Alarms)
+		i := slices.IndexFunc(alarms, func(a control.Alarm) bool { return a.Code == code })
+		if i >= 0 {
+			alarm = alarms[i]
+		}
+		return i >= 0
+	})
+	return alarm
+}

@@ -1,0 +1,152 @@
+//go:build integration
+
+package clients
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rhid/internal/api/control"
+)
+
+// harmlessWindow covers a silence of quiet terminals, and the loss time after it.
+const harmlessWindow = 8 * time.Second
+
+// event is a change that harms no client, or none that a move would help.
+type event struct {
+	name  string
+	load  load
+	apply func(*pair) (undo func())
+}
+
+// rideOut requires that an event moves nothing and harms no client of its load. It returns the alarms that it raised.
+func (p *pair) rideOut(e event) (alarms []string) {
+	p.t.Helper()
+	p.t.Logf("event: %s", e.name)
+	p.awaitSteadyState()
+	defer e.load(p)()
+	defer e.apply(p)()
+	alarms = p.observe(harmlessWindow)
+	p.t.Logf("alarms: %q", alarms)
+	p.wantNoMove()
+	return alarms
+}
+
+func TestRefusedProbesMoveNothing(t *testing.T) {
+	t.Parallel()
+	onActive := func(p *pair) func() { return admitOnlyClients(p.lb1) }
+	onBoth := func(p *pair) func() { return admitOnlyClients(p.hosts()...) }
+	withReset := func(p *pair) func() {
+		return filter("input", toPorts+fromStranger+" meta l4proto tcp reject with tcp reset", p.hosts()...)
+	}
+	ofStandby := func(p *pair) func() { return filter("forward", toVIP+" ip saddr "+lb2Address+" drop", p.router) }
+	translated := func(l load) load { return func(p *pair) func() { translateToServers(p); return l(p) } }
+	type variant struct {
+		design
+		events []event
+	}
+	runLabs(t, map[string]variant{
+		"busy": {events: []event{
+			{"the active host drops service probes", busy, onActive},
+			{"both hosts reset service probes", busy, withReset},
+		}},
+		"quiet": {events: []event{
+			{"the active host drops service probes", quiet, onActive},
+			{"both hosts drop service probes", quiet, onBoth},
+			{"the router drops the standby's packets", quiet, ofStandby},
+		}},
+		"no open socket": {events: []event{
+			{"short connections", shortConnections, onBoth},
+			{"DNAT with short connections", translated(shortConnections), onBoth},
+			{"DNAT with quiet terminals", translated(quiet), onBoth},
+		}},
+		"UDP": {design{serviceKeys: []string{"udp_ports: [443]"}}, []event{{"both hosts drop service probes", udpRequests, onBoth}}},
+	}, func(t *testing.T, v variant) {
+		p := startPair(t, v.design)
+		for _, e := range v.events {
+			if alarms := p.rideOut(e); !slices.Equal(alarms, []string{control.AlarmProbesFiltered}) {
+				t.Errorf("%s: got the alarms %q, want only %s", e.name, alarms, control.AlarmProbesFiltered)
+			}
+		}
+	})
+}
+
+func TestFaultOfEveryNodeMovesNothing(t *testing.T) {
+	t.Parallel()
+	runLabs(t, map[string]func(*testing.T){
+		"unused port": func(t *testing.T) {
+			closePort := func(p *pair) func() { return closeSecondPort(p.hosts()...) }
+			startPair(t, design{}).rideOut(event{"both hosts close the second port", quiet, closePort})
+		},
+		"unused family": func(t *testing.T) {
+			dropIPv6 := func(p *pair) func() { return filter("input", "ip6 daddr "+vip6+" drop", p.hosts()...) }
+			startPair(t, design{dualStack: true}).rideOut(event{"both hosts drop the IPv6 VIP", busy, dropIPv6})
+		},
+		"router stall": func(t *testing.T) {
+			p := startPair(t, design{})
+			defer p.unharmedTerminals(p.busyTerminals(firstPort))()
+			p.newConnections(firstPort, 20)
+			p.router.Sysctl("net.ipv4.ip_forward", "0")
+			time.Sleep(3 * time.Second)
+			p.router.Sysctl("net.ipv4.ip_forward", "1")
+			t.Logf("alarms: %q", p.observe(2*aftermath))
+			p.wantNoMove()
+		},
+	}, func(t *testing.T, run func(*testing.T)) { run(t) })
+}
+
+func TestSYNFloodMovesNothing(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, design{})
+	defer quiet(p)() // so no handshake completes during the flood
+	p.floodWithSYNs(3000, 5)
+	if halfOpen := strings.Count(p.lb1.Must("ss", "-Htn", "state", "syn-recv"), "\n"); halfOpen < 1000 {
+		t.Errorf("the flood has left only %d half-open connections", halfOpen)
+	}
+	t.Logf("alarms: %q", p.observe(aftermath))
+	p.wantNoMove()
+}
+
+// smallMaxconn is also the length of HAProxy's accept queue, which new connections then fill in 2 s.
+const smallMaxconn = 40
+
+func TestFullProxyKeepsItsRoute(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, design{maxconn: smallMaxconn})
+	defer p.unharmedTerminals(p.busyTerminals(firstPort))()
+	prober := p.newConnections(firstPort, 20)
+	var peak []net.Conn
+	for range smallMaxconn {
+		conn, err := p.client.Dial(netip.MustParseAddrPort(firstPort), patience)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		peak = append(peak, conn)
+	}
+	alarms := p.observe(20 * time.Second)
+	t.Logf("alarms: %q", alarms)
+	p.wantNoMove()
+	if !slices.Contains(alarms, "proxy-full") || prober.Result().Failed == 0 {
+		t.Errorf("want the alarm proxy-full and failed connections, got %q and %+v", alarms, prober.Result())
+	}
+	p.wantWithin("served again", failoverLimit, func() time.Duration {
+		for _, conn := range peak {
+			conn.Close()
+		}
+		return p.awaitServed(prober, p.lb1, time.Now())
+	})
+	p.wantNoMove()
+}
+
+// A hung proxy fills its accept queue as a full one does, but does not serve its terminals.
+func TestHungProxyFailsOver(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, design{maxconn: smallMaxconn})
+	p.busyTerminals(firstPort)
+	p.wantFailover(firstPort, patience, func(p *pair) { p.lb1.Freeze("haproxy") })
+}
