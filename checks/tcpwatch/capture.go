@@ -2,16 +2,14 @@ package tcpwatch
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"rhid/internal/sys/capture"
 )
 
 const (
@@ -32,7 +30,7 @@ type Settings struct {
 // Capture is a running packet capture.
 type Capture struct {
 	set      Settings
-	fd       int
+	socket   *capture.Socket
 	loopback bool
 	stop     chan struct{}
 	done     chan struct{}
@@ -56,43 +54,27 @@ func OpenCapture(set Settings) (*Capture, error) {
 		set: set, sample: set.Sample, stop: make(chan struct{}), done: make(chan struct{}), loopback: ifi.Flags&net.FlagLoopback != 0,
 		tracker: newTracker(set.Server, set.HTTP),
 	}
-	if err := c.open(ifi.Index); err != nil {
+	c.socket, err = capture.Open(ifi.Index, snap, beat, c.filter(c.sample)...)
+	if err != nil {
 		return nil, err
 	}
 	go c.run()
 	return c, nil
 }
 
-func (c *Capture) open(index int) error {
-	// With protocol 0, no packet arrives before the filter is attached and the socket is bound.
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
-	if err != nil {
-		return fmt.Errorf("opening a packet socket, which needs CAP_NET_RAW: %w", os.NewSyscallError("socket", err))
-	}
-	c.fd = fd
-	const all = uint16(unix.ETH_P_ALL>>8 | unix.ETH_P_ALL<<8&0xff00) // in network order
-	err = errors.Join(c.filter(c.sample), setBuffer(fd),
-		os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1)),
-		os.NewSyscallError("bind", unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: all, Ifindex: index})))
-	if err != nil {
-		return errors.Join(fmt.Errorf("setting up a packet socket: %w", err), unix.Close(fd))
-	}
-	return nil
-}
-
-// filter attaches a kernel filter that accepts one in sample connections, or none if sample is 0.
-func (c *Capture) filter(sample int) error {
+// filter returns a kernel filter that accepts one in sample connections, or none if sample is 0.
+func (c *Capture) filter(sample int) []capture.Pattern {
 	if sample == 0 {
-		return attach(c.fd)
+		return nil
 	}
-	return attach(c.fd, packets(c.set.Server, false, sample, c.loopback), packets(c.set.Server, true, sample, c.loopback))
+	return []capture.Pattern{packets(c.set.Server, false, sample, c.loopback), packets(c.set.Server, true, sample, c.loopback)}
 }
 
 // Close ends the capture. It must be called only once.
 func (c *Capture) Close() error {
 	close(c.stop)
 	<-c.done
-	return os.NewSyscallError("close", unix.Close(c.fd))
+	return c.socket.Close()
 }
 
 // Read returns the statistics since the previous Read. After an error the capture has ended.
@@ -133,56 +115,19 @@ func (c *Capture) run() {
 
 // drain processes the queued packets, up to the pacer's limit.
 func (c *Capture) drain(p *pacer) error {
-	var buf [snap]byte
-	var oob [64]byte
 	for p.packets <= p.limit {
-		n, oobn, _, _, err := unix.Recvmsg(c.fd, buf[:], oob[:], unix.MSG_DONTWAIT)
-		switch {
-		case err == nil:
-		case errors.Is(err, unix.EINTR):
-			continue
-		case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.ENETDOWN): // the interface may come back
-			return nil
-		default:
-			return os.NewSyscallError("recvmsg", err)
+		frame, ok, err := c.socket.Read()
+		if !ok {
+			return err
 		}
 		p.packets++
-		c.packet(buf[:n], packetTime(oob[:oobn], time.Now()))
+		c.packet(frame.Data, frame.At)
 	}
 	return nil
 }
 
-// discard drops the queued packets, which an earlier filter accepted.
-func (c *Capture) discard() {
-	var b [1]byte
-	for {
-		if _, err := unix.Read(c.fd, b[:]); err != nil && !errors.Is(err, unix.EINTR) {
-			return
-		}
-	}
-}
-
-// packetTime returns the kernel's timestamp of a packet that was read at time now, with a monotonic
-// reading. The packet may have waited in the queue.
-func packetTime(oob []byte, now time.Time) time.Time {
-	msgs, err := unix.ParseSocketControlMessage(oob)
-	if err != nil {
-		return now
-	}
-	for _, m := range msgs {
-		if m.Header.Level != unix.SOL_SOCKET || m.Header.Type != unix.SCM_TIMESTAMPNS || len(m.Data) < 16 {
-			continue
-		}
-		at := time.Unix(int64(binary.NativeEndian.Uint64(m.Data)), int64(binary.NativeEndian.Uint64(m.Data[8:]))) //nolint:gosec // signed
-		if age := now.Round(0).Sub(at); age > 0 && age < beat {
-			return now.Add(-age)
-		}
-	}
-	return now
-}
-
 func (c *Capture) packet(b []byte, at time.Time) {
-	s, ok := parsePacket(b)
+	s, ok := capture.Parse(b)
 	if !ok {
 		return
 	}
@@ -192,21 +137,21 @@ func (c *Capture) packet(b []byte, at time.Time) {
 }
 
 func (c *Capture) turn(p *pacer, now time.Time) error {
-	st, err := unix.GetsockoptTpacketStats(c.fd, unix.SOL_PACKET, unix.PACKET_STATISTICS)
+	drops, err := c.socket.Drops()
 	if err != nil {
-		return os.NewSyscallError("getsockopt PACKET_STATISTICS", err)
+		return err
 	}
 	sample := p.next(c.sample, now)
 	if sample != c.sample {
-		if err := c.filter(sample); err != nil {
+		if err := c.socket.Filter(c.filter(sample)...); err != nil {
 			return err
 		}
-		c.discard()
+		c.socket.Discard()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.tracker.seen.Missed += uint64(st.Drops)
-	if st.Drops > 0 || sample != c.sample {
+	c.tracker.seen.Missed += uint64(drops)
+	if drops > 0 || sample != c.sample {
 		c.tracker.reset()
 	}
 	c.sample = sample

@@ -3,6 +3,8 @@ package tcpwatch
 import (
 	"net/netip"
 	"time"
+
+	"rhid/internal/sys/capture"
 )
 
 const (
@@ -49,27 +51,24 @@ func newTracker(server netip.AddrPort, http bool) *tracker {
 // reset forgets the connections after packets were missed. It keeps the counters.
 func (t *tracker) reset() { clear(t.flows) }
 
-// serviceProbeWindow marks the SYN of another node's service probe, which is never completed and is no client.
-const serviceProbeWindow = 7847
-
-func (t *tracker) packet(s *segment, now time.Time) {
+func (t *tracker) packet(s *capture.Packet, now time.Time) {
 	t.seen.Packets++
 	switch {
-	case s.flags == flagSYN && s.window == serviceProbeWindow:
-	case s.dst == t.server && s.flags&(flagSYN|flagACK) == flagSYN:
+	case s.IsServiceProbe():
+	case s.Dst == t.server && s.Flags&(capture.SYN|capture.ACK) == capture.SYN:
 		t.open(s, now)
-	case s.dst == t.server:
-		if f := t.flow(s.src, s, now); f != nil {
+	case s.Dst == t.server:
+		if f := t.flow(s.Src, s, now); f != nil {
 			t.fromClient(f, s, now)
 		}
-	case s.src == t.server:
-		if s.flags&(flagSYN|flagRST) == 0 {
+	case s.Src == t.server:
+		if s.Flags&(capture.SYN|capture.RST) == 0 {
 			t.seen.Answers++
-			if s.window == 0 {
+			if s.Window == 0 {
 				t.seen.ZeroWindows++
 			}
 		}
-		if f := t.flow(s.dst, s, now); f != nil {
+		if f := t.flow(s.Dst, s, now); f != nil {
 			t.fromServer(f, s, now)
 		}
 	}
@@ -77,10 +76,10 @@ func (t *tracker) packet(s *segment, now time.Time) {
 
 // flow finds a connection, or starts tracking it mid-stream. A segment without data starts none, because
 // it may be the tail of a forgotten connection.
-func (t *tracker) flow(client netip.AddrPort, s *segment, now time.Time) *flow {
+func (t *tracker) flow(client netip.AddrPort, s *capture.Packet, now time.Time) *flow {
 	f := t.flows[client]
 	if f == nil {
-		if s.length == 0 {
+		if s.Length == 0 {
 			return nil
 		}
 		if f = t.room(client); f == nil {
@@ -106,19 +105,19 @@ func (t *tracker) room(client netip.AddrPort) *flow {
 }
 
 // open handles a SYN: a new connection, or a retransmission.
-func (t *tracker) open(s *segment, now time.Time) {
-	f := t.flows[s.src]
-	if f != nil && !f.opened && !f.reset && f.synSeq == s.seq {
+func (t *tracker) open(s *capture.Packet, now time.Time) {
+	f := t.flows[s.Src]
+	if f != nil && !f.opened && !f.reset && f.synSeq == s.Seq {
 		f.last = now
 		t.seen.Retransmits++
 		t.unanswered(f)
 		return
 	}
-	if f = t.room(s.src); f == nil {
+	if f = t.room(s.Src); f == nil {
 		return
 	}
-	f.last, f.synAt, f.synSeq = now, now, s.seq
-	f.up = stream{next: s.seq + 1, known: true}
+	f.last, f.synAt, f.synSeq = now, now, s.Seq
+	f.up = stream{next: s.Seq + 1, known: true}
 }
 
 func (t *tracker) unanswered(f *flow) {
@@ -128,41 +127,41 @@ func (t *tracker) unanswered(f *flow) {
 	}
 }
 
-func (t *tracker) fromClient(f *flow, s *segment, now time.Time) {
-	if s.flags&flagRST != 0 {
+func (t *tracker) fromClient(f *flow, s *capture.Packet, now time.Time) {
+	if s.Flags&capture.RST != 0 {
 		f.reset = true // a client's reset is not the server's failure
 		return
 	}
 	again := t.advance(&f.up, s, now)
-	if t.http && !again && f.reqAt.IsZero() && isRequest(s.data) {
+	if t.http && !again && f.reqAt.IsZero() && isRequest(s.Data) {
 		f.reqAt = now
 	}
-	t.close(&f.up, f, s, s.src)
+	t.close(&f.up, f, s, s.Src)
 }
 
-func (t *tracker) fromServer(f *flow, s *segment, now time.Time) {
+func (t *tracker) fromServer(f *flow, s *capture.Packet, now time.Time) {
 	switch {
-	case s.flags&flagRST != 0:
+	case s.Flags&capture.RST != 0:
 		t.broken(f)
 		f.reset = true
 		return
-	case s.flags&flagSYN != 0:
+	case s.Flags&capture.SYN != 0:
 		if !f.opened {
 			f.opened = true
 			t.seen.Handshake.add(now.Sub(f.synAt))
 		}
-		f.down = stream{next: s.seq + 1, known: true}
+		f.down = stream{next: s.Seq + 1, known: true}
 		return
 	}
 	again := t.advance(&f.down, s, now)
-	if s.length > 0 && !f.counted {
+	if s.Length > 0 && !f.counted {
 		f.counted = true
 		t.seen.Good++
 	}
 	if !again && !f.reqAt.IsZero() {
-		t.answer(f, s.data, now)
+		t.answer(f, s.Data, now)
 	}
-	t.close(&f.down, f, s, s.dst)
+	t.close(&f.down, f, s, s.Dst)
 }
 
 func (t *tracker) broken(f *flow) {
@@ -192,16 +191,16 @@ func (t *tracker) answer(f *flow, data []byte, now time.Time) {
 	f.reqAt = time.Time{}
 }
 
-func (t *tracker) advance(st *stream, s *segment, now time.Time) (again bool) {
-	if s.length == 0 {
+func (t *tracker) advance(st *stream, s *capture.Packet, now time.Time) (again bool) {
+	if s.Length == 0 {
 		return false
 	}
-	end := s.seq + s.length
+	end := s.Seq + s.Length
 	if !st.known {
-		st.known, st.next = true, s.seq
+		st.known, st.next = true, s.Seq
 	}
-	ahead := int32(s.seq - st.next) //nolint:gosec // the distance of sequence numbers is signed (RFC 9293, 3.4)
-	if ahead == -1 && s.length == 1 {
+	ahead := int32(s.Seq - st.next) //nolint:gosec // the distance of sequence numbers is signed (RFC 9293, 3.4)
+	if ahead == -1 && s.Length == 1 {
 		return true // a keepalive probe
 	}
 	t.seen.Segments++
@@ -209,7 +208,7 @@ func (t *tracker) advance(st *stream, s *segment, now time.Time) (again bool) {
 	case ahead > 0:
 		st.gap, st.gapAt = st.next, now
 	case ahead < 0:
-		late := !st.gapAt.IsZero() && int32(s.seq-st.gap) >= 0 && now.Sub(st.gapAt) <= reordering //nolint:gosec // as above
+		late := !st.gapAt.IsZero() && int32(s.Seq-st.gap) >= 0 && now.Sub(st.gapAt) <= reordering //nolint:gosec // as above
 		if !late {
 			t.seen.Retransmits++
 			again = true
@@ -222,8 +221,8 @@ func (t *tracker) advance(st *stream, s *segment, now time.Time) (again bool) {
 }
 
 // close handles a FIN. The connection is done once both sides have sent one.
-func (t *tracker) close(st *stream, f *flow, s *segment, client netip.AddrPort) {
-	if s.flags&flagFIN == 0 {
+func (t *tracker) close(st *stream, f *flow, s *capture.Packet, client netip.AddrPort) {
+	if s.Flags&capture.FIN == 0 {
 		return
 	}
 	st.fin = true

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/sys/capture"
 )
 
 var (
@@ -32,21 +34,26 @@ func play(http bool, steps []step) Seen {
 			tr.expire(start.Add(s.at))
 			continue
 		}
-		seg := segment{src: serverAddr, dst: clientAddr, seq: s.seq, flags: s.flags, length: uint32(len(s.data)),
-			data: []byte(s.data), window: s.window}
+		seg := capture.Packet{Src: serverAddr, Dst: clientAddr, Seq: s.seq, Flags: s.flags, Length: uint32(len(s.data)),
+			Data: []byte(s.data), Window: s.window}
 		if s.up {
-			seg.src, seg.dst = clientAddr, serverAddr
+			seg.Src, seg.Dst = clientAddr, serverAddr
 		}
-		if seg.window == 0 {
-			seg.window = 1000
+		if seg.Window == 0 {
+			seg.Window = 1000
 		} else {
-			seg.window--
+			seg.Window--
 		}
 		tr.packet(&seg, start.Add(s.at))
 	}
 	tr.seen.Packets = 0
 	return tr.seen
 }
+
+const (
+	flagFIN, flagSYN, flagRST, flagACK = capture.FIN, capture.SYN, capture.RST, capture.ACK
+	ipv4Header, ipv6Header, tcpHeader  = capture.IPv4Header, capture.IPv6Header, capture.TCPHeader
+)
 
 const ms = time.Millisecond
 
@@ -132,7 +139,7 @@ func TestTrackerIsBounded(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for i := range maxFlows + 50 {
 		client := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 8, byte(i >> 8), byte(i)}), 1000)
-		tr.packet(&segment{src: client, dst: serverAddr, flags: flagSYN}, now)
+		tr.packet(&capture.Packet{Src: client, Dst: serverAddr, Flags: flagSYN}, now)
 	}
 	if len(tr.flows) != maxFlows || tr.seen.Skipped != 50 {
 		t.Errorf("%d are followed, %d left out", len(tr.flows), tr.seen.Skipped)
@@ -204,15 +211,15 @@ func packet6(data string) []byte {
 }
 
 func TestParsePacket(t *testing.T) {
-	got, ok := parsePacket(packet4("GET /", 12)[:ipv4Header+tcpHeader+12+3]) // truncated by the capture
-	want := segment{src: clientAddr, dst: serverAddr, seq: 7, flags: flagACK, window: 512, length: 5, data: []byte("GET")}
-	same := cmp.Options{cmp.AllowUnexported(segment{}), cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })}
+	got, ok := capture.Parse(packet4("GET /", 12)[:ipv4Header+tcpHeader+12+3]) // truncated by the capture
+	want := capture.Packet{Src: clientAddr, Dst: serverAddr, Seq: 7, Flags: flagACK, Window: 512, Length: 5, Data: []byte("GET")}
+	same := cmp.Options{cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })}
 	if d := cmp.Diff(want, got, same); !ok || d != "" {
 		t.Errorf("IPv4: %t (-want +got):\n%s", ok, d)
 	}
-	got, ok = parsePacket(packet6("x"))
-	want = segment{src: netip.MustParseAddrPort("[fd00::1]:40000"), dst: netip.MustParseAddrPort("[fd00::2]:80"),
-		seq: 7, flags: flagACK, window: 512, length: 1, data: []byte("x")}
+	got, ok = capture.Parse(packet6("x"))
+	want = capture.Packet{Src: netip.MustParseAddrPort("[fd00::1]:40000"), Dst: netip.MustParseAddrPort("[fd00::2]:80"),
+		Seq: 7, Flags: flagACK, Window: 512, Length: 1, Data: []byte("x")}
 	if d := cmp.Diff(want, got, same); !ok || d != "" {
 		t.Errorf("IPv6: %t (-want +got):\n%s", ok, d)
 	}
@@ -228,7 +235,7 @@ func TestParsePacket(t *testing.T) {
 	for name, spoil := range broken {
 		b := packet4("hello", 0)
 		spoil(b)
-		if s, ok := parsePacket(b); ok {
+		if s, ok := capture.Parse(b); ok {
 			t.Errorf("%s: %+v", name, s)
 		}
 	}
@@ -270,10 +277,10 @@ func FuzzPackets(f *testing.F) {
 		for len(b) > 2 {
 			now = now.Add(time.Duration(b[0]) * 100 * ms)
 			n := min(int(b[1]), len(b)-2)
-			if s, ok := parsePacket(b[2 : 2+n]); ok {
+			if s, ok := capture.Parse(b[2 : 2+n]); ok {
 				packets++
-				if s.src != serverAddr {
-					s.dst = serverAddr
+				if s.Src != serverAddr {
+					s.Dst = serverAddr
 				}
 				tr.packet(&s, now)
 			}

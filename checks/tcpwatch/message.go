@@ -12,6 +12,8 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/capture"
 )
 
 const dumpAttempts = 3 // a signal may interrupt the wait for an answer
@@ -91,13 +93,13 @@ func drain(from *nl.NetlinkSocket, f func(Socket)) (lost bool, err error) {
 }
 
 // messages matches the sock_diag messages about connections to target.
-func messages(target netip.AddrPort) pattern {
+func messages(target netip.AddrPort) capture.Pattern {
 	const base = unix.SizeofNlMsghdr
-	var p pattern
-	p.must(bpf.JumpEqual, uint32(family(target.Addr())), bpf.LoadAbsolute{Off: base, Size: 1})
-	p.must(bpf.JumpEqual, uint32(target.Port()), bpf.LoadAbsolute{Off: base + 6, Size: 2})
-	p.matchAddr(target.Addr(), base+24)
-	return p.pass(1 << 16)
+	var p capture.Pattern
+	p.Must(bpf.JumpEqual, uint32(family(target.Addr())), bpf.LoadAbsolute{Off: base, Size: 1})
+	p.Must(bpf.JumpEqual, uint32(target.Port()), bpf.LoadAbsolute{Off: base + 6, Size: 2})
+	p.MatchAddr(target.Addr(), base+24)
+	return p.Pass(1 << 16)
 }
 
 // Constants from linux/inet_diag.h and linux/tcp.h that x/sys/unix lacks.

@@ -11,6 +11,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 
 	"rhid/checks/internal/batch"
+	"rhid/internal/sys/capture"
 )
 
 // maxKnown bounds how many live connections are remembered (56 bytes each).
@@ -61,7 +62,7 @@ func OpenSockets(target netip.AddrPort) (*Sockets, error) {
 		return nil, err
 	}
 	w := &Sockets{target: target, live: &nl.SocketHandle{Socket: live}, ended: ended, known: map[uint64]known{}}
-	err = errors.Join(attach(ended.GetFd(), messages(target)), setBuffer(ended.GetFd()))
+	err = errors.Join(capture.Attach(ended.GetFd(), messages(target)), capture.SetBuffer(ended.GetFd()))
 	if err == nil {
 		_, err = w.Read()
 	}

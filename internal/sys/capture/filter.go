@@ -1,0 +1,68 @@
+package capture
+
+import (
+	"encoding/binary"
+	"fmt"
+	"net/netip"
+	"os"
+
+	"golang.org/x/net/bpf"
+	"golang.org/x/sys/unix"
+)
+
+// Pattern is one alternative of a BPF filter. A packet that fails one of its tests continues with the next
+// pattern.
+type Pattern []bpf.Instruction
+
+// Must appends the load instructions and a test of the loaded value.
+func (p *Pattern) Must(cond bpf.JumpTest, val uint32, load ...bpf.Instruction) {
+	*p = append(append(*p, load...), bpf.JumpIf{Cond: cond, Val: val})
+}
+
+// MatchAddr appends a test for addr at the offset at.
+func (p *Pattern) MatchAddr(addr netip.Addr, at uint32) {
+	for b := addr.AsSlice(); len(b) > 0; b, at = b[4:], at+4 {
+		p.Must(bpf.JumpEqual, binary.BigEndian.Uint32(b), bpf.LoadAbsolute{Off: at, Size: 4})
+	}
+}
+
+// Pass ends the pattern: it accepts up to length bytes of a packet that passed all tests.
+func (p Pattern) Pass(length uint32) Pattern {
+	p = append(p, bpf.RetConstant{Val: length})
+	for i := range p {
+		if j, ok := p[i].(bpf.JumpIf); ok {
+			j.SkipFalse = uint8(len(p) - i - 1) //nolint:gosec // a few dozen
+			p[i] = j
+		}
+	}
+	return p
+}
+
+// Attach installs a filter that drops packets matching no pattern before they are queued.
+func Attach(fd int, patterns ...Pattern) error {
+	var prog Pattern
+	for _, p := range patterns {
+		prog = append(prog, p...)
+	}
+	raw, err := bpf.Assemble(append(prog, bpf.RetConstant{Val: 0}))
+	if err != nil {
+		return fmt.Errorf("assembling the filter: %w", err)
+	}
+	filters := make([]unix.SockFilter, len(raw))
+	for i, r := range raw {
+		filters[i] = unix.SockFilter{Code: r.Op, Jt: r.Jt, Jf: r.Jf, K: r.K}
+	}
+	err = unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER,
+		&unix.SockFprog{Len: uint16(len(filters)), Filter: &filters[0]}) //nolint:gosec // a few dozen
+	return os.NewSyscallError("setsockopt SO_ATTACH_FILTER", err)
+}
+
+// SetBuffer requests a receive buffer of 2 MiB, which the kernel doubles. Without CAP_NET_ADMIN the
+// system's limit applies, and a busy host drops more.
+func SetBuffer(fd int) error {
+	const size = 2 << 20
+	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, size) == nil {
+		return nil
+	}
+	return os.NewSyscallError("setsockopt SO_RCVBUF", unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, size))
+}
