@@ -212,14 +212,14 @@ func packet6(data string) []byte {
 
 func TestParsePacket(t *testing.T) {
 	got, ok := capture.Parse(packet4("GET /", 12)[:ipv4Header+tcpHeader+12+3]) // truncated by the capture
-	want := capture.Packet{Src: clientAddr, Dst: serverAddr, Seq: 7, Flags: flagACK, Window: 512, Length: 5, Data: []byte("GET")}
+	want := capture.Packet{Src: clientAddr, Dst: serverAddr, Protocol: 6, Seq: 7, Flags: flagACK, Window: 512, Length: 5, Data: []byte("GET")}
 	same := cmp.Options{cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })}
 	if d := cmp.Diff(want, got, same); !ok || d != "" {
 		t.Errorf("IPv4: %t (-want +got):\n%s", ok, d)
 	}
 	got, ok = capture.Parse(packet6("x"))
 	want = capture.Packet{Src: netip.MustParseAddrPort("[fd00::1]:40000"), Dst: netip.MustParseAddrPort("[fd00::2]:80"),
-		Seq: 7, Flags: flagACK, Window: 512, Length: 1, Data: []byte("x")}
+		Protocol: 6, Seq: 7, Flags: flagACK, Window: 512, Length: 1, Data: []byte("x")}
 	if d := cmp.Diff(want, got, same); !ok || d != "" {
 		t.Errorf("IPv6: %t (-want +got):\n%s", ok, d)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
@@ -27,15 +28,34 @@ func (p *Pattern) MatchAddr(addr netip.Addr, at uint32) {
 }
 
 // Pass ends the pattern: it accepts up to length bytes of a packet that passed all tests.
-func (p Pattern) Pass(length uint32) Pattern {
-	p = append(p, bpf.RetConstant{Val: length})
-	for i := range p {
+func (p Pattern) Pass(length uint32) Pattern { return p.Then(bpf.RetConstant{Val: length}) }
+
+// Then ends the pattern with what to do if all tests pass. The whole may have 256 instructions.
+func (p Pattern) Then(body ...bpf.Instruction) Pattern {
+	p = slices.Concat(p, body)
+	for i := range len(p) - len(body) {
 		if j, ok := p[i].(bpf.JumpIf); ok {
-			j.SkipFalse = uint8(len(p) - i - 1) //nolint:gosec // a few dozen
+			j.SkipFalse = uint8(len(p) - i - 1) //nolint:gosec // see above
 			p[i] = j
 		}
 	}
 	return p
+}
+
+// FirstOf continues after the first of some ended patterns that matches, and drops a packet that matches none.
+func FirstOf(patterns ...Pattern) Pattern {
+	rest := Pattern{bpf.RetConstant{}}
+	for _, p := range slices.Backward(patterns) {
+		p = append(slices.Clone(p), bpf.Jump{Skip: uint32(len(rest))}) //nolint:gosec // a few hundred
+		for i := range p {
+			if j, ok := p[i].(bpf.JumpIf); ok && i+int(j.SkipFalse) == len(p)-2 {
+				j.SkipFalse++ // a failed test also skips the added jump
+				p[i] = j
+			}
+		}
+		rest = append(p, rest...)
+	}
+	return rest
 }
 
 // Attach installs a filter that drops packets matching no pattern before they are queued.

@@ -20,60 +20,109 @@ const (
 	IPv4Header = 20
 	IPv6Header = 40
 	TCPHeader  = 20
+	UDPHeader  = 8
+	ICMPHeader = 8
 )
 
-// Packet holds the headers of a TCP segment.
+// The types of "destination unreachable" in ICMP and ICMPv6.
+const (
+	Unreachable4 = 3
+	Unreachable6 = 1
+)
+
+// Packet holds the headers of an IP packet.
 type Packet struct {
-	Src, Dst netip.AddrPort
-	Seq      uint32
+	Src, Dst netip.AddrPort // the ports are 0 unless it is TCP or UDP
+	Protocol byte           // for IPv6, the first next header
+	Seq, Ack uint32
 	Flags    byte
 	Window   uint16
-	Length   uint32 // payload length, even if the capture was truncated
-	Data     []byte // the captured payload; valid until the next packet
+	Length   uint32 // payload length of TCP or UDP, even if the capture was truncated
+	Data     []byte // the captured payload of TCP, or of IP for protocols other than TCP and UDP
 }
 
-// Parse parses a packet from its IP header on. It rejects later fragments and IPv6 extension
-// headers, as does the filter.
-func Parse(b []byte) (s Packet, ok bool) {
-	if len(b) < IPv4Header {
+// Parse parses a TCP segment from its IP header on. It rejects later fragments and IPv6 extension headers.
+func Parse(b []byte) (Packet, bool) {
+	s, ok := ParseAny(b)
+	return s, ok && s.Protocol == unix.IPPROTO_TCP
+}
+
+// ParseAny is like Parse for every protocol.
+func ParseAny(b []byte) (Packet, bool) {
+	s, length, ok := parseIP(b)
+	t := s.Data
+	switch {
+	case !ok:
 		return s, false
-	}
-	var header, total int
-	var src, dst netip.Addr
-	switch b[0] >> 4 {
-	case 4:
-		header, total = int(b[0]&0xf)*4, int(binary.BigEndian.Uint16(b[2:]))
-		fragment := binary.BigEndian.Uint16(b[6:])&0x1fff != 0
-		if header < IPv4Header || fragment || b[9] != unix.IPPROTO_TCP {
+	case s.Protocol == unix.IPPROTO_UDP:
+		if len(t) < UDPHeader || length < UDPHeader {
 			return s, false
 		}
-		src, dst = netip.AddrFrom4([4]byte(b[12:16])), netip.AddrFrom4([4]byte(b[16:20]))
-	case 6:
-		if len(b) < IPv6Header || b[6] != unix.IPPROTO_TCP {
+		s.readPorts()
+		s.Length = uint32(length - UDPHeader) //nolint:gosec // at most 64 KiB
+	case s.Protocol == unix.IPPROTO_TCP:
+		if len(t) < TCPHeader {
 			return s, false
 		}
-		header, total = IPv6Header, IPv6Header+int(binary.BigEndian.Uint16(b[4:]))
-		src, dst = netip.AddrFrom16([16]byte(b[8:24])), netip.AddrFrom16([16]byte(b[24:40]))
-	default:
-		return s, false
-	}
-	if len(b) < header+TCPHeader {
-		return s, false
-	}
-	t := b[header:]
-	offset := int(t[12]>>4) * 4
-	if offset < TCPHeader || total < header+offset {
-		return s, false
-	}
-	s = Packet{
-		Src: netip.AddrPortFrom(src, binary.BigEndian.Uint16(t)), Dst: netip.AddrPortFrom(dst, binary.BigEndian.Uint16(t[2:])),
-		Seq: binary.BigEndian.Uint32(t[4:]), Flags: t[13], Window: binary.BigEndian.Uint16(t[14:]),
-		Length: uint32(total - header - offset), //nolint:gosec // at most 64 KiB
-	}
-	if offset < len(t) {
-		s.Data = t[offset:min(len(t), offset+int(s.Length))]
+		offset := int(t[12]>>4) * 4
+		if offset < TCPHeader || length < offset {
+			return s, false
+		}
+		s.readPorts()
+		s.Seq, s.Ack = binary.BigEndian.Uint32(t[4:]), binary.BigEndian.Uint32(t[8:])
+		s.Flags, s.Window = t[13], binary.BigEndian.Uint16(t[14:])
+		s.Length = uint32(length - offset) //nolint:gosec // at most 64 KiB
+		if offset < len(t) {
+			s.Data = t[offset:min(len(t), length)]
+		}
 	}
 	return s, true
+}
+
+// parseIP also returns the length of the IP payload, of which Data has the captured part.
+func parseIP(b []byte) (s Packet, length int, ok bool) {
+	var src, dst netip.Addr
+	switch {
+	case len(b) >= IPv4Header && b[0]>>4 == 4:
+		header := int(b[0]&0xf) * 4
+		fragment := binary.BigEndian.Uint16(b[6:])&0x1fff != 0
+		if header < IPv4Header || header > len(b) || fragment {
+			return s, 0, false
+		}
+		s.Protocol, s.Data, length = b[9], b[header:], int(binary.BigEndian.Uint16(b[2:]))-header
+		src, dst = netip.AddrFrom4([4]byte(b[12:16])), netip.AddrFrom4([4]byte(b[16:20]))
+	case len(b) >= IPv6Header && b[0]>>4 == 6:
+		s.Protocol, s.Data, length = b[6], b[IPv6Header:], int(binary.BigEndian.Uint16(b[4:]))
+		src, dst = netip.AddrFrom16([16]byte(b[8:24])), netip.AddrFrom16([16]byte(b[24:40]))
+	default:
+		return s, 0, false
+	}
+	s.Src, s.Dst = netip.AddrPortFrom(src, 0), netip.AddrPortFrom(dst, 0)
+	return s, length, true
+}
+
+// readPorts consumes Data, which must have at least the two ports.
+func (s *Packet) readPorts() {
+	s.Src = netip.AddrPortFrom(s.Src.Addr(), binary.BigEndian.Uint16(s.Data))
+	s.Dst = netip.AddrPortFrom(s.Dst.Addr(), binary.BigEndian.Uint16(s.Data[2:]))
+	s.Data = nil
+}
+
+// Rejected returns the addresses, ports and protocol of the packet that an ICMP "destination unreachable"
+// quotes (RFC 792; RFC 4443, 3.1). "Fragmentation needed" rejects nothing.
+func (s *Packet) Rejected() (quoted Packet, ok bool) {
+	const fragmentationNeeded = 4
+	if len(s.Data) < ICMPHeader {
+		return quoted, false
+	}
+	v4 := s.Protocol == unix.IPPROTO_ICMP && s.Data[0] == Unreachable4 && s.Data[1] != fragmentationNeeded
+	v6 := s.Protocol == unix.IPPROTO_ICMPV6 && s.Data[0] == Unreachable6
+	quoted, _, ok = parseIP(s.Data[ICMPHeader:])
+	if !ok || !v4 && !v6 || len(quoted.Data) < 4 {
+		return Packet{}, false
+	}
+	quoted.readPorts()
+	return quoted, true
 }
 
 // IsServiceProbe reports whether this is the SYN of a node's service probe, which is never completed and is no client.
