@@ -1,4 +1,5 @@
 // Package sockets lists and resets the TCP and UDP sockets of this network namespace, through sock_diag(7).
+// It also finds the connections and services that have no socket here: those of DNAT and IPVS.
 package sockets
 
 import (
@@ -17,11 +18,12 @@ type States uint32
 
 // The states of interest. An unconnected UDP socket is Bound.
 const (
-	Listening States = 1 << netlink.TCP_LISTEN
-	Bound     States = 1 << netlink.TCP_CLOSE
-	Opening   States = 1 << netlink.TCP_SYN_RECV
-	Closed    States = 1 << netlink.TCP_TIME_WAIT
-	Connected States = 1<<netlink.TCP_ESTABLISHED | 1<<netlink.TCP_CLOSE_WAIT | 1<<netlink.TCP_FIN_WAIT1 | 1<<netlink.TCP_FIN_WAIT2
+	Listening   States = 1 << netlink.TCP_LISTEN
+	Bound       States = 1 << netlink.TCP_CLOSE
+	Opening     States = 1 << netlink.TCP_SYN_RECV
+	Closed      States = 1 << netlink.TCP_TIME_WAIT
+	Established States = 1 << netlink.TCP_ESTABLISHED
+	Connected   States = 1<<netlink.TCP_ESTABLISHED | 1<<netlink.TCP_CLOSE_WAIT | 1<<netlink.TCP_FIN_WAIT1 | 1<<netlink.TCP_FIN_WAIT2
 )
 
 // Socket is one end of a connection, or a listener.
@@ -30,6 +32,7 @@ type Socket struct {
 	State         States
 	Retransmits   int
 	IPv6Only      bool // a listener on :: that takes no IPv4 clients
+	QueueFull     bool // a TCP listener whose accept queue is full
 
 	family byte
 	id     [idSize]byte
@@ -92,6 +95,7 @@ func parse(message []byte) (s Socket, ok bool) {
 		return netip.AddrPortFrom(netip.AddrFrom16([16]byte(address)).Unmap(), binary.BigEndian.Uint16(port))
 	}
 	s.Local, s.Remote = endpoint(s.id[0:], s.id[4:]), endpoint(s.id[2:], s.id[20:])
+	s.QueueFull = s.State == Listening && binary.NativeEndian.Uint32(message[56:]) > binary.NativeEndian.Uint32(message[60:])
 	for rest := message[messageSize:]; len(rest) > unix.SizeofNlAttr; {
 		if binary.NativeEndian.Uint16(rest[2:]) == v6OnlyAttribute {
 			s.IPv6Only = rest[unix.SizeofNlAttr] != 0

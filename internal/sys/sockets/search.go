@@ -1,0 +1,264 @@
+package sockets
+
+import (
+	"bufio"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/sys/unix"
+)
+
+// procNet is that of the thread's network namespace, like the netlink sockets.
+const procNet = "/proc/thread-self/net/"
+
+// Visit is given the two ends of a connection, and returns false to end the search.
+type Visit func(server, client netip.Addr) bool
+
+// SearchEstablished visits the established TCP sockets.
+func SearchEstablished(visit Visit) error {
+	more := true
+	for _, family := range []byte{unix.AF_INET, unix.AF_INET6} {
+		request := newRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, unix.IPPROTO_TCP, Socket{family: family, State: Established})
+		err := search(unix.NETLINK_INET_DIAG, request, func(message []byte) bool {
+			if s, ok := parse(message); ok {
+				more = visit(s.Local.Addr(), s.Remote.Addr())
+			}
+			return more
+		})
+		if err != nil {
+			return fmt.Errorf("listing sockets: %w", err)
+		}
+		if !more {
+			break
+		}
+	}
+	return nil
+}
+
+// SearchDNAT visits conntrack's established TCP connections whose destination is translated, with their original addresses.
+// A kernel that cannot filter its table also yields every other entry, without addresses. It needs CAP_NET_ADMIN.
+func SearchDNAT(visit Visit) error {
+	count, err := os.ReadFile("/proc/sys/net/netfilter/nf_conntrack_count")
+	if errors.Is(err, fs.ErrNotExist) || string(count) == "0\n" { // a request would load the module
+		return nil
+	}
+	const statusMask, destinationNAT, established = 26, 1 << 5, 3 // CTA_STATUS_MASK, IPS_DST_NAT, TCP_CONNTRACK_ESTABLISHED
+	request := netfilterRequest(unix.NFNL_SUBSYS_CTNETLINK, nl.IPCTNL_MSG_CT_GET)
+	request.AddData(nl.NewRtAttr(nl.CTA_STATUS, nl.BEUint32Attr(destinationNAT)))
+	request.AddData(nl.NewRtAttr(statusMask, nl.BEUint32Attr(destinationNAT)))
+	err = search(unix.NETLINK_NETFILTER, request, func(message []byte) bool {
+		entry := message[min(nl.SizeofNfgenmsg, len(message)):]
+		status, state := attribute(entry, nl.CTA_STATUS), attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
+		if len(status) != 4 || status[3]&destinationNAT == 0 || !slices.Equal(state, []byte{established}) {
+			return visit(netip.Addr{}, netip.Addr{})
+		}
+		ip := attribute(entry, nl.CTA_TUPLE_ORIG, nl.CTA_TUPLE_IP)
+		server, _ := netip.AddrFromSlice(slices.Concat(attribute(ip, nl.CTA_IP_V4_DST), attribute(ip, nl.CTA_IP_V6_DST)))
+		client, _ := netip.AddrFromSlice(slices.Concat(attribute(ip, nl.CTA_IP_V4_SRC), attribute(ip, nl.CTA_IP_V6_SRC)))
+		return visit(server, client)
+	})
+	if err != nil {
+		return fmt.Errorf("listing conntrack entries: %w", err)
+	}
+	return nil
+}
+
+// SearchIPVS visits the connections of IPVS. Those that are not established TCP connections have no addresses.
+func SearchIPVS(visit Visit) error {
+	return readProc("ip_vs_conn", func(r io.Reader) error { return searchIPVS(r, visit) })
+}
+
+func searchIPVS(r io.Reader, visit Visit) error {
+	lines := bufio.NewScanner(r)
+	for lines.Scan() {
+		var server, client netip.Addr
+		f := strings.Fields(lines.Text()) // protocol, then address and port of the client, the service and the real server, then state
+		if len(f) > 7 && f[0] == "TCP" && f[7] == "ESTABLISHED" {
+			server, client = ipvsAddress(f[3]), ipvsAddress(f[1])
+		}
+		if !visit(server, client) {
+			break
+		}
+	}
+	return lines.Err()
+}
+
+// VirtualService is a service of IPVS.
+type VirtualService struct {
+	Address netip.Addr // zero if a firewall mark selects its packets
+	Direct  bool       // a real server answers the clients itself: direct routing or tunnelling
+}
+
+// VirtualServices lists the services of IPVS, if the kernel has it.
+func VirtualServices() (services []VirtualService, err error) {
+	err = readProc("ip_vs", func(r io.Reader) (err error) {
+		services, err = parseVirtualServices(r)
+		return err
+	})
+	return services, err
+}
+
+func parseVirtualServices(r io.Reader) (services []VirtualService, err error) {
+	lines := bufio.NewScanner(r)
+	for lines.Scan() {
+		switch f := strings.Fields(lines.Text()); {
+		case len(f) < 3:
+		case f[0] == "TCP" || f[0] == "UDP" || f[0] == "FWM":
+			services = append(services, VirtualService{Address: ipvsAddress(f[1][:max(strings.LastIndex(f[1], ":"), 0)])})
+		case f[0] == "->" && len(services) > 0 && (f[2] == "Route" || f[2] == "Tunnel"):
+			services[len(services)-1].Direct = true
+		}
+	}
+	return services, lines.Err()
+}
+
+// ipvsAddress reads IPv4 in hexadecimal, or IPv6 with optional brackets.
+func ipvsAddress(text string) netip.Addr {
+	b, _ := hex.DecodeString(text)
+	if len(text) == 8 && len(b) == 4 {
+		return netip.AddrFrom4([4]byte(b))
+	}
+	address, _ := netip.ParseAddr(strings.Trim(text, "[]"))
+	return address
+}
+
+// readProc takes a missing file for an empty table: its module is not loaded.
+func readProc(name string, read func(io.Reader) error) error {
+	file, err := os.Open(procNet + name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return read(file)
+}
+
+// MayRedirect reports whether the firewall has a DNAT, redirect or TPROXY rule, or whether that cannot be ruled out.
+func MayRedirect() bool {
+	if legacyMayRedirect() {
+		return true
+	}
+	const maxRules = 20_000
+	found, rules := false, 0
+	err := search(unix.NETLINK_NETFILTER, netfilterRequest(unix.NFNL_SUBSYS_NFTABLES, unix.NFT_MSG_GETRULE), func(message []byte) bool {
+		rules++
+		for _, expression := range attributes(attribute(message[min(nl.SizeofNfgenmsg, len(message)):], unix.NFTA_RULE_EXPRESSIONS)) {
+			found = found || redirects(expression)
+		}
+		found = found || rules > maxRules
+		return !found
+	})
+	withoutNftables := errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EPROTONOSUPPORT)
+	return found || err != nil && !withoutNftables
+}
+
+func redirects(expression []byte) bool {
+	data := attribute(expression, unix.NFTA_EXPR_DATA)
+	switch unix.ByteSliceToString(attribute(expression, unix.NFTA_EXPR_NAME)) {
+	case "redir", "tproxy":
+		return true
+	case "nat":
+		return slices.Equal(attribute(data, unix.NFTA_NAT_TYPE), nl.BEUint32Attr(unix.NFT_NAT_DNAT))
+	case "target": // iptables-nft
+		return slices.Contains([]string{"DNAT", "REDIRECT", "TPROXY", "NETMAP"}, unix.ByteSliceToString(attribute(data, unix.NFTA_TARGET_NAME)))
+	}
+	return false
+}
+
+// legacyMayRedirect looks for the tables of iptables-legacy. Only root may list them, so others go by the loaded modules.
+func legacyMayRedirect() bool {
+	loaded := func(module string) bool {
+		_, err := os.Stat("/sys/module/" + module)
+		return err == nil
+	}
+	for _, family := range []string{"ip", "ip6"} {
+		names, err := os.ReadFile(procNet + family + "_tables_names")
+		for _, table := range [][2]string{{"nat", family + "table_nat"}, {"mangle", "xt_TPROXY"}} {
+			listed := slices.Contains(strings.Fields(string(names)), table[0])
+			if listed || errors.Is(err, fs.ErrPermission) && loaded(table[1]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func netfilterRequest(subsystem, message int) *nl.NetlinkRequest {
+	request := nl.NewNetlinkRequest(subsystem<<8|message, unix.NLM_F_DUMP)
+	request.AddData(&nl.Nfgenmsg{NfgenFamily: unix.AF_UNSPEC})
+	return request
+}
+
+// search streams a dump until visit returns false. ExecuteIter would read the remainder, however large.
+func search(protocol int, request *nl.NetlinkRequest, visit func([]byte) bool) error {
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	if _, err := unix.Write(fd, request.Serialize()); err != nil {
+		return err
+	}
+	buffer := make([]byte, 32<<10) // the largest part of a dump
+	for {
+		n, _, err := unix.Recvfrom(fd, buffer, unix.MSG_DONTWAIT) // each read makes the kernel queue the next part
+		if err != nil {
+			return err
+		}
+		for rest := buffer[:n]; len(rest) >= unix.NLMSG_HDRLEN; {
+			length := min(max(int(binary.NativeEndian.Uint32(rest)), unix.NLMSG_HDRLEN), len(rest))
+			kind, body := binary.NativeEndian.Uint16(rest[4:]), rest[unix.NLMSG_HDRLEN:length]
+			if kind == unix.NLMSG_DONE || kind == unix.NLMSG_ERROR {
+				return netlinkError(body)
+			}
+			if !visit(body) {
+				return nil
+			}
+			rest = rest[min((length+3)&^3, len(rest)):]
+		}
+	}
+}
+
+func netlinkError(body []byte) error {
+	if len(body) < 4 || binary.NativeEndian.Uint32(body) == 0 {
+		return nil
+	}
+	return unix.Errno(-binary.NativeEndian.Uint32(body))
+}
+
+// attribute returns the value at a path of nested netlink attributes, or nil.
+func attribute(b []byte, path ...uint16) []byte {
+	if len(path) == 0 {
+		return b
+	}
+	for kind, value := range attributes(b) {
+		if kind == path[0] {
+			return attribute(value, path[1:]...)
+		}
+	}
+	return nil
+}
+
+func attributes(b []byte) iter.Seq2[uint16, []byte] {
+	return func(yield func(uint16, []byte) bool) {
+		for len(b) >= unix.SizeofNlAttr {
+			length := min(max(int(binary.NativeEndian.Uint16(b)), unix.SizeofNlAttr), len(b))
+			if !yield(binary.NativeEndian.Uint16(b[2:])&nl.NLA_TYPE_MASK, b[unix.SizeofNlAttr:length]) {
+				return
+			}
+			b = b[min((length+3)&^3, len(b)):]
+		}
+	}
+}
