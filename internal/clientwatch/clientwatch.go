@@ -57,6 +57,7 @@ type PortReport struct {
 
 	Listener  Listener
 	QueueFull bool // the listener's accept queue is full
+	Sampled   bool // the port is so busy that the counts cover only a share of its clients
 }
 
 // Listener is whether anything on this host would accept a connection to a port.

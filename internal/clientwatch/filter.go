@@ -1,0 +1,251 @@
+package clientwatch
+
+import (
+	"encoding/binary"
+	"maps"
+	"math"
+	"net/netip"
+	"slices"
+
+	"golang.org/x/net/bpf"
+	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/capture"
+)
+
+// The kernel charges the old and the new filter to net.core.optmem_max, which was 20 KiB before Linux 6.9.
+const (
+	maxCover4, maxCover6 = 24, 6 // prefixes
+	maxRuleInstructions  = 300
+)
+
+// maxSnap is the most that the filter copies: an ICMPv6 error, up to the ports that it quotes.
+const maxSnap = 2*capture.IPv6Header + capture.ICMPHeader + 4
+
+// The filter's scratch memory.
+const (
+	memAddress  = 0 // the server's, up to four words
+	memClient   = 4 // the last word of the client's address
+	memReply    = 5 // 1 for a packet from the server
+	memProtocol = 6
+	memPort     = 7 // the server's, as portWord has it
+	memHash     = 8
+	memPhase    = 9
+	memSnap     = 10
+)
+
+// direction is where a packet is going.
+type direction uint8
+
+const (
+	toServer direction = iota
+	toClient
+	tunnelled // to the server, through the tunnel of keep_connections
+)
+
+// filter describes the packets that the kernel copies: the headers of the sampled flows at the covered addresses.
+type filter struct {
+	cover    []netip.Prefix
+	sampling sampling
+	salt     uint32
+	tunnel   int // interface index, or 0
+}
+
+func (f *filter) direction(frame capture.Frame) direction {
+	switch {
+	case frame.Interface == f.tunnel:
+		return tunnelled
+	case frame.Outgoing:
+		return toClient
+	}
+	return toServer
+}
+
+// cover returns a few prefixes that contain all VIPs. The pacer thins out the other traffic that they admit.
+func cover(vips vipTable) []netip.Prefix {
+	all := slices.SortedFunc(maps.Keys(vips.byPrefix), func(a, b netip.Prefix) int { return a.Addr().Compare(b.Addr()) })
+	v4 := slices.DeleteFunc(slices.Clone(all), func(p netip.Prefix) bool { return p.Addr().Is6() })
+	return slices.Concat(shorten(v4, maxCover4), shorten(all[len(v4):], maxCover6))
+}
+
+// shorten aggregates sorted prefixes until at most limit remain.
+func shorten(prefixes []netip.Prefix, limit int) []netip.Prefix {
+	for bits := 127; len(prefixes) > limit; bits-- {
+		for i, p := range prefixes {
+			prefixes[i] = netip.PrefixFrom(p.Addr(), min(bits, p.Bits())).Masked()
+		}
+		prefixes = slices.Compact(prefixes)
+	}
+	return prefixes
+}
+
+const hashFactor = 2654435761 // Knuth's multiplicative hash
+
+// sampleHash is what the filter computes for the packets of a client. With the salt, each watch samples other clients.
+func sampleHash(client netip.AddrPort, salt uint32) uint32 {
+	address := client.Addr().As16()
+	return ((binary.BigEndian.Uint32(address[12:])^salt)*hashFactor + uint32(client.Port())) * hashFactor
+}
+
+func portWord(port Port) uint32 {
+	if port.UDP {
+		return 1<<16 | uint32(port.Number)
+	}
+	return uint32(port.Number)
+}
+
+func load(slot int) bpf.Instruction  { return bpf.LoadScratch{Dst: bpf.RegA, N: slot} }
+func store(slot int) bpf.Instruction { return bpf.StoreScratch{Src: bpf.RegA, N: slot} }
+
+func set(slot int, value uint32) capture.Pattern {
+	return capture.Pattern{bpf.LoadConstant{Dst: bpf.RegA, Val: value}, store(slot)}
+}
+
+func equals(value uint32, loads ...bpf.Instruction) (p capture.Pattern) {
+	p.Must(bpf.JumpEqual, value, loads...)
+	return p
+}
+
+func (f *filter) program() capture.Pattern {
+	packetType := bpf.LoadExtension{Num: bpf.ExtType}
+	program := slices.Concat(
+		equals(unix.ARPHRD_LOOPBACK, bpf.LoadExtension{Num: bpf.ExtLinkLayerType}).Pass(0),
+		capture.FirstOf(
+			equals(uint32(f.tunnel), bpf.LoadExtension{Num: bpf.ExtInterfaceIndex}).Then(set(memReply, 0)...), //nolint:gosec // positive
+			equals(unix.PACKET_HOST, packetType).Then(set(memReply, 0)...),
+			equals(unix.PACKET_OUTGOING, packetType).Then(set(memReply, 1)...)))
+	for _, layout := range []ipLayout{
+		{unix.ETH_P_IP, 1, 12, 9, unix.IPPROTO_ICMP, capture.Unreachable4, capture.IPv4Header},
+		{unix.ETH_P_IPV6, 4, 8, 6, unix.IPPROTO_ICMPV6, capture.Unreachable6, capture.IPv6Header},
+	} {
+		if slices.ContainsFunc(f.cover, layout.has) {
+			family := f.family(layout)
+			program = append(program, bpf.LoadExtension{Num: bpf.ExtProto},
+				bpf.JumpIf{Cond: bpf.JumpEqual, Val: layout.etherType, SkipTrue: 1}, bpf.Jump{Skip: uint32(len(family))}) //nolint:gosec // small
+			program = append(program, family...)
+		}
+	}
+	return program
+}
+
+// ipLayout describes the header of IPv4 or IPv6.
+type ipLayout struct {
+	etherType            uint32
+	words                int // of an address
+	sourceAt, protocolAt uint32
+	icmp, unreachable    uint32
+	size                 uint32
+}
+
+func (l ipLayout) has(prefix netip.Prefix) bool { return prefix.Addr().BitLen() == 32*l.words }
+
+// addresses stores the addresses of a packet in one direction.
+func (l ipLayout) addresses(reply uint32) capture.Pattern {
+	size := uint32(4 * l.words) //nolint:gosec // 4 or 16
+	server, client := l.sourceAt+size*(1-reply), l.sourceAt+size*reply
+	body := capture.Pattern{bpf.LoadAbsolute{Off: client + size - 4, Size: 4}, store(memClient)}
+	for i := range l.words {
+		body = append(body, bpf.LoadAbsolute{Off: server, Size: 4}, store(memAddress+i))
+		server += 4
+	}
+	return equals(reply, load(memReply)).Then(body...)
+}
+
+// family returns the program for one address family. Register X holds the size of the IP header until the hash is taken.
+func (f *filter) family(l ipLayout) capture.Pattern {
+	header := bpf.Instruction(bpf.LoadConstant{Dst: bpf.RegX, Val: l.size})
+	if l.words == 1 {
+		header = bpf.LoadMemShift{}
+	}
+	// An ICMP error may come from any address of this host. The kernel limits their rate.
+	rejection := slices.Concat(equals(l.icmp), equals(1, load(memReply)), equals(l.unreachable, bpf.LoadIndirect{Size: 1}))
+	var covered []capture.Pattern
+	for _, prefix := range f.cover {
+		if l.has(prefix) {
+			covered = append(covered, within(prefix).Then())
+		}
+	}
+	program := slices.Concat(
+		capture.Pattern{header, bpf.LoadAbsolute{Off: l.protocolAt, Size: 1}, store(memProtocol)},
+		rejection.Pass(2*l.size+capture.ICMPHeader+4),
+		capture.FirstOf(l.addresses(0), l.addresses(1)),
+		capture.FirstOf(covered...))
+	if l.words == 1 {
+		var laterFragment capture.Pattern
+		laterFragment.Must(bpf.JumpBitsSet, 0x1fff, bpf.LoadAbsolute{Off: 6, Size: 2})
+		program = append(program, laterFragment.Pass(0)...)
+	}
+	program = append(program, f.transport()...)
+	for _, rule := range f.sampling.rules {
+		if l.has(rule.prefix) {
+			program = append(program, rule.program()...)
+		}
+	}
+	return append(program, f.sampling.rest.program()...)
+}
+
+// transport stores the port, the phase, the size of the headers and the hash.
+func (f *filter) transport() capture.Pattern {
+	snap := func(size uint32) capture.Pattern {
+		return capture.Pattern{bpf.TXA{}, bpf.ALUOpConstant{Op: bpf.ALUOpAdd, Val: size}, store(memSnap)}
+	}
+	ports := func(reply uint32) capture.Pattern { // memHash gets the client's port
+		return equals(reply, load(memReply)).Then(
+			bpf.LoadIndirect{Off: 2 * reply, Size: 2}, store(memHash), bpf.LoadIndirect{Off: 2 - 2*reply, Size: 2}, store(memPort))
+	}
+	var opens, other capture.Pattern
+	opens.Must(bpf.JumpBitsSet, capture.SYN|capture.RST, bpf.LoadIndirect{Off: 13, Size: 1})
+	other.Must(bpf.JumpNotEqual, unix.IPPROTO_TCP, load(memProtocol))
+	other.Must(bpf.JumpNotEqual, unix.IPPROTO_UDP)
+	udp := capture.Pattern{load(memPort), bpf.ALUOpConstant{Op: bpf.ALUOpOr, Val: portWord(Port{UDP: true})}, store(memPort)}
+	multiply := bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: hashFactor}
+	return slices.Concat(
+		set(memPhase, uint32(established)), snap(capture.UDPHeader),
+		capture.FirstOf(other.Then(slices.Concat(set(memPort, 0), set(memHash, 0))...), ports(0), ports(1)),
+		equals(unix.IPPROTO_UDP, load(memProtocol)).Then(udp...),
+		equals(unix.IPPROTO_TCP, load(memProtocol)).Then(slices.Concat(snap(capture.TCPHeader), opens.Then(set(memPhase, uint32(opening))...))...),
+		capture.Pattern{
+			load(memClient), bpf.ALUOpConstant{Op: bpf.ALUOpXor, Val: f.salt}, multiply,
+			bpf.LoadScratch{Dst: bpf.RegX, N: memHash}, bpf.ALUOpX{Op: bpf.ALUOpAdd}, multiply, store(memHash),
+		})
+}
+
+// within tests the server's address.
+func within(prefix netip.Prefix) (p capture.Pattern) {
+	address := prefix.Masked().Addr().AsSlice()
+	for word := 0; 32*word < prefix.Bits(); word++ {
+		loads := capture.Pattern{load(memAddress + word)}
+		if bits := prefix.Bits() - 32*word; bits < 32 {
+			loads = append(loads, bpf.ALUOpConstant{Op: bpf.ALUOpAnd, Val: ^(math.MaxUint32 >> bits)})
+		}
+		p.Must(bpf.JumpEqual, binary.BigEndian.Uint32(address[4*word:]), loads...)
+	}
+	return p
+}
+
+// program accepts or drops every packet of the rule's prefix.
+func (r rule) program() capture.Pattern {
+	var body capture.Pattern
+	rest := r.ports[Port{}]
+	for _, port := range slices.SortedFunc(maps.Keys(r.ports), comparePorts) {
+		if r.ports[port] != rest {
+			body = append(body, equals(portWord(port), load(memPort)).Then(r.ports[port].program()...)...)
+		}
+	}
+	return within(r.prefix).Then(append(body, rest.program()...)...)
+}
+
+func comparePorts(a, b Port) int { return int(portWord(a)) - int(portWord(b)) }
+
+// program accepts or drops every packet.
+func (l levels) program() capture.Pattern {
+	accept := capture.Pattern{load(memSnap), bpf.RetA{}}
+	if l == (levels{}) {
+		return accept
+	}
+	return slices.Concat(capture.Pattern{
+		bpf.LoadConstant{Dst: bpf.RegX, Val: l.limit(established)},
+	}, equals(uint32(opening), load(memPhase)).Then(bpf.LoadConstant{Dst: bpf.RegX, Val: l.limit(opening)}), capture.Pattern{
+		load(memHash), bpf.JumpIfX{Cond: bpf.JumpGreaterThan, SkipFalse: 1}, bpf.RetConstant{},
+	}, accept)
+}

@@ -1,0 +1,287 @@
+package clientwatch
+
+import (
+	"time"
+
+	"rhid/internal/sys/capture"
+)
+
+const (
+	answerTimeout = 300 * time.Millisecond  // for this host's SYN-ACK
+	clientTimeout = time.Second             // for the client's next segment, or the reply to a UDP request
+	repeatTimeout = 1300 * time.Millisecond // by then either side has repeated a SYN that was lost (RFC 6298, 2.1)
+	waitingAfter  = time.Second
+	recent        = 2 * time.Second
+	// A packet shows once on each of a bond, its member, a VLAN and a bridge. A retransmission timeout is at least twice this.
+	sameCopy = 100 * time.Millisecond
+)
+
+// attempt is how far a handshake or a UDP request has come.
+type attempt uint8
+
+const (
+	settled   attempt = iota // counted, or not seen
+	requested                // a SYN or a request has arrived
+	answered                 // a SYN-ACK has left
+	proxied                  // a SYN proxy has answered, and the server has not yet
+	presumed                 // the SYN is outside the sample, but the flow began as a handshake ends
+)
+
+// flow is one client's TCP connection, or its UDP requests from one port.
+type flow struct {
+	vip     *vip
+	port    Port
+	hash    uint32
+	visible [2]bool // by phase
+	udp     bool
+	foreign bool // tunnelled to or from another node, or opened by this host
+	last    time.Time
+
+	attempt   attempt
+	attemptAt time.Time
+	deadline  time.Time // zero once the attempt has been counted as failed
+	synSeq    uint32
+	sawSYN    bool
+
+	up, down     stream // from and to the client
+	workedAt     time.Time
+	waitingSince time.Time
+	unanswered   bool // the client has sent data since the server last did
+	stalled      bool
+	closed       bool
+}
+
+// stream is one direction of a TCP connection.
+type stream struct {
+	next, acked       uint32
+	hasData, hasAcked bool
+	sentAt            time.Time // when next last advanced
+}
+
+// after compares sequence numbers (RFC 9293, 3.4).
+func after(a, b uint32) bool { return int32(a-b) > 0 } //nolint:gosec // the distance is signed
+
+// send records a segment with data, and reports whether it is a retransmission after a timeout.
+func (s *stream) send(p *capture.Packet, now time.Time) (again bool) {
+	end := p.Seq + p.Length
+	if !s.hasAcked && p.Length > 1 { // one byte may be a keepalive
+		s.acked, s.hasAcked = p.Seq, true
+	}
+	if !s.hasData || after(end, s.next) {
+		s.next, s.hasData, s.sentAt = end, true, now
+		return false
+	}
+	keepalive := p.Length == 1 && (!s.hasAcked || !after(end, s.acked))
+	return !keepalive && now.Sub(s.sentAt) >= sameCopy
+}
+
+// acknowledge returns the number of newly acknowledged bytes.
+func (s *stream) acknowledge(ack uint32) (bytes uint32) {
+	if s.hasAcked && !after(ack, s.acked) {
+		return 0
+	}
+	if s.hasAcked {
+		bytes = ack - s.acked
+	}
+	s.acked, s.hasAcked = ack, true
+	return bytes
+}
+
+func (f *flow) counts() *PortReport { return f.vip.ports[f.port] }
+
+func (f *flow) isOpen() bool { return !f.udp && !f.closed && f.attempt == settled }
+
+// begin looks at a flow's first packet.
+func (f *flow) begin(p *capture.Packet, dir direction, now time.Time) {
+	switch {
+	case f.udp:
+		f.foreign = dir == toClient && f.port.Number == 0
+	case dir == toClient:
+		f.foreign = p.Flags&capture.SYN != 0
+	case !f.visible[opening] && p.Flags == capture.ACK && p.Length == 0 && now.Sub(f.vip.gapless) >= maxAckDelay:
+		// In an old connection, a bare ACK would have followed a segment of the server. This finds the clients in a SYN flood.
+		f.attempt, f.synSeq = presumed, p.Seq-1
+	}
+}
+
+func (f *flow) packet(p *capture.Packet, dir direction, now time.Time) {
+	f.last = now
+	switch {
+	case dir == toServer && p.Flags&(capture.SYN|capture.ACK) == capture.SYN:
+		f.syn(p, now)
+	case dir == tunnelled && p.Flags&capture.RST == 0: // every node gets a copy of a reset
+		f.foreign, f.attempt = true, settled
+	case f.foreign || dir == tunnelled:
+	case f.udp:
+		f.datagram(dir, now)
+	case dir == toServer:
+		f.fromClient(p, now)
+	default:
+		f.fromServer(p, now)
+	}
+}
+
+func (f *flow) datagram(dir direction, now time.Time) {
+	switch {
+	case dir == toClient && f.attempt == requested:
+		f.complete()
+	case dir == toServer && (f.attempt == settled || f.deadline.IsZero()):
+		f.attempt, f.deadline = requested, now.Add(clientTimeout)
+	}
+}
+
+func (f *flow) syn(p *capture.Packet, now time.Time) {
+	repeated := f.sawSYN && p.Seq == f.synSeq
+	if repeated && now.Sub(f.attemptAt) < sameCopy {
+		return
+	}
+	if repeated {
+		f.fail()
+	} else {
+		f.expire(now)
+	}
+	*f = flow{vip: f.vip, port: f.port, hash: f.hash, visible: f.visible, last: now}
+	f.attempt, f.attemptAt, f.deadline, f.synSeq, f.sawSYN = requested, now, now.Add(answerTimeout), p.Seq, true
+}
+
+func (f *flow) synAck(p *capture.Packet, now time.Time) {
+	switch {
+	case f.attempt == requested:
+		f.attempt = answered
+		if p.Window == 0 {
+			f.attempt = proxied
+		}
+		if !f.deadline.IsZero() {
+			f.deadline = f.attemptAt.Add(clientTimeout)
+		}
+		f.down = stream{acked: p.Seq + 1, hasAcked: true, sentAt: now}
+	case f.attempt == answered && !f.visible[established] && now.Sub(f.down.sentAt) >= sameCopy:
+		f.fail()
+	}
+}
+
+func (f *flow) fromClient(p *capture.Packet, now time.Time) {
+	if p.Flags&capture.RST != 0 {
+		f.attempt, f.closed = settled, true
+		return
+	}
+	if p.Flags&(capture.SYN|capture.ACK) != capture.ACK {
+		return
+	}
+	// A segment of an earlier connection from the same port completes nothing.
+	const maxFirstFlight = 1 << 16
+	continues := p.Seq-f.synSeq-1 < maxFirstFlight
+	switch {
+	case f.attempt == requested && continues:
+		f.vip.direct = true
+		f.complete()
+	case f.attempt == answered && continues:
+		f.complete()
+	case f.attempt == presumed && p.Length > 0 && !f.up.hasData && p.Seq != f.synSeq+1:
+		f.attempt = settled // it began with a keepalive
+	}
+	if bytes := f.down.acknowledge(p.Ack); bytes > 1 || bytes == 1 && f.down.hasData { // a FIN counts as one byte
+		f.workedAt, f.stalled, f.unanswered, f.waitingSince = now, false, f.unanswered && f.down.hasData, time.Time{}
+		if f.attempt == presumed && f.up.hasData {
+			f.complete()
+		}
+	}
+	if p.Length > 0 {
+		f.stalled = f.up.send(p, now) || f.stalled
+		f.unanswered = f.unanswered || p.Length > 1 && f.up.sentAt.Equal(now)
+	}
+}
+
+func (f *flow) fromServer(p *capture.Packet, now time.Time) {
+	switch {
+	case p.Flags&capture.RST != 0:
+		f.refuse()
+		f.closed = true
+		return
+	case p.Flags&capture.SYN != 0:
+		f.synAck(p, now)
+		return
+	}
+	speaks := p.Length > 0 || p.Flags&capture.FIN != 0
+	switch {
+	case f.attempt == proxied && (p.Window > 0 || p.Length > 0), f.attempt == presumed && speaks:
+		f.complete()
+	case f.attempt == presumed && !f.up.hasData:
+		f.attempt = settled // the answer to a keepalive
+	}
+	if f.up.acknowledge(p.Ack) > 0 {
+		f.stalled = false
+		if f.unanswered && f.waitingSince.IsZero() {
+			f.waitingSince = now
+		}
+	}
+	if p.Length > 0 {
+		f.stalled = f.down.send(p, now) || f.stalled
+	}
+	if speaks {
+		f.unanswered, f.waitingSince = false, time.Time{}
+	}
+	f.closed = f.closed || p.Flags&capture.FIN != 0
+}
+
+func (f *flow) complete() {
+	f.counts().Completed++
+	f.attempt, f.deadline = settled, time.Time{}
+}
+
+// mayFail is false for an attempt that has been counted, or whose outcome cannot be seen.
+func (f *flow) mayFail() bool {
+	switch {
+	case f.attempt == settled || f.deadline.IsZero():
+		return false
+	case f.udp:
+		return f.port.Number != 0 // anybody may send datagrams that deserve no reply
+	}
+	return true
+}
+
+// fail leaves the attempt open, because it may still complete.
+func (f *flow) fail() {
+	if f.mayFail() {
+		f.counts().Failed++
+	}
+	f.deadline = time.Time{}
+}
+
+func (f *flow) refuse() {
+	if f.mayFail() {
+		f.counts().Refused++
+	}
+	f.attempt, f.deadline = settled, time.Time{}
+}
+
+// expire judges an attempt whose time is up.
+func (f *flow) expire(now time.Time) {
+	if f.attempt == settled || f.deadline.IsZero() || now.Before(f.deadline) {
+		return
+	}
+	age, unseenReply := now.Sub(f.attemptAt), f.attempt == requested && f.vip.direct
+	switch {
+	case f.udp && unseenReply:
+		f.attempt = settled
+	case f.visible[established] && unseenReply && age < clientTimeout:
+	case f.visible[established], f.attempt == requested && !unseenReply:
+		f.fail()
+	case f.attempt != answered: // only segments outside the sample could tell
+		f.attempt = settled
+	case age >= repeatTimeout:
+		f.complete()
+	}
+}
+
+func (f *flow) countConnection(now time.Time) {
+	switch {
+	case f.foreign || f.udp || f.attempt != settled:
+	case f.stalled && !f.closed:
+		f.counts().Stalled++
+	case !f.closed && !f.waitingSince.IsZero() && now.Sub(f.waitingSince) >= waitingAfter:
+		f.counts().Waiting++
+	case now.Sub(f.workedAt) < recent:
+		f.counts().Working++
+	}
+}

@@ -1,0 +1,233 @@
+package clientwatch
+
+import (
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/internal/sys/sockets"
+)
+
+const (
+	restRatio   = 50 // after reading a large kernel table, rest this many times as long as that took
+	maxRest     = 10 * time.Second
+	maxSearched = 20_000 // connections; beyond them, every VIP may have some
+)
+
+// host reads the kernel's tables.
+type host struct {
+	log *slog.Logger
+
+	nextConnections time.Time
+
+	listeners     listeners
+	listenersAt   time.Time
+	listenersRest time.Duration
+
+	mayRedirect              bool
+	redirectAt, nextRedirect time.Time
+}
+
+func restAfter(start time.Time) time.Duration { return min(restRatio*time.Since(start), maxRest) }
+
+func isFresh(v *vip) bool { return v.fresh }
+
+// findConnections updates whether the VIPs have connections, and whether IPVS routes them directly.
+func (h *host) findConnections(vips []*vip, now time.Time) {
+	if now.Before(h.nextConnections) {
+		vips = slices.DeleteFunc(slices.Clone(vips), func(v *vip) bool { return !v.fresh })
+		if len(vips) > 0 {
+			h.searchConnections(vips)
+		}
+		return
+	}
+	start := time.Now()
+	h.searchConnections(vips)
+	h.nextConnections = now.Add(max(socketsInterval, restAfter(start)))
+}
+
+func (h *host) searchConnections(vips []*vip) {
+	services, servicesErr := sockets.VirtualServices()
+	markDirect(vips, services)
+	own, err := ownAddresses()
+	err = errors.Join(err, servicesErr)
+	search := newConnectionSearch(vips, own)
+	tables := []func(sockets.Visit) error{sockets.SearchEstablished, sockets.SearchDNAT}
+	if len(services) > 0 {
+		tables = append(tables, sockets.SearchIPVS)
+	}
+	for _, table := range tables {
+		if err == nil && search.continues() {
+			err = table(search.visit)
+		}
+	}
+	if err != nil {
+		h.log.Debug("cannot tell whether VIPs have connections", "error", err)
+	}
+	if err != nil || search.visited >= maxSearched {
+		for _, v := range vips {
+			v.connections = true
+		}
+	}
+}
+
+func markDirect(vips []*vip, services []sockets.VirtualService) {
+	table, byMark := newVIPTable(vips), false
+	for _, service := range services {
+		byMark = byMark || service.Direct && !service.Address.IsValid()
+		if v := table.find(service.Address); v != nil && service.Direct {
+			v.direct = true
+		}
+	}
+	for _, v := range vips {
+		v.direct = v.direct || byMark
+	}
+}
+
+// connectionSearch looks for one client's connection at each VIP.
+type connectionSearch struct {
+	vips             vipTable
+	own              map[netip.Addr]bool
+	missing, visited int
+}
+
+func newConnectionSearch(vips []*vip, own map[netip.Addr]bool) *connectionSearch {
+	s := &connectionSearch{vips: newVIPTable(vips), own: own}
+	for _, v := range vips {
+		v.connections = false
+		for port := range v.ports {
+			v.connections = v.connections || port.UDP // no table shows the sessions of UDP
+		}
+		if !v.connections {
+			s.missing++
+		}
+	}
+	return s
+}
+
+func (s *connectionSearch) continues() bool { return s.missing > 0 && s.visited < maxSearched }
+
+func (s *connectionSearch) visit(server, client netip.Addr) bool {
+	s.visited++
+	v := s.vips.find(server)
+	if v != nil && !v.connections && !s.isLocal(v, client) {
+		v.connections = true
+		s.missing--
+	}
+	return s.continues()
+}
+
+func (s *connectionSearch) isLocal(v *vip, client netip.Addr) bool {
+	return s.own[client] || client.IsLoopback() || v.prefix.Contains(client)
+}
+
+func ownAddresses() (map[netip.Addr]bool, error) {
+	addresses, err := net.InterfaceAddrs()
+	own := map[netip.Addr]bool{}
+	for _, address := range addresses {
+		if prefix, err := netip.ParsePrefix(address.String()); err == nil {
+			own[prefix.Addr()] = true
+		}
+	}
+	return own, err
+}
+
+// listeners are those of this host.
+type listeners struct {
+	byPort         map[Port][]sockets.Socket // Port{} has those whose accept queue is full
+	hasTCP, hasUDP bool                      // the kernel has listed them; each protocol needs a module
+}
+
+// findListeners updates the ports' Listener and QueueFull. A failure is reported together with the queue that may explain it.
+func (h *host) findListeners(vips []*vip, now time.Time) {
+	if len(vips) == 0 {
+		return
+	}
+	age := now.Sub(h.listenersAt)
+	stale := age >= h.listenersRest && (age >= socketsInterval-Interval || slices.ContainsFunc(vips, hasFailures))
+	if stale || slices.ContainsFunc(vips, isFresh) {
+		start := time.Now()
+		h.listeners = h.list()
+		h.listenersAt, h.listenersRest = now, restAfter(start)
+	}
+	for _, v := range vips {
+		if v.listenersAt.Equal(h.listenersAt) {
+			continue
+		}
+		v.listenersAt = h.listenersAt
+		for port, report := range v.ports {
+			report.Listener, report.QueueFull = h.listeners.at(v, port)
+			if report.Listener == NoListener && h.redirects(now, v.fresh) {
+				report.Listener = MayListen
+			}
+		}
+	}
+}
+
+func hasFailures(v *vip) bool {
+	for _, counts := range v.ports {
+		if counts.Failed > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (h *host) list() listeners {
+	found := listeners{byPort: map[Port][]sockets.Socket{}}
+	add := func(port Port, s sockets.Socket) { found.byPort[port] = append(found.byPort[port], s) }
+	tcpErr := sockets.EachTCP(sockets.Listening, func(s sockets.Socket) {
+		add(Port{Number: s.Local.Port()}, s)
+		if s.QueueFull {
+			add(Port{}, s)
+		}
+	})
+	udpErr := sockets.EachUDP(func(s sockets.Socket) { add(Port{Number: s.Local.Port(), UDP: true}, s) })
+	found.hasTCP, found.hasUDP = tcpErr == nil, udpErr == nil
+	if err := errors.Join(tcpErr, udpErr); err != nil {
+		h.log.Debug("cannot list the listeners", "error", err)
+	}
+	return found
+}
+
+// at goes by sockets alone.
+func (l listeners) at(v *vip, port Port) (state Listener, queueFull bool) {
+	if port.Number != 0 && (port.UDP && l.hasUDP || !port.UDP && l.hasTCP) {
+		state = NoListener
+	}
+	for _, s := range l.byPort[port] {
+		switch {
+		case !accepts(s, v.prefix):
+		case port.Number != 0:
+			state, queueFull = Listens, queueFull || s.QueueFull
+		case v.ports[Port{Number: s.Local.Port()}] == nil:
+			queueFull = true
+		}
+	}
+	return state, queueFull
+}
+
+func accepts(s sockets.Socket, prefix netip.Prefix) bool {
+	switch address := s.Local.Addr(); {
+	case !address.IsUnspecified():
+		return prefix.Contains(address)
+	case prefix.Addr().Is4():
+		return address.Is4() || !s.IPv6Only
+	default:
+		return address.Is6()
+	}
+}
+
+// redirects reports whether something other than a socket may take packets. A new watch gets a new answer.
+func (h *host) redirects(now time.Time, fresh bool) bool {
+	if !now.Before(h.nextRedirect) || fresh && !now.Equal(h.redirectAt) {
+		start := time.Now()
+		services, err := sockets.VirtualServices()
+		h.mayRedirect = err != nil || len(services) > 0 || sockets.MayRedirect()
+		h.redirectAt, h.nextRedirect = now, now.Add(max(socketsInterval-Interval, restAfter(start)))
+	}
+	return h.mayRedirect
+}

@@ -1,0 +1,184 @@
+package clientwatch
+
+import (
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/capture"
+)
+
+const (
+	reopenInterval = 5 * time.Second
+	maxQueued      = 10 * time.Second // a timestamp that is older comes from a step of the clock
+	maxRead        = 8192             // packets in one poll; more than the socket's buffer holds
+	tunnelDevice   = "rhid-forward"   // of keep_connections
+)
+
+// tap feeds a tracker from a packet socket, and keeps the socket's filter in step with the VIPs and the load.
+type tap struct {
+	log    *slog.Logger
+	vips   []*vip
+	socket *capture.Socket // nil without VIPs, or while blind
+	blind  string
+	reopen time.Time
+
+	tracker *tracker
+	pacer   *pacer
+	filter  filter
+}
+
+// watch replaces the VIPs.
+func (t *tap) watch(vips []*vip, now time.Time) {
+	t.vips = vips
+	switch {
+	case len(vips) == 0:
+		t.close()
+	case t.socket == nil:
+		t.open(now)
+	default:
+		table := newVIPTable(vips)
+		t.tracker.watch(table)
+		t.filter.cover = cover(table)
+		t.fail(t.refilter(t.filter.sampling), now)
+	}
+}
+
+func (t *tap) open(now time.Time) {
+	if now.Before(t.reopen) {
+		return
+	}
+	table, salt := newVIPTable(t.vips), rand.Uint32()
+	t.filter = filter{cover: cover(table), salt: salt, tunnel: tunnelIndex()}
+	socket, err := capture.Open(0, maxSnap, maxQueued, t.filter.program())
+	if err != nil {
+		t.fail(err, now)
+		return
+	}
+	t.socket, t.blind = socket, ""
+	t.pacer = newPacer(now)
+	t.tracker = newTracker(table, salt, t.pacer)
+	for _, v := range t.vips {
+		v.gapless = now
+	}
+}
+
+func (t *tap) close() {
+	if t.socket != nil {
+		t.socket.Close()
+	}
+	t.socket, t.tracker, t.pacer = nil, nil, nil
+}
+
+// fail makes the tap blind for a while, unless err is nil.
+func (t *tap) fail(err error, now time.Time) {
+	if err == nil {
+		return
+	}
+	t.close()
+	reason := err.Error() + correction(err)
+	if reason != t.blind {
+		t.log.Warn("cannot watch the clients", "error", reason)
+	}
+	t.blind, t.reopen = reason, now.Add(reopenInterval)
+	for _, v := range t.vips {
+		v.discardCounts()
+	}
+}
+
+func (v *vip) discardCounts() {
+	for _, counts := range v.ports {
+		*counts = PortReport{Listener: counts.Listener, QueueFull: counts.QueueFull}
+	}
+}
+
+func correction(err error) string {
+	switch {
+	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES):
+		return "; give rhid CAP_NET_RAW, and allow packet sockets in its SELinux or AppArmor policy"
+	case errors.Is(err, unix.EAFNOSUPPORT):
+		return "; add AF_PACKET to the unit's RestrictAddressFamilies, or load the kernel module af_packet"
+	case errors.Is(err, unix.ENOMEM):
+		return "; raise net.core.optmem_max to 20480 or more"
+	case errors.Is(err, unix.EMFILE):
+		return "; raise the unit's LimitNOFILE"
+	}
+	return ""
+}
+
+// poll reads the queued packets, and adapts the filter.
+func (t *tap) poll(now time.Time) {
+	if t.socket == nil {
+		t.open(now)
+		return
+	}
+	err := t.drain()
+	if err == nil && t.pacer.due(now) {
+		sampling, tunnel := t.pacer.next(t.filter.sampling, t.tracker.vips, now), tunnelIndex()
+		if tunnel != t.filter.tunnel || !sampling.equal(t.filter.sampling) {
+			t.filter.tunnel = tunnel
+			err = t.refilter(sampling)
+		}
+	}
+	t.fail(err, now)
+}
+
+func (t *tap) refilter(sampling sampling) error {
+	t.filter.sampling = sampling
+	if err := t.socket.Filter(t.filter.program()); err != nil {
+		return err
+	}
+	err := t.drain() // what the previous filter has accepted
+	now := time.Now()
+	if !sampling.equal(t.tracker.sampling) {
+		t.pacer.restart(now)
+	}
+	t.tracker.resample(sampling, now)
+	return err
+}
+
+func (t *tap) drain() error {
+	read := 0
+	for ; read < maxRead; read++ {
+		frame, ok, err := t.socket.Read()
+		if err != nil {
+			return err
+		}
+		if !ok {
+			break
+		}
+		if packet, ok := capture.ParseAny(frame.Data); ok {
+			t.tracker.packet(&packet, t.filter.direction(frame), frame.At)
+		}
+	}
+	drops, err := t.socket.Drops()
+	if drops > 0 || read == maxRead {
+		t.pacer.overrun = true
+		t.tracker.missed(time.Now())
+	}
+	return err
+}
+
+// count completes the VIPs' next reports. The packets up to now must have been polled.
+func (t *tap) count(now time.Time) {
+	if t.socket != nil {
+		t.tracker.count(now)
+	}
+}
+
+// tunnelIndex returns 0 without a tunnel. Package net would list every interface.
+func tunnelIndex() int {
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return 0
+	}
+	defer unix.Close(fd)
+	request, err := unix.NewIfreq(tunnelDevice)
+	if err != nil || unix.IoctlIfreq(fd, unix.SIOCGIFINDEX, request) != nil {
+		return 0
+	}
+	return int(request.Uint32())
+}

@@ -1,0 +1,280 @@
+package clientwatch
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	pollInterval    = Interval / 4
+	socketsInterval = time.Second
+)
+
+// Watcher has no socket and no timer while it watches no VIP. It is safe for concurrent use.
+type Watcher struct {
+	log           *slog.Logger
+	wake, changed chan struct{}
+
+	mu       sync.Mutex
+	requests map[netip.Prefix]Request // those that Run has not yet taken
+	reports  Reports                  // since the last Collect
+}
+
+// NewWatcher returns a Watcher without VIPs.
+func NewWatcher(log *slog.Logger) *Watcher {
+	return &Watcher{
+		log: log, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), requests: map[netip.Prefix]Request{}, reports: Reports{},
+	}
+}
+
+// Watch starts, restarts or ends the watch of some VIPs, and leaves the others alone. It never blocks.
+func (w *Watcher) Watch(requests map[netip.Prefix]Request) {
+	if len(requests) == 0 {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for prefix, request := range requests {
+		w.requests[prefix] = Request{Mode: request.Mode, Ports: slices.Clone(request.Ports)}
+		delete(w.reports, prefix)
+	}
+	signal(w.wake)
+}
+
+// Changed receives a value when Collect has new reports.
+func (w *Watcher) Changed() <-chan struct{} { return w.changed }
+
+// Collect returns what has happened since the last call, and nothing from before a VIP's latest Request.
+func (w *Watcher) Collect() Reports {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	reports := w.reports
+	w.reports = Reports{}
+	return reports
+}
+
+// Run watches until ctx ends, in the network namespace of its thread. What the kernel refuses is reported, not returned.
+func (w *Watcher) Run(ctx context.Context) error {
+	var s *session
+	for {
+		var due <-chan time.Time
+		if s != nil {
+			due = time.After(time.Until(s.due()))
+		}
+		select {
+		case <-ctx.Done():
+			if s != nil {
+				s.tap.close()
+			}
+			return nil
+		case <-w.wake:
+		case <-due:
+		}
+		if s == nil {
+			s = newSession(w.log)
+		}
+		w.publish(s.step(w.takeRequests()))
+		if len(s.vips) == 0 {
+			s = nil
+		}
+	}
+}
+
+func (w *Watcher) takeRequests() map[netip.Prefix]Request {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	requests := w.requests
+	w.requests = map[netip.Prefix]Request{}
+	return requests
+}
+
+func (w *Watcher) publish(reports Reports) {
+	if len(reports) == 0 {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for prefix, report := range reports {
+		if _, outdated := w.requests[prefix]; outdated {
+			continue
+		}
+		earlier := w.reports[prefix]
+		report.Packets = report.Packets || earlier.Packets
+		for port, before := range earlier.Ports {
+			sum := report.Ports[port]
+			sum.Completed += before.Completed
+			sum.Failed += before.Failed
+			sum.Refused += before.Refused
+			report.Ports[port] = sum
+		}
+		w.reports[prefix] = report
+	}
+	signal(w.changed)
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// vip is the state of one watch.
+type vip struct {
+	prefix netip.Prefix
+	mode   Mode
+	ports  map[Port]*PortReport // the next report; it has Port{}
+	fresh  bool                 // not yet reported
+
+	packets     bool
+	connections bool
+	listenersAt time.Time // when its ports' listeners were listed
+	direct      bool      // the replies bypass this host
+	gapless     time.Time // since when no packet of its sampled connections has been missed
+}
+
+func newVIP(prefix netip.Prefix, request Request, now time.Time) *vip {
+	v := &vip{prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, gapless: now}
+	for _, port := range request.Ports {
+		if port.Number != 0 {
+			v.ports[port] = &PortReport{}
+		}
+	}
+	return v
+}
+
+// listed returns the port under which a port is reported.
+func (v *vip) listed(port Port) Port {
+	if v.ports[port] == nil {
+		return Port{}
+	}
+	return port
+}
+
+// report returns the next report, and resets the counts.
+func (v *vip) report() Report {
+	report := Report{Ports: make(map[Port]PortReport, len(v.ports)), Packets: v.packets, Connections: v.connections}
+	for port, counts := range v.ports {
+		report.Ports[port] = *counts
+		*counts = PortReport{Listener: counts.Listener, QueueFull: counts.QueueFull, Sampled: counts.Sampled}
+	}
+	v.packets, v.fresh = false, false
+	return report
+}
+
+// vipTable finds the most specific VIP that contains an address.
+type vipTable struct {
+	byPrefix map[netip.Prefix]*vip
+	lengths  []int // descending
+}
+
+func newVIPTable(vips []*vip) vipTable {
+	t, lengths := vipTable{byPrefix: make(map[netip.Prefix]*vip, len(vips))}, map[int]bool{}
+	for _, v := range vips {
+		t.byPrefix[v.prefix.Masked()], lengths[v.prefix.Bits()] = v, true
+	}
+	t.lengths = slices.Sorted(maps.Keys(lengths))
+	slices.Reverse(t.lengths)
+	return t
+}
+
+func (t vipTable) find(address netip.Addr) *vip {
+	for _, length := range t.lengths {
+		prefix, _ := address.Prefix(length) // zero if the length is of the other family
+		if v := t.byPrefix[prefix]; v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
+// session is the state of Run while some VIP is watched.
+type session struct {
+	vips              map[netip.Prefix]*vip
+	captured, passive []*vip // in the modes Packets and Sockets
+	tap               *tap
+	host              host
+
+	nextPoll, nextReport, nextPassive time.Time
+}
+
+func newSession(log *slog.Logger) *session {
+	return &session{vips: map[netip.Prefix]*vip{}, tap: &tap{log: log}, host: host{log: log}}
+}
+
+func (s *session) due() time.Time {
+	if len(s.captured) > 0 {
+		return s.nextPoll
+	}
+	return s.nextPassive
+}
+
+// step applies new requests, and does what is due.
+func (s *session) step(requests map[netip.Prefix]Request) Reports {
+	now := time.Now()
+	if len(requests) > 0 {
+		s.apply(requests, now)
+	}
+	var due []*vip
+	if len(s.captured) > 0 && !now.Before(s.nextPoll) {
+		s.tap.poll(now)
+		s.nextPoll = now.Add(pollInterval)
+		if now.Add(pollInterval / 2).After(s.nextReport) {
+			s.nextReport = s.nextReport.Add(Interval)
+			if s.nextReport.Before(now) {
+				s.nextReport = now.Add(Interval)
+			}
+			s.host.findConnections(s.captured, now)
+			s.tap.count(now)
+			due = slices.Clone(s.captured)
+		}
+	}
+	passiveDue := !now.Before(s.nextPassive)
+	if passiveDue {
+		s.nextPassive = now.Add(socketsInterval)
+	}
+	for _, v := range s.passive {
+		if passiveDue || v.fresh {
+			due = append(due, v)
+		}
+	}
+	s.host.findListeners(due, now)
+	reports := make(Reports, len(due))
+	for _, v := range due {
+		report := v.report()
+		if v.mode == Packets {
+			report.Blind = s.tap.blind
+		}
+		reports[v.prefix] = report
+	}
+	return reports
+}
+
+func (s *session) apply(requests map[netip.Prefix]Request, now time.Time) {
+	if len(s.captured) == 0 {
+		s.nextPoll, s.nextReport = now.Add(pollInterval), now.Add(Interval)
+	}
+	for prefix, request := range requests {
+		delete(s.vips, prefix)
+		if request.Mode != Off && prefix.IsValid() {
+			s.vips[prefix] = newVIP(prefix, request, now)
+		}
+	}
+	before := s.captured
+	s.captured, s.passive = nil, nil
+	for _, v := range s.vips {
+		if v.mode == Packets {
+			s.captured = append(s.captured, v)
+		} else {
+			s.passive = append(s.passive, v)
+		}
+	}
+	if len(before) != len(s.captured) || slices.ContainsFunc(before, func(v *vip) bool { return s.vips[v.prefix] != v }) {
+		s.tap.watch(s.captured, now)
+	}
+}
