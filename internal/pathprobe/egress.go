@@ -16,23 +16,28 @@ const (
 // egressTable caches the gateways of the VIPs.
 type egressTable struct {
 	groups     []*egressGroup
+	byKey      map[string]*egressGroup
 	resolvedAt time.Time
 	stale      bool
 }
 
 // egressGroup is the VIPs that share an address family and routers, and therefore their gateways.
 type egressGroup struct {
-	first    netip.Prefix // its lowest VIP
-	gateways []Gateway
+	first      netip.Prefix // its lowest VIP
+	gateways   []Gateway
+	forwarding forwarding
 }
 
 func (e *egressTable) regroup(vips []*target, settings Settings) {
-	*e = egressTable{}
-	byKey := map[string]*egressGroup{}
+	previous, byKey := e.byKey, map[string]*egressGroup{}
+	*e = egressTable{byKey: byKey}
 	for _, t := range vips {
 		key := fmt.Sprint(t.address.Is4(), settings.VIPs[t.VIP].Routers, settings.VIPs[t.VIP].IGP)
 		if byKey[key] == nil {
 			byKey[key] = &egressGroup{first: t.VIP}
+			if old := previous[key]; old != nil {
+				byKey[key].forwarding = old.forwarding
+			}
 			e.groups = append(e.groups, byKey[key])
 		}
 		t.group = byKey[key]
@@ -73,8 +78,18 @@ func (p *Prober) refreshGateways(now time.Time) {
 	}
 	for _, group := range groups {
 		gateways, complete := p.opts.Network.Gateways(group.first, settings)
+		if network, ok := p.opts.Network.(FallbackNetwork); ok && p.needsFallback(group) {
+			fallback, resolved := network.FallbackGateways(group.first, settings)
+			gateways, complete = withFallback(gateways, fallback), complete && resolved
+		}
 		p.updateGroup(group, gateways, complete)
 	}
+}
+
+func (p *Prober) needsFallback(group *egressGroup) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return group.forwarding == forwardingDoubted
 }
 
 func (p *Prober) updateGroup(group *egressGroup, gateways []Gateway, complete bool) {

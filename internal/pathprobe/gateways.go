@@ -27,14 +27,20 @@ func (h *Host) Gateways(vip netip.Prefix, settings Settings) (gateways []Gateway
 		neighbours := h.igpGateways(vip, settings)
 		hops, complete = append(hops, neighbours...), complete && len(neighbours) > 0
 	}
+	gateways, resolved := h.resolve(hops, vip, settings)
+	return gateways, complete && resolved
+}
+
+// resolve completes next hops with their MAC and source addresses, and drops duplicates.
+func (h *Host) resolve(hops []Gateway, vip netip.Prefix, settings Settings) (gateways []Gateway, complete bool) {
+	complete = true
 	for _, hop := range hops {
 		link, err := h.netlink.LinkByIndex(hop.Interface)
 		if err != nil || !h.resolveMAC(&hop, link) || !h.chooseSource(&hop, link, vip, settings) {
 			complete = false
 			continue
 		}
-		sameRouter := func(g Gateway) bool { return g.Interface == hop.Interface && g.MAC == hop.MAC }
-		if len(gateways) < maxGateways && !slices.ContainsFunc(gateways, sameRouter) {
+		if len(gateways) < maxGateways && !slices.ContainsFunc(gateways, hop.sameRouter) {
 			gateways = append(gateways, hop)
 		}
 	}

@@ -105,6 +105,8 @@ type Egress struct {
 	IGP     bool         // also the neighbours of a local routing daemon
 	Ports   []uint16     // TCP; at most 15
 	Shared  bool         // several nodes may announce it, so that the source port can decide where a probe goes
+
+	NextHops []netip.Addr // announced to Routers, where the configuration names them
 }
 
 // Gateway is a first hop for probes of one address family.
@@ -115,6 +117,11 @@ type Gateway struct {
 	Source    netip.Addr
 
 	SourcePort uint16 // selects an ECMP path; 0 is the probe port
+	Fallback   bool   // from a FallbackNetwork
+}
+
+func (g Gateway) sameRouter(other Gateway) bool {
+	return g.Interface == other.Interface && g.MAC == other.MAC
 }
 
 // Network carries probes: the host's sockets, or a simulated network.

@@ -261,6 +261,9 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 	if changed {
 		p.updateResult(t)
 	}
+	if t.Kind == ToVIP && t.result.Lost {
+		p.egress.noteLoss(t.group)
+	}
 	return batch
 }
 
@@ -320,6 +323,9 @@ func (p *Prober) recordArrival(sent probe, node string) {
 	t, previous := sent.target, sent.path.node
 	recovered := t.result.Lost && (t.Kind == ToNode || t.Node == p.opts.Self && !t.VIP.IsValid())
 	changed := sent.path.recordAnswer(sent.sequence, node)
+	if t.Kind == ToVIP && node != anyProxy {
+		p.egress.noteAnswer(t.group, sent.path.gateway)
+	}
 	if t.Kind == ToVIP && sent.path.probes == 0 {
 		// What the previous node answered says nothing about this one.
 		changed = t.forgetServiceProbes(sent.path.gateway, previous != "" && previous != node) || changed

@@ -26,6 +26,9 @@ type node struct {
 	now     time.Time
 	results map[Target]Result
 
+	fallback []Gateway
+	drops    func(Gateway) bool // path probes
+
 	services []ServicePacket // that it has sent
 	server   func(ServicePacket) (PacketKind, bool)
 	onReset  func(ServicePacket)
@@ -46,11 +49,16 @@ func newNode(name, key string, rate Rate, vips ...netip.Prefix) *node {
 func (n *node) Gateways(netip.Prefix, Settings) ([]Gateway, bool) {
 	return []Gateway{{Interface: 1}}, true
 }
+
+func (n *node) FallbackGateways(netip.Prefix, Settings) ([]Gateway, bool) { return n.fallback, true }
+
 func (n *node) Receive(context.Context, Receiver)        {}
 func (n *node) Send(to netip.Addr, payload []byte) error { return n.SendVia(Gateway{}, to, payload) }
 
 func (n *node) SendVia(g Gateway, to netip.Addr, payload []byte) error {
-	n.outbox = append(n.outbox, datagram{gateway: g, to: to, payload: payload})
+	if n.drops == nil || !n.drops(g) {
+		n.outbox = append(n.outbox, datagram{gateway: g, to: to, payload: payload})
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -34,12 +35,24 @@ func (m *Model) ProbeSettings() pathprobe.Settings {
 					egress.IGP = true // the daemon's upstream routers are known only from the routing table
 				default:
 					egress.Routers = append(egress.Routers, r.Conf.Address.Unmap())
+					if nextHop := configuredNextHop(&r.Conf, vip); nextHop.IsValid() {
+						egress.NextHops = append(egress.NextHops, nextHop)
+					}
 				}
 			}
 			settings.VIPs[vip] = egress
 		}
 	}
 	return settings
+}
+
+// configuredNextHop returns the zero address if the kernel chooses it, as the source of the session.
+func configuredNextHop(r *config.Router, vip netip.Prefix) netip.Addr {
+	nextHop := r.NextHop6
+	if vip.Addr().Is4() {
+		nextHop = r.NextHop
+	}
+	return cmp.Or(nextHop, r.Source).Unmap().WithZone("")
 }
 
 // AnnouncesTo reports whether a router is configured to receive the service's IPv4 or IPv6 routes.
