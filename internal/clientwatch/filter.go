@@ -108,7 +108,11 @@ func equals(value uint32, loads ...bpf.Instruction) (p capture.Pattern) {
 
 func (f *filter) program() capture.Pattern {
 	packetType := bpf.LoadExtension{Num: bpf.ExtType}
-	program := slices.Concat(
+	var initial capture.Pattern // the kernel's verifier cannot tell that each slot is written before it is read
+	for slot := range memSnap + 1 {
+		initial = append(initial, store(slot))
+	}
+	program := slices.Concat(initial,
 		equals(unix.ARPHRD_LOOPBACK, bpf.LoadExtension{Num: bpf.ExtLinkLayerType}).Pass(0),
 		capture.FirstOf(
 			equals(uint32(f.tunnel), bpf.LoadExtension{Num: bpf.ExtInterfaceIndex}).Then(set(memReply, 0)...), //nolint:gosec // positive

@@ -1,6 +1,7 @@
 package clientwatch
 
 import (
+	"net/netip"
 	"time"
 
 	"rhid/internal/sys/capture"
@@ -27,14 +28,20 @@ const (
 	presumed                 // the SYN is outside the sample, but the flow began as a handshake ends
 )
 
+// flowID is what outlasts a connection when its client reuses the port.
+type flowID struct {
+	vip    *vip
+	port   Port // as it is reported
+	server netip.AddrPort
+	udp    bool
+	hash   uint32
+}
+
 // flow is one client's TCP connection, or its UDP requests from one port.
 type flow struct {
-	vip     *vip
-	port    Port
-	hash    uint32
+	flowID
 	visible [2]bool // by phase
-	udp     bool
-	foreign bool // tunnelled to or from another node, or opened by this host
+	foreign bool    // tunnelled to or from another node, or opened by this host
 	last    time.Time
 
 	attempt   attempt
@@ -140,7 +147,7 @@ func (f *flow) syn(p *capture.Packet, now time.Time) {
 	} else {
 		f.expire(now)
 	}
-	*f = flow{vip: f.vip, port: f.port, hash: f.hash, visible: f.visible, last: now}
+	*f = flow{flowID: f.flowID, visible: f.visible, last: now}
 	f.attempt, f.attemptAt, f.deadline, f.synSeq, f.sawSYN = requested, now, now.Add(answerTimeout), p.Seq, true
 }
 
@@ -172,23 +179,30 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 	const maxFirstFlight = 1 << 16
 	continues := p.Seq-f.synSeq-1 < maxFirstFlight
 	switch {
-	case f.attempt == requested && continues:
-		f.vip.direct = true
-		f.complete()
-	case f.attempt == answered && continues:
+	case continues && (f.attempt == answered || f.attempt == requested && f.vip.direct):
 		f.complete()
 	case f.attempt == presumed && p.Length > 0 && !f.up.hasData && p.Seq != f.synSeq+1:
 		f.attempt = settled // it began with a keepalive
 	}
-	if bytes := f.down.acknowledge(p.Ack); bytes > 1 || bytes == 1 && f.down.hasData { // a FIN counts as one byte
-		f.workedAt, f.stalled, f.unanswered, f.waitingSince = now, false, f.unanswered && f.down.hasData, time.Time{}
-		if f.attempt == presumed && f.up.hasData {
-			f.complete()
-		}
+	bytes := f.down.acknowledge(p.Ack)
+	if bytes > 1 || bytes == 1 && f.down.hasData { // a FIN counts as one byte
+		f.progress(continues, now)
 	}
 	if p.Length > 0 {
 		f.stalled = f.up.send(p, now) || f.stalled
 		f.unanswered = f.unanswered || p.Length > 1 && f.up.sentAt.Equal(now)
+	}
+}
+
+// progress records that the client has acknowledged new data.
+func (f *flow) progress(continuesSYN bool, now time.Time) {
+	f.workedAt, f.stalled = now, false
+	switch {
+	case f.attempt == presumed && f.up.hasData:
+		f.complete()
+	case f.attempt == requested && continuesSYN: // the client gets replies that were not seen here
+		f.vip.direct = true
+		f.complete()
 	}
 }
 

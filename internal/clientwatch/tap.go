@@ -1,6 +1,7 @@
 package clientwatch
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -40,10 +41,11 @@ func (t *tap) watch(vips []*vip, now time.Time) {
 	case t.socket == nil:
 		t.open(now)
 	default:
+		err := t.drain() // a new watch must not count what came before it
 		table := newVIPTable(vips)
 		t.tracker.watch(table)
 		t.filter.cover = cover(table)
-		t.fail(t.refilter(t.filter.sampling), now)
+		t.fail(cmp.Or(err, t.refilter(t.filter.sampling)), now)
 	}
 }
 

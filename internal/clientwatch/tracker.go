@@ -52,7 +52,7 @@ func (t *tracker) watch(vips vipTable) {
 // resample forgets the attempts of which another part is now sampled: their silence would mean nothing.
 func (t *tracker) resample(next sampling, now time.Time) {
 	for key, f := range t.flows {
-		visible := next.levels(f.vip.prefix.Addr(), f.port).visible(f.hash)
+		visible := next.levels(f.server.Addr(), Port{Number: f.server.Port(), UDP: f.udp}).visible(f.hash)
 		if visible[established] != f.visible[established] || f.attempt != settled && visible != f.visible {
 			delete(t.flows, key)
 		}
@@ -100,16 +100,13 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 			return
 		}
 	}
-	ph := established
-	if p.Flags&(capture.SYN|capture.RST) != 0 {
-		ph = opening
-	}
-	v := t.vips.find(server.Addr())
+	v, ph := t.vips.find(server.Addr()), phaseOf(p)
 	if v == nil {
 		t.pacer.addStranger(server.Addr(), ph)
 		return
 	}
-	port := v.listed(Port{Number: server.Port(), UDP: p.Protocol == unix.IPPROTO_UDP})
+	actual := Port{Number: server.Port(), UDP: p.Protocol == unix.IPPROTO_UDP}
+	port := v.listed(actual)
 	t.pacer.add(class{v.prefix.Masked(), port, ph})
 	v.packets = v.packets || dir == toServer
 	if !isClient(p, server, client, port) {
@@ -119,15 +116,22 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 	f := t.flows[key]
 	if f == nil {
 		hash := sampleHash(client, t.salt)
-		visible := t.sampling.levels(server.Addr(), port).visible(hash)
+		visible := t.sampling.levels(server.Addr(), actual).visible(hash)
 		if !visible[ph] || len(t.flows) >= maxFlows || !startsFlow(p, dir) {
 			return
 		}
-		f = &flow{vip: v, port: port, hash: hash, visible: visible, udp: p.Protocol == unix.IPPROTO_UDP}
+		f = &flow{flowID: flowID{vip: v, port: port, server: server, udp: actual.UDP, hash: hash}, visible: visible}
 		f.begin(p, dir, now)
 		t.flows[key] = f
 	}
 	f.packet(p, dir, now)
+}
+
+func phaseOf(p *capture.Packet) phase {
+	if p.Flags&(capture.SYN|capture.RST) != 0 {
+		return opening
+	}
+	return established
 }
 
 func isClient(p *capture.Packet, server, client netip.AddrPort, port Port) bool {

@@ -100,21 +100,24 @@ func (w *Watcher) publish(reports Reports) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for prefix, report := range reports {
-		if _, outdated := w.requests[prefix]; outdated {
-			continue
+		if _, outdated := w.requests[prefix]; !outdated {
+			w.reports[prefix] = report.after(w.reports[prefix])
 		}
-		earlier := w.reports[prefix]
-		report.Packets = report.Packets || earlier.Packets
-		for port, before := range earlier.Ports {
-			sum := report.Ports[port]
-			sum.Completed += before.Completed
-			sum.Failed += before.Failed
-			sum.Refused += before.Refused
-			report.Ports[port] = sum
-		}
-		w.reports[prefix] = report
 	}
 	signal(w.changed)
+}
+
+// after adds what an earlier report has counted. It changes the map of r.
+func (r Report) after(earlier Report) Report {
+	r.Packets = r.Packets || earlier.Packets
+	for port, before := range earlier.Ports {
+		sum := r.Ports[port]
+		sum.Completed += before.Completed
+		sum.Failed += before.Failed
+		sum.Refused += before.Refused
+		r.Ports[port] = sum
+	}
+	return r
 }
 
 func signal(c chan<- struct{}) {

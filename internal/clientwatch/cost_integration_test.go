@@ -1,0 +1,114 @@
+//go:build integration
+
+package clientwatch
+
+import (
+	"context"
+	"runtime"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/sockets"
+)
+
+// BenchmarkCost reports the share of a core that the watcher's thread and the whole process take, and the heap's growth.
+// The process includes the load and the kernel's filter. Each iteration is a second, so use -benchtime 5x.
+// "polling" lists the established sockets ten times a second, as rhid 0.4.0 did.
+func BenchmarkCost(b *testing.B) {
+	for _, c := range []struct {
+		name string
+		rate int // new connections a second
+		mode Mode
+		poll bool
+	}{
+		{"rest", 0, Off, false}, {"watch/idle", 0, Packets, false}, {"polling/idle", 0, Off, true},
+		{"rest/load", 10_000, Off, false}, {"watch/load", 10_000, Packets, false}, {"polling/load", 10_000, Off, true},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			r := newRig(b, "")
+			exchange := r.shortConnections()
+			heap := liveHeap()
+			switch {
+			case c.poll:
+				r.pollSockets()
+			case c.mode == Off:
+				r.run(func() {})
+			default:
+				r.watch(vip4, c.mode, web)
+			}
+			threadClock := int32(^r.thread<<3 | 6) // pthread_getcpuclockid(3)
+			start, thread, process := time.Now(), cpuTime(threadClock), cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID)
+			connections := 0
+			for b.Loop() {
+				r.client.do(func() {
+					for end := time.Now().Add(time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+						for ; connections < int(time.Since(start).Seconds()*float64(c.rate)) && time.Now().Before(end); connections++ {
+							exchange()
+						}
+					}
+				})
+			}
+			seconds := time.Since(start).Seconds()
+			b.ReportMetric(100*(cpuTime(threadClock)-thread)/seconds, "%core")
+			b.ReportMetric(100*(cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID)-process)/seconds, "%core-process")
+			b.ReportMetric(float64(connections)/seconds, "conns/s")
+			b.ReportMetric(max(liveHeap()-heap, 0)/1024, "heap-KiB")
+			b.ReportMetric(0, "ns/op")
+			if c.mode == Packets {
+				counts := r.watcher.Collect()[vip4].Ports[web]
+				b.ReportMetric(float64(counts.Completed), "completed")
+				b.ReportMetric(float64(counts.Failed+counts.Refused), "failed")
+			}
+		})
+	}
+}
+
+func cpuTime(clock int32) (seconds float64) {
+	var t unix.Timespec
+	must(0, unix.ClockGettime(clock, &t))
+	return time.Duration(t.Nano()).Seconds()
+}
+
+func liveHeap() float64 {
+	runtime.GC()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc)
+}
+
+func (r *rig) pollSockets() {
+	ctx, cancel := context.WithCancel(context.Background())
+	thread := make(chan int)
+	done := r.host.start(func() {
+		thread <- unix.Gettid()
+		for ; ctx.Err() == nil; time.Sleep(Interval) {
+			must(0, sockets.EachTCP(sockets.Established, func(sockets.Socket) {}))
+		}
+	})
+	r.thread = <-thread
+	r.t.Cleanup(func() { cancel(); <-done })
+}
+
+// shortConnections returns a function that plays both ends of a connection with one request, in the client's namespace.
+func (r *rig) shortConnections() func() {
+	address, listener := &unix.SockaddrInet4{Port: 80, Addr: vip4.Addr().As4()}, 0
+	r.host.do(func() { listener = must(unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)) })
+	r.t.Cleanup(func() { unix.Close(listener) })
+	must(0, unix.Bind(listener, address))
+	must(0, unix.Listen(listener, 128))
+	data := make([]byte, 100)
+	return func() {
+		client := must(unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0))
+		must(0, unix.Connect(client, address))
+		server, _, err := unix.Accept4(listener, unix.SOCK_CLOEXEC)
+		must(0, err)
+		must(unix.Write(client, data))
+		must(unix.Read(server, data))
+		must(unix.Write(server, data))
+		unix.Close(server)
+		must(unix.Read(client, data))
+		unix.Close(client)
+	}
+}
