@@ -66,6 +66,13 @@ type Common struct {
 	ResolveMin      Quorum // how many addresses must pass; zero means all
 	Invert          bool   // swap success and failure
 	MaintenanceFile string // the target is under maintenance while this file exists
+	Guard           Guard  // nil for none
+}
+
+// Guard runs a probe in place of its Prober, to add what it knows about the target from elsewhere.
+type Guard interface {
+	// Probe returns the result for t. It may call p once, or decide without it.
+	Probe(ctx context.Context, t Target, p Prober) Result
 }
 
 // NewProber creates the prober for one target, or returns nil for a type that only uses Runner.Feed. An
@@ -109,7 +116,12 @@ func (c common) Probe(ctx context.Context) Result {
 	if c.target.Host != "" && !c.target.Addr.IsValid() {
 		ctx = context.WithValue(ctx, foundKey{}, &found)
 	}
-	res := c.Holder.Probe(ctx)
+	var res Result
+	if c.Guard != nil {
+		res = c.Guard.Probe(ctx, c.target, c.Holder)
+	} else {
+		res = c.Holder.Probe(ctx)
+	}
 	res.setTimes(start)
 	if found.IsValid() && !res.OK {
 		res.Detail = fmt.Sprintf("%s; %s is %s", res.Detail, c.target.Host, found)

@@ -11,6 +11,8 @@
 // The interface and route checks query the kernel over rtnetlink, in the network namespace that they run
 // in. A load check reports CPU usage from its second probe on.
 //
+// Backlog is no check type. It guards the checks of a TCP server on this host (watch_backlog).
+//
 // The tcp-diag and capture checks monitor connections between probes, and across reloads (watchProbe).
 // Package tcpwatch does the monitoring, and knows nothing of checks.
 package host

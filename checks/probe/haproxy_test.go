@@ -29,7 +29,7 @@ func TestReadHAProxyStats(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := &haproxyBackend{
-		frontend: haproxyFrontend{status: "OPEN"},
+		frontend: haproxyFrontend{status: "OPEN", sessions: 3},
 		sum:      haproxyRow{"BACKEND", "UP", 1, 10, 40, 2, 1, true, haproxyCounters{50, 48, 14, 8}, false},
 		servers: []haproxyRow{
 			{"a", "UP", 1, 10, 10, 0, 1, true, haproxyCounters{40, 40, 6, 0}, false},

@@ -15,6 +15,8 @@ type haproxyOptions struct {
 
 	Frontend string `yaml:"frontend" doc:"frontend that must not be disabled, or none; by default the one named like the backend"`
 
+	WatchMaxconn bool `yaml:"watch_maxconn" since:"0.5" doc:"degraded while the frontend is at its maxconn"`
+
 	MinServers  int           `yaml:"min_servers" min:"0" max:"4096" doc:"active servers that must be up; HAProxy decides by default"`
 	MinWeight   int           `yaml:"min_weight" min:"0" max:"100" doc:"percentage of the active servers' weight that must be up, 1 to 100"`
 	MaxSessions int           `yaml:"max_sessions" min:"0" max:"1000000000" doc:"maximum concurrent sessions"`
@@ -33,7 +35,21 @@ func (o *haproxyOptions) Problems() checks.Problems {
 	if strings.ContainsAny(o.Frontend, haproxySeparators) {
 		ps.Add("frontend", "%q is not the name of a frontend", o.Frontend)
 	}
+	if o.WatchMaxconn && (o.Frontend == "none" || o.Frontend == "" && o.Server != "") {
+		ps.Add("watch_maxconn", "needs a frontend; name it with frontend")
+	}
 	return ps
+}
+
+// UnderLoad returns the key of a limit at which load fails the check, if any, and whether load degrades it.
+func (o *haproxyOptions) UnderLoad() (limit string, degrades bool) {
+	switch {
+	case o.MaxSessions > 0:
+		limit = "max_sessions"
+	case o.MaxQueue > 0:
+		limit = "max_queue"
+	}
+	return limit, o.WatchMaxconn
 }
 
 // haproxyProbe keeps recent readings, to compute rates from the counters.
@@ -95,7 +111,13 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 	if _, wrong = p.limits(b, row); len(wrong) > 0 {
 		return p.inconclusive(unchecked, len(b.servers))
 	}
-	return checks.Result{OK: true, Detail: strings.Join(append([]string{good}, rates...), "; ")}
+	res := checks.Result{OK: true, Detail: strings.Join(append([]string{good}, rates...), "; ")}
+	if p.WatchMaxconn && b.frontend.full() {
+		res.Degraded = true
+		res.Detail = fmt.Sprintf("frontend %s is full: %d connections, maxconn is %d; %s",
+			p.frontend, b.frontend.sessions, b.frontend.maxconn, res.Detail)
+	}
+	return res
 }
 
 // inconclusive repeats the last outcome while the present one depends on unchecked servers.

@@ -53,7 +53,20 @@ type haproxyFrontend struct {
 	id           string
 	status       string // OPEN, FULL, PAUSED, STOP
 	belowBackend bool   // declared after the backend
+
+	sessions, maxconn uint64
 }
+
+func newHAProxyFrontend(rec []string, at map[string]int) haproxyFrontend {
+	f := haproxyFrontend{id: haproxyID(rec, at), status: haproxyColumn(rec, at, "status")}
+	// A missing number is 0, which is never full.
+	f.sessions, _ = strconv.ParseUint(haproxyColumn(rec, at, "scur"), 10, 64)
+	f.maxconn, _ = strconv.ParseUint(haproxyColumn(rec, at, "slim"), 10, 64)
+	return f
+}
+
+// full compares the numbers, because HAProxy 2.6 reports a full frontend as OPEN.
+func (f haproxyFrontend) full() bool { return f.maxconn > 0 && f.sessions >= f.maxconn }
 
 // closed is false for FULL: at maxconn clients wait, and are not refused.
 func (f haproxyFrontend) closed() bool { return f.status == "PAUSED" || f.status == "STOP" }
@@ -101,7 +114,8 @@ func readHAProxyRows(r *csv.Reader, at map[string]int, backend, frontend string)
 		}
 		secondReply = secondReply || rec[0] == "# pxname"
 		if rec[0] == frontend && haproxyColumn(rec, at, "svname") == "FRONTEND" {
-			b.frontend = haproxyFrontend{id: haproxyID(rec, at), status: haproxyColumn(rec, at, "status"), belowBackend: b.exists() && !secondReply}
+			b.frontend = newHAProxyFrontend(rec, at)
+			b.frontend.belowBackend = b.exists() && !secondReply
 		}
 		if rec[0] != backend {
 			continue
