@@ -394,6 +394,8 @@ sites:
           maintenance: standby
           # let the probe go to one of rhid's own VIPs
           allow_vip: false
+          # for a TCP server on this host: full is degraded, and hung is down
+          watch_backlog: false
           # echo requests of one probe, 1 to 100 (default 1)
           count: 1
           # between two echo requests of one probe; all must leave within the timeout (default 100ms)
@@ -661,6 +663,8 @@ checks:
     backend: atm
     # frontend that must not be disabled, or none; by default the one named like the backend
     frontend: branches
+    # degraded while the frontend is at its maxconn
+    watch_maxconn: false
     # active servers that must be up; HAProxy decides by default
     min_servers: 1
     # percentage of the active servers' weight that must be up, 1 to 100

@@ -17,7 +17,7 @@ sites:
 - {name: b, routers: [{address: 10.0.2.1, %s}]}
 nodes: [{name: a1, site: a, address: 10.0.1.2}, {name: b1, site: b, address: 10.0.2.2}]
 services:
-- {name: atm, vips: [10.255.0.1/32], order: [a1, b1], check: {type: tcp, address: "self:1"}, %s}
+- {name: atm, vips: [10.255.0.1/32], order: [a1, b1], check: {type: tcp, address: "self:1", watch_backlog: true}, %s}
 `, cluster, routerA, routerB, service)
 }
 

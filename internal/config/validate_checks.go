@@ -112,6 +112,12 @@ func (v *validator) rules(p strict.Path, c *Check) {
 func (v *validator) common(p strict.Path, c *Check) {
 	v.passive(p, c)
 	v.resolving(p, c)
+	if c.WatchBacklog {
+		at := p.With("watch_backlog")
+		v.refuse(!c.connectsOverTCP(), at, "is for checks that connect to a TCP port, which this %s check does not; remove it", c.Type)
+		v.refuse(c.Invert, at, "cannot be combined with invert; remove one of them")
+		v.refuse(c.Resolve == resolveAll, at, "watches one address, so it cannot be combined with resolve: all")
+	}
 	v.refuse(c.Interface != "" && !interfaceName.MatchString(c.Interface),
 		p.With("interface"), "%q is not the name of an interface: at most 15 characters, none of them blank, / or :", c.Interface)
 	if c.MaintenanceFile != "" {

@@ -18,6 +18,7 @@ func findWarnings(cfg *Config, root *strict.Node) Errors {
 	cfg.Written.LenientChecks = warnOfLenientExecChecks(cfg, doc)
 	warnOfSameHostRouters(cfg, doc)
 	warnOfCheckOptions(cfg, doc)
+	warnOfOverloadWithdrawals(cfg, doc)
 	clustered := len(cfg.Nodes) > 1
 	if clustered && cfg.Cluster.NeedsQuorum() {
 		warnOfLostMajority(cfg, doc)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/checks/host"
 	"rhid/internal/config"
 )
 
@@ -56,6 +57,9 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 	common := checks.Common{
 		ResolveAll: c.Resolve == "all", ResolveMin: c.ResolveMin, Invert: c.Invert,
 		MaintenanceFile: strings.ReplaceAll(c.MaintenanceFile, "{target}", r.target),
+	}
+	if c.WatchBacklog {
+		common.Guard = host.Backlog{}
 	}
 	typ, _ := config.TypeOf(c.Type)
 	prober := func() (checks.Prober, error) { return typ.NewProber(c.Options, t, common) }

@@ -20,7 +20,7 @@ nodes:
 checks:
   gateway: {type: icmp, interval: 500ms}
   tcp: {type: tcp, interval: 500ms}
-  haproxy: {type: http, address: "127.0.0.1:8404", path: /healthz, dependency: local}
+  haproxy: {type: http, address: "127.0.0.1:8404", path: /healthz, dependency: local, watch_backlog: true}
   nameserver: {type: dns, address: "self:53", query: _health.gslb.bank.example, record: TXT, dependency: local}
   # Production would use a check of type load.
   not-busy: {type: file, path: /run/busy, absent: true, interval: 500ms}

@@ -1,0 +1,123 @@
+package config
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"rhid/checks"
+	"rhid/internal/config/strict"
+)
+
+// connectsOverTCP reports whether each probe of a check passes through its target's accept queue.
+func (c *Check) connectsOverTCP() bool {
+	typ, _ := TypeOf(c.Type)
+	return c.NeedsTarget() == checks.TargetPort && !typ.Passive && !slices.Contains([]string{"udp", "dns", "radius"}, c.Type)
+}
+
+// overloadFault is the reason why a check fails on a node that has too many clients.
+type overloadFault struct {
+	at         strict.Path
+	cause, fix string
+}
+
+// warnOfOverloadWithdrawals finds the checks that fail under load. The load follows the route, so they
+// fail on each node in turn. A check is reported once, however many services use it.
+func warnOfOverloadWithdrawals(cfg *Config, doc *strict.Document) {
+	reported := map[*Check]bool{}
+	for i := range cfg.Services {
+		s := &cfg.Services[i]
+		if s.DNSOnly() || s.AllDown == "keep" {
+			continue
+		}
+		faults := map[*Check]overloadFault{}
+		leaves := cfg.Leaves(s)
+		for _, leaf := range leaves {
+			if fault, fails := cfg.overloadFault(strict.Path{"services", i}, s, leaf); fails {
+				faults[leaf.Check] = fault
+			}
+		}
+		if !cfg.failsWith(&s.Check, faults) {
+			continue
+		}
+		for _, leaf := range leaves {
+			fault, fails := faults[leaf.Check]
+			if fails && !reported[leaf.Check] {
+				reported[leaf.Check] = true
+				doc.Errorf(fault.at, "an overload would withdraw service %s from every node in turn: %s; %s, or set all_down: keep",
+					s.Name, fault.cause, fault.fix)
+			}
+		}
+	}
+}
+
+func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (fault overloadFault, fails bool) {
+	check, at := leaf.Check, strict.Path{"checks", leaf.Name}
+	if check == s.Check.Inline {
+		at = service.With("check")
+	}
+	var limit string
+	var degrades bool
+	if o, ok := check.Options.(interface{ UnderLoad() (string, bool) }); ok {
+		limit, degrades = o.UnderLoad()
+	}
+	typ, _ := TypeOf(check.Type)
+	const separate = "move it to a check that the top-level key overload names"
+	switch {
+	case check.Invert:
+	case check.Type == "load":
+		return overloadFault{at, "this check fails on a busy host", separate}, true
+	case limit != "":
+		return overloadFault{at.With(limit), "the check fails above this limit", "remove it"}, true
+	case (check.WatchBacklog || degrades) && s.Degraded == "down":
+		return overloadFault{service.With("degraded"), "a full server degrades check " + leaf.Name, "set degraded: alarm"}, true
+	case check.WatchBacklog || !check.connectsOverTCP() || typ.Holds || !c.allOnOwnHost(leaf.Targets):
+	case check.Type == "haproxy":
+		return overloadFault{at, "HAProxy does not serve its statistics page at its global maxconn", "use its socket"}, true
+	default:
+		return overloadFault{at, "this check fails while its server is at its connection limit", "set watch_backlog: true"}, true
+	}
+	return fault, false
+}
+
+// allOnOwnHost reports whether every target is on the node that runs the check.
+func (c *Config) allOnOwnHost(targets []string) bool {
+	return !slices.ContainsFunc(targets, func(target string) bool {
+		host, _, _ := splitTarget(target)
+		addr, err := netip.ParseAddr(host)
+		if err != nil {
+			return !slices.Contains([]string{ownNode, ownVIP, "localhost"}, strings.ToLower(host))
+		}
+		return !addr.IsLoopback() && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Address == addr })
+	})
+}
+
+// failsWith reports whether a composition is down while the checks in faults are, and all others are up.
+func (c *Config) failsWith(r *CheckRef, faults map[*Check]overloadFault) bool {
+	if r.Group == nil {
+		_, fails := faults[c.CheckOfRef(r)]
+		return fails
+	}
+	g := r.Group
+	up, total := 0, 0
+	for i, member := range g.Members() {
+		weight := 1
+		if g.Score != nil {
+			weight = g.Score.Of[i].Weight
+		}
+		total += weight
+		if !c.failsWith(member, faults) {
+			up += weight
+		}
+	}
+	switch {
+	case g.All != nil:
+		return up < total
+	case g.Any != nil:
+		return up == 0
+	case g.Score != nil:
+		return 100*up < g.Score.Down*total
+	default:
+		return up < g.AtLeast.Need(total)
+	}
+}

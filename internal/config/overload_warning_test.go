@@ -1,0 +1,111 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// overloadText takes the keys of the service.
+func overloadText(service string) string {
+	return `nodes: [{name: a1, address: 10.0.1.2}]
+checks:
+  proxy: {type: http, address: "127.0.0.1:8404"}
+  pid: {type: process, name: haproxy}
+  app: {type: tcp, address: "10.9.1.1:80"}
+services:
+- {name: atm, vips: [10.255.0.1/32], via: [kernel], ` + service + "}\n"
+}
+
+func TestOverloadWarnings(t *testing.T) {
+	const (
+		socket  = "check: {type: haproxy, socket: /run/h, backend: b"
+		watched = `check: {type: tcp, address: "self:80", watch_backlog: true}`
+		proxy   = "rhid.yaml:3:10: checks.proxy: an overload would withdraw service atm from every node in turn: " +
+			"this check fails while its server is at its connection limit; set watch_backlog: true, or set all_down: keep"
+	)
+	for service, want := range map[string]string{
+		"check: proxy":                                          proxy,
+		"check: proxy, all_down: keep":                          "",
+		"check: app":                                            "",
+		"check: {all: [app, proxy]}":                            proxy,
+		"check: {any: [pid, proxy]}":                            "",
+		"check: {at_least: 2, of: [pid, proxy]}":                proxy,
+		"check: {at_least: 2, of: [pid, app, proxy]}":           "",
+		`check: {type: tcp, address: "self:80"}`:                `"atm": check: an overload`,
+		`check: {type: tls, address: "[::1]:443"}`:              "set watch_backlog",
+		`check: {type: tcp, address: "localhost:80"}`:           "set watch_backlog",
+		`check: {type: tcp, address: "10.0.1.2:80"}`:            "set watch_backlog",
+		`check: {type: tcp}, servers: {addresses: ["self:80"]}`: "set watch_backlog",
+		`check: {type: tcp, address: "self:80", invert: true}`:  "",
+		`check: {type: held, address: "self:80"}`:               "",
+		`check: {type: udp, address: "self:80", send: x}`:       "",
+		`check: {type: haproxy, address: "self:1", backend: b}`: "use its socket",
+		"check: {type: load, cpu: 90}":                          "overload names",
+
+		"check: {score: {up: 60, down: 40, of: [{check: pid}, {check: proxy}]}}":            "",
+		"check: {score: {up: 60, down: 40, of: [{check: pid}, {check: proxy, weight: 2}]}}": proxy,
+
+		watched:                                           "",
+		watched + ", degraded: down":                      "degraded: an overload",
+		socket + "}, degraded: down":                      "",
+		socket + ", max_sessions: 100}":                   "check.max_sessions: an overload",
+		socket + ", max_queue: 100}":                      "check.max_queue: an overload",
+		socket + ", watch_maxconn: true}, degraded: down": "set degraded: alarm",
+	} {
+		got := mustParse(t, overloadText(service)).Written.Warnings.Error()
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: got %q, want %q", service, got, want)
+		}
+	}
+}
+
+func TestOverloadWarningNamesSharedCheckOnce(t *testing.T) {
+	text := overloadText("check: proxy") + "- {name: pos, vips: [10.255.0.2/32], via: [kernel], check: proxy}\n"
+	if got := mustParse(t, text).Written.Warnings; len(got) != 1 {
+		t.Errorf("got %v, want one warning", got)
+	}
+}
+
+func TestShippedFilesOutlastOverload(t *testing.T) {
+	for _, pattern := range []string{"../../packaging/examples/*.yaml", "../../lab/containerlab/*/rhid.yaml"} {
+		files, err := filepath.Glob(pattern)
+		if err != nil || len(files) == 0 {
+			t.Fatalf("%s: no files: %v", pattern, err)
+		}
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := mustParse(t, string(text)).Written.Warnings.Error(); strings.Contains(got, "an overload") {
+				t.Errorf("%s: %s", file, got)
+			}
+		}
+	}
+}
+
+func TestWrongLimitWatches(t *testing.T) {
+	for check, want := range map[string]string{
+		`udp, address: "self:53", send: x, watch_backlog: true`:                    "is for checks that connect to a TCP port",
+		`tcp-diag, address: "self:80", watch_backlog: true`:                        "is for checks that connect to a TCP port",
+		`haproxy, socket: /run/h, backend: b, watch_backlog: true`:                 "is for checks that connect to a TCP port",
+		`tcp, address: "self:80", invert: true, watch_backlog: true`:               "cannot be combined with invert",
+		`tcp, address: "localhost:80", resolve: all, watch_backlog: true`:          "cannot be combined with resolve: all",
+		`haproxy, socket: /run/h, backend: b, frontend: none, watch_maxconn: true`: "needs a frontend",
+		`haproxy, socket: /run/h, backend: b, server: s, watch_maxconn: true`:      "needs a frontend",
+	} {
+		_, err := Parse("rhid.yaml", []byte(overloadText("check: {type: "+check+"}")), nil)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", check, err, want)
+		}
+	}
+}
+
+// An older daemon must be able to load the text, and a check must keep its fingerprint.
+func TestTextOmitsUnusedLimitWatches(t *testing.T) {
+	if text := Text(mustParse(t, overloadText("check: {type: haproxy, socket: /run/h, backend: b}"))); strings.Contains(text, "watch_") {
+		t.Errorf("an unused key is written:\n%s", text)
+	}
+}
