@@ -109,10 +109,11 @@ func (p *pair) startUnit(n *lab.Node, unit string) {
 	}
 }
 
-// installPackage creates the user and directories of rhid's package and unit.
+// installPackage creates the user and directories of rhid's package and unit, and HAProxy's directory.
 func installPackage(n *lab.Node) {
 	n.Must("sh", "-ec", `id rhid || useradd --system --user-group rhid
 		install -d /etc/rhid
+		install -d -o haproxy -g haproxy -m 2775 /run/haproxy
 		install -d -o rhid -g rhid /var/lib/rhid /run/rhid`)
 }
 

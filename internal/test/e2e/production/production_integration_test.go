@@ -33,14 +33,19 @@ type pair struct {
 	lb1, lb2, client *lab.Node
 }
 
-func TestProductionPage(t *testing.T) {
-	t.Parallel()
+func newPair(t *testing.T) *pair {
+	t.Helper()
 	l := lab.Start(t, "testdata/production.clab.yml", lab.Options{Rhid: lab.BuildRhid(t, false)})
 	p := &pair{l, t, l.Node("lb-1"), l.Node("lb-2"), l.Node("client")}
 	l.Node("servers").ServeBackend(8443)
 	installPackage(p.lb1)
 	installPackage(p.lb2)
+	return p
+}
 
+func TestProductionPage(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
 	blocks := readPage(t)
 	setup, drain := blocks[:len(blocks)-1], blocks[len(blocks)-1]
 	for _, b := range setup {
