@@ -6,13 +6,16 @@ import "math/rand/v2"
 // because IPVS, firewalls and NAT keep an entry for each, and some ignore the reset.
 const flowsPerPath = 8
 
+// sequenceStep keeps a flow's next SYN within the window of its last one. If the reset between them was lost, the server
+// then ends the old handshake. It would ignore a SYN outside the window for a minute.
+const sequenceStep = 16
+
 // flow is the TCP service probes from one source port.
 type flow struct {
 	sequence uint32 // of the SYN, which is retransmitted until it has a reply
-	previous uint32 // of the SYN before that one
-	tries    int    // SYNs with that sequence number; 0 once it has a reply
 	lastUsed uint64 // path.sent at the latest SYN
-	open     bool   // that SYN is unanswered or refused
+	pending  bool   // that SYN has no reply
+	failing  bool   // it has none, or was refused
 	node     string // that answered last, like path.node
 }
 
@@ -30,10 +33,10 @@ type flowSet struct {
 // is repeated, so that the other announcers' answers cannot hide its loss. With one announcer the rule is the
 // reverse: a flow that works is kept, and one that fails is left, since IPVS may have bound it to a dead real server.
 func (s *flowSet) next(self string) (f *flow, port uint16) {
-	switch open := s.flows[s.current].open; {
-	case s.shared && !open:
+	switch failing := s.flows[s.current].failing; {
+	case s.shared && !failing:
 		s.current = s.longestIdle(self)
-	case !s.shared && open:
+	case !s.shared && failing:
 		s.current = (s.current + 1) % flowsPerPath
 	}
 	return &s.flows[s.current], s.firstPort + uint16(s.current) //nolint:gosec // below flowsPerPath
@@ -59,7 +62,7 @@ func (s *flowSet) longestIdle(self string) int {
 // find returns the flow whose current SYN a packet replies to, or nil.
 func (s *flowSet) find(reply ServicePacket) *flow {
 	i := int(reply.ClientPort) - int(s.firstPort)
-	if i < 0 || i >= flowsPerPath || s.flows[i].tries == 0 || s.flows[i].sequence != reply.Sequence {
+	if i < 0 || i >= flowsPerPath || !s.flows[i].pending || s.flows[i].sequence != reply.Sequence {
 		return nil
 	}
 	return &s.flows[i]
@@ -75,24 +78,20 @@ func (s *flowSet) forgetAnswers() {
 // restart gives each flow a new sequence number, so that no reply in flight matches a later SYN.
 func (s *flowSet) restart() {
 	for i := range s.flows {
-		s.flows[i].tries = 0
+		s.flows[i].pending = false
 	}
 }
 
-// recordSYN prepares the next SYN. Its sequence number is unpredictable, so only a host on its path can answer it.
-//
-// A retransmission needs a reset first, and stale is the SYN to reset. If the last reset was lost, the server still
-// holds the previous handshake and ignores this one. If the SYN-ACK was lost, Linux repeats it only twice a second.
-// The prober cannot tell which, so it resets the two in turn.
-func (f *flow) recordSYN(sent uint64) (stale uint32, reset bool) {
-	if f.tries == 0 {
-		f.previous, f.sequence = f.sequence, rand.Uint32()
+// recordSYN prepares the next SYN, and reports a retransmission. That needs a reset
+// first, because Linux repeats a SYN-ACK only twice a second.
+func (f *flow) recordSYN(sent uint64) (retransmission bool) {
+	retransmission = f.pending
+	switch {
+	case f.lastUsed == 0:
+		f.sequence = rand.Uint32() // unpredictable, so only a host on the path can answer
+	case !retransmission:
+		f.sequence += sequenceStep
 	}
-	stale, reset = f.sequence, f.tries > 0
-	if f.tries%2 == 1 && f.previous != 0 {
-		stale = f.previous
-	}
-	f.tries++
-	f.lastUsed, f.open = sent, true
-	return stale, reset
+	f.lastUsed, f.pending, f.failing = sent, true, true
+	return retransmission
 }

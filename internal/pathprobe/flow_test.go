@@ -100,39 +100,49 @@ func TestRoutersDoNotShareSourcePorts(t *testing.T) {
 	}
 }
 
-// lossyListener is a TCP listener behind a link that loses a fifth of the packets in each direction.
-// Stricter than Linux, it ignores every SYN from a port whose handshake is open, and never times one out.
+// lossyListener is a Linux listener behind a lossy link. Unlike Linux, it never repeats a SYN-ACK or times a handshake out.
 type lossyListener struct {
-	rand *rand.Rand
-	open map[uint16]uint32 // sequence numbers by source port
+	rand            *rand.Rand
+	loss, resetLoss float64
+	open            map[uint16]uint32 // sequence numbers by source port
 }
 
-func (l *lossyListener) passes() bool { return l.rand.IntN(5) != 0 }
+func (l *lossyListener) inWindow(packet ServicePacket) bool {
+	return packet.Sequence-l.open[packet.ClientPort] < 1000
+}
 
 func (l *lossyListener) syn(packet ServicePacket) (PacketKind, bool) {
-	if _, open := l.open[packet.ClientPort]; !l.passes() || open {
+	sequence, open := l.open[packet.ClientPort]
+	switch {
+	case l.rand.Float64() < l.loss, open && (sequence == packet.Sequence || !l.inWindow(packet)):
 		return Accept, false
+	case open:
+		delete(l.open, packet.ClientPort)
+		return Refuse, l.rand.Float64() >= l.loss
+	default:
+		l.open[packet.ClientPort] = packet.Sequence
+		return Accept, l.rand.Float64() >= l.loss
 	}
-	l.open[packet.ClientPort] = packet.Sequence
-	return Accept, l.passes()
 }
 
 func (l *lossyListener) reset(packet ServicePacket) {
-	if l.passes() && l.open[packet.ClientPort] == packet.Sequence {
+	if l.rand.Float64() >= l.resetLoss && l.inWindow(packet) {
 		delete(l.open, packet.ClientPort)
 	}
 }
 
-func TestRandomLossIsNotConfirmed(t *testing.T) {
-	for _, shared := range []bool{false, true} {
-		listener := &lossyListener{rand: rand.New(rand.NewPCG(1, 2)), open: map[uint16]uint32{}}
-		a, b := newFlowProber(shared, listener.syn)
-		a.onReset = listener.reset
-		a.SetRates(map[netip.Prefix]Rate{testVIP: Fast})
-		for range 20000 {
-			a.run(fastInterval, b)
-			if result := a.Collect()[Target{VIP: testVIP}]; result.Service.Confirmed != 0 {
-				t.Fatalf("shared %v: %+v", shared, result)
+func TestLossOfSomePacketsIsNotConfirmed(t *testing.T) {
+	for name, listener := range map[string]lossyListener{"a fifth of all": {loss: 0.2, resetLoss: 0.2}, "every reset": {resetLoss: 1}} {
+		for _, shared := range []bool{false, true} {
+			listener.rand, listener.open = rand.New(rand.NewPCG(1, 2)), map[uint16]uint32{}
+			a, b := newFlowProber(shared, listener.syn)
+			a.onReset = listener.reset
+			a.SetRates(map[netip.Prefix]Rate{testVIP: Fast})
+			for range 10000 {
+				a.run(fastInterval, b)
+				if result := a.Collect()[Target{VIP: testVIP}]; result.Service.Confirmed != 0 {
+					t.Fatalf("%s, shared %v: %+v", name, shared, result)
+				}
 			}
 		}
 	}

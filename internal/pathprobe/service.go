@@ -23,11 +23,11 @@ func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagr
 	switch {
 	case path.flows != nil:
 		f, port := path.flows.next(p.opts.Self)
-		stale, reset := f.recordSYN(path.sent)
+		retransmission := f.recordSYN(path.sent)
 		request.ClientPort, request.Sequence = port, f.sequence
-		if reset {
+		if retransmission {
 			abort := request
-			abort.Kind, abort.Sequence = Abort, stale
+			abort.Kind = Abort
 			batch = append(batch, datagram{gateway: path.gateway, to: t.address, service: abort})
 		}
 	case t.Kind == ToVIP:

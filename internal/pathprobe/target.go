@@ -108,12 +108,12 @@ func (p *path) recordReply(reply ServicePacket, node string) (changed bool) {
 	if f == nil {
 		return false
 	}
-	f.tries = 0
+	f.pending = false
 	if node == "" {
 		return false
 	}
 	changed = f.node != node
-	f.node, f.open = node, false
+	f.node, f.failing = node, false
 	return changed
 }
 
