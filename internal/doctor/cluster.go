@@ -10,6 +10,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/services"
 )
 
 // slowRecovery is from when the loss of a host deserves a warning.
@@ -21,39 +22,86 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 	for _, warning := range cfg.Written.Warnings {
 		r.warn("config", "rhid config check "+Quote(file), "%v", warning)
 	}
-	var slowest [2]struct {
-		service, cause, advice string
-		wait                   time.Duration
-	}
+	var failedCheck, silentHost slowestOutage
 	for _, s := range cfg.Parts() {
 		if len(s.Order) < 2 {
 			r.warn("no-failover", "rhid plan --each node # add a node to its order", "service %s has one node, so nothing can take it over", s.Name)
 			continue
 		}
 		recovery := cfg.Recovery(&s, s.Order[0], s.Order[1])
-		for i, outage := range []struct {
-			ms         int64
-			by, advice string
-		}{
-			{recovery.FailedCheck.TotalMS, recovery.FailedCheck.DetectedBy, recovery.FailedCheck.Advice},
-			{recovery.SilentHost.TotalMS, recovery.SilentHost.DetectedBy, recovery.SilentHost.Advice},
-		} {
-			if worst, wait := &slowest[i], time.Duration(outage.ms)*time.Millisecond; wait > worst.wait {
-				worst.service, worst.cause, worst.advice, worst.wait = s.Name, outage.by, outage.advice, wait
-			}
-		}
+		failedCheck.consider(s.Name, recovery.FailedCheck)
+		silentHost.consider(s.Name, recovery.SilentHost)
 	}
-	for i, event := range []string{"a failed health check", "a silent host"} {
-		worst, severity := &slowest[i], control.SeverityInfo
-		if worst.wait > slowRecovery && i == 1 {
-			severity = control.SeverityWarning
-		}
-		if worst.service != "" {
-			r.add(severity, "recovery-time", strings.TrimSuffix("rhid plan --each node # "+worst.advice, " # "),
-				"after %s, clients of %s wait up to %s, detected by %s", event, worst.service, worst.wait, worst.cause)
-		}
-	}
+	failedCheck.report(&r, control.SeverityInfo, "after a failed health check")
+	silentHost.report(&r, silentHost.severity(), silentHostPrefix)
 	return r.public()
+}
+
+// The beginnings of the two estimates for a silent host: by the file, and where a running daemon sees no probe pass.
+const (
+	silentHostPrefix    = "after a silent host"
+	withoutProbesPrefix = "without working path probes, after a silent host"
+)
+
+// slowestOutage is the longest wait of any service's clients after one kind of fault.
+type slowestOutage struct {
+	services.Outage
+
+	service string
+}
+
+func (o *slowestOutage) consider(service string, outage services.Outage) {
+	if outage.TotalMS > o.TotalMS {
+		o.Outage, o.service = outage, service
+	}
+}
+
+func (o *slowestOutage) wait() time.Duration { return time.Duration(o.TotalMS) * time.Millisecond }
+
+func (o *slowestOutage) severity() control.FindingSeverity {
+	if o.wait() > slowRecovery {
+		return control.SeverityWarning
+	}
+	return control.SeverityInfo
+}
+
+func (o *slowestOutage) report(r *report, severity control.FindingSeverity, event string) {
+	if o.service != "" {
+		r.add(severity, "recovery-time", strings.TrimSuffix("rhid plan --each node # "+o.Advice, " # "),
+			"%s, clients of %s wait up to %s, detected by %s", event, o.service, o.wait(), o.DetectedBy)
+	}
+}
+
+// reportWaitWithoutProbes estimates a silent host again, if services whose probes do not pass make it longer.
+func reportWaitWithoutProbes(r *report, cfg *config.Config, unverified map[string]bool) {
+	withoutProbes := *cfg
+	withoutProbes.Cluster.PathProbes = false
+	var configured, actual slowestOutage
+	for _, s := range cfg.Parts() {
+		if len(s.Order) < 2 {
+			continue
+		}
+		configured.consider(s.Name, cfg.Recovery(&s, s.Order[0], s.Order[1]).SilentHost)
+		if unverified[s.Name] || unverified[s.Of()] {
+			actual.consider(s.Name, withoutProbes.Recovery(&s, s.Order[0], s.Order[1]).SilentHost)
+		}
+	}
+	if actual.TotalMS > configured.TotalMS {
+		actual.Advice = "let the routers and firewalls pass path probes, or use BFD"
+		actual.report(r, actual.severity(), withoutProbesPrefix)
+	}
+}
+
+// qualifyEstimate keeps the file's estimate for a silent host from promising what only working probes can deliver.
+func qualifyEstimate(d *control.Diagnosis) {
+	byFile := func(f control.Finding) bool { return strings.HasPrefix(f.Evidence, silentHostPrefix) }
+	if slices.ContainsFunc(d.Findings, func(f control.Finding) bool { return strings.HasPrefix(f.Evidence, withoutProbesPrefix) }) {
+		d.Findings = slices.DeleteFunc(d.Findings, byFile)
+	}
+	i := slices.IndexFunc(d.Findings, byFile)
+	if i >= 0 && !d.Running && strings.Contains(d.Findings[i].Evidence, "detected by probes") {
+		d.Findings[i].Evidence += ", if the routers forward them; only a running daemon can tell"
+	}
 }
 
 // Cluster returns what a running daemon knows. differences says, by node, how its configuration differs from this one's.
@@ -76,12 +124,15 @@ func Cluster(status *control.Status, cfg *config.Config, differences map[string]
 			r.warn("override", undo, "%s of %s, by %s, limits what can take over", override.Kind, override.Subject, override.Who)
 		}
 	}
+	unverified := map[string]bool{}
 	for i := range status.Services {
 		if s := &status.Services[i]; len(s.Holders) > 0 && !s.Remote && s.Paths.Has(control.PathUnverified) {
+			unverified[s.Name] = true
 			r.warn("unverified", acceptFromNodes("udp", cfg.Cluster.ProbePort),
 				"no path probe confirms the route of service %s, so a black hole or a silent host is found late or not at all", s.Name)
 		}
 	}
+	reportWaitWithoutProbes(&r, cfg, unverified)
 	return r.public()
 }
 

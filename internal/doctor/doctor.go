@@ -37,6 +37,7 @@ func (h *Host) Examine() []control.Finding {
 	rules := h.readFirewall(&r)
 	h.checkListeners(&r, rules)
 	h.checkFirewall(&r, rules)
+	h.checkSYNProxy(&r, rules)
 	h.checkKernel(&r)
 	h.checkTunnelMTU(&r)
 	checkClock(&r)
@@ -106,6 +107,7 @@ func (r *report) public() []control.Finding {
 
 // Conclude sorts the findings of a diagnosis, worst first, and sets OK.
 func Conclude(d *control.Diagnosis) {
+	qualifyEstimate(d)
 	order := []control.FindingSeverity{control.SeverityProblem, control.SeverityWarning, control.SeverityInfo}
 	slices.SortStableFunc(d.Findings, func(a, b control.Finding) int {
 		return cmp.Or(slices.Index(order, a.Severity)-slices.Index(order, b.Severity), cmp.Compare(a.Node, b.Node))

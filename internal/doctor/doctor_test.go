@@ -2,9 +2,12 @@ package doctor
 
 import (
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
@@ -94,6 +97,60 @@ func TestConfigurationFindings(t *testing.T) {
 	want := []string{"warning no-failover a", "info recovery-time a", "info recovery-time a"}
 	if diff := cmp.Diff(want, summary(d.Findings)); diff != "" || !d.OK {
 		t.Errorf("OK is %v\n%s%+v", d.OK, diff, d.Findings)
+	}
+}
+
+func TestEstimateNeedsWorkingProbes(t *testing.T) {
+	cfg := pairModel(t).Config
+	const promise = "after a silent host, clients of atm wait up to 2.5s, detected by probes, after cluster.loss_time"
+	for state, want := range map[control.PathState]string{
+		"":                     promise + ", if the routers forward them; only a running daemon can tell",
+		control.PathReached:    promise,
+		control.PathUnverified: "without working path probes, after a silent host, clients of atm wait up to 9.5s, detected by the BGP hold time",
+	} {
+		d := control.Diagnosis{Running: state != "", Findings: Configuration(cfg, "a", "rhid.yaml")}
+		if d.Running {
+			atm := control.Service{Name: "atm", Holders: []control.Holder{{Node: "a"}}, Paths: control.Paths{{State: state}}}
+			status := &control.Status{Node: "a", Cluster: &control.Cluster{}, Services: []control.Service{atm}}
+			d.Findings = append(d.Findings, Cluster(status, cfg, nil)...)
+		}
+		Conclude(&d)
+		var got []string
+		for _, f := range d.Findings {
+			if f.Code == "recovery-time" && strings.Contains(f.Evidence, "silent host") {
+				got = append(got, f.Evidence)
+			}
+		}
+		if diff := cmp.Diff([]string{want}, got); diff != "" {
+			t.Errorf("paths %q:\n%s", state, diff)
+		}
+	}
+}
+
+func TestSYNProxyFinding(t *testing.T) {
+	h := Host{Model: pairModel(t)}
+	h.Model.Services[0].Conf.Ports = []int{443}
+	source := &expr.Payload{Base: expr.PayloadBaseNetworkHeader, Offset: 12, Len: 4}
+	found := []string{"warning synproxy a"}
+	for name, c := range map[string]struct {
+		rules [][]expr.Any
+		want  []string
+	}{
+		"none":                    {[][]expr.Any{{&expr.Notrack{}}}, nil},
+		"nftables":                {[][]expr.Any{{source}, {&expr.Notrack{}}, {&expr.SynProxy{}}}, found},
+		"a named object":          {[][]expr.Any{{&expr.Objref{Type: int(nftables.ObjTypeSynProxy)}}}, found},
+		"iptables":                {[][]expr.Any{{&expr.Target{Name: "SYNPROXY"}}}, found},
+		"some sources are exempt": {[][]expr.Any{{source, &expr.Notrack{}}, {&expr.SynProxy{}}}, nil},
+	} {
+		var f firewall
+		for _, rule := range c.rules {
+			f.note(&nftables.Table{Name: "filter"}, &nftables.Rule{Exprs: rule})
+		}
+		r := report{node: "a"}
+		h.checkSYNProxy(&r, f)
+		if diff := cmp.Diff(c.want, summary(r.public())); diff != "" {
+			t.Errorf("%s:\n%s", name, diff)
+		}
 	}
 }
 

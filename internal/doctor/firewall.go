@@ -22,10 +22,12 @@ type firewall struct {
 	strictIPv6     string // a table with a strict reverse-path filter
 	closedOutput   string // a table whose output chain drops by default
 	mentionsTunnel bool
+	synProxy       string // a table with a SYN proxy
+	proxyExempts   bool   // its rule, or one that turns tracking off for it, depends on the source address
 }
 
 func (h *Host) readFirewall(r *report) (f firewall) {
-	if !h.keepsConnections() && !slices.ContainsFunc(h.Model.Services, func(s *model.Service) bool { return len(s.Conf.Ports) > 0 }) {
+	if !h.keepsConnections() && !h.hasPorts() {
 		return f
 	}
 	var conn nftables.Conn
@@ -50,6 +52,13 @@ func (h *Host) readFirewall(r *report) (f firewall) {
 }
 
 func (f *firewall) note(table *nftables.Table, rule *nftables.Rule) {
+	proxies := slices.ContainsFunc(rule.Exprs, isSYNProxy)
+	if proxies {
+		f.synProxy = table.Name
+	}
+	if (proxies || slices.ContainsFunc(rule.Exprs, isNotrack)) && slices.ContainsFunc(rule.Exprs, loadsSource) {
+		f.proxyExempts = true
+	}
 	for _, e := range rule.Exprs {
 		translates := false
 		switch e := e.(type) {
@@ -70,6 +79,49 @@ func (f *firewall) note(table *nftables.Table, rule *nftables.Rule) {
 			f.translations = append(f.translations, rule)
 		}
 	}
+}
+
+func isSYNProxy(e expr.Any) bool {
+	switch e := e.(type) {
+	case *expr.SynProxy:
+		return true
+	case *expr.Objref:
+		return e.Type == int(nftables.ObjTypeSynProxy)
+	case *expr.Target:
+		return e.Name == "SYNPROXY"
+	default:
+		return false
+	}
+}
+
+func isNotrack(e expr.Any) bool {
+	switch e := e.(type) {
+	case *expr.Notrack:
+		return true
+	case *expr.Target:
+		return e.Name == "CT" || e.Name == "NOTRACK"
+	default:
+		return false
+	}
+}
+
+// loadsSource reports a test of the IPv4 or IPv6 source address.
+func loadsSource(e expr.Any) bool {
+	payload, ok := e.(*expr.Payload)
+	return ok && payload.Base == expr.PayloadBaseNetworkHeader && (payload.Offset == 12 || payload.Offset == 8 && payload.Len > 1)
+}
+
+// checkSYNProxy finds a proxy that answers service probes in place of the service.
+func (h *Host) checkSYNProxy(r *report, f firewall) {
+	if f.synProxy != "" && !f.proxyExempts && h.hasPorts() && h.Model.Config.Cluster.PathProbes {
+		r.warn("synproxy", "nft -a list ruleset | grep -iE 'synproxy|notrack' # add to these rules: ip saddr != { the nodes' uplink addresses }",
+			"table %s has a SYN proxy, which answers service probes even if nothing listens, so they cannot verify the ports that it covers",
+			f.synProxy)
+	}
+}
+
+func (h *Host) hasPorts() bool {
+	return slices.ContainsFunc(h.Model.Services, func(s *model.Service) bool { return len(s.Conf.Ports) > 0 })
 }
 
 // translates reports a DNAT rule that names the VIP, or the port and no other address. Port 0 is any.
