@@ -37,6 +37,7 @@ type Request struct {
 type Report struct {
 	Ports map[Port]PortReport // every listed port, and Port{} for the rest
 	// Packets means that something has arrived for the VIP from the network: from a client, or a probe of any node.
+	// It is also true while sampling or an overrun of the capture may hide such a packet.
 	Packets bool
 	// Connections means that the VIP has, or may have, established connections that a move would reset.
 	Connections bool

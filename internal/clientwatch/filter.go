@@ -201,13 +201,14 @@ func (f *filter) transport() capture.Pattern {
 	opens.Must(bpf.JumpBitsSet, capture.SYN|capture.RST, bpf.LoadIndirect{Off: 13, Size: 1})
 	other.Must(bpf.JumpNotEqual, unix.IPPROTO_TCP, load(memProtocol))
 	other.Must(bpf.JumpNotEqual, unix.IPPROTO_UDP)
+	tcp := slices.Concat(snap(capture.TCPHeader), opens.Then(set(memPhase, uint32(opening))...))
 	udp := capture.Pattern{load(memPort), bpf.ALUOpConstant{Op: bpf.ALUOpOr, Val: portWord(Port{UDP: true})}, store(memPort)}
 	multiply := bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: hashFactor}
 	return slices.Concat(
 		set(memPhase, uint32(established)), snap(capture.UDPHeader),
 		capture.FirstOf(other.Then(slices.Concat(set(memPort, 0), set(memHash, 0))...), ports(0), ports(1)),
 		equals(unix.IPPROTO_UDP, load(memProtocol)).Then(udp...),
-		equals(unix.IPPROTO_TCP, load(memProtocol)).Then(slices.Concat(snap(capture.TCPHeader), opens.Then(set(memPhase, uint32(opening))...))...),
+		equals(unix.IPPROTO_TCP, load(memProtocol)).Then(tcp...),
 		capture.Pattern{
 			load(memClient), bpf.ALUOpConstant{Op: bpf.ALUOpXor, Val: f.salt}, multiply,
 			bpf.LoadScratch{Dst: bpf.RegX, N: memHash}, bpf.ALUOpX{Op: bpf.ALUOpAdd}, multiply, store(memHash),

@@ -28,15 +28,16 @@ func encode(p capture.Packet) []byte {
 	switch p.Protocol {
 	case unix.IPPROTO_TCP:
 		header := be.AppendUint16(append(be.AppendUint32(be.AppendUint32(ports, p.Seq), p.Ack), 5<<4, p.Flags), p.Window)
-		payload = append(header, make([]byte, 4+p.Length)...)
+		payload = slices.Concat(header, make([]byte, 4+p.Length))
 	case unix.IPPROTO_UDP:
-		payload = append(ports, make([]byte, 4+p.Length)...)
+		payload = slices.Concat(ports, make([]byte, 4+p.Length))
 	}
 	addresses := slices.Concat(p.Src.Addr().AsSlice(), p.Dst.Addr().AsSlice())
 	if p.Src.Addr().Is6() {
 		return slices.Concat(be.AppendUint16([]byte{0x60, 0, 0, 0}, uint16(len(payload))), []byte{p.Protocol, 64}, addresses, payload)
 	}
-	return slices.Concat(be.AppendUint16([]byte{0x45, 0}, uint16(20+len(payload))), []byte{0, 0, 0, 0, 64, p.Protocol, 0, 0}, addresses, payload)
+	start := be.AppendUint16([]byte{0x45, 0}, uint16(capture.IPv4Header+len(payload)))
+	return slices.Concat(start, []byte{0, 0, 0, 0, 64, p.Protocol, 0, 0}, addresses, payload)
 }
 
 // scatteredVIPs are of both families, and do not aggregate.

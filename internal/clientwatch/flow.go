@@ -177,7 +177,8 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 	}
 	// A segment of an earlier connection from the same port completes nothing.
 	const maxFirstFlight = 1 << 16
-	continues := p.Seq-f.synSeq-1 < maxFirstFlight
+	offset := p.Seq - (f.synSeq + 1)
+	continues := offset < maxFirstFlight
 	switch {
 	case continues && (f.attempt == answered || f.attempt == requested && f.vip.direct):
 		f.complete()

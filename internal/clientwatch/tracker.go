@@ -88,7 +88,8 @@ func (t *tracker) key(server, client netip.AddrPort, protocol byte) uint64 {
 		server, client [16]byte
 		ports          [3]uint16
 	}
-	return maphash.Comparable(t.seed, ends{server.Addr().As16(), client.Addr().As16(), [3]uint16{server.Port(), client.Port(), uint16(protocol)}})
+	ports := [3]uint16{server.Port(), client.Port(), uint16(protocol)}
+	return maphash.Comparable(t.seed, ends{server.Addr().As16(), client.Addr().As16(), ports})
 }
 
 func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
@@ -108,7 +109,9 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 	actual := Port{Number: server.Port(), UDP: p.Protocol == unix.IPPROTO_UDP}
 	port := v.listed(actual)
 	t.pacer.add(class{v.prefix.Masked(), port, ph})
-	v.packets = v.packets || dir == toServer
+	if dir == toServer {
+		v.packets, v.reached = true, true
+	}
 	if !isClient(p, server, client, port) {
 		return
 	}
@@ -168,7 +171,13 @@ func (t *tracker) count(now time.Time) {
 			delete(t.flows, key)
 		}
 	}
-	if t.sampling.rest != (levels{}) { // a quiet VIP's only packets may be outside the sample
+	// An empty sample does not show that nothing arrives: one large flow and the probes may all be outside it.
+	for _, r := range t.sampling.rules {
+		if v := t.vips.byPrefix[r.prefix]; v != nil && v.reached {
+			v.packets = true
+		}
+	}
+	if t.sampling.rest != (levels{}) {
 		for _, v := range t.vips.byPrefix {
 			v.packets = true
 		}

@@ -158,7 +158,7 @@ func TestTracker(t *testing.T) {
 		{name: "flood of ACKs", levels: noSYNs, script: "0 > A 100 500; 1 < R 500; 2000"},
 		{name: "bulk: served", levels: onlySYNs, script: opened + "1300", want: PortReport{Completed: 1}},
 		{name: "bulk: SYN dropped", levels: onlySYNs, script: "0 > S 99; 300", want: PortReport{Failed: 1}},
-		{name: "bulk: replies dropped", levels: onlySYNs, script: "0 > S 99; 1 < SA 499 100; 1020 < SA 499 100; 3000", want: PortReport{Failed: 1}},
+		{name: "bulk: no way back", levels: onlySYNs, script: "0 > S 99; 1 < SA 499 100; 1020 < SA 499 100; 3000", want: PortReport{Failed: 1}},
 		{name: "bulk: direct", levels: onlySYNs, direct: true, script: "0 > S 99; 2 > A 100 500; 3000"},
 		{name: "bulk: SYN proxy", levels: onlySYNs, script: "0 > S 99; 1 < SAZ 499 100; 2 > A 100 500; 3 < A 500 100; 3000"},
 	} {
@@ -193,7 +193,9 @@ func TestSamplingFailsNoHandshake(t *testing.T) {
 	quiet := Port{Number: 81}
 	r := newReplay(web, quiet)
 	segments := []capture.Packet{
-		{Flags: capture.SYN, Seq: 99}, {Flags: capture.SYN | capture.ACK, Seq: 499, Ack: 100, Window: 1}, {Flags: capture.ACK, Seq: 100, Ack: 500},
+		{Flags: capture.SYN, Seq: 99},
+		{Flags: capture.SYN | capture.ACK, Seq: 499, Ack: 100, Window: 1},
+		{Flags: capture.ACK, Seq: 100, Ack: 500},
 	}
 	const seconds, step = 12, 25 * time.Millisecond
 	accepted, sampled := 0, false
@@ -225,6 +227,19 @@ func TestSamplingFailsNoHandshake(t *testing.T) {
 	}
 	if accepted > seconds*packetBudget {
 		t.Errorf("%d packets were accepted", accepted)
+	}
+}
+
+func TestEmptySampleIsNoSilence(t *testing.T) {
+	for script, want := range map[string]bool{"0 > A 100 500; 100": true, "0 < A 500 100 20; 100": false} {
+		r := newReplay(web)
+		r.play(someClient, web, script)
+		r.total = Report{}
+		r.tracker.resample(sampling{rules: []rule{{vip4, map[Port]levels{{}: {established: maxLevel}}}}}, r.now)
+		r.play(someClient, web, "200")
+		if r.total.Packets != want {
+			t.Errorf("after %q: Packets is %t", script, r.total.Packets)
+		}
 	}
 }
 

@@ -135,6 +135,7 @@ type vip struct {
 	fresh  bool                 // not yet reported
 
 	packets     bool
+	reached     bool // a packet has arrived since the watch began
 	connections bool
 	listenersAt time.Time // when its ports' listeners were listed
 	direct      bool      // the replies bypass this host
