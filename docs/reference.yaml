@@ -394,7 +394,7 @@ sites:
           maintenance: standby
           # let the probe go to one of rhid's own VIPs
           allow_vip: false
-          # for a TCP server on this host: full is degraded, and hung is down
+          # for a TCP server on this host: full is degraded, hung is down
           watch_backlog: false
           # echo requests of one probe, 1 to 100 (default 1)
           count: 1

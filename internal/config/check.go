@@ -113,7 +113,7 @@ type Check struct {
 	MaintenanceFile string            `yaml:"maintenance_file" doc:"while this file exists the check is under maintenance"`
 	Maintenance     string            `yaml:"maintenance" default:"standby" enum:"standby,withdraw" doc:"action during maintenance"`
 	AllowVIP        bool              `yaml:"allow_vip" doc:"let the probe go to one of rhid's own VIPs"`
-	WatchBacklog    bool              `yaml:"watch_backlog" since:"0.5" doc:"for a TCP server on this host: full is degraded, and hung is down"`
+	WatchBacklog    bool              `yaml:"watch_backlog" since:"0.5" doc:"for a TCP server on this host: full is degraded, hung is down"`
 
 	Options checks.Options `yaml:",inline"` // specific to the type
 }
