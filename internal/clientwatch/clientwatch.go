@@ -53,7 +53,7 @@ type PortReport struct {
 
 	// These are distinct TCP connections that were seen in the last two seconds, so they do not add up over reports.
 	Working int // the server has sent data, and the client has acknowledged it
-	Stalled int // the client only retransmits, or the server does
+	Stalled int // the client retransmits, or the server repeats what the client has acknowledged
 	Waiting int // the kernel has acknowledged the client's data, and for a second the server has sent none
 
 	Listener  Listener

@@ -231,7 +231,9 @@ func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 		}
 	}
 	if p.Length > 0 {
-		f.stalled = f.down.send(p, now) || f.stalled
+		// A client that acknowledges nothing may only have gone. One whose acknowledgement the server ignores is failed.
+		again := f.down.send(p, now)
+		f.stalled = f.stalled || again && !after(p.Seq+p.Length, f.down.acked)
 	}
 	if speaks {
 		f.unanswered, f.waitingSince = false, time.Time{}

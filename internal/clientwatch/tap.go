@@ -68,6 +68,14 @@ func (t *tap) open(now time.Time) {
 	}
 }
 
+// Test opens a packet socket that matches nothing, and says why the kernel refuses it; "" if it does not.
+func (w *Watcher) Test() string {
+	t := tap{log: w.log}
+	t.open(time.Now())
+	t.close()
+	return t.blind
+}
+
 func (t *tap) close() {
 	if t.socket != nil {
 		t.socket.Close()

@@ -128,7 +128,11 @@ func TestTracker(t *testing.T) {
 		{name: "old connection works", script: exchange + "100", want: PortReport{Working: 1}},
 		{name: "client retransmits", script: exchange + "10 > A 110 520 10; 210 > A 110 520 10; 300", want: PortReport{Stalled: 1}},
 		{name: "after a long back-off", script: "0 > A 110 520 10; 6400 > A 110 520 10; 6500", want: PortReport{Stalled: 1}},
-		{name: "server retransmits", script: "0 > A 100 500; 0 < A 500 100 20; 200 < A 500 100 20; 300", want: PortReport{Stalled: 1}},
+		{name: "client has gone", script: "0 > A 100 500; 0 < A 500 100 20; 200 < A 500 100 20; 300"},
+		{
+			name: "acknowledgement dropped", script: "0 > A 100 500; 0 < A 500 100 20; 10 > A 100 520; 2200 < A 500 100 20; 2300",
+			want: PortReport{Stalled: 1},
+		},
 		{name: "loss repaired", script: "0 < A 500 100 20; 200 < A 500 100 20; 201 > A 100 520; 300", want: PortReport{Working: 1}},
 		{name: "keepalives", script: "0 > A 99 500 1; 1 < A 500 100; 1000 > A 99 500 1; 1001 < A 500 100; 2500"},
 		{name: "server is silent", script: "0 > A 100 500 10; 40 < A 500 110; 1100", want: PortReport{Waiting: 1}},
