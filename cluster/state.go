@@ -50,8 +50,16 @@ type ServiceState struct {
 	Misses []string `json:"misses,omitempty"`   // announcing nodes whose route no router advertises to this node
 
 	Maintenance bool `json:"maintenance,omitempty"` // a maintenance file is present, so failing checks are expected
-	// Serving means that its clients make progress although no other node reaches the service there.
+	// Serving means that its clients do not fail although no other node reaches the service there.
 	Serving bool `json:"serving,omitempty"`
+	// Clients is what it sees of them while a loss of probes is confirmed, the worst verdict first.
+	Clients []ClientEvidence `json:"clients,omitempty"`
+	// NoListener has the ports that nothing listens on, and Listens means that all have a socket.
+	// Both are set only while some Path is Closed or Proxied.
+	NoListener []uint16 `json:"no_listener,omitempty"`
+	Listens    bool     `json:"listens,omitempty"`
+	// Unprobed means that it is active, and that no service probe of another node arrives there.
+	Unprobed bool `json:"unprobed,omitempty"`
 	// Refused means that its routers did not use its route at the last attempt.
 	Refused bool `json:"refused,omitempty"`
 	// Undelivered means that its BGP route has got to no router, so it is not merely hidden by another.

@@ -11,7 +11,8 @@ import (
 
 func (s ServiceState) disturbed() bool {
 	troubled := func(p Path) bool { return p.Unreachable || p.Filtered || p.Service == ServiceRefused }
-	return s.Handover != HandoverNone || s.Code == services.CodeSteppedDown || s.TakesBackFrom != "" || slices.ContainsFunc(s.Paths, troubled)
+	moving := s.Handover != HandoverNone || s.Code == services.CodeSteppedDown || s.TakesBackFrom != ""
+	return moving || len(s.Clients) > 0 || slices.ContainsFunc(s.Paths, troubled)
 }
 
 // disturbedIndex caches which of an immutable set of services are disturbed.

@@ -6,18 +6,20 @@ import "slices"
 func SameServiceState(s, o ServiceState) bool {
 	sameExport := s.Places == o.Places && s.Of == o.Of && s.Sent == o.Sent && s.Left == o.Left &&
 		s.Refused == o.Refused && s.Undelivered == o.Undelivered
-	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Serving == o.Serving
+	sameEvidence := slices.Equal(s.Misses, o.Misses) && slices.EqualFunc(s.Paths, o.Paths, samePath) && s.Unprobed == o.Unprobed
+	sameClients := s.Serving == o.Serving && slices.Equal(s.Clients, o.Clients) && slices.Equal(s.NoListener, o.NoListener) && s.Listens == o.Listens
 	sameHandover := s.Handover == o.Handover && s.Backup == o.Backup &&
 		s.HandoverDetail == o.HandoverDetail && s.HandoverSince.Equal(o.HandoverSince)
 	sameFitness := s.State == o.State && s.Maintenance == o.Maintenance
-	return sameFitness && sameExport && sameEvidence && sameHandover && sameForwarding(s.Forwarding, o.Forwarding)
+	return sameFitness && sameExport && sameEvidence && sameClients && sameHandover && sameForwarding(s.Forwarding, o.Forwarding)
 }
 
 func samePath(a, b Path) bool {
 	sameRoute := a.Reflected == b.Reflected && a.SiteReached == b.SiteReached && a.PassedInSite == b.PassedInSite &&
 		slices.Equal(a.Nodes, b.Nodes)
-	sameVerdict := a.Suspect == b.Suspect && a.Unreachable == b.Unreachable && a.Filtered == b.Filtered
-	return a.VIP == b.VIP && sameRoute && a.Service == b.Service && a.Port == b.Port && sameVerdict
+	sameVerdict := a.Suspect == b.Suspect && a.Unreachable == b.Unreachable && a.Filtered == b.Filtered && a.Confirmed == b.Confirmed
+	samePorts := a.Port == b.Port && slices.Equal(a.LostPorts, b.LostPorts) && a.Closed == b.Closed && a.Proxied == b.Proxied
+	return a.VIP == b.VIP && sameRoute && a.Service == b.Service && samePorts && sameVerdict
 }
 
 func sameForwarding(a, b Forwarding) bool {

@@ -15,10 +15,18 @@ type Path struct {
 
 	Service ServiceProbe `json:"service,omitempty"`
 	Port    uint16       `json:"port,omitempty"` // the one that is lost or refused
+	// LostPorts has every port that is lost, if anything else is answered.
+	LostPorts []uint16 `json:"lost_ports,omitempty"`
+	// Closed means that a lost port is refused, beside one that accepts connections.
+	Closed bool `json:"closed,omitempty"`
+	// Proxied means that a SYN proxy answers for a port, so that the port is not tested.
+	Proxied bool `json:"proxied,omitempty"`
 	// Filtered means that probes are lost for good although the service probes are answered, or clients are served.
 	Filtered bool `json:"filtered,omitempty"`
 	// Suspect means that it is lost where probes are known to pass. Only the progress of clients can explain that.
 	Suspect bool `json:"suspect,omitempty"`
+	// Confirmed means that it has been suspect for loss_time, even if clients are served.
+	Confirmed bool `json:"confirmed,omitempty"`
 	// SiteReached means that the VIP is lost although the routers have a path to the active node's site.
 	SiteReached bool `json:"site_reached,omitempty"`
 	// PassedInSite tells a peer that has no answer yet that probes from their site have been answered before.

@@ -44,6 +44,7 @@ const (
 
 	CodeSteppedDown Code = "stepped-down" // no node reached the service there, so it is only a last resort
 	CodeMoveUndone  Code = "move-undone"  // it has taken the service back from a successor that stepped down
+	CodeNoListener  Code = "no-listener"  // nothing listens on one of the service's ports, so it is only a last resort
 )
 
 // remedy describes what would clear the condition, or returns "".
@@ -85,6 +86,8 @@ func (c Code) remedy() string { //nolint:gocyclo // a lookup table, with one cas
 		return "its path probes reach the active node"
 	case CodeSteppedDown:
 		return "rhid failback, or the recovery of its health check, router session or link"
+	case CodeNoListener:
+		return "a program listens on the port"
 	case CodeNoRouter:
 		return "a router session is re-established"
 	case CodeNotExported:

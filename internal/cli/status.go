@@ -102,6 +102,7 @@ func printStatus(p page, s control.Status, parts []string, now time.Time) {
 	}
 	if show("paths") {
 		printPaths(p, s.Services, !all)
+		printClients(p, s.Services, !all)
 		printHandovers(p, s.Services, !all, now)
 		printConnections(p, s.Services, !all)
 	}

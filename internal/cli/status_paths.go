@@ -92,3 +92,25 @@ func printHandovers(p page, all []control.Service, list bool, now time.Time) {
 	}
 	fmt.Fprintln(p)
 }
+
+// printClients shows what the nodes see of their clients. They look only while probes are lost.
+func printClients(p page, all []control.Service, list bool) {
+	var rows [][]string
+	for i := range all {
+		for _, c := range all[i].Clients {
+			rows = append(rows, []string{c.VIP.String(), all[i].Name, c.Node, string(c.Verdict), c.ClientEvidence.String()})
+		}
+	}
+	if len(rows) == 0 {
+		return
+	}
+	shown := rows
+	if !list {
+		shown = rows[:min(len(rows), many)]
+	}
+	table(p, "VIP SERVICE NODE CLIENTS SEEN", shown)
+	if len(shown) < len(rows) {
+		p.say("and %d more: rhid status paths", len(rows)-len(shown))
+	}
+	fmt.Fprintln(p)
+}

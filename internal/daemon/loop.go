@@ -96,7 +96,7 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 	defer l.polls.Stop()
 	changed := l.d.changeSignals()
 	l.stalls = newStallDetector()
-	turn := func() { l.step(l.observeReceivedRoutes()) }
+	turn := func() { l.step(l.observeReceivedRoutes(), l.testClientWatch()) }
 	for turn != nil {
 		l.d.turns.Add(1)
 		l.stalls.beginTurn()

@@ -4,27 +4,33 @@ import (
 	"context"
 	"net/netip"
 
+	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
 	"rhid/internal/pathprobe"
-	"rhid/internal/sys/traffic"
 )
 
 // pathsFile stores failover.Effects.OpenPaths.
 const pathsFile = "paths.json"
 
-// Clients reports whether clients are being served at the watched VIPs; see traffic.Watcher.
+// Clients reports what becomes of the clients' packets at the watched VIPs; see clientwatch.Watcher.
 type Clients interface {
-	Watch(map[netip.Prefix]bool)
+	Test() string
+	Watch(map[netip.Prefix]clientwatch.Request)
 	Changed() <-chan struct{}
-	Collect() (served, idle []netip.Prefix)
+	Collect() clientwatch.Reports
 	Run(context.Context) error
 }
 
-func (l *loop) collectClients() {
-	served, idle := l.d.clients.Collect()
-	l.step(failover.ClientsServed(served), failover.ClientsIdle(idle))
+// testClientWatch finds a missing permission at the start, and not in the first outage.
+func (l *loop) testClientWatch() failover.ClientWatchTested {
+	if l.d.clients == nil {
+		return ""
+	}
+	return failover.ClientWatchTested(l.d.clients.Test())
 }
+
+func (l *loop) collectClients() { l.step(failover.ClientsObserved(l.d.clients.Collect())) }
 
 // openProber sets up path probes. Without them the node works on the routers' hints alone, so a failure is not fatal.
 func (d *Daemon) openProber(m *model.Model, closers *teardown) {
@@ -38,7 +44,7 @@ func (d *Daemon) openProber(m *model.Model, closers *teardown) {
 	} else if host, err := pathprobe.Open(m.Self.Name, netip.AddrPortFrom(m.Self.Address, uint16(conf.ProbePort))); err != nil {
 		d.log.Warn("path probes are off and routes are unverified; check cluster.probe_port and the capabilities", "error", err)
 	} else {
-		network, d.probeHost, d.clients = host, host, traffic.NewWatcher(d.log)
+		network, d.probeHost, d.clients = host, host, clientwatch.NewWatcher(d.log)
 		closers.add("path probes", func(context.Context) error { host.Close(); return nil })
 	}
 	if network != nil {

@@ -167,7 +167,7 @@ func (d *Daemon) startTasks(m *model.Model, task func(name string, f func(contex
 		task("path probes", d.prober.Run)
 	}
 	if d.clients != nil {
-		task("client progress", d.clients.Run)
+		task("client watch", d.clients.Run)
 	}
 }
 

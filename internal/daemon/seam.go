@@ -26,7 +26,7 @@ type Parts struct {
 	Transport memberlist.Transport // of the gossip; nil is UDP and TCP
 	Random    rand.Source          // of the gossip; see cluster.Settings
 	Probes    pathprobe.Network    // nil for no path probes
-	Clients   Clients              // nil if their progress is unknown
+	Clients   Clients              // nil if they cannot be watched
 	Forwarder Forwarder            // needed only with keep_connections
 	Phase     beat.Phase           // of the periodic jobs; replaces the one derived from the node's name
 }

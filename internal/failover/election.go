@@ -99,6 +99,7 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 		e.carryOut(s, &old, views)
 	}
 	current := s.status(e.drills)
+	s.alarms.TrackClients(&s.view, s.clients.published.Evidence)
 	s.alarms.TrackShortage(&s.view, &current, e.ready)
 	s.alarms.TrackRedundancy(&s.view, &s.plan, s.health.UnderMaintenance)
 	if !s.view.Remote {

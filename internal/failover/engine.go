@@ -9,6 +9,7 @@ import (
 	"rhid/announce"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/dns/policy"
 	"rhid/internal/failover/dns"
@@ -31,7 +32,7 @@ type Options struct {
 	Chains      retention.Chains      // likewise
 	OpenPaths   []cluster.ProbedSites // likewise
 	PathProbes  bool                  // this node sends and answers path probes
-	ClientWatch bool                  // the caller answers Effects.WatchClients, with ClientsServed or ClientsIdle
+	ClientWatch bool                  // the caller answers Effects.WatchClients, with ClientsObserved
 }
 
 // Engine wires the stages together, and owns their state and timers. It is not safe for concurrent use.
@@ -56,7 +57,8 @@ type Engine struct {
 	drills      *drill.Runner
 	brake       brake
 	shutdown    shutdown
-	guardedVIPs int // in a guarded withdrawal, of all services
+	watchFault  control.Condition // why the clients cannot be watched
+	guardedVIPs int               // in a guarded withdrawal, of all services
 
 	dirty               map[string]bool // services to evaluate in this Step
 	timers              timing.Queue
@@ -85,8 +87,8 @@ type Effects struct {
 	Awaited []string
 	// OpenPaths must be stored for Options.OpenPaths. It is nil if it is unchanged.
 	OpenPaths []cluster.ProbedSites
-	// WatchClients has the VIPs for which ClientsServed is wanted from now on, or no longer.
-	WatchClients map[netip.Prefix]bool
+	// WatchClients has the VIPs whose watch begins, changes or ends.
+	WatchClients map[netip.Prefix]clientwatch.Request
 	// Recount asks the forwarder for a new count of the connections.
 	Recount bool
 	// ProbeRates has the VIPs whose probe rate has changed.

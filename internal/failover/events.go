@@ -141,28 +141,6 @@ func (ev ProbesChanged) apply(e *Engine) {
 	}
 }
 
-// ClientsServed names the VIPs of Effects.WatchClients at which a client has just made progress.
-type ClientsServed []netip.Prefix
-
-func (ev ClientsServed) apply(e *Engine) {
-	for _, vip := range ev {
-		if s := e.markVIP(vip); s != nil {
-			s.failure.stepDown.ClientServed(vip, e.node.Now)
-		}
-	}
-}
-
-// ClientsIdle names the VIPs of Effects.WatchClients whose first samples show no progress.
-type ClientsIdle []netip.Prefix
-
-func (ev ClientsIdle) apply(e *Engine) {
-	for _, vip := range ev {
-		if s := e.markVIP(vip); s != nil {
-			s.failure.stepDown.ClientsIdle()
-		}
-	}
-}
-
 // ForwardingObserved carries the state of connection forwarding on this host.
 type ForwardingObserved retention.Observation
 

@@ -54,7 +54,7 @@ func TestEventsThatStartAnElection(t *testing.T) {
 		"routing daemon fault":   {just(RoutingDaemonsObserved{{IPv4: true, Reason: "not running"}}), true},
 		"path probe":             {just(probesLost()), true},
 		"probe of a peer":        {just(ProbesChanged{{Kind: pathprobe.ToNode, Node: "peer"}: {Lost: true}}), true},
-		"clients served":         {just(ClientsServed{atmVIP}), true},
+		"clients, not watched":   {just(ClientsObserved{atmVIP: {}}), false},
 		"pause":                  {just(Stalled{time.Minute}), true},
 		"stop":                   {just(StopRequested{}), true},
 		"override":               {func(r *rig) Event { return r.command(cluster.Intent{Kind: override.Freeze, Subject: "cluster"}) }, true},
@@ -69,7 +69,7 @@ func TestEventsThatStartAnElection(t *testing.T) {
 		"no daemon fault":        {just(RoutingDaemonsObserved{}), false},
 		"route of another VIP":   {just(ReceivedRoutesChanged{foreign: nil}), false},
 		"probe of another VIP":   {just(ProbesChanged{{VIP: foreign}: {Lost: true}}), false},
-		"clients of another VIP": {just(ClientsServed{foreign}), false},
+		"clients of another VIP": {just(ClientsObserved{foreign: {}}), false},
 		"sample without a shift": {just(ProbesChanged{{Kind: pathprobe.Sampled, VIP: atmVIP}: {}}), false},
 		"untrusted identity": {func(r *rig) Event {
 			r.gossip.Problems = []cluster.Problem{{Code: cluster.ProblemIdentity, Node: "self"}}

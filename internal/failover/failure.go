@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"net/netip"
 	"slices"
 	"time"
 
@@ -23,8 +22,7 @@ type failure struct {
 
 	activeSince time.Time // zero unless it is elected, and not tentative
 	health      services.Health
-	recoveries  int  // of that health
-	watching    bool // the clients, as the caller of Step was last told
+	recoveries  int // of that health
 }
 
 func (f *failure) observeHealth(health services.Health) {
@@ -40,8 +38,9 @@ func (s *service) updateStepDown(asked override.Requests, shared *surroundings) 
 	in := stepdown.Input{
 		Evidence: s.evidence.ForStepDown(s.ownRoute(), &f.stepDown), Repairs: shared.repairs + f.recoveries,
 		Retry: asked.Failback || slices.Contains(asked.RetryNodes, s.view.Node.Self()), LossTime: s.view.Node.Config().Cluster.LossTime,
-		ClientWatch: shared.clientWatch,
+		AwaitsClients: shared.clientWatch,
 	}
+	s.askClients(&in)
 	if f.stepDown.Update(&s.view.Clock, &in) && !in.Retry {
 		s.fitness.StartSharedHoldDown()
 	}
@@ -118,18 +117,4 @@ func (f *failure) describe(state *services.State) {
 	state.FailedPartly = f.stepDown.FailedPartly()
 	state.Tentative, state.Takeover, state.TookOverFrom = f.takeover.Mode == takeover.Tentative, f.takeover.Level, f.takeover.From
 	state.TakesBackFrom = f.undo.From
-}
-
-// watchClients asks for the clients' progress while a step-down depends on it.
-func (e *Engine) watchClients(s *service) {
-	wanted := s.failure.stepDown.WatchesClients()
-	if wanted == s.failure.watching {
-		return
-	}
-	if s.failure.watching = wanted; e.effects.WatchClients == nil {
-		e.effects.WatchClients = map[netip.Prefix]bool{}
-	}
-	for _, vip := range s.view.VIPs() {
-		e.effects.WatchClients[vip] = wanted
-	}
 }

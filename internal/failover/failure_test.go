@@ -8,6 +8,7 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/clientwatch"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
@@ -114,15 +115,19 @@ func TestUnreachableNodeStepsDownUntilARepairOrCommand(t *testing.T) {
 	}
 }
 
-func TestServedClientsPreventAStepDown(t *testing.T) {
-	r := activeRig(t)
+// seen is a report of the watcher on a service that lists no ports.
+func seen(vip netip.Prefix, report clientwatch.Report, completed int) ClientsObserved {
+	report.Ports = map[clientwatch.Port]clientwatch.PortReport{{}: {Completed: completed}}
+	return ClientsObserved{vip: report}
+}
+
+func TestReloadEndsTheWatchOfARemovedVIP(t *testing.T) {
+	r := restingRig(t, threeNodes(atm("self, peer")), Options{PathProbes: true, ClientWatch: true})
+	r.equal("watched at rest", len(r.watched), 0)
 	r.send(r.says("peer", "atm", missesSelf()))
-	r.equal("watched", r.watched, map[netip.Prefix]bool{atmVIP: true})
-	r.send(ClientsServed{atmVIP})
-	r.wait(time.Second)
-	r.wantCode("atm", services.CodeHealthy)
+	r.equal("watched", r.watched[atmVIP].Mode, clientwatch.Packets)
 	r.send(r.reload(strings.Replace(threeNodes(atm("self, peer")), "10.255.0.10", "10.255.0.11", 1)))
-	r.equal("watched after a change of the VIP", r.watched, map[netip.Prefix]bool{atmVIP: false})
+	r.equal("watched after a change of the VIP", r.watched[atmVIP].Mode, clientwatch.Off)
 }
 
 func TestStepDownWaitsForASampleOfTheClients(t *testing.T) {
@@ -131,13 +136,16 @@ func TestStepDownWaitsForASampleOfTheClients(t *testing.T) {
 		wait   time.Duration
 		want   services.Code
 	}{
-		"progress":    {ClientsServed{atmVIP}, timing.ClientSample, services.CodeHealthy},
-		"no progress": {ClientsIdle{atmVIP}, 0, services.CodeSteppedDown},
-		"no sample":   {ClientsIdle{}, time.Second, services.CodeSteppedDown},
+		"served":          {seen(atmVIP, clientwatch.Report{Packets: true}, 1), time.Hour, services.CodeHealthy},
+		"quiet terminals": {seen(atmVIP, clientwatch.Report{Packets: true, Connections: true}, 0), time.Hour, services.CodeHealthy},
+		"no clients":      {seen(atmVIP, clientwatch.Report{Packets: true}, 0), 0, services.CodeSteppedDown},
+		"cut off":         {seen(atmVIP, clientwatch.Report{Connections: true}, 0), 0, services.CodeSteppedDown},
+		"blind":           {seen(atmVIP, clientwatch.Report{Connections: true, Blind: "no packet socket"}, 0), 0, services.CodeSteppedDown},
+		"no sample":       {ClientsObserved{}, time.Second, services.CodeSteppedDown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := restingRig(t, threeNodes(atm("self, peer")), Options{PathProbes: true, ClientWatch: true})
-			r.send(ClientsIdle{atmVIP}) // of an earlier watch
+			r.send(seen(atmVIP, clientwatch.Report{Packets: true}, 1)) // of an earlier watch
 			r.send(r.says("peer", "atm", missesSelf()))
 			r.wait(timing.ClientSample - time.Second)
 			r.wantCode("atm", services.CodeHealthy)
@@ -146,6 +154,15 @@ func TestStepDownWaitsForASampleOfTheClients(t *testing.T) {
 			r.wantCode("atm", tt.want)
 		})
 	}
+}
+
+func TestBlindWatchIsReportedUntilItWorks(t *testing.T) {
+	r := restingRig(t, threeNodes(atm("self, peer")), Options{PathProbes: true, ClientWatch: true})
+	r.send(ClientWatchTested("no packet socket"))
+	r.equal("the fault", r.Status(nil).WatchFault.Detail, "no packet socket")
+	r.send(r.says("peer", "atm", missesSelf()))
+	r.send(seen(atmVIP, clientwatch.Report{Packets: true}, 1))
+	r.equal("the fault after a report with packets", r.Status(nil).WatchFault.Detail, "")
 }
 
 func TestTakeoverFromASilentNode(t *testing.T) {

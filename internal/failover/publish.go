@@ -57,7 +57,8 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	state := cluster.ServiceState{
 		State: s.ownState(), Of: exported.Of, Maintenance: s.health.UnderMaintenance,
 		Handover: s.handover.State.Published(), Backup: s.handover.State.IsBackup(),
-		Serving: s.failure.stepDown.Serving(&s.view.Clock), Refused: s.export.Refusal.Reason != "",
+		Refused: s.export.Refusal.Reason != "", Unprobed: s.evidence.Unprobed(),
+		Serving: s.servesClients(), Clients: s.clients.published.Evidence, NoListener: s.clients.missing, Listens: s.clients.allListen,
 	}
 	state.Announcing, state.Defers = state.Announcing && phase < Withdrawing, s.plan.Defers()
 	state.Paths, state.Misses = s.evidence.Published()

@@ -21,7 +21,7 @@ func (e *Engine) Status(buffer []status.Service) status.Node {
 	n := status.Node{
 		Started: e.node.Started, Phase: e.shutdown.phase.String(), Model: e.node.Model, DriftSince: e.driftSince,
 		Checks: e.checks.Status(), Links: maps.Clone(e.checks.Links()), Overload: e.checks.Overload(), Overruled: e.exports.Overruled(),
-		Services: slices.Grow(buffer[:0], len(e.ordered))[:len(e.ordered)],
+		WatchFault: e.watchFault, Services: slices.Grow(buffer[:0], len(e.ordered))[:len(e.ordered)],
 	}
 	if e.shutdown.phase == Running && !e.ready {
 		n.Phase = "starting"

@@ -46,9 +46,8 @@ func (e *Engine) replaceServices() {
 	for _, s := range old {
 		e.timers.Set(&s.timer, time.Time{})
 		s.evidence.SavePaths(paths)
-		s.failure.stepDown.StopWatching() // its VIPs may change
-		e.watchClients(s)
 	}
+	defer e.endOutdatedWatches(old)
 	clear(e.dirty)
 	e.services, e.byVIP = map[string]*service{}, map[netip.Prefix]*service{}
 	e.ordered, e.local, e.wanted, e.undecided, e.guardedVIPs = nil, nil, []*announce.VIP{}, 0, 0

@@ -15,6 +15,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/clientwatch"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -56,7 +57,7 @@ type rig struct {
 	effects  []Effects
 	rates    map[netip.Prefix]pathprobe.Rate
 	sampling map[netip.Prefix]int
-	watched  map[netip.Prefix]bool
+	watched  map[netip.Prefix]clientwatch.Request
 }
 
 // coldRig has heard of no check and no session yet. Its peers are healthy standbys.
@@ -65,7 +66,7 @@ func coldRig(t *testing.T, text string, opts Options) *rig {
 	r := &rig{
 		driver: &driver{Engine: New(newModel(t, text), opts, time.Unix(1e9, 0)), t: t},
 		gossip: cluster.View{Self: "self", Certainty: cluster.Settled}, routers: announce.Present, routes: map[string]announce.VIP{},
-		rates: map[netip.Prefix]pathprobe.Rate{}, sampling: map[netip.Prefix]int{}, watched: map[netip.Prefix]bool{},
+		rates: map[netip.Prefix]pathprobe.Rate{}, sampling: map[netip.Prefix]int{}, watched: map[netip.Prefix]clientwatch.Request{},
 	}
 	for _, n := range r.node.Model.Nodes {
 		state := &cluster.State{

@@ -37,6 +37,7 @@ type service struct {
 	requests handover.Requests
 	handover handover.Machine
 	failure  failure
+	clients  clientEvidence
 
 	shift     shift.Service
 	retention *retention.Service // nil without keep_connections
@@ -115,7 +116,7 @@ func (s *service) observe(shared *surroundings) {
 		Announcing: s.act.Announcing(), Shifting: s.plan.Shift != nil, Term: s.term.number, TookOverFrom: s.failure.takeover.From,
 		Demotion: s.health.Demotion(), Overload: shared.overload, Export: s.export.Obstacles(s.act), Network: network,
 		SteppedDown: s.failure.stepDown.Reason, MakesWay: s.failure.stepDown.MakesWay, GroupLeft: s.groupHasLeft(shared.memberDown),
-		InDrill: shared.drills.Affects(s.view.Name), Victim: shared.drills.IsVictim(s.view.Name),
+		NoListener: s.missingListener(), GivesWay: s.givesWay(), InDrill: shared.drills.Affects(s.view.Name), Victim: shared.drills.IsVictim(s.view.Name),
 		Plan: s.plan, Ramping: s.plan.Shift != nil && s.plan.Shift.Ramp && s.plan.Shift.To == s.view.Node.Self(),
 	}
 	state := s.fitness.Update(&in)
@@ -148,7 +149,7 @@ func (s *service) applyCommands() override.Requests {
 func (s *service) ownRoute() *evidence.Own {
 	return &evidence.Own{
 		Act: s.act, Export: &s.export.Summary, ExportedSince: s.export.ExportedSince, Handover: s.handover.State, CutOff: s.fitness.CutOff(),
-		ActiveSince: s.failure.activeSince, Serving: s.failure.stepDown.Serving(&s.view.Clock),
+		ActiveSince: s.failure.activeSince, Serving: s.servesClients(),
 	}
 }
 
@@ -206,6 +207,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 		Exported: s.export.Summary, Refusal: s.export.Refusal, Unreachable: s.evidence.UnreachableSince, Unshared: s.shift.UnsharedSince,
 		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
 	}
+	out.ClientsSince = s.alarms.ClientsSince
 	out.Connections, out.Chain = s.retention.Status()
 	return out
 }

@@ -49,7 +49,7 @@ func (s *shutdown) request(node *view.Node, local []*service) {
 }
 
 func (s *shutdown) enter(node *view.Node, p Phase) {
-	s.phase, node.Stopping = p, true
+	s.phase, node.Stopping, node.Withdrawing = p, true, p >= Withdrawing
 	recordDaemonEvent(node, p.String(), "", "")
 	node.Recheck()
 }
@@ -85,6 +85,16 @@ func awaitsSuccessor(s *service) bool {
 	}
 	unchecked := func(c services.Candidate) bool { return c.Alive && c.Fitness == services.Unknown }
 	return s.act.Announcing() && (s.plan.Verdict == services.Hold || slices.ContainsFunc(s.plan.Candidates, unchecked))
+}
+
+// givesWay reports that a peer that can only be a last resort must not wait for this daemon to exit.
+func (s *service) givesWay() bool {
+	for peer := range s.view.Node.LivePeers {
+		if s.view.Node.Withdrawing && peer.Service(s.view.Name).Fitness == services.Stuck {
+			return true
+		}
+	}
+	return false
 }
 
 // confirmsLoss reports that this node is about to confirm a loss, of which it may be the only witness. Script: witness-stops.

@@ -69,6 +69,16 @@ func (s PortSet) First(ports []uint16) uint16 {
 	return 0
 }
 
+// Numbers returns the TCP ports of the set.
+func (s PortSet) Numbers(ports []uint16) (numbers []uint16) {
+	for i, port := range ports {
+		if s&(2<<i) != 0 {
+			numbers = append(numbers, port)
+		}
+	}
+	return numbers
+}
+
 // ServiceResult is the outcome of the service probes of a VIP.
 type ServiceResult struct {
 	Answered  PortSet // by another host, through some router

@@ -140,6 +140,7 @@ type Service struct {
 	Paths     Paths        `json:"paths,omitempty"`
 	Verified  Verification `json:"verified,omitempty"` // summary of all Paths
 	Handovers []Handover   `json:"handovers,omitempty"`
+	Clients   []Clients    `json:"clients,omitempty"` // what the announcing nodes see of them, while probes are lost
 
 	Shift *services.TrafficShift `json:"shift,omitempty"` // the shift or fail-back ramp in progress
 
@@ -150,7 +151,7 @@ type Service struct {
 // Odd reports whether the service is in an abnormal state that deserves an operator's attention.
 func (s *Service) Odd() bool {
 	impaired := !s.Remote && (s.Fitness != services.Ready || s.Degraded || s.Verdict == services.Hold)
-	return impaired || len(s.Holders) == 0 || s.Paths.Has(PathUnreachable)
+	return impaired || len(s.Holders) == 0 || s.Paths.Has(PathUnreachable) || len(s.Clients) > 0
 }
 
 // Reached reports whether a router has the holder's route. It is true if no router can be observed.
@@ -287,6 +288,10 @@ const (
 	AlarmProbesFiltered = "probes-filtered" // probes are lost although the service works
 	AlarmPortRefused    = "port-refused"    // a port of a service has only ever refused its service probes
 
+	AlarmClientsFailing = "clients-failing"  // a node sees that its clients' connections fail
+	AlarmProxyFull      = "proxy-full"       // they fail because a listener's accept queue is full
+	AlarmClientWatch    = "client-watch-off" // the kernel cannot show the clients' packets
+
 	AlarmCannotServe   = "cannot-serve"   // a node is up and cannot serve a service of its takeover order
 	AlarmNoStandby     = "no-standby"     // no node is left to take a service over
 	AlarmCheckWarning  = "check-warning"  // an exec check exits 1 and counts as up only by default
@@ -296,7 +301,8 @@ const (
 // Severity returns an alarm's severity: critical if traffic is, or may be, lost.
 func Severity(code string) string {
 	switch code {
-	case AlarmNoHolder, AlarmNotActual, AlarmRouteRefused, AlarmRouteGone, AlarmStranger, AlarmSplit, AlarmUnreachable, AlarmDNSNameDown:
+	case AlarmNoHolder, AlarmNotActual, AlarmRouteRefused, AlarmRouteGone, AlarmStranger, AlarmSplit, AlarmUnreachable, AlarmDNSNameDown,
+		AlarmClientsFailing, AlarmProxyFull:
 		return "critical"
 	case AlarmCovered:
 		return "info"
@@ -310,7 +316,7 @@ func Shared(code string) bool {
 	return slices.Contains([]string{
 		AlarmNoHolder, AlarmFewHolders, AlarmNodeDead, AlarmUnreachable, AlarmHandoverBlocked,
 		AlarmCannotServe, AlarmNoStandby, AlarmDigestDiffers, AlarmNotShared, AlarmGroupSplit, AlarmDNSNameDown,
-		AlarmSteppedDown, AlarmMoveUndone, AlarmProbesFiltered, AlarmPortRefused,
+		AlarmSteppedDown, AlarmMoveUndone, AlarmProbesFiltered, AlarmPortRefused, AlarmClientsFailing, AlarmProxyFull,
 	}, code)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/cluster"
 	"rhid/services"
 )
 
@@ -105,4 +106,11 @@ func NewElection(d *services.Decision) *Election {
 		}
 	}
 	return e
+}
+
+// Clients is what one node sees of the clients of a port.
+type Clients struct {
+	cluster.ClientEvidence
+
+	Node string `json:"node"`
 }

@@ -139,6 +139,12 @@ func (s *Snapshot) hostAlarms() []control.Alarm {
 	for _, problem := range s.Host {
 		out = append(out, control.Alarm{Code: control.AlarmHost, What: "sysctl", Since: s.Started, Detail: problem})
 	}
+	if fault := s.WatchFault; fault.Detail != "" {
+		out = append(out, control.Alarm{
+			Code: control.AlarmClientWatch, What: s.Model.Self.Name, Since: fault.Since,
+			Detail: "lost probes alone can move a service, because its clients cannot be watched: " + fault.Detail,
+		})
+	}
 	for _, name := range s.Unread {
 		out = append(out, control.Alarm{Code: control.AlarmReadbackOff, What: name, Since: s.Loaded, Detail: fmt.Sprintf(
 			"%s runs OSPF on this host, but its VIP routes are not verified: set kernel.readback.from: [%s]", name, name)})

@@ -25,6 +25,7 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 		}
 		state := n.Service(r.Model.Name)
 		alarms = append(alarms, failedMoveAlarms(r, n.Name, &state)...)
+		alarms = append(alarms, clientAlarms(r, n.Name, state.Clients)...)
 		switch {
 		case state.Handover == cluster.HandoverBlocked:
 			alarm := r.Alarm(control.AlarmHandoverBlocked, state.HandoverSince, n.Name+" keeps its route: "+state.HandoverDetail)
@@ -69,8 +70,10 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 		}
 	}
 	add(control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ", func(p cluster.Path) bool { return p.Unreachable })
-	add(control.AlarmProbesFiltered, r.Changed, "the service answers or has clients, but a firewall drops probes: ",
-		func(p cluster.Path) bool { return p.Filtered })
+	// A full queue drops probes too, and has its own alarm.
+	if clients := s.clients(r); !slices.ContainsFunc(clients, func(c control.Clients) bool { return c.IsOutage() }) {
+		add(control.AlarmProbesFiltered, r.Changed, filterEvidence(clients), func(p cluster.Path) bool { return p.Filtered })
+	}
 	add(control.AlarmPortRefused, r.Changed, "nothing has ever listened there, or ports is wrong: ",
 		func(p cluster.Path) bool { return p.Service == cluster.ServiceRefused })
 	return alarms

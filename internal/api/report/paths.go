@@ -77,6 +77,9 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 func (s *Snapshot) isServiceVerified(service string, path *control.Path) bool {
 	verified, fromElsewhere := false, false
 	for n := range s.liveNodes {
+		if state := n.Service(service); state.Unprobed || len(state.Clients) > 0 && state.Clients[0].IsOutage() {
+			return false // every active node must be shown to work
+		}
 		result, known := n.Service(service).PathTo(path.VIP)
 		own := slices.Equal(result.Nodes, []string{n.Name}) || result.Service == "" && n.Service(service).Announcing
 		switch works := result.Service == cluster.ServiceVerified; {

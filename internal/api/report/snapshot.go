@@ -38,7 +38,8 @@ type Snapshot struct {
 	Checks               map[string]Check
 	Links                map[string]control.Condition
 	Overload             control.Condition
-	View                 *cluster.View // nil with a single node
+	WatchFault           control.Condition // why the kernel cannot show the clients' packets
+	View                 *cluster.View     // nil with a single node
 	VIPs                 []announce.VIPStatus
 	Overruled            map[netip.Prefix]announce.VIPStatus // VIP statuses corrected by path probes
 	Neighbours           []bgp.NeighbourStatus
@@ -75,6 +76,7 @@ type Check = status.Check
 func (s *Snapshot) SetEngine(n status.Node) {
 	s.Started, s.Phase, s.Model, s.Services = n.Started, n.Phase, n.Model, n.Services
 	s.Checks, s.Links, s.Overload, s.Overruled, s.DriftSince = n.Checks, n.Links, n.Overload, n.Overruled, n.DriftSince
+	s.WatchFault = n.WatchFault
 	if len(n.Model.Nodes) == 1 {
 		s.View = n.Alone
 	}

@@ -56,7 +56,7 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 		Name: r.Model.Name, Verdict: d.Verdict, Rank: d.Rank, Fitness: r.State.Fitness,
 		Since: r.Changed, Reason: d.Reason, VIPs: vips, Holders: s.holders(r),
 		Degraded: r.Outcome.Degraded, Maintenance: r.Outcome.Maintenance,
-		Election: control.NewElection(d), Paths: s.Paths(r), Handovers: s.handovers(r), Shift: d.Shift,
+		Election: control.NewElection(d), Paths: s.Paths(r), Handovers: s.handovers(r), Clients: s.clients(r), Shift: d.Shift,
 		Description: r.Model.Conf.Description, Connections: s.connections(r), KeepConnections: r.Model.Conf.KeepConnections,
 		Remote: r.Remote, Standbys: r.Redundancy.Standbys, StandbysExpected: r.Redundancy.StandbysExpected,
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime"
+	"strconv"
 	"strings"
 	"time"
 
@@ -186,6 +187,10 @@ func (e exposition) paths(all []control.Service) {
 	handover := e.gauge("service_handover", "State of a node's unfinished handover or backup route. Always 1.", "service", "node", "state")
 	verified := e.gauge("service_verified", "1 if probes from every site have verified the service's route, or the service itself.",
 		"service", "level")
+	clients := e.gauge("vip_clients", "What a node sees of a port's clients while probes are lost. Always 1.",
+		"service", "node", "vip", "protocol", "port", "verdict")
+	attempts := e.gauge("vip_client_attempts", "New connections or UDP requests behind that verdict, in at most loss_time.",
+		"service", "node", "vip", "protocol", "port", "result")
 	for i := range all {
 		s := &all[i]
 		if len(s.Paths) > 0 {
@@ -202,6 +207,13 @@ func (e exposition) paths(all []control.Service) {
 			if p.State != control.PathReached {
 				path.set(1, s.Name, p.VIP.String(), p.Site, string(p.State), "")
 			}
+		}
+		for _, c := range s.Clients {
+			port := strconv.Itoa(int(c.Port))
+			protocol := map[bool]string{false: "tcp", true: "udp"}[c.UDP]
+			clients.set(1, s.Name, c.Node, c.VIP.String(), protocol, port, string(c.Verdict))
+			attempts.set(float64(c.Completed), s.Name, c.Node, c.VIP.String(), protocol, port, "completed")
+			attempts.set(float64(c.Attempts-c.Completed), s.Name, c.Node, c.VIP.String(), protocol, port, "failed")
 		}
 		for _, h := range s.Handovers {
 			handover.set(1, s.Name, h.Node, h.State)

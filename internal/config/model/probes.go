@@ -27,7 +27,7 @@ func (m *Model) ProbeSettings() pathprobe.Settings {
 	for _, s := range m.Services {
 		for _, vip := range s.Conf.VIPs {
 			egress := pathprobe.Egress{IGP: slices.Contains(s.Conf.Via, ViaKernel), Ports: s.Ports()}
-			egress.Shared = s.Conf.AnnouncersN() != 1 || s.Conf.Scope == "site"
+			egress.Shared = s.IsShared()
 			for _, r := range m.Routers {
 				switch {
 				case !slices.Contains(s.Conf.Via, ViaBGP) || !s.AnnouncesTo(&r.Conf, vip.Addr().Is4()):
@@ -66,6 +66,9 @@ func (s *Service) AnnouncesTo(r *config.Router, ipv4 bool) bool {
 	hasNextHop := !r.Address.Is4() || r.NextHop6.IsValid()
 	return slices.Contains(r.Families, "ipv6") && hasNextHop
 }
+
+// IsShared reports that several nodes may be active at once.
+func (s *Service) IsShared() bool { return s.Conf.AnnouncersN() != 1 || s.Conf.Scope == "site" }
 
 // Ports returns the TCP ports of the service probes.
 func (s *Service) Ports() (ports []uint16) {

@@ -25,9 +25,20 @@ type Service struct {
 	Short      time.Time // when the number of active nodes fell below the desired count
 	Redundancy status.Redundancy
 
+	ClientsSince time.Time // when some node began to see its clients fail
+
 	shortageLogged bool
 	failedSince    map[string]time.Time // of the nodes that a fault makes unavailable
 	wasActive      []string             // nodes that announced as elected ones, and have not been replaced yet
+}
+
+// TrackClients follows the evidence of all live nodes. own is this node's.
+func (s *Service) TrackClients(v *view.Service, own []cluster.ClientEvidence) {
+	failing := slices.ContainsFunc(own, cluster.ClientEvidence.IsOutage)
+	for peer := range v.Node.LivePeers {
+		failing = failing || slices.ContainsFunc(peer.Service(v.Name).Clients, cluster.ClientEvidence.IsOutage)
+	}
+	v.TrackSince(&s.ClientsSince, failing)
 }
 
 // RecordPlan journals a new verdict, and what changes for clients although the verdict stays.
@@ -137,11 +148,11 @@ func availabilityOf(v *view.Service, c *services.Candidate, underMaintenance boo
 		return unable
 	case c.Fitness >= services.Trial, code == services.CodeCutOff: // a cut-off node still takes over after a failure
 		return available
-	case planned, !c.Alive:
+	case planned, !c.Alive, code == services.CodeStopping:
 		return excused
 	case code == services.CodeRouteGone, code == services.CodeNotTaken, code == services.CodeSteppedDown:
 		return unreachable
-	case c.Fitness == services.Out, code == services.CodeNoRouter, code == services.CodeNotExported:
+	case c.Fitness == services.Out, code == services.CodeNoRouter, code == services.CodeNotExported, code == services.CodeNoListener:
 		return unable
 	default:
 		return excused

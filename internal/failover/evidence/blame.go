@@ -158,7 +158,7 @@ func (b blame) witnesses(vip netip.Prefix) (t testimony) {
 		}
 	}
 	// The peers may all use routes of their own. Script: black-hole-without-witness.
-	if own := b.paths[vip]; witnessed && len(t.suspecting) == 0 && own.credible && own.routeLost() {
+	if own := b.paths[vip]; witnessed && len(t.suspecting) == 0 && own.credible && !own.silentRouter && own.routeLost() {
 		if t.suspecting = []string{self}; own.unreachable {
 			t.confirming = t.suspecting
 		}

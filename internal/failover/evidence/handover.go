@@ -49,7 +49,7 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, exportTimeout func
 // MayExport reports that a node can serve and knows of no certain obstacle to announcing.
 // A refusal or an export timeout is only a suspicion.
 func MayExport(state *services.State) bool {
-	obstacles := []services.Code{services.CodeNoRouter, services.CodeNoQuorum, services.CodeRefused, services.CodeStopping}
+	obstacles := []services.Code{services.CodeNoRouter, services.CodeNoQuorum, services.CodeRefused, services.CodeStopping, services.CodeNoListener}
 	return state.Fitness >= services.Stuck && !slices.Contains(obstacles, state.Code)
 }
 
@@ -202,7 +202,7 @@ type losses struct {
 func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	vips := l.view.VIPs()
 	at := slices.IndexFunc(vips, func(vip netip.Prefix) bool {
-		lost := l.paths[vip].unreachable || l.aboutToBeConfirmed(vip)
+		lost := (l.paths[vip].unreachable || l.aboutToBeConfirmed(vip)) && !l.paths[vip].silentRouter
 		return lost && !l.arrivesInOwnSite(vip) || l.aboutToBeLost(vip, exportTimeout) || l.needsRelief(vip)
 	})
 	coldStart := at < 0

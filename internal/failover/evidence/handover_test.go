@@ -36,7 +36,7 @@ func TestLossForABackup(t *testing.T) {
 	at := func(position int) handover.Loss { return handover.Loss{VIP: firstVIP(), Position: position} }
 	none, cold := handover.Loss{}, handover.Loss{VIP: firstVIP(), ColdStart: true}
 	local, confirm := steady("a2"), wait(timing.LossConfirm)
-	partial := inTurn(local, says("b2", reaching("a2")), outage)
+	partial := inTurn(steady("b2"), says("b2", reaching("b2")), outage)
 	leaving := inTurn(steady("b1"), announces("a2", backup), wait(time.Minute), reach("a2"), drained("a2"))
 	stops := inTurn(steady("b1"), says("b1", stopping))
 	silent := inTurn(fromNothing, elected("a2"), blip, wait(timing.BGPPropagation))
@@ -53,13 +53,14 @@ func TestLossForABackup(t *testing.T) {
 		when("… or in another", at(1), steady("b1"), connect("b1"), portClosed("b1"), confirm),
 		when("the routes are changing", none, partial, announces("a3")),
 		when("earlier standbys agree", at(2), partial, says("b1", losing), says("a3", losing)),
-		when("one of this site lags", at(1), partial, says("a3", reaching("a2"))),
-		when("one of another site is served", at(0), partial, says("b1", reaching("a2"))),
+		when("one of this site is served", none, partial, says("a3", reaching("b2"))),
+		when("another site is served through this one's router", none, local, says("b2", reaching("a2")), outage),
+		when("one of another site is served", at(0), partial, says("b1", reaching("b2"))),
 		when("… by service probes", at(0), partial, says("b1", finds(cluster.Path{Service: cluster.ServiceAnswers}))),
 		when("one has no router", at(0), partial, says("a3", losing, noRouter)),
 		when("one is unhealthy", at(0), partial, says("a3", losing, unhealthy)),
 		when("one is drained", at(0), partial, says("a3", losing), drained("a3")),
-		when("this node has stepped down", at(1), partial, says("b1", reaching("a2")), says("b2", losing), steppedDownIn("a1")),
+		when("this node has stepped down", at(1), partial, says("b1", reaching("b2")), says("a2", losing), steppedDownIn("a1")),
 		when("a backup is drained", at(0), leaving),
 		when("… and so is this node", none, leaving, drained("a1")),
 		when("… and another has stepped in", none, leaving, announces("a3", backup, reaching("a3")), wait(time.Minute)),

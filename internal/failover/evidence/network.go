@@ -200,6 +200,7 @@ func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Resul
 	peer, answered := n.probes.byNode[target.Node], len(result.Nodes) > 0
 	if own := &n.probes.ownIPv6; target.VIP.IsValid() {
 		own.uplinkSeen, own.uplinkLost = own.uplinkSeen || answered, result.Lost
+		n.node.TrackSince(&own.uplinkLostAt, own.uplinkSeen && own.uplinkLost)
 		n.node.Recheck()
 		return
 	}
@@ -215,6 +216,7 @@ func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Resul
 			peer.uplinkRecoveries++
 		}
 		peer.uplinkSeen, peer.uplinkLost = peer.uplinkSeen || answered, result.Lost
+		n.node.TrackSince(&peer.uplinkLostAt, peer.uplinkSeen && peer.uplinkLost)
 	}
 	if n.probes.byNode[target.Node] = peer; wasCutOff && !n.ownLinkDown() {
 		n.repairs++
@@ -270,11 +272,16 @@ func (n *Network) Published() (probed []cluster.ProbedSites, interSiteIGP bool) 
 // ownProbesDropped reports that the routers no longer return this node's probes of its own address. Either a new
 // firewall rule drops them or the uplink is dead, and a route of this node helps in neither case. Script: new-firewall.
 func (n *Network) ownProbesDropped(vip netip.Prefix) bool {
-	own := n.probes.byNode[n.node.Self()]
-	if vip.Addr().Is6() && n.probes.ownIPv6.uplinkSeen {
-		own = n.probes.ownIPv6
-	}
+	own := n.ownProbes(vip)
 	return own.uplinkSeen && own.uplinkLost || n.ownLinkDown()
+}
+
+// ownProbes returns the outcome of this node's probes of its own address in a VIP's family.
+func (n *Network) ownProbes(vip netip.Prefix) peerProbe {
+	if vip.Addr().Is6() && n.probes.ownIPv6.uplinkSeen {
+		return n.probes.ownIPv6
+	}
+	return n.probes.byNode[n.node.Self()]
 }
 
 // ownLinkDown reports that no probe gets to this node's router any more, so that its losses say nothing about others.
@@ -318,6 +325,7 @@ type peerProbe struct {
 	silentSince time.Time // when it stopped answering there
 
 	uplinkSeen, uplinkLost bool
+	uplinkLostAt           time.Time // zero unless both of those hold
 	uplinkRecoveries       int
 	routerSeen, routerLost bool
 }

@@ -50,7 +50,7 @@ func (r reachability) learnFromPeers() {
 			samePath := active || !r.view.Node.IsRemote(peer.Name)
 			sameConfiguration := peer.State.Digest == r.view.Node.Model.Digest
 			if path := r.paths[theirs.VIP]; path != nil && theirs.Service == cluster.ServiceVerified && samePath && sameConfiguration {
-				path.knownPorts = pathprobe.AllPorts(len(path.ports))
+				path.knownPorts = pathprobe.AllPorts(len(path.ports)) &^ path.Service.Proxied
 			}
 		}
 	}
@@ -64,7 +64,7 @@ func (r reachability) update() (unreachable bool) {
 		credible, confirmed := r.judgeLoss(vip)
 		confirmed = r.continuesFailure(vip) || confirmed
 		suspect := credible && !r.own.Serving && !r.servedElsewhere(vip)
-		path.credible = credible
+		path.credible, path.confirmed, path.silentRouter = credible, confirmed, credible && r.hasSilentRouter(vip)
 		r.view.TrackSince(&path.drawnSince, path.leadsTo(r.view.Node.Self(), r.view.Node.Self()))
 		if !suspect && !path.suspectSince.IsZero() {
 			path.suspectUntil = r.view.Now
@@ -75,7 +75,8 @@ func (r reachability) update() (unreachable bool) {
 		if !path.everAnswered && r.coldStarting() { // the network may still be starting
 			wait = timing.LSAInterval
 		}
-		path.unreachable = r.view.Elapsed(path.suspectSince, wait) && confirmed && (path.unreachable || r.routesSettled())
+		lasting := r.view.Elapsed(path.suspectSince, wait) && confirmed && !r.neighbourReaches(vip)
+		path.unreachable = lasting && (path.unreachable || r.routesSettled())
 		path.filtered, unreachable = r.isFiltered(vip), unreachable || path.unreachable
 	}
 	for peer := range r.view.Node.LivePeers {
@@ -151,7 +152,11 @@ func (r reachability) pathProbesPass(vip netip.Prefix) bool {
 // isFiltered reports a confirmed loss of probes that stronger evidence contradicts, at nodes that would answer them.
 func (r reachability) isFiltered(vip netip.Prefix) bool {
 	path := r.paths[vip]
-	if !path.Confirmed && !path.portLossConfirmed() || !r.view.Model.Binds() {
+	lost := (path.Confirmed || path.portLossConfirmed()) && r.view.Model.Binds()
+	// The others may only be the first to see a recovery, or the last to see an overload.
+	contradicted := lost && (r.peerServesClients(vip) && !r.anyPeerSees(vip, cluster.ClientsOverloaded) || r.neighbourReaches(vip))
+	r.view.TrackSince(&path.contradictedSince, contradicted)
+	if !lost {
 		return false
 	}
 	announced := false
@@ -167,7 +172,7 @@ func (r reachability) isFiltered(vip netip.Prefix) bool {
 	lasting := path.filtered || r.view.Elapsed(r.newestRoute(), timing.AlarmAfter)
 	// At the end of an outage the service probe may only be the first to be answered.
 	responds := path.responds() && !r.view.Within(path.suspectUntil, timing.LossConfirm)
-	return announced && lasting && (responds || r.peerServesClients(vip))
+	return announced && lasting && (responds || r.view.Elapsed(path.contradictedSince, timing.LossConfirm))
 }
 
 // onlyOtherSitesReach makes the loss of a VIP that has never been answered here credible.

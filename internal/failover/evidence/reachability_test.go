@@ -29,7 +29,7 @@ func TestPublishedServiceProbes(t *testing.T) {
 	refused := func(confirmed pathprobe.PortSet) step {
 		return probed(pathprobe.Result{Nodes: a2, Service: pathprobe.ServiceResult{Lost: port80, Refused: port80, Confirmed: confirmed}})
 	}
-	unknown, closed := path{Nodes: a2}, path{Nodes: a2, Service: cluster.ServiceLost, Port: 80}
+	unknown, closed := path{Nodes: a2}, path{Nodes: a2, Service: cluster.ServiceLost, Port: 80, LostPorts: []uint16{80}}
 	otherPort := func(w *world) {
 		saved := Paths{}
 		w.SavePaths(saved)
@@ -62,16 +62,21 @@ func TestJudgementOfALoss(t *testing.T) {
 	type path = cluster.Path
 	innocent, suspect, unreachable := path{}, path{Suspect: true}, path{Suspect: true, Unreachable: true}
 	local, remote, confirm := steady("a2"), steady("b1"), wait(timing.LossConfirm)
-	unanswered := inTurn(announces("a2"), wait(time.Minute), func(w *world) { w.net.learnOpenPath(w.net.sitesWith("a2", firstVIP())) })
+	open := func(w *world) { w.net.learnOpenPath(w.net.sitesWith("b2", firstVIP())) }
+	unanswered := inTurn(announces("b2"), wait(time.Minute), open)
 	young := func(s *cluster.ServiceState) { s.Young = true }
-	cold := inTurn(says("b1", reaching("a2")), func(w *world) { w.net.learnOpenPath(w.net.sitesWith("a2", firstVIP())) },
-		wait(timing.BGPPropagation), outage)
+	cold := inTurn(says("b1", reaching("b2")), open, wait(timing.BGPPropagation), outage)
 	ownIPv6 := func(r pathprobe.Result) step {
 		target := pathprobe.Target{Kind: pathprobe.ToUplink, Node: "a1", VIP: netip.MustParsePrefix("::/0")}
 		return func(w *world) { w.net.ApplyPeerProbe(target, r) }
 	}
 	passes, dropped := ownIPv6(pathprobe.Result{Nodes: []string{"a1"}}), ownIPv6(pathprobe.Result{Lost: true})
-	check(t, published,
+	judgement := func(w *world) path {
+		p := published(w)
+		p.Confirmed, p.LostPorts = false, nil
+		return p
+	}
+	check(t, judgement,
 		when("just lost", suspect, local, lost),
 		when("not for loss_time", suspect, local, blip, confirm),
 		when("confirmed", unreachable, local, outage),
@@ -98,12 +103,12 @@ func TestJudgementOfALoss(t *testing.T) {
 		when("no peer does", innocent, active, reach("a1"), mute("a2"), mute("a3"), mute("b1"), mute("b2"), lost),
 		when("never answered", innocent, unanswered, outage),
 		when("… or forgotten", innocent, local, lost, (*world).ForgetPaths),
-		when("… except in another site", unreachable, unanswered, says("b1", reaching("a2")), outage),
-		when("… and in this one", innocent, unanswered, says("b1", reaching("a2")), says("a3", reaching("a2")), outage),
-		when("… at a cold start", suspect, fromNothing, announces("a2"), cold),
-		when("… of a young node", suspect, announces("a2", young), cold),
-		when("… a while ago", unreachable, fromNothing, announces("a2"), cold, wait(timing.LSAInterval)),
-		when("… when this node joins later", unreachable, announces("a2"), cold),
+		when("… except in another site", unreachable, unanswered, says("b1", reaching("b2")), outage),
+		when("… and in this one", path{Filtered: true}, unanswered, says("b1", reaching("b2")), says("a3", reaching("b2")), outage),
+		when("… at a cold start", suspect, fromNothing, announces("b2"), cold),
+		when("… of a young node", suspect, announces("b2", young), cold),
+		when("… a while ago", unreachable, fromNothing, announces("b2"), cold, wait(timing.LSAInterval)),
+		when("… when this node joins later", unreachable, announces("b2"), cold),
 		when("this node serves clients", suspect, local, func(w *world) { w.own.Serving = true }, outage),
 		when("the peer does", path{Suspect: true, Filtered: true}, local, says("a2", serving), outage),
 		when("… perhaps only those of its site", path{Suspect: true, Unreachable: true, PassedInSite: true},
@@ -123,12 +128,23 @@ func TestJudgementOfALoss(t *testing.T) {
 	)
 }
 
+// The active node decides by this, because a node that knows of served clients reports nothing as unreachable.
+func TestLossIsConfirmedAlthoughClientsAreServed(t *testing.T) {
+	local := inTurn(steady("a2"), connect("a2"), says("a2", serving))
+	check(t, func(w *world) [2]bool { return [2]bool{published(w).Confirmed, published(w).Unreachable} },
+		when("not for loss_time", [2]bool{}, local, blip),
+		when("for loss_time", [2]bool{true, false}, local, portClosed("a2"), wait(time.Minute)),
+	)
+}
+
 func TestFilteredProbes(t *testing.T) {
 	local := steady("a2")
 	check(t, func(w *world) bool { return published(w).Filtered },
 		when("echo requests pass", true, local, onlyEcho),
 		when("path probes pass too", false, local, connect("a2")),
-		when("clients are served behind a closed port", true, steady("b1"), connect("b1"), says("b1", serving), portClosed("b1")),
+		when("clients are served behind a closed port", true, steady("b1"), connect("b1"), says("b1", serving), portClosed("b1"),
+			wait(timing.LossConfirm)),
+		when("… for a moment", false, steady("b1"), connect("b1"), says("b1", serving), portClosed("b1")),
 		when("the VIP is not local there", false, with("vip: {bind: never}"), local, onlyEcho),
 		when("nobody announces", false, local, onlyEcho, says("a2", noRoute)),
 		when("the announcer is silent", false, local, dies("a2"), onlyEcho),

@@ -38,6 +38,7 @@ type sources struct {
 	ownRank   rankHistory
 
 	backupEffect backupEffect
+	arrivals     arrivals
 
 	reachedBy      []string  // the peers whose probes have arrived at this node since it became active
 	announcedUntil time.Time // the last evaluation that found this node announcing
@@ -105,7 +106,7 @@ func (s *Service) Configure(saved Paths) {
 	for _, vip := range s.view.VIPs() {
 		path, ports := cmp.Or(saved[vip], new(vipPath)), s.view.Model.Ports()
 		if s.paths[vip] = path; !slices.Equal(path.ports, ports) {
-			path.ports, path.knownPorts, path.Service = ports, 0, pathprobe.ServiceResult{}
+			path.ports, path.knownPorts, path.Service, path.raw.Service = ports, 0, pathprobe.ServiceResult{}, pathprobe.ServiceResult{}
 		}
 	}
 }
@@ -126,7 +127,9 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 		s.RoutesChanged()
 	}
 	wasLost := path.lost()
-	if path.apply(result); path.lost() && !wasLost {
+	path.apply(result)
+	if path.lost() && !wasLost {
+		path.lostAt = node.Now
 		s.RoutesChanged() // its end must be noticed as quickly
 	}
 	for _, name := range result.Nodes {
@@ -145,7 +148,7 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 func (s *Service) ForgetPaths() {
 	for vip, path := range s.paths {
 		path.everAnswered, path.passedInSite, path.forgotten, path.knownPorts = false, false, true, 0
-		path.apply(path.Result)
+		path.apply(path.raw)
 		for _, name := range path.Nodes {
 			if name != s.view.Node.Self() {
 				s.net.learnOpenPath(s.net.sitesWith(name, vip))
@@ -217,6 +220,8 @@ func (s *Service) Update(own *Own) Summary {
 		s.announcedUntil = s.view.Now
 	}
 	r := reachability{&s.sources, own}
+	r.trackArrivals()
+	r.distrustAnswers()
 	r.learnFromPeers()
 	s.shareProbeHistory()
 	r.trackColdStart()
@@ -264,12 +269,9 @@ func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, doubted boo
 func (s *Service) Published() (paths []cluster.Path, misses []string) {
 	for _, vip := range s.view.VIPs() {
 		if p := s.paths[vip]; p.Lost || len(p.Nodes) > 0 {
-			path := cluster.Path{
-				VIP: vip, Nodes: p.Nodes, Reflected: p.Lost && s.isReflected(vip), Unreachable: p.unreachable, Filtered: p.filtered,
-				Suspect: p.credible, SiteReached: p.credible && slices.ContainsFunc(s.view.Announcers(), s.net.hasPathTo),
-			}
+			path := p.published(vip)
+			path.Reflected, path.SiteReached = p.Lost && s.isReflected(vip), p.credible && slices.ContainsFunc(s.view.Announcers(), s.net.hasPathTo)
 			path.PassedInSite = p.passedInSite && s.hasUninformedWitness(vip)
-			path.Service, path.Port = p.serviceState()
 			paths = append(paths, path)
 		}
 	}
@@ -367,6 +369,9 @@ func (s *sources) servedElsewhere(vip netip.Prefix) bool {
 // peerServesClients reports that the clients of an active peer make progress, which outranks all probes. Its clients may
 // be those of its own site alone, so that counts only where this node's probes get as far. Script: clients-outrank-probes.
 func (s *sources) peerServesClients(vip netip.Prefix) bool {
+	if s.anyPeerSees(vip, cluster.ClientsFailing) {
+		return false
+	}
 	for active := range s.view.Node.LivePeers {
 		if !active.Service(s.view.Name).Serving {
 			continue

@@ -126,7 +126,8 @@ func (s *sources) lossConfirmedAt(peer *cluster.NodeView) bool {
 	// Behind a filter only the service probes have been answered lately, and an echo request proves no loss.
 	return !s.net.ownLinkDown() && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		answeredPathProbes := !route.reachedAt.IsZero() && !s.net.ownProbesDropped(vip)
-		return s.paths[vip].portLossConfirmed() || answeredPathProbes && s.paths[vip].routeLossConfirmed()
+		portLost := s.paths[vip].portLossConfirmed() && !s.hasSilentRouter(vip)
+		return portLost || answeredPathProbes && s.paths[vip].routeLossConfirmed()
 	})
 }
 

@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -12,16 +13,22 @@ import (
 type vipPath struct {
 	pathprobe.Result
 
-	everAnswered bool     // of the path probes
-	passedInSite bool     // those of some node of this site have been answered by another node
-	forgotten    bool     // `rhid forget-paths` has cleared that history, so it is not taken from peers
-	lastReached  []string // the nodes that answered them last
+	raw          pathprobe.Result // as the prober has it
+	intercepted  bool             // no active node sees the service probes arrive
+	lostAt       time.Time        // when the probes were last found lost
+	everAnswered bool             // of the path probes
+	passedInSite bool             // those of some node of this site have been answered by another node
+	forgotten    bool             // `rhid forget-paths` has cleared that history, so it is not taken from peers
+	lastReached  []string         // the nodes that answered them last
 	ports        []uint16
 	knownPorts   pathprobe.PortSet // that have accepted a service probe; the others are no evidence
 
 	credible             bool      // probes are lost where they are known to pass
+	confirmed            bool      // for loss_time
+	silentRouter         bool      // this node's router forwards nothing, so the loss says nothing about any node
 	suspectSince         time.Time // since when the probes are lost with no innocent explanation
 	suspectUntil         time.Time // when that last ended
+	contradictedSince    time.Time // since when other nodes show that a confirmed loss concerns no client
 	drawnSince           time.Time // since when they come back to this node
 	unservedSince        time.Time // since when they have reached only failed nodes, and then none
 	reachedByOthersSince time.Time // since when, meanwhile, some peer reaches the VIP
@@ -30,11 +37,30 @@ type vipPath struct {
 }
 
 func (p *vipPath) apply(result pathprobe.Result) {
+	p.raw = result
+	if p.intercepted {
+		result = withoutPorts(result)
+	}
 	p.Result, p.everAnswered = result, p.everAnswered || len(result.Nodes) > 0
 	if len(result.Nodes) > 0 {
 		p.lastReached = result.Nodes
 	}
-	p.knownPorts |= result.Service.Answered &^ pathprobe.Echo
+	p.knownPorts = (p.knownPorts | result.Service.Answered) &^ (pathprobe.Echo | result.Service.Proxied)
+}
+
+// published returns what the other nodes learn from these probes alone.
+func (p *vipPath) published(vip netip.Prefix) cluster.Path {
+	suspect := p.credible && !p.silentRouter
+	path := cluster.Path{
+		VIP: vip, Nodes: p.Nodes, Unreachable: p.unreachable, Filtered: p.filtered, Suspect: suspect, Confirmed: suspect && p.confirmed,
+		Proxied: p.Service.Proxied != 0,
+	}
+	path.Service, path.Port = p.serviceState()
+	if lost := p.Service.Lost & p.knownPorts; lost != 0 && (len(p.Nodes) > 0 || p.Service.Answered != 0) {
+		path.LostPorts = lost.Numbers(p.ports)
+		path.Closed = lost&p.Service.Refused != 0 && p.Service.Answered&p.knownPorts != 0
+	}
+	return path
 }
 
 // portLost reports that a port has stopped accepting connections.

@@ -46,7 +46,9 @@ type Input struct {
 	Network      evidence.Summary
 	SteppedDown  string // why; empty if it has not
 	MakesWay     bool   // for another route, after that
-	GroupLeft    bool   // its colocated group is in another site, and another member is down in this site
+	NoListener   services.Reason
+	GivesWay     bool // it is withdrawing to stop, and would still be elected before a last resort
+	GroupLeft    bool // its colocated group is in another site, and another member is down in this site
 	InDrill      bool
 	Victim       bool // of that drill
 }
@@ -64,7 +66,7 @@ type limit struct {
 	evidence string
 }
 
-func limits(node *view.Node, in *Input) [10]limit {
+func limits(node *view.Node, in *Input) [12]limit {
 	quorum, cutOff := services.NoQuorumReason(), services.Stuck
 	if in.Network.Commanded { // lost probes veto no command
 		cutOff = services.Trial
@@ -73,12 +75,14 @@ func limits(node *view.Node, in *Input) [10]limit {
 		{in.Export.NoRouter.Code != "", services.Stuck, services.CodeNoRouter, in.Export.NoRouter.Evidence},
 		{in.SteppedDown != "", services.Stuck, services.CodeSteppedDown, in.SteppedDown},
 		{in.MakesWay, services.Out, services.CodeSteppedDown, in.SteppedDown},
+		{in.NoListener.Code != "", services.Stuck, services.CodeNoListener, in.NoListener.Evidence},
 		{node.Rejected(), services.Stuck, services.CodeRefused, node.Cluster.Rejection.Reason},
 		{in.Export.Refused != "", services.Stuck, services.CodeNotTaken, in.Export.Refused},
 		{in.Export.Overdue, services.Stuck, services.CodeNotExported, "its route was not advertised within handover_timeout"},
 		{!in.Announcing && node.LacksQuorum(), services.Stuck, quorum.Code, quorum.Evidence},
 		{in.Network.CutOff != "", cutOff, services.CodeCutOff, in.Network.CutOff}, // Script: cut-off-is-no-target.
 		{node.Stopping, services.Drained, services.CodeStopping, "the daemon is being stopped"},
+		{in.GivesWay, services.Out, services.CodeStopping, "the daemon is being stopped"}, // Script: stop-onto-stepped-down.
 		{in.GroupLeft, services.Trial, services.CodeColocated, "another member of its group is down in this site"},
 	}
 }

@@ -27,6 +27,7 @@ type Node struct {
 	Checks     map[string]Check
 	Links      map[string]control.Condition
 	Overload   control.Condition
+	WatchFault control.Condition                   // why the kernel cannot show the clients' packets
 	Overruled  map[netip.Prefix]announce.VIPStatus // VIP statuses corrected by path probes
 	DriftSince time.Time                           // when a peer's configuration began to differ
 	Alone      *cluster.View                       // the drains of a single node, as a cluster of one; nil without any
@@ -45,10 +46,11 @@ type Service struct {
 	Exported Export
 	Short    time.Time // when the number of active nodes fell below the desired count
 
-	Unreachable time.Time // when some node's path probes stopped reaching one of its VIPs
-	Unshared    time.Time // since when the routers do not apply the shares of a shift
-	Refusal     Refusal
-	Redundancy  Redundancy
+	Unreachable  time.Time // when some node's path probes stopped reaching one of its VIPs
+	ClientsSince time.Time // when some node began to see its clients fail
+	Unshared     time.Time // since when the routers do not apply the shares of a shift
+	Refusal      Refusal
+	Redundancy   Redundancy
 
 	GroupSplit  time.Time // since when no site can serve all of its colocated group
 	GroupFaults []GroupFault

@@ -4,7 +4,6 @@ package stepdown
 
 import (
 	"net/netip"
-	"slices"
 	"time"
 
 	"rhid/internal/failover/timing"
@@ -53,11 +52,8 @@ type Service struct {
 	noneActiveSince time.Time // while it makes way
 	wayBlockedAt    time.Time // when the clients last failed to get to the other site
 
-	suspected    []netip.Prefix
 	rival        string    // as of the last Update
-	watchedSince time.Time // zero unless its clients are being watched
-	servedAt     time.Time
-	sampled      bool // the watch has had a result
+	watchedSince time.Time // zero unless it is suspected
 }
 
 // Input is what the rest of the engine knows.
@@ -68,7 +64,11 @@ type Input struct {
 	Retry    bool // an operator has asked for it
 	LossTime time.Duration
 
-	ClientWatch bool // this node can sample the progress of its clients
+	// What its own clients show:
+	Stays         bool // the suspicion must not move the service
+	ClientsServed bool // they have connected in spite of it
+	Watched       bool // they fail, so there is nothing more to wait for
+	AwaitsClients bool // their first sample is still to come
 }
 
 // Update reports that a step-down has just ended, and that a hold-down follows.
@@ -76,23 +76,20 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 	if in.Rival != s.rival { // the peers' reports are older than the end of its route
 		s.watchedSince = time.Time{}
 	}
-	s.suspected, s.rival, s.justBegan = in.Suspected, in.Rival, false
-	if clock.TrackSince(&s.watchedSince, len(in.Suspected) > 0); len(in.Suspected) == 0 {
-		s.servedAt, s.sampled = time.Time{}, false
-	}
+	s.rival, s.justBegan = in.Rival, false
+	clock.TrackSince(&s.watchedSince, len(in.Suspected) > 0)
 	// A loss takes time to show, so its absence proves something only after as long.
 	clock.TrackSince(&s.worksSince, in.Works && s.failures > 0)
 	clock.TrackSince(&s.reachedSince, in.Reached && s.common)
-	serving := s.Serving(clock)
 	recovered := in.Retry || clock.Elapsed(s.worksSince, in.LossTime) || clock.Elapsed(s.reachedSince, in.LossTime)
 	if recovered {
 		s.failures, s.common = 0, false
 	}
 	if s.Reason == "" {
-		s.beginIfDue(clock, in, serving)
+		s.beginIfDue(clock, in)
 		return false
 	}
-	s.justBegan = in.Harmful && !serving
+	s.justBegan = in.Harmful && !in.Stays
 	if s.Trial.failed(clock, &in.TrialEvidence, s.since) {
 		s.Reason, s.MakesWay, s.failures = "", false, max(0, s.failures-1)
 		return false
@@ -100,7 +97,8 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 	// The rival's route may have expired just as the trial began, so its return is new evidence too.
 	changed := in.Repairs != s.repairs || in.RivalAnswers
 	// No timer ends it while the service works elsewhere: each attempt is an outage. Script: failed-move-not-repeated.
-	if ended = recovered || serving || changed || s.nextRoundDue(clock, in); ended {
+	ended = recovered || in.ClientsServed || changed || s.nextRoundDue(clock, in)
+	if ended {
 		s.Reason = ""
 	}
 	s.trackLastResort(clock, in)
@@ -108,11 +106,11 @@ func (s *Service) Update(clock *timing.Clock, in *Input) (ended bool) {
 }
 
 // beginIfDue steps down on a confirmed loss. Scripts: black-hole, clients-outrank-probes.
-func (s *Service) beginIfDue(clock *timing.Clock, in *Input, serving bool) {
+func (s *Service) beginIfDue(clock *timing.Clock, in *Input) {
 	if in.Answered || in.PeerStarted.After(s.since) {
 		s.Trial = Trial{}
 	}
-	if in.Unreachable != "" && !serving && s.watchedLongEnough(clock, in) && s.Trial.allows(&in.Evidence) {
+	if in.Unreachable != "" && !in.Stays && s.watchedLongEnough(clock, in) && s.Trial.allows(&in.Evidence) {
 		s.Reason, s.since, s.repairs, s.total = in.Unreachable, clock.Now, in.Repairs, in.AllSuspected
 		if s.Trial = (Trial{Rival: in.Rival}); in.Rival != "" {
 			s.Reason += ", unless a stale route of " + in.Rival + " drew the traffic"
@@ -122,12 +120,12 @@ func (s *Service) beginIfDue(clock *timing.Clock, in *Input, serving bool) {
 	}
 }
 
-// watchedLongEnough keeps a busy host, which is slow to list its sockets, from taking a late sample for an absence of clients.
+// watchedLongEnough keeps a busy host from taking a late sample for an absence of clients.
 func (s *Service) watchedLongEnough(clock *timing.Clock, in *Input) bool {
-	if in.ClientWatch && !s.sampled {
+	if in.AwaitsClients {
 		return clock.Elapsed(s.watchedSince, timing.ClientSample)
 	}
-	return clock.Elapsed(s.watchedSince, timing.LossConfirm)
+	return in.Watched || clock.Elapsed(s.watchedSince, timing.LossConfirm)
 }
 
 // trackLastResort keeps a node from being the last resort while its route would only hide that of
@@ -163,23 +161,5 @@ func (s *Service) JustBegan() bool { return s.justBegan }
 // FailedPartly reports that this node has stepped down although some of its VIPs worked.
 func (s *Service) FailedPartly() bool { return s.Reason != "" && !s.total }
 
-// WatchesClients reports that the step-down depends on whether clients are served.
-func (s *Service) WatchesClients() bool { return !s.watchedSince.IsZero() }
-
-// StopWatching ends the watch of the clients. The next Update restarts it if it is still needed.
-func (s *Service) StopWatching() { s.watchedSince, s.sampled = time.Time{}, false }
-
-// ClientsIdle records that the first samples show no progress.
-func (s *Service) ClientsIdle() { s.sampled = true }
-
-// ClientServed records that a client has made progress at a VIP.
-func (s *Service) ClientServed(vip netip.Prefix, now time.Time) {
-	if slices.Contains(s.suspected, vip) {
-		s.servedAt = now
-	}
-}
-
-// Serving reports that clients have made progress since the other nodes lost the service.
-func (s *Service) Serving(clock *timing.Clock) bool {
-	return clock.Within(s.servedAt, timing.ClientsServed)
-}
+// StopWatching makes a suspicion start again, because the watch of the clients does.
+func (s *Service) StopWatching() { s.watchedSince = time.Time{} }

@@ -75,14 +75,20 @@ func TestBackoffDoublesUpToItsLimit(t *testing.T) {
 	}
 }
 
-func TestProgressOfClientsDelaysAStepDown(t *testing.T) {
-	other := netip.MustParsePrefix("10.255.0.11/32")
-	for served, want := range map[netip.Prefix]time.Duration{vip: timing.ClientsServed, other: timing.LossConfirm} {
-		n := &node{now: time.Unix(1e9, 0)}
-		n.hold(Input{Evidence: Evidence{Suspected: unreachable.Suspected}})
-		n.ClientServed(served, n.now)
-		if got := n.hold(unreachable); got != want {
-			t.Errorf("after progress at %s it steps down in %v, want %v", served, got, want)
+func TestClientsDecideAStepDown(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*Input)
+		want   time.Duration
+	}{
+		"they object":    {func(in *Input) { in.Stays = true }, 0},
+		"they fail":      {func(in *Input) { in.Watched = true }, time.Nanosecond},
+		"no sample yet":  {func(in *Input) { in.AwaitsClients = true }, timing.ClientSample},
+		"nothing to say": {func(*Input) {}, timing.LossConfirm},
+	} {
+		n, in := &node{now: time.Unix(1e9, 0)}, unreachable
+		tt.change(&in)
+		if got := n.hold(in); got != tt.want {
+			t.Errorf("%s: it steps down in %v, want %v", name, got, tt.want)
 		}
 	}
 }

@@ -27,24 +27,11 @@ func TestStartAsksForARecheckAndEndIsReportedOnce(t *testing.T) {
 	}
 }
 
-func TestClientsAreWatchedOnlyDuringASuspicion(t *testing.T) {
-	n, suspected := &node{now: time.Unix(1e9, 0)}, Input{Evidence: Evidence{Suspected: unreachable.Suspected}}
-	if n.update(0, suspected); !n.WatchesClients() {
-		t.Error("a suspicion starts no watch")
-	}
-	if n.StopWatching(); n.WatchesClients() {
-		t.Error("the watch does not stop")
-	}
-	n.ClientServed(vip, n.now)
-	if n.update(0, Input{}); n.WatchesClients() || n.Serving(new(timing.At(n.now))) {
-		t.Error("the watch or its result outlasts the suspicion")
-	}
-}
-
 func TestServedClientEndsAStepDown(t *testing.T) {
 	n := steppedDown(t)
-	n.ClientServed(vip, n.now)
-	if ended, _ := n.update(0, unreachable); !ended {
+	served := unreachable
+	served.Stays, served.ClientsServed = true, true
+	if ended, _ := n.update(0, served); !ended {
 		t.Error("it stays down")
 	}
 }

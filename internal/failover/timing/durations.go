@@ -31,10 +31,14 @@ const (
 	RecoveryNoticed = 750 * time.Millisecond
 	// EchoWait is how long after a node's heartbeat is lost the probes may take to show what has happened to it.
 	EchoWait = 400 * time.Millisecond
-	// ClientSample is how long a step-down waits for the first sample of the clients' progress.
+	// ClientSample is how long a step-down waits for the first sample of the clients.
 	ClientSample = 3 * time.Second
-	// ClientsServed is how long a client's progress shows that lost probes are only filtered.
-	ClientsServed = 30 * time.Second
+	// ClientFailure is how long clients must go on failing: longer than one retransmission takes to repair a lost packet.
+	ClientFailure = 500 * time.Millisecond
+	// ClientRetry is the longest pause between two failures of one run, and outlasts a client's first retransmissions.
+	ClientRetry = 5 * time.Second
+	// ClientCounts is how often the counts behind an unchanged verdict are gossiped.
+	ClientCounts = 30 * time.Second
 	// UpstreamHoldTime is the longest usual hold time of routers that rhid has no session with.
 	UpstreamHoldTime = 3 * time.Minute
 	// HintRefute is how long after a hint a probe result is known to be newer than the hint.

@@ -29,7 +29,7 @@ func TestInequalities(t *testing.T) {
 		{LossConfirm, EchoWait, "a silent node would be judged before the peer probes have a result"},
 		{EchoWait, TakeoverGrace, "a successor would step down before a standby has tried a backup route"},
 		{LossConfirm, ClientSample, "a missing sample would count for more than one without progress"},
-		{LossConfirm, ClientsServed, "a node would step down between two signs of its clients' progress"},
+		{ClientFailure, ClientRetry, "no run of failures would last long enough to count"},
 		{FollowUp, HoldDownStagger, "two nodes would end their hold-downs without having seen each other's"},
 		{Rejoin, StepDownBackoff, "the next round would begin before the nodes agree on the last"},
 		{StepDownBackoff, MaxStepDownBackoff, "the back-off would not grow"},

@@ -23,12 +23,13 @@ type Node struct {
 	// Clock is for rules about the whole node. Its deadline, or a recheck, has every service evaluated.
 	timing.Clock
 
-	Model     *model.Model
-	Cluster   cluster.View
-	Published cluster.State     // this node's own gossip
-	Overrides []services.Intent // those in force, as the election takes them
-	Started   time.Time
-	Stopping  bool
+	Model       *model.Model
+	Cluster     cluster.View
+	Published   cluster.State     // this node's own gossip
+	Overrides   []services.Intent // those in force, as the election takes them
+	Started     time.Time
+	Stopping    bool
+	Withdrawing bool // it is stopping, and gives up its routes whatever the others do
 
 	Journal []status.Entry // of the current step
 }

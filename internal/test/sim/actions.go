@@ -146,6 +146,8 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 	case "black-hole":
 		kind := blackHoleNames()[a.oneOf(slices.Sorted(maps.Keys(blackHoleNames())))]
 		each(a.hosts(), func(h *Host) { w.SetBlackHole(h, kind, a.on) })
+	case "syn-flood":
+		w.Locked(func() { w.SYNFlood = a.on })
 	case "drop-service-probes":
 		w.DropServiceProbes(a.on)
 	case "filter":

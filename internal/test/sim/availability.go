@@ -50,8 +50,8 @@ func (v *VIP) judgeAvailability() {
 	}
 }
 
-// waits is true of a terminal, which may have a request at any time, and of a new connection that has been tried.
-func (c *client) waits() bool { return c.terminal || c.failing || c.interval == busyInterval }
+// waits is true of a busy client throughout an outage, and of a quiet one from its first attempt.
+func (c *client) waits() bool { return c.failing || c.interval == busyInterval }
 
 func (c *client) charge() {
 	w, account := c.vip.w, &c.availability

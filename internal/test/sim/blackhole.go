@@ -6,7 +6,7 @@ import (
 )
 
 // BlackHole is a set of faults that keep packets from a host's service while its health checks, routes and gossip work.
-type BlackHole uint8
+type BlackHole uint16
 
 // The black holes. The last two stop only probes.
 const (
@@ -16,6 +16,8 @@ const (
 	HostDropsNewConnections
 	NoListener
 	NoSecondListener
+	QueueFull              // its listeners accept nothing more
+	HostDropsSecondVIP     // as with a rule for one address family
 	HostDropsServiceProbes // it admits only the branches' subnets to the ports
 	RouterDropsProbesOfHost
 )
@@ -23,7 +25,7 @@ const (
 func blackHoleNames() map[string]BlackHole {
 	return map[string]BlackHole{
 		"router": RouterDropsVIPs, "host": HostDropsVIPs, "port": HostDropsPort, "new-connections": HostDropsNewConnections,
-		"listener": NoListener, "second-listener": NoSecondListener,
+		"listener": NoListener, "second-listener": NoSecondListener, "full": QueueFull, "second-vip": HostDropsSecondVIP,
 		"probes-to": HostDropsServiceProbes, "probes-from": RouterDropsProbesOfHost,
 	}
 }
@@ -41,6 +43,16 @@ func (b BlackHole) String() string {
 
 func (b BlackHole) has(kinds BlackHole) bool { return b&kinds != 0 }
 
+// blackHolesAt returns those of a host that concern this VIP.
+func (v *VIP) blackHolesAt(h *Host) BlackHole {
+	if h.BlackHoles.has(HostDropsSecondVIP) && v.isSecond() {
+		return h.BlackHoles | HostDropsVIPs
+	}
+	return h.BlackHoles &^ HostDropsSecondVIP
+}
+
+func (v *VIP) isSecond() bool { return v.Prefix.Addr().AsSlice()[v.Prefix.Addr().BitLen()/8-1] == 2 }
+
 // admit reports that the firewalls pass a client's packets to a port; 0 is ICMP.
 func (b BlackHole) admit(port uint16, established bool) bool {
 	switch {
@@ -49,7 +61,7 @@ func (b BlackHole) admit(port uint16, established bool) bool {
 	case port == 0:
 		return true
 	default:
-		return !b.has(HostDropsPort) && (established || !b.has(HostDropsNewConnections))
+		return !b.has(HostDropsPort) && (established || !b.has(HostDropsNewConnections|QueueFull))
 	}
 }
 

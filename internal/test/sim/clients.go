@@ -32,6 +32,8 @@ func trafficNames() map[string]Traffic {
 		"quiet":     {{Quiet, Quiet}, {Quiet, Quiet}},
 		"terminals": {{Quiet, Absent}, {Quiet, Absent}},
 		"short":     {{Absent, Busy}, {Absent, Busy}},
+		"none":      {{Absent, Absent}, {Absent, Absent}},
+		"udp":       {{Absent, Absent}, {Absent, Busy}},
 		"one-port":  {{Quiet, Quiet}, {Absent, Absent}},
 	}
 }
@@ -65,6 +67,8 @@ type client struct {
 	server     *Host         // that would answer it now; nil during an outage
 	connection *Host         // of a terminal that has one
 	due        time.Time     // of its next request or connection
+	answeredAt time.Time     // of a terminal's last request
+	triedAt    time.Time     // of the last attempt that a watcher has seen
 	failing    bool          // it has sent in this outage
 	outage     time.Duration // the length of the current one
 
@@ -90,6 +94,9 @@ func (c *client) String() string {
 // StartClients puts the clients of every VIP into every branch, and has the oracle judge what they experience.
 func (w *World) StartClients() {
 	for _, vip := range w.VIPs {
+		if w.IdleSecondVIP && vip.isSecond() {
+			continue
+		}
 		for i, port := range []uint16{firstPort, secondPort} {
 			vip.addClients(port, false, w.Traffic[i].Connections)
 			vip.addClients(port, true, w.Traffic[i].Terminals)
@@ -147,7 +154,11 @@ func (c *client) servedBy(h *Host) bool {
 	if h == nil || !c.vip.w.Healthy(h, c.vip.Service) {
 		return false
 	}
-	return h.BlackHoles.admit(c.port, h == c.connection) && h.BlackHoles.listens(c.port)
+	return c.admittedBy(h) && h.BlackHoles.listens(c.port)
+}
+
+func (c *client) admittedBy(h *Host) bool {
+	return c.vip.blackHolesAt(h).admit(c.port, h == c.connection)
 }
 
 func (c *client) sample(arrival *Host) {
@@ -198,17 +209,18 @@ type tracedMove struct {
 
 // send makes one attempt. The client repeats an unanswered one at every sample.
 func (c *client) send(now time.Time) {
-	refused := c.arrival != nil && c.arrival != c.connection && c.arrival.BlackHoles.admit(c.port, false)
+	refused := c.arrival != nil && c.arrival != c.connection && c.admittedBy(c.arrival)
 	if c.connection != nil && (refused || c.outage >= terminalTimeout) {
 		c.reset()
 	}
+	c.captureSend(now)
 	if c.server == nil {
 		c.failing = true
 		return
 	}
 	c.due = now.Add(c.interval)
 	if c.terminal {
-		c.connection, c.vip.answeredAt[c.server] = c.server, now
+		c.connection, c.answeredAt = c.server, now
 	}
 }
 
@@ -227,14 +239,9 @@ func (w *World) takeResets(service string) (resets int) {
 	return resets
 }
 
-// TerminalAnsweredSince reports that a connection has made progress at a host. A short one is never seen in its socket list.
-func (v *VIP) TerminalAnsweredSince(h *Host, since time.Time) bool {
-	return v.answeredAt[h].After(since)
-}
-
 // server returns the host that accepts a branch's new connections on both ports, or nil.
 func (v *VIP) server(p path) *Host {
-	if h := v.arrival(p.branch, p.flow); h != nil && v.w.works(h, v.Service) {
+	if h := v.arrival(p.branch, p.flow); h != nil && v.w.Healthy(h, v.Service) && !v.blackHolesAt(h).harmsClients() {
 		return h
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
+	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
 	"rhid/internal/failover/evidence"
@@ -29,7 +30,6 @@ const (
 
 	firstCheckDelay = time.Second
 	daemonTick      = 250 * time.Millisecond
-	clientInterval  = 200 * time.Millisecond
 
 	// maxSteps ends a run that oscillates.
 	maxSteps = 20_000
@@ -71,7 +71,8 @@ type vipState struct {
 	localUntil time.Time
 	status     announce.VIPStatus
 	received   Route
-	watched    bool // for the progress of its clients
+	watch      clientwatch.Request
+	nextReport time.Time
 }
 
 func newEngines(w *World) Driver {
@@ -115,6 +116,15 @@ func (e *engines) ChecksChanged(h *Host) { e.nodes[h].reportChecks() }
 func (e *engines) Reload(h *Host) error  { return e.nodes[h].reload() }
 
 func (e *engines) RoutesChanged(h *Host, vip *VIP) { e.nodes[h].readBack(vip) }
+
+func (e *engines) ServiceProbeArrived(h *Host, packet pathprobe.ServicePacket) {
+	if n := e.nodes[h]; n.running() && n.prober != nil {
+		n.prober.DeliverService(packet)
+		if len(n.prober.Changed()) > 0 { // not within the sender's tick
+			e.w.after(0, n.collectProbes)
+		}
+	}
+}
 
 func (e *engines) Override(o Override) error {
 	replaced := func(i cluster.Intent) bool { return i.Kind == o.Kind && i.Subject == o.Subject }
@@ -294,12 +304,17 @@ func (n *node) step(events ...failover.Event) {
 	if !n.running() {
 		return
 	}
-	w, view := n.w, n.view
 	if n.cluster.steps++; n.cluster.steps > maxSteps {
-		w.record(RestlessRoutes, NoException, "the engine of %s does not come to rest", n.Name)
-		w.Kill(n.Host)
+		n.w.record(RestlessRoutes, NoException, "the engine of %s does not come to rest", n.Name)
+		n.w.Kill(n.Host)
 		return
 	}
+	n.deliver(events...)
+}
+
+// deliver is step for periodic events, which are no sign of an oscillation.
+func (n *node) deliver(events ...failover.Event) {
+	w, view := n.w, n.view
 	view.Nodes, view.Intents = slices.Clone(view.Nodes), n.cluster.overrides
 	effects := n.engine.Step(w.now, append(events, failover.ClusterObserved{View: view})...)
 	for _, entry := range effects.Journal {
@@ -339,27 +354,31 @@ func (n *node) store(effects *failover.Effects) {
 	}
 }
 
-func (n *node) watchClients(changes map[netip.Prefix]bool) {
+func (n *node) watchClients(changes map[netip.Prefix]clientwatch.Request) {
 	for _, vip := range n.w.VIPs {
-		v := n.vips[vip]
-		if watched, changed := changes[vip.Prefix]; changed {
-			if v.watched = watched; watched {
-				n.w.after(clientInterval, func() { n.reportClients(vip, true) })
-			}
+		if request, changed := changes[vip.Prefix]; changed {
+			n.vips[vip].watch = request
+			vip.startCapture(n.Host, request.Mode == clientwatch.Packets)
+			n.scheduleReport(vip, clientwatch.Interval)
 		}
 	}
 }
 
-func (n *node) reportClients(vip *VIP, first bool) {
-	if n.cluster.nodes[n.Host] != n || !n.vips[vip].watched {
-		return
+func (n *node) scheduleReport(vip *VIP, delay time.Duration) {
+	v, at := n.vips[vip], n.w.now.Add(delay)
+	if v.watch.Mode == clientwatch.Off || n.cluster.nodes[n.Host] != n {
+		at = time.Time{}
 	}
-	n.w.after(clientInterval, func() { n.reportClients(vip, false) })
-	if vip.TerminalAnsweredSince(n.Host, n.w.now.Add(-clientInterval)) {
-		n.step(failover.ClientsServed{vip.Prefix})
-	} else if first {
-		n.step(failover.ClientsIdle{vip.Prefix})
-	}
+	n.w.rearm(&v.nextReport, at, func() {
+		next := clientwatch.Interval
+		if v.watch.Mode == clientwatch.Sockets {
+			next = time.Second
+		}
+		n.scheduleReport(vip, next)
+		if n.running() {
+			n.deliver(failover.ClientsObserved{vip.Prefix: vip.report(n.Host, v.watch)})
+		}
+	})
 }
 
 func (n *node) setWanted(wanted []*announce.VIP) {

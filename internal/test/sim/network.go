@@ -48,9 +48,25 @@ type Network struct {
 	Loss         float64 // of probes and of answers
 	NoICMP       bool    // echo requests are dropped everywhere
 	ECMP         bool    // routers share the flows between equal routes
-	Traffic      Traffic
-	SameAS       bool // the routers are in one AS, so the MED counts in every site
+	SameAS       bool    // the routers are in one AS, so the MED counts in every site
+	SYNProxy     SYNProxy
+
+	Traffic       Traffic
+	SecondPortUDP bool
+	IdleSecondVIP bool // it has no clients
+	SYNFlood      bool // spoofed SYNs get to every host that other packets do
 }
+
+// SYNProxy is what answers every SYN in the server's place.
+type SYNProxy string
+
+// The SYN proxies.
+const (
+	NoProxy         SYNProxy = ""
+	ProxyAtRouters  SYNProxy = "routers"
+	ProxyAtHosts    SYNProxy = "hosts"
+	ProxyWithWindow SYNProxy = "appliance" // at the routers, and its answers look like a server's
+)
 
 const (
 	wanRouter  = "wan"
@@ -221,11 +237,17 @@ func (w *World) SendRouted(from *Host, to netip.Addr, deliver func(*Host)) {
 	if vip != nil {
 		target = vip.probeArrival(from, 0)
 	}
-	if target == nil || target != from && vip != nil && target.BlackHoles.has(HostDropsVIPs) {
+	if target == nil {
 		return
 	}
 	crosses := target.Site != from.Site && (w.Firewall == BetweenSites || w.Firewall == TowardsA && target.Site == w.sites[0])
-	if w.Firewall != AtRouters && !crosses && w.routed(from, target) && w.forwards(from.router, target.router) {
+	if w.Firewall == AtRouters || crosses || !w.routed(from, target) || !w.forwards(from.router, target.router) {
+		return
+	}
+	if vip != nil {
+		vip.captures[target.index].packets = true
+	}
+	if vip == nil || target == from || !vip.blackHolesAt(target).has(HostDropsVIPs) {
 		w.transmit(from, target, deliver)
 	}
 }
@@ -251,12 +273,27 @@ func (w *World) answerService(from *Host, packet pathprobe.ServicePacket) (kind 
 			return h.Sessions[0].Router == packet.Server && (h.router == from.router || w.forwards(from.router, h.router))
 		})
 	}
-	switch target := vip.probeArrival(from, packet.ClientPort); {
-	case target == from:
-		return pathprobe.Request, true
-	case target == nil, !target.BlackHoles.admit(packet.Port, false), target.BlackHoles.has(HostDropsServiceProbes) && packet.Port != 0:
+	switch {
+	case packet.Port != 0 && w.SYNProxy == ProxyAtRouters:
+		return pathprobe.Proxy, true
+	case packet.Port != 0 && w.SYNProxy == ProxyWithWindow:
+		return pathprobe.Accept, true
+	}
+	target := vip.probeArrival(from, packet.ClientPort)
+	if target == nil {
 		return 0, false
-	case !target.BlackHoles.listens(packet.Port):
+	}
+	vip.captures[target.index].packets = true
+	if target == from {
+		return pathprobe.Request, true
+	}
+	w.driver.ServiceProbeArrived(target, packet)
+	switch holes := vip.blackHolesAt(target); {
+	case !holes.admit(packet.Port, false), holes.has(HostDropsServiceProbes) && packet.Port != 0:
+		return 0, false
+	case packet.Port != 0 && w.SYNProxy == ProxyAtHosts:
+		return pathprobe.Proxy, true
+	case !holes.listens(packet.Port):
 		return pathprobe.Refuse, true
 	default: // the listener is a proxy, which accepts connections even if its health checks fail
 		return pathprobe.Accept, true

@@ -109,7 +109,7 @@ func (w *World) observable(c *client) bool {
 		case at == nil || !w.Healthy(at, c.vip.Service):
 			return true
 		default: // a node's own probes do not pass its firewall or reach its listener
-			return at != h && (at.BlackHoles.has(HostDropsVIPs) || slices.Contains(c.vip.conf.ports, neighbour.port))
+			return at != h && (c.vip.blackHolesAt(at).has(HostDropsVIPs) || slices.Contains(c.vip.conf.ports, neighbour.port))
 		}
 	}
 	return slices.ContainsFunc(w.Hosts, func(h *Host) bool {

@@ -41,9 +41,9 @@ type VIP struct {
 	pending   int                        // updates that routers have yet to receive
 	outranked map[*Host]time.Time        // since when its router reflects a much longer path than its own
 
-	conf       serviceConfig
-	clients    []*client
-	answeredAt map[*Host]time.Time // when it last answered a terminal
+	conf     serviceConfig
+	clients  []*client
+	captures []capture // for each of World.Hosts
 	oracleState
 }
 
@@ -51,7 +51,7 @@ func newVIP(w *World, c *clock, service string, prefix netip.Prefix) *VIP {
 	return &VIP{
 		w: w, clock: c, Service: service, Prefix: prefix, offered: map[string]*announce.Attrs{}, announced: map[string]Route{},
 		sent: map[link]Route{}, received: map[link]Route{}, best: map[string]Route{}, held: map[link]bool{}, outranked: map[*Host]time.Time{},
-		nextHops: map[string][2]string{}, answeredAt: map[*Host]time.Time{},
+		nextHops: map[string][2]string{},
 	}
 }
 

@@ -109,6 +109,7 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 	flags := map[string]*bool{
 		"reflect": &s.Reflect, "bmp": &s.BMP, "in-band-gossip": &s.InBandGossip, "extra-bgp": &s.ExtraBGP,
 		"no-icmp": &s.NoICMP, "same-as": &s.SameAS, "bfd": &s.BFD, "ecmp": &s.ECMP, "init": &s.Init, "off": new(bool),
+		"udp": &s.SecondPortUDP, "idle-second-vip": &s.IdleSecondVIP,
 	}
 	switch key {
 	case "policy":
@@ -119,6 +120,8 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 		s.Services, err = strconv.Atoi(value)
 	case "vips":
 		s.VIPs, err = strconv.Atoi(value)
+	case "syn-proxy":
+		s.SYNProxy, err = choose(value, ProxyAtRouters, ProxyAtHosts, ProxyWithWindow)
 	case "ports":
 		s.Ports, err = strconv.Atoi(cmp.Or(value, "1"))
 	case "clients":

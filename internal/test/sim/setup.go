@@ -117,6 +117,9 @@ func (s setup) plainConfiguration() string {
 			backend = "kernel"
 		}
 		keys := cmp.Or(s.Service, "scope: cluster")
+		if s.SecondPortUDP {
+			keys += fmt.Sprintf(", udp_ports: [%d]", secondPort)
+		}
 		switch s.Ports {
 		case 1:
 			keys += fmt.Sprintf(", ports: [%d]", firstPort)

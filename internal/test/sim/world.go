@@ -13,6 +13,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/pathprobe"
 	"rhid/services"
 )
 
@@ -31,6 +32,7 @@ type Driver interface {
 	// The world calls these with its lock, so they must not wait for a daemon.
 	RoutesChanged(h *Host, vip *VIP)
 	TopologyChanged()
+	ServiceProbeArrived(h *Host, packet pathprobe.ServicePacket) // another host's
 	HasVIP(h *Host, vip *VIP) bool
 }
 
@@ -198,7 +200,7 @@ func New(opts Options) (*World, error) {
 	for i := range parts {
 		for _, prefix := range parts[i].VIPs {
 			vip := newVIP(w, &w.clock, parts[i].Name, prefix)
-			vip.history = make([]hostHistory, len(w.Hosts))
+			vip.history, vip.captures = make([]hostHistory, len(w.Hosts)), make([]capture, len(w.Hosts))
 			w.VIPs = append(w.VIPs, vip)
 		}
 	}

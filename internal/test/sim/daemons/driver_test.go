@@ -20,6 +20,7 @@ import (
 	"rhid/cluster/memnet"
 	"rhid/internal/api/control"
 	"rhid/internal/daemon"
+	"rhid/internal/pathprobe"
 	"rhid/internal/sys/beat"
 	"rhid/internal/test/sim"
 )
@@ -209,6 +210,12 @@ func (d *driver) Alarms(h *sim.Host) []control.Alarm {
 }
 
 func (d *driver) RoutesChanged(h *sim.Host, _ *sim.VIP) { d.nodes[h.Name].speaker.wake() }
+
+func (d *driver) ServiceProbeArrived(h *sim.Host, packet pathprobe.ServicePacket) {
+	if socket := d.nodes[h.Name].probes; socket != nil && len(socket.inbox) < cap(socket.inbox) {
+		socket.inbox <- probeDatagram{service: packet}
+	}
+}
 
 func (d *driver) TopologyChanged() {
 	for _, from := range d.world.Hosts {

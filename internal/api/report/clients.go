@@ -1,0 +1,53 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+)
+
+// clients returns what the live nodes see of a service's clients.
+func (s *Snapshot) clients(r *Service) (all []control.Clients) {
+	for n := range s.liveNodes {
+		for _, evidence := range n.Service(r.Model.Name).Clients {
+			all = append(all, control.Clients{ClientEvidence: evidence, Node: n.Name})
+		}
+	}
+	return all
+}
+
+// clientAlarms are raised whether or not a move can help.
+func clientAlarms(r *Service, node string, evidence []cluster.ClientEvidence) (alarms []control.Alarm) {
+	add := func(code string, verdict cluster.ClientVerdict) {
+		var seen []string
+		for _, e := range evidence {
+			if e.Verdict == verdict {
+				seen = append(seen, fmt.Sprintf("%s, %s", e.VIP, e))
+			}
+		}
+		if seen != nil {
+			alarm := r.Alarm(code, r.ClientsSince, "at "+node+", "+strings.Join(seen, "; and "))
+			alarm.What += "@" + node
+			alarms = append(alarms, alarm)
+		}
+	}
+	add(control.AlarmClientsFailing, cluster.ClientsFailing)
+	add(control.AlarmProxyFull, cluster.ClientsOverloaded)
+	return alarms
+}
+
+// filterEvidence begins the detail of the alarm about filtered probes. It claims no more than was seen.
+func filterEvidence(clients []control.Clients) string {
+	const lost = "a firewall drops probes: "
+	for _, c := range clients {
+		switch c.Verdict {
+		case cluster.ClientsServed:
+			return fmt.Sprintf("clients are served at %s (%s), but %s", c.Node, c.ClientEvidence, lost)
+		case cluster.ClientsUnknown:
+			return fmt.Sprintf("no client has failed at %s (%s), so it stays until one does; a port is closed, or %s", c.Node, c.ClientEvidence, lost)
+		}
+	}
+	return "other probes are answered, but " + lost
+}

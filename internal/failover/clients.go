@@ -1,0 +1,134 @@
+package failover
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/clientwatch"
+	"rhid/internal/failover/clients"
+	"rhid/internal/failover/stepdown"
+	"rhid/services"
+)
+
+// clientEvidence is the stage that asks the clients whether a loss of probes concerns them.
+type clientEvidence struct {
+	watch     clients.Watch
+	published clients.Published
+	decision  clients.Decision
+
+	mode      clientwatch.Mode // that the last evaluation has asked for
+	missing   []uint16         // the ports without a listener, while that matters
+	allListen bool
+}
+
+// ClientsObserved carries the reports on the VIPs of Effects.WatchClients.
+type ClientsObserved clientwatch.Reports
+
+func (ev ClientsObserved) apply(e *Engine) {
+	for _, vip := range slices.SortedFunc(maps.Keys(ev), netip.Prefix.Compare) {
+		s := e.byVIP[vip]
+		if s == nil {
+			continue
+		}
+		if s.clients.mode == clientwatch.Packets {
+			ClientWatchTested(ev[vip].Blind).apply(e)
+		}
+		if s.clients.watch.Observe(vip, ev[vip], e.node.Now) {
+			e.markVIP(vip)
+		}
+	}
+}
+
+// ClientWatchTested says why the kernel cannot show the clients' packets; empty if it can.
+type ClientWatchTested string
+
+func (ev ClientWatchTested) apply(e *Engine) {
+	e.watchFault.Detail = string(ev)
+	e.node.TrackSince(&e.watchFault.Since, ev != "")
+}
+
+// askClients lets what this node sees of its clients confirm or overrule the probes.
+func (s *service) askClients(in *stepdown.Input) {
+	c, own := &s.clients, s.ownRoute()
+	situation := s.evidence.ForClients(own, in.Suspected)
+	c.decision = c.watch.Decide(&s.view.Clock, &situation)
+	switch {
+	case len(c.decision.Failed) > 0:
+		in.Suspected, in.AllSuspected = c.decision.Failed, len(c.decision.Failed) == len(s.view.VIPs())
+		in.Unreachable, in.Rival, in.Watched = c.decision.Reason(), "", true
+	case in.Unreachable != "" && c.decision.Seen != "":
+		in.Unreachable += " (" + c.decision.Seen + ")"
+	}
+	in.Stays, in.ClientsServed = c.decision.Stays, c.decision.Proven
+	in.AwaitsClients = in.AwaitsClients && (c.mode != clientwatch.Packets || !c.watch.Sampled())
+	if own.Act.Announcing() {
+		situation.Losses = append(situation.Losses, c.published.Outages(s.evidence.LacksObserver)...)
+	}
+	for _, e := range c.published.Update(&s.view.Clock, &c.watch, situation.Losses) {
+		s.recordClients(e)
+	}
+	c.mode, c.missing, c.allListen = clientwatch.Off, nil, false
+	if s.evidence.ListenersMatter() {
+		c.mode = clientwatch.Sockets
+		c.missing, c.allListen = c.watch.Listeners()
+	}
+	if len(situation.Losses) > 0 {
+		c.mode = clientwatch.Packets
+	}
+}
+
+func (s *service) recordClients(e cluster.ClientEvidence) {
+	level := slog.LevelInfo
+	if e.IsOutage() {
+		level = slog.LevelWarn
+	}
+	s.view.Node.Record(level, control.Event{
+		Kind: "service", Subject: s.view.Name, What: "clients", Code: string(e.Verdict), Detail: fmt.Sprintf("%s, %s", e.VIP, e),
+	})
+}
+
+// servesClients is what the other nodes are told: their lost probes are only filtered.
+func (s *service) servesClients() bool {
+	return s.clients.decision.Serves && s.failure.stepDown.Reason == ""
+}
+
+// missingListener says why a standby is no target for a move, or returns "". Scripts: closed-everywhere, syn-proxy-on-hosts.
+func (s *service) missingListener() services.Reason {
+	if s.act.Announcing() {
+		return services.Reason{}
+	}
+	at := slices.IndexFunc(s.clients.missing, s.evidence.NeedsListener)
+	if at < 0 {
+		return services.Reason{}
+	}
+	return services.Reason{Code: services.CodeNoListener, Evidence: fmt.Sprintf("nothing listens on port %d of the VIP", s.clients.missing[at])}
+}
+
+// endOutdatedWatches follows a reload. The other watches go on, or a reload could move a service whose probes are filtered.
+func (e *Engine) endOutdatedWatches(old map[string]*service) {
+	for name, s := range old {
+		if e.services[name] != s || !s.clients.watch.Covers(s.view.Model.Conf) {
+			s.failure.stepDown.StopWatching()
+			s.clients.mode = clientwatch.Off
+			e.watchClients(s)
+		}
+	}
+}
+
+// watchClients tells the watcher of a change in what a service needs.
+func (e *Engine) watchClients(s *service) {
+	if !e.opts.ClientWatch {
+		return
+	}
+	requests := s.clients.watch.Set(s.clients.mode, s.view.Model.Conf, e.node.Now, e.node.Config().Cluster.LossTime)
+	if e.effects.WatchClients == nil {
+		e.effects.WatchClients = requests
+	} else {
+		maps.Copy(e.effects.WatchClients, requests)
+	}
+}

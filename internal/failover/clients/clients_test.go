@@ -1,0 +1,156 @@
+package clients
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/cluster"
+	"rhid/internal/clientwatch"
+	"rhid/internal/config"
+	"rhid/internal/failover/timing"
+)
+
+const lossTime = 2 * time.Second
+
+var (
+	address = netip.MustParsePrefix("10.255.0.10/32")
+	service = &config.Service{VIPs: []netip.Prefix{address}, Ports: []int{8583, 443}, UDPPorts: []int{514}}
+)
+
+// period is a report that repeats for a time.
+type period struct {
+	length time.Duration
+	port   clientwatch.PortReport
+}
+
+type counts = clientwatch.PortReport
+
+const once = clientwatch.Interval
+
+func watched(conf *config.Service, port clientwatch.Port, connections bool, periods ...period) (*Watch, *timing.Clock) {
+	w, now := new(Watch), time.Unix(1e9, 0)
+	w.Set(clientwatch.Packets, conf, now, lossTime)
+	for _, p := range periods {
+		for range p.length / clientwatch.Interval {
+			now = now.Add(clientwatch.Interval)
+			w.Observe(address, clientwatch.Report{Packets: true, Connections: connections, Ports: map[clientwatch.Port]counts{port: p.port}}, now)
+		}
+	}
+	return w, new(timing.At(now))
+}
+
+func TestVerdicts(t *testing.T) {
+	busy, failing := period{time.Minute, counts{Completed: 2}}, counts{Failed: 1, Working: 6}
+	for name, tt := range map[string]struct {
+		periods []period
+		want    cluster.ClientVerdict
+		seen    string
+	}{
+		"busy":                  {[]period{busy}, cluster.ClientsServed, "port 8583: 40 of 40 new connections completed in 2 s"},
+		"served long ago":       {[]period{busy, {time.Hour, counts{}}}, cluster.ClientsServed, "port 8583: no new connection in 2 s"},
+		"served beside a flood": {[]period{{time.Minute, counts{Completed: 1, Failed: 999}}}, cluster.ClientsServed, ""},
+		"only old ones":         {[]period{{time.Minute, counts{Working: 1}}}, cluster.ClientsUnknown, "port 8583: no new connection in 2 s; 1 old one works"},
+		"new ones fail": {
+			[]period{{1400 * time.Millisecond, failing}}, cluster.ClientsFailing, "port 8583: 0 of 14 new connections completed in 1.4 s; 6 old ones work",
+		},
+		"a blip":                 {[]period{busy, {1900 * time.Millisecond, failing}}, cluster.ClientsServed, ""},
+		"longer than loss_time":  {[]period{busy, {lossTime, failing}}, cluster.ClientsFailing, ""},
+		"failed long ago":        {[]period{{lossTime, failing}, {time.Hour, counts{}}}, cluster.ClientsFailing, ""},
+		"repaired":               {[]period{{lossTime, failing}, {once, counts{Completed: 1}}}, cluster.ClientsServed, ""},
+		"one scan":               {[]period{{once, failing}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
+		"two scans":              {[]period{{once, failing}, {time.Minute, counts{}}, {once, failing}}, cluster.ClientsUnknown, ""},
+		"a repeated SYN":         {[]period{{once, failing}, {time.Second, counts{}}, {once, failing}}, cluster.ClientsFailing, ""},
+		"one refusal":            {[]period{{once, counts{Refused: 1}}}, cluster.ClientsFailing, ""},
+		"one lost packet":        {[]period{{3 * once, counts{Stalled: 1}}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
+		"one terminal of many":   {[]period{{time.Minute, counts{Stalled: 1, Working: 1}}}, cluster.ClientsUnknown, ""},
+		"terminals retransmit":   {[]period{{time.Second, counts{Stalled: 6}}}, cluster.ClientsFailing, "port 8583: no new connection in 1 s; 6 old ones get no answer"},
+		"a slow server":          {[]period{{time.Minute, counts{Waiting: 6}}}, cluster.ClientsUnknown, ""},
+		"full, with quiet ones":  {[]period{{lossTime, counts{Failed: 1, QueueFull: true}}}, cluster.ClientsOverloaded, ""},
+		"full, because it hangs": {[]period{{lossTime, counts{Failed: 1, Waiting: 6, QueueFull: true}}}, cluster.ClientsFailing, ""},
+		"full": {
+			[]period{{lossTime, counts{Failed: 1, Working: 6, Waiting: 90, QueueFull: true}}}, cluster.ClientsOverloaded,
+			"port 8583: 0 of 20 new connections completed in 2 s; 6 old ones work; the accept queue is full",
+		},
+		"full no more": {[]period{{lossTime, counts{Failed: 1, QueueFull: true}}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
+		"full, then dropped": {
+			[]period{{lossTime, counts{Failed: 1, QueueFull: true}}, {2 * lossTime, counts{Failed: 1}}}, cluster.ClientsFailing, "",
+		},
+	} {
+		w, clock := watched(service, clientwatch.Port{Number: 8583}, true, tt.periods...)
+		got := w.evidence(Loss{VIP: address, Ports: []uint16{8583}}, clock.Now)[0]
+		if got.Verdict != tt.want || tt.seen != "" && got.String() != tt.seen {
+			t.Errorf("%s: %s (%s), want %s (%s)", name, got.Verdict, got, tt.want, tt.seen)
+		}
+	}
+}
+
+func TestDecisions(t *testing.T) {
+	tcp, udp, other := clientwatch.Port{Number: 8583}, clientwatch.Port{Number: 514, UDP: true}, clientwatch.Port{}
+	noPorts := &config.Service{VIPs: service.VIPs}
+	goes, stays := Decision{Failed: service.VIPs}, Decision{Stays: true, Serves: true}
+	for name, tt := range map[string]struct {
+		conf        *config.Service
+		port        clientwatch.Port
+		seen        counts
+		connections bool
+		change      func(*Situation)
+		want        Decision
+	}{
+		"failing":                   {service, tcp, counts{Failed: 1}, true, nil, goes},
+		"failing, and no suspicion": {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Suspected = nil }, goes},
+		"failing UDP":               {service, udp, counts{Failed: 1}, true, func(s *Situation) { s.Losses[0].Ports = []uint16{443} }, goes},
+		"an unconfirmed loss":       {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Losses[0].Confirmed = false }, Decision{}},
+		"a new route":               {service, tcp, counts{Failed: 1}, true, func(s *Situation) { s.Settled = false }, Decision{}},
+		"a flood at a working port": {service, tcp, counts{Failed: 999}, true, func(s *Situation) { s.Losses[0].Ports = []uint16{443} }, stays},
+		"an unlisted port fails":    {service, other, counts{Failed: 1}, true, nil, stays},
+		"an unlisted port is used":  {service, other, counts{Completed: 1}, false, nil, stays},
+		"no ports, and failing":     {noPorts, other, counts{Failed: 1}, true, nil, goes},
+		"no ports, and a scan":      {noPorts, other, counts{Refused: 1}, true, nil, stays},
+		"served":                    {service, tcp, counts{Completed: 1}, false, nil, Decision{Stays: true, Serves: true, Proven: true}},
+		"nothing to lose":           {service, tcp, counts{}, false, nil, Decision{}},
+		"an idle member":            {service, tcp, counts{}, false, func(s *Situation) { s.SharesFlows = true }, stays},
+		"closed everywhere": {
+			service, tcp, counts{Refused: 1}, true, func(s *Situation) { s.ClosedEverywhere = []uint16{8583} }, Decision{Stays: true},
+		},
+		"closed everywhere, and nothing to lose": {
+			service, tcp, counts{Refused: 1}, false, func(s *Situation) { s.ClosedEverywhere = []uint16{8583} }, goes,
+		},
+	} {
+		w, clock := watched(tt.conf, tt.port, tt.connections, period{lossTime, tt.seen})
+		in := Situation{Losses: []Loss{{VIP: address, Confirmed: true}}, Suspected: service.VIPs, Settled: true}
+		if tt.change != nil {
+			tt.change(&in)
+		}
+		got := w.Decide(clock, &in)
+		got.Seen = ""
+		if diff := cmp.Diff(tt.want, got, cmp.Comparer(func(a, b netip.Prefix) bool { return a == b })); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+// Thousands of VIPs may be watched, ten times a second.
+func TestOnlyANewVerdictCostsAnElectionOrGossip(t *testing.T) {
+	port, losses := clientwatch.Port{Number: 8583}, []Loss{{VIP: address, Ports: []uint16{8583}, Confirmed: true}}
+	w, clock := watched(service, port, true, period{once, counts{Completed: 1}})
+	var published Published
+	elections, renewals, news := 0, 0, 0
+	for i := range int(time.Minute / clientwatch.Interval) {
+		clock = new(timing.At(clock.Now.Add(clientwatch.Interval)))
+		report := clientwatch.Report{Packets: true, Connections: true, Ports: map[clientwatch.Port]counts{port: {Completed: 1 + i%7}}}
+		if w.Observe(address, report, clock.Now) {
+			elections++
+		}
+		before := published.renewedAt
+		news += len(published.Update(clock, w, losses))
+		if published.renewedAt != before {
+			renewals++
+		}
+	}
+	if elections != 0 || renewals != 2 || news != 2 {
+		t.Errorf("%d elections, %d renewals and %d new verdicts in a minute; want 0, 2, and one for each of two ports", elections, renewals, news)
+	}
+}

@@ -1,0 +1,169 @@
+// Package clients judges, from the reports of internal/clientwatch, whether this node serves its clients. Probes only
+// raise a suspicion; this decides it. "Script" names a file in internal/test/sim/testdata.
+package clients
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/clientwatch"
+	"rhid/internal/config"
+)
+
+// Watch is what has been seen of one service since its watch began. The zero value is off.
+type Watch struct {
+	request  clientwatch.Request
+	vips     map[netip.Prefix]*vip
+	began    time.Time
+	lossTime time.Duration
+}
+
+type vip struct {
+	ports       map[clientwatch.Port]*port
+	reported    bool
+	blind       bool
+	packetAt    time.Time
+	cutOff      bool
+	connections bool
+}
+
+// Set changes the mode, and returns the requests for the watcher; nil if they are the same.
+func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, lossTime time.Duration) map[netip.Prefix]clientwatch.Request {
+	if mode == w.request.Mode {
+		return nil
+	}
+	requests := map[netip.Prefix]clientwatch.Request{}
+	for address := range w.vips {
+		requests[address] = clientwatch.Request{}
+	}
+	*w = Watch{}
+	if mode == clientwatch.Off {
+		return requests
+	}
+	*w = Watch{request: clientwatch.Request{Mode: mode, Ports: listedPorts(conf)}, vips: map[netip.Prefix]*vip{}, began: now, lossTime: lossTime}
+	for _, address := range conf.VIPs {
+		v := &vip{ports: map[clientwatch.Port]*port{{}: {verdict: cluster.ClientsUnknown}}}
+		for _, listed := range w.request.Ports {
+			v.ports[listed] = &port{verdict: cluster.ClientsUnknown}
+		}
+		w.vips[address], requests[address] = v, w.request
+	}
+	return requests
+}
+
+// Covers reports that the watch is off, or has just the VIPs and ports of a service.
+func (w *Watch) Covers(conf *config.Service) bool {
+	sameVIPs := len(w.vips) == len(conf.VIPs) && !slices.ContainsFunc(conf.VIPs, func(address netip.Prefix) bool { return w.vips[address] == nil })
+	return w.request.Mode == clientwatch.Off || sameVIPs && slices.Equal(w.request.Ports, listedPorts(conf))
+}
+
+func listedPorts(conf *config.Service) (ports []clientwatch.Port) {
+	for _, number := range conf.Ports {
+		ports = append(ports, clientwatch.Port{Number: uint16(number)}) //nolint:gosec // validated
+	}
+	for _, number := range conf.UDPPorts {
+		ports = append(ports, clientwatch.Port{Number: uint16(number), UDP: true}) //nolint:gosec // validated
+	}
+	return ports
+}
+
+// Observe takes a report, and says whether it changes a verdict. Most do not, and must not cost an election.
+func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Time) (changed bool) {
+	v := w.vips[address]
+	if v == nil {
+		return false
+	}
+	if r.Packets {
+		v.packetAt = now
+	}
+	blind := r.Blind != ""
+	cutOff := !blind && now.Sub(v.packetAt) >= w.lossTime
+	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections
+	v.reported, v.blind, v.cutOff, v.connections = true, blind, cutOff, r.Connections
+	for key, p := range v.ports {
+		verdict, listener := p.verdict, p.latest.Listener
+		p.observe(r.Ports[key], key.Number != 0, now, w.lossTime)
+		changed = changed || p.verdict != verdict || p.latest.Listener != listener
+	}
+	return changed
+}
+
+// Sampled reports that every VIP has had a report.
+func (w *Watch) Sampled() bool { return !w.anyVIP(func(v *vip) bool { return !v.reported }) }
+
+func (w *Watch) anyVIP(match func(*vip) bool) bool {
+	for _, v := range w.vips {
+		if match(v) {
+			return true
+		}
+	}
+	return false
+}
+
+// Loss is a VIP whose probes some node has lost.
+type Loss struct {
+	VIP       netip.Prefix
+	Ports     []uint16 // the TCP ports, if the others are answered
+	Confirmed bool     // for loss_time
+}
+
+// evidence returns the verdicts on the ports of a loss, the worst first; none if the kernel shows no packets.
+func (w *Watch) evidence(loss Loss, now time.Time) (all []cluster.ClientEvidence) {
+	v := w.vips[loss.VIP]
+	if v == nil || !v.reported || v.blind || w.request.Mode != clientwatch.Packets {
+		return nil
+	}
+	seconds := min(w.lossTime, now.Sub(w.began)).Round(clientwatch.Interval).Seconds()
+	if v.cutOff {
+		return []cluster.ClientEvidence{{VIP: loss.VIP, Verdict: cluster.ClientsCutOff, Seconds: seconds}}
+	}
+	judged := slices.DeleteFunc(slices.Clone(w.request.Ports), func(p clientwatch.Port) bool {
+		return !p.UDP && loss.Ports != nil && !slices.Contains(loss.Ports, p.Number)
+	})
+	if !slices.ContainsFunc(w.request.Ports, func(p clientwatch.Port) bool { return !p.UDP }) {
+		judged = append(judged, clientwatch.Port{})
+	}
+	for _, key := range judged {
+		e := cluster.ClientEvidence{VIP: loss.VIP, Port: key.Number, UDP: key.UDP, Seconds: seconds}
+		v.ports[key].describe(&e)
+		all = append(all, e)
+	}
+	sortWorstFirst(all)
+	return all
+}
+
+func sortWorstFirst(all []cluster.ClientEvidence) {
+	order := cluster.ClientVerdicts()
+	slices.SortStableFunc(all, func(a, b cluster.ClientEvidence) int {
+		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
+	})
+}
+
+// hasClients reports that a move would reset a connection, or take a working port of any VIP away.
+func (w *Watch) hasClients() bool {
+	return w.anyVIP(func(v *vip) bool {
+		served := false
+		for _, p := range v.ports {
+			served = served || p.verdict == cluster.ClientsServed
+		}
+		return !v.blind && !v.cutOff && (v.connections || served)
+	})
+}
+
+// Listeners returns the listed TCP ports that nothing listens on, and reports whether all have a socket.
+func (w *Watch) Listeners() (missing []uint16, allListen bool) {
+	allListen = len(w.vips) > 0
+	for _, key := range w.request.Ports {
+		if key.UDP {
+			continue
+		}
+		if w.anyVIP(func(v *vip) bool { return v.ports[key].latest.Listener == clientwatch.NoListener }) {
+			missing = append(missing, key.Number)
+		}
+		allListen = allListen && !w.anyVIP(func(v *vip) bool { return v.ports[key].latest.Listener != clientwatch.Listens })
+	}
+	return missing, allListen
+}

@@ -1,0 +1,214 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/clients"
+	"rhid/internal/failover/timing"
+	"rhid/internal/pathprobe"
+	"rhid/services"
+)
+
+// ForClients collects the losses of all nodes, for one that announces. Its clients then decide whether they are its own.
+func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Situation) {
+	if !own.Act.Announcing() {
+		return in
+	}
+	for _, vip := range s.view.VIPs() {
+		if loss, lost := s.lossOf(vip); lost || slices.Contains(suspected, vip) {
+			in.Losses = append(in.Losses, loss)
+		}
+	}
+	if len(in.Losses) == 0 {
+		return in
+	}
+	in.Suspected, in.Settled = suspected, s.view.Elapsed(own.ExportedSince, s.settleTime())
+	in.SharesFlows, in.ClosedEverywhere = s.sharesFlows(own) && s.arrivals.lastAt.After(own.ActiveSince), s.closedEverywhere()
+	return in
+}
+
+func (s *Service) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
+	loss.VIP = vip
+	allPorts := false
+	for path := range s.allPaths(vip) {
+		if path.Suspect {
+			lost, loss.Confirmed = true, loss.Confirmed || path.Confirmed || path.Unreachable
+			loss.Ports, allPorts = append(loss.Ports, path.LostPorts...), allPorts || len(path.LostPorts) == 0
+		}
+	}
+	if allPorts {
+		loss.Ports = nil
+	}
+	return loss, lost
+}
+
+// allPaths iterates over the probe results of this node and of its live peers.
+func (s *sources) allPaths(vip netip.Prefix) func(yield func(cluster.Path) bool) {
+	return func(yield func(cluster.Path) bool) {
+		if !yield(s.paths[vip].published(vip)) {
+			return
+		}
+		for peer := range s.view.Node.LivePeers {
+			if theirs, known := peer.Service(s.view.Name).PathTo(vip); known && !yield(theirs) {
+				return
+			}
+		}
+	}
+}
+
+// sharesFlows reports that this node and another of its site are active with the same metric.
+func (s *sources) sharesFlows(own *Own) bool {
+	return s.view.Model.Conf.Metric.Step == 0 && !own.ActiveSince.IsZero() && slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		return !s.view.Node.IsRemote(peer.Name) && peer.Service(s.view.Name).Handover == cluster.HandoverNone
+	})
+}
+
+// closedEverywhere returns the ports that every peer that could take over has no listener for.
+func (s *sources) closedEverywhere() (ports []uint16) {
+	first := true
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Service(s.view.Name)
+		switch {
+		case state.Fitness <= services.Stuck && state.Code != services.CodeNoListener:
+		case first:
+			ports, first = slices.Clone(state.NoListener), false
+		default:
+			ports = slices.DeleteFunc(ports, func(port uint16) bool { return !slices.Contains(state.NoListener, port) })
+		}
+	}
+	return ports
+}
+
+// ListenersMatter reports that the nodes must compare their listeners, because the probes have found a
+// closed port beside an open one, or cannot test the ports at all.
+func (s *Service) ListenersMatter() bool {
+	return s.anyReport(func(p cluster.Path) bool { return p.Closed || p.Proxied })
+}
+
+// NeedsListener reports that a standby without a socket on a port would fail its clients. A load balancer in XDP has none,
+// so it takes a reset from the active node's kernel, or a socket there.
+func (s *Service) NeedsListener(port uint16) bool {
+	closed := s.anyReport(func(p cluster.Path) bool { return p.Closed && slices.Contains(p.LostPorts, port) })
+	return closed || slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool { return peer.Service(s.view.Name).Listens })
+}
+
+func (s *sources) anyReport(match func(cluster.Path) bool) bool {
+	if len(s.view.Model.Conf.Ports) == 0 {
+		return false
+	}
+	for _, vip := range s.view.VIPs() {
+		for path := range s.allPaths(vip) {
+			if match(path) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// arrivals is about the other nodes' service probes at this node.
+type arrivals struct {
+	lastAt       time.Time // the last evaluation that found them arriving
+	missingSince time.Time // they should arrive, and do not
+	unprobed     bool      // for so long that their answers cannot be this node's
+}
+
+// trackArrivals finds an announcer that nobody's service probes test: something on the way answers
+// in its place, or the routers send them all to another member. Script: syn-proxy-with-window.
+func (r reachability) trackArrivals() {
+	a, self := &r.arrivals, r.view.Node.Self()
+	if r.own.ActiveSince.IsZero() || len(r.view.Model.Conf.Ports) == 0 {
+		*a = arrivals{}
+		return
+	}
+	if r.anyPath(func(p *vipPath) bool { return p.raw.Service.Received }) {
+		*a = arrivals{lastAt: r.view.Now}
+		return
+	}
+	expected := a.unprobed || r.sharesFlows(r.own)
+	for peer := range r.view.Node.LivePeers {
+		expected = expected || slices.ContainsFunc(peer.Service(r.view.Name).Paths, func(p cluster.Path) bool {
+			return p.Service == cluster.ServiceVerified && (slices.Contains(p.Nodes, self) || len(r.view.Announcers()) == 0)
+		})
+	}
+	r.view.TrackSince(&a.missingSince, expected)
+	a.unprobed = r.view.Elapsed(a.missingSince, timing.AlarmAfter)
+}
+
+// Unprobed reports that no service probe tests this node, although it is active.
+func (s *Service) Unprobed() bool { return s.arrivals.unprobed }
+
+// distrustAnswers takes the ports' answers for a SYN proxy's while no active node sees the probes arrive.
+func (r reachability) distrustAnswers() {
+	unprobed, probed := r.arrivals.unprobed, !r.arrivals.lastAt.IsZero() && !r.arrivals.unprobed
+	for peer := range r.view.Node.Peers {
+		if state := peer.Service(r.view.Name); state.IsExported() && !r.peer(peer.Name).superseded {
+			unprobed, probed = unprobed || state.Unprobed, probed || !state.Unprobed
+		}
+	}
+	intercepted := unprobed && (!probed || r.view.Model.Conf.Metric.Step > 0)
+	for _, path := range r.paths {
+		if path.intercepted != intercepted {
+			path.intercepted = intercepted
+			path.apply(path.raw)
+		}
+	}
+}
+
+// hasSilentRouter reports that a loss began with that of this node's probes of itself, and that no packet comes back from
+// the VIP. The router then forwards nothing, and no other node behind it would do better. Script: router-stalls.
+func (s *sources) hasSilentRouter(vip netip.Prefix) bool {
+	path, own := s.paths[vip], s.net.ownProbes(vip)
+	silent := path.Lost && path.Service.Answered|path.Service.Refused|path.Service.Proxied == 0
+	return silent && !own.uplinkLostAt.IsZero() && path.lostAt.Sub(own.uplinkLostAt) < s.view.Node.Config().Cluster.LossTime
+}
+
+// neighbourReaches reports that a peer's probes reach the service through this node's routers, so that only this
+// node's packets are dropped. With several announcers the two may get to different ones. Script: own-probes-dropped.
+func (r reachability) neighbourReaches(vip netip.Prefix) bool {
+	if r.view.Model.IsShared() {
+		return false
+	}
+	sameRouters := func(node string) bool {
+		return !r.view.Node.IsRemote(node) && (r.bgp() == nil || r.bgp().shared[node] != nil)
+	}
+	for peer := range r.view.Node.LivePeers {
+		theirs, known := peer.Service(r.view.Name).PathTo(vip)
+		works := known && !theirs.Lost() && containsOther(theirs.Nodes, peer.Name) && r.net.probes.byNode[peer.Name].answers
+		if works && (sameRouters(peer.Name) || slices.ContainsFunc(theirs.Nodes, sameRouters)) {
+			return true
+		}
+	}
+	return false
+}
+
+// anyPeerSees reports that a peer has a verdict on the clients of a VIP.
+func (s *sources) anyPeerSees(vip netip.Prefix, verdict cluster.ClientVerdict) bool {
+	matches := func(e cluster.ClientEvidence) bool { return e.VIP == vip && e.Verdict == verdict }
+	for peer := range s.view.Node.LivePeers {
+		if slices.ContainsFunc(peer.Service(s.view.Name).Clients, matches) {
+			return true
+		}
+	}
+	return false
+}
+
+// LacksObserver reports that no probes would tell this node of a loss at a VIP.
+func (s *Service) LacksObserver(vip netip.Prefix) bool {
+	for peer := range s.view.Node.LivePeers {
+		if _, known := peer.Service(s.view.Name).PathTo(vip); known {
+			return false
+		}
+	}
+	return !s.paths[vip].credible
+}
+
+// withoutPorts returns a result whose answers from the ports prove nothing.
+func withoutPorts(result pathprobe.Result) pathprobe.Result {
+	result.Service.Proxied |= result.Service.Answered &^ pathprobe.Echo
+	result.Service.Answered &= pathprobe.Echo
+	return result
+}

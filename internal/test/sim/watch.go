@@ -1,0 +1,109 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"rhid/internal/clientwatch"
+)
+
+const (
+	// The times that the real watcher gives a handshake, and remembers a connection for.
+	handshakeTimeout = 300 * time.Millisecond
+	connectionWindow = 2 * time.Second
+
+	synRetransmission = time.Second
+	minRetransmission = 200 * time.Millisecond
+)
+
+// capture is what a host's packet socket sees of a VIP.
+type capture struct {
+	on       bool
+	since    time.Time
+	packets  bool
+	attempts []attempt
+}
+
+// attempt is a SYN or a UDP request, whose outcome the watcher knows at some time.
+type attempt struct {
+	knownAt            time.Time
+	port               uint16
+	completed, refused bool
+}
+
+// startCapture discards what a host has seen, and has it go on or stop.
+func (v *VIP) startCapture(h *Host, on bool) { v.captures[h.index] = capture{on: on, since: v.w.Now()} }
+
+// captureSend notes a client's packet at the host that it gets to.
+func (c *client) captureSend(now time.Time) {
+	h := c.arrival
+	if h == nil || !c.vip.captures[h.index].on {
+		return
+	}
+	seen := &c.vip.captures[h.index]
+	seen.packets = true
+	repeated := c.failing && c.interval != busyInterval && now.Sub(c.triedAt) < synRetransmission
+	if c.connection != nil || repeated {
+		return
+	}
+	c.triedAt = now
+	a := attempt{knownAt: now.Add(handshakeTimeout), port: c.port}
+	if c.admittedBy(h) { // a proxy accepts connections even if its health checks fail
+		a.knownAt, a.completed, a.refused = now, h.BlackHoles.listens(c.port), !h.BlackHoles.listens(c.port)
+	}
+	seen.attempts = append(seen.attempts, a)
+}
+
+// report returns what the watcher on a host would, since the last call.
+func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
+	now, seen := v.w.Now(), &v.captures[h.index]
+	r := clientwatch.Report{Ports: map[clientwatch.Port]clientwatch.PortReport{}, Packets: seen.packets}
+	for _, number := range []uint16{firstPort, secondPort} {
+		key := clientwatch.Port{Number: number, UDP: v.w.SecondPortUDP && number == secondPort}
+		if !slices.Contains(request.Ports, key) {
+			key = clientwatch.Port{}
+		}
+		port := r.Ports[key]
+		port.Listener, port.QueueFull = clientwatch.Listens, h.BlackHoles.has(QueueFull)
+		if !h.BlackHoles.listens(number) {
+			port.Listener = clientwatch.NoListener
+		}
+		if request.Mode == clientwatch.Packets {
+			v.countClients(h, number, &port)
+		}
+		r.Ports[key], r.Connections = port, r.Connections || key.UDP
+	}
+	r.Connections = r.Connections || slices.ContainsFunc(v.clients, func(c *client) bool { return c.connection == h })
+	seen.packets, seen.attempts = false, slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.knownAt.After(now) })
+	return r
+}
+
+func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport) {
+	now := v.w.Now()
+	for _, a := range v.captures[h.index].attempts {
+		switch {
+		case a.port != number || a.knownAt.After(now):
+		case a.completed:
+			port.Completed++
+		case a.refused:
+			port.Refused++
+		default:
+			port.Failed++
+		}
+	}
+	for _, c := range v.clients {
+		switch {
+		case c.port != number || c.connection != h:
+		case c.failing && c.arrival == h && now.Sub(c.due) >= minRetransmission:
+			port.Stalled++
+		case now.Sub(c.answeredAt) < connectionWindow && c.answeredAt.After(v.captures[h.index].since):
+			port.Working++
+		}
+	}
+	if v.w.SYNFlood && v.captures[h.index].packets {
+		port.Failed += floodRate
+	}
+}
+
+// floodRate is how many spoofed SYNs a flood brings to each port in a report.
+const floodRate = 1000
