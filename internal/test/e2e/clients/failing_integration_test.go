@@ -119,6 +119,7 @@ func TestFailingClientsAreReportedWhereNoMoveHelps(t *testing.T) {
 	}
 	time.Sleep(aftermath)
 	evidence := regexp.MustCompile(`port 8583[^:]*: 0 of \d+ new connections completed in [\d.]+ ?s; \d+ old ones work`)
+	lineBreaks := regexp.MustCompile(`\n[ |]*`)
 	status, _ := p.lb1.Run("rhid", "status") // exits 1 with an alarm
 	for source, text := range map[string]string{
 		"the alarm":    alarm.Detail,
@@ -126,7 +127,7 @@ func TestFailingClientsAreReportedWhereNoMoveHelps(t *testing.T) {
 		"rhid explain": p.lb1.Rhid("explain", "web"),
 		"the journal":  p.lb1.Rhid("audit", "show"),
 	} {
-		if !evidence.MatchString(regexp.MustCompile(`\s+`).ReplaceAllString(text, " ")) {
+		if !evidence.MatchString(lineBreaks.ReplaceAllString(text, " ")) {
 			t.Errorf("%s does not match %q:\n%s", source, evidence, text)
 		}
 	}
@@ -164,13 +165,24 @@ func TestActiveMemberWithdrawsFromBlackHole(t *testing.T) {
 			fault(p)
 			began := time.Now()
 			p.wantUnverifiedUntilWithdrawal()
-			return p.awaitServed(prober, p.lb2, began)
+			p.awaitServed(prober, p.lb2, began)
+			return lastDisturbance(prober, began)
 		})
 		p.wantRouteHistory("lb-1+lb-2", "lb-2")
 		if result := terminals.Result(); slices.ContainsFunc(result.Lost, func(b lab.Break) bool { return b.Who == p.lb2.Name }) {
 			t.Errorf("the healthy member lost terminals: %s", result)
 		}
 	})
+}
+
+// lastDisturbance returns the time from an event to the end of the last attempt that failed or had to retransmit.
+func lastDisturbance(prober *lab.Prober, event time.Time) (last time.Duration) {
+	for _, a := range prober.Attempts() {
+		if a.Error != "" || a.Resent > 0 {
+			last = max(last, a.Start.Add(a.Took).Sub(event))
+		}
+	}
+	return last
 }
 
 // wantUnverifiedUntilWithdrawal requires that neither node calls the service verified by the time that the route changes.
@@ -209,7 +221,7 @@ func TestDrainBehindSYNProxyToNodeWithoutListenerFails(t *testing.T) {
 	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 {
 		t.Fatalf("want the drain to exit with status 1, got %v:\n%s", err, out)
 	}
-	t.Logf("the drain failed after %v:\n%s", time.Since(began).Round(10*time.Millisecond), out)
+	t.Logf("the drain failed after %v: %v", time.Since(began).Round(10*time.Millisecond), err)
 	p.awaitServed(prober, p.lb1, time.Now())
 	t.Logf("outage of %v", prober.Result().LongestOutage.Round(10*time.Millisecond))
 	if len(p.routeHistory()) > 1 {

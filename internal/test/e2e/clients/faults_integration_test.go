@@ -77,13 +77,14 @@ func translateToServers(p *pair) {
 }
 
 // installSYNProxy makes the nodes answer SYNs to the VIP's ports themselves, at the input or the forward hook.
+// It offers no timestamps: its ACK to the server would echo a wrong one, which delays each connection by a second.
 func installSYNProxy(hook string, nodes ...*lab.Node) {
 	for _, n := range nodes {
 		n.Must("nft", strings.NewReplacer("HOOK", hook, "PORTS", toVIP+" tcp dport { 443, 8583 }").Replace(`table ip syn_proxy {
 			chain untrack { type filter hook prerouting priority raw; PORTS tcp flags syn notrack; }
 			chain answer {
 				type filter hook HOOK priority filter
-				PORTS ct state invalid,untracked synproxy mss 1460 wscale 7 timestamp sack-perm
+				PORTS ct state invalid,untracked synproxy mss 1460
 				PORTS ct state invalid drop
 			}
 		}`))

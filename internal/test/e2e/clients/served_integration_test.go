@@ -125,7 +125,7 @@ func TestFullProxyKeepsItsRoute(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer conn.Close()
+		t.Cleanup(func() { conn.Close() })
 		peak = append(peak, conn)
 	}
 	alarms := p.observe(20 * time.Second)
