@@ -79,6 +79,31 @@ func measureFailovers(t *testing.T, contenders []settings, runs int) []failoverR
 	return results
 }
 
+type firewallResult struct {
+	settings
+
+	outage samples // seconds; infinite without a failover
+}
+
+// measureFirewallReloads measures the outage when the primary's firewall loses the rule for the service's port,
+// while established connections go on working.
+func measureFirewallReloads(t *testing.T, contenders []settings, runs int) (results []firewallResult) {
+	t.Helper()
+	for _, s := range contenders {
+		b, r := startFailoverBench(t, s), firewallResult{settings: s}
+		b.loadFirewall("accept")
+		for len(r.outage) < runs && !slices.Contains(r.outage, math.Inf(1)) {
+			b.awaitPrimary()
+			terminals := b.Node("client").StartTerminals(serviceAddress, lab.TerminalOptions{Held: 6, RequestEvery: 200 * time.Millisecond})
+			r.outage = append(r.outage, b.measureOutage(t, b.loseFirewallRule))
+			terminals.Stop()
+		}
+		t.Logf("%s: firewall reload: %s", s.Name, r.outage.summary())
+		results = append(results, r)
+	}
+	return results
+}
+
 func startFailoverBench(t *testing.T, s settings) *failoverBench {
 	t.Helper()
 	s.Checks = 1
@@ -150,10 +175,24 @@ func (b *failoverBench) stopService() (repair func()) {
 
 func (b *failoverBench) dropVIP() (repair func()) {
 	b.primary.Must("nft", "table ip fault { chain drops { type filter hook input priority 0; ip daddr "+vipPrefix+" drop; }; }")
-	return func() {
-		if b.primary.Must("nft", "delete table ip fault"); b.Program == rhid {
-			b.primary.Rhid("failback")
-		}
+	return func() { b.primary.Must("nft", "delete table ip fault"); b.failBack() }
+}
+
+func (b *failoverBench) loseFirewallRule() (repair func()) {
+	b.loadFirewall("drop")
+	return func() { b.loadFirewall("accept"); b.failBack() }
+}
+
+// loadFirewall replaces the primary's stateful firewall. The verdict is for new connections to the service's port.
+func (b *failoverBench) loadFirewall(verdict string) {
+	b.primary.Must("nft", `table ip firewall; delete table ip firewall; table ip firewall { chain input {
+		type filter hook input priority 0; iif lo accept; ct state established accept; tcp dport 9100 `+verdict+`; }; }`)
+}
+
+// failBack lets a primary that has stepped down serve again.
+func (b *failoverBench) failBack() {
+	if b.Program == rhid {
+		b.primary.Rhid("failback")
 	}
 }
 

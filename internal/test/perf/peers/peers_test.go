@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,6 +33,11 @@ var failoverContenders = []settings{
 	{Name: "HAProxy", Program: haproxy},
 }
 
+var firewallContenders = []settings{
+	{Name: "rhid, with ports", Program: rhid, Pair: true, ServiceProbes: true},
+	{Name: "keepalived 0.1 s", Program: keepalived, Pair: true, Advert: fastAdvert},
+}
+
 // The programs that start a process for each probe cannot run 1,000 a second on a small machine.
 var costContenders = []settings{
 	{Name: "rhid", Program: rhid, Checks: 1000},
@@ -48,15 +54,18 @@ func TestPeers(t *testing.T) {
 	environment := describeEnvironment(t)
 
 	var failovers []failoverResult
+	var firewalls []firewallResult
 	var costs []costResult
 	t.Run("failover", func(t *testing.T) { failovers = measureFailovers(t, failoverContenders, runs) })
+	t.Run("firewall", func(t *testing.T) { firewalls = measureFirewallReloads(t, firewallContenders, runs) })
 	t.Run("cost", func(t *testing.T) { costs = measureCosts(t, costContenders) })
-	if t.Failed() || failovers == nil || costs == nil {
+	if t.Failed() || failovers == nil || firewalls == nil || costs == nil {
 		return // a report comes from one complete run
 	}
 
-	report := fmt.Sprintf("Times are medians, with their range (n = %d).\n\n%s\n%s\n%s\n![Times and CPU cost on logarithmic axes](%s)\n\n%s",
-		runs, failoverTable(failovers), faultTable(failovers), costTable(costs), plotName, environment)
+	tables := strings.Join([]string{failoverTable(failovers), faultTable(failovers), firewallTable(firewalls), costTable(costs)}, "\n")
+	report := fmt.Sprintf("Times are medians, with their range (n = %d).\n\n%s\n![Times and CPU cost on logarithmic axes](%s)\n\n%s",
+		runs, tables, plotName, environment)
 	figures.Publish(t, "peers", report)
 	figures.Attach(t, plotName, plot(t, failovers, costs))
 }

@@ -38,6 +38,7 @@ type settings struct {
 	Name, Program   string
 	BFD             time.Duration // rhid's interval; the router then also reflects routes
 	KeepConnections bool
+	ServiceProbes   bool          // rhid's service has `ports`, as `rhid init` writes it
 	LossTime        time.Duration // rhid's; 0 for its default
 	Advert          time.Duration // keepalived's interval
 	Checks          int

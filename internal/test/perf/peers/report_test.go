@@ -63,6 +63,15 @@ func faultTable(results []failoverResult) string {
 	return b.String()
 }
 
+func firewallTable(results []firewallResult) string {
+	var b strings.Builder
+	b.WriteString("| program | new connections fail beside working ones, to client recovery |\n|---|---|\n")
+	for _, r := range results {
+		fmt.Fprintf(&b, "| %s | %s |\n", r.Name, r.outage.summary())
+	}
+	return b.String()
+}
+
 func costTable(results []costResult) string {
 	reference := results[slices.IndexFunc(results, func(r costResult) bool { return r.Program == haproxy })]
 	var b strings.Builder
