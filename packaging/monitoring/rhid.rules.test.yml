@@ -64,6 +64,24 @@ tests:
           - exp_labels: {severity: critical, service: atm, vip: 10.255.0.10/32, from_site: sh}
             exp_annotations: {summary: "atm: 10.255.0.10/32 is announced but unreachable from site sh"}
       - {eval_time: 10s, alertname: RhidVIPUnreachable}
+  - name: failing clients and a full proxy alert once, however many nodes report them, and served clients do not
+    interval: 5s
+    input_series:
+      - {series: 'rhid_vip_clients{service="atm",node="a",protocol="tcp",port="8583",verdict="failing",instance="a"}', values: "1x4"}
+      - {series: 'rhid_vip_clients{service="atm",node="a",protocol="tcp",port="8583",verdict="failing",instance="b"}', values: "1x4"}
+      - {series: 'rhid_vip_clients{service="pos",node="b",protocol="tcp",port="443",verdict="overloaded",instance="a"}', values: "1x4"}
+      - {series: 'rhid_vip_clients{service="web",node="a",protocol="tcp",port="443",verdict="served",instance="a"}', values: "1x4"}
+    alert_rule_test:
+      - eval_time: 15s
+        alertname: RhidClientsFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, service: atm, node: a, protocol: tcp, port: "8583"}
+            exp_annotations: {summary: "atm: connections to port 8583 fail at a"}
+      - eval_time: 15s
+        alertname: RhidProxyFull
+        exp_alerts:
+          - exp_labels: {severity: critical, service: pos, node: b, port: "443"}
+            exp_annotations: {summary: "pos: port 443 at b is full, and accepts no new connection"}
   - name: blocked handovers and backup routes alert, and a handover in progress does not
     interval: 5s
     input_series:

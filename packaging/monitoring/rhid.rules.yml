@@ -15,6 +15,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.service }}: {{ $labels.vip }} is announced but unreachable{{ with $labels.from_site }} from site {{ . }}{{ end }}"
+      - alert: RhidClientsFailing
+        expr: max by (service, node, protocol, port) (rhid_vip_clients{verdict="failing"})
+        for: 5s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }}: connections to port {{ $labels.port }} fail at {{ $labels.node }}"
+      - alert: RhidProxyFull
+        expr: max by (service, node, port) (rhid_vip_clients{verdict="overloaded"})
+        for: 5s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }}: port {{ $labels.port }} at {{ $labels.node }} is full, and accepts no new connection"
       - alert: RhidDNSNameDown
         expr: max(rhid_alarms{code="dns-name-down"}) > 0
         for: 5s
@@ -87,7 +99,7 @@ groups:
           summary: "{{ $labels.kind }} of {{ $labels.subject }} is in force since {{ $value | humanizeDuration }}"
       # rhid's other alarms.
       - alert: RhidAlarm
-        expr: rhid_alarms{code!~"cannot-serve|no-standby|digest-differs|dns-name-down"} > 0
+        expr: rhid_alarms{code!~"cannot-serve|no-standby|digest-differs|dns-name-down|clients-failing|proxy-full"} > 0
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -80,6 +80,9 @@ services:
 			state.Services[svc.Name] = cluster.ServiceState{
 				State: services.State{Announcing: true, Share: 30}, Places: 1, Of: 2, Handover: cluster.HandoverAwaitingProof,
 				Paths: []cluster.Path{{VIP: svc.Conf.VIPs[0], Nodes: []string{"lb-1"}}},
+				Clients: []cluster.ClientEvidence{
+					{VIP: svc.Conf.VIPs[0], Port: 443, Verdict: cluster.ClientsServed, Seconds: 2, Attempts: 14, Completed: 13},
+				},
 			}
 		}
 		s.Services = append(s.Services, r)
@@ -186,6 +189,9 @@ rhid_service_verified{level="route",service="s0"} 1
 rhid_service_verified{level="route",service="s1"} 0
 rhid_service_verified{level="service",service="s0"} 0
 rhid_service_verified{level="service",service="s1"} 0
+rhid_vip_client_attempts{node="lb-1",port="443",protocol="tcp",result="completed",service="s0",vip="10.200.0.1/32"} 13
+rhid_vip_client_attempts{node="lb-1",port="443",protocol="tcp",result="failed",service="s0",vip="10.200.0.1/32"} 1
+rhid_vip_clients{node="lb-1",port="443",protocol="tcp",service="s0",verdict="served",vip="10.200.0.1/32"} 1
 rhid_vip_path{from_site="bj",node="",service="s1",state="unverified",vip="10.200.0.2/32"} 1
 rhid_vip_path{from_site="bj",node="lb-1",service="s0",state="reached",vip="10.200.0.1/32"} 1
 rhid_withdraw_duration_seconds_sum 0.015

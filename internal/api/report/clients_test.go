@@ -1,0 +1,80 @@
+package report
+
+import (
+	"net/netip"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+)
+
+func TestReportsSayWhatWasSeenOfTheClients(t *testing.T) {
+	vip := netip.MustParsePrefix("10.255.0.10/32")
+	seen := func(verdict cluster.ClientVerdict, completed, attempts int) []cluster.ClientEvidence {
+		return []cluster.ClientEvidence{{VIP: vip, Port: 8583, Verdict: verdict, Seconds: 2, Attempts: attempts, Completed: completed, Working: 6}}
+	}
+	lost := cluster.Path{VIP: vip, Nodes: []string{"a1"}, Service: cluster.ServiceLost, Port: 8583, Filtered: true}
+	works := cluster.Path{VIP: vip, Nodes: []string{"a1"}, Service: cluster.ServiceVerified}
+	for name, tt := range map[string]struct {
+		active   cluster.ServiceState
+		probe    cluster.Path
+		alarms   []string
+		verified control.Verification
+	}{
+		"at rest":           {cluster.ServiceState{}, works, nil, control.ServiceVerified},
+		"no probe tests it": {cluster.ServiceState{Unprobed: true}, works, nil, control.RouteVerified},
+		"failing, although another member answers": {
+			cluster.ServiceState{Clients: seen(cluster.ClientsFailing, 0, 14)}, works,
+			[]string{"critical clients-failing atm@a1: at a1, 10.255.0.10/32, port 8583: 0 of 14 new connections completed in 2 s; 6 old ones work"},
+			control.RouteVerified,
+		},
+		"full": {
+			cluster.ServiceState{Clients: seen(cluster.ClientsOverloaded, 0, 40)}, lost,
+			[]string{"critical proxy-full atm@a1: at a1, 10.255.0.10/32, port 8583: 0 of 40 new connections completed in 2 s; " +
+				"6 old ones work; the accept queue is full"},
+			control.RouteVerified,
+		},
+		"served": {
+			cluster.ServiceState{Clients: seen(cluster.ClientsServed, 40, 40)}, lost,
+			[]string{"warning probes-filtered atm: clients are served at a1 (port 8583: 40 of 40 new connections completed in 2 s; " +
+				"6 old ones work), but a firewall drops probes: port 8583 of 10.255.0.10/32 from a2"},
+			control.RouteVerified,
+		},
+		"unknown": {
+			cluster.ServiceState{Clients: seen(cluster.ClientsUnknown, 0, 0)}, lost,
+			[]string{"warning probes-filtered atm: no client has failed at a1 (port 8583: no new connection in 2 s; 6 old ones work), " +
+				"so it stays until one does; a port is closed, or a firewall drops probes: port 8583 of 10.255.0.10/32 from a2"},
+			control.RouteVerified,
+		},
+	} {
+		node := func(name string, state cluster.ServiceState) cluster.NodeView {
+			services := map[string]cluster.ServiceState{"atm": state}
+			return cluster.NodeView{Node: cluster.Node{Name: name, Site: "a"}, Liveness: cluster.Alive, State: &cluster.State{Services: services}}
+		}
+		s := Snapshot{View: &cluster.View{Nodes: []cluster.NodeView{
+			node("a1", tt.active), node("a2", cluster.ServiceState{Paths: []cluster.Path{tt.probe}}),
+		}}}
+		r := &Service{Model: &model.Service{Name: "atm", Conf: &config.Service{VIPs: []netip.Prefix{vip}}}}
+		var alarms []string
+		for _, a := range s.pathAlarms(r) {
+			alarms = append(alarms, control.Severity(a.Code)+" "+a.Code+" "+a.What+": "+a.Detail)
+		}
+		if diff := cmp.Diff(tt.alarms, alarms); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+		if got := s.Paths(r).Verification(); got != tt.verified {
+			t.Errorf("%s: verified is %s, want %s", name, got, tt.verified)
+		}
+	}
+}
+
+func TestBlindWatchRaisesAnAlarm(t *testing.T) {
+	s := Snapshot{Model: &model.Model{Self: config.Node{Name: "a1"}}, WatchFault: control.Condition{Detail: "socket: permission denied"}}
+	if alarms := s.hostAlarms(); len(alarms) != 1 || alarms[0].Code != control.AlarmClientWatch || alarms[0].What != "a1" {
+		t.Errorf("alarms %+v, want client-watch-off for a1", alarms)
+	}
+}
