@@ -57,7 +57,16 @@ func (s *service) askClients(in *stepdown.Input) {
 	c, own := &s.clients, s.ownRoute()
 	situation := s.evidence.ForClients(own, in.Suspected)
 	c.decision = c.watch.Decide(&s.view.Clock, &situation)
+	c.missing, c.allListen = nil, false
+	listenersMatter := s.evidence.ListenersMatter()
+	if listenersMatter {
+		c.missing, c.allListen = c.watch.Listeners()
+	}
 	switch {
+	case len(c.missing) > 0 && own.Act.Announcing() && s.evidence.PredecessorListens():
+		c.decision = clients.Decision{}
+		in.Suspected, in.AllSuspected = s.view.VIPs(), true
+		in.Unreachable, in.Rival, in.Watched, in.AwaitsClients = nothingListens(c.missing[0]), "", true, false
 	case len(c.decision.Failed) > 0:
 		in.Suspected, in.AllSuspected = c.decision.Failed, len(c.decision.Failed) == len(s.view.VIPs())
 		in.Unreachable, in.Rival, in.Watched = c.decision.Reason(), "", true
@@ -72,13 +81,13 @@ func (s *service) askClients(in *stepdown.Input) {
 	for _, e := range c.published.Update(&s.view.Clock, &c.watch, situation.Losses) {
 		s.recordClients(e)
 	}
-	c.mode, c.missing, c.allListen = clientwatch.Off, nil, false
-	if s.evidence.ListenersMatter() {
-		c.mode = clientwatch.Sockets
-		c.missing, c.allListen = c.watch.Listeners()
-	}
-	if len(situation.Losses) > 0 {
+	switch {
+	case len(situation.Losses) > 0:
 		c.mode = clientwatch.Packets
+	case listenersMatter:
+		c.mode = clientwatch.Sockets
+	default:
+		c.mode = clientwatch.Off
 	}
 }
 
@@ -106,7 +115,11 @@ func (s *service) missingListener() services.Reason {
 	if at < 0 {
 		return services.Reason{}
 	}
-	return services.Reason{Code: services.CodeNoListener, Evidence: fmt.Sprintf("nothing listens on port %d of the VIP", s.clients.missing[at])}
+	return services.Reason{Code: services.CodeNoListener, Evidence: nothingListens(s.clients.missing[at])}
+}
+
+func nothingListens(port uint16) string {
+	return fmt.Sprintf("nothing listens on port %d of the VIP", port)
 }
 
 // endOutdatedWatches follows a reload. The other watches go on, or a reload could move a service whose probes are filtered.

@@ -10,6 +10,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/services"
 )
 
 func TestReportsSayWhatWasSeenOfTheClients(t *testing.T) {
@@ -76,5 +77,14 @@ func TestBlindWatchRaisesAnAlarm(t *testing.T) {
 	s := Snapshot{Model: &model.Model{Self: config.Node{Name: "a1"}}, WatchFault: control.Condition{Detail: "socket: permission denied"}}
 	if alarms := s.hostAlarms(); len(alarms) != 1 || alarms[0].Code != control.AlarmClientWatch || alarms[0].What != "a1" {
 		t.Errorf("alarms %+v, want client-watch-off for a1", alarms)
+	}
+}
+
+func TestSteppedDownAlarmKeepsTheWholeEvidence(t *testing.T) {
+	const cause = "10.255.0.10/32 failed here (port 8583: 0 of 14 new connections completed in 2 s; 6 old ones work)"
+	state := cluster.ServiceState{State: services.State{Reason: services.Reason{Code: services.CodeSteppedDown, Evidence: cause + "; check is up"}}}
+	got := failedMoveAlarms(&Service{Model: &model.Service{Name: "atm"}}, "a1", &state)[0].Detail
+	if want := "a1 is only a last resort: " + cause + "; after the repair, run rhid failback"; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }

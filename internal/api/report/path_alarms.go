@@ -46,13 +46,29 @@ func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (ala
 		alarms = append(alarms, alarm)
 	}
 	if state.Code == services.CodeSteppedDown {
-		cause, _, _ := strings.Cut(state.Evidence, ";")
+		cause := firstClause(state.Evidence)
 		add(control.AlarmSteppedDown, node+" is only a last resort: "+cause+"; after the repair, run rhid failback")
 	}
 	if state.TakesBackFrom != "" {
 		add(control.AlarmMoveUndone, node+" has taken the service back from "+state.TakesBackFrom+"; repeat the command to try the next node")
 	}
 	return alarms
+}
+
+// firstClause cuts a reason at its first semicolon outside parentheses.
+func firstClause(text string) string {
+	depth := 0
+	for i, c := range text {
+		switch {
+		case c == '(':
+			depth++
+		case c == ')':
+			depth--
+		case c == ';' && depth == 0:
+			return text[:i]
+		}
+	}
+	return text
 }
 
 // probeAlarms names, for each kind of failing probe, the first such VIP of each node.

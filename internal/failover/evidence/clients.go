@@ -92,7 +92,20 @@ func (s *Service) ListenersMatter() bool {
 // so it takes a reset from the active node's kernel, or a socket there.
 func (s *Service) NeedsListener(port uint16) bool {
 	closed := s.anyReport(func(p cluster.Path) bool { return p.Closed && slices.Contains(p.LostPorts, port) })
-	return closed || slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool { return peer.Service(s.view.Name).Listens })
+	return closed || s.listensBehindProxy(func(cluster.Handover) bool { return true })
+}
+
+// PredecessorListens reports that a move behind a SYN proxy can be undone, to a node with a socket on each port. Script: syn-proxy-on-hosts.
+func (s *Service) PredecessorListens() bool {
+	return s.listensBehindProxy(func(state cluster.Handover) bool { return state != cluster.HandoverNone })
+}
+
+func (s *sources) listensBehindProxy(counts func(cluster.Handover) bool) bool {
+	listens := func(peer *cluster.NodeView) bool {
+		state := peer.Service(s.view.Name)
+		return state.Listens && counts(state.Handover)
+	}
+	return s.anyReport(func(p cluster.Path) bool { return p.Proxied }) && slices.ContainsFunc(s.view.Announcers(), listens)
 }
 
 func (s *sources) anyReport(match func(cluster.Path) bool) bool {
