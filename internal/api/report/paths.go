@@ -87,7 +87,7 @@ func (s *Snapshot) isServiceVerified(service string, path *control.Path) bool {
 			fromElsewhere = fromElsewhere || works && s.inSite(result.Nodes, path.Site)
 		case works:
 			verified = true
-		case known && !own:
+		case known && !own, result.Service == cluster.ServiceLost: // with ECMP, only some of its probes come back to it
 			return false
 		}
 	}

@@ -44,7 +44,7 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 			d.Failed = append(d.Failed, loss.VIP)
 		}
 	}
-	if len(d.Failed) == 0 {
+	if len(d.Failed) == 0 && !in.SharesFlows {
 		all = slices.DeleteFunc(all, func(e cluster.ClientEvidence) bool { return !slices.Contains(in.Suspected, e.VIP) })
 	}
 	if len(all) == 0 {
@@ -93,6 +93,9 @@ func (p *Published) Update(clock *timing.Clock, w *Watch, losses []Loss) (news [
 		if loss.Confirmed {
 			current = append(current, w.evidence(loss, clock.Now)...)
 		}
+	}
+	if len(current) > 0 && !clock.Elapsed(w.began, w.lossTime/2) { // too early to say that nothing happens
+		current = slices.DeleteFunc(current, func(e cluster.ClientEvidence) bool { return e.Attempts+e.Stalled == 0 })
 	}
 	sortWorstFirst(current)
 	current = current[:min(len(current), maxPublished)]

@@ -180,9 +180,9 @@ func (s *sources) hasSilentRouter(vip netip.Prefix) bool {
 }
 
 // neighbourReaches reports that a peer's probes reach the service through this node's routers, so that only this
-// node's packets are dropped. With several announcers the two may get to different ones. Script: own-probes-dropped.
+// node's packets are dropped. With ECMP the two may get to different announcers. Script: own-probes-dropped.
 func (r reachability) neighbourReaches(vip netip.Prefix) bool {
-	if r.view.Model.IsShared() {
+	if r.view.Model.IsShared() && r.view.Model.Conf.Metric.Step == 0 {
 		return false
 	}
 	sameRouters := func(node string) bool {
