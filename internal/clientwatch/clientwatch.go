@@ -39,11 +39,30 @@ type Report struct {
 	// Packets means that something has arrived for the VIP from the network: from a client, or a probe of any node.
 	// It is also true while sampling or an overrun of the capture may hide such a packet.
 	Packets bool
+	// Senders says the same of each listed port. It has no entry for a port at which nothing has arrived.
+	Senders map[Port]Senders
+	// Before is in the first report only. It has the listed ports' established sockets when the watch began.
+	Before map[Port]Established
 	// Connections means that the VIP has, or may have, established connections that a move would reset.
 	Connections bool
 	// Blind says why the kernel cannot show the packets. The report then has no counts.
 	Blind string
 }
+
+// Established counts a port's connections from other hosts.
+type Established struct {
+	All    int
+	Active int // they have just received data
+}
+
+// Senders is a set of the origins of packets.
+type Senders uint8
+
+// The origins.
+const (
+	Clients Senders = 1 << iota
+	Probes
+)
 
 // PortReport counts clients only: no probe of rhid, and nothing that this host sends to itself.
 type PortReport struct {

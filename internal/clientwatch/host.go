@@ -74,6 +74,36 @@ func (h *host) searchConnections(vips []*vip) {
 	}
 }
 
+// countEstablished lets a port's silence be told from its usual quiet. The watch begins about half a second after a loss.
+func (h *host) countEstablished(vips []*vip) {
+	const recently = 1500 * time.Millisecond
+	vips = slices.DeleteFunc(slices.Clone(vips), func(v *vip) bool { return !v.fresh || !v.connections })
+	if len(vips) == 0 {
+		return
+	}
+	for _, v := range vips {
+		v.before = map[Port]Established{}
+	}
+	own, err := ownAddresses()
+	search := connectionSearch{vips: newVIPTable(vips), own: own}
+	err = errors.Join(err, sockets.SearchIdleTimes(func(s sockets.Socket, idle time.Duration) bool {
+		v, port := search.vips.find(s.Local.Addr()), Port{Number: s.Local.Port()}
+		if v != nil && v.ports[port] != nil && !search.isLocal(v, s.Remote.Addr()) {
+			count := v.before[port]
+			count.All++
+			if idle < recently {
+				count.Active++
+			}
+			v.before[port] = count
+		}
+		search.visited++
+		return search.visited < maxSearched
+	}))
+	if err != nil {
+		h.log.Debug("cannot tell how busy the VIPs' connections were", "error", err)
+	}
+}
+
 func markDirect(vips []*vip, services []sockets.VirtualService) {
 	table, byMark := newVIPTable(vips), false
 	for _, service := range services {

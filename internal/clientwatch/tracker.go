@@ -109,10 +109,15 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 	actual := Port{Number: server.Port(), UDP: p.Protocol == unix.IPPROTO_UDP}
 	port := v.listed(actual)
 	t.pacer.add(class{v.prefix.Masked(), port, ph})
+	sender := Probes
+	if isClient(p, server, client, port) {
+		sender = Clients
+	}
 	if dir == toServer {
 		v.packets, v.reached = true, true
+		v.noteSender(port, sender)
 	}
-	if !isClient(p, server, client, port) {
+	if sender != Clients {
 		return
 	}
 	key := t.key(server, client, p.Protocol)

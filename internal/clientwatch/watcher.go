@@ -110,6 +110,15 @@ func (w *Watcher) publish(reports Reports) {
 // after adds what an earlier report has counted. It changes the map of r.
 func (r Report) after(earlier Report) Report {
 	r.Packets = r.Packets || earlier.Packets
+	if r.Before == nil {
+		r.Before = earlier.Before
+	}
+	if r.Senders == nil {
+		r.Senders = earlier.Senders
+	}
+	for port, senders := range earlier.Senders {
+		r.Senders[port] |= senders
+	}
 	for port, before := range earlier.Ports {
 		sum := r.Ports[port]
 		sum.Completed += before.Completed
@@ -136,6 +145,8 @@ type vip struct {
 
 	packets     bool
 	reached     bool // a packet has arrived since the watch began
+	senders     map[Port]Senders
+	before      map[Port]Established
 	connections bool
 	listenersAt time.Time // when its ports' listeners were listed
 	direct      bool      // the replies bypass this host
@@ -160,9 +171,20 @@ func (v *vip) listed(port Port) Port {
 	return port
 }
 
+func (v *vip) noteSender(port Port, sender Senders) {
+	if port.Number == 0 {
+		return
+	}
+	if v.senders == nil {
+		v.senders = map[Port]Senders{}
+	}
+	v.senders[port] |= sender
+}
+
 // report returns the next report, and resets the counts.
 func (v *vip) report() Report {
 	report := Report{Ports: make(map[Port]PortReport, len(v.ports)), Packets: v.packets, Connections: v.connections}
+	report.Senders, report.Before, v.senders, v.before = v.senders, v.before, nil, nil
 	for port, counts := range v.ports {
 		report.Ports[port] = *counts
 		*counts = PortReport{Listener: counts.Listener, QueueFull: counts.QueueFull, Sampled: counts.Sampled}
@@ -234,6 +256,7 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 				s.nextReport = now.Add(Interval)
 			}
 			s.host.findConnections(s.captured, now)
+			s.host.countEstablished(s.captured)
 			s.tap.count(now)
 			due = slices.Clone(s.captured)
 		}

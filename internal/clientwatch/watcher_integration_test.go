@@ -83,6 +83,19 @@ func TestRepliesDropped(t *testing.T) {
 	})
 }
 
+func TestSilentPortShowsItsEarlierClients(t *testing.T) {
+	eachFamily(t, "", func(t *testing.T, r *rig, vip netip.Prefix) {
+		old := r.served("tcp", vip, 80)
+		r.watch(vip, Packets, web)
+		first := r.until(vip, func(Report) bool { return true })
+		if got := first.Before[web]; got != (Established{All: 1, Active: 1}) || first.Senders[web]&Probes != 0 {
+			t.Errorf("the first report has %+v, and packets of %v", got, first.Senders[web])
+		}
+		r.request(old)
+		r.until(vip, func(report Report) bool { return report.Senders[web] == Clients })
+	})
+}
+
 func TestFullAcceptQueue(t *testing.T) {
 	eachFamily(t, "", func(_ *testing.T, r *rig, vip netip.Prefix) {
 		r.host.do(func() { // dual-stack, and with room for two connections

@@ -82,7 +82,7 @@ func TestSourcePortsAreFew(t *testing.T) {
 	for _, c := range []struct {
 		shared, answered bool
 		want             int
-	}{{false, true, 1}, {false, false, flowsPerPath}, {true, true, flowsPerPath}, {true, false, 1}} {
+	}{{false, true, 1}, {false, false, flowsPerPath}, {true, true, flowsPerPath}, {true, false, flowsPerPath}} {
 		a, b := newFlowProber(c.shared, func(ServicePacket) (PacketKind, bool) { return Accept, c.answered })
 		a.SetRates(map[netip.Prefix]Rate{testVIP: Fast})
 		a.run(time.Minute, b)
@@ -145,5 +145,15 @@ func TestLossOfSomePacketsIsNotConfirmed(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestOtherMembersGetPacketsWhileAFlowIsRepeated(t *testing.T) {
+	a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) { return Accept, syn.ClientPort != firstClientPort })
+	a.run(10*time.Second, b)
+	a.services = nil
+	a.run(2*time.Second, b)
+	if got := a.sourcePorts(); got != flowsPerPath {
+		t.Errorf("packets came from %d source ports in loss_time, want %d", got, flowsPerPath)
 	}
 }

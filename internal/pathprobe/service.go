@@ -29,6 +29,11 @@ func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagr
 			abort := request
 			abort.Kind = Abort
 			batch = append(batch, datagram{gateway: path.gateway, to: t.address, service: abort})
+			// The other announcers would get no probe while this one is repeated, and take themselves for cut off.
+			if other := path.flows.firstPort + uint16(path.sent%flowsPerPath); t.shared && other != port {
+				abort.ClientPort = other
+				batch = append(batch, datagram{gateway: path.gateway, to: t.address, service: abort})
+			}
 		}
 	case t.Kind == ToVIP:
 		// Nothing ends an echo session: a firewall would pass a reused identifier as established, whatever its rules now say.

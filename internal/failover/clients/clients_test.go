@@ -30,13 +30,21 @@ type counts = clientwatch.PortReport
 
 const once = clientwatch.Interval
 
+// report has probes arriving at every port.
+func report(port clientwatch.Port, seen counts, connections bool) clientwatch.Report {
+	return clientwatch.Report{
+		Packets: true, Connections: connections, Ports: map[clientwatch.Port]counts{port: seen},
+		Senders: map[clientwatch.Port]clientwatch.Senders{{Number: 8583}: clientwatch.Probes, {Number: 443}: clientwatch.Probes},
+	}
+}
+
 func watched(conf *config.Service, port clientwatch.Port, connections bool, periods ...period) (*Watch, *timing.Clock) {
 	w, now := new(Watch), time.Unix(1e9, 0)
 	w.Set(clientwatch.Packets, conf, now, lossTime)
 	for _, p := range periods {
 		for range p.length / clientwatch.Interval {
 			now = now.Add(clientwatch.Interval)
-			w.Observe(address, clientwatch.Report{Packets: true, Connections: connections, Ports: map[clientwatch.Port]counts{port: p.port}}, now)
+			w.Observe(address, report(port, p.port, connections), now)
 		}
 	}
 	return w, new(timing.At(now))
@@ -83,6 +91,45 @@ func TestVerdicts(t *testing.T) {
 		got := w.evidence(Loss{VIP: address, Ports: []uint16{8583}}, clock.Now)[0]
 		if got.Verdict != tt.want || tt.seen != "" && got.String() != tt.seen {
 			t.Errorf("%s: %s (%s), want %s (%s)", name, got.Verdict, got, tt.want, tt.seen)
+		}
+	}
+}
+
+func TestSilentPort(t *testing.T) {
+	const probes, clients, nobody = clientwatch.Probes, clientwatch.Clients, clientwatch.Senders(0)
+	type phase struct {
+		length  time.Duration
+		senders clientwatch.Senders
+		working int
+	}
+	port := clientwatch.Port{Number: 8583}
+	for name, tt := range map[string]struct {
+		active int // before the watch; -1 if it had no connection
+		phases []phase
+		cutOff bool
+	}{
+		"was busy":                      {6, []phase{{once, nobody, 0}}, true},
+		"was busy, and still is":        {6, []phase{{once, clients, 0}, {time.Hour, nobody, 0}}, false},
+		"was busy, and probes arrive":   {6, []phase{{time.Hour, probes, 0}}, false},
+		"has no clients":                {-1, []phase{{time.Hour, nobody, 0}}, false},
+		"was quiet":                     {1, []phase{{timing.ClientSilence - once, nobody, 0}}, false},
+		"was quiet, and stays silent":   {1, []phase{{timing.ClientSilence, nobody, 0}}, true},
+		"was quiet, and a client sends": {1, []phase{{5 * time.Second, nobody, 0}, {once, clients, 1}, {time.Hour, nobody, 0}}, false},
+		"busy behind the host's filter": {0, []phase{{time.Minute, probes | clients, 6}, {lossTime, nobody, 0}}, true},
+		"a blip behind that filter":     {0, []phase{{time.Minute, probes | clients, 6}, {lossTime - once, nobody, 0}}, false},
+	} {
+		w, clock := watched(service, port, true)
+		active := map[clientwatch.Port]clientwatch.Established{port: {All: tt.active + 1, Active: tt.active}}
+		for _, p := range tt.phases {
+			for range p.length / once {
+				clock.Now = clock.Now.Add(once)
+				r := report(port, counts{Working: p.working}, true)
+				r.Senders[port], r.Before, active = p.senders, active, nil
+				w.Observe(address, r, clock.Now)
+			}
+		}
+		if got := w.evidence(Loss{VIP: address, Ports: []uint16{8583}}, clock.Now)[0]; (got.Verdict == cluster.ClientsCutOff) != tt.cutOff {
+			t.Errorf("%s: %s, want cut off: %t", name, got.Verdict, tt.cutOff)
 		}
 	}
 }
@@ -135,13 +182,12 @@ func TestDecisions(t *testing.T) {
 // Thousands of VIPs may be watched, ten times a second.
 func TestOnlyANewVerdictCostsAnElectionOrGossip(t *testing.T) {
 	port, losses := clientwatch.Port{Number: 8583}, []Loss{{VIP: address, Ports: []uint16{8583}, Confirmed: true}}
-	w, clock := watched(service, port, true, period{once, counts{Completed: 1}})
+	w, clock := watched(service, port, true, period{lossTime, counts{Completed: 1}})
 	var published Published
 	elections, renewals, news := 0, 0, 0
 	for i := range int(time.Minute / clientwatch.Interval) {
 		clock = new(timing.At(clock.Now.Add(clientwatch.Interval)))
-		report := clientwatch.Report{Packets: true, Connections: true, Ports: map[clientwatch.Port]counts{port: {Completed: 1 + i%7}}}
-		if w.Observe(address, report, clock.Now) {
+		if w.Observe(address, report(port, counts{Completed: 1 + i%7}, true), clock.Now) {
 			elections++
 		}
 		before := published.renewedAt

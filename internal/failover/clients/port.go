@@ -11,10 +11,11 @@ import (
 
 // port is what the watch has seen of one port of a VIP.
 type port struct {
-	verdict cluster.ClientVerdict // never cut off: that is said of a VIP
+	verdict cluster.ClientVerdict
 	latest  clientwatch.PortReport
 	recent  []attempts // of the last loss_time
 
+	arrivals    arrivals
 	completedAt time.Time
 	fullAt      time.Time // when its accept queue was last full
 	// Since the last completed attempt:
@@ -24,6 +25,38 @@ type port struct {
 type attempts struct {
 	at             time.Time
 	all, completed int
+}
+
+// arrivals tells a router that drops a port from one that drops only its probes. Neither lets a probe arrive, so
+// it takes the silence of the clients. Scripts: router-drops-port, router-drops-probes.
+type arrivals struct {
+	lastAt   time.Time // of any packet; zero if there has been none in this watch
+	probedAt time.Time
+	busy     bool // just before that, or before the watch
+	used     bool // it had connections before the watch. Silence is normal otherwise
+	filtered bool // clients' packets have arrived while probes did not
+}
+
+// busyClients is how many connections or attempts within seconds make a silence of loss_time significant.
+const busyClients = 3
+
+func (a *arrivals) observe(senders clientwatch.Senders, busy bool, now time.Time) {
+	if senders&clientwatch.Probes != 0 {
+		a.probedAt, a.filtered = now, false
+	} else if senders != 0 && now.Sub(a.probedAt) >= timing.RecoveryNoticed {
+		a.filtered = true
+	}
+	if senders != 0 {
+		a.lastAt, a.busy = now, busy
+	}
+	a.busy = a.busy || busy
+}
+
+func (a *arrivals) isCutOff(began, now time.Time, lossTime time.Duration) bool {
+	if a.busy {
+		return !a.filtered && now.Sub(a.lastAt) >= lossTime
+	}
+	return a.used && !a.filtered && now.Sub(timing.Latest(began, a.lastAt)) >= timing.ClientSilence
 }
 
 // failures is a run of failures without a success. A single one proves nothing: it may be a scan, or one lost packet.
@@ -89,6 +122,18 @@ func (p *port) judge(justCompleted, full bool) cluster.ClientVerdict {
 		return cluster.ClientsServed
 	default:
 		return cluster.ClientsUnknown
+	}
+}
+
+// observeArrivals follows observe, for a listed TCP port.
+func (p *port) observeArrivals(senders clientwatch.Senders, before clientwatch.Established, began, now time.Time, lossTime time.Duration) {
+	if p.latest.Sampled { // its packets may all be outside the sample
+		senders |= clientwatch.Clients
+	}
+	p.arrivals.used = p.arrivals.used || before.All > 0
+	p.arrivals.observe(senders, max(before.Active, p.latest.Working, len(p.recent)) >= busyClients, now)
+	if p.arrivals.isCutOff(began, now, lossTime) {
+		p.verdict = cluster.ClientsCutOff
 	}
 }
 

@@ -86,6 +86,9 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 	for key, p := range v.ports {
 		verdict, listener := p.verdict, p.latest.Listener
 		p.observe(r.Ports[key], key.Number != 0, now, w.lossTime)
+		if key.Number != 0 && !key.UDP {
+			p.observeArrivals(r.Senders[key], r.Before[key], w.began, now, w.lossTime)
+		}
 		changed = changed || p.verdict != verdict || p.latest.Listener != listener
 	}
 	return changed

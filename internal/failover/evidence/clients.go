@@ -35,7 +35,7 @@ func (s *Service) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
 	allPorts := false
 	for path := range s.allPaths(vip) {
 		if path.Suspect {
-			lost, loss.Confirmed = true, loss.Confirmed || path.Confirmed || path.Unreachable
+			lost, loss.Confirmed = true, loss.Confirmed || path.Confirmed || path.Unreachable || path.Filtered
 			loss.Ports, allPorts = append(loss.Ports, path.LostPorts...), allPorts || len(path.LostPorts) == 0
 		}
 	}

@@ -37,6 +37,8 @@ const (
 	ClientFailure = 500 * time.Millisecond
 	// ClientRetry is the longest pause between two failures of one run, and outlasts a client's first retransmissions.
 	ClientRetry = 5 * time.Second
+	// ClientSilence is how long nothing may arrive at a port that was quiet, before it counts as cut off.
+	ClientSilence = 20 * time.Second
 	// ClientCounts is how often the counts behind an unchanged verdict are gossiped.
 	ClientCounts = 30 * time.Second
 	// UpstreamHoldTime is the longest usual hold time of routers that rhid has no session with.

@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
@@ -26,12 +27,29 @@ type Visit func(server, client netip.Addr) bool
 
 // SearchEstablished visits the established TCP sockets.
 func SearchEstablished(visit Visit) error {
+	return searchEstablished(0, func(s Socket, _ []byte) bool { return visit(s.Local.Addr(), s.Remote.Addr()) })
+}
+
+// SearchIdleTimes visits the established TCP sockets, each with the time since it last received data, until visit returns false.
+func SearchIdleTimes(visit func(s Socket, idle time.Duration) bool) error {
+	const info, lastDataReceived = 2, 52 // INET_DIAG_INFO, and the offset of tcpi_last_data_recv in it
+	return searchEstablished(1<<(info-1), func(s Socket, attributes []byte) bool {
+		value := attribute(attributes, info)
+		if len(value) < lastDataReceived+4 {
+			return true
+		}
+		return visit(s, time.Duration(binary.NativeEndian.Uint32(value[lastDataReceived:]))*time.Millisecond)
+	})
+}
+
+func searchEstablished(extensions byte, visit func(s Socket, attributes []byte) bool) error {
 	more := true
 	for _, family := range []byte{unix.AF_INET, unix.AF_INET6} {
-		request := newRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, unix.IPPROTO_TCP, Socket{family: family, State: Established})
+		wanted := Socket{family: family, State: Established, extensions: extensions}
+		request := newRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, unix.IPPROTO_TCP, wanted)
 		err := search(unix.NETLINK_INET_DIAG, request, func(message []byte) bool {
 			if s, ok := parse(message); ok {
-				more = visit(s.Local.Addr(), s.Remote.Addr())
+				more = visit(s, message[messageSize:])
 			}
 			return more
 		})

@@ -34,8 +34,9 @@ type Socket struct {
 	IPv6Only      bool // a listener on :: that takes no IPv4 clients
 	QueueFull     bool // a TCP listener whose accept queue is full
 
-	family byte
-	id     [idSize]byte
+	family     byte
+	extensions byte // of a request: the attributes that it asks for
+	id         [idSize]byte
 }
 
 const (
@@ -79,7 +80,7 @@ func (s Socket) Reset() error {
 
 func newRequest(message, flags int, protocol byte, s Socket) *nl.NetlinkRequest {
 	request := nl.NewNetlinkRequest(message, flags)
-	request.AddRawData(append(binary.NativeEndian.AppendUint32([]byte{s.family, protocol, 0, 0}, uint32(s.State)), s.id[:]...))
+	request.AddRawData(append(binary.NativeEndian.AppendUint32([]byte{s.family, protocol, s.extensions, 0}, uint32(s.State)), s.id[:]...))
 	return request
 }
 

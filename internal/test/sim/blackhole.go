@@ -8,7 +8,7 @@ import (
 // BlackHole is a set of faults that keep packets from a host's service while its health checks, routes and gossip work.
 type BlackHole uint16
 
-// The black holes. The last two stop only probes.
+// The black holes. The last three stop only probes.
 const (
 	RouterDropsVIPs BlackHole = 1 << iota // at the router's port to the host
 	HostDropsVIPs                         // the host's firewall, in either direction
@@ -16,8 +16,10 @@ const (
 	HostDropsNewConnections
 	NoListener
 	NoSecondListener
-	QueueFull              // its listeners accept nothing more
-	HostDropsSecondVIP     // as with a rule for one address family
+	QueueFull          // its listeners accept nothing more
+	HostDropsSecondVIP // as with a rule for one address family
+	RouterDropsSecondPort
+	RouterDropsServiceProbes
 	HostDropsServiceProbes // it admits only the branches' subnets to the ports
 	RouterDropsProbesOfHost
 )
@@ -26,6 +28,7 @@ func blackHoleNames() map[string]BlackHole {
 	return map[string]BlackHole{
 		"router": RouterDropsVIPs, "host": HostDropsVIPs, "port": HostDropsPort, "new-connections": HostDropsNewConnections,
 		"listener": NoListener, "second-listener": NoSecondListener, "full": QueueFull, "second-vip": HostDropsSecondVIP,
+		"router-port": RouterDropsSecondPort, "router-probes": RouterDropsServiceProbes,
 		"probes-to": HostDropsServiceProbes, "probes-from": RouterDropsProbesOfHost,
 	}
 }
@@ -56,7 +59,7 @@ func (v *VIP) isSecond() bool { return v.Prefix.Addr().AsSlice()[v.Prefix.Addr()
 // admit reports that the firewalls pass a client's packets to a port; 0 is ICMP.
 func (b BlackHole) admit(port uint16, established bool) bool {
 	switch {
-	case b.has(RouterDropsVIPs | HostDropsVIPs):
+	case b.has(RouterDropsVIPs | HostDropsVIPs), !b.arrives(port):
 		return false
 	case port == 0:
 		return true
@@ -65,10 +68,15 @@ func (b BlackHole) admit(port uint16, established bool) bool {
 	}
 }
 
+// arrives reports that the router passes a port, if it passes the VIP.
+func (b BlackHole) arrives(port uint16) bool {
+	return port != secondPort || !b.has(RouterDropsSecondPort)
+}
+
 func (b BlackHole) listens(port uint16) bool {
 	return port == 0 || !b.has(NoListener) && (port != secondPort || !b.has(NoSecondListener))
 }
 
 func (b BlackHole) harmsClients() bool {
-	return b&^(HostDropsServiceProbes|RouterDropsProbesOfHost) != 0
+	return b&^(RouterDropsServiceProbes|HostDropsServiceProbes|RouterDropsProbesOfHost) != 0
 }

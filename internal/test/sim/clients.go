@@ -103,6 +103,7 @@ func (w *World) StartClients() {
 		}
 		for i, c := range vip.clients { // out of phase
 			c.due = w.Now().Add(c.interval * time.Duration(i) / time.Duration(len(vip.clients)))
+			c.answeredAt = c.due.Add(-c.interval)
 		}
 		w.clients = append(w.clients, vip.clients...)
 	}

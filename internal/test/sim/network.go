@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/clientwatch"
 	"rhid/internal/pathprobe"
 )
 
@@ -257,10 +258,10 @@ func (w *World) SendService(from *Host, packet pathprobe.ServicePacket, answer f
 	drops := func() bool { return w.rand.Float64() < w.Loss }
 	lost := drops()
 	lost = lost || drops() // the answer
-	if lost || packet.Kind != pathprobe.Request || packet.Port == 0 && w.NoICMP || from.linkSilent() || w.serviceProbesDropped {
+	if lost || packet.Port == 0 && w.NoICMP || from.linkSilent() || w.serviceProbesDropped {
 		return
 	}
-	if kind, answered := w.answerService(from, packet); answered {
+	if kind, answered := w.answerService(from, packet); answered && packet.Kind == pathprobe.Request {
 		packet.Kind = kind
 		w.after(min(linkDelay, w.delay(link{from.Name, from.router})), func() { answer(packet) })
 	}
@@ -280,10 +281,13 @@ func (w *World) answerService(from *Host, packet pathprobe.ServicePacket) (kind 
 		return pathprobe.Accept, true
 	}
 	target := vip.probeArrival(from, packet.ClientPort)
-	if target == nil {
+	if target == nil || !target.BlackHoles.arrives(packet.Port) || target.BlackHoles.has(RouterDropsServiceProbes) && packet.Port != 0 {
 		return 0, false
 	}
-	vip.captures[target.index].packets = true
+	vip.captures[target.index].note(packet.Port, clientwatch.Probes)
+	if packet.Kind != pathprobe.Request {
+		return 0, false
+	}
 	if target == from {
 		return pathprobe.Request, true
 	}

@@ -11,6 +11,7 @@ const (
 	// The times that the real watcher gives a handshake, and remembers a connection for.
 	handshakeTimeout = 300 * time.Millisecond
 	connectionWindow = 2 * time.Second
+	activeWindow     = 1500 * time.Millisecond
 
 	synRetransmission = time.Second
 	minRetransmission = 200 * time.Millisecond
@@ -21,6 +22,8 @@ type capture struct {
 	on       bool
 	since    time.Time
 	packets  bool
+	senders  [2]clientwatch.Senders // at each port
+	reported bool
 	attempts []attempt
 }
 
@@ -31,17 +34,24 @@ type attempt struct {
 	completed, refused bool
 }
 
+func (c *capture) note(port uint16, sender clientwatch.Senders) {
+	c.packets = true
+	if i := slices.Index([]uint16{firstPort, secondPort}, port); i >= 0 {
+		c.senders[i] |= sender
+	}
+}
+
 // startCapture discards what a host has seen, and has it go on or stop.
 func (v *VIP) startCapture(h *Host, on bool) { v.captures[h.index] = capture{on: on, since: v.w.Now()} }
 
 // captureSend notes a client's packet at the host that it gets to.
 func (c *client) captureSend(now time.Time) {
 	h := c.arrival
-	if h == nil || !c.vip.captures[h.index].on {
+	if h == nil || !c.vip.captures[h.index].on || !h.BlackHoles.arrives(c.port) {
 		return
 	}
 	seen := &c.vip.captures[h.index]
-	seen.packets = true
+	seen.note(c.port, clientwatch.Clients)
 	repeated := c.failing && c.interval != busyInterval && now.Sub(c.triedAt) < synRetransmission
 	if c.connection != nil || repeated {
 		return
@@ -57,8 +67,11 @@ func (c *client) captureSend(now time.Time) {
 // report returns what the watcher on a host would, since the last call.
 func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 	now, seen := v.w.Now(), &v.captures[h.index]
-	r := clientwatch.Report{Ports: map[clientwatch.Port]clientwatch.PortReport{}, Packets: seen.packets}
-	for _, number := range []uint16{firstPort, secondPort} {
+	r := clientwatch.Report{
+		Ports: map[clientwatch.Port]clientwatch.PortReport{}, Packets: seen.packets,
+		Senders: map[clientwatch.Port]clientwatch.Senders{}, Before: map[clientwatch.Port]clientwatch.Established{},
+	}
+	for i, number := range []uint16{firstPort, secondPort} {
 		key := clientwatch.Port{Number: number, UDP: v.w.SecondPortUDP && number == secondPort}
 		if !slices.Contains(request.Ports, key) {
 			key = clientwatch.Port{}
@@ -71,11 +84,28 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 		if request.Mode == clientwatch.Packets {
 			v.countClients(h, number, &port)
 		}
-		r.Ports[key], r.Connections = port, r.Connections || key.UDP
+		r.Ports[key], r.Senders[key], r.Connections = port, seen.senders[i], r.Connections || key.UDP
+		if !seen.reported {
+			r.Before[key] = v.established(h, number)
+		}
 	}
 	r.Connections = r.Connections || slices.ContainsFunc(v.clients, func(c *client) bool { return c.connection == h })
-	seen.packets, seen.attempts = false, slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.knownAt.After(now) })
+	seen.packets, seen.senders, seen.reported = false, [2]clientwatch.Senders{}, true
+	seen.attempts = slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.knownAt.After(now) })
 	return r
+}
+
+func (v *VIP) established(h *Host, port uint16) (count clientwatch.Established) {
+	for _, c := range v.clients {
+		if c.port != port || c.connection != h {
+			continue
+		}
+		count.All++
+		if v.w.Now().Sub(c.answeredAt) < activeWindow {
+			count.Active++
+		}
+	}
+	return count
 }
 
 func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport) {
@@ -94,7 +124,7 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 	for _, c := range v.clients {
 		switch {
 		case c.port != number || c.connection != h:
-		case c.failing && c.arrival == h && now.Sub(c.due) >= minRetransmission:
+		case c.failing && c.arrival == h && h.BlackHoles.arrives(number) && now.Sub(c.due) >= minRetransmission:
 			port.Stalled++
 		case now.Sub(c.answeredAt) < connectionWindow && c.answeredAt.After(v.captures[h.index].since):
 			port.Working++

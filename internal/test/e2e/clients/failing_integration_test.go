@@ -95,6 +95,11 @@ func TestNewConnectionsFailBesideTerminals(t *testing.T) {
 			p.newConnections(firstPort, 20)
 			p.wantFailover(secondPort, failoverLimit, func(p *pair) { closeSecondPort(p.lb1) })
 		},
+		"router": func(p *pair) {
+			p.busyTerminals(firstPort)
+			p.busyTerminals(secondPort)
+			p.wantFailover(secondPort, failoverLimit, routerDropsSecondPort)
+		},
 		"filtered probes": func(p *pair) {
 			p.busyTerminals(firstPort)
 			admitOnlyClients(p.hosts()...)

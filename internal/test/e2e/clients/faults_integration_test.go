@@ -33,6 +33,10 @@ func hostDropsVIP(p *pair)   { filter("input", toVIP+" drop", p.lb1) }
 func hostDropsPorts(p *pair) { filter("input", toPorts+" drop", p.lb1) }
 func routerDropsVIP(p *pair) { filter("forward", toVIP+" rt ip nexthop "+lb1Address+" drop", p.router) }
 
+func routerDropsSecondPort(p *pair) {
+	filter("forward", toVIP+" tcp dport 8583 rt ip nexthop "+lb1Address+" drop", p.router)
+}
+
 // admitOnlyClients drops all other packets to the service's ports, and so the service probes.
 func admitOnlyClients(nodes ...*lab.Node) (undo func()) {
 	return filter("prerouting", toPorts+fromStranger+" drop", nodes...)
