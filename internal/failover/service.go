@@ -116,7 +116,8 @@ func (s *service) observe(shared *surroundings) {
 		Announcing: s.act.Announcing(), Shifting: s.plan.Shift != nil, Term: s.term.number, TookOverFrom: s.failure.takeover.From,
 		Demotion: s.health.Demotion(), Overload: shared.overload, Export: s.export.Obstacles(s.act), Network: network,
 		SteppedDown: s.failure.stepDown.Reason, MakesWay: s.failure.stepDown.MakesWay, GroupLeft: s.groupHasLeft(shared.memberDown),
-		NoListener: s.missingListener(), GivesWay: s.givesWay(), InDrill: shared.drills.Affects(s.view.Name), Victim: shared.drills.IsVictim(s.view.Name),
+		NoListener: s.missingListener(), GivesWay: s.givesWay(),
+		InDrill: shared.drills.Affects(s.view.Name), Victim: shared.drills.IsVictim(s.view.Name),
 		Plan: s.plan, Ramping: s.plan.Shift != nil && s.plan.Shift.Ramp && s.plan.Shift.To == s.view.Node.Self(),
 	}
 	state := s.fitness.Update(&in)

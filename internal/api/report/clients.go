@@ -46,7 +46,8 @@ func filterEvidence(clients []control.Clients) string {
 		case cluster.ClientsServed:
 			return fmt.Sprintf("clients are served at %s (%s), but %s", c.Node, c.ClientEvidence, lost)
 		case cluster.ClientsUnknown:
-			return fmt.Sprintf("no client has failed at %s (%s), so it stays until one does; a port is closed, or %s", c.Node, c.ClientEvidence, lost)
+			const format = "no client has failed at %s (%s), so it stays until one does; a port is closed, or %s"
+			return fmt.Sprintf(format, c.Node, c.ClientEvidence, lost)
 		}
 	}
 	return "other probes are answered, but " + lost

@@ -16,7 +16,9 @@ import (
 func TestReportsSayWhatWasSeenOfTheClients(t *testing.T) {
 	vip := netip.MustParsePrefix("10.255.0.10/32")
 	seen := func(verdict cluster.ClientVerdict, completed, attempts int) []cluster.ClientEvidence {
-		return []cluster.ClientEvidence{{VIP: vip, Port: 8583, Verdict: verdict, Seconds: 2, Attempts: attempts, Completed: completed, Working: 6}}
+		return []cluster.ClientEvidence{
+			{VIP: vip, Port: 8583, Verdict: verdict, Seconds: 2, Attempts: attempts, Completed: completed, Working: 6},
+		}
 	}
 	lost := cluster.Path{VIP: vip, Nodes: []string{"a1"}, Service: cluster.ServiceLost, Port: 8583, Filtered: true}
 	works := cluster.Path{VIP: vip, Nodes: []string{"a1"}, Service: cluster.ServiceVerified}
@@ -82,7 +84,8 @@ func TestBlindWatchRaisesAnAlarm(t *testing.T) {
 
 func TestSteppedDownAlarmKeepsTheWholeEvidence(t *testing.T) {
 	const cause = "10.255.0.10/32 failed here (port 8583: 0 of 14 new connections completed in 2 s; 6 old ones work)"
-	state := cluster.ServiceState{State: services.State{Reason: services.Reason{Code: services.CodeSteppedDown, Evidence: cause + "; check is up"}}}
+	var state cluster.ServiceState
+	state.Reason = services.Reason{Code: services.CodeSteppedDown, Evidence: cause + "; check is up"}
 	got := failedMoveAlarms(&Service{Model: &model.Service{Name: "atm"}}, "a1", &state)[0].Detail
 	if want := "a1 is only a last resort: " + cause + "; after the repair, run rhid failback"; got != want {
 		t.Errorf("%q, want %q", got, want)

@@ -33,12 +33,13 @@ type Decision struct {
 // Decide applies the table in the manual's page on failures.
 func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 	var all []cluster.ClientEvidence
+	fails := func(e cluster.ClientEvidence) bool { return e.Verdict == cluster.ClientsFailing && !w.isFutile(e, in) }
 	for _, loss := range in.Losses {
 		evidence := w.evidence(loss, clock.Now)
 		all = append(all, evidence...)
 		// Scripts: new-connections-fail, ecmp-member-fails.
 		failed := slices.ContainsFunc(evidence, func(e cluster.ClientEvidence) bool {
-			return e.Verdict == cluster.ClientsFailing && !w.isFutile(e, in) || e.Verdict == cluster.ClientsCutOff && in.SharesFlows
+			return fails(e) || e.Verdict == cluster.ClientsCutOff && in.SharesFlows
 		})
 		if failed && loss.Confirmed && in.Settled {
 			d.Failed = append(d.Failed, loss.VIP)
@@ -57,7 +58,7 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 	}
 	switch all[0].Verdict {
 	case cluster.ClientsFailing:
-		d.Stays = !slices.ContainsFunc(all, func(e cluster.ClientEvidence) bool { return e.Verdict == cluster.ClientsFailing && !w.isFutile(e, in) })
+		d.Stays = !slices.ContainsFunc(all, fails)
 	case cluster.ClientsCutOff:
 	case cluster.ClientsServed: // Script: clients-outrank-probes.
 		d.Stays, d.Serves, d.Proven = true, true, true

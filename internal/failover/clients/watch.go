@@ -30,12 +30,15 @@ type vip struct {
 	connections bool
 }
 
+// Requests are for the watcher, by VIP.
+type Requests = map[netip.Prefix]clientwatch.Request
+
 // Set changes the mode, and returns the requests for the watcher; nil if they are the same.
-func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, lossTime time.Duration) map[netip.Prefix]clientwatch.Request {
+func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, lossTime time.Duration) Requests {
 	if mode == w.request.Mode {
 		return nil
 	}
-	requests := map[netip.Prefix]clientwatch.Request{}
+	requests := Requests{}
 	for address := range w.vips {
 		requests[address] = clientwatch.Request{}
 	}
@@ -43,7 +46,8 @@ func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, 
 	if mode == clientwatch.Off {
 		return requests
 	}
-	*w = Watch{request: clientwatch.Request{Mode: mode, Ports: listedPorts(conf)}, vips: map[netip.Prefix]*vip{}, began: now, lossTime: lossTime}
+	request := clientwatch.Request{Mode: mode, Ports: listedPorts(conf)}
+	*w = Watch{request: request, vips: map[netip.Prefix]*vip{}, began: now, lossTime: lossTime}
 	for _, address := range conf.VIPs {
 		v := &vip{ports: map[clientwatch.Port]*port{{}: {verdict: cluster.ClientsUnknown}}}
 		for _, listed := range w.request.Ports {
@@ -56,7 +60,8 @@ func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, 
 
 // Covers reports that the watch is off, or has just the VIPs and ports of a service.
 func (w *Watch) Covers(conf *config.Service) bool {
-	sameVIPs := len(w.vips) == len(conf.VIPs) && !slices.ContainsFunc(conf.VIPs, func(address netip.Prefix) bool { return w.vips[address] == nil })
+	unwatched := func(address netip.Prefix) bool { return w.vips[address] == nil }
+	sameVIPs := len(w.vips) == len(conf.VIPs) && !slices.ContainsFunc(conf.VIPs, unwatched)
 	return w.request.Mode == clientwatch.Off || sameVIPs && slices.Equal(w.request.Ports, listedPorts(conf))
 }
 

@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"iter"
 	"net/netip"
 	"slices"
 	"time"
@@ -46,7 +47,7 @@ func (s *Service) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
 }
 
 // allPaths iterates over the probe results of this node and of its live peers.
-func (s *sources) allPaths(vip netip.Prefix) func(yield func(cluster.Path) bool) {
+func (s *sources) allPaths(vip netip.Prefix) iter.Seq[cluster.Path] {
 	return func(yield func(cluster.Path) bool) {
 		if !yield(s.paths[vip].published(vip)) {
 			return
@@ -61,9 +62,10 @@ func (s *sources) allPaths(vip netip.Prefix) func(yield func(cluster.Path) bool)
 
 // sharesFlows reports that this node and another of its site are active with the same metric.
 func (s *sources) sharesFlows(own *Own) bool {
-	return s.view.Model.Conf.Metric.Step == 0 && !own.ActiveSince.IsZero() && slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+	activeHere := func(peer *cluster.NodeView) bool {
 		return !s.view.Node.IsRemote(peer.Name) && peer.Service(s.view.Name).Handover == cluster.HandoverNone
-	})
+	}
+	return s.view.Model.Conf.Metric.Step == 0 && !own.ActiveSince.IsZero() && slices.ContainsFunc(s.view.Announcers(), activeHere)
 }
 
 // closedEverywhere returns the ports that every peer that could take over has no listener for.
@@ -95,7 +97,8 @@ func (s *Service) NeedsListener(port uint16) bool {
 	return closed || s.listensBehindProxy(func(cluster.Handover) bool { return true })
 }
 
-// PredecessorListens reports that a move behind a SYN proxy can be undone, to a node with a socket on each port. Script: syn-proxy-on-hosts.
+// PredecessorListens reports that a move behind a SYN proxy can be undone, to a node with a socket on each port.
+// Script: syn-proxy-on-hosts.
 func (s *Service) PredecessorListens() bool {
 	return s.listensBehindProxy(func(state cluster.Handover) bool { return state != cluster.HandoverNone })
 }

@@ -49,7 +49,9 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, exportTimeout func
 // MayExport reports that a node can serve and knows of no certain obstacle to announcing.
 // A refusal or an export timeout is only a suspicion.
 func MayExport(state *services.State) bool {
-	obstacles := []services.Code{services.CodeNoRouter, services.CodeNoQuorum, services.CodeRefused, services.CodeStopping, services.CodeNoListener}
+	obstacles := []services.Code{
+		services.CodeNoRouter, services.CodeNoQuorum, services.CodeRefused, services.CodeStopping, services.CodeNoListener,
+	}
 	return state.Fitness >= services.Stuck && !slices.Contains(obstacles, state.Code)
 }
 
@@ -202,8 +204,7 @@ type losses struct {
 func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	vips := l.view.VIPs()
 	at := slices.IndexFunc(vips, func(vip netip.Prefix) bool {
-		lost := (l.paths[vip].unreachable || l.aboutToBeConfirmed(vip)) && !l.paths[vip].silentRouter
-		return lost && !l.arrivesInOwnSite(vip) || l.aboutToBeLost(vip, exportTimeout) || l.needsRelief(vip)
+		return l.backupMayHelp(vip) || l.aboutToBeLost(vip, exportTimeout) || l.needsRelief(vip)
 	})
 	coldStart := at < 0
 	if coldStart {
@@ -232,6 +233,12 @@ func (l losses) find(exportTimeout func() time.Duration) (loss handover.Loss) {
 	}
 	loss.Position++
 	return loss
+}
+
+// backupMayHelp reports a lost VIP that this node's route could draw, through a router that forwards.
+func (l losses) backupMayHelp(vip netip.Prefix) bool {
+	lost := l.paths[vip].unreachable || l.aboutToBeConfirmed(vip)
+	return lost && !l.paths[vip].silentRouter && !l.arrivesInOwnSite(vip)
 }
 
 // needsWitness reports that a new active node is alone in another site. It takes a loss here for a late route
