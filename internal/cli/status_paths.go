@@ -98,7 +98,7 @@ func printClients(p page, all []control.Service, list bool) {
 	var rows [][]string
 	for i := range all {
 		for _, c := range all[i].Clients {
-			rows = append(rows, []string{c.VIP.String(), all[i].Name, c.Node, string(c.Verdict), c.ClientEvidence.String()})
+			rows = append(rows, []string{c.VIP.String(), all[i].Name, c.Node, c.Verdict, c.Seen})
 		}
 	}
 	if len(rows) == 0 {

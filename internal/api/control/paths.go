@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"rhid/cluster"
 	"rhid/services"
 )
 
@@ -110,7 +109,16 @@ func NewElection(d *services.Decision) *Election {
 
 // Clients is what one node sees of the clients of a port.
 type Clients struct {
-	cluster.ClientEvidence
+	Node    string       `json:"node"`
+	VIP     netip.Prefix `json:"vip"`
+	Port    int          `json:"port,omitempty"` // 0 for any, if the service lists none
+	UDP     bool         `json:"udp,omitempty"`
+	Verdict string       `json:"verdict"`
+	Seen    string       `json:"seen"` // the counts, as a sentence
 
-	Node string `json:"node"`
+	Seconds   float64 `json:"seconds"` // the period of Attempts and Completed
+	Attempts  int     `json:"attempts"`
+	Completed int     `json:"completed"`
+	Working   int     `json:"working"`
+	Stalled   int     `json:"stalled"`
 }

@@ -11,11 +11,18 @@ import (
 // clients returns what the live nodes see of a service's clients.
 func (s *Snapshot) clients(r *Service) (all []control.Clients) {
 	for n := range s.liveNodes {
-		for _, evidence := range n.Service(r.Model.Name).Clients {
-			all = append(all, control.Clients{ClientEvidence: evidence, Node: n.Name})
+		for _, e := range n.Service(r.Model.Name).Clients {
+			all = append(all, control.Clients{
+				Node: n.Name, VIP: e.VIP, Port: int(e.Port), UDP: e.UDP, Verdict: string(e.Verdict), Seen: e.String(),
+				Seconds: e.Seconds, Attempts: e.Attempts, Completed: e.Completed, Working: e.Working, Stalled: e.Stalled,
+			})
 		}
 	}
 	return all
+}
+
+func isOutage(c control.Clients) bool {
+	return cluster.ClientEvidence{Verdict: cluster.ClientVerdict(c.Verdict)}.IsOutage()
 }
 
 // clientAlarms are raised whether or not a move can help.
@@ -42,12 +49,12 @@ func clientAlarms(r *Service, node string, evidence []cluster.ClientEvidence) (a
 func filterEvidence(clients []control.Clients) string {
 	const lost = "a firewall drops probes: "
 	for _, c := range clients {
-		switch c.Verdict {
+		switch cluster.ClientVerdict(c.Verdict) {
 		case cluster.ClientsServed:
-			return fmt.Sprintf("clients are served at %s (%s), but %s", c.Node, c.ClientEvidence, lost)
+			return fmt.Sprintf("clients are served at %s (%s), but %s", c.Node, c.Seen, lost)
 		case cluster.ClientsUnknown:
 			const format = "no client has failed at %s (%s), so it stays until one does; a port is closed, or %s"
-			return fmt.Sprintf(format, c.Node, c.ClientEvidence, lost)
+			return fmt.Sprintf(format, c.Node, c.Seen, lost)
 		}
 	}
 	return "other probes are answered, but " + lost

@@ -87,7 +87,7 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	}
 	add(control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ", func(p cluster.Path) bool { return p.Unreachable })
 	// A full queue drops probes too, and has its own alarm.
-	if clients := s.clients(r); !slices.ContainsFunc(clients, func(c control.Clients) bool { return c.IsOutage() }) {
+	if clients := s.clients(r); !slices.ContainsFunc(clients, isOutage) {
 		add(control.AlarmProbesFiltered, r.Changed, filterEvidence(clients), func(p cluster.Path) bool { return p.Filtered })
 	}
 	add(control.AlarmPortRefused, r.Changed, "nothing has ever listened there, or ports is wrong: ",

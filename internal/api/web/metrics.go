@@ -209,9 +209,9 @@ func (e exposition) paths(all []control.Service) {
 			}
 		}
 		for _, c := range s.Clients {
-			port := strconv.Itoa(int(c.Port))
+			port := strconv.Itoa(c.Port)
 			protocol := map[bool]string{false: "tcp", true: "udp"}[c.UDP]
-			clients.set(1, s.Name, c.Node, c.VIP.String(), protocol, port, string(c.Verdict))
+			clients.set(1, s.Name, c.Node, c.VIP.String(), protocol, port, c.Verdict)
 			attempts.set(float64(c.Completed), s.Name, c.Node, c.VIP.String(), protocol, port, "completed")
 			attempts.set(float64(c.Attempts-c.Completed), s.Name, c.Node, c.VIP.String(), protocol, port, "failed")
 		}
