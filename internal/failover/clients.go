@@ -79,7 +79,9 @@ func (s *service) askClients(in *stepdown.Input) {
 		situation.Losses = append(situation.Losses, c.published.Outages(s.evidence.LacksObserver)...)
 	}
 	for _, e := range c.published.Update(&s.view.Clock, &c.watch, situation.Losses) {
-		s.recordClients(e)
+		if e.IsOutage() || c.decision.Stays { // a step-down has the rest in its reason
+			s.recordClients(e)
+		}
 	}
 	switch {
 	case len(situation.Losses) > 0:
