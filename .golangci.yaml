@@ -323,7 +323,7 @@ linters:
         text: never touch the network
       # Unseeded values that tests do not depend on: nonces and identifiers, free ports and addresses,
       # jitter that is tested against its bounds, and the keys of hash tables that others can fill.
-      - path: ^(announce/forward/(tables|selftest)|checks/probe/(dns|iso8583)|cluster/(request|replication_sync)|internal/pathprobe/(prober|sample|service))\.go$
+      - path: ^(announce/forward/(tables|selftest)|checks/probe/(dns|iso8583)|cluster/(request|replication_sync)|internal/pathprobe/(flow|prober|sample|service))\.go$
         linters: [forbidigo]
         text: unseeded randomness
       - path: ^(announce/bfd/socket|internal/cli/demo/host|internal/test/compat/cluster_test)\.go$
@@ -332,7 +332,7 @@ linters:
       - path: ^(announce/bfd/speaker|announce/bgp/timers|checks/schedule)\.go$
         linters: [forbidigo]
         text: unseeded randomness
-      - path: ^internal/(dns/latency/tracker(_test)?|dns/server/ratelimit|shadow/host)\.go$
+      - path: ^internal/(clientwatch/(tap|tracker)|dns/latency/tracker(_test)?|dns/server/ratelimit|shadow/host)\.go$
         linters: [forbidigo]
         text: unseeded randomness
       # The process id as a name, or to recognise the main thread.
