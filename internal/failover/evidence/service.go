@@ -380,7 +380,10 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 			return true
 		}
 		for peer := range s.view.Node.LivePeers {
-			if theirs, known := peer.Service(s.view.Name).PathTo(vip); known && theirs.Lost() && peer.Site == active.Site && peer != active {
+			theirs, known := peer.Service(s.view.Name).PathTo(vip)
+			// A filter that passes path probes does not explain why this node's have stopped. Script: port-filter-hides-no-cut.
+			explains := len(theirs.Nodes) == 0 || !s.paths[vip].everAnswered
+			if known && theirs.Lost() && explains && peer.Site == active.Site && peer != active {
 				return true
 			}
 		}

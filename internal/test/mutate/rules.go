@@ -43,6 +43,7 @@ var rules = []rule{
 	{"ospf-no-lead-for-black-hole", "evidence/handover.go", "slices.ContainsFunc(l.view.Announcers(), l.net.hasPathTo)", "!OFF && $"},
 	{"last-resort-hides-peer", "evidence/blame.go", "state.FailedPartly", "!OFF && $"},
 	{"clients-outrank-probes", "clients/decide.go", "d.Stays, d.Serves, d.Proven = true, true, true", "if !OFF { $ }"},
+	{"port-filter-hides-no-cut", "evidence/service.go", "len(theirs.Nodes) == 0 || !s.paths[vip].everAnswered", "OFF || $"},
 	{"new-connections-fail", "clients/port.go", "p.newFailures.add(now)", "if !OFF { $ }"},
 	{"ecmp-member-fails", "clients/decide.go", "e.Verdict == cluster.ClientsCutOff && in.SharesFlows", "!OFF && $"},
 	{"full-proxy", "clients/port.go", "p.newFailures.proven && full", "!OFF && $"},
