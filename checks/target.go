@@ -34,6 +34,8 @@ type Target struct {
 	Mark   uint32        // packet mark for ip rule and nftables (SO_MARK); 0 for none
 	Limit  time.Duration // the check's timeout, for types that divide it
 
+	VRF string // for a type that runs a command; the others have it in Device
+
 	ProxyProtocol byte // version of the PROXY header that begins each TCP connection; 0 for none
 }
 

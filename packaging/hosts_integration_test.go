@@ -239,8 +239,9 @@ nodes:
   - {name: lb-3, site: here, address: 10.0.0.3}
 checks:
   curious: {type: exec, shell: true, interval: 2s, timeout: 1500ms, command: ["/bin/sh /usr/bin/curious"]}
+  bound: {type: exec, vrf: lo, interval: 2s, timeout: 1500ms, command: [bash, -c, "ss -Hun 3<>/dev/udp/127.0.0.1/9"]}
 services:
-  - {name: web, vips: [10.255.0.1/32], order: [lb-1, lb-2, lb-3], via: [kernel], check: curious}
+  - {name: web, vips: [10.255.0.1/32], order: [lb-1, lb-2, lb-3], via: [kernel], check: {all: [curious, bound]}}
 `
 
 // curious is an exec check that tries to read what its sandbox must hide.
@@ -260,6 +261,9 @@ func underSystemd(t *testing.T, deb string) {
 	for _, h := range hosts {
 		h.until("all are there", func() bool { return h.alive() == 3 })
 	}
+	t.Run("an exec check's sockets are bound to its vrf", func(*testing.T) {
+		hosts[0].until("the check ran", func() bool { return strings.Contains(hosts[0].ask("rhid checks -o json"), "127.0.0.1%lo:") })
+	})
 	t.Run("an exec check can do nothing to rhid", func(t *testing.T) {
 		h := hosts[0]
 		detail := ""

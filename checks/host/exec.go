@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/internal/sys/vrf"
 )
 
 type execOptions struct {
@@ -62,13 +63,14 @@ type execProbe struct {
 	WarnOK    bool
 	Limit     string        // the timeout as text for messages
 	Within    time.Duration // the timeout that ServeExec applies
+	VRF       vrf.Name      `json:",omitempty"`
 	as        *syscall.Credential
 
 	keepHelpers bool // do not kill the processes that the command leaves running
 }
 
 func (o *execOptions) Prober(t checks.Target) (checks.Prober, error) {
-	p := &execProbe{Argv: o.Command, Env: o.environment(t), WarnOK: o.WarningIs != "fail", Limit: t.Within(), Within: t.Limit}
+	p := &execProbe{Argv: o.Command, Env: o.environment(t), WarnOK: o.WarningIs != "fail", Limit: t.Within(), Within: t.Limit, VRF: vrf.Name(t.VRF)}
 	if o.Shell {
 		p.Argv = []string{"/bin/sh", "-c", o.Command[0]}
 	}
@@ -110,7 +112,7 @@ func (p *execProbe) Probe(ctx context.Context) checks.Result {
 	if ctx.Err() != nil {
 		return checks.Failf(checks.CauseInternal, "the probe was stopped").Result("")
 	}
-	g, err := startGroup(p.Argv, p.Env, p.as)
+	g, err := startGroup(p.Argv, p.Env, p.as, p.VRF)
 	if err != nil {
 		return startFailure(p.Argv[0], err).Result("")
 	}
@@ -171,14 +173,14 @@ func withLine(f *checks.Failure, line string) *checks.Failure {
 }
 
 func startFailure(name string, err error) *checks.Failure {
-	var errno syscall.Errno
+	var path *os.PathError
 	switch {
 	case errors.Is(err, syscall.EAGAIN):
 		return checks.Blindf("this host cannot start another process")
 	case errors.Is(err, exec.ErrNotFound):
 		return checks.Failf(checks.CauseExec, "cannot run %s: not found in PATH", name)
-	case errors.As(err, &errno): // drop the operation and path
-		err = errno
+	case errors.As(err, &path): // drop the operation and path
+		err = path.Err
 	}
 	return cmp.Or(checks.Starved(err), checks.Failf(checks.CauseExec, "cannot run %s: %v", name, err))
 }

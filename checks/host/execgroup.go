@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks"
+	"rhid/internal/sys/vrf"
 )
 
 // group is a command and the processes that stayed in its process group.
@@ -32,14 +33,14 @@ const fallbackShell = "/bin/sh"
 
 // startGroup starts a command in a new process group, with empty input. It also gets a new session: with
 // autogroup scheduling (sched(7)), it then takes no CPU time from the daemon's share.
-func startGroup(argv, env []string, as *syscall.Credential) (*group, error) {
+func startGroup(argv, env []string, as *syscall.Credential, in vrf.Name) (*group, error) {
 	g := &group{cmd: exec.Command(argv[0], argv[1:]...), exited: make(chan struct{}), flooded: make(chan struct{})}
 	err := errors.Join(g.out.open(&g.cmd.Stdout), g.errout.open(&g.cmd.Stderr))
 	g.cmd.Env = env
 	g.cmd.Dir = "/"
 	g.cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true, Credential: as}
 	if err == nil {
-		err = startPlain(g.cmd)
+		err = startPlain(g.cmd, in)
 	}
 	g.out.w.Close() // the command has its own copy; closing nil is harmless
 	g.errout.w.Close()
@@ -47,7 +48,7 @@ func startGroup(argv, env []string, as *syscall.Credential) (*group, error) {
 		g.out.r.Close()
 		g.errout.r.Close()
 		if errors.Is(err, unix.ENOEXEC) && argv[0] != fallbackShell {
-			return startGroup(append([]string{fallbackShell, g.cmd.Path}, argv[1:]...), env, as)
+			return startGroup(append([]string{fallbackShell, g.cmd.Path}, argv[1:]...), env, as, in)
 		}
 		return nil, err
 	}
@@ -199,15 +200,15 @@ func credential(name string) (*syscall.Credential, error) {
 	return c, err
 }
 
-// startPlain starts a command without the daemon's capabilities and priority. Both are per thread, so it
+// startPlain starts a command in a VRF, without the daemon's capabilities and priority. All are per thread, so it
 // uses a disposable thread: the goroutine never unlocks it, and it exits with the goroutine.
-func startPlain(cmd *exec.Cmd) error {
+func startPlain(cmd *exec.Cmd, in vrf.Name) error {
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread()
 		if unix.Gettid() == unix.Getpid() { // the main thread never exits; holding it forces another thread
 			defer runtime.UnlockOSThread()
-			started <- startPlain(cmd)
+			started <- startPlain(cmd, in)
 			return
 		}
 		started <- func() error {
@@ -219,6 +220,9 @@ func startPlain(cmd *exec.Cmd) error {
 			const zero = 20 // nice 0 as the system call returns it; larger means higher priority
 			if own, err := unix.Getpriority(unix.PRIO_PROCESS, 0); err == nil && own > zero {
 				_ = unix.Setpriority(unix.PRIO_PROCESS, 0, 0) // lowering the priority needs no privilege
+			}
+			if err := in.BindChildren(); err != nil {
+				return err
 			}
 			return cmd.Start()
 		}()

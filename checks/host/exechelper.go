@@ -29,7 +29,7 @@ func discardUntilClosed(pipe *os.File) {
 	defer pipe.Close()
 	cat := exec.Command("cat")
 	cat.Stdin, cat.Env, cat.Dir, cat.SysProcAttr = pipe, []string{}, "/", &unix.SysProcAttr{Setsid: true}
-	if startPlain(cat) == nil && cat.Wait() == nil {
+	if startPlain(cat, "") == nil && cat.Wait() == nil {
 		return
 	}
 	_ = pipe.SetReadDeadline(time.Time{}) // pipes support deadlines

@@ -70,6 +70,9 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 		return checks.Spec{}, err
 	}
 	t.Device = cmp.Or(t.Device, r.vrf)
+	if r.target != "" || c.VRF != "" { // otherwise nothing says where a command connects to
+		t.VRF = r.vrf
+	}
 	common := checks.Common{
 		ResolveAll: c.Resolve == "all", ResolveMin: c.ResolveMin, Invert: c.Invert,
 		MaintenanceFile: strings.ReplaceAll(c.MaintenanceFile, "{target}", r.target),

@@ -132,7 +132,12 @@ func TestKernelVRF(t *testing.T) {
 	}
 	p.editConfig("sites:", "vrf: blue\nsites:")
 	p.Node("neighbour").Serve(":9200")
-	p.editConfig("{type: interface, device: lo}", `{type: tcp, address: "10.1.0.3:9200"}`)
+	p.editConfig("check: {type: interface, device: lo}", "check: {all: [server, script]}")
+	p.editConfig("sites:", `checks:
+  server: {type: tcp, address: "10.1.0.3:9200"}
+  script: {type: exec, address: "10.1.0.3:9200", warning_is: fail, timeout: 10s, interval: 15s, rise: 1,
+    command: [bash, -c, ": </dev/tcp/$RHID_TARGET_HOST/$RHID_TARGET_PORT"]}
+sites:`)
 	p.secureSessions()
 	p.waitHealthy(p.lb2) // before the first start
 	p.start().waitBFD()
