@@ -70,7 +70,9 @@ type execProbe struct {
 }
 
 func (o *execOptions) Prober(t checks.Target) (checks.Prober, error) {
-	p := &execProbe{Argv: o.Command, Env: o.environment(t), WarnOK: o.WarningIs != "fail", Limit: t.Within(), Within: t.Limit, VRF: vrf.Name(t.VRF)}
+	p := &execProbe{
+		Argv: o.Command, Env: o.environment(t), WarnOK: o.WarningIs != "fail", Limit: t.Within(), Within: t.Limit, VRF: vrf.Name(t.VRF),
+	}
 	if o.Shell {
 		p.Argv = []string{"/bin/sh", "-c", o.Command[0]}
 	}

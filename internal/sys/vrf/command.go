@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"unsafe"
+	"unsafe" //nolint:depguard // x/sys has no wrapper for these calls
 
 	"golang.org/x/sys/unix"
 )
@@ -138,7 +138,7 @@ func (n Name) answer(listener int, call *notification) response {
 }
 
 func ioctl[T any](fd int, request uintptr, argument *T) (int, error) {
-	result, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), request, uintptr(unsafe.Pointer(argument))) //nolint:gosec // x/sys has no wrapper
+	result, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), request, uintptr(unsafe.Pointer(argument))) //nolint:gosec // no wrapper
 	if errno != 0 {
 		return -1, errno
 	}
