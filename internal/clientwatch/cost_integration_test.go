@@ -5,6 +5,7 @@ package clientwatch
 import (
 	"context"
 	"runtime"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ func BenchmarkCost(b *testing.B) {
 		poll bool
 	}{
 		{"rest", 0, Off, false}, {"watch/idle", 0, Packets, false}, {"polling/idle", 0, Off, true},
-		{"rest/load", 10_000, Off, false}, {"watch/load", 10_000, Packets, false}, {"polling/load", 10_000, Off, true},
+		{"rest/load", 10_500, Off, false}, {"watch/load", 10_500, Packets, false}, {"polling/load", 10_500, Off, true},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			r := newRig(b, "")
@@ -40,20 +41,24 @@ func BenchmarkCost(b *testing.B) {
 			}
 			threadClock := int32(^r.thread<<3 | 6) // pthread_getcpuclockid(3)
 			start, thread, process := time.Now(), cpuTime(threadClock), cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID)
-			connections := 0
-			for b.Loop() {
-				r.client.do(func() {
-					for end := time.Now().Add(time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-						for ; connections < int(time.Since(start).Seconds()*float64(c.rate)) && time.Now().Before(end); connections++ {
-							exchange()
-						}
+			var connections atomic.Int64
+			generate := func() {
+				for end := time.Now().Add(time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+					for connections.Load() < int64(time.Since(start).Seconds()*float64(c.rate)) && time.Now().Before(end) {
+						connections.Add(1)
+						exchange()
 					}
-				})
+				}
+			}
+			for b.Loop() { // one thread cannot open that many
+				other := r.client.start(generate)
+				r.client.do(generate)
+				<-other
 			}
 			seconds := time.Since(start).Seconds()
 			b.ReportMetric(100*(cpuTime(threadClock)-thread)/seconds, "%core")
 			b.ReportMetric(100*(cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID)-process)/seconds, "%core-process")
-			b.ReportMetric(float64(connections)/seconds, "conns/s")
+			b.ReportMetric(float64(connections.Load())/seconds, "conns/s")
 			b.ReportMetric(max(liveHeap()-heap, 0)/1024, "heap-KiB")
 			b.ReportMetric(0, "ns/op")
 			if c.mode == Packets {
