@@ -9,6 +9,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/alarms"
 	"rhid/internal/failover/retention"
 	"rhid/internal/failover/status"
 	"rhid/internal/pathprobe"
@@ -102,7 +103,10 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 	}
 	current := s.status(e.drills)
 	s.alarms.TrackSymptoms(&s.view, &cluster.ServiceState{State: s.state, Clients: s.clients.published.Evidence}, s.evidence.OwnPaths)
-	s.alarms.RecordProbes(&s.view, s.evidence.OwnPaths)
+	s.alarms.RecordProbes(&s.view, alarms.Probes{
+		Paths: s.evidence.OwnPaths, Unexplained: !s.view.Remote && s.evidence.HasUnexplainedLoss(),
+		OwnFault: s.contact.lost || s.servesClients(), Tried: s.attempts.Attempt.Tried,
+	})
 	s.alarms.TrackShortage(&s.view, &current, e.ready && !s.mayBeServedUnheard(e.network))
 	s.alarms.TrackRedundancy(&s.view, &s.plan, s.health.UnderMaintenance)
 	if !s.view.Remote {

@@ -2,7 +2,9 @@ package failover
 
 import (
 	"iter"
+	"slices"
 
+	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/alarms"
@@ -205,7 +207,21 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 	if old.State == handover.Standby && next.State.IsBackup() {
 		s.evidence.BackupStarted()
 	}
+	if action.Verdict == services.Hold && s.awaitsLowerAnnouncer(d) {
+		action.Rank, action.Draining = s.act.Rank, false
+	}
 	return action
+}
+
+// awaitsLowerAnnouncer has announcers that hand over together give up their ranks from the worst to the best.
+// Otherwise clients would visit one that is about to leave too. Script: second-announcer-hears-late.
+func (s *service) awaitsLowerAnnouncer(d *services.Decision) bool {
+	return s.state.Fitness > services.Stuck && slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Service(s.view.Name)
+		leavesToo := s.view.SameScope(peer) && !d.Candidate(peer.Name).Chosen && state.Handover == cluster.HandoverNone
+		lower := state.Rank > s.act.Rank && state.Rank < len(s.view.Model.Conf.Order)
+		return leavesToo && lower && s.view.Within(s.handover.Since, timing.LossNoticed)
+	})
 }
 
 // status assembles what the stages report about the service.

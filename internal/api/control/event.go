@@ -27,9 +27,10 @@ type Event struct {
 
 // What a node's service events say about its own path and service probes.
 const (
-	ProbesLost     = "probes lost" // for loss_time; LastGood is when that began
-	ProbesAnswered = "probes answered"
-	ProbesFiltered = "probes filtered" // the loss did not concern clients
+	ProbesLost       = "probes lost"       // for loss_time; LastGood is when that began
+	ProbesAnswered   = "probes answered"   // with LastGood, after a loss that had no event
+	ProbesUnverified = "probes unverified" // nothing shows whether the loss concerns clients
+	ProbesFiltered   = "probes filtered"   // the loss did not concern clients
 )
 
 // Held is a period during which a node announced a service.

@@ -87,10 +87,13 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 			alarms = append(alarms, r.Alarm(code, since, detail+strings.Join(found, ", ")))
 		}
 	}
-	add(control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ", func(p cluster.Path) bool { return p.Unreachable })
+	add(control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ",
+		func(p cluster.Path) bool { return p.Unreachable && !p.SoleObserver })
 	if alarms == nil && !r.Unreachable.IsZero() { // each attempt must confirm the loss anew
 		alarms = append(alarms, r.Alarm(control.AlarmUnreachable, r.Unreachable, "probes got no answer, and another node is being tried"))
 	}
+	add(control.AlarmProbesFiltered, r.FilteredSince, "only one node has lost it, so either a firewall drops its probes, "+
+		"or the clients behind its router fail: ", func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })
 	// A full queue drops probes too, and has its own alarm.
 	if clients := s.clients(r); !slices.ContainsFunc(clients, isOutage) {
 		evidence := filterEvidence(clients)
@@ -114,7 +117,8 @@ func describeTarget(p cluster.Path) string {
 // backupAlarm names the active node, whose route does not reach the backup's side of the network.
 func backupAlarm(r *Service, backup string, state *cluster.ServiceState) []control.Alarm {
 	active := slices.IndexFunc(r.Plan.Candidates, func(c services.Candidate) bool { return c.Chosen })
-	if active < 0 || r.Remote || len(lostRoutes(r)) > 0 {
+	mayBeFiltered := func(p cluster.Path) bool { return p.SoleObserver || p.Filtered && p.Suspect } // which has its own alarm
+	if active < 0 || r.Remote || len(lostRoutes(r)) > 0 || slices.ContainsFunc(state.Paths, mayBeFiltered) {
 		return nil
 	}
 	alarm := r.Alarm(control.AlarmRouteGone, state.HandoverSince, backup+" announces a backup route: "+state.HandoverDetail)

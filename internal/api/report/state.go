@@ -111,6 +111,9 @@ func assessClients(r *Service, v *control.Service) (control.ServiceState, string
 	if !r.Unreachable.IsZero() {
 		return downIf(!works), "unreachable; trying another node"
 	}
+	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.UnreachableFrom != nil }); i >= 0 {
+		return control.StateUnverified, "the probes of " + v.Paths[i].UnreachableFrom[0] + " are lost"
+	}
 	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.Port != 0 }); i >= 0 && !r.RefusedSince.IsZero() {
 		return downIf(onlyPort), fmt.Sprintf("nothing listens on port %d", v.Paths[i].Port)
 	}

@@ -34,7 +34,7 @@ type Service struct {
 	UndoneSince      time.Time // or took the service back
 
 	shortageLogged bool
-	lossLogged     bool
+	loss           probeLoss
 	failedSince    map[string]time.Time // of the nodes that a fault makes unavailable
 	wasActive      []string             // nodes that announced as elected ones, and have not been replaced yet
 }
@@ -43,7 +43,8 @@ type Service struct {
 func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownPaths iter.Seq[cluster.Path]) {
 	var failing, filtered, refused, steppedDown, undone bool
 	notePath := func(path cluster.Path) bool {
-		filtered, refused = filtered || path.Filtered, refused || path.Service == cluster.ServiceRefused
+		filtered = filtered || path.Filtered || path.Unreachable && path.SoleObserver
+		refused = refused || path.Service == cluster.ServiceRefused
 		return true
 	}
 	note := func(state *cluster.ServiceState) {
@@ -62,35 +63,6 @@ func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownP
 	v.TrackSince(&s.RefusedSince, refused)
 	v.TrackSince(&s.SteppedDownSince, steppedDown)
 	v.TrackSince(&s.UndoneSince, undone)
-}
-
-// RecordProbes journals when this node's probes stop and start reaching the service, from which the audit measures a black hole.
-func (s *Service) RecordProbes(v *view.Service, own iter.Seq[cluster.Path]) {
-	var confirmed *cluster.Path
-	lost, filtered := false, false
-	for path := range own {
-		filtered, lost = filtered || path.Filtered, lost || !path.Filtered && (path.Lost() || path.Suspect)
-		if path.Confirmed && !path.Filtered {
-			confirmed = new(path)
-		}
-	}
-	event := control.Event{Kind: "service", Subject: v.Name, Service: v.Name}
-	switch {
-	case !s.lossLogged && confirmed != nil:
-		event.What, event.LastGood = control.ProbesLost, v.Now.Add(-v.Node.Config().Cluster.LossTime)
-		event.Detail = "no answer from " + confirmed.VIP.String()
-		if confirmed.Port != 0 {
-			event.Detail += fmt.Sprintf(" on port %d", confirmed.Port)
-		}
-	case s.lossLogged && !lost && filtered:
-		event.What = control.ProbesFiltered
-	case s.lossLogged && !lost:
-		event.What = control.ProbesAnswered
-	default:
-		return
-	}
-	s.lossLogged = !s.lossLogged
-	v.Node.Record(slog.LevelInfo, event)
 }
 
 // Health has the times from which the audit measures an outage; see health.Service.

@@ -200,9 +200,9 @@ func (s *sources) hasSilentRouter(vip netip.Prefix) bool {
 }
 
 // neighbourReaches reports that a peer's probes reach the service through this node's routers, so that only this
-// node's packets are dropped. With ECMP the two may get to different announcers. Script: own-probes-dropped.
+// node's packets are dropped. Script: own-probes-dropped.
 func (r reachability) neighbourReaches(vip netip.Prefix) bool {
-	if r.view.Model.IsShared() && r.view.Model.Conf.Metric.Step == 0 {
+	if r.spreadsFlows() {
 		return false
 	}
 	sameRouters := func(node string) bool {
@@ -216,6 +216,11 @@ func (r reachability) neighbourReaches(vip netip.Prefix) bool {
 		}
 	}
 	return false
+}
+
+// spreadsFlows reports that the routers may deliver two nodes' probes to different announcers.
+func (s *sources) spreadsFlows() bool {
+	return s.view.Model.IsShared() && s.view.Model.Conf.Metric.Step == 0
 }
 
 // anyPeerSees reports that a peer has a verdict on the clients of a VIP.

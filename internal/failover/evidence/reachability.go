@@ -53,7 +53,7 @@ func (r reachability) learnFromPeers() {
 
 // update decides for each VIP whether lost probes mean that clients cannot reach it.
 // It reports whether this or another node has found that of any VIP.
-func (r reachability) update() (unreachable bool) {
+func (r reachability) update(wasUnreachable bool) (unreachable bool) {
 	for _, vip := range r.view.VIPs() {
 		path := r.paths[vip]
 		credible, confirmed := r.judgeLoss(vip)
@@ -66,21 +66,25 @@ func (r reachability) update() (unreachable bool) {
 			wait = timing.LSAInterval
 		}
 		lasting := r.view.Elapsed(path.suspectSince, wait) && confirmed && !r.neighbourReaches(vip)
+		r.view.TrackSince(&path.soleSince, suspect && r.isSoleObserver(vip))
+		// At the end of an outage it may only be the last to see the recovery.
+		path.soleObserver = !path.soleSince.IsZero() && (!wasUnreachable || r.view.Elapsed(path.soleSince, timing.RecoveryNoticed))
 		path.unreachable = lasting && (path.unreachable || r.routesSettled())
 	}
-	unreachable = r.countLosses()
+	unreachable = r.countLosses(wasUnreachable)
 	for _, vip := range r.view.VIPs() {
 		r.paths[vip].filtered = r.isFiltered(vip)
 	}
 	return unreachable
 }
 
-func (r reachability) countLosses() (unreachable bool) {
-	losses := 0
+func (r reachability) countLosses(wasUnreachable bool) (unreachable bool) {
+	losses, corroborated := 0, false
 	for _, vip := range r.view.VIPs() {
 		for _, path := range r.allPaths(vip) {
 			if path.Suspect || path.Unreachable {
-				losses, unreachable = losses+1, unreachable || path.Unreachable
+				losses++
+				corroborated, unreachable = corroborated || !path.SoleObserver, unreachable || path.Unreachable && !path.SoleObserver
 			}
 		}
 	}
@@ -88,7 +92,35 @@ func (r reachability) countLosses() (unreachable bool) {
 		r.lossEndedAt = r.view.Now
 	}
 	r.losses = losses
-	return unreachable || (losses > 0 || r.view.Within(r.lossEndedAt, timing.RecoveryNoticed)) && r.hasFailedAttempt()
+	return unreachable || (corroborated || wasUnreachable && r.view.Within(r.lossEndedAt, timing.RecoveryNoticed)) && r.hasFailedAttempt()
+}
+
+// isSoleObserver is about a loss that only this node has, and that no missing or new route explains. Without a router it
+// could not try a backup route, which is what shows a missing one. Script: lone-standby-probes-dropped.
+func (r reachability) isSoleObserver(vip netip.Prefix) bool {
+	for node, path := range r.allPaths(vip) {
+		if node != r.view.Node.Self() && path.Suspect {
+			return false
+		}
+	}
+	shouldBeReached := func(peer *cluster.NodeView) bool {
+		route := r.peer(peer.Name)
+		spread := slices.Contains(r.paths[vip].lastReached, peer.Name) ||
+			r.view.Elapsed(route.announcingSince, r.view.Node.Config().Cluster.ConvergenceTime)
+		routed := spread && route.hint.goneSince.IsZero() && r.net.hasPathTo(peer)
+		return routed && r.view.SameScope(peer) && !peer.Service(r.view.Name).Backup && r.siteReaches(peer, vip)
+	}
+	standby := r.own.Handover == handover.Standby && r.view.Reported(r.view.Node.Self()).Code != services.CodeSteppedDown
+	testable := (standby || r.own.Handover.IsBackup()) && !r.own.Disconnected && !r.spreadsFlows()
+	return testable && len(r.paths[vip].Nodes) == 0 && slices.ContainsFunc(r.view.Announcers(), shouldBeReached)
+}
+
+// HasUnexplainedLoss reports lost probes that nothing contradicts so far, for the journal.
+func (s *Service) HasUnexplainedLoss() bool {
+	return s.anyPath((*vipPath).lost) && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		path := s.paths[vip]
+		return (path.credible || path.portLost()) && !s.peerServesClients(vip) && !(reachability{sources: &s.sources}).neighbourReaches(vip)
+	})
 }
 
 // hasFailedAttempt keeps an outage on record while the next node is tried, whose loss is not confirmed yet.

@@ -120,7 +120,8 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 			s.peer(name).probesLostAt = node.Now
 		}
 	}
-	if path.routeLost() && path.portLost() && len(result.Nodes) > 0 { // the ports were lost with the route, so they get new probes first
+	// Ports that were lost with the route get new probes first. Script: router-stalls-at-standbys.
+	if path.routeLost() && path.portLost() && (len(result.Nodes) > 0 || result.Service.Answered&^path.raw.Service.Answered != 0) {
 		path.suspectSince = time.Time{}
 		s.RoutesChanged()
 	}
@@ -266,7 +267,7 @@ func (s *Service) Update(own *Own) Summary {
 	r.learnFromPeers()
 	s.shareProbeHistory()
 	r.trackColdStart()
-	s.view.TrackSince(&s.UnreachableSince, r.update())
+	s.view.TrackSince(&s.UnreachableSince, r.update(!s.UnreachableSince.IsZero()))
 	summary := Summary{ColdStarting: s.coldStarting(), Propagation: s.propagationTime()}
 	summary.CutOff, summary.Commanded = r.cutOff()
 	return summary
@@ -447,15 +448,16 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 
 // mayBeSitePreference reports that the routers select another site's route over that of node. A local preference looks
 // like a filter from here. The other node's guarded withdrawal tells them apart: if it fails, it is a filter.
-// Script: site-preference.
+// Nothing tells while that node is silent and its route remains. Scripts: site-preference, site-preference-unheard.
 func (s *sources) mayBeSitePreference(node string) bool {
-	self := s.view.Node
-	for peer := range self.LivePeers {
+	self, vip := s.view.Node, s.view.VIPs()[0]
+	for peer := range self.Peers {
 		if peer.Site == self.SiteOf(node) || !s.anyReceived(func(r ReceivedRoute) bool { return r.Node == peer.Name }) {
 			continue
 		}
 		disproved := peer.Service(s.view.Name).Handover == cluster.HandoverBlocked && !self.HoldsUnverified()
-		if !disproved && s.canProbe(peer, s.view.VIPs()[0]) {
+		verifiable := s.canProbe(peer, vip) || s.paths[vip].knownPorts != 0
+		if peer.Liveness == cluster.Alive && !disproved && verifiable || s.isSilentAnnouncer(peer) {
 			return true
 		}
 	}

@@ -103,7 +103,6 @@ func (s *sources) lossConfirmedAt(peer *cluster.NodeView) bool {
 
 // ForTakeover summarises the evidence for a node that is elected.
 func (s *Service) ForTakeover() (e takeover.Evidence) {
-	self := s.view.Node.Self()
 	for peer := range s.view.Node.Peers {
 		if !s.view.SameScope(peer) || peer.Liveness == cluster.Left {
 			continue
@@ -116,6 +115,12 @@ func (s *Service) ForTakeover() (e takeover.Evidence) {
 			e.Stale = stale
 		}
 	}
+	s.addProbeResults(&e)
+	return e
+}
+
+func (s *sources) addProbeResults(e *takeover.Evidence) {
+	self := s.view.Node.Self()
 	for _, path := range s.paths {
 		e.Selected = e.Selected || path.leadsTo(self, self)
 		e.Answered = e.Answered || path.responds() || len(path.Nodes) > 0
@@ -123,7 +128,8 @@ func (s *Service) ForTakeover() (e takeover.Evidence) {
 			e.PeerAnnounces = e.PeerAnnounces || s.view.PeerState(node).Announcing
 		}
 	}
-	return e
+	// Of several announcers, one may be heard again before the one that serves.
+	e.PeerAnnounces = e.PeerAnnounces && (!e.Stale.Silent || !s.reaches(e.Stale.Node))
 }
 
 // staleRoute describes the route of a peer that is silent, or that has stepped down and may be unable to tell its routers.

@@ -19,6 +19,7 @@ func TestEvidenceForAnElectedNode(t *testing.T) {
 		when("… in another election", evidence{}, with("scope: site"), dies("b1")),
 		when("no candidate", evidence{}, says("b1", func(s *cluster.ServiceState) { s.Fitness = services.Unknown }), dies("b1")),
 		when("a peer is active", evidence{PeerAnnounces: true}, announces("a2")),
+		when("… but a silent one answers", evidence{PeerMissing: true, Answered: true}, steady("b1"), dies("b1"), announces("a2")),
 		when("a backup is not", evidence{}, announces("a2", backup)),
 		when("nor a tentative node", evidence{}, announces("a2", tentative)),
 		when("nor a last resort", evidence{}, announces("a2", stepsDown)),

@@ -25,9 +25,11 @@ type vipPath struct {
 
 	credible          bool      // probes are lost where they are known to pass
 	confirmed         bool      // for loss_time
+	soleObserver      bool      // see cluster.Path
 	silentRouter      bool      // this node's router forwards nothing, so the loss says nothing about any node
 	suspectSince      time.Time // since when the probes are lost with no innocent explanation
 	contradictedSince time.Time // since when other nodes show that a confirmed loss concerns no client
+	soleSince         time.Time // since when no other node has lost them
 	selectedSince     time.Time // since when they come back to this node
 	unreachable       bool      // they have been for long enough to act
 	filtered          bool      // they are lost for good, and stronger evidence says that the VIP works
@@ -50,7 +52,7 @@ func (p *vipPath) published(vip netip.Prefix) cluster.Path {
 	suspect := p.credible && !p.silentRouter
 	path := cluster.Path{
 		VIP: vip, Nodes: p.Nodes, Unreachable: p.unreachable, Filtered: p.filtered, Suspect: suspect, Confirmed: suspect && p.confirmed,
-		Proxied: p.Service.Proxied != 0,
+		Proxied: p.Service.Proxied != 0, SoleObserver: p.soleObserver,
 	}
 	path.Service, path.Port = p.serviceState()
 	if lost := p.Service.Lost & p.knownPorts; lost != 0 && (len(p.Nodes) > 0 || p.Service.Answered != 0) {

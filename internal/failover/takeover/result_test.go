@@ -61,7 +61,8 @@ func TestResultAndDeadline(t *testing.T) {
 		"concedes in a partition":        {[]step{{0, partition}}, outcome{Concedes: true}},
 		"… until the silent node speaks": {[]step{{0, partition}, {second, routeGone}}, outcome{}},
 		"… even if its site is heard": {
-			[]step{{0, partition}, {second, func(in *Input) { in.Stale.SiteAlive, in.Stale.Confirmed = true, false }}}, outcome{Concedes: true},
+			[]step{{0, partition}, {second, func(in *Input) { in.Stale.SiteAlive, in.Stale.Confirmed = true, false }}},
+			outcome{Concedes: true, Wait: 9 * second},
 		},
 		"concedes nothing while tentative": {
 			[]step{{0, func(in *Input) { in.Stale.SiteAlive = false }}}, outcome{Mode: Tentative, Wait: 5 * second},
@@ -95,5 +96,19 @@ func TestOnlyTheLaterNodeConcedes(t *testing.T) {
 		if next, _ := Next(Machine{elected: true}, &in, time.Unix(1e9, 0)); next.Concedes == earlier {
 			t.Errorf("earlier: %v, concedes: %v", earlier, next.Concedes)
 		}
+	}
+}
+
+func TestRouteInAPartitionIsUnselectedWhileTheOtherMayRemain(t *testing.T) {
+	stale := Stale{Node: "a1", Silent: true, Probed: true, Confirmed: true, Lifetime: time.Minute}
+	in := Input{Evidence: Evidence{PeerMissing: true, Stale: stale}}
+	var m Machine
+	var got []bool
+	for _, seconds := range []int64{1, 60, 61} {
+		m, _ = Next(m, &in, time.Unix(seconds, 0))
+		got = append(got, m.Unselected)
+	}
+	if diff := cmp.Diff([]bool{true, true, false}, got); diff != "" {
+		t.Error(diff)
 	}
 }

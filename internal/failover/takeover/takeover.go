@@ -46,7 +46,7 @@ type Machine struct {
 type Evidence struct {
 	Stale         Stale
 	PeerMissing   bool // a candidate's heartbeat is lost, so it may have taken over
-	PeerAnnounces bool // a live peer is active, or answers the probes
+	PeerAnnounces bool // a live peer is active, or answers the probes, and the silent node does not
 	Selected      bool // this node's probes come back to it
 	Answered      bool // some host answers them
 }
@@ -85,7 +85,7 @@ func Next(m Machine, in *Input, now time.Time) (Machine, time.Time) {
 	if !t.elected && mayStillServe {
 		t.enter(Tentative)
 	}
-	t.Unselected = in.RankOnly && in.Stale.Silent && !in.Selected && (t.Unselected || t.Mode == Tentative) // Script: ospf-short-silence.
+	t.Unselected = t.isUnselected()
 	t.elected = true
 	switch t.Mode {
 	case Regular:
@@ -107,6 +107,14 @@ type transition struct {
 
 	in    *Input
 	clock timing.Clock
+}
+
+// isUnselected holds for a route that began as tentative, until it draws a probe or the stale one must have expired.
+// Scripts: ospf-short-silence, router-stalls-with-gossip.
+func (t *transition) isUnselected() bool {
+	in := t.in
+	stillHidden := t.Unselected && (in.RankOnly || t.Mode == Regular && t.clock.Within(t.since, in.Stale.Lifetime))
+	return in.Stale.Silent && !in.Selected && (t.Mode == Tentative || stillHidden)
 }
 
 // regular displaces a route whose loss is confirmed. If one returns as soon as the takeover
@@ -153,6 +161,7 @@ func (t *transition) mayDisplace() bool {
 
 func (t *transition) displace() {
 	t.enter(Displacing)
+	t.Unselected = false
 	t.displaced, t.Level = t.in.Stale, t.in.Stale.Level+1
 	if t.displaced.Yields {
 		t.From = t.displaced.Node

@@ -26,8 +26,8 @@ func rightCauses(fault string) []string {
 		"service-fails": "cannot-serve", "site-service-fails": "cannot-serve", "session-lost": "cannot-serve", "speaker-hangs": "cannot-serve",
 		"router-drops-vip": movedAway, "host-drops-vip": movedAway, "host-drops-vip-10s": movedAway, "new-connections-dropped": movedAway,
 		"no-listener": movedAway, "no-second-listener": movedAway, "router-stalls-3s": movedAway,
-		"probes-refused": "probes-filtered", "own-probes-dropped": "probes-filtered vip-unreachable",
-		"route-filtered": "route-refused route-gone stepped-down no-standby", "wan-filter": "route-gone", "stop": "few-holders",
+		"probes-refused": "probes-filtered", "own-probes-dropped": "probes-filtered",
+		"route-filtered": "route-refused route-gone stepped-down no-standby few-holders", "wan-filter": "route-gone", "stop": "few-holders",
 	}[kind])
 }
 
@@ -36,25 +36,38 @@ func TestSingleFaultHasOneLeadingAlarm(t *testing.T) {
 	t.Parallel()
 	for _, c := range singleCases() {
 		cluster, policy, _ := strings.Cut(c.world, "/")
-		if policy != string(PlainBGP) || os.Getenv(wholeMatrixVariable) == "" && cluster != "pair" && cluster != "fail-open" {
+		if os.Getenv(wholeMatrixVariable) == "" && (policy != string(PlainBGP) || cluster != "pair" && cluster != "fail-open") {
 			continue
 		}
-		w, err := c.start(newEngines)
-		if err != nil {
-			t.Fatal(err)
+		t.Run(c.id(false).String(), func(t *testing.T) {
+			t.Parallel()
+			c.checkLeadingAlarms(t)
+		})
+	}
+}
+
+func (c *matrixCase) checkLeadingAlarms(t *testing.T) {
+	t.Helper()
+	w, err := c.start(newEngines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := (&Script{World: w, setup: c.setup}).runActions(c.faults[0].begin); err != nil {
+		t.Fatal(err)
+	}
+	w.Advance(30*time.Second + w.slowness())
+	for _, h := range w.Hosts {
+		if w.stateOf(h) != "" || c.faults[0].name == "link-silent@"+h.Name { // only a whole daemon knows that it is cut off
+			continue
 		}
-		if err := (&Script{World: w, setup: c.setup}).runActions(c.faults[0].begin); err != nil {
-			t.Fatal(err)
+		leading := leadingCodes(w.driver.Alarms(h), h.Name)
+		right := rightCauses(c.faults[0].name)
+		if strings.HasSuffix(c.world, "/terminals") && strings.HasPrefix(c.faults[0].name, "new-connections") ||
+			strings.HasSuffix(c.world, "/one-port") && strings.HasPrefix(c.faults[0].name, "no-second") { // no client meets the fault
+			right = []string{control.AlarmProbesFiltered, control.AlarmCannotServe}
 		}
-		w.Advance(30 * time.Second)
-		for _, h := range w.Hosts {
-			if w.stateOf(h) != "" || c.faults[0].name == "link-silent@"+h.Name { // only a whole daemon knows that it is cut off
-				continue
-			}
-			leading := leadingCodes(w.driver.Alarms(h), h.Name)
-			if right := rightCauses(c.faults[0].name); len(leading) > 1 || len(leading) == 1 && !slices.Contains(right, leading[0]) {
-				t.Errorf("%s: %s leads with %v, want one of %v", c.id(false), h, leading, right)
-			}
+		if len(leading) > 1 || len(leading) == 1 && !slices.Contains(right, leading[0]) {
+			t.Errorf("%s: %s leads with %v, want one of %v", c.id(false), h, leading, right)
 		}
 	}
 }

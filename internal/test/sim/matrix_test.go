@@ -16,7 +16,10 @@ import (
 	"rhid/internal/test/sim/seeds"
 )
 
-var caseFlag = flag.String("case", "", "run the cases of the matrix whose `FAULTS: WORLD` has this text, and print their traces")
+var (
+	caseFlag   = flag.String("case", "", "run the cases of the matrix whose `FAULTS: WORLD` has this text, and print their traces")
+	faultsFlag = flag.Int("faults", 0, "run only the cases of the matrix with this many faults")
+)
 
 const (
 	// wholeMatrixVariable, if set, runs every case instead of a sample.
@@ -32,20 +35,24 @@ func allCases() []*matrixCase {
 	return slices.Concat(singleCases(), pairCases(), tripleCases(1, fixedTriples), chosenCases())
 }
 
-// inSample has every single fault of every cluster under one policy, every kind of client at the pair, and a few of the other cases.
+// inSample has every single fault of every cluster under one policy, every kind of client at the pair and for a stall
+// between two announcers, and a few of the other cases.
 func (c *matrixCase) inSample() bool {
 	if len(c.faults) > 1 {
 		return c.seed%200 == 0 || strings.HasSuffix(c.world, chosenSuffix)
 	}
 	cluster, _, _ := strings.Cut(c.world, "/")
 	if strings.Count(c.world, "/") > 1 { // it names its clients
-		return cluster == "pair"
+		return cluster == "pair" || cluster == "two-announcers" && strings.HasPrefix(c.faults[0].name, "router-stalls")
 	}
 	return c.setup.Policy == policies[hash(cluster, c.faults[0].name)%uint64(len(policies))]
 }
 
 func TestMatrix(t *testing.T) {
 	cases := slices.DeleteFunc(allCases(), func(c *matrixCase) bool {
+		if *faultsFlag != 0 && len(c.faults) != *faultsFlag {
+			return true
+		}
 		if *caseFlag != "" {
 			return !strings.Contains(c.id(true).String(), *caseFlag)
 		}
