@@ -45,6 +45,7 @@ type ledger struct {
 
 	losses      map[string][]*Period // of probes, by service
 	lost        map[holding]*Period
+	unverified  map[*Period]bool      // those of the losses that may not concern clients
 	withdrawals map[string][]Period   // by service: when a route went, and why
 	handsOver   map[holding]time.Time // since when, of a healthy node
 	moves       map[string][]Move
@@ -54,6 +55,7 @@ func newLedger(since time.Time) *ledger {
 	return &ledger{
 		Timeline: newTimeline(since), running: map[string]*run{}, losses: map[string][]*Period{}, lost: map[holding]*Period{},
 		withdrawals: map[string][]Period{}, handsOver: map[holding]time.Time{}, moves: map[string][]Move{},
+		unverified: map[*Period]bool{},
 	}
 }
 
@@ -88,6 +90,10 @@ func (l *ledger) take(r *Record) {
 	case r.What == control.ProbesLost:
 		l.lost[at] = &Period{From: r.LastGood, Cause: r.Detail + " at " + r.Node}
 		l.losses[r.Service] = append(l.losses[r.Service], l.lost[at])
+	case r.What == control.ProbesAnswered && !r.LastGood.IsZero():
+		l.losses[r.Service] = append(l.losses[r.Service], &Period{From: r.LastGood, To: r.Time, Cause: r.Detail + " at " + r.Node})
+	case r.What == control.ProbesUnverified && l.lost[at] != nil:
+		l.unverified[l.lost[at]] = true
 	case r.What == control.ProbesAnswered && l.lost[at] != nil:
 		l.lost[at].To = r.Time
 		delete(l.lost, at)
@@ -116,6 +122,8 @@ func (l *ledger) trackRuns(r *Record) {
 	switch {
 	case r.Kind == "daemon" && r.What == "stopping":
 		l.endRun(r.Node, r.Time)
+	case r.Kind == "node" && r.What == "alive" && l.running[r.Subject] != nil:
+		l.running[r.Subject].ended = false
 	case r.Kind == "node" && (r.What == "dead" || r.What == "left"):
 		l.endRun(r.Subject, r.LastGood)
 		l.withdrawals[""] = append(l.withdrawals[""], Period{From: r.Time, Cause: r.Subject + " " + r.Detail})
@@ -210,8 +218,16 @@ func (l *ledger) findOutages(from, to time.Time) (failed, unknown map[string][]P
 		failed[o.Service] = append(failed[o.Service], Period{From: later(o.LastGood, o.Onset), To: cmp.Or(o.Restored, to), Cause: o.Cause})
 	}
 	for service, losses := range l.losses {
+		var unverified []Period
 		for _, loss := range losses {
-			failed[service] = append(failed[service], Period{From: loss.From, To: cmp.Or(loss.To, to), Cause: loss.Cause})
+			if p := (Period{From: loss.From, To: cmp.Or(loss.To, to), Cause: loss.Cause}); l.unverified[loss] {
+				unverified = append(unverified, p)
+			} else {
+				failed[service] = append(failed[service], p)
+			}
+		}
+		if unknown[service] != nil {
+			unknown[service] = append(unknown[service], union(unverified).without(union(failed[service]))...)
 		}
 	}
 	return failed, unknown

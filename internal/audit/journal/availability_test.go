@@ -21,6 +21,7 @@ func TestAvailability(t *testing.T) {
 	}
 	route := func(at int, node, what string) Record { return posRecord(at, node, "route", what) }
 	dead := Record{Event: control.Event{Time: second(12), Node: "b", Kind: "node", Subject: "a", What: "dead", LastGood: second(10)}}
+	alive := Record{Event: control.Event{Time: second(14), Node: "b", Kind: "node", Subject: "a", What: "alive"}}
 	lost := event(12, "b", control.ProbesLost, "", 10)
 	for name, c := range map[string]struct {
 		records []Record
@@ -32,6 +33,16 @@ func TestAvailability(t *testing.T) {
 		"black hole":   {[]Record{lost, event(14, "b", control.ProbesAnswered, "", 0)}, "[10-14] [] []"},
 		"not over":     {[]Record{lost}, "[10-100] [] []"},
 		"only probes":  {[]Record{lost, event(14, "b", control.ProbesFiltered, "", 0)}, "[] [] []"},
+		"short loss":   {[]Record{event(11, "b", control.ProbesAnswered, "", 10)}, "[10-11] [] []"},
+		"short pause": {
+			[]Record{posRecord(2, "b", "daemon", control.Started), dead, event(13, "b", control.ProbesAnswered, "", 10), alive},
+			"[10-13] [] []",
+		},
+		"sole observer": {
+			[]Record{lost, event(14, "b", control.ProbesUnverified, "", 0), event(42, "c", control.ProbesLost, "", 40),
+				event(50, "c", control.ProbesAnswered, "", 0), event(60, "b", control.ProbesAnswered, "", 0)},
+			"[40-50] [10-40 50-60] []",
+		},
 		"handover": {
 			[]Record{event(9, "a", "hold", "handover", 0), route(10, "b", "announced"),
 				event(12, "a", "withdraw", "", 0), route(12, "a", "withdrawn")},

@@ -87,11 +87,8 @@ func (h *Timeline) take(r *Record) {
 	switch {
 	case r.Kind == "daemon" && r.What == control.Started:
 		h.leave(r.Node, r.Time)
-	case r.Kind == "node" && (r.What == "dead" || r.What == "left"):
-		if _, known := h.silent[r.Subject]; !known {
-			h.silent[r.Subject] = r.Time
-			h.suspectNode(r)
-		}
+	case r.Kind == "node":
+		h.trackSilence(r)
 	case r.Kind == "service" && r.What == "withdraw":
 		h.leaves[at] = r.Time
 	case r.Kind == "service" && (r.What == "announce" || r.What == "hold"):
@@ -103,6 +100,17 @@ func (h *Timeline) take(r *Record) {
 		}
 	case r.Kind == "route":
 		h.route(at, r)
+	}
+}
+
+func (h *Timeline) trackSilence(r *Record) {
+	switch _, known := h.silent[r.Subject]; {
+	case !known && (r.What == "dead" || r.What == "left"):
+		h.silent[r.Subject] = r.Time
+		h.suspectNode(r)
+	case r.What == "alive": // after a short pause it has nothing to record itself
+		h.resolveSuspicion(r.Subject, false)
+		delete(h.silent, r.Subject)
 	}
 }
 

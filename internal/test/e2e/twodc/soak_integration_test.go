@@ -55,11 +55,12 @@ type soak struct {
 // soakStep is one fault, its repair, and what the clients saw.
 type soakStep struct {
 	fault
-	target     host
-	outage     time.Duration
-	attempts   int
-	held, lost int
-	violations []string
+	target      host
+	outage      time.Duration
+	reportError time.Duration // of the availability report, in one outage
+	attempts    int
+	held, lost  int
+	violations  []string
 }
 
 func TestSoak(t *testing.T) {
@@ -156,7 +157,7 @@ func (s *soak) runStep(f fault, target host) {
 	length := f.allowance/2 + time.Duration(1000+s.random.IntN(5000))*time.Millisecond
 	s.forget()
 
-	during := s.startClients()
+	during, inSites := s.startClients(), s.startSiteClients()
 	repair := f.inject(s, target)
 	time.Sleep(length)
 	s.await("the branches are served", during.unserved)
@@ -170,6 +171,7 @@ func (s *soak) runStep(f fault, target host) {
 	s.judgeNewConnections("repair", after, f.repairAllowance)
 	s.judgeTerminals("fault", during, f.allowance, f.loses)
 	s.judgeTerminals("repair", after, f.repairAllowance, noLoss)
+	s.judgeAvailability(began, inSites)
 
 	s.t.Logf("step %d at %s: %s on %s, repaired after %.1f s: outage %v, %d of %d held connections lost; machine paused %s",
 		len(s.steps), began.Format("15:04:05.000"), f.name, target.name, repaired.Seconds(), step.outage, step.lost, step.held,

@@ -123,20 +123,22 @@ func (s *soak) faultTable() string {
 	for _, step := range s.steps {
 		byName[step.name] = append(byName[step.name], step)
 	}
-	const row = "%-22v %5v %9v %12v %11v %6v %6v %10v\n"
+	const row = "%-22v %5v %9v %12v %12v %11v %6v %6v %10v\n"
 	var table strings.Builder
-	fmt.Fprintf(&table, row, "fault", "count", "allowance", "worst outage", "connections", "held", "lost", "violations")
+	fmt.Fprintf(&table, row, "fault", "count", "allowance", "worst outage", "report error", "connections", "held", "lost", "violations")
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		var sum soakStep
 		steps := byName[name]
 		for _, step := range steps {
 			sum.outage = max(sum.outage, step.outage)
+			sum.reportError = max(sum.reportError, step.reportError)
 			sum.attempts += step.attempts
 			sum.held += step.held
 			sum.lost += step.lost
 			sum.violations = append(sum.violations, step.violations...)
 		}
-		fmt.Fprintf(&table, row, name, len(steps), steps[0].allowance, sum.outage, sum.attempts, sum.held, sum.lost, len(sum.violations))
+		fmt.Fprintf(&table, row, name, len(steps), steps[0].allowance, sum.outage, sum.reportError,
+			sum.attempts, sum.held, sum.lost, len(sum.violations))
 	}
 	return table.String()
 }
