@@ -74,7 +74,7 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 			if arrives {
 				r.port = path.Port
 			}
-		case o.needsAnotherActiveNode(node, &path):
+		case o.needsAnotherActiveNode(node):
 			r.unreachedFrom = node
 		}
 	}
@@ -98,16 +98,16 @@ func (o observations) hasRoutes(node string) bool {
 	return o.view.PeerState(node).Code != services.CodeNoRouter || o.bgp() != nil && o.bgp().shared[node] != nil
 }
 
-// needsAnotherActiveNode is about a dark node of another site. If it is the sole observer, and not even its own
+// needsAnotherActiveNode is about a dark node of another site. If it is alone there, and not even its own
 // route has brought its probes back, a filter against them is the likelier cause. Script: lone-standby-probes-dropped.
-func (o observations) needsAnotherActiveNode(node string, path *cluster.Path) bool {
+func (o observations) needsAnotherActiveNode(node string) bool {
 	peer := o.view.Node.Peer(node)
 	inItsSite := func(other *cluster.NodeView) bool { return other.Site == peer.Site }
 	if peer == nil || !o.view.SameScope(peer) && slices.ContainsFunc(o.view.Announcers(), inItsSite) {
 		return false
 	}
 	state := peer.Service(o.view.Name)
-	return !state.LastAttempt().Tried || state.Code == services.CodeSteppedDown || !path.SoleObserver
+	return !state.LastAttempt().Tried || state.Code == services.CodeSteppedDown || o.hasCompany(peer)
 }
 
 func (o observations) hasCompany(peer *cluster.NodeView) bool {

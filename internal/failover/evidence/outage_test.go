@@ -63,8 +63,7 @@ func TestDarkSiteThatAHandoverMayReach(t *testing.T) {
 		when("no probe is known to pass this host", false, dark, says("a2", losing)),
 		when("this node is second", false, dark, activeAt(1)),
 		when("its backup route has failed", true, dark, says("b1", tried)),
-		when("… and it is the sole observer", false, dark,
-			says("b1", tried, finds(cluster.Path{Suspect: true, Unreachable: true, SoleObserver: true}))),
+		when("… and it is alone", false, dark, says("b1", tried), dies("b2")),
 		when("it has its own election", true, with("scope: site"), dark),
 		when("… and active node", false, with("scope: site"), dark, announces("b2")),
 	)

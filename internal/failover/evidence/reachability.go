@@ -103,16 +103,17 @@ func (r reachability) isSoleObserver(vip netip.Prefix) bool {
 			return false
 		}
 	}
+	path := r.paths[vip]
 	shouldBeReached := func(peer *cluster.NodeView) bool {
 		route := r.peer(peer.Name)
-		spread := slices.Contains(r.paths[vip].lastReached, peer.Name) ||
-			r.view.Elapsed(route.announcingSince, r.view.Node.Config().Cluster.ConvergenceTime)
+		since := timing.Latest(route.announcingSince, path.lostAt) // until then the probes may be waiting for that route
+		spread := slices.Contains(path.lastReached, peer.Name) || r.view.Elapsed(since, r.view.Node.Config().Cluster.ConvergenceTime)
 		routed := spread && route.hint.goneSince.IsZero() && r.net.hasPathTo(peer)
 		return routed && r.view.SameScope(peer) && !peer.Service(r.view.Name).Backup && r.siteReaches(peer, vip)
 	}
 	standby := r.own.Handover == handover.Standby && r.view.Reported(r.view.Node.Self()).Code != services.CodeSteppedDown
 	testable := (standby || r.own.Handover.IsBackup()) && !r.own.Disconnected && !r.spreadsFlows()
-	return testable && len(r.paths[vip].Nodes) == 0 && slices.ContainsFunc(r.view.Announcers(), shouldBeReached)
+	return testable && len(path.Nodes) == 0 && slices.ContainsFunc(r.view.Announcers(), shouldBeReached)
 }
 
 // HasUnexplainedLoss reports lost probes that nothing contradicts so far, for the journal.

@@ -258,6 +258,7 @@ func TestSoleObserver(t *testing.T) {
 		when("no path leads there", false, remote, uplinkDown("b1"), outage),
 		when("its route is gone", false, remote, reflected("b1", 0), withdrawn, outage),
 		when("its route is new", false, remote, says("b1", noRoute), elected("b2"), uplinkUp("b2"), says("b1", reaching("b2")), outage),
+		when("its probes went to a backup", false, remote, announces("a2", backup), reach("a2"), outage),
 		when("this node has no router", false, remote, func(w *world) { w.own.Disconnected = true }, outage),
 		when("it is in another election", false, with("scope: site"), remote, outage),
 	)
