@@ -114,14 +114,8 @@ func (s *service) awaitsSilentPeer(peer *cluster.NodeView, clock *timing.Clock) 
 	return !s.view.Remote && s.view.Node.IsRemote(peer.Name) && s.evidence.WorksElsewhere()
 }
 
-// withholdWhileListening keeps a node that listens from announcing as a last resort. One that has kept its route does not
-// improve it on a partial view: the peer above it may be giving way to an unheard node.
-// Matrix: router-stalls-3s@a: two-announcers/ebgp/quiet.
+// withholdWhileListening keeps a node that listens from announcing as a last resort.
 func (s *service) withholdWhileListening(d *services.Decision) (withheld bool) {
-	improves := d.Verdict == services.Announce && s.isActive() && d.Rank < s.act.Rank && !s.plan.Degraded
-	if improves && s.contact.catchingUp() && s.view.HasUnheardCandidate() && s.view.Within(s.contact.regainedAt, timing.Listen) {
-		d.Rank = s.act.Rank
-	}
 	if !s.contact.listens || d.Verdict != services.Announce {
 		return false
 	}
