@@ -50,7 +50,6 @@ func (s *Snapshot) Paths(r *Service) control.Paths {
 // the VIP decides, because the clients behind its router cannot either.
 func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path {
 	path := control.Path{VIP: vip, Site: site, State: control.PathUnverified}
-	corroborated := false
 	for n := range s.liveNodes {
 		if n.Site != site {
 			continue
@@ -58,16 +57,17 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 		result, _ := n.Service(service).PathTo(vip)
 		path.Nodes, path.Port = append(path.Nodes, result.Nodes...), max(path.Port, int(result.Port))
 		if result.Unreachable {
-			path.UnreachableFrom, corroborated = append(path.UnreachableFrom, n.Name), corroborated || !result.SoleObserver
+			path.SoleObserver = result.SoleObserver && path.UnreachableFrom == nil
+			path.UnreachableFrom = append(path.UnreachableFrom, n.Name)
 		}
 	}
 	slices.Sort(path.Nodes)
 	path.Nodes = slices.Compact(path.Nodes)
 	path.ServiceVerified = s.isServiceVerified(service, &path)
 	switch {
-	case corroborated:
+	case len(path.UnreachableFrom) > 0:
 		path.State = control.PathUnreachable
-	case len(path.Nodes) > 0 && path.UnreachableFrom == nil:
+	case len(path.Nodes) > 0:
 		path.State = control.PathReached
 	}
 	return path

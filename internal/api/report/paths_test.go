@@ -40,6 +40,10 @@ func TestPathFromSite(t *testing.T) {
 			nodes{reaches("a1", "a1"), prober("a2", cluster.Alive, cluster.Path{Unreachable: true})},
 			control.Path{State: control.PathUnreachable, Nodes: []string{"a1"}, UnreachableFrom: []string{"a2"}},
 		},
+		"only one node has lost it": { // a rollout or a wait must still fail
+			nodes{prober("a2", cluster.Alive, cluster.Path{Unreachable: true, SoleObserver: true})},
+			control.Path{State: control.PathUnreachable, UnreachableFrom: []string{"a2"}, SoleObserver: true},
+		},
 	} {
 		s := Snapshot{View: &cluster.View{Nodes: tt.nodes}}
 		tt.want.VIP, tt.want.Site = vip, "a"

@@ -101,7 +101,7 @@ func assessClients(r *Service, v *control.Service) (control.ServiceState, string
 		return downIf(len(v.Holders) == 1 && onlyPort), fmt.Sprintf("connections fail at %s", c.Node)
 	}
 	works := slices.ContainsFunc(v.Paths, func(p control.Path) bool { return p.State == control.PathReached && (p.Port == 0 || !onlyPort) })
-	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.State == control.PathUnreachable }); i >= 0 {
+	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.State == control.PathUnreachable && !p.SoleObserver }); i >= 0 {
 		p := &v.Paths[i]
 		if p.Port != 0 {
 			return downIf(!works && onlyPort), fmt.Sprintf("port %d is unreachable", p.Port)
@@ -111,7 +111,7 @@ func assessClients(r *Service, v *control.Service) (control.ServiceState, string
 	if !r.Unreachable.IsZero() {
 		return downIf(!works), "unreachable; trying another node"
 	}
-	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.UnreachableFrom != nil }); i >= 0 {
+	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.SoleObserver }); i >= 0 {
 		return control.StateUnverified, "the probes of " + v.Paths[i].UnreachableFrom[0] + " are lost"
 	}
 	if i := slices.IndexFunc(v.Paths, func(p control.Path) bool { return p.Port != 0 }); i >= 0 && !r.RefusedSince.IsZero() {
