@@ -213,8 +213,8 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 	return action
 }
 
-// awaitsLowerAnnouncer has announcers that hand over together give up their ranks from the worst to the best.
-// Otherwise clients would visit one that is about to leave too. Script: second-announcer-hears-late.
+// awaitsLowerAnnouncer reports that a worse-ranked announcer must hand over too, and has not begun. This node keeps its rank
+// until then, or its clients would move there first. Script: second-announcer-hears-late.
 func (s *service) awaitsLowerAnnouncer(d *services.Decision) bool {
 	return s.state.Fitness > services.Stuck && slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		state := peer.Service(s.view.Name)

@@ -448,7 +448,8 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 
 // mayBeSitePreference reports that the routers select another site's route over that of node. A local preference looks
 // like a filter from here. The other node's guarded withdrawal tells them apart: if it fails, it is a filter.
-// Nothing tells while that node is silent and its route remains. Scripts: site-preference, site-preference-unheard.
+// A silent node cannot withdraw, so its route is no sign of a filter.
+// Scripts: site-preference, site-preference-unheard.
 func (s *sources) mayBeSitePreference(node string) bool {
 	self, vip := s.view.Node, s.view.VIPs()[0]
 	for peer := range self.Peers {

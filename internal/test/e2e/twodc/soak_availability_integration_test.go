@@ -41,7 +41,7 @@ func (s *soak) judgeAvailability(since time.Time, clients map[string][]*lab.Prob
 		seen := failedPeriods(clients[reported.Service])
 		for _, outage := range merged(slices.Concat(seen, reported.Outages), availabilityTolerance) {
 			client, own := lengthWithin(outage, seen), lengthWithin(outage, reported.Outages)
-			if step.checkLies {
+			if step.onlyCheckFails {
 				own = min(own, client)
 			}
 			step.reportError = max(step.reportError, (client - own).Abs())
