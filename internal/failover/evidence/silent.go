@@ -72,12 +72,13 @@ func (h hints) anyLiveNodeAnnounces() bool {
 	return announces
 }
 
-// hasRegularRoute reports that a live node announces with the ordinary attributes of an active one.
+// hasRegularRoute reports that a live node announces with the ordinary attributes of an active one. A route
+// that no router has selected yet replaces nobody. Script: router-stalls-with-two-announcers.
 func (s *sources) hasRegularRoute() bool {
 	return slices.ContainsFunc(s.view.Exporters(), func(node string) bool {
 		state := s.view.Reported(node)
 		sameScope := node == s.view.Node.Self() || s.view.SameScope(s.view.Node.Peer(node))
-		return sameScope && state.Rank == 0 && state.Takeover == 0
+		return sameScope && state.Rank == 0 && state.Takeover == 0 && !state.Tentative
 	})
 }
 
