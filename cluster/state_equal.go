@@ -19,7 +19,7 @@ func sameClients(s, o *ServiceState) bool {
 
 func samePath(a, b Path) bool {
 	sameRoute := a.Reflected == b.Reflected && a.SiteReached == b.SiteReached && a.PassedInSite == b.PassedInSite &&
-		slices.Equal(a.Nodes, b.Nodes)
+		slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Routers, b.Routers) && slices.Equal(a.RoutedFrom, b.RoutedFrom)
 	sameVerdict := a.Suspect == b.Suspect && a.Unreachable == b.Unreachable && a.Filtered == b.Filtered && a.Confirmed == b.Confirmed &&
 		a.SoleObserver == b.SoleObserver
 	samePorts := a.Port == b.Port && slices.Equal(a.LostPorts, b.LostPorts) && a.Closed == b.Closed && a.Proxied == b.Proxied &&

@@ -27,9 +27,13 @@ type Path struct {
 	Suspect bool `json:"suspect,omitempty"`
 	// Confirmed means that it has been suspect for loss_time, even if clients are served.
 	Confirmed bool `json:"confirmed,omitempty"`
-	// SoleObserver means that no other node has lost the VIP, and that no route or path to the active node is known to
-	// be missing. A filter against this node's probes then looks the same as a fault of its site.
+	// SoleObserver means that no other node of this site has lost the VIP, and that its routers have a
+	// working route to an announcer. The likely cause is a filter against this node's probes.
 	SoleObserver bool `json:"sole_observer,omitempty"`
+	// Routers asks the announcers to ping this node's gateways from the VIP, which only this node of its site has lost.
+	Routers []netip.Addr `json:"routers,omitempty"`
+	// RoutedFrom has those of other nodes whose replies arrive here.
+	RoutedFrom []netip.Addr `json:"routed_from,omitempty"`
 	// SiteReached means that the VIP is lost although the routers have a path to the active node's site.
 	SiteReached bool `json:"site_reached,omitempty"`
 	// PassedInSite tells a peer that has no answer yet that probes from their site have been answered before.

@@ -51,6 +51,9 @@ func (l *loop) applyProbeEffects(effects *failover.Effects) {
 	if effects.ProbeRates != nil {
 		l.d.prober.SetRates(effects.ProbeRates)
 	}
+	if effects.ReverseProbes != nil {
+		l.d.prober.SetReverse(effects.ReverseProbes)
+	}
 	if effects.WatchClients != nil && l.d.clients != nil {
 		l.d.clients.Watch(effects.WatchClients)
 	}

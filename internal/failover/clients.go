@@ -158,9 +158,5 @@ func (e *Engine) watchClients(s *service) {
 		return
 	}
 	requests := s.clients.watch.Set(s.clients.mode, s.view.Model.Conf, e.node.Now, e.node.Config().Cluster.LossTime)
-	if e.effects.WatchClients == nil {
-		e.effects.WatchClients = requests
-	} else {
-		maps.Copy(e.effects.WatchClients, requests)
-	}
+	addAll(&e.effects.WatchClients, requests)
 }

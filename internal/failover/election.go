@@ -105,7 +105,7 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 	s.alarms.TrackSymptoms(&s.view, &cluster.ServiceState{State: s.state, Clients: s.clients.published.Evidence}, s.evidence.OwnPaths)
 	s.alarms.RecordProbes(&s.view, alarms.Probes{
 		Paths: s.evidence.OwnPaths, Unexplained: !s.view.Remote && s.evidence.HasUnexplainedLoss(),
-		OwnFault: s.contact.lost || s.servesClients(), Tried: s.attempts.Attempt.Tried,
+		OwnFault: s.contact.lost || s.servesClients(),
 	})
 	s.alarms.TrackShortage(&s.view, &current, e.ready && !s.mayBeServedUnheard(e.network))
 	s.alarms.TrackRedundancy(&s.view, &s.plan, s.health.UnderMaintenance)
@@ -147,12 +147,16 @@ func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]s
 		s.fitness.EndHoldDownIfBest(plan)
 	}
 	s.export.TrackRefusal(plan.Verdict)
-	if rate, changed := s.evidence.UpdateProbeRate(s.ownRoute(), plan, s.export.Doubted); changed && e.opts.PathProbes {
-		if e.effects.ProbeRates == nil {
-			e.effects.ProbeRates = map[netip.Prefix]pathprobe.Rate{}
-		}
+	if e.opts.PathProbes {
+		e.updateProbes(s)
+	}
+}
+
+func (e *Engine) updateProbes(s *service) {
+	addAll(&e.effects.ReverseProbes, s.evidence.UpdateReverseProbes(s.act.Announcing()))
+	if rate, changed := s.evidence.UpdateProbeRate(s.ownRoute(), &s.plan, s.export.Doubted); changed {
 		for _, vip := range s.view.VIPs() {
-			e.effects.ProbeRates[vip] = rate
+			addAll(&e.effects.ProbeRates, map[netip.Prefix]pathprobe.Rate{vip: rate})
 		}
 	}
 }

@@ -98,6 +98,8 @@ type Effects struct {
 	Recount bool
 	// ProbeRates has the VIPs whose probe rate has changed.
 	ProbeRates map[netip.Prefix]pathprobe.Rate
+	// ReverseProbes has the changed arguments of pathprobe.Prober.SetReverse.
+	ReverseProbes map[netip.Prefix][]netip.Addr
 	// Sampling has the changed arguments of pathprobe.Prober.SetSampling.
 	Sampling map[netip.Prefix]int
 	// EndedShifts lists the overrides to clear.
@@ -170,6 +172,14 @@ func (e *Engine) takeEffects() Effects {
 	out.AbortDrill, out.FinishedDrill = e.drills.TakeEffects()
 	e.effects, e.node.Journal = Effects{}, nil
 	return out
+}
+
+// addAll adds to an effect, which stays nil while it is empty.
+func addAll[V any](effect *map[netip.Prefix]V, changes map[netip.Prefix]V) {
+	if *effect == nil && len(changes) > 0 {
+		*effect = map[netip.Prefix]V{}
+	}
+	maps.Copy(*effect, changes)
 }
 
 func (e *Engine) markAllDirty() {

@@ -131,11 +131,14 @@ type ProbesChanged map[pathprobe.Target]pathprobe.Result
 func (ev ProbesChanged) apply(e *Engine) {
 	for target, result := range ev {
 		switch s := e.byVIP[target.VIP]; {
-		case target.Kind != pathprobe.ToVIP && target.Kind != pathprobe.Sampled:
+		case target.Node != "":
 			e.network.ApplyPeerProbe(target, result)
 		case s == nil:
 		case target.Kind == pathprobe.ToVIP:
 			s.evidence.ApplyProbe(target.VIP, result)
+			e.markVIP(target.VIP)
+		case target.Kind == pathprobe.Reverse:
+			s.evidence.ApplyReverseProbe(target, result)
 			e.markVIP(target.VIP)
 		case s.shift.ApplySample(e.node.Self(), result.Sample):
 			e.markVIP(target.VIP)

@@ -1,8 +1,6 @@
 package failover
 
 import (
-	"maps"
-	"net/netip"
 	"slices"
 
 	"rhid/cluster"
@@ -30,10 +28,7 @@ func (e *Engine) advanceShift(s *service, d *services.Decision) *services.Traffi
 			e.refreshOverrides()
 		}
 	}
-	if e.effects.Sampling == nil && len(out.Sampling) > 0 {
-		e.effects.Sampling = map[netip.Prefix]int{}
-	}
-	maps.Copy(e.effects.Sampling, out.Sampling)
+	addAll(&e.effects.Sampling, out.Sampling)
 	return out.Current
 }
 

@@ -30,13 +30,16 @@ const (
 	Sampled
 	// ToRouter is an ICMP echo request to a node's router, which shows that it is there where path probes are filtered.
 	ToRouter
+	// Reverse is an echo request from a VIP to another node's router. The reply shows that the router routes the VIP to this host.
+	Reverse
 )
 
 // Target is a VIP or a peer to probe.
 type Target struct {
-	Kind Kind
-	VIP  netip.Prefix // of ToVIP; ::/0 marks the second, IPv6 probe of this node's own uplink
-	Node string       // of the other kinds
+	Kind   Kind
+	VIP    netip.Prefix // of ToVIP and Reverse; ::/0 marks the second, IPv6 probe of this node's own uplink
+	Router netip.Addr   // of Reverse
+	Node   string       // of the other kinds
 }
 
 // Result is the outcome of the recent probes of a target. The zero value means unknown.
@@ -45,6 +48,7 @@ type Result struct {
 	Lost  bool     // probes go unanswered through every router
 	// Confirmed means that the path probes of a VIP have been lost for Settings.LossTime.
 	Confirmed bool
+	Routers   []netip.Addr // through which they are lost, if other nodes can ping them
 
 	Service ServiceResult // of a VIP
 	Sample  Sample        // of a Sampled target

@@ -248,7 +248,7 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 	for path := range t.probedPaths {
 		changed = path.judge(limits) || changed
 		path.recordProbe(now)
-		if t.Kind == ToRouter || path.probes != 0 {
+		if t.isRouter() || path.probes != 0 {
 			batch = p.appendRequest(batch, t, path)
 			continue
 		}
@@ -363,7 +363,7 @@ func (p *Prober) discardLosses(ownLink bool) {
 
 func (p *Prober) updateResult(t *target) {
 	result := t.summarise(p.opts.Self)
-	sameRoute := result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes)
+	sameRoute := result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes) && slices.Equal(result.Routers, t.result.Routers)
 	if sameRoute && result.Confirmed == t.result.Confirmed && result.Service == t.result.Service {
 		return
 	}

@@ -44,6 +44,7 @@ const (
 // schedule chooses the targets of each tick.
 type schedule struct {
 	vips, peers rotation
+	reverse     rotation
 	queue       []*target // due at the fast rate, longest waiting first
 	previous    []*target // probed in the last tick
 	surprises   int       // changed results of Steady targets in this generation
@@ -155,7 +156,7 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	}
 	due := s.previous[:0]
 	if !now.Before(s.nextSteady) {
-		due = s.peers.take(s.vips.take(due, steadyBudget), peerBudget)
+		due = s.reverse.take(s.peers.take(s.vips.take(due, steadyBudget), peerBudget), steadyBudget)
 		s.nextSteady = now.Add(p.restInterval())
 		if p.opts.Align != nil {
 			s.nextSteady = p.opts.Align(now, p.restInterval())

@@ -90,7 +90,7 @@ func (p *Prober) answerer(t *target, reply PacketKind) string {
 		return ""
 	case t.Kind == ToRouter:
 		return t.Node
-	case reply == Request:
+	case reply == Request, t.Kind == Reverse:
 		return p.opts.Self
 	case reply == Proxy:
 		return anyProxy

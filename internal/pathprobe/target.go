@@ -52,6 +52,9 @@ const (
 	lossThreshold = 10
 )
 
+// isRouter reports a target that is probed with echo requests.
+func (t *target) isRouter() bool { return t.Kind == ToRouter || t.Kind == Reverse }
+
 // lossLimits say when unanswered probes make a path lost, and when that is confirmed.
 type lossLimits struct {
 	probes uint64
@@ -65,7 +68,7 @@ func (t *target) lossLimits(lossTime time.Duration) lossLimits {
 	if t.Kind == ToVIP {
 		return lossLimits{min(lossThreshold, probes), lossTime}
 	}
-	if t.Kind == ToRouter {
+	if t.isRouter() {
 		probes = min(probes, lossThreshold-1)
 	}
 	return lossLimits{probes: min(lossThreshold, max(probes, 2*doubtThreshold+1)-doubtThreshold-1)}
@@ -227,6 +230,9 @@ func (t *target) summarise(self string) Result {
 		}
 	}
 	slices.Sort(result.Nodes)
+	if result.Lost && t.Kind == ToVIP {
+		result.Routers = t.routers()
+	}
 	result.Service = t.summariseService(self)
 	return result
 }

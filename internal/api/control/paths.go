@@ -26,7 +26,7 @@ type Path struct {
 
 	Nodes           []string `json:"nodes,omitempty"`            // that answer the probes
 	UnreachableFrom []string `json:"unreachable_from,omitempty"` // nodes whose probes are lost
-	SoleObserver    bool     `json:"sole_observer,omitempty"`    // no other node has lost them, so a filter may be the cause
+	SoleObserver    bool     `json:"sole_observer,omitempty"`    // no other node has lost them, and its router reaches the VIP
 
 	// ServiceVerified means that every one of the service's ports accepts connections from the site.
 	ServiceVerified bool `json:"service_verified,omitempty"`

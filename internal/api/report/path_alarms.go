@@ -92,8 +92,8 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	if alarms == nil && !r.Unreachable.IsZero() { // each attempt must confirm the loss anew
 		alarms = append(alarms, r.Alarm(control.AlarmUnreachable, r.Unreachable, "probes got no answer, and another node is being tried"))
 	}
-	add(control.AlarmProbesFiltered, r.FilteredSince, "only one node has lost it, so either a firewall drops its probes, "+
-		"or the clients behind its router fail: ", func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })
+	add(control.AlarmProbesFiltered, r.FilteredSince, "one node has lost it, but that node's router reaches it: ",
+		func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })
 	// A full queue drops probes too, and has its own alarm.
 	if clients := s.clients(r); !slices.ContainsFunc(clients, isOutage) {
 		evidence := filterEvidence(clients)

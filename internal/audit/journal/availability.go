@@ -88,6 +88,9 @@ func (l *ledger) take(r *Record) {
 	switch {
 	case r.Kind != "service":
 	case r.What == control.ProbesLost:
+		if unverified := l.lost[at]; unverified != nil {
+			unverified.To = r.LastGood
+		}
 		l.lost[at] = &Period{From: r.LastGood, Cause: r.Detail + " at " + r.Node}
 		l.losses[r.Service] = append(l.losses[r.Service], l.lost[at])
 	case r.What == control.ProbesAnswered && !r.LastGood.IsZero():

@@ -43,6 +43,11 @@ func TestAvailability(t *testing.T) {
 				event(50, "c", control.ProbesAnswered, "", 0), event(60, "b", control.ProbesAnswered, "", 0)},
 			"[40-50] [10-40 50-60] []",
 		},
+		"… and then its router": {
+			[]Record{lost, event(14, "b", control.ProbesUnverified, "", 0), event(42, "b", control.ProbesLost, "", 40),
+				event(50, "b", control.ProbesAnswered, "", 0)},
+			"[40-50] [10-40] []",
+		},
 		"handover": {
 			[]Record{event(9, "a", "hold", "handover", 0), route(10, "b", "announced"),
 				event(12, "a", "withdraw", "", 0), route(12, "a", "withdrawn")},

@@ -17,7 +17,6 @@ type Probes struct {
 	Paths       iter.Seq[cluster.Path]
 	Unexplained bool // some are lost, and nothing contradicts them so far
 	OwnFault    bool // this node's link has failed, or its own clients are served
-	Tried       bool // its backup route has not brought them back
 }
 
 // probeLoss is a time in which this node's probes of a service are lost. Its zero value is none.
@@ -39,20 +38,25 @@ func (s *Service) RecordProbes(v *view.Service, in Probes) {
 	if in.Unexplained && loss.since.IsZero() {
 		loss.since = v.Now.Add(-min(lossTime, timing.LossNoticed))
 	}
-	if event := loss.nextEvent(&now, in.Tried, v.Now.Add(-lossTime)); event.What != "" {
+	for event := loss.nextEvent(&now, v.Now, lossTime); event.What != ""; event = loss.nextEvent(&now, v.Now, lossTime) {
 		event.Kind, event.Subject, event.Service, loss.logged = "service", v.Name, v.Name, event.What
 		v.Node.Record(slog.LevelInfo, event)
+		if !now.lost {
+			break
+		}
 	}
 	if !now.lost {
 		*loss = probeLoss{}
 	}
 }
 
-func (loss *probeLoss) nextEvent(now *probeSummary, tried bool, confirmedSince time.Time) (event control.Event) {
+func (loss *probeLoss) nextEvent(now *probeSummary, at time.Time, lossTime time.Duration) (event control.Event) {
 	switch logged := loss.logged != ""; {
 	case !logged && now.worst.Confirmed:
-		event.What, event.LastGood, event.Detail = control.ProbesLost, confirmedSince, loss.detail
-	case loss.logged == control.ProbesLost && now.worst.SoleObserver && tried:
+		event.What, event.LastGood, event.Detail = control.ProbesLost, at.Add(-lossTime), loss.detail
+	case loss.logged == control.ProbesUnverified && now.worst.Confirmed && !now.worst.SoleObserver: // its routers' replies are lost too
+		event.What, event.LastGood, event.Detail = control.ProbesLost, at.Add(-timing.LossNoticed-timing.RecoveryNoticed), loss.detail
+	case loss.logged == control.ProbesLost && now.worst.SoleObserver:
 		event.What = control.ProbesUnverified
 	case now.lost:
 	case logged && now.filtered:

@@ -32,8 +32,12 @@ func TestRecordProbes(t *testing.T) {
 		"confirmed":         {[]Probes{suspect, confirmed, confirmed, answered}, []string{"11 probes lost since 9", "13 probes answered"}},
 		"filtered":          {[]Probes{confirmed, filtered, filtered, answered}, []string{"10 probes lost since 8", "11 probes filtered"}},
 		"sole observer": {
-			[]Probes{probes(sole, Probes{}), probes(sole, Probes{}), probes(sole, Probes{Tried: true}), probes(sole, Probes{Tried: true}), answered},
-			[]string{"10 probes lost since 8", "12 probes unverified", "14 probes answered"},
+			[]Probes{probes(sole, Probes{}), probes(sole, Probes{}), answered},
+			[]string{"10 probes lost since 8", "10 probes unverified", "12 probes answered"},
+		},
+		"… and then its router": {
+			[]Probes{probes(sole, Probes{}), probes(sole, Probes{}), confirmed, answered},
+			[]string{"10 probes lost since 8", "10 probes unverified", "12 probes lost since 10.75", "13 probes answered"},
 		},
 	} {
 		f := newFixture()

@@ -17,7 +17,9 @@ import (
 type observations struct{ reachability }
 
 // mayBeDark reports a loss that is confirmed, or that nothing has contradicted yet.
-func mayBeDark(p cluster.Path) bool { return p.Unreachable || p.Suspect && !p.Filtered }
+func mayBeDark(p cluster.Path) bool {
+	return !p.SoleObserver && (p.Unreachable || p.Suspect && !p.Filtered)
+}
 
 // HasLoss reports that some node has lost probes where they are known to pass.
 func (s *Service) HasLoss() bool { return s.losses > 0 }
@@ -57,7 +59,7 @@ type reports struct {
 func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 	for node, path := range o.allPaths(vip) {
 		arrives, nowhere := slices.Contains(path.Nodes, o.view.Node.Self()), len(path.Nodes) == 0
-		if !mayBeDark(path) && !path.Suspect {
+		if !mayBeDark(path) && !path.Suspect || path.SoleObserver {
 			r.works = r.works || o.mayBeServedHere(node, &path)
 			continue
 		}
@@ -99,7 +101,7 @@ func (o observations) hasRoutes(node string) bool {
 }
 
 // needsAnotherActiveNode is about a dark node of another site. If it is alone there, and not even its own
-// route has brought its probes back, a filter against them is the likelier cause. Script: lone-standby-probes-dropped.
+// route has brought its probes back, a filter against them is the likelier cause. Script: lone-standby-without-icmp.
 func (o observations) needsAnotherActiveNode(node string) bool {
 	peer := o.view.Node.Peer(node)
 	inItsSite := func(other *cluster.NodeView) bool { return other.Site == peer.Site }

@@ -66,9 +66,7 @@ func (r reachability) update(wasUnreachable bool) (unreachable bool) {
 			wait = timing.LSAInterval
 		}
 		lasting := r.view.Elapsed(path.suspectSince, wait) && confirmed && !r.neighbourReaches(vip)
-		r.view.TrackSince(&path.soleSince, suspect && r.isSoleObserver(vip))
-		// At the end of an outage it may only be the last to see the recovery.
-		path.soleObserver = !path.soleSince.IsZero() && (!wasUnreachable || r.view.Elapsed(path.soleSince, timing.RecoveryNoticed))
+		path.soleObserver = r.isSoleObserver(vip)
 		path.unreachable = lasting && (path.unreachable || r.routesSettled())
 	}
 	unreachable = r.countLosses(wasUnreachable)
@@ -93,27 +91,6 @@ func (r reachability) countLosses(wasUnreachable bool) (unreachable bool) {
 	}
 	r.losses = losses
 	return unreachable || (corroborated || wasUnreachable && r.view.Within(r.lossEndedAt, timing.RecoveryNoticed)) && r.hasFailedAttempt()
-}
-
-// isSoleObserver is about a loss that only this node has, and that no missing or new route explains. Without a router it
-// could not try a backup route, which is what shows a missing one. Script: lone-standby-probes-dropped.
-func (r reachability) isSoleObserver(vip netip.Prefix) bool {
-	for node, path := range r.allPaths(vip) {
-		if node != r.view.Node.Self() && path.Suspect {
-			return false
-		}
-	}
-	path := r.paths[vip]
-	shouldBeReached := func(peer *cluster.NodeView) bool {
-		route := r.peer(peer.Name)
-		since := timing.Latest(route.announcingSince, path.lostAt) // until then the probes may be waiting for that route
-		spread := slices.Contains(path.lastReached, peer.Name) || r.view.Elapsed(since, r.view.Node.Config().Cluster.ConvergenceTime)
-		routed := spread && route.hint.goneSince.IsZero() && r.net.hasPathTo(peer)
-		return routed && r.view.SameScope(peer) && !peer.Service(r.view.Name).Backup && r.siteReaches(peer, vip)
-	}
-	standby := r.own.Handover == handover.Standby && r.view.Reported(r.view.Node.Self()).Code != services.CodeSteppedDown
-	testable := (standby || r.own.Handover.IsBackup()) && !r.own.Disconnected && !r.spreadsFlows()
-	return testable && len(path.Nodes) == 0 && slices.ContainsFunc(r.view.Announcers(), shouldBeReached)
 }
 
 // HasUnexplainedLoss reports lost probes that nothing contradicts so far, for the journal.

@@ -248,18 +248,3 @@ func TestExportOfAPeerIsReportedOnce(t *testing.T) {
 		when("not while it is down", []string{}, dies("a3")),
 	)
 }
-
-func TestSoleObserver(t *testing.T) {
-	remote := inTurn(steady("b1"), uplinkUp("b1"), says("b2", reaching("b1")))
-	check(t, func(w *world) bool { return published(w).SoleObserver },
-		when("only this node has lost it", true, remote, outage),
-		when("another has too", false, remote, says("a2", suspects), outage),
-		when("… a moment ago", false, remote, says("a2", confirms), outage, says("a2")),
-		when("no path leads there", false, remote, uplinkDown("b1"), outage),
-		when("its route is gone", false, remote, reflected("b1", 0), withdrawn, outage),
-		when("its route is new", false, remote, says("b1", noRoute), elected("b2"), uplinkUp("b2"), says("b1", reaching("b2")), outage),
-		when("its probes went to a backup", false, remote, announces("a2", backup), reach("a2"), outage),
-		when("this node has no router", false, remote, func(w *world) { w.own.Disconnected = true }, outage),
-		when("it is in another election", false, with("scope: site"), remote, outage),
-	)
-}

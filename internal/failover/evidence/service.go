@@ -315,6 +315,7 @@ func (s *Service) Published() (paths []cluster.Path, misses []string) {
 			path.Reflected, path.SiteReached = p.Lost && s.isReflected(vip), p.credible && slices.ContainsFunc(s.view.Announcers(), s.net.hasPathTo)
 			path.PassedInSite = p.passedInSite && s.hasUninformedObserver(vip)
 			path.PortsPassed = p.knowsAllPorts() && s.hasUninformedPorts(vip)
+			path.Routers, path.RoutedFrom = s.routersToPing(vip), s.routedFrom(vip)
 			paths = append(paths, path)
 		}
 	}

@@ -23,13 +23,15 @@ type vipPath struct {
 	ports        []uint16
 	knownPorts   pathprobe.PortSet // that have accepted a service probe; the others are no evidence
 
+	pinged, routedFrom []netip.Addr // the routers of other sites that reverse probes go to, and those whose replies arrive
+
 	credible          bool      // probes are lost where they are known to pass
 	confirmed         bool      // for loss_time
 	soleObserver      bool      // see cluster.Path
 	silentRouter      bool      // this node's router forwards nothing, so the loss says nothing about any node
 	suspectSince      time.Time // since when the probes are lost with no innocent explanation
 	contradictedSince time.Time // since when other nodes show that a confirmed loss concerns no client
-	soleSince         time.Time // since when no other node has lost them
+	unroutedSince     time.Time // since when they are lost at this node alone, and its routers' replies too
 	selectedSince     time.Time // since when they come back to this node
 	unreachable       bool      // they have been for long enough to act
 	filtered          bool      // they are lost for good, and stronger evidence says that the VIP works

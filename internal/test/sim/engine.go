@@ -341,8 +341,9 @@ func (n *node) deliver(events ...failover.Event) {
 		n.state = &state
 		n.gossip()
 	}
-	if effects.ProbeRates != nil {
+	if effects.ProbeRates != nil || effects.ReverseProbes != nil {
 		n.prober.SetRates(effects.ProbeRates)
+		n.prober.SetReverse(effects.ReverseProbes)
 		w.after(0, n.tickProber)
 	}
 	w.rearm(&n.engineWake, effects.NextWake, func() { n.step() })
@@ -546,8 +547,8 @@ func (n *node) Gateways(netip.Prefix, pathprobe.Settings) ([]pathprobe.Gateway, 
 
 func (n *node) Receive(context.Context, pathprobe.Receiver) {}
 
-func (n *node) SendService(_ pathprobe.Gateway, packet pathprobe.ServicePacket) error {
-	n.w.SendService(n.Host, packet, func(answer pathprobe.ServicePacket) {
+func (n *node) SendService(gateway pathprobe.Gateway, packet pathprobe.ServicePacket) error {
+	n.w.SendService(n.Host, gateway.Source, packet, func(answer pathprobe.ServicePacket) {
 		if n.running() {
 			n.prober.DeliverService(answer)
 			n.collectProbes()

@@ -255,25 +255,23 @@ func (w *World) SendRouted(from *Host, to netip.Addr, deliver func(*Host)) {
 }
 
 // SendService carries a service probe through the sender's router, and gives the sender what comes back.
-func (w *World) SendService(from *Host, packet pathprobe.ServicePacket, answer func(pathprobe.ServicePacket)) {
+func (w *World) SendService(from *Host, source netip.Addr, packet pathprobe.ServicePacket, answer func(pathprobe.ServicePacket)) {
 	drops := func() bool { return w.rand.Float64() < w.Loss }
 	lost := drops()
 	lost = lost || drops() // the answer
 	if lost || packet.Port == 0 && w.NoICMP || from.linkSilent() || w.serviceProbesDropped {
 		return
 	}
-	if kind, answered := w.answerService(from, packet); answered && packet.Kind == pathprobe.Request {
+	if kind, answered := w.answerService(from, source, packet); answered && packet.Kind == pathprobe.Request {
 		packet.Kind = kind
 		w.after(min(linkDelay, w.delay(link{from.Name, from.router})), func() { answer(packet) })
 	}
 }
 
-func (w *World) answerService(from *Host, packet pathprobe.ServicePacket) (kind pathprobe.PacketKind, answered bool) {
+func (w *World) answerService(from *Host, source netip.Addr, packet pathprobe.ServicePacket) (kind pathprobe.PacketKind, answered bool) {
 	vip := w.VIP(packet.Server)
 	if vip == nil {
-		return pathprobe.Accept, slices.ContainsFunc(w.Hosts, func(h *Host) bool {
-			return h.Sessions[0].Router == packet.Server && (h.router == from.router || w.forwards(from.router, h.router))
-		})
+		return pathprobe.Accept, w.routerAnswers(from, source, packet.Server)
 	}
 	switch {
 	case packet.Port != 0 && w.SYNProxy == ProxyAtRouters:
@@ -303,6 +301,14 @@ func (w *World) answerService(from *Host, packet pathprobe.ServicePacket) (kind 
 	default: // the listener is a proxy, which accepts connections even if its health checks fail
 		return pathprobe.Accept, true
 	}
+}
+
+// routerAnswers reports that a host gets the reply to its echo request. A reply to a VIP goes wherever the router's table leads.
+func (w *World) routerAnswers(from *Host, source, router netip.Addr) bool {
+	return slices.ContainsFunc(w.Hosts, func(h *Host) bool {
+		arrives := h.Sessions[0].Router == router && (h.router == from.router || w.forwards(from.router, h.router))
+		return arrives && (w.VIP(source) == nil || w.VIP(source).arrival(h.router, 0) == from)
+	})
 }
 
 // probeArrival returns the host that accepts a probe from a source port, or nil.

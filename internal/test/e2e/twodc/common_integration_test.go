@@ -122,6 +122,7 @@ func TestNetworkPartitions(t *testing.T) {
 	play(t,
 		scenario{"Partition", testPartition},
 		scenario{"DataCut", testDataCut},
+		scenario{"LoneNode", testLoneNode},
 		scenario{"HostileGossip", testHostileGossip},
 	)
 }

@@ -169,9 +169,9 @@ func (s *probeSocket) Send(to netip.Addr, payload []byte) error {
 	return nil
 }
 
-func (s *probeSocket) SendService(_ pathprobe.Gateway, packet pathprobe.ServicePacket) error {
+func (s *probeSocket) SendService(gateway pathprobe.Gateway, packet pathprobe.ServicePacket) error {
 	s.driver.world.Locked(func() {
-		s.driver.world.SendService(s.host, packet, func(answer pathprobe.ServicePacket) {
+		s.driver.world.SendService(s.host, gateway.Source, packet, func(answer pathprobe.ServicePacket) {
 			if len(s.inbox) < cap(s.inbox) {
 				s.inbox <- probeDatagram{service: answer}
 			}

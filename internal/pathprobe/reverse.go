@@ -1,0 +1,58 @@
+package pathprobe
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+)
+
+// maxReverse bounds the echo requests that a large outage sends to routers, which answer them in software.
+const maxReverse = 64
+
+// SetReverse replaces the routers that some VIPs have Reverse targets for.
+func (p *Prober) SetReverse(routers map[netip.Prefix][]netip.Addr) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := &p.schedule.reverse
+	all.next, all.targets = 0, slices.DeleteFunc(all.targets, func(t *target) bool {
+		wanted, replaced := routers[t.VIP]
+		ends := replaced && !slices.Contains(wanted, t.Router) || p.targets[Target{VIP: t.VIP}] == nil
+		if ends {
+			p.setRate(t, Off)
+		}
+		return ends
+	})
+	for _, vip := range slices.SortedFunc(maps.Keys(routers), netip.Prefix.Compare) {
+		for _, router := range routers[vip] {
+			p.addReverse(Target{Kind: Reverse, VIP: vip, Router: router})
+		}
+	}
+	signal(p.wake)
+}
+
+func (p *Prober) addReverse(key Target) {
+	all, vip := &p.schedule.reverse, p.targets[Target{VIP: key.VIP}]
+	exists := slices.ContainsFunc(all.targets, func(t *target) bool { return t.Target == key })
+	if exists || vip == nil || len(all.targets) >= maxReverse || key.Router.BitLen() != vip.address.BitLen() {
+		return
+	}
+	t, gateways := &target{Target: key, address: key.Router, rate: Steady}, vip.gateways()
+	for i := range gateways {
+		gateways[i].Source = vip.address
+	}
+	t.setGateways(gateways)
+	all.targets = append(all.targets, t)
+	p.schedule.enqueue(t)
+}
+
+// routers returns the gateways of a VIP for its Reverse targets at other nodes; none unless they all have a suitable address.
+func (t *target) routers() (all []netip.Addr) {
+	for _, p := range t.paths {
+		address := p.gateway.Address
+		if !address.IsGlobalUnicast() || address.BitLen() != t.address.BitLen() {
+			return nil
+		}
+		all = append(all, address)
+	}
+	return all
+}
