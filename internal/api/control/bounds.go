@@ -99,12 +99,3 @@ func bufferBody(h http.Handler, log *slog.Logger) http.Handler {
 		h.ServeHTTP(w, r)
 	})
 }
-
-// caller names the user at the other end of the socket, for the audit log.
-func caller(r *http.Request) string {
-	g, ok := r.Context().Value(connKey{}).(*limitedConn)
-	if !ok || g.uid == "" {
-		return "unknown"
-	}
-	return describePeer(g.Conn, g.uid)
-}

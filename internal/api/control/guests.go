@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"crypto/tls"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -28,10 +29,9 @@ type limitedConn struct {
 	net.Conn
 	limiter       *connLimiter
 	from          string
-	uid           string // of the peer on a unix socket
+	peer          *unix.Ucred // nil except on a unix socket
 	since         time.Time
 	authenticated bool // guarded by limiter.mu
-	once          sync.Once
 
 	streaming, keptAlive bool // its reservations; guarded by limiter.mu
 }
@@ -47,7 +47,7 @@ func (l *connLimiter) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		g := &limitedConn{Conn: c, limiter: l, since: time.Now()}
-		g.from, g.uid = origin(c)
+		g.from, g.peer = origin(c)
 		evicted := l.admit(g)
 		if evicted != nil {
 			_ = evicted.Close() // the connection is being evicted
@@ -63,13 +63,8 @@ func (l *connLimiter) Accept() (net.Conn, error) {
 func (l *connLimiter) admit(g *limitedConn) (evicted *limitedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var all, sameSource []*limitedConn
-	for o := range l.all {
-		all = append(all, o)
-		if o.from == g.from {
-			sameSource = append(sameSource, o)
-		}
-	}
+	all := slices.Collect(maps.Keys(l.all))
+	sameSource := slices.DeleteFunc(slices.Clone(all), func(o *limitedConn) bool { return o.from != g.from })
 	switch {
 	case len(sameSource) >= l.source:
 		evicted = oldestUnauthenticated(sameSource, g)
@@ -93,14 +88,10 @@ func oldestUnauthenticated(conns []*limitedConn, fallback *limitedConn) *limited
 }
 
 func (g *limitedConn) Close() error {
-	err := net.ErrClosed
-	g.once.Do(func() {
-		g.limiter.mu.Lock()
-		delete(g.limiter.all, g)
-		g.limiter.mu.Unlock()
-		err = g.Conn.Close()
-	})
-	return err
+	g.limiter.mu.Lock()
+	delete(g.limiter.all, g)
+	g.limiter.mu.Unlock()
+	return g.Conn.Close()
 }
 
 // connKey is the context key of a request's connection.
@@ -122,19 +113,20 @@ func Vouch(r *http.Request) {
 	}
 }
 
-// origin returns the source of a connection: an IP address or, on a unix socket, the peer's user and its ID (SO_PEERCRED).
-func origin(c net.Conn) (from, uid string) {
+// origin returns the source of a connection: an IP address or, on a unix socket, the peer's user and credentials (SO_PEERCRED).
+func origin(c net.Conn) (from string, peer *unix.Ucred) {
 	local, ok := c.(*net.UnixConn)
 	if !ok {
 		from, _, _ = net.SplitHostPort(c.RemoteAddr().String())
-		return from, ""
+		return from, nil
 	}
+	from = "uid "
 	if raw, err := local.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) {
 			if cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil { //nolint:gosec // a descriptor fits
-				uid = strconv.FormatUint(uint64(cred.Uid), 10)
+				from, peer = from+strconv.FormatUint(uint64(cred.Uid), 10), cred
 			}
 		})
 	}
-	return "uid " + uid, uid
+	return from, peer
 }
