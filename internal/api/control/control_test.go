@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,7 @@ import (
 
 // source answers with fixed values; the server is what is under test.
 type source struct {
+	Source
 	events  []Event
 	intent  chan Intent
 	reports []Report
@@ -102,6 +104,14 @@ func (s *source) AddKey(_ context.Context, key []byte) error {
 func (s *source) TrustNode(_ context.Context, t Trust) (Trust, error) {
 	t.PublicKey = "new"
 	return t, nil
+}
+
+func (s *source) DrillReport(context.Context, string) (DrillReport, error) {
+	return DrillReport{}, ErrNotFound
+}
+
+func (s *source) ExplainName(context.Context, string, netip.Addr) (NameExplanation, error) {
+	return NameExplanation{}, ErrNotFound
 }
 
 func serve(t *testing.T) (string, *Client, *source) {

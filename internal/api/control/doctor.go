@@ -33,18 +33,12 @@ type Diagnosis struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Diagnoser is a Source that examines its host, and asks the other nodes to examine theirs.
+// Diagnoser is the part of Source that examines the host, and asks the other nodes to examine theirs.
 type Diagnoser interface {
 	Diagnose(ctx context.Context) (Diagnosis, error)
 }
 
 const doctorPath = "/v1/doctor"
-
-func handleDiagnosis(handle route, src Source) {
-	if diagnoser, ok := src.(Diagnoser); ok {
-		handle("GET "+doctorPath, func(r *http.Request) (any, error) { return diagnoser.Diagnose(r.Context()) })
-	}
-}
 
 // Diagnose implements Diagnoser.
 func (c *Client) Diagnose(ctx context.Context) (Diagnosis, error) {

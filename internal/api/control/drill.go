@@ -25,44 +25,11 @@ type DrillRef struct {
 	ID string `json:"id"`
 }
 
-// Driller is implemented by a Source that runs drills. An empty id means the latest drill.
+// Driller is the part of Source that runs drills. An empty id means the latest drill.
 type Driller interface {
 	StartDrill(ctx context.Context, r DrillRequest) (DrillRef, error)
 	StopDrill(ctx context.Context, id, who string) (DrillRef, error)
-	DrillReporter
-}
-
-// DrillReporter is the read-only part of Driller.
-type DrillReporter interface {
 	DrillReport(ctx context.Context, id string) (DrillReport, error)
-}
-
-func handleDrillCommands(handle route, src Source) {
-	driller, ok := src.(Driller)
-	if !ok {
-		return
-	}
-	handle("POST /v1/drill", func(r *http.Request) (any, error) {
-		request, err := decode[DrillRequest](r)
-		if err != nil {
-			return nil, err
-		}
-		request.Who = caller(r)
-		return driller.StartDrill(r.Context(), request)
-	})
-	handle("POST /v1/drill/stop", func(r *http.Request) (any, error) {
-		return driller.StopDrill(r.Context(), r.URL.Query().Get("id"), caller(r))
-	})
-}
-
-func handleDrillReports(handle route, src Source) {
-	handle("GET /v1/drill", func(r *http.Request) (any, error) {
-		reporter, ok := src.(DrillReporter)
-		if !ok {
-			return DrillReport{}, ErrNotFound
-		}
-		return reporter.DrillReport(r.Context(), r.URL.Query().Get("id"))
-	})
 }
 
 // StartDrill returns once the drill has begun.

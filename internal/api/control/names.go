@@ -137,7 +137,7 @@ type DNSResult struct {
 	Detail  string       `json:"detail"`
 }
 
-// NameExplainer is a Source that steers DNS names.
+// NameExplainer is the part of Source that explains DNS names.
 type NameExplainer interface {
 	// ExplainName takes a full name or its first labels. The client may be the zero address.
 	ExplainName(ctx context.Context, name string, client netip.Addr) (NameExplanation, error)
@@ -154,20 +154,6 @@ func ParseDNSClient(text string) (netip.Addr, error) {
 		return address, fmt.Errorf("%q is not an IP address; write one such as 192.0.2.7", text)
 	}
 	return address.Unmap().WithZone(""), nil
-}
-
-func handleNames(handle route, src Source) {
-	handle("GET /v1/names/{name}", func(r *http.Request) (any, error) {
-		explainer, ok := src.(NameExplainer)
-		if !ok {
-			return NameExplanation{}, ErrNotFound
-		}
-		client, err := ParseDNSClient(r.URL.Query().Get("client"))
-		if err != nil {
-			return nil, &badRequest{"client: " + err.Error()}
-		}
-		return explainer.ExplainName(r.Context(), r.PathValue("name"), client)
-	})
 }
 
 // ExplainName implements NameExplainer.

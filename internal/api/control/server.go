@@ -75,8 +75,14 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 		return src.TestCheck(r.Context(), r.PathValue("name"))
 	})
 	handleReloads(handle, src)
-	handleDiagnosis(handle, src)
-	handleDrillCommands(handle, src)
+	handle("GET "+doctorPath, func(r *http.Request) (any, error) { return src.Diagnose(r.Context()) })
+	handle("POST /v1/drill", withBody(func(r *http.Request, drill DrillRequest) (any, error) {
+		drill.Who = caller(r)
+		return src.StartDrill(r.Context(), drill)
+	}))
+	handle("POST /v1/drill/stop", func(r *http.Request) (any, error) {
+		return src.StopDrill(r.Context(), r.URL.Query().Get("id"), caller(r))
+	})
 	handle("POST "+previewPath, func(r *http.Request) (any, error) {
 		text, err := io.ReadAll(r.Body)
 		if err != nil {
@@ -84,37 +90,25 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 		}
 		return src.Preview(r.Context(), string(text))
 	})
-	handle("POST /v1/intents", func(r *http.Request) (any, error) {
-		request, err := decode[aliasedIntent](r)
-		if err != nil {
-			return nil, err
-		}
+	handle("POST /v1/intents", withBody(func(r *http.Request, request aliasedIntent) (any, error) {
 		i, err := request.resolveAlias()
 		if err != nil {
 			return nil, err
 		}
 		i.Who = caller(r)
 		return struct{}{}, src.Intend(r.Context(), i)
-	})
+	}))
 	handle("POST /v1/reports", func(r *http.Request) (any, error) { return struct{}{}, takeReports(r, src) })
-	handle("POST /v1/keys", func(r *http.Request) (any, error) {
-		k, err := decode[keyRequest](r)
-		if err != nil {
-			return nil, err
-		}
+	handle("POST /v1/keys", withBody(func(r *http.Request, k keyRequest) (any, error) {
 		if k.Here {
 			return struct{}{}, src.AddKey(r.Context(), k.Key)
 		}
 		return struct{}{}, src.RotateKey(r.Context(), k.Key)
-	})
-	handle("POST /v1/trust", func(r *http.Request) (any, error) {
-		t, err := decode[Trust](r)
-		if err != nil {
-			return nil, err
-		}
+	}))
+	handle("POST /v1/trust", withBody(func(r *http.Request, t Trust) (any, error) {
 		t.Who = caller(r)
 		return src.TrustNode(r.Context(), t)
-	})
+	}))
 	// For profiling a busy daemon with go tool pprof, over the socket.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
@@ -155,8 +149,14 @@ func aliasAnswers(handle route) route {
 
 // handleReadOnly registers the read-only routes.
 func handleReadOnly(handle route, src Source) {
-	handleDrillReports(handle, src)
-	handleNames(handle, src)
+	handle("GET /v1/drill", func(r *http.Request) (any, error) { return src.DrillReport(r.Context(), r.URL.Query().Get("id")) })
+	handle("GET /v1/names/{name}", func(r *http.Request) (any, error) {
+		client, err := ParseDNSClient(r.URL.Query().Get("client"))
+		if err != nil {
+			return nil, &badRequest{"client: " + err.Error()}
+		}
+		return src.ExplainName(r.Context(), r.PathValue("name"), client)
+	})
 	handle("GET /v1/status", func(r *http.Request) (any, error) { return src.Status(r.Context()) })
 	handle("GET /v1/services/{name}", func(r *http.Request) (any, error) {
 		return src.Explain(r.Context(), r.PathValue("name"))
@@ -178,13 +178,17 @@ func handleReadOnly(handle route, src Source) {
 	})
 }
 
-func decode[T any](r *http.Request) (out T, err error) {
-	dec := json.NewDecoder(r.Body)
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(&out); err != nil {
-		return out, &badRequest{"invalid request body: " + err.Error()}
+// withBody passes the decoded JSON body of a request to f.
+func withBody[T any](f func(*http.Request, T) (any, error)) func(*http.Request) (any, error) {
+	return func(r *http.Request) (any, error) {
+		var body T
+		dec := json.NewDecoder(r.Body)
+		dec.DisallowUnknownFields()
+		if err := dec.Decode(&body); err != nil {
+			return nil, &badRequest{"invalid request body: " + err.Error()}
+		}
+		return f(r, body)
 	}
-	return out, nil
 }
 
 // events serves ?since=N&wait=DURATION.
@@ -213,12 +217,11 @@ func (e *badRequest) Error() string { return e.msg }
 
 func reply(w http.ResponseWriter, v any, err error, log *slog.Logger) {
 	code := http.StatusOK
-	var bad *badRequest
 	switch {
 	case err == nil:
 	case errors.Is(err, ErrNotFound):
 		code = http.StatusNotFound
-	case errors.As(err, &bad), errors.Is(err, ErrRefused):
+	case errors.As(err, new(*badRequest)), errors.Is(err, ErrRefused):
 		code = http.StatusBadRequest
 	case errors.Is(err, ErrAway):
 		code = http.StatusBadGateway

@@ -9,6 +9,9 @@ import (
 
 // Source is the daemon's side of the API. It must be safe for concurrent use.
 type Source interface {
+	Diagnoser
+	Driller
+	NameExplainer
 	Status(ctx context.Context) (Status, error)
 	Explain(ctx context.Context, service string) (Explanation, error)
 	// Events returns the events after sequence number since, oldest first. If there are none, it waits for one until ctx ends.

@@ -33,6 +33,11 @@ func (g alarmGroup) Listed() []alarm { return g.Alarms[:min(len(g.Alarms), maxAl
 // Omitted counts the rest.
 func (g alarmGroup) Omitted() int { return len(g.Alarms) - len(g.Listed()) }
 
+// OnlyDrill reports whether a drill alone causes every alarm of the group.
+func (g alarmGroup) OnlyDrill() bool {
+	return !slices.ContainsFunc(g.Alarms, func(a alarm) bool { return !a.Drill })
+}
+
 // Colour is red where traffic may be lost.
 func (g alarmGroup) Colour() string {
 	if control.Severity(g.Code) == "critical" {
