@@ -169,29 +169,21 @@ func ask[T any](ctx context.Context, c *Client, method, path string, body io.Rea
 		return out, fmt.Errorf("reading the daemon's answer (HTTP %d): %w", resp.StatusCode, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return out, &answerError{p.Error, kindOf(resp.StatusCode)}
+		return out, &answerError{p.Error, resp.StatusCode}
 	}
 	return out, nil
 }
 
-// answerError is an error from the daemon. It wraps the matching sentinel error, if any.
+// answerError is an error from the daemon. It wraps the sentinel error of its HTTP status, if any.
 type answerError struct {
-	text string
-	kind error
+	text   string
+	status int
 }
 
 func (e *answerError) Error() string { return e.text }
-func (e *answerError) Unwrap() error { return e.kind }
 
-func kindOf(status int) error {
-	switch status {
-	case http.StatusNotFound:
-		return ErrNotFound
-	case http.StatusBadGateway:
-		return ErrAway
-	default:
-		return nil
-	}
+func (e *answerError) Unwrap() error {
+	return map[int]error{http.StatusNotFound: ErrNotFound, http.StatusBadGateway: ErrAway}[e.status]
 }
 
 // oneLine replaces the escaped line breaks in a JSON response, so that text from a checked service cannot forge a line

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"slices"
 	"time"
 
 	"rhid/checks"
@@ -16,15 +17,14 @@ const (
 
 // The values of DrillEvent.Step.
 const (
-	DrillStepInjected    = "injected"
-	DrillStepDetected    = "detected"
-	DrillStepWithdrawn   = "withdrawn"
-	DrillStepTakenOver   = "taken_over"
-	DrillStepUnreachable = "unreachable"
-	DrillStepReachable   = "reachable"
-	DrillStepAborted     = "aborted"
-	DrillStepRestored    = "restored"
-	DrillStepReturned    = "returned"
+	DrillStepInjected  = "injected"
+	DrillStepDetected  = "detected"
+	DrillStepWithdrawn = "withdrawn"
+	DrillStepTakenOver = "taken_over"
+	DrillStepReachable = "reachable"
+	DrillStepAborted   = "aborted"
+	DrillStepRestored  = "restored"
+	DrillStepReturned  = "returned"
 )
 
 // The verdicts of a drill against its recovery time objective (RTO).
@@ -119,13 +119,9 @@ func (r *DrillReport) ServiceVerdict(s *DrillService) string {
 	if latest > r.RTO || late && !s.Assumed || !complete && expired {
 		return DrillRTOMissed
 	}
-	if late || !complete || len(s.Sites) == 0 {
+	unprobed := len(s.Sites) == 0 || slices.ContainsFunc(s.Sites, func(site DrillSite) bool { return site.Unverified })
+	if late || !complete || unprobed {
 		return DrillRTOUnverified
-	}
-	for _, site := range s.Sites {
-		if site.Unverified {
-			return DrillRTOUnverified
-		}
 	}
 	return DrillRTOMet
 }
