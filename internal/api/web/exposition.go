@@ -33,6 +33,13 @@ func (f family) set(value float64, labels ...string) {
 	f.ch <- prometheus.MustNewConstMetric(f.desc, f.typ, value, labels...)
 }
 
+// setEach emits a sample for each value of the family's only label.
+func (f family) setEach(counts map[string]uint64) {
+	for label, n := range counts {
+		f.set(float64(n), label)
+	}
+}
+
 // add emits a histogram.
 func (f family) add(d checks.Durations, labels ...string) {
 	n, sum, upTo := d.Histogram()

@@ -88,52 +88,35 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// drillAlarms keeps simulated faults out of the metrics that alerting rules use.
-func (e exposition) drillAlarms(all []control.Alarm) {
-	gauge := e.gauge("drill_alarms", "Alarms that a drill alone causes, by code.", "code")
-	counts := map[string]float64{}
-	for _, a := range all {
-		if a.Drill {
-			counts[a.Code]++
-		}
-	}
-	for code, n := range counts {
-		gauge.set(n, code)
-	}
-}
-
-// alarms exports peer alarms separately, so that a rule on rhid_alarms fires only for the node at fault.
+// alarms exports those of peers and of drills separately, so that a rule on rhid_alarms fires
+// only for a real fault, and only for the node that has it.
 func (e exposition) alarms(all []control.Alarm) {
 	own := e.gauge("alarms", "Alarms that this node raises, by code.", "code")
 	peers := e.gauge("peer_alarms", "Alarms that only another node can detect, by code.", "code", "node")
-	e.drillAlarms(all)
-	e.leadingAlarms(all)
-	type source struct{ code, node string }
-	counts := map[source]float64{}
+	drills := e.gauge("drill_alarms", "Alarms that a drill alone causes, by code.", "code")
+	leading := e.gauge("leading_alarms", "Alarms of this node that no other explains, by code.", "code", "severity")
+	ownCounts, drillCounts, leadingCounts := map[string]uint64{}, map[string]uint64{}, map[string]uint64{}
+	peerCounts := map[[2]string]uint64{}
 	for _, a := range all {
-		if !a.Drill {
-			counts[source{a.Code, a.Node}]++
+		switch {
+		case a.Drill:
+			drillCounts[a.Code]++
+		case a.Node != "":
+			peerCounts[[2]string{a.Code, a.Node}]++
+		default:
+			ownCounts[a.Code]++
+			if a.Follows == "" {
+				leadingCounts[a.Code]++
+			}
 		}
 	}
-	for from, n := range counts {
-		if from.node == "" {
-			own.set(n, from.code)
-		} else {
-			peers.set(n, from.code, from.node)
-		}
+	own.setEach(ownCounts)
+	drills.setEach(drillCounts)
+	for labels, n := range peerCounts {
+		peers.set(float64(n), labels[:]...)
 	}
-}
-
-func (e exposition) leadingAlarms(all []control.Alarm) {
-	gauge := e.gauge("leading_alarms", "Alarms of this node that no other explains, by code.", "code", "severity")
-	counts := map[string]float64{}
-	for _, a := range all {
-		if !a.Drill && a.Node == "" && a.Follows == "" {
-			counts[a.Code]++
-		}
-	}
-	for code, n := range counts {
-		gauge.set(n, code, control.Severity(code))
+	for code, n := range leadingCounts {
+		leading.set(float64(n), code, control.Severity(code))
 	}
 }
 
@@ -224,11 +207,8 @@ func (e exposition) paths(all []control.Service) {
 	for i := range all {
 		s := &all[i]
 		if len(s.Paths) > 0 {
-			for level, is := range map[control.Verification]bool{
-				control.RouteVerified: s.Verified != control.Unverified, control.ServiceVerified: s.Verified == control.ServiceVerified,
-			} {
-				verified.set(map[bool]float64{true: 1}[is], s.Name, string(level))
-			}
+			verified.set(boolValue(s.Verified != control.Unverified), s.Name, string(control.RouteVerified))
+			verified.set(boolValue(s.Verified == control.ServiceVerified), s.Name, string(control.ServiceVerified))
 		}
 		for _, p := range s.Paths {
 			for _, node := range p.Nodes {

@@ -40,10 +40,8 @@ func (e exposition) dnsLatency(l *control.DNSLatency, c *latency.Counters) {
 			rtt.set(p.MedianMS/1000, p.Site, p.Link)
 		}
 	}
-	probes := e.counter("dns_latency_probes_total", "Latency probes of this node.", "result")
-	probes.set(float64(c.Answered), "answered")
-	probes.set(float64(c.Lost), "lost")
-	probes.set(float64(c.Unsent), "unsent")
+	e.counter("dns_latency_probes_total", "Latency probes of this node.", "result").
+		setEach(map[string]uint64{"answered": c.Answered, "lost": c.Lost, "unsent": c.Unsent})
 	e.counter("dns_latency_challenges_total", "Responses truncated so that a resolver proves its address.").set(float64(c.Challenges))
 }
 
@@ -71,16 +69,11 @@ func (e exposition) dnsNames(names []control.DNSName) {
 }
 
 func (e exposition) dnsCounters(c *feed.Counters) {
-	export := func(f family, counts map[string]uint64) {
-		for label, n := range counts {
-			f.set(float64(n), label)
-		}
-	}
-	export(e.counter("dns_queries_total", "DNS queries received.", "transport"), map[string]uint64{"udp": c.UDPQueries, "tcp": c.TCPQueries})
-	export(e.counter("dns_responses_total", "DNS responses, by response code.", "rcode"), c.Responses)
-	export(e.counter("dns_decisions_total", "Steered answers, by the rule that chose them.", "reason"), c.Reasons)
-	export(e.counter("dns_rate_limited_total", "Responses that exceeded the rate limit.", "action"),
-		map[string]uint64{"dropped": c.Dropped, "truncated": c.Slipped})
+	e.counter("dns_queries_total", "DNS queries received.", "transport").setEach(map[string]uint64{"udp": c.UDPQueries, "tcp": c.TCPQueries})
+	e.counter("dns_responses_total", "DNS responses, by response code.", "rcode").setEach(c.Responses)
+	e.counter("dns_decisions_total", "Steered answers, by the rule that chose them.", "reason").setEach(c.Reasons)
+	e.counter("dns_rate_limited_total", "Responses that exceeded the rate limit.", "action").
+		setEach(map[string]uint64{"dropped": c.Dropped, "truncated": c.Slipped})
 	e.counter("dns_tcp_evicted_total", "TCP connections closed at the connection limit.").set(float64(c.TCPEvicted))
 
 	// The counts come from another process, and a repeated series would fail the whole scrape.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"slices"
 
 	"rhid/cluster"
@@ -12,15 +13,9 @@ const maxPathRows = 4 // VIPs of one service in the map
 // PathRows returns the probe results under a service in the map, unreachable VIPs first.
 // Each row has one entry for each of view.Sites, in that order.
 func (r row) PathRows() []control.Paths {
-	var lost, others []control.Paths
-	for _, paths := range r.Service.Paths.ByVIP() {
-		if paths.Has(control.PathUnreachable) {
-			lost = append(lost, paths)
-		} else {
-			others = append(others, paths)
-		}
-	}
-	rows := slices.Concat(lost, others)
+	rows := r.Service.Paths.ByVIP()
+	urgency := func(paths control.Paths) float64 { return boolValue(paths.Has(control.PathUnreachable)) }
+	slices.SortStableFunc(rows, func(a, b control.Paths) int { return cmp.Compare(urgency(b), urgency(a)) })
 	return rows[:min(len(rows), maxPathRows)]
 }
 

@@ -53,9 +53,8 @@ type view struct {
 type column struct {
 	control.Node
 
-	Description string
-	First       bool // first node of its site
-	Hosts       int
+	First bool // first node of its site
+	Hosts int
 }
 
 // row is a service of the map.
@@ -141,16 +140,13 @@ func (r *row) urgency() int {
 
 // describeColumns adds the configured descriptions of sites and nodes.
 func (v *view) describeColumns(s *report.Snapshot) {
-	conf := s.Model.Config
-	for _, site := range conf.Sites {
-		if i := slices.IndexFunc(v.Sites, func(c column) bool { return c.Site == site.Name }); i >= 0 {
-			v.Sites[i].Description = site.Description
-		}
+	for i := range v.Sites {
+		site, _ := s.Model.Config.Site(v.Sites[i].Site)
+		v.Sites[i].Description = site.Description
 	}
-	for _, node := range conf.Nodes {
-		if i := v.column(node.Name); i < len(v.Hosts) {
-			v.Hosts[i].Description = node.Description
-		}
+	for i := range v.Hosts {
+		node, _ := s.Model.Config.Node(v.Hosts[i].Name)
+		v.Hosts[i].Description = node.Description
 	}
 }
 
