@@ -58,12 +58,10 @@ func (s *Snapshot) shortageAlarms(r *Service) []control.Alarm {
 		return nil
 	}
 	var others status.Routed
-	if s.View != nil {
-		for _, n := range s.View.Nodes {
-			if n.Name != s.Model.Self.Name && n.Liveness == cluster.Alive {
-				state := n.Service(r.Model.Name)
-				others.Add(state.Announcing, state.Places, state.Sent)
-			}
+	for n := range s.liveNodes {
+		if n.Name != s.Model.Self.Name {
+			state := n.Service(r.Model.Name)
+			others.Add(state.Announcing, state.Places, state.Sent)
 		}
 	}
 	if alarm := status.TooFew(r, others, s.Now); alarm != nil && (alarm.Code != control.AlarmNoHolder || !s.isStillForwarded(r)) {
@@ -188,24 +186,19 @@ func (s *Snapshot) whyDegraded(r *Service) string {
 	return r.Outcome.Detail
 }
 
-// blindAlarm returns a single alarm for all health checks that this host cannot run.
+// blindAlarm returns a single alarm, the oldest, for all health checks that this host cannot run.
 func blindAlarm(all map[string]Check) []control.Alarm {
-	var out []control.Alarm
-	n := 0
+	var blind []control.Alarm
 	for _, id := range slices.Sorted(maps.Keys(all)) {
-		c := all[id]
-		if c.Blind.IsZero() {
-			continue
-		}
-		n++
-		if n == 1 || c.Blind.Before(out[0].Since) {
-			out = []control.Alarm{{Code: control.AlarmBlind, What: id, Since: c.Blind, Detail: c.Detail}}
+		if c := all[id]; !c.Blind.IsZero() {
+			blind = append(blind, control.Alarm{Code: control.AlarmBlind, What: id, Since: c.Blind, Detail: c.Detail})
 		}
 	}
-	if n > 1 {
-		out[0].Detail += fmt.Sprintf("; and %d more", n-1)
+	slices.SortStableFunc(blind, func(a, b control.Alarm) int { return a.Since.Compare(b.Since) })
+	if len(blind) > 1 {
+		blind[0].Detail += fmt.Sprintf("; and %d more", len(blind)-1)
 	}
-	return out
+	return blind[:min(len(blind), 1)]
 }
 
 func (s *Snapshot) clusterAlarms() []control.Alarm {

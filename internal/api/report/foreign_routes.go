@@ -99,11 +99,7 @@ func describeOrigin(st bgp.Sighting) string {
 	if len(st.ASPath) == 0 {
 		return "from its own AS"
 	}
-	words := make([]string, len(st.ASPath))
-	for i, as := range st.ASPath {
-		words[i] = fmt.Sprint(as)
-	}
-	return fmt.Sprintf("from AS %s (path %s)", words[len(words)-1], strings.Join(words, " "))
+	return fmt.Sprintf("from AS %d (path %s)", st.ASPath[len(st.ASPath)-1], strings.Trim(fmt.Sprint(st.ASPath), "[]"))
 }
 
 // summarisePrefixes lists up to three prefixes and counts the rest.

@@ -10,6 +10,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/policy"
+	"rhid/internal/dns/steering"
 )
 
 func (s *Snapshot) steersDNS() bool { return s.Model.Config != nil && s.Model.Config.DNS != nil }
@@ -99,10 +100,9 @@ func ExplainName(s *Snapshot, name string, client netip.Addr) (control.NameExpla
 	if i := slices.IndexFunc(names, func(n control.DNSName) bool { return n.Name == out.Name.BackupOf }); i >= 0 {
 		out.Main = &names[i]
 	}
-	if !client.IsValid() {
-		return out, nil
+	if client.IsValid() {
+		out.Client = s.explainClient(compiled, out.Name.Name+".", client)
 	}
-	out.Client = s.explainClient(compiled, out.Name.Name+".", client)
 	return out, nil
 }
 
@@ -110,7 +110,6 @@ func (s *Snapshot) explainClient(compiled *policy.Policy, fqdn string, client ne
 	location, _ := s.DNS.Clients.Lookup(client)
 	out := &control.DNSClient{Address: client, Region: location.Region, ISP: location.ISP}
 	resolver, ranking := s.measuredResolver(client)
-	recordTypes := [...]string{policy.IPv4: "A", policy.IPv6: "AAAA"}
 	for _, family := range []policy.Family{policy.IPv4, policy.IPv6} {
 		r, ok := compiled.Resolve(fqdn, family, client, s.DNS.Clients)
 		if !ok {
@@ -122,7 +121,7 @@ func (s *Snapshot) explainClient(compiled *policy.Policy, fqdn string, client ne
 			out.Resolver, r.Scope = resolver, scope
 		}
 		out.Results = append(out.Results, control.DNSResult{
-			Type: recordTypes[family], Address: r.Address, Site: r.Site, Scope: netip.PrefixFrom(client, r.Scope).Masked(),
+			Type: steering.RecordType(r.Address), Address: r.Address, Site: r.Site, Scope: netip.PrefixFrom(client, r.Scope).Masked(),
 			Reason: r.Reason.String(), Detail: r.Reason.Describe(),
 		})
 	}

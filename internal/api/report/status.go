@@ -84,9 +84,8 @@ func (s *Snapshot) holders(r *Service) []control.Holder {
 		}
 		return out
 	}
-	for i := range s.View.Nodes {
-		n := &s.View.Nodes[i]
-		if st := n.Service(r.Model.Name); st.Announcing && n.Liveness == cluster.Alive {
+	for n := range s.liveNodes {
+		if st := n.Service(r.Model.Name); st.Announcing {
 			out = append(out, control.Holder{Node: n.Name, Rank: st.Rank, Exported: st.Places, Of: st.Of, Share: st.Share})
 		}
 	}
@@ -203,11 +202,14 @@ func (s *Snapshot) cluster() *control.Cluster {
 		out.Nodes = append(out.Nodes, member)
 	}
 	for _, i := range v.Intents {
-		out.Intents = append(out.Intents, control.Intent{
+		intent := control.Intent{
 			Kind: i.Kind, Subject: i.Subject, Arg: i.Arg, Who: i.Who, Why: i.Why,
 			For: checks.Millis(i.For), Node: i.Node, Set: i.Set, Until: i.Until,
-		})
-		addSchedule(&out.Intents[len(out.Intents)-1], i)
+		}
+		if i.Kind == control.KindShift {
+			intent.Percent, intent.Step, intent.Every = new(i.Schedule.Percent), i.Schedule.Step, checks.Millis(i.Schedule.Every)
+		}
+		out.Intents = append(out.Intents, intent)
 	}
 	return out
 }
@@ -216,10 +218,8 @@ func (s *Snapshot) siteDescription(name string) string {
 	if name == "" {
 		return ""
 	}
-	if site, ok := s.Model.Config.Site(name); ok {
-		return site.Description
-	}
-	return ""
+	site, _ := s.Model.Config.Site(name)
+	return site.Description
 }
 
 func node(n cluster.NodeView) control.Node {
