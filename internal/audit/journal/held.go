@@ -190,9 +190,7 @@ func withGaps(all []*control.Held, visit func(control.Held)) {
 		}
 		visit(*o)
 		stays = stays || o.To.IsZero()
-		if o.To.After(until) {
-			until = o.To
-		}
+		until = later(o.To, until)
 		if !stays && (i+1 == len(all) || all[i+1].Service != o.Service) {
 			visit(control.Held{Service: o.Service, From: until})
 		}

@@ -4,6 +4,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -120,16 +121,12 @@ func (j *Journal) Recent() []Record {
 
 // Follow returns the records from the cursor next on, and the cursor for the following call.
 func (j *Journal) Follow(next uint64) ([]Record, uint64) {
-	all, total := j.from(next)
+	j.mu.Lock() // not held while the records are copied, so that Add does not wait
+	total := j.total
+	first := total - uint64(len(j.kept))
+	all := slices.Clone(j.kept[max(next, first)-first:])
+	j.mu.Unlock()
 	return copies(all), total
-}
-
-// from returns the records from index i on, and the index that follows them.
-func (j *Journal) from(i uint64) ([]*Record, uint64) {
-	j.mu.Lock() // held briefly, so that Add does not wait
-	defer j.mu.Unlock()
-	first := j.total - uint64(len(j.kept))
-	return slices.Clone(j.kept[max(i, first)-first:]), j.total
 }
 
 func copies(all []*Record) []Record {
@@ -142,12 +139,7 @@ func copies(all []*Record) []Record {
 
 // After returns the first limit records of this node with a higher ID, for another node.
 func (j *Journal) After(id uint64, limit int) []Record {
-	return copies(j.ownAfter(id, limit))
-}
-
-func (j *Journal) ownAfter(id uint64, limit int) []*Record {
 	j.mu.Lock()
-	defer j.mu.Unlock()
 	all := j.kept
 	i := len(all)
 	for i > 0 && (all[i-1].Node != j.node || all[i-1].ID > id) {
@@ -159,7 +151,8 @@ func (j *Journal) ownAfter(id uint64, limit int) []*Record {
 			own = append(own, all[i])
 		}
 	}
-	return own
+	j.mu.Unlock()
+	return copies(own)
 }
 
 // ResumeID returns Copied after the first attempt to read the files, so that stored records are not fetched again.
@@ -198,10 +191,7 @@ func (j *Journal) Alarms(now time.Time) []control.Alarm {
 	a := control.Alarm{Code: control.AlarmJournal, Since: j.busy}
 	switch {
 	case !j.busy.IsZero() && now.Sub(j.busy) > late:
-		a.Detail = "the disk does not answer"
-		if j.lastError != "" {
-			a.Detail = j.lastError
-		}
+		a.Detail = cmp.Or(j.lastError, "the disk does not answer")
 	case j.lost > 0 && now.Sub(j.lostAt) < lostAlarm:
 		a.Since, a.Detail = j.lostAt, "the disk was slower than the events"
 	default:

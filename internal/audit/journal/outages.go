@@ -111,9 +111,7 @@ func (h *Timeline) servedSince(service string) (since time.Time, served bool) {
 			continue
 		}
 		served = true
-		if held.From.After(since) {
-			since = held.From
-		}
+		since = later(held.From, since)
 	}
 	return since, served
 }
