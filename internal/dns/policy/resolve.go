@@ -13,16 +13,9 @@ type Result struct {
 	Answer
 	TTL    uint32 // seconds
 	Reason Reason
-	Client clients.Location
 	// Scope is the ECS scope prefix length (RFC 7871): all clients that share these leading bits
 	// get this answer. It may be longer than the query's source prefix.
 	Scope int
-}
-
-// Has reports whether name, as FQDN returns it, is steered.
-func (p *Policy) Has(name string) bool {
-	_, exists := p.names[name]
-	return exists
 }
 
 // Resolve chooses the answer for name, as FQDN returns it, without allocating. The client is the ECS address;
@@ -31,12 +24,8 @@ func (p *Policy) Resolve(name string, family Family, client netip.Addr, location
 	return p.resolve(name, family, client, locations, true, nil)
 }
 
-// ResolveForResolver is Resolve for a query without a usable client subnet. Its result has no meaningful Scope.
-func (p *Policy) ResolveForResolver(name string, family Family, resolver netip.Addr, locations *clients.Map) (Result, bool) {
-	return p.resolve(name, family, resolver, locations, false, nil)
-}
-
-// ResolveRanked is ResolveForResolver with the resolver's ranking, which may be nil.
+// ResolveRanked is Resolve for a query without a usable client subnet. The resolver's ranking may be nil.
+// The result has no meaningful Scope.
 func (p *Policy) ResolveRanked(name string, family Family, resolver netip.Addr, locations *clients.Map, r *Ranking) (Result, bool) {
 	return p.resolve(name, family, resolver, locations, false, r)
 }
@@ -67,7 +56,7 @@ func (p *Policy) resolve(name string, family Family, client netip.Addr, location
 	if client.Is4In6() && q.scope > 0 {
 		q.scope += 128 - 32
 	}
-	return Result{Answer: chosen.Answer, TTL: n.ttl, Reason: reason, Client: location, Scope: q.scope}, true
+	return Result{Answer: chosen.Answer, TTL: n.ttl, Reason: reason, Scope: q.scope}, true
 }
 
 // query is one evaluation. A rule that reads the client's location or hash must lengthen scope to match.

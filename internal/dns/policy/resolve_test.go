@@ -108,7 +108,7 @@ func TestRulesForNorthernTelecomClient(t *testing.T) {
 func TestFamiliesAndScopes(t *testing.T) {
 	table, name := twoSites()
 	p := compile(t, table)
-	if _, ok := p.Resolve(mainName, IPv6, network(0), nil); ok || !p.Has(mainName) || p.Has("other.") {
+	if _, ok := p.Resolve(mainName, IPv6, network(0), nil); ok || p.names[mainName].pools == nil || p.names["other."].pools != nil {
 		t.Error("a missing family must be distinct from a missing name")
 	}
 	name.Answers = append(name.Answers, Answer{Address: netip.MustParseAddr("2001:db8::1"), Site: "bj"})

@@ -29,7 +29,7 @@ func TestScopesAreAsWideAsTheAnswerAllows(t *testing.T) {
 			if !scope.Contains(network(i)) {
 				queries, scope, cached = queries+1, netip.PrefixFrom(network(i), r.Scope), r.Answer
 			}
-			if unscoped, _ := p.ResolveForResolver(mainName, IPv4, network(i), nil); cached != r.Answer || unscoped.Answer != r.Answer {
+			if unscoped, _ := p.ResolveRanked(mainName, IPv4, network(i), nil, nil); cached != r.Answer || unscoped.Answer != r.Answer {
 				t.Fatalf("%s: %s gets %v, but %v from the cache of %s, and %v as a resolver", tt.name, network(i), r.Answer, cached, scope, unscoped)
 			}
 		}
