@@ -146,10 +146,7 @@ func (s *Summary) applyShift(d *services.Decision, views map[string]services.Vie
 	if shift == nil || shift.Ended != "" || shift.From == "" {
 		return
 	}
-	siteOf := func(node string) string {
-		return d.Candidates[slices.IndexFunc(d.Candidates, func(c services.Candidate) bool { return c.Node == node })].Site
-	}
-	from, to := siteOf(shift.From), siteOf(shift.To)
+	from, to := d.Candidate(shift.From).Site, d.Candidate(shift.To).Site
 	switch target := s.sites[to]; {
 	case from == to:
 	case !shift.Ramp:
@@ -163,8 +160,8 @@ func (s *Summary) applyShift(d *services.Decision, views map[string]services.Vie
 // servedThroughout reports that a ramp's site has a ready node that comes after the ramp's source in the order.
 // The service then left the site because of the order alone, and the site has kept its DNS clients.
 func servedThroughout(d *services.Decision, site string) bool {
-	source := slices.IndexFunc(d.Candidates, func(c services.Candidate) bool { return c.Node == d.Shift.From })
+	source := d.Candidate(d.Shift.From)
 	return slices.ContainsFunc(d.Candidates, func(c services.Candidate) bool {
-		return c.Site == site && c.Fitness == services.Ready && c.Place > d.Candidates[source].Place
+		return c.Site == site && c.Fitness == services.Ready && c.Place > source.Place
 	})
 }
