@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"rhid/announce"
 )
 
 const (
@@ -102,9 +104,9 @@ func (s *Speaker) Configure(peers []Peer) {
 		slices.SortStableFunc(s.entries, func(a, b *entry) int { return a.peer.Address.Compare(b.peer.Address) })
 		s.openAt = now
 		s.setFilter()
-		signal(s.changes)
+		announce.Signal(s.changes)
 	})
-	signal(s.wake)
+	announce.Signal(s.wake)
 }
 
 func (s *Speaker) run() {
@@ -190,7 +192,7 @@ func (s *Speaker) step(e *entry, now time.Time, f func()) {
 		e.shutDown(now)
 	}
 	e.since = now
-	signal(s.changes)
+	announce.Signal(s.changes)
 	level := slog.LevelInfo
 	if was == Up && !e.planned() {
 		level = slog.LevelWarn
@@ -313,7 +315,7 @@ func (s *Speaker) listen(k listenKey, now time.Time) {
 		_ = l.serve(func() { // fails only when the socket is closed
 			for more := true; more; {
 				s.locked(func(now time.Time) { more = s.read(l, now) })
-				signal(s.wake)
+				announce.Signal(s.wake)
 			}
 		})
 	})
@@ -331,7 +333,7 @@ func (s *Speaker) removeClosed(now time.Time) {
 	if len(s.entries) != n {
 		s.openAt = now // a listener may not be needed any more
 		s.setFilter()
-		signal(s.gone)
+		announce.Signal(s.gone)
 	}
 }
 
@@ -351,11 +353,4 @@ func randomUint32() uint32 {
 	var b [4]byte
 	_, _ = rand.Read(b[:]) // never fails
 	return binary.BigEndian.Uint32(b[:])
-}
-
-func signal(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
 }

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"rhid/announce"
 )
 
 // waitTimeout bounds every wait in these tests.
@@ -167,7 +169,7 @@ func (e *end) restart() {
 		e.entries[0].close()
 		e.entries[0], e.openAt = e.newEntry(e.entries[0].peer, now), now
 	})
-	signal(e.wake)
+	announce.Signal(e.wake)
 }
 
 // While Alive returns false, the peer must detect a failure.

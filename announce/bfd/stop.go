@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"rhid/announce"
 )
 
 // BeginStop prepares for Stop. From now on, a session that the peer ends stays down, although BIRD starts a new one immediately.
@@ -32,7 +34,7 @@ func (s *Speaker) Stop(ctx context.Context, grace time.Duration) error {
 			}
 		}
 	})
-	signal(s.wake)
+	announce.Signal(s.wake)
 	late := time.NewTimer(grace)
 	defer late.Stop()
 	var err error

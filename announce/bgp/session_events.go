@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/announce"
 	"rhid/announce/bgp/internal/adjout"
 	"rhid/announce/bgp/internal/codec"
 	"rhid/announce/bgp/internal/diagnose"
@@ -109,7 +110,7 @@ func (s *Speaker) sessionOver(x *session, d Down) {
 	case fresh:
 		s.log.Info("session setup failed", logged...)
 	}
-	signal(n.kick)
+	announce.Signal(n.kick)
 	s.changed()
 }
 
@@ -200,7 +201,7 @@ func (s *Speaker) recordWritten(x *session, t adjout.Update, length int) {
 	}
 	s.mu.Unlock()
 	if len(t.Prefixes) > 0 {
-		signal(x.acks)
+		announce.Signal(x.acks)
 		s.markedChanged()
 	}
 }

@@ -125,7 +125,7 @@ func (s *sightings) take(p netip.Prefix, st Sighting, most int) bool {
 
 func (s *sightings) markUnread(p netip.Prefix) {
 	s.unread[p] = true
-	signal(s.changed)
+	announce.Signal(s.changed)
 }
 
 func (s *sightings) hasOverlaps() bool {
@@ -155,7 +155,7 @@ func (s *sightings) forget(place string) {
 			s.drop(p, place)
 		}
 	}
-	signal(s.changed)
+	announce.Signal(s.changed)
 }
 
 // prefixCounter estimates the number of distinct prefixes in a small bitmap (linear counting).

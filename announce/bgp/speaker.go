@@ -124,11 +124,11 @@ func (s *Speaker) isStopping() bool {
 // changed tells the reconciler that Read may return something new.
 func (s *Speaker) changed() {
 	s.rereadAll.Store(true)
-	signal(s.changes)
+	announce.Signal(s.changes)
 }
 
 // markedChanged is changed for an event that concerns only prefixes given to markReread.
-func (s *Speaker) markedChanged() { signal(s.changes) }
+func (s *Speaker) markedChanged() { announce.Signal(s.changes) }
 
 // newsLocked wakes all goroutines blocked in await.
 func (s *Speaker) newsLocked() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
 
+	"rhid/announce"
 	"rhid/announce/bgp/internal/adjout"
 	"rhid/announce/bgp/internal/codec"
 )
@@ -28,7 +29,7 @@ const (
 // With again, it is sent even if unchanged.
 func (x *session) queueUpdate(p netip.Prefix, again bool) {
 	x.due[p] = x.due[p] || again
-	signal(x.kick)
+	announce.Signal(x.kick)
 }
 
 // repeat resends the routes of a family (RFC 2918).

@@ -5,13 +5,6 @@ import "time"
 // ackSlow is the longest interval between polls of a socket.
 const ackSlow = 50 * time.Millisecond
 
-func signal(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
-}
-
 // pause waits for d, or until done.
 func pause(done <-chan struct{}, d time.Duration) {
 	select {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"rhid/announce"
 )
 
 const (
@@ -55,7 +57,7 @@ func (f *Forwarder) Set(desired Desired) {
 		return
 	}
 	f.desired, f.status.Pending = &desired, true
-	notify(f.updated)
+	announce.Signal(f.updated)
 }
 
 // Await names the peers that may only be paused. They stay in their chains although they do not
@@ -64,7 +66,7 @@ func (f *Forwarder) Await(peers []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.desired != nil && !slices.Equal(f.awaited, peers) {
-		notify(f.updated)
+		announce.Signal(f.updated)
 	}
 	f.awaited = slices.Clone(peers)
 }
@@ -81,7 +83,7 @@ func (f *Forwarder) Status() Status {
 }
 
 // Recount starts a new count of the connections, whose result is signalled even if it is unchanged. It does not block.
-func (f *Forwarder) Recount() { notify(f.recount) }
+func (f *Forwarder) Recount() { announce.Signal(f.recount) }
 
 // Changed signals that Status has changed. Signals are coalesced.
 func (f *Forwarder) Changed() <-chan struct{} { return f.changed }
@@ -155,7 +157,7 @@ func (f *Forwarder) publish(attempted *Desired, status Status) {
 	sameProblems := fmt.Sprint(old.Err) == fmt.Sprint(status.Err) && slices.Equal(old.Warnings, status.Warnings) &&
 		slices.Equal(old.Notices, status.Notices)
 	if !sameProblems || old.Pending != status.Pending || !maps.Equal(old.Peers, status.Peers) {
-		notify(f.changed)
+		announce.Signal(f.changed)
 	}
 }
 
@@ -168,7 +170,7 @@ func (f *Forwarder) runCounter(ctx context.Context) {
 			f.mu.Lock()
 			if len(f.desired.VIPs) > 0 {
 				if requested || !maps.Equal(counts, f.status.Connections) || !errors.Is(err, f.countErr) {
-					notify(f.changed)
+					announce.Signal(f.changed)
 				}
 				f.status.Connections, f.status.CountedAt, f.countErr = counts, started, err
 			}
@@ -184,12 +186,5 @@ func (f *Forwarder) runCounter(ctx context.Context) {
 		case <-f.recount:
 			requested = true
 		}
-	}
-}
-
-func notify(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

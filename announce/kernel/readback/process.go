@@ -14,6 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"rhid/announce"
 )
 
 const (
@@ -61,7 +63,7 @@ func (p *process) expect(prefix netip.Prefix, there bool) {
 	p.poked = time.Now()
 	p.hotUntil = p.poked.Add(hotFor)
 	p.mu.Unlock()
-	signal(p.wake)
+	announce.Signal(p.wake)
 }
 
 func (p *process) about(prefix netip.Prefix) Answer {
@@ -155,7 +157,7 @@ func (p *process) late(since time.Time) {
 	p.mu.Unlock()
 	if news {
 		p.log.Warn("the routing daemon does not answer")
-		signal(p.changes)
+		announce.Signal(p.changes)
 	}
 }
 
@@ -178,7 +180,7 @@ func (p *process) lost(err error) {
 	p.mu.Unlock()
 	if news {
 		p.log.Warn("the routing daemon is unreachable", "error", err)
-		signal(p.changes)
+		announce.Signal(p.changes)
 	}
 }
 
@@ -196,7 +198,7 @@ func (p *process) learn(response answer, asked time.Time) {
 		p.log.Info("the routing daemon answers")
 	}
 	if news {
-		signal(p.changes)
+		announce.Signal(p.changes)
 	}
 }
 
@@ -252,13 +254,6 @@ func wait(ctx context.Context, wake <-chan struct{}, d time.Duration) {
 	case <-ctx.Done():
 	case <-wake:
 	case <-t.C:
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 

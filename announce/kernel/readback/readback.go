@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"rhid/announce"
 )
 
 // Names of the routing daemons.
@@ -154,7 +156,7 @@ func (r *Readback) PollSoon() {
 			rested := time.Since(p.asked) >= max(warmGap, workShare*p.took)
 			p.mu.Unlock()
 			if rested {
-				signal(p.wake)
+				announce.Signal(p.wake)
 			}
 		}
 	}
@@ -162,7 +164,7 @@ func (r *Readback) PollSoon() {
 
 // SignalAt signals Changes at the given time, so that timed work runs even if no daemon's state changes.
 func (r *Readback) SignalAt(at time.Time) {
-	time.AfterFunc(time.Until(at), func() { signal(r.changes) })
+	time.AfterFunc(time.Until(at), func() { announce.Signal(r.changes) })
 }
 
 // Answer returns the last known state of p in d.
