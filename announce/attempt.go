@@ -32,8 +32,8 @@ func (r *Reconciler) act(ctx context.Context) {
 		if !o.wants(Announce) {
 			continue
 		}
-		if route := o.wish.Route; !o.seen.Here || !r.target.Same(route, o.seen) {
-			acted = r.attempt(ctx, p, o, &route) || acted
+		if r.differs(o) {
+			acted = r.attempt(ctx, p, o, new(o.wish.Route)) || acted
 		} else {
 			r.rest(p, o)
 		}
@@ -83,8 +83,7 @@ func (r *Reconciler) attempt(ctx context.Context, p netip.Prefix, o *prefixState
 		r.active.add(p)
 		return true
 	}
-	var later *Later
-	putOff := errors.As(err, &later)
+	later, putOff := errors.AsType[*Later](err)
 	if o.asked != asked {
 		return !putOff // the desired state changed meanwhile, so skip the backoff
 	}

@@ -136,15 +136,9 @@ func (a *Announcer) wantRoutes(p netip.Prefix, v *vip, now time.Time) (due time.
 
 // finished reports whether a removed VIP is gone from every target.
 func (a *Announcer) finished(p netip.Prefix, v *vip) bool {
-	if !v.removed || v.released.IsZero() {
-		return false
-	}
-	for _, r := range a.routes {
-		if !r.Status(p).Settled() {
-			return false
-		}
-	}
-	return !a.address.Status(p).Here
+	unsettled := func(r *Reconciler) bool { return !r.Status(p).Settled() }
+	withdrawn := v.removed && !v.released.IsZero() && !slices.ContainsFunc(a.routes, unsettled)
+	return withdrawn && !a.address.Status(p).Here
 }
 
 func earlier(a, b time.Time) time.Time {

@@ -55,12 +55,7 @@ func (s RouteStatus) effective() bool {
 	if !s.Here || s.acked {
 		return s.Here
 	}
-	for _, p := range s.Places {
-		if p.State == Present {
-			return true
-		}
-	}
-	return len(s.Places) == 0
+	return len(s.Places) == 0 || slices.ContainsFunc(s.Places, func(p Place) bool { return p.State == Present })
 }
 
 func (s RouteStatus) none() bool { return !s.Wanted && !s.Here && len(s.Places) == 0 }
