@@ -2,7 +2,6 @@ package bfd
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -12,11 +11,11 @@ import (
 	"strconv"
 	"syscall"
 
-	"golang.org/x/net/bpf"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/capture"
 	"rhid/internal/sys/vrf"
 )
 
@@ -68,33 +67,33 @@ type datagram struct {
 }
 
 func listen(k listenKey, port uint16) (*listener, error) {
-	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return setOptions(c, func(fd int) error {
-			if err := k.vrf.Bind(fd); err != nil {
-				return err
-			}
-			if k.v6 {
-				return unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, 1)
-			}
-			return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVTTL, 1)
-		})
-	}}
-	conn, raw, err := open(lc, k.network(), ":"+strconv.Itoa(int(port)))
+	conn, raw, err := k.open("", int(port), func(fd int) error {
+		if k.v6 {
+			return unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, 1)
+		}
+		return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVTTL, 1)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("listening for BFD on UDP port %d: %w", port, err)
 	}
 	return &listener{key: k, conn: conn, raw: raw}, nil
 }
 
-func open(lc net.ListenConfig, network, address string) (*net.UDPConn, syscall.RawConn, error) {
-	c, err := lc.ListenPacket(context.Background(), network, address)
+// open opens a socket in the family and VRF of k. options runs before it is bound.
+func (k listenKey) open(host string, port int, options func(fd int) error) (*net.UDPConn, syscall.RawConn, error) {
+	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
+		return setOptions(c, func(fd int) error {
+			if err := k.vrf.Bind(fd); err != nil {
+				return err
+			}
+			return options(fd)
+		})
+	}}
+	c, err := lc.ListenPacket(context.Background(), k.network(), net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
 		return nil, nil, err
 	}
-	conn, ok := c.(*net.UDPConn)
-	if !ok {
-		return nil, nil, errors.Join(fmt.Errorf("%T is not a UDP socket", c), c.Close())
-	}
+	conn := c.(*net.UDPConn) //nolint:errcheck // a UDP network
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return nil, nil, errors.Join(err, conn.Close())
@@ -170,19 +169,14 @@ func address(sa unix.Sockaddr) netip.Addr {
 // dial opens the sending socket for a peer.
 func dial(p Peer) (*net.UDPConn, error) {
 	k := p.listenKey(p.Hops)
-	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return setOptions(c, func(fd int) error {
-			if err := k.vrf.Bind(fd); err != nil {
-				return err
-			}
-			if k.v6 {
-				return errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_UNICAST_HOPS, ttl),
-					unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_TCLASS, tos))
-			}
-			return errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TTL, ttl),
-				unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TOS, tos))
-		})
-	}}
+	options := func(fd int) error {
+		if k.v6 {
+			return errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_UNICAST_HOPS, ttl),
+				unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_TCLASS, tos))
+		}
+		return errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TTL, ttl),
+			unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TOS, tos))
+	}
 	host := ""
 	if p.Source.IsValid() {
 		host = p.Source.String()
@@ -191,7 +185,7 @@ func dial(p Peer) (*net.UDPConn, error) {
 	for range portTries {
 		port := firstPort + rand.IntN(lastPort-firstPort+1) //nolint:gosec // only to be free
 		var conn *net.UDPConn
-		conn, _, err = open(lc, k.network(), net.JoinHostPort(host, strconv.Itoa(port)))
+		conn, _, err = k.open(host, port, options)
 		if err == nil {
 			return conn, nil
 		}
@@ -217,23 +211,17 @@ func (l *listener) setFilter(from []netip.Addr) error {
 	if len(from) > maxFiltered {
 		return nil
 	}
-	prog, err := bpf.Assemble(sources(from))
-	if err != nil {
-		return fmt.Errorf("assembling the filter: %w", err)
+	const whole = 1 << 16
+	patterns := make([]capture.Pattern, len(from))
+	for i, a := range from {
+		offset := uint32(source6)
+		if a.Is4() {
+			offset = source4
+		}
+		patterns[i].MatchAddr(a, offset)
+		patterns[i] = patterns[i].Pass(whole)
 	}
-	filter := make([]unix.SockFilter, len(prog))
-	for i, in := range prog {
-		filter[i] = unix.SockFilter{Code: in.Op, Jt: in.Jt, Jf: in.Jf, K: in.K}
-	}
-	var bad error
-	err = l.raw.Control(func(fd uintptr) {
-		p := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]} //nolint:gosec // at most maxFiltered addresses
-		bad = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &p)
-	})
-	if err != nil {
-		return err
-	}
-	return os.NewSyscallError("setsockopt", bad)
+	return setOptions(l.raw, func(fd int) error { return errors.Unwrap(capture.Attach(fd, patterns...)) }) // both name the system call
 }
 
 // setFilter restricts every listener to the configured peers.
@@ -249,24 +237,4 @@ func (s *Speaker) setFilter() {
 			s.log.Warn("cannot filter bfd packets in the kernel", "network", k.network(), "hops", k.hops.String(), "error", err)
 		}
 	}
-}
-
-// sources returns a BPF program that accepts only packets from these addresses.
-func sources(from []netip.Addr) []bpf.Instruction {
-	const whole = 1 << 16
-	var prog []bpf.Instruction
-	for _, a := range from {
-		raw, off := a.AsSlice(), uint32(source6)
-		if a.Is4() {
-			off = source4
-		}
-		words := len(raw) / 4
-		for i := range words {
-			word, toNext := binary.BigEndian.Uint32(raw[4*i:]), uint8(2*(words-1-i)+1)
-			prog = append(prog, bpf.LoadAbsolute{Off: off + uint32(4*i), Size: 4},
-				bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: word, SkipTrue: toNext})
-		}
-		prog = append(prog, bpf.RetConstant{Val: whole})
-	}
-	return append(prog, bpf.RetConstant{Val: 0})
 }
