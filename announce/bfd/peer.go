@@ -87,7 +87,7 @@ type entry struct {
 	closing           bool
 	adminDownSent     int
 	adminDownInterval time.Duration
-	nextAdminDown     time.Time
+	nextAdminDown     time.Time // zero unless closing
 }
 
 func (e *entry) close() {
@@ -95,11 +95,6 @@ func (e *entry) close() {
 		_ = e.conn.Close() // UDP: nothing to flush
 		e.conn = nil
 	}
-}
-
-func (e *entry) expired(now time.Time) bool {
-	end := e.detectAt()
-	return !end.IsZero() && !now.Before(end)
 }
 
 func (e *entry) shutDown(now time.Time) {
@@ -126,13 +121,7 @@ func (e *entry) shutdownDone(now time.Time) bool {
 }
 
 // due returns the next deadline, or zero if there is none.
-func (e *entry) due() time.Time {
-	next := e.session.due()
-	if e.closing && (next.IsZero() || e.nextAdminDown.Before(next)) {
-		return e.nextAdminDown
-	}
-	return next
-}
+func (e *entry) due() time.Time { return earlier(e.session.due(), e.nextAdminDown) }
 
 // planned reports whether either side shut the session down administratively.
 func (e *entry) planned() bool { return e.state == AdminDown || e.remoteState == AdminDown }

@@ -124,10 +124,12 @@ func (s *session) receive(now time.Time, p packet) {
 	s.pace(now)
 }
 
-// expire handles the expiry of the detection time, and reports whether it had expired (6.8.4).
-func (s *session) expire(now time.Time) bool {
-	if end := s.detectAt(); end.IsZero() || now.Before(end) {
-		return false
+func (s *session) expired(now time.Time) bool { return !s.lastRx.IsZero() && !now.Before(s.detectAt()) }
+
+// expire handles the expiry of the detection time (6.8.4).
+func (s *session) expire(now time.Time) {
+	if !s.expired(now) {
+		return
 	}
 	s.lastRx = time.Time{}
 	s.remote, s.remoteState, s.remoteRx, s.remoteDemand = 0, Down, time.Microsecond, false
@@ -135,7 +137,6 @@ func (s *session) expire(now time.Time) bool {
 		s.enter(Down, DiagExpired)
 	}
 	s.pace(now)
-	return true
 }
 
 // enter changes the state, and with it the transmit interval.
@@ -257,10 +258,12 @@ func (s *session) build() packet {
 	}
 }
 
-func (s *session) due() time.Time {
-	next := s.nextTx
-	if end := s.detectAt(); next.IsZero() || !end.IsZero() && end.Before(next) {
-		next = end
+func (s *session) due() time.Time { return earlier(s.nextTx, s.detectAt()) }
+
+// earlier returns the earlier of two deadlines. Zero means none.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
 	}
-	return next
+	return a
 }

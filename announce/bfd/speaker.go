@@ -156,14 +156,10 @@ func (s *Speaker) runTimers(now time.Time) time.Time {
 		if alive {
 			s.sendDue(e, now)
 		}
-		if due := e.due(); !due.IsZero() && due.Before(next) {
-			next = due
-		}
+		next = earlier(next, e.due())
 	}
 	s.removeClosed(now)
-	if !s.openAt.IsZero() && s.openAt.Before(next) {
-		next = s.openAt
-	}
+	next = earlier(next, s.openAt)
 	if !alive && next.Before(now.Add(alivePollInterval)) {
 		next = now.Add(alivePollInterval)
 	}
