@@ -27,10 +27,11 @@ func (s *Speaker) Configure(_ context.Context, st Settings) error {
 
 // reconfigure switches the settings and the export filter atomically, then updates the neighbours.
 func (s *Speaker) reconfigure(st Settings) error {
-	if s.isStopping() {
+	s.mu.Lock()
+	if s.stopping {
+		s.mu.Unlock()
 		return errStopped
 	}
-	s.mu.Lock()
 	s.set = st
 	more := s.seen.observe(st.Allowed)
 	more = more || slices.ContainsFunc(st.ClusterVIPs, func(p netip.Prefix) bool { return !s.clusterVIPs[p] })

@@ -85,7 +85,7 @@ func (f *fault) Error() string { return f.down.Text }
 
 // refuse returns the fault for a protocol error by the router.
 func refuse(n *codec.Notification) *fault {
-	return &fault{down: Down{Kind: DownSent, Code: n.Code, Subcode: n.Subcode, Text: "this host ended the session: " + n.Text()}, note: n}
+	return &fault{down: Down{Kind: DownSent, Code: n.Code, Subcode: n.Subcode, Text: "this host ended the session: " + n.Error()}, note: n}
 }
 
 // failed returns the fault for a local error.

@@ -1,6 +1,7 @@
 package bgp
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 
@@ -50,14 +51,10 @@ func (s *Speaker) exportFilter(n *neighbour, p netip.Prefix) string {
 
 // nextHop returns a family's next hop towards n: the configured one, or else the session's local address.
 func (n *neighbour) nextHop(v4 bool) netip.Addr {
-	hop := n.conf.NextHop6
 	if v4 {
-		hop = n.conf.NextHop
+		return cmp.Or(n.conf.NextHop, n.local)
 	}
-	if !hop.IsValid() {
-		hop = n.local
-	}
-	return hop
+	return cmp.Or(n.conf.NextHop6, n.local)
 }
 
 // lacksExtended reports whether IPv4 routes have an IPv6 next hop without RFC 8950, which the router may treat as malformed.

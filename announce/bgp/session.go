@@ -52,11 +52,7 @@ func (x *session) exchangeOpens(r io.Reader, buf []byte) *fault {
 	if !x.turn() {
 		return collision()
 	}
-	_ = x.conn.SetDeadline(time.Now().Add(x.setupTimeout()))
-	if _, err := x.conn.Write(x.ownOpen().Pack()); err != nil {
-		return x.lost(err)
-	}
-	m, f := x.read(r, buf)
+	m, f := x.exchange(r, buf, x.ownOpen().Pack())
 	if f != nil {
 		return f
 	}
@@ -101,11 +97,17 @@ func (x *session) turn() bool {
 	}
 }
 
-// setupTimeout returns the timeout for the next setup step. It grows with each failure, to allow for a slow router.
-func (x *session) setupTimeout() time.Duration {
+// exchange is one step of the setup: it sends own and reads the router's message. The timeout grows with each
+// failure, to allow for a slow router.
+func (x *session) exchange(r io.Reader, buf, own []byte) (codec.Message, *fault) {
 	x.s.mu.Lock()
-	defer x.s.mu.Unlock()
-	return min(initialSetupTimeout<<min(x.n.attempts, 4), maxSetupTimeout)
+	timeout := min(initialSetupTimeout<<min(x.n.attempts, 4), maxSetupTimeout)
+	x.s.mu.Unlock()
+	_ = x.conn.SetDeadline(time.Now().Add(timeout))
+	if _, err := x.conn.Write(own); err != nil {
+		return codec.Message{}, x.lost(err)
+	}
+	return x.read(r, buf)
 }
 
 // resolveCollision keeps the connection initiated by the side with the higher BGP identifier (RFC 4271 6.8,
@@ -144,11 +146,7 @@ func collision() *fault {
 
 // confirm exchanges the KEEPALIVEs that establish the session.
 func (x *session) confirm(r io.Reader, buf []byte) *fault {
-	_ = x.conn.SetDeadline(time.Now().Add(x.setupTimeout()))
-	if _, err := x.conn.Write(codec.Pack(codec.MsgKeepalive, nil)); err != nil {
-		return x.lost(err)
-	}
-	m, f := x.read(r, buf)
+	m, f := x.exchange(r, buf, codec.Pack(codec.MsgKeepalive, nil))
 	if f != nil {
 		return f
 	}

@@ -147,7 +147,7 @@ func (x *session) notificationFault(n *codec.Notification) *fault {
 	} else if n.Code == 4 { // its hold timer expired: it received nothing
 		return x.lost(os.ErrDeadlineExceeded)
 	}
-	d.Text = text + n.Text() + n.Advice(x.localASN(), addrOf(x.conn.LocalAddr()))
+	d.Text = text + n.Error() + n.Advice(x.localASN(), addrOf(x.conn.LocalAddr()))
 	return &fault{down: d}
 }
 

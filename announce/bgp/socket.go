@@ -18,7 +18,7 @@ import (
 const dialTimeout = 2500 * time.Millisecond
 
 // listen opens the listening sockets. They are plain TCP: on multipath TCP Linux
-// has neither MD5 nor TTL security.
+// has neither MD5 nor TTL security. The caller closes them, even after an error.
 func listen(ctx context.Context, st Settings) (out []*net.TCPListener, err error) {
 	for _, a := range st.ListenAddresses {
 		network := "tcp6" // IPv6 only, not dual-stack
@@ -31,10 +31,7 @@ func listen(ctx context.Context, st Settings) (out []*net.TCPListener, err error
 		lc.SetMultipathTCP(false)
 		l, err := lc.Listen(ctx, network, netip.AddrPortFrom(a, uint16(st.Port)).String())
 		if err != nil {
-			for _, o := range out {
-				_ = o.Close()
-			}
-			return nil, fmt.Errorf("listening: %w", err)
+			return out, fmt.Errorf("listening: %w", err)
 		}
 		out = append(out, l.(*net.TCPListener)) //nolint:forcetypeassert // a TCP network
 	}
@@ -46,8 +43,7 @@ func listen(ctx context.Context, st Settings) (out []*net.TCPListener, err error
 func guardListeners(listeners []*net.TCPListener, n Neighbour) error {
 	var errs []error
 	for _, l := range listeners {
-		a, err := netip.ParseAddrPort(l.Addr().String())
-		if err != nil || a.Addr().Is4() != n.Address.Is4() {
+		if addrOf(l.Addr()).Is4() != n.Address.Is4() {
 			continue
 		}
 		errs = append(errs, onSocket(l, func(fd int) error {
@@ -174,8 +170,7 @@ func control(rc syscall.RawConn, f func(fd int) error) error {
 
 // unacknowledged is how many bytes the other side's TCP has not acknowledged.
 func unacknowledged(c *net.TCPConn) (n int, err error) {
-	err = onSocket(c, func(fd int) error {
-		var err error
+	err = onSocket(c, func(fd int) (err error) {
 		n, err = unix.IoctlGetInt(fd, unix.TIOCOUTQ) // SIOCOUTQ
 		return err
 	})

@@ -115,12 +115,6 @@ type session struct {
 	written   uint64 // Speaker.mu: bytes
 }
 
-func (s *Speaker) isStopping() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.stopping
-}
-
 // changed tells the reconciler that Read may return something new.
 func (s *Speaker) changed() {
 	s.rereadAll.Store(true)

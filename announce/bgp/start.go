@@ -32,12 +32,11 @@ func Start(ctx context.Context, st Settings, log *slog.Logger) (*Speaker, error)
 }
 
 // begin opens the listeners, and only then adds neighbours.
-func (s *Speaker) begin(ctx context.Context) error {
-	listeners, err := listen(ctx, s.set)
+func (s *Speaker) begin(ctx context.Context) (err error) {
+	s.listeners, err = listen(ctx, s.set)
 	if err != nil {
 		return err
 	}
-	s.listeners = listeners
 	if s.station, err = listenBMP(ctx, s.set.BMP, s.vrf); err != nil {
 		return err
 	}

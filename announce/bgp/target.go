@@ -156,16 +156,11 @@ func (s *Speaker) readPrefix(p netip.Prefix, neighboursFor []*neighbour) announc
 // neighboursFor returns the neighbours configured for a family. If there are none it returns all, so that the route
 // is reported as missing.
 func (s *Speaker) neighboursFor(v4 bool) []*neighbour {
-	var neighboursFor []*neighbour
-	for _, n := range s.neighbours {
-		if n.conf.hasFamily(v4) {
-			neighboursFor = append(neighboursFor, n)
-		}
-	}
-	if len(neighboursFor) == 0 {
+	configured := slices.DeleteFunc(slices.Clone(s.neighbours), func(n *neighbour) bool { return !n.conf.hasFamily(v4) })
+	if len(configured) == 0 {
 		return s.neighbours
 	}
-	return neighboursFor
+	return configured
 }
 
 // Exportable returns the prefixes that the export filter permits, sorted.

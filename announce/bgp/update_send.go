@@ -154,10 +154,7 @@ func (x *session) writeUpdate(t adjout.Update) *fault {
 	}
 	first := t
 	first.Prefixes, t.Prefixes = t.Prefixes[:half], t.Prefixes[half:]
-	if f := x.writeUpdate(first); f != nil {
-		return f
-	}
-	return x.writeUpdate(t)
+	return x.writeUpdates([]adjout.Update{first, t})
 }
 
 // send writes one message and records it in the Adj-RIB-Out.

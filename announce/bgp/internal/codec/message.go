@@ -17,8 +17,9 @@ const (
 	MsgRefresh      = 5
 )
 
-// Message sizes and address families.
+// Message framing and address families.
 const (
+	marker      = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"
 	HeaderLen   = 19
 	MaxMessage  = 4096 // extended messages (RFC 8654) are not offered
 	asTrans     = 23456
@@ -48,8 +49,7 @@ func (m Message) Body() []byte { return m.Raw[HeaderLen:] }
 
 // Pack puts a header before body.
 func Pack(kind byte, body []byte) []byte {
-	raw := slices.Repeat([]byte{0xff}, 16)
-	raw = binary.BigEndian.AppendUint16(raw, uint16(HeaderLen+len(body))) //nolint:gosec // rhid writes short ones
+	raw := binary.BigEndian.AppendUint16([]byte(marker), uint16(HeaderLen+len(body))) //nolint:gosec // rhid writes short ones
 	return append(append(raw, kind), body...)
 }
 
@@ -59,10 +59,8 @@ func ReadMessage(r io.Reader, buf []byte) (Message, error) {
 	if _, err := io.ReadFull(r, h); err != nil {
 		return Message{}, err
 	}
-	for _, b := range h[:16] {
-		if b != 0xff {
-			return Message{}, &Notification{Code: 1, Subcode: 1}
-		}
+	if string(h[:16]) != marker {
+		return Message{}, &Notification{Code: 1, Subcode: 1}
 	}
 	length, kind := int(binary.BigEndian.Uint16(h[16:])), h[18]
 	least, most := HeaderLen, MaxMessage

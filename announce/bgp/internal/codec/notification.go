@@ -12,10 +12,8 @@ type Notification struct {
 	Data          []byte // the Data field to send
 }
 
-func (n *Notification) Error() string { return n.Text() }
-
-// Text returns a human-readable description.
-func (n *Notification) Text() string {
+// Error returns a human-readable description.
+func (n *Notification) Error() string {
 	t := notificationName(n.Code, n.Subcode)
 	if n.Detail != "" {
 		t += fmt.Sprintf(", %q", n.Detail)

@@ -121,7 +121,7 @@ func (c Capture) Explain(n Neighbour, r Stage) string {
 				continue
 			}
 			if s, ok := parseSegment(buf[:size], oob[:more], n.Address.Is4()); ok {
-				s.right = size == len(buf) || s.signedWith(n.Password, n.Address, own) // a truncated segment cannot be verified
+				s.right = size == len(buf) || s.signedWith(n.Password, n.Address, addressOf(own)) // a truncated segment cannot be verified
 				segments = append(segments, s)
 			}
 		}
@@ -162,20 +162,16 @@ func (s segment) explain(n Neighbour, r Stage) string {
 }
 
 // signedWith reports whether the segment's MD5 signature matches password (RFC 2385).
-func (s segment) signedWith(password string, from netip.Addr, own unix.Sockaddr) bool {
+func (s segment) signedWith(password string, from, to netip.Addr) bool {
 	size := len(s.tcp)
 	pseudo := []byte{0, unix.IPPROTO_TCP, byte(size >> 8), byte(size)}
-	var to []byte
-	switch a := own.(type) {
-	case *unix.SockaddrInet4:
-		to = a.Addr[:]
-	case *unix.SockaddrInet6:
-		to, pseudo = a.Addr[:], []byte{0, 0, byte(size >> 8), byte(size), 0, 0, 0, unix.IPPROTO_TCP}
+	if to.Is6() {
+		pseudo = []byte{0, 0, byte(size >> 8), byte(size), 0, 0, 0, unix.IPPROTO_TCP}
 	}
 	header := slices.Clone(s.tcp[:tcpHeaderLen])
 	header[16], header[17] = 0, 0 // the checksum
 	data := s.tcp[min(size, 4*int(s.tcp[12]>>4)):]
-	sum := md5.Sum(slices.Concat(from.AsSlice(), to, pseudo, header, data, []byte(password))) //nolint:gosec // required by RFC 2385
+	sum := md5.Sum(slices.Concat(from.AsSlice(), to.AsSlice(), pseudo, header, data, []byte(password))) //nolint:gosec // required by RFC 2385
 	return bytes.Equal(sum[:], s.digest)
 }
 
@@ -198,11 +194,9 @@ func parseSegment(b, control []byte, v4 bool) (s segment, ok bool) {
 	s.hasData = len(b) > 4*int(b[12]>>4)
 	for options := b[tcpHeaderLen:max(tcpHeaderLen, min(len(b), 4*int(b[12]>>4)))]; len(options) > 0; {
 		switch kind := options[0]; {
-		case kind == 0:
-			return s, true
 		case kind == 1:
 			options = options[1:]
-		case len(options) < 2 || options[1] < 2 || int(options[1]) > len(options):
+		case kind == 0, len(options) < 2 || options[1] < 2 || int(options[1]) > len(options):
 			return s, true
 		default:
 			if kind == optionMD5 {
