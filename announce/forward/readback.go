@@ -9,6 +9,8 @@ import (
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/sockets"
 )
 
 // The tables are read back as raw netlink attributes, because the nftables library omits dup when it decodes a rule.
@@ -71,25 +73,12 @@ func (i *installation) readDigest() (string, error) {
 // dumpKeys returns the keys of a set's elements.
 func dumpKeys(f family, set string) (keys []string, err error) {
 	elements, err := dumpElements(f, set)
-	for _, element := range nested(elements, unix.NFTA_LIST_ELEM) {
-		for _, key := range nested(element, unix.NFTA_SET_ELEM_KEY) {
-			for _, value := range nested(key, unix.NFTA_DATA_VALUE) {
-				keys = append(keys, string(value))
-			}
+	for _, element := range sockets.Attributes(elements) {
+		if key := sockets.Attribute(element, unix.NFTA_SET_ELEM_KEY, unix.NFTA_DATA_VALUE); key != nil {
+			keys = append(keys, string(key))
 		}
 	}
 	return keys, err
-}
-
-// nested returns the values of the attributes of one type.
-func nested(encoded []byte, kind uint16) (values [][]byte) {
-	parsed, _ := nl.ParseRouteAttr(encoded) //nolint:errcheck // the kernel's are well-formed
-	for _, attribute := range parsed {
-		if attribute.Attr.Type&nl.NLA_TYPE_MASK == kind {
-			values = append(values, attribute.Value)
-		}
-	}
-	return values
 }
 
 func dumpElements(f family, set string) (elements []byte, err error) {

@@ -28,7 +28,9 @@ type Visit func(server, client netip.Addr) bool
 
 // SearchEstablished visits the established TCP sockets.
 func SearchEstablished(visit Visit) error {
-	return searchEstablished(0, func(s Socket, _ []byte) bool { return visit(s.Local.Addr(), s.Remote.Addr()) })
+	return searchSockets(unix.IPPROTO_TCP, Socket{State: Established}, func(s Socket, _ []byte) bool {
+		return visit(s.Local.Addr(), s.Remote.Addr())
+	})
 }
 
 // CountClients returns the established connections of other hosts, by this host's address. It leaves out what the kernel cannot list.
@@ -47,8 +49,8 @@ func CountClients() map[netip.Addr]int {
 // SearchIdleTimes visits the established TCP sockets, each with the time since it last received data, until visit returns false.
 func SearchIdleTimes(visit func(s Socket, idle time.Duration) bool) error {
 	const info, lastDataReceived = 2, 52 // INET_DIAG_INFO, and the offset of tcpi_last_data_recv in it
-	return searchEstablished(1<<(info-1), func(s Socket, attributes []byte) bool {
-		value := attribute(attributes, info)
+	return searchSockets(unix.IPPROTO_TCP, Socket{State: Established, extensions: 1 << (info - 1)}, func(s Socket, attributes []byte) bool {
+		value := Attribute(attributes, info)
 		if len(value) < lastDataReceived+4 {
 			return true
 		}
@@ -56,11 +58,11 @@ func SearchIdleTimes(visit func(s Socket, idle time.Duration) bool) error {
 	})
 }
 
-func searchEstablished(extensions byte, visit func(s Socket, attributes []byte) bool) error {
+func searchSockets(protocol byte, wanted Socket, visit func(s Socket, attributes []byte) bool) error {
 	more := true
 	for _, family := range []byte{unix.AF_INET, unix.AF_INET6} {
-		wanted := Socket{family: family, State: Established, extensions: extensions}
-		request := newRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, unix.IPPROTO_TCP, wanted)
+		wanted.family = family
+		request := newRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, protocol, wanted)
 		err := search(unix.NETLINK_INET_DIAG, request, func(message []byte) bool {
 			if s, ok := parse(message); ok {
 				more = visit(s, message[messageSize:])
@@ -90,13 +92,13 @@ func SearchDNAT(visit Visit) error {
 	request.AddData(nl.NewRtAttr(statusMask, nl.BEUint32Attr(destinationNAT)))
 	err = search(unix.NETLINK_NETFILTER, request, func(message []byte) bool {
 		entry := message[min(nl.SizeofNfgenmsg, len(message)):]
-		status, state := attribute(entry, nl.CTA_STATUS), attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
+		status, state := Attribute(entry, nl.CTA_STATUS), Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
 		if len(status) != 4 || status[3]&destinationNAT == 0 || !slices.Equal(state, []byte{established}) {
 			return visit(netip.Addr{}, netip.Addr{})
 		}
-		ip := attribute(entry, nl.CTA_TUPLE_ORIG, nl.CTA_TUPLE_IP)
-		server, _ := netip.AddrFromSlice(slices.Concat(attribute(ip, nl.CTA_IP_V4_DST), attribute(ip, nl.CTA_IP_V6_DST)))
-		client, _ := netip.AddrFromSlice(slices.Concat(attribute(ip, nl.CTA_IP_V4_SRC), attribute(ip, nl.CTA_IP_V6_SRC)))
+		ip := Attribute(entry, nl.CTA_TUPLE_ORIG, nl.CTA_TUPLE_IP)
+		server, _ := netip.AddrFromSlice(slices.Concat(Attribute(ip, nl.CTA_IP_V4_DST), Attribute(ip, nl.CTA_IP_V6_DST)))
+		client, _ := netip.AddrFromSlice(slices.Concat(Attribute(ip, nl.CTA_IP_V4_SRC), Attribute(ip, nl.CTA_IP_V6_SRC)))
 		return visit(server, client)
 	})
 	if err != nil {
@@ -208,7 +210,7 @@ func MayRedirect() bool {
 	found, rules := false, 0
 	err := search(unix.NETLINK_NETFILTER, netfilterRequest(unix.NFNL_SUBSYS_NFTABLES, unix.NFT_MSG_GETRULE), func(message []byte) bool {
 		rules++
-		for _, expression := range attributes(attribute(message[min(nl.SizeofNfgenmsg, len(message)):], unix.NFTA_RULE_EXPRESSIONS)) {
+		for _, expression := range Attributes(Attribute(message[min(nl.SizeofNfgenmsg, len(message)):], unix.NFTA_RULE_EXPRESSIONS)) {
 			found = found || redirects(expression)
 		}
 		found = found || rules > maxRules
@@ -219,14 +221,14 @@ func MayRedirect() bool {
 }
 
 func redirects(expression []byte) bool {
-	data := attribute(expression, unix.NFTA_EXPR_DATA)
-	switch unix.ByteSliceToString(attribute(expression, unix.NFTA_EXPR_NAME)) {
+	data := Attribute(expression, unix.NFTA_EXPR_DATA)
+	switch unix.ByteSliceToString(Attribute(expression, unix.NFTA_EXPR_NAME)) {
 	case "redir", "tproxy":
 		return true
 	case "nat":
-		return slices.Equal(attribute(data, unix.NFTA_NAT_TYPE), nl.BEUint32Attr(unix.NFT_NAT_DNAT))
+		return slices.Equal(Attribute(data, unix.NFTA_NAT_TYPE), nl.BEUint32Attr(unix.NFT_NAT_DNAT))
 	case "target": // iptables-nft
-		return slices.Contains([]string{"DNAT", "REDIRECT", "TPROXY", "NETMAP"}, unix.ByteSliceToString(attribute(data, unix.NFTA_TARGET_NAME)))
+		return slices.Contains([]string{"DNAT", "REDIRECT", "TPROXY", "NETMAP"}, unix.ByteSliceToString(Attribute(data, unix.NFTA_TARGET_NAME)))
 	}
 	return false
 }
@@ -292,20 +294,21 @@ func netlinkError(body []byte) error {
 	return unix.Errno(-binary.NativeEndian.Uint32(body))
 }
 
-// attribute returns the value at a path of nested netlink attributes, or nil.
-func attribute(b []byte, path ...uint16) []byte {
+// Attribute returns the value at a path of nested netlink attributes, or nil.
+func Attribute(b []byte, path ...uint16) []byte {
 	if len(path) == 0 {
 		return b
 	}
-	for kind, value := range attributes(b) {
+	for kind, value := range Attributes(b) {
 		if kind == path[0] {
-			return attribute(value, path[1:]...)
+			return Attribute(value, path[1:]...)
 		}
 	}
 	return nil
 }
 
-func attributes(b []byte) iter.Seq2[uint16, []byte] {
+// Attributes yields the types and values of a list of netlink attributes.
+func Attributes(b []byte) iter.Seq2[uint16, []byte] {
 	return func(yield func(uint16, []byte) bool) {
 		for len(b) >= unix.SizeofNlAttr {
 			length := min(max(int(binary.NativeEndian.Uint16(b)), unix.SizeofNlAttr), len(b))

@@ -61,22 +61,14 @@ func EachTCP(states States, visit func(Socket)) error { return each(unix.IPPROTO
 func EachUDP(visit func(Socket)) error { return each(unix.IPPROTO_UDP, Bound, visit) }
 
 func each(protocol byte, states States, visit func(Socket)) error {
-	for _, family := range []byte{unix.AF_INET, unix.AF_INET6} {
-		request := newRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, protocol, Socket{family: family, State: states})
-		err := request.ExecuteIter(unix.NETLINK_INET_DIAG, nl.SOCK_DIAG_BY_FAMILY, func(message []byte) bool {
-			if socket, ok := parse(message); ok {
-				visit(socket)
-			}
-			return true
-		})
-		if errors.Is(err, unix.ENOENT) {
-			return map[byte]MissingModuleError{unix.IPPROTO_TCP: "tcp_diag", unix.IPPROTO_UDP: "udp_diag"}[protocol]
-		}
-		if err != nil {
-			return fmt.Errorf("listing sockets: %w", err)
-		}
+	err := searchSockets(protocol, Socket{State: states}, func(s Socket, _ []byte) bool {
+		visit(s)
+		return true
+	})
+	if errors.Is(err, unix.ENOENT) {
+		return map[byte]MissingModuleError{unix.IPPROTO_TCP: "tcp_diag", unix.IPPROTO_UDP: "udp_diag"}[protocol]
 	}
-	return nil
+	return err
 }
 
 // Reset aborts a TCP connection, so that both ends get an error. It needs CAP_NET_ADMIN, and fails
@@ -112,12 +104,7 @@ func parse(message []byte) (s Socket, ok bool) {
 	s.Local, s.Remote = endpoint(s.id[0:], s.id[4:]), endpoint(s.id[2:], s.id[20:])
 	s.Interface = int(binary.NativeEndian.Uint32(s.id[36:]))
 	s.QueueFull = s.State == Listening && binary.NativeEndian.Uint32(message[56:]) > binary.NativeEndian.Uint32(message[60:])
-	for rest := message[messageSize:]; len(rest) > unix.SizeofNlAttr; {
-		if binary.NativeEndian.Uint16(rest[2:]) == v6OnlyAttribute {
-			s.IPv6Only = rest[unix.SizeofNlAttr] != 0
-		}
-		length := max(int(binary.NativeEndian.Uint16(rest)), unix.SizeofNlAttr)
-		rest = rest[min((length+3)&^3, len(rest)):]
-	}
+	v6Only := Attribute(message[messageSize:], v6OnlyAttribute)
+	s.IPv6Only = len(v6Only) > 0 && v6Only[0] != 0
 	return s, true
 }
