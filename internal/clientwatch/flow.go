@@ -132,7 +132,7 @@ func (f *flow) datagram(dir direction, now time.Time) {
 	switch {
 	case dir == toClient && f.attempt == requested:
 		f.complete()
-	case dir == toServer && (f.attempt == settled || f.deadline.IsZero()):
+	case dir == toServer && !f.isPending():
 		f.attempt, f.deadline = requested, now.Add(clientTimeout)
 	}
 }
@@ -246,16 +246,11 @@ func (f *flow) complete() {
 	f.attempt, f.deadline = settled, time.Time{}
 }
 
-// mayFail is false for an attempt that has been counted, or whose outcome cannot be seen.
-func (f *flow) mayFail() bool {
-	switch {
-	case f.attempt == settled || f.deadline.IsZero():
-		return false
-	case f.udp:
-		return f.port.Number != 0 // anybody may send datagrams that deserve no reply
-	}
-	return true
-}
+// isPending reports an attempt that has not been counted yet.
+func (f *flow) isPending() bool { return f.attempt != settled && !f.deadline.IsZero() }
+
+// mayFail is false for an unlisted UDP port: anybody may send datagrams that deserve no reply.
+func (f *flow) mayFail() bool { return f.isPending() && (!f.udp || f.port.Number != 0) }
 
 // fail leaves the attempt open, because it may still complete.
 func (f *flow) fail() {
@@ -274,7 +269,7 @@ func (f *flow) refuse() {
 
 // expire judges an attempt whose time is up.
 func (f *flow) expire(now time.Time) {
-	if f.attempt == settled || f.deadline.IsZero() || now.Before(f.deadline) {
+	if !f.isPending() || now.Before(f.deadline) {
 		return
 	}
 	age, unseenReply := now.Sub(f.attemptAt), f.attempt == requested && f.vip.direct

@@ -60,11 +60,7 @@ func FirstOf(patterns ...Pattern) Pattern {
 
 // Attach installs a filter that drops packets matching no pattern before they are queued.
 func Attach(fd int, patterns ...Pattern) error {
-	var prog Pattern
-	for _, p := range patterns {
-		prog = append(prog, p...)
-	}
-	raw, err := bpf.Assemble(append(prog, bpf.RetConstant{Val: 0}))
+	raw, err := bpf.Assemble(append(slices.Concat(patterns...), bpf.RetConstant{Val: 0}))
 	if err != nil {
 		return fmt.Errorf("assembling the filter: %w", err)
 	}
