@@ -141,10 +141,11 @@ func (t *addresses) localRoutes(c *conf) ([]route, error) {
 
 func (l *local) observedState(device link, borrowed bool) announce.Seen {
 	s := announce.Seen{Here: l.addr.prefix.IsValid() || len(l.anyIP) > 0 || l.lent && borrowed}
-	lo := announce.Place{Name: device.name, State: announce.Gone}
+	state := announce.Gone
 	if s.Here {
-		lo.State = announce.Present
+		state = announce.Present
 	}
+	lo := announce.Place{Name: device.name, State: state}
 	switch {
 	case !l.missing.IsZero() && len(l.anyIP) == 0:
 		lo.State, lo.Why = announce.Pending, "the local route of the address is missing"
@@ -157,10 +158,7 @@ func (l *local) observedState(device link, borrowed bool) announce.Seen {
 	}
 	s.Places = append(s.Places, lo)
 	for _, f := range l.foreign {
-		f.State = announce.Gone
-		if s.Here {
-			f.State = announce.Present
-		}
+		f.State = state
 		s.Places = append(s.Places, f)
 	}
 	sortPlaces(s.Places)

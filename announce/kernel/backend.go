@@ -57,7 +57,7 @@ func Open(s Settings, log *slog.Logger) (*World, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := newWorld(k, s, log).in(device)
+	w := newWorld(k, s, device, log)
 	w.kernel, w.self = k, k.portID
 	if len(s.Readback.From) > 0 {
 		w.back = readback.New(s.Readback, log)
@@ -83,18 +83,12 @@ func Open(s Settings, log *slog.Logger) (*World, error) {
 }
 
 // newWorld returns a World backed by k, without a netlink subscription.
-func newWorld(k stack, s Settings, log *slog.Logger) *World {
-	w := &World{log: log, stack: k, lease: lease{gone: make(chan struct{}, 1), configured: make(chan struct{}, 1)}}
-	w.conf.Store(new(conf).next(s))
+func newWorld(k stack, s Settings, device vrf.Device, log *slog.Logger) *World {
+	w := &World{log: log, stack: k, owner: ownership{}, lease: lease{gone: make(chan struct{}, 1), configured: make(chan struct{}, 1)}}
+	w.conf.Store((&conf{vrf: device}).next(s))
 	w.address = &addresses{w: w, changes: make(chan struct{}, 1), own: map[netip.Prefix]*local{}, borrowed: map[netip.Prefix]bool{}}
 	w.route = &routes{w: w, changes: make(chan struct{}, 1), own: map[netip.Prefix][]route{}, changed: map[netip.Prefix]lastChange{}}
 	w.seen = learnedRoutes{stale: true, changed: make(chan struct{}, 1)}
-	return w
-}
-
-// in places a new World in a VRF.
-func (w *World) in(device vrf.Device) *World {
-	w.conf.Store((&conf{vrf: device}).next(w.conf.Load().Settings))
 	return w
 }
 

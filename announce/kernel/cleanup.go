@@ -31,7 +31,7 @@ func CleanupExcept(ctx context.Context, s Settings, keep []netip.Prefix) ([]stri
 		return nil, err
 	}
 	defer k.close()
-	removed, err := cleanup(ctx, k, s, keep...)
+	removed, err := cleanupVRF(ctx, k, s, vrf.Device{}, keep)
 	for _, device := range vrf.ReadLayout().Devices() { // the settings may be defaults, or not those of the last run
 		inVRF, vrfErr := cleanupVRF(ctx, k, s, device, keep)
 		removed, err = append(removed, inVRF...), errors.Join(err, vrfErr)
@@ -39,12 +39,8 @@ func CleanupExcept(ctx context.Context, s Settings, keep []netip.Prefix) ([]stri
 	return removed, err
 }
 
-func cleanup(ctx context.Context, k stack, s Settings, keep ...netip.Prefix) ([]string, error) {
-	return cleanupVRF(ctx, k, s, vrf.Device{}, keep)
-}
-
 func cleanupVRF(ctx context.Context, k stack, s Settings, device vrf.Device, keep []netip.Prefix) ([]string, error) {
-	w := newWorld(k, s, nil).in(device)
+	w := newWorld(k, s, device, nil)
 	w.kernel, _ = k.(*rtnetlink)
 	c := w.conf.Load()
 	announced, err := w.route.list(ctx, c)

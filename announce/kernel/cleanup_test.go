@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/announce"
+	"rhid/internal/sys/vrf"
 )
 
 // occupied returns a kernel with every kind of rhid's objects, alongside foreign ones.
@@ -32,7 +33,7 @@ func TestCleanup(t *testing.T) {
 	f := occupied(t)
 	s := testSettings()
 	s.VIPs = nil // the configuration may be unreadable
-	got, err := cleanup(t.Context(), f, s)
+	got, err := cleanupVRF(t.Context(), f, s, vrf.Device{}, nil)
 	if err != nil {
 		t.Fatalf("cleanup: %v", err)
 	}
@@ -49,7 +50,7 @@ func TestCleanup(t *testing.T) {
 	wantDump(t, f,
 		"address 10.255.0.11/32 dev lo label lo",
 		"route 10.255.0.10/32 dev lo table 99 proto static metric 8")
-	if again, err := cleanup(t.Context(), f, s); err != nil || len(again) != 0 {
+	if again, err := cleanupVRF(t.Context(), f, s, vrf.Device{}, nil); err != nil || len(again) != 0 {
 		t.Errorf("the second time removes %q, %v", again, err)
 	}
 }
@@ -58,7 +59,7 @@ func TestCleanupContinuesAfterError(t *testing.T) {
 	f := occupied(t)
 	f.refuse["del 10.255.0.10/32 dev lo table 99 proto 151 metric 7"] = unix.EPERM
 	f.refuse["del 10.255.0.10/32 dev lo label lo:rhid proto 151"] = unix.EPERM
-	got, err := cleanup(t.Context(), f, testSettings())
+	got, err := cleanupVRF(t.Context(), f, testSettings(), vrf.Device{}, nil)
 	if !errors.Is(err, unix.EPERM) {
 		t.Errorf("cleanup says %v, want operation not permitted", err)
 	}
@@ -66,7 +67,7 @@ func TestCleanupContinuesAfterError(t *testing.T) {
 		t.Errorf("removed %q, want the other three", got)
 	}
 	f.refuse["list routes"] = unix.EIO
-	if _, err := cleanup(t.Context(), f, testSettings()); !errors.Is(err, unix.EIO) {
+	if _, err := cleanupVRF(t.Context(), f, testSettings(), vrf.Device{}, nil); !errors.Is(err, unix.EIO) {
 		t.Errorf("cleanup says %v, want input/output error", err)
 	}
 }

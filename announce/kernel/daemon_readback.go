@@ -193,14 +193,12 @@ func (f *confirmation) recordLoss(p netip.Prefix, by []*readback.Daemon, now tim
 		f.losses[p] = l
 	}
 	maps.DeleteFunc(l.since, func(d *readback.Daemon, _ time.Time) bool { return !slices.Contains(by, d) })
+	var due time.Time
 	for _, d := range by {
 		if _, known := l.since[d]; !known {
 			l.since[d] = now
 		}
-	}
-	var due time.Time
-	for d, since := range l.since {
-		at := since.Add(d.Finds)
+		at := l.since[d].Add(d.Finds)
 		if kept := f.touched[p].Add(d.Slow); kept.After(at) {
 			at = kept
 		}

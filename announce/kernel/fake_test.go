@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/announce"
+	"rhid/internal/sys/vrf"
 )
 
 // fake is an in-memory kernel. TestFakeIsLikeTheKernel compares it with the real one.
@@ -213,7 +214,7 @@ func testWorld(change ...func(*Settings)) (*fake, *World) {
 	for _, c := range change {
 		c(&s)
 	}
-	return f, newWorld(f, s, slog.New(slog.DiscardHandler))
+	return f, newWorld(f, s, vrf.Device{}, slog.New(slog.DiscardHandler))
 }
 
 // want4 and want6 return the desired routes of the test VIPs.

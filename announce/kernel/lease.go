@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/vrf"
 )
 
 // The lease is an address on lo that expires unless renewed. Since Linux 6.7, which reports the resulting route
@@ -157,7 +159,7 @@ func Guard(ctx context.Context, s Settings, parent <-chan struct{}, log *slog.Lo
 }
 
 func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, log *slog.Logger) error {
-	w := newWorld(k, s, log)
+	w := newWorld(k, s, vrf.Device{}, log)
 	ticker := time.NewTicker(leasePollInterval)
 	defer ticker.Stop()
 	watch := leaseWatch{renewed: time.Now(), timeout: w.conf.Load().leaseTimeout()}

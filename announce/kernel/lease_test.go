@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/announce"
+	"rhid/internal/sys/vrf"
 )
 
 func leased(s *Settings) { s.Lease, s.LeaseSource, s.Routed = true, true, s.VIPs }
@@ -82,7 +83,7 @@ func TestLeaseIsNotTreatedAsVIP(t *testing.T) {
 	if got := read(t, w.address); len(got) != 0 {
 		t.Errorf("the address target sees %v", got)
 	}
-	removed, err := cleanup(context.Background(), k, testSettings())
+	removed, err := cleanupVRF(context.Background(), k, testSettings(), vrf.Device{}, nil)
 	if diff := cmp.Diff([]string{"address 169.254.151.1/32 dev lo label lo:rhid proto 151"}, removed); diff != "" || err != nil {
 		t.Errorf("cleanup: %v (-want +got):\n%s", err, diff)
 	}

@@ -12,9 +12,8 @@ import (
 )
 
 // ownership keeps two daemons on one host from removing each other's routes and addresses.
-type ownership struct {
-	claims map[string]*claim.Claim // by name; those of earlier settings too, whose objects may be left
-}
+// It has the claims by name; those of earlier settings too, whose objects may be left.
+type ownership map[string]*claim.Claim
 
 // claimNames returns what the settings need for themselves, each with the way to stop sharing it.
 func (s Settings) claimNames() [][2]string {
@@ -40,28 +39,25 @@ func conflictError(held error, remedy string) error {
 	return fmt.Errorf("%w, and each would remove the other's VIPs: stop it, or %s", held, remedy)
 }
 
-func (o *ownership) take(s Settings) error {
-	if o.claims == nil {
-		o.claims = map[string]*claim.Claim{}
-	}
+func (o ownership) take(s Settings) error {
 	for _, name := range s.claimNames() {
-		if o.claims[name[0]] != nil {
+		if o[name[0]] != nil {
 			continue
 		}
 		held, err := claim.Take(name[0])
 		if errors.As(err, new(claim.HeldError)) {
 			return conflictError(err, name[1])
 		}
-		o.claims[name[0]] = held // a sandbox without Unix sockets must not stop the daemon
+		o[name[0]] = held // a sandbox without Unix sockets must not stop the daemon
 	}
 	return nil
 }
 
-func (o *ownership) release() {
-	for _, held := range o.claims {
+func (o ownership) release() {
+	for _, held := range o {
 		held.Release()
 	}
-	clear(o.claims)
+	clear(o)
 }
 
 // SharedMarks reports that another daemon on this host has this one's ownership marks. Only configured

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/announce"
+	"rhid/internal/sys/vrf"
 )
 
 func TestRoutesPutInEveryForm(t *testing.T) {
@@ -126,7 +127,7 @@ func TestRoutesOfEarlierProcess(t *testing.T) {
 	f.rs = append(f.rs, old.conf.Load().announcement(want6(300, 0)), gone, elsewhere)
 	f.journal = nil
 
-	w := newWorld(f, testSettings(), nil)
+	w := newWorld(f, testSettings(), vrf.Device{}, nil)
 	seen := read(t, w.route)
 	if s := seen[vip4]; !s.Here || !w.route.Same(want4(100, 0), s) {
 		t.Errorf("the IPv4 route is not adopted: %+v", s)

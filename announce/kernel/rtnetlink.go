@@ -305,9 +305,7 @@ func parseAddr(m []byte) (addr, bool) {
 			a.stamp = uint32Of(value[min(len(value), unix.SizeofIfaCacheinfo-4):])
 		}
 	}
-	if !ip.IsValid() {
-		ip = peer
-	}
+	ip = cmp.Or(ip, peer)
 	a.prefix = netip.PrefixFrom(ip, int(msg.Prefixlen))
 	return a, a.prefix.IsValid() && familyOf(ip) == msg.Family
 }
