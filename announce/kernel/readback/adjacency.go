@@ -46,13 +46,12 @@ const (
 
 // acks holds the timestamps from which the Ack of a prefix is inferred.
 type acks struct {
-	turned       map[netip.Prefix]time.Time // when each prefix entered or left the database
-	some         time.Time                  // when some neighbour last had an empty retransmission list
-	every        time.Time                  // when all retransmission lists were last empty
-	fell         time.Time                  // when the number of unacknowledged LSAs last decreased
-	hadNeighbour bool                       // a full adjacency has been seen
-	alone        time.Time                  // when the last adjacency was lost; zero while one exists
-	stubSince    time.Time                  // since when all neighbours are in stub areas; otherwise zero
+	turned    map[netip.Prefix]time.Time // when each prefix entered or left the database
+	some      time.Time                  // when some neighbour last had an empty retransmission list
+	every     time.Time                  // when all retransmission lists were last empty
+	fell      time.Time                  // when the number of unacknowledged LSAs last decreased
+	alone     time.Time                  // when the last adjacency was lost; zero while one exists
+	stubSince time.Time                  // since when all neighbours are in stub areas; otherwise zero
 }
 
 // learn updates the timestamps from two consecutive responses.
@@ -69,8 +68,8 @@ func (a *acks) learn(old, response answer, at time.Time) {
 	}
 	switch {
 	case response.full > 0:
-		a.hadNeighbour, a.alone = true, time.Time{}
-	case a.hadNeighbour && a.alone.IsZero():
+		a.alone = time.Time{}
+	case old.full > 0:
 		a.alone = at
 	}
 	if !response.onlyStub() {

@@ -66,17 +66,14 @@ func birdAnswer(c *conn) ([]string, error) {
 // birdEnd returns the length of the first complete response, or 0. The final line has a code followed by a
 // space; other lines have a hyphen after the code, or are continuations that start with a space.
 func birdEnd(b []byte) int {
-	for at := 0; ; {
-		n := bytes.IndexByte(b[at:], '\n')
-		if n < 0 {
-			return 0
-		}
-		line := b[at : at+n]
-		at += n + 1
-		if birdCode(line) && line[4] == ' ' {
-			return at
+	end := 0
+	for line := range bytes.Lines(b) {
+		end += len(line)
+		if birdCode(line) && line[4] == ' ' && b[end-1] == '\n' {
+			return end
 		}
 	}
+	return 0
 }
 
 func birdCode(line []byte) bool {

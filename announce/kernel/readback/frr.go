@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -86,15 +87,13 @@ func askOspf6d(c *conn) (answer, error) {
 // The choice lasts for one connection, so an upgrade of FRR is noticed.
 func show[T any](c *conn, command string, parseJSON, parseText func([]byte) (T, error)) (T, error) {
 	form, parse := command+" json", parseJSON
-	if c.textOnly[command] {
+	textOnly := slices.Contains(c.textOnly, command)
+	if textOnly {
 		form, parse = command, parseText
 	}
 	b, err := vty(c, form)
-	if errors.Is(err, errUnknownCommand) && !c.textOnly[command] {
-		if c.textOnly == nil {
-			c.textOnly = map[string]bool{}
-		}
-		c.textOnly[command] = true
+	if errors.Is(err, errUnknownCommand) && !textOnly {
+		c.textOnly = append(c.textOnly, command)
 		return show(c, command, parseJSON, parseText)
 	}
 	if err != nil {

@@ -49,8 +49,7 @@ type process struct {
 	silent   time.Time             // when it became unresponsive; zero while it responds
 	refused  error                 // why there is no connection
 	expected map[netip.Prefix]bool // expected presence; false entries are dropped once confirmed
-	hotUntil time.Time
-	poked    time.Time // when expected changed last
+	poked    time.Time             // when expected changed last
 }
 
 func (p *process) minds(prefix netip.Prefix) bool {
@@ -61,7 +60,6 @@ func (p *process) expect(prefix netip.Prefix, there bool) {
 	p.mu.Lock()
 	p.expected[prefix] = there
 	p.poked = time.Now()
-	p.hotUntil = p.poked.Add(hotFor)
 	p.mu.Unlock()
 	announce.Signal(p.wake)
 }
@@ -97,12 +95,6 @@ func (p *process) faultLocked() string {
 
 // clock formats an absolute time, so that the message of a persistent fault stays constant.
 func clock(t time.Time) string { return t.Format("15:04:05 MST") }
-
-func (p *process) own() []netip.Prefix {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Collect(maps.Keys(p.has))
-}
 
 func (p *process) run(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -167,8 +159,7 @@ func (p *process) lost(err error) {
 		p.late(time.Now())
 		return
 	}
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err
 	}
 	p.mu.Lock()
@@ -209,7 +200,7 @@ func (p *process) pause() time.Duration {
 	switch {
 	case p.poked.After(p.asked):
 		gap = 0
-	case p.pending() && time.Now().Before(p.hotUntil):
+	case p.pending() && time.Since(p.poked) < hotFor:
 		gap = hotGap
 	case p.pending():
 		gap = min(warmGap, p.interval)
@@ -248,12 +239,10 @@ var errTooLong = fmt.Errorf("the answer is longer than %d bytes", maxAnswer)
 
 // wait returns after d, or when wake receives, or when ctx ends.
 func wait(ctx context.Context, wake <-chan struct{}, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
 	case <-ctx.Done():
 	case <-wake:
-	case <-t.C:
+	case <-time.After(d):
 	}
 }
 
@@ -264,8 +253,8 @@ type conn struct {
 	vrf  string
 	buf  []byte // received but not yet consumed
 
-	greeted  bool            // session set-up is done: BIRD's greeting or zebra's enable
-	textOnly map[string]bool // commands that this FRR has no JSON form of
+	greeted  bool     // session set-up is done: BIRD's greeting or zebra's enable
+	textOnly []string // commands that this FRR has no JSON form of
 }
 
 // until reads and returns one complete response. end returns the response's length including its terminator, or

@@ -119,6 +119,7 @@ func startReadback(t *testing.T, d *daemon) (*Readback, func() Answer) {
 	r := New(Settings{From: []string{FRR}, Interval: time.Second, FRRDirectory: "/nowhere"}, slog.New(slog.DiscardHandler))
 	frr := r.Daemons[0]
 	frr.processes = frr.processes[:1]
+	r.processes = frr.processes
 	frr.processes[0].dial = d.dial
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)

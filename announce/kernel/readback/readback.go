@@ -3,6 +3,7 @@ package readback
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -81,8 +82,9 @@ type Daemon struct {
 
 // Readback polls all configured routing daemons.
 type Readback struct {
-	Daemons []*Daemon // sorted by name
-	changes chan struct{}
+	Daemons   []*Daemon  // sorted by name
+	processes []*process // of all daemons
+	changes   chan struct{}
 }
 
 // birdSlow is BIRD's fixed MinLSInterval of 5 s plus its 1 s tick.
@@ -102,6 +104,7 @@ func New(s Settings, log *slog.Logger) *Readback {
 		}
 		d.processes = processes
 		r.Daemons = append(r.Daemons, d)
+		r.processes = append(r.processes, processes...)
 	}
 	if slices.Contains(s.From, BIRD) {
 		add(&Daemon{Name: BIRD, Title: "BIRD", Slow: birdSlow, Finds: birdSlow},
@@ -126,10 +129,8 @@ func dialer(path string) func(context.Context) (net.Conn, error) {
 // Run polls until ctx ends. It always returns nil.
 func (r *Readback) Run(ctx context.Context) error {
 	var g errgroup.Group
-	for _, d := range r.Daemons {
-		for _, p := range d.processes {
-			g.Go(func() error { p.run(ctx); return nil })
-		}
+	for _, p := range r.processes {
+		g.Go(func() error { p.run(ctx); return nil })
 	}
 	return g.Wait()
 }
@@ -139,25 +140,21 @@ func (r *Readback) Changes() <-chan struct{} { return r.changes }
 
 // Expect speeds up polling until the presence of p in the OSPF databases matches there.
 func (r *Readback) Expect(p netip.Prefix, there bool) {
-	for _, d := range r.Daemons {
-		for _, process := range d.processes {
-			if process.minds(p) {
-				process.expect(p, there)
-			}
+	for _, process := range r.processes {
+		if process.minds(p) {
+			process.expect(p, there)
 		}
 	}
 }
 
 // PollSoon requests an early, rate-limited poll: a deleted kernel route may indicate a lost neighbour.
 func (r *Readback) PollSoon() {
-	for _, d := range r.Daemons {
-		for _, p := range d.processes {
-			p.mu.Lock()
-			rested := time.Since(p.asked) >= max(warmGap, workShare*p.took)
-			p.mu.Unlock()
-			if rested {
-				announce.Signal(p.wake)
-			}
+	for _, p := range r.processes {
+		p.mu.Lock()
+		rested := time.Since(p.asked) >= max(warmGap, workShare*p.took)
+		p.mu.Unlock()
+		if rested {
+			announce.Signal(p.wake)
 		}
 	}
 }
@@ -187,8 +184,10 @@ func (d *Daemon) Answer(p netip.Prefix) Answer {
 // Own returns the self-originated prefixes in d's latest responses.
 func (d *Daemon) Own() []netip.Prefix {
 	var out []netip.Prefix
-	for _, process := range d.processes {
-		out = append(out, process.own()...)
+	for _, p := range d.processes {
+		p.mu.Lock()
+		out = slices.AppendSeq(out, maps.Keys(p.has))
+		p.mu.Unlock()
 	}
 	return out
 }
