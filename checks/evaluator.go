@@ -68,7 +68,7 @@ func (j *evaluator) setCriteria(by criteria) {
 		j.rate = newSuccessRate(by.Rate, !by.passive)
 	}
 	if by.Latency.P95 > 0 {
-		j.slow = newSlowness(by.Latency)
+		j.slow = &slowness{rule: by.Latency, tally: newTally(by.Latency.Over, 0, false)}
 	}
 }
 
@@ -144,14 +144,6 @@ func (j *evaluator) decide() {
 		j.state = j.base.current()
 	}
 	j.degraded = j.state == Up && (j.warned || j.slow != nil && j.slow.slow)
-}
-
-// streak returns the number of results that contradict the state.
-func (j *evaluator) streak() int {
-	if j.by.passive {
-		return 0
-	}
-	return j.base.streak()
 }
 
 // inDoubt reports whether fast_interval applies: the state is Unknown, or results contradict it. It never

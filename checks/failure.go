@@ -48,11 +48,9 @@ func (p ProbeFunc) Probe(ctx context.Context) Result { return p(ctx) }
 
 // Starved returns a Failure if err means that this host is out of resources, and nil otherwise.
 func Starved(err error) *Failure {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
-		if f := ErrnoFailure(errno); f != nil && f.Blind {
-			return f
-		}
+	errno, _ := errors.AsType[syscall.Errno](err)
+	if f := ErrnoFailure(errno); f != nil && f.Blind {
+		return f
 	}
 	return nil
 }
@@ -94,11 +92,9 @@ func ErrnoFailure(e syscall.Errno) *Failure {
 
 // NetFailure converts a network error to a Failure. late is the message for a timeout.
 func NetFailure(ctx context.Context, err error, late string) *Failure {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
-		if f := ErrnoFailure(errno); f != nil {
-			return f
-		}
+	errno, _ := errors.AsType[syscall.Errno](err)
+	if f := ErrnoFailure(errno); f != nil {
+		return f
 	}
 	if errors.Is(context.Cause(ctx), context.Canceled) {
 		return Failf(CauseInternal, "the probe was stopped")

@@ -72,8 +72,8 @@ func TestNewLimitsKeepState(t *testing.T) {
 		j.observe(Result{OK: ok})
 	}
 	j.setCriteria(criteria{rise: 2, fall: 2})
-	if j.state != Up || j.streak() != 0 {
-		t.Fatalf("after new limits: %s, streak %d; want up, 0", j.state, j.streak())
+	if j.state != Up || j.base.streak() != 0 {
+		t.Fatalf("after new limits: %s, streak %d; want up, 0", j.state, j.base.streak())
 	}
 	if j.observe(Result{}); j.state != Up {
 		t.Error("one failure made it fall, with fall 2")

@@ -69,10 +69,6 @@ type slowness struct {
 	pending time.Time // since when the samples have contradicted slow; zero if they agree
 }
 
-func newSlowness(rule Latency) *slowness {
-	return &slowness{rule: rule, tally: newTally(rule.Over, 0, false)}
-}
-
 func (s *slowness) add(n uint64, took time.Duration, at time.Time) {
 	if took > s.rule.P95 {
 		s.tally.add(0, n, at)

@@ -265,7 +265,7 @@ func (e *entry) status() Status {
 	st.ID, st.Name, st.Type, st.Target, st.Passive = e.spec.ID, e.spec.Name, e.spec.Type, e.spec.Target, e.spec.Passive
 	st.State, st.Degraded, st.Maintenance, st.Blind = j.state, j.degraded, j.maintenance, j.blind
 	st.Causes = maps.Clone(st.Causes)
-	st.Streak, st.Why = j.streak(), j.why()
+	st.Streak, st.Why = j.base.streak(), j.why()
 	st.NextRun, st.Interval = e.next, Millis(e.step())
 	if j.rate != nil {
 		st.Rate = j.rate.status()
