@@ -100,8 +100,7 @@ func (p *fileProbe) failure(err error) *checks.Failure {
 	case errors.Is(err, fs.ErrPermission):
 		return checks.Failf(checks.CauseInternal, "this process may not read %s", p.Path)
 	}
-	var errno syscall.Errno
-	if errors.As(err, &errno) { // drop the operation and path
+	if errno, ok := errors.AsType[syscall.Errno](err); ok { // drop the operation and path
 		err = errno
 	}
 	return cmp.Or(checks.Starved(err), checks.Failf(checks.CauseAnswer, "%s cannot be read: %v", p.Path, err))

@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"time"
@@ -90,16 +89,13 @@ func family(a netip.Addr) int {
 }
 
 func linkFailure(name string, flags uint32) *checks.Failure {
-	text := ""
 	switch {
 	case flags&unix.IFF_UP == 0:
-		text = "interface %s is switched off (administratively down)"
+		return checks.Failf(checks.CauseAnswer, "interface %s is switched off (administratively down)", name)
 	case flags&unix.IFF_LOWER_UP == 0:
-		text = "interface %s has no carrier"
+		return checks.Failf(checks.CauseAnswer, "interface %s has no carrier", name)
 	case flags&unix.IFF_RUNNING == 0: // RFC 2863: dormant or lowerLayerDown
-		text = "interface %s has carrier, but is not operational"
-	default:
-		return nil
+		return checks.Failf(checks.CauseAnswer, "interface %s has carrier, but is not operational", name)
 	}
-	return checks.Failf(checks.CauseAnswer, "%s", fmt.Sprintf(text, name))
+	return nil
 }

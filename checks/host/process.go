@@ -100,20 +100,17 @@ func (p *processProbe) look(ctx context.Context) checks.Result {
 		}
 	}
 	if found := len(p.pids); found < least {
-		return checks.Failf(checks.CauseAnswer, "%s: %d of %d processes run%s", p.Name, found, least, deadText(dead)).Result("")
+		f := checks.Failf(checks.CauseAnswer, "%s: %d of %d processes run", p.Name, found, least)
+		if dead > 0 {
+			f.Detail += fmt.Sprintf(", and %d defunct", dead)
+		}
+		return f.Result("")
 	}
 	return p.runningResult()
 }
 
 func (p *processProbe) runningResult() checks.Result {
 	return checks.Result{OK: true, Detail: fmt.Sprintf("%s runs, number of processes: %d", p.Name, len(p.pids))}
-}
-
-func deadText(n int) string {
-	if n == 0 {
-		return ""
-	}
-	return fmt.Sprintf(", and %d defunct", n)
 }
 
 func (p *processProbe) byFile() checks.Result {
