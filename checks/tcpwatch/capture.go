@@ -121,19 +121,13 @@ func (c *Capture) drain(p *pacer) error {
 			return err
 		}
 		p.packets++
-		c.packet(frame.Data, frame.At)
+		if s, ok := capture.Parse(frame.Data); ok {
+			c.mu.Lock()
+			c.tracker.packet(&s, frame.At)
+			c.mu.Unlock()
+		}
 	}
 	return nil
-}
-
-func (c *Capture) packet(b []byte, at time.Time) {
-	s, ok := capture.Parse(b)
-	if !ok {
-		return
-	}
-	c.mu.Lock()
-	c.tracker.packet(&s, at)
-	c.mu.Unlock()
 }
 
 func (c *Capture) turn(p *pacer, now time.Time) error {

@@ -111,7 +111,7 @@ func (t *tracker) open(s *capture.Packet, now time.Time) {
 	if f != nil && !f.opened && !f.reset && f.synSeq == s.Seq {
 		f.last = now
 		t.seen.Retransmits++
-		t.unanswered(f)
+		f.countIn(&t.seen.Unanswered)
 		return
 	}
 	f = t.room(s.Src)
@@ -122,10 +122,11 @@ func (t *tracker) open(s *capture.Packet, now time.Time) {
 	f.up = stream{next: s.Seq + 1, known: true}
 }
 
-func (t *tracker) unanswered(f *flow) {
+// countIn adds the connection to one of the connection counters, unless it is in one already.
+func (f *flow) countIn(counter *uint64) {
 	if !f.counted {
 		f.counted = true
-		t.seen.Unanswered++
+		*counter++
 	}
 }
 
@@ -156,9 +157,8 @@ func (t *tracker) fromServer(f *flow, s *capture.Packet, now time.Time) {
 		return
 	}
 	again := t.advance(&f.down, s, now)
-	if s.Length > 0 && !f.counted {
-		f.counted = true
-		t.seen.Good++
+	if s.Length > 0 {
+		f.countIn(&t.seen.Good)
 	}
 	if !again && !f.reqAt.IsZero() {
 		t.answer(f, s.Data, now)
@@ -229,10 +229,7 @@ func (t *tracker) close(st *stream, f *flow, s *capture.Packet, client netip.Add
 	}
 	st.fin = true
 	if st == &f.down {
-		if !f.counted {
-			f.counted = true
-			t.seen.Good++
-		}
+		f.countIn(&t.seen.Good)
 		if !f.reqAt.IsZero() {
 			f.reqAt = time.Time{}
 			t.seen.NoAnswer++
@@ -252,7 +249,7 @@ func (t *tracker) expire(now time.Time) {
 		case !f.opened:
 			limit = idleSYN
 			if now.Sub(f.synAt) >= synWait {
-				t.unanswered(f)
+				f.countIn(&t.seen.Unanswered)
 			}
 		}
 		if now.Sub(f.last) >= limit {

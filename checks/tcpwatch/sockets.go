@@ -152,29 +152,22 @@ func (w *Sockets) see(s Socket, now time.Time) {
 	}
 	k.at = now
 	w.progress(&k, &s)
-	if !k.counted {
-		switch {
-		case s.State == stateSynSent:
-			if s.Timeouts > 0 || s.Waits >= synTimeout {
-				w.seen.Unanswered++
-				k.counted = true
-			}
-		case s.Received > 0:
-			w.seen.Good++
-			k.counted = true
-		}
+	switch {
+	case k.counted:
+	case s.State == stateSynSent && (s.Timeouts > 0 || s.Waits >= synTimeout):
+		w.seen.Unanswered++
+		k.counted = true
+	case s.State != stateSynSent && s.Received > 0:
+		w.seen.Good++
+		k.counted = true
 	}
 	w.known[s.Cookie] = k
 }
 
 // progress adds the segments sent since the connection was last seen.
 func (w *Sockets) progress(k *known, s *Socket) {
-	if s.DataOut >= k.dataOut {
-		w.seen.Segments += uint64(s.DataOut - k.dataOut)
-	}
-	if s.Retransmits >= k.retransmits {
-		w.seen.Retransmits += uint64(s.Retransmits - k.retransmits)
-	}
+	w.seen.Segments += uint64(s.DataOut - min(s.DataOut, k.dataOut))
+	w.seen.Retransmits += uint64(s.Retransmits - min(s.Retransmits, k.retransmits))
 	k.dataOut, k.retransmits = s.DataOut, s.Retransmits
 }
 
@@ -182,10 +175,9 @@ func (w *Sockets) end(s Socket) {
 	k := w.known[s.Cookie]
 	delete(w.known, s.Cookie)
 	w.progress(&k, &s)
-	if k.counted {
-		return
+	if !k.counted {
+		w.seen.ended(&s)
 	}
-	w.seen.ended(&s)
 }
 
 // ended classifies a connection by its final counters. SYN and FIN count as one acknowledged byte each, so
