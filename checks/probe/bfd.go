@@ -17,17 +17,13 @@ func (o *BFDOptions) Problems() checks.Problems { return nil }
 // Prober returns a prober that sends nothing, and reads the state of the daemon's BFD sessions.
 func (o *BFDOptions) Prober(checks.Target) (checks.Prober, error) {
 	return checks.ProbeFunc(func(ctx context.Context) checks.Result {
-		return o.look(ctx).Result("BFD session with " + o.Router + " is up")
+		sessions := checks.SessionsOf(ctx)
+		if sessions == nil {
+			return checks.Failf(checks.CauseInternal, "only the running daemon knows its BFD sessions").Result("")
+		}
+		if up, why := sessions(o.Router); !up {
+			return checks.Failf(checks.CauseNetwork, "BFD session with %s is down: %s", o.Router, why).Result("")
+		}
+		return checks.Result{OK: true, Detail: "BFD session with " + o.Router + " is up"}
 	}), nil
-}
-
-func (o *BFDOptions) look(ctx context.Context) *checks.Failure {
-	sessions := checks.SessionsOf(ctx)
-	if sessions == nil {
-		return checks.Failf(checks.CauseInternal, "only the running daemon knows its BFD sessions")
-	}
-	if up, why := sessions(o.Router); !up {
-		return checks.Failf(checks.CauseNetwork, "BFD session with %s is down: %s", o.Router, why)
-	}
-	return nil
 }

@@ -39,8 +39,7 @@ func (d dialer) dial(ctx context.Context, network string, to netip.AddrPort) (ne
 }
 
 func (d dialer) dialFailure(ctx context.Context, err error) *checks.Failure {
-	var lack hostLacks
-	if errors.As(err, &lack) {
+	if lack, ok := errors.AsType[hostLacks](err); ok {
 		return checks.Failf(checks.CauseInternal, "%s", lack)
 	}
 	f := checks.NetFailure(ctx, err, "no answer within "+d.Within()+" (SYN not answered)")

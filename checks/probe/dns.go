@@ -162,34 +162,24 @@ func (o *dnsOptions) judgeRecords(got, want []string, truncated bool) *checks.Fa
 	switch {
 	case truncated && (o.Match == "exact" || len(got) == 0):
 		return checks.Failf(checks.CauseAnswer, "the answer is truncated; use transport: tcp")
-	case o.Match != "exact":
-		return nil
-	}
-	for _, g := range got {
-		if !slices.Contains(want, g) {
-			return checks.Failf(checks.CauseAnswer, "answered %s, wanted nothing besides %s", recordList(got), recordList(want))
-		}
+	case o.Match == "exact" && slices.ContainsFunc(got, func(g string) bool { return !slices.Contains(want, g) }):
+		return checks.Failf(checks.CauseAnswer, "answered %s, wanted nothing besides %s", recordList(got), recordList(want))
 	}
 	return nil
 }
 
 func recordList(records []string) string {
-	var b strings.Builder
-	for i, r := range records[:min(len(records), dnsNames)] {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString(checks.Cut(r, 80))
+	var listed []string
+	for _, r := range records[:min(len(records), dnsNames)] {
+		listed = append(listed, checks.Cut(r, 80))
 	}
+	text := strings.Join(listed, ", ")
 	if more := len(records) - dnsNames; more > 0 {
-		fmt.Fprintf(&b, " and %d more", more)
+		text += fmt.Sprintf(" and %d more", more)
 	}
-	return checks.OneLine([]byte(b.String()), 400)
+	return checks.OneLine([]byte(text), 400)
 }
 
 func rcodeText(code int) string {
-	if s, ok := dns.RcodeToString[code]; ok {
-		return s
-	}
-	return fmt.Sprintf("response code %d", code)
+	return cmp.Or(dns.RcodeToString[code], fmt.Sprintf("response code %d", code))
 }

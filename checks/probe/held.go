@@ -41,11 +41,9 @@ func (o *heldOptions) Prober(t checks.Target) (checks.Prober, error) {
 type heldProbe struct {
 	dialer
 	*heldOptions
-	config   *tls.Config
-	heldConn *heldConn
+	*heldConn
+	config *tls.Config
 }
-
-func (p *heldProbe) Watch(broken func(checks.Result)) { p.heldConn.watch(broken) }
 
 // Inherit shares the old prober's heldConn, so that a connection that it is still opening is kept too.
 func (p *heldProbe) Inherit(from checks.Holder) {
@@ -54,10 +52,8 @@ func (p *heldProbe) Inherit(from checks.Holder) {
 	}
 }
 
-func (p *heldProbe) Release() { p.heldConn.release() }
-
 func (p *heldProbe) Probe(ctx context.Context) checks.Result {
-	if age, held := p.heldConn.age(); held {
+	if age, held := p.age(); held {
 		return checks.Result{OK: true, Detail: "held for " + age}
 	}
 	s := p.connect(ctx, "tcp")
@@ -73,7 +69,7 @@ func (p *heldProbe) Probe(ctx context.Context) checks.Result {
 		s.secure(p.config)
 		s.awaitClientAuth(false)
 	}
-	if s.failed == nil && !p.heldConn.hold(s) {
+	if s.failed == nil && !p.hold(s) {
 		s.fail(checks.CauseInternal, "the probe was stopped")
 	}
 	if s.failed != nil {
@@ -91,7 +87,7 @@ type heldConn struct {
 	released bool
 }
 
-func (l *heldConn) watch(broken func(checks.Result)) {
+func (l *heldConn) Watch(broken func(checks.Result)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.broken = broken
@@ -103,7 +99,7 @@ func (l *heldConn) age() (age string, held bool) {
 	return time.Since(l.since).Round(time.Second).String(), l.conn != nil
 }
 
-// hold takes over a probe's connection. It fails after release.
+// hold takes over a probe's connection. It fails after Release.
 func (l *heldConn) hold(s *session) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,8 +111,8 @@ func (l *heldConn) hold(s *session) bool {
 	return true
 }
 
-// release closes the TCP connection: closing TLS would write and might wait.
-func (l *heldConn) release() {
+// Release closes the TCP connection: closing TLS would write and might wait.
+func (l *heldConn) Release() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.released = true

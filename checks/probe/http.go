@@ -91,9 +91,7 @@ func (o *httpOptions) request(scheme, authority string) (*http.Request, error) {
 		return nil, fmt.Errorf("make the request: %w", err)
 	}
 	req.Close = true
-	if o.Host != "" {
-		req.Host = o.Host
-	}
+	req.Host = cmp.Or(o.Host, req.Host)
 	req.Header.Set("User-Agent", "rhid")
 	for k, v := range o.Headers {
 		req.Header.Set(k, v)

@@ -84,7 +84,7 @@ func (p *icmpProbe) Probe(ctx context.Context) checks.Result {
 	_, _ = rand.Read(seed[:]) // never fails
 	copy(e.nonce[:], seed[2:])
 	e.id = binary.BigEndian.Uint16(seed[:])
-	if f := p.run(ctx, e); f != nil {
+	if f := p.run(ctx, e); f != nil && e.n == 0 { // a network error counts only if no request was answered
 		return f.Result("")
 	}
 	return p.evaluate(ctx, e)
@@ -127,8 +127,7 @@ func onlyReplies(fd int, v4 bool) error {
 	return os.NewSyscallError("setsockopt", unix.SetsockoptICMPv6Filter(fd, unix.SOL_ICMPV6, unix.ICMPV6_FILTER, &filter))
 }
 
-// run sends the echo requests and collects the replies. A network error counts only if no request was
-// answered.
+// run sends the echo requests and collects the replies. If some are missing, it returns the last network error.
 func (p *icmpProbe) run(ctx context.Context, e *echoes) (trouble *checks.Failure) {
 	end, bounded := ctx.Deadline()
 	if !bounded {
@@ -150,24 +149,16 @@ func (p *icmpProbe) run(ctx context.Context, e *echoes) (trouble *checks.Failure
 		switch {
 		case err == nil:
 		case ctx.Err() != nil, errors.Is(err, os.ErrDeadlineExceeded) && until.Equal(end):
-			return e.unlessAnswered(trouble)
+			return trouble
 		case errors.Is(err, os.ErrDeadlineExceeded):
 		default:
 			trouble = p.icmpFailure(ctx, err)
 			if len(e.sent) == p.Count {
-				return e.unlessAnswered(trouble)
+				return trouble
 			}
 		}
 	}
 	return nil
-}
-
-// unlessAnswered returns trouble, or nil if any reply arrived.
-func (e *echoes) unlessAnswered(trouble *checks.Failure) *checks.Failure {
-	if e.n > 0 {
-		return nil
-	}
-	return trouble
 }
 
 func (p *icmpProbe) evaluate(ctx context.Context, e *echoes) checks.Result {

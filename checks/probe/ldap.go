@@ -73,11 +73,6 @@ func (o *ldapOptions) Prober(t checks.Target) (checks.Prober, error) {
 	}), err
 }
 
-// ldapEntry asks for one entry without attributes: 1.1 (RFC 4511, 4.5.1.8).
-func ldapEntry(base, filter string) *ldap.SearchRequest {
-	return ldap.NewSearchRequest(base, ldap.ScopeBaseObject, ldap.NeverDerefAliases, 1, 0, false, filter, []string{"1.1"}, nil)
-}
-
 // ask binds and searches. If a response makes the library panic, the probe fails with CauseAnswer.
 func (o *ldapOptions) ask(s *session, password string) (good string) {
 	if s.failed != nil {
@@ -104,7 +99,10 @@ func (o *ldapOptions) ask(s *session, password string) (good string) {
 			return "the server accepted the bind"
 		}
 	}
-	search := ldapEntry(o.Base, cmp.Or(o.Filter, "(objectClass=*)"))
+	search := &ldap.SearchRequest{
+		BaseDN: o.Base, Scope: ldap.ScopeBaseObject, SizeLimit: 1, Filter: cmp.Or(o.Filter, "(objectClass=*)"),
+		Attributes: []string{"1.1"}, // none (RFC 4511, 4.5.1.8)
+	}
 	found, err := client.Search(search)
 	what := cmp.Or(o.Base, "the root DSE")
 	switch {
@@ -124,9 +122,8 @@ func (s *session) recoverLDAP() {
 }
 
 func (s *session) ldapFailure(what string, err error) *checks.Failure {
-	var ldapErr *ldap.Error
-	if errors.As(err, &ldapErr) && ldapErr.ResultCode < ldap.ErrorNetwork {
-		return checks.Failf(checks.CauseAnswer, "the server refused %s: %s", what, ldapText(ldapErr.ResultCode, bareLDAP(err)))
+	if ldapErr, ok := errors.AsType[*ldap.Error](err); ok && ldapErr.ResultCode < ldap.ErrorNetwork {
+		return checks.Failf(checks.CauseAnswer, "the server refused %s: %s", what, ldapText(ldapErr))
 	}
 	if _, ended := s.bounded.state(); errors.Is(ended, errForeign) {
 		s.wrongProtocol()
@@ -154,26 +151,23 @@ func ldapStartTLS(s *session) {
 		s.wrongProtocol()
 		return
 	}
-	var ldapErr *ldap.Error
-	if err := ldap.GetLDAPError(packet); errors.As(err, &ldapErr) {
-		s.fail(checks.CauseTLS, "the server refused StartTLS: %s", ldapText(ldapErr.ResultCode, bareLDAP(err)))
+	if ldapErr, ok := errors.AsType[*ldap.Error](ldap.GetLDAPError(packet)); ok {
+		s.fail(checks.CauseTLS, "the server refused StartTLS: %s", ldapText(ldapErr))
 	}
 }
 
-func ldapText(code uint16, ldapErr string) string {
-	name := cmp.Or(ldap.LDAPResultCodeMap[code], "result code")
-	text := fmt.Sprintf("%s (%d)", strings.ToLower(name), code)
-	ldapErr = checks.OneLine([]byte(ldapErr), 120)
-	if ldapErr != "" {
-		text += ": " + ldapErr
+func ldapText(err *ldap.Error) string {
+	name := cmp.Or(ldap.LDAPResultCodeMap[err.ResultCode], "result code")
+	text := fmt.Sprintf("%s (%d)", strings.ToLower(name), err.ResultCode)
+	if message := checks.OneLine([]byte(bareLDAP(err)), 120); message != "" {
+		text += ": " + message
 	}
 	return text
 }
 
 func bareLDAP(err error) string {
-	var ldapErr *ldap.Error
-	if errors.As(err, &ldapErr) && ldapErr.Err != nil {
-		return strings.TrimPrefix(ldapErr.Err.Error(), "ldap: ")
+	if ldapErr, ok := errors.AsType[*ldap.Error](err); ok && ldapErr.Err != nil {
+		err = ldapErr.Err
 	}
 	return strings.TrimPrefix(err.Error(), "ldap: ")
 }

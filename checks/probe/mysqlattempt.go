@@ -174,9 +174,6 @@ func verifyServer(cfg *tls.Config, state tls.ConnectionState) error {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 		}
 	}
-	if cfg.VerifyConnection != nil {
-		return cfg.VerifyConnection(state)
-	}
 	return nil
 }
 

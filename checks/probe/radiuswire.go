@@ -1,10 +1,10 @@
 package probe
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/hmac"
 	"crypto/md5"
+	"crypto/subtle"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -66,9 +66,7 @@ func (r *radiusRequest) addPAP(password, secret []byte) {
 	before := r.auth[:]
 	for b := range slices.Chunk(hidden, md5.Size) {
 		pad := md5.Sum(slices.Concat(secret, before))
-		for i := range b {
-			b[i] ^= pad[i]
-		}
+		subtle.XORBytes(b, b, pad[:])
 		before = b
 	}
 	r.add(attrUserPassword, hidden)
@@ -141,12 +139,10 @@ func (p *radiusReply) verify(request radiusAuthenticator, secret []byte, needMAC
 		}
 		return nil
 	}
-	signed = signed[:len(p.raw)]
-	got := bytes.Clone(signed[p.mac : p.mac+md5.Size])
 	clear(signed[p.mac : p.mac+md5.Size])
 	mac := hmac.New(md5.New, secret)
 	mac.Write(signed)
-	if !hmac.Equal(mac.Sum(nil), got) {
+	if !hmac.Equal(mac.Sum(nil), p.raw[p.mac:p.mac+md5.Size]) {
 		return checks.Failf(checks.CauseAnswer, "an answer came with a wrong Message-Authenticator: it was modified in transit")
 	}
 	return nil

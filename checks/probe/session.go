@@ -208,8 +208,7 @@ func (s *session) datagrams() bool {
 
 // connFailure explains a connection error. late is the message for a timeout.
 func (s *session) connFailure(err error, late string) *checks.Failure {
-	var oe *net.OpError
-	if errors.As(err, &oe) && oe.Op == "remote error" {
+	if oe, ok := errors.AsType[*net.OpError](err); ok && oe.Op == "remote error" {
 		return checks.Failf(checks.CauseTLS, "the target refused the TLS connection: %s", strings.TrimPrefix(oe.Err.Error(), "tls: "))
 	}
 	if s.datagrams() && errors.Is(err, syscall.ECONNREFUSED) {

@@ -133,9 +133,7 @@ func (p *tcpProbe) await(ctx context.Context, conn io.Reader) *checks.Failure {
 		case n == tcpAnswerLimit:
 			return checks.Failf(checks.CauseAnswer, "the first %d bytes of the answer do not contain %s", n, checks.Quoted(p.want))
 		case n == len(p.buf):
-			grown := make([]byte, min(2*len(p.buf), tcpAnswerLimit))
-			copy(grown, p.buf)
-			p.buf = grown
+			p.buf = append(p.buf, make([]byte, min(n, tcpAnswerLimit-n))...)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
 	"rhid/checks"
@@ -65,12 +66,7 @@ func endsFirst(cs tls.ConnectionState) (cert *x509.Certificate, which string) {
 	cert = cs.PeerCertificates[0] // a TLS server always has one
 	var last time.Time
 	for _, chain := range cs.VerifiedChains {
-		first := chain[0]
-		for _, c := range chain[1:] {
-			if c.NotAfter.Before(first.NotAfter) {
-				first = c
-			}
-		}
+		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 		if first.NotAfter.After(last) {
 			cert, last = first, first.NotAfter
 		}
