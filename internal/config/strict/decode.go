@@ -34,11 +34,34 @@ func (d *Decoder) DecodeFields(n *Node, loose bool, into ...any) {
 	if !d.must(n, Map) {
 		return
 	}
-	values := make([]reflect.Value, len(into))
-	for i, p := range into {
-		values[i] = reflect.ValueOf(p).Elem()
+	var names []string
+	for _, p := range into {
+		v := reflect.ValueOf(p).Elem()
+		for _, info := range d.fieldsOf(v.Type()) {
+			if info.Inline {
+				continue // left to the Unmarshaler that fills it
+			}
+			names = append(names, info.Name)
+			d.field(n, v.FieldByIndex(info.Index), info)
+		}
 	}
-	d.fields(n, loose, values)
+	d.repeated(n)
+	for _, f := range n.Fields {
+		if slices.Contains(names, f.Key) || loose && !slices.Contains(names, gluedKey(f)) {
+			continue
+		}
+		if f.Key == "TODO" && f.Value.Kind == List && len(f.Value.Items) > 0 { // as rhid import writes it
+			for _, item := range f.Value.Items {
+				d.doc.add(item.Place, d.path.With(f.Key), item.Text+"; then delete this entry")
+			}
+			continue
+		}
+		key, msg := f.Key, "unknown key"+DidYouMean(f.Key, names)
+		if glued := gluedKey(f); glued != "" {
+			key, msg = glued, PairSlip(f.Key)
+		}
+		d.doc.add(f.Place, d.path.With(key), msg)
+	}
 }
 
 func (d *Decoder) must(n *Node, k Kind) bool {
@@ -83,41 +106,6 @@ func (d *Decoder) value(n *Node, v reflect.Value, info FieldInfo) {
 	}
 }
 
-// fields decodes a mapping into structs that share it.
-func (d *Decoder) fields(n *Node, loose bool, structs []reflect.Value) {
-	var names []string
-	for _, v := range structs {
-		for _, info := range d.fieldsOf(v.Type()) {
-			if info.Inline {
-				continue // left to the Unmarshaler that fills it
-			}
-			names = append(names, info.Name)
-			d.field(n, v.FieldByIndex(info.Index), info)
-		}
-	}
-	d.repeated(n)
-	for _, f := range n.Fields {
-		if slices.Contains(names, f.Key) || loose && !slices.Contains(names, gluedKey(f)) {
-			continue
-		}
-		if f.Key == "TODO" && f.Value.Kind == List && len(f.Value.Items) > 0 { // as rhid import writes it
-			d.at(f.Key, func() { d.openItems(f.Value) })
-			continue
-		}
-		key, msg := f.Key, "unknown key"+DidYouMean(f.Key, names)
-		if glued := gluedKey(f); glued != "" {
-			key, msg = glued, PairSlip(f.Key)
-		}
-		d.at(key, func() { d.doc.add(f.Place, d.path, msg) })
-	}
-}
-
-func (d *Decoder) openItems(list *Node) {
-	for _, item := range list.Items {
-		d.doc.add(item.Place, d.path, item.Text+"; then delete this entry")
-	}
-}
-
 // fieldsOf caches Fields, which would otherwise parse the same struct tags for each item of a list.
 func (d *Decoder) fieldsOf(t reflect.Type) []FieldInfo {
 	if d.fieldsByType[t] == nil {
@@ -128,9 +116,7 @@ func (d *Decoder) fieldsOf(t reflect.Type) []FieldInfo {
 
 func (d *Decoder) repeated(n *Node) {
 	for _, f := range n.Dups {
-		d.at(f.Key, func() {
-			d.doc.add(f.Place, d.path, fmt.Sprintf("duplicate key, first in line %d", f.first))
-		})
+		d.doc.add(f.Place, d.path.With(f.Key), fmt.Sprintf("duplicate key, first in line %d", f.first))
 	}
 }
 
@@ -152,10 +138,9 @@ func (d *Decoder) field(n *Node, v reflect.Value, info FieldInfo) {
 		default:
 			before := len(d.doc.errs)
 			d.value(c, v, info)
-			if info.Required && v.IsZero() || info.Required && v.Kind() == reflect.Slice && v.Len() == 0 {
-				if len(d.doc.errs) == before {
-					d.Errorf(c, "must not be empty")
-				}
+			empty := v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0
+			if info.Required && empty && len(d.doc.errs) == before {
+				d.Errorf(c, "must not be empty")
 			}
 		}
 	})
@@ -170,7 +155,7 @@ func (d *Decoder) absent(parent *Node, v reflect.Value, info FieldInfo) {
 	_, isText := v.Addr().Interface().(encoding.TextUnmarshaler)
 	_, isNode := v.Addr().Interface().(Unmarshaler)
 	if v.Kind() == reflect.Struct && !isText && !isNode {
-		d.fields(&Node{Kind: Map, Place: parent.Place}, true, []reflect.Value{v})
+		d.DecodeFields(&Node{Kind: Map, Place: parent.Place}, true, v.Addr().Interface())
 	}
 }
 
@@ -199,8 +184,6 @@ func (d *Decoder) mapping(n *Node, v reflect.Value, info FieldInfo) {
 		d.Errorf(n, "cannot be decoded into %s", v.Type())
 		return
 	}
-	elem := info
-	elem.Required = false
 	v.Set(reflect.MakeMapWithSize(v.Type(), len(n.Fields)))
 	for _, f := range n.Fields {
 		d.at(f.Key, func() {
@@ -210,7 +193,7 @@ func (d *Decoder) mapping(n *Node, v reflect.Value, info FieldInfo) {
 			}
 			e := reflect.New(v.Type().Elem()).Elem()
 			if f.Value.Kind != Null {
-				d.value(f.Value, e, elem)
+				d.value(f.Value, e, info)
 			} else if e.Kind() == reflect.Pointer { // a key without a value gets all defaults
 				e.Set(reflect.New(e.Type().Elem()))
 				d.absent(f.Value, e.Elem(), FieldInfo{})
@@ -225,8 +208,6 @@ func (d *Decoder) list(n *Node, v reflect.Value, info FieldInfo) {
 	if !d.must(n, List) {
 		return
 	}
-	elem := info
-	elem.Required, elem.HasDef = false, false
 	v.Set(reflect.MakeSlice(v.Type(), len(n.Items), len(n.Items)))
 	for i, item := range n.Items {
 		d.at(i, func() {
@@ -234,7 +215,7 @@ func (d *Decoder) list(n *Node, v reflect.Value, info FieldInfo) {
 				d.Errorf(item, "the list item is empty")
 				return
 			}
-			d.value(item, v.Index(i), elem)
+			d.value(item, v.Index(i), info)
 		})
 	}
 }

@@ -185,14 +185,4 @@ func (p Path) With(steps ...any) Path {
 }
 
 // within reports whether p is at or below q.
-func (p Path) within(q Path) bool {
-	if len(p) < len(q) {
-		return false
-	}
-	for i := range q {
-		if p[i] != q[i] {
-			return false
-		}
-	}
-	return true
-}
+func (p Path) within(q Path) bool { return len(p) >= len(q) && slices.Equal(p[:len(q)], q) }

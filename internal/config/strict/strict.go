@@ -164,24 +164,16 @@ func (doc *Document) add(at Place, p Path, msg string) {
 
 // item is the name (or address) of the outermost list item on the path.
 func (doc *Document) item(p Path) string {
-	n := doc.Root
-	for _, step := range p {
-		if n == nil {
-			return ""
-		}
-		n = child(n, step)
+	for i, step := range p {
 		if _, isIndex := step.(int); !isIndex {
 			continue
 		}
-		if n == nil {
-			return ""
-		}
 		for _, key := range []string{"name", "address"} {
-			if v := n.Get(key); v != nil && v.Text != "" {
+			if v := doc.Find(p[:i+1].With(key)); v != nil && v.Text != "" {
 				return v.Text
 			}
 		}
-		return ""
+		break
 	}
 	return ""
 }
