@@ -45,7 +45,7 @@ func (b Backends) Besides(old Backends) Backends {
 	return b
 }
 
-func union(a, b []netip.Prefix) []netip.Prefix {
+func union[T comparable](a, b []T) []T {
 	out := slices.Clone(a)
 	for _, x := range b {
 		if !slices.Contains(out, x) {

@@ -34,26 +34,20 @@ func (m *Model) ChangedChecks(next *Model) []checks.Spec {
 	return slices.DeleteFunc(slices.Clone(next.Specs), func(spec checks.Spec) bool { return sameCheck(old[spec.ID], spec) })
 }
 
-const (
-	begins  = "is new"
-	ends    = "ends"
-	changes = "changes"
-)
-
 // compare calls tell for each element that was added, removed or changed between two lists, matched by key.
 func compare[T any](old, now []T, key func(T) string, same func(a, b T) bool, tell func(T, string)) {
 	for _, o := range old {
 		i := slices.IndexFunc(now, func(n T) bool { return key(n) == key(o) })
 		switch {
 		case i < 0:
-			tell(o, ends)
+			tell(o, "ends")
 		case !same(o, now[i]):
-			tell(now[i], changes)
+			tell(now[i], "changes")
 		}
 	}
 	for _, n := range now {
 		if !slices.ContainsFunc(old, func(o T) bool { return key(o) == key(n) }) {
-			tell(n, begins)
+			tell(n, "is new")
 		}
 	}
 }
@@ -66,7 +60,7 @@ func (m *Model) neighbours() []bgp.Neighbour {
 }
 
 func sameCheck(a, b checks.Spec) bool {
-	return a.Key == b.Key && a.Timing == b.Timing && reflect.DeepEqual(a.Rules, b.Rules)
+	return a.Key == b.Key && a.Timing == b.Timing && a.Rules == b.Rules
 }
 
 func (m *Model) vipsOf() []*announce.VIP {

@@ -45,11 +45,7 @@ func (m *Model) addGroupChecks(s *Service, specs map[string]bool) error {
 			check.IDs[name] = ids[0]
 		}
 		s.GroupChecks = append(s.GroupChecks, check)
-		for _, id := range owner.Members {
-			if !slices.Contains(s.Members, id) {
-				s.Members = append(s.Members, id)
-			}
-		}
+		s.Members = union(s.Members, owner.Members)
 	}
 	return nil
 }

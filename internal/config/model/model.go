@@ -4,6 +4,7 @@
 package model
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -89,20 +90,15 @@ func New(cfg *config.Config, node string, extra Extra) (*Model, error) {
 	if !ok {
 		return nil, fmt.Errorf("the configuration has no node %q; it has %s (choose one with --node)", node, nodeNames(cfg))
 	}
+	site, _ := cfg.Site(self.Site)
 	m := &Model{
-		Config: cfg, Digest: cfg.Written.Digest, Self: *self, Nodes: cfg.DecisionNodes(), MinNeighbours: 1,
-		asn: cfg.BGP.ASN, decide: cfg.DecisionServices(), at: map[string]int{}, extra: extra,
+		Config: cfg, Digest: cfg.Written.Digest, Self: *self, Nodes: cfg.DecisionNodes(), MinNeighbours: max(1, site.MinNeighbours),
+		asn: cmp.Or(self.ASN, cfg.BGP.ASN), decide: cfg.DecisionServices(), at: map[string]int{}, extra: extra,
 		fingerprints: map[*config.Check]string{},
 	}
 	m.VRF = vrf.Name(config.VRFDevice(self.VRF, cfg.VRF))
 	if m.VRF != "" {
 		m.layout = vrf.ReadLayout()
-	}
-	if self.ASN != 0 {
-		m.asn = self.ASN
-	}
-	if site, ok := cfg.Site(self.Site); ok {
-		m.MinNeighbours = max(1, site.MinNeighbours)
 	}
 	m.Limited = slices.ContainsFunc(m.Nodes, func(n services.Node) bool { return n.Capacity > 0 })
 	for i, s := range m.decide {

@@ -1,7 +1,5 @@
 package model
 
-import "slices"
-
 // Penalty is a check whose failure lowers this node's preference.
 type Penalty struct {
 	Name, ID string
@@ -21,9 +19,7 @@ func (m *Model) addPenalties(s *Service, specs map[string]bool) error {
 	for _, ref := range conf.Check.Group.All {
 		id := owner.Check(ref.Name, -1)
 		s.Penalties = append(s.Penalties, Penalty{Name: ref.Name, ID: id, Weight: s.Conf.Preference.Penalties[ref.Name]})
-		if !slices.Contains(s.Members, id) {
-			s.Members = append(s.Members, id)
-		}
 	}
+	s.Members = union(s.Members, owner.Members)
 	return nil
 }

@@ -172,15 +172,9 @@ func (s *Service) attrs(d RouteAction) announce.Attrs {
 
 // overlay applies a row's values on top of the service's attributes.
 func overlay(a announce.Attrs, conf *config.Row) announce.Attrs {
-	if conf.MED != nil {
-		a.Metric = *conf.MED
-	}
-	if conf.Prepend != nil {
-		a.Prepend = *conf.Prepend
-	}
-	if conf.LocalPref != nil {
-		a.LocalPref = *conf.LocalPref
-	}
+	a.Metric = *cmp.Or(conf.MED, &a.Metric)
+	a.Prepend = *cmp.Or(conf.Prepend, &a.Prepend)
+	a.LocalPref = *cmp.Or(conf.LocalPref, &a.LocalPref)
 	std, large := communitiesOf(conf.Communities)
 	a.Communities = append(slices.Clone(a.Communities), std...)
 	slices.Sort(a.Communities)
