@@ -55,13 +55,7 @@ func (c *Check) NeedsTarget() checks.TargetKind {
 	return typ.NeedsTarget(c.Options)
 }
 
-func typeNames() []string {
-	var names []string
-	for _, t := range Types() {
-		names = append(names, t.Name)
-	}
-	return names
-}
+func typeNames() []string { return names(typeTable(), func(t *checks.Type) string { return t.Name }) }
 
 // UnmarshalNode decodes the name of a check, an inline check, or a composition.
 func (r *CheckRef) UnmarshalNode(d *strict.Decoder, n *strict.Node) {
@@ -215,9 +209,8 @@ func (r *CheckRef) each(visit func(*CheckRef)) {
 		visit(r)
 		return
 	}
-	members := r.Group.Members()
-	for i := range members {
-		members[i].each(visit)
+	for _, member := range r.Group.Members() {
+		member.each(visit)
 	}
 }
 
@@ -239,17 +232,11 @@ func (g *Group) Members() []*CheckRef {
 
 // Rules returns the check's window, rate and latency rules.
 func (c *Check) Rules() checks.Rules {
-	var out checks.Rules
-	if c.Window != nil {
-		out.Window = *c.Window
+	return checks.Rules{
+		Window:  *cmp.Or(c.Window, new(checks.Window)),
+		Rate:    *cmp.Or(c.Rate, new(checks.Rate)),
+		Latency: *cmp.Or(c.Latency, new(checks.Latency)),
 	}
-	if c.Rate != nil {
-		out.Rate = *c.Rate
-	}
-	if c.Latency != nil {
-		out.Latency = *c.Latency
-	}
-	return out
 }
 
 // mayUseTCP includes the types whose address is a URL, and those with a choice of transports.

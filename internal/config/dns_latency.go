@@ -54,13 +54,11 @@ func (d *DNS) LatencyPaths() []policy.Path {
 			if _, configured := d.Latency.Source(path); !configured {
 				path.Link = ""
 			}
-			if !slices.Contains(paths, path) {
-				paths = append(paths, path)
-			}
+			paths = append(paths, path)
 		}
 	}
 	slices.SortFunc(paths, func(a, b policy.Path) int { return cmp.Or(cmp.Compare(a.Site, b.Site), cmp.Compare(a.Link, b.Link)) })
-	return paths
+	return slices.Compact(paths)
 }
 
 func (d *dnsValidator) latency(p strict.Path, conf *DNS) {

@@ -26,17 +26,17 @@ var ErrUnreadable = errors.New("reading the configuration")
 
 // Load reads, completes and validates the configuration for the named node, or for the first node if none
 // has that name. It also checks the password files. The error is of type Errors, or wraps ErrUnreadable.
-func Load(path, node string) (*Config, error) { return load(path, node, ReadFile) }
+func Load(path, node string) (*Config, error) { return load(path, node, ReadFile, ReadFile) }
 
 // LoadAlone is like Load, but reads only the file and its includes.
-func LoadAlone(path, node string) (*Config, error) { return load(path, node, nil) }
+func LoadAlone(path, node string) (*Config, error) { return load(path, node, ReadFile, nil) }
 
-func load(path, node string, readFile func(string) ([]byte, error)) (*Config, error) {
-	data, err := ReadFile(path)
+func load(path, node string, readSource, readFile func(string) ([]byte, error)) (*Config, error) {
+	data, err := readSource(path)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
 	}
-	return parse(path, data, node, ReadFile, readFile)
+	return parse(path, data, node, readSource, readFile)
 }
 
 // Parse completes and validates a configuration, which cannot include files. file is only used in
@@ -215,7 +215,7 @@ func ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("%w: %s", errNoFile, kind(info.Mode()))}
+		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("not a file: %s", kind(info.Mode()))}
 	}
 	if info.Size() > strict.MaxBytes {
 		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("it has %d bytes, more than the limit of %d",
@@ -223,8 +223,6 @@ func ReadFile(path string) ([]byte, error) {
 	}
 	return io.ReadAll(io.LimitReader(f, strict.MaxBytes+1))
 }
-
-var errNoFile = errors.New("not a file")
 
 func kind(m fs.FileMode) string {
 	switch {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -22,12 +23,7 @@ const (
 const MaxServices = 4096
 
 // Of returns the service's configured name, which differs from Name for a part.
-func (s *Service) Of() string {
-	if s.PartOf != "" {
-		return s.PartOf
-	}
-	return s.Name
-}
+func (s *Service) Of() string { return cmp.Or(s.PartOf, s.Name) }
 
 // Parts returns the units of the election: each service, or one part for each address family (families:
 // apart) or VIP (fate: per-vip), with its own servers.

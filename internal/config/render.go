@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -156,8 +155,7 @@ func (w *renderer) omits(t reflect.Type, v reflect.Value, info strict.FieldInfo)
 	case !info.HasDef:
 		return v.IsZero()
 	case v.Type() == reflect.TypeFor[time.Duration]():
-		d, err := time.ParseDuration(info.Default)
-		return err == nil && v.Int() == int64(d)
+		return w.isDefault(v, info)
 	default:
 		return n != nil && n.Value == info.Default
 	}
@@ -224,16 +222,14 @@ func (w *renderer) value(v reflect.Value) *yaml.Node {
 
 func (w *renderer) mapping(v reflect.Value) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.MappingNode}
-	values := map[string]reflect.Value{}
-	for k, value := range v.Seq2() {
-		values[k.String()] = value
-	}
-	for _, k := range slices.Sorted(maps.Keys(values)) {
-		key := quoted(k)
-		if _, err := strconv.Atoi(k); err == nil {
+	keys := v.MapKeys()
+	slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
+	for _, k := range keys {
+		key := quoted(k.String())
+		if _, err := strconv.Atoi(key.Value); err == nil {
 			key.Style = yaml.DoubleQuotedStyle // some parsers reject a number as a key
 		}
-		out.Content = append(out.Content, key, w.value(values[k]))
+		out.Content = append(out.Content, key, w.value(v.MapIndex(k)))
 	}
 	return out
 }

@@ -30,7 +30,11 @@ func (v *validator) endpoint(p strict.Path, e *Endpoint) {
 		p.With("listen"), "%q is not an IP address and port, as 127.0.0.1:9151, or self:9151", e.Listen)
 	v.refuse(err == nil && e.TLS == nil && !v.loopback(t.Host),
 		p.With("listen"), "%q is on the network, where the token could be read: it needs tls, or 127.0.0.1 in its place", e.Listen)
-	v.endpointTLS(p.With("tls"), e.TLS)
+	if e.TLS != nil {
+		v.absolute(p.With("tls", "cert_file"), e.TLS.CertFile)
+		v.absolute(p.With("tls", "key_file"), e.TLS.KeyFile)
+		usable(v, p.With("tls"), e.TLS.Certificate)
+	}
 	v.vrf(p, e.VRF)
 }
 
@@ -46,15 +50,6 @@ func (v *validator) loopback(host string) bool {
 		return err == nil && a.Unmap().IsLoopback()
 	}
 	return !slices.ContainsFunc(v.cfg.Nodes, func(n Node) bool { return !n.Address.Unmap().IsLoopback() })
-}
-
-func (v *validator) endpointTLS(p strict.Path, t *EndpointTLS) {
-	if t == nil {
-		return
-	}
-	v.absolute(p.With("cert_file"), t.CertFile)
-	v.absolute(p.With("key_file"), t.KeyFile)
-	usable(v, p, t.Certificate)
 }
 
 // Certificate loads the certificate and its key. Errors never contain the key.
@@ -84,8 +79,7 @@ func readNamed(path string, readFile func(string) ([]byte, error)) ([]byte, erro
 		b, err = textfile.Decode(b)
 	}
 	if err != nil {
-		var pe *fs.PathError
-		if errors.As(err, &pe) {
+		if pe, ok := errors.AsType[*fs.PathError](err); ok {
 			err = pe.Err
 		}
 		return nil, fmt.Errorf("%s cannot be read: %w", path, err)

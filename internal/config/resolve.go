@@ -18,9 +18,8 @@ func resolve(cfg *Config, doc *strict.Document) {
 	cfg.Kernel.Spacing = cmp.Or(cfg.Kernel.Spacing, spacingFor(cfg.Kernel.Readback.From))
 	for i := range cfg.Sites {
 		s := &cfg.Sites[i]
-		resolveRouters(cfg, s.Routers)
-		inheritAttributes(s, s.Routers)
-		resolveLinks(cfg.Sites[i].Links, doc, strict.Path{"sites", i, "links"})
+		resolveRouters(cfg, s, s.Routers)
+		resolveLinks(s.Links, doc, strict.Path{"sites", i, "links"})
 	}
 	for i := range cfg.Nodes {
 		resolveNode(cfg, &cfg.Nodes[i], i)
@@ -51,7 +50,7 @@ func spacingFor(daemons []string) time.Duration {
 	return 1100 * time.Millisecond
 }
 
-func resolveRouters(cfg *Config, routers []Router) {
+func resolveRouters(cfg *Config, site *Site, routers []Router) {
 	for i := range routers {
 		r := &routers[i]
 		switch {
@@ -70,17 +69,9 @@ func resolveRouters(cfg *Config, routers []Router) {
 		}
 		r.Hold = cmp.Or(r.Hold, cfg.BGP.Hold)
 		r.ConnectRetry = cmp.Or(r.ConnectRetry, cfg.BGP.ConnectRetry)
+		r.Attributes = cmp.Or(r.Attributes, site.Attributes)
 		if r.Families == nil {
 			r.Families = []string{familyIPv4, familyIPv6}
-		}
-	}
-}
-
-// inheritAttributes gives routers without attributes those of the site.
-func inheritAttributes(site *Site, routers []Router) {
-	for i := range routers {
-		if routers[i].Attributes == nil {
-			routers[i].Attributes = site.Attributes
 		}
 	}
 }
@@ -88,17 +79,12 @@ func inheritAttributes(site *Site, routers []Router) {
 func resolveNode(cfg *Config, n *Node, index int) {
 	n.ID = cmp.Or(n.ID, uint32(index)+1)
 	n.ASN = cmp.Or(n.ASN, cfg.BGP.ASN)
-	switch {
-	case n.RouterID.IsValid():
-	case cfg.BGP.RouterID.IsValid():
-		n.RouterID = cfg.BGP.RouterID
-	case n.Address.Is4():
-		n.RouterID = n.Address
+	n.RouterID = cmp.Or(n.RouterID, cfg.BGP.RouterID)
+	if n.Address.Is4() {
+		n.RouterID = cmp.Or(n.RouterID, n.Address)
 	}
-	resolveRouters(cfg, n.Routers)
-	if site, ok := cfg.Site(n.Site); ok {
-		inheritAttributes(site, n.Routers)
-	}
+	site, _ := cfg.Site(n.Site)
+	resolveRouters(cfg, site, n.Routers)
 }
 
 func (c *Check) resolve() {
@@ -129,9 +115,7 @@ func resolveService(cfg *Config, doc *strict.Document, index int) {
 		s.Prepend = &n
 	}
 	p := strict.Path{"services", index, "vip"}
-	if s.VIP == nil {
-		s.VIP = new(ServiceVIP)
-	}
+	s.VIP = cmp.Or(s.VIP, new(ServiceVIP))
 	s.VIP.Bind = cmp.Or(s.VIP.Bind, cfg.VIP.Bind)
 	s.VIP.Mode = cmp.Or(s.VIP.Mode, cfg.VIP.Mode)
 	if !doc.Has(p.With("linger")) { // an explicit 0s overrides it
@@ -193,10 +177,7 @@ func (c *Config) RoutersOf(node string) []Router {
 
 // AnnouncersN returns how many nodes announce the service at once; 0 means all.
 func (s *Service) AnnouncersN() int {
-	n, err := strconv.Atoi(s.Announcers)
-	if err != nil {
-		return 0
-	}
+	n, _ := strconv.Atoi(s.Announcers) // validated: a number, or all
 	return n
 }
 

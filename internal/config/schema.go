@@ -91,18 +91,17 @@ func (g *schemaMaker) value(t reflect.Type, info strict.FieldInfo) schemaNode {
 		return s
 	}
 	g.defs["variable"] = schemaNode{"type": "string", "pattern": `\$\{[A-Za-z_][A-Za-z0-9_-]*\}`}
-	out := schemaNode{"anyOf": []any{s, schemaNode{"$ref": "#/$defs/variable"}}}
+	forms := []any{s}
 	if info.ASN { // an editor reads asdot as a fraction, or as a string if quoted
-		out["anyOf"] = []any{
-			s,
+		forms = append(forms,
 			schemaNode{"type": "number", "exclusiveMinimum": 0, "exclusiveMaximum": 1 << 16},
-			schemaNode{"type": "string", "pattern": `^[0-9]+\.[0-9]+$`},
-			schemaNode{"$ref": "#/$defs/variable"},
-		}
+			schemaNode{"type": "string", "pattern": `^[0-9]+\.[0-9]+$`})
 	}
+	forms = append(forms, schemaNode{"$ref": "#/$defs/variable"})
 	if spelling := otherSpelling(s["type"]); spelling != nil {
-		out["anyOf"] = append(out["anyOf"].([]any), spelling)
+		forms = append(forms, spelling)
 	}
+	out := schemaNode{"anyOf": forms}
 	if d, ok := s["default"]; ok {
 		delete(s, "default")
 		out["default"] = d
@@ -204,10 +203,8 @@ func (g *schemaMaker) group() schemaNode {
 func (g *schemaMaker) check() schemaNode {
 	return g.ref("Check", func() schemaNode {
 		common := reflect.TypeFor[Check]()
-		var names []string
 		var byType []any
 		for _, typ := range Types() {
-			names = append(names, typ.Name)
 			options := reflect.TypeOf(typ.New()).Elem()
 			body := g.ref("Check_"+typ.Name, func() schemaNode {
 				s := g.object(common, options)
@@ -221,7 +218,7 @@ func (g *schemaMaker) check() schemaNode {
 		}
 		return schemaNode{
 			"type": "object", "required": []string{"type"},
-			"properties": schemaNode{"type": schemaNode{"enum": names}},
+			"properties": schemaNode{"type": schemaNode{"enum": typeNames()}},
 			"allOf":      byType,
 		}
 	})

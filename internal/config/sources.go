@@ -1,9 +1,6 @@
 package config
 
-import (
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // Source is a file that a configuration was read from.
 type Source struct {
@@ -21,24 +18,16 @@ func LoadSources(path, node string) (*Config, []Source, error) {
 		}
 		return content, err
 	}
-	content, err := read(path)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
-	}
-	cfg, err := parse(path, content, node, read, nil)
+	cfg, err := load(path, node, read, nil)
 	return cfg, sources, err
 }
 
 // RouterSecretFiles returns the files with the BGP passwords and BFD keys of a node's routers.
 func (c *Config) RouterSecretFiles(node *Node) (paths []string) {
-	routers := node.Routers
-	if site, ok := c.Site(node.Site); ok {
-		routers = slices.Concat(site.Routers, routers)
-	}
-	for i := range routers {
-		paths = append(paths, routers[i].PasswordFile)
-		if routers[i].BFD != nil {
-			paths = append(paths, routers[i].BFD.KeyFile)
+	for _, r := range c.RoutersOf(node.Name) {
+		paths = append(paths, r.PasswordFile)
+		if r.BFD != nil {
+			paths = append(paths, r.BFD.KeyFile)
 		}
 	}
 	slices.Sort(paths)

@@ -29,11 +29,14 @@ type KeyDoc struct {
 
 // DescribeTypes returns all check types, in the order of the manual.
 func DescribeTypes() []TypeDoc {
+	targets := map[checks.TargetKind]string{
+		checks.TargetNone: "none", checks.TargetHost: "address", checks.TargetPort: "address:port", checks.TargetMaybe: "either, or none",
+	}
 	var out []TypeDoc
 	for _, t := range Types() {
 		o := t.New()
 		out = append(out, TypeDoc{
-			Name: t.Name, Doc: t.Doc, Passive: t.Passive, Target: targetText(t.Target),
+			Name: t.Name, Doc: t.Doc, Passive: t.Passive, Target: targets[t.Target],
 			Keys: describe(reflect.TypeOf(o).Elem(), ""),
 		})
 	}
@@ -42,19 +45,6 @@ func DescribeTypes() []TypeDoc {
 
 // DescribeCommon returns the keys that all check types share.
 func DescribeCommon() []KeyDoc { return describe(reflect.TypeFor[Check](), "") }
-
-func targetText(k checks.TargetKind) string {
-	switch k {
-	case checks.TargetHost:
-		return "address"
-	case checks.TargetPort:
-		return "address:port"
-	case checks.TargetMaybe:
-		return "either, or none"
-	default:
-		return "none"
-	}
-}
 
 // describe lists the keys of a struct, and those of its nested mappings as parent.key.
 func describe(t reflect.Type, prefix string) []KeyDoc {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -233,10 +234,7 @@ func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) 
 	reader := &place{vars: &strict.Node{Kind: strict.Map}}
 	if nodes := places["nodes"]; len(nodes) > 0 {
 		name, _ := matchHostName(names(nodes, func(p *place) string { return p.name }), u.node)
-		reader = find(nodes, name)
-		if reader == nil {
-			reader = &nodes[0]
-		}
+		reader = cmp.Or(find(nodes, name), &nodes[0])
 	}
 	return written, written.Each(func(step any, n *strict.Node) *strict.Node {
 		p := strict.Path{step}

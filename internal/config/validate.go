@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -104,13 +105,13 @@ func (v *validator) all() {
 	v.dns()
 }
 
+func (v *validator) socketPath(p strict.Path, path string) {
+	v.absolute(p, path)
+	v.refuse(len(path) > maxSocketPath, p, "has %d bytes; a socket's path may have %d", len(path), maxSocketPath)
+}
+
 func (v *validator) sockets(c *Control) {
-	one := func(p strict.Path, path string) {
-		if n := len(path); v.absolute(p, path) && n > maxSocketPath {
-			v.fail(p, "has %d bytes; a socket's path may have %d", n, maxSocketPath)
-		}
-	}
-	one(strict.Path{"control", "socket"}, c.Socket)
+	v.socketPath(strict.Path{"control", "socket"}, c.Socket)
 	if c.MonitorSocket == "" {
 		v.refuse(c.MonitorGroup != "", strict.Path{"control", "monitor_group"}, "has no effect without monitor_socket")
 		return
@@ -118,7 +119,7 @@ func (v *validator) sockets(c *Control) {
 	monitor := strict.Path{"control", "monitor_socket"}
 	v.refuse(filepath.Clean(c.MonitorSocket) == filepath.Clean(c.Socket),
 		monitor, "is the control socket; the one for monitoring needs a path of its own")
-	one(monitor, c.MonitorSocket)
+	v.socketPath(monitor, c.MonitorSocket)
 }
 
 func (v *validator) general() {
@@ -254,25 +255,14 @@ func (v *validator) tierDevices(k *Kernel) {
 // protocolOwner returns the owner of a routing protocol number, or "" if it is unassigned. FRR treats routes with
 // one of its own numbers (from 186) as its stale routes.
 func protocolOwner(n int) string {
+	owners := map[int]string{11: "zebra (FRR)", 12: "BIRD", 16: "DHCP clients", 18: "keepalived", 42: "Babel", 84: "Open/R"}
 	switch {
 	case n <= 4:
 		return "the kernel"
-	case n == 11:
-		return "zebra (FRR)"
-	case n == 12:
-		return "BIRD"
-	case n == 16:
-		return "DHCP clients"
-	case n == 18:
-		return "keepalived"
 	case n >= 8 && n <= 18:
-		return "another routing daemon"
-	case n == 42:
-		return "Babel"
-	case n == 84:
-		return "Open/R"
+		return cmp.Or(owners[n], "another routing daemon")
 	case n >= 186 && n <= 198:
 		return "FRR"
 	}
-	return ""
+	return owners[n]
 }

@@ -3,11 +3,9 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/netip"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -16,12 +14,10 @@ import (
 )
 
 func (v *validator) namedChecks() {
-	for _, name := range slices.Sorted(maps.Keys(v.cfg.Checks)) {
+	for _, name := range v.checkNames {
 		p := strict.Path{"checks", name}
 		v.name(p, name)
-		if c := v.cfg.Checks[name]; c != nil {
-			v.check(p, c)
-		}
+		v.check(p, v.cfg.Checks[name])
 	}
 }
 

@@ -83,8 +83,7 @@ func (d *dnsValidator) server(p strict.Path, conf *DNS) {
 		d.refuse(err != nil, p.With("listen", i), "%q is not an IP address and port, such as 192.0.2.53:53 or self:53", text)
 	}
 	at, socket := p.With("socket"), filepath.Clean(conf.Socket)
-	d.absolute(at, conf.Socket)
-	d.refuse(len(conf.Socket) > maxSocketPath, at, "has %d bytes; a socket's path may have %d", len(conf.Socket), maxSocketPath)
+	d.socketPath(at, conf.Socket)
 	d.refuse(socket == filepath.Clean(d.cfg.Control.Socket) || socket == filepath.Clean(d.cfg.Control.MonitorSocket),
 		at, "is also a socket in control; choose another path")
 	for i, prefix := range conf.RateLimit.Exempt {

@@ -145,24 +145,19 @@ type guard struct {
 	of    string // the list's owner, for messages
 }
 
-func (c *Config) guards(n *Node) []guard {
-	all := []guard{{c.Allow, "the cluster"}}
-	if site, ok := c.Site(n.Site); ok {
-		all = append(all, guard{site.Allow, "site " + strconv.Quote(site.Name)})
-	}
-	all = append(all, guard{n.Allow, "node " + strconv.Quote(n.Name)})
-	return slices.DeleteFunc(all, func(g guard) bool { return len(g.allow) == 0 })
-}
-
 // Refuses returns why a node may not announce a prefix: it is a default route, or outside an allow-list. It is
 // called again before prefixes are passed to a backend.
 func (c *Config) Refuses(n *Node, p netip.Prefix) string {
 	if p.Bits() == 0 {
 		return p.String() + " is the default route, which rhid never announces"
 	}
-	for _, g := range c.guards(n) {
-		if !within(p, g.allow) {
-			return fmt.Sprintf("%s is outside the prefixes that %s may announce (allow: %s)", p, g.of, prefixes(g.allow))
+	site, _ := c.Site(n.Site)
+	for _, g := range []guard{
+		{c.Allow, "the cluster"}, {site.Allow, "site " + strconv.Quote(site.Name)}, {n.Allow, "node " + strconv.Quote(n.Name)},
+	} {
+		if len(g.allow) > 0 && !within(p, g.allow) {
+			list := strings.Join(names(g.allow, (*netip.Prefix).String), ", ")
+			return fmt.Sprintf("%s is outside the prefixes that %s may announce (allow: %s)", p, g.of, list)
 		}
 	}
 	return ""
@@ -174,22 +169,11 @@ func within(p netip.Prefix, allow []netip.Prefix) bool {
 	})
 }
 
-func prefixes(list []netip.Prefix) string {
-	words := make([]string, len(list))
-	for i, p := range list {
-		words[i] = p.String()
-	}
-	return strings.Join(words, ", ")
-}
-
 // vipAllowed reports the first node of the order that may not announce the VIP.
 func (v *validator) vipAllowed(at strict.Path, s *Service, vip netip.Prefix) {
 	for _, name := range s.Order {
-		n, ok := v.cfg.Node(name)
-		if !ok {
-			continue
-		}
-		if why := v.cfg.Refuses(n, vip); why != "" {
+		n, known := v.cfg.Node(name)
+		if why := v.cfg.Refuses(n, vip); known && why != "" {
 			v.fail(at, "%s", why)
 			return
 		}

@@ -29,10 +29,7 @@ func findWarnings(cfg *Config, root *strict.Node) Errors {
 		doc.Errorf(strict.Path{"cluster", "port"},
 			"%d is also the default probe_port, so path probes cannot start; set cluster.probe_port to a free UDP port", c.Port)
 	}
-	var warnings Errors
-	if !errors.As(doc.Err(), &warnings) {
-		return nil
-	}
+	warnings, _ := errors.AsType[Errors](doc.Err())
 	return warnings
 }
 
