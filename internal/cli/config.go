@@ -60,20 +60,14 @@ status.`,
 			if err == nil {
 				err = checkOthers(file, cfg)
 			}
+			var host []control.Finding
 			if err == nil && !noFiles {
-				err = cmp.Or(checkHost(cfg, node), checkReadable(file, cmp.Or(node, hostName())))
-			}
-			if err == nil && !noFiles {
-				err = addClientWarnings(file, cfg)
+				host, err = checkHost(file, cfg, node)
 			}
 			if err != nil && !noFiles && validWithoutHost(file, node) {
 				err = suggestNoFiles(err)
 			}
 			p := newPage(cmd)
-			var host []control.Finding
-			if err == nil && !noFiles {
-				host = hostFindings(cfg, node)
-			}
 			if err == nil && !p.json {
 				for _, warning := range cfg.Written.Warnings {
 					warning.Msg = "warning: " + warning.Msg
@@ -91,21 +85,22 @@ status.`,
 	return cmd
 }
 
-// checkHost reports what would stop the daemon on this host. An empty node means the host name.
-func checkHost(cfg *config.Config, node string) (err error) {
-	if node == "" {
-		if node, err = ownNode(cfg); err != nil {
-			return err
-		}
+// checkHost returns what would stop the daemon on this host as the error, and otherwise its findings. It adds the
+// warnings about the DNS client files to cfg.
+func checkHost(file string, cfg *config.Config, givenNode string) ([]control.Finding, error) {
+	node, err := ownNode(cfg, givenNode)
+	if err != nil {
+		return nil, err
 	}
-	return daemon.Preflight(cfg, node, true)
-}
-
-// addClientWarnings adds the labels in the DNS client files, and the configured names, that match nothing.
-func addClientWarnings(file string, cfg *config.Config) error {
+	if err := cmp.Or(daemon.Preflight(cfg, node, true), checkReadable(file, cmp.Or(givenNode, hostName()))); err != nil {
+		return nil, err
+	}
 	warnings, err := cfg.DNS.ClientWarnings(file)
+	if err != nil {
+		return nil, err
+	}
 	cfg.Written.Warnings = append(cfg.Written.Warnings, warnings...)
-	return err
+	return hostFindings(cfg, node), nil
 }
 
 // validWithoutHost reports whether the check passes with --no-files.

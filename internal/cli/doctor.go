@@ -111,10 +111,8 @@ func (e *examination) load() (m *model.Model, err error) {
 		e.cfg = nil
 		return nil, err
 	}
-	if e.node == "" {
-		if e.node, err = ownNode(e.cfg); err != nil {
-			return nil, err
-		}
+	if e.node, err = ownNode(e.cfg, e.node); err != nil {
+		return nil, err
 	}
 	if m, err = model.New(e.cfg, e.node, model.Extra{Lacking: true}); err != nil {
 		return nil, err
@@ -170,9 +168,6 @@ func printDiagnosis(p page, d *control.Diagnosis) {
 
 // hostFindings are for `rhid config check`. They mean something only on the node itself.
 func hostFindings(cfg *config.Config, node string) (findings []control.Finding) {
-	if node == "" {
-		node, _ = ownNode(cfg) //nolint:errcheck // the check has passed
-	}
 	m, err := model.New(cfg, node, model.Extra{Lacking: true})
 	if err != nil || m.Self.Address.IsLoopback() {
 		return nil

@@ -83,14 +83,15 @@ func chooseShadow(cmd *cobra.Command, shadow *bool) (err error) {
 }
 
 func hostName() string {
-	name, err := os.Hostname()
-	if err != nil {
-		return ""
-	}
+	name, _ := os.Hostname() //nolint:errcheck // it then matches no node
 	return name
 }
 
-func ownNode(cfg *config.Config) (string, error) {
+// ownNode returns the node given with --node, or else finds this host's in the configuration.
+func ownNode(cfg *config.Config, given string) (string, error) {
+	if given != "" {
+		return given, nil
+	}
 	host := hostName()
 	if node, ok := cfg.NodeForHost(host); ok {
 		return node, nil

@@ -41,10 +41,8 @@ func loadConfigFile(opts *daemon.Options) (err error) {
 	if opts.Config, err = config.Load(opts.File, cmp.Or(opts.Node, hostName())); err != nil {
 		return err
 	}
-	if opts.Node == "" {
-		if opts.Node, err = ownNode(opts.Config); err != nil {
-			return err
-		}
+	if opts.Node, err = ownNode(opts.Config, opts.Node); err != nil {
+		return err
 	}
 	if err := daemon.Preflight(opts.Config, opts.Node, false); err != nil {
 		return &exitError{exitUsage, err}
@@ -54,10 +52,10 @@ func loadConfigFile(opts *daemon.Options) (err error) {
 
 func useLastGood(opts *daemon.Options, saved *daemon.LastGood, cause error) error {
 	cfg, err := saved.Load()
-	node := opts.Node
-	if err == nil && node == "" {
-		node, err = ownNode(cfg)
+	if err != nil {
+		return err
 	}
+	node, err := ownNode(cfg, opts.Node)
 	if err != nil {
 		return err
 	}
