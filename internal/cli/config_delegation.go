@@ -20,10 +20,7 @@ func newConfigDelegationCmd() *cobra.Command {
 of each zone, in zone file format. Add them to the parent zone.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			file := defaultConfig
-			if len(args) > 0 {
-				file = args[0]
-			}
+			file := configArgument(args)
 			cfg, err := config.LoadAlone(file, cmp.Or(node, hostName()))
 			if err != nil {
 				return err

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -35,7 +34,7 @@ func newConfigHistoryCmd() *cobra.Command {
 					if r.Running {
 						number += " (running)"
 					}
-					rows = append(rows, []string{number, r.Time.Local().Format(time.DateTime + " -0700"), cmp.Or(r.Who, "-"), singleLine(r.Why)})
+					rows = append(rows, []string{number, timestamp(r.Time), cmp.Or(r.Who, "-"), singleLine(r.Why)})
 				}
 				table(p, "REVISION WHEN WHO WHY", rows)
 			})

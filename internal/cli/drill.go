@@ -136,13 +136,10 @@ func newDrillReportCmd() *cobra.Command {
 }
 
 // drillOutput holds the flags that select the forms of a report.
-type drillOutput struct {
-	json bool
-	html string
-}
+type drillOutput struct{ html string }
 
 func (o *drillOutput) register(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolVar(&o.json, "json", false, "the same as -o json")
+	addJSONFlag(cmd)
 	cmd.Flags().StringVar(&o.html, "html", "", "also write the report to this HTML `file`")
 	return withOutputFlag(withSocketFlag(cmd))
 }
@@ -165,7 +162,7 @@ func (o *drillOutput) checkWritable() error {
 
 func (o *drillOutput) write(cmd *cobra.Command, r *control.DrillReport) error {
 	var err error
-	if p := newPage(cmd); p.json || o.json {
+	if p := newPage(cmd); p.json {
 		err = printJSON(p, r)
 	} else {
 		err = drillreport.WriteText(p, r)

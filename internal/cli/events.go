@@ -142,12 +142,7 @@ func showEvents(ctx context.Context, p page, c *control.Client, f eventFilter, f
 
 func printEvent(p page, e control.Event) error {
 	if p.json {
-		b, err := json.Marshal(e)
-		if err != nil {
-			return fmt.Errorf("writing an event: %w", err)
-		}
-		_, err = fmt.Fprintln(p, string(b))
-		return err
+		return json.NewEncoder(p).Encode(e)
 	}
 	_, err := io.WriteString(p, p.Fold(fmt.Sprintf("%6d %s", e.Seq, sentence(&e)), "       | "))
 	return err

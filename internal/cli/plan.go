@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,7 +39,7 @@ is 1 when a service or a DNS name would be lost or a node would be over its capa
 			if err != nil {
 				return err
 			}
-			return showPlans(newPage(cmd), cases, foresee)
+			return showPlans(cmd, cases, foresee)
 		},
 	}))
 	cmd.Flags().StringArrayVar(&fail, "fail", nil, "what fails; may be repeated")
@@ -119,7 +120,7 @@ func planCases(fail []string, each string, nodes []services.Node) ([][]string, e
 	return out, nil
 }
 
-func showPlans(w page, cases [][]string, foresee foreseer) error {
+func showPlans(cmd *cobra.Command, cases [][]string, foresee foreseer) error {
 	var all []services.Outlook
 	bad := false
 	for _, c := range cases {
@@ -129,23 +130,13 @@ func showPlans(w page, cases [][]string, foresee foreseer) error {
 		}
 		all = append(all, o)
 		bad = bad || len(o.Full) > 0 || slices.ContainsFunc(o.Names, func(e services.NameEffect) bool { return e.Lost })
-		for _, e := range o.Services {
-			bad = bad || e.Lost
-		}
+		bad = bad || slices.ContainsFunc(o.Services, func(e services.Effect) bool { return e.Lost })
 	}
-	if w.json {
-		if err := printJSON(w, all); err != nil {
-			return err
-		}
-	} else {
+	return show(cmd, all, bad, func(p page) {
 		for _, o := range all {
-			printOutlook(w, o)
+			printOutlook(p, o)
 		}
-	}
-	if bad {
-		return &exitError{exitNo, nil}
-	}
-	return nil
+	})
 }
 
 func printOutlook(w page, o services.Outlook) {
@@ -229,9 +220,4 @@ func printOutage(w page, fault string, o services.Outage) {
 	w.say("  %s: up to %.1f s, noticed by %s%s", fault, float64(o.TotalMS)/1000, o.DetectedBy, prefixed("; to shorten it: ", o.Advice))
 }
 
-func dash(names []string) string {
-	if len(names) == 0 {
-		return "-"
-	}
-	return strings.Join(names, ", ")
-}
+func dash(names []string) string { return cmp.Or(strings.Join(names, ", "), "-") }

@@ -15,7 +15,6 @@ import (
 
 func newProbeCmd() *cobra.Command {
 	var o clientprobe.Options
-	var asJSON bool
 	cmd := withOutputFlag(&cobra.Command{
 		Use:   "probe VIP:PORT",
 		Short: "Measure outages and connection resets as a client sees them",
@@ -37,9 +36,7 @@ Exits 0 if nothing failed, and 1 after an outage or a lost connection.`,
 			if err := o.Validate(); err != nil {
 				return usageError{err}
 			}
-			out := newPage(cmd)
-			out.json = out.json || asJSON
-			return runProbe(cmd.Context(), out, &o)
+			return runProbe(cmd.Context(), newPage(cmd), &o)
 		},
 	})
 	flags := cmd.Flags()
@@ -51,7 +48,7 @@ Exits 0 if nothing failed, and 1 after an outage or a lost connection.`,
 	flags.DurationVar(&o.HeldTimeout, "held-timeout", 10*time.Second, "time without an answer after which a held connection is lost")
 	flags.StringVar(&o.Send, "send", "", `request to send after connecting; accepts \r, \n and \xHH`)
 	flags.StringVar(&o.Expect, "expect", "", "text that the answer must contain; same escapes as --send")
-	flags.BoolVar(&asJSON, "json", false, "same as -o json: one event on each line")
+	flags.Bool("json", false, "same as -o json: one event on each line")
 	return cmd
 }
 

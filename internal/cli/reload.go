@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,7 +15,7 @@ import (
 // preview shows what a reload would do. A non-empty configuration is used in place of the daemon's file.
 func preview(cmd *cobra.Command, configuration string) error {
 	foresee := func([]string) (services.Outlook, error) { return client(cmd).Preview(cmd.Context(), configuration) }
-	return showPlans(newPage(cmd), [][]string{nil}, foresee)
+	return showPlans(cmd, [][]string{nil}, foresee)
 }
 
 func newReloadCmd() *cobra.Command {
@@ -64,10 +65,7 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 	if !result.RollbackAt.IsZero() {
 		fmt.Fprintf(out, "rolls back at %s unless you run rhid confirm on this node\n", result.RollbackAt.Format(time.DateTime+" -07:00"))
 	}
-	for _, failure := range result.Failing {
-		cmd.PrintErrln("warning:", failure)
-	}
-	for _, warning := range result.Warnings {
+	for _, warning := range slices.Concat(result.Failing, result.Warnings) {
 		cmd.PrintErrln("warning:", warning)
 	}
 	if wait == 0 {

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"golang.org/x/sys/unix"
 )
 
 // screen is a writer that escapes terminal control characters, so that certificate names, responses and reasons cannot
@@ -27,7 +25,7 @@ type screen struct {
 }
 
 func newScreen(w io.Writer, args ...string) *screen {
-	s := &screen{w: w, mono: os.Getenv("NO_COLOR") != ""}
+	s := &screen{w: w, terminal: isTerminal(w) && os.Getenv("TERM") != "dumb", mono: os.Getenv("NO_COLOR") != ""}
 	for _, arg := range args {
 		if _, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(arg, "-") {
 			arg = value
@@ -35,10 +33,6 @@ func newScreen(w io.Writer, args ...string) *screen {
 		if strings.Contains(strings.TrimRight(arg, "\n"), "\n") {
 			s.multiline = append(s.multiline, arg)
 		}
-	}
-	if f, ok := w.(*os.File); ok && os.Getenv("TERM") != "dumb" {
-		_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
-		s.terminal = err == nil
 	}
 	return s
 }
