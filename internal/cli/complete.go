@@ -51,12 +51,10 @@ func nodeNames(s *control.Status) []string {
 
 func subjects(s *control.Status) []string {
 	var all []string
-	if s.Cluster != nil {
-		for _, n := range s.Cluster.Nodes {
-			all = append(all, "node:"+n.Name)
-			if n.Site != "" && !slices.Contains(all, "site:"+n.Site) {
-				all = append(all, "site:"+n.Site)
-			}
+	for _, n := range clusterOf(s).Nodes {
+		all = append(all, "node:"+n.Name)
+		if n.Site != "" && !slices.Contains(all, "site:"+n.Site) {
+			all = append(all, "site:"+n.Site)
 		}
 	}
 	for _, name := range serviceNames(s) {
@@ -67,11 +65,9 @@ func subjects(s *control.Status) []string {
 
 func drained(s *control.Status) []string {
 	var all []string
-	if s.Cluster != nil {
-		for _, i := range s.Cluster.Intents {
-			if i.Kind == "drain" {
-				all = append(all, i.Subject)
-			}
+	for _, i := range clusterOf(s).Intents {
+		if i.Kind == "drain" {
+			all = append(all, i.Subject)
 		}
 	}
 	return all

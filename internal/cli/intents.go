@@ -110,11 +110,9 @@ func isClearedBy(have, i control.Intent, parts map[string][]string) bool {
 // inForce describes the current overrides that i would clear.
 func inForce(s *control.Status, i control.Intent) []string {
 	var all []string
-	if s.Cluster != nil {
-		for _, have := range s.Cluster.Intents {
-			if isClearedBy(have, i, s.Parts) {
-				all = append(all, intentText(&have))
-			}
+	for _, have := range clusterOf(s).Intents {
+		if isClearedBy(have, i, s.Parts) {
+			all = append(all, intentText(&have))
 		}
 	}
 	return all

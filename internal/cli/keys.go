@@ -100,10 +100,8 @@ func newKeysShowCmd() *cobra.Command {
 				return err
 			}
 			var rows [][]string
-			if s.Cluster != nil {
-				for _, n := range s.Cluster.Nodes {
-					rows = append(rows, []string{n.Name, cmp.Or(n.PublicKey, "-")})
-				}
+			for _, n := range clusterOf(&s).Nodes {
+				rows = append(rows, []string{n.Name, cmp.Or(n.PublicKey, "-")})
 			}
 			table(newPage(cmd), "NODE PUBLIC-KEY", rows)
 			return nil

@@ -59,10 +59,8 @@ func forecaster(cmd *cobra.Command, file string) (foreseer, []services.Node, err
 			return nil, nil, err
 		}
 		var nodes []services.Node
-		if s.Cluster != nil {
-			for _, n := range s.Cluster.Nodes {
-				nodes = append(nodes, services.Node{Name: n.Name, Site: n.Site})
-			}
+		for _, n := range clusterOf(&s).Nodes {
+			nodes = append(nodes, services.Node{Name: n.Name, Site: n.Site})
 		}
 		return func(f []string) (services.Outlook, error) { return c.Foresee(cmd.Context(), f) }, nodes, nil
 	}

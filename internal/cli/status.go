@@ -172,10 +172,8 @@ func printNotices(p page, s control.Status, now time.Time) {
 	if at := s.Config.RollbackAt; !at.IsZero() {
 		notices.say("UNCONFIRMED RELOAD: rolls back at %s without rhid confirm", at.Local().Format("01-02 15:04:05 -0700"))
 	}
-	if s.Cluster != nil {
-		for _, i := range s.Cluster.Intents {
-			notices.say("OVERRIDE %s", intentText(&i))
-		}
+	for _, i := range clusterOf(&s).Intents {
+		notices.say("OVERRIDE %s", intentText(&i))
 	}
 	if text.Len() > 0 {
 		fmt.Fprintln(p, text.String())

@@ -10,6 +10,9 @@ import (
 	"rhid/internal/api/control"
 )
 
+// clusterOf returns an empty cluster for a daemon that is in none.
+func clusterOf(s *control.Status) *control.Cluster { return cmp.Or(s.Cluster, &control.Cluster{}) }
+
 // printCluster prints the members, and their connectivity if some live nodes cannot see each other.
 func printCluster(p page, s control.Status, now time.Time) {
 	var rows [][]string
