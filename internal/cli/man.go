@@ -20,16 +20,10 @@ func newManCmd(version string) *cobra.Command {
 	}
 }
 
-// roff escapes text for a manual page.
+// roff escapes text for a manual page, where a line that starts with . or ' is a request.
 func roff(text string) string {
-	text = strings.NewReplacer(`\`, `\e`, "-", `\-`).Replace(strings.Trim(text, "\n"))
-	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		if strings.HasPrefix(line, ".") || strings.HasPrefix(line, "'") {
-			lines[i] = `\&` + line
-		}
-	}
-	return strings.Join(lines, "\n")
+	escape := strings.NewReplacer(`\`, `\e`, "-", `\-`, "\n.", "\n\\&.", "\n'", "\n\\&'")
+	return strings.TrimPrefix(escape.Replace("\n"+strings.Trim(text, "\n")), "\n")
 }
 
 func manPage(w io.Writer, root *cobra.Command, version string) {
@@ -41,24 +35,23 @@ rhid \- %s
 COMMAND [FLAGS]
 .SH COMMANDS
 `, roff(version), roff(root.Short))
-	var each func(*cobra.Command)
-	each = func(c *cobra.Command) {
-		for _, sub := range c.Commands() {
-			if !sub.IsAvailableCommand() {
-				continue
-			}
-			if sub.Runnable() {
-				about := sub.Long
-				about = cmp.Or(about, sub.Short+".")
-				fmt.Fprintf(w, ".SS %s\n%s\n", roff(strings.TrimSuffix(sub.UseLine(), " [flags]")), strings.ReplaceAll(roff(about), "\n\n", "\n.PP\n"))
-				if flags := sub.NonInheritedFlags().FlagUsagesWrapped(76); flags != "" {
-					fmt.Fprintf(w, ".PP\n.nf\n%s\n.fi\n", roff(strings.TrimRight(flags, "\n")))
-				}
-			}
-			each(sub)
-		}
-	}
-	each(root)
+	manCommands(w, root)
 	fmt.Fprint(w, ".SH EXIT STATUS\n0 yes; 1 no or failed; 2 wrong usage or configuration; 3 the daemon does not answer.\n"+
 		".SH FILES\n/etc/rhid/rhid.yaml, /run/rhid/rhid.sock, /usr/share/doc/rhid/docs\n")
+}
+
+func manCommands(w io.Writer, parent *cobra.Command) {
+	for _, sub := range parent.Commands() {
+		if !sub.IsAvailableCommand() {
+			continue
+		}
+		if sub.Runnable() {
+			about := cmp.Or(sub.Long, sub.Short+".")
+			fmt.Fprintf(w, ".SS %s\n%s\n", roff(strings.TrimSuffix(sub.UseLine(), " [flags]")), strings.ReplaceAll(roff(about), "\n\n", "\n.PP\n"))
+			if flags := sub.NonInheritedFlags().FlagUsagesWrapped(76); flags != "" {
+				fmt.Fprintf(w, ".PP\n.nf\n%s\n.fi\n", roff(strings.TrimRight(flags, "\n")))
+			}
+		}
+		manCommands(w, sub)
+	}
 }

@@ -152,12 +152,8 @@ func printNameExplanation(p page, e control.NameExplanation) {
 	for _, site := range name.Sites {
 		sites = append(sites, []string{site.Site, string(site.State), fmt.Sprint(site.Score), siteNote(name, site)})
 		for _, a := range site.Answers {
-			eligible := "no"
-			if a.Eligible {
-				eligible = "yes"
-			}
 			answers = append(answers, []string{
-				a.Address.String(), site.Site, cmp.Or(a.ISP, "-"), cmp.Or(a.Link, "-"), fmt.Sprint(a.Weight), eligible,
+				a.Address.String(), site.Site, cmp.Or(a.ISP, "-"), cmp.Or(a.Link, "-"), fmt.Sprint(a.Weight), yesNo(a.Eligible),
 			})
 		}
 	}

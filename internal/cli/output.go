@@ -67,12 +67,7 @@ func (p page) wide() bool { return p.columns == 0 }
 
 // say prints wrapped text, with continuation lines indented by two.
 func (p page) say(format string, args ...any) {
-	for i, line := range wrap(fmt.Sprintf(format, args...), p.columns, 2) {
-		if i > 0 {
-			line = "  " + line
-		}
-		fmt.Fprintln(p, line)
-	}
+	fmt.Fprintln(p, strings.Join(wrap(fmt.Sprintf(format, args...), p.columns, 2), "\n  "))
 }
 
 // wrap breaks text at spaces into lines of at most columns; those after the first are shorter by indent. It never splits a word.
@@ -135,21 +130,23 @@ func table(p page, header string, rows [][]string) {
 			line.WriteString(cell + strings.Repeat(" ", w+2-displayWidth(cell)))
 		}
 		text := wrap(r[last], room, 0)
+		indent := strings.Repeat(" ", at)
 		if below && displayWidth(r[last]) > max(room, 0) {
 			text = append([]string{""}, wrap(r[last], p.columns-4, 0)...)
+			indent = "    "
 		}
-		for i, part := range text {
-			switch {
-			case i == 0:
-				part = line.String() + part
-			case below:
-				part = "    " + part
-			default:
-				part = strings.Repeat(" ", at) + part
-			}
-			fmt.Fprintln(p, strings.TrimRight(part, " "))
+		fmt.Fprintln(p, strings.TrimRight(line.String()+text[0], " "))
+		for _, part := range text[1:] {
+			fmt.Fprintln(p, strings.TrimRight(indent+part, " "))
 		}
 	}
+}
+
+func yesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
 }
 
 // singleLine keeps untrusted text from starting a line. The screen escapes all other control characters.

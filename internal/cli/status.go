@@ -124,8 +124,7 @@ func printStatus(p page, s control.Status, parts []string, now time.Time) {
 func printHead(p page, s *control.Status, now time.Time) {
 	head := s.Node + ": " + summariseServices(s.Services)
 	if c := s.Cluster; c != nil {
-		alive := len(slices.DeleteFunc(slices.Clone(c.Nodes), func(n control.Node) bool { return n.Liveness != "alive" }))
-		head += fmt.Sprintf("; %d of %d nodes are up", alive, len(c.Nodes))
+		head += fmt.Sprintf("; %d of %d nodes are up", len(liveNodes(c)), len(c.Nodes))
 	}
 	if leading := len(slices.DeleteFunc(slices.Clone(s.Alarms), func(a control.Alarm) bool { return a.Follows != "" })); leading > 0 {
 		head += "; " + count(leading, "alarm")
@@ -280,10 +279,6 @@ func printRoutes(p page, s control.Status, list bool, now time.Time) {
 }
 
 func routeRow(prefix, target string, st announce.RouteStatus, now time.Time) []string {
-	wanted := "no"
-	if st.Wanted {
-		wanted = "yes"
-	}
 	places := make([]string, 0, len(st.Places)+1)
 	for _, p := range st.Places {
 		text := p.Name + " " + p.State.String()
@@ -299,7 +294,7 @@ func routeRow(prefix, target string, st announce.RouteStatus, now time.Time) []s
 	if !st.Differs.IsZero() {
 		actual += " for " + age(st.Differs, now)
 	}
-	return []string{prefix, target, wanted, actual, strings.Join(places, ", ")}
+	return []string{prefix, target, yesNo(st.Wanted), actual, strings.Join(places, ", ")}
 }
 
 // actualText summarises where a route is present. A route that no router or interface has counts as absent, even if

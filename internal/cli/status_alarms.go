@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"rhid/internal/api/control"
@@ -39,9 +40,8 @@ func printAlarms(p page, alarms []control.Alarm, now time.Time) {
 		}
 		for _, follower := range followers[a.ID()] {
 			if listed(&follower) {
-				for i, line := range wrap(alarmSubject(&follower, now)+": "+follower.Detail, max(0, p.columns-4), 0) {
-					fmt.Fprintln(p, map[bool]string{true: "  -", false: "   "}[i == 0], line)
-				}
+				lines := wrap(alarmSubject(&follower, now)+": "+follower.Detail, max(0, p.columns-4), 0)
+				fmt.Fprintln(p, "  -", strings.Join(lines, "\n    "))
 			}
 		}
 		delete(followers, a.ID())

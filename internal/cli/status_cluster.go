@@ -40,7 +40,7 @@ func printCluster(p page, s control.Status, now time.Time) {
 	}
 	table(p, header, rows)
 	fmt.Fprintln(p)
-	printMatrix(p, s.Cluster.Nodes)
+	printMatrix(p, liveNodes(s.Cluster))
 	if !s.Cluster.Encrypted && len(s.Cluster.Nodes) > 1 {
 		p.say("Gossip is not encrypted: the cluster has no key.\n")
 	}
@@ -61,13 +61,11 @@ func prefixed(prefix, text string) string {
 	return prefix + text
 }
 
-func printMatrix(w page, nodes []control.Node) {
-	var live []control.Node
-	for _, n := range nodes {
-		if n.Liveness == "alive" {
-			live = append(live, n)
-		}
-	}
+func liveNodes(c *control.Cluster) []control.Node {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n control.Node) bool { return n.Liveness != "alive" })
+}
+
+func printMatrix(w page, live []control.Node) {
 	full := true
 	header := []string{"SEES"}
 	var rows [][]string
@@ -75,12 +73,9 @@ func printMatrix(w page, nodes []control.Node) {
 		header = append(header, n.Name)
 		row := []string{n.Name}
 		for _, other := range live {
-			mark := "no"
-			if n.Name == other.Name || slices.Contains(n.Sees, other.Name) {
-				mark = "yes"
-			}
-			full = full && mark == "yes"
-			row = append(row, mark)
+			sees := n.Name == other.Name || slices.Contains(n.Sees, other.Name)
+			full = full && sees
+			row = append(row, yesNo(sees))
 		}
 		rows = append(rows, row)
 	}
