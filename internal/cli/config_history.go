@@ -67,7 +67,7 @@ the cluster since.`,
 		},
 	}
 	remote.add(cmd)
-	remote.addRevision(cmd, "an earlier configuration; see rhid config history")
+	cmd.Flags().IntVar(&remote.revision, "revision", 0, "an earlier configuration; see rhid config history")
 	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` for the files")
 	return cmd
 }

@@ -23,15 +23,6 @@ type overrideFlags struct {
 	waitConnections time.Duration // of drain
 }
 
-func (a *overrideFlags) register(cmd *cobra.Command, lasting bool) {
-	withSocketFlag(cmd)
-	cmd.Flags().StringVar(&a.why, "why", "", "reason, shown in the audit journal and the status")
-	cmd.Flags().DurationVar(&a.wait, "wait", 0, "wait this long for completion; exit with status 1 on timeout")
-	if lasting {
-		cmd.Flags().DurationVar(&a.last, "for", 0, "duration of the override; until cleared by default")
-	}
-}
-
 // command makes cmd submit the override that intent builds from its arguments. names supplies the completions, and is
 // nil for a command without arguments.
 func (a *overrideFlags) command(
@@ -47,8 +38,12 @@ func (a *overrideFlags) command(
 	if names != nil {
 		cmd.ValidArgsFunction = completeArgument(names)
 	}
-	a.register(cmd, lasting)
-	return cmd
+	cmd.Flags().StringVar(&a.why, "why", "", "reason, shown in the audit journal and the status")
+	cmd.Flags().DurationVar(&a.wait, "wait", 0, "wait this long for completion; exit with status 1 on timeout")
+	if lasting {
+		cmd.Flags().DurationVar(&a.last, "for", 0, "duration of the override; until cleared by default")
+	}
+	return withSocketFlag(cmd)
 }
 
 func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {

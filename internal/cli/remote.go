@@ -32,10 +32,6 @@ func (r *remoteFlags) add(cmd *cobra.Command) {
 	f.StringVar(&r.from, "from", "", "ask this `host` for the configuration; by default this one")
 }
 
-func (r *remoteFlags) addRevision(cmd *cobra.Command, usage string) {
-	cmd.Flags().IntVar(&r.revision, "revision", 0, usage)
-}
-
 func (r *remoteFlags) ssh(cmd *cobra.Command) (s rollout.SSH, err error) {
 	s.Command, _ = shellwords.Split(r.command)
 	if len(s.Command) == 0 {

@@ -64,7 +64,7 @@ ones, and drains a node around a restart. It logs in to each node's address.`,
 		},
 	}
 	flags.add(cmd)
-	flags.addRevision(cmd, "return to this earlier configuration; see rhid config history")
+	cmd.Flags().IntVar(&flags.revision, "revision", 0, "return to this earlier configuration; see rhid config history")
 	addVendorFlag(cmd, &flags.vendor)
 	f := cmd.Flags()
 	f.BoolVar(&r.DryRun, "dry-run", false, "only show the differences and the steps")
