@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -15,10 +14,9 @@ import (
 )
 
 func newImportCmd() *cobra.Command {
-	var options importer.Options
+	options := importer.Options{Setup: starter.Setup{AnyAddress: true}}
 	var dir string
-	answers := starter.Answers{AnyAddress: true}
-	questions := slices.DeleteFunc(answers.Questions(), func(q starter.Question) bool { return q.Flag == "vip" })
+	questions := slices.DeleteFunc(options.Questions(), func(q *starter.Question) bool { return q.Flag == "vip" })
 	cmd := &cobra.Command{
 		Use:   "import keepalived|exabgp|anycast-healthchecker FILE...",
 		Short: "Translate another program's configuration into rhid's",
@@ -45,7 +43,7 @@ and nothing is printed, when a file cannot be read or is of another format.`,
 			if !slices.Contains(importer.Formats(), format) {
 				return usagef("%q is not one of %s", args[0], strings.Join(importer.Formats(), ", "))
 			}
-			if err := parseImportFlags(&options.Setup, answers.Vendor, questions); err != nil {
+			if err := parseImportFlags(&options.Setup, questions); err != nil {
 				return err
 			}
 			if n := len(options.ConfigIDs); n > 0 && (format != importer.Keepalived || n != len(args)-1) {
@@ -58,7 +56,7 @@ and nothing is printed, when a file cannot be read or is of another format.`,
 			return writeImport(cmd, &options.Setup, text, dir)
 		},
 	}
-	addSetupFlags(cmd, &answers, questions)
+	addSetupFlags(cmd, &options.Setup, questions)
 	f := cmd.Flags()
 	f.Lookup("node").Usage = "a node's host name and address, as `NAME=ADDRESS`, in the order of the files"
 	f.Lookup("router").Usage = "`ADDRESS` of a BGP router of all nodes; may be repeated"
@@ -68,13 +66,14 @@ and nothing is printed, when a file cannot be read or is of another format.`,
 	return cmd
 }
 
-func parseImportFlags(setup *starter.Setup, vendor string, questions []starter.Question) error {
+func parseImportFlags(setup *starter.Setup, questions []*starter.Question) error {
+	vendor := setup.Vendor
 	setup.Vendor = strings.ToLower(vendor)
 	if !slices.Contains(routerconf.Vendors(), setup.Vendor) {
 		return usagef("--for %q is not one of %s", vendor, strings.Join(routerconf.Vendors(), ", "))
 	}
 	for _, q := range questions {
-		if err := q.Parse(setup); err != nil && len(*q.Words) > 0 {
+		if err := q.Parse(); err != nil && len(q.Words) > 0 {
 			return usagef("--%s: %w", q.Flag, err)
 		}
 	}
@@ -95,13 +94,5 @@ func writeImport(cmd *cobra.Command, setup *starter.Setup, text []byte, dir stri
 		_, err = cmd.OutOrStdout().Write(text)
 		return err
 	}
-	files, err := setup.FilesWith(string(text), cfg)
-	if err == nil {
-		err = starter.Write(dir, files)
-	}
-	if err != nil {
-		return &exitError{exitUsage, fmt.Errorf("%w\nnothing was written", err)}
-	}
-	printWritten(newPage(cmd), dir, files)
-	return nil
+	return writeFiles(newPage(cmd), dir, func() ([]starter.File, error) { return setup.FilesWith(string(text), cfg) })
 }

@@ -16,7 +16,8 @@ import (
 
 func newInitCmd() *cobra.Command {
 	var dir string
-	var answers starter.Answers
+	var setup starter.Setup
+	questions := setup.Questions()
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Write a first configuration, its keys and the routers' texts",
@@ -32,33 +33,29 @@ out. It never overwrites a file.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			setup, err := askForSetup(cmd, &answers)
-			if err != nil {
+			setup.Vendor = strings.ToLower(setup.Vendor)
+			if err := ask(cmd, questions); err != nil {
 				return err
 			}
-			files, err := setup.Files()
-			if err == nil {
-				err = starter.Write(dir, files)
+			if err := writeFiles(newPage(cmd), dir, setup.Files); err != nil {
+				return err
 			}
-			if err != nil {
-				return &exitError{exitUsage, fmt.Errorf("%w\nnothing was written", err)}
-			}
-			printNextSteps(newPage(cmd), dir, files, setup.Vendor)
+			printNextSteps(newPage(cmd), dir, setup.Vendor)
 			return nil
 		},
 	}
-	addSetupFlags(cmd, &answers, answers.Questions())
-	cmd.Flags().StringVar(&answers.Service, "service", "web", "name of the service")
+	addSetupFlags(cmd, &setup, questions)
+	cmd.Flags().StringVar(&setup.Service, "service", "web", "name of the service")
 	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` for the files")
 	return cmd
 }
 
 // addSetupFlags adds the flags that init and import share.
-func addSetupFlags(cmd *cobra.Command, answers *starter.Answers, questions []starter.Question) {
+func addSetupFlags(cmd *cobra.Command, setup *starter.Setup, questions []*starter.Question) {
 	for _, q := range questions {
-		cmd.Flags().StringSliceVar(q.Words, q.Flag, nil, q.Help)
+		cmd.Flags().StringSliceVar(&q.Words, q.Flag, nil, q.Help)
 	}
-	addVendorFlag(cmd, &answers.Vendor)
+	addVendorFlag(cmd, &setup.Vendor)
 }
 
 func addVendorFlag(cmd *cobra.Command, vendor *string) {
@@ -66,21 +63,21 @@ func addVendorFlag(cmd *cobra.Command, vendor *string) {
 	must(cmd.RegisterFlagCompletionFunc("for", cobra.FixedCompletions(routerconf.Vendors(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
-// askForSetup repeats a question until its answer is valid. Without a terminal it names all that is wrong or missing.
-func askForSetup(cmd *cobra.Command, answers *starter.Answers) (*starter.Setup, error) {
+// ask repeats a question until its answer is valid. Without a terminal it names all that is wrong or missing.
+func ask(cmd *cobra.Command, questions []*starter.Question) error {
 	out, isScreen := cmd.OutOrStdout().(*screen)
 	interactive := isScreen && isTerminal(cmd.InOrStdin())
-	setup, lines := &starter.Setup{Service: answers.Service, Vendor: strings.ToLower(answers.Vendor)}, bufio.NewScanner(cmd.InOrStdin())
+	lines := bufio.NewScanner(cmd.InOrStdin())
 	var errs []error
-	for _, q := range answers.Questions() {
-		err := q.Parse(setup)
-		for asked := len(*q.Words) == 0 && interactive; asked && err != nil; {
+	for _, q := range questions {
+		err := q.Parse()
+		for asked := len(q.Words) == 0 && interactive; asked && err != nil; {
 			fmt.Fprintf(out, "%s, as in %s: ", q.Prompt, q.Example)
 			if out.end() != nil || !lines.Scan() {
-				return nil, errors.New("cancelled: nothing was written")
+				return errors.New("cancelled: nothing was written")
 			}
-			*q.Words = starter.Words(lines.Text())
-			if err = q.Parse(setup); err != nil {
+			q.Words = starter.Words(lines.Text())
+			if err = q.Parse(); err != nil {
 				fmt.Fprintln(out, err)
 			}
 		}
@@ -89,13 +86,12 @@ func askForSetup(cmd *cobra.Command, answers *starter.Answers) (*starter.Setup, 
 		}
 	}
 	if errs != nil {
-		return nil, usageError{errors.Join(errs...)}
+		return usageError{errors.Join(errs...)}
 	}
-	return setup, nil
+	return nil
 }
 
-func printNextSteps(p page, dir string, files []starter.File, vendor string) {
-	printWritten(p, dir, files)
+func printNextSteps(p page, dir, vendor string) {
 	fmt.Fprintln(p, "\nNext:\n1. Review each router's file, and load it there.")
 	if vendor == routerconf.FRR {
 		fmt.Fprintln(p, "   FRR needs bgpd=yes and bfdd=yes in /etc/frr/daemons.")
@@ -104,8 +100,17 @@ func printNextSteps(p page, dir string, files []starter.File, vendor string) {
 	fmt.Fprintln(p, "3. On any node: rhid doctor\n4. Consider keep_connections and monitoring; the file says how.")
 }
 
-func printWritten(p page, dir string, files []starter.File) {
+// writeFiles writes all generated files or none, and lists them.
+func writeFiles(p page, dir string, generate func() ([]starter.File, error)) error {
+	files, err := generate()
+	if err == nil {
+		err = starter.Write(dir, files)
+	}
+	if err != nil {
+		return &exitError{exitUsage, fmt.Errorf("%w\nnothing was written", err)}
+	}
 	for _, f := range files {
 		p.say("wrote %s: %s", filepath.Join(dir, f.Name), f.Purpose)
 	}
+	return nil
 }

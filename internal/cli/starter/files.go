@@ -64,11 +64,31 @@ func (s *Setup) Hold() time.Duration {
 
 // Files returns a valid configuration, new secrets and the routers' texts.
 func (s *Setup) Files() ([]File, error) {
-	text, cfg, err := s.configuration()
-	if err != nil {
+	if !plainName.MatchString(s.Service) {
+		return nil, fmt.Errorf("--service %q: use letters, digits, '.', '_' and '-'", s.Service)
+	}
+	for _, vip := range s.VIPs {
+		if slices.Contains(s.Routers, vip.Addr()) || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Address == vip.Addr() }) {
+			return nil, fmt.Errorf("--vip %s is the address of a node or a router; a VIP needs one of its own", vip.Addr())
+		}
+		if !slices.ContainsFunc(s.Routers, func(router netip.Addr) bool { return router.Is4() == vip.Addr().Is4() }) {
+			return nil, fmt.Errorf("--vip %s: no --router has an address of its family", vip.Addr())
+		}
+	}
+	var text bytes.Buffer
+	functions := template.FuncMap{
+		"word": word, "list": list,
+		"keyFile": func() string { return KeyFile }, "passwordFile": func() string { return PasswordFile }, "bfd": func() string { return BFD },
+	}
+	page := template.Must(template.New(ConfigName).Funcs(functions).Parse(configTemplate))
+	if err := page.Execute(&text, s); err != nil {
 		return nil, err
 	}
-	return s.FilesWith(text, cfg)
+	cfg, err := config.Parse(ConfigName, text.Bytes(), nil)
+	if err != nil { // not wrapped, because the positions refer to a file that the user has not seen
+		return nil, errors.New("the flags give an invalid configuration:\n" + position.ReplaceAllString(err.Error(), "  "))
+	}
+	return s.FilesWith(text.String(), cfg)
 }
 
 // FilesWith returns a configuration with its new secrets. If cfg is nil, because the text is not valid yet, there are no routers' texts.
@@ -98,34 +118,6 @@ func (s *Setup) FilesWith(text string, cfg *config.Config) ([]File, error) {
 		files = append(files, File{name, "for that router; it has the password", text, true})
 	}
 	return files, nil
-}
-
-func (s *Setup) configuration() (string, *config.Config, error) {
-	if !plainName.MatchString(s.Service) {
-		return "", nil, fmt.Errorf("--service %q: use letters, digits, '.', '_' and '-'", s.Service)
-	}
-	for _, vip := range s.VIPs {
-		if slices.Contains(s.Routers, vip.Addr()) || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Address == vip.Addr() }) {
-			return "", nil, fmt.Errorf("--vip %s is the address of a node or a router; a VIP needs one of its own", vip.Addr())
-		}
-		if !slices.ContainsFunc(s.Routers, func(router netip.Addr) bool { return router.Is4() == vip.Addr().Is4() }) {
-			return "", nil, fmt.Errorf("--vip %s: no --router has an address of its family", vip.Addr())
-		}
-	}
-	var text bytes.Buffer
-	functions := template.FuncMap{
-		"word": word, "list": list,
-		"keyFile": func() string { return KeyFile }, "passwordFile": func() string { return PasswordFile }, "bfd": func() string { return BFD },
-	}
-	page := template.Must(template.New(ConfigName).Funcs(functions).Parse(configTemplate))
-	if err := page.Execute(&text, s); err != nil {
-		return "", nil, err
-	}
-	cfg, err := config.Parse(ConfigName, text.Bytes(), nil)
-	if err != nil { // not wrapped, because the positions refer to a file that the user has not seen
-		return "", nil, errors.New("the flags give an invalid configuration:\n" + position.ReplaceAllString(err.Error(), "  "))
-	}
-	return text.String(), cfg, nil
 }
 
 var (

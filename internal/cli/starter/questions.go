@@ -13,15 +13,7 @@ import (
 	"unicode"
 )
 
-// Answers are the user's unparsed input.
-type Answers struct {
-	Service, Vendor string
-	AnyAddress      bool // loopback and link-local addresses are allowed too
-
-	nodes, routers, routerASN, asn, vips, ports []string
-}
-
-// Setup is the parsed form of Answers.
+// Setup describes a new cluster.
 type Setup struct {
 	Service, Vendor string
 	Nodes           []Node // in takeover order
@@ -29,6 +21,8 @@ type Setup struct {
 	RouterASN, ASN  uint32
 	VIPs            []netip.Prefix
 	Ports           []uint16
+
+	AnyAddress bool // its Questions also accept loopback and link-local addresses
 }
 
 // Node is a load balancer.
@@ -40,17 +34,18 @@ type Node struct {
 // Question is a flag, and a prompt for a terminal.
 type Question struct {
 	Flag, Help, Prompt, Example string
-	Words                       *[]string
+	Words                       []string // the unparsed answer
 
-	parse func(*Setup, []string) error
+	parse func([]string) error
 }
 
-// Parse stores the answer in a setup.
-func (q *Question) Parse(s *Setup) error {
-	if len(Words(strings.Join(*q.Words, ","))) == 0 {
+// Parse stores the answer in the question's setup.
+func (q *Question) Parse() error {
+	words := Words(strings.Join(q.Words, ","))
+	if len(words) == 0 {
 		return fmt.Errorf("is required, as in %s", q.Example)
 	}
-	return q.parse(s, Words(strings.Join(*q.Words, ",")))
+	return q.parse(words)
 }
 
 // Words splits a list at commas and blanks, also those of Chinese input methods.
@@ -59,25 +54,25 @@ func Words(text string) []string {
 }
 
 // Questions returns the settings that have no default.
-func (a *Answers) Questions() []Question {
-	return []Question{
+func (s *Setup) Questions() []*Question {
+	return []*Question{
 		{"node", "a load balancer's host name and address, as `NAME=ADDRESS`; the first is active", "The nodes, the active one first",
-			"lb-1=10.1.0.11,lb-2=10.1.0.12", &a.nodes, each(a.parseNode, func(s *Setup) *[]Node { return &s.Nodes })},
+			"lb-1=10.1.0.11,lb-2=10.1.0.12", nil, each(s.parseNode, &s.Nodes)},
 		{"router", "`address` of a BGP router of all nodes; may be repeated", "Their routers",
-			"10.1.0.1", &a.routers, each(a.parseAddress, func(s *Setup) *[]netip.Addr { return &s.Routers })},
+			"10.1.0.1", nil, each(s.parseAddress, &s.Routers)},
 		{"router-asn", "AS `number` of the routers", "The routers' AS number",
-			"65000", &a.routerASN, oneASN(func(s *Setup) *uint32 { return &s.RouterASN })},
+			"65000", nil, oneASN(&s.RouterASN)},
 		{"asn", "AS `number` of the nodes", "The nodes' AS number",
-			"65010", &a.asn, oneASN(func(s *Setup) *uint32 { return &s.ASN })},
+			"65010", nil, oneASN(&s.ASN)},
 		{"vip", "virtual IP `address` of the service; may be repeated", "The service's virtual IP addresses",
-			"10.255.0.10", &a.vips, each(a.parseVIP, func(s *Setup) *[]netip.Prefix { return &s.VIPs })},
+			"10.255.0.10", nil, each(s.parseVIP, &s.VIPs)},
 		{"port", "TCP `port` of the service; the first is health-checked", "Its TCP ports",
-			"8080", &a.ports, each(parsePort, func(s *Setup) *[]uint16 { return &s.Ports })},
+			"8080", nil, each(parsePort, &s.Ports)},
 	}
 }
 
-func each[T comparable](parse func(string) (T, error), field func(*Setup) *[]T) func(*Setup, []string) error {
-	return func(s *Setup, words []string) error {
+func each[T comparable](parse func(string) (T, error), field *[]T) func([]string) error {
+	return func(words []string) error {
 		var values []T
 		for _, word := range words {
 			value, err := parse(word)
@@ -89,7 +84,7 @@ func each[T comparable](parse func(string) (T, error), field func(*Setup) *[]T) 
 			}
 			values = append(values, value)
 		}
-		*field(s) = values
+		*field = values
 		return nil
 	}
 }
@@ -101,10 +96,10 @@ func clash[T comparable](a, b T) bool {
 	return a == b || isNode && (first.Name == second.Name || first.Address == second.Address)
 }
 
-func oneASN(field func(*Setup) *uint32) func(*Setup, []string) error {
-	return func(s *Setup, words []string) error {
+func oneASN(field *uint32) func([]string) error {
+	return func(words []string) error {
 		asn, err := ParseASN(strings.Join(words, ","))
-		*field(s) = asn
+		*field = asn
 		return err
 	}
 }
@@ -127,31 +122,31 @@ func ParseASN(text string) (uint32, error) {
 // plainName matches names that are safe in a double-quoted YAML string and in a router's configuration.
 var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
-func (a *Answers) parseNode(text string) (Node, error) {
+func (s *Setup) parseNode(text string) (Node, error) {
 	name, address, found := strings.Cut(text, "=")
 	if !found || !plainName.MatchString(name) {
 		return Node{}, errors.New("is not a host name and an address, as in lb-1=10.1.0.11")
 	}
-	parsed, err := a.parseAddress(address)
+	parsed, err := s.parseAddress(address)
 	return Node{name, parsed}, err
 }
 
-func (a *Answers) parseAddress(text string) (netip.Addr, error) {
+func (s *Setup) parseAddress(text string) (netip.Addr, error) {
 	address, err := netip.ParseAddr(text)
 	if withPort, portErr := netip.ParseAddrPort(text); portErr == nil {
 		return address, fmt.Errorf("has a port; write %s, and give the service's port with --port", withPort.Addr())
 	}
-	if err != nil || !a.AnyAddress && (address.Zone() != "" || !address.IsGlobalUnicast()) {
+	if err != nil || !s.AnyAddress && (address.Zone() != "" || !address.IsGlobalUnicast()) {
 		return address, errors.New("has no unicast IP address; give one without a prefix length, as in 10.1.0.11")
 	}
 	return address.Unmap(), nil
 }
 
-func (a *Answers) parseVIP(text string) (netip.Prefix, error) {
+func (s *Setup) parseVIP(text string) (netip.Prefix, error) {
 	if prefix, err := netip.ParsePrefix(text); err == nil && prefix.IsSingleIP() {
 		text = prefix.Addr().String()
 	}
-	address, err := a.parseAddress(text)
+	address, err := s.parseAddress(text)
 	return netip.PrefixFrom(address, address.BitLen()), err
 }
 
