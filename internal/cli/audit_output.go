@@ -26,7 +26,7 @@ func printAudit(p page, timeline *journal.Timeline, reader *journal.Reader) erro
 		return []string{o.Service, clock(o.LastGood, "-"), p.endTime(o.LastGood, o.Restored, "not yet"), lasted(o.LastGood, o.Restored), o.Node}
 	})
 	return reader.Each(func(r *journal.Record) error {
-		_, err := io.WriteString(p, p.Fold(r.Node+" "+sentence(&r.Event), "  | "))
+		_, err := io.WriteString(p, p.fold(r.Node+" "+sentence(&r.Event), "  | "))
 		return err
 	})
 }
@@ -38,7 +38,7 @@ func streamTable[T any](p page, header string, items iter.Seq[T], cells func(T) 
 		var aligned strings.Builder
 		table(page{Writer: &aligned, columns: p.columns}, header, rows)
 		for line := range strings.Lines(aligned.String()) { // long names leave no room even for the times
-			fmt.Fprint(p, p.Fold(strings.TrimSuffix(line, "\n"), "  | "))
+			fmt.Fprint(p, p.fold(strings.TrimSuffix(line, "\n"), "  | "))
 		}
 		fmt.Fprintln(p)
 		rows = nil

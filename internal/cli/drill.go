@@ -165,7 +165,7 @@ func (o *drillOutput) write(cmd *cobra.Command, r *control.DrillReport) error {
 	if p := newPage(cmd); p.json {
 		err = printJSON(p, r)
 	} else {
-		err = drillreport.WriteText(p, r)
+		err = drillreport.WriteText(p, r, p.fold)
 	}
 	if err = errors.Join(err, o.writeHTML(r)); err != nil {
 		return err

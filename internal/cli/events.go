@@ -144,7 +144,7 @@ func printEvent(p page, e control.Event) error {
 	if p.json {
 		return json.NewEncoder(p).Encode(e)
 	}
-	_, err := io.WriteString(p, p.Fold(fmt.Sprintf("%6d %s", e.Seq, sentence(&e)), "       | "))
+	_, err := io.WriteString(p, p.fold(fmt.Sprintf("%6d %s", e.Seq, sentence(&e)), "       | "))
 	return err
 }
 

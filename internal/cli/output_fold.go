@@ -5,9 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// Fold wraps a record to the page's width, starting each continuation line with lead. Untrusted text never starts a
+// fold wraps a record to the page's width, starting each continuation line with lead. Untrusted text never starts a
 // line. An overlong word is split, because the terminal would split it without the lead.
-func (p page) Fold(text, lead string) string {
+func (p page) fold(text, lead string) string {
 	rest := singleLine(text)
 	if p.wide() {
 		return rest + "\n"

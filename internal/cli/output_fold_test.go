@@ -58,7 +58,7 @@ func TestDrillReportFitsThePage(t *testing.T) {
 	}
 	var narrow, wide bytes.Buffer
 	for _, p := range []page{{Writer: &narrow, columns: columns}, {Writer: &wide}} {
-		if err := drillreport.WriteText(p, r); err != nil {
+		if err := drillreport.WriteText(p, r, p.fold); err != nil {
 			t.Fatal(err)
 		}
 	}

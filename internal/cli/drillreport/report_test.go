@@ -33,6 +33,10 @@ func sample() *report {
 	}
 }
 
+func writeUnfolded(w io.Writer, r *report) error {
+	return WriteText(w, r, func(text, _ string) string { return text + "\n" })
+}
+
 func render(t *testing.T, write func(io.Writer, *report) error, r *report) string {
 	t.Helper()
 	var out strings.Builder
@@ -71,7 +75,7 @@ Simulated
 Measured
   - Path probes.
 `
-	if diff := cmp.Diff(want, render(t, WriteText, sample())); diff != "" {
+	if diff := cmp.Diff(want, render(t, writeUnfolded, sample())); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
@@ -93,7 +97,7 @@ func TestVerdictAgainstRTO(t *testing.T) {
 	} {
 		r := sample()
 		tt.change(r)
-		for _, out := range []string{render(t, WriteText, r), render(t, WriteHTML, r)} {
+		for _, out := range []string{render(t, writeUnfolded, r), render(t, WriteHTML, r)} {
 			if !strings.Contains(out, tt.want) {
 				t.Errorf("%s: no %q in:\n%s", name, tt.want, out)
 			}
@@ -105,7 +109,7 @@ func TestSummaryFigureHasItsRow(t *testing.T) {
 	r := sample()
 	r.Services[0].RealDetection = *ms(3569)
 	r.Services[0].Expected = &services.Recovery{FailedCheck: services.Outage{TotalMS: 4300, DetectedBy: "check web"}}
-	got := strings.Join(strings.Fields(render(t, WriteText, r)), " ")
+	got := strings.Join(strings.Fields(render(t, writeUnfolded, r)), " ")
 	for _, want := range []string{
 		"the slowest recovery took 3.969 s", "recovery from a real fault 3.969 s 0.400 s measured, and 3.569 s to notice it",
 		"worst case, failed check 4.300 s an estimate, not this drill's result",
@@ -140,7 +144,7 @@ func TestUsersTextStaysText(t *testing.T) {
 	if strings.Contains(page, "<script") || !strings.Contains(page, "&lt;script&gt;") {
 		t.Errorf("markup is not escaped:\n%s", page)
 	}
-	if out := page + render(t, WriteText, r); strings.Contains(out, "\nforged") || strings.ContainsAny(out, "\x1b\u202e") {
+	if out := page + render(t, writeUnfolded, r); strings.Contains(out, "\nforged") || strings.ContainsAny(out, "\x1b\u202e") {
 		t.Errorf("control characters are not escaped: %q", out)
 	}
 }

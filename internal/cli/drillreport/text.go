@@ -10,34 +10,24 @@ import (
 	"rhid/internal/api/control"
 )
 
-// Folder is a writer with a limited width.
-type Folder interface {
-	// Fold returns text as complete lines. Those after the first begin with lead.
-	Fold(text, lead string) string
-}
-
 // hang marks the column at which a line continues. Users' text cannot contain it: see printable.
 const hang = "\x00"
 
 // A line continues at shortHang if its mark is beyond maxHang, where too little room is left.
 const maxHang, shortHang = 48, 16
 
-// WriteText writes the report for a terminal or a ticket. If w is a Folder, long lines are folded.
-func WriteText(w io.Writer, r *control.DrillReport) error {
+// WriteText writes the report for a terminal or a ticket. fold returns text as complete lines, and begins those
+// after the first with lead.
+func WriteText(w io.Writer, r *control.DrillReport, fold func(text, lead string) string) error {
 	var out strings.Builder
-	folder, folds := w.(Folder)
 	for line := range strings.Lines(alignedText(newView(r))) {
 		head, text, _ := strings.Cut(line, hang)
 		line = strings.TrimRight(head+text, " \n")
-		if !folds {
-			fmt.Fprintln(&out, line)
-			continue
-		}
 		indent := utf8.RuneCountInString(head)
 		if text == "" || indent > maxHang {
 			indent = shortHang
 		}
-		out.WriteString(folder.Fold(line, strings.Repeat(" ", indent)))
+		out.WriteString(fold(line, strings.Repeat(" ", indent)))
 	}
 	if _, err := io.WriteString(w, out.String()); err != nil {
 		return fmt.Errorf("writing the drill report: %w", err)
