@@ -86,8 +86,10 @@ func Run(ctx context.Context, opts Options) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go d.watch.run(ctx)
-	if err := d.script(ctx); err != nil {
-		return err
+	for _, s := range d.steps() {
+		if err := d.play(ctx, s); err != nil {
+			return err
+		}
 	}
 	d.timeline()
 	if opts.Keep {
@@ -105,8 +107,8 @@ func (d *demo) build(ctx context.Context) error {
 	for _, p := range nodes() {
 		set.Hosts = append(set.Hosts, router.Host{Name: p.name, Address: netip.MustParseAddr(p.addr), ASN: hostASN})
 		d.hosts[p.name] = &host{exe: d.opts.Exe, name: p.name, file: d.file(), dir: d.dir}
-		for _, b := range demoServices() {
-			srv, err := newBackend(ctx, p.addr, d.ports.service[b.name])
+		for i, b := range demoServices() {
+			srv, err := newBackend(ctx, p.addr, d.ports.service[i])
 			if err != nil {
 				return err
 			}
@@ -139,6 +141,9 @@ func (d *demo) build(ctx context.Context) error {
 	} else {
 		d.say("To see every route change, run `rhid demo --verbose`.\n")
 	}
+	if err := cluster.WriteKeys(d.keys(), [][]byte{cluster.GenerateKey()}); err != nil {
+		return err
+	}
 	return d.configure("all")
 }
 
@@ -149,11 +154,6 @@ func (d *demo) file() string { return filepath.Join(d.dir, "rhid.yaml") }
 // configure writes the configuration that all nodes share. VIPs are not bound (bind: never), because that needs root.
 // Damping is off.
 func (d *demo) configure(announcers string) error {
-	if _, err := os.Stat(d.keys()); err != nil {
-		if err := cluster.WriteKeys(d.keys(), [][]byte{cluster.GenerateKey()}); err != nil {
-			return err
-		}
-	}
 	text := fmt.Sprintf(`cluster: {name: demo, key_file: %s, port: %d, settle_timeout: 2s, state_dir: "${dir}"}
 control: {socket: "${dir}.sock"}
 bgp: {asn: %d, port: -1, hold: 3s}
@@ -171,10 +171,10 @@ sites: [{name: beijing}, {name: shanghai}]
 `, n.name, n.site, n.addr, filepath.Join(d.dir, n.name), routerAddr, routerASN, d.ports.bgp, n.addr)
 	}
 	text += "checks:\n  web: {type: http, path: /health, interval: 500ms, timeout: 450ms, fall: 2, rise: 2}\nservices:\n"
-	for _, b := range demoServices() {
+	for i, b := range demoServices() {
 		text += fmt.Sprintf(`  - {name: %s, vips: [%s], order: [%s], announcers: %s, failback: {delay: 2s},
      damping: {penalty: 0}, check: web, servers: {addresses: ["self:%d"]}}
-`, b.name, b.vip, b.order, announcers, d.ports.service[b.name])
+`, b.name, b.vip, b.order, announcers, d.ports.service[i])
 	}
 	if err := os.WriteFile(d.file(), []byte(text), 0o600); err != nil {
 		return fmt.Errorf("writing the demo's configuration: %w", err)

@@ -103,42 +103,27 @@ func (b *backend) close() error {
 // ports are free on every loopback address.
 type ports struct {
 	bgp, gossip, web int
-	service          map[string]int
+	service          []int // in the order of demoServices
 }
 
 // freePorts finds ports that are unused on every address. They are below the ephemeral range, where a connection
 // could take one while a node restarts.
 func freePorts(ctx context.Context) (ports, error) {
-	p := ports{service: map[string]int{}}
 	var lc net.ListenConfig
-	var open []net.Listener
-	next := func() (port int, err error) {
-		for range 100 {
-			port = 20000 + rand.IntN(10000)
-			l, bad := lc.Listen(ctx, "tcp", net.JoinHostPort("0.0.0.0", strconv.Itoa(port)))
-			if err = bad; err == nil {
-				open = append(open, l)
-				return port, nil
-			}
+	var free []int
+	var lastErr error
+	for _, offset := range rand.Perm(10000) {
+		port := 20000 + offset
+		l, err := lc.Listen(ctx, "tcp", net.JoinHostPort("0.0.0.0", strconv.Itoa(port)))
+		if err != nil {
+			lastErr = err
+			continue
 		}
-		return 0, fmt.Errorf("finding a free port: %w", err)
+		l.Close()
+		free = append(free, port)
+		if len(free) == 3+len(demoServices()) {
+			return ports{bgp: free[0], gossip: free[1], web: free[2], service: free[3:]}, nil
+		}
 	}
-	var errs []error
-	take := func(to *int) {
-		n, err := next()
-		*to = n
-		errs = append(errs, err)
-	}
-	take(&p.bgp)
-	take(&p.gossip)
-	take(&p.web)
-	for _, b := range demoServices() {
-		var n int
-		take(&n)
-		p.service[b.name] = n
-	}
-	for _, l := range open {
-		errs = append(errs, l.Close())
-	}
-	return p, errors.Join(errs...)
+	return ports{}, fmt.Errorf("finding a free port: %w", lastErr)
 }

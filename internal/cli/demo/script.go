@@ -50,22 +50,13 @@ func (d *demo) steps() []step {
 	}
 }
 
-func (d *demo) script(ctx context.Context) error {
-	for _, s := range d.steps() {
-		if err := d.play(ctx, s); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (d *demo) play(ctx context.Context, s step) error {
 	d.say("%s", s.what)
 	start := time.Now()
 	if err := s.do(); err != nil {
 		return err
 	}
-	at, err := d.watch.wait(ctx, s.seen, limit, s.want.hold)
+	at, err := d.watch.wait(ctx, s.seen, s.want)
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.what, err)
 	}

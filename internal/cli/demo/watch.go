@@ -73,13 +73,13 @@ func (w *watcher) compare(paths []router.Path, now time.Time) {
 	w.grown = make(chan struct{})
 }
 
-// wait returns when cond first held for the table, or an error after limit.
-func (w *watcher) wait(ctx context.Context, what string, limit time.Duration, cond func(rows map[string]string) bool) (time.Time, error) {
+// wait returns when the table first had the wanted holders, or an error after limit.
+func (w *watcher) wait(ctx context.Context, what string, want holders) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
 		w.mu.Lock()
-		ok, at, grown := cond(w.rows), w.at, w.grown
+		ok, at, grown := want.hold(w.rows), w.at, w.grown
 		w.mu.Unlock()
 		if ok {
 			return at, nil
