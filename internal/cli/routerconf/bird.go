@@ -11,7 +11,7 @@ func birdBGP(t *text, r router) {
 	}
 	t.comment(gracefulShutdownNote)
 	for _, f := range r.families() {
-		weightedMultipath(t, r, f, BIRD)
+		weightedMultipath(t, r, f)
 		t.line("filter rhid_vips%s {", f.short)
 		t.line("  if net !~ [ %s ] then reject;", list(f.vips))
 		t.line("  if (65535, 0) ~ bgp_community then bgp_local_pref = 0;\n  accept;\n}")

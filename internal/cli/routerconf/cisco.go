@@ -54,7 +54,7 @@ func ciscoNeighbour(t *text, s session) {
 		t.comment(" IOS XE has ttl-security for eBGP only.")
 		s.router.TTLSecurity = false
 	}
-	neighbourSecurity(t, s)
+	t.security(s, " neighbor "+peer, "ttl-security hops 1", "ebgp-multihop", "password")
 	t.manualSteps(s)
 }
 
@@ -70,7 +70,7 @@ func ciscoMaximumPaths(t *text, r router, f family) {
 
 func ciscoFamily(t *text, r router, f family) {
 	t.line(" address-family %s", f.name)
-	weightedMultipath(t, r, f, Cisco)
+	weightedMultipath(t, r, f)
 	ciscoMaximumPaths(t, r, f)
 	for _, s := range f.sessions {
 		for _, command := range []string{

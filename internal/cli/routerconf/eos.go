@@ -12,14 +12,8 @@ func eosBGP(t *text, r router) {
 	}
 	t.line("!\nrouter bgp %d", r.asn)
 	t.compareMED(r, " bgp always-compare-med")
-	if r.multipath && paths > 1 {
-		commands := []string{fmt.Sprint(" maximum-paths ", paths)}
-		if r.hasSeveralPeerASes() {
-			commands = append(commands, " bgp bestpath as-path multipath-relax")
-		}
-		t.routerWide(multipathPurpose, commands...)
-	}
-	weightedMultipath(t, r, family{}, EOS)
+	t.multipath(r, paths, " maximum-paths", " bgp bestpath as-path multipath-relax")
+	weightedMultipath(t, r, family{})
 	for _, s := range r.sessions {
 		eosNeighbour(t, r, s)
 	}
@@ -76,12 +70,6 @@ func eosNeighbour(t *text, r router, s session) {
 	if s.hasMultihopBFD() {
 		t.comment(" Add by hand: update-source, with the interface that has %s.", o.Address)
 	}
-	switch {
-	case o.TTLSecurity:
-		t.line(" neighbor %s ttl maximum-hops 1", peer)
-	case o.Multihop > 0:
-		t.line(" neighbor %s ebgp-multihop %d", peer, o.Multihop)
-	}
-	t.passwordLine(s, " neighbor "+peer+" password 0")
+	t.security(s, " neighbor "+peer, "ttl maximum-hops 1", "ebgp-multihop", "password 0")
 	t.manualSteps(s)
 }

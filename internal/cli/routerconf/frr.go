@@ -29,7 +29,7 @@ func frrBGP(t *text, r router) {
 	deactivateIPv4(t, r, "ipv4 unicast", "exit-address-family")
 	for _, f := range r.families() {
 		t.line(" address-family %s unicast", f.name)
-		weightedMultipath(t, r, f, FRR)
+		weightedMultipath(t, r, f)
 		for _, s := range f.sessions {
 			t.line("  neighbor %s activate", s.peer)
 			t.line("  neighbor %s route-map RHID-VIPS in", s.peer)
@@ -98,7 +98,7 @@ func frrNeighbour(t *text, s session) {
 	t.line(" neighbor %s timers %d %d", peer, seconds(r.Keepalive), seconds(r.Hold))
 	t.line(" neighbor %s timers connect 1", peer)
 	t.line(" neighbor %s advertisement-interval 0", peer)
-	neighbourSecurity(t, s)
+	t.security(s, " neighbor "+peer, "ttl-security hops 1", "ebgp-multihop", "password")
 	if b := r.BFD; b != nil {
 		t.line(" neighbor %s bfd\n neighbor %[1]s bfd profile %s", peer, frrBFDProfileName(b))
 		if b.Auth != "" {
@@ -108,17 +108,6 @@ func frrNeighbour(t *text, s session) {
 	if s.extended() && r.Interface == "" {
 		t.line(" neighbor %s capability extended-nexthop", peer)
 	}
-}
-
-// neighbourSecurity writes the TTL and the password for FRR and Cisco.
-func neighbourSecurity(t *text, s session) {
-	switch {
-	case s.router.TTLSecurity:
-		t.line(" neighbor %s ttl-security hops 1", s.peer)
-	case s.router.Multihop > 0:
-		t.line(" neighbor %s ebgp-multihop %d", s.peer, s.router.Multihop)
-	}
-	t.passwordLine(s, " neighbor "+s.peer+" password")
 }
 
 // deactivateIPv4 undoes the default of FRR, IOS XE and EOS, which would leave the family active and unfiltered.

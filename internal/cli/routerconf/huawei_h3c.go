@@ -40,8 +40,8 @@ func huaweiBGP(t *text, r router) {
 		for _, s := range f.sessions {
 			t.line("  peer %s advertise-large-community", s.peer)
 		}
-		familyMultipath(t, r, f, "maximum load-balancing", "load-balancing as-path-relax")
-		weightedMultipath(t, r, f, Huawei)
+		t.multipath(r, len(f.sessions), "  maximum load-balancing", "  load-balancing as-path-relax")
+		weightedMultipath(t, r, f)
 		t.line("  quit")
 	}
 	t.line(" quit")
@@ -83,8 +83,8 @@ func h3cBGP(t *text, r router) {
 		}
 		// The Comware 7 command reference has no command for large communities.
 		t.comment("  Add by hand, if the release supports large communities: advertise them to these peers.")
-		familyMultipath(t, r, f, "balance", "balance as-path-relax")
-		weightedMultipath(t, r, f, H3C)
+		t.multipath(r, len(f.sessions), "  balance", "  balance as-path-relax")
+		weightedMultipath(t, r, f)
 		t.line("  quit")
 	}
 	t.line(" quit")
@@ -145,13 +145,7 @@ func peerSession(t *text, s session, ttlCommand, passwordCommand string) {
 	}
 	// Both vendors demand a hold time of at least three keepalive intervals.
 	t.line(" peer %s timer keepalive %d hold %d", peer, seconds(min(r.Keepalive, r.Hold/3)), seconds(r.Hold))
-	switch {
-	case r.TTLSecurity:
-		t.line(" peer %s %s", peer, ttlCommand)
-	case r.Multihop > 0:
-		t.line(" peer %s ebgp-max-hop %d", peer, r.Multihop)
-	}
-	t.passwordLine(s, " peer "+peer+" "+passwordCommand)
+	t.security(s, " peer "+peer, ttlCommand, "ebgp-max-hop", passwordCommand)
 	t.manualSteps(s)
 }
 
@@ -165,15 +159,5 @@ func peerPolicy(t *text, s session, filter, routeLimit string) {
 	}
 	if s.isIBGP() {
 		t.line("  peer %s reflect-client", s.peer)
-	}
-}
-
-func familyMultipath(t *text, r router, f family, multipathCommand, relaxCommand string) {
-	if r.multipath && len(f.sessions) > 1 {
-		commands := []string{fmt.Sprintf("  %s %d", multipathCommand, len(f.sessions))}
-		if r.hasSeveralPeerASes() { // by default, multipath needs identical AS paths
-			commands = append(commands, "  "+relaxCommand)
-		}
-		t.routerWide(multipathPurpose, commands...)
 	}
 }

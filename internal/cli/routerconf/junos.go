@@ -31,7 +31,7 @@ func junosBGP(t *text, r router) {
 			"set routing-options forwarding-table export RHID-ECMP")
 		t.comment("Despite its name, per-packet keeps each flow on one path.")
 	}
-	weightedMultipath(t, r, family{}, Junos)
+	weightedMultipath(t, r, family{})
 }
 
 // junosPolicies ends each policy with an unnamed term, which stays last when a later text adds a family.

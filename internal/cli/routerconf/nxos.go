@@ -20,7 +20,7 @@ func nxosBGP(t *text, r router) {
 	for _, f := range r.families() {
 		t.line(" address-family %s unicast", f.name)
 		ciscoMaximumPaths(t, r, f)
-		weightedMultipath(t, r, f, NXOS)
+		weightedMultipath(t, r, f)
 		t.line("  exit")
 	}
 	t.comment(" Check that the release passes large communities on: they identify the announcing node.")

@@ -126,7 +126,7 @@ func writeBGP(cfg *config.Config, o Options) (string, error) {
 		r.weighted = r.weighted || o.Weighted
 		r.multipath = r.multipath || r.weighted
 		t.bgpHeader(r)
-		warnOfTimers(t, r, o.For)
+		warnOfTimers(t, r)
 		t.writeBGP(t, r)
 		if r.host != "" && o.For == FRR {
 			frrSameHost(t, r)

@@ -67,17 +67,13 @@ type text struct {
 	strings.Builder
 	dialect
 
-	routerInterface    string
-	applyRouterWide    bool
-	applyPrerequisites bool
-	sessionBFDOptions  bool // see hasSessionBFDOptions
+	options           Options
+	routerInterface   string
+	sessionBFDOptions bool // see hasSessionBFDOptions
 }
 
 func newText(o Options) *text {
-	return &text{
-		dialect: dialects[o.For], routerInterface: cmp.Or(o.RouterInterface, defaultInterface),
-		applyRouterWide: o.RouterWide, applyPrerequisites: o.Prerequisites,
-	}
+	return &text{dialect: dialects[o.For], options: o, routerInterface: cmp.Or(o.RouterInterface, defaultInterface)}
 }
 
 func (t *text) line(format string, args ...any) {
@@ -102,7 +98,7 @@ func (t *text) routerWide(purpose string, commands ...string) {
 	indent := strings.TrimSuffix(commands[0], strings.TrimLeft(commands[0], " "))
 	t.comment("%sAffects all neighbours (--router-wide): %s.", indent, purpose)
 	write := t.comment
-	if t.applyRouterWide {
+	if t.options.RouterWide {
 		write = t.line
 	}
 	for _, command := range commands {
@@ -112,7 +108,7 @@ func (t *text) routerWide(purpose string, commands ...string) {
 
 // prerequisite is routerWide for a feature that the other commands need.
 func (t *text) prerequisite(purpose string, commands ...string) {
-	if !t.applyPrerequisites {
+	if !t.options.Prerequisites {
 		t.routerWide(purpose, commands...)
 		return
 	}
@@ -170,6 +166,28 @@ func (t *text) passwordLine(s session, command string) {
 		t.line("%s %s", command, s.password)
 	case s.hasPassword():
 		t.comment("%s %s", command, s.passwordSource())
+	}
+}
+
+// security writes a session's TTL and password, with a vendor's commands after prefix.
+func (t *text) security(s session, prefix, ttlSecurity, multihop, password string) {
+	switch {
+	case s.router.TTLSecurity:
+		t.line("%s %s", prefix, ttlSecurity)
+	case s.router.Multihop > 0:
+		t.line("%s %s %d", prefix, multihop, s.router.Multihop)
+	}
+	t.passwordLine(s, prefix+" "+password)
+}
+
+// multipath writes the command for a number of equal paths, and relax where the nodes' AS paths differ.
+func (t *text) multipath(r router, paths int, command, relax string) {
+	if r.multipath && paths > 1 {
+		commands := []string{fmt.Sprintf("%s %d", command, paths)}
+		if r.hasSeveralPeerASes() { // by default, multipath needs identical AS paths
+			commands = append(commands, relax)
+		}
+		t.routerWide(multipathPurpose, commands...)
 	}
 }
 

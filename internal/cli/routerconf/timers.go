@@ -19,9 +19,9 @@ func (r router) hasShortHoldTime() bool {
 	return slices.ContainsFunc(r.sessions, func(s session) bool { return s.router.Hold < shortHold })
 }
 
-func warnOfTimers(t *text, r router, vendor string) {
+func warnOfTimers(t *text, r router) {
 	const leastMultiplier, mostMultiplier, leastInterval = 3, 50, 50 * time.Millisecond
-	if !IsHardware(vendor) {
+	if !IsHardware(t.options.For) {
 		return
 	}
 	if r.hasShortHoldTime() {

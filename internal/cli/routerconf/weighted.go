@@ -3,12 +3,12 @@ package routerconf
 import "fmt"
 
 // weightedMultipath writes, within an address family, what a vendor needs on top of equal-cost multipath.
-func weightedMultipath(t *text, r router, f family, vendor string) {
+func weightedMultipath(t *text, r router, f family) {
 	const purpose = "divide traffic by link bandwidth, for switch --percent and failback.ramp"
 	if !r.weighted {
 		return
 	}
-	switch vendor {
+	switch t.options.For {
 	case FRR: // it applies link bandwidth by default
 		paths := min(max(2, len(f.sessions)), frrMaxPaths)
 		t.routerWide(purpose, fmt.Sprint("  maximum-paths ", paths), fmt.Sprint("  maximum-paths ibgp ", paths))
