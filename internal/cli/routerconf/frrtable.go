@@ -14,10 +14,8 @@ func checkFRRTable(h host) error {
 	if h.table == mainTable {
 		return nil
 	}
-	for _, f := range h.families {
-		if f.name == "ipv6" {
-			return fmt.Errorf("kernel.table is %d: FRR redistributes IPv6 VIPs from the main table only; remove kernel.table, or use BIRD", h.table)
-		}
+	if hasIPv6(h.families) {
+		return fmt.Errorf("kernel.table is %d: FRR redistributes IPv6 VIPs from the main table only; remove kernel.table, or use BIRD", h.table)
 	}
 	if h.table > frrLastImportTable {
 		return fmt.Errorf("kernel.table is %d: FRR imports tables 1 to %d only; choose one of them, or use BIRD", h.table, frrLastImportTable)

@@ -114,16 +114,9 @@ func junosNeighbour(t *text, r router, s session) {
 	}
 	for _, f := range r.families() {
 		if s.carries(f.name) {
-			limit := peer + " family " + junosFamily(f) + " unicast prefix-limit"
+			limit := peer + " family " + f.inet + " unicast prefix-limit"
 			t.line("%s maximum %d\n%[1]s teardown idle-timeout %[3]d", limit, s.prefixLimit[f.name], limitRestartMinutes)
 		}
 	}
 	t.manualSteps(s)
-}
-
-func junosFamily(f family) string {
-	if f.name == "ipv6" {
-		return "inet6"
-	}
-	return "inet"
 }

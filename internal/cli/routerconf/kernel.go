@@ -77,7 +77,7 @@ func newHost(cfg *config.Config, n *config.Node, o Options) host {
 		if s := &cfg.Services[i]; s.HasVia(config.ViaKernel) && slices.Contains(s.Order, n.Name) {
 			h.services = append(h.services, s)
 			for _, p := range s.VIPs {
-				vips = permits(vips, p, allowed(cfg, n)...)
+				vips = permits(vips, p, allowed(cfg, n))
 			}
 		}
 	}

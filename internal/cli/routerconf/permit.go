@@ -29,15 +29,11 @@ func (p permit) ranged() string {
 	return fmt.Sprintf("%s ge %d", p, p.least)
 }
 
-// permits adds the entry for a VIP, using the first list that covers it.
-func permits(have []permit, vip netip.Prefix, lists ...[]netip.Prefix) []permit {
+// permits adds the entry for a VIP, using the first block that covers it.
+func permits(have []permit, vip netip.Prefix, blocks []netip.Prefix) []permit {
 	p := permit{vip, vip.Bits()}
-	for _, list := range lists {
-		i := slices.IndexFunc(list, func(b netip.Prefix) bool { return b.Bits() <= vip.Bits() && b.Contains(vip.Addr()) })
-		if i >= 0 {
-			p.Prefix = list[i].Masked()
-			break
-		}
+	if i := slices.IndexFunc(blocks, func(b netip.Prefix) bool { return b.Bits() <= vip.Bits() && b.Contains(vip.Addr()) }); i >= 0 {
+		p.Prefix = blocks[i].Masked()
 	}
 	if i := slices.IndexFunc(have, func(h permit) bool { return h.Prefix == p.Prefix }); i >= 0 {
 		have[i].least = min(have[i].least, p.least)
@@ -46,15 +42,10 @@ func permits(have []permit, vip netip.Prefix, lists ...[]netip.Prefix) []permit 
 	return append(have, p)
 }
 
-// allowed returns the allow-lists that apply to a node, narrowest first.
-func allowed(cfg *config.Config, n *config.Node) [][]netip.Prefix {
-	lists := [][]netip.Prefix{n.Allow}
-	for i := range cfg.Sites {
-		if cfg.Sites[i].Name == n.Site {
-			lists = append(lists, cfg.Sites[i].Allow)
-		}
-	}
-	return append(lists, cfg.Allow)
+// allowed returns the blocks of the allow-lists that apply to a node, those of the narrowest list first.
+func allowed(cfg *config.Config, n *config.Node) []netip.Prefix {
+	site, _ := cfg.Site(n.Site)
+	return slices.Concat(n.Allow, site.Allow, cfg.Allow)
 }
 
 func (r *router) addVIPs(cfg *config.Config, n config.Node, of config.Router) {
@@ -66,7 +57,7 @@ func (r *router) addVIPs(cfg *config.Config, n config.Node, of config.Router) {
 		r.multipath = r.multipath || svc.Announcers != "1"
 		r.weighted = r.weighted || svc.Failback.Ramp > 0
 		for _, p := range svc.VIPs {
-			r.vips = permits(r.vips, p, allowed(cfg, &n)...)
+			r.vips = permits(r.vips, p, allowed(cfg, &n))
 		}
 	}
 }
@@ -76,6 +67,7 @@ type family struct {
 	name, short string // "ipv4" and "4"
 	ip, list    string // "ip" and its list of VIPs, as FRR and Cisco call them
 	ospf        string // FRR's daemon
+	inet        string // its name in Junos
 	vips        []permit
 	sessions    []session // the sessions that carry this family
 }
@@ -83,8 +75,8 @@ type family struct {
 // families returns the address families that have VIPs.
 func families(vips []permit) []family {
 	out := []family{
-		{name: "ipv4", short: "4", ip: "ip", list: "RHID-VIPS", ospf: "ospf"},
-		{name: "ipv6", short: "6", ip: "ipv6", list: "RHID-VIPS6", ospf: "ospf6"},
+		{name: "ipv4", short: "4", ip: "ip", list: "RHID-VIPS", ospf: "ospf", inet: "inet"},
+		{name: "ipv6", short: "6", ip: "ipv6", list: "RHID-VIPS6", ospf: "ospf6", inet: "inet6"},
 	}
 	for _, p := range vips {
 		f := &out[0]

@@ -60,7 +60,7 @@ func huaweiRedirects(t *text, families []family) {
 func junosRedirects(t *text, families []family) {
 	var commands []string
 	for _, f := range families {
-		commands = append(commands, "set interfaces IFNAME family "+junosFamily(f)+" no-redirects")
+		commands = append(commands, "set interfaces IFNAME family "+f.inet+" no-redirects")
 	}
 	t.onInterface(commands...)
 }
