@@ -167,8 +167,11 @@ func (d *directive) address(i int) netip.Addr {
 
 // prefix returns the word at index i as a network or host route.
 func (d *directive) prefix(i int) netip.Prefix {
-	p, ok := parsePrefix(d.arg(i))
-	if !ok {
+	if a, err := netip.ParseAddr(d.arg(i)); err == nil {
+		return netip.PrefixFrom(a, a.BitLen())
+	}
+	p, err := netip.ParsePrefix(d.arg(i))
+	if err != nil {
 		d.failf("%.60q is not an IP address or prefix", d.arg(i))
 	}
 	return p

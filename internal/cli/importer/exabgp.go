@@ -311,7 +311,6 @@ func (e exabgp) add(in *instance) {
 		in.at.failf("the node has more than %d VIPs", maxInstances)
 		return
 	}
-	in.failback = nil
 	in.failback.set("delay", "0s")
 	e.host.instances = append(e.host.instances, in)
 	for _, vip := range in.vips {

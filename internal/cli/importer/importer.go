@@ -180,12 +180,3 @@ func (in *instance) addPort(port int) {
 		in.ports = append(in.ports, port)
 	}
 }
-
-// parsePrefix reads a network, or an address as a host route.
-func parsePrefix(text string) (netip.Prefix, bool) {
-	if a, err := netip.ParseAddr(text); err == nil {
-		return netip.PrefixFrom(a, a.BitLen()), true
-	}
-	p, err := netip.ParsePrefix(text)
-	return p, err == nil
-}

@@ -15,7 +15,6 @@ type service struct {
 	order     []*host
 	checks    []string
 	penalties fields // by check
-	failback  fields
 	metric    fields
 
 	preferences fields // by node; nil if the order says all

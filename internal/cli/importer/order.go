@@ -21,7 +21,6 @@ func (c *cluster) rank(s *service) {
 	if slices.Contains(s.order, c.hosts[0]) {
 		s.order = append(s.order, slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h.file != "" })...)
 	}
-	s.failback = s.instances[0].failback
 	if c.format == Keepalived {
 		s.rankByPriority()
 	} else {

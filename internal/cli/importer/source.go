@@ -229,14 +229,13 @@ func (t *tree) addWord(at place, word string) {
 	t.words = append(t.words, word)
 }
 
-// endStatement returns the directive of the pending words, or nil.
-func (t *tree) endStatement() *directive {
-	if t.words == nil {
-		return nil
+// endStatement makes a directive of the pending words, if there are any.
+func (t *tree) endStatement() {
+	if t.words != nil {
+		parent := t.open[len(t.open)-1]
+		parent.children = append(parent.children, t.source.directive(t.start, t.words...))
+		t.words = nil
 	}
-	d, parent := t.source.directive(t.start, t.words...), t.open[len(t.open)-1]
-	parent.children, t.words = append(parent.children, d), nil
-	return d
 }
 
 // brace opens a block for the last statement, or closes the innermost block.

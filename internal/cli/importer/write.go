@@ -261,7 +261,7 @@ func (c *cluster) writeElection(w *writer, s *service) {
 	if s.penalties != nil {
 		w.linef("      penalties: %s", s.penalties)
 	}
-	w.linef("    failback: %s", s.failback)
+	w.linef("    failback: %s", s.instances[0].failback)
 	w.linef("    damping: {penalty: 0}  # as in %s; delete it to hold a flapping node down", c.format)
 }
 

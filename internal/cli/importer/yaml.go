@@ -83,13 +83,7 @@ func (f field) String() string {
 }
 
 // String returns the mapping on one line.
-func (fs fields) String() string {
-	pairs := make([]string, len(fs))
-	for i, f := range fs {
-		pairs[i] = f.String()
-	}
-	return "{" + strings.Join(pairs, ", ") + "}"
-}
+func (fs fields) String() string { return "{" + strings.Join(texts(fs), ", ") + "}" }
 
 var (
 	plainScalar = regexp.MustCompile(`^[A-Za-z0-9/][A-Za-z0-9_./-]*$`)
