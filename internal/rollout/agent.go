@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -224,9 +225,7 @@ func (a *Agent) findDaemon(ctx context.Context) (socket string, _ *control.Statu
 		if err == nil {
 			return socket, &status, nil
 		}
-		if first == nil {
-			first = err
-		}
+		first = cmp.Or(first, err)
 	}
 	return "", nil, first
 }

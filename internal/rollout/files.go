@@ -30,15 +30,13 @@ type replacement struct {
 func (n *installation) write(f file) error {
 	old, err := os.ReadFile(f.Path)
 	switch {
-	case err == nil && bytes.Equal(old, f.Content):
-		return nil
-	case err == nil:
-		err = n.keep("previous", file{Path: f.Path, Content: old})
 	case errors.Is(err, fs.ErrNotExist):
 		n.replaced = append(n.replaced, replacement{file: file{Path: f.Path}})
 		return put(f)
+	case err != nil, bytes.Equal(old, f.Content):
+		return err
 	}
-	if err != nil {
+	if err := n.keep("previous", file{Path: f.Path, Content: old}); err != nil {
 		return err
 	}
 	n.replaced = append(n.replaced, replacement{file{f.Path, old, f.Private}, true})

@@ -254,11 +254,11 @@ func (r *Rollout) prepareChange(n *node, plan *Plan) (err error) {
 	if r.NoCopy && n.host.Digest != n.Digest {
 		return fmt.Errorf("%s there differs from %s; deliver the files first, or leave out --no-copy", n.host.Path, r.File)
 	}
-	if previous := r.previousOf(n); previous != nil && previous != n.host && !r.NoCopy {
-		n.Previous = previous.Files
-	}
 	if r.NoCopy {
 		return nil
+	}
+	if previous := r.previousOf(n); previous != nil && previous != n.host {
+		n.Previous = previous.Files
 	}
 	if n.Files, err = r.filesFor(n); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"rhid/internal/api/control"
 	"rhid/internal/config"
 )
 
@@ -86,8 +87,7 @@ func describeRestart(n *node) string {
 		return "restart; its VIPs are interrupted"
 	}
 	reset := slices.DeleteFunc(slices.Clone(self.Announcing), func(name string) bool {
-		s := findService(n.host.Status, name)
-		return s == nil || len(s.Paths) == 0
+		return !slices.ContainsFunc(n.host.Status.Services, func(s control.Service) bool { return s.Name == name && len(s.Paths) > 0 })
 	})
 	if len(reset) == 0 {
 		return "drain, restart, undrain"

@@ -31,17 +31,14 @@ type step struct {
 
 // apply returns what it has done.
 func (s *step) apply(ctx context.Context) (string, error) {
-	if s.Role == roleRemove {
+	if s.Drain || s.Role == roleRemove {
 		if err := s.drain(ctx); err != nil {
 			return "", err
 		}
+	}
+	if s.Role == roleRemove {
 		s.stopped = true
 		return "drained and stopped", s.systemctl(ctx, "disable", "--now", "rhid")
-	}
-	if s.Drain {
-		if err := s.drain(ctx); err != nil {
-			return "", err
-		}
 	}
 	if err := s.install(); err != nil {
 		return "", err

@@ -96,7 +96,7 @@ func (e *expectation) unmetSessions(now *control.Status) (pending []string) {
 
 func findOutage(s *control.Service) string {
 	switch {
-	case !slices.ContainsFunc(s.Holders, func(h control.Holder) bool { return h.Exported > 0 || h.Of == 0 }):
+	case !slices.ContainsFunc(s.Holders, control.Holder.Reached):
 		return fmt.Sprintf("%s: no router has a route: %s", s.Name, s.Reason.Evidence)
 	case s.Paths.Has(control.PathUnreachable):
 		return s.Name + ": probes do not reach it"
@@ -163,16 +163,6 @@ func findNode(status *control.Status, name string) *control.Node {
 	}
 	if i := slices.IndexFunc(status.Cluster.Nodes, func(n control.Node) bool { return n.Name == name }); i >= 0 {
 		return &status.Cluster.Nodes[i]
-	}
-	return nil
-}
-
-func findService(status *control.Status, name string) *control.Service {
-	if status == nil {
-		return nil
-	}
-	if i := slices.IndexFunc(status.Services, func(s control.Service) bool { return s.Name == name }); i >= 0 {
-		return &status.Services[i]
 	}
 	return nil
 }
