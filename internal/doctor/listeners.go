@@ -21,16 +21,6 @@ type listeners map[uint16][]sockets.Socket
 
 func (l listeners) add(s sockets.Socket) { l[s.Local.Port()] = append(l[s.Local.Port()], s) }
 
-func listTCP() (listeners, error) {
-	found := listeners{}
-	return found, sockets.EachTCP(sockets.Listening, found.add)
-}
-
-func listUDP() (listeners, error) {
-	found := listeners{}
-	return found, sockets.EachUDP(found.add)
-}
-
 // accept reports that some socket takes packets for a port of a prefix.
 func (l listeners) accept(prefix netip.Prefix, port uint16) bool {
 	return slices.ContainsFunc(l[port], func(s sockets.Socket) bool {
@@ -88,7 +78,8 @@ func (h *Host) checkEnumeratingServers(r *report) {
 				continue
 			}
 			if udp == nil {
-				udp, _ = listUDP() //nolint:errcheck // checkListeners reports it
+				udp = listeners{}
+				_ = sockets.EachUDP(udp.add) //nolint:errcheck // checkListeners reports it
 			}
 			for _, port := range slices.Sorted(maps.Keys(udp)) {
 				if udp.enumerate(vip.Prefix, port) {

@@ -78,9 +78,8 @@ func (h *Host) ownPorts() []port {
 }
 
 func (h *Host) checkPorts(r *report) {
-	tcp, tcpErr := listTCP()
-	udp, udpErr := listUDP()
-	if err := errors.Join(tcpErr, udpErr); err != nil {
+	tcp, udp := listeners{}, listeners{}
+	if err := errors.Join(sockets.EachTCP(sockets.Listening, tcp.add), sockets.EachUDP(udp.add)); err != nil {
 		r.unchecked("the ports", err)
 	}
 	used := []vrf.Device{{}, h.vrf, h.vrfOfNode()}

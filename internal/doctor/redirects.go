@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vishvananda/netlink"
+
 	"rhid/internal/config"
 	"rhid/internal/sys/sockets"
 )
@@ -19,9 +21,13 @@ func (h *Host) checkRedirects(r *report) {
 	}
 	const roomForClients = 2 // more host bits than a point-to-point link has
 	router := h.Redirect.Router
+	via := h.findUplinks(routeTables{})
+	addresses, _ := netlink.AddrList(nil, netlink.FAMILY_ALL) //nolint:errcheck // an interrupted list is still of use
 	var subnets []netip.Prefix
-	for index := range h.findUplinks(routeTables{}) {
-		subnets = append(subnets, subnetsOf(index)...)
+	for i := range addresses {
+		if via[addresses[i].LinkIndex] != nil {
+			subnets = append(subnets, toPrefix(addresses[i].IPNet))
+		}
 	}
 	subnets = slices.DeleteFunc(subnets, func(p netip.Prefix) bool {
 		return p.Addr().BitLen() != router.BitLen() || p.Addr().BitLen()-p.Bits() <= roomForClients || p.Addr().IsLinkLocalUnicast()

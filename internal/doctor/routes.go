@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/sockets"
@@ -337,12 +338,7 @@ func linkNames(indexes []int) string {
 	return strings.Join(names, ", ")
 }
 
-func familyOf(address netip.Addr) int {
-	if address.Is4() {
-		return unix.AF_INET
-	}
-	return unix.AF_INET6
-}
+func familyOf(address netip.Addr) int { return nl.GetIPFamily(address.AsSlice()) }
 
 func toAddr(ip net.IP) netip.Addr {
 	address, _ := netip.AddrFromSlice(ip)
@@ -355,15 +351,4 @@ func toPrefix(network *net.IPNet) netip.Prefix {
 	}
 	bits, _ := network.Mask.Size()
 	return netip.PrefixFrom(toAddr(network.IP), bits)
-}
-
-// subnetsOf returns the addresses of an interface with their prefix lengths.
-func subnetsOf(index int) (subnets []netip.Prefix) {
-	addresses, _ := netlink.AddrList(nil, netlink.FAMILY_ALL) //nolint:errcheck // an interrupted list is still of use
-	for i := range addresses {
-		if addresses[i].LinkIndex == index {
-			subnets = append(subnets, toPrefix(addresses[i].IPNet))
-		}
-	}
-	return subnets
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 
 	"github.com/vishvananda/netlink"
@@ -83,9 +84,8 @@ func (h *Host) reachesDefaultVRF(from vrf.Name) bool {
 			return slices.IndexFunc(rules, func(rule netlink.Rule) bool { return rule.Table == table })
 		}
 		// The VRF's default route, or its unreachable one, ends the search.
-		lookup := &netlink.RouteGetOptions{OifIndex: device.Index, FIBMatch: true}
-		routes, err := netlink.RouteGetWithOptions(vip.Addr().AsSlice(), lookup)
-		if position(device.MainTable()) < position(unix.RT_TABLE_LOCAL) && (err != nil || routes[0].Table == device.MainTable()) {
+		route := routeTo(vip.Addr(), netip.Addr{}, device)
+		if position(device.MainTable()) < position(unix.RT_TABLE_LOCAL) && (route == nil || route.Table == device.MainTable()) {
 			return false
 		}
 	}
