@@ -62,8 +62,7 @@ func Run(build Build, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "rhid: %v\nusage: %s\n", err, cmd.UseLine())
 		return exitUsage
 	}
-	var bad config.Errors
-	if errors.As(err, &bad) { // each line starts with its position, for editors
+	if bad, ok := errors.AsType[config.Errors](err); ok { // each line starts with its position, for editors
 		fmt.Fprintln(stderr, bad)
 		return exitUsage
 	}

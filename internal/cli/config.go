@@ -112,8 +112,7 @@ func validWithoutHost(path, node string) bool {
 // suggestNoFiles appends the hint to the last error, so that each line still starts with its position.
 func suggestNoFiles(err error) error {
 	const hint = "; on a machine that is not a node, use --no-files"
-	var errs config.Errors
-	if errors.As(err, &errs) {
+	if errs, ok := errors.AsType[config.Errors](err); ok {
 		errs[len(errs)-1].Msg += hint
 		return errs
 	}

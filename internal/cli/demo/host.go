@@ -60,8 +60,7 @@ func (h *host) ended() error {
 	select {
 	case err := <-h.done:
 		h.done = nil
-		var exit *exec.ExitError
-		if errors.As(err, &exit) && exit.Exited() {
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
 			return fmt.Errorf("%s did not end in order: %w", h.name, err)
 		}
 		return nil
