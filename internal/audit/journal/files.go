@@ -220,8 +220,10 @@ func openShared(name string) (*os.File, error) {
 }
 
 func list(dir string) ([]string, error) {
-	names, err := filepath.Glob(filepath.Join(dir, "*"+suffix))
-	slices.Sort(names)
+	names, err := fs.Glob(os.DirFS(dir), "*"+suffix) // dir is no pattern; the names come sorted
+	for i, name := range names {
+		names[i] = filepath.Join(dir, name)
+	}
 	return names, err
 }
 

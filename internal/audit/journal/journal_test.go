@@ -382,3 +382,11 @@ func TestHolders(t *testing.T) {
 		t.Errorf("it died while somebody asked:\n%s", d)
 	}
 }
+
+func TestDirectoryIsNoPattern(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "state[1]")
+	written(t, dir, plenty, 2, 3)
+	if names, err := list(dir); err != nil || len(names) != 2 {
+		t.Errorf("got the files %q and the error %v, want one file for each run", names, err)
+	}
+}
