@@ -114,6 +114,7 @@ func secondsText(seconds float64) string {
 
 func (r *AvailabilityReport) print(p page) {
 	p.say("From %s to %s", timestamp(r.From), timestamp(r.To))
+	p.say("As seen from the nodes' routers: a branch's own link and router are not included.")
 	var totals, periods, moves [][]string
 	for _, s := range r.Services {
 		totals = append(totals, []string{

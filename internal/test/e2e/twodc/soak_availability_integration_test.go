@@ -14,14 +14,18 @@ import (
 // availabilityTolerance is how far the length of a reported outage may be from the clients'.
 const availabilityTolerance = time.Second
 
-// startSiteClients connects from behind each core router. No node sees a branch's router converge, so the report cannot include that.
-func (s *soak) startSiteClients() map[string][]*lab.Prober {
-	clients := map[string][]*lab.Prober{}
+// startSiteClients connects through each core router: from branch a, and from beside core-b. No node sees a fault of a
+// branch's own link, nor that branch b's BIRD takes up to 2 s longer than its core, so the report cannot include those.
+func (s *soak) startSiteClients(f fault) map[string][]*lab.Prober {
+	clients, inSiteA := map[string][]*lab.Prober{}, s.Node("client-a")
+	if f.atBranch {
+		inSiteA = s.Node("srv-a")
+	}
 	for _, svc := range dcServices() {
 		if !s.upgraded { // the release has no report
 			break
 		}
-		clients[svc.name] = []*lab.Prober{s.Node("srv-a").Probe(svc.addr(), connectInterval), s.Node("srv-b").Probe(svc.addr(), connectInterval)}
+		clients[svc.name] = []*lab.Prober{inSiteA.Probe(svc.addr(), connectInterval), s.Node("srv-b").Probe(svc.addr(), connectInterval)}
 	}
 	return clients
 }

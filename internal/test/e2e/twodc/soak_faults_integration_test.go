@@ -40,6 +40,7 @@ type fault struct {
 	allowance, repairAllowance time.Duration // outage of an affected service at one branch
 	loses                      lossRule
 	siteWide                   bool // affects every service, not only the target's
+	atBranch                   bool // cuts a branch's own link
 	onlyCheckFails             bool // clients are served meanwhile, so the availability report may overstate the outage
 	restarts                   bool // ends the target's daemon
 }
@@ -59,7 +60,7 @@ func soakFaults() []fault {
 		{name: "black-hole/port", inject: blackHole("tcp dport 9101-9104"), allowance: probeDetection + routingDelay, loses: lossAtTarget},
 		{name: "probes/filter", inject: (*soak).filterPathProbes},
 		{name: "link/uplink", inject: (*soak).blackholeUplink, allowance: holdTime + routingDelay, loses: lossAtTarget},
-		{name: "link/wan", inject: (*soak).cutBranchLink, allowance: routingDelay, repairAllowance: routingDelay, siteWide: true},
+		{name: "link/wan", inject: (*soak).cutBranchLink, allowance: routingDelay, repairAllowance: routingDelay, siteWide: true, atBranch: true},
 		{name: "link/interconnect", inject: dropGossip(cutBoth), loses: resetsAcrossSites},
 		{name: "router/session", inject: (*soak).shutSession, allowance: routingDelay},
 		{name: "router/filter", inject: (*soak).filterRoutes, allowance: probeDetection + routingDelay},

@@ -157,7 +157,7 @@ func (s *soak) runStep(f fault, target host) {
 	length := f.allowance/2 + time.Duration(1000+s.random.IntN(5000))*time.Millisecond
 	s.forget()
 
-	during, inSites := s.startClients(), s.startSiteClients()
+	during, inSites := s.startClients(), s.startSiteClients(f)
 	repair := f.inject(s, target)
 	time.Sleep(length)
 	s.await("the branches are served", during.unserved)
