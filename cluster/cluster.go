@@ -43,7 +43,6 @@ type Cluster struct {
 	// mu guards the rest. memberlist's callbacks take it under memberlist's own lock, so calling memberlist with mu held can deadlock.
 	mu             sync.Mutex
 	events         *events.Queue
-	store          *record.Store
 	ids            *identity.Registry
 	members        *membership.Table
 	replicator     *replication.Replicator
@@ -99,14 +98,14 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 // assemble connects the parts.
 func (c *Cluster) assemble(profile membership.Profile, stored overrides.File) {
 	s := &c.s
-	c.store = record.NewStore(s.Self)
+	store := record.NewStore(s.Self)
 	c.ids = identity.NewRegistry(s.Self, identity.Keys{Cluster: s.label(), Private: c.loadNodeKey(), Pinned: stored.Keys}, c.events)
-	c.overrides = overrides.NewSet(s.Self, s.Wall, c.store, c.ids, c.events)
+	c.overrides = overrides.NewSet(s.Self, s.Wall, store, c.ids, c.events)
 	c.members = membership.NewTable(membership.Settings{
 		Self: s.Self, Port: uint16(s.Port), Profile: profile, ProtocolMin: s.protocolMin, ProtocolMax: s.protocolMax,
 	}, c.events)
 	c.replicator = replication.New(replication.Settings{
-		Members: c.members, Store: c.store, IDs: c.ids, Events: c.events, Intents: c.overrides,
+		Members: c.members, Store: store, IDs: c.ids, Events: c.events, Intents: c.overrides,
 		Random: c.random, Wall: s.Wall, Starts: stored.Starts + 1,
 		Parse: parseBody, Unlocked: c.unlocked, Republish: c.publisher.republish, IncarnationRaised: c.announceIncarnation,
 	})

@@ -412,7 +412,7 @@ func TestTraffic(t *testing.T) {
 		}
 		w.within(gossipTimeout, "all are settled", all(list, func(m *member) bool { return settled(m) && m.gone() == "" }))
 		list[0].mu.Lock()
-		size := uint64(len(list[0].store.Entries[record.State.Of("n1")].Body))
+		size := uint64(len(list[0].replicator.Store.Entries[record.State.Of("n1")].Body))
 		list[0].mu.Unlock()
 		_, began := w.net.Traffic()
 		if times := float64(began) / float64(size*5*4); times > 2 {

@@ -66,7 +66,7 @@ func TestGossipKeyAloneCannotImpersonateANode(t *testing.T) {
 			m.send("n1", &message.Message{Kind: message.Records, Records: []record.Record{forged}}, signed)
 			m.send("n2", &message.Message{Kind: message.KeyChange, Nonce: 1 << 60, Op: keyring.Add, Key: []byte("the thief's key.")}, signed)
 			// Forge the expiry of a genuine drain.
-			over, _ := m.store.Get(overrides.Key("drain", "node:n1"), time.Now())
+			over, _ := m.replicator.Store.Get(overrides.Key("drain", "node:n1"), time.Now())
 			over.TTL.Left = 0
 			m.send("n1", &message.Message{Kind: message.Records, Records: []record.Record{over}}, signed)
 			w.pass(2 * time.Second)
@@ -240,11 +240,11 @@ func TestOneLateReportIsNoSignOfDistrust(t *testing.T) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.replicator.Peers["n2"].AliveAt = time.Now()
-		m.store.Entries[record.PeerReport.Of("n1")].Value = new(replication.PeerReport)
+		m.replicator.Store.Entries[record.PeerReport.Of("n1")].Value = new(replication.PeerReport)
 		if m.replicator.Sync.IsDistrusted(time.Now()) {
 			t.Error("distrusted, although the peer that has just joined accepts it")
 		}
-		m.store.Entries[record.PeerReport.Of("n2")].Value = new(replication.PeerReport)
+		m.replicator.Store.Entries[record.PeerReport.Of("n2")].Value = new(replication.PeerReport)
 		if !m.replicator.Sync.IsDistrusted(time.Now()) {
 			t.Error("trusted, although no peer lists it")
 		}

@@ -124,7 +124,7 @@ func (c *Cluster) pathProblem(p *replication.Peer, now time.Time) (ProblemCode, 
 func (c *Cluster) keyProblem(now time.Time) (ProblemCode, string) {
 	ids := c.keyIDs()
 	switch {
-	case c.replicator.Sync.IsDistrusted(now) && c.replicator.Sync.WasAccepted(): // its key has not changed, so it has stalled or lost packets
+	case c.replicator.Sync.IsDistrusted(now) && c.replicator.Sync.WasAccepted: // its key has not changed, so it has stalled or lost packets
 		return ProblemAccused, "its peers take this node for dead; it may be short of CPU time, or its packets may not reach them"
 	case c.replicator.Sync.IsDistrusted(now):
 		return ProblemIdentity, "peers trust another key for this node and reject it (there: rhid keys trust " + c.s.Self + ")"

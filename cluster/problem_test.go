@@ -248,7 +248,7 @@ func TestUnknownFieldsAreRelayed(t *testing.T) {
 		}
 		w.within(gossipTimeout, "n3 has it", func() bool { return list[3].see("n0").State.Load == 42 })
 		list[3].mu.Lock()
-		body := string(list[3].store.Entries[record.State.Of("n0")].Body)
+		body := string(list[3].replicator.Store.Entries[record.State.Of("n0")].Body)
 		list[3].mu.Unlock()
 		if !strings.Contains(body, `"moon":{"phase":["new"]}`) {
 			t.Errorf("n3 was given %q", body)

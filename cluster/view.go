@@ -109,8 +109,8 @@ func (c *Cluster) SparseView() View {
 	v := View{
 		Self: c.s.Self, Certainty: Certainty(c.replicator.Sync.Certainty), Since: c.replicator.Sync.ChangedAt,
 		Encrypted: c.keyring.Memberlist != nil, Keys: c.keyIDs(), Intents: publicIntents(c.overrides.Active(now)),
-		Rejection: Rejection(c.replicator.Sync.Rejection(now)),
 	}
+	v.Rejection.Reason, v.Rejection.Unsynced = c.replicator.Sync.Rejection(now)
 	if c.members.IsStalled(now) {
 		v.Certainty = Settling
 	}

@@ -93,12 +93,8 @@ func (m *Message) Receiver(name string, incarnation uint64) []byte {
 
 var errMessage = errors.New("not a message of this cluster's protocol")
 
-// VersionError is a message of a protocol version that this node does not speak.
-type VersionError struct{ got, low, high uint8 }
-
-func (e *VersionError) Error() string {
-	return fmt.Sprintf("protocol version %d, this node understands %d to %d", e.got, e.low, e.high)
-}
+// ErrVersion is a message of a protocol version that this node does not speak.
+var ErrVersion = errors.New("protocol version")
 
 // Encode writes a message: magic byte, version, kind and fields.
 func (m *Message) Encode(version uint8) []byte {
@@ -113,7 +109,7 @@ func Decode(b []byte, low, high uint8) (*Message, error) {
 		return nil, errMessage
 	}
 	if v := b[1]; v < low || v > high {
-		return nil, &VersionError{v, low, high}
+		return nil, fmt.Errorf("%w %d, this node understands %d to %d", ErrVersion, v, low, high)
 	}
 	w := &wire.Codec{Buf: b[3:], Decoding: true}
 	m := &Message{Kind: Kind(b[2])}

@@ -61,8 +61,7 @@ func TestMessages(t *testing.T) {
 				t.Errorf("kind %d cut after %d bytes was taken", m.Kind, i)
 			}
 		}
-		var v *VersionError
-		if _, err := Decode(m.Encode(3), 1, 2); !errors.As(err, &v) || v.got != 3 {
+		if _, err := Decode(m.Encode(3), 1, 2); !errors.Is(err, ErrVersion) || err.Error() != "protocol version 3, this node understands 1 to 2" {
 			t.Errorf("version 3: %v", err)
 		}
 	}

@@ -28,7 +28,7 @@ type deltaLog struct {
 // deltasOf returns a node's log, which may be empty, and the version of the resulting state.
 func (x *Replicator) deltasOf(node string) (deltaLog, record.Version) {
 	for _, kind := range [...]record.Kind{record.Delta, record.State} {
-		if e := x.store.Entries[kind.Of(node)]; e != nil {
+		if e := x.Store.Entries[kind.Of(node)]; e != nil {
 			switch value := e.Value.(type) {
 			case deltaLog:
 				return value, e.Ver
@@ -43,7 +43,7 @@ func (x *Replicator) deltasOf(node string) (deltaLog, record.Version) {
 // recordsAfter returns what a peer needs whose copy of a node's state has the given version.
 func (x *Replicator) recordsAfter(node string, has record.Version) []record.Record {
 	var records []record.Record
-	if e := x.store.Entries[record.State.Of(node)]; e != nil && e.Ver.Compare(has) > 0 {
+	if e := x.Store.Entries[record.State.Of(node)]; e != nil && e.Ver.Compare(has) > 0 {
 		records = append(records, e.Record)
 	}
 	log, _ := x.deltasOf(node)
@@ -92,7 +92,7 @@ func (x *Replicator) Head(node string) (sequence uint64, deltas int) {
 // PublishDelta fails when the log is full. A whole state starts a new one.
 func (x *Replicator) PublishDelta(delta Delta, text []byte) error {
 	r := record.Record{Stamp: x.nextStamp(record.Delta)}
-	if err := x.ids.Seal(&r, text); err != nil {
+	if err := x.IDs.Seal(&r, text); err != nil {
 		return err
 	}
 	log, head := x.deltasOf(x.self)
@@ -122,9 +122,9 @@ func (x *Replicator) PeersReadDeltas() bool {
 // compactDeltas replaces this node's deltas, if it has any, by a whole state.
 func (x *Replicator) compactDeltas() {
 	if _, deltas := x.Head(x.self); deltas > 0 && !x.compactFailed {
-		if err := x.hooks.Republish(); err != nil {
+		if err := x.Republish(); err != nil {
 			x.compactFailed = true
-			x.events.Log(slog.LevelError, "cluster state not published", "error", err)
+			x.Events.Log(slog.LevelError, "cluster state not published", "error", err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 // gossip broadcasts a record for peers that direct messages do not reach. If it exceeds a packet, only its
 // stamp is sent, and peers fetch the record.
 func (x *Replicator) gossip(e *record.Entry) {
-	b := &broadcast{from: x.self, version: x.members.ProtocolVersion(), entry: *e}
+	b := &broadcast{from: x.self, version: x.Members.ProtocolVersion(), entry: *e}
 	b.stampOnly = len(b.Message()) > x.PacketLimit()
 	if e.Ver.Origin != x.self {
 		x.scheduleNotice(e.Stamp)
@@ -68,7 +68,7 @@ func (x *Replicator) NextNotice() (packet []byte) {
 	m := &message.Message{Kind: message.Notice, From: x.self}
 	for key, s := range x.notices {
 		m.Stamps = append(m.Stamps, s)
-		longer := m.Encode(x.members.ProtocolVersion())
+		longer := m.Encode(x.Members.ProtocolVersion())
 		if packet != nil && len(longer) > x.PacketLimit() {
 			break
 		}

@@ -76,7 +76,7 @@ func (p *Peer) QueueMessage(m *message.Message) {
 // mayRead reports whether the peer is sent records. One with an untrusted key is, so that
 // it knows what is announced and drained: the gossip key suffices for reading.
 func (p *Peer) mayRead() bool {
-	return p.Alive || p.replica.ids.PresentsUntrustedKey(p.Node.Name) && time.Since(p.helloReceivedAt) < helloBackoff
+	return p.Alive || p.replica.IDs.PresentsUntrustedKey(p.Node.Name) && time.Since(p.helloReceivedAt) < helloBackoff
 }
 
 func (p *Peer) queueRecord(k record.Key) {
@@ -146,5 +146,5 @@ func (p *Peer) MissingFor(now time.Time) time.Duration {
 }
 
 func (p *Peer) lacksRecord() bool {
-	return !p.missing.at.IsZero() && p.replica.store.Wants(p.missing.stamp)
+	return !p.missing.at.IsZero() && p.replica.Store.Wants(p.missing.stamp)
 }

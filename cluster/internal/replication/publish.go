@@ -55,11 +55,11 @@ func (s *PeerReport) check() error {
 // PublishPeerReport publishes a changed list of live peers. It is rate-limited, because one
 // membership change alters every node's report.
 func (x *Replicator) PublishPeerReport(now time.Time, neverMatched func(node string) bool) {
-	if now.Sub(x.reportedAt) < peerReportInterval*max(1, time.Duration(x.members.Size())/membership.RejoinNodes) {
+	if now.Sub(x.reportedAt) < peerReportInterval*max(1, time.Duration(x.Members.Size())/membership.RejoinNodes) {
 		return
 	}
 	report := &PeerReport{Certainty: x.Sync.Certainty}
-	for _, n := range x.members.Nodes {
+	for _, n := range x.Members.Nodes {
 		if p := x.Peers[n.Name]; p != nil && p.Alive {
 			report.Sees = append(report.Sees, n.Name)
 			if neverMatched(n.Name) {
@@ -75,7 +75,7 @@ func (x *Replicator) PublishPeerReport(now time.Time, neverMatched func(node str
 		err = x.put(record.PeerReport, text, report)
 	}
 	if err != nil {
-		x.events.Raise(events.BadMessage, x.self, "", err.Error())
+		x.Events.Raise(events.BadMessage, x.self, "", err.Error())
 		return
 	}
 	x.ownReport, x.reportedAt = report, now
@@ -87,7 +87,7 @@ func (x *Replicator) nextStamp(k record.Kind) record.Stamp {
 
 func (x *Replicator) put(k record.Kind, text []byte, value any) error {
 	r := record.Record{Stamp: x.nextStamp(k)}
-	if err := x.ids.Seal(&r, text); err != nil {
+	if err := x.IDs.Seal(&r, text); err != nil {
 		return err
 	}
 	x.sequence++
@@ -98,19 +98,19 @@ func (x *Replicator) put(k record.Kind, text []byte, value any) error {
 // Accept merges a verified record and gossips it if it is new. This node's own states and
 // intents are also sent directly to every peer.
 func (x *Replicator) Accept(r record.Record, value any, from string, now time.Time) {
-	if e, p := x.store.Entries[r.Key], x.Peers[r.Key.Name]; r.Key.Kind == record.State && e != nil && p != nil && r.Ver.Hi > e.Ver.Hi {
+	if e, p := x.Store.Entries[r.Key], x.Peers[r.Key.Name]; r.Key.Kind == record.State && e != nil && p != nil && r.Ver.Hi > e.Ver.Hi {
 		p.leftBeforeRestart = x.HasLeft(p.Node.Name)
 	}
-	if !x.store.Merge(r, value, from, now) {
-		if x.store.MergeTTL(r, from, now) {
+	if !x.Store.Merge(r, value, from, now) {
+		if x.Store.MergeTTL(r, from, now) {
 			x.broadcastTTL(r.Key)
 		}
 		return
 	}
 	delete(x.missing, r.Key)
-	e := x.store.Entries[r.Key]
+	e := x.Store.Entries[r.Key]
 	if r.Key.Kind == record.Intent {
-		x.hooks.Intents.Merged(e, from, now)
+		x.Intents.Merged(e, from, now)
 	}
 	if r.Ver.Origin == x.self && (r.Key.Kind == record.State || r.Key.Kind == record.Intent) {
 		for _, p := range x.Peers {
@@ -118,13 +118,13 @@ func (x *Replicator) Accept(r record.Record, value any, from string, now time.Ti
 		}
 	}
 	x.gossip(e)
-	x.events.NotifyChange()
+	x.Events.NotifyChange()
 }
 
 // refute raises the incarnation when a peer has a later version of this node's record. Either the
 // state directory was lost or, if it recurs or happens after settling, two nodes share a name.
 func (x *Replicator) refute(s record.Stamp, now time.Time) {
-	if s.Ver.Hi < x.Incarnation || !x.store.Wants(s) {
+	if s.Ver.Hi < x.Incarnation || !x.Store.Wants(s) {
 		return
 	}
 	if s.Ver.Hi>>record.StartCountShift+1 >= record.MaxStartCount || now.Sub(x.refutedAt) < refuteGap {
@@ -136,19 +136,19 @@ func (x *Replicator) refute(s record.Stamp, now time.Time) {
 	x.refutes++
 	x.refutedAt = now
 	// A node that settled long ago has already seen every record of its earlier incarnation.
-	if x.refutes >= refuteMany || x.Sync.Certainty == Settled && now.Sub(x.Sync.since) > 2*x.members.Profile.Settle {
-		x.events.Raise(events.NameConflict, x.self, "", "another node keeps publishing under this node's name")
+	if x.refutes >= refuteMany || x.Sync.Certainty == Settled && now.Sub(x.Sync.since) > 2*x.Members.Profile.Settle {
+		x.Events.Raise(events.NameConflict, x.self, "", "another node keeps publishing under this node's name")
 	}
 	life := s.Ver.Hi>>record.StartCountShift + 1
-	x.events.Log(slog.LevelWarn, "cluster incarnation raised", "seen", s.Ver.Hi>>record.StartCountShift, "now", life)
-	x.Incarnation = life<<record.StartCountShift | uint64(x.hooks.Random.Uint32())
+	x.Events.Log(slog.LevelWarn, "cluster incarnation raised", "seen", s.Ver.Hi>>record.StartCountShift, "now", life)
+	x.Incarnation = life<<record.StartCountShift | uint64(x.Random.Uint32())
 	x.sequence, x.ownReport = 0, nil
 	if x.StateOf(x.self) != nil {
 		x.ownText = nil
-		if err := x.hooks.Republish(); err != nil {
-			x.events.Log(slog.LevelError, "cluster state not published", "error", err)
+		if err := x.Republish(); err != nil {
+			x.Events.Log(slog.LevelError, "cluster state not published", "error", err)
 		}
 	}
-	x.events.Unsaved = true
-	x.hooks.IncarnationRaised()
+	x.Events.Unsaved = true
+	x.IncarnationRaised()
 }

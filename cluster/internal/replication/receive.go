@@ -57,9 +57,9 @@ func (x *Replicator) handleHello(p *Peer, m *message.Message, now time.Time) {
 func (x *Replicator) handleWant(p *Peer, m *message.Message) {
 	for _, s := range m.Stamps {
 		switch {
-		case s.Key.Kind == record.Delta && x.store.Entries[record.State.Of(s.Key.Name)] != nil:
+		case s.Key.Kind == record.Delta && x.Store.Entries[record.State.Of(s.Key.Name)] != nil:
 			p.queueStateAfter(s.Key.Name, s.Ver)
-		case x.store.Entries[s.Key] != nil:
+		case x.Store.Entries[s.Key] != nil:
 			p.queueRecord(s.Key)
 		}
 	}
@@ -68,14 +68,13 @@ func (x *Replicator) handleWant(p *Peer, m *message.Message) {
 // Refuse raises a problem for an invalid message or record attributed to node.
 func (x *Replicator) Refuse(node string, err error) {
 	text := wire.Truncate(err.Error(), wire.MaxErrorText)
-	var v *message.VersionError
 	switch {
 	case errors.Is(err, identity.ErrNotSigned):
-		x.events.Raise(events.Identity, node, "", "possible impersonation: "+text)
-	case errors.As(err, &v):
-		x.events.Raise(events.Protocol, node, "", text)
+		x.Events.Raise(events.Identity, node, "", "possible impersonation: "+text)
+	case errors.Is(err, message.ErrVersion):
+		x.Events.Raise(events.Protocol, node, "", text)
 	default:
-		x.events.Raise(events.BadMessage, node, "", text)
+		x.Events.Raise(events.BadMessage, node, "", text)
 	}
 }
 
@@ -91,8 +90,8 @@ func (x *Replicator) handleRecords(p *Peer, m *message.Message, now time.Time) {
 		}
 		var value any
 		var err error
-		key := x.ids.KeyOf(r.Ver.Origin)
-		x.hooks.Unlocked(func() { value, err = x.readRecord(&r, key) })
+		key := x.IDs.KeyOf(r.Ver.Origin)
+		x.Unlocked(func() { value, err = x.readRecord(&r, key) })
 		switch delta, isDelta := value.(Delta); {
 		case errors.Is(err, identity.ErrNotSigned):
 			x.Refuse(r.Ver.Origin, fmt.Errorf("record %q, passed on by %s: %w", r.Key.Name, m.From, err))
@@ -112,7 +111,7 @@ func (x *Replicator) handleRecords(p *Peer, m *message.Message, now time.Time) {
 }
 
 func (x *Replicator) handleIntent(r record.Record, value any, from string, now time.Time) {
-	if err := x.hooks.Intents.MakeRoom(r); err != nil {
+	if err := x.Intents.MakeRoom(r); err != nil {
 		x.Refuse(from, fmt.Errorf("there is no room for an intent that it sends: %w", err))
 		return
 	}
@@ -125,12 +124,12 @@ func (x *Replicator) readRecord(r *record.Record, key string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if key != "" && !x.ids.VerifyRecord(key, r.Stamp.Encode(nil), text) {
+	if key != "" && !x.IDs.VerifyRecord(key, r.Stamp.Encode(nil), text) {
 		return nil, identity.ErrNotSigned
 	}
 	r.Signer = key
 	if r.Key.Kind != record.PeerReport {
-		return x.hooks.Parse(r, text)
+		return x.Parse(r, text)
 	}
 	report := new(PeerReport)
 	if err := json.Unmarshal(text, report); err != nil {
@@ -143,7 +142,7 @@ func (x *Replicator) readRecord(r *record.Record, key string) (any, error) {
 func (x *Replicator) admits(s record.Stamp, now time.Time) bool {
 	switch {
 	case s.Key.Kind == record.Intent:
-		return x.hooks.Intents.Admits(s.Ver)
+		return x.Intents.Admits(s.Ver)
 	case !s.Key.Kind.OfNode() || s.Ver.Origin != s.Key.Name || s.Ver.Hi>>record.StartCountShift >= record.MaxStartCount:
 		return false
 	case s.Key.Name == x.self:
@@ -160,17 +159,17 @@ func (x *Replicator) admitted(list []record.Stamp, now time.Time) []record.Stamp
 }
 
 func (x *Replicator) isNewer(r record.Record, from string, now time.Time) bool {
-	if x.store.Wants(r.Stamp) {
+	if x.Store.Wants(r.Stamp) {
 		return true
 	}
 	if r.Key.Kind == record.Delta {
 		return false
 	}
-	if x.store.MergeTTL(r, from, now) {
+	if x.Store.MergeTTL(r, from, now) {
 		x.broadcastTTL(r.Key)
 	}
 	// For equal versions the body breaks the tie, so that all nodes converge.
-	return r.Newer(x.store.Entries[r.Key].Record)
+	return r.Newer(x.Store.Entries[r.Key].Record)
 }
 
 // handleDigest compares a peer's digest with the local store. messageSame means that the peer matches the
@@ -178,7 +177,7 @@ func (x *Replicator) isNewer(r record.Record, from string, now time.Time) bool {
 func (x *Replicator) handleDigest(p *Peer, m *message.Message, now time.Time) {
 	if m.Nonce != 0 {
 		// Only a reply is recent enough to measure clock skew.
-		p.Skew = m.Clock.Sub(x.wall()) + m.Waited
+		p.Skew = m.Clock.Sub(x.Wall()) + m.Waited
 	}
 	has := make(map[record.Key]record.Version, len(m.Stamps))
 	for _, s := range m.Stamps {
@@ -200,7 +199,7 @@ func (x *Replicator) handleDigest(p *Peer, m *message.Message, now time.Time) {
 
 // queueMissing sends a peer the records that its digest lacks.
 func (x *Replicator) queueMissing(p *Peer, has map[record.Key]record.Version, now time.Time) {
-	for _, e := range x.store.Entries {
+	for _, e := range x.Store.Entries {
 		// Other nodes send their own records, but every node relays intents so that none is lost.
 		mine := e.Ver.Origin == x.self || e.Key.Kind == record.Intent
 		switch v, ok := has[e.Key]; {
@@ -217,7 +216,7 @@ func (x *Replicator) queueMissing(p *Peer, has map[record.Key]record.Version, no
 // trackMissing schedules a delayed fetch. Most records arrive unrequested, and fetching at once
 // would make every peer send everything to a starting node.
 func (x *Replicator) trackMissing(list []record.Stamp, from string, now time.Time) {
-	for _, s := range x.store.Missing(list) {
+	for _, s := range x.Store.Missing(list) {
 		if p := x.Peers[s.Key.Name]; p != nil && s.Key.Kind.OfNode() && !p.lacksRecord() {
 			p.missing = missingRecord{s, from, now}
 		}
@@ -236,9 +235,9 @@ func (x *Replicator) trackMissing(list []record.Stamp, from string, now time.Tim
 func (x *Replicator) fetchMissing(now time.Time) {
 	for k, d := range x.missing {
 		switch {
-		case !x.store.Wants(d.stamp):
+		case !x.Store.Wants(d.stamp):
 			delete(x.missing, k)
-		case now.Sub(d.at) >= fetchDelay+x.members.RetryAllowance(now):
+		case now.Sub(d.at) >= fetchDelay+x.Members.RetryAllowance(now):
 			delete(x.missing, k)
 			if p := x.Peers[d.from]; p != nil && p.Alive {
 				p.requestRecords([]record.Stamp{d.stamp})

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -9,12 +10,6 @@ import (
 	"rhid/cluster/internal/message"
 	"rhid/cluster/internal/record"
 )
-
-// Rejection has the fields of cluster.Rejection, which describes them.
-type Rejection struct {
-	Reason   string
-	Unsynced bool
-}
 
 // acceptance is the evidence on whether one peer accepts this node.
 type acceptance struct {
@@ -34,7 +29,7 @@ func (s *Sync) updateAcceptance(p *Peer, m *message.Message, now time.Time) {
 	case m.Kind == message.Same || slices.ContainsFunc(m.Stamps, own):
 		p.acceptance = acceptance{}
 		if wasRejected {
-			s.events.Clear(events.Identity, s.self)
+			s.Events.Clear(events.Identity, s.self)
 		}
 	case p.firstOmitted.IsZero():
 		p.firstOmitted, p.lastOmitted = now, now
@@ -73,25 +68,21 @@ func (s *Sync) updateRejections(now time.Time) {
 		if reason := s.rejectionBy(p, now); reason != p.Rejection {
 			p.Rejection = reason
 			p.Pong, p.hellos = now, 0 // probes that it ignored do not indicate UDP loss
-			s.events.NotifyChange()
+			s.Events.NotifyChange()
 		}
 	}
 }
 
-// Rejection sums up the peers' verdicts.
-func (s *Sync) Rejection(now time.Time) Rejection {
-	reason, synced := "", false
-	for _, n := range s.members.Nodes {
-		p := s.Peers[n.Name]
-		if p == nil {
-			continue
+// Rejection sums up the peers' verdicts; cluster.Rejection describes the results.
+func (s *Sync) Rejection(now time.Time) (reason string, unsynced bool) {
+	synced := false
+	for _, n := range s.Members.Nodes {
+		if p := s.Peers[n.Name]; p != nil {
+			reason = cmp.Or(reason, p.Rejection)
+			synced = synced || p.Alive && p.Synced && !p.removedBy(now)
 		}
-		if reason == "" {
-			reason = p.Rejection
-		}
-		synced = synced || p.Alive && p.Synced && !p.removedBy(now)
 	}
-	return Rejection{Reason: reason, Unsynced: reason != "" && !synced}
+	return reason, reason != "" && !synced
 }
 
 // IsDistrusted reports whether no peer lists this node as alive, although one has had time to.
@@ -99,13 +90,13 @@ func (s *Sync) IsDistrusted(now time.Time) bool {
 	heard := false
 	for name, p := range s.Peers {
 		report := s.PeerReportOf(name)
-		if s.ids.Private == nil || !p.Alive || !p.Compatible() {
+		if s.IDs.Private == nil || !p.Alive || !p.Compatible() {
 			continue
 		}
 		if p.removedBy(now) || report != nil && slices.Contains(report.Sees, s.self) {
 			return false
 		}
-		heard = heard || now.Sub(p.AliveAt) >= s.members.Profile.Settle
+		heard = heard || now.Sub(p.AliveAt) >= s.Members.Profile.Settle
 	}
 	return heard
 }
@@ -113,19 +104,16 @@ func (s *Sync) IsDistrusted(now time.Time) bool {
 // noteAcceptance waits as long as IsDistrusted does, because a peer's first report may be about an earlier run.
 func (s *Sync) noteAcceptance() {
 	for name, p := range s.Peers {
-		if report := s.PeerReportOf(name); !s.wasAccepted && p.Alive && p.Synced && report != nil && slices.Contains(report.Sees, s.self) {
-			s.wasAccepted = time.Since(p.AliveAt) >= s.members.Profile.Settle
+		if report := s.PeerReportOf(name); !s.WasAccepted && p.Alive && p.Synced && report != nil && slices.Contains(report.Sees, s.self) {
+			s.WasAccepted = time.Since(p.AliveAt) >= s.Members.Profile.Settle
 		}
 	}
 }
 
-// WasAccepted reports that a peer has trusted this run of the node, so its key is not the cause of distrust.
-func (s *Sync) WasAccepted() bool { return s.wasAccepted }
-
 // rejectionDelay is how long a peer may take to accept this node. It is shorter than
 // the settle timeout, so that a starting node knows before it announces.
 func (p *Peer) rejectionDelay() time.Duration {
-	return min(time.Second, p.replica.members.Profile.Settle/2)
+	return min(time.Second, p.replica.Members.Profile.Settle/2)
 }
 
 func (p *Peer) rejectsKey() bool {
@@ -137,7 +125,7 @@ func (p *Peer) acceptancePending() bool { return !p.firstOmitted.IsZero() && !p.
 
 // removedBy reports a recent removal notice. The peer repeats it whenever this node probes it or tries to join.
 func (p *Peer) removedBy(now time.Time) bool {
-	members := p.replica.members
+	members := p.replica.Members
 	lease := 3*members.RejoinInterval() + 2*members.Profile.ProbeInterval*time.Duration(len(members.Peers))
 	return !p.removedAt.IsZero() && now.Sub(p.removedAt) < lease
 }

@@ -11,6 +11,7 @@ import (
 	"rhid/cluster/internal/events"
 	"rhid/cluster/internal/identity"
 	"rhid/cluster/internal/membership"
+	"rhid/cluster/internal/overrides"
 	"rhid/cluster/internal/record"
 )
 
@@ -34,20 +35,13 @@ type Delta interface {
 	Base() uint64
 }
 
-// Intents decides about the intent records; see overrides.Set.
-type Intents interface {
-	Admits(record.Version) bool
-	MakeRoom(record.Record) error
-	Merged(e *record.Entry, from string, now time.Time)
-}
-
 // Settings connect a Replicator to the rest of a cluster member.
 type Settings struct {
 	Members *membership.Table
 	Store   *record.Store
 	IDs     *identity.Registry
 	Events  *events.Queue
-	Intents Intents
+	Intents *overrides.Set
 	Random  *rand.Rand
 	Wall    func() time.Time
 	Starts  uint64 // of this node, with this one
@@ -64,15 +58,12 @@ type Settings struct {
 
 // replica is what this node knows of itself and its peers.
 type replica struct {
+	Settings
+
 	Peers       map[string]*Peer
 	Incarnation uint64
 
-	self    string
-	wall    func() time.Time
-	store   *record.Store
-	members *membership.Table
-	ids     *identity.Registry
-	events  *events.Queue
+	self string
 }
 
 // Replicator sends, receives and merges records. It does no I/O: the caller serialises access, takes each peer's
@@ -83,7 +74,6 @@ type Replicator struct {
 	Sync  *Sync
 	Queue *memberlist.TransmitLimitedQueue
 
-	hooks         Settings
 	sequence      uint64
 	ownText       []byte // JSON of the state that was published last; nil after a delta
 	compactFailed bool   // the deltas add up to a state that is too large; retrying is futile
@@ -99,12 +89,10 @@ type Replicator struct {
 
 // New returns a Replicator without peers.
 func New(s Settings) *Replicator {
-	shared := &replica{
-		Peers: map[string]*Peer{}, Incarnation: s.Starts<<record.StartCountShift | uint64(s.Random.Uint32()),
-		self: s.Members.Self, wall: s.Wall, store: s.Store, members: s.Members, ids: s.IDs, events: s.Events,
-	}
+	incarnation := s.Starts<<record.StartCountShift | uint64(s.Random.Uint32())
+	shared := &replica{Settings: s, Peers: map[string]*Peer{}, Incarnation: incarnation, self: s.Members.Self}
 	return &Replicator{
-		replica: shared, Sync: newSync(shared), hooks: s,
+		replica: shared, Sync: newSync(shared),
 		Queue:   &memberlist.TransmitLimitedQueue{RetransmitMult: gossipMult, NumNodes: s.Members.Size},
 		repeats: repeats{}, notices: map[record.Key]record.Stamp{}, missing: map[record.Key]missingRecord{},
 	}
@@ -120,9 +108,9 @@ func (x *Replicator) AddPeer(member *membership.Peer) *Peer {
 // RemovePeer also drops the node's records, unless it has only changed its address.
 func (x *Replicator) RemovePeer(name string) {
 	delete(x.Peers, name)
-	if x.members.Peers[name] == nil {
+	if x.Members.Peers[name] == nil {
 		for _, kind := range []record.Kind{record.State, record.Delta, record.PeerReport} {
-			delete(x.store.Entries, kind.Of(name))
+			delete(x.Store.Entries, kind.Of(name))
 		}
 	}
 }
@@ -132,7 +120,7 @@ func (x *Replicator) PeerUp(p *Peer, returned bool, now time.Time) {
 	p.leftBeforeRestart = false
 	if returned {
 		p.ResetSync()
-		for _, e := range x.store.Entries {
+		for _, e := range x.Store.Entries {
 			if e.Ver.Origin == x.self {
 				p.queueRecord(e.Key)
 			}
@@ -206,7 +194,7 @@ func (r *replica) PeerReportOf(name string) *PeerReport {
 
 // Current returns a node's record, unless it belongs to an earlier incarnation.
 func (r *replica) Current(k record.Key) record.Entry {
-	e := r.store.Entries[k]
+	e := r.Store.Entries[k]
 	if p := r.Peers[k.Name]; e == nil || p != nil && e.Ver.Hi < p.Meta.Incarnation {
 		return record.Entry{}
 	}

@@ -40,8 +40,8 @@ func (x *Replicator) dequeue(p *Peer, now time.Time) *message.Message {
 	case len(o.hellosToAnswer) > 0:
 		e := o.hellosToAnswer[0]
 		o.hellosToAnswer = o.hellosToAnswer[1:]
-		if e.Sum == x.store.Sum() {
-			return &message.Message{Kind: message.Same, Nonce: e.Nonce, Clock: x.wall()}
+		if e.Sum == x.Store.Sum() {
+			return &message.Message{Kind: message.Same, Nonce: e.Nonce, Clock: x.Wall()}
 		}
 		return x.Digest(e.Nonce)
 	case len(o.want) > 0:
@@ -61,7 +61,7 @@ func (x *Replicator) dequeue(p *Peer, now time.Time) *message.Message {
 }
 
 func (x *Replicator) hello() *message.Message {
-	m := &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.store.Sum()}
+	m := &message.Message{Kind: message.Hello, Nonce: x.Sync.nonce, Sum: x.Store.Sum()}
 	if own := x.StateOf(x.self); own != nil && own.ReadsDeltas() {
 		m.Features = message.FeatureDeltas
 	}
@@ -72,7 +72,7 @@ func (x *Replicator) hello() *message.Message {
 func (x *Replicator) batch(p *Peer, now time.Time) *message.Message {
 	m, size, give := &message.Message{Kind: message.Records}, 0, p.out.records
 	for _, k := range slices.SortedFunc(maps.Keys(give), record.Key.Compare) {
-		r, ok := x.store.Get(k, now)
+		r, ok := x.Store.Get(k, now)
 		size += len(r.Body)
 		if size > batchBytes && len(m.Records) > 0 {
 			break
@@ -92,10 +92,10 @@ func (x *Replicator) batch(p *Peer, now time.Time) *message.Message {
 func (x *Replicator) Digest(nonce uint64) *message.Message {
 	return &message.Message{
 		Kind: message.Digest, From: x.self, Nonce: nonce,
-		Clock: x.wall(), Stamps: x.store.Stamps(),
+		Clock: x.Wall(), Stamps: x.Store.Stamps(),
 	}
 }
 
 // PacketLimit returns the largest message size that fits a packet with memberlist's headers, the label and
 // encryption. A larger broadcast would stay queued for ever.
-func (x *Replicator) PacketLimit() int { return 1250 - len(x.ids.Cluster) }
+func (x *Replicator) PacketLimit() int { return 1250 - len(x.IDs.Cluster) }

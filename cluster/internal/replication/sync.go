@@ -33,16 +33,16 @@ const (
 type Sync struct {
 	*replica
 
-	Certainty Certainty
-	ChangedAt time.Time // wall clock, for display
+	Certainty   Certainty
+	ChangedAt   time.Time // wall clock, for display
+	WasAccepted bool      // a peer has listed this run of the node as alive, so its key is not the cause of distrust
 
-	since       time.Time // when this round began
-	nonce       uint64    // only digests that echo it count; others may be stale
-	wasAccepted bool      // a peer has listed this run of the node as alive
+	since time.Time // when this round began
+	nonce uint64    // only digests that echo it count; others may be stale
 }
 
 func newSync(shared *replica) *Sync {
-	s := &Sync{replica: shared, Certainty: Settling, ChangedAt: shared.wall()}
+	s := &Sync{replica: shared, Certainty: Settling, ChangedAt: shared.Wall()}
 	s.begin(time.Now())
 	return s
 }
@@ -63,9 +63,9 @@ func (s *Sync) setCertainty(to Certainty) {
 	if s.Certainty == to {
 		return
 	}
-	s.events.Log(slog.LevelInfo, "cluster certainty", "from", s.Certainty, "to", to)
-	s.Certainty, s.ChangedAt = to, s.wall()
-	s.events.NotifyChange()
+	s.Events.Log(slog.LevelInfo, "cluster certainty", "from", s.Certainty, "to", to)
+	s.Certainty, s.ChangedAt = to, s.Wall()
+	s.Events.NotifyChange()
 }
 
 // Restart marks the view as settling and synchronises with all peers again.
@@ -92,7 +92,7 @@ func (s *Sync) sendHellos(now time.Time) {
 			wait = helloAnswered
 		}
 		if p.hellos > 0 {
-			wait += s.members.RetryAllowance(now)
+			wait += s.Members.RetryAllowance(now)
 		}
 		done := p.Synced && !unaccepted
 		if !p.Alive || done || !p.Compatible() || now.Sub(p.helloSentAt) < wait {
@@ -111,23 +111,23 @@ func (s *Sync) checkPeer(p *Peer, now time.Time) {
 		return
 	}
 	// Keep the digest non-nil even when empty: the peer has answered, but TTLs may still be pending.
-	p.digest = append([]record.Stamp{}, s.store.Missing(p.digest)...)
+	p.digest = append([]record.Stamp{}, s.Store.Missing(p.digest)...)
 	if len(p.digest)+len(p.pendingTTLs) > 0 {
 		return
 	}
 	p.Synced, p.digest, p.hellos = true, nil, 0
-	s.members.MarkJoined(p.Peer)
+	s.Members.MarkJoined(p.Peer)
 	s.updateCertainty(now)
-	s.events.NotifyChange()
+	s.Events.NotifyChange()
 }
 
 // joinUnsyncedPeers admits peers that are incompatible or did not sync in time. A peer that is
 // known only through others is unreachable, and is not admitted.
 func (s *Sync) joinUnsyncedPeers(now time.Time) {
 	for _, p := range s.Peers {
-		late := now.Sub(p.AliveAt) >= s.members.Profile.Settle && p.LastSeen.After(p.AliveAt) && !s.notAddedBy(p, now)
+		late := now.Sub(p.AliveAt) >= s.Members.Profile.Settle && p.LastSeen.After(p.AliveAt) && !s.notAddedBy(p, now)
 		if p.Alive && !p.Joined && (!p.Compatible() || late) {
-			s.members.MarkJoined(p.Peer)
+			s.Members.MarkJoined(p.Peer)
 		}
 	}
 }
@@ -151,7 +151,7 @@ func (s *Sync) updateCertainty(now time.Time) {
 	case Single:
 		s.Restart(now)
 	default:
-		over := now.Sub(s.since) >= s.members.Profile.Settle
+		over := now.Sub(s.since) >= s.Members.Profile.Settle
 		switch {
 		case alive > 0 && (over || waiting == 0 && (alive+gone == len(s.Peers) || s.absencesConfirmed())):
 			s.setCertainty(Settled)

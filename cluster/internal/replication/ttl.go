@@ -13,7 +13,7 @@ const verifyEvery = 30 * time.Second
 func (x *Replicator) requestTTLs(p *Peer, both func(record.Stamp) bool, now time.Time) {
 	p.pendingTTLs = map[record.Key]bool{}
 	var ask []record.Stamp
-	for _, e := range x.store.Entries {
+	for _, e := range x.Store.Entries {
 		if e.TTLRunning(now) && both(e.Stamp) {
 			p.pendingTTLs[e.Key] = true
 			ask = append(ask, e.Stamp)
@@ -29,7 +29,7 @@ func (x *Replicator) verifyTTLs(now time.Time) {
 		return
 	}
 	var ask []record.Stamp
-	for _, e := range x.store.Entries {
+	for _, e := range x.Store.Entries {
 		if e.TTLRunning(now) {
 			ask = append(ask, e.Stamp)
 		}
@@ -38,23 +38,23 @@ func (x *Replicator) verifyTTLs(now time.Time) {
 		return
 	}
 	var list []*Peer
-	for _, n := range x.members.Nodes {
+	for _, n := range x.Members.Nodes {
 		if p := x.Peers[n.Name]; p != nil && p.Alive && p.Compatible() {
 			list = append(list, p)
 		}
 	}
 	if len(list) > 0 {
 		x.verifiedAt = now
-		list[x.hooks.Random.IntN(len(list))].requestRecords(ask)
+		list[x.Random.IntN(len(list))].requestRecords(ask)
 	}
 }
 
 // broadcastTTL spreads a corrected TTL to peers that may still have an estimate.
 func (x *Replicator) broadcastTTL(k record.Key) {
-	x.events.Unsaved = true
+	x.Events.Unsaved = true
 	for _, p := range x.Peers {
 		p.queueRecord(k)
 	}
-	x.gossip(x.store.Entries[k])
-	x.events.NotifyChange()
+	x.gossip(x.Store.Entries[k])
+	x.Events.NotifyChange()
 }
