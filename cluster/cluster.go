@@ -67,7 +67,8 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 		s: s, log: log, disk: overrides.Disk{Dir: state.NewDir(s.Dir)}, random: rand.New(s.Random), events: events.NewQueue(s.Wall),
 		inbox: make(chan inbound, inboxSize), save: make(chan struct{}, 1), flushed: make(chan struct{}, 1),
 		bursts: membership.NewBursts(profile, len(s.Nodes)), stopWorker: map[string]context.CancelFunc{},
-		requests: requests{pending: map[uint64]pendingRequest{}, lastKeyChange: map[string]uint64{}},
+		requests:       requests{pending: map[uint64]pendingRequest{}, lastKeyChange: map[string]uint64{}},
+		configurations: configurations{ofPeer: map[string]comparison{}},
 	}
 	c.gate = transport.NewGate(c.reportRefusedSource)
 	if c.keyring, err = keyring.NewRing(s.Keys, s.SaveKeys); err != nil {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
@@ -40,11 +39,9 @@ func LoadKeys(path string) ([][]byte, error) {
 // WriteKeys writes a key file atomically. A new file has mode 0600; an existing one keeps its owner and
 // mode, or the write fails. Comments are lost.
 func WriteKeys(path string, keys [][]byte) error {
-	var b bytes.Buffer
-	b.WriteString("# gossip keys, the first encrypts\n")
+	text := "# gossip keys, the first encrypts\n"
 	for _, k := range keys {
-		b.WriteString(base64.StdEncoding.EncodeToString(k))
-		b.WriteByte('\n')
+		text += base64.StdEncoding.EncodeToString(k) + "\n"
 	}
 	mode := os.FileMode(0o600)
 	var owner *state.Owner
@@ -54,7 +51,7 @@ func WriteKeys(path string, keys [][]byte) error {
 			owner = &state.Owner{UID: int(st.Uid), GID: int(st.Gid)}
 		}
 	}
-	err := state.ReplaceFile(path, b.Bytes(), mode, owner)
+	err := state.ReplaceFile(path, []byte(text), mode, owner)
 	if errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w; the packaged unit can write only to /var/lib/rhid, so move cluster.key_file there", err)
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"log" //nolint:depguard // memberlist's logger is of that type
 	"net/netip"
 	"syscall"
 	"time"
@@ -32,12 +33,12 @@ func (c *Cluster) memberlistConfig() (*memberlist.Config, error) {
 	m.Keyring = c.keyring.Memberlist
 	callbacks := &delegate{c}
 	m.Delegate, m.Events, m.Alive, m.Ping = callbacks, callbacks, callbacks, callbacks
-	m.Logger = c.memberlistLogger()
+	m.Logger = log.New(&memberlistLogWriter{c: c, last: map[string]time.Time{}}, "", 0)
 	m.Transport = c.s.Transport
 	if m.Transport == nil {
 		t, err := transport.Listen(self.Address, c.s.Port, c.gate)
 		if err != nil {
-			return nil, fmt.Errorf("listen on %s port %d (%s): %w", self.Address, c.s.Port, c.listenAdvice(err), err)
+			return nil, fmt.Errorf("listen on %s port %d (%s): %w", self.Address, c.s.Port, listenAdvice(err, self.Name), err)
 		}
 		m.Transport = t
 	}
@@ -47,12 +48,12 @@ func (c *Cluster) memberlistConfig() (*memberlist.Config, error) {
 	return m, nil
 }
 
-func (c *Cluster) listenAdvice(err error) string {
+func listenAdvice(err error, self string) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return "another program or another rhid uses it: stop that, or set cluster.port to a free port on all nodes"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return "is this host really node " + c.s.Self + "?"
+		return "is this host really node " + self + "?"
 	default:
 		return "cluster.port"
 	}
@@ -66,11 +67,7 @@ func (h *delegate) NodeMeta(int) []byte {
 }
 
 // NotifyMsg queues a copy of b, which memberlist may reuse. If the inbox is full, the next digest recovers dropped records.
-func (h *delegate) NotifyMsg(b []byte) { h.enqueue(b) }
-
-func (h *delegate) MergeRemoteState(b []byte, _ bool) { h.enqueue(b) }
-
-func (h *delegate) enqueue(b []byte) {
+func (h *delegate) NotifyMsg(b []byte) {
 	if len(b) > wire.MaxMessage {
 		b = b[:1] // rejected and reported like any other malformed message
 	}
@@ -82,6 +79,8 @@ func (h *delegate) enqueue(b []byte) {
 		h.c.events.Raise(events.Overflow, "", "", "the receive queue is full; the next synchronisation recovers the dropped messages")
 	}
 }
+
+func (h *delegate) MergeRemoteState(b []byte, _ bool) { h.NotifyMsg(b) }
 
 func (h *delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return h.c.replicator.Queue.GetBroadcasts(overhead, limit)
@@ -116,10 +115,21 @@ func (h *delegate) NotifyAlive(n *memberlist.Node) error {
 	return err
 }
 
-func (h *delegate) NotifyJoin(n *memberlist.Node) { h.markAlive(n) }
+func (h *delegate) NotifyJoin(n *memberlist.Node) {
+	c := h.c
+	defer c.bursts.Begin()
+	meta, _ := identity.ParseMeta(n.Meta)
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p := c.replicator.Peers[n.Name]; p != nil && !c.ended {
+		returned := c.members.MarkAlive(p.Peer, meta, now)
+		c.replicator.PeerUp(p, returned, now)
+	}
+}
 
 // NotifyUpdate is also called for a node that restarted before its failure was detected.
-func (h *delegate) NotifyUpdate(n *memberlist.Node) { h.markAlive(n) }
+func (h *delegate) NotifyUpdate(n *memberlist.Node) { h.NotifyJoin(n) }
 
 // NotifyLeave is called for failures and graceful leaves, and by pending timers after Shutdown.
 func (h *delegate) NotifyLeave(n *memberlist.Node) {
@@ -133,19 +143,6 @@ func (h *delegate) NotifyLeave(n *memberlist.Node) {
 
 func (h *delegate) AckPayload() []byte { return nil }
 
-func (h *delegate) markAlive(n *memberlist.Node) {
-	c := h.c
-	defer c.bursts.Begin()
-	meta, _ := identity.ParseMeta(n.Meta)
-	now := time.Now()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p := c.replicator.Peers[n.Name]; p != nil && !c.ended {
-		returned := c.members.MarkAlive(p.Peer, meta, now)
-		c.replicator.PeerUp(p, returned, now)
-	}
-}
-
 // NotifyPingComplete records a direct UDP reply from a node.
 func (h *delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byte) {
 	h.c.mu.Lock()
@@ -157,7 +154,7 @@ func (h *delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ [
 	readded := p != nil && p.AliveAt.IsZero()
 	h.c.mu.Unlock()
 	if readded && h.NotifyAlive(n) == nil {
-		h.markAlive(n)
+		h.NotifyJoin(n)
 	}
 }
 

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"log" //nolint:depguard // memberlist's logger is of that type
 	"log/slog"
 	"net"
 	"strings"
@@ -13,12 +12,8 @@ import (
 	"rhid/cluster/internal/wire"
 )
 
-// memberlistLogger returns a logger that parses memberlist's output, which is its only report of rejected
+// memberlistLogWriter parses memberlist's output, which is its only report of rejected
 // messages. Tests with wrong keys and cluster names detect changes in its wording.
-func (c *Cluster) memberlistLogger() *log.Logger {
-	return log.New(&memberlistLogWriter{c: c, last: map[string]time.Time{}}, "", 0)
-}
-
 type memberlistLogWriter struct {
 	c    *Cluster
 	mu   sync.Mutex

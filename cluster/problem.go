@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rhid/cluster/internal/events"
+	"rhid/cluster/internal/membership"
 	"rhid/cluster/internal/replication"
 )
 
@@ -65,7 +66,7 @@ func (c *Cluster) reportRefusedSource(from netip.Addr, why string) {
 }
 
 // derivedProblems returns the problems that follow from the nodes' current state.
-func (c *Cluster) derivedProblems(nodes []NodeView, now time.Time) []Problem {
+func (c *Cluster) derivedProblems(v *View, now time.Time) []Problem {
 	var list []Problem
 	add := func(n Node, code ProblemCode, text string) {
 		if text != "" {
@@ -73,12 +74,12 @@ func (c *Cluster) derivedProblems(nodes []NodeView, now time.Time) []Problem {
 		}
 	}
 	self := c.s.self()
-	code, text := c.keyProblem(now)
+	code, text := c.keyProblem(v.Keys, now)
 	add(self, code, text)
 	list = append(list, c.sharedKeyProblems()...)
 	alive := 0
 	var off []*replication.Peer
-	for _, n := range nodes {
+	for _, n := range v.Nodes {
 		p := c.replicator.Peers[n.Name]
 		if p == nil || n.Liveness != Alive {
 			continue
@@ -87,7 +88,7 @@ func (c *Cluster) derivedProblems(nodes []NodeView, now time.Time) []Problem {
 		if p.Skew.Abs() > clockTolerance {
 			off = append(off, p)
 		}
-		code, text := c.pathProblem(p, now)
+		code, text := pathProblem(p, c.members.Profile, now)
 		add(n.Node, code, text)
 		if n.State != nil {
 			add(n.Node, ProblemDigest, c.stateOf(c.s.Self).differsFrom(n.State))
@@ -104,13 +105,13 @@ func (c *Cluster) derivedProblems(nodes []NodeView, now time.Time) []Problem {
 }
 
 // pathProblem reports UDP loss or an MTU fault on the path to a live peer.
-func (c *Cluster) pathProblem(p *replication.Peer, now time.Time) (ProblemCode, string) {
+func pathProblem(p *replication.Peer, profile membership.Profile, now time.Time) (ProblemCode, string) {
 	blocked := p.MissedPings(7, now) // more than for Peer.NeedsTCP, so that random packet loss raises no alarm
 	switch {
 	case p.Rejection != "": // it drops packets on purpose
 		return "", ""
-	case blocked && p.RoundTrip() > c.members.Profile.ProbeTimeout*9/10:
-		return ProblemUDP, c.members.Profile.TooFar(p.RoundTrip())
+	case blocked && p.RoundTrip() > profile.ProbeTimeout*9/10:
+		return ProblemUDP, profile.TooFar(p.RoundTrip())
 	case blocked:
 		return ProblemUDP, "it answers over TCP but not over UDP"
 	case p.MissingFor(now) > lostAfter:
@@ -121,8 +122,7 @@ func (c *Cluster) pathProblem(p *replication.Peer, now time.Time) (ProblemCode, 
 }
 
 // keyProblem returns the current problem with the node key or gossip keys, if any.
-func (c *Cluster) keyProblem(now time.Time) (ProblemCode, string) {
-	ids := c.keyIDs()
+func (c *Cluster) keyProblem(ids []string, now time.Time) (ProblemCode, string) {
 	switch {
 	case c.replicator.Sync.IsDistrusted(now) && c.replicator.Sync.WasAccepted: // its key has not changed, so it has stalled or lost packets
 		return ProblemAccused, "its peers take this node for dead; it may be short of CPU time, or its packets may not reach them"
@@ -136,11 +136,4 @@ func (c *Cluster) keyProblem(now time.Time) (ProblemCode, string) {
 	default:
 		return "", ""
 	}
-}
-
-func (c *Cluster) keyIDs() (ids []string) {
-	for _, k := range c.keyring.Keys() {
-		ids = append(ids, KeyID(k))
-	}
-	return ids
 }

@@ -29,16 +29,10 @@ func (c *Cluster) Run(ctx context.Context) error {
 	c.workers.Go(func() { c.disk.Run(ctx, beat.Phase(c.s.Phase)) })
 	c.workers.Go(func() { c.members.SendHeartbeats(ctx) })
 	c.workers.Go(func() { c.bursts.Run(ctx, c.pingPeers) })
-	c.loop(ctx)
-	return c.shutdown()
-}
-
-func (c *Cluster) loop(ctx context.Context) {
-	defer c.tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			return
+			return c.shutdown()
 		case <-c.tick.C:
 			c.sendNotice()
 		case <-c.events.Wake:
@@ -78,13 +72,13 @@ func (c *Cluster) step(now time.Time) {
 }
 
 func (c *Cluster) shutdown() error {
+	c.tick.Stop()
 	c.mu.Lock()
 	c.ended, c.events.Unsaved = true, true
 	c.mu.Unlock()
 	err := c.list.Shutdown()
 	c.workers.Wait()
-	err = errors.Join(err, c.persist())
-	if err != nil {
+	if err := errors.Join(err, c.persist()); err != nil {
 		return fmt.Errorf("cluster: stop: %w", err)
 	}
 	return nil

@@ -27,10 +27,7 @@ func (c *Cluster) startWorker(p *replication.Peer) {
 	c.stopWorker[p.Node.Name] = cancel
 	// Stagger the joins: the first peer reached supplies the other members.
 	joinIn := time.Duration(c.random.Int64N(int64(c.members.Size()) * int64(startSpread)))
-	c.workers.Go(func() {
-		defer cancel()
-		c.runPeerWorker(ctx, p, joinIn)
-	})
+	c.workers.Go(func() { c.runPeerWorker(ctx, p, joinIn) })
 }
 
 // runPeerWorker sends the peer's outbox, and retries joining for as long as the peer is down, because

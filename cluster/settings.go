@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -133,13 +134,9 @@ func (s *Settings) complete() (membership.Profile, error) {
 	return p, nil
 }
 
+// self requires that complete has succeeded.
 func (s *Settings) self() Node {
-	for _, n := range s.Nodes {
-		if n.Name == s.Self {
-			return n
-		}
-	}
-	return Node{}
+	return s.Nodes[slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Name == s.Self })]
 }
 
 func checkNodes(nodes []Node, self string) error {

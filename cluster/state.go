@@ -81,32 +81,6 @@ type ServiceState struct {
 // Exported field, which is a local observation, it is derived from the published state.
 func (s ServiceState) IsExported() bool { return s.Announcing && s.Places > 0 }
 
-// differs describes how two configurations differ in settings that must match, or returns "".
-func (s *State) differs(other *State) string {
-	if s.Digest == "" || s.Digest == other.Digest {
-		return ""
-	}
-	if s.Keys == nil || other.Keys == nil {
-		return fmt.Sprintf("its configuration has digest %q, this node's %q", other.Digest, s.Digest)
-	}
-	var keys []string
-	for k, digest := range s.Keys {
-		if other.Keys[k] != digest {
-			keys = append(keys, k)
-		}
-	}
-	for k := range other.Keys {
-		if _, both := s.Keys[k]; !both {
-			keys = append(keys, k)
-		}
-	}
-	if keys == nil {
-		return ""
-	}
-	slices.Sort(keys)
-	return wire.Truncate("its configuration differs from this node's in "+strings.Join(keys, ", "), maxEvidence)
-}
-
 type stateBody struct {
 	State
 	Leaving string `json:"leaving,omitempty"` // the reason for a graceful leave
@@ -120,12 +94,30 @@ func (b *stateBody) IsLeaving() bool   { return b.Leaving != "" }
 func (b *stateBody) ReadsDeltas() bool { return b.Has(CapabilityStateDeltas) }
 func (b *stateBody) NodeList() string  { return b.Keys[nodeListKey] }
 
-// differsFrom is State.differs for a state that may not be known.
+// differsFrom describes how two configurations differ in settings that must match. It returns "" if they do not, or b is nil.
 func (b *stateBody) differsFrom(other *State) string {
-	if b == nil {
+	if b == nil || b.Digest == "" || b.Digest == other.Digest {
 		return ""
 	}
-	return b.differs(other)
+	if b.Keys == nil || other.Keys == nil {
+		return fmt.Sprintf("its configuration has digest %q, this node's %q", other.Digest, b.Digest)
+	}
+	var keys []string
+	for k, digest := range b.Keys {
+		if other.Keys[k] != digest {
+			keys = append(keys, k)
+		}
+	}
+	for k := range other.Keys {
+		if _, both := b.Keys[k]; !both {
+			keys = append(keys, k)
+		}
+	}
+	if keys == nil {
+		return ""
+	}
+	slices.Sort(keys)
+	return wire.Truncate("its configuration differs from this node's in "+strings.Join(keys, ", "), maxEvidence)
 }
 
 var errState = errors.New("state out of bounds")

@@ -27,9 +27,6 @@ func (c *configurations) compare(peers map[string]*membership.Peer, stateOf func
 	if own == nil || own.Digest == "" {
 		return
 	}
-	if c.ofPeer == nil {
-		c.ofPeer = map[string]comparison{}
-	}
 	changed := c.ownDigest != "" && c.ownDigest != own.Digest
 	c.ownDigest = own.Digest
 	for name, p := range peers {
@@ -41,7 +38,7 @@ func (c *configurations) compare(peers map[string]*membership.Peer, stateOf func
 		}
 		switch s := stateOf(name); {
 		case s == nil || s.Digest == "":
-		case own.differs(&s.State) == "":
+		case own.differsFrom(&s.State) == "":
 			c.ofPeer[name] = hasMatched
 		case c.ofPeer[name] != missedChange:
 			c.ofPeer[name] = neverMatched
@@ -60,7 +57,6 @@ func (c *Cluster) neverMatched(node string) bool {
 }
 
 // missedChange goes by a peer's last state, and also holds if that is unknown.
-func (c *Cluster) missedChange(node string) bool {
-	s := c.stateOf(node)
-	return c.configurations.ofPeer[node] == missedChange && (s == nil || c.stateOf(c.s.Self).differsFrom(&s.State) != "")
+func (c *configurations) missedChange(node string, own, last *stateBody) bool {
+	return c.ofPeer[node] == missedChange && (last == nil || own.differsFrom(&last.State) != "")
 }

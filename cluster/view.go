@@ -108,9 +108,12 @@ func (c *Cluster) SparseView() View {
 	now := time.Now()
 	v := View{
 		Self: c.s.Self, Certainty: Certainty(c.replicator.Sync.Certainty), Since: c.replicator.Sync.ChangedAt,
-		Encrypted: c.keyring.Memberlist != nil, Keys: c.keyIDs(), Intents: publicIntents(c.overrides.Active(now)),
+		Encrypted: c.keyring.Memberlist != nil, Intents: publicIntents(c.overrides.Active(now)),
 	}
 	v.Rejection.Reason, v.Rejection.Unsynced = c.replicator.Sync.Rejection(now)
+	for _, k := range c.keyring.Keys() {
+		v.Keys = append(v.Keys, KeyID(k))
+	}
 	if c.members.IsStalled(now) {
 		v.Certainty = Settling
 	}
@@ -123,7 +126,7 @@ func (c *Cluster) SparseView() View {
 			v.Problems = append(v.Problems, q)
 		}
 	}
-	v.Problems = append(v.Problems, c.derivedProblems(v.Nodes, now)...)
+	v.Problems = append(v.Problems, c.derivedProblems(&v, now)...)
 	slices.SortStableFunc(v.Problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Address, b.Address))
 	})
@@ -137,7 +140,7 @@ func (c *Cluster) nodeView(n Node, now time.Time) NodeView {
 		v.Liveness, v.Since, v.Started, v.RTT = Liveness(p.Liveness()), p.Since, p.Began, p.RTT
 		v.Synced, v.Resets = p.Alive && p.Synced, p.ResetsConnections()
 		v.NeverMatched = v.Liveness == Alive && c.neverMatched(n.Name)
-		v.MissedChange = !p.Alive && c.missedChange(n.Name)
+		v.MissedChange = !p.Alive && c.configurations.missedChange(n.Name, c.stateOf(c.s.Self), c.stateOf(n.Name))
 		if !p.LastSeen.IsZero() {
 			v.Silent = now.Sub(p.LastSeen)
 		}

@@ -64,8 +64,6 @@ func (t *Thief) seal(text []byte) []byte {
 	const labelled, encrypted = 244, 1
 	b := append(append([]byte{labelled, byte(len(t.Label))}, t.Label...), encrypted)
 	nonce := make([]byte, t.gcm.NonceSize())
-	if _, err := rand.Read(nonce); err != nil {
-		panic(err) // documented never to fail
-	}
+	rand.Read(nonce)
 	return t.gcm.Seal(append(b, nonce...), nonce, text, []byte(t.Label))
 }

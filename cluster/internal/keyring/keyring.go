@@ -3,23 +3,10 @@ package keyring
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/memberlist"
 )
-
-// New creates a keyring. Without keys it returns nil, which disables encryption.
-func New(keys [][]byte) (*memberlist.Keyring, error) {
-	if len(keys) == 0 {
-		return nil, nil //nolint:nilnil // no ring is memberlist's way to say: no encryption
-	}
-	r, err := memberlist.NewKeyring(keys, keys[0])
-	if err != nil {
-		return nil, fmt.Errorf("make the key ring: %w", err)
-	}
-	return r, nil
-}
 
 // Install replaces the keyring's keys; the first encrypts. It removes from the end, because memberlist's
 // RemoveKey otherwise shifts a slice that readers hold.

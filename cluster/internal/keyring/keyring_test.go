@@ -18,10 +18,11 @@ func TestKeyRemovalDuringReads(t *testing.T) {
 	}
 	for want, steps := range map[string]string{"abcde": "+e", "cabd": "=c", "abd": "-c", "abc": "-d", "bacd": "=b",
 		"b": "=b !b", "abcd": "+c -x", "": "-a"} {
-		r, err := New(k("abcd"))
+		ring, err := NewRing(k("abcd"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+		r := ring.Memberlist
 		held := r.GetKeys()
 		for step := range strings.FieldsSeq(steps) {
 			op := map[byte]Op{'+': Add, '=': Use, '-': Remove, '!': KeepOnly}[step[0]]
@@ -61,7 +62,7 @@ func FuzzKeys(f *testing.F) {
 			t.Fatalf("%d keys and %v", len(keys), err)
 		}
 		if err == nil {
-			if _, err := New(keys); err != nil {
+			if _, err := NewRing(keys, nil); err != nil {
 				t.Fatal(err)
 			}
 		}

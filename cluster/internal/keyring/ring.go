@@ -22,8 +22,14 @@ type Ring struct {
 
 // NewRing takes keys of which the first encrypts. save, if set, persists each change.
 func NewRing(keys [][]byte, save func([][]byte) error) (*Ring, error) {
-	ring, err := New(keys)
-	return &Ring{Memberlist: ring, save: save}, err
+	if len(keys) == 0 {
+		return &Ring{}, nil
+	}
+	ring, err := memberlist.NewKeyring(keys, keys[0])
+	if err != nil {
+		return nil, fmt.Errorf("make the key ring: %w", err)
+	}
+	return &Ring{Memberlist: ring, save: save}, nil
 }
 
 // Keys returns a copy of the list.

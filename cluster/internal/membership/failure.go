@@ -48,8 +48,9 @@ func (t *Table) hasFailed(p *Peer, now time.Time) bool {
 	return overdue >= t.Profile.Settle || overdue >= 0 && !t.isBusy(p, now)
 }
 
-// checkSuspects probes suspected peers and marks those past their deadline as down.
-func (t *Table) checkSuspects(now time.Time) {
+// Step sends heartbeats, probes suspected peers and marks those past their deadline as down.
+func (t *Table) Step(now time.Time) {
+	t.planHeartbeats(now)
 	for _, p := range t.Peers {
 		t.checkChallenge(p, now)
 		t.checkReachability(p, now)

@@ -191,9 +191,3 @@ func (t *Table) RecordPong(p *Peer, rtt time.Duration, now time.Time) {
 	}
 	p.Pong, p.LastSeen, p.RTT = now, now, rtt
 }
-
-// Step sends heartbeats and judges the suspects.
-func (t *Table) Step(now time.Time) {
-	t.planHeartbeats(now)
-	t.checkSuspects(now)
-}

@@ -52,8 +52,7 @@ func (d Disk) Save(m File, intents []record.Record) error {
 	for _, r := range intents {
 		i := storedIntent{Name: r.Key.Name, Clock: r.Ver.Hi, Again: r.Ver.Lo, Node: r.Ver.Origin}
 		if r.TTL.Bounded {
-			ms := r.TTL.Left.Milliseconds()
-			i.Left, i.Guess = &ms, r.TTL.Estimated
+			i.Left, i.Guess = new(r.TTL.Left.Milliseconds()), r.TTL.Estimated
 		}
 		if r.Body[0] == wire.BodyPlain {
 			i.Body = string(r.Body[1:])

@@ -20,6 +20,8 @@ const (
 // removalNoticeGap is the minimum interval between notices to one removed node.
 const removalNoticeGap = 200 * time.Millisecond
 
+const notConfigured = "not the address of a configured node"
+
 var errHeld = errors.New("its connections exceed the size limit")
 
 // Gate filters and limits traffic by source address before memberlist reads it. memberlist accepts
@@ -62,14 +64,6 @@ func (g *Gate) allows(from netip.Addr) bool {
 	return g.allowed[from.Unmap().WithZone("")] != ""
 }
 
-func (g *Gate) packet(from netip.Addr) bool {
-	ok := g.allows(from)
-	if !ok {
-		g.refused(from.Unmap().WithZone(""), "not the address of a configured node")
-	}
-	return ok
-}
-
 // stream admits a connection, or closes it and returns nil.
 func (g *Gate) stream(c *net.TCPConn) net.Conn {
 	ap, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // an invalid address matches no node
@@ -78,7 +72,7 @@ func (g *Gate) stream(c *net.TCPConn) net.Conn {
 	g.mu.Lock()
 	switch {
 	case g.allowed[from] == "":
-		why = "not the address of a configured node"
+		why = notConfigured
 	case g.from[from].streams >= MaxStreamsPerNode:
 		why = "it has too many connections open"
 	case g.all.streams >= max(maxStreams, len(g.allowed)):

@@ -79,8 +79,11 @@ func Listen(bind netip.Addr, port int, g *Gate) (*Transport, error) {
 func (t *Transport) readPackets(reader *rawsock.Reader) {
 	for d, open := reader.Read(); open; d, open = reader.Read() {
 		from, heartbeat := d.From, len(d.Payload) == 0
-		if heartbeat && !t.gate.allows(from.Addr()) || !t.gate.packet(from.Addr()) {
-			continue // rejected; an empty packet is not reported
+		if !t.gate.allows(from.Addr()) {
+			if !heartbeat {
+				t.gate.refused(from.Addr().Unmap().WithZone(""), notConfigured)
+			}
+			continue
 		}
 		now := time.Now()
 		t.recordArrival(from.Addr(), heartbeat, now)
@@ -118,13 +121,9 @@ func (t *Transport) accept() {
 	}
 }
 
-// FinalAdvertiseAddr returns the configured address.
-func (t *Transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
-	addr, err := netip.ParseAddr(ip)
-	if err != nil {
-		return nil, 0, fmt.Errorf("advertise %q: %w", ip, err)
-	}
-	return addr.Unmap().AsSlice(), port, nil
+// FinalAdvertiseAddr returns the bound address.
+func (t *Transport) FinalAdvertiseAddr(_ string, port int) (net.IP, int, error) {
+	return t.address.Unmap().AsSlice(), port, nil
 }
 
 // PacketCh delivers admitted packets.
