@@ -40,12 +40,7 @@ func (w *alarmWatch) run(ctx context.Context) error {
 	pause := timing.Ready
 	var buffer []report.Service
 	var raised map[alarmKey]control.Alarm
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(pause):
-		}
+	for sleep(ctx, pause) {
 		if raised == nil {
 			raised = w.lastAlarms()
 		}
@@ -79,6 +74,7 @@ func (w *alarmWatch) run(ctx context.Context) error {
 		}
 		raised = now
 	}
+	return nil
 }
 
 // lastAlarms returns this node's alarms that were firing when the previous daemon stopped.

@@ -57,10 +57,7 @@ func (e *endpoint) serve(ctx context.Context) error {
 		if err := e.serveOnce(ctx); err != nil {
 			e.setFault(err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(e.retry):
-		}
+		sleep(ctx, e.retry)
 	}
 	return nil
 }

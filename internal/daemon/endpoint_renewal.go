@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
-	"time"
 
 	"rhid/internal/config"
 )
@@ -14,12 +13,7 @@ import (
 // watchCertificates picks up the certificate and client CAs when they are renewed on disk, until ctx ends.
 func (e *endpoint) watchCertificates(ctx context.Context) {
 	var lastError string
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(e.retry):
-		}
+	for sleep(ctx, e.retry) {
 		switch err := errors.Join(e.renewCertificate(), e.renewClientCAs()); {
 		case err == nil:
 			lastError = ""

@@ -45,10 +45,8 @@ func (x *journalExchange) run(ctx context.Context) error {
 			periodic = x.phase.After(copyEvery)
 		case <-x.copy:
 			changed = true
-			select {
-			case <-ctx.Done():
+			if !sleep(ctx, pause) {
 				return nil
-			case <-time.After(pause):
 			}
 		}
 		if x.overrideSeen.Swap(false) { // a command need not change the state of the node that took it

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -35,16 +34,10 @@ const guardPause = time.Second
 // keepLease renews the lease, and supervises the process that acts when the lease expires.
 func (d *Daemon) keepLease(ctx context.Context, s kernel.Settings) error {
 	g, ctx := errgroup.WithContext(ctx)
-	began := make(chan struct{})
-	g.Go(func() error { return d.world.KeepLease(ctx, d.alive(), func() { close(began) }) })
-	g.Go(func() error {
-		select {
-		case <-began:
-			d.keepGuard(ctx, s)
-		case <-ctx.Done():
-		}
-		return nil
-	})
+	startGuard := func() {
+		g.Go(func() error { d.keepGuard(ctx, s); return nil })
+	}
+	g.Go(func() error { return d.world.KeepLease(ctx, d.alive(), startGuard) })
 	return g.Wait()
 }
 
@@ -59,10 +52,7 @@ func (d *Daemon) keepGuard(ctx context.Context, s kernel.Settings) {
 		if err := runGuard(ctx, argv); ctx.Err() == nil {
 			d.log.Error("the lease guard exited, restarting it", "error", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(guardPause):
-		}
+		sleep(ctx, guardPause)
 	}
 }
 
@@ -76,6 +66,6 @@ func runGuard(ctx context.Context, argv []string) error {
 	if err != nil {
 		return err
 	}
-	defer io.Closer(in).Close()
+	defer in.Close()
 	return cmd.Run()
 }

@@ -78,12 +78,7 @@ const (
 // peer's alarms change, so a cluster without alarms sends nothing for this.
 func (w *alarmWatch) followPeerAlarms(ctx context.Context) {
 	var cursor uint64
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-w.phase.After(peerAlarmsEvery):
-		}
+	for sleep(ctx, w.phase.Until(peerAlarmsEvery)) {
 		records, next := w.journal.kept.Follow(cursor)
 		cursor = next
 		changed := map[string]bool{}
