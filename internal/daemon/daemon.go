@@ -80,7 +80,6 @@ type Daemon struct {
 	pulse   *pulse                              // the daemon's liveness, on which BFD depends
 	turns   atomic.Uint64                       // iterations of the event loop
 	latency atomic.Pointer[latency.Coordinator] // nil unless a name prefers latency
-	stopBy  time.Time                           // the shutdown deadline; set by the loop
 }
 
 // loopCaller is Daemon.inLoop.

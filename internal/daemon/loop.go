@@ -153,7 +153,7 @@ func (l *loop) poll() {
 func (l *loop) requestStop() {
 	l.d.systemd.stopping()
 	l.step(failover.StopRequested{})
-	l.d.stopBy = l.engine.StopDeadline()
+	l.d.closers.by = l.engine.StopDeadline()
 }
 
 // collectCheckEvents batches the pending events, so that a burst causes one election.

@@ -65,7 +65,7 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 	d.closers.add("log", d.journal.flush)
 	d.journal.add(control.Event{Kind: "daemon", Subject: m.Self.Name, What: control.Started, Detail: "version " + opts.Version})
 	d.pulse = &pulse{moved: d.alive()}
-	if err := d.start(ctx, m, d.closers); err != nil {
+	if err := d.start(ctx, m); err != nil {
 		return nil, errors.Join(err, d.closers.run())
 	}
 	return d, nil
@@ -73,12 +73,12 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 
 // Run runs the daemon and releases its resources; see the function Run.
 func (d *Daemon) Run(ctx context.Context) error {
-	err := d.serve(ctx, d.loop.m, d.closers)
+	err := d.serve(ctx, d.loop.m)
 	return errors.Join(err, d.closers.run())
 }
 
 // serve runs every task. The first failure cancels the others.
-func (d *Daemon) serve(ctx context.Context, m *model.Model, closers *teardown) error {
+func (d *Daemon) serve(ctx context.Context, m *model.Model) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
@@ -103,9 +103,7 @@ func (d *Daemon) serve(ctx context.Context, m *model.Model, closers *teardown) e
 		return d.loop.run(ctx, d.opts.Stop, d.opts.Reload)
 	})
 	d.log.Info("started", "node", m.Self.Name, "version", d.opts.Version, "config", d.opts.File, "services", len(m.Services))
-	err := g.Wait()
-	closers.by = d.stopBy
-	return err
+	return g.Wait()
 }
 
 // startTasks starts every goroutine other than the event loop.
@@ -137,7 +135,7 @@ func (d *Daemon) startTasks(m *model.Model, task taskStarter) {
 }
 
 func (d *Daemon) leave(ctx context.Context) {
-	if d.cluster == nil || d.stopBy.IsZero() {
+	if d.cluster == nil || d.closers.by.IsZero() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

@@ -20,36 +20,36 @@ import (
 )
 
 // start opens what can fail, before anything is announced.
-func (d *Daemon) start(ctx context.Context, m *model.Model, closers *teardown) error {
-	d.openState(m, closers)
+func (d *Daemon) start(ctx context.Context, m *model.Model) error {
+	d.openState(m)
 	world, err := d.network.openKernel(m)
 	if err != nil {
 		return err
 	}
 	d.world = world
-	closers.add("kernel", func(context.Context) error { return world.Close() })
+	d.closers.add("kernel", func(context.Context) error { return world.Close() })
 	targets := []announce.Target{world.Routes()}
 	if m.BGP != nil {
-		closers.add("bfd", d.stopBFD) // after BGP: sessions with other neighbours must stay up while one is slow to close
+		d.closers.add("bfd", d.stopBFD) // after BGP: sessions with other neighbours must stay up while one is slow to close
 		s, err := d.network.openSpeaker(ctx, m)
 		if err != nil {
 			return fmt.Errorf("starting the BGP speaker: %w", err)
 		}
 		d.speaker = s
 		targets = append(targets, s)
-		closers.add("bgp", func(ctx context.Context) error { return s.Stop(ctx, "rhid stopped on "+m.Self.Name) })
-		closers.add("bfd, from now on only as long as BGP", d.endBFD)
+		d.closers.add("bgp", func(ctx context.Context) error { return s.Stop(ctx, "rhid stopped on "+m.Self.Name) })
+		d.closers.add("bfd, from now on only as long as BGP", d.endBFD)
 	}
 	if len(m.Nodes) > 1 {
 		if err := d.join(m); err != nil {
 			return err
 		}
-		d.openProber(m, closers)
+		d.openProber(m, d.closers)
 	}
 	pace := announce.DefaultPace()
 	pace.Phase = time.Duration(d.phase)
 	d.announcer = announce.New(world.Addresses(), targets, pace, d.log)
-	d.forwarder = d.network.openForwarder(m, closers, d.cleanUpForwarding)
+	d.forwarder = d.network.openForwarder(m, d.closers, d.cleanUpForwarding)
 	d.runner = d.system.openChecks(checks.RunnerOptions{Sessions: d.session, Phase: time.Duration(d.phase)})
 	if err := d.runner.Update(m.Specs); err != nil {
 		return fmt.Errorf("setting up the checks: %w", err)
@@ -99,14 +99,22 @@ func (d *Daemon) connect(self string) {
 
 // join enters the cluster. Nothing is published before the first decision.
 func (d *Daemon) join(m *model.Model) error {
-	set, err := clusterSettings(m)
-	if err != nil {
-		return err
+	conf := m.Config.Cluster
+	set := cluster.Settings{
+		Cluster: conf.Name, Self: m.Self.Name, Nodes: clusterNodes(m.Config), Port: conf.Port, Insecure: conf.Insecure,
+		Detection: conf.Detection, FrequentProbes: conf.FrequentHeartbeat(), SettleTimeout: conf.SettleTimeout,
+		Dir: d.stateDir, KeyDir: conf.StateDir, // a shadow has the node's own key, which the configuration may pin
+		Wall: d.opts.Wall, Phase: time.Duration(d.phase),
+		Answer: d.answer, OnIntent: func(i cluster.RemoteIntent) { d.remoteIntent(i) },
 	}
-	set.Wall, set.Phase = d.opts.Wall, time.Duration(d.phase)
-	// a shadow has the node's own key, which the configuration may pin
-	set.Dir, set.KeyDir = d.stateDir, set.Dir
-	set.Answer, set.OnIntent = d.answer, func(i cluster.RemoteIntent) { d.remoteIntent(i) }
+	if conf.KeyFile != "" {
+		keys, err := cluster.LoadKeys(conf.KeyFile)
+		if err != nil {
+			return fmt.Errorf("cluster.key_file: %w", err)
+		}
+		set.Keys = keys
+		set.SaveKeys = func(keys [][]byte) error { return cluster.WriteKeys(conf.KeyFile, keys) }
+	}
 	d.network.adaptGossip(&set)
 	c, err := d.startCluster(set)
 	if err != nil {
@@ -114,24 +122,6 @@ func (d *Daemon) join(m *model.Model) error {
 	}
 	d.cluster = c
 	return nil
-}
-
-func clusterSettings(m *model.Model) (cluster.Settings, error) {
-	c := m.Config.Cluster
-	set := cluster.Settings{
-		Cluster: c.Name, Self: m.Self.Name, Port: c.Port, Detection: c.Detection, FrequentProbes: c.FrequentHeartbeat(),
-		SettleTimeout: c.SettleTimeout, Insecure: c.Insecure, Dir: c.StateDir, Nodes: clusterNodes(m.Config),
-	}
-	if c.KeyFile == "" {
-		return set, nil
-	}
-	keys, err := cluster.LoadKeys(c.KeyFile)
-	if err != nil {
-		return set, fmt.Errorf("cluster.key_file: %w", err)
-	}
-	set.Keys = keys
-	set.SaveKeys = func(keys [][]byte) error { return cluster.WriteKeys(c.KeyFile, keys) }
-	return set, nil
 }
 
 // bfdAfterBGP is how long BFD sessions outlive BGP: FRR and BIRD treat AdminDown as a host failure while their end of

@@ -15,7 +15,7 @@ const (
 )
 
 // openState opens the state directory and starts its background writer.
-func (d *Daemon) openState(m *model.Model, closers *teardown) {
+func (d *Daemon) openState(m *model.Model) {
 	d.state = state.NewDir(d.stateDir)
 	if len(m.Nodes) == 1 {
 		d.drains = openDrainStore(d.state, m)
@@ -27,7 +27,7 @@ func (d *Daemon) openState(m *model.Model, closers *teardown) {
 		d.state.Run(running, d.phase)
 		flushState(d.state, d.log)
 	}()
-	closers.add("state", func(ctx context.Context) error {
+	d.closers.add("state", func(ctx context.Context) error {
 		stop()
 		select {
 		case <-stopped:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 )
 
@@ -13,7 +14,7 @@ const defaultTeardownTimeout = 3 * time.Second
 // teardown closes resources in reverse order of opening.
 type teardown struct {
 	log   *slog.Logger
-	by    time.Time // the deadline; zero means defaultTeardownTimeout after run starts
+	by    time.Time // the deadline, which the loop sets on a stop request; zero means defaultTeardownTimeout after run starts
 	steps []step
 }
 
@@ -35,8 +36,7 @@ func (t *teardown) run() error {
 	ctx, cancel := context.WithDeadline(context.Background(), by)
 	defer cancel()
 	var errs []error
-	for i := len(t.steps) - 1; i >= 0; i-- {
-		s := t.steps[i]
+	for _, s := range slices.Backward(t.steps) {
 		start := time.Now()
 		err := s.f(ctx)
 		t.log.Debug("closed", "part", s.name, "took", time.Since(start), "error", err)
