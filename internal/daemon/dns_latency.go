@@ -97,23 +97,10 @@ func (d *Daemon) exchangeLatency(ctx context.Context, coordinator *latency.Coord
 			return nil
 		})
 		if err == nil && settings != nil {
-			coordinator.Exchange(ctx, settings, d.latencyPeers(), publisher.Status().Latency, publish)
+			coordinator.Exchange(ctx, settings, d.livePeers(cluster.CapabilityDNSLatency), publisher.Status().Latency, publish)
 		}
 		if !coordinator.Wait(ctx) {
 			return
 		}
 	}
-}
-
-func (d *Daemon) latencyPeers() (peers []string) {
-	if d.cluster == nil {
-		return nil
-	}
-	view := d.cluster.SparseView()
-	for i := range view.Nodes {
-		if n := &view.Nodes[i]; n.Name != view.Self && n.Liveness == cluster.Alive && n.State.Has(cluster.CapabilityDNSLatency) {
-			peers = append(peers, n.Name)
-		}
-	}
-	return peers
 }

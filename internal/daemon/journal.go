@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rhid/announce"
 	"rhid/internal/audit/journal"
 	"rhid/internal/sys/beat"
 )
@@ -58,25 +59,16 @@ func (x *journalExchange) run(ctx context.Context) error {
 		}
 		var due []string
 		due, pause = schedule.next(view, time.Now(), changed)
-		x.withPeers(due, func(node string) error { return x.copyJournal(ctx, node) })
+		x.copyFrom(ctx, due)
 	}
 }
 
-func (x *journalExchange) copyAll(ctx context.Context) {
-	x.withPeers(x.livePeers(), func(node string) error { return x.copyJournal(ctx, node) })
+func (x *journalExchange) copyFrom(ctx context.Context, nodes []string) {
+	x.withPeers(nodes, func(node string) error { return x.updateCopy(ctx, node, journalPush{}) })
 }
 
 // requestJournalFetch fetches the records of a cluster change while the node that made it is still up.
-func (x *journalExchange) requestJournalFetch() {
-	select {
-	case x.copy <- struct{}{}:
-	default:
-	}
-}
-
-func (x *journalExchange) copyJournal(ctx context.Context, node string) error {
-	return x.updateCopy(ctx, node, journalPush{})
-}
+func (x *journalExchange) requestJournalFetch() { announce.Signal(x.copy) }
 
 // updateCopy stores the pushed records of a node, or fetches them if they would leave a gap.
 // It waits for a copy that is under way, because two would fetch the same records.

@@ -51,9 +51,6 @@ func (x *alarmExchange) get(node string) peerAlarms {
 func (x *alarmExchange) set(node string, known peerAlarms) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.peers == nil {
-		x.peers = map[string]peerAlarms{}
-	}
 	x.peers[node] = known
 }
 

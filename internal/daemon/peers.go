@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -19,13 +20,15 @@ type peers struct {
 	log     *slog.Logger
 }
 
-func (p peers) livePeers() []string {
+// livePeers names those that have all the given capabilities.
+func (p peers) livePeers(capabilities ...string) []string {
 	if p.cluster == nil {
 		return nil
 	}
 	var names []string
 	for _, n := range p.cluster.SparseView().Nodes {
-		if n.Liveness == cluster.Alive && n.Name != p.self {
+		lacks := func(capability string) bool { return !n.State.Has(capability) }
+		if n.Liveness == cluster.Alive && n.Name != p.self && !slices.ContainsFunc(capabilities, lacks) {
 			names = append(names, n.Name)
 		}
 	}

@@ -112,7 +112,7 @@ func (q *queries) Held(ctx context.Context, since time.Time) ([]control.Held, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, copyEvery)
 	defer cancel()
-	q.journals.copyAll(ctx)
+	q.journals.copyFrom(ctx, q.livePeers())
 	return journal.Holders(q.journal.kept.Recent(), since, present), nil
 }
 

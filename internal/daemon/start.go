@@ -70,7 +70,7 @@ func (d *Daemon) connect(self string) {
 	others, l, now := peers{d.cluster, self, d.log}, d.loop, time.Now()
 	d.journals = &journalExchange{peers: others, kept: d.journal.kept, phase: d.phase, copy: make(chan struct{}, 1)}
 	d.notifications = &notifications{journals: d.journals, state: d.state, model: make(chan *model.Model, 1)}
-	d.alarms = &alarmWatch{peers: others, journal: d.journal, phase: d.phase,
+	d.alarms = &alarmWatch{peers: others, journal: d.journal, phase: d.phase, exchange: alarmExchange{peers: map[string]peerAlarms{}},
 		snapshot: func(ctx context.Context, buffer []report.Service) (*report.Snapshot, error) {
 			return d.alarmSnapshot(ctx, d.announcer.Troubled, buffer)
 		}}
