@@ -56,7 +56,7 @@ func (d *decider) decideService(s Service) Decision {
 		w.applySiteSwitches(candidates)
 	}
 	split := electionGroups(s, candidates)
-	served := slices.ContainsFunc(split, func(g []Candidate) bool { return bestFitness(g) >= Trial })
+	served := bestFitness(candidates) >= Trial
 	for _, group := range split {
 		out.Wanted += d.electWithShift(s, w, group, served, &out)
 	}
@@ -139,8 +139,7 @@ func bestFitness(group []Candidate) Fitness {
 // stuck nodes are a last resort; drained ones are skipped while another group can serve.
 func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) int {
 	slices.SortStableFunc(group, compareCandidates)
-	want := s.Announcers
-	want = cmp.Or(want, len(group))
+	want := cmp.Or(s.Announcers, len(group))
 	least := min(bestFitness(group), Trial)
 	if least == Drained && served {
 		least = Trial
@@ -148,7 +147,7 @@ func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) in
 	ranks, asked := ranking{want: want}, 0
 	for i := range group {
 		c := &group[i]
-		c.Remedy = c.Reason.Code.remedy()
+		c.Remedy = remedies[c.Reason.Code]
 		outranked := c.preference < group[0].preference
 		if c.isAsked(s) && !outranked {
 			asked++
@@ -183,7 +182,7 @@ func (c *Candidate) isAsked(s Service) bool {
 func (d *decider) willFailBack(c Candidate, better []Candidate) bool {
 	starts := c.Alive && c.Fitness == Unknown && d.in.Views[c.Node].Fresh
 	c.incumbent = false
-	soon := c.Fitness == Trial && c.state.Soon || starts
+	soon := c.inHoldDown() || starts
 	c.Fitness = Ready
 	return soon && slices.ContainsFunc(better, func(b Candidate) bool { return b.Chosen && compareCandidates(c, b) < 0 })
 }

@@ -47,56 +47,32 @@ const (
 	CodeNoListener  Code = "no-listener"  // nothing listens on one of the service's ports, so it is only a last resort
 )
 
-// remedy describes what would clear the condition, or returns "".
-func (c Code) remedy() string { //nolint:gocyclo // a lookup table, with one case for each code
-	switch c {
-	case CodeNodeAbsent:
-		return "the node rejoins the cluster"
-	case CodeRouteGone:
-		return "a router sends its route again"
-	case CodeRouteSeen:
-		return "the node rejoins the cluster, or the routers lose its route"
-	case CodeNotChecked:
-		return "its health checks return a result"
-	case CodeCheckDown, CodePoolDown, CodeGroupCheck:
-		return "its health checks pass"
-	case CodeLinkDown:
-		return "the link comes up"
-	case CodeOverloaded:
-		return "the load of the node falls"
-	case CodeMaintenance:
-		return "the maintenance file is removed"
-	case CodeDegraded:
-		return "the degraded health check recovers"
-	case CodeFailback:
-		return "failback.delay passes (auto), or rhid failback"
-	case CodeDrill:
-		return "the drill ends, or rhid drill stop"
-	case CodeDamped:
-		return "the penalty decays"
-	case CodeDrained:
-		return "rhid undrain"
-	case CodeStopping:
-		return "the daemon is started again"
-	case CodeNotInOrder:
-		return "it is added to the service's order"
-	case CodeRefused:
-		return "every peer lists the node and trusts its key"
-	case CodeCutOff:
-		return "its path probes reach the active node"
-	case CodeSteppedDown:
-		return "rhid failback, or the recovery of its health check, router session or link"
-	case CodeNoListener:
-		return "a program listens on the port"
-	case CodeNoRouter:
-		return "a router session is re-established"
-	case CodeNotExported:
-		return "its route is advertised, or the next retry is due"
-	case CodeNotTaken:
-		return "the routers accept its route on the next retry"
-	default:
-		return ""
-	}
+// remedies describe what would clear a condition.
+var remedies = map[Code]string{
+	CodeNodeAbsent:  "the node rejoins the cluster",
+	CodeRouteGone:   "a router sends its route again",
+	CodeRouteSeen:   "the node rejoins the cluster, or the routers lose its route",
+	CodeNotChecked:  "its health checks return a result",
+	CodeCheckDown:   "its health checks pass",
+	CodePoolDown:    "its health checks pass",
+	CodeGroupCheck:  "its health checks pass",
+	CodeLinkDown:    "the link comes up",
+	CodeOverloaded:  "the load of the node falls",
+	CodeMaintenance: "the maintenance file is removed",
+	CodeDegraded:    "the degraded health check recovers",
+	CodeFailback:    "failback.delay passes (auto), or rhid failback",
+	CodeDrill:       "the drill ends, or rhid drill stop",
+	CodeDamped:      "the penalty decays",
+	CodeDrained:     "rhid undrain",
+	CodeStopping:    "the daemon is started again",
+	CodeNotInOrder:  "it is added to the service's order",
+	CodeRefused:     "every peer lists the node and trusts its key",
+	CodeCutOff:      "its path probes reach the active node",
+	CodeSteppedDown: "rhid failback, or the recovery of its health check, router session or link",
+	CodeNoListener:  "a program listens on the port",
+	CodeNoRouter:    "a router session is re-established",
+	CodeNotExported: "its route is advertised, or the next retry is due",
+	CodeNotTaken:    "the routers accept its route on the next retry",
 }
 
 // Reason explains a verdict or a fitness with a machine-readable code and one sentence of evidence.

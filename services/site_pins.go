@@ -15,7 +15,7 @@ func (c *Candidate) pinToSite(site string, clock uint64) {
 // Once there it stays, so that shutting the old site down does not send it to a third.
 func (w overrides) applySiteSwitches(candidates []Candidate) {
 	for _, move := range w.siteSwitches {
-		arrived := slices.ContainsFunc(candidates, func(c Candidate) bool { return c.Site == move.Site && c.Holds && c.state.Rank == 0 })
+		arrived := slices.ContainsFunc(candidates, func(c Candidate) bool { return c.Site == move.Site && c.isActive() })
 		if !arrived && slices.MinFunc(candidates, compareCandidates).Site != move.From {
 			continue
 		}

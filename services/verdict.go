@@ -16,7 +16,7 @@ func (d *decider) verdict(s Service, w overrides, split [][]Candidate, out *Deci
 	}
 	group := split[own]
 	self := group[candidateIndex(group, d.in.Self)]
-	out.Everywhere = !slices.ContainsFunc(split, func(g []Candidate) bool { return bestFitness(g) >= Stuck }) // in any site
+	out.Everywhere = bestFitness(out.Candidates) < Stuck // in any site
 	out.Draining = !self.Chosen && self.state.Fitness >= Stuck && (w.drainedEverywhere || self.Fitness == Drained)
 	switch {
 	case self.Chosen:
@@ -24,7 +24,7 @@ func (d *decider) verdict(s Service, w overrides, split [][]Candidate, out *Deci
 	case self.Fitness == Unknown:
 		out.Verdict, out.Reason = Undecided, self.Reason
 	case self.state.Announcing, out.Everywhere && (self.state.Resumes || d.in.lastResort(&s, group) == self.Node):
-		d.decideHandover(s, w, split, own, self, out)
+		d.decideHandover(s, w, group, self, out)
 	default:
 		out.Verdict, out.Reason = Withdraw, self.Reason
 	}
@@ -48,14 +48,13 @@ func (d *decider) decideTakeover(s Service, group []Candidate, self Candidate, o
 	if self.state.Announcing || len(s.Order) == 1 {
 		return
 	}
-	heard := d.liveNodeCount()
 	active := func(c Candidate) bool { return c.Holds && c.Fitness > Stuck }
 	switch routed := d.in.Routed[s.Name]; {
 	case d.in.Certainty == Settling:
 		out.Verdict, out.Reason = Undecided, Reason{CodeSettling, "waiting for the state of all nodes"}
-	case d.in.Quorum && !IsMajority(heard, len(d.in.Nodes)):
-		out.Verdict = Withdraw
-		out.Reason = Reason{CodeNoQuorum, fmt.Sprintf("%d of %d nodes are reachable; a takeover requires quorum", heard, len(d.in.Nodes))}
+	case d.in.LacksQuorum():
+		why := fmt.Sprintf("%d of %d nodes are reachable; a takeover requires quorum", d.in.liveNodes(), len(d.in.Nodes))
+		out.Verdict, out.Reason = Withdraw, Reason{CodeNoQuorum, why}
 	case d.in.Refused != "" && routed != "":
 		out.Verdict = Withdraw
 		out.Reason = Reason{CodeRefused, fmt.Sprintf("%s; and the routers show that %s announces", d.in.Refused, routed)}
@@ -96,29 +95,19 @@ func (c Candidate) starting() bool {
 	return c.Alive && c.restarted && waits
 }
 
-func (d *decider) liveNodeCount() int {
-	n := 0
-	for _, node := range d.in.Nodes {
-		if node.Name == d.in.Self || d.in.Views[node.Name].Alive {
-			n++
-		}
-	}
-	return n
-}
-
 // decideHandover gives the verdict of an active node that lost the election. A healthy one announces
 // until its successors have taken over, with no timeout.
-func (d *decider) decideHandover(s Service, w overrides, split [][]Candidate, own int, self Candidate, out *Decision) {
+func (d *decider) decideHandover(s Service, w overrides, group []Candidate, self Candidate, out *Decision) {
 	depends := self.state.Depends
 	out.Counts = self.Fitness <= Out && !w.drainedEverywhere && (depends == DependsShared || out.Everywhere && depends != DependsLocal)
-	missing := pendingSuccessors(split, own)
+	missing := pendingSuccessors(group, out.Candidates)
 	switch {
 	case w.drainedEverywhere && out.Draining && !self.state.Waited:
 		out.Verdict, out.Reason = Hold, self.Reason
 	case w.drainedEverywhere:
 		out.Verdict, out.Reason = Withdraw, self.Reason
 	case out.Everywhere:
-		d.decideAllDown(s, split[own], self, out)
+		d.decideAllDown(s, group, self, out)
 	case self.Fitness <= Out:
 		d.decideAfterLocalFailure(s, self, missing, out)
 	case missing != "":
@@ -133,11 +122,10 @@ func (d *decider) decideHandover(s Service, w overrides, split [][]Candidate, ow
 
 // pendingSuccessors lists the elected nodes whose routes have not converged, from all groups if none
 // in the own group can advertise. Stuck nodes count only if there are no others.
-func pendingSuccessors(split [][]Candidate, own int) string {
-	all := split[own]
+func pendingSuccessors(group, all []Candidate) string {
 	chosen := func(c Candidate) bool { return c.Chosen }
-	if !slices.ContainsFunc(all, func(c Candidate) bool { return c.Chosen && c.Fitness > Stuck }) {
-		all = slices.Concat(split...)
+	if slices.ContainsFunc(group, func(c Candidate) bool { return c.Chosen && c.Fitness > Stuck }) {
+		all = group
 	}
 	there := func(c Candidate) bool { return c.Chosen && c.state.Announcing && c.state.Converged }
 	missing := names(all, func(c Candidate) bool { return c.Chosen && c.Fitness > Stuck && !there(c) })
