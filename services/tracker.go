@@ -56,16 +56,14 @@ type Tracker struct {
 	holdDownOver bool      // hold-down has ended or was skipped
 	resumable    bool      // hold-down was ended by EndHoldDown, so ResumeHoldDown can undo that
 	failed       bool      // it has failed at least once since start-up
-	penalty      float64   // as of penaltyAt
-	penaltyAt    time.Time
-	damped       bool
-	excusable    *damping // the state before the penalty for the present loss of its routers
+	damping
+	excusable *damping // the state before the penalty for the present loss of its routers
 }
 
 type damping struct {
-	penalty float64
-	at      time.Time
-	damped  bool
+	penalty   float64 // as of penaltyAt
+	penaltyAt time.Time
+	damped    bool
 }
 
 // NewTracker returns a Tracker with unknown health.
@@ -95,7 +93,7 @@ const sessionRetryWindow = time.Second
 
 // Routed records why routes cannot be advertised. A Reason without a code means that they can.
 func (t *Tracker) Routed(why Reason, now time.Time) {
-	was, before := t.eligible(), damping{t.penalty, t.penaltyAt, t.damped}
+	was, before := t.eligible(), t.damping
 	t.noRoute = why
 	t.recordTransition(was, now.Sub(t.penaltyAt) >= sessionRetryWindow, now)
 	switch {
@@ -108,8 +106,8 @@ func (t *Tracker) Routed(why Reason, now time.Time) {
 
 // ExcuseRouterLoss takes back the penalty for the present loss of its routers, because every node has lost them.
 func (t *Tracker) ExcuseRouterLoss() {
-	if before := t.excusable; before != nil {
-		t.penalty, t.penaltyAt, t.damped, t.excusable = before.penalty, before.at, before.damped, nil
+	if t.excusable != nil {
+		t.damping, t.excusable = *t.excusable, nil
 	}
 }
 

@@ -155,15 +155,11 @@ func (d Decision) Defers() bool {
 
 // ElectedNodes returns the elected nodes, best first.
 func ElectedNodes(d Decision) []string {
-	var chosen []Candidate
+	out := []string{}
 	for _, c := range d.Candidates {
 		if c.Chosen {
-			chosen = append(chosen, c)
+			out = append(out, c.Node)
 		}
-	}
-	out := make([]string, len(chosen))
-	for i, c := range chosen {
-		out[i] = c.Node
 	}
 	return out
 }
