@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -70,9 +71,7 @@ func (s *Steering) trackClientData() {
 		if differing == nil {
 			differing = map[string]time.Time{}
 		}
-		since := s.otherClients[peer.Name]
-		s.clock.TrackSince(&since, true)
-		differing[peer.Name] = since
+		differing[peer.Name] = cmp.Or(s.otherClients[peer.Name], s.clock.Now)
 	}
 	s.otherClients = differing
 }

@@ -50,21 +50,18 @@ type role struct {
 }
 
 // New returns a Steering that is off until Configure.
-func New(node *view.Node) *Steering { return &Steering{node: node} }
+func New(node *view.Node) *Steering { return &Steering{node: node, stopped: map[string]stoppedPeer{}} }
 
 // Configure adopts the dns section of a new model.
 func (s *Steering) Configure() {
 	conf := s.node.Config().DNS
 	if conf == nil {
-		*s = Steering{node: s.node}
+		*s = *New(s.node)
 		return
 	}
 	s.node.TrackSince(&s.enabledAt, true)
 	s.roles, s.summaries, s.outdated = rolesOf(s.node.Config()), steering.Summaries{}, true
 	s.dnsOnly = steering.DNSOnly(s.node.Config())
-	if s.stopped == nil {
-		s.stopped = map[string]stoppedPeer{}
-	}
 	s.own.configure(s.node.Model)
 }
 
