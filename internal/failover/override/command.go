@@ -18,21 +18,18 @@ func Resolve(m *model.Model, i control.Intent, stored []cluster.Intent) ([]strin
 	}
 	subject := services.ParseSubject(i.Subject)
 	_, err := parse(m, i.Kind, subject, i.Arg)
+	var parts []string
+	switch {
 	// A stored override can be cleared even after its node, site or service was removed.
-	if i.Clear && (err == nil || isStored(stored, i.Kind, subject)) {
-		parts, err := storedParts(m, i.Kind, subject, stored)
-		if err != nil {
-			return nil, err
-		}
-		return append([]string{i.Subject}, parts...), nil
-	}
-	if err == nil && (i.Kind == Pin || i.Kind == Shift) {
+	case i.Clear && (err == nil || isStored(stored, i.Kind, subject)):
+		parts, err = storedParts(m, i.Kind, subject, stored)
+	case err == nil && (i.Kind == Pin || i.Kind == Shift):
 		err = requirePinTarget(m, subject, services.ParseTarget(i.Arg))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return []string{i.Subject}, nil
+	return append([]string{i.Subject}, parts...), nil
 }
 
 // storedParts returns the overrides of a service's parts, which are cleared with it.
