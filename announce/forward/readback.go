@@ -121,13 +121,9 @@ func query(family uint8, message, flags int, filter ...*nl.RtAttr) ([]attributes
 	}
 	replies := make([]attributes, len(messages))
 	for i, body := range messages {
-		parsed, err := nl.ParseRouteAttr(body[min(nl.SizeofNfgenmsg, len(body)):])
-		if err != nil {
-			return nil, err
-		}
 		replies[i] = attributes{}
-		for _, attribute := range parsed {
-			replies[i][attribute.Attr.Type&nl.NLA_TYPE_MASK] = string(attribute.Value)
+		for kind, value := range sockets.Attributes(body[min(nl.SizeofNfgenmsg, len(body)):]) {
+			replies[i][kind] = string(value)
 		}
 	}
 	return replies, nil

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"iter"
 	"math"
 	"net/netip"
 	"slices"
@@ -15,13 +14,14 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/sockets"
 )
 
 const (
-	answerSeconds = 3      // socket timeout; the kernel replies immediately unless the reply is lost
-	dumpAttempts  = 5      // a dump interrupted by a concurrent change is restarted
-	typeMask      = 0x3fff // NLA_TYPE_MASK: the rest of an attribute's type are flags
-	ifaProto      = 11     // IFA_PROTO of if_addr.h (Linux 5.18); older kernels ignore it
+	answerSeconds = 3  // socket timeout; the kernel replies immediately unless the reply is lost
+	dumpAttempts  = 5  // a dump interrupted by a concurrent change is restarted
+	ifaProto      = 11 // IFA_PROTO of if_addr.h (Linux 5.18); older kernels ignore it
 )
 
 // rtnetlink implements stack for one network namespace. It builds its own requests because the netlink library
@@ -103,13 +103,8 @@ func (k *rtnetlink) link(index int, name string) (link, error) {
 	}
 	const ready = unix.IFF_UP | unix.IFF_LOWER_UP
 	got := nl.DeserializeIfInfomsg(m)
-	l := link{index: int(got.Index), up: got.Flags&ready == ready}
-	for kind, value := range attributes(m[unix.SizeofIfInfomsg:]) {
-		if kind == unix.IFLA_IFNAME {
-			l.name = unix.ByteSliceToString(value)
-		}
-	}
-	return l, nil
+	name = unix.ByteSliceToString(sockets.Attribute(m[unix.SizeofIfInfomsg:], unix.IFLA_IFNAME))
+	return link{index: int(got.Index), name: name, up: got.Flags&ready == ready}, nil
 }
 
 func (k *rtnetlink) routes(proto uint8, table int) ([]route, error) {
@@ -188,7 +183,7 @@ func parseRoute(m []byte) (r route, ok bool) {
 }
 
 func (r *route) read(attrs []byte) {
-	for kind, value := range attributes(attrs) {
+	for kind, value := range sockets.Attributes(attrs) {
 		switch kind {
 		case unix.RTA_DST:
 			to, _ := netip.AddrFromSlice(value)
@@ -204,7 +199,7 @@ func (r *route) read(attrs []byte) {
 		case unix.RTA_VIA: // starts with a two-byte address family
 			r.gateway, _ = netip.AddrFromSlice(value[min(len(value), 2):])
 		case unix.RTA_MULTIPATH:
-			for _, hop := range records(value, unix.SizeofRtNexthop) {
+			for _, hop := range sockets.Records(value, unix.SizeofRtNexthop) {
 				r.read(hop)
 			}
 		case unix.RTA_PREFSRC:
@@ -287,7 +282,7 @@ func parseAddr(m []byte) (addr, bool) {
 	msg := nl.DeserializeIfAddrmsg(m)
 	a := addr{link: int(msg.Index)}
 	var ip, peer netip.Addr
-	for kind, value := range attributes(m[unix.SizeofIfAddrmsg:]) {
+	for kind, value := range sockets.Attributes(m[unix.SizeofIfAddrmsg:]) {
 		switch kind {
 		case unix.IFA_LOCAL:
 			ip, _ = netip.AddrFromSlice(value)
@@ -315,30 +310,6 @@ func familyOf(a netip.Addr) uint8 {
 		return unix.AF_INET
 	}
 	return unix.AF_INET6
-}
-
-// attributes yields attribute types and values, stopping at a truncated attribute.
-func attributes(list []byte) iter.Seq2[uint16, []byte] {
-	return func(yield func(uint16, []byte) bool) {
-		for head, value := range records(list, unix.SizeofRtAttr) {
-			if !yield(binary.NativeEndian.Uint16(head[2:])&typeMask, value) {
-				return
-			}
-		}
-	}
-}
-
-// records splits list into headers of size bytes and their payloads. Each header starts with the record's total length.
-func records(list []byte, size int) iter.Seq2[[]byte, []byte] {
-	return func(yield func(head, value []byte) bool) {
-		for len(list) >= size {
-			n := int(binary.NativeEndian.Uint16(list))
-			if n < size || n > len(list) || !yield(list[:size], list[size:n]) {
-				return
-			}
-			list = list[min(len(list), (n+unix.RTA_ALIGNTO-1)&^(unix.RTA_ALIGNTO-1)):]
-		}
-	}
 }
 
 // uint32Of decodes a native-endian value, or returns 0 if b is truncated.

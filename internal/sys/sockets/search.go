@@ -307,15 +307,27 @@ func Attribute(b []byte, path ...uint16) []byte {
 	return nil
 }
 
-// Attributes yields the types and values of a list of netlink attributes.
-func Attributes(b []byte) iter.Seq2[uint16, []byte] {
+// Attributes yields the types and values of a list of netlink attributes, stopping at a truncated one.
+// Unlike the library, it does not panic if the final padding is missing.
+func Attributes(list []byte) iter.Seq2[uint16, []byte] {
 	return func(yield func(uint16, []byte) bool) {
-		for len(b) >= unix.SizeofNlAttr {
-			length := min(max(int(binary.NativeEndian.Uint16(b)), unix.SizeofNlAttr), len(b))
-			if !yield(binary.NativeEndian.Uint16(b[2:])&nl.NLA_TYPE_MASK, b[unix.SizeofNlAttr:length]) {
+		for head, value := range Records(list, unix.SizeofRtAttr) {
+			if !yield(binary.NativeEndian.Uint16(head[2:])&nl.NLA_TYPE_MASK, value) {
 				return
 			}
-			b = b[min((length+3)&^3, len(b)):]
+		}
+	}
+}
+
+// Records splits list into headers of size bytes and their payloads. Each header starts with the record's total length.
+func Records(list []byte, size int) iter.Seq2[[]byte, []byte] {
+	return func(yield func(head, value []byte) bool) {
+		for len(list) >= size {
+			n := int(binary.NativeEndian.Uint16(list))
+			if n < size || n > len(list) || !yield(list[:size], list[size:n]) {
+				return
+			}
+			list = list[min(len(list), (n+unix.RTA_ALIGNTO-1)&^(unix.RTA_ALIGNTO-1)):]
 		}
 	}
 }
