@@ -230,7 +230,7 @@ func (l listeners) at(v *vip, port Port) (state Listener, queueFull bool) {
 	}
 	for _, s := range l.byPort[port] {
 		switch {
-		case !accepts(s, v.prefix):
+		case !s.Accepts(v.prefix):
 		case port.Number != 0:
 			state, queueFull = Listens, queueFull || s.QueueFull
 		case v.ports[Port{Number: s.Local.Port()}] == nil:
@@ -238,17 +238,6 @@ func (l listeners) at(v *vip, port Port) (state Listener, queueFull bool) {
 		}
 	}
 	return state, queueFull
-}
-
-func accepts(s sockets.Socket, prefix netip.Prefix) bool {
-	switch address := s.Local.Addr(); {
-	case !address.IsUnspecified():
-		return prefix.Contains(address)
-	case prefix.Addr().Is4():
-		return address.Is4() || !s.IPv6Only
-	default:
-		return address.Is6()
-	}
 }
 
 // redirects reports whether something other than a socket may take packets. A new watch gets a new answer.

@@ -23,11 +23,7 @@ func (l listeners) add(s sockets.Socket) { l[s.Local.Port()] = append(l[s.Local.
 
 // accept reports that some socket takes packets for a port of a prefix.
 func (l listeners) accept(prefix netip.Prefix, port uint16) bool {
-	return slices.ContainsFunc(l[port], func(s sockets.Socket) bool {
-		local := s.Local.Addr()
-		dualStack := local.Is6() && !s.IPv6Only
-		return prefix.Contains(local) || local.IsUnspecified() && (local.Is4() == prefix.Addr().Is4() || dualStack)
-	})
+	return slices.ContainsFunc(l[port], func(s sockets.Socket) bool { return s.Accepts(prefix) })
 }
 
 // checkListeners matters most on a standby, which service probes never reach.

@@ -71,6 +71,13 @@ func each(protocol byte, states States, visit func(Socket)) error {
 	return err
 }
 
+// Accepts reports whether a listener takes the packets for some address of a prefix.
+func (s Socket) Accepts(prefix netip.Prefix) bool {
+	local := s.Local.Addr()
+	dualStack := local.Is6() && !s.IPv6Only
+	return prefix.Contains(local) || local.IsUnspecified() && (local.Is4() == prefix.Addr().Is4() || dualStack)
+}
+
 // Reset aborts a TCP connection, so that both ends get an error. It needs CAP_NET_ADMIN, and fails
 // with EOPNOTSUPP without CONFIG_INET_DIAG_DESTROY. A connection that has ended is no error.
 func (s Socket) Reset() error {
