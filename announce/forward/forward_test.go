@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/sys/sockets"
 )
 
 func testPeers(names string) (peers []Peer) {
@@ -95,26 +97,18 @@ func FuzzParseReply(f *testing.F) {
 }
 
 func TestHandshakeOfServiceProbeIsNoConnection(t *testing.T) {
-	const established, synReceived = 1, 3
 	for _, tt := range []struct {
-		state, highByteOfPort byte
-		want                  bool
-	}{{synReceived, 0xf0, false}, {synReceived, 0xf1, true}, {established, 0xf0, true}} {
-		message := make([]byte, diagMessageSize)
-		message[1], message[6], message[7], message[8] = tt.state, tt.highByteOfPort, 7, 0xfd
-		if _, got := parseConnection(message); got != tt.want {
+		state sockets.States
+		port  uint16
+		want  bool
+	}{{sockets.Opening, 0xf007, false}, {sockets.Opening, 0xf107, true}, {sockets.Established, 0xf007, true}} {
+		s := sockets.Socket{
+			State: tt.state, Local: netip.MustParseAddrPort("[fd00::1]:443"), Remote: netip.AddrPortFrom(netip.MustParseAddr("fd00::2"), tt.port),
+		}
+		if got := hasRemoteClient(s); got != tt.want {
 			t.Errorf("%+v: counted is %v", tt, got)
 		}
 	}
-}
-
-func FuzzParseConnection(f *testing.F) {
-	f.Add([]byte(strings.Repeat("\x02\x01\x03", diagMessageSize/3)))
-	f.Fuzz(func(t *testing.T, message []byte) {
-		if local, ok := parseConnection(message); ok && (!local.IsValid() || local.Is4In6()) {
-			t.Errorf("parsed %v", local)
-		}
-	})
 }
 
 func TestSearchFindsTheLargestPacketAndFollowsChanges(t *testing.T) {

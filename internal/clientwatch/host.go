@@ -86,12 +86,12 @@ func (h *host) countEstablished(vips []*vip) {
 	}
 	own, err := ownAddresses()
 	search := connectionSearch{vips: newVIPTable(vips), own: own}
-	err = errors.Join(err, sockets.SearchIdleTimes(func(s sockets.Socket, idle time.Duration) bool {
+	err = errors.Join(err, sockets.SearchTCP(sockets.Established, 0, func(s sockets.Socket) bool {
 		v, port := search.vips.find(s.Local.Addr()), Port{Number: s.Local.Port()}
 		if v != nil && v.ports[port] != nil && !search.isLocal(v, s.Remote.Addr()) {
 			count := v.before[port]
 			count.All++
-			if idle < recently {
+			if s.SinceReceived < recently {
 				count.Active++
 			}
 			v.before[port] = count

@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
@@ -28,9 +28,7 @@ type Visit func(server, client netip.Addr) bool
 
 // SearchEstablished visits the established TCP sockets.
 func SearchEstablished(visit Visit) error {
-	return searchSockets(unix.IPPROTO_TCP, Socket{State: Established}, func(s Socket, _ []byte) bool {
-		return visit(s.Local.Addr(), s.Remote.Addr())
-	})
+	return searchSockets(unix.IPPROTO_TCP, Socket{State: Established}, func(s Socket) bool { return visit(s.Local.Addr(), s.Remote.Addr()) })
 }
 
 // CountClients returns the established connections of other hosts, by this host's address. It leaves out what the kernel cannot list.
@@ -46,35 +44,25 @@ func CountClients() map[netip.Addr]int {
 	return counts
 }
 
-// SearchIdleTimes visits the established TCP sockets, each with the time since it last received data, until visit returns false.
-func SearchIdleTimes(visit func(s Socket, idle time.Duration) bool) error {
-	const info, lastDataReceived = 2, 52 // INET_DIAG_INFO, and the offset of tcpi_last_data_recv in it
-	return searchSockets(unix.IPPROTO_TCP, Socket{State: Established, extensions: 1 << (info - 1)}, func(s Socket, attributes []byte) bool {
-		value := Attribute(attributes, info)
-		if len(value) < lastDataReceived+4 {
-			return true
-		}
-		return visit(s, time.Duration(binary.NativeEndian.Uint32(value[lastDataReceived:]))*time.Millisecond)
-	})
+// SearchTCP visits the TCP sockets that are in some states at a local port, or at any if it is 0, until visit returns false.
+func SearchTCP(states States, port uint16, visit func(Socket) bool) error {
+	wanted := Socket{State: states, extensions: 1 << (netlink.INET_DIAG_INFO - 1)}
+	binary.BigEndian.PutUint16(wanted.id[:], port)
+	return searchSockets(unix.IPPROTO_TCP, wanted, visit)
 }
 
-func searchSockets(protocol byte, wanted Socket, visit func(s Socket, attributes []byte) bool) error {
-	more := true
-	for _, family := range []byte{unix.AF_INET, unix.AF_INET6} {
+// searchSockets always asks for both families: IPv4 clients of a dual-stack listener have IPv6 sockets.
+func searchSockets(protocol byte, wanted Socket, visit func(Socket) bool) error {
+	request := func(family byte) *nl.NetlinkRequest {
 		wanted.family = family
-		request := newRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, protocol, wanted)
-		err := search(unix.NETLINK_INET_DIAG, request, func(message []byte) bool {
-			if s, ok := parse(message); ok {
-				more = visit(s, message[messageSize:])
-			}
-			return more
-		})
-		if err != nil {
-			return fmt.Errorf("listing sockets: %w", err)
-		}
-		if !more {
-			break
-		}
+		return newRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP, protocol, wanted)
+	}
+	err := search(unix.NETLINK_INET_DIAG, func(message []byte) bool {
+		s, ok := parse(message)
+		return !ok || visit(s)
+	}, request(unix.AF_INET), request(unix.AF_INET6))
+	if err != nil {
+		return fmt.Errorf("listing sockets: %w", err)
 	}
 	return nil
 }
@@ -90,7 +78,7 @@ func SearchDNAT(visit Visit) error {
 	request := netfilterRequest(unix.NFNL_SUBSYS_CTNETLINK, nl.IPCTNL_MSG_CT_GET)
 	request.AddData(nl.NewRtAttr(nl.CTA_STATUS, nl.BEUint32Attr(destinationNAT)))
 	request.AddData(nl.NewRtAttr(statusMask, nl.BEUint32Attr(destinationNAT)))
-	err = search(unix.NETLINK_NETFILTER, request, func(message []byte) bool {
+	err = search(unix.NETLINK_NETFILTER, func(message []byte) bool {
 		entry := message[min(nl.SizeofNfgenmsg, len(message)):]
 		status, state := Attribute(entry, nl.CTA_STATUS), Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
 		if len(status) != 4 || status[3]&destinationNAT == 0 || !slices.Equal(state, []byte{established}) {
@@ -100,7 +88,7 @@ func SearchDNAT(visit Visit) error {
 		server, _ := netip.AddrFromSlice(slices.Concat(Attribute(ip, nl.CTA_IP_V4_DST), Attribute(ip, nl.CTA_IP_V6_DST)))
 		client, _ := netip.AddrFromSlice(slices.Concat(Attribute(ip, nl.CTA_IP_V4_SRC), Attribute(ip, nl.CTA_IP_V6_SRC)))
 		return visit(server, client)
-	})
+	}, request)
 	if err != nil {
 		return fmt.Errorf("listing conntrack entries: %w", err)
 	}
@@ -208,14 +196,14 @@ func MayRedirect() bool {
 	}
 	const maxRules = 20_000
 	found, rules := false, 0
-	err := search(unix.NETLINK_NETFILTER, netfilterRequest(unix.NFNL_SUBSYS_NFTABLES, unix.NFT_MSG_GETRULE), func(message []byte) bool {
+	err := search(unix.NETLINK_NETFILTER, func(message []byte) bool {
 		rules++
 		for _, expression := range Attributes(Attribute(message[min(nl.SizeofNfgenmsg, len(message)):], unix.NFTA_RULE_EXPRESSIONS)) {
 			found = found || redirects(expression)
 		}
 		found = found || rules > maxRules
 		return !found
-	})
+	}, netfilterRequest(unix.NFNL_SUBSYS_NFTABLES, unix.NFT_MSG_GETRULE))
 	withoutNftables := errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EPROTONOSUPPORT)
 	return found || err != nil && !withoutNftables
 }
@@ -257,30 +245,40 @@ func netfilterRequest(subsystem, message int) *nl.NetlinkRequest {
 	return request
 }
 
-// search streams a dump until visit returns false. ExecuteIter would read the remainder, however large.
-func search(protocol int, request *nl.NetlinkRequest, visit func([]byte) bool) error {
+// search streams some dumps until visit returns false. ExecuteIter would read the remainder, however large.
+func search(protocol int, visit func([]byte) bool, requests ...*nl.NetlinkRequest) error {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(fd)
-	if _, err := unix.Write(fd, request.Serialize()); err != nil {
-		return err
-	}
 	buffer := make([]byte, 32<<10) // the largest part of a dump
-	for {
-		n, _, err := unix.Recvfrom(fd, buffer, unix.MSG_DONTWAIT) // each read makes the kernel queue the next part
-		if err != nil {
+	for _, request := range requests {
+		if _, err := unix.Write(fd, request.Serialize()); err != nil {
 			return err
+		}
+		if complete, err := readDump(fd, buffer, visit); err != nil || !complete {
+			return err
+		}
+	}
+	return nil
+}
+
+// readDump never waits: each read makes the kernel queue the next part.
+func readDump(fd int, buffer []byte, visit func([]byte) bool) (complete bool, err error) {
+	for {
+		n, _, err := unix.Recvfrom(fd, buffer, unix.MSG_DONTWAIT)
+		if err != nil {
+			return false, err
 		}
 		for rest := buffer[:n]; len(rest) >= unix.NLMSG_HDRLEN; {
 			length := min(max(int(binary.NativeEndian.Uint32(rest)), unix.NLMSG_HDRLEN), len(rest))
 			kind, body := binary.NativeEndian.Uint16(rest[4:]), rest[unix.NLMSG_HDRLEN:length]
 			if kind == unix.NLMSG_DONE || kind == unix.NLMSG_ERROR {
-				return netlinkError(body)
+				return true, netlinkError(body)
 			}
 			if !visit(body) {
-				return nil
+				return false, nil
 			}
 			rest = rest[min((length+3)&^3, len(rest)):]
 		}

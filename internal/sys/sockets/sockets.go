@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"time"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
@@ -22,8 +23,10 @@ const (
 	Bound       States = 1 << netlink.TCP_CLOSE
 	Opening     States = 1 << netlink.TCP_SYN_RECV
 	Closed      States = 1 << netlink.TCP_TIME_WAIT
+	CloseWait   States = 1 << netlink.TCP_CLOSE_WAIT
+	FinWait2    States = 1 << netlink.TCP_FIN_WAIT2
 	Established States = 1 << netlink.TCP_ESTABLISHED
-	Connected   States = 1<<netlink.TCP_ESTABLISHED | 1<<netlink.TCP_CLOSE_WAIT | 1<<netlink.TCP_FIN_WAIT1 | 1<<netlink.TCP_FIN_WAIT2
+	Connected   States = Established | CloseWait | 1<<netlink.TCP_FIN_WAIT1 | FinWait2
 )
 
 // Socket is one end of a connection, or a listener.
@@ -34,6 +37,11 @@ type Socket struct {
 	Interface     int  // that it is bound to, such as a VRF device; 0 for none
 	IPv6Only      bool // a listener on :: that takes no IPv4 clients
 	QueueFull     bool // a TCP listener whose accept queue is full
+	Owned         bool // by a process: it has been accepted, and not closed
+	Unread        int  // bytes, or the connections in a listener's accept queue
+	Backlog       int  // of a listener
+
+	SinceSent, SinceReceived time.Duration // of the last data; only SearchTCP sets them
 
 	family     byte
 	extensions byte // of a request: the attributes that it asks for
@@ -41,10 +49,11 @@ type Socket struct {
 }
 
 const (
-	idSize          = 48 // struct inet_diag_sockid
-	messageSize     = 72 // struct inet_diag_msg
-	v6OnlyAttribute = 11 // INET_DIAG_SKV6ONLY
-	destroyMessage  = 21 // SOCK_DESTROY
+	idSize           = 48 // struct inet_diag_sockid
+	messageSize      = 72 // struct inet_diag_msg
+	lastDataSent     = 44 // in struct tcp_info
+	lastDataReceived = 52
+	destroyMessage   = 21 // SOCK_DESTROY
 )
 
 // MissingModuleError names a kernel module that could not be loaded.
@@ -61,7 +70,7 @@ func EachTCP(states States, visit func(Socket)) error { return each(unix.IPPROTO
 func EachUDP(visit func(Socket)) error { return each(unix.IPPROTO_UDP, Bound, visit) }
 
 func each(protocol byte, states States, visit func(Socket)) error {
-	err := searchSockets(protocol, Socket{State: states}, func(s Socket, _ []byte) bool {
+	err := searchSockets(protocol, Socket{State: states}, func(s Socket) bool {
 		visit(s)
 		return true
 	})
@@ -110,8 +119,15 @@ func parse(message []byte) (s Socket, ok bool) {
 	}
 	s.Local, s.Remote = endpoint(s.id[0:], s.id[4:]), endpoint(s.id[2:], s.id[20:])
 	s.Interface = int(binary.NativeEndian.Uint32(s.id[36:]))
-	s.QueueFull = s.State == Listening && binary.NativeEndian.Uint32(message[56:]) > binary.NativeEndian.Uint32(message[60:])
-	v6Only := Attribute(message[messageSize:], v6OnlyAttribute)
+	number := binary.NativeEndian.Uint32
+	s.Owned = number(message[68:]) != 0 // it has an inode
+	s.Unread, s.Backlog = int(number(message[56:])), int(number(message[60:]))
+	s.QueueFull = s.State == Listening && s.Unread > s.Backlog
+	v6Only := Attribute(message[messageSize:], netlink.INET_DIAG_SKV6ONLY)
 	s.IPv6Only = len(v6Only) > 0 && v6Only[0] != 0
+	if info := Attribute(message[messageSize:], netlink.INET_DIAG_INFO); len(info) >= lastDataReceived+4 {
+		s.SinceSent = time.Duration(number(info[lastDataSent:])) * time.Millisecond
+		s.SinceReceived = time.Duration(number(info[lastDataReceived:])) * time.Millisecond
+	}
 	return s, true
 }

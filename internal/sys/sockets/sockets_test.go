@@ -1,9 +1,12 @@
 package sockets
 
 import (
+	"bytes"
 	"net"
 	"net/netip"
 	"testing"
+
+	"github.com/vishvananda/netlink"
 )
 
 func TestListsListenersAndConnections(t *testing.T) {
@@ -28,11 +31,41 @@ func TestListsListenersAndConnections(t *testing.T) {
 	}
 }
 
+func TestSearchTCPSelectsAPortAndStops(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	conn, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	server := netip.MustParseAddrPort(listener.Addr().String())
+	var found []Socket
+	err = SearchTCP(Listening|Established, server.Port(), func(s Socket) bool {
+		found = append(found, s)
+		return false
+	})
+	if err != nil || len(found) != 1 || found[0].Local.Port() != server.Port() || !found[0].Owned || found[0].Backlog == 0 {
+		t.Errorf("found %+v instead of the listener; error %v", found, err)
+	}
+}
+
 func FuzzParse(f *testing.F) {
-	f.Add(append(make([]byte, messageSize), 5, 0, v6OnlyAttribute, 0, 1, 0, 0, 0))
+	f.Add(make([]byte, messageSize))
+	f.Add(bytes.Repeat([]byte{2, 1, 3}, messageSize/3))
+	f.Add(append(make([]byte, messageSize), 5, 0, netlink.INET_DIAG_SKV6ONLY, 0, 1, 0, 0, 0))
+	f.Add(append(make([]byte, messageSize), 4, 0, netlink.INET_DIAG_SKV6ONLY, 0, 0))
+	f.Add(append(make([]byte, messageSize), 200, 0, netlink.INET_DIAG_INFO, 0, 1))
 	f.Fuzz(func(t *testing.T, message []byte) {
-		if s, ok := parse(message); ok && !s.Local.IsValid() {
-			t.Errorf("no local address in %x", message)
+		s, ok := parse(message)
+		if ok != (len(message) >= messageSize) {
+			t.Errorf("%d bytes: ok is %v", len(message), ok)
+		}
+		if ok && (!s.Local.IsValid() || s.Local.Addr().Is4In6()) {
+			t.Errorf("the local address in %x is %v", message, s.Local)
 		}
 	})
 }
