@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks"
+	"rhid/internal/sys/capture"
 )
 
 type icmpOptions struct {
@@ -230,10 +231,12 @@ func (e *echoes) match(b []byte) (seq int, ok bool) {
 	proto, reply := 58, icmp.Type(ipv6.ICMPTypeEchoReply)
 	if e.v4 {
 		proto, reply = 1, ipv4.ICMPTypeEchoReply
-		if e.raw {
-			if b, ok = stripIPv4(b); !ok {
+		if e.raw { // such a socket delivers the IPv4 header too
+			packet, ok := capture.ParseAny(b)
+			if !ok {
 				return 0, false
 			}
+			b = packet.Data
 		}
 	}
 	m, err := icmp.ParseMessage(proto, b)
@@ -248,18 +251,6 @@ func (e *echoes) match(b []byte) (seq int, ok bool) {
 		return 0, false
 	}
 	return echo.Seq, echo.Seq < len(e.sent)
-}
-
-// stripIPv4 takes off the IPv4 header that a raw socket delivers.
-func stripIPv4(b []byte) ([]byte, bool) {
-	if len(b) < ipv4.HeaderLen || b[0]>>4 != 4 {
-		return nil, false
-	}
-	n := int(b[0]&0x0f) * 4
-	if n < ipv4.HeaderLen || n > len(b) {
-		return nil, false
-	}
-	return b[n:], true
 }
 
 func (p *icmpProbe) icmpFailure(ctx context.Context, err error) *checks.Failure {
