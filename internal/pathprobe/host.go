@@ -18,6 +18,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/capture"
 	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
@@ -140,15 +141,14 @@ func growReceiveBuffer(fd int) {
 }
 
 // openPacketSocket attaches the filter before binding, so that no client traffic is ever queued.
-func openPacketSocket(protocol uint16, filter []unix.SockFilter) (*os.File, error) {
+func openPacketSocket(protocol uint16, filter []capture.Pattern) (*os.File, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}
 	file := os.NewFile(uintptr(fd), "probes")
 	growReceiveBuffer(fd)
-	program := &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	if err := unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, program); err != nil {
+	if err := capture.Attach(fd, filter...); err != nil {
 		return file, err
 	}
 	return file, unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: networkOrder(protocol)})

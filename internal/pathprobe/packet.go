@@ -6,21 +6,18 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/capture"
 )
 
 const (
-	ipv4HeaderSize = 20
-	udpHeaderSize  = 8
-	ipv6HeaderSize = 40
-	tcpHeaderSize  = 20
-	echoSize       = 12
-	hopLimit       = 64
+	echoSize = 12
+	hopLimit = 64
 
 	echoReply4, echoRequest4 = 0, 8
 	echoRequest6, echoReply6 = 128, 129
 	redirect4, redirect6     = 5, 137
 
-	flagSYN, flagRST, flagACK = 0x02, 0x04, 0x10
 	// Some firewalls drop a SYN without this option, which every client sends.
 	optionMSS, segmentSize = 0x0204, 1220
 	// probeWindow marks the SYN of a service probe, for the socket filter and for captures.
@@ -29,7 +26,7 @@ const (
 
 // buildPacket returns an IP packet with a UDP datagram. Fixed ports keep the probes of a VIP on one ECMP path.
 func buildPacket(from, to netip.Addr, sourcePort, port uint16, payload []byte) []byte {
-	udp := append(appendWords(nil, sourcePort, port, uint16(udpHeaderSize+len(payload)), 0), payload...)
+	udp := append(appendWords(nil, sourcePort, port, uint16(capture.UDPHeader+len(payload)), 0), payload...)
 	sum := transportChecksum(from, to, unix.IPPROTO_UDP, udp)
 	if sum == 0 { // zero would mean "no checksum" (RFC 768)
 		sum = 0xffff
@@ -43,7 +40,7 @@ func withIPHeader(from, to netip.Addr, protocol uint16, payload []byte) []byte {
 	if to.Is6() {
 		return slices.Concat(appendWords(nil, 0x6000, 0, length, protocol<<8|hopLimit), addresses, payload)
 	}
-	header := append(appendWords(nil, 0x4500, ipv4HeaderSize+length, 0, unix.IP_DF, hopLimit<<8|protocol, 0), addresses...)
+	header := append(appendWords(nil, 0x4500, capture.IPv4Header+length, 0, unix.IP_DF, hopLimit<<8|protocol, 0), addresses...)
 	binary.BigEndian.PutUint16(header[10:], checksum(header))
 	return append(header, payload...)
 }
@@ -58,12 +55,12 @@ func buildServicePacket(from netip.Addr, s ServicePacket) []byte {
 	if s.Port == 0 {
 		return buildEcho(from, s)
 	}
-	sequence, flags, options := s.Sequence, uint16(flagSYN), []uint16{optionMSS, segmentSize}
+	sequence, flags, options := s.Sequence, uint16(capture.SYN), []uint16{optionMSS, segmentSize}
 	if s.Kind == Abort {
-		sequence, flags, options = sequence+1, flagRST, nil
+		sequence, flags, options = sequence+1, capture.RST, nil
 	}
 	tcp := binary.BigEndian.AppendUint32(appendWords(nil, s.ClientPort, s.Port), sequence)
-	size := uint16(tcpHeaderSize + 2*len(options))
+	size := uint16(capture.TCPHeader + 2*len(options))
 	tcp = appendWords(appendWords(tcp, 0, 0, size/4<<12|flags, probeWindow, 0, 0), options...)
 	binary.BigEndian.PutUint16(tcp[16:], transportChecksum(from, s.Server, unix.IPPROTO_TCP, tcp))
 	return withIPHeader(from, s.Server, unix.IPPROTO_TCP, tcp)
@@ -84,7 +81,7 @@ func buildEcho(from netip.Addr, s ServicePacket) []byte {
 func parseServicePacket(packet []byte) (s ServicePacket, ok bool) {
 	from, to, protocol, packet := splitIP(packet)
 	switch {
-	case protocol == unix.IPPROTO_TCP && len(packet) >= tcpHeaderSize:
+	case protocol == unix.IPPROTO_TCP && len(packet) >= capture.TCPHeader:
 		s, ok = parseSegment(packet)
 	case (protocol == unix.IPPROTO_ICMP || protocol == unix.IPPROTO_ICMPV6) && len(packet) >= echoSize:
 		s.ClientPort, s.Sequence = binary.BigEndian.Uint16(packet[4:]), binary.BigEndian.Uint32(packet[8:])
@@ -103,15 +100,15 @@ func parseServicePacket(packet []byte) (s ServicePacket, ok bool) {
 func parseSegment(tcp []byte) (ServicePacket, bool) {
 	source, destination := binary.BigEndian.Uint16(tcp), binary.BigEndian.Uint16(tcp[2:])
 	answer := ServicePacket{Kind: Accept, Port: source, ClientPort: destination, Sequence: binary.BigEndian.Uint32(tcp[8:]) - 1}
-	switch tcp[13] & (flagSYN | flagRST | flagACK) {
-	case flagSYN:
+	switch tcp[13] & (capture.SYN | capture.RST | capture.ACK) {
+	case capture.SYN:
 		return ServicePacket{Port: destination, ClientPort: source, Sequence: binary.BigEndian.Uint32(tcp[4:])}, true
-	case flagSYN | flagACK:
+	case capture.SYN | capture.ACK:
 		if window := binary.BigEndian.Uint16(tcp[14:]); window == 0 { // a proxy accepts no data before it has reached the server
 			answer.Kind = Proxy
 		}
 		return answer, true
-	case flagRST | flagACK:
+	case capture.RST | capture.ACK:
 		answer.Kind = Refuse
 		return answer, true
 	default:
@@ -122,17 +119,17 @@ func parseSegment(tcp []byte) (ServicePacket, bool) {
 // parseProbe reads a packet of the form that buildPacket gives a probe.
 func parseProbe(packet []byte) (to netip.Addr, payload []byte, ok bool) {
 	_, to, protocol, udp := splitIP(packet)
-	if protocol != unix.IPPROTO_UDP || len(udp) < udpHeaderSize+messageSize {
+	if protocol != unix.IPPROTO_UDP || len(udp) < capture.UDPHeader+messageSize {
 		return netip.Addr{}, nil, false
 	}
-	return to, udp[udpHeaderSize : udpHeaderSize+messageSize], true
+	return to, udp[capture.UDPHeader : capture.UDPHeader+messageSize], true
 }
 
 // parseRedirect returns the sender of an ICMP redirect, and the destination that it is about (RFC 792; RFC 4861, 4.5).
 func parseRedirect(packet []byte) (router, destination netip.Addr, ok bool) {
 	const headerSize = 8
 	switch router, _, protocol, icmp := splitIP(packet); {
-	case protocol == unix.IPPROTO_ICMP && len(icmp) >= headerSize+ipv4HeaderSize && icmp[0] == redirect4:
+	case protocol == unix.IPPROTO_ICMP && len(icmp) >= headerSize+capture.IPv4Header && icmp[0] == redirect4:
 		return router, netip.AddrFrom4([4]byte(icmp[headerSize+16:])), true
 	case protocol == unix.IPPROTO_ICMPV6 && len(icmp) >= headerSize+32 && icmp[0] == redirect6:
 		return router, netip.AddrFrom16([16]byte(icmp[headerSize+16:])), true
@@ -143,10 +140,10 @@ func parseRedirect(packet []byte) (router, destination netip.Addr, ok bool) {
 // splitIP returns zero values for a packet with IPv4 options, or too short for its header.
 func splitIP(packet []byte) (from, to netip.Addr, protocol byte, payload []byte) {
 	switch {
-	case len(packet) >= ipv4HeaderSize && packet[0] == 0x45:
-		return netip.AddrFrom4([4]byte(packet[12:])), netip.AddrFrom4([4]byte(packet[16:])), packet[9], packet[ipv4HeaderSize:]
-	case len(packet) >= ipv6HeaderSize && packet[0]>>4 == 6:
-		return netip.AddrFrom16([16]byte(packet[8:])), netip.AddrFrom16([16]byte(packet[24:])), packet[6], packet[ipv6HeaderSize:]
+	case len(packet) >= capture.IPv4Header && packet[0] == 0x45:
+		return netip.AddrFrom4([4]byte(packet[12:])), netip.AddrFrom4([4]byte(packet[16:])), packet[9], packet[capture.IPv4Header:]
+	case len(packet) >= capture.IPv6Header && packet[0]>>4 == 6:
+		return netip.AddrFrom16([16]byte(packet[8:])), netip.AddrFrom16([16]byte(packet[24:])), packet[6], packet[capture.IPv6Header:]
 	}
 	return from, to, 0, nil
 }

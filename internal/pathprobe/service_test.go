@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/capture"
 )
 
 const https, iso8583 PortSet = 2, 4
@@ -160,7 +162,7 @@ func FuzzParseServicePacket(f *testing.F) {
 		}
 		server, client := netip.MustParseAddr(addresses[1]), netip.MustParseAddr(addresses[0])
 		for window, kind := range map[uint16]PacketKind{0: Proxy, 1: Accept, 64240: Accept} {
-			synAck := appendWords(nil, 443, firstClientPort, 0, 0, 0, 8, 5<<12|flagSYN|flagACK, window, 0, 0)
+			synAck := appendWords(nil, 443, firstClientPort, 0, 0, 0, 8, 5<<12|capture.SYN|capture.ACK, window, 0, 0)
 			packet := withIPHeader(server, client, unix.IPPROTO_TCP, synAck)
 			want := ServicePacket{Kind: kind, Server: server, Port: 443, ClientPort: firstClientPort, Sequence: 7}
 			if got, ok := parseServicePacket(packet); !ok || got != want {
@@ -175,7 +177,7 @@ func FuzzParseServicePacket(f *testing.F) {
 			return
 		}
 		_, _, protocol, tcp := splitIP(packet)
-		synAck := protocol == unix.IPPROTO_TCP && tcp[13]&(flagSYN|flagRST|flagACK) == flagSYN|flagACK
+		synAck := protocol == unix.IPPROTO_TCP && tcp[13]&(capture.SYN|capture.RST|capture.ACK) == capture.SYN|capture.ACK
 		zeroWindow := synAck && tcp[14]|tcp[15] == 0
 		if !got.Server.IsValid() || got.Kind == Abort || zeroWindow != (got.Kind == Proxy) {
 			t.Errorf("% x is read as %+v", packet, got)
