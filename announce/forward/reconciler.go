@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"strings"
 
 	"github.com/vishvananda/netlink"
 
 	"rhid/internal/sys/claim"
+	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
 )
 
@@ -166,15 +166,6 @@ func cleanup(s *session) (removed []string, err error) {
 
 // hostTracksConnections relies on the probes, which create entries wherever tracking is on.
 func hostTracksConnections() bool {
-	count := readSysctl("net/netfilter/nf_conntrack_count")
+	count := sysctl.Read("net/netfilter/nf_conntrack_count")
 	return count != "" && count != "0"
-}
-
-// readSysctl returns "" for a setting that cannot be read.
-func readSysctl(path string) string {
-	value, err := os.ReadFile("/proc/sys/" + path)
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(value))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
 )
 
@@ -99,7 +100,7 @@ func configureDevice(link netlink.Link) error {
 			return fmt.Errorf("adding %s: %w", address, err)
 		}
 	}
-	if readSysctl("net/ipv4/conf/"+Device+"/rp_filter") == "2" {
+	if sysctl.Read("net/ipv4/conf/"+Device+"/rp_filter") == "2" {
 		return nil
 	}
 	return setLooseRPFilter(link.Attrs().Index)
@@ -131,7 +132,7 @@ func setUp(link netlink.Link) error {
 func addNeighbours(p plan, existing map[string]netlink.Neigh) (stale []netlink.Neigh, err error) {
 	existing = maps.Clone(existing)
 	ipv6 := p.hasIPv6VIP()
-	if ipv6 && readSysctl("net/ipv6/conf/"+Device+"/disable_ipv6") == "1" {
+	if ipv6 && sysctl.Read("net/ipv6/conf/"+Device+"/disable_ipv6") == "1" {
 		ipv6, err = false, fmt.Errorf("IPv6 is disabled on the tunnel: set net.ipv6.conf.%s.disable_ipv6 to 0", Device)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.endpoints)) {

@@ -3,12 +3,12 @@ package kernel
 import (
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/vishvananda/netlink"
+
+	"rhid/internal/sys/sysctl"
 )
 
 // CheckReversePathFilter reports strict rp_filter on a host with several uplinks, which drops the
@@ -36,13 +36,7 @@ func CheckReversePathFilter(routers []netip.Addr, interfaces []string) []string 
 }
 
 // rpFilter returns "" for an interface that is gone.
-func rpFilter(name string) string {
-	value, err := os.ReadFile(filepath.Join("/proc/sys/net/ipv4/conf", name, "rp_filter"))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(value))
-}
+func rpFilter(name string) string { return sysctl.Read("net/ipv4/conf/" + name + "/rp_filter") }
 
 // egressInterfaces looks an address up in the routing table, and names the interfaces of all next hops.
 func egressInterfaces(to netip.Addr) []string {

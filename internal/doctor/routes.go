@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/sockets"
+	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
 )
 
@@ -181,7 +182,7 @@ func checkReversePath(r *report, vip netip.Prefix, via uplinks, replies ...*netl
 	var dropping []int
 	for _, index := range slices.Sorted(maps.Keys(via)) {
 		avoids := func(route *netlink.Route) bool { return !slices.Contains(linksOf(route), index) }
-		strict := max(sysctl("net/ipv4/conf/all/rp_filter"), sysctl("net/ipv4/conf/"+linkNames([]int{index})+"/rp_filter")) == "1"
+		strict := max(sysctl.Read("net/ipv4/conf/all/rp_filter"), sysctl.Read("net/ipv4/conf/"+linkNames([]int{index})+"/rp_filter")) == "1"
 		if vip.Addr().Is4() && strict && slices.ContainsFunc(replies, avoids) {
 			dropping = append(dropping, index)
 		}

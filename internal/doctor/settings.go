@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -28,12 +26,6 @@ func (h *Host) Sysctls() []Finding {
 
 func persistSysctl(name, value string) string {
 	return fmt.Sprintf("sysctl -w %s=%s && echo '%[1]s = %[2]s' >> /etc/sysctl.d/61-rhid.conf", name, value)
-}
-
-// sysctl returns "" for a setting that cannot be read.
-func sysctl(path string) string {
-	value, _ := os.ReadFile("/proc/sys/" + path) //nolint:errcheck // an interface may be gone
-	return strings.TrimSpace(string(value))
 }
 
 // mayHaveVIPs reports whether a VIP may be local on this host, through rhid or another program.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/sockets"
+	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
 )
 
@@ -103,5 +104,5 @@ func (h *Host) servesVIPs(s sockets.Socket) bool {
 	if s.Interface != 0 {
 		return h.layout.OfLink(s.Interface) == h.vrf
 	}
-	return h.vrf.Name == "" || sysctl("net/ipv4/tcp_l3mdev_accept") == "1"
+	return h.vrf.Name == "" || sysctl.Read("net/ipv4/tcp_l3mdev_accept") == "1"
 }
