@@ -11,6 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/checks/internal/batch"
+	"rhid/internal/sys/sockets"
 )
 
 // Backlog is a checks.Guard for a TCP server on this host. A connection alone cannot tell a server at its
@@ -76,8 +77,8 @@ func (q acceptQueue) String() string {
 
 // localQueue returns the queue that a connection to the target joins. It is empty if the target is another host.
 func localQueue(t checks.Target, to netip.AddrPort) (acceptQueue, error) {
-	var listeners []tcpSocket
-	err := eachTCPSocket(1<<netlink.TCP_LISTEN, to.Port(), func(s tcpSocket) bool {
+	var listeners []sockets.Socket
+	err := sockets.SearchTCP(sockets.Listening, to.Port(), func(s sockets.Socket) bool {
 		listeners = append(listeners, s)
 		return true
 	})
@@ -96,7 +97,7 @@ func localQueue(t checks.Target, to netip.AddrPort) (acceptQueue, error) {
 }
 
 // queueFor selects among the listeners of a port as the kernel does: the most specific address wins.
-func queueFor(addr netip.Addr, listeners []tcpSocket) (queue acceptQueue) {
+func queueFor(addr netip.Addr, listeners []sockets.Socket) (queue acceptQueue) {
 	candidates := []netip.Addr{addr, netip.IPv6Unspecified()}
 	if addr.Is4() {
 		candidates = []netip.Addr{addr, netip.IPv4Unspecified(), netip.IPv6Unspecified()}
@@ -104,13 +105,13 @@ func queueFor(addr netip.Addr, listeners []tcpSocket) (queue acceptQueue) {
 	for _, bound := range candidates {
 		found := false
 		for _, l := range listeners {
-			if l.local.Addr() != bound || l.ipv6Only && addr.Is4() {
+			if l.Local.Addr() != bound || l.IPv6Only && addr.Is4() {
 				continue
 			}
 			found = true
-			queue.waiting += l.unread
-			queue.backlog += l.backlog
-			queue.overflows = queue.overflows || l.unread > l.backlog
+			queue.waiting += l.Unread
+			queue.backlog += l.Backlog
+			queue.overflows = queue.overflows || l.Unread > l.Backlog
 		}
 		if found {
 			break
@@ -131,26 +132,26 @@ type serverPort struct {
 	unreadFor   time.Duration // age of the newest data that the server should have read; 0 if there is none
 }
 
-func (p *serverPort) add(s tcpSocket) {
-	if !s.accepted {
-		p.longestWait = max(p.longestWait, s.sinceSent) // nothing was sent, so this is the connection's age
+func (p *serverPort) add(s sockets.Socket) {
+	if !s.Owned {
+		p.longestWait = max(p.longestWait, s.SinceSent) // nothing was sent, so this is the connection's age
 		return
 	}
-	unread, idle := s.unread, s.sinceSent
-	if s.state == netlink.TCP_CLOSE_WAIT && unread > 0 {
+	unread, idle := s.Unread, s.SinceSent
+	if s.State == sockets.CloseWait && unread > 0 {
 		unread-- // the FIN
 	} else {
 		p.open++
 	}
 	if unread == 0 {
-		idle = min(idle, s.sinceReceived)
+		idle = min(idle, s.SinceReceived)
 	}
 	if p.accepted == 0 || idle < p.idle {
 		p.idle = idle
 	}
 	p.accepted++
-	if unread > 0 && s.sinceReceived >= readDelay && (p.unreadFor == 0 || s.sinceReceived < p.unreadFor) {
-		p.unreadFor = s.sinceReceived
+	if unread > 0 && s.SinceReceived >= readDelay && (p.unreadFor == 0 || s.SinceReceived < p.unreadFor) {
+		p.unreadFor = s.SinceReceived
 	}
 }
 
@@ -169,15 +170,15 @@ type serverDump struct {
 
 func dumpServers(limit time.Duration) serverDump {
 	dump, start := serverDump{ports: map[uint16]*serverPort{}}, time.Now()
-	dump.err = eachTCPSocket(1<<netlink.TCP_LISTEN, 0, func(s tcpSocket) bool {
-		dump.ports[s.local.Port()] = new(serverPort)
+	dump.err = sockets.SearchTCP(sockets.Listening, 0, func(s sockets.Socket) bool {
+		dump.ports[s.Local.Port()] = new(serverPort)
 		return true
 	})
 	if dump.err != nil {
 		return dump
 	}
-	dump.err = eachTCPSocket(1<<netlink.TCP_ESTABLISHED|1<<netlink.TCP_CLOSE_WAIT, 0, func(s tcpSocket) bool {
-		if port := dump.ports[s.local.Port()]; port != nil {
+	dump.err = sockets.SearchTCP(sockets.Established|sockets.CloseWait, 0, func(s sockets.Socket) bool {
+		if port := dump.ports[s.Local.Port()]; port != nil {
 			port.add(s)
 		}
 		dump.partial = limit > 0 && time.Since(start) > limit

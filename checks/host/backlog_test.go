@@ -7,15 +7,18 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/vishvananda/netlink"
+
+	"rhid/internal/sys/sockets"
 )
+
+type tcpSocket = sockets.Socket
 
 func TestQueueFor(t *testing.T) {
 	listener := func(addr string, waiting int) tcpSocket {
-		return tcpSocket{local: netip.AddrPortFrom(netip.MustParseAddr(addr), 443), unread: waiting, backlog: 4}
+		return tcpSocket{Local: netip.AddrPortFrom(netip.MustParseAddr(addr), 443), Unread: waiting, Backlog: 4}
 	}
 	ipv6Only := listener("::", 3)
-	ipv6Only.ipv6Only = true
+	ipv6Only.IPv6Only = true
 	for name, tt := range map[string]struct {
 		to        string
 		listeners []tcpSocket
@@ -37,15 +40,15 @@ func TestQueueFor(t *testing.T) {
 func TestJudgeBacklog(t *testing.T) {
 	const patience = time.Second
 	var (
-		fresh     = tcpSocket{sinceSent: patience / 2}
-		waiting   = tcpSocket{sinceSent: patience}
-		served    = tcpSocket{accepted: true, sinceSent: patience / 2, sinceReceived: time.Minute}
-		uploading = tcpSocket{accepted: true, sinceSent: time.Minute, sinceReceived: patience / 2}
-		quiet     = tcpSocket{accepted: true, sinceSent: time.Minute, sinceReceived: time.Minute}
-		asking    = tcpSocket{accepted: true, sinceSent: time.Minute, sinceReceived: time.Millisecond, unread: 10}
-		ignored   = tcpSocket{accepted: true, sinceSent: time.Minute, sinceReceived: patience / 4, unread: 10}
-		throttled = tcpSocket{accepted: true, sinceSent: time.Hour, sinceReceived: time.Hour, unread: 10}
-		abandoned = tcpSocket{accepted: true, sinceSent: time.Minute, sinceReceived: time.Minute, unread: 1, state: netlink.TCP_CLOSE_WAIT}
+		fresh     = tcpSocket{SinceSent: patience / 2}
+		waiting   = tcpSocket{SinceSent: patience}
+		served    = tcpSocket{Owned: true, SinceSent: patience / 2, SinceReceived: time.Minute}
+		uploading = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: patience / 2}
+		quiet     = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: time.Minute}
+		asking    = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: time.Millisecond, Unread: 10}
+		ignored   = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: patience / 4, Unread: 10}
+		throttled = tcpSocket{Owned: true, SinceSent: time.Hour, SinceReceived: time.Hour, Unread: 10}
+		abandoned = tcpSocket{Owned: true, SinceSent: time.Minute, SinceReceived: time.Minute, Unread: 1, State: sockets.CloseWait}
 	)
 	const full, noClients, noService = "is full", "hangs: it has no clients", "hangs: it has served no client for 1m0s"
 	for name, tt := range map[string]struct {
@@ -72,8 +75,8 @@ func TestJudgeBacklog(t *testing.T) {
 		"hung at a global limit":            {own: []tcpSocket{waiting}, other: []tcpSocket{waiting, ignored}, want: noService},
 	} {
 		dump := serverDump{ports: map[uint16]*serverPort{443: {}, 80: {}}, partial: tt.partial}
-		for port, sockets := range map[uint16][]tcpSocket{443: tt.own, 80: tt.other} {
-			for _, s := range sockets {
+		for port, connections := range map[uint16][]tcpSocket{443: tt.own, 80: tt.other} {
+			for _, s := range connections {
 				dump.ports[port].add(s)
 			}
 		}
@@ -83,15 +86,4 @@ func TestJudgeBacklog(t *testing.T) {
 			t.Errorf("%s: stuck is %v with %+v, want %q", name, stuck, res, tt.want)
 		}
 	}
-}
-
-func FuzzParseTCPSocket(f *testing.F) {
-	f.Add(make([]byte, diagMessageSize))
-	f.Add(append(make([]byte, diagMessageSize), 200, 0, netlink.INET_DIAG_INFO, 0, 1))
-	f.Add(append(make([]byte, diagMessageSize), 4, 0, netlink.INET_DIAG_SKV6ONLY, 0, 0))
-	f.Fuzz(func(t *testing.T, message []byte) {
-		if _, ok := parseTCPSocket(message); ok != (len(message) >= diagMessageSize) {
-			t.Errorf("%d bytes: ok is %v", len(message), ok)
-		}
-	})
 }

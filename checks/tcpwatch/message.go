@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/sockets"
 )
 
 const dumpAttempts = 3 // a signal may interrupt the wait for an answer
@@ -109,11 +110,10 @@ const (
 	destroyTCP4      = 1 // multicast groups SKNLGRP_INET_TCP_DESTROY
 	destroyTCP6      = 3 // and SKNLGRP_INET6_TCP_DESTROY
 
-	attrInfo     = 2      // INET_DIAG_INFO of an answer
-	attrBytecode = 1      // INET_DIAG_REQ_BYTECODE of a request
-	attrTypeMask = 0x3fff // NLA_TYPE_MASK
-	opJump       = 1      // INET_DIAG_BC_JMP
-	opDstCond    = 8      // INET_DIAG_BC_D_COND
+	attrInfo     = 2 // INET_DIAG_INFO of an answer
+	attrBytecode = 1 // INET_DIAG_REQ_BYTECODE of a request
+	opJump       = 1 // INET_DIAG_BC_JMP
+	opDstCond    = 8 // INET_DIAG_BC_D_COND
 
 	requestSize = 56 // struct inet_diag_req_v2
 	messageSize = 72 // struct inet_diag_msg
@@ -156,9 +156,9 @@ func parse(b []byte) (Socket, error) {
 	if b[0] != unix.AF_INET && b[0] != unix.AF_INET6 {
 		return s, fmt.Errorf("the kernel's message is of address family %d", b[0])
 	}
-	info, err := attribute(b[messageSize:], attrInfo)
-	if err != nil {
-		return s, err
+	info := sockets.Attribute(b[messageSize:], attrInfo)
+	if info == nil {
+		return s, errShort
 	}
 	if len(info) < infoSize {
 		return s, errors.New("this kernel reports too few TCP statistics; it must be Linux 4.19 or newer")
@@ -176,22 +176,6 @@ func parse(b []byte) (Socket, error) {
 		s.Sent = sent - again
 	}
 	return s, nil
-}
-
-// attribute finds a netlink attribute. Unlike the library, it does not panic if the final padding is missing.
-func attribute(b []byte, typ uint16) ([]byte, error) {
-	for len(b) >= unix.SizeofRtAttr {
-		size := int(binary.NativeEndian.Uint16(b))
-		if size < unix.SizeofRtAttr || size > len(b) {
-			break
-		}
-		if binary.NativeEndian.Uint16(b[2:])&attrTypeMask == typ {
-			return b[unix.SizeofRtAttr:size], nil
-		}
-		const align = unix.RTA_ALIGNTO - 1
-		b = b[min(len(b), (size+align)&^align):]
-	}
-	return nil, errShort
 }
 
 // destination returns the remote address of a message that parse has accepted.
