@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/announce"
+	"rhid/internal/sys/ipaddr"
 )
 
 // startReconcilers binds and announces a VIP of each family with real reconcilers. Periodic resync is off, so
@@ -322,7 +323,7 @@ func TestLeaseInTheKernel(t *testing.T) {
 			b.must(err)
 			there := false
 			for _, r := range rs {
-				there = there || familyOf(r.dst.Addr()) == family
+				there = there || uint8(ipaddr.Family(r.dst.Addr())) == family
 			}
 			if !there {
 				return time.Since(began)

@@ -15,6 +15,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/sockets"
 )
 
@@ -141,7 +142,7 @@ func (k *rtnetlink) delRoute(r route) error {
 
 func routeMessage(r route) []nl.NetlinkRequestData {
 	msg := &nl.RtMsg{RtMsg: unix.RtMsg{
-		Family:   familyOf(r.dst.Addr()),
+		Family:   uint8(ipaddr.Family(r.dst.Addr())),
 		Dst_len:  uint8(r.dst.Bits()),
 		Protocol: r.proto,
 		Scope:    r.scope,
@@ -179,7 +180,7 @@ func parseRoute(m []byte) (r route, ok bool) {
 	}
 	r.dst = netip.PrefixFrom(to, int(msg.Dst_len))
 	r.read(m[unix.SizeofRtMsg:])
-	return r, r.dst.IsValid() && familyOf(r.dst.Addr()) == msg.Family && msg.Flags&unix.RTM_F_CLONED == 0
+	return r, r.dst.IsValid() && uint8(ipaddr.Family(r.dst.Addr())) == msg.Family && msg.Flags&unix.RTM_F_CLONED == 0
 }
 
 func (r *route) read(attrs []byte) {
@@ -258,7 +259,7 @@ func (k *rtnetlink) delAddr(a addr) error {
 
 func addrMessage(a addr) []nl.NetlinkRequestData {
 	ip := a.prefix.Addr().AsSlice()
-	msg := nl.NewIfAddrmsg(int(familyOf(a.prefix.Addr())))
+	msg := nl.NewIfAddrmsg(ipaddr.Family(a.prefix.Addr()))
 	msg.Prefixlen = uint8(a.prefix.Bits())
 	msg.Index = uint32(a.link)
 	data := []nl.NetlinkRequestData{
@@ -302,14 +303,7 @@ func parseAddr(m []byte) (addr, bool) {
 	}
 	ip = cmp.Or(ip, peer)
 	a.prefix = netip.PrefixFrom(ip, int(msg.Prefixlen))
-	return a, a.prefix.IsValid() && familyOf(ip) == msg.Family
-}
-
-func familyOf(a netip.Addr) uint8 {
-	if a.Is4() {
-		return unix.AF_INET
-	}
-	return unix.AF_INET6
+	return a, a.prefix.IsValid() && uint8(ipaddr.Family(ip)) == msg.Family
 }
 
 // uint32Of decodes a native-endian value, or returns 0 if b is truncated.

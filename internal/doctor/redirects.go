@@ -8,6 +8,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"rhid/internal/config"
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/sockets"
 )
 
@@ -26,7 +27,7 @@ func (h *Host) checkRedirects(r *report) {
 	var subnets []netip.Prefix
 	for i := range addresses {
 		if via[addresses[i].LinkIndex] != nil {
-			subnets = append(subnets, toPrefix(addresses[i].IPNet))
+			subnets = append(subnets, ipaddr.PrefixOf(addresses[i].IPNet))
 		}
 	}
 	subnets = slices.DeleteFunc(subnets, func(p netip.Prefix) bool {

@@ -5,15 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/vishvananda/netlink"
-	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/sockets"
 	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
@@ -31,7 +30,7 @@ func (h *Host) checkReturnRoutes(r *report) {
 	}
 	policies, judged := map[int][]netlink.Rule{}, map[string]bool{}
 	for _, vip := range h.eachVIP {
-		family := familyOf(vip.Addr())
+		family := ipaddr.Family(vip.Addr())
 		if policies[family] == nil {
 			policies[family] = listRules(family, h.vrf)
 		}
@@ -88,10 +87,10 @@ func (h *Host) findUplinks(tables routeTables) uplinks {
 		conf := &router.Conf
 		routes, err := netlink.RouteGetWithOptions(conf.Address.AsSlice(), h.vrf.Lookup(conf.Address))
 		if err == nil && len(routes) > 0 && routes[0].Type == unix.RTN_UNICAST {
-			found.add(routes[0].LinkIndex, cmp.Or(toAddr(routes[0].Gw), conf.Address))
+			found.add(routes[0].LinkIndex, cmp.Or(ipaddr.Of(routes[0].Gw), conf.Address))
 		}
 		for i := range addresses {
-			if own := toAddr(addresses[i].IP); own == conf.NextHop || own == conf.NextHop6 {
+			if own := ipaddr.Of(addresses[i].IP); own == conf.NextHop || own == conf.NextHop6 {
 				found.add(addresses[i].LinkIndex, netip.Addr{})
 			}
 		}
@@ -100,7 +99,7 @@ func (h *Host) findUplinks(tables routeTables) uplinks {
 		for _, route := range slices.Concat(tables.of(unix.AF_INET)[main], tables.of(unix.AF_INET6)[main]) {
 			for _, index := range linksOf(&route) {
 				if fromRoutingDaemon(route.Protocol) {
-					found.add(index, toAddr(route.Gw))
+					found.add(index, ipaddr.Of(route.Gw))
 				}
 			}
 		}
@@ -135,7 +134,7 @@ func listRules(family int, in vrf.Device) []netlink.Rule {
 
 func (h *Host) mayMatchReplies(rule *netlink.Rule, vip netip.Addr) bool {
 	byDevice := cmp.Or(rule.IifName, "lo") == "lo" && (rule.OifName == "" || rule.OifName == string(h.vrf.Name))
-	fromVIP := byDevice && (rule.Src == nil || toPrefix(rule.Src).Contains(vip))
+	fromVIP := byDevice && (rule.Src == nil || ipaddr.PrefixOf(rule.Src).Contains(vip))
 	return rule.Table != unix.RT_TABLE_LOCAL && (fromVIP != rule.Invert || rule.Invert && isConditional(rule))
 }
 
@@ -155,7 +154,7 @@ func (h *Host) judgeReturnRoute(r *report, vip netip.Prefix, via uplinks, rules 
 		checkReversePath(r, vip, via, route)
 		return // the usual case, without reading a table that may be large
 	}
-	last, covered := h.followRules(via, rules, tables.of(familyOf(vip.Addr())))
+	last, covered := h.followRules(via, rules, tables.of(ipaddr.Family(vip.Addr())))
 	switch {
 	case last != nil && via.carry(last):
 		checkReversePath(r, vip, via, last)
@@ -205,7 +204,7 @@ func (h *Host) followRules(
 		}
 		for j := range tables[rule.Table] {
 			route := &tables[rule.Table][j]
-			switch destination := toPrefix(route.Dst); {
+			switch destination := ipaddr.PrefixOf(route.Dst); {
 			case destination.Bits() <= 0 && !isConditional(rule):
 				if route.Type != unix.RTN_THROW && (last == nil || route.Priority < last.Priority) {
 					last = route
@@ -243,10 +242,11 @@ func (h *Host) checkStalledHandshakes(r *report, via uplinks) {
 func (h *Host) checkSubnets(r *report) {
 	addresses, _ := netlink.AddrList(nil, netlink.FAMILY_ALL) //nolint:errcheck // an interrupted list is still of use
 	// Drop the bound VIPs first: there may be thousands.
-	addresses = slices.DeleteFunc(addresses, func(a netlink.Addr) bool { return a.LinkIndex == loopback || toPrefix(a.IPNet).IsSingleIP() })
+	hasNoSubnet := func(a netlink.Addr) bool { return a.LinkIndex == loopback || ipaddr.PrefixOf(a.IPNet).IsSingleIP() }
+	addresses = slices.DeleteFunc(addresses, hasNoSubnet)
 	for s, vip := range h.eachVIP {
 		for i := range addresses {
-			if subnet := toPrefix(addresses[i].IPNet); subnet.Contains(vip.Addr()) && h.layout.OfLink(addresses[i].LinkIndex) == h.vrf {
+			if subnet := ipaddr.PrefixOf(addresses[i].IPNet); subnet.Contains(vip.Addr()) && h.layout.OfLink(addresses[i].LinkIndex) == h.vrf {
 				r.warn("vip-in-subnet", fmt.Sprintf("ip route add %s via ROUTER # on each such host; better, move the VIP out of the subnet", vip),
 					"%s of service %s lies in %s on %s: hosts there look for it on the link instead of asking the router, and get no answer",
 					vip.Addr(), s.Name, subnet.Masked(), linkNames([]int{addresses[i].LinkIndex}))
@@ -337,19 +337,4 @@ func linkNames(indexes []int) string {
 		}
 	}
 	return strings.Join(names, ", ")
-}
-
-func familyOf(address netip.Addr) int { return nl.GetIPFamily(address.AsSlice()) }
-
-func toAddr(ip net.IP) netip.Addr {
-	address, _ := netip.AddrFromSlice(ip)
-	return address.Unmap()
-}
-
-func toPrefix(network *net.IPNet) netip.Prefix {
-	if network == nil {
-		return netip.Prefix{}
-	}
-	bits, _ := network.Mask.Size()
-	return netip.PrefixFrom(toAddr(network.IP), bits)
 }

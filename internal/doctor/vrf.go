@@ -11,6 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/sockets"
 	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
@@ -80,7 +81,7 @@ func (h *Host) vrfOfDaemon() vrf.Name {
 func (h *Host) reachesDefaultVRF(from vrf.Name) bool {
 	device, _ := from.Find() //nolint:errcheck // it was just listed
 	for _, vip := range h.eachVIP {
-		rules := listRules(familyOf(vip.Addr()), device)
+		rules := listRules(ipaddr.Family(vip.Addr()), device)
 		position := func(table int) int {
 			return slices.IndexFunc(rules, func(rule netlink.Rule) bool { return rule.Table == table })
 		}

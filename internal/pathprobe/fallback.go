@@ -8,6 +8,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/ipaddr"
 )
 
 // maxFallbackGateways bounds the routers that are tried besides the BGP neighbours.
@@ -66,7 +68,7 @@ func (h *Host) FallbackGateways(vip netip.Prefix, settings Settings) (gateways [
 		return nil, true
 	}
 	// Replies from a VIP often have a routing table of their own.
-	routes, err := h.netlink.RouteListFiltered(family(vip.Addr()), &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE)
+	routes, err := h.netlink.RouteListFiltered(ipaddr.Family(vip.Addr()), &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE)
 	gateways, complete = h.resolve(hopsTowards(vip, routes, uplinks, settings), vip, settings)
 	return gateways, complete && err == nil
 }
@@ -83,7 +85,7 @@ func (h *Host) clientLinks(egress Egress) (links []int) {
 	}
 	addresses, _ := h.netlink.AddrList(nil, netlink.FAMILY_ALL) //nolint:errcheck // an interrupted list is still of use
 	for i := range addresses {
-		if slices.Contains(egress.NextHops, toAddr(addresses[i].IP)) {
+		if slices.Contains(egress.NextHops, ipaddr.Of(addresses[i].IP)) {
 			links = append(links, addresses[i].LinkIndex)
 		}
 	}
@@ -96,7 +98,7 @@ func hopsTowards(vip netip.Prefix, routes []netlink.Route, links []int, settings
 	unfit := func(g Gateway) bool { return !slices.Contains(links, g.Interface) || slices.Contains(nodes, g.Address) }
 	best, longest := map[Gateway]bool{}, -1
 	for i := range routes {
-		hops, destination := slices.DeleteFunc(nextHops(&routes[i]), unfit), toPrefix(routes[i].Dst)
+		hops, destination := slices.DeleteFunc(nextHops(&routes[i]), unfit), ipaddr.PrefixOf(routes[i].Dst)
 		length := -1
 		if destination.Contains(vip.Addr()) {
 			length = destination.Bits()

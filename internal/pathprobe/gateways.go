@@ -9,6 +9,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/vrf"
 )
 
@@ -59,7 +60,7 @@ func (h *Host) firstHop(router netip.Addr) (Gateway, bool) {
 	if next := nextHops(&routes[0]); len(next) > 0 {
 		hop = next[0]
 	}
-	hop.Source = toAddr(routes[0].Src)
+	hop.Source = ipaddr.Of(routes[0].Src)
 	return hop, true
 }
 
@@ -67,7 +68,7 @@ func (h *Host) firstHop(router netip.Addr) (Gateway, bool) {
 // hosts on the link are next hops too, but only for their own prefixes. If the daemons install nothing,
 // it returns those of the longest static route that covers the VIP.
 func (h *Host) igpGateways(vip netip.Prefix, settings Settings) []Gateway {
-	routes, err := h.netlink.RouteListFiltered(family(vip.Addr()), &netlink.Route{Table: h.vrf.MainTable()}, netlink.RT_FILTER_TABLE)
+	routes, err := h.netlink.RouteListFiltered(ipaddr.Family(vip.Addr()), &netlink.Route{Table: h.vrf.MainTable()}, netlink.RT_FILTER_TABLE)
 	if err != nil {
 		return nil
 	}
@@ -78,7 +79,7 @@ func (h *Host) igpGateways(vip netip.Prefix, settings Settings) []Gateway {
 	for i := range routes {
 		route := &routes[i]
 		hops := slices.DeleteFunc(nextHops(route), func(g Gateway) bool { return slices.Contains(nodes, g.Address) })
-		destination := toPrefix(route.Dst)
+		destination := ipaddr.PrefixOf(route.Dst)
 		if _, isVIP := settings.VIPs[destination]; isVIP || len(hops) == 0 {
 			continue
 		}
@@ -115,7 +116,7 @@ func nextHops(route *netlink.Route) []Gateway {
 			gateway = other.Addr
 		}
 		if gateway != nil {
-			hops = append(hops, Gateway{Interface: index, Address: toAddr(gateway)})
+			hops = append(hops, Gateway{Interface: index, Address: ipaddr.Of(gateway)})
 		}
 	}
 	add(route.LinkIndex, route.Gw, route.Via)
@@ -130,8 +131,8 @@ func (h *Host) resolveMAC(hop *Gateway, link netlink.Link) bool {
 	if link.Attrs().RawFlags&unix.IFF_NOARP != 0 {
 		return true
 	}
-	neighbours, err := h.netlink.NeighList(hop.Interface, family(hop.Address))
-	i := slices.IndexFunc(neighbours, func(n netlink.Neigh) bool { return toAddr(n.IP) == hop.Address && len(n.HardwareAddr) > 0 })
+	neighbours, err := h.netlink.NeighList(hop.Interface, ipaddr.Family(hop.Address))
+	i := slices.IndexFunc(neighbours, func(n netlink.Neigh) bool { return ipaddr.Of(n.IP) == hop.Address && len(n.HardwareAddr) > 0 })
 	if i >= 0 {
 		hop.MAC = string(neighbours[i].HardwareAddr)
 	}
@@ -151,14 +152,14 @@ func (h *Host) chooseSource(hop *Gateway, uplink netlink.Link, vip netip.Prefix,
 	if usable(hop.Source) {
 		return true
 	}
-	addresses, err := h.netlink.AddrList(nil, family(vip.Addr()))
+	addresses, err := h.netlink.AddrList(nil, ipaddr.Family(vip.Addr()))
 	if err != nil {
 		return false
 	}
 	var onUplink, node, elsewhere []netip.Addr
 	layout := vrf.ReadLayout()
 	for i := range addresses {
-		switch a, link := toAddr(addresses[i].IP), addresses[i].LinkIndex; {
+		switch a, link := ipaddr.Of(addresses[i].IP), addresses[i].LinkIndex; {
 		case link == uplink.Attrs().Index:
 			onUplink = append(onUplink, a)
 		case layout.OfLink(link) != h.vrf:
@@ -174,24 +175,4 @@ func (h *Host) chooseSource(hop *Gateway, uplink netlink.Link, vip netip.Prefix,
 		}
 	}
 	return false
-}
-
-func family(a netip.Addr) int {
-	if a.Is4() {
-		return unix.AF_INET
-	}
-	return unix.AF_INET6
-}
-
-func toAddr(ip net.IP) netip.Addr {
-	a, _ := netip.AddrFromSlice(ip)
-	return a.Unmap()
-}
-
-func toPrefix(n *net.IPNet) netip.Prefix {
-	if n == nil {
-		return netip.Prefix{}
-	}
-	bits, _ := n.Mask.Size()
-	return netip.PrefixFrom(toAddr(n.IP), bits)
 }

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
@@ -234,14 +235,7 @@ func destinationOf(control []byte) netip.Addr {
 		return netip.Addr{}
 	}
 	destination, _ := unix.ParseOrigDstAddr(&messages[0]) // nil on an error
-	switch a := destination.(type) {
-	case *unix.SockaddrInet4:
-		return netip.AddrFrom4(a.Addr)
-	case *unix.SockaddrInet6:
-		return netip.AddrFrom16(a.Addr)
-	default:
-		return netip.Addr{}
-	}
+	return ipaddr.OfSocket(destination).Addr()
 }
 
 func networkOrder(v uint16) uint16 { return binary.NativeEndian.Uint16(appendWords(nil, v)) }

@@ -7,6 +7,8 @@ import (
 	"github.com/mdlayher/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/ipaddr"
 )
 
 // localAddresses asks the kernel which addresses this host accepts packets for. It runs for each
@@ -28,7 +30,7 @@ func (l localAddresses) close() {
 }
 
 func (l localAddresses) contains(address netip.Addr) bool {
-	route := nl.RtMsg{RtMsg: unix.RtMsg{Family: uint8(family(address)), Dst_len: uint8(address.BitLen())}} //nolint:gosec // small
+	route := nl.RtMsg{RtMsg: unix.RtMsg{Family: uint8(ipaddr.Family(address)), Dst_len: uint8(address.BitLen())}} //nolint:gosec // small
 	replies, err := l.conn.Execute(netlink.Message{
 		Header: netlink.Header{Type: unix.RTM_GETROUTE, Flags: netlink.Request},
 		Data:   slices.Concat(route.Serialize(), nl.NewRtAttr(unix.RTA_DST, address.AsSlice()).Serialize(), l.vrf),

@@ -13,6 +13,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/ipaddr"
 )
 
 // Neighbour holds the session settings that both sides must agree on.
@@ -66,17 +68,6 @@ func sockaddr(a netip.Addr) unix.Sockaddr {
 	return to
 }
 
-func addressOf(a unix.Sockaddr) netip.Addr {
-	switch a := a.(type) {
-	case *unix.SockaddrInet4:
-		return netip.AddrFrom4(a.Addr)
-	case *unix.SockaddrInet6:
-		return netip.AddrFrom16(a.Addr)
-	default:
-		return netip.Addr{}
-	}
-}
-
 type segment struct {
 	ttl     int
 	hasData bool
@@ -117,11 +108,11 @@ func (c Capture) Explain(n Neighbour, r Stage) string {
 			if err != nil {
 				return
 			}
-			if addressOf(from) != n.Address.WithZone("") { // before it was connected, the socket received from any source
+			if ipaddr.OfSocket(from).Addr() != n.Address.WithZone("") { // before it was connected, the socket received from any source
 				continue
 			}
 			if s, ok := parseSegment(buf[:size], oob[:more], n.Address.Is4()); ok {
-				s.right = size == len(buf) || s.signedWith(n.Password, n.Address, addressOf(own)) // a truncated segment cannot be verified
+				s.right = size == len(buf) || s.signedWith(n.Password, n.Address, ipaddr.OfSocket(own).Addr()) // a truncated segment cannot be verified
 				segments = append(segments, s)
 			}
 		}
