@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks"
+	"rhid/internal/sys/ipaddr"
 )
 
 type interfaceOptions struct {
@@ -91,7 +92,7 @@ func (p *interfaceProbe) Probe(ctx context.Context) checks.Result {
 
 func missingAddr(want netip.Prefix, have []netlink.Addr, device string) *checks.Failure {
 	for _, a := range have {
-		switch prefix := prefixOf(a.IPNet); {
+		switch prefix := ipaddr.PrefixOf(a.IPNet); {
 		case prefix.Addr() != want.Addr(), want.Bits() >= 0 && prefix != want:
 		case a.Flags&unix.IFA_F_DADFAILED != 0:
 			return checks.Failf(checks.CauseAnswer, "address %s is on %s, but another host has it too (duplicate address detection failed)",

@@ -3,8 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"net"
-	"net/netip"
 	"time"
 
 	"github.com/vishvananda/netlink"
@@ -66,26 +64,6 @@ func linkNames(h *netlink.Handle) (map[int]string, error) {
 		out[l.Attrs().Index] = l.Attrs().Name
 	}
 	return out, err
-}
-
-func addrOf(ip net.IP) netip.Addr {
-	a, _ := netip.AddrFromSlice(ip)
-	return a.Unmap()
-}
-
-func prefixOf(n *net.IPNet) netip.Prefix {
-	if n == nil {
-		return netip.Prefix{}
-	}
-	bits, _ := n.Mask.Size()
-	return netip.PrefixFrom(addrOf(n.IP), bits)
-}
-
-func family(a netip.Addr) int {
-	if a.Is4() {
-		return unix.AF_INET
-	}
-	return unix.AF_INET6
 }
 
 func linkFailure(name string, flags uint32) *checks.Failure {

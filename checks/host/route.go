@@ -14,6 +14,7 @@ import (
 
 	"rhid/checks"
 	"rhid/checks/internal/batch"
+	"rhid/internal/sys/ipaddr"
 )
 
 const mainTable = 254
@@ -54,7 +55,7 @@ func (o *routeOptions) Prober(t checks.Target) (checks.Prober, error) {
 }
 
 func (p *routeProbe) Probe(context.Context) checks.Result {
-	dump := routeDumps.Do(routeTable{family(p.Prefix.Addr()), p.Table}, p.timeout, p.Prefix, p.dump)
+	dump := routeDumps.Do(routeTable{ipaddr.Family(p.Prefix.Addr()), p.Table}, p.timeout, p.Prefix, p.dump)
 	if dump.failure != nil {
 		return dump.failure.Result("")
 	}
@@ -98,8 +99,8 @@ func (p *routeProbe) listRoutes(h *netlink.Handle, prefixes []netip.Prefix) (rou
 		out[prefix] = nil
 	}
 	filter := &netlink.Route{Table: p.Table}
-	err := h.RouteListFilteredIter(family(p.Prefix.Addr()), filter, netlink.RT_FILTER_TABLE, func(r netlink.Route) bool {
-		prefix := prefixOf(r.Dst)
+	err := h.RouteListFilteredIter(ipaddr.Family(p.Prefix.Addr()), filter, netlink.RT_FILTER_TABLE, func(r netlink.Route) bool {
+		prefix := ipaddr.PrefixOf(r.Dst)
 		if routes, wanted := out[prefix]; wanted {
 			out[prefix] = append(routes, r)
 		}
@@ -167,7 +168,7 @@ func hopsOf(r netlink.Route, names map[int]string) []nextHop {
 			gateway = via.Addr
 		}
 		name := cmp.Or(names[h.LinkIndex], "interface "+strconv.Itoa(h.LinkIndex))
-		out[i] = nextHop{addrOf(gateway), name, h.Flags&(unix.RTNH_F_DEAD|unix.RTNH_F_LINKDOWN) != 0}
+		out[i] = nextHop{ipaddr.Of(gateway), name, h.Flags&(unix.RTNH_F_DEAD|unix.RTNH_F_LINKDOWN) != 0}
 	}
 	return out
 }

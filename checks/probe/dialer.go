@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks"
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/rawsock"
 )
 
@@ -109,16 +110,12 @@ type rawSocket struct {
 
 // startConnect makes a socket and starts to connect it. The caller must await or close it.
 func (d dialer) startConnect(ctx context.Context, kind, proto int, to netip.AddrPort, set func(fd int) error) (rawSocket, error) {
-	family := unix.AF_INET6
-	if to.Addr().Is4() {
-		family = unix.AF_INET
-	}
 	zone, err := zoneID(to.Addr().Zone())
 	if err != nil {
 		return rawSocket{}, err
 	}
 	sa := rawsock.NewAddress(to, zone)
-	fd, err := unix.Socket(family, kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, proto)
+	fd, err := unix.Socket(ipaddr.Family(to.Addr()), kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, proto)
 	if err != nil {
 		return rawSocket{}, os.NewSyscallError("socket", err)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/pires/go-proxyproto"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/ipaddr"
 )
 
 // sendProxyHeader gives the connection's own addresses, so that the server's access rules apply as they would without a header.
@@ -16,13 +18,7 @@ func sendProxyHeader(w io.Writer, fd int, version byte, to netip.AddrPort) error
 	if err != nil {
 		return os.NewSyscallError("getsockname", err)
 	}
-	var from net.TCPAddr
-	switch local := local.(type) {
-	case *unix.SockaddrInet4:
-		from.IP, from.Port = local.Addr[:], local.Port
-	case *unix.SockaddrInet6:
-		from.IP, from.Port = local.Addr[:], local.Port
-	}
-	_, err = proxyproto.HeaderProxyFromAddrs(version, &from, net.TCPAddrFromAddrPort(to)).WriteTo(w)
+	from := net.TCPAddrFromAddrPort(ipaddr.OfSocket(local))
+	_, err = proxyproto.HeaderProxyFromAddrs(version, from, net.TCPAddrFromAddrPort(to)).WriteTo(w)
 	return err
 }

@@ -42,7 +42,7 @@ func TestWatchesShareDumps(t *testing.T) {
 			return n
 		}
 		before := requests()
-		socketDumps = batch.Group[byte, netip.AddrPort, socketDump]{}
+		socketDumps = batch.Group[int, netip.AddrPort, socketDump]{}
 		synctest.Test(t, func(t *testing.T) { // puts all reads into one window
 			var reading sync.WaitGroup
 			for i, w := range watches {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/sockets"
 )
 
@@ -98,7 +99,7 @@ func drain(from *nl.NetlinkSocket, f func(Socket)) (lost bool, err error) {
 func messages(target netip.AddrPort) capture.Pattern {
 	const base = unix.SizeofNlMsghdr
 	var p capture.Pattern
-	p.Must(bpf.JumpEqual, uint32(family(target.Addr())), bpf.LoadAbsolute{Off: base, Size: 1})
+	p.Must(bpf.JumpEqual, uint32(ipaddr.Family(target.Addr())), bpf.LoadAbsolute{Off: base, Size: 1})
 	p.Must(bpf.JumpEqual, uint32(target.Port()), bpf.LoadAbsolute{Off: base + 6, Size: 2})
 	p.MatchAddr(target.Addr(), base+24)
 	return p.Pass(1 << 16)
@@ -190,7 +191,7 @@ func destination(b []byte) netip.AddrPort {
 // request builds a dump request for the open connections to targets.
 func request(targets []netip.AddrPort) []byte {
 	var b [requestSize]byte
-	b[0], b[1], b[2] = family(targets[0].Addr()), unix.IPPROTO_TCP, 1<<(attrInfo-1)
+	b[0], b[1], b[2] = byte(ipaddr.Family(targets[0].Addr())), unix.IPPROTO_TCP, 1<<(attrInfo-1)
 	binary.NativeEndian.PutUint32(b[4:], 1<<stateEstablished|1<<stateSynSent|1<<stateCloseWait)
 	return append(b[:], nl.NewRtAttr(attrBytecode, destinationFilter(targets)).Serialize()...)
 }
@@ -211,16 +212,9 @@ func destinationFilter(targets []netip.AddrPort) []byte {
 		}
 		appendOp(opDstCond, condSize, condSize+opSize)
 		addr := target.Addr().AsSlice()
-		code = append(code, family(target.Addr()), byte(8*len(addr)), 0, 0)
+		code = append(code, byte(ipaddr.Family(target.Addr())), byte(8*len(addr)), 0, 0)
 		code = binary.NativeEndian.AppendUint32(code, uint32(target.Port()))
 		code = append(code, addr...)
 	}
 	return code
-}
-
-func family(a netip.Addr) byte {
-	if a.Is4() {
-		return unix.AF_INET
-	}
-	return unix.AF_INET6
 }

@@ -12,6 +12,7 @@ import (
 
 	"rhid/checks/internal/batch"
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/ipaddr"
 )
 
 // maxKnown bounds how many live connections are remembered (56 bytes each).
@@ -99,7 +100,7 @@ func (w *Sockets) Read() (Seen, error) {
 }
 
 // socketDumps batches by address family. Even a filtered dump walks every socket.
-var socketDumps batch.Group[byte, netip.AddrPort, socketDump] //nolint:gochecknoglobals // shared by all checks
+var socketDumps batch.Group[int, netip.AddrPort, socketDump] //nolint:gochecknoglobals // shared by all checks
 
 type socketDump struct {
 	byTarget map[netip.AddrPort][]Socket
@@ -107,7 +108,7 @@ type socketDump struct {
 }
 
 func (w *Sockets) look(now time.Time) error {
-	live := socketDumps.Do(family(w.target.Addr()), w.timeout, w.target, func(targets []netip.AddrPort) socketDump {
+	live := socketDumps.Do(ipaddr.Family(w.target.Addr()), w.timeout, w.target, func(targets []netip.AddrPort) socketDump {
 		byTarget, err := dump(w.live, targets)
 		return socketDump{byTarget, err}
 	})
