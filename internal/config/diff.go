@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"rhid/internal/config/strict"
 )
 
 // Diff returns "key: old -> new" for each setting that differs once defaults and variables
@@ -25,11 +27,11 @@ type setting struct {
 }
 
 func settingsOf(cfg *Config) setting {
-	root := reflect.ValueOf(cfg).Elem()
-	return setting{
-		masked: (&renderer{as: renderShown}).fields(root), plain: (&renderer{as: renderAll}).fields(root),
-		brief: (&renderer{as: renderShown, brief: true}).fields(root),
-	}
+	root, shown := reflect.ValueOf(cfg).Elem(), forShowing()
+	brief := renderer{masks: true, omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
+		return shown.omits(section, value, info) || !info.Required && isDefault(value, info)
+	}}
+	return setting{masked: shown.fields(root), plain: forLoading().fields(root), brief: brief.fields(root)}
 }
 
 func diffSettings(path string, old, next setting) []string {

@@ -47,7 +47,7 @@ func (v *validator) forwarding() {
 	v.refuse(port == c.ProbePort && c.PathProbes, at, clash, port, "probe_port")
 }
 
-// omitsKeepConnections leaves out `keep_connections: false`, which an older daemon would refuse.
-func (w *renderer) omitsKeepConnections(service, value reflect.Value, info strict.FieldInfo) bool {
-	return w.as != renderDocs && info.Name == "keep_connections" && value.IsZero() && service.FieldByName("KeepConnectionsFor").IsZero()
+// isUnusedKeepConnections finds `keep_connections: false`, which an older daemon would refuse.
+func isUnusedKeepConnections(service, value reflect.Value, info strict.FieldInfo) bool {
+	return info.Name == "keep_connections" && value.IsZero() && service.FieldByName("KeepConnectionsFor").IsZero()
 }

@@ -39,12 +39,12 @@ func FuzzParse(f *testing.F) {
 		}
 		shown, err := Show(cfg)
 		if err != nil {
-			t.Fatalf("cannot be shown: %v\n%s", err, render(cfg, renderAll))
+			t.Fatalf("cannot be shown: %v\n%s", err, forLoading().render(cfg))
 		}
 		if _, err := Parse("shown", shown, nil); err != nil {
 			t.Fatal(err)
 		}
-		again, err := Parse("shown with secrets", render(cfg, renderAll), nil)
+		again, err := Parse("shown with secrets", forLoading().render(cfg), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,8 +6,13 @@ import (
 	"flag"
 	"os"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
+
+	"go.yaml.in/yaml/v4"
 
 	"rhid/internal/config/strict"
 )
@@ -43,7 +48,7 @@ func TestReference(t *testing.T) {
 	if err = errors.Join(err, doc.Decode(cfg)); err != nil {
 		t.Fatal(err)
 	}
-	want := append([]byte(referenceHead), render(cfg, renderDocs)...)
+	want := append([]byte(referenceHead), renderReference(cfg)...)
 	switch {
 	case *update:
 		if err := os.WriteFile(referenceFile, want, 0o644); err != nil {
@@ -131,4 +136,84 @@ func collect(v reflect.Value, found map[string]bool) {
 			collect(fv, found)
 		}
 	}
+}
+
+// reference documents each key at its first occurrence, and omits its default afterwards.
+type reference struct {
+	explained map[string]bool // as type.key
+	keys      []*yaml.Node    // in the order of the text, with their comments
+}
+
+func renderReference(cfg *Config) []byte {
+	r := &reference{explained: map[string]bool{}}
+	root := renderer{omits: r.visit}.fields(reflect.ValueOf(cfg).Elem())
+	r.addComments(root)
+	// A blank line before each top-level key.
+	return bytes.ReplaceAll(append([]byte("\n"), dump(root)...), []byte("\n# "), []byte("\n\n# "))[1:]
+}
+
+// visit reports whether a key is omitted, and otherwise records its comment.
+func (r *reference) visit(section, value reflect.Value, info strict.FieldInfo) bool {
+	if r.omits(section.Type(), value, info) {
+		return true
+	}
+	key := &yaml.Node{Value: info.Name}
+	if name := section.Type().String() + "." + info.Name; !r.explained[name] {
+		r.explained[name] = true
+		key.HeadComment = comment(info)
+	}
+	r.keys = append(r.keys, key)
+	return false
+}
+
+func (r *reference) omits(t reflect.Type, v reflect.Value, info strict.FieldInfo) bool {
+	if omit(v, info) {
+		return true
+	}
+	if info.Required || !r.explained[t.String()+"."+info.Name] {
+		return false
+	}
+	n := scalar(v)
+	switch {
+	case n == nil && v.Kind() == reflect.Struct:
+		return !slices.ContainsFunc(strict.Fields(v.Type()), func(f strict.FieldInfo) bool {
+			return !r.omits(v.Type(), v.FieldByIndex(f.Index), f)
+		})
+	case !info.HasDef:
+		return v.IsZero()
+	case v.Type() == reflect.TypeFor[time.Duration]():
+		return isDefault(v, info)
+	default:
+		return n != nil && n.Value == info.Default
+	}
+}
+
+func (r *reference) addComments(n *yaml.Node) {
+	for i, child := range n.Content {
+		isKey := n.Kind == yaml.MappingNode && i%2 == 0
+		if isKey && len(r.keys) > 0 && r.keys[0].Value == child.Value {
+			child.HeadComment, r.keys = r.keys[0].HeadComment, r.keys[1:]
+		}
+		r.addComments(child)
+		if n.Kind == yaml.SequenceNode && len(child.Content) > 0 { // move the first key's comment above the dash
+			child.HeadComment, child.Content[0].HeadComment = child.Content[0].HeadComment, ""
+		}
+	}
+}
+
+func comment(info strict.FieldInfo) string {
+	var notes []string
+	if info.Enum != nil {
+		notes = append(notes, strings.Join(info.Enum, ", "))
+	}
+	switch {
+	case info.Required:
+		notes = append(notes, "required")
+	case info.Default != "":
+		notes = append(notes, "default "+info.Default)
+	}
+	if notes == nil {
+		return info.Doc
+	}
+	return info.Doc + " (" + strings.Join(notes, "; ") + ")"
 }

@@ -23,102 +23,88 @@ const hidden = "********"
 // Show returns the configuration as YAML, with every default and with secrets masked. It returns an error unless
 // the text parses to an equal configuration, secrets aside, so that the output always matches what is in force.
 func Show(cfg *Config) ([]byte, error) {
-	out := render(cfg, renderAll)
+	out := forLoading().render(cfg)
 	again, err := Parse("shown configuration", out, nil)
 	if err != nil {
 		return nil, fmt.Errorf("the configuration as shown does not load: %w", err)
 	}
-	if !bytes.Equal(render(again, renderAll), out) {
+	if !bytes.Equal(forLoading().render(again), out) {
 		return nil, errors.New("the configuration as shown does not load as the same")
 	}
-	return render(cfg, renderShown), nil
+	return forShowing().render(cfg), nil
 }
 
 // Text returns the resolved configuration with its secrets, without other files.
-func Text(cfg *Config) string { return string(render(cfg, renderAll)) }
+func Text(cfg *Config) string { return string(forLoading().render(cfg)) }
 
-// rendering selects whether the output masks secrets or adds documentation.
-type rendering uint8
+// renderer converts values to YAML nodes.
+type renderer struct {
+	masks bool // secrets
+	omits func(section, value reflect.Value, info strict.FieldInfo) bool
+}
 
-const (
-	renderAll   rendering = iota
-	renderShown           // masks secrets
-	renderDocs            // documents each key at its first occurrence, and omits its default afterwards
-)
+// forLoading leaves out the defaults of cluster too, because an older daemon refuses keys that it does not know.
+func forLoading() renderer {
+	return renderer{omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
+		return isUnused(section, value, info) || section.Type() == reflect.TypeFor[Cluster]() && scalar(value).Value == info.Default
+	}}
+}
 
-func render(cfg any, as rendering) []byte {
-	w := &renderer{as: as, explained: map[string]bool{}}
-	out, err := yaml.Dump(w.fields(reflect.ValueOf(cfg).Elem()),
-		yaml.WithIndent(2), yaml.WithCompactSeqIndent(false), yaml.WithLineWidth(-1))
+// forShowing leaves out a probe_port that equals port, which is valid only as a default.
+func forShowing() renderer {
+	return renderer{masks: true, omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
+		return isUnused(section, value, info) || info.Name == "probe_port" && value.Equal(section.FieldByName("Port"))
+	}}
+}
+
+func (w renderer) render(cfg any) []byte { return dump(w.fields(reflect.ValueOf(cfg).Elem())) }
+
+func dump(root *yaml.Node) []byte {
+	out, err := yaml.Dump(root, yaml.WithIndent(2), yaml.WithCompactSeqIndent(false), yaml.WithLineWidth(-1))
 	if err != nil {
 		panic(err) // cannot happen: all scalars are strings
-	}
-	if as == renderDocs { // a blank line before each top-level key
-		return bytes.ReplaceAll(append([]byte("\n"), out...), []byte("\n# "), []byte("\n\n# "))[1:]
 	}
 	return out
 }
 
-// renderer converts values to YAML nodes.
-type renderer struct {
-	as        rendering
-	brief     bool            // omits defaults
-	explained map[string]bool // keys that already have their comment, as type.key
-}
-
 // fields returns a struct as a mapping.
-func (w *renderer) fields(v reflect.Value) *yaml.Node {
+func (w renderer) fields(v reflect.Value) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.MappingNode}
 	for _, info := range strict.Fields(v.Type()) {
 		fv := v.FieldByIndex(info.Index)
 		switch {
-		case w.omitsKeepConnections(v, fv, info), w.omitsNewDefault(fv, info), w.brief && !info.Required && w.isDefault(fv, info):
 		case info.Inline && !fv.IsNil():
 			out.Content = append(out.Content, w.fields(fv.Elem().Elem()).Content...)
-		case !info.Inline && !w.omits(v.Type(), fv, info) && !w.omitsClusterDefault(v, info):
-			key := &yaml.Node{Kind: yaml.ScalarNode, Value: info.Name, HeadComment: w.comment(v.Type(), info)}
+		case !info.Inline && !w.omits(v, fv, info):
 			value := w.value(fv)
-			if info.Secret && w.as == renderShown {
+			if info.Secret && w.masks {
 				hide(value, strings.HasSuffix(info.Name, "_hex"))
 			}
-			out.Content = append(out.Content, key, value)
+			out.Content = append(out.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: info.Name}, value)
 		}
 	}
 	return out
 }
 
-// omitsNewDefault leaves out an unused key of a later version, so that the text loads in an older daemon.
-func (w *renderer) omitsNewDefault(value reflect.Value, info strict.FieldInfo) bool {
-	return info.Since != "" && w.as != renderDocs && w.isDefault(value, info)
+// isUnused includes the default of a later version's key, so that the text loads in an older daemon.
+func isUnused(section, value reflect.Value, info strict.FieldInfo) bool {
+	return omit(value, info) || info.Since != "" && isDefault(value, info) || isUnusedKeepConnections(section, value, info)
 }
 
 // isDefault also holds for a section whose keys all have their defaults.
-func (w *renderer) isDefault(value reflect.Value, info strict.FieldInfo) bool {
+func isDefault(value reflect.Value, info strict.FieldInfo) bool {
 	switch {
 	case info.HasDef && value.Type() == reflect.TypeFor[time.Duration]():
 		d, err := time.ParseDuration(info.Default)
 		return err == nil && value.Int() == int64(d)
 	case info.HasDef:
-		return strings.Trim(flowText(w.value(value)), `[]"`) == info.Default
+		return strings.Trim(flowText(forLoading().value(value)), `[]"`) == info.Default
 	case value.IsZero() || value.Kind() != reflect.Struct:
 		return value.IsZero()
 	}
 	fields := strict.Fields(value.Type())
-	changed := func(field strict.FieldInfo) bool { return !w.isDefault(value.FieldByIndex(field.Index), field) }
+	changed := func(field strict.FieldInfo) bool { return !isDefault(value.FieldByIndex(field.Index), field) }
 	return len(fields) > 0 && !slices.ContainsFunc(fields, changed)
-}
-
-// omitsClusterDefault leaves out the defaults that would keep the text from loading. An older
-// daemon refuses keys that it does not know, and a written probe_port must differ from port.
-func (w *renderer) omitsClusterDefault(section reflect.Value, info strict.FieldInfo) bool {
-	if section.Type() != reflect.TypeFor[Cluster]() {
-		return false
-	}
-	value := section.FieldByIndex(info.Index)
-	if w.as == renderAll {
-		return w.value(value).Value == info.Default
-	}
-	return info.Name == "probe_port" && value.Equal(section.FieldByName("Port"))
 }
 
 // hide masks secrets with asterisks, in a form that still loads.
@@ -135,29 +121,6 @@ func hide(n *yaml.Node, inHex bool) {
 		if inHex {
 			*n = *stringNode(hex.EncodeToString([]byte(hidden)))
 		}
-	}
-}
-
-// omits extends omit: the reference also leaves out a documented key that has its default value.
-func (w *renderer) omits(t reflect.Type, v reflect.Value, info strict.FieldInfo) bool {
-	if omit(v, info) {
-		return true
-	}
-	if w.as != renderDocs || info.Required || !w.explained[t.String()+"."+info.Name] {
-		return false
-	}
-	n := scalar(v)
-	switch {
-	case n == nil && v.Kind() == reflect.Struct:
-		return !slices.ContainsFunc(strict.Fields(v.Type()), func(f strict.FieldInfo) bool {
-			return !w.omits(v.Type(), v.FieldByIndex(f.Index), f)
-		})
-	case !info.HasDef:
-		return v.IsZero()
-	case v.Type() == reflect.TypeFor[time.Duration]():
-		return w.isDefault(v, info)
-	default:
-		return n != nil && n.Value == info.Default
 	}
 }
 
@@ -179,30 +142,7 @@ func omit(v reflect.Value, info strict.FieldInfo) bool {
 	return v.Kind() != reflect.Bool
 }
 
-// comment returns a key's documentation at its first occurrence.
-func (w *renderer) comment(t reflect.Type, info strict.FieldInfo) string {
-	key := t.String() + "." + info.Name
-	if w.as != renderDocs || w.explained[key] {
-		return ""
-	}
-	w.explained[key] = true
-	var notes []string
-	if info.Enum != nil {
-		notes = append(notes, strings.Join(info.Enum, ", "))
-	}
-	switch {
-	case info.Required:
-		notes = append(notes, "required")
-	case info.Default != "":
-		notes = append(notes, "default "+info.Default)
-	}
-	if notes == nil {
-		return info.Doc
-	}
-	return info.Doc + " (" + strings.Join(notes, "; ") + ")"
-}
-
-func (w *renderer) value(v reflect.Value) *yaml.Node {
+func (w renderer) value(v reflect.Value) *yaml.Node {
 	if v.Kind() == reflect.Pointer {
 		v = v.Elem()
 	}
@@ -220,7 +160,7 @@ func (w *renderer) value(v reflect.Value) *yaml.Node {
 	}
 }
 
-func (w *renderer) mapping(v reflect.Value) *yaml.Node {
+func (w renderer) mapping(v reflect.Value) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.MappingNode}
 	keys := v.MapKeys()
 	slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
@@ -235,15 +175,12 @@ func (w *renderer) mapping(v reflect.Value) *yaml.Node {
 }
 
 // list uses flow style if all items are scalars.
-func (w *renderer) list(v reflect.Value) *yaml.Node {
+func (w renderer) list(v reflect.Value) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 	for i := range v.Len() {
 		item := w.value(v.Index(i))
 		if item.Kind != yaml.ScalarNode {
 			out.Style = 0
-		}
-		if len(item.Content) > 0 { // move the first key's comment above the dash
-			item.HeadComment, item.Content[0].HeadComment = item.Content[0].HeadComment, ""
 		}
 		out.Content = append(out.Content, item)
 	}

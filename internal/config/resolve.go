@@ -185,7 +185,7 @@ func (s *Service) AnnouncersN() int {
 func (s *Service) HasVia(backend string) bool { return slices.Contains(s.Via, backend) }
 
 // Fingerprint returns a string that is equal for two checks exactly when all their settings are.
-func (c *Check) Fingerprint() string { return string(render(c, renderAll)) }
+func (c *Check) Fingerprint() string { return string(forLoading().render(c)) }
 
 // IBGP reports whether the node's session with the router is iBGP.
 func (n *Node) IBGP(r *Router) bool { return r.ASN == n.LocalASN(r) }

@@ -61,7 +61,7 @@ func TestShowLoadsAgain(t *testing.T) {
 				t.Fatal(err)
 			}
 			mustParse(t, string(shown))
-			again := mustParse(t, string(render(cfg, renderAll))) // with its secrets
+			again := mustParse(t, string(forLoading().render(cfg))) // with its secrets
 			if diff := cmp.Diff(cfg, again, comparer()); diff != "" {
 				t.Errorf("what is shown is another configuration (-first +again):\n%s\n%s", diff, shown)
 			}

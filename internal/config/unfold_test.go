@@ -116,7 +116,7 @@ func TestEscapedVariableStaysLiteral(t *testing.T) {
 	cfg := loadAs(t, write(t, "rhid.yaml",
 		shared+"services: [{name: s, vips: [10.255.0.1/32], check: {type: exec, command: [/bin/sh, -c, \"test -e $${HOME} -a ${1:-x} = "+
 			"${uplink}\"]}}]\n"), "a")
-	if text := string(render(cfg, renderAll)); !strings.Contains(text, `"test -e $${HOME} -a ${1:-x} = eth0"`) {
+	if text := string(forLoading().render(cfg)); !strings.Contains(text, `"test -e $${HOME} -a ${1:-x} = eth0"`) {
 		t.Errorf("the command is another:\n%s", text)
 	}
 	if _, err := Show(cfg); err != nil {
@@ -188,7 +188,7 @@ func TestCommandsKeepShellVariables(t *testing.T) {
 		"template":     service + "template: t}]\ntemplates: {t: {check: " + check + "}}",
 	} {
 		cfg := loadAs(t, write(t, "rhid.yaml", shared+text), "a")
-		if got := string(render(cfg, renderAll)); !strings.Contains(got, "ls $${HOME} eth0") { // render escapes it
+		if got := string(forLoading().render(cfg)); !strings.Contains(got, "ls $${HOME} eth0") { // render escapes it
 			t.Errorf("%s: wrong command in\n%s", name, got)
 		}
 	}
