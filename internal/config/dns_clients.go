@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -79,9 +78,8 @@ func positionIn(file string, p strict.Path) strict.Error {
 	}
 	if doc, err := strict.Read(file, text); err == nil {
 		doc.Errorf(p, "")
-		if errs, ok := errors.AsType[Errors](doc.Err()); ok {
-			position.Line, position.Column = errs[0].Line, errs[0].Column
-		}
+		first := doc.Errors()[0]
+		position.Line, position.Column = first.Line, first.Column
 	}
 	return position
 }

@@ -2,7 +2,6 @@ package config
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -77,8 +76,7 @@ func pastedTextWarnings(root *strict.Node) Errors {
 		}
 	}
 	visit(root, nil)
-	warnings, _ := errors.AsType[Errors](doc.Err())
-	return warnings
+	return doc.Errors()
 }
 
 // sharedSecret validates a secret that a router must match byte for byte. A space at
@@ -92,7 +90,6 @@ func (v *validator) sharedSecret(p strict.Path, read func(readFile func(string) 
 	if secret != strings.TrimSpace(secret) {
 		doc := &strict.Document{Root: v.doc.Root}
 		doc.Errorf(p, "the secret starts or ends with a space; delete it unless the router's secret has it too")
-		warnings, _ := errors.AsType[Errors](doc.Err())
-		v.secretWarnings = append(v.secretWarnings, warnings...)
+		v.secretWarnings = append(v.secretWarnings, doc.Errors()...)
 	}
 }

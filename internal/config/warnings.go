@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -15,9 +14,8 @@ func (c *Cluster) NeedsQuorum() bool { return c.Partition == "quorum" }
 // findWarnings returns the valid settings that are unlikely to do what the operator expects.
 func findWarnings(cfg *Config, root *strict.Node) Errors {
 	doc := &strict.Document{Root: root}
-	cfg.Written.LenientChecks = warnOfLenientExecChecks(cfg, doc)
+	cfg.Written.LenientChecks = warnOfChecks(cfg, doc)
 	warnOfSameHostRouters(cfg, doc)
-	warnOfCheckOptions(cfg, doc)
 	warnOfOverloadWithdrawals(cfg, doc)
 	clustered := len(cfg.Nodes) > 1
 	if clustered && cfg.Cluster.NeedsQuorum() {
@@ -29,28 +27,41 @@ func findWarnings(cfg *Config, root *strict.Node) Errors {
 		doc.Errorf(strict.Path{"cluster", "port"},
 			"%d is also the default probe_port, so path probes cannot start; set cluster.probe_port to a free UDP port", c.Port)
 	}
-	warnings, _ := errors.AsType[Errors](doc.Err())
-	return warnings
+	return doc.Errors()
 }
 
-// warnOfCheckOptions adds the warnings about a check's address, and those of its type about its own keys.
-func warnOfCheckOptions(cfg *Config, doc *strict.Document) {
-	warn := func(c *Check, at strict.Path) {
-		if host, _, _ := strings.Cut(c.Address, ":"); strings.EqualFold(host, ownVIP) {
-			doc.Errorf(at.With("address"), "%s is looked up as a host name here; for the service's VIPs, write vip:PORT in its servers", host)
-		}
-		if o, ok := c.Options.(interface{ Warning() string }); ok && o.Warning() != "" {
-			doc.Errorf(at, "%s", o.Warning())
-		}
-	}
+// warnOfChecks covers the named checks and those of services. It returns the sorted names of the lenient ones.
+func warnOfChecks(cfg *Config, doc *strict.Document) (lenient []string) {
 	for _, name := range slices.Sorted(maps.Keys(cfg.Checks)) {
-		warn(cfg.Checks[name], strict.Path{"checks", name})
+		if warnOfCheck(cfg.Checks[name], doc, strict.Path{"checks", name}) {
+			lenient = append(lenient, name)
+		}
 	}
 	for i := range cfg.Services {
-		if inline := cfg.Services[i].Check.Inline; inline != nil {
-			warn(inline, strict.Path{"services", i, "check"})
+		s := &cfg.Services[i]
+		if s.Check.Inline != nil && warnOfCheck(s.Check.Inline, doc, strict.Path{"services", i, "check"}) {
+			lenient = append(lenient, names(s.parts(), (*Service).name)...)
 		}
 	}
+	slices.Sort(lenient)
+	return lenient
+}
+
+// warnOfCheck reports whether it is an exec check whose exit status 1 counts as up only by
+// default. That default suits Nagios plugins, but pgrep and grep fail with 1.
+func warnOfCheck(c *Check, doc *strict.Document, at strict.Path) (lenient bool) {
+	lenient = c.Type == "exec" && !doc.Has(at.With("warning_is"))
+	if lenient {
+		doc.Errorf(at, "exit status 1 counts as up, although commands such as pgrep fail with it; "+
+			"set warning_is: fail, or warning_is: ok for a Nagios plugin")
+	}
+	if host, _, _ := strings.Cut(c.Address, ":"); strings.EqualFold(host, ownVIP) {
+		doc.Errorf(at.With("address"), "%s is looked up as a host name here; for the service's VIPs, write vip:PORT in its servers", host)
+	}
+	if o, ok := c.Options.(interface{ Warning() string }); ok && o.Warning() != "" {
+		doc.Errorf(at, "%s", o.Warning())
+	}
+	return lenient
 }
 
 func warnOfLostMajority(cfg *Config, doc *strict.Document) {

@@ -178,8 +178,16 @@ func (doc *Document) item(p Path) string {
 	return ""
 }
 
-// Err returns all errors so far as Errors, sorted by position, or nil.
+// Err returns Errors as an error, or nil.
 func (doc *Document) Err() error {
+	if len(doc.errs) == 0 {
+		return nil
+	}
+	return doc.Errors()
+}
+
+// Errors returns all errors so far, sorted by position.
+func (doc *Document) Errors() Errors {
 	if len(doc.errs) == 0 {
 		return nil
 	}
