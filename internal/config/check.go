@@ -41,13 +41,11 @@ var typeTable = sync.OnceValue(Types) //nolint:gochecknoglobals // a constant
 
 // TypeOf finds a check type by its name.
 func TypeOf(name string) (checks.Type, bool) {
-	types := typeTable()
-	i := slices.IndexFunc(types, func(t checks.Type) bool { return t.Name == name })
-	if i < 0 {
-		return checks.Type{}, false
-	}
-	return types[i], true
+	typ, known := named(typeTable(), name, typeName)
+	return *typ, known
 }
+
+func typeName(t *checks.Type) string { return t.Name }
 
 // NeedsTarget returns the kind of target that the check needs.
 func (c *Check) NeedsTarget() checks.TargetKind {
@@ -55,7 +53,7 @@ func (c *Check) NeedsTarget() checks.TargetKind {
 	return typ.NeedsTarget(c.Options)
 }
 
-func typeNames() []string { return names(typeTable(), func(t *checks.Type) string { return t.Name }) }
+func typeNames() []string { return names(typeTable(), typeName) }
 
 // UnmarshalNode decodes the name of a check, an inline check, or a composition.
 func (r *CheckRef) UnmarshalNode(d *strict.Decoder, n *strict.Node) {

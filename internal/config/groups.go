@@ -97,7 +97,7 @@ func (v *validator) groupCheck(p strict.Path, g *ServiceGroup) {
 	owner := g.CheckOwner()
 	v.refuse(g.Check.Name == "" && g.Check.Group == nil, p, "must not be empty")
 	for _, leaf := range v.cfg.Leaves(owner) {
-		if c := leaf.Check; c.Options != nil && c.Address == "" && needsTarget(c) {
+		if lacksTarget(leaf.Check) {
 			v.fail(p, "check %q has no target: a group has no servers, so give the check an address", leaf.Name)
 			return
 		}

@@ -8,7 +8,7 @@ import (
 // NodeForHost returns the name of the node that a host name denotes: lb-1 for
 // lb-1.bank.example, or the reverse. It reports false for none or several.
 func (c *Config) NodeForHost(host string) (string, bool) {
-	return matchHostName(names(c.Nodes, (*Node).name), host)
+	return matchHostName(c.NodeNames(), host)
 }
 
 // matchHostName prefers the exact name, then ignores case, then the domain.

@@ -156,7 +156,7 @@ func (v *validator) linkProbes(p strict.Path, l *Link, c *Check) {
 		}
 	}
 	have := max(1, len(l.Addresses))
-	v.refuse(len(l.Addresses) == 0 && c.Address == "" && needsTarget(c),
+	v.refuse(len(l.Addresses) == 0 && lacksTarget(c),
 		p.With("addresses"), "is required: the link has nothing to probe; or give the check an address")
 	v.refuse(l.MinHealthy.N > have, p.With("min_healthy"), "%d is more than the %d addresses", l.MinHealthy.N, have)
 	v.refuse(l.MaxDelay < 0 || l.MaxDelay > 0 && l.MaxDelay >= c.Timeout,
@@ -171,6 +171,6 @@ func (v *validator) overload() {
 	}
 	p := strict.Path{"overload"}
 	c := v.checkRef(p, ref)
-	v.refuse(c != nil && c.Options != nil && c.Address == "" && needsTarget(c),
+	v.refuse(lacksTarget(c),
 		p, "has no target: give the check an address, or use a check of type load")
 }

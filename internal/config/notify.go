@@ -2,7 +2,6 @@ package config
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -58,17 +57,11 @@ type Syslog struct {
 
 // TLSConfig loads the CAs and the client certificate.
 func (s *Syslog) TLSConfig(readFile func(string) ([]byte, error)) (*tls.Config, error) {
-	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	if s.CAFile != "" {
-		pem, err := readNamed(s.CAFile, readFile)
-		if err != nil {
-			return nil, err
-		}
-		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s has no certificate; ca_file must be in PEM format", s.CAFile)
-		}
+	roots, err := readCAs(s.CAFile, readFile)
+	if err != nil {
+		return nil, err
 	}
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
 	if s.CertFile != "" && s.KeyFile != "" {
 		cert, err := (&EndpointTLS{CertFile: s.CertFile, KeyFile: s.KeyFile}).Certificate(readFile)
 		if err != nil {

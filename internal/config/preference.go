@@ -42,6 +42,6 @@ func (v *validator) preference(p strict.Path, s *Service) {
 		v.refuse(value < 0 || value > maxWeight, at,
 			"%d is not from 0 to %d; a penalty is subtracted, so write it without a sign", value, maxWeight)
 		c := v.checkRef(at, &CheckRef{Name: name})
-		v.refuse(c != nil && c.Options != nil && c.Address == "" && needsTarget(c), at, "has no target: give the check an address")
+		v.refuse(lacksTarget(c), at, "has no target: give the check an address")
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/checks"
 	"rhid/internal/config/strict"
 	"rhid/internal/sys/textfile"
 )
@@ -22,13 +21,10 @@ const (
 )
 
 func (v *validator) endpoint(p strict.Path, e *Endpoint) {
-	t, err := ParseTarget(checks.TargetPort, e.Listen)
-	if err == nil && t.Host != "self" {
-		_, err = netip.ParseAddr(t.Host)
-	}
+	_, err := parseListenAddress(e.Listen, netip.Addr{})
 	v.refuse(err != nil,
 		p.With("listen"), "%q is not an IP address and port, as 127.0.0.1:9151, or self:9151", e.Listen)
-	v.refuse(err == nil && e.TLS == nil && !v.loopback(t.Host),
+	v.refuse(e.TLS == nil && v.onNetwork(e.Listen),
 		p.With("listen"), "%q is on the network, where the token could be read: it needs tls, or 127.0.0.1 in its place", e.Listen)
 	if e.TLS != nil {
 		v.absolute(p.With("tls", "cert_file"), e.TLS.CertFile)
@@ -44,12 +40,13 @@ func (v *validator) tokenFile(p strict.Path, path string) {
 	}
 }
 
-func (v *validator) loopback(host string) bool {
-	if host != "self" {
-		a, err := netip.ParseAddr(host)
-		return err == nil && a.Unmap().IsLoopback()
+// onNetwork reports whether a valid listen address is beyond loopback, for any node if it is self.
+func (v *validator) onNetwork(listen string) bool {
+	address, _ := parseListenAddress(listen, netip.Addr{}) //nolint:errcheck // endpoint reports it first
+	if address.Addr().IsValid() {
+		return !address.Addr().IsLoopback()
 	}
-	return !slices.ContainsFunc(v.cfg.Nodes, func(n Node) bool { return !n.Address.Unmap().IsLoopback() })
+	return slices.ContainsFunc(v.cfg.Nodes, func(n Node) bool { return !n.Address.Unmap().IsLoopback() })
 }
 
 // Certificate loads the certificate and its key. Errors never contain the key.
@@ -120,8 +117,7 @@ func (v *validator) web(p strict.Path, w *Web) {
 		return
 	}
 	v.endpoint(p, &w.Endpoint)
-	t, err := ParseTarget(checks.TargetPort, w.Listen)
-	v.refuse(err == nil && w.Viewer == nil && w.Operator == nil && !v.loopback(t.Host),
+	v.refuse(w.Viewer == nil && w.Operator == nil && v.onNetwork(w.Listen),
 		p.With("listen"), "%q is on the network, where anyone could read it: it needs viewer or operator", w.Listen)
 	if at := p.With("client_ca_file"); w.ClientCA != "" && v.absolute(at, w.ClientCA) {
 		v.refuse(w.TLS == nil, at, "has no effect without tls")
@@ -144,16 +140,20 @@ func (v *validator) webRole(p strict.Path, w *Web, r *WebRole) {
 
 // ClientCAs returns the CAs for client certificates, or nil if none are configured.
 func (w *Web) ClientCAs(readFile func(string) ([]byte, error)) (*x509.CertPool, error) {
-	if w.ClientCA == "" {
+	return readCAs(w.ClientCA, readFile)
+}
+
+func readCAs(path string, readFile func(string) ([]byte, error)) (*x509.CertPool, error) {
+	if path == "" {
 		return nil, nil
 	}
-	b, err := readNamed(w.ClientCA, readFile)
+	b, err := readNamed(path, readFile)
 	if err != nil {
 		return nil, err
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(b) {
-		return nil, fmt.Errorf("%s has no certificate in PEM form", w.ClientCA)
+		return nil, fmt.Errorf("%s has no certificate in PEM form", path)
 	}
 	return pool, nil
 }

@@ -143,6 +143,9 @@ func (s *Service) name() string { return s.Name }
 // Node returns the node of that name.
 func (c *Config) Node(name string) (*Node, bool) { return named(c.Nodes, name, (*Node).name) }
 
+// NodeNames returns the names of all nodes.
+func (c *Config) NodeNames() []string { return names(c.Nodes, (*Node).name) }
+
 // Site returns the site of that name.
 func (c *Config) Site(name string) (*Site, bool) { return named(c.Sites, name, (*Site).name) }
 

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -208,6 +207,8 @@ type place struct {
 	vars       *strict.Node
 }
 
+func placeName(p *place) string { return p.name }
+
 // variables substitutes the variables of nodes and sites. A node's entry uses its own. Other entries use
 // those of the node that reads the file, and another site those of its first node. It returns the document
 // before and after substitution, both without the definitions.
@@ -220,7 +221,7 @@ func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) 
 			for i, n := range list.Items {
 				pl := place{vars: u.vars(n, strict.Path{key, i})}
 				pl.name, pl.site = text(n, "name"), text(n, "site")
-				if s := find(places["sites"], pl.site); key == "nodes" && s != nil {
+				if s, ok := named(places["sites"], pl.site, placeName); key == "nodes" && ok {
 					pl.vars = pl.vars.Over(s.vars)
 				}
 				if !u.doc.WithinLimits(budget, pl.vars, strict.Path{key}, "variables") {
@@ -233,8 +234,9 @@ func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) 
 	}
 	reader := &place{vars: &strict.Node{Kind: strict.Map}}
 	if nodes := places["nodes"]; len(nodes) > 0 {
-		name, _ := matchHostName(names(nodes, func(p *place) string { return p.name }), u.node)
-		reader = cmp.Or(find(nodes, name), &nodes[0])
+		all := names(nodes, placeName)
+		name, _ := matchHostName(all, u.node)
+		reader = &nodes[max(0, slices.Index(all, name))]
 	}
 	return written, written.Each(func(step any, n *strict.Node) *strict.Node {
 		p := strict.Path{step}
@@ -286,12 +288,4 @@ func text(n *strict.Node, key string) string {
 		return v.Value()
 	}
 	return ""
-}
-
-func find(places []place, name string) *place {
-	i := slices.IndexFunc(places, func(p place) bool { return p.name == name })
-	if i < 0 {
-		return nil
-	}
-	return &places[i]
 }

@@ -41,7 +41,7 @@ type validator struct {
 func newValidator(cfg *Config, doc *strict.Document, readFile func(string) ([]byte, error)) *validator {
 	v := &validator{
 		cfg: cfg, doc: doc, readFile: readFile,
-		nodeNames: names(cfg.Nodes, (*Node).name), siteNames: names(cfg.Sites, (*Site).name),
+		nodeNames: cfg.NodeNames(), siteNames: names(cfg.Sites, (*Site).name),
 		serviceNames: names(cfg.Services, (*Service).name), checkNames: slices.Sorted(maps.Keys(cfg.Checks)),
 		vips: vips{all: map[netip.Prefix]vipAt{}}, taken: map[netip.Addr][]string{},
 	}

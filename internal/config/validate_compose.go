@@ -38,7 +38,7 @@ func (v *validator) reference(p strict.Path, s *Service, r *CheckRef, depth int)
 		v.known(p, "check", r.Name, v.checkNames)
 	}
 	_, c := v.cfg.CheckOf(s, r)
-	v.refuse(c != nil && c.Options != nil && c.Address == "" && needsTarget(c) && !s.overServers(c),
+	v.refuse(lacksTarget(c) && !s.overServers(c),
 		p, "has no target: give the service servers, or the check an address")
 }
 

@@ -126,6 +126,11 @@ func needsTarget(c *Check) bool {
 	return k == checks.TargetHost || k == checks.TargetPort
 }
 
+// lacksTarget is false for a missing or unreadable check, which is reported already.
+func lacksTarget(c *Check) bool {
+	return c != nil && c.Options != nil && c.Address == "" && needsTarget(c)
+}
+
 func (v *validator) via(p strict.Path, s *Service) {
 	at := p.With("via")
 	v.refuse(len(s.Via) == 0, at, "must not be empty")

@@ -88,7 +88,7 @@ type Service struct {
 func New(cfg *config.Config, node string, extra Extra) (*Model, error) {
 	self, ok := cfg.Node(node)
 	if !ok {
-		return nil, fmt.Errorf("the configuration has no node %q; it has %s (choose one with --node)", node, nodeNames(cfg))
+		return nil, fmt.Errorf("the configuration has no node %q; it has %s (choose one with --node)", node, strings.Join(cfg.NodeNames(), ", "))
 	}
 	site, _ := cfg.Site(self.Site)
 	m := &Model{
@@ -121,14 +121,6 @@ func New(cfg *config.Config, node string, extra Extra) (*Model, error) {
 	}
 	m.Kernel = m.kernel()
 	return m, m.addBGP()
-}
-
-func nodeNames(cfg *config.Config) string {
-	names := make([]string, len(cfg.Nodes))
-	for i, n := range cfg.Nodes {
-		names[i] = n.Name
-	}
-	return strings.Join(names, ", ")
 }
 
 func (m *Model) addService(c *config.Service, specs map[string]bool) error {
