@@ -80,7 +80,9 @@ func (m *fakePair) Events(_ context.Context, since uint64) ([]control.Event, err
 	return m.events[since:], nil
 }
 
-func (m *fakePair) Reload(context.Context, bool) error { return nil }
+func (m *fakePair) ReloadWith(context.Context, control.ReloadRequest) (control.ReloadResult, error) {
+	return control.ReloadResult{}, nil
+}
 
 // serving serves src on a socket until the test ends, and returns the path.
 func serving(t *testing.T, src control.Source) string {

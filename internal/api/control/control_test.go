@@ -50,7 +50,9 @@ func (s *source) Events(ctx context.Context, since uint64) ([]Event, error) {
 
 func (s *source) Held(context.Context, time.Time) ([]Held, error) { return []Held{}, nil }
 
-func (s *source) Reload(context.Context, bool) error { return errors.New("rhid.yaml:3:1: wrong") }
+func (s *source) ReloadWith(context.Context, ReloadRequest) (ReloadResult, error) {
+	return ReloadResult{}, errors.New("rhid.yaml:3:1: wrong")
+}
 
 func (s *source) Preview(_ context.Context, text string) (services.Outlook, error) {
 	return services.Outlook{Full: []string{text}}, nil

@@ -25,7 +25,7 @@ type ReloadResult struct {
 	RollbackAt time.Time `json:"rollback_at,omitzero"` // unless confirmed before
 }
 
-// Reloader is implemented by a Source that reports on reloads and can roll them back.
+// Reloader is the part of Source that reloads the configuration, and rolls it back unless it is confirmed.
 type Reloader interface {
 	ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error)
 	Confirm(ctx context.Context, who string) error
@@ -36,29 +36,23 @@ type Reloader interface {
 const provisionalPath = "/v1/reload/provisional"
 
 func handleReloads(handle route, src Source) {
-	forced := func(r *http.Request) bool { return r.URL.Query().Get("force") == "true" }
-	reloader, ok := src.(Reloader)
-	handle("POST /v1/reload", func(r *http.Request) (any, error) {
-		if !ok {
-			return ReloadResult{}, src.Reload(r.Context(), forced(r))
-		}
-		return reloader.ReloadWith(r.Context(), ReloadRequest{Force: forced(r), Who: caller(r)})
-	})
-	if !ok {
-		return
+	reload := func(r *http.Request, confirmWithin time.Duration) (any, error) {
+		force := r.URL.Query().Get("force") == "true"
+		return src.ReloadWith(r.Context(), ReloadRequest{Force: force, ConfirmWithin: confirmWithin, Who: caller(r)})
 	}
+	handle("POST /v1/reload", func(r *http.Request) (any, error) { return reload(r, 0) })
 	handle("POST "+provisionalPath, func(r *http.Request) (any, error) {
 		text := r.URL.Query().Get("confirm")
 		within, err := duration.Parse(text)
 		if err != nil || within <= 0 {
 			return nil, &badRequest{fmt.Sprintf("confirm: %q is not a positive duration such as 2m", text)}
 		}
-		return reloader.ReloadWith(r.Context(), ReloadRequest{Force: forced(r), ConfirmWithin: within, Who: caller(r)})
+		return reload(r, within)
 	})
-	handle("POST /v1/confirm", func(r *http.Request) (any, error) { return struct{}{}, reloader.Confirm(r.Context(), caller(r)) })
+	handle("POST /v1/confirm", func(r *http.Request) (any, error) { return struct{}{}, src.Confirm(r.Context(), caller(r)) })
 }
 
-// ReloadWith is Reload with all options and the result.
+// ReloadWith makes the daemon read its configuration again, or returns why it kept the old one.
 func (c *Client) ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error) {
 	path, query := "/v1/reload", url.Values{"force": {strconv.FormatBool(r.Force)}}
 	if r.ConfirmWithin != 0 {

@@ -69,7 +69,7 @@ type keyRequest struct {
 // Handler returns the HTTP interface over src.
 func Handler(src Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
-	handle := aliasAnswers(routes(mux, log))
+	handle := routes(mux, true, log)
 	handleReadOnly(handle, src)
 	handle("POST /v1/checks/{name}/test", func(r *http.Request) (any, error) {
 		return src.TestCheck(r.Context(), r.PathValue("name"))
@@ -118,7 +118,7 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 // MonitorHandler is the read-only subset of Handler.
 func MonitorHandler(src Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
-	handleReadOnly(routes(mux, log), src)
+	handleReadOnly(routes(mux, false, log), src)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusForbidden, Problem{Error: "this socket is for monitoring: it is read-only"}, log)
 	})
@@ -127,22 +127,15 @@ func MonitorHandler(src Source, log *slog.Logger) http.Handler {
 
 type route func(pattern string, f func(*http.Request) (any, error))
 
-func routes(mux *http.ServeMux, log *slog.Logger) route {
+// routes with aliases adds the deprecated field names to each response. The monitoring interfaces never had those names.
+func routes(mux *http.ServeMux, aliases bool, log *slog.Logger) route {
 	return func(pattern string, f func(*http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			v, err := f(r)
+			if aliases {
+				v = WithAliases(v)
+			}
 			reply(w, v, err, log)
-		})
-	}
-}
-
-// aliasAnswers adds the deprecated field names to each response. The monitoring interfaces never had those names, so
-// they omit them.
-func aliasAnswers(handle route) route {
-	return func(pattern string, f func(*http.Request) (any, error)) {
-		handle(pattern, func(r *http.Request) (any, error) {
-			v, err := f(r)
-			return WithAliases(v), err
 		})
 	}
 }

@@ -12,6 +12,7 @@ type Source interface {
 	Diagnoser
 	Driller
 	NameExplainer
+	Reloader
 	Status(ctx context.Context) (Status, error)
 	Explain(ctx context.Context, service string) (Explanation, error)
 	// Events returns the events after sequence number since, oldest first. If there are none, it waits for one until ctx ends.
@@ -19,7 +20,6 @@ type Source interface {
 	Held(ctx context.Context, since time.Time) ([]Held, error)
 	Checks(ctx context.Context, of, node string) ([]CheckState, error)
 	TestCheck(ctx context.Context, name string) ([]CheckTest, error)
-	Reload(ctx context.Context, force bool) error
 	Preview(ctx context.Context, configuration string) (services.Outlook, error)
 	Intend(ctx context.Context, i Intent) error
 	Foresee(ctx context.Context, failures []string) (services.Outlook, error)
