@@ -39,15 +39,20 @@ func (s *Snapshot) Raised() []control.Alarm {
 		s.neverReachedAlarms())
 }
 
+// alarmAt returns an alarm about one node's part in a service.
+func alarmAt(r *Service, node, code string, since time.Time, detail string) control.Alarm {
+	alarm := r.Alarm(code, since, detail)
+	alarm.What += "@" + node
+	return alarm
+}
+
 // lostRoutes returns an alarm for each announcing node whose route all of this node's routers have lost:
 // they reject the route or cannot reach the node.
 func lostRoutes(r *Service) []control.Alarm {
 	var out []control.Alarm
 	for i := range r.Plan.Candidates {
 		if c := &r.Plan.Candidates[i]; c.Reason.Code == services.CodeRouteGone {
-			a := r.Alarm(control.AlarmRouteGone, r.Changed, c.Reason.Evidence)
-			a.What += "@" + c.Node
-			out = append(out, a)
+			out = append(out, alarmAt(r, c.Node, control.AlarmRouteGone, r.Changed, c.Reason.Evidence))
 		}
 	}
 	return out

@@ -35,9 +35,7 @@ func clientAlarms(r *Service, node string, evidence []cluster.ClientEvidence) (a
 			}
 		}
 		if seen != nil {
-			alarm := r.Alarm(code, r.ClientsSince, "at "+node+", "+strings.Join(seen, "; and "))
-			alarm.What += "@" + node
-			alarms = append(alarms, alarm)
+			alarms = append(alarms, alarmAt(r, node, code, r.ClientsSince, "at "+node+", "+strings.Join(seen, "; and ")))
 		}
 	}
 	add(control.AlarmClientsFailing, cluster.ClientsFailing)

@@ -37,7 +37,10 @@ const dnsClientsGrace = time.Minute
 
 func (s *Snapshot) dnsAlarms() []control.Alarm {
 	d := &s.DNS
-	alarms := slices.Concat(d.nameAlarms(), d.familyAlarms(), d.clientDataAlarms(s.Now))
+	alarms := d.clientDataAlarms(s.Now)
+	if d.Table != nil {
+		alarms = slices.Concat(d.nameAlarms(), d.familyAlarms(), alarms)
+	}
 	add := func(code string, since time.Time, detail string) {
 		alarms = append(alarms, control.Alarm{Code: code, What: s.Model.Self.Name, Since: since, Detail: detail})
 	}
@@ -66,9 +69,6 @@ func (s *Snapshot) dnsAlarms() []control.Alarm {
 // nameAlarms returns one alarm for each zone with names that no site can serve. The services'
 // own alarms miss the case in which each site lacks a different service, or its links.
 func (d *DNS) nameAlarms() []control.Alarm {
-	if d.Table == nil {
-		return nil
-	}
 	var alarms []control.Alarm
 	for _, zone := range d.Table.Zones {
 		var down []*policy.Name
@@ -104,9 +104,6 @@ func isDownEverywhere(name *policy.Name) bool {
 
 // familyAlarms returns one alarm for each zone with names whose A or AAAA clients cannot leave a drained or failed site.
 func (d *DNS) familyAlarms() []control.Alarm {
-	if d.Table == nil {
-		return nil
-	}
 	var alarms []control.Alarm
 	for _, zone := range d.Table.Zones {
 		var details []string

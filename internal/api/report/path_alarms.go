@@ -14,24 +14,16 @@ import (
 
 // pathAlarms derives a service's alarms from the path probes of all live nodes, so every node raises them.
 func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
-	if s.View == nil {
-		return nil
-	}
 	var alarms []control.Alarm
 	backedUp := false
-	for i := range s.View.Nodes {
-		n := &s.View.Nodes[i]
-		if n.Liveness != cluster.Alive {
-			continue
-		}
+	for n := range s.liveNodes {
 		state := n.Service(r.Model.Name)
 		alarms = append(alarms, failedMoveAlarms(r, n.Name, &state)...)
 		alarms = append(alarms, clientAlarms(r, n.Name, state.Clients)...)
 		switch {
 		case state.Handover == cluster.HandoverBlocked:
-			alarm := r.Alarm(control.AlarmHandoverBlocked, state.HandoverSince, n.Name+" keeps its route: "+state.HandoverDetail)
-			alarm.What += "@" + n.Name
-			alarms = append(alarms, alarm)
+			detail := n.Name + " keeps its route: " + state.HandoverDetail
+			alarms = append(alarms, alarmAt(r, n.Name, control.AlarmHandoverBlocked, state.HandoverSince, detail))
 		case state.Backup && state.Handover != cluster.HandoverColdStartBackup && !backedUp:
 			backedUp = true
 			alarms = append(alarms, backupAlarm(r, n.Name, &state)...)
@@ -41,18 +33,13 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 }
 
 func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (alarms []control.Alarm) {
-	add := func(code string, since time.Time, detail string) {
-		alarm := r.Alarm(code, since, detail)
-		alarm.What += "@" + node
-		alarms = append(alarms, alarm)
-	}
 	if state.Code == services.CodeSteppedDown {
-		cause := firstClause(state.Evidence)
-		add(control.AlarmSteppedDown, r.SteppedDownSince, node+" is only a last resort: "+cause+"; after the repair, run rhid failback")
+		detail := node + " is only a last resort: " + firstClause(state.Evidence) + "; after the repair, run rhid failback"
+		alarms = append(alarms, alarmAt(r, node, control.AlarmSteppedDown, r.SteppedDownSince, detail))
 	}
 	if state.TakesBackFrom != "" {
-		add(control.AlarmMoveUndone, r.UndoneSince,
-			node+" has taken the service back from "+state.TakesBackFrom+"; repeat the command to try the next node")
+		detail := node + " has taken the service back from " + state.TakesBackFrom + "; repeat the command to try the next node"
+		alarms = append(alarms, alarmAt(r, node, control.AlarmMoveUndone, r.UndoneSince, detail))
 	}
 	return alarms
 }
@@ -121,9 +108,8 @@ func backupAlarm(r *Service, backup string, state *cluster.ServiceState) []contr
 	if active < 0 || r.Remote || len(lostRoutes(r)) > 0 || slices.ContainsFunc(state.Paths, mayBeFiltered) {
 		return nil
 	}
-	alarm := r.Alarm(control.AlarmRouteGone, state.HandoverSince, backup+" announces a backup route: "+state.HandoverDetail)
-	alarm.What += "@" + r.Plan.Candidates[active].Node
-	return []control.Alarm{alarm}
+	detail := backup + " announces a backup route: " + state.HandoverDetail
+	return []control.Alarm{alarmAt(r, r.Plan.Candidates[active].Node, control.AlarmRouteGone, state.HandoverSince, detail)}
 }
 
 // refusalAlarms keep a refusal visible after the refused route was withdrawn. raised are the alarms of the current routes.
@@ -170,10 +156,9 @@ func (s *Snapshot) neverReachedAlarms() (alarms []control.Alarm) {
 		r := &s.Services[i]
 		vip, lost := silent[r]
 		if holders := s.holders(r); lost && len(holders) == 1 && holders[0].Exported > 0 && answers[answerer{holders[0].Node, vip.Addr().Is4()}] {
-			alarm := r.Alarm(control.AlarmRouteRefused, r.Changed, fmt.Sprintf("probes reach %s at other VIPs, but have never reached %s: "+
-				"a router's filter probably lacks it; compare it with rhid config router", holders[0].Node, vip))
-			alarm.What += "@" + holders[0].Node
-			alarms = append(alarms, alarm)
+			detail := fmt.Sprintf("probes reach %s at other VIPs, but have never reached %s: "+
+				"a router's filter probably lacks it; compare it with rhid config router", holders[0].Node, vip)
+			alarms = append(alarms, alarmAt(r, holders[0].Node, control.AlarmRouteRefused, r.Changed, detail))
 		}
 	}
 	return alarms

@@ -20,8 +20,7 @@ func redundancyAlarms(r *Service, now time.Time) []control.Alarm {
 		}
 		failed = append(failed, fmt.Sprintf("%s (%s)", fault.Node, fault.Reason.Code))
 		if fault.CannotServe {
-			alarm := r.Alarm(control.AlarmCannotServe, fault.Since, fault.Reason.Evidence)
-			alarm.What += "@" + fault.Node
+			alarm := alarmAt(r, fault.Node, control.AlarmCannotServe, fault.Since, fault.Reason.Evidence)
 			alarm.Drill = fault.Reason.Code == services.CodeDrill
 			alarms = append(alarms, alarm)
 		}
