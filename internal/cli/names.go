@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -63,11 +64,7 @@ func printNames(p page, dns *control.DNS, list bool, now time.Time) {
 }
 
 func dnsServerText(dns *control.DNS, now time.Time) string {
-	var listening []string
-	for _, address := range dns.Listening {
-		listening = append(listening, address.String())
-	}
-	text := "listening on " + cmp.Or(strings.Join(listening, ", "), "no address")
+	text := "listening on " + cmp.Or(strings.Join(prose.Strings(dns.Listening), ", "), "no address")
 	switch {
 	case !dns.Connected:
 		text = "NOT CONNECTED for " + age(dns.Since, now)
@@ -109,15 +106,13 @@ func siteNote(n control.DNSName, site control.DNSSite) string {
 	if site.Shed > 0 {
 		notes = append(notes, fmt.Sprintf("sheds %d%%", site.Shed))
 	}
-	if site.Reason != "" {
-		notes = append(notes, site.Reason)
-	}
+	notes = append(notes, site.Reason)
 	for _, a := range site.Answers {
 		if note := fmt.Sprintf("link %s: %s", a.Link, a.LinkState); a.LinkImpaired() && !slices.Contains(notes, note) {
 			notes = append(notes, note)
 		}
 	}
-	return strings.Join(notes, "; ")
+	return prose.Join("; ", notes...)
 }
 
 func explainName(cmd *cobra.Command, name, clientText string) error {

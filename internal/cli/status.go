@@ -12,6 +12,7 @@ import (
 
 	"rhid/announce"
 	"rhid/internal/api/control"
+	"rhid/internal/sys/prose"
 )
 
 func newStatusCmd() *cobra.Command {
@@ -192,7 +193,7 @@ func printServices(p page, s control.Status, list bool) {
 		svc := &all[i]
 		row := []string{svc.Name, cmp.Or(string(svc.State), "-"), holderNames(svc.Holders), roleHere(svc, s.Node), svc.Summary}
 		if p.wide() {
-			row[4] = strings.TrimPrefix(svc.Summary+"; "+string(svc.Reason.Code)+": "+svc.Reason.Evidence, "; ")
+			row[4] = prose.Join("; ", svc.Summary, string(svc.Reason.Code)+": "+svc.Reason.Evidence)
 		}
 		if svc.Odd() || svc.State == control.StateDown || svc.State == control.StateDegraded {
 			odd = append(odd, row)
@@ -324,7 +325,7 @@ func printNeighbours(p page, s control.Status, list bool, now time.Time) {
 		header = "NEIGHBOUR STATE SINCE SENT ADDRESS ASN RECEIVED BFD NOTE"
 	}
 	for _, n := range s.Neighbours {
-		note := neighbourNote(n)
+		note := prose.Join("; ", n.Why, prefixed("lacks ", strings.Join(n.Lacks, ", ")))
 		if !list && len(s.Neighbours) > many && n.State == "established" && note == "" {
 			continue
 		}
@@ -340,17 +341,6 @@ func printNeighbours(p page, s control.Status, list bool, now time.Time) {
 	if n := len(s.Neighbours) - len(rows); n > 0 {
 		p.say("%d of %d neighbours are established: rhid status neighbours", n, len(s.Neighbours))
 	}
-}
-
-func neighbourNote(n control.Neighbour) string {
-	var notes []string
-	if n.Why != "" {
-		notes = append(notes, n.Why)
-	}
-	if len(n.Lacks) > 0 {
-		notes = append(notes, "lacks "+strings.Join(n.Lacks, ", "))
-	}
-	return strings.Join(notes, "; ")
 }
 
 func bfdText(b *control.BFD) string {

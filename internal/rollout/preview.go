@@ -9,6 +9,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/sys/prose"
 )
 
 func (r *Rollout) preview(plan *Plan) (err error) {
@@ -96,13 +97,7 @@ func describeRestart(n *node) string {
 		", and without keep_connections a fail-back ends them again"
 }
 
-func shortList(names []string) string {
-	const most = 5
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func shortList(names []string) string { return prose.List(names, 5) }
 
 // compare adds the differences if the daemon has not told them, and refuses those that would split the cluster.
 func compare(previous *hostState, n *node, plan *Plan) error {

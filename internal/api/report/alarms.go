@@ -14,6 +14,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -123,16 +124,13 @@ func vipAlarms(v announce.VIPStatus, now time.Time, keepalive time.Duration) []c
 
 // routeDetail explains in one sentence why a route is out of sync.
 func routeDetail(st announce.RouteStatus) string {
-	var out []string
-	if st.Err != "" {
-		out = append(out, st.Err)
-	}
+	out := []string{st.Err}
 	for _, p := range st.Places {
 		if p.Why != "" {
 			out = append(out, p.Name+": "+p.Why)
 		}
 	}
-	return cmp.Or(strings.Join(out, "; "), "not read back yet")
+	return cmp.Or(prose.Join("; ", out...), "not read back yet")
 }
 
 func (s *Snapshot) hostAlarms() []control.Alarm {

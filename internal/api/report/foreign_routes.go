@@ -11,6 +11,7 @@ import (
 	"rhid/announce/bgp"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
+	"rhid/internal/sys/prose"
 )
 
 // ForeignRoute identifies a route that originates outside the cluster.
@@ -88,7 +89,7 @@ func FindForeignRoutes(m *model.Model, passes map[string]bool, vips, others map[
 					p, describeOrigin(st), around)
 			default:
 				add(p, st, control.AlarmCovered, "%s %s, which contains %s: where the VIP is withdrawn, traffic follows it",
-					p, describeOrigin(st), summarisePrefixes(inside))
+					p, describeOrigin(st), prose.List(inside, 3))
 			}
 		}
 	}
@@ -100,16 +101,4 @@ func describeOrigin(st bgp.Sighting) string {
 		return "from its own AS"
 	}
 	return fmt.Sprintf("from AS %d (path %s)", st.ASPath[len(st.ASPath)-1], strings.Trim(fmt.Sprint(st.ASPath), "[]"))
-}
-
-// summarisePrefixes lists up to three prefixes and counts the rest.
-func summarisePrefixes(all []netip.Prefix) string {
-	var words []string
-	for _, p := range all[:min(len(all), 3)] {
-		words = append(words, p.String())
-	}
-	if n := len(all); n > 3 {
-		return fmt.Sprintf("%s and %d more", strings.Join(words, ", "), n-3)
-	}
-	return strings.Join(words, ", ")
 }

@@ -2,11 +2,11 @@ package notify
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/sys/prose"
 )
 
 // Descriptions are the operator's texts for services, nodes and sites, by name.
@@ -41,6 +41,5 @@ func (n *Notifier) describe(a *Alert) {
 
 // Description joins the alert's descriptions into one line.
 func (a Alert) Description() string {
-	texts := slices.DeleteFunc([]string{a.ServiceDescription, a.NodeDescription, a.SiteDescription}, func(s string) bool { return s == "" })
-	return strings.Join(strings.Fields(strings.Join(texts, ", ")), " ")
+	return strings.Join(strings.Fields(prose.Join(", ", a.ServiceDescription, a.NodeDescription, a.SiteDescription)), " ")
 }

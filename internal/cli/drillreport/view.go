@@ -11,6 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -52,7 +53,7 @@ func newView(r *control.DrillReport) view {
 	}
 	byTime := func(a, b control.DrillEvent) int { return cmp.Compare(a.At, b.At) }
 	for _, e := range slices.SortedStableFunc(slices.Values(r.Timeline), byTime) {
-		detail := join(": ", join(" ", e.Service, prefixed("on ", e.Node), prefixed("from site ", e.Site)), e.Detail)
+		detail := prose.Join(": ", prose.Join(" ", e.Service, prefixed("on ", e.Node), prefixed("from site ", e.Site)), e.Detail)
 		v.Timeline = append(v.Timeline, eventView{seconds(e.At), printable(strings.ReplaceAll(e.Step, "_", " ")), printable(detail)})
 	}
 	for _, text := range r.Simulated {
@@ -106,8 +107,8 @@ func listFacts(r *control.DrillReport) []fact {
 	}
 	var facts []fact
 	for _, f := range []fact{
-		{"ID", r.ID}, {"Outcome", join(": ", r.Outcome, r.AbortReason)}, {"Started", started}, {"Planned for", r.For.String()},
-		{"Operator", r.Who}, {"Reason", r.Why}, {"Injected on", join(", ", r.Victims...)}, {"Timed by", r.Observer},
+		{"ID", r.ID}, {"Outcome", prose.Join(": ", r.Outcome, r.AbortReason)}, {"Started", started}, {"Planned for", r.For.String()},
+		{"Operator", r.Who}, {"Reason", r.Why}, {"Injected on", prose.Join(", ", r.Victims...)}, {"Timed by", r.Observer},
 	} {
 		if f.Value != "" {
 			facts = append(facts, fact{f.Name, printable(f.Value)})
@@ -119,17 +120,17 @@ func listFacts(r *control.DrillReport) []fact {
 func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 	againstRTO := func(st step) step {
 		if st.at != nil && *st.at > r.RTO {
-			st.Class, st.Detail = "late", join("; ", st.Detail, seconds(*st.at-r.RTO)+" over the RTO")
+			st.Class, st.Detail = "late", prose.Join("; ", st.Detail, seconds(*st.at-r.RTO)+" over the RTO")
 		}
 		return st
 	}
 	steps := []step{
 		{Name: "detection", at: s.Detection},
-		{Name: "withdrawal", at: s.Withdrawal, Detail: prefixed("by ", join(", ", s.From...))},
-		againstRTO(step{Name: "takeover", at: s.Takeover, Detail: prefixed("by ", join(", ", s.TakenOverBy...))}),
+		{Name: "withdrawal", at: s.Withdrawal, Detail: prefixed("by ", prose.Join(", ", s.From...))},
+		againstRTO(step{Name: "takeover", at: s.Takeover, Detail: prefixed("by ", prose.Join(", ", s.TakenOverBy...))}),
 	}
 	for _, site := range s.Sites {
-		st := step{Name: "reachable from " + site.Site, at: site.Reachable, Detail: join("; ", prefixed("at ", site.Node), site.Detail)}
+		st := step{Name: "reachable from " + site.Site, at: site.Reachable, Detail: prose.Join("; ", prefixed("at ", site.Node), site.Detail)}
 		if site.Unverified {
 			st.Time, st.at = "unverified", nil
 		}
@@ -142,7 +143,7 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 	failback := step{Name: "return", at: s.Return, Detail: s.ReturnNote, Class: "return"}
 	if s.Return != nil && r.Restored != nil && *s.Return >= *r.Restored {
 		failback.from = *r.Restored
-		failback.Detail = join("; ", seconds(*s.Return-*r.Restored)+" after the failure ended", s.ReturnNote)
+		failback.Detail = prose.Join("; ", seconds(*s.Return-*r.Restored)+" after the failure ended", s.ReturnNote)
 	}
 	steps = append(steps, step{Name: "failure ended", at: r.Restored, Class: "simulated"}, failback)
 	if s.Expected != nil {
@@ -165,16 +166,11 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 
 func expectedStep(fault string, outage services.Outage) step {
 	total := checks.Millis(time.Duration(outage.TotalMS) * time.Millisecond)
-	detail := join("; ", "an estimate, not this drill's result", "noticed by "+outage.DetectedBy, prefixed("to shorten it: ", outage.Advice))
+	detail := "an estimate, not this drill's result; noticed by " + outage.DetectedBy + prefixed("; to shorten it: ", outage.Advice)
 	return step{Name: "worst case, " + fault, at: &total, Detail: detail, Class: "simulated"}
 }
 
 func seconds(m checks.Millis) string { return fmt.Sprintf("%.3f s", time.Duration(m).Seconds()) }
-
-// join joins the parts that are not empty.
-func join(separator string, parts ...string) string {
-	return strings.Join(slices.DeleteFunc(slices.Clone(parts), func(p string) bool { return p == "" }), separator)
-}
 
 func prefixed(prefix, text string) string {
 	if text == "" {

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+
+	"rhid/internal/sys/prose"
 )
 
 // mergeChecks names the best node's checks, and the weighted ones of all. A value that differs between nodes becomes a variable.
@@ -53,7 +55,7 @@ func (c *cluster) mergePenalties(s *service, weighted map[*host]*unmatched) {
 		}
 	}
 	for _, name := range order {
-		own, variable := strconv.Itoa(slices.Max(weights[name])), c.variable("weight", texts(weights[name]))
+		own, variable := strconv.Itoa(slices.Max(weights[name])), c.variable("weight", prose.Strings(weights[name]))
 		s.penalties = append(s.penalties, field{key: scalar(name), values: []string{own}, variables: []string{variable}})
 	}
 }

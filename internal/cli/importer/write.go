@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"rhid/internal/cli/starter"
+	"rhid/internal/sys/prose"
 )
 
 type writer struct{ bytes.Buffer }
@@ -92,15 +93,7 @@ func (c *cluster) allVIPs() []string {
 		if len(s.vips) == 0 {
 			return nil
 		}
-		out = append(out, texts(s.vips)...)
-	}
-	return out
-}
-
-func texts[T any](values []T) []string {
-	out := make([]string, len(values))
-	for i, v := range values {
-		out[i] = fmt.Sprint(v)
+		out = append(out, prose.Strings(s.vips)...)
 	}
 	return out
 }
@@ -198,7 +191,7 @@ func (c *cluster) writeService(w *writer, s *service) {
 	const mostPorts = 8
 	first := s.instances[0]
 	w.linef("  - name: %s", scalar(s.name))
-	vips := field{key: "vips", values: texts(s.vips), isList: true}
+	vips := field{key: "vips", values: prose.Strings(s.vips), isList: true}
 	if len(s.vips) == 0 {
 		vips.values = []string{todo(first.noVIPs)}
 	}
@@ -209,9 +202,9 @@ func (c *cluster) writeService(w *writer, s *service) {
 	if slices.ContainsFunc(s.vips, func(p netip.Prefix) bool { return p.Bits() < 24 || p.Addr().Is6() && p.Bits() < 48 }) {
 		w.linef("    short_prefixes: true")
 	}
-	ports := texts(first.ports)
+	ports := prose.Strings(first.ports)
 	if len(ports) == 0 {
-		ports = texts(c.options.Ports)
+		ports = prose.Strings(c.options.Ports)
 	}
 	if len(ports) > mostPorts {
 		first.at.notef("only the first %d ports are probed", mostPorts)
@@ -251,7 +244,7 @@ func (c *cluster) writeElection(w *writer, s *service) {
 		priorities = append(priorities, in.priority)
 	}
 	if c.format == Keepalived {
-		w.linef("    %s  # by priority: %s", order, strings.Join(texts(priorities), ", "))
+		w.linef("    %s  # by priority: %s", order, strings.Join(prose.Strings(priorities), ", "))
 	} else {
 		w.linef("    %s\n    announcers: all\n    metric: %s", order, s.metric)
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"rhid/internal/config/strict"
+	"rhid/internal/sys/prose"
 )
 
 // field is a key of the output with a scalar or a list of scalars.
@@ -83,7 +84,7 @@ func (f field) String() string {
 }
 
 // String returns the mapping on one line.
-func (fs fields) String() string { return "{" + strings.Join(texts(fs), ", ") + "}" }
+func (fs fields) String() string { return "{" + strings.Join(prose.Strings(fs), ", ") + "}" }
 
 var (
 	plainScalar = regexp.MustCompile(`^[A-Za-z0-9/][A-Za-z0-9_./-]*$`)

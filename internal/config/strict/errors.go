@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"rhid/internal/sys/prose"
 )
 
 // Error is one error in a document, with its position.
@@ -22,33 +24,19 @@ type Error struct {
 
 // Error returns `file:line:column: services[1] "pos": check.timeout: message`.
 func (e Error) Error() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s:%d:%d: ", e.File, e.Line, e.Column)
 	head, rest := e.Path, ""
 	if i := strings.Index(e.Path, "]"); e.Item != "" && i >= 0 {
 		head, rest = e.Path[:i+1], strings.TrimPrefix(e.Path[i+1:], ".")
 		head += fmt.Sprintf(" %q", e.Item)
 	}
-	for _, part := range []string{head, rest} {
-		if part != "" {
-			b.WriteString(part + ": ")
-		}
-	}
-	b.WriteString(e.Msg)
-	return b.String()
+	return fmt.Sprintf("%s:%d:%d: %s", e.File, e.Line, e.Column, prose.Join(": ", head, rest, e.Msg))
 }
 
 // Errors lists the errors of a document, sorted by position.
 type Errors []Error
 
 // Error returns one line for each error.
-func (es Errors) Error() string {
-	lines := make([]string, len(es))
-	for i, e := range es {
-		lines[i] = e.Error()
-	}
-	return strings.Join(lines, "\n")
-}
+func (es Errors) Error() string { return strings.Join(prose.Strings(es), "\n") }
 
 var listIndex = regexp.MustCompile(`\[[0-9]+\]`)
 

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"rhid/internal/sys/prose"
 )
 
 // Names are the configured regions and ISPs. A label in a file matches the name that it equals, or that lists it.
@@ -141,13 +143,9 @@ func (m *matcher) end(locations []Location) {
 
 // quoteSome abbreviates a list for a message.
 func quoteSome(words []string) string {
-	const shown = 8
 	var quoted []string
-	for _, word := range words[:min(len(words), shown)] {
+	for _, word := range words {
 		quoted = append(quoted, fmt.Sprintf("%.40q", word))
 	}
-	if len(words) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(words)-shown)
-	}
-	return strings.Join(quoted, ", ")
+	return prose.List(quoted, 8)
 }
