@@ -54,9 +54,7 @@ func printNames(p page, dns *control.DNS, list bool, now time.Time) {
 			omitted++
 		}
 	}
-	if omitted < len(dns.Names) {
-		table(p, "NAME SITE STATE ANSWERS NOTE", slices.Concat(affected, healthy))
-	}
+	tableIfAny(p, "NAME SITE STATE ANSWERS NOTE", slices.Concat(affected, healthy))
 	if omitted > 0 {
 		p.say("%d of %d names are normal in every site: rhid status names", omitted, len(dns.Names))
 	}

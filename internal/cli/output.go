@@ -142,6 +142,13 @@ func table(p page, header string, rows [][]string) {
 	}
 }
 
+// tableIfAny prints no header without rows.
+func tableIfAny(p page, header string, rows [][]string) {
+	if len(rows) > 0 {
+		table(p, header, rows)
+	}
+}
+
 func yesNo(b bool) string {
 	if b {
 		return "yes"

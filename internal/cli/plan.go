@@ -167,9 +167,7 @@ func printOutlook(w page, o services.Outlook) {
 		}
 		rows = append(rows, []string{e.Service, dash(e.Before), dash(e.After), note})
 	}
-	if len(rows) > 0 {
-		table(w, "SERVICE NOW THEN EFFECT", rows)
-	}
+	tableIfAny(w, "SERVICE NOW THEN EFFECT", rows)
 	if len(rows)+len(o.Changes)+len(o.Full) == 0 {
 		fmt.Fprintln(w, "no service moves, and nothing changes on this host")
 	}

@@ -209,9 +209,7 @@ func printServices(p page, s control.Status, list bool) {
 	if s.Shadow != nil {
 		header, announced = "SERVICE STATE WOULD-ANNOUNCE WOULD-HERE NOTE", "would be announced"
 	}
-	if len(odd)+len(rows) > 0 {
-		table(p, header, append(odd, rows...))
-	}
+	tableIfAny(p, header, append(odd, rows...))
 	if len(rows) < n {
 		p.say("%d of %d services %s, with no fault on this node: rhid status services", n, len(s.Services), announced)
 	}
@@ -269,9 +267,7 @@ func printRoutes(p page, s control.Status, list bool, now time.Time) {
 			}
 		}
 	}
-	if len(rows) > 0 {
-		table(p, "PREFIX TARGET WANTED ACTUAL PLACES", rows)
-	}
+	tableIfAny(p, "PREFIX TARGET WANTED ACTUAL PLACES", rows)
 	down := slices.ContainsFunc(s.Services, func(s control.Service) bool { return s.State == control.StateDown })
 	if len(rows) < n && !down { // it would read as good news
 		p.say("%d of %d VIPs and routes are in sync: rhid status routes", n-len(rows), n)
@@ -335,9 +331,7 @@ func printNeighbours(p page, s control.Status, list bool, now time.Time) {
 		}
 		rows = append(rows, append(row, note))
 	}
-	if len(rows) > 0 {
-		table(p, header, rows)
-	}
+	tableIfAny(p, header, rows)
 	if n := len(s.Neighbours) - len(rows); n > 0 {
 		p.say("%d of %d neighbours are established: rhid status neighbours", n, len(s.Neighbours))
 	}

@@ -40,9 +40,7 @@ func printPaths(p page, all []control.Service, list bool) {
 	if list || total <= many {
 		rows = append(rows, others...)
 	}
-	if len(rows) > 0 {
-		table(p, "VIP SERVICE VERIFIED SITE-REACHES", rows)
-	}
+	tableIfAny(p, "VIP SERVICE VERIFIED SITE-REACHES", rows)
 	if len(rows) < total {
 		p.say("%d of %d VIPs reached from every site, %d unverified: rhid status paths", total-len(unreachable)-unverified, total, unverified)
 	}

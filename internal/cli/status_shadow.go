@@ -24,9 +24,7 @@ func printShadow(p page, shadow *control.Shadow, list bool, now time.Time) {
 			s.Name, dash(s.Would), actual, agreement, age(s.Since, now), fmt.Sprint(s.Moves), fmt.Sprint(s.Disagreements), note,
 		})
 	}
-	if len(rows) > 0 {
-		table(p, "SERVICE WOULD-USE ACTUAL AGREEMENT SINCE MOVES DISAGREED NOTE", rows)
-	}
+	tableIfAny(p, "SERVICE WOULD-USE ACTUAL AGREEMENT SINCE MOVES DISAGREED NOTE", rows)
 	if n := len(shadow.Services) - len(rows); n > 0 {
 		p.say("%d of %d services agree, and have never disagreed: rhid status services", n, len(shadow.Services))
 	}

@@ -206,7 +206,7 @@ func (d *demo) cleanup(failed error) error {
 		errs = append(errs, d.watch.router.Stop(ctx))
 	}
 	for _, b := range d.backends {
-		errs = append(errs, b.close())
+		errs = append(errs, b.srv.Close())
 	}
 	return errors.Join(append(errs, os.RemoveAll(d.dir))...)
 }

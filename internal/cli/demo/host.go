@@ -92,13 +92,6 @@ func newBackend(ctx context.Context, addr string, port int) (*backend, error) {
 	return b, nil
 }
 
-func (b *backend) close() error {
-	if err := b.srv.Close(); err != nil && !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("closing a business server: %w", err)
-	}
-	return nil
-}
-
 // ports are free on every loopback address.
 type ports struct {
 	bgp, gossip, web int

@@ -52,15 +52,11 @@ func nxosNeighbour(t *text, s session) {
 		t.comment("  Add by hand, on the interface: bfd interval %d min_rx %[1]d multiplier %d", milliseconds(b.Interval), b.Multiplier)
 		t.comment("  Add by hand, on the interface: no bfd echo")
 	}
-	switch {
-	case r.TTLSecurity && s.isIBGP():
+	if s.isIBGP() && r.TTLSecurity {
 		t.comment("  Add by hand, if the release has it for iBGP: ttl-security hops 1")
-	case r.TTLSecurity:
-		t.line("  ttl-security hops 1")
-	case r.Multihop > 0:
-		t.line("  ebgp-multihop %d", r.Multihop)
+		s.router.TTLSecurity = false
 	}
-	t.passwordLine(s, "  password 0")
+	t.security(s, " ", "ttl-security hops 1", "ebgp-multihop", "password 0")
 	t.manualSteps(s)
 }
 
