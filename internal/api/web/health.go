@@ -12,16 +12,6 @@ import (
 // loopTimeout bounds the wait for the event loop, which normally iterates several times a second.
 const loopTimeout = 2 * time.Second
 
-// alive serves the liveness probe: the event loop responds.
-func (s *server) alive(w http.ResponseWriter, r *http.Request) {
-	s.health(w, r, func(*report.Snapshot) string { return "" })
-}
-
-// ready serves the readiness probe: the daemon has made its first decisions and can advertise routes.
-func (s *server) ready(w http.ResponseWriter, r *http.Request) {
-	s.health(w, r, notReadyReason)
-}
-
 // notReadyReason returns why the daemon is not ready, or "". Unauthenticated clients see it, so it names no node or router.
 func notReadyReason(s *report.Snapshot) string {
 	up := 0
@@ -42,17 +32,20 @@ func notReadyReason(s *report.Snapshot) string {
 	}
 }
 
-func (s *server) health(w http.ResponseWriter, r *http.Request, lack func(*report.Snapshot) string) {
-	ctx, cancel := context.WithTimeout(r.Context(), loopTimeout)
-	defer cancel()
-	snap, err := s.src.Snapshot(ctx)
-	if err != nil {
-		http.Error(w, "the event loop does not answer", http.StatusServiceUnavailable)
-		return
+// health serves the liveness probe: the event loop responds. As the readiness probe, it also
+// requires that the daemon has made its first decisions and can advertise routes.
+func (s *server) health(readiness bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), loopTimeout)
+		defer cancel()
+		snap, err := s.src.Snapshot(ctx)
+		switch {
+		case err != nil:
+			http.Error(w, "the event loop does not answer", http.StatusServiceUnavailable)
+		case readiness && notReadyReason(snap) != "":
+			http.Error(w, notReadyReason(snap), http.StatusServiceUnavailable)
+		default:
+			fmt.Fprintln(w, "ok")
+		}
 	}
-	if why := lack(snap); why != "" {
-		http.Error(w, why, http.StatusServiceUnavailable)
-		return
-	}
-	fmt.Fprintln(w, "ok")
 }

@@ -82,14 +82,19 @@ func (c cell) Class() string { return strings.ReplaceAll(c.Word, " ", "-") }
 func newView(s *report.Snapshot, find string) *view {
 	st, explained := report.Everything(s)
 	v := &view{Status: st, Now: s.Now, Find: find, Name: st.Node, Known: st.State != "starting"}
-	nodes := []control.Node{{Name: st.Node, Site: st.Site, Address: s.Model.Self.Address.String(), Liveness: "alive"}}
+	nodes := []control.Node{
+		{Name: st.Node, Site: st.Site, Description: st.Description, Address: s.Model.Self.Address.String(), Liveness: "alive"},
+	}
 	if st.Cluster != nil {
 		nodes, v.Name, v.Intents = st.Cluster.Nodes, st.Cluster.Name, st.Cluster.Intents
 	}
 	v.Differences = s.Differences()
 	v.columns(nodes)
+	for i := range v.Sites {
+		site, _ := s.Model.Config.Site(v.Sites[i].Site)
+		v.Sites[i].Description = site.Description
+	}
 	v.summarisePaths()
-	v.describeColumns(s)
 	v.Names = listNames(st.DNS, find)
 	conditions := v.assessServices()
 	v.assessNames()
@@ -135,18 +140,6 @@ func (r *row) urgency() int {
 		return 1
 	default:
 		return 0
-	}
-}
-
-// describeColumns adds the configured descriptions of sites and nodes.
-func (v *view) describeColumns(s *report.Snapshot) {
-	for i := range v.Sites {
-		site, _ := s.Model.Config.Site(v.Sites[i].Site)
-		v.Sites[i].Description = site.Description
-	}
-	for i := range v.Hosts {
-		node, _ := s.Model.Config.Node(v.Hosts[i].Name)
-		v.Hosts[i].Description = node.Description
 	}
 }
 
