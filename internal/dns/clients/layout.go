@@ -246,15 +246,11 @@ func (l *layout) firstUnread(row []string) string {
 func (l *layout) checkWidth(row []string) error {
 	last := slices.Max(l.columns[:])
 	shifted := len(row) <= last || len(row) > l.width && cmp.Or(row[l.width:]...) != ""
-	if !shifted || l.header == nil && !l.namesLabels() {
+	positional := l.header == nil && !l.namesLabels()
+	if !shifted || positional || l.firstUnread(row[:min(last, len(row))]) == "" {
 		return nil
 	}
-	for i := range min(last, len(row)) {
-		if !l.reads(i) && row[i] != "" && (i > 0 || !isInteger(row[i])) {
-			return fmt.Errorf("%d columns instead of %d; keep empty cells, and put quotation marks around text with a separator", len(row), l.width)
-		}
-	}
-	return nil
+	return fmt.Errorf("%d columns instead of %d; keep empty cells, and put quotation marks around text with a separator", len(row), l.width)
 }
 
 // checkRivals refuses a row whose label for f matches nothing, while a column that might be meant has one that does.

@@ -135,7 +135,7 @@ func TestRestartedSubscriberGetsTheSnapshot(t *testing.T) {
 		t.Helper()
 		for s := p.Status(); s.Connected != connected || s.Generation != generation; s = p.Status() {
 			select {
-			case <-p.Changed():
+			case <-p.changed:
 			case <-time.After(time.Minute):
 				t.Fatalf("status %+v, want connected %t, generation %d", s, connected, generation)
 			}

@@ -33,7 +33,7 @@ type Status struct {
 type Publisher struct {
 	log     *slog.Logger
 	pending chan struct{}
-	changed chan struct{}
+	changed chan struct{} // signals a change of Connected, Generation or Error
 	cancel  context.CancelFunc
 	done    <-chan struct{}
 	running sync.WaitGroup
@@ -92,9 +92,6 @@ func (p *Publisher) Status() Status {
 	defer p.mu.Unlock()
 	return p.status
 }
-
-// Changed receives a value when Connected, Generation or Error of the Status has changed.
-func (p *Publisher) Changed() <-chan struct{} { return p.changed }
 
 // Retire has the DNS process stop answering, and then removes the socket. It does not block, and Close ends it early.
 func (p *Publisher) Retire() {

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"runtime"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -15,7 +14,6 @@ import (
 const (
 	udpBufferSize = 1 << 20 // bytes; the kernel caps it at net.core.rmem_max and wmem_max
 	maxUDPSockets = 8
-	errorBackoff  = 100 * time.Millisecond
 )
 
 // listener has the sockets of one address. The kernel spreads the resolvers over the UDP sockets, one for each core.
@@ -85,14 +83,4 @@ func bindAdvice(err error) string {
 		return " (ports below 1024 need CAP_NET_BIND_SERVICE, which rhid-dns.service has)"
 	}
 	return ""
-}
-
-// retryAfter reports whether a socket is still open after err, pausing first if it is.
-func (s *server) retryAfter(err error) bool {
-	if errors.Is(err, net.ErrClosed) {
-		return false
-	}
-	s.log.Warn("cannot receive queries", "error", err)
-	<-time.After(errorBackoff)
-	return true
 }

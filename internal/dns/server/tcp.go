@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/list"
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"sync"
@@ -18,6 +19,7 @@ const (
 	tcpTimeout      = 10 * time.Second // to send a whole query and read its response
 	tcpBufferSize   = 16 << 10         // bytes in the kernel, in each direction
 	maxTCPQuerySize = 4096
+	acceptBackoff   = 100 * time.Millisecond
 )
 
 // connectionPool bounds the TCP connections of all listeners. It evicts the one idle for
@@ -54,11 +56,13 @@ func (s *server) acceptTCP(listener *net.TCPListener) {
 	defer closeConnections()
 	for {
 		conn, err := listener.Accept()
-		if err != nil {
-			if s.retryAfter(err) {
-				continue
-			}
+		if errors.Is(err, net.ErrClosed) {
 			return
+		}
+		if err != nil {
+			s.log.Warn("cannot receive queries", "error", err)
+			<-time.After(acceptBackoff)
+			continue
 		}
 		source, _ := conn.RemoteAddr().(*net.TCPAddr)
 		s.admitTCP(ctx, conn, source.AddrPort().Addr())
