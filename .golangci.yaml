@@ -45,7 +45,7 @@ linters:
         checks-is-told: # its tests use the bench
           files: ["${config-path}/checks/**", "!$test"]
           list-mode: lax
-          allow: [rhid/internal/sys/beat, rhid/internal/sys/capture, rhid/internal/sys/ipaddr, rhid/internal/sys/rawsock,
+          allow: [rhid/internal/sys/async, rhid/internal/sys/beat, rhid/internal/sys/capture, rhid/internal/sys/ipaddr, rhid/internal/sys/rawsock,
             rhid/internal/sys/sockets, rhid/internal/sys/textfile, rhid/internal/sys/vrf]
           deny:
             - {pkg: rhid/internal, desc: "checks is told its options; it never reads the configuration or the daemon"}
@@ -65,7 +65,8 @@ linters:
         cluster:
           files: ["${config-path}/cluster/**"]
           list-mode: lax
-          allow: [rhid/internal/sys/beat, rhid/internal/sys/rawsock, rhid/internal/sys/state, rhid/internal/sys/textfile, rhid/internal/sys/vrf]
+          allow: [rhid/internal/sys/async, rhid/internal/sys/beat, rhid/internal/sys/rawsock, rhid/internal/sys/state,
+            rhid/internal/sys/textfile, rhid/internal/sys/vrf]
           deny:
             - {pkg: rhid/checks, desc: "cluster spreads what a node says of itself; it does not find out"}
             - {pkg: rhid/announce, desc: "cluster never decides or announces; internal/daemon joins the two"}

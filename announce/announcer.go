@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"rhid/internal/sys/async"
 )
 
 // Action is the desired announcement state of a VIP.
@@ -265,9 +267,4 @@ func (a *Announcer) adopt(vips []*VIP) {
 }
 
 // Signal notifies c without blocking.
-func Signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func Signal(c chan<- struct{}) { async.Signal(c) }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )
 
@@ -226,7 +227,7 @@ func (r *Runner) report(e *entry, at time.Time) {
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Maintenance: is.maintenance, Blind: is.blind,
 		At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
 	}
-	r.wakeUp()
+	async.Signal(r.poke)
 	r.queueLog(slog.LevelInfo, "check changed its state",
 		slog.String("check", e.spec.Name), slog.String("target", e.spec.Target), slog.String("state", is.state.String()),
 		slog.Bool("degraded", is.degraded), slog.Bool("blind", is.blind), slog.Bool("maintenance", is.maintenance),

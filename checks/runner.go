@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 const (
@@ -142,7 +144,7 @@ func (r *Runner) Update(specs []Spec) error {
 		}
 		r.replan()
 	})
-	r.wakeUp()
+	async.Signal(r.poke)
 	return nil
 }
 
@@ -274,12 +276,4 @@ func (e *entry) status() Status {
 		st.Link = link.status()
 	}
 	return st
-}
-
-// wakeUp requests another pass of the scheduler, without blocking.
-func (r *Runner) wakeUp() {
-	select {
-	case r.poke <- struct{}{}:
-	default: // a wake-up is already pending
-	}
 }

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 // slotGrain is the granularity of start times, so that several checks start together. At 1,000 checks a
@@ -103,7 +105,7 @@ func (r *Runner) reschedule(e *entry) {
 	r.plan[e.turn].at = at
 	if !at.IsZero() && at.Before(r.wakeAt) {
 		r.wakeAt = at
-		r.wakeUp()
+		async.Signal(r.poke)
 	}
 }
 

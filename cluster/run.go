@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"rhid/cluster/internal/events"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )
 
@@ -58,7 +58,7 @@ func (c *Cluster) step(now time.Time) {
 	}
 	lines, intents := c.events.TakeLog(), c.overrides.TakeReceived()
 	if c.events.Unsaved {
-		events.Signal(c.save)
+		async.Signal(c.save)
 	}
 	c.mu.Unlock()
 	for _, line := range lines {

@@ -9,11 +9,11 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rhid/cluster/internal/events"
 	"rhid/cluster/internal/identity"
 	"rhid/cluster/internal/message"
 	"rhid/cluster/internal/replication"
 	"rhid/cluster/internal/wire"
+	"rhid/internal/sys/async"
 )
 
 // startSpread, times the node count, is the window over which the first join attempts are spread.
@@ -76,7 +76,7 @@ func (c *Cluster) flush(p *replication.Peer) {
 	m := c.replicator.NextMessage(p, now)
 	if m == nil || c.ended {
 		c.mu.Unlock()
-		events.Signal(c.flushed)
+		async.Signal(c.flushed)
 		return
 	}
 	to, b := memberAt(p.Node.Name, p.Address()), c.encodeFor(m, p.Node.Name, p.Meta.Incarnation)

@@ -19,6 +19,7 @@ import (
 
 	"rhid/announce"
 	"rhid/announce/kernel/readback"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/vrf"
 )
 
@@ -170,10 +171,7 @@ func (w *World) watch(ctx context.Context) error {
 			return nil
 		case err != nil:
 			w.compare()
-			select {
-			case <-ctx.Done():
-			case <-time.After(missedPause):
-			}
+			async.Sleep(ctx, missedPause)
 			if time.Since(logged) > missedLogGap {
 				logged = time.Now()
 				w.log.Warn("changes in the kernel were missed, comparing in full", "error", err)

@@ -13,6 +13,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/async"
 )
 
 // connectedLinks are the interfaces that have carrier, by index.
@@ -45,10 +47,7 @@ func WatchCarrier(ctx context.Context, log *slog.Logger, lost func(iface string,
 			previous = current
 			awaitLinkChange(sub)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		async.Sleep(ctx, pause)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/checks/internal/batch"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/sockets"
 )
 
@@ -53,10 +54,8 @@ func (Backlog) Probe(ctx context.Context, t checks.Target, p checks.Prober) chec
 
 // shrinks looks at a stuck queue again. A server whose clients have just left looks hung until it next runs.
 func shrinks(ctx context.Context, t checks.Target, to netip.AddrPort, before acceptQueue) bool {
-	select {
-	case <-ctx.Done():
+	if !async.Sleep(ctx, readDelay) {
 		return false
-	case <-time.After(readDelay):
 	}
 	after, err := localQueue(t, to)
 	return err == nil && after.waiting < before.waiting

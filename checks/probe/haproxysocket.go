@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rhid/checks"
+	"rhid/internal/sys/async"
 )
 
 // haproxyBacklogRetry is the pause after finding the socket's backlog (10 by default) full.
@@ -84,10 +85,7 @@ func (r *haproxyReader) askSocket(ctx context.Context, command string) *session 
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "unix", r.Socket)
 	for errors.Is(err, syscall.EAGAIN) { // once ctx ends, the error is another
-		select {
-		case <-ctx.Done():
-		case <-time.After(haproxyBacklogRetry):
-		}
+		async.Sleep(ctx, haproxyBacklogRetry)
 		conn, err = d.DialContext(ctx, "unix", r.Socket)
 	}
 	if err == nil {

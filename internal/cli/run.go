@@ -20,6 +20,7 @@ import (
 	"rhid/checks/host"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
+	"rhid/internal/sys/async"
 )
 
 func newRunCmd(version string) *cobra.Command {
@@ -121,10 +122,7 @@ func runDaemon(ctx context.Context, opts daemon.Options) error {
 				if s == syscall.SIGHUP {
 					to = reload
 				}
-				select {
-				case to <- struct{}{}:
-				default: // a request is already queued
-				}
+				async.Signal(to)
 			}
 		}
 	}()

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 const (
@@ -43,7 +45,7 @@ func (w *Watcher) Watch(requests map[netip.Prefix]Request) {
 		w.requests[prefix] = Request{Mode: request.Mode, Ports: slices.Clone(request.Ports)}
 		delete(w.reports, prefix)
 	}
-	signal(w.wake)
+	async.Signal(w.wake)
 }
 
 // Changed receives a value when Collect has new reports.
@@ -104,7 +106,7 @@ func (w *Watcher) publish(reports Reports) {
 			w.reports[prefix] = report.after(w.reports[prefix])
 		}
 	}
-	signal(w.changed)
+	async.Signal(w.changed)
 }
 
 // after adds what an earlier report has counted. It changes the map of r.
@@ -127,13 +129,6 @@ func (r Report) after(earlier Report) Report {
 		r.Ports[port] = sum
 	}
 	return r
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // vip is the state of one watch.

@@ -9,6 +9,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )
 
@@ -40,7 +41,7 @@ func (w *alarmWatch) run(ctx context.Context) error {
 	pause := timing.Ready
 	var buffer []report.Service
 	var raised map[alarmKey]control.Alarm
-	for sleep(ctx, pause) {
+	for async.Sleep(ctx, pause) {
 		if raised == nil {
 			raised = w.lastAlarms()
 		}

@@ -102,13 +102,3 @@ func (d *Daemon) inLoop(ctx context.Context, f func(*loop) error) error {
 		return ctx.Err()
 	}
 }
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}

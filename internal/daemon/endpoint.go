@@ -15,6 +15,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/vrf"
 )
 
@@ -57,7 +58,7 @@ func (e *endpoint) serve(ctx context.Context) error {
 		if err := e.serveOnce(ctx); err != nil {
 			e.setFault(err)
 		}
-		sleep(ctx, e.retry)
+		async.Sleep(ctx, e.retry)
 	}
 	return nil
 }

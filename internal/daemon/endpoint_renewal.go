@@ -8,12 +8,13 @@ import (
 	"slices"
 
 	"rhid/internal/config"
+	"rhid/internal/sys/async"
 )
 
 // watchCertificates picks up the certificate and client CAs when they are renewed on disk, until ctx ends.
 func (e *endpoint) watchCertificates(ctx context.Context) {
 	var lastError string
-	for sleep(ctx, e.retry) {
+	for async.Sleep(ctx, e.retry) {
 		switch err := errors.Join(e.renewCertificate(), e.renewClientCAs()); {
 		case err == nil:
 			lastError = ""

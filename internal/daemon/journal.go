@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rhid/announce"
 	"rhid/internal/audit/journal"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )
 
@@ -46,7 +46,7 @@ func (x *journalExchange) run(ctx context.Context) error {
 			periodic = x.phase.After(copyEvery)
 		case <-x.copy:
 			changed = true
-			if !sleep(ctx, pause) {
+			if !async.Sleep(ctx, pause) {
 				return nil
 			}
 		}
@@ -68,7 +68,7 @@ func (x *journalExchange) copyFrom(ctx context.Context, nodes []string) {
 }
 
 // requestJournalFetch fetches the records of a cluster change while the node that made it is still up.
-func (x *journalExchange) requestJournalFetch() { announce.Signal(x.copy) }
+func (x *journalExchange) requestJournalFetch() { async.Signal(x.copy) }
 
 // updateCopy stores the pushed records of a node, or fetches them if they would leave a gap.
 // It waits for a copy that is under way, because two would fetch the same records.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rhid/announce/kernel"
+	"rhid/internal/sys/async"
 )
 
 // alive returns a function that reports whether both the event loop and the checks have made progress since it last
@@ -52,7 +53,7 @@ func (d *Daemon) keepGuard(ctx context.Context, s kernel.Settings) {
 		if err := runGuard(ctx, argv); ctx.Err() == nil {
 			d.log.Error("the lease guard exited, restarting it", "error", err)
 		}
-		sleep(ctx, guardPause)
+		async.Sleep(ctx, guardPause)
 	}
 }
 

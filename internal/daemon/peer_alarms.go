@@ -12,6 +12,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/failover/timing"
+	"rhid/internal/sys/async"
 )
 
 // alarmExchange holds the alarms that only one node can detect, such as a lost BGP session,
@@ -75,7 +76,7 @@ const (
 // peer's alarms change, so a cluster without alarms sends nothing for this.
 func (w *alarmWatch) followPeerAlarms(ctx context.Context) {
 	var cursor uint64
-	for sleep(ctx, w.phase.Until(peerAlarmsEvery)) {
+	for async.Sleep(ctx, w.phase.Until(peerAlarmsEvery)) {
 		records, next := w.journal.kept.Follow(cursor)
 		cursor = next
 		changed := map[string]bool{}

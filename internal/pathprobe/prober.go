@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 // Options are the inputs of a Prober that never change.
@@ -142,7 +144,7 @@ func (p *Prober) SetRates(rates map[netip.Prefix]Rate) {
 		}
 	}
 	if len(p.schedule.queue) > 0 {
-		signal(p.wake)
+		async.Signal(p.wake)
 	}
 }
 
@@ -372,12 +374,5 @@ func (p *Prober) updateResult(t *target) {
 		p.schedule.surprises++
 	}
 	t.result, p.results[t.Target] = result, result
-	signal(p.changed)
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	async.Signal(p.changed)
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+
+	"rhid/internal/sys/async"
 )
 
 // maxReverse bounds the echo requests that a large outage sends to routers, which answer them in software.
@@ -27,7 +29,7 @@ func (p *Prober) SetReverse(routers map[netip.Prefix][]netip.Addr) {
 			p.addReverse(Target{Kind: Reverse, VIP: vip, Router: router})
 		}
 	}
-	signal(p.wake)
+	async.Signal(p.wake)
 }
 
 func (p *Prober) addReverse(key Target) {

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 // Sampling measures weighted multipath with probes from many source ports. It covers one
@@ -75,7 +77,7 @@ func (p *Prober) sampleProbes(now time.Time) (batch []datagram) {
 	paths := slices.DeleteFunc(slices.Clone(t.paths), func(p *path) bool { return p.lost })
 	if round.sent >= SampleSize || len(paths) == 0 {
 		p.results[Target{Kind: Sampled, VIP: round.vip}], p.sampler.round = Result{Sample: round.Sample}, nil
-		signal(p.changed)
+		async.Signal(p.changed)
 		return nil
 	}
 	for range sampleBudget {

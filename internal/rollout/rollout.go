@@ -15,6 +15,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/sys/async"
 )
 
 const (
@@ -253,7 +254,7 @@ func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error 
 				r.Waiting(all)
 			}
 		}
-		if !pause(ctx) {
+		if !async.Sleep(ctx, pollInterval) {
 			return ctx.Err()
 		}
 	}
@@ -282,7 +283,7 @@ func (r *Rollout) awaitAdditions(ctx context.Context) error {
 		if waited > usualTime {
 			r.Waiting(certain)
 		}
-		if !pause(ctx) {
+		if !async.Sleep(ctx, pollInterval) {
 			return ctx.Err()
 		}
 		answer, err := r.last.agent.call(request{Op: opStatus})

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 // SSH starts agents with the operator's ssh.
@@ -88,10 +90,7 @@ func (d *diagnostics) Write(b []byte) (int, error) {
 	d.text = append(d.text, b...)
 	if before, after, found := bytes.Cut(d.text, []byte(sudoPrompt)); found {
 		d.text = slices.Concat(before, after)
-		select {
-		case d.prompts <- struct{}{}:
-		default:
-		}
+		async.Signal(d.prompts)
 	}
 	return len(b), nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/sys/async"
 )
 
 // drainReason marks the drains of a rollout.
@@ -216,7 +217,7 @@ func (s *step) await(ctx context.Context, limit time.Duration, done func(*contro
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
-		if _, status, err := s.agent.findDaemon(ctx); err != nil || done(status) || !pause(ctx) {
+		if _, status, err := s.agent.findDaemon(ctx); err != nil || done(status) || !async.Sleep(ctx, pollInterval) {
 			return
 		}
 	}
@@ -302,14 +303,4 @@ func run(ctx context.Context, program string, args ...string) error {
 		return strings.HasPrefix(line, "waiting:") || strings.HasPrefix(line, "in force:")
 	})
 	return fmt.Errorf("%s %s: %w: %s", filepath.Base(program), args[0], err, strings.Join(lines, "\n"))
-}
-
-// pause reports false if the context has ended.
-func pause(ctx context.Context) bool {
-	select {
-	case <-time.After(pollInterval):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

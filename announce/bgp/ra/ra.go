@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv6"
+
+	"rhid/internal/sys/async"
 )
 
 const (
@@ -43,10 +45,7 @@ func Watch(ctx context.Context, iface string, log *slog.Logger, found func(netip
 			last = err.Error()
 			log.Warn("cannot discover the router on an interface", "interface", iface, "error", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryAfter):
-		}
+		async.Sleep(ctx, retryAfter)
 	}
 }
 

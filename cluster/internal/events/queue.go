@@ -4,6 +4,8 @@ package events
 import (
 	"log/slog"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 const maxLogLines = 4096
@@ -33,20 +35,12 @@ func NewQueue(wall func() time.Time) *Queue {
 
 // NotifyChange signals Changed and Wake.
 func (q *Queue) NotifyChange() {
-	Signal(q.Changed)
+	async.Signal(q.Changed)
 	q.WakeLoop()
 }
 
 // WakeLoop signals Wake. It needs no serialisation.
-func (q *Queue) WakeLoop() { Signal(q.Wake) }
-
-// Signal never blocks: one pending token is enough.
-func Signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (q *Queue) WakeLoop() { async.Signal(q.Wake) }
 
 // Log queues a line, or drops it in a flood.
 func (q *Queue) Log(level slog.Level, text string, args ...any) {

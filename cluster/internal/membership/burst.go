@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"rhid/cluster/internal/events"
+	"rhid/internal/sys/async"
 )
 
 const (
@@ -33,7 +33,7 @@ func NewBursts(p Profile, nodes int) (b Bursts) {
 }
 
 // Begin follows news that memberlist has queued.
-func (b Bursts) Begin() { events.Signal(b.news) }
+func (b Bursts) Begin() { async.Signal(b.news) }
 
 // Run calls pingPeers for each round of a burst. That reports whether there was a peer.
 func (b Bursts) Run(ctx context.Context, pingPeers func() bool) {

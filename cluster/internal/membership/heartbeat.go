@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rhid/cluster/internal/events"
+	"rhid/internal/sys/async"
 )
 
 // heartbeats show peers that an overloaded node still runs. memberlist's packets cannot: they wait for
@@ -42,7 +42,7 @@ func (t *Table) planHeartbeats(now time.Time) {
 		}
 	}
 	t.heartbeats.plan.Store(plan)
-	events.Signal(t.heartbeats.wake)
+	async.Signal(t.heartbeats.wake)
 }
 
 // answerHeartbeats shows an overloaded peer that this node runs. A heartbeat that closely

@@ -3,10 +3,10 @@ package replication
 import (
 	"time"
 
-	"rhid/cluster/internal/events"
 	"rhid/cluster/internal/membership"
 	"rhid/cluster/internal/message"
 	"rhid/cluster/internal/record"
+	"rhid/internal/sys/async"
 )
 
 const maxQueuedMessages = 8 // per peer, for each of the outbox's message queues
@@ -126,7 +126,7 @@ func (p *Peer) inTransit(s record.Stamp, now time.Time) bool {
 }
 
 // WakeWorker signals Wake.
-func (p *Peer) WakeWorker() { events.Signal(p.Wake) }
+func (p *Peer) WakeWorker() { async.Signal(p.Wake) }
 
 // IsFlushed reports that nothing waits to be sent.
 func (p *Peer) IsFlushed() bool { return !p.sending && p.out.empty() }

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"time"
 
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/duration"
 )
 
@@ -52,10 +53,7 @@ func ServeMonitor(ctx context.Context, path, group string, src Source, log *slog
 			log.Error("socket for monitoring is not open", "socket", path, "error", err, "retry", monitorRetry)
 			lastError = text
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(monitorRetry):
-		}
+		async.Sleep(ctx, monitorRetry)
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 const (
@@ -26,10 +28,8 @@ func paceDatagrams(ctx context.Context, conn net.Conn, alerts []Alert, write fun
 		if err := write(&alerts[i]); err != nil {
 			return max(i-inDoubt, 0), err
 		}
-		select {
-		case <-ctx.Done():
+		if !async.Sleep(ctx, datagramGap) {
 			return i + 1, ctx.Err()
-		case <-time.After(datagramGap):
 		}
 	}
 	if err := awaitRefusal(conn, icmpWait); err != nil {

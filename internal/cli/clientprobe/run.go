@@ -6,6 +6,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 const reconnectDelay = time.Second // of a held connection
@@ -74,10 +76,8 @@ func startAttempts(ctx context.Context, o *Options, queue chan<- chan attempt) {
 func keepConnected(ctx context.Context, o *Options, number int, rec *recorder) {
 	// Opening one each millisecond keeps a large number within the listen backlog.
 	for delay := time.Duration(number-1) * time.Millisecond; ; delay = reconnectDelay {
-		select {
-		case <-ctx.Done():
+		if !async.Sleep(ctx, delay) {
 			return
-		case <-time.After(delay):
 		}
 		conn, err := o.connect(ctx)
 		if err != nil {

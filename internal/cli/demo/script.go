@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"syscall"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 // step is one action and its expected effect at the router.
@@ -110,10 +112,8 @@ func (d *demo) keep(ctx context.Context) error {
 	d.say("\nRepeating the failures slowly until Ctrl-C.")
 	for {
 		for _, s := range d.steps()[2:] {
-			select {
-			case <-ctx.Done():
+			if !async.Sleep(ctx, pause) {
 				return nil
-			case <-time.After(pause):
 			}
 			if err := d.play(ctx, s); err != nil && ctx.Err() == nil {
 				return err

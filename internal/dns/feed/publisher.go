@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rhid/internal/dns/latency"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/unixsocket"
 )
 
@@ -74,7 +75,7 @@ func (p *Publisher) Publish(s Snapshot) {
 	defer p.mu.Unlock()
 	p.snapshot = s
 	p.status.Published++
-	signal(p.pending)
+	async.Signal(p.pending)
 }
 
 // PublishLatency replaces the latency plan and never blocks. nil only ends the exchange:
@@ -83,7 +84,7 @@ func (p *Publisher) PublishLatency(plan *latency.Plan) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.plan = plan
-	signal(p.pending)
+	async.Signal(p.pending)
 }
 
 // Status returns the latest state, without waiting for the DNS process.
@@ -127,7 +128,7 @@ func (p *Publisher) accept(ctx context.Context, listener net.Listener) {
 			p.log.Warn("DNS process disconnected", "error", err)
 			p.setReport(false, Report{Counters: last.Counters})
 		}
-		if !waitToRetry(ctx) {
+		if !async.Sleep(ctx, retryInterval) {
 			return
 		}
 	}
@@ -202,23 +203,6 @@ func (p *Publisher) setReport(connected bool, report Report) {
 		p.status.Since = time.Now()
 	}
 	if connected != old.Connected || report.Generation != old.Generation || report.Error != old.Error {
-		signal(p.changed)
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-// waitToRetry reports false if ctx ends first.
-func waitToRetry(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(retryInterval):
-		return true
+		async.Signal(p.changed)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 
 	"rhid/internal/dns/latency"
+	"rhid/internal/sys/async"
 )
 
 // Subscriber is the DNS process's end of the feed. Its methods are called from one goroutine.
@@ -38,7 +39,7 @@ func Subscribe(ctx context.Context, path string, s Subscriber, log *slog.Logger)
 			lastError = err.Error()
 			log.Warn("no connection to the daemon, retrying; it must be running, with a dns section", "error", err)
 		}
-		if !waitToRetry(ctx) {
+		if !async.Sleep(ctx, retryInterval) {
 			return
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"rhid/internal/sys/async"
 )
 
 // ExchangeInterval is how often Coordinator.Exchange is to be called.
@@ -61,12 +63,7 @@ func (c *Coordinator) Status() *Status {
 }
 
 // Wake asks for an early exchange.
-func (c *Coordinator) Wake() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *Coordinator) Wake() { async.Signal(c.wake) }
 
 // Wait returns when the next exchange is due, and reports false if ctx ends first.
 func (c *Coordinator) Wait(ctx context.Context) bool {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/internal/dns/policy"
+	"rhid/internal/sys/async"
 )
 
 // Plan is what the daemon tells its DNS process.
@@ -49,7 +50,7 @@ func StartMonitor(plan *Plan, probe ProbeFunc, fresh func() bool) *Monitor {
 	m.SetPlan(plan)
 	m.running.Go(func() { m.prober.run(ctx) })
 	m.running.Go(func() {
-		for wait(ctx, time.Second) {
+		for async.Sleep(ctx, time.Second) {
 			m.tracker.maintain(&m.plan.Load().Settings, time.Now())
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rhid/internal/dns/policy"
+	"rhid/internal/sys/async"
 )
 
 // prober probes each target over each of the node's paths, round after round.
@@ -61,7 +62,7 @@ func (p *prober) run(ctx context.Context) {
 		} else {
 			p.startRound(nil)
 		}
-		if !wait(ctx, pause) {
+		if !async.Sleep(ctx, pause) {
 			return
 		}
 	}
@@ -82,7 +83,7 @@ func (p *prober) round(ctx context.Context, plan *Plan) {
 				rtt, err := p.probe(ctx, source.Addresses, netip.AddrPortFrom(target.Address, dnsPort))
 				p.record(route{target.Address, source.Path}, rtt, err, plan.Settings.Rounds)
 			})
-			if !wait(ctx, latest.Settings.Gap) {
+			if !async.Sleep(ctx, latest.Settings.Gap) {
 				return
 			}
 		}
@@ -135,14 +136,4 @@ func (p *prober) report(plan *Plan) *Report {
 		report.Paths = append(report.Paths, results)
 	}
 	return report
-}
-
-// wait reports false if ctx ends first.
-func wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return ctx.Err() == nil
-	}
 }

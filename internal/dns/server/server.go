@@ -17,6 +17,7 @@ import (
 
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/latency"
+	"rhid/internal/sys/async"
 )
 
 // Run serves the snapshots from the daemon's socket until ctx ends. It binds no address before the first one.
@@ -62,10 +63,7 @@ func (s *server) Apply(snapshot feed.Snapshot) error {
 	s.catalog.Store(next)
 	s.updateMonitor()
 	s.Confirm()
-	select {
-	case s.applied <- struct{}{}:
-	default:
-	}
+	async.Signal(s.applied)
 	return nil
 }
 

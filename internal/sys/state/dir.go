@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/beat"
 )
 
@@ -64,10 +65,7 @@ func (d *Dir) Put(name string, content []byte, mode os.FileMode) {
 	} else {
 		d.pending = append(d.pending, w)
 	}
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
+	async.Signal(d.wake)
 }
 
 // Flush returns nil once every earlier Put is on disk. After an error the remaining
