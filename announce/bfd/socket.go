@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
 
@@ -82,11 +83,11 @@ func listen(k listenKey, port uint16) (*listener, error) {
 // open opens a socket in the family and VRF of k. options runs before it is bound.
 func (k listenKey) open(host string, port int, options func(fd int) error) (*net.UDPConn, syscall.RawConn, error) {
 	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return setOptions(c, func(fd int) error {
+		return rawsock.Control(c, func(fd int) error {
 			if err := k.vrf.Bind(fd); err != nil {
 				return err
 			}
-			return options(fd)
+			return os.NewSyscallError("setsockopt", options(fd))
 		})
 	}}
 	c, err := lc.ListenPacket(context.Background(), k.network(), net.JoinHostPort(host, strconv.Itoa(port)))
@@ -99,11 +100,6 @@ func (k listenKey) open(host string, port int, options func(fd int) error) (*net
 		return nil, nil, errors.Join(err, conn.Close())
 	}
 	return conn, raw, nil
-}
-
-func setOptions(c syscall.RawConn, set func(fd int) error) error {
-	var err error
-	return errors.Join(c.Control(func(fd uintptr) { err = os.NewSyscallError("setsockopt", set(int(fd))) }), err)
 }
 
 // serve calls ready whenever the socket becomes readable, until it is closed. ready must drain the socket, because
@@ -221,7 +217,7 @@ func (l *listener) setFilter(from []netip.Addr) error {
 		patterns[i].MatchAddr(a, offset)
 		patterns[i] = patterns[i].Pass(whole)
 	}
-	return setOptions(l.raw, func(fd int) error { return errors.Unwrap(capture.Attach(fd, patterns...)) }) // both name the system call
+	return rawsock.Control(l.raw, func(fd int) error { return capture.Attach(fd, patterns...) })
 }
 
 // setFilter restricts every listener to the configured peers.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rhid/announce/bgp/internal/diagnose"
+	"rhid/internal/sys/rawsock"
 )
 
 const (
@@ -72,7 +73,7 @@ func (n *neighbour) admit(c *net.TCPConn) error {
 	if own := addrOf(c.LocalAddr()); source.IsValid() && own.WithZone("") != source.WithZone("") {
 		return fmt.Errorf("the neighbour connects to %v, and the session's source here is %v", own, source)
 	}
-	return onSocket(c, n.setIPOptions)
+	return rawsock.WithDescriptor(c, n.setIPOptions)
 }
 
 func (s *Speaker) keepDialling(n *neighbour) {

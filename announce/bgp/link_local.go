@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/rawsock"
 )
 
 // An interface that is deleted and created again has a new index, and often a new link-local address.
@@ -61,7 +63,7 @@ func withZoneIndex(a netip.Addr) netip.Addr {
 func remoteAddr(c net.Conn) netip.Addr {
 	a := addrOf(c.RemoteAddr())
 	if socket, ok := c.(syscall.Conn); ok && a.Zone() != "" {
-		_ = onSocket(socket, func(fd int) error { // on failure, the cached name is the best guess
+		_ = rawsock.WithDescriptor(socket, func(fd int) error { // on failure, the cached name is the best guess
 			name, err := unix.GetsockoptString(fd, unix.SOL_SOCKET, unix.SO_BINDTODEVICE)
 			if err == nil && name != "" {
 				a = a.WithZone(name)
@@ -76,7 +78,7 @@ func remoteAddr(c net.Conn) netip.Addr {
 func followInterface(ctx context.Context, l net.Listener, name string) {
 	socket, ok := l.(syscall.Conn)
 	for ok && name != "" && ctx.Err() == nil {
-		_ = onSocket(socket, func(fd int) error { return unix.BindToDevice(fd, name) }) // fails while it is missing
+		_ = rawsock.WithDescriptor(socket, func(fd int) error { return unix.BindToDevice(fd, name) }) // fails while it is missing
 		pause(ctx.Done(), rebindEvery)
 	}
 }

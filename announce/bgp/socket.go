@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
 
@@ -26,7 +27,7 @@ func listen(ctx context.Context, st Settings) (out []*net.TCPListener, err error
 			network = "tcp4"
 		}
 		lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-			return control(c, func(fd int) error { return errors.Join(vrf.Name(st.VRF).Bind(fd), setDSCP(fd, a.Is4())) }) // for the SYN-ACK
+			return rawsock.Control(c, func(fd int) error { return errors.Join(vrf.Name(st.VRF).Bind(fd), setDSCP(fd, a.Is4())) }) // for the SYN-ACK
 		}}
 		lc.SetMultipathTCP(false)
 		l, err := lc.Listen(ctx, network, netip.AddrPortFrom(a, uint16(st.Port)).String())
@@ -46,7 +47,7 @@ func guardListeners(listeners []*net.TCPListener, n Neighbour) error {
 		if addrOf(l.Addr()).Is4() != n.Address.Is4() {
 			continue
 		}
-		errs = append(errs, onSocket(l, func(fd int) error {
+		errs = append(errs, rawsock.WithDescriptor(l, func(fd int) error {
 			err := setMD5(fd, n.Address, n.Password)
 			if errors.Is(err, unix.ENOENT) && n.Password == "" {
 				err = nil // no key to remove
@@ -72,9 +73,9 @@ func dial(ctx context.Context, n *neighbour, in vrf.Name) (*net.TCPConn, error) 
 	}
 	d.Control = func(_, _ string, c syscall.RawConn) error {
 		if n.conf.Address.Zone() != "" { // the interface is in the VRF
-			return control(c, n.prepare)
+			return rawsock.Control(c, n.prepare)
 		}
-		return errors.Join(control(c, in.Bind), control(c, n.prepare))
+		return errors.Join(rawsock.Control(c, in.Bind), rawsock.Control(c, n.prepare))
 	}
 	c, err := d.DialContext(ctx, "tcp", netip.AddrPortFrom(withZoneIndex(n.conf.Address), uint16(n.conf.Port)).String())
 	if err != nil {
@@ -154,23 +155,9 @@ func setMD5(fd int, peer netip.Addr, password string) error {
 	return unix.SetsockoptTCPMD5Sig(fd, unix.IPPROTO_TCP, unix.TCP_MD5SIG, &sig)
 }
 
-func onSocket(c syscall.Conn, f func(fd int) error) error {
-	rc, err := c.SyscallConn()
-	if err != nil {
-		return err
-	}
-	return control(rc, f)
-}
-
-func control(rc syscall.RawConn, f func(fd int) error) error {
-	var err error
-	cerr := rc.Control(func(fd uintptr) { err = f(int(fd)) }) //nolint:gosec // a descriptor
-	return errors.Join(cerr, err)
-}
-
 // unacknowledged is how many bytes the other side's TCP has not acknowledged.
 func unacknowledged(c *net.TCPConn) (n int, err error) {
-	err = onSocket(c, func(fd int) (err error) {
+	err = rawsock.WithDescriptor(c, func(fd int) (err error) {
 		n, err = unix.IoctlGetInt(fd, unix.TIOCOUTQ) // SIOCOUTQ
 		return err
 	})

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/checks"
+	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
 
@@ -156,19 +157,16 @@ func (o *output) keep(b []byte) {
 func (o *output) finish() {
 	_ = o.r.SetReadDeadline(time.Unix(1, 0)) // stops drain; pipes support deadlines
 	<-o.done
-	raw, err := o.r.SyscallConn()
-	if err != nil {
-		return
-	}
-	_ = raw.Control(func(fd uintptr) {
+	_ = rawsock.WithDescriptor(o.r, func(fd int) error {
 		buf := make([]byte, execKeepLimit)
 		for len(o.head) < execKeepLimit {
-			n, err := unix.Read(int(fd), buf)
+			n, err := unix.Read(fd, buf)
 			if n <= 0 || err != nil {
-				return
+				return err
 			}
 			o.keep(buf[:n])
 		}
+		return nil
 	})
 }
 

@@ -122,15 +122,14 @@ func listenUDP(ipv4 bool, port uint16, in vrf.Name, shared bool) (*net.UDPConn, 
 	if ipv4 {
 		network, level, destinationOption = "udp4", unix.SOL_IP, unix.IP_RECVORIGDSTADDR
 	}
-	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) (err error) {
-		return errors.Join(raw.Control(func(descriptor uintptr) {
-			fd := int(descriptor)
+	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
+		return rawsock.Control(raw, func(fd int) error {
 			growReceiveBuffer(fd)
-			err = errors.Join(in.Bind(fd), unix.SetsockoptInt(fd, level, destinationOption, 1))
-			if shared && err == nil {
-				err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
+			if err := errors.Join(in.Bind(fd), unix.SetsockoptInt(fd, level, destinationOption, 1)); err != nil || !shared {
+				return err
 			}
-		}), err)
+			return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
+		})
 	}}
 	conn, err := lc.ListenPacket(context.Background(), network, fmt.Sprint(":", port))
 	udp, _ := conn.(*net.UDPConn) // nil after an error

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/rawsock"
 )
 
 // StartHandshake opens a TCP connection without waiting. finish reports whether the handshake has completed,
@@ -46,19 +48,16 @@ func (t *Transport) recordRoundTrip(c net.Conn) {
 	if !ok {
 		return
 	}
-	raw, err := tcp.SyscallConn()
-	if err != nil {
-		return
-	}
-	_ = raw.Control(func(fd uintptr) { // it fails only for a closed connection
-		info, infoErr := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		to, addressErr := netip.ParseAddrPort(c.RemoteAddr().String())
-		if infoErr == nil && addressErr == nil {
-			t.mu.Lock()
-			defer t.mu.Unlock()
-			t.roundTrips[to.Addr().Unmap()] = time.Duration(info.Rtt) * time.Microsecond
-		}
+	var info *unix.TCPInfo
+	infoErr := rawsock.WithDescriptor(tcp, func(fd int) (err error) {
+		info, err = unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+		return err
 	})
+	if to, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil && infoErr == nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.roundTrips[to.Addr().Unmap()] = time.Duration(info.Rtt) * time.Microsecond
+	}
 }
 
 // RoundTrip returns that of the latest connection to a node, or 0.

@@ -9,6 +9,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/rawsock"
 )
 
 const (
@@ -58,13 +60,12 @@ func listen(address netip.AddrPort) (*listener, error) {
 
 func listenConfig(options ...socketOption) *net.ListenConfig {
 	return &net.ListenConfig{Control: func(_, _ string, conn syscall.RawConn) error {
-		var optionErr error
-		err := conn.Control(func(fd uintptr) {
+		return rawsock.Control(conn, func(fd int) (err error) {
 			for _, o := range options {
-				optionErr = errors.Join(optionErr, unix.SetsockoptInt(int(fd), o.level, o.name, o.value))
+				err = errors.Join(err, unix.SetsockoptInt(fd, o.level, o.name, o.value))
 			}
+			return err
 		})
-		return errors.Join(err, optionErr)
 	}}
 }
 

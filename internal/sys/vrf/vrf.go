@@ -9,6 +9,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"rhid/internal/sys/rawsock"
 )
 
 // Name names a VRF device. The empty name is the default VRF.
@@ -26,10 +28,7 @@ func (n Name) Bind(fd int) error {
 }
 
 // Control is Bind for a net.Dialer or a net.ListenConfig.
-func (n Name) Control(_, _ string, conn syscall.RawConn) error {
-	var err error
-	return errors.Join(conn.Control(func(fd uintptr) { err = n.Bind(int(fd)) }), err)
-}
+func (n Name) Control(_, _ string, conn syscall.RawConn) error { return rawsock.Control(conn, n.Bind) }
 
 // Device is a VRF as the kernel has it. The zero value is the default VRF.
 type Device struct {
