@@ -48,6 +48,7 @@ type Kernel interface {
 type Speaker interface {
 	announce.Target
 	Neighbours() []bgp.NeighbourStatus
+	ChangedSightings() map[netip.Prefix][]bgp.Sighting
 	Sightings() map[netip.Prefix][]bgp.Sighting
 	Sighted() <-chan struct{}
 	Overlaps() map[netip.Prefix][]bgp.Sighting
@@ -58,15 +59,7 @@ type Speaker interface {
 	Stop(ctx context.Context, why string) error
 }
 
-// incrementalSpeaker is a Speaker that tracks which received routes have changed.
-type incrementalSpeaker interface {
-	ChangedSightings() map[netip.Prefix][]bgp.Sighting
-}
-
-var (
-	_ incrementalSpeaker    = (*bgp.Speaker)(nil)
-	_ announce.ChangeReader = (*bgp.Speaker)(nil)
-)
+var _ announce.ChangeReader = (*bgp.Speaker)(nil)
 
 // Checks runs the checks; see checks.Runner.
 type Checks interface {

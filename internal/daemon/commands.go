@@ -15,6 +15,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/drill"
 	"rhid/internal/failover/override"
+	"rhid/internal/sys/async"
 	"rhid/services"
 )
 
@@ -105,7 +106,7 @@ func (c *commands) remoteIntent(h cluster.RemoteIntent) {
 	target := control.DescribeTarget(h.Kind, h.Arg, h.Schedule)
 	c.recordIntent(control.Event{Node: h.Node, Subject: h.Subject, What: h.Kind + " " + what, Who: h.Who}, target, by, h.Why)
 	c.journals.overrideSeen.Store(true)
-	c.journals.requestJournalFetch()
+	async.Signal(c.journals.copy)
 }
 
 func (c *commands) recordIntent(e control.Event, arg, by, why string) {

@@ -24,8 +24,6 @@ const (
 	examineTimeout  = 5 * time.Second  // for a peer
 )
 
-var _ control.Diagnoser = (*Daemon)(nil)
-
 // hostWatch keeps the result of the routine checks between their runs.
 type hostWatch struct {
 	mu       sync.Mutex
@@ -68,7 +66,7 @@ func (q *queries) answerDoctor(ctx context.Context, _, _ string) ([]byte, error)
 	return json.Marshal(q.system.examine(m))
 }
 
-// Diagnose implements control.Diagnoser.
+// Diagnose implements control.Source.
 func (q *queries) Diagnose(ctx context.Context) (control.Diagnosis, error) {
 	s, err := q.snapshot(ctx)
 	if err != nil {
@@ -105,10 +103,7 @@ func (q *queries) examinePeers(ctx context.Context, view *cluster.View, result *
 		}
 		requests.Go(func() {
 			var findings []control.Finding
-			answer, err := q.cluster.Ask(ctx, n.Name, askDoctor, "")
-			if err == nil {
-				err = json.Unmarshal(answer, &findings)
-			}
+			err := q.askInto(ctx, n.Name, askDoctor, "", &findings)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {

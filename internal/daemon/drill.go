@@ -22,12 +22,12 @@ const (
 	drillPeerTimeout = 2 * time.Second
 )
 
-// StartDrill implements control.Driller.
+// StartDrill implements control.Source.
 func (c *commands) StartDrill(ctx context.Context, r control.DrillRequest) (control.DrillRef, error) {
 	return c.commandDrill(ctx, func(p *drill.Planner) (cluster.Intent, string, error) { return p.Start(r) })
 }
 
-// StopDrill implements control.Driller.
+// StopDrill implements control.Source.
 func (c *commands) StopDrill(ctx context.Context, id, who string) (control.DrillRef, error) {
 	return c.commandDrill(ctx, func(p *drill.Planner) (cluster.Intent, string, error) { return p.Stop(id, who) })
 }
@@ -79,7 +79,7 @@ func (c *commands) replicateDrillAbort(end cluster.Intent) {
 	}
 }
 
-// DrillReport implements control.Driller. Every node measures a drill, so the report survives any of them.
+// DrillReport implements control.Source. Every node measures a drill, so the report survives any of them.
 // That of the node that took the command is preferred, because it has the exact start.
 func (q *queries) DrillReport(ctx context.Context, id string) (control.DrillReport, error) {
 	var running, own *drill.Record
@@ -129,12 +129,8 @@ func (q *queries) askForDrills(ctx context.Context, id string) []*drill.Record {
 	var mu sync.Mutex
 	var records []*drill.Record
 	q.withPeers(q.livePeers(), func(node string) error {
-		answer, err := q.cluster.Ask(ctx, node, askDrill, id)
-		if err != nil {
-			return err
-		}
 		var record *drill.Record
-		if err := json.Unmarshal(answer, &record); err != nil || record == nil {
+		if err := q.askInto(ctx, node, askDrill, id, &record); err != nil || record == nil {
 			return err
 		}
 		mu.Lock()

@@ -100,7 +100,7 @@ func TestEndpoint(t *testing.T) {
 	}}
 	now := time.Now()
 	cert := certify(t, r.TLS, now.Add(time.Hour))
-	e := d.endpointsOf(&model.Model{Config: &config.Config{Control: config.Control{Report: r}}})[0]
+	e := new(hostSystem).endpoints(d, &model.Model{Config: &config.Config{Control: config.Control{Report: r}}})[0]
 	e.retry = time.Millisecond
 
 	ctx, cancel := context.WithCancel(t.Context())

@@ -26,7 +26,7 @@ type journalExchange struct {
 
 	kept         *journal.Journal
 	phase        beat.Phase
-	copy         chan struct{} // signals that a peer may have new records
+	copy         chan struct{} // signals a change in the cluster, whose records are fetched while the node that made it is up
 	overrideSeen atomic.Bool   // a peer has sent an override since the journals were last fetched
 	copying      sync.Map      // by node: the semaphore of updateCopy
 }
@@ -67,9 +67,6 @@ func (x *journalExchange) copyFrom(ctx context.Context, nodes []string) {
 	x.withPeers(nodes, func(node string) error { return x.updateCopy(ctx, node, journalPush{}) })
 }
 
-// requestJournalFetch fetches the records of a cluster change while the node that made it is still up.
-func (x *journalExchange) requestJournalFetch() { async.Signal(x.copy) }
-
 // updateCopy stores the pushed records of a node, or fetches them if they would leave a gap.
 // It waits for a copy that is under way, because two would fetch the same records.
 func (x *journalExchange) updateCopy(ctx context.Context, node string, push journalPush) error {
@@ -90,13 +87,9 @@ func (x *journalExchange) updateCopy(ctx context.Context, node string, push jour
 			x.kept.Copy(node, push.Records)
 			return nil
 		}
-		b, err := x.cluster.Ask(ctx, node, askJournal, strconv.FormatUint(after, 10))
-		if err != nil {
-			return err
-		}
 		var page []journal.Record
-		if err := json.Unmarshal(b, &page); err != nil {
-			return fmt.Errorf("reading the answer: %w", err)
+		if err := x.askInto(ctx, node, askJournal, strconv.FormatUint(after, 10), &page); err != nil {
+			return err
 		}
 		x.kept.Copy(node, page)
 		if len(page) < journalPage {

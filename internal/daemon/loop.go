@@ -17,6 +17,7 @@ import (
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/retention"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/state"
 	"rhid/services"
 )
@@ -121,7 +122,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 	case <-changed.probes:
 		return func() { l.step(failover.ProbesChanged(l.d.prober.Collect())) }
 	case <-changed.clients:
-		return l.collectClients
+		return func() { l.step(failover.ClientsObserved(l.d.clients.Collect())) }
 	case <-changed.receivedRoutes:
 		return func() { l.step(l.observeReceivedRoutes()) }
 	case <-changed.bfd:
@@ -136,7 +137,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 	case <-stop:
 		return l.requestStop
 	case <-changed.cluster:
-		l.d.journals.requestJournalFetch()
+		async.Signal(l.d.journals.copy)
 	case <-changed.kernelRoutes:
 	case <-l.timer.C:
 	}

@@ -1,14 +1,12 @@
 package daemon
 
 import (
-	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
 	"time"
 
 	"rhid/announce/bfd"
-	"rhid/announce/bgp"
 	"rhid/cluster"
 	"rhid/internal/api/report"
 	"rhid/internal/failover"
@@ -96,7 +94,7 @@ func (l *loop) observeReceivedRoutes() failover.ReceivedRoutesChanged {
 	if l.d.speaker == nil {
 		return nil
 	}
-	sightings, changed := l.changedSightings(), failover.ReceivedRoutesChanged{}
+	sightings, changed := l.d.speaker.ChangedSightings(), failover.ReceivedRoutesChanged{}
 	l.foreignRoutes.track(l.m, sightings)
 	for vip, list := range sightings {
 		var routes []evidence.ReceivedRoute
@@ -113,19 +111,6 @@ func (l *loop) observeReceivedRoutes() failover.ReceivedRoutesChanged {
 		}
 	}
 	return changed
-}
-
-// changedSightings has at least the VIPs whose received routes have changed, with nil where none is left.
-func (l *loop) changedSightings() map[netip.Prefix][]bgp.Sighting {
-	if speaker, ok := l.d.speaker.(incrementalSpeaker); ok {
-		return speaker.ChangedSightings()
-	}
-	all := map[netip.Prefix][]bgp.Sighting{}
-	for vip := range l.received {
-		all[vip] = nil
-	}
-	maps.Copy(all, l.d.speaker.Sightings())
-	return all
 }
 
 func (l *loop) recordBFDChanges(now time.Time) {

@@ -51,6 +51,15 @@ func (p peers) withPeers(nodes []string, request func(node string) error) bool {
 	return !failed.Load()
 }
 
+// askInto decodes a peer's answer to a request.
+func (p peers) askInto(ctx context.Context, node, subject, argument string, answer any) error {
+	text, err := p.cluster.Ask(ctx, node, subject, argument)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, answer)
+}
+
 func (p peers) askForLocal(ctx context.Context, node, subject string) (*report.Local, error) {
 	b, err := p.cluster.Ask(ctx, node, subject, "")
 	if err != nil {

@@ -30,8 +30,6 @@ func (l *loop) testClientWatch() failover.ClientWatchTested {
 	return failover.ClientWatchTested(l.d.clients.Test())
 }
 
-func (l *loop) collectClients() { l.step(failover.ClientsObserved(l.d.clients.Collect())) }
-
 // openProber sets up path probes. Without them the node works on the routers' hints alone, so a failure is not fatal.
 func (d *Daemon) openProber(m *model.Model, closers *teardown) {
 	conf := m.Config.Cluster

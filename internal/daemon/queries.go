@@ -51,7 +51,7 @@ func (q *queries) Explain(ctx context.Context, name string) (control.Explanation
 	return report.Explain(snap, name)
 }
 
-// ExplainName implements control.NameExplainer.
+// ExplainName implements control.Source.
 func (q *queries) ExplainName(ctx context.Context, name string, client netip.Addr) (control.NameExplanation, error) {
 	snap, err := q.snapshot(ctx)
 	if err != nil {

@@ -89,15 +89,7 @@ func (x *reloader) reload(r request) {
 	}
 }
 
-// Reload applies the current contents of the configuration file.
-func (x *reloader) Reload(ctx context.Context, force bool) error {
-	_, err := x.ReloadWith(ctx, control.ReloadRequest{Force: force})
-	return err
-}
-
-var _ control.Reloader = (*Daemon)(nil)
-
-// ReloadWith is Reload with all options and the result.
+// ReloadWith applies the current contents of the configuration file.
 func (x *reloader) ReloadWith(ctx context.Context, r control.ReloadRequest) (control.ReloadResult, error) {
 	done := make(chan error, 1)
 	q := request{ReloadRequest: r, result: new(control.ReloadResult), done: done}

@@ -135,16 +135,14 @@ func (w *shadowWatch) sampleHost(s *report.Snapshot) {
 func (w *shadowWatch) fetchSigns(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, compareEvery)
 	defer cancel()
-	var requests sync.WaitGroup
-	for _, node := range w.livePeers() {
-		requests.Go(func() {
-			var signs shadow.Signs
-			if answer, err := w.cluster.Ask(ctx, node, askSigns, ""); err == nil && json.Unmarshal(answer, &signs) == nil {
-				w.store(node, signs)
-			}
-		})
-	}
-	requests.Wait()
+	w.withPeers(w.livePeers(), func(node string) error {
+		var signs shadow.Signs
+		err := w.askInto(ctx, node, askSigns, "", &signs)
+		if err == nil {
+			w.store(node, signs)
+		}
+		return err
+	})
 }
 
 func (w *shadowWatch) answerSigns(context.Context, string, string) ([]byte, error) {

@@ -156,7 +156,7 @@ func (d *Daemon) session(router string) (up bool, why string) {
 	return false, "this node has no BFD session with a router of that name"
 }
 
-func (d *Daemon) endpointsOf(m *model.Model) []*endpoint {
+func (*hostSystem) endpoints(d *Daemon, m *model.Model) []*endpoint {
 	var out []*endpoint
 	if r := m.Config.Control.Report; r != nil {
 		out = append(out, d.reportsEndpoint(r))

@@ -58,8 +58,6 @@ func (p *hostSystem) openChecks(options checks.RunnerOptions) Checks {
 	return checks.NewRunner(p.log, options)
 }
 
-func (*hostSystem) endpoints(d *Daemon, m *model.Model) []*endpoint { return d.endpointsOf(m) }
-
 func (p *hostSystem) serveControl(source control.Source, c config.Control, task taskStarter) error {
 	l, err := control.Listen(c.Socket, c.Group)
 	if err != nil {

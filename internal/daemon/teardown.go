@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,11 +30,7 @@ func (t *teardown) add(name string, f func(context.Context) error) {
 
 // run executes every step, even if some fail.
 func (t *teardown) run() error {
-	by := t.by
-	if by.IsZero() {
-		by = time.Now().Add(defaultTeardownTimeout)
-	}
-	ctx, cancel := context.WithDeadline(context.Background(), by)
+	ctx, cancel := context.WithDeadline(context.Background(), cmp.Or(t.by, time.Now().Add(defaultTeardownTimeout)))
 	defer cancel()
 	var errs []error
 	for _, s := range slices.Backward(t.steps) {

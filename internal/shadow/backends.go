@@ -144,6 +144,9 @@ func (s *Speaker) Neighbours() []bgp.NeighbourStatus {
 // Sightings is empty.
 func (*Speaker) Sightings() map[netip.Prefix][]bgp.Sighting { return nil }
 
+// ChangedSightings returns none either.
+func (*Speaker) ChangedSightings() map[netip.Prefix][]bgp.Sighting { return nil }
+
 // Overlaps is empty.
 func (*Speaker) Overlaps() map[netip.Prefix][]bgp.Sighting { return nil }
 

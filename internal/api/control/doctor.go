@@ -33,14 +33,9 @@ type Diagnosis struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Diagnoser is the part of Source that examines the host, and asks the other nodes to examine theirs.
-type Diagnoser interface {
-	Diagnose(ctx context.Context) (Diagnosis, error)
-}
-
 const doctorPath = "/v1/doctor"
 
-// Diagnose implements Diagnoser.
+// Diagnose returns the findings on every node.
 func (c *Client) Diagnose(ctx context.Context) (Diagnosis, error) {
 	return ask[Diagnosis](ctx, c, http.MethodGet, doctorPath, nil)
 }

@@ -25,13 +25,6 @@ type DrillRef struct {
 	ID string `json:"id"`
 }
 
-// Driller is the part of Source that runs drills. An empty id means the latest drill.
-type Driller interface {
-	StartDrill(ctx context.Context, r DrillRequest) (DrillRef, error)
-	StopDrill(ctx context.Context, id, who string) (DrillRef, error)
-	DrillReport(ctx context.Context, id string) (DrillReport, error)
-}
-
 // StartDrill returns once the drill has begun.
 func (c *Client) StartDrill(ctx context.Context, r DrillRequest) (DrillRef, error) {
 	return send[DrillRef](ctx, c, "/v1/drill", r)

@@ -137,12 +137,6 @@ type DNSResult struct {
 	Detail  string       `json:"detail"`
 }
 
-// NameExplainer is the part of Source that explains DNS names.
-type NameExplainer interface {
-	// ExplainName takes a full name or its first labels. The client may be the zero address.
-	ExplainName(ctx context.Context, name string, client netip.Addr) (NameExplanation, error)
-}
-
 // ParseDNSClient parses an address, or a prefix as in an ECS option. Empty text gives the zero address.
 func ParseDNSClient(text string) (netip.Addr, error) {
 	text = strings.TrimSpace(text)
@@ -156,7 +150,7 @@ func ParseDNSClient(text string) (netip.Addr, error) {
 	return address.Unmap().WithZone(""), nil
 }
 
-// ExplainName implements NameExplainer.
+// ExplainName explains the answer for a DNS name.
 func (c *Client) ExplainName(ctx context.Context, name string, client netip.Addr) (NameExplanation, error) {
 	path := "/v1/names/" + url.PathEscape(name)
 	if client.IsValid() {

@@ -25,12 +25,6 @@ type ReloadResult struct {
 	RollbackAt time.Time `json:"rollback_at,omitzero"` // unless confirmed before
 }
 
-// Reloader is the part of Source that reloads the configuration, and rolls it back unless it is confirmed.
-type Reloader interface {
-	ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error)
-	Confirm(ctx context.Context, who string) error
-}
-
 // provisionalPath is a route of its own because an older daemon would ignore
 // a new parameter, and apply the configuration with no rollback.
 const provisionalPath = "/v1/reload/provisional"

@@ -127,6 +127,19 @@ func (s *speaker) Sightings() map[netip.Prefix][]bgp.Sighting {
 	return all
 }
 
+// ChangedSightings has every VIP that has ever been seen, with nil where no route is left.
+func (s *speaker) ChangedSightings() map[netip.Prefix][]bgp.Sighting {
+	all := s.Sightings()
+	s.world.Locked(func() {
+		for key := range s.sighted {
+			if _, still := all[key.prefix]; !still {
+				all[key.prefix] = nil
+			}
+		}
+	})
+	return all
+}
+
 func (s *speaker) Configure(_ context.Context, settings bgp.Settings) error {
 	s.world.Locked(func() { s.allowed = settings.Allowed })
 	return nil

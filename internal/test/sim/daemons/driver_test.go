@@ -175,7 +175,8 @@ func (d *driver) close() {
 
 func (d *driver) Reload(h *sim.Host) error {
 	d.writeConfig(h.Name, h.Config)
-	return d.nodes[h.Name].daemon.Reload(d.t.Context(), d.forceReload)
+	_, err := d.nodes[h.Name].daemon.ReloadWith(d.t.Context(), control.ReloadRequest{Force: d.forceReload})
+	return err
 }
 
 // Override gives the command to the first node that runs.

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rhid/internal/api/control"
 )
 
 // stage is a harness with assertions.
@@ -505,7 +507,8 @@ func TestReloadWithoutAbleNodeIsRefused(t *testing.T) {
 			s.Locked(func() { h.file = f })
 			s.driver.writeConfig(n, f.text())
 			_, previewErr := h.daemon.Preview(s.t.Context(), "")
-			for _, err := range []error{previewErr, h.daemon.Reload(s.t.Context(), false)} {
+			_, reloadErr := h.daemon.ReloadWith(s.t.Context(), control.ReloadRequest{})
+			for _, err := range []error{previewErr, reloadErr} {
 				if err == nil || !strings.Contains(err.Error(), "none of n2 is up and able to serve it") {
 					t.Errorf("%s: %v", n, err)
 				}
