@@ -27,8 +27,8 @@ type Path struct {
 	Suspect bool `json:"suspect,omitempty"`
 	// Confirmed means that it has been suspect for loss_time, even if clients are served.
 	Confirmed bool `json:"confirmed,omitempty"`
-	// SoleObserver means that no other node of this site has lost the VIP, and that its routers have a
-	// working route to an announcer. The likely cause is a filter against this node's probes.
+	// SoleObserver means that a neighbour, or this node's routers, have reached the VIP since this node lost it.
+	// The likely cause is a filter against this node's probes.
 	SoleObserver bool `json:"sole_observer,omitempty"`
 	// Routers asks the announcers to ping this node's gateways from the VIP, which only this node of its site has lost.
 	Routers []netip.Addr `json:"routers,omitempty"`

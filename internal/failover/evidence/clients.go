@@ -205,6 +205,9 @@ func (r reachability) neighbourReaches(vip netip.Prefix) bool {
 	if r.spreadsFlows() {
 		return false
 	}
+	if path := r.paths[vip]; path.contradicted && path.lost() {
+		return true
+	}
 	sameRouters := func(node string) bool {
 		return !r.view.Node.IsRemote(node) && (r.bgp() == nil || r.bgp().shared[node] != nil)
 	}

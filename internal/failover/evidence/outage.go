@@ -76,7 +76,7 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 			if arrives {
 				r.port = path.Port
 			}
-		case o.needsAnotherActiveNode(node):
+		case o.needsAnotherActiveNode(node, &path):
 			r.unreachedFrom = node
 		}
 	}
@@ -100,16 +100,16 @@ func (o observations) hasRoutes(node string) bool {
 	return o.view.PeerState(node).Code != services.CodeNoRouter || o.bgp() != nil && o.bgp().shared[node] != nil
 }
 
-// needsAnotherActiveNode is about a dark node of another site. If it is alone there, and not even its own
-// route has brought its probes back, a filter against them is the likelier cause. Script: lone-standby-without-icmp.
-func (o observations) needsAnotherActiveNode(node string) bool {
+// needsAnotherActiveNode is about a dark node of another site. If it is alone there, its own route has not brought its probes
+// back, and its router cannot be asked, a filter is the likelier cause. Scripts: lone-standby-without-icmp, lone-site-cannot-back-up.
+func (o observations) needsAnotherActiveNode(node string, path *cluster.Path) bool {
 	peer := o.view.Node.Peer(node)
 	inItsSite := func(other *cluster.NodeView) bool { return other.Site == peer.Site }
 	if peer == nil || !o.view.SameScope(peer) && slices.ContainsFunc(o.view.Announcers(), inItsSite) {
 		return false
 	}
-	state := peer.Service(o.view.Name)
-	return !state.LastAttempt().Tried || state.Code == services.CodeSteppedDown || o.hasCompany(peer)
+	state, routerAgrees := peer.Service(o.view.Name), len(path.Routers) > 0 && o.net.probes.byNode[node].routerSeen
+	return !state.LastAttempt().Tried || state.Code == services.CodeSteppedDown || o.hasCompany(peer) || routerAgrees
 }
 
 func (o observations) hasCompany(peer *cluster.NodeView) bool {

@@ -49,6 +49,8 @@ func (s *sources) hasUninformedPorts(vip netip.Prefix) bool {
 	})
 }
 
+func isAnswered(p cluster.Path, _ string) bool { return !p.Lost() }
+
 func (s *sources) localPeerReports(vip netip.Prefix, match func(p cluster.Path, peer string) bool) bool {
 	for peer := range s.view.Node.LivePeers {
 		if s.view.Node.IsRemote(peer.Name) {
@@ -64,7 +66,7 @@ func (s *sources) localPeerReports(vip netip.Prefix, match func(p cluster.Path, 
 // LastSuspicion returns when this node last began to suspect a loss that a peer in its site does not see, or zero.
 func (s *Service) LastSuspicion() (since time.Time) {
 	for vip, path := range s.paths {
-		if path.suspectSince.After(since) && s.localPeerReports(vip, func(p cluster.Path, _ string) bool { return !p.Lost() }) {
+		if path.suspectSince.After(since) && s.localPeerReports(vip, isAnswered) {
 			since = path.suspectSince
 		}
 	}

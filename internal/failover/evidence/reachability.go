@@ -66,7 +66,8 @@ func (r reachability) update(wasUnreachable bool) (unreachable bool) {
 			wait = timing.LSAInterval
 		}
 		lasting := r.view.Elapsed(path.suspectSince, wait) && confirmed && !r.neighbourReaches(vip)
-		path.soleObserver = r.isSoleObserver(vip)
+		path.contradicted = path.lost() && (path.contradicted && r.localPeerReports(vip, isAnswered) || path.filtered && r.neighbourReaches(vip))
+		path.soleObserver = path.contradicted || r.isSoleObserver(vip)
 		path.unreachable = lasting && (path.unreachable || r.routesSettled())
 	}
 	unreachable = r.countLosses(wasUnreachable)

@@ -27,6 +27,7 @@ type vipPath struct {
 
 	credible          bool      // probes are lost where they are known to pass
 	confirmed         bool      // for loss_time
+	contradicted      bool      // a neighbour has reached the VIP since they were lost. Script: filtered-standby-excuses-nothing
 	soleObserver      bool      // see cluster.Path
 	silentRouter      bool      // this node's router forwards nothing, so the loss says nothing about any node
 	suspectSince      time.Time // since when the probes are lost with no innocent explanation

@@ -88,6 +88,8 @@ var rules = []rule{
 	{"filtered-active-node", "recovery/next.go", `in.Unreached != ""`, "!OFF && $"},
 	{"lone-standby-probes-dropped", "evidence/reachability.go", "r.isSoleObserver(vip)", "!OFF && $"},
 	{"lone-standby-without-icmp", "evidence/outage.go", "!state.LastAttempt().Tried", "OFF || $"},
+	{"lone-site-cannot-back-up", "evidence/outage.go", "len(path.Routers) > 0", "!OFF && $"},
+	{"filtered-standby-excuses-nothing", "evidence/reachability.go", "path.filtered && r.neighbourReaches(vip)", "!OFF && $"},
 	{"lone-nodes-host-firewall", "evidence/reverse.go", "!path.raw.Service.Received", "OFF || $"},
 	{"router-stalls-with-two-announcers", "evidence/silent.go", "!state.Tentative\n\t})", "(OFF || !state.Tentative)\n\t})"},
 	{"last-resort-serves-most", "recovery/next.go", "t.hasBetterLastResort())", "!OFF && $"},
