@@ -47,15 +47,12 @@ The exit status is 1 when a check is down, and 3 when the node does not answer.`
 }
 
 func printChecks(w page, all []control.CheckState, now time.Time) {
-	var rows [][]string
-	for i := range all {
-		c := &all[i]
-		rows = append(rows, []string{
-			c.ID, marked(c.State, c.Degraded, c.Maintenance), age(c.Since, now), lastResults(c.Recent), rateText(c.Rate), nextText(c, now),
+	tableOf(w, "CHECK STATE SINCE LAST RATE NEXT SERVICES WHY", all, func(c control.CheckState) []string {
+		return []string{
+			c.ID, marked(c.State, c.Degraded, c.Maintenance), age(c.Since, now), lastResults(c.Recent), rateText(c.Rate), nextText(&c, now),
 			dash(c.Services), c.Why,
-		})
-	}
-	table(w, "CHECK STATE SINCE LAST RATE NEXT SERVICES WHY", rows)
+		}
+	})
 }
 
 // lastResults returns one character for each result, oldest first.
@@ -161,10 +158,7 @@ func printTests(w page, ran []control.CheckTest) {
 			if c.Latency > 0 {
 				fmt.Fprintf(w, ", %s each", c.Latency.Rounded())
 			}
-			if c.Detail != "" {
-				fmt.Fprintf(w, ": %s", c.Detail)
-			}
-			fmt.Fprintln(w)
+			fmt.Fprintln(w, prefixed(": ", c.Detail))
 		}
 	}
 }
@@ -189,16 +183,13 @@ func newChecksTypesCmd() *cobra.Command {
 }
 
 func printTypes(w page, types []config.TypeDoc) {
-	var rows [][]string
-	for i := range types {
-		t := &types[i]
+	tableOf(w, "TYPE KIND TARGET WHAT-IT-DOES", types, func(t config.TypeDoc) []string {
 		kind := "active"
 		if t.Passive {
 			kind = "passive"
 		}
-		rows = append(rows, []string{t.Name, kind, t.Target, t.Doc})
-	}
-	table(w, "TYPE KIND TARGET WHAT-IT-DOES", rows)
+		return []string{t.Name, kind, t.Target, t.Doc}
+	})
 }
 
 func printType(w page, t *config.TypeDoc) {
@@ -209,14 +200,11 @@ func printType(w page, t *config.TypeDoc) {
 }
 
 func printKeys(w page, keys []config.KeyDoc) {
-	var rows [][]string
-	for i := range keys {
-		k := &keys[i]
+	tableOf(w, "KEY VALUE DEFAULT MEANING", keys, func(k config.KeyDoc) []string {
 		kind := k.Kind
 		if k.Enum != nil {
 			kind = strings.Join(k.Enum, "|")
 		}
-		rows = append(rows, []string{k.Key, kind, cmp.Or(k.DefaultText(), "-"), k.Doc})
-	}
-	table(w, "KEY VALUE DEFAULT MEANING", rows)
+		return []string{k.Key, kind, cmp.Or(k.DefaultText(), "-"), k.Doc}
+	})
 }

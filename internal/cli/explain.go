@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rhid/checks"
 	"rhid/internal/api/control"
 	"rhid/services"
 )
@@ -78,8 +79,7 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 		w.say("health here: %s", health)
 	}
 	fmt.Fprintln(w)
-	var rows [][]string
-	for _, c := range e.Decision.Candidates {
+	tableOf(w, "NODE ROLE ORDER RANK WHY", e.Decision.Candidates, func(c services.Candidate) []string {
 		rank := "-"
 		if c.Chosen {
 			rank = fmt.Sprint(c.Rank)
@@ -89,18 +89,15 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 			why = string(c.Reason.Code) + prefixed(": ", c.Reason.Evidence)
 		}
 		role := cmp.Or(string(s.Roles[c.Node]), c.Fitness.Describe())
-		rows = append(rows, []string{c.Node, role, fmt.Sprint(c.Place + 1), rank, why + prefixed("; eligible when ", c.Remedy)})
-	}
-	table(w, "NODE ROLE ORDER RANK WHY", rows)
+		return []string{c.Node, role, fmt.Sprint(c.Place + 1), rank, why + prefixed("; eligible when ", c.Remedy)}
+	})
 	fmt.Fprintln(w)
-	rows = nil
-	for _, c := range e.Checks {
-		rows = append(rows, []string{
+	tableOf(w, "CHECK STATE SINCE FAILED/RUN TOOK WHY", e.Checks, func(c checks.Status) []string {
+		return []string{
 			c.ID, marked(c.State, c.Degraded, c.Maintenance), age(c.Since, now), fmt.Sprintf("%d/%d", c.Fails, c.Runs),
 			c.Last.Took.Rounded(), c.Why,
-		})
-	}
-	table(w, "CHECK STATE SINCE FAILED/RUN TOOK WHY", rows)
+		}
+	})
 	fmt.Fprintln(w)
 	printLinks(w, e.Links, now)
 	printPaths(w, []control.Service{s}, true)

@@ -15,15 +15,13 @@ func printAttempts(p page, s *control.Service, now time.Time) {
 	if len(s.Recovery) == 0 {
 		return
 	}
-	var rows [][]string
-	for _, a := range s.Recovery {
+	tableOf(p, "RECOVERY ATTEMPT FAILED RESULT", s.Recovery, func(a control.Attempt) []string {
 		when := "-"
 		if !a.FailedAt.IsZero() {
 			when = age(a.FailedAt, now) + " ago"
 		}
-		rows = append(rows, []string{a.Node, attemptText(&a), when, cmp.Or(a.Result, "-")})
-	}
-	table(p, "RECOVERY ATTEMPT FAILED RESULT", rows)
+		return []string{a.Node, attemptText(&a), when, cmp.Or(a.Result, "-")}
+	})
 	p.say("next: %s", nextAttemptText(s, now))
 	fmt.Fprintln(p)
 }

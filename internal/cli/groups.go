@@ -52,15 +52,13 @@ func printGroups(p page, groups []control.Group) {
 	if len(groups) == 0 {
 		return
 	}
-	var rows [][]string
-	for _, g := range groups {
+	tableOf(p, "GROUP SITE SERVICES", groups, func(g control.Group) []string {
 		site := cmp.Or(g.Site, "-")
 		if g.Split != "" {
 			site = "SPLIT"
 		}
-		rows = append(rows, []string{g.Name, site, strings.Join(g.Services, ", ")})
-	}
-	table(p, "GROUP SITE SERVICES", rows)
+		return []string{g.Name, site, strings.Join(g.Services, ", ")}
+	})
 	fmt.Fprintln(p)
 }
 

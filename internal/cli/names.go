@@ -133,11 +133,9 @@ func printNameExplanation(p page, e control.NameExplanation) {
 	if c := e.Client; c != nil {
 		p.say("client %s: region %s, ISP %s", c.Address, cmp.Or(c.Region, "unknown"), cmp.Or(c.ISP, "unknown"))
 		fmt.Fprintln(p)
-		var rows [][]string
-		for _, r := range c.Results {
-			rows = append(rows, []string{r.Type, r.Address.String(), r.Site, r.Scope.String(), r.Reason + ": " + r.Detail})
-		}
-		table(p, "TYPE ANSWER SITE SCOPE WHY", rows)
+		tableOf(p, "TYPE ANSWER SITE SCOPE WHY", c.Results, func(r control.DNSResult) []string {
+			return []string{r.Type, r.Address.String(), r.Site, r.Scope.String(), r.Reason + ": " + r.Detail}
+		})
 		printResolver(p, c.Resolver)
 	}
 	name := *cmp.Or(e.Main, &e.Name)
@@ -164,8 +162,7 @@ func printResolver(p page, r *control.DNSResolver) {
 	}
 	fmt.Fprintln(p)
 	p.say("resolver network %s, probed at %s; queries with a client subnet ignore these round trips", r.Network, r.Target)
-	var rows [][]string
-	for _, path := range r.Paths {
+	tableOf(p, "SITE LINK RTT RANGE NOTE", r.Paths, func(path control.DNSRoundTrip) []string {
 		median, spread, note := "-", "-", "not measured"
 		if path.MedianMS > 0 {
 			median, spread, note = fmt.Sprintf("%.1fms", path.MedianMS), fmt.Sprintf("%.1f-%.1fms", path.MinMS, path.MaxMS), ""
@@ -175,14 +172,16 @@ func printResolver(p page, r *control.DNSResolver) {
 		} else if path.Preferred {
 			note = "preferred"
 		}
-		rows = append(rows, []string{path.Site, cmp.Or(path.Link, "-"), median, spread, note})
-	}
-	table(p, "SITE LINK RTT RANGE NOTE", rows)
+		return []string{path.Site, cmp.Or(path.Link, "-"), median, spread, note}
+	})
 }
 
 func printNameEffects(p page, effects []services.NameEffect) {
-	var rows [][]string
-	for _, e := range effects {
+	if len(effects) == 0 {
+		return
+	}
+	fmt.Fprintln(p)
+	tableOf(p, "NAME NOW THEN EFFECT", effects, func(e services.NameEffect) []string {
 		note := "stays"
 		switch {
 		case e.Lost:
@@ -190,10 +189,6 @@ func printNameEffects(p page, effects []services.NameEffect) {
 		case e.Moves:
 			note = "moves as cached answers expire"
 		}
-		rows = append(rows, []string{e.Name, dash(e.Before), dash(e.After), note})
-	}
-	if len(rows) > 0 {
-		fmt.Fprintln(p)
-		table(p, "NAME NOW THEN EFFECT", rows)
-	}
+		return []string{e.Name, dash(e.Before), dash(e.After), note}
+	})
 }

@@ -142,6 +142,15 @@ func table(p page, header string, rows [][]string) {
 	}
 }
 
+// tableOf prints a table with one row for each item.
+func tableOf[T any](p page, header string, items []T, cells func(T) []string) {
+	var rows [][]string
+	for _, item := range items {
+		rows = append(rows, cells(item))
+	}
+	table(p, header, rows)
+}
+
 // tableIfAny prints no header without rows.
 func tableIfAny(p page, header string, rows [][]string) {
 	if len(rows) > 0 {

@@ -15,12 +15,11 @@ func clusterOf(s *control.Status) *control.Cluster { return cmp.Or(s.Cluster, &c
 
 // printCluster prints the members, and their connectivity if some live nodes cannot see each other.
 func printCluster(p page, s control.Status, now time.Time) {
-	var rows [][]string
 	header := "NODE SITE STATE SINCE TAKEN-OVER ANNOUNCES"
 	if p.wide() {
 		header = "NODE SITE STATE SINCE TAKEN-OVER ADDRESS VERSION CONFIG ANNOUNCES"
 	}
-	for _, n := range s.Cluster.Nodes {
+	tableOf(p, header, s.Cluster.Nodes, func(n control.Node) []string {
 		load := fmt.Sprint(n.Load)
 		if n.Capacity > 0 {
 			load += fmt.Sprintf(" of %d", n.Capacity)
@@ -36,9 +35,8 @@ func printCluster(p page, s control.Status, now time.Time) {
 		if len(n.Announcing) > many && !p.wide() {
 			announces = fmt.Sprintf("%d services", len(n.Announcing))
 		}
-		rows = append(rows, append(row, announces))
-	}
-	table(p, header, rows)
+		return append(row, announces)
+	})
 	fmt.Fprintln(p)
 	printMatrix(p, liveNodes(s.Cluster))
 	if !s.Cluster.Encrypted && len(s.Cluster.Nodes) > 1 {
