@@ -109,20 +109,14 @@ func runDaemon(ctx context.Context, opts daemon.Options) error {
 	opts.Guard = []string{"/proc/self/exe", guardName}
 	sigs := make(chan os.Signal, 8)
 	signal.Notify(sigs, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	defer close(sigs) // after Stop, when nothing more is sent
 	defer signal.Stop(sigs)
-	ended := make(chan struct{})
-	defer close(ended)
 	go func() {
-		for {
-			select {
-			case <-ended:
-				return
-			case s := <-sigs:
-				to := stop
-				if s == syscall.SIGHUP {
-					to = reload
-				}
-				async.Signal(to)
+		for s := range sigs {
+			if s == syscall.SIGHUP {
+				async.Signal(reload)
+			} else {
+				async.Signal(stop)
 			}
 		}
 	}()
