@@ -56,16 +56,13 @@ status.`,
 			if noFiles {
 				load = config.LoadAlone
 			}
-			cfg, err := load(file, cmp.Or(node, hostName()))
-			if err == nil {
-				err = checkOthers(file, cfg)
-			}
+			cfg, err := loadForAll(load, file, node)
 			var host []control.Finding
 			if err == nil && !noFiles {
 				host, err = checkHost(file, cfg, node)
 			}
-			if err != nil && !noFiles && validWithoutHost(file, node) {
-				err = suggestNoFiles(err)
+			if err != nil && !noFiles {
+				err = suggestNoFiles(err, file, node)
 			}
 			p := newPage(cmd)
 			if err == nil && !p.json {
@@ -103,14 +100,12 @@ func checkHost(file string, cfg *config.Config, givenNode string) ([]control.Fin
 	return hostFindings(cfg, node), nil
 }
 
-// validWithoutHost reports whether the check passes with --no-files.
-func validWithoutHost(path, node string) bool {
-	cfg, err := config.LoadAlone(path, cmp.Or(node, hostName()))
-	return err == nil && checkOthers(path, cfg) == nil
-}
-
-// suggestNoFiles appends the hint to the last error, so that each line still starts with its position.
-func suggestNoFiles(err error) error {
+// suggestNoFiles adds a hint if the check passes with --no-files. It goes after the last error, so that each line still
+// starts with its position.
+func suggestNoFiles(err error, path, node string) error {
+	if _, invalid := loadForAll(config.LoadAlone, path, node); invalid != nil {
+		return err
+	}
 	const hint = "; on a machine that is not a node, use --no-files"
 	if errs, ok := errors.AsType[config.Errors](err); ok {
 		errs[len(errs)-1].Msg += hint
@@ -119,17 +114,18 @@ func suggestNoFiles(err error) error {
 	return fmt.Errorf("%w"+hint, err)
 }
 
-// checkOthers loads the configuration as each node would if it has per-node variables, so that one host finds the errors of all.
-func checkOthers(path string, cfg *config.Config) error {
-	if !cfg.Written.Varies {
-		return nil
+// loadForAll also loads a configuration with per-node variables as each node would, so that one host finds the errors of all.
+func loadForAll(load func(path, node string) (*config.Config, error), path, node string) (*config.Config, error) {
+	cfg, err := load(path, cmp.Or(node, hostName()))
+	if err != nil || !cfg.Written.Varies {
+		return cfg, err
 	}
 	for _, n := range cfg.Nodes {
 		if _, err := config.LoadAlone(path, n.Name); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return cfg, nil
 }
 
 type checkReport struct {

@@ -96,24 +96,19 @@ func foreseeIn(cfg *config.Config, in services.Inputs, names []string) (services
 }
 
 func planCases(fail []string, each string, nodes []services.Node) ([][]string, error) {
+	if each == "" {
+		return [][]string{fail}, nil
+	}
+	if each != "node" && each != "site" {
+		return nil, usagef("--each %s: must be node or site", each)
+	}
 	var out [][]string
 	seen := map[string]bool{"": true}
-	switch each {
-	case "":
-		return [][]string{fail}, nil
-	case "node":
-		for _, n := range nodes {
-			out = append(out, []string{"node:" + n.Name})
+	for _, n := range nodes {
+		if name := map[string]string{"node": n.Name, "site": n.Site}[each]; !seen[name] {
+			seen[name] = true
+			out = append(out, []string{each + ":" + name})
 		}
-	case "site":
-		for _, n := range nodes {
-			if !seen[n.Site] {
-				seen[n.Site] = true
-				out = append(out, []string{"site:" + n.Site})
-			}
-		}
-	default:
-		return nil, usagef("--each %s: must be node or site", each)
 	}
 	return out, nil
 }

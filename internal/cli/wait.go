@@ -34,7 +34,10 @@ type waiter struct {
 func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (verification, error) {
 	var result verification
 	if w.before.Shadow != nil {
-		return w.inShadow()
+		if w.subject != "cluster" { // a script would go on to stop what the other program still uses
+			return result, fmt.Errorf("%s: not safe to stop: in shadow mode the override changes the election, but moves no VIP", w.subject)
+		}
+		return verification{shadow: true}, nil
 	}
 	reporter := progress{out: cmd.ErrOrStderr()}
 	deadline, lastPending := time.Now().Add(limit), time.Now()
@@ -57,14 +60,6 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 		return nil, nil
 	})
 	return result, err
-}
-
-// inShadow fails a wait for a move, because a script would go on to stop what the other program still uses.
-func (w *waiter) inShadow() (verification, error) {
-	if w.subject == "cluster" {
-		return verification{shadow: true}, nil
-	}
-	return verification{}, fmt.Errorf("%s: not safe to stop: in shadow mode the override changes the election, but moves no VIP", w.subject)
 }
 
 // poll returns the conditions that are not met yet.
