@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"text/tabwriter"
 	"time"
@@ -64,12 +65,7 @@ type demo struct {
 	ports    ports
 	hosts    map[string]*host
 	backends map[string]*backend // by service and host
-	table    []line
-}
-
-type line struct {
-	at, took   time.Duration
-	what, seen string
+	table    []string            // rows of the timeline
 }
 
 // Run plays the script, and returns an error if a step does not have its expected effect.
@@ -119,11 +115,7 @@ func (d *demo) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	trace := io.Discard
-	if d.opts.Verbose {
-		trace = d.opts.Out
-	}
-	d.watch = newWatcher(r, trace)
+	d.watch = &watcher{router: r, out: io.Discard, start: time.Now(), grown: make(chan struct{})}
 	d.say("Branch router AS %d on %s:%d. Four rhid nodes, AS %d, with a web server for each service:",
 		routerASN, routerAddr, d.ports.bgp, hostASN)
 	for _, p := range nodes() {
@@ -137,6 +129,7 @@ func (d *demo) build(ctx context.Context) error {
 		d.say("Status page: http://%s:%d/", nodes()[2].addr, d.ports.web)
 	}
 	if d.opts.Verbose {
+		d.watch.out = d.opts.Out
 		d.say("Routes at the router: + announced, ~ updated, - withdrawn.\n")
 	} else {
 		d.say("To see every route change, run `rhid demo --verbose`.\n")
@@ -215,8 +208,6 @@ func (d *demo) timeline() {
 	d.say("\nTimeline (times from the cause to the router's table):\n")
 	tw := tabwriter.NewWriter(d.opts.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(tw, "  AT\tWHAT HAPPENED\tWHAT THE ROUTER SAW\tAFTER")
-	for _, l := range d.table {
-		fmt.Fprintf(tw, "  %.3fs\t%s\t%s\t%.3fs\n", l.at.Seconds(), l.what, l.seen, l.took.Seconds())
-	}
+	fmt.Fprint(tw, strings.Join(d.table, ""))
 	tw.Flush() //nolint:errcheck,gosec // the terminal is gone
 }

@@ -24,10 +24,6 @@ type watcher struct {
 	grown chan struct{}     // closed and replaced at every change
 }
 
-func newWatcher(r *router.Router, out io.Writer) *watcher {
-	return &watcher{router: r, out: out, start: time.Now(), rows: map[string]string{}, grown: make(chan struct{})}
-}
-
 // run follows the table until ctx ends.
 func (w *watcher) run(ctx context.Context) {
 	for {
