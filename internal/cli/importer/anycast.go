@@ -146,7 +146,6 @@ func (h *host) anycastService(defaults, sections []*directive) {
 	// A check is disabled unless the files enable it.
 	disabled, advertise := keys.take("check_disabled").boolean(true), advertisesWhenDisabled(keys.take("on_disabled"))
 	in := &instance{at: at, host: h, name: strings.Trim(at.keyword(), "[]"), up: route{med: -1}, bind: "always"}
-	in.failback.set("delay", "0s")
 	in.addVIP(prefix, prefix.prefix(1).Masked())
 	switch {
 	case len(in.vips) == 0:
@@ -168,7 +167,7 @@ func (h *host) anycastService(defaults, sections []*directive) {
 		interval: cmp.Or(keys.take("check_interval").seconds(0), 10*time.Second), timeout: keys.take("check_timeout").seconds(2 * time.Second),
 		fall: keys.take("check_fail").number(2, 1, 1000), rise: keys.take("check_rise").number(2, 1, 1000),
 	})
-	h.instances, h.announced[in.vips[0]] = append(h.instances, in), true
+	h.announce(in)
 }
 
 func advertisesWhenDisabled(d *directive) bool {

@@ -85,50 +85,45 @@ func exabgpLine(t *tree, l line) error {
 	return err
 }
 
-// exabgp translates one node's configuration of ExaBGP 3 or 4.
-type exabgp struct {
-	host      *host
-	templates map[string]*directive
-}
-
+// readExaBGP translates one node's configuration of ExaBGP 3 or 4.
 func readExaBGP(s *source, h *host) error {
 	root, err := parseExaBGP(s)
 	if err != nil {
 		return err
 	}
-	e := exabgp{h, map[string]*directive{}}
+	templates := map[string]*directive{}
 	for _, t := range root.items("template") {
-		e.templates[t.arg(1)] = t
+		templates[t.arg(1)] = t
 	}
 	scopes := slices.Concat([]*directive{root}, root.all("group"))
 	var neighbours []*directive
 	for _, scope := range scopes {
 		for _, d := range scope.use().all("neighbor") {
 			n := s.directive(d.place, d.use().words...)
-			n.children = e.inherited(d, 0)
+			n.children = inherited(d, templates, 0)
 			if scope != root {
 				n.children = slices.Concat(scope.children, n.children)
 			}
 			if err := s.spend(len(n.children)); err != nil { // a group's settings are copied for each neighbour
 				return d.errorf("%v", err)
 			}
-			e.neighbour(d, n)
+			h.neighbour(d, n)
 			neighbours = append(neighbours, n)
 		}
 	}
 	for _, scope := range slices.Concat(scopes, neighbours) {
 		for _, d := range scope.all("process") {
-			if err := e.process(d); err != nil {
+			if err := h.process(d); err != nil {
 				return err
 			}
 		}
 		for _, d := range scope.items("static") {
-			e.staticRoute(d)
+			h.staticRoute(d)
 		}
 		for _, family := range scope.items("announce") {
 			for _, d := range family.all("unicast") {
 				family.use()
-				e.staticRoute(d)
+				h.staticRoute(d)
 			}
 		}
 	}
@@ -136,7 +131,7 @@ func readExaBGP(s *source, h *host) error {
 		return cmp.Or(s.err, s.foreign("process or static route"))
 	}
 	noteUnequalNeighbours(h.routers, neighbours)
-	for _, t := range e.templates {
+	for _, t := range templates {
 		if !t.used {
 			t.skip("no neighbour inherits this template")
 		}
@@ -152,11 +147,11 @@ func list(words ...string) []string {
 }
 
 // inherited returns a neighbour's settings after those of its templates.
-func (e exabgp) inherited(d *directive, depth int) []*directive {
+func inherited(d *directive, templates map[string]*directive, depth int) []*directive {
 	var out []*directive
 	for _, inherit := range d.all("inherit") {
 		for _, name := range list(inherit.use().words[1:]...) {
-			switch t := e.templates[name]; {
+			switch t := templates[name]; {
 			case d.source.err != nil:
 				return nil
 			case t == nil:
@@ -164,7 +159,7 @@ func (e exabgp) inherited(d *directive, depth int) []*directive {
 			case depth == maxIncludeDepth || d.source.spend(1+len(t.children)) != nil:
 				inherit.failf("templates inherit too much, or from each other")
 			default:
-				out = append(out, e.inherited(t.use(), depth+1)...)
+				out = append(out, inherited(t.use(), templates, depth+1)...)
 			}
 		}
 	}
@@ -172,12 +167,11 @@ func (e exabgp) inherited(d *directive, depth int) []*directive {
 }
 
 // neighbour translates n, which is d with its inherited settings.
-func (e exabgp) neighbour(d, n *directive) {
+func (h *host) neighbour(d, n *directive) {
 	r := &router{at: d, address: d.address(1), asn: asn(n.take("peer-as")), localASN: asn(n.take("local-as"))}
 	if local := n.take("local-address"); local.arg(1) != "auto" {
 		r.source = local.address(1)
 	}
-	h := e.host
 	h.asn = cmp.Or(h.asn, r.localASN)
 	if !h.address.IsValid() || h.address.Is6() && r.source.Is4() {
 		h.address = r.source
@@ -270,7 +264,7 @@ func noteUnequalNeighbours(routers []*router, neighbours []*directive) {
 }
 
 // staticRoute translates `route PREFIX next-hop … ;` and its form with a block.
-func (e exabgp) staticRoute(d *directive) {
+func (h *host) staticRoute(d *directive) {
 	if d.keyword() != "route" && d.keyword() != "unicast" || d.used || len(d.notes) > 0 {
 		return
 	}
@@ -289,32 +283,33 @@ func (e exabgp) staticRoute(d *directive) {
 		d.todof("is not translated; add a service for it if it is a VIP")
 		return
 	}
-	in := &instance{at: d, host: e.host, name: "static", up: route{med: d.take("med").number(-1, 0, math.MaxInt32)}, bind: "never"}
+	in := &instance{at: d, host: h, name: "static", up: route{med: d.take("med").number(-1, 0, math.MaxInt32)}, bind: "never"}
 	in.addVIP(d, d.prefix(1).Masked())
 	if len(in.vips) == 0 {
 		d.used = false
 		return
 	}
-	if e.host.announced[in.vips[0]] {
+	if h.announced[in.vips[0]] {
 		d.skip("an earlier route or process announces this prefix")
 		return
 	}
 	in.attributes(d.take("community"), d.take("large-community"), d.take("local-preference"))
 	in.up.prepends = in.prepends(d.take("as-path"))
-	e.nextHop(d.take("next-hop"))
+	h.nextHop(d.take("next-hop"))
 	in.checks = []*check{alwaysUp(d)}
-	e.add(in)
+	h.announce(in)
 }
 
-func (e exabgp) add(in *instance) {
-	if len(e.host.instances) == maxInstances {
+// announce adds an instance of a program that speaks BGP, where a route returns as soon as its check passes.
+func (h *host) announce(in *instance) {
+	if len(h.instances) == maxInstances {
 		in.at.failf("the node has more than %d VIPs", maxInstances)
 		return
 	}
 	in.failback.set("delay", "0s")
-	e.host.instances = append(e.host.instances, in)
+	h.instances = append(h.instances, in)
 	for _, vip := range in.vips {
-		e.host.announced[vip] = true
+		h.announced[vip] = true
 	}
 }
 
@@ -346,12 +341,12 @@ func (in *instance) prepends(path *directive) int {
 }
 
 // nextHop moves a route's next hop to the routers, where rhid configures it.
-func (e exabgp) nextHop(d *directive) {
+func (h *host) nextHop(d *directive) {
 	if d == nil || d.arg(1) == "self" {
 		return
 	}
 	a := d.address(1)
-	for _, r := range e.host.routers {
+	for _, r := range h.routers {
 		hop := &r.nextHop
 		if a.Is6() {
 			hop = &r.nextHop6

@@ -98,7 +98,7 @@ func healthcheckOptions(run *directive, args []string) error {
 }
 
 // process translates a health check to one instance for each VIP, because each VIP has its own MED.
-func (e exabgp) process(d *directive) error {
+func (h *host) process(d *directive) error {
 	if d.used || d.source.err != nil {
 		return nil
 	}
@@ -107,7 +107,7 @@ func (e exabgp) process(d *directive) error {
 		d.notef("runs no program")
 		return nil
 	}
-	in := &instance{at: d, host: e.host, name: d.arg(1), up: route{med: -1}}
+	in := &instance{at: d, host: h, name: d.arg(1), up: route{med: -1}}
 	args, stock := healthcheckArgs(run)
 	if !stock {
 		run.skip("is not ExaBGP's healthcheck, so its VIPs and its test are not in this file")
@@ -115,7 +115,7 @@ func (e exabgp) process(d *directive) error {
 		c := &check{at: run, name: in.name}
 		c.fields.set("type", todo("the check of process "+entityName(in.name)))
 		in.checks = []*check{c}
-		e.add(in)
+		h.announce(in)
 		return nil
 	}
 	if err := healthcheckOptions(run, args); err != nil {
@@ -125,16 +125,16 @@ func (e exabgp) process(d *directive) error {
 	in.healthcheckVIPs(run)
 	in.healthcheck(run)
 	in.attributes(run.take("--community"), run.take("--large-community"), run.take("--local-preference"))
-	e.nextHop(run.take("--next-hop"))
+	h.nextHop(run.take("--next-hop"))
 	in.healthcheckRoutes(run)
 	increase, start := run.take("--increase").number(1, 0, math.MaxUint16), run.take("--start-ip").number(0, 0, math.MaxUint16)
 	if len(in.vips) == 0 {
 		run.take("--start-ip").todof("gives each address on lo another first node; import again with --ip for each address")
 		in.noVIPs = "the addresses on lo that process " + entityName(d.arg(1)) + " announces"
-		e.add(in)
+		h.announce(in)
 	}
 	for i, vip := range in.vips {
-		if e.host.announced[vip] {
+		if h.announced[vip] {
 			run.notef("an earlier route or process announces %s, and decides for it", vip)
 			continue
 		}
@@ -144,7 +144,7 @@ func (e exabgp) process(d *directive) error {
 			one.down = new(*in.down)
 			one.down.med += one.up.med - in.up.med
 		}
-		e.add(&one)
+		h.announce(&one)
 	}
 	return nil
 }
