@@ -19,7 +19,7 @@ func (c *cluster) identifyHosts() error {
 		owner := slices.IndexFunc(c.hosts, func(h *host) bool { return h.address == n.Address })
 		if i < len(c.hosts) && owner >= 0 && c.hosts[i].address != n.Address {
 			return fmt.Errorf("--node %s=%s is given for %s, but %s has that address; give the nodes in the order of the files",
-				n.Name, n.Address, c.hosts[i].file, c.hosts[owner].file)
+				n.Name, n.Address, c.hosts[i].source.main, c.hosts[owner].source.main)
 		}
 	}
 	for i, n := range c.options.Nodes {

@@ -52,7 +52,7 @@ func Import(format string, files []string, o Options) ([]byte, error) {
 	}
 	for i, file := range files {
 		s := &source{format: format, main: file}
-		h := &host{file: file, source: s, announced: map[netip.Prefix]bool{}}
+		h := &host{source: s, announced: map[netip.Prefix]bool{}}
 		if i < len(o.Nodes) {
 			h.name = o.Nodes[i].Name
 			h.configID, _, _ = strings.Cut(h.name, ".")
@@ -89,8 +89,7 @@ type cluster struct {
 
 // host is the translation of one node's files.
 type host struct {
-	file       string  // empty for a node that only --node names
-	source     *source // likewise nil
+	source     *source // nil for a node that only --node names
 	directives []*directive
 	name       string
 	address    netip.Addr

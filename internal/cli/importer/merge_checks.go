@@ -48,7 +48,7 @@ func (c *cluster) mergePenalties(s *service, weighted map[*host]*unmatched) {
 				order, weights[name] = append(order, name), make([]int, len(c.hosts))
 			}
 			for i, h := range c.hosts {
-				if own := byHost[h]; own != nil || h.file == "" {
+				if own := byHost[h]; own != nil || h.source == nil {
 					weights[name][i] += cmp.Or(own, model).weight
 				}
 			}

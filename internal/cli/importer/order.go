@@ -19,7 +19,7 @@ func (c *cluster) rank(s *service) {
 		s.order = append(s.order, in.host)
 	}
 	if slices.Contains(s.order, c.hosts[0]) {
-		s.order = append(s.order, slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h.file != "" })...)
+		s.order = append(s.order, slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h.source != nil })...)
 	}
 	if c.format == Keepalived {
 		s.rankByPriority()

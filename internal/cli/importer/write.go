@@ -31,7 +31,7 @@ func (c *cluster) write() []byte {
 	w := new(writer)
 	w.commentf("Imported from %s. Use the same file on every node, and read the notes at its end.", c.format)
 	for i, h := range c.hosts {
-		if h.file != "" {
+		if h.source != nil {
 			w.commentf("Node %d: %s", i+1, strings.Join(h.source.files, ", "))
 		}
 	}
@@ -42,10 +42,8 @@ func (c *cluster) write() []byte {
 	if hold := c.options.Hold(); hold > 0 {
 		w.linef("  hold: %s  # for the router's control plane", duration(hold))
 	}
-	var allow fields
 	if vips := c.allVIPs(); vips != nil {
-		allow.setList("allow", vips...)
-		w.linef("\n# Nothing else is ever announced.\n%s", allow[0])
+		w.linef("\n# Nothing else is ever announced.\n%s", field{key: "allow", values: vips, isList: true})
 	}
 	c.writeNodes(w)
 	w.linef("\nchecks:")
