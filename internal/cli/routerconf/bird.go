@@ -124,9 +124,7 @@ func birdKernel(t *text, h host) {
 	t.line("  if source = RTS_INHERIT && krt_source = %d then {", h.protocol)
 	t.line("    ospf_metric1 = krt_metric; # E1: the nearest of equal hosts; ospf_metric2 is E2: only rank counts")
 	t.line("    ospf_tag = 65151;\n    accept;\n  }\n  reject;\n}")
-	for _, f := range h.families {
-		birdOSPF(t, f, "rhid_o"+f.short, "export filter rhid_to_ospf", h.options.HostInterface, h.options.Area)
-	}
+	birdOSPF(t, h, "export filter rhid_to_ospf", h.options.HostInterface)
 }
 
 // birdKernelImport learns rhid's routes. BIRD allows one kernel protocol for each of its tables,
@@ -148,17 +146,17 @@ func birdKernelImport(t *text, h host, f family) {
 	t.line("      preference = 200;\n      accept;\n    };\n    export none;\n  };\n}")
 }
 
-func birdOSPF(t *text, f family, name, export, iface, area string) {
-	t.line("protocol ospf %s %s {", map[string]string{"ipv4": "v2", "ipv6": "v3"}[f.name], name)
-	t.line("  %s { import all; %s; };", f.name, export)
-	t.line("  area %s { interface %q { type ptp; hello 1; dead 4; retransmit 2; }; };\n}", area, iface)
+func birdOSPF(t *text, h host, export, iface string) {
+	for _, f := range h.families {
+		t.line("protocol ospf %s rhid_o%s {", map[string]string{"ipv4": "v2", "ipv6": "v3"}[f.name], f.short)
+		t.line("  %s { import all; %s; };", f.name, export)
+		t.line("  area %s { interface %q { type ptp; hello 1; dead 4; retransmit 2; }; };\n}", h.options.Area, iface)
+	}
 }
 
 // birdOSPFRouter is the router at the other end of the host's link.
 func birdOSPFRouter(t *text, h host) {
 	t.line("# The router (BIRD) on the link to %s: OSPF, with the same timers. Merge with what is there.", h.node)
-	for _, f := range h.families {
-		birdOSPF(t, f, "rhid_o"+f.short, "export none", h.options.RouterInterface, h.options.Area)
-	}
+	birdOSPF(t, h, "export none", h.options.RouterInterface)
 	t.line("# tick 1, the default and the least, is how long BIRD may take to work out routes.")
 }

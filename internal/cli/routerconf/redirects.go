@@ -65,20 +65,15 @@ func junosRedirects(t *text, families []family) {
 	t.onInterface(commands...)
 }
 
-func h3cRedirects(t *text, families []family) {
-	globalRedirects(t, families, "send no ICMP redirects, which is the default", "undo FAMILY redirects enable")
-}
-
-func eosRedirects(t *text, families []family) {
-	globalRedirects(t, families, "send no ICMP redirects on any interface", "no FAMILY icmp redirect")
-}
-
-func globalRedirects(t *text, families []family, purpose, command string) {
-	var commands []string
-	for _, f := range families {
-		commands = append(commands, strings.Replace(command, "FAMILY", f.ip, 1))
-	}
-	if commands != nil {
-		t.routerWide(purpose, commands...)
+// globalRedirects is for a vendor that has one command for all interfaces, with FAMILY for ip or ipv6.
+func globalRedirects(purpose, command string) func(*text, []family) {
+	return func(t *text, families []family) {
+		var commands []string
+		for _, f := range families {
+			commands = append(commands, strings.Replace(command, "FAMILY", f.ip, 1))
+		}
+		if commands != nil {
+			t.routerWide(purpose, commands...)
+		}
 	}
 }

@@ -45,16 +45,17 @@ var dialects = map[string]dialect{
 		save: "If the prompt now begins with [* (two-stage configuration), enter: commit\nTo save the configuration, enter return, then: save",
 	},
 	H3C: {
-		system: "H3C Comware 7", commentMark: "#", writeBGP: h3cBGP, writeBMP: describeBMP, stopRedirects: h3cRedirects,
-		save: "To save the configuration, enter: save force",
+		system: "H3C Comware 7", commentMark: "#", writeBGP: h3cBGP, writeBMP: describeBMP,
+		stopRedirects: globalRedirects("send no ICMP redirects, which is the default", "undo FAMILY redirects enable"),
+		save:          "To save the configuration, enter: save force",
 	},
 	NXOS: {
 		system: "Cisco NX-OS", commentMark: "!", writeBGP: nxosBGP, writeBMP: describeBMP, stopRedirects: ciscoRedirects,
 		save: saveRunningConfig,
 	},
 	EOS: {
-		system: "Arista EOS", commentMark: "!", writeBGP: eosBGP, writeBMP: describeBMP, stopRedirects: eosRedirects,
-		save: saveRunningConfig,
+		system: "Arista EOS", commentMark: "!", writeBGP: eosBGP, writeBMP: describeBMP, save: saveRunningConfig,
+		stopRedirects: globalRedirects("send no ICMP redirects on any interface", "no FAMILY icmp redirect"),
 	},
 	Junos: {
 		system: "Junos", commentMark: "#", writeBGP: junosBGP, writeBMP: describeBMP, stopRedirects: junosRedirects,
