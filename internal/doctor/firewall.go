@@ -52,22 +52,20 @@ func (h *Host) readFirewall(r *report) (f firewall) {
 }
 
 func (f *firewall) note(table *nftables.Table, rule *nftables.Rule) {
-	proxies := slices.ContainsFunc(rule.Exprs, isSYNProxy)
-	if proxies {
+	hasTarget := func(names ...string) bool {
+		return slices.ContainsFunc(rule.Exprs, func(e expr.Any) bool { return slices.Contains(names, targetOf(e)) })
+	}
+	if hasTarget("DNAT", "REDIRECT") {
+		f.translations = append(f.translations, rule)
+	}
+	if hasTarget("SYNPROXY") {
 		f.synProxy = table.Name
 	}
-	if (proxies || slices.ContainsFunc(rule.Exprs, isNotrack)) && slices.ContainsFunc(rule.Exprs, loadsSource) {
+	if hasTarget("SYNPROXY", "CT", "NOTRACK") && slices.ContainsFunc(rule.Exprs, loadsSource) {
 		f.proxyExempts = true
 	}
 	for _, e := range rule.Exprs {
-		translates := false
 		switch e := e.(type) {
-		case *expr.NAT:
-			translates = e.Type == expr.NATTypeDestNAT
-		case *expr.Redir:
-			translates = true
-		case *expr.Target:
-			translates = e.Name == "DNAT" || e.Name == "REDIRECT"
 		case *expr.Cmp:
 			f.mentionsTunnel = f.mentionsTunnel || bytes.HasPrefix(e.Data, []byte(forward.Device))
 		case *expr.Fib:
@@ -75,34 +73,30 @@ func (f *firewall) note(table *nftables.Table, rule *nftables.Rule) {
 				f.strictIPv6 = table.Name
 			}
 		}
-		if translates {
-			f.translations = append(f.translations, rule)
+	}
+}
+
+// targetOf returns the iptables name of what an expression does, so that both kinds of rules read alike.
+func targetOf(e expr.Any) string {
+	switch e := e.(type) {
+	case *expr.Target:
+		return e.Name
+	case *expr.NAT:
+		if e.Type == expr.NATTypeDestNAT {
+			return "DNAT"
 		}
-	}
-}
-
-func isSYNProxy(e expr.Any) bool {
-	switch e := e.(type) {
+	case *expr.Redir:
+		return "REDIRECT"
 	case *expr.SynProxy:
-		return true
+		return "SYNPROXY"
 	case *expr.Objref:
-		return e.Type == int(nftables.ObjTypeSynProxy)
-	case *expr.Target:
-		return e.Name == "SYNPROXY"
-	default:
-		return false
-	}
-}
-
-func isNotrack(e expr.Any) bool {
-	switch e := e.(type) {
+		if e.Type == int(nftables.ObjTypeSynProxy) {
+			return "SYNPROXY"
+		}
 	case *expr.Notrack:
-		return true
-	case *expr.Target:
-		return e.Name == "CT" || e.Name == "NOTRACK"
-	default:
-		return false
+		return "NOTRACK"
 	}
+	return ""
 }
 
 // loadsSource reports a test of the IPv4 or IPv6 source address.

@@ -26,13 +26,12 @@ func (h *Host) checkRedirects(r *report) {
 	addresses, _ := netlink.AddrList(nil, netlink.FAMILY_ALL) //nolint:errcheck // an interrupted list is still of use
 	var subnets []netip.Prefix
 	for i := range addresses {
-		if via[addresses[i].LinkIndex] != nil {
-			subnets = append(subnets, ipaddr.PrefixOf(addresses[i].IPNet))
+		p := ipaddr.PrefixOf(addresses[i].IPNet)
+		mayHaveClients := p.Addr().BitLen()-p.Bits() > roomForClients && !p.Addr().IsLinkLocalUnicast()
+		if via[addresses[i].LinkIndex] != nil && p.Addr().BitLen() == router.BitLen() && mayHaveClients {
+			subnets = append(subnets, p)
 		}
 	}
-	subnets = slices.DeleteFunc(subnets, func(p netip.Prefix) bool {
-		return p.Addr().BitLen() != router.BitLen() || p.Addr().BitLen()-p.Bits() <= roomForClients || p.Addr().IsLinkLocalUnicast()
-	})
 	if len(subnets) == 0 {
 		return
 	}
