@@ -94,7 +94,7 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 	case r.Op == opPreview:
 		return a.preview(ctx, r.Text)
 	case r.Op == opUndrain:
-		err = a.intend(ctx, control.Intent{Kind: "drain", Subject: "node:" + r.Text, Clear: true})
+		err = a.undrain(ctx, r.Text)
 	case r.Op == opSecret:
 		answer.Files = []file{{Path: r.Text, Private: true}}
 		answer.Files[0].Content, err = config.ReadFile(r.Text)
@@ -218,7 +218,7 @@ func (a *Agent) readHost(ctx context.Context) error {
 	return nil
 }
 
-// findDaemon tries the sockets of the old and the new configuration.
+// findDaemon tries the sockets of the old and the new configuration. If none answers, it returns the first with its error.
 func (a *Agent) findDaemon(ctx context.Context) (socket string, _ *control.Status, first error) {
 	for _, socket := range a.sockets {
 		status, err := a.clientOf(socket).Status(ctx)
@@ -227,14 +227,11 @@ func (a *Agent) findDaemon(ctx context.Context) (socket string, _ *control.Statu
 		}
 		first = cmp.Or(first, err)
 	}
-	return "", nil, first
+	return a.sockets[0], nil, first
 }
 
 func (a *Agent) client(ctx context.Context) *control.Client {
-	socket, _, err := a.findDaemon(ctx)
-	if err != nil {
-		socket = a.sockets[0]
-	}
+	socket, _, _ := a.findDaemon(ctx) //nolint:errcheck // the request fails too
 	return a.clientOf(socket)
 }
 
@@ -246,8 +243,8 @@ func (a *Agent) clientOf(socket string) *control.Client {
 	return a.clients[socket]
 }
 
-func (a *Agent) intend(ctx context.Context, i control.Intent) error {
-	return a.client(ctx).Intend(ctx, i)
+func (a *Agent) undrain(ctx context.Context, node string) error {
+	return a.client(ctx).Intend(ctx, control.Intent{Kind: "drain", Subject: "node:" + node, Clear: true})
 }
 
 // preview asks the daemon about a configuration, or about its file if that is empty.

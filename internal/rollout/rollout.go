@@ -264,14 +264,7 @@ func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error 
 func (r *Rollout) awaitAdditions(ctx context.Context) error {
 	want := r.expect(r.last)
 	for began := time.Now(); ; {
-		var certain, doubtful []string
-		for _, p := range want.unreachedNew(r.last.status) {
-			if p.certain {
-				certain = append(certain, p.text)
-			} else {
-				doubtful = append(doubtful, p.text)
-			}
-		}
+		certain, doubtful := want.unreachedNew(r.last.status)
 		waited := time.Since(began)
 		if certain == nil && (doubtful == nil || waited > usualTime) || waited > r.Wait {
 			r.unreached = certain

@@ -155,7 +155,7 @@ func (s *step) undrain(ctx context.Context) error {
 	s.await(ctx, s.Wait, func(status *control.Status) bool {
 		return status.Cluster == nil || status.Cluster.Certainty == "settled"
 	})
-	err := s.agent.intend(ctx, control.Intent{Kind: "drain", Subject: "node:" + s.Node, Clear: true})
+	err := s.agent.undrain(ctx, s.Node)
 	s.drained = err != nil
 	return err
 }

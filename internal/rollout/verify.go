@@ -39,11 +39,8 @@ func (e *expectation) unmet(now *control.Status) (outages, pending []string) {
 	for i := range now.Services {
 		s := now.Services[i]
 		if isSettled(now, &s) && old.lostVIP[cmp.Or(whole[s.Name], s.Name)] { // it replaces a VIP that worked
-			for _, problem := range e.unreached(now, &s, old) {
-				if problem.certain {
-					outages = append(outages, problem.text)
-				}
-			}
+			certain, _ := e.unreached(now, &s, old)
+			outages = append(outages, certain...)
 		}
 		before := old.service(&s)
 		if e.cluster != nil { // a new service or VIP harms nobody

@@ -69,48 +69,50 @@ func isSettled(now *control.Status, s *control.Service) bool {
 	})
 }
 
-// problem says why a new VIP is not shown to work. It is not certain if such probes have never passed in this cluster.
-type problem struct {
-	text    string
-	certain bool
-}
-
-// unreached judges the new VIPs of a service, or all of a new one.
-func (e *expectation) unreached(now *control.Status, s *control.Service, old *earlier) (problems []problem) {
+// unreached says why the new VIPs of a service, or all of a new one, are not shown to work. A reason is doubtful if such
+// probes have never passed in this cluster.
+func (e *expectation) unreached(now *control.Status, s *control.Service, old *earlier) (certain, doubtful []string) {
 	paths := slices.DeleteFunc(slices.Clone(s.Paths), func(p control.Path) bool { return old.byVIP[p.VIP] != nil })
 	if len(paths) == 0 && old.service(s) != nil {
-		return nil
+		return nil, nil
 	}
 	const filter = "the routers' filter may lack it; compare their configuration with rhid config router"
 	refused := func(a control.Alarm) bool { return a.Service == s.Name && a.Code == control.AlarmRouteRefused }
 	if i := slices.IndexFunc(now.Alarms, refused); i >= 0 {
-		return []problem{{fmt.Sprintf("%s: %s; %s", s.Name, now.Alarms[i].Detail, filter), true}}
+		return []string{fmt.Sprintf("%s: %s; %s", s.Name, now.Alarms[i].Detail, filter)}, nil
 	}
 	if !slices.ContainsFunc(s.Holders, control.Holder.Reached) {
-		return []problem{{fmt.Sprintf("%s: no router has a route: %s", s.Name, s.Reason.Evidence), true}}
+		return []string{findOutage(s)}, nil
+	}
+	add := func(isCertain bool, text string) {
+		if isCertain {
+			certain = append(certain, s.Name+": "+text)
+		} else {
+			doubtful = append(doubtful, s.Name+": "+text)
+		}
 	}
 	for _, p := range paths {
 		switch {
 		case p.Port != 0:
-			problems = append(problems, problem{fmt.Sprintf("%s: port %d of %s accepts no connections; does the load balancer listen there?",
-				s.Name, p.Port, p.VIP.Addr()), true})
+			add(true, fmt.Sprintf("port %d of %s accepts no connections; does the load balancer listen there?", p.Port, p.VIP.Addr()))
 		case !e.verified, p.ServiceVerified:
 		case !passed(p):
-			problems = append(problems, problem{fmt.Sprintf("%s: no probe from site %s reaches %s; %s", s.Name, p.Site, p.VIP, filter),
-				old.routeProbes[p.Site] || p.State == control.PathUnreachable})
+			isCertain := old.routeProbes[p.Site] || p.State == control.PathUnreachable
+			add(isCertain, fmt.Sprintf("no probe from site %s reaches %s; %s", p.Site, p.VIP, filter))
 		case e.hasPorts[p.VIP]:
-			problems = append(problems, problem{fmt.Sprintf("%s: %s has a route, but no service probe from site %s connects; see the firewall",
-				s.Name, p.VIP, p.Site), old.serviceProbes[p.Site]})
+			add(old.serviceProbes[p.Site],
+				fmt.Sprintf("%s has a route, but no service probe from site %s connects; see the firewall", p.VIP, p.Site))
 		}
 	}
-	return problems
+	return certain, doubtful
 }
 
 // unreachedNew judges all that the rollout adds.
-func (e *expectation) unreachedNew(now *control.Status) (problems []problem) {
+func (e *expectation) unreachedNew(now *control.Status) (certain, doubtful []string) {
 	old := e.indexBefore()
 	for i := range now.Services {
-		problems = append(problems, e.unreached(now, &now.Services[i], old)...)
+		moreCertain, moreDoubtful := e.unreached(now, &now.Services[i], old)
+		certain, doubtful = append(certain, moreCertain...), append(doubtful, moreDoubtful...)
 	}
-	return problems
+	return certain, doubtful
 }

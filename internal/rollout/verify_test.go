@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -89,7 +90,7 @@ func TestNewVIPs(t *testing.T) {
 			want.hasPorts[path.VIP] = false
 		}
 		outages, pending := want.unmet(now)
-		if unreached := want.unreachedNew(now); len(outages) != c.outages || len(unreached) != c.unreached || pending != nil {
+		if unreached := slices.Concat(want.unreachedNew(now)); len(outages) != c.outages || len(unreached) != c.unreached || pending != nil {
 			t.Errorf("%s: %q, %q, %v", name, outages, pending, unreached)
 		}
 	}
