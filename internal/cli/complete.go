@@ -60,7 +60,10 @@ func subjects(s *control.Status) []string {
 	for _, name := range serviceNames(s) {
 		all = append(all, "service:"+name)
 	}
-	return append(all, groupSubjects(s)...)
+	for _, g := range s.Groups {
+		all = append(all, "group:"+g.Name)
+	}
+	return all
 }
 
 func drained(s *control.Status) []string {

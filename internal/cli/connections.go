@@ -29,15 +29,8 @@ func printConnections(p page, all []control.Service, list bool) {
 			rows = append(rows, []string{strconv.Itoa(c.Count), all[i].Name, c.Node, state})
 		}
 	}
-	if len(rows) == 0 {
-		return
-	}
-	if list || len(rows) <= many {
-		table(p, "CONNECTIONS SERVICE NODE STATE", rows)
-	} else {
-		p.say("connections retained on previous nodes: %d (rhid status paths)", retained)
-	}
-	fmt.Fprintln(p)
+	summary := fmt.Sprintf("connections retained on previous nodes: %d (rhid status paths)", retained)
+	tableOrSummary(p, "CONNECTIONS SERVICE NODE STATE", rows, list, summary)
 }
 
 // remainingConnections describes the connections that the subject of a drain retains. With

@@ -18,25 +18,19 @@ func qualifiedSubject(arg string) string {
 	return "service:" + arg
 }
 
-func groupSubjects(s *control.Status) []string {
-	var all []string
-	for _, g := range s.Groups {
-		all = append(all, "group:"+g.Name)
-	}
-	return all
-}
-
-func siteSubjects(s *control.Status) []string {
-	return slices.DeleteFunc(subjects(s), func(subject string) bool { return services.ParseSubject(subject).Kind != services.SubjectSite })
+func subjectsOfKind(s *control.Status, kind services.SubjectKind) []string {
+	return slices.DeleteFunc(subjects(s), func(subject string) bool { return services.ParseSubject(subject).Kind != kind })
 }
 
 func failbackSubjects(s *control.Status) []string {
-	return append(serviceNames(s), groupSubjects(s)...)
+	return append(serviceNames(s), subjectsOfKind(s, services.SubjectGroup)...)
 }
 func switchSubjects(s *control.Status) []string {
-	return append(failbackSubjects(s), siteSubjects(s)...)
+	return append(failbackSubjects(s), subjectsOfKind(s, services.SubjectSite)...)
 }
-func switchTargets(s *control.Status) []string { return append(nodeNames(s), siteSubjects(s)...) }
+func switchTargets(s *control.Status) []string {
+	return append(nodeNames(s), subjectsOfKind(s, services.SubjectSite)...)
+}
 
 // withColocated adds the services that move together with those of the scope.
 func (s scope) withColocated(groups []control.Group) scope {

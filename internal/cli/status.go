@@ -52,8 +52,7 @@ In shadow mode, "services" compares each election with the real active node.`,
 
 // watchStatus prints the status every second, and keeps trying while the daemon is unreachable.
 func watchStatus(cmd *cobra.Command, c *control.Client, p page, args []string) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	for {
 		s, err := c.Status(cmd.Context())
 		wipeScreen(cmd.OutOrStdout())
@@ -63,7 +62,7 @@ func watchStatus(cmd *cobra.Command, c *control.Client, p page, args []string) e
 			printStatus(p, s, args, time.Now())
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-cmd.Context().Done():
 			return nil
 		}

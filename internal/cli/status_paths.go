@@ -80,13 +80,19 @@ func printHandovers(p page, all []control.Service, list bool, now time.Time) {
 			rows = append(rows, []string{h.State, all[i].Name, h.Node, age(h.Since, now), h.Detail})
 		}
 	}
+	summary := fmt.Sprintf("%d handovers are unfinished: rhid status paths", len(rows))
+	tableOrSummary(p, "HANDOVER SERVICE NODE SINCE WHY", rows, list, summary)
+}
+
+// tableOrSummary prints a section if it has rows. Without list, the summary stands for many rows.
+func tableOrSummary(p page, header string, rows [][]string, list bool, summary string) {
 	if len(rows) == 0 {
 		return
 	}
 	if list || len(rows) <= many {
-		table(p, "HANDOVER SERVICE NODE SINCE WHY", rows)
+		table(p, header, rows)
 	} else {
-		p.say("%d handovers are unfinished: rhid status paths", len(rows))
+		p.say("%s", summary)
 	}
 	fmt.Fprintln(p)
 }
