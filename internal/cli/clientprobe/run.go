@@ -75,10 +75,7 @@ func startAttempts(ctx context.Context, o *Options, queue chan<- chan attempt) {
 // are not recorded: the short connections measure those.
 func keepConnected(ctx context.Context, o *Options, number int, rec *recorder) {
 	// Opening one each millisecond keeps a large number within the listen backlog.
-	for delay := time.Duration(number-1) * time.Millisecond; ; delay = reconnectDelay {
-		if !async.Sleep(ctx, delay) {
-			return
-		}
+	for delay := time.Duration(number-1) * time.Millisecond; async.Sleep(ctx, delay); delay = reconnectDelay {
 		conn, err := o.connect(ctx)
 		if err != nil {
 			continue
