@@ -96,7 +96,7 @@ func Run(ctx context.Context, opts Options) (err error) {
 
 func (d *demo) build(ctx context.Context) error {
 	var err error
-	if d.ports, err = freePorts(ctx); err != nil {
+	if d.ports, err = freePorts(); err != nil {
 		return err
 	}
 	set := router.Settings{ASN: routerASN, Address: netip.MustParseAddr(routerAddr), Port: d.ports.bgp}
@@ -104,7 +104,7 @@ func (d *demo) build(ctx context.Context) error {
 		set.Hosts = append(set.Hosts, router.Host{Name: p.name, Address: netip.MustParseAddr(p.addr), ASN: hostASN})
 		d.hosts[p.name] = &host{exe: d.opts.Exe, name: p.name, file: d.file(), dir: d.dir}
 		for i, b := range demoServices() {
-			srv, err := newBackend(ctx, p.addr, d.ports.service[i])
+			srv, err := newBackend(p.addr, d.ports.service[i])
 			if err != nil {
 				return err
 			}

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -74,9 +73,8 @@ type backend struct {
 	srv     *http.Server
 }
 
-func newBackend(ctx context.Context, addr string, port int) (*backend, error) {
-	var lc net.ListenConfig
-	l, err := lc.Listen(ctx, "tcp", net.JoinHostPort(addr, strconv.Itoa(port)))
+func newBackend(addr string, port int) (*backend, error) {
+	l, err := net.Listen("tcp", net.JoinHostPort(addr, strconv.Itoa(port)))
 	if err != nil {
 		return nil, fmt.Errorf("starting a business server: %w", err)
 	}
@@ -100,13 +98,12 @@ type ports struct {
 
 // freePorts finds ports that are unused on every address. They are below the ephemeral range, where a connection
 // could take one while a node restarts.
-func freePorts(ctx context.Context) (ports, error) {
-	var lc net.ListenConfig
+func freePorts() (ports, error) {
 	var free []int
 	var lastErr error
 	for _, offset := range rand.Perm(10000) {
 		port := 20000 + offset
-		l, err := lc.Listen(ctx, "tcp", net.JoinHostPort("0.0.0.0", strconv.Itoa(port)))
+		l, err := net.Listen("tcp", net.JoinHostPort("0.0.0.0", strconv.Itoa(port)))
 		if err != nil {
 			lastErr = err
 			continue
