@@ -244,17 +244,15 @@ func (r *Rollout) prepareChange(n *node, plan *Plan) (err error) {
 	if found, _ := n.cfg.NodeForHost(n.host.Name); n.Role == roleStart && found != n.Node && len(n.cfg.Nodes) > 1 {
 		return fmt.Errorf("the host at %s is called %q, and finds its entry by that name; rename the node or the host", n.address, n.host.Name)
 	}
-	if status := n.host.Status; status != nil && !status.Config.RollbackAt.IsZero() {
-		return errors.New("a reload awaits confirmation; run rhid confirm there, or wait for its rollback")
-	}
-	if status := n.host.Status; status != nil && status.Shadow != nil {
-		return errors.New("it runs in shadow mode, where no step can be verified; copy the file and run rhid reload there")
-	}
 	n.Digest = n.cfg.Written.Digest
-	if r.NoCopy && n.host.Digest != n.Digest {
+	switch status := n.host.Status; {
+	case status != nil && !status.Config.RollbackAt.IsZero():
+		return errors.New("a reload awaits confirmation; run rhid confirm there, or wait for its rollback")
+	case status != nil && status.Shadow != nil:
+		return errors.New("it runs in shadow mode, where no step can be verified; copy the file and run rhid reload there")
+	case r.NoCopy && n.host.Digest != n.Digest:
 		return fmt.Errorf("%s there differs from %s; deliver the files first, or leave out --no-copy", n.host.Path, r.File)
-	}
-	if r.NoCopy {
+	case r.NoCopy:
 		return nil
 	}
 	if previous := r.previousOf(n); previous != nil && previous != n.host {
