@@ -108,7 +108,6 @@ func (e *examination) findDaemon(cmd *cobra.Command) error {
 // load returns a model along with the error if the file is valid and only the host lacks something.
 func (e *examination) load() (m *model.Model, err error) {
 	if e.cfg, err = config.LoadAlone(e.file, cmp.Or(e.node, hostName())); err != nil {
-		e.cfg = nil
 		return nil, err
 	}
 	if e.node, err = ownNode(e.cfg, e.node); err != nil {
