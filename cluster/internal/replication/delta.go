@@ -60,7 +60,7 @@ func (x *Replicator) handleDelta(from *Peer, r record.Record, delta Delta, now t
 	if log.state == nil || head.Hi != r.Ver.Hi || head.Lo != delta.Base() {
 		x.trackMissing([]record.Stamp{r.Stamp}, from.Node.Name, now)
 		if from.Node.Name == r.Key.Name { // it sends in order, so waiting would rarely fill the gap
-			from.requestRecords([]record.Stamp{r.Stamp})
+			from.requestRecords(r.Stamp)
 		}
 		return
 	}

@@ -90,7 +90,7 @@ func (p *Peer) queueRecord(k record.Key) {
 	p.WakeWorker()
 }
 
-func (p *Peer) requestRecords(list []record.Stamp) {
+func (p *Peer) requestRecords(list ...record.Stamp) {
 	if p.out.want == nil {
 		p.out.want = map[record.Key]record.Stamp{}
 	}

@@ -220,14 +220,9 @@ func (x *Replicator) trackMissing(list []record.Stamp, from string, now time.Tim
 		if p := x.Peers[s.Key.Name]; p != nil && s.Key.Kind.OfNode() && !p.lacksRecord() {
 			p.missing = missingRecord{s, from, now}
 		}
-		d, known := x.missing[s.Key]
-		if !known && len(x.missing) >= wire.MaxListItems {
-			continue
+		if earlier, known := x.missing[s.Key]; known || len(x.missing) < wire.MaxListItems {
+			x.missing[s.Key] = missingRecord{s, from, cmp.Or(earlier.at, now)}
 		}
-		if !known {
-			d.at = now
-		}
-		x.missing[s.Key] = missingRecord{s, from, d.at}
 	}
 }
 
@@ -240,7 +235,7 @@ func (x *Replicator) fetchMissing(now time.Time) {
 		case now.Sub(d.at) >= fetchDelay+x.Members.RetryAllowance(now):
 			delete(x.missing, k)
 			if p := x.Peers[d.from]; p != nil && p.Alive {
-				p.requestRecords([]record.Stamp{d.stamp})
+				p.requestRecords(d.stamp)
 			}
 		}
 	}

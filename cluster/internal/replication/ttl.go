@@ -12,15 +12,11 @@ const verifyEvery = 30 * time.Second
 // requestTTLs asks a peer for the TTLs of shared intents. It is not synced until it replies.
 func (x *Replicator) requestTTLs(p *Peer, both func(record.Stamp) bool, now time.Time) {
 	p.pendingTTLs = map[record.Key]bool{}
-	var ask []record.Stamp
 	for _, e := range x.Store.Entries {
 		if e.TTLRunning(now) && both(e.Stamp) {
 			p.pendingTTLs[e.Key] = true
-			ask = append(ask, e.Stamp)
+			p.requestRecords(e.Stamp)
 		}
-	}
-	if len(ask) > 0 {
-		p.requestRecords(ask)
 	}
 }
 
@@ -45,7 +41,7 @@ func (x *Replicator) verifyTTLs(now time.Time) {
 	}
 	if len(list) > 0 {
 		x.verifiedAt = now
-		list[x.Random.IntN(len(list))].requestRecords(ask)
+		list[x.Random.IntN(len(list))].requestRecords(ask...)
 	}
 }
 
