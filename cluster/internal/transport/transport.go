@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
@@ -103,10 +104,7 @@ func (t *Transport) accept() {
 		c, err := t.tcp.AcceptTCP()
 		if err != nil {
 			// Probably out of file descriptors; pending connections wait in the backlog.
-			select {
-			case <-time.After(acceptRetry):
-			case <-t.ctx.Done():
-			}
+			async.Sleep(t.ctx, acceptRetry)
 			continue
 		}
 		s := t.gate.stream(c)

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"errors"
 	"fmt"
@@ -40,10 +41,7 @@ func Pack(text []byte) ([]byte, error) {
 	defer compressors.Put(w)
 	w.Reset(buf)
 	_, err := w.Write(text)
-	if err == nil {
-		err = w.Close()
-	}
-	if err != nil {
+	if err := cmp.Or(err, w.Close()); err != nil {
 		return nil, fmt.Errorf("deflate a body: %w", err)
 	}
 	if buf.Len() > MaxPacked {

@@ -37,14 +37,11 @@ func (w *Codec) Uvarint(v *uint64) {
 		w.Buf = binary.AppendUvarint(w.Buf, *v)
 		return
 	}
-	n := 0
-	*v, n = binary.Uvarint(w.Buf)
-	if n <= 0 {
-		*v = 0
+	if value, n := binary.Uvarint(w.Buf); n > 0 {
+		*v, w.Buf = value, w.Buf[n:]
+	} else {
 		w.Fail()
-		return
 	}
-	w.Buf = w.Buf[n:]
 }
 
 // Time encodes or decodes Unix milliseconds.
