@@ -79,15 +79,6 @@ func (n *Network) path(from, to netip.Addr) Path {
 // Traffic returns the number of UDP packets sent, and the bytes sent over UDP and TCP, including headers.
 func (n *Network) Traffic() (packets, bytes uint64) { return n.packets.Load(), n.bytes.Load() }
 
-// Transport creates an endpoint for cluster.Settings, replacing any at the same address and port. It lasts until its Shutdown.
-func (n *Network) Transport(a netip.Addr, port uint16) *Transport {
-	t := newTransport(n, netip.AddrPortFrom(a, port))
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.nodes[t.addr] = t
-	return t
-}
-
 func (n *Network) passage(from netip.Addr, to netip.AddrPort, size int) (*Transport, time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -31,9 +31,14 @@ type Transport struct {
 	cancel  context.CancelFunc
 }
 
-func newTransport(n *Network, at netip.AddrPort) *Transport {
+// Transport creates an endpoint for cluster.Settings, replacing any at the same address and port. It lasts until its Shutdown.
+func (n *Network) Transport(a netip.Addr, port uint16) *Transport {
+	at := netip.AddrPortFrom(a, port)
 	t := &Transport{net: n, addr: at, packets: make(chan *memberlist.Packet, packetQueue), streams: make(chan net.Conn, acceptQueue)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.nodes[at] = t
 	return t
 }
 
