@@ -114,13 +114,9 @@ func (c *Comparison) advance(s *service, sample control.Agreement, reason string
 		events = s.endDifference(s.differsTo, "cannot be seen: "+s.Detail)
 	}
 	if s.open != nil {
-		sample = control.Disagrees
-	}
-	if sample != s.Agreement {
+		s.Agreement, s.Since = control.Disagrees, s.open.From
+	} else if sample != s.Agreement {
 		s.Agreement, s.Since = sample, now
-	}
-	if s.open != nil {
-		s.Since = s.open.From
 	}
 	return events
 }
@@ -144,15 +140,9 @@ func (c *Comparison) begin(s *service, reason string) control.Event {
 		c.omitted++
 	}
 	c.disagreements = append(c.disagreements, s.open)
+	evidence := map[string]string{control.SeenByAddress: "address", control.SeenByConnections: "traffic"}[s.SeenBy]
 	return s.event("disagreement begins", fmt.Sprintf("since %s rhid would use %s, but the %s shows %s",
-		s.differsFrom.Format(time.RFC3339), names(s.Would), evidence(s.SeenBy), names(s.Actual)))
-}
-
-func evidence(seenBy string) string {
-	if seenBy == control.SeenByConnections {
-		return "traffic"
-	}
-	return "address"
+		s.differsFrom.Format(time.RFC3339), names(s.Would), evidence, names(s.Actual)))
 }
 
 func (s *service) endDifference(at time.Time, why string) []control.Event {
