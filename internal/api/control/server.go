@@ -46,12 +46,9 @@ func ServeMonitor(ctx context.Context, path, group string, src Source, log *slog
 		if err == nil {
 			err = serveSocket(ctx, l, MonitorHandler(src, log), log)
 		}
-		if err == nil {
-			break
-		}
-		if text := err.Error(); text != lastError {
+		if err != nil && err.Error() != lastError {
 			log.Error("socket for monitoring is not open", "socket", path, "error", err, "retry", monitorRetry)
-			lastError = text
+			lastError = err.Error()
 		}
 		async.Sleep(ctx, monitorRetry)
 	}

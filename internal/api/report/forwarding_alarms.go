@@ -53,11 +53,7 @@ func (s *Snapshot) forwardingAlarms() []control.Alarm {
 	if len(f.Notices) > 0 {
 		raise(s.Model.Self.Name+control.ForwardingNotice, f.noticeSince, strings.Join(f.Notices, "; "))
 	}
-	if s.View == nil {
-		return alarms
-	}
-	for i := range s.View.Nodes {
-		n := &s.View.Nodes[i]
+	for n := range s.liveNodes {
 		switch since, silent := f.peerFaultSince[n.Name]; {
 		case !silent || s.Now.Sub(since) < AlarmAfter || !s.expectsTunnel(n):
 		case !n.State.Has(cluster.CapabilityKeepConnections):
@@ -70,9 +66,9 @@ func (s *Snapshot) forwardingAlarms() []control.Alarm {
 	return alarms
 }
 
-// expectsTunnel reports that a peer has started, and shares a service with keep_connections with this node.
+// expectsTunnel reports that a live peer has started, and shares a service with keep_connections with this node.
 func (s *Snapshot) expectsTunnel(n *cluster.NodeView) bool {
-	if n.Liveness != cluster.Alive || n.State == nil || s.Now.Sub(n.Since) < AlarmAfter {
+	if n.State == nil || s.Now.Sub(n.Since) < AlarmAfter {
 		return false
 	}
 	for _, service := range s.Model.Services {

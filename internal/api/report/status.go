@@ -225,7 +225,7 @@ func (s *Snapshot) siteDescription(name string) string {
 func node(n cluster.NodeView) control.Node {
 	c := control.Node{
 		Name: n.Name, Site: n.Site, Address: n.Address.String(), Liveness: string(n.Liveness), Since: n.Since,
-		Sees: n.Sees, Announcing: []string{}, PublicKey: base64.StdEncoding.EncodeToString([]byte(n.Key)),
+		Sees: n.Sees, Announcing: []string{}, Leaving: map[string]string{}, PublicKey: base64.StdEncoding.EncodeToString([]byte(n.Key)),
 	}
 	if n.State == nil {
 		return c
@@ -237,9 +237,6 @@ func node(n cluster.NodeView) control.Node {
 			c.Announcing = append(c.Announcing, name)
 		}
 		if s.Left != "" && n.Liveness == cluster.Alive {
-			if c.Leaving == nil {
-				c.Leaving = map[string]string{}
-			}
 			c.Leaving[name] = s.Left
 		}
 	}

@@ -16,11 +16,8 @@ type catalogue map[string]string
 // loadCatalogue panics on an error, because the files are compiled in.
 func loadCatalogue(lang string) catalogue {
 	data, err := files.ReadFile("messages/" + lang + ".json")
-	if err != nil {
-		panic(err)
-	}
 	var messages catalogue
-	if err := json.Unmarshal(data, &messages); err != nil {
+	if err := cmp.Or(err, json.Unmarshal(data, &messages)); err != nil {
 		panic(err)
 	}
 	return messages

@@ -14,6 +14,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
+	"rhid/internal/sys/async"
 	"rhid/internal/sys/sockets"
 )
 
@@ -99,10 +100,7 @@ func (s *server) live(w http.ResponseWriter, r *http.Request) {
 		if _, err := fmt.Fprintf(w, "data: %s\n\n", bytes.ReplaceAll(p.text, []byte("\n"), []byte("\ndata: "))); err != nil || to.Flush() != nil {
 			return
 		}
-		select {
-		case <-time.After(minRenderInterval):
-		case <-r.Context().Done():
-		}
+		async.Sleep(r.Context(), minRenderInterval)
 		wait, cancel := context.WithTimeout(r.Context(), refreshInterval-minRenderInterval)
 		s.src.Events(wait, p.seen) //nolint:errcheck,gosec // the next render reports the error
 		cancel()

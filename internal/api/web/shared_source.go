@@ -6,6 +6,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
+	"rhid/internal/sys/async"
 )
 
 // snapshotInterval is the minimum interval between snapshots. It bounds the load on the event loop for any number of clients.
@@ -35,9 +36,7 @@ func (c *sharedSource) Snapshot(ctx context.Context) (*report.Snapshot, error) {
 	if c.at.After(asked) {
 		return c.last, nil
 	}
-	select {
-	case <-time.After(time.Until(c.at.Add(snapshotInterval))):
-	case <-ctx.Done():
+	if !async.Sleep(ctx, time.Until(c.at.Add(snapshotInterval))) {
 		return nil, ctx.Err()
 	}
 	began := time.Now()

@@ -45,15 +45,12 @@ func (v *view) timeline(held []control.Held) {
 	for i := range v.Services {
 		name, begin := v.Services[i].Service.Name, len(v.Tracks)
 		for _, h := range held {
-			from, to := h.From, h.To
-			if h.Service != name || !to.IsZero() && to.Before(start) {
+			from, to := h.From, cmp.Or(h.To, v.Now)
+			if h.Service != name || to.Before(start) {
 				continue
 			}
 			if from.Before(start) {
 				from = start
-			}
-			if to.IsZero() {
-				to = v.Now
 			}
 			if to.Before(from) { // it began after the snapshot, or the node's clock is ahead
 				from = to

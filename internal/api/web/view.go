@@ -61,10 +61,9 @@ type column struct {
 type row struct {
 	control.Explanation
 
-	Description string
-	Condition   condition
-	alarmed     bool
-	Cells       []cell
+	Condition condition
+	alarmed   bool
+	Cells     []cell
 }
 
 // cell shows a node's role for a service.
@@ -83,17 +82,13 @@ func newView(s *report.Snapshot, find string) *view {
 	st, explained := report.Everything(s)
 	v := &view{Status: st, Now: s.Now, Find: find, Name: st.Node, Known: st.State != "starting"}
 	nodes := []control.Node{
-		{Name: st.Node, Site: st.Site, Description: st.Description, Address: s.Model.Self.Address.String(), Liveness: "alive"},
+		{Name: st.Node, Site: st.Site, Description: st.Description, SiteDescription: st.SiteDescription, Liveness: "alive"},
 	}
 	if st.Cluster != nil {
 		nodes, v.Name, v.Intents = st.Cluster.Nodes, st.Cluster.Name, st.Cluster.Intents
 	}
 	v.Differences = s.Differences()
 	v.columns(nodes)
-	for i := range v.Sites {
-		site, _ := s.Model.Config.Site(v.Sites[i].Site)
-		v.Sites[i].Description = site.Description
-	}
 	v.summarisePaths()
 	v.Names = listNames(st.DNS, find)
 	conditions := v.assessServices()
@@ -107,7 +102,7 @@ func newView(s *report.Snapshot, find string) *view {
 		if !matchesSearch(fmt.Sprintln(e.Service.Name, conf.Description, conf.VIPs), find) {
 			continue
 		}
-		r := row{Explanation: *e, Description: conf.Description, Cells: v.cells(e, conf.Scope == "site")}
+		r := row{Explanation: *e, Cells: v.cells(e, conf.Scope == "site")}
 		r.Condition, r.alarmed = conditions[e.Service.Name]
 		v.Services = append(v.Services, r)
 	}
@@ -163,8 +158,7 @@ func (r row) Main() *services.Candidate {
 	if len(r.Decision.Candidates) == 0 {
 		return nil
 	}
-	c := slices.MinFunc(r.Decision.Candidates, func(a, b services.Candidate) int { return cmp.Compare(a.Place, b.Place) })
-	return &c
+	return new(slices.MinFunc(r.Decision.Candidates, func(a, b services.Candidate) int { return cmp.Compare(a.Place, b.Place) }))
 }
 
 // Names returns the active nodes whose route has reached a router.
@@ -182,7 +176,7 @@ func (r row) Names() []string {
 func (v *view) columns(nodes []control.Node) {
 	for _, n := range nodes {
 		if !slices.ContainsFunc(v.Sites, func(c column) bool { return c.Site == n.Site }) {
-			v.Sites = append(v.Sites, column{Node: control.Node{Site: n.Site}})
+			v.Sites = append(v.Sites, column{Node: control.Node{Site: n.Site, Description: n.SiteDescription}})
 		}
 		if n.Liveness == "alive" {
 			v.Alive++
