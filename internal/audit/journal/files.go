@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"crypto/sha256"
@@ -264,21 +263,12 @@ func parse(line []byte) (r Record, hash string, err error) {
 	return r, hash, json.Unmarshal(line, &r)
 }
 
-// read calls f with each complete line of a file, without the newline.
+// read is eachLine for a whole file.
 func read(name string, f func(line []byte)) error {
 	file, err := os.Open(name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	for r := bufio.NewReaderSize(file, 1<<16); ; {
-		line, err := r.ReadBytes('\n')
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("reading %s: %w", name, err)
-		}
-		f(line[:len(line)-1])
-	}
+	return eachLine(name, file, make([]byte, 1<<16), f)
 }

@@ -24,3 +24,10 @@ func Read(dir string, passes func(*Record) bool) ([]Record, error) {
 	sortByTime(all)
 	return all, err
 }
+
+// Copied is ResumeID without the wait for the files.
+func (j *Journal) Copied(node string) uint64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.copied[node]
+}

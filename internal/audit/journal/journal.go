@@ -155,21 +155,17 @@ func (j *Journal) After(id uint64, limit int) []Record {
 	return copies(own)
 }
 
-// ResumeID returns Copied after the first attempt to read the files, so that stored records are not fetched again.
+// ResumeID returns the ID of the last record copied from node. It waits for the first attempt to read the
+// files, so that stored records are not fetched again.
 func (j *Journal) ResumeID(ctx context.Context, node string) (uint64, error) {
 	select {
 	case <-j.loaded:
-		return j.Copied(node), nil
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		return j.copied[node], nil
 	case <-ctx.Done():
 		return 0, fmt.Errorf("waiting for the journal's files: %w", ctx.Err())
 	}
-}
-
-// Copied returns the ID of the last record copied from node.
-func (j *Journal) Copied(node string) uint64 {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.copied[node]
 }
 
 // Copy adds a peer's own records, skipping those already copied.

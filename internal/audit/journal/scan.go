@@ -34,17 +34,24 @@ func comparePositions(a, b position) int {
 // scan visits each complete line, with the fields that follow its time. It neither decodes
 // nor hashes the line, which is where a full read spends its time.
 func (s *segment) scan(buffer []byte, visit func(at position, fields []byte)) error {
-	lines := bufio.NewScanner(io.NewSectionReader(s.file, 0, s.size))
-	lines.Buffer(buffer, math.MaxInt)
-	lines.Split(splitCompleteLines)
-	for offset := int64(0); lines.Scan(); {
-		line := lines.Bytes()
+	var offset int64
+	return eachLine(s.file.Name(), io.NewSectionReader(s.file, 0, s.size), buffer, func(line []byte) {
 		when, fields := cutTime(line)
 		visit(position{s, offset, len(line), when}, fields)
 		offset += int64(len(line)) + 1
+	})
+}
+
+// eachLine visits each complete line, without its newline. The line is valid only during the call.
+func eachLine(name string, r io.Reader, buffer []byte, visit func(line []byte)) error {
+	lines := bufio.NewScanner(r)
+	lines.Buffer(buffer, math.MaxInt)
+	lines.Split(splitCompleteLines)
+	for lines.Scan() {
+		visit(lines.Bytes())
 	}
 	if err := lines.Err(); err != nil {
-		return fmt.Errorf("reading %s: %w", s.file.Name(), err)
+		return fmt.Errorf("reading %s: %w", name, err)
 	}
 	return nil
 }

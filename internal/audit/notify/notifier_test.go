@@ -68,7 +68,8 @@ func (h *peer) alarm(code, what, state string) {
 func copies(all ...*peer) {
 	for _, to := range all {
 		for _, from := range all {
-			to.Journal.Copy(from.Self, from.Journal.After(to.Journal.Copied(from.Self), math.MaxInt))
+			copied, _ := to.Journal.ResumeID(context.Background(), from.Self) // fails only when the context ends
+			to.Journal.Copy(from.Self, from.Journal.After(copied, math.MaxInt))
 		}
 	}
 	<-time.After(10 * time.Second)
