@@ -41,11 +41,10 @@ func (n *Notifier) deliverBatch(ctx context.Context) (more bool) {
 		return false
 	}
 	n.health.setResult(err)
-	var throttled throttledError
-	switch {
+	switch throttled, isThrottled := errors.AsType[throttledError](err); {
 	case err == nil:
 		n.batcher.grow()
-	case errors.As(err, &throttled):
+	case isThrottled:
 		wait = max(wait, throttled.wait)
 	case errors.As(err, new(rejectedError)):
 		n.handleRejection(batch[sent:], err)

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -110,12 +111,9 @@ func (n *Notifier) configureV3(c *gosnmp.GoSNMP, s *config.SNMP) error {
 	if err != nil {
 		return fmt.Errorf("engine_id: %w", err)
 	}
-	auth, err := readSecret(s.AuthFile)
-	if err != nil {
-		return err
-	}
-	priv, err := readSecret(s.PrivFile)
-	if err != nil {
+	auth, authErr := readSecret(s.AuthFile)
+	priv, privErr := readSecret(s.PrivFile)
+	if err := cmp.Or(authErr, privErr); err != nil {
 		return err
 	}
 	if s.EnginePerNode {

@@ -51,10 +51,9 @@ func sendSyslogStream(ctx context.Context, s *config.Syslog, m Message) error {
 		return err
 	}
 	defer conn.Close()
-	if deadline, ok := ctx.Deadline(); ok {
-		if err := conn.SetWriteDeadline(deadline); err != nil {
-			return err
-		}
+	deadline, _ := ctx.Deadline()
+	if err := conn.SetWriteDeadline(deadline); err != nil {
+		return err
 	}
 	for i := range m.Alerts {
 		line := truncate(formatSyslog(&m.Alerts[i], s.Facility, m.Sender), maxFrameBytes)
