@@ -1,6 +1,7 @@
 package latency
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -66,8 +67,5 @@ func dialFrom(sources []netip.Addr, target netip.AddrPort) (conn *net.UDPConn, e
 			}
 		}
 	}
-	if err == nil {
-		err = fmt.Errorf("no source address of the same family as %s", target.Addr())
-	}
-	return nil, err
+	return nil, cmp.Or(err, fmt.Errorf("no source address of the same family as %s", target.Addr()))
 }
