@@ -228,6 +228,31 @@ func (g *Group) Members() []*CheckRef {
 	return out
 }
 
+// Term converts a composition for evaluation. leaf converts each reference that is not a group.
+func (r *CheckRef) Term(leaf func(*CheckRef) checks.Term) (out checks.Term) {
+	g := r.Group
+	switch {
+	case g == nil:
+		return leaf(r)
+	case g.All != nil:
+		out.Op = checks.OpAll
+	case g.Any != nil:
+		out.Op = checks.OpAny
+	case g.Score != nil:
+		out.Op, out.Up, out.Down = checks.OpScore, g.Score.Up, g.Score.Down
+	default:
+		out.Op, out.Need = checks.OpAtLeast, g.AtLeast
+	}
+	for i, member := range g.Members() {
+		t := member.Term(leaf)
+		if g.Score != nil {
+			t.Weight = g.Score.Of[i].Weight
+		}
+		out.Of = append(out.Of, t)
+	}
+	return out
+}
+
 // Rules returns the check's window, rate and latency rules.
 func (c *Check) Rules() checks.Rules {
 	return checks.Rules{

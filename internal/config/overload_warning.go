@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"rhid/checks"
 	"rhid/internal/config/strict"
@@ -30,18 +31,18 @@ func warnOfOverloadWithdrawals(cfg *Config, doc *strict.Document) {
 		if s.DNSOnly() || s.KeepsRoute() {
 			continue
 		}
-		faults := map[*Check]overloadFault{}
+		faults := map[string]overloadFault{}
 		leaves := cfg.Leaves(s)
 		for _, leaf := range leaves {
 			if fault, fails := cfg.overloadFault(strict.Path{"services", i}, s, leaf); fails {
-				faults[leaf.Check] = fault
+				faults[leaf.Name] = fault
 			}
 		}
-		if !cfg.failsWith(&s.Check, faults) {
+		if !cfg.failsWith(s, faults) {
 			continue
 		}
 		for _, leaf := range leaves {
-			fault, fails := faults[leaf.Check]
+			fault, fails := faults[leaf.Name]
 			if fails && !reported[leaf.Check] {
 				reported[leaf.Check] = true
 				doc.Errorf(fault.at, "an overload would withdraw service %s from every node in turn: %s; %s, or set all_down: keep",
@@ -92,32 +93,17 @@ func (c *Config) allOnOwnHost(targets []string) bool {
 	})
 }
 
-// failsWith reports whether a composition is down while the checks in faults are, and all others are up.
-func (c *Config) failsWith(r *CheckRef, faults map[*Check]overloadFault) bool {
-	if r.Group == nil {
-		_, fails := faults[c.CheckOfRef(r)]
-		return fails
-	}
-	g := r.Group
-	up, total := 0, 0
-	for i, member := range g.Members() {
-		weight := 1
-		if g.Score != nil {
-			weight = g.Score.Of[i].Weight
+// failsWith reports whether a service is down while the checks in faults are, and all others are up.
+func (c *Config) failsWith(s *Service, faults map[string]overloadFault) bool {
+	term := s.Check.Term(func(r *CheckRef) checks.Term {
+		name, _ := c.CheckOf(s, r)
+		return checks.Term{Check: name}
+	})
+	look := func(name string, _ int) checks.Member {
+		if _, fails := faults[name]; fails {
+			return checks.Member{State: checks.Down}
 		}
-		total += weight
-		if !c.failsWith(member, faults) {
-			up += weight
-		}
+		return checks.Member{State: checks.Up}
 	}
-	switch {
-	case g.All != nil:
-		return up < total
-	case g.Any != nil:
-		return up == 0
-	case g.Score != nil:
-		return 100*up < g.Score.Down*total
-	default:
-		return up < g.AtLeast.Need(total)
-	}
+	return checks.NewComposition(term, checks.Pool{}).Judge(look, time.Time{}).State == checks.Down
 }

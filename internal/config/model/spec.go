@@ -208,7 +208,13 @@ func (k *Link) Judge(of func(id string) checks.Member) (checks.State, string) {
 }
 
 func (m *Model) compositionOf(s *config.Service) (checks.Term, checks.Pool) {
-	t := termOf(m.Config, s, &s.Check)
+	t := s.Check.Term(func(r *config.CheckRef) checks.Term {
+		name, check := m.Config.CheckOf(s, r)
+		typ, _ := config.TypeOf(check.Type)
+		return checks.Term{
+			Check: name, Silent: typ.Passive && !check.MayRaise, Dependency: check.Dependency, Withdraw: check.Maintenance == "withdraw",
+		}
+	})
 	if s.Servers == nil {
 		return t, checks.Pool{}
 	}
@@ -221,35 +227,4 @@ func (m *Model) compositionOf(s *config.Service) (checks.Term, checks.Pool) {
 		over[l.Name] = l.OverServers
 	}
 	return checks.Pooled(t, over), pool
-}
-
-// termOf converts a reference to a term, before the server pool is applied.
-func termOf(cfg *config.Config, s *config.Service, r *config.CheckRef) checks.Term {
-	if r.Group == nil {
-		name, check := cfg.CheckOf(s, r)
-		typ, _ := config.TypeOf(check.Type)
-		return checks.Term{
-			Check: name, Silent: typ.Passive && !check.MayRaise, Dependency: check.Dependency, Withdraw: check.Maintenance == "withdraw",
-		}
-	}
-	g := r.Group
-	out := checks.Term{}
-	switch {
-	case g.All != nil:
-		out.Op = checks.OpAll
-	case g.Any != nil:
-		out.Op = checks.OpAny
-	case g.Score != nil:
-		out.Op, out.Up, out.Down = checks.OpScore, g.Score.Up, g.Score.Down
-	default:
-		out.Op, out.Need = checks.OpAtLeast, g.AtLeast
-	}
-	for i, m := range g.Members() {
-		t := termOf(cfg, s, m)
-		if g.Score != nil {
-			t.Weight = g.Score.Of[i].Weight
-		}
-		out.Of = append(out.Of, t)
-	}
-	return out
 }
