@@ -2,7 +2,6 @@ package config
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"unicode/utf8"
 
@@ -64,7 +63,7 @@ func pastedTextWarnings(root *strict.Node) Errors {
 				"delete it unless that is intended")
 		} else if i := strings.IndexFunc(text, isHidden); i >= 0 {
 			hidden, _ := utf8.DecodeRuneInString(text[i:])
-			doc.ErrorAt(n, p, fmt.Sprintf("contains %U, a no-break space or invisible character; retype the value unless that is intended", hidden))
+			doc.ErrorAt(n, p, "contains %U, a no-break space or invisible character; retype the value unless that is intended", hidden)
 		}
 		for i, item := range n.Items {
 			visit(item, append(p, i))

@@ -40,13 +40,9 @@ type unfolding struct {
 // isMap reports whether n is a mapping, and records an error if not.
 func (u *unfolding) isMap(n *strict.Node, p strict.Path) bool {
 	if n.Kind != strict.Map {
-		u.errorf(n, p, "must be a mapping, not %s", n.Kind)
+		u.doc.ErrorAt(n, p, "must be a mapping, not %s", n.Kind)
 	}
 	return n.Kind == strict.Map
-}
-
-func (u *unfolding) errorf(n *strict.Node, p strict.Path, format string, args ...any) {
-	u.doc.ErrorAt(n, p, fmt.Sprintf(format, args...))
 }
 
 // include merges the files that a file includes. Each may be included only once.
@@ -58,18 +54,18 @@ func (u *unfolding) include(file string, n *strict.Node) *strict.Node {
 		return n
 	}
 	if list.Kind != strict.List {
-		u.errorf(list, strict.Path{"include"}, "must be a list of files, not %s", list.Kind)
+		u.doc.ErrorAt(list, strict.Path{"include"}, "must be a list of files, not %s", list.Kind)
 	}
 	for i, item := range list.Items {
 		p := strict.Path{"include", i}
 		for _, name := range u.files(file, item, p) {
 			if slices.Contains(u.seen, name) {
-				u.errorf(item, p, "%s is part of the configuration already", name)
+				u.doc.ErrorAt(item, p, "%s is part of the configuration already", name)
 				continue
 			}
 			data, err := readNamed(name, u.read)
 			if err != nil {
-				u.errorf(item, p, "%v", err)
+				u.doc.ErrorAt(item, p, "%v", err)
 				continue
 			}
 			if more := u.doc.Add(name, data); more != nil && u.isMap(more, nil) {
@@ -84,10 +80,10 @@ func (u *unfolding) include(file string, n *strict.Node) *strict.Node {
 func (u *unfolding) files(file string, item *strict.Node, p strict.Path) []string {
 	switch {
 	case u.read == nil:
-		u.errorf(item, p, "includes are not available here")
+		u.doc.ErrorAt(item, p, "includes are not available here")
 		return nil
 	case item.Text == "":
-		u.errorf(item, p, "must be the path of a file")
+		u.doc.ErrorAt(item, p, "must be the path of a file")
 		return nil
 	}
 	name := item.Value()
@@ -99,7 +95,7 @@ func (u *unfolding) files(file string, item *strict.Node, p strict.Path) []strin
 	}
 	names, err := filepath.Glob(name)
 	if err != nil {
-		u.errorf(item, p, "%q: %v", name, err)
+		u.doc.ErrorAt(item, p, "%q: %v", name, err)
 	}
 	return names
 }
@@ -117,12 +113,12 @@ func (u *unfolding) join(n, more *strict.Node) *strict.Node {
 		case own.Kind == strict.Map && f.Value.Kind == strict.Map && grows:
 			for _, c := range f.Value.Fields {
 				if first := own.Get(c.Key); first != nil {
-					u.errorf(c.Value, p.With(c.Key), "is in line %d of %s, too", first.Line, first.File)
+					u.doc.ErrorAt(c.Value, p.With(c.Key), "is in line %d of %s, too", first.Line, first.File)
 				}
 			}
 			n = n.With(f.Key, own.Over(f.Value))
 		default:
-			u.errorf(f.Value, p, "is in line %d of %s, too, and can be in one file only", own.Line, own.File)
+			u.doc.ErrorAt(f.Value, p, "is in line %d of %s, too, and can be in one file only", own.Line, own.File)
 		}
 	}
 	return n
@@ -141,9 +137,9 @@ func (u *unfolding) services(root *strict.Node) *strict.Node {
 	}
 	for _, set := range sets {
 		if set != nil && set.Kind != strict.Map {
-			u.errorf(set, nil, "templates and defaults are mappings of a service's keys, not %s", set.Kind)
+			u.doc.ErrorAt(set, nil, "templates and defaults are mappings of a service's keys, not %s", set.Kind)
 		} else if set != nil && set.Get("template") != nil {
-			u.errorf(set.Get("template"), nil, "templates and defaults cannot inherit from a template")
+			u.doc.ErrorAt(set.Get("template"), nil, "templates and defaults cannot inherit from a template")
 		}
 	}
 	list := root.Get("services")
@@ -176,7 +172,7 @@ func (u *unfolding) complete(p strict.Path, s, templates *strict.Node) *strict.N
 	if t := templates.Get(name.Value()); t != nil {
 		return s.Over(t, "check")
 	}
-	u.errorf(name, p.With("template"), "there is no template %q%s", name.Text, strict.DidYouMean(name.Text, templates.Keys()))
+	u.doc.ErrorAt(name, p.With("template"), "there is no template %q%s", name.Text, strict.DidYouMean(name.Text, templates.Keys()))
 	return s
 }
 
@@ -191,11 +187,11 @@ func (u *unfolding) vars(of *strict.Node, p strict.Path) *strict.Node {
 		at := p.With("vars", f.Key)
 		switch k := f.Value.Kind; {
 		case k == strict.Null:
-			u.errorf(f.Value, at, "has no value; give it one or leave the key out")
+			u.doc.ErrorAt(f.Value, at, "has no value; give it one or leave the key out")
 		case k == strict.Map || k == strict.List:
-			u.errorf(f.Value, at, "must be a text or a number, not %s", k)
+			u.doc.ErrorAt(f.Value, at, "must be a text or a number, not %s", k)
 		case p[0] != "services" && strict.HasVariables(f.Value.Text):
-			u.errorf(f.Value, at, "a variable cannot refer to other variables")
+			u.doc.ErrorAt(f.Value, at, "a variable cannot refer to other variables")
 		}
 	}
 	return vars

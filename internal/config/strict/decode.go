@@ -20,7 +20,7 @@ type Decoder struct {
 
 // Errorf records an error at the node n and the decoder's path.
 func (d *Decoder) Errorf(n *Node, format string, args ...any) {
-	d.doc.ErrorAt(n, d.path, fmt.Sprintf(format, args...))
+	d.doc.ErrorAt(n, d.path, format, args...)
 }
 
 // Decode decodes n into the value that into points to.
@@ -243,23 +243,21 @@ func (info FieldInfo) IsList() bool { return info.Type != nil && info.Type.Kind(
 // Fields returns the fields with a yaml tag, in order, also those of inline structs.
 func Fields(t reflect.Type) []FieldInfo {
 	var out []FieldInfo
-	for i := range t.NumField() {
-		f := t.Field(i)
-		tag, ok := f.Tag.Lookup("yaml")
-		name, opts, _ := strings.Cut(tag, ",")
+	for f := range t.Fields() {
+		name, opts, _ := strings.Cut(f.Tag.Get("yaml"), ",")
 		inline := strings.Contains(","+opts+",", ",inline,")
 		if inline && f.Type.Kind() == reflect.Struct {
 			for _, info := range Fields(f.Type) {
-				info.Index = append([]int{i}, info.Index...)
+				info.Index = slices.Concat(f.Index, info.Index)
 				out = append(out, info)
 			}
 			continue
 		}
-		if !ok || tag == "-" || !f.IsExported() {
+		if name == "" && !inline || name == "-" || !f.IsExported() {
 			continue
 		}
 		info := FieldInfo{
-			Name: name, Index: []int{i}, Type: f.Type,
+			Name: name, Index: f.Index, Type: f.Type,
 			Inline:   inline,
 			ASN:      opts == "asdot",
 			Required: f.Tag.Get("required") == "true",
@@ -271,9 +269,7 @@ func Fields(t reflect.Type) []FieldInfo {
 		if e := f.Tag.Get("enum"); e != "" {
 			info.Enum = strings.Split(e, ",")
 		}
-		if info.Inline || name != "" {
-			out = append(out, info)
-		}
+		out = append(out, info)
 	}
 	return out
 }

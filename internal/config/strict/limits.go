@@ -29,7 +29,7 @@ func (b *Budget) spend(n *Node) bool {
 func (doc *Document) WithinLimits(b *Budget, n *Node, p Path, cause string) bool {
 	if !doc.overLimit && (!b.spend(n) || n.height > MaxDepth) {
 		doc.overLimit = true
-		doc.ErrorAt(n, p, limitMessage(cause))
+		doc.ErrorAt(n, p, "%s", limitMessage(cause))
 	}
 	return !doc.overLimit
 }

@@ -9,29 +9,22 @@ import (
 	"golang.org/x/text/width"
 )
 
+// punctuation has the lookalikes that are not the full-width form of an ASCII character.
+var punctuation = map[rune]rune{
+	'“': '"', '”': '"', '‘': '\'', '’': '\'',
+	'–': '-', '—': '-', '−': '-', '‑': '-',
+	'。': '.', '、': ',', '【': '[', '】': ']',
+}
+
 // toASCII maps a character from an input method or a word processor to the ASCII
 // character that it resembles, an invisible one to -1, and any other to itself.
 func toASCII(r rune) rune {
 	if r < utf8.RuneSelf {
 		return r
 	}
-	switch r {
-	case '“', '”':
-		return '"'
-	case '‘', '’':
-		return '\''
-	case '–', '—', '−', '‑':
-		return '-'
-	case '。':
-		return '.'
-	case '、':
-		return ','
-	case '【':
-		return '['
-	case '】':
-		return ']'
-	}
 	switch narrow := width.LookupRune(r).Narrow(); {
+	case punctuation[r] != 0:
+		return punctuation[r]
 	case unicode.Is(unicode.Zs, r):
 		return ' '
 	case unicode.Is(unicode.Cf, r):

@@ -250,7 +250,7 @@ func (doc *Document) fillText(n *Node, p Path, vars *Node, unknown func(at Path,
 			return v.Text
 		case unknown != nil && !repeated && !doc.more:
 			if message := unknown(p, name); message != "" {
-				doc.ErrorAt(n, p, message)
+				doc.ErrorAt(n, p, "%s", message)
 			}
 		}
 		return found
@@ -258,7 +258,7 @@ func (doc *Document) fillText(n *Node, p Path, vars *Node, unknown func(at Path,
 	doc.grown += len(out.Text)
 	if max(size, doc.grown) > MaxBytes {
 		doc.overLimit = true
-		doc.ErrorAt(n, p, fmt.Sprintf("the variables expand beyond the limit: over %d MiB; shorten them, or use them less often", MaxBytes>>20))
+		doc.ErrorAt(n, p, "the variables expand beyond the limit: over %d MiB; shorten them, or use them less often", MaxBytes>>20)
 		return n
 	}
 	out.trimmed = trimmedWithVariables(n, used, unknown != nil)

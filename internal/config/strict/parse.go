@@ -113,8 +113,8 @@ var neverEnded = []string{"could not find expected ':'", "found unexpected end o
 // syntaxError returns the position and message of a library error. For an invalid byte the library reports
 // only an offset, which may be slightly past it.
 func syntaxError(err error, data []byte) (at yaml.Mark, msg string) {
-	var e *yaml.LoadError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
 		return yaml.Mark{Line: 1, Column: 1}, err.Error()
 	}
 	if e.Stage == yaml.ReaderStage {

@@ -184,10 +184,8 @@ func checkBounds(v reflect.Value, info FieldInfo) string {
 	return ""
 }
 
+// parseBound reports false for an absent bound.
 func parseBound(v reflect.Value, text string) (float64, bool) {
-	if text == "" {
-		return 0, false
-	}
 	if is[time.Duration](v) {
 		d, err := time.ParseDuration(text)
 		return float64(d), err == nil

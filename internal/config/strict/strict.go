@@ -128,7 +128,7 @@ func (doc *Document) Failed(p Path) bool {
 func (doc *Document) Errorf(p Path, format string, args ...any) {
 	if !doc.Failed(p) {
 		n, _ := doc.walk(p)
-		doc.ErrorAt(n, p, fmt.Sprintf(format, args...))
+		doc.ErrorAt(n, p, format, args...)
 	}
 }
 
@@ -139,7 +139,8 @@ const MaxErrors = 1000
 const maxErrorBytes = 1 << 20
 
 // ErrorAt adds an error at a node, and names the variables that its text came from.
-func (doc *Document) ErrorAt(n *Node, p Path, msg string) {
+func (doc *Document) ErrorAt(n *Node, p Path, format string, args ...any) {
+	msg := fmt.Sprintf(format, args...)
 	if what, marked := strings.CutPrefix(n.Text, "TODO "); marked { // as rhid import writes it
 		msg = "is not filled in; replace TODO with " + what
 	}
