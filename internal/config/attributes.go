@@ -90,19 +90,16 @@ func (r *Router) Tells(service string) bool {
 const (
 	communityGracefulShutdown = 0xFFFF0000
 	communityBlackhole        = 0xFFFF029A
-	communityNoExport         = 0xFFFFFF01
-	communityNoAdvertise      = 0xFFFFFF02
-	communityNoExportSubconf  = 0xFFFFFF03
-	communityNoPeer           = 0xFFFFFF04
 )
 
-func wellKnown(name string) (std uint32, ok bool) {
-	std, ok = map[string]uint32{
-		"graceful-shutdown": communityGracefulShutdown, "blackhole": communityBlackhole,
-		"no-export": communityNoExport, "no-advertise": communityNoAdvertise, "no-peer": communityNoPeer,
-		"no-export-subconfed": communityNoExportSubconf, "local-as": communityNoExportSubconf,
-	}[strings.ToLower(name)]
-	return std, ok
+var wellKnown = map[string]uint32{
+	"graceful-shutdown":   communityGracefulShutdown,
+	"blackhole":           communityBlackhole,
+	"no-export":           0xFFFFFF01,
+	"no-advertise":        0xFFFFFF02,
+	"no-export-subconfed": 0xFFFFFF03,
+	"local-as":            0xFFFFFF03,
+	"no-peer":             0xFFFFFF04,
 }
 
 // Community is a standard community (RFC 1997), or a large one (RFC 8092).
@@ -118,7 +115,7 @@ func (c Community) MarshalText() ([]byte, error) { return []byte(c.Text), nil }
 // UnmarshalText reads 65000:100, 65000:1:2 or the name of a well-known community.
 func (c *Community) UnmarshalText(b []byte) error {
 	text := string(b)
-	if std, ok := wellKnown(text); ok {
+	if std, ok := wellKnown[strings.ToLower(text)]; ok {
 		*c = Community{Text: text, Std: std}
 		return allowed(std)
 	}

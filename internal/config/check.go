@@ -172,13 +172,9 @@ func (c *Config) Leaves(s *Service) []Leaf {
 		if check == nil || slices.ContainsFunc(out, func(l Leaf) bool { return l.Name == name }) {
 			return
 		}
-		leaf := Leaf{name, check, s.overServers(check), nil}
+		leaf := Leaf{name, check, s.overServers(check), []string{check.Address}}
 		if leaf.OverServers {
-			for _, srv := range s.Servers.Addresses {
-				leaf.Targets = append(leaf.Targets, srv.Address)
-			}
-		} else {
-			leaf.Targets = []string{check.Address}
+			leaf.Targets = names(s.Servers.Addresses, func(srv *Server) string { return srv.Address })
 		}
 		out = append(out, leaf)
 	})

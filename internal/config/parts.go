@@ -48,14 +48,8 @@ func (s *Service) parts() []Service {
 		}
 		return out
 	case s.Families == familiesApart:
-		var v4, v6 []netip.Prefix
-		for _, p := range s.VIPs {
-			if p.Addr().Is4() {
-				v4 = append(v4, p)
-			} else {
-				v6 = append(v6, p)
-			}
-		}
+		v4 := slices.DeleteFunc(slices.Clone(s.VIPs), func(p netip.Prefix) bool { return !p.Addr().Is4() })
+		v6 := slices.DeleteFunc(slices.Clone(s.VIPs), func(p netip.Prefix) bool { return p.Addr().Is4() })
 		return []Service{s.part(s.Name+"-"+familyIPv4, v4), s.part(s.Name+"-"+familyIPv6, v6)}
 	case s.checksVIPs():
 		return []Service{s.part(s.Name, s.VIPs)}

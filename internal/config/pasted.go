@@ -81,12 +81,7 @@ func pastedTextWarnings(root *strict.Node) Errors {
 // sharedSecret validates a secret that a router must match byte for byte. A space at
 // either end is legal, but usually left by "echo secret > file" on Windows.
 func (v *validator) sharedSecret(p strict.Path, read func(readFile func(string) ([]byte, error)) (string, error)) {
-	if v.readFile == nil {
-		return
-	}
-	secret, err := read(v.readFile)
-	v.refuse(err != nil, p, "%v", err)
-	if secret != strings.TrimSpace(secret) {
+	if secret := usable(v, p, read); secret != strings.TrimSpace(secret) {
 		doc := &strict.Document{Root: v.doc.Root}
 		doc.Errorf(p, "the secret starts or ends with a space; delete it unless the router's secret has it too")
 		v.secretWarnings = append(v.secretWarnings, doc.Errors()...)

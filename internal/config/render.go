@@ -220,12 +220,8 @@ func scalar(v reflect.Value) *yaml.Node {
 	switch {
 	case v.Kind() == reflect.String:
 		return stringNode(v.String())
-	case v.Kind() == reflect.Bool:
-		return word(strconv.FormatBool(v.Bool()))
-	case v.CanInt():
-		return word(strconv.FormatInt(v.Int(), 10))
-	case v.CanUint():
-		return word(strconv.FormatUint(v.Uint(), 10))
+	case v.Kind() == reflect.Bool, v.CanInt(), v.CanUint():
+		return word(fmt.Sprint(v))
 	}
 	return nil
 }

@@ -53,20 +53,14 @@ func spacingFor(daemons []string) time.Duration {
 func resolveRouters(cfg *Config, site *Site, routers []Router) {
 	for i := range routers {
 		r := &routers[i]
-		switch {
-		case r.Name != "":
-		case r.Interface != "":
-			r.Name = r.Interface
-		case r.Address.IsValid():
+		r.Name = cmp.Or(r.Name, r.Interface)
+		if r.Name == "" && r.Address.IsValid() {
 			r.Name = r.Address.String()
 		}
-		switch {
-		case r.Keepalive != 0:
-		case r.Hold != 0:
+		if r.Keepalive == 0 && r.Hold != 0 {
 			r.Keepalive = keepaliveFor(r.Hold)
-		default:
-			r.Keepalive = cfg.BGP.Keepalive
 		}
+		r.Keepalive = cmp.Or(r.Keepalive, cfg.BGP.Keepalive)
 		r.Hold = cmp.Or(r.Hold, cfg.BGP.Hold)
 		r.ConnectRetry = cmp.Or(r.ConnectRetry, cfg.BGP.ConnectRetry)
 		r.Attributes = cmp.Or(r.Attributes, site.Attributes)
@@ -108,11 +102,10 @@ func resolveService(cfg *Config, doc *strict.Document, index int) {
 		s.Check.Inline.resolve()
 	}
 	if s.Prepend == nil {
-		n := 0
+		s.Prepend = new(0)
 		if s.HasVia(ViaBGP) && cfg.anyRouter(s, false) {
-			n = 1
+			*s.Prepend = 1
 		}
-		s.Prepend = &n
 	}
 	p := strict.Path{"services", index, "vip"}
 	s.VIP = cmp.Or(s.VIP, new(ServiceVIP))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"reflect"
-	"strconv"
 	"strings"
 	"time"
 
@@ -146,7 +145,7 @@ func (g *schemaMaker) plain(t reflect.Type, info strict.FieldInfo) schemaNode {
 			s["minItems"] = 1
 		}
 		if info.HasDef {
-			s["default"] = listDefault(t.Elem(), info.Default)
+			s["default"] = listDefault(info.Default, g.plain(t.Elem(), item)["type"])
 		}
 		return s
 	case reflect.Bool:
@@ -254,17 +253,12 @@ func typedDefault(text string, typ any) any {
 	case "integer":
 		return json.Number(text)
 	case "boolean":
-		b, err := strconv.ParseBool(text)
-		return err == nil && b
+		return text == "true"
 	}
 	return text
 }
 
-func listDefault(elem reflect.Type, text string) []any {
-	typ := ""
-	if elem.Kind() >= reflect.Int && elem.Kind() <= reflect.Uint64 && elem != reflect.TypeFor[time.Duration]() {
-		typ = "integer"
-	}
+func listDefault(text string, typ any) []any {
 	var out []any
 	for _, part := range strings.Split(text, ",") {
 		out = append(out, typedDefault(strings.TrimSpace(part), typ))

@@ -190,12 +190,14 @@ func (v *validator) known(p strict.Path, kind, name string, names []string) bool
 	return is
 }
 
-// usable records an error if read fails. It does nothing if files are not being read.
-func usable[T any](v *validator, p strict.Path, read func(readFile func(string) ([]byte, error)) (T, error)) {
-	if v.readFile != nil {
-		_, err := read(v.readFile)
-		v.refuse(err != nil, p, "%v", err)
+// usable returns what read does, and records its error. It does nothing if files are not being read.
+func usable[T any](v *validator, p strict.Path, read func(readFile func(string) ([]byte, error)) (T, error)) (value T) {
+	if v.readFile == nil {
+		return value
 	}
+	value, err := read(v.readFile)
+	v.refuse(err != nil, p, "%v", err)
+	return value
 }
 
 // wholeSeconds rejects a written duration with a fraction of a second, which BGP and DNS cannot express.

@@ -106,20 +106,17 @@ func (v *validator) vipForm(at strict.Path, s *Service, vip netip.Prefix) bool {
 
 // takenIn describes a node or router address within the VIP, or returns "".
 func (v *validator) takenIn(vip netip.Prefix) string {
-	if vip.IsSingleIP() {
-		if what := v.taken[vip.Addr()]; what != nil {
-			return "is " + what[0]
-		}
-		return ""
-	}
 	var first netip.Addr
 	for a := range v.taken {
 		if vip.Contains(a) && (!first.IsValid() || a.Less(first)) {
 			first = a
 		}
 	}
-	if !first.IsValid() {
+	switch {
+	case !first.IsValid():
 		return ""
+	case vip.IsSingleIP():
+		return "is " + v.taken[first][0]
 	}
 	return "contains " + first.String() + ", " + v.taken[first][0]
 }
