@@ -79,7 +79,7 @@ func (m *Model) addBGP() error {
 		return nil
 	}
 	set := &bgp.Settings{
-		ASN: m.asn, RouterID: m.Self.RouterID, Port: m.Config.BGP.Port,
+		ASN: m.Self.ASN, RouterID: m.Self.RouterID, Port: m.Config.BGP.Port,
 		ListenAddresses: m.listenAddresses(), NodeID: m.Self.ID, NodeTag: bgp.NodeTag(m.Self.Name),
 		Allowed: allowed, AcceptTimeout: m.Config.BGP.AcceptTimeout, VRF: string(m.VRF),
 	}
@@ -99,7 +99,7 @@ func (m *Model) addBGP() error {
 			}
 		}
 		n, err := newNeighbour(r)
-		if n.LocalASN == m.asn {
+		if n.LocalASN == m.Self.ASN {
 			n.LocalASN = 0 // a reload that only spells out the default keeps the session
 		}
 		if err == nil {
@@ -212,11 +212,9 @@ func (m *Model) addPeer(r config.Router) error {
 	if err != nil {
 		return fmt.Errorf("reading the BFD key: %w", err)
 	}
-	switch c.Auth {
-	case config.BFDKeyedSHA1:
-		p.Auth = bfd.Auth{Type: bfd.KeyedSHA1, KeyID: uint8(c.KeyID), Key: key} //nolint:gosec // 0 to 255
-	case config.BFDMeticulousSHA1:
-		p.Auth = bfd.Auth{Type: bfd.MeticulousKeyedSHA1, KeyID: uint8(c.KeyID), Key: key} //nolint:gosec // 0 to 255
+	kinds := map[string]bfd.AuthType{config.BFDKeyedSHA1: bfd.KeyedSHA1, config.BFDMeticulousSHA1: bfd.MeticulousKeyedSHA1}
+	if c.Auth != "" {
+		p.Auth = bfd.Auth{Type: kinds[c.Auth], KeyID: uint8(c.KeyID), Key: key} //nolint:gosec // 0 to 255
 	}
 	m.Peers = append(m.Peers, p)
 	return nil

@@ -51,10 +51,9 @@ func (m *Model) addGroupChecks(s *Service, specs map[string]bool) error {
 }
 
 // addGroupReports lets group:NAME take reports, and makes each report count once in a check that parts share.
-func (m *Model) addGroupReports(receivers map[string][]string, fed map[string]bool) {
+func (m *Model) addGroupReports(receivers map[string][]string, unfed func(id string) bool) {
 	for _, s := range m.Services {
 		for _, check := range s.GroupChecks {
-			unfed := func(id string) bool { return !fed[id] }
 			receivers["group:"+check.Conf.Name] = slices.DeleteFunc(slices.Sorted(maps.Values(check.IDs)), unfed)
 			receivers[s.Conf.Of()] = slices.Compact(slices.Sorted(slices.Values(receivers[s.Conf.Of()])))
 		}

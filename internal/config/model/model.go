@@ -4,7 +4,6 @@
 package model
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -44,7 +43,6 @@ type Model struct {
 	Routers  []*Router  // the BGP neighbours
 	Unusable []Unusable // unnumbered routers that are not neighbours yet
 
-	asn     uint32
 	decide  []services.Service
 	at      map[string]int // index in decide, by name
 	recipes []recipe       // how to recreate each of Specs
@@ -93,7 +91,7 @@ func New(cfg *config.Config, node string, extra Extra) (*Model, error) {
 	site, _ := cfg.Site(self.Site)
 	m := &Model{
 		Config: cfg, Digest: cfg.Written.Digest, Self: *self, Nodes: cfg.DecisionNodes(), MinNeighbours: max(1, site.MinNeighbours),
-		asn: cmp.Or(self.ASN, cfg.BGP.ASN), decide: cfg.DecisionServices(), at: map[string]int{}, extra: extra,
+		decide: cfg.DecisionServices(), at: map[string]int{}, extra: extra,
 		fingerprints: map[*config.Check]string{},
 	}
 	m.VRF = vrf.Name(config.VRFDevice(self.VRF, cfg.VRF))

@@ -67,20 +67,16 @@ func (m *Model) Reported() map[string][]string {
 			fed[s.ID] = true
 		}
 	}
+	unfed := func(id string) bool { return !fed[id] }
 	out := make(map[string][]string, len(m.Services))
 	for _, s := range m.Services {
-		ids := []string{}
-		for _, id := range s.Members {
-			if fed[id] {
-				ids = append(ids, id)
-			}
-		}
+		ids := slices.DeleteFunc(slices.Clone(s.Members), unfed)
 		out[s.Name] = ids
 		if of := s.Conf.Of(); of != s.Name {
 			out[of] = append(out[of], ids...)
 		}
 	}
-	m.addGroupReports(out, fed)
+	m.addGroupReports(out, unfed)
 	return out
 }
 

@@ -39,10 +39,7 @@ func (s *Service) Wanted(d RouteAction) []*announce.VIP {
 	for i, p := range s.Conf.VIPs {
 		out[i] = &announce.VIP{
 			Prefix: p, Service: s.Name, Action: d.Action, Attrs: attrs, Towards: towards,
-			Bind: bindOf(s.Conf.VIP.Bind), Local: s.localOf(p), Linger: s.Conf.VIP.Linger, Via: s.Conf.Via, Retain: d.Retain,
-		}
-		if d.Prebind && s.Binds() {
-			out[i].Bind = announce.BindAlways
+			Bind: s.bind(d), Local: s.localOf(p), Linger: s.Conf.VIP.Linger, Via: s.Conf.Via, Retain: d.Retain,
 		}
 	}
 	return out
@@ -61,12 +58,12 @@ func (d RouteAction) breakTie(a announce.Attrs) announce.Attrs {
 // Binds reports whether rhid ever binds the service's VIPs on the host.
 func (s *Service) Binds() bool { return s.Conf.VIP.Bind != "never" && !s.Conf.DNSOnly() }
 
-func bindOf(s string) announce.Bind {
-	switch s {
-	case "always":
-		return announce.BindAlways
-	case "never":
+func (s *Service) bind(d RouteAction) announce.Bind {
+	switch {
+	case !s.Binds():
 		return announce.BindNever
+	case s.Conf.VIP.Bind == "always", d.Prebind:
+		return announce.BindAlways
 	default:
 		return announce.BindAnnouncing
 	}
@@ -151,12 +148,12 @@ func (s *Service) attrs(d RouteAction) announce.Attrs {
 		Bandwidth:   s.bandwidth(d.Share),
 		Communities: s.std,
 		LargeCommunities: append([]announce.LargeCommunity{
-			{Global: m.asn, Local1: m.Self.ID, Local2: uint32(d.Rank)}, //nolint:gosec // as above
+			{Global: m.Self.ASN, Local1: m.Self.ID, Local2: uint32(d.Rank)}, //nolint:gosec // as above
 		}, s.large...),
 	}
 	a.Metric -= min(a.Metric, d.Takeover)
 	if len(m.Nodes) > 1 { // default ids change with the node list; the tag does not
-		tag := announce.LargeCommunity{Global: m.asn, Local1: StatusNode, Local2: bgp.NodeTag(m.Self.Name)}
+		tag := announce.LargeCommunity{Global: m.Self.ASN, Local1: StatusNode, Local2: bgp.NodeTag(m.Self.Name)}
 		a.LargeCommunities = append(a.LargeCommunities, tag)
 	}
 	switch d.State {
@@ -164,7 +161,7 @@ func (s *Service) attrs(d RouteAction) announce.Attrs {
 		a.Communities = append(slices.Clone(s.std), gracefulShutdown)
 		slices.Sort(a.Communities)
 	case config.Degraded:
-		a.LargeCommunities = append(a.LargeCommunities, announce.LargeCommunity{Global: m.asn, Local1: StatusNode, Local2: statusDegraded})
+		a.LargeCommunities = append(a.LargeCommunities, announce.LargeCommunity{Global: m.Self.ASN, Local1: StatusNode, Local2: statusDegraded})
 	case config.Serving:
 	}
 	return a
