@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 )
@@ -112,10 +113,7 @@ func (c *Composition) PoolDown() bool { return c.memory.fell }
 func (c *Composition) hypothetical(look Look, now time.Time, maintenance bool, excused ...Dependency) State {
 	scratch := c.memory
 	scratch.warm, scratch.scores = maps.Clone(scratch.warm), maps.Clone(scratch.scores)
-	v := &view{pool: &c.pool, memory: &scratch, look: look, now: now, maintenance: maintenance}
-	for _, d := range excused {
-		v.excuse[d] = true
-	}
+	v := &view{pool: &c.pool, memory: &scratch, look: look, now: now, maintenance: maintenance, excused: excused}
 	return v.ask(c.term, noServer).State
 }
 
@@ -138,9 +136,9 @@ type view struct {
 	pool        *Pool
 	look        Look
 	now         time.Time
-	maintenance bool      // maintenance counts as down
-	excuse      [3]bool   // failures of these dependencies do not count
-	next        time.Time // when the result changes without a new probe
+	maintenance bool         // maintenance counts as down
+	excused     []Dependency // failures of these dependencies do not count
+	next        time.Time    // when the result changes without a new probe
 }
 
 func (v *view) ask(t *Term, server int) Member {
@@ -174,7 +172,7 @@ func (v *view) check(t *Term, server int) Member {
 	if (v.maintenance || t.Withdraw) && m.Maintenance && m.State != Abstains {
 		m.State, m.Why = Down, "under maintenance; "+m.reason()
 	}
-	if m.State == Down && v.excuse[t.Dependency] {
+	if m.State == Down && slices.Contains(v.excused, t.Dependency) {
 		m.State = Up
 	}
 	return m

@@ -222,12 +222,10 @@ func ProbeOnce(ctx context.Context, p Prober, timeout time.Duration) Result {
 		}()
 		done <- p.Probe(ctx)
 	}()
-	late := time.NewTimer(timeout + grace(timeout))
-	defer late.Stop()
 	var res Result
 	select {
 	case res = <-done:
-	case <-late.C:
+	case <-time.After(timeout + grace(timeout)):
 		res = Result{Cause: CauseTimeout, Detail: fmt.Sprintf("no result within %s", timeout)}
 	}
 	res.setTimes(start)

@@ -112,14 +112,10 @@ func (s *slowness) sentence() string {
 
 // sooner returns the earlier of two times, where zero means never.
 func sooner(a, b time.Time) time.Time {
-	switch {
-	case a.IsZero():
-		return b
-	case b.IsZero(), a.Before(b):
-		return a
-	default:
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
 	}
+	return a
 }
 
 // tallyBuckets is the number of buckets of a tally that does not keep single results. A result expires at

@@ -51,7 +51,7 @@ func (r *Runner) Run(ctx context.Context) error {
 			r.delivered(e, event)
 		}
 	}
-	r.stop(timer)
+	r.stop()
 	return nil
 }
 
@@ -236,13 +236,12 @@ func (r *Runner) report(e *entry, at time.Time) {
 
 // stop releases the probers' connections and waits briefly for probes in flight. It abandons the rest: the
 // process is about to exit, or the check hangs in the kernel.
-func (r *Runner) stop(timer *time.Timer) {
+func (r *Runner) stop() {
 	r.mu.Lock()
 	for _, e := range r.entries {
 		holderOf(e.spec.Prober).Release()
 	}
 	r.mu.Unlock()
-	timer.Reset(stopWait)
 	done := make(chan struct{})
 	go func() {
 		r.probes.Wait()
@@ -250,6 +249,6 @@ func (r *Runner) stop(timer *time.Timer) {
 	}()
 	select {
 	case <-done:
-	case <-timer.C:
+	case <-time.After(stopWait):
 	}
 }

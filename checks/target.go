@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,8 +106,8 @@ func (t Target) lookupAll(ctx context.Context, name string) ([]netip.Addr, *Fail
 }
 
 func (t Target) lookupFailure(ctx context.Context, name string, err error) *Failure {
-	var de *net.DNSError
-	if errors.As(err, &de) { // DNSError keeps only the text of the errno
+	de, isDNS := errors.AsType[*net.DNSError](err)
+	if isDNS { // DNSError keeps only the text of the errno
 		for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM} {
 			if strings.HasSuffix(de.Err, errno.Error()) {
 				return ErrnoFailure(errno)
@@ -116,11 +117,11 @@ func (t Target) lookupFailure(ctx context.Context, name string, err error) *Fail
 	switch {
 	case errors.Is(context.Cause(ctx), context.Canceled):
 		return Failf(CauseInternal, "the probe was stopped")
-	case errors.As(err, &de) && de.IsNotFound:
+	case isDNS && de.IsNotFound:
 		return Failf(CauseResolve, "name %s has no address", name)
-	case errors.As(err, &de) && de.IsTimeout, ctx.Err() != nil:
+	case isDNS && de.IsTimeout, ctx.Err() != nil:
 		return Failf(CauseResolve, "name %s was not resolved within %s", name, t.Within())
-	case errors.As(err, &de):
+	case isDNS:
 		return Failf(CauseResolve, "name %s was not resolved: %s", name, de.Err)
 	default:
 		return Failf(CauseResolve, "name %s was not resolved: %v", name, err)
@@ -149,10 +150,7 @@ func newEveryAddress(o Options, t Target, least Quorum) (Prober, error) {
 	if _, err := o.Prober(t); err != nil { // reports invalid options before the first probe
 		return nil, err
 	}
-	if least == (Quorum{}) {
-		least.Percent = 100
-	}
-	return &everyAddress{options: o, target: t, min: least, probers: map[netip.Addr]Prober{}}, nil
+	return &everyAddress{options: o, target: t, min: cmp.Or(least, Quorum{Percent: 100}), probers: map[netip.Addr]Prober{}}, nil
 }
 
 func (e *everyAddress) Probe(ctx context.Context) Result {
