@@ -104,12 +104,10 @@ func serveExec(conn net.Conn) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), q.Within)
 	defer cancel()
-	stopped, stop := context.WithCancel(ctx)
-	defer stop()
 	go func() {
 		_, _ = io.Copy(io.Discard, conn) // returns when the client closes its side
-		stop()
+		cancel()
 	}()
-	res := q.Probe(stopped)
+	res := q.Probe(ctx)
 	_ = json.NewEncoder(conn).Encode(res) // fails only if the client has gone
 }

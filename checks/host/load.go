@@ -120,20 +120,15 @@ func (p *loadProbe) read(file, word string, n int) ([]uint64, error) {
 	if err != nil {
 		return nil, err
 	}
+	_, rest, _ := strings.Cut("\n"+string(text), "\n"+word)
+	line, _, _ := strings.Cut(rest, "\n")
 	var out []uint64
-	for line := range strings.Lines(string(text)) {
-		rest, found := strings.CutPrefix(line, word)
-		if !found {
-			continue
+	for field := range strings.FieldsSeq(line) {
+		v, err := strconv.ParseUint(field, 10, 64)
+		if err != nil || len(out) == n {
+			break
 		}
-		for _, field := range strings.Fields(rest) {
-			v, err := strconv.ParseUint(field, 10, 64)
-			if err != nil || len(out) == n {
-				break
-			}
-			out = append(out, v)
-		}
-		break
+		out = append(out, v)
 	}
 	if len(out) < n {
 		return nil, fmt.Errorf("%s has %d numbers instead of %d", strings.TrimSpace("/proc/"+file+" "+word), len(out), n)

@@ -17,8 +17,6 @@ import (
 	"rhid/internal/sys/ipaddr"
 )
 
-const mainTable = 254
-
 type routeOptions struct {
 	Prefix   netip.Prefix `yaml:"prefix" required:"true" doc:"prefix that must be in the table (exact match); 0.0.0.0/0 is the default route"`
 	Via      []netip.Addr `yaml:"via" doc:"neighbours, at least one of which must be a next hop; any by default"`
@@ -50,7 +48,7 @@ type routeProbe struct {
 
 func (o *routeOptions) Prober(t checks.Target) (checks.Prober, error) {
 	p := &routeProbe{*o, t.Within(), t.Limit}
-	p.Table = cmp.Or(p.Table, mainTable)
+	p.Table = cmp.Or(p.Table, unix.RT_TABLE_MAIN)
 	return p, nil
 }
 
