@@ -1,5 +1,7 @@
 package tcpwatch
 
+import "strconv"
+
 // isRequest reports whether data starts an HTTP/1 request: upper-case letters and a space.
 func isRequest(data []byte) bool {
 	for i, c := range data {
@@ -19,12 +21,6 @@ func statusOf(data []byte) int {
 	if len(data) < len(line) || string(data[:7]) != line[:7] || data[8] != ' ' {
 		return 0
 	}
-	code := 0
-	for _, c := range data[9:12] {
-		if c < '0' || c > '9' {
-			return 0
-		}
-		code = code*10 + int(c-'0')
-	}
-	return code
+	code, _ := strconv.ParseUint(string(data[9:12]), 10, 16) // 0 unless all are digits
+	return int(code)
 }

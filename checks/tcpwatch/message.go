@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
@@ -38,11 +39,11 @@ func openSocket(groups ...uint) (*nl.NetlinkSocket, error) {
 func dump(from *nl.SocketHandle, targets []netip.AddrPort) (out map[netip.AddrPort][]Socket, err error) {
 	for range dumpAttempts {
 		var bad error
-		req := nl.NewNetlinkRequest(sockDiagByFamily, unix.NLM_F_DUMP)
+		req := nl.NewNetlinkRequest(unix.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
 		req.AddRawData(request(targets))
 		req.Sockets = map[int]*nl.SocketHandle{unix.NETLINK_SOCK_DIAG: from}
 		out = map[netip.AddrPort][]Socket{}
-		err = req.ExecuteIter(unix.NETLINK_SOCK_DIAG, sockDiagByFamily, func(body []byte) bool {
+		err = req.ExecuteIter(unix.NETLINK_SOCK_DIAG, unix.SOCK_DIAG_BY_FAMILY, func(body []byte) bool {
 			var s Socket
 			s, bad = parse(body)
 			if bad == nil {
@@ -83,7 +84,7 @@ func drain(from *nl.NetlinkSocket, f func(Socket)) (lost bool, err error) {
 			return lost, fmt.Errorf("reading which connections ended: %w", err)
 		}
 		for _, m := range msgs {
-			if m.Header.Type != sockDiagByFamily {
+			if m.Header.Type != unix.SOCK_DIAG_BY_FAMILY {
 				continue
 			}
 			s, err := parse(m.Data)
@@ -107,11 +108,9 @@ func messages(target netip.AddrPort) capture.Pattern {
 
 // Constants from linux/inet_diag.h and linux/tcp.h that x/sys/unix lacks.
 const (
-	sockDiagByFamily = 20
-	destroyTCP4      = 1 // multicast groups SKNLGRP_INET_TCP_DESTROY
-	destroyTCP6      = 3 // and SKNLGRP_INET6_TCP_DESTROY
+	destroyTCP4 = 1 // multicast groups SKNLGRP_INET_TCP_DESTROY
+	destroyTCP6 = 3 // and SKNLGRP_INET6_TCP_DESTROY
 
-	attrInfo     = 2 // INET_DIAG_INFO of an answer
 	attrBytecode = 1 // INET_DIAG_REQ_BYTECODE of a request
 	opJump       = 1 // INET_DIAG_BC_JMP
 	opDstCond    = 8 // INET_DIAG_BC_D_COND
@@ -122,13 +121,6 @@ const (
 )
 
 const timerRetransmit = 1 // a value of idiag_timer
-
-// States of a TCP socket (net/tcp_states.h).
-const (
-	stateEstablished = 1
-	stateSynSent     = 2
-	stateCloseWait   = 8
-)
 
 // Socket is one TCP socket as the kernel describes it.
 type Socket struct {
@@ -157,7 +149,7 @@ func parse(b []byte) (Socket, error) {
 	if b[0] != unix.AF_INET && b[0] != unix.AF_INET6 {
 		return s, fmt.Errorf("the kernel's message is of address family %d", b[0])
 	}
-	info := sockets.Attribute(b[messageSize:], attrInfo)
+	info := sockets.Attribute(b[messageSize:], netlink.INET_DIAG_INFO)
 	if info == nil {
 		return s, errShort
 	}
@@ -191,8 +183,8 @@ func destination(b []byte) netip.AddrPort {
 // request builds a dump request for the open connections to targets.
 func request(targets []netip.AddrPort) []byte {
 	var b [requestSize]byte
-	b[0], b[1], b[2] = byte(ipaddr.Family(targets[0].Addr())), unix.IPPROTO_TCP, 1<<(attrInfo-1)
-	binary.NativeEndian.PutUint32(b[4:], 1<<stateEstablished|1<<stateSynSent|1<<stateCloseWait)
+	b[0], b[1], b[2] = byte(ipaddr.Family(targets[0].Addr())), unix.IPPROTO_TCP, 1<<(netlink.INET_DIAG_INFO-1)
+	binary.NativeEndian.PutUint32(b[4:], 1<<netlink.TCP_ESTABLISHED|1<<netlink.TCP_SYN_SENT|1<<netlink.TCP_CLOSE_WAIT)
 	return append(b[:], nl.NewRtAttr(attrBytecode, destinationFilter(targets)).Serialize()...)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/ipaddr"
@@ -22,7 +23,7 @@ func message(remote netip.AddrPort, state byte, cookie uint64, fill func(info []
 	copy(b[24:40], remote.Addr().AsSlice())
 	binary.NativeEndian.PutUint64(b[44:], cookie)
 	binary.NativeEndian.PutUint16(b[messageSize:], unix.SizeofRtAttr+infoSize)
-	binary.NativeEndian.PutUint16(b[messageSize+2:], attrInfo)
+	binary.NativeEndian.PutUint16(b[messageSize+2:], netlink.INET_DIAG_INFO)
 	if fill != nil {
 		fill(b[messageSize+unix.SizeofRtAttr:])
 	}
@@ -32,7 +33,7 @@ func message(remote netip.AddrPort, state byte, cookie uint64, fill func(info []
 func TestParse(t *testing.T) {
 	for _, text := range []string{"10.9.1.1:9100", "[fd00::1]:9100"} {
 		remote := netip.MustParseAddrPort(text)
-		got, err := parse(message(remote, stateEstablished, 1<<40+7, func(info []byte) {
+		got, err := parse(message(remote, netlink.TCP_ESTABLISHED, 1<<40+7, func(info []byte) {
 			for at, v := range map[int]uint32{8: 1_000_000, 68: 1500, 100: 3, 140: 9, 156: 12} {
 				binary.NativeEndian.PutUint32(info[at:], v)
 			}
@@ -41,7 +42,7 @@ func TestParse(t *testing.T) {
 			}
 		}))
 		want := Socket{
-			Cookie: 1<<40 + 7, State: stateEstablished, Waits: 300 * time.Millisecond, RTT: 1500 * time.Microsecond,
+			Cookie: 1<<40 + 7, State: netlink.TCP_ESTABLISHED, Waits: 300 * time.Millisecond, RTT: 1500 * time.Microsecond,
 			Retransmits: 3, SegsIn: 9, DataOut: 12, Acked: 102, Sent: 100, Received: 400,
 		}
 		if d := cmp.Diff(want, got); err != nil || d != "" {
@@ -52,7 +53,7 @@ func TestParse(t *testing.T) {
 
 // The short tcp_info of an old kernel is distinguished from a truncated message.
 func TestParseRefuses(t *testing.T) {
-	whole := message(netip.MustParseAddrPort("10.9.1.1:9100"), stateEstablished, 1, nil)
+	whole := message(netip.MustParseAddrPort("10.9.1.1:9100"), netlink.TCP_ESTABLISHED, 1, nil)
 	for n := range len(whole) {
 		if _, err := parse(whole[:n]); err == nil {
 			t.Fatalf("%d bytes of %d were taken", n, len(whole))
@@ -95,34 +96,34 @@ func TestEnded(t *testing.T) {
 func TestWatcherCounts(t *testing.T) {
 	now := time.Now()
 	w := &Sockets{known: map[uint64]known{}}
-	w.see(Socket{Cookie: 1, State: stateEstablished, Received: 50, DataOut: 100, Retransmits: 9}, now) // older than the watch
+	w.see(Socket{Cookie: 1, State: netlink.TCP_ESTABLISHED, Received: 50, DataOut: 100, Retransmits: 9}, now) // older than the watch
 	w.begun, w.seen = true, Seen{}
-	w.see(Socket{Cookie: 1, State: stateEstablished, Received: 60, DataOut: 110, Retransmits: 10}, now)
-	w.see(Socket{Cookie: 2, State: stateSynSent}, now)
-	w.see(Socket{Cookie: 2, State: stateSynSent, Timeouts: 1, Retransmits: 1}, now)
-	w.see(Socket{Cookie: 2, State: stateSynSent, Timeouts: 2, Retransmits: 2}, now)
-	w.see(Socket{Cookie: 3, State: stateEstablished}, now)
-	w.see(Socket{Cookie: 3, State: stateEstablished, Received: 1, DataOut: 1}, now)
+	w.see(Socket{Cookie: 1, State: netlink.TCP_ESTABLISHED, Received: 60, DataOut: 110, Retransmits: 10}, now)
+	w.see(Socket{Cookie: 2, State: netlink.TCP_SYN_SENT}, now)
+	w.see(Socket{Cookie: 2, State: netlink.TCP_SYN_SENT, Timeouts: 1, Retransmits: 1}, now)
+	w.see(Socket{Cookie: 2, State: netlink.TCP_SYN_SENT, Timeouts: 2, Retransmits: 2}, now)
+	w.see(Socket{Cookie: 3, State: netlink.TCP_ESTABLISHED}, now)
+	w.see(Socket{Cookie: 3, State: netlink.TCP_ESTABLISHED, Received: 1, DataOut: 1}, now)
 	w.end(Socket{Cookie: 3, Acked: 2, Sent: 1, SegsIn: 3, Received: 1, DataOut: 2})
 	w.end(Socket{Cookie: 2, Retransmits: 3})
 	w.end(Socket{Cookie: 1, Acked: 200, Received: 70, DataOut: 111, Retransmits: 10})
 	w.end(Socket{Cookie: 4, SegsIn: 1})
-	w.see(Socket{Cookie: 5, State: stateSynSent, Waits: synTimeout - 1}, now)
-	w.see(Socket{Cookie: 6, State: stateSynSent, Waits: synTimeout}, now)
-	w.see(Socket{Cookie: 5, State: stateEstablished, Received: 1}, now)
+	w.see(Socket{Cookie: 5, State: netlink.TCP_SYN_SENT, Waits: synTimeout - 1}, now)
+	w.see(Socket{Cookie: 6, State: netlink.TCP_SYN_SENT, Waits: synTimeout}, now)
+	w.see(Socket{Cookie: 5, State: netlink.TCP_ESTABLISHED, Received: 1}, now)
 	w.end(Socket{Cookie: 5, Acked: 2, SegsIn: 1, Received: 1})
 	w.end(Socket{Cookie: 6})
 	want := Seen{Good: 2, Unanswered: 2, Refused: 1, Segments: 13, Retransmits: 4}
 	if w.seen != want || len(w.known) != 0 {
 		t.Errorf("%+v, %d known; want %+v", w.seen, len(w.known), want)
 	}
-	w.see(Socket{Cookie: 5, State: stateEstablished}, now)
+	w.see(Socket{Cookie: 5, State: netlink.TCP_ESTABLISHED}, now)
 	w.forget(now.Add(forgetAfter + 1))
 	if len(w.known) != 0 {
 		t.Error("a connection that was in no dump for long is remembered")
 	}
 	for c := range uint64(maxKnown + 10) {
-		w.see(Socket{Cookie: c, State: stateEstablished}, now)
+		w.see(Socket{Cookie: c, State: netlink.TCP_ESTABLISHED}, now)
 	}
 	if len(w.known) != maxKnown {
 		t.Errorf("%d connections are remembered", len(w.known))
@@ -131,7 +132,7 @@ func TestWatcherCounts(t *testing.T) {
 
 func FuzzMessages(f *testing.F) {
 	for _, text := range []string{"10.9.1.1:9100", "[fd00::1]:9100"} {
-		f.Add(message(netip.MustParseAddrPort(text), stateSynSent, 7, nil))
+		f.Add(message(netip.MustParseAddrPort(text), netlink.TCP_SYN_SENT, 7, nil))
 	}
 	f.Add([]byte{})
 	f.Add(append(make([]byte, messageSize), 7, 0, 9, 0, 1, 2, 3)) // without the padding

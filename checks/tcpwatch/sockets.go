@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 
 	"rhid/checks/internal/batch"
@@ -126,7 +127,7 @@ func (w *Sockets) look(now time.Time) error {
 func (w *Sockets) updateLive(sockets []Socket, now time.Time) {
 	var rtts []time.Duration
 	for _, s := range sockets {
-		if s.State != stateSynSent {
+		if s.State != netlink.TCP_SYN_SENT {
 			rtts = append(rtts, s.RTT)
 		}
 		w.see(s, now)
@@ -148,17 +149,17 @@ func (w *Sockets) see(s Socket, now time.Time) {
 	switch {
 	case !ok && len(w.known) >= maxKnown:
 		return
-	case !ok && !w.begun && s.State != stateSynSent:
+	case !ok && !w.begun && s.State != netlink.TCP_SYN_SENT:
 		k = known{counted: true, retransmits: s.Retransmits, dataOut: s.DataOut} // older than the watch
 	}
 	k.at = now
 	w.progress(&k, &s)
 	switch {
 	case k.counted:
-	case s.State == stateSynSent && (s.Timeouts > 0 || s.Waits >= synTimeout):
+	case s.State == netlink.TCP_SYN_SENT && (s.Timeouts > 0 || s.Waits >= synTimeout):
 		w.seen.Unanswered++
 		k.counted = true
-	case s.State != stateSynSent && s.Received > 0:
+	case s.State != netlink.TCP_SYN_SENT && s.Received > 0:
 		w.seen.Good++
 		k.counted = true
 	}
