@@ -26,7 +26,7 @@ type ftpOptions struct {
 }
 
 func (o *ftpOptions) Problems() checks.Problems {
-	ps := secretProblems("password", o.Password, o.PasswordFile)
+	ps := eitherKey("password", o.Password, "password_file", o.PasswordFile)
 	for i, value := range []string{o.User, o.Password, o.Directory, o.File} {
 		if hasControlChars(value) {
 			ps.Add([]string{"user", "password", "directory", "file"}[i], "has characters that are invalid in an FTP command")

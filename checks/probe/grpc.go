@@ -67,10 +67,14 @@ func (o *grpcOptions) Prober(t checks.Target) (checks.Prober, error) {
 
 func (o *grpcOptions) ask(s *session, authority string) (good string) {
 	s.bounded.most = grpcBytesLimit
+	creds := insecure.NewCredentials() // keeps the library from doing TLS, which the session has already set up
+	if o.TLS {
+		creds = secured{creds}
+	}
 	var given atomic.Bool
 	client, err := grpc.NewClient("passthrough:///"+authority,
 		grpc.WithAuthority(authority),
-		grpc.WithTransportCredentials(o.credentials()),
+		grpc.WithTransportCredentials(creds),
 		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
 			if given.Swap(true) {
 				return nil, errors.New("a probe has one connection")
@@ -128,14 +132,6 @@ func bareMessage(s string) string {
 		s, _, _ = strings.Cut(strings.TrimSuffix(inner, `"`), ", note that")
 	}
 	return checks.OneLine([]byte(s), 160)
-}
-
-// credentials keep the library from doing TLS, which the session has already set up.
-func (o *grpcOptions) credentials() credentials.TransportCredentials {
-	if !o.TLS {
-		return insecure.NewCredentials()
-	}
-	return secured{insecure.NewCredentials()}
 }
 
 // secured are the credentials for a connection that already uses TLS.

@@ -44,7 +44,7 @@ func (a *haproxyAccess) Problems() checks.Problems {
 			ps.Add("user", "applies to the statistics page, which is not read when socket is set; use one of them")
 		}
 	}
-	ps = append(ps, secretProblems("password", a.Password, a.PasswordFile)...)
+	ps = append(ps, eitherKey("password", a.Password, "password_file", a.PasswordFile)...)
 	if a.Password+a.PasswordFile != "" && a.User == "" {
 		ps.Add("user", "is required with a password")
 	}

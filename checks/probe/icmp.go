@@ -115,9 +115,8 @@ func (p *icmpProbe) openICMP(ctx context.Context, to netip.Addr) (conn *os.File,
 // onlyReplies filters out all but echo replies, so that other ICMP traffic does not wake every check.
 func onlyReplies(fd int, v4 bool) error {
 	if v4 {
-		const solRaw, icmpFilter = 255, 1 // linux/icmp.h
-		const allButReply = ^1            // a set bit blocks a type; echo reply is type 0
-		return os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, solRaw, icmpFilter, allButReply))
+		const allButReply = ^1 // a set bit blocks a type; echo reply is type 0
+		return os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, unix.SOL_RAW, unix.ICMP_FILTER, allButReply))
 	}
 	var filter unix.ICMPv6Filter // a set bit blocks a type
 	for i := range filter.Data {

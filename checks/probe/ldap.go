@@ -31,7 +31,7 @@ type ldapOptions struct {
 
 func (o *ldapOptions) Problems() checks.Problems {
 	ps := o.tlsProblems(o.overTLS(), "tls: starttls or ldaps")
-	ps = append(ps, secretProblems("password", o.Password, o.PasswordFile)...)
+	ps = append(ps, eitherKey("password", o.Password, "password_file", o.PasswordFile)...)
 	switch secret := o.Password != "" || o.PasswordFile != ""; {
 	case o.BindDN != "" && !secret:
 		ps.Add("bind_dn", "needs password or password_file: a bind without one proves nothing (RFC 4513, 5.1.2)")

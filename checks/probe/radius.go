@@ -28,7 +28,7 @@ func (o *radiusOptions) Problems() checks.Problems {
 	if o.Secret == "" && o.SecretFile == "" {
 		ps.Add("secret", "is missing; use secret or secret_file")
 	}
-	ps = append(ps, secretProblems("secret", o.Secret, o.SecretFile)...)
+	ps = append(ps, eitherKey("secret", o.Secret, "secret_file", o.SecretFile)...)
 	if status := o.Request == "status"; !status && o.User == "" {
 		ps.Add("user", "is missing: an Access-Request is for a user; request: status needs none")
 	} else if status {
@@ -49,7 +49,7 @@ func (o *radiusOptions) Problems() checks.Problems {
 	if len(o.Password) > radiusMaxPassword {
 		ps.Add("password", "is longer than the %d bytes that RADIUS allows", radiusMaxPassword)
 	}
-	return append(ps, secretProblems("password", o.Password, o.PasswordFile)...)
+	return append(ps, eitherKey("password", o.Password, "password_file", o.PasswordFile)...)
 }
 
 // Warning describes valid settings that `rhid config check` advises against.

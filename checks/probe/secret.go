@@ -12,10 +12,10 @@ import (
 
 const secretLimit = 4 << 10 // bytes of a secret
 
-// secretProblems rejects setting both a secret key, such as password, and its _file variant.
-func secretProblems(key, inline, file string) checks.Problems {
-	if inline != "" && file != "" {
-		return checks.Problems{{Key: key + "_file", Msg: "cannot be combined with " + key + "; use one of them"}}
+// eitherKey rejects setting two keys that replace each other, such as password and password_file.
+func eitherKey(key, value, otherKey, otherValue string) checks.Problems {
+	if value != "" && otherValue != "" {
+		return checks.Problems{{Key: otherKey, Msg: "cannot be combined with " + key + "; use one of them"}}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package probe
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -121,11 +122,9 @@ func (s *session) secure(cfg *tls.Config) {
 	case s.in.Buffered() > 0:
 		s.fail(checks.CauseTLS, "the target sent unexpected data before the TLS handshake")
 		return
-	case cfg.ServerName == "":
-		cfg = cfg.Clone()
-		cfg.ServerName = s.Host
 	}
 	cfg = withCurrentCAs(cfg)
+	cfg.ServerName = cmp.Or(cfg.ServerName, s.Host)
 	requested := watchCertificateRequest(cfg)
 	tc := tls.Client(s.conn, cfg)
 	if err := tc.HandshakeContext(s.ctx); err != nil {

@@ -28,13 +28,8 @@ const (
 )
 
 func (o *tcpOptions) Problems() checks.Problems {
-	var ps checks.Problems
-	if o.Send != "" && o.SendHex != "" {
-		ps.Add("send_hex", "cannot be combined with send; use one of them")
-	}
-	if o.Expect != "" && o.ExpectHex != "" {
-		ps.Add("expect_hex", "cannot be combined with expect; use one of them")
-	}
+	ps := eitherKey("send", o.Send, "send_hex", o.SendHex)
+	ps = append(ps, eitherKey("expect", o.Expect, "expect_hex", o.ExpectHex)...)
 	if _, err := unhex(o.SendHex); err != nil {
 		ps.Add("send_hex", "%v", err)
 	}
@@ -68,20 +63,14 @@ type tcpProbe struct {
 }
 
 func (o *tcpOptions) Prober(t checks.Target) (checks.Prober, error) {
-	p := o.probeOf(t)
-	return &p, nil
+	return o.probeOf(t), nil
 }
 
-// probeOf creates the prober state that tcp and udp share.
-func (o *tcpOptions) probeOf(t checks.Target) tcpProbe {
-	p := tcpProbe{dialer: dialer{t}, send: []byte(o.Send), want: []byte(o.Expect), prefix: o.Match == "prefix"}
-	if o.SendHex != "" {
-		p.send, _ = unhex(o.SendHex) // validated by Problems
-	}
-	if o.ExpectHex != "" {
-		p.want, _ = unhex(o.ExpectHex)
-	}
-	return p
+// probeOf creates the prober state that tcp and udp share. Problems allows the text or its hexadecimal form, not both.
+func (o *tcpOptions) probeOf(t checks.Target) *tcpProbe {
+	send, _ := unhex(o.SendHex) // validated by Problems
+	want, _ := unhex(o.ExpectHex)
+	return &tcpProbe{dialer: dialer{t}, send: append(send, o.Send...), want: append(want, o.Expect...), prefix: o.Match == "prefix"}
 }
 
 func (p *tcpProbe) Probe(ctx context.Context) checks.Result {
@@ -126,8 +115,11 @@ func (p *tcpProbe) await(ctx context.Context, conn io.Reader) *checks.Failure {
 			return f
 		}
 		switch {
+		case errors.Is(err, io.EOF) && n == 0:
+			return checks.Failf(checks.CauseAnswer, "the target closed the connection without an answer")
 		case errors.Is(err, io.EOF):
-			return p.closedEarly(p.buf[:n])
+			return checks.Failf(checks.CauseAnswer, "answered %s and closed the connection, wanted %s",
+				checks.Quoted(p.buf[:n]), checks.Quoted(p.want))
 		case err != nil:
 			return p.cutShort(ctx, err, p.buf[:n])
 		case n == tcpAnswerLimit:
@@ -149,14 +141,6 @@ func (p *tcpProbe) evaluate(got []byte, from int) (done bool, f *checks.Failure)
 			checks.Quoted(got), checks.Quoted(p.want))
 	}
 	return len(got) >= len(p.want), nil
-}
-
-func (p *tcpProbe) closedEarly(got []byte) *checks.Failure {
-	if len(got) == 0 {
-		return checks.Failf(checks.CauseAnswer, "the target closed the connection without an answer")
-	}
-	return checks.Failf(checks.CauseAnswer, "answered %s and closed the connection, wanted %s",
-		checks.Quoted(got), checks.Quoted(p.want))
 }
 
 func (p *tcpProbe) cutShort(ctx context.Context, err error, got []byte) *checks.Failure {
