@@ -53,15 +53,13 @@ func (c *Config) sitePreference(g *ServiceGroup) []string {
 	sites := slices.Clone(g.Sites)
 	for i, member := range g.Services {
 		s, _ := c.Service(member)
-		available := map[string]bool{}
-		for _, name := range s.Order {
-			n, _ := c.Node(name)
-			available[n.Site] = n.Site != ""
-			if i == 0 && !slices.Contains(sites, n.Site) {
-				sites = append(sites, n.Site)
+		available := c.SitesOf(s)
+		for _, site := range available {
+			if i == 0 && !slices.Contains(sites, site) {
+				sites = append(sites, site)
 			}
 		}
-		sites = slices.DeleteFunc(sites, func(site string) bool { return !available[site] })
+		sites = slices.DeleteFunc(sites, func(site string) bool { return site == "" || !slices.Contains(available, site) })
 	}
 	return sites
 }

@@ -149,21 +149,16 @@ func (c *Config) Refuses(n *Node, p netip.Prefix) string {
 		return p.String() + " is the default route, which rhid never announces"
 	}
 	site, _ := c.Site(n.Site)
+	covers := func(a netip.Prefix) bool { return a.Bits() <= p.Bits() && a.Contains(p.Addr()) }
 	for _, g := range []guard{
 		{c.Allow, "the cluster"}, {site.Allow, "site " + strconv.Quote(site.Name)}, {n.Allow, "node " + strconv.Quote(n.Name)},
 	} {
-		if len(g.allow) > 0 && !within(p, g.allow) {
+		if len(g.allow) > 0 && !slices.ContainsFunc(g.allow, covers) {
 			list := strings.Join(names(g.allow, (*netip.Prefix).String), ", ")
 			return fmt.Sprintf("%s is outside the prefixes that %s may announce (allow: %s)", p, g.of, list)
 		}
 	}
 	return ""
-}
-
-func within(p netip.Prefix, allow []netip.Prefix) bool {
-	return slices.ContainsFunc(allow, func(a netip.Prefix) bool {
-		return a.Bits() <= p.Bits() && a.Contains(p.Addr())
-	})
 }
 
 // vipAllowed reports the first node of the order that may not announce the VIP.
