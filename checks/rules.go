@@ -46,12 +46,10 @@ const defaultMinSamples = 20
 // Resolve fills in the defaults that depend on other values.
 func (r *Rate) Resolve() {
 	r.Recover = cmp.Or(r.Recover, (r.Min+100)/2)
-	if r.MinSamples == 0 {
-		r.MinSamples = defaultMinSamples
-		if r.Last > 0 {
-			r.MinSamples = min(defaultMinSamples, r.Last)
-		}
+	if r.Last > 0 {
+		r.MinSamples = cmp.Or(r.MinSamples, min(defaultMinSamples, r.Last))
 	}
+	r.MinSamples = cmp.Or(r.MinSamples, defaultMinSamples)
 }
 
 // Latency limits the 95th percentile of the durations of successful probes. The check becomes degraded

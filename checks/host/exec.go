@@ -175,13 +175,12 @@ func withLine(f *checks.Failure, line string) *checks.Failure {
 }
 
 func startFailure(name string, err error) *checks.Failure {
-	var path *os.PathError
-	switch {
+	switch path, isPath := errors.AsType[*os.PathError](err); {
 	case errors.Is(err, syscall.EAGAIN):
 		return checks.Blindf("this host cannot start another process")
 	case errors.Is(err, exec.ErrNotFound):
 		return checks.Failf(checks.CauseExec, "cannot run %s: not found in PATH", name)
-	case errors.As(err, &path): // drop the operation and path
+	case isPath: // drop the operation and path
 		err = path.Err
 	}
 	return cmp.Or(checks.Starved(err), checks.Failf(checks.CauseExec, "cannot run %s: %v", name, err))

@@ -104,9 +104,8 @@ func (p *unitProbe) failure(ctx context.Context, what string, err error) *checks
 	if f := checks.Starved(err); f != nil {
 		return f
 	}
-	var busErr godbus.Error
-	switch {
-	case errors.As(err, &busErr):
+	switch busErr, fromBus := errors.AsType[godbus.Error](err); {
+	case fromBus:
 		return checks.Failf(checks.CauseAnswer, "%s: %s", what, checks.OneLine([]byte(busErr.Error()), 120))
 	case ctx.Err() != nil, errors.Is(err, os.ErrDeadlineExceeded):
 		return checks.NetFailure(ctx, os.ErrDeadlineExceeded, "systemd did not answer within "+p.limit)
