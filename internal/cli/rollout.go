@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
 	"rhid/internal/rollout"
@@ -48,6 +49,9 @@ ones, and drains a node around a restart. It logs in to each node's address.`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if r.Wait < 5*time.Second {
 				return usagef("--wait %s: no step is verified in less than 5s", r.Wait)
+			}
+			if _, err := routerconf.ParseVendor(flags.vendor); err != nil {
+				return usagef("--for: %v", err)
 			}
 			if r.SSH, err = flags.ssh(cmd); err != nil {
 				return err

@@ -87,15 +87,23 @@ type router struct {
 	stations  []netip.AddrPort // of BMP
 }
 
-// Write returns the text, one section for each side and each router.
-func Write(cfg *config.Config, o Options) (string, error) {
-	o.For = strings.ToLower(o.For)
-	if o.For == arista {
-		o.For = EOS
+// ParseVendor returns one of Vendors.
+func ParseVendor(name string) (string, error) {
+	vendor := strings.Replace(strings.ToLower(name), arista, EOS, 1)
+	if !slices.Contains(Vendors(), vendor) {
+		return "", fmt.Errorf("nothing can be written for %q; known are %s", name, strings.Join(Vendors(), ", "))
 	}
+	return vendor, nil
+}
+
+// Write returns the text, one section for each side and each router.
+func Write(cfg *config.Config, o Options) (_ string, err error) {
+	o.For, err = ParseVendor(o.For)
 	switch {
-	case !slices.Contains(Vendors(), o.For):
-		return "", fmt.Errorf("nothing can be written for %q; known are %s", o.For, strings.Join(Vendors(), ", "))
+	case err != nil:
+		return "", err
+	case !slices.Contains([]string{"", SideHost, SideRouter, SideBoth}, o.Side):
+		return "", fmt.Errorf("--side %s: must be host, router or both", o.Side)
 	case o.Via == config.ViaKernel && o.For != FRR && o.For != BIRD:
 		return "", fmt.Errorf("via kernel is for the routing daemon beside rhid, frr or bird, not %s", o.For)
 	case o.For == Junos && cmp.Or(o.RouterInterface, defaultInterface) != defaultInterface && !junosUnit.MatchString(o.RouterInterface):
