@@ -12,6 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"rhid/internal/pathprobe"
 	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/sockets"
 	"rhid/internal/sys/sysctl"
@@ -98,7 +99,7 @@ func (h *Host) findUplinks(tables routeTables) uplinks {
 	if main := h.vrf.MainTable(); h.Model.ViaKernel() {
 		for _, route := range slices.Concat(tables.of(unix.AF_INET)[main], tables.of(unix.AF_INET6)[main]) {
 			for _, index := range linksOf(&route) {
-				if fromRoutingDaemon(route.Protocol) {
+				if pathprobe.FromRoutingDaemon(route.Protocol) {
 					found.add(index, ipaddr.Of(route.Gw))
 				}
 			}
@@ -108,10 +109,6 @@ func (h *Host) findUplinks(tables routeTables) uplinks {
 }
 
 const loopback = 1
-
-func fromRoutingDaemon(protocol netlink.RouteProtocol) bool {
-	return slices.Contains([]netlink.RouteProtocol{unix.RTPROT_ZEBRA, unix.RTPROT_BIRD, unix.RTPROT_BGP, unix.RTPROT_OSPF}, protocol)
-}
 
 // listRules gives the l3mdev rules the table of a VRF. In the default VRF they match nothing.
 func listRules(family int, in vrf.Device) []netlink.Rule {

@@ -85,9 +85,9 @@ func (h *Host) igpGateways(vip netip.Prefix, settings Settings) []Gateway {
 		}
 		covers := destination.Contains(vip.Addr())
 		switch {
-		case fromRoutingDaemon(route.Protocol) && covers: // a default route or a summary comes from a router
+		case FromRoutingDaemon(route.Protocol) && covers: // a default route or a summary comes from a router
 			return hops
-		case fromRoutingDaemon(route.Protocol):
+		case FromRoutingDaemon(route.Protocol):
 			for _, hop := range hops {
 				learned[hop]++
 				most = max(most, learned[hop])
@@ -103,7 +103,8 @@ func (h *Host) igpGateways(vip netip.Prefix, settings Settings) []Gateway {
 	return slices.SortedFunc(maps.Keys(learned), func(a, b Gateway) int { return a.Address.Compare(b.Address) })
 }
 
-func fromRoutingDaemon(protocol netlink.RouteProtocol) bool {
+// FromRoutingDaemon reports a route that FRR or BIRD has installed.
+func FromRoutingDaemon(protocol netlink.RouteProtocol) bool {
 	return slices.Contains([]netlink.RouteProtocol{
 		unix.RTPROT_ZEBRA, unix.RTPROT_BIRD, unix.RTPROT_BGP, unix.RTPROT_ISIS, unix.RTPROT_OSPF,
 	}, protocol)
