@@ -16,6 +16,8 @@ import (
 // observations merges the probe results of all nodes, for the recovery.
 type observations struct{ reachability }
 
+func isLoss(p cluster.Path) bool { return p.Suspect || p.Unreachable }
+
 // mayBeDark reports a loss that is confirmed, or that nothing has contradicted yet.
 func mayBeDark(p cluster.Path) bool {
 	return !p.SoleObserver && (p.Unreachable || p.Suspect && !p.Filtered)
@@ -59,7 +61,7 @@ type reports struct {
 func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 	for node, path := range o.allPaths(vip) {
 		arrives, nowhere := slices.Contains(path.Nodes, o.view.Node.Self()), len(path.Nodes) == 0
-		if !mayBeDark(path) && !path.Suspect || path.SoleObserver {
+		if !isLoss(path) || path.SoleObserver {
 			r.works = r.works || o.mayBeServedHere(node, &path)
 			continue
 		}

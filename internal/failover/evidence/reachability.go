@@ -81,7 +81,7 @@ func (r reachability) countLosses(wasUnreachable bool) (unreachable bool) {
 	losses, corroborated := 0, false
 	for _, vip := range r.view.VIPs() {
 		for _, path := range r.allPaths(vip) {
-			if path.Suspect || path.Unreachable {
+			if isLoss(path) {
 				losses++
 				corroborated, unreachable = corroborated || !path.SoleObserver, unreachable || path.Unreachable && !path.SoleObserver
 			}

@@ -19,7 +19,8 @@ func routers(addresses ...string) (all []netip.Addr) {
 
 func lostThrough(addresses ...string) step {
 	echo := pathprobe.ServiceResult{Lost: pathprobe.Echo, Confirmed: pathprobe.Echo}
-	return inTurn(probed(pathprobe.Result{Lost: true, Confirmed: true, Service: echo, Routers: routers(addresses...)}), wait(timing.LossConfirm))
+	result := pathprobe.Result{Lost: true, Confirmed: true, Service: echo, Routers: routers(addresses...)}
+	return inTurn(probed(result), wait(timing.LossConfirm))
 }
 
 func TestLoneNodeAsksForReverseProbes(t *testing.T) {
