@@ -110,7 +110,8 @@ func (e *examination) load() (m *model.Model, err error) {
 	if e.cfg, err = config.LoadAlone(e.file, cmp.Or(e.node, hostName())); err != nil {
 		return nil, err
 	}
-	if e.node, err = ownNode(e.cfg, e.node); err != nil {
+	e.node, err = ownNode(e.cfg, e.node)
+	if err != nil {
 		return nil, err
 	}
 	if m, err = model.New(e.cfg, e.node, model.Extra{Lacking: true}); err != nil {

@@ -41,7 +41,8 @@ func loadConfigFile(opts *daemon.Options) (err error) {
 	if opts.Config, err = config.Load(opts.File, cmp.Or(opts.Node, hostName())); err != nil {
 		return err
 	}
-	if opts.Node, err = ownNode(opts.Config, opts.Node); err != nil {
+	opts.Node, err = ownNode(opts.Config, opts.Node)
+	if err != nil {
 		return err
 	}
 	if err := daemon.Preflight(opts.Config, opts.Node, false); err != nil {

@@ -96,7 +96,8 @@ func Run(ctx context.Context, opts Options) (err error) {
 
 func (d *demo) build(ctx context.Context) error {
 	var err error
-	if d.ports, err = freePorts(); err != nil {
+	d.ports, err = freePorts()
+	if err != nil {
 		return err
 	}
 	set := router.Settings{ASN: routerASN, Address: netip.MustParseAddr(routerAddr), Port: d.ports.bgp}
