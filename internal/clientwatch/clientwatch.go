@@ -41,8 +41,10 @@ type Report struct {
 	Packets bool
 	// Senders says the same of each listed port. It has no entry for a port at which nothing has arrived.
 	Senders map[Port]Senders
-	// Before is in the first report only. It has the listed ports' established sockets when the watch began.
+	// Before is in the first report only. It has the established sockets when the watch began.
 	Before map[Port]Established
+	// Heard counts the connections from before the watch whose client has sent its first packet since.
+	Heard int
 	// Connections means that the VIP has, or may have, established connections that a move would reset.
 	Connections bool
 	// Blind says why the kernel cannot show the packets. The report then has no counts.

@@ -49,6 +49,7 @@ type flow struct {
 	deadline  time.Time // zero once the attempt has been counted as failed
 	synSeq    uint32
 	sawSYN    bool
+	heard     bool // see Report.Heard
 
 	up, down     stream // from and to the client
 	workedAt     time.Time
@@ -168,6 +169,10 @@ func (f *flow) synAck(p *capture.Packet, now time.Time) {
 }
 
 func (f *flow) fromClient(p *capture.Packet, now time.Time) {
+	if !f.sawSYN && !f.heard {
+		f.heard = true
+		f.vip.heard++
+	}
 	if p.Flags&capture.RST != 0 {
 		f.attempt, f.closed = settled, true
 		return

@@ -88,7 +88,8 @@ func (h *host) countEstablished(vips []*vip) {
 	search := connectionSearch{vips: newVIPTable(vips), own: own}
 	err = errors.Join(err, sockets.SearchTCP(sockets.Established, 0, func(s sockets.Socket) bool {
 		v, port := search.vips.find(s.Local.Addr()), Port{Number: s.Local.Port()}
-		if v != nil && v.ports[port] != nil && !search.isLocal(v, s.Remote.Addr()) {
+		if v != nil && !search.isLocal(v, s.Remote.Addr()) {
+			port = v.listed(port)
 			count := v.before[port]
 			count.All++
 			if s.SinceReceived < recently {

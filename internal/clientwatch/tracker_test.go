@@ -184,6 +184,21 @@ func TestTracker(t *testing.T) {
 	}
 }
 
+func TestHeardCountsOlderConnectionsOnce(t *testing.T) {
+	for script, want := range map[string]int{
+		"0 > A 100 500 10; 200 > A 110 500 10; 900":       1,
+		"0 < A 500 100 20; 900":                           0,
+		"0 < A 500 100 20; 1 > A 100 520; 900":            1,
+		"0 > S 99; 1 < SA 499 100; 2 > A 100 500 10; 900": 0,
+	} {
+		r := newReplay(web)
+		r.play(someClient, web, script)
+		if r.total.Heard != want {
+			t.Errorf("%s: heard %d, want %d", script, r.total.Heard, want)
+		}
+	}
+}
+
 func TestOutgoingAndTunnelledPacketsAreNoArrivals(t *testing.T) {
 	r := newReplay(web)
 	r.play(someClient, web, "0 < A 500 100 20; 1 ~ A 100 520; 100")

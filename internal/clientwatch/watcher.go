@@ -111,7 +111,7 @@ func (w *Watcher) publish(reports Reports) {
 
 // after adds what an earlier report has counted. It changes the map of r.
 func (r Report) after(earlier Report) Report {
-	r.Packets = r.Packets || earlier.Packets
+	r.Packets, r.Heard = r.Packets || earlier.Packets, r.Heard+earlier.Heard
 	if r.Before == nil {
 		r.Before = earlier.Before
 	}
@@ -142,6 +142,7 @@ type vip struct {
 	reached     bool // a packet has arrived since the watch began
 	senders     map[Port]Senders
 	before      map[Port]Established
+	heard       int
 	connections bool
 	listenersAt time.Time // when its ports' listeners were listed
 	direct      bool      // the replies bypass this host
@@ -180,6 +181,7 @@ func (v *vip) noteSender(port Port, sender Senders) {
 func (v *vip) report() Report {
 	report := Report{Ports: make(map[Port]PortReport, len(v.ports)), Packets: v.packets, Connections: v.connections}
 	report.Senders, report.Before, v.senders, v.before = v.senders, v.before, nil, nil
+	report.Heard, v.heard = v.heard, 0
 	for port, counts := range v.ports {
 		report.Ports[port] = *counts
 		*counts = PortReport{Listener: counts.Listener, QueueFull: counts.QueueFull, Sampled: counts.Sampled}

@@ -23,6 +23,7 @@ type Watch struct {
 
 type vip struct {
 	ports       map[clientwatch.Port]*port
+	terminals   terminals
 	reported    bool
 	blind       bool
 	packetAt    time.Time
@@ -86,7 +87,9 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 	}
 	blind := r.Blind != ""
 	cutOff := !blind && now.Sub(v.packetAt) >= w.lossTime
-	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections
+	wasSilent := v.terminals.fellSilent
+	v.terminals.observe(&r, now, w.lossTime)
+	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections || v.terminals.fellSilent != wasSilent
 	v.reported, v.blind, v.cutOff, v.connections = true, blind, cutOff, r.Connections
 	for key, p := range v.ports {
 		verdict, listener := p.verdict, p.latest.Listener
@@ -159,6 +162,20 @@ func (w *Watch) hasClients() bool {
 		}
 		return !v.blind && !v.cutOff && (v.connections || served)
 	})
+}
+
+// Answers reports that the service answers its clients' requests, and leaves none waiting.
+func (w *Watch) Answers() bool {
+	working := 0
+	for _, v := range w.vips {
+		for _, p := range v.ports {
+			if !p.newFailures.first.IsZero() || p.newFailures.proven || p.latest.Stalled+p.latest.Waiting > 0 {
+				return false
+			}
+			working += p.latest.Working
+		}
+	}
+	return working > 0
 }
 
 // Listeners returns the listed TCP ports that nothing listens on, and reports whether all have a socket.

@@ -42,9 +42,13 @@ func (s *Service) ApplyReverseProbe(target pathprobe.Target, result pathprobe.Re
 	}
 }
 
-// routedFrom returns the routers whose replies arrive. They are read before this host's firewall, so they
-// count only if the peers' probes pass that, or do not get as far. Script: lone-nodes-host-firewall.
+// routedFrom returns the routers whose replies arrive. They skip a router's rules for forwarding, so the clients overrule them.
+// They are read before this host's firewall, so they count only if the peers' probes pass that, or do not get as far.
+// Scripts: lone-sites-router-drops-vip, lone-nodes-host-firewall.
 func (s *sources) routedFrom(vip netip.Prefix) []netip.Addr {
+	if s.fellSilent {
+		return nil
+	}
 	path := s.paths[vip]
 	if len(path.routedFrom) == 0 || !path.raw.Service.Received {
 		return path.routedFrom

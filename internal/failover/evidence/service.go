@@ -36,7 +36,8 @@ type sources struct {
 	coldStart coldStart
 	ownRank   rankHistory
 
-	arrivals arrivals
+	arrivals   arrivals
+	fellSilent bool // see Own
 
 	announcingSince, withdrawnAt time.Time // of this node's route
 	losses                       int       // how many results of all nodes are suspect
@@ -82,6 +83,7 @@ type Own struct {
 	CutOff        bool      // as of the last evaluation
 	ActiveSince   time.Time // zero unless it is elected and announces with the attributes of its rank
 	Serving       bool      // its clients make progress
+	FellSilent    bool      // some of them were busy, and have stopped sending
 	Disconnected  bool      // it has no session or OSPF neighbour
 }
 
@@ -261,6 +263,7 @@ func (s *Service) Update(own *Own) Summary {
 		s.withdrawnAt = s.view.Now
 	}
 	s.view.TrackSince(&s.announcingSince, own.Act.Announcing())
+	s.fellSilent = own.FellSilent
 	r := reachability{&s.sources, own}
 	r.trackArrivals()
 	r.distrustAnswers()

@@ -143,6 +143,8 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 		each(a.hosts(), func(h *Host) { w.HangSpeaker(h, a.on) })
 	case "cut-uplink":
 		w.CutUplink(a.oneOf(w.sites), a.on)
+	case "drop-transit":
+		w.DropTransit(a.oneOf(w.sites), a.on)
 	case "black-hole":
 		kind := blackHoleNames()[a.oneOf(slices.Sorted(maps.Keys(blackHoleNames())))]
 		each(a.hosts(), func(h *Host) { w.SetBlackHole(h, kind, a.on) })

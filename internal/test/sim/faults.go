@@ -272,6 +272,14 @@ func (w *World) StallRouter(site string, stalled bool) {
 	})
 }
 
+// DropTransit makes a site's router drop what it would forward to a VIP in another site, or ends that. Its own packets pass.
+func (w *World) DropTransit(site string, drop bool) {
+	w.changeTopology(func() {
+		toggle(w.noTransit, site, drop)
+		w.noteFault("no transit", site, drop)
+	})
+}
+
 // SetBlackHole gives a host a black hole, or repairs it.
 func (w *World) SetBlackHole(h *Host, kind BlackHole, on bool) {
 	w.Locked(func() {

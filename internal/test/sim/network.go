@@ -307,7 +307,8 @@ func (w *World) answerService(from *Host, source netip.Addr, packet pathprobe.Se
 func (w *World) routerAnswers(from *Host, source, router netip.Addr) bool {
 	return slices.ContainsFunc(w.Hosts, func(h *Host) bool {
 		arrives := h.Sessions[0].Router == router && (h.router == from.router || w.forwards(from.router, h.router))
-		return arrives && (w.VIP(source) == nil || w.VIP(source).arrival(h.router, 0) == from)
+		vip := w.VIP(source)
+		return arrives && (vip == nil || vip.accepting(vip.deliverOwn(h.router, 0)) == from)
 	})
 }
 

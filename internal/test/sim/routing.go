@@ -278,6 +278,14 @@ func (v *VIP) forward(router string, f flow) *Host {
 
 // deliver returns the host that a packet from a router gets to, or nil.
 func (v *VIP) deliver(router string, f flow) *Host {
+	if h := v.deliverOwn(router, f); h != nil && (h.router == router || !v.w.noTransit[router]) {
+		return h
+	}
+	return nil
+}
+
+// deliverOwn is the same for a packet that the router itself sends.
+func (v *VIP) deliverOwn(router string, f flow) *Host {
 	h := v.forward(router, f)
 	if h == nil || !h.On || h.linkSilent() || v.w.stalled[router] || v.w.stalled[h.router] {
 		return nil
@@ -286,8 +294,11 @@ func (v *VIP) deliver(router string, f flow) *Host {
 }
 
 // arrival returns the host that accepts a packet from a router, or nil.
-func (v *VIP) arrival(router string, f flow) *Host {
-	if h := v.deliver(router, f); h != nil && !h.BlackHoles.has(RouterDropsVIPs) && v.w.driver.HasVIP(h, v) {
+func (v *VIP) arrival(router string, f flow) *Host { return v.accepting(v.deliver(router, f)) }
+
+// accepting returns the host if it accepts the VIP's packets, or nil.
+func (v *VIP) accepting(h *Host) *Host {
+	if h != nil && !h.BlackHoles.has(RouterDropsVIPs) && v.w.driver.HasVIP(h, v) {
 		return h
 	}
 	return nil

@@ -24,6 +24,8 @@ type capture struct {
 	packets  bool
 	senders  [2]clientwatch.Senders // at each port
 	reported bool
+	heard    []*client // the terminals that have sent on an older connection
+	counted  int       // of those
 	attempts []attempt
 }
 
@@ -52,6 +54,9 @@ func (c *client) captureSend(now time.Time) {
 	}
 	seen := &c.vip.captures[h.index]
 	seen.note(c.port, clientwatch.Clients)
+	if c.connection == h && !slices.Contains(seen.heard, c) {
+		seen.heard = append(seen.heard, c)
+	}
 	repeated := c.failing && c.interval != busyInterval && now.Sub(c.triedAt) < synRetransmission
 	if c.connection != nil || repeated {
 		return
@@ -86,16 +91,17 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 		}
 		r.Ports[key], r.Senders[key], r.Connections = port, seen.senders[i], r.Connections || key.UDP
 		if !seen.reported {
-			r.Before[key] = v.established(h, number)
+			r.Before[key] = v.addEstablished(r.Before[key], h, number)
 		}
 	}
 	r.Connections = r.Connections || slices.ContainsFunc(v.clients, func(c *client) bool { return c.connection == h })
+	r.Heard, seen.counted = len(seen.heard)-seen.counted, len(seen.heard)
 	seen.packets, seen.senders, seen.reported = false, [2]clientwatch.Senders{}, true
 	seen.attempts = slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.knownAt.After(now) })
 	return r
 }
 
-func (v *VIP) established(h *Host, port uint16) (count clientwatch.Established) {
+func (v *VIP) addEstablished(count clientwatch.Established, h *Host, port uint16) clientwatch.Established {
 	for _, c := range v.clients {
 		if c.port != port || c.connection != h {
 			continue

@@ -102,6 +102,7 @@ type World struct {
 
 	cut           map[string]bool // sites without their uplink
 	silentUplinks map[string]bool // sites whose uplink carries nothing, and still has its sessions
+	noTransit     map[string]bool // routers that forward nothing for a VIP in another site
 	stalled       map[string]bool // routers that forward nothing, and keep their sessions
 	uplinkTimers  map[string]*time.Time
 	timedOut      map[string]bool // silent uplinks whose sessions have ended
@@ -186,6 +187,7 @@ func New(opts Options) (*World, error) {
 		Network: opts.Network, SingleFaultBound: singleFaultBound, Drained: map[string]bool{}, seed: opts.Seed,
 		rand: rand.New(rand.NewPCG(opts.Seed, 2)), quorum: cfg.Cluster.Partition == "quorum", byName: map[string]*Host{},
 		cut: map[string]bool{}, filters: map[filter]bool{}, backdoors: map[filter]bool{}, gossipDrops: map[[2]*Host]bool{},
+		noTransit:     map[string]bool{},
 		silentUplinks: map[string]bool{}, stalled: map[string]bool{}, timedOut: map[string]bool{}, uplinkTimers: map[string]*time.Time{},
 		overrides: map[overrideKey]overrideValue{},
 	}

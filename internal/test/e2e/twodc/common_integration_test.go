@@ -123,6 +123,7 @@ func TestNetworkPartitions(t *testing.T) {
 		scenario{"Partition", testPartition},
 		scenario{"DataCut", testDataCut},
 		scenario{"LoneNode", testLoneNode},
+		scenario{"LoneSiteRouter", testLoneSiteRouter},
 		scenario{"HostileGossip", testHostileGossip},
 	)
 }
