@@ -177,6 +177,12 @@ func (r *Runner) record(e *entry, res Result) {
 	r.count(e, res)
 	e.judge.observe(res)
 	r.report(e, res.End())
+	if res.Cause == CauseTimeout && e.reported.state == Up {
+		select {
+		case r.timeouts <- e.spec.ID:
+		default:
+		}
+	}
 }
 
 func (r *Runner) count(e *entry, res Result) {

@@ -21,6 +21,7 @@ const (
 	heartbeat   = 250 * time.Millisecond // Progress increases at least this often
 	lateWaking  = 500 * time.Millisecond // a longer delay is a stall of the process
 	maxDiscards = 3                      // consecutive results that may be discarded because of stalls
+	maxTimeouts = 64                     // that wait for a reader
 	stopWait    = time.Second            // how long Run waits for cancelled probes
 )
 
@@ -50,10 +51,11 @@ type Runner struct {
 	log  *slog.Logger
 	opts RunnerOptions
 
-	events chan Event
-	poke   chan struct{} // wakes the scheduler
-	beats  atomic.Uint64
-	probes sync.WaitGroup // in flight
+	events   chan Event
+	timeouts chan string
+	poke     chan struct{} // wakes the scheduler
+	beats    atomic.Uint64
+	probes   sync.WaitGroup // in flight
 
 	mu         sync.Mutex
 	ctx        context.Context // nil until Run starts
@@ -98,18 +100,23 @@ type run struct {
 // NewRunner returns a Runner that logs probes at debug level and state changes at info level.
 func NewRunner(log *slog.Logger, opts RunnerOptions) *Runner {
 	return &Runner{
-		log:     log,
-		opts:    opts,
-		events:  make(chan Event),
-		poke:    make(chan struct{}, 1),
-		entries: map[string]*entry{},
-		left:    map[string]*run{},
+		log:      log,
+		opts:     opts,
+		events:   make(chan Event),
+		timeouts: make(chan string, maxTimeouts),
+		poke:     make(chan struct{}, 1),
+		entries:  map[string]*entry{},
+		left:     map[string]*run{},
 	}
 }
 
 // Events delivers state changes in order. An unread event is replaced when its check changes again, so a slow
 // reader sees the latest state and delays no probe. An event of a check that was just removed may still arrive.
 func (r *Runner) Events() <-chan Event { return r.events }
+
+// Timeouts delivers the ID of a check whose probe has timed out while the check is still up, so that a reader can
+// gather other evidence before it falls. They are dropped if nobody reads them.
+func (r *Runner) Timeouts() <-chan string { return r.timeouts }
 
 // Progress returns a counter for a watchdog. It increases at least four times a second while the scheduler runs.
 func (r *Runner) Progress() uint64 { return r.beats.Load() }

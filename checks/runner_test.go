@@ -366,3 +366,18 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, f)
 }
+
+func TestTimeoutsEndWhenTheCheckFalls(t *testing.T) {
+	for cause, want := range map[Cause]int{CauseTimeout: 2, CauseRefused: 0} {
+		bubble(t, func(t *testing.T) {
+			p := newScript(good)
+			r := startRunner(t, specOf("a", p))
+			<-r.Events()
+			p.set(func(context.Context) Result { return Result{Cause: cause} })
+			elapse(time.Minute)
+			if got := len(r.Timeouts()); got != want || want > 0 && <-r.Timeouts() != "a" {
+				t.Errorf("%s: %d timeouts, want %d of check a", cause, got, want)
+			}
+		})
+	}
+}

@@ -64,6 +64,7 @@ var _ announce.ChangeReader = (*bgp.Speaker)(nil)
 // Checks runs the checks; see checks.Runner.
 type Checks interface {
 	Events() <-chan checks.Event
+	Timeouts() <-chan string
 	Update([]checks.Spec) error
 	Status() []checks.Status
 	Recent(id string) []checks.Result

@@ -115,6 +115,8 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 		return nil
 	case first := <-l.d.runner.Events():
 		return func() { l.step(l.collectCheckEvents(first)) }
+	case id := <-l.d.runner.Timeouts():
+		return func() { l.step(failover.CheckTimedOut(id)) }
 	case <-l.d.announcer.Changed():
 		return func() { l.step(failover.ExportsChanged(l.d.announcer.Collect())) }
 	case <-l.d.forwarder.Changed():

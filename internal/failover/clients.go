@@ -26,6 +26,7 @@ type clientEvidence struct {
 
 	mode           clientwatch.Mode // that the last evaluation has asked for
 	unsampledSince time.Time        // since when this node is suspected, and has no sample of its clients
+	checkDueBy     time.Time        // of a health check that has timed out, and may be about to fall
 	missing        []uint16         // the ports without a listener, while that matters
 	allListen      bool
 }
@@ -54,6 +55,31 @@ type ClientWatchTested string
 func (ev ClientWatchTested) apply(e *Engine) {
 	e.watchFault.Detail = string(ev)
 	e.node.TrackSince(&e.watchFault.Since, ev != "")
+}
+
+// CheckTimedOut carries the ID of a health check that is still up. The clients then show whether they fail too.
+type CheckTimedOut string
+
+func (ev CheckTimedOut) apply(e *Engine) {
+	users, nextResult := e.checks.Users(string(ev))
+	for _, name := range users {
+		if s := e.services[name]; s.act.Announcing() {
+			s.clients.checkDueBy, e.dirty[name] = timing.Latest(s.clients.checkDueBy, nextResult), true
+		}
+	}
+}
+
+// outageTimes are those of the health checks, unless the clients contradict them.
+type outageTimes struct{ *service }
+
+func (s outageTimes) LastGood() time.Time { return s.health.LastGood() }
+
+// Onset is the present if only the check got no answer: the clients then fail no earlier than the route changes.
+func (s outageTimes) Onset() time.Time {
+	if s.health.TimedOut() && s.clients.watch.Answers() {
+		return s.view.Now
+	}
+	return s.health.Onset()
 }
 
 // askClients returns the evidence for a recovery. What this node sees of its clients confirms or overrules the probes.
@@ -104,7 +130,7 @@ func (s *service) adjustWatch(own *evidence.Own, situation *clients.Situation, l
 		}
 	}
 	switch {
-	case len(situation.Losses) > 0:
+	case len(situation.Losses) > 0, own.Act.Announcing() && s.view.Within(c.checkDueBy, 0):
 		c.mode = clientwatch.Packets
 	case listenersMatter:
 		c.mode = clientwatch.Sockets

@@ -97,7 +97,7 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 		s.advanceTakeover(e.opts.PathProbes)
 		e.watchClients(s)
 	}
-	s.alarms.RecordPlan(&s.view, &old, &s.plan, &s.health)
+	s.alarms.RecordPlan(&s.view, &old, &s.plan, outageTimes{s})
 	if !s.view.Remote {
 		e.carryOut(s, &old, views)
 	}

@@ -25,11 +25,13 @@ type Checks struct {
 type check struct {
 	status.Check
 
-	name     string    // as configured; its targets share it
-	users    []string  // services
-	changed  time.Time // of the last event
-	lastGood time.Time // the last successful probe before it
-	onset    time.Time // when its target probably changed
+	name     string        // as configured; its targets share it
+	users    []string      // services
+	changed  time.Time     // of the last event
+	lastGood time.Time     // the last successful probe before it
+	onset    time.Time     // when its target probably changed
+	timedOut bool          // the probe of the last event
+	period   time.Duration // the most between two results while it is falling
 }
 
 // NewChecks returns checks that are empty until Configure.
@@ -41,9 +43,10 @@ func (c *Checks) Configure() {
 	c.byID = make(map[string]*check, len(m.Specs))
 	for i := range m.Specs {
 		spec, current := &m.Specs[i], &check{name: m.Specs[i].Name}
+		current.period = spec.Timing.FastInterval + spec.Timing.Jitter + spec.Timing.Timeout
 		if old := oldChecks[spec.ID]; old != nil {
 			current.Check, current.changed, current.lastGood = old.Check, old.changed, old.lastGood
-			current.onset = old.onset
+			current.onset, current.timedOut = old.onset, old.timedOut
 		} else if spec.Passive { // a passive check sends no event until it has seen traffic
 			current.Check = status.Check{State: checks.Abstains, Detail: "no evidence yet"}
 		}
@@ -71,8 +74,16 @@ func (c *Checks) Apply(event checks.Event) []string {
 		return nil
 	}
 	current.Check, current.changed, current.lastGood = status.CheckOf(event), event.At, event.LastGood
-	current.onset = event.Onset
+	current.onset, current.timedOut = event.Onset, event.Result.Cause == checks.CauseTimeout
 	return current.users
+}
+
+// Users returns the services that use a check, and by when it will have its next result.
+func (c *Checks) Users(id string) (users []string, nextResult time.Time) {
+	if current := c.byID[id]; current != nil {
+		return current.users, c.node.Now.Add(current.period)
+	}
+	return nil, nextResult
 }
 
 func (c *Checks) member(id string) checks.Member {

@@ -130,14 +130,19 @@ func (s *Service) nameFailedChecks(reason services.Reason) services.Reason {
 }
 
 // Onset estimates when the service failed or recovered, by the check that changed last. It may be zero.
-func (s *Service) Onset() time.Time {
+func (s *Service) Onset() time.Time { return s.lastChanged().onset }
+
+// TimedOut reports that this check got no answer at all, so that the fault may be on its own path.
+func (s *Service) TimedOut() bool { return s.lastChanged().timedOut }
+
+func (s *Service) lastChanged() *check {
 	latest := &check{}
 	for _, id := range s.view.Model.Members {
 		if c := s.checks.byID[id]; c.changed.After(latest.changed) {
 			latest = c
 		}
 	}
-	return latest.onset
+	return latest
 }
 
 // LastGood is the last successful probe of a service that is down, and otherwise zero. It goes by the

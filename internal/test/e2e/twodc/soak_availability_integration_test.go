@@ -45,9 +45,6 @@ func (s *soak) judgeAvailability(since time.Time, clients map[string][]*lab.Prob
 		seen := failedPeriods(clients[reported.Service])
 		for _, outage := range merged(slices.Concat(seen, reported.Outages), availabilityTolerance) {
 			client, own := lengthWithin(outage, seen), lengthWithin(outage, reported.Outages)
-			if step.onlyCheckFails {
-				own = min(own, client)
-			}
 			step.reportError = max(step.reportError, (client - own).Abs())
 			s.t.Logf("%s at %s: clients failed for %v, the report says %v", reported.Service, outage.From.Format("15:04:05.000"), client, own)
 			if (client - own).Abs() > availabilityTolerance {

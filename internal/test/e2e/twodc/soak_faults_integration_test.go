@@ -41,7 +41,6 @@ type fault struct {
 	loses                      lossRule
 	siteWide                   bool // affects every service, not only the target's
 	atBranch                   bool // cuts a branch's own link
-	onlyCheckFails             bool // clients are served meanwhile, so the availability report may overstate the outage
 	restarts                   bool // ends the target's daemon
 }
 
@@ -50,7 +49,7 @@ var releaseUpgrade = fault{name: "upgrade/from-release", inject: (*soak).upgrade
 func soakFaults() []fault {
 	return []fault{
 		{name: "check/load-balancer", inject: (*soak).killLoadBalancer, allowance: checkDetection + routingDelay, loses: lossAtTarget},
-		{name: "check/health-port", inject: (*soak).dropHealthCheck, allowance: routingDelay, onlyCheckFails: true},
+		{name: "check/health-port", inject: (*soak).dropHealthCheck, allowance: routingDelay},
 		{name: "host/crash", inject: (*soak).crashDaemon, allowance: routingDelay, restarts: true},
 		{name: "host/freeze", inject: (*soak).freezeDaemon, allowance: routingDelay},
 		{name: "host/power", inject: (*soak).powerOff, allowance: holdTime + routingDelay, loses: lossAtTarget, restarts: true},

@@ -307,6 +307,7 @@ func newChecker(ctx context.Context, passes func(checks.Spec) bool) *checker {
 }
 
 func (p *checker) Events() <-chan checks.Event { return p.events }
+func (p *checker) Timeouts() <-chan string     { return nil }
 func (p *checker) Progress() uint64            { return 0 }
 
 func (p *checker) Feed(string, checks.Counts, time.Time) bool { return false }
