@@ -36,8 +36,10 @@ type Service struct {
 	sessionShortage string    // why not
 	hadRouter       bool      // it has had sessions or an OSPF neighbour, so losing them is a flap
 	updatedAt       time.Time // when the attributes of its announced routes last changed
+	vanishedAt      time.Time // see hasVanished
 	refused         string    // why the routers do not use its route, until the next attempt
 	retryMoves      bool      // another attempt would move clients, so no timer starts one
+	kernelTimedOut  bool      // and neither its routing daemon nor an operator has asked for another attempt
 	held            bool      // its route has the worst rank, at which no refusal shows
 	network         evidence.OwnRoute
 }
@@ -66,7 +68,16 @@ func (s *Service) Update(announcing bool, ownRoute func(doubted bool) evidence.O
 	if !awaitsReadBack || !s.hasSessions || !s.view.Within(s.updatedAt, timing.UpdateGrace) {
 		s.Summary = current
 	}
+	s.view.TrackSince(&s.vanishedAt, announcing && s.hasVanished())
 	s.view.TrackSince(&s.ExportedSince, announcing && s.Summary.All)
+}
+
+// hasVanished reports that exported routes have left every router, with no update or lost session to explain
+// it. Waiting for handover_timeout would not bring them back. Script: active-speaker-hangs.
+func (s *Service) hasVanished() bool {
+	wasExported := !s.ExportedSince.IsZero() || !s.vanishedAt.IsZero()
+	missing := s.Summary.Places == 0 && !s.Summary.Sent && !s.Doubted
+	return wasExported && missing && s.view.Now.Sub(s.updatedAt) >= s.Timers.Timeout() && s.noRouter().Code == ""
 }
 
 // Undelivered reports that no router has received the routes. A kernel route cannot tell:
@@ -138,17 +149,25 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 		s.Timers.giveUp(self)
 		s.retryMoves = s.attemptMovesClients()
 	}
+	if s.view.Elapsed(s.vanishedAt, s.view.Node.Config().Cluster.LossTime) {
+		s.Timers.giveUp(self)
+	}
 	overdue := s.Timers.Overdue(&s.view.Clock, self)
 	s.trackRetry(act, overdue)
 	s.retryMoves = s.retryMoves && (!exported || !s.Accepted())
-	if s.retryMoves && s.refused != "" && s.servedByPeers() {
-		overdue = true
-	}
+	overdue = s.holdsBackRetry(overdue && act.Announcing(), exported) || overdue
 	if !overdue {
 		s.refused = ""
 	}
 	s.hadRouter = s.hadRouter || len(s.table.daemonFaults) > 0
 	return Obstacles{NoRouter: s.noRouter(), HadRouter: s.hadRouter, Refused: s.refused, Overdue: overdue}
+}
+
+// holdsBackRetry reports that another attempt would move clients that are served. A kernel route cannot
+// show that it works before the active node has given way. Script: kernel-route-not-retried.
+func (s *Service) holdsBackRetry(timedOut, exported bool) bool {
+	s.kernelTimedOut = (s.kernelTimedOut || timedOut) && s.view.Via(model.ViaKernel) && !exported && s.noRouter().Code == ""
+	return (s.retryMoves && s.refused != "" || s.kernelTimedOut) && s.servedByPeers()
 }
 
 // trackRetry remembers a timeout until a route is delivered. A lost session or a refusal is another fault.
@@ -189,7 +208,7 @@ func (s *Service) servedByPeers() bool {
 func (s *Service) Retry(node string) {
 	s.Timers.Reset(node)
 	if node == s.view.Node.Self() {
-		s.Refusal.Reason, s.retryMoves = "", false
+		s.Refusal.Reason, s.retryMoves, s.kernelTimedOut = "", false, false
 	}
 }
 
