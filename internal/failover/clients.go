@@ -28,6 +28,8 @@ type clientEvidence struct {
 	unsampledSince time.Time        // since when this node is suspected, and has no sample of its clients
 	checkDueBy     time.Time        // of a health check that has timed out, and may be about to fall
 	missing        []uint16         // the ports without a listener, while that matters
+	needed         []uint16         // those of them that would fail clients
+	reopenedAt     time.Time        // when they got one
 	allListen      bool
 }
 
@@ -92,17 +94,14 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	}
 	situation := s.evidence.ForClients(own, suspected)
 	c.decision = c.watch.Decide(&s.view.Clock, &situation)
-	c.missing, c.allListen = nil, false
 	listenersMatter := s.evidence.ListenersMatter()
-	if listenersMatter {
-		c.missing, c.allListen = c.watch.Listeners()
-	}
+	missing := s.updateListeners(listenersMatter)
 	// A busy host must not take a late sample for an absence of clients.
 	s.view.TrackSince(&c.unsampledSince, watching && len(suspected) > 0 && (c.mode != clientwatch.Packets || !c.watch.Sampled()))
 	switch {
-	case len(c.missing) > 0 && own.Act.Announcing() && s.evidence.PredecessorListens():
+	case len(missing) > 0 && own.Act.Announcing() && s.evidence.PredecessorListens():
 		c.decision = clients.Decision{}
-		e.ConfirmFault(nothingListens(c.missing[0]), true, s.view.Now)
+		e.ConfirmFault(nothingListens(missing[0]), true, s.view.Now)
 	case len(c.decision.Failed) > 0:
 		e.ConfirmFault(c.decision.Reason(), c.decision.Arrived, s.view.Now)
 	case c.decision.Stays, s.view.Within(c.unsampledSince, timing.ClientSample):
@@ -152,16 +151,28 @@ func (s *service) recordClients(e cluster.ClientEvidence) {
 // servesClients is what the other nodes are told: their lost probes are only filtered.
 func (s *service) servesClients() bool { return s.clients.decision.Serves }
 
+// updateListeners returns the ports without a listener. The peers hear of them for a moment longer: a port that was
+// closed everywhere opens on one node first, which must not draw the service. Script: port-reopens-everywhere.
+func (s *service) updateListeners(matter bool) (missing []uint16) {
+	c := &s.clients
+	c.allListen = false
+	if matter {
+		missing, c.allListen = c.watch.Listeners()
+	}
+	s.view.TrackSince(&c.reopenedAt, len(missing) == 0 && len(c.missing) > 0)
+	if !s.view.Within(c.reopenedAt, timing.Rejoin) {
+		harmless := func(port uint16) bool { return !s.evidence.NeedsListener(port) && !slices.Contains(c.needed, port) }
+		c.missing, c.needed = missing, slices.DeleteFunc(slices.Clone(missing), harmless)
+	}
+	return missing
+}
+
 // missingListener says why a standby is no target for a move, or returns "". Scripts: closed-everywhere, syn-proxy-on-hosts.
 func (s *service) missingListener() services.Reason {
-	if s.act.Announcing() {
+	if s.act.Announcing() || len(s.clients.needed) == 0 {
 		return services.Reason{}
 	}
-	at := slices.IndexFunc(s.clients.missing, s.evidence.NeedsListener)
-	if at < 0 {
-		return services.Reason{}
-	}
-	return services.Reason{Code: services.CodeNoListener, Evidence: nothingListens(s.clients.missing[at])}
+	return services.Reason{Code: services.CodeNoListener, Evidence: nothingListens(s.clients.needed[0])}
 }
 
 func nothingListens(port uint16) string {

@@ -27,6 +27,7 @@ type Service struct {
 	preempts    bool      // an earlier active node announces too
 	demoted     bool      // by a link, at the last Update
 	groupLeft   bool      // likewise
+	noListener  bool      // likewise
 	overloaded  bool      // only overload, or the hold-down after it, keeps it from being ready
 	reload      failingReload
 	restart     dns.Restart
@@ -147,17 +148,18 @@ func (s *Service) trackCutOff(in *Input) {
 	s.view.TrackSince(&s.cutOffSince, cutOff)
 }
 
-// trackDemotions damps a flapping link. It also starts a hold-down when a member of the group has recovered:
-// the group has left for that fault, so its other members must not bring it back before the fail-back is due.
+// trackDemotions damps a flapping link. It also starts a hold-down when a listener is back, or a member of the group has
+// recovered: the group has left for that fault, so its other members must not bring it back before the fail-back is due.
 func (s *Service) trackDemotions(in *Input) {
 	demoted := in.Demotion.Code != ""
 	if demoted && !s.demoted {
 		s.Tracker.Penalise(s.view.Now)
 	}
-	if s.groupLeft && !in.GroupLeft {
+	noListener := in.NoListener.Code != ""
+	if s.groupLeft && !in.GroupLeft || s.noListener && !noListener && !in.Announcing {
 		s.StartSharedHoldDown()
 	}
-	s.demoted, s.groupLeft = demoted, in.GroupLeft
+	s.demoted, s.groupLeft, s.noListener = demoted, in.GroupLeft, noListener
 }
 
 // StartSharedHoldDown starts a hold-down that other nodes start at the same moment. If all ended together, each would announce.
