@@ -64,6 +64,10 @@ func (s *service) ownState() services.State {
 	state.Keeps = s.plan.Verdict == services.Announce && s.plan.Everywhere && s.plan.Degraded
 	state.HandsOver = s.handsOver()
 	s.takeover.describe(&state)
+	// Until a router selects it. Script: backup-replaces-nobody.
+	if s.handover.State.IsBackup() && state.Rank < len(s.view.Model.Conf.Order) {
+		state.Tentative = !s.evidence.DrawsTraffic()
+	}
 	state.FailedPartly, state.TakesBackFrom = s.attempts.SteppedDown() && s.attempts.Attempt.Served > 0, s.attempts.undo.From
 	return state
 }
