@@ -128,11 +128,12 @@ func (s *service) withholdWhileListening(d *services.Decision) (withheld bool) {
 }
 
 // mayBeServedUnheard reports that this node must not claim an outage, because it cannot hear the node that may serve.
+// Script: cut-off-node-claims-no-outage.
 func (s *service) mayBeServedUnheard(network *evidence.Network) bool {
-	if s.view.Remote || !s.view.HasUnheardCandidate() || len(s.view.Exporters()) > 0 {
+	if s.view.Remote || !s.view.HasUnheardNode() || len(s.view.Exporters()) > 0 {
 		return false
 	}
-	return s.contact.listens && network.Isolated() || s.evidence.ServedElsewhere()
+	return network.OwnLinkDown() || s.contact.listens && network.RouterSilent() || s.evidence.ServedElsewhere()
 }
 
 // sharesRouterLoss reports that no live candidate has a router, so that the loss says nothing about this node.

@@ -47,7 +47,7 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 			d.Failed = append(d.Failed, loss.VIP)
 		}
 	}
-	if len(d.Failed) == 0 && !in.SharesFlows {
+	if len(d.Failed) == 0 && !in.SharesFlows && len(in.Suspected) > 0 { // Script: clients-answer-every-loss.
 		all = slices.DeleteFunc(all, func(e cluster.ClientEvidence) bool { return !slices.Contains(in.Suspected, e.VIP) })
 	}
 	if len(all) == 0 {

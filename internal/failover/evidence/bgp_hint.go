@@ -62,11 +62,15 @@ func (h hints) rankInRouters() int {
 // fromBGP judges a peer's route, and reports whether it is still expected to arrive.
 func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services.Witness, pending bool) {
 	state, current := peer.Service(h.view.Name), &h.peer(peer.Name).hint.bgp
+	if state.Announcing && state.Undelivered && !h.peer(peer.Name).hint.goneSince.IsZero() { // it agrees
+		return services.RouteGone, false
+	}
 	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.
 	distant := bgp.shared[peer.Name] == nil && h.canProbe(peer, h.view.VIPs()[0])
+	equalMetric := h.spreadsFlows() && !h.own.ActiveSince.IsZero()
 	claim := announcement{
-		exported: state.IsExported(), rank: state.Rank,
-		hidden: h.own.Act.Announcing() && (h.rankInRouters() <= state.Rank || distant), leaving: state.Rank >= len(h.view.Model.Conf.Order),
+		exported: state.IsExported(), rank: state.Rank, leaving: state.Rank >= len(h.view.Model.Conf.Order),
+		hidden: h.own.Act.Announcing() && (h.rankInRouters() <= state.Rank || distant || equalMetric),
 	}
 	if claim.exported && h.mayBeSitePreference(peer.Name) {
 		*current = bgpHint{excused: true}

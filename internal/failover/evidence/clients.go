@@ -202,7 +202,7 @@ func (s *sources) hasSilentRouter(vip netip.Prefix) bool {
 // neighbourReaches reports that a peer's probes reach the service through this node's routers, so that only this
 // node's packets are dropped. Script: own-probes-dropped.
 func (r reachability) neighbourReaches(vip netip.Prefix) bool {
-	if r.spreadsFlows() {
+	if r.spreadsFlows() && len(r.view.Exporters()) > 1 {
 		return false
 	}
 	if path := r.paths[vip]; path.contradicted && path.lost() {

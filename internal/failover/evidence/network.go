@@ -205,7 +205,7 @@ func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Resul
 		n.node.Recheck()
 		return
 	}
-	wasCutOff := n.ownLinkDown()
+	wasCutOff := n.OwnLinkDown()
 	switch target.Kind {
 	case pathprobe.ToNode:
 		n.node.TrackSince(&peer.silentSince, peer.answers && !answered)
@@ -220,8 +220,8 @@ func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Resul
 		n.node.TrackSince(&peer.uplinkLostAt, peer.uplinkSeen && peer.uplinkLost)
 	}
 	n.probes.byNode[target.Node] = peer
-	n.node.TrackSince(&n.linkFailedAt, n.ownLinkDown() || !n.probes.byNode[n.node.Self()].uplinkLostAt.IsZero())
-	if wasCutOff && !n.ownLinkDown() {
+	n.node.TrackSince(&n.linkFailedAt, n.OwnLinkDown() || !n.probes.byNode[n.node.Self()].uplinkLostAt.IsZero())
+	if wasCutOff && !n.OwnLinkDown() {
 		n.repairs++
 	}
 	n.node.Recheck()
@@ -277,7 +277,7 @@ func (n *Network) Published() (probed []cluster.ProbedSites, interSiteIGP bool) 
 // firewall rule drops them or the uplink is dead, and a route of this node helps in neither case. Script: new-firewall.
 func (n *Network) ownProbesDropped(vip netip.Prefix) bool {
 	own := n.ownProbes(vip)
-	return own.uplinkSeen && own.uplinkLost || n.ownLinkDown()
+	return own.uplinkSeen && own.uplinkLost || n.OwnLinkDown()
 }
 
 // ownProbes returns the outcome of this node's probes of its own address in a VIP's family.
@@ -288,23 +288,15 @@ func (n *Network) ownProbes(vip netip.Prefix) peerProbe {
 	return n.probes.byNode[n.node.Self()]
 }
 
-// ownLinkDown reports that no probe gets to this node's router any more, so that its losses say nothing about others.
+// OwnLinkDown reports that no probe gets to this node's router any more, so that its losses say nothing about others.
 // Script: standby-link-silent.
-func (n *Network) ownLinkDown() bool {
+func (n *Network) OwnLinkDown() bool {
 	own := n.probes.byNode[n.node.Self()]
 	return (own.uplinkSeen || own.routerSeen) && !own.routed()
 }
 
-// Isolated reports that this node hears neither a peer nor its router, so that it knows nothing about any service.
-func (n *Network) Isolated() bool {
-	for range n.node.LivePeers {
-		return false
-	}
-	return n.routerSilent()
-}
-
-// routerSilent is like ownLinkDown, also if no probe has ever been answered, as after a boot or behind a firewall.
-func (n *Network) routerSilent() bool {
+// RouterSilent is like OwnLinkDown, also if no probe has ever been answered, as after a boot or behind a firewall.
+func (n *Network) RouterSilent() bool {
 	own, probed := n.probes.byNode[n.node.Self()]
 	return probed && !own.routed()
 }
@@ -314,7 +306,7 @@ func (n *Network) hasPathTo(peer *cluster.NodeView) bool { return n.probes.byNod
 
 // siteAlive reports a sign of life from the site of a silent node: another node, or the node's router.
 func (n *Network) siteAlive(silent *cluster.NodeView) bool {
-	if n.ownLinkDown() {
+	if n.OwnLinkDown() {
 		return false
 	}
 	probes := n.probes.byNode[silent.Name]

@@ -136,7 +136,7 @@ func (o observations) fault(vip netip.Prefix, found *reports) (f recovery.Fault)
 	}
 	f.Reason = fmt.Sprintf("%s was unreachable here from %s", subject, strings.Join(found.observers, ", "))
 	f.Arrived = found.port != 0 || !path.selectedSince.IsZero()
-	if f.Arrived || o.net.ownLinkDown() {
+	if f.Arrived || o.net.OwnLinkDown() {
 		f.CertainAt = timing.Latest(o.ownRouteSince().Add(o.settleTime()), path.selectedSince.Add(timing.RecoveryNoticed))
 	}
 	return f

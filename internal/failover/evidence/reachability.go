@@ -111,7 +111,7 @@ func (r reachability) hasFailedAttempt() bool {
 // Scripts: new-firewall, short-blip.
 func (r reachability) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 	path := r.paths[vip]
-	if !path.lost() || r.net.ownLinkDown() || r.own.Disconnected && r.net.routerSilent() || !r.isAnnounced() {
+	if !path.lost() || r.net.OwnLinkDown() || r.own.Disconnected && r.net.RouterSilent() || !r.isAnnounced() {
 		return false, false
 	}
 	route := path.routeLost() && r.pathProbesPass(vip)
@@ -119,13 +119,14 @@ func (r reachability) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 }
 
 // isAnnounced reports that a live node should have a route in the routers by now, and that no silent one may still serve.
+// Script: backup-behind-deferring-peer.
 func (r reachability) isAnnounced() bool {
 	announced := r.own.Act.Announcing() && r.own.Export.Places > 0
 	for peer := range r.view.Node.Peers {
 		switch state := peer.Service(r.view.Name); {
 		case peer.Liveness == cluster.Alive: // Script: active-speaker-hangs.
 			missing := state.Code != services.CodeNoRouter && r.peer(peer.Name).wasExported || state.Code == services.CodeNotExported
-			announced = announced || state.IsExported() || state.Announcing && missing
+			announced = announced || state.IsExported() || state.Defers || state.Announcing && missing
 		case state.IsExported() && r.peer(peer.Name).hint.verdict == services.SeesRoute: // Script: gossip-partition.
 			return false
 		}
@@ -148,7 +149,7 @@ func (r reachability) pathProbesPass(vip netip.Prefix) bool {
 // isFiltered reports a confirmed loss of probes that stronger evidence contradicts, at nodes that would answer them.
 func (r reachability) isFiltered(vip netip.Prefix) bool {
 	path := r.paths[vip]
-	lost := (path.Confirmed || path.portLossConfirmed()) && r.view.Model.Binds()
+	lost := (path.Confirmed || path.portLossConfirmed()) && r.view.Model.Binds() && (!r.own.Disconnected || !r.net.OwnLinkDown())
 	// The others may only be the first to see a recovery, or the last to see an overload.
 	served := r.own.Serving || r.peerServesClients(vip) && !r.anyPeerSees(vip, cluster.ClientsOverloaded)
 	contradicted := lost && (served || r.neighbourReaches(vip))

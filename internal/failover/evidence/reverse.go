@@ -54,7 +54,7 @@ func (s *sources) routedFrom(vip netip.Prefix) []netip.Addr {
 		return path.routedFrom
 	}
 	for node, theirs := range s.allPaths(vip) {
-		if node != s.view.Node.Self() && !theirs.Lost() && slices.Contains(theirs.Nodes, s.view.Node.Self()) {
+		if node != s.view.Node.Self() && (!theirs.Lost() || theirs.Filtered) && slices.Contains(theirs.Nodes, s.view.Node.Self()) {
 			return path.routedFrom
 		}
 	}

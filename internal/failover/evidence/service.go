@@ -53,6 +53,7 @@ type peerRoute struct {
 	changedAt       time.Time // when its route last got better attributes
 	attributes      routeAttributes
 	lost            bool // it is down, and probes have confirmed that it serves nobody
+	running         bool // its host has answered since its heartbeat was lost, so its sessions may last. Script: takeover-of-a-running-host
 	superseded      bool // it is down, and another node's route has taken the place of its own
 	site            siteContact
 
@@ -285,7 +286,7 @@ func (s *Service) RoutesChanged() { s.changedAt = s.view.Node.Now }
 // UpdateProbeRate returns how often the VIPs should be probed, and whether that has changed.
 // doubted says that a router's reports put this node's route in doubt.
 func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, doubted bool) (rate pathprobe.Rate, changed bool) {
-	announced := own.Act.Announcing() || s.view.HasUnheardCandidate()
+	announced := own.Act.Announcing() || s.view.HasUnheardNode()
 	for peer := range s.view.Node.Peers {
 		route, silent := s.peer(peer.Name), s.isSilentAnnouncer(peer) && !s.peer(peer.Name).superseded
 		announced = announced || silent || !route.announcingSince.IsZero()
@@ -442,7 +443,8 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 			theirs, known := peer.Service(s.view.Name).PathTo(vip)
 			// A filter that passes path probes does not explain why this node's have stopped. Script: port-filter-hides-no-cut.
 			explains := len(theirs.Nodes) == 0 || !s.paths[vip].everAnswered
-			if known && theirs.Lost() && explains && peer.Site == active.Site && peer != active {
+			ownFault := theirs.SoleObserver || !theirs.Suspect && s.net.probes.byNode[peer.Name].uplinkLost
+			if known && theirs.Lost() && !ownFault && explains && peer.Site == active.Site && peer != active {
 				return true
 			}
 		}

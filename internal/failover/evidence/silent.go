@@ -20,10 +20,12 @@ func (s *sources) isSilentAnnouncer(peer *cluster.NodeView) bool {
 func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	route := h.peer(peer.Name)
 	if !h.isSilentAnnouncer(peer) {
-		route.superseded, route.lost, route.site = false, false, siteContact{}
+		route.superseded, route.lost, route.running, route.site = false, false, false, siteContact{}
 		return
 	}
 	route.superseded = route.superseded || h.hasRegularRoute()
+	answers := !route.lost && !route.superseded && h.anyPath(func(p *vipPath) bool { return p.Service.Answered|p.Service.Refused != 0 })
+	route.running = route.running || answers && h.view.Elapsed(peer.Since, timing.RecoveryNoticed)
 	route.site.observe(h.net.siteAlive(peer), h.view.Now)
 	route.lost = h.lossConfirmedAt(peer) || route.lost && h.anyLiveNodeAnnounces() // whose route now answers the probes
 	switch current := &route.hint; {
@@ -95,7 +97,7 @@ func (s *sources) hasProbed(peer *cluster.NodeView) bool {
 func (s *sources) lossConfirmedAt(peer *cluster.NodeView) bool {
 	route := s.peer(peer.Name)
 	// Behind a filter only the service probes have been answered lately, and an echo request proves no loss.
-	return !s.net.ownLinkDown() && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+	return !s.net.OwnLinkDown() && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		answeredPathProbes := !route.reachedAt.IsZero() && !s.net.ownProbesDropped(vip)
 		portLost := s.paths[vip].portLossConfirmed() && !s.hasSilentRouter(vip)
 		return portLost || answeredPathProbes && s.paths[vip].routeLossConfirmed()
@@ -147,7 +149,7 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 		Lifetime: s.staleRouteTime(peer.Name) + timing.StaleRouteMargin,
 	}
 	if stale.Silent {
-		stale.Permanent = s.bgp() != nil && s.bgp().lacksHoldTimer()
+		stale.Permanent = route.running || s.bgp() != nil && s.bgp().lacksHoldTimer()
 		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer) && !s.view.Within(route.site.returnedAt, timing.Rejoin)
 		stale.Probed, stale.Superseded = s.hasProbed(peer), route.superseded
 		stale.Yields = peer.State.Has(cluster.CapabilityServiceProbes)

@@ -59,7 +59,7 @@ type Stale struct {
 	Lifetime time.Duration // in its routers
 
 	Silent     bool // its heartbeat is lost; otherwise it has stepped down
-	Permanent  bool // its routers have no hold timer, so Lifetime does not apply
+	Permanent  bool // its routers have no hold timer, or its sessions last, so Lifetime does not apply
 	Probed     bool // probes can tell whether it serves
 	Confirmed  bool // they have been lost for loss_time
 	SiteAlive  bool // its site shows a sign of life, so this is no partition

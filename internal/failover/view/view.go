@@ -187,10 +187,17 @@ func (s *Service) SameScope(peer *cluster.NodeView) bool {
 }
 
 // HasUnheardCandidate reports that a node of this election is out of contact, and may announce.
-func (s *Service) HasUnheardCandidate() bool {
+func (s *Service) HasUnheardCandidate() bool { return s.hasUnheard(s.SameScope) }
+
+// HasUnheardNode is the same for the elections of all sites.
+func (s *Service) HasUnheardNode() bool {
+	return s.hasUnheard(func(*cluster.NodeView) bool { return true })
+}
+
+func (s *Service) hasUnheard(counts func(*cluster.NodeView) bool) bool {
 	for peer := range s.Node.Peers {
 		unheard := peer.Liveness == cluster.Dead || peer.Liveness == cluster.Unknown
-		if unheard && s.SameScope(peer) && slices.Contains(s.Model.Conf.Order, peer.Name) {
+		if unheard && counts(peer) && slices.Contains(s.Model.Conf.Order, peer.Name) {
 			return true
 		}
 	}

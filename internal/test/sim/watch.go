@@ -129,10 +129,10 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 	}
 	for _, c := range v.clients {
 		switch {
-		case c.port != number || c.connection != h:
+		case c.port != number || c.connection == nil:
 		case c.failing && c.arrival == h && h.BlackHoles.arrives(number) && now.Sub(c.due) >= minRetransmission:
 			port.Stalled++
-		case now.Sub(c.answeredAt) < connectionWindow && c.answeredAt.After(v.captures[h.index].since):
+		case c.connection == h && now.Sub(c.answeredAt) < connectionWindow && c.answeredAt.After(v.captures[h.index].since):
 			port.Working++
 		}
 	}
