@@ -137,6 +137,9 @@ func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]s
 	if wasAnnouncing && plan.Verdict == services.Withdraw && plan.Counts {
 		e.brake.record(&e.node)
 	}
+	if old.Verdict == services.Announce && plan.Verdict == services.Hold {
+		s.outlastFailedPeers()
+	}
 	s.updateTerm(wasAnnouncing, views)
 	if hold := s.term.hold(); s.keepsWhenAllDown() && hold != e.holds[s.view.Name] {
 		e.holds[s.view.Name], e.effects.Holds = hold, e.holds

@@ -69,6 +69,15 @@ func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View)
 	s.describeTerm(&s.state) // peers must not see the route with the old term
 }
 
+// outlastFailedPeers keeps earlier failures from undoing the handover that begins now. Script: old-failure-undoes-nothing.
+func (s *service) outlastFailedPeers() {
+	for peer := range s.view.Node.LivePeers {
+		if state := peer.Service(s.view.Name); state.FailedAfter(s.term.number) {
+			s.term.number = state.Term
+		}
+	}
+}
+
 func (s *service) keepsWhenAllDown() bool {
 	return !s.view.Remote && s.view.Model.Conf.KeepsRoute()
 }
