@@ -39,7 +39,6 @@ type Service struct {
 	vanishedAt      time.Time // see hasVanished
 	refused         string    // why the routers do not use its route, until the next attempt
 	retryMoves      bool      // another attempt would move clients, so no timer starts one
-	kernelTimedOut  bool      // and neither its routing daemon nor an operator has asked for another attempt
 	held            bool      // its route has the worst rank, at which no refusal shows
 	network         evidence.OwnRoute
 }
@@ -76,15 +75,14 @@ func (s *Service) Update(announcing bool, ownRoute func(doubted bool) evidence.O
 // it. Waiting for handover_timeout would not bring them back. Script: active-speaker-hangs.
 func (s *Service) hasVanished() bool {
 	wasExported := !s.ExportedSince.IsZero() || !s.vanishedAt.IsZero()
-	missing := s.Summary.Places == 0 && !s.Summary.Sent && !s.Doubted
-	return wasExported && missing && s.view.Now.Sub(s.updatedAt) >= s.Timers.Timeout() && s.noRouter().Code == ""
+	return wasExported && s.isMissing() && s.view.Now.Sub(s.updatedAt) >= s.Timers.Timeout() && s.noRouter().Code == ""
 }
 
 // Undelivered reports that no router has received the routes. A kernel route cannot tell:
 // the routing daemon may only prefer another node's.
-func (s *Service) Undelivered() bool {
-	return s.Summary.Places == 0 && !s.Summary.Sent && !s.Doubted && !s.view.Via(model.ViaKernel)
-}
+func (s *Service) Undelivered() bool { return s.isMissing() && !s.view.Via(model.ViaKernel) }
+
+func (s *Service) isMissing() bool { return s.Summary.Places == 0 && !s.Summary.Sent && !s.Doubted }
 
 func isDoubted(p announce.Place) bool { return p.Doubt != announce.NoDoubt }
 
@@ -155,7 +153,9 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 	overdue := s.Timers.Overdue(&s.view.Clock, self)
 	s.trackRetry(act, overdue)
 	s.retryMoves = s.retryMoves && (!exported || !s.Accepted())
-	overdue = s.holdsBackRetry(overdue && act.Announcing(), exported) || overdue
+	if s.retryMoves && s.refused != "" && s.servedByPeers() {
+		overdue = true
+	}
 	if !overdue {
 		s.refused = ""
 	}
@@ -163,18 +163,12 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 	return Obstacles{NoRouter: s.noRouter(), HadRouter: s.hadRouter, Refused: s.refused, Overdue: overdue}
 }
 
-// holdsBackRetry reports that another attempt would move clients that are served. A kernel route cannot
-// show that it works before the active node has given way. Script: kernel-route-not-retried.
-func (s *Service) holdsBackRetry(timedOut, exported bool) bool {
-	s.kernelTimedOut = (s.kernelTimedOut || timedOut) && s.view.Via(model.ViaKernel) && !exported && s.noRouter().Code == ""
-	return (s.retryMoves && s.refused != "" || s.kernelTimedOut) && s.servedByPeers()
-}
-
 // trackRetry remembers a timeout until a route is delivered. A lost session or a refusal is another fault.
-// Script: retry-changes-no-route.
+// Scripts: retry-changes-no-route, kernel-retry-changes-no-route.
 func (s *Service) trackRetry(act status.Act, overdue bool) {
 	if act.Announcing() {
-		s.Retrying = (s.Retrying || overdue) && s.Undelivered() && s.hasSessions && s.refused == ""
+		hasRouter := (s.hasSessions || !s.view.Via(model.ViaBGP)) && s.noRouter().Code == ""
+		s.Retrying = (s.Retrying || overdue) && s.isMissing() && hasRouter && s.refused == ""
 	}
 }
 
@@ -208,7 +202,7 @@ func (s *Service) servedByPeers() bool {
 func (s *Service) Retry(node string) {
 	s.Timers.Reset(node)
 	if node == s.view.Node.Self() {
-		s.Refusal.Reason, s.retryMoves, s.kernelTimedOut = "", false, false
+		s.Refusal.Reason, s.retryMoves = "", false
 	}
 }
 
