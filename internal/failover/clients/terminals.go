@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rhid/internal/clientwatch"
+	"rhid/internal/failover/timing"
 )
 
 // terminals follows the connections that a VIP had when its watch began. Clients whose
@@ -20,7 +21,7 @@ type terminals struct {
 const minSilent = 2
 
 // observe judges only connections that were busy. Of quiet ones, a few are always silent for a while.
-func (t *terminals) observe(r *clientwatch.Report, now time.Time, lossTime time.Duration) {
+func (t *terminals) observe(r *clientwatch.Report, now time.Time) {
 	for key, port := range r.Ports {
 		t.before.All, t.before.Active = t.before.All+r.Before[key].All, t.before.Active+r.Before[key].Active
 		t.sampled = t.sampled || port.Sampled
@@ -29,7 +30,8 @@ func (t *terminals) observe(r *clientwatch.Report, now time.Time, lossTime time.
 		t.heard, t.heardAt = t.heard+r.Heard, now
 	}
 	wereBusy := t.before.Active >= busyClients && 2*t.before.Active >= t.before.All
-	t.fellSilent = wereBusy && !t.sampled && r.Blind == "" && t.before.Active-t.heard >= minSilent && now.Sub(t.heardAt) >= lossTime/2
+	missing := t.before.Active-t.heard >= minSilent && now.Sub(t.heardAt) >= timing.ClientFailure
+	t.fellSilent = wereBusy && missing && !t.sampled && r.Blind == ""
 }
 
 // FellSilent reports that busy connections of some VIP have sent nothing since the watch began.

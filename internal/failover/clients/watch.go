@@ -88,7 +88,7 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 	blind := r.Blind != ""
 	cutOff := !blind && now.Sub(v.packetAt) >= w.lossTime
 	wasSilent := v.terminals.fellSilent
-	v.terminals.observe(&r, now, w.lossTime)
+	v.terminals.observe(&r, now)
 	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections || v.terminals.fellSilent != wasSilent
 	v.reported, v.blind, v.cutOff, v.connections = true, blind, cutOff, r.Connections
 	for key, p := range v.ports {
