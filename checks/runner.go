@@ -21,7 +21,7 @@ const (
 	heartbeat   = 250 * time.Millisecond // Progress increases at least this often
 	lateWaking  = 500 * time.Millisecond // a longer delay is a stall of the process
 	maxDiscards = 3                      // consecutive results that may be discarded because of stalls
-	maxTimeouts = 64                     // that wait for a reader
+	maxTimeouts = 64                     // unread IDs that Timeouts holds
 	stopWait    = time.Second            // how long Run waits for cancelled probes
 )
 

@@ -29,7 +29,7 @@ type clientEvidence struct {
 	checkDueBy     time.Time        // of a health check that has timed out, and may be about to fall
 	missing        []uint16         // the ports without a listener, while that matters
 	needed         []uint16         // those of them that would fail clients
-	reopenedAt     time.Time        // when they got one
+	reopenedAt     time.Time        // when every missing listener was back
 	allListen      bool
 }
 

@@ -64,7 +64,7 @@ func (s *service) ownState() services.State {
 	state.Keeps = s.plan.Verdict == services.Announce && s.plan.Everywhere && s.plan.Degraded
 	state.HandsOver = s.handsOver()
 	s.takeover.describe(&state)
-	// Until a router selects it. Script: backup-replaces-nobody.
+	// A backup at a good rank replaces no active node until a router selects it. Script: backup-replaces-nobody.
 	if s.handover.State.IsBackup() && state.Rank < len(s.view.Model.Conf.Order) {
 		state.Tentative = !s.evidence.DrawsTraffic()
 	}

@@ -62,7 +62,8 @@ func (h hints) rankInRouters() int {
 // fromBGP judges a peer's route, and reports whether it is still expected to arrive.
 func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services.Witness, pending bool) {
 	state, current := peer.Service(h.view.Name), &h.peer(peer.Name).hint.bgp
-	if state.Announcing && state.Undelivered && !h.peer(peer.Name).hint.goneSince.IsZero() { // it agrees
+	// The peer's own report that no router has its route confirms the hint, and must not end it.
+	if state.Announcing && state.Undelivered && !h.peer(peer.Name).hint.goneSince.IsZero() {
 		return services.RouteGone, false
 	}
 	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.

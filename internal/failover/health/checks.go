@@ -30,8 +30,8 @@ type check struct {
 	changed  time.Time     // of the last event
 	lastGood time.Time     // the last successful probe before it
 	onset    time.Time     // when its target probably changed
-	timedOut bool          // the probe of the last event
-	period   time.Duration // the most between two results while it is falling
+	timedOut bool          // the probe of the last event got no answer
+	period   time.Duration // the longest time between two results while it is falling
 }
 
 // NewChecks returns checks that are empty until Configure.

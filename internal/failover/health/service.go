@@ -132,7 +132,7 @@ func (s *Service) nameFailedChecks(reason services.Reason) services.Reason {
 // Onset estimates when the service failed or recovered, by the check that changed last. It may be zero.
 func (s *Service) Onset() time.Time { return s.lastChanged().onset }
 
-// TimedOut reports that this check got no answer at all, so that the fault may be on its own path.
+// TimedOut reports that the check that changed last got no answer at all, so that the fault may be on its own path.
 func (s *Service) TimedOut() bool { return s.lastChanged().timedOut }
 
 func (s *Service) lastChanged() *check {
