@@ -6,6 +6,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
 // liveNodes iterates over the nodes that are up. The last state of any other node is stale.
@@ -77,10 +78,14 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 // service probe to itself, so where it is alone in its site those of the other sites count.
 func (s *Snapshot) isServiceVerified(service string, path *control.Path) bool {
 	verified, fromElsewhere := false, false
+	if s.mayReachSilentNode(service, path) {
+		return false
+	}
 	for n := range s.liveNodes {
 		state := n.Service(service)
-		clientsFail, keptDown := len(state.Clients) > 0 && state.Clients[0].IsOutage(), state.Keeps && state.Announcing
-		if state.Unprobed || clientsFail || keptDown {
+		clientsFail := len(state.Clients) > 0 && state.Clients[0].IsOutage()
+		hasFailed := state.Fitness == services.Out || state.Code == services.CodeSteppedDown && !state.FailedPartly
+		if state.Unprobed || clientsFail || state.Announcing && hasFailed {
 			return false // every active node must be shown to work
 		}
 		result, known := n.Service(service).PathTo(path.VIP)
@@ -95,6 +100,22 @@ func (s *Snapshot) isServiceVerified(service string, path *control.Path) bool {
 		}
 	}
 	return verified || fromElsewhere && len(path.Nodes) > 0
+}
+
+// mayReachSilentNode reports that the ports' answers may be those of a proxy whose health nobody knows.
+func (s *Snapshot) mayReachSilentNode(service string, path *control.Path) bool {
+	silent, replaced := false, false
+	for i := 0; s.View != nil && i < len(s.View.Nodes); i++ {
+		n := &s.View.Nodes[i]
+		state := n.Service(service)
+		alive := n.Liveness == cluster.Alive
+		if !alive && slices.Contains(path.Nodes, n.Name) {
+			return true
+		}
+		silent = silent || n.Liveness == cluster.Dead && state.IsExported()
+		replaced = replaced || alive && n.Site == path.Site && state.IsExported() && state.Rank == 0 && !state.Tentative
+	}
+	return silent && !replaced && len(path.Nodes) == 0
 }
 
 func (s *Snapshot) inSite(nodes []string, site string) bool {

@@ -9,6 +9,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/services"
 )
 
 func TestPathFromSite(t *testing.T) {
@@ -49,6 +50,39 @@ func TestPathFromSite(t *testing.T) {
 		tt.want.VIP, tt.want.Site = vip, "a"
 		if diff := cmp.Diff(tt.want, s.pathFrom("a", "atm", vip), cmpopts.EquateComparable(vip)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestServiceIsVerifiedOnlyAtANodeThatIsKnownToBeHealthy(t *testing.T) {
+	vip := netip.MustParsePrefix("10.255.0.10/32")
+	node := func(name string, liveness cluster.Liveness, state cluster.ServiceState) cluster.NodeView {
+		return cluster.NodeView{
+			Node: cluster.Node{Name: name, Site: "a"}, Liveness: liveness,
+			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": state}},
+		}
+	}
+	active := func(fitness services.Fitness, code services.Code) cluster.ServiceState {
+		return cluster.ServiceState{State: services.State{Announcing: true, Fitness: fitness, Reason: services.Reason{Code: code}}, Places: 1}
+	}
+	healthy := active(services.Ready, services.CodeHealthy)
+	type nodes = []cluster.NodeView
+	for name, tt := range map[string]struct {
+		others  nodes
+		reached []string
+		want    bool
+	}{
+		"healthy":                  {nodes{node("a1", cluster.Alive, healthy)}, []string{"a1"}, true},
+		"failed, hands over":       {nodes{node("a1", cluster.Alive, active(services.Out, services.CodeCheckDown))}, []string{"a1"}, false},
+		"a last resort":            {nodes{node("a1", cluster.Alive, active(services.Stuck, services.CodeSteppedDown))}, []string{"a1"}, false},
+		"unheard":                  {nodes{node("a1", cluster.Dead, healthy)}, []string{"a1"}, false},
+		"paused":                   {nodes{node("a1", cluster.Dead, healthy)}, nil, false},
+		"replaced behind a filter": {nodes{node("a1", cluster.Dead, healthy), node("a2", cluster.Alive, healthy)}, nil, true},
+	} {
+		observer := cluster.ServiceState{Paths: []cluster.Path{{VIP: vip, Nodes: tt.reached, Service: cluster.ServiceVerified}}}
+		s := Snapshot{View: &cluster.View{Nodes: append(tt.others, node("a3", cluster.Alive, observer))}}
+		if got := s.pathFrom("a", "atm", vip).ServiceVerified; got != tt.want {
+			t.Errorf("%s: verified is %t", name, got)
 		}
 	}
 }
