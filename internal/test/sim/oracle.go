@@ -108,6 +108,8 @@ func (w *World) observable(c *client) bool {
 			return false
 		case at == nil || !w.Healthy(at, c.vip.Service):
 			return true
+		case neighbour.port != c.port && c.arrival != at: // another fault
+			return false
 		default: // a node's own probes do not pass its firewall or reach its listener
 			return at != h && (c.vip.blackHolesAt(at).has(HostDropsVIPs) || slices.Contains(c.vip.conf.ports, neighbour.port))
 		}

@@ -124,6 +124,14 @@ func TestOracleExceptsWhatNoNodeCanObserve(t *testing.T) {
 	}
 }
 
+func TestOracleExceptsAFailBackThatAnotherFaultHides(t *testing.T) {
+	result := chosenCase("pair", PlainBGP, "busy", 300*time.Millisecond, "link-silent-3s@a1 router-drops-vip@a1").run(newEngines)
+	move := slices.IndexFunc(result.before, func(f Finding) bool { return f.Failure == NeedlessMove })
+	if move < 0 || result.before[move].Exception != Unobservable {
+		t.Errorf("found %v, want a move that no node can know to be needless\n%s", result.before, result.trace)
+	}
+}
+
 func TestOracleRejectsARouteThatNeverRests(t *testing.T) {
 	w, err := setup{Network: Network{Policy: PlainBGP}}.newWorld(1, newEngines)
 	if err != nil {

@@ -31,6 +31,8 @@ type clientStability struct {
 // hostHistory is what the oracle remembers of a host, for one VIP.
 type hostHistory struct {
 	unfitAt    time.Time // when it last could not serve, or was known to fail its clients
+	noticedAt  time.Time // when it last had a fault that its node notices even as a standby
+	failedAt   time.Time // when clients were last sent to it in vain
 	failsSince time.Time // since when clients have been sent to it in vain
 	faulty     bool      // that has lasted, and its fault is still there
 	announces  bool      // a healthy service, and its router has accepted the route
@@ -121,7 +123,11 @@ func (c *client) judgeMove() {
 	case c.server == nil && (s.home == nil || s.interrupted):
 		return
 	case s.home != nil && !allowed && !c.rejoins() && !c.failsBack():
-		w.record(NeedlessMove, NoException, "%s leaves %s for %s", c, s.home, c.server)
+		exception := NoException
+		if c.failsBackBlindly() {
+			exception = Unobservable
+		}
+		w.record(NeedlessMove, exception, "%s leaves %s for %s", c, s.home, c.server)
 	}
 	s.home, s.interrupted, s.moved = c.server, false, true
 }
@@ -158,6 +164,17 @@ func (c *client) failsBack() bool {
 	})
 }
 
+// failsBackBlindly reports a fail-back that is due by all that the nodes can know: a fault that they have seen explains
+// the clients' failure, and has been over for the delay. Nothing tests a standby, so its black hole, or that repair, is hidden.
+func (c *client) failsBackBlindly() bool {
+	w, conf := c.vip.w, c.vip.conf
+	return conf.failback.Mode == services.FailbackAuto && slices.ContainsFunc(c.successors(), func(h *Host) bool {
+		history := &c.vip.history[h.index]
+		preferred := slices.Index(conf.order, h.Name) < slices.Index(conf.order, c.stability.home.Name)
+		return preferred && history.noticedAt.After(history.failedAt) && w.Now().Sub(history.noticedAt) >= conf.failback.Delay-time.Second
+	})
+}
+
 func (v *VIP) trackHosts() {
 	w := v.w
 	for _, h := range w.Hosts {
@@ -169,6 +186,12 @@ func (v *VIP) trackHosts() {
 		fit := h.On && h.hasSession() && w.Healthy(h, v.Service)
 		if !fit || history.faulty {
 			history.unfitAt = w.Now()
+		}
+		if !fit || h.interrupted() {
+			history.noticedAt = w.Now()
+		}
+		if !history.failsSince.IsZero() {
+			history.failedAt = w.Now()
 		}
 		if v.conf.announcers != 1 || v.conf.perSite {
 			v.trackMember(h, fit)
@@ -184,8 +207,8 @@ func (v *VIP) sentInVain(h *Host) bool {
 func (v *VIP) trackMember(h *Host, fit bool) {
 	w, history := v.w, &v.history[h.index]
 	was := history.announces
-	history.announces = fit && !h.interrupted() && !w.isDrained(h, v.Service) && v.accepted(link{h.Name, h.router}).Origin != ""
-	if was || !history.announces {
+	history.announces = fit && !h.Stopping && !h.interrupted() && !w.isDrained(h, v.Service) && v.accepted(link{h.Name, h.router}).Origin != ""
+	if was || !history.announces || v.reports.samples == 0 {
 		return
 	}
 	others := 0
