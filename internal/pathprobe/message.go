@@ -16,6 +16,8 @@ const (
 	wireVersion = 1
 	typeProbe   = 1
 	typeAnswer  = 2
+	// typeRoutedAnswer goes to the prober's uplink. Release 0.4.0 ignores it.
+	typeRoutedAnswer = 3
 
 	senderOffset  = 10
 	addressOffset = 18
@@ -29,7 +31,7 @@ type message struct {
 	nonce  uint64
 	sender nodeID
 	// address is the destination of a probe, so that a copy sent elsewhere is not answered.
-	// In an answer it is the sender's uplink address, or unspecified.
+	// In an answer it is the sender's uplink address, or unspecified. A routed answer has its Troubles here.
 	address netip.Addr
 }
 

@@ -1,8 +1,9 @@
 // Package pathprobe finds out which node the network delivers a VIP's traffic to, and whether it works there.
 //
 // A path probe is a small authenticated UDP packet to the VIP through each of this node's routers. The node
-// that receives it answers between the node addresses. A service probe takes the same way, and is answered by
-// the kernel as a client would be: a TCP SYN that is never completed, or an ICMP echo request.
+// that receives it answers between the node addresses and, while that path is down, through its routers. A service probe
+// takes the way of a path probe, and is answered by the kernel as a client would be:
+// a TCP SYN that is never completed, or an ICMP echo request.
 // The package reports changes in the answers; internal/failover decides what they mean.
 package pathprobe
 
@@ -52,6 +53,8 @@ type Result struct {
 
 	Service ServiceResult // of a VIP
 	Sample  Sample        // of a Sampled target
+	// Troubles are those of the last routed answer of a ToNode target; nil unless it is unheard and has sent one.
+	Troubles *Troubles
 }
 
 // PortSet is a set of service probes: Echo, and one bit for each of Egress.Ports.

@@ -49,12 +49,14 @@ type Prober struct {
 	inFlight [2]map[uint64]probe // by nonce: the current and the previous generation
 	results  map[Target]Result   // not yet collected
 	echoes   uint16              // counts echo requests to VIPs, to vary their identifier
+	unheard  Unheard
 }
 
 type probe struct {
 	target   *target
 	path     *path
 	sequence uint64
+	at       time.Time // of a path probe
 }
 
 // datagram is a packet that is ready to send: a path probe, or else a packet of a service probe.
@@ -255,7 +257,7 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 			continue
 		}
 		nonce := rand.Uint64()
-		p.inFlight[0][nonce] = probe{t, path, path.sent}
+		p.inFlight[0][nonce] = probe{t, path, path.sent, now}
 		payload := p.codec.encode(message{kind: typeProbe, nonce: nonce, sender: p.id, address: t.address})
 		gateway := path.gateway
 		if t.Kind == ToUplink && t.Node == p.opts.Self {
@@ -274,13 +276,13 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 
 // Deliver implements Receiver.
 func (p *Prober) Deliver(to netip.Addr, payload []byte) {
-	if answer, ok := p.handle(to, payload); ok {
+	for _, answer := range p.handle(to, payload) {
 		p.send(answer)
 	}
 }
 
-// handle processes a datagram and returns the answer to it, if any.
-func (p *Prober) handle(to netip.Addr, payload []byte) (answer datagram, ok bool) {
+// handle processes a datagram and returns the answers to it.
+func (p *Prober) handle(to netip.Addr, payload []byte) []datagram {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m, valid := p.codec.decode(payload)
@@ -289,6 +291,8 @@ func (p *Prober) handle(to netip.Addr, payload []byte) (answer datagram, ok bool
 	case !valid || !known:
 	case m.kind == typeAnswer:
 		p.recordAnswer(m.nonce, sender, m.address)
+	case m.kind == typeRoutedAnswer:
+		p.recordRoutedAnswer(m.nonce, sender, m.address.As16())
 	case m.kind != typeProbe || m.address != to:
 	case m.sender == p.id: // the router has sent it back
 		p.recordAnswer(m.nonce, sender, netip.Addr{})
@@ -297,9 +301,9 @@ func (p *Prober) handle(to netip.Addr, payload []byte) (answer datagram, ok bool
 			p.schedule.enqueue(peer) // it has started, and may be given a service before its turn
 		}
 		reply := message{kind: typeAnswer, nonce: m.nonce, sender: p.id, address: p.egress.uplinkAddress()}
-		return datagram{to: p.settings.Nodes[sender], payload: p.codec.encode(reply)}, true
+		return p.appendRoutedAnswer([]datagram{{to: p.settings.Nodes[sender], payload: p.codec.encode(reply)}}, sender, m.nonce)
 	}
-	return datagram{}, false
+	return nil
 }
 
 // findProbe returns a recent probe that has had no answer, so that a replay changes nothing.
@@ -366,7 +370,7 @@ func (p *Prober) discardLosses(ownLink bool) {
 func (p *Prober) updateResult(t *target) {
 	result := t.summarise(p.opts.Self)
 	sameRoute := result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes) && slices.Equal(result.Routers, t.result.Routers)
-	if sameRoute && result.Confirmed == t.result.Confirmed && result.Service == t.result.Service {
+	if sameRoute && result.Confirmed == t.result.Confirmed && result.Service == t.result.Service && result.Troubles == t.result.Troubles {
 		return
 	}
 	routeChanged, serviceFailed := !sameRoute && (t.result.Lost || t.result.Nodes != nil), result.Service.Lost&t.result.Service.Answered != 0

@@ -26,6 +26,7 @@ type node struct {
 	now     time.Time
 	results map[Target]Result
 
+	uplink   netip.Addr
 	fallback []Gateway
 	drops    func(Gateway) bool // path probes
 
@@ -47,7 +48,7 @@ func newNode(name, key string, rate Rate, vips ...netip.Prefix) *node {
 }
 
 func (n *node) Gateways(netip.Prefix, Settings) ([]Gateway, bool) {
-	return []Gateway{{Interface: 1}}, true
+	return []Gateway{{Interface: 1, Source: n.uplink}}, true
 }
 
 func (n *node) FallbackGateways(netip.Prefix, Settings) ([]Gateway, bool) { return n.fallback, true }

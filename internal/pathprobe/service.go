@@ -42,7 +42,7 @@ func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagr
 	default:
 		request.Sequence = rand.Uint32()
 	}
-	p.inFlight[0][request.key()] = probe{t, path, path.sent}
+	p.inFlight[0][request.key()] = probe{target: t, path: path, sequence: path.sent}
 	return append(batch, datagram{gateway: path.gateway, to: t.address, service: request})
 }
 

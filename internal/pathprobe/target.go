@@ -21,7 +21,9 @@ type target struct {
 	retry   bool // queued only for an unanswered probe
 	result  Result
 
-	arrivals arrivals // of a VIP
+	arrivals   arrivals  // of a VIP
+	troubles   *Troubles // of a ToNode target
+	troublesAt time.Time // when the probe was sent that they answered
 }
 
 // path is one kind of probe of a target through one gateway.
@@ -233,7 +235,7 @@ func (t *target) summarise(self string) Result {
 	if result.Lost && t.Kind == ToVIP {
 		result.Routers = t.routers()
 	}
-	result.Service = t.summariseService(self)
+	result.Service, result.Troubles = t.summariseService(self), t.troubles
 	return result
 }
 
