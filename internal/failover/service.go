@@ -234,6 +234,7 @@ func (s *service) status(drills *drill.Runner) status.Service {
 	}
 	out.SteppedDownSince, out.UndoneSince = s.alarms.SteppedDownSince, s.alarms.UndoneSince
 	out.ClientsSince, out.FilteredSince, out.RefusedSince = s.alarms.ClientsSince, s.alarms.FilteredSince, s.alarms.RefusedSince
+	out.StillNeeded, out.StillNeededSince = s.alarms.StillNeeded, s.alarms.StillNeededSince
 	out.Connections, out.Chain = s.retention.Status()
 	return out
 }

@@ -28,6 +28,7 @@ func (s *Snapshot) Raised() []control.Alarm {
 		out = append(out, redundancyAlarms(r, s.Now)...)
 		out = append(out, lostRoutes(r)...)
 		out = append(out, shiftAlarms(r)...)
+		out = append(out, drainAlarms(r, s.Now)...)
 		if disturbed[r.Model.Name] {
 			out = append(out, s.pathAlarms(r)...)
 		}

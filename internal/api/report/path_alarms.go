@@ -9,6 +9,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -30,6 +31,15 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 		}
 	}
 	return append(alarms, s.probeAlarms(r)...)
+}
+
+// drainAlarms names the drained nodes that clients still depend on.
+func drainAlarms(r *Service, now time.Time) (alarms []control.Alarm) {
+	for i := 0; i < len(r.StillNeeded) && now.Sub(r.StillNeededSince) >= timing.AlarmAfter; i++ {
+		detail := r.StillNeeded[i] + " is drained, and keeps its route: no other node is known to serve its clients"
+		alarms = append(alarms, alarmAt(r, r.StillNeeded[i], control.AlarmHandoverBlocked, r.StillNeededSince, detail))
+	}
+	return alarms
 }
 
 func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (alarms []control.Alarm) {

@@ -33,6 +33,9 @@ type Service struct {
 	SteppedDownSince time.Time // when some node stepped down
 	UndoneSince      time.Time // or took the service back
 
+	StillNeeded      []string // see status.Service
+	StillNeededSince time.Time
+
 	shortageLogged bool
 	loss           probeLoss
 	failedSince    map[string]time.Time // of the nodes that a fault makes unavailable
@@ -63,6 +66,20 @@ func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownP
 	v.TrackSince(&s.RefusedSince, refused)
 	v.TrackSince(&s.SteppedDownSince, steppedDown)
 	v.TrackSince(&s.UndoneSince, undone)
+}
+
+// TrackDrains finds the drained nodes whose route no handover will end. A move that was undone has an alarm of its own.
+// Script: drain-without-successor.
+func (s *Service) TrackDrains(v *view.Service, plan *services.Decision) {
+	s.StillNeeded = nil
+	for i := range plan.Candidates {
+		c := &plan.Candidates[i]
+		if c.IsDrained() && c.Alive && c.Holds && (c.Chosen && c.Reason.Code != services.CodeMoveUndone || v.Reported(c.Node).Backup) {
+			s.StillNeeded = append(s.StillNeeded, c.Node)
+		}
+	}
+	v.TrackSince(&s.StillNeededSince, s.StillNeeded != nil)
+	v.WakeAt(s.StillNeededSince.Add(timing.AlarmAfter))
 }
 
 // Health has the times from which the audit measures an outage; see health.Service.

@@ -51,6 +51,9 @@ type Service struct {
 	SteppedDownSince time.Time // when some node stepped down
 	UndoneSince      time.Time // or took the service back
 
+	StillNeeded      []string // drained nodes that are the last resort or a backup
+	StillNeededSince time.Time
+
 	FilteredSince time.Time // when some node's probes began to count as filtered
 	RefusedSince  time.Time // or to be refused
 	Unshared      time.Time // since when the routers do not apply the shares of a shift
