@@ -52,6 +52,9 @@ func (l *loop) applyProbeEffects(effects *failover.Effects) {
 	if effects.ReverseProbes != nil {
 		l.d.prober.SetReverse(effects.ReverseProbes)
 	}
+	if effects.Unheard != nil {
+		l.d.prober.SetUnheard(*effects.Unheard)
+	}
 	if effects.WatchClients != nil && l.d.clients != nil {
 		l.d.clients.Watch(effects.WatchClients)
 	}

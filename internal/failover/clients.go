@@ -31,6 +31,9 @@ type clientEvidence struct {
 	needed         []uint16         // those of them that would fail clients
 	reopenedAt     time.Time        // when every missing listener was back
 	allListen      bool
+
+	undisputedSince time.Time // since when a loss is confirmed, and its clients do not contradict it
+	acceptsLoss     bool      // they have had time to
 }
 
 // ClientsObserved carries the reports on the VIPs of Effects.WatchClients.
@@ -109,6 +112,9 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	case e.Fault.Reason != "" && c.decision.Seen != "":
 		e.Fault.Reason += " (" + c.decision.Seen + ")"
 	}
+	confirmed := slices.ContainsFunc(situation.Losses, func(l clients.Loss) bool { return l.Confirmed })
+	s.view.TrackSince(&c.undisputedSince, confirmed && !c.decision.Stays)
+	c.acceptsLoss = s.view.Elapsed(c.undisputedSince, 2*timing.ClientFailure)
 	e.Connections = c.decision.Connections
 	s.adjustWatch(own, &situation, listenersMatter)
 	if disturbed {
@@ -169,10 +175,17 @@ func (s *service) updateListeners(matter bool) (missing []uint16) {
 
 // missingListener says why a standby is no target for a move, or returns "". Scripts: closed-everywhere, syn-proxy-on-hosts.
 func (s *service) missingListener() services.Reason {
-	if s.act.Announcing() || len(s.clients.needed) == 0 {
+	needed := s.clients.needed
+	if s.act.Announcing() || len(needed) == 0 {
 		return services.Reason{}
 	}
-	return services.Reason{Code: services.CodeNoListener, Evidence: nothingListens(s.clients.needed[0])}
+	for _, peer := range s.view.Announcers() {
+		openThere := func(port uint16) bool { return !slices.Contains(peer.Service(s.view.Name).NoListener, port) }
+		if s.view.AskedToMoveFrom(peer) && !slices.ContainsFunc(needed, openThere) { // Script: drain-with-closed-port.
+			return services.Reason{}
+		}
+	}
+	return services.Reason{Code: services.CodeNoListener, Evidence: nothingListens(needed[0])}
 }
 
 func nothingListens(port uint16) string {

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"slices"
 	"time"
 
 	"rhid/cluster"
@@ -14,12 +15,16 @@ import (
 // session, a pause) may have been replaced. If the routers still have its route, it goes on until it hears of that.
 // Otherwise it listens before it announces. Scripts: blocked-boot, silence-with-bfd, router-restarts, paused-daemon.
 type contact struct {
-	lost       bool
-	regainedAt time.Time // zero once it has caught up with its peers
-	wasActive  bool      // when it lost contact
-	knownTerm  uint64    // the highest at that time
+	lost        bool
+	regainedAt  time.Time // zero once it has caught up with its peers
+	wasActive   bool      // when it lost contact
+	knownTerm   uint64    // the highest at that time
+	linkWasDown bool
 
 	listens bool
+	// keepsRoute leaves its route as it is, until its link is back and probes show where the clients are. A change would
+	// only get to the router when the link does, and move them then. Script: silence-that-no-route-bridges.
+	keepsRoute bool
 }
 
 func (c *contact) catchingUp() bool { return c.lost || !c.regainedAt.IsZero() }
@@ -56,6 +61,7 @@ func (s *service) updateContact() {
 		s.noteLossOfContact()
 	}
 	c.lost = lost
+	s.trackLink(disconnected)
 	routeMayRemain := s.isActive() && (!disconnected || !s.evidence.RouteIsLost())
 	s.holdDownAfterMissedTakeover()
 	mayBeReplaced := c.catchingUp() && !routeMayRemain && !s.evidence.DrawsTraffic() && s.awaitsNews()
@@ -63,6 +69,12 @@ func (s *service) updateContact() {
 	if !lost && !c.listens && node.Settled() && s.view.Elapsed(c.regainedAt, timing.Rejoin) {
 		*c = contact{}
 	}
+}
+
+func (s *service) trackLink(disconnected bool) {
+	c := &s.contact
+	c.linkWasDown = c.linkWasDown || c.lost && s.evidence.LinkDown()
+	c.keepsRoute = c.linkWasDown && !disconnected && (c.lost || s.view.Within(c.regainedAt, timing.Listen) && !s.evidence.ServedElsewhere())
 }
 
 // holdDownAfterMissedTakeover keeps a standby from preempting the node that took over in its absence. Script: standby-misses-takeover.
@@ -77,10 +89,35 @@ func (s *service) holdDownAfterMissedTakeover() {
 	}
 }
 
-// defersToUnheardNode keeps a node that has stepped down from being the last resort while clients are served.
-// Script: stepped-down-in-partition.
+// endHoldDownIfServing follows routers that prefer this node's route at any rank. A hold-down is to keep
+// clients from moving, and here it would move them twice. Script: preferred-node-keeps-its-clients.
+func (s *service) endHoldDownIfServing() {
+	wait := timing.LSAInterval
+	if s.contact.keepsRoute {
+		wait = 0
+	}
+	heldDown := s.act.Verdict == services.Hold && s.state.Code == services.CodeFailback && !s.view.DNSOnly()
+	if heldDown && s.evidence.HasAllClients(s.ownRoute(), wait) {
+		s.fitness.Tracker.ApproveFailback()
+	}
+}
+
+// defersToUnheardNode keeps a node from announcing beside one that has taken over unheard, and from being the
+// last resort while clients are served. Scripts: repair-in-partition, stepped-down-in-partition.
 func (s *service) defersToUnheardNode() bool {
-	return s.attempts.SteppedDown() && !s.act.Announcing() && s.view.HasUnheardCandidate() && s.evidence.ServedElsewhere()
+	if s.act.Announcing() || !s.view.HasUnheardCandidate() {
+		return false
+	}
+	return s.attempts.SteppedDown() && s.evidence.ServedElsewhere() || s.evidence.TakenOverUnheard()
+}
+
+// leavesToUnheardNode reports that this node is no last resort, because a candidate that it cannot hear
+// says that it is able. Script: kept-route-yields-in-partition.
+func (s *service) leavesToUnheardNode(d *services.Decision) bool {
+	lastResort := d.Degraded || d.Verdict == services.Announce && s.attempts.SteppedDown() && !s.attempts.Serves
+	return lastResort && slices.ContainsFunc(d.Candidates, func(c services.Candidate) bool {
+		return !c.Alive && s.evidence.SaysAble(c.Node)
+	})
 }
 
 // awaitsNews reports that a node that this one cannot hear may serve, or that the active node's session may be about to return too.
@@ -105,20 +142,22 @@ func (s *service) awaitsNews() bool {
 	return (unheard || returning) && s.view.Within(c.regainedAt, wait)
 }
 
-// awaitsSilentPeer reports that a silent node's remaining route defers a takeover. After witness_hold only a node of another
-// site goes on waiting, while the service works: routers may prefer their own site's route, even a tentative one.
+// awaitsSilentPeer reports that a silent node's remaining route defers a takeover. After witness_hold it takes that node's word, or
+// for a node of another site a service that works: routers may prefer their own site's route, even a tentative one.
 func (s *service) awaitsSilentPeer(peer *cluster.NodeView, clock *timing.Clock) bool {
 	if clock.Within(peer.Since, s.view.Node.Config().Cluster.WitnessHold) {
 		return true
 	}
-	return !s.view.Remote && s.view.Node.IsRemote(peer.Name) && s.evidence.WorksElsewhere()
+	return !s.view.Remote && (s.evidence.SaysAble(peer.Name) || s.view.Node.IsRemote(peer.Name) && s.evidence.WorksElsewhere())
 }
 
-// withholdWhileListening keeps a node that listens from announcing as a last resort.
-func (s *service) withholdWhileListening(d *services.Decision) (withheld bool) {
-	if !s.contact.listens || d.Verdict != services.Announce {
+// withholdLastResort keeps a node from announcing while it listens, or would hide the route of a better node.
+func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
+	yields := s.leavesToUnheardNode(d) || s.attempts.Attempt.Uncovers && d.Degraded
+	if !yields && (!s.contact.listens || d.Verdict != services.Announce) {
 		return false
 	}
+	s.term.resumable = s.term.resumable || yields // the route returns if that node fails too
 	d.Verdict, d.Rank, d.Degraded = services.Withdraw, 0, false
 	d.Reason = s.state.Reason
 	if s.act.Verdict == services.Undecided && s.view.Node.Fresh() { // a route of its last run may still serve

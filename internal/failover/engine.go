@@ -60,6 +60,7 @@ type Engine struct {
 	brake       brake
 	shutdown    shutdown
 	watchFault  control.Condition // why the clients cannot be watched
+	unheard     pathprobe.Unheard // as the prober has it
 	guardedVIPs int               // in a guarded withdrawal, of all services
 
 	dirty               map[string]bool // services to evaluate in this Step
@@ -100,6 +101,8 @@ type Effects struct {
 	ProbeRates map[netip.Prefix]pathprobe.Rate
 	// ReverseProbes has the changed arguments of pathprobe.Prober.SetReverse.
 	ReverseProbes map[netip.Prefix][]netip.Addr
+	// Unheard is the argument of pathprobe.Prober.SetUnheard, or nil if it is unchanged.
+	Unheard *pathprobe.Unheard
 	// Sampling has the changed arguments of pathprobe.Prober.SetSampling.
 	Sampling map[netip.Prefix]int
 	// EndedShifts lists the overrides to clear.
@@ -166,6 +169,7 @@ func (e *Engine) Step(now time.Time, events ...Event) Effects {
 
 func (e *Engine) takeEffects() Effects {
 	e.publishNetwork()
+	e.publishUnheard()
 	out := e.effects
 	out.Journal, out.Exports, out.Complete, out.NextWake = e.node.Journal, e.exports.TakeChanges(), e.undecided == 0, e.timers.Next()
 	out.Chains, out.Awaited, out.Recount = e.forwarding.TakeEffects()

@@ -71,12 +71,13 @@ func (s *service) recoveryRole() recovery.Role {
 	}
 }
 
-// mayBackUp reports that this node is a full member, and may be able to export. Script: no-backup-without-quorum.
+// mayBackUp reports that this node is a full member, and may be able to export. Scripts: no-backup-without-quorum,
+// no-backup-without-listener.
 func (s *service) mayBackUp() bool {
 	node := s.view.Node
 	member := node.Settled() && !s.contact.listens && !node.Stopping && !node.LacksQuorum()
-	hasOtherPorts := s.state.Code == services.CodeNoListener && s.evidence.RouteIsLost()
-	return member && (evidence.MayExport(&s.state) || hasOtherPorts)
+	able := evidence.MayExport(&s.state) || s.state.Code == services.CodeNoListener
+	return member && able && (len(s.clients.needed) == 0 || s.evidence.RouteIsLost()) // its other ports then help
 }
 
 func (s *service) recordFailedAttempt() {

@@ -116,6 +116,7 @@ func (s *service) observe(shared *surroundings) {
 	network := s.evidence.Update(s.ownRoute())
 	s.updateContact()
 	s.yieldIfSuperseded()
+	s.endHoldDownIfServing()
 	s.advanceRecovery(asked, shared)
 	if s.view.Elapsed(s.health.Outcome.Next, 0) { // a server's slow start has ended
 		s.updateHealth()
@@ -173,14 +174,14 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 	// A node that a reload took out of the order stops being a candidate when it withdraws,
 	// and must still be able to undo that withdrawal. Script: reload-during-guard.
 	removed := own.Node == "" && s.state.Fitness >= services.Stuck && !s.view.DrainedEverywhere()
-	withheld := s.withholdWhileListening(d)
+	withheld := s.withholdLastResort(d)
 	in := handover.Input{
 		Election: handover.Classify(d.Verdict, (own.Usable() || removed) && !withheld),
 		Proposed: handover.Action{Verdict: d.Verdict, Rank: d.Rank, Reason: d.Reason, Degraded: d.Degraded, Draining: d.Draining},
 		Requests: s.requests,
 		Own: handover.Own{
 			Name: node.Self(), Fitness: s.state.Fitness, Reason: s.state.Reason, Drained: own.IsDrained() || removed,
-			InRouters: s.export.Summary.Places > 0, Useless: s.attempts.SteppedDown() && !s.attempts.Serves,
+			InRouters: s.export.Summary.Places > 0, Useless: s.attempts.SteppedDown() && !s.attempts.Serves && !s.contact.keepsRoute,
 		},
 		Settings: handover.Settings{
 			WorstRank: len(s.view.Model.Conf.Order), DrainTime: conf.Stop.DrainTime, ConvergenceTime: conf.Cluster.ConvergenceTime,
@@ -207,10 +208,15 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 	if old.State == handover.Standby && next.State.IsBackup() {
 		s.evidence.BackupStarted()
 	}
-	if action.Verdict == services.Hold && s.awaitsLowerAnnouncer(d) {
+	if action.Verdict == services.Hold && s.keepsRank(d, action.Degraded) {
 		action.Rank, action.Draining = s.act.Rank, false
 	}
 	return action
+}
+
+// keepsRank reports that a handover does not give the route the worst rank yet.
+func (s *service) keepsRank(d *services.Decision, degraded bool) bool {
+	return s.contact.keepsRoute && s.act.Announcing() && !degraded || s.awaitsLowerAnnouncer(d)
 }
 
 // awaitsLowerAnnouncer reports that a worse-ranked announcer must hand over too, and has not begun. This node keeps its rank

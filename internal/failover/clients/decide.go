@@ -12,14 +12,18 @@ import (
 
 // Situation is what the probes of all nodes show, for a node that announces.
 type Situation struct {
-	Losses    []Loss
-	Suspected []netip.Prefix // the VIPs whose loss the probes lay at this node's door
-	Settled   bool           // its route is old enough for the losses to be about it
+	Losses      []Loss
+	Suspected   []netip.Prefix // the VIPs whose loss the probes lay at this node's door
+	Settled     bool           // its route is old enough for the losses to be about it
+	WasFiltered bool           // so its clients, who have yet to reconnect, are likely to be served
 	// SharesFlows means that the routers spread the traffic over this node and others, so a loss is not known to be here.
 	SharesFlows bool
 	// ClosedEverywhere has the ports that no other node listens on either.
 	ClosedEverywhere []uint16
 }
+
+// mayBeElsewhere reports that the loss has a likely cause other than this node.
+func (in *Situation) mayBeElsewhere() bool { return in.SharesFlows || in.WasFiltered }
 
 // Decision is what the clients make of a situation.
 type Decision struct {
@@ -67,7 +71,7 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 	case cluster.ClientsOverloaded: // the load would follow the service. Script: full-proxy.
 		d.Stays, d.Serves = true, true
 	case cluster.ClientsUnknown: // the first client that fails decides. Script: quiet-terminals.
-		d.Stays = w.hasClients() || in.SharesFlows
+		d.Stays = w.hasClients() || in.mayBeElsewhere()
 		d.Serves = d.Stays && clock.Elapsed(w.began, w.lossTime/2) // a busy client would have failed by now
 	}
 	return d

@@ -19,7 +19,11 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 		return in
 	}
 	for _, vip := range s.view.VIPs() {
-		if loss, lost := s.lossOf(vip); lost || slices.Contains(suspected, vip) {
+		loss, lost := s.lossOf(vip)
+		if own.Handover.IsBackup() { // it draws the clients of the ports that worked, too
+			loss.Ports = nil
+		}
+		if lost || slices.Contains(suspected, vip) {
 			in.Losses = append(in.Losses, loss)
 		}
 	}
@@ -27,6 +31,7 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 		return in
 	}
 	in.Suspected, in.Settled = suspected, s.view.Elapsed(own.ExportedSince, s.settleTime())
+	in.WasFiltered = s.wasFiltered()
 	in.SharesFlows, in.ClosedEverywhere = s.sharesFlows(own) && s.drawsFlows(own), s.closedEverywhere()
 	return in
 }
@@ -42,6 +47,10 @@ func (s *Service) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
 			lost, loss.Confirmed = true, loss.Confirmed || path.Confirmed || path.Unreachable || path.Filtered
 			loss.Ports, allPorts = append(loss.Ports, path.LostPorts...), allPorts || len(path.LostPorts) == 0
 		}
+	}
+	if since := s.unheardLossSince; !since.IsZero() {
+		lost, allPorts = true, true
+		loss.Confirmed = loss.Confirmed || s.view.Elapsed(since, s.view.Node.Config().Cluster.LossTime-timing.LossNoticed)
 	}
 	// A backup route stands for a confirmed loss, and draws the probes that would test this node. Script: black-hole-without-observer.
 	if backedUp && !reached && !s.paths[vip].selectedSince.IsZero() {
@@ -201,19 +210,19 @@ func (s *sources) hasSilentRouter(vip netip.Prefix) bool {
 
 // neighbourReaches reports that a peer's probes reach the service through this node's routers, so that only this
 // node's packets are dropped. Script: own-probes-dropped.
-func (r reachability) neighbourReaches(vip netip.Prefix) bool {
-	if r.spreadsFlows() && len(r.view.Exporters()) > 1 {
+func (s *sources) neighbourReaches(vip netip.Prefix) bool {
+	if s.spreadsFlows() && len(s.view.Exporters()) > 1 {
 		return false
 	}
-	if path := r.paths[vip]; path.contradicted && path.lost() {
+	if path := s.paths[vip]; path.contradicted && path.lost() {
 		return true
 	}
 	sameRouters := func(node string) bool {
-		return !r.view.Node.IsRemote(node) && (r.bgp() == nil || r.bgp().shared[node] != nil)
+		return !s.view.Node.IsRemote(node) && (s.bgp() == nil || s.bgp().shared[node] != nil)
 	}
-	for peer := range r.view.Node.LivePeers {
-		theirs, known := peer.Service(r.view.Name).PathTo(vip)
-		works := known && !theirs.Lost() && containsOther(theirs.Nodes, peer.Name) && r.net.probes.byNode[peer.Name].answers
+	for peer := range s.view.Node.LivePeers {
+		theirs, known := peer.Service(s.view.Name).PathTo(vip)
+		works := known && !theirs.Lost() && containsOther(theirs.Nodes, peer.Name) && s.net.probes.byNode[peer.Name].answers
 		if works && (sameRouters(peer.Name) || slices.ContainsFunc(theirs.Nodes, sameRouters)) {
 			return true
 		}

@@ -19,6 +19,7 @@ import (
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
+	"rhid/services"
 )
 
 // Session is the state of a BGP session.
@@ -209,7 +210,7 @@ func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Resul
 	switch target.Kind {
 	case pathprobe.ToNode:
 		n.node.TrackSince(&peer.silentSince, peer.answers && !answered)
-		peer.answers = answered
+		peer.answers, peer.troubles = answered, result.Troubles
 	case pathprobe.ToRouter:
 		peer.routerSeen, peer.routerLost = peer.routerSeen || answered, result.Lost
 	default:
@@ -304,6 +305,11 @@ func (n *Network) RouterSilent() bool {
 // hasPathTo reports that probes get through the routers to a peer's uplink or its router.
 func (n *Network) hasPathTo(peer *cluster.NodeView) bool { return n.probes.byNode[peer.Name].routed() }
 
+func (n *Network) hasPathToSite(site string) bool {
+	routed := func(peer services.Node) bool { return peer.Site == site && n.probes.byNode[peer.Name].routed() }
+	return slices.ContainsFunc(n.node.Model.Nodes, routed)
+}
+
 // siteAlive reports a sign of life from the site of a silent node: another node, or the node's router.
 func (n *Network) siteAlive(silent *cluster.NodeView) bool {
 	if n.OwnLinkDown() {
@@ -331,8 +337,9 @@ type peerProbes struct {
 
 // peerProbe is the outcome of the probes of one node's own addresses.
 type peerProbe struct {
-	answers     bool      // at its node address
-	silentSince time.Time // when it stopped answering there
+	answers     bool                // at its node address
+	silentSince time.Time           // when it stopped answering there
+	troubles    *pathprobe.Troubles // see pathprobe.Result
 
 	uplinkSeen, uplinkLost bool
 	uplinkLostAt           time.Time // zero unless both of those hold
@@ -343,6 +350,9 @@ type peerProbe struct {
 func (p peerProbe) routed() bool {
 	return p.uplinkSeen && !p.uplinkLost || p.routerSeen && !p.routerLost
 }
+
+// runsUnheard reports that the node answers through the routers.
+func (p peerProbe) runsUnheard() bool { return p.troubles != nil && p.uplinkSeen && !p.uplinkLost }
 
 func (p peerProbe) unroutable() bool { return p.uplinkSeen && !p.routed() }
 

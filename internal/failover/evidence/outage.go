@@ -42,7 +42,7 @@ func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Ev
 			e.Fault = cmp.Or(e.Fault, o.fault(vip, &found))
 		}
 	}
-	e.Works = !troubled
+	e.Works = !troubled && s.unheardLossSince.IsZero()
 	o.addTurn(&e, order)
 	o.addPeers(&e)
 	return e, suspected
@@ -86,9 +86,11 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 }
 
 // mayBeServedHere reports that a peer reaches the service at this node, or at one that its probes do not name.
+// Script: other-site-vouches-for-nobody.
 func (o observations) mayBeServedHere(node string, path *cluster.Path) bool {
-	self, unnamed := o.view.Node.Self(), len(path.Nodes) == 0 && !o.view.PeerState(node).Announcing
-	return node != self && !path.Lost() && (unnamed || slices.Contains(path.Nodes, self))
+	peer := o.view.Node.Peer(node)
+	unnamed := peer != nil && len(path.Nodes) == 0 && !o.view.PeerState(node).Announcing && o.view.SameScope(peer)
+	return peer != nil && !path.Lost() && (unnamed || slices.Contains(path.Nodes, o.view.Node.Self()))
 }
 
 // isNeighbour reports that a node is in this site, or uses this node's routers. It holds for this node too.
@@ -173,8 +175,11 @@ func (s *sources) countServed(vip netip.Prefix, e *recovery.Evidence, own []clus
 		bySite[site] = max(0, served)
 	}
 	bySite[ownSite] = max(bySite[ownSite], min(all, countPorts(own, vip, cluster.ClientsServed)))
-	for _, served := range bySite {
+	for site, served := range bySite {
 		e.Served += served
+		if site != ownSite && s.net.hasPathToSite(site) {
+			e.Failing += all - served
+		}
 	}
 	e.SiteServed += bySite[ownSite]
 }

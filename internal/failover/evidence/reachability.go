@@ -78,9 +78,10 @@ func (r reachability) update(wasUnreachable bool) (unreachable bool) {
 }
 
 func (r reachability) countLosses(wasUnreachable bool) (unreachable bool) {
-	losses, corroborated := 0, false
+	losses, corroborated, filtered := 0, false, false
 	for _, vip := range r.view.VIPs() {
 		for _, path := range r.allPaths(vip) {
+			filtered = filtered || path.Filtered || path.SoleObserver
 			if isLoss(path) {
 				losses++
 				corroborated, unreachable = corroborated || !path.SoleObserver, unreachable || path.Unreachable && !path.SoleObserver
@@ -90,15 +91,23 @@ func (r reachability) countLosses(wasUnreachable bool) (unreachable bool) {
 	if losses < r.losses {
 		r.lossEndedAt = r.view.Now
 	}
-	r.losses = losses
+	if filtered || r.filtered {
+		r.filteredAt = r.view.Now
+	}
+	r.losses, r.filtered = losses, filtered
 	return unreachable || (corroborated || wasUnreachable && r.view.Within(r.lossEndedAt, timing.RecoveryNoticed)) && r.hasFailedAttempt()
+}
+
+// wasFiltered reports that lost probes are known to concern no client, or were until moments ago. Script: filter-outlasts-failover.
+func (s *sources) wasFiltered() bool {
+	return s.filtered || s.view.Within(s.filteredAt, timing.ClientRetry)
 }
 
 // HasUnexplainedLoss reports lost probes that nothing contradicts so far, for the journal.
 func (s *Service) HasUnexplainedLoss() bool {
 	return s.anyPath((*vipPath).lost) && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		path := s.paths[vip]
-		return (path.credible || path.portLost()) && !s.peerServesClients(vip) && !(reachability{sources: &s.sources}).neighbourReaches(vip)
+		return (path.credible || path.portLost()) && !s.peerServesClients(vip) && !s.neighbourReaches(vip)
 	})
 }
 
@@ -118,8 +127,8 @@ func (r reachability) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
 	return route || path.portLost(), route && path.routeLossConfirmed() || path.portLossConfirmed()
 }
 
-// isAnnounced reports that a live node should have a route in the routers by now, and that no silent one may still serve.
-// Script: backup-behind-deferring-peer.
+// isAnnounced reports that a live node should have a route in the routers by now, or that probes reach an unheard one.
+// It is false while a silent one may serve unseen. Script: backup-behind-deferring-peer.
 func (r reachability) isAnnounced() bool {
 	announced := r.own.Act.Announcing() && r.own.Export.Places > 0
 	for peer := range r.view.Node.Peers {
@@ -127,6 +136,8 @@ func (r reachability) isAnnounced() bool {
 		case peer.Liveness == cluster.Alive: // Script: active-speaker-hangs.
 			missing := state.Code != services.CodeNoRouter && r.peer(peer.Name).wasExported || state.Code == services.CodeNotExported
 			announced = announced || state.IsExported() || state.Defers || state.Announcing && missing
+		case r.reaches(peer.Name):
+			announced = true
 		case state.IsExported() && r.peer(peer.Name).hint.verdict == services.SeesRoute: // Script: gossip-partition.
 			return false
 		}
@@ -228,7 +239,9 @@ func (r reachability) cutOff() (reason string, commanded bool) {
 			state := peer.Service(r.view.Name)
 			active := !state.Backup && r.view.SameScope(peer)
 			failing := r.view.Within(r.net.probes.byNode[peer.Name].silentSince, timing.SlowestDetection) // its reports are stale
-			if active && state.Unimpaired() && !failing && r.siteReaches(peer, vip) {
+			// The other nodes may not hear it yet, and would take over from this one. Script: site-rejoins.
+			returning := !r.own.CutOff && r.view.Within(peer.Since, timing.Rejoin)
+			if active && state.Unimpaired() && !failing && !returning && r.siteReaches(peer, vip) {
 				reason = fmt.Sprintf("its probes of %s do not reach %s, which is reachable from its own site", vip, peer.Name)
 				return reason, r.view.AskedToMoveFrom(peer)
 			}

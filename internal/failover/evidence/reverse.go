@@ -85,6 +85,7 @@ func (r reachability) isSoleObserver(vip netip.Prefix) bool {
 			return slices.Contains(theirs.RoutedFrom, router)
 		})
 	})
-	r.view.TrackSince(&path.unroutedSince, alone && !routed)
-	return routed || alone && path.soleObserver && (r.view.Within(path.unroutedSince, timing.RecoveryNoticed) || !r.routesSettled())
+	renewed := path.portLost() && !path.Lost && len(path.Nodes) == 0 // the prober starts again when a peer returns
+	r.view.TrackSince(&path.unroutedSince, (alone || renewed) && !routed)
+	return routed || path.soleObserver && (r.view.Within(path.unroutedSince, timing.RecoveryNoticed) || alone && !r.routesSettled())
 }

@@ -42,6 +42,9 @@ type sources struct {
 	announcingSince, withdrawnAt time.Time // of this node's route
 	losses                       int       // how many results of all nodes are suspect
 	lossEndedAt                  time.Time // when one last stopped being so
+	filtered                     bool      // some result is contradicted
+	filteredAt                   time.Time // when that last held
+	unheardLossSince             time.Time // since when an unheard node says that it has lost the service
 }
 
 // peerRoute is what this node has observed of one peer's route.
@@ -211,11 +214,14 @@ func (s *Service) ServedElsewhere() bool {
 	return answered || s.RoutedToPeer() && !s.RouteIsLost()
 }
 
-// WorksElsewhere reports that another host answers on every port. One that keeps its route after a failure would too,
-// and a SYN proxy answers no echo request. Script: gossip-lost-between-sites.
+// WorksElsewhere reports that the probes reach an unheard node that says it is able, or a host that answers on every port. One that keeps
+// its route after a failure would do the latter too, and a SYN proxy answers no echo request. Script: gossip-lost-between-sites.
 func (s *Service) WorksElsewhere() bool {
 	mayKeep := s.view.Model.Conf.KeepsRoute() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
-	return !mayKeep && !s.anyPath(func(p *vipPath) bool { return !p.knowsAllPorts() || p.lost() || !p.works() || p.Service.Lost != 0 })
+	return !s.anyPath(func(p *vipPath) bool {
+		answers := !mayKeep && p.knowsAllPorts() && p.works() && p.Service.Lost == 0
+		return p.lost() || !answers && !slices.ContainsFunc(p.Nodes, s.SaysAble)
+	})
 }
 
 // ServedByLivePeers reports that the probes of every VIP arrive at peers that this node hears. Where path probes are
@@ -236,10 +242,28 @@ func (s *Service) DrawsTraffic() bool {
 	return s.anyPath(func(p *vipPath) bool { return p.leadsTo(self, self) })
 }
 
+// HasAllClients reports that the probes of every node arrive here, although the newest route has had time to spread.
+// With several announcers, only this site counts.
+func (s *Service) HasAllClients(own *Own, wait time.Duration) bool {
+	self := []string{s.view.Node.Self()}
+	for _, vip := range s.view.VIPs() {
+		for node, path := range s.allPaths(vip) {
+			ignored := path.SoleObserver || s.view.Node.IsRemote(node) && s.hasSeveralAnnouncers()
+			if !ignored && (!slices.Equal(path.Nodes, self) || path.Lost()) {
+				return false
+			}
+		}
+	}
+	return s.view.Elapsed(reachability{&s.sources, own}.newestRoute(), wait)
+}
+
 // RouteIsLost reports that the probes of every VIP have stopped being answered.
 func (s *Service) RouteIsLost() bool {
 	return !s.anyPath(func(p *vipPath) bool { return !p.everAnswered || !p.routeLost() })
 }
+
+// LinkDown reports that nothing gets to this node's router.
+func (s *Service) LinkDown() bool { return s.net.OwnLinkDown() }
 
 // LinkJustFailed reports that this node's router returns no probe. A session that outlives that shows a firewall to be the cause.
 func (s *Service) LinkJustFailed() bool {
@@ -266,6 +290,7 @@ func (s *Service) Update(own *Own) Summary {
 	s.view.TrackSince(&s.announcingSince, own.Act.Announcing())
 	s.fellSilent = own.FellSilent
 	r := reachability{&s.sources, own}
+	s.trackUnheardLoss()
 	r.trackArrivals()
 	r.distrustAnswers()
 	r.learnFromPeers()
@@ -388,10 +413,12 @@ func (s *sources) canProbe(peer *cluster.NodeView, vip netip.Prefix) bool {
 	if s.net.ownProbesDropped(vip) || !peer.State.Has(cluster.CapabilityPathProbes) || !s.net.probes.byNode[peer.Name].answers {
 		return false
 	}
-	conf := s.view.Model.Conf
-	multiActive := conf.Scope == "site" || conf.AnnouncersN() != 1
-	assumedOpen := s.paths[vip].everAnswered && (multiActive || !s.view.Node.IsRemote(peer.Name))
+	assumedOpen := s.paths[vip].everAnswered && (s.hasSeveralAnnouncers() || !s.view.Node.IsRemote(peer.Name))
 	return assumedOpen || s.net.probes.pathOpen(s.net.sitesWith(peer.Name, vip))
+}
+
+func (s *sources) hasSeveralAnnouncers() bool {
+	return s.view.Model.Conf.Scope == "site" || s.view.Model.Conf.AnnouncersN() != 1
 }
 
 // servedElsewhere reports that a VIP's traffic goes to healthy peers. An answered probe decides, but a failed node answers
@@ -429,8 +456,11 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 	if s.anyPeerSees(vip, cluster.ClientsFailing) {
 		return false
 	}
-	for active := range s.view.Node.LivePeers {
-		if !active.Service(s.view.Name).Serving {
+	for active := range s.view.Node.Peers {
+		if s.servesUnheard(active) {
+			return true
+		}
+		if !s.view.PeerState(active.Name).Serving {
 			continue
 		}
 		if !s.view.Node.IsRemote(active.Name) || slices.Contains(s.paths[vip].Nodes, active.Name) {
@@ -464,7 +494,7 @@ func (s *sources) mayBeSitePreference(node string) bool {
 		}
 		disproved := peer.Service(s.view.Name).Handover == cluster.HandoverBlocked && !self.HoldsUnverified()
 		verifiable := s.canProbe(peer, vip) || s.paths[vip].knownPorts != 0
-		if peer.Liveness == cluster.Alive && !disproved && verifiable || s.isSilentAnnouncer(peer) {
+		if peer.Liveness == cluster.Alive && !disproved && verifiable || peer.Liveness != cluster.Alive && peer.Liveness != cluster.Left {
 			return true
 		}
 	}

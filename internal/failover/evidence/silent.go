@@ -29,6 +29,8 @@ func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	route.site.observe(h.net.siteAlive(peer), h.view.Now)
 	route.lost = h.lossConfirmedAt(peer) || route.lost && h.anyLiveNodeAnnounces() // whose route now answers the probes
 	switch current := &route.hint; {
+	case h.servesUnheard(peer):
+		current.verdict = services.SeesRoute
 	case h.bgp() == nil, current.verdict == services.RouteGone:
 	case route.lost: // the routers keep the route until their hold time ends. Script: silent-host.
 		current.verdict = services.Abstains
@@ -97,10 +99,11 @@ func (s *sources) hasProbed(peer *cluster.NodeView) bool {
 func (s *sources) lossConfirmedAt(peer *cluster.NodeView) bool {
 	route := s.peer(peer.Name)
 	// Behind a filter only the service probes have been answered lately, and an echo request proves no loss.
-	return !s.net.OwnLinkDown() && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+	mayServe := s.servesUnheard(peer) || s.wasFiltered() && s.view.Within(peer.Since, timing.Listen) // Script: filter-before-partition.
+	return !s.net.OwnLinkDown() && !mayServe && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		answeredPathProbes := !route.reachedAt.IsZero() && !s.net.ownProbesDropped(vip)
 		portLost := s.paths[vip].portLossConfirmed() && !s.hasSilentRouter(vip)
-		return portLost || answeredPathProbes && s.paths[vip].routeLossConfirmed()
+		return (portLost || answeredPathProbes && s.paths[vip].routeLossConfirmed()) && !s.neighbourReaches(vip)
 	})
 }
 
@@ -149,7 +152,7 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 		Lifetime: s.staleRouteTime(peer.Name) + timing.StaleRouteMargin,
 	}
 	if stale.Silent {
-		stale.Permanent = route.running || s.bgp() != nil && s.bgp().lacksHoldTimer()
+		stale.Permanent = route.running || probes.runsUnheard() || s.bgp() != nil && s.bgp().lacksHoldTimer()
 		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer) && !s.view.Within(route.site.returnedAt, timing.Rejoin)
 		stale.Probed, stale.Superseded = s.hasProbed(peer), route.superseded
 		stale.Yields = peer.State.Has(cluster.CapabilityServiceProbes)

@@ -207,7 +207,7 @@ func (s *Service) updateHoldDown(in *Input) {
 	if s.preempts {
 		s.Tracker.ResumeHoldDown(node.Now)
 	}
-	s.Tracker.DecideHoldDown(otherActive || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
+	s.Tracker.DecideHoldDown(otherActive || in.Plan.Defers() || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart))
 	if resumes {
 		s.resume(otherActive)
 	}

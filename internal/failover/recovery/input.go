@@ -37,11 +37,11 @@ type Repairs struct {
 
 // Evidence is what the probes of all nodes, and this node's clients, show.
 type Evidence struct {
-	Dark       bool // in this site, or in one that the routers have a path to
-	DarkHere   bool // this node's own probes are lost, and a route of its own could draw them
-	Works      bool // some site is served, and none is dark or about to be
-	Served     int  // how many ports work, over all VIPs and sites
-	SiteServed int  // the same in this site
+	Tally
+
+	Dark     bool // in this site, or in one that the routers have a path to
+	DarkHere bool // this node's own probes are lost, and a route of its own could draw them
+	Works    bool // some site is served, and none is dark or about to be
 
 	Fault       Fault
 	Unreached   string // describes a dark site that might reach another active node; empty if there is none
@@ -57,6 +57,18 @@ type Evidence struct {
 	Unheard      bool      // a candidate is out of contact, and may announce
 	OtherScope   bool      // with scope: site, the routers have a path to another site's active node
 	OtherRouteAt time.Time // of the latest route of a node that they have a path to, and that has not failed; zero if there is none
+}
+
+// Tally counts the ports that work, over all VIPs.
+type Tally struct {
+	Served     int // in all sites
+	SiteServed int // in this one
+	Failing    int // those that do not work, in the other sites that the routers have a path to
+}
+
+// isWorseThan ignores the sites that this node's route cannot affect. Scripts: harmful-backup-in-own-site, backup-beside-unrelated-cut.
+func (t Tally) isWorseThan(before Tally) bool {
+	return t.SiteServed < before.SiteServed || t.Failing > before.Failing
 }
 
 // ConfirmFault records that this node fails its own clients, which needs no further proof.

@@ -22,9 +22,9 @@ type Machine struct {
 
 	repairs       Repairs   // as counted when its attempt failed
 	roundAt       time.Time // when its attempt failed, or the round began
-	servedBefore  int       // its backup route, in the other sites
+	before        Tally     // its backup route
 	harmful       bool      // that route served less
-	common        bool      // every candidate has failed, and one announces as a last resort
+	common        bool      // every candidate has failed, and another announces as a last resort with the same result
 	uncoveredAt   time.Time // when it last withdrew its route to uncover another; zero if it has not in this round
 	retriedAt     time.Time // when an operator last had its remaining route tried again
 	ahead         int       // as of stepSince

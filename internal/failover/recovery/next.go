@@ -13,8 +13,9 @@ func Next(m Machine, in *Input, now time.Time) (Machine, Action, time.Time) {
 	t := transition{Machine: m, in: in, clock: timing.At(now), lastStep: m.Attempt.Next}
 	t.Attempt.Next, t.Attempt.NextAt = "", time.Time{}
 	t.clock.TrackSince(&t.worksSince, in.Works && !m.Idle())
-	if !in.Works { // the probes of a repaired service do not all return at once
-		t.common = (in.Dark || t.common) && !t.anyPeer(isFit) && (in.Role == Active || t.anyPeer(announces))
+	if !in.Works { // the probes of a repaired service do not all return at once. Script: different-faults-count-apart
+		failsAlike := func(p Peer) bool { return p.Announces && p.Served <= t.Attempt.Served }
+		t.common = (in.Dark || t.common) && !t.anyPeer(isFit) && in.Role != Active && t.anyPeer(failsAlike)
 	}
 	switch {
 	case in.Retry:
@@ -70,7 +71,7 @@ func (t *transition) untried() {
 			t.fail(in.Fault)
 		}
 	case in.Role == Standby && in.DarkHere:
-		t.servedBefore, t.action.BackUp = in.Served-in.SiteServed, t.isTurn(cluster.StepBackup, 0, time.Time{})
+		t.before, t.action.BackUp = in.Tally, t.isTurn(cluster.StepBackup, 0, time.Time{})
 	case in.Role == Active && in.Unreached != "":
 		if t.isTurn(cluster.StepHandover, in.LossTime, in.ConvergedAt) {
 			t.fail(Fault{Reason: in.Unreached})
@@ -108,7 +109,7 @@ func (t *transition) tried() {
 		if !in.OtherRouteAt.IsZero() {
 			wait = timing.LSAInterval
 		}
-		t.servedBefore, t.action.BackUp = in.Served-in.SiteServed, t.isTurn(cluster.StepBackup, wait, time.Time{})
+		t.before, t.action.BackUp = in.Tally, t.isTurn(cluster.StepBackup, wait, time.Time{})
 	}
 }
 
@@ -142,7 +143,7 @@ func (t *transition) compare() {
 	switch {
 	case in.Role == Leaving && t.SteppedDown() && !t.Serves: // the handover withdraws it
 	case in.Role != Active:
-		t.Attempt.Served, t.harmful = in.Served, t.harmful || in.Served-in.SiteServed < t.servedBefore
+		t.Attempt.Served, t.harmful = in.Served, t.harmful || in.isWorseThan(t.before)
 		// Routers may prefer a dead backup route to any other. Script: black-hole-at-backup.
 		mayHideRoute := in.SiteServed == 0 && in.OtherRouteAt.After(t.uncoveredAt)
 		if in.Fault.Reason != "" && (mayHideRoute || !t.isLastResortBackup()) {
@@ -180,7 +181,7 @@ func (t *transition) uncovering() {
 func (t *transition) recovered() {
 	worksHere := t.in.Role >= Leaving && (t.in.Reached || t.in.Delivered && !t.StepDown.Arrived)
 	switch {
-	case !t.SteppedDown(), worksHere, t.common && (t.in.Role == Active || t.anyPeer(isFit)):
+	case !t.SteppedDown(), worksHere, t.common && t.anyPeer(isFit):
 		t.clear()
 	case t.common: // the last resort comes first, or another node would be elected in its place
 	default:

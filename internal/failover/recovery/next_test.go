@@ -206,7 +206,10 @@ func TestFirstChange(t *testing.T) {
 		"a failed backup is judged again as the active node": {state{Active, states["FB"].machine}, input(nobody), result{"step down", 0}},
 		"a node that has stepped down awaits its successor":  {state{Leaving, states["L"].machine}, input(nobody), result{"next round", round}},
 		"a backup that cut others off goes": {
-			states["B"].with(func(m *Machine) { m.servedBefore = 2 }), input(onlyOthers), result{"withdraw", 0},
+			states["B"], input(onlyOthers, func(in *Input) { in.Failing = 1 }), result{"withdraw", 0},
+		},
+		"… or its own site": {
+			states["B"].with(func(m *Machine) { m.before.SiteServed = 1 }), input(onlyOthers), result{"withdraw", 0},
 		},
 		"… and does not return":          {states["FS"].with(harmful), input(onlyOthers), result{}},
 		"… until nobody is served":       {states["FS"].with(harmful), input(nobody), result{"next round", round}},

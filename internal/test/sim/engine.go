@@ -341,6 +341,9 @@ func (n *node) deliver(events ...failover.Event) {
 		n.state = &state
 		n.gossip()
 	}
+	if effects.Unheard != nil && !w.NoRoutedAnswers {
+		n.prober.SetUnheard(*effects.Unheard)
+	}
 	if effects.ProbeRates != nil || effects.ReverseProbes != nil {
 		n.prober.SetRates(effects.ProbeRates)
 		n.prober.SetReverse(effects.ReverseProbes)

@@ -40,17 +40,18 @@ const (
 
 // Network is everything between the hosts.
 type Network struct {
-	Policy       Policy
-	Reflect      bool // routers advertise their best path to the hosts
-	BMP          bool // routers report a filtered route to its host
-	InBandGossip bool
-	GossipLag    time.Duration // on top of the measured delay; bare engines only
-	Firewall     Firewall
-	Loss         float64 // of probes and of answers
-	NoICMP       bool    // echo requests are dropped everywhere
-	ECMP         bool    // routers share the flows between equal routes
-	SameAS       bool    // the routers are in one AS, so the MED counts in every site
-	SYNProxy     SYNProxy
+	Policy          Policy
+	Reflect         bool // routers advertise their best path to the hosts
+	BMP             bool // routers report a filtered route to its host
+	InBandGossip    bool
+	GossipLag       time.Duration // on top of the measured delay; bare engines only
+	Firewall        Firewall
+	Loss            float64 // of probes and of answers
+	NoICMP          bool    // echo requests are dropped everywhere
+	ECMP            bool    // routers share the flows between equal routes
+	SameAS          bool    // the routers are in one AS, so the MED counts in every site
+	SYNProxy        SYNProxy
+	NoRoutedAnswers bool // as with release 0.4.0; bare engines only
 
 	Traffic       Traffic
 	SecondPortUDP bool

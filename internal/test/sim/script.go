@@ -109,7 +109,7 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 	flags := map[string]*bool{
 		"reflect": &s.Reflect, "bmp": &s.BMP, "in-band-gossip": &s.InBandGossip, "extra-bgp": &s.ExtraBGP,
 		"no-icmp": &s.NoICMP, "same-as": &s.SameAS, "bfd": &s.BFD, "ecmp": &s.ECMP, "init": &s.Init, "off": new(bool),
-		"udp": &s.SecondPortUDP, "idle-second-vip": &s.IdleSecondVIP,
+		"udp": &s.SecondPortUDP, "idle-second-vip": &s.IdleSecondVIP, "no-routed-answers": &s.NoRoutedAnswers,
 	}
 	switch key {
 	case "policy":
