@@ -150,3 +150,19 @@ func TestHungProxyFailsOver(t *testing.T) {
 	p.busyTerminals(firstPort)
 	p.wantFailover(firstPort, patience, func(p *pair) { p.lb1.Freeze("haproxy") })
 }
+
+func TestClientsDecideWithoutGossip(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, design{})
+	unharmed := busy(p)
+	filter("output", "meta l4proto { tcp, udp } th dport 7946 drop", p.hosts()...)
+	p.awaitAlarm(control.AlarmNodeDead)
+	admitOnlyClients(p.lb1)
+	if alarms := p.observe(harmlessWindow); slices.Contains(alarms, control.AlarmUnreachable) {
+		t.Errorf("got the alarms %q while every client is served", alarms)
+	}
+	p.wantNoMove()
+	unharmed()
+	p.wantFailover(firstPort, failoverLimit, hostDropsPorts)
+	p.awaitAlarm(control.AlarmSteppedDown)
+}
