@@ -112,6 +112,7 @@ func (e *Engine) conclude(s *service, d *services.Decision, views map[string]ser
 	if !s.view.Remote {
 		s.alarms.TrackFailover(&s.view, &s.plan, s.ownState().Tentative, e.drills.Failed)
 		e.publishService(s)
+		e.trackTroubles(s)
 	}
 	s.alarms.TrackDrains(&s.view, &s.plan)
 	e.drills.Measure(&s.view, &s.plan)

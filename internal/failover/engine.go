@@ -50,18 +50,18 @@ type Engine struct {
 	byVIP     map[netip.Prefix]*service // the local services
 	undecided int                       // local services without a verdict
 
-	checks      *health.Checks
-	network     *evidence.Network
-	exports     *export.Table
-	overrides   override.Set
-	forwarding  *retention.Forwarding
-	dns         *dns.Steering
-	drills      *drill.Runner
-	brake       brake
-	shutdown    shutdown
-	watchFault  control.Condition // why the clients cannot be watched
-	unheard     pathprobe.Unheard // as the prober has it
-	guardedVIPs int               // in a guarded withdrawal, of all services
+	checks        *health.Checks
+	network       *evidence.Network
+	exports       *export.Table
+	overrides     override.Set
+	forwarding    *retention.Forwarding
+	dns           *dns.Steering
+	drills        *drill.Runner
+	brake         brake
+	routedAnswers routedAnswers
+	shutdown      shutdown
+	watchFault    control.Condition // why the clients cannot be watched
+	guardedVIPs   int               // in a guarded withdrawal, of all services
 
 	dirty               map[string]bool // services to evaluate in this Step
 	timers              timing.Queue
@@ -163,13 +163,13 @@ func (e *Engine) Step(now time.Time, events ...Event) Effects {
 	e.drills.FinishIfDue()
 	e.checkReady()
 	e.updateDNS()
+	e.updateRoutedAnswers()
 	e.timers.Set(&e.nodeTimer, e.node.Deadline())
 	return e.takeEffects()
 }
 
 func (e *Engine) takeEffects() Effects {
 	e.publishNetwork()
-	e.publishUnheard()
 	out := e.effects
 	out.Journal, out.Exports, out.Complete, out.NextWake = e.node.Journal, e.exports.TakeChanges(), e.undecided == 0, e.timers.Next()
 	out.Chains, out.Awaited, out.Recount = e.forwarding.TakeEffects()

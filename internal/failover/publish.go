@@ -4,9 +4,6 @@ import (
 	"slices"
 
 	"rhid/cluster"
-	"rhid/internal/failover/timing"
-	"rhid/internal/pathprobe"
-	"rhid/services"
 )
 
 // resetPublished starts this node's gossip state for a new model. The election that follows adds the services.
@@ -22,7 +19,7 @@ func (e *Engine) resetPublished() {
 	if m.Config.DNS != nil {
 		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityDNSRestart)
 	}
-	e.effects.State = &e.node.Published
+	e.effects.State, e.routedAnswers.outdated = &e.node.Published, true
 }
 
 func (e *Engine) publishNetwork() {
@@ -30,27 +27,6 @@ func (e *Engine) publishNetwork() {
 	if probed, igp := e.network.Published(); igp != published.InterSiteIGP || !slices.Equal(probed, published.ProbedSites) {
 		published.ProbedSites, published.InterSiteIGP, e.effects.State = probed, igp, published
 		e.effects.OpenPaths = append([]cluster.ProbedSites{}, probed...)
-	}
-}
-
-// publishUnheard has the prober tell the nodes that gossip does not reach what troubles this one.
-func (e *Engine) publishUnheard() {
-	if !e.opts.PathProbes || !e.effects.Elected {
-		return
-	}
-	var current pathprobe.Unheard
-	for peer := range e.node.Peers {
-		if peer.Liveness != cluster.Alive && e.node.Elapsed(e.node.Started, timing.Listen) { // until then they may just be new
-			current.Nodes = append(current.Nodes, peer.Name)
-		}
-	}
-	for i := 0; current.Nodes != nil && i < len(e.ordered); i++ {
-		if s := e.ordered[i]; !s.view.Remote {
-			s.evidence.AddTroubles(&current.Troubles, s.state.Fitness <= services.Stuck || s.clients.acceptsLoss)
-		}
-	}
-	if current.Troubles != e.unheard.Troubles || !slices.Equal(current.Nodes, e.unheard.Nodes) {
-		e.unheard, e.effects.Unheard = current, &current
 	}
 }
 

@@ -48,6 +48,7 @@ type service struct {
 	alarms    alarms.Service
 
 	colocation colocation
+	troubles   troubles
 
 	state services.State    // this node's input to the last election
 	plan  services.Decision // its result, with the handover's action

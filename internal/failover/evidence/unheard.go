@@ -11,14 +11,9 @@ import (
 // Nodes that lose each other's gossip still exchange routed answers, which say two things about a service. That is enough for
 // the usual division of work: a standby reports its loss, and the active node asks its clients. Script: filter-in-partition.
 
-// AddTroubles fills this node's routed answers.
-func (s *Service) AddTroubles(troubles *pathprobe.Troubles, unable bool) {
-	if unable {
-		troubles.Add(pathprobe.Unable, s.view.Name)
-	}
-	if s.anyPath(func(p *vipPath) bool { return p.portLost() || p.everAnswered && p.routeLost() }) {
-		troubles.Add(pathprobe.ProbesLost, s.view.Name)
-	}
+// HasLostProbes reports that this node's probes, which used to pass, do not.
+func (s *Service) HasLostProbes() bool {
+	return s.anyPath(func(p *vipPath) bool { return p.portLost() || p.everAnswered && p.routeLost() })
 }
 
 func (s *sources) trackUnheardLoss() {
