@@ -66,9 +66,15 @@ func (s *service) updateContact() {
 	s.holdDownAfterMissedTakeover()
 	mayBeReplaced := c.catchingUp() && !routeMayRemain && !s.evidence.DrawsTraffic() && s.awaitsNews()
 	c.listens = hasRoutes && (mayBeReplaced || s.defersToUnheardNode())
-	if !lost && !c.listens && node.Settled() && s.view.Elapsed(c.regainedAt, timing.Rejoin) {
+	if !lost && !c.listens && s.hasCaughtUp() {
 		*c = contact{}
 	}
+}
+
+// hasCaughtUp allows for gossip that is out of date. A node that has just started has none. Script: crash-just-after-start.
+func (s *service) hasCaughtUp() bool {
+	heardAll := s.contact.knownTerm == 0 && !s.view.HasUnheardCandidate()
+	return s.view.Node.Settled() && (heardAll || s.view.Elapsed(s.contact.regainedAt, timing.Rejoin))
 }
 
 func (s *service) trackLink(disconnected bool) {
