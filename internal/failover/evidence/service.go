@@ -248,13 +248,13 @@ func (s *Service) HasAllClients(own *Own, wait time.Duration) bool {
 	self := []string{s.view.Node.Self()}
 	for _, vip := range s.view.VIPs() {
 		for node, path := range s.allPaths(vip) {
-			ignored := path.SoleObserver || s.view.Node.IsRemote(node) && s.hasSeveralAnnouncers()
+			ignored := path.Lost() && !mayBeDark(path) || s.view.Node.IsRemote(node) && s.hasSeveralAnnouncers()
 			if !ignored && (!slices.Equal(path.Nodes, self) || path.Lost()) {
 				return false
 			}
 		}
 	}
-	return s.view.Elapsed(reachability{&s.sources, own}.newestRoute(), wait)
+	return s.DrawsTraffic() && s.view.Elapsed(reachability{&s.sources, own}.newestRoute(), wait)
 }
 
 // RouteIsLost reports that the probes of every VIP have stopped being answered.
