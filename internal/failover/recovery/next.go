@@ -15,7 +15,7 @@ func Next(m Machine, in *Input, now time.Time) (Machine, Action, time.Time) {
 	t.clock.TrackSince(&t.worksSince, in.Works && !m.Idle())
 	if !in.Works { // the probes of a repaired service do not all return at once. Script: different-faults-count-apart
 		failsAlike := func(p Peer) bool { return p.Announces && p.Served <= t.Attempt.Served }
-		t.common = (in.Dark || t.common) && !t.anyPeer(isFit) && in.Role != Active && t.anyPeer(failsAlike)
+		t.common = (in.Dark && t.anyPeer(failsAlike) || t.common) && !t.anyPeer(isFit) && in.Role != Active && t.anyPeer(announces)
 	}
 	switch {
 	case in.Retry:
