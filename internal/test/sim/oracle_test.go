@@ -124,11 +124,12 @@ func TestOracleExceptsWhatNoNodeCanObserve(t *testing.T) {
 	}
 }
 
-func TestOracleExceptsAFailBackThatAnotherFaultHides(t *testing.T) {
-	result := chosenCase("pair", PlainBGP, "busy", 300*time.Millisecond, "link-silent-3s@a1 router-drops-vip@a1").run(newEngines)
-	move := slices.IndexFunc(result.before, func(f Finding) bool { return f.Failure == NeedlessMove })
-	if move < 0 || result.before[move].Exception != Unobservable {
-		t.Errorf("found %v, want a move that no node can know to be needless\n%s", result.before, result.trace)
+// The hold-down runs from the link's repair, because no node sees that of the black hole.
+func TestOracleExceptsAFailBackAfterAHiddenRepair(t *testing.T) {
+	result := chosenCase("two-sites", PlainBGP, "busy", 45*time.Second, "link-silent@a1 router-drops-vip@a1").run(newEngines)
+	move := slices.IndexFunc(result.after, func(f Finding) bool { return f.Failure == NeedlessMove })
+	if move < 0 || result.after[move].Exception != Unobservable {
+		t.Errorf("found %v, want a move that no node can know to be early\n%s", result.after, result.trace)
 	}
 }
 

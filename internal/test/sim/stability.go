@@ -165,7 +165,7 @@ func (c *client) failsBack() bool {
 }
 
 // failsBackBlindly reports a fail-back that is due by all that the nodes can know: a fault that they have seen explains
-// the clients' failure, and has been over for the delay. Nothing tests a standby, so its black hole, or that repair, is hidden.
+// the clients' failure, and has been over for the delay. Nothing tests a standby, so the later repair of its black hole is hidden.
 func (c *client) failsBackBlindly() bool {
 	w, conf := c.vip.w, c.vip.conf
 	return conf.failback.Mode == services.FailbackAuto && slices.ContainsFunc(c.successors(), func(h *Host) bool {
