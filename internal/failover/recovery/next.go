@@ -13,9 +13,8 @@ func Next(m Machine, in *Input, now time.Time) (Machine, Action, time.Time) {
 	t := transition{Machine: m, in: in, clock: timing.At(now), lastStep: m.Attempt.Next}
 	t.Attempt.Next, t.Attempt.NextAt = "", time.Time{}
 	t.clock.TrackSince(&t.worksSince, in.Works && !m.Idle())
-	if !in.Works { // the probes of a repaired service do not all return at once. Script: different-faults-count-apart
-		failsAlike := func(p Peer) bool { return p.Announces && p.Served <= t.Attempt.Served }
-		t.common = (in.Dark && t.anyPeer(failsAlike) || t.common) && !t.anyPeer(isFit) && in.Role != Active && t.anyPeer(announces)
+	if !in.Works {
+		t.trackCommonFault()
 	}
 	switch {
 	case in.Retry:
@@ -48,6 +47,14 @@ type transition struct {
 	clock    timing.Clock
 	lastStep cluster.AttemptStep
 	action   Action
+}
+
+// trackCommonFault keeps its result while the probes of a repaired service return, which they do not all at once.
+// Script: different-faults-count-apart.
+func (t *transition) trackCommonFault() {
+	failsAlike := func(p Peer) bool { return p.Announces && p.Served <= t.Attempt.Served }
+	hasLastResort := t.in.Role != Active && t.anyPeer(announces) && !t.anyPeer(isFit)
+	t.common = hasLastResort && (t.common || t.in.Dark && t.anyPeer(failsAlike))
 }
 
 // startOver follows an operator's command. A route that was never withdrawn still has the evidence from before the repair.
