@@ -471,7 +471,7 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 		}
 		for peer := range s.view.Node.LivePeers {
 			theirs, known := peer.Service(s.view.Name).PathTo(vip)
-			// A filter that passes path probes does not explain why this node's have stopped. Script: port-filter-hides-no-cut.
+			// A filter that passes path probes does not explain why this node's have stopped. Script: port-filter-hides-no-refusal.
 			explains := len(theirs.Nodes) == 0 || !s.paths[vip].everAnswered
 			ownFault := theirs.SoleObserver || !theirs.Suspect && s.net.probes.byNode[peer.Name].uplinkLost
 			if known && theirs.Lost() && !ownFault && explains && peer.Site == active.Site && peer != active {
