@@ -33,7 +33,7 @@ type clientEvidence struct {
 	allListen      bool
 
 	undisputedSince time.Time // since when a loss is confirmed, and its clients do not contradict it
-	acceptsLoss     bool      // they have had time to
+	acceptsLoss     bool      // that has lasted, so an unheard standby may take over
 }
 
 // ClientsObserved carries the reports on the VIPs of Effects.WatchClients.
@@ -114,7 +114,7 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	}
 	confirmed := slices.ContainsFunc(situation.Losses, func(l clients.Loss) bool { return l.Confirmed })
 	s.view.TrackSince(&c.undisputedSince, confirmed && !c.decision.Stays)
-	c.acceptsLoss = s.view.Elapsed(c.undisputedSince, 2*timing.ClientFailure)
+	c.acceptsLoss = s.view.Elapsed(c.undisputedSince, timing.ClientVerdict)
 	e.Connections = c.decision.Connections
 	s.adjustWatch(own, &situation, listenersMatter)
 	if disturbed {

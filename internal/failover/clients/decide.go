@@ -15,7 +15,7 @@ type Situation struct {
 	Losses      []Loss
 	Suspected   []netip.Prefix // the VIPs whose loss the probes lay at this node's door
 	Settled     bool           // its route is old enough for the losses to be about it
-	WasFiltered bool           // so its clients, who have yet to reconnect, are likely to be served
+	WasFiltered bool           // the probes were known to be filtered moments ago, as before a failover
 	// SharesFlows means that the routers spread the traffic over this node and others, so a loss is not known to be here.
 	SharesFlows bool
 	// ClosedEverywhere has the ports that no other node listens on either.

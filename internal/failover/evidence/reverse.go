@@ -85,7 +85,7 @@ func (r reachability) isSoleObserver(vip netip.Prefix) bool {
 			return slices.Contains(theirs.RoutedFrom, router)
 		})
 	})
-	renewed := path.portLost() && !path.Lost && len(path.Nodes) == 0 // the prober starts again when a peer returns
+	renewed := path.portLost() && !path.Lost && len(path.Nodes) == 0 // a peer's return has discarded the path probes' result
 	r.view.TrackSince(&path.unroutedSince, (alone || renewed) && !routed)
 	return routed || path.soleObserver && (r.view.Within(path.unroutedSince, timing.RecoveryNoticed) || alone && !r.routesSettled())
 }

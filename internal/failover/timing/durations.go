@@ -33,6 +33,9 @@ const (
 	ClientSample = 3 * time.Second
 	// ClientFailure is how long clients must go on failing: longer than one retransmission takes to repair a lost packet.
 	ClientFailure = 500 * time.Millisecond
+	// ClientVerdict is how long a confirmed loss must go uncontradicted before a node tells unheard peers that it cannot serve.
+	// Failing clients make it step down by itself before that.
+	ClientVerdict = 2 * ClientFailure
 	// ClientRetry is the longest pause between two failures of one run, and outlasts a client's first retransmissions.
 	ClientRetry = 5 * time.Second
 	// ClientSilence is how long nothing may arrive at a port that was quiet, before it counts as cut off.
