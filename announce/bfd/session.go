@@ -76,7 +76,7 @@ func (s *session) accept(now time.Time, p packet, raw []byte, hops Hops) error {
 		return fmt.Errorf("%w: configured on one side only", errAuth)
 	}
 	if p.auth {
-		if err := s.authenticate(now, raw); err != nil {
+		if err := s.authenticate(now, raw, p.mult); err != nil {
 			return err
 		}
 	}
@@ -85,13 +85,14 @@ func (s *session) accept(now time.Time, p packet, raw []byte, hops Hops) error {
 	return nil
 }
 
-func (s *session) authenticate(now time.Time, raw []byte) error {
+// authenticate takes the sender's multiplier, which is how many of its packets may be lost in a row.
+func (s *session) authenticate(now time.Time, raw []byte, mult uint8) error {
 	seq, err := s.peer.Auth.verify(raw)
 	if err != nil {
 		return err
 	}
 	known := !s.rcvSeqAt.IsZero() && now.Sub(s.rcvSeqAt) < s.rcvSeqLife
-	if known && !s.peer.Auth.inWindow(s.rcvSeq, seq, s.peer.Multiplier) {
+	if known && !s.peer.Auth.inWindow(s.rcvSeq, seq, mult) {
 		return fmt.Errorf("%w: sequence number %d after %d: a replay", errAuth, seq, s.rcvSeq)
 	}
 	s.rcvSeq, s.rcvSeqAt = seq, now

@@ -393,3 +393,20 @@ func invariants(t *testing.T, s *session, before State, now time.Time) {
 		t.Fatalf("due %v ago, and sent nothing", now.Sub(due))
 	}
 }
+
+// The sender's multiplier decides how many of its packets may be lost, and so how far its sequence number may jump.
+func TestSequenceWindowFollowsTheSender(t *testing.T) {
+	patient, strict := peerWith(hundred, 30), peerWith(hundred, 3)
+	patient.Auth = Auth{Type: MeticulousKeyedSHA1, KeyID: 1, Key: "secret"}
+	strict.Auth = patient.Auth
+	p := newPair(t, patient, strict)
+	p.run(10 * time.Second)
+	before := len(p.log)
+	p.drop = func(from *session, _ packet) bool { return from == p.a }
+	p.run(1500 * time.Millisecond)
+	p.drop = func(*session, packet) bool { return false }
+	p.run(10 * time.Second)
+	if p.b.state != Up || len(p.log) != before {
+		t.Errorf("state %v after a loss of half the detection time; events: %q", p.b.state, p.log[before:])
+	}
+}
