@@ -113,6 +113,13 @@ func (n *neighbour) setDown(now time.Time, d Down) bool {
 	return news
 }
 
+// scheduleRedial counts one attempt. The end of an established session overrides the time of an earlier one.
+func (n *neighbour) scheduleRedial(now time.Time, d Down, wasUp bool) {
+	if at := now.Add(n.backOff(d)); wasUp || at.After(n.dialAt) {
+		n.dialAt = at
+	}
+}
+
 // backOff returns the delay before redialling after a connection ended with reason d. A stable session is
 // retried at once; repeated failures back off to limit the load on both sides.
 func (n *neighbour) backOff(d Down) time.Duration {

@@ -94,10 +94,7 @@ func (s *Speaker) sessionOver(x *session, d Down) {
 	}
 	if n.session == nil {
 		fresh = n.setDown(now, d)
-		n.dialAt = later(n.dialAt, now.Add(n.backOff(d)))
-		if wasUp {
-			n.dialAt = now.Add(n.backOff(d))
-		}
+		n.scheduleRedial(now, d, wasUp)
 	}
 	logged := append(n.logged(), "kind", d.Kind, "reason", d.Text)
 	s.newsLocked()

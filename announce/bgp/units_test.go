@@ -266,6 +266,20 @@ func TestBackOff(t *testing.T) {
 	}
 }
 
+func TestLostSessionIsRedialledAtOnce(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	n := newNeighbour(Neighbour{}, ourASN)
+	n.dialAt = now.Add(time.Minute)
+	var got []time.Duration
+	for _, wasUp := range []bool{true, false, false} {
+		n.scheduleRedial(now, Down{}, wasUp)
+		got = append(got, n.dialAt.Sub(now))
+	}
+	if diff := cmp.Diff([]time.Duration{0, 400 * time.Millisecond, 800 * time.Millisecond}, got); diff != "" {
+		t.Errorf("pauses (-want +got):\n%s", diff)
+	}
+}
+
 // The estimate is accurate enough to detect too many prefixes, without storing them.
 func TestPrefixCounterEstimate(t *testing.T) {
 	var ta prefixCounter
