@@ -23,7 +23,7 @@ func (d *decider) candidates(s Service, w overrides) []Candidate {
 		}
 		c.applyFailureDetection(view)
 	}
-	holdDownSuperseded(out, len(s.Order))
+	holdDownSuperseded(&s, out)
 	for i := range out {
 		c, st := &out[i], &out[i].state
 		if failed := c.failedSuccessor(out); failed != "" && !w.drainedEverywhere {

@@ -15,12 +15,14 @@ func (s *State) Supersedes(node string, other *State, worstRank int) bool {
 	return s.TookOverFrom == node || other.PausedInTerm > 0 && s.Term > other.PausedInTerm && active
 }
 
-// holdDownSuperseded keeps a node that returns from drawing the traffic back.
-func holdDownSuperseded(all []Candidate, worstRank int) {
+// holdDownSuperseded keeps a node that returns from drawing the traffic back. With PerSite, only its own site can replace it.
+func holdDownSuperseded(s *Service, all []Candidate) {
 	for i := range all {
 		c := &all[i]
 		for j := 0; c.state.Announcing && j < len(all); j++ {
-			if successor := &all[j]; successor.Alive && successor.state.Supersedes(c.Node, &c.state, worstRank) {
+			successor := &all[j]
+			sameElection := !s.PerSite || successor.Site == c.Site
+			if sameElection && successor.Alive && successor.state.Supersedes(c.Node, &c.state, len(s.Order)) {
 				c.limit(Trial, Reason{CodeFailback, successor.Node + " has taken over meanwhile"})
 				c.state.Term = successor.state.Term + 1
 			}

@@ -33,6 +33,8 @@ func TestReturningNodeDoesNotDrawTheTrafficBack(t *testing.T) {
 	for _, tt := range []rule{
 		{"it is held down", "a1=r+1 a2=r+2", "a1", with(tookOver), "[a2:0] withdraw failback-hold"},
 		{"it counts as the later of two in hold-down", "a1=r+1 a2=t+2", "a1", with(tookOver), "[a2:0] withdraw failback-hold"},
+		{"not for a node of another site's election", "a1=r+1 a2=r b1=r+2", "a1",
+			with(perSite, edit("b1", func(s *State) { s.TookOverFrom = "a1" })), "[a1:0 b1:0] announce chosen"},
 		{"not for a successor that is silent itself", "a1=r+1 a2=r+2!?", "a1", with(tookOver), "[a1:0] announce chosen"},
 	} {
 		t.Run(tt.name, tt.run)

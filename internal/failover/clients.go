@@ -98,7 +98,7 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	situation := s.evidence.ForClients(own, suspected)
 	c.decision = c.watch.Decide(&s.view.Clock, &situation)
 	listenersMatter := s.evidence.ListenersMatter()
-	missing := s.updateListeners(listenersMatter)
+	missing, backup := s.updateListeners(listenersMatter), s.backupThatStays()
 	// A busy host must not take a late sample for an absence of clients.
 	s.view.TrackSince(&c.unsampledSince, watching && len(suspected) > 0 && (c.mode != clientwatch.Packets || !c.watch.Sampled()))
 	switch {
@@ -107,6 +107,8 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 		e.ConfirmFault(nothingListens(missing[0]), true, s.view.Now)
 	case len(c.decision.Failed) > 0:
 		e.ConfirmFault(c.decision.Reason(), c.decision.Arrived, s.view.Now)
+	case backup != "":
+		e.ConfirmFault("the routers sent every probe to the backup route of "+backup, false, s.view.Now)
 	case c.decision.Stays, s.view.Within(c.unsampledSince, timing.ClientSample):
 		e.Fault, e.Reached = recovery.Fault{}, e.Reached || c.decision.Proven
 	case e.Fault.Reason != "" && c.decision.Seen != "":

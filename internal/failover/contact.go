@@ -103,9 +103,24 @@ func (s *service) endHoldDownIfServing() {
 		wait = 0
 	}
 	heldDown := s.act.Verdict == services.Hold && s.state.Code == services.CodeFailback && !s.view.DNSOnly()
-	if heldDown && s.evidence.HasAllClients(s.ownRoute(), wait) {
+	if heldDown && s.evidence.HasAllClients(s.ownRoute(), s.view.Node.Self(), wait) {
 		s.fitness.Tracker.ApproveFailback()
 	}
+}
+
+// backupThatStays returns the backup that has all clients of this active node, if `failback: never`
+// forbids moving them again; "" otherwise. Script: backup-with-all-clients-stays.
+func (s *service) backupThatStays() string {
+	if s.view.Model.Rules.Failback != services.FailbackNever || !s.isActive() {
+		return ""
+	}
+	for peer := range s.view.Node.LivePeers {
+		isBackup := s.view.SameScope(peer) && peer.Service(s.view.Name).Backup
+		if isBackup && s.evidence.HasAllClients(s.ownRoute(), peer.Name, timing.LSAInterval) {
+			return peer.Name
+		}
+	}
+	return ""
 }
 
 // defersToUnheardNode keeps a node from announcing beside one that has taken over unheard, and from being the

@@ -34,10 +34,11 @@ func (a *attempts) observeHealth(health services.Health) {
 func (s *service) advanceRecovery(asked override.Requests, shared *surroundings) {
 	a := &s.attempts
 	in := recovery.Input{
-		Role: s.recoveryRole(), Repairs: recovery.Repairs{Network: shared.repairs, Service: a.repairs},
+		Role: s.recoveryRole(), Repairs: shared.repairs,
 		Retry: asked.Failback || slices.Contains(asked.RetryNodes, s.view.Node.Self()), LossTime: s.view.Node.Config().Cluster.LossTime,
 	}
 	in.Place = max(0, slices.Index(s.view.Model.Conf.Order, s.view.Node.Self()))
+	in.Repairs.Service, in.LinkWorks = a.repairs, s.evidence.LinkWorks()
 	in.Evidence = s.askClients(shared.clientWatch)
 	next, action, deadline := recovery.Next(a.Machine, &in, s.view.Now)
 	a.Machine, a.action = next, action

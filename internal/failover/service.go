@@ -15,6 +15,7 @@ import (
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/health"
 	"rhid/internal/failover/override"
+	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/retention"
 	"rhid/internal/failover/shift"
 	"rhid/internal/failover/status"
@@ -94,9 +95,9 @@ func (s *service) restartHoldDown() { s.fitness.Tracker.RestartHoldDown(s.view.N
 type surroundings struct {
 	overload    control.Condition
 	drills      *drill.Runner
-	repairs     int             // see evidence.Network.Repairs
-	memberDown  map[string]bool // the colocated groups with a member that is down in this site
-	clientWatch bool            // see Options.ClientWatch
+	repairs     recovery.Repairs // of the network
+	memberDown  map[string]bool  // the colocated groups with a member that is down in this site
+	clientWatch bool             // see Options.ClientWatch
 }
 
 // observe runs the stages before the election: read-back, commands, evidence and fitness.
@@ -217,7 +218,23 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 
 // keepsRank reports that a handover does not give the route the worst rank yet.
 func (s *service) keepsRank(d *services.Decision, degraded bool) bool {
-	return s.contact.keepsRoute && s.act.Announcing() && !degraded || s.awaitsLowerAnnouncer(d)
+	return s.contact.keepsRoute && s.act.Announcing() && !degraded || s.awaitsLowerAnnouncer(d) || s.awaitsSuccessorRoute(d)
+}
+
+// awaitsSuccessorRoute reports that no router has received a route of the elected nodes. Giving way before that would send
+// this node's clients to another site, and from there to the successor. Script: successor-exports-nothing.
+func (s *service) awaitsSuccessorRoute(d *services.Decision) bool {
+	awaited := false
+	for peer := range s.view.Node.LivePeers {
+		if state := peer.Service(s.view.Name); s.view.SameScope(peer) && d.Candidate(peer.Name).Chosen {
+			if state.Announcing && !state.Undelivered {
+				return false
+			}
+			awaited = true
+		}
+	}
+	undemoted := s.handover.State == handover.AwaitingSuccessor && s.act.Rank < len(s.view.Model.Conf.Order)
+	return awaited && undemoted && s.state.Fitness >= services.Trial && len(s.view.Announcers()) > 0
 }
 
 // awaitsLowerAnnouncer reports that a worse-ranked announcer must hand over too, and has not begun. This node keeps its rank

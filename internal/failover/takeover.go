@@ -44,6 +44,9 @@ func (s *service) advanceTakeover(probes bool) {
 		next, deadline := takeover.Next(old, &in, s.view.Now)
 		f.Machine = next
 		s.view.WakeAt(deadline)
+		if next.Mode == takeover.Displacing && s.act.Announcing() {
+			s.outlastTerm(in.Stale.Term)
+		}
 	}
 	switch f.Mode {
 	case takeover.Tentative:

@@ -69,6 +69,14 @@ func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View)
 	s.describeTerm(&s.state) // peers must not see the route with the old term
 }
 
+// outlastTerm makes a second announcer the successor of the node whose route it displaces, although it announced
+// as long as that node did. Script: second-announcer-takes-over.
+func (s *service) outlastTerm(displaced uint64) {
+	if s.term.number <= displaced {
+		s.term.number, s.term.initial = displaced+1, false
+	}
+}
+
 // outlastFailedPeers keeps earlier failures from undoing the handover that begins now. Script: old-failure-undoes-nothing.
 func (s *service) outlastFailedPeers() {
 	for peer := range s.view.Node.LivePeers {

@@ -68,6 +68,7 @@ func (h hints) weigh(peer *cluster.NodeView, current *hint) {
 	switch {
 	case h.reaches(peer.Name) && h.view.Elapsed(current.goneSince, timing.HintRefute):
 		*current = hint{}
+	case h.isBypassed(peer):
 	case h.view.Elapsed(current.goneSince, timing.HintLifetime):
 		// Without probes a BGP hint must last, and the routers end it. The kernel cannot while this node announces.
 		probed := func(vip netip.Prefix) bool { return h.paths[vip].everAnswered && h.canProbe(peer, vip) }
@@ -75,4 +76,13 @@ func (h hints) weigh(peer *cluster.NodeView, current *hint) {
 			current.verdict, current.expired = services.Abstains, true
 		}
 	}
+}
+
+// isBypassed reports that a peer's own probes confirm the hint: they arrive at a third node, whose rank is worse. This node's
+// route does not hide the end of that. Script: confirmed-hint-lasts.
+func (h hints) isBypassed(peer *cluster.NodeView) bool {
+	state := peer.Service(h.view.Name)
+	return !state.Reaches(peer.Name) && slices.ContainsFunc(h.view.Announcers(), func(other *cluster.NodeView) bool {
+		return state.Reaches(other.Name) && other.Service(h.view.Name).Rank > state.Rank
+	})
 }

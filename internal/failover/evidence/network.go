@@ -17,6 +17,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/override"
+	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
 	"rhid/services"
@@ -56,7 +57,7 @@ type Network struct {
 
 	linkFailedAt time.Time // zero unless this node's link is down, or its router forwards nothing
 
-	repairs int // how often a session or this node's link has come back
+	repairs recovery.Repairs
 }
 
 // bgpTables is what the routers advertise to this node.
@@ -118,7 +119,7 @@ func (n *Network) ApplySessions(sessions map[string]Session) (changed bool) {
 	changed = !maps.EqualFunc(n.bgp.sessions, sessions, func(a, b Session) bool { return a == b || !a.Established && !b.Established })
 	for address, session := range sessions {
 		if session.Established && !n.bgp.sessions[address].Established && n.bgp.established[address] {
-			n.repairs++
+			n.repairs.Session++
 		}
 		n.bgp.established[address] = n.bgp.established[address] || session.Established
 	}
@@ -223,7 +224,7 @@ func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Resul
 	n.probes.byNode[target.Node] = peer
 	n.node.TrackSince(&n.linkFailedAt, n.OwnLinkDown() || !n.probes.byNode[n.node.Self()].uplinkLostAt.IsZero())
 	if wasCutOff && !n.OwnLinkDown() {
-		n.repairs++
+		n.repairs.Link++
 	}
 	n.node.Recheck()
 }
@@ -324,7 +325,7 @@ func (n *Network) siteAlive(silent *cluster.NodeView) bool {
 }
 
 // Repairs counts how often a BGP session or this node's link has come back.
-func (n *Network) Repairs() int { return n.repairs }
+func (n *Network) Repairs() recovery.Repairs { return n.repairs }
 
 // peerProbes is what path probes have shown about the network, apart from single VIPs.
 type peerProbes struct {
@@ -347,12 +348,12 @@ type peerProbe struct {
 	routerSeen, routerLost bool
 }
 
-func (p peerProbe) routed() bool {
-	return p.uplinkSeen && !p.uplinkLost || p.routerSeen && !p.routerLost
-}
+func (p peerProbe) uplinkAnswers() bool { return p.uplinkSeen && !p.uplinkLost }
+
+func (p peerProbe) routed() bool { return p.uplinkAnswers() || p.routerSeen && !p.routerLost }
 
 // runsUnheard reports that the node answers through the routers.
-func (p peerProbe) runsUnheard() bool { return p.troubles != nil && p.uplinkSeen && !p.uplinkLost }
+func (p peerProbe) runsUnheard() bool { return p.troubles != nil && p.uplinkAnswers() }
 
 func (p peerProbe) unroutable() bool { return p.uplinkSeen && !p.routed() }
 

@@ -23,8 +23,7 @@ func (s *sources) shareProbeHistory() {
 			theirs, _ := peer.Service(s.view.Name).PathTo(vip)
 			path.passedInSite = path.passedInSite || containsOther(theirs.Nodes, peer.Name)
 			// A firewall against probes may have been added since, but would also drop those of the peer's uplink.
-			probes := s.net.probes.byNode[peer.Name]
-			if theirs.PassedInSite && !path.forgotten && probes.uplinkSeen && !probes.uplinkLost {
+			if theirs.PassedInSite && !path.forgotten && s.net.probes.byNode[peer.Name].uplinkAnswers() {
 				path.everAnswered = true
 			}
 		}

@@ -147,7 +147,8 @@ func (r reachability) isAnnounced() bool {
 
 // pathProbesPass rules out that path probes are lost only because a firewall drops them or the announcer does not answer.
 func (r reachability) pathProbesPass(vip netip.Prefix) bool {
-	anyAnswers := false
+	// Without a peer that answers, this node's probes of itself must do. Script: last-node-is-filtered.
+	anyAnswers := r.own.Act.Announcing() && r.paths[vip].passedInSite && r.net.ownProbes(vip).uplinkAnswers()
 	for peer := range r.view.Node.Peers {
 		anyAnswers = anyAnswers || r.net.probes.byNode[peer.Name].answers
 		if peer.Liveness == cluster.Alive && peer.Service(r.view.Name).IsExported() && !r.canProbe(peer, vip) {

@@ -242,19 +242,18 @@ func (s *Service) DrawsTraffic() bool {
 	return s.anyPath(func(p *vipPath) bool { return p.leadsTo(self, self) })
 }
 
-// HasAllClients reports that the probes of every node arrive here, although the newest route has had time to spread.
+// HasAllClients reports that the probes of every node arrive at one, although the newest route has had time to spread.
 // With several announcers, only this site counts.
-func (s *Service) HasAllClients(own *Own, wait time.Duration) bool {
-	self := []string{s.view.Node.Self()}
+func (s *Service) HasAllClients(own *Own, server string, wait time.Duration) bool {
 	for _, vip := range s.view.VIPs() {
 		for node, path := range s.allPaths(vip) {
 			ignored := path.Lost() && !mayBeDark(path) || s.view.Node.IsRemote(node) && s.hasSeveralAnnouncers()
-			if !ignored && (!slices.Equal(path.Nodes, self) || path.Lost()) {
+			if !ignored && (!slices.Equal(path.Nodes, []string{server}) || path.Lost()) {
 				return false
 			}
 		}
 	}
-	return s.DrawsTraffic() && s.view.Elapsed(reachability{&s.sources, own}.newestRoute(), wait)
+	return s.reaches(server) && s.view.Elapsed(reachability{&s.sources, own}.newestRoute(), wait)
 }
 
 // RouteIsLost reports that the probes of every VIP have stopped being answered.
@@ -264,6 +263,9 @@ func (s *Service) RouteIsLost() bool {
 
 // LinkDown reports that nothing gets to this node's router.
 func (s *Service) LinkDown() bool { return s.net.OwnLinkDown() }
+
+// LinkWorks reports that this node's router returns the probes of its own address.
+func (s *Service) LinkWorks() bool { return s.net.probes.byNode[s.view.Node.Self()].uplinkAnswers() }
 
 // LinkJustFailed reports that this node's router returns no probe. A session that outlives that shows a firewall to be the cause.
 func (s *Service) LinkJustFailed() bool {

@@ -7,6 +7,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/override"
+	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/timing"
 )
 
@@ -50,13 +51,13 @@ func TestWhatConcernsEveryService(t *testing.T) {
 }
 
 func TestRepairs(t *testing.T) {
-	check(t, func(w *world) int { return w.net.Repairs() },
-		when("a session is down", 0, session(false)),
-		when("it comes for the first time", 0, session(true)),
-		when("it returns and stays", 1, session(true), session(false), session(true), session(true)),
-		when("the link stays up", 0, uplinkUp("a1"), uplinkUp("a1")),
-		when("the link stays down", 0, uplinkDown("a1"), mute("a2")),
-		when("the link returns", 1, uplinkDown("a1"), uplinkUp("a1")),
+	check(t, func(w *world) recovery.Repairs { return w.net.Repairs() },
+		when("a session is down", recovery.Repairs{}, session(false)),
+		when("it comes for the first time", recovery.Repairs{}, session(true)),
+		when("it returns and stays", recovery.Repairs{Session: 1}, session(true), session(false), session(true), session(true)),
+		when("the link stays up", recovery.Repairs{}, uplinkUp("a1"), uplinkUp("a1")),
+		when("the link stays down", recovery.Repairs{}, uplinkDown("a1"), mute("a2")),
+		when("the link returns", recovery.Repairs{Link: 1}, uplinkDown("a1"), uplinkUp("a1")),
 	)
 }
 

@@ -142,8 +142,7 @@ func (s *sources) addProbeResults(e *takeover.Evidence) {
 func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState) (stale takeover.Stale, found bool) {
 	route := s.peer(peer.Name)
 	probes, withdrawing := s.net.probes.byNode[peer.Name], state.Announcing || state.Left != ""
-	linkWorks := probes.uplinkSeen && !probes.uplinkLost
-	steppedDown := peer.Liveness == cluster.Alive && state.Code == services.CodeSteppedDown && withdrawing && !linkWorks
+	steppedDown := peer.Liveness == cluster.Alive && state.Code == services.CodeSteppedDown && withdrawing && !probes.uplinkAnswers()
 	if !steppedDown && (!s.isSilentAnnouncer(peer) || route.hint.verdict == services.RouteGone) {
 		return stale, false
 	}

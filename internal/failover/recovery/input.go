@@ -22,16 +22,18 @@ const (
 type Input struct {
 	Evidence
 
-	Role     Role
-	Place    int // in the takeover order
-	Repairs  Repairs
-	Retry    bool // an operator has asked for it
-	LossTime time.Duration
+	Role      Role
+	Place     int // in the takeover order
+	Repairs   Repairs
+	LinkWorks bool // its router returns its probes
+	Retry     bool // an operator has asked for it
+	LossTime  time.Duration
 }
 
 // Repairs counts how often something on this node has recovered from a failure.
 type Repairs struct {
-	Network int // a session or its link
+	Session int
+	Link    int
 	Service int // its health
 }
 

@@ -21,6 +21,7 @@ type Machine struct {
 	Serves   bool // it has stepped down only for another site, so its clients need an ordinary handover
 
 	repairs       Repairs   // as counted when its attempt failed
+	linkWorked    bool      // at that time, so that a later flap of the link repairs nothing
 	roundAt       time.Time // when its attempt failed, or the round began
 	before        Tally     // its backup route
 	harmful       bool      // that route served less

@@ -93,7 +93,8 @@ func (t *transition) fail(fault Fault) {
 	t.Attempt = cluster.Attempt{
 		Tried: true, Round: t.latestRound(), Served: in.Served, Backup: in.Role != Active, Result: fault.Reason, FailedAt: t.clock.Now,
 	}
-	t.roundAt, t.repairs, t.uncoveredAt, t.Serves, t.action.Failed = t.clock.Now, in.Repairs, time.Time{}, false, true
+	t.roundAt, t.uncoveredAt, t.Serves, t.action.Failed = t.clock.Now, time.Time{}, false, true
+	t.repairs, t.linkWorked = in.Repairs, in.LinkWorks
 	if in.Role == Active || !fault.CertainAt.IsZero() {
 		t.StepDown = StepDown{Reason: fault.Reason, At: t.clock.Now, Arrived: fault.Arrived}
 	}
@@ -218,12 +219,13 @@ func (t *transition) retry() {
 	}
 }
 
-// repaired reports new evidence about what may have caused the failure. Script: silent-link-with-gossip.
+// repaired reports new evidence about what may have caused the failure. Scripts: silent-link-with-gossip, flap-repairs-no-black-hole.
 func (t *transition) repaired() bool {
+	now, then := t.in.Repairs, t.repairs
 	if t.StepDown.Arrived {
-		return t.in.Repairs.Service != t.repairs.Service
+		return now.Service != then.Service
 	}
-	return (t.SteppedDown() || t.Attempt.Tried) && t.in.Repairs.Network != t.repairs.Network
+	return (t.SteppedDown() || t.Attempt.Tried) && (now.Session != then.Session || now.Link != then.Link && !t.linkWorked)
 }
 
 func (t *transition) clear() { t.Machine, t.action.HoldDown = Machine{}, t.SteppedDown() }

@@ -94,7 +94,7 @@ var (
 		{"… and a route from there may be hidden", input(onlyOthers, fitPeer, func(in *Input) { in.OtherRouteAt = start })},
 		{"… and have their own election", input(onlyOthers, failedPeer(0, false), func(in *Input) { in.OtherScope = true })},
 		{"another site is dark, and has no backup route", input(unreached, fitPeer)},
-		{"its link or session returns", input(served, fitPeer, func(in *Input) { in.Repairs.Network++ })},
+		{"its link or session returns", input(served, fitPeer, func(in *Input) { in.Repairs.Link++ })},
 		{"an operator asks", input(served, fitPeer, func(in *Input) { in.Retry = true })},
 	}
 )
@@ -186,6 +186,7 @@ func TestFirstChange(t *testing.T) {
 	}
 	const round = timing.RoundBackoff
 	inRound := func(n int) func(*Machine) { return func(m *Machine) { m.Attempt.Round = n } }
+	linkWorked := func(m *Machine) { m.linkWorked = true }
 	arrived, harmful := func(m *Machine) { m.StepDown.Arrived = true }, func(m *Machine) { m.harmful = true }
 	serves := func(ports int) change { return func(in *Input) { in.Served, in.SiteServed = ports, ports } }
 	second, delivered := func(in *Input) { in.Place = 1 }, func(in *Input) { in.Delivered = true }
@@ -247,9 +248,15 @@ func TestFirstChange(t *testing.T) {
 		"a lost route is proven by its own probes": {states["L"], input(served, delivered), result{"clear", lossTime}},
 		"a firewall is not":                        {states["L"].with(arrived), input(served, delivered), result{}},
 		"… nor repaired by the network": {
-			states["D"].with(arrived), input(served, func(in *Input) { in.Repairs.Network++ }), result{},
+			states["D"].with(arrived), input(served, func(in *Input) { in.Repairs.Session++ }), result{},
 		},
-		"… but by the service": {
+		"a link that worked is not repaired by a flap": {
+			states["D"].with(linkWorked), input(served, func(in *Input) { in.Repairs.Link++ }), result{},
+		},
+		"… but its router may be, by a new session": {
+			states["D"].with(linkWorked), input(served, func(in *Input) { in.Repairs.Session++ }), result{"clear", 0},
+		},
+		"a firewall is repaired by the service": {
 			states["D"].with(arrived), input(served, func(in *Input) { in.Repairs.Service++ }), result{"clear", 0},
 		},
 	} {

@@ -36,6 +36,7 @@ func TestResultAndDeadline(t *testing.T) {
 	yields := func(in *Input) { in.Stale.Confirmed, in.Stale.Yields = true, true }
 	partition := func(in *Input) { in.Stale.Confirmed, in.Stale.SiteAlive = true, false }
 	steppedDown := func(in *Input) { in.Stale.Confirmed, in.Stale.Silent = true, false }
+	answered := func(in *Input) { in.Stale.Confirmed = false }
 	displacing := outcome{Mode: Displacing, Level: 1, Displaced: "a1", Wait: 10 * second}
 	for name, tt := range map[string]struct {
 		steps []step
@@ -55,11 +56,13 @@ func TestResultAndDeadline(t *testing.T) {
 		"names a node that yields": {
 			[]step{{0, yields}}, outcome{Mode: Displacing, Level: 1, From: "a1", Displaced: "a1", Wait: 10 * second},
 		},
-		"still names it afterwards":      {[]step{{0, yields}, {second, routeGone}}, outcome{From: "a1"}},
-		"the sign of life was outdated":  {[]step{{0, yields}, {second, partition}}, outcome{Concedes: true}},
-		"loses the first rank":           {[]step{{0, confirm}, {second, func(in *Input) { in.Rank = 1 }}}, outcome{}},
-		"concedes in a partition":        {[]step{{0, partition}}, outcome{Concedes: true}},
-		"… until the silent node speaks": {[]step{{0, partition}, {second, routeGone}}, outcome{}},
+		"still names it afterwards":        {[]step{{0, yields}, {second, routeGone}}, outcome{From: "a1"}},
+		"the sign of life was outdated":    {[]step{{0, yields}, {second, partition}}, outcome{Concedes: true, Wait: 3 * second}},
+		"loses the first rank":             {[]step{{0, confirm}, {second, func(in *Input) { in.Rank = 1 }}}, outcome{}},
+		"concedes in a partition":          {[]step{{0, partition}}, outcome{Concedes: true, Wait: 3 * second}},
+		"… unless nobody answers for long": {[]step{{0, partition}, {0, unchanged}, {3 * second, unchanged}, {10 * second, answered}}, outcome{}},
+		"… for good if a host answers":     {[]step{{0, partition}, {second, answered}, {time.Minute, unchanged}}, outcome{Concedes: true}},
+		"… until the silent node speaks":   {[]step{{0, partition}, {second, routeGone}}, outcome{}},
 		"… even if its site is heard": {
 			[]step{{0, partition}, {second, func(in *Input) { in.Stale.SiteAlive, in.Stale.Confirmed = true, false }}},
 			outcome{Concedes: true, Wait: 9 * second},

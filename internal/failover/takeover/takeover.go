@@ -40,6 +40,9 @@ type Machine struct {
 	since     time.Time // of the mode
 	displaced Stale     // the route of the last takeover
 	persists  bool      // that route has outlived the hold time
+
+	unansweredSince time.Time // since when it concedes to a route whose loss is confirmed
+	insists         bool      // that has lasted, so it no longer concedes
 }
 
 // Evidence is what the elected node knows.
@@ -98,7 +101,7 @@ func Next(m Machine, in *Input, now time.Time) (Machine, time.Time) {
 	if in.Stale.Node == t.From && !in.Stale.SiteAlive { // the sign of life was out of date
 		t.From = ""
 	}
-	t.Concedes = !in.RankOnly && t.Mode == Regular && in.Stale.Silent && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
+	t.trackConcession()
 	return t.Machine, t.clock.Deadline()
 }
 
@@ -107,6 +110,17 @@ type transition struct {
 
 	in    *Input
 	clock timing.Clock
+}
+
+// trackConcession stops conceding to a route that answers nothing: the routers may keep it for minutes.
+// A short silence ends before that, and moves no client. Scripts: silent-uplink-in-one-as, router-stalls-with-gossip.
+func (t *transition) trackConcession() {
+	in := t.in
+	sameRank := !in.RankOnly && t.Mode == Regular && in.Stale.Silent
+	concedes := sameRank && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
+	t.clock.TrackSince(&t.unansweredSince, concedes && in.Stale.Confirmed)
+	t.insists = sameRank && (t.insists || t.clock.Elapsed(t.unansweredSince, timing.Rejoin))
+	t.Concedes = concedes && !t.insists
 }
 
 // isUnselected holds for a route that began as tentative, until it draws a probe or the stale one must have expired.

@@ -123,6 +123,13 @@ var rules = []rule{
 	{"TestRandomFailures", "recovery/next.go", "in.Role == Active || !fault.CertainAt.IsZero()", "!OFF && ($)"},
 	{"TestRandomFailures", "takeover.go", "waiting && s.state.Fitness >= services.Trial", "!OFF && $"},
 	{"TestRandomFailures", "../../services/returns.go", "!s.Announcing || !other.Announcing", "OFF || $"},
+	{"second-announcer-takes-over", "takeover.go", "next.Mode == takeover.Displacing", "!OFF && $"},
+	{"flap-repairs-no-black-hole", "recovery/next.go", "!t.linkWorked", "(OFF || $)"},
+	{"last-node-is-filtered", "evidence/reachability.go", "r.paths[vip].passedInSite", "!OFF && $"},
+	{"successor-exports-nothing", "service.go", "s.awaitsSuccessorRoute(d)", "!OFF && $"},
+	{"confirmed-hint-lasts", "evidence/hints.go", "h.isBypassed(peer)", "!OFF && $"},
+	{"backup-with-all-clients-stays", "contact.go", "peer.Service(s.view.Name).Backup", "!OFF && $"},
+	{"silent-uplink-in-one-as", "takeover/takeover.go", "!t.insists", "(OFF || $)"},
 }
 
 // breakRules adds the switches of a file's rules, and describes each in mutants.
