@@ -87,7 +87,7 @@ func (s successors) summarise() handover.Successors {
 		out.Accepted = out.Accepted && (hidden || s.probesArrive(peer, peer))
 		// A node that has just stopped answering is more likely dead than behind a new firewall.
 		silent := peer.State.Has(cluster.CapabilityPathProbes) && s.view.Within(probes.silentSince, timing.SlowestDetection)
-		out.WentSilent = out.WentSilent || silent || s.mayStepDown(peer)
+		out.WentSilent = out.WentSilent || silent
 		out.Unroutable = out.Unroutable && probes.unroutable()
 		out.Refused = out.Refused || state.Refused || s.isPassedOver(peer, &state)
 		out.HintExpired = out.HintExpired || s.peer(peer.Name).hint.expired
@@ -114,16 +114,6 @@ func (s successors) probesArrive(from, at *cluster.NodeView) bool {
 		theirs, _ := state.PathTo(vip)
 		return s.paths[vip].everAnswered && !slices.Contains(theirs.Nodes, at.Name)
 	})
-}
-
-// mayStepDown reports that a new successor's own site has lost a VIP. A withdrawal would only spread the outage.
-func (s successors) mayStepDown(successor *cluster.NodeView) bool {
-	for peer := range s.view.Node.LivePeers {
-		if peer.Site == successor.Site && slices.ContainsFunc(peer.Service(s.view.Name).Paths, func(p cluster.Path) bool { return p.Suspect }) {
-			return s.view.Within(s.peer(successor.Name).announcingSince, s.view.Node.Config().Cluster.LossTime+s.propagationTime()+timing.Rejoin)
-		}
-	}
-	return false
 }
 
 // isPassedOver reports that the routers that a successor shares with this node still use this node's route,

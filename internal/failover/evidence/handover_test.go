@@ -164,9 +164,6 @@ func TestSuccessors(t *testing.T) {
 		when("silent: it has just stopped", true, local, mute("a2")),
 		when("silent: long ago", false, local, mute("a2"), wait(timing.SlowestDetection)),
 		when("silent: an old version", false, local, oldVersion("a2"), mute("a2")),
-		when("silent: its site has lost it", true, elected("b1"), says("b2", suspects)),
-		when("silent: its site lost it long after", false, remote, says("b2", suspects)),
-		when("silent: another site has lost it", false, elected("b1"), says("a2", suspects)),
 	)
 	check(t, flag(func(s handover.Successors) bool { return s.Unroutable }),
 		when("unroutable: unknown", false, remote),

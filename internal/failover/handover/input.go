@@ -110,7 +110,7 @@ type VIP struct {
 // Successors is the evidence about the elected peers that have exported their routes.
 type Successors struct {
 	Fingerprint
-	WentSilent  bool      // one has just stopped answering probes, or is about to step down
+	WentSilent  bool      // one has just stopped answering probes
 	Unroutable  bool      // the routed path to each is known to be down
 	Refused     bool      // the routers are known not to use the route of one
 	HintExpired bool      // a hint said that the route of one is gone, and probes have not confirmed it
