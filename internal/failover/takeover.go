@@ -36,7 +36,7 @@ func (s *service) advanceTakeover(probes bool) {
 	if elected && probes && !s.view.DNSOnly() {
 		contender := s.view.PeerState(old.Displaced())
 		in := takeover.Input{
-			Evidence: s.evidence.ForTakeover(), Rank: plan.Rank, LossTime: s.view.Node.Config().Cluster.LossTime,
+			Evidence: s.evidence.ForTakeover(old.Displaced()), Rank: plan.Rank, LossTime: s.view.Node.Config().Cluster.LossTime,
 			RankOnly:   !s.view.Via(model.ViaBGP),
 			Contending: contender.Announcing && contender.Rank == 0,
 		}
@@ -44,7 +44,8 @@ func (s *service) advanceTakeover(probes bool) {
 		next, deadline := takeover.Next(old, &in, s.view.Now)
 		f.Machine = next
 		s.view.WakeAt(deadline)
-		if next.Mode == takeover.Displacing && s.act.Announcing() {
+		// Two nodes that hear each other would outbid each other's term for ever. Script: last-resorts-come-to-rest.
+		if next.Mode == takeover.Displacing && in.Stale.Silent && s.act.Announcing() {
 			s.outlastTerm(in.Stale.Term)
 		}
 	}

@@ -73,7 +73,9 @@ func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services
 		exported: state.IsExported(), rank: state.Rank, leaving: state.Rank >= len(h.view.Model.Conf.Order),
 		hidden: h.own.Act.Announcing() && (h.rankInRouters() <= state.Rank || distant || equalMetric),
 	}
-	if claim.exported && h.mayBeSitePreference(peer.Name) {
+	// The route that the routers fall back to does not undo a takeover within this site. Script: crash-with-site-scope.
+	tookOver := !h.peer(peer.Name).hint.goneSince.IsZero() && h.own.Act.Verdict == services.Announce && !h.view.Node.IsRemote(peer.Name)
+	if claim.exported && !tookOver && h.mayBeSitePreference(peer.Name) {
 		*current = bgpHint{excused: true}
 		return services.Abstains, false
 	}
@@ -137,7 +139,8 @@ func (h *receivedHistory) observe(node string, claim announcement, routes []Rece
 func (h hints) awaitArrival(bgp *bgpTables, node string, claim announcement) bool {
 	c, shared := h.peer(node), bgp.shared[node]
 	current := &c.hint.bgp
-	probed := h.reaches(node)
+	// The peer's own probes go through the same routers. Script: late-first-reflection.
+	probed := h.reaches(node) || h.view.PeerState(node).Reaches(node)
 	if excused := claim.hidden || probed; excused || current.excused {
 		current.excused, current.excusedUntil = excused, h.view.Now
 	}

@@ -73,6 +73,7 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 		r.troubled, r.dark, r.suspected = r.troubled || mayBeDark(path), r.dark || path.Unreachable, r.suspected || aboutThisRoute
 		switch {
 		case !path.Unreachable, !path.Suspect: // its router forwards nothing. Script: router-stalls.
+		case o.isStepDownFutile(node, vip):
 		case aboutThisRoute:
 			r.observers = append(r.observers, node)
 			if arrives {
@@ -83,6 +84,12 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 		}
 	}
 	return r
+}
+
+// isStepDownFutile reports that this node's router forwards nothing, and that an observer cannot take over.
+// A step-down would only elect a node behind the same router. Script: router-stalls-beside-failed-site.
+func (o observations) isStepDownFutile(observer string, vip netip.Prefix) bool {
+	return o.hasSilentRouter(vip) && !o.net.OwnLinkDown() && !isFit(new(o.view.PeerState(observer).State))
 }
 
 // mayBeServedHere reports that a peer reaches the service at this node, or at one that its probes do not name.

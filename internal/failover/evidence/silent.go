@@ -107,8 +107,9 @@ func (s *sources) lossConfirmedAt(peer *cluster.NodeView) bool {
 	})
 }
 
-// ForTakeover summarises the evidence for a node that is elected.
-func (s *Service) ForTakeover() (e takeover.Evidence) {
+// ForTakeover summarises the evidence for a node that is elected. Of several stale routes it describes the one that
+// this node displaces already, or else the latest. Script: partition-during-takeover.
+func (s *Service) ForTakeover(displaced string) (e takeover.Evidence) {
 	for peer := range s.view.Node.Peers {
 		if !s.view.SameScope(peer) || peer.Liveness == cluster.Left {
 			continue
@@ -117,7 +118,8 @@ func (s *Service) ForTakeover() (e takeover.Evidence) {
 		e.PeerMissing = e.PeerMissing || peer.Liveness == cluster.Dead && state.Fitness != services.Unknown
 		active := peer.Liveness == cluster.Alive && state.IsExported() && !state.Backup && !state.Tentative
 		e.PeerAnnounces = e.PeerAnnounces || active && state.Code != services.CodeSteppedDown
-		if stale, found := s.staleRoute(peer, &state); found && (e.Stale.Node == "" || stale.Term > e.Stale.Term) {
+		stale, found := s.staleRoute(peer, &state)
+		if found && (e.Stale.Node == "" || stale.Node == displaced || e.Stale.Node != displaced && stale.Term > e.Stale.Term) {
 			e.Stale = stale
 		}
 	}
@@ -138,16 +140,18 @@ func (s *sources) addProbeResults(e *takeover.Evidence) {
 	e.PeerAnnounces = e.PeerAnnounces && (!e.Stale.Silent || !s.reaches(e.Stale.Node))
 }
 
-// staleRoute describes the route of a peer that is silent, or that has stepped down and may be unable to tell its routers.
+// staleRoute describes the route of a peer that is silent, or that has failed and may be unable to tell its routers.
+// Script: failure-behind-silent-link.
 func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState) (stale takeover.Stale, found bool) {
 	route := s.peer(peer.Name)
 	probes, withdrawing := s.net.probes.byNode[peer.Name], state.Announcing || state.Left != ""
-	steppedDown := peer.Liveness == cluster.Alive && state.Code == services.CodeSteppedDown && withdrawing && !probes.uplinkAnswers()
-	if !steppedDown && (!s.isSilentAnnouncer(peer) || route.hint.verdict == services.RouteGone) {
+	failed := state.Code == services.CodeSteppedDown || state.Fitness == services.Out && probes.uplinkSeen
+	cannotWithdraw := peer.Liveness == cluster.Alive && failed && withdrawing && !probes.uplinkAnswers()
+	if !cannotWithdraw && (!s.isSilentAnnouncer(peer) || route.hint.verdict == services.RouteGone) {
 		return stale, false
 	}
 	stale = takeover.Stale{
-		Node: peer.Name, Term: state.Term, Level: state.Takeover, Silent: !steppedDown, Confirmed: true, SiteAlive: true,
+		Node: peer.Name, Term: state.Term, Level: state.Takeover, Silent: !cannotWithdraw, Confirmed: true, SiteAlive: true,
 		Lifetime: s.staleRouteTime(peer.Name) + timing.StaleRouteMargin,
 	}
 	if stale.Silent {

@@ -12,7 +12,7 @@ import (
 
 func TestEvidenceForAnElectedNode(t *testing.T) {
 	type evidence = takeover.Evidence
-	check(t, func(w *world) evidence { e := w.ForTakeover(); e.Stale = takeover.Stale{}; return e },
+	check(t, func(w *world) evidence { e := w.ForTakeover(""); e.Stale = takeover.Stale{}; return e },
 		when("at rest", evidence{}),
 		when("a candidate is missing", evidence{PeerMissing: true}, becomes("a2", cluster.Left), dies("b1")),
 		when("… that announced", evidence{PeerMissing: true}, announces("b1"), dies("b1")),
@@ -39,7 +39,7 @@ func TestStaleRoute(t *testing.T) {
 	confirmed := silent("a2", stale{Probed: true, SiteAlive: true, Confirmed: true})
 	superseded := silent("a2", stale{Probed: true, SiteAlive: true, Superseded: true})
 	steppedDown := stale{Node: "a2", Lifetime: lifetime, Confirmed: true, SiteAlive: true}
-	check(t, func(w *world) stale { return w.ForTakeover().Stale },
+	check(t, func(w *world) stale { return w.ForTakeover("").Stale },
 		when("a live peer", stale{}, steady("a2")),
 		when("a silent standby", stale{}, dies("a2")),
 		when("its route is gone", stale{}, advertisedBy("a2"), withdrawn, dies("a2")),

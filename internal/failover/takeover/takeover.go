@@ -61,7 +61,7 @@ type Stale struct {
 	Level    uint32        // of its own takeover attributes
 	Lifetime time.Duration // in its routers
 
-	Silent     bool // its heartbeat is lost; otherwise it has stepped down
+	Silent     bool // its heartbeat is lost; otherwise it has failed or stepped down
 	Permanent  bool // its routers have no hold timer, or its sessions last, so Lifetime does not apply
 	Probed     bool // probes can tell whether it serves
 	Confirmed  bool // they have been lost for loss_time

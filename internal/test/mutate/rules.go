@@ -130,6 +130,12 @@ var rules = []rule{
 	{"confirmed-hint-lasts", "evidence/hints.go", "h.isBypassed(peer)", "!OFF && $"},
 	{"backup-with-all-clients-stays", "contact.go", "peer.Service(s.view.Name).Backup", "!OFF && $"},
 	{"silent-uplink-in-one-as", "takeover/takeover.go", "!t.insists", "(OFF || $)"},
+	{"crash-with-site-scope", "evidence/bgp_hint.go", "!tookOver", "(OFF || $)"},
+	{"partition-during-takeover", "evidence/silent.go", "e.Stale.Node != displaced", "(OFF || $)"},
+	{"failure-behind-silent-link", "evidence/silent.go", "state.Fitness == services.Out", "!OFF && $"},
+	{"router-stalls-beside-failed-site", "evidence/outage.go", "o.hasSilentRouter(vip)", "!OFF && $"},
+	{"late-first-reflection", "evidence/bgp_hint.go", "h.view.PeerState(node).Reaches(node)", "!OFF && $"},
+	{"last-resorts-come-to-rest", "takeover.go", "in.Stale.Silent", "(OFF || $)"},
 }
 
 // breakRules adds the switches of a file's rules, and describes each in mutants.
