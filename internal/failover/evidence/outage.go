@@ -72,8 +72,7 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 		}
 		r.troubled, r.dark, r.suspected = r.troubled || mayBeDark(path), r.dark || path.Unreachable, r.suspected || aboutThisRoute
 		switch {
-		case !path.Unreachable, !path.Suspect: // its router forwards nothing. Script: router-stalls.
-		case o.isStepDownFutile(node, vip):
+		case !path.Unreachable, !path.Suspect, o.isStepDownFutile(node, vip): // a router forwards nothing. Script: router-stalls.
 		case aboutThisRoute:
 			r.observers = append(r.observers, node)
 			if arrives {
