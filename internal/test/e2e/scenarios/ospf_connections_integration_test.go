@@ -22,6 +22,10 @@ func TestOSPFKeepsConnections(t *testing.T) {
 	l.Node("lb2").Serve(":9100")
 	config, _, _ := strings.Cut(l.config(), "  - name: pos\n")
 	config = strings.Replace(config, "kernel: {", "kernel: {readback: {from: [frr]}, ", 1)
+	// While OSPF starts, a router may reinstall a route, and refuse a connection in between.
+	l.WaitFor("routes between the branch and lb1", ospfUp, func() bool {
+		return len(l.Node("lb1").Kernel("10.3.0.0/24")) > 0 && len(l.Node("branch").Kernel("fd00:1:1::/64")) > 0
+	})
 	l.startAll("/tmp/keep.yaml", config+"    keep_connections: true\n", "lb1", "lb2")
 	l.settled()
 
