@@ -178,7 +178,8 @@ func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
 	if !yields && (!s.contact.listens || d.Verdict != services.Announce) {
 		return false
 	}
-	s.term.resumable = s.term.resumable || yields // the route returns if that node fails too
+	// The route that it gives up returns if that node fails too. Script: last-resort-yields-and-rests.
+	s.term.resumable = s.term.resumable || yields && s.act.Announcing()
 	d.Verdict, d.Rank, d.Degraded = services.Withdraw, 0, false
 	d.Reason = s.state.Reason
 	if s.act.Verdict == services.Undecided && s.view.Node.Fresh() { // a route of its last run may still serve

@@ -35,28 +35,32 @@ type receivedHistory struct {
 	lost   bool            // it was withdrawn and has not been seen since
 }
 
-// rankHistory is the last change in this node's rank while it announced.
+// rankHistory is the last change in this node's rank.
 type rankHistory struct {
 	current, previous int
 	changedAt         time.Time
 }
 
+// unannounced is the rank of a node that does not announce.
+const unannounced = math.MaxInt
+
 func (h hints) trackOwnRank() {
-	switch r, act := &h.ownRank, h.own.Act; {
-	case !act.Announcing():
-		*r = rankHistory{current: math.MaxInt}
-	case act.Rank != r.current:
-		*r = rankHistory{act.Rank, r.current, h.view.Now}
+	rank := unannounced
+	if h.own.Act.Announcing() {
+		rank = h.own.Act.Rank
+	}
+	if r := &h.ownRank; rank != r.current {
+		*r = rankHistory{rank, r.current, h.view.Now}
 	}
 }
 
-// rankInRouters is the best rank that the routers' updates may still be answering. Otherwise
-// one of several announcers would take its own earlier route for the loss of another's, and change ranks for ever.
+// rankInRouters is the best rank that the routers' updates may still be answering. Otherwise one of several announcers
+// would take its own earlier route for the loss of another's, and change its route for ever. Script: own-withdrawal-is-no-hint.
 func (h hints) rankInRouters() int {
 	if r := h.ownRank; r.previous < r.current && h.view.Within(r.changedAt, timing.LossConfirm) {
 		return r.previous
 	}
-	return h.own.Act.Rank
+	return h.ownRank.current
 }
 
 // fromBGP judges a peer's route, and reports whether it is still expected to arrive.
@@ -68,10 +72,11 @@ func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services
 	}
 	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.
 	distant := bgp.shared[peer.Name] == nil && h.canProbe(peer, h.view.VIPs()[0])
-	equalMetric := h.spreadsFlows() && !h.own.ActiveSince.IsZero()
+	ownRank, worst := h.rankInRouters(), len(h.view.Model.Conf.Order)
+	equalMetric := h.spreadsFlows() && ownRank < worst
 	claim := announcement{
-		exported: state.IsExported(), rank: state.Rank, leaving: state.Rank >= len(h.view.Model.Conf.Order),
-		hidden: h.own.Act.Announcing() && (h.rankInRouters() <= state.Rank || distant || equalMetric),
+		exported: state.IsExported(), rank: state.Rank, leaving: state.Rank >= worst,
+		hidden: ownRank <= state.Rank || equalMetric || h.own.Act.Announcing() && distant,
 	}
 	// The route that the routers fall back to does not undo a takeover within this site. Script: crash-with-site-scope.
 	tookOver := !h.peer(peer.Name).hint.goneSince.IsZero() && h.own.Act.Verdict == services.Announce && !h.view.Node.IsRemote(peer.Name)
@@ -141,7 +146,7 @@ func (h hints) awaitArrival(bgp *bgpTables, node string, claim announcement) boo
 	current := &c.hint.bgp
 	// The peer's own probes go through the same routers. Script: late-first-reflection.
 	probed := h.reaches(node) || h.view.PeerState(node).Reaches(node)
-	if excused := claim.hidden || probed; excused || current.excused {
+	if excused := claim.hidden && h.own.Act.Announcing() || probed; excused || current.excused {
 		current.excused, current.excusedUntil = excused, h.view.Now
 	}
 	expected := shared != nil && claim.exported && !probed

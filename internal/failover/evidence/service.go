@@ -93,7 +93,7 @@ type Own struct {
 
 // NewService returns a service of which nothing is known.
 func NewService(v *view.Service, net *Network) Service {
-	return Service{sources: sources{view: v, net: net, peers: map[string]*peerRoute{}}}
+	return Service{sources: sources{view: v, net: net, peers: map[string]*peerRoute{}, ownRank: rankHistory{current: unannounced}}}
 }
 
 // Paths has the probe results of VIPs, which outlast a reload that moves a VIP to another service.

@@ -136,6 +136,8 @@ var rules = []rule{
 	{"router-stalls-beside-failed-site", "evidence/outage.go", "o.hasSilentRouter(vip)", "!OFF && $"},
 	{"late-first-reflection", "evidence/bgp_hint.go", "h.view.PeerState(node).Reaches(node)", "!OFF && $"},
 	{"last-resorts-come-to-rest", "takeover.go", "in.Stale.Silent", "(OFF || $)"},
+	{"last-resort-yields-and-rests", "contact.go", "yields && s.act.Announcing()", "OFF && yields || $"},
+	{"own-withdrawal-is-no-hint", "evidence/bgp_hint.go", "r.previous < r.current", "(!OFF || r.current != unannounced) && $"},
 }
 
 // breakRules adds the switches of a file's rules, and describes each in mutants.
