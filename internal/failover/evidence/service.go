@@ -253,7 +253,8 @@ func (s *Service) HasAllClients(own *Own, server string, wait time.Duration) boo
 			}
 		}
 	}
-	return s.reaches(server) && s.view.Elapsed(reachability{&s.sources, own}.newestRoute(), wait)
+	selected := s.anyPath(func(p *vipPath) bool { return p.leadsTo(server, s.view.Node.Self()) })
+	return selected && s.view.Elapsed(reachability{&s.sources, own}.newestRoute(), wait)
 }
 
 // RouteIsLost reports that the probes of every VIP have stopped being answered.
