@@ -78,8 +78,8 @@ func (h hints) weigh(peer *cluster.NodeView, current *hint) {
 	}
 }
 
-// isBypassed reports that a peer's own probes confirm the hint: they arrive at a third node, whose rank is worse. This node's
-// route does not hide the end of that. Script: confirmed-hint-lasts.
+// isBypassed reports that a peer's own probes confirm the hint: they arrive at a third node, whose rank is worse.
+// Such a hint need not expire, because those probes will show when the route is back. Script: confirmed-hint-lasts.
 func (h hints) isBypassed(peer *cluster.NodeView) bool {
 	state := peer.Service(h.view.Name)
 	return !state.Reaches(peer.Name) && slices.ContainsFunc(h.view.Announcers(), func(other *cluster.NodeView) bool {

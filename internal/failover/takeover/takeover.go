@@ -42,7 +42,7 @@ type Machine struct {
 	persists  bool      // that route has outlived the hold time
 
 	unansweredSince time.Time // since when it concedes to a route whose loss is confirmed
-	insists         bool      // that has lasted, so it no longer concedes
+	concessionEnded bool      // that has lasted for timing.Rejoin
 }
 
 // Evidence is what the elected node knows.
@@ -116,11 +116,11 @@ type transition struct {
 // A short silence ends before that, and moves no client. Scripts: silent-uplink-in-one-as, router-stalls-with-gossip.
 func (t *transition) trackConcession() {
 	in := t.in
-	sameRank := !in.RankOnly && t.Mode == Regular && in.Stale.Silent
-	concedes := sameRank && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
+	facesSilentNode := !in.RankOnly && t.Mode == Regular && in.Stale.Silent
+	concedes := facesSilentNode && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
 	t.clock.TrackSince(&t.unansweredSince, concedes && in.Stale.Confirmed)
-	t.insists = sameRank && (t.insists || t.clock.Elapsed(t.unansweredSince, timing.Rejoin))
-	t.Concedes = concedes && !t.insists
+	t.concessionEnded = facesSilentNode && (t.concessionEnded || t.clock.Elapsed(t.unansweredSince, timing.Rejoin))
+	t.Concedes = concedes && !t.concessionEnded
 }
 
 // isUnselected holds for a route that began as tentative, until it draws a probe or the stale one must have expired.

@@ -129,7 +129,7 @@ var rules = []rule{
 	{"successor-exports-nothing", "service.go", "s.awaitsSuccessorRoute(d)", "!OFF && $"},
 	{"confirmed-hint-lasts", "evidence/hints.go", "h.isBypassed(peer)", "!OFF && $"},
 	{"backup-with-all-clients-stays", "contact.go", "peer.Service(s.view.Name).Backup", "!OFF && $"},
-	{"silent-uplink-in-one-as", "takeover/takeover.go", "!t.insists", "(OFF || $)"},
+	{"silent-uplink-in-one-as", "takeover/takeover.go", "!t.concessionEnded", "(OFF || $)"},
 	{"crash-with-site-scope", "evidence/bgp_hint.go", "!tookOver", "(OFF || $)"},
 	{"partition-during-takeover", "evidence/silent.go", "e.Stale.Node != displaced", "(OFF || $)"},
 	{"failure-behind-silent-link", "evidence/silent.go", "state.Fitness == services.Out", "!OFF && $"},
