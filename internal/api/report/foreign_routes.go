@@ -46,7 +46,7 @@ func (s *Snapshot) leadsToPeer(vip netip.Prefix) bool {
 	if i < 0 {
 		return false
 	}
-	path := s.pathFrom(s.Model.Self.Site, s.Services[i].Model.Name, vip)
+	path := s.pathFrom(s.Model.Self.Site, s.Services[i].Model, vip)
 	isPeer := func(h control.Holder) bool { return h.Node != s.Model.Self.Name }
 	return path.State == control.PathReached && slices.ContainsFunc(s.holders(&s.Services[i]), isPeer)
 }

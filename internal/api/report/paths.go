@@ -6,6 +6,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 
@@ -41,7 +42,7 @@ func (s *Snapshot) Paths(r *Service) control.Paths {
 	paths := make(control.Paths, 0, len(sites)*len(r.Model.Conf.VIPs))
 	for _, vip := range r.Model.Conf.VIPs {
 		for _, site := range sites {
-			paths = append(paths, s.pathFrom(site, r.Model.Name, vip))
+			paths = append(paths, s.pathFrom(site, r.Model, vip))
 		}
 	}
 	return paths
@@ -49,7 +50,8 @@ func (s *Snapshot) Paths(r *Service) control.Paths {
 
 // pathFrom merges the probe results of a site's nodes. One node that cannot reach
 // the VIP decides, because the clients behind its router cannot either.
-func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path {
+func (s *Snapshot) pathFrom(site string, m *model.Service, vip netip.Prefix) control.Path {
+	service := m.Name
 	path := control.Path{VIP: vip, Site: site, State: control.PathUnverified}
 	for n := range s.liveNodes {
 		if n.Site != site {
@@ -64,7 +66,7 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 	}
 	slices.Sort(path.Nodes)
 	path.Nodes = slices.Compact(path.Nodes)
-	path.ServiceVerified = s.isServiceVerified(service, &path)
+	path.ServiceVerified = s.isServiceVerified(service, &path, m.SpreadsFlows())
 	switch {
 	case len(path.UnreachableFrom) > 0:
 		path.State = control.PathUnreachable
@@ -76,30 +78,59 @@ func (s *Snapshot) pathFrom(site, service string, vip netip.Prefix) control.Path
 
 // isServiceVerified reports that the ports accept connections from a site. A node cannot send a
 // service probe to itself, so where it is alone in its site those of the other sites count.
-func (s *Snapshot) isServiceVerified(service string, path *control.Path) bool {
-	verified, fromElsewhere := false, false
+func (s *Snapshot) isServiceVerified(service string, path *control.Path, shared bool) bool {
+	verified, fromElsewhere, sharesAll := false, false, shared && s.allAnnounce(service, path.Site)
 	if s.mayReachSilentNode(service, path) {
 		return false
 	}
 	for n := range s.liveNodes {
 		state := n.Service(service)
-		clientsFail := len(state.Clients) > 0 && state.Clients[0].IsOutage()
-		hasFailed := state.Fitness == services.Out || state.Code == services.CodeSteppedDown && !state.FailedPartly
-		if state.Unprobed || clientsFail || state.Announcing && hasFailed {
+		if mayFailClients(&state) {
 			return false // every active node must be shown to work
 		}
-		result, known := n.Service(service).PathTo(path.VIP)
-		own := slices.Equal(result.Nodes, []string{n.Name}) || result.Service == "" && n.Service(service).Announcing
+		result, known := state.PathTo(path.VIP)
+		own := !sharesAll && (slices.Equal(result.Nodes, []string{n.Name}) || result.Service == "" && state.Announcing)
 		switch works := result.Service == cluster.ServiceVerified; {
 		case n.Site != path.Site:
 			fromElsewhere = fromElsewhere || works && s.inSite(result.Nodes, path.Site)
 		case works:
-			verified = true
+			verified = verified || !state.Announcing || s.hasOtherAnnouncer(service, n.Name)
 		case known && !own, result.Service == cluster.ServiceLost: // with ECMP, only some of its probes come back to it
 			return false
 		}
 	}
 	return verified || fromElsewhere && len(path.Nodes) > 0
+}
+
+func mayFailClients(state *cluster.ServiceState) bool {
+	clientsFail := len(state.Clients) > 0 && state.Clients[0].IsOutage()
+	hasFailed := state.Fitness == services.Out || state.Code == services.CodeSteppedDown && !state.FailedPartly
+	return state.Unprobed || clientsFail || state.Announcing && hasFailed
+}
+
+// hasOtherAnnouncer is false if only an unheard host can have answered a node's service probes.
+func (s *Snapshot) hasOtherAnnouncer(service, node string) bool {
+	for n := range s.liveNodes {
+		if n.Name != node && n.Service(service).Announcing {
+			return true
+		}
+	}
+	return false
+}
+
+// allAnnounce reports that a site has several nodes, and no standby: each is tested only by the others' probes.
+func (s *Snapshot) allAnnounce(service, site string) bool {
+	announcers := 0
+	for n := range s.liveNodes {
+		if n.Site != site {
+			continue
+		}
+		if state := n.Service(service); !state.Announcing || state.Handover != cluster.HandoverNone {
+			return false
+		}
+		announcers++
+	}
+	return announcers > 1
 }
 
 // mayReachSilentNode reports that the ports' answers may be those of a proxy whose health nobody knows.

@@ -9,8 +9,16 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
+
+func atm(announcers string, metricStep uint32) *model.Service {
+	conf := &config.Service{Announcers: announcers}
+	conf.Metric.Step = metricStep
+	return &model.Service{Name: "atm", Conf: conf}
+}
 
 func TestPathFromSite(t *testing.T) {
 	vip := netip.MustParsePrefix("10.255.0.10/32")
@@ -48,7 +56,7 @@ func TestPathFromSite(t *testing.T) {
 	} {
 		s := Snapshot{View: &cluster.View{Nodes: tt.nodes}}
 		tt.want.VIP, tt.want.Site = vip, "a"
-		if diff := cmp.Diff(tt.want, s.pathFrom("a", "atm", vip), cmpopts.EquateComparable(vip)); diff != "" {
+		if diff := cmp.Diff(tt.want, s.pathFrom("a", atm("1", 100), vip), cmpopts.EquateComparable(vip)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
@@ -81,7 +89,38 @@ func TestServiceIsVerifiedOnlyAtANodeThatIsKnownToBeHealthy(t *testing.T) {
 	} {
 		observer := cluster.ServiceState{Paths: []cluster.Path{{VIP: vip, Nodes: tt.reached, Service: cluster.ServiceVerified}}}
 		s := Snapshot{View: &cluster.View{Nodes: append(tt.others, node("a3", cluster.Alive, observer))}}
-		if got := s.pathFrom("a", "atm", vip).ServiceVerified; got != tt.want {
+		if got := s.pathFrom("a", atm("1", 100), vip).ServiceVerified; got != tt.want {
+			t.Errorf("%s: verified is %t", name, got)
+		}
+	}
+}
+
+func TestActiveNodesVerifyOnlyEachOther(t *testing.T) {
+	vip := netip.MustParsePrefix("10.255.0.10/32")
+	active := func(name string, liveness cluster.Liveness, ports cluster.ServiceProbe) cluster.NodeView {
+		state := cluster.ServiceState{
+			State: services.State{Announcing: true, Fitness: services.Ready}, Places: 1,
+			Paths: []cluster.Path{{VIP: vip, Nodes: []string{"a1"}, Service: ports}},
+		}
+		return cluster.NodeView{
+			Node: cluster.Node{Name: name, Site: "a"}, Liveness: liveness,
+			State: &cluster.State{Services: map[string]cluster.ServiceState{"atm": state}},
+		}
+	}
+	const verified = cluster.ServiceVerified
+	type nodes = []cluster.NodeView
+	for name, tt := range map[string]struct {
+		nodes      nodes
+		metricStep uint32
+		want       bool
+	}{
+		"each reaches the other":      {nodes{active("a1", cluster.Alive, verified), active("a2", cluster.Alive, verified)}, 0, true},
+		"the second is not tested":    {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, verified)}, 0, false},
+		"the second draws no traffic": {nodes{active("a1", cluster.Alive, ""), active("a2", cluster.Alive, verified)}, 100, true},
+		"the second is unheard":       {nodes{active("a1", cluster.Alive, verified), active("a2", cluster.Dead, verified)}, 0, false},
+	} {
+		s := Snapshot{View: &cluster.View{Nodes: tt.nodes}}
+		if got := s.pathFrom("a", atm("2", tt.metricStep), vip).ServiceVerified; got != tt.want {
 			t.Errorf("%s: verified is %t", name, got)
 		}
 	}

@@ -40,7 +40,9 @@ func redundancyAlarms(r *Service, now time.Time) []control.Alarm {
 
 // keepsFailedRoute reports an outage that all_down: keep or max_withdrawals hides from the alarm no-holder.
 func keepsFailedRoute(r *Service) bool {
-	return r.Plan.Everywhere && r.Plan.Wanted > 0 && slices.ContainsFunc(r.Plan.Candidates, func(c services.Candidate) bool { return c.Holds })
+	mayServe := func(c services.Candidate) bool { return c.Usable() && c.Reason.Code != services.CodeNoRouter }
+	keeps := func(c services.Candidate) bool { return c.Holds && !c.Usable() }
+	return r.Plan.Wanted > 0 && !slices.ContainsFunc(r.Plan.Candidates, mayServe) && slices.ContainsFunc(r.Plan.Candidates, keeps)
 }
 
 // mayBeServedByUnheardNode reports a partition: the service answers, but not from a node that this one hears.

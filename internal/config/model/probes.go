@@ -70,6 +70,9 @@ func (s *Service) AnnouncesTo(r *config.Router, ipv4 bool) bool {
 // IsShared reports that several nodes may be active at once.
 func (s *Service) IsShared() bool { return s.Conf.AnnouncersN() != 1 || s.Conf.Scope == "site" }
 
+// SpreadsFlows reports that the routers may divide the traffic between several active nodes.
+func (s *Service) SpreadsFlows() bool { return s.IsShared() && s.Conf.Metric.Step == 0 }
+
 // Ports returns the TCP ports of the service probes.
 func (s *Service) Ports() (ports []uint16) {
 	for _, port := range s.Conf.Ports {

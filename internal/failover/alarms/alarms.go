@@ -74,7 +74,8 @@ func (s *Service) TrackDrains(v *view.Service, plan *services.Decision) {
 	s.StillNeeded = nil
 	for i := range plan.Candidates {
 		c := &plan.Candidates[i]
-		if c.IsDrained() && c.Alive && c.Holds && (c.Chosen && c.Reason.Code != services.CodeMoveUndone || v.Reported(c.Node).Backup) {
+		stays := c.Chosen && c.Reason.Code != services.CodeMoveUndone || v.Reported(c.Node).Backup || plan.Defers()
+		if c.IsDrained() && c.Alive && c.Holds && stays {
 			s.StillNeeded = append(s.StillNeeded, c.Node)
 		}
 	}

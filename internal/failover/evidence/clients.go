@@ -211,7 +211,7 @@ func (s *sources) hasSilentRouter(vip netip.Prefix) bool {
 // neighbourReaches reports that a peer's probes reach the service through this node's routers, so that only this
 // node's packets are dropped. Script: own-probes-dropped.
 func (s *sources) neighbourReaches(vip netip.Prefix) bool {
-	if s.spreadsFlows() && len(s.view.Exporters()) > 1 {
+	if s.view.Model.SpreadsFlows() && len(s.view.Exporters()) > 1 {
 		return false
 	}
 	if path := s.paths[vip]; path.contradicted && path.lost() {

@@ -64,7 +64,7 @@ func (s *sources) routedFrom(vip netip.Prefix) []netip.Addr {
 // isLostAlone reports that no probe of this node is answered, and that no other node of its site confirms or contradicts that.
 func (s *sources) isLostAlone(vip netip.Prefix) bool {
 	knows := func(p cluster.Path, _ string) bool { return p.Suspect || !p.Lost() }
-	return s.paths[vip].credible && s.paths[vip].routeLost() && !s.spreadsFlows() && !s.localPeerReports(vip, knows)
+	return s.paths[vip].credible && s.paths[vip].routeLost() && !s.view.Model.SpreadsFlows() && !s.localPeerReports(vip, knows)
 }
 
 // routersToPing is empty unless an announcer of another site could reach them.
