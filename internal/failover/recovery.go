@@ -40,6 +40,7 @@ func (s *service) advanceRecovery(asked override.Requests, shared *surroundings)
 	in.Place = max(0, slices.Index(s.view.Model.Conf.Order, s.view.Node.Self()))
 	in.Repairs.Service, in.LinkWorks = a.repairs, s.evidence.LinkWorks()
 	in.Evidence = s.askClients(shared.clientWatch)
+	in.NoListener = s.missingListener().Code != ""
 	next, action, deadline := recovery.Next(a.Machine, &in, s.view.Now)
 	a.Machine, a.action = next, action
 	s.view.WakeAt(deadline)

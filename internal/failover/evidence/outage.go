@@ -92,7 +92,7 @@ func (o observations) isStepDownFutile(observer string, vip netip.Prefix) bool {
 }
 
 // mayBeServedHere reports that a peer reaches the service at this node, or at one that its probes do not name.
-// Script: other-site-vouches-for-nobody.
+// Scripts: other-site-vouches-for-nobody, new-observer-clears-no-step-down.
 func (o observations) mayBeServedHere(node string, path *cluster.Path) bool {
 	peer := o.view.Node.Peer(node)
 	unnamed := peer != nil && len(path.Nodes) == 0 && !o.view.PeerState(node).Announcing && o.view.SameScope(peer)

@@ -22,12 +22,13 @@ const (
 type Input struct {
 	Evidence
 
-	Role      Role
-	Place     int // in the takeover order
-	Repairs   Repairs
-	LinkWorks bool // its router returns its probes
-	Retry     bool // an operator has asked for it
-	LossTime  time.Duration
+	Role       Role
+	Place      int // in the takeover order
+	Repairs    Repairs
+	LinkWorks  bool // its router returns its probes
+	NoListener bool // on a port that its clients need, so it would not be elected
+	Retry      bool // an operator has asked for it
+	LossTime   time.Duration
 }
 
 // Repairs counts how often something on this node has recovered from a failure.

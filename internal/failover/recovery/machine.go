@@ -15,10 +15,11 @@ type StepDown struct {
 
 // Machine is this node's part in the recovery of one service. The zero value is that of a node that has not failed.
 type Machine struct {
-	StepDown StepDown
-	Attempt  cluster.Attempt
-	Yields   bool // it must not even be the last resort
-	Serves   bool // it has stepped down only for another site, so its clients need an ordinary handover
+	StepDown   StepDown
+	Attempt    cluster.Attempt
+	Yields     bool // it must not even be the last resort
+	Uncovering bool // that is because no node of this election is to announce, not even with all_down: keep
+	Serves     bool // it has stepped down only for another site, so its clients need an ordinary handover
 
 	repairs       Repairs   // as counted when its attempt failed
 	linkWorked    bool      // at that time, so that a later flap of the link repairs nothing

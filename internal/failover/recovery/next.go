@@ -35,7 +35,8 @@ func Next(m Machine, in *Input, now time.Time) (Machine, Action, time.Time) {
 	if t.mayUncover() {
 		t.Attempt.Uncovers, t.uncoveredAt = true, now
 	}
-	t.Yields = t.Attempt.Uncovers || t.SteppedDown() && (t.anyPeer(uncovers) || t.hasBetterLastResort())
+	t.Uncovering = t.Attempt.Uncovers || t.SteppedDown() && t.anyPeer(uncovers)
+	t.Yields = t.Uncovering || t.SteppedDown() && t.hasBetterLastResort()
 	return t.Machine, t.action, t.clock.Deadline()
 }
 
@@ -189,9 +190,12 @@ func (t *transition) uncovering() {
 func (t *transition) recovered() {
 	worksHere := t.in.Role >= Leaving && (t.in.Reached || t.in.Delivered && !t.StepDown.Arrived)
 	switch {
-	case !t.SteppedDown(), worksHere, t.common && t.anyPeer(isFit):
+	case !t.SteppedDown(), worksHere:
 		t.clear()
-	case t.common: // the last resort comes first, or another node would be elected in its place
+	case t.common: // the last resort comes first, or another would be elected in its place. Script: common-fault-ends-in-order.
+		if t.anyPeer(isFit) && t.clock.Elapsed(t.worksSince, t.in.LossTime+time.Duration(t.in.Place)*timing.HoldDownStagger) {
+			t.clear()
+		}
 	default:
 		t.Attempt.Tried, t.Attempt.Round, t.harmful = false, 0, false
 		if t.in.Role < Leaving {
@@ -201,9 +205,10 @@ func (t *transition) recovered() {
 }
 
 // mayRetry reports that no other candidate is left, in a new outage or in a round that costs no client anything.
+// Script: no-retry-without-listener.
 func (t *transition) mayRetry() bool {
 	untried := t.SteppedDown() && !t.Attempt.Tried && (t.Attempt.Round == 0 || t.in.Served == 0)
-	return untried && t.in.Dark && !t.anyPeer(isFit)
+	return untried && (!t.in.NoListener || t.in.Served == 0) && t.in.Dark && !t.anyPeer(isFit)
 }
 
 // retry makes a node that has stepped down a candidate again. Script: second-black-hole.
