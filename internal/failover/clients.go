@@ -110,7 +110,7 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	case backup != "":
 		e.ConfirmFault("the routers sent every probe to the backup route of "+backup, false, s.view.Now)
 	case c.decision.Stays, s.view.Within(c.unsampledSince, timing.ClientSample):
-		e.Fault, e.Reached = recovery.Fault{}, e.Reached || c.decision.Proven
+		e.Fault, e.Reached, e.Delivered = recovery.Fault{}, e.Reached || c.decision.Proven, e.Delivered || c.decision.Serves
 	case e.Fault.Reason != "" && c.decision.Seen != "":
 		e.Fault.Reason += " (" + c.decision.Seen + ")"
 	}

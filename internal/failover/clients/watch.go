@@ -11,6 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/clientwatch"
 	"rhid/internal/config"
+	"rhid/internal/failover/timing"
 )
 
 // Watch is what has been seen of one service since its watch began. The zero value is off.
@@ -27,6 +28,7 @@ type vip struct {
 	reported    bool
 	blind       bool
 	packetAt    time.Time
+	gapEndedAt  time.Time // when a packet last ended a silence; zero if a probe has arrived since
 	cutOff      bool
 	connections bool
 }
@@ -82,11 +84,8 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 	if v == nil {
 		return false
 	}
-	if r.Packets {
-		v.packetAt = now
-	}
 	blind := r.Blind != ""
-	cutOff := !blind && now.Sub(v.packetAt) >= w.lossTime
+	cutOff := v.observePackets(&r, w.began, now, w.lossTime) && !blind
 	wasSilent := v.terminals.fellSilent
 	v.terminals.observe(&r, now)
 	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections || v.terminals.fellSilent != wasSilent
@@ -100,6 +99,23 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 		changed = changed || p.verdict != verdict || p.latest.Listener != listener
 	}
 	return changed
+}
+
+// observePackets reports that nothing arrives any more. Without probes, quiet clients leave long gaps. Script: last-node-unprobed.
+func (v *vip) observePackets(r *clientwatch.Report, began, now time.Time, lossTime time.Duration) (silent bool) {
+	if r.Packets {
+		if now.Sub(timing.Latest(began, v.packetAt)) >= timing.RecoveryNoticed {
+			v.gapEndedAt = now
+		}
+		v.packetAt = now
+	}
+	for _, senders := range r.Senders {
+		if senders&clientwatch.Probes != 0 {
+			v.gapEndedAt = time.Time{}
+		}
+	}
+	sporadic := v.packetAt.Sub(v.gapEndedAt) < lossTime && !v.gapEndedAt.IsZero()
+	return now.Sub(v.packetAt) >= lossTime && (!sporadic || now.Sub(v.packetAt) >= timing.ClientSilence)
 }
 
 // Sampled reports that every VIP has had a report.

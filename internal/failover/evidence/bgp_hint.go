@@ -73,7 +73,7 @@ func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services
 	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.
 	distant := bgp.shared[peer.Name] == nil && h.canProbe(peer, h.view.VIPs()[0])
 	ownRank, worst := h.rankInRouters(), len(h.view.Model.Conf.Order)
-	equalMetric := h.spreadsFlows() && ownRank < worst
+	equalMetric := h.view.Model.SpreadsFlows() && ownRank != unannounced
 	claim := announcement{
 		exported: state.IsExported(), rank: state.Rank, leaving: state.Rank >= worst,
 		hidden: ownRank <= state.Rank || equalMetric || h.own.Act.Announcing() && distant,

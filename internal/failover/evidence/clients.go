@@ -222,17 +222,22 @@ func (s *sources) neighbourReaches(vip netip.Prefix) bool {
 	}
 	for peer := range s.view.Node.LivePeers {
 		theirs, known := peer.Service(s.view.Name).PathTo(vip)
+		if known && sameRouters(peer.Name) && s.getsFurther(theirs, peer.Name) {
+			return true
+		}
 		works := known && !theirs.Lost() && containsOther(theirs.Nodes, peer.Name) && s.net.probes.byNode[peer.Name].answers
-		if works && (sameRouters(peer.Name) || slices.ContainsFunc(theirs.Nodes, sameRouters)) {
+		if works && slices.ContainsFunc(theirs.Nodes, sameRouters) {
 			return true
 		}
 	}
 	return false
 }
 
-// spreadsFlows reports that the routers may deliver two nodes' probes to different announcers.
-func (s *sources) spreadsFlows() bool {
-	return s.view.Model.IsShared() && s.view.Model.Conf.Metric.Step == 0
+// getsFurther reports that another host answers those of a peer's probes that this node has lost.
+// If the peer has lost ports too, that is its own report. Script: own-probes-dropped-behind-filter.
+func (s *sources) getsFurther(theirs cluster.Path, peer string) bool {
+	answered := theirs.Service.Answered() && !s.view.PeerState(peer).Announcing // or they come back to it, and the result is old
+	return answered || containsOther(theirs.Nodes, peer) && (!theirs.Lost() || s.paths[theirs.VIP].routeLost())
 }
 
 // anyPeerSees reports that a peer has a verdict on the clients of a VIP.

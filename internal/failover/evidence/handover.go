@@ -70,7 +70,10 @@ func (s successors) describe(vip netip.Prefix) handover.VIP {
 		Lost: path.lost(), ServedElsewhere: s.servedElsewhere(vip), Verifiable: path.everAnswered && !unprobed || path.knownPorts != 0,
 	}
 	for peer := range s.view.Node.LivePeers {
-		if theirs, known := peer.Service(s.view.Name).PathTo(vip); known && theirs.Lost() && (!theirs.Reflected || theirs.Port != 0) {
+		theirs, known := peer.Service(s.view.Name).PathTo(vip)
+		// Script: guard-beside-filter.
+		served := theirs.SoleObserver || slices.ContainsFunc(theirs.Nodes, func(node string) bool { return s.view.PeerState(node).Serving })
+		if known && theirs.Lost() && !served && (!theirs.Reflected || theirs.Port != 0) {
 			v.LostAt = append(v.LostAt, peer.Name)
 		}
 	}

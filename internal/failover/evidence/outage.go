@@ -96,7 +96,8 @@ func (o observations) isStepDownFutile(observer string, vip netip.Prefix) bool {
 func (o observations) mayBeServedHere(node string, path *cluster.Path) bool {
 	peer := o.view.Node.Peer(node)
 	unnamed := peer != nil && len(path.Nodes) == 0 && !o.view.PeerState(node).Announcing && o.view.SameScope(peer)
-	return peer != nil && !path.Lost() && (unnamed || slices.Contains(path.Nodes, o.view.Node.Self()))
+	works := !path.Lost() && (path.Service == cluster.ServiceVerified || !o.paths[path.VIP].knowsAllPorts())
+	return peer != nil && works && (unnamed || slices.Contains(path.Nodes, o.view.Node.Self()))
 }
 
 // isNeighbour reports that a node is in this site, or uses this node's routers. It holds for this node too.

@@ -66,7 +66,7 @@ func (r reachability) update(wasUnreachable bool) (unreachable bool) {
 			wait = timing.LSAInterval
 		}
 		lasting := r.view.Elapsed(path.suspectSince, wait) && confirmed && !r.neighbourReaches(vip)
-		path.contradicted = path.lost() && (path.contradicted && r.localPeerReports(vip, isAnswered) || path.filtered && r.neighbourReaches(vip))
+		path.contradicted = r.isContradicted(vip)
 		path.soleObserver = path.contradicted || r.isSoleObserver(vip)
 		path.unreachable = lasting && (path.unreachable || r.routesSettled())
 	}
@@ -75,6 +75,22 @@ func (r reachability) update(wasUnreachable bool) (unreachable bool) {
 		r.paths[vip].filtered = r.isFiltered(vip)
 	}
 	return unreachable
+}
+
+// isBehindSilentRouter holds a moment longer than the silence, because the probes do not all pass again at once.
+// Script: stall-ends-probe-by-probe.
+func (r reachability) isBehindSilentRouter(vip netip.Prefix) bool {
+	path, silent := r.paths[vip], r.hasSilentRouter(vip)
+	r.view.TrackSince(&path.silenceEndedAt, path.silentRouter && !silent)
+	return silent || path.silentRouter && r.view.Within(path.silenceEndedAt, timing.LossConfirm)
+}
+
+// isContradicted allows for a neighbour that is only later to notice the same loss. Script: port-filter-hides-no-refusal.
+func (r reachability) isContradicted(vip netip.Prefix) bool {
+	path := r.paths[vip]
+	r.view.TrackSince(&path.neighbourReachesSince, path.lost() && r.neighbourReaches(vip))
+	proven := path.filtered && r.view.Elapsed(path.neighbourReachesSince, timing.LossConfirm)
+	return proven || path.lost() && path.contradicted && r.localPeerReports(vip, isAnswered)
 }
 
 func (r reachability) countLosses(wasUnreachable bool) (unreachable bool) {

@@ -129,9 +129,9 @@ func (s *Service) ForTakeover(displaced string) (e takeover.Evidence) {
 
 func (s *sources) addProbeResults(e *takeover.Evidence) {
 	self := s.view.Node.Self()
-	for _, path := range s.paths {
+	for vip, path := range s.paths {
 		e.Selected = e.Selected || path.leadsTo(self, self)
-		e.Answered = e.Answered || path.responds() || len(path.Nodes) > 0
+		e.Answered = e.Answered || path.responds() || len(path.Nodes) > 0 || s.neighbourReaches(vip)
 		for _, node := range path.Nodes {
 			e.PeerAnnounces = e.PeerAnnounces || s.view.PeerState(node).Announcing
 		}

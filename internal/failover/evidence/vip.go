@@ -36,6 +36,9 @@ type vipPath struct {
 	selectedSince     time.Time // since when they come back to this node
 	unreachable       bool      // they have been for long enough to act
 	filtered          bool      // they are lost for good, and stronger evidence says that the VIP works
+
+	neighbourReachesSince time.Time // zero unless they are lost
+	silenceEndedAt        time.Time // of the router
 }
 
 func (p *vipPath) apply(result pathprobe.Result) {
