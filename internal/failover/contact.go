@@ -89,8 +89,25 @@ func (s *service) holdDownAfterMissedTakeover() {
 	if c.knownTerm == 0 || c.wasActive || s.act.Announcing() {
 		return
 	}
-	if term := s.highestTerm(); term > c.knownTerm {
-		c.knownTerm = term
+	tookOver := func(peer *cluster.NodeView) bool {
+		state := peer.Service(s.view.Name)
+		return state.Announcing && !state.Backup && state.Term > c.knownTerm
+	}
+	if slices.ContainsFunc(slices.Collect(s.view.Node.Peers), tookOver) {
+		c.knownTerm = s.highestTerm()
+		s.fitness.StartSharedHoldDown()
+	}
+}
+
+// holdDownBehind keeps a standby from replacing an earlier node that has begun to announce unheard. Unless that
+// node has the best rank, it is still in its own hold-down. Script: second-announcer-returns-unheard.
+func (s *service) holdDownBehind(missed []string) {
+	order := s.view.Model.Conf.Order
+	earlier := order[:max(0, slices.Index(order, s.view.Node.Self()))]
+	mayBeReplaced := func(node string) bool {
+		return slices.Contains(earlier, node) && s.view.SameScope(s.view.Node.Peer(node))
+	}
+	if !s.act.Announcing() && s.view.Model.Conf.AnnouncersN() > 1 && slices.ContainsFunc(missed, mayBeReplaced) {
 		s.fitness.StartSharedHoldDown()
 	}
 }

@@ -103,7 +103,8 @@ type surroundings struct {
 // observe runs the stages before the election: read-back, commands, evidence and fitness.
 func (s *service) observe(shared *surroundings) {
 	s.view.Clock = timing.At(s.view.Node.Now)
-	for _, peer := range s.evidence.TrackPeers() {
+	exported, missed := s.evidence.TrackPeers()
+	for _, peer := range exported {
 		s.export.Timers.Reset(peer) // however late, the node can export
 	}
 	if s.view.Remote {
@@ -117,6 +118,7 @@ func (s *service) observe(shared *surroundings) {
 	asked := s.applyCommands()
 	network := s.evidence.Update(s.ownRoute())
 	s.updateContact()
+	s.holdDownBehind(missed)
 	s.yieldIfSuperseded()
 	s.endHoldDownIfServing()
 	s.advanceRecovery(asked, shared)

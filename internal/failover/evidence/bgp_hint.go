@@ -55,7 +55,7 @@ func (h hints) trackOwnRank() {
 }
 
 // rankInRouters is the best rank that the routers' updates may still be answering. Otherwise one of several announcers
-// would take its own earlier route for the loss of another's, and change its route for ever. Script: own-withdrawal-is-no-hint.
+// would take its own earlier route for the loss of another's, and change its route for ever.
 func (h hints) rankInRouters() int {
 	if r := h.ownRank; r.previous < r.current && h.view.Within(r.changedAt, timing.LossConfirm) {
 		return r.previous

@@ -61,6 +61,8 @@ func (h hints) fromKernel(peer *cluster.NodeView) services.Witness {
 	return verdict
 }
 
+// judgeKernelRoute gives a route time to arrive after another was withdrawn, which may have been the one in the table.
+// Script: new-route-is-no-kernel-hint.
 func (h hints) judgeKernelRoute(vip netip.Prefix, history *kernelRouteHistory) services.Witness {
 	switch table := &h.net.kernel; {
 	case h.own.Act.Announcing():
@@ -75,7 +77,8 @@ func (h hints) judgeKernelRoute(vip netip.Prefix, history *kernelRouteHistory) s
 			*history = kernelRouteHistory{seen: true, revealedAt: h.view.Now}
 		}
 		h.view.TrackSince(&history.missingSince, history.seen)
-		history.lost = h.view.Elapsed(history.missingSince, timing.SPFSettle) && !h.view.Within(history.revealedAt, timing.IGPPropagation)
+		onItsWay := h.view.Within(timing.Latest(history.revealedAt, h.lastWithdrawal()), timing.IGPPropagation)
+		history.lost = h.view.Elapsed(history.missingSince, timing.SPFSettle) && !onItsWay
 	}
 	if history.lost {
 		return services.RouteGone

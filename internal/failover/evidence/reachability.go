@@ -243,8 +243,8 @@ func (r reachability) newestRoute() time.Time {
 // cutOff says why this node must not be the target of a fail-back: it has no
 // route to the active node, whose own site has. It returns "" otherwise, and if the active node is
 // impaired, because that node then has better evidence than a probe that the fault is on its side.
-// commanded reports an operator's move, which is tried anyway. Script: cut-off-is-no-target.
-func (r reachability) cutOff() (reason string, commanded bool) {
+// mayTry reports an operator's move or a vacancy. Scripts: cut-off-is-no-target, cut-off-node-fills-vacancy.
+func (r reachability) cutOff() (reason string, mayTry bool) {
 	if state := r.own.Handover; state != handover.Standby && !state.IsBackup() || r.view.Node.Stopping {
 		return "", false
 	}
@@ -260,11 +260,20 @@ func (r reachability) cutOff() (reason string, commanded bool) {
 			returning := !r.own.CutOff && r.view.Within(peer.Since, timing.Rejoin)
 			if active && state.Unimpaired() && !failing && !returning && r.siteReaches(peer, vip) {
 				reason = fmt.Sprintf("its probes of %s do not reach %s, which is reachable from its own site", vip, peer.Name)
-				return reason, r.view.AskedToMoveFrom(peer)
+				return reason, r.view.AskedToMoveFrom(peer) || r.own.Handover.IsBackup() && r.hasVacancy()
 			}
 		}
 	}
 	return "", false
+}
+
+// hasVacancy reports that fewer nodes are active than the service asks for, so that one more would replace nobody.
+func (r reachability) hasVacancy() bool {
+	active := slices.DeleteFunc(r.view.Announcers(), func(peer *cluster.NodeView) bool {
+		return !r.view.SameScope(peer) || peer.Service(r.view.Name).Handover != cluster.HandoverNone
+	})
+	wanted := r.view.Model.Conf.AnnouncersN()
+	return wanted == 0 || len(active) > 0 && len(active) < wanted
 }
 
 // dependsOnBackup reports that a VIP is unreachable from this node, or reachable only at a backup.

@@ -177,14 +177,14 @@ func TestColdStart(t *testing.T) {
 
 func TestCutOff(t *testing.T) {
 	type result struct {
-		Reason    string
-		Commanded bool
+		Reason string
+		MayTry bool
 	}
 	const reason = "its probes of 10.255.0.10/32 do not reach b1, which is reachable from its own site"
 	no, yes := result{}, result{Reason: reason}
 	works := inTurn(steady("b1"), says("b1", reaching("b1")))
 	drain := func(w *world) { w.node.Overrides = []services.Intent{{Kind: services.Drain, Node: "b1"}} }
-	check(t, func(w *world) result { return result{w.summary.CutOff, w.summary.Commanded} },
+	check(t, func(w *world) result { return result{w.summary.CutOff, w.summary.MayTry} },
 		when("reached", no, works),
 		when("no result", no, announces("b1", reaching("b1"))),
 		when("lost", yes, works, outage),
@@ -243,7 +243,12 @@ func TestProbeRate(t *testing.T) {
 }
 
 func TestExportOfAPeerIsReportedOnce(t *testing.T) {
-	check(t, func(w *world) []string { together(announces("a3"), says("b2", unexported))(w); return w.TrackPeers() },
+	newlyExported := func(w *world) []string {
+		together(announces("a3"), says("b2", unexported))(w)
+		exported, _ := w.TrackPeers()
+		return exported
+	}
+	check(t, newlyExported,
 		when("beside an older one", []string{"a3"}, announces("a2")),
 		when("not while it is stale", []string{}, unsynced("a3")),
 		when("not while it is down", []string{}, dies("a3")),

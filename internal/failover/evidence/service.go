@@ -53,6 +53,8 @@ type peerRoute struct {
 	exportedSince   time.Time // zero unless it reports that a router has its route
 	withdrawnAt     time.Time // when it last stopped announcing
 	wasExported     bool      // since it began to announce
+	term            uint64    // when it was last heard
+	unheard         bool
 	changedAt       time.Time // when its route last got better attributes
 	attributes      routeAttributes
 	lost            bool // it is down, and probes have confirmed that it serves nobody
@@ -163,8 +165,9 @@ func (s *Service) ForgetPaths() {
 }
 
 // TrackPeers notes since when each peer reports a route, and returns those whose route has just been exported.
+// missed has those that are heard again, and have begun to announce meanwhile.
 // The state of a peer that was unreachable may be stale, so it counts only once the peer is synchronised.
-func (s *Service) TrackPeers() (exported []string) {
+func (s *Service) TrackPeers() (exported, missed []string) {
 	for peer := range s.view.Node.Peers {
 		route, state := s.peer(peer.Name), peer.Service(s.view.Name)
 		announcing, wasAnnouncing := peer.Liveness == cluster.Alive && state.Announcing, !route.announcingSince.IsZero()
@@ -185,8 +188,13 @@ func (s *Service) TrackPeers() (exported []string) {
 		}
 		s.view.TrackSince(&route.exportedSince, inRouters)
 		route.wasExported = announcing && (route.wasExported || inRouters)
+		// What became of its last route says nothing about this one. Script: new-observer-clears-no-step-down.
+		if route.unheard && announcing && (state.Term != route.term || state.Young) {
+			missed, route.hint = append(missed, peer.Name), hint{}
+		}
+		route.term, route.unheard = state.Term, peer.Liveness == cluster.Dead
 	}
-	return exported
+	return exported, missed
 }
 
 // PeerRoute is the conclusion about a peer's route, for the election.
@@ -277,7 +285,7 @@ func (s *Service) LinkJustFailed() bool {
 type Summary struct {
 	// CutOff says why this node has no route to the active node, whose own site has; "" if it has.
 	CutOff       string
-	Commanded    bool          // an operator wants the service moved from there
+	MayTry       bool          // an operator wants the service moved from there, or there is a vacancy
 	ColdStarting bool          // the service was first announced moments ago
 	Propagation  time.Duration // of a new route
 }
@@ -301,7 +309,7 @@ func (s *Service) Update(own *Own) Summary {
 	r.trackColdStart()
 	s.view.TrackSince(&s.UnreachableSince, r.update(!s.UnreachableSince.IsZero()))
 	summary := Summary{ColdStarting: s.coldStarting(), Propagation: s.propagationTime()}
-	summary.CutOff, summary.Commanded = r.cutOff()
+	summary.CutOff, summary.MayTry = r.cutOff()
 	return summary
 }
 

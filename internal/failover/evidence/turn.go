@@ -123,10 +123,10 @@ func (o observations) staleRoutesExpire() (at time.Time) {
 	return at
 }
 
-func (o observations) lastWithdrawal() time.Time {
-	last := o.withdrawnAt
-	for peer := range o.view.Node.LivePeers {
-		last = timing.Latest(last, o.peer(peer.Name).withdrawnAt)
+func (s *sources) lastWithdrawal() time.Time {
+	last := s.withdrawnAt
+	for peer := range s.view.Node.LivePeers {
+		last = timing.Latest(last, s.peer(peer.Name).withdrawnAt)
 	}
 	return last
 }

@@ -71,7 +71,7 @@ type limit struct {
 
 func limits(node *view.Node, in *Input) [13]limit {
 	quorum, cutOff := services.NoQuorumReason(), services.Stuck
-	if in.Network.Commanded { // lost probes veto no command
+	if in.Network.MayTry { // lost probes veto no command, and leave no vacancy
 		cutOff = services.Trial
 	}
 	return [...]limit{

@@ -129,7 +129,7 @@ func TestLimitsOfTheService(t *testing.T) {
 		"refused":            {Input{Export: export.Obstacles{Refused: "filter", Overdue: true}}, stuck(services.CodeNotTaken)},
 		"overdue":            {Input{Export: export.Obstacles{Overdue: true}}, stuck(services.CodeNotExported)},
 		"cut off":            {Input{Network: evidence.Summary{CutOff: "lost"}}, stuck(services.CodeCutOff)},
-		"cut off, commanded": {Input{Network: evidence.Summary{CutOff: "lost", Commanded: true}}, trial(services.CodeCutOff)},
+		"cut off, commanded": {Input{Network: evidence.Summary{CutOff: "lost", MayTry: true}}, trial(services.CodeCutOff)},
 		"cut off, in drill":  {Input{Network: evidence.Summary{CutOff: "lost"}, Victim: true}, ready()},
 		"its group has left": {Input{GroupLeft: true}, trial(services.CodeColocated)},
 		"demoted":            {Input{Demotion: services.Reason{Code: services.CodeLinkDown}}, trial(services.CodeLinkDown)},
