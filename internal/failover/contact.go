@@ -62,7 +62,8 @@ func (s *service) updateContact() {
 	}
 	c.lost = lost
 	s.trackLink(disconnected)
-	routeMayRemain := s.isActive() && (!disconnected || !s.evidence.RouteIsLost())
+	routeGone := disconnected && (s.evidence.RouteIsLost() || s.evidence.ServedElsewhere()) // Script: session-returns-in-partition.
+	routeMayRemain := s.isActive() && !routeGone
 	s.holdDownAfterMissedTakeover()
 	mayBeReplaced := c.catchingUp() && !routeMayRemain && !s.evidence.DrawsTraffic() && s.awaitsNews()
 	c.listens = hasRoutes && (mayBeReplaced || s.defersToUnheardNode())

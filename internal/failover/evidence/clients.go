@@ -76,12 +76,20 @@ func (s *sources) allPaths(vip netip.Prefix) iter.Seq2[string, cluster.Path] {
 	}
 }
 
-// sharesFlows reports that this node and another of its site are active with the same metric.
+// sharesFlows reports that this node and another of its site are active with the same metric. Script: ecmp-member-fails-unheard.
 func (s *sources) sharesFlows(own *Own) bool {
-	activeHere := func(peer *cluster.NodeView) bool {
-		return !s.view.Node.IsRemote(peer.Name) && (s.view.Model.IsShared() || peer.Service(s.view.Name).Handover == cluster.HandoverNone)
+	if s.view.Model.Conf.Metric.Step != 0 || own.ActiveSince.IsZero() {
+		return false
 	}
-	return s.view.Model.Conf.Metric.Step == 0 && !own.ActiveSince.IsZero() && slices.ContainsFunc(s.view.Announcers(), activeHere)
+	for peer := range s.view.Node.Peers {
+		state := peer.Service(s.view.Name)
+		runs := peer.Liveness == cluster.Alive || s.view.Model.IsShared() && s.SaysAble(peer.Name)
+		active := state.IsExported() && (s.view.Model.IsShared() || state.Handover == cluster.HandoverNone)
+		if runs && active && !s.view.Node.IsRemote(peer.Name) {
+			return true
+		}
+	}
+	return false
 }
 
 // drawsFlows reports that the routers do use this node's route: probes have arrived, or a loss began with it.

@@ -101,6 +101,9 @@ func (s *sources) lossConfirmedAt(peer *cluster.NodeView) bool {
 	// Behind a filter only the service probes have been answered lately, and an echo request proves no loss.
 	mayServe := s.servesUnheard(peer) || s.wasFiltered() && s.view.Within(peer.Since, timing.Listen) // Script: filter-before-partition.
 	return !s.net.OwnLinkDown() && !mayServe && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		if s.SaysAble(peer.Name) && s.view.Within(s.paths[vip].lostAt, s.view.Node.Config().Cluster.LossTime+timing.ClientVerdict) {
+			return false // it is asking its clients. Script: unheard-node-asks-its-clients.
+		}
 		answeredPathProbes := !route.reachedAt.IsZero() && !s.net.ownProbesDropped(vip)
 		portLost := s.paths[vip].portLossConfirmed() && !s.hasSilentRouter(vip)
 		return (portLost || answeredPathProbes && s.paths[vip].routeLossConfirmed()) && !s.neighbourReaches(vip)

@@ -33,7 +33,7 @@ func (s *sources) SaysAble(node string) bool {
 // Once it has been replaced it has no clients to ask.
 func (s *sources) servesUnheard(peer *cluster.NodeView) bool {
 	route := s.peer(peer.Name)
-	sameWay := s.reaches(peer.Name) || s.isNeighbour(peer.Name) && !route.superseded
+	sameWay := s.reaches(peer.Name) || s.isNeighbour(peer.Name) && (!route.superseded || s.view.Model.SpreadsFlows())
 	return s.isSilentAnnouncer(peer) && s.SaysAble(peer.Name) && sameWay && !route.lost
 }
 
