@@ -220,7 +220,7 @@ func (s *service) advanceHandover(d *services.Decision, guardedVIPs int) handove
 
 // keepsRank reports that a handover does not give the route the worst rank yet.
 func (s *service) keepsRank(d *services.Decision, degraded bool) bool {
-	return s.contact.keepsRoute && s.act.Announcing() && !degraded || s.awaitsLowerAnnouncer(d) || s.awaitsSuccessorRoute(d)
+	return s.contact.keepsRoute && s.act.Announcing() && !degraded || s.awaitsUnusedAnnouncer(d) || s.awaitsSuccessorRoute(d)
 }
 
 // awaitsSuccessorRoute reports that no router has received a route of the elected nodes. Giving way before that would send
@@ -239,14 +239,15 @@ func (s *service) awaitsSuccessorRoute(d *services.Decision) bool {
 	return awaited && undemoted && s.state.Fitness >= services.Trial && len(s.view.Announcers()) > 0
 }
 
-// awaitsLowerAnnouncer reports that a worse-ranked announcer must hand over too, and has not begun. This node keeps its rank
-// until then, or its clients would move there first. Script: second-announcer-hears-late.
-func (s *service) awaitsLowerAnnouncer(d *services.Decision) bool {
+// awaitsUnusedAnnouncer reports that a node whose route this one hides must hand over too. That one goes first,
+// or this node's clients would move there on their way. Scripts: second-announcer-hears-late, unused-route-leaves-first.
+func (s *service) awaitsUnusedAnnouncer(d *services.Decision) bool {
 	return s.state.Fitness > services.Stuck && slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		state := peer.Service(s.view.Name)
-		leavesToo := s.view.SameScope(peer) && !d.Candidate(peer.Name).Chosen && state.Handover == cluster.HandoverNone
-		lower := state.Rank > s.act.Rank && state.Rank < len(s.view.Model.Conf.Order)
-		return leavesToo && lower && s.view.Within(s.handover.Since, timing.LossNoticed)
+		leavesToo := s.view.SameScope(peer) && !d.Candidate(peer.Name).Chosen
+		lower := state.Handover == cluster.HandoverNone && state.Rank > s.act.Rank && state.Rank < len(s.view.Model.Conf.Order)
+		hidden := !s.view.Node.IsRemote(peer.Name) && state.Reaches(s.view.Node.Self()) && !state.Reaches(peer.Name)
+		return leavesToo && (lower || hidden) && s.view.Within(s.handover.Since, timing.LossNoticed)
 	})
 }
 

@@ -24,7 +24,7 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, backUp bool, expor
 	elected := successors{&s.sources, slices.DeleteFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		return !d.Candidate(peer.Name).Chosen
 	})}
-	e.Replacement = s.replacement(own, d)
+	e.Replacement, e.Hidden = s.replacement(own, d), s.isHiddenByUnelected(d)
 	e.Successors, e.Propagation = elected.summarise(), s.propagationTime()
 	for _, vip := range s.view.VIPs() {
 		v := elected.describe(vip)
@@ -44,6 +44,12 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, backUp bool, expor
 		}
 	}
 	return e
+}
+
+func (s *sources) isHiddenByUnelected(d *services.Decision) bool {
+	return !s.anyPath(func(p *vipPath) bool {
+		return len(p.Nodes) != 1 || s.view.Node.IsRemote(p.Nodes[0]) || d.Candidate(p.Nodes[0]).Chosen
+	})
 }
 
 // MayExport reports that a node can serve and knows of no certain obstacle to announcing.

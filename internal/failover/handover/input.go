@@ -82,6 +82,7 @@ type Settings struct {
 type Evidence struct {
 	VIPs        []VIP
 	Dependents  []string      // peers whose probes arrive at this node
+	Hidden      bool          // its own arrive at a neighbour that is not elected either
 	Propagation time.Duration // of a new route
 	// HealthyRouteSince is since when some healthy peer has announced; zero if none does.
 	HealthyRouteSince time.Time

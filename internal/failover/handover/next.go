@@ -87,7 +87,8 @@ func (t *transition) handingOver() {
 	missing := t.observe()
 	// No client is served here, and routers may prefer its route whatever the rank. Scripts: black-hole, long-pause.
 	useless := t.in.Own.Useless || t.in.Own.Reason.Code == services.CodeNoRouter && t.routeIsDead()
-	if useless && t.successors.Routes != "" {
+	unused := t.in.Evidence.Hidden && missing == "" // Script: unused-route-leaves-first.
+	if (useless || unused) && t.successors.Routes != "" {
 		t.reset(Standby)
 		return
 	}
