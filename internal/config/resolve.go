@@ -186,6 +186,13 @@ func (c *Check) Fingerprint() string { return string(forLoading().render(c)) }
 // IBGP reports whether the node's session with the router is iBGP.
 func (n *Node) IBGP(r *Router) bool { return r.ASN == n.LocalASN(r) }
 
+// RoutersShareAS reports that some routers of two nodes are in the same AS.
+func (c *Config) RoutersShareAS(node, other string) bool {
+	return slices.ContainsFunc(c.RoutersOf(node), func(own Router) bool {
+		return slices.ContainsFunc(c.RoutersOf(other), func(r Router) bool { return r.ASN == own.ASN })
+	})
+}
+
 // LocalASN returns the node's AS number in its session with the router.
 func (n *Node) LocalASN(r *Router) uint32 { return cmp.Or(r.LocalASN, n.ASN) }
 

@@ -102,6 +102,7 @@ func (s successors) summarise() handover.Successors {
 		out.HintExpired = out.HintExpired || s.peer(peer.Name).hint.expired
 		out.MayBeLate = out.MayBeLate || !hidden && s.routeMayBeLate(peer.Name)
 		out.OverIGP = out.OverIGP || s.view.Node.IsRemote(peer.Name) && s.net.interSiteIGP()
+		out.SameAS = out.SameAS || s.bgp() != nil && s.view.Node.Config().RoutersShareAS(s.view.Node.Self(), peer.Name)
 		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
 	}
 	return out

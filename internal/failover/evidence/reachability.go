@@ -234,10 +234,22 @@ func (r reachability) routesSettled() bool {
 func (r reachability) newestRoute() time.Time {
 	newest := r.ownRouteSince()
 	for peer := range r.view.Node.LivePeers {
-		route := r.peer(peer.Name)
-		newest = timing.Latest(newest, timing.Latest(cmp.Or(route.exportedSince, route.announcingSince), route.changedAt))
+		if route := r.peer(peer.Name); !r.servesOnlyItsSite(peer) {
+			newest = timing.Latest(newest, timing.Latest(cmp.Or(route.exportedSince, route.announcingSince), route.changedAt))
+		}
 	}
 	return newest
+}
+
+// servesOnlyItsSite reports another site's backup while no path leads to an active node. The routers may
+// keep that node's route and prefer it, so the sites do not wait for each other. Script: silent-uplink-three-sites.
+func (r reachability) servesOnlyItsSite(peer *cluster.NodeView) bool {
+	if !peer.Service(r.view.Name).Backup || !r.view.Node.IsRemote(peer.Name) || r.own.Act.Announcing() {
+		return false
+	}
+	return !slices.ContainsFunc(r.view.Announcers(), func(other *cluster.NodeView) bool {
+		return !other.Service(r.view.Name).Backup && !r.net.probes.byNode[other.Name].unroutable()
+	})
 }
 
 // cutOff says why this node must not be the target of a fail-back: it has no

@@ -82,7 +82,7 @@ func (s *sources) hasRegularRoute() bool {
 	return slices.ContainsFunc(s.view.Exporters(), func(node string) bool {
 		state := s.view.Reported(node)
 		sameScope := node == s.view.Node.Self() || s.view.SameScope(s.view.Node.Peer(node))
-		return sameScope && state.Rank == 0 && state.Takeover == 0 && !state.Tentative
+		return sameScope && state.Rank == 0 && state.Takeover == 0 && !state.Tentative && !state.Backup
 	})
 }
 

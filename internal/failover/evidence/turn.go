@@ -57,7 +57,7 @@ func (o observations) awaitsVerdict(peer *cluster.NodeView) bool {
 	if state.Handover == cluster.HandoverNone {
 		judged = state.Code == services.CodeSteppedDown
 	}
-	if judged || state.Serving || state.Fitness < services.Stuck {
+	if judged || o.servesOnlyItsSite(peer) || state.Serving || state.Fitness < services.Stuck {
 		return false
 	}
 	for _, vip := range o.view.VIPs() {

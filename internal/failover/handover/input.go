@@ -117,7 +117,17 @@ type Successors struct {
 	HintExpired bool      // a hint said that the route of one is gone, and probes have not confirmed it
 	MayBeLate   bool      // the route of one is new, and may just be slow to get here
 	OverIGP     bool      // an IGP carries their routes here, so no advertisement interval applies
+	SameAS      bool      // their routers are in the AS of this node's, which then compare the MEDs
 	LSADueAt    time.Time // a router that has just flushed an LSA may delay theirs until then
+}
+
+// rankAgainstStale is the worst rank that this site's routers prefer to a successor's route. Within one AS it takes a tie,
+// which each router decides for its own hosts. Scripts: silent-uplink, silent-uplink-in-one-as.
+func (s *Successors) rankAgainstStale() int {
+	if s.SameAS {
+		return 0
+	}
+	return 1
 }
 
 // Fingerprint is what the success of a guarded withdrawal depends on.

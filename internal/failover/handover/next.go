@@ -309,10 +309,10 @@ func (t *transition) action() Action {
 		a.Rank = t.in.Settings.WorstRank
 	}
 	if t.againstStale && t.State == Backup && !a.Draining {
-		a.Rank = min(a.Rank, 1)
+		a.Rank = min(a.Rank, t.in.Evidence.Successors.rankAgainstStale())
 	}
 	if outranks := t.in.Evidence.Replacement.Outranks; t.State == Backup && outranks > 0 { // a draining route could not
-		a.Rank, a.Draining = max(1, a.Rank-outranks), false
+		a.Rank, a.Draining = max(min(a.Rank, 1), a.Rank-outranks), false
 	}
 	return a
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/failover/timing"
 )
 
 // outcome is what the engine reads of a transition.
@@ -57,11 +59,11 @@ func TestResultAndDeadline(t *testing.T) {
 			[]step{{0, yields}}, outcome{Mode: Displacing, Level: 1, From: "a1", Displaced: "a1", Wait: 10 * second},
 		},
 		"still names it afterwards":        {[]step{{0, yields}, {second, routeGone}}, outcome{From: "a1"}},
-		"the sign of life was outdated":    {[]step{{0, yields}, {second, partition}}, outcome{Concedes: true, Wait: 3 * second}},
+		"the sign of life was outdated":    {[]step{{0, yields}, {second, partition}}, outcome{Concedes: true, Wait: timing.Turn}},
 		"loses the first rank":             {[]step{{0, confirm}, {second, func(in *Input) { in.Rank = 1 }}}, outcome{}},
-		"concedes in a partition":          {[]step{{0, partition}}, outcome{Concedes: true, Wait: 3 * second}},
+		"concedes in a partition":          {[]step{{0, partition}}, outcome{Concedes: true, Wait: timing.Turn}},
 		"… unless nobody answers for long": {[]step{{0, partition}, {0, unchanged}, {3 * second, unchanged}, {10 * second, answered}}, outcome{}},
-		"… for good if a host answers":     {[]step{{0, partition}, {second, answered}, {time.Minute, unchanged}}, outcome{Concedes: true}},
+		"… for good if a host answers":     {[]step{{0, partition}, {second / 4, answered}, {time.Minute, unchanged}}, outcome{Concedes: true}},
 		"… until the silent node speaks":   {[]step{{0, partition}, {second, routeGone}}, outcome{}},
 		"… even if its site is heard": {
 			[]step{{0, partition}, {second, func(in *Input) { in.Stale.SiteAlive, in.Stale.Confirmed = true, false }}},

@@ -119,7 +119,7 @@ func (t *transition) trackConcession() {
 	facesSilentNode := !in.RankOnly && t.Mode == Regular && in.Stale.Silent
 	concedes := facesSilentNode && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
 	t.clock.TrackSince(&t.unansweredSince, concedes && in.Stale.Confirmed)
-	t.concessionEnded = facesSilentNode && (t.concessionEnded || t.clock.Elapsed(t.unansweredSince, timing.Rejoin))
+	t.concessionEnded = facesSilentNode && (t.concessionEnded || t.clock.Elapsed(t.unansweredSince, timing.Turn))
 	t.Concedes = concedes && !t.concessionEnded
 }
 

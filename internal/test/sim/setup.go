@@ -53,10 +53,14 @@ func (s setup) routersOf(site string) string {
 	if s.Policy == RouterPair {
 		return "{address: 10.1.0.253, asn: 65001}, {address: 10.1.0.254, asn: 65001}"
 	}
-	if s.BFD {
-		return fmt.Sprintf("{address: 10.1.%d.254, asn: 65001, bfd: {interval: 300ms}}", site[0])
+	asn := 65001
+	if !s.SameAS {
+		asn += int(site[0] - 'a')
 	}
-	return fmt.Sprintf("{address: 10.1.%d.254, asn: 65001}", site[0])
+	if s.BFD {
+		return fmt.Sprintf("{address: 10.1.%d.254, asn: %d, bfd: {interval: 300ms}}", site[0], asn)
+	}
+	return fmt.Sprintf("{address: 10.1.%d.254, asn: %d}", site[0], asn)
 }
 
 func (s setup) configuration() (string, error) {
