@@ -168,7 +168,7 @@ func (e *Engine) updateProbes(s *service) {
 
 func (e *Engine) updateRoute(s *service) {
 	route, announced := routeFor(&s.plan, e.shutdown.phase), s.route.Action == announce.Announce
-	route.Takeover, route.Concedes = s.takeover.Level, s.takeover.Concedes
+	route.Takeover, route.Concedes = s.takeoverLevel(), s.takeover.Concedes || s.takeover.losesByMED
 	route.WinsTie = s.mustWinTie()
 	if s.retention != nil {
 		in := retention.Input{

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"slices"
 	"time"
 
 	"rhid/cluster"
@@ -15,6 +16,7 @@ type takeoverState struct {
 	takeover.Machine
 
 	activeSince time.Time // zero unless it is elected, and not tentative
+	losesByMED  bool      // its tentative route keeps its rank, with a MED that is one higher
 }
 
 // handsOver reports that this node was active, is healthy, and still waits for proof. An older peer
@@ -32,7 +34,7 @@ func (s *service) advanceTakeover(probes bool) {
 		return
 	}
 	old, elected := f.Machine, plan.Verdict == services.Announce && !plan.Degraded
-	f.Machine = takeover.Machine{}
+	f.Machine, f.losesByMED = takeover.Machine{}, false
 	if elected && probes && !s.view.DNSOnly() {
 		contender := s.view.PeerState(old.Displaced())
 		in := takeover.Input{
@@ -40,9 +42,10 @@ func (s *service) advanceTakeover(probes bool) {
 			RankOnly:   !s.view.Via(model.ViaBGP),
 			Contending: contender.Announcing && contender.Rank == 0,
 		}
+		in.SharesAS = len(s.otherSitesInAS()) > 0
 		in.Earlier = s.act.Verdict == services.Announce && s.term.number < in.Stale.Term
 		next, deadline := takeover.Next(old, &in, s.view.Now)
-		f.Machine = next
+		f.Machine, f.losesByMED = next, next.Mode == takeover.Tentative && s.canLoseByMED(in.Stale.Node)
 		s.view.WakeAt(deadline)
 		// Two nodes that hear each other would outbid each other's term for ever. Script: last-resorts-come-to-rest.
 		if next.Mode == takeover.Displacing && in.Stale.Silent && s.act.Announcing() {
@@ -60,21 +63,56 @@ func (s *service) advanceTakeover(probes bool) {
 	s.view.TrackSince(&f.activeSince, elected && f.Mode != takeover.Tentative)
 }
 
+// otherSitesInAS returns the active nodes of the other sites' elections whose routers share an AS with this node's.
+func (s *service) otherSitesInAS() []*cluster.NodeView {
+	if s.view.Model.Conf.Scope != "site" || !s.view.Via(model.ViaBGP) {
+		return nil
+	}
+	return slices.DeleteFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		sharesAS := s.view.Node.Config().RoutersShareAS(s.view.Node.Self(), peer.Name)
+		return s.view.SameScope(peer) || peer.Service(s.view.Name).Rank > 0 || !sharesAS
+	})
+}
+
+// takeoverLevel is that of this node's route. Within one AS it follows that of the other sites, so that each keeps its clients.
+func (s *service) takeoverLevel() (level uint32) {
+	if !s.takeover.AwaitsOtherSites {
+		level = s.takeover.Level
+	}
+	if s.plan.Rank == 0 && !s.takeover.activeSince.IsZero() {
+		for _, peer := range s.otherSitesInAS() {
+			level = max(level, peer.Service(s.view.Name).Takeover)
+		}
+	}
+	return level
+}
+
+// canLoseByMED reports that a tentative route needs no worse rank, at which the routers would fall back to another
+// site's route first. They compare the MEDs of nodes in one AS. Script: paused-daemon-with-site-scope.
+func (s *service) canLoseByMED(silent string) bool {
+	peer, known := s.view.Node.Config().Node(silent)
+	return known && s.view.Model.Conf.Scope == "site" && s.view.Via(model.ViaBGP) && peer.ASN == s.view.Node.Model.Self.ASN
+}
+
 // tentativeRank is the worst with BGP. OSPF has no MED to win a tie there against
 // a failed node's kept route or a backup, so it uses the next rank. Script: ospf-kept-route.
 func (s *service) tentativeRank() int {
-	worst := len(s.view.Model.Conf.Order)
-	if !s.view.Via(model.ViaBGP) {
+	switch worst := len(s.view.Model.Conf.Order); {
+	case s.takeover.losesByMED:
+		return s.plan.Rank
+	case s.view.Via(model.ViaBGP):
+		return worst
+	default:
 		return min(s.plan.Rank+1, worst)
 	}
-	return worst
 }
 
 // mustWinTie reports that this node's tentative route must win a tie at the worst rank: a peer
 // that it cannot hear may have failed, and keep its route. Script: kept-route-in-partition.
 func (s *service) mustWinTie() bool {
 	mayKeep := s.keepsWhenAllDown() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
-	return s.takeover.Mode == takeover.Tentative && mayKeep && s.view.Via(model.ViaBGP) && s.view.Model.Conf.Metric.Step > 1
+	atWorstRank := s.takeover.Mode == takeover.Tentative && !s.takeover.losesByMED
+	return atWorstRank && mayKeep && s.view.Via(model.ViaBGP) && s.view.Model.Conf.Metric.Step > 1
 }
 
 // describe adds to what this node says about itself.

@@ -31,6 +31,9 @@ type Machine struct {
 	Mode  Mode
 	Level uint32 // of the takeover attributes
 	From  string // the silent node that it has displaced, which must not draw the traffic back
+	// AwaitsOtherSites lets their active nodes take the takeover attributes first, or this route
+	// would draw their clients. Scripts: silent-host-with-site-scope, silent-host-with-preferred-site-scope.
+	AwaitsOtherSites bool
 	// Concedes loses the tie with the route of a node behind a partition, so that its clients stay when the link returns.
 	Concedes bool
 	// Unselected means that a silent node's route still has the traffic, so that this node does not supersede it.
@@ -78,6 +81,7 @@ type Input struct {
 	Earlier    bool // this node announced before the stale route's node did, so it is that node that concedes
 	RankOnly   bool // its routes have no takeover attributes, as with OSPF
 	Contending bool // the node that it has displaced is back, and has not lowered its rank yet
+	SharesAS   bool // with scope: site, the routers compare its MED with that of another site's active node
 	LossTime   time.Duration
 }
 
@@ -102,6 +106,8 @@ func Next(m Machine, in *Input, now time.Time) (Machine, time.Time) {
 		t.From = ""
 	}
 	t.trackConcession()
+	// An answer shows that they have. None comes if the routers prefer their own site, or from an older release.
+	t.AwaitsOtherSites = t.AwaitsOtherSites && t.Mode == Displacing && in.SharesAS && !in.Answered && t.clock.Within(t.since, timing.Turn)
 	return t.Machine, t.clock.Deadline()
 }
 
@@ -175,7 +181,7 @@ func (t *transition) mayDisplace() bool {
 
 func (t *transition) displace() {
 	t.enter(Displacing)
-	t.Unselected = false
+	t.Unselected, t.AwaitsOtherSites = false, true
 	t.displaced, t.Level = t.in.Stale, t.in.Stale.Level+1
 	if t.displaced.Yields {
 		t.From = t.displaced.Node
