@@ -20,6 +20,14 @@ type contact struct {
 	wasActive   bool      // when it lost contact
 	knownTerm   uint64    // the highest at that time
 	linkWasDown bool
+	// wasAway is false if only its router has stopped forwarding. That is a partition: its own site's clients have stayed.
+	// Script: router-stalls-with-gossip.
+	wasAway bool
+
+	// stalled means that its router keeps the sessions and forwards nothing, not even clients' packets. That would draw
+	// other sites' clients for ever, so the router counts as lost until gossip can be back. Script: router-stalls-for-good.
+	stalled         bool
+	forwardsAgainAt time.Time
 
 	listens bool
 	// keepsRoute leaves its route as it is, until its link is back and probes show where the clients are. A change would
@@ -46,6 +54,7 @@ func (s *service) noteLossOfContact() {
 // Script: stall-restarts-hold-down.
 func (s *service) resume() {
 	s.noteLossOfContact()
+	s.contact.wasAway = true
 	if s.act.Verdict != services.Announce || !s.view.Node.LivePeersHave(cluster.CapabilityServiceProbes) {
 		s.contact.wasActive = false
 		s.restartHoldDown()
@@ -56,7 +65,8 @@ func (s *service) updateContact() {
 	c, node := &s.contact, s.view.Node
 	hasRoutes := node.Clustered() && !s.view.DNSOnly()
 	disconnected := hasRoutes && s.export.Disconnected()
-	lost := disconnected || hasRoutes && s.evidence.LinkJustFailed()
+	stalled := hasRoutes && s.trackStall()
+	lost := disconnected || stalled || hasRoutes && s.evidence.LinkJustFailed()
 	if lost || c.lost {
 		s.noteLossOfContact()
 	}
@@ -78,9 +88,22 @@ func (s *service) hasCaughtUp() bool {
 	return s.view.Node.Settled() && (heardAll || s.view.Elapsed(s.contact.regainedAt, timing.Rejoin))
 }
 
+// trackStall reports that the stall goes on.
+func (s *service) trackStall() bool {
+	c, goesOn := &s.contact, s.evidence.RouterStalled() && !s.clients.decision.Stays
+	if goesOn {
+		c.forwardsAgainAt = time.Time{}
+	} else if c.stalled && c.forwardsAgainAt.IsZero() {
+		c.forwardsAgainAt = s.view.Now
+	}
+	c.stalled = goesOn || s.view.Within(c.forwardsAgainAt, timing.Rejoin)
+	return goesOn
+}
+
 func (s *service) trackLink(disconnected bool) {
 	c := &s.contact
 	c.linkWasDown = c.linkWasDown || c.lost && s.evidence.LinkDown()
+	c.wasAway = c.wasAway || c.linkWasDown || disconnected || c.stalled
 	c.keepsRoute = c.linkWasDown && !disconnected && (c.lost || s.view.Within(c.regainedAt, timing.Listen) && !s.evidence.ServedElsewhere())
 }
 
@@ -159,6 +182,13 @@ func (s *service) leavesToUnheardNode(d *services.Decision) bool {
 	})
 }
 
+func (s *service) hasActiveRemoteNode() bool {
+	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Service(s.view.Name)
+		return s.view.Node.IsRemote(peer.Name) && state.Fitness > services.Stuck && state.Handover == cluster.HandoverNone
+	})
+}
+
 // awaitsNews reports that a node that this one cannot hear may serve, or that the active node's session may be about to return too.
 func (s *service) awaitsNews() bool {
 	c, unheard, returning := &s.contact, s.view.HasUnheardCandidate(), false
@@ -168,8 +198,8 @@ func (s *service) awaitsNews() bool {
 	}
 	wait := timing.Listen
 	switch {
-	case c.lost:
-		return unheard
+	case c.lost: // Script: silent-standby-is-no-target.
+		return unheard || s.evidence.LinkDown()
 	case s.evidence.ServedByLivePeers():
 	case unheard && s.evidence.WorksElsewhere():
 		return true
@@ -192,7 +222,7 @@ func (s *service) awaitsSilentPeer(peer *cluster.NodeView, clock *timing.Clock) 
 
 // withholdLastResort keeps a node from announcing while it listens, or would hide the route of a better node.
 func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
-	yields := s.leavesToUnheardNode(d) || s.attempts.Attempt.Uncovers && d.Degraded
+	yields := s.leavesToUnheardNode(d) || s.attempts.Uncovering && d.Degraded || s.contact.stalled && s.hasActiveRemoteNode()
 	if !yields && (!s.contact.listens || d.Verdict != services.Announce) {
 		return false
 	}

@@ -170,6 +170,9 @@ func (e *Engine) updateRoute(s *service) {
 	route, announced := routeFor(&s.plan, e.shutdown.phase), s.route.Action == announce.Announce
 	route.Takeover, route.Concedes = s.takeoverLevel(), s.takeover.Concedes || s.takeover.losesByMED
 	route.WinsTie = s.mustWinTie()
+	if s.contact.stalled { // it may be the last route, and the fault only a firewall
+		route.State = config.Draining
+	}
 	if s.retention != nil {
 		in := retention.Input{
 			Plan: &s.plan, Announced: announced, HasRoute: e.exports.HasRoute(s.view.Model), ExportTimeout: s.export.Timers.Timeout(),

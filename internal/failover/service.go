@@ -135,6 +135,9 @@ func (s *service) observe(shared *surroundings) {
 		InDrill:          shared.drills.Affects(s.view.Name), Victim: shared.drills.IsVictim(s.view.Name),
 		Plan: s.plan, Ramping: s.plan.Shift != nil && s.plan.Shift.Ramp && s.plan.Shift.To == s.view.Node.Self(),
 	}
+	if s.contact.stalled && in.Export.NoRouter.Code == "" {
+		in.Export.NoRouter = services.Reason{Code: services.CodeNoRouter, Evidence: "its router forwards none of its probes"}
+	}
 	state := s.fitness.Update(&in)
 	state.Depends, state.Penalty = services.Dependency(s.health.Outcome.Blame), s.health.Penalty
 	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)

@@ -29,7 +29,7 @@ func (t *term) hold() Hold { return Hold{t.number, t.active} }
 func (s *service) describeTerm(state *services.State) {
 	t := &s.term
 	state.Term, state.Young, state.PausedInTerm = t.number, t.initial && s.view.Node.JustStarted(), 0
-	if s.contact.wasActive {
+	if s.contact.wasActive && s.contact.wasAway {
 		state.PausedInTerm = s.contact.knownTerm
 	}
 	state.Resumes = t.resumable && state.Fitness <= services.Out && state.Code != services.CodeDrill

@@ -23,7 +23,7 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 		if own.Handover.IsBackup() { // it draws the clients of the ports that worked, too
 			loss.Ports = nil
 		}
-		if lost || slices.Contains(suspected, vip) {
+		if lost || slices.Contains(suspected, vip) || s.hasStalled(vip) {
 			in.Losses = append(in.Losses, loss)
 		}
 	}
@@ -214,6 +214,22 @@ func (s *sources) hasSilentRouter(vip netip.Prefix) bool {
 	path, own := s.paths[vip], s.net.ownProbes(vip)
 	silent := path.Lost && path.Service.Answered|path.Service.Refused|path.Service.Proxied == 0
 	return silent && !own.uplinkLostAt.IsZero() && path.lostAt.Sub(own.uplinkLostAt) < s.view.Node.Config().Cluster.LossTime
+}
+
+func (s *sources) hasStalled(vip netip.Prefix) bool {
+	return s.paths[vip].everAnswered && s.paths[vip].routeLost() && s.hasSilentRouter(vip) && !s.net.OwnLinkDown()
+}
+
+// RouterStalled reports that this node's router has forwarded nothing for twice loss_time, and that the service has
+// a node in another site. A shorter stall moves none of this site's clients. Script: router-stalls-for-good.
+func (s *Service) RouterStalled() bool {
+	wait := 2*s.view.Node.Config().Cluster.LossTime - timing.LossNoticed
+	if s.announcingSince.IsZero() { // the standbys behind that router drop out first
+		wait -= timing.Turn
+	}
+	stalled := func(vip netip.Prefix) bool { return s.hasStalled(vip) && !s.peerServesClients(vip) }
+	lasting := s.view.Elapsed(s.net.linkFailedAt, wait)
+	return lasting && slices.ContainsFunc(s.view.Model.Conf.Order, s.view.Node.IsRemote) && slices.ContainsFunc(s.view.VIPs(), stalled)
 }
 
 // neighbourReaches reports that a peer's probes reach the service through this node's routers, so that only this

@@ -85,10 +85,14 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 	return r
 }
 
-// isStepDownFutile reports that this node's router forwards nothing, and that an observer cannot take over.
-// A step-down would only elect a node behind the same router. Script: router-stalls-beside-failed-site.
+// isStepDownFutile reports that this node's router forwards nothing, and that a step-down
+// would elect a node behind the same router. Scripts: router-stalls-beside-failed-site, router-stalls-for-good.
 func (o observations) isStepDownFutile(observer string, vip netip.Prefix) bool {
-	return o.hasSilentRouter(vip) && !o.net.OwnLinkDown() && !isFit(new(o.view.PeerState(observer).State))
+	if !o.hasSilentRouter(vip) || o.net.OwnLinkDown() {
+		return false
+	}
+	neighbourIsNext := o.localPeerReports(vip, func(p cluster.Path, _ string) bool { return p.Lost() && !p.Suspect })
+	return neighbourIsNext || !isFit(new(o.view.PeerState(observer).State))
 }
 
 // mayBeServedHere reports that a peer reaches the service at this node, or at one that its probes do not name.

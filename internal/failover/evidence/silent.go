@@ -77,7 +77,7 @@ func (h hints) anyLiveNodeAnnounces() bool {
 }
 
 // hasRegularRoute reports that a live node announces with the ordinary attributes of an active one. A route
-// that no router has selected yet replaces nobody. Script: router-stalls-with-gossip.
+// that no router has selected yet replaces nobody. Script: ospf-short-silence.
 func (s *sources) hasRegularRoute() bool {
 	return slices.ContainsFunc(s.view.Exporters(), func(node string) bool {
 		state := s.view.Reported(node)

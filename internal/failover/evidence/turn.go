@@ -62,7 +62,7 @@ func (o observations) awaitsVerdict(peer *cluster.NodeView) bool {
 	}
 	for _, vip := range o.view.VIPs() {
 		for node, path := range o.allPaths(vip) {
-			if o.view.Node.SiteOf(node) == peer.Site && mayBeDark(path) {
+			if o.view.Node.SiteOf(node) == peer.Site && mayBeDark(path) && path.Suspect {
 				return true
 			}
 		}

@@ -130,7 +130,7 @@ func (t *transition) trackConcession() {
 }
 
 // isUnselected holds for a route that began as tentative, until it draws a probe or the stale one must have expired.
-// Scripts: ospf-short-silence, router-stalls-with-gossip.
+// Script: ospf-short-silence.
 func (t *transition) isUnselected() bool {
 	in := t.in
 	stillHidden := t.Unselected && (in.RankOnly || t.Mode == Regular && t.clock.Within(t.since, in.Stale.Lifetime))

@@ -25,8 +25,9 @@ func rightCauses(fault string) []string {
 		"link-silent": "node-dead cannot-serve", "uplink-cut": "node-dead route-gone", "uplink-silent": "node-dead route-gone",
 		"service-fails": "cannot-serve", "site-service-fails": "cannot-serve", "session-lost": "cannot-serve", "speaker-hangs": "cannot-serve",
 		"router-drops-vip": movedAway, "host-drops-vip": movedAway, "host-drops-vip-10s": movedAway, "new-connections-dropped": movedAway,
-		"no-listener": movedAway, "no-second-listener": movedAway, "router-stalls-3s": movedAway,
-		"probes-refused": "probes-filtered", "own-probes-dropped": "probes-filtered",
+		"no-listener": movedAway, "no-second-listener": movedAway,
+		"router-stalls-3s": movedAway + " route-gone", // a partition, unless the active node is alone in its site
+		"probes-refused":   "probes-filtered", "own-probes-dropped": "probes-filtered",
 		"route-filtered": "route-refused route-gone stepped-down no-standby few-holders", "wan-filter": "route-gone", "stop": "few-holders",
 	}[kind])
 }

@@ -32,6 +32,31 @@ func TestOtherSiteServesWhileUplinkIsCut(t *testing.T) {
 	})
 }
 
+// The router keeps its sessions, so the WAN keeps its route. a2 is behind it too, and is not tried.
+func TestRouterThatForwardsNothing(t *testing.T) {
+	t.Parallel()
+	stall := dropping([]string{"router-a"}, "forward", "")
+	runVariants(t, map[string]*design{
+		"eBGP":          {ServiceProbes: true},
+		"BGP into OSPF": {Routing: bgpIntoOSPF},
+	}, func(t *testing.T, d *design) {
+		n := startServing(t, d)
+		end := stall(n)
+		n.awaitServedBy("b1")
+		end()
+		n.awaitActive("a1")
+		n.awaitAlarmsCleared()
+		n.expectOutage(stalledRouterOutage)
+		n.expectServers("a1", "b1", "a1")
+	})
+}
+
+func TestShortRouterStallKeepsConnections(t *testing.T) {
+	t.Parallel()
+	n := endure(t, &disturbance{design{ServiceProbes: true}, 3 * time.Second, dropping([]string{"router-a"}, "forward", "")})
+	n.expectServers("a1")
+}
+
 func TestFailbackWaitsForUpstreamSessions(t *testing.T) {
 	t.Parallel()
 	n := startServing(t, &design{})

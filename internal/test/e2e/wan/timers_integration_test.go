@@ -13,6 +13,7 @@ const (
 	networkFailureOutage    = 3 * time.Second
 	silentHostOutage        = 2500 * time.Millisecond
 	blackHoleOutage         = 4 * time.Second
+	stalledRouterOutage     = 6 * time.Second
 	doubleFaultOutage       = 20 * time.Second
 )
 
