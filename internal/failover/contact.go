@@ -8,6 +8,7 @@ import (
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/takeover"
 	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
@@ -182,10 +183,10 @@ func (s *service) leavesToUnheardNode(d *services.Decision) bool {
 	})
 }
 
-func (s *service) hasActiveRemoteNode() bool {
-	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
-		state := peer.Service(s.view.Name)
-		return s.view.Node.IsRemote(peer.Name) && state.Fitness > services.Stuck && state.Handover == cluster.HandoverNone
+func hasActiveRemoteNode(v *view.Service) bool {
+	return slices.ContainsFunc(v.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Service(v.Name)
+		return v.Node.IsRemote(peer.Name) && state.Fitness > services.Stuck && state.Handover == cluster.HandoverNone
 	})
 }
 
@@ -222,7 +223,7 @@ func (s *service) awaitsSilentPeer(peer *cluster.NodeView, clock *timing.Clock) 
 
 // withholdLastResort keeps a node from announcing while it listens, or would hide the route of a better node.
 func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
-	yields := s.leavesToUnheardNode(d) || s.attempts.Uncovering && d.Degraded || s.contact.stalled && s.hasActiveRemoteNode()
+	yields := s.leavesToUnheardNode(d) || s.attempts.Uncovering && d.Degraded || s.contact.stalled && hasActiveRemoteNode(&s.view)
 	if !yields && (!s.contact.listens || d.Verdict != services.Announce) {
 		return false
 	}

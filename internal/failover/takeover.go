@@ -8,6 +8,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover/handover"
 	"rhid/internal/failover/takeover"
+	"rhid/internal/failover/view"
 	"rhid/services"
 )
 
@@ -42,10 +43,10 @@ func (s *service) advanceTakeover(probes bool) {
 			RankOnly:   !s.view.Via(model.ViaBGP),
 			Contending: contender.Announcing && contender.Rank == 0,
 		}
-		in.SharesAS = len(s.otherSitesInAS()) > 0
+		in.SharesAS = len(otherSitesInAS(&s.view)) > 0
 		in.Earlier = s.act.Verdict == services.Announce && s.term.number < in.Stale.Term
 		next, deadline := takeover.Next(old, &in, s.view.Now)
-		f.Machine, f.losesByMED = next, next.Mode == takeover.Tentative && s.canLoseByMED(in.Stale.Node)
+		f.Machine, f.losesByMED = next, next.Mode == takeover.Tentative && canLoseByMED(&s.view, in.Stale.Node)
 		s.view.WakeAt(deadline)
 		// Two nodes that hear each other would outbid each other's term for ever. Script: last-resorts-come-to-rest.
 		if next.Mode == takeover.Displacing && in.Stale.Silent && s.act.Announcing() {
@@ -64,13 +65,13 @@ func (s *service) advanceTakeover(probes bool) {
 }
 
 // otherSitesInAS returns the active nodes of the other sites' elections whose routers share an AS with this node's.
-func (s *service) otherSitesInAS() []*cluster.NodeView {
-	if s.view.Model.Conf.Scope != "site" || !s.view.Via(model.ViaBGP) {
+func otherSitesInAS(v *view.Service) []*cluster.NodeView {
+	if v.Model.Conf.Scope != "site" || !v.Via(model.ViaBGP) {
 		return nil
 	}
-	return slices.DeleteFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
-		sharesAS := s.view.Node.Config().RoutersShareAS(s.view.Node.Self(), peer.Name)
-		return s.view.SameScope(peer) || peer.Service(s.view.Name).Rank > 0 || !sharesAS
+	return slices.DeleteFunc(v.Announcers(), func(peer *cluster.NodeView) bool {
+		sharesAS := v.Node.Config().RoutersShareAS(v.Node.Self(), peer.Name)
+		return v.SameScope(peer) || peer.Service(v.Name).Rank > 0 || !sharesAS
 	})
 }
 
@@ -80,7 +81,7 @@ func (s *service) takeoverLevel() (level uint32) {
 		level = s.takeover.Level
 	}
 	if s.plan.Rank == 0 && !s.takeover.activeSince.IsZero() {
-		for _, peer := range s.otherSitesInAS() {
+		for _, peer := range otherSitesInAS(&s.view) {
 			level = max(level, peer.Service(s.view.Name).Takeover)
 		}
 	}
@@ -89,9 +90,9 @@ func (s *service) takeoverLevel() (level uint32) {
 
 // canLoseByMED reports that a tentative route needs no worse rank, at which the routers would fall back to another
 // site's route first. They compare the MEDs of nodes in one AS. Script: paused-daemon-with-site-scope.
-func (s *service) canLoseByMED(silent string) bool {
-	peer, known := s.view.Node.Config().Node(silent)
-	return known && s.view.Model.Conf.Scope == "site" && s.view.Via(model.ViaBGP) && peer.ASN == s.view.Node.Model.Self.ASN
+func canLoseByMED(v *view.Service, silent string) bool {
+	peer, known := v.Node.Config().Node(silent)
+	return known && v.Model.Conf.Scope == "site" && v.Via(model.ViaBGP) && peer.ASN == v.Node.Model.Self.ASN
 }
 
 // tentativeRank is the worst with BGP. OSPF has no MED to win a tie there against
