@@ -77,7 +77,7 @@ func (s successors) describe(vip netip.Prefix) handover.VIP {
 	}
 	for peer := range s.view.Node.LivePeers {
 		theirs, known := peer.Service(s.view.Name).PathTo(vip)
-		// Script: guard-beside-filter.
+		// A filter against probes is no reason to undo a withdrawal. Script: guard-beside-filter.
 		served := theirs.SoleObserver || slices.ContainsFunc(theirs.Nodes, func(node string) bool { return s.view.PeerState(node).Serving })
 		if known && theirs.Lost() && !served && (!theirs.Reflected || theirs.Port != 0) {
 			v.LostAt = append(v.LostAt, peer.Name)

@@ -54,7 +54,7 @@ type peerRoute struct {
 	withdrawnAt     time.Time // when it last stopped announcing
 	wasExported     bool      // since it began to announce
 	term            uint64    // when it was last heard
-	unheard         bool
+	unheard         bool      // as of the last evaluation
 	changedAt       time.Time // when its route last got better attributes
 	attributes      routeAttributes
 	lost            bool // it is down, and probes have confirmed that it serves nobody
@@ -128,7 +128,7 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 			s.peer(name).probesLostAt = node.Now
 		}
 	}
-	// Ports that were lost with the route get new probes first. Script: router-stalls-at-standbys.
+	// Ports that were lost with the route get new probes first. Script: boot-beside-dead-peer.
 	if path.routeLost() && path.portLost() && (len(result.Nodes) > 0 || result.Service.Answered&^path.raw.Service.Answered != 0) {
 		path.suspectSince = time.Time{}
 		s.RoutesChanged()

@@ -56,7 +56,8 @@ const (
 
 // Handover.
 const (
-	// Turn is the head start of each node whose attempt or backup route comes first.
+	// Turn is the head start of each node whose attempt or backup route comes first, and how long
+	// a new route may go unanswered before it gets better attributes.
 	Turn = 500 * time.Millisecond
 	// OSPFBackupLead shortens the wait for an OSPF backup route. Probes at rest are 250 ms apart, so the
 	// route comes 1.55 to 1.8 s into an outage: after a blip of 1.5 s, and a route calculation before 3 s.
