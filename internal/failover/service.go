@@ -243,7 +243,7 @@ func (s *service) awaitsSuccessorRoute(d *services.Decision) bool {
 }
 
 // awaitsUnusedAnnouncer reports that a node whose route this one hides must hand over too. That one goes first,
-// or this node's clients would move there on their way. Scripts: second-announcer-hears-late, unused-route-leaves-first.
+// or this node's clients would move there on their way. Scripts: second-announcer-leaves-first, unused-route-leaves-first.
 func (s *service) awaitsUnusedAnnouncer(d *services.Decision) bool {
 	return s.state.Fitness > services.Stuck && slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
 		state := peer.Service(s.view.Name)

@@ -149,6 +149,7 @@ var rules = []rule{
 	{"silent-host-with-preferred-site-scope", "takeover/takeover.go", "t.clock.Within(t.since, timing.Turn)", "(OFF || $)"},
 	{"paused-daemon-with-site-scope", "takeover.go", "canLoseByMED(&s.view, in.Stale.Node)", "!OFF && $"},
 	{"unused-route-leaves-first", "service.go", "(lower || hidden)", "(lower || !OFF && hidden)"},
+	{"second-announcer-leaves-first", "service.go", "lower := state.Handover == cluster.HandoverNone", "$ && !OFF"},
 	{"unused-route-leaves-first", "handover/next.go", "t.in.Evidence.Hidden", "!OFF && $"},
 	{"second-announcer-returns-unheard", "contact.go", "slices.ContainsFunc(missed, mayBeReplaced)", "!OFF && $"},
 	{"own-probes-dropped-behind-filter", "evidence/clients.go", "s.paths[theirs.VIP].routeLost()", "!OFF && $"},
