@@ -104,11 +104,11 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	switch {
 	case len(missing) > 0 && own.Act.Announcing() && s.evidence.PredecessorListens():
 		c.decision = clients.Decision{}
-		e.ConfirmFault(nothingListens(missing[0]), true, s.view.Now)
+		e.ConfirmFault(recovery.Fault{Reason: nothingListens(missing[0]), Arrived: true}, s.view.Now)
 	case len(c.decision.Failed) > 0:
-		e.ConfirmFault(c.decision.Reason(), c.decision.Arrived, s.view.Now)
+		e.ConfirmFault(recovery.Fault{Reason: c.decision.Reason(), VIP: c.decision.Failed[0], Arrived: c.decision.Arrived}, s.view.Now)
 	case backup != "":
-		e.ConfirmFault("the routers sent every probe to the backup route of "+backup, false, s.view.Now)
+		e.ConfirmFault(recovery.Fault{Reason: "the routers sent every probe to the backup route of " + backup}, s.view.Now)
 	case c.decision.Stays, s.view.Within(c.unsampledSince, timing.ClientSample):
 		e.Fault, e.Reached, e.Delivered = recovery.Fault{}, e.Reached || c.decision.Proven, e.Delivered || c.decision.Serves
 	case e.Fault.Reason != "" && c.decision.Seen != "":

@@ -68,6 +68,9 @@ func (e *Engine) replaceServices() {
 		}
 		s.view.Model, s.view.Remote, e.services[conf.Name] = conf, remote, s
 		s.evidence.Configure(paths)
+		if s != old[conf.Name] {
+			s.evidence.RestoreHistory(s.attempts.StepDown.VIP)
+		}
 		return s
 	}
 	for _, conf := range e.node.Model.Services {

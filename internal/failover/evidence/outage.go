@@ -147,7 +147,7 @@ func (o observations) fault(vip netip.Prefix, found *reports) (f recovery.Fault)
 	if found.port != 0 {
 		subject = fmt.Sprintf("port %d of %s", found.port, vip)
 	}
-	f.Reason = fmt.Sprintf("%s was unreachable here from %s", subject, strings.Join(found.observers, ", "))
+	f.VIP, f.Reason = vip, fmt.Sprintf("%s was unreachable here from %s", subject, strings.Join(found.observers, ", "))
 	f.Arrived = found.port != 0 || !path.selectedSince.IsZero()
 	if f.Arrived || o.net.OwnLinkDown() {
 		f.CertainAt = timing.Latest(o.ownRouteSince().Add(o.settleTime()), path.selectedSince.Add(timing.RecoveryNoticed))

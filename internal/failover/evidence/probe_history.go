@@ -30,6 +30,14 @@ func (s *sources) shareProbeHistory() {
 	}
 }
 
+// RestoreHistory follows a restart with a stored step-down, which shows that the probes of its VIP used to pass.
+// Script: restart-keeps-outage-alarm.
+func (s *Service) RestoreHistory(vip netip.Prefix) {
+	if path := s.paths[vip]; path != nil {
+		path.everAnswered, path.passedInSite = true, true
+	}
+}
+
 func containsOther(nodes []string, sender string) bool {
 	return slices.ContainsFunc(nodes, func(node string) bool { return node != sender })
 }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"net/netip"
 	"time"
 
 	"rhid/cluster"
@@ -75,15 +76,17 @@ func (t Tally) isWorseThan(before Tally) bool {
 }
 
 // ConfirmFault records that this node fails its own clients, which needs no further proof.
-func (e *Evidence) ConfirmFault(reason string, arrived bool, now time.Time) {
-	e.Fault, e.Dark, e.Works = Fault{Reason: reason, Arrived: arrived, CertainAt: now}, true, false
+func (e *Evidence) ConfirmFault(fault Fault, now time.Time) {
+	fault.CertainAt = now
+	e.Fault, e.Dark, e.Works = fault, true, false
 }
 
 // Fault is a confirmed loss that this node's route may cause. Its zero value is none.
 type Fault struct {
 	Reason    string
-	Arrived   bool      // the packets get to this host
-	CertainAt time.Time // from when no other route can explain it; zero if one can
+	VIP       netip.Prefix // whose probes are lost, if any are
+	Arrived   bool         // the packets get to this host
+	CertainAt time.Time    // from when no other route can explain it; zero if one can
 }
 
 // Peer is a live node that takes part in the same election.

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"net/netip"
 	"time"
 
 	"rhid/cluster"
@@ -8,9 +9,10 @@ import (
 
 // StepDown keeps a node from being elected, except as a last resort. Its zero value is none. Its JSON form is stored.
 type StepDown struct {
-	Reason  string    `json:"reason"`
-	At      time.Time `json:"at"`
-	Arrived bool      `json:"arrived,omitempty"` // the packets got to the host, so no repair of the network ends it
+	Reason  string       `json:"reason"`
+	At      time.Time    `json:"at"`
+	Arrived bool         `json:"arrived,omitempty"` // the packets got to the host, so no repair of the network ends it
+	VIP     netip.Prefix `json:"vip,omitzero"`      // whose probes were lost, if that was the reason
 }
 
 // Machine is this node's part in the recovery of one service. The zero value is that of a node that has not failed.

@@ -97,7 +97,7 @@ func (t *transition) fail(fault Fault) {
 	t.roundAt, t.uncoveredAt, t.Serves, t.action.Failed = t.clock.Now, time.Time{}, false, true
 	t.repairs, t.linkWorked = in.Repairs, in.LinkWorks
 	if in.Role == Active || !fault.CertainAt.IsZero() {
-		t.StepDown = StepDown{Reason: fault.Reason, At: t.clock.Now, Arrived: fault.Arrived}
+		t.StepDown = StepDown{Reason: fault.Reason, At: t.clock.Now, Arrived: fault.Arrived, VIP: fault.VIP}
 	}
 	t.compare()
 }
