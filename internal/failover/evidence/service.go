@@ -467,27 +467,31 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 	if s.anyPeerSees(vip, cluster.ClientsFailing) {
 		return false
 	}
+	// With scope: site, another site's clients say nothing about the node that these probes go to. Script: other-scope-hides-no-outage.
+	hasOwnServer := slices.ContainsFunc(s.paths[vip].lastReached, s.isNeighbour) && slices.ContainsFunc(s.view.Exporters(), s.isNeighbour)
 	for active := range s.view.Node.Peers {
 		if s.servesUnheard(active) {
 			return true
 		}
-		if !s.view.PeerState(active.Name).Serving {
+		if !s.view.PeerState(active.Name).Serving || hasOwnServer && !s.view.SameScope(active) {
 			continue
 		}
-		if !s.view.Node.IsRemote(active.Name) || slices.Contains(s.paths[vip].Nodes, active.Name) {
+		if !s.view.Node.IsRemote(active.Name) || slices.Contains(s.paths[vip].Nodes, active.Name) || s.sharesLossWithSiteOf(active, vip) {
 			return true
 		}
-		if s.net.probes.byNode[active.Name].unroutable() {
-			continue
-		}
-		for peer := range s.view.Node.LivePeers {
-			theirs, known := peer.Service(s.view.Name).PathTo(vip)
-			// A filter that passes path probes does not explain why this node's have stopped. Script: port-filter-hides-no-refusal.
-			explains := len(theirs.Nodes) == 0 || !s.paths[vip].everAnswered
-			ownFault := theirs.SoleObserver || !theirs.Suspect && s.net.probes.byNode[peer.Name].uplinkLost
-			if known && theirs.Lost() && !ownFault && explains && peer.Site == active.Site && peer != active {
-				return true
-			}
+	}
+	return false
+}
+
+// sharesLossWithSiteOf reports that a node beside an active one has lost the same probes, so that the filter is there. One that passes
+// path probes does not explain why this node's have stopped. Scripts: port-filter-hides-no-refusal, new-observer-beside-port-filter.
+func (s *sources) sharesLossWithSiteOf(active *cluster.NodeView, vip netip.Prefix) bool {
+	for peer := range s.view.Node.LivePeers {
+		theirs, known := peer.Service(s.view.Name).PathTo(vip)
+		explains := len(theirs.Nodes) == 0 || !s.canProbe(active, vip)
+		ownFault := theirs.SoleObserver || !theirs.Suspect && s.net.probes.byNode[peer.Name].uplinkLost
+		if known && theirs.Lost() && !ownFault && explains && peer.Site == active.Site && peer != active {
+			return !s.net.probes.byNode[active.Name].unroutable()
 		}
 	}
 	return false
