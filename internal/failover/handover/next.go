@@ -308,8 +308,8 @@ func (t *transition) action() Action {
 	if a.Verdict == services.Hold {
 		a.Rank = t.in.Settings.WorstRank
 	}
-	if t.againstStale && t.State == Backup && !a.Draining {
-		a.Rank = min(a.Rank, t.in.Evidence.Successors.rankAgainstStale())
+	if t.againstStale && t.State == Backup { // Script: silent-uplink-of-drained-site.
+		a.Rank, a.Draining = min(a.Rank, t.in.Evidence.Successors.rankAgainstStale()), false
 	}
 	if outranks := t.in.Evidence.Replacement.Outranks; t.State == Backup && outranks > 0 { // a draining route could not
 		a.Rank, a.Draining = max(min(a.Rank, 1), a.Rank-outranks), false

@@ -268,10 +268,11 @@ func (t *transition) hasBetterLastResort() bool {
 }
 
 // isLastResortBackup reports that no backup route of this site would do better. While nobody is served, one node announces alone.
+// Script: failed-backup-yields-to-unproven.
 func (t *transition) isLastResortBackup() bool {
 	better := func(p Peer) bool {
-		tie := p.Served == t.Attempt.Served && t.in.Role == Standby && (p.Announces || p.Earlier)
-		return p.ActiveHere || p.MayBackUp && (!p.Tried || p.Served > t.Attempt.Served || tie)
+		winsTie := t.in.Role == Standby && (p.Announces || p.Earlier) || t.SteppedDown() && !p.SteppedDown
+		return p.ActiveHere || p.MayBackUp && (!p.Tried || p.Served > t.Attempt.Served || p.Served == t.Attempt.Served && winsTie)
 	}
 	return t.in.Served > 0 && !t.harmful && !t.anyPeer(better)
 }
