@@ -6,7 +6,6 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/failover/evidence"
-	"rhid/internal/failover/takeover"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
 	"rhid/services"
@@ -39,7 +38,7 @@ type contact struct {
 func (c *contact) catchingUp() bool { return c.lost || !c.regainedAt.IsZero() }
 
 func (s *service) isActive() bool {
-	return s.act.Verdict == services.Announce && s.takeover.Mode != takeover.Tentative
+	return s.act.Verdict == services.Announce && !s.takeover.IsTentativeStandby()
 }
 
 // noteLossOfContact remembers what this node knew, unless it has yet to catch up after an earlier loss.

@@ -226,16 +226,13 @@ func (s *service) keepsRank(d *services.Decision, degraded bool) bool {
 	return s.contact.keepsRoute && s.act.Announcing() && !degraded || s.awaitsUnusedAnnouncer(d) || s.awaitsSuccessorRoute(d)
 }
 
-// awaitsSuccessorRoute reports that no router has received a route of the elected nodes. Giving way before that would send
-// this node's clients to another site, and from there to the successor. Script: successor-exports-nothing.
+// awaitsSuccessorRoute reports that no router has received the route of some elected node. Giving way before that would send
+// this node's clients to a third node, and on from there. Scripts: successor-exports-nothing, one-successor-exports-nothing.
 func (s *service) awaitsSuccessorRoute(d *services.Decision) bool {
 	awaited := false
 	for peer := range s.view.Node.LivePeers {
 		if state := peer.Service(s.view.Name); s.view.SameScope(peer) && d.Candidate(peer.Name).Chosen {
-			if state.Announcing && !state.Undelivered {
-				return false
-			}
-			awaited = true
+			awaited = awaited || !state.Announcing || state.Undelivered
 		}
 	}
 	undemoted := s.handover.State == handover.AwaitingSuccessor && s.act.Rank < len(s.view.Model.Conf.Order)

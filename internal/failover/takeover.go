@@ -16,8 +16,9 @@ import (
 type takeoverState struct {
 	takeover.Machine
 
-	activeSince time.Time // zero unless it is elected, and not tentative
-	losesByMED  bool      // its tentative route keeps its rank, with a MED that is one higher
+	activeSince   time.Time // zero unless it is elected, and no tentative standby
+	replacedSince time.Time // zero unless all its probes arrive at a node that has taken over unheard
+	losesByMED    bool      // its tentative route keeps its rank, with a MED that is one higher
 }
 
 // handsOver reports that this node was active, is healthy, and still waits for proof. An older peer
@@ -46,7 +47,7 @@ func (s *service) advanceTakeover(probes bool) {
 		in.SharesAS = len(otherSitesInAS(&s.view)) > 0
 		in.Earlier = s.act.Verdict == services.Announce && s.term.number < in.Stale.Term
 		next, deadline := takeover.Next(old, &in, s.view.Now)
-		f.Machine, f.losesByMED = next, next.Mode == takeover.Tentative && canLoseByMED(&s.view, in.Stale.Node)
+		f.Machine, f.losesByMED = next, next.IsTentativeStandby() && canLoseByMED(&s.view, in.Stale.Node)
 		s.view.WakeAt(deadline)
 		// Two nodes that hear each other would outbid each other's term for ever. Script: last-resorts-come-to-rest.
 		if next.Mode == takeover.Displacing && in.Stale.Silent && s.act.Announcing() {
@@ -61,7 +62,7 @@ func (s *service) advanceTakeover(probes bool) {
 		plan.Reason.Evidence = "with the takeover attributes, against the route of " + f.Displaced() + "; " + plan.Reason.Evidence
 	case takeover.Regular:
 	}
-	s.view.TrackSince(&f.activeSince, elected && f.Mode != takeover.Tentative)
+	s.view.TrackSince(&f.activeSince, elected && !f.IsTentativeStandby())
 }
 
 // otherSitesInAS returns the active nodes of the other sites' elections whose routers share an AS with this node's.
@@ -95,10 +96,12 @@ func canLoseByMED(v *view.Service, silent string) bool {
 	return known && v.Model.Conf.Scope == "site" && v.Via(model.ViaBGP) && peer.ASN == v.Node.Model.Self.ASN
 }
 
-// tentativeRank is the worst with BGP. OSPF has no MED to win a tie there against
+// tentativeRank of a standby is the worst with BGP. OSPF has no MED to win a tie there against
 // a failed node's kept route or a backup, so it uses the next rank. Script: ospf-kept-route.
 func (s *service) tentativeRank() int {
 	switch worst := len(s.view.Model.Conf.Order); {
+	case s.takeover.LastRank > 0:
+		return s.takeover.LastRank
 	case s.takeover.losesByMED:
 		return s.plan.Rank
 	case s.view.Via(model.ViaBGP):
@@ -112,7 +115,7 @@ func (s *service) tentativeRank() int {
 // that it cannot hear may have failed, and keep its route. Script: kept-route-in-partition.
 func (s *service) mustWinTie() bool {
 	mayKeep := s.keepsWhenAllDown() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
-	atWorstRank := s.takeover.Mode == takeover.Tentative && !s.takeover.losesByMED
+	atWorstRank := s.takeover.IsTentativeStandby() && !s.takeover.losesByMED
 	return atWorstRank && mayKeep && s.view.Via(model.ViaBGP) && s.view.Model.Conf.Metric.Step > 1
 }
 

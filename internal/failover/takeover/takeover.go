@@ -38,6 +38,8 @@ type Machine struct {
 	Concedes bool
 	// Unselected means that a silent node's route still has the traffic, so that this node does not supersede it.
 	Unselected bool
+	// LastRank is its rank when it was last not tentative. It keeps that while it is; 0 if it was a standby.
+	LastRank int
 
 	elected   bool
 	since     time.Time // of the mode
@@ -70,7 +72,7 @@ type Stale struct {
 	Confirmed  bool // they have been lost for loss_time
 	SiteAlive  bool // its site shows a sign of life, so this is no partition
 	Superseded bool // another node has been active since
-	Yields     bool // its version of rhid follows Machine.From
+	Yields     bool // its version of rhid follows Machine.From, and it does not say that it can serve
 }
 
 // Input is all that a transition depends on, besides the machine and the time.
@@ -89,7 +91,8 @@ type Input struct {
 func Next(m Machine, in *Input, now time.Time) (Machine, time.Time) {
 	t := transition{Machine: m, in: in, clock: timing.At(now)}
 	mayStillServe := in.Stale.Silent && in.Stale.Probed && !in.Stale.Superseded
-	if !t.elected && mayStillServe {
+	promoted := in.Rank < t.LastRank && t.Mode == Regular // Script: second-announcer-keeps-its-rank.
+	if (!t.elected || promoted) && mayStillServe {
 		t.enter(Tentative)
 	}
 	t.Unselected = t.isUnselected()
@@ -104,6 +107,9 @@ func Next(m Machine, in *Input, now time.Time) (Machine, time.Time) {
 	}
 	if in.Stale.Node == t.From && !in.Stale.SiteAlive { // the sign of life was out of date
 		t.From = ""
+	}
+	if t.Mode != Tentative {
+		t.LastRank = in.Rank
 	}
 	t.trackConcession()
 	// An answer shows that they have. None comes if the routers prefer their own site, or from an older release.
@@ -190,6 +196,9 @@ func (t *transition) displace() {
 }
 
 func (t *transition) enter(mode Mode) { t.Mode, t.Level, t.since = mode, 0, t.clock.Now }
+
+// IsTentativeStandby reports a tentative route of a node that was a standby before.
+func (m *Machine) IsTentativeStandby() bool { return m.Mode == Tentative && m.LastRank == 0 }
 
 // Displaced returns the node whose route the takeover attributes are against, or "".
 func (m *Machine) Displaced() string {
