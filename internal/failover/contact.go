@@ -72,14 +72,26 @@ func (s *service) updateContact() {
 	}
 	c.lost = lost
 	s.trackLink(disconnected)
-	routeGone := disconnected && (s.evidence.RouteIsLost() || s.evidence.ServedElsewhere()) // Script: session-returns-in-partition.
-	routeMayRemain := s.isActive() && !routeGone
 	s.holdDownAfterMissedTakeover()
-	mayBeReplaced := c.catchingUp() && !routeMayRemain && !s.evidence.DrawsTraffic() && s.awaitsNews()
-	c.listens = hasRoutes && (mayBeReplaced || s.defersToUnheardNode())
+	c.listens = false
+	if hasRoutes {
+		s.updateListening(disconnected)
+	}
 	if !lost && !c.listens && s.hasCaughtUp() {
 		*c = contact{}
 	}
+}
+
+func (s *service) updateListening(disconnected bool) {
+	routeGone := disconnected && (s.evidence.RouteIsLost() || s.evidence.ServedElsewhere()) // Script: session-returns-in-partition.
+	routeMayRemain, c := s.isActive() && !routeGone, &s.contact
+	mayBeReplaced := c.catchingUp() && !routeMayRemain && !s.evidence.DrawsTraffic() && s.awaitsNews()
+	s.view.TrackSince(&s.takeover.replacedSince, s.view.HasUnheardCandidate() && s.evidence.TakenOverUnheard())
+	defers := s.defersToUnheardNode()
+	if defers && s.act.Announcing() {
+		s.restartHoldDown()
+	}
+	c.listens = defers || mayBeReplaced
 }
 
 // hasCaughtUp allows for gossip that is out of date. A node that has just started has none. Script: crash-just-after-start.
@@ -165,12 +177,13 @@ func (s *service) backupThatStays() string {
 }
 
 // defersToUnheardNode keeps a node from announcing beside one that has taken over unheard, and from being the
-// last resort while clients are served. Scripts: repair-in-partition, stepped-down-in-partition.
+// last resort while clients are served. A route that it announces already gets time to be selected.
+// Scripts: repair-in-partition, stepped-down-in-partition, both-recover-in-partition.
 func (s *service) defersToUnheardNode() bool {
-	if s.act.Announcing() || !s.view.HasUnheardCandidate() {
-		return false
+	if s.act.Announcing() {
+		return s.view.Model.Conf.AnnouncersN() == 1 && s.view.Elapsed(s.takeover.replacedSince, timing.LSAInterval)
 	}
-	return s.attempts.SteppedDown() && s.evidence.ServedElsewhere() || s.evidence.TakenOverUnheard()
+	return !s.takeover.replacedSince.IsZero() || s.view.HasUnheardCandidate() && s.attempts.SteppedDown() && s.evidence.ServedElsewhere()
 }
 
 // leavesToUnheardNode reports that this node is no last resort, because a candidate that it cannot hear

@@ -148,7 +148,8 @@ func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]s
 	}
 	e.storeStepDown(s)
 	s.export.Timers.Update(plan, views, s.act.Announcing() && s.export.Summary.All)
-	if !e.drills.Affects(s.view.Name) { // a drill leaves hold-downs as they were
+	// A drill leaves hold-downs as they were, and so does a route that no router uses. Script: unselected-route-keeps-hold-down.
+	if !e.drills.Affects(s.view.Name) && !s.takeover.Unselected {
 		s.fitness.EndHoldDownIfBest(plan)
 	}
 	s.export.TrackRefusal(plan.Verdict)

@@ -161,7 +161,8 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 		stale.Permanent = route.running || probes.runsUnheard() || s.bgp() != nil && s.bgp().lacksHoldTimer()
 		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer) && !s.view.Within(route.site.returnedAt, timing.Rejoin)
 		stale.Probed, stale.Superseded = s.hasProbed(peer), route.superseded
-		stale.Yields = peer.State.Has(cluster.CapabilityServiceProbes)
+		// One that says it is able keeps the clients that reach it. Script: able-node-is-not-superseded.
+		stale.Yields = peer.State.Has(cluster.CapabilityServiceProbes) && !s.SaysAble(peer.Name)
 	}
 	return stale, true
 }
