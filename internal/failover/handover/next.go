@@ -308,7 +308,9 @@ func (t *transition) action() Action {
 	if a.Verdict == services.Hold {
 		a.Rank = t.in.Settings.WorstRank
 	}
-	if t.againstStale && t.State == Backup { // Script: silent-uplink-of-drained-site.
+	// A drained backup beats the stale route only if no other can. Scripts: silent-uplink-of-drained-site, drain-behind-silent-uplink.
+	givesWay := a.Draining && t.in.Evidence.Replacement.Awaited
+	if t.againstStale && t.State == Backup && !givesWay {
 		a.Rank, a.Draining = min(a.Rank, t.in.Evidence.Successors.rankAgainstStale()), false
 	}
 	if outranks := t.in.Evidence.Replacement.Outranks; t.State == Backup && outranks > 0 { // a draining route could not
