@@ -43,6 +43,9 @@ func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Ev
 		}
 	}
 	e.Works = !troubled && s.unheardLossSince.IsZero()
+	e.Replaces = slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		return s.isNeighbour(peer.Name) && isLeavingBackup(order, peer.Name, new(peer.Service(s.view.Name)))
+	})
 	o.addTurn(&e, order)
 	o.addPeers(&e)
 	return e, suspected

@@ -51,6 +51,7 @@ type Evidence struct {
 	Unreached   string // describes a dark site that might reach another active node; empty if there is none
 	Reached     bool   // the probes of a peer, or clients, get through to the service here
 	Delivered   bool   // this node's own probes come back to it
+	Replaces    bool   // a backup in this site is drained or stopping, so this node's route is meant to take its clients
 	Connections bool   // established connections work here, although new ones fail
 
 	SettledAt   time.Time // from when the results are about the present routes; zero while a node is changing one

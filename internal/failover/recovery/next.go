@@ -96,7 +96,8 @@ func (t *transition) fail(fault Fault) {
 	}
 	t.roundAt, t.uncoveredAt, t.Serves, t.action.Failed = t.clock.Now, time.Time{}, false, true
 	t.repairs, t.linkWorked = in.Repairs, in.LinkWorks
-	if in.Role == Active || !fault.CertainAt.IsZero() {
+	// A replacement that fails would otherwise be tried for ever. Script: drain-of-a-backup-onto-black-hole.
+	if in.Role == Active || !fault.CertainAt.IsZero() || in.Replaces {
 		t.StepDown = StepDown{Reason: fault.Reason, At: t.clock.Now, Arrived: fault.Arrived, VIP: fault.VIP}
 	}
 	t.compare()
