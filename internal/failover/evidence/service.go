@@ -467,13 +467,11 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 	if s.anyPeerSees(vip, cluster.ClientsFailing) {
 		return false
 	}
-	// With scope: site, another site's clients say nothing about the node that these probes go to. Script: other-scope-hides-no-outage.
-	hasOwnServer := slices.ContainsFunc(s.paths[vip].lastReached, s.isNeighbour) && slices.ContainsFunc(s.view.Exporters(), s.isNeighbour)
 	for active := range s.view.Node.Peers {
 		if s.servesUnheard(active) {
 			return true
 		}
-		if !s.view.PeerState(active.Name).Serving || hasOwnServer && !s.view.SameScope(active) {
+		if !s.view.PeerState(active.Name).Serving || !s.view.SameScope(active) && s.isRoutedWithinSite(vip) {
 			continue
 		}
 		if !s.view.Node.IsRemote(active.Name) || slices.Contains(s.paths[vip].Nodes, active.Name) || s.sharesLossWithSiteOf(active, vip) {
@@ -481,6 +479,12 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 		}
 	}
 	return false
+}
+
+// isRoutedWithinSite reports that the probes go to this site's own node, about which another site's clients say nothing.
+// Script: other-scope-hides-no-outage.
+func (s *sources) isRoutedWithinSite(vip netip.Prefix) bool {
+	return slices.ContainsFunc(s.paths[vip].lastReached, s.isNeighbour) && slices.ContainsFunc(s.view.Exporters(), s.isNeighbour)
 }
 
 // sharesLossWithSiteOf reports that a node beside an active one has lost the same probes, so that the filter is there. One that passes
