@@ -77,6 +77,10 @@ type PortReport struct {
 	Stalled int // the client retransmits, or the server repeats what the client has acknowledged
 	Waiting int // the kernel has acknowledged the client's data, and for a second the server has sent none
 
+	// Ignored means that this host has sent no answer at all to a failed SYN, or to a stalled connection's data.
+	// Neither a lost packet nor a spoofed SYN looks like that.
+	Ignored bool
+
 	Listener  Listener
 	QueueFull bool // the listener's accept queue is full
 	Sampled   bool // the port is so busy that the counts cover only a share of its clients

@@ -55,6 +55,7 @@ type flow struct {
 	workedAt     time.Time
 	waitingSince time.Time
 	unanswered   bool // the client has sent data since the server last did
+	repeated     bool // it has retransmitted since the server's last segment
 	stalled      bool
 	closed       bool
 }
@@ -195,7 +196,8 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 		f.progress(continues, now)
 	}
 	if p.Length > 0 {
-		f.stalled = f.up.send(p, now) || f.stalled
+		again := f.up.send(p, now)
+		f.stalled, f.repeated = f.stalled || again, f.repeated || again
 		f.unanswered = f.unanswered || p.Length > 1 && f.up.sentAt.Equal(now)
 	}
 }
@@ -222,6 +224,7 @@ func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 		f.synAck(p, now)
 		return
 	}
+	f.repeated = false
 	speaks := p.Length > 0 || p.Flags&capture.FIN != 0
 	switch {
 	case f.attempt == proxied && (p.Window > 0 || p.Length > 0), f.attempt == presumed && speaks:
@@ -261,9 +264,15 @@ func (f *flow) mayFail() bool { return f.isPending() && (!f.udp || f.port.Number
 func (f *flow) fail() {
 	if f.mayFail() {
 		f.counts().Failed++
+		if !f.udp && f.attempt == requested && !f.down.hasAcked {
+			f.noteIgnored()
+		}
 	}
 	f.deadline = time.Time{}
 }
+
+// noteIgnored does nothing with direct server return, where no answer passes this host.
+func (f *flow) noteIgnored() { f.counts().Ignored = f.counts().Ignored || !f.vip.direct }
 
 func (f *flow) refuse() {
 	if f.mayFail() {
@@ -296,6 +305,9 @@ func (f *flow) countConnection(now time.Time) {
 	case f.foreign || f.udp || f.attempt != settled:
 	case f.stalled && !f.closed:
 		f.counts().Stalled++
+		if f.repeated {
+			f.noteIgnored()
+		}
 	case !f.closed && !f.waitingSince.IsZero() && now.Sub(f.waitingSince) >= waitingAfter:
 		f.counts().Waiting++
 	case now.Sub(f.workedAt) < recent:

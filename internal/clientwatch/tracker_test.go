@@ -103,14 +103,17 @@ func TestTracker(t *testing.T) {
 		{name: "working ends after two seconds", script: opened + exchange + "2100", want: PortReport{Completed: 1}},
 		{name: "closed without data", script: opened + "3 < FA 500 100; 4 > FA 100 501; 1500", want: PortReport{Completed: 1}},
 		{name: "SYN not yet overdue", script: "1 > S 99; 300"},
-		{name: "SYN dropped", script: "0 > S 99; 300", want: PortReport{Failed: 1}},
-		{name: "each SYN counts", script: "0 > S 99; 1000 > S 99; 3000 > S 99; 7000 > S 99; 9000", want: PortReport{Failed: 4}},
+		{name: "SYN dropped", script: "0 > S 99; 300", want: PortReport{Failed: 1, Ignored: true}},
+		{name: "each SYN counts", script: "0 > S 99; 1000 > S 99; 3000 > S 99; 7000 > S 99; 9000", want: PortReport{Failed: 4, Ignored: true}},
 		{name: "next segment not yet overdue", script: "0 > S 99; 1 < SA 499 100; 900"},
 		{
 			name: "replies dropped", script: "50 > S 99; 51 < SA 499 100; 1050 > S 99; 1051 < SA 499 100; 1060 < SA 499 100; 2100",
 			want: PortReport{Failed: 2},
 		},
-		{name: "late success", script: "0 > S 99; 400 < SA 499 100; 401 > A 100 500; 2000", want: PortReport{Failed: 1, Completed: 1}},
+		{
+			name: "late success", script: "0 > S 99; 400 < SA 499 100; 401 > A 100 500; 2000",
+			want: PortReport{Failed: 1, Completed: 1, Ignored: true},
+		},
 		{name: "refused", script: "0 > S 99; 1 < RA 0 100; 2000", want: PortReport{Refused: 1}},
 		{name: "scanner", script: "0 > S 99; 1 < SA 499 100; 2 > R 100; 2000"},
 		{name: "service probe behind NAT", script: "0 > SP 99; 1 < SA 499 100; 2000"},
@@ -126,8 +129,12 @@ func TestTracker(t *testing.T) {
 		{name: "SYN proxy, reset", script: "0 > S 99; 1 < SAZ 499 100; 2 > A 100 500; 3 < R 500; 1000", want: PortReport{Refused: 1}},
 
 		{name: "old connection works", script: exchange + "100", want: PortReport{Working: 1}},
-		{name: "client retransmits", script: exchange + "10 > A 110 520 10; 210 > A 110 520 10; 300", want: PortReport{Stalled: 1}},
-		{name: "after a long back-off", script: "0 > A 110 520 10; 6400 > A 110 520 10; 6500", want: PortReport{Stalled: 1}},
+		{
+			name: "client retransmits", script: exchange + "10 > A 110 520 10; 210 > A 110 520 10; 300",
+			want: PortReport{Stalled: 1, Ignored: true},
+		},
+		{name: "after a long back-off", script: "0 > A 110 520 10; 6400 > A 110 520 10; 6500", want: PortReport{Stalled: 1, Ignored: true}},
+		{name: "one answer lost", script: "0 > A 100 500 9; 1 < A 500 109; 200 > A 100 500 9; 201 < A 500 109; 300", want: PortReport{Stalled: 1}},
 		{name: "client has gone", script: "0 > A 100 500; 0 < A 500 100 20; 200 < A 500 100 20; 300"},
 		{
 			name: "acknowledgement dropped", script: "0 > A 100 500; 0 < A 500 100 20; 10 > A 100 520; 2200 < A 500 100 20; 2300",
@@ -143,6 +150,7 @@ func TestTracker(t *testing.T) {
 
 		{name: "direct", direct: true, script: "0 > S 99; 700 > A 100 500; 710 > A 100 520; 800", want: PortReport{Completed: 1, Working: 1}},
 		{name: "direct, no answer", direct: true, script: "0 > S 99; 1000", want: PortReport{Failed: 1}},
+		{name: "direct, repeated", direct: true, script: "0 > A 100 500 10; 200 > A 100 500 10; 300", want: PortReport{Stalled: 1}},
 		{name: "direct, unknown", script: "0 > S 99; 2 > A 100 500 10; 5 > A 110 520; 1500", want: PortReport{Completed: 1, Working: 1}},
 		{name: "direct, UDP", direct: true, port: dns, script: "0 > -; 2000"},
 
@@ -151,7 +159,7 @@ func TestTracker(t *testing.T) {
 		{name: "unlisted UDP", port: Port{54, true}, script: "0 > -; 1 < -; 2 > -; 2000", want: PortReport{Completed: 1}},
 		{name: "this host's queries", port: Port{54, true}, script: "0 < -; 1 > -; 2 < -; 100"},
 		{name: "path probe", port: Port{40000, true}, script: "0 > - 0 0 50; 1 < - 0 0 50; 100"},
-		{name: "unlisted TCP", port: Port{Number: 81}, script: "0 > S 99; 300", want: PortReport{Failed: 1}},
+		{name: "unlisted TCP", port: Port{Number: 81}, script: "0 > S 99; 300", want: PortReport{Failed: 1, Ignored: true}},
 
 		{
 			name: "flood: new client", levels: noSYNs, script: opened + "3 > A 100 500 10; 4 < A 500 110 20; 100",
@@ -161,7 +169,7 @@ func TestTracker(t *testing.T) {
 		{name: "flood: keepalive", levels: noSYNs, script: "0 > A 99 500; 1 < A 500 100; 4 < A 500 100 20; 100"},
 		{name: "flood of ACKs", levels: noSYNs, script: "0 > A 100 500; 1 < R 500; 2000"},
 		{name: "bulk: served", levels: onlySYNs, script: opened + "1300", want: PortReport{Completed: 1}},
-		{name: "bulk: SYN dropped", levels: onlySYNs, script: "0 > S 99; 300", want: PortReport{Failed: 1}},
+		{name: "bulk: SYN dropped", levels: onlySYNs, script: "0 > S 99; 300", want: PortReport{Failed: 1, Ignored: true}},
 		{name: "bulk: no way back", levels: onlySYNs, script: "0 > S 99; 1 < SA 499 100; 1020 < SA 499 100; 3000", want: PortReport{Failed: 1}},
 		{name: "bulk: direct", levels: onlySYNs, direct: true, script: "0 > S 99; 2 > A 100 500; 3000"},
 		{name: "bulk: SYN proxy", levels: onlySYNs, script: "0 > S 99; 1 < SAZ 499 100; 2 > A 100 500; 3 < A 500 100; 3000"},

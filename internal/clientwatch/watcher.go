@@ -126,6 +126,7 @@ func (r Report) after(earlier Report) Report {
 		sum.Completed += before.Completed
 		sum.Failed += before.Failed
 		sum.Refused += before.Refused
+		sum.Ignored = sum.Ignored || before.Ignored
 		r.Ports[port] = sum
 	}
 	return r

@@ -47,7 +47,7 @@ func testServedAndDropped(t *testing.T, r *rig, vip netip.Prefix) {
 	r.attempt(vip, 80)
 	r.attempt(vip, 80)
 	r.request(r.request(old))
-	r.expect(vip, web, PortReport{Failed: 2, Working: 1, Listener: Listens})
+	r.expect(vip, web, PortReport{Failed: 2, Working: 1, Ignored: true, Listener: Listens})
 }
 
 func TestServedThenNewConnectionsDropped(t *testing.T) { eachFamily(t, "", testServedAndDropped) }
@@ -83,6 +83,16 @@ func TestRepliesDropped(t *testing.T) {
 	})
 }
 
+func TestIgnoredTerminal(t *testing.T) {
+	eachFamily(t, "", func(_ *testing.T, r *rig, vip netip.Prefix) {
+		old := r.served("tcp", vip, 80)
+		r.host.rules("filter", "input", 0, "tcp dport 80 drop")
+		r.watch(vip, Packets, web)
+		must(old.Write([]byte("ping")))
+		r.expect(vip, web, PortReport{Stalled: 1, Ignored: true, Listener: Listens})
+	})
+}
+
 func TestSilentPortShowsItsEarlierClients(t *testing.T) {
 	eachFamily(t, "", func(t *testing.T, r *rig, vip netip.Prefix) {
 		old := r.served("tcp", vip, 80)
@@ -109,7 +119,7 @@ func TestFullAcceptQueue(t *testing.T) {
 		r.client.dial("tcp", vip, 90, waitLimit)
 		must(r.client.dial("tcp", vip, 90, waitLimit).Write([]byte("ping")))
 		r.attempt(vip, 90)
-		r.expect(vip, port, PortReport{Completed: 2, Failed: 1, Waiting: 1, Listener: Listens, QueueFull: true})
+		r.expect(vip, port, PortReport{Completed: 2, Failed: 1, Waiting: 1, Ignored: true, Listener: Listens, QueueFull: true})
 	})
 }
 

@@ -53,6 +53,7 @@ func watched(conf *config.Service, port clientwatch.Port, connections bool, peri
 
 func TestVerdicts(t *testing.T) {
 	busy, failing := period{time.Minute, counts{Completed: 2}}, counts{Failed: 1, Working: 6}
+	ignored := counts{Failed: 1, Ignored: true}
 	for name, tt := range map[string]struct {
 		periods []period
 		want    cluster.ClientVerdict
@@ -78,6 +79,10 @@ func TestVerdicts(t *testing.T) {
 		"one refusal":           {[]period{{once, counts{Refused: 1}}}, cluster.ClientsFailing, ""},
 		"one lost packet":       {[]period{{3 * once, counts{Stalled: 1}}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
 		"one terminal of many":  {[]period{{time.Minute, counts{Stalled: 1, Working: 1}}}, cluster.ClientsUnknown, ""},
+		"an ignored SYN":        {[]period{{once, ignored}}, cluster.ClientsFailing, ""},
+		"an ignored terminal":   {[]period{{once, counts{Stalled: 1, Ignored: true}}}, cluster.ClientsFailing, ""},
+		"an ignored stranger":   {[]period{{once, counts{Working: 1}}, {time.Hour, counts{}}, {once, ignored}}, cluster.ClientsUnknown, ""},
+		"ignored, and full":     {[]period{{once, counts{Failed: 1, Ignored: true, QueueFull: true}}}, cluster.ClientsOverloaded, ""},
 		"terminals retransmit": {
 			[]period{{time.Second, counts{Stalled: 6}}}, cluster.ClientsFailing, "port 8583: no new connection in 1 s; 6 old ones get no answer",
 		},
@@ -98,6 +103,13 @@ func TestVerdicts(t *testing.T) {
 		if got.Verdict != tt.want || tt.seen != "" && got.String() != tt.seen {
 			t.Errorf("%s: %s (%s), want %s (%s)", name, got.Verdict, got, tt.want, tt.seen)
 		}
+	}
+}
+
+func TestUnlistedPortMayIgnoreAClient(t *testing.T) {
+	w, clock := watched(&config.Service{VIPs: service.VIPs}, clientwatch.Port{}, true, period{once, counts{Failed: 1, Ignored: true}})
+	if got := w.evidence(Loss{VIP: address}, clock.Now)[0]; got.Verdict != cluster.ClientsUnknown {
+		t.Errorf("%s (%s), want unknown", got.Verdict, got)
 	}
 }
 

@@ -59,25 +59,21 @@ func (a *arrivals) isCutOff(began, now time.Time, lossTime time.Duration) bool {
 	return a.used && !a.filtered && now.Sub(timing.Latest(began, a.lastAt)) >= timing.ClientSilence
 }
 
-// failures is a run of failures without a success. A single one proves nothing: it may be a scan, or one lost packet.
+// failures is a run of failures without a success. A single one may be a scan or a lost packet, unless it is conclusive.
 type failures struct {
 	first, last time.Time
 	proven      bool
 }
 
-func (f *failures) add(now time.Time) {
+func (f *failures) add(now time.Time, conclusive bool) {
 	if f.first.IsZero() || !f.proven && now.Sub(f.last) > timing.ClientRetry {
 		f.first = now
 	}
 	f.last = now
-	f.proven = f.proven || now.Sub(f.first) >= timing.ClientFailure
+	f.proven = f.proven || conclusive || now.Sub(f.first) >= timing.ClientFailure
 }
 
-// observe takes a report. An unlisted port may be closed, so a reset from there is no failure.
-func (p *port) observe(r clientwatch.PortReport, listed bool, now time.Time, lossTime time.Duration) {
-	if !listed {
-		r.Refused = 0
-	}
+func (p *port) observe(r clientwatch.PortReport, now time.Time, lossTime time.Duration) {
 	if p.latest.Listener == clientwatch.NoListener && r.Listener == clientwatch.Listens { // the refusals are over
 		p.newFailures = failures{}
 	}
@@ -95,14 +91,14 @@ func (p *port) observe(r clientwatch.PortReport, listed bool, now time.Time, los
 	case r.Refused > 0:
 		p.newFailures.proven = true
 	case r.Failed > 0:
-		p.newFailures.add(now)
+		p.newFailures.add(now, r.Ignored)
 	}
 	// A server may leave some messages unanswered, so waiting counts only beside a full queue: the process hangs.
 	full := now.Sub(p.fullAt) < lossTime
 	if r.Working > 0 {
 		p.oldFailures = failures{}
 	} else if r.Stalled > 0 || full && r.Waiting > 0 {
-		p.oldFailures.add(now)
+		p.oldFailures.add(now, r.Ignored && r.Stalled > 0)
 	}
 	p.verdict = p.judge(now.Sub(p.completedAt) < lossTime, full)
 }

@@ -31,6 +31,7 @@ type vip struct {
 	gapEndedAt  time.Time // when a packet last ended a silence; zero if a probe has arrived since
 	cutOff      bool
 	connections bool
+	hasWorked   bool // for some client
 }
 
 // Requests are for the watcher, by VIP.
@@ -90,15 +91,28 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 	v.terminals.observe(&r, now)
 	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections || v.terminals.fellSilent != wasSilent
 	v.reported, v.blind, v.cutOff, v.connections = true, blind, cutOff, r.Connections
+	for _, seen := range r.Ports {
+		v.hasWorked = v.hasWorked || seen.Completed+seen.Working > 0
+	}
 	for key, p := range v.ports {
 		verdict, listener := p.verdict, p.latest.Listener
-		p.observe(r.Ports[key], key.Number != 0, now, w.lossTime)
+		p.observe(v.significant(key, r.Ports[key]), now, w.lossTime)
 		if key.Number != 0 && !key.UDP {
 			p.observeArrivals(r.Senders[key], r.Before[key], w.began, now, w.lossTime)
 		}
 		changed = changed || p.verdict != verdict || p.latest.Listener != listener
 	}
 	return changed
+}
+
+// significant drops the failures that would decide at once, where they may be normal. An unlisted port may be closed, and
+// once a client has contradicted the probes, one that is ignored may be a stranger. Script: first-ignored-client-decides.
+func (v *vip) significant(key clientwatch.Port, seen clientwatch.PortReport) clientwatch.PortReport {
+	if key.Number == 0 {
+		seen.Refused = 0
+	}
+	seen.Ignored = seen.Ignored && key.Number != 0 && !v.hasWorked
+	return seen
 }
 
 // observePackets reports that nothing arrives any more. Without probes, quiet clients leave long gaps. Script: last-node-unprobed.

@@ -124,14 +124,14 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 		case a.refused:
 			port.Refused++
 		default:
-			port.Failed++
+			port.Failed, port.Ignored = port.Failed+1, true
 		}
 	}
 	for _, c := range v.clients {
 		switch {
 		case c.port != number || c.connection == nil:
 		case c.failing && c.arrival == h && h.BlackHoles.arrives(number) && now.Sub(c.due) >= minRetransmission:
-			port.Stalled++
+			port.Stalled, port.Ignored = port.Stalled+1, port.Ignored || !c.admittedBy(h)
 		case c.connection == h && now.Sub(c.answeredAt) < connectionWindow && c.answeredAt.After(v.captures[h.index].since):
 			port.Working++
 		}
