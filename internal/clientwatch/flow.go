@@ -196,8 +196,9 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 		f.progress(continues, now)
 	}
 	if p.Length > 0 {
-		again := f.up.send(p, now)
-		f.stalled, f.repeated = f.stalled || again, f.repeated || again
+		if f.up.send(p, now) {
+			f.stalled, f.repeated = true, true
+		}
 		f.unanswered = f.unanswered || p.Length > 1 && f.up.sentAt.Equal(now)
 	}
 }

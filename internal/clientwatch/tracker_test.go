@@ -134,7 +134,7 @@ func TestTracker(t *testing.T) {
 			want: PortReport{Stalled: 1, Ignored: true},
 		},
 		{name: "after a long back-off", script: "0 > A 110 520 10; 6400 > A 110 520 10; 6500", want: PortReport{Stalled: 1, Ignored: true}},
-		{name: "one answer lost", script: "0 > A 100 500 9; 1 < A 500 109; 200 > A 100 500 9; 201 < A 500 109; 300", want: PortReport{Stalled: 1}},
+		{name: "answer lost", script: "0 > A 100 500 9; 1 < A 500 109; 200 > A 100 500 9; 201 < A 500 109; 300", want: PortReport{Stalled: 1}},
 		{name: "client has gone", script: "0 > A 100 500; 0 < A 500 100 20; 200 < A 500 100 20; 300"},
 		{
 			name: "acknowledgement dropped", script: "0 > A 100 500; 0 < A 500 100 20; 10 > A 100 520; 2200 < A 500 100 20; 2300",

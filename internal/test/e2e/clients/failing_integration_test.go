@@ -5,6 +5,7 @@ package clients
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -157,6 +158,25 @@ func TestTerminalsReconnectAfterBlackHole(t *testing.T) {
 		time.Sleep(aftermath)
 		p.wantRouteHistory("lb-1", "lb-2")
 	})
+}
+
+func TestFirstIgnoredClientDecides(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, design{})
+	p.client.StartTerminals(firstPort, lab.TerminalOptions{Held: terminalCount, Idle: terminalCount})
+	hostDropsVIP(p)
+	p.awaitAlarm(control.AlarmProbesFiltered)
+	p.wantNoMove()
+
+	const beforeRetransmission = 100 * time.Millisecond
+	began := time.Now()
+	if conn, err := p.client.Dial(netip.MustParseAddrPort(firstPort), beforeRetransmission); err == nil {
+		conn.Close()
+		t.Fatal("the black hole has accepted a connection")
+	}
+	t.Logf("moved %v after the only SYN", p.awaitRoute(p.lb2).Sub(began).Round(10*time.Millisecond))
+	time.Sleep(aftermath)
+	p.wantRouteHistory("lb-1", "lb-2")
 }
 
 func TestActiveMemberWithdrawsFromBlackHole(t *testing.T) {
