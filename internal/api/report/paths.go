@@ -85,7 +85,7 @@ func (s *Snapshot) isServiceVerified(service string, path *control.Path, shared 
 	}
 	for n := range s.liveNodes {
 		state := n.Service(service)
-		if mayFailClients(&state) {
+		if mayFailClients(&state, slices.Contains(path.Nodes, n.Name)) {
 			return false // every active node must be shown to work
 		}
 		result, known := state.PathTo(path.VIP)
@@ -102,10 +102,11 @@ func (s *Snapshot) isServiceVerified(service string, path *control.Path, shared 
 	return verified || fromElsewhere && len(path.Nodes) > 0
 }
 
-func mayFailClients(state *cluster.ServiceState) bool {
+// mayFailClients allows for a failed node that probes still reach after its withdrawal.
+func mayFailClients(state *cluster.ServiceState, reached bool) bool {
 	clientsFail := len(state.Clients) > 0 && state.Clients[0].IsOutage()
 	hasFailed := state.Fitness == services.Out || state.Code == services.CodeSteppedDown && !state.FailedPartly
-	return state.Unprobed || clientsFail || state.Announcing && hasFailed
+	return state.Unprobed || clientsFail || (state.Announcing || reached) && hasFailed
 }
 
 // hasOtherAnnouncer is false if only an unheard host can have answered a node's service probes.

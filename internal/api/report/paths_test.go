@@ -73,7 +73,7 @@ func TestServiceIsVerifiedOnlyAtANodeThatIsKnownToBeHealthy(t *testing.T) {
 	active := func(fitness services.Fitness, code services.Code) cluster.ServiceState {
 		return cluster.ServiceState{State: services.State{Announcing: true, Fitness: fitness, Reason: services.Reason{Code: code}}, Places: 1}
 	}
-	healthy := active(services.Ready, services.CodeHealthy)
+	healthy, withdrawn := active(services.Ready, services.CodeHealthy), cluster.ServiceState{State: services.State{Fitness: services.Out}}
 	type nodes = []cluster.NodeView
 	for name, tt := range map[string]struct {
 		others  nodes
@@ -82,6 +82,8 @@ func TestServiceIsVerifiedOnlyAtANodeThatIsKnownToBeHealthy(t *testing.T) {
 	}{
 		"healthy":                  {nodes{node("a1", cluster.Alive, healthy)}, []string{"a1"}, true},
 		"failed, hands over":       {nodes{node("a1", cluster.Alive, active(services.Out, services.CodeCheckDown))}, []string{"a1"}, false},
+		"failed, still reached":    {nodes{node("a1", cluster.Alive, withdrawn), node("a2", cluster.Alive, healthy)}, []string{"a1"}, false},
+		"failed, and replaced":     {nodes{node("a1", cluster.Alive, withdrawn), node("a2", cluster.Alive, healthy)}, []string{"a2"}, true},
 		"a last resort":            {nodes{node("a1", cluster.Alive, active(services.Stuck, services.CodeSteppedDown))}, []string{"a1"}, false},
 		"unheard":                  {nodes{node("a1", cluster.Dead, healthy)}, []string{"a1"}, false},
 		"paused":                   {nodes{node("a1", cluster.Dead, healthy)}, nil, false},
