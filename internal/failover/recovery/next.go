@@ -36,7 +36,8 @@ func Next(m Machine, in *Input, now time.Time) (Machine, Action, time.Time) {
 		t.Attempt.Uncovers, t.uncoveredAt = true, now
 	}
 	t.Uncovering = t.Attempt.Uncovers || t.SteppedDown() && t.anyPeer(uncovers)
-	t.Yields = t.Uncovering || t.SteppedDown() && t.hasBetterLastResort()
+	// A backup has clients that the last resort does not reach. Script: backup-outlasts-last-resort.
+	t.Yields = t.Uncovering || t.SteppedDown() && in.Role != Backup && t.hasBetterLastResort()
 	return t.Machine, t.action, t.clock.Deadline()
 }
 
