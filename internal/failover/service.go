@@ -169,7 +169,7 @@ func (s *service) ownRoute() *evidence.Own {
 	return &evidence.Own{
 		Act: s.act, Export: &s.export.Summary, ExportedSince: s.export.ExportedSince, Handover: s.handover.State, CutOff: s.fitness.CutOff(),
 		ActiveSince: s.takeover.activeSince, Serving: s.servesClients(), FellSilent: s.clients.watch.FellSilent(),
-		Disconnected: s.export.Disconnected(),
+		Disconnected: s.export.Disconnected(), SteppedDown: s.attempts.SteppedDown(),
 	}
 }
 

@@ -23,7 +23,8 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 		if own.Handover.IsBackup() { // it draws the clients of the ports that worked, too
 			loss.Ports = nil
 		}
-		if lost || slices.Contains(suspected, vip) || s.hasStalled(vip) {
+		untested := own.SteppedDown && s.LacksObserver(vip) // Script: clients-end-step-down.
+		if lost || slices.Contains(suspected, vip) || s.hasStalled(vip) || untested {
 			in.Losses = append(in.Losses, loss)
 		}
 	}

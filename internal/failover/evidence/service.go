@@ -91,6 +91,7 @@ type Own struct {
 	Serving       bool      // its clients make progress
 	FellSilent    bool      // some of them were busy, and have stopped sending
 	Disconnected  bool      // it has no session or OSPF neighbour
+	SteppedDown   bool
 }
 
 // NewService returns a service of which nothing is known.
@@ -224,7 +225,7 @@ func (s *Service) ServedElsewhere() bool {
 
 // WorksElsewhere reports that the probes reach an unheard node that says it is able, or a host that answers on every port. One that keeps
 // its route after a failure would do the latter too, and a SYN proxy answers no echo request. Script: gossip-lost-between-sites.
-func (s *Service) WorksElsewhere() bool {
+func (s *sources) WorksElsewhere() bool {
 	mayKeep := s.view.Model.Conf.KeepsRoute() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
 	return !s.anyPath(func(p *vipPath) bool {
 		answers := !mayKeep && p.knowsAllPorts() && p.works() && p.Service.Lost == 0

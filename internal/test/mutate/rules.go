@@ -182,6 +182,7 @@ var rules = []rule{
 	{"restart-keeps-outage-alarm", "reload.go", "s != old[conf.Name]", "!OFF && $"},
 	{"one-successor-exports-nothing", "service.go", "awaited = awaited ||", "if OFF && state.IsExported() { return false }; $"},
 	{"able-node-is-not-superseded", "evidence/silent.go", "!s.SaysAble(peer.Name)", "(OFF || $)"},
+	{"clients-end-step-down", "evidence/clients.go", "own.SteppedDown && s.LacksObserver(vip)", "!OFF && $"},
 	{"backup-outlasts-last-resort", "recovery/next.go", "in.Role != Backup", "(OFF || $)"},
 	{"other-scope-hides-no-outage", "evidence/service.go", "s.isRoutedWithinSite(vip)", "!OFF && $"},
 	{"new-observer-beside-port-filter", "evidence/service.go", "s.canProbe(active, vip)", "((!OFF || s.paths[vip].everAnswered) && $)"},
