@@ -326,3 +326,24 @@ func TestExcusedRouterLossIsNoFlap(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedExportRestoresTheRestOfAHoldDown(t *testing.T) {
+	for name, tt := range map[string]struct {
+		mode    FailbackMode
+		healthy time.Duration
+		want    Fitness
+	}{
+		"just recovered":   {FailbackAuto, time.Minute - time.Second, Trial},
+		"healthy for long": {FailbackAuto, time.Minute, Ready},
+		"manual":           {FailbackManual, time.Second, Ready},
+		"never":            {FailbackNever, time.Second, Ready},
+	} {
+		now, tracker := time.Unix(1e9, 0), NewTracker(Rules{Failback: tt.mode, Delay: time.Minute})
+		tracker.Observe(HealthUp, Reason{}, now)
+		tracker.DecideHoldDown(false)
+		tracker.ExportFailed()
+		if state, _ := tracker.State(now.Add(tt.healthy)); state.Fitness != tt.want {
+			t.Errorf("%s: got %s, want %s", name, state.Fitness, tt.want)
+		}
+	}
+}

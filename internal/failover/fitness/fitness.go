@@ -109,6 +109,9 @@ func (s *Service) Update(in *Input) services.State {
 		s.Tracker.Withdrawn()
 	}
 	s.updateHoldDown(in)
+	if in.Export.Overdue && !in.Announcing { // Script: failed-export-keeps-hold-down.
+		s.Tracker.ExportFailed()
+	}
 	state, holdDownEnd := s.Tracker.State(now)
 	s.view.WakeAt(holdDownEnd)
 	s.reload.apply(s.view, &state, in.Announcing)
@@ -197,7 +200,7 @@ func (s *Service) updateHoldDown(in *Input) {
 		if !active || !s.view.SameScope(peer) {
 			continue
 		}
-		startedTogether := coldStart && state.Young
+		startedTogether := coldStart && state.Young || s.joinsBackup(in, peer.Name, &state.State)
 		otherActive = otherActive || state.Fitness >= services.Drained && !startedTogether
 		earlierActive = earlierActive || in.Announcing && s.hasPriorClaim(in, peer.Name, &state.State)
 	}
@@ -211,6 +214,12 @@ func (s *Service) updateHoldDown(in *Input) {
 	if resumes {
 		s.resume(otherActive)
 	}
+}
+
+// joinsBackup reports that a neighbour has begun to announce beside this backup, which has their site's clients.
+// Script: backup-becomes-first-announcer.
+func (s *Service) joinsBackup(in *Input, peer string, state *services.State) bool {
+	return in.Plan.Reason.Code == services.CodeBackup && state.Term > in.Term && !s.view.Node.IsRemote(peer)
 }
 
 // hasPriorClaim reports that a peer announced before this node, and is not giving way to it. Script: drain-during-hold-down.

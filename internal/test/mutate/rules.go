@@ -182,6 +182,8 @@ var rules = []rule{
 	{"restart-keeps-outage-alarm", "reload.go", "s != old[conf.Name]", "!OFF && $"},
 	{"one-successor-exports-nothing", "service.go", "awaited = awaited ||", "if OFF && state.IsExported() { return false }; $"},
 	{"able-node-is-not-superseded", "evidence/silent.go", "!s.SaysAble(peer.Name)", "(OFF || $)"},
+	{"failed-export-keeps-hold-down", "fitness/fitness.go", "in.Export.Overdue && !in.Announcing", "!OFF && $"},
+	{"backup-becomes-first-announcer", "fitness/fitness.go", "in.Plan.Reason.Code == services.CodeBackup", "!OFF && $"},
 	{"clients-end-step-down", "evidence/clients.go", "own.SteppedDown && s.LacksObserver(vip)", "!OFF && $"},
 	{"replaced-route-defers-nothing", "evidence/silent.go", "route.superseded && h.own.Act.Verdict", "!OFF && $"},
 	{"ospf-backup-goes-unheard", "evidence/silent.go", "h.WorksElsewhere()", "!OFF && $"},
