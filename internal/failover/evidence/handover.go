@@ -75,6 +75,7 @@ func (s successors) describe(vip netip.Prefix) handover.VIP {
 		Prefix: vip, Answered: len(path.Nodes) > 0 || path.responds(), ReachesSelf: path.leadsTo(self, self),
 		Lost: path.lost(), ServedElsewhere: s.servedElsewhere(vip), Verifiable: path.everAnswered && !unprobed || path.knownPorts != 0,
 	}
+	v.AwaitsClients = len(path.Nodes) > 0 && s.view.Within(path.lostAt, timing.LossConfirm)
 	for peer := range s.view.Node.LivePeers {
 		theirs, known := peer.Service(s.view.Name).PathTo(vip)
 		// A filter against probes is no reason to undo a withdrawal. Script: guard-beside-filter.

@@ -69,7 +69,7 @@ func TestVIPDuringAHandover(t *testing.T) {
 	type vip = handover.VIP
 	local, proven := steady("a2"), vip{Verifiable: true, Answered: true, ServedElsewhere: true}
 	unproven, routed := vip{Verifiable: true, Answered: true}, inTurn(elected("b1"), reflected("b1", 0))
-	leaving := inTurn(announces("a2", backup, stopping), reach("a2"))
+	leaving, closed := inTurn(announces("a2", backup, stopping), reach("a2")), inTurn(local, connect("a2"), portClosed("a2"))
 	check(t, func(w *world) vip {
 		v := outranked(w).VIPs[0]
 		if v.Prefix != firstVIP() {
@@ -77,14 +77,15 @@ func TestVIPDuringAHandover(t *testing.T) {
 		}
 		return vip{
 			Verifiable: v.Verifiable, Answered: v.Answered, ReachesSelf: v.ReachesSelf, Lost: v.Lost, ServedElsewhere: v.ServedElsewhere,
-			LostAt: v.LostAt,
+			LostAt: v.LostAt, AwaitsClients: v.AwaitsClients,
 		}
 	},
 		when("no evidence", vip{}, elected("a2")),
 		when("the successor is reached", proven, local),
 		when("… and is unhealthy", unproven, local, says("a2", unhealthy)),
 		when("… and has withdrawn", unproven, local, says("a2", noRoute)),
-		when("… but not at its port", vip{Verifiable: true, Answered: true, Lost: true}, local, connect("a2"), portClosed("a2")),
+		when("… but not at its port", vip{Verifiable: true, Answered: true, Lost: true, AwaitsClients: true}, closed),
+		when("… for a while", vip{Verifiable: true, Answered: true, Lost: true}, closed, wait(timing.LossConfirm)),
 		when("this node is reached", vip{Verifiable: true, Answered: true, ReachesSelf: true}, local, reach("a1")),
 		when("service probes come back", vip{Verifiable: true, ReachesSelf: true}, local, says("a2", serving), returned),
 		when("lost", vip{Verifiable: true, Lost: true}, local, reflected("a2", 0), blip),

@@ -104,6 +104,7 @@ type VIP struct {
 	Answered        bool     // this node's probes reach some node
 	ReachesSelf     bool     // they reach this node
 	Lost            bool     // they are lost
+	AwaitsClients   bool     // a port has only just been lost, at a node that is about to ask its clients
 	ServedElsewhere bool     // its traffic goes to healthy peers
 	LostAt          []string // peers that have no sign of any route to it
 }

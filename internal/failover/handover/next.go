@@ -136,13 +136,13 @@ func (t *transition) trackStaleRoute() {
 }
 
 // guarded ends as soon as the outcome of the withdrawal is known. A loss that only a peer sees counts too:
-// its site may have had no other route. Script: guard-undone-for-peer.
+// its site may have had no other route. Scripts: guard-undone-for-peer, guard-waits-for-clients.
 func (t *transition) guarded(blocked State) {
 	evidence := &t.in.Evidence
 	watched := evidence.where(func(v VIP) bool { return slices.Contains(t.guardedVIPs, v.Prefix) })
 	for _, v := range watched {
 		if v.reachesNoNode() || slices.ContainsFunc(t.dependents, func(peer string) bool { return slices.Contains(v.LostAt, peer) }) {
-			if t.clock.Elapsed(t.Since, timing.GuardGrace) {
+			if t.clock.Elapsed(t.Since, timing.GuardGrace) && !v.AwaitsClients {
 				t.block(blocked, "without its route, probes of "+v.Prefix.String()+" reached no node")
 			}
 			return
@@ -172,6 +172,8 @@ func (t *transition) failing() {
 	switch {
 	case evidence.drawsTraffic():
 		limit = min(limit, evidence.Propagation)
+	case !t.in.Own.InRouters: // it would draw clients when its session returns. Script: undelivered-route-is-not-kept.
+		limit = 0
 	case t.in.Proposed.Reason.Code != services.CodeBrake:
 	case evidence.missingProof(t.in.Own.Name, evidence.verifiable()) == "":
 		bounded = false // the route does no harm, and the others may be about to find the same fault
