@@ -151,10 +151,12 @@ func (t *Tracker) EndHoldDown() {
 	}
 }
 
-// ExportFailed restores the rest of a hold-down that was skipped or ended early: the node did not become active after all.
-// A manual fail-back stays approved.
+// ExportFailed restores the rest of a hold-down that was skipped or ended early after a failure: the node did not become
+// active after all. A manual fail-back stays approved.
 func (t *Tracker) ExportFailed() {
-	t.holdDownOver = t.holdDownOver && t.rules.Failback == FailbackManual
+	if t.failed && t.rules.Failback != FailbackManual {
+		t.holdDownOver = false
+	}
 }
 
 // Withdrawn records that the node has no route, which makes an earlier EndHoldDown final.

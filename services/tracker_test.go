@@ -330,15 +330,18 @@ func TestExcusedRouterLossIsNoFlap(t *testing.T) {
 func TestFailedExportRestoresTheRestOfAHoldDown(t *testing.T) {
 	for name, tt := range map[string]struct {
 		mode    FailbackMode
+		before  Health
 		healthy time.Duration
 		want    Fitness
 	}{
-		"just recovered":   {FailbackAuto, time.Minute - time.Second, Trial},
-		"healthy for long": {FailbackAuto, time.Minute, Ready},
-		"manual":           {FailbackManual, time.Second, Ready},
-		"never":            {FailbackNever, time.Second, Ready},
+		"just recovered":   {FailbackAuto, HealthDown, time.Minute - time.Second, Trial},
+		"healthy for long": {FailbackAuto, HealthDown, time.Minute, Ready},
+		"just started":     {FailbackAuto, HealthUnknown, time.Second, Ready},
+		"manual":           {FailbackManual, HealthDown, time.Second, Ready},
+		"never":            {FailbackNever, HealthDown, time.Second, Ready},
 	} {
 		now, tracker := time.Unix(1e9, 0), NewTracker(Rules{Failback: tt.mode, Delay: time.Minute})
+		tracker.Observe(tt.before, Reason{}, now)
 		tracker.Observe(HealthUp, Reason{}, now)
 		tracker.DecideHoldDown(false)
 		tracker.ExportFailed()
