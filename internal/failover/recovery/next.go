@@ -173,7 +173,7 @@ func (t *transition) mayUncover() bool {
 		return false
 	}
 	searching := in.Role == Active && in.Fault.Reason != "" && t.Attempt.Tried && in.Served == 0 && !in.Connections
-	return in.OtherScope || in.Unheard && searching && !t.anyPeer(isUntried) && t.clock.Elapsed(t.roundAt, t.jitter())
+	return in.OtherScope || in.Unheard && searching && !t.anyPeer(t.awaitsTurn) && t.clock.Elapsed(t.roundAt, t.jitter())
 }
 
 // uncovering is the attempt in which no node of this election announces. It lasts while this site is served.
@@ -217,7 +217,7 @@ func (t *transition) mayRetry() bool {
 func (t *transition) retry() {
 	wait := time.Duration(0)
 	for _, p := range t.in.Peers {
-		if p.Earlier && p.SteppedDown && !p.Announces && (!p.Tried || p.Round < t.Attempt.Round) {
+		if p.Earlier && !p.Announces && t.awaitsTurn(p) {
 			wait += timing.Turn
 		}
 	}
@@ -277,6 +277,11 @@ func (t *transition) isLastResortBackup() bool {
 		return p.ActiveHere || p.MayBackUp && (!p.Tried || p.Served > t.Attempt.Served || p.Served == t.Attempt.Served && winsTie)
 	}
 	return t.in.Served > 0 && !t.harmful && !t.anyPeer(better)
+}
+
+// awaitsTurn reports that a peer has stepped down, and has not been tried in this node's round. Script: uncovering-ends-the-round.
+func (t *transition) awaitsTurn(p Peer) bool {
+	return p.SteppedDown && (!p.Tried || p.Round < t.Attempt.Round)
 }
 
 func (t *transition) anyPeer(match func(Peer) bool) bool {

@@ -189,6 +189,7 @@ var rules = []rule{
 	{"replaced-route-defers-nothing", "evidence/silent.go", "route.superseded && h.own.Act.Verdict", "!OFF && $"},
 	{"ospf-backup-goes-unheard", "evidence/silent.go", "h.WorksElsewhere()", "!OFF && $"},
 	{"guard-waits-for-clients", "handover/next.go", "!v.AwaitsClients", "(OFF || $)"},
+	{"uncovering-ends-the-round", "recovery/next.go", "p.Round < t.Attempt.Round", "!OFF && $"},
 	{"backup-outlasts-last-resort", "recovery/next.go", "in.Role != Backup", "(OFF || $)"},
 	{"other-scope-hides-no-outage", "evidence/service.go", "s.isRoutedWithinSite(vip)", "!OFF && $"},
 	{"new-observer-beside-port-filter", "evidence/service.go", "s.canProbe(active, vip)", "((!OFF || s.paths[vip].everAnswered) && $)"},
