@@ -245,6 +245,7 @@ func TestFRR(t *testing.T) {
 	if got := b.state("2001:db8:1::254", stateEstablished).Since; !got.Equal(since) {
 		t.Errorf("another session was touched: established %v, before %v", got, since)
 	}
+	f.has(b, vip6, "from 192.0.2.1", "from 2001:db8:1::1") // the session is established at FRR's end too
 
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()
