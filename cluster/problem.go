@@ -9,6 +9,7 @@ import (
 	"rhid/cluster/internal/events"
 	"rhid/cluster/internal/membership"
 	"rhid/cluster/internal/replication"
+	"rhid/cluster/internal/transport"
 )
 
 // ProblemCode identifies a kind of problem. Alarms match on it.
@@ -58,11 +59,12 @@ func (c *Cluster) reportRefusedSource(from netip.Addr, why string) {
 	c.notifyRemoved(from)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if name := c.members.NodeAt(from.String()); name != "" {
+	switch name := c.members.NodeAt(from.String()); {
+	case name == "":
+		c.events.Raise(events.UnknownNode, "", from.String(), "connections or packets from there: "+why)
+	case why != transport.NotConfigured: // otherwise a reload has just added the node
 		c.events.Raise(events.Flood, name, from.String(), why)
-		return
 	}
-	c.events.Raise(events.UnknownNode, "", from.String(), "connections or packets from there: "+why)
 }
 
 // derivedProblems returns the problems that follow from the nodes' current state.

@@ -14,6 +14,7 @@ import (
 	"rhid/cluster/internal/keyring"
 	"rhid/cluster/internal/message"
 	"rhid/cluster/internal/record"
+	"rhid/cluster/internal/transport"
 	"rhid/cluster/internal/wire"
 )
 
@@ -29,6 +30,20 @@ func TestClassify(t *testing.T) {
 			t.Errorf("%s: problem %q, want %q", line, got, want)
 		}
 	}
+}
+
+func TestPacketRefusedJustBeforeItsNodeWasAddedIsNoFlood(t *testing.T) {
+	inCluster(t, 2, func(_ *world, list []*member) {
+		from := list[0].see("n1").Address
+		list[0].reportRefusedSource(from, transport.NotConfigured)
+		if got := list[0].problemSummary(); got != "" {
+			t.Errorf("got the problems %q", got)
+		}
+		list[0].reportRefusedSource(from, "it has too many connections open")
+		if got := list[0].problemSummary(); !strings.Contains(got, "flood n1") {
+			t.Errorf("got the problems %q, want a flood from n1", got)
+		}
+	})
 }
 
 // A misconfigured node is reported, and does not disturb the others.

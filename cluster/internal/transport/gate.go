@@ -20,7 +20,8 @@ const (
 // removalNoticeGap is the minimum interval between notices to one removed node.
 const removalNoticeGap = 200 * time.Millisecond
 
-const notConfigured = "not the address of a configured node"
+// NotConfigured is why the gate refuses an unknown address.
+const NotConfigured = "not the address of a configured node"
 
 var errHeld = errors.New("its connections exceed the size limit")
 
@@ -72,7 +73,7 @@ func (g *Gate) stream(c *net.TCPConn) net.Conn {
 	g.mu.Lock()
 	switch {
 	case g.allowed[from] == "":
-		why = notConfigured
+		why = NotConfigured
 	case g.from[from].streams >= MaxStreamsPerNode:
 		why = "it has too many connections open"
 	case g.all.streams >= max(maxStreams, len(g.allowed)):

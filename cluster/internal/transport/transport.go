@@ -82,7 +82,7 @@ func (t *Transport) readPackets(reader *rawsock.Reader) {
 		from, heartbeat := d.From, len(d.Payload) == 0
 		if !t.gate.allows(from.Addr()) {
 			if !heartbeat {
-				t.gate.refused(from.Addr().Unmap().WithZone(""), notConfigured)
+				t.gate.refused(from.Addr().Unmap().WithZone(""), NotConfigured)
 			}
 			continue
 		}
