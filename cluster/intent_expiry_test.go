@@ -51,12 +51,12 @@ const deadGossipTime = 35 * time.Second
 
 func hasIntents(m *member) bool { return len(m.View().Intents) > 0 }
 
-// withStateAndClock gives a node a state directory and an adjustable wall clock.
+// withStateAndClock gives a node a state directory and the offset that its wall clock has when it starts.
 func withStateAndClock(base string, clocks map[string]time.Duration) func(*Settings) {
 	return func(s *Settings) {
 		s.Dir = filepath.Join(base, s.Self)
-		name := s.Self
-		s.Wall = func() time.Time { return time.Now().Add(clocks[name]) }
+		offset := clocks[s.Self]
+		s.Wall = func() time.Time { return time.Now().Add(offset) }
 	}
 }
 
