@@ -225,7 +225,7 @@ func (s *Service) ServedElsewhere() bool {
 
 // WorksElsewhere reports that the probes reach an unheard node that says it is able, or a host that answers on every port. One that keeps
 // its route after a failure would do the latter too, and a SYN proxy answers no echo request. Script: gossip-lost-between-sites.
-func (s *sources) WorksElsewhere() bool {
+func (s *Service) WorksElsewhere() bool {
 	mayKeep := s.view.Model.Conf.KeepsRoute() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
 	return !s.anyPath(func(p *vipPath) bool {
 		answers := !mayKeep && p.knowsAllPorts() && p.works() && p.Service.Lost == 0

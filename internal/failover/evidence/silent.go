@@ -16,7 +16,7 @@ func (s *sources) isSilentAnnouncer(peer *cluster.NodeView) bool {
 	return peer.Liveness == cluster.Dead && peer.Service(s.view.Name).IsExported()
 }
 
-// judgeSilentPeer corrects the hint about a silent peer's route by what the probes show.
+// judgeSilentPeer corrects the hint about a silent peer's BGP route by what the probes show.
 func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	route := h.peer(peer.Name)
 	if !h.isSilentAnnouncer(peer) {
@@ -31,10 +31,13 @@ func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	switch current := &route.hint; {
 	case h.servesUnheard(peer):
 		current.verdict = services.SeesRoute
-	case current.verdict == services.RouteGone:
-	case h.bgp() != nil && h.isObsolete(peer):
+	case h.bgp() == nil, current.verdict == services.RouteGone:
+	case h.isObsolete(peer):
 		current.verdict = services.Abstains
-	case !route.superseded && len(h.view.Exporters()) == 0 && h.mayServeFromAnotherSite(peer):
+	case route.superseded, h.isNeighbour(peer.Name), !h.hasProbed(peer), len(h.view.Exporters()) > 0:
+	default:
+		// Routers may prefer their own site's route whatever its rank, so even a tentative one would move clients.
+		// Scripts: silent-link-between-sites, blip-with-remote-successor.
 		current.verdict = services.SeesRoute
 	}
 }
@@ -44,16 +47,6 @@ func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 func (h hints) isObsolete(peer *cluster.NodeView) bool {
 	route := h.peer(peer.Name)
 	return route.lost || route.superseded && h.own.Act.Verdict == services.Announce || h.hasDemotedRoute(peer)
-}
-
-// mayServeFromAnotherSite defers a takeover: routers may prefer their own site's route whatever its rank, so even a
-// tentative one would move clients. OSPF cannot displace a route later, so there the service must answer.
-// Scripts: silent-link-between-sites, blip-with-remote-successor, ospf-backup-goes-unheard.
-func (h hints) mayServeFromAnotherSite(peer *cluster.NodeView) bool {
-	if h.bgp() == nil {
-		return !h.isNeighbour(peer.Name) && !h.own.Act.Announcing() && h.WorksElsewhere()
-	}
-	return !h.isNeighbour(peer.Name) && h.hasProbed(peer)
 }
 
 // hasDemotedRoute reports that the routers advertise a silent peer's route at the worst rank, which it did not
