@@ -78,7 +78,7 @@ type PortReport struct {
 	Waiting int // the kernel has acknowledged the client's data, and for a second the server has sent none
 
 	// Ignored means that this host has sent no answer at all to a failed SYN, or to a stalled connection's data.
-	// Neither a lost packet nor a spoofed SYN looks like that.
+	// A packet that was lost on the way does not look like that; one that its firewall drops does.
 	Ignored bool
 
 	Listener  Listener

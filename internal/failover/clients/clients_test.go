@@ -113,6 +113,20 @@ func TestUnlistedPortMayIgnoreAClient(t *testing.T) {
 	}
 }
 
+// A move takes every VIP along, so the clients of one speak for a family that has none.
+func TestStrangerAtAnIdleVIPMovesNoWorkingClients(t *testing.T) {
+	idle, port := netip.MustParsePrefix("2001:db8::10/128"), clientwatch.Port{Number: 8583}
+	conf := &config.Service{VIPs: []netip.Prefix{address, idle}, Ports: service.Ports}
+	for working, moves := range map[int]bool{0: true, 6: false} {
+		w, clock := watched(conf, port, true, period{lossTime, counts{Working: working}})
+		w.Observe(idle, report(port, counts{Failed: 1, Ignored: true}, false), clock.Now)
+		got := w.Decide(clock, &Situation{Losses: []Loss{{VIP: idle, Confirmed: true}}, Suspected: conf.VIPs, Settled: true})
+		if (len(got.Failed) > 0) != moves {
+			t.Errorf("%d working terminals: %+v, want a move: %t", working, got, moves)
+		}
+	}
+}
+
 func TestSilentPort(t *testing.T) {
 	const probes, clients, nobody = clientwatch.Probes, clientwatch.Clients, clientwatch.Senders(0)
 	type phase struct {

@@ -20,6 +20,8 @@ type Watch struct {
 	vips     map[netip.Prefix]*vip
 	began    time.Time
 	lossTime time.Duration
+
+	hasWorked bool // for some client, at any VIP
 }
 
 type vip struct {
@@ -31,7 +33,6 @@ type vip struct {
 	gapEndedAt  time.Time // when a packet last ended a silence; zero if a probe has arrived since
 	cutOff      bool
 	connections bool
-	hasWorked   bool // for some client
 }
 
 // Requests are for the watcher, by VIP.
@@ -92,11 +93,11 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections || v.terminals.fellSilent != wasSilent
 	v.reported, v.blind, v.cutOff, v.connections = true, blind, cutOff, r.Connections
 	for _, seen := range r.Ports {
-		v.hasWorked = v.hasWorked || seen.Completed+seen.Working > 0
+		w.hasWorked = w.hasWorked || seen.Completed+seen.Working > 0
 	}
 	for key, p := range v.ports {
 		verdict, listener := p.verdict, p.latest.Listener
-		p.observe(v.significant(key, r.Ports[key]), now, w.lossTime)
+		p.observe(w.significant(key, r.Ports[key]), now, w.lossTime)
 		if key.Number != 0 && !key.UDP {
 			p.observeArrivals(r.Senders[key], r.Before[key], w.began, now, w.lossTime)
 		}
@@ -107,11 +108,11 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 
 // significant drops the failures that would decide at once, where they may be normal. An unlisted port may be closed, and
 // once a client has contradicted the probes, one that is ignored may be a stranger. Script: first-ignored-client-decides.
-func (v *vip) significant(key clientwatch.Port, seen clientwatch.PortReport) clientwatch.PortReport {
+func (w *Watch) significant(key clientwatch.Port, seen clientwatch.PortReport) clientwatch.PortReport {
 	if key.Number == 0 {
 		seen.Refused = 0
 	}
-	seen.Ignored = seen.Ignored && key.Number != 0 && !v.hasWorked
+	seen.Ignored = seen.Ignored && key.Number != 0 && !w.hasWorked
 	return seen
 }
 

@@ -40,7 +40,7 @@ var rules = []rule{
 	{"clients-outrank-probes", "clients/decide.go", "d.Stays, d.Serves, d.Proven = true, true, true", "if !OFF { $ }"},
 	{"port-filter-hides-no-refusal", "evidence/service.go", "len(theirs.Nodes) == 0 || !s.canProbe", "OFF || $"},
 	{"new-connections-fail", "clients/port.go", "p.newFailures.add(now, r.Ignored)", "if !OFF { $ }"},
-	{"first-ignored-client-decides", "clients/watch.go", "!v.hasWorked", "!OFF && $"},
+	{"first-ignored-client-decides", "clients/watch.go", "!w.hasWorked", "!OFF && $"},
 	{"ecmp-member-fails", "clients/decide.go", "e.Verdict == cluster.ClientsCutOff && in.SharesFlows", "!OFF && $"},
 	{"full-proxy", "clients/port.go", "p.newFailures.proven && full", "!OFF && $"},
 	{"quiet-terminals", "clients/decide.go", "w.hasClients() || in.mayBeElsewhere()", "!OFF && ($)"},

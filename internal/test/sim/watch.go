@@ -124,7 +124,8 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 		case a.refused:
 			port.Refused++
 		default:
-			port.Failed, port.Ignored = port.Failed+1, true
+			port.Failed++
+			port.Ignored = port.Ignored || number != secondPort || !v.w.SecondPortUDP
 		}
 	}
 	for _, c := range v.clients {
