@@ -200,8 +200,8 @@ func (s *Service) updateHoldDown(in *Input) {
 		if !active || !s.view.SameScope(peer) {
 			continue
 		}
-		startedTogether := coldStart && state.Young || s.joinsBackup(in, peer.Name, &state.State)
-		otherActive = otherActive || state.Fitness >= services.Drained && !startedTogether
+		startedNoEarlier := coldStart && state.Young || s.joinsBackup(in, peer.Name, &state.State)
+		otherActive = otherActive || state.Fitness >= services.Drained && !startedNoEarlier
 		earlierActive = earlierActive || in.Announcing && s.hasPriorClaim(in, peer.Name, &state.State)
 	}
 	// This node skipped its hold-down because it saw no active node, but one was only
