@@ -77,7 +77,7 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 		Senders: map[clientwatch.Port]clientwatch.Senders{}, Before: map[clientwatch.Port]clientwatch.Established{},
 	}
 	for i, number := range []uint16{firstPort, secondPort} {
-		key := clientwatch.Port{Number: number, UDP: v.w.SecondPortUDP && number == secondPort}
+		key := clientwatch.Port{Number: number, UDP: v.w.isUDP(number)}
 		if !slices.Contains(request.Ports, key) {
 			key = clientwatch.Port{}
 		}
@@ -100,6 +100,8 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 	seen.attempts = slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.knownAt.After(now) })
 	return r
 }
+
+func (n *Network) isUDP(port uint16) bool { return n.SecondPortUDP && port == secondPort }
 
 func (v *VIP) addEstablished(count clientwatch.Established, h *Host, port uint16) clientwatch.Established {
 	for _, c := range v.clients {
@@ -125,7 +127,7 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 			port.Refused++
 		default:
 			port.Failed++
-			port.Ignored = port.Ignored || number != secondPort || !v.w.SecondPortUDP
+			port.Ignored = port.Ignored || !v.w.isUDP(number)
 		}
 	}
 	for _, c := range v.clients {
