@@ -77,12 +77,16 @@ func TestVerdicts(t *testing.T) {
 		"two scans":             {[]period{{once, failing}, {time.Minute, counts{}}, {once, failing}}, cluster.ClientsUnknown, ""},
 		"a repeated SYN":        {[]period{{once, failing}, {time.Second, counts{}}, {once, failing}}, cluster.ClientsFailing, ""},
 		"one refusal":           {[]period{{once, counts{Refused: 1}}}, cluster.ClientsFailing, ""},
-		"one lost packet":       {[]period{{3 * once, counts{Stalled: 1}}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
-		"one terminal of many":  {[]period{{time.Minute, counts{Stalled: 1, Working: 1}}}, cluster.ClientsUnknown, ""},
-		"an ignored SYN":        {[]period{{once, ignored}}, cluster.ClientsFailing, ""},
-		"an ignored terminal":   {[]period{{once, counts{Stalled: 1, Ignored: true}}}, cluster.ClientsFailing, ""},
-		"an ignored stranger":   {[]period{{once, counts{Working: 1}}, {time.Hour, counts{}}, {once, ignored}}, cluster.ClientsUnknown, ""},
-		"ignored, and full":     {[]period{{once, counts{Failed: 1, Ignored: true, QueueFull: true}}}, cluster.ClientsOverloaded, ""},
+		"the listener is back": {
+			[]period{{once, counts{Refused: 1, Listener: clientwatch.NoListener}}, {once, counts{Listener: clientwatch.Listens}}},
+			cluster.ClientsUnknown, "",
+		},
+		"one lost packet":      {[]period{{3 * once, counts{Stalled: 1}}, {time.Minute, counts{}}}, cluster.ClientsUnknown, ""},
+		"one terminal of many": {[]period{{time.Minute, counts{Stalled: 1, Working: 1}}}, cluster.ClientsUnknown, ""},
+		"an ignored SYN":       {[]period{{once, ignored}}, cluster.ClientsFailing, ""},
+		"an ignored terminal":  {[]period{{once, counts{Stalled: 1, Ignored: true}}}, cluster.ClientsFailing, ""},
+		"an ignored stranger":  {[]period{{once, counts{Working: 1}}, {time.Hour, counts{}}, {once, ignored}}, cluster.ClientsUnknown, ""},
+		"ignored, and full":    {[]period{{once, counts{Failed: 1, Ignored: true, QueueFull: true}}}, cluster.ClientsOverloaded, ""},
 		"terminals retransmit": {
 			[]period{{time.Second, counts{Stalled: 6}}}, cluster.ClientsFailing, "port 8583: no new connection in 1 s; 6 old ones get no answer",
 		},
@@ -127,6 +131,19 @@ func TestStrangerAtAnIdleVIPMovesNoWorkingClients(t *testing.T) {
 	}
 }
 
+func TestOnlyTheClientsOfASuspectedVIPAnswerTheSuspicion(t *testing.T) {
+	other, port := netip.MustParsePrefix("10.255.0.11/32"), clientwatch.Port{Number: 8583}
+	conf := &config.Service{VIPs: []netip.Prefix{address, other}, Ports: []int{8583}}
+	for suspected, stays := range map[netip.Prefix]bool{address: true, other: false} {
+		w, clock := watched(conf, port, true, period{lossTime, counts{Completed: 1}})
+		w.Observe(other, report(port, counts{Refused: 1}, false), clock.Now)
+		got := w.Decide(clock, &Situation{Losses: []Loss{{VIP: address}, {VIP: other}}, Suspected: []netip.Prefix{suspected}})
+		if got.Stays != stays {
+			t.Errorf("%s is suspected: %+v, want it to stay: %t", suspected, got, stays)
+		}
+	}
+}
+
 func TestSilentPort(t *testing.T) {
 	const probes, clients, nobody = clientwatch.Probes, clientwatch.Clients, clientwatch.Senders(0)
 	type phase struct {
@@ -162,6 +179,39 @@ func TestSilentPort(t *testing.T) {
 		}
 		if got := w.evidence(Loss{VIP: address, Ports: []uint16{8583}}, clock.Now)[0]; (got.Verdict == cluster.ClientsCutOff) != tt.cutOff {
 			t.Errorf("%s: %s, want cut off: %t", name, got.Verdict, tt.cutOff)
+		}
+	}
+}
+
+func TestPortOutsideTheSampleIsNotCutOff(t *testing.T) {
+	port := clientwatch.Port{Number: 8583}
+	for sampled, want := range map[bool]cluster.ClientVerdict{false: cluster.ClientsCutOff, true: cluster.ClientsUnknown} {
+		w, clock := watched(service, port, true)
+		r := report(port, counts{Sampled: sampled}, true)
+		r.Senders[port], r.Before = 0, map[clientwatch.Port]clientwatch.Established{port: {All: 6, Active: 6}}
+		w.Observe(address, r, clock.Now)
+		if got := w.evidence(Loss{VIP: address, Ports: []uint16{8583}}, clock.Now)[0].Verdict; got != want {
+			t.Errorf("sampled: %t; got %s, want %s", sampled, got, want)
+		}
+	}
+}
+
+func TestWatchOutlastsAReloadOnlyWithTheSameVIPsAndPorts(t *testing.T) {
+	other := netip.MustParsePrefix("10.255.0.11/32")
+	for name, tt := range map[string]struct {
+		change func(*config.Service)
+		want   bool
+	}{
+		"unchanged":    {func(*config.Service) {}, true},
+		"another VIP":  {func(c *config.Service) { c.VIPs = []netip.Prefix{other} }, false},
+		"a second VIP": {func(c *config.Service) { c.VIPs = []netip.Prefix{address, other} }, false},
+		"fewer ports":  {func(c *config.Service) { c.UDPPorts = nil }, false},
+	} {
+		w, _ := watched(service, clientwatch.Port{}, true)
+		conf := *service
+		tt.change(&conf)
+		if got := w.Covers(&conf); got != tt.want {
+			t.Errorf("%s: got %t, want %t", name, got, tt.want)
 		}
 	}
 }

@@ -40,12 +40,13 @@ func TestBGPHintAboutALivePeer(t *testing.T) {
 		when("lasts if the peer is down", gone, route, reach("a2"), blip, withdrawn, dies("a2"), wait(time.Minute)),
 		when("lasts while the peer leaves", gone, route, withdrawn, says("a2", rank(worstRank))),
 		when("ends at another rank", abstains, route, withdrawn, says("a2", rank(1))),
+		when("ends when the peer's route is hidden", abstains, route, withdrawn, says("a2", unexported)),
+		when("lasts when the peer confirms it", gone, route, withdrawn, says("a2", unexported, undelivered)),
 		when("hidden by this node's route", abstains, route, active, withdrawn),
 		when("not hidden by a worse one", gone, route, reach("a2"), activeAt(1), withdrawn),
 		when("hidden by its rank of a moment ago", abstains, route, active, activeAt(1), withdrawn),
 		when("… also if it has just withdrawn", abstains, route, active, standby, withdrawn),
-		when("hidden at any rank if the metrics are equal", abstains, with("announcers: 2, metric: {step: 0}"), route, activeAt(worstRank),
-			withdrawn),
+		when("hidden at any rank if the metrics are equal", abstains, with(ecmp), route, activeAt(worstRank), withdrawn),
 		when("not hidden by an older rank", gone, route, active, activeAt(1), wait(timing.LossConfirm), withdrawn),
 		when("not hidden by an earlier announcement", gone, route, active, standby, activeAt(1), withdrawn),
 		when("another site may be preferred", abstains, route, reach("b1"), reflected("b1", 1)),
@@ -130,6 +131,7 @@ func TestKernelHint(t *testing.T) {
 		when("… which is no loss after a takeover", abstains, partly, active),
 		when("OSPF says nothing about BGP", abstains, route("")),
 	)
+	check(t, witness("a3"), when("it is the second announcer", abstains, installed, announces("a3")))
 	check(t, witness("b1"), when("the announcer comes after standbys", seen, with(viaKernel), announces("b1"), kernelHas(1)))
 }
 

@@ -60,6 +60,8 @@ func TestDarkSiteThatAHandoverMayReach(t *testing.T) {
 	check(t, func(w *world) bool { return forRecovery(w).Unreached != "" },
 		when("a path leads there", true, dark),
 		when("none does", false, dark, uplinkDown("b1")),
+		when("its router forwards nothing", false, dark, says("b1", finds(cluster.Path{Unreachable: true}))),
+		when("a neighbour's service probes pass, and name no node", true, dark, says("a2", finds(cluster.Path{Service: cluster.ServiceVerified}))),
 		when("no probe is known to pass this host", false, dark, says("a2", losing)),
 		when("this node is second", false, dark, activeAt(1)),
 		when("its backup route has failed", true, dark, says("b1", tried)),
@@ -75,9 +77,6 @@ func TestServedPorts(t *testing.T) {
 		Works, Dark bool
 	}
 	both := inTurn(steady("a2"), says("b1", reaching("a2")))
-	failing := func(s *cluster.ServiceState) {
-		s.Clients = []cluster.ClientEvidence{{VIP: firstVIP(), Port: 80, Verdict: cluster.ClientsFailing}}
-	}
 	check(t, func(w *world) count { e := forRecovery(w); return count{e.Served, e.SiteServed, e.Works, e.Dark} },
 		when("no result", count{}, fromNothing),
 		when("both sites", count{2, 1, true, false}, both),
@@ -87,6 +86,17 @@ func TestServedPorts(t *testing.T) {
 		when("… or never passed", count{2, 1, true, false}, both, says("a3", losing)),
 		when("a site without a path is no outage here", count{1, 1, true, false}, both, says("b1", confirms)),
 		when("failing clients", count{1, 1, true, false}, both, says("b1", reaching("b1"), failing)),
+		when("an unheard node has lost it", count{2, 1, false, false}, both, dies("b2"), losesUnheard("b2")),
+	)
+}
+
+func TestBackupRouteCouldDrawTheProbes(t *testing.T) {
+	closedAt := func(node string) step {
+		return inTurn(steady(node), connect(node), portClosed(node), wait(timing.LossConfirm))
+	}
+	check(t, func(w *world) bool { return forRecovery(w).DarkHere },
+		when("a port is lost in another site", true, closedAt("b1")),
+		when("… at the active node of this one", false, closedAt("a2")),
 	)
 }
 
@@ -131,6 +141,8 @@ func TestWhenResultsCount(t *testing.T) {
 		when("a silent node's route may remain", stale, announces("a2"), longActive, dies("a2")),
 		when("… or an unroutable one's", stale, announces("b1"), longActive, uplinkDown("b1")),
 		when("… which had none", time.Duration(0), longActive, uplinkDown("b1")),
+		when("… or whose end the routers have shown", time.Duration(0),
+			advertisedBy("b1"), withdrawn, longActive, uplinkDown("b1"), wait(time.Second), dies("b1")),
 		when("a standby waits too", stale, announces("b1"), steady("a2"), outage, dies("b1")),
 		when("… but not for a node that gets its packets", time.Duration(0),
 			announces("b1"), steady("a2"), says("a2", reaching("a2")), outage, dies("b1")),

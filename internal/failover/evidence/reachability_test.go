@@ -94,6 +94,8 @@ func TestJudgementOfALoss(t *testing.T) {
 		when("… for IPv6, and an IPv4 VIP", suspect, local, passes, dropped, lost),
 		when("… for IPv4, and an IPv6 VIP", suspect, with(onlyIPv6), local, passes, newFirewall, lost),
 		when("nobody announces", innocent, local, says("a2", noRoute), outage),
+		when("a route has left the routers", suspect, local, says("a2", unexported), lost),
+		when("… or has yet to get there", innocent, local, says("a2", noRoute), says("a2", unexported), lost),
 		when("this node's route is not exported", innocent, active, reach("a1"), func(w *world) { w.own.Export.Places = 0 }, lost),
 		when("a silent node may serve", path{Reflected: true}, local, announces("b1"), reflected("b1", 0), dies("b1"), blip),
 		when("a silent node's route is unknown", suspect, local, announces("a3"), dies("a3"), lost),
@@ -112,6 +114,7 @@ func TestJudgementOfALoss(t *testing.T) {
 		when("… when this node joins later", unreachable, announces("b2"), cold),
 		when("this node serves clients", path{Suspect: true, Filtered: true}, local, func(w *world) { w.own.Serving = true }, outage),
 		when("the peer does", path{Suspect: true, Filtered: true}, local, says("a2", serving), outage),
+		when("… but another's clients fail", unreachable, local, says("a2", serving), says("b1", failing), outage),
 		when("… perhaps only those of its site", path{Suspect: true, Unreachable: true, PassedInSite: true},
 			remote, says("b1", serving, losing), says("a2", losing), outage),
 		when("… whose probes pass", unreachable, remote, says("b1", serving), says("b2", reaching("b1")), outage),
@@ -133,6 +136,26 @@ func TestLossIsConfirmedAlthoughClientsAreServed(t *testing.T) {
 	check(t, func(w *world) [2]bool { return [2]bool{published(w).Confirmed, published(w).Unreachable} },
 		when("not for loss_time", [2]bool{}, local, blip),
 		when("for loss_time", [2]bool{true, false}, local, portClosed("a2"), wait(time.Minute)),
+	)
+}
+
+func TestLossBesideANeighbourThatReachesTheService(t *testing.T) {
+	lostHere := inTurn(steady("a2"), says("a3", reaching("a2")), outage, wait(timing.LossConfirm), wait(time.Second))
+	check(t, func(w *world) bool { return published(w).Unreachable },
+		when("only this node's probes are dropped", false, lostHere),
+		when("… also once the neighbour's come back to it", false, lostHere, says("a3", reaching("a3"))),
+		when("they have passed again since", true, lostHere, reach("a2"), says("a3", suspects), outage),
+		when("the routers may send them to different members", true, with(ecmp), announces("b1"), lostHere),
+	)
+}
+
+func TestLossBehindASilentRouter(t *testing.T) {
+	const all = port80 | pathprobe.Echo
+	stall := inTurn(steady("a2"), connect("a2"), newFirewall, pathLost(pathprobe.ServiceResult{Lost: all, Confirmed: all}))
+	check(t, func(w *world) bool { return published(w).Suspect },
+		when("it forwards nothing", false, stall),
+		when("it has just begun to", false, stall, uplinkUp("a1")),
+		when("the loss outlasts that", true, stall, uplinkUp("a1"), wait(timing.LossConfirm)),
 	)
 }
 
@@ -253,4 +276,49 @@ func TestExportOfAPeerIsReportedOnce(t *testing.T) {
 		when("not while it is stale", []string{}, unsynced("a3")),
 		when("not while it is down", []string{}, dies("a3")),
 	)
+}
+
+func TestServedElsewhere(t *testing.T) {
+	check(t, (*world).ServedElsewhere,
+		when("this node answers", false, reach("a1")),
+		when("another does", true, reach("a2")),
+		when("only a router can tell", true, blip, reflected("a2", 0)),
+		when("… and the probes contradict it", false, reach("a2"), blip, reflected("a2", 0)),
+	)
+}
+
+func TestServedByLivePeers(t *testing.T) {
+	check(t, (*world).ServedByLivePeers,
+		when("an announcer is reached", true, steady("a2")),
+		when("… and is unheard", false, steady("a2"), dies("a2")),
+		when("no path probe is answered", true, announces("a2"), blip),
+		when("… and the route is tentative", false, announces("a2", tentative), blip),
+	)
+}
+
+func TestHasAllClients(t *testing.T) {
+	check(t, func(w *world) bool { return w.HasAllClients(&w.own, "a1", time.Second) },
+		when("every probe arrives", true, longActive, says("b1", reaching("a1"))),
+		when("one goes elsewhere", false, longActive, says("b1", reaching("b1"))),
+		when("… or has never passed", true, longActive, says("b1", losing)),
+		when("none has ever passed", false, active, blip, wait(time.Minute)),
+	)
+}
+
+func TestAnnouncementThatBeganUnheard(t *testing.T) {
+	for name, tt := range map[string]struct {
+		news   report
+		missed bool
+	}{
+		"it is the same": {term(1), false},
+		"a new term":     {term(2), true},
+		"a restart":      {func(s *cluster.ServiceState) { s.Young = true }, true},
+	} {
+		w := newWorld(t, parseModel(t, ""))
+		inTurn(announces("a2", term(1)), dies("a2"))(w)
+		together(becomes("a2", cluster.Alive), says("a2", tt.news))(w)
+		if _, missed := w.TrackPeers(); (len(missed) > 0) != tt.missed {
+			t.Errorf("%s: missed %v, want one: %t", name, missed, tt.missed)
+		}
+	}
 }

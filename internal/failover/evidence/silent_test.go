@@ -39,6 +39,9 @@ func TestStaleRoute(t *testing.T) {
 	confirmed := silent("a2", stale{Probed: true, SiteAlive: true, Confirmed: true})
 	superseded := silent("a2", stale{Probed: true, SiteAlive: true, Superseded: true})
 	steppedDown := stale{Node: "a2", Lifetime: lifetime, Confirmed: true, SiteAlive: true}
+	noHoldTimer := func(w *world) {
+		w.net.ApplySessions(map[string]Session{ownRouter: {Established: true, NoHoldTimer: true}})
+	}
 	check(t, func(w *world) stale { return w.ForTakeover("").Stale },
 		when("a live peer", stale{}, steady("a2")),
 		when("a silent standby", stale{}, dies("a2")),
@@ -50,6 +53,7 @@ func TestStaleRoute(t *testing.T) {
 		when("a lost port", confirmed, announces("a2"), connect(), dies("a2"), portClosed()),
 		when("never probed", silent("a2", stale{SiteAlive: true}), announces("a2"), dies("a2"), lost),
 		when("this node's link is down", silent("a2", stale{Probed: true}), local, connect(), uplinkDown("a1"), portClosed()),
+		when("no hold timer", silent("a2", stale{Probed: true, SiteAlive: true, Permanent: true}), noHoldTimer, local, blip),
 		when("the last of its site", unconfirmed, local, dies("a3")),
 		when("replaced by this node", superseded, local, active),
 		when("replaced by a peer for a while", superseded, local, announces("b1"), says("b1", noRoute)),

@@ -32,6 +32,7 @@ const (
 	holdTime      = 9 * time.Second
 
 	viaKernel = "via: [kernel]"
+	ecmp      = "announcers: 2, metric: {step: 0}"
 	twoVIPs   = "vips: [10.255.0.10/32, 10.255.0.11/32]"
 	onlyIPv6  = `via: [kernel], vips: ["fd00::10/128"]`
 )
@@ -204,6 +205,12 @@ func backup(s *cluster.ServiceState) {
 	s.Backup, s.Handover, s.Rank = true, cluster.HandoverBackup, worstRank
 }
 
+func undelivered(s *cluster.ServiceState) { s.Undelivered = true }
+
+func failing(s *cluster.ServiceState) {
+	s.Clients = []cluster.ClientEvidence{{VIP: firstVIP(), Port: 80, Verdict: cluster.ClientsFailing}}
+}
+
 func rank(n int) report               { return func(s *cluster.ServiceState) { s.Rank = n } }
 func term(n uint64) report            { return func(s *cluster.ServiceState) { s.Term = n } }
 func level(n uint32) report           { return func(s *cluster.ServiceState) { s.Takeover = n } }
@@ -319,6 +326,13 @@ func uplinkDown(node string) step {
 }
 func routerDown(node string) step {
 	return together(routerUp(node), peerProbed(pathprobe.ToRouter, node, false))
+}
+
+// losesUnheard is a node's routed answer that its probes are lost.
+func losesUnheard(node string) step {
+	result := pathprobe.Result{Nodes: []string{node}, Troubles: new(pathprobe.Troubles)}
+	result.Troubles.Add(pathprobe.ProbesLost, "atm")
+	return together(uplinkUp(node), func(w *world) { w.net.ApplyPeerProbe(pathprobe.Target{Kind: pathprobe.ToNode, Node: node}, result) })
 }
 
 // newFirewall drops this node's probes, although its link works.

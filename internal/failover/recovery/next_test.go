@@ -247,6 +247,10 @@ func TestFirstChange(t *testing.T) {
 		},
 		"a lost route is proven by its own probes": {states["L"], input(served, delivered), result{"clear", lossTime}},
 		"a firewall is not":                        {states["L"].with(arrived), input(served, delivered), result{}},
+		"a standby may uncover again after an outage": {
+			states["D"].with(func(m *Machine) { m.uncoveredAt = start }), input(served, func(in *Input) { in.OtherScope = true }),
+			result{"uncover", lossTime},
+		},
 		"… nor repaired by the network": {
 			states["D"].with(arrived), input(served, func(in *Input) { in.Repairs.Session++ }), result{},
 		},

@@ -1,0 +1,30 @@
+package evidence
+
+import (
+	"testing"
+	"time"
+
+	"rhid/internal/failover/handover"
+	"rhid/internal/pathprobe"
+)
+
+func TestPortsThatTheClientsAreAskedAbout(t *testing.T) {
+	const all = 0
+	check(t, func(w *world) int { return len(w.ForClients(&w.own, nil).Losses[0].Ports) },
+		when("the lost one", 1, active, says("a2", portLostAt("a1"))),
+		when("another node has lost the VIP", all, active, says("a2", portLostAt("a1")), says("b1", suspects)),
+		when("a backup draws the clients of every port", all, holds(handover.Backup), says("a2", portLostAt("b1"))),
+	)
+}
+
+// A member that the routers do not use sees no packet, and must not take that for a black hole.
+func TestSharesFlows(t *testing.T) {
+	member, second := inTurn(with(ecmp), steady("a2"), active, says("a3", suspects)), wait(time.Second)
+	arriving := probed(pathprobe.Result{Nodes: []string{"a2"}, Service: pathprobe.ServiceResult{Received: true}})
+	check(t, func(w *world) bool { return w.ForClients(&w.own, nil).SharesFlows },
+		when("no probe has arrived", false, member, second),
+		when("one has", true, member, second, arriving),
+		when("a loss began with its route", true, member, second, blip),
+		when("… or long after", false, member, wait(time.Minute), blip),
+	)
+}
