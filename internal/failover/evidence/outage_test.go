@@ -61,7 +61,7 @@ func TestDarkSiteThatAHandoverMayReach(t *testing.T) {
 		when("a path leads there", true, dark),
 		when("none does", false, dark, uplinkDown("b1")),
 		when("its router forwards nothing", false, dark, says("b1", finds(cluster.Path{Unreachable: true}))),
-		when("a neighbour's service probes pass, and name no node", true, dark, says("a2", finds(cluster.Path{Service: cluster.ServiceVerified}))),
+		when("only service probes pass this host", true, dark, says("a2", finds(cluster.Path{Service: cluster.ServiceVerified}))),
 		when("no probe is known to pass this host", false, dark, says("a2", losing)),
 		when("this node is second", false, dark, activeAt(1)),
 		when("its backup route has failed", true, dark, says("b1", tried)),
