@@ -267,20 +267,26 @@ func (l losses) silentSinceColdStart(vip netip.Prefix) bool {
 	return announced
 }
 
-// position counts the standbys before this node that have the same probe result and could step in. Script: backup-stagger.
-func (s *sources) position(d *services.Decision, vip netip.Prefix) (ahead int) {
+// position counts the standbys before this node that have the same probe result and could step in.
+// Those of its own site with another result share one position: they use the same routers, so their
+// report of the loss is probably on its way. Script: backup-stagger.
+func (s *sources) position(d *services.Decision, vip netip.Prefix) int {
+	agreeing, lagging := 0, 0
 	for _, c := range backupOrder(d) {
 		if c.Node == s.view.Node.Self() {
 			break
 		}
 		state := s.view.PeerState(c.Node)
 		theirs, known := state.PathTo(vip)
-		agrees := known && slices.Equal(theirs.Nodes, s.paths[vip].Nodes) && theirs.Lost() == s.paths[vip].lost()
-		if agrees && !state.Announcing && !state.LastAttempt().Tried && MayExport(&state.State) {
-			ahead++
+		switch {
+		case !known || state.Announcing || state.LastAttempt().Tried || !MayExport(&state.State):
+		case slices.Equal(theirs.Nodes, s.paths[vip].Nodes) && theirs.Lost() == s.paths[vip].lost():
+			agreeing++
+		case !s.view.Node.IsRemote(c.Node):
+			lagging++
 		}
 	}
-	return ahead
+	return agreeing + min(lagging, 1)
 }
 
 // backupOrder is the takeover order with the nodes last that are drained or have stepped down. It ignores fitness, which the

@@ -109,6 +109,8 @@ func TestAttemptsThatComeFirst(t *testing.T) {
 		when("… but not one that has been tried", 0, cutOff, says("a3", losing, tried)),
 		when("… or has no router", 0, cutOff, says("a3", losing, noRouter)),
 		when("… or is drained", 0, cutOff, says("a3", losing), drained("a3")),
+		when("with ECMP, a neighbour whose loss may be on its way", 1,
+			with(ecmp), announces("b1", reaching("b1")), says("a3", reaching("b2")), cutOff),
 		when("an active node in a dark site", 1, steady("a2"), outage),
 		when("… unless it has been judged", 0, steady("a2"), outage, says("a2", stepsDown)),
 		when("… or cannot serve", 0, steady("a2"), outage, says("a2", unhealthy)),
