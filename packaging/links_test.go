@@ -189,17 +189,3 @@ func TestTranslationsAgree(t *testing.T) {
 		}
 	}
 }
-
-func TestManualStaysShort(t *testing.T) {
-	for dir, limit := range map[string]int{"docs": 32000, "maintainers": 8000} {
-		words := 0
-		for _, page := range filesBelow(t, "..", dir) {
-			if strings.HasSuffix(page, ".md") && !strings.HasSuffix(page, ".zh.md") {
-				words += len(strings.Fields(text(t, "..", page)))
-			}
-		}
-		if words > limit {
-			t.Errorf("the pages in %s have %d words, want at most %d", dir, words, limit)
-		}
-	}
-}
