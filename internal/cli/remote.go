@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,7 +30,7 @@ func (r *remoteFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&r.command, "ssh", "ssh", "the ssh `command` and its options, quoted as for a shell")
 	f.BoolVar(&r.sudo, "sudo", false, "run rhid on the nodes with sudo; at a terminal it asks for a password if sudo does")
-	f.StringVar(&r.passwordFile, "sudo-password-file", "", "`file` with sudo's password; it implies --sudo")
+	f.StringVar(&r.passwordFile, "sudo-password-file", "", "`file` with sudo's password, or - for standard input; it implies --sudo")
 	f.StringVar(&r.from, "from", "", "ask this `host` for the configuration; by default this one")
 }
 
@@ -43,16 +45,15 @@ func (r *remoteFlags) ssh(cmd *cobra.Command) (s rollout.SSH, err error) {
 	s.Sudo = r.sudo || r.passwordFile != ""
 	var password []byte
 	switch {
-	case r.passwordFile != "":
-		if password, err = config.ReadFile(r.passwordFile); err != nil {
+	case r.passwordFile != "" && (r.passwordFile != "-" || !isTerminal(cmd.InOrStdin())): // a terminal would show the password
+		if password, err = r.readPassword(cmd.InOrStdin()); err != nil {
 			return s, usagef("--sudo-password-file: %v", err)
 		}
 		s.Password = func(_ string, wrong bool) ([]byte, error) {
 			if wrong {
-				return nil, errors.New("sudo does not accept the password in " + r.passwordFile)
+				return nil, errors.New("sudo does not accept the password of --sudo-password-file " + r.passwordFile)
 			}
-			line, _, _ := bytes.Cut(password, []byte("\n"))
-			return bytes.TrimSuffix(line, []byte("\r")), nil
+			return password, nil
 		}
 	case isTerminal(cmd.InOrStdin()):
 		s.Password = func(host string, wrong bool) (_ []byte, err error) {
@@ -65,6 +66,20 @@ func (r *remoteFlags) ssh(cmd *cobra.Command) (s rollout.SSH, err error) {
 		}
 	}
 	return s, nil
+}
+
+// readPassword returns the first line of --sudo-password-file. It does not wait for the end of standard input.
+func (r *remoteFlags) readPassword(stdin io.Reader) ([]byte, error) {
+	if r.passwordFile != "-" {
+		content, err := config.ReadFile(r.passwordFile)
+		if err != nil {
+			return nil, err
+		}
+		stdin = bytes.NewReader(content)
+	}
+	lines := bufio.NewScanner(stdin)
+	lines.Scan()
+	return lines.Bytes(), lines.Err()
 }
 
 // fetch writes a node's configuration into dir, and returns the main file.

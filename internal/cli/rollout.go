@@ -75,7 +75,7 @@ ones, and drains a node around a restart. It logs in to each node's address.`,
 	f.BoolVar(&r.NoCopy, "no-copy", false, "the nodes have the files already; only check and apply them")
 	f.BoolVar(&r.Restart, "restart", false, "drain, restart and undrain each node, as after a package upgrade")
 	f.DurationVar(&r.Wait, "wait", time.Minute, "time limit of each drain and each verification")
-	f.StringSliceVar(&r.Skip, "skip", nil, "leave out this `node`, which is down; may be repeated")
+	f.StringSliceVar(&r.Skip, "skip", nil, "leave this `node` as it is, for example because it is down; may be repeated")
 	f.StringSliceVar(&r.ReplaceSecrets, "replace-secrets", nil, "give this `node` the changed secrets that are beside FILE")
 	f.StringVar(&r.Why, "why", "", "the reason or change number, for the history")
 	f.BoolVar(&flags.yes, "yes", false, "do not ask before removing a service, a VIP or a node")
