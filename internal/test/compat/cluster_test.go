@@ -181,6 +181,7 @@ type status struct {
 	Services []struct {
 		Name, Verdict, Fitness string
 		Holders                []struct{ Exported int }
+		Recovery               []map[string]any
 	}
 	Cluster struct {
 		Certainty string

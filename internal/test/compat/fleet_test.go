@@ -60,6 +60,9 @@ func rolloutCases() []rolloutCase {
 			writeFile(f.t, f.hosts[2].Dir+"/rhid.yaml", f.localise(f.hosts[2], f.config))
 			return f.config + "journal: {max_age: 1000h}\n"
 		}},
+		{"skip", "--skip n3 --why CHG-1 --yes", func(f *fleet) string {
+			return strings.Replace(f.config, "delay: 1s", "delay: 2s", 1) + "journal: {max_age: 1000h}\n"
+		}},
 	}
 }
 

@@ -20,6 +20,9 @@ func TestRolloutBetweenVersions(t *testing.T) {
 			f := newFleet(t, test.installed)
 			f.runInParallel()
 			f.rollOutWith(test.cli, "testdata/"+lab.LatestRelease+"/rollout")
+			if len(f.observeHistory(test.cli)) == 0 {
+				t.Error("the rollouts have left no revision")
+			}
 		})
 	}
 }

@@ -44,6 +44,7 @@ func TestRolloutAgent(t *testing.T) {
 			f := newFleet(t, *recordBinary)
 			f.rollOutWith(*recordBinary, dir)
 			copyDir(t, f.hosts[0].Dir+"/state/rollout", dir+"/state/rollout")
+			f.recordHistory(filepath.Dir(dir) + "/history")
 			return
 		}
 		f := newFleet(t, "")
@@ -201,10 +202,16 @@ func replayReplies(t *testing.T, dir string, session []exchange, node string, ss
 	}
 }
 
+// variableField matches the fields of a request that depend on chance, the time or the user.
+var variableField = regexp.MustCompile(`^\.salt$|\.record\[\d+\]\.(time|who)$`)
+
 func requestFacts(request map[string]any) facts {
 	f := facts{}
 	walkScalars("", request, true, func(path string, value any) {
 		if request["op"] == "preview" && path == ".text" { // the layout of a resolved configuration may change
+			value = value != ""
+		}
+		if variableField.MatchString(path) {
 			value = value != ""
 		}
 		f.addf("%s = %#v", path, value)

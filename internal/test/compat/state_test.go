@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -119,6 +120,46 @@ func TestPathsState(t *testing.T) {
 			writeFile(t, dir+"/state/paths.json", readFile(t, learned))
 		}
 	})
+}
+
+// TestStepDownState covers step-downs.json. Loopback has no path probes to cause a step-down, so
+// the release reads made-up ones, and writes the file itself when an operator ends one of them.
+func TestStepDownState(t *testing.T) {
+	const stepDown = `{"reason": "its clients fail", "at": "2026-03-01T02:03:04Z", "arrived": true, "vip": "192.0.2.1/32"}`
+	forEachRelease(t, "step-downs", func(t *testing.T, dir string) {
+		c := newCluster(t, 2)
+		c.runInParallel()
+		n := c.nodes[0]
+		stored, recorded := n.Dir+"/state/step-downs.json", dir+"/state/step-downs.json"
+		failBack := func(service string) {
+			n.mustRun("failback " + service)
+			waitFor(t, "the step-down to end", func() bool { return !strings.Contains(readFile(t, stored), service) })
+			n.stop()
+		}
+		c.nodes[1].start()
+		if recording() {
+			writeFile(t, stored, fmt.Sprintf(`{"atm": %[1]s, "pos": %[1]s, "esign": %[1]s}`, stepDown))
+			n.start()
+			failBack("esign")
+			writeFile(t, recorded, readFile(t, stored))
+		}
+		writeFile(t, stored, readFile(t, recorded))
+		n.start()
+		verifyEventually(t, dir+"/restored.txt", n.stepDowns)
+		failBack("pos")
+		jsonValues(t, readFile(t, stored)).verify(t, dir+"/rewritten.txt")
+	})
+}
+
+// stepDowns lists the failed attempts in the node's status.
+func (n *node) stepDowns() facts {
+	f := facts{}
+	for _, service := range n.status().Services {
+		for _, attempt := range service.Recovery {
+			f.addValues(service.Name+" ", attempt)
+		}
+	}
+	return f
 }
 
 // restore gives the node a copy of a recorded state directory.
