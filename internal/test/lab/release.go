@@ -10,8 +10,10 @@ import (
 
 // The released commits that tests run. scripts/build-release.sh reads these lines.
 const (
-	// LatestRelease is the release that this tree must run side by side with: version 0.4.0.
-	LatestRelease = "733620f8"
+	// LatestRelease is the release that this tree must run side by side with: version 0.5.0.
+	LatestRelease = "4524b8c6"
+	// V04Release is version 0.4.0. It does not watch its clients, and its rollout agent keeps no history.
+	V04Release = "733620f8"
 	// V03Release is version 0.3.0. It has no service probes, doctor or rollout agent.
 	V03Release = "8fd8baa"
 	// OldestRelease is the oldest one that allows a rolling upgrade. It has no path probes,

@@ -8,6 +8,10 @@ import (
 	"rhid/internal/test/lab"
 )
 
+func TestV04NodeFollowsLargeStates(t *testing.T) {
+	testRollbackWithLargeStates(t, lab.V04Release)
+}
+
 func TestV03NodeFollowsLargeStates(t *testing.T) {
 	testRollbackWithLargeStates(t, lab.V03Release)
 }
