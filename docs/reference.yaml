@@ -1245,6 +1245,9 @@ groups:
 # VRF device of the sessions, VIPs, probes and checks; see docs/how-to/vrf.md
 vrf: default
 
+# while this runs, removing a service, VIP, node or DNS name needs --yes
+confirm_removals: true
+
 # the tunnel for services with keep_connections; see docs/how-to/connections.md
 forwarding:
   # UDP port of the VXLAN tunnel, the same on every node (default 4151)

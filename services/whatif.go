@@ -188,6 +188,8 @@ type Outlook struct {
 	Groups  []Placement `json:"groups,omitempty"`  // where the colocated groups would be
 	Changes []string    `json:"changes,omitempty"` // one sentence per local session, check or VIP that a reload changes
 
+	Removals []string `json:"removals,omitempty"` // what a reload takes from clients, such as "service web"
+
 	Names []NameEffect `json:"names,omitempty"` // filled in by callers that steer DNS names
 }
 

@@ -14,8 +14,27 @@ import (
 
 // preview shows what a reload would do. A non-empty configuration is used in place of the daemon's file.
 func preview(cmd *cobra.Command, configuration string) error {
-	foresee := func([]string) (services.Outlook, error) { return client(cmd).Preview(cmd.Context(), configuration) }
-	return showPlans(cmd, [][]string{nil}, foresee)
+	outlook, err := client(cmd).Preview(cmd.Context(), configuration)
+	if err != nil {
+		return err
+	}
+	if p := newPage(cmd); !p.json {
+		printRemovals(p, outlook.Removals)
+	}
+	return showPlans(cmd, [][]string{nil}, func([]string) (services.Outlook, error) { return outlook, nil })
+}
+
+// askAboutRemovals reports whether the operator has confirmed removals, and returns an error if they were declined.
+func askAboutRemovals(cmd *cobra.Command, c *control.Client) (confirmed bool, err error) {
+	outlook, err := c.Preview(cmd.Context(), "")
+	if err != nil || len(outlook.Removals) == 0 {
+		return false, nil //nolint:nilerr // the reload gives the reason, and raises the alarm
+	}
+	printRemovals(newPage(cmd), outlook.Removals)
+	if !confirm(cmd, "This removes "+firstAndCount(outlook.Removals)+".") {
+		return false, errors.New("cancelled: nothing was reloaded; the file still has the change, so correct it")
+	}
+	return true, nil
 }
 
 func newReloadCmd() *cobra.Command {
@@ -38,6 +57,7 @@ func newReloadCmd() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only show what would move, or why it would be refused")
 	cmd.Flags().BoolVar(&request.Force, "force", false, "reload even if a service would have no node left to serve it")
+	cmd.Flags().BoolVar(&request.Yes, "yes", false, "confirm the removals, if the running configuration has confirm_removals")
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long for every service to be announced as configured")
 	cmd.Flags().DurationVar(&request.ConfirmWithin, "confirm", 0, "roll back unless rhid confirm follows within this time")
 	return cmd
@@ -48,6 +68,11 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 	before, err := c.Status(cmd.Context())
 	if err != nil {
 		return err
+	}
+	if before.Config.ConfirmRemovals && !request.Yes && atTerminal(cmd) {
+		if request.Yes, err = askAboutRemovals(cmd, c); err != nil {
+			return err
+		}
 	}
 	result, err := c.ReloadWith(cmd.Context(), request)
 	if err != nil {

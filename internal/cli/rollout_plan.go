@@ -17,12 +17,7 @@ import (
 // reviewPlan prints a plan, the gravest part first, and returns an error if it must not be carried out.
 func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, flags *rolloutFlags, dry bool) error {
 	p := newPage(cmd)
-	for _, loss := range plan.Losses {
-		p.say("REMOVES %s", loss)
-	}
-	if len(plan.Losses) > 0 {
-		fmt.Fprintln(p)
-	}
+	printRemovals(p, plan.Losses)
 	printRouterChanges(p, plan, flags.vendor)
 	if len(plan.Outlook.Changes) > 0 {
 		printOutlook(p, plan.Outlook)
@@ -41,14 +36,29 @@ func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, flags *rolloutFlags, dry
 			return fmt.Errorf("no node would be left to announce %s", effect.Service)
 		}
 	}
-	switch {
-	case len(plan.Losses) == 0 || dry || flags.yes:
-	case !atTerminal(cmd):
-		cmd.PrintErrf("warning: removing %s without a confirmation; add --yes if that is meant\n", firstAndCount(plan.Losses))
-	case !confirm(cmd, "\nThis removes "+firstAndCount(plan.Losses)+"."):
-		return errors.New("cancelled")
+	if len(plan.Losses) == 0 || dry || flags.yes {
+		return nil
+	}
+	switch what := firstAndCount(plan.Losses); {
+	case atTerminal(cmd):
+		if !confirm(cmd, "\nThis removes "+what+".") {
+			return errors.New("cancelled")
+		}
+	case plan.Protected:
+		return fmt.Errorf("this removes %s, and the nodes run with confirm_removals; add --yes if that is meant", what)
+	default:
+		cmd.PrintErrf("warning: removing %s without a confirmation; add --yes if that is meant\n", what)
 	}
 	return nil
+}
+
+func printRemovals(p page, removals []string) {
+	for _, removal := range removals {
+		p.say("REMOVES %s", removal)
+	}
+	if len(removals) > 0 {
+		fmt.Fprintln(p)
+	}
 }
 
 // printRouterChanges shows how the output of rhid config router differs, if it gains a line.

@@ -25,7 +25,7 @@ func loadStartupConfig(opts *daemon.Options, stderr io.Writer) error {
 		if digest := opts.Config.Written.Digest; digest != saved.Unconfirmed || digest == saved.Digest {
 			return nil
 		}
-		cause = errors.New("the file was loaded with --confirm and never confirmed")
+		cause = errors.New("the file was refused for its removals, or loaded with --confirm and never confirmed")
 	}
 	if err == nil {
 		err = useLastGood(opts, &saved, cause)

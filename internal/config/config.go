@@ -33,6 +33,8 @@ type Config struct {
 
 	VRF string `yaml:"vrf" since:"0.5" doc:"VRF device of the sessions, VIPs, probes and checks; see docs/how-to/vrf.md"`
 
+	ConfirmRemovals bool `yaml:"confirm_removals" since:"0.6" doc:"while this runs, removing a service, VIP, node or DNS name needs --yes"`
+
 	Forwarding *Forwarding `yaml:"forwarding" doc:"the tunnel for services with keep_connections; see docs/how-to/connections.md"`
 	DNS        *DNS        `yaml:"dns" doc:"DNS steering (GSLB), served by rhid dns; off by default; see docs/how-to/dns.md"`
 

@@ -127,6 +127,7 @@ func (x *reloader) Preview(ctx context.Context, configuration string) (services.
 	after.Nodes, after.Services = m.Nodes, m.Deciding(nil)
 	out := services.Compare([]string{}, services.SteadyState(before), services.SteadyState(after))
 	out.Changes = append(config.Diff(from.Config, m.Config), from.Changes(m)...)
+	out.Removals = config.Removals(from.Config, m.Config)
 	if refusal != nil || configuration != "" { // probing a client's text would run its exec checks with the daemon's rights
 		return out, refusal
 	}

@@ -12,8 +12,10 @@ import (
 
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
+	"rhid/internal/sys/prose"
 	"rhid/services"
 )
 
@@ -23,6 +25,9 @@ const (
 	askServable        = "servable"
 	askServableTimeout = 3 * time.Second
 )
+
+// maxNamedRemovals keeps a refusal short enough for an alarm.
+const maxNamedRemovals = 5
 
 // forecast is the expected effect of a reload on this node's health.
 type forecast struct {
@@ -51,8 +56,13 @@ func (f *forecast) settled(running []checks.Status) bool {
 
 // forecastReload probes next and looks for peers to cover what fails. Unless it is a dry run,
 // this node stops offering those VIPs before it asks, so that nodes which reload at the
-// same time cannot rely on each other.
+// same time cannot rely on each other, and it refuses removals that nobody has confirmed.
 func (x *reloader) forecastReload(ctx context.Context, from, next *model.Model, dryRun bool) (forecast, error) {
+	if !dryRun {
+		if err := x.guardRemovals(ctx, from, next); err != nil {
+			return forecast{}, err
+		}
+	}
 	f := forecast{probed: x.system.probeChangedChecks(ctx, from, next)}
 	servable := map[string]map[string]bool{}
 	err := x.inLoop(ctx, func() error {
@@ -76,6 +86,34 @@ func (x *reloader) forecastReload(ctx context.Context, from, next *model.Model, 
 	wg.Wait()
 	f.covered, f.outage = findCover(f.regressions, servable)
 	return f, err
+}
+
+// guardRemovals refuses a reload that removes something while confirm_removals is in force, unless a request
+// has confirmed that. A reload that needs a restart is left to be refused for that reason.
+func (x *reloader) guardRemovals(ctx context.Context, from, next *model.Model) error {
+	if !from.Config.ConfirmRemovals {
+		return nil
+	}
+	removals := config.Removals(from.Config, next.Config)
+	needsRestart := from.NeedsRestart(next) != nil
+	if len(removals) == 0 || needsRestart {
+		return nil
+	}
+	return x.inLoop(ctx, func() error {
+		confirmed := from.Config
+		if x.rollback != nil {
+			confirmed = x.rollback.to
+		}
+		// Undoing a provisional reload removes only what was never confirmed, and must always be possible.
+		undoes := next.Digest == confirmed.Written.Digest
+		if undoes || slices.ContainsFunc(x.reading, func(q request) bool { return q.Yes }) {
+			return nil
+		}
+		// The file stays on the disk. Without this mark, the next crash or reboot would carry out its removals.
+		x.lastGood.save(confirmed, next.Digest)
+		return fmt.Errorf("it removes %s, and confirm_removals is in force; correct the file, or run rhid reload --yes if that is meant",
+			prose.List(removals, maxNamedRemovals))
+	})
 }
 
 func findCover(regressions []failover.Regression, peers map[string]map[string]bool) (covered []failover.Regression, outage error) {

@@ -39,6 +39,8 @@ type Plan struct {
 	Old, New *config.Config   // Old is nil if it is not known
 	Steps    []Step
 	Warnings []string
+
+	Protected bool // a node runs with confirm_removals, so Losses must be confirmed before Run
 }
 
 func (p *Plan) warn(text string) {

@@ -33,6 +33,7 @@ func (r *Rollout) preview(plan *Plan) (err error) {
 		}
 		plan.Steps = append(plan.Steps, Step{n.Node, action})
 	}
+	r.protectRemovals(plan)
 	return nil
 }
 
@@ -56,12 +57,17 @@ func (r *Rollout) previewUpdate(n *node, plan *Plan) (action string, err error) 
 	if err != nil && !slices.ContainsFunc(pending, func(path string) bool { return strings.Contains(err.Error(), path) }) {
 		return "", err
 	}
-	previous := r.previousOf(n)
-	if len(plan.Outlook.Changes) == 0 && err == nil && answer.Outlook != nil {
+	if err != nil {
+		answer.Outlook = nil
+	}
+	if len(plan.Outlook.Changes) == 0 && answer.Outlook != nil {
 		plan.Outlook = *answer.Outlook
 	}
-	if previous != nil {
-		if err := compare(previous, n, plan); err != nil {
+	previous := r.previousOf(n)
+	running := parseRunning(previous)
+	plan.addRemovals(n, answer.Outlook, running)
+	if running != nil {
+		if err := compare(running, n, plan); err != nil {
 			return "", err
 		}
 	}
@@ -99,16 +105,25 @@ func describeRestart(n *node) string {
 
 func shortList(names []string) string { return prose.List(names, 5) }
 
-// compare adds the differences if the daemon has not told them, and refuses those that would split the cluster.
-func compare(previous *hostState, n *node, plan *Plan) error {
-	old, err := config.Parse(previous.Path, []byte(previous.Text), nil)
-	if err != nil {
-		return nil //nolint:nilerr // a later version wrote it
+// parseRunning returns nil if no host has the files, or a later version wrote them.
+func parseRunning(previous *hostState) *config.Config {
+	if previous == nil {
+		return nil
 	}
-	if plan.Old == nil || previous.Digest != n.Digest {
+	cfg, err := config.Parse(previous.Path, []byte(previous.Text), nil)
+	if err != nil {
+		return nil
+	}
+	return cfg
+}
+
+// compare adds the differences if the daemon has not told them, and refuses those that would split the cluster.
+func compare(old *config.Config, n *node, plan *Plan) error {
+	changes := n.host.Status.Config.Digest != n.Digest
+	if plan.Old == nil || changes {
 		plan.Old = old
 	}
-	if len(plan.Outlook.Changes) == 0 && previous.Digest != n.Digest {
+	if len(plan.Outlook.Changes) == 0 && changes {
 		plan.Outlook.Changes = config.Diff(old, n.cfg)
 	}
 	was, will := &old.Cluster, &n.cfg.Cluster

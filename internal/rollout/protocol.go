@@ -108,4 +108,6 @@ type change struct {
 	Reload bool             `json:"reload,omitempty"` // even if no file is replaced
 	Drain  bool             `json:"drain,omitempty"`  // until the commit, because its sessions will end
 	Record []storedRevision `json:"record,omitempty"` // at the commit; one without files gets the node's new ones
+
+	Confirmed bool `json:"confirmed,omitempty"` // the operator has confirmed the removals, as confirm_removals demands
 }

@@ -104,7 +104,7 @@ func (s *step) update(ctx context.Context) (string, error) {
 	}
 	// The daemon rolls back by itself if this process is killed.
 	s.reloaded = true
-	result, err := s.agent.client(ctx).ReloadWith(ctx, control.ReloadRequest{ConfirmWithin: s.Limit})
+	result, err := s.agent.client(ctx).ReloadWith(ctx, control.ReloadRequest{ConfirmWithin: s.Limit, Yes: s.Confirmed})
 	if err == nil && len(result.Failing) > 0 {
 		err = errors.New(strings.Join(result.Failing, "; "))
 	}
@@ -276,7 +276,7 @@ func (s *step) reloadPrevious(ctx context.Context, restored bool) error {
 		return err
 	}
 	if !restored { // the daemon still has the previous configuration, and returns to it when the time is up
-		_, err := client.ReloadWith(ctx, control.ReloadRequest{ConfirmWithin: time.Millisecond})
+		_, err := client.ReloadWith(ctx, control.ReloadRequest{ConfirmWithin: time.Millisecond, Yes: true})
 		s.await(ctx, s.Wait, func(status *control.Status) bool { return status.Config.Digest == s.agent.host.Status.Config.Digest })
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 // ReloadRequest asks the daemon to read its configuration again.
 type ReloadRequest struct {
 	Force         bool          // apply it even if no node is left to serve a service
+	Yes           bool          // its removals are meant, which confirm_removals asks for
 	ConfirmWithin time.Duration // roll back unless confirmed in this time; 0 for never
 	Who           string        // set by the server
 }
@@ -32,7 +33,8 @@ const provisionalPath = "/v1/reload/provisional"
 func handleReloads(handle route, src Source) {
 	reload := func(r *http.Request, confirmWithin time.Duration) (any, error) {
 		force := r.URL.Query().Get("force") == "true"
-		return src.ReloadWith(r.Context(), ReloadRequest{Force: force, ConfirmWithin: confirmWithin, Who: caller(r)})
+		yes := r.URL.Query().Get("yes") == "true"
+		return src.ReloadWith(r.Context(), ReloadRequest{Force: force, Yes: yes, ConfirmWithin: confirmWithin, Who: caller(r)})
 	}
 	handle("POST /v1/reload", func(r *http.Request) (any, error) { return reload(r, 0) })
 	handle("POST "+provisionalPath, func(r *http.Request) (any, error) {
@@ -49,6 +51,9 @@ func handleReloads(handle route, src Source) {
 // ReloadWith makes the daemon read its configuration again, or returns why it kept the old one.
 func (c *Client) ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error) {
 	path, query := "/v1/reload", url.Values{"force": {strconv.FormatBool(r.Force)}}
+	if r.Yes {
+		query.Set("yes", "true")
+	}
 	if r.ConfirmWithin != 0 {
 		path = provisionalPath
 		query.Set("confirm", r.ConfirmWithin.String())

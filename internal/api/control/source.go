@@ -44,4 +44,6 @@ type ConfigState struct {
 	LastError string    `json:"last_error,omitempty"` // of a reload that was refused
 
 	RollbackAt time.Time `json:"rollback_at,omitzero"` // when the configuration rolls back unless it is confirmed
+
+	ConfirmRemovals bool `json:"confirm_removals,omitempty"` // a reload that removes something needs yes=true
 }

@@ -27,7 +27,7 @@ func (s *Snapshot) ownStatus() control.Status {
 	self := &s.Model.Self
 	out := control.Status{
 		Node: self.Name, Site: self.Site, Version: s.Version, State: s.Phase, Started: s.Started,
-		Config:   control.ConfigState{File: s.File, Digest: s.Model.Digest, Loaded: s.Loaded, LastError: s.Refused, RollbackAt: s.RollbackAt},
+		Config:   configState(s),
 		Services: []control.Service{}, Parts: s.Model.Parts(), Groups: s.groups(), Exportable: s.Exportable,
 		Neighbours: s.neighbours(), Links: s.links(nil), Overload: s.overload(), Cluster: s.cluster(), Alarms: s.Raised(),
 	}
@@ -259,5 +259,12 @@ func Age(t, now time.Time) string {
 		return fmt.Sprintf("%dh%02dm", int(d.Hours()), int(d.Minutes())%60)
 	default:
 		return fmt.Sprintf("%dd%02dh", int(d.Hours())/24, int(d.Hours())%24)
+	}
+}
+
+func configState(s *Snapshot) control.ConfigState {
+	return control.ConfigState{
+		File: s.File, Digest: s.Model.Digest, Loaded: s.Loaded, LastError: s.Refused, RollbackAt: s.RollbackAt,
+		ConfirmRemovals: s.Model.Config != nil && s.Model.Config.ConfirmRemovals,
 	}
 }
