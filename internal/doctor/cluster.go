@@ -22,6 +22,7 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 	for _, warning := range cfg.Written.Warnings {
 		r.warn("config", "rhid config check "+Quote(file), "%v", warning)
 	}
+	suggestProtection(&r, cfg)
 	var failedCheck, silentHost slowestOutage
 	for _, s := range cfg.Parts() {
 		if len(s.Order) < 2 {

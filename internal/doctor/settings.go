@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/announce/kernel"
+	"rhid/internal/api/control"
+	"rhid/internal/config"
 	"rhid/internal/config/model"
 )
 
@@ -57,5 +59,13 @@ func (h *Host) keepsConnections() bool {
 func checkClock(r *report) {
 	if state, err := unix.Adjtimex(new(unix.Timex)); err == nil && state == unix.TIME_ERROR {
 		r.warn("clock", "timedatectl set-ntp true", "the clock is not synchronised: failover does not need it, but the journal and alerts do")
+	}
+}
+
+// suggestProtection proposes confirm_removals. It is no warning, because scripts may rely on removing without --yes.
+func suggestProtection(r *report, cfg *config.Config) {
+	if !cfg.ConfirmRemovals {
+		r.add(control.SeverityInfo, "unprotected", "rhid rollout rhid.yaml # after adding the line confirm_removals: true",
+			"confirm_removals is not set, so a script that rolls out or reloads an old file removes services without a confirmation")
 	}
 }
