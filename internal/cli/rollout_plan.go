@@ -3,14 +3,9 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
-	"github.com/aymanbagabas/go-udiff"
 	"github.com/spf13/cobra"
 
-	"rhid/internal/cli/routerconf"
-	"rhid/internal/config"
 	"rhid/internal/rollout"
 )
 
@@ -18,7 +13,7 @@ import (
 func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, flags *rolloutFlags, dry bool) error {
 	p := newPage(cmd)
 	printRemovals(p, plan.Losses)
-	printRouterChanges(p, plan, flags.vendor)
+	printRouterChanges(p, plan.Old, plan.New, flags.vendor)
 	if len(plan.Outlook.Changes) > 0 {
 		printOutlook(p, plan.Outlook)
 	}
@@ -58,23 +53,5 @@ func printRemovals(p page, removals []string) {
 	}
 	if len(removals) > 0 {
 		fmt.Fprintln(p)
-	}
-}
-
-// printRouterChanges shows how the output of rhid config router differs, if it gains a line.
-func printRouterChanges(p page, plan *rollout.Plan, vendor string) {
-	if plan.Old == nil {
-		return
-	}
-	for _, via := range []string{config.ViaBGP, config.ViaKernel} {
-		uses := func(s config.Service) bool { return s.HasVia(via) && !s.DNSOnly() }
-		o := routerconf.Options{For: vendor, Via: via, Side: routerconf.SideBoth, HostInterface: "eth0", RouterInterface: "eth0", Area: "0"}
-		before, _ := routerconf.Write(plan.Old, o) //nolint:errcheck // it had no such router
-		after, err := routerconf.Write(plan.New, o)
-		_, difference, _ := strings.Cut(udiff.Unified("before", "after", before, after), "+++ after\n")
-		if err == nil && slices.ContainsFunc(plan.New.Services, uses) && strings.Contains(difference, "\n+") {
-			p.say("The routers need a change first; rhid config router --for %s --via %s prints the whole text:", vendor, via)
-			fmt.Fprintln(p, difference)
-		}
 	}
 }

@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/cobra"
+
+	"rhid/internal/cli/routerconf"
+	"rhid/internal/config"
+	"rhid/internal/rollout"
+)
+
+func TestRemovalsWithoutATerminal(t *testing.T) {
+	losses := []string{"service pos"}
+	for name, c := range map[string]struct {
+		plan              rollout.Plan
+		yes, dry          bool
+		refused, isWarned bool
+	}{
+		"unprotected":        {plan: rollout.Plan{Losses: losses}, isWarned: true},
+		"protected":          {plan: rollout.Plan{Losses: losses, Protected: true}, refused: true},
+		"with --yes":         {plan: rollout.Plan{Losses: losses, Protected: true}, yes: true},
+		"a dry run":          {plan: rollout.Plan{Losses: losses, Protected: true}, dry: true},
+		"nothing is removed": {plan: rollout.Plan{Protected: true}},
+	} {
+		var out strings.Builder
+		cmd := new(cobra.Command)
+		cmd.SetOut(&out)
+		cmd.SetErr(&out)
+		cmd.SetIn(strings.NewReader("y\n")) // a pipe is no answer
+		err := reviewPlan(cmd, &c.plan, &rolloutFlags{yes: c.yes}, c.dry)
+		if (err != nil) != c.refused || strings.Contains(out.String(), "warning:") != c.isWarned {
+			t.Errorf("%s: %v\n%s", name, err, &out)
+		}
+	}
+}
+
+const routedFile = `cluster: {insecure: true}
+bgp: {asn: 65010}
+allow: [10.255.0.0/24, 10.254.0.20/32]
+sites: [{name: s, routers: [{address: 10.1.0.1, asn: 65000, bfd: {interval: 300ms}}]}]
+nodes:
+  - {name: a, site: s, address: 10.1.0.11}
+  - {name: b, site: s, address: 10.1.0.12}
+checks: {up: {type: interface, device: lo}}
+services:
+  - {name: web, vips: [10.255.0.10/32], check: up}
+  - {name: pos, vips: [10.254.0.20/32], check: up}
+`
+
+// routerNotice returns the notice without the difference of the texts, with each heading cut to its first words.
+func routerNotice(t *testing.T, running, next, vendor string) (lines []string) {
+	t.Helper()
+	parse := func(text string) *config.Config {
+		cfg, err := config.Parse("rhid.yaml", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return cfg
+	}
+	var out strings.Builder
+	printRouterChanges(page{Writer: &out}, parse(running), parse(next), vendor)
+	notice, _, _ := strings.Cut(out.String(), "rhid config router")
+	for line := range strings.Lines(notice) {
+		words := strings.Fields(strings.TrimPrefix(line, "  router 10.1.0.1:"))
+		if !strings.HasPrefix(line, " ") {
+			words = words[:min(len(words), 3)]
+		}
+		lines = append(lines, strings.Join(words, " "))
+	}
+	return lines
+}
+
+func TestRouterNoticeGivesTheOrder(t *testing.T) {
+	const first, together, last, both, anyTime = "The routers need", "These must match", "Only after the", "The new text", "The routers' text"
+	const pos, nodeB = "  - {name: pos, vips: [10.254.0.20/32], check: up}\n", "  - {name: b, site: s, address: 10.1.0.12}\n"
+	for name, c := range map[string]struct{ edits, want, undone []string }{
+		"a VIP within the range": {edits: []string{"10.255.0.10/32", "10.255.0.10/32, 10.255.0.11/32"}},
+		"a health check":         {edits: []string{"device: lo", "device: eth0"}},
+		"a wider range": {
+			edits: []string{"10.255.0.0/24", "10.255.0.0/16"},
+			want:  []string{anyTime}, undone: []string{last, "narrow 10.255.0.0/16"},
+		},
+		"a retired service": {
+			edits: []string{pos, "", ", 10.254.0.20/32", ""},
+			want:  []string{last, "stop permitting 10.254.0.20/32"}, undone: []string{first, "permit 10.254.0.20/32"},
+		},
+		"another VIP": {
+			edits:  []string{"0.20/32", "0.30/32"},
+			want:   []string{first, "permit 10.254.0.30/32", last, "stop permitting 10.254.0.20/32", both},
+			undone: []string{first, "permit 10.254.0.20/32", last, "stop permitting 10.254.0.30/32", both},
+		},
+		"a node less": {
+			edits: []string{nodeB, ""},
+			want:  []string{last, "remove the session with 10.1.0.12"}, undone: []string{first, "add the session with 10.1.0.12"},
+		},
+		"no BFD": {
+			edits:  []string{", bfd: {interval: 300ms}", ""},
+			want:   []string{last, "remove BFD with 10.1.0.11", "remove BFD with 10.1.0.12"},
+			undone: []string{first, "add BFD with 10.1.0.11", "add BFD with 10.1.0.12"},
+		},
+		"a timer": {edits: []string{"asn: 65010", "asn: 65010, hold: 30s"}, want: []string{anyTime}, undone: []string{anyTime}},
+		"an AS number": {
+			edits:  []string{"10.1.0.12}", "10.1.0.12, asn: 65011}"},
+			want:   []string{together, "change the settings of the session with 10.1.0.12"},
+			undone: []string{together, "change the settings of the session with 10.1.0.12"},
+		},
+	} {
+		edited := strings.NewReplacer(c.edits...).Replace(routedFile)
+		for _, vendor := range routerconf.Vendors() {
+			if diff := cmp.Diff(c.want, routerNotice(t, routedFile, edited, vendor)); diff != "" {
+				t.Errorf("%s, for %s: %s", name, vendor, diff)
+			}
+			if diff := cmp.Diff(c.undone, routerNotice(t, edited, routedFile, vendor)); diff != "" {
+				t.Errorf("%s undone, for %s: %s", name, vendor, diff)
+			}
+		}
+	}
+}
+
+func TestRouterNoticeCoversKernelRoutes(t *testing.T) {
+	running := strings.ReplaceAll(routedFile, "check: up}", "check: up, via: [kernel], order: [a]}")
+	want := []string{
+		"The routers need", "the routing daemon of a: permit 10.254.0.30/32",
+		"Only after the", "the routing daemon of a: stop permitting 10.254.0.20/32", "The new text",
+	}
+	for _, vendor := range []string{routerconf.FRR, routerconf.BIRD, routerconf.Cisco} {
+		if diff := cmp.Diff(want, routerNotice(t, running, strings.ReplaceAll(running, "0.20/32", "0.30/32"), vendor)); diff != "" {
+			t.Errorf("%s: %s", vendor, diff)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/aymanbagabas/go-udiff"
+
+	"rhid/internal/cli/routerconf"
+	"rhid/internal/config"
+)
+
+// printRouterChanges says what the routers need and when, and how the output of rhid config router differs.
+// running is nil if it is not known.
+func printRouterChanges(p page, running, next *config.Config, vendor string) {
+	if running == nil {
+		return
+	}
+	for _, via := range []string{config.ViaBGP, config.ViaKernel} {
+		o := routerconf.Options{For: vendor, Via: via, Side: routerconf.SideBoth, HostInterface: "eth0", RouterInterface: "eth0", Area: "0"}
+		if via == config.ViaKernel && !strings.EqualFold(vendor, routerconf.BIRD) {
+			o.For = routerconf.FRR // --for names the routers, but this text is for the daemon beside rhid
+		}
+		before, after := routerText(running, o), routerText(next, o)
+		if slices.Equal(slices.Sorted(strings.Lines(before)), slices.Sorted(strings.Lines(after))) {
+			continue
+		}
+		printRouterOrder(p, routerconf.Compare(running, next, o))
+		if after != "" {
+			_, difference, _ := strings.Cut(udiff.Unified("before", "after", before, after), "+++ after\n")
+			p.say("rhid config router --for %s --via %s prints the whole text. It differs so:", o.For, via)
+			fmt.Fprint(p, difference)
+		}
+		fmt.Fprintln(p)
+	}
+}
+
+// routerText is empty if the configuration announces nothing in that way.
+func routerText(cfg *config.Config, o routerconf.Options) string {
+	uses := func(s config.Service) bool { return s.HasVia(o.Via) && !s.DNSOnly() }
+	if !slices.ContainsFunc(cfg.Services, uses) {
+		return ""
+	}
+	text, _ := routerconf.Write(cfg, o) //nolint:errcheck // rhid config router says why there is none
+	return text
+}
+
+func printRouterOrder(p page, c routerconf.Changes) {
+	list := func(heading string, items []string) {
+		if len(items) > 0 {
+			p.say("%s", heading)
+		}
+		for _, item := range items {
+			fmt.Fprintln(p, "  "+singleLine(item))
+		}
+	}
+	list("The routers need a change first, unless they have it already; rhid cannot see that:", c.Before)
+	list("These must match on both sides, so routes may be lost from the first change until the second; "+
+		"drain one node at a time, and change it together with its routers:", c.Together)
+	list("Only after the rollout, because the nodes use these until then:", c.After)
+	switch {
+	case len(c.Before) > 0 && len(c.After) > 0:
+		p.say("The new text may include removals, so load only its additions first, or roll out additions and removals separately.")
+	case len(c.Before)+len(c.Together)+len(c.After) == 0:
+		p.say("The routers' text changes, but this rollout does not depend on that: load it before or after.")
+	}
+}
