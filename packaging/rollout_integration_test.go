@@ -229,7 +229,7 @@ func (f *fleet) kill() {
 func (f *fleet) resize() {
 	whole, last := f.config, f.hosts[3]
 	f.underLoad(func() {
-		f.succeed(f.edit("  - {name: lb-4, site: main, address: 10.1.0.14}\n", "", ", lb-4]", "]"), "")
+		f.succeed(f.edit("  - {name: lb-4, site: main, address: 10.1.0.14}\n", "", ", lb-4]", "]"), "--yes")
 		f.wantEverywhere(f.hosts[:3]...)
 		if state := last.ask("systemctl is-active rhid; systemctl is-enabled rhid"); state != "inactive\ndisabled" {
 			f.t.Errorf("the removed node is %s", state)
@@ -240,7 +240,7 @@ func (f *fleet) resize() {
 		if f.wantEverywhere(f.hosts[:3]...); last.ask("systemctl is-active rhid") != "inactive" {
 			f.t.Error("the new node runs after the rollback")
 		}
-		if out := f.succeed(whole, ""); !strings.Contains(out, "4. lb-4: install and start") {
+		if out := f.succeed(whole, "--yes"); !strings.Contains(out, "4. lb-4: install and start") {
 			f.t.Error("the new node is not the last")
 		}
 	})

@@ -12,18 +12,23 @@ import (
 	"rhid/internal/cli/routerconf"
 	"rhid/internal/cli/starter"
 	"rhid/internal/doctor"
+	"rhid/internal/sys/prose"
 )
 
 func newInitCmd() *cobra.Command {
 	var dir string
 	var setup starter.Setup
-	questions := setup.Questions()
+	questions := append(setup.Questions(), setup.AllowQuestion())
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Write a first configuration, its keys and the routers' texts",
 		Long: `Writes rhid.yaml for one service, a gossip key, a BGP password and the
 configuration of each router. At a terminal it asks for what the flags leave
-out. It never overwrites a file.`,
+out. It never overwrites a file.
+
+The routers accept the /24 or /64 around each VIP, so that a later service there
+needs no change at a router; --allow chooses other ranges. If a node or a router
+is in that block, they accept only the VIP.`,
 		Example: "  rhid init --node lb-1=10.1.0.11 --node lb-2=10.1.0.12 --router 10.1.0.1 \\\n" +
 			"    --router-asn 65000 --asn 65010 --vip 10.255.0.10 --port 8080",
 		Args: func(_ *cobra.Command, args []string) error {
@@ -40,7 +45,7 @@ out. It never overwrites a file.`,
 			if err := writeFiles(newPage(cmd), dir, setup.Files); err != nil {
 				return err
 			}
-			printNextSteps(newPage(cmd), dir, setup.Vendor)
+			printNextSteps(newPage(cmd), dir, &setup)
 			return nil
 		},
 	}
@@ -64,24 +69,21 @@ func addVendorFlag(cmd *cobra.Command, vendor *string) {
 }
 
 // ask repeats a question until its answer is valid. Without a terminal it names all that is wrong or missing.
+// A question with a proposal is asked only after another one, so that a complete command line never waits for input.
 func ask(cmd *cobra.Command, questions []*starter.Question) error {
 	out, isScreen := cmd.OutOrStdout().(*screen)
 	interactive := isScreen && isTerminal(cmd.InOrStdin())
 	lines := bufio.NewScanner(cmd.InOrStdin())
 	var errs []error
+	asked := false
 	for _, q := range questions {
-		err := q.Parse()
-		for asked := len(q.Words) == 0 && interactive; asked && err != nil; {
-			fmt.Fprintf(out, "%s, as in %s: ", q.Prompt, q.Example)
-			if out.end() != nil || !lines.Scan() {
-				return errors.New("cancelled: nothing was written")
+		worthAsking := q.Propose == nil || (asked && errs == nil)
+		if interactive && len(q.Words) == 0 && worthAsking {
+			asked = true
+			if err := askUntilValid(out, lines, q); err != nil {
+				return err
 			}
-			q.Words = starter.Words(lines.Text())
-			if err = q.Parse(); err != nil {
-				fmt.Fprintln(out, err)
-			}
-		}
-		if err != nil {
+		} else if err := q.Parse(); err != nil {
 			errs = append(errs, fmt.Errorf("--%s: %w", q.Flag, err))
 		}
 	}
@@ -91,9 +93,29 @@ func ask(cmd *cobra.Command, questions []*starter.Question) error {
 	return nil
 }
 
-func printNextSteps(p page, dir, vendor string) {
+func askUntilValid(out *screen, lines *bufio.Scanner, q *starter.Question) error {
+	for {
+		if q.Propose != nil {
+			fmt.Fprintf(out, "%s [%s]: ", q.Prompt, q.Propose())
+		} else {
+			fmt.Fprintf(out, "%s, as in %s: ", q.Prompt, q.Example)
+		}
+		if out.end() != nil || !lines.Scan() {
+			return errors.New("cancelled: nothing was written")
+		}
+		q.Words = starter.Words(lines.Text())
+		err := q.Parse()
+		if err == nil {
+			return nil
+		}
+		fmt.Fprintln(out, err)
+	}
+}
+
+func printNextSteps(p page, dir string, setup *starter.Setup) {
 	fmt.Fprintln(p, "\nNext:\n1. Review each router's file, and load it there.")
-	if vendor == routerconf.FRR {
+	fmt.Fprintf(p, "   It accepts VIPs in %s; --allow chooses other ranges.\n", strings.Join(prose.Strings(setup.Allowed()), ", "))
+	if setup.Vendor == routerconf.FRR {
 		fmt.Fprintln(p, "   FRR needs bgpd=yes and bfdd=yes in /etc/frr/daemons.")
 	}
 	fmt.Fprintf(p, "2. Install the package on each node, then: rhid rollout %s\n", doctor.Quote(filepath.Join(dir, starter.ConfigName)))

@@ -85,6 +85,11 @@ func TestInitWritesNothingOnAnError(t *testing.T) {
 		initFlags + " --port 8080":               "is given twice",
 		initFlags + " --vip 10.1.0.11":           "a VIP needs one of its own",
 		initFlags + " --vip fd00::10":            "no --router has an address of its family",
+		initFlags + " --allow 10.254.0.0/24":     "no range contains the VIP 10.255.0.10",
+		initFlags + " --allow 10.255.0.10/24":    "write 10.255.0.0/24",
+		initFlags + " --allow 10.0.0.0/8":        "contains 10.1.0.1, the address of a node or a router",
+		initFlags + " --allow ::/0":              "allows everything",
+		initFlags + " --allow 10.255.0.1-20":     "is not a range",
 		initFlags + " --for mikrotik":            "junos",
 		initFlags + " --service a}":              "--service",
 		initFlags + " --dir /dev/null/directory": "--dir",
@@ -92,6 +97,27 @@ func TestInitWritesNothingOnAnError(t *testing.T) {
 		dir := t.TempDir()
 		if status, out := runInit(dir, flags); status != exitUsage || !strings.Contains(out, want) || len(fileModes(t, dir)) > 0 {
 			t.Errorf("%s: exit status %d, files %v, and no %q in\n%s", flags, status, fileModes(t, dir), want, out)
+		}
+	}
+}
+
+func TestInitProposesARangeAndProtectsRemovals(t *testing.T) {
+	for flags, want := range map[string]string{
+		"":                             "[10.255.0.0/24]",
+		"--vip 10.255.0.11,10.254.3.9": "[10.255.0.0/24 10.254.3.0/24]",
+		"--vip 10.1.0.100":             "[10.255.0.0/24 10.1.0.100/32]",
+		"--router fd00::1 --vip fd00:255::10,fd00::10": "[10.255.0.0/24 fd00:255::/64 fd00::10/128]",
+		"--allow 10.255.0.0/28":                        "[10.255.0.0/28]",
+		"--allow 10.255.0.10":                          "[10.255.0.10/32]",
+	} {
+		dir := t.TempDir()
+		status, out := runInit(dir, initFlags+" "+flags)
+		cfg, err := config.LoadAlone(filepath.Join(dir, "rhid.yaml"), "lb-1")
+		if status != 0 || err != nil {
+			t.Fatalf("%s: exit status %d, %v\n%s", flags, status, err, out)
+		}
+		if got := fmt.Sprint(cfg.Allow); got != want || !cfg.ConfirmRemovals {
+			t.Errorf("%s: allow is %s, want %s; confirm_removals is %t", flags, got, want, cfg.ConfirmRemovals)
 		}
 	}
 }
@@ -121,7 +147,7 @@ func TestInitAsksAtATerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer terminal.Close()
-	fmt.Fprint(keyboard, "lb-1=10.1.0.11, lb-2=10.1.0.12\nrouter\n10.1.0.1\nAS65000\n10.255.0.10\n8080\n")
+	fmt.Fprint(keyboard, "lb-1=10.1.0.11, lb-2=10.1.0.12\nrouter\n10.1.0.1\nAS65000\n10.255.0.10\n8080\n10.254.0.0/24\n\n")
 
 	var out bytes.Buffer
 	asked, flagged, cmd := t.TempDir(), t.TempDir(), newInitCmd()
@@ -130,6 +156,9 @@ func TestInitAsksAtATerminal(t *testing.T) {
 	cmd.SetArgs([]string{"--dir", asked, "--asn", "65010"})
 	if err := cmd.Execute(); err != nil || strings.Count(out.String(), "Their routers") != 2 {
 		t.Fatalf("%v; a wrong answer must be asked again:\n%s", err, &out)
+	}
+	if strings.Count(out.String(), "[10.255.0.0/24]: ") != 2 {
+		t.Errorf("a range without the VIP must be asked again, with the proposal:\n%s", &out)
 	}
 	runInit(flagged, initFlags)
 	want, _ := os.ReadFile(filepath.Join(flagged, "rhid.yaml"))

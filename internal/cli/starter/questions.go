@@ -21,6 +21,7 @@ type Setup struct {
 	RouterASN, ASN  uint32
 	VIPs            []netip.Prefix
 	Ports           []uint16
+	Allow           []netip.Prefix // nil for the proposal; see Allowed
 
 	AnyAddress bool // its Questions also accept loopback and link-local addresses
 }
@@ -36,12 +37,18 @@ type Question struct {
 	Flag, Help, Prompt, Example string
 	Words                       []string // the unparsed answer
 
+	// Propose returns the answer that an empty one stands for. It is nil if an answer is required.
+	Propose func() string
+
 	parse func([]string) error
 }
 
 // Parse stores the answer in the question's setup.
 func (q *Question) Parse() error {
 	words := Words(strings.Join(q.Words, ","))
+	if len(words) == 0 && q.Propose != nil {
+		return nil
+	}
 	if len(words) == 0 {
 		return fmt.Errorf("is required, as in %s", q.Example)
 	}
@@ -57,17 +64,17 @@ func Words(text string) []string {
 func (s *Setup) Questions() []*Question {
 	return []*Question{
 		{"node", "a load balancer's host name and address, as `NAME=ADDRESS`; the first is active", "The nodes, the active one first",
-			"lb-1=10.1.0.11,lb-2=10.1.0.12", nil, each(s.parseNode, &s.Nodes)},
+			"lb-1=10.1.0.11,lb-2=10.1.0.12", nil, nil, each(s.parseNode, &s.Nodes)},
 		{"router", "`address` of a BGP router of all nodes; may be repeated", "Their routers",
-			"10.1.0.1", nil, each(s.parseAddress, &s.Routers)},
+			"10.1.0.1", nil, nil, each(s.parseAddress, &s.Routers)},
 		{"router-asn", "AS `number` of the routers", "The routers' AS number",
-			"65000", nil, oneASN(&s.RouterASN)},
+			"65000", nil, nil, oneASN(&s.RouterASN)},
 		{"asn", "AS `number` of the nodes", "The nodes' AS number",
-			"65010", nil, oneASN(&s.ASN)},
+			"65010", nil, nil, oneASN(&s.ASN)},
 		{"vip", "virtual IP `address` of the service; may be repeated", "The service's virtual IP addresses",
-			"10.255.0.10", nil, each(s.parseVIP, &s.VIPs)},
+			"10.255.0.10", nil, nil, each(s.parseVIP, &s.VIPs)},
 		{"port", "TCP `port` of the service; the first is health-checked", "Its TCP ports",
-			"8080", nil, each(parsePort, &s.Ports)},
+			"8080", nil, nil, each(parsePort, &s.Ports)},
 	}
 }
 

@@ -1,0 +1,101 @@
+package starter
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"rhid/internal/sys/prose"
+)
+
+// The lengths of a proposed range: the block that address plans usually give to one purpose.
+const (
+	rangeBits4 = 24
+	rangeBits6 = 64
+)
+
+// AllowQuestion asks for the ranges that the routers accept. It must follow the other questions, whose answers it uses.
+func (s *Setup) AllowQuestion() *Question {
+	return &Question{
+		Flag:    "allow",
+		Help:    "`range` that the routers accept, for later VIPs too; the VIP's /24 or /64 by default",
+		Prompt:  "The ranges for this and later VIPs, which the routers will accept",
+		Example: "10.255.0.0/24",
+		Propose: func() string { return strings.Join(prose.Strings(s.proposeAllow()), ",") },
+		parse:   s.parseAllow,
+	}
+}
+
+// Allowed returns the chosen ranges, or else the proposal.
+func (s *Setup) Allowed() []netip.Prefix {
+	if s.Allow != nil {
+		return s.Allow
+	}
+	return s.proposeAllow()
+}
+
+// proposeAllow returns a range around each VIP. A block with a node or a router in it is a network of hosts, and no part
+// of it is known to be free: a mistyped VIP there would take another host's traffic. It gets only the VIP itself.
+func (s *Setup) proposeAllow() []netip.Prefix {
+	var ranges []netip.Prefix
+	for _, vip := range s.VIPs {
+		bits := rangeBits4
+		if vip.Addr().Is6() {
+			bits = rangeBits6
+		}
+		block := netip.PrefixFrom(vip.Addr(), bits).Masked()
+		if s.hostIn(block).IsValid() {
+			block = vip
+		}
+		if !slices.Contains(ranges, block) {
+			ranges = append(ranges, block)
+		}
+	}
+	return ranges
+}
+
+// hostIn returns the address of a node or router in a range, or the zero address.
+func (s *Setup) hostIn(block netip.Prefix) netip.Addr {
+	hosts := slices.Clone(s.Routers)
+	for _, n := range s.Nodes {
+		hosts = append(hosts, n.Address)
+	}
+	if i := slices.IndexFunc(hosts, block.Contains); i >= 0 {
+		return hosts[i]
+	}
+	return netip.Addr{}
+}
+
+func (s *Setup) parseAllow(words []string) error {
+	var ranges []netip.Prefix
+	if err := each(s.parseRange, &ranges)(words); err != nil {
+		return err
+	}
+	for _, vip := range s.VIPs {
+		if !slices.ContainsFunc(ranges, vip.Overlaps) {
+			return fmt.Errorf("no range contains the VIP %s; add one that does", vip.Addr())
+		}
+	}
+	s.Allow = ranges
+	return nil
+}
+
+func (s *Setup) parseRange(text string) (netip.Prefix, error) {
+	block, err := netip.ParsePrefix(text)
+	if address, addressErr := netip.ParseAddr(text); addressErr == nil {
+		block, err = address.Prefix(address.BitLen())
+	}
+	switch {
+	case err != nil:
+		return block, errors.New("is not a range with a prefix length, as in 10.255.0.0/24")
+	case block != block.Masked():
+		return block, fmt.Errorf("is not a network; write %s", block.Masked())
+	case block.Bits() == 0:
+		return block, errors.New("allows everything; give the range that is set aside for VIPs")
+	case s.hostIn(block).IsValid():
+		return block, fmt.Errorf("contains %s, the address of a node or a router; give a range that is set aside for VIPs", s.hostIn(block))
+	}
+	return block, nil
+}
