@@ -89,15 +89,18 @@ func (x *reloader) forecastReload(ctx context.Context, from, next *model.Model, 
 }
 
 // guardRemovals refuses a reload that removes something while confirm_removals is in force, unless a request
-// has confirmed that. A reload that needs a restart is left to be refused for that reason.
+// has confirmed that.
 func (x *reloader) guardRemovals(ctx context.Context, from, next *model.Model) error {
 	if !from.Config.ConfirmRemovals {
 		return nil
 	}
 	removals := config.Removals(from.Config, next.Config)
-	needsRestart := from.NeedsRestart(next) != nil
-	if len(removals) == 0 || needsRestart {
+	if len(removals) == 0 {
 		return nil
+	}
+	named := prose.List(removals, maxNamedRemovals)
+	if err := from.NeedsRestart(next); err != nil { // no reload can confirm this file, so it must remain able to start
+		return fmt.Errorf("it removes %s, and a restart would not ask about that; %w", named, err)
 	}
 	return x.inLoop(ctx, func() error {
 		confirmed := from.Config
@@ -111,8 +114,7 @@ func (x *reloader) guardRemovals(ctx context.Context, from, next *model.Model) e
 		}
 		// The file stays on the disk. Without this mark, the next crash or reboot would carry out its removals.
 		x.lastGood.save(confirmed, next.Digest)
-		return fmt.Errorf("it removes %s, and confirm_removals is in force; correct the file, or run rhid reload --yes if that is meant",
-			prose.List(removals, maxNamedRemovals))
+		return fmt.Errorf("it removes %s, and confirm_removals is in force; correct the file, or run rhid reload --yes if that is meant", named)
 	})
 }
 

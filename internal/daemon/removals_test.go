@@ -78,3 +78,18 @@ func TestProtectionLetsAProvisionalReloadBeUndone(t *testing.T) {
 	r.eventually("the rollback", func() error { return same([]string{r.status().Config.Digest}, []string{first}) })
 	r.routes(vipA)
 }
+
+func TestAdviceToRestartNamesTheRemovals(t *testing.T) {
+	r := newRig(t)
+	a, b := svc("a", vipA, listen(t, "").Addr().String()), svc("b", vipB, listen(t, "").Addr().String())
+	r.write(a, b)
+	r.protect()
+	r.start()
+	r.routes(vipA, vipB)
+	r.write(a)
+	r.edit("cluster: {", "cluster: {name: other, ")
+	err := reloadVia(t.Context(), r.client)
+	if err == nil || !strings.Contains(err.Error(), "it removes service b") || !strings.HasSuffix(err.Error(), "restart the daemon") {
+		t.Errorf("the refusal: %v", err)
+	}
+}
