@@ -13,7 +13,12 @@ import (
 func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, flags *rolloutFlags, dry bool) error {
 	p := newPage(cmd)
 	printRemovals(p, plan.Losses)
-	printRouterChanges(p, plan.Old, plan.New, flags.vendor)
+	if plan.Old != nil {
+		printRouterChanges(p, plan.Old, plan.New, flags.vendor)
+	} else if len(plan.Outlook.Changes) > 0 {
+		p.say("No node still has the running file, so rhid cannot tell whether the routers' text changes; see rhid config router.")
+		fmt.Fprintln(p)
+	}
 	if len(plan.Outlook.Changes) > 0 {
 		printOutlook(p, plan.Outlook)
 	}

@@ -12,11 +12,7 @@ import (
 )
 
 // printRouterChanges says what the routers need and when, and how the output of rhid config router differs.
-// running is nil if it is not known.
 func printRouterChanges(p page, running, next *config.Config, vendor string) {
-	if running == nil {
-		return
-	}
 	for _, via := range []string{config.ViaBGP, config.ViaKernel} {
 		o := routerconf.Options{For: vendor, Via: via, Side: routerconf.SideBoth, HostInterface: "eth0", RouterInterface: "eth0", Area: "0"}
 		if via == config.ViaKernel && !strings.EqualFold(vendor, routerconf.BIRD) {
