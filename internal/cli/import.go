@@ -27,10 +27,11 @@ No command from the files is run.
 
 The flags supply what the files do not say, with the nodes in the order of the
 files. A value that is still missing, or a difference that can change which node
-serves, is written as TODO, and rhid config check names it. The exit status is 2,
-and nothing is printed, when a file cannot be read or is of another format.`,
+serves, is written as TODO, and rhid config check names it. So is a service
+without ports, or whose checks cannot change the active node. The exit status is
+2, and nothing is printed, when a file cannot be read or is of another format.`,
 		Example: "  rhid import keepalived lb-1.conf lb-2.conf \\\n    --node lb-1=10.1.0.11 --node lb-2=10.1.0.12 \\\n" +
-			"    --router 10.1.0.1 --router-asn 65000 --asn 65010 > rhid.yaml",
+			"    --router 10.1.0.1 --router-asn 65000 --asn 65010 --port 443 > rhid.yaml",
 		Args: cobra.MinimumNArgs(2),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 0 {

@@ -22,46 +22,14 @@ type check struct {
 	fields  fields
 	weight  int           // what its failure takes from keepalived's priority
 	timeout time.Duration // that the command sets for itself
-}
 
-// timing is a check's schedule. A zero duration is not set.
-type timing struct {
-	interval, fast, timeout time.Duration
-	fall, rise              int
-}
-
-// schedule adds the timing. rhid never overlaps runs, so the intervals give way to the timeout:
-// a shorter one could fail a healthy service on every node.
-func (c *check) schedule(t timing) {
-	const margin = 10 * time.Millisecond
-	if c.timeout > 0 && (t.timeout == 0 || c.timeout < t.timeout) {
-		t.timeout = c.timeout
-	}
-	if c.fields.get("address") == "" && c.fields.get("type") != "exec" { // it asks the kernel, and does not wait
-		t.timeout = 0
-	}
-	switch {
-	case t.timeout > t.interval:
-		c.at.notef("runs every %s, not every %s: the interval must be longer than the timeout", duration(t.timeout), duration(t.interval))
-		t.interval = t.timeout
-		fallthrough
-	case t.timeout == t.interval:
-		t.timeout = max(t.timeout-margin, t.timeout/2)
-	}
-	c.fields.set("interval", duration(t.interval))
-	switch {
-	case t.fast == 0 || t.fast >= t.interval:
-	case t.fast > t.timeout:
-		c.fields.set("fast_interval", duration(t.fast))
-	default:
-		c.at.notef("has no fast interval, so a failure takes up to %s to notice; a timeout below %s would allow one",
-			duration(time.Duration(t.fall)*t.interval), duration(t.fast))
-	}
-	if t.timeout > 0 {
-		c.fields.set("timeout", duration(t.timeout))
-	}
-	c.fields.set("fall", strconv.Itoa(t.fall))
-	c.fields.set("rise", strconv.Itoa(t.rise))
+	// patient is the schedule of a second run of this check, which waits for the original's whole timeout.
+	// It is nil if one check is enough.
+	patient *timing
+	// isImplicit says that the original names no such check: it stands in, because a service needs one.
+	isImplicit bool
+	// mayStopKeepalived says that the check runs a script, which could do more than report its result.
+	mayStopKeepalived bool
 }
 
 func duration(d time.Duration) string {
@@ -73,8 +41,8 @@ func duration(d time.Duration) string {
 
 // alwaysUp stands in where the source checks nothing, because a service needs a check.
 func alwaysUp(at *directive) *check {
-	at.notef("has no health check; its check passes unless /run/rhid/down exists, so replace it with a real one")
-	c := &check{at: at, name: "always-up"}
+	at.notef("has no health check; its check passes unless /run/rhid/down exists")
+	c := &check{at: at, name: "always-up", isImplicit: true}
 	c.fields.set("type", "file")
 	c.fields.set("path", "/run/rhid/down")
 	c.fields.set("absent", "true")
@@ -103,6 +71,9 @@ func findHiddenPath(at *directive, text string) {
 	}
 }
 
+// plainURL matches a URL whose only shell syntax is ? and brackets. As a pattern it matches no file, so a shell leaves it alone.
+var plainURL = regexp.MustCompile(` https?://[\w.:/?=%@,+\[\]-]+`)
+
 // commandCheck translates a shell's command line, to a built-in check where one does the same.
 func (in *instance) commandCheck(at *directive, name, text string) *check {
 	c := &check{at: at, name: name}
@@ -110,7 +81,8 @@ func (in *instance) commandCheck(at *directive, name, text string) *check {
 		at.failf("%v", err)
 		return c
 	}
-	argv, needsShell := shellwords.Split(text)
+	argv, _ := shellwords.Split(text)
+	_, needsShell := shellwords.Split(plainURL.ReplaceAllString(text, " URL"))
 	if !needsShell && len(argv) > 2 && path.Base(argv[0]) == "timeout" {
 		if limit, ok := parseSeconds(strings.TrimSuffix(argv[1], "s")); ok {
 			c.timeout, argv = limit, argv[2:]

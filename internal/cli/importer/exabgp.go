@@ -111,9 +111,16 @@ func readExaBGP(s *source, h *host) error {
 			neighbours = append(neighbours, n)
 		}
 	}
+	feeds, err := feedsOf(root, neighbours)
+	if err != nil {
+		return err
+	}
+	unnamed := feeds.unnamedProcesses(root)
 	for _, scope := range slices.Concat(scopes, neighbours) {
 		for _, d := range scope.all("process") {
-			if err := h.process(d); err != nil {
+			if unnamed[d] {
+				d.skip("no neighbour names it under api, so ExaBGP does not announce its routes")
+			} else if err := h.process(d); err != nil {
 				return err
 			}
 		}
@@ -130,7 +137,8 @@ func readExaBGP(s *source, h *host) error {
 	if len(h.instances) == 0 {
 		return cmp.Or(s.err, s.foreign("process or static route"))
 	}
-	noteUnequalNeighbours(h.routers, neighbours)
+	feeds.noteUnequal(h.routers)
+	h.chooseNextHops(feeds)
 	for _, t := range templates {
 		if !t.used {
 			t.skip("no neighbour inherits this template")
@@ -236,33 +244,6 @@ func asn(d *directive) uint32 {
 	return n
 }
 
-// noteUnequalNeighbours reports where ExaBGP gives its neighbours different routes.
-func noteUnequalNeighbours(routers []*router, neighbours []*directive) {
-	var first []string
-	for i, n := range neighbours {
-		var feeds []string
-		announced := (&directive{children: n.items("announce")}).all("ipv4", "ipv6")
-		for _, d := range slices.Concat(n.items("api"), n.all("process"), n.items("static"), announced) {
-			switch d.keyword() {
-			case "processes":
-				feeds = append(feeds, list(d.use().words[1:]...)...)
-			case "process", "route":
-				feeds = append(feeds, d.arg(1))
-			case "ipv4", "ipv6":
-				for _, route := range d.all("unicast") {
-					feeds = append(feeds, route.arg(1))
-				}
-			}
-		}
-		slices.Sort(feeds)
-		if i == 0 {
-			first = feeds
-		} else if !slices.Equal(first, feeds) {
-			routers[i].at.todof("has other processes or routes than the first neighbour; list those that it may get in the router's services")
-		}
-	}
-}
-
 // staticRoute translates `route PREFIX next-hop … ;` and its form with a block.
 func (h *host) staticRoute(d *directive) {
 	if d.keyword() != "route" && d.keyword() != "unicast" || d.used || len(d.notes) > 0 {
@@ -289,13 +270,13 @@ func (h *host) staticRoute(d *directive) {
 		d.used = false
 		return
 	}
+	h.addNextHop(d, d.take("next-hop"), in.vips)
 	if h.announced[in.vips[0]] {
 		d.skip("an earlier route or process announces this prefix")
 		return
 	}
 	in.attributes(d.take("community"), d.take("large-community"), d.take("local-preference"))
 	in.up.prepends = in.prepends(d.take("as-path"))
-	h.nextHop(d.take("next-hop"))
 	in.checks = []*check{alwaysUp(d)}
 	h.announce(in)
 }
@@ -338,22 +319,4 @@ func (in *instance) prepends(path *directive) int {
 		path.todof("rhid sends only the node's own AS number; make sure that the routers accept that")
 	}
 	return max(0, len(numbers)-1)
-}
-
-// nextHop moves a route's next hop to the routers, where rhid configures it.
-func (h *host) nextHop(d *directive) {
-	if d == nil || d.arg(1) == "self" {
-		return
-	}
-	a := d.address(1)
-	for _, r := range h.routers {
-		hop := &r.nextHop
-		if a.Is6() {
-			hop = &r.nextHop6
-		}
-		*hop = cmp.Or(*hop, a)
-		if *hop != a {
-			d.skip("a router has one next hop for each family, here %s", *hop)
-		}
-	}
 }

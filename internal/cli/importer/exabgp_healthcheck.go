@@ -125,7 +125,7 @@ func (h *host) process(d *directive) error {
 	in.healthcheckVIPs(run)
 	in.healthcheck(run)
 	in.attributes(run.take("--community"), run.take("--large-community"), run.take("--local-preference"))
-	h.nextHop(run.take("--next-hop"))
+	h.addNextHop(d, run.take("--next-hop"), in.vips)
 	in.healthcheckRoutes(run)
 	increase, start := run.take("--increase").number(1, 0, math.MaxUint16), run.take("--start-ip").number(0, 0, math.MaxUint16)
 	if len(in.vips) == 0 {
@@ -204,8 +204,9 @@ func (in *instance) healthcheck(run *directive) {
 	if timeout.seconds(time.Second) == 0 {
 		timeout.todof("rhid's checks always have a timeout; make sure that the check's is long enough")
 	}
+	const shortestPause = 100 * time.Millisecond // for a fast interval of 0
 	c.schedule(timing{
-		interval: cmp.Or(interval.seconds(0), 5*time.Second), fast: run.take("--fast-interval").seconds(time.Second),
+		interval: cmp.Or(interval.seconds(0), 5*time.Second), fast: max(shortestPause, run.take("--fast-interval").seconds(time.Second)),
 		timeout: cmp.Or(timeout.seconds(5*time.Second), interval.seconds(0), 5*time.Second),
 		fall:    max(1, run.take("--fall").number(3, 0, 1000)), rise: max(1, run.take("--rise").number(3, 0, 1000)),
 	})

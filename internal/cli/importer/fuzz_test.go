@@ -38,7 +38,7 @@ func fuzzFormat(f *testing.F, format string, seeds ...string) {
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		keys := slices.DeleteFunc(doc.Root.Keys(), func(key string) bool { return key == "allow" || key == "notify" })
+		keys := slices.DeleteFunc(doc.Root.Keys(), func(key string) bool { return key == "TODO" || key == "allow" || key == "notify" })
 		if !slices.Equal(keys, []string{"cluster", "bgp", "sites", "nodes", "checks", "services"}) || doc.Root.Dups != nil {
 			t.Fatalf("keys %v\n%s", keys, out)
 		}

@@ -12,7 +12,7 @@ import (
 func (c *cluster) identifyHosts() error {
 	for i, h := range c.hosts { // in a pair, each file names the other node
 		if other := c.hosts[len(c.hosts)-1-i]; len(c.hosts) == 2 && !h.address.IsValid() && len(other.peers) == 1 {
-			h.address, _ = netip.ParseAddr(other.peers[0].keyword())
+			h.address = keepalivedAddress(other.peers[0].keyword())
 		}
 	}
 	for i, n := range c.options.Nodes {
@@ -31,7 +31,7 @@ func (c *cluster) identifyHosts() error {
 	for i, h := range c.hosts {
 		h.name = cmp.Or(h.name, todo(fmt.Sprintf("the name of node %d (--node)", i+1)))
 		for _, peer := range h.peers {
-			a, _ := netip.ParseAddr(peer.keyword())
+			a := keepalivedAddress(peer.keyword())
 			peer.use()
 			if !a.IsValid() || !slices.ContainsFunc(c.hosts, func(o *host) bool { return o.address == a }) {
 				peer.skip("is not the address of an imported node; give the files of all nodes")

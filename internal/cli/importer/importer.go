@@ -98,6 +98,7 @@ type host struct {
 	peers      []*directive // each starts with the address of another node
 	routers    []*router
 	instances  []*instance
+	nextHops   []nextHop             // of ExaBGP's routes
 	announced  map[netip.Prefix]bool // by instances
 	vars       fields
 

@@ -27,10 +27,13 @@ func pair() Options {
 			{Name: "lb-1", Address: netip.MustParseAddr("10.1.0.11")}, {Name: "lb-2", Address: netip.MustParseAddr("10.1.0.12")},
 		},
 		Routers: []netip.Addr{netip.MustParseAddr("10.1.0.1")}, RouterASN: 65000, ASN: 65010, Vendor: "frr",
+		Ports: []uint16{443},
 	}}
 }
 
-func nodesOnly() Options { return Options{Setup: starter.Setup{Nodes: pair().Nodes, Vendor: "frr"}} }
+func nodesOnly() Options {
+	return Options{Setup: starter.Setup{Nodes: pair().Nodes, Ports: pair().Ports, Vendor: "frr"}}
+}
 
 func writeFile(t testing.TB, name, text string) {
 	t.Helper()
@@ -69,6 +72,9 @@ func load(t *testing.T, text, node string) *config.Config {
 
 var todoKey = regexp.MustCompile(`(?m)^TODO:\n(  - .*\n)+`)
 
+// untestedApplication matches the TODO of a service without checks, which most short cases are.
+var untestedApplication = regexp.MustCompile(`(?m)^  - .*none tests the application.*\n`)
+
 // translation is a case whose output must contain each text of want. It must be valid, apart from a TODO
 // for each text that begins with "TODO ", which config check must name.
 type translation struct {
@@ -86,7 +92,8 @@ func testTranslations(t *testing.T, format string, o Options, cases []translatio
 			}
 			load(t, todoKey.ReplaceAllString(out, ""), "lb-1")
 			load(t, todoKey.ReplaceAllString(out, ""), "lb-2")
-			if todoKey.MatchString(out) != slices.ContainsFunc(tt.want, func(w string) bool { return strings.HasPrefix(w, "TODO ") }) {
+			hasTodo := todoKey.MatchString(untestedApplication.ReplaceAllString(out, ""))
+			if hasTodo != slices.ContainsFunc(tt.want, func(w string) bool { return strings.HasPrefix(w, "TODO ") }) {
 				t.Errorf("the TODO is missing, or not expected:\n%s", out)
 			}
 			for _, want := range tt.want {
@@ -156,7 +163,7 @@ func TestConfigCheckNamesEachMissingValue(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = config.Parse("rhid.yaml", []byte(out), nil)
+		_, err = config.Parse("rhid.yaml", []byte(todoKey.ReplaceAllString(out, "")), nil)
 		errs, _ := err.(config.Errors) //nolint:errorlint // Parse returns this type
 		var got []string
 		for _, e := range errs {
@@ -168,6 +175,20 @@ func TestConfigCheckNamesEachMissingValue(t *testing.T) {
 			t.Errorf("%s\n%s", diff, out)
 		}
 	}
+}
+
+func TestServiceWithoutPortsGetsATodo(t *testing.T) {
+	o := pair()
+	o.Ports = nil
+	want := []string{"TODO service web has no ports"}
+	testTranslations(t, ExaBGP, o, []translation{{"exabgp", []string{healthcheck("--cmd true --ip 10.255.0.10")}, want}})
+	testTranslations(t, Anycast, o, []translation{
+		{"anycast", []string{"[web]\ncheck_cmd = true\ncheck_disabled = no\nip_prefix = 10.255.0.10/32\n"}, want},
+	})
+	testTranslations(t, Keepalived, o, []translation{
+		{"keepalived", []string{tracked("script /bin/true", "")}, want},
+		{"ports in the file", []string{tracked("script /bin/true", "") + "virtual_server 10.255.0.10 80 {\n}\n"}, []string{"ports: [80]"}},
+	})
 }
 
 func TestRefusedFiles(t *testing.T) {
@@ -185,6 +206,8 @@ func TestRefusedFiles(t *testing.T) {
 		{Keepalived, vrrp("interface ${IFACE}"), "a.conf:2: ${IFACE} is not defined"},
 		{Keepalived, vrrp("priority high"), `a.conf:2: priority: "high" is not a whole number from 1 to 255`},
 		{Keepalived, vrrp("virtual_ipaddress { 10.255.0.300 }"), `a.conf:2: 10.255.0.300: "10.255.0.300" is not an IP address`},
+		{Keepalived, vrrp("unicast_src_ip lb-1/24"), `a.conf:2: unicast_src_ip: "lb-1/24" is not an IP address`},
+		{ExaBGP, "neighbor 10.1.0.1 { api { processes-match [ (?!a) ]; } }", `a.conf:1: processes-match: "(?!a)" is not understood`},
 		{Keepalived, vrrp("track_script {"), `a.conf:1: the block of "vrrp_instance" is not closed`},
 		{Keepalived, vrrp("") + "}", "a.conf:5: } closes no block"},
 		{Keepalived, vrrp(`notify "/bin/x`), "a.conf:2: a quote is not closed"},

@@ -156,12 +156,27 @@ func (k keepalived) addresses(in *instance, d *directive) {
 			item.notef("%s is dropped: rhid binds VIPs to lo", strings.Join(item.words[1:], " "))
 		}
 	}
-	if source := d.take("unicast_src_ip"); source != nil && !k.host.address.IsValid() {
-		k.host.address = source.address(1)
-	} else if source != nil && source.address(1) != k.host.address {
-		source.skip("a node has one address")
+	if source := d.take("unicast_src_ip"); source != nil {
+		switch address := keepalivedAddress(source.arg(1)); {
+		case !address.IsValid():
+			source.failf("%.60q is not an IP address", source.arg(1))
+		case !k.host.address.IsValid():
+			k.host.address = address
+		case address != k.host.address:
+			source.skip("a node has one address")
+		}
 	}
 	k.host.peers = append(k.host.peers, d.items("unicast_peer")...)
+}
+
+// keepalivedAddress reads the address of a node or server, or returns the zero value.
+// keepalived ignores a prefix length or the end of a range after it.
+func keepalivedAddress(word string) netip.Addr {
+	if i := strings.IndexAny(word, "/-"); i >= 0 {
+		word = word[:i]
+	}
+	address, _ := netip.ParseAddr(word)
+	return address
 }
 
 // ownerPriority is that of the address's owner, which always preempts and has no weights.
@@ -200,11 +215,10 @@ func (in *instance) untracked(d *directive) {
 		in.checks = append(in.checks, alwaysUp(in.at))
 		return
 	}
-	if len(in.weighted) == 0 {
-		in.at.notef("tracks only its interface; add a check of the application")
-	}
 	device := d.take("interface")
-	in.checks = append(in.checks, interfaceCheck(device, device.arg(1)))
+	c := interfaceCheck(device, device.arg(1))
+	c.isImplicit = true
+	in.checks = append(in.checks, c)
 }
 
 func (in *instance) notifications(d *directive) {

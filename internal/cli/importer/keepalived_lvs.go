@@ -9,7 +9,7 @@ import (
 func virtualServersByVIP(root *directive) map[netip.Addr][]*directive {
 	servers := map[netip.Addr][]*directive{}
 	for _, vs := range root.all("virtual_server") {
-		if vip, err := netip.ParseAddr(vs.arg(1)); err == nil {
+		if vip := keepalivedAddress(vs.arg(1)); vip.IsValid() {
 			servers[vip] = append(servers[vip], vs)
 		}
 	}
@@ -38,8 +38,8 @@ func (k keepalived) virtualServers(in *instance) {
 // serversWithoutVRRP makes a service of each address in a file that only configures IPVS.
 func (k keepalived) serversWithoutVRRP(root *directive) {
 	for _, vs := range root.all("virtual_server") {
-		address, err := netip.ParseAddr(vs.arg(1))
-		if err != nil || vs.used || len(k.host.instances) == maxInstances {
+		address := keepalivedAddress(vs.arg(1))
+		if !address.IsValid() || vs.used || len(k.host.instances) == maxInstances {
 			continue
 		}
 		in := &instance{at: vs, host: k.host, name: "vip-" + address.String(), priority: 100}

@@ -31,9 +31,9 @@ func TestKeepalived(t *testing.T) {
 			[]string{"order: [lb-1, lb-2]  # by priority: 120, 110", `penalties: {s: "${check_weight}"}`,
 				"vars: {check_weight: 10}", "warning_is: fail"}},
 		{"weight too small", []string{tracked(script+"weight -2", "priority 150"), tracked(script+"weight -2", "")},
-			[]string{"nodes: {lb-1: 150, lb-2: 100}", "penalties: {s: 2}"}},
+			[]string{"nodes: {lb-1: 150, lb-2: 100}", "penalties: {s: 2}", "TODO the weight is too small"}},
 		{"reversed weights", []string{tracked(script+"weight 20 reverse", ""), tracked(script+"weight -20 reverse", "")},
-			[]string{"nodes: {lb-2: 120, lb-1: 100}", "penalties: {s: 20}", "invert: true"}},
+			[]string{"nodes: {lb-2: 120, lb-1: 100}", "penalties: {s: 20}", "invert: true", "TODO the weight is too small"}},
 		{"a weight on one node", []string{vrrp("priority 101"), tracked(script+"weight -5", "")}, []string{"vars: {check_weight: 0}"}},
 		{"the owner has no weights", []string{tracked(script+"weight -5", "priority 255\nnopreempt"), vrrp("")},
 			[]string{"failback: {delay: 0s}", "keepalived ignores a weighted check"}},
@@ -81,6 +81,12 @@ func TestKeepalived(t *testing.T) {
 		{"checks that differ", []string{tracked(script, "priority 101"), tracked(`script "pidof x"`, "")},
 			[]string{"TODO b.conf:1: vrrp_instance: also gets the check at a.conf:7", "TODO b.conf:7: script: is not used"}},
 		{"command asks the VIP", []string{tracked(`script "dig @10.255.0.10 x"`, "")}, []string{"vip: {bind: always}"}},
+		{"addresses with a prefix length", []string{
+			vrrp("unicast_src_ip 10.1.0.11/24\nunicast_peer { 10.1.0.12/24 }") + "virtual_server 10.255.0.10/32 80 {\n}\n", vrrp("priority 90"),
+		}, []string{"address: 10.1.0.11\n", "ports: [80]"}},
+		{"a timeout above the interval", []string{tracked(script+"interval 2\ntimeout 5\nfall 3", "")}, []string{"check: {any: [s, s-patient]}"}},
+		{"the same with a weight", []string{tracked(script+"interval 2\ntimeout 5\nfall 3\nweight -9", "")},
+			[]string{"interval: 5s\n    timeout: 4990ms", "penalties: {s: 9}"}},
 		{"link-local VIP", []string{vrrp("virtual_ipaddress { fe80::1/64 }")}, []string{"fe80::1/128 cannot be a routed VIP"}},
 		{"process", []string{vrrp("track_process { p }") + "vrrp_track_process p {\nprocess nginx\nquorum 2\n}"},
 			[]string{"name: nginx\n    min: 2"}},
@@ -112,7 +118,7 @@ func TestNotifyMasterRunsOnlyForItsState(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	argv := load(t, out, "lb-1").Notify[0].Exec.Command
+	argv := load(t, todoKey.ReplaceAllString(out, ""), "lb-1").Notify[0].Exec.Command
 	for state, want := range map[string]string{"MASTER": "a  b $(id) c&d\n", "BACKUP": ""} {
 		got, err := exec.CommandContext(t.Context(), argv[0], slices.Concat(argv[1:], []string{"INSTANCE", "web", state, "100"})...).Output()
 		if err != nil || string(got) != want {
@@ -134,6 +140,12 @@ func TestCommandChecks(t *testing.T) {
 		"curl -I http://localhost:81":      `{type: http, address: "localhost:81", path: /, method: HEAD, expect_status: [200-599]}`,
 		"curl -fL http://localhost":        command + `curl, "-fL", "http://localhost"], warning_is: fail}`,
 		"pidof a || exit 1":                command + `"pidof a || exit 1"` + shell,
+		"ls child?.pid":                    command + `"ls child?.pid"` + shell,
+		"ls /run/child[12].pid":            command + `"ls /run/child[12].pid"` + shell,
+		"ls /run/{a,b}.pid":                command + `"ls /run/{a,b}.pid"` + shell,
+		"ls '/run/child?.pid'":             command + `ls, "/run/child?.pid"], warning_is: fail}`,
+		"type haproxy":                     command + `"type haproxy"` + shell,
+		"curl -f http://a/?b=1&c=2":        command + `"curl -f http://a/?b=1&c=2"` + shell,
 		"exit 0":                           command + `"exit 0"` + shell,
 		`test "$(cat /run/role)" = active`: command + `"test \"$(cat /run/role)\" = active"` + shell,
 	} {

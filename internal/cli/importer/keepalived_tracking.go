@@ -18,18 +18,18 @@ type tracker struct {
 
 func (t tracker) block(d *directive) {
 	for _, item := range d.items("track_interface") {
-		t.add(item, nil, func() *check { return interfaceCheck(item, item.keyword()) })
+		t.add(item, nil, func(bool) *check { return interfaceCheck(item, item.keyword()) })
 	}
 	for _, item := range d.items("track_script") {
 		if def := t.named("vrrp_script", item.keyword()); len(def.all("script")) > 0 {
-			t.add(item, def, func() *check { return t.script(def) })
+			t.add(item, def, func(alone bool) *check { return t.script(def, alone) })
 		} else {
 			item.skip("no vrrp_script with this name and a script is defined, so keepalived ignores it too")
 		}
 	}
 	for _, item := range d.items("track_process") {
 		if def := t.named("vrrp_track_process", item.keyword()); def != nil {
-			t.add(item, def, func() *check { return processCheck(def) })
+			t.add(item, def, func(bool) *check { return processCheck(def) })
 		} else {
 			item.skip("no vrrp_track_process with this name is defined")
 		}
@@ -40,7 +40,8 @@ func (t tracker) block(d *directive) {
 }
 
 // add takes the weight of the tracking entry, or else of its definition, which is nil for an interface.
-func (t tracker) add(item, def *directive, translate func() *check) {
+// It tells translate whether the result must be a single check: a composition has no penalty, and cannot be inverted.
+func (t tracker) add(item, def *directive, translate func(alone bool) *check) {
 	weight, reverse := weightOf(item.use(), def.use().take("weight"))
 	switch {
 	case weight != 0 && t.inGroup && def == nil:
@@ -54,7 +55,7 @@ func (t tracker) add(item, def *directive, translate func() *check) {
 		return
 	}
 	t.seen[key] = true
-	c := translate()
+	c := translate(weight != 0 || reverse)
 	if reverse {
 		c.fields.set("invert", "true")
 		weight = -weight
@@ -92,16 +93,23 @@ func interfaceCheck(at *directive, device string) *check {
 	return c
 }
 
-func (t tracker) script(def *directive) *check {
+func (t tracker) script(def *directive, alone bool) *check {
 	script := def.take("script")
 	if len(script.words) > 2 {
 		script.notef("keepalived ignores the words after an unquoted program, and so does rhid")
 	}
-	c := t.in.directCheck(script, def.arg(1), keepalivedCommand(script))
+	argv := keepalivedCommand(script)
+	c := t.in.directCheck(script, def.arg(1), argv)
+	c.inspectScript(argv)
 	def.take("init_fail") // rhid's checks always start as not up
 	interval := cmp.Or(def.take("interval").seconds(0), time.Second)
-	c.schedule(timing{interval: interval, timeout: cmp.Or(def.take("timeout").seconds(0), interval),
-		fall: def.take("fall").number(1, 1, 1000), rise: def.take("rise").number(1, 1, 1000)})
+	original := timing{interval: interval, timeout: cmp.Or(def.take("timeout").seconds(0), interval),
+		fall: def.take("fall").number(1, 1, 1000), rise: def.take("rise").number(1, 1, 1000)}
+	if alone {
+		c.scheduleAlone(original)
+	} else {
+		c.schedule(original)
+	}
 	return c
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+
+	"rhid/internal/sys/prose"
 )
 
 // service is the same instance on all hosts that have it.
@@ -13,8 +15,9 @@ type service struct {
 	vips      []netip.Prefix
 	instances []*instance // best first, which decides the settings
 	order     []*host
-	checks    []string
-	penalties fields // by check
+	ports     []string
+	checks    []string // as YAML
+	penalties fields   // by check
 	metric    fields
 
 	preferences fields // by node; nil if the order says all
@@ -38,6 +41,8 @@ func (c *cluster) mergeServices() {
 		c.mergeChecks(s)
 		c.mergeNotifiers(s)
 		s.noteDifferences()
+		s.findIneffectiveChecks()
+		c.choosePorts(s)
 	}
 }
 
@@ -118,6 +123,24 @@ func (c *cluster) coalesce() {
 		}
 	}
 	c.services = out
+}
+
+// choosePorts takes the ports from the files, or else from --port.
+func (c *cluster) choosePorts(s *service) {
+	const mostPorts = 8
+	first := s.instances[0]
+	s.ports = prose.Strings(first.ports)
+	if len(s.ports) == 0 {
+		s.ports = prose.Strings(c.options.Ports)
+	}
+	if len(s.ports) == 0 {
+		first.at.todof("service %s has no ports, so rhid cannot notice that clients fail to connect; "+
+			"give it ports (--port), or udp_ports if it has only those", s.name)
+	}
+	if len(s.ports) > mostPorts {
+		first.at.notef("only the first %d ports are probed", mostPorts)
+		s.ports = s.ports[:mostPorts]
+	}
 }
 
 func (c *cluster) mergeNotifiers(s *service) {

@@ -24,8 +24,9 @@ func (c *cluster) mergeChecks(s *service) {
 				in.at.todof("also gets the check at %s, because all nodes have the same checks; make sure that it passes there", model.at.place)
 			}
 		}
-		if name := c.addCheck(model, byHost); !listed[name] {
-			s.checks, listed[name] = append(s.checks, name), true
+		if reference := c.addRequiredCheck(model, byHost); !listed[reference] {
+			s.checks = append(s.checks, reference)
+			listed[reference] = true
 		}
 	}
 	for _, in := range s.instances {
@@ -34,6 +35,24 @@ func (c *cluster) mergeChecks(s *service) {
 		}
 	}
 	c.mergePenalties(s, weighted)
+}
+
+// addRequiredCheck returns the YAML by which a service refers to the check: its name, or a composition if it runs as two.
+func (c *cluster) addRequiredCheck(model *check, byHost map[*host]*check) string {
+	name := c.addCheck(model, byHost)
+	runsAsTwo := false
+	patient := map[*host]*check{}
+	for h, own := range byHost {
+		if own != nil {
+			runsAsTwo = runsAsTwo || own.patient != nil
+			patient[h] = own.patientCheck()
+		}
+	}
+	if !runsAsTwo {
+		return scalar(name)
+	}
+	second := c.addCheck(model.patientCheck(), patient)
+	return fields{{key: "any", values: []string{name, second}, isList: true}}.String()
 }
 
 // mergePenalties gives a check the weight 0 on a node that does not track it.

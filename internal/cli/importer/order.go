@@ -37,9 +37,11 @@ func (s *service) mayPreempt(in *instance) bool {
 	return s.hasWeights() || in.priority > s.instances[len(s.instances)-1].priority
 }
 
+// highestWithWeights is the limit of a priority after its weights.
+const highestWithWeights = 254
+
 // rankByPriority needs preferences if weights change the order, or if it has ties, on which the active node stays.
 func (s *service) rankByPriority() {
-	const highest = 254 // with weights
 	first := s.instances[0]
 	if len(s.instances) == 1 {
 		first.at.notef("is in only one of the files, so the order may be incomplete or wrong; give the files of all nodes")
@@ -48,15 +50,18 @@ func (s *service) rankByPriority() {
 	if len(levels) == len(s.instances) && !s.hasWeights() {
 		return
 	}
-	if first.priority == ownerPriority && len(first.weighted) == 0 && len(s.instances) > 1 && s.instances[1].priority >= highest {
+	if first.priority == ownerPriority && len(first.weighted) == 0 && len(s.instances) > 1 && s.instances[1].priority >= highestWithWeights {
 		first.at.todof("255 counts as 254 in rhid; lower the preference of the other nodes")
 	}
-	s.setPreferences(func(rank int) int {
-		if rank >= len(s.instances) { // a node without a file
-			return max(1, s.instances[len(s.instances)-1].priority-1)
-		}
-		return s.instances[rank].priority
-	})
+	s.setPreferences(s.priorityOf)
+}
+
+// priorityOf returns the priority of a node in the order, with all its checks passing.
+func (s *service) priorityOf(rank int) int {
+	if rank >= len(s.instances) { // a node without a file
+		return max(1, s.instances[len(s.instances)-1].priority-1)
+	}
+	return s.instances[rank].priority
 }
 
 func (s *service) setPreferences(of func(rank int) int) {

@@ -74,7 +74,8 @@ func (c *cluster) writeTodos(w *writer) {
 		}
 		for _, text := range h.source.todos {
 			if len(seen) == 0 {
-				w.linef("\n# These differences can change which node serves. The file is invalid until you have deleted this key.\nTODO:")
+				w.linef("\n# These points can change which node serves, or leave a failure unnoticed.")
+				w.linef("# The file is invalid until you have deleted this key.\nTODO:")
 			}
 			if !seen[text] {
 				w.linef("  - %s", scalar(text))
@@ -186,7 +187,6 @@ func (c *cluster) writeNodes(w *writer) {
 }
 
 func (c *cluster) writeService(w *writer, s *service) {
-	const mostPorts = 8
 	first := s.instances[0]
 	w.linef("  - name: %s", scalar(s.name))
 	vips := field{key: "vips", values: prose.Strings(s.vips), isList: true}
@@ -200,23 +200,16 @@ func (c *cluster) writeService(w *writer, s *service) {
 	if slices.ContainsFunc(s.vips, func(p netip.Prefix) bool { return p.Bits() < 24 || p.Addr().Is6() && p.Bits() < 48 }) {
 		w.linef("    short_prefixes: true")
 	}
-	ports := prose.Strings(first.ports)
-	if len(ports) == 0 {
-		ports = prose.Strings(c.options.Ports)
-	}
-	if len(ports) > mostPorts {
-		first.at.notef("only the first %d ports are probed", mostPorts)
-	}
-	if len(ports) > 0 {
-		w.linef("    ports: [%s]", strings.Join(ports[:min(len(ports), mostPorts)], ", "))
+	if len(s.ports) > 0 {
+		w.linef("    ports: [%s]", strings.Join(s.ports, ", "))
 	} else {
 		w.linef("    # ports: [443]  # the TCP ports that clients use (--port), for service probes")
 	}
 	c.writeElection(w, s)
 	if len(s.checks) == 1 {
-		w.linef("    check: %s", scalar(s.checks[0]))
+		w.linef("    check: %s", s.checks[0])
 	} else {
-		w.linef("    check: %s", fields{{key: "all", values: s.checks, isList: true}})
+		w.linef("    check: {all: [%s]}", strings.Join(s.checks, ", "))
 	}
 	if first.down != nil {
 		w.linef("    all_down: announce  # there is a route even if the check fails on every node")

@@ -39,7 +39,7 @@ func Split(text string) (argv []string, needsShell bool) {
 			word.Reset()
 			inWord = false
 		default:
-			needsShell = needsShell || strings.ContainsRune("|&;<>()$`*~#", r)
+			needsShell = needsShell || strings.ContainsRune("|&;<>(){}$`*?[~#", r)
 			word.WriteRune(r)
 			inWord = true
 		}
@@ -47,10 +47,13 @@ func Split(text string) (argv []string, needsShell bool) {
 	return argv, needsShell || inWord || StartsWithShellWord(argv)
 }
 
+// shellWords are the shell's reserved words, and its built-in commands that are not also programs.
+const shellWords = "! [[ case for if until while . : alias bg break builtin cd command continue declare eval exec exit export fg getopts " +
+	"hash jobs let local read readonly return set shift source times trap type ulimit umask unalias unset wait"
+
 // StartsWithShellWord reports a built-in command or an assignment, which only a shell can run.
 func StartsWithShellWord(argv []string) bool {
-	builtins := strings.Fields("! . : [[ cd command exec exit source")
-	return len(argv) > 0 && (strings.Contains(argv[0], "=") || slices.Contains(builtins, argv[0]))
+	return len(argv) > 0 && (strings.Contains(argv[0], "=") || slices.Contains(strings.Fields(shellWords), argv[0]))
 }
 
 var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_./:@%+,-]+$`)

@@ -63,7 +63,7 @@ services:
     vip: {bind: always}
   - name: dns
     vips: ["fd00:255::53/128"]
-    # ports: [443]  # the TCP ports that clients use (--port), for service probes
+    ports: [443]
     order: [lb-1, lb-2]
     announcers: all
     metric: {step: 0}

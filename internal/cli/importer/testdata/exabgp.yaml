@@ -43,9 +43,19 @@ checks:
     path: /healthz
     expect_status: [200-399]
     allow_vip: true
+    interval: 2330ms
+    timeout: 2320ms
+    fall: 3
+    rise: 3
+  web-patient:
+    type: http
+    address: "10.255.0.10:8080"
+    path: /healthz
+    expect_status: [200-399]
+    allow_vip: true
     interval: 5s
     timeout: 4990ms
-    fall: 3
+    fall: 1
     rise: 3
   dns:
     type: exec
@@ -67,7 +77,7 @@ services:
     metric: {base: 100, step: 50}
     failback: {delay: 0s}
     damping: {penalty: 0}  # as in exabgp; delete it to hold a flapping node down
-    check: web
+    check: {any: [web, web-patient]}
     vip: {bind: always}
     communities: ["65010:100"]
   - name: web-2
@@ -78,12 +88,12 @@ services:
     metric: {base: 100, step: 50}
     failback: {delay: 0s}
     damping: {penalty: 0}  # as in exabgp; delete it to hold a flapping node down
-    check: web
+    check: {any: [web, web-patient]}
     vip: {bind: always}
     communities: ["65010:100"]
   - name: dns
     vips: [10.255.0.128/25]
-    # ports: [443]  # the TCP ports that clients use (--port), for service probes
+    ports: [443]
     order: [lb-1, lb-2]
     announcers: all
     metric: {base: 100, step: 0}
@@ -94,7 +104,7 @@ services:
     vip: {bind: always}
 
 # Translated with a difference:
-#   exabgp/lb-1.conf:2, exabgp/lb-2.conf:2: --cmd: has no fast interval, so a failure takes up to 15s to notice; a timeout below 1s would allow one
+#   exabgp/lb-1.conf:2, exabgp/lb-2.conf:2: --cmd: runs as two checks, with timeouts of 2330ms and 5s, and is down when both are; a command that hangs counts as down within 14s
 #   exabgp/dns.conf:2: --command: runs as the unprivileged user of rhid-exec.service, on a read-only file system
 #   exabgp/lb-1.conf:28, exabgp/lb-2.conf:28: md5-password: write the password to /etc/rhid/bgp-10.1.0.1.password, with mode 0600
 

@@ -55,7 +55,7 @@ services:
   - name: web
     # rhid does not answer ARP: clients in a VIP's own subnet cannot reach it.
     vips: [10.255.0.10/32, 10.255.0.11/32]
-    # ports: [443]  # the TCP ports that clients use (--port), for service probes
+    ports: [443]
     order: [lb-1, lb-2]  # by priority: 130, 120
     preference:
       nodes: {lb-1: 130, lb-2: 120}
