@@ -52,7 +52,7 @@ func TestFromExaBGP(t *testing.T) {
 		n.WriteFile("/etc/exa.conf", files[i])
 		exabgp[n] = p.startExaBGP(n)
 	}
-	p.importFiles("exabgp", files)
+	config := p.importFiles("exabgp", files)
 	p.waitRoutes(2)
 
 	before := p.network()
@@ -70,7 +70,8 @@ func TestFromExaBGP(t *testing.T) {
 	p.waitRoutes(2)
 	p.waitServed(client, p.lb1)
 
-	// The cutover, standby first.
+	// The cutover, standby first. With ports it would not announce beside ExaBGP.
+	p.install(strings.Replace(config, "ports:", "# ports:", 1))
 	client.Reset()
 	p.addRhidToRouter()
 	p.waitRoutes(2)
@@ -88,6 +89,10 @@ func TestFromExaBGP(t *testing.T) {
 	p.wantOtherMode(p.lb2, "it runs in shadow mode")
 	p.wantOtherMode(p.lb1, "it is live")
 	convert(p.lb1)
+	p.install(config)
+	for _, n := range p.nodes() {
+		n.Rhid("reload")
+	}
 	p.waitStatus(p.lb2, "verified pair", func(s control.Status) bool {
 		return len(s.Services[0].Holders) == 2 && s.Services[0].Verified != control.Unverified
 	})

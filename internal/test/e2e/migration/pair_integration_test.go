@@ -54,13 +54,21 @@ func (p *pair) nodes() []*lab.Node { return []*lab.Node{p.lb1, p.lb2} }
 // importFiles converts the files of lb1 and lb2, and installs the result unedited.
 func (p *pair) importFiles(program string, files [2]string, flags ...string) string {
 	p.t.Helper()
-	p.lb1.WriteFile("/tmp/lb1.conf", files[0])
-	p.lb1.WriteFile("/tmp/lb2.conf", files[1])
-	config := p.lb1.Rhid(slices.Concat([]string{
-		"import", program, "/tmp/lb1.conf", "/tmp/lb2.conf", "--node", "lb1=10.1.0.11", "--node", "lb2=10.1.0.12",
-	}, flags)...)
+	config := p.translate(program, files, flags...)
 	p.install(config)
 	return config
+}
+
+// translate returns what rhid import prints for the files of lb1 and lb2.
+func (p *pair) translate(program string, files [2]string, flags ...string) string {
+	p.t.Helper()
+	p.lb1.WriteFile("/tmp/lb1.conf", files[0])
+	p.lb1.WriteFile("/tmp/lb2.conf", files[1])
+	p.lb1.Must(slices.Concat([]string{
+		"sh", "-c", `rhid import "$@" >/tmp/imported.yaml`, "sh", // a TODO is also reported on standard error
+		program, "/tmp/lb1.conf", "/tmp/lb2.conf", "--node", "lb1=10.1.0.11", "--node", "lb2=10.1.0.12", "--port", port[1:],
+	}, flags)...)
+	return p.lb1.Must("cat", "/tmp/imported.yaml")
 }
 
 func (p *pair) install(config string) {
