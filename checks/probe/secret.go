@@ -35,7 +35,7 @@ func secretOf(inline, file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if data, err = textfile.Decode(data); err != nil {
+	if data, err = textfile.DecodeSecret(data); err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
 	line, _, _ := bytes.Cut(data, []byte("\n"))

@@ -109,7 +109,7 @@ func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := textfile.Read(keyFile)
+	key, err := textfile.ReadSecret(keyFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

@@ -55,7 +55,7 @@ func (t *EndpointTLS) Certificate(readFile func(string) ([]byte, error)) (*tls.C
 	if err != nil {
 		return nil, err
 	}
-	key, err := readNamed(t.KeyFile, readFile)
+	key, err := readSecret(t.KeyFile, readFile)
 	if err != nil {
 		return nil, err
 	}
@@ -84,16 +84,25 @@ func readNamed(path string, readFile func(string) ([]byte, error)) ([]byte, erro
 	return b, nil
 }
 
+// readSecret is readNamed for a password, a token or a key. It refuses ansible-vault's ciphertext.
+func readSecret(path string, readFile func(string) ([]byte, error)) ([]byte, error) {
+	text, err := readNamed(path, readFile)
+	if err == nil && textfile.IsVault(text) {
+		return nil, fmt.Errorf("%s: %w", path, textfile.ErrVault)
+	}
+	return text, err
+}
+
 func firstLine(kind, path string, readFile func(string) ([]byte, error)) (string, error) {
-	data, err := readNamed(path, readFile)
+	data, err := readSecret(path, readFile)
 	if err != nil {
 		return "", fmt.Errorf("%s file %w", kind, err)
 	}
 	if err := private(path); err != nil {
 		return "", err
 	}
-	first, _, _ := strings.Cut(string(data), "\n")
-	return strings.TrimSuffix(first, "\r"), nil
+	first, _ := textfile.FirstLine(data)
+	return first, nil
 }
 
 // Token returns the first line of a token file. Errors never contain the token.

@@ -14,7 +14,7 @@ func readSecret(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if b, err = textfile.Decode(b); err != nil {
+	if b, err = textfile.DecodeSecret(b); err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	line, _, _ := strings.Cut(string(b), "\n")
