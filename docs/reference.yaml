@@ -256,7 +256,7 @@ stop:
 # all that may ever be announced; a VIP outside is an error
 allow: [10.255.0.0/24, "fd00:255::/64"]
 
-# named or inline check: while down, the node takes nothing over
+# named, inline or composed check: while down, the node takes nothing over
 overload: node-load
 
 # the data centres
@@ -372,7 +372,7 @@ sites:
     links:
       # the link's name (required)
       - name: core
-        # named or inline check, by default every 300ms (required)
+        # named check, inline check (every 300ms), or all, any, at_least, score (required)
         check:
           # the check type (required)
           type: icmp
@@ -1199,7 +1199,7 @@ services:
       # each node's preference while its checks pass; 100 if it is not listed (required)
       nodes:
         lb-bj-1: 150
-      # by named check: what its failure subtracts; it never withdraws the service
+      # by named check or composition: what its failure subtracts; it never withdraws the service
       penalties:
         own-script: 20
     # Mbit/s by node, where it is not the node's link_bandwidth; 0 leaves it out

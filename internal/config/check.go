@@ -14,8 +14,14 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// UnmarshalNode decodes a check: the keys that all types share, and those of its own type.
+// UnmarshalNode decodes a check: the keys that all types share, and those of its own type. A named check
+// may be a composition instead.
 func (c *Check) UnmarshalNode(d *strict.Decoder, n *strict.Node) {
+	if isGroup(n) {
+		c.Group = new(Group)
+		d.DecodeFields(n, false, c.Group)
+		return
+	}
 	var typ checks.Type
 	known := false
 	if name := n.Get("type"); name != nil {
@@ -110,6 +116,8 @@ type Check struct {
 	WatchBacklog    bool              `yaml:"watch_backlog" since:"0.5" doc:"for a TCP server on this host: full is degraded, hung is down"`
 
 	Options checks.Options `yaml:",inline"` // specific to the type
+
+	Group *Group `yaml:"-"` // set, in place of everything else, in a named composition
 }
 
 // Servers is a pool of servers behind a service.

@@ -24,7 +24,7 @@ type Config struct {
 	VIP      VIP               `yaml:"vip" doc:"how VIPs are made local on the host; a service may differ"`
 	Stop     Stop              `yaml:"stop" doc:"what happens when the daemon is stopped"`
 	Allow    []netip.Prefix    `yaml:"allow" doc:"all that may ever be announced; a VIP outside is an error"`
-	Overload *CheckRef         `yaml:"overload" doc:"named or inline check: while down, the node takes nothing over"`
+	Overload *CheckRef         `yaml:"overload" doc:"named, inline or composed check: while down, the node takes nothing over"`
 	Sites    []Site            `yaml:"sites" doc:"the data centres"`
 	Nodes    []Node            `yaml:"nodes" doc:"the load-balancer hosts"`
 	Checks   map[string]*Check `yaml:"checks" doc:"named health checks, shared by services"`

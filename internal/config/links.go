@@ -11,7 +11,7 @@ import (
 // Link is a network path that a node depends on, probed several times a second.
 type Link struct {
 	Name       string        `yaml:"name" required:"true" doc:"the link's name"`
-	Check      CheckRef      `yaml:"check" required:"true" doc:"named or inline check, by default every 300ms"`
+	Check      CheckRef      `yaml:"check" required:"true" doc:"named check, inline check (every 300ms), or all, any, at_least, score"`
 	Addresses  []string      `yaml:"addresses" doc:"what is probed along the link; the check's address by default"`
 	MinHealthy checks.Quorum `yaml:"min_healthy" default:"1" doc:"addresses that must be reached well: a number or a percentage"`
 	Window     int           `yaml:"window" default:"50" min:"1" max:"1000" doc:"number of recent probes evaluated per address"`
@@ -62,7 +62,7 @@ func (l *Link) defaultThresholds() (fall, rise int) {
 	return l.Window*l.MaxLoss/100 + 1, l.Window
 }
 
-// Rule returns how the results of the link's check are evaluated.
+// Rule returns how the results of the link's check, or of one check of its composition, are evaluated.
 func (l *Link) Rule(c *Check) checks.Link {
 	rule := checks.Link{Size: l.Window, MaxLoss: l.MaxLoss, MaxDelay: l.MaxDelay}
 	fall, rise := l.defaultThresholds()
@@ -122,8 +122,12 @@ func (v *validator) links(p strict.Path, links []Link, names map[string]strict.P
 		at := p.With(i)
 		v.name(at.With("name"), l.Name)
 		unique(v, names, at.With("name"), l.Name, "there is a link %q already", l.Name)
-		c := v.checkRef(at.With("check"), &l.Check)
 		twice(v, at.With("backends"), l.Backends)
+		if l.Check.Group != nil {
+			v.composedLink(at, l)
+			continue
+		}
+		c := v.checkRef(at.With("check"), &l.Check)
 		if c != nil && c.Options != nil {
 			v.linkProbes(at, l, c)
 			l.resolveThresholds(c, v.doc, at)
@@ -131,12 +135,67 @@ func (v *validator) links(p strict.Path, links []Link, names map[string]strict.P
 	}
 }
 
-// checkRef validates a reference outside of a service, and returns its check or nil.
+// composedLink validates a link whose check is a composition. Its addresses go to each check that takes a target.
+func (v *validator) composedLink(p strict.Path, l *Link) {
+	probesAddresses := false
+	for _, leaf := range v.activeComposition(p.With("check"), &l.Check, len(l.Addresses) > 0) {
+		if leaf.Check.Options == nil { // unknown type, reported already
+			return
+		}
+		ofCheck := *l
+		if leaf.Check.NeedsTarget() == checks.TargetNone {
+			ofCheck.Addresses, ofCheck.MinHealthy = nil, checks.Quorum{}
+		} else {
+			probesAddresses = true
+		}
+		v.linkProbes(p, &ofCheck, leaf.Check)
+		v.warnOfDefaultThresholds(p.With("check"), leaf)
+	}
+	if !probesAddresses && !v.doc.Failed(p) {
+		v.refuse(len(l.Addresses) > 0, p.With("addresses"), "none of the link's checks takes a target; remove the addresses")
+		v.refuse(l.MinHealthy.N > 1, p.With("min_healthy"), "counts addresses, and the link has none; remove it")
+	}
+}
+
+// warnOfDefaultThresholds points out a written fall or rise that Rule takes for the default. A single check is
+// copied into its link in that case, but a composition holds only names.
+func (v *validator) warnOfDefaultThresholds(p strict.Path, leaf Leaf) {
+	at := strict.Path{"checks", leaf.Name}
+	defaultFall := v.doc.Has(at.With("fall")) && leaf.Check.Fall == checkFall
+	defaultRise := v.doc.Has(at.With("rise")) && leaf.Check.Rise == checkRise
+	if storedCopy := v.doc.Has(at.With("may_raise")); (defaultFall || defaultRise) && !storedCopy {
+		v.warn(p, "check %q has the default fall (%d) or rise (%d), so the link's window decides instead; "+
+			"give it another value, or change the link's window and max_loss", leaf.Name, checkFall, checkRise)
+	}
+}
+
+// activeComposition validates a composition outside of a service, and returns its checks. hasTargets says that its
+// place supplies the targets that they lack.
+func (v *validator) activeComposition(p strict.Path, ref *CheckRef, hasTargets bool) []Leaf {
+	owner := &Service{Check: *ref, Servers: new(Servers)} // with servers, reference asks for no target
+	v.reference(p, owner, ref, 1)
+	if v.doc.Failed(p) {
+		return nil
+	}
+	leaves := v.cfg.Leaves(owner)
+	for _, leaf := range leaves {
+		typ, _ := TypeOf(leaf.Check.Type)
+		v.refuse(typ.Passive, p, "check %q is of type %s, which watches a service's traffic; an active check is required here",
+			leaf.Name, leaf.Check.Type)
+		v.refuse(!hasTargets && lacksTarget(leaf.Check), p, "check %q has no target: give it an address", leaf.Name)
+	}
+	return leaves
+}
+
+// checkRef validates a named or inline check outside of a service. It returns nil after an error.
 func (v *validator) checkRef(p strict.Path, ref *CheckRef) *Check {
 	c := v.cfg.CheckOfRef(ref)
-	if ref.Inline != nil {
+	switch {
+	case ref.Inline != nil:
 		v.check(p, c)
-	} else if ref.Name != "" {
+	case ref.Name == "":
+		v.fail(p, "must not be empty: name a check")
+	default:
 		v.known(p, "check", ref.Name, v.checkNames)
 	}
 	if c == nil {
@@ -170,6 +229,10 @@ func (v *validator) overload() {
 		return
 	}
 	p := strict.Path{"overload"}
+	if ref.Group != nil {
+		v.activeComposition(p, ref, false)
+		return
+	}
 	c := v.checkRef(p, ref)
 	v.refuse(lacksTarget(c),
 		p, "has no target: give the check an address, or use a check of type load")

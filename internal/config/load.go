@@ -77,7 +77,8 @@ func parseAsWritten(file string, data []byte, node string, include, readFile fun
 		return nil, err
 	}
 	cfg.Written = writtenAs(root, written, doc.Root)
-	cfg.Written.Warnings = slices.Concat(findWarnings(cfg, doc.Root), pastedTextWarnings(doc.Root), v.secretWarnings)
+	cfg.Written.Secrets = inspectSecrets(doc.Root, readFile)
+	cfg.Written.Warnings = slices.Concat(findWarnings(cfg, doc.Root), pastedTextWarnings(doc.Root), v.warnings, cfg.Written.Secrets.Warnings)
 	return cfg, nil
 }
 
@@ -88,6 +89,8 @@ type Written struct {
 	Varies bool   // variables make it differ between nodes
 
 	Warnings Errors // about settings that are valid but risky
+
+	Secrets SecretFindings // Warnings includes its warnings
 
 	LenientChecks []string // sorted names of the exec checks that leave warning_is at its default
 

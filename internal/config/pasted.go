@@ -82,8 +82,6 @@ func pastedTextWarnings(root *strict.Node) Errors {
 // either end is legal, but usually left by "echo secret > file" on Windows.
 func (v *validator) sharedSecret(p strict.Path, read func(readFile func(string) ([]byte, error)) (string, error)) {
 	if secret := usable(v, p, read); secret != strings.TrimSpace(secret) {
-		doc := &strict.Document{Root: v.doc.Root}
-		doc.Errorf(p, "the secret starts or ends with a space; delete it unless the router's secret has it too")
-		v.secretWarnings = append(v.secretWarnings, doc.Errors()...)
+		v.warn(p, "the secret starts or ends with a space; delete it unless the router's secret has it too")
 	}
 }

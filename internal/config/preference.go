@@ -1,11 +1,6 @@
 package config
 
-import (
-	"maps"
-	"slices"
-
-	"rhid/internal/config/strict"
-)
+import "rhid/internal/config/strict"
 
 // maxWeight is above any priority that VRRP's weights can add up to in practice.
 const maxWeight = 10000
@@ -13,19 +8,7 @@ const maxWeight = 10000
 // Preference ranks the nodes that can serve by a number, which failing checks lower.
 type Preference struct {
 	Nodes     map[string]int `yaml:"nodes" required:"true" doc:"each node's preference while its checks pass; 100 if it is not listed"`
-	Penalties map[string]int `yaml:"penalties" doc:"by named check: what its failure subtracts; it never withdraws the service"`
-}
-
-// PenaltyOwner returns a stand-in service whose checks are those with a penalty, or nil if there are none.
-func (s *Service) PenaltyOwner() *Service {
-	if s.Preference == nil || len(s.Preference.Penalties) == 0 {
-		return nil
-	}
-	all := new(Group)
-	for _, name := range slices.Sorted(maps.Keys(s.Preference.Penalties)) {
-		all.All = append(all.All, CheckRef{Name: name})
-	}
-	return &Service{Name: s.Name, Check: CheckRef{Group: all}}
+	Penalties map[string]int `yaml:"penalties" doc:"by named check or composition: what its failure subtracts; it never withdraws the service"`
 }
 
 func (v *validator) preference(p strict.Path, s *Service) {
@@ -41,7 +24,12 @@ func (v *validator) preference(p strict.Path, s *Service) {
 		at := p.With("penalties", name)
 		v.refuse(value < 0 || value > maxWeight, at,
 			"%d is not from 0 to %d; a penalty is subtracted, so write it without a sign", value, maxWeight)
-		c := v.checkRef(at, &CheckRef{Name: name})
+		ref := v.cfg.RefTo(name)
+		if ref.Group != nil {
+			v.activeComposition(at, &ref, false)
+			continue
+		}
+		c := v.checkRef(at, &ref)
 		v.refuse(lacksTarget(c), at, "has no target: give the check an address")
 	}
 }

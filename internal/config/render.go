@@ -198,6 +198,10 @@ func written(v reflect.Value) reflect.Value {
 			return reflect.ValueOf(x.Group).Elem()
 		}
 		return reflect.ValueOf(x.Name)
+	case Check:
+		if x.Group != nil {
+			return reflect.ValueOf(x.Group).Elem()
+		}
 	case Server:
 		if x == (Server{Address: x.Address, Weight: 1}) {
 			return reflect.ValueOf(x.Address)

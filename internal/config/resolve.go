@@ -14,6 +14,7 @@ import (
 // configurations with errors, too, so that validation can find the rest.
 func resolve(cfg *Config, doc *strict.Document) {
 	cfg.foldListenKeywords()
+	cfg.expandCompositions()
 	cfg.BGP.Keepalive = cmp.Or(cfg.BGP.Keepalive, keepaliveFor(cfg.BGP.Hold))
 	cfg.Kernel.Spacing = cmp.Or(cfg.Kernel.Spacing, spacingFor(cfg.Kernel.Readback.From))
 	for i := range cfg.Sites {
@@ -26,7 +27,9 @@ func resolve(cfg *Config, doc *strict.Document) {
 		resolveLinks(cfg.Nodes[i].Links, doc, strict.Path{"nodes", i, "links"})
 	}
 	for _, c := range cfg.Checks {
-		c.resolve()
+		if c.Group == nil {
+			c.resolve()
+		}
 	}
 	if ref := cfg.Overload; ref != nil && ref.Inline != nil {
 		ref.Inline.resolve()

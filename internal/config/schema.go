@@ -179,7 +179,7 @@ func (g *schemaMaker) special(t reflect.Type) schemaNode {
 	case reflect.TypeFor[Server]():
 		return schemaNode{"anyOf": []any{textOrNumber(), g.ref("Server", func() schemaNode { return g.object(t) })}}
 	case reflect.TypeFor[Check]():
-		return g.check()
+		return schemaNode{"anyOf": []any{g.check(), g.group()}}
 	}
 	if reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
 		return textOrNumber()

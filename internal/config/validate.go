@@ -35,7 +35,7 @@ type validator struct {
 	vips  vips                    // of overlapping VIPs, only the first
 	taken map[netip.Addr][]string // addresses that cannot be VIPs, with their uses
 
-	secretWarnings Errors
+	warnings Errors
 }
 
 func newValidator(cfg *Config, doc *strict.Document, readFile func(string) ([]byte, error)) *validator {
@@ -88,6 +88,13 @@ func (v *validator) refuse(when bool, p strict.Path, format string, args ...any)
 	if when {
 		v.fail(p, format, args...)
 	}
+}
+
+// warn records a setting that is valid but probably not meant.
+func (v *validator) warn(p strict.Path, format string, args ...any) {
+	doc := &strict.Document{Root: v.doc.Root}
+	doc.Errorf(p, format, args...)
+	v.warnings = append(v.warnings, doc.Errors()...)
 }
 
 func (v *validator) all() {

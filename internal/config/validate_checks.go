@@ -17,7 +17,11 @@ func (v *validator) namedChecks() {
 	for _, name := range v.checkNames {
 		p := strict.Path{"checks", name}
 		v.name(p, name)
-		v.check(p, v.cfg.Checks[name])
+		if c := v.cfg.Checks[name]; c.Group != nil {
+			v.namedComposition(p, c.Group)
+		} else {
+			v.check(p, c)
+		}
 	}
 }
 

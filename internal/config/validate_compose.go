@@ -34,7 +34,8 @@ func (v *validator) reference(p strict.Path, s *Service, r *CheckRef, depth int)
 		return
 	}
 	v.refuse(r.Inline != nil && depth > 1, p, "a check within a composition is named: put it into checks, and its name here")
-	if r.Name != "" {
+	if r.Inline == nil {
+		v.refuse(r.Name == "", p, "must not be empty: name a check")
 		v.known(p, "check", r.Name, v.checkNames)
 	}
 	_, c := v.cfg.CheckOf(s, r)
@@ -53,11 +54,11 @@ func (v *validator) group(p strict.Path, s *Service, g *Group, depth int) {
 	v.refuse(counts && len(g.Of) == 0, p.With("at_least"), "needs of, the checks to count")
 	v.refuse(!counts && g.Of != nil && !v.doc.Has(p.With("at_least")), p.With("of"), "needs at_least, how many of them must be up")
 	v.refuse(g.AtLeast.N > len(g.Of), p.With("at_least"), "%d is more than the %d in of", g.AtLeast.N, len(g.Of))
-	v.refuse(g.All != nil && len(g.All) == 0 || g.Any != nil && len(g.Any) == 0, p, "must contain at least one check")
 	if s := g.Score; s != nil {
 		v.refuse(s.Down > s.Up, p.With("score", "down"), "%d must not be above up, %d", s.Down, s.Up)
 	}
 	v.members(p, s, g, depth)
+	v.refuse(len(g.Members()) == 0, p, "must contain at least one check")
 }
 
 func (v *validator) members(p strict.Path, s *Service, g *Group, depth int) {

@@ -98,7 +98,7 @@ func (m *Model) addBGP() error {
 				continue
 			}
 		}
-		n, err := newNeighbour(r)
+		n, err := m.newNeighbour(r)
 		if n.LocalASN == m.Self.ASN {
 			n.LocalASN = 0 // a reload that only spells out the default keeps the session
 		}
@@ -137,13 +137,16 @@ func (m *Model) listenAddresses() []netip.Addr {
 	return all
 }
 
-func newNeighbour(r config.Router) (bgp.Neighbour, error) {
+func (m *Model) newNeighbour(r config.Router) (bgp.Neighbour, error) {
 	n := bgp.Neighbour{
 		Name: r.Name, Address: r.Address, ASN: r.ASN, LocalASN: r.LocalASN, Port: r.Port, Passive: r.Passive,
 		Multihop: r.Multihop, TTLSecurity: r.TTLSecurity, Source: r.Source,
 		Hold: r.Hold, Keepalive: r.Keepalive, ConnectRetry: r.ConnectRetry,
 		IPv4: slices.Contains(r.Families, "ipv4"), IPv6: slices.Contains(r.Families, "ipv6"),
 		NextHop: r.NextHop, NextHop6: r.NextHop6, MaxPrefixes: r.MaxPrefixes, IntegerBandwidth: r.IntegerBandwidth, Role: r.Role,
+	}
+	if m.extra.dryRun != nil {
+		return n, nil
 	}
 	var err error
 	if n.Password, err = r.Password(config.ReadFile); err != nil {
@@ -207,6 +210,9 @@ func (m *Model) addPeer(r config.Router) error {
 		p.Hops, p.Auto = bfd.HopsMulti, false
 	case c.Multihop == config.BFDMultihopNever || p.Address.Is6() && p.Address.IsLinkLocalUnicast():
 		p.Hops, p.Auto = bfd.HopsSingle, false
+	}
+	if m.extra.dryRun != nil {
+		return nil
 	}
 	key, err := c.Key(config.ReadFile)
 	if err != nil {

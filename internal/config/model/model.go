@@ -35,9 +35,11 @@ type Model struct {
 	Specs         []checks.Spec
 	Groups        []config.ServiceGroup
 	Links         []*Link
-	Overload      string   // ID of this node's overload check; empty for none
+	Overload      string   // ID of this node's overload check, or a placeholder for a composition; empty for none
 	VRF           vrf.Name // of the sessions, VIPs and probes
 	MinNeighbours int      // BGP sessions that the node needs to serve as a first choice
+
+	ComposedOverload *Composed // nil unless overload is a composition
 
 	Backends
 	Routers  []*Router  // the BGP neighbours
@@ -62,6 +64,8 @@ type Extra struct {
 	// Lacking creates a check whose file is missing in the failed state, so that other services need not
 	// wait for the file. A reload leaves it unset, and is refused instead.
 	Lacking bool
+
+	dryRun *dryRun // set by Validate, whose models never run
 }
 
 // Service is one service of this node.
@@ -95,7 +99,7 @@ func New(cfg *config.Config, node string, extra Extra) (*Model, error) {
 		fingerprints: map[*config.Check]string{},
 	}
 	m.VRF = vrf.Name(config.VRFDevice(self.VRF, cfg.VRF))
-	if m.VRF != "" {
+	if m.VRF != "" && extra.dryRun == nil {
 		m.layout = vrf.ReadLayout()
 	}
 	m.Limited = slices.ContainsFunc(m.Nodes, func(n services.Node) bool { return n.Capacity > 0 })
@@ -111,8 +115,11 @@ func New(cfg *config.Config, node string, extra Extra) (*Model, error) {
 			errs = append(errs, fmt.Errorf("service %s: %w", parts[i].Name, err))
 		}
 	}
-	if err := m.addLinks(specs); err != nil {
-		errs = append(errs, fmt.Errorf("links and overload: %w", err))
+	if err := m.addLinks(); err != nil {
+		errs = append(errs, err)
+	}
+	if err := m.addOverload(specs); err != nil {
+		errs = append(errs, fmt.Errorf("overload: %w", err))
 	}
 	if errs != nil {
 		return nil, errors.Join(errs...)

@@ -1,25 +1,38 @@
 package model
 
+import (
+	"maps"
+	"slices"
+)
+
 // Penalty is a check whose failure lowers this node's preference.
 type Penalty struct {
-	Name, ID string
+	Name     string
+	ID       string    // of a single check
+	Composed *Composed // in place of ID
 	Weight   int
 }
 
 // addPenalties adds those checks to a service's own. specs has the IDs that exist already.
 func (m *Model) addPenalties(s *Service, specs map[string]bool) error {
-	conf := s.Conf.PenaltyOwner()
-	if conf == nil {
+	if s.Conf.Preference == nil {
 		return nil
 	}
-	owner := &Service{Name: conf.Name, Conf: conf}
-	if err := m.addChecks(owner, specs); err != nil {
-		return err
+	weights := s.Conf.Preference.Penalties
+	for _, name := range slices.Sorted(maps.Keys(weights)) {
+		ref := m.Config.RefTo(name)
+		composed, ids, err := m.addComposed(ref, specs)
+		if err != nil {
+			return err
+		}
+		penalty := Penalty{Name: name, Weight: weights[name]}
+		if ref.Group == nil {
+			penalty.ID = ids[0]
+		} else {
+			penalty.Composed = composed
+		}
+		s.Penalties = append(s.Penalties, penalty)
+		s.Members = union(s.Members, ids)
 	}
-	for _, ref := range conf.Check.Group.All {
-		id := owner.Check(ref.Name, -1)
-		s.Penalties = append(s.Penalties, Penalty{Name: ref.Name, ID: id, Weight: s.Conf.Preference.Penalties[ref.Name]})
-	}
-	s.Members = union(s.Members, owner.Members)
 	return nil
 }

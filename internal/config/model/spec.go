@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"rhid/checks"
 	"rhid/checks/host"
@@ -29,6 +28,9 @@ type recipe struct {
 func (m *Model) newSpec(name string, c *config.Check, target, service string) (checks.Spec, error) {
 	r := recipe{name: name, check: c, target: m.OwnTarget(target), service: service}
 	r.vrf = m.vrfOfTarget(c, r.target)
+	if m.extra.dryRun != nil {
+		return m.extra.dryRun.spec(&r)
+	}
 	if m.fingerprints[c] == "" {
 		m.fingerprints[c] = c.Fingerprint()
 	}
@@ -87,21 +89,38 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 		p, err = checks.Later(prober), nil
 	}
 	if err != nil {
-		return checks.Spec{}, fmt.Errorf("check %s: %w", r.name, err)
-	}
-	id := r.name
-	switch {
-	case typ.PerService:
-		id += "@" + r.service
-	case r.target != "":
-		id += "@" + r.target
+		return checks.Spec{}, &checkError{r.name, err}
 	}
 	sum := sha256.Sum256([]byte(r.fingerprint + "|" + r.target))
 	return checks.Spec{
-		ID: id, Name: r.name, Type: c.Type, Target: r.target, Key: hex.EncodeToString(sum[:8]), Prober: p, Passive: typ.Passive,
+		ID: r.specID(), Name: r.name, Type: c.Type, Target: r.target, Key: hex.EncodeToString(sum[:8]), Prober: p, Passive: typ.Passive,
 		Timing: c.Timing, Rules: c.Rules(),
 	}, nil
 }
+
+// isCalled also lets link:NAME stand for each check of that link's composition.
+func (r *recipe) isCalled(name string) bool {
+	return r.name == name || strings.HasPrefix(r.name, name+":")
+}
+
+func (r *recipe) specID() string {
+	switch typ, _ := config.TypeOf(r.check.Type); {
+	case typ.PerService:
+		return r.name + "@" + r.service
+	case r.target != "":
+		return r.name + "@" + r.target
+	}
+	return r.name
+}
+
+// checkError is the reason why a check cannot be created.
+type checkError struct {
+	name string
+	err  error
+}
+
+func (e *checkError) Error() string { return "check " + e.name + ": " + e.err.Error() }
+func (e *checkError) Unwrap() error { return e.err }
 
 func newTarget(c *config.Check, target string) (checks.Target, error) {
 	t := checks.Target{}
@@ -120,10 +139,21 @@ func newTarget(c *config.Check, target string) (checks.Target, error) {
 }
 
 // NewSpecs creates new instances of the checks with a name, or of the one with an ID, which can run beside the
-// scheduled ones. It includes a check that no service uses yet.
+// scheduled ones. It includes a check that no service uses yet. The name of a composition stands for its checks.
 func (m *Model) NewSpecs(name string) ([]checks.Spec, error) {
+	if ref := m.Config.RefTo(name); ref.Group != nil {
+		var all []checks.Spec
+		for _, leaf := range m.Config.Leaves(&config.Service{Check: ref}) {
+			specs, err := m.NewSpecs(leaf.Name)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, specs...)
+		}
+		return all, nil
+	}
 	recipes := slices.DeleteFunc(slices.Clone(m.recipes), func(r recipe) bool {
-		return r.name != name && !strings.HasPrefix(name, r.name+"@")
+		return !r.isCalled(name) && !strings.HasPrefix(name, r.name+"@")
 	})
 	if c := m.Config.Checks[name]; len(recipes) == 0 && c != nil {
 		target := m.OwnTarget(c.Address)
@@ -135,76 +165,12 @@ func (m *Model) NewSpecs(name string) ([]checks.Spec, error) {
 		if err != nil {
 			return nil, err
 		}
-		named := spec.ID == name || r.name == name
+		named := spec.ID == name || r.isCalled(name)
 		if named && !slices.ContainsFunc(specs, func(s checks.Spec) bool { return s.ID == spec.ID }) {
 			specs = append(specs, spec)
 		}
 	}
 	return specs, nil
-}
-
-// Effects of a link that is down, as in its configuration.
-const (
-	EffectDown    = "down"
-	EffectStandby = "standby"
-)
-
-// Link is a path that this node depends on.
-type Link struct {
-	Conf    config.Link
-	Members []string // IDs of its checks, one for each address
-	Blame   checks.Dependency
-}
-
-func (m *Model) addLinks(specs map[string]bool) error {
-	for _, c := range m.Config.LinksOf(m.Self.Name) {
-		check := m.Config.CheckOfRef(&c.Check)
-		l := &Link{Conf: c, Blame: check.Dependency}
-		targets := c.Addresses
-		if targets == nil {
-			targets = []string{check.Address}
-		}
-		for _, t := range targets {
-			spec, err := m.newSpec("link:"+c.Name, check, t, "")
-			if err != nil {
-				return err
-			}
-			spec.Rules.Link = c.Rule(check)
-			l.Members = append(l.Members, spec.ID)
-			m.Specs = append(m.Specs, spec)
-		}
-		m.Links = append(m.Links, l)
-	}
-	ref := m.Config.Overload
-	if ref == nil {
-		return nil
-	}
-	check := m.Config.CheckOfRef(ref)
-	spec, err := m.newSpec(cmp.Or(ref.Name, "overload"), check, check.Address, "")
-	if err != nil {
-		return err
-	}
-	m.Overload = spec.ID
-	if !specs[spec.ID] { // a service may use it, too
-		m.Specs = append(m.Specs, spec)
-	}
-	return nil
-}
-
-// Judge combines the states of a link's checks.
-func (k *Link) Judge(of func(id string) checks.Member) (checks.State, string) {
-	if len(k.Members) == 1 {
-		only := of(k.Members[0])
-		return only.State, only.Why
-	}
-	pool := checks.Pool{Low: checks.Quorum(k.Conf.MinHealthy)}
-	for _, id := range k.Members {
-		_, target, _ := strings.Cut(id, "@")
-		pool.Servers = append(pool.Servers, checks.Server{ID: target})
-	}
-	each := checks.Term{Op: checks.OpPool, Of: []checks.Term{{Check: k.Conf.Name}}}
-	out := checks.NewComposition(each, pool).Judge(func(_ string, i int) checks.Member { return of(k.Members[i]) }, time.Time{})
-	return out.State, out.Detail
 }
 
 func (m *Model) compositionOf(s *config.Service) (checks.Term, checks.Pool) {

@@ -20,6 +20,11 @@ type Checks struct {
 	byID     map[string]*check
 	links    map[string]control.Condition
 	overload control.Condition
+
+	// The compositions keep what a score needs between its two thresholds.
+	linkCompositions    map[string]*checks.Composition
+	overloadComposition *checks.Composition
+	linkBlame           map[string]checks.Dependency // what each link's failure depends on
 }
 
 type check struct {
@@ -35,7 +40,9 @@ type check struct {
 }
 
 // NewChecks returns checks that are empty until Configure.
-func NewChecks(node *view.Node) *Checks { return &Checks{node: node} }
+func NewChecks(node *view.Node) *Checks {
+	return &Checks{node: node, linkBlame: map[string]checks.Dependency{}}
+}
 
 // Configure follows a new model. Checks and links that the old one had keep their state.
 func (c *Checks) Configure() {
@@ -58,8 +65,14 @@ func (c *Checks) Configure() {
 		}
 	}
 	c.links = make(map[string]control.Condition, len(m.Links))
+	compositions := make(map[string]*checks.Composition, len(m.Links))
 	for _, link := range m.Links {
 		c.links[link.Conf.Name] = oldLinks[link.Conf.Name]
+		compositions[link.Conf.Name] = link.Start(c.linkCompositions[link.Conf.Name])
+	}
+	c.linkCompositions = compositions
+	if m.ComposedOverload != nil {
+		c.overloadComposition = m.ComposedOverload.Start(c.overloadComposition)
 	}
 	if m.Overload == "" {
 		c.overload = control.Condition{}
@@ -97,8 +110,9 @@ func (c *Checks) UpdateLinks(affected func(service string, holdDown bool)) {
 	for _, link := range c.node.Model.Links {
 		name, effect := link.Conf.Name, link.Conf.Effect
 		old := c.links[name]
-		current := control.Condition{Since: old.Since}
-		current.State, current.Detail = link.Judge(c.member)
+		outcome := link.Judge(c.linkCompositions[name], c.member)
+		current := control.Condition{State: outcome.State, Since: old.Since, Detail: outcome.Detail}
+		c.linkBlame[name] = outcome.Blame
 		if current.State != old.State {
 			current.Since = c.node.Now
 			c.node.Record(slog.LevelInfo, status.LinkChanged(name, current))
@@ -120,7 +134,7 @@ func (c *Checks) UpdateOverload() (changed bool) {
 	if c.node.Model.Overload == "" {
 		return false
 	}
-	current, old := c.byID[c.node.Model.Overload], c.overload
+	current, old := c.judgeOverload(), c.overload
 	c.overload = control.Condition{State: current.State, Since: old.Since, Detail: current.Detail}
 	if current.State != old.State {
 		c.overload.Since = c.node.Now
@@ -130,6 +144,14 @@ func (c *Checks) UpdateOverload() (changed bool) {
 		c.node.Record(slog.LevelInfo, status.LoadChanged(c.node.Self(), c.overload))
 	}
 	return changed
+}
+
+func (c *Checks) judgeOverload() checks.Outcome {
+	if composed := c.node.Model.ComposedOverload; composed != nil {
+		return composed.Judge(c.overloadComposition, c.member)
+	}
+	only := c.byID[c.node.Model.Overload]
+	return checks.Outcome{State: only.State, Detail: only.Detail}
 }
 
 // Overload is down while this node is overloaded.
@@ -186,8 +208,8 @@ func (c *Checks) Forecast(m *model.Model, s *model.Service, probed map[string]ch
 		if link.Conf.Effect != model.EffectDown || !link.Conf.Concerns(s.Conf) {
 			continue
 		}
-		if state, detail := link.Judge(stateOf); state == checks.Down {
-			return describeFailedLink(link, detail)
+		if outcome := link.Judge(link.Start(nil), stateOf); outcome.State == checks.Down {
+			return describeFailedLink(link, outcome.Detail)
 		}
 	}
 	return ""

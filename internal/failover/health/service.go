@@ -27,6 +27,7 @@ type Service struct {
 	checks      *Checks
 	composition *checks.Composition
 	groupChecks map[string]*checks.Composition // by group
+	penalties   map[string]*checks.Composition // by name, for those that are composed
 }
 
 // Result is the worst of what a service's checks, links and groups allow.
@@ -57,6 +58,17 @@ func (s *Service) Configure() {
 		}
 		s.groupChecks[check.Conf.Name] = inherit(checks.NewComposition(check.Term, checks.Pool{}), old[check.Conf.Name])
 	}
+	oldPenalties := s.penalties
+	s.penalties = nil
+	for _, p := range conf.Penalties {
+		if p.Composed == nil {
+			continue
+		}
+		if s.penalties == nil {
+			s.penalties = map[string]*checks.Composition{}
+		}
+		s.penalties[p.Name] = p.Composed.Start(oldPenalties[p.Name])
+	}
 }
 
 // Update evaluates the service. It is due after a change of a check, and at Outcome.Next.
@@ -77,7 +89,7 @@ func (s *Service) Update() Result {
 		r.Reason = s.nameFailedChecks(r.Reason)
 	}
 	if link, why := s.checks.failedLink(conf.Conf, model.EffectDown); link != nil && health >= services.HealthLimited {
-		r = Result{Health: services.HealthDown, Reason: why, depends: link.Blame}
+		r = Result{Health: services.HealthDown, Reason: why, depends: s.checks.linkBlame[link.Conf.Name]}
 	}
 	hadFaults := s.GroupFaults != nil
 	if group := s.updateGroupChecks(); group.Health < r.Health {
@@ -91,7 +103,7 @@ func (s *Service) Update() Result {
 func (s *Service) updatePenalty() (known bool) {
 	s.Penalty, known = 0, true
 	for _, p := range s.view.Model.Penalties {
-		switch check := s.checks.member(p.ID); {
+		switch check := s.judgePenalty(p); {
 		case check.State == checks.Down && p.Weight > 0:
 			s.Penalty += p.Weight
 			s.Outcome.Degraded = s.Outcome.State == checks.Up
@@ -101,6 +113,14 @@ func (s *Service) updatePenalty() (known bool) {
 		}
 	}
 	return known
+}
+
+func (s *Service) judgePenalty(p model.Penalty) checks.Member {
+	if p.Composed == nil {
+		return s.checks.member(p.ID)
+	}
+	outcome := p.Composed.Judge(s.penalties[p.Name], s.checks.member)
+	return checks.Member{State: outcome.State, Why: outcome.Detail}
 }
 
 // Demotion says which failed link makes other nodes preferable. Its Code is empty if none does.
@@ -160,7 +180,7 @@ func (s *Service) LastGood() time.Time {
 			consider(id)
 		}
 	} else if link, _ := s.checks.failedLink(s.view.Model.Conf, model.EffectDown); link != nil {
-		link.Judge(consider)
+		link.Judge(link.Start(nil), consider)
 	}
 	return latest.lastGood
 }
