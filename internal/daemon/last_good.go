@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -79,12 +80,25 @@ func openLastGood(opts *Options, stateDir *state.Dir) *lastGoodStore {
 
 // recordStartupConfig keeps a good file, or raises the config alarm for a broken one. It runs before the loop.
 func (x *reloader) recordStartupConfig(cfg *config.Config, fileError error) {
+	x.warnOfSecrets(cfg)
 	if fileError == nil {
-		x.lastGood.save(cfg, "")
+		go x.keepOnceRunning(cfg)
 		return
 	}
+	logPanic(x.log, fileError)
 	x.lastErr = fmt.Sprintf("started from the last good configuration: %v; correct the file and run rhid reload", fileError)
 	x.log.Error("started from the last good configuration", "error", fileError)
+}
+
+// keepOnceRunning saves the configuration of a start after the loop's first turn. A file with which the daemon does
+// not get that far must not replace the copy that the next attempt needs.
+func (x *reloader) keepOnceRunning(cfg *config.Config) {
+	_ = x.inLoop(context.Background(), func() error { // fails only when the daemon stops
+		if x.model().Config == cfg { // a reload that came first has decided what to keep
+			x.lastGood.save(cfg, "")
+		}
+		return nil
+	})
 }
 
 // save does not block: rendering a large configuration would delay failovers.
@@ -106,11 +120,16 @@ func (s *lastGoodStore) flush() {
 	if update == nil {
 		return
 	}
+	if err := Contain(func() error { return s.write(update) }); err != nil {
+		s.log.Error("the last good configuration was not saved", "error", err)
+		logPanic(s.log, err)
+	}
+}
+
+func (s *lastGoodStore) write(update *lastGoodUpdate) error {
 	written := update.cfg.Written
 	s.dir.PutJSON(lastGoodFile, LastGood{
 		Node: s.node, Text: config.Text(update.cfg), Digest: written.Digest, Shared: written.Shared, Unconfirmed: update.unconfirmed,
 	})
-	if err := s.dir.Flush(); err != nil {
-		s.log.Error("the last good configuration was not saved", "error", err)
-	}
+	return s.dir.Flush()
 }

@@ -77,6 +77,7 @@ type reading struct {
 	holds map[string]bool // services that this node announced then
 
 	changes  []string // see config.Diff
+	warnings []string // about the routers' prefix limits
 	forecast forecast
 }
 
@@ -108,7 +109,16 @@ func (x *reloader) ReloadWith(ctx context.Context, r control.ReloadRequest) (con
 }
 
 // Preview predicts the effects of a reload, without applying it.
-func (x *reloader) Preview(ctx context.Context, configuration string) (services.Outlook, error) {
+func (x *reloader) Preview(ctx context.Context, configuration string) (out services.Outlook, err error) {
+	err = Contain(func() (err error) {
+		out, err = x.preview(ctx, configuration)
+		return err
+	})
+	logPanic(x.log, err)
+	return out, err
+}
+
+func (x *reloader) preview(ctx context.Context, configuration string) (services.Outlook, error) {
 	var from *model.Model
 	var holds map[string]bool
 	if err := x.inLoop(ctx, func() error { from, holds = x.model(), x.engine.Announced(); return nil }); err != nil {
@@ -138,16 +148,31 @@ func (x *reloader) Preview(ctx context.Context, configuration string) (services.
 
 // newModel builds the next model from configuration, or from the file if that is empty.
 func (x *reloader) newModel(configuration string, from *model.Model, holds map[string]bool) (*model.Model, error) {
-	cfg, err := config.Load(x.file, x.node)
-	if configuration != "" {
-		cfg, err = config.Parse("configuration", []byte(configuration), config.ReadFile)
-	} else if err == nil {
-		_, err = cfg.DNS.LoadClients()
-	}
+	cfg, err := x.load(configuration)
 	if err != nil {
 		return nil, err
 	}
-	return model.New(cfg, x.node, from.Next(holds))
+	m, err := model.New(cfg, x.node, from.Next(holds))
+	if err != nil {
+		return nil, err
+	}
+	return m, rehearse(m)
+}
+
+// load accepts only a file that every node can run. A client's text has this node's variables filled in, so it says
+// nothing about the others.
+func (x *reloader) load(configuration string) (*config.Config, error) {
+	if configuration != "" {
+		return config.Parse("configuration", []byte(configuration), config.ReadFile)
+	}
+	cfg, err := config.Load(x.file, x.node)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := cfg.DNS.LoadClients(); err != nil {
+		return nil, err
+	}
+	return cfg, model.Validate(x.file, cfg)
 }
 
 // startReload loads the configuration for the queued requests in a goroutine.
@@ -163,20 +188,28 @@ func (x *reloader) prepareModel() {
 	restore, requested := x.rollbackTarget(), len(x.reading) > 0
 	go func() {
 		ctx := context.Background()
-		switch {
-		case restore != nil:
-			r.m, r.err = model.New(restore, r.from.Self.Name, r.from.Next(r.holds))
-		case requested:
-			r.m, r.err = x.newModel("", r.from, r.holds)
-		default:
-			r.m, r.err = r.from.Holding(r.holds)
-		}
-		if r.err == nil && requested {
-			r.changes = config.Diff(r.from.Config, r.m.Config)
-			r.forecast, r.err = x.forecastReload(ctx, r.from, r.m, false)
-		}
+		r.err = Contain(func() error { return x.read(ctx, r, restore, requested) })
 		_ = x.inLoop(ctx, func() error { x.finishRead(r, time.Now()); return nil }) // fails only when the daemon stops
 	}()
+}
+
+// read fills in r, outside the loop. It does all the work on the new configuration that needs no running part.
+func (x *reloader) read(ctx context.Context, r *reading, restore *config.Config, requested bool) (err error) {
+	switch {
+	case restore != nil:
+		r.m, err = model.New(restore, r.from.Self.Name, r.from.Next(r.holds))
+	case requested:
+		r.m, err = x.newModel("", r.from, r.holds)
+	default:
+		r.m, err = r.from.Holding(r.holds)
+	}
+	if err != nil || !requested {
+		return err
+	}
+	r.changes = config.Diff(r.from.Config, r.m.Config)
+	r.warnings = r.m.Config.PrefixLimitWarnings(r.from.Config, r.m.Self.Name)
+	r.forecast, err = x.forecastReload(ctx, r.from, r.m, false)
+	return err
 }
 
 func (x *reloader) finishRead(r *reading, now time.Time) {
@@ -184,10 +217,12 @@ func (x *reloader) finishRead(r *reading, now time.Time) {
 		x.prepareModel() // the model or the announced services changed meanwhile
 		return
 	}
+	defer x.endRead() // also after a panic, or no reload would ever start again
 	err := r.err
 	if err == nil {
-		err = x.tryReload(r, now)
+		err = Contain(func() error { return x.tryReload(r, now) })
 	}
+	logPanic(x.log, err)
 	x.proposed = nil
 	if x.rollbackTarget() != nil {
 		x.finishRollback(r, err)
@@ -196,6 +231,10 @@ func (x *reloader) finishRead(r *reading, now time.Time) {
 		x.finishReload(r, err)
 		x.failedAt = now
 	}
+}
+
+// endRead starts the reload for the requests that have arrived meanwhile.
+func (x *reloader) endRead() {
 	x.systemd.ready()
 	x.reading = nil
 	if len(x.requests) > 0 {
@@ -225,7 +264,7 @@ func (x *reloader) tryReload(r *reading, now time.Time) error {
 		x.unsettled = append(x.unsettled, r.forecast)
 	}
 	for _, e := range x.endpoints {
-		e.setFault(e.read())
+		e.setFault(Contain(e.read)) // the model is in force, whatever happens here
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/config"
 )
 
 // Limits of the changes in one journal entry.
@@ -25,11 +26,12 @@ func (x *reloader) finishReload(r *reading, err error) {
 		err = fmt.Errorf("%w: %w", errReload, err)
 	} else {
 		x.lastErr, result = "", x.commitReload(r)
-		result.Warnings = x.model().Config.PrefixLimitWarnings(r.from.Config, x.model().Self.Name)
+		result.Warnings = r.warnings
 		for _, warning := range result.Warnings {
 			x.log.Warn("a router's prefix limit needs raising", "detail", warning)
 		}
 		event.Detail = x.describeReload(r, result)
+		result.Warnings = append(result.Warnings, x.warnOfSecrets(r.m.Config)...)
 	}
 	x.journal.add(event)
 	for _, q := range x.reading {
@@ -40,6 +42,16 @@ func (x *reloader) finishReload(r *reading, err error) {
 			q.done <- err
 		}
 	}
+}
+
+// warnOfSecrets logs what is wrong with the files of secrets, and returns the same lines.
+func (x *reloader) warnOfSecrets(cfg *config.Config) (lines []string) {
+	secrets := cfg.Written.Secrets
+	for _, finding := range slices.Concat(secrets.Encrypted, secrets.Warnings) {
+		x.log.Warn("a secret needs attention", "detail", finding.Error())
+		lines = append(lines, finding.Error())
+	}
+	return lines
 }
 
 // commitReload schedules the rollback of an applied configuration, or keeps it as the last good one.

@@ -43,7 +43,11 @@ func (*hostSystem) probeChangedChecks(ctx context.Context, from, next *model.Mod
 func probeCheck(ctx context.Context, m *model.Model, spec *checks.Spec) checks.Member {
 	member := checks.Member{ID: spec.ID, State: checks.Down, Why: "no result within " + reloadProbeTimeout.String()}
 	for attempt := 0; attempt < reloadProbeAttempts && ctx.Err() == nil; attempt++ {
-		prober, err := m.NewProber(spec.ID)
+		var prober checks.Prober
+		err := Contain(func() (err error) { // nothing else would catch a panic in this goroutine
+			prober, err = m.NewProber(spec.ID)
+			return err
+		})
 		if err != nil {
 			member.Why = err.Error()
 			break

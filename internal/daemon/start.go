@@ -19,8 +19,21 @@ import (
 	"rhid/internal/config/model"
 )
 
-// start opens what can fail, before anything is announced.
+// start opens what can fail, before anything is announced. It returns a panic as an error, so that the caller can
+// turn to the last good configuration.
 func (d *Daemon) start(ctx context.Context, m *model.Model) error {
+	err := rehearse(m)
+	if err == nil {
+		err = Contain(func() error { return d.openParts(ctx, m) })
+	}
+	logPanic(d.log, err)
+	return err
+}
+
+// HasStarted reports whether the event loop has completed its first turn. An error of Run before that is a failed start.
+func (d *Daemon) HasStarted() bool { return d.turns.Load() > 1 }
+
+func (d *Daemon) openParts(ctx context.Context, m *model.Model) error {
 	d.openState(m)
 	world, err := d.network.openKernel(m)
 	if err != nil {
@@ -82,9 +95,9 @@ func (d *Daemon) connect(self string) {
 		inLoop: d.inLoop, stopped: l.stopped, cluster: d.cluster, drains: d.drains, journal: d.journal, journals: d.journals, log: d.log,
 	}
 	d.reloader = &reloader{
-		file: d.opts.File, node: d.opts.Node, stopped: l.stopped, engine: l.engine, applyModel: l.applyModel,
+		file: d.opts.File, node: d.opts.Node, stopped: l.stopped, engine: l.engine, applyModel: l.applyModelOrRestore,
 		inLoop: func(ctx context.Context, f func() error) error {
-			return d.inLoop(ctx, func(*loop) error { return f() })
+			return d.inLoop(ctx, func(*loop) error { return Contain(f) })
 		},
 		model:     func() *model.Model { return l.m },
 		endpoints: d.endpoints, system: d.system, runner: d.runner, cluster: d.cluster, journal: d.journal, log: d.log,

@@ -1,0 +1,73 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"time"
+
+	"rhid/internal/config/model"
+	"rhid/internal/failover"
+)
+
+// panicError is a panic that Contain has caught.
+type panicError struct {
+	value any
+	stack []byte
+}
+
+func (e *panicError) Error() string {
+	return fmt.Sprintf("internal error: %v; this is a bug in rhid, so please report it with the configuration", e.value)
+}
+
+// Contain runs f and returns its panic as an error. It surrounds the work on a configuration that is not in force yet,
+// because a bug that a new file triggers must cost that file, and not the routes.
+func Contain(f func() error) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = &panicError{value: value, stack: debug.Stack()}
+		}
+	}()
+	return f()
+}
+
+// PanicStack returns the stack of a panic that Contain has caught, or "" for any other error.
+func PanicStack(err error) string {
+	if caught, ok := errors.AsType[*panicError](err); ok {
+		return string(caught.stack)
+	}
+	return ""
+}
+
+func logPanic(log *slog.Logger, err error) {
+	if stack := PanicStack(err); stack != "" {
+		log.Error("a configuration caused an internal error", "error", err, "stack", stack)
+	}
+}
+
+// rehearse runs a model in a failover engine of its own, whose effects go nowhere. A model that makes the engine panic
+// is thus found before the running engine or a backend has been touched.
+func rehearse(m *model.Model) error {
+	return Contain(func() error {
+		now := time.Now()
+		failover.New(m, failover.Options{}, now).Step(now)
+		m.ProbeSettings()
+		m.Reported()
+		return nil
+	})
+}
+
+// applyModelOrRestore is applyModel, which undoes its own errors, made safe against a panic half-way through. It then
+// applies the old model again, which resets every backend and the engine however far the new one had come.
+//
+// A second panic is not caught: the engine would be in an unknown state, and a restart is the better repair.
+func (l *loop) applyModelOrRestore(m *model.Model, handOver ...failover.Regression) error {
+	old := l.m
+	err := Contain(func() error { return l.applyModel(m, handOver...) })
+	if PanicStack(err) == "" {
+		return err
+	}
+	l.m = old // applyModel falls back to it after an error
+	return errors.Join(err, l.applyModel(old))
+}
