@@ -11,6 +11,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/cli/routerconf"
 	"rhid/internal/config"
+	"rhid/internal/config/model"
 	"rhid/internal/daemon"
 )
 
@@ -39,7 +40,7 @@ func newConfigCheckCmd() *cobra.Command {
 	cmd := withOutputFlag(&cobra.Command{
 		Use:   "check [FILE]",
 		Short: "Validate a configuration file",
-		Long: `Reads FILE (/etc/rhid/rhid.yaml by default) as the daemon would and reports
+		Long: `Reads FILE (/etc/rhid/rhid.yaml, or else ./rhid.yaml) as each node would and reports
 every error, one line each, with file, line and column; then what would stop
 the daemon on this host: its name, keys, passwords, certificates. The exit
 status is 0 when it is valid, and 2 otherwise. On a machine that is not a node,
@@ -48,6 +49,12 @@ status.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file := configArgument(args)
+			if len(args) == 0 {
+				file = findConfig(file)
+				if passesOverLocal(file) {
+					defer cmd.PrintErrf("note: %s was checked; for the file in this directory, run rhid config check %s\n", file, localConfig)
+				}
+			}
 			load := config.Load
 			if !noFiles && node == "" && awaitsRollout(file) {
 				noFiles = true
@@ -114,18 +121,15 @@ func suggestNoFiles(err error, path, node string) error {
 	return fmt.Errorf("%w"+hint, err)
 }
 
-// loadForAll also loads a configuration with per-node variables as each node would, so that one host finds the errors of all.
-func loadForAll(load func(path, node string) (*config.Config, error), path, node string) (*config.Config, error) {
-	cfg, err := load(path, cmp.Or(node, hostName()))
-	if err != nil || !cfg.Written.Varies {
-		return cfg, err
-	}
-	for _, n := range cfg.Nodes {
-		if _, err := config.LoadAlone(path, n.Name); err != nil {
-			return nil, err
+// loadForAll also builds what each node would run, so that one host finds the errors of all.
+func loadForAll(load func(path, node string) (*config.Config, error), path, node string) (cfg *config.Config, err error) {
+	err = daemon.Contain(func() (err error) {
+		if cfg, err = load(path, cmp.Or(node, hostName())); err != nil {
+			return err
 		}
-	}
-	return cfg, nil
+		return model.Validate(path, cfg)
+	})
+	return cfg, err
 }
 
 type checkReport struct {

@@ -14,6 +14,29 @@ import (
 	"rhid/internal/config"
 )
 
+// localConfig is the file that rhid init writes and rhid config fetch fetches.
+const localConfig = "rhid.yaml"
+
+// findConfig returns the installed file or, on a machine without one, the file in the working directory.
+func findConfig(installed string) string {
+	if !fileExists(installed) && fileExists(localConfig) {
+		return "./" + localConfig
+	}
+	return installed
+}
+
+// passesOverLocal reports that the working directory has a configuration other than file.
+func passesOverLocal(file string) bool {
+	local, localErr := os.Stat(localConfig)
+	chosen, chosenErr := os.Stat(file)
+	return localErr == nil && chosenErr == nil && !os.SameFile(local, chosen)
+}
+
+func fileExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
 func beside(file, path string) string { return filepath.Join(filepath.Dir(file), filepath.Base(path)) }
 
 // readBeside prefers the copy of a secret that rhid rollout would install.

@@ -64,7 +64,7 @@ func forecaster(cmd *cobra.Command, file string) (foreseer, []services.Node, err
 		}
 		return func(f []string) (services.Outlook, error) { return c.Foresee(cmd.Context(), f) }, nodes, nil
 	}
-	cfg, err := config.Load(file, hostName())
+	cfg, err := config.LoadAlone(file, hostName()) // a plan needs no secret, and the host may be no node
 	if err != nil {
 		return nil, nil, err
 	}

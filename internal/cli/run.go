@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -50,12 +51,17 @@ elections with the node that really has each VIP.`,
 			}
 			err := loadStartupConfig(&opts, cmd.ErrOrStderr())
 			if err != nil {
+				fmt.Fprint(cmd.ErrOrStderr(), daemon.PanicStack(err))
 				return err
 			}
-			return withLogger(cmp.Or(level, opts.Config.Log.Level), cmp.Or(format, opts.Config.Log.Format), func(log *slog.Logger) error {
+			err = withLogger(cmp.Or(level, opts.Config.Log.Level), cmp.Or(format, opts.Config.Log.Format), func(log *slog.Logger) error {
 				opts.Log = log
 				return runDaemon(cmd.Context(), opts)
 			})
+			if errors.As(err, new(failedStartError)) {
+				return restartFromLastGood(opts, err)
+			}
+			return err
 		},
 	}
 	cmd.Flags().StringVarP(&file, "config", "c", defaultConfig, "configuration file")
@@ -120,7 +126,18 @@ func runDaemon(ctx context.Context, opts daemon.Options) error {
 			}
 		}
 	}()
-	return daemon.Run(ctx, opts)
+	var d *daemon.Daemon
+	err := daemon.Contain(func() (err error) {
+		d, err = daemon.New(ctx, opts)
+		return err
+	})
+	if err != nil {
+		return failedStartError{err}
+	}
+	if err = d.Run(ctx); err != nil && !d.HasStarted() {
+		return failedStartError{err}
+	}
+	return err
 }
 
 // guardName is the subcommand that the daemon starts as its lease guard.

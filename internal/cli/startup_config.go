@@ -6,15 +6,20 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"syscall"
 
 	"rhid/internal/config"
 	"rhid/internal/daemon"
 )
 
 // loadStartupConfig sets opts.Config and opts.Node from the file or, where that
-// is broken or was never confirmed, from the last good copy.
+// is broken, was never confirmed or has made a start fail, from the last good copy.
 func loadStartupConfig(opts *daemon.Options, stderr io.Writer) error {
-	fileErr := loadConfigFile(opts)
+	fileErr := takeFailedStart()
+	if fileErr == nil {
+		fileErr = daemon.Contain(func() error { return loadConfigFile(opts) })
+	}
 	removed := errors.Is(fileErr, config.ErrUnreadable) && errors.Is(fileErr, fs.ErrNotExist)
 	if opts.LastGoodDir == "" || removed { // a decommissioned node must not come back
 		return fileErr
@@ -22,19 +27,74 @@ func loadStartupConfig(opts *daemon.Options, stderr io.Writer) error {
 	saved, err := daemon.ReadLastGood(opts.LastGoodDir)
 	cause := fileErr
 	if cause == nil {
-		if digest := opts.Config.Written.Digest; digest != saved.Unconfirmed || digest == saved.Digest {
+		if err != nil || opts.Config.Written.Digest == saved.Digest {
+			return nil //nolint:nilerr // the file is valid, and there is no other configuration
+		}
+		cause = distrustFile(opts, &saved, stderr)
+		if cause == nil {
 			return nil
 		}
-		cause = errors.New("the file was refused for its removals, or loaded with --confirm and never confirmed")
 	}
 	if err == nil {
-		err = useLastGood(opts, &saved, cause)
+		err = daemon.Contain(func() error { return useLastGood(opts, &saved, cause) })
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, "rhid: no usable last good configuration:", err)
 		return fileErr
 	}
 	return nil
+}
+
+// distrustFile returns why a valid file that differs from the last good copy must not be used, or nil.
+func distrustFile(opts *daemon.Options, saved *daemon.LastGood, stderr io.Writer) error {
+	if opts.Config.Written.Digest == saved.Unconfirmed {
+		return errors.New("the file was refused for its removals, or loaded with --confirm and never confirmed")
+	}
+	if err := earlierCrash(opts, saved); err != nil {
+		return err
+	}
+	if err := recordCrashes(opts, saved); err != nil {
+		fmt.Fprintln(stderr, "rhid: a crash of this start would not lead to the last good configuration:", err)
+	}
+	return nil
+}
+
+// failedStartEnv carries the error of a start from the file into the process that restartFromLastGood runs.
+const failedStartEnv = "RHID_FAILED_START"
+
+// takeFailedStart returns that error, or nil in a first attempt. The daemon's children do not inherit it.
+func takeFailedStart() error {
+	text := os.Getenv(failedStartEnv)
+	if text == "" {
+		return nil
+	}
+	return errors.Join(errors.New(text), os.Unsetenv(failedStartEnv))
+}
+
+// failedStartError is an error of the daemon before its first election.
+type failedStartError struct{ error }
+
+func (e failedStartError) Unwrap() error { return e.error }
+
+// restartFromLastGood handles a valid file with which the daemon could not start, as when it names an address that the
+// host lacks. It replaces the process, because a failed start may leave sockets and goroutines behind. It returns
+// only if there is no other configuration to try.
+func restartFromLastGood(opts daemon.Options, cause error) error {
+	if opts.LastGoodDir == "" || opts.FileError != nil {
+		return cause
+	}
+	saved, err := daemon.ReadLastGood(opts.LastGoodDir)
+	if err != nil || saved.Text == config.Text(opts.Config) {
+		return cause
+	}
+	if daemon.Contain(func() error { return useLastGood(&opts, &saved, cause) }) != nil {
+		return cause
+	}
+	program, err := os.Executable() // /proc/self/exe would rename the process
+	if err == nil {
+		err = syscall.Exec(program, os.Args, append(os.Environ(), failedStartEnv+"="+cause.Error())) //nolint:gosec // this same program
+	}
+	return errors.Join(cause, fmt.Errorf("starting from the last good configuration: %w", err))
 }
 
 func loadConfigFile(opts *daemon.Options) (err error) {
