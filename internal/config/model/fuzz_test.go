@@ -1,11 +1,13 @@
 package model_test
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,14 +23,20 @@ import (
 // FuzzAcceptedFileRuns checks that each node can run a file that rhid config check --no-files accepts. Nothing here
 // recovers from a panic, so one in validation fails the test just like one in a node's model or engine.
 func FuzzAcceptedFileRuns(f *testing.F) {
-	for _, seed := range movedValues(f) {
-		f.Add([]byte(seed))
+	// The fuzzer runs all seeds before its first mutation, which would use up its time, so it gets a sample of them.
+	const sampleEvery = 23
+	fuzzing := flag.Lookup("test.fuzz").Value.String() != ""
+	for i, seed := range movedValues(f) {
+		if !fuzzing || i%sampleEvery == 0 {
+			f.Add([]byte(seed))
+		}
 	}
 	secret := filepath.Join(f.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("a password\n"), 0o600); err != nil {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
+		t.Parallel()
 		cfg, err := config.Parse("", text, nil)
 		if err != nil {
 			return
@@ -114,23 +122,83 @@ func movedValues(tb testing.TB) (seeds []string) {
 		tb.Fatal(err)
 	}
 	values := valuesByKind(doc.Root)
-	done := map[string]bool{} // a key that recurs with the same value, as ca_file in many checks, is one place
+	decoder := decoderFilter{fields: map[*strict.Node]strict.FieldInfo{}, refused: map[string]bool{}}
+	decoder.index(doc.Root, strict.FieldInfo{Type: reflect.TypeFor[config.Config]()})
+	done := map[string]bool{} // places, without their list indices
 	for _, part := range partsOf(tb, doc.Root) {
 		if _, err := config.Parse(part.name, []byte(flow(part.file, nil, "")), nil); err != nil {
 			tb.Errorf("the seeds would all be refused for another reason than their value: %v", err)
 		}
 		walk(part.places, part.name, func(n *strict.Node, place string) {
-			key := place + ": " + n.Text
-			if done[key] {
+			if part.name == "checks" { // types share a key, as ca_file, if it has the same value in them
+				place += ": " + n.Text
+			}
+			if done[place] {
 				return
 			}
-			done[key] = true
+			done[place] = true
 			for _, kind := range slices.Sorted(maps.Keys(values)) {
-				seeds = append(seeds, flow(part.file, n, values[kind]))
+				if !decoder.repeatsRefusal(n, values[kind]) {
+					seeds = append(seeds, flow(part.file, n, values[kind]))
+				}
 			}
 		})
 	}
 	return seeds
+}
+
+// decoderFilter spares the seeds that would test the same line of the decoder again. A list is refused in place of
+// every duration alike, before any rule of that place sees it, so one such seed is enough.
+type decoderFilter struct {
+	fields  map[*strict.Node]strict.FieldInfo // what each place is decoded into
+	refused map[string]bool                   // by type and value
+}
+
+func (d *decoderFilter) repeatsRefusal(place *strict.Node, value string) bool {
+	field, known := d.fields[place]
+	if !known {
+		return false
+	}
+	isEnum := len(field.Enum) > 0 && !field.IsList()
+	key := fmt.Sprint(field.Type, isEnum, value)
+	refused, tried := d.refused[key]
+	if !tried {
+		holder := reflect.StructOf([]reflect.StructField{{Name: "V", Type: field.Type, Tag: `yaml:"v"`}})
+		doc, err := strict.Read("", []byte("v: "+value))
+		d.refused[key] = isEnum || err != nil || doc.Decode(reflect.New(holder).Interface()) != nil // no moved value is a keyword
+	}
+	return refused
+}
+
+func (d *decoderFilter) index(n *strict.Node, field strict.FieldInfo) {
+	d.fields[n] = field
+	t := field.Type
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	var fields []strict.FieldInfo
+	switch {
+	case t.Kind() == reflect.Slice:
+		for _, item := range n.Items {
+			d.index(item, strict.FieldInfo{Type: t.Elem(), Enum: field.Enum})
+		}
+	case t.Kind() == reflect.Map:
+		for _, f := range n.Fields {
+			d.index(f.Value, strict.FieldInfo{Type: t.Elem()})
+		}
+	case n.Get("type") != nil:
+		typ, _ := config.TypeOf(n.Get("type").Text)
+		fields = append(strict.Fields(reflect.TypeFor[config.Check]()), strict.Fields(reflect.TypeOf(typ.New()).Elem())...)
+	case t == reflect.TypeFor[config.CheckRef]():
+		fields = strict.Fields(reflect.TypeFor[config.Group]())
+	case t.Kind() == reflect.Struct:
+		fields = strict.Fields(t)
+	}
+	for _, f := range fields {
+		if value := n.Get(f.Name); value != nil {
+			d.index(value, f)
+		}
+	}
 }
 
 // valuesByKind has the first value of each kind in the reference, and the empty ones, which it cannot show.
