@@ -190,6 +190,10 @@ type Outlook struct {
 
 	Removals []string `json:"removals,omitempty"` // what a reload takes from clients, such as "service web"
 
+	// Failing has one sentence for each service whose health check would fail on this node after a reload.
+	// It is nil if the checks were not tried, and in the answers of daemons before 0.6.0.
+	Failing []string `json:"failing,omitzero"`
+
 	Names []NameEffect `json:"names,omitempty"` // filled in by callers that steer DNS names
 }
 

@@ -126,7 +126,7 @@ func (x *reloader) preview(ctx context.Context, configuration string) (services.
 	}
 	m, err := x.newModel(configuration, from, holds)
 	if err != nil {
-		return services.Outlook{}, err
+		return services.Outlook{}, control.WithCode(err, control.CodeInvalidConfiguration)
 	}
 	var before services.Inputs
 	var refusal error
@@ -142,7 +142,8 @@ func (x *reloader) preview(ctx context.Context, configuration string) (services.
 		return out, refusal
 	}
 	expected, err := x.forecastReload(ctx, from, m, true)
-	out.Changes = append(out.Changes, expected.describeRegressions()...)
+	out.Failing = append([]string{}, expected.describeRegressions()...)
+	out.Changes = append(out.Changes, out.Failing...)
 	return out, errors.Join(err, expected.outage)
 }
 
@@ -274,7 +275,7 @@ func (x *reloader) checkReload(m *model.Model, force bool) error {
 		return errors.New("the daemon is being stopped")
 	}
 	if err := x.model().NeedsRestart(m); err != nil || force {
-		return err
+		return control.WithCode(err, control.CodeNeedsRestart)
 	}
 	return x.engine.CheckReload(m)
 }

@@ -247,7 +247,8 @@ const EventFailover = "failover"
 
 // Problem is the body of every response that is not 2xx.
 type Problem struct {
-	Error string `json:"error"`
+	Error string    `json:"error"`
+	Code  ErrorCode `json:"code,omitempty"`
 }
 
 // Alarm codes, in addition to those of cluster.ProblemCode. Monitoring matches on them; docs/reference/alarms.md gives

@@ -169,7 +169,7 @@ func ask[T any](ctx context.Context, c *Client, method, path string, body io.Rea
 		return out, fmt.Errorf("reading the daemon's answer (HTTP %d): %w", resp.StatusCode, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return out, &answerError{p.Error, resp.StatusCode}
+		return out, WithCode(&answerError{p.Error, resp.StatusCode}, p.Code)
 	}
 	return out, nil
 }

@@ -70,6 +70,10 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 		return src.TestCheck(r.Context(), r.PathValue("name"))
 	})
 	handleReloads(handle, src)
+	handle("POST "+rolloutPath, withBody(func(r *http.Request, record RolloutRecord) (any, error) {
+		record.Who = caller(r)
+		return struct{}{}, src.RecordRollout(r.Context(), record)
+	}))
 	handle("GET "+doctorPath, func(r *http.Request) (any, error) { return src.Diagnose(r.Context()) })
 	handle("POST /v1/drill", withBody(func(r *http.Request, drill DrillRequest) (any, error) {
 		drill.Who = caller(r)
@@ -217,7 +221,7 @@ func reply(w http.ResponseWriter, v any, err error, log *slog.Logger) {
 		code = http.StatusInternalServerError
 	}
 	if err != nil {
-		v = Problem{Error: err.Error()}
+		v = Problem{Error: err.Error(), Code: cmp.Or(CodeOf(err), CodeFailed)}
 	}
 	answer(w, code, v, log)
 }

@@ -24,6 +24,7 @@ type Source interface {
 	ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error)
 	// Confirm cancels the rollback of a reload.
 	Confirm(ctx context.Context, who string) error
+	RecordRollout(ctx context.Context, r RolloutRecord) error
 	Intend(ctx context.Context, i Intent) error
 	Foresee(ctx context.Context, failures []string) (services.Outlook, error)
 	Report(ctx context.Context, rs []Report) error

@@ -1,0 +1,31 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+
+	"rhid/internal/api/control"
+)
+
+// RecordRollout journals the end of a rollout, with the operator's reason.
+func (x *reloader) RecordRollout(ctx context.Context, r control.RolloutRecord) error {
+	return x.inLoop(ctx, func() error {
+		m := x.model()
+		event := control.Event{Kind: "daemon", Subject: m.Self.Name, What: "rolled-out", Who: r.Who, Detail: m.Digest}
+		if r.Undone {
+			event.What = "rollout-undone"
+		}
+		if r.Revision != 0 {
+			event.Detail += fmt.Sprintf(", revision %d,", r.Revision)
+		}
+		event.Detail += " by " + r.Who
+		if r.Operator != "" {
+			event.Detail += fmt.Sprintf(" for %.200s", r.Operator)
+		}
+		if r.Why != "" {
+			event.Detail += fmt.Sprintf(": %.1000s", r.Why)
+		}
+		x.journal.add(event)
+		return nil
+	})
+}
