@@ -183,7 +183,7 @@ func (f *fleet) editInPlace() {
 	edited := f.edit(`{type: tcp, address: "self:8080", watch_backlog: true}`, "{type: file, path: /etc/ready}")
 	writeFile(f.t, f.op.file("/etc/rhid/rhid.yaml"), edited, 0o640)
 	f.fail(f.config, "", "node lb-1: service web fails", "every node is back")
-	if kept := f.op.run("cat /var/lib/rhid/rollout/rejected/etc/rhid/rhid.yaml"); kept != strings.TrimSpace(edited) {
+	if kept := f.op.run("cat /var/lib/rhid-rollout/archive/rejected/etc/rhid/rhid.yaml"); kept != strings.TrimSpace(edited) {
 		f.t.Errorf("the operator's file was kept as\n%s", kept)
 	}
 	f.wantEverywhere(f.hosts...)

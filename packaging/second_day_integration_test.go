@@ -94,6 +94,71 @@ func TestRolloutOfNodesAndSecrets(t *testing.T) {
 	f.runSecondDay(f.useSudo, f.changePassword, f.skipNode, f.reinstall, f.slipOnANode)
 }
 
+func TestRolloutOfCertificates(t *testing.T) {
+	t.Parallel()
+	f := bootPair(t)
+	f.runSecondDay(f.addWebListener, f.rebuildFromPeer, f.renewCertificate, f.alternate, f.linkInStateDirectory)
+}
+
+const newCertificate = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=rhid \
+	-addext subjectAltName=IP:10.1.0.11,IP:10.1.0.12 -keyout web.key -out web.crt 2>/dev/null`
+
+// wantListeners asks each node for its metrics, and trusts only the certificate in the operator's directory keep.
+func (f *fleet) wantListeners() {
+	f.t.Helper()
+	for _, address := range []string{"10.1.0.11", "10.1.0.12"} {
+		f.want(f.op, `curl -fsS --noproxy '*' --cacert keep/web.crt -H "Authorization: Bearer $(cat keep/viewer.token)" https://`+
+			address+":9152/metrics", true, "rhid_ready")
+	}
+}
+
+// addWebListener follows the production page, which ends by deleting the local secrets.
+func (f *fleet) addWebListener() {
+	f.op.run("cd /root; (umask 077; openssl rand -hex 16 >viewer.token); " + newCertificate)
+	f.succeed(f.config+`web:
+  listen: "self:9152"
+  tls: {cert_file: /etc/rhid/web.crt, key_file: /etc/rhid/web.key}
+  viewer: {token_file: /etc/rhid/viewer.token}
+`, "--why CHG2")
+	f.op.run("cd /root; mkdir keep; mv web.crt web.key viewer.token bgp.password gossip.keys keep")
+	f.wantListeners()
+	f.want(f.hosts[0], "grep -rh rolled-out /var/lib/rhid/journal", true, "for root@lb-4: CHG1", "for root@lb-4: CHG2")
+}
+
+func (f *fleet) rebuildFromPeer() {
+	f.hosts[1].run("systemctl disable --now rhid; dpkg --purge rhid; rm -rf /etc/rhid; test ! -e /var/lib/rhid-rollout; dpkg -i /root/*.deb")
+	f.underLoad(func() { f.want(f.op, "rhid rollout --from 10.1.0.11", true, "lb-2: started and verified") })
+	f.wantListeners()
+}
+
+func (f *fleet) renewCertificate() {
+	f.op.run("cd /root; " + newCertificate + "; mv web.key new.key")
+	f.fail(f.config, "rhid.yaml --replace-secrets lb-1,lb-2", "private key does not match", "every node is back")
+	f.wantListeners()
+	f.op.run("cd /root; mv new.key web.key")
+	f.underLoad(func() { f.succeed(f.config, "--replace-secrets lb-1,lb-2 --why renewal") })
+	f.op.run("cd /root; mv web.crt web.key keep")
+	f.wantListeners()
+	f.want(f.op, "rhid config history --from 10.1.0.12", true, "3 (running)", "renewal")
+}
+
+// alternate has one operator edit fetched files, and another the file on a node.
+func (f *fleet) alternate() {
+	f.want(f.op, "rhid config fetch --from 10.1.0.11 --dir a && sed -i 's/delay: 2s/delay: 3s/' a/rhid.yaml && rhid rollout a/rhid.yaml", true)
+	f.want(f.hosts[1], "sed -i 's/delay: 3s/delay: 4s/' /etc/rhid/rhid.yaml && rhid rollout", true)
+	f.want(f.op, "rhid rollout a/rhid.yaml", false, "the cluster has changed since", "by root@lb-2", "nothing was changed")
+	f.want(f.op, "rm a/rhid.yaml; rhid config fetch --from 10.1.0.11 --dir a && rhid rollout a/rhid.yaml", true, "no node changes")
+	f.config = f.edit("delay: 2s", "delay: 4s")
+}
+
+func (f *fleet) linkInStateDirectory() {
+	h := f.hosts[1]
+	h.run("cd /var/lib/rhid; mv gossip.keys moved; ln -s moved gossip.keys")
+	f.fail(f.config, "rhid.yaml", "gossip.keys is a symbolic link", "nothing was changed")
+	h.run("cd /var/lib/rhid; mv moved gossip.keys")
+	f.want(h, "stat -c '%U %a' /var/lib/rhid-rollout", true, "root 700")
+}
+
 func (f *fleet) mistypeVIP() {
 	client := f.lab.Node("client").Probe("10.255.0.10:8080", 50*time.Millisecond)
 	f.fail(f.edit("10.255.0.10", "10.255.0.19"), "rhid.yaml",
@@ -233,7 +298,7 @@ func (f *fleet) skipNode() {
 
 func (f *fleet) reinstall() {
 	f.hosts[0].run("rhid keys rotate")
-	f.hosts[1].run("systemctl disable --now rhid; rm -r /var/lib/rhid/* /etc/rhid/*")
+	f.hosts[1].run("systemctl disable --now rhid; rm -r /var/lib/rhid/* /var/lib/rhid-rollout/* /etc/rhid/*")
 	f.underLoad(func() {
 		if out := f.succeed(f.config, ""); !strings.Contains(out, "lb-1: trusts the new identity key of lb-2") {
 			f.t.Error("the key is not trusted")

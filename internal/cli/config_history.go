@@ -50,16 +50,17 @@ func newConfigFetchCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "fetch",
 		Short: "Copy the running configuration, or an earlier one, from a node",
-		Long: `Writes rhid.yaml and the files that it includes, but no secret, and never
-overwrites a file. rhid rollout refuses the copy if somebody else has changed
-the cluster since.`,
+		Long: `Writes rhid.yaml, its includes, DNS client files and templates, but no secret
+or certificate, and never overwrites one of them. rhid.yaml.base records what
+the cluster ran: rhid rollout refuses the copy if somebody else has changed the
+cluster since.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ssh, err := remote.ssh(cmd)
 			if err != nil {
 				return err
 			}
-			main, err := remote.fetch(ssh, dir)
+			main, err := remote.fetch(cmd, ssh, dir)
 			if err == nil {
 				fmt.Fprintln(cmd.OutOrStdout(), "wrote", main)
 			}

@@ -17,6 +17,7 @@ import (
 	"rhid/internal/cli/starter"
 	"rhid/internal/config"
 	"rhid/internal/rollout"
+	"rhid/internal/sys/textfile"
 )
 
 // remoteFlags say how to reach the nodes, and which one to ask for a configuration.
@@ -75,6 +76,9 @@ func (r *remoteFlags) readPassword(stdin io.Reader) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+		if textfile.IsVault(content) {
+			return nil, textfile.ErrVault
+		}
 		stdin = bytes.NewReader(content)
 	}
 	lines := bufio.NewScanner(stdin)
@@ -83,22 +87,31 @@ func (r *remoteFlags) readPassword(stdin io.Reader) ([]byte, error) {
 }
 
 // fetch writes a node's configuration into dir, and returns the main file.
-func (r *remoteFlags) fetch(ssh rollout.SSH, dir string) (string, error) {
-	sources, err := ssh.Fetch(r.from, r.revision)
+func (r *remoteFlags) fetch(cmd *cobra.Command, ssh rollout.SSH, dir string) (string, error) {
+	fetched, err := ssh.Fetch(r.from, r.revision)
 	if err != nil {
 		return "", r.explain(err)
 	}
 	var files []starter.File
-	for _, source := range sources {
+	for _, source := range slices.Concat(fetched.Sources, fetched.Data) {
 		files = append(files, starter.File{Name: source.Path, Content: string(source.Content), Secret: true})
 	}
 	if err := starter.Write(dir, files); err != nil {
 		return "", &exitError{exitUsage, err}
 	}
 	main := filepath.Join(dir, files[0].Name)
-	_, read, err := config.LoadSources(main, "")
+	if err := fetched.RecordBase(main); err != nil {
+		return "", err
+	}
+	cfg, read, err := config.LoadSources(main, "")
+	if err != nil {
+		return main, err
+	}
+	for _, path := range fetched.Lacks(cfg) {
+		cmd.PrintErrf("warning: the node has no copy of %s for this configuration; a rollout keeps the present file\n", path)
+	}
 	same := func(a, b config.Source) bool { return bytes.Equal(a.Content, b.Content) }
-	if err == nil && !slices.EqualFunc(read, sources, same) {
+	if !slices.EqualFunc(read, fetched.Sources, same) {
 		err = fmt.Errorf("%s includes other files here than on the node; make its include patterns relative, and use an empty directory", main)
 	}
 	return main, err

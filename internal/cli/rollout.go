@@ -18,9 +18,11 @@ import (
 	"rhid/internal/rollout"
 )
 
+// The agent runs as root, so it keeps its state outside the directory that the daemon can write.
 const (
-	rolloutArchive = "/var/lib/rhid/rollout"
-	rolloutHistory = "/var/lib/rhid/history"
+	rolloutArchive = "/var/lib/rhid-rollout/archive"
+	rolloutHistory = "/var/lib/rhid-rollout/history"
+	daemonStateDir = "/var/lib/rhid"
 )
 
 type rolloutFlags struct {
@@ -41,8 +43,9 @@ verified. At the first harm every node returns to its previous file; if this
 command is killed, the nodes do that by themselves. A new service that is not
 reached stays configured, and the exit status is 1.
 
-It copies included files and the DNS client files, starts new nodes, stops removed
-ones, and drains a node around a restart. It logs in to each node's address.`,
+It copies included files, DNS client files and templates, and gives a node the
+secrets and certificates that it lacks. It starts new nodes, stops removed ones,
+and drains a node around a restart. It logs in to each node's address.`,
 		Example: "  rhid rollout rhid.yaml --dry-run\n  rhid rollout --restart --from 10.1.0.11 --ssh 'ssh -l admin' --sudo\n" +
 			"  rhid rollout --revision 7 --why CHG1234",
 		Args: cobra.MaximumNArgs(1),
@@ -76,8 +79,8 @@ ones, and drains a node around a restart. It logs in to each node's address.`,
 	f.BoolVar(&r.Restart, "restart", false, "drain, restart and undrain each node, as after a package upgrade")
 	f.DurationVar(&r.Wait, "wait", time.Minute, "time limit of each drain and each verification")
 	f.StringSliceVar(&r.Skip, "skip", nil, "leave this `node` as it is, for example because it is down; may be repeated")
-	f.StringSliceVar(&r.ReplaceSecrets, "replace-secrets", nil, "give this `node` the changed secrets that are beside FILE")
-	f.StringVar(&r.Why, "why", "", "the reason or change number, for the history")
+	f.StringSliceVar(&r.ReplaceSecrets, "replace-secrets", nil, "give this `node` the changed secrets and certificates that are beside FILE")
+	f.StringVar(&r.Why, "why", "", "the reason or change number, for the history and the journal")
 	f.BoolVar(&flags.yes, "yes", false, "do not ask before removing a service, a VIP or a node")
 	return cmd
 }
@@ -97,7 +100,7 @@ func rollOutStored(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags) 
 		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // only its owner can read it
-	if r.File, err = flags.fetch(r.SSH, dir); err != nil {
+	if r.File, err = flags.fetch(cmd, r.SSH, dir); err != nil {
 		return err
 	}
 	name := "the running configuration"
@@ -151,7 +154,7 @@ func newRolloutAgentCmd() *cobra.Command {
 			// The end of the session must not end the rollback. Ignored signals would be inherited by systemctl.
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGINT, syscall.SIGPIPE)
 			agent := rollout.Agent{
-				Path: defaultConfig, Socket: defaultSocket, Archive: rolloutArchive, History: rolloutHistory,
+				Path: defaultConfig, Socket: defaultSocket, Archive: rolloutArchive, History: rolloutHistory, DaemonDir: daemonStateDir,
 				Preflight: func(cfg *config.Config, node string) error { return daemon.Preflight(cfg, node, true) },
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM) // logind may send it when the session ends

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -20,44 +21,61 @@ import (
 
 // Agent is a node's side of a rollout.
 type Agent struct {
-	Path    string // of the configuration, unless a running daemon has another
+	Path    string // of the configuration, unless the daemon's unit names another
 	Socket  string // of the daemon, unless a configuration has another
-	Archive string // a directory for the files that a rollout replaces
-	History string // a directory for the revisions
+	Archive string // a directory for the files that a rollout replaces; only root may write it
+	History string // a directory for the revisions; likewise
+
+	// DaemonDir is the daemon's default state directory, in which 0.5.0 kept the history.
+	DaemonDir string
 
 	// Preflight tells whether a daemon could start.
 	Preflight func(cfg *config.Config, node string) error
 
+	hostName string // in place of the kernel's, for tests
+
+	disk    disk
 	lock    *os.File
 	sockets []string
 	clients map[string]*control.Client
 	host    hostState
-	step    *step // nil until the node is changed, and after the end
+	data    []file // the data files before the rollout
+	step    *step  // nil until the node is changed, and after the end
 }
 
-// Serve answers requests. If they or ctx end before a commit, it rolls the node back.
+// Serve answers requests. If they or ctx end before a commit, or the replies are not read, it rolls the node back.
 func (a *Agent) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	syscall.Umask(0o022) // the daemon must be able to enter new directories
+	defer a.releaseLock()
+	a.converse(ctx, in, out)
+	if a.step == nil {
+		return nil
+	}
+	ctx = context.WithoutCancel(ctx)
+	a.step.awaitLaterNodes(ctx)
+	_, err := a.step.rollBack(ctx)
+	return err
+}
+
+// converse returns when the operator's side has gone, in whatever way.
+func (a *Agent) converse(ctx context.Context, in io.Reader, out io.Writer) {
 	ctx, abandon := context.WithCancel(ctx)
 	defer abandon()
 	requests := make(chan request)
 	go readRequests(ctx, abandon, in, requests)
-	fmt.Fprintln(out, greeting)
-	for {
+	for line := []byte(greeting); writeLine(out, line) == nil; {
+		// A command that hangs may still send its pings. It has the time of the whole rollout for its next request.
+		var overdue <-chan time.Time
+		if a.step != nil {
+			overdue = time.After(a.step.Limit + silenceLimit)
+		}
 		select {
 		case r := <-requests:
-			answer, err := a.handle(ctx, r)
-			if err != nil {
-				answer.Error = err.Error()
-			}
-			_ = json.NewEncoder(out).Encode(answer) //nolint:errcheck // the requests end too
+			line = a.answer(ctx, r)
+		case <-overdue:
+			return
 		case <-ctx.Done():
-			if a.step == nil {
-				return nil
-			}
-			a.step.awaitLaterNodes(context.WithoutCancel(ctx))
-			_, err := a.step.rollBack(context.WithoutCancel(ctx))
-			return err
+			return
 		}
 	}
 }
@@ -66,7 +84,8 @@ func readRequests(ctx context.Context, abandon func(), in io.Reader, requests ch
 	defer abandon()
 	silence := time.AfterFunc(silenceLimit, abandon)
 	defer silence.Stop()
-	for decoder := json.NewDecoder(in); ; silence.Reset(silenceLimit) {
+	decoder := json.NewDecoder(watchedReader{in, silence})
+	for {
 		var r request
 		if decoder.Decode(&r) != nil {
 			return
@@ -81,6 +100,28 @@ func readRequests(ctx context.Context, abandon func(), in io.Reader, requests ch
 	}
 }
 
+// answer returns the encoded reply. A panic becomes an error, because the agent must live to roll back.
+func (a *Agent) answer(ctx context.Context, r request) (line []byte) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			line = encode(reply{}, fmt.Errorf("internal error in %q: %v\n%s", r.Op, cause, debug.Stack()))
+		}
+	}()
+	return encode(a.handle(ctx, r))
+}
+
+func encode(answer reply, failure error) []byte {
+	if failure != nil {
+		answer.Error = failure.Error()
+		answer.Code = control.CodeOf(failure)
+	}
+	line, err := json.Marshal(answer)
+	if err != nil {
+		return encode(reply{}, err)
+	}
+	return line
+}
+
 func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error) {
 	switch {
 	case r.Op == opInspect:
@@ -88,7 +129,7 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 	case r.Op == opHistory, r.Op == opFetch:
 		return a.recall(ctx, &r)
 	case a.lock == nil:
-		err = errors.New("the node has not been inspected")
+		err = control.WithCode(errors.New("the node has not been inspected"), control.CodeFailed)
 	case r.Op == opStatus:
 		_, answer.Status, err = a.findDaemon(ctx)
 	case r.Op == opPreview:
@@ -97,11 +138,11 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 		err = a.undrain(ctx, r.Text)
 	case r.Op == opSecret:
 		answer.Files = []file{{Path: r.Text, Private: true}}
-		answer.Files[0].Content, err = config.ReadFile(r.Text)
+		answer.Files[0].Content, _, err = a.disk.read(r.Text)
 	case r.Op == opTrust:
 		err = a.client(ctx).TrustKey(ctx, r.Text, r.Key)
 	case r.Op == opApply && r.Change != nil && a.step == nil:
-		a.step = &step{agent: a, change: *r.Change, files: installation{archive: a.Archive}}
+		a.step = &step{agent: a, change: *r.Change, files: installation{disk: a.disk, archive: a.Archive}}
 		answer.Note, err = a.step.apply(ctx)
 	case r.Op == opCommit, r.Op == opRollBack:
 		return a.finish(context.WithoutCancel(ctx), r.Op)
@@ -112,14 +153,18 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 }
 
 func (a *Agent) finish(ctx context.Context, op operation) (answer reply, err error) {
-	s := a.step
-	a.step = nil
 	switch {
-	case s == nil:
+	case a.step == nil:
 	case op == opCommit:
+		if err := a.step.confirm(ctx); err != nil {
+			return answer, err // the step stays, and is rolled back when the connection ends
+		}
+		s := a.step
+		a.step = nil
 		answer.Note, err = s.commit(ctx)
 	default:
-		answer.Note, err = s.rollBack(ctx)
+		answer.Note, err = a.step.rollBack(ctx)
+		a.step = nil
 	}
 	return answer, err
 }
@@ -139,87 +184,17 @@ func (a *Agent) takeLock() error {
 	return nil
 }
 
-func (a *Agent) inspect(ctx context.Context, r *request) error {
-	if err := a.takeLock(); err != nil {
-		return err
+func (a *Agent) releaseLock() {
+	if a.lock != nil {
+		a.lock.Close()
 	}
-	if err := a.readHost(ctx); err != nil {
-		return err
-	}
-	h := &a.host
-	if r.Salt == nil { // a command of 0.4.0
-		for _, path := range r.Secrets {
-			if content, err := config.ReadFile(path); err == nil {
-				h.Secrets[path] = content
-			}
-		}
-		return nil
-	}
-	h.Fingerprints = map[string]fingerprint{}
-	for _, path := range r.Compare {
-		info, err := os.Stat(path)
-		if err != nil || !info.Mode().IsRegular() {
-			continue
-		}
-		if content, err := os.ReadFile(path); err == nil {
-			h.Fingerprints[path] = fingerprint{sumOf(content, r.Salt), h.Status != nil && info.ModTime().After(h.Status.Config.Loaded)}
-		}
-	}
-	return nil
-}
-
-// recall lists the history, or returns one configuration with the hash of the running one.
-func (a *Agent) recall(ctx context.Context, r *request) (answer reply, err error) {
-	if _, err := os.ReadDir(filepath.Dir(a.History)); errors.Is(err, fs.ErrPermission) {
-		return answer, errors.New("the history cannot be read: log in as root, or use --sudo")
-	}
-	if err := a.readHost(ctx); err != nil {
-		return answer, err
-	}
-	h := &a.host
-	if h.inForce() || h.Status == nil && h.Files != nil {
-		answer.Note = hashOf(h.Files)
-	}
-	switch {
-	case r.Op == opHistory:
-		answer.Revisions = h.Revisions
-		if i := len(h.Revisions) - 1; i >= 0 {
-			h.Revisions[i].Running = h.inForce() && h.Revisions[i].Hash == answer.Note
-		}
-	case r.Revision != 0:
-		stored, err := history(a.History).read(r.Revision)
-		return reply{Note: answer.Note, Files: stored.Files}, err
-	case answer.Note == "":
-		err = fmt.Errorf("%s there is missing, invalid or edited since it was loaded; ask another node, or for a --revision", h.Path)
-	default:
-		answer.Files = h.Files
-	}
-	return answer, err
-}
-
-func (a *Agent) readHost(ctx context.Context) error {
-	h := &a.host
-	h.Revisions = history(a.History).list()
-	a.clients = map[string]*control.Client{}
-	h.Name, _ = os.Hostname() //nolint:errcheck // it then matches no node
-	h.Path, h.Secrets, a.sockets = a.Path, map[string][]byte{}, []string{a.Socket}
-	node := h.Name
-	if cfg, err := config.LoadAlone(a.Path, node); err == nil {
-		a.sockets = []string{cfg.Control.Socket, a.Socket}
-	}
-	if _, status, err := a.findDaemon(ctx); err == nil {
-		h.Status, h.Path, node = status, status.Config.File, status.Node
-	} else if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ECONNREFUSED) {
-		return err
-	}
-	if cfg, sources, err := config.LoadSources(h.Path, node); err == nil {
-		h.Digest, h.Text, h.Files = cfg.Written.Digest, config.Text(cfg), filesOf(sources)
-	}
-	return nil
 }
 
 // findDaemon tries the sockets of the old and the new configuration. If none answers, it returns the first with its error.
 func (a *Agent) findDaemon(ctx context.Context) (socket string, _ *control.Status, first error) {
+	if err := a.disk.refuseLinks(a.sockets...); err != nil {
+		return "", nil, err
+	}
 	for _, socket := range a.sockets {
 		status, err := a.clientOf(socket).Status(ctx)
 		if err == nil {
@@ -250,8 +225,16 @@ func (a *Agent) undrain(ctx context.Context, node string) error {
 // preview asks the daemon about a configuration, or about its file if that is empty.
 func (a *Agent) preview(ctx context.Context, text string) (reply, error) {
 	outlook, err := a.client(ctx).Preview(ctx, text)
-	if err != nil && strings.HasSuffix(err.Error(), "restart the daemon") { // the documented end of such a refusal
+	if needsRestart(err) {
 		return reply{Restart: true}, nil
 	}
 	return reply{Outlook: &outlook}, err
+}
+
+// needsRestart reports whether a daemon has refused a configuration because only a restart can apply it.
+func needsRestart(err error) bool {
+	if code := control.CodeOf(err); code != "" || err == nil {
+		return code == control.CodeNeedsRestart
+	}
+	return strings.HasSuffix(err.Error(), "restart the daemon") // a daemon before 0.6.0
 }

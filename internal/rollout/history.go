@@ -1,10 +1,12 @@
 package rollout
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,16 +24,22 @@ type Revision struct {
 	Time    time.Time `json:"time"`
 	Who     string    `json:"who,omitempty"`
 	Why     string    `json:"why,omitempty"`
-	Hash    string    `json:"hash"`              // of its files
+	Hash    string    `json:"hash"`              // of the configuration and its includes
 	Running bool      `json:"running,omitempty"` // in a listing
+
+	// Data has the checksum of each DNS client file and template, by its path. 0.5.0 stored none.
+	Data map[string]string `json:"data,omitempty"`
 }
+
+func (r Revision) version() version { return version{Hash: r.Hash, Data: r.Data} }
 
 type storedRevision struct {
 	Revision
 	Files []file `json:"files,omitempty"` // the configuration and its includes
 }
 
-// history is a directory with one file for each revision.
+// history is a directory with one file for each revision. Data files may be large and seldom change,
+// so they are stored once, in its subdirectory data, under their checksums.
 type history string
 
 func (h history) path(number int) string {
@@ -79,16 +87,69 @@ func (h history) list() (all []Revision) {
 	return all
 }
 
-func (h history) add(r storedRevision) error {
+func (h history) dataDir() string { return filepath.Join(string(h), "data") }
+
+// readData returns the data files of a revision.
+func (h history) readData(r Revision) (files []file, _ error) {
+	for _, path := range slices.Sorted(maps.Keys(r.Data)) {
+		content, err := os.ReadFile(filepath.Join(h.dataDir(), filepath.Base(r.Data[path])))
+		if err == nil && checksum(content) != r.Data[path] {
+			err = errors.New("it is damaged")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("the copy of %s in revision %d: %w; fetch the revision from another node", path, r.Number, err)
+		}
+		files = append(files, file{Path: path, Content: content})
+	}
+	return files, nil
+}
+
+// add stores a revision with its data files, and deletes the oldest revisions.
+func (h history) add(r storedRevision, data ...file) error {
+	if err := makePrivateDir(string(h)); err != nil {
+		return err
+	}
+	r.Data = checksums(data)
+	for _, f := range data {
+		if err := h.addData(r.Data[f.Path], f.Content); err != nil {
+			return err
+		}
+	}
 	text, err := json.Marshal(r)
-	if err == nil {
-		err = os.MkdirAll(string(h), 0o700)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = state.ReplaceFile(h.path(r.Number), text, 0o600, nil)
+	if err := state.ReplaceFile(h.path(r.Number), text, 0o600, nil); err != nil {
+		return err
 	}
-	for numbers := h.numbers(); len(numbers) > keptRevisions && err == nil; numbers = numbers[1:] {
-		err = os.Remove(h.path(numbers[0]))
+	return h.prune()
+}
+
+func (h history) addData(sum string, content []byte) error {
+	path := filepath.Join(h.dataDir(), sum)
+	if stored, err := os.ReadFile(path); err == nil && bytes.Equal(stored, content) {
+		return nil
+	}
+	if err := os.MkdirAll(h.dataDir(), 0o700); err != nil {
+		return err
+	}
+	return state.ReplaceFile(path, content, 0o600, nil)
+}
+
+// prune deletes the revisions beyond keptRevisions, and the data files that no revision has.
+func (h history) prune() (err error) {
+	for numbers := h.numbers(); len(numbers) > keptRevisions; numbers = numbers[1:] {
+		err = errors.Join(err, os.Remove(h.path(numbers[0])))
+	}
+	var used []string
+	for _, r := range h.list() {
+		used = slices.AppendSeq(used, maps.Values(r.Data))
+	}
+	entries, _ := os.ReadDir(h.dataDir()) //nolint:errcheck // most configurations have no data file
+	for _, entry := range entries {
+		if !slices.Contains(used, entry.Name()) {
+			err = errors.Join(err, os.Remove(filepath.Join(h.dataDir(), entry.Name())))
+		}
 	}
 	return err
 }

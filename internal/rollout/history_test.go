@@ -3,11 +3,9 @@ package rollout
 import (
 	"fmt"
 	"os"
-	"strings"
 	"testing"
-	"time"
 
-	"rhid/internal/api/control"
+	"github.com/google/go-cmp/cmp"
 )
 
 func TestHistoryKeepsTheLastRevisions(t *testing.T) {
@@ -32,28 +30,57 @@ func TestHistoryKeepsTheLastRevisions(t *testing.T) {
 	}
 }
 
-func TestFetchedFileMustNotUndoAnotherChange(t *testing.T) {
-	of := func(content []byte) []file { return []file{{Content: content}} }
-	first := []byte("a: 1\n")
-	mine, theirs := withMark(first, hashOf(of(first)), time.Unix(1, 0)), withMark(first, hashOf(of(first)), time.Unix(2, 0))
-	edit := func(content []byte, value string) []byte {
-		return []byte(strings.Replace(string(content), "a: 1", "a: "+value, 1))
+func revisionWith(number int, text string) storedRevision {
+	return storedRevision{Revision{Number: number, Why: text, Hash: hashOf(asFiles(text))}, asFiles(text)}
+}
+
+func TestHistoryStoresEachDataFileOnce(t *testing.T) {
+	h := history(t.TempDir() + "/history")
+	for number := 1; number <= keptRevisions+1; number++ {
+		must(t, h.add(revisionWith(number, "text"), file{Path: "/srv/clients.csv", Content: fmt.Append(nil, min(number, 3))}))
 	}
-	for name, c := range map[string]struct {
-		running, file   []byte
-		refused, losses bool
-	}{
-		"first edit":              {first, edit(mine, "2"), false, false},
-		"second edit":             {edit(mine, "2"), edit(mine, "3"), false, false},
-		"after their edit":        {edit(theirs, "2"), edit(mine, "3"), true, false},
-		"after an unfetched edit": {edit(first, "2"), edit(mine, "3"), true, false},
-		"the same edit":           {edit(theirs, "2"), edit(mine, "2"), false, false},
-		"an old copy":             {edit(first, "2"), first, false, true},
-	} {
-		host := &hostState{Files: of(c.running), Status: new(control.Status), Revisions: []Revision{{Number: 1, Hash: hashOf(of(first))}}}
-		r, plan := Rollout{files: of(c.file), nodes: []*node{{host: host}}}, Plan{}
-		if err := r.checkAge(&plan); (err != nil) != c.refused || (plan.Losses != nil) != c.losses {
-			t.Errorf("%s: %v, %q", name, err, plan.Losses)
+	if entries, err := os.ReadDir(h.dataDir()); err != nil || len(entries) != 2 {
+		t.Errorf("want the data files of revisions 2 and 3, got %v, %v", entries, err)
+	}
+	second := h.list()[0]
+	if data, err := h.readData(second); err != nil || string(data[0].Content) != "2" {
+		t.Errorf("%q, %v", data, err)
+	}
+	write(t, h.dataDir()+"/"+checksum([]byte("2")), "other")
+	_, err := h.readData(second)
+	wantError(t, err, "damaged")
+}
+
+func TestHistorySurvivesUpgradeAndDowngrade(t *testing.T) {
+	daemonDir := t.TempDir()
+	former, h := history(daemonDir+"/history"), history(t.TempDir()+"/history")
+	wantAfterImport := func(want ...string) {
+		t.Helper()
+		for range 2 {
+			must(t, h.importFrom(former, disk{daemonDirs: []string{daemonDir}}))
+			var got []string
+			for _, r := range h.list() {
+				got = append(got, fmt.Sprint(r.Number, " ", r.Why))
+			}
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Fatal(diff)
+			}
 		}
 	}
+	must(t, former.add(revisionWith(1, "old")))
+	stored := readText(t, former.path(1))
+	wantAfterImport("1 old")
+	if readText(t, former.path(1)) != stored {
+		t.Error("the older release's file has changed")
+	}
+	must(t, h.add(revisionWith(2, "upgraded")))
+	must(t, former.add(revisionWith(2, "downgraded")))
+	wantAfterImport("1 old", "2 upgraded", "3 downgraded")
+
+	elsewhere := history(t.TempDir() + "/history")
+	must(t, elsewhere.add(revisionWith(4, "behind a link")))
+	must(t, os.Symlink(elsewhere.path(4), former.path(4)))
+	must(t, former.add(revisionWith(5, "others can write it")))
+	must(t, os.Chmod(former.path(5), 0o660))
+	wantAfterImport("1 old", "2 upgraded", "3 downgraded")
 }

@@ -28,8 +28,14 @@ type node struct {
 	touched bool
 
 	old       bool // its agent is of 0.4.0, and has compared only the shared secrets
+	named     namedFiles
+	data      map[string]string // the checksums of its data files after the rollout, as far as they are known
 	transfers []transfer
-	status    *control.Status // the last one, after its step
+	newFiles  []string // the certificates and data files that it lacks, and the certificates that are replaced
+
+	replacesCredentials bool
+
+	status *control.Status // the last one, after its step
 }
 
 // Plan is what a rollout is going to do.
@@ -67,14 +73,14 @@ func (r *Rollout) Prepare() (plan Plan, err error) {
 	if err := r.connect(&plan); err != nil {
 		return plan, err
 	}
-	if err := r.checkAge(&plan); err != nil {
-		return plan, err
-	}
 	var errs []error
 	for _, n := range r.nodes {
 		if err := r.prepareChange(n, &plan); err != nil {
 			errs = append(errs, fmt.Errorf("node %s: %w", n.Node, err))
 		}
+	}
+	if err := r.checkAge(&plan); err != nil {
+		return plan, err
 	}
 	if drained := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool { return !n.Drain }); len(drained) > 1 {
 		errs = append(errs, errors.New("a router's password or key changes on one node at a time; give --replace-secrets one node"))
@@ -171,6 +177,7 @@ func (r *Rollout) load() error {
 				return err
 			}
 		}
+		n.named = filesNamedBy(n.cfg)
 		r.nodes = append(r.nodes, n)
 	}
 	return nil
@@ -180,13 +187,14 @@ func (r *Rollout) inspection() request {
 	q := request{Op: opInspect, Salt: r.salt}
 	for _, n := range r.nodes {
 		if n.cfg != nil {
-			q.Compare = slices.Concat(q.Compare, r.secretsOf(n), n.cfg.DNS.ClientFiles())
+			q.Compare = slices.Concat(q.Compare, n.credentials(), n.named.data)
 		}
 		if !r.DryRun {
 			q.Secrets = append(q.Secrets, n.sharedSecrets()...)
 		}
 	}
-	q.Compare, q.Secrets = slices.Compact(slices.Sorted(slices.Values(q.Compare))), slices.Compact(slices.Sorted(slices.Values(q.Secrets)))
+	q.Compare = sortedSet(q.Compare)
+	q.Secrets = sortedSet(q.Secrets)
 	return q
 }
 
@@ -255,6 +263,7 @@ func (r *Rollout) prepareChange(n *node, plan *Plan) (err error) {
 	case r.NoCopy && n.host.Digest != n.Digest:
 		return fmt.Errorf("%s there differs from %s; deliver the files first, or leave out --no-copy", n.host.Path, r.File)
 	case r.NoCopy:
+		n.data = n.host.Data
 		return nil
 	}
 	if previous := r.previousOf(n); previous != nil && previous != n.host {
@@ -296,7 +305,7 @@ func (r *Rollout) sortSteps() {
 	}
 }
 
-// filesFor returns the configuration and the DNS client files. A node keeps one of those if the operator has none.
+// filesFor returns the configuration, its includes and its data files.
 func (r *Rollout) filesFor(n *node) ([]file, error) {
 	files := []file{{Path: n.host.Path, Content: n.sources[0].Content}}
 	for _, include := range n.sources[1:] {
@@ -308,15 +317,37 @@ func (r *Rollout) filesFor(n *node) ([]file, error) {
 		}
 		files = append(files, file{Path: path, Content: include.Content})
 	}
-	clientFiles := n.cfg.DNS.ClientFiles()
-	for _, path := range clientFiles {
-		content, err := r.readLocal(path, distinctName(path, clientFiles))
-		if _, has := n.host.Fingerprints[path]; has && errors.Is(err, fs.ErrNotExist) {
-			continue
-		} else if err != nil {
+	data, err := r.dataFor(n)
+	return append(files, data...), err
+}
+
+// dataFor returns the operator's data files. If the operator lacks one, a node keeps its own or gets that of a running node.
+func (r *Rollout) dataFor(n *node) (files []file, _ error) {
+	n.data = map[string]string{}
+	for _, path := range n.named.data {
+		own, has := n.host.Fingerprints[path]
+		n.Reload = n.Reload || own.Unread
+		content, err := r.readLocal(path, distinctName(path, n.named.data))
+		source := r.runningWith(path)
+		switch {
+		case err == nil:
+			files = append(files, file{Path: path, Content: content})
+			n.data[path] = checksum(content)
+			if !has && !n.old {
+				n.newFiles = append(n.newFiles, path)
+			}
+		case !errors.Is(err, fs.ErrNotExist):
+			return nil, err
+		case has:
+			if sum, known := n.host.Data[path]; known {
+				n.data[path] = sum
+			}
+		case n.old || (r.DryRun && n.host.Fingerprints == nil): // an agent of 0.4.0 does not tell; it checks before it reloads
+		case source != nil:
+			n.transfers = append(n.transfers, transfer{path: path, from: source})
+		default:
 			return nil, err
 		}
-		files = append(files, file{Path: path, Content: content})
 	}
 	return files, nil
 }

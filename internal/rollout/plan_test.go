@@ -160,3 +160,81 @@ func TestChangedSecretIsAppliedOrRefused(t *testing.T) {
 		}
 	}
 }
+
+const withWeb = `cluster: {key_file: /var/lib/rhid/gossip.keys}
+nodes: [{name: a, address: 192.0.2.1}, {name: b, address: 192.0.2.2}]
+web:
+  listen: "self:9152"
+  tls: {cert_file: /srv/rhid-test/web.crt, key_file: /srv/rhid-test/web.key}
+  viewer: {token_file: /srv/rhid-test/viewer.token}
+notify: [{name: chat, webhook: {url: "http://127.0.0.1/", template_file: /srv/rhid-test/body.tmpl}}]
+services:
+  - {name: atm, vips: [10.255.0.10/32], via: [kernel], check: {type: tls, address: "self:443", ca_file: /srv/rhid-test/ca.crt}}
+`
+
+func TestCredentialsOfANode(t *testing.T) {
+	const vault = "$ANSIBLE_VAULT;1.1;AES256\n6162\n"
+	all := []string{"body.tmpl old", "ca.crt old", "gossip.keys old private", "viewer.token old private", "web.crt old", "web.key old private"}
+	for _, c := range []struct {
+		name    string
+		lost    bool
+		local   map[string]string
+		replace []string
+		want    []string
+		message string
+	}{
+		{name: "nothing changes"},
+		{name: "lost", lost: true, want: all},
+		{name: "lost, and a certificate was left without its key", lost: true, local: map[string]string{"web.crt": "expired"}, want: all},
+		{
+			name: "renewed", local: map[string]string{"web.crt": "new", "web.key": "new"}, replace: []string{"a", "b"},
+			want: []string{"web.crt new", "web.key new private"},
+		},
+		{name: "renewed, without the flag", local: map[string]string{"web.crt": "new"}, message: "--replace-secrets b changes it"},
+		{name: "a vault file to install", lost: true, local: map[string]string{"viewer.token": vault}, message: "ansible-vault"},
+		{name: "a vault file as a replacement", local: map[string]string{"viewer.token": vault}, replace: []string{"b"}, message: "ansible-vault"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := t.TempDir()
+			write(t, dir+"/rhid.yaml", withWeb)
+			for name, content := range c.local {
+				write(t, filepath.Join(dir, name), content)
+			}
+			r := Rollout{File: dir + "/rhid.yaml", ReplaceSecrets: c.replace}
+			must(t, r.load())
+			files := map[string]string{}
+			for _, path := range r.inspection().Compare {
+				files[path] = "old"
+			}
+			for _, n := range r.nodes {
+				n.Role, n.host = roleUpdate, r.hostWith(files)
+				n.host.Status = new(control.Status)
+			}
+			b := r.nodes[1]
+			if c.lost {
+				b.Role, b.host = roleStart, r.hostWith(nil)
+			}
+			var plan Plan
+			var err error
+			b.Files, err = r.dataFor(b)
+			must(t, err)
+			if err := errors.Join(r.planSecrets(b, &plan), r.fetchSecrets()); err != nil {
+				plan.warn(err.Error())
+			}
+			if got := strings.Join(plan.Warnings, "; "); !strings.Contains(got, c.message) || (got == "") != (c.message == "") {
+				t.Errorf("got the message %q, want %q", got, c.message)
+			}
+			var got []string
+			for _, f := range b.Files {
+				description := filepath.Base(f.Path) + " " + string(f.Content)
+				if f.Private {
+					description += " private"
+				}
+				got = append(got, description)
+			}
+			if diff := cmp.Diff(c.want, sortedSet(got)); diff != "" && c.message == "" {
+				t.Error(diff)
+			}
+		})
+	}
+}

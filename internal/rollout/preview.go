@@ -54,7 +54,7 @@ func (r *Rollout) previewUpdate(n *node, plan *Plan) (action string, err error) 
 	if n.host.Fingerprints == nil {
 		pending = n.sharedSecrets()
 	}
-	if err != nil && !slices.ContainsFunc(pending, func(path string) bool { return strings.Contains(err.Error(), path) }) {
+	if err != nil && !isForLackOf(err, pending) {
 		return "", err
 	}
 	if err != nil {

@@ -40,17 +40,19 @@ const (
 
 type request struct {
 	Op       operation `json:"op"`
-	Text     string    `json:"text,omitempty"`     // the configuration to preview, a node's name, or a secret's path
-	Secrets  []string  `json:"secrets,omitempty"`  // the files that an agent of 0.4.0 sends whole
-	Compare  []string  `json:"compare,omitempty"`  // the files that a later one sends fingerprints of, instead
-	Salt     []byte    `json:"salt,omitempty"`     // of those
-	Key      string    `json:"key,omitempty"`      // the public key to trust
-	Revision int       `json:"revision,omitempty"` // to fetch; 0 is the running one
+	Text     string    `json:"text,omitempty"`      // the configuration to preview, a node's name, or a secret's path
+	Secrets  []string  `json:"secrets,omitempty"`   // the files that an agent of 0.4.0 sends whole
+	Compare  []string  `json:"compare,omitempty"`   // the files that a later one sends fingerprints of, instead
+	Salt     []byte    `json:"salt,omitempty"`      // of those
+	Key      string    `json:"key,omitempty"`       // the public key to trust
+	Revision int       `json:"revision,omitempty"`  // to fetch; 0 is the running one
+	WithData bool      `json:"with_data,omitempty"` // fetch the data files too
 	Change   *change   `json:"change,omitempty"`
 }
 
 type reply struct {
 	Error     string            `json:"error,omitempty"`
+	Code      control.ErrorCode `json:"code,omitempty"` // of the error; none if an agent or daemon before 0.6.0 is its source
 	Note      string            `json:"note,omitempty"` // what was done
 	Host      *hostState        `json:"host,omitempty"`
 	Status    *control.Status   `json:"status,omitempty"`
@@ -58,6 +60,8 @@ type reply struct {
 	Restart   bool              `json:"restart,omitempty"` // the previewed configuration needs one
 	Files     []file            `json:"files,omitempty"`   // a secret, or a fetched configuration
 	Revisions []Revision        `json:"revisions,omitempty"`
+	Data      []file            `json:"data,omitempty"` // the data files of a fetched configuration
+	Base      *base             `json:"base,omitempty"` // what the node runs at a fetch
 }
 
 // hostState is a node before the rollout.
@@ -72,6 +76,7 @@ type hostState struct {
 
 	Fingerprints map[string]fingerprint `json:"fingerprints,omitzero"` // of the compared files that exist; nil if they are unknown
 	Revisions    []Revision             `json:"revisions,omitempty"`   // oldest first
+	Data         map[string]string      `json:"data,omitempty"`        // the checksum of each data file, by its path
 }
 
 // inForce reports that the node runs the configuration in its files.
@@ -110,4 +115,8 @@ type change struct {
 	Record []storedRevision `json:"record,omitempty"` // at the commit; one without files gets the node's new ones
 
 	Confirmed bool `json:"confirmed,omitempty"` // the operator has confirmed the removals, as confirm_removals demands
+
+	// Who and Why are for the journal.
+	Who string `json:"who,omitempty"`
+	Why string `json:"why,omitempty"`
 }

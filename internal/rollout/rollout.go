@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,11 @@ type Rollout struct {
 	last   *node             // that was verified
 	before *control.Status   // of any node; nil if none ran
 
+	settle time.Duration // in place of settleTime, for tests
+
+	fetched  bool     // the files have a base, which the rollout advances
+	revision Revision // the one that is in force afterwards
+
 	unreached []string // new services and VIPs that do not work
 }
 
@@ -85,6 +91,7 @@ func (r *Rollout) Run(ctx context.Context) error {
 	if err := r.commit(); err != nil {
 		return err
 	}
+	r.advanceBase()
 	r.reportFailbacks()
 	if r.unreached != nil {
 		return fmt.Errorf("%s is in force, but clients do not reach all that it adds:\n  %s", r.File, firstLines(r.unreached))
@@ -243,7 +250,7 @@ func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error 
 			lastServed = now
 		}
 		switch {
-		case len(all) == 0 && now.Sub(lastBad) >= settleTime:
+		case len(all) == 0 && now.Sub(lastBad) >= cmp.Or(r.settle, settleTime):
 			return nil
 		case len(all) == 0:
 		case now.Sub(lastServed) > outageLimit, now.Sub(began) > r.Wait:

@@ -4,13 +4,17 @@ import (
 	"bytes"
 	"crypto/pbkdf2"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/hex"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/sys/textfile"
 )
@@ -31,13 +35,14 @@ func sumOf(content, salt []byte) string {
 	return hex.EncodeToString(sum[:size])
 }
 
-// transfer is a secret that a node gets from another.
+// transfer is a file that a node gets from another.
 type transfer struct {
-	path string
-	from *node
+	path    string
+	from    *node
+	private bool
 }
 
-// sharedSecrets are the files that nodes may get from each other.
+// sharedSecrets are the files that a node cannot start without, and the only ones that an agent of 0.4.0 compares.
 func (n *node) sharedSecrets() []string {
 	if n.cfg == nil {
 		return nil
@@ -54,42 +59,77 @@ func (n *node) routerSecrets() []string {
 	return n.cfg.RouterSecretFiles(self)
 }
 
-// secretsOf adds the other secrets of which the operator has a copy.
-func (r *Rollout) secretsOf(n *node) []string {
+// credentials returns a node's secrets and certificates. The passwords of other nodes' routers are not among them.
+func (n *node) credentials() []string {
 	paths := n.sharedSecrets()
 	if n.cfg == nil || n.old {
 		return paths
 	}
-	for _, path := range config.SecretFiles(n.cfg) {
-		shared := func(other *node) bool { return slices.Contains(other.sharedSecrets(), path) }
-		if _, err := os.Stat(r.beside(path)); err == nil && !slices.ContainsFunc(r.nodes, shared) {
+	var ofRouters []string
+	for i := range n.cfg.Nodes {
+		ofRouters = append(ofRouters, n.cfg.RouterSecretFiles(&n.cfg.Nodes[i])...)
+	}
+	for _, path := range n.named.credentials() {
+		if !slices.Contains(paths, path) && !slices.Contains(ofRouters, path) {
 			paths = append(paths, path)
 		}
 	}
 	return paths
 }
 
-func (r *Rollout) beside(path string) string {
+func (n *node) isCertificate(path string) bool { return slices.Contains(n.named.certificates, path) }
+
+// runsWithout reports whether a node's daemon does without a file that its configuration names,
+// such as the password for a service of other nodes.
+func (n *node) runsWithout(path string) bool {
+	if !n.host.inForce() {
+		return false
+	}
+	running, err := config.Parse(n.host.Path, []byte(n.host.Text), nil)
+	if err != nil {
+		return false
+	}
+	named := filesNamedBy(running)
+	return slices.Contains(named.credentials(), path)
+}
+
+// beside returns where the operator keeps a copy of a node's secret or certificate: under its file name beside the
+// configuration, or with as many directories as tell it from another of that name.
+func (r *Rollout) beside(n *node, path string) string {
+	distinct := filepath.Join(filepath.Dir(r.File), distinctName(path, n.named.credentials()))
+	if exists(distinct) {
+		return distinct
+	}
 	return filepath.Join(filepath.Dir(r.File), filepath.Base(path))
 }
 
-// planSecrets installs what a node lacks, and never passes over a changed secret in silence.
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// planSecrets installs the secrets and certificates that a node lacks, and never passes over a changed one in silence.
 func (r *Rollout) planSecrets(n *node, plan *Plan) error {
 	if n.host.Fingerprints == nil { // a dry run, and an agent of 0.4.0
 		return nil
 	}
 	var errs []error
-	for _, path := range r.secretsOf(n) {
+	for _, path := range n.credentials() {
 		own, has := n.host.Fingerprints[path]
+		local := exists(r.beside(n, path))
 		switch {
 		case path == n.cfg.Cluster.KeyFile:
 			errs = append(errs, r.planGossipKey(n, path, plan))
 		case has:
 			n.Reload = n.Reload || own.Unread
 			errs = append(errs, r.planReplacement(n, path, plan))
-		default:
-			_, err := os.Stat(r.beside(path))
-			errs = append(errs, r.planInstallation(n, path, err == nil))
+		case local, slices.Contains(n.sharedSecrets(), path):
+			// A certificate comes from where its key does. The operator's may be left over from before a renewal.
+			key := n.named.keyOf[path]
+			errs = append(errs, r.planInstallation(n, path, local && (key == "" || exists(r.beside(n, key)))))
+		case r.runningWith(path) != nil && !n.runsWithout(path):
+			errs = append(errs, r.planInstallation(n, path, false))
+		default: // nobody has it; the agent refuses the configuration if this node needs it
 		}
 	}
 	return errors.Join(errs...)
@@ -99,43 +139,66 @@ func (r *Rollout) planSecrets(n *node, plan *Plan) error {
 func (r *Rollout) planGossipKey(n *node, path string, plan *Plan) error {
 	own, has := n.host.Fingerprints[path]
 	source := r.runningWith(path)
-	if !has || n.Role == roleStart && source != nil && source.host.Fingerprints[path].Sum != own.Sum {
+	if !has || (n.Role == roleStart && source != nil && source.host.Fingerprints[path].Sum != own.Sum) {
 		return r.planInstallation(n, path, false)
 	}
-	if local, err := config.ReadFile(r.beside(path)); err == nil && r.sum(local) != own.Sum {
-		plan.warn(r.beside(path) + " is not the nodes' gossip key, and is not used; delete it, or change the key with rhid keys rotate")
+	if local, err := config.ReadFile(r.beside(n, path)); err == nil && r.sum(local) != own.Sum {
+		plan.warn(r.beside(n, path) + " is not the nodes' gossip key, and is not used; delete it, or change the key with rhid keys rotate")
 	}
 	return nil
 }
 
 func (r *Rollout) planInstallation(n *node, path string, preferLocal bool) error {
 	if source := r.runningWith(path); source != nil && !preferLocal {
-		n.transfers = append(n.transfers, transfer{path, source})
+		n.transfers = append(n.transfers, transfer{path: path, from: source, private: !n.isCertificate(path)})
 		return nil
 	}
-	content, err := r.readLocal(path, filepath.Base(path))
-	n.Files = append(n.Files, file{Path: path, Content: content, Private: true})
-	return err
+	local := r.beside(n, path)
+	name, err := filepath.Rel(filepath.Dir(r.File), local)
+	if err != nil {
+		return err
+	}
+	content, err := r.readLocal(path, name)
+	if err != nil {
+		return err
+	}
+	if textfile.IsVault(content) {
+		return fmt.Errorf("%s: %w", local, textfile.ErrVault)
+	}
+	n.addCredential(path, content)
+	return nil
+}
+
+func (n *node) addCredential(path string, content []byte) {
+	n.Files = append(n.Files, file{Path: path, Content: content, Private: !n.isCertificate(path)})
+	if n.isCertificate(path) {
+		n.newFiles = append(n.newFiles, path)
+	}
 }
 
 func (r *Rollout) planReplacement(n *node, path string, plan *Plan) error {
-	local, err := config.ReadFile(r.beside(path))
-	if errors.Is(err, os.ErrNotExist) {
+	beside := r.beside(n, path)
+	local, err := config.ReadFile(beside)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
 		return nil
-	} else if err != nil {
+	case err != nil:
 		return err
+	case textfile.IsVault(local):
+		return fmt.Errorf("%s: %w", beside, textfile.ErrVault)
 	}
 	hasIt := func(other *node) bool { return other.host.Fingerprints[path].Sum == r.sum(local) }
 	forRouters := slices.Contains(n.routerSecrets(), path)
 	switch {
 	case hasIt(n):
 	case slices.Contains(r.ReplaceSecrets, n.Node):
-		n.Files = append(n.Files, file{Path: path, Content: local, Private: true})
-		n.Drain = n.Drain || forRouters && n.Role == roleUpdate
-	case r.ReplaceSecrets == nil && !slices.ContainsFunc(r.nodes, hasIt):
-		return fmt.Errorf("%s differs from its %s; if yours is new, add --replace-secrets %s; if it is old, delete it",
-			r.beside(path), path, n.Node)
-	case forRouters || r.beside(path) != path: // a node's own certificates normally differ from the others'
+		n.addCredential(path, local)
+		n.replacesCredentials = true
+		n.Drain = n.Drain || (forRouters && n.Role == roleUpdate)
+	// A certificate only gets the warning below: another tool may have renewed it on the nodes.
+	case r.ReplaceSecrets == nil && !slices.ContainsFunc(r.nodes, hasIt) && !n.isCertificate(path):
+		return fmt.Errorf("%s differs from its %s; if yours is new, add --replace-secrets %s; if it is old, delete it", beside, path, n.Node)
+	case forRouters || beside != path: // a node's own certificates normally differ from the others'
 		plan.warn(fmt.Sprintf("%s keeps a different %s; --replace-secrets %[1]s changes it", n.Node, path))
 	}
 	return nil
@@ -161,21 +224,55 @@ func (r *Rollout) runningWith(path string) *node {
 func (r *Rollout) fetchSecrets() error {
 	for _, n := range r.nodes {
 		for _, t := range n.transfers {
-			if content, sent := t.from.host.Secrets[t.path]; sent {
-				n.Files = append(n.Files, file{Path: t.path, Content: content, Private: true})
-				continue
-			}
-			answer, err := t.from.agent.call(request{Op: opSecret, Text: t.path})
+			content, err := t.read()
 			if err != nil {
 				return fmt.Errorf("node %s: %w", t.from.Node, err)
 			}
-			n.Files = append(n.Files, answer.Files...)
+			if certifiesOnly(content, t.from, n) {
+				r.Warn(fmt.Sprintf("%s gets the %s of %s, which does not name %s; put its own beside the configuration, "+
+					"and roll out with --replace-secrets %[1]s", n.Node, t.path, t.from.Node, n.address))
+			}
+			n.Files = append(n.Files, file{Path: t.path, Content: content, Private: t.private})
 		}
 	}
 	return nil
 }
 
-// newSecrets returns the secrets that the node will get.
+func (t transfer) read() ([]byte, error) {
+	content, sent := t.from.host.Secrets[t.path]
+	if !sent {
+		answer, err := t.from.agent.call(request{Op: opSecret, Text: t.path})
+		if err != nil {
+			return nil, err
+		}
+		if len(answer.Files) != 1 {
+			return nil, fmt.Errorf("it has not sent %s", t.path)
+		}
+		content = answer.Files[0].Content
+	}
+	if textfile.IsVault(content) {
+		return nil, fmt.Errorf("%s: %w", t.path, textfile.ErrVault)
+	}
+	return content, nil
+}
+
+// certifiesOnly reports whether a file starts with a certificate that is valid for one node, and not for the other.
+func certifiesOnly(content []byte, owner, other *node) bool {
+	block, _ := pem.Decode(content)
+	if block == nil {
+		return false
+	}
+	certificate, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return false
+	}
+	names := func(n *node) bool {
+		return certificate.VerifyHostname(n.address.String()) == nil || certificate.VerifyHostname(n.Node) == nil
+	}
+	return names(owner) && !names(other)
+}
+
+// newSecrets returns the secrets, certificates and missing data files that the node will get.
 func (n *node) newSecrets() (paths []string) {
 	for _, f := range n.Files {
 		if f.Private {
@@ -185,5 +282,14 @@ func (n *node) newSecrets() (paths []string) {
 	for _, t := range n.transfers {
 		paths = append(paths, t.path)
 	}
-	return paths
+	return append(paths, n.newFiles...)
+}
+
+// isForLackOf reports whether a daemon may have refused a preview only because it does not yet have some files.
+// The agent checks the configuration again when it has installed them.
+func isForLackOf(refusal error, paths []string) bool {
+	if code := control.CodeOf(refusal); code != "" {
+		return code == control.CodeInvalidConfiguration && len(paths) > 0
+	}
+	return slices.ContainsFunc(paths, func(path string) bool { return strings.Contains(refusal.Error(), path) }) // before 0.6.0
 }

@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/sys/async"
 )
 
@@ -62,7 +63,7 @@ func (s SSH) callOnce(host string, r request) (reply, error) {
 	}
 	defer c.ended() //nolint:errcheck // it says only that the connection has ended
 	answer, err := c.call(r)
-	if err != nil && strings.Contains(err.Error(), "has not been inspected") {
+	if answer.Code == "" && strings.Contains(answer.Error, "has not been inspected") { // an agent of 0.4.0
 		err = errors.New("its rhid keeps no history; install this version's package there")
 	}
 	return answer, err
@@ -184,7 +185,7 @@ func (c *connection) receive() (r reply, err error) {
 		return r, c.ended()
 	}
 	if r.Error != "" {
-		return r, errors.New(r.Error)
+		return r, control.WithCode(errors.New(r.Error), r.Code)
 	}
 	return r, nil
 }

@@ -14,11 +14,13 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/sys/async"
+	"rhid/services"
 )
 
 // drainReason marks the drains of a rollout.
 const drainReason = "rhid rollout"
 
+// noteUnchanged is a value of the protocol, and must not be reworded.
 const noteUnchanged = "unchanged"
 
 // step changes one node, and knows what it has to undo.
@@ -70,6 +72,12 @@ func (s *step) install() error {
 			}
 		}
 	}
+	if alone, err := config.LoadAlone(path, s.Node); err == nil { // a full load opens the files that it names
+		named := filesNamedBy(alone)
+		if err := s.files.disk.refuseLinks(slices.Concat(named.credentials(), named.data)...); err != nil {
+			return err
+		}
+	}
 	cfg, err := config.Load(path, s.Node)
 	switch {
 	case err != nil:
@@ -97,10 +105,8 @@ func (s *step) update(ctx context.Context) (string, error) {
 	if s.Restart || preview.Restart {
 		return "restarted", s.restart(ctx)
 	}
-	for _, line := range preview.Outlook.Changes {
-		if strings.Contains(line, "fails on this node with the new configuration") {
-			return "", errors.New(line)
-		}
+	if failing := failingServices(preview.Outlook); len(failing) > 0 {
+		return "", errors.New(strings.Join(failing, "; "))
 	}
 	// The daemon rolls back by itself if this process is killed.
 	s.reloaded = true
@@ -109,6 +115,16 @@ func (s *step) update(ctx context.Context) (string, error) {
 		err = errors.New(strings.Join(result.Failing, "; "))
 	}
 	return "reloaded", err
+}
+
+// failingServices describes the services whose health checks would fail on this node.
+func failingServices(outlook *services.Outlook) []string {
+	if outlook.Failing != nil {
+		return outlook.Failing
+	}
+	return slices.DeleteFunc(slices.Clone(outlook.Changes), func(line string) bool { // a daemon before 0.6.0
+		return !strings.Contains(line, "fails on this node with the new configuration")
+	})
 }
 
 func (s *step) restart(ctx context.Context) error {
@@ -160,33 +176,69 @@ func (s *step) undrain(ctx context.Context) error {
 	return err
 }
 
-// commit returns a warning if the history cannot be written, which is no reason to undo the change.
-func (s *step) commit(ctx context.Context) (warning string, err error) {
-	if s.reloaded {
-		if err := s.agent.client(ctx).Confirm(ctx); err != nil {
-			return "", err
-		}
+// confirm cancels the daemon's own rollback.
+func (s *step) confirm(ctx context.Context) error {
+	if !s.reloaded {
+		return nil
 	}
+	return s.agent.client(ctx).Confirm(ctx)
+}
+
+// commit returns a warning if the history or the journal cannot be written, which is no reason to undo the change.
+func (s *step) commit(ctx context.Context) (warning string, err error) {
+	var warnings []string
 	if err := s.record(); err != nil {
-		warning = "the configuration is not in its history: " + err.Error()
+		warnings = append(warnings, "the configuration is not in its history: "+err.Error())
+	}
+	if s.reloaded || s.restarted || s.started || len(s.Record) > 0 {
+		if err := s.journal(ctx, control.RolloutRecord{Revision: s.newRevision().Number}); err != nil {
+			warnings = append(warnings, "the rollout is not in its journal: "+err.Error())
+		}
 	}
 	if s.Role != roleRemove {
 		err = s.undrain(ctx)
 	}
-	return warning, err
+	return strings.Join(warnings, "; "), err
 }
 
+// newRevision returns the zero Revision if the step adds none to the history.
+func (s *step) newRevision() Revision {
+	if len(s.Record) == 0 {
+		return Revision{}
+	}
+	return s.Record[len(s.Record)-1].Revision
+}
+
+// journal has the daemon record the end of the step. It is no error if that is stopped, or older than 0.6.0.
+func (s *step) journal(ctx context.Context, record control.RolloutRecord) error {
+	record.Operator, record.Why = s.Who, s.Why
+	if s.Who == "" { // a command of 0.5.0 sends them only for the history
+		record.Operator, record.Why = s.newRevision().Who, s.newRevision().Why
+	}
+	if err := s.agent.client(ctx).RecordRollout(ctx, record); control.CodeOf(err) != "" {
+		return err
+	}
+	return nil
+}
+
+// record adds the step's revisions to the history, each with this node's data files.
 func (s *step) record() error {
 	for _, r := range s.Record {
+		var data []file
 		if r.Files == nil {
-			_, sources, err := config.LoadSources(s.agent.host.Path, s.Node)
+			cfg, sources, err := config.LoadSources(s.agent.host.Path, s.Node)
 			if err != nil {
 				return err
 			}
 			r.Files = filesOf(sources)
 			r.Hash = hashOf(r.Files)
+			if data, err = s.agent.readData(cfg); err != nil {
+				return err
+			}
+		} else if r.Hash == hashOf(s.agent.host.Files) {
+			data = s.agent.data
 		}
-		if err := history(s.agent.History).add(r); err != nil {
+		if err := history(s.agent.History).add(r, data...); err != nil {
 			return err
 		}
 	}
@@ -228,6 +280,7 @@ func (s *step) rollBack(ctx context.Context) (note string, err error) {
 	if s.started {
 		err = s.systemctl(ctx, "disable", "--now", "rhid")
 	}
+	replacedFiles := len(s.files.replaced) > 0
 	note, restored, filesErr := s.restoreFiles()
 	err = errors.Join(err, filesErr)
 	changed := s.agent.host.Status != nil && s.agent.host.Status.Config.Digest != s.Digest
@@ -239,8 +292,11 @@ func (s *step) rollBack(ctx context.Context) (note string, err error) {
 	case s.restarted && (changed || !s.runs(ctx)):
 		_ = s.drain(ctx) // the previous configuration comes first
 		err = errors.Join(err, s.systemctl(ctx, "restart", "rhid"))
-	case s.reloaded:
+	case s.reloaded, s.restarted && replacedFiles: // a secret or a data file changes no digest
 		err = errors.Join(err, s.reloadPrevious(ctx, restored))
+	}
+	if err == nil && (replacedFiles || s.reloaded || s.restarted || s.stopped) {
+		_ = s.journal(ctx, control.RolloutRecord{Undone: true}) // the rollback has succeeded all the same
 	}
 	return note, errors.Join(err, s.undrain(ctx))
 }
@@ -261,11 +317,11 @@ func (s *step) restoreFiles() (note string, restored bool, err error) {
 			return "", false, err
 		}
 		if !slices.ContainsFunc(s.Previous, func(f file) bool { return f.Path == edited.Path }) {
-			err = errors.Join(err, os.Remove(edited.Path))
+			err = errors.Join(err, s.files.disk.remove(edited.Path))
 		}
 	}
 	for _, f := range s.Previous {
-		err = errors.Join(err, put(f))
+		err = errors.Join(err, s.files.disk.put(f))
 	}
 	return "its edited file is now " + filepath.Join(s.files.archive, "rejected", host.Path), err == nil, err
 }

@@ -18,6 +18,8 @@ getent passwd rhid-dns >/dev/null ||
 install -d -o root -g rhid -m 0750 /etc/rhid
 # For the gossip keys, which must be there before systemd would make it.
 install -d -o rhid -g rhid -m 0750 /var/lib/rhid
+# The history of rollouts, which the daemon must not be able to change.
+install -d -o root -g root -m 0700 /var/lib/rhid-rollout
 
 # Up to 0.3 this script linked a drop-in that no longer exists. Anything else there is the operator's.
 dropin=/etc/systemd/system/rhid.service.d/before-253.conf

@@ -10,5 +10,5 @@ remove | purge | 0)
 	;;
 esac
 if [ "${1:-}" = purge ]; then
-	rm -rf /var/lib/rhid
+	rm -rf /var/lib/rhid /var/lib/rhid-rollout
 fi

@@ -27,6 +27,8 @@ for dir in /etc /var/lib /run; do mount -n -t tmpfs tmpfs $dir; done
 mkdir /etc/rhid /var/lib/rhid
 mount -n --bind . /etc/rhid
 mount -n --bind state /var/lib/rhid
+mkdir -p -m 700 agent /var/lib/rhid-rollout
+mount -n --bind agent /var/lib/rhid-rollout
 exec "$@"`
 
 // rolloutCase is one run of rhid rollout. Each starts from the result of the previous one.
@@ -213,9 +215,12 @@ func (f *fleet) observeHosts() facts {
 		for _, path := range append(glob(f.t, h.Dir+"/*.yaml"), h.Dir+"/gossip.keys") {
 			files[path] = readFile(f.t, path)
 		}
-		if _, err := os.Stat(h.Dir + "/state/rollout"); err == nil {
-			for name, content := range readTree(f.t, h.Dir+"/state/rollout") {
-				files["/var/lib/rhid/rollout/"+name] = content
+		// The archive has moved in 0.6.0, and has kept its layout. The fixtures name its first place.
+		for _, archive := range []string{h.Dir + "/state/rollout", h.Dir + "/agent/archive"} {
+			if _, err := os.Stat(archive); err == nil {
+				for name, content := range readTree(f.t, archive) {
+					files["/var/lib/rhid/rollout/"+name] = content
+				}
 			}
 		}
 		found.addf("%s has %d files", h.Name, len(files))

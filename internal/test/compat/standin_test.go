@@ -64,7 +64,8 @@ func serveAgent() error {
 		return err
 	}
 	agent := rollout.Agent{
-		Path: dir + "/rhid.yaml", Socket: dir + "/control.sock", Archive: dir + "/state/rollout", History: dir + "/state/history",
+		Path: dir + "/rhid.yaml", Socket: dir + "/control.sock",
+		Archive: dir + "/agent/archive", History: dir + "/agent/history", DaemonDir: dir + "/state",
 		Preflight: func(*config.Config, string) error { return nil },
 	}
 	return agent.Serve(context.Background(), os.Stdin, os.Stdout)

@@ -1,0 +1,190 @@
+package rollout
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"rhid/internal/config"
+	"rhid/internal/sys/state"
+)
+
+// baseSuffix makes the name of the file that records the base of a fetched configuration: rhid.yaml.base.
+// That file stays on the operator's machine, so nobody inherits it with the configuration.
+const baseSuffix = ".base"
+
+// base is the state of the cluster that the operator's files were derived from.
+// A node that has another state has a change which those files would undo.
+type base struct {
+	Running version  `json:"running"`
+	Latest  Revision `json:"latest,omitzero"` // the last entry of the history; an agent of 0.5.0 does not tell it
+
+	digest string // for a file that was edited on a node: what that node runs, whose files are gone
+}
+
+// readBase returns nil if the configuration has no recorded base.
+func readBase(configuration string) (*base, error) {
+	path := configuration + baseSuffix
+	text, err := config.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil //nolint:nilnil // the file was not fetched
+	}
+	var b base
+	if err == nil {
+		err = json.Unmarshal(text, &b)
+	}
+	if err == nil && b.Running.Hash == "" {
+		err = errors.New("it names no configuration")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s, which rhid config fetch writes, cannot be used: %w; fetch again, or delete it to roll out without this check",
+			path, err)
+	}
+	return &b, nil
+}
+
+func (b *base) save(configuration string) error {
+	text, err := json.Marshal(b)
+	if err != nil {
+		return err
+	}
+	return state.ReplaceFile(configuration+baseSuffix, append(text, '\n'), 0o600, nil)
+}
+
+// covers reports whether the base includes what a node runs: the same, or a revision that came before it.
+func (b *base) covers(h *hostState) bool {
+	last := h.lastRevision()
+	if h.version().matches(b.Running) {
+		return true
+	}
+	if last.Number > b.Latest.Number && !last.version().matches(b.Latest.version()) {
+		return false
+	}
+	if b.digest != "" && b.digest == h.Status.Config.Digest {
+		return true
+	}
+	// Two rollouts that skip each other's nodes give one number to different revisions.
+	known := last.Number < b.Latest.Number || last.Hash == b.Latest.Hash
+	return known && h.version().matches(last.version())
+}
+
+// checkAge refuses files that would undo somebody's change. Where that may be meant, it adds a loss to the plan.
+func (r *Rollout) checkAge(plan *Plan) error {
+	r.noteEdits(plan)
+	running := r.inForce()
+	if running == nil {
+		return nil
+	}
+	b, source, err := r.findBase(running.host, plan)
+	if err != nil {
+		return err
+	}
+	for _, n := range r.nodes {
+		// Without a history, it is not known whether a node that differs from the newest is ahead or behind.
+		canCompare := n.host.inForce() && (n == running || n.host.latest() > 0)
+		if b != nil && canCompare && !n.host.version().matches(r.planned(n)) && !b.covers(n.host) {
+			return fmt.Errorf("the cluster has changed since %s was %s: %s runs another configuration%s; "+
+				"run rhid config fetch --from %s in an empty directory, and repeat your edit. To undo that change instead, %s",
+				r.File, source.origin, n.Node, describe(n.host.Revisions, n.host.version()), n.address, source.override)
+		}
+	}
+	if now, planned := running.host.version(), r.planned(running); !now.matches(planned) && !r.Revert {
+		// A revision of 0.5.0 has no data files, so it cannot tell earlier ones from new ones.
+		all := slices.DeleteFunc(r.revisions(), func(old Revision) bool { return old.Hash == now.Hash && old.Data == nil })
+		if earlier := describe(all, planned); earlier != "" {
+			plan.Losses = append(plan.Losses, "every change since this file was last in force"+earlier)
+		}
+	}
+	return nil
+}
+
+// baseSource has the words for a refusal, which depend on how the base is known.
+type baseSource struct{ origin, override string }
+
+// findBase returns nil for a file of the operator's own, which is the only source of the configuration.
+func (r *Rollout) findBase(running *hostState, plan *Plan) (*base, baseSource, error) {
+	if h := r.editedOn(); h != nil {
+		if h.latest() == 0 { // it has not taken part in a rollout, so its file may come from anywhere
+			return nil, baseSource{}, nil
+		}
+		b := &base{Latest: h.lastRevision()}
+		if h.Status != nil {
+			b.digest = h.Status.Config.Digest
+		}
+		return b, baseSource{"installed on this node", "roll out a copy of the file"}, nil
+	}
+	source := baseSource{"fetched", "delete " + r.File + baseSuffix}
+	b, err := readBase(r.File)
+	if b == nil && err == nil {
+		source.override = "delete the comment '# Fetched at' in the file"
+		b = r.baseOfMark(running, plan)
+	}
+	if b != nil && b.Latest.Number == 0 {
+		b.Latest, _ = findRevision(r.revisions(), b.Running)
+	}
+	r.fetched = b != nil
+	return b, source, err
+}
+
+// editedOn returns the host whose own file is being rolled out, or nil. If several have that file, it is the newest.
+func (r *Rollout) editedOn() (newest *hostState) {
+	own, err := os.Stat(r.File)
+	if err != nil {
+		return nil
+	}
+	for _, n := range r.nodes {
+		h := n.host
+		there, err := os.Stat(h.Path)
+		isItsFile := err == nil && os.SameFile(own, there) && hashOf(h.Files) == hashOf(r.files)
+		if isItsFile && (newest == nil || h.latest() > newest.latest()) {
+			newest = h
+		}
+	}
+	return newest
+}
+
+// noteEdits adds a loss for each node on which somebody has edited the file, and not yet applied it.
+func (r *Rollout) noteEdits(plan *Plan) {
+	for _, n := range r.nodes {
+		if h := n.host; n.Role == roleUpdate && h.Files != nil && !h.inForce() && h.Digest != n.Digest {
+			plan.Losses = append(plan.Losses, fmt.Sprintf("the edit of %s on %s, which is not in force", h.Path, n.Node))
+		}
+	}
+}
+
+// advanceBase records that the fetched files are in force, so that the operator can edit them again.
+func (r *Rollout) advanceBase() {
+	i := slices.IndexFunc(r.nodes, func(n *node) bool { return n.Role != roleRemove })
+	if !r.fetched || i < 0 {
+		return
+	}
+	b := base{Running: r.planned(r.nodes[i]), Latest: r.revision}
+	if err := b.save(r.File); err != nil {
+		r.Warn(fmt.Sprintf("%v; fetch the configuration again before you next edit %s", err, filepath.Base(r.File)))
+	}
+}
+
+// findRevision returns the last revision that has a version.
+func findRevision(all []Revision, v version) (Revision, bool) {
+	for _, r := range slices.Backward(all) {
+		if r.version().matches(v) {
+			return r, true
+		}
+	}
+	return Revision{}, false
+}
+
+// describe names the last revision that has a version, in parentheses, or returns "".
+func describe(all []Revision, v version) string {
+	r, found := findRevision(all, v)
+	if !found {
+		return ""
+	}
+	return fmt.Sprintf(" (revision %d of %s, by %s)", r.Number, r.Time.Local().Format(time.DateTime), cmp.Or(r.Who, "an unknown user"))
+}

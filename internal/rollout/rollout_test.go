@@ -1,0 +1,135 @@
+package rollout
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/api/control"
+)
+
+const stale = "the cluster has changed since"
+
+// Alice edits fetched files, and Bob the file on a node. They have one user name, so that tells nothing.
+func TestTwoOperatorsDoNotUndoEachOther(t *testing.T) {
+	for name, save := range map[string]func(t *testing.T, path string){
+		"UTF-8":  func(*testing.T, string) {},
+		"UTF-16": func(t *testing.T, path string) { write(t, path, utf16(t, readText(t, path))) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := startPair(t)
+			change := func(path, old, now string) error {
+				edit(t, path, old, now)
+				save(t, path)
+				return p.rollOut(Rollout{File: path, Who: "root@lb"})
+			}
+			alice := p.fetch(p.a, 0)
+			must(t, change(alice, "alice0", "alice1"))
+			must(t, change(alice, "alice1", "alice2"))
+			must(t, change(p.b.file(), "bob0", "bob1"))
+			wantError(t, p.rollOut(Rollout{File: alice}), stale)
+			wantError(t, change(alice, "alice2", "alice3"), stale)
+			p.wantEverywhere("rhid.yaml", "alice2 bob1")
+
+			alice = p.fetch(p.b, 0)
+			must(t, change(alice, "alice2", "alice3"))
+			must(t, change(p.a.file(), "bob1", "bob2"))
+			wantError(t, change(alice, "alice3", "alice4"), stale)
+			p.wantEverywhere("rhid.yaml", "alice3 bob2")
+
+			// Bob has saved an edit, and not yet applied it. Then he reloads only that node.
+			alice = p.fetch(p.a, 0)
+			edit(t, p.b.file(), "bob2", "bob3")
+			wantError(t, change(alice, "alice3", "alice4"), "the edit of "+p.b.file())
+			_, err := p.b.client.ReloadWith(t.Context(), control.ReloadRequest{})
+			must(t, err)
+			_, err = p.a.client.ReloadWith(t.Context(), control.ReloadRequest{}) // the last reload is not the last change
+			must(t, err)
+			wantError(t, p.rollOut(Rollout{File: alice}), "fetch --from "+p.b.address)
+			must(t, change(p.fetch(p.b, 0), "alice3", "alice4"))
+			p.wantEverywhere("rhid.yaml", "alice4 bob3")
+		})
+	}
+}
+
+func TestSkippedNodeDoesNotUndoWhatItHasMissed(t *testing.T) {
+	p := startPair(t)
+	alice := p.fetch(p.a, 0)
+	must(t, p.rollOut(Rollout{File: alice}))
+	before := readText(t, p.b.file())
+	edit(t, alice, "alice0", "alice1")
+	must(t, p.rollOut(Rollout{File: alice, Skip: []string{"b"}}))
+	if got := readText(t, p.b.file()); got != before {
+		t.Fatalf("the skipped node has\n%s", got)
+	}
+	fromSkipped := p.fetch(p.b, 0)
+	edit(t, fromSkipped, "bob0", "bob1")
+	wantError(t, p.rollOut(Rollout{File: fromSkipped}), stale)
+	edit(t, p.b.file(), "bob0", "bob1")
+	wantError(t, p.rollOut(Rollout{File: p.b.file()}), stale)
+	write(t, p.b.file(), before)
+
+	edit(t, alice, "alice1", "alice2")
+	must(t, p.rollOut(Rollout{File: alice}))
+	p.wantEverywhere("rhid.yaml", "alice2 bob0")
+}
+
+func TestClientFileIsPartOfARevision(t *testing.T) {
+	p := startPair(t)
+	const second, third = "10.2.0.0/16,north,\n", "10.3.0.0/16,north,\n"
+	clientsOf := func(main string) string { return filepath.Join(filepath.Dir(main), "clients.csv") }
+	alice, bob := p.fetch(p.a, 0), p.fetch(p.a, 0)
+	write(t, clientsOf(alice), second)
+	must(t, p.rollOut(Rollout{File: alice, Who: "alice@desk", Why: "CHG1"}))
+	p.wantEverywhere("clients.csv", second)
+	p.wantEvent("rolled-out", "for alice@desk: CHG1")
+	must(t, p.rollOut(Rollout{File: alice, Why: "no change"}))
+	edit(t, bob, "bob0", "bob1")
+	wantError(t, p.rollOut(Rollout{File: bob}), stale)
+
+	write(t, p.a.dir+"/clients.csv", third)
+	must(t, p.rollOut(Rollout{File: p.a.file(), Why: "on a node"}))
+	p.wantEverywhere("clients.csv", third)
+	wantError(t, p.rollOut(Rollout{File: p.fetch(p.b, 2)}), "every change since")
+	must(t, p.rollOut(Rollout{File: p.fetch(p.b, 1), Revert: true, Why: "back"}))
+	p.wantEverywhere("clients.csv", firstClients)
+
+	for _, h := range p.hosts() {
+		revisions, err := p.ssh().History(h.address)
+		must(t, err)
+		var got []string
+		for _, r := range revisions {
+			got = append(got, r.Why)
+		}
+		if diff := cmp.Diff([]string{"found running", "CHG1", "on a node", "back"}, got); diff != "" || !revisions[3].Running {
+			t.Errorf("%s: %+v\n%s", h.name, revisions, diff)
+		}
+	}
+}
+
+func TestFailingCheckUndoesEveryFile(t *testing.T) {
+	p := startPair(t)
+	alice := p.fetch(p.a, 0)
+	edit(t, alice, "/ready", "/other")
+	write(t, filepath.Dir(alice)+"/clients.csv", "10.2.0.0/16,north,\n")
+	write(t, p.b.dir+"/other", "") // the standby passes, and the active node does not
+	wantError(t, p.rollOut(Rollout{File: alice, Who: "alice@desk", Why: "CHG2"}), "/a/other is not there")
+	p.wantEverywhere("rhid.yaml", "/ready")
+	p.wantEverywhere("clients.csv", firstClients)
+
+	p.wantEvent("rollout-undone", "CHG2")
+
+	write(t, p.a.dir+"/other", "")
+	must(t, p.rollOut(Rollout{File: alice, Who: "alice@desk", Why: "CHG2"}))
+	p.wantEverywhere("rhid.yaml", "/other")
+}
+
+func TestRolloutRefusesALinkOfTheDaemon(t *testing.T) {
+	p := startPair(t)
+	alice, key := p.fetch(p.a, 0), p.b.dir+"/state/gossip.keys"
+	must(t, os.Rename(key, p.root+"/elsewhere"))
+	must(t, os.Symlink(p.root+"/elsewhere", key))
+	wantError(t, p.rollOut(Rollout{File: alice}), key+" is a symbolic link")
+}
