@@ -13,6 +13,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/daemon"
+	"rhid/internal/sys/textfile"
 )
 
 func newConfigCmd() *cobra.Command {
@@ -241,6 +242,7 @@ func newConfigSchemaCmd() *cobra.Command {
 func newConfigRouterCmd() *cobra.Command {
 	var o routerconf.Options
 	var secrets bool
+	var currentFile string
 	cmd := &cobra.Command{
 		Use:   "router [FILE]",
 		Short: "Generate configuration for routers or the local routing daemon",
@@ -250,14 +252,23 @@ VIPs in and out and nothing else. With --via kernel it is that of FRR or BIRD
 on the host, which redistributes its kernel routes into OSPF, and that of the router on
 the link. Review the text, and merge it into the existing configuration.
 
+The text replaces the filters of any earlier one, and VIPs that stay are never
+refused. For a router that is in service, give --current too. After a rollout,
+--removals prints the commands that delete what is left over, such as the
+sessions of removed nodes.
+
 The FRR and BIRD texts are tested on the real programs. The others (IOS XE,
 NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
-		Example: "  rhid config router --for frr\n  rhid config router --for bird --via kernel --side host --interface ens3",
-		Args:    cobra.MaximumNArgs(1),
+		Example: "  rhid config router --for frr\n  rhid config router --for bird --via kernel --side host --interface ens3\n" +
+			"  rhid config router --for frr --current running.conf --removals",
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg, err := config.LoadAlone(configArgument(args), cmp.Or(o.Node, hostName()))
 			if err != nil {
 				return err
+			}
+			if o.Current, err = readRouterConfig(currentFile); err != nil {
+				return usageError{err}
 			}
 			if secrets {
 				read := readBeside(configArgument(args))
@@ -283,6 +294,8 @@ NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
 	f.StringVar(&o.Area, "area", "0", "with --via kernel: the OSPF area of that link")
 	f.StringVar(&o.FRRVersion, "frr-version", "", "with --via kernel: FRR's version, as 7.5; before 8.1 the OSPFv3 commands differ")
 	f.StringVar(&o.BIRDVersion, "bird-version", "", "with BFD: BIRD's version, as 2.0.7; before 2.0.8 there are no per-neighbour timers")
+	f.StringVar(&currentFile, "current", "", "a file with the router's running configuration, or with the text that it loaded last")
+	f.BoolVar(&o.Removals, "removals", false, "print only the commands that delete what --current has and is no longer needed")
 	f.BoolVar(&secrets, "secrets", false, "print MD5 passwords, and BFD keys for BIRD, from their files")
 	f.BoolVar(&o.RouterWide, "router-wide", false, "print settings that affect other neighbours as commands, not as comments")
 	f.BoolVar(&o.Weighted, "weighted", false, "add weighted multipath, which switch --percent needs")
@@ -290,6 +303,22 @@ NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
 		must(cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)))
 	}
 	return cmd
+}
+
+// readRouterConfig reads the file of --current, if there is one.
+func readRouterConfig(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	text, err := textfile.Read(path)
+	if err != nil {
+		return "", fmt.Errorf("--current: %w", err)
+	}
+	if !strings.Contains(strings.ToLower(string(text)), "rhid") {
+		return "", fmt.Errorf("--current: %s has nothing that rhid printed; give the router's running configuration "+
+			"(of BIRD, the file with rhid's protocols), or omit --current for a new router", path)
+	}
+	return string(text), nil
 }
 
 func routerPassword(r config.Router, read func(string) ([]byte, error)) (string, error) {

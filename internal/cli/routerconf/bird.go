@@ -19,8 +19,9 @@ func birdBGP(t *text, r router) {
 	if r.hasBFD() {
 		birdBFD(t, r)
 	}
-	for i, s := range r.sessions {
-		birdSession(t, r, s, i+1)
+	names := birdProtocolNames(r.allSessions, t.current)
+	for _, s := range r.sessions {
+		birdSession(t, r, s, names[s.key()])
 	}
 	t.line("")
 }
@@ -54,9 +55,9 @@ func birdTransport(t *text, s session) {
 	}
 }
 
-func birdSession(t *text, r router, s session, number int) {
+func birdSession(t *text, r router, s session, name string) {
 	o := s.router
-	t.line("protocol bgp rhid%d { # %s", number, s.node)
+	t.line("protocol bgp %s { # %s", name, s.node)
 	t.line("  local as %d;", r.asn)
 	t.line("  neighbor %s as %d;", s.peer, s.asn)
 	t.line("  hold time %d;", seconds(o.Hold))
@@ -94,8 +95,14 @@ func birdSession(t *text, r router, s session, number int) {
 }
 
 func birdChannels(t *text, r router, s session) {
-	for _, f := range r.families() {
-		if !s.carries(f.name) {
+	for _, f := range r.carried(bothFamilies(r.vips)) {
+		filter := "filter rhid_vips" + f.short
+		if f.isIdle() {
+			filter = "none"
+		}
+		// BIRD restarts a session that gains or loses a channel, so one that has lost its last VIP stays.
+		isNeeded := !f.isIdle() || t.current.hasSetting(s.peer, f.name)
+		if !s.carries(f.name) || !isNeeded {
 			continue
 		}
 		options := ""
@@ -105,8 +112,8 @@ func birdChannels(t *text, r router, s session) {
 		if r.host != "" {
 			options += birdSameHostChannel
 		}
-		t.line("  %s { import limit %d action restart; import filter rhid_vips%[3]s; export filter rhid_vips%[3]s;%[4]s };",
-			f.name, s.prefixLimit[f.name], f.short, options)
+		t.line("  %s { import limit %d action restart; import %[3]s; export %[3]s;%[4]s };",
+			f.name, s.prefixLimit[f.name], filter, options)
 	}
 }
 

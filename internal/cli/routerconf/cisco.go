@@ -7,7 +7,8 @@ const ciscoMaxPaths = 32
 
 func ciscoBGP(t *text, r router) {
 	t.comment("For NX-OS use --for nxos. IOS XR has a different syntax too.")
-	for _, f := range r.families() {
+	filters := neighbourFilters(t, r)
+	for _, f := range filters {
 		f.prefixList(t)
 	}
 	ciscoGracefulShutdown(t)
@@ -20,10 +21,15 @@ func ciscoBGP(t *text, r router) {
 		ciscoNeighbour(t, s)
 	}
 	deactivateIPv4(t, r, "ipv4 unicast", "exit-address-family")
-	for _, f := range r.families() {
-		ciscoFamily(t, r, f)
+	for _, f := range filters {
+		if f.isIdle() {
+			ciscoIdleFamily(t, f)
+		} else {
+			ciscoFamily(t, r, f)
+		}
 	}
 	t.line("!")
+	t.comment("To apply a changed filter to the routes of a running session, clear it with the keyword soft.")
 }
 
 func ciscoGracefulShutdown(t *text) {
@@ -66,6 +72,14 @@ func ciscoMaximumPaths(t *text, r router, f family) {
 		}
 		t.routerWide(multipathPurpose, fmt.Sprintf("  %s %d", command, min(len(f.sessions), ciscoMaxPaths)))
 	}
+}
+
+func ciscoIdleFamily(t *text, f family) {
+	t.line(" address-family %s", f.name)
+	for _, s := range f.sessions {
+		t.line("  neighbor %s prefix-list %s in\n  neighbor %[1]s prefix-list %[2]s out", s.peer, f.list)
+	}
+	t.line(" exit-address-family")
 }
 
 func ciscoFamily(t *text, r router, f family) {

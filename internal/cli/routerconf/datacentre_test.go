@@ -58,12 +58,12 @@ func TestNXOSEOSAndJunosSessions(t *testing.T) {
 	}
 }
 
-func TestJunosTextIsSetCommands(t *testing.T) {
+func TestJunosTextIsSetAndDeleteCommands(t *testing.T) {
 	text := mustWrite(t, parse(t, ""), Options{For: Junos, Via: "bgp", Weighted: true, RouterWide: true})
 	expectLines(t, Junos, text, "route-filter 10.255.0.0/27 prefix-length-range /32-/32\n")
 	for line := range strings.Lines(text) {
-		if !strings.HasPrefix(line, "set ") && !strings.HasPrefix(strings.TrimSpace(line), "#") {
-			t.Errorf("neither a set command nor a comment: %q", line)
+		if !strings.HasPrefix(line, "set ") && !strings.HasPrefix(line, "delete ") && !strings.HasPrefix(strings.TrimSpace(line), "#") {
+			t.Errorf("neither a command nor a comment: %q", line)
 		}
 	}
 }

@@ -1,13 +1,18 @@
 package routerconf
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 func eosBGP(t *text, r router) {
 	t.comment(gracefulShutdownNote)
 	t.line("ip community-list RHID-GSHUT permit 65535:0")
 	paths := 0
-	for _, f := range r.families() {
+	for _, f := range namedByContent(slices.Concat(r.families(), r.idleFamilies())) {
 		eosPolicy(t, f)
+	}
+	for _, f := range r.families() {
 		paths = max(paths, len(f.sessions))
 	}
 	t.line("!\nrouter bgp %d", r.asn)
@@ -18,11 +23,16 @@ func eosBGP(t *text, r router) {
 		eosNeighbour(t, r, s)
 	}
 	deactivateIPv4(t, r, "ipv4", "exit")
-	for _, f := range r.families() {
+	for _, f := range slices.Concat(r.families(), r.idleFamilies()) {
+		if f.isIdle() && f.name != "ipv4" { // only IPv4 is active by default
+			continue
+		}
 		t.line(" address-family %s", f.name)
 		for _, s := range f.sessions {
 			t.line("  neighbor %s route-map RHID-IN%s in\n  neighbor %[1]s route-map RHID-OUT%[2]s out", s.peer, f.short)
-			t.line("  neighbor %s activate", s.peer)
+			if !f.isIdle() {
+				t.line("  neighbor %s activate", s.peer)
+			}
 		}
 		t.line(" exit")
 	}
@@ -35,8 +45,8 @@ func eosPolicy(t *text, f family) {
 		f.prefixList(t)
 	} else {
 		t.line("ipv6 prefix-list %s", f.list)
-		for i, p := range f.vips {
-			t.line(" seq %d permit %s", 5*(i+1), p.ranged())
+		for _, entry := range f.entries() {
+			t.line(" %s", entry)
 		}
 		t.line("exit")
 	}

@@ -11,11 +11,12 @@ import (
 // never retained.
 func frrBGP(t *text, r router) {
 	t.line("!")
-	for _, f := range r.families() {
-		f.prefixList(t)
+	importMap := "RHID-VIPS"
+	if r.host != "" {
+		importMap = "RHID-LOCAL"
+		frrPlaceholderRoutes(t, r)
 	}
-	t.line("!")
-	frrRouteMap(t, r)
+	frrFilters(t, r)
 	frrBFDProfiles(t, r)
 	t.line("!\nrouter bgp %d", r.asn)
 	t.routerWide("keep FRR 8.4 from losing a withdrawal to a neighbour that has just come up", " coalesce-time 0")
@@ -25,14 +26,26 @@ func frrBGP(t *text, r router) {
 	}
 	for _, s := range r.sessions {
 		frrNeighbour(t, s)
+		if r.host != "" {
+			t.line(" neighbor %s passive\n neighbor %[1]s disable-connected-check", s.peer)
+		}
 	}
 	deactivateIPv4(t, r, "ipv4 unicast", "exit-address-family")
+	for _, f := range r.idleFamilies() {
+		if f.name == "ipv4" { // active by default
+			t.line(" address-family ipv4 unicast")
+			for _, s := range f.sessions {
+				t.line("  neighbor %s route-map %s in\n  neighbor %[1]s route-map RHID-VIPS out", s.peer, importMap)
+			}
+			t.line(" exit-address-family")
+		}
+	}
 	for _, f := range r.families() {
 		t.line(" address-family %s unicast", f.name)
 		weightedMultipath(t, r, f)
 		for _, s := range f.sessions {
 			t.line("  neighbor %s activate", s.peer)
-			t.line("  neighbor %s route-map RHID-VIPS in", s.peer)
+			t.line("  neighbor %s route-map %s in", s.peer, importMap)
 			t.line("  neighbor %s route-map RHID-VIPS out", s.peer)
 			t.line("  neighbor %s maximum-prefix %d restart %d", s.peer, s.prefixLimit[f.name], limitRestartMinutes)
 			if s.isIBGP() {
@@ -44,21 +57,49 @@ func frrBGP(t *text, r router) {
 	t.line("!")
 }
 
-// frrRouteMap permits the VIPs. FRR honours GRACEFUL_SHUTDOWN by itself only on eBGP sessions.
-func frrRouteMap(t *text, r router) {
-	const entry = "route-map RHID-VIPS permit %d\n match %s address prefix-list %s"
-	hasIBGP := slices.ContainsFunc(r.sessions, func(s session) bool { return s.isIBGP() })
-	if hasIBGP {
+// frrFilters writes the prefix lists and the route-maps that match them.
+func frrFilters(t *text, r router) {
+	active := r.families()
+	idle := r.idleFamilies()
+	if r.host != "" {
+		active = withLocalLists(active)
+		idle = withLocalLists(idle)
+	}
+	if r.hasIBGP() {
 		t.comment(gracefulShutdownNote)
 		t.line("bgp community-list standard RHID-GSHUT seq 5 permit 65535:0")
 	}
-	for _, f := range r.families() {
+	frrReplaceLists(t, active, func(families []family) {
+		frrRouteMap(t, r, families)
+		if r.host != "" {
+			frrLocalRouteMap(t, families)
+		}
+	})
+	for _, f := range idle {
+		frrDeleteList(t, f)
+	}
+	if r.host != "" { // its entries from releases up to 0.5.0 match the lists of the usual names
+		frrRouteMap(t, r, idle)
+		frrLocalRouteMap(t, withLocalLists(familiesWithoutVIPs(r.vips)))
+	}
+	t.line("!")
+}
+
+func (r *router) hasIBGP() bool {
+	return slices.ContainsFunc(r.allSessions, func(s session) bool { return s.isIBGP() })
+}
+
+// frrRouteMap permits the VIPs. FRR honours GRACEFUL_SHUTDOWN by itself only on eBGP sessions.
+func frrRouteMap(t *text, r router, families []family) {
+	const entry = "route-map RHID-VIPS permit %d\n match %s address prefix-list %s"
+	for _, f := range families {
 		sequence := map[string]int{"ipv4": 10, "ipv6": 20}[f.name]
-		if hasIBGP {
+		if r.hasIBGP() {
 			t.line(entry, sequence-5, f.ip, f.list)
-			t.line(" match community RHID-GSHUT\n set local-preference 0")
+			t.line(" match community RHID-GSHUT\n set local-preference 0\nexit")
 		}
 		t.line(entry, sequence, f.ip, f.list)
+		t.line("exit")
 	}
 }
 

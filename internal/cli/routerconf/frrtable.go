@@ -44,6 +44,5 @@ func checkFRRRankChanges(h host) error {
 func frrImportTable(t *text, h host) {
 	t.comment("zebra copies the VIPs of table %d into the main table.", h.table)
 	t.comment("Print this text again before changing nodes, services, tiers or FRR's version: not all combinations work.")
-	t.line("route-map RHID-IMPORT permit 10\n match ip address prefix-list RHID-VIPS\nexit")
 	t.line("ip import-table %d route-map RHID-IMPORT\n!", h.table)
 }

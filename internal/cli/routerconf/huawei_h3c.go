@@ -12,7 +12,8 @@ func huaweiBGP(t *text, r router) {
 	if r.hasBFD() {
 		t.prerequisite("enable BFD, which the peer bfd commands below require", "bfd", " quit")
 	}
-	for _, f := range r.families() {
+	filters := neighbourFilters(t, r)
+	for _, f := range filters {
 		indexedPrefixList(t, "ip "+f.ip+"-prefix", f)
 	}
 	gracefulShutdownPolicy(t, "community-filter", "community-filter")
@@ -27,8 +28,12 @@ func huaweiBGP(t *text, r router) {
 			t.line(" ipv4-family unicast\n  undo peer %s enable\n  quit", s.peer)
 		}
 	}
-	for _, f := range r.families() {
+	for _, f := range filters {
 		t.line(" %s-family unicast", f.name)
+		if f.isIdle() {
+			idlePeerFilters(t, f, f.ip+"-prefix "+f.list)
+			continue
+		}
 		t.comment("  After peer ... enable, VRP 8 may ask: Continue? [Y/N]")
 		t.comment("  Enter those lines one at a time, or the prompt consumes the filters that follow.")
 		for _, s := range f.sessions {
@@ -65,7 +70,8 @@ func huaweiBFD(t *text, s session) {
 
 func h3cBGP(t *text, r router) {
 	h3cMultihopBFDTimers(t, r)
-	for _, f := range r.families() {
+	filters := neighbourFilters(t, r)
+	for _, f := range filters {
 		indexedPrefixList(t, f.ip+" prefix-list", f)
 	}
 	gracefulShutdownPolicy(t, "community-list", "community name")
@@ -76,8 +82,12 @@ func h3cBGP(t *text, r router) {
 		t.line(" peer %s route-update-interval 0", s.peer)
 		h3cBFD(t, s)
 	}
-	for _, f := range r.families() {
+	for _, f := range filters {
 		t.line(" address-family %s unicast", f.name)
+		if f.isIdle() {
+			idlePeerFilters(t, f, "prefix-list "+f.list)
+			continue
+		}
 		for _, s := range f.sessions {
 			peerPolicy(t, s, "prefix-list "+f.list, fmt.Sprintf("%d reconnect %d", s.prefixLimit[f.name], 60*limitRestartMinutes))
 		}
@@ -120,6 +130,9 @@ func h3cBFDTimers(command string, s session) []string {
 }
 
 func indexedPrefixList(t *text, command string, f family) {
+	if f.isIdle() {
+		t.line("%s %s index 10 deny %s 0 less-equal %d", command, f.list, f.all.Addr(), f.all.Addr().BitLen())
+	}
 	for i, vip := range f.vips {
 		lengths := ""
 		if !vip.exact() {
@@ -147,6 +160,14 @@ func peerSession(t *text, s session, ttlCommand, passwordCommand string) {
 	t.line(" peer %s timer keepalive %d hold %d", peer, seconds(min(r.Keepalive, r.Hold/3)), seconds(r.Hold))
 	t.security(s, " peer "+peer, ttlCommand, "ebgp-max-hop", passwordCommand)
 	t.manualSteps(s)
+}
+
+// idlePeerFilters completes the view of a family without VIPs.
+func idlePeerFilters(t *text, f family, filter string) {
+	for _, s := range f.sessions {
+		t.line("  peer %s %s import\n  peer %[1]s %[2]s export", s.peer, filter)
+	}
+	t.line("  quit")
 }
 
 // peerPolicy writes a peer's commands of an address family view, the filters first.

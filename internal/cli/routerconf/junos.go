@@ -4,14 +4,17 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 )
 
-// The Junos text is a list of set commands. Junos sends all kinds of communities, and delays no UPDATE, by default.
+// The Junos text is a list of set and delete commands, which take effect together at the commit.
+// Junos sends all kinds of communities, and delays no UPDATE, by default.
 
 var junosUnit = regexp.MustCompile(`\.\d+$`)
 
 func junosBGP(t *text, r router) {
 	t.comment("Enter this in configuration mode, or with: load set terminal")
+	t.comment("Commit once, at the end. A delete may warn that its statement was not found, which is harmless.")
 	t.routerWide("set the router's AS number", fmt.Sprint("set routing-options autonomous-system ", r.asn))
 	if r.hasShortHoldTime() {
 		t.routerWide("send keepalives even while the routing process is busy; not on Junos OS Evolved", "set protocols bgp precision-timers")
@@ -41,7 +44,11 @@ func junosPolicies(t *text, r router) {
 	t.line("set policy-options community RHID-GSHUT members 65535:0")
 	t.line("%s term gshut from community RHID-GSHUT\n%[1]s term gshut then local-preference 0", in)
 	for _, policy := range []string{in, out} {
+		for _, f := range r.idleFamilies() {
+			junosDelete(t, policy, "term "+f.name)
+		}
 		for _, f := range r.families() {
+			junosDelete(t, policy, "term "+f.name+" from")
 			t.line("%s term %s from protocol bgp", policy, f.name)
 			for _, p := range f.vips {
 				lengths := "exact"
@@ -56,11 +63,44 @@ func junosPolicies(t *text, r router) {
 	}
 }
 
+// junosDelete deletes a statement below the one that a set command names.
+func junosDelete(t *text, parent, statement string) {
+	t.line("delete %s %s", strings.TrimPrefix(parent, "set "), statement)
+}
+
+// junosDropSettings deletes what an earlier text may have set for a session. The commit acts on the difference alone,
+// so a setting that is then set again disturbs nothing. A password is set again only with --secrets.
+func junosDropSettings(t *text, s session, peer string) {
+	otherGroup := junosInternalGroup
+	if s.isIBGP() {
+		otherGroup = junosExternalGroup
+	}
+	junosDelete(t, otherGroup, "neighbor "+s.peer)
+	junosDelete(t, peer, "ttl")
+	junosDelete(t, peer, "multihop")
+	if s.router.BFD == nil {
+		junosDelete(t, peer, "bfd-liveness-detection")
+	}
+	if !s.hasPassword() {
+		junosDelete(t, peer, "authentication-key")
+	}
+	for _, f := range bothFamilies(nil) {
+		if !s.carries(f.name) {
+			junosDelete(t, peer, "family "+f.inet)
+		}
+	}
+}
+
+const (
+	junosExternalGroup = "set protocols bgp group RHID"
+	junosInternalGroup = "set protocols bgp group RHID-IBGP"
+)
+
 func junosGroupOf(s session) string {
 	if s.isIBGP() {
-		return "set protocols bgp group RHID-IBGP"
+		return junosInternalGroup
 	}
-	return "set protocols bgp group RHID"
+	return junosExternalGroup
 }
 
 // junosGroup writes the group of the sessions that are of the same type as s.
@@ -86,6 +126,7 @@ func junosGroup(t *text, r router, s session) {
 
 func junosNeighbour(t *text, r router, s session) {
 	peer, o := junosGroupOf(s)+" neighbor "+s.peer, s.router
+	junosDropSettings(t, s, peer)
 	t.line("%s peer-as %d\n%[1]s description \"rhid on %[3]s\"", peer, s.asn, s.node)
 	t.line("%s hold-time %d", peer, seconds(o.Hold)) // the keepalive interval is a third of it
 	if s.isLinkLocal() {

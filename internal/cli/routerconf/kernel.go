@@ -24,6 +24,7 @@ type host struct {
 	tiers    []int    // nil without tiers
 	devices  []string // of IPv6 routes, one for each of tiers; nil without
 	families []family
+	idle     []family // the families without VIPs
 	services []*config.Service
 
 	legacyOSPF6 bool // see usesLegacyOSPF6
@@ -82,22 +83,33 @@ func newHost(cfg *config.Config, n *config.Node, o Options) host {
 		}
 	}
 	h.families = families(vips)
+	h.idle = familiesWithoutVIPs(vips)
 	return h
 }
 
 func frrKernel(t *text, h host) {
 	t.line("! On host %s: FRR beside rhid. It carries rhid's kernel routes into OSPF.", h.node)
 	for _, f := range h.families {
-		f.prefixList(t)
 		if f.name == "ipv4" {
 			for _, tier := range slices.Compact(slices.Clone(h.tiers)) {
 				t.line("ip prefix-list RHID-TIER-%d seq 5 permit 169.254.100.%d/32", tier, tier)
 			}
 		}
 	}
-	t.line("!")
-	for _, f := range h.families {
-		map[string]func(*text, host){"ipv4": frrCost, "ipv6": frrCost6}[f.name](t, h)
+	frrReplaceLists(t, h.families, func(families []family) {
+		for _, f := range families {
+			if f.name == "ipv6" {
+				frrCost6(t, h, f.list)
+				continue
+			}
+			frrCost(t, h, f.list)
+			if h.table != mainTable {
+				t.line("route-map RHID-IMPORT permit 10\n match ip address prefix-list %s\nexit", f.list)
+			}
+		}
+	})
+	for _, f := range h.idle {
+		frrDeleteList(t, f)
 	}
 	t.line("! Nothing else leaks: a route-map ends with deny.\n!")
 	source := "kernel"
@@ -111,7 +123,8 @@ func frrKernel(t *text, h host) {
 		if h.vrf != "" {
 			instance += " vrf " + h.vrf
 		}
-		t.line("router %s\n %s router-id %s", instance, f.ospf, h.routerID)
+		t.line("router %s", instance)
+		frrRouterID(t, h, f)
 		t.line("%s", strings.Join(f.ospfTimers(), "\n"))
 		if h.needsLegacySyntax(f) {
 			t.line(" interface %s area %s", h.options.HostInterface, h.options.Area)
@@ -120,6 +133,19 @@ func frrKernel(t *text, h host) {
 			t.line(" redistribute %s metric-type 1 route-map RHID-%s\n!", source, strings.ToUpper(f.ospf))
 		}
 	}
+}
+
+// frrRouterID leaves out an ID that ospf6d is known to have: FRR 8.4 restarts OSPFv3 at this command, even for the same ID.
+func frrRouterID(t *text, h host, f family) {
+	command := fmt.Sprintf("%s router-id %s", f.ospf, h.routerID)
+	if f.name == "ipv6" {
+		if t.current.has(command) {
+			t.comment(" Already set: %s", command)
+			return
+		}
+		t.comment(" The next line restarts OSPFv3. If FRR has it already, leave it out, or print this text with --current FILE.")
+	}
+	t.line(" %s", command)
 }
 
 // ospfTimers make FRR flood LSAs and run SPF without delay.
@@ -131,25 +157,27 @@ func (f *family) ospfTimers() []string {
 	return timers
 }
 
-func frrCost(t *text, h host) {
+func frrCost(t *text, h host, list string) {
 	for i, tier := range slices.Compact(slices.Clone(h.tiers)) {
 		t.line("route-map RHID-OSPF permit %d", 10*(i+1))
-		t.line(" match ip address prefix-list RHID-VIPS\n match ip next-hop prefix-list RHID-TIER-%d\n set metric %d", tier, tier)
+		t.line(" match ip address prefix-list %s\n match ip next-hop prefix-list RHID-TIER-%d\n set metric %[2]d\nexit", list, tier)
 	}
 	if h.tiers == nil {
 		t.line("! From FRR 9.0 on `+1` adds to the kernel's metric. Before, all ranks would have")
 		t.line("! the same cost: set kernel.next_hop to tier.")
-		t.line("route-map RHID-OSPF permit 10\n match ip address prefix-list RHID-VIPS\n set metric +1")
+		t.line("route-map RHID-OSPF permit 10\n match ip address prefix-list %s", list)
+		t.line(" no match ip next-hop prefix-list\n set metric +1\nexit")
 	}
 }
 
 // frrCost6 writes the cost of IPv6 routes. The kernel accepts no IPv6 next hop over lo, so each tier needs its own
 // device; otherwise all ranks have the same cost.
-func frrCost6(t *text, h host) {
+func frrCost6(t *text, h host, list string) {
 	for i, device := range h.devices {
 		t.line("route-map RHID-OSPF6 permit %d", 10*(i+1))
-		t.line(" match ipv6 address prefix-list RHID-VIPS6\n match interface %s\n set metric %d", device, h.tiers[i])
+		t.line(" match ipv6 address prefix-list %s\n match interface %s\n set metric %d", list, device, h.tiers[i])
 		frrLegacyMetricType(t, h)
+		t.line("exit")
 	}
 	if h.devices != nil {
 		return
@@ -161,8 +189,9 @@ func frrCost6(t *text, h host) {
 		t.line("! gives each a device. From 9.0 on, `set metric +1` adds to the kernel's metric,")
 		t.line("! here and, without tiers, in IPv4.")
 	}
-	t.line("route-map RHID-OSPF6 permit 10\n match ipv6 address prefix-list RHID-VIPS6\n set metric %s", cost)
+	t.line("route-map RHID-OSPF6 permit 10\n match ipv6 address prefix-list %s\n no match interface\n set metric %s", list, cost)
 	frrLegacyMetricType(t, h)
+	t.line("exit")
 }
 
 func frrInterface(t *text, h host, name string) {

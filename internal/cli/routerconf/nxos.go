@@ -1,5 +1,7 @@
 package routerconf
 
+import "slices"
+
 // NX-OS configures each neighbour in a mode of its own. It activates no family by default.
 
 func nxosBGP(t *text, r router) {
@@ -8,7 +10,8 @@ func nxosBGP(t *text, r router) {
 		features = append(features, "feature bfd")
 	}
 	t.prerequisite("enable what the commands below require", features...)
-	for _, f := range r.families() {
+	filters := neighbourFilters(t, r)
+	for _, f := range filters {
 		f.prefixList(t)
 	}
 	ciscoGracefulShutdown(t)
@@ -26,8 +29,8 @@ func nxosBGP(t *text, r router) {
 	t.comment(" Check that the release passes large communities on: they identify the announcing node.")
 	for _, s := range r.sessions {
 		nxosNeighbour(t, s)
-		for _, f := range r.families() {
-			if s.carries(f.name) {
+		for _, f := range filters {
+			if slices.ContainsFunc(f.sessions, func(other session) bool { return other.key() == s.key() }) {
 				nxosNeighbourFamily(t, s, f)
 			}
 		}

@@ -2,6 +2,7 @@ package routerconf
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -62,38 +63,114 @@ func (r *router) addVIPs(cfg *config.Config, n config.Node, of config.Router) {
 	}
 }
 
+// addTwinFamilies notes the families of the VIPs that a node sends to the same AS over the other IP version. Those two
+// neighbours are usually one router, so the text for the first must not empty the list that the second needs.
+func (r *router) addTwinFamilies(cfg *config.Config, n config.Node, of config.Router) {
+	var twin router
+	for _, other := range cfg.RoutersOf(n.Name) {
+		if other.ASN == of.ASN && other.Address.Is4() != of.Address.Is4() {
+			twin.addVIPs(cfg, n, other)
+		}
+	}
+	for _, f := range families(twin.vips) {
+		r.twinFamilies = append(r.twinFamilies, f.name)
+	}
+}
+
 // family holds the names, VIPs and sessions of one address family.
 type family struct {
-	name, short string // "ipv4" and "4"
-	ip, list    string // "ip" and its list of VIPs, as FRR and Cisco call them
-	ospf        string // FRR's daemon
-	inet        string // its name in Junos
+	name, short string       // "ipv4" and "4"
+	ip, list    string       // "ip" and its list of VIPs, as FRR and Cisco call them
+	ospf        string       // FRR's daemon
+	inet        string       // its name in Junos
+	all         netip.Prefix // the default route
 	vips        []permit
 	sessions    []session // the sessions that carry this family
 }
 
-// families returns the address families that have VIPs.
-func families(vips []permit) []family {
+// bothFamilies divides VIPs into IPv4 and IPv6, each in the order of addresses.
+func bothFamilies(vips []permit) []family {
 	out := []family{
-		{name: "ipv4", short: "4", ip: "ip", list: "RHID-VIPS", ospf: "ospf", inet: "inet"},
-		{name: "ipv6", short: "6", ip: "ipv6", list: "RHID-VIPS6", ospf: "ospf6", inet: "inet6"},
+		{name: "ipv4", short: "4", ip: "ip", list: "RHID-VIPS", ospf: "ospf", inet: "inet", all: netip.MustParsePrefix("0.0.0.0/0")},
+		{name: "ipv6", short: "6", ip: "ipv6", list: "RHID-VIPS6", ospf: "ospf6", inet: "inet6", all: netip.MustParsePrefix("::/0")},
 	}
-	for _, p := range vips {
+	for _, p := range slices.SortedFunc(slices.Values(vips), func(a, b permit) int { return a.Compare(b.Prefix) }) {
 		f := &out[0]
 		if p.Addr().Is6() {
 			f = &out[1]
 		}
 		f.vips = append(f.vips, p)
 	}
-	return slices.DeleteFunc(out, func(f family) bool { return f.vips == nil })
+	return out
+}
+
+// families returns the address families that have VIPs.
+func families(vips []permit) []family {
+	return slices.DeleteFunc(bothFamilies(vips), func(f family) bool { return f.isIdle() })
+}
+
+func familiesWithoutVIPs(vips []permit) []family {
+	return slices.DeleteFunc(bothFamilies(vips), func(f family) bool { return !f.isIdle() })
+}
+
+func (f *family) isIdle() bool { return len(f.vips) == 0 }
+
+// namedByContent gives each family's list a name that depends on its entries. Loading such a list never changes one that
+// is in use: the router either lacks it, or has it with the same entries. One command then moves a neighbour to it.
+func namedByContent(families []family) []family {
+	families = slices.Clone(families)
+	for i, f := range families {
+		digest := sha256.New()
+		for _, p := range f.vips {
+			fmt.Fprintln(digest, p.ranged())
+		}
+		families[i].list = fmt.Sprintf("%s-%X", f.list, digest.Sum(nil)[:4])
+	}
+	return families
+}
+
+// neighbourFilters returns the families for a vendor whose neighbours each name a prefix list. An idle family includes
+// only the sessions in which it is active: where the router has it, or activates IPv4 by default.
+func neighbourFilters(t *text, r router) []family {
+	out := r.families()
+	for _, f := range r.idleFamilies() {
+		f.sessions = slices.DeleteFunc(f.sessions, func(s session) bool {
+			isActiveByDefault := f.name == "ipv4" && t.activatesIPv4(s)
+			return !isActiveByDefault && !t.current.filtersFamily(s.peer, f)
+		})
+		if len(f.sessions) > 0 {
+			out = append(out, f)
+		}
+	}
+	return namedByContent(out)
+}
+
+// activatesIPv4 reports whether the router exchanges IPv4 routes in a new session unless it is told not to.
+func (t *text) activatesIPv4(s session) bool {
+	return t.options.For == Cisco || (t.options.For == Huawei && s.router.Address.Is4())
 }
 
 // prefixList writes the VIP prefix list for FRR and Cisco.
 func (f *family) prefixList(t *text) {
-	for i, p := range f.vips {
-		t.line("%s prefix-list %s seq %d permit %s", f.ip, f.list, 5*(i+1), p.ranged())
+	for _, entry := range f.entries() {
+		t.line("%s prefix-list %s %s", f.ip, f.list, entry)
 	}
 }
+
+// entries returns a prefix list's entries. There is at least one, because an empty list permits all on most routers.
+func (f *family) entries() []string {
+	if f.isIdle() {
+		return []string{fmt.Sprintf("seq 5 deny %s le %d", f.all, f.all.Addr().BitLen())}
+	}
+	var out []string
+	for i, p := range f.vips {
+		out = append(out, fmt.Sprintf("seq %d permit %s", 5*(i+1), p.ranged()))
+	}
+	return out
+}
+
+// placeholderMark is part of every placeholder for a node's address.
+const placeholderMark = "-ADDRESS-OF-"
 
 // peerOf returns the address or interface by which a router names a host. If the host's address in the router's family
 // is unknown, it returns a placeholder that no router accepts.
@@ -104,11 +181,11 @@ func peerOf(n config.Node, r config.Router, o Options) string {
 	case r.Source.IsValid():
 		return r.Source.WithZone("").String()
 	case r.Address.IsLinkLocalUnicast() && r.Address.Is6():
-		return "LINK-LOCAL-ADDRESS-OF-" + n.Name
+		return "LINK-LOCAL" + placeholderMark + n.Name
 	case r.Address.Is6() && !n.Address.Is6():
-		return "IPV6-ADDRESS-OF-" + n.Name
+		return "IPV6" + placeholderMark + n.Name
 	case r.Address.Is4() && !n.Address.Is4():
-		return "IPV4-ADDRESS-OF-" + n.Name
+		return "IPV4" + placeholderMark + n.Name
 	default:
 		return n.Address.String()
 	}

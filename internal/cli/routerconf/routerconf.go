@@ -61,6 +61,11 @@ type Options struct {
 	Prerequisites bool
 	// Weighted adds weighted multipath, which traffic shifts need. A failback.ramp implies it.
 	Weighted bool
+
+	// Current is the router's running configuration, or the text that it loaded last. It may be empty.
+	Current string
+	// Removals prints only the commands that delete what Current has and the configuration no longer needs.
+	Removals bool
 }
 
 type session struct {
@@ -79,8 +84,13 @@ type router struct {
 	name     string
 	host     string // the node on whose host it runs, if any
 	asn      uint32
-	sessions []session
-	vips     []permit // that rhid may send it
+	sessions []session // those to print
+
+	// All nodes share the router's filters, so these fields ignore Options.Node.
+	allSessions []session
+	vips        []permit // that rhid may send it
+	// twinFamilies have VIPs at a neighbour that is probably this router under another name (see addTwinFamilies).
+	twinFamilies []string
 
 	multipath bool             // some service has several announcers
 	weighted  bool             // it must divide traffic by link bandwidth
@@ -108,6 +118,12 @@ func Write(cfg *config.Config, o Options) (_ string, err error) {
 		return "", fmt.Errorf("via kernel is for the routing daemon beside rhid, frr or bird, not %s", o.For)
 	case o.For == Junos && cmp.Or(o.RouterInterface, defaultInterface) != defaultInterface && !junosUnit.MatchString(o.RouterInterface):
 		return "", fmt.Errorf("--router-interface %q has no unit, which Junos needs; write it as irb.10 or xe-0/0/1.0", o.RouterInterface)
+	case o.Removals && o.Current == "":
+		return "", errors.New("--removals needs --current FILE, with the router's running configuration or the text that it loaded last")
+	case o.Removals && o.Via == config.ViaKernel && o.Node == "" && len(cfg.Nodes) > 1:
+		return "", errors.New("--removals with --via kernel is for one host: name it with --node")
+	case o.Removals:
+		return writeRemovals(cfg, o)
 	case o.Via == config.ViaKernel:
 		return writeKernel(cfg, o)
 	case o.Via == config.ViaBGP:
@@ -136,9 +152,6 @@ func writeBGP(cfg *config.Config, o Options) (string, error) {
 		t.bgpHeader(r)
 		warnOfTimers(t, r)
 		t.writeBGP(t, r)
-		if r.host != "" && o.For == FRR {
-			frrSameHost(t, r)
-		}
 		if cfg.BMP != nil {
 			r.stations = bmpStations(cfg.BMP.Listen, r)
 			t.writeBMP(t, r)
@@ -151,19 +164,13 @@ func writeBGP(cfg *config.Config, o Options) (string, error) {
 func routersOf(cfg *config.Config, o Options) ([]router, error) {
 	var out []router
 	for _, n := range cfg.Nodes {
-		if o.Node != "" && n.Name != o.Node {
-			continue
-		}
+		isPrinted := o.Node == "" || n.Name == o.Node
 		for _, r := range cfg.RoutersOf(n.Name) {
 			if o.Routers != nil && !slices.Contains(o.Routers, r.Name) && !slices.Contains(o.Routers, r.Address.String()) {
 				continue
 			}
 			if r.Interface != "" && o.For != FRR {
 				continue // unnumbered sessions are generated only for FRR
-			}
-			s, err := newSession(cfg, n, r, o)
-			if err != nil {
-				return nil, err
 			}
 			host := ""
 			if n.SharesHost(&r) {
@@ -176,17 +183,27 @@ func routersOf(cfg *config.Config, o Options) ([]router, error) {
 				out = append(out, router{name: r.Name, host: host, asn: r.ASN})
 				i = len(out) - 1
 			}
-			out[i].sessions = append(out[i].sessions, s)
+			s := newSession(cfg, n, r, o)
+			out[i].allSessions = append(out[i].allSessions, s)
 			out[i].addVIPs(cfg, n, r)
+			out[i].addTwinFamilies(cfg, n, r)
+			if !isPrinted {
+				continue
+			}
+			if err := s.readSecrets(o); err != nil {
+				return nil, fmt.Errorf("router %s: %w", r.Name, err)
+			}
+			out[i].sessions = append(out[i].sessions, s)
 		}
 	}
+	out = slices.DeleteFunc(out, func(r router) bool { return r.sessions == nil })
 	if len(out) == 0 {
 		return nil, errors.New("the configuration has no such BGP router (one without an address is written for frr only)")
 	}
 	return out, nil
 }
 
-func newSession(cfg *config.Config, n config.Node, r config.Router, o Options) (session, error) {
+func newSession(cfg *config.Config, n config.Node, r config.Router, o Options) session {
 	s := session{node: n.Name, peer: peerOf(n, r, o), asn: n.LocalASN(&r), router: r, prefixLimit: map[string]int{}}
 	for _, family := range r.Families {
 		s.prefixLimit[family] = cfg.PrefixLimit(n.Name, &r, family)
@@ -197,10 +214,7 @@ func newSession(cfg *config.Config, n config.Node, r config.Router, o Options) (
 	if s.isLinkLocal() && (o.For == Cisco || o.For == EOS) {
 		s.peer += "%" + s.link
 	}
-	if err := s.readSecrets(o); err != nil {
-		return session{}, fmt.Errorf("router %s: %w", r.Name, err)
-	}
-	return s, nil
+	return s
 }
 
 func (s *session) isIBGP() bool { return s.asn == s.router.ASN }
@@ -227,9 +241,17 @@ func (s *session) extended() bool {
 	return s.carries("ipv4") && (!s.router.Address.Is4() && !s.router.NextHop.Is4() || s.router.NextHop.Is6())
 }
 
-// families returns the address families that some session of the router carries.
-func (r *router) families() []family {
-	out := families(r.vips)
+// families returns the address families that have VIPs, and that some session of the router carries.
+func (r *router) families() []family { return r.carried(families(r.vips)) }
+
+// idleFamilies returns the address families that a session carries, but that have no VIP. They are neither activated
+// nor deactivated, because both reset the session. An earlier text may have permitted VIPs in them.
+func (r *router) idleFamilies() []family {
+	return slices.DeleteFunc(r.carried(familiesWithoutVIPs(r.vips)), func(f family) bool { return slices.Contains(r.twinFamilies, f.name) })
+}
+
+// carried gives each family its sessions, and drops those that have none.
+func (r *router) carried(out []family) []family {
 	for i := range out {
 		for _, s := range r.sessions {
 			if s.carries(out[i].name) {
@@ -252,8 +274,8 @@ func (r *router) hasSeveralPeerASes() bool {
 	return slices.ContainsFunc(r.sessions, func(s session) bool { return s.asn != r.sessions[0].asn })
 }
 
-// sessionsWithoutIPv4 returns the sessions that carry no IPv4 VIP.
+// sessionsWithoutIPv4 returns the sessions in which IPv4 must be deactivated, because it would have no filter.
 func (r *router) sessionsWithoutIPv4() []session {
-	hasIPv4VIP := slices.ContainsFunc(r.vips, func(p permit) bool { return p.Addr().Is4() })
-	return slices.DeleteFunc(slices.Clone(r.sessions), func(s session) bool { return hasIPv4VIP && s.carries("ipv4") })
+	isFiltered := slices.ContainsFunc(slices.Concat(r.families(), r.idleFamilies()), func(f family) bool { return f.name == "ipv4" })
+	return slices.DeleteFunc(slices.Clone(r.sessions), func(s session) bool { return isFiltered && s.carries("ipv4") })
 }

@@ -130,7 +130,7 @@ func TestWrite(t *testing.T) {
 		},
 		{
 			"frr beside rhid, metric", "protocol: 150", Options{For: FRR, Via: "kernel", Side: SideHost, Node: "lb1"},
-			[]string{" match ip address prefix-list RHID-VIPS\n set metric +1\n"},
+			[]string{" match ip address prefix-list RHID-VIPS\n no match ip next-hop prefix-list\n set metric +1\n"},
 			[]string{"TIER", "The router"},
 		},
 		{
@@ -154,6 +154,7 @@ func TestWrite(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			got = withoutDigests(got)
 			for _, want := range tt.has {
 				if !strings.Contains(got, want) {
 					t.Errorf("lacks %q:\n%s", want, got)

@@ -2,12 +2,19 @@ package routerconf
 
 import (
 	"net/netip"
+	"regexp"
 	"strings"
 	"testing"
 )
 
+// withoutDigests takes the digest of their content from the names of prefix lists.
+func withoutDigests(text string) string {
+	return regexp.MustCompile(`(RHID-VIPS6?)-[0-9A-F]{8}`).ReplaceAllString(text, "$1")
+}
+
 func expectLines(t *testing.T, what, text string, wants ...string) {
 	t.Helper()
+	text = withoutDigests(text)
 	for _, want := range wants {
 		if !strings.Contains(text, want) {
 			t.Errorf("%s: no %q in\n%s", what, want, text)

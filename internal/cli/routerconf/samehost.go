@@ -1,5 +1,10 @@
 package routerconf
 
+import (
+	"slices"
+	"strings"
+)
+
 // Placeholder next hops that no network uses: the IPv4 dummy address (RFC 7600) and one of
 // the discard prefix (RFC 6666).
 const (
@@ -7,33 +12,45 @@ const (
 	placeholderHop6 = "100::8"
 )
 
-// frrSameHost amends the sessions of an FRR that runs on the node itself. FRR drops a route whose next hop is its own
-// address, in 8.4 even with allow-martian-nexthop, but checks after the import policy. The weight makes it pass on the
-// local route at any rank, so that the upstream routers choose.
-func frrSameHost(t *text, r router) {
+// frrPlaceholderRoutes makes the placeholders reachable for an FRR that runs on the node itself.
+func frrPlaceholderRoutes(t *text, r router) {
 	t.line("! This FRR runs on %s itself, and refuses its own address as a next hop, so the VIPs", r.host)
 	t.line("! get a placeholder. Its other iBGP neighbours need `next-hop-self force`.")
-	for i, f := range r.families() {
-		route, hop := placeholderHop4+"/32", placeholderHop4
+	for _, f := range r.families() {
+		route := placeholderHop4 + "/32"
 		if f.name == "ipv6" {
-			route, hop = placeholderHop6+"/128", "global "+placeholderHop6
+			route = placeholderHop6 + "/128"
 		}
 		t.line("%s route %s blackhole", f.ip, route)
-		t.line("route-map RHID-LOCAL permit %d\n match %s address prefix-list %s", 10*(i+1), f.ip, f.list)
-		t.line(" set %s next-hop %s\n set weight 100\nexit", f.ip, hop)
 	}
-	t.line("router bgp %d", r.asn)
-	for _, s := range r.sessions {
-		t.line(" neighbor %s passive\n neighbor %[1]s disable-connected-check", s.peer)
+}
+
+// withLocalLists renames the lists for an FRR on the node itself, where the text for OSPF may use the usual names for
+// other VIPs.
+func withLocalLists(families []family) []family {
+	for i, f := range families {
+		families[i].list = strings.Replace(f.list, "RHID-", "RHID-LOCAL-", 1)
 	}
-	for _, f := range r.families() {
-		t.line(" address-family %s unicast", f.name)
-		for _, s := range f.sessions {
-			t.line("  neighbor %s route-map RHID-LOCAL in", s.peer)
+	return families
+}
+
+// frrLocalRouteMap is the import policy of an FRR that runs on the node itself. FRR drops a route whose next hop is its
+// own address, in 8.4 even with allow-martian-nexthop, but checks after the import policy. The weight makes it pass on
+// the local route at any rank, so that the upstream routers choose.
+//
+// Releases up to 0.5.0 gave entry 10 to IPv6 if there was no IPv4 VIP. So IPv6 gets entry 20 first, and then leaves 10.
+func frrLocalRouteMap(t *text, families []family) {
+	for _, f := range slices.Backward(families) {
+		if f.name == "ipv6" {
+			t.line("route-map RHID-LOCAL permit 20\n match ipv6 address prefix-list %s", f.list)
+			t.line(" set ipv6 next-hop global %s", placeholderHop6)
+		} else {
+			t.line("route-map RHID-LOCAL permit 10\n match ip address prefix-list %s", f.list)
+			t.line(" no match ipv6 address prefix-list\n no set ipv6 next-hop global %s", placeholderHop6)
+			t.line(" set ip next-hop %s", placeholderHop4)
 		}
-		t.line(" exit-address-family")
+		t.line(" set weight 100\nexit")
 	}
-	t.line("!")
 }
 
 // birdSameHostChannel lets the local route win: BIRD treats its own address as an unreachable next hop, and would

@@ -23,14 +23,28 @@ type dialect struct {
 
 	stopRedirects func(*text, []family)
 	save          string // how the configuration survives a restart; one comment a line
+
+	negations  negations
+	removePeer string // deletes a neighbour; the arguments are its section and its name
+	leftovers  []leftover
 }
+
+const (
+	noNeighbour = "%s\n no neighbor %s\nexit"
+	undoPeer    = "%s\n undo peer %s\n quit"
+)
 
 const saveRunningConfig = "To save the configuration, leave configuration mode and enter: copy running-config startup-config"
 
 var dialects = map[string]dialect{
 	FRR: {
 		system: "FRR", commentMark: "!", tested: true, writeBGP: frrBGP, writeBMP: frrBMP, stopRedirects: linuxRedirects,
-		save: "To save the configuration: vtysh -c 'write memory'",
+		save:       "To save the configuration: vtysh -c 'write memory'",
+		removePeer: noNeighbour, leftovers: frrBGPLeftovers,
+		negations: negations{
+			bfd: " no neighbor PEER bfd", password: " no neighbor PEER password",
+			ttlSecurity: " no neighbor PEER ttl-security hops 1", multihop: " no neighbor PEER ebgp-multihop",
+		},
 	},
 	BIRD: {
 		system: "BIRD", commentMark: "#", tested: true, writeBGP: birdBGP, writeBMP: describeBMP, stopRedirects: linuxRedirects,
@@ -38,28 +52,53 @@ var dialects = map[string]dialect{
 	},
 	Cisco: {
 		system: "Cisco IOS XE", commentMark: "!", writeBGP: ciscoBGP, writeBMP: ciscoBMP, stopRedirects: ciscoRedirects,
-		save: saveRunningConfig,
+		save:       saveRunningConfig,
+		removePeer: noNeighbour, leftovers: ciscoLeftovers,
+		negations: negations{
+			bfd: " no neighbor PEER fall-over bfd", password: " no neighbor PEER password",
+			ttlSecurity: " no neighbor PEER ttl-security hops 1", multihop: " no neighbor PEER ebgp-multihop",
+		},
 	},
 	Huawei: {
 		system: "Huawei VRP", commentMark: "#", writeBGP: huaweiBGP, writeBMP: huaweiBMP, stopRedirects: huaweiRedirects,
-		save: "If the prompt now begins with [* (two-stage configuration), enter: commit\nTo save the configuration, enter return, then: save",
+		save:       "If the prompt now begins with [* (two-stage configuration), enter: commit\nTo save the configuration, enter return, then: save",
+		removePeer: undoPeer, leftovers: huaweiLeftovers,
+		negations: negations{
+			bfd: " undo peer PEER bfd enable", password: " undo peer PEER password",
+			ttlSecurity: " undo peer PEER valid-ttl-hops", multihop: " undo peer PEER ebgp-max-hop",
+		},
 	},
 	H3C: {
 		system: "H3C Comware 7", commentMark: "#", writeBGP: h3cBGP, writeBMP: describeBMP,
 		stopRedirects: globalRedirects("send no ICMP redirects, which is the default", "undo FAMILY redirects enable"),
 		save:          "To save the configuration, enter: save force",
+		removePeer:    undoPeer, leftovers: h3cLeftovers,
+		negations: negations{
+			bfd: " undo peer PEER bfd", password: " undo peer PEER password",
+			ttlSecurity: " undo peer PEER ttl-security hops", multihop: " undo peer PEER ebgp-max-hop",
+		},
 	},
 	NXOS: {
 		system: "Cisco NX-OS", commentMark: "!", writeBGP: nxosBGP, writeBMP: describeBMP, stopRedirects: ciscoRedirects,
-		save: saveRunningConfig,
+		save:       saveRunningConfig,
+		removePeer: noNeighbour, leftovers: ciscoLeftovers,
+		negations: negations{
+			bfd: "  no bfd", password: "  no password", ttlSecurity: "  no ttl-security hops 1", multihop: "  no ebgp-multihop",
+		},
 	},
 	EOS: {
 		system: "Arista EOS", commentMark: "!", writeBGP: eosBGP, writeBMP: describeBMP, save: saveRunningConfig,
 		stopRedirects: globalRedirects("send no ICMP redirects on any interface", "no FAMILY icmp redirect"),
+		removePeer:    noNeighbour, leftovers: ciscoLeftovers,
+		negations: negations{
+			bfd: " no neighbor PEER bfd", password: " no neighbor PEER password",
+			ttlSecurity: " no neighbor PEER ttl maximum-hops", multihop: " no neighbor PEER ebgp-multihop",
+		},
 	},
 	Junos: {
 		system: "Junos", commentMark: "#", writeBGP: junosBGP, writeBMP: describeBMP, stopRedirects: junosRedirects,
-		save: "To apply and save the configuration, enter: commit",
+		save:       "To apply and save the configuration, enter: commit",
+		removePeer: "delete %s neighbor %s",
 	},
 }
 
@@ -69,12 +108,16 @@ type text struct {
 	dialect
 
 	options           Options
+	current           current
 	routerInterface   string
 	sessionBFDOptions bool // see hasSessionBFDOptions
 }
 
 func newText(o Options) *text {
-	return &text{dialect: dialects[o.For], options: o, routerInterface: cmp.Or(o.RouterInterface, defaultInterface)}
+	return &text{
+		dialect: dialects[o.For], options: o, current: readCurrent(o.For, o.Current),
+		routerInterface: cmp.Or(o.RouterInterface, defaultInterface),
+	}
 }
 
 func (t *text) line(format string, args ...any) {
@@ -144,6 +187,7 @@ func (t *text) bgpFooter(r router) {
 	} else {
 		t.comment("Turn ICMP redirects off on the upstream routers, on their interface towards %s.", r.host)
 	}
+	t.howToRemove()
 	t.howToSave()
 }
 
@@ -170,8 +214,10 @@ func (t *text) passwordLine(s session, command string) {
 	}
 }
 
-// security writes a session's TTL and password, with a vendor's commands after prefix.
+// security writes a session's TTL and password, with a vendor's commands after prefix. It first takes away the
+// settings that the session no longer has.
 func (t *text) security(s session, prefix, ttlSecurity, multihop, password string) {
+	t.dropSettings(s)
 	switch {
 	case s.router.TTLSecurity:
 		t.line("%s %s", prefix, ttlSecurity)
