@@ -63,7 +63,7 @@ func (s *Speaker) sentPlace(n *neighbour, p netip.Prefix, sent adjout.Route) ann
 }
 
 const (
-	likelyPolicy  = "an import filter without this VIP or host, or no policy at all (RFC 8212)"
+	likelyPolicy  = "an import filter without this VIP or host (compare it with rhid config router), or no policy at all (RFC 8212)"
 	likelyDamping = "route dampening has suppressed it, or something else is preferred there"
 )
 

@@ -89,6 +89,9 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	if alarms == nil && !r.Unreachable.IsZero() { // each attempt must confirm the loss anew
 		alarms = append(alarms, r.Alarm(control.AlarmUnreachable, r.Unreachable, "probes got no answer, and another node is being tried"))
 	}
+	if alarms != nil && !s.failsOnlyAtPorts(r) {
+		alarms[0].Detail += "; if the routers have no route to it, their filter may lack it: compare it with rhid config router"
+	}
 	add(control.AlarmProbesFiltered, r.FilteredSince, "one node has lost it, but that node's router reaches it: ",
 		func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })
 	// A full queue drops probes too, and has its own alarm.
@@ -102,6 +105,20 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	add(control.AlarmPortRefused, r.RefusedSince, "nothing has ever listened there, or ports is wrong: ",
 		func(p cluster.Path) bool { return p.Service == cluster.ServiceRefused })
 	return alarms
+}
+
+// failsOnlyAtPorts reports that the unanswered probes are all service probes. The VIP's route is then not the cause.
+func (s *Snapshot) failsOnlyAtPorts(r *Service) bool {
+	atPort := false
+	for n := range s.liveNodes {
+		for _, p := range n.Service(r.Model.Name).Paths {
+			if p.Unreachable && p.Port == 0 {
+				return false
+			}
+			atPort = atPort || p.Unreachable
+		}
+	}
+	return atPort
 }
 
 func describeTarget(p cluster.Path) string {
