@@ -44,7 +44,7 @@ protocol bgp uplink {
 )
 
 // Each node peers only with a daemon on its own host, FRR on lb1 and BIRD on lb2, which runs the text of `rhid
-// config router`. Clients follow a drain and the fail-back.
+// config router`. Clients lose nothing when FRR's text is replaced, and follow a drain and the fail-back.
 func TestSameHostDaemons(t *testing.T) {
 	t.Parallel()
 	l := lab.Start(t, "testdata/pair/pair.clab.yml", lab.Options{Rhid: lab.BuildRhid(t, false)})
@@ -62,7 +62,7 @@ services:
 	loadFRRText(t, router, nil, sameHostUpstream)
 	lb1.Must("sed", "-i", "s/bgpd=no/bgpd=yes/", "/etc/frr/daemons")
 	lb1.Must("/usr/lib/frr/frrinit.sh", "start")
-	loadFRRText(t, lb1, nil, lb1.Rhid("config", "router", siteConfig, "--for", "frr", "--node", "lb1")+sameHostFRRUplink)
+	loadFRRText(t, lb1, nil, lb1.Must(lb1.InstallRelease(positionalRelease), "config", "router", siteConfig, "--node", "lb1")+sameHostFRRUplink)
 	lb2.WriteFile("/tmp/bird.conf", sameHostBIRDUplink+lb2.Rhid("config", "router", siteConfig, "--for", "bird", "--node", "lb2"))
 	lb2.Start("bird", "bird", "-f", "-c", "/tmp/bird.conf")
 	l.WaitFor("both uplinks", ospfUp, func() bool { return router.BGPUp("10.1.1.1") && router.BGPUp("10.1.2.1") })
@@ -77,6 +77,16 @@ services:
 		}
 	}
 	awaitOnlyPath(65001, 65020)
+	if outage := outageDuring(l, "client", "lb1", "lb1", func() {
+		for range 2 {
+			for _, section := range frrSections(lb1.Rhid("config", "router", siteConfig, "--node", "lb1")) {
+				loadFRRText(t, lb1, nil, section)
+			}
+			lb1.Must("vtysh", "-c", "clear bgp ipv4 unicast * soft in", "-c", "clear bgp ipv6 unicast * soft in")
+		}
+	}); outage > 0 {
+		t.Errorf("loading the text over that of 0.5.0 caused an outage of %s", outage)
+	}
 	t.Log("drain: outage", outageDuring(l, "client", "lb1", "lb2", func() {
 		lb1.Rhid("drain", "node:lb1", "--why", "test")
 		awaitOnlyPath(65002, 65020)
