@@ -29,7 +29,7 @@ func (m *Model) newSpec(name string, c *config.Check, target, service string) (c
 	r := recipe{name: name, check: c, target: m.OwnTarget(target), service: service}
 	r.vrf = m.vrfOfTarget(c, r.target)
 	if m.extra.dryRun != nil {
-		return m.extra.dryRun.spec(&r)
+		return m.extra.dryRun.spec(&r, trial{c, target, m.Self.Address.Unmap().Is4()})
 	}
 	if m.fingerprints[c] == "" {
 		m.fingerprints[c] = c.Fingerprint()

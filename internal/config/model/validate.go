@@ -40,16 +40,17 @@ func Validate(path string, cfg *config.Config) error {
 // the nodes of a large cluster share thousands of them.
 type dryRun struct{ tried map[trial]error }
 
+// trial identifies a check and target. Whether self is a usable target depends only on the family of the node's address.
 type trial struct {
-	check  *config.Check
-	target string
+	check    *config.Check
+	target   string // as written
+	selfIPv4 bool
 }
 
 func newDryRun() *dryRun { return &dryRun{tried: map[trial]error{}} }
 
 // spec returns a spec without a prober.
-func (d *dryRun) spec(r *recipe) (checks.Spec, error) {
-	key := trial{r.check, r.target}
+func (d *dryRun) spec(r *recipe, key trial) (checks.Spec, error) {
 	err, tried := d.tried[key]
 	if !tried {
 		portable := *r
