@@ -119,14 +119,16 @@ func TestAgentRollsBackAfterAPanic(t *testing.T) {
 
 func TestPathOfTheDaemonIsVerified(t *testing.T) {
 	dir := t.TempDir()
-	write(t, dir+"/systemctl", "#!/bin/sh\necho '{ path=/usr/bin/rhid ; argv[]=/usr/bin/rhid run --config /srv/rhid.yaml --last-good ; pid=0 }'\n")
+	const execStart = "{ path=/usr/bin/rhid ; argv[]=/usr/bin/rhid run --config /srv/rhid.yaml --last-good ; pid=0 }"
+	write(t, dir+"/systemctl", "#!/bin/sh\necho '"+execStart+"'\n")
 	must(t, os.Chmod(dir+"/systemctl", 0o700))
 	t.Setenv("PATH", dir)
 	must(t, os.Symlink("real.yaml", dir+"/rhid.yaml"))
 	agent := Agent{Path: dir + "/rhid.yaml"}
 	for claimed, want := range map[string]bool{
 		dir + "/rhid.yaml": true, dir + "/real.yaml": true, "/srv/rhid.yaml": true,
-		dir + "/other.yaml": false, "/usr/bin/rhid": false, "/srv/rhid": false, "/srv/rhid.yaml --last-good": false, "rhid.yaml": false, "": false,
+		dir + "/other.yaml": false, "/usr/bin/rhid": false, "/srv/rhid": false,
+		"/srv/rhid.yaml --last-good": false, "rhid.yaml": false, "": false,
 	} {
 		if err := agent.verifyPath(t.Context(), claimed); (err == nil) != want {
 			t.Errorf("%q: %v", claimed, err)

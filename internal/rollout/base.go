@@ -78,7 +78,7 @@ func (b *base) covers(h *hostState) bool {
 func (r *Rollout) checkAge(plan *Plan) error {
 	r.noteEdits(plan)
 	running := r.inForce()
-	if running == nil {
+	if running == nil || r.Revert { // an operator who asks for an earlier revision means to undo what came after it
 		return nil
 	}
 	b, source, err := r.findBase(running.host, plan)
@@ -94,7 +94,7 @@ func (r *Rollout) checkAge(plan *Plan) error {
 				r.File, source.origin, n.Node, describe(n.host.Revisions, n.host.version()), n.address, source.override)
 		}
 	}
-	if now, planned := running.host.version(), r.planned(running); !now.matches(planned) && !r.Revert {
+	if now, planned := running.host.version(), r.planned(running); !now.matches(planned) {
 		// A revision of 0.5.0 has no data files, so it cannot tell earlier ones from new ones.
 		all := slices.DeleteFunc(r.revisions(), func(old Revision) bool { return old.Hash == now.Hash && old.Data == nil })
 		if earlier := describe(all, planned); earlier != "" {

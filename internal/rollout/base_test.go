@@ -12,6 +12,7 @@ func TestFileThatAnOlderReleaseFetched(t *testing.T) {
 	const first = "a: 1\nb: 1\n"
 	set := func(text, key, value string) string { return strings.Replace(text, key+": 1", key+": "+value, 1) }
 	mine, theirs := marked(first, "noon"), marked(first, "one")
+	inherited := set(set(mine, "a", "2"), "b", "2")
 	type change struct{ who, text string } // without who, it was reloaded by hand
 	for name, c := range map[string]struct {
 		changes []change
@@ -26,8 +27,8 @@ func TestFileThatAnOlderReleaseFetched(t *testing.T) {
 		"after their own file":  {[]change{{"they", set(first, "b", "2")}}, set(mine, "a", "3"), "refused"},
 		"the same edit":         {[]change{{"they", set(theirs, "a", "2")}}, set(mine, "a", "2"), "accepted"},
 		"an old copy":           {[]change{{"they", set(first, "a", "2")}}, first, "asked"},
-		"they inherit the mark": {[]change{{"me", set(mine, "a", "2")}, {"they", set(set(mine, "a", "2"), "b", "2")}}, set(mine, "a", "3"), "refused"},
-		"and reload by hand":    {[]change{{"me", set(mine, "a", "2")}, {"", set(set(mine, "a", "2"), "b", "2")}}, set(mine, "a", "3"), "refused"},
+		"they inherit the mark": {[]change{{"me", set(mine, "a", "2")}, {"they", inherited}}, set(mine, "a", "3"), "refused"},
+		"and reload by hand":    {[]change{{"me", set(mine, "a", "2")}, {"", inherited}}, set(mine, "a", "3"), "refused"},
 	} {
 		host := &hostState{Files: asFiles(first), Status: new(control.Status), Revisions: []Revision{{Number: 1, Hash: hashOf(asFiles(first))}}}
 		for _, change := range c.changes {

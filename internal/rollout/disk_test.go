@@ -36,13 +36,13 @@ func TestLinksOfTheDaemonAreNotFollowed(t *testing.T) {
 }
 
 func TestLinksOfTheOperatorAreKept(t *testing.T) {
-	etc, real := t.TempDir(), t.TempDir()
-	write(t, real+"/rhid.yaml", "old")
-	must(t, os.Chmod(real+"/rhid.yaml", 0o604))
-	must(t, os.Symlink(real, etc+"/current"))
+	etc, target := t.TempDir(), t.TempDir()
+	write(t, target+"/rhid.yaml", "old")
+	must(t, os.Chmod(target+"/rhid.yaml", 0o604))
+	must(t, os.Symlink(target, etc+"/current"))
 	must(t, os.Symlink("current/rhid.yaml", etc+"/rhid.yaml"))
 	must(t, disk{}.put(file{Path: etc + "/rhid.yaml", Content: []byte("new")}))
-	content, info, err := disk{}.read(real + "/rhid.yaml")
+	content, info, err := disk{}.read(target + "/rhid.yaml")
 	if err != nil || string(content) != "new" || info.Mode().Perm() != 0o604 {
 		t.Errorf("%q, %v, %v", content, info, err)
 	}

@@ -44,7 +44,7 @@ func TestHistoryStoresEachDataFileOnce(t *testing.T) {
 	}
 	second := h.list()[0]
 	if data, err := h.readData(second); err != nil || string(data[0].Content) != "2" {
-		t.Errorf("%q, %v", data, err)
+		t.Errorf("%v, %v", data, err)
 	}
 	write(t, h.dataDir()+"/"+checksum([]byte("2")), "other")
 	_, err := h.readData(second)

@@ -18,6 +18,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
+	"rhid/internal/sys/async"
 )
 
 // relayCommand makes the test binary stand in for ssh: it connects to the socket of a host's agent.
@@ -145,7 +146,7 @@ func (h *testHost) serveLogins(ctx context.Context, logins net.Listener) {
 func (p *pair) awaitRest() {
 	p.t.Helper()
 	for _, h := range p.hosts() {
-		for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		for began := time.Now(); async.Sleep(p.t.Context(), 50*time.Millisecond); {
 			s, err := h.client.Status(p.t.Context())
 			if err == nil && s.State == "running" && s.Cluster.Certainty == "settled" && s.Services[0].Fitness.String() == "ready" {
 				break

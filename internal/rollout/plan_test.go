@@ -192,7 +192,7 @@ func TestCredentialsOfANode(t *testing.T) {
 		},
 		{name: "renewed, without the flag", local: map[string]string{"web.crt": "new"}, message: "--replace-secrets b changes it"},
 		{name: "a vault file to install", lost: true, local: map[string]string{"viewer.token": vault}, message: "ansible-vault"},
-		{name: "a vault file as a replacement", local: map[string]string{"viewer.token": vault}, replace: []string{"b"}, message: "ansible-vault"},
+		{name: "a vault file as the new one", local: map[string]string{"viewer.token": vault}, replace: []string{"b"}, message: "ansible-vault"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
