@@ -167,9 +167,11 @@ func (m *modelRouter) enterJunos(command string) {
 			m.addEntry(term[1], command, modelEntry{true, netip.MustParsePrefix(term[2]), least})
 		}
 	}
-	if peer := modelPeer.FindStringSubmatch(command); peer != nil && peer[2] == "" {
+	switch peer := modelPeer.FindStringSubmatch(command); {
+	case peer == nil:
+	case peer[2] == "":
 		delete(m.peers, peer[1])
-	} else if peer != nil {
+	default:
 		m.set(peer[1], strings.Fields(peer[2]), negated)
 	}
 }

@@ -186,7 +186,7 @@ type negations struct {
 func (t *text) dropSettings(s session) {
 	negate := func(commands string) { t.line("%s", strings.ReplaceAll(commands, "PEER", s.peer)) }
 	isSet := func(negation string) bool {
-		words := strings.Fields(negation) // "no keyword", or "no neighbor PEER keyword"
+		words := strings.Fields(negation) // the keyword follows PEER, or else the first word
 		keyword := words[max(slices.Index(words, "PEER"), 0)+1]
 		return t.current.hasSetting(s.peer, keyword)
 	}

@@ -61,7 +61,8 @@ var dialects = map[string]dialect{
 	},
 	Huawei: {
 		system: "Huawei VRP", commentMark: "#", writeBGP: huaweiBGP, writeBMP: huaweiBMP, stopRedirects: huaweiRedirects,
-		save:       "If the prompt now begins with [* (two-stage configuration), enter: commit\nTo save the configuration, enter return, then: save",
+		save: "If the prompt now begins with [* (two-stage configuration), enter: commit\n" +
+			"To save the configuration, enter return, then: save",
 		removePeer: undoPeer, leftovers: huaweiLeftovers,
 		negations: negations{
 			bfd: " undo peer PEER bfd enable", password: " undo peer PEER password",
