@@ -17,7 +17,8 @@ const crashFile = "start-crash.log"
 // describeAttempt returns that first line. It no longer matches once the file has been corrected, rhid has been
 // upgraded, or the start has succeeded and replaced the last good configuration.
 func describeAttempt(opts *daemon.Options, saved *daemon.LastGood) string {
-	return fmt.Sprintf("rhid %s starts from configuration %s; the last good one is %s\n", opts.Version, opts.Config.Written.Digest, saved.Digest)
+	return fmt.Sprintf("rhid %s starts from configuration %s; the last good one is %s\n",
+		opts.Version, opts.Config.Written.Digest, saved.Digest)
 }
 
 // earlierCrash returns an error if the same attempt has crashed before.

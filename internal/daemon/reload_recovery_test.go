@@ -73,7 +73,11 @@ func (r *rig) startFaulty() *faults {
 	}
 	ended := make(chan error)
 	go func() { ended <- d.Run(r.t.Context()) }()
-	r.t.Cleanup(func() { <-ended })
+	r.t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			r.t.Log("the daemon ended with:", err)
+		}
+	})
 	return f
 }
 
