@@ -179,7 +179,7 @@ func (f *fleet) changeVIP() {
 	}
 	f.want(f.op, "rhid rollout --revision 1 --from 10.1.0.12 --why CHG2", true, "revision 1 is in force")
 	f.want(f.op, "rhid config history --from 10.1.0.11", true, "root@lb-4 CHG1", "3 (running)", "return to revision 1: CHG2")
-	if !strings.HasPrefix(f.hosts[0].run("cat /etc/rhid/rhid.yaml"), original) {
+	if f.hosts[0].run("cat /etc/rhid/rhid.yaml") != strings.TrimSpace(original) {
 		f.t.Error("that is not the first file")
 	}
 	f.succeed(original, "")
