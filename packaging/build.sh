@@ -16,6 +16,7 @@ done
 
 # A tree keeps its files' modes, which must not depend on the checkout's umask.
 cp -R docs maintainers lab packaging/{ansible,monitoring} "$STAGE"
+find "$STAGE/ansible" -name __pycache__ -prune -exec rm -r {} + # left by a play that ran from this tree
 packaging/moved-pages.sh "$STAGE/docs"
 chmod -R u=rwX,go=rX,a-s "$STAGE"/{docs,maintainers,lab,ansible,monitoring}
 

@@ -38,6 +38,7 @@ done
 relocate systemd/exec-user.conf | put 644 lib/rhid/exec-user.conf
 relocate systemd/stop-post | put 755 lib/rhid/stop-post
 relocate nfpm/postinstall.sh | put 755 lib/rhid/setup
+put 644 lib/rhid/needrestart.conf <packaging/needrestart/rhid.conf
 put 644 lib/sysusers.d/rhid.conf <packaging/systemd/sysusers.conf
 put 644 lib/sysctl.d/60-rhid.conf <packaging/sysctl/60-rhid.conf
 
@@ -45,7 +46,8 @@ put 644 lib/sysctl.d/60-rhid.conf <packaging/sysctl/60-rhid.conf
 "$BIN/rhid" completion zsh | put 644 share/zsh/site-functions/_rhid
 "$BIN/rhid" completion fish | put 644 share/fish/vendor_completions.d/rhid.fish
 "$BIN/rhid" man | put 644 share/man/man8/rhid.8
-find README*.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs maintainers lab packaging/{ansible,monitoring} -type f | while read -r file; do
+find README*.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs maintainers lab packaging/{ansible,monitoring} \
+	-type f ! -name '*.pyc' | while read -r file; do
 	put 644 "share/doc/rhid/$file" <"$file"
 done
 packaging/moved-pages.sh "$root/share/doc/rhid/docs"

@@ -32,6 +32,7 @@ func common() map[string]string {
 		"/usr/lib/rhid/exec-user.conf":                   "-rw-r--r--",
 		"/usr/lib/sysusers.d/rhid.conf":                  "-rw-r--r--",
 		"/usr/lib/sysctl.d/60-rhid.conf":                 "-rw-r--r--",
+		"/etc/needrestart/conf.d/rhid.conf":              "-rw-r--r--",
 		"/etc/rhid":                                      "drwxr-x---",
 		"/etc/rhid/rhid.yaml.example":                    "-rw-r--r--",
 		"/usr/share/doc/rhid/examples/one-node.yaml":     "-rw-r--r--",

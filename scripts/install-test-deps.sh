@@ -68,6 +68,8 @@ ansible-core    ansible-playbook
 ansible-lint    ansible-lint
 python3-apt     /usr/lib/python3/dist-packages/apt/__init__.py
 rpm             rpm
+dnf             dnf
+needrestart     needrestart
 ca-certificates /etc/ssl/certs/ca-certificates.crt
 gcc             gcc
 libc6-dev       /usr/include/stdio.h
@@ -139,6 +141,7 @@ fi
 
 echo "install-test-deps: installing ${packages[*]}"
 export DEBIAN_FRONTEND=noninteractive
+export NEEDRESTART_SUSPEND=1 # Once installed, needrestart would otherwise restart this machine's services.
 apt=(apt-get -qq -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 -o Acquire::Retries=3)
 # For the lists there is no such patience with another apt-get, which a machine
 # that was just started may run by itself.

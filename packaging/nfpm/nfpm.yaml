@@ -28,6 +28,7 @@ contents:
   - {src: packaging/systemd/exec-user.conf, dst: /usr/lib/rhid/exec-user.conf, file_info: {mode: 0644}}
   - {src: packaging/systemd/sysusers.conf, dst: /usr/lib/sysusers.d/rhid.conf, file_info: {mode: 0644}}
   - {src: packaging/sysctl/60-rhid.conf, dst: /usr/lib/sysctl.d/60-rhid.conf, file_info: {mode: 0644}}
+  - {src: packaging/needrestart/rhid.conf, dst: /etc/needrestart/conf.d/rhid.conf, type: config|noreplace, file_info: {mode: 0644}}
 
   # /etc/rhid/rhid.yaml itself is nobody's but the operator's.
   - {dst: /etc/rhid, type: dir, packager: deb, file_info: {mode: 0750}}

@@ -21,6 +21,12 @@ install -d -o rhid -g rhid -m 0750 /var/lib/rhid
 # The history of rollouts, which the daemon must not be able to change.
 install -d -o root -g root -m 0700 /var/lib/rhid-rollout
 
+# `make install` cannot write to /etc, so it leaves this file here. The packages install it themselves.
+needrestart=/etc/needrestart/conf.d/rhid.conf
+if [ -e /usr/lib/rhid/needrestart.conf ] && [ ! -e $needrestart ]; then
+	install -D -m 0644 /usr/lib/rhid/needrestart.conf $needrestart
+fi
+
 # Up to 0.3 this script linked a drop-in that no longer exists. Anything else there is the operator's.
 dropin=/etc/systemd/system/rhid.service.d/before-253.conf
 case $(readlink "$dropin") in
@@ -34,7 +40,7 @@ if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	/usr/lib/systemd/systemd-sysctl 60-rhid.conf || true # read-only in a container
 	if systemctl is-active --quiet rhid.service; then
-		echo 'rhid: the running daemon is still the old one; "systemctl restart rhid" drains it and starts the new one'
+		echo 'rhid: the running daemon is still the old one; when every node has the package, run "rhid rollout --restart"'
 	fi
 	if systemctl is-active --quiet rhid-dns.service; then
 		echo 'rhid: run "systemctl restart rhid-dns" too, while rhid is running'
