@@ -6,10 +6,19 @@ argument_specs:
       rhid_config:
         type: path
         required: true
-        description: rhid.yaml on the control machine, with its includes and secrets beside it.
+        description: rhid.yaml on the control machine, with its includes and secrets beside it. Any of them may be a vault file.
       rhid_package:
         type: str
         description: A .deb or .rpm on the control machine. By default the hosts' repositories have the package.
+      rhid_version:
+        type: str
+        description: The version to install from the hosts' repositories, also an older one. By default an installed version stays.
+      rhid_verify_signature:
+        type: bool
+        description: Whether dnf demands a trusted signature on rhid_package. The .rpm is unsigned unless you have signed it.
+      rhid_allow_removals:
+        type: bool
+        description: Confirms that this run may remove services, VIPs or nodes, as confirm_removals demands. Set it with -e.
       rhid_why:
         type: str
         description: The reason or change number, for the history.
@@ -25,4 +34,4 @@ argument_specs:
         description: The command with which rhid rollout logs in to each node's address.
       rhid_sudo:
         type: bool
-        description: Whether it needs sudo there.
+        description: Whether it needs sudo there. By default it does unless Ansible logs in as root.

@@ -1,12 +1,9 @@
 ---
 - name: Check the configuration
-  ansible.builtin.command:
-    argv: [rhid, config, check, --no-files, "{{ rhid_config }}"]
-  delegate_to: localhost
-  become: false
+  rhid_rollout:
+    config: "{{ rhid_config }}"
+    validate: true
   run_once: true  # noqa: run-once[task]
-  changed_when: false
-  check_mode: false
 
 - name: Install the package
   ansible.builtin.import_tasks: package.yml
@@ -14,9 +11,7 @@
 - name: Look at the node
   ansible.builtin.import_tasks: inspect.yml
 
-- name: Apply the configuration to all nodes
-  delegate_to: localhost
-  become: false
+- name: Apply the configuration to the hosts of the play
   run_once: true  # noqa: run-once[task]
   block:
     - name: Roll out
