@@ -14,6 +14,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/config"
+	"rhid/internal/config/model"
 	"rhid/services"
 )
 
@@ -167,6 +168,9 @@ func (r *Rollout) removals() (lost []string) {
 func (r *Rollout) load() error {
 	cfg, sources, err := config.LoadSources(r.File, "")
 	if err != nil {
+		return err
+	}
+	if err := model.Validate(r.File, cfg); err != nil {
 		return err
 	}
 	r.cfg, r.files, r.salt, r.sums = cfg, filesOf(sources), []byte(rand.Text()), map[string]string{}
