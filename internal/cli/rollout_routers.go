@@ -27,6 +27,7 @@ func printRouterChanges(p page, running, next *config.Config, vendor string) {
 			_, difference, _ := strings.Cut(udiff.Unified("before", "after", before, after), "+++ after\n")
 			p.say("rhid config router --for %s --via %s prints the whole text. It differs so:", o.For, via)
 			fmt.Fprint(p, difference)
+			p.say("Add --current FILE, with what the router has now. After the rollout, --removals prints what is left to delete.")
 		}
 		fmt.Fprintln(p)
 	}
