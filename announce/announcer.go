@@ -129,7 +129,8 @@ func New(address Target, routes []Target, pace Pace, log *slog.Logger) *Announce
 		r.changed = a.news
 		a.all = append(a.all, r)
 	}
-	a.address, a.routes = a.all[0], a.all[1:]
+	a.address = a.all[0]
+	a.routes = a.all[1:]
 	return a
 }
 
@@ -237,7 +238,8 @@ func (a *Announcer) Run(ctx context.Context) error {
 // adopt stores a new desired set, skipping entries whose pointer and index are unchanged (the common case). A
 // VIP missing from the set is withdrawn in the usual order and then deleted.
 func (a *Announcer) adopt(vips []*VIP) {
-	last, moved := a.given, set{}
+	last := a.given
+	moved := set{}
 	for i, want := range vips {
 		if i < len(last) && last[i] == want {
 			continue
@@ -247,7 +249,8 @@ func (a *Announcer) adopt(vips []*VIP) {
 			v = &vip{}
 			a.vips[want.Prefix] = v
 		}
-		v.want, v.removed = *want, false
+		v.want = *want
+		v.removed = false
 		moved.add(want.Prefix)
 		a.dirty.add(want.Prefix)
 	}
@@ -258,7 +261,8 @@ func (a *Announcer) adopt(vips []*VIP) {
 		v := a.vips[old.Prefix]
 		a.dirty.add(old.Prefix)
 		v.removed = true
-		v.want.Action, v.want.Retain = Withdraw, false
+		v.want.Action = Withdraw
+		v.want.Retain = false
 		if v.want.Bind == BindAlways {
 			v.want.Bind = BindAnnouncing
 		}

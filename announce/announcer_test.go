@@ -258,7 +258,8 @@ func many(n, without int) []*VIP {
 	out := make([]*VIP, n)
 	for i := range out {
 		v := *one(Announce, 100)[0]
-		v.Prefix, v.Bind = pfx(fmt.Sprintf("10.255.1.%d/32", i)), BindNever
+		v.Prefix = pfx(fmt.Sprintf("10.255.1.%d/32", i))
+		v.Bind = BindNever
 		if i == without {
 			v.Action = Withdraw
 		}

@@ -63,7 +63,8 @@ func (r *Reconciler) attempt(ctx context.Context, p netip.Prefix, o *prefixState
 	if time.Now().Before(o.try.next) {
 		return false
 	}
-	asked, op := o.asked, "withdraw"
+	asked := o.asked
+	op := "withdraw"
 	if route != nil {
 		op = "announce"
 	}
@@ -106,9 +107,11 @@ func (r *Reconciler) attempt(ctx context.Context, p netip.Prefix, o *prefixState
 // recordApplied records a change that the target has accepted but that has not been read back yet.
 func (o *prefixState) recordApplied(route *Route) {
 	state := Leaving
-	o.seen.Here, o.acked = route != nil, route != nil
+	o.seen.Here = route != nil
+	o.acked = route != nil
 	if route != nil {
-		o.seen.Route, state = *route, Pending
+		o.seen.Route = *route
+		state = Pending
 	}
 	places := make([]Place, len(o.seen.Places))
 	for i, p := range o.seen.Places {
@@ -136,7 +139,9 @@ func (r *Reconciler) publish(now time.Time) {
 
 // statusOf computes the status of o, preserving the Differs and Since timestamps while the state is unchanged.
 func (r *Reconciler) statusOf(o *prefixState, now time.Time) RouteStatus {
-	old, seen, wanted := o.status, o.seen, o.wants(Announce)
+	old := o.status
+	seen := o.seen
+	wanted := o.wants(Announce)
 	st := RouteStatus{
 		Wanted: wanted, Here: seen.Here, Places: make([]Place, len(seen.Places)),
 		Err: o.try.err, Attempts: o.try.failures, acked: o.acked,

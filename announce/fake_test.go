@@ -121,14 +121,16 @@ func (r *rig) wantTrace(what string, want ...string) {
 	if d := cmp.Diff(want, r.trace); d != "" {
 		r.t.Errorf("%s (-want +got):\n%s", what, d)
 	}
-	r.trace, r.start = nil, time.Now()
+	r.trace = nil
+	r.start = time.Now()
 }
 
 // resetTrace clears the trace and restarts its clock.
 func (r *rig) resetTrace() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.trace, r.start = nil, time.Now()
+	r.trace = nil
+	r.start = time.Now()
 }
 
 // fake is a Target backed by a map.
@@ -196,7 +198,9 @@ func (f *fake) Put(_ context.Context, r Route) error {
 		return err
 	}
 	f.r.note("%s put %s metric %d", f.name, r.Prefix, r.Attrs.Metric)
-	f.have[r.Prefix], f.other, f.anew = r, false, false
+	f.have[r.Prefix] = r
+	f.other = false
+	f.anew = false
 	return nil
 }
 

@@ -92,12 +92,14 @@ func (a *Announcer) wantLocal(p netip.Prefix, v *vip, now time.Time) (due time.T
 		case v.released.IsZero(), want.Retain:
 			up = true
 		case now.Before(v.released.Add(want.Linger)):
-			up, due = true, v.released.Add(want.Linger)
+			up = true
+			due = v.released.Add(want.Linger)
 		}
 	}
 	if !up || want.Local == LocalNone {
 		a.address.Want(p, Wish{Action: Withdraw})
-		v.local, v.localAt = false, time.Time{}
+		v.local = false
+		v.localAt = time.Time{}
 		return due
 	}
 	a.address.Want(p, Wish{Announce, Route{Prefix: p, Service: want.Service, Local: want.Local}})

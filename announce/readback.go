@@ -46,7 +46,8 @@ func (r *Reconciler) read(ctx context.Context) {
 	if r.readErr != "" {
 		r.log.Info("reading back works again")
 	}
-	r.readErr, r.readOK = "", true
+	r.readErr = ""
+	r.readOK = true
 	for p := range seen {
 		r.active.add(p)
 	}
@@ -81,7 +82,8 @@ func (r *Reconciler) readChanges() bool {
 	if !ok {
 		return false
 	}
-	r.lastRead, r.readDue = time.Now(), resync
+	r.lastRead = time.Now()
+	r.readDue = resync
 	for p, seen := range changed {
 		if r.objects[p] != nil || seen.Here || len(seen.Places) > 0 {
 			r.applySeen(p, r.stateFor(p), seen)
@@ -101,7 +103,8 @@ func (r *Reconciler) applySeen(p netip.Prefix, o *prefixState, seen Seen) {
 	if o.acked {
 		r.dirty.add(p)
 	}
-	o.seen, o.acked = seen, false
+	o.seen = seen
+	o.acked = false
 }
 
 // differs reports whether act may have work to do on an object.

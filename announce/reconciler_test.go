@@ -85,7 +85,10 @@ func TestHiddenDifference(t *testing.T) {
 		withRig(t, func(r *rig) {
 			r.set(Announce, 100, 5*time.Second)
 			r.resetTrace()
-			r.bgp.changeExternally(func() { r.bgp.other, r.bgp.anew = true, said })
+			r.bgp.changeExternally(func() {
+				r.bgp.other = true
+				r.bgp.anew = said
+			})
 			wait(within)
 			if len(r.trace) != 1 || !strings.HasSuffix(r.trace[0], "bgp put 10.255.0.10/32 metric 100") {
 				t.Errorf("said: %v: what follows is %q, want one put", said, r.trace)

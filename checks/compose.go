@@ -236,7 +236,8 @@ func (t *Term) count(all *sum, members []Member) Member {
 
 // score combines terms by weight. Between its thresholds it keeps its previous state, which is up at the start.
 func (v *view) score(t *Term, server int, all *sum, members []Member) Member {
-	state, total := Abstains, all.total()
+	state := Abstains
+	total := all.total()
 	if total > 0 {
 		state = v.between(t, server, 100*all.up, 100*(all.up+all.unknown), total)
 	}
@@ -266,7 +267,8 @@ func (v *view) between(t *Term, server, low, high, total int) State {
 
 // sentence appends to text the first members that are down or unknown, with their reasons.
 func sentence(text string, members []Member) string {
-	named, more := 0, 0
+	named := 0
+	more := 0
 	for _, m := range members {
 		switch {
 		case m.State != Down && m.State != Unknown:

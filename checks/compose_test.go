@@ -34,12 +34,15 @@ func (w health) look(check string, server int) Member {
 	if c == '?' || c == '-' {
 		m = membersOf(string(c))[0]
 	}
-	m.ID, m.Maintenance = check, c == 'U' || c == 'D'
+	m.ID = check
+	m.Maintenance = c == 'U' || c == 'D'
 	return m
 }
 
 func TestComposition(t *testing.T) {
-	a, b, c := leaf("a"), leaf("b"), leaf("c")
+	a := leaf("a")
+	b := leaf("b")
+	c := leaf("c")
 	passive := with(leaf("p"), noRaise)
 	two := Pool{Servers: []Server{{ID: "s1"}, {ID: "s2"}}, Low: Quorum{N: 1}}
 	score := Term{Op: OpScore, Up: 70, Down: 40, Of: []Term{with(a, weight(50)), with(b, weight(30)), with(c, weight(20))}}
@@ -144,7 +147,9 @@ func TestScoreHysteresis(t *testing.T) {
 }
 
 func TestBlame(t *testing.T) {
-	a, local, shared := leaf("a"), with(leaf("l"), depends(DependsLocal)), with(leaf("s"), depends(DependsShared))
+	a := leaf("a")
+	local := with(leaf("l"), depends(DependsLocal))
+	shared := with(leaf("s"), depends(DependsShared))
 	names := [...]string{"auto", "local", "shared"}
 	tests := []struct {
 		name string

@@ -63,7 +63,8 @@ func (j *evaluator) setCriteria(by criteria) {
 	default:
 		j.base = newInARow(by.rise, by.fall, j.state)
 	}
-	j.rate, j.slow = nil, nil
+	j.rate = nil
+	j.slow = nil
 	if by.Rate.Over > 0 {
 		j.rate = newSuccessRate(by.Rate, !by.passive)
 	}
@@ -73,7 +74,8 @@ func (j *evaluator) setCriteria(by criteria) {
 }
 
 func (j *evaluator) observe(res Result) {
-	j.maintenance, j.blind = res.Maintenance, res.Blind
+	j.maintenance = res.Maintenance
+	j.blind = res.Blind
 	if res.Blind { // no evidence: keep the previous state
 		j.blindReason = res.Detail
 		return
@@ -190,9 +192,11 @@ func newInARow(rise, fall int, state State) *inARow {
 }
 
 func (h *inARow) observe(r Result) {
-	limit, next := h.fall, Down
+	limit := h.fall
+	next := Down
 	if r.OK {
-		limit, next = h.rise, Up
+		limit = h.rise
+		next = Up
 	}
 	if r.OK != h.good || next == h.state {
 		h.n = 0
@@ -203,7 +207,8 @@ func (h *inARow) observe(r Result) {
 	h.good = r.OK
 	h.n++
 	if h.n >= limit {
-		h.state, h.n = next, 0
+		h.state = next
+		h.n = 0
 	}
 }
 

@@ -116,7 +116,8 @@ func TestLinkDetectionAndFalseAlarms(t *testing.T) {
 		return limit + 1
 	}
 	const links = 10_000
-	late, sum := 0, 0
+	late := 0
+	sum := 0
 	for range links {
 		n := until(0.3, 10*rule.Size)
 		sum += n

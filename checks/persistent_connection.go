@@ -34,7 +34,9 @@ func (noopHolder) Release()            {}
 // handOver passes the old prober's connection to the new one, or releases it if the check changed, and
 // registers the callback for its loss.
 func (r *Runner) handOver(e *entry, old *Spec) {
-	key, from, to := e.spec.Key, holderOf(old.Prober), holderOf(e.spec.Prober)
+	key := e.spec.Key
+	from := holderOf(old.Prober)
+	to := holderOf(e.spec.Prober)
 	if old.Key == key {
 		to.Inherit(from)
 	} else {

@@ -97,7 +97,9 @@ func TestConnectionLossCausesNoReconnectLoop(t *testing.T) {
 
 func TestReloadHandsOver(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		g, same, other := newFakeHolder(), newFakeHolder(), newFakeHolder()
+		g := newFakeHolder()
+		same := newFakeHolder()
+		other := newFakeHolder()
 		r := startRunner(t, heldSpec("1", g))
 		<-r.Events()
 		mustUpdate(t, r, heldSpec("1", same))

@@ -49,7 +49,8 @@ func (v *view) servers(t *Term) Member {
 		m.ID = s.ID
 		degraded = degraded || m.State == Up && m.Degraded
 		if from := v.slowStart(s.ID, m.State); !from.IsZero() {
-			m.State, m.Why = Down, "up again, counts from "+from.Format("15:04:05 -0700")+" on"
+			m.State = Down
+			m.Why = "up again, counts from " + from.Format("15:04:05 -0700") + " on"
 			v.next = sooner(v.next, from)
 		}
 		if s.Backup {
@@ -63,15 +64,20 @@ func (v *view) servers(t *Term) Member {
 	if v.fell {
 		low = cmp.Or(v.pool.High, low)
 	}
-	need, abstain, note := low.Need(main.total()), main.abstain+backup.abstain, ""
+	need := low.Need(main.total())
+	abstain := main.abstain + backup.abstain
+	note := ""
 	if abstain > 0 {
 		need = min(need, max(1, main.total()+backup.total()))
 		note = fmt.Sprintf(", %d abstain", abstain)
 	}
 	if main.up < need {
-		main.up, main.down, main.unknown = main.up+backup.up, main.down+backup.down, main.unknown+backup.unknown
+		main.up = main.up + backup.up
+		main.down = main.down + backup.down
+		main.unknown = main.unknown + backup.unknown
 		if backup.up > 0 {
-			degraded, note = true, " (with backup servers)"+note
+			degraded = true
+			note = " (with backup servers)" + note
 		}
 	}
 	state := main.reaches(need)

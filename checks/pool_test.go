@@ -100,8 +100,10 @@ func TestPool(t *testing.T) {
 // The pool goes down below two servers, and recovers with three.
 func TestPoolWatermarks(t *testing.T) {
 	p := poolOf("1 1 1 1")
-	p.Low, p.High = Quorum{N: 2}, Quorum{N: 3}
-	c, now := ofServers(p), time.Now()
+	p.Low = Quorum{N: 2}
+	p.High = Quorum{N: 3}
+	c := ofServers(p)
+	now := time.Now()
 	steps := []struct {
 		states string
 		want   State
@@ -127,8 +129,10 @@ func TestPoolWatermarks(t *testing.T) {
 // A recovered server counts after ten seconds. At the start, all count at once.
 func TestPoolSlowStart(t *testing.T) {
 	p := poolOf("1 1")
-	p.Low, p.SlowStart = Quorum{N: 2}, 10*time.Second
-	c, began := ofServers(p), time.Now()
+	p.Low = Quorum{N: 2}
+	p.SlowStart = 10 * time.Second
+	c := ofServers(p)
+	began := time.Now()
 	steps := []struct {
 		at     time.Duration
 		states string

@@ -136,7 +136,8 @@ func (c common) probeOnce(ctx context.Context) Result {
 // setTimes fills in Start and Took, unless the probe set them.
 func (r *Result) setTimes(at time.Time) {
 	if r.Start.IsZero() {
-		r.Start, r.Took = at, Millis(time.Since(at))
+		r.Start = at
+		r.Took = Millis(time.Since(at))
 	}
 }
 
@@ -166,10 +167,13 @@ func (c common) amend(res Result) Result {
 func inverted(res Result) Result {
 	switch {
 	case res.OK:
-		res.OK, res.Degraded, res.Cause = false, false, CauseAnswer
+		res.OK = false
+		res.Degraded = false
+		res.Cause = CauseAnswer
 		res.Detail = "succeeded, which inverted is a failure: " + res.Detail
 	case res.Cause != CauseInternal:
-		res.OK, res.Cause = true, CauseNone
+		res.OK = true
+		res.Cause = CauseNone
 		res.Detail = "failed, which inverted is a success: " + res.Detail
 	}
 	return res

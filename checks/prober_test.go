@@ -94,8 +94,11 @@ func TestMaintenanceEvents(t *testing.T) {
 }
 
 func TestEveryAddress(t *testing.T) {
-	a, b, c := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2"), netip.MustParseAddr("fd00::3")
-	fine, refused := Result{OK: true, Detail: "fine"}, Result{Cause: CauseRefused, Detail: "connection refused"}
+	a := netip.MustParseAddr("10.0.0.1")
+	b := netip.MustParseAddr("10.0.0.2")
+	c := netip.MustParseAddr("fd00::3")
+	fine := Result{OK: true, Detail: "fine"}
+	refused := Result{Cause: CauseRefused, Detail: "connection refused"}
 	tests := []struct {
 		name    string
 		least   Quorum
@@ -189,7 +192,8 @@ func TestJitter(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		p := newScript(good)
 		s := specOf("a", p)
-		s.Timing.Jitter, s.Timing.Timeout = 300*time.Millisecond, 500*time.Millisecond
+		s.Timing.Jitter = 300 * time.Millisecond
+		s.Timing.Timeout = 500 * time.Millisecond
 		firstBeat := beat.Phase(0).Until(heartbeat)
 		startRunner(t, s)
 		elapse(100 * time.Second)

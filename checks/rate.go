@@ -92,7 +92,8 @@ func (s *slowness) evaluate(now time.Time) {
 		s.pending = now
 	}
 	if now.Sub(s.pending) >= s.rule.For {
-		s.slow, s.pending = above, time.Time{}
+		s.slow = above
+		s.pending = time.Time{}
 	}
 }
 
@@ -153,8 +154,10 @@ func (t *tally) add(ok, fail uint64, at time.Time) {
 	}
 	t.trim(at)
 	// The counts come from another program, and must not overflow the sums.
-	ok, fail = min(ok, math.MaxUint32), min(fail, math.MaxUint32)
-	t.ok, t.fail = t.ok+ok, t.fail+fail
+	ok = min(ok, math.MaxUint32)
+	fail = min(fail, math.MaxUint32)
+	t.ok = t.ok + ok
+	t.fail = t.fail + fail
 	if n := len(t.buckets) - 1; n >= 0 && at.Sub(t.buckets[n].at) < t.grain {
 		t.buckets[n].ok += ok
 		t.buckets[n].fail += fail
@@ -171,7 +174,8 @@ func (t *tally) trim(now time.Time) {
 		if now.Sub(b.at) < t.over && (t.last == 0 || t.total() < t.last+b.ok+b.fail) {
 			break
 		}
-		t.ok, t.fail = t.ok-b.ok, t.fail-b.fail
+		t.ok = t.ok - b.ok
+		t.fail = t.fail - b.fail
 		n++
 	}
 	t.buckets = slices.Delete(t.buckets, 0, n)

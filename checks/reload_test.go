@@ -34,7 +34,8 @@ func TestUpdateSameKeyKeepsStateAndPhase(t *testing.T) {
 		if st, _ := r.StatusOf("a"); st.Streak != 2 {
 			t.Errorf("%d failures in a row, want 2 over the reload", st.Streak)
 		}
-		first, after := p.times()[0], q.times()
+		first := p.times()[0]
+		after := q.times()
 		if len(after) != 4 || slices.ContainsFunc(after, func(at time.Duration) bool { return (at-first)%time.Second != 0 }) {
 			t.Errorf("probes after the reload at %v, first ever at %s; want the same phase", after, first)
 		}
@@ -75,7 +76,8 @@ func TestUpdateDiscardsProbeInFlight(t *testing.T) {
 			elapse(10 * time.Millisecond)
 		}
 		q := newScript(good)
-		s.Key, s.Prober = "2", q
+		s.Key = "2"
+		s.Prober = q
 		mustUpdate(t, r, s)
 		elapse(time.Millisecond)
 		if p.running != 0 {

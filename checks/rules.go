@@ -164,11 +164,14 @@ type linkWindow struct {
 func (w *linkWindow) observe(r Result) {
 	switch {
 	case !r.OK:
-		w.lostInARow, w.goodInARow = w.lostInARow+1, 0
+		w.lostInARow = w.lostInARow + 1
+		w.goodInARow = 0
 	case w.isSlow(r):
-		w.lostInARow, w.goodInARow = 0, 0
+		w.lostInARow = 0
+		w.goodInARow = 0
 	default:
-		w.lostInARow, w.goodInARow = 0, w.goodInARow+1
+		w.lostInARow = 0
+		w.goodInARow = w.goodInARow + 1
 	}
 	if countedOnce := w.lostInARow > 1 && w.rule.Fall > w.rule.allowed()+1; !countedOnce {
 		w.last = append(w.last, r)
@@ -212,7 +215,8 @@ func (w *linkWindow) streak() int { return 0 }
 
 // evaluate updates the state. It stays Unknown until there are enough probes for it to have become Down.
 func (w *linkWindow) evaluate() {
-	allowed, n := w.rule.allowed(), len(w.last)
+	allowed := w.rule.allowed()
+	n := len(w.last)
 	switch {
 	case w.state != Up && w.rule.Rise > 0 && w.goodInARow >= w.rule.Rise:
 		w.keepLast(w.goodInARow) // the old losses would take it down again

@@ -24,7 +24,8 @@ func feedJudge(s Spec, results string) (states, why string) {
 		}
 		res := Result{OK: c != '-', Start: at.Add(-took), Took: Millis(took), Detail: "said so"}
 		if s.Passive {
-			res.OK, res.Counts = true, &Counts{OK: 1}
+			res.OK = true
+			res.Counts = &Counts{OK: 1}
 			if c == '-' {
 				res.Counts = &Counts{Fail: 1}
 			}
@@ -150,7 +151,8 @@ func TestFailedPassiveProbeIsNoEvidence(t *testing.T) {
 			return Result{OK: true, Counts: &Counts{OK: 5, Fail: 5, Detail: "resets"}}
 		})
 		s := specOf("a", p)
-		s.Passive, s.Rules.Rate = true, Rate{Over: 10 * time.Second, Min: 90}
+		s.Passive = true
+		s.Rules.Rate = Rate{Over: 10 * time.Second, Min: 90}
 		r := startRunner(t, s)
 		if ev := <-r.Events(); ev.State != Down || !strings.HasSuffix(ev.Why, "; resets") {
 			t.Errorf("%s: %s", ev.State, ev.Why)
@@ -169,7 +171,8 @@ func TestCountsOfOverdueProbeAreKept(t *testing.T) {
 		nothing := func(context.Context) Result { return Result{OK: true, Counts: &Counts{}} }
 		p := newScript(nothing)
 		s := specOf("a", p)
-		s.Passive, s.Rules.Rate = true, Rate{Over: 10 * time.Second, Min: 90}
+		s.Passive = true
+		s.Rules.Rate = Rate{Over: 10 * time.Second, Min: 90}
 		r := startRunner(t, s)
 		p.set(func(context.Context) Result {
 			p.set(nothing)

@@ -69,7 +69,8 @@ func (r *Runner) pass(ctx context.Context) (wake time.Time, from *entry, event *
 			r.outbox = r.outbox[1:] // delivered, or of a check that was removed
 		}
 		if len(r.outbox) > 0 {
-			from, event = r.outbox[0], r.outbox[0].event
+			from = r.outbox[0]
+			event = r.outbox[0].event
 		}
 		wake = r.wakeAt
 	})
@@ -110,7 +111,8 @@ func (r *Runner) attend(ctx context.Context, e *entry, now time.Time) {
 	case late && !u.settled:
 		u.settled = true
 		res := Failf(CauseTimeout, "no result within %s", e.spec.Timing.Timeout).Result("")
-		res.Start, res.Took = u.start, Millis(now.Sub(u.start))
+		res.Start = u.start
+		res.Took = Millis(now.Sub(u.start))
 		r.record(e, res)
 	case e.next.IsZero() || e.next.After(now):
 		return
@@ -121,11 +123,13 @@ func (r *Runner) attend(ctx context.Context, e *entry, now time.Time) {
 	case u == nil:
 		r.launch(ctx, e, now)
 	}
-	e.next, e.postponed = e.slot(now), false
+	e.next = e.slot(now)
+	e.postponed = false
 }
 
 func (r *Runner) launch(ctx context.Context, e *entry, now time.Time) {
-	timeout, p := e.spec.Timing.Timeout, e.spec.Prober
+	timeout := e.spec.Timing.Timeout
+	p := e.spec.Prober
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	u := &run{entry: e, start: now, giveUp: now.Add(timeout + grace(timeout)), cancel: cancel}
 	e.run = u
@@ -218,7 +222,9 @@ func (r *Runner) trace(e *entry, res *Result, void bool) {
 
 // report queues an event with the time at if the check changed.
 func (r *Runner) report(e *entry, at time.Time) {
-	is, was, last := e.judge.reportedState, e.reported, e.stats.Last
+	is := e.judge.reportedState
+	was := e.reported
+	last := e.stats.Last
 	if is == was {
 		return
 	}

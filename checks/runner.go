@@ -193,7 +193,8 @@ func (r *Runner) add(s Spec, now time.Time) {
 }
 
 func (r *Runner) replace(e *entry, s Spec, now time.Time) {
-	old, by := e.spec, criteriaOf(&s)
+	old := e.spec
+	by := criteriaOf(&s)
 	e.spec = s
 	r.handOver(e, &old)
 	if old.Key != s.Key {
@@ -242,7 +243,8 @@ func (r *Runner) drop(e *entry) {
 // abandon cancels the probe in flight and discards its result.
 func (e *entry) abandon() {
 	if e.run != nil {
-		e.run.settled, e.run.void = true, true
+		e.run.settled = true
+		e.run.void = true
 		e.run.cancel()
 	}
 }
@@ -270,9 +272,17 @@ func (r *Runner) Recent(id string) []Result {
 }
 
 func (e *entry) status() Status {
-	st, j := e.stats, &e.judge
-	st.ID, st.Name, st.Type, st.Target, st.Passive = e.spec.ID, e.spec.Name, e.spec.Type, e.spec.Target, e.spec.Passive
-	st.State, st.Degraded, st.Maintenance, st.Blind = j.state, j.degraded, j.maintenance, j.blind
+	st := e.stats
+	j := &e.judge
+	st.ID = e.spec.ID
+	st.Name = e.spec.Name
+	st.Type = e.spec.Type
+	st.Target = e.spec.Target
+	st.Passive = e.spec.Passive
+	st.State = j.state
+	st.Degraded = j.degraded
+	st.Maintenance = j.maintenance
+	st.Blind = j.blind
 	st.Causes = maps.Clone(st.Causes)
 	st.Streak, st.Why = j.base.streak(), j.why()
 	st.NextRun, st.Interval = e.next, Millis(e.step())

@@ -92,7 +92,8 @@ type turn struct {
 
 // replan recomputes the schedule and wakes the scheduler.
 func (r *Runner) replan() {
-	r.plan, r.wakeAt = r.plan[:0], time.Time{}
+	r.plan = r.plan[:0]
+	r.wakeAt = time.Time{}
 	for _, e := range r.entries {
 		e.turn = len(r.plan)
 		r.plan = append(r.plan, turn{e.wake(), e})

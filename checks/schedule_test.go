@@ -12,7 +12,8 @@ func TestChecksShareStartTimes(t *testing.T) {
 		interval     time.Duration
 		checks, want int
 	}{{100 * time.Millisecond, 1, 20}, {time.Second, fewChecks, 4}, {time.Second, fewChecks + 1, 50}, {2 * time.Second, 2000, 100}} {
-		interval, want := tt.interval, tt.want
+		interval := tt.interval
+		want := tt.want
 		r := &Runner{origin: time.Unix(1000, 0), entries: map[string]*entry{}}
 		for i := range tt.checks {
 			r.entries[strconv.Itoa(i)] = nil

@@ -121,7 +121,8 @@ func TestStallDoesNotStartChecksTogether(t *testing.T) {
 			p := newScript(good)
 			s := specOf("check-"+string(rune('A'+i)), p)
 			s.Timing.Interval = 10 * time.Second
-			specs, ps = append(specs, s), append(ps, p)
+			specs = append(specs, s)
+			ps = append(ps, p)
 		}
 		r := startRunner(t, specs...)
 		elapse(20 * time.Second)

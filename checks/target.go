@@ -42,7 +42,8 @@ type Target struct {
 
 // checked validates t for a kind of target and parses a literal address once, so that probes need not.
 func (t Target) checked(kind TargetKind) (Target, error) {
-	t.Addr, t.Source = t.Addr.Unmap(), t.Source.Unmap()
+	t.Addr = t.Addr.Unmap()
+	t.Source = t.Source.Unmap()
 	if addr, err := netip.ParseAddr(t.Host); err == nil {
 		t.Addr = addr.Unmap()
 	}
@@ -186,7 +187,8 @@ func (e *everyAddress) updateProbers(addrs []netip.Addr) error {
 }
 
 func (e *everyAddress) probeAll(ctx context.Context, addrs []netip.Addr) []Result {
-	results, faults := make([]Result, len(addrs)), make([]string, len(addrs))
+	results := make([]Result, len(addrs))
+	faults := make([]string, len(addrs))
 	var all sync.WaitGroup
 	for i, addr := range addrs {
 		all.Go(func() {
@@ -207,7 +209,8 @@ func (e *everyAddress) probeAll(ctx context.Context, addrs []netip.Addr) []Resul
 
 func (e *everyAddress) join(addrs []netip.Addr, results []Result) (out Result) {
 	var all sum
-	blind, members := 0, make([]Member, len(addrs))
+	blind := 0
+	members := make([]Member, len(addrs))
 	for i, res := range results {
 		members[i] = Member{ID: addrs[i].String(), State: Up, Why: res.Detail, Degraded: res.Degraded}
 		if !res.OK {
@@ -231,6 +234,8 @@ func (e *everyAddress) join(addrs []netip.Addr, results []Result) (out Result) {
 		out.Blind = all.up+blind >= need
 		return out
 	}
-	out.OK, out.Degraded, out.Cause = true, all.degraded || all.down > 0, CauseNone
+	out.OK = true
+	out.Degraded = all.degraded || all.down > 0
+	out.Cause = CauseNone
 	return out
 }

@@ -321,7 +321,8 @@ func TestLargeGossipLost(t *testing.T) {
 func TestLoss(t *testing.T) {
 	inCluster(t, 4, func(w *world, list []*member) {
 		w.paths(func(_, _ netip.Addr, p *memnet.Path) { p.Loss = 0.1 })
-		gone, late := 0, 0
+		gone := 0
+		late := 0
 		for i := range 60 {
 			w.publish(list[i%4], 100+i)
 			took := w.within(gossipTimeout, "the change is there", all(list, func(m *member) bool {
@@ -392,7 +393,8 @@ func TestStallDoesNotBlamePeers(t *testing.T) {
 		m.mu.Lock()
 		m.members.Start(time.Now().Add(-stall))
 		for _, p := range m.replicator.Peers {
-			p.AliveAt, p.Pong = p.AliveAt.Add(-stall), p.Pong.Add(-stall)
+			p.AliveAt = p.AliveAt.Add(-stall)
+			p.Pong = p.Pong.Add(-stall)
 		}
 		m.mu.Unlock()
 		before := m.problemSummary()
@@ -422,7 +424,8 @@ func TestTraffic(t *testing.T) {
 		packets, idle := w.net.Traffic()
 		w.pass(20 * time.Second)
 		packetsNow, now := w.net.Traffic()
-		a, b := (packetsNow-packets)/5/20, (now-idle)/5/20
+		a := (packetsNow - packets) / 5 / 20
+		b := (now - idle) / 5 / 20
 		t.Logf("at the start %d bytes for states of %d; idle, a node sends %d packets and %d bytes a second", began, size, a, b)
 		if a > 30 || b > 4_000 {
 			t.Error("that is more than it has to say")

@@ -67,7 +67,8 @@ func TestChanges(t *testing.T) {
 		w.serve(m, services, 0)
 	}
 	time.Sleep(5 * time.Second)
-	was, began := used(t, mem), time.Now()
+	was := used(t, mem)
+	began := time.Now()
 	gone := 0
 	for time.Since(began) < time.Duration(rounds(60, 5))*time.Second {
 		if !all(list, whole)() {
@@ -75,7 +76,8 @@ func TestChanges(t *testing.T) {
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	now, d := used(t, mem), time.Since(began).Seconds()
+	now := used(t, mem)
+	d := time.Since(began).Seconds()
 	t.Logf("idle, a node sends %.0f packets/s, %.1f kB/s; all together use %.2f cores and %.0f MiB of heap; %d times one was taken for dead",
 		(now[0]-was[0])/d/nodes, (now[1]-was[1])/d/nodes/1000, (now[2]-was[2])/d, now[3]/(1<<20), gone)
 	var every, last figures

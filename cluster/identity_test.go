@@ -49,8 +49,10 @@ func TestGossipKeyAloneCannotImpersonateANode(t *testing.T) {
 		list := w.whole(withKeys(t))
 		w.set(list[2], "drain", "node:n1", time.Hour)
 		w.pass(time.Second)
-		m, thief := list[0], testIdentity(t)
-		state, drain := record.State.Of("n2"), overrides.Key("drain", "node:n0")
+		m := list[0]
+		thief := testIdentity(t)
+		state := record.State.Of("n2")
+		drain := overrides.Key("drain", "node:n0")
 		for _, signed := range []*identity.Keys{nil, thief} {
 			text := func(s record.Stamp, text string) []byte {
 				if signed != nil {
@@ -94,7 +96,8 @@ func TestReplayedKeyChangeIsRejected(t *testing.T) {
 		keep := withKeys(t)
 		list := w.whole(keep)
 		old := &message.Message{Kind: message.KeyChange, Nonce: 1<<record.StartCountShift + 1, Op: keyring.Add, Key: []byte("a key that leaks")}
-		life, from := list[0].replicator.Incarnation, list[1].ids
+		life := list[0].replicator.Incarnation
+		from := list[1].ids
 		old.From = "n1"
 		b := old.Encode(1)
 		b = wire.AppendString(b, from.Sign(identity.DomainMessage, old.Receiver("n0", life), b))
@@ -163,7 +166,10 @@ func TestDrainSurvivesEnablingKeys(t *testing.T) {
 		nodes := w.nodes
 		w.nodes = nodes[:3]
 		keep := withKeys(t)
-		list := w.whole(keep, func(s *Settings) { s.Keys, s.Insecure = nil, true })
+		list := w.whole(keep, func(s *Settings) {
+			s.Keys = nil
+			s.Insecure = true
+		})
 		w.set(list[0], "drain", "node:n1", 0)
 		w.set(list[1], "freeze", "cluster", 0)
 		w.pass(time.Second)

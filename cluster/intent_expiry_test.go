@@ -15,9 +15,11 @@ import (
 // each, because message order is random.
 func everyDelay(t *testing.T, n int, f func(w *world)) {
 	t.Helper()
-	seeds, delays := uint64(1), []time.Duration{50 * time.Millisecond}
+	seeds := uint64(1)
+	delays := []time.Duration{50 * time.Millisecond}
 	if os.Getenv("RHID_FULL") != "" {
-		seeds, delays = 20, []time.Duration{0, 20 * time.Millisecond, 50 * time.Millisecond}
+		seeds = 20
+		delays = []time.Duration{0, 20 * time.Millisecond, 50 * time.Millisecond}
 	}
 	for _, d := range delays {
 		t.Run(d.String(), func(t *testing.T) {

@@ -39,7 +39,8 @@ func TestRemoteDrainIsReported(t *testing.T) {
 		w.pass(time.Second)
 		mu.Lock()
 		defer mu.Unlock()
-		set, cleared := "drain node:n1 cleared=false by anna at n0: disk", "drain node:n1 cleared=true by bert at n2: done"
+		set := "drain node:n1 cleared=false by anna at n0: disk"
+		cleared := "drain node:n1 cleared=true by bert at n2: done"
 		want := map[string][]string{"n0": {cleared}, "n1": {set, cleared}, "n2": {set}}
 		if d := cmp.Diff(want, heard); d != "" {
 			t.Errorf("heard (-want +got):\n%s", d)

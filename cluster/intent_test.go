@@ -44,7 +44,9 @@ func TestIntentIsEverywhere(t *testing.T) {
 			t.Errorf("after %s", took)
 		}
 		want := i
-		want.Node, want.Clock, want.Left = "n1", 1, time.Hour
+		want.Node = "n1"
+		want.Clock = 1
+		want.Left = time.Hour
 		for _, m := range list {
 			opts := cmp.Options{cmpopts.IgnoreFields(Intent{}, "Set", "Until"), cmpopts.EquateApproxTime(time.Second)}
 			got := m.View().Intents[0]
@@ -57,7 +59,8 @@ func TestIntentIsEverywhere(t *testing.T) {
 			}
 		}
 		// A later intent of the same kind and subject replaces it, from any node.
-		i.Arg, i.Who = "n3", "bert"
+		i.Arg = "n3"
+		i.Who = "bert"
 		w.must(list[3].SetIntent(i))
 		w.within(gossipTimeout, "replaced", all(list, func(m *member) bool { return intentSummary(m) == "pin service:atm to n3 by bert at n3" }))
 		w.must(list[0].ClearIntent("pin", "service:atm", "carl", ""))

@@ -33,9 +33,11 @@ func (c *Cluster) RotateKey(ctx context.Context, key []byte) error {
 	if missing := c.notAlive(); len(missing) > 0 {
 		return fmt.Errorf("rotate the key: nodes unreachable: %s", strings.Join(missing, ", "))
 	}
-	first, then := keyring.CheckWritable, []keyring.Op{keyring.Add, keyring.Use, keyring.KeepOnly}
+	first := keyring.CheckWritable
+	then := []keyring.Op{keyring.Add, keyring.Use, keyring.KeepOnly}
 	if slices.ContainsFunc(c.keyring.Keys(), func(k []byte) bool { return bytes.Equal(k, key) }) {
-		first, then = keyring.CheckPresent, then[1:]
+		first = keyring.CheckPresent
+		then = then[1:]
 	}
 	if err := c.changeKeys(ctx, first, key); err != nil {
 		return fmt.Errorf("rotate the key: nothing was changed: %w", err)
@@ -133,7 +135,8 @@ func (c *Cluster) handleKeyChange(p *replication.Peer, m *message.Message) {
 	answer := &message.Message{Kind: message.Answer, Nonce: m.Nonce}
 	level := slog.LevelInfo
 	if err != nil {
-		answer.Text, level = wire.Truncate(err.Error(), wire.MaxErrorText), slog.LevelWarn
+		answer.Text = wire.Truncate(err.Error(), wire.MaxErrorText)
+		level = slog.LevelWarn
 	}
 	id := hex.EncodeToString(m.Key[:min(4, len(m.Key))])
 	if m.Op == keyring.Add {

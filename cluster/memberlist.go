@@ -23,16 +23,21 @@ type delegate struct{ c *Cluster }
 
 // memberlistConfig builds memberlist's configuration. DESIGN.md explains the values.
 func (c *Cluster) memberlistConfig() (*memberlist.Config, error) {
-	m, self := c.members.Profile.Config, c.s.self()
+	m := c.members.Profile.Config
+	self := c.s.self()
 	m.Name = c.s.Self
 	m.Label = c.s.label()
-	m.AdvertiseAddr, m.AdvertisePort = self.Address.String(), c.s.Port
+	m.AdvertiseAddr = self.Address.String()
+	m.AdvertisePort = c.s.Port
 	m.RetransmitMult = membership.RetransmitMult
 	m.DeadNodeReclaimTime = time.Millisecond
 	m.EnableCompression = false // bodies are deflated already
 	m.Keyring = c.keyring.Memberlist
 	callbacks := &delegate{c}
-	m.Delegate, m.Events, m.Alive, m.Ping = callbacks, callbacks, callbacks, callbacks
+	m.Delegate = callbacks
+	m.Events = callbacks
+	m.Alive = callbacks
+	m.Ping = callbacks
 	m.Logger = log.New(&memberlistLogWriter{c: c, last: map[string]time.Time{}}, "", 0)
 	m.Transport = c.s.Transport
 	if m.Transport == nil {

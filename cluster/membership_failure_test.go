@@ -28,7 +28,8 @@ func TestGossipKeyAloneCannotDeclareANodeDead(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		gone, looks := 0, 0
+		gone := 0
+		looks := 0
 		for i := range 2000 {
 			to := net.JoinHostPort(list[i%2].s.self().Address.String(), strconv.Itoa(testPort))
 			for inc := range uint32(3) {

@@ -79,7 +79,8 @@ func TestRejectionEndsWhenPeersDie(t *testing.T) {
 
 func TestNewNodeIsRejectedUntilAllPeersListIt(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
-		nodes, keep := w.nodes, withKeys(t)
+		nodes := w.nodes
+		keep := withKeys(t)
 		w.nodes = nodes[:2]
 		list := w.whole(keep)
 		w.nodes = nodes

@@ -64,11 +64,14 @@ func TestMisconfiguredNodesAreRejected(t *testing.T) {
 			own:    "wrong-key n0 10.0.0.1: no gossip key of this node decrypts its messages",
 		},
 		{
-			name:   "no key",
-			change: func(_ *world, s *Settings) { s.Keys, s.Insecure = nil, true },
-			want:   []string{"wrong-key n3 10.0.0.4: it sends without encryption"},
-			n3:     Unknown,
-			own:    "wrong-key n0 10.0.0.1: it encrypts, this node has no keys",
+			name: "no key",
+			change: func(_ *world, s *Settings) {
+				s.Keys = nil
+				s.Insecure = true
+			},
+			want: []string{"wrong-key n3 10.0.0.4: it sends without encryption"},
+			n3:   Unknown,
+			own:  "wrong-key n0 10.0.0.1: it encrypts, this node has no keys",
 		},
 		{
 			name:   "wrong cluster",
@@ -111,11 +114,14 @@ func TestMisconfiguredNodesAreRejected(t *testing.T) {
 			own:    "clock-off n3 10.0.0.4: the clock of this node differs",
 		},
 		{
-			name:   "protocol of the far future",
-			change: func(_ *world, s *Settings) { s.protocolMin, s.protocolMax = 3, 4 },
-			want:   []string{"protocol-version n3 10.0.0.4:7946: it speaks protocol versions 3 to 4, this node 1 to 1"},
-			n3:     Alive,
-			own:    "protocol-version n0 10.0.0.1:7946: it speaks protocol versions 1 to 1, this node 3 to 4",
+			name: "protocol of the far future",
+			change: func(_ *world, s *Settings) {
+				s.protocolMin = 3
+				s.protocolMax = 4
+			},
+			want: []string{"protocol-version n3 10.0.0.4:7946: it speaks protocol versions 3 to 4, this node 1 to 1"},
+			n3:   Alive,
+			own:  "protocol-version n0 10.0.0.1:7946: it speaks protocol versions 1 to 1, this node 3 to 4",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -220,7 +226,10 @@ func TestDigestDiffers(t *testing.T) {
 func TestUpgrade(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		speaks := func(low, high uint8) func(*Settings) {
-			return func(s *Settings) { s.protocolMin, s.protocolMax = low, high }
+			return func(s *Settings) {
+				s.protocolMin = low
+				s.protocolMax = high
+			}
 		}
 		list := w.whole(speaks(1, 1))
 		for i := range list {

@@ -64,7 +64,8 @@ func newestStatesFirst(batch []inbound) []inbound {
 }
 
 func (c *Cluster) handle(in inbound) {
-	m, now := in.message, time.Now()
+	m := in.message
+	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.members.ObserveInbox(now.Sub(in.queuedAt), now)
@@ -81,7 +82,8 @@ func (c *Cluster) handle(in inbound) {
 		}
 		return
 	}
-	key, self := c.ids.KeyOf(m.From), m.Receiver(c.s.Self, c.replicator.Incarnation)
+	key := c.ids.KeyOf(m.From)
+	self := m.Receiver(c.s.Self, c.replicator.Incarnation)
 	c.unlocked(func() {
 		m.Authenticated = key == "" || c.ids.Verify(key, identity.DomainMessage, m.Signature, self, in.bytes[:m.Signed])
 	})

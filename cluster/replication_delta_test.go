@@ -78,7 +78,8 @@ func (m *member) restartWithState() *member {
 func TestDeltaReachesPeersAndLeavesEarlierViewsUnchanged(t *testing.T) {
 	withDeltas(t, func(w *world, n0 *author, peers []*member) {
 		for i, service := range []string{"s1", "s2", "s1"} {
-			sparse, whole := peers[0].SparseView().Nodes[0], peers[0].see("n0")
+			sparse := peers[0].SparseView().Nodes[0]
+			whole := peers[0].see("n0")
 			n0.change(service)
 			w.must(n0.PublishChanges(n0.state, []string{service})) // a repetition is not sent
 			w.within(10*time.Millisecond, "the delta arrives", all(peers, n0.knownTo))
@@ -103,7 +104,8 @@ func TestChangesThatNeedAWholeState(t *testing.T) {
 		"renamed service": func(p *author) { delete(p.state.Services, "s3"); p.change("new") },
 		"farewell":        func(p *author) { p.w.must(p.Leave(p.w.t.Context(), "upgrade")) },
 		"back to the last whole state": func(p *author) {
-			p.state.Load, p.state.Services = 0, p.history[0]
+			p.state.Load = 0
+			p.state.Services = p.history[0]
 			p.w.must(p.Publish(p.state))
 		},
 		"full log": func(p *author) {
@@ -133,7 +135,8 @@ func TestChangesThatNeedAWholeState(t *testing.T) {
 
 func TestDeltasUnderLossShowOnlyPublishedStatesInOrder(t *testing.T) {
 	withDeltas(t, func(w *world, n0 *author, peers []*member) {
-		random, shown := rand.New(rand.NewPCG(1, 2)), map[string]int{}
+		random := rand.New(rand.NewPCG(1, 2))
+		shown := map[string]int{}
 		for i := range 200 {
 			w.paths(func(_, _ netip.Addr, p *memnet.Path) {
 				p.Loss, p.Delay = 0.2, time.Duration(1+random.IntN(15))*time.Millisecond

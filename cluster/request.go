@@ -163,7 +163,8 @@ func (c *Cluster) answer(ctx context.Context, p *replication.Peer, m *message.Me
 		out.Text = wire.Truncate(err.Error(), wire.MaxErrorText)
 	}
 	c.mu.Lock()
-	to, b := memberAt(p.Node.Name, p.Address()), c.encodeFor(out, p.Node.Name, 0)
+	to := memberAt(p.Node.Name, p.Address())
+	b := c.encodeFor(out, p.Node.Name, 0)
 	c.mu.Unlock()
 	if err := c.list.SendReliable(to, b); err != nil {
 		c.log.WarnContext(ctx, "cluster answer not delivered", "node", m.From, "subject", m.Subject, "bytes", len(b), "error", err)

@@ -56,7 +56,8 @@ func (c *Cluster) step(now time.Time) {
 	if c.publisher.leaving == "" {
 		c.replicator.PublishPeerReport(now, c.configurations.hasNeverMatched)
 	}
-	lines, intents := c.events.TakeLog(), c.overrides.TakeReceived()
+	lines := c.events.TakeLog()
+	intents := c.overrides.TakeReceived()
 	if c.events.Unsaved {
 		async.Signal(c.save)
 	}
@@ -74,7 +75,8 @@ func (c *Cluster) step(now time.Time) {
 func (c *Cluster) shutdown() error {
 	c.tick.Stop()
 	c.mu.Lock()
-	c.ended, c.events.Unsaved = true, true
+	c.ended = true
+	c.events.Unsaved = true
 	c.mu.Unlock()
 	err := c.list.Shutdown()
 	c.workers.Wait()

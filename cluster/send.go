@@ -79,7 +79,8 @@ func (c *Cluster) flush(p *replication.Peer) {
 		async.Signal(c.flushed)
 		return
 	}
-	to, b := memberAt(p.Node.Name, p.Address()), c.encodeFor(m, p.Node.Name, p.Meta.Incarnation)
+	to := memberAt(p.Node.Name, p.Address())
+	b := c.encodeFor(m, p.Node.Name, p.Meta.Incarnation)
 	reliable := m.Kind.NeedsTCP() || p.NeedsTCP(now)
 	c.mu.Unlock()
 	err := c.send(to, b, reliable)

@@ -96,8 +96,10 @@ func (s *Settings) complete() (membership.Profile, error) {
 		return p, fmt.Errorf("detection %q: must be fast, lan or wan", s.Detection)
 	}
 	if s.FrequentProbes && cmp.Or(s.Detection, "fast") == "fast" {
-		p.ProbeInterval, p.ProbeTimeout = 60*time.Millisecond, 40*time.Millisecond
-		p.SuspicionMult, p.SuspicionMaxTimeoutMult = 5, 1
+		p.ProbeInterval = 60 * time.Millisecond
+		p.ProbeTimeout = 40 * time.Millisecond
+		p.SuspicionMult = 5
+		p.SuspicionMaxTimeoutMult = 1
 	}
 	if s.Cluster == "" || len(s.label()) > wire.MaxName {
 		return p, fmt.Errorf("cluster name %.20q: must have 1 to %d bytes", s.Cluster, wire.MaxName)
@@ -129,7 +131,8 @@ func (s *Settings) complete() (membership.Profile, error) {
 		s.Random = rand.NewPCG(rand.Uint64(), rand.Uint64()) //nolint:forbidigo // tests set Random
 	}
 	if s.protocolMax == 0 {
-		s.protocolMin, s.protocolMax = protocolMin, protocolMax
+		s.protocolMin = protocolMin
+		s.protocolMax = protocolMax
 	}
 	return p, nil
 }
@@ -143,7 +146,8 @@ func checkNodes(nodes []Node, self string) error {
 	if len(nodes) > wire.MaxNodes {
 		return fmt.Errorf("%d nodes: at most %d", len(nodes), wire.MaxNodes)
 	}
-	names, addrs := map[string]bool{}, map[netip.Addr]string{}
+	names := map[string]bool{}
+	addrs := map[netip.Addr]string{}
 	for _, n := range nodes {
 		a := n.Address.Unmap()
 		switch {
@@ -156,7 +160,8 @@ func checkNodes(nodes []Node, self string) error {
 		case addrs[a] != "":
 			return fmt.Errorf("nodes %s and %s have the same address %s", addrs[a], n.Name, a)
 		}
-		names[n.Name], addrs[a] = true, n.Name
+		names[n.Name] = true
+		addrs[a] = n.Name
 	}
 	if !names[self] {
 		return fmt.Errorf("this node, %q, is not among the configured nodes", self)

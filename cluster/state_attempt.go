@@ -41,6 +41,7 @@ func (s ServiceState) LastAttempt() Attempt {
 
 func sameAttempt(a, b Attempt) bool {
 	sameTimes := a.FailedAt.Equal(b.FailedAt) && a.NextAt.Equal(b.NextAt)
-	a.FailedAt, a.NextAt = b.FailedAt, b.NextAt
+	a.FailedAt = b.FailedAt
+	a.NextAt = b.NextAt
 	return sameTimes && a == b
 }

@@ -40,12 +40,16 @@ type ClientEvidence struct {
 // String returns, for example, "port 8583: 0 of 14 new connections completed in 2 s; 6 old ones work".
 func (e ClientEvidence) String() string {
 	period := fmt.Sprintf("%g s", time.Duration(e.Seconds*float64(time.Second)).Round(100*time.Millisecond).Seconds())
-	subject, attempt, outcome := fmt.Sprint("port ", e.Port), "new connection", "completed"
+	subject := fmt.Sprint("port ", e.Port)
+	attempt := "new connection"
+	outcome := "completed"
 	switch {
 	case e.Port == 0:
 		subject = "all ports"
 	case e.UDP:
-		subject, attempt, outcome = "UDP "+subject, "request", "answered"
+		subject = "UDP " + subject
+		attempt = "request"
+		outcome = "answered"
 	}
 	text := fmt.Sprintf("%s: %d of %d %ss %s in %s", subject, e.Completed, e.Attempts, attempt, outcome, period)
 	switch {

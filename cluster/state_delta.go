@@ -41,7 +41,9 @@ func (b *stateBody) sameShape(s State) bool {
 		return false
 	}
 	old := b.State
-	old.Load, old.Services, s.Services = s.Load, nil, nil
+	old.Load = s.Load
+	old.Services = nil
+	s.Services = nil
 	return reflect.DeepEqual(old, s)
 }
 

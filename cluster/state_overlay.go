@@ -63,7 +63,8 @@ func (b *stateBody) shard(i uint32) *overlayShard {
 // withDelta returns the state that follows b. Its Services are nil: use service or whole.
 func (b *stateBody) withDelta(d *deltaBody) *stateBody {
 	next := &stateBody{State: b.State, Leaving: b.Leaving, overlay: &overlay{base: b.base()}}
-	next.Load, next.Services = d.Load, nil
+	next.Load = d.Load
+	next.Services = nil
 	shards := &next.overlay.shards
 	if b.overlay != nil {
 		*shards = b.overlay.shards

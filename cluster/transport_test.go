@@ -58,7 +58,10 @@ type floodTarget struct {
 func startFloodTarget(t *testing.T) *floodTarget {
 	t.Helper()
 	// With the fast profile, unrelated load would look like an effect of the flood.
-	w, list := inRealTime(t, 3, nil, func(s *Settings) { s.Detection, s.SettleTimeout = "wan", time.Second })
+	w, list := inRealTime(t, 3, nil, func(s *Settings) {
+		s.Detection = "wan"
+		s.SettleTimeout = time.Second
+	})
 	runtime.GC()
 	return &floodTarget{world: w, list: list, files: openFiles(t), heap: heapNow()}
 }

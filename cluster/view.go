@@ -94,7 +94,8 @@ func (c *Cluster) View() View {
 	v := c.SparseView()
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.sparse != nil {
-			n.State, n.sparse = n.sparse.whole(), nil
+			n.State = n.sparse.whole()
+			n.sparse = nil
 		}
 	}
 	return v
@@ -137,7 +138,10 @@ func (c *Cluster) nodeView(n Node, now time.Time) NodeView {
 	v := NodeView{Node: n, Liveness: Alive, Synced: true}
 	v.Key = c.ids.KeyOf(n.Name)
 	if p := c.replicator.Peers[n.Name]; p != nil {
-		v.Liveness, v.Since, v.Started, v.RTT = Liveness(p.Liveness()), p.Since, p.Began, p.RTT
+		v.Liveness = Liveness(p.Liveness())
+		v.Since = p.Since
+		v.Started = p.Began
+		v.RTT = p.RTT
 		v.Synced, v.Resets = p.Alive && p.Synced, p.ResetsConnections()
 		v.NeverMatched = v.Liveness == Alive && c.neverMatched(n.Name)
 		v.MissedChange = !p.Alive && c.configurations.missedChange(n.Name, c.stateOf(c.s.Self), c.stateOf(n.Name))
@@ -146,7 +150,9 @@ func (c *Cluster) nodeView(n Node, now time.Time) NodeView {
 		}
 	}
 	if b := c.stateOf(n.Name); b != nil {
-		v.State, v.Leaving, v.sparse = &b.State, b.Leaving, b
+		v.State = &b.State
+		v.Leaving = b.Leaving
+		v.sparse = b
 	}
 	if s := c.replicator.PeerReportOf(n.Name); s != nil && v.Liveness == Alive {
 		v.Sees = s.Sees

@@ -62,7 +62,10 @@ func TestSettings(t *testing.T) {
 		{"same address", func(s *Settings) { s.Nodes[1].Address = s.Nodes[0].Address }, "nodes n0 and n1 have the same address"},
 		{"no address", func(s *Settings) { s.Nodes[1].Address = netip.Addr{} }, "is not an address for gossip"},
 		{"no key", func(s *Settings) { s.Keys = nil }, "several nodes need a key"},
-		{"no key, as asked", func(s *Settings) { s.Keys, s.Insecure = nil, true }, ""},
+		{"no key, as asked", func(s *Settings) {
+			s.Keys = nil
+			s.Insecure = true
+		}, ""},
 		{"keys", func(s *Settings) { s.Keys = make([][]byte, 17) }, "17 keys"},
 	} {
 		s := good()

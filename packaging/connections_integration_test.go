@@ -125,7 +125,10 @@ func (h *host) connect(server *host, vip string) (c heldConnection) {
 		// The router's static routes do not follow a restart, so nothing may be sent during one.
 		return c.server.(*net.TCPConn).SetKeepAlive(false)
 	})
-	h.t.Cleanup(func() { _, _ = c.client.Close(), c.server.Close() })
+	h.t.Cleanup(func() {
+		_ = c.client.Close()
+		_ = c.server.Close()
+	})
 	return c
 }
 

@@ -90,7 +90,8 @@ func (h *host) boot(dir, deb string) {
 		defer network.Close()
 		cmd.ExtraFiles = []*os.File{network}
 	}
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		UseCgroupFD: true, CgroupFD: fd, Setsid: true,
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC | unix.CLONE_NEWCGROUP,
@@ -346,7 +347,10 @@ func rotateUnderSystemd(t *testing.T, hosts []*host) {
 func (h *host) dieHalfWay(asked *host) string {
 	h.t.Helper()
 	for range 20 {
-		daemon, done, said, half := h.daemon(), make(chan string, 1), "", false
+		daemon := h.daemon()
+		done := make(chan string, 1)
+		said := ""
+		half := false
 		go func() { done <- asked.ask("timeout 20 rhid keys rotate") }()
 		for said == "" && !half {
 			select {

@@ -128,7 +128,8 @@ func TestMarkdownLinksResolve(t *testing.T) {
 }
 
 func TestReleasedPathsPointToTheirPages(t *testing.T) {
-	installed, files := t.TempDir(), sourceFiles(t)
+	installed := t.TempDir()
+	files := sourceFiles(t)
 	if err := os.Mkdir(filepath.Join(installed, "docs"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +147,8 @@ func TestReleasedPathsPointToTheirPages(t *testing.T) {
 // Messages, comments, units and alert rules name pages by their path in the tree.
 func TestMentionedPagesExist(t *testing.T) {
 	mention := regexp.MustCompile(`docs/[\w./-]+\.(md|yaml|txt|png|svg)\b(#[\w-]+)?`)
-	files, mentions := sourceFiles(t), 0
+	files := sourceFiles(t)
+	mentions := 0
 	for _, name := range files {
 		for _, page := range mention.FindAllString(text(t, "..", name), -1) {
 			mentions++

@@ -58,7 +58,8 @@ func TestFullOrHungHAProxy(t *testing.T) {
 		return nil
 	})
 	p.waitRedundant()
-	fresh, held := prober.Stop(), terminals.Stop()
+	fresh := prober.Stop()
+	held := terminals.Stop()
 	if fresh.Who[p.lb2.name] > 0 || held.Losses() > 0 {
 		t.Errorf("want no move and no lost terminal, got %+v and %s", fresh, held)
 	}

@@ -48,7 +48,8 @@ func pathProbesUnderShippedUnit(t *testing.T, deb string) {
 func startRoutedHosts(t *testing.T, deb, conf string) (router *host, nodes []*host) {
 	t.Helper()
 	hosts := startHosts(t, deb, conf, 3)
-	router, nodes = hosts[0], hosts[1:]
+	router = hosts[0]
+	nodes = hosts[1:]
 	router.run(`systemctl stop rhid
 		sysctl -w net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
 		ip addr add fd00::1/64 dev sw nodad

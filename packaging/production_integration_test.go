@@ -54,7 +54,8 @@ func TestProductionPage(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
 	blocks := readProductionPage(t)
-	setup, drain := blocks[:len(blocks)-1], blocks[len(blocks)-1]
+	setup := blocks[:len(blocks)-1]
+	drain := blocks[len(blocks)-1]
 	for _, b := range setup {
 		p.follow(b)
 	}
@@ -110,7 +111,8 @@ func (p *pair) wantNoLoss(move func()) {
 	terminals := p.client.StartTerminals(service, lab.TerminalOptions{Held: heldConnections, RequestEvery: 200 * time.Millisecond})
 	prober := p.client.Probe(service, connectEvery)
 	move()
-	fresh, held := prober.Stop(), terminals.Stop()
+	fresh := prober.Stop()
+	held := terminals.Stop()
 	p.t.Logf("drain and undrain: %d of %d new connections failed; %s", fresh.Failed, fresh.Failed+fresh.OK, held)
 	if fresh.Failed > 0 || fresh.Who[p.lb2.name] == 0 {
 		p.t.Errorf("want new connections at lb-2 and no failure, got %+v", fresh)

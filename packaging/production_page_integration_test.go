@@ -72,7 +72,8 @@ func (p *pair) configureRouter(script string) {
 
 func (p *pair) startPrometheus(file, config string) {
 	p.t.Helper()
-	n, dir := p.Node("prometheus"), path.Dir(file)
+	n := p.Node("prometheus")
+	dir := path.Dir(file)
 	for _, name := range []string{"web.crt", "viewer.token"} {
 		n.WriteFile(path.Join(dir, name), p.operatorFile(name))
 	}

@@ -227,7 +227,8 @@ func (f *fleet) kill() {
 }
 
 func (f *fleet) resize() {
-	whole, last := f.config, f.hosts[3]
+	whole := f.config
+	last := f.hosts[3]
 	f.underLoad(func() {
 		f.succeed(f.edit("  - {name: lb-4, site: main, address: 10.1.0.14}\n", "", ", lb-4]", "]"), "--yes")
 		f.wantEverywhere(f.hosts[:3]...)

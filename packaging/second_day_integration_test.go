@@ -19,7 +19,8 @@ func bootPair(t *testing.T) *fleet {
 	deb := one(t, filepath.Join(buildPackages(t, "package"), "*.deb"))
 	f := &fleet{t: t, lab: lab.Start(t, "testdata/rollout.clab.yml", lab.Options{})}
 	hosts := bootWithSSH(t, f.lab, deb, "lb-1", "lb-2", "lb-4")
-	f.hosts, f.op = []*host{hosts["lb-1"], hosts["lb-2"]}, hosts["lb-4"]
+	f.hosts = []*host{hosts["lb-1"], hosts["lb-2"]}
+	f.op = hosts["lb-4"]
 	for _, h := range f.hosts {
 		f.lab.Node(h.name).Serve(":8080")
 	}
@@ -172,7 +173,8 @@ func (f *fleet) mistypeVIP() {
 }
 
 func (f *fleet) changeVIP() {
-	original, moved := f.config, f.edit("vips: [10.255.0.10", "vips: [10.255.0.11", "allow: [10.255.0.10/32", "allow: [10.255.0.10/31")
+	original := f.config
+	moved := f.edit("vips: [10.255.0.10", "vips: [10.255.0.11", "allow: [10.255.0.10/32", "allow: [10.255.0.10/31")
 	f.configureRouter(moved)
 	if out := f.succeed(moved, "--yes"); !strings.Contains(out, "lb-1: reloaded and verified") {
 		f.t.Error("the new VIP is not verified")
@@ -214,7 +216,8 @@ func (f *fleet) controlChanges() {
 
 // terminateAgent sends the signal that logind sends at the end of a session.
 func (f *fleet) terminateAgent() {
-	standby, before := f.hosts[1], f.status(f.hosts[1]).Config.Digest
+	standby := f.hosts[1]
+	before := f.status(f.hosts[1]).Config.Digest
 	writeFile(f.t, f.op.file("/root/rhid.yaml"), f.edit("delay: 3s", "delay: 5s"), 0o644)
 	f.op.run("cd /root; rhid rollout rhid.yaml >rollout.log 2>&1 &")
 	standby.until("it has reloaded", func() bool { return f.status(standby).Config.Digest != before })
@@ -277,7 +280,8 @@ func (f *fleet) changePassword() {
 }
 
 func (f *fleet) skipNode() {
-	standby, changed := f.hosts[1], f.edit("delay: 2s", "delay: 1s")
+	standby := f.hosts[1]
+	changed := f.edit("delay: 2s", "delay: 1s")
 	hasAlarm := func(code string) func() bool {
 		return func() bool {
 			return slices.ContainsFunc(f.status(f.hosts[0]).Alarms, func(a control.Alarm) bool { return a.Code == code })

@@ -11,7 +11,8 @@ import (
 // adding or removing a node does not reorder the others. If main is empty, hashing selects it too.
 func AutoOrder(service, main string, nodes []Node) []string {
 	order := make([]string, len(nodes))
-	site, weight := make(map[string]string, len(nodes)), make(map[string]uint64, len(nodes))
+	site := make(map[string]string, len(nodes))
+	weight := make(map[string]uint64, len(nodes))
 	for i, n := range nodes {
 		order[i] = n.Name
 		site[n.Name], weight[n.Name] = n.Site, rendezvous(service, n.Name)

@@ -13,7 +13,8 @@ func (d *decider) candidates(s Service, w overrides) []Candidate {
 	}
 	out := make([]Candidate, len(order))
 	for i, name := range order {
-		node, view := d.nodes[name], d.in.Views[name]
+		node := d.nodes[name]
+		view := d.in.Views[name]
 		st := view.Services[s.Name]
 		c := &out[i]
 		*c = Candidate{
@@ -25,7 +26,8 @@ func (d *decider) candidates(s Service, w overrides) []Candidate {
 	}
 	holdDownSuperseded(&s, out)
 	for i := range out {
-		c, st := &out[i], &out[i].state
+		c := &out[i]
+		st := &out[i].state
 		if failed := c.failedSuccessor(out); failed != "" && !w.drainedEverywhere {
 			c.takeBack(failed, w)
 		} else {
@@ -37,7 +39,8 @@ func (d *decider) candidates(s Service, w overrides) []Candidate {
 		c.Holds = st.Announcing && (c.Alive || c.Usable())
 		c.stopping = st.Fitness == Drained
 		c.incumbent = c.Holds && c.Usable() && (c.Fitness < Ready || s.Sticky && !st.Young) || c.reclaims(s)
-		c.preference, c.staysOnTie = s.preference(c.Node, st.Penalty), s.Preferences != nil && c.Holds
+		c.preference = s.preference(c.Node, st.Penalty)
+		c.staysOnTie = s.Preferences != nil && c.Holds
 	}
 	return out
 }
@@ -56,7 +59,8 @@ func (c *Candidate) applyFailureDetection(view View) {
 	case c.state.Witness == RouteDoubtful && c.state.Announcing:
 		c.state.Converged = false
 	case c.state.Witness == RouteGone && c.state.Announcing:
-		c.state.Exported, c.state.Converged = false, false
+		c.state.Exported = false
+		c.state.Converged = false
 		c.limit(Stuck, Reason{CodeRouteGone, "every router lost the node's route while it should announce"})
 	}
 	if c.state.Overdue {
@@ -74,7 +78,8 @@ func (s *State) Limit(most Fitness, why Reason) { limit(&s.Fitness, &s.Reason, m
 // reason, since a node that is only held down counts as healthy.
 func (s *State) Impair(why Reason) {
 	if s.heldDown() {
-		s.Fitness, s.Soon = Ready, false
+		s.Fitness = Ready
+		s.Soon = false
 	}
 	s.Limit(Trial, why)
 }

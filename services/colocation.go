@@ -56,7 +56,8 @@ func (d *decider) electSite(all []*Service) *siteElection {
 			members = append(members, member{s, candidates})
 		}
 	}
-	group, switches := all[0].Colocation(), d.overridesFor(all[0].Name).siteSwitches
+	group := all[0].Colocation()
+	switches := d.overridesFor(all[0].Name).siteSwitches
 	sites := rankSites(group, members, switches, asReported)
 	out := &siteElection{
 		Placement:  Placement{Group: group.Name},

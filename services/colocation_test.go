@@ -26,7 +26,9 @@ func reports(fitness Fitness, code Code, service string, nodes ...string) cluste
 	return func(in *Inputs) {
 		for _, node := range nodes {
 			state := in.Views[node].Services[service]
-			state.Fitness, state.Code, state.Soon = fitness, code, code == CodeFailback
+			state.Fitness = fitness
+			state.Code = code
+			state.Soon = code == CodeFailback
 			in.Views[node].Services[service] = state
 		}
 	}
@@ -53,10 +55,14 @@ func TestGroupAndSiteElection(t *testing.T) {
 	down := func(service string, nodes ...string) clusterChange {
 		return reports(Out, CodeCheckDown, service, nodes...)
 	}
-	lost, recovered := down("atm", "a1", "a2"), reports(Ready, CodeHealthy, "atm", "a1", "a2")
-	holdDown, freeze := reports(Trial, CodeFailback, "atm", "a1", "a2"), commands(Intent{Kind: Freeze})
-	pinPOS, aToB := commands(Intent{Kind: Pin, Service: "pos", Node: "b1"}), commands(Intent{Kind: Pin, From: "A", Site: "B"})
-	bToA, atmToB := commands(Intent{Kind: Pin, From: "B", Site: "A"}), commands(Intent{Kind: Pin, Service: "atm", Site: "B"})
+	lost := down("atm", "a1", "a2")
+	recovered := reports(Ready, CodeHealthy, "atm", "a1", "a2")
+	holdDown := reports(Trial, CodeFailback, "atm", "a1", "a2")
+	freeze := commands(Intent{Kind: Freeze})
+	pinPOS := commands(Intent{Kind: Pin, Service: "pos", Node: "b1"})
+	aToB := commands(Intent{Kind: Pin, From: "A", Site: "B"})
+	bToA := commands(Intent{Kind: Pin, From: "B", Site: "A"})
+	atmToB := commands(Intent{Kind: Pin, Service: "atm", Site: "B"})
 	sticky := func(in *Inputs) { in.Services[1].Sticky = true }
 	thirdSite := func(in *Inputs) { in.Nodes[2].Site = "C" }
 	ungrouped := func(in *Inputs) {

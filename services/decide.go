@@ -89,7 +89,9 @@ func (d *decider) releaseDrainedNodes(out *Decision) {
 		}
 		c.Chosen = false
 		if c.Node == d.in.Self {
-			out.Verdict, out.Rank, out.Reason = Withdraw, 0, c.Reason
+			out.Verdict = Withdraw
+			out.Rank = 0
+			out.Reason = c.Reason
 		}
 	}
 }
@@ -144,7 +146,8 @@ func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) in
 	if least == Drained && served {
 		least = Trial
 	}
-	ranks, asked := ranking{want: want}, 0
+	ranks := ranking{want: want}
+	asked := 0
 	for i := range group {
 		c := &group[i]
 		c.Remedy = remedies[c.Reason.Code]
@@ -195,7 +198,8 @@ func (c *Candidate) lacksRouter() bool {
 // compareCandidates orders by traffic share, the group's site, latest operator override, frozen rank, fitness, having a router,
 // incumbency (earlier term first), preference, spare capacity and configured order.
 func compareCandidates(a, b Candidate) int {
-	frozen, keep := 0, 0
+	frozen := 0
+	keep := 0
 	if a.frozen && b.frozen {
 		frozen = cmp.Compare(a.state.Rank, b.state.Rank)
 	}

@@ -171,7 +171,9 @@ func randomInputs(r *rand.Rand) Inputs {
 		case 1:
 			w.Node = ""
 		case 2:
-			w.Service, w.Node, w.Site = "", "", n.Site
+			w.Service = ""
+			w.Node = ""
+			w.Site = n.Site
 		case 3:
 			w.Kind = Pin
 		case 4:
@@ -187,7 +189,9 @@ func randomInputs(r *rand.Rand) Inputs {
 // successor's route has converged.
 func checkDecision(t *testing.T, in Inputs, s Service, d Decision) {
 	t.Helper()
-	left, right, ranks := Unknown, Ready, map[string]int{}
+	left := Unknown
+	right := Ready
+	ranks := map[string]int{}
 	taken := false
 	for _, c := range d.Candidates {
 		group := ""

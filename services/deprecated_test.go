@@ -28,7 +28,8 @@ func TestDeprecatedTrackerMethodsMatchReplacements(t *testing.T) {
 }
 
 func TestDeprecatedFunctionsMatchReplacements(t *testing.T) {
-	in, failure := twoSites(), Failure{Kind: "site", Name: "A"}
+	in := twoSites()
+	failure := Failure{Kind: "site", Name: "A"}
 	decision := Decide(in).Decisions[0]
 	for name, results := range map[string][2]any{
 		"Imagine": {Imagine(in, failure), Simulate(in, failure)},

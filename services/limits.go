@@ -50,7 +50,8 @@ func (in Inputs) demoteMinorityStandbys() {
 
 // decideWithinQuorum decides without the candidates that are barred, and names the services that lose an announcer by that.
 func (in Inputs) decideWithinQuorum() (decisions []Decision, denied map[string]bool) {
-	decisions, denied = Decide(in).Decisions, map[string]bool{}
+	decisions = Decide(in).Decisions
+	denied = map[string]bool{}
 	for i := range decisions {
 		s := &in.Services[i]
 		decisions[i].Candidates = slices.DeleteFunc(decisions[i].Candidates, func(c Candidate) bool {
@@ -76,9 +77,11 @@ func (in Inputs) endCutOffs() {
 			if state.Code != CodeCutOff {
 				continue
 			}
-			state.Fitness, state.Reason = Ready, Reason{CodeHealthy, "no longer cut off"}
+			state.Fitness = Ready
+			state.Reason = Reason{CodeHealthy, "no longer cut off"}
 			if state.Soon { // the cut-off was hiding a hold-down
-				state.Fitness, state.Code = Trial, CodeFailback
+				state.Fitness = Trial
+				state.Code = CodeFailback
 			}
 			view.Services[name] = state
 		}

@@ -7,8 +7,11 @@ import (
 
 func TestPredictWithQuorumAndCutOff(t *testing.T) {
 	cutOff := State{Fitness: Stuck, Reason: Reason{Code: CodeCutOff}}
-	backup, heldDown := cutOff, cutOff
-	backup.Announcing, backup.Rank, heldDown.Soon = true, 4, true
+	backup := cutOff
+	heldDown := cutOff
+	backup.Announcing = true
+	backup.Rank = 4
+	heldDown.Soon = true
 	ready := State{Fitness: Ready}
 	for _, tt := range []struct {
 		name        string
@@ -30,7 +33,9 @@ func TestPredictWithQuorumAndCutOff(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			in := AllHealthy(twoSites().Nodes, []Service{{Name: "atm", Order: strings.Fields(tt.order), Announcers: 1}})
-			in.Self, in.Quorum, in.Views["b1"].Services["atm"] = "a1", tt.quorum, tt.b1
+			in.Self = "a1"
+			in.Quorum = tt.quorum
+			in.Views["b1"].Services["atm"] = tt.b1
 			var failures []Failure
 			for text := range strings.FieldsSeq(tt.fail) {
 				failure, err := ParseFailure(text, in)
@@ -39,7 +44,8 @@ func TestPredictWithQuorumAndCutOff(t *testing.T) {
 				}
 				failures = append(failures, failure)
 			}
-			got, lost := Predict(in, nil, failures...).Services[0], tt.want == ""
+			got := Predict(in, nil, failures...).Services[0]
+			lost := tt.want == ""
 			if strings.Join(got.After, " ") != tt.want || got.Lost != lost || got.NoQuorum != lost {
 				t.Errorf("got %+v, want it at %q", got, tt.want)
 			}
@@ -48,7 +54,8 @@ func TestPredictWithQuorumAndCutOff(t *testing.T) {
 }
 
 func TestSimulateEndsTheCutOffOfEveryBackup(t *testing.T) {
-	in, backups := twoSites(), []string{"b1", "b2"}
+	in := twoSites()
+	backups := []string{"b1", "b2"}
 	for _, node := range backups {
 		in.Views[node].Services["atm"] = State{Fitness: Stuck, Reason: Reason{Code: CodeCutOff}, Announcing: true}
 	}

@@ -55,7 +55,9 @@ func (d *decider) overridesFor(service string) overrides {
 		case i.Kind == Pin && i.From != "":
 			w.siteSwitches = append(w.siteSwitches, i)
 		case i.Kind == Pin && i.Clock > w.pinned:
-			w.pin, w.pinSite, w.pinned = i.Node, i.Site, i.Clock
+			w.pin = i.Node
+			w.pinSite = i.Site
+			w.pinned = i.Clock
 		case i.Kind == Shift && i.Clock > w.shift.Clock:
 			w.shift = i
 		case i.Kind == Freeze:

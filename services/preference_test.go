@@ -6,11 +6,13 @@ import (
 )
 
 func TestPreferences(t *testing.T) {
-	ready, active := State{Fitness: Ready}, State{Fitness: Ready, Announcing: true}
+	ready := State{Fitness: Ready}
+	active := State{Fitness: Ready, Announcing: true}
 	less := func(s State, penalty int) State { s.Penalty = penalty; return s }
 	failed := State{Fitness: Out, Reason: Reason{Code: CodeCheckDown}}
 	graded := Service{Announcers: 1, Preferences: map[string]int{"a": 110, "b": 100, "c": 100}}
-	sticky, shared := graded, Service{Preferences: map[string]int{"a": 2, "b": 2, "c": 1}}
+	sticky := graded
+	shared := Service{Preferences: map[string]int{"a": 2, "b": 2, "c": 1}}
 	sticky.Sticky = true
 	for name, c := range map[string]struct {
 		service Service
@@ -30,10 +32,12 @@ func TestPreferences(t *testing.T) {
 		"all fail, and announce": {Service{KeepDown: true, Always: true}, [3]State{{Fitness: Out}, failed, failed}, "b"},
 		"one is not checked yet": {Service{KeepDown: true, Always: true}, [3]State{failed, failed, {}}, ""},
 	} {
-		c.service.Name, c.service.Order = "s", []string{"a", "b", "c"}
+		c.service.Name = "s"
+		c.service.Order = []string{"a", "b", "c"}
 		in := Inputs{Services: []Service{c.service}, Views: map[string]View{}, Certainty: Settled, Budget: -1}
 		for i, node := range c.service.Order {
-			in.Nodes, in.Views[node] = append(in.Nodes, Node{Name: node}), View{Alive: true, Services: map[string]State{"s": c.states[i]}}
+			in.Nodes = append(in.Nodes, Node{Name: node})
+			in.Views[node] = View{Alive: true, Services: map[string]State{"s": c.states[i]}}
 		}
 		var got []string
 		for _, in.Self = range c.service.Order {

@@ -18,7 +18,8 @@ func (r *ranking) hasRoomFor(c *Candidate) bool {
 }
 
 func (r *ranking) elect(c *Candidate) {
-	c.Chosen, c.Rank = true, r.elected-r.retries
+	c.Chosen = true
+	c.Rank = r.elected - r.retries
 	r.elected++
 	if c.retries() {
 		r.retries++

@@ -3,8 +3,10 @@ package services
 import "testing"
 
 func TestRetryDisplacesNoActiveNode(t *testing.T) {
-	standby, active := State{Fitness: Ready}, State{Fitness: Ready, Announcing: true}
-	retrying, stuck := State{Fitness: Ready, Announcing: true, Retrying: true}, State{Fitness: Stuck, Announcing: true, Retrying: true}
+	standby := State{Fitness: Ready}
+	active := State{Fitness: Ready, Announcing: true}
+	retrying := State{Fitness: Ready, Announcing: true, Retrying: true}
+	stuck := State{Fitness: Stuck, Announcing: true, Retrying: true}
 	for name, tt := range map[string]struct {
 		announcers int
 		states     [3]State

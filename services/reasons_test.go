@@ -22,10 +22,12 @@ func TestEnumerationsAsText(t *testing.T) {
 			switch want.(type) {
 			case Fitness:
 				f := Ready
-				err, got = f.UnmarshalText([]byte(name)), &f
+				err = f.UnmarshalText([]byte(name))
+				got = &f
 			case Verdict:
 				v := Announce
-				err, got = v.UnmarshalText([]byte(name)), &v
+				err = v.UnmarshalText([]byte(name))
+				got = &v
 			}
 			least := map[bool]string{true: want.String(), false: "unknown undecided"}[name != "newer"]
 			if err != nil || !strings.Contains(least, got.String()) {

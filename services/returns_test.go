@@ -8,7 +8,8 @@ import (
 
 func TestSupersedes(t *testing.T) {
 	const worstRank = 2
-	silent, paused := State{Announcing: true, Term: 1}, State{Announcing: true, Term: 1, PausedInTerm: 2}
+	silent := State{Announcing: true, Term: 1}
+	paused := State{Announcing: true, Term: 1, PausedInTerm: 2}
 	for name, tt := range map[string]struct {
 		successor, other State
 		want             bool
@@ -47,7 +48,9 @@ func steppedDown(node string) setting { return edit(node, func(s *State) { s.Cod
 
 func TestMoveIsUndoneWhenTheSuccessorStepsDown(t *testing.T) {
 	const undone, goesOn = "[a1:0] announce move-undone", "[b1:0] hold handover"
-	drain, waits, failed := withOverrides("drain a1"), handsOver("a1"), steppedDown("a2")
+	drain := withOverrides("drain a1")
+	waits := handsOver("a1")
+	failed := steppedDown("a2")
 	takesBack := edit("a1", func(s *State) { s.TakesBackFrom = "a2" })
 	for _, tt := range []rule{
 		{"in spite of the drain", "a1=r+1 a2=k2 b1=r", "a1", with(drain, waits, failed), undone},

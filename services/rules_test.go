@@ -27,9 +27,12 @@ func parseView(text string) View {
 	for _, c := range text[1:] {
 		switch c {
 		case '+':
-			st.Announcing, st.Exported, st.Converged = true, true, true
+			st.Announcing = true
+			st.Exported = true
+			st.Converged = true
 		case '=':
-			st.Announcing, st.Exported = true, true
+			st.Announcing = true
+			st.Exported = true
 		case '~':
 			st.Announcing = true
 		case '*':
@@ -47,7 +50,8 @@ func parseView(text string) View {
 		case '&':
 			v.Fresh = true
 		case '!':
-			v.Alive, v.Lost = false, true
+			v.Alive = false
+			v.Lost = true
 		case '?':
 			st.Witness = SeesRoute
 		case 'x':
@@ -131,7 +135,8 @@ func withOverrides(words ...string) setting {
 			w := Intent{Clock: uint64(i + 1)} //nolint:gosec // a few words
 			switch w.Kind = map[string]IntentKind{"drain": Drain, "pin": Pin, "freeze": Freeze, "failback": Failback}[f[0]]; {
 			case w.Kind == Pin:
-				w.Service, w.Node = "s", f[1]
+				w.Service = "s"
+				w.Node = f[1]
 			case len(f) == 1:
 			case f[1][0] == '@':
 				w.Site = f[1][1:]
@@ -158,13 +163,15 @@ func blame(on Dependency) setting {
 }
 
 func refused(in *Inputs, _ *Service) {
-	in.Refused, in.Routed = "the key is wrong", map[string]string{"s": "a1"}
+	in.Refused = "the key is wrong"
+	in.Routed = map[string]string{"s": "a1"}
 }
 
 // rejected has peers reject the node a2.
 func rejected(unsynced bool) setting {
 	return func(in *Inputs, _ *Service) {
-		in.Refused, in.Unsynced = "its key is not trusted", unsynced
+		in.Refused = "its key is not trusted"
+		in.Unsynced = unsynced
 		st := in.Views["a2"].Services["s"]
 		st.Limit(Stuck, Reason{CodeRefused, in.Refused})
 		in.Views["a2"].Services["s"] = st

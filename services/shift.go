@@ -66,12 +66,14 @@ func (d *decider) electWithShift(s Service, w overrides, group []Candidate, serv
 	if shift == nil || shift.Ended != "" || shift.From == "" {
 		return d.electActiveNodes(s, group, served)
 	}
-	shift.Percent, shift.Paused = min(max(shift.Percent, 0), AllTraffic), w.frozen > shift.Override.Clock
+	shift.Percent = min(max(shift.Percent, 0), AllTraffic)
+	shift.Paused = w.frozen > shift.Override.Clock
 	group[candidateIndex(group, shift.From)].Share = AllTraffic - shift.Percent
 	target := &group[candidateIndex(group, shift.To)]
 	target.Share = shift.Percent
 	if shift.Splits() {
-		s.Announcers, shift.Unshared = 2, target.state.Shift.Unshared
+		s.Announcers = 2
+		shift.Unshared = target.state.Shift.Unshared
 	}
 	wanted := d.electActiveNodes(s, group, served)
 	for i := range group {
@@ -104,7 +106,8 @@ func operatorShift(w overrides, group []Candidate) *TrafficShift {
 	if shift.Ended != "" {
 		return shift
 	}
-	shift.From, shift.To = shiftSource(group, isTarget), target.Node
+	shift.From = shiftSource(group, isTarget)
+	shift.To = target.Node
 	switch {
 	case !target.takesShare():
 	case started(target):
@@ -156,7 +159,8 @@ func (d *decider) applyShare(out *Decision) {
 		return c.Share > 0 && c.Alive && c.isActive() && c.state.Exported && c.state.Share == 0
 	}
 	if other, found := firstMatch(out.Candidates, unweighted); found && !self.state.Announcing {
-		out.Verdict, out.Reason = Withdraw, Reason{CodeHandover, "waiting for " + other.Node + " to announce its share"}
+		out.Verdict = Withdraw
+		out.Reason = Reason{CodeHandover, "waiting for " + other.Node + " to announce its share"}
 		return
 	}
 	out.Share = self.Share

@@ -67,8 +67,11 @@ func TestSplits(t *testing.T) {
 
 func TestOperatorShift(t *testing.T) {
 	pace := Schedule{Percent: 50, Step: 10}
-	toB1, toB := Intent{Kind: Shift, Node: "b1", Schedule: pace}, Intent{Kind: Shift, Site: "B", Schedule: pace}
-	freeze, leaveA, leaveC := Intent{Kind: Freeze}, Intent{Kind: Pin, From: "A", Site: "C"}, Intent{Kind: Pin, From: "C", Site: "A"}
+	toB1 := Intent{Kind: Shift, Node: "b1", Schedule: pace}
+	toB := Intent{Kind: Shift, Site: "B", Schedule: pace}
+	freeze := Intent{Kind: Freeze}
+	leaveA := Intent{Kind: Pin, From: "A", Site: "C"}
+	leaveC := Intent{Kind: Pin, From: "C", Site: "A"}
 	degraded := edit("a1", func(s *State) { s.Code = CodeDegraded })
 	from := func(source string, percent int) *TrafficShift {
 		return &TrafficShift{From: source, To: "b1", Percent: percent, Goal: 50}

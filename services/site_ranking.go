@@ -49,7 +49,8 @@ func rankSites(g *Group, members []member, switches []Intent, assume assumption)
 // The configured preference breaks a tie.
 func compareSites(a, b siteScore) int {
 	incumbency := cmp.Or(cmp.Compare(b.active, a.active), cmp.Compare(len(b.terms), len(a.terms)))
-	frozen, keep := 0, 0
+	frozen := 0
+	keep := 0
 	if a.frozen && b.frozen {
 		frozen = incumbency
 	}
@@ -133,7 +134,8 @@ func (s *siteScore) addIncumbency(m member) {
 		if c.Site != s.site {
 			continue
 		}
-		s.overrideClock, s.frozen = max(s.overrideClock, c.overrideClock), s.frozen || c.frozen
+		s.overrideClock = max(s.overrideClock, c.overrideClock)
+		s.frozen = s.frozen || c.frozen
 		s.reclaims = s.reclaims || c.state.Displaced && c.Fitness == Ready
 		if c.Holds && !c.state.Unproven {
 			terms, active = append(terms, c.state.Term), active || m.activeOn(c)

@@ -11,7 +11,8 @@ import (
 // groupOf returns a colocated group of the services m1, m2 and so on, which prefers the sites in
 // alphabetical order. The first member describes the nodes, and the overrides.
 func groupOf(members ...rule) Inputs {
-	in, group := members[0].inputs(), Group{Name: "payments"}
+	in := members[0].inputs()
+	group := Group{Name: "payments"}
 	for _, n := range in.Nodes {
 		group.Sites = append(group.Sites, n.Site)
 	}
@@ -20,7 +21,8 @@ func groupOf(members ...rule) Inputs {
 	for i, m := range members {
 		own := m.inputs()
 		s := own.Services[0]
-		s.Name, s.Groups = fmt.Sprint("m", i+1), []Group{group}
+		s.Name = fmt.Sprint("m", i+1)
+		s.Groups = []Group{group}
 		in.Services = append(in.Services, s)
 		for node, v := range own.Views {
 			in.Views[node].Services[s.Name] = v.Services["s"]
@@ -34,7 +36,8 @@ func on(nodes string, set ...setting) rule { return rule{nodes: nodes, set: set}
 func unproven(node string) setting { return edit(node, func(s *State) { s.Unproven = true }) }
 
 func TestSiteRanking(t *testing.T) {
-	freeze, aToC := overridden(Intent{Kind: Freeze}), overridden(Intent{Kind: Pin, From: "A", Site: "C"})
+	freeze := overridden(Intent{Kind: Freeze})
+	aToC := overridden(Intent{Kind: Pin, From: "A", Site: "C"})
 	for name, tt := range map[string]struct {
 		members []rule
 		want    string

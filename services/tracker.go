@@ -83,7 +83,8 @@ func (t *Tracker) Observe(h Health, r Reason, now time.Time) {
 	if t.health == HealthUp && h == HealthLimited && r.Code != CodeMaintenance {
 		t.Penalise(now)
 	}
-	t.health, t.reason = h, r
+	t.health = h
+	t.reason = r
 	t.recordTransition(was, true, now)
 }
 
@@ -93,7 +94,8 @@ const sessionRetryWindow = time.Second
 
 // Routed records why routes cannot be advertised. A Reason without a code means that they can.
 func (t *Tracker) Routed(why Reason, now time.Time) {
-	was, before := t.eligible(), t.damping
+	was := t.eligible()
+	before := t.damping
 	t.noRoute = why
 	t.recordTransition(was, now.Sub(t.penaltyAt) >= sessionRetryWindow, now)
 	switch {
@@ -107,7 +109,8 @@ func (t *Tracker) Routed(why Reason, now time.Time) {
 // ExcuseRouterLoss takes back the penalty for the present loss of its routers, because every node has lost them.
 func (t *Tracker) ExcuseRouterLoss() {
 	if t.excusable != nil {
-		t.damping, t.excusable = *t.excusable, nil
+		t.damping = *t.excusable
+		t.excusable = nil
 	}
 }
 
@@ -131,7 +134,8 @@ func (t *Tracker) Starting() bool { return !t.failed }
 // after recovery counts.
 func (t *Tracker) DecideHoldDown(held bool) {
 	if t.eligible() && !t.decided {
-		t.decided, t.holdDownOver = true, t.holdDownOver || !held
+		t.decided = true
+		t.holdDownOver = t.holdDownOver || !held
 	}
 }
 
@@ -139,7 +143,9 @@ func (t *Tracker) DecideHoldDown(held bool) {
 // eligible. It ends damping but keeps the penalty, so a node that keeps flapping is damped again.
 func (t *Tracker) ApproveFailback() bool {
 	if t.eligible() {
-		t.holdDownOver, t.resumable, t.damped = true, false, false
+		t.holdDownOver = true
+		t.resumable = false
+		t.damped = false
 	}
 	return t.eligible()
 }
@@ -147,7 +153,8 @@ func (t *Tracker) ApproveFailback() bool {
 // EndHoldDown ends hold-down because the node is the best announcer.
 func (t *Tracker) EndHoldDown() {
 	if t.eligible() && !t.holdDownOver {
-		t.holdDownOver, t.resumable = true, true
+		t.holdDownOver = true
+		t.resumable = true
 	}
 }
 
@@ -173,7 +180,10 @@ func (t *Tracker) ResumeHoldDown(now time.Time) {
 // RestartHoldDown restarts hold-down after a recovery or a stall, during which another node may have taken
 // over.
 func (t *Tracker) RestartHoldDown(now time.Time) {
-	t.since, t.decided, t.holdDownOver, t.resumable = now, false, false, false
+	t.since = now
+	t.decided = false
+	t.holdDownOver = false
+	t.resumable = false
 }
 
 // State returns the fitness, and when its hold-down or damping timer expires (zero if none is running).
@@ -216,7 +226,8 @@ func (t *Tracker) Penalise(now time.Time) {
 	if d.Penalty <= 0 {
 		return
 	}
-	t.penalty, t.penaltyAt = t.decayedPenalty(now)+float64(d.Penalty), now
+	t.penalty = t.decayedPenalty(now) + float64(d.Penalty)
+	t.penaltyAt = now
 	t.damped = t.damped || t.penalty >= float64(d.Suppress)
 }
 

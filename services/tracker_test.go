@@ -8,7 +8,8 @@ import (
 
 func TestTracker(t *testing.T) {
 	t0 := time.Date(2026, 11, 29, 3, 0, 0, 0, time.UTC)
-	healthy, sick := Reason{CodeHealthy, "2 of 2 servers up"}, Reason{CodePoolDown, "0 of 2 servers up"}
+	healthy := Reason{CodeHealthy, "2 of 2 servers up"}
+	sick := Reason{CodePoolDown, "0 of 2 servers up"}
 	type step struct {
 		at     time.Duration
 		health Health // HealthUnknown: only time passes
@@ -153,7 +154,8 @@ func TestSessionResetsOfOneIncidentAreOneFlap(t *testing.T) {
 
 func TestTrackerStarting(t *testing.T) {
 	now := time.Now()
-	up, down := func(tr *Tracker) { tr.Observe(HealthUp, Reason{}, now) }, func(tr *Tracker) { tr.Observe(HealthDown, Reason{}, now) }
+	up := func(tr *Tracker) { tr.Observe(HealthUp, Reason{}, now) }
+	down := func(tr *Tracker) { tr.Observe(HealthDown, Reason{}, now) }
 	silent := func(tr *Tracker) { tr.Routed(Reason{CodeNoRouter, "no session"}, now) }
 	for _, tt := range []struct {
 		name     string
@@ -340,7 +342,8 @@ func TestFailedExportRestoresTheRestOfAHoldDown(t *testing.T) {
 		"manual":           {FailbackManual, HealthDown, time.Second, Ready},
 		"never":            {FailbackNever, HealthDown, time.Second, Ready},
 	} {
-		now, tracker := time.Unix(1e9, 0), NewTracker(Rules{Failback: tt.mode, Delay: time.Minute})
+		now := time.Unix(1e9, 0)
+		tracker := NewTracker(Rules{Failback: tt.mode, Delay: time.Minute})
 		tracker.Observe(tt.before, Reason{}, now)
 		tracker.Observe(HealthUp, Reason{}, now)
 		tracker.DecideHoldDown(false)

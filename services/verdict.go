@@ -22,11 +22,13 @@ func (d *decider) verdict(s Service, w overrides, split [][]Candidate, out *Deci
 	case self.Chosen:
 		d.decideTakeover(s, group, self, out)
 	case self.Fitness == Unknown:
-		out.Verdict, out.Reason = Undecided, self.Reason
+		out.Verdict = Undecided
+		out.Reason = self.Reason
 	case self.state.Announcing, out.Everywhere && (self.state.Resumes || d.in.lastResort(&s, group) == self.Node):
 		d.decideHandover(s, w, group, self, out)
 	default:
-		out.Verdict, out.Reason = Withdraw, self.Reason
+		out.Verdict = Withdraw
+		out.Reason = self.Reason
 	}
 	if out.Verdict == Hold {
 		out.Rank = len(s.Order)
@@ -40,7 +42,8 @@ func candidateIndex(cands []Candidate, node string) int {
 
 // decideTakeover gives an elected node its verdict, deferring a takeover that risks split brain.
 func (d *decider) decideTakeover(s Service, group []Candidate, self Candidate, out *Decision) {
-	out.Verdict, out.Rank = Announce, self.Rank
+	out.Verdict = Announce
+	out.Rank = self.Rank
 	out.Reason = Reason{CodeChosen, fmt.Sprintf("%s, rank %d; %s", self.Fitness.Describe(), self.Rank, self.Reason.Evidence)}
 	if self.Reason.Code == CodePinned || self.takesBack {
 		out.Reason.Code = self.Reason.Code
@@ -51,10 +54,12 @@ func (d *decider) decideTakeover(s Service, group []Candidate, self Candidate, o
 	active := func(c Candidate) bool { return c.Holds && c.Fitness > Stuck }
 	switch routed := d.in.Routed[s.Name]; {
 	case d.in.Certainty == Settling:
-		out.Verdict, out.Reason = Undecided, Reason{CodeSettling, "waiting for the state of all nodes"}
+		out.Verdict = Undecided
+		out.Reason = Reason{CodeSettling, "waiting for the state of all nodes"}
 	case d.in.LacksQuorum():
 		why := fmt.Sprintf("%d of %d nodes are reachable; a takeover requires quorum", d.in.liveNodes(), len(d.in.Nodes))
-		out.Verdict, out.Reason = Withdraw, Reason{CodeNoQuorum, why}
+		out.Verdict = Withdraw
+		out.Reason = Reason{CodeNoQuorum, why}
 	case d.in.Refused != "" && routed != "":
 		out.Verdict = Withdraw
 		out.Reason = Reason{CodeRefused, fmt.Sprintf("%s; and the routers show that %s announces", d.in.Refused, routed)}
@@ -103,9 +108,11 @@ func (d *decider) decideHandover(s Service, w overrides, group []Candidate, self
 	missing := pendingSuccessors(group, out.Candidates)
 	switch {
 	case w.drainedEverywhere && out.Draining && !self.state.Waited:
-		out.Verdict, out.Reason = Hold, self.Reason
+		out.Verdict = Hold
+		out.Reason = self.Reason
 	case w.drainedEverywhere:
-		out.Verdict, out.Reason = Withdraw, self.Reason
+		out.Verdict = Withdraw
+		out.Reason = self.Reason
 	case out.Everywhere:
 		d.decideAllDown(s, group, self, out)
 	case self.Fitness <= Out:
@@ -114,9 +121,11 @@ func (d *decider) decideHandover(s Service, w overrides, group []Candidate, self
 		out.Verdict = Hold
 		out.Reason = Reason{CodeHandover, "announces until these are exported: " + missing}.and(self.Reason.Evidence)
 	case out.Draining && !self.state.Waited:
-		out.Verdict, out.Reason = Hold, self.Reason
+		out.Verdict = Hold
+		out.Reason = self.Reason
 	default:
-		out.Verdict, out.Reason = Withdraw, self.Reason
+		out.Verdict = Withdraw
+		out.Reason = self.Reason
 	}
 }
 
@@ -141,19 +150,23 @@ func (d *decider) decideAfterLocalFailure(s Service, self Candidate, missing str
 	switch {
 	case out.Counts && d.in.Budget == 0:
 		// Peers may be about to detect the same fault, which would leave no active node.
-		out.Verdict, out.Degraded = Hold, true
+		out.Verdict = Hold
+		out.Degraded = true
 		out.Reason = Reason{CodeBrake, "a shared dependency failed, and max_withdrawals is reached"}.and(self.Reason.Evidence)
 	case (s.KeepDown || braked) && missing != "":
 		// The same fault may hit the successor a moment later, so the last active node must not withdraw yet.
-		out.Verdict, out.Degraded = Hold, true
+		out.Verdict = Hold
+		out.Degraded = true
 		out.Reason = Reason{CodeHandover, "unhealthy, but announces until these are exported: " + missing}.and(self.Reason.Evidence)
 	case s.KeepDown && !self.state.Waited:
 		// It may also hit nodes that already announce: all would withdraw at once, each relying on the others.
-		out.Verdict, out.Degraded = Hold, true
+		out.Verdict = Hold
+		out.Degraded = true
 		why := "unhealthy, but announces for drain_time in case the other nodes fail too"
 		out.Reason = Reason{CodeHandover, why}.and(self.Reason.Evidence)
 	default:
-		out.Verdict, out.Reason = Withdraw, self.Reason
+		out.Verdict = Withdraw
+		out.Reason = self.Reason
 		d.countWithdrawal(out)
 	}
 }
@@ -170,21 +183,25 @@ func (d *decider) decideAllDown(s Service, group []Candidate, self Candidate, ou
 	last := d.in.lastResort(&s, group)
 	switch other := last != "" && last != self.Node; {
 	case s.KeepDown && last == self.Node:
-		out.Verdict, out.Degraded = Announce, true
+		out.Verdict = Announce
+		out.Degraded = true
 		out.Reason = Reason{CodeKeptDown, "no node can serve, the last active node keeps announcing"}.and(self.Reason.Evidence)
 	case other && s.KeepDown && self.state.Announcing && !announcesAsLastResort(group[candidateIndex(group, last)]):
 		// Until their views converge, two nodes might each treat the other as the last active node.
-		out.Verdict, out.Degraded = Hold, true
+		out.Verdict = Hold
+		out.Degraded = true
 		why := "no node can serve; announcing until " + last + " takes over and routing converges"
 		out.Reason = Reason{CodeKeptDown, why}.and(self.Reason.Evidence)
 	case other && (s.KeepDown || d.in.Budget >= 0 && !local):
 		out.Verdict = Withdraw
 		out.Reason = Reason{CodeBetterNode, "no node can serve, and " + last + " keeps announcing as the last active node"}
 	case d.in.Budget == 0 && !local:
-		out.Verdict, out.Degraded = Announce, true
+		out.Verdict = Announce
+		out.Degraded = true
 		out.Reason = Reason{CodeBrake, "it fails on every node at once, and max_withdrawals is reached"}.and(self.Reason.Evidence)
 	default:
-		out.Verdict, out.Reason = Withdraw, self.Reason
+		out.Verdict = Withdraw
+		out.Reason = self.Reason
 		d.countWithdrawal(out)
 	}
 }

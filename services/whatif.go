@@ -56,7 +56,8 @@ func Simulate(in Inputs, failures ...Failure) Inputs {
 			v := out.Views[n.Name]
 			switch {
 			case f.Kind == "node" && f.Name == n.Name, f.Kind == "site" && f.Name == n.Site:
-				v.Alive, v.Lost = false, false
+				v.Alive = false
+				v.Lost = false
 			case f.Kind == "service" && f.Node == n.Name:
 				failService(v.Services, in.Services, f.Name)
 			}
@@ -89,7 +90,8 @@ func failService(states map[string]State, all []Service, name string) {
 	for _, s := range all {
 		if s.Is(name) {
 			st := states[s.Name]
-			st.Fitness, st.Reason = Out, Reason{CodeCheckDown, simulatedFailure}
+			st.Fitness = Out
+			st.Reason = Reason{CodeCheckDown, simulatedFailure}
 			states[s.Name] = st
 		}
 	}
@@ -138,8 +140,12 @@ func (in Inputs) applyPlan(p Plan) bool {
 			}
 			changed = changed || st.Announcing != is || is && st.Rank != c.Rank
 			changed = changed || is && st.Retrying
-			st.Unproven, st.Retrying = st.Unproven && !is, st.Retrying && !is
-			st.Announcing, st.Exported, st.Converged, st.Rank = is, is, is, c.Rank
+			st.Unproven = st.Unproven && !is
+			st.Retrying = st.Retrying && !is
+			st.Announcing = is
+			st.Exported = is
+			st.Converged = is
+			st.Rank = c.Rank
 			if services := in.Views[c.Node].Services; services != nil {
 				services[d.Service] = st
 			}

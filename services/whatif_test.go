@@ -243,9 +243,12 @@ func TestPredictPlacesAColocatedGroupOnce(t *testing.T) {
 }
 
 func TestCompareTellsRemovedFromLost(t *testing.T) {
-	served, down, removed := on("a1=r+ b1=r").inputs(), on("a1=d b1=d").inputs(), on("a1=r b1=r").inputs()
+	served := on("a1=r+ b1=r").inputs()
+	down := on("a1=d b1=d").inputs()
+	removed := on("a1=r b1=r").inputs()
 	removed.Services = nil
-	a1, none := []string{"a1"}, []string{}
+	a1 := []string{"a1"}
+	none := []string{}
 	for name, tt := range map[string]struct {
 		before, after Inputs
 		want          Effect

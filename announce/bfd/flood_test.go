@@ -114,7 +114,9 @@ func (e *end) accepted() bool {
 // Without a safeguard, one forged packet with discriminator 0 from any host could end a multihop session.
 func TestMultihopRejectsForgedPackets(t *testing.T) {
 	p := loopback("127.0.0.1")
-	p.Hops, p.Auto, p.MinTTL = HopsMulti, false, 254
+	p.Hops = HopsMulti
+	p.Auto = false
+	p.MinTTL = 254
 	a, b := startTwo(t, p, p)
 	a.wait(Up)
 	b.wait(Up)

@@ -82,7 +82,8 @@ func parse(b []byte) (packet, []byte, error) {
 	if v := b[0] >> 5; v != version {
 		return bad("version %d", v)
 	}
-	flags, length := b[1], int(b[3])
+	flags := b[1]
+	length := int(b[3])
 	p := packet{
 		diag: Diag(b[0] & 31), state: State(flags >> 6),
 		poll: flags&flagPoll != 0, final: flags&flagFinal != 0, demand: flags&flagDemand != 0, auth: flags&flagAuth != 0,

@@ -17,7 +17,8 @@ func upPacket() packet {
 
 func TestPacketOnTheWire(t *testing.T) {
 	p := upPacket()
-	p.poll, p.diag = true, DiagNeighbour
+	p.poll = true
+	p.diag = DiagNeighbour
 	// version 1, diag 3 | up, poll | mult 3 | length 24 | my | your | 100000 µs | 50000 µs | no echo
 	want := "23e00318" + "01020304" + "0a0b0c0d" + "000186a0" + "0000c350" + "00000000"
 	if got := hex.EncodeToString(p.append(nil)); got != want {

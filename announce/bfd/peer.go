@@ -55,7 +55,9 @@ func (p Peer) usesPort(h Hops) bool { return p.Auto || p.Hops == h }
 // sameSession reports whether a session with p can continue with q. Only names, which are not sent, and timers,
 // which are negotiated, may differ.
 func (p Peer) sameSession(q Peer) bool {
-	p.Name, p.Interval, p.Multiplier = q.Name, q.Interval, q.Multiplier
+	p.Name = q.Name
+	p.Interval = q.Interval
+	p.Multiplier = q.Multiplier
 	return p == q
 }
 
@@ -99,7 +101,9 @@ func (e *entry) close() {
 
 func (e *entry) shutDown(now time.Time) {
 	e.adminDownInterval = min(max(e.interval(), minAdminDownGap), slowInterval)
-	e.closing, e.nextAdminDown, e.since = true, now, now
+	e.closing = true
+	e.nextAdminDown = now
+	e.since = now
 	e.adminDown(now)
 }
 

@@ -95,15 +95,21 @@ func (s *session) authenticate(now time.Time, raw []byte, mult uint8) error {
 	if known && !s.peer.Auth.inWindow(s.rcvSeq, seq, mult) {
 		return fmt.Errorf("%w: sequence number %d after %d: a replay", errAuth, seq, s.rcvSeq)
 	}
-	s.rcvSeq, s.rcvSeqAt = seq, now
+	s.rcvSeq = seq
+	s.rcvSeqAt = now
 	return nil
 }
 
 // receive processes a valid packet (6.8.6).
 func (s *session) receive(now time.Time, p packet) {
 	s.lastRx = now
-	s.remote, s.remoteState, s.remoteDiag = p.my, p.state, p.diag
-	s.remoteTx, s.remoteRx, s.remoteMult, s.remoteDemand = p.minTx, p.minRx, p.mult, p.demand
+	s.remote = p.my
+	s.remoteState = p.state
+	s.remoteDiag = p.diag
+	s.remoteTx = p.minTx
+	s.remoteRx = p.minRx
+	s.remoteMult = p.mult
+	s.remoteDemand = p.demand
 	s.rcvSeqLife = 2 * s.detection()
 	if p.final && s.poll {
 		s.endPoll()
@@ -133,7 +139,10 @@ func (s *session) expire(now time.Time) {
 		return
 	}
 	s.lastRx = time.Time{}
-	s.remote, s.remoteState, s.remoteRx, s.remoteDemand = 0, Down, time.Microsecond, false
+	s.remote = 0
+	s.remoteState = Down
+	s.remoteRx = time.Microsecond
+	s.remoteDemand = false
 	if s.state == Init || s.state == Up {
 		s.enter(Down, DiagExpired)
 	}
@@ -142,7 +151,8 @@ func (s *session) expire(now time.Time) {
 
 // enter changes the state, and with it the transmit interval.
 func (s *session) enter(to State, diag Diag) {
-	s.state, s.diag = to, diag
+	s.state = to
+	s.diag = diag
 	s.setTimers(s.wantedTx(), s.requiredRx)
 }
 
@@ -152,7 +162,8 @@ func (s *session) setTimers(tx, rx time.Duration) {
 	if tx == s.desiredTx && rx == s.requiredRx {
 		return
 	}
-	s.desiredTx, s.requiredRx = tx, rx
+	s.desiredTx = tx
+	s.requiredRx = rx
 	if s.state != Up || tx < s.activeTx {
 		s.activeTx = tx
 	}
@@ -170,7 +181,8 @@ func (s *session) endPoll() {
 		return
 	}
 	s.poll = false
-	s.activeTx, s.activeRx = s.desiredTx, s.requiredRx
+	s.activeTx = s.desiredTx
+	s.activeRx = s.requiredRx
 }
 
 func (s *session) configure(now time.Time, p Peer) {
@@ -210,7 +222,8 @@ func (s *session) pace(now time.Time) {
 
 // jittered shortens an interval by up to 25 %, and by at least 10 % if the multiplier is 1 (6.8.7).
 func (s *session) jittered(i time.Duration) time.Duration {
-	from, width := 0.75, 0.25
+	from := 0.75
+	width := 0.25
 	if s.peer.Multiplier == 1 {
 		width = 0.15
 	}

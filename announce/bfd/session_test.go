@@ -173,10 +173,12 @@ func TestJitter(t *testing.T) {
 		p.run(2 * time.Second)
 		clear(p.sent)
 		p.run(30 * time.Second)
-		least, most := time.Hour, time.Duration(0)
+		least := time.Hour
+		most := time.Duration(0)
 		for i, at := range p.sent[p.a][1:] {
 			gap := at.Sub(p.sent[p.a][i])
-			least, most = min(least, gap), max(most, gap)
+			least = min(least, gap)
+			most = max(most, gap)
 		}
 		if least < c.from || most > c.to || most-least < (c.to-c.from)*8/10 {
 			t.Errorf("multiplier %d: %v to %v between packets, want %v to %v and all of that", c.mult, least, most, c.from, c.to)

@@ -130,8 +130,10 @@ func (s *Speaker) run() {
 func (s *Speaker) locked(f func(now time.Time)) {
 	s.mu.Lock()
 	f(time.Now())
-	lost, unused := s.lost, s.unused
-	s.lost, s.unused = nil, nil
+	lost := s.lost
+	unused := s.unused
+	s.lost = nil
+	s.unused = nil
 	s.mu.Unlock()
 	for _, l := range lost {
 		s.hooks.Down(l.peer, l.why)
@@ -301,7 +303,8 @@ func (s *Speaker) listen(k listenKey, now time.Time) {
 		if s.listenErr[k] == nil {
 			s.log.Error("cannot listen for bfd", "network", k.network(), "hops", k.hops.String(), "error", err)
 		}
-		s.listenErr[k], s.openAt = err, now.Add(reopenInterval)
+		s.listenErr[k] = err
+		s.openAt = now.Add(reopenInterval)
 		return
 	}
 	delete(s.listenErr, k)

@@ -167,7 +167,8 @@ func TestStopLetsPeerEndSessionFirst(t *testing.T) {
 func (e *end) restart() {
 	e.locked(func(now time.Time) {
 		e.entries[0].close()
-		e.entries[0], e.openAt = e.newEntry(e.entries[0].peer, now), now
+		e.entries[0] = e.newEntry(e.entries[0].peer, now)
+		e.openAt = now
 	})
 	announce.Signal(e.wake)
 }
@@ -202,7 +203,8 @@ func TestNothingIsSentWhenNotAlive(t *testing.T) {
 func TestAutoFollowsMultihopPeer(t *testing.T) {
 	t.Parallel()
 	multi := loopback("127.0.0.1")
-	multi.Hops, multi.Auto = HopsMulti, false
+	multi.Hops = HopsMulti
+	multi.Auto = false
 	a, b := startTwo(t, loopback("127.0.0.1"), multi)
 	if st := a.wait(Up); st.Hops != HopsMulti {
 		t.Errorf("up as %+v", st)
@@ -217,7 +219,8 @@ func TestConfigure(t *testing.T) {
 	a, b := startTwo(t, p, p)
 	since := a.wait(Up).Since
 	b.wait(Up)
-	p.Interval, p.Name = 40*time.Millisecond, "renamed"
+	p.Interval = 40 * time.Millisecond
+	p.Name = "renamed"
 	a.Configure([]Peer{p})
 	a.until(func(st Status) bool { return st.Interval == p.Interval })
 	if st := a.wait(Up); !st.Since.Equal(since) || st.Name != "renamed" {

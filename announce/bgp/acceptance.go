@@ -28,7 +28,8 @@ func (s *Speaker) isOwn(large []announce.LargeCommunity) bool {
 // dampening suppresses as accepted.
 func (s *Speaker) sentPlace(n *neighbour, p netip.Prefix, sent adjout.Route) announce.Place {
 	now := time.Now()
-	back, view := s.seen.at[p][n.place], n.bmpView.Evidence(p, now)
+	back := s.seen.at[p][n.place]
+	view := n.bmpView.Evidence(p, now)
 	late := now.Sub(later(later(sent.At, back.At), view.Since)) >= s.set.AcceptTimeout
 	refused := func(doubt announce.Doubt, cause string) announce.Place {
 		return announce.Place{Name: n.place, State: announce.Refused, Doubt: doubt, Why: cause + n.orNextHop(p)}

@@ -130,7 +130,8 @@ func (h *host) daemon(name string, args ...string) *exec.Cmd {
 	cmd := h.enter(name, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	if err := cmd.Start(); err != nil {
 		h.t.Fatal(err)
 	}
@@ -168,11 +169,19 @@ func (h *host) file(name, text string) string {
 // GTSM, IPv6 with MD5 (and RFC 8950), and multihop between loopbacks.
 func routerNeighbours() []Neighbour {
 	base := Neighbour{ASN: routeASN, Hold: 3 * time.Second, Keepalive: time.Second, IPv4: true, IPv6: true}
-	direct, six, far := base, base, base
-	direct.Address, direct.Password, direct.TTLSecurity = netip.MustParseAddr("192.0.2.254"), password, true
+	direct := base
+	six := base
+	far := base
+	direct.Address = netip.MustParseAddr("192.0.2.254")
+	direct.Password = password
+	direct.TTLSecurity = true
 	direct.NextHop6 = netip.MustParseAddr("2001:db8:1::1")
-	six.Address, six.Password = netip.MustParseAddr("2001:db8:1::254"), password
-	far.Address, far.Source, far.Multihop, far.IPv6 = netip.MustParseAddr("10.99.0.254"), netip.MustParseAddr("10.99.0.1"), 3, false
+	six.Address = netip.MustParseAddr("2001:db8:1::254")
+	six.Password = password
+	far.Address = netip.MustParseAddr("10.99.0.254")
+	far.Source = netip.MustParseAddr("10.99.0.1")
+	far.Multihop = 3
+	far.IPv6 = false
 	return []Neighbour{direct, six, far}
 }
 

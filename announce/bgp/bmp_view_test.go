@@ -22,7 +22,8 @@ import (
 func placeAfterBMP(t *testing.T, router, local, routerID, vip string, stream []byte) (place announce.Place) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		p, sent := netip.MustParsePrefix(vip), adjout.Route{State: adjout.Sent, At: time.Now()}
+		p := netip.MustParsePrefix(vip)
+		sent := adjout.Route{State: adjout.Sent, At: time.Now()}
 		n := newNeighbour(Neighbour{Address: netip.MustParseAddr(router), ASN: routeASN}, ourASN)
 		n.local = netip.MustParseAddr(local)
 		s := &Speaker{
@@ -58,7 +59,8 @@ func TestBMPViewCountsWhereItHasShownARoute(t *testing.T) {
 	const post, loc, vip6 = bmp.BMP_PEER_FLAG_POST_POLICY, bmp.BMP_PEER_TYPE_LOCAL_RIB, "2001:db8::10/128"
 	type stream = []*bmp.BMPMessage
 	in := func(kind uint8, instance uint64, m *bmp.BMPMessage) *bmp.BMPMessage {
-		m.PeerHeader.PeerType, m.PeerHeader.PeerDistinguisher = kind, instance
+		m.PeerHeader.PeerType = kind
+		m.PeerHeader.PeerDistinguisher = instance
 		return m
 	}
 	otherRoute := func(kind, flags uint8) *bmp.BMPMessage {
@@ -89,9 +91,11 @@ func TestBMPViewCountsWhereItHasShownARoute(t *testing.T) {
 		{"the session's own VRF lacks the VIP", takenVIP, stream{in(1, 2, sessionOf(0)), in(loc, 2, otherRoute(loc, 0))}, true},
 	} {
 		got := placeAfterBMP(t, "127.0.1.1", "127.0.0.1", "192.0.2.200", tt.vip, wire(t, append(stream{sessionOf(0)}, tt.messages...)...))
-		state, doubt := announce.Present, announce.NoDoubt
+		state := announce.Present
+		doubt := announce.NoDoubt
 		if tt.refused {
-			state, doubt = announce.Refused, announce.DoubtMissing
+			state = announce.Refused
+			doubt = announce.DoubtMissing
 		}
 		if got.State != state || got.Doubt != doubt {
 			t.Errorf("%s: got %+v, want %v with doubt %v", tt.name, got, state, doubt)

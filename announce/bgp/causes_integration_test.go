@@ -229,7 +229,9 @@ func TestBIRDCauses(t *testing.T) {
 		b.WriteString("router id 192.0.2.254;\nprotocol device { }\n")
 		for i, c := range causes() {
 			here, router := l.ends(i)
-			neighbour, more, channel := fmt.Sprintf("neighbor %v as 65010;", here), "", "ipv4 { import all; export none; };"
+			neighbour := fmt.Sprintf("neighbor %v as 65010;", here)
+			more := ""
+			channel := "ipv4 { import all; export none; };"
 			if mistakes {
 				switch word, _, _ := strings.Cut(c.bird, " "); word {
 				case "none":
@@ -248,7 +250,8 @@ func TestBIRDCauses(t *testing.T) {
 		}
 		return b.String()
 	}
-	conf, sock := l.file("bird.conf", config(true)), filepath.Join(l.dir, "bird.ctl")
+	conf := l.file("bird.conf", config(true))
+	sock := filepath.Join(l.dir, "bird.ctl")
 	l.daemon("bird", "-f", "-c", conf, "-s", sock, "-P", filepath.Join(l.dir, "bird.pid"))
 	l.judge("BIRD", func() {
 		l.file("bird.conf", config(false))

@@ -61,7 +61,8 @@ func (h *logLimiter) log(log func(string, ...any), msg string, args ...any) {
 	h.count++
 	if time.Since(h.since) > logInterval {
 		log(msg, append(args, "count", h.count)...)
-		h.since, h.count = time.Now(), 0
+		h.since = time.Now()
+		h.count = 0
 	}
 }
 

@@ -57,7 +57,8 @@ func (d Down) explains() bool {
 // after merges d with the previous reason. An explicit cause is kept, and a later connection failure is
 // appended to it because it may indicate a second problem.
 func (d Down) after(old *Down) Down {
-	d.cause, d.seen = d.Text, d.At
+	d.cause = d.Text
+	d.seen = d.At
 	if old == nil || d.Kind != DownDial && d.Kind != DownSetup || d.explains() {
 		return d
 	}

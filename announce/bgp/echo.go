@@ -46,9 +46,11 @@ func newEchoes() echoes {
 // together. The first UPDATE after a pause starts its delay. In a longer stream, the boundaries are unknown.
 func (e *echoes) nextBatch(now time.Time) time.Time {
 	if paused := now.Sub(e.lastFlush) >= selectionDelay; paused || !e.batchOpen || now.Sub(e.batch) >= selectionDelay {
-		e.batch, e.batchOpen = now, paused
+		e.batch = now
+		e.batchOpen = paused
 	}
-	e.lastFlush, e.index = now, nil
+	e.lastFlush = now
+	e.index = nil
 	return e.batch
 }
 

@@ -74,7 +74,8 @@ func newEchoScript(t *testing.T) *echoScript {
 	}
 	s := &Speaker{asn: ourASN, set: Settings{NodeID: 1, AcceptTimeout: 3 * time.Second}, seen: newSightings(vips)}
 	n := newNeighbour(Neighbour{Address: netip.MustParseAddr("127.0.1.1"), ASN: routeASN}, ourASN)
-	n.session, n.up = &session{s: s, n: n}, time.Now()
+	n.session = &session{s: s, n: n}
+	n.up = time.Now()
 	n.session.open.FourOctet = true
 	return &echoScript{receiver: newReceiver(n.session), t: t}
 }

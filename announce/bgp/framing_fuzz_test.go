@@ -16,7 +16,8 @@ func FuzzReadMessage(f *testing.F) {
 		f.Add(raw)
 	}
 	f.Fuzz(func(t *testing.T, stream []byte) {
-		in, buf := bytes.NewReader(stream), make([]byte, codec.MaxMessage)
+		in := bytes.NewReader(stream)
+		buf := make([]byte, codec.MaxMessage)
 		for {
 			m, err := codec.ReadMessage(in, buf)
 			var note *codec.Notification

@@ -148,7 +148,8 @@ func TestFullTable(t *testing.T) {
 	}
 	steady := func(what string, megabytes float64) {
 		t.Helper()
-		p50, p99 := 3*alone.p50+time.Millisecond, 3*alone.p99+5*time.Millisecond
+		p50 := 3*alone.p50 + time.Millisecond
+		p99 := 3*alone.p99 + 5*time.Millisecond
 		for range attempts {
 			c := b.measure(r, times(500))
 			if len(within(what, c, megabytes)) == 0 && c.p50 <= p50 && c.p99 <= p99 {
@@ -160,7 +161,9 @@ func TestFullTable(t *testing.T) {
 
 	quiet := st
 	noisy := routerNeighbours()[0]
-	noisy.Hold, noisy.Keepalive, noisy.IPv6 = 60*time.Second, 20*time.Second, false
+	noisy.Hold = 60 * time.Second
+	noisy.Keepalive = 20 * time.Second
+	noisy.IPv6 = false
 	flood := func(what string, megabytes float64, done func() bool) {
 		t.Helper()
 		st.Neighbours = []Neighbour{r.neighbour(), noisy}

@@ -49,7 +49,8 @@ func routesOf(ctx context.Context, router *server.BgpServer) (routes []string, e
 // GoBGP asks for a shorter hold time than the speaker does, so the session lasts only if the speaker follows it.
 func TestSessionWithGoBGP(t *testing.T) {
 	router, n := startGoBGP(t)
-	n.Hold, n.NextHop = 90*time.Second, netip.MustParseAddr("192.0.2.200")
+	n.Hold = 90 * time.Second
+	n.NextHop = netip.MustParseAddr("192.0.2.200")
 	b := start(t, "192.0.2.10/32", n)
 	has := func(want ...string) {
 		t.Helper()

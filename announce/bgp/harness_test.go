@@ -56,8 +56,11 @@ func complete(st Settings) Settings {
 	st.Neighbours = slices.Clone(st.Neighbours)
 	for i := range st.Neighbours {
 		n := &st.Neighbours[i]
-		n.Name, n.Port, n.MaxPrefixes = cmp.Or(n.Name, n.Address.String()), cmp.Or(n.Port, 179), cmp.Or(n.MaxPrefixes, 1000)
-		n.Hold, n.ConnectRetry = cmp.Or(n.Hold, 9*time.Second), cmp.Or(n.ConnectRetry, time.Second)
+		n.Name = cmp.Or(n.Name, n.Address.String())
+		n.Port = cmp.Or(n.Port, 179)
+		n.MaxPrefixes = cmp.Or(n.MaxPrefixes, 1000)
+		n.Hold = cmp.Or(n.Hold, 9*time.Second)
+		n.ConnectRetry = cmp.Or(n.ConnectRetry, time.Second)
 		n.Keepalive = cmp.Or(n.Keepalive, n.Hold/3)
 	}
 	return st

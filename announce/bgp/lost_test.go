@@ -21,7 +21,8 @@ func TestLostEndsSession(t *testing.T) {
 		b.join(r)
 		r.update()
 		b.place("192.0.2.10/32", "127.0.1.1", "present", "")
-		closed, began := r.closed(), time.Now()
+		closed := r.closed()
+		began := time.Now()
 		b.Lost(r.addr, "BFD: nothing heard for 300ms")
 		b.place("192.0.2.10/32", "127.0.1.1", "pending", "BFD: nothing heard for 300ms")
 		if _, ok := r.next().Body.(*bgp.BGPNotification); !ok {

@@ -153,7 +153,8 @@ func TestMutatedMessages(t *testing.T) {
 	mutate := func(raw []byte) []byte {
 		from, to := 23, len(raw)-5 // the attributes, where errors do not reset the session
 		if to <= from || random.IntN(256) == 0 {
-			from, to = 0, len(raw)
+			from = 0
+			to = len(raw)
 		}
 		for range 1 + random.IntN(4) {
 			raw[from+random.IntN(to-from)] = byte(random.UintN(256))
@@ -164,9 +165,11 @@ func TestMutatedMessages(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
-		sessions, done := 0, uint64(0)
+		sessions := 0
+		done := uint64(0)
 		for done < max(messages, uint64(len(seeds))) {
-			raw, n := slices.Clone(seeds[done%uint64(len(seeds))]), uint64(1)
+			raw := slices.Clone(seeds[done%uint64(len(seeds))])
+			n := uint64(1)
 			if done >= uint64(len(seeds)) {
 				raw = mutate(raw)
 				for ; n < 32; n++ { // those after a session reset do not count
@@ -180,12 +183,14 @@ func TestMutatedMessages(t *testing.T) {
 				b.join(evil)
 				sessions++
 			}
-			heard, now := b.Neighbours()[0].MessagesIn, uint64(0)
+			heard := b.Neighbours()[0].MessagesIn
+			now := uint64(0)
 			evil.writeRaw(raw)
 			// A mutated length may leave the speaker waiting for more data.
 			for end := time.Now().Add(5 * time.Millisecond); !evil.over() && now < n; runtime.Gosched() {
 				if more := b.Neighbours()[0].MessagesIn - heard; more > now {
-					now, end = more, time.Now().Add(5*time.Millisecond)
+					now = more
+					end = time.Now().Add(5 * time.Millisecond)
 				}
 				if time.Now().After(end) {
 					evil.cut()

@@ -37,8 +37,13 @@ func newNeighbour(conf Neighbour, asn uint32) *neighbour {
 
 func (n *neighbour) inherit(o *neighbour) {
 	n.adjOut.Inherit(&o.adjOut)
-	n.ended, n.down, n.flaps = o.ended, o.down, o.flaps
-	n.messagesIn, n.messagesOut, n.ignored, n.malformed = o.messagesIn, o.messagesOut, o.ignored, o.malformed
+	n.ended = o.ended
+	n.down = o.down
+	n.flaps = o.flaps
+	n.messagesIn = o.messagesIn
+	n.messagesOut = o.messagesOut
+	n.ignored = o.ignored
+	n.malformed = o.malformed
 }
 
 func (n *neighbour) logged() []any {
@@ -74,8 +79,11 @@ func (n *neighbour) failingSince(now time.Time) time.Time {
 // sessionUp records an established session. Without graceful restart the neighbour starts from an empty table,
 // so the Adj-RIB-Out is reset.
 func (n *neighbour) sessionUp(now time.Time, open codec.OpenMessage) {
-	n.up, n.since, n.open = now, now, open
-	n.received, n.quiet = receivedCount{}, true
+	n.up = now
+	n.since = now
+	n.open = open
+	n.received = receivedCount{}
+	n.quiet = true
 	n.adjOut.Reset()
 	n.echoes = newEchoes()
 }
@@ -93,9 +101,15 @@ func (n *neighbour) sessionDown(now time.Time, d Down) {
 	}
 	n.brief = n.quiet || now.Sub(n.up) <= stableUptime
 	if !n.brief {
-		n.attempts, n.failing, n.down = 0, now, nil
+		n.attempts = 0
+		n.failing = now
+		n.down = nil
 	}
-	n.up, n.since, n.open, n.received, n.bmpView = time.Time{}, now, codec.OpenMessage{}, receivedCount{}, nil
+	n.up = time.Time{}
+	n.since = now
+	n.open = codec.OpenMessage{}
+	n.received = receivedCount{}
+	n.bmpView = nil
 }
 
 func (n *neighbour) setDown(now time.Time, d Down) bool {

@@ -9,7 +9,9 @@ import (
 
 // Each neighbour gets its own complete set of attributes, and an excluded one gets nothing.
 func TestPerNeighbourAttributes(t *testing.T) {
-	plain, other, inner := newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", routeASN), newRouter(t, "127.0.1.3", ourASN)
+	plain := newRouter(t, "127.0.1.1", routeASN)
+	other := newRouter(t, "127.0.1.2", routeASN)
+	inner := newRouter(t, "127.0.1.3", ourASN)
 	b := start(t, "192.0.2.10/32 2001:db8::10/128", plain.neighbour(), other.neighbour(), inner.neighbour())
 	for _, r := range []*router{plain, other, inner} {
 		b.join(r)

@@ -46,7 +46,8 @@ func (x *session) ownOpen() codec.OpenMessage {
 		V4: n.IPv4, V6: n.IPv6, Extended: n.IPv4, FourOctet: true, Refresh: true, Host: host, Role: n.Role,
 	}
 	if x.n.refusedCapability.Load() {
-		open.Host, open.Extended = "", n.IPv4 && cmp.Or(n.NextHop, n.Address).Is6()
+		open.Host = ""
+		open.Extended = n.IPv4 && cmp.Or(n.NextHop, n.Address).Is6()
 	}
 	return open
 }

@@ -34,7 +34,8 @@ func OriginatorOf(large []announce.LargeCommunity, asn uint32) Originator {
 		case c.Local1 == 0 && c.Local2&nodeTagBit != 0:
 			o.Tag = c.Local2
 		case c.Local1 != 0 && o.ID == 0:
-			o.ID, o.Rank = c.Local1, int(c.Local2)
+			o.ID = c.Local1
+			o.Rank = int(c.Local2)
 		}
 	}
 	return o

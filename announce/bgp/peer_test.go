@@ -121,7 +121,8 @@ func (r *router) open(c net.Conn, within time.Duration) error {
 			_ = c.SetDeadline(time.Time{})
 			gone := make(chan struct{})
 			r.mu.Lock()
-			r.conn, r.gone = c, gone
+			r.conn = c
+			r.gone = gone
 			r.mu.Unlock()
 			go r.read(c, gone)
 			return nil

@@ -64,12 +64,14 @@ func (n *neighbour) lacksExtended(v4 bool) bool {
 
 // unwantedPlace returns the state at n of a route that should be withdrawn.
 func (n *neighbour) unwantedPlace(p netip.Prefix) announce.Place {
-	state, why := announce.Unconfirmed, ""
+	state := announce.Unconfirmed
+	why := ""
 	switch n.adjOut.Routes[p].State {
 	case adjout.None:
 		state = announce.Gone
 	case adjout.Sent:
-		state, why = announce.Leaving, "the withdraw is not written yet"
+		state = announce.Leaving
+		why = "the withdraw is not written yet"
 	case adjout.Withdrawn:
 		why = "withdraw sent, and nothing was heard from the neighbour since"
 	case adjout.Stale:

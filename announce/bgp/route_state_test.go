@@ -29,7 +29,8 @@ func TestRouteStateAccountsForQueuedUpdates(t *testing.T) {
 		table: map[netip.Prefix]*announce.Route{},
 	}
 	x := &session{s: s, n: n, due: map[netip.Prefix]bool{}}
-	n.session, n.local = x, netip.MustParseAddr("192.0.2.2")
+	n.session = x
+	n.local = netip.MustParseAddr("192.0.2.2")
 	n.sessionUp(time.Now(), codec.OpenMessage{V4: true})
 	announces := func() { _ = s.Put(t.Context(), announce.Route{Prefix: p}) }
 	withdraws := func() { _ = s.Remove(t.Context(), p) }
@@ -68,14 +69,18 @@ func TestRouteStateAccountsForQueuedUpdates(t *testing.T) {
 func TestReportedStateMatchesRouters(t *testing.T) {
 	routers := []*router{newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", routeASN)}
 	b := start(t, "192.0.2.0/32 192.0.2.1/32 192.0.2.2/32 192.0.2.3/32 192.0.2.4/32", routers[0].neighbour(), routers[1].neighbour())
-	st, has := b.set, []map[string]string{{}, {}}
+	st := b.set
+	has := []map[string]string{{}, {}}
 	b.join(routers[0])
 	b.join(routers[1])
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 20 {
 		for range random.IntN(30) {
-			i, p := random.IntN(2), st.Allowed[random.IntN(5)]
-			r, route, err := routers[i], announce.Route{Prefix: p, Attrs: announce.Attrs{Metric: random.Uint32N(3)}}, error(nil)
+			i := random.IntN(2)
+			p := st.Allowed[random.IntN(5)]
+			r := routers[i]
+			route := announce.Route{Prefix: p, Attrs: announce.Attrs{Metric: random.Uint32N(3)}}
+			err := error(nil)
 			switch random.IntN(20) {
 			case 0:
 				if r.cut(); random.IntN(2) == 0 {

@@ -344,7 +344,8 @@ func TestBIRD(t *testing.T) {
 		return
 	}
 	h := newHost(t)
-	conf, sock := h.file("bird.conf", birdConfig), filepath.Join(h.dir, "bird.ctl")
+	conf := h.file("bird.conf", birdConfig)
+	sock := filepath.Join(h.dir, "bird.ctl")
 	start := func() *exec.Cmd {
 		return h.daemon("bird", "-f", "-c", conf, "-s", sock, "-P", filepath.Join(h.dir, "bird.pid"))
 	}

@@ -14,10 +14,12 @@ import (
 // a withdrawal in the socket for ever. TCP_USER_TIMEOUT would not tell this cause from a lost connection.
 func (x *session) awaitAcks() {
 	sendHold := 2 * cmp.Or(x.hold(), x.n.conf.Hold) // longer than the hold time, which explains a dead link better
-	acked, progressAt := x.ackedBytes(), time.Now()
+	acked := x.ackedBytes()
+	progressAt := time.Now()
 	for wait := ackFast; !x.s.acknowledged(x); wait = min(2*wait, ackSlow) {
 		if now := x.ackedBytes(); now != acked {
-			acked, progressAt = now, time.Now()
+			acked = now
+			progressAt = time.Now()
 		}
 		if time.Since(progressAt) >= sendHold {
 			_ = x.conn.SetLinger(0) // a FIN would wait behind the unsent data; a reset does not

@@ -18,7 +18,8 @@ import (
 func TestSendHoldTimerResetsRouterThatDoesNotRead(t *testing.T) {
 	const vip = "192.0.2.10/32"
 	r := newRouter(t, "127.0.1.1", routeASN)
-	r.segment, r.hold = 536, 3
+	r.segment = 536
+	r.hold = 3
 	b := start(t, vip, r.neighbour())
 	b.join(r)
 	r.gate.Lock()

@@ -24,7 +24,8 @@ const (
 
 func (x *session) serve() {
 	defer x.recoverPanic()
-	r, buf := bufio.NewReaderSize(x.conn, 1<<16), make([]byte, codec.MaxMessage)
+	r := bufio.NewReaderSize(x.conn, 1<<16)
+	buf := make([]byte, codec.MaxMessage)
 	if f := x.exchangeOpens(r, buf); f != nil {
 		x.end(f)
 		return
@@ -195,9 +196,11 @@ func (x *session) receiveLoop(r *bufio.Reader, buf []byte) *fault {
 				return refuse(note)
 			}
 		case codec.MsgRefresh:
-			b, now := m.Body(), time.Now()
+			b := m.Body()
+			now := time.Now()
 			if last := repeats[b[1]]; validRefresh(x.open, b, x.n.conf) && !last.After(now) {
-				next, v4 := later(now, last.Add(refreshEvery)), b[1] == codec.AFIIPv4
+				next := later(now, last.Add(refreshEvery))
+				v4 := b[1] == codec.AFIIPv4
 				repeats[b[1]] = next
 				time.AfterFunc(next.Sub(now), func() { x.repeat(v4) })
 			}

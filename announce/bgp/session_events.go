@@ -140,7 +140,8 @@ func (x *session) notificationFault(n *codec.Notification) *fault {
 		x.n.refusedCapability.Store(true)
 	}
 	if x.isUp() {
-		d.Kind, text = DownReceived, "the neighbour ended the session: "
+		d.Kind = DownReceived
+		text = "the neighbour ended the session: "
 	} else if n.Code == 4 { // its hold timer expired: it received nothing
 		return x.lost(os.ErrDeadlineExceeded)
 	}
@@ -156,7 +157,8 @@ func (x *session) lost(err error) *fault {
 		}
 		return &fault{down: Down{Kind: DownClosed, Text: "connection lost: closed by the neighbour, or reset"}}
 	}
-	d, r := Down{Kind: DownSetup}, diagnose.Connected
+	d := Down{Kind: DownSetup}
+	r := diagnose.Connected
 	if !timeout {
 		r = diagnose.Answered
 	}
@@ -164,9 +166,11 @@ func (x *session) lost(err error) *fault {
 	switch {
 	case d.Text != "":
 	case timeout:
-		d.known, d.Text = false, "the neighbour accepted the connection and does not answer"
+		d.known = false
+		d.Text = "the neighbour accepted the connection and does not answer"
 	default:
-		d.known, d.Text = false, "the neighbour closed the connection during the setup of the session; is this host configured there? "+
+		d.known = false
+		d.Text = "the neighbour closed the connection during the setup of the session; is this host configured there? " +
 			"If so, check whether the session is shut down there, or has reached a prefix limit"
 	}
 	return &fault{down: d, note: &codec.Notification{Code: 4}}

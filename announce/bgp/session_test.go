@@ -38,7 +38,8 @@ func TestReconnect(t *testing.T) {
 		}
 	}
 	n := r.neighbour()
-	n.Passive, n.Port = false, port
+	n.Passive = false
+	n.Port = port
 	b := startWith(t, Settings{ASN: ourASN, RouterID: netip.MustParseAddr("192.0.2.200"), Port: -1,
 		Neighbours: []Neighbour{n}, Allowed: []netip.Prefix{netip.MustParsePrefix("192.0.2.10/32")}})
 	b.put("192.0.2.10/32", announce.Attrs{})
@@ -285,8 +286,10 @@ func TestWithdrawIsConfirmed(t *testing.T) {
 }
 
 func TestConfigure(t *testing.T) {
-	kept, changed, gone, added := newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", routeASN),
-		newRouter(t, "127.0.1.3", routeASN), newRouter(t, "127.0.1.4", routeASN)
+	kept := newRouter(t, "127.0.1.1", routeASN)
+	changed := newRouter(t, "127.0.1.2", routeASN)
+	gone := newRouter(t, "127.0.1.3", routeASN)
+	added := newRouter(t, "127.0.1.4", routeASN)
 	b := start(t, "192.0.2.10/32 192.0.2.11/32", kept.neighbour(), changed.neighbour(), gone.neighbour())
 	for _, r := range []*router{kept, changed, gone} {
 		b.join(r)

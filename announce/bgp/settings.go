@@ -78,6 +78,7 @@ func (st Settings) vipSet() map[netip.Prefix]bool {
 
 // SameSession reports whether changing from n to m needs no session reset.
 func (n Neighbour) SameSession(m Neighbour) bool {
-	n.Name, m.Name = "", ""
+	n.Name = ""
+	m.Name = ""
 	return n == m
 }

@@ -53,7 +53,8 @@ func newSightings(allowed []netip.Prefix) sightings {
 func watch(allowed []netip.Prefix) watched {
 	w := watched{allowed: map[netip.Prefix]bool{}, covers: map[netip.Prefix]bool{}, families: map[bool]bool{}}
 	for _, p := range allowed {
-		w.allowed[p], w.families[p.Addr().Is4()] = true, true
+		w.allowed[p] = true
+		w.families[p.Addr().Is4()] = true
 		if !p.IsSingleIP() {
 			w.blocks = append(w.blocks, p)
 		}

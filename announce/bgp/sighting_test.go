@@ -111,7 +111,8 @@ func TestMissingCapabilitiesAreReported(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	r.caps = []bgp.ParameterCapabilityInterface{bgp.NewCapMultiProtocol(bgp.RF_IPv4_UC)}
 	n := r.neighbour()
-	n.NextHop, n.NextHop6 = netip.MustParseAddr("2001:db8::1"), netip.MustParseAddr("2001:db8::1")
+	n.NextHop = netip.MustParseAddr("2001:db8::1")
+	n.NextHop6 = netip.MustParseAddr("2001:db8::1")
 	b := start(t, "192.0.2.10/32", n)
 	b.join(r)
 	want := "IPv6 next hops for IPv4 routes (RFC 8950), 4-octet AS numbers (RFC 6793), route refresh (RFC 2918)"

@@ -95,10 +95,12 @@ func (n *neighbour) prepare(fd int) error {
 
 // setIPOptions sets the DSCP, the TTL and the minimum TTL of a session's socket.
 func (n *neighbour) setIPOptions(fd int) error {
-	ttl, least := 0, 0
+	ttl := 0
+	least := 0
 	switch {
 	case n.conf.TTLSecurity:
-		ttl, least = 255, 255
+		ttl = 255
+		least = 255
 	case n.conf.Multihop > 1:
 		ttl = n.conf.Multihop
 	case !n.ibgp:
@@ -113,9 +115,11 @@ const trafficClassCS6 = 48 << 2
 
 // setDSCP marks packets so that a congested link does not drop keepalives with client traffic.
 func setDSCP(fd int, v4 bool) error {
-	level, option := unix.IPPROTO_IPV6, unix.IPV6_TCLASS
+	level := unix.IPPROTO_IPV6
+	option := unix.IPV6_TCLASS
 	if v4 {
-		level, option = unix.IPPROTO_IP, unix.IP_TOS
+		level = unix.IPPROTO_IP
+		option = unix.IP_TOS
 	}
 	if err := unix.SetsockoptInt(fd, level, option, trafficClassCS6); err != nil {
 		return fmt.Errorf("setting the DSCP: %w", err)
@@ -124,9 +128,13 @@ func setDSCP(fd int, v4 bool) error {
 }
 
 func setTTL(fd int, v4 bool, ttl, least int) error {
-	level, ttlOption, leastOption := unix.IPPROTO_IPV6, unix.IPV6_UNICAST_HOPS, unix.IPV6_MINHOPCOUNT
+	level := unix.IPPROTO_IPV6
+	ttlOption := unix.IPV6_UNICAST_HOPS
+	leastOption := unix.IPV6_MINHOPCOUNT
 	if v4 {
-		level, ttlOption, leastOption = unix.IPPROTO_IP, unix.IP_TTL, unix.IP_MINTTL
+		level = unix.IPPROTO_IP
+		ttlOption = unix.IP_TTL
+		leastOption = unix.IP_MINTTL
 	}
 	var errs []error
 	if ttl != 0 {

@@ -134,7 +134,8 @@ func (s *Speaker) newsLocked() {
 func (s *Speaker) await(ctx context.Context, cond func() bool) bool {
 	for {
 		s.mu.Lock()
-		ok, news := cond(), s.news
+		ok := cond()
+		news := s.news
 		s.mu.Unlock()
 		if ok {
 			return true

@@ -40,7 +40,8 @@ func TestStopWithdrawsThenSendsCease(t *testing.T) {
 // A router that stops reading does not block Stop, and the other router gets its withdrawals and the shutdown communication.
 func TestStopWithBlackHole(t *testing.T) {
 	r, healthy := newRouter(t, "127.0.1.1", routeASN), newRouter(t, "127.0.1.2", routeASN)
-	r.segment, r.hold = 536, 30
+	r.segment = 536
+	r.hold = 30
 	b := start(t, "192.0.2.10/32", r.neighbour(), healthy.neighbour())
 	b.join(r)
 	b.join(healthy)

@@ -23,10 +23,12 @@ func TestKeepaliveInterval(t *testing.T) {
 		{3 * s, s, 3, s, s},
 	} {
 		x := &session{n: &neighbour{conf: Neighbour{Hold: tt.hold, Keepalive: tt.keepalive}}, open: codec.OpenMessage{Hold: tt.routerHold}}
-		low, high := time.Hour, time.Duration(0)
+		low := time.Hour
+		high := time.Duration(0)
 		for range 1000 {
 			interval := x.keepaliveInterval()
-			low, high = min(low, interval), max(high, interval)
+			low = min(low, interval)
+			high = max(high, interval)
 		}
 		if low < tt.shortest || high > tt.most || high-low < (tt.most-tt.shortest)/2 {
 			t.Errorf("%+v: intervals from %v to %v", tt, low, high)
@@ -38,7 +40,9 @@ func TestHoldTimeZeroRunsNoTimer(t *testing.T) {
 	conn := closedConn(t)
 	synctest.Test(t, func(t *testing.T) {
 		x := establishedSession(conn)
-		x.n.conf.Hold, x.n.conf.Keepalive, x.open.Hold = 9*time.Second, 3*time.Second, 0
+		x.n.conf.Hold = 9 * time.Second
+		x.n.conf.Keepalive = 3 * time.Second
+		x.open.Hold = 0
 		x.sendKeepalives() // a write would end the session
 		r := bufio.NewReader(strings.NewReader("x"))
 		if x.restartHoldTimer(r); !x.isUp() || r.Buffered() > 0 {

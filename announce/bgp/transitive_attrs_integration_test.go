@@ -51,7 +51,8 @@ protocol bgp near from any { neighbor 192.0.2.1 as 65010; }
 	}
 	bodies = append(bodies, attribute(0xc0, 23, 0, 15, 0, 9, 128, 0, 6, 0, 1, 0, 0, 0, 0),
 		attribute(0xc0, 40, 5, 0, 8, 0, 1, 0, 4, 0, 0, 0, 0))
-	before, heap := b.Neighbours()[0].MessagesIn, inUse()
+	before := b.Neighbours()[0].MessagesIn
+	heap := inUse()
 	sessions := 1
 	send := func(a []byte) {
 		if far.over() {

@@ -38,7 +38,8 @@ func TestListenersAreNotMultipath(t *testing.T) {
 	}
 	defer func() { _ = errors.Join(listeners[0].Close(), listeners[1].Close()) }()
 	n := st.Neighbours[0]
-	n.Password, n.TTLSecurity = "x", true
+	n.Password = "x"
+	n.TTLSecurity = true
 	if err := guardListeners(listeners, n); err != nil {
 		t.Error(err)
 	}
@@ -56,7 +57,8 @@ func TestStartNeedsLinkLocalAddress(t *testing.T) {
 		"rhid-no-such": "interface rhid-no-such:",
 	} {
 		st := settings(func(st *Settings, n *Neighbour) {
-			st.Port, n.Address = -1, netip.MustParseAddr("fe80::1%"+zone)
+			st.Port = -1
+			n.Address = netip.MustParseAddr("fe80::1%" + zone)
 		})
 		if _, err := Start(t.Context(), st, discard()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Start returned %v, want %q", err, want)

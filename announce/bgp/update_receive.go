@@ -99,11 +99,14 @@ func newReceiver(x *session) *receiver {
 // take applies an UPDATE, and returns a NOTIFICATION if the session must end. It parses without the lock, so
 // that receiving a full table does not delay outgoing UPDATEs.
 func (r *receiver) take(body []byte) *codec.Notification {
-	s, n := r.x.s, r.x.n
+	s := r.x.s
+	n := r.x.n
 	s.mu.Lock()
-	r.watched, r.clusterVIPs = s.seen.watched, s.clusterVIPs
+	r.watched = s.seen.watched
+	r.clusterVIPs = s.clusterVIPs
 	if n.received.restart {
-		r.others, n.received.restart = prefixCounter{}, false
+		r.others = prefixCounter{}
+		n.received.restart = false
 	}
 	s.mu.Unlock()
 	u, note := r.reader.Parse(body)

@@ -100,7 +100,8 @@ func (x *session) writeUpdates(updates []adjout.Update) *fault {
 // pendingUpdates groups the queued prefixes by attributes. Only VIPs are announced, and only
 // announced routes are withdrawn.
 func (x *session) pendingUpdates() (out []adjout.Update) {
-	s, n := x.s, x.n
+	s := x.s
+	n := x.n
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n.session != x {
@@ -109,7 +110,8 @@ func (x *session) pendingUpdates() (out []adjout.Update) {
 	now := time.Now()
 	var batch time.Time
 	for _, p := range slices.SortedFunc(maps.Keys(x.due), netip.Prefix.Compare) {
-		t, told := adjout.Update{V4: p.Addr().Is4()}, n.adjOut.Routes[p]
+		t := adjout.Update{V4: p.Addr().Is4()}
+		told := n.adjOut.Routes[p]
 		if r := s.table[p]; r != nil && s.exportFilter(n, p) == "" {
 			if a, tell := towards(r, n.place); tell {
 				t.Attrs, t.NextHop = a, n.nextHop(t.V4)
@@ -126,7 +128,8 @@ func (x *session) pendingUpdates() (out []adjout.Update) {
 			return o.V4 == t.V4 && o.NextHop == t.NextHop && adjout.SameAttrs(o.Attrs, t.Attrs)
 		})
 		if i < 0 {
-			i, out = len(out), append(out, t)
+			i = len(out)
+			out = append(out, t)
 		}
 		out[i].Prefixes = append(out[i].Prefixes, p)
 		if told.State != adjout.Sent {
@@ -197,7 +200,8 @@ func (x *session) encodeUpdate(t adjout.Update) *bgp.BGPMessage {
 
 // attributes returns the path attributes other than MP_REACH_NLRI and MP_UNREACH_NLRI.
 func (x *session) attributes(t adjout.Update) []bgp.PathAttributeInterface {
-	a, asn := t.Attrs, x.localASN()
+	a := t.Attrs
+	asn := x.localASN()
 	var path []bgp.AsPathParamInterface
 	long := bgp.NewAs4PathParam(bgp.BGP_ASPATH_ATTR_TYPE_SEQ, slices.Repeat([]uint32{asn}, 1+a.Prepend))
 	switch {

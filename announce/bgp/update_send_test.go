@@ -34,7 +34,8 @@ func TestSimultaneousChangesAreBatched(t *testing.T) {
 				b.put(v, announce.Attrs{Metric: uint32(len(what))})
 			}
 		}
-		updates, have := 0, map[string]bool{}
+		updates := 0
+		have := map[string]bool{}
 		for len(have) < len(vips) {
 			m := r.next()
 			u, ok := m.Body.(*bgp.BGPUpdate)

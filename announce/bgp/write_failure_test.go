@@ -22,7 +22,8 @@ func TestNotificationExplainsFailedWrite(t *testing.T) {
 	}
 	writeUpdate := (*session).writeUpdatesLoop
 	writeKeepalive := func(x *session) {
-		x.n.conf.Hold, x.open.Hold = 3*time.Second, 3
+		x.n.conf.Hold = 3 * time.Second
+		x.open.Hold = 3
 		x.sendKeepalives()
 	}
 	prefixLimit := codec.Pack(codec.MsgNotification, []byte{6, 1})

@@ -56,7 +56,9 @@ func TestClientsAreResetInsteadOfHanging(t *testing.T) {
 	n := newNetwork(t, underlay4).startForwarding()
 	atA := n.connect(1)
 	n.route("c")
-	atC, alsoAtC, atDeadC := n.connect(1), n.connect(1), n.connect(1)
+	atC := n.connect(1)
+	alsoAtC := n.connect(1)
+	atDeadC := n.connect(1)
 	n.route("b")
 
 	t.Log("a loses the VIPs: it still relays to c, which resets what no host knows")
@@ -241,7 +243,8 @@ func TestOnlyPeersCanUseTheTunnel(t *testing.T) {
 func TestFullFlowSetResetsAndWarns(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, underlay4)
-	n.flowLimit, n.plainTables = 1, true
+	n.flowLimit = 1
+	n.plainTables = true
 	conns := n.startForwarding().connect(1)
 	n.shell("b", "nft 'add element ip rhid-forward refused { 10.1.4.1 . 1 . 10.255.0.10 . 80 timeout 1h }'")
 	n.route("b")

@@ -122,7 +122,8 @@ func TestSearchFindsTheLargestPacketAndFollowsChanges(t *testing.T) {
 			l.updateStatus()
 			want := PeerStatus{Answers: true, Probed: true}
 			if largest < full {
-				want.DropsFragments, want.MaxPacket = true, largest
+				want.DropsFragments = true
+				want.MaxPacket = largest
 			}
 			if l.status != want {
 				t.Errorf("full size %d, path of %d: got %+v", full, largest, l.status)

@@ -56,7 +56,8 @@ func (f *Forwarder) Set(desired Desired) {
 	if f.desired != nil && slices.Equal(f.desired.Peers, desired.Peers) && slices.EqualFunc(f.desired.VIPs, desired.VIPs, sameVIP) {
 		return
 	}
-	f.desired, f.status.Pending = &desired, true
+	f.desired = &desired
+	f.status.Pending = true
 	announce.Signal(f.updated)
 }
 
@@ -91,7 +92,8 @@ func (f *Forwarder) Changed() <-chan struct{} { return f.changed }
 // Run works until ctx ends, and leaves the tunnel and the rules in the kernel. Call it once.
 func (f *Forwarder) Run(ctx context.Context) {
 	r := newReconciler(f.options, f.flowLimit)
-	r.tables.mayOwn, r.tables.lacks = f.ownTables, f.lacks
+	r.tables.mayOwn = f.ownTables
+	r.tables.lacks = f.lacks
 	defer r.close()
 	for {
 		select {
@@ -149,7 +151,8 @@ func (f *Forwarder) publish(attempted *Desired, status Status) {
 	old := f.status
 	status.Pending = attempted != f.desired
 	if len(attempted.VIPs) > 0 {
-		status.Connections, status.CountedAt = old.Connections, old.CountedAt
+		status.Connections = old.Connections
+		status.CountedAt = old.CountedAt
 	} else {
 		f.countErr = nil
 	}
@@ -172,7 +175,9 @@ func (f *Forwarder) runCounter(ctx context.Context) {
 				if requested || !maps.Equal(counts, f.status.Connections) || !errors.Is(err, f.countErr) {
 					announce.Signal(f.changed)
 				}
-				f.status.Connections, f.status.CountedAt, f.countErr = counts, started, err
+				f.status.Connections = counts
+				f.status.CountedAt = started
+				f.countErr = err
 			}
 			f.mu.Unlock()
 		}

@@ -65,7 +65,9 @@ func runAgent(encoded string) error {
 	}
 	options.Log = slog.Default()
 	f := New(options.Options)
-	f.flowLimit, f.ownTables, f.lacks.reject = options.FlowLimit, !options.PlainTables, options.NoReject
+	f.flowLimit = options.FlowLimit
+	f.ownTables = !options.PlainTables
+	f.lacks.reject = options.NoReject
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	go func() {
@@ -142,7 +144,8 @@ func (n *network) changeVIPs(host, verb string) {
 }
 
 func (n *network) route(to ...string) {
-	ipv4, ipv6 := "ip route replace 10.255.0.0/16", "ip -6 route replace fd00:255::/32"
+	ipv4 := "ip route replace 10.255.0.0/16"
+	ipv6 := "ip -6 route replace fd00:255::/32"
 	for _, host := range to {
 		ipv4 += fmt.Sprintf(" nexthop via "+underlay4, slices.Index(hosts, host)+1)
 		ipv6 += fmt.Sprintf(" nexthop via "+underlay6, slices.Index(hosts, host)+1)

@@ -25,7 +25,8 @@ func (p plan) describeVIPs(in vrf.Device) error {
 		return fmt.Errorf("listing the addresses of VRF %s: %w", in.Name, err)
 	}
 	for vip, via := range p.vips {
-		via.virtual, via.absent = sockets.VirtualServicesOf(vip, services) != nil, local != nil && !local[vip]
+		via.virtual = sockets.VirtualServicesOf(vip, services) != nil
+		via.absent = local != nil && !local[vip]
 		p.vips[vip] = via
 	}
 	return nil

@@ -29,7 +29,9 @@ func newLiveness(peer Peer) *liveness {
 }
 
 func (l *liveness) recordReply(large bool) {
-	l.unanswered, l.replied, l.largeAnswered = 0, true, l.largeAnswered || large
+	l.unanswered = 0
+	l.replied = true
+	l.largeAnswered = l.largeAnswered || large
 }
 
 // nextLargeSize judges the last large probe and returns the size of the next. That is full, unless the peer drops
@@ -39,9 +41,11 @@ func (l *liveness) nextLargeSize(full, unfragmented int) int {
 	l.largeProbes++
 	switch {
 	case l.unansweredLarge < maxUnanswered:
-		l.largeSize, l.search = full, mtuSearch{}
+		l.largeSize = full
+		l.search = mtuSearch{}
 	case l.search == mtuSearch{}:
-		l.search, l.misses = newMTUSearch(unfragmented), 0
+		l.search = newMTUSearch(unfragmented)
+		l.misses = 0
 		fallthrough
 	case l.search.trying != 0:
 		l.largeSize = l.search.trying

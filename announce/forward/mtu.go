@@ -38,7 +38,8 @@ func (s *mtuSearch) record(answered bool) {
 	default:
 		s.tooLarge = s.trying
 	}
-	s.misses, s.trying = 0, (s.fits+s.tooLarge)/2
+	s.misses = 0
+	s.trying = (s.fits + s.tooLarge) / 2
 	if s.trying == s.fits {
 		s.trying = 0
 	}

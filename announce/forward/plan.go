@@ -52,7 +52,8 @@ func newEndpoints(self Peer, peers []Peer, assigned map[[6]byte]netip.Addr) (end
 			for taken[free] {
 				free = free.Next()
 			}
-			gateway4, taken[free] = free, true
+			gateway4 = free
+			taken[free] = true
 		}
 		if !subnet.Contains(gateway4.Next()) {
 			warnings = append(warnings, fmt.Sprintf("no tunnel to node %s: too many peers for %s", peer.Name, subnet))

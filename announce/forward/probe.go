@@ -55,7 +55,8 @@ func (p *prober) open(device int) error {
 	if err != nil {
 		return err
 	}
-	p.socket, p.device = socket, device
+	p.socket = socket
+	p.device = device
 	for _, option := range []int{unix.SO_SNDBUFFORCE, unix.SO_RCVBUFFORCE} {
 		_ = unix.SetsockoptInt(socket, unix.SOL_SOCKET, option, probeBufferSize) // refused in a user namespace
 	}

@@ -21,13 +21,15 @@ func TestLocalRequestRate(t *testing.T) {
 	for address := netip.MustParseAddr("10.254.0.1"); len(n.desired.VIPs) < 1000; address = address.Next() {
 		n.desired.VIPs = append(n.desired.VIPs, VIP{netip.PrefixFrom(address, 32), hosts})
 	}
-	with, without := n.startForwarding(), newNetwork(t, underlay4)
+	with := n.startForwarding()
+	without := newNetwork(t, underlay4)
 	random := rand.New(rand.NewPCG(1, 2))
 	for i, requests := range []int{100, 1} {
 		for _, target := range targets[:2] {
 			address := netip.AddrPortFrom(netip.MustParseAddrPort(target).Addr(), uint16(81+i))
 			bursts := []func() time.Duration{without.newBurst(address, requests), with.newBurst(address, requests)}
-			ratios, times := make([]float64, rounds), make([]time.Duration, rounds)
+			ratios := make([]float64, rounds)
+			times := make([]time.Duration, rounds)
 			for round := range ratios {
 				// Short bursts in random order keep the scheduler's time slices from favouring one side.
 				var took [2]time.Duration
@@ -55,15 +57,18 @@ func (n *network) newBurst(address netip.AddrPort, requests int) func() time.Dur
 		}
 		return value
 	}
-	domain, to := unix.AF_INET6, unix.Sockaddr(&unix.SockaddrInet6{Port: int(address.Port()), Addr: address.Addr().As16()})
+	domain := unix.AF_INET6
+	to := unix.Sockaddr(&unix.SockaddrInet6{Port: int(address.Port()), Addr: address.Addr().As16()})
 	if address.Addr().Is4() {
-		domain, to = unix.AF_INET, &unix.SockaddrInet4{Port: int(address.Port()), Addr: address.Addr().As4()}
+		domain = unix.AF_INET
+		to = &unix.SockaddrInet4{Port: int(address.Port()), Addr: address.Addr().As4()}
 	}
 	var listener int
 	n.Node("a").Go(func() { listener = check(unix.Socket(domain, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)) })
 	n.t.Cleanup(func() { unix.Close(listener) })
 	check(0, errors.Join(unix.Bind(listener, to), unix.Listen(listener, 16)))
-	connections, message := max(1, 10/requests), make([]byte, 100)
+	connections := max(1, 10/requests)
+	message := make([]byte, 100)
 	return func() (each time.Duration) {
 		n.Node("client").Go(func() {
 			started := time.Now()

@@ -39,7 +39,8 @@ func (i *installation) isIntact() bool {
 
 // readDigest hashes the table flags, chain policies, rules and verdict maps that are in the kernel.
 func (i *installation) readDigest() (string, error) {
-	hash, count := sha256.New(), 0
+	hash := sha256.New()
+	count := 0
 	for _, f := range families() {
 		table, tableErr := dumpNamed(f, unix.NFT_MSG_GETTABLE, unix.NFTA_TABLE_NAME)
 		chains, chainsErr := dumpNamed(f, unix.NFT_MSG_GETCHAIN, unix.NFTA_CHAIN_NAME)

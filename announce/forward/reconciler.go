@@ -86,7 +86,8 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 	}
 	endpoints, warnings := newEndpoints(r.options.Self, desired.Peers, assignedGateways(neighbours))
 	r.prober.setPeers(endpoints)
-	status.Peers, status.Warnings = r.prober.statuses(), warnings
+	status.Peers = r.prober.statuses()
+	status.Warnings = warnings
 	r.conntrack = r.conntrack || hostTracksConnections()
 	usable := maps.Clone(status.Peers)
 	for _, name := range r.awaited {
@@ -95,7 +96,8 @@ func (r *reconciler) apply(desired Desired, status *Status) error {
 		}
 	}
 	wanted := newPlan(r.options.Self.Name, desired.VIPs, endpoints, usable)
-	wanted.device, wanted.conntrack = link.Attrs().Index, r.conntrack
+	wanted.device = link.Attrs().Index
+	wanted.conntrack = r.conntrack
 	if err := wanted.describeVIPs(r.overlay); err != nil {
 		return err
 	}
@@ -128,7 +130,9 @@ func (r *reconciler) remove() error {
 		return err
 	}
 	r.claim.Release()
-	r.tables.installed, r.conntrack, r.claim = nil, false, nil
+	r.tables.installed = nil
+	r.conntrack = false
+	r.claim = nil
 	return nil
 }
 

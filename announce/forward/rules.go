@@ -158,7 +158,9 @@ func (w *ruleWriter) writeVIPChain(via hops) string {
 	if !via.first.IsValid() {
 		return "ignore"
 	}
-	name, send, divert := chainName("vip", via), chainName("send", via), chainName("divert", via)
+	name := chainName("vip", via)
+	send := chainName("send", via)
+	divert := chainName("divert", via)
 	w.writeSendChain(send, via)
 	rule := w.addChain(divert)
 	rule(jump(send))
@@ -166,7 +168,8 @@ func (w *ruleWriter) writeVIPChain(via hops) string {
 	local := w.writeLocalClientChain(via)
 	loopback := w.writeLoopbackChain(via, divert, local)
 
-	copied, flow := w.options.copyMark(), w.inboundFlow()
+	copied := w.options.copyMark()
+	flow := w.inboundFlow()
 	rule = w.addChain(name)
 	rule(loopbackIs(expr.MetaKeyIIF), goTo(loopback))
 	if w.options.VRF != "" {
@@ -219,7 +222,9 @@ func (w *ruleWriter) writeSendChain(name string, via hops) {
 // writeLoopbackChain tells the queued copies from the host's own packets. A copy that has lost its mark, and
 // that is not needed, goes to TCP as a duplicate.
 func (w *ruleWriter) writeLoopbackChain(via hops, divert, local string) string {
-	name, copied, flow := chainName("loopback", via), w.options.copyMark(), w.inboundFlow()
+	name := chainName("loopback", via)
+	copied := w.options.copyMark()
+	flow := w.inboundFlow()
 	refused := slices.Concat(sourceIsRemote(), inSet(flow, refusedSet), notInSet(flow, finalSet))
 	rule := w.addChain(name)
 	rule(refused, markIs(copied, 0), recordEvent(markErasedSet))
@@ -320,7 +325,8 @@ func (w *ruleWriter) toLoopback() clause { return duplicate(w.loopback, deviceIn
 
 func (w *ruleWriter) addSet(set *nftables.Set) {
 	w.names[set.Name] = true
-	set.Table, set.ID = w.table(), uint32(w.id)<<24|uint32(len(w.names))
+	set.Table = w.table()
+	set.ID = uint32(w.id)<<24 | uint32(len(w.names))
 	w.err = errors.Join(w.err, w.conn.AddSet(set, nil))
 }
 

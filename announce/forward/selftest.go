@@ -55,7 +55,8 @@ type selfTest struct {
 }
 
 func (r *reconciler) updateSelfTest() {
-	s, installed := &r.selfTest, r.tables.installed
+	s := &r.selfTest
+	installed := r.tables.installed
 	if installed.generation == s.generation && time.Since(s.at) < selfTestInterval {
 		return
 	}
@@ -74,7 +75,8 @@ func (r *reconciler) updateSelfTest() {
 
 // blockedDevices returns nil if the family has no VIP, or the test cannot be made.
 func (f family) blockedDevices(p plan) (blocked []string) {
-	vip, port := f.firstVIP(p), binary.BigEndian.AppendUint16(nil, uint16(rand.Uint32()))
+	vip := f.firstVIP(p)
+	port := binary.BigEndian.AppendUint16(nil, uint16(rand.Uint32()))
 	if !vip.IsValid() || !f.sendTestPacket(vip, port) {
 		return nil
 	}
@@ -114,9 +116,11 @@ func testPacket(source, vip netip.Addr, sourcePort []byte) []byte {
 
 // sendTestPacket reports that the packet has reached the rules, which drop the original. It is routed to the loopback address.
 func (f family) sendTestPacket(vip netip.Addr, sourcePort []byte) bool {
-	domain, route := unix.AF_INET, unix.Sockaddr(&unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}})
+	domain := unix.AF_INET
+	route := unix.Sockaddr(&unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}})
 	if vip.Is6() {
-		domain, route = unix.AF_INET6, &unix.SockaddrInet6{Addr: f.loopback.As16()}
+		domain = unix.AF_INET6
+		route = &unix.SockaddrInet6{Addr: f.loopback.As16()}
 	}
 	socket, err := unix.Socket(domain, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_RAW)
 	if err != nil {

@@ -36,7 +36,8 @@ func (r *reconciler) filtersReversePath(f family) bool {
 	if !vip.IsValid() {
 		return false
 	}
-	client, dialer := f.neighbourIn(r.overlay, installed.device), net.Dialer{Control: r.underlay.Name.Control}
+	client := f.neighbourIn(r.overlay, installed.device)
+	dialer := net.Dialer{Control: r.underlay.Name.Control}
 	if !client.IsValid() {
 		return false
 	}

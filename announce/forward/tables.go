@@ -43,7 +43,8 @@ type missingFeatures struct {
 // learnFrom reports that a rejected transaction may succeed without one more feature.
 func (m *missingFeatures) learnFrom(err error) bool {
 	before := *m
-	m.reject, m.numgen = m.reject || errors.Is(err, unix.EOPNOTSUPP), m.numgen || errors.Is(err, unix.ENOENT)
+	m.reject = m.reject || errors.Is(err, unix.EOPNOTSUPP)
+	m.numgen = m.numgen || errors.Is(err, unix.ENOENT)
 	return *m != before
 }
 
@@ -108,7 +109,8 @@ func (t *tables) pruneIfDue(wanted plan) {
 
 func (t *tables) replace(wanted plan, deleteFirst ...family) (*installation, error) {
 	next := &installation{plan: wanted, names: map[nftables.TableFamily]map[string]bool{}}
-	suffix, flags := fmt.Sprintf("%08x", rand.Uint32()), uint32(0)
+	suffix := fmt.Sprintf("%08x", rand.Uint32())
+	flags := uint32(0)
 	if t.mayOwn {
 		flags = ownedTable
 	}

@@ -56,7 +56,8 @@ func encodeTransaction(tableFlags uint32, build func(*nftables.Conn) error) (bat
 			}
 			m.Header.Flags &^= netlink.Acknowledge | netlink.Echo
 			encoded, marshalErr := m.MarshalBinary()
-			batch, err = append(batch, encoded...), errors.Join(err, marshalErr)
+			batch = append(batch, encoded...)
+			err = errors.Join(err, marshalErr)
 		}
 		return nil, nil
 	}}

@@ -43,7 +43,9 @@ func ensureDevice(options Options, overlay, underlay vrf.Device) (netlink.Link, 
 		LinkAttrs: netlink.NewLinkAttrs(),
 		VxlanId:   int(options.VNI), Port: int(options.Port), SrcAddr: options.Self.Address.AsSlice(), UDPCSum: true, VtepDevIndex: lower,
 	}
-	wanted.Name, wanted.HardwareAddr, wanted.MTU = Device, mac[:], deviceMTU
+	wanted.Name = Device
+	wanted.HardwareAddr = mac[:]
+	wanted.MTU = deviceMTU
 	wanted.MasterIndex = overlay.Index
 	link, err := findDevice()
 	if err != nil {
@@ -76,7 +78,9 @@ func ensureLowerDevice(overlay, underlay vrf.Device) (int, error) {
 		return underlay.Index, nil
 	}
 	attributes := netlink.NewLinkAttrs()
-	attributes.Name, attributes.MasterIndex, attributes.MTU = lowerDevice, underlay.Index, 2*deviceMTU
+	attributes.Name = lowerDevice
+	attributes.MasterIndex = underlay.Index
+	attributes.MTU = 2 * deviceMTU
 	link, err := netlink.LinkByName(lowerDevice)
 	if err != nil {
 		link = &netlink.Dummy{LinkAttrs: attributes}
@@ -145,7 +149,9 @@ func addNeighbours(p plan, existing map[string]netlink.Neigh) (stale []netlink.N
 			entries = append(entries, netlink.Neigh{Family: unix.AF_INET6, IP: peer.gateway6.AsSlice()})
 		}
 		for _, entry := range entries {
-			entry.LinkIndex, entry.State, entry.HardwareAddr = p.device, netlink.NUD_PERMANENT, peer.mac[:]
+			entry.LinkIndex = p.device
+			entry.State = netlink.NUD_PERMANENT
+			entry.HardwareAddr = peer.mac[:]
 			old := existing[neighbourKey(entry)]
 			delete(existing, neighbourKey(entry))
 			if old.IP.Equal(entry.IP) && bytes.Equal(old.HardwareAddr, entry.HardwareAddr) {

@@ -84,7 +84,8 @@ func (t *addresses) list(ctx context.Context, c *conf, spare map[netip.Prefix]*l
 		case a.prefix == leaseAddress():
 		case c.ownAddr(a, marks):
 			l := at(a.prefix)
-			l.addr, l.missing = a, now
+			l.addr = a
+			l.missing = now
 			if was := t.own[a.prefix]; was != nil && !was.missing.IsZero() {
 				l.missing = was.missing
 			}
@@ -148,7 +149,8 @@ func (l *local) observedState(device link, borrowed bool) announce.Seen {
 	lo := announce.Place{Name: device.name, State: state}
 	switch {
 	case !l.missing.IsZero() && len(l.anyIP) == 0:
-		lo.State, lo.Why = announce.Pending, "the local route of the address is missing"
+		lo.State = announce.Pending
+		lo.Why = "the local route of the address is missing"
 	case l.lent && !s.Here:
 		lo.Why = "another program added the address to " + device.name
 	case l.lent && borrowed:
@@ -167,7 +169,8 @@ func (l *local) observedState(device link, borrowed bool) announce.Seen {
 
 // Same compares r with the cached kernel state from which s was built.
 func (t *addresses) Same(r announce.Route, s announce.Seen) bool {
-	c, l := t.w.conf.Load(), t.own[r.Prefix]
+	c := t.w.conf.Load()
+	l := t.own[r.Prefix]
 	switch {
 	case l == nil || !s.Here:
 		return false
@@ -184,7 +187,8 @@ func (l *local) works(c *conf) bool {
 
 // Put adds the new form (address or AnyIP route) before removing the other, so that the VIP stays local.
 func (t *addresses) Put(_ context.Context, r announce.Route) error {
-	c, p := t.w.conf.Load(), r.Prefix
+	c := t.w.conf.Load()
+	p := r.Prefix
 	if !c.allowed[p] {
 		return fmt.Errorf("make VIP local: %s is not a configured VIP", p)
 	}
@@ -243,7 +247,8 @@ func (t *addresses) dropAddr(l *local) error {
 	if err := t.w.deleteAddr(l.addr); err != nil {
 		return err
 	}
-	l.addr, l.missing = addr{}, time.Time{}
+	l.addr = addr{}
+	l.missing = time.Time{}
 	return nil
 }
 

@@ -24,9 +24,11 @@ func TestAddressesPutAndRemove(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		f, w := testWorld()
 		f.old = old
-		a4, a6 := address4, address6
+		a4 := address4
+		a6 := address6
 		if old {
-			a4, a6 = strings.TrimSuffix(a4, " proto 151"), strings.TrimSuffix(a6, " proto 151")
+			a4 = strings.TrimSuffix(a4, " proto 151")
+			a6 = strings.TrimSuffix(a6, " proto 151")
 		}
 		settle(t, w.address, local4(announce.LocalAddress), local6(announce.LocalAddress))
 		wantDump(t, f, a4, a6)
@@ -167,7 +169,8 @@ func TestAddressesOfEarlierSettings(t *testing.T) {
 	f, w := testWorld()
 	settle(t, w.address, local4(announce.LocalAddress), local6(announce.LocalAddress))
 	s := testSettings()
-	s.Label, s.Protocol = "lo:vip", 152
+	s.Label = "lo:vip"
+	s.Protocol = 152
 	w.Configure(s)
 	settle(t, w.address, local4(announce.LocalAddress), local6(announce.LocalAddress))
 	wantDump(t, f,
@@ -185,9 +188,11 @@ func TestIPv6OwnershipWithoutIFAProto(t *testing.T) {
 	f, w := testWorld()
 	f.old = true
 	mine := addr{prefix: pfx(vip6), link: loopback, flags: vip6Flags | unix.IFA_F_PERMANENT}
-	noVIP, plain := mine, mine
+	noVIP := mine
+	plain := mine
 	noVIP.prefix = pfx("fd00:255::99/128")
-	plain.prefix, plain.flags = pfx("fd00:255::11/128"), unix.IFA_F_PERMANENT
+	plain.prefix = pfx("fd00:255::11/128")
+	plain.flags = unix.IFA_F_PERMANENT
 	f.as = []addr{mine, noVIP, plain}
 	s := testSettings()
 	s.VIPs = append(s.VIPs, plain.prefix)

@@ -59,7 +59,8 @@ func Open(s Settings, log *slog.Logger) (*World, error) {
 		return nil, err
 	}
 	w := newWorld(k, s, device, log)
-	w.kernel, w.self = k, k.portID
+	w.kernel = k
+	w.self = k.portID
 	if len(s.Readback.From) > 0 {
 		w.back = readback.New(s.Readback, log)
 		w.route.confirmation = newConfirmation(w.back)
@@ -186,17 +187,20 @@ func (w *World) watch(ctx context.Context) error {
 
 // handle filters out the many irrelevant events of a busy host. An unparsable event is treated as relevant.
 func (w *World) handle(m syscall.NetlinkMessage) {
-	c, kind := w.conf.Load(), m.Header.Type
+	c := w.conf.Load()
+	kind := m.Header.Type
 	differs := true             // the result of Read may have changed
 	learnt, ofVIP := true, true // learned routes may have changed, including those to VIPs
 	switch kind {
 	case unix.RTM_NEWROUTE, unix.RTM_DELROUTE:
 		r, ok := parseRoute(m.Data)
-		learnt, ofVIP = ok && learned(r.proto), c.allowed[r.dst]
+		learnt = ok && learned(r.proto)
+		ofVIP = c.allowed[r.dst]
 		differs = !ok || c.isRelevant(r, kind == unix.RTM_NEWROUTE)
 	case unix.RTM_NEWADDR:
 		a, ok := parseAddr(m.Data)
-		learnt, differs = false, !ok || c.known[a.prefix.Addr()]
+		learnt = false
+		differs = !ok || c.known[a.prefix.Addr()]
 	case unix.RTM_DELADDR: // deleting the last address silently flushes IPv4 routes, as link-down does
 		if a, ok := parseAddr(m.Data); ok && a.prefix == leaseAddress() {
 			announce.Signal(w.lease.gone)

@@ -34,7 +34,8 @@ func CleanupExcept(ctx context.Context, s Settings, keep []netip.Prefix) ([]stri
 	removed, err := cleanupVRF(ctx, k, s, vrf.Device{}, keep)
 	for _, device := range vrf.ReadLayout().Devices() { // the settings may be defaults, or not those of the last run
 		inVRF, vrfErr := cleanupVRF(ctx, k, s, device, keep)
-		removed, err = append(removed, inVRF...), errors.Join(err, vrfErr)
+		removed = append(removed, inVRF...)
+		err = errors.Join(err, vrfErr)
 	}
 	return removed, err
 }

@@ -44,7 +44,8 @@ func (f *confirmation) expect(p netip.Prefix, there bool) {
 	if f.back == nil {
 		return
 	}
-	f.touched[p], f.expected[p] = time.Now(), there
+	f.touched[p] = time.Now()
+	f.expected[p] = there
 	f.back.Expect(p, there)
 }
 

@@ -107,15 +107,18 @@ func TestLostRouteIsReinstalled(t *testing.T) {
 func TestReinstallAllowsForSlowDaemon(t *testing.T) {
 	f := newConfirmation(readback.New(readback.Settings{From: []string{readback.BIRD, readback.FRR}, Interval: time.Second},
 		slog.New(slog.DiscardHandler)))
-	bird, frr := f.back.Daemons[:1], f.back.Daemons[1:]
-	p, began := want4(100, 0).Prefix, time.Now()
+	bird := f.back.Daemons[:1]
+	frr := f.back.Daemons[1:]
+	p := want4(100, 0).Prefix
+	began := time.Now()
 	f.recordLoss(p, frr, began)
 	l := f.losses[p]
 	if due := l.next.Sub(began); due != repairMargin {
 		t.Errorf("healed first after %v", due)
 	}
 	healed := l.next
-	l.tries, l.next = 1, healed.Add(2*(frr[0].Slow+repairMargin))
+	l.tries = 1
+	l.next = healed.Add(2 * (frr[0].Slow + repairMargin))
 	for after := time.Duration(0); after < 3*time.Second; after += time.Second {
 		f.recordLoss(p, bird, healed.Add(after))
 	}

@@ -92,9 +92,15 @@ func script(dev link) []step {
 }
 
 func routeSteps(r, plain route) []step {
-	add, replace, del := stepsOf("add", stack.addRoute), stepsOf("replace", stack.replaceRoute), stepsOf("del", stack.delRoute)
-	high, foreign, table := r, r, r
-	high.metric, foreign.proto, table.table = 60, 200, 151
+	add := stepsOf("add", stack.addRoute)
+	replace := stepsOf("replace", stack.replaceRoute)
+	del := stepsOf("del", stack.delRoute)
+	high := r
+	foreign := r
+	table := r
+	high.metric = 60
+	foreign.proto = 200
+	table.table = 151
 	return []step{
 		add(r), add(r), add(foreign), add(high), del(foreign), replace(r), add(table), add(table),
 		del(r), del(r), add(foreign), del(r), add(r), del(foreign), del(high), del(table), del(table),
@@ -104,9 +110,12 @@ func routeSteps(r, plain route) []step {
 
 func addressSteps(vip netip.Prefix) []step {
 	add, del := stepsOf("add", stack.addRoute), stepsOf("del", stack.delRoute)
-	addA, delA := stepsOf("add", func(k stack, a addr) error { return k.addAddr(a, 0) }), stepsOf("del", stack.delAddr)
+	addA := stepsOf("add", func(k stack, a addr) error { return k.addAddr(a, 0) })
+	delA := stepsOf("del", stack.delAddr)
 	c := new(conf).next(testSettings())
-	a, l, other := c.address(vip), c.anyIP(vip), foreignAddr(vip.String(), loopback)
+	a := c.address(vip)
+	l := c.anyIP(vip)
+	other := foreignAddr(vip.String(), loopback)
 	return []step{
 		addA(a), addA(a), addA(other), delA(other), add(l), add(l), delA(a), delA(a), addA(a), del(l), del(l), delA(a),
 		addA(other), addA(a), delA(a), delA(other),
@@ -115,7 +124,8 @@ func addressSteps(vip netip.Prefix) []step {
 
 func TestFakeIsLikeTheKernel(t *testing.T) {
 	b := newHarness(t)
-	f, k := newFake(), b.stack()
+	f := newFake()
+	k := b.stack()
 	dev := b.veth().Attrs()
 	f.names = map[int]string{loopback: "lo", dev.Index: dev.Name}
 	for _, s := range script(link{index: dev.Index}) {

@@ -210,7 +210,8 @@ func testSettings() Settings {
 
 // testWorld returns a World on a fake kernel, with optional changes to the settings.
 func testWorld(change ...func(*Settings)) (*fake, *World) {
-	f, s := newFake(), testSettings()
+	f := newFake()
+	s := testSettings()
 	for _, c := range change {
 		c(&s)
 	}

@@ -53,7 +53,8 @@ const intactDump = "address 10.255.0.10/32 dev lo label lo:rhid proto 151\n" +
 // awaitIntact waits until no object is missing or duplicated.
 func awaitIntact(t *testing.T, k stack, after string) {
 	t.Helper()
-	start, got := time.Now(), ""
+	start := time.Now()
+	got := ""
 	for time.Since(start) < waitTimeout {
 		if got = dump(k); got == intactDump && len(locals(k)) == 2 {
 			t.Logf("%s: as wanted after %v", after, time.Since(start).Round(time.Millisecond))
@@ -134,7 +135,8 @@ func TestOtherInterface(t *testing.T) {
 	b.must(b.h.AddrAdd(x0, b.addr("192.0.2.1/24")))
 	s := testSettings()
 	s.NextHop = NextHopTier
-	addresses, k := b.startReconcilers(s), b.stack()
+	addresses := b.startReconcilers(s)
+	k := b.stack()
 	awaitIntact(t, k, "start")
 	for _, e := range []struct {
 		name    string
@@ -189,7 +191,8 @@ func TestChangeOfModeOnTheWire(t *testing.T) {
 		watcher := b.stack()
 		vip := r(announce.LocalAddress).Prefix
 		settleSoon(t, w, r(announce.LocalAddress))
-		stop, gaps := make(chan struct{}), make(chan int, 1)
+		stop := make(chan struct{})
+		gaps := make(chan int, 1)
 		go func() {
 			n := 0
 			for {
@@ -273,7 +276,9 @@ func TestTierDevice(t *testing.T) {
 	b := newHarness(t)
 	x0 := b.veth()
 	s := testSettings()
-	s.NextHop, s.Tiers, s.Devices = NextHopTier, []int{10}, []string{"x0"}
+	s.NextHop = NextHopTier
+	s.Tiers = []int{10}
+	s.Devices = []string{"x0"}
 	w := b.world(s)
 	settle(t, w.Routes(), want6(100, 0))
 	for _, e := range []struct {

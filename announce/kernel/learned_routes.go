@@ -68,7 +68,8 @@ func (w *World) Sightings() (Sightings, error) {
 	if err != nil {
 		return Sightings{}, fmt.Errorf("list routes of routing daemons: %w", err)
 	}
-	c, out := w.conf.Load(), Sightings{VIPs: map[netip.Prefix]bool{}}
+	c := w.conf.Load()
+	out := Sightings{VIPs: map[netip.Prefix]bool{}}
 	for _, r := range all {
 		switch {
 		case !learned(r.proto) || !r.gateway.IsValid() || c.protos[r.proto]:
@@ -80,7 +81,8 @@ func (w *World) Sightings() (Sightings, error) {
 			out.IPv6++
 		}
 	}
-	w.seen.last, w.seen.stale = out, false
+	w.seen.last = out
+	w.seen.stale = false
 	return out, nil
 }
 

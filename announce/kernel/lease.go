@@ -181,7 +181,9 @@ func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, log
 		case <-ctx.Done():
 			return nil
 		case <-parent:
-			parent, orphaned, watch.timeout = nil, time.Now(), leaseMissed
+			parent = nil
+			orphaned = time.Now()
+			watch.timeout = leaseMissed
 		case <-ticker.C:
 		}
 	}
@@ -206,7 +208,8 @@ func (l *leaseWatch) poll(k stack, now time.Time) (missed bool, err error) {
 		return false, err
 	}
 	if lease.prefix.IsValid() && lease.stamp != l.stamp {
-		l.stamp, l.renewed = lease.stamp, now
+		l.stamp = lease.stamp
+		l.renewed = now
 	}
 	return now.Sub(l.renewed) >= l.timeout, nil
 }

@@ -16,7 +16,11 @@ import (
 	"rhid/internal/sys/vrf"
 )
 
-func leased(s *Settings) { s.Lease, s.LeaseSource, s.Routed = true, true, s.VIPs }
+func leased(s *Settings) {
+	s.Lease = true
+	s.LeaseSource = true
+	s.Routed = s.VIPs
+}
 
 // The lease is renewed twice a second, and only while alive returns true.
 func TestLeaseIsRenewedOnlyWhileAlive(t *testing.T) {
@@ -141,7 +145,8 @@ func (f *fake) deny(err error) {
 func guarded(t *testing.T, changes ...func(*Settings)) (k *fake, stop func(), parent chan struct{}, done chan error) {
 	t.Helper()
 	k, w := testWorld(append(changes, leased)...)
-	parent, done = make(chan struct{}), make(chan error, 1)
+	parent = make(chan struct{})
+	done = make(chan error, 1)
 	if err := w.renewLease(w.conf.Load()); err != nil {
 		t.Fatal(err)
 	}

@@ -42,8 +42,12 @@ func (w *World) resetLocalClients(known *localClients, vip netip.Prefix) {
 }
 
 func listLocalClients(k stack, protocol int) (connections []sockets.Socket, err error) {
-	direct, lengths := map[netip.Prefix]bool{}, map[int]bool{}
-	add := func(p netip.Prefix) { direct[p.Masked()], lengths[p.Bits()] = true, true }
+	direct := map[netip.Prefix]bool{}
+	lengths := map[int]bool{}
+	add := func(p netip.Prefix) {
+		direct[p.Masked()] = true
+		lengths[p.Bits()] = true
+	}
 	addresses, addressErr := k.addrs(unix.AF_INET, unix.AF_INET6)
 	for _, a := range addresses {
 		add(a.prefix)

@@ -40,7 +40,8 @@ func (t *routes) Read(ctx context.Context) (map[netip.Prefix]announce.Seen, erro
 			return nil, fmt.Errorf("tiers: %w", err)
 		}
 	}
-	t.own, t.devices = own, devices
+	t.own = own
+	t.devices = devices
 	seen := make(map[netip.Prefix]announce.Seen, len(own))
 	for p, rs := range own {
 		seen[p] = announce.Seen{Here: true, Places: routePlaces(rs, c.Table, t.changed[p].put)}
@@ -120,7 +121,8 @@ func (t *routes) Same(r announce.Route, _ announce.Seen) bool {
 
 // Put adds the new route before deleting the old one, so that the VIP stays announced.
 func (t *routes) Put(_ context.Context, r announce.Route) error {
-	c, p := t.w.conf.Load(), r.Prefix
+	c := t.w.conf.Load()
+	p := r.Prefix
 	want, err := t.wanted(c, r)
 	switch {
 	case !c.allowed[p]:
@@ -133,7 +135,8 @@ func (t *routes) Put(_ context.Context, r announce.Route) error {
 	if err != nil {
 		return fmt.Errorf("add announcement route to %s: %w", p, err)
 	}
-	last, spacing := t.changed[p], c.Spacing
+	last := t.changed[p]
+	spacing := c.Spacing
 	if last.put == want { // restore an externally deleted route as soon as routers accept a new LSA
 		spacing = min(spacing, arrival)
 	}

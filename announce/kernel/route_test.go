@@ -57,7 +57,8 @@ func TestRoutesChangeOfFormReplacesOwn(t *testing.T) {
 	f, w := testWorld()
 	settle(t, w.route, want4(100, 0))
 	s := testSettings()
-	s.NextHop, s.Protocol = NextHopTier, 152
+	s.NextHop = NextHopTier
+	s.Protocol = 152
 	w.Configure(s)
 	f.journal = nil
 	settle(t, w.route, want4(100, 2))
@@ -196,7 +197,10 @@ func TestRoutesLeaveAnyIPAlone(t *testing.T) {
 
 // devicesWorld returns a World whose tiers have the devices t0, t1 and t2.
 func devicesWorld() (*fake, *World) {
-	f, w := testWorld(func(s *Settings) { s.NextHop, s.Devices = NextHopTier, []string{"t0", "t1", "t2"} })
+	f, w := testWorld(func(s *Settings) {
+		s.NextHop = NextHopTier
+		s.Devices = []string{"t0", "t1", "t2"}
+	})
 	f.names = map[int]string{loopback: "lo", 5: "t0", 6: "t1", 7: "t2"}
 	return f, w
 }
@@ -227,7 +231,8 @@ func TestDeviceFollowsRank(t *testing.T) {
 // has a new index and has lost its routes.
 func TestDevicesAddedAndRemoved(t *testing.T) {
 	f, w := devicesWorld()
-	with, without := w.conf.Load().Settings, testSettings()
+	with := w.conf.Load().Settings
+	without := testSettings()
 	without.NextHop = NextHopTier
 	w.Configure(without)
 	settle(t, w.route, want6(100, 1))
@@ -241,7 +246,8 @@ func TestDevicesAddedAndRemoved(t *testing.T) {
 	wantNoDel(t, f)
 	w.Configure(with)
 	delete(f.names, 6)
-	f.names[9], f.rs = "t1", nil
+	f.names[9] = "t1"
+	f.rs = nil
 	settle(t, w.route, want6(100, 1))
 	wantDump(t, f, "route fd00:255::10/128 dev #9 table 254 proto 151 metric 100")
 }
@@ -293,7 +299,8 @@ func TestSpacing(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				_, w := testWorld(func(s *Settings) { s.Spacing = spacing })
 				for _, st := range steps {
-					err, waited := st.do(w.route), time.Duration(0)
+					err := st.do(w.route)
+					waited := time.Duration(0)
 					if later := (*announce.Later)(nil); errors.As(err, &later) {
 						waited = time.Until(later.At)
 						<-time.After(waited)

@@ -176,7 +176,8 @@ func parseRoute(m []byte) (r route, ok bool) {
 	r = route{kind: msg.Type, proto: msg.Protocol}
 	to := netip.IPv6Unspecified() // the default route names no destination
 	if msg.Family == unix.AF_INET {
-		r.scope, to = msg.Scope, netip.IPv4Unspecified()
+		r.scope = msg.Scope
+		to = netip.IPv4Unspecified()
 	}
 	r.dst = netip.PrefixFrom(to, int(msg.Dst_len))
 	r.read(m[unix.SizeofRtMsg:])
@@ -229,11 +230,15 @@ func (k *rtnetlink) addrs(families ...uint8) ([]addr, error) {
 }
 
 func (k *rtnetlink) addAddr(a addr, life time.Duration) error {
-	flags, info := uint16(unix.NLM_F_EXCL), nl.IfaCacheInfo{}
-	info.Valid, info.Prefered = math.MaxUint32, math.MaxUint32
+	flags := uint16(unix.NLM_F_EXCL)
+	info := nl.IfaCacheInfo{}
+	info.Valid = math.MaxUint32
+	info.Prefered = math.MaxUint32
 	switch {
 	case life > 0:
-		flags, info.Valid, info.Prefered = unix.NLM_F_REPLACE, uint32(life/time.Second), uint32(life/time.Second)
+		flags = unix.NLM_F_REPLACE
+		info.Valid = uint32(life / time.Second)
+		info.Prefered = uint32(life / time.Second)
 	case a.prefix.Addr().Is6(): // see conf.address
 		info.Prefered = 0
 	}

@@ -94,7 +94,8 @@ func (c *conf) next(s Settings) *conf {
 		n.known[p.Addr()] = true
 	}
 	for _, p := range s.Routed {
-		n.routesIPv4, n.routesIPv6 = n.routesIPv4 || p.Addr().Is4(), n.routesIPv6 || p.Addr().Is6()
+		n.routesIPv4 = n.routesIPv4 || p.Addr().Is4()
+		n.routesIPv6 = n.routesIPv6 || p.Addr().Is6()
 	}
 	maps.Copy(n.known, c.known)
 	maps.Copy(n.protos, c.protos)

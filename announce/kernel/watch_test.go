@@ -54,12 +54,18 @@ func TestEvents(t *testing.T) {
 	w.self = testPort
 	c := w.conf.Load()
 	own := c.announcement(want4(100, 0))
-	stranger, foreign, kernel4, kernel6 := own, own, own, own
-	stranger.dst, stranger.proto = pfx("192.0.2.0/24"), unix.RTPROT_OSPF
+	stranger := own
+	foreign := own
+	kernel4 := own
+	kernel6 := own
+	stranger.dst = pfx("192.0.2.0/24")
+	stranger.proto = unix.RTPROT_OSPF
 	foreign.proto = unix.RTPROT_OSPF
-	kernel4.proto, kernel6.proto = unix.RTPROT_KERNEL, unix.RTPROT_KERNEL
+	kernel4.proto = unix.RTPROT_KERNEL
+	kernel6.proto = unix.RTPROT_KERNEL
 	kernel6.dst = pfx(vip6)
-	address, another := c.address(pfx(vip4)), foreignAddr("10.1.1.1/24", 2)
+	address := c.address(pfx(vip4))
+	another := foreignAddr("10.1.1.1/24", 2)
 	for _, tt := range []struct {
 		name             string
 		kind             uint16

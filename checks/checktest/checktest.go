@@ -81,8 +81,10 @@ func Accept(t *testing.T, network, addr string, f func(net.Conn)) net.Addr {
 
 // StoodStill runs f and returns the longest scheduling stall of this process meanwhile.
 func StoodStill(f func()) time.Duration {
-	last, longest := time.Now(), time.Duration(0)
-	over, done := make(chan struct{}), make(chan struct{})
+	last := time.Now()
+	longest := time.Duration(0)
+	over := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		tick := time.NewTicker(5 * time.Millisecond)

@@ -136,7 +136,8 @@ func (p *serverPort) add(s sockets.Socket) {
 		p.longestWait = max(p.longestWait, s.SinceSent) // nothing was sent, so this is the connection's age
 		return
 	}
-	unread, idle := s.Unread, s.SinceSent
+	unread := s.Unread
+	idle := s.SinceSent
 	if s.State == sockets.CloseWait && unread > 0 {
 		unread-- // the FIN
 	} else {
@@ -168,7 +169,8 @@ type serverDump struct {
 }
 
 func dumpServers(limit time.Duration) serverDump {
-	dump, start := serverDump{ports: map[uint16]*serverPort{}}, time.Now()
+	dump := serverDump{ports: map[uint16]*serverPort{}}
+	start := time.Now()
 	dump.err = sockets.SearchTCP(sockets.Listening, 0, func(s sockets.Socket) bool {
 		dump.ports[s.Local.Port()] = new(serverPort)
 		return true

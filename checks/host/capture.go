@@ -58,7 +58,8 @@ func (o *captureOptions) counts(s *tcpwatch.Seen) (c checks.Counts) {
 		c.Fail = min(s.Retransmits, s.Segments)
 		c.OK = s.Segments - c.Fail
 	case countWindows:
-		c.Fail, c.OK = s.ZeroWindows, s.Answers-s.ZeroWindows
+		c.Fail = s.ZeroWindows
+		c.OK = s.Answers - s.ZeroWindows
 	default:
 		c.Fail, c.OK, c.Latency = s.Bad(), s.Good, checks.Millis(s.Handshake.Mean())
 	}

@@ -139,7 +139,8 @@ func TestExecKillsMisbehavingCommands(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			files, routines := checktest.OpenFiles(t), runtime.NumGoroutine()
+			files := checktest.OpenFiles(t)
+			routines := runtime.NumGoroutine()
 			wantOutcome(t, checktest.ProbeWithin(t, p, tt.limit), tt.want)
 			for _, pid := range pidsFrom(t, file, tt.pids) {
 				checktest.Eventually(t, "process "+strconv.Itoa(pid)+" is gone", func() bool { return gone(pid) })
@@ -170,7 +171,8 @@ func TestExecLeaksNothing(t *testing.T) {
 		}
 	}
 	run(1)
-	files, routines := checktest.OpenFiles(t), runtime.NumGoroutine()
+	files := checktest.OpenFiles(t)
+	routines := runtime.NumGoroutine()
 	run(20)
 	checktest.Eventually(t, "descriptors and goroutines are back to what they were", func() bool {
 		return checktest.OpenFiles(t) <= files && runtime.NumGoroutine() <= routines
@@ -207,7 +209,8 @@ func TestExecUnusable(t *testing.T) {
 // A process that left the group survives, and may keep the output open. The probe must still end when the
 // command exits. The machine may be busy, so the test takes the fastest of several runs.
 func TestExecEndsWhenItExits(t *testing.T) {
-	best, files := time.Hour, checktest.OpenFiles(t)
+	best := time.Hour
+	files := checktest.OpenFiles(t)
 	for range 10 {
 		res := probeOnce(t, sh(`setsid sleep 3 & echo fine`), checks.Target{Limit: probeLimit})
 		if !res.OK || res.Detail != "fine" {

@@ -28,7 +28,10 @@ func hasWriter(pipe *os.File) bool {
 func discardUntilClosed(pipe *os.File) {
 	defer pipe.Close()
 	cat := exec.Command("cat")
-	cat.Stdin, cat.Env, cat.Dir, cat.SysProcAttr = pipe, []string{}, "/", &unix.SysProcAttr{Setsid: true}
+	cat.Stdin = pipe
+	cat.Env = []string{}
+	cat.Dir = "/"
+	cat.SysProcAttr = &unix.SysProcAttr{Setsid: true}
 	if startPlain(cat, "") == nil && cat.Wait() == nil {
 		return
 	}

@@ -100,7 +100,8 @@ func serveExec(conn net.Conn) {
 		return // the client sees the connection close
 	}
 	if len(q.Script) > 0 {
-		q.Argv, q.keepHelpers = q.Script, true
+		q.Argv = q.Script
+		q.keepHelpers = true
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), q.Within)
 	defer cancel()

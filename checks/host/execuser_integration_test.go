@@ -81,7 +81,8 @@ func TestExecAsAnotherUser(t *testing.T) {
 	if res := runExec(t, o); !res.OK || res.Detail != "nobody" {
 		t.Errorf("as nobody: %+v", res)
 	}
-	o.Command, o.WarningIs = []string{"cat " + key}, "fail"
+	o.Command = []string{"cat " + key}
+	o.WarningIs = "fail"
 	if res := runExec(t, o); res.OK || strings.Contains(res.Detail, "secret") {
 		t.Errorf("the key was read: %+v", res)
 	}

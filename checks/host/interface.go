@@ -29,7 +29,8 @@ func (o *interfaceOptions) wanted() (out []netip.Prefix, ps checks.Problems) {
 	for _, text := range o.Addresses {
 		p, err := netip.ParsePrefix(text)
 		if a, addrErr := netip.ParseAddr(text); err != nil && addrErr == nil && a.Zone() == "" {
-			p, err = netip.PrefixFrom(a.Unmap(), -1), nil
+			p = netip.PrefixFrom(a.Unmap(), -1)
+			err = nil
 		}
 		if err != nil {
 			ps.Add("addresses", "%q is neither an address like 10.1.0.11 nor one with its prefix length like 10.1.0.11/24", text)

@@ -77,9 +77,11 @@ func (p *loadProbe) cpu() (used, all uint64, err error) {
 	busy := t[0] + t[1] + t[2] + t[5] + t[6] + t[7]
 	now := busy + t[3] + t[4]
 	if p.all > 0 && now > p.all && busy >= p.busy {
-		used, all = busy-p.busy, now-p.all
+		used = busy - p.busy
+		all = now - p.all
 	}
-	p.busy, p.all = busy, now
+	p.busy = busy
+	p.all = now
 	return used, all, nil
 }
 

@@ -34,7 +34,9 @@ func here(limit time.Duration) checks.Target { return checks.Target{Limit: limit
 
 func TestFile(t *testing.T) {
 	dir := t.TempDir()
-	file, old, pipe := filepath.Join(dir, "state"), filepath.Join(dir, "old"), filepath.Join(dir, "pipe")
+	file := filepath.Join(dir, "state")
+	old := filepath.Join(dir, "old")
+	pipe := filepath.Join(dir, "pipe")
 	for _, f := range []string{file, old} {
 		if err := os.WriteFile(f, []byte("role=primary\n"+strings.Repeat("x", fileReadLimit)+"end"), 0o600); err != nil {
 			t.Fatal(err)
@@ -47,7 +49,8 @@ func TestFile(t *testing.T) {
 	if out, err := exec.Command("mkfifo", pipe).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	missing, seconds := filepath.Join(dir, "missing"), regexp.MustCompile(`\d+s ago`)
+	missing := filepath.Join(dir, "missing")
+	seconds := regexp.MustCompile(`\d+s ago`)
 	tests := []struct {
 		name string
 		opts fileOptions
@@ -107,7 +110,8 @@ func sleeper(t *testing.T, name string) *exec.Cmd {
 }
 
 func TestProcess(t *testing.T) {
-	short, long := fmt.Sprint("rhid-", os.Getpid()), fmt.Sprint("rhid-with-a-long-name-", os.Getpid())
+	short := fmt.Sprint("rhid-", os.Getpid())
+	long := fmt.Sprint("rhid-with-a-long-name-", os.Getpid())
 	cmd := sleeper(t, short)
 	sleeper(t, long)
 	pidFile, stale := filepath.Join(t.TempDir(), "pid"), filepath.Join(t.TempDir(), "stale")

@@ -79,7 +79,8 @@ func (p *processProbe) look(ctx context.Context) checks.Result {
 	if len(p.pids) >= least && time.Since(p.scannedAt) < rescanInterval && !slices.ContainsFunc(p.pids, gone) {
 		return p.runningResult()
 	}
-	p.pids, p.scannedAt = nil, time.Now()
+	p.pids = nil
+	p.scannedAt = time.Now()
 	entries, err := os.ReadDir(procfs)
 	if err != nil {
 		p.starved = checks.Starved(err)

@@ -22,7 +22,10 @@ func TestProcessListIsScannedOnlyAfterAnExit(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		stop = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
+		stop = func() {
+			_ = cmd.Process.Kill()
+			_ = cmd.Wait()
+		}
 		t.Cleanup(stop)
 		observer := &processProbe{processOptions: processOptions{Name: name}}
 		checktest.Eventually(t, "the process has its name", func() bool { return observer.named(fmt.Sprint(cmd.Process.Pid)) })

@@ -115,7 +115,8 @@ func (p *routeProbe) evaluate(all []netlink.Route, names map[int]string) (hops s
 	lowest := slices.MinFunc(all, func(a, b netlink.Route) int { return cmp.Compare(a.Priority, b.Priority) }).Priority
 	best := slices.DeleteFunc(all, func(r netlink.Route) bool { return r.Priority != lowest })
 	var texts []string
-	usable, wanted := false, false
+	usable := false
+	wanted := false
 	for _, r := range best {
 		if kind := deadEnd(r.Type); kind != "" {
 			return "", checks.Failf(checks.CauseAnswer, "the route for %s is of type %s: it leads nowhere", p.Prefix, kind)

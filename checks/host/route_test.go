@@ -62,7 +62,8 @@ func TestRouteEvaluation(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			tt.opts.Prefix, tt.opts.Table = netip.MustParsePrefix("10.0.0.0/8"), unix.RT_TABLE_MAIN
+			tt.opts.Prefix = netip.MustParsePrefix("10.0.0.0/8")
+			tt.opts.Table = unix.RT_TABLE_MAIN
 			p := &routeProbe{routeOptions: tt.opts}
 			hops, f := p.evaluate(tt.routes, map[int]string{1: "eth1", 2: "eth2"})
 			wantOutcome(t, f.Result("in the table, "+hops), tt.want)

@@ -87,7 +87,9 @@ func (p *unitProbe) evaluate(props map[string]godbus.Variant) checks.Result {
 		s, _ := props[key].Value().(string) // empty for another type, which matches no state
 		return s
 	}
-	state, sub, load := text("ActiveState"), text("SubState"), text("LoadState")
+	state := text("ActiveState")
+	sub := text("SubState")
+	load := text("LoadState")
 	switch {
 	case slices.Contains(p.States, state):
 		return checks.Result{OK: true, Detail: fmt.Sprintf("%s is %s (%s)", p.Unit, state, sub)}

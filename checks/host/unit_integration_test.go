@@ -53,7 +53,8 @@ func startManager(t *testing.T) (dir string) {
 	}
 	env := append(os.Environ(), "XDG_RUNTIME_DIR="+dir, "XDG_CONFIG_HOME="+dir)
 	cmd := exec.Command("unshare", "--mount", "sh", "-c", userManager)
-	cmd.Dir, cmd.Env = dir, env
+	cmd.Dir = dir
+	cmd.Env = env
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -91,13 +91,15 @@ func (p *watchProbe) look(to netip.AddrPort) (counts checks.Counts, err error) {
 	k.close()
 	w, err := p.open(to)
 	if err == nil {
-		k.watch, k.of = w, to
+		k.watch = w
+		k.of = to
 	}
 	return checks.Counts{Detail: "has begun to watch"}, err
 }
 
 func connectionsText(s *tcpwatch.Seen) string {
-	n, bad := s.Good+s.Bad(), s.Bad()
+	n := s.Good + s.Bad()
+	bad := s.Bad()
 	if bad == 0 {
 		return fmt.Sprintf("%d connections, all answered", n)
 	}

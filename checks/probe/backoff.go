@@ -30,7 +30,8 @@ func (b *backoff) record(res checks.Result, limit time.Duration) {
 		b.failures++
 		if b.failures >= failuresBeforeBackoff {
 			b.delay = min(max(2*b.delay, firstBackoff), limit)
-			b.until, b.last = time.Now().Add(b.delay), res
+			b.until = time.Now().Add(b.delay)
+			b.last = res
 		}
 	}
 }

@@ -46,7 +46,8 @@ func TestBackoffSchedule(t *testing.T) {
 func TestOnlyRejectedLoginsBackOff(t *testing.T) {
 	t.Parallel()
 	login := databaseLogin{Password: "b"}
-	my, postgres := &mysqlOptions{User: "a", databaseLogin: login}, &postgresOptions{User: "a", databaseLogin: login}
+	my := &mysqlOptions{User: "a", databaseLogin: login}
+	postgres := &postgresOptions{User: "a", databaseLogin: login}
 	for name, tt := range map[string]struct {
 		options checks.Options
 		server  any
@@ -60,7 +61,8 @@ func TestOnlyRejectedLoginsBackOff(t *testing.T) {
 		"ftp busy":          {&ftpOptions{}, inTurn("421 busy\r\n"), false},
 		"ldap":              {&ldapOptions{BindDN: "cn=a", Password: "b"}, inTurn("", ldapInvalidCredentials), true},
 	} {
-		p, backedOff := mustProber(t, tt.options, place(t, tt.server, probeLimit)), false
+		p := mustProber(t, tt.options, place(t, tt.server, probeLimit))
+		backedOff := false
 		for range 10 {
 			res := checktest.ProbeWithin(t, p, probeLimit)
 			wantOutcome(t, res, "answer: ...")

@@ -117,7 +117,8 @@ func TestUnreachable(t *testing.T) {
 			setSysctl(t, "net.ipv4.icmp_echo_ignore_all", "1")
 			return func() { setSysctl(t, "net.ipv4.icmp_echo_ignore_all", "0") }
 		}
-		requests, half := "icmp type echo-request", "icmp type echo-request numgen inc mod 2 0"
+		requests := "icmp type echo-request"
+		half := "icmp type echo-request numgen inc mod 2 0"
 		wantStates(t, []state{
 			{"healthy", four(0), to("10.1.1.1", probeLimit), "ok: ...4 of 4 echo requests answered, round trip ..."},
 			{"healthy, IPv6", one, to("fd00::1", probeLimit), "ok: ...1 of 1 echo requests answered, round trip ..."},

@@ -70,7 +70,8 @@ func BenchmarkRunner1000(b *testing.B) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), length)
 	defer cancel()
-	begin, used := time.Now(), cpuTime(b)
+	begin := time.Now()
+	used := cpuTime(b)
 	if err := r.Run(ctx); err != nil {
 		b.Fatal(err)
 	}
@@ -81,7 +82,8 @@ func BenchmarkRunner1000(b *testing.B) {
 	b.ReportMetric(float64(m.Sys)/(1<<20), "MiB")
 	var runs, fails uint64
 	for _, st := range r.Status() {
-		runs, fails = runs+st.Runs, fails+st.Fails
+		runs = runs + st.Runs
+		fails = fails + st.Fails
 		for _, res := range r.Recent(st.ID) {
 			if !res.OK {
 				b.Logf("%s: %s after %s", st.ID, res.Detail, res.Took)

@@ -17,7 +17,8 @@ func TestResolveAll(t *testing.T) {
 	}
 	defer l.Close()
 	to := targetOf(l.Addr().(*net.TCPAddr).AddrPort(), probeLimit)
-	to.Host, to.Source = "localhost", netip.MustParseAddr("127.0.0.1")
+	to.Host = "localhost"
+	to.Source = netip.MustParseAddr("127.0.0.1")
 	p, err := typeOfOptions(&tcpOptions{}).NewProber(&tcpOptions{}, to, checks.Common{ResolveAll: true})
 	if err != nil {
 		t.Fatal(err)

@@ -33,7 +33,8 @@ func pgErr(code, text string) string {
 
 func TestPostgresAnswers(t *testing.T) {
 	t.Parallel()
-	plain, named := &postgresOptions{}, &postgresOptions{User: "atm"}
+	plain := &postgresOptions{}
+	named := &postgresOptions{User: "atm"}
 	request := pg("R", "\x00\x00\x00\x0a", "SCRAM-SHA-256\x00\x00")
 	wantStates(t, []state{
 		{"login asked for", plain, holds(request), "ok: the server accepts connections"},
@@ -86,7 +87,8 @@ func myErrPacket(sequence byte, code uint16, text string) string {
 
 func TestMySQLAnswers(t *testing.T) {
 	t.Parallel()
-	plain, named := &mysqlOptions{}, &mysqlOptions{User: "atm"}
+	plain := &mysqlOptions{}
+	named := &mysqlOptions{User: "atm"}
 	greeting := myGreeting(0xf7fe)
 	again := string(myPacket(2, append([]byte{mySwitch}, "mysql_native_password\x0012345678901234567890\x00"...)))
 	wantStates(t, []state{

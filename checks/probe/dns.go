@@ -87,7 +87,8 @@ func (o *dnsOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return newSessionProber(t, cmp.Or(o.Transport, "udp"), "DNS", func(s *session) string {
 		ask := new(dns.Msg)
 		ask.SetQuestion(strings.ReplaceAll(dns.Fqdn(o.Query), "{random}", fmt.Sprintf("%08x", rand.Uint32())), o.record())
-		ask.RecursionDesired, ask.CheckingDisabled = !o.NoRecursion, o.NoValidation
+		ask.RecursionDesired = !o.NoRecursion
+		ask.CheckingDisabled = o.NoValidation
 		ask.SetEdns0(dnsUDPSize, false)
 		answer := dnsExchange(s, ask)
 		if s.failed != nil {

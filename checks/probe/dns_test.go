@@ -101,7 +101,8 @@ func TestDNSAnswers(t *testing.T) {
 	for _, transport := range []string{"udp", "tcp"} {
 		for _, s := range states {
 			o := *s.opts.(*dnsOptions)
-			o.Query, o.Transport = "a.example", transport
+			o.Query = "a.example"
+			o.Transport = transport
 			wantStates(t, []state{{s.name + ", " + transport, &o, dnsServer(t, transport, s.at.(server)), s.want}})
 		}
 	}

@@ -124,11 +124,13 @@ func (p ftpSession) fetch(file string, secure bool) int64 {
 // passive requests a data port, with EPSV (RFC 2428) or else PASV. It ignores the address in a PASV reply,
 // which could point to any host.
 func (p ftpSession) passive() uint16 {
-	verb, parse := "EPSV", parseEPSV
+	verb := "EPSV"
+	parse := parseEPSV
 	code, text := p.command(verb, 229)
 	if code >= 500 {
 		p.failed = nil
-		verb, parse = "PASV", parsePASV
+		verb = "PASV"
+		parse = parsePASV
 		_, text = p.command(verb, 227)
 	}
 	port, ok := parse(text)

@@ -58,7 +58,8 @@ func TestGRPCFailureModes(t *testing.T) {
 		return nil, status.Error(codes.PermissionDenied, "not from here")
 	})
 	plain, secure := grpcServer(t, nil, false), grpcServer(t, &good, false)
-	whole, atm := &grpcOptions{}, &grpcOptions{Service: "atm"}
+	whole := &grpcOptions{}
+	atm := &grpcOptions{Service: "atm"}
 	trusting := &grpcOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "atm.example"}, TLS: true, Service: "atm"}
 	wantStates(t, []state{
 		{"healthy", whole, plain, "ok: ...the server is SERVING..."},

@@ -105,7 +105,8 @@ func startHAProxy(t *testing.T) (*server, string) {
 	if err := os.WriteFile(path, fmt.Appendf(nil, haproxyConfig, dir), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	ha, socket := startServer(t, "tcp 8404", "haproxy", "-db", "-f", path), filepath.Join(dir, "admin.sock")
+	ha := startServer(t, "tcp 8404", "haproxy", "-db", "-f", path)
+	socket := filepath.Join(dir, "admin.sock")
 	// HAProxy creates the socket last, after all ports are open.
 	for end := time.Now().Add(probeLimit); ; time.Sleep(5 * time.Millisecond) {
 		conn, err := net.Dial("unix", socket)
@@ -197,7 +198,8 @@ func TestHAProxyFailureModes(t *testing.T) {
 	inNamespace(t, func(t *testing.T) {
 		ha, socket := startHAProxy(t)
 		page := func(o haproxyOptions) *haproxyOptions {
-			o.User, o.Password = "ops", "s3cret"
+			o.User = "ops"
+			o.Password = "s3cret"
 			return &o
 		}
 		at := func(o haproxyOptions) *haproxyOptions {
@@ -210,7 +212,8 @@ func TestHAProxyFailureModes(t *testing.T) {
 				return func() { haproxyCommand(t, socket, undo) }
 			}
 		}
-		none, limit := checks.Target{Limit: probeLimit}, checks.Target{Limit: shortLimit}
+		none := checks.Target{Limit: probeLimit}
+		limit := checks.Target{Limit: shortLimit}
 		busy := func(t *testing.T) func() {
 			var conns []net.Conn
 			for range 5 {

@@ -43,7 +43,8 @@ func (r *haproxyReader) getPage(ctx context.Context, proxy string) (*haproxyBack
 // scopedRequest limits the page to the proxies whose names contain that of proxy.
 // A path that has a scope already, or is not in HAProxy's own form, stays as it is.
 func scopedRequest(ctx context.Context, req *http.Request, proxy string) *http.Request {
-	uri, scope := req.URL.RequestURI(), haproxyScope.FindString(proxy)
+	uri := req.URL.RequestURI()
+	scope := haproxyScope.FindString(proxy)
 	if scope == "" || !strings.Contains(uri, ";csv") || strings.Contains(uri, "scope=") {
 		return req
 	}

@@ -78,7 +78,8 @@ func (o *haproxyOptions) Prober(t checks.Target) (checks.Prober, error) {
 	switch {
 	case o.Frontend == "none":
 	case o.Frontend != "":
-		r.frontend, r.frontendRequired = o.Frontend, true
+		r.frontend = o.Frontend
+		r.frontendRequired = true
 	case o.Server == "":
 		r.frontend = o.Backend
 	}
@@ -160,7 +161,8 @@ func (p *haproxyProbe) rates(now haproxyCounters, at time.Time) (notes, wrong []
 		return nil, nil
 	}
 	then := p.since(now, at)
-	d, age := now.minus(then.haproxyCounters), at.Sub(then.at).Round(time.Second/10)
+	d := now.minus(then.haproxyCounters)
+	age := at.Sub(then.at).Round(time.Second / 10)
 	evaluate := func(limit int, part, all uint64, of, key string) {
 		switch {
 		case limit == 0:
@@ -185,7 +187,8 @@ func (p *haproxyProbe) since(now haproxyCounters, at time.Time) haproxyReading {
 	over := cmp.Or(p.Over, 10*time.Second)
 	n := len(p.past)
 	if n > 0 && now.before(p.past[n-1].haproxyCounters) { // HAProxy has restarted
-		p.past, n = nil, 0
+		p.past = nil
+		n = 0
 	}
 	if n == 0 || at.Sub(p.past[n-1].at) >= over/haproxyReadings {
 		p.past = append(p.past, haproxyReading{at, now})

@@ -48,7 +48,8 @@ func (h *reloadableHAProxy) load(t *testing.T, proxies string) {
 	if err := os.WriteFile(file, []byte(fmt.Sprintf(haproxyPreamble, h.dir)+proxies), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	old, args := h.process, []string{"-db", "-f", file}
+	old := h.process
+	args := []string{"-db", "-f", file}
 	if old != nil {
 		args = append(args, "-st", strconv.Itoa(old.cmd.Process.Pid))
 	}
@@ -71,7 +72,8 @@ func (h *reloadableHAProxy) probers(t *testing.T, backend, frontend string) map[
 	for via, socket := range map[string]string{"socket": filepath.Join(h.dir, "user.sock"), "page": ""} {
 		target := checks.Target{Limit: probeLimit}
 		if socket == "" {
-			target.Host, target.Port = "127.0.0.1", 8404
+			target.Host = "127.0.0.1"
+			target.Port = 8404
 		}
 		p, err := newProber(&haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: backend}, Frontend: frontend}, target)
 		if err != nil {

@@ -70,7 +70,8 @@ func (c *haproxyCache) snapshot(key string, after time.Time, fetch func() []byte
 			snapshot = newHAProxySnapshot(stats, now)
 			snapshot.expires = now.Add(min(max(haproxyRestFactor*time.Since(now), haproxyMinSnapshotAge), haproxyMaxSnapshotAge))
 			c.mu.Lock()
-			source.snapshot, source.nextFetch = snapshot, snapshot.expires
+			source.snapshot = snapshot
+			source.nextFetch = snapshot.expires
 			c.mu.Unlock()
 		}
 	}
@@ -85,7 +86,9 @@ func (c *haproxyCache) countProbe(key string, now time.Time) *haproxySource {
 		c.sources[key] = source
 	}
 	if now.Sub(source.windowStart) >= time.Second {
-		source.windowStart, source.lastProbes, source.probes = now, source.probes, 0
+		source.windowStart = now
+		source.lastProbes = source.probes
+		source.probes = 0
 	}
 	source.probes++
 	return source

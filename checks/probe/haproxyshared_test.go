@@ -29,7 +29,8 @@ func TestHAProxySharedReadings(t *testing.T) {
 			lastRead := make([]time.Time, tt.checks)
 			var fetches, shared int
 			for range 3 {
-				fetches, shared = 0, 0
+				fetches = 0
+				shared = 0
 				for i := range tt.rate {
 					if _, ok := cache.snapshot("socket", lastRead[i%tt.checks], func() []byte { fetches++; return tt.stats }); ok {
 						shared++

@@ -75,7 +75,8 @@ func (f haproxyFrontend) closed() bool { return f.status == "PAUSED" || f.status
 // columns by name, because their order is not guaranteed.
 func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, error) {
 	r := csv.NewReader(&columnLimiter{in: io.LimitReader(in, haproxyStatsLimit)})
-	r.ReuseRecord, r.FieldsPerRecord = true, -1
+	r.ReuseRecord = true
+	r.FieldsPerRecord = -1
 	head, err := r.Read()
 	switch {
 	case errors.Is(err, io.EOF):

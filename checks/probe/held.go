@@ -106,7 +106,8 @@ func (l *heldConn) hold(s *session) bool {
 	if l.released || !s.unbind() || s.conn.SetDeadline(time.Time{}) != nil {
 		return false
 	}
-	l.conn, l.since = s.conn, time.Now()
+	l.conn = s.conn
+	l.since = time.Now()
 	go l.listen(s)
 	return true
 }
@@ -134,7 +135,8 @@ func (l *heldConn) listen(s *session) {
 		return // released
 	}
 	l.conn = nil
-	age, broken := time.Since(l.since), l.broken
+	age := time.Since(l.since)
+	broken := l.broken
 	l.mu.Unlock()
 	s.conn.Close()
 	if broken != nil {

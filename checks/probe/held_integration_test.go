@@ -53,7 +53,8 @@ func wantBreaks(t *testing.T, states []state) {
 			t.Errorf("%s: not healthy before: %+v", s.name, res)
 			continue
 		}
-		begin, heal := time.Now(), breaks.makes(t)
+		begin := time.Now()
+		heal := breaks.makes(t)
 		select {
 		case res := <-broke:
 			wantOutcome(t, res, s.want)

@@ -85,7 +85,8 @@ func (o *httpOptions) request(scheme, authority string) (*http.Request, error) {
 	if err != nil {
 		return nil, fmt.Errorf("path: %w", err)
 	}
-	ref.Scheme, ref.Host = scheme, authority
+	ref.Scheme = scheme
+	ref.Host = authority
 	req, err := http.NewRequest(cmp.Or(o.Method, http.MethodGet), ref.String(), nil)
 	if err != nil {
 		return nil, fmt.Errorf("make the request: %w", err)

@@ -144,7 +144,8 @@ func TestHTTPSClientCertificate(t *testing.T) {
 	o := httpsOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "atm.example",
 		CertFile: writePEM(t, "CERTIFICATE", client.Certificate[0]), KeyFile: writePEM(t, "PRIVATE KEY", der)}}
 	wantOutcome(t, probeOnce(t, &o, to), "ok: HTTP status 200")
-	o.CertFile, o.KeyFile = "", ""
+	o.CertFile = ""
+	o.KeyFile = ""
 	wantOutcome(t, probeOnce(t, &o, to), "tls: the target refused the TLS connection: certificate required")
 }
 

@@ -48,7 +48,8 @@ type icmpProbe struct {
 
 func (o *icmpOptions) Prober(t checks.Target) (checks.Prober, error) {
 	p := &icmpProbe{dialer: dialer{t}, icmpOptions: *o}
-	p.Count, p.Spacing = max(p.Count, 1), cmp.Or(p.Spacing, icmpDefaultSpacing)
+	p.Count = max(p.Count, 1)
+	p.Spacing = cmp.Or(p.Spacing, icmpDefaultSpacing)
 	if last := time.Duration(p.Count-1) * p.Spacing; t.Limit > 0 && last >= t.Limit {
 		return nil, fmt.Errorf("%d echo requests every %s take %s, which must be shorter than the timeout %s",
 			p.Count, p.Spacing, last, t.Limit)
@@ -94,9 +95,13 @@ func (p *icmpProbe) Probe(ctx context.Context) checks.Result {
 // openICMP returns a connected socket, so that the kernel delivers packets from one address only. Datagram
 // sockets need no privilege where net.ipv4.ping_group_range allows them; raw ones need CAP_NET_RAW.
 func (p *icmpProbe) openICMP(ctx context.Context, to netip.Addr) (conn *os.File, raw bool, err error) {
-	proto, level, option := unix.IPPROTO_ICMPV6, unix.SOL_IPV6, unix.IPV6_RECVERR
+	proto := unix.IPPROTO_ICMPV6
+	level := unix.SOL_IPV6
+	option := unix.IPV6_RECVERR
 	if to.Is4() {
-		proto, level, option = unix.IPPROTO_ICMP, unix.SOL_IP, unix.IP_RECVERR
+		proto = unix.IPPROTO_ICMP
+		level = unix.SOL_IP
+		option = unix.IP_RECVERR
 	}
 	// Make reads fail when the target is unreachable. By default the kernel hides soft errors.
 	reportErrors := func(fd int) error {
@@ -227,9 +232,11 @@ func (e *echoes) receive(ctx context.Context, until time.Time) error {
 // match returns the sequence number of the echo request that a packet answers. On a datagram socket the
 // kernel sets the identifier and filters by it.
 func (e *echoes) match(b []byte) (seq int, ok bool) {
-	proto, reply := 58, icmp.Type(ipv6.ICMPTypeEchoReply)
+	proto := 58
+	reply := icmp.Type(ipv6.ICMPTypeEchoReply)
 	if e.v4 {
-		proto, reply = 1, ipv4.ICMPTypeEchoReply
+		proto = 1
+		reply = ipv4.ICMPTypeEchoReply
 		if e.raw { // such a socket delivers the IPv4 header too
 			packet, ok := capture.ParseAny(b)
 			if !ok {

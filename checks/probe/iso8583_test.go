@@ -108,7 +108,9 @@ func TestISO8583Answers(t *testing.T) {
 		own   = "0800" + "0220000000000000" + "1130010807" + "900001"
 		whole = "0810" + "0220000002000000" + "1130010807" + "000000" + "00" // no request has this STAN
 	)
-	echo, none, long := &iso8583Options{}, &iso8583Options{Header: "none"}, map[string]string{}
+	echo := &iso8583Options{}
+	none := &iso8583Options{Header: "none"}
+	long := map[string]string{}
 	for id := range 9 {
 		long[fmt.Sprint(110+id)] = strings.Repeat("x", 999)
 	}

@@ -45,9 +45,11 @@ func (o *iso8583Options) field(format string) (field.Field, error) {
 		return nil, fmt.Errorf("%q is not a format such as n6, an..25, ans...999 or b8", format)
 	}
 	length, _ := strconv.Atoi(m[3]) // the pattern admits only digits
-	set, digits := prefix.ASCII, encoding.Encoder(encoding.ASCII)
+	set := prefix.ASCII
+	digits := encoding.Encoder(encoding.ASCII)
 	if o.Encoding == "bcd" {
-		set, digits = prefix.BCD, encoding.BCD
+		set = prefix.BCD
+		digits = encoding.BCD
 		if o.BCDAlign == "left" && m[2] != "" {
 			digits = leftAlignedBCD{encoding.LBCD}
 		}
@@ -78,7 +80,8 @@ func (e leftAlignedBCD) Decode(src []byte, length int) (value []byte, read int, 
 func (o *iso8583Options) spec() *iso8583.MessageSpec {
 	bitmap := &field.Spec{Description: "bitmap", Enc: encoding.Binary, Pref: prefix.Binary.Fixed}
 	if o.Bitmap == "hex" || o.Bitmap == "" && o.Encoding != "bcd" {
-		bitmap.Enc, bitmap.Pref = encoding.BytesToASCIIHex, prefix.Hex.Fixed
+		bitmap.Enc = encoding.BytesToASCIIHex
+		bitmap.Pref = prefix.Hex.Fixed
 	}
 	fields := map[int]field.Field{1: field.NewBitmap(bitmap)}
 	add := func(numbers, format string) {

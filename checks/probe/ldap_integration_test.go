@@ -41,8 +41,10 @@ func startSlapd(t *testing.T, cert tls.Certificate, plain, secure int, more ...s
 func TestLDAPFailureModes(t *testing.T) {
 	const day = 24 * time.Hour
 	ours := newAuthority(t, "Bank CA")
-	good, expired := ours.issue(t, -day, day, "ldap.example"), ours.issue(t, -30*day, -3*day-time.Hour, "ldap.example")
-	rootDSE, entry := &ldapOptions{}, &ldapOptions{Base: "dc=bank", Filter: "(o=Bank)"}
+	good := ours.issue(t, -day, day, "ldap.example")
+	expired := ours.issue(t, -30*day, -3*day-time.Hour, "ldap.example")
+	rootDSE := &ldapOptions{}
+	entry := &ldapOptions{Base: "dc=bank", Filter: "(o=Bank)"}
 	binds := &ldapOptions{BindDN: "cn=admin,dc=bank", Password: "s3cret"}
 	starts := &ldapOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "ldap.example"}, TLS: "starttls"}
 	ldaps := &ldapOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "ldap.example"}, TLS: "ldaps", BindDN: "cn=admin,dc=bank",

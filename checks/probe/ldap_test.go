@@ -31,7 +31,8 @@ const (
 
 func TestLDAPAnswers(t *testing.T) {
 	t.Parallel()
-	rootDSE, start := &ldapOptions{}, &ldapOptions{TLS: "starttls"}
+	rootDSE := &ldapOptions{}
+	start := &ldapOptions{TLS: "starttls"}
 	wantStates(t, []state{
 		{"busy", rootDSE, asked(ldapBusy), "answer: the server refused the search for the root DSE: busy (51)"},
 		{"no entry", rootDSE, asked(strings.Replace(ldapBusy, "\x33", "\x00", 1)),

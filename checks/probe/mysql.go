@@ -117,6 +117,8 @@ func (p *mysqlProber) probeOver(ctx context.Context, conn net.Conn) checks.Resul
 
 func (p *mysqlProber) collectAttempt() {
 	a := p.pending
-	p.pending, p.lastDuration, p.tlsFailed = nil, a.duration, a.result.Cause == checks.CauseTLS
+	p.pending = nil
+	p.lastDuration = a.duration
+	p.tlsFailed = a.result.Cause == checks.CauseTLS
 	p.backoff.record(a.result, a.backoffLimit)
 }

@@ -81,7 +81,8 @@ func TestMySQLWithoutTLSDoesNotBlockHost(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
 		ipCommand(t, "ip address add 10.1.1.1/32 dev lo")
 		startMariaDB(t, checktest.OwnedDir(t, "mysql"), "--skip-ssl")
-		o, to := mysqlLogin("x", "", ""), checks.Target{Host: "10.1.1.1", Port: 3306, Limit: probeLimit}
+		o := mysqlLogin("x", "", "")
+		to := checks.Target{Host: "10.1.1.1", Port: 3306, Limit: probeLimit}
 		checktest.Eventually(t, "the server is up", func() bool { return probeOnce(t, o, to).OK })
 		o.TLS = true
 		wantRepeatedly(t, o, to, "tls: the server does not offer TLS")
@@ -110,7 +111,8 @@ func TestMySQLFailureModes(t *testing.T) {
 			}
 		}
 		remote, foreign := on(3306, probeLimit), on(3306, probeLimit)
-		remote.Host, foreign.Host = "10.1.1.1", "10.1.1.2"
+		remote.Host = "10.1.1.1"
+		foreign.Host = "10.1.1.2"
 		blocked := func(t *testing.T) func() {
 			abortHandshakes(t, "10.1.1.1", 4)
 			checktest.Eventually(t, "the host is blocked", func() bool { return !probeOnce(t, plain, remote).OK })
@@ -122,7 +124,8 @@ func TestMySQLFailureModes(t *testing.T) {
 			}
 		}
 		verified := mysqlLogin("x", "SELECT 1", "1")
-		verified.TLS, verified.clientTLS = true, clientTLS{CAFile: ours.file, ServerName: "other.example"}
+		verified.TLS = true
+		verified.clientTLS = clientTLS{CAFile: ours.file, ServerName: "other.example"}
 		wantRepeatedly(t, verified, remote, "tls: certificate is for db.example, not for other.example")
 		verified.ServerName = "db.example"
 		wantRepeatedly(t, verified, remote, `ok: logged in, and the query returned "1"`)

@@ -44,7 +44,8 @@ func TestMySQL8CompletesHandshakes(t *testing.T) {
 	inNamespace(t, func(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
 		ipCommand(t, "ip address add 10.1.1.1/32 dev lo")
-		admin, target := startMySQL8(t), checks.Target{Host: "10.1.1.1", Port: 3306, Limit: probeLimit}
+		admin := startMySQL8(t)
+		target := checks.Target{Host: "10.1.1.1", Port: 3306, Limit: probeLimit}
 		for i := range 40 {
 			o := &mysqlOptions{User: fmt.Sprint("unknown", i), TLS: i%2 == 0, clientTLS: clientTLS{SkipVerify: i%2 == 0}}
 			wantOutcome(t, probeOnce(t, o, target), "answer: the server refused: ...")
@@ -80,7 +81,9 @@ func TestMySQLConnectionControl(t *testing.T) {
 		ipCommand(t, "ip link set lo up")
 		ipCommand(t, "ip address add 10.1.1.1/32 dev lo")
 		admin := startMySQL8(t)
-		rounds, passed, details := 0, map[string]int{}, map[string]string{}
+		rounds := 0
+		passed := map[string]int{}
+		details := map[string]string{}
 		for end, tick := time.Now().Add(length), time.Tick(time.Second); time.Now().Before(end); <-tick {
 			rounds++
 			for name, p := range probers {

@@ -53,13 +53,15 @@ type mysqlAttempt struct {
 }
 
 func (a *mysqlAttempt) run() {
-	start, good := time.Now(), ""
+	start := time.Now()
+	good := ""
 	defer func() {
 		if r := recover(); r != nil { // the driver trusts the lengths in some packets
 			a.wrongProtocol()
 		}
 		a.close()
-		a.result, a.duration = cmp.Or(a.tlsFailure.Load(), a.failed).Result(good), time.Since(start)
+		a.result = cmp.Or(a.tlsFailure.Load(), a.failed).Result(good)
+		a.duration = time.Since(start)
 		close(a.done)
 	}()
 	a.protocol = "MySQL"
@@ -130,7 +132,9 @@ func (a *mysqlAttempt) authenticate(transport net.Conn, useTLS bool) (driver.Con
 	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) { return transport, nil }
 	cfg.User = mysqlTLSProbeUser
 	if !a.tlsOnly {
-		cfg.User, cfg.Passwd, cfg.DBName = cmp.Or(a.options.User, defaultDatabaseUser), a.password, a.options.Database
+		cfg.User = cmp.Or(a.options.User, defaultDatabaseUser)
+		cfg.Passwd = a.password
+		cfg.DBName = a.options.Database
 	}
 	// PAM and LDAP accounts need the password itself.
 	cfg.AllowCleartextPasswords = cfg.Passwd == "" || useTLS && !a.options.SkipVerify

@@ -91,7 +91,8 @@ func (o *postgresOptions) driverConfig() (*pgconn.Config, error) {
 	if !o.hasPassword() {
 		cfg.RequireAuth = "none" // hang up at the prompt as pg_isready does, which is no failed login
 	}
-	cfg.User, cfg.Database = cmp.Or(o.User, defaultDatabaseUser), cmp.Or(o.Database, "postgres")
+	cfg.User = cmp.Or(o.User, defaultDatabaseUser)
+	cfg.Database = cmp.Or(o.Database, "postgres")
 	cfg.RuntimeParams = map[string]string{"application_name": "rhid"}
 	cfg.MaxProtocolMessageBodyLen = answerLimit
 	return cfg, nil
@@ -184,7 +185,8 @@ func (o *postgresOptions) classifyLoginError(s *session, err error) (good string
 }
 
 func (o *postgresOptions) classifyRefusal(s *session, refusal *pgconn.PgError) (good string) {
-	code, text := pgStandardCode(refusal), pgErrorText(refusal)
+	code := pgStandardCode(refusal)
+	text := pgErrorText(refusal)
 	what := "refused"
 	switch {
 	case code == pgCannotConnectNow:

@@ -46,7 +46,8 @@ func debianPostgres(t *testing.T) string {
 func startPostgres(t *testing.T, cert tls.Certificate) (s *server, data string) {
 	t.Helper()
 	const user = "postgres"
-	bin, dir := debianPostgres(t), checktest.OwnedDir(t, user)
+	bin := debianPostgres(t)
+	dir := checktest.OwnedDir(t, user)
 	data = filepath.Join(dir, "data")
 	as := []string{"--reuid", user, "--regid", user, "--clear-groups"}
 	checktest.Command(t, "setpriv", append(as, filepath.Join(bin, "initdb"), "-D", data, "-A", "trust", "--no-sync", "--no-instructions")...)
@@ -134,7 +135,8 @@ func TestPostgresLogins(t *testing.T) {
 func TestPostgresFailureModes(t *testing.T) {
 	const day = 24 * time.Hour
 	ours := newAuthority(t, "Bank CA")
-	good, expired := ours.issue(t, -day, day, "db.example"), ours.issue(t, -30*day, -3*day-time.Hour, "db.example")
+	good := ours.issue(t, -day, day, "db.example")
+	expired := ours.issue(t, -30*day, -3*day-time.Hour, "db.example")
 	plain := &postgresOptions{}
 	secure := &postgresOptions{clientTLS: clientTLS{CAFile: ours.file, ServerName: "db.example"}, TLS: true}
 	inNamespace(t, func(t *testing.T) {

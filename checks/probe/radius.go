@@ -76,7 +76,8 @@ func (o *radiusOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return newSessionProber(t, "udp", "RADIUS", func(s *session) string {
 		var nonce [17]byte
 		_, _ = rand.Read(nonce[:]) // it never fails
-		id, auth := nonce[16], radiusAuthenticator(nonce[:16])
+		id := nonce[16]
+		auth := radiusAuthenticator(nonce[:16])
 		s.send(o.request(id, auth, []byte(secret), []byte(password)))
 		answer := o.await(s, id, auth, []byte(secret))
 		if s.failed != nil {
@@ -144,7 +145,8 @@ func (o *radiusOptions) evaluate(s *session, answer *radiusReply) (good string) 
 	if m := checks.OneLine(answer.message, checks.QuoteLimit); m != "" {
 		text += fmt.Sprintf(" (%q)", m)
 	}
-	expect, status := cmp.Or(o.Expect, "accept"), o.Request == "status"
+	expect := cmp.Or(o.Expect, "accept")
+	status := o.Request == "status"
 	ok := false
 	switch answer.code {
 	case radiusAccessAccept:

@@ -72,7 +72,8 @@ func TestRADIUSAnswers(t *testing.T) {
 	with := func(code byte, secret string, mac bool, message string) func([]byte) []byte {
 		return func(b []byte) []byte { return radiusAnswer(b, code, secret, mac, message) }
 	}
-	accept, reject := with(radiusAccessAccept, "s", true, ""), with(radiusAccessReject, "s", true, "no\x1b[31m")
+	accept := with(radiusAccessAccept, "s", true, "")
+	reject := with(radiusAccessReject, "s", true, "no\x1b[31m")
 	changed := func(b []byte) []byte { // tampered with, but with a valid response authenticator
 		a := accept(b)
 		a[radiusHead+5] ^= 1
@@ -82,10 +83,13 @@ func TestRADIUSAnswers(t *testing.T) {
 		return a
 	}
 	user := func(o radiusOptions) *radiusOptions {
-		o.Secret, o.User, o.Password = "s", "u", "p"
+		o.Secret = "s"
+		o.User = "u"
+		o.Password = "p"
 		return &o
 	}
-	plain, status := user(radiusOptions{}), &radiusOptions{Secret: "s", Request: "status"}
+	plain := user(radiusOptions{})
+	status := &radiusOptions{Secret: "s", Request: "status"}
 	wantStates(t, []state{
 		{"accept", plain, accept, "ok: answered Access-Accept"},
 		{"accept to CHAP", user(radiusOptions{Auth: "chap"}), accept, "ok: answered Access-Accept"},

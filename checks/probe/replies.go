@@ -42,9 +42,11 @@ func (s *session) reply(about string, want ...int) (code int, text string) {
 		case code == 0:
 			code = n
 		case !ok || n != code: // FTP allows any text in a continuation line
-			rest, continued = line, true
+			rest = line
+			continued = true
 		}
-		lines, more = append(lines, rest), continued
+		lines = append(lines, rest)
+		more = continued
 	}
 	text = strings.Join(lines, "\n")
 	if !slices.Contains(want, code) {
@@ -71,9 +73,11 @@ func (s *session) quit() {
 
 // splitReply parses a reply line. more is set if further lines follow.
 func splitReply(line string) (code int, rest string, more, ok bool) {
-	head, rest := line, ""
+	head := line
+	rest = ""
 	if len(line) > 3 {
-		head, rest = line[:3], line[4:]
+		head = line[:3]
+		rest = line[4:]
 		more = line[3] == '-'
 		if !more && line[3] != ' ' {
 			return 0, "", false, false

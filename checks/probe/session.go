@@ -271,7 +271,8 @@ func (c *boundedConn) Read(b []byte) (n int, err error) {
 	if c.received == nil && n > 0 {
 		c.received = bytes.Clone(b[:min(n, checks.QuoteLimit+1)])
 		if c.begins != 0 && b[0] != c.begins {
-			n, err = 0, errForeign
+			n = 0
+			err = errForeign
 		}
 	}
 	if c.ended == nil {

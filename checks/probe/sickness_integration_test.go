@@ -29,7 +29,8 @@ type server struct {
 func startServer(t *testing.T, listens, name string, args ...string) *server {
 	t.Helper()
 	s := &server{cmd: exec.Command(name, args...)}
-	s.cmd.Stdout, s.cmd.Stderr = &s.output, &s.output
+	s.cmd.Stdout = &s.output
+	s.cmd.Stderr = &s.output
 	s.cmd.WaitDelay = time.Second // a grandchild may have left the group, and keep the output open
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := s.cmd.Start(); err != nil {

@@ -132,7 +132,8 @@ type limited struct {
 func wantStates(t *testing.T, states []state) {
 	t.Helper()
 	for _, s := range states {
-		at, heal := s.at, func() {}
+		at := s.at
+		heal := func() {}
 		if w, ok := at.(while); ok {
 			at, heal = w.at, w.makes(t)
 		}
@@ -187,7 +188,8 @@ func resultText(res checks.Result) string {
 
 // matches compares a result with a pattern in which ... matches any text.
 func matches(res checks.Result, want string) bool {
-	got, parts := resultText(res), strings.Split(want, "...")
+	got := resultText(res)
+	parts := strings.Split(want, "...")
 	if !strings.HasPrefix(got, parts[0]) || !strings.HasSuffix(got, parts[len(parts)-1]) {
 		return false
 	}

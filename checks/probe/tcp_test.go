@@ -46,7 +46,8 @@ func from(source string, to netip.AddrPort) checks.Target {
 }
 
 func TestConnections(t *testing.T) {
-	x, datagram := &tcpOptions{Expect: "x"}, &udpOptions{Send: "x"}
+	x := &tcpOptions{Expect: "x"}
+	datagram := &udpOptions{Send: "x"}
 	note := func(c net.Conn) {
 		if from := c.RemoteAddr().String(); strings.HasPrefix(from, "127.0.0.77:") || strings.HasPrefix(from, "[::1]:") {
 			holds("x")(c)
@@ -125,7 +126,8 @@ func TestErrnoFailure(t *testing.T) {
 }
 
 func TestTCPLeavesNothingOpen(t *testing.T) {
-	up, down := serve(t, "127.0.0.1:0", holds("no")), closedPort(t)
+	up := serve(t, "127.0.0.1:0", holds("no"))
+	down := closedPort(t)
 	probes := []struct {
 		o  checks.Options
 		to netip.AddrPort

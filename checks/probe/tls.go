@@ -47,7 +47,8 @@ func (o *tlsOptions) Prober(t checks.Target) (checks.Prober, error) {
 
 func (o *tlsOptions) evaluate(cs tls.ConnectionState, now time.Time) checks.Result {
 	cert, which := endsFirst(cs)
-	left, warn := cert.NotAfter.Sub(now), cmp.Or(o.WarnDays, tlsWarnDays)
+	left := cert.NotAfter.Sub(now)
+	warn := cmp.Or(o.WarnDays, tlsWarnDays)
 	until := fmt.Sprintf("%s ends in %s, on %s", which, span(left), cert.NotAfter.UTC().Format(time.DateOnly))
 	switch {
 	case left <= 0: // seen with skip_verify only
@@ -68,7 +69,8 @@ func endsFirst(cs tls.ConnectionState) (cert *x509.Certificate, which string) {
 	for _, chain := range cs.VerifiedChains {
 		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 		if first.NotAfter.After(last) {
-			cert, last = first, first.NotAfter
+			cert = first
+			last = first.NotAfter
 		}
 	}
 	if cert.Equal(cs.PeerCertificates[0]) {

@@ -144,12 +144,15 @@ func certNames(c *x509.Certificate) string {
 
 // span formats a duration in minutes, hours or days.
 func span(d time.Duration) string {
-	n, unit := int(d/time.Minute), "minute"
+	n := int(d / time.Minute)
+	unit := "minute"
 	switch {
 	case d >= 48*time.Hour:
-		n, unit = int(d/(24*time.Hour)), "day"
+		n = int(d / (24 * time.Hour))
+		unit = "day"
 	case d >= 2*time.Hour:
-		n, unit = int(d/time.Hour), "hour"
+		n = int(d / time.Hour)
+		unit = "hour"
 	}
 	if n != 1 {
 		unit += "s"

@@ -50,7 +50,9 @@ func TestTLSFilesRenewedOnDisk(t *testing.T) {
 		}
 	}
 	ca := newAuthority(t, "New CA")
-	used, renewed, next := filesFrom(newAuthority(t, "Old CA")), filesFrom(ca), filesFrom(ca)
+	used := filesFrom(newAuthority(t, "Old CA"))
+	renewed := filesFrom(ca)
+	next := filesFrom(ca)
 	clients := x509.NewCertPool()
 	clients.AddCert(ca.cert)
 	p, err := newProber(&httpsOptions{clientTLS: used}, secure(t, &tls.Config{

@@ -31,7 +31,8 @@ func (s *session) awaitClientAuth(hangUp bool) {
 	if s.failed != nil || !s.certPending {
 		return
 	}
-	conn, wait := s.bounded.Conn.(*tls.Conn), maxAlertWait
+	conn := s.bounded.Conn.(*tls.Conn)
+	wait := maxAlertWait
 	if deadline, ok := s.ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2)
 	}

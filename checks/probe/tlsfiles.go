@@ -34,7 +34,8 @@ func (r *renewable[T]) current() T {
 	defer r.mu.Unlock()
 	if versions := statFiles(r.paths); !slices.EqualFunc(versions, r.versions, sameFileVersion) {
 		if value, err := r.load(); err == nil {
-			r.value, r.versions = value, versions
+			r.value = value
+			r.versions = versions
 		}
 	}
 	return r.value

@@ -70,8 +70,10 @@ func TestNewProberRejectsInvalidSettings(t *testing.T) {
 	if err := os.WriteFile(empty, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	near, far := checks.Target{Host: "10.0.0.1"}, checks.Target{Host: "fd00::1", Port: 1, Source: netip.MustParseAddr("10.0.0.1")}
-	port, soon := checks.Target{Host: "10.0.0.1", Port: 1}, checks.Target{Host: "10.0.0.1", Limit: 800 * time.Millisecond}
+	near := checks.Target{Host: "10.0.0.1"}
+	far := checks.Target{Host: "fd00::1", Port: 1, Source: netip.MustParseAddr("10.0.0.1")}
+	port := checks.Target{Host: "10.0.0.1", Port: 1}
+	soon := checks.Target{Host: "10.0.0.1", Limit: 800 * time.Millisecond}
 	tests := []struct {
 		opts checks.Options
 		to   checks.Target

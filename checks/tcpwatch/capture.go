@@ -165,7 +165,9 @@ type pacer struct {
 // next returns the new sampling ratio, or 0 to pause the capture.
 func (p *pacer) next(sample int, now time.Time) int {
 	if p.packets > p.limit {
-		p.packets, p.since, p.calm = 0, now, 0
+		p.packets = 0
+		p.since = now
+		p.calm = 0
 		if sample == MaxSample {
 			return 0
 		}
@@ -182,7 +184,8 @@ func (p *pacer) next(sample int, now time.Time) int {
 	} else {
 		p.calm = 0
 	}
-	p.packets, p.since = 0, now
+	p.packets = 0
+	p.since = now
 	if p.calm >= calmPeriods && sample > p.floor {
 		p.calm = 0
 		return sample / 2

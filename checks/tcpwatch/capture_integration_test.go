@@ -17,7 +17,8 @@ func settled(t *testing.T, c *Capture, done func(Seen) bool) Seen {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
 		c.mu.Lock()
-		got, err := c.tracker.seen, c.err
+		got := c.tracker.seen
+		err := c.err
 		c.mu.Unlock()
 		if err != nil {
 			t.Error(err)
@@ -112,7 +113,8 @@ func TestCaptureIsBounded(t *testing.T) {
 			}
 			conns = append(conns, conn)
 		}
-		begin, rounds := time.Now(), 0
+		begin := time.Now()
+		rounds := 0
 		buf := make([]byte, 64)
 		for ; time.Since(begin) < 3*time.Second; rounds++ {
 			for _, conn := range conns {

@@ -22,9 +22,13 @@ const (
 // client's port. With loopback it skips outgoing packets, which would be seen twice.
 func packets(server netip.AddrPort, from bool, sample int, loopback bool) capture.Pattern {
 	var p capture.Pattern
-	proto, next, addr := uint32(unix.ETH_P_IP), uint32(9), uint32(12)
+	proto := uint32(unix.ETH_P_IP)
+	next := uint32(9)
+	addr := uint32(12)
 	if server.Addr().Is6() {
-		proto, next, addr = unix.ETH_P_IPV6, 6, 8
+		proto = unix.ETH_P_IPV6
+		next = 6
+		addr = 8
 	}
 	ours, theirs := uint32(0), uint32(2) // offsets of the ports
 	if !from {

@@ -86,7 +86,8 @@ func (t *tracker) flow(client netip.AddrPort, s *capture.Packet, now time.Time) 
 		if f == nil {
 			return nil
 		}
-		f.counted, f.opened = true, true
+		f.counted = true
+		f.opened = true
 	}
 	if f.reset {
 		return nil
@@ -118,7 +119,9 @@ func (t *tracker) open(s *capture.Packet, now time.Time) {
 	if f == nil {
 		return
 	}
-	f.last, f.synAt, f.synSeq = now, now, s.Seq
+	f.last = now
+	f.synAt = now
+	f.synSeq = s.Seq
 	f.up = stream{next: s.Seq + 1, known: true}
 }
 
@@ -199,7 +202,8 @@ func (t *tracker) advance(st *stream, s *capture.Packet, now time.Time) (again b
 	}
 	end := s.Seq + s.Length
 	if !st.known {
-		st.known, st.next = true, s.Seq
+		st.known = true
+		st.next = s.Seq
 	}
 	ahead := int32(s.Seq - st.next) //nolint:gosec // the distance of sequence numbers is signed (RFC 9293, 3.4)
 	if ahead == -1 && s.Length == 1 {
@@ -208,7 +212,8 @@ func (t *tracker) advance(st *stream, s *capture.Packet, now time.Time) (again b
 	t.seen.Segments++
 	switch {
 	case ahead > 0:
-		st.gap, st.gapAt = st.next, now
+		st.gap = st.next
+		st.gapAt = now
 	case ahead < 0:
 		late := !st.gapAt.IsZero() && int32(s.Seq-st.gap) >= 0 && now.Sub(st.gapAt) <= reordering //nolint:gosec // as above
 		if !late {

@@ -37,7 +37,8 @@ func play(http bool, steps []step) Seen {
 		seg := capture.Packet{Src: serverAddr, Dst: clientAddr, Seq: s.seq, Flags: s.flags, Length: uint32(len(s.data)),
 			Data: []byte(s.data), Window: s.window}
 		if s.up {
-			seg.Src, seg.Dst = clientAddr, serverAddr
+			seg.Src = clientAddr
+			seg.Dst = serverAddr
 		}
 		if seg.Window == 0 {
 			seg.Window = 1000

@@ -97,7 +97,8 @@ func TestWatcherCounts(t *testing.T) {
 	now := time.Now()
 	w := &Sockets{known: map[uint64]known{}}
 	w.see(Socket{Cookie: 1, State: netlink.TCP_ESTABLISHED, Received: 50, DataOut: 100, Retransmits: 9}, now) // older than the watch
-	w.begun, w.seen = true, Seen{}
+	w.begun = true
+	w.seen = Seen{}
 	w.see(Socket{Cookie: 1, State: netlink.TCP_ESTABLISHED, Received: 60, DataOut: 110, Retransmits: 10}, now)
 	w.see(Socket{Cookie: 2, State: netlink.TCP_SYN_SENT}, now)
 	w.see(Socket{Cookie: 2, State: netlink.TCP_SYN_SENT, Timeouts: 1, Retransmits: 1}, now)

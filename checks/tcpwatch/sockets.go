@@ -133,7 +133,8 @@ func (w *Sockets) updateLive(sockets []Socket, now time.Time) {
 		w.see(s, now)
 	}
 	w.forget(now)
-	w.seen.Open, w.seen.RTT = len(rtts), 0
+	w.seen.Open = len(rtts)
+	w.seen.RTT = 0
 	if len(rtts) > 0 {
 		slices.Sort(rtts)
 		w.seen.RTT = rtts[len(rtts)/2]
@@ -170,7 +171,8 @@ func (w *Sockets) see(s Socket, now time.Time) {
 func (w *Sockets) progress(k *known, s *Socket) {
 	w.seen.Segments += uint64(s.DataOut - min(s.DataOut, k.dataOut))
 	w.seen.Retransmits += uint64(s.Retransmits - min(s.Retransmits, k.retransmits))
-	k.dataOut, k.retransmits = s.DataOut, s.Retransmits
+	k.dataOut = s.DataOut
+	k.retransmits = s.Retransmits
 }
 
 func (w *Sockets) end(s Socket) {

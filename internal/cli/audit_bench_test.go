@@ -16,7 +16,8 @@ import (
 // BenchmarkAuditShow runs the program on a 244 MB journal. The goals are 1 s for the last
 // hour, and 100 MiB for an export.
 func BenchmarkAuditShow(b *testing.B) {
-	dir, program := b.TempDir(), filepath.Join(b.TempDir(), "rhid")
+	dir := b.TempDir()
+	program := filepath.Join(b.TempDir(), "rhid")
 	if out, err := exec.Command("go", "build", "-o", program, "rhid/cmd/rhid").CombinedOutput(); err != nil {
 		b.Fatalf("%v: %s", err, out)
 	}

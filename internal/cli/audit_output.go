@@ -108,7 +108,8 @@ func (a *jsonArray) add(element any) error {
 	}
 	lead := ","
 	if !a.begun {
-		lead, a.begun = fmt.Sprintf("  %q: [", a.key), true
+		lead = fmt.Sprintf("  %q: [", a.key)
+		a.begun = true
 	}
 	_, err = fmt.Fprintf(a.out, "%s\n    %s", lead, text)
 	return err

@@ -27,7 +27,8 @@ func appendToJournal(tb testing.TB, dir, node string, events ...control.Event) {
 }
 
 func TestAuditShow(t *testing.T) {
-	dir, failed := t.TempDir(), time.Now().Add(-time.Minute).In(time.FixedZone("", 5*3600+60))
+	dir := t.TempDir()
+	failed := time.Now().Add(-time.Minute).In(time.FixedZone("", 5*3600+60))
 	appendToJournal(t, dir, "a1",
 		control.Event{Time: failed.Add(-100 * time.Hour), Kind: "route", Service: "atm-1", What: "announced"},
 		control.Event{Time: failed.Add(-time.Hour), Kind: "route", Service: "pos", What: "announced"},

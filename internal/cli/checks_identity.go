@@ -71,7 +71,9 @@ func runAsDaemon(ctx context.Context, args []string, stdin io.Reader, stdout io.
 	}
 	defer listener.Close()
 	server.Env, server.ExtraFiles = append(server.Env, "LISTEN_FDS=1"), []*os.File{listener}
-	worker.Env, worker.Stdin, worker.Stdout = append(worker.Env, host.ExecSocket+"="+socket), stdin, stdout
+	worker.Env = append(worker.Env, host.ExecSocket+"="+socket)
+	worker.Stdin = stdin
+	worker.Stdout = stdout
 	worker.SysProcAttr.AmbientCaps = daemonCapabilities()
 	done := make(chan error)
 	go func() { done <- runWithoutNewPrivileges(worker, server) }()
@@ -97,7 +99,9 @@ func selfAs(ctx context.Context, name string, args ...string) (*exec.Cmd, error)
 		ids = append(ids, uint32(id))
 	}
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", args...)
-	cmd.Args[0], cmd.Dir, cmd.Env = "rhid", "/", []string{systemdPath}
+	cmd.Args[0] = "rhid"
+	cmd.Dir = "/"
+	cmd.Env = []string{systemdPath}
 	if dir := os.Getenv("CREDENTIALS_DIRECTORY"); dir != "" {
 		cmd.Env = append(cmd.Env, "CREDENTIALS_DIRECTORY="+dir)
 	}
@@ -136,7 +140,10 @@ func runWithoutNewPrivileges(worker, server *exec.Cmd) error {
 	if err := server.Start(); err != nil {
 		return &identityError{fmt.Errorf("no process can be started as %s: %w", execUser, err)}
 	}
-	defer func() { _, _ = server.Process.Kill(), server.Wait() }() // it serves until it is killed
+	defer func() {
+		_ = server.Process.Kill()
+		_ = server.Wait()
+	}() // it serves until it is killed
 	if err := worker.Start(); err != nil {
 		return &identityError{fmt.Errorf("no process can be started as %s: %w", daemonUser, err)}
 	}

@@ -101,7 +101,8 @@ func runTestWorker(cmd *cobra.Command, file, node, name string) error {
 		reply.Ran, err = daemon.TestCheckOf(cmd.Context(), cfg, node, name)
 	}
 	if err != nil {
-		reply.Error, reply.NotFound = err.Error(), errors.Is(err, control.ErrNotFound)
+		reply.Error = err.Error()
+		reply.NotFound = errors.Is(err, control.ErrNotFound)
 	}
 	return json.NewEncoder(os.Stdout).Encode(reply) // bypass the screen, which escapes text for terminals
 }

@@ -68,7 +68,9 @@ func TestPreflightHasTheDaemonsIdentity(t *testing.T) {
 		cmd := exec.Command("unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/passwd && exec "$@"`,
 			filepath.Join(dir, "private", tt.users), bin, "checks", "test", tt.check, "-c", "rhid.yaml", "--node", "a", "-o", "json")
 		var out, notes bytes.Buffer
-		cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &notes
+		cmd.Dir = dir
+		cmd.Stdout = &out
+		cmd.Stderr = &notes
 		err := cmd.Run()
 		if cmd.ProcessState.ExitCode() != tt.status || !strings.Contains(strings.Join(strings.Fields(notes.String()), " "), tt.note) {
 			t.Errorf("%s, %s: %v, want status %d and %q:\n%s%s", tt.users, tt.check, err, tt.status, tt.note, &out, &notes)

@@ -25,8 +25,11 @@ func (clustered) Status(context.Context) (control.Status, error) {
 func (clustered) Checks(_ context.Context, of, node string) ([]control.CheckState, error) {
 	up := control.CheckState{Status: checks.Status{ID: "echo@10.9.1.1:9100", State: checks.Up}, Services: []string{"atm"}}
 	down := up
-	down.State, down.Since, down.NextRun = checks.Down, time.Now().Add(-26*time.Hour), time.Now().Add(time.Hour)
-	down.Why, down.Recent = "3 of 3 failed: connection refused", []checks.Result{{OK: true}, {}, {}, {}}
+	down.State = checks.Down
+	down.Since = time.Now().Add(-26 * time.Hour)
+	down.NextRun = time.Now().Add(time.Hour)
+	down.Why = "3 of 3 failed: connection refused"
+	down.Recent = []checks.Result{{OK: true}, {}, {}, {}}
 	switch of + "/" + node {
 	case "/", "atm/":
 		return []control.CheckState{up}, nil

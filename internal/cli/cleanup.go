@@ -45,7 +45,8 @@ status is 0 when nothing is left, and 1 when something could not be removed.`,
 			removed, err := kernel.CleanupExcept(cmd.Context(), s, f.keptVIPs)
 			if len(f.keptVIPs) == 0 {
 				tunnel, tunnelErr := forward.Cleanup()
-				removed, err = append(removed, tunnel...), errors.Join(err, tunnelErr)
+				removed = append(removed, tunnel...)
+				err = errors.Join(err, tunnelErr)
 			}
 			return reportCleanup(newPage(cmd), removed, err)
 		},

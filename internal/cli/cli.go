@@ -46,7 +46,8 @@ func Run(build Build, args []string, stdout, stderr io.Writer) int {
 	out, errs := newScreen(stdout, args...), newScreen(stderr, args...)
 	defer out.end()  //nolint:errcheck // the output is gone
 	defer errs.end() //nolint:errcheck // as above
-	stdout, stderr = out, errs
+	stdout = out
+	stderr = errs
 	root := newRootCmd(build)
 	acceptDays(root)
 	root.SetArgs(args)

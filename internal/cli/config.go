@@ -158,8 +158,11 @@ func reportCheck(p page, file string, cfg *config.Config, host []control.Finding
 	}
 	report := checkReport{File: file, OK: err == nil, Errors: append(config.Errors{}, errs...)}
 	if report.OK {
-		report.Services, report.Nodes, report.Digest = len(cfg.Services), len(cfg.Nodes), cfg.Written.Digest
-		report.Warnings, report.Host = cfg.Written.Warnings, host
+		report.Services = len(cfg.Services)
+		report.Nodes = len(cfg.Nodes)
+		report.Digest = cfg.Written.Digest
+		report.Warnings = cfg.Written.Warnings
+		report.Host = host
 	}
 	if werr := printJSON(p, report); werr != nil || report.OK {
 		return werr

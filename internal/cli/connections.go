@@ -21,7 +21,8 @@ func printConnections(p page, all []control.Service, list bool) {
 		for _, c := range all[i].Connections {
 			state := "active"
 			if c.Retained {
-				state, retained = "retained", retained+c.Count
+				state = "retained"
+				retained = retained + c.Count
 			}
 			if c.Stale {
 				state += "; rhid is down there, so the count is out of date"
@@ -57,7 +58,8 @@ func remainingConnections(status *control.Status, drained string, unconfirmed bo
 
 // forwardingFaults returns the alarms between the nodes that had the moved services with keep_connections, and those that have them now.
 func (w *waiter) forwardingFaults() (faults []string) {
-	previous, involved := map[string][]control.Holder{}, map[string]bool{}
+	previous := map[string][]control.Holder{}
+	involved := map[string]bool{}
 	for i := range w.before.Services {
 		if s := &w.before.Services[i]; s.KeepConnections {
 			previous[s.Name] = s.Holders
@@ -106,7 +108,8 @@ func (w *waiter) finishDrain(cmd *cobra.Command, limit time.Duration) error {
 			return err
 		}
 	}
-	out, remaining := cmd.OutOrStdout(), remainingConnections(&w.status, w.subject, false)
+	out := cmd.OutOrStdout()
+	remaining := remainingConnections(&w.status, w.subject, false)
 	if len(remaining) == 0 {
 		fmt.Fprintf(out, "%s: safe to stop%s\n", w.subject, cachedAnswersCaveat(w.status.DNS))
 		return nil

@@ -51,7 +51,8 @@ func demoCmd(t *testing.T, bin string, out io.Writer) (cmd *exec.Cmd, tmp string
 		t.Fatal(err)
 	}
 	cmd = exec.Command(bin, "demo")
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout = out
+	cmd.Stderr = out
 	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if os.Getuid() == 0 {

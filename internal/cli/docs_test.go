@@ -20,7 +20,8 @@ type block struct{ at, kind, text string }
 
 func blocks(file, page string) []block {
 	var all []block
-	fenced, indented := false, false
+	fenced := false
+	indented := false
 	for i, line := range strings.Split(page, "\n") {
 		at := fmt.Sprintf("%s:%d", file, i+1)
 		kind, fence := strings.CutPrefix(line, "```")
@@ -106,7 +107,8 @@ func validateCommand(t *testing.T, words []string, whole bool) error {
 			if err := validateCommand(t, append(words[:i:i], rest...), false); err != nil {
 				return err
 			}
-			words, whole = append(append(words[:i:i], one), words[i+1:]...), false
+			words = append(append(words[:i:i], one), words[i+1:]...)
+			whole = false
 			break
 		}
 	}

@@ -66,7 +66,8 @@ func (e *examination) run(cmd *cobra.Command) error {
 		return fmt.Errorf("%w; run rhid doctor as root", daemonErr)
 	}
 	if e.status != nil {
-		e.file, e.node = cmp.Or(e.file, e.status.Config.File), e.status.Node
+		e.file = cmp.Or(e.file, e.status.Config.File)
+		e.node = e.status.Node
 	}
 	e.file = cmp.Or(e.file, defaultConfig)
 	m, fileErr := e.load()

@@ -30,7 +30,8 @@ func (e *examination) writeBundle(cmd *cobra.Command, build Build, path string) 
 	if e.cfg != nil {
 		secrets = config.Secrets(e.cfg, config.ReadFile)
 	}
-	archive, ctx := bundle.New(file, secrets), cmd.Context()
+	archive := bundle.New(file, secrets)
+	ctx := cmd.Context()
 	archive.AddText("version.txt", readBuildInfo(build).String()+"\n")
 	archive.AddOutput(ctx, "host.txt", "uname -a", "cat /etc/os-release", "systemctl --version", "date")
 	archive.AddOutput(ctx, "routes.txt", "ip -details address", "ip -4 route show table all", "ip -6 route show table all", "ip neighbour")

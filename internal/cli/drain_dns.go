@@ -51,7 +51,8 @@ func eligibleTypes(site *control.DNSSite) (types []string) {
 // takesOut reports that stopping the subject leaves a site unable to serve a name:
 // it is all that runs there, or it has a service that is drained on all the site's nodes.
 func (s scope) takesOut(status *control.Status, site *control.DNSSite) bool {
-	some, all := false, true
+	some := false
+	all := true
 	for _, n := range status.Cluster.Nodes {
 		if n.Site == site.Site {
 			some, all = some || s.hasNode(n.Name), all && s.hasNode(n.Name)

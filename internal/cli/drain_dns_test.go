@@ -19,7 +19,8 @@ func TestDrainWarnsOfCachedDNSAnswers(t *testing.T) {
 }
 
 func TestDrainWaitsForEveryAddressFamily(t *testing.T) {
-	up, drained := control.DNSSite{State: policy.Normal}, control.DNSSite{State: policy.Drained, Reason: "web: drained"}
+	up := control.DNSSite{State: policy.Normal}
+	drained := control.DNSSite{State: policy.Drained, Reason: "web: drained"}
 	down := control.DNSSite{State: policy.Down, Reason: "web: check-down"}
 	for name, tt := range map[string]struct {
 		subject   string
@@ -39,7 +40,8 @@ func TestDrainWaitsForEveryAddressFamily(t *testing.T) {
 		"an outage of the whole name":  {"site:a", down, down, true, false},
 		"a drain of the whole service": {"service:web", drained, drained, true, false},
 	} {
-		tt.a.Site, tt.b.Site = "a", "b"
+		tt.a.Site = "a"
+		tt.b.Site = "b"
 		tt.a.Answers = []control.DNSAnswer{
 			{Address: netip.MustParseAddr("192.0.2.1")}, {Address: netip.MustParseAddr("2001:db8::1"), Eligible: tt.aaaaIsInA},
 		}

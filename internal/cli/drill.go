@@ -37,7 +37,9 @@ service did not return.`,
 			if strings.TrimSpace(request.Why) == "" {
 				return usagef("--why is required: give the reason for the drill")
 			}
-			request.Subject, request.For, request.RTO = args[0], checks.Millis(length), checks.Millis(rto)
+			request.Subject = args[0]
+			request.For = checks.Millis(length)
+			request.RTO = checks.Millis(rto)
 			if err := output.checkWritable(); err != nil {
 				return err
 			}
@@ -60,7 +62,8 @@ func runDrill(cmd *cobra.Command, request control.DrillRequest) (control.DrillRe
 	interrupt := make(chan os.Signal, 1)
 	signal.Notify(interrupt, syscall.SIGINT, syscall.SIGTERM)
 	defer signal.Stop(interrupt)
-	c, ctx := client(cmd), cmd.Context()
+	c := client(cmd)
+	ctx := cmd.Context()
 	ref, err := c.StartDrill(ctx, request)
 	if err != nil {
 		return control.DrillReport{}, err

@@ -150,7 +150,9 @@ func TestInitAsksAtATerminal(t *testing.T) {
 	fmt.Fprint(keyboard, "lb-1=10.1.0.11, lb-2=10.1.0.12\nrouter\n10.1.0.1\nAS65000\n10.255.0.10\n8080\n10.254.0.0/24\n\n")
 
 	var out bytes.Buffer
-	asked, flagged, cmd := t.TempDir(), t.TempDir(), newInitCmd()
+	asked := t.TempDir()
+	flagged := t.TempDir()
+	cmd := newInitCmd()
 	cmd.SetIn(terminal)
 	cmd.SetOut(&screen{w: &out})
 	cmd.SetArgs([]string{"--dir", asked, "--asn", "65010"})

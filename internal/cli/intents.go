@@ -47,7 +47,8 @@ func (a *overrideFlags) command(
 }
 
 func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
-	i.Why, i.For = a.why, checks.Millis(a.last)
+	i.Why = a.why
+	i.For = checks.Millis(a.last)
 	a.wait = cmp.Or(a.wait, a.waitConnections)
 	c := client(cmd)
 	var before control.Status

@@ -185,7 +185,8 @@ func TestJSONIsInOneStyle(t *testing.T) {
 
 // lines are those of a page, each with its heading.
 func lines(page string) map[string]bool {
-	out, heading := map[string]bool{}, ""
+	out := map[string]bool{}
+	heading := ""
 	for line := range strings.Lines(page) {
 		if strings.HasPrefix(line, "## ") {
 			heading = strings.TrimSpace(line) + ": "

@@ -43,7 +43,9 @@ func TestRoutingDoesNotDependOnStderr(t *testing.T) {
 	}
 	for _, stderr := range []string{"full", "closed"} {
 		t.Run(stderr, func(t *testing.T) {
-			dir, bgp, web := t.TempDir(), unusedAddress(t, "127.109.0.1"), unusedAddress(t, "127.109.0.2")
+			dir := t.TempDir()
+			bgp := unusedAddress(t, "127.109.0.1")
+			web := unusedAddress(t, "127.109.0.2")
 			file := filepath.Join(dir, "rhid.yaml")
 			if err := os.WriteFile(file, fmt.Appendf(nil, blockedLogConfig, dir, bgp.Port(), web), 0o600); err != nil {
 				t.Fatal(err)

@@ -163,7 +163,9 @@ func printResolver(p page, r *control.DNSResolver) {
 	fmt.Fprintln(p)
 	p.say("resolver network %s, probed at %s; queries with a client subnet ignore these round trips", r.Network, r.Target)
 	tableOf(p, "SITE LINK RTT RANGE NOTE", r.Paths, func(path control.DNSRoundTrip) []string {
-		median, spread, note := "-", "-", "not measured"
+		median := "-"
+		spread := "-"
+		note := "not measured"
 		if path.MedianMS > 0 {
 			median, spread, note = fmt.Sprintf("%.1fms", path.MedianMS), fmt.Sprintf("%.1f-%.1fms", path.MinMS, path.MaxMS), ""
 		}

@@ -126,7 +126,8 @@ func startNamesDaemon(t *testing.T) string {
 			t.Errorf("the daemon ended: %v", err)
 		}
 	})
-	socket, deadline := filepath.Join(dir, "s"), time.Now().Add(time.Minute)
+	socket := filepath.Join(dir, "s")
+	deadline := time.Now().Add(time.Minute)
 	poller := control.NewClient(socket) // a client for each poll would reach the connection limit
 	for now := range time.Tick(20 * time.Millisecond) {
 		s, err := poller.Status(t.Context())

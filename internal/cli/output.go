@@ -83,7 +83,8 @@ func wrap(text string, columns, indent int) []string {
 		case line == "":
 			line = word
 		case columns > 0 && displayWidth(line)+1+displayWidth(word) > room:
-			lines, line = append(lines, line), word
+			lines = append(lines, line)
+			line = word
 		default:
 			line += " " + word
 		}

@@ -33,7 +33,8 @@ func wantFolded(t *testing.T, what, out string) {
 }
 
 func TestRecordsFitThePage(t *testing.T) {
-	dir, service := t.TempDir(), strings.Repeat("long-name", 6)
+	dir := t.TempDir()
+	service := strings.Repeat("long-name", 6)
 	event := control.Event{Seq: 1, Time: time.Now().Add(-time.Minute), Kind: "route", Service: service, What: "announced", Detail: longText()}
 	appendToJournal(t, dir, "lb-shanghai-1", event)
 	for command, lines := range map[string]int{

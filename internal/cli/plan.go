@@ -82,7 +82,8 @@ func foreseeIn(cfg *config.Config, in services.Inputs, names []string) (services
 		}
 		failures = append(failures, f)
 	}
-	before, after := services.SteadyState(in), services.Simulate(in, failures...)
+	before := services.SteadyState(in)
+	after := services.Simulate(in, failures...)
 	outlook := services.Compare(names, before, after)
 	cfg.AddRecovery(&outlook, nil)
 	for _, effect := range outlook.Services {

@@ -64,7 +64,8 @@ func newReloadCmd() *cobra.Command {
 }
 
 func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duration) error {
-	c, out := client(cmd), cmd.OutOrStdout()
+	c := client(cmd)
+	out := cmd.OutOrStdout()
 	before, err := c.Status(cmd.Context())
 	if err != nil {
 		return err

@@ -113,7 +113,8 @@ func rollOutStored(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags) 
 }
 
 func runRollout(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags, name string) error {
-	p, waiting := newPage(cmd), progress{out: cmd.ErrOrStderr()}
+	p := newPage(cmd)
+	waiting := progress{out: cmd.ErrOrStderr()}
 	r.Report = func(node, text string) { p.say("%s: %s", node, text) }
 	r.Warn = func(text string) { cmd.PrintErrln("warning:", text) }
 	r.Waiting = func(pending []string) { waiting.report(pending, time.Now()) }

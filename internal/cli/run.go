@@ -110,8 +110,10 @@ func ownNode(cfg *config.Config, given string) (string, error) {
 }
 
 func runDaemon(ctx context.Context, opts daemon.Options) error {
-	stop, reload := make(chan struct{}, 2), make(chan struct{}, 1)
-	opts.Stop, opts.Reload = stop, reload
+	stop := make(chan struct{}, 2)
+	reload := make(chan struct{}, 1)
+	opts.Stop = stop
+	opts.Reload = reload
 	opts.Guard = []string{"/proc/self/exe", guardName}
 	sigs := make(chan os.Signal, 8)
 	signal.Notify(sigs, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)

@@ -42,7 +42,10 @@ func (f *shiftFlags) apply(i control.Intent) (control.Intent, error) {
 	case stepped && f.step == 0:
 		return i, usagef("--step must be from 1 to 100, not 0")
 	}
-	i.Kind, i.Percent, i.Step, i.Every = control.KindShift, &f.percent, f.step, checks.Millis(f.every)
+	i.Kind = control.KindShift
+	i.Percent = &f.percent
+	i.Step = f.step
+	i.Every = checks.Millis(f.every)
 	if err := i.CheckSchedule(); err != nil {
 		return i, usagef("--%v", err)
 	}

@@ -123,6 +123,8 @@ func useLastGood(opts *daemon.Options, saved *daemon.LastGood, cause error) erro
 	if node != saved.Node { // as on a cloned disk
 		return fmt.Errorf("the copy belongs to node %s, not to %s", saved.Node, node)
 	}
-	opts.Config, opts.Node, opts.FileError = cfg, node, cause
+	opts.Config = cfg
+	opts.Node = node
+	opts.FileError = cause
 	return nil
 }

@@ -204,9 +204,11 @@ func printServices(p page, s control.Status, list bool) {
 	if !list && n > many {
 		rows = nil
 	}
-	header, announced := "SERVICE STATE ACTIVE THIS-NODE NOTE", "are announced"
+	header := "SERVICE STATE ACTIVE THIS-NODE NOTE"
+	announced := "are announced"
 	if s.Shadow != nil {
-		header, announced = "SERVICE STATE WOULD-ANNOUNCE WOULD-HERE NOTE", "would be announced"
+		header = "SERVICE STATE WOULD-ANNOUNCE WOULD-HERE NOTE"
+		announced = "would be announced"
 	}
 	tableIfAny(p, header, append(odd, rows...))
 	if len(rows) < n {

@@ -12,7 +12,8 @@ import (
 // Without list, VIPs are only counted if they are many or have no probe result.
 func printPaths(p page, all []control.Service, list bool) {
 	var unreachable, others [][]string
-	total, unverified := 0, 0
+	total := 0
+	unverified := 0
 	for i := range all {
 		for _, paths := range all[i].Paths.ByVIP() {
 			total++

@@ -16,9 +16,12 @@ func printShadow(p page, shadow *control.Shadow, list bool, now time.Time) {
 		if !list && len(shadow.Services) > many && s.Agreement == control.Agrees && s.Disagreements == 0 {
 			continue
 		}
-		agreement, actual, note := string(s.Agreement), dash(s.Actual), prefixed("seen by ", s.SeenBy)+s.Detail
+		agreement := string(s.Agreement)
+		actual := dash(s.Actual)
+		note := prefixed("seen by ", s.SeenBy) + s.Detail
 		if s.Agreement == control.Unseen {
-			agreement, actual = "cannot be seen", "?"
+			agreement = "cannot be seen"
+			actual = "?"
 		}
 		rows = append(rows, []string{
 			s.Name, dash(s.Would), actual, agreement, age(s.Since, now), fmt.Sprint(s.Moves), fmt.Sprint(s.Disagreements), note,

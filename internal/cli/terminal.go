@@ -43,7 +43,8 @@ func (s *screen) Write(b []byte) (int, error) {
 		text = bytes.ReplaceAll(text, []byte(arg), []byte(singleLine(arg)))
 	}
 	if whole := bytes.LastIndexByte(text, '\n') + 1; whole > 0 && !s.terminal { // no colours, so one write will do
-		s.line, text = append(s.line, text[:whole]...), text[whole:]
+		s.line = append(s.line, text[:whole]...)
+		text = text[whole:]
 		if err := s.end(); err != nil {
 			return 0, err
 		}

@@ -40,7 +40,8 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 		return verification{shadow: true}, nil
 	}
 	reporter := progress{out: cmd.ErrOrStderr()}
-	deadline, lastPending := time.Now().Add(limit), time.Now()
+	deadline := time.Now().Add(limit)
+	lastPending := time.Now()
 	err := until(cmd, limit, failure, func() ([]string, error) {
 		pending, err := w.poll(cmd.Context())
 		if err != nil {
@@ -118,7 +119,8 @@ func (w *waiter) selectAffected(ctx context.Context) error {
 
 // targetRefusal explains why the target of a switch is not elected, if so.
 func (w *waiter) targetRefusal(ctx context.Context, s *control.Service) ([]string, error) {
-	subject, target := newScope(&w.status, w.subject), scope{nodes: []string{w.target}}
+	subject := newScope(&w.status, w.subject)
+	target := scope{nodes: []string{w.target}}
 	if services.ParseTarget(w.target).Kind == services.SubjectSite {
 		target = newScope(&w.status, w.target)
 	}
@@ -181,7 +183,8 @@ func stillServes(s control.Status, drained string) []string {
 	if s.Cluster == nil {
 		return []string{"the daemon is in no cluster"}
 	}
-	subject, handovers := newScope(&s, drained), map[string][]control.Handover{}
+	subject := newScope(&s, drained)
+	handovers := map[string][]control.Handover{}
 	for i := range s.Services {
 		handovers[s.Services[i].Name] = s.Services[i].Handovers
 	}

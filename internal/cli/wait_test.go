@@ -45,8 +45,10 @@ func activeOn(node string, stateFromA control.PathState, reachedFromA ...string)
 func TestWaitResult(t *testing.T) {
 	const probes = "atm: path probes of 10.255.0.10/32 from site a "
 	const verified = "verified: path probes from every site reach 1 service"
-	done, stale := activeOn("b1", control.PathReached, "b1"), activeOn("b1", control.PathReached, "a1")
-	guarded, blocked := done, stale
+	done := activeOn("b1", control.PathReached, "b1")
+	stale := activeOn("b1", control.PathReached, "a1")
+	guarded := done
+	blocked := stale
 	guarded.Handovers = []control.Handover{{Node: "a1", State: "guarded-withdrawal", Detail: "probing"}}
 	blocked.Handovers = []control.Handover{{Node: "a1", State: "blocked", Detail: "no path"}}
 	blocked.Holders = []control.Holder{{Node: "b1", Exported: 1}, {Node: "a1", Exported: 1}}
@@ -92,7 +94,8 @@ func TestProgressIsBoundedAndShowsChanges(t *testing.T) {
 		pending = append(pending, fmt.Sprint("s", i))
 	}
 	var out bytes.Buffer
-	p, now := progress{out: &out}, time.Now()
+	p := progress{out: &out}
+	now := time.Now()
 	p.report(pending, now)
 	p.report(pending[1:], now.Add(pollInterval))
 	for _, step := range [][]string{pending, pending[:2], pending[1:3]} {

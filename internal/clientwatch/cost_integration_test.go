@@ -40,7 +40,9 @@ func BenchmarkCost(b *testing.B) {
 				r.watch(vip4, c.mode, web)
 			}
 			threadClock := int32(^r.thread<<3 | 6) // pthread_getcpuclockid(3)
-			start, thread, process := time.Now(), cpuTime(threadClock), cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID)
+			start := time.Now()
+			thread := cpuTime(threadClock)
+			process := cpuTime(unix.CLOCK_PROCESS_CPUTIME_ID)
 			var connections atomic.Int64
 			generate := func() {
 				for end := time.Now().Add(time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
@@ -98,7 +100,8 @@ func (r *rig) pollSockets() {
 
 // shortConnections returns a function that plays both ends of a connection with one request, in the client's namespace.
 func (r *rig) shortConnections() func() {
-	address, listener := &unix.SockaddrInet4{Port: 80, Addr: vip4.Addr().As4()}, 0
+	address := &unix.SockaddrInet4{Port: 80, Addr: vip4.Addr().As4()}
+	listener := 0
 	r.host.do(func() { listener = must(unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)) })
 	r.t.Cleanup(func() { unix.Close(listener) })
 	must(0, unix.Bind(listener, address))

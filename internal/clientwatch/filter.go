@@ -146,7 +146,8 @@ func (l ipLayout) has(prefix netip.Prefix) bool { return prefix.Addr().BitLen() 
 // addresses stores the addresses of a packet in one direction.
 func (l ipLayout) addresses(reply uint32) capture.Pattern {
 	size := uint32(4 * l.words) //nolint:gosec // 4 or 16
-	server, client := l.sourceAt+size*(1-reply), l.sourceAt+size*reply
+	server := l.sourceAt + size*(1-reply)
+	client := l.sourceAt + size*reply
 	body := capture.Pattern{bpf.LoadAbsolute{Off: client + size - 4, Size: 4}, store(memClient)}
 	for i := range l.words {
 		body = append(body, bpf.LoadAbsolute{Off: server, Size: 4}, store(memAddress+i))

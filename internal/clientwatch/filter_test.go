@@ -73,7 +73,8 @@ func largestFilter() filter {
 			vips = append(vips, prefix)
 		}
 	}
-	table, demands := tableOf([]Port{web}, vips...), map[class]demand{}
+	table := tableOf([]Port{web}, vips...)
+	demands := map[class]demand{}
 	for _, prefix := range vips {
 		demands[class{prefix, web, opening}], demands[class{prefix, Port{}, established}] = demand{rate: 1000}, demand{rate: 500}
 	}
@@ -121,7 +122,8 @@ func TestFilterCopiesHeadersOfWatchedVIPs(t *testing.T) {
 			Protocol: protocol, Src: netip.MustParseAddrPort(from), Dst: netip.MustParseAddrPort(to), Length: 500, Data: make([]byte, 500),
 		}
 	}
-	request, reply := packet(unix.IPPROTO_TCP, "10.0.0.2:4000", "192.0.2.1:80"), packet(unix.IPPROTO_TCP, "192.0.2.1:80", "10.0.0.2:4000")
+	request := packet(unix.IPPROTO_TCP, "10.0.0.2:4000", "192.0.2.1:80")
+	reply := packet(unix.IPPROTO_TCP, "192.0.2.1:80", "10.0.0.2:4000")
 	rejection := packet(unix.IPPROTO_ICMP, "10.0.0.1:0", "10.0.0.2:0")
 	rejection.Data[0] = capture.Unreachable4
 	for name, c := range map[string]struct {
@@ -150,24 +152,31 @@ func TestFilterCopiesHeadersOfWatchedVIPs(t *testing.T) {
 
 // The tracker takes silence for failure, so it must know exactly which packets the filter accepts.
 func TestFilterSamplesAsTheTrackerExpects(t *testing.T) {
-	f, random := largestFilter(), rand.New(rand.NewPCG(3, 4))
+	f := largestFilter()
+	random := rand.New(rand.NewPCG(3, 4))
 	if len(f.sampling.rules) == 0 || f.sampling.rest == (levels{}) {
 		t.Fatalf("want rules and shared levels: %+v", f.sampling)
 	}
 	for range 2000 {
 		server := netip.AddrPortFrom(f.cover[random.IntN(len(f.cover))].Addr(), 80+uint16(random.IntN(2)))
 		client := netip.AddrPortFrom(server.Addr().Next(), uint16(random.Uint32()))
-		p, on, ph := capture.Packet{Src: client, Dst: server, Protocol: unix.IPPROTO_TCP, Flags: capture.ACK}, arriving, established
+		p := capture.Packet{Src: client, Dst: server, Protocol: unix.IPPROTO_TCP, Flags: capture.ACK}
+		on := arriving
+		ph := established
 		switch random.IntN(4) {
 		case 0:
 			p.Protocol = unix.IPPROTO_UDP
 		case 1:
-			p.Flags, ph = capture.SYN, opening
+			p.Flags = capture.SYN
+			ph = opening
 		case 2:
-			p.Flags, ph = capture.RST, opening
+			p.Flags = capture.RST
+			ph = opening
 		}
 		if random.IntN(2) == 0 {
-			p.Src, p.Dst, on = server, client, leaving
+			p.Src = server
+			p.Dst = client
+			on = leaving
 		}
 		want := f.sampling.levels(server.Addr(), Port{server.Port(), p.Protocol == unix.IPPROTO_UDP}).visible(sampleHash(client, f.salt))[ph]
 		if got := run(t, f, on, p) > 0; got != want {

@@ -74,10 +74,13 @@ func after(a, b uint32) bool { return int32(a-b) > 0 } //nolint:gosec // the dis
 func (s *stream) send(p *capture.Packet, now time.Time) (again bool) {
 	end := p.Seq + p.Length
 	if !s.hasAcked && p.Length > 1 { // one byte may be a keepalive
-		s.acked, s.hasAcked = p.Seq, true
+		s.acked = p.Seq
+		s.hasAcked = true
 	}
 	if !s.hasData || after(end, s.next) {
-		s.next, s.hasData, s.sentAt = end, true, now
+		s.next = end
+		s.hasData = true
+		s.sentAt = now
 		return false
 	}
 	keepalive := p.Length == 1 && (!s.hasAcked || !after(end, s.acked))
@@ -92,7 +95,8 @@ func (s *stream) acknowledge(ack uint32) (bytes uint32) {
 	if s.hasAcked {
 		bytes = ack - s.acked
 	}
-	s.acked, s.hasAcked = ack, true
+	s.acked = ack
+	s.hasAcked = true
 	return bytes
 }
 
@@ -109,7 +113,8 @@ func (f *flow) begin(p *capture.Packet, dir direction, now time.Time) {
 		f.foreign = p.Flags&capture.SYN != 0
 	case !f.visible[opening] && p.Flags == capture.ACK && p.Length == 0 && now.Sub(f.vip.gapless) >= maxAckDelay:
 		// In an old connection, a bare ACK would have followed a segment of the server. This finds the clients in a SYN flood.
-		f.attempt, f.synSeq = presumed, p.Seq-1
+		f.attempt = presumed
+		f.synSeq = p.Seq - 1
 	}
 }
 
@@ -119,7 +124,8 @@ func (f *flow) packet(p *capture.Packet, dir direction, now time.Time) {
 	case dir == toServer && p.Flags&(capture.SYN|capture.ACK) == capture.SYN:
 		f.syn(p, now)
 	case dir == tunnelled && p.Flags&capture.RST == 0: // every node gets a copy of a reset
-		f.foreign, f.attempt = true, settled
+		f.foreign = true
+		f.attempt = settled
 	case f.foreign || dir == tunnelled:
 	case f.udp:
 		f.datagram(dir, now)
@@ -135,7 +141,8 @@ func (f *flow) datagram(dir direction, now time.Time) {
 	case dir == toClient && f.attempt == requested:
 		f.complete()
 	case dir == toServer && !f.isPending():
-		f.attempt, f.deadline = requested, now.Add(clientTimeout)
+		f.attempt = requested
+		f.deadline = now.Add(clientTimeout)
 	}
 }
 
@@ -150,7 +157,11 @@ func (f *flow) syn(p *capture.Packet, now time.Time) {
 		f.expire(now)
 	}
 	*f = flow{flowID: f.flowID, visible: f.visible, last: now}
-	f.attempt, f.attemptAt, f.deadline, f.synSeq, f.sawSYN = requested, now, now.Add(answerTimeout), p.Seq, true
+	f.attempt = requested
+	f.attemptAt = now
+	f.deadline = now.Add(answerTimeout)
+	f.synSeq = p.Seq
+	f.sawSYN = true
 }
 
 func (f *flow) synAck(p *capture.Packet, now time.Time) {
@@ -175,7 +186,8 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 		f.vip.heard++
 	}
 	if p.Flags&capture.RST != 0 {
-		f.attempt, f.closed = settled, true
+		f.attempt = settled
+		f.closed = true
 		return
 	}
 	if p.Flags&(capture.SYN|capture.ACK) != capture.ACK {
@@ -197,7 +209,8 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 	}
 	if p.Length > 0 {
 		if f.up.send(p, now) {
-			f.stalled, f.repeated = true, true
+			f.stalled = true
+			f.repeated = true
 		}
 		f.unanswered = f.unanswered || p.Length > 1 && f.up.sentAt.Equal(now)
 	}
@@ -205,7 +218,8 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 
 // progress records that the client has acknowledged new data.
 func (f *flow) progress(continuesSYN bool, now time.Time) {
-	f.workedAt, f.stalled = now, false
+	f.workedAt = now
+	f.stalled = false
 	switch {
 	case f.attempt == presumed && f.up.hasData:
 		f.complete()
@@ -245,14 +259,16 @@ func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 		f.stalled = f.stalled || again && !after(p.Seq+p.Length, f.down.acked)
 	}
 	if speaks {
-		f.unanswered, f.waitingSince = false, time.Time{}
+		f.unanswered = false
+		f.waitingSince = time.Time{}
 	}
 	f.closed = f.closed || p.Flags&capture.FIN != 0
 }
 
 func (f *flow) complete() {
 	f.counts().Completed++
-	f.attempt, f.deadline = settled, time.Time{}
+	f.attempt = settled
+	f.deadline = time.Time{}
 }
 
 // isPending reports an attempt that has not been counted yet.
@@ -279,7 +295,8 @@ func (f *flow) refuse() {
 	if f.mayFail() {
 		f.counts().Refused++
 	}
-	f.attempt, f.deadline = settled, time.Time{}
+	f.attempt = settled
+	f.deadline = time.Time{}
 }
 
 // expire judges an attempt whose time is up.
@@ -287,7 +304,8 @@ func (f *flow) expire(now time.Time) {
 	if !f.isPending() || now.Before(f.deadline) {
 		return
 	}
-	age, unseenReply := now.Sub(f.attemptAt), f.attempt == requested && f.vip.direct
+	age := now.Sub(f.attemptAt)
+	unseenReply := f.attempt == requested && f.vip.direct
 	switch {
 	case f.udp && unseenReply:
 		f.attempt = settled

@@ -87,7 +87,8 @@ func (h *host) countEstablished(vips []*vip) {
 	own, err := ownAddresses()
 	search := connectionSearch{vips: newVIPTable(vips), own: own}
 	err = errors.Join(err, sockets.SearchTCP(sockets.Established, 0, func(s sockets.Socket) bool {
-		v, port := search.vips.find(s.Local.Addr()), Port{Number: s.Local.Port()}
+		v := search.vips.find(s.Local.Addr())
+		port := Port{Number: s.Local.Port()}
 		if v != nil && !search.isLocal(v, s.Remote.Addr()) {
 			port = v.listed(port)
 			count := v.before[port]
@@ -106,7 +107,8 @@ func (h *host) countEstablished(vips []*vip) {
 }
 
 func markDirect(vips []*vip, services []sockets.VirtualService) {
-	table, byMark := newVIPTable(vips), false
+	table := newVIPTable(vips)
+	byMark := false
 	for _, service := range services {
 		byMark = byMark || service.Direct && !service.Address.IsValid()
 		if v := table.find(service.Address); v != nil && service.Direct {
@@ -217,7 +219,8 @@ func (h *host) list() listeners {
 		}
 	})
 	udpErr := sockets.EachUDP(func(s sockets.Socket) { add(Port{Number: s.Local.Port(), UDP: true}, s) })
-	found.hasTCP, found.hasUDP = tcpErr == nil, udpErr == nil
+	found.hasTCP = tcpErr == nil
+	found.hasUDP = udpErr == nil
 	if err := errors.Join(tcpErr, udpErr); err != nil {
 		h.log.Debug("cannot list the listeners", "error", err)
 	}
@@ -233,7 +236,8 @@ func (l listeners) at(v *vip, port Port) (state Listener, queueFull bool) {
 		switch {
 		case !s.Accepts(v.prefix):
 		case port.Number != 0:
-			state, queueFull = Listens, queueFull || s.QueueFull
+			state = Listens
+			queueFull = queueFull || s.QueueFull
 		case v.ports[Port{Number: s.Local.Port()}] == nil:
 			queueFull = true
 		}

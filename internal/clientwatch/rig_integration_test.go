@@ -104,7 +104,8 @@ func (n *namespace) echo(port int, addresses ...string) {
 	for _, address := range addresses {
 		at := net.JoinHostPort(address, fmt.Sprint(port))
 		n.do(func() {
-			listener, udp := must(net.Listen("tcp", at)), must(net.ListenPacket("udp", at))
+			listener := must(net.Listen("tcp", at))
+			udp := must(net.ListenPacket("udp", at))
 			n.t.Cleanup(func() { listener.Close(); udp.Close() })
 			go func() {
 				for c, err := listener.Accept(); err == nil; c, err = listener.Accept() {
@@ -247,9 +248,11 @@ func (r *rig) served(network string, vip netip.Prefix, port uint16) net.Conn {
 // attempt sends one SYN.
 func (r *rig) attempt(vip netip.Prefix, port uint16) {
 	r.client.do(func() {
-		family, to := unix.AF_INET6, unix.Sockaddr(&unix.SockaddrInet6{Port: int(port), Addr: vip.Addr().As16()})
+		family := unix.AF_INET6
+		to := unix.Sockaddr(&unix.SockaddrInet6{Port: int(port), Addr: vip.Addr().As16()})
 		if vip.Addr().Is4() {
-			family, to = unix.AF_INET, &unix.SockaddrInet4{Port: int(port), Addr: vip.Addr().As4()}
+			family = unix.AF_INET
+			to = &unix.SockaddrInet4{Port: int(port), Addr: vip.Addr().As4()}
 		}
 		fd := must(unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0))
 		_ = unix.Connect(fd, to)

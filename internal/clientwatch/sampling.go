@@ -133,7 +133,8 @@ func (p *pacer) next(current sampling, vips vipTable, now time.Time) sampling {
 	seconds := max(now.Sub(p.since), pollInterval).Seconds()
 	budget := float64(packetBudget)
 	if p.overrun { // large packets fill the socket's buffer at a lower rate
-		budget, p.holdUntil = min(budget, max(float64(p.total)/seconds/2, budget/16)), now.Add(overrunHold)
+		budget = min(budget, max(float64(p.total)/seconds/2, budget/16))
+		p.holdUntil = now.Add(overrunHold)
 	}
 	relief := uint8(maxRelief)
 	if now.Before(p.holdUntil) || now.Sub(p.since) < pacePeriod {
@@ -163,7 +164,8 @@ func (p *pacer) next(current sampling, vips vipTable, now time.Time) sampling {
 // allot gives rules to the busiest prefixes. If not all fit, the others share one pair of levels.
 func allot(demands map[class]demand, vips vipTable, budget float64) (s sampling) {
 	share := fairShare(demands, budget)
-	busy, load := map[netip.Prefix]rule{}, map[netip.Prefix]float64{}
+	busy := map[netip.Prefix]rule{}
+	load := map[netip.Prefix]float64{}
 	for c, d := range demands {
 		load[c.prefix] += d.rate
 		if level := d.level(share); level > 0 {

@@ -53,14 +53,16 @@ func (t *tap) open(now time.Time) {
 	if now.Before(t.reopen) {
 		return
 	}
-	table, salt := newVIPTable(t.vips), rand.Uint32()
+	table := newVIPTable(t.vips)
+	salt := rand.Uint32()
 	t.filter = filter{cover: cover(table), salt: salt, tunnel: tunnelIndex()}
 	socket, err := capture.Open(0, maxSnap, maxQueued, t.filter.program())
 	if err != nil {
 		t.fail(err, now)
 		return
 	}
-	t.socket, t.blind = socket, ""
+	t.socket = socket
+	t.blind = ""
 	t.pacer = newPacer(now)
 	t.tracker = newTracker(table, salt, t.pacer)
 	for _, v := range t.vips {
@@ -80,7 +82,9 @@ func (t *tap) close() {
 	if t.socket != nil {
 		t.socket.Close()
 	}
-	t.socket, t.tracker, t.pacer = nil, nil, nil
+	t.socket = nil
+	t.tracker = nil
+	t.pacer = nil
 }
 
 // fail makes the tap blind for a while, unless err is nil.
@@ -93,7 +97,8 @@ func (t *tap) fail(err error, now time.Time) {
 	if reason != t.blind {
 		t.log.Warn("cannot watch the clients", "error", reason)
 	}
-	t.blind, t.reopen = reason, now.Add(reopenInterval)
+	t.blind = reason
+	t.reopen = now.Add(reopenInterval)
 	for _, v := range t.vips {
 		v.discardCounts()
 	}
@@ -127,7 +132,8 @@ func (t *tap) poll(now time.Time) {
 	}
 	err := t.drain()
 	if err == nil && t.pacer.due(now) {
-		sampling, tunnel := t.pacer.next(t.filter.sampling, t.tracker.vips, now), tunnelIndex()
+		sampling := t.pacer.next(t.filter.sampling, t.tracker.vips, now)
+		tunnel := tunnelIndex()
 		if tunnel != t.filter.tunnel || !sampling.equal(t.filter.sampling) {
 			t.filter.tunnel = tunnel
 			err = t.refilter(sampling)

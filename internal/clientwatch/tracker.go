@@ -76,10 +76,12 @@ func (t *tracker) missed(now time.Time) {
 		if f.attempt != settled {
 			delete(t.flows, key)
 		}
-		f.stalled, f.waitingSince = false, time.Time{}
+		f.stalled = false
+		f.waitingSince = time.Time{}
 	}
 	for _, v := range t.vips.byPrefix {
-		v.packets, v.gapless = true, now
+		v.packets = true
+		v.gapless = now
 	}
 }
 
@@ -93,7 +95,8 @@ func (t *tracker) key(server, client netip.AddrPort, protocol byte) uint64 {
 }
 
 func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
-	server, client := p.Dst, p.Src
+	server := p.Dst
+	client := p.Src
 	if dir == toClient {
 		server, client = client, server
 		if quoted, ok := p.Rejected(); ok {
@@ -101,7 +104,8 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 			return
 		}
 	}
-	v, ph := t.vips.find(server.Addr()), phaseOf(p)
+	v := t.vips.find(server.Addr())
+	ph := phaseOf(p)
 	if v == nil {
 		t.pacer.addStranger(server.Addr(), ph)
 		return
@@ -114,7 +118,8 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 		sender = Clients
 	}
 	if dir == toServer {
-		v.packets, v.reached = true, true
+		v.packets = true
+		v.reached = true
 		v.noteSender(port, sender)
 	}
 	if sender != Clients {

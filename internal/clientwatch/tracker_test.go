@@ -44,7 +44,9 @@ func (r *replay) advance(to time.Time) {
 // send drops what the filter would.
 func (r *replay) send(at time.Time, dir direction, client netip.AddrPort, port Port, p capture.Packet) {
 	r.advance(at)
-	p.Src, p.Dst, p.Protocol = client, netip.AddrPortFrom(vip4.Addr(), port.Number), unix.IPPROTO_TCP
+	p.Src = client
+	p.Dst = netip.AddrPortFrom(vip4.Addr(), port.Number)
+	p.Protocol = unix.IPPROTO_TCP
 	if port.UDP {
 		p.Protocol = unix.IPPROTO_UDP
 	}
@@ -90,7 +92,8 @@ func TestTracker(t *testing.T) {
 		exchange = "3 > A 100 500 10; 4 < A 500 110 20; 5 > A 110 520;"
 	)
 	dns := Port{Number: 53, UDP: true}
-	noSYNs, onlySYNs := levels{opening: maxLevel}, levels{established: maxLevel}
+	noSYNs := levels{opening: maxLevel}
+	onlySYNs := levels{established: maxLevel}
 	for _, c := range []struct {
 		name   string
 		port   Port // 0 is web
@@ -177,7 +180,9 @@ func TestTracker(t *testing.T) {
 		for _, copies := range []int{1, 3} { // a VLAN on a bond shows each packet three times
 			t.Run(fmt.Sprintf("%s/%d", c.name, copies), func(t *testing.T) {
 				r := newReplay(web, dns)
-				r.copies, r.vip.direct, r.tracker.sampling.rest = copies, c.direct, c.levels
+				r.copies = copies
+				r.vip.direct = c.direct
+				r.tracker.sampling.rest = c.levels
 				if c.port.Number == 0 {
 					c.port = web
 				}
@@ -225,7 +230,8 @@ func TestSamplingFailsNoHandshake(t *testing.T) {
 		{Flags: capture.ACK, Seq: 100, Ack: 500},
 	}
 	const seconds, step = 12, 25 * time.Millisecond
-	accepted, sampled := 0, false
+	accepted := 0
+	sampled := false
 	for i := range int(seconds * time.Second / step) {
 		now := epoch.Add(time.Duration(i) * step)
 		for age, p := range segments[:min(i+1, len(segments))] { // one segment of each handshake in a step
@@ -289,7 +295,8 @@ func FuzzTracker(f *testing.F) {
 		syn := capture.Packet{Src: client, Dst: server, Protocol: unix.IPPROTO_TCP, Flags: capture.SYN}
 		rejection := capture.Packet{Src: server, Dst: client, Protocol: unix.IPPROTO_ICMP, Data: append([]byte{3, 3, 7: 0}, encode(syn)...)}
 		if client.Addr().Is6() {
-			rejection.Protocol, rejection.Data[0] = unix.IPPROTO_ICMPV6, capture.Unreachable6
+			rejection.Protocol = unix.IPPROTO_ICMPV6
+			rejection.Data[0] = capture.Unreachable6
 		}
 		var seed []byte
 		for i, p := range []capture.Packet{syn, rejection, {Src: client, Dst: server, Protocol: unix.IPPROTO_UDP, Length: 3}} {
@@ -299,7 +306,9 @@ func FuzzTracker(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		table := tableOf([]Port{web, {80, true}}, vip4, vip6)
-		tracker, now, packets := newTracker(table, 7, newPacer(epoch)), epoch, 0
+		tracker := newTracker(table, 7, newPacer(epoch))
+		now := epoch
+		packets := 0
 		for ; len(b) > 2; packets++ {
 			size := min(int(b[1]), len(b)-2)
 			now = now.Add(time.Duration(b[0]) * 10 * time.Millisecond)

@@ -111,7 +111,8 @@ func (w *Watcher) publish(reports Reports) {
 
 // after adds what an earlier report has counted. It changes the map of r.
 func (r Report) after(earlier Report) Report {
-	r.Packets, r.Heard = r.Packets || earlier.Packets, r.Heard+earlier.Heard
+	r.Packets = r.Packets || earlier.Packets
+	r.Heard = r.Heard + earlier.Heard
 	if r.Before == nil {
 		r.Before = earlier.Before
 	}
@@ -181,13 +182,18 @@ func (v *vip) noteSender(port Port, sender Senders) {
 // report returns the next report, and resets the counts.
 func (v *vip) report() Report {
 	report := Report{Ports: make(map[Port]PortReport, len(v.ports)), Packets: v.packets, Connections: v.connections}
-	report.Senders, report.Before, v.senders, v.before = v.senders, v.before, nil, nil
-	report.Heard, v.heard = v.heard, 0
+	report.Senders = v.senders
+	report.Before = v.before
+	v.senders = nil
+	v.before = nil
+	report.Heard = v.heard
+	v.heard = 0
 	for port, counts := range v.ports {
 		report.Ports[port] = *counts
 		*counts = PortReport{Listener: counts.Listener, QueueFull: counts.QueueFull, Sampled: counts.Sampled}
 	}
-	v.packets, v.fresh = false, false
+	v.packets = false
+	v.fresh = false
 	return report
 }
 
@@ -198,9 +204,11 @@ type vipTable struct {
 }
 
 func newVIPTable(vips []*vip) vipTable {
-	t, lengths := vipTable{byPrefix: make(map[netip.Prefix]*vip, len(vips))}, map[int]bool{}
+	t := vipTable{byPrefix: make(map[netip.Prefix]*vip, len(vips))}
+	lengths := map[int]bool{}
 	for _, v := range vips {
-		t.byPrefix[v.prefix.Masked()], lengths[v.prefix.Bits()] = v, true
+		t.byPrefix[v.prefix.Masked()] = v
+		lengths[v.prefix.Bits()] = true
 	}
 	t.lengths = slices.Sorted(maps.Keys(lengths))
 	slices.Reverse(t.lengths)
@@ -282,7 +290,8 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 
 func (s *session) apply(requests map[netip.Prefix]Request, now time.Time) {
 	if len(s.captured) == 0 {
-		s.nextPoll, s.nextReport = now.Add(pollInterval), now.Add(Interval)
+		s.nextPoll = now.Add(pollInterval)
+		s.nextReport = now.Add(Interval)
 	}
 	for prefix, request := range requests {
 		delete(s.vips, prefix)
@@ -291,7 +300,8 @@ func (s *session) apply(requests map[netip.Prefix]Request, now time.Time) {
 		}
 	}
 	before := s.captured
-	s.captured, s.passive = nil, nil
+	s.captured = nil
+	s.passive = nil
 	for _, v := range s.vips {
 		if v.mode == Packets {
 			s.captured = append(s.captured, v)

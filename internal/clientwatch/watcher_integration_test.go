@@ -58,7 +58,8 @@ func TestBridge(t *testing.T) {
 
 func TestRefused(t *testing.T) {
 	eachFamily(t, "", func(_ *testing.T, r *rig, vip netip.Prefix) {
-		closed, closedUDP := Port{Number: 81}, Port{Number: 81, UDP: true}
+		closed := Port{Number: 81}
+		closedUDP := Port{Number: 81, UDP: true}
 		r.host.rules("filter", "input", 0, "tcp dport 80 reject with icmpx admin-prohibited")
 		r.watch(vip, Packets, web, closed, closedUDP)
 		r.attempt(vip, 80)
@@ -125,7 +126,8 @@ func TestFullAcceptQueue(t *testing.T) {
 
 func TestDNAT(t *testing.T) {
 	eachFamily(t, "", func(t *testing.T, r *rig, vip netip.Prefix) {
-		container, port := newNamespace(t), Port{Number: 90}
+		container := newNamespace(t)
+		port := Port{Number: 90}
 		r.host.link("down0", container, "eth0")
 		r.host.sh(`ip address add 10.1.0.1/24 dev down0; ip address add fd01::1/64 dev down0 nodad
 			echo 1 >/proc/sys/net/ipv4/ip_forward; echo 1 >/proc/sys/net/ipv6/conf/all/forwarding`)
@@ -238,9 +240,11 @@ func TestManyVIPsAndRest(t *testing.T) {
 	r.host.echo(80, "")
 	prefix := netip.MustParsePrefix("198.51.100.0/24")
 	r.watch(prefix, Packets, web)
-	on, off := map[netip.Prefix]Request{}, map[netip.Prefix]Request{prefix: {}, vip6: {}}
+	on := map[netip.Prefix]Request{}
+	off := map[netip.Prefix]Request{prefix: {}, vip6: {}}
 	for _, vip := range scatteredVIPs(4000) {
-		on[vip], off[vip] = Request{Mode: Packets, Ports: []Port{web}}, Request{}
+		on[vip] = Request{Mode: Packets, Ports: []Port{web}}
+		off[vip] = Request{}
 	}
 	r.watcher.Watch(on)
 	r.watch(vip6, Packets, web)
@@ -278,7 +282,8 @@ func TestLargestFilterFits(t *testing.T) {
 
 // Clients complete beside unanswered SYNs at ten times the budget, and a quiet port loses nothing.
 func TestSYNFlood(t *testing.T) {
-	r, quiet := newRig(t, ""), Port{Number: 81}
+	r := newRig(t, "")
+	quiet := Port{Number: 81}
 	r.host.echo(80)
 	r.host.echo(81)
 	r.served("udp", vip4, 80)

@@ -49,7 +49,9 @@ func (a *Attributes) Row(rank int, state State) *Row {
 // BestRow returns the row of rank 0 for a service, with MED, prepends and local preference filled in.
 func (a *Attributes) BestRow(s *Service) Row {
 	row := *cmp.Or(a.Row(0, Serving), new(Row))
-	row.MED, row.Prepend, row.LocalPref = cmp.Or(row.MED, &s.Metric.Base), cmp.Or(row.Prepend, new(0)), cmp.Or(row.LocalPref, &s.LocalPref)
+	row.MED = cmp.Or(row.MED, &s.Metric.Base)
+	row.Prepend = cmp.Or(row.Prepend, new(0))
+	row.LocalPref = cmp.Or(row.LocalPref, &s.LocalPref)
 	return row
 }
 
@@ -61,8 +63,10 @@ func (a *Attributes) TakeoverRow(s *Service, level uint32) Row {
 	row.Prepend = new(0)
 	if a != nil && a.Takeover != nil {
 		given := a.Takeover
-		med, row.Origin = *cmp.Or(given.MED, &med), given.Origin
-		row.Prepend, row.LocalPref = cmp.Or(given.Prepend, row.Prepend), cmp.Or(given.LocalPref, row.LocalPref)
+		med = *cmp.Or(given.MED, &med)
+		row.Origin = given.Origin
+		row.Prepend = cmp.Or(given.Prepend, row.Prepend)
+		row.LocalPref = cmp.Or(given.LocalPref, row.LocalPref)
 		if given.Communities != nil {
 			row.Communities = given.Communities
 		}
@@ -128,7 +132,8 @@ func (c *Community) UnmarshalText(b []byte) error {
 	ok := len(parts) == 2 || len(parts) == 3
 	for i := 0; ok && i < len(parts); i++ {
 		n, err := strconv.ParseUint(parts[i], 10, bits)
-		nums[i], ok = uint32(n), err == nil
+		nums[i] = uint32(n)
+		ok = err == nil
 	}
 	switch {
 	case !ok:

@@ -243,9 +243,12 @@ func (r *CheckRef) Term(leaf func(*CheckRef) checks.Term) (out checks.Term) {
 	case g.Any != nil:
 		out.Op = checks.OpAny
 	case g.Score != nil:
-		out.Op, out.Up, out.Down = checks.OpScore, g.Score.Up, g.Score.Down
+		out.Op = checks.OpScore
+		out.Up = g.Score.Up
+		out.Down = g.Score.Down
 	default:
-		out.Op, out.Need = checks.OpAtLeast, g.AtLeast
+		out.Op = checks.OpAtLeast
+		out.Need = g.AtLeast
 	}
 	for i, member := range g.Members() {
 		t := member.Term(leaf)

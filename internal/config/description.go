@@ -12,7 +12,8 @@ const maxDescription = 200 // characters
 
 // description keeps the text fit for one line of a table or a syslog message.
 func (v *validator) description(owner strict.Path, text string) {
-	at, length := owner.With("description"), utf8.RuneCountInString(text)
+	at := owner.With("description")
+	length := utf8.RuneCountInString(text)
 	v.refuse(length > maxDescription, at, "has %d characters; shorten it to %d", length, maxDescription)
 	v.refuse(strings.ContainsFunc(text, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) }),
 		at, "has a line break or control character; write it on one line, or start the block with >-")

@@ -27,7 +27,8 @@ type setting struct {
 }
 
 func settingsOf(cfg *Config) setting {
-	root, shown := reflect.ValueOf(cfg).Elem(), forShowing()
+	root := reflect.ValueOf(cfg).Elem()
+	shown := forShowing()
 	brief := renderer{masks: true, omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
 		return shown.omits(section, value, info) || !info.Required && isDefault(value, info)
 	}}
@@ -87,7 +88,8 @@ func childNodes(n *yaml.Node) (keys []string, values map[string]*yaml.Node) {
 	values = map[string]*yaml.Node{}
 	if n.Kind == yaml.MappingNode {
 		for pair := range slices.Chunk(n.Content, 2) {
-			keys, values[pair[0].Value] = append(keys, pair[0].Value), pair[1]
+			keys = append(keys, pair[0].Value)
+			values[pair[0].Value] = pair[1]
 		}
 		return keys, values
 	}
@@ -97,7 +99,8 @@ func childNodes(n *yaml.Node) (keys []string, values map[string]*yaml.Node) {
 		if name := cmp.Or(fields["name"], fields["zone"]); name != nil && values[name.Value] == nil {
 			key = name.Value
 		}
-		keys, values[key] = append(keys, key), item
+		keys = append(keys, key)
+		values[key] = item
 	}
 	return keys, values
 }

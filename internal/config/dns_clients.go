@@ -79,7 +79,8 @@ func positionIn(file string, p strict.Path) strict.Error {
 	if doc, err := strict.Read(file, text); err == nil {
 		doc.Errorf(p, "")
 		first := doc.Errors()[0]
-		position.Line, position.Column = first.Line, first.Column
+		position.Line = first.Line
+		position.Column = first.Column
 	}
 	return position
 }
@@ -143,7 +144,8 @@ func (d *dnsValidator) locations(p strict.Path, conf *DNS) {
 	}
 	seen := map[string]strict.Path{}
 	for _, region := range slices.Sorted(maps.Keys(conf.Regions)) {
-		at, sites := p.With("regions", region), conf.Regions[region]
+		at := p.With("regions", region)
+		sites := conf.Regions[region]
 		unique(d.validator, seen, at, clients.Normalise(region), "regions are case-insensitive, and there is a region %q already", region)
 		d.refuse(len(sites) == 0, at, "must not be empty")
 		twice(d.validator, at, sites)

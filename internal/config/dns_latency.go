@@ -62,7 +62,8 @@ func (d *DNS) LatencyPaths() []policy.Path {
 }
 
 func (d *dnsValidator) latency(p strict.Path, conf *DNS) {
-	l, paths := &conf.Latency, conf.LatencyPaths()
+	l := &conf.Latency
+	paths := conf.LatencyPaths()
 	d.refuse(len(paths) > policy.MaxPaths, p, "would measure %d sites and links; the limit is %d", len(paths), policy.MaxPaths)
 	d.refuse(l.Margin >= 100, p.With("margin"), "must be below 100%%")
 	for key, prefixes := range map[string][]netip.Prefix{"allow": l.Allow, "deny": l.Deny} {

@@ -33,7 +33,8 @@ type DNSRecord struct {
 func (r *DNSRecord) each(zone string, visit func(record records.Record, key strict.Path)) {
 	record := records.Record{Zone: zone, Name: r.Name, TTL: uint32(r.TTL / time.Second)} //nolint:gosec // at most a day
 	if r.CNAME != "" {
-		record.Type, record.Value = "CNAME", r.CNAME
+		record.Type = "CNAME"
+		record.Value = r.CNAME
 		visit(record, strict.Path{"cname"})
 	}
 	for _, set := range []struct {
@@ -41,7 +42,8 @@ func (r *DNSRecord) each(zone string, visit func(record records.Record, key stri
 		values []string
 	}{{"txt", r.TXT}, {"caa", r.CAA}, {"mx", r.MX}, {"srv", r.SRV}} {
 		for i, value := range set.values {
-			record.Type, record.Value = strings.ToUpper(set.key), value
+			record.Type = strings.ToUpper(set.key)
+			record.Value = value
 			visit(record, strict.Path{set.key, i})
 		}
 	}
@@ -61,8 +63,10 @@ func (d *DNS) Records() (all []records.Record) {
 func (d *dnsValidator) records(p strict.Path, zone *DNSZone, apex string) {
 	seen := map[string]strict.Path{}
 	for i := range zone.Records {
-		entry, at := &zone.Records[i], p.With(i)
-		fqdn, count := d.nameInZone(at.With("name"), entry.Name, apex), 0
+		entry := &zone.Records[i]
+		at := p.With(i)
+		fqdn := d.nameInZone(at.With("name"), entry.Name, apex)
+		count := 0
 		unique(d.validator, seen, at.With("name"), fqdn, "%s has an entry already; put all its records there", fqdn)
 		d.wholeSeconds(at.With("ttl"), entry.TTL)
 		values := map[records.Record]strict.Path{}

@@ -87,7 +87,8 @@ func TestTextOfMaxServicesFitsTheLimits(t *testing.T) {
 	}
 	_, services, _ := strings.Cut(Text(cfg), "\nservices:\n")
 	services, _, _ = strings.Cut(services, "\ndns:\n")
-	size, values := len(services), strings.Count(services, "\n")+strings.Count(services, ",")
+	size := len(services)
+	values := strings.Count(services, "\n") + strings.Count(services, ",")
 	if times := MaxServices / len(cfg.Services); size*times > strict.MaxBytes*9/10 || values*times > strict.MaxValues*9/10 {
 		t.Errorf("%d services have %d bytes, and %d lines and commas", MaxServices, size*times, values*times)
 	}

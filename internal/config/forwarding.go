@@ -34,7 +34,8 @@ func (s *Service) RetentionLimit() time.Duration { return cmp.Or(s.KeepConnectio
 
 func (v *validator) forwarding() {
 	for i := range v.cfg.Services {
-		s, at := &v.cfg.Services[i], strict.Path{"services", i}
+		s := &v.cfg.Services[i]
+		at := strict.Path{"services", i}
 		v.refuse(s.KeepConnectionsFor != 0 && !v.doc.Has(at.With("keep_connections")),
 			at.With("keep_connections_for"), "has no effect without keep_connections; add keep_connections: true")
 	}
@@ -42,7 +43,9 @@ func (v *validator) forwarding() {
 		return
 	}
 	const clash = "the tunnel's port %d is also cluster.%s; set forwarding.port to a free UDP port"
-	port, at, c := v.cfg.Tunnel().Port, strict.Path{"forwarding", "port"}, &v.cfg.Cluster
+	port := v.cfg.Tunnel().Port
+	at := strict.Path{"forwarding", "port"}
+	c := &v.cfg.Cluster
 	v.refuse(port == c.Port, at, clash, port, "port")
 	v.refuse(port == c.ProbePort && c.PathProbes, at, clash, port, "probe_port")
 }

@@ -65,9 +65,11 @@ func (c *Config) sitePreference(g *ServiceGroup) []string {
 }
 
 func (v *validator) serviceGroups() {
-	groups, colocated := map[string]strict.Path{}, map[string]strict.Path{}
+	groups := map[string]strict.Path{}
+	colocated := map[string]strict.Path{}
 	for i := range v.cfg.Groups {
-		g, p := &v.cfg.Groups[i], strict.Path{"groups", i}
+		g := &v.cfg.Groups[i]
+		p := strict.Path{"groups", i}
 		v.name(p.With("name"), g.Name)
 		unique(v, groups, p.With("name"), g.Name, "there is a group %q already", g.Name)
 		v.refuse(len(g.Services) == 0, p.With("services"), "must not be empty")

@@ -144,7 +144,8 @@ func (v *validator) composedLink(p strict.Path, l *Link) {
 		}
 		ofCheck := *l
 		if leaf.Check.NeedsTarget() == checks.TargetNone {
-			ofCheck.Addresses, ofCheck.MinHealthy = nil, checks.Quorum{}
+			ofCheck.Addresses = nil
+			ofCheck.MinHealthy = checks.Quorum{}
 		} else {
 			probesAddresses = true
 		}

@@ -51,7 +51,9 @@ func parseAsWritten(file string, data []byte, node string, include, readFile fun
 	if err != nil {
 		return nil, err
 	}
-	cfg, root, written := new(Config), doc.Root, doc.Root
+	cfg := new(Config)
+	root := doc.Root
+	written := doc.Root
 	if doc.Root.Kind == strict.Map {
 		u := &unfolding{doc: doc, node: node, read: include, defined: map[string]bool{}}
 		root = u.include(file, doc.Root)
@@ -138,7 +140,8 @@ func digest(sum hash.Hash, written, filled *strict.Node) {
 	}
 	slices.SortFunc(order, func(a, b int) int { return strings.Compare(written.Fields[a].Key, written.Fields[b].Key) })
 	for _, i := range order {
-		f, read := written.Fields[i], filled.Fields[i].Value
+		f := written.Fields[i]
+		read := filled.Fields[i].Value
 		if slices.Contains(hostLocalKeys, f.Key) {
 			read = f.Value
 		}

@@ -119,7 +119,8 @@ func (w *Webhook) Body(readFile func(string) ([]byte, error)) (*template.Templat
 func (v *validator) notify(p strict.Path, all []Notify) {
 	seen := map[string]strict.Path{}
 	for i := range all {
-		n, at := &all[i], p.With(i)
+		n := &all[i]
+		at := p.With(i)
 		v.name(at.With("name"), n.Name)
 		unique(v, seen, at.With("name"), n.Name, "there are two receivers %q", n.Name)
 		for k, s := range n.Services {

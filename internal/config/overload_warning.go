@@ -53,7 +53,8 @@ func warnOfOverloadWithdrawals(cfg *Config, doc *strict.Document) {
 }
 
 func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (fault overloadFault, fails bool) {
-	check, at := leaf.Check, strict.Path{"checks", leaf.Name}
+	check := leaf.Check
+	at := strict.Path{"checks", leaf.Name}
 	if check == s.Check.Inline {
 		at = service.With("check")
 	}

@@ -33,7 +33,8 @@ func parse(file string, data []byte, node string, include, readFile func(string)
 		changed := false
 		for path, content := range files {
 			if !tried[path] {
-				files[path], tried[path] = strict.RepairLayout(content), true
+				files[path] = strict.RepairLayout(content)
+				tried[path] = true
 				changed = changed || !bytes.Equal(files[path], content)
 			}
 		}

@@ -50,7 +50,9 @@ func (c *Config) PrefixLimitWarnings(old *Config, node string) (warnings []strin
 			continue
 		}
 		for _, family := range r.Families {
-			vips, was, now := c.sessionVIPs(node, &r, family), old.PrefixLimit(node, &oldRouters[i], family), c.PrefixLimit(node, &r, family)
+			vips := c.sessionVIPs(node, &r, family)
+			was := old.PrefixLimit(node, &oldRouters[i], family)
+			now := c.PrefixLimit(node, &r, family)
 			if now <= was {
 				continue
 			}

@@ -44,7 +44,8 @@ func (c *Config) Recovery(s *Service, from, to string) services.Recovery {
 
 // AddRecovery estimates the outage of each service that moves in an outlook. unverified has those whose probes get no answer.
 func (c *Config) AddRecovery(outlook *services.Outlook, unverified map[string]bool) {
-	parts, byName := c.Parts(), map[string]*Service{}
+	parts := c.Parts()
+	byName := map[string]*Service{}
 	for i := range parts {
 		byName[parts[i].Name] = &parts[i]
 	}
@@ -66,7 +67,8 @@ func (c *Config) AddRecovery(outlook *services.Outlook, unverified map[string]bo
 func (c *Config) SilentHostWithoutProbes(s *Service, from, to string) services.Outage {
 	without := *c
 	without.Cluster.PathProbes = false
-	configured, actual := c.silentHostRecovery(s, from, to), without.silentHostRecovery(s, from, to)
+	configured := c.silentHostRecovery(s, from, to)
+	actual := without.silentHostRecovery(s, from, to)
 	if actual.TotalMS <= configured.TotalMS {
 		return configured
 	}
@@ -82,7 +84,8 @@ func newOutage(detection time.Duration, detectedBy, advice string) services.Outa
 
 // failedCheckRecovery assumes that the slowest active check is the one to notice, and that its probes time out.
 func (c *Config) failedCheckRecovery(s *Service) services.Outage {
-	slowest, by := time.Duration(0), "its passive checks, once they have seen enough traffic"
+	slowest := time.Duration(0)
+	by := "its passive checks, once they have seen enough traffic"
 	for _, leaf := range c.Leaves(s) {
 		t := &leaf.Check.Timing
 		took := t.Interval + time.Duration(t.Fall-1)*t.FastInterval + t.Jitter + t.Timeout
@@ -107,17 +110,24 @@ func (c *Config) silentHostRecovery(s *Service, from, to string) services.Outage
 		outage.Assumed = true
 		return outage
 	}
-	wait, by, advice := c.StaleRouteTime(from), "the BGP hold time", "use BFD, or lower cluster.loss_time"
+	wait := c.StaleRouteTime(from)
+	by := "the BGP hold time"
+	advice := "use BFD, or lower cluster.loss_time"
 	if obstacle := c.takeoverObstacle(s, from, to); obstacle != "" {
 		advice = obstacle + ", or use BFD"
 	} else if c.Cluster.LossTime < wait {
-		wait, by = c.Cluster.LossTime, "probes, after cluster.loss_time"
+		wait = c.Cluster.LossTime
+		by = "probes, after cluster.loss_time"
 	}
 	if bfd := c.bfdTime(from); bfd > 0 && bfd < wait {
-		wait, by, advice = bfd, "BFD", "lower the interval of BFD"
+		wait = bfd
+		by = "BFD"
+		advice = "lower the interval of BFD"
 	}
 	if heartbeat > wait {
-		wait, by, advice = heartbeat, "the heartbeat", ""
+		wait = heartbeat
+		by = "the heartbeat"
+		advice = ""
 		if c.Cluster.Detection != "fast" {
 			advice = "use cluster.detection: fast"
 		}
@@ -146,7 +156,8 @@ func (c *Config) takeoverObstacle(s *Service, from, to string) string {
 	successor, _ := c.Node(to)
 	oldRouters, newRouters := c.RoutersOf(from), c.RoutersOf(to)
 	for i := range oldRouters {
-		stale, obstacle := old.sends(&oldRouters[i], oldRouters[i].Attributes.BestRow(s)), ""
+		stale := old.sends(&oldRouters[i], oldRouters[i].Attributes.BestRow(s))
+		obstacle := ""
 		for j := range newRouters {
 			r := &newRouters[j]
 			if !r.Tells(s.Of()) || !oldRouters[i].Tells(s.Of()) {
@@ -186,7 +197,8 @@ func (r sentRoute) originCode() int {
 
 // compareRoutes follows the BGP decision process (RFC 4271, 9.1.2.2), and explains why a takeover route does not win it.
 func compareRoutes(takeover, stale sentRoute) string {
-	shorter, sameRouterAS := stale.pathLength-takeover.pathLength, takeover.routerAS == stale.routerAS
+	shorter := stale.pathLength - takeover.pathLength
+	sameRouterAS := takeover.routerAS == stale.routerAS
 	switch {
 	case !sameRouterAS && stale.pathLength == 0:
 		return "their routers are in different ASes, and iBGP carries no prepends; peer over eBGP"

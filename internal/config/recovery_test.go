@@ -46,7 +46,8 @@ func TestRecoveryAfterSilentHost(t *testing.T) {
 		{strings.Replace(iBGPInTwoASes, "name: a,", "name: a, "+prepends+",", 1), 9500, "iBGP carries no prepends"},
 	} {
 		cfg := mustParse(t, tt.text)
-		got, warning := cfg.Recovery(&cfg.Services[0], "a1", "b1").SilentHost, cfg.Written.Warnings.Error()
+		got := cfg.Recovery(&cfg.Services[0], "a1", "b1").SilentHost
+		warning := cfg.Written.Warnings.Error()
 		if got.TotalMS != tt.totalMS || !strings.Contains(warning, tt.warning) || (warning == "") != (tt.warning == "") {
 			t.Errorf("%s\ngot %+v and %q, want %d ms and %q", tt.text, got, warning, tt.totalMS, tt.warning)
 		}

@@ -192,11 +192,13 @@ func (r *reference) addComments(n *yaml.Node) {
 	for i, child := range n.Content {
 		isKey := n.Kind == yaml.MappingNode && i%2 == 0
 		if isKey && len(r.keys) > 0 && r.keys[0].Value == child.Value {
-			child.HeadComment, r.keys = r.keys[0].HeadComment, r.keys[1:]
+			child.HeadComment = r.keys[0].HeadComment
+			r.keys = r.keys[1:]
 		}
 		r.addComments(child)
 		if n.Kind == yaml.SequenceNode && len(child.Content) > 0 { // move the first key's comment above the dash
-			child.HeadComment, child.Content[0].HeadComment = child.Content[0].HeadComment, ""
+			child.HeadComment = child.Content[0].HeadComment
+			child.Content[0].HeadComment = ""
 		}
 	}
 }

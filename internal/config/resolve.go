@@ -218,7 +218,8 @@ func (c *Config) DecisionNodes() []services.Node {
 
 // DecisionServices returns the services and parts as input for the election.
 func (c *Config) DecisionServices() []services.Service {
-	parts, groups := c.Parts(), c.decisionGroups()
+	parts := c.Parts()
+	groups := c.decisionGroups()
 	out := make([]services.Service, len(parts))
 	for i := range parts {
 		s := &parts[i]

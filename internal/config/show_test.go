@@ -109,7 +109,8 @@ func TestDigestReflectsChanges(t *testing.T) {
 }
 
 func TestFingerprint(t *testing.T) {
-	a, b := mustParse(t, right), mustParse(t, strings.Replace(right, "type: http,", "type: http, path: /x,", 1))
+	a := mustParse(t, right)
+	b := mustParse(t, strings.Replace(right, "type: http,", "type: http, path: /x,", 1))
 	if a.Checks["web"].Fingerprint() == b.Checks["web"].Fingerprint() {
 		t.Error("checks with different options have the same fingerprint")
 	}

@@ -103,7 +103,8 @@ func (u *unfolding) files(file string, item *strict.Node, p strict.Path) []strin
 // join merges an included file: it concatenates lists, checks and templates.
 func (u *unfolding) join(n, more *strict.Node) *strict.Node {
 	for _, f := range more.Fields {
-		own, p := n.Get(f.Key), strict.Path{f.Key}
+		own := n.Get(f.Key)
+		p := strict.Path{f.Key}
 		grows := f.Key == "checks" || f.Key == "templates"
 		switch {
 		case own == nil:
@@ -146,7 +147,8 @@ func (u *unfolding) services(root *strict.Node) *strict.Node {
 	if list == nil || list.Kind != strict.List {
 		return root
 	}
-	budget, fits := new(strict.Budget), true
+	budget := new(strict.Budget)
+	fits := true
 	list = list.Each(func(i any, s *strict.Node) *strict.Node {
 		if fits {
 			s = u.complete(strict.Path{"services", i}, s, templates).Over(defaults, "check")

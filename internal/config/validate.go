@@ -141,7 +141,8 @@ func (v *validator) general() {
 	v.notify(strict.Path{"notify"}, c.Notify)
 	v.refuse(c.Stop.Timeout <= c.Stop.DrainTime,
 		strict.Path{"stop", "timeout"}, "%s must be longer than drain_time %s", c.Stop.Timeout, c.Stop.DrainTime)
-	label, n := strict.Path{"vip", "label"}, len(c.VIP.Label)
+	label := strict.Path{"vip", "label"}
+	n := len(c.VIP.Label)
 	v.refuse(!addrLabel.MatchString(c.VIP.Label), label, "%q must be lo: and then letters, digits, '.', '_' or '-'", c.VIP.Label)
 	v.refuse(n > maxLabel, label, "%q has %d characters; a label may have %d", c.VIP.Label, n, maxLabel)
 }

@@ -60,7 +60,8 @@ func (v *validator) routers(routers []placedRouter) {
 
 // distinct rejects neighbours of one node that share an address, interface or name.
 func (v *validator) distinct(routers []placedRouter) {
-	addrs, names := map[netip.Addr]strict.Path{}, map[string]strict.Path{}
+	addrs := map[netip.Addr]strict.Path{}
+	names := map[string]strict.Path{}
 	links := map[netip.Addr]*Router{} // by link-local address without the interface
 	for _, r := range routers {
 		if r.Address.IsValid() {
@@ -77,7 +78,8 @@ func (v *validator) distinct(routers []placedRouter) {
 		}
 		first := links[r.Address.WithZone("")]
 		if first == nil {
-			links[r.Address.WithZone("")], first = r.Router, r.Router
+			links[r.Address.WithZone("")] = r.Router
+			first = r.Router
 		}
 		v.refuse(first.Address != r.Address,
 			r.path.With("address"), "router %s has the same link-local address (%s), and rhid cannot tell the two apart; "+

@@ -121,7 +121,8 @@ func (v *validator) servers(p, check strict.Path, s *Service) {
 		return
 	}
 	seen := map[string]strict.Path{}
-	primaries, weight := 0, 0
+	primaries := 0
+	weight := 0
 	for i, srv := range s.Servers.Addresses {
 		at := p.With("addresses", i)
 		if v.doc.Has(at.With("address")) {
@@ -147,7 +148,8 @@ func (v *validator) servers(p, check strict.Path, s *Service) {
 }
 
 func (v *validator) watermarks(p strict.Path, s *Servers, primaries, weight int) {
-	low, high := s.MinHealthy, s.RecoverHealthy
+	low := s.MinHealthy
+	high := s.RecoverHealthy
 	if len(s.Addresses) == 0 || v.doc.Failed(p.With("addresses")) { // reported already
 		return
 	}

@@ -31,7 +31,8 @@ type dnsValidator struct {
 
 func (v *validator) dns() {
 	v.dnsOnlyServices()
-	conf, p := v.cfg.DNS, strict.Path{"dns"}
+	conf := v.cfg.DNS
+	p := strict.Path{"dns"}
 	if conf == nil {
 		return
 	}
@@ -41,7 +42,8 @@ func (v *validator) dns() {
 	d.locations(p, conf)
 	d.latency(p.With("latency"), conf)
 	for i, zone := range conf.Zones {
-		at, apex := p.With("zones", i, "zone"), policy.FQDN("@", zone.Zone)
+		at := p.With("zones", i, "zone")
+		apex := policy.FQDN("@", zone.Zone)
 		d.domain(at, zone.Zone, apex)
 		unique(v, d.zones, at, apex, "there is a zone %q already", zone.Zone)
 		for j := range zone.Names {
@@ -61,7 +63,8 @@ func (v *validator) dns() {
 func (v *validator) dnsOnlyServices() {
 	used := v.cfg.DNS.Services()
 	for i := range v.cfg.Services {
-		s, p := &v.cfg.Services[i], strict.Path{"services", i}
+		s := &v.cfg.Services[i]
+		p := strict.Path{"services", i}
 		if !s.DNSOnly() {
 			continue
 		}
@@ -82,7 +85,8 @@ func (d *dnsValidator) server(p strict.Path, conf *DNS) {
 		_, err := parseListenAddress(text, netip.Addr{})
 		d.refuse(err != nil, p.With("listen", i), "%q is not an IP address and port, such as 192.0.2.53:53 or self:53", text)
 	}
-	at, socket := p.With("socket"), filepath.Clean(conf.Socket)
+	at := p.With("socket")
+	socket := filepath.Clean(conf.Socket)
 	d.socketPath(at, conf.Socket)
 	d.refuse(socket == filepath.Clean(d.cfg.Control.Socket) || socket == filepath.Clean(d.cfg.Control.MonitorSocket),
 		at, "is also a socket in control; choose another path")
@@ -129,7 +133,9 @@ func (d *dnsValidator) zone(p strict.Path, zone *DNSZone) {
 	apex := policy.FQDN("@", zone.Zone)
 	d.refuse(len(zone.Nameservers) == 0, p.With("nameservers"), "must not be empty")
 	for _, name := range slices.Sorted(maps.Keys(zone.Nameservers)) {
-		at, fqdn, addresses := p.With("nameservers", name), policy.FQDN(name, apex), zone.Nameservers[name]
+		at := p.With("nameservers", name)
+		fqdn := policy.FQDN(name, apex)
+		addresses := zone.Nameservers[name]
 		d.domain(at, name, fqdn)
 		if inZone(fqdn, apex) {
 			d.owner(at, name, apex)
@@ -141,7 +147,8 @@ func (d *dnsValidator) zone(p strict.Path, zone *DNSZone) {
 		}
 	}
 	for i := range zone.Names {
-		name, at := &zone.Names[i], p.With("names", i)
+		name := &zone.Names[i]
+		at := p.With("names", i)
 		d.owner(at.With("name"), name.Name, apex)
 		d.wholeSeconds(at.With("ttl"), name.TTL)
 		if name.BackupOf == "" {

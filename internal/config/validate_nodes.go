@@ -55,7 +55,8 @@ func (v *validator) nodes() {
 		return
 	}
 	v.vrf(nil, v.cfg.VRF)
-	names, ids := map[string]strict.Path{}, map[uint32]strict.Path{}
+	names := map[string]strict.Path{}
+	ids := map[uint32]strict.Path{}
 	addrs := map[netip.Addr]strict.Path{}
 	for i := range v.cfg.Nodes {
 		n := &v.cfg.Nodes[i]

@@ -66,7 +66,8 @@ func warnOfCheck(c *Check, doc *strict.Document, at strict.Path) (lenient bool) 
 
 func warnOfLostMajority(cfg *Config, doc *strict.Document) {
 	const consequence = "leaves no majority (%d of %d nodes), so no service fails over; add %s, or set partition: announce"
-	total, perSite := len(cfg.Nodes), map[string]int{}
+	total := len(cfg.Nodes)
+	perSite := map[string]int{}
 	for i := range cfg.Nodes {
 		perSite[cfg.Nodes[i].Site]++
 	}
@@ -75,7 +76,8 @@ func warnOfLostMajority(cfg *Config, doc *strict.Document) {
 	for i := range cfg.Sites {
 		name := cfg.Sites[i].Name
 		if left := total - perSite[name]; left > 0 && 2*left <= total {
-			critical, remaining = append(critical, name), left
+			critical = append(critical, name)
+			remaining = left
 		}
 	}
 	switch at := (strict.Path{"cluster", "partition"}); {

@@ -46,7 +46,8 @@ func (l *loop) applyModel(m *model.Model, handOver ...failover.Regression) error
 	l.setModel(m)
 	l.configureDNS(m.Config.DNS, publisher)
 	l.configureLatency(m)
-	l.backends, l.wide = wide, true
+	l.backends = wide
+	l.wide = true
 	l.step(failover.Reloaded{Model: m}, failover.RegressionsApplied(handOver), l.observeReceivedRoutes())
 	return nil
 }
@@ -92,7 +93,8 @@ func (l *loop) pruneRemovedVIPs() {
 			l.d.log.Error("removed VIPs are still in the export filter", "error", err)
 			return
 		}
-		l.backends, l.wide = l.m.Backends, false
+		l.backends = l.m.Backends
+		l.wide = false
 		l.retiring = slices.ContainsFunc(l.m.Services, func(s *model.Service) bool { return !s.Ordered() })
 	}
 	if l.retiring {

@@ -72,7 +72,8 @@ func (q *queries) answerChecks(ctx context.Context, _, argument string) ([]byte,
 	all, err := q.ownChecks(ctx, question.Of)
 	a := checksAnswer{Now: time.Now(), Checks: pageOf(all, question.After)}
 	if errors.Is(err, control.ErrNotFound) {
-		a.Missing, err = strings.TrimPrefix(err.Error(), control.ErrNotFound.Error()+": "), nil
+		a.Missing = strings.TrimPrefix(err.Error(), control.ErrNotFound.Error()+": ")
+		err = nil
 	}
 	if err != nil {
 		return nil, err
@@ -131,7 +132,8 @@ func (q *queries) ownChecks(ctx context.Context, of string) ([]control.CheckStat
 // usersOf maps the checks of a service, or of the whole node, to the services that use them.
 func (l *loop) usersOf(of string) (map[string][]string, error) {
 	out := map[string][]string{}
-	called, local := l.m.Called(of), false
+	called := l.m.Called(of)
+	local := false
 	for i := range l.m.Specs {
 		out[l.m.Specs[i].ID] = []string{}
 	}

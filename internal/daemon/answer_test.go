@@ -20,15 +20,20 @@ func manyChecks(n int, now time.Time) []control.CheckState {
 	for i := range all {
 		c := &all[i]
 		c.ID = fmt.Sprintf("web@10.9.%03d.%03d:8080", i/250, i%250)
-		c.Name, c.Type, c.State, c.Services = "web", "http", checks.Down, []string{"atm", "pos"}
-		c.Since, c.NextRun = now.Add(-time.Hour), now.Add(time.Second)
+		c.Name = "web"
+		c.Type = "http"
+		c.State = checks.Down
+		c.Services = []string{"atm", "pos"}
+		c.Since = now.Add(-time.Hour)
+		c.NextRun = now.Add(time.Second)
 		for k := range checks.History {
 			c.Recent = append(c.Recent, checks.Result{
 				Cause: checks.CauseRefused, Detail: fmt.Sprintf("nobody listens on port 8080 (attempt %d)", i*k),
 				Start: now.Add(time.Duration(k-checks.History) * time.Second), Took: checks.Millis(time.Duration(i) * time.Microsecond),
 			})
 		}
-		c.Last, c.Why = c.Recent[checks.History-1], "3 of 3 failed: nobody listens on port 8080"
+		c.Last = c.Recent[checks.History-1]
+		c.Why = "3 of 3 failed: nobody listens on port 8080"
 	}
 	return all
 }
@@ -40,7 +45,8 @@ func TestPagesOfChecks(t *testing.T) {
 		there := here.Add(time.Hour)
 		all := manyChecks(n, there)
 		var got []control.CheckState
-		after, pages := "", 0
+		after := ""
+		pages := 0
 		for more := true; more; pages++ {
 			b, err := json.Marshal(checksAnswer{Now: there, Checks: pageOf(all, after)})
 			if err != nil || len(b) > 1<<20 {

@@ -110,7 +110,8 @@ func (c *commands) remoteIntent(h cluster.RemoteIntent) {
 }
 
 func (c *commands) recordIntent(e control.Event, arg, by, why string) {
-	e.Kind, e.Detail = "intent", strings.TrimSpace(arg+" "+by)
+	e.Kind = "intent"
+	e.Detail = strings.TrimSpace(arg + " " + by)
 	if subject := services.ParseSubject(e.Subject); subject.Kind == services.SubjectService {
 		e.Service = subject.Name
 	}

@@ -119,7 +119,9 @@ func terminal(t *testing.T, cmd *exec.Cmd) *os.File {
 		t.Fatal(err)
 	}
 	defer tty.Close() //nolint:errcheck // the command has it
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
+	cmd.Stdin = tty
+	cmd.Stdout = tty
+	cmd.Stderr = tty
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

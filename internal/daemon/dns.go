@@ -70,11 +70,13 @@ func (l *loop) configureDNS(conf *config.DNS, publisher *feed.Publisher) {
 	}
 	defer l.closeUnusedDNSSocket(l.dns.publisher)
 	if publisher != l.dns.publisher {
-		l.dns.publisher, l.dns.awaited = publisher, 0
+		l.dns.publisher = publisher
+		l.dns.awaited = 0
 		l.d.state.PutJSON(dnsServerFile, dnsServer{conf.Socket})
 	}
 	if conf != l.dns.conf {
-		l.dns.conf, l.dns.engine = conf, l.engine
+		l.dns.conf = conf
+		l.dns.engine = l.engine
 		go l.d.loadDNSClients(conf)
 	}
 }
@@ -144,11 +146,14 @@ func digestOf(locations *clients.Map) string {
 func (l *loop) applyDNSClients(locations *clients.Map, digest string, err error) {
 	f := &l.dns
 	if err == nil || f.Clients == nil {
-		f.Clients, f.digest = locations, digest
+		f.Clients = locations
+		f.digest = digest
 	}
-	f.hasClients, f.ClientsError = true, ""
+	f.hasClients = true
+	f.ClientsError = ""
 	if err != nil {
-		f.ClientsError, f.ClientsFailedAt = err.Error(), time.Now()
+		f.ClientsError = err.Error()
+		f.ClientsFailedAt = time.Now()
 	}
 	l.publishDNS(f.Table)
 	l.step(failover.DNSClientsLoaded{Digest: f.digest})
@@ -181,7 +186,8 @@ func (f *dnsFeed) observe(now time.Time) report.DNS {
 	case !status.Connected || status.Generation == status.Published:
 		f.BehindSince = time.Time{}
 	case f.BehindSince.IsZero() || status.Generation >= f.awaited:
-		f.BehindSince, f.awaited = now, status.Published
+		f.BehindSince = now
+		f.awaited = status.Published
 	}
 	return f.DNS
 }

@@ -92,7 +92,8 @@ func (d *Daemon) exchangeLatency(ctx context.Context, coordinator *latency.Coord
 		var publisher *feed.Publisher
 		err := d.inLoop(ctx, func(l *loop) error {
 			if l.dns.Table != nil { // until then, this node may not know its peers, and would choose alone
-				settings, publisher = l.latency.settings, l.dns.publisher
+				settings = l.latency.settings
+				publisher = l.dns.publisher
 			}
 			return nil
 		})

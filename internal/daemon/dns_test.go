@@ -70,7 +70,9 @@ func (r *rig) wantReload(refusal string) {
 
 func TestDNSServerFollowsReloads(t *testing.T) {
 	r := newRig(t)
-	port, web, clients := freePort(t, "127.101.0.53"), listen(t, "").Addr().String(), r.dir+"/clients.csv"
+	port := freePort(t, "127.101.0.53")
+	web := listen(t, "").Addr().String()
+	clients := r.dir + "/clients.csv"
 	withDNS := fmt.Sprintf(dnsTestConfig, r.dir, web, port)
 	withoutDNS, _, _ := strings.Cut(withDNS, "services:")
 	put(t, r.file(), withoutDNS)

@@ -72,7 +72,9 @@ func (q *queries) Diagnose(ctx context.Context) (control.Diagnosis, error) {
 	if err != nil {
 		return control.Diagnosis{}, err
 	}
-	self, status, differences := s.Model.Self.Name, report.Status(s), map[string]string{}
+	self := s.Model.Self.Name
+	status := report.Status(s)
+	differences := map[string]string{}
 	result := control.Diagnosis{Node: self, Running: true, Nodes: []string{self}}
 	if q.cluster != nil {
 		for _, p := range s.View.Problems {

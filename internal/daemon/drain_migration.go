@@ -48,7 +48,8 @@ func openDrainStore(dir *state.Dir, m *model.Model) *singleNodeDrainStore {
 		for _, i := range stored.Intents {
 			_, err := override.Resolve(m, control.Intent{Kind: i.Kind, Subject: i.Subject}, nil)
 			if err == nil && i.Kind == override.Drain {
-				i.Left, i.Clock = 0, 0
+				i.Left = 0
+				i.Clock = 0
 				s.drains = append(s.drains, i)
 				mode.Inherited = append(mode.Inherited, i.Subject)
 			}

@@ -103,7 +103,8 @@ func (e *endpoint) read() error {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*cert}}
 	if clients != nil {
-		c.ClientCAs, c.ClientAuth = clients, tls.VerifyClientCertIfGiven
+		c.ClientCAs = clients
+		c.ClientAuth = tls.VerifyClientCertIfGiven
 	}
 	e.tls.Store(c)
 	return nil
@@ -116,7 +117,8 @@ func (e *endpoint) setFault(err error) {
 	case err == nil:
 		e.fault = ""
 	case err.Error() != e.fault:
-		e.fault, e.since = err.Error(), time.Now()
+		e.fault = err.Error()
+		e.since = time.Now()
 		e.log.Error("HTTP endpoint is not as configured", "endpoint", e.key, "listen", e.listen, "error", err, "retry", e.retry)
 	}
 }
@@ -137,7 +139,8 @@ func (e *endpoint) recordOverflow(from string) {
 		e.log.Error("HTTP endpoint has too many connections", "endpoint", e.key, "listen", e.listen, "from", from)
 	}
 	e.overflow.closed++
-	e.overflow.from, e.overflow.last = from, now
+	e.overflow.from = from
+	e.overflow.last = now
 }
 
 func (e *endpoint) alarms(now time.Time) []control.Alarm {

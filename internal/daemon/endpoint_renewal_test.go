@@ -16,7 +16,8 @@ import (
 )
 
 func TestRenewedClientCAIsUsedWithoutReload(t *testing.T) {
-	dir, roots := t.TempDir(), x509.NewCertPool()
+	dir := t.TempDir()
+	roots := x509.NewCertPool()
 	issue := func(name string) *config.EndpointTLS {
 		files := &config.EndpointTLS{CertFile: filepath.Join(dir, name+".crt"), KeyFile: filepath.Join(dir, name+".key")}
 		roots.AddCert(certify(t, files, time.Now().Add(time.Hour)))
@@ -37,7 +38,9 @@ func TestRenewedClientCAIsUsedWithoutReload(t *testing.T) {
 	conf := &config.Web{Endpoint: config.Endpoint{TLS: issue("server")}, ClientCA: oldCA.CertFile}
 	d := reporting(t)
 	e := d.webEndpoint(conf)
-	e.listen, e.log, e.retry = fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1")), d.log, 10*time.Millisecond
+	e.listen = fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))
+	e.log = d.log
+	e.retry = 10 * time.Millisecond
 	e.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if len(r.TLS.VerifiedChains) == 0 {
 			w.WriteHeader(http.StatusUnauthorized)

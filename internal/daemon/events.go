@@ -116,7 +116,8 @@ func (j *events) after(ctx context.Context, since uint64) []control.Event {
 	for {
 		j.mu.Lock()
 		first := max(0, len(j.events)-int(j.seq-min(since, j.seq))) //nolint:gosec // no more than are kept
-		evs, grown := slices.Clone(j.events[first:]), j.grown
+		evs := slices.Clone(j.events[first:])
+		grown := j.grown
 		j.mu.Unlock()
 		if len(evs) > 0 {
 			return evs

@@ -54,7 +54,8 @@ func (l *loop) applyChains(chains retention.Chains, awaited []string) {
 }
 
 func (l *loop) observeForwarding(now time.Time) failover.ForwardingObserved {
-	f, status := &l.forwarding, l.d.forwarder.Status()
+	f := &l.forwarding
+	status := l.d.forwarder.Status()
 	if !status.Pending && status.Err == nil {
 		f.installed = make(map[netip.Prefix][]string, len(f.desired.VIPs))
 		for _, vip := range f.desired.VIPs {

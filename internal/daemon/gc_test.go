@@ -6,7 +6,8 @@ import (
 )
 
 func TestCollectorIsTightOnlyWithManyServicesAtRest(t *testing.T) {
-	start, percent := time.Now(), defaultGCPercent
+	start := time.Now()
+	percent := defaultGCPercent
 	p := gcPolicy{lastBurst: start, apply: func(n int) { percent = n }}
 	for _, step := range []struct{ second, services, changed, want int }{
 		{9, 4000, 0, 100}, {10, 4000, 0, 25}, {11, 4000, 1, 25}, {12, 4000, 1000, 100}, {21, 4000, 0, 100},

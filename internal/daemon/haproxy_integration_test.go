@@ -40,7 +40,8 @@ func loadHAProxy(t *testing.T, file string, old *exec.Cmd) *exec.Cmd {
 	if old != nil {
 		cmd.Args = append(cmd.Args, "-sf", strconv.Itoa(old.Process.Pid))
 	}
-	cmd.Stderr, cmd.SysProcAttr = t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Stderr = t.Output()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -77,7 +77,8 @@ func TestFullDisk(t *testing.T) {
 	for _, d := range took {
 		slices.Sort(d)
 	}
-	quiet, full := took[false][runs/2], took[true][runs/2]
+	quiet := took[false][runs/2]
+	full := took[true][runs/2]
 	t.Logf("from a failed check to a router without the route, %d times each: quiet p50 %v, max %v; "+
 		"disk full and 10,000 events a second p50 %v, max %v; ratio %.2f",
 		runs, quiet, took[false][runs-1], full, took[true][runs-1], float64(full)/float64(quiet))
@@ -131,7 +132,10 @@ func complete(dir string) error {
 	if err != nil {
 		return err
 	}
-	last, there, lost, over := 0, 0, 0, false
+	last := 0
+	there := 0
+	lost := 0
+	over := false
 	for _, r := range all {
 		n, _ := strconv.Atoi(strings.TrimSuffix(r.Detail, " records")) //nolint:errcheck // 0 then
 		switch {

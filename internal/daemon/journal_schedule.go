@@ -44,7 +44,8 @@ func (s *copySchedule) next(view cluster.View, now time.Time, changed bool) (due
 			every, news = max(every, copyRarely), news && !pushesOnChange(&view)
 		}
 		if news || now.Sub(last.at) >= every {
-			due, last = append(due, n.Name), lastFetch{now, n.State}
+			due = append(due, n.Name)
+			last = lastFetch{now, n.State}
 		}
 		fetched[n.Name] = last
 	}

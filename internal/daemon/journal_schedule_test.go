@@ -46,7 +46,8 @@ func TestJournalsAreFetchedRarelyFromPeersThatPush(t *testing.T) {
 		view.Nodes = append(view.Nodes, cluster.NodeView{Node: cluster.Node{Name: name}, Liveness: cluster.Alive, State: state})
 	}
 	var schedule copySchedule
-	fetches, start := map[string]int{}, time.Now()
+	fetches := map[string]int{}
+	start := time.Now()
 	for at := time.Duration(0); at < time.Minute; at += copyEvery {
 		due, _ := schedule.next(view, start.Add(at), at%(2*copyEvery) == 0)
 		for _, name := range due {

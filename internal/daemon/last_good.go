@@ -48,7 +48,8 @@ func (g *LastGood) Load() (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.Written.Digest, cfg.Written.Shared = g.Digest, g.Shared
+	cfg.Written.Digest = g.Digest
+	cfg.Written.Shared = g.Shared
 	return cfg, Preflight(cfg, g.Node, false)
 }
 

@@ -15,7 +15,9 @@ import (
 func TestAuditedOutageCoversRealOutage(t *testing.T) {
 	for _, allDown := range []string{"withdraw", "keep"} {
 		t.Run(allDown, func(t *testing.T) {
-			r, server, started := newRig(t), listen(t, ""), time.Now()
+			r := newRig(t)
+			server := listen(t, "")
+			started := time.Now()
 			r.write(svc("a", vipA, server.Addr().String()))
 			r.edit("check: echo", "check: echo, all_down: "+allDown)
 			if err := os.Mkdir(filepath.Join(r.dir, "state"), 0o750); err != nil {

@@ -20,11 +20,13 @@ import (
 func (d *Daemon) alive() func() bool {
 	var turns, beats uint64
 	return func() bool {
-		t, b := d.turns.Load(), d.runner.Progress()
+		t := d.turns.Load()
+		b := d.runner.Progress()
 		if t == turns || b == beats {
 			return false
 		}
-		turns, beats = t, b
+		turns = t
+		beats = b
 		return true
 	}
 }

@@ -54,7 +54,8 @@ func TestFailedReloadKeepsTheNodes(t *testing.T) {
 	f := newFleet(t, fmt.Sprintf(service, vipA, listen(t, "").Addr()), "a1", "a2", "b1")
 	d := runInProcess(t, f.config("a1"), "a1")
 	err := d.inLoop(t.Context(), func(l *loop) error {
-		next, cfg := *l.m, *l.m.Config
+		next := *l.m
+		cfg := *l.m.Config
 		cfg.Nodes = cfg.Nodes[:2]
 		next.Config, next.Specs = &cfg, slices.Concat(next.Specs, next.Specs) // the checks are refused after the nodes are set
 		return l.applyModel(&next)

@@ -112,7 +112,10 @@ func (p *Parts) openForwarder(*model.Model, *teardown, func(context.Context) err
 	return p.Forwarder
 }
 
-func (p *Parts) adaptGossip(s *cluster.Settings) { s.Transport, s.Random = p.Transport, p.Random }
+func (p *Parts) adaptGossip(s *cluster.Settings) {
+	s.Transport = p.Transport
+	s.Random = p.Random
+}
 
 func (*Parts) startBFD(*model.Model, bfd.Hooks) *bfd.Speaker { return nil }
 func (*Parts) listenDNS(string) (*feed.Publisher, error)     { return nil, nil } //nolint:nilnil // nothing is published

@@ -45,7 +45,8 @@ func TestSenderDies(t *testing.T) {
 		defer mu.Unlock()
 		for _, a := range m.Alerts {
 			if a.Name == "no-holder" || err != nil {
-				got, from = append(got, fmt.Sprintf("%s: %s %v", a.ID, a.State, err)), append(from, m.Sender)
+				got = append(got, fmt.Sprintf("%s: %s %v", a.ID, a.State, err))
+				from = append(from, m.Sender)
 				if len(from) == 1 {
 					f.nodes[m.Sender].kill()
 				}

@@ -42,7 +42,8 @@ func TestSenderElection(t *testing.T) {
 				case '!':
 					n.Liveness = cluster.Dead
 				case '-':
-					n.Liveness, n.Since = cluster.Dead, now.Add(-minorityDelay)
+					n.Liveness = cluster.Dead
+					n.Since = now.Add(-minorityDelay)
 				}
 				nodes = append(nodes, n)
 			}

@@ -68,7 +68,8 @@ func (n *notifications) run(ctx context.Context) error {
 			return nil
 		case m := <-n.model:
 			descriptions.Store(notify.DescriptionsOf(m.Config))
-			settings.Cluster, settings.Sites = m.Config.Cluster.Name, map[string]string{}
+			settings.Cluster = m.Config.Cluster.Name
+			settings.Sites = map[string]string{}
 			for _, node := range m.Nodes {
 				settings.Sites[node.Name] = node.Site
 			}

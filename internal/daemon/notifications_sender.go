@@ -17,7 +17,8 @@ const (
 
 // isSender reports whether this node sends the cluster's alarms.
 func (n *notifications) isSender(started time.Time) bool {
-	now, members := time.Now(), n.journals.cluster
+	now := time.Now()
+	members := n.journals.cluster
 	settled := now.Sub(started) >= timing.Ready+senderHandoff
 	return settled && (members == nil || isElectedSender(members.SparseView().Nodes, n.journals.self, now))
 }
@@ -25,7 +26,8 @@ func (n *notifications) isSender(started time.Time) bool {
 // isElectedSender elects the first live node by name that has run long enough to have
 // copied the journals. Each side of a partition elects one.
 func isElectedSender(nodes []cluster.NodeView, self string, now time.Time) bool {
-	alive, lost := []string{self}, []string{}
+	alive := []string{self}
+	lost := []string{}
 	for _, n := range nodes {
 		switch {
 		case n.Name == self:

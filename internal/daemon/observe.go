@@ -94,7 +94,8 @@ func (l *loop) observeReceivedRoutes() failover.ReceivedRoutesChanged {
 	if l.d.speaker == nil {
 		return nil
 	}
-	sightings, changed := l.d.speaker.ChangedSightings(), failover.ReceivedRoutesChanged{}
+	sightings := l.d.speaker.ChangedSightings()
+	changed := failover.ReceivedRoutesChanged{}
 	l.foreignRoutes.track(l.m, sightings)
 	for vip, list := range sightings {
 		var routes []evidence.ReceivedRoute

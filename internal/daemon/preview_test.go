@@ -60,7 +60,9 @@ func (s observation) since(before observation) []string {
 // A reload makes exactly the changes that `config diff` predicts.
 func TestReloadMatchesPreview(t *testing.T) {
 	r := newRig(t)
-	a, b, c := listen(t, "").Addr().String(), listen(t, "").Addr().String(), listen(t, "").Addr().String()
+	a := listen(t, "").Addr().String()
+	b := listen(t, "").Addr().String()
+	c := listen(t, "").Addr().String()
 	r.write(svc("a", vipA, a), svc("b", vipB, b))
 	r.start()
 	r.routes(vipA, vipB)

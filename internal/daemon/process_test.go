@@ -33,7 +33,8 @@ func child(what string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 2
 	}
-	stop, reload := make(chan struct{}, 3), make(chan struct{}, 1)
+	stop := make(chan struct{}, 3)
+	reload := make(chan struct{}, 1)
 	sigs := make(chan os.Signal, 8)
 	signal.Notify(sigs, syscall.SIGTERM, syscall.SIGHUP)
 	go func() {
@@ -106,7 +107,8 @@ func spawn(t *testing.T, file, node string) *process {
 	}
 	p := &process{t: t, node: node, log: log, done: make(chan error, 1), cmd: exec.Command(os.Args[0])}
 	p.cmd.Env = append(os.Environ(), childEnv+"="+file+" "+node, "GODEBUG=multipathtcp=0")
-	p.cmd.Stdout, p.cmd.Stderr = log, log
+	p.cmd.Stdout = log
+	p.cmd.Stderr = log
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -80,7 +80,8 @@ func (q *queries) Foresee(ctx context.Context, failures []string) (services.Outl
 			return services.Outlook{}, fmt.Errorf("%w: %w", control.ErrRefused, err)
 		}
 	}
-	before, after := services.SteadyState(in), services.Simulate(in, parsed...)
+	before := services.SteadyState(in)
+	after := services.Simulate(in, parsed...)
 	out := services.Compare(failures, before, after)
 	status, err := q.Status(ctx)
 	if err != nil {

@@ -90,7 +90,8 @@ func TestThreeDeadProxiesOfFourAreReportedEverywhere(t *testing.T) {
 	var received alertLog
 	webhook := httptest.NewServer(&received)
 	t.Cleanup(webhook.Close)
-	proxyPort, web := freePort(t, "127.101.1.1"), fmt.Sprint("127.101.0.2:", freePort(t, "127.101.0.2"))
+	proxyPort := freePort(t, "127.101.1.1")
+	web := fmt.Sprint("127.101.0.2:", freePort(t, "127.101.0.2"))
 	f := newFleet(t, fmt.Sprintf(`- {name: atm, description: 自动柜员机, vips: [10.255.0.10/32], order: [a1, b2, a2, b1],
      check: {type: tcp, address: "self:%d"}}
   - {name: solo, vips: [10.255.0.11/32], order: [a2], check: {type: exec, command: [/bin/false], fall: 10}}`, proxyPort),

@@ -56,7 +56,9 @@ type reloader struct {
 }
 
 func (x *reloader) describe(s *report.Snapshot) {
-	s.Loaded, s.Refused, s.RefusedAt = x.loaded, x.lastErr, x.failedAt
+	s.Loaded = x.loaded
+	s.Refused = x.lastErr
+	s.RefusedAt = x.failedAt
 	if x.rollback != nil {
 		s.RollbackAt = x.rollback.at
 	}
@@ -178,7 +180,8 @@ func (x *reloader) load(configuration string) (*config.Config, error) {
 
 // startReload loads the configuration for the queued requests in a goroutine.
 func (x *reloader) startReload() {
-	x.reading, x.requests = x.requests, nil
+	x.reading = x.requests
+	x.requests = nil
 	x.prepareModel()
 }
 
@@ -186,7 +189,8 @@ func (x *reloader) startReload() {
 // rebuilds the one in force to drop the services that have been handed over.
 func (x *reloader) prepareModel() {
 	r := &reading{from: x.model(), holds: x.engine.Announced()}
-	restore, requested := x.rollbackTarget(), len(x.reading) > 0
+	restore := x.rollbackTarget()
+	requested := len(x.reading) > 0
 	go func() {
 		ctx := context.Background()
 		r.err = Contain(func() error { return x.read(ctx, r, restore, requested) })

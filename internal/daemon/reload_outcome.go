@@ -22,7 +22,9 @@ func (x *reloader) finishReload(r *reading, err error) {
 	var result control.ReloadResult
 	if err != nil {
 		x.lastErr = err.Error()
-		event.What, event.Code, event.Detail = "reload-refused", control.AlarmConfig, x.lastErr
+		event.What = "reload-refused"
+		event.Code = control.AlarmConfig
+		event.Detail = x.lastErr
 		err = fmt.Errorf("%w: %w", errReload, err)
 	} else {
 		x.lastErr, result = "", x.commitReload(r)

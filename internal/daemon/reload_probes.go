@@ -21,7 +21,8 @@ func (*hostSystem) probeChangedChecks(ctx context.Context, from, next *model.Mod
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	probed, slots := map[string]checks.Member{}, make(chan struct{}, reloadProbeWorkers)
+	probed := map[string]checks.Member{}
+	slots := make(chan struct{}, reloadProbeWorkers)
 	for _, spec := range from.ChangedChecks(next) {
 		if spec.Passive || spec.Type == "bfd" { // these need traffic or a session, which only follow the reload
 			continue
@@ -53,7 +54,9 @@ func probeCheck(ctx context.Context, m *model.Model, spec *checks.Spec) checks.M
 			break
 		}
 		result := checks.ProbeOnce(ctx, prober, spec.Timing.Timeout)
-		member.Why, member.Degraded, member.Maintenance = result.Detail, result.Degraded, result.Maintenance
+		member.Why = result.Detail
+		member.Degraded = result.Degraded
+		member.Maintenance = result.Maintenance
 		if result.OK {
 			member.State = checks.Up
 			break

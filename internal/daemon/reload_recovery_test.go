@@ -54,7 +54,8 @@ func (r *rig) startFaulty() *faults {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	f, apply := new(faults), d.reloader.applyModel
+	f := new(faults)
+	apply := d.reloader.applyModel
 	d.reloader.system = faultySystem{d.system, f}
 	d.runner = faultyRunner{d.runner, f}
 	d.reloader.applyModel = func(m *model.Model, handOver ...failover.Regression) error {
@@ -82,7 +83,8 @@ func (r *rig) startFaulty() *faults {
 }
 
 func TestPanicInReloadKeepsConfigurationAndRoutes(t *testing.T) {
-	r, server := newRig(t), listen(t, "").Addr().String()
+	r := newRig(t)
+	server := listen(t, "").Addr().String()
 	const vipKept, vipRemoved, vipAdded = "10.255.0.1/32", "10.255.0.2/32", "10.255.0.3/32"
 	r.write(svc("kept", vipKept, server), svc("removed", vipRemoved, listen(t, "").Addr().String()))
 	faults := r.startFaulty()

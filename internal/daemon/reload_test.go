@@ -15,7 +15,8 @@ import (
 // The file is read outside the loop, so that a hung disk cannot block it. Requests that arrive meanwhile are merged.
 func TestReloadReadsFileOutsideTheLoop(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
-	m, calls := &model.Model{Config: new(config.Config)}, make(chan func() error)
+	m := &model.Model{Config: new(config.Config)}
+	calls := make(chan func() error)
 	l := &reloader{
 		file: filepath.Join(t.TempDir(), "missing.yaml"), log: log, journal: newEvents(log, "a", nil), systemd: newSystemd(log, false),
 		engine: failover.New(m, failover.Options{}, time.Now()), model: func() *model.Model { return m },

@@ -15,7 +15,8 @@ func (r *rig) protect() { r.edit("vip: {bind: never}", "vip: {bind: never}\nconf
 
 func TestProtectedRemovalNeedsYes(t *testing.T) {
 	r := newRig(t)
-	a, b := svc("a", vipA, listen(t, "").Addr().String()), svc("b", vipB, listen(t, "").Addr().String())
+	a := svc("a", vipA, listen(t, "").Addr().String())
+	b := svc("b", vipB, listen(t, "").Addr().String())
 	r.write(a, b)
 	r.protect()
 	r.start()
@@ -54,7 +55,8 @@ func TestProtectedRemovalNeedsYes(t *testing.T) {
 // Undoing an addition removes a service, both when the time is up and when a rollout puts the previous file back.
 func TestProtectionLetsAProvisionalReloadBeUndone(t *testing.T) {
 	r := newRig(t)
-	a, b := svc("a", vipA, listen(t, "").Addr().String()), svc("b", vipB, listen(t, "").Addr().String())
+	a := svc("a", vipA, listen(t, "").Addr().String())
+	b := svc("b", vipB, listen(t, "").Addr().String())
 	reload := func(within time.Duration, services ...string) {
 		t.Helper()
 		r.write(services...)
@@ -81,7 +83,8 @@ func TestProtectionLetsAProvisionalReloadBeUndone(t *testing.T) {
 
 func TestAdviceToRestartNamesTheRemovals(t *testing.T) {
 	r := newRig(t)
-	a, b := svc("a", vipA, listen(t, "").Addr().String()), svc("b", vipB, listen(t, "").Addr().String())
+	a := svc("a", vipA, listen(t, "").Addr().String())
+	b := svc("b", vipB, listen(t, "").Addr().String())
 	r.write(a, b)
 	r.protect()
 	r.start()

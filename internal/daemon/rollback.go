@@ -53,7 +53,8 @@ func (x *reloader) finishRollback(r *reading, err error) {
 	event := control.Event{Kind: "daemon", Subject: x.model().Self.Name, Code: control.AlarmConfig}
 	if err != nil {
 		x.lastErr = "the reload was not confirmed, but stays in force because the rollback was refused: " + err.Error()
-		event.What, event.Detail = "rollback-refused", x.lastErr
+		event.What = "rollback-refused"
+		event.Detail = x.lastErr
 		x.lastGood.save(x.model().Config, "")
 	} else {
 		x.lastErr = "the reload was not confirmed and was rolled back; the file still has the change: correct it and run rhid reload"

@@ -67,7 +67,8 @@ func (j *routeJournal) update(changed map[netip.Prefix]announce.VIPStatus, now t
 		if j.services[status.Service] == nil {
 			j.services[status.Service] = new(serviceRoutes)
 		}
-		j.owners[vip], touched[status.Service] = status.Service, true
+		j.owners[vip] = status.Service
+		touched[status.Service] = true
 		j.services[status.Service].set(vip, &status)
 	}
 	for _, name := range slices.Sorted(maps.Keys(touched)) {

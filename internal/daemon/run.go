@@ -48,17 +48,22 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 	var reword func(control.Event) (control.Event, bool)
 	switch {
 	case opts.Parts != nil:
-		d.network, d.system, d.phase = opts.Parts, simulatedSystem{opts.Parts.Checks}, opts.Parts.Phase
+		d.network = opts.Parts
+		d.system = simulatedSystem{opts.Parts.Checks}
+		d.phase = opts.Parts.Phase
 	case opts.Shadow:
 		d.log = d.log.With("shadow", true)
 		d.log.Warn("shadow mode: nothing is announced, and no notification is sent")
-		d.network, d.system, reword = newShadowWatch(), &hostSystem{log: d.log}, shadow.Hypothetical
+		d.network = newShadowWatch()
+		d.system = &hostSystem{log: d.log}
+		reword = shadow.Hypothetical
 		if m, err = shadow.PresumeRouters(m); err != nil {
 			return nil, err
 		}
 	default:
 		host := &hostSystem{log: d.log}
-		d.network, d.system = hostNetwork{d.log, host}, host
+		d.network = hostNetwork{d.log, host}
+		d.system = host
 	}
 	d.journal = newEvents(d.log, m.Self.Name, d.system.openJournal(m, d.stateDir, d.closers))
 	d.journal.reword = reword

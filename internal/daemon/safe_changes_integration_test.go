@@ -154,7 +154,8 @@ func TestUnconfirmedReloadRollsBack(t *testing.T) {
 
 func TestStartFromLastGood(t *testing.T) {
 	f, _ := newSingleNode(t)
-	binary, flags := lab.BuildRhid(t, false), []string{"--last-good", "--last-good-dir", f.dir}
+	binary := lab.BuildRhid(t, false)
+	flags := []string{"--last-good", "--last-good-dir", f.dir}
 	f.restartBinary(binary, flags...)
 	good := f.status().Config.Digest
 	f.edit(vipA, vipB)
@@ -241,8 +242,10 @@ func TestServiceDrainAsksOnTerminal(t *testing.T) {
 		{"service:s", " --yes", "n\n", 0},
 		{"service:s@a1", "", "n\n", 0},
 	} {
-		cmd, terminal := f.command("a1", "drain "+tt.subject+tt.flag), terminalWithInput(t, tt.typed)
-		cmd.Stdin, cmd.Stdout = terminal, terminal
+		cmd := f.command("a1", "drain "+tt.subject+tt.flag)
+		terminal := terminalWithInput(t, tt.typed)
+		cmd.Stdin = terminal
+		cmd.Stdout = terminal
 		if err := cmd.Run(); cmd.ProcessState.ExitCode() != tt.status {
 			t.Errorf("%+v: %v", tt, err)
 		}

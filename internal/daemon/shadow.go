@@ -63,8 +63,11 @@ func newShadowWatch() *shadowWatch {
 func (*shadowWatch) adaptGossip(s *cluster.Settings) { s.Shadow = true }
 
 func (w *shadowWatch) attach(d *Daemon, _ *model.Model, task taskStarter) {
-	w.peers, w.inLoop, w.journal = d.queries.peers, d.inLoop, d.journal
-	d.answerers[askSigns], d.noDrills = w.answerSigns, errShadowDrill
+	w.peers = d.queries.peers
+	w.inLoop = d.inLoop
+	w.journal = d.journal
+	d.answerers[askSigns] = w.answerSigns
+	d.noDrills = errShadowDrill
 	task("shadow", w.compareShadow)
 }
 
@@ -72,7 +75,8 @@ func (w *shadowWatch) attach(d *Daemon, _ *model.Model, task taskStarter) {
 func (w *shadowWatch) describe(s *report.Snapshot) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s.Shadow, s.Neighbours = w.comparison.Status(), nil
+	s.Shadow = w.comparison.Status()
+	s.Neighbours = nil
 }
 
 func (w *shadowWatch) compareShadow(ctx context.Context) error {
@@ -115,7 +119,8 @@ func elections(s *report.Snapshot) []shadow.Election {
 }
 
 func (w *shadowWatch) sampleHost(s *report.Snapshot) {
-	owners, nodes := map[netip.Prefix]string{}, map[netip.Addr]bool{}
+	owners := map[netip.Prefix]string{}
+	nodes := map[netip.Addr]bool{}
 	for i := range s.Services {
 		for _, vip := range s.Services[i].Model.Conf.VIPs {
 			owners[vip] = s.Services[i].Model.Name

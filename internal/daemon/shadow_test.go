@@ -26,7 +26,8 @@ bgp: {asn: 65010}
 nodes: [{name: lb, address: 127.101.0.2, routers: [{name: tor, interface: absent0, asn: 65000}]}]
 services: [{name: web, vips: [10.255.0.10/32], check: {type: interface, device: lo, interval: 100ms, timeout: 90ms}}]
 `, r.dir, stateDir))
-	stop, ended := make(chan struct{}, 2), make(chan error, 1)
+	stop := make(chan struct{}, 2)
+	ended := make(chan error, 1)
 	go func() {
 		ended <- Run(t.Context(), Options{File: r.file(), Node: "lb", Log: slog.New(slog.DiscardHandler), Stop: stop, Shadow: true})
 	}()

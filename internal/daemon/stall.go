@@ -55,5 +55,6 @@ func (s *stallDetector) endTurn() {
 
 func (s *stallDetector) markRunning() {
 	now := time.Now()
-	s.longest, s.lastRan = max(s.longest, now.Sub(s.lastRan)), now
+	s.longest = max(s.longest, now.Sub(s.lastRan))
+	s.lastRan = now
 }

@@ -80,7 +80,9 @@ func (d *Daemon) openParts(ctx context.Context, m *model.Model) error {
 
 // connect gives each part beside the loop its inputs.
 func (d *Daemon) connect(self string) {
-	others, l, now := peers{d.cluster, self, d.log}, d.loop, time.Now()
+	others := peers{d.cluster, self, d.log}
+	l := d.loop
+	now := time.Now()
 	d.journals = &journalExchange{peers: others, kept: d.journal.kept, phase: d.phase, copy: make(chan struct{}, 1)}
 	d.notifications = &notifications{journals: d.journals, state: d.state, model: make(chan *model.Model, 1)}
 	d.alarms = &alarmWatch{peers: others, journal: d.journal, phase: d.phase, exchange: alarmExchange{peers: map[string]peerAlarms{}},
@@ -178,7 +180,9 @@ func (*hostSystem) endpoints(d *Daemon, m *model.Model) []*endpoint {
 		out = append(out, d.webEndpoint(w))
 	}
 	for _, e := range out {
-		e.listen, e.log, e.retry = m.OwnTarget(e.conf.Listen), d.log, endpointRetry
+		e.listen = m.OwnTarget(e.conf.Listen)
+		e.log = d.log
+		e.retry = endpointRetry
 	}
 	return out
 }

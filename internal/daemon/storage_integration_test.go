@@ -251,7 +251,8 @@ func TestAcknowledgedCommandsSurviveKill(t *testing.T) {
 				writers = append(writers, &drainWriter{subject: fmt.Sprint("service:s", n), possible: []string{""}})
 			}
 			f.start(names...)
-			total, random := 0, rand.New(rand.NewPCG(1, 2))
+			total := 0
+			random := rand.New(rand.NewPCG(1, 2))
 			for round := range rounds {
 				total += f.killDuringCommands(random, writers)
 				f.start(names...)

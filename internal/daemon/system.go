@@ -39,7 +39,8 @@ type hostSystem struct {
 
 // openJournal keeps the events only in memory if there is no state directory, as in a trial run.
 func (p *hostSystem) openJournal(m *model.Model, stateDir string, closers *teardown) *journal.Journal {
-	c, dir := m.Config, ""
+	c := m.Config
+	dir := ""
 	_, err := os.Stat(c.Cluster.StateDir)
 	if len(m.Nodes) > 1 || err == nil {
 		err = os.MkdirAll(stateDir, 0o750) // the journal is its first user

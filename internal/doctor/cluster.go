@@ -53,7 +53,8 @@ type slowestOutage struct {
 
 func (o *slowestOutage) consider(service string, outage services.Outage) {
 	if outage.TotalMS > o.TotalMS {
-		o.Outage, o.service = outage, service
+		o.Outage = outage
+		o.service = service
 	}
 }
 
@@ -123,7 +124,8 @@ func Cluster(status *control.Status, cfg *config.Config, differences map[string]
 			r.warn("override", undo, "%s of %s, by %s, limits what can take over", override.Kind, override.Subject, override.Who)
 		}
 	}
-	unverified, correction := Unverified(status), acceptFromNodes("udp", cfg.Cluster.ProbePort)
+	unverified := Unverified(status)
+	correction := acceptFromNodes("udp", cfg.Cluster.ProbePort)
 	if slices.ContainsFunc(status.Services, func(s control.Service) bool { return s.Verified != "" && s.Verified != control.Unverified }) {
 		correction = "rhid config router # probes reach other VIPs, so compare the routers' filters with it"
 	}

@@ -134,7 +134,8 @@ func Conclude(d *control.Diagnosis) {
 		return cmp.Or(slices.Index(order, a.Severity)-slices.Index(order, b.Severity), cmp.Compare(a.Node, b.Node))
 	})
 	slices.Sort(d.Nodes)
-	d.Findings, d.Nodes = append([]control.Finding{}, slices.Compact(d.Findings)...), append([]string{}, d.Nodes...)
+	d.Findings = append([]control.Finding{}, slices.Compact(d.Findings)...)
+	d.Nodes = append([]string{}, d.Nodes...)
 	d.OK = len(d.Findings) == 0 || d.Findings[0].Severity != control.SeverityProblem
 }
 

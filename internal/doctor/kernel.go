@@ -23,7 +23,8 @@ const (
 func kernelRelease() (text string, version []int) {
 	var name unix.Utsname
 	_ = unix.Uname(&name) // it cannot fail
-	text, version = unix.ByteSliceToString(name.Release[:]), make([]int, 2)
+	text = unix.ByteSliceToString(name.Release[:])
+	version = make([]int, 2)
 	_, _ = fmt.Sscanf(text, "%d.%d", &version[0], &version[1]) //nolint:errcheck // 0.0 counts as old
 	return text, version
 }

@@ -28,7 +28,8 @@ func (l listeners) accept(prefix netip.Prefix, port uint16) bool {
 
 // checkListeners matters most on a standby, which service probes never reach.
 func (h *Host) checkListeners(r *report, rules firewall) {
-	tcp, otherVRFs := listeners{}, listeners{}
+	tcp := listeners{}
+	otherVRFs := listeners{}
 	virtual, ipvsErr := sockets.VirtualServices()
 	err := sockets.EachTCP(sockets.Listening, func(s sockets.Socket) {
 		if h.servesVIPs(s) {

@@ -33,7 +33,8 @@ type port struct {
 
 // clusterPorts are the ports between the nodes, gossip over TCP first.
 func (h *Host) clusterPorts() []port {
-	conf, self := &h.Model.Config.Cluster, h.Model.Self.Address
+	conf := &h.Model.Config.Cluster
+	self := h.Model.Self.Address
 	if len(h.Model.Nodes) < 2 {
 		return nil
 	}
@@ -50,7 +51,8 @@ func (h *Host) clusterPorts() []port {
 const tunnelKey = "forwarding.port"
 
 func (h *Host) ownPorts() []port {
-	m, ports := h.Model, h.clusterPorts()
+	m := h.Model
+	ports := h.clusterPorts()
 	listen := func(key, target string) {
 		if address, err := netip.ParseAddrPort(m.OwnTarget(target)); err == nil {
 			ports = append(ports, port{"tcp", key, address.Addr(), int(address.Port())})
@@ -78,7 +80,8 @@ func (h *Host) ownPorts() []port {
 }
 
 func (h *Host) checkPorts(r *report) {
-	tcp, udp := listeners{}, listeners{}
+	tcp := listeners{}
+	udp := listeners{}
 	if err := errors.Join(sockets.EachTCP(sockets.Listening, tcp.add), sockets.EachUDP(udp.add)); err != nil {
 		r.unchecked("the ports", err)
 	}
@@ -119,7 +122,9 @@ const peerTimeout = 2 * time.Second
 
 // checkPeers tries the ports of the other nodes, which need not run yet. A running daemon has alarms for them.
 func (h *Host) checkPeers(r *report) {
-	self, ports, in := &h.Model.Self, h.clusterPorts(), h.vrfOfNode()
+	self := &h.Model.Self
+	ports := h.clusterPorts()
+	in := h.vrfOfNode()
 	if ports == nil {
 		return
 	}

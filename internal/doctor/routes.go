@@ -29,7 +29,8 @@ func (h *Host) checkReturnRoutes(r *report) {
 	if len(uplinks) == 0 {
 		return
 	}
-	policies, judged := map[int][]netlink.Rule{}, map[string]bool{}
+	policies := map[int][]netlink.Rule{}
+	judged := map[string]bool{}
 	for _, vip := range h.eachVIP {
 		family := ipaddr.Family(vip.Addr())
 		if policies[family] == nil {
@@ -66,7 +67,9 @@ func (u uplinks) names() string { return linkNames(slices.Sorted(maps.Keys(u))) 
 
 // routeCorrection routes all replies from a VIP over the first uplink.
 func (h *Host) routeCorrection(u uplinks, vip netip.Prefix) string {
-	index, ip, gateway := slices.Min(slices.Collect(maps.Keys(u))), "ip", "ROUTER"
+	index := slices.Min(slices.Collect(maps.Keys(u)))
+	ip := "ip"
+	gateway := "ROUTER"
 	if vip.Addr().Is6() {
 		ip = "ip -6"
 	}
@@ -220,7 +223,8 @@ func (h *Host) followRules(
 // checkStalledHandshakes finds the clients whose own route is wrong.
 func (h *Host) checkStalledHandshakes(r *report, via uplinks) {
 	const serviceProbePorts, maxLookups = 0xf000, 100
-	lookups, found := 0, false
+	lookups := 0
+	found := false
 	_ = sockets.EachTCP(sockets.Opening, func(s sockets.Socket) { //nolint:errcheck // checkListeners reports it
 		if found || lookups == maxLookups || s.Retransmits == 0 || s.Remote.Port()&^0xff == serviceProbePorts {
 			return

@@ -69,7 +69,8 @@ func (ev CheckTimedOut) apply(e *Engine) {
 	users, nextResult := e.checks.Users(string(ev))
 	for _, name := range users {
 		if s := e.services[name]; s.act.Announcing() {
-			s.clients.checkDueBy, e.dirty[name] = timing.Latest(s.clients.checkDueBy, nextResult), true
+			s.clients.checkDueBy = timing.Latest(s.clients.checkDueBy, nextResult)
+			e.dirty[name] = true
 		}
 	}
 }
@@ -89,7 +90,8 @@ func (s outageTimes) Onset() time.Time {
 
 // askClients returns the evidence for a recovery. What this node sees of its clients confirms or overrules the probes.
 func (s *service) askClients(watching bool) (e recovery.Evidence) {
-	c, own := &s.clients, s.ownRoute()
+	c := &s.clients
+	own := s.ownRoute()
 	var suspected []netip.Prefix
 	disturbed := s.evidence.HasLoss() || !s.attempts.Idle() || c.mode == clientwatch.Packets
 	if disturbed {
@@ -98,7 +100,8 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	situation := s.evidence.ForClients(own, suspected)
 	c.decision = c.watch.Decide(&s.view.Clock, &situation)
 	listenersMatter := s.evidence.ListenersMatter()
-	missing, backup := s.updateListeners(listenersMatter), s.backupThatStays()
+	missing := s.updateListeners(listenersMatter)
+	backup := s.backupThatStays()
 	// A busy host must not take a late sample for an absence of clients.
 	s.view.TrackSince(&c.unsampledSince, watching && len(suspected) > 0 && (c.mode != clientwatch.Packets || !c.watch.Sampled()))
 	switch {
@@ -110,7 +113,9 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	case backup != "":
 		e.ConfirmFault(recovery.Fault{Reason: "the routers sent every probe to the backup route of " + backup}, s.view.Now)
 	case c.decision.Stays, s.view.Within(c.unsampledSince, timing.ClientSample):
-		e.Fault, e.Reached, e.Delivered = recovery.Fault{}, e.Reached || c.decision.Proven, e.Delivered || c.decision.Serves
+		e.Fault = recovery.Fault{}
+		e.Reached = e.Reached || c.decision.Proven
+		e.Delivered = e.Delivered || c.decision.Serves
 	case e.Fault.Reason != "" && c.decision.Seen != "":
 		e.Fault.Reason += " (" + c.decision.Seen + ")"
 	}

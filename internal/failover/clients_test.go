@@ -21,7 +21,8 @@ func TestClientsTimeTheOutageOfACheckThatTimesOut(t *testing.T) {
 		"new connections fail":    {checks.CauseTimeout, clientwatch.PortReport{Working: 3, Failed: 1}, false},
 	} {
 		r := restingRig(t, threeNodes(atm("self, peer", "ports: [443]")), Options{PathProbes: true, ClientWatch: true})
-		down, onset := r.checksAre("web", checks.Down), r.node.Now
+		down := r.checksAre("web", checks.Down)
+		onset := r.node.Now
 		down[0].At, down[0].LastGood, down[0].Onset, down[0].Result.Cause = onset.Add(time.Second), onset, onset, tt.cause
 		r.send(CheckTimedOut(down[0].ID))
 		r.send(ClientsObserved{atmVIP: {Packets: true, Ports: map[clientwatch.Port]clientwatch.PortReport{{Number: 443}: tt.seen}}})

@@ -29,7 +29,8 @@ func (s *service) groupHasLeft(memberDown map[string]bool) bool {
 // preferredPeerSawGroupLeave keeps the order within a site: this node's placement is one election old, and it would
 // overtake a peer that was demoted first. Only earlier nodes count, so that two cannot keep each other demoted.
 func (s *service) preferredPeerSawGroupLeave() bool {
-	node, order := s.view.Node, s.view.Model.Conf.Order
+	node := s.view.Node
+	order := s.view.Model.Conf.Order
 	preferred := order[:max(0, slices.Index(order, node.Self()))]
 	for peer := range node.LivePeers {
 		if slices.Contains(preferred, peer.Name) && !node.IsRemote(peer.Name) && peer.Service(s.view.Name).Code == services.CodeColocated {

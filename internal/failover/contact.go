@@ -62,7 +62,8 @@ func (s *service) resume() {
 }
 
 func (s *service) updateContact() {
-	c, node := &s.contact, s.view.Node
+	c := &s.contact
+	node := s.view.Node
 	hasRoutes := node.Clustered() && !s.view.DNSOnly()
 	disconnected := hasRoutes && s.export.Disconnected()
 	stalled := hasRoutes && s.trackStall()
@@ -84,7 +85,8 @@ func (s *service) updateContact() {
 
 func (s *service) updateListening(disconnected bool) {
 	routeGone := disconnected && (s.evidence.RouteIsLost() || s.evidence.ServedElsewhere()) // Script: session-returns-in-partition.
-	routeMayRemain, c := s.isActive() && !routeGone, &s.contact
+	routeMayRemain := s.isActive() && !routeGone
+	c := &s.contact
 	mayBeReplaced := c.catchingUp() && !routeMayRemain && !s.evidence.DrawsTraffic() && s.awaitsNews()
 	s.view.TrackSince(&s.takeover.replacedSince, s.view.HasUnheardCandidate() && s.evidence.TakenOverUnheard())
 	defers := s.defersToUnheardNode()
@@ -102,7 +104,8 @@ func (s *service) hasCaughtUp() bool {
 
 // trackStall reports that the stall goes on.
 func (s *service) trackStall() bool {
-	c, goesOn := &s.contact, s.evidence.RouterStalled() && !s.clients.decision.Stays
+	c := &s.contact
+	goesOn := s.evidence.RouterStalled() && !s.clients.decision.Stays
 	if goesOn {
 		c.forwardsAgainAt = time.Time{}
 	} else if c.stalled && c.forwardsAgainAt.IsZero() {
@@ -204,7 +207,9 @@ func hasActiveRemoteNode(v *view.Service) bool {
 
 // awaitsNews reports that a node that this one cannot hear may serve, or that the active node's session may be about to return too.
 func (s *service) awaitsNews() bool {
-	c, unheard, returning := &s.contact, s.view.HasUnheardCandidate(), false
+	c := &s.contact
+	unheard := s.view.HasUnheardCandidate()
+	returning := false
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
 		returning = returning || s.view.SameScope(peer) && state.PausedInTerm > 0 && state.Fitness == services.Stuck
@@ -219,7 +224,8 @@ func (s *service) awaitsNews() bool {
 	case unheard && s.evidence.ServedElsewhere():
 		wait = max(wait, s.view.Node.Config().Cluster.WitnessHold)
 	case c.wasActive: // so it comes before a standby that has lost the same router
-		wait, returning = wait/2, false
+		wait = wait / 2
+		returning = false
 	}
 	return (unheard || returning) && s.view.Within(c.regainedAt, wait)
 }
@@ -241,7 +247,9 @@ func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
 	}
 	// The route that it gives up returns if that node fails too. Script: last-resort-yields-and-rests.
 	s.term.resumable = s.term.resumable || yields && s.act.Announcing()
-	d.Verdict, d.Rank, d.Degraded = services.Withdraw, 0, false
+	d.Verdict = services.Withdraw
+	d.Rank = 0
+	d.Degraded = false
 	d.Reason = s.state.Reason
 	if s.act.Verdict == services.Undecided && s.view.Node.Fresh() { // a route of its last run may still serve
 		d.Verdict = services.Undecided

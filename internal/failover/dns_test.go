@@ -45,7 +45,8 @@ func checkResults(e *Engine, atm, app checks.State) Event {
 }
 
 func TestNoDNSTableUntilSettled(t *testing.T) {
-	settled, healthy := peerSays(activePeer, true), checkResults(newDNSEngine(t), checks.Up, checks.Up)
+	settled := peerSays(activePeer, true)
+	healthy := checkResults(newDNSEngine(t), checks.Up, checks.Up)
 	settling := settled.(ClusterObserved)
 	settling.View.Certainty = cluster.Settling
 	for name, tt := range map[string]struct {

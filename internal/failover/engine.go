@@ -174,7 +174,8 @@ func (e *Engine) takeEffects() Effects {
 	out.Journal, out.Exports, out.Complete, out.NextWake = e.node.Journal, e.exports.TakeChanges(), e.undecided == 0, e.timers.Next()
 	out.Chains, out.Awaited, out.Recount = e.forwarding.TakeEffects()
 	out.AbortDrill, out.FinishedDrill = e.drills.TakeEffects()
-	e.effects, e.node.Journal = Effects{}, nil
+	e.effects = Effects{}
+	e.node.Journal = nil
 	return out
 }
 
@@ -205,7 +206,8 @@ func (e *Engine) checkReady() {
 	if e.undecided > 0 {
 		detail = "some health checks have no result yet"
 	}
-	e.ready, e.effects.BecameReady = true, true
+	e.ready = true
+	e.effects.BecameReady = true
 	recordDaemonEvent(&e.node, "ready", "", detail)
 	e.node.Recheck() // missing announcers count from now on
 }

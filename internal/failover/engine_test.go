@@ -155,7 +155,8 @@ func TestRepeatedObservationElectsNothing(t *testing.T) {
 
 // A peer that saw the route with the old term would take this node for the earlier of two active ones.
 func TestFirstGossipOfARouteHasItsTerm(t *testing.T) {
-	d, failed := newDriver(t, "peer, self"), failedPeer
+	d := newDriver(t, "peer, self")
+	failed := failedPeer
 	failed.Term = 7
 	d.feed(d.healthy(), peerSays(activePeer, true))
 	if got := d.Step(d.node.Now, peerSays(failed, true)).State.Services["atm"]; !got.Announcing || got.Term != 8 {
@@ -166,7 +167,8 @@ func TestFirstGossipOfARouteHasItsTerm(t *testing.T) {
 func TestQueriesSetNoTimer(t *testing.T) {
 	d := newDriver(t, "peer, self")
 	d.feed(d.healthy(), peerSays(activePeer, true))
-	s, node := d.services["atm"], d.node.Clock
+	s := d.services["atm"]
+	node := d.node.Clock
 	s.view.Clock = timing.At(d.node.Now) // the peer's route has yet to converge
 	d.Inputs()
 	d.Overrides()
@@ -178,7 +180,8 @@ func TestQueriesSetNoTimer(t *testing.T) {
 }
 
 func TestSettlingAloneStartsAnElection(t *testing.T) {
-	d, settled := newDriver(t, "self, peer"), peerSays(failedPeer, true).(ClusterObserved)
+	d := newDriver(t, "self, peer")
+	settled := peerSays(failedPeer, true).(ClusterObserved)
 	settling := settled
 	settling.View.Certainty = cluster.Settling
 	d.feed(d.healthy(), settling)
@@ -241,8 +244,10 @@ services:
 // The first announcer's term may arrive before or after the second one announces.
 func TestSecondAnnouncerOfAColdStartKeepsItsRank(t *testing.T) {
 	text := strings.Replace(overBGP, "order: [self, peer]", "order: [peer, self], announcers: 2, failback: {mode: never}", 1)
-	d, first := &driver{Engine: New(newModel(t, text), Options{}, time.Unix(1e9, 0)), t: t}, activePeer
-	first.Term, first.Young = 1, true
+	d := &driver{Engine: New(newModel(t, text), Options{}, time.Unix(1e9, 0)), t: t}
+	first := activePeer
+	first.Term = 1
+	first.Young = true
 	d.feed(d.healthy(), peerSays(first, true), SessionsObserved{"10.1.0.254": {Established: true, IPv4: true}})
 	if d.expect(time.Second, services.Announce); d.Service("atm").Plan.Rank != 1 {
 		t.Errorf("%+v, want rank 1", d.Service("atm").Plan)

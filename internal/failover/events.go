@@ -181,7 +181,8 @@ func (StopRequested) apply(e *Engine) { e.shutdown.request(&e.node, e.local) }
 type ClusterObserved struct{ View cluster.View }
 
 func (ev ClusterObserved) apply(e *Engine) {
-	old, current := e.node.Cluster, &ev.View
+	old := e.node.Cluster
+	current := &ev.View
 	e.node.Cluster = ev.View
 	drifted := slices.ContainsFunc(current.Problems, func(p cluster.Problem) bool { return p.Code == cluster.ProblemDigest })
 	e.node.TrackSince(&e.driftSince, drifted)

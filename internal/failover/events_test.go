@@ -194,7 +194,8 @@ func TestElectedNodeThatDoesNotExportIsOverdue(t *testing.T) {
 }
 
 func TestOpenPathsAreStoredUntilForgotten(t *testing.T) {
-	r, open := standbyRig(t), []cluster.ProbedSites{{Sites: [2]string{"a", "a"}}}
+	r := standbyRig(t)
+	open := []cluster.ProbedSites{{Sites: [2]string{"a", "a"}}}
 	r.equal("published", r.node.Published.ProbedSites, open)
 	forgotten := r.Step(r.node.Now, probesLost(), r.command(cluster.Intent{Kind: override.ForgetPaths, Subject: "cluster"})).OpenPaths
 	if forgotten == nil || len(forgotten) > 0 {

@@ -37,7 +37,8 @@ func (e *Engine) coveredByDNS(all []*service) map[string]bool {
 	if e.node.Config().DNS == nil {
 		return nil
 	}
-	covered, cover := map[string]bool{}, e.dns.Cover()
+	covered := map[string]bool{}
+	cover := e.dns.Cover()
 	for _, s := range all {
 		_, covered[s.view.Name] = cover.Successors(s.view.Model.Conf)
 	}

@@ -15,7 +15,8 @@ import (
 )
 
 func TestShiftIsSampledAndEndsWithItsTarget(t *testing.T) {
-	r, source := standbyRig(t), activeIn(1)
+	r := standbyRig(t)
+	source := activeIn(1)
 	source.Share = 70
 	shift := cluster.Intent{Kind: override.Shift, Subject: "service:atm", Arg: "self", Schedule: services.Schedule{Percent: 30}}
 	r.send(r.command(shift), r.says("peer", "atm", source))
@@ -93,13 +94,17 @@ func TestFailoverIsJournalledByTheNewActiveNode(t *testing.T) {
 }
 
 func TestFailedRetryIsNoFailover(t *testing.T) {
-	timedOut, refused := activePeer, activePeer
-	timedOut.Retrying, timedOut.Places, refused.Refused = true, 0, true
+	timedOut := activePeer
+	refused := activePeer
+	timedOut.Retrying = true
+	timedOut.Places = 0
+	refused.Refused = true
 	for name, tt := range map[string]struct {
 		attempt cluster.ServiceState
 		want    int
 	}{"after a timeout": {timedOut, 1}, "after a refusal": {refused, 1}, "a successful one": {activePeer, 2}} {
-		r, stuck := standbyRig(t), peerState(services.Stuck, services.CodeNotExported)
+		r := standbyRig(t)
+		stuck := peerState(services.Stuck, services.CodeNotExported)
 		for _, state := range []cluster.ServiceState{stuck, tt.attempt, stuck} {
 			r.send(r.says("peer", "atm", state))
 		}

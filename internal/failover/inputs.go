@@ -16,7 +16,8 @@ func (e *Engine) Inputs() services.Inputs {
 
 // inputs collects what the election needs. A query passes a clock of its own, and so sets no timer.
 func (e *Engine) inputs(electing []services.Service, query *timing.Clock) services.Inputs {
-	node, clock := &e.node, cmp.Or(query, &e.node.Clock)
+	node := &e.node
+	clock := cmp.Or(query, &e.node.Clock)
 	in := services.Inputs{
 		Self: node.Self(), Nodes: node.Model.Nodes, Services: electing, Intents: node.Overrides, Budget: e.brake.budget(node, clock),
 		Quorum: node.Config().Cluster.Partition == "quorum", Certainty: services.Single,
@@ -38,7 +39,8 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 	in.Certainty = services.Certainty(node.Cluster.Certainty)
 	in.Refused = node.Cluster.Refusal()
 	if in.Refused != "" {
-		in.Routed, in.Unsynced = map[string]string{}, node.Cluster.Rejection.Unsynced
+		in.Routed = map[string]string{}
+		in.Unsynced = node.Cluster.Rejection.Unsynced
 		for _, s := range all {
 			if !s.view.Remote && s.evidence.RoutedToPeer() {
 				in.Routed[s.view.Name] = "another node"
@@ -60,7 +62,9 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 // ownState is what this node says about itself, to the election and to its peers.
 func (s *service) ownState() services.State {
 	state := s.state
-	state.Announcing, state.Rank, state.Share = s.act.Announcing(), s.act.Rank, s.plan.Share
+	state.Announcing = s.act.Announcing()
+	state.Rank = s.act.Rank
+	state.Share = s.plan.Share
 	state.Keeps = s.plan.Verdict == services.Announce && s.plan.Everywhere && s.plan.Degraded
 	state.HandsOver = s.handsOver()
 	s.takeover.describe(&state)
@@ -68,7 +72,8 @@ func (s *service) ownState() services.State {
 	if s.handover.State.IsBackup() && state.Rank < len(s.view.Model.Conf.Order) {
 		state.Tentative = !s.evidence.DrawsTraffic()
 	}
-	state.FailedPartly, state.TakesBackFrom = s.attempts.SteppedDown() && s.attempts.Attempt.Served > 0, s.attempts.undo.From
+	state.FailedPartly = s.attempts.SteppedDown() && s.attempts.Attempt.Served > 0
+	state.TakesBackFrom = s.attempts.undo.From
 	return state
 }
 
@@ -90,8 +95,11 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (st
 		if states == nil {
 			states = make(map[string]services.State, len(all)-i)
 		}
-		state, route, clock := reported.State, s.evidence.PeerRoute(peer.Name), cmp.Or(query, &s.view.Clock)
-		state.Exported, state.Witness = reported.IsExported(), route.Witness
+		state := reported.State
+		route := s.evidence.PeerRoute(peer.Name)
+		clock := cmp.Or(query, &s.view.Clock)
+		state.Exported = reported.IsExported()
+		state.Witness = route.Witness
 		if peer.Liveness == cluster.Dead && !s.awaitsSilentPeer(peer, clock) {
 			state.Witness = services.Abstains
 		}

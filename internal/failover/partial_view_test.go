@@ -27,7 +27,8 @@ services: [{name: atm, vips: [10.255.0.10/32], order: [active, peer, self], via:
 	view := func(active cluster.NodeView, rejection string) Event {
 		observed := peerSays(cluster.ServiceState{State: services.State{Fitness: services.Ready}}, true).(ClusterObserved)
 		active.Name = "active"
-		observed.View.Nodes, observed.View.Rejection.Reason = append(observed.View.Nodes, active), rejection
+		observed.View.Nodes = append(observed.View.Nodes, active)
+		observed.View.Rejection.Reason = rejection
 		return observed
 	}
 	for name, rejection := range map[string]string{"partitioned": "", "rejected": "active does not list this node"} {

@@ -19,7 +19,8 @@ func (e *Engine) resetPublished() {
 	if m.Config.DNS != nil {
 		e.node.Published.Capabilities = append(e.node.Published.Capabilities, cluster.CapabilityDNSRestart)
 	}
-	e.effects.State, e.routedAnswers.outdated = &e.node.Published, true
+	e.effects.State = &e.node.Published
+	e.routedAnswers.outdated = true
 }
 
 func (e *Engine) publishNetwork() {
@@ -31,7 +32,8 @@ func (e *Engine) publishNetwork() {
 }
 
 func (e *Engine) publishService(s *service) {
-	published, state := &e.node.Published, s.published(e.shutdown.phase)
+	published := &e.node.Published
+	state := s.published(e.shutdown.phase)
 	old, known := published.Services[s.view.Name]
 	if known && cluster.SameServiceState(old, state) {
 		return
@@ -49,7 +51,8 @@ func (e *Engine) publishService(s *service) {
 		s.view.Recheck()
 	}
 	published.Services[s.view.Name] = state
-	e.effects.State, e.effects.ChangedServices = published, append(e.effects.ChangedServices, s.view.Name)
+	e.effects.State = published
+	e.effects.ChangedServices = append(e.effects.ChangedServices, s.view.Name)
 }
 
 // published returns what the other nodes learn about the service.
@@ -64,7 +67,8 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	state.Announcing, state.Defers = state.Announcing && phase < Withdrawing, s.plan.Defers()
 	state.Paths, state.Misses = s.evidence.Published()
 	if state.Handover != cluster.HandoverNone {
-		state.HandoverDetail, state.HandoverSince = s.plan.Reason.Evidence, s.handover.Since.Round(0)
+		state.HandoverDetail = s.plan.Reason.Evidence
+		state.HandoverSince = s.handover.Since.Round(0)
 	}
 	var counting bool
 	state.Forwarding, counting = s.retention.Published()

@@ -40,7 +40,8 @@ func singleNodeView(node *view.Node, drains []cluster.Intent) *cluster.View {
 	if len(drains) == 0 {
 		return nil
 	}
-	state, conf := node.Published, &node.Model.Self
+	state := node.Published
+	conf := &node.Model.Self
 	state.Services = maps.Clone(state.Services)
 	self := cluster.NodeView{
 		Node:     cluster.Node{Name: conf.Name, Site: conf.Site, Address: conf.Address, Key: cluster.PublicKey(conf.PublicKey)},

@@ -77,8 +77,10 @@ func TestOlderPeerIsNotToldOfAHandoverThatMayBeUndone(t *testing.T) {
 }
 
 func TestMoveIsUndoneUntilThisNodeFails(t *testing.T) {
-	r, steppedDown := handingOverRig(t), activeIn(2)
-	steppedDown.Fitness, steppedDown.Code = services.Stuck, services.CodeSteppedDown
+	r := handingOverRig(t)
+	steppedDown := activeIn(2)
+	steppedDown.Fitness = services.Stuck
+	steppedDown.Code = services.CodeSteppedDown
 	r.send(r.says("peer", "atm", steppedDown))
 	r.wantRoute("atm", bestRoute)
 	r.equal("takes back", []any{r.published("atm").TakesBackFrom, r.published("atm").Term}, []any{"peer", uint64(3)})
@@ -204,7 +206,8 @@ func TestTakeoverFromASilentNode(t *testing.T) {
 	r.send(r.becomes("peer", cluster.Alive))
 	r.equal("while the peer contends", takeover(), []any{false, uint32(1), "peer"})
 	demoted := activeIn(3)
-	demoted.Fitness, demoted.Rank = services.Trial, 2
+	demoted.Fitness = services.Trial
+	demoted.Rank = 2
 	r.send(r.says("peer", "atm", demoted))
 	r.equal("once it yields", takeover(), []any{false, uint32(0), "peer"})
 }

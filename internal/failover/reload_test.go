@@ -50,7 +50,8 @@ func TestForecastRegressions(t *testing.T) {
 	for failing, want := range map[string]string{
 		"none": "", "link:backup": "", "link:core": "link core is down", "database": "group payments", "web": "refused",
 	} {
-		d, probed := startWith(t, withLinksAndGroup, Options{}), map[string]checks.Member{}
+		d := startWith(t, withLinksAndGroup, Options{})
+		probed := map[string]checks.Member{}
 		for _, event := range d.checksAre(failing, checks.Down) {
 			probed[event.ID] = checks.Member{ID: event.ID, State: checks.Down, Why: "refused"}
 		}
@@ -102,8 +103,10 @@ func TestTakeoverEndsTheRightToResume(t *testing.T) {
 
 // Two nodes that each said so would each leave the service to the other.
 func TestOnlyTheElectedLastResortSaysThatItKeeps(t *testing.T) {
-	d, failedToo := startWith(t, keptWhenDown, Options{}), failedPeer
-	failedToo.Announcing, failedToo.Places = true, 1
+	d := startWith(t, keptWhenDown, Options{})
+	failedToo := failedPeer
+	failedToo.Announcing = true
+	failedToo.Places = 1
 	d.feed(d.checksAre("", checks.Down), peerSays(failedToo, true))
 	if d.expect(0, services.Hold); d.node.Published.Services["atm"].Keeps {
 		t.Error("it says so while it hands over")

@@ -18,7 +18,8 @@ func newKeepingDriver(t *testing.T, order string, stored retention.Chains) *driv
 	t.Helper()
 	d := newDriver(t, order)
 	conf := d.node.Model.Services[0].Conf
-	conf.KeepConnections, conf.KeepConnectionsFor = true, time.Hour
+	conf.KeepConnections = true
+	conf.KeepConnectionsFor = time.Hour
 	d.Engine = New(d.node.Model, Options{Chains: stored}, d.node.Now)
 	return d
 }
@@ -120,7 +121,8 @@ func TestConnectionCountsAreRateLimitedInGossip(t *testing.T) {
 }
 
 func TestPeerWithoutDaemonStaysInTheChainUntilTheLimit(t *testing.T) {
-	stopped, neverSeen := peerInChain(failedPeer, cluster.ChainRetaining), peerInChain(failedPeer, "")
+	stopped := peerInChain(failedPeer, cluster.ChainRetaining)
+	neverSeen := peerInChain(failedPeer, "")
 	neverSeen.View.Nodes[1].State = nil
 	for name, tt := range map[string]struct {
 		peer   ClusterObserved

@@ -90,7 +90,8 @@ func restingRig(t *testing.T, text string, opts Options) *rig {
 	r := coldRig(t, text, opts)
 	r.send(r.checksAre("", checks.Up), session(true))
 	r.wait(time.Hour)
-	r.journal, r.effects = nil, nil
+	r.journal = nil
+	r.effects = nil
 	return r
 }
 
@@ -106,7 +107,8 @@ func standbyRig(t *testing.T, settings ...string) *rig {
 	r := coldRig(t, threeNodes(atm("peer, self", settings...)), Options{PathProbes: true})
 	r.send(r.says("peer", "atm", activeIn(1)), r.checksAre("", checks.Up), session(true), peerAnswers(), probesReach("peer"))
 	r.wait(time.Hour)
-	r.journal, r.effects = nil, nil
+	r.journal = nil
+	r.effects = nil
 	return r
 }
 
@@ -114,7 +116,9 @@ func healthyStandby() cluster.ServiceState { return peerState(services.Ready, se
 
 func activeIn(term uint64) cluster.ServiceState {
 	state := healthyStandby()
-	state.Announcing, state.Places, state.Term = true, 1, term
+	state.Announcing = true
+	state.Places = 1
+	state.Term = term
 	return state
 }
 
@@ -148,7 +152,10 @@ func (r *rig) says(node, service string, state cluster.ServiceState) Event {
 }
 
 func (r *rig) becomes(node string, liveness cluster.Liveness) Event {
-	return r.changes(node, func(n *cluster.NodeView) { n.Liveness, n.Since = liveness, r.node.Now })
+	return r.changes(node, func(n *cluster.NodeView) {
+		n.Liveness = liveness
+		n.Since = r.node.Now
+	})
 }
 
 func (r *rig) command(i cluster.Intent) Event {
@@ -174,8 +181,10 @@ func (r *rig) wait(d time.Duration) {
 }
 
 func (r *rig) step(now time.Time, events ...Event) {
-	effects, readBack := r.Step(now, events...), ExportsChanged{}
-	r.wake, r.effects = effects.NextWake, append(r.effects, effects)
+	effects := r.Step(now, events...)
+	readBack := ExportsChanged{}
+	r.wake = effects.NextWake
+	r.effects = append(r.effects, effects)
 	maps.Copy(r.rates, effects.ProbeRates)
 	maps.Copy(r.sampling, effects.Sampling)
 	maps.Copy(r.watched, effects.WatchClients)
@@ -198,7 +207,8 @@ func (r *rig) readBack(want *announce.VIP) announce.VIPStatus {
 	status := announce.VIPStatus{Service: want.Service, Action: want.Action}
 	if want.Action == announce.Announce {
 		places := []announce.Place{{Name: "router", State: r.routers}}
-		status.Local.Here, status.Routes = true, map[string]announce.RouteStatus{want.Via[0]: {Wanted: true, Here: true, Places: places}}
+		status.Local.Here = true
+		status.Routes = map[string]announce.RouteStatus{want.Via[0]: {Wanted: true, Here: true, Places: places}}
 	}
 	return status
 }

@@ -46,5 +46,6 @@ func (e *Engine) updateRoutedAnswers() {
 			current.Troubles.Add(pathprobe.ProbesLost, s.view.Name)
 		}
 	}
-	e.routedAnswers, e.effects.Unheard = routedAnswers{Unheard: current}, &current
+	e.routedAnswers = routedAnswers{Unheard: current}
+	e.effects.Unheard = &current
 }

@@ -11,7 +11,8 @@ import (
 
 func TestShiftIsRefusedWithOldNodesOrOSPF(t *testing.T) {
 	for want, ofPeer := range map[string][]string{"upgrade them first: peer": nil, "OSPF": cluster.Capabilities()} {
-		d, observed := newDriver(t, "self, peer"), peerSays(cluster.ServiceState{}, true).(ClusterObserved)
+		d := newDriver(t, "self, peer")
+		observed := peerSays(cluster.ServiceState{}, true).(ClusterObserved)
 		observed.View.Nodes[0].State = &cluster.State{Capabilities: cluster.Capabilities()}
 		observed.View.Nodes[1].State.Capabilities = ofPeer
 		d.feed(d.healthy(), observed)

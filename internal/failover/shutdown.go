@@ -49,7 +49,9 @@ func (s *shutdown) request(node *view.Node, local []*service) {
 }
 
 func (s *shutdown) enter(node *view.Node, p Phase) {
-	s.phase, node.Stopping, node.Withdrawing = p, true, p >= Withdrawing
+	s.phase = p
+	node.Stopping = true
+	node.Withdrawing = p >= Withdrawing
 	recordDaemonEvent(node, p.String(), "", "")
 	node.Recheck()
 }

@@ -42,7 +42,8 @@ func TestDrainingWaitsOnlyForAPossibleSuccessor(t *testing.T) {
 	} {
 		r := activeRig(t)
 		r.send(StopRequested{}, r.says("peer", "atm", tt.peer), r.changes("peer", func(n *cluster.NodeView) {
-			n.Liveness, n.Synced = tt.liveness, false
+			n.Liveness = tt.liveness
+			n.Synced = false
 		}))
 		r.wantRoute("atm", worstRank)
 		r.equal(name, r.phasesAround(tt.want), []Phase{Draining, Stopped})
@@ -78,7 +79,9 @@ func TestWithdrawingWaitsForTheReadBack(t *testing.T) {
 			r := coldRig(t, threeNodes(pos("self, peer"), atm("self, peer", "vip: {bind: "+tt.bind+"}")), Options{}) // pos stays undecided
 			r.send(r.checksAre("web", checks.Up), session(true))
 			r.wait(time.Minute)
-			r.stalled, r.journal, tt.readBack.Service = true, nil, "atm"
+			r.stalled = true
+			r.journal = nil
+			tt.readBack.Service = "atm"
 			r.send(StopRequested{}, StopRequested{}, ExportsChanged{atmVIP: tt.readBack})
 			if tt.remains == "" {
 				r.equal("phase", r.Phase(), Stopped)

@@ -31,12 +31,15 @@ func (s *service) handsOver() bool {
 
 // advanceTakeover runs after the handover, and gives a tentative route its rank.
 func (s *service) advanceTakeover(probes bool) {
-	f, plan := &s.takeover, &s.plan
+	f := &s.takeover
+	plan := &s.plan
 	if plan.Verdict == services.Undecided {
 		return
 	}
-	old, elected := f.Machine, plan.Verdict == services.Announce && !plan.Degraded
-	f.Machine, f.losesByMED = takeover.Machine{}, false
+	old := f.Machine
+	elected := plan.Verdict == services.Announce && !plan.Degraded
+	f.Machine = takeover.Machine{}
+	f.losesByMED = false
 	if elected && probes && !s.view.DNSOnly() {
 		contender := s.view.PeerState(old.Displaced())
 		in := takeover.Input{
@@ -122,5 +125,6 @@ func (s *service) mustWinTie() bool {
 // describe adds to what this node says about itself.
 func (f *takeoverState) describe(state *services.State) {
 	state.Tentative = f.Mode == takeover.Tentative || f.Unselected
-	state.Takeover, state.TookOverFrom = f.Level, f.From
+	state.Takeover = f.Level
+	state.TookOverFrom = f.From
 }

@@ -38,19 +38,23 @@ func (s *service) describeTerm(state *services.State) {
 // updateTerm gives a node that starts to announce a term after all others, so that of two active
 // nodes the earlier is known. Script: term-exceeds-peers.
 func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View) {
-	t, announcing := &s.term, s.act.Announcing()
+	t := &s.term
+	announcing := s.act.Announcing()
 	// The victim of a drill keeps its seniority as it returns, which is all that failback never goes by.
 	if s.state.Displaced && s.view.Model.Rules.Failback == services.FailbackNever {
 		t.initial = false
 	} else if announcing && !wasAnnouncing {
-		highest, initial := t.number, t.number == 0
+		highest := t.number
+		initial := t.number == 0
 		for node, each := range views {
 			state := each.Services[s.view.Name]
 			// Announcers that start together share a term, so that the takeover order ranks them, and not who came first.
 			startedTogether := state.Young && s.plan.Candidate(node).Chosen
-			highest, initial = max(highest, state.Term), initial && (state.Term == 0 || startedTogether)
+			highest = max(highest, state.Term)
+			initial = initial && (state.Term == 0 || startedTogether)
 		}
-		t.number, t.initial = highest+1, initial
+		t.number = highest + 1
+		t.initial = initial
 		if initial {
 			t.number = 1
 		}
@@ -73,7 +77,8 @@ func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View)
 // as long as that node did. Script: second-announcer-takes-over.
 func (s *service) outlastTerm(displaced uint64) {
 	if s.term.number <= displaced {
-		s.term.number, s.term.initial = displaced+1, false
+		s.term.number = displaced + 1
+		s.term.initial = false
 	}
 }
 
@@ -109,7 +114,9 @@ func (s *service) yieldIfSuperseded() {
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
 		if s.view.SameScope(peer) && state.Supersedes(s.view.Node.Self(), &own, len(s.view.Model.Conf.Order)) {
-			s.term.number, s.term.initial, s.contact.wasActive = s.highestTerm()+1, false, false
+			s.term.number = s.highestTerm() + 1
+			s.term.initial = false
+			s.contact.wasActive = false
 			s.restartHoldDown()
 		}
 	}

@@ -33,7 +33,8 @@ func TestPausedNodeYieldsToASuccessorOrAnOlderPeer(t *testing.T) {
 
 func TestSupersededNodeTakesALaterTerm(t *testing.T) {
 	for from, want := range map[string]uint64{"self": 6, "far": 1} {
-		r, successor := activeRig(t), activeIn(5)
+		r := activeRig(t)
+		successor := activeIn(5)
 		successor.TookOverFrom = from
 		r.send(r.says("peer", "atm", successor))
 		got := r.published("atm")
@@ -43,7 +44,8 @@ func TestSupersededNodeTakesALaterTerm(t *testing.T) {
 
 func TestOnlyTheFirstAnnouncerIsYoung(t *testing.T) {
 	youngButFailed := failedPeer
-	youngButFailed.Term, youngButFailed.Young = 1, true
+	youngButFailed.Term = 1
+	youngButFailed.Young = true
 	for term, peer := range map[uint64]cluster.ServiceState{1: healthyStandby(), 2: youngButFailed} {
 		r := coldRig(t, threeNodes(atm("self, peer")), Options{})
 		r.send(r.says("peer", "atm", peer), r.checksAre("", checks.Up), session(true))
@@ -63,7 +65,8 @@ func TestHoldFollowsTheRoute(t *testing.T) {
 
 func TestRightToResume(t *testing.T) {
 	unexported, stuck := activeIn(9), activeIn(9)
-	unexported.Places, stuck.Fitness = 0, services.Stuck
+	unexported.Places = 0
+	stuck.Fitness = services.Stuck
 	for name, tt := range map[string]struct {
 		peer cluster.ServiceState
 		want bool

@@ -29,7 +29,8 @@ type egressGroup struct {
 }
 
 func (e *egressTable) regroup(vips []*target, settings Settings) {
-	previous, byKey := e.byKey, map[string]*egressGroup{}
+	previous := e.byKey
+	byKey := map[string]*egressGroup{}
 	*e = egressTable{byKey: byKey}
 	for _, t := range vips {
 		key := fmt.Sprint(t.address.Is4(), settings.VIPs[t.VIP].Routers, settings.VIPs[t.VIP].IGP)
@@ -67,10 +68,13 @@ func (e *egressTable) gatewaysTo(address netip.Addr) []Gateway {
 // refreshGateways asks the network without holding the lock, so that answers are not delayed.
 func (p *Prober) refreshGateways(now time.Time) {
 	p.mu.Lock()
-	age, groups, settings := now.Sub(p.egress.resolvedAt), p.egress.groups, p.settings
+	age := now.Sub(p.egress.resolvedAt)
+	groups := p.egress.groups
+	settings := p.settings
 	due := age >= gatewayLifetime || p.egress.stale && age >= gatewayRetry
 	if due {
-		p.egress.resolvedAt, p.egress.stale = now, false
+		p.egress.resolvedAt = now
+		p.egress.stale = false
 	}
 	p.mu.Unlock()
 	if !due {
@@ -80,7 +84,8 @@ func (p *Prober) refreshGateways(now time.Time) {
 		gateways, complete := p.opts.Network.Gateways(group.first, settings)
 		if network, ok := p.opts.Network.(FallbackNetwork); ok && p.needsFallback(group) {
 			fallback, resolved := network.FallbackGateways(group.first, settings)
-			gateways, complete = withFallback(gateways, fallback), complete && resolved
+			gateways = withFallback(gateways, fallback)
+			complete = complete && resolved
 		}
 		p.updateGroup(group, gateways, complete)
 	}

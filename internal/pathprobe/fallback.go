@@ -36,7 +36,8 @@ const (
 // noteLoss starts the use of the fallback gateways.
 func (e *egressTable) noteLoss(group *egressGroup) {
 	if group.forwarding == forwardingUnknown {
-		group.forwarding, e.stale = forwardingDoubted, true
+		group.forwarding = forwardingDoubted
+		e.stale = true
 	}
 }
 
@@ -96,9 +97,11 @@ func (h *Host) clientLinks(egress Egress) (links []int) {
 func hopsTowards(vip netip.Prefix, routes []netlink.Route, links []int, settings Settings) []Gateway {
 	nodes := slices.Collect(maps.Values(settings.Nodes))
 	unfit := func(g Gateway) bool { return !slices.Contains(links, g.Interface) || slices.Contains(nodes, g.Address) }
-	best, longest := map[Gateway]bool{}, -1
+	best := map[Gateway]bool{}
+	longest := -1
 	for i := range routes {
-		hops, destination := slices.DeleteFunc(nextHops(&routes[i]), unfit), ipaddr.PrefixOf(routes[i].Dst)
+		hops := slices.DeleteFunc(nextHops(&routes[i]), unfit)
+		destination := ipaddr.PrefixOf(routes[i].Dst)
 		length := -1
 		if destination.Contains(vip.Addr()) {
 			length = destination.Bits()
@@ -107,7 +110,8 @@ func hopsTowards(vip netip.Prefix, routes []netlink.Route, links []int, settings
 			continue
 		}
 		if length > longest {
-			best, longest = map[Gateway]bool{}, length
+			best = map[Gateway]bool{}
+			longest = length
 		}
 		for _, hop := range hops {
 			best[hop] = true

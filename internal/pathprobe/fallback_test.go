@@ -59,7 +59,8 @@ func TestFallbackHops(t *testing.T) {
 		}
 		return netlink.Route{Dst: network, Gw: net.ParseIP(gateway), LinkIndex: link}
 	}
-	byDefault, clients := route("0.0.0.0/0", "10.1.0.254", uplink), route("10.2.0.0/16", "10.1.0.252", uplink)
+	byDefault := route("0.0.0.0/0", "10.1.0.254", uplink)
+	clients := route("10.2.0.0/16", "10.1.0.252", uplink)
 	elsewhere := route("0.0.0.0/0", "10.9.9.254", management)
 	settings := Settings{Nodes: testNodes, VIPs: map[netip.Prefix]Egress{testVIP: {}}}
 	for name, c := range map[string]struct {

@@ -44,9 +44,11 @@ func (s *flowSet) next(self string) (f *flow, port uint16) {
 
 // longestIdle avoids two probes in a row that return to this host, because they only delay the test of the others.
 func (s *flowSet) longestIdle(self string) int {
-	returned, best := s.flows[s.current].node == self, s.current
+	returned := s.flows[s.current].node == self
+	best := s.current
 	for i := range s.flows {
-		f, b := &s.flows[i], &s.flows[best]
+		f := &s.flows[i]
+		b := &s.flows[best]
 		switch {
 		case returned && (f.node == self) != (b.node == self):
 			if b.node == self {
@@ -92,6 +94,8 @@ func (f *flow) recordSYN(sent uint64) (retransmission bool) {
 	case !retransmission:
 		f.sequence += sequenceStep
 	}
-	f.lastUsed, f.pending, f.failing = sent, true, true
+	f.lastUsed = sent
+	f.pending = true
+	f.failing = true
 	return retransmission
 }

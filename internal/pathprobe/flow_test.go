@@ -32,7 +32,8 @@ func TestDeadMemberOfASharedVIPIsLost(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			// Only one flow reaches the other member, and the fault begins in every phase of the rotation.
 			for phase := range 2 * flowsPerPath {
-				reply, replies := Accept, true
+				reply := Accept
+				replies := true
 				a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) {
 					if syn.ClientPort == firstClientPort+5 {
 						return reply, replies
@@ -43,13 +44,15 @@ func TestDeadMemberOfASharedVIPIsLost(t *testing.T) {
 				a.expectService(t, "both work", ServiceResult{Answered: https, Returned: true})
 				a.run(5*time.Second+time.Duration(phase)*steadyInterval, b)
 				a.expectNoChange(t)
-				reply, replies = Refuse, fault.replies
+				reply = Refuse
+				replies = fault.replies
 				a.run(2500*time.Millisecond, b)
 				dead := ServiceResult{Lost: https, Confirmed: https, Refused: fault.refused}
 				a.expectService(t, "one is dead", dead)
 				a.run(10*time.Second, b)
 				a.expectNoChange(t)
-				reply, replies = Request, true
+				reply = Request
+				replies = true
 				a.run(steadyInterval, b)
 				a.expectService(t, "it has withdrawn", ServiceResult{Returned: true})
 			}
@@ -134,7 +137,8 @@ func (l *lossyListener) reset(packet ServicePacket) {
 func TestLossOfSomePacketsIsNotConfirmed(t *testing.T) {
 	for name, listener := range map[string]lossyListener{"a fifth of all": {loss: 0.2, resetLoss: 0.2}, "every reset": {resetLoss: 1}} {
 		for _, shared := range []bool{false, true} {
-			listener.rand, listener.open = rand.New(rand.NewPCG(1, 2)), map[uint16]uint32{}
+			listener.rand = rand.New(rand.NewPCG(1, 2))
+			listener.open = map[uint16]uint32{}
 			a, b := newFlowProber(shared, listener.syn)
 			a.onReset = listener.reset
 			a.SetRates(map[netip.Prefix]Rate{testVIP: Fast})

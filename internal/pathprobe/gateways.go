@@ -28,7 +28,8 @@ func (h *Host) Gateways(vip netip.Prefix, settings Settings) (gateways []Gateway
 	complete = len(hops) == len(egress.Routers)
 	if egress.IGP {
 		neighbours := h.igpGateways(vip, settings)
-		hops, complete = append(hops, neighbours...), complete && len(neighbours) > 0
+		hops = append(hops, neighbours...)
+		complete = complete && len(neighbours) > 0
 	}
 	gateways, resolved := h.resolve(hops, vip, settings)
 	return gateways, complete && resolved
@@ -73,7 +74,8 @@ func (h *Host) igpGateways(vip netip.Prefix, settings Settings) []Gateway {
 		return nil
 	}
 	nodes := slices.Collect(maps.Values(settings.Nodes))
-	learned, most := map[Gateway]int{}, 0
+	learned := map[Gateway]int{}
+	most := 0
 	var covering []Gateway
 	longest := -1
 	for i := range routes {
@@ -93,7 +95,8 @@ func (h *Host) igpGateways(vip netip.Prefix, settings Settings) []Gateway {
 				most = max(most, learned[hop])
 			}
 		case covers && destination.Bits() > longest:
-			covering, longest = hops, destination.Bits()
+			covering = hops
+			longest = destination.Bits()
 		}
 	}
 	if most == 0 {

@@ -118,9 +118,13 @@ func (h *Host) listen() error {
 
 // listenUDP shares the port if another VRF needs it too: a socket of the default VRF would block it in all.
 func listenUDP(ipv4 bool, port uint16, in vrf.Name, shared bool) (*net.UDPConn, error) {
-	network, level, destinationOption := "udp6", unix.SOL_IPV6, unix.IPV6_RECVORIGDSTADDR
+	network := "udp6"
+	level := unix.SOL_IPV6
+	destinationOption := unix.IPV6_RECVORIGDSTADDR
 	if ipv4 {
-		network, level, destinationOption = "udp4", unix.SOL_IP, unix.IP_RECVORIGDSTADDR
+		network = "udp4"
+		level = unix.SOL_IP
+		destinationOption = unix.IP_RECVORIGDSTADDR
 	}
 	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		return rawsock.Control(raw, func(fd int) error {

@@ -57,7 +57,8 @@ func (c *codec) setKeys(keys [][]byte) {
 	if slices.EqualFunc(c.keys, keys, bytes.Equal) {
 		return
 	}
-	c.keys, c.macs = keys, nil
+	c.keys = keys
+	c.macs = nil
 	for _, key := range keys {
 		derived := authenticate(hmac.New(sha256.New, key), []byte("rhid path probe\x00"+c.cluster))
 		c.macs = append(c.macs, hmac.New(sha256.New, derived))

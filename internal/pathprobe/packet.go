@@ -36,7 +36,8 @@ func buildPacket(from, to netip.Addr, sourcePort, port uint16, payload []byte) [
 }
 
 func withIPHeader(from, to netip.Addr, protocol uint16, payload []byte) []byte {
-	length, addresses := uint16(len(payload)), slices.Concat(from.AsSlice(), to.AsSlice())
+	length := uint16(len(payload))
+	addresses := slices.Concat(from.AsSlice(), to.AsSlice())
 	if to.Is6() {
 		return slices.Concat(appendWords(nil, 0x6000, 0, length, protocol<<8|hopLimit), addresses, payload)
 	}
@@ -55,9 +56,13 @@ func buildServicePacket(from netip.Addr, s ServicePacket) []byte {
 	if s.Port == 0 {
 		return buildEcho(from, s)
 	}
-	sequence, flags, options := s.Sequence, uint16(capture.SYN), []uint16{optionMSS, segmentSize}
+	sequence := s.Sequence
+	flags := uint16(capture.SYN)
+	options := []uint16{optionMSS, segmentSize}
 	if s.Kind == Abort {
-		sequence, flags, options = sequence+1, capture.RST, nil
+		sequence = sequence + 1
+		flags = capture.RST
+		options = nil
 	}
 	tcp := binary.BigEndian.AppendUint32(appendWords(nil, s.ClientPort, s.Port), sequence)
 	size := uint16(capture.TCPHeader + 2*len(options))

@@ -99,7 +99,9 @@ func (p *Prober) Configure(settings Settings) {
 		t.address, vips = probeAddress(vip), append(vips, t)
 		p.vipAt[t.address] = t
 		if egress := settings.VIPs[vip]; !slices.Equal(t.ports, egress.Ports) || t.shared != egress.Shared {
-			t.ports, t.shared, t.service = egress.Ports, egress.Shared, nil
+			t.ports = egress.Ports
+			t.shared = egress.Shared
+			t.service = nil
 			p.setGateways(t, t.gateways())
 		}
 	}
@@ -128,7 +130,8 @@ func (p *Prober) Configure(settings Settings) {
 	// Each batch should sample the VIPs of every node, so that the loss of a site shows at once.
 	rand.New(rand.NewPCG(binary.BigEndian.Uint64(p.id[:]), 0)).Shuffle(len(vips), reflect.Swapper(vips))
 	p.schedule.enqueue(peers...)
-	p.schedule.vips, p.schedule.peers = rotation{targets: vips}, rotation{targets: peers}
+	p.schedule.vips = rotation{targets: vips}
+	p.schedule.peers = rotation{targets: peers}
 }
 
 // ipv6SelfTest is a target on a node with VIPs of both families, whose uplink is otherwise probed over IPv4.
@@ -248,7 +251,8 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 		p.schedule.enqueue(p.schedule.peers.targets...)
 		p.egress.stale = true
 	}
-	changed, limits := p.expireArrivals(t, now), t.lossLimits(p.settings.LossTime)
+	changed := p.expireArrivals(t, now)
+	limits := t.lossLimits(p.settings.LossTime)
 	for path := range t.probedPaths {
 		changed = path.judge(limits) || changed
 		path.recordProbe(now)
@@ -329,7 +333,8 @@ func (p *Prober) recordAnswer(nonce uint64, node string, uplink netip.Addr) {
 }
 
 func (p *Prober) recordArrival(sent probe, node string) {
-	t, previous := sent.target, sent.path.node
+	t := sent.target
+	previous := sent.path.node
 	recovered := t.result.Lost && (t.Kind == ToNode || t.Node == p.opts.Self && !t.VIP.IsValid())
 	changed := sent.path.recordAnswer(sent.sequence, node)
 	if t.Kind == ToVIP && node != anyProxy {
@@ -373,10 +378,12 @@ func (p *Prober) updateResult(t *target) {
 	if sameRoute && result.Confirmed == t.result.Confirmed && result.Service == t.result.Service && result.Troubles == t.result.Troubles {
 		return
 	}
-	routeChanged, serviceFailed := !sameRoute && (t.result.Lost || t.result.Nodes != nil), result.Service.Lost&t.result.Service.Answered != 0
+	routeChanged := !sameRoute && (t.result.Lost || t.result.Nodes != nil)
+	serviceFailed := result.Service.Lost&t.result.Service.Answered != 0
 	if t.rate == Steady && (routeChanged || serviceFailed) {
 		p.schedule.surprises++
 	}
-	t.result, p.results[t.Target] = result, result
+	t.result = result
+	p.results[t.Target] = result
 	async.Signal(p.changed)
 }

@@ -38,9 +38,11 @@ type node struct {
 func newNode(name, key string, rate Rate, vips ...netip.Prefix) *node {
 	n := &node{keys: [][]byte{[]byte(key)}, now: time.Unix(1e9, 0), results: map[Target]Result{}}
 	n.Prober = New(Options{Cluster: "c", Self: name, Keys: func() [][]byte { return n.keys }, Network: n, Log: slog.New(slog.DiscardHandler)})
-	settings, rates := Settings{Nodes: testNodes, VIPs: map[netip.Prefix]Egress{}, LossTime: 2 * time.Second}, map[netip.Prefix]Rate{}
+	settings := Settings{Nodes: testNodes, VIPs: map[netip.Prefix]Egress{}, LossTime: 2 * time.Second}
+	rates := map[netip.Prefix]Rate{}
 	for _, vip := range vips {
-		settings.VIPs[vip], rates[vip] = Egress{IGP: true}, rate
+		settings.VIPs[vip] = Egress{IGP: true}
+		rates[vip] = rate
 	}
 	n.Configure(settings)
 	n.SetRates(rates)
@@ -165,7 +167,8 @@ func TestReplayedAndForgedDatagramsChangeNothing(t *testing.T) {
 
 func TestProbesSurviveAKeyRotation(t *testing.T) {
 	a, b := newNode("a", "old", Steady, testVIP), newNode("b", "old", Off)
-	a.keys, b.keys = [][]byte{[]byte("new"), []byte("old")}, [][]byte{[]byte("old"), []byte("new")}
+	a.keys = [][]byte{[]byte("new"), []byte("old")}
+	b.keys = [][]byte{[]byte("old"), []byte("new")}
 	b.run(time.Second, nil)
 	a.run(2*time.Second, b)
 	a.expect(t, "halfway", reachesB)
@@ -192,7 +195,8 @@ func TestLongRoundTripDoesNotSustainRetries(t *testing.T) {
 	a, b := newNode("a", "key", Steady, testVIP), newNode("b", "key", Off)
 	a.run(500*time.Millisecond, nil) // starts the retries
 	const roundTrip = 120 * time.Millisecond
-	start, probes := a.now, 0
+	start := a.now
+	probes := 0
 	inFlight := map[time.Duration][]datagram{}
 	for elapsed := time.Duration(0); elapsed < 5*time.Second; elapsed += 10 * time.Millisecond {
 		b.deliverAll(inFlight[elapsed])

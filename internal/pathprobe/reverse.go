@@ -33,12 +33,14 @@ func (p *Prober) SetReverse(routers map[netip.Prefix][]netip.Addr) {
 }
 
 func (p *Prober) addReverse(key Target) {
-	all, vip := &p.schedule.reverse, p.targets[Target{VIP: key.VIP}]
+	all := &p.schedule.reverse
+	vip := p.targets[Target{VIP: key.VIP}]
 	exists := slices.ContainsFunc(all.targets, func(t *target) bool { return t.Target == key })
 	if exists || vip == nil || len(all.targets) >= maxReverse || key.Router.BitLen() != vip.address.BitLen() {
 		return
 	}
-	t, gateways := &target{Target: key, address: key.Router, rate: Steady}, vip.gateways()
+	t := &target{Target: key, address: key.Router, rate: Steady}
+	gateways := vip.gateways()
 	for i := range gateways {
 		gateways[i].Source = vip.address
 	}

@@ -9,7 +9,8 @@ import (
 )
 
 func TestReverseProbeFollowsTheRoutersReplies(t *testing.T) {
-	router, replies := netip.MustParseAddr("10.2.1.254"), true
+	router := netip.MustParseAddr("10.2.1.254")
+	replies := true
 	a, b := newNode("a", "key", Steady, testVIP), newNode("b", "key", Off)
 	a.server = func(request ServicePacket) (PacketKind, bool) { return Accept, replies && request.Server == router }
 	expect := func(when string, want bool) {
@@ -36,7 +37,8 @@ func TestReverseProbeFollowsTheRoutersReplies(t *testing.T) {
 }
 
 func TestReverseProbesAreBounded(t *testing.T) {
-	a, routers := newNode("a", "key", Off, manyVIPs()...), map[netip.Prefix][]netip.Addr{}
+	a := newNode("a", "key", Off, manyVIPs()...)
+	routers := map[netip.Prefix][]netip.Addr{}
 	for _, vip := range manyVIPs() {
 		routers[vip] = []netip.Addr{netip.MustParseAddr("10.2.1.254")}
 	}

@@ -12,12 +12,14 @@ import (
 // partitioned returns two nodes that know each other's uplinks, and whose own addresses no longer reach each other.
 func partitioned() (a, b *node) {
 	a, b = newNode("a", "key", Steady, testVIP), newNode("b", "key", Off, testVIP)
-	a.uplink, b.uplink = netip.MustParseAddr("10.1.0.1"), netip.MustParseAddr("10.1.0.2")
+	a.uplink = netip.MustParseAddr("10.1.0.1")
+	b.uplink = netip.MustParseAddr("10.1.0.2")
 	b.run(time.Second, a)
 	a.run(time.Second, b)
 	b.run(time.Second, a)
 	direct := func(g Gateway) bool { return g == Gateway{} }
-	a.drops, b.drops = direct, direct
+	a.drops = direct
+	b.drops = direct
 	return a, b
 }
 

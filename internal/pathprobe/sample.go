@@ -76,12 +76,14 @@ func (p *Prober) sampleProbes(now time.Time) (batch []datagram) {
 	t := p.targets[Target{VIP: round.vip}]
 	paths := slices.DeleteFunc(slices.Clone(t.paths), func(p *path) bool { return p.lost })
 	if round.sent >= SampleSize || len(paths) == 0 {
-		p.results[Target{Kind: Sampled, VIP: round.vip}], p.sampler.round = Result{Sample: round.Sample}, nil
+		p.results[Target{Kind: Sampled, VIP: round.vip}] = Result{Sample: round.Sample}
+		p.sampler.round = nil
 		async.Signal(p.changed)
 		return nil
 	}
 	for range sampleBudget {
-		gateway, nonce := paths[round.sent%len(paths)].gateway, rand.Uint64()
+		gateway := paths[round.sent%len(paths)].gateway
+		nonce := rand.Uint64()
 		gateway.SourcePort = uint16(firstSamplePort + round.sent)
 		round.pending[nonce] = true
 		round.sent++

@@ -69,7 +69,8 @@ func (r *rotation) take(due []*target, budget int) []*target {
 		t := r.targets[r.next]
 		r.next = (r.next + 1) % len(r.targets)
 		if t.rate != Off && !t.queued {
-			due, budget = append(due, t), budget-len(t.paths)
+			due = append(due, t)
+			budget = budget - len(t.paths)
 		}
 	}
 	return due
@@ -102,7 +103,8 @@ func (s *schedule) takeQueued(due []*target) []*target {
 		if t.retry && !t.awaitsAnswer() { // the answer was only late
 			continue
 		}
-		due, budget = append(due, t), budget-len(t.paths)
+		due = append(due, t)
+		budget = budget - len(t.paths)
 	}
 	return due
 }
@@ -146,7 +148,8 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	}
 	if !now.Before(s.nextGeneration) {
 		p.inFlight = [2]map[uint64]probe{make(map[uint64]probe, len(p.inFlight[0])), p.inFlight[0]}
-		s.surprises, s.nextGeneration = 0, now.Add(generation)
+		s.surprises = 0
+		s.nextGeneration = now.Add(generation)
 	}
 	for _, t := range s.previous {
 		if !t.queued && (t.rate >= Fast || t.awaitsAnswer()) {
@@ -167,7 +170,8 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	if len(s.queue) == 0 && s.nextSteady.After(next) {
 		next = s.nextSteady
 	}
-	s.previous, s.nextTick = s.takeQueued(due), next
+	s.previous = s.takeQueued(due)
+	s.nextTick = next
 	for _, t := range s.previous {
 		batch = p.appendProbes(batch, t, now)
 	}

@@ -24,7 +24,8 @@ func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagr
 	case path.flows != nil:
 		f, port := path.flows.next(p.opts.Self)
 		retransmission := f.recordSYN(path.sent)
-		request.ClientPort, request.Sequence = port, f.sequence
+		request.ClientPort = port
+		request.Sequence = f.sequence
 		if retransmission {
 			abort := request
 			abort.Kind = Abort
@@ -124,7 +125,8 @@ func (p *Prober) recordPeerRequest(request ServicePacket) {
 func (p *Prober) expireArrivals(t *target, now time.Time) (changed bool) {
 	a := &t.arrivals
 	if a.unseen {
-		a.unseen, a.at = false, now
+		a.unseen = false
+		a.at = now
 	}
 	if !a.recent || now.Sub(a.at) < p.arrivalTimeout(t) {
 		return false

@@ -37,7 +37,8 @@ func (n *node) expectService(t *testing.T, when string, want ServiceResult) {
 
 func TestServiceResultFollowsThePorts(t *testing.T) {
 	answers := map[uint16]PacketKind{0: Accept, 443: Accept, 8583: Accept}
-	a, b := newServiceProber(answers), newNode("b", "key", Off)
+	a := newServiceProber(answers)
+	b := newNode("b", "key", Off)
 	a.run(time.Second, b)
 	a.expectService(t, "at rest, without echo requests", ServiceResult{Answered: https | iso8583})
 	delete(answers, 443)
@@ -62,12 +63,14 @@ func expectAborts(t *testing.T, answer PacketKind) {
 	t.Helper()
 	a := newServiceProber(map[uint16]PacketKind{443: answer, 8583: Refuse})
 	a.run(time.Second, newNode("b", "key", Off))
-	open, sequences := map[uint32]bool{}, map[uint32]bool{}
+	open := map[uint32]bool{}
+	sequences := map[uint32]bool{}
 	for _, packet := range a.services {
 		if packet.Kind == Abort && !open[packet.Sequence] || packet.Kind == Request && sequences[packet.Sequence] {
 			t.Fatalf("unexpected %+v", packet)
 		}
-		open[packet.Sequence], sequences[packet.Sequence] = packet.Kind == Request && packet.Port == 443, true
+		open[packet.Sequence] = packet.Kind == Request && packet.Port == 443
+		sequences[packet.Sequence] = true
 	}
 	if len(sequences) == 0 || slices.Contains(slices.Collect(maps.Values(open)), true) {
 		t.Errorf("handshakes that are still open: %v", open)
@@ -79,7 +82,8 @@ func TestForgedAnswersToServiceProbesChangeNothing(t *testing.T) {
 	a.run(3*time.Second, newNode("b", "key", Off))
 	for _, request := range slices.Clone(a.services) {
 		request.Kind = Accept
-		guessed, foreign := request, request
+		guessed := request
+		foreign := request
 		guessed.Sequence++
 		foreign.Server = testNodes["b"]
 		a.DeliverService(guessed)
@@ -90,7 +94,8 @@ func TestForgedAnswersToServiceProbesChangeNothing(t *testing.T) {
 
 func TestSYNProxyProvesNothing(t *testing.T) {
 	answers := map[uint16]PacketKind{443: Accept, 8583: Accept}
-	a, b := newServiceProber(answers), newNode("b", "key", Off)
+	a := newServiceProber(answers)
+	b := newNode("b", "key", Off)
 	a.run(time.Second, b)
 	answers[443] = Proxy
 	a.run(time.Second, b)
@@ -102,7 +107,8 @@ func TestSYNProxyProvesNothing(t *testing.T) {
 }
 
 func TestReceivedFollowsTheProbesOfOtherNodes(t *testing.T) {
-	a, b := newServiceProber(map[uint16]PacketKind{443: Request, 8583: Request}), newNode("b", "key", Off)
+	a := newServiceProber(map[uint16]PacketKind{443: Request, 8583: Request})
+	b := newNode("b", "key", Off)
 	a.run(time.Second, b)
 	a.expectService(t, "its own probes", ServiceResult{Returned: true})
 	a.DeliverService(ServicePacket{Server: testVIP.Addr(), ClientPort: firstClientPort})

@@ -83,7 +83,9 @@ func (p *path) judge(limits lossLimits) (changed bool) {
 		return false
 	}
 	p.confirmed = p.sentAt.Sub(p.firstSent)+fastInterval >= limits.time
-	changed, p.node, p.lost = p.confirmed || !p.lost, "", true
+	changed = p.confirmed || !p.lost
+	p.node = ""
+	p.lost = true
 	if p.flows != nil {
 		p.flows.forgetAnswers()
 	}
@@ -95,12 +97,18 @@ func (p *path) recordProbe(now time.Time) {
 		p.firstSent = now
 	}
 	p.sent++
-	p.sentAt, p.waiting = now, true
+	p.sentAt = now
+	p.waiting = true
 }
 
 func (p *path) recordAnswer(sequence uint64, node string) (changed bool) {
 	changed = p.node != node
-	p.answered, p.waiting, p.node, p.lost, p.confirmed, p.refused = sequence, false, node, false, false, false
+	p.answered = sequence
+	p.waiting = false
+	p.node = node
+	p.lost = false
+	p.confirmed = false
+	p.refused = false
 	return changed
 }
 
@@ -118,7 +126,8 @@ func (p *path) recordReply(reply ServicePacket, node string) (changed bool) {
 		return false
 	}
 	changed = f.node != node
-	f.node, f.failing = node, false
+	f.node = node
+	f.failing = false
 	return changed
 }
 
@@ -176,7 +185,8 @@ func (t *target) setGateways(gateways []Gateway) {
 		}
 		return p
 	}
-	t.paths, t.service = nil, nil
+	t.paths = nil
+	t.service = nil
 	var firstPort uint16 = firstClientPort
 	for _, gateway := range gateways {
 		t.paths = append(t.paths, keep(gateway, 0))
@@ -197,7 +207,8 @@ func (t *target) probedPaths(yield func(*path) bool) {
 	doubted := !slices.ContainsFunc(t.paths, func(p *path) bool { return !p.waiting || p.sent-p.answered < doubtThreshold })
 	for _, p := range t.service {
 		if p.probes == Echo && doubted && !p.waiting && p.node == "" {
-			p.sent, p.waiting = p.sent+doubtThreshold, true
+			p.sent = p.sent + doubtThreshold
+			p.waiting = true
 			p.firstSent = t.paths[0].firstSent
 		}
 		if (p.probes != Echo || doubted) && !yield(p) {
@@ -226,7 +237,8 @@ func (t *target) awaitsAnswer() bool {
 func (t *target) summarise(self string) Result {
 	result := Result{Lost: len(t.paths) > 0, Confirmed: len(t.paths) > 0 && t.Kind == ToVIP}
 	for _, p := range t.paths {
-		result.Lost, result.Confirmed = result.Lost && p.lost, result.Confirmed && p.confirmed
+		result.Lost = result.Lost && p.lost
+		result.Confirmed = result.Confirmed && p.confirmed
 		if p.node != "" && !slices.Contains(result.Nodes, p.node) {
 			result.Nodes = append(result.Nodes, p.node)
 		}
@@ -235,7 +247,8 @@ func (t *target) summarise(self string) Result {
 	if result.Lost && t.Kind == ToVIP {
 		result.Routers = t.routers()
 	}
-	result.Service, result.Troubles = t.summariseService(self), t.troubles
+	result.Service = t.summariseService(self)
+	result.Troubles = t.troubles
 	return result
 }
 
@@ -262,7 +275,8 @@ func (t *target) summariseService(self string) ServiceResult {
 		}
 	}
 	service.Lost &^= notLost
-	service.Confirmed, service.Refused = service.Lost&^notConfirmed, service.Refused&service.Lost
+	service.Confirmed = service.Lost &^ notConfirmed
+	service.Refused = service.Refused & service.Lost
 	service.Proxied &^= service.Answered
 	return service
 }

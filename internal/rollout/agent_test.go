@@ -34,7 +34,8 @@ type session struct {
 // startSession must be called in a synctest bubble.
 func startSession(t *testing.T, dir string, preflight func(*config.Config, string) error) *session {
 	s := &session{t: t, dir: dir, before: single + "control: {socket: " + dir + "/s}\n", ended: make(chan error, 1)}
-	path, after := dir+"/rhid.yaml", []byte(strings.Replace(s.before, "atm", "pos", 1))
+	path := dir + "/rhid.yaml"
+	after := []byte(strings.Replace(s.before, "atm", "pos", 1))
 	write(t, path, s.before)
 	cfg, err := config.Parse(path, after, nil)
 	must(t, err)
@@ -137,7 +138,8 @@ func TestPathOfTheDaemonIsVerified(t *testing.T) {
 }
 
 func TestDecisionsUseCodes(t *testing.T) {
-	oldRefusal, lacks := errors.New("vrf cannot change at run time: restart the daemon"), []string{"/etc/rhid/token"}
+	oldRefusal := errors.New("vrf cannot change at run time: restart the daemon")
+	lacks := []string{"/etc/rhid/token"}
 	namesFile := errors.New("open /etc/rhid/token: no such file")
 	oldFailure := []string{"service atm fails on this node with the new configuration: refused"}
 	for name, c := range map[string]struct{ got, want bool }{

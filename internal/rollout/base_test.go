@@ -39,7 +39,8 @@ func TestFileThatAnOlderReleaseFetched(t *testing.T) {
 		}
 		r := Rollout{File: t.TempDir() + "/rhid.yaml", Who: "me", files: asFiles(c.file), nodes: []*node{{host: host}}}
 		var plan Plan
-		got, err := "accepted", r.checkAge(&plan)
+		got := "accepted"
+		err := r.checkAge(&plan)
 		if err != nil {
 			got = "refused"
 		} else if plan.Losses != nil {
@@ -73,7 +74,9 @@ func TestFetchKeepsTheLinesAroundAMark(t *testing.T) {
 	service := func(name, vip string) string {
 		return "  - {name: " + name + ", vips: [" + vip + "], via: [kernel], check: {type: interface, device: lo}}"
 	}
-	atm, pos, web := service("atm", "10.255.0.10/32"), service("pos", "10.255.0.11/32"), service("web", "10.255.0.12/32")
+	atm := service("atm", "10.255.0.10/32")
+	pos := service("pos", "10.255.0.11/32")
+	web := service("web", "10.255.0.12/32")
 	fetched := marked(head+atm+"\n", "noon")
 	above := func(line string) string { return strings.Replace(fetched, "# Fetched", line+"\n# Fetched", 1) }
 	for name, running := range map[string]string{

@@ -36,7 +36,8 @@ type disk struct {
 
 // belongsToDaemon reports whether the daemon may have made the entries of a directory.
 func (d disk) belongsToDaemon(dir fs.FileInfo, daemon *state.Owner) bool {
-	mode, owner := dir.Mode(), ownerOf(dir)
+	mode := dir.Mode()
+	owner := ownerOf(dir)
 	writableByAll := mode&0o002 != 0 && mode&fs.ModeSticky == 0
 	writableByDaemon := daemon != nil && (owner.UID == daemon.UID || (owner.GID == daemon.GID && mode&0o020 != 0))
 	return writableByAll || writableByDaemon || slices.ContainsFunc(d.daemonDirs, func(path string) bool {
@@ -91,7 +92,8 @@ func (d disk) followOperatorLinks(path string) (dir, rest string, err error) {
 		case d.belongsToDaemon(info, daemon):
 			return next, below, nil
 		default:
-			dir, rest = next, below
+			dir = next
+			rest = below
 		}
 	}
 	return "", "", &fs.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
@@ -155,7 +157,8 @@ func (d disk) put(f file) error {
 		return err
 	}
 	defer root.Close()
-	mode, owner := fs.FileMode(0o640), daemonOwner()
+	mode := fs.FileMode(0o640)
+	owner := daemonOwner()
 	if f.Private {
 		mode = 0o600
 	} else if owner != nil {

@@ -8,7 +8,9 @@ import (
 )
 
 func TestLinksOfTheDaemonAreNotFollowed(t *testing.T) {
-	state, etc, outside := t.TempDir(), t.TempDir(), t.TempDir()
+	state := t.TempDir()
+	etc := t.TempDir()
+	outside := t.TempDir()
 	write(t, outside+"/other", "other")
 	write(t, state+"/node.key", "identity")
 	for link, target := range map[string]string{

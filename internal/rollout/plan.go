@@ -134,7 +134,8 @@ func (r *Rollout) removals() (lost []string) {
 	if r.before == nil {
 		return nil
 	}
-	services, vips := map[string]bool{}, map[netip.Prefix]bool{}
+	services := map[string]bool{}
+	vips := map[netip.Prefix]bool{}
 	for i := range r.cfg.Services {
 		services[r.cfg.Services[i].Name] = true
 		for _, vip := range r.cfg.Services[i].VIPs {
@@ -146,7 +147,8 @@ func (r *Rollout) removals() (lost []string) {
 		s := &r.before.Services[i]
 		name := cmp.Or(whole[s.Name], s.Name)
 		if !services[name] {
-			lost, services[name] = append(lost, "service "+name), true
+			lost = append(lost, "service "+name)
+			services[name] = true
 		}
 		for _, paths := range s.Paths.ByVIP() {
 			if !vips[paths[0].VIP] {
@@ -243,13 +245,15 @@ func (r *Rollout) removedNodes() (removed []*node) {
 
 func (r *Rollout) prepareChange(n *node, plan *Plan) (err error) {
 	const stepsOfOneNode = 6 // drain, start and verify, there and back
-	n.Wait, n.Limit = r.Wait, r.Wait*stepsOfOneNode*time.Duration(len(r.nodes))
+	n.Wait = r.Wait
+	n.Limit = r.Wait * stepsOfOneNode * time.Duration(len(r.nodes))
 	switch {
 	case n.cfg == nil:
 		n.Role = roleRemove
 		return nil
 	case n.host.Status != nil:
-		n.Role, n.Restart = roleUpdate, r.Restart
+		n.Role = roleUpdate
+		n.Restart = r.Restart
 	case findNode(r.before, n.Node) != nil && n.host.Files != nil:
 		n.Role = roleCopy
 	default:

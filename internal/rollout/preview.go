@@ -126,7 +126,8 @@ func compare(old *config.Config, n *node, plan *Plan) error {
 	if len(plan.Outlook.Changes) == 0 && changes {
 		plan.Outlook.Changes = config.Diff(old, n.cfg)
 	}
-	was, will := &old.Cluster, &n.cfg.Cluster
+	was := &old.Cluster
+	will := &n.cfg.Cluster
 	if n.host.Status.Cluster != nil && (was.Name != will.Name || was.Port != will.Port || (was.KeyFile == "") != (will.KeyFile == "")) {
 		return errors.New("nodes that differ in cluster.name, cluster.port or encryption cannot see each other; stop all, then roll out")
 	}

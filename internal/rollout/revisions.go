@@ -114,7 +114,8 @@ func (r *Rollout) planRecords(now time.Time) {
 	}
 	r.revision = last
 	for _, n := range r.nodes {
-		n.Who, n.Why = r.Who, r.Why
+		n.Who = r.Who
+		n.Why = r.Why
 		if n.Role != roleRemove && n.host.latest() < last.Number {
 			n.Record = append(slices.Clone(records), storedRevision{Revision: last})
 		}

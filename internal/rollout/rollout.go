@@ -237,15 +237,18 @@ func (r *Rollout) forgetDrain(removed *node) error {
 // verify waits until an expectation has held for a while.
 func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error {
 	began := time.Now()
-	lastBad, lastServed := began, began
+	lastBad := began
+	lastServed := began
 	for {
 		answer, err := n.agent.call(request{Op: opStatus})
 		if err != nil {
 			return err
 		}
-		r.last, n.status = n, answer.Status
+		r.last = n
+		n.status = answer.Status
 		outages, pending := want.unmet(answer.Status)
-		now, all := time.Now(), slices.Concat(outages, pending)
+		now := time.Now()
+		all := slices.Concat(outages, pending)
 		if len(outages) == 0 {
 			lastServed = now
 		}

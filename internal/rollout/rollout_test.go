@@ -128,7 +128,8 @@ func TestFailingCheckUndoesEveryFile(t *testing.T) {
 
 func TestRolloutRefusesALinkOfTheDaemon(t *testing.T) {
 	p := startPair(t)
-	alice, key := p.fetch(p.a, 0), p.b.dir+"/state/gossip.keys"
+	alice := p.fetch(p.a, 0)
+	key := p.b.dir + "/state/gossip.keys"
 	must(t, os.Rename(key, p.root+"/elsewhere"))
 	must(t, os.Symlink(p.root+"/elsewhere", key))
 	wantError(t, p.rollOut(Rollout{File: alice}), key+" is a symbolic link")

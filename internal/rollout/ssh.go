@@ -110,7 +110,8 @@ func (s SSH) connect(host string) (*connection, error) {
 		return nil, err
 	}
 	c.ended = sync.OnceValue(c.end)
-	lines, greeted := bufio.NewReader(stdout), make(chan login, 1)
+	lines := bufio.NewReader(stdout)
+	greeted := make(chan login, 1)
 	go func() { greeted <- awaitGreeting(lines) }()
 	for wrong := false; ; wrong = true {
 		select {
@@ -153,7 +154,8 @@ type login struct {
 func awaitGreeting(lines *bufio.Reader) (l login) {
 	for {
 		line, err := lines.ReadString('\n')
-		l.greeted, l.lastLine = strings.HasSuffix(line, greeting+"\n"), cmp.Or(strings.TrimSpace(line), l.lastLine)
+		l.greeted = strings.HasSuffix(line, greeting+"\n")
+		l.lastLine = cmp.Or(strings.TrimSpace(line), l.lastLine)
 		if l.greeted || err != nil {
 			return l
 		}

@@ -211,7 +211,8 @@ func (s *step) newRevision() Revision {
 
 // journal has the daemon record the end of the step. It is no error if that is stopped, or older than 0.6.0.
 func (s *step) journal(ctx context.Context, record control.RolloutRecord) error {
-	record.Operator, record.Why = s.Who, s.Why
+	record.Operator = s.Who
+	record.Why = s.Why
 	if s.Who == "" { // a command of 0.5.0 sends them only for the history
 		record.Operator, record.Why = s.newRevision().Who, s.newRevision().Why
 	}

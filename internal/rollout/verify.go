@@ -35,7 +35,8 @@ func (e *expectation) unmet(now *control.Status) (outages, pending []string) {
 		pending = append(pending, "the daemon is "+now.State)
 	}
 	pending = slices.Concat(pending, e.unmetPeers(now), e.unmetSessions(now))
-	old, whole := e.indexBefore(), wholeNames(now)
+	old := e.indexBefore()
+	whole := wholeNames(now)
 	for i := range now.Services {
 		s := now.Services[i]
 		if isSettled(now, &s) && old.lostVIP[cmp.Or(whole[s.Name], s.Name)] { // it replaces a VIP that worked

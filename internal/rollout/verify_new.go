@@ -112,7 +112,8 @@ func (e *expectation) unreachedNew(now *control.Status) (certain, doubtful []str
 	old := e.indexBefore()
 	for i := range now.Services {
 		moreCertain, moreDoubtful := e.unreached(now, &now.Services[i], old)
-		certain, doubtful = append(certain, moreCertain...), append(doubtful, moreDoubtful...)
+		certain = append(certain, moreCertain...)
+		doubtful = append(doubtful, moreDoubtful...)
 	}
 	return certain, doubtful
 }

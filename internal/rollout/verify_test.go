@@ -59,7 +59,9 @@ func TestHarmIsWhatTheChangeHasBroken(t *testing.T) {
 
 func TestNewClusterMustServe(t *testing.T) {
 	now := healthy()
-	now.Config.Digest, now.Cluster.Nodes[0].Liveness, now.Neighbours[0].Established = "old", "dead", false
+	now.Config.Digest = "old"
+	now.Cluster.Nodes[0].Liveness = "dead"
+	now.Neighbours[0].Established = false
 	now.Services[0].Holders, now.Services[0].Fitness = nil, services.Out
 	want := expectation{digest: "new", peers: []string{"b"}}
 	if outages, pending := want.unmet(now); len(outages) != 0 || len(pending) != 5 {
@@ -68,8 +70,10 @@ func TestNewClusterMustServe(t *testing.T) {
 }
 
 func TestNewVIPs(t *testing.T) {
-	old, typo := netip.MustParsePrefix("10.255.0.1/32"), netip.MustParsePrefix("10.255.0.9/32")
-	works, lost := control.Path{VIP: old, State: control.PathReached}, control.Path{VIP: typo, State: control.PathUnverified}
+	old := netip.MustParsePrefix("10.255.0.1/32")
+	typo := netip.MustParsePrefix("10.255.0.9/32")
+	works := control.Path{VIP: old, State: control.PathReached}
+	lost := control.Path{VIP: typo, State: control.PathUnverified}
 	for name, c := range map[string]struct {
 		paths              control.Paths
 		holderDigest       string
@@ -82,7 +86,8 @@ func TestNewVIPs(t *testing.T) {
 		"added, with nothing on a port": {control.Paths{works, {VIP: typo, State: control.PathReached, Port: 80}}, "", 0, 1},
 	} {
 		before, now := healthy(), healthy()
-		before.Services[0].Paths, now.Services[0].Paths = control.Paths{works}, c.paths
+		before.Services[0].Paths = control.Paths{works}
+		now.Services[0].Paths = c.paths
 		now.Cluster.Nodes[0].Digest = c.holderDigest
 		now.Cluster.Nodes = append(now.Cluster.Nodes, control.Node{Name: "a"})
 		want := expectation{digest: "new", before: before, cluster: before, verified: true, hasPorts: map[netip.Prefix]bool{}}

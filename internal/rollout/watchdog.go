@@ -27,7 +27,8 @@ func (r watchedReader) Read(b []byte) (int, error) {
 // a goroutine that is left behind; the agent then rolls back and ends.
 func writeLine(out io.Writer, line []byte) error {
 	const chunkBytes = 16 << 10
-	progress, done := make(chan struct{}, 1), make(chan error, 1)
+	progress := make(chan struct{}, 1)
+	done := make(chan error, 1)
 	go func() {
 		for chunk := range slices.Chunk(append(line, '\n'), chunkBytes) {
 			if _, err := out.Write(chunk); err != nil {

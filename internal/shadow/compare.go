@@ -71,10 +71,15 @@ func (s *service) judge(e *Election, hosts map[string]Signs) control.Agreement {
 	silent := func(node string) bool { _, answered := hosts[node]; return !answered }
 	onLoopback := len(with[OnInterface]) == 0 && len(with[OnLoopback])+len(with[Receiving]) > 0
 	s.moved = s.moved || len(with[OnInterface]) > 0
-	s.Would, s.Actual, s.SeenBy, s.Detail = append([]string{}, e.Would...), []string{}, "", ""
-	actual, seenBy := with[OnInterface], control.SeenByAddress
+	s.Would = append([]string{}, e.Would...)
+	s.Actual = []string{}
+	s.SeenBy = ""
+	s.Detail = ""
+	actual := with[OnInterface]
+	seenBy := control.SeenByAddress
 	if onLoopback {
-		actual, seenBy = with[Receiving], control.SeenByConnections
+		actual = with[Receiving]
+		seenBy = control.SeenByConnections
 	}
 	s.Actual = append(s.Actual, actual...)
 	slices.Sort(s.Actual)
@@ -106,7 +111,8 @@ func (c *Comparison) advance(s *service, sample control.Agreement, reason string
 		events = s.endDifference(now, "both have "+names(s.Actual))
 		s.countMove()
 	case sample == control.Differs:
-		s.differsFrom, s.differsTo = cmp.Or(s.differsFrom, now), now
+		s.differsFrom = cmp.Or(s.differsFrom, now)
+		s.differsTo = now
 		if s.open == nil && now.Sub(s.differsFrom) >= Grace {
 			events = append(events, c.begin(s, reason))
 		}
@@ -114,9 +120,11 @@ func (c *Comparison) advance(s *service, sample control.Agreement, reason string
 		events = s.endDifference(s.differsTo, "cannot be seen: "+s.Detail)
 	}
 	if s.open != nil {
-		s.Agreement, s.Since = control.Disagrees, s.open.From
+		s.Agreement = control.Disagrees
+		s.Since = s.open.From
 	} else if sample != s.Agreement {
-		s.Agreement, s.Since = sample, now
+		s.Agreement = sample
+		s.Since = now
 	}
 	return events
 }
@@ -147,7 +155,8 @@ func (c *Comparison) begin(s *service, reason string) control.Event {
 
 func (s *service) endDifference(at time.Time, why string) []control.Event {
 	open := s.open
-	s.open, s.differsFrom = nil, time.Time{}
+	s.open = nil
+	s.differsFrom = time.Time{}
 	if open == nil {
 		return nil
 	}

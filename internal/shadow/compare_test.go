@@ -88,7 +88,8 @@ func TestDisagreementsHaveTheirTimes(t *testing.T) {
 		sample{5, "a", OnInterface, ""}, sample{20, "b", OnInterface, ""}, sample{5, "b", "", OnInterface},
 		sample{15, "a", "", OnInterface}, sample{15, "a", "", absent}, sample{15, "a", "", OnInterface},
 	)
-	a, b := []string{"a"}, []string{"b"}
+	a := []string{"a"}
+	b := []string{"b"}
 	want := []control.Disagreement{
 		{Service: "web", From: at(5), To: at(25), Would: b, Actual: a},
 		{Service: "web", From: at(30), To: at(44), Would: a, Actual: b}, // until it was last seen

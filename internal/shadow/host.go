@@ -48,7 +48,8 @@ func (h *Host) Sample(owners map[netip.Prefix]string, nodes map[netip.Addr]bool,
 	if err != nil {
 		return nil, fmt.Errorf("listing the host's addresses: %w", err)
 	}
-	signs, watched := Signs{}, map[netip.Addr]string{}
+	signs := Signs{}
+	watched := map[netip.Addr]string{}
 	for address, sign := range addresses {
 		service := ownerOf(owners, address)
 		if service != "" && signs[service] != OnInterface {
@@ -109,7 +110,8 @@ func localAddresses() (map[netip.Addr]Sign, error) {
 
 // findNewConnections ignores the older ones, which stay on a host long after its route has gone.
 func (h *Host) findNewConnections(watched map[netip.Addr]string, isClient func(netip.Addr) bool, now time.Time) error {
-	previous, current := h.connections, map[uint64]bool{}
+	previous := h.connections
+	current := map[uint64]bool{}
 	h.connections = nil
 	if len(watched) == 0 {
 		h.connections = current

@@ -74,7 +74,8 @@ func run(list io.Reader, out io.Writer, goRoot, goVersion string) error {
 	}
 	// Linux distributions move the licence out of GOROOT.
 	if std, other := components[standardLibrary], components[goLicenceModule]; std != nil && other != nil && std.checkLicence() != nil {
-		std.root, std.dirs = other.root, map[string]bool{".": true}
+		std.root = other.root
+		std.dirs = map[string]bool{".": true}
 	}
 	text := bytes.NewBufferString(preamble)
 	var problems []error
@@ -98,7 +99,9 @@ func readComponents(list io.Reader, goRoot, goVersion string) (map[string]*compo
 		} else if err != nil {
 			return nil, fmt.Errorf("reading the package list: %w", err)
 		}
-		name, title, root := standardLibrary, standardLibrary+" "+goVersion, goRoot
+		name := standardLibrary
+		title := standardLibrary + " " + goVersion
+		root := goRoot
 		switch m := p.Module; {
 		case p.Standard:
 		case m == nil:

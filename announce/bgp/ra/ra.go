@@ -151,7 +151,8 @@ func (w *watcher) hear(kind ipv6.ICMPType, from netip.Addr, now time.Time) (answ
 	case w.router.IsValid() && now.Sub(w.heard) <= forgetAfter:
 		return false // a second router on the link: the first one is the neighbour
 	}
-	w.router, w.heard = from, now
+	w.router = from
+	w.heard = now
 	w.found(from)
 	return true
 }

@@ -78,7 +78,8 @@ func (a *acks) learn(old, response answer, at time.Time) {
 		a.stubSince = at
 	}
 	if response.full < old.full { // the remaining neighbours may lack LSAs that the lost one acknowledged
-		a.some, a.fell = time.Time{}, time.Time{}
+		a.some = time.Time{}
+		a.fell = time.Time{}
 	} else if response.unacked < old.unacked {
 		a.fell = at
 	}

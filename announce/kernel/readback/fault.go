@@ -37,16 +37,19 @@ func (a Alone) Affects(p netip.Prefix) bool {
 // Alone returns the processes that cannot export, for the families that no other routing daemon exports.
 func (r *Readback) Alone() []Alone {
 	var all []Alone
-	noIPv4, noIPv6 := true, true
+	noIPv4 := true
+	noIPv6 := true
 	for _, d := range r.Daemons {
 		var ipv4, ipv6 bool
 		for _, p := range d.processes {
 			if fault, ok := p.exportFault(); ok {
 				all = append(all, fault)
-				ipv4, ipv6 = ipv4 || fault.IPv4, ipv6 || fault.IPv6
+				ipv4 = ipv4 || fault.IPv4
+				ipv6 = ipv6 || fault.IPv6
 			}
 		}
-		noIPv4, noIPv6 = noIPv4 && ipv4, noIPv6 && ipv6
+		noIPv4 = noIPv4 && ipv4
+		noIPv6 = noIPv6 && ipv6
 	}
 	for i := range all {
 		all[i].IPv4, all[i].IPv6 = all[i].IPv4 && noIPv4, all[i].IPv6 && noIPv6

@@ -51,7 +51,8 @@ func TestExitIsNoticedBetweenPolls(t *testing.T) {
 		ours, theirs := net.Pipe()
 		go new(daemon).serve(theirs)
 		r := New(Settings{From: []string{FRR}, Interval: time.Minute}, slog.New(slog.DiscardHandler))
-		ospfd, dials := r.Daemons[0].processes[0], 0
+		ospfd := r.Daemons[0].processes[0]
+		dials := 0
 		ospfd.dial = func(context.Context) (net.Conn, error) {
 			if dials++; dials > 1 {
 				return nil, syscall.ECONNREFUSED

@@ -37,7 +37,8 @@ func vty(c *conn, command string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, status := b[:len(b)-len(vtyMark)-1], b[len(b)-1]
+	text := b[:len(b)-len(vtyMark)-1]
+	status := b[len(b)-1]
 	if status == vtyNoMatch {
 		return nil, fmt.Errorf("%q was refused with status %d: %w", command, status, errUnknownCommand)
 	}
@@ -86,10 +87,12 @@ func askOspf6d(c *conn) (answer, error) {
 // show runs the JSON form of a command, or the text form if the daemon has no other.
 // The choice lasts for one connection, so an upgrade of FRR is noticed.
 func show[T any](c *conn, command string, parseJSON, parseText func([]byte) (T, error)) (T, error) {
-	form, parse := command+" json", parseJSON
+	form := command + " json"
+	parse := parseJSON
 	textOnly := slices.Contains(c.textOnly, command)
 	if textOnly {
-		form, parse = command, parseText
+		form = command
+		parse = parseText
 	}
 	b, err := vty(c, form)
 	if errors.Is(err, errUnknownCommand) && !textOnly {

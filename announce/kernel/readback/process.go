@@ -183,7 +183,8 @@ func (p *process) learn(response answer, asked time.Time) {
 		!maps.Equal(p.has, response.has) || !maps.Equal(p.clients, response.clients)
 	p.acks.learn(p.answer, response, asked)
 	p.answer, p.asked, p.took = response, asked, min(time.Since(asked), responseTimeout) // any excess was a stall, not query cost
-	p.silent, p.refused = time.Time{}, nil
+	p.silent = time.Time{}
+	p.refused = nil
 	p.mu.Unlock()
 	if back {
 		p.log.Info("the routing daemon answers")
@@ -224,7 +225,8 @@ func (p *process) pending() bool {
 // ack returns the acknowledgement state of prefix. If the retransmission lists never drain, an announcement is
 // presumed received after resent, provided that neighbours have acknowledged something since.
 func (p *process) ack(prefix netip.Prefix) Ack {
-	turned, there := p.turned[prefix], p.has[prefix]
+	turned := p.turned[prefix]
+	there := p.has[prefix]
 	switch {
 	case there && !p.some.Before(turned), !there && !p.every.Before(turned):
 		return Acked

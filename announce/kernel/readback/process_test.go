@@ -206,7 +206,11 @@ func TestUnresponsiveDaemon(t *testing.T) {
 		if heard(r) || answer() != a {
 			t.Errorf("frozen, later: %+v, want %+v", answer(), a)
 		}
-		d.set(func() { close(d.frozen); d.frozen, d.has = nil, false })
+		d.set(func() {
+			close(d.frozen)
+			d.frozen = nil
+			d.has = false
+		})
 		if a := answer(); !heard(r) || a.Fault != "" || a.Has || a.Asked.Before(frozen) {
 			t.Errorf("as it goes on: %+v", a)
 		}
@@ -250,7 +254,10 @@ func TestAcknowledged(t *testing.T) {
 			{"gone, and the route too", false, "{}", 0, Unacked, true}, // the neighbour missed the withdrawal
 		} {
 			<-time.After(700 * time.Millisecond) // avoid coinciding with a query
-			d.set(func() { d.has, d.adjacencies = step.has, step.adjacencies })
+			d.set(func() {
+				d.has = step.has
+				d.adjacencies = step.adjacencies
+			})
 			r.Expect(vip, step.has)
 			if a := answer(); a.Has != step.has || a.Full != step.full || a.Ack != step.ack {
 				t.Errorf("%s: %+v", step.name, a)

@@ -98,8 +98,11 @@ func New(s Settings, log *slog.Logger) *Readback {
 	r := &Readback{changes: make(chan struct{}, 1)}
 	add := func(d *Daemon, processes ...*process) {
 		for _, p := range processes {
-			p.log, p.interval, p.changes = log.With("routing_daemon", p.name), s.Interval, r.changes
-			p.wake, p.vrf = make(chan struct{}, 1), s.VRF
+			p.log = log.With("routing_daemon", p.name)
+			p.interval = s.Interval
+			p.changes = r.changes
+			p.wake = make(chan struct{}, 1)
+			p.vrf = s.VRF
 			p.expected = map[netip.Prefix]bool{}
 		}
 		d.processes = processes
@@ -170,7 +173,8 @@ func (d *Daemon) Answer(p netip.Prefix) Answer {
 	var client *process
 	for _, process := range d.processes {
 		if process.minds(p) {
-			a, client = process.about(p), process
+			a = process.about(p)
+			client = process
 		}
 	}
 	for _, process := range d.processes {

@@ -39,7 +39,8 @@ func TestDumpsAreBoundedAndFresh(t *testing.T) {
 						time.Sleep(time.Second * time.Duration(check) / time.Duration(tt.checks)) //nolint:forbidigo // virtual time
 						var last time.Time
 						for range seconds {
-							began, table := time.Now(), check%tt.tables
+							began := time.Now()
+							table := check % tt.tables
 							got := group.Do(table, tt.timeout, check, func(queries []int) dump {
 								dumps.Add(1)
 								return dump{time.Now(), table, queries}

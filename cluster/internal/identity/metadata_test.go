@@ -10,10 +10,14 @@ import (
 func TestMeta(t *testing.T) {
 	id := newKeys(1)
 	m := Meta{Low: 1, High: 2, Incarnation: 1<<64 - 1}
-	plain, full := new(Keys).SignMeta("n1", m), id.SignMeta("n1", m)
-	unsigned, signed := m, m
+	plain := new(Keys).SignMeta("n1", m)
+	full := id.SignMeta("n1", m)
+	unsigned := m
+	signed := m
 	unsigned.signed = len(plain) - 1
-	signed.Key, signed.signed, signed.signature = id.Public(), len(full)-65, string(full[len(full)-64:])
+	signed.Key = id.Public()
+	signed.signed = len(full) - 65
+	signed.signature = string(full[len(full)-64:])
 	if len(full) > 112 {
 		t.Errorf("%d bytes", len(full))
 	}

@@ -104,7 +104,8 @@ func (r *Registry) VerifyMetadata(name string, b []byte, current string, alive b
 		p.replaced = current
 		r.events.Clear(events.Identity, name)
 	}
-	p.checked, p.untrusted = string(b), ""
+	p.checked = string(b)
+	p.untrusted = ""
 	return false, nil
 }
 

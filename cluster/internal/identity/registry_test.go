@@ -14,7 +14,9 @@ func newKeys(seed byte) *Keys {
 }
 
 func TestFirstKeyIsPinnedUntilAnotherIsTrusted(t *testing.T) {
-	r, first, second := NewRegistry("n0", *newKeys(0), events.NewQueue(time.Now)), newKeys(1), newKeys(2)
+	r := NewRegistry("n0", *newKeys(0), events.NewQueue(time.Now))
+	first := newKeys(1)
+	second := newKeys(2)
 	r.SetPeer("n1", "")
 	accepts := func(presented *Keys) bool {
 		_, err := r.VerifyMetadata("n1", presented.SignMeta("n1", Meta{}), first.Public(), true)

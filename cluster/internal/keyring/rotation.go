@@ -51,7 +51,8 @@ func (o Op) Apply(ring [][]byte, name []byte) ([][]byte, error) {
 	case at < 0:
 		return nil, errors.New("it was not given this key: rhid keys add, on that host")
 	}
-	key, others := ring[at], slices.Delete(slices.Clone(ring), at, at+1)
+	key := ring[at]
+	others := slices.Delete(slices.Clone(ring), at, at+1)
 	switch {
 	case o == CheckPresent:
 		return ring, nil

@@ -48,11 +48,13 @@ func (t *Table) checkReachability(p *Peer, now time.Time) {
 		return
 	}
 	if r.finish != nil && now.Sub(r.startedAt) >= t.Profile.ProbeTimeout {
-		r.confirmed, r.finish = r.finish(), nil
+		r.confirmed = r.finish()
+		r.finish = nil
 	}
 	if now.Sub(r.startedAt) >= 2*t.Profile.ProbeInterval {
 		finish := t.Prober.StartHandshake(p.Address())
-		r.startedAt, r.finish = now, finish
+		r.startedAt = now
+		r.finish = finish
 		time.AfterFunc(t.Profile.ProbeTimeout, func() {
 			finish()
 			t.events.WakeLoop()

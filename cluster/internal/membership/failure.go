@@ -86,7 +86,9 @@ func (t *Table) markDown(p *Peer) {
 	if p.Joined {
 		p.Since = time.Now()
 	}
-	p.Alive, p.Joined, p.suspectedAt = false, false, time.Time{}
+	p.Alive = false
+	p.Joined = false
+	p.suspectedAt = time.Time{}
 	t.Gossip.PeerDown(p.Node.Name)
 	level := slog.LevelWarn
 	if p.Liveness() == Left {

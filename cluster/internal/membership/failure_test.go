@@ -28,7 +28,8 @@ func TestReportOfAFailureIsChecked(t *testing.T) {
 	}{"silent": {want: Dead}, "forged": {replies: true, want: Alive}, "left": {left: true, want: Left}} {
 		synctest.Test(t, func(t *testing.T) {
 			fast, _ := ProfileOf("fast")
-			gossip, table := &quietGossip{left: tt.left}, NewTable(Settings{Self: "n0", Profile: fast}, events.NewQueue(time.Now))
+			gossip := &quietGossip{left: tt.left}
+			table := NewTable(Settings{Self: "n0", Profile: fast}, events.NewQueue(time.Now))
 			table.Gossip = gossip
 			_, added := table.SetNodes([]Node{{Name: "n0"}, {Name: "n1"}})
 			p := added[0]

@@ -73,7 +73,8 @@ func (t *Table) SendHeartbeats(ctx context.Context) {
 		var next <-chan time.Time
 		wake := t.heartbeats.wake
 		if plan := t.heartbeats.plan.Load(); plan != nil && time.Now().Before(plan.expires) {
-			next, wake = time.After(t.Profile.ProbeTimeout), nil
+			next = time.After(t.Profile.ProbeTimeout)
+			wake = nil
 			for _, to := range plan.peers {
 				t.Prober.SendHeartbeat(to)
 			}

@@ -58,7 +58,10 @@ func (t *Table) IsStalled(now time.Time) bool {
 }
 
 // Start begins to watch the loop.
-func (t *Table) Start(now time.Time) { t.running, t.steppedAt = true, now }
+func (t *Table) Start(now time.Time) {
+	t.running = true
+	t.steppedAt = now
+}
 
 // ObserveLoop follows each turn of the loop, and reports whether it has stalled since the last.
 func (t *Table) ObserveLoop(now time.Time) (stalled bool) {

@@ -73,7 +73,10 @@ func (p *Peer) Address() netip.AddrPort {
 func (p *Peer) NeedsJoin() bool { return !p.Alive || !p.suspectedAt.IsZero() }
 
 // RecordSigned follows a message with its valid signature.
-func (p *Peer) RecordSigned(now time.Time) { p.LastSeen, p.challenged = now, time.Time{} }
+func (p *Peer) RecordSigned(now time.Time) {
+	p.LastSeen = now
+	p.challenged = time.Time{}
+}
 
 // Challenge follows metadata in its name with another key.
 func (p *Peer) Challenge(now time.Time) {

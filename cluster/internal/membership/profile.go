@@ -22,19 +22,32 @@ func ProfileOf(detection string) (Profile, bool) {
 	m.PushPullInterval = 5 * time.Second
 	switch detection {
 	case "", "fast":
-		m.ProbeInterval, m.ProbeTimeout, m.GossipInterval = 100*time.Millisecond, 50*time.Millisecond, 20*time.Millisecond
-		m.SuspicionMult, m.SuspicionMaxTimeoutMult, m.AwarenessMaxMultiplier = 3, 2, 3
+		m.ProbeInterval = 100 * time.Millisecond
+		m.ProbeTimeout = 50 * time.Millisecond
+		m.GossipInterval = 20 * time.Millisecond
+		m.SuspicionMult = 3
+		m.SuspicionMaxTimeoutMult = 2
+		m.AwarenessMaxMultiplier = 3
 		m.TCPTimeout = time.Second
 		return Profile{m, time.Second, 3 * time.Second, 500 * time.Millisecond}, true
 	case "lan":
-		m.ProbeInterval, m.ProbeTimeout, m.GossipInterval = 300*time.Millisecond, 150*time.Millisecond, 50*time.Millisecond
-		m.SuspicionMult, m.SuspicionMaxTimeoutMult, m.AwarenessMaxMultiplier = 4, 3, 4
+		m.ProbeInterval = 300 * time.Millisecond
+		m.ProbeTimeout = 150 * time.Millisecond
+		m.GossipInterval = 50 * time.Millisecond
+		m.SuspicionMult = 4
+		m.SuspicionMaxTimeoutMult = 3
+		m.AwarenessMaxMultiplier = 4
 		m.TCPTimeout = 3 * time.Second
 		return Profile{m, 2 * time.Second, 10 * time.Second, 1500 * time.Millisecond}, true
 	case "wan":
-		m.ProbeInterval, m.ProbeTimeout, m.GossipInterval = time.Second, 500*time.Millisecond, 100*time.Millisecond
-		m.SuspicionMult, m.SuspicionMaxTimeoutMult, m.AwarenessMaxMultiplier = 5, 3, 4
-		m.TCPTimeout, m.PushPullInterval = 5*time.Second, 10*time.Second
+		m.ProbeInterval = time.Second
+		m.ProbeTimeout = 500 * time.Millisecond
+		m.GossipInterval = 100 * time.Millisecond
+		m.SuspicionMult = 5
+		m.SuspicionMaxTimeoutMult = 3
+		m.AwarenessMaxMultiplier = 4
+		m.TCPTimeout = 5 * time.Second
+		m.PushPullInterval = 10 * time.Second
 		return Profile{m, 5 * time.Second, 20 * time.Second, 5 * time.Second}, true
 	default:
 		return Profile{}, false

@@ -151,7 +151,8 @@ func (t *Table) ProtocolVersion() uint8 {
 func (t *Table) MarkAlive(p *Peer, m identity.Meta, now time.Time) (returned bool) {
 	restarted := p.Alive && p.Meta.Incarnation != m.Incarnation
 	if !p.Alive {
-		p.before, p.Joined = p.Liveness(), false
+		p.before = p.Liveness()
+		p.Joined = false
 	}
 	returned = !p.Alive || restarted
 	if returned {
@@ -163,8 +164,11 @@ func (t *Table) MarkAlive(p *Peer, m identity.Meta, now time.Time) (returned boo
 	if p.Meta.Incarnation != m.Incarnation {
 		p.Began = now
 	}
-	p.Alive, p.AliveAt, p.Meta = true, now, m
-	p.suspectedAt, p.challenged = time.Time{}, time.Time{}
+	p.Alive = true
+	p.AliveAt = now
+	p.Meta = m
+	p.suspectedAt = time.Time{}
+	p.challenged = time.Time{}
 	if !p.Compatible() {
 		t.events.Raise(events.Protocol, p.Node.Name, p.Address().String(), fmt.Sprintf(
 			"it speaks protocol versions %d to %d, this node %d to %d", m.Low, m.High, t.ProtocolMin, t.ProtocolMax))
@@ -176,7 +180,9 @@ func (t *Table) MarkAlive(p *Peer, m identity.Meta, now time.Time) (returned boo
 // MarkJoined makes a live peer count as such.
 func (t *Table) MarkJoined(p *Peer) {
 	if !p.Joined {
-		p.Joined, p.seen, p.Since = true, true, time.Now()
+		p.Joined = true
+		p.seen = true
+		p.Since = time.Now()
 		t.events.NotifyChange()
 	}
 }
@@ -189,5 +195,7 @@ func (t *Table) RecordPong(p *Peer, rtt time.Duration, now time.Time) {
 		t.events.Clear(events.WrongKey, p.Node.Name)
 		t.events.Clear(events.WrongCluster, p.Node.Name)
 	}
-	p.Pong, p.LastSeen, p.RTT = now, now, rtt
+	p.Pong = now
+	p.LastSeen = now
+	p.RTT = rtt
 }

@@ -117,7 +117,10 @@ func intentOf(e *record.Entry, now, wall time.Time) (i Intent) {
 	if b, ok := e.Value.(*Body); ok {
 		i = b.Intent
 	}
-	i.Node, i.Clock, i.Left, i.Until = e.Ver.Origin, e.Ver.Hi, 0, time.Time{}
+	i.Node = e.Ver.Origin
+	i.Clock = e.Ver.Hi
+	i.Left = 0
+	i.Until = time.Time{}
 	if e.TTL.Bounded {
 		i.Left = e.Expires.Sub(now)
 		i.Until = wall.Add(i.Left).Round(time.Second)

@@ -44,7 +44,10 @@ func (s *Set) Active(now time.Time) []Intent { return active(s.store, now, s.wal
 
 // Add signs and spreads an intent of this node; left is the remainder of its duration.
 func (s *Set) Add(b *Body, left time.Duration) error {
-	b.Node, b.Left, b.Until, b.Clock = "", 0, time.Time{}, 0
+	b.Node = ""
+	b.Left = 0
+	b.Until = time.Time{}
+	b.Clock = 0
 	if err := b.check(); err != nil {
 		return err
 	}
@@ -77,7 +80,9 @@ func (s *Set) Admits(v record.Version) bool {
 
 // MakeRoom evicts the oldest inactive intents if r would not fit otherwise.
 func (s *Set) MakeRoom(r record.Record) error {
-	n, size, now := 1, len(r.Body), time.Now()
+	n := 1
+	size := len(r.Body)
+	now := time.Now()
 	var over []*record.Entry
 	for _, e := range s.store.Entries {
 		if e.Key.Kind != record.Intent || e.Key == r.Key {
@@ -133,7 +138,8 @@ func (s *Set) Step(now time.Time) {
 		}
 	}
 	if count != s.active {
-		s.active, s.events.Unsaved = count, true
+		s.active = count
+		s.events.Unsaved = true
 		s.events.NotifyChange()
 	}
 }
@@ -172,7 +178,8 @@ func (s *Set) SignUnverifiable() {
 			continue
 		}
 		value := s.store.Entries[r.Key].Value
-		r.Ver.Lo, r.Ver.Origin = r.Ver.Lo+1, s.self
+		r.Ver.Lo = r.Ver.Lo + 1
+		r.Ver.Origin = s.self
 		if err == nil {
 			err = s.ids.Seal(&r, identity.StripSignature(text))
 		}

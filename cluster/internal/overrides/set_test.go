@@ -14,7 +14,8 @@ import (
 )
 
 func newSet(self string) *Set {
-	queue, store := events.NewQueue(time.Now), record.NewStore(self)
+	queue := events.NewQueue(time.Now)
+	store := record.NewStore(self)
 	s := NewSet(self, time.Now, store, identity.NewRegistry(self, identity.Keys{}, queue), queue)
 	s.Spread = func(r record.Record, value any, from string, now time.Time) {
 		if store.Merge(r, value, from, now) {
@@ -48,7 +49,8 @@ func TestIntentsAreBounded(t *testing.T) {
 func TestIntentExpiresAcrossARestart(t *testing.T) {
 	disk := Disk{state.NewDir(t.TempDir())}
 	synctest.Test(t, func(t *testing.T) {
-		before, b := newSet("n0"), drain("node:n1")
+		before := newSet("n0")
+		b := drain("node:n1")
 		b.For = time.Hour
 		if err := before.Add(b, b.For); err != nil {
 			t.Fatal(err)

@@ -48,11 +48,13 @@ type storedIntent struct {
 
 // Save queues cluster.json for writing.
 func (d Disk) Save(m File, intents []record.Record) error {
-	m.Format, m.Intents = stateFileFormat, []storedIntent{}
+	m.Format = stateFileFormat
+	m.Intents = []storedIntent{}
 	for _, r := range intents {
 		i := storedIntent{Name: r.Key.Name, Clock: r.Ver.Hi, Again: r.Ver.Lo, Node: r.Ver.Origin}
 		if r.TTL.Bounded {
-			i.Left, i.Guess = new(r.TTL.Left.Milliseconds()), r.TTL.Estimated
+			i.Left = new(r.TTL.Left.Milliseconds())
+			i.Guess = r.TTL.Estimated
 		}
 		if r.Body[0] == wire.BodyPlain {
 			i.Body = string(r.Body[1:])

@@ -119,7 +119,9 @@ func mergeRandom(t *testing.T, b []byte) {
 		return int(b[i-1]) % n
 	}
 	size := 1 + pick(6)
-	x, y, z := randomRecords(pick, size), randomRecords(pick, size), randomRecords(pick, size)
+	x := randomRecords(pick, size)
+	y := randomRecords(pick, size)
+	z := randomRecords(pick, size)
 	checkMerge(t, x, y, z, func(n int, swap func(i, j int)) {
 		for j := n - 1; j > 0; j-- {
 			swap(j, pick(j+1))

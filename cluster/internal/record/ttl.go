@@ -70,7 +70,8 @@ func (s *Store) MergeTTL(r Record, from string, now time.Time) bool {
 		return false
 	}
 	r.TTL = r.TTL.clampTo(e.Value)
-	said, was := now.Add(r.TTL.Left), e.Expires
+	said := now.Add(r.TTL.Left)
+	was := e.Expires
 	switch {
 	case r.TTL.Estimated && e.TTL.Estimated:
 		e.estimates[from] = said
@@ -79,7 +80,8 @@ func (s *Store) MergeTTL(r Record, from string, now time.Time) bool {
 	case r.TTL.Estimated:
 		return false
 	case e.TTL.Estimated:
-		e.TTL.Estimated, e.estimates = false, nil
+		e.TTL.Estimated = false
+		e.estimates = nil
 	case !now.Before(was), r.TTL.Left > 0 && was.Sub(said) < ttlTolerance:
 		return false
 	}

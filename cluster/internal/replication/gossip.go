@@ -42,7 +42,8 @@ func (b *broadcast) Name() string {
 func (b *broadcast) Message() []byte {
 	m := &message.Message{Kind: message.Records, From: b.from}
 	if b.stampOnly {
-		m.Kind, m.Stamps = message.Notice, []record.Stamp{b.entry.Stamp}
+		m.Kind = message.Notice
+		m.Stamps = []record.Stamp{b.entry.Stamp}
 	} else {
 		m.Records = []record.Record{b.entry.WithTTL(b.entry.Expires, time.Now())}
 	}

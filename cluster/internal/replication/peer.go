@@ -61,7 +61,8 @@ type missingRecord struct {
 
 // queueHello requests the peer's digest.
 func (p *Peer) queueHello(now time.Time) {
-	p.helloSentAt, p.out.hello = now, true
+	p.helloSentAt = now
+	p.out.hello = true
 	p.WakeWorker()
 }
 
@@ -116,7 +117,10 @@ func (p *Peer) queueStateAfter(node string, has record.Version) {
 
 // ResetSync forgets which records the peer has.
 func (p *Peer) ResetSync() {
-	p.Synced, p.digest, p.pendingTTLs, p.hellos = false, nil, nil, 0
+	p.Synced = false
+	p.digest = nil
+	p.pendingTTLs = nil
+	p.hellos = 0
 	p.stateSentAt = time.Time{}
 }
 

@@ -28,7 +28,8 @@ func (x *Replicator) PublishState(state State, text []byte) error {
 	if err := x.put(record.State, text, state); err != nil {
 		return err
 	}
-	x.ownText, x.compactFailed = text, false
+	x.ownText = text
+	x.compactFailed = false
 	return nil
 }
 
@@ -78,7 +79,8 @@ func (x *Replicator) PublishPeerReport(now time.Time, neverMatched func(node str
 		x.Events.Raise(events.BadMessage, x.self, "", err.Error())
 		return
 	}
-	x.ownReport, x.reportedAt = report, now
+	x.ownReport = report
+	x.reportedAt = now
 }
 
 func (x *Replicator) nextStamp(k record.Kind) record.Stamp {
@@ -142,7 +144,8 @@ func (x *Replicator) refute(s record.Stamp, now time.Time) {
 	life := s.Ver.Hi>>record.StartCountShift + 1
 	x.Events.Log(slog.LevelWarn, "cluster incarnation raised", "seen", s.Ver.Hi>>record.StartCountShift, "now", life)
 	x.Incarnation = life<<record.StartCountShift | uint64(x.Random.Uint32())
-	x.sequence, x.ownReport = 0, nil
+	x.sequence = 0
+	x.ownReport = nil
 	if x.StateOf(x.self) != nil {
 		x.ownText = nil
 		if err := x.Republish(); err != nil {

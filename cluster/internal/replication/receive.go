@@ -46,7 +46,8 @@ func (x *Replicator) handleHello(p *Peer, m *message.Message, now time.Time) {
 	if m.Nonce != p.round && m.Features&message.FeatureDeltas == 0 {
 		x.compactDeltas()
 	}
-	p.helloReceivedAt, p.round = now, m.Nonce
+	p.helloReceivedAt = now
+	p.round = m.Nonce
 	p.out.hellosToAnswer = slices.DeleteFunc(p.out.hellosToAnswer, func(old *message.Message) bool { return old.Nonce == m.Nonce })
 	if len(p.out.hellosToAnswer) < maxQueuedMessages {
 		p.out.hellosToAnswer = append(p.out.hellosToAnswer, m)

@@ -32,7 +32,8 @@ func (s *Sync) updateAcceptance(p *Peer, m *message.Message, now time.Time) {
 			s.Events.Clear(events.Identity, s.self)
 		}
 	case p.firstOmitted.IsZero():
-		p.firstOmitted, p.lastOmitted = now, now
+		p.firstOmitted = now
+		p.lastOmitted = now
 	default:
 		p.lastOmitted = now
 	}

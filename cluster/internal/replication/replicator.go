@@ -133,7 +133,8 @@ func (x *Replicator) PeerUp(p *Peer, returned bool, now time.Time) {
 func (x *Replicator) PeerDown(node string) {
 	p := x.Peers[node]
 	p.ResetSync()
-	p.out, p.acceptance = outbox{}, acceptance{removedAt: p.removedAt}
+	p.out = outbox{}
+	p.acceptance = acceptance{removedAt: p.removedAt}
 }
 
 // RequestReply implements membership.Gossip.
@@ -162,7 +163,8 @@ func (x *Replicator) Step(now time.Time) {
 
 // HasLeft implements membership.Gossip.
 func (r *replica) HasLeft(node string) bool {
-	e, p := r.Current(record.State.Of(node)), r.Peers[node]
+	e := r.Current(record.State.Of(node))
+	p := r.Peers[node]
 	state, ok := e.Value.(State)
 	return ok && (state.IsLeaving() || p.leftBeforeRestart && e.Ver.Hi > p.Meta.Incarnation)
 }

@@ -54,7 +54,8 @@ func newReplicator(self, peer string) *Replicator {
 // deliver empties an outbox, and reports whether it had a message.
 func deliver(from, to *Replicator) (sent bool) {
 	for m := from.NextMessage(from.Peers[to.self], time.Now()); m != nil; m = from.NextMessage(from.Peers[to.self], time.Now()) {
-		m.From, sent = from.self, true
+		m.From = from.self
+		sent = true
 		to.Receive(to.Peers[from.self], m, time.Now())
 	}
 	return sent

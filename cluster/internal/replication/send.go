@@ -70,7 +70,9 @@ func (x *Replicator) hello() *message.Message {
 
 // batch dequeues records into one message, up to batchBytes unless a single record is larger.
 func (x *Replicator) batch(p *Peer, now time.Time) *message.Message {
-	m, size, give := &message.Message{Kind: message.Records}, 0, p.out.records
+	m := &message.Message{Kind: message.Records}
+	size := 0
+	give := p.out.records
 	for _, k := range slices.SortedFunc(maps.Keys(give), record.Key.Compare) {
 		r, ok := x.Store.Get(k, now)
 		size += len(r.Body)
@@ -82,7 +84,8 @@ func (x *Replicator) batch(p *Peer, now time.Time) *message.Message {
 			m.Records = append(m.Records, r)
 		}
 		if k == record.State.Of(x.self) {
-			p.stateSent, p.stateSentAt = r.Ver, now
+			p.stateSent = r.Ver
+			p.stateSentAt = now
 		}
 	}
 	return m

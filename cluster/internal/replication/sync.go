@@ -115,7 +115,9 @@ func (s *Sync) checkPeer(p *Peer, now time.Time) {
 	if len(p.digest)+len(p.pendingTTLs) > 0 {
 		return
 	}
-	p.Synced, p.digest, p.hellos = true, nil, 0
+	p.Synced = true
+	p.digest = nil
+	p.hellos = 0
 	s.Members.MarkJoined(p.Peer)
 	s.updateCertainty(now)
 	s.Events.NotifyChange()

@@ -48,7 +48,8 @@ type Transport struct {
 
 // Listen binds the UDP and TCP ports.
 func Listen(bind netip.Addr, port int, g *Gate) (*Transport, error) {
-	at, in := netip.AddrPortFrom(bind, uint16(port)).String(), vrf.ReadLayout().OfAddress(bind, "")
+	at := netip.AddrPortFrom(bind, uint16(port)).String()
+	in := vrf.ReadLayout().OfAddress(bind, "")
 	lc := net.ListenConfig{Control: in.Control}
 	streams, err := lc.Listen(context.Background(), "tcp", at)
 	if err != nil {
@@ -79,7 +80,8 @@ func Listen(bind netip.Addr, port int, g *Gate) (*Transport, error) {
 
 func (t *Transport) readPackets(reader *rawsock.Reader) {
 	for d, open := reader.Read(); open; d, open = reader.Read() {
-		from, heartbeat := d.From, len(d.Payload) == 0
+		from := d.From
+		heartbeat := len(d.Payload) == 0
 		if !t.gate.allows(from.Addr()) {
 			if !heartbeat {
 				t.gate.refused(from.Addr().Unmap().WithZone(""), NotConfigured)

@@ -49,7 +49,8 @@ func TestHeartbeatIsRecordedButNotDelivered(t *testing.T) {
 
 	stranger.SendHeartbeat(udp)
 	tr.SendHeartbeat(udp)
-	poll, deadline := time.Tick(time.Millisecond), time.After(time.Minute)
+	poll := time.Tick(time.Millisecond)
+	deadline := time.After(time.Minute)
 	recorded := func(from netip.Addr) bool {
 		packet, heartbeat := tr.LastPacket(from)
 		return !packet.IsZero() && !heartbeat.IsZero()

@@ -17,7 +17,10 @@ type Codec struct {
 var errShort = errors.New("truncated, or a length is out of bounds")
 
 // Fail marks the input as malformed and discards the rest.
-func (w *Codec) Fail() { w.Buf, w.Err = nil, errShort }
+func (w *Codec) Fail() {
+	w.Buf = nil
+	w.Err = errShort
+}
 
 // Byte encodes or decodes one byte.
 func Byte[T ~uint8](w *Codec, v *T) {

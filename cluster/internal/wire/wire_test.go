@@ -17,7 +17,8 @@ func TestEncodingIsStableAndTruncationFails(t *testing.T) {
 		w.Uvarint(&s.n)
 		String(w, &s.name, 2)
 	}
-	in, encoded := sample{7, 300, "n1"}, []byte{7, 0xac, 2, 2, 'n', '1'}
+	in := sample{7, 300, "n1"}
+	encoded := []byte{7, 0xac, 2, 2, 'n', '1'}
 	var w Codec
 	if fields(&w, &in); !bytes.Equal(w.Buf, encoded) {
 		t.Fatalf("encoded %x, want %x", w.Buf, encoded)

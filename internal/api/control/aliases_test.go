@@ -125,7 +125,8 @@ func TestIntentAcceptsBothDurationFields(t *testing.T) {
 		`"for": 60000, "for_ms": 60000`:       http.StatusBadRequest,
 		`"for": "1m"`:                         http.StatusBadRequest,
 	} {
-		src, w := &source{intent: make(chan Intent, 1)}, httptest.NewRecorder()
+		src := &source{intent: make(chan Intent, 1)}
+		w := httptest.NewRecorder()
 		body := strings.NewReader(`{"kind": "drain", "subject": "node:lb-1", ` + fields + "}")
 		Handler(src, slog.New(slog.DiscardHandler)).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/intents", body))
 		if w.Code != want {

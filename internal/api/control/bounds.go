@@ -41,7 +41,9 @@ func serveSocket(ctx context.Context, l net.Listener, h http.Handler, log *slog.
 
 // serveUntil serves until ctx ends, then gives requests in progress a second to finish.
 func serveUntil(ctx context.Context, l net.Listener, srv *http.Server, log *slog.Logger) error {
-	srv.ReadHeaderTimeout, srv.WriteTimeout, srv.MaxHeaderBytes = requestTimeout, writeTimeout, maxHeader
+	srv.ReadHeaderTimeout = requestTimeout
+	srv.WriteTimeout = writeTimeout
+	srv.MaxHeaderBytes = maxHeader
 	srv.BaseContext = func(net.Listener) context.Context { return ctx }
 	srv.ConnContext = withConn
 	srv.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelDebug)
@@ -83,7 +85,8 @@ func bufferBody(h http.Handler, log *slog.Logger) http.Handler {
 			body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 		}
 		if err != nil {
-			code, why := http.StatusBadRequest, "the body cannot be read: "+err.Error()
+			code := http.StatusBadRequest
+			why := "the body cannot be read: " + err.Error()
 			if long := new(http.MaxBytesError); errors.As(err, &long) {
 				code, why = http.StatusRequestEntityTooLarge, fmt.Sprintf("the body is longer than %d bytes", limit)
 			} else if errors.Is(err, os.ErrDeadlineExceeded) {

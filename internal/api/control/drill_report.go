@@ -98,7 +98,8 @@ type DrillEvent struct {
 // whether the takeover and every site that could be probed are among them.
 func (s *DrillService) Recovery() (latest checks.Millis, complete bool) {
 	if s.Takeover != nil {
-		latest, complete = *s.Takeover, true
+		latest = *s.Takeover
+		complete = true
 	}
 	for _, site := range s.Sites {
 		if site.Reachable != nil {

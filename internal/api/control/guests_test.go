@@ -161,7 +161,8 @@ func TestIdleConnectionsDoNotBlockReports(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	var turned atomic.Int64
-	src, log := &source{}, slog.New(slog.DiscardHandler)
+	src := &source{}
+	log := slog.New(slog.DiscardHandler)
 	at := Endpoint{Handler: ReportsHandler(func() string { return token }, src, log), Crowded: func(string) { turned.Add(1) }}
 	go func() { done <- ServeEndpoint(ctx, noTimeoutListener{l}, at, log) }()
 	report := func(c *http.Client) error {

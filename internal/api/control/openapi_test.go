@@ -99,7 +99,8 @@ func (s schemas) fields(t reflect.Type, into object) {
 
 // TestOpenAPI generates the document from the handlers' patterns and return types.
 func TestOpenAPI(t *testing.T) {
-	all, paths := schemas{}, object{}
+	all := schemas{}
+	paths := object{}
 	asked := queryParameters()
 	handleReadOnly(func(pattern string, f func(*http.Request) (any, error)) {
 		method, path, _ := strings.Cut(pattern, " ")

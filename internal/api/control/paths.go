@@ -71,7 +71,8 @@ func (paths Paths) ByVIP() []Paths {
 	start := 0
 	for end := 1; end <= len(paths); end++ {
 		if end == len(paths) || paths[end].VIP != paths[start].VIP {
-			groups, start = append(groups, paths[start:end]), end
+			groups = append(groups, paths[start:end])
+			start = end
 		}
 	}
 	return groups

@@ -50,7 +50,8 @@ func handleReloads(handle route, src Source) {
 
 // ReloadWith makes the daemon read its configuration again, or returns why it kept the old one.
 func (c *Client) ReloadWith(ctx context.Context, r ReloadRequest) (ReloadResult, error) {
-	path, query := "/v1/reload", url.Values{"force": {strconv.FormatBool(r.Force)}}
+	path := "/v1/reload"
+	query := url.Values{"force": {strconv.FormatBool(r.Force)}}
 	if r.Yes {
 		query.Set("yes", "true")
 	}

@@ -85,7 +85,8 @@ func (r *Report) Latency() time.Duration {
 // bearer token (RFC 6750) can change. The token permits only reporting.
 func ReportsHandler(token func() string, src Source, log *slog.Logger) http.Handler {
 	// Unauthenticated requests have their own limit, so that they cannot exhaust that of the applications.
-	authenticated, anonymous := rate.NewLimiter(reportsRate, reportsBurst), rate.NewLimiter(reportsRate, reportsBurst)
+	authenticated := rate.NewLimiter(reportsRate, reportsBurst)
+	anonymous := rate.NewLimiter(reportsRate, reportsBurst)
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/reports", func(w http.ResponseWriter, r *http.Request) {
 		given, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")

@@ -40,7 +40,8 @@ func populate(v reflect.Value, field string, enclosing []reflect.Type) {
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		populate(v.Index(0), field, append(enclosing, v.Type()))
 	case kind == reflect.Map:
-		key, item := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
+		key := reflect.New(v.Type().Key()).Elem()
+		item := reflect.New(v.Type().Elem()).Elem()
 		populate(key, field, enclosing)
 		populate(item, field, enclosing)
 		v.Set(reflect.MakeMap(v.Type()))

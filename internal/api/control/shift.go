@@ -30,7 +30,8 @@ func (i *Intent) Schedule() services.Schedule {
 
 // CheckSchedule validates Percent, Step and Every.
 func (i *Intent) CheckSchedule() error {
-	s, stepped := i.Schedule(), i.Step != 0 || i.Every != 0
+	s := i.Schedule()
+	stepped := i.Step != 0 || i.Every != 0
 	switch {
 	case i.Kind != KindShift || i.Clear:
 		if i.Percent != nil || stepped {

@@ -48,7 +48,8 @@ func ReserveKeepAlive(r *http.Request) bool {
 
 // hasRoom reports whether conn fits into a share of the limits. The caller holds l.mu.
 func (l *connLimiter) hasRoom(conn *limitedConn, eighths int, usesShare func(*limitedConn) bool) bool {
-	total, sameSource := 0, 0
+	total := 0
+	sameSource := 0
 	for other := range l.all {
 		if !usesShare(other) {
 			continue

@@ -32,7 +32,8 @@ func TestRequestsToFrozenDaemonEnd(t *testing.T) {
 				_, _ = io.WriteString(far, tt.answer)
 			}()
 			dial := func(context.Context, string, string) (net.Conn, error) { return near, nil }
-			client, began := &Client{http: &http.Client{Transport: &http.Transport{DialContext: dial}}}, time.Now()
+			client := &Client{http: &http.Client{Transport: &http.Transport{DialContext: dial}}}
+			began := time.Now()
 			_, err := ask[Status](t.Context(), client, tt.method, tt.path, nil)
 			if took := time.Since(began); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), tt.advice) || took != tt.limit {
 				t.Errorf("%s: after %v: %v", tt.path, took, err)

@@ -45,9 +45,11 @@ func TestAlarmOfTooFewHolders(t *testing.T) {
 				{Node: "b", Fitness: services.Stuck, Reason: services.Reason{Code: services.CodeNoRouter}},
 			}},
 		}
-		code, detail := "", ""
+		code := ""
+		detail := ""
 		if a := status.TooFew(r, tt.others, now); a != nil {
-			code, detail = a.Code, a.Detail
+			code = a.Code
+			detail = a.Detail
 		}
 		if code != tt.code || detail != tt.detail {
 			t.Errorf("%s: %s %q, want %s %q", tt.name, code, detail, tt.code, tt.detail)

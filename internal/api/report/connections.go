@@ -23,7 +23,8 @@ func (s *Snapshot) connections(r *Service) []control.Connections {
 		case n.Name == s.Model.Self.Name:
 			entry.Count, listed = r.Connections, state.Role.IsMember()
 		case n.Liveness != cluster.Alive || n.State == nil || state.Role == cluster.ChainStarting:
-			entry.Retained, entry.Stale = true, true
+			entry.Retained = true
+			entry.Stale = true
 			listed = slices.Contains(r.Chain, n.Name) && s.Forwarding.Peers[n.Name].Answers
 		}
 		if listed {

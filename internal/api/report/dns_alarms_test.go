@@ -12,7 +12,8 @@ import (
 
 func TestDNSServerAlarms(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	earlier, failing := now.Add(-dnsServerGrace), feed.Report{Error: "failed"}
+	earlier := now.Add(-dnsServerGrace)
+	failing := feed.Report{Error: "failed"}
 	for name, tt := range map[string]struct {
 		server feed.Status
 		behind time.Time
@@ -26,7 +27,8 @@ func TestDNSServerAlarms(t *testing.T) {
 		"rejected table": {server: feed.Status{Connected: true, Report: failing}, behind: earlier, want: control.AlarmDNSStale},
 	} {
 		m := &model.Model{Config: &config.Config{DNS: new(config.DNS)}}
-		s, got := Snapshot{Now: now, Model: m, DNS: DNS{Server: &tt.server, BehindSince: tt.behind}}, ""
+		s := Snapshot{Now: now, Model: m, DNS: DNS{Server: &tt.server, BehindSince: tt.behind}}
+		got := ""
 		for _, alarm := range s.dnsAlarms() {
 			got += alarm.Code
 		}

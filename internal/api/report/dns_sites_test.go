@@ -12,7 +12,8 @@ import (
 )
 
 func TestAlarmForFamilyThatCannotMove(t *testing.T) {
-	up, down := policy.Health{State: policy.Normal}, policy.Health{State: policy.Down, Reason: "web: check-down"}
+	up := policy.Health{State: policy.Normal}
+	down := policy.Health{State: policy.Down, Reason: "web: check-down"}
 	for name, tt := range map[string]struct {
 		a, b, link policy.Health
 		cause      string

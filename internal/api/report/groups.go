@@ -49,7 +49,8 @@ func (s *Snapshot) groupAlarms() []control.Alarm {
 
 // splitByDrill reports that a drill has failed a member of a colocated group, and that none has a real fault.
 func (s *Snapshot) splitByDrill(group string) bool {
-	drilled, faulty := false, false
+	drilled := false
+	faulty := false
 	for i := range s.Services {
 		if r := &s.Services[i]; r.Plan.Placement != nil && r.Plan.Placement.Group == group {
 			drilled, faulty = drilled || r.Plan.Drilled(), faulty || r.Redundancy.HasRealFault()

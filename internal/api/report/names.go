@@ -65,7 +65,8 @@ func describeSites(name *policy.Name, links map[string]policy.Health, offer poli
 		i := slices.IndexFunc(sites, func(s control.DNSSite) bool { return s.Site == a.Site })
 		if i < 0 {
 			health := cmp.Or(name.Sites[a.Site], policy.Health{Score: 100})
-			i, sites = len(sites), append(sites, control.DNSSite{
+			i = len(sites)
+			sites = append(sites, control.DNSSite{
 				Site: a.Site, State: cmp.Or(health.State, policy.Normal), Reason: health.Reason, Shed: health.Shed, Score: health.Score,
 				OutOfContact: health.OutOfContact,
 			})
@@ -118,7 +119,8 @@ func (s *Snapshot) explainClient(compiled *policy.Policy, fqdn string, client ne
 		if resolver != nil && compiled.PrefersLatency(fqdn, family) {
 			scope := max(r.Scope, resolver.Network.Bits())
 			r, _ = compiled.ResolveRanked(fqdn, family, client, s.DNS.Clients, ranking)
-			out.Resolver, r.Scope = resolver, scope
+			out.Resolver = resolver
+			r.Scope = scope
 		}
 		out.Results = append(out.Results, control.DNSResult{
 			Type: steering.RecordType(r.Address), Address: r.Address, Site: r.Site, Scope: netip.PrefixFrom(client, r.Scope).Masked(),
@@ -138,7 +140,8 @@ func findName(names []control.DNSName, text string) (control.DNSName, error) {
 			return n, nil
 		}
 		if strings.HasPrefix(n.Name, wanted+".") {
-			found, matches = n, append(matches, n.Name)
+			found = n
+			matches = append(matches, n.Name)
 		}
 	}
 	switch len(matches) {

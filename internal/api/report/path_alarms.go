@@ -166,7 +166,8 @@ func (s *Snapshot) neverReachedAlarms() (alarms []control.Alarm) {
 		node string
 		ipv4 bool
 	}
-	answers, silent := map[answerer]bool{}, map[*Service]netip.Prefix{}
+	answers := map[answerer]bool{}
+	silent := map[*Service]netip.Prefix{}
 	for self := range s.liveNodes {
 		for i := 0; self.Name == s.Model.Self.Name && i < len(s.Services); i++ {
 			r := &s.Services[i]

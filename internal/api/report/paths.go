@@ -58,7 +58,8 @@ func (s *Snapshot) pathFrom(site string, m *model.Service, vip netip.Prefix) con
 			continue
 		}
 		result, _ := n.Service(service).PathTo(vip)
-		path.Nodes, path.Port = append(path.Nodes, result.Nodes...), max(path.Port, int(result.Port))
+		path.Nodes = append(path.Nodes, result.Nodes...)
+		path.Port = max(path.Port, int(result.Port))
 		if result.Unreachable {
 			path.SoleObserver = result.SoleObserver && path.UnreachableFrom == nil
 			path.UnreachableFrom = append(path.UnreachableFrom, n.Name)
@@ -79,7 +80,9 @@ func (s *Snapshot) pathFrom(site string, m *model.Service, vip netip.Prefix) con
 // isServiceVerified reports that the ports accept connections from a site. A node cannot send a
 // service probe to itself, so where it is alone in its site those of the other sites count.
 func (s *Snapshot) isServiceVerified(service string, path *control.Path, shared bool) bool {
-	verified, fromElsewhere, sharesAll := false, false, shared && s.allAnnounce(service, path.Site)
+	verified := false
+	fromElsewhere := false
+	sharesAll := shared && s.allAnnounce(service, path.Site)
 	if s.mayReachSilentNode(service, path) {
 		return false
 	}
@@ -136,7 +139,8 @@ func (s *Snapshot) allAnnounce(service, site string) bool {
 
 // mayReachSilentNode reports that the ports' answers may be those of a proxy whose health nobody knows.
 func (s *Snapshot) mayReachSilentNode(service string, path *control.Path) bool {
-	silent, replaced := false, false
+	silent := false
+	replaced := false
 	for i := 0; s.View != nil && i < len(s.View.Nodes); i++ {
 		n := &s.View.Nodes[i]
 		state := n.Service(service)

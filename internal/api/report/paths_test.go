@@ -55,7 +55,8 @@ func TestPathFromSite(t *testing.T) {
 		},
 	} {
 		s := Snapshot{View: &cluster.View{Nodes: tt.nodes}}
-		tt.want.VIP, tt.want.Site = vip, "a"
+		tt.want.VIP = vip
+		tt.want.Site = "a"
 		if diff := cmp.Diff(tt.want, s.pathFrom("a", atm("1", 100), vip), cmpopts.EquateComparable(vip)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
@@ -73,7 +74,8 @@ func TestServiceIsVerifiedOnlyAtANodeThatIsKnownToBeHealthy(t *testing.T) {
 	active := func(fitness services.Fitness, code services.Code) cluster.ServiceState {
 		return cluster.ServiceState{State: services.State{Announcing: true, Fitness: fitness, Reason: services.Reason{Code: code}}, Places: 1}
 	}
-	healthy, withdrawn := active(services.Ready, services.CodeHealthy), cluster.ServiceState{State: services.State{Fitness: services.Out}}
+	healthy := active(services.Ready, services.CodeHealthy)
+	withdrawn := cluster.ServiceState{State: services.State{Fitness: services.Out}}
 	type nodes = []cluster.NodeView
 	for name, tt := range map[string]struct {
 		others  nodes

@@ -43,7 +43,8 @@ func describeAttempt(node string, state *cluster.ServiceState) control.Attempt {
 			out.Result = firstClause(state.Evidence)
 		}
 	case state.Announcing:
-		out.State, out.Backup = control.AttemptTrying, state.Backup
+		out.State = control.AttemptTrying
+		out.Backup = state.Backup
 	default:
 		out.State = control.AttemptUntried
 	}

@@ -21,7 +21,8 @@ func statusIn(v *announce.VIPStatus, target string) (announce.RouteStatus, bool)
 
 // Reached reports whether read-back confirms all VIPs as announced, or all as withdrawn.
 func Reached(vips []announce.VIPStatus, target string) (announced, gone bool) {
-	announced, gone = len(vips) > 0, true
+	announced = len(vips) > 0
+	gone = true
 	for i := range vips {
 		st, known := statusIn(&vips[i], target)
 		announced = announced && known && st.Wanted && st.Settled()

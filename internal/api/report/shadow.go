@@ -9,7 +9,9 @@ import (
 
 // hypothetical removes from a shadow's service what only its stand-in backends have confirmed. The election remains.
 func hypothetical(s *control.Service) {
-	s.Paths, s.Verified, s.Connections = nil, control.Unverified, nil
+	s.Paths = nil
+	s.Verified = control.Unverified
+	s.Connections = nil
 	for i := range s.Holders {
 		s.Holders[i].Exported, s.Holders[i].Of = 0, 0
 	}

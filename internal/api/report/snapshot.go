@@ -74,8 +74,15 @@ type Check = status.Check
 
 // SetEngine copies the engine's state into the snapshot.
 func (s *Snapshot) SetEngine(n status.Node) {
-	s.Started, s.Phase, s.Model, s.Services = n.Started, n.Phase, n.Model, n.Services
-	s.Checks, s.Links, s.Overload, s.Overruled, s.DriftSince = n.Checks, n.Links, n.Overload, n.Overruled, n.DriftSince
+	s.Started = n.Started
+	s.Phase = n.Phase
+	s.Model = n.Model
+	s.Services = n.Services
+	s.Checks = n.Checks
+	s.Links = n.Links
+	s.Overload = n.Overload
+	s.Overruled = n.Overruled
+	s.DriftSince = n.DriftSince
 	s.WatchFault = n.WatchFault
 	if len(n.Model.Nodes) == 1 {
 		s.View = n.Alone

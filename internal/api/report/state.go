@@ -37,7 +37,8 @@ func (s *Snapshot) isCutOff() bool {
 
 // isStillForwarded reports that probes reach an announcing node although no router has a session, as in a graceful restart.
 func (s *Snapshot) isStillForwarded(r *Service) bool {
-	paths, holders := s.Paths(r), s.holders(r)
+	paths := s.Paths(r)
+	holders := s.holders(r)
 	announces := func(node string) bool {
 		return slices.ContainsFunc(holders, func(h control.Holder) bool { return h.Node == node })
 	}

@@ -32,7 +32,8 @@ func (s *Snapshot) ownStatus() control.Status {
 		Neighbours: s.neighbours(), Links: s.links(nil), Overload: s.overload(), Cluster: s.cluster(), Alarms: s.Raised(),
 	}
 	out.Description, out.SiteDescription = self.Description, s.siteDescription(self.Site)
-	out.DNS, out.Shadow = s.dnsStatus(), s.Shadow
+	out.DNS = s.dnsStatus()
+	out.Shadow = s.Shadow
 	vips := map[string][]announce.VIPStatus{}
 	for _, v := range s.VIPs {
 		vips[v.Service] = append(vips[v.Service], v)
@@ -65,7 +66,8 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 	out.Verified = out.Paths.Verification()
 	for _, c := range d.Candidates {
 		if c.Node == s.Model.Self.Name { // the candidate's fitness includes operator overrides
-			out.Fitness, out.Remedy = c.Fitness, c.Remedy
+			out.Fitness = c.Fitness
+			out.Remedy = c.Remedy
 		}
 	}
 	out.State, out.Summary = s.assess(r, &out)
@@ -128,7 +130,8 @@ func alarmsOf(service string, all []control.Alarm) []control.Alarm {
 // Everything returns the status and each service's explanation for the status page. It omits PeerAlarms,
 // which the page takes from each node's Local.
 func Everything(s *Snapshot) (control.Status, []control.Explanation) {
-	st, all := s.ownStatus(), make([]control.Explanation, len(s.Services))
+	st := s.ownStatus()
+	all := make([]control.Explanation, len(s.Services))
 	for i := range s.Services {
 		all[i] = s.explain(&s.Services[i], st.Services[i])
 	}
@@ -191,7 +194,8 @@ func (s *Snapshot) cluster() *control.Cluster {
 	for _, n := range v.Nodes {
 		member := node(n)
 		if s.Shadow != nil {
-			member.Announcing, member.Leaving = []string{}, nil
+			member.Announcing = []string{}
+			member.Leaving = nil
 		}
 		if i := slices.IndexFunc(differences, func(d Difference) bool { return d.Node == n.Name }); i >= 0 {
 			member.ConfigDiffers = differences[i].Detail
@@ -207,7 +211,9 @@ func (s *Snapshot) cluster() *control.Cluster {
 			For: checks.Millis(i.For), Node: i.Node, Set: i.Set, Until: i.Until,
 		}
 		if i.Kind == control.KindShift {
-			intent.Percent, intent.Step, intent.Every = new(i.Schedule.Percent), i.Schedule.Step, checks.Millis(i.Schedule.Every)
+			intent.Percent = new(i.Schedule.Percent)
+			intent.Step = i.Schedule.Step
+			intent.Every = checks.Millis(i.Schedule.Every)
 		}
 		out.Intents = append(out.Intents, intent)
 	}
@@ -230,7 +236,10 @@ func node(n cluster.NodeView) control.Node {
 	if n.State == nil {
 		return c
 	}
-	c.Version, c.Digest, c.Load, c.Capacity = n.State.Version, n.State.Digest, n.State.Load, n.State.Capacity
+	c.Version = n.State.Version
+	c.Digest = n.State.Digest
+	c.Load = n.State.Load
+	c.Capacity = n.State.Capacity
 	c.Capabilities = n.State.Capabilities
 	for name, s := range n.Services {
 		if s.Announcing && n.Liveness == cluster.Alive {

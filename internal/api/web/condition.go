@@ -52,7 +52,8 @@ func (v *view) assessServices() map[string]condition {
 	}
 	for i := range v.Status.Services { // the state comes before its alarm, and covers failing clients too
 		if s := &v.Status.Services[i]; s.State == control.StateDown && conditions[s.Name] < unreachable {
-			conditions[s.Name], v.Worst = outage, outage
+			conditions[s.Name] = outage
+			v.Worst = outage
 		}
 	}
 	for name, c := range conditions {
@@ -81,7 +82,9 @@ func (v *view) assessNames() {
 		}
 	}
 	if down != nil {
-		v.Worst, v.Affected, v.namesInHeadline = outage, down, true
+		v.Worst = outage
+		v.Affected = down
+		v.namesInHeadline = true
 	}
 }
 

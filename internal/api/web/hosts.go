@@ -41,7 +41,8 @@ func (s *server) hosts(ctx context.Context, own host, nodes []column) []host {
 			s.others[n.Name] = a
 		}
 		if n.Name != own.Node && a.answer == nil && time.Since(a.at) >= peerQueryInterval {
-			a.at, a.answer = time.Now(), make(chan host, 1)
+			a.at = time.Now()
+			a.answer = make(chan host, 1)
 			go s.ask(context.WithoutCancel(ctx), n.Name, a.answer)
 		}
 	}
@@ -72,9 +73,12 @@ func (a *peerQuery) latest(ctx context.Context) host {
 		select {
 		case h := <-a.answer:
 			if h.Missing != "" { // keep the events that led up to the failure
-				h.Events, h.behind = a.last.Events, a.last.behind
+				h.Events = a.last.Events
+				h.behind = a.last.behind
 			}
-			a.last, a.answer, a.fresh = h, nil, false
+			a.last = h
+			a.answer = nil
+			a.fresh = false
 		case <-ctx.Done():
 		}
 	}

@@ -35,7 +35,8 @@ func (o *others) Local(_ context.Context, node string) (*report.Local, error) {
 func TestBrowsersSharePeerQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src := &others{}
-		s, v := &server{src: src, others: map[string]*peerQuery{}}, &view{}
+		s := &server{src: src, others: map[string]*peerQuery{}}
+		v := &view{}
 		v.Node = "a"
 		v.columns([]control.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}})
 		began := time.Now()

@@ -33,7 +33,8 @@ func TestPageMessagesExistInBothLanguages(t *testing.T) {
 }
 
 func TestEveryCodeHasChineseText(t *testing.T) {
-	chinese, code := loadCatalogue("zh"), sources(t)
+	chinese := loadCatalogue("zh")
+	code := sources(t)
 	const alarmConstant = `Alarm\w+|\w+ +ProblemCode`
 	want := func(group string, code any) {
 		if chinese.lookup(group, code) == "" {

@@ -95,7 +95,9 @@ func (e exposition) alarms(all []control.Alarm) {
 	peers := e.gauge("peer_alarms", "Alarms that only another node can detect, by code.", "code", "node")
 	drills := e.gauge("drill_alarms", "Alarms that a drill alone causes, by code.", "code")
 	leading := e.gauge("leading_alarms", "Alarms of this node that no other explains, by code.", "code", "severity")
-	ownCounts, drillCounts, leadingCounts := map[string]uint64{}, map[string]uint64{}, map[string]uint64{}
+	ownCounts := map[string]uint64{}
+	drillCounts := map[string]uint64{}
+	leadingCounts := map[string]uint64{}
 	peerCounts := map[[2]string]uint64{}
 	for _, a := range all {
 		switch {
@@ -140,7 +142,8 @@ func (e exposition) redundancy(snap *report.Snapshot) {
 	drilled := e.gauge("service_in_drill", "Whether a drill affects the service while no real fault does.", "service")
 	failed := e.gauge("service_cannot_serve", "A node that is up and cannot serve the service. Always 1.", "service", "node", "reason")
 	for i := range snap.Services {
-		name, r := snap.Services[i].Model.Name, &snap.Services[i].Redundancy
+		name := snap.Services[i].Model.Name
+		r := &snap.Services[i].Redundancy
 		standbys.set(float64(r.Standbys), name)
 		expected.set(float64(r.StandbysExpected), name)
 		if snap.Services[i].InDrill {
@@ -166,7 +169,8 @@ func (e exposition) services(snap *report.Snapshot, st *control.Status) {
 	accepted := e.gauge("service_routers_accepted", "Routers that have this host's route of the service.", "service")
 	differs := e.gauge("service_differs_timestamp_seconds", "Time when a VIP or route went out of sync; absent if none is.", "service")
 	for i := range snap.Services {
-		r, s := &snap.Services[i], &st.Services[i]
+		r := &snap.Services[i]
+		s := &st.Services[i]
 		announced.set(boolValue(r.Act.Announcing()), s.Name)
 		if !r.Remote {
 			fitness.set(float64(s.Fitness), s.Name)
@@ -257,7 +261,8 @@ func (e exposition) checks(runs map[string]checks.Status) {
 		check string
 		cause checks.Cause
 	}
-	fails, durations := map[failure]uint64{}, map[string]checks.Durations{}
+	fails := map[failure]uint64{}
+	durations := map[string]checks.Durations{}
 	for _, c := range runs {
 		if c.State == checks.Up || c.State == checks.Down {
 			_, target, _ := strings.Cut(c.ID, "@")

@@ -75,7 +75,8 @@ services:
 		r := report.Service{Model: svc, State: services.State{Fitness: services.Ready}, Plan: services.Decision{Service: svc.Name, Wanted: 1}}
 		route := announce.RouteStatus{Wanted: out}
 		if out {
-			r.Act, r.Exported = status.Act{Verdict: services.Announce}, status.Export{Places: 1, Of: 2}
+			r.Act = status.Act{Verdict: services.Announce}
+			r.Exported = status.Export{Places: 1, Of: 2}
 			route.Differs = since
 			state.Services[svc.Name] = cluster.ServiceState{
 				State: services.State{Announcing: true, Share: 30}, Places: 1, Of: 2, Handover: cluster.HandoverAwaitingProof,
@@ -217,7 +218,8 @@ func TestPanicInScrapeIsRecovered(t *testing.T) {
 func BenchmarkScrape(b *testing.B) {
 	srv := httptest.NewServer((&server{src: staticSource{snap: busy(b, 1000)}, log: slog.New(slog.DiscardHandler)}).metrics())
 	defer srv.Close()
-	before, size := cpuTime(b), int64(0)
+	before := cpuTime(b)
+	size := int64(0)
 	for b.Loop() {
 		resp, err := http.Get(srv.URL + "/metrics")
 		if err != nil {

@@ -42,7 +42,8 @@ func (c *sharedSource) Snapshot(ctx context.Context) (*report.Snapshot, error) {
 	began := time.Now()
 	s, err := c.Source.Snapshot(ctx)
 	if err == nil {
-		c.last, c.at = s, began
+		c.last = s
+		c.at = began
 	}
 	return s, err
 }

@@ -43,9 +43,11 @@ func (v *view) timeline(held []control.Held) {
 		v.Ticks = append(v.Ticks, start.Add(i*whole/4))
 	}
 	for i := range v.Services {
-		name, begin := v.Services[i].Service.Name, len(v.Tracks)
+		name := v.Services[i].Service.Name
+		begin := len(v.Tracks)
 		for _, h := range held {
-			from, to := h.From, cmp.Or(h.To, v.Now)
+			from := h.From
+			to := cmp.Or(h.To, v.Now)
 			if h.Service != name || to.Before(start) {
 				continue
 			}

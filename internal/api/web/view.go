@@ -85,7 +85,9 @@ func newView(s *report.Snapshot, find string) *view {
 		{Name: st.Node, Site: st.Site, Description: st.Description, SiteDescription: st.SiteDescription, Liveness: "alive"},
 	}
 	if st.Cluster != nil {
-		nodes, v.Name, v.Intents = st.Cluster.Nodes, st.Cluster.Name, st.Cluster.Intents
+		nodes = st.Cluster.Nodes
+		v.Name = st.Cluster.Name
+		v.Intents = st.Cluster.Intents
 	}
 	v.Differences = s.Differences()
 	v.columns(nodes)
@@ -208,7 +210,8 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 		if to == nil {
 			continue
 		}
-		to.Why, to.Role = string(c.Reason.Code)+": "+c.Reason.Evidence, e.Service.Roles[c.Node]
+		to.Why = string(c.Reason.Code) + ": " + c.Reason.Evidence
+		to.Role = e.Service.Roles[c.Node]
 		site := ""
 		if perSite {
 			site = c.Site
@@ -219,7 +222,8 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 		case c.Chosen:
 			to.Word = "taking over"
 		case c.Fitness >= services.Trial && !next[site]:
-			to.Word, next[site] = "next", true
+			to.Word = "next"
+			next[site] = true
 		default:
 			to.Word = c.Fitness.String()
 		}
@@ -231,14 +235,16 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 		case !h.Reached():
 			to.Word = "no router"
 		case to.Word == "taking over":
-			to.Word, to.Share = "holder", h.Share
+			to.Word = "holder"
+			to.Share = h.Share
 		default:
 			to.Word = "leaving"
 		}
 	}
 	for _, h := range e.Service.Handovers {
 		if to := at[h.Node]; to != nil && to.Word == "leaving" {
-			to.Word, to.Why = handoverWord(cluster.Handover(h.State)), h.Detail
+			to.Word = handoverWord(cluster.Handover(h.State))
+			to.Why = h.Detail
 		}
 	}
 	return out

@@ -80,7 +80,8 @@ func Handler(src Source, access func() *Access, log *slog.Logger) http.Handler {
 	for _, r := range s.routes() {
 		known := rate.NewLimiter(requestRate, requestBurst) // for each route, so that browsers cannot starve /metrics
 		mux.HandleFunc(r.pattern, func(w http.ResponseWriter, q *http.Request) {
-			role, limit := access().role(q), anonymous
+			role := access().role(q)
+			limit := anonymous
 			if role > Anybody {
 				limit = known
 				control.Vouch(q)

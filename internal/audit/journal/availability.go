@@ -119,9 +119,11 @@ func (l *ledger) trackRuns(r *Record) {
 	if own == nil || r.Kind == "daemon" && r.What == control.Started {
 		l.endRun(r.Node, time.Time{})
 		own = &run{Period: Period{From: r.Time}}
-		l.runs, l.running[r.Node] = append(l.runs, own), own
+		l.runs = append(l.runs, own)
+		l.running[r.Node] = own
 	}
-	own.To, own.ended = r.Time, false
+	own.To = r.Time
+	own.ended = false
 	switch {
 	case r.Kind == "daemon" && r.What == "stopping":
 		l.endRun(r.Node, r.Time)
@@ -201,7 +203,8 @@ func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {
 
 // findOutages has an entry in unknown for each service that has ever had a route.
 func (l *ledger) findOutages(from, to time.Time) (failed, unknown map[string][]Period) {
-	failed, unknown = map[string][]Period{}, map[string][]Period{}
+	failed = map[string][]Period{}
+	unknown = map[string][]Period{}
 	withGaps(l.all, func(h control.Held) {
 		if unknown[h.Service] == nil {
 			unknown[h.Service] = []Period{{From: from, To: h.From, Cause: "before its first route in the journal"}}

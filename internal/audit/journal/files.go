@@ -92,8 +92,11 @@ func (f *files) load(name string, into *[]Record) error {
 	err := read(name, func(line []byte) {
 		whole += int64(len(line)) + 1
 		if r, hash, err := parse(line); err == nil {
-			f.n, f.hash, f.removed = r.N, hash, max(f.removed, r.Removed)
-			r.N, r.Prev = 0, ""
+			f.n = r.N
+			f.hash = hash
+			f.removed = max(f.removed, r.Removed)
+			r.N = 0
+			r.Prev = ""
 			*into = append(*into, r)
 		}
 	})
@@ -110,7 +113,8 @@ func (f *files) close() {
 			file.Close()
 		}
 	}
-	f.f, f.head = nil, nil
+	f.f = nil
+	f.head = nil
 }
 
 // append writes records and syncs them. After an error, none of them counts as written.
@@ -131,10 +135,12 @@ func (f *files) append(records []Record, copied map[string]uint64) error {
 		records = slices.Insert(slices.Clone(records), 0, first)
 	}
 	var text bytes.Buffer
-	n, hash := f.n, f.hash
+	n := f.n
+	hash := f.hash
 	for _, r := range records {
 		n++
-		r.N, r.Prev = n, hash
+		r.N = n
+		r.Prev = hash
 		line, err := json.Marshal(r)
 		if err != nil {
 			return fmt.Errorf("writing record %d: %w", n, err)
@@ -158,7 +164,9 @@ func (f *files) append(records []Record, copied map[string]uint64) error {
 		}
 		return err
 	}
-	f.size, f.n, f.hash = f.size+int64(text.Len()), n, hash
+	f.size = f.size + int64(text.Len())
+	f.n = n
+	f.hash = hash
 	f.head.WriteAt(headOf(n, hash), 0) //nolint:errcheck,gosec // the next write reports a disk error
 	for _, name := range old {
 		os.Remove(name) //nolint:errcheck,gosec // the next file tries again
@@ -175,7 +183,9 @@ func (f *files) begin() error {
 	if f.f != nil {
 		f.f.Close()
 	}
-	f.f, f.size, f.began = file, 0, time.Now()
+	f.f = file
+	f.size = 0
+	f.began = time.Now()
 	dir, err := os.Open(f.dir)
 	if err != nil {
 		return err

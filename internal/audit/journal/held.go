@@ -183,7 +183,8 @@ func withGaps(all []*control.Held, visit func(control.Held)) {
 	stays := false      // some period is still open
 	for i, o := range all {
 		if i == 0 || all[i-1].Service != o.Service {
-			until, stays = o.From, false
+			until = o.From
+			stays = false
 		}
 		if !stays && until.Before(o.From) {
 			visit(control.Held{Service: o.Service, From: until, To: o.From})

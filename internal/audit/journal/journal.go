@@ -89,7 +89,8 @@ func (j *Journal) Add(e control.Event) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.last = max(j.last+1, uint64(time.Now().UnixMicro())) //nolint:gosec // it is after 1970
-	e.Seq, e.Node = 0, j.node
+	e.Seq = 0
+	e.Node = j.node
 	j.put(Record{ID: j.last, Event: e})
 }
 
@@ -107,7 +108,10 @@ func (j *Journal) put(r Record) {
 	j.kept = append(j.kept[evicted:], &r)
 	j.total++
 	if first := j.total - uint64(len(j.kept)); first > j.taken && j.files != nil {
-		j.taken, j.lost, j.unrecorded, j.lostAt = first, j.lost+1, j.unrecorded+1, time.Now()
+		j.taken = first
+		j.lost = j.lost + 1
+		j.unrecorded = j.unrecorded + 1
+		j.lostAt = time.Now()
 	}
 	close(j.grown)
 	j.grown = make(chan struct{})
@@ -189,7 +193,8 @@ func (j *Journal) Alarms(now time.Time) []control.Alarm {
 	case !j.busy.IsZero() && now.Sub(j.busy) > late:
 		a.Detail = cmp.Or(j.lastError, "the disk does not answer")
 	case j.lost > 0 && now.Sub(j.lostAt) < lostAlarm:
-		a.Since, a.Detail = j.lostAt, "the disk was slower than the events"
+		a.Since = j.lostAt
+		a.Detail = "the disk was slower than the events"
 	default:
 		return nil
 	}
@@ -261,7 +266,8 @@ func (j *Journal) retryUntilClosed(try func() error) bool {
 func (j *Journal) state(busy time.Time, lastError string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.busy, j.lastError = busy, lastError
+	j.busy = busy
+	j.lastError = lastError
 }
 
 func (j *Journal) pause(d time.Duration) bool {
@@ -280,7 +286,8 @@ func (j *Journal) take() ([]Record, map[string]uint64, bool) {
 		waiting := j.kept[uint64(len(j.kept))-(j.total-j.taken):]
 		records := copies(waiting[:min(len(waiting), batch)])
 		j.taken += uint64(len(records))
-		grown, copied := j.grown, maps.Clone(j.copied)
+		grown := j.grown
+		copied := maps.Clone(j.copied)
 		if j.unrecorded > 0 {
 			gap := control.Event{Time: j.lostAt, Node: j.node, Kind: "journal", Subject: j.node, What: "lost"}
 			gap.Detail = fmt.Sprintf("%d records", j.unrecorded)

@@ -174,7 +174,8 @@ func TestUnwritableDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lost, next := 0, 100
+	lost := 0
+	next := 100
 	for _, r := range all {
 		switch {
 		case r.What == "lost" && r.Detail == "100 records":
@@ -274,7 +275,8 @@ func TestLateReadStoresNoRecordTwice(t *testing.T) {
 // A peer gets each record it missed exactly once, also across a restart.
 func TestCopies(t *testing.T) {
 	dir := t.TempDir()
-	a, b := Open(filepath.Join(dir, "a"), "a", plenty, quiet()), Open(filepath.Join(dir, "b"), "b", plenty, quiet())
+	a := Open(filepath.Join(dir, "a"), "a", plenty, quiet())
+	b := Open(filepath.Join(dir, "b"), "b", plenty, quiet())
 	b.Add(control.Event{Kind: "daemon", What: "of b"})
 	copyAll := func() { b.Copy("a", a.After(b.Copied("a"), Size)) }
 	count := func() (n int) {

@@ -41,7 +41,8 @@ func (h *Timeline) trackHealth(at holding, r *Record) {
 	case h.open[at] == nil:
 	case !wasFailed && !r.LastGood.IsZero():
 		outage := h.beginOutage(at, r.LastGood)
-		outage.Cause, outage.Onset = r.Node+": "+r.Detail, r.Onset
+		outage.Cause = r.Node + ": " + r.Detail
+		outage.Onset = r.Onset
 	case wasFailed && !h.failed[at] && r.What != "withdraw":
 		h.endOutages(at.service, cmp.Or(r.Onset, r.Time)) // a route that was kept serves before the checks have risen
 	}

@@ -76,7 +76,8 @@ func (r *Reader) addSegment(name string) error {
 	err = s.scan(r.buffer, func(at position, fields []byte) {
 		old := at.time.Before(r.query.From)
 		if !old && (!hasRecent || at.time.Before(s.earliest)) {
-			s.earliest, hasRecent = at.time, true
+			s.earliest = at.time
+			hasRecent = true
 		}
 		if r.query.Service == "" && !r.query.History {
 			return

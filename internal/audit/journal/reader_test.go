@@ -30,12 +30,14 @@ func posRecord(at int, node, kind, what string) Record {
 func writeOverlappingFiles(t *testing.T) string {
 	f := files{dir: t.TempDir(), keep: plenty}
 	defer f.close()
-	random, skew := rand.New(rand.NewPCG(1, 2)), map[string]int{"b": -500, "c": 700}
+	random := rand.New(rand.NewPCG(1, 2))
+	skew := map[string]int{"b": -500, "c": 700}
 	records := []Record{posRecord(0, "a", "route", "announced")}
 	records[0].Service = "atm-1"
 	announced := map[string]bool{}
 	for at := range 2001 {
-		node, what := []string{"a", "b", "c"}[random.IntN(3)], "withdrawn"
+		node := []string{"a", "b", "c"}[random.IntN(3)]
+		what := "withdrawn"
 		if announced[node] = !announced[node]; announced[node] {
 			what = "announced"
 		}

@@ -98,7 +98,10 @@ func (c *Checked) line(where string, line []byte) {
 	case c.known && r.Prev != c.Hash:
 		c.problemf("%s: record %d was written after another record %d than the one before it", where, r.N, c.Last)
 	}
-	c.Last, c.Hash, c.known, c.removed = r.N, hash, true, max(c.removed, r.Removed)
+	c.Last = r.N
+	c.Hash = hash
+	c.known = true
+	c.removed = max(c.removed, r.Removed)
 	c.To = r.Time
 	if c.From.IsZero() {
 		c.From = r.Time

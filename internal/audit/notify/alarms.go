@@ -121,7 +121,8 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 		}
 		alert := a.Alert
 		if firing {
-			alert.State, alert.Ends = stateFiring, now.Add(firingLifetime)
+			alert.State = stateFiring
+			alert.Ends = now.Add(firingLifetime)
 		} else {
 			alert.State, alert.Active = stateResolved, slices.Sorted(maps.Keys(n.announcers[a.Service]))
 		}

@@ -123,7 +123,8 @@ func (n *Notifier) newAlert(e *control.Event) Alert {
 		}
 	}
 	if e.Kind == control.EventFailover {
-		a.Severity, a.Ends = "warning", e.Time.Add(failoverLifetime)
+		a.Severity = "warning"
+		a.Ends = e.Time.Add(failoverLifetime)
 	}
 	n.describe(&a)
 	return a

@@ -35,7 +35,8 @@ func TestBurstOfAlarmsArrivesOnce(t *testing.T) {
 			r := &receiver{t, t.TempDir()}
 			conf, _ := tt.start(r)
 			n := newNotifier(conf)
-			n.conf.Every, n.conf.Timeout = time.Hour, 2*time.Second
+			n.conf.Every = time.Hour
+			n.conf.Timeout = 2 * time.Second
 			var want []string
 			for i := range tt.alarms {
 				want = append(want, fmt.Sprintf("service-%04d", i))

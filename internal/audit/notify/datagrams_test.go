@@ -25,7 +25,8 @@ func TestPaceDatagrams(t *testing.T) {
 			defer peer.Close()
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
-			start, written := time.Now(), 0
+			start := time.Now()
+			written := 0
 			sent, err := paceDatagrams(ctx, conn, make([]Alert, 100), func(*Alert) error {
 				if written == tt.refusedAt {
 					return syscall.ECONNREFUSED

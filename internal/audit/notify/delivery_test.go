@@ -20,7 +20,10 @@ import (
 
 // newNotifier returns an elected notifier that the test drives with step.
 func newNotifier(conf config.Notify) *Notifier {
-	conf.Name, conf.Severity, conf.Timeout, conf.Events = "noc", "warning", time.Minute, []string{"intent"}
+	conf.Name = "noc"
+	conf.Severity = "warning"
+	conf.Timeout = time.Minute
+	conf.Events = []string{"intent"}
 	log := slog.New(slog.DiscardHandler)
 	return New(&conf, Settings{
 		Cluster: "test", Self: "a1", Started: time.Now(), Since: time.Unix(0, 0), IsSender: func() bool { return true },

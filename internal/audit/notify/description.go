@@ -36,7 +36,9 @@ func (n *Notifier) describe(a *Alert) {
 		node = cmp.Or(a.Subject, node)
 	}
 	d := n.Descriptions()
-	a.ServiceDescription, a.NodeDescription, a.SiteDescription = d.Services[a.Service], d.Nodes[node], d.Sites[n.Sites[node]]
+	a.ServiceDescription = d.Services[a.Service]
+	a.NodeDescription = d.Nodes[node]
+	a.SiteDescription = d.Sites[n.Sites[node]]
 }
 
 // Description joins the alert's descriptions into one line.

@@ -108,7 +108,8 @@ action(type="omfile" file="%[2]s/got")
 	n := newNotifier(config.Notify{Syslog: syslog})
 	r.awaitAlarm(n, "noc")
 	t.Log(n.Alarms())
-	syslog.CertFile, syslog.KeyFile = cert, cert+".key"
+	syslog.CertFile = cert
+	syslog.KeyFile = cert + ".key"
 	n.step(t)
 	r.has("got", "queued")
 	n.wantAlarm(t, "")

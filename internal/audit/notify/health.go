@@ -63,7 +63,8 @@ func (h *health) recordLoss(cause string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if time.Since(h.lastLoss) >= lossAlarmTime {
-		h.loss, h.lossCount = fault{}, 0
+		h.loss = fault{}
+		h.lossCount = 0
 	}
 	h.lossCount++
 	h.lastLoss = time.Now()

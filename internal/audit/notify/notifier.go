@@ -85,7 +85,8 @@ func (n *Notifier) applyReload() {
 		return
 	}
 	wasKeepalived := n.isKeepalived()
-	n.conf, n.Sites = next.conf, next.sites
+	n.conf = next.conf
+	n.Sites = next.sites
 	if wasKeepalived != n.isKeepalived() { // the queue holds the wrong kind of event
 		n.queue = nil
 	}

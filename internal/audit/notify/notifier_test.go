@@ -32,7 +32,9 @@ func newHost(t *testing.T, name string, conf config.Notify) *peer {
 	h := &peer{}
 	log := slog.New(slog.DiscardHandler)
 	j := journal.Open("", name, journal.Keep{}, log)
-	conf.Name, conf.Every, conf.Timeout = "noc", 5*time.Second, time.Second
+	conf.Name = "noc"
+	conf.Every = 5 * time.Second
+	conf.Timeout = time.Second
 	conf.Webhook = &config.Webhook{}
 	if conf.Severity == "" {
 		conf.Severity = "warning"
@@ -79,7 +81,9 @@ func copies(all ...*peer) {
 // The elected sender dies while an alarm is firing. The receiver gets the alarm once, and its resolution from the next sender.
 func TestSenderDiesDuringAnAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b, c := newHost(t, "a", config.Notify{}), newHost(t, "b", config.Notify{}), newHost(t, "c", config.Notify{})
+		a := newHost(t, "a", config.Notify{})
+		b := newHost(t, "b", config.Notify{})
+		c := newHost(t, "c", config.Notify{})
 		a.elected = true
 		for _, h := range []*peer{a, b, c} {
 			h.start(t)
@@ -116,7 +120,8 @@ func TestSenderDiesDuringAnAlarm(t *testing.T) {
 func TestReceiverGetsCurrentStateAfterOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newHost(t, "a", config.Notify{Events: []string{"intent"}})
-		a.elected, a.fails = true, true
+		a.elected = true
+		a.fails = true
 		a.start(t)
 		defer a.end()
 		for range 5 {

@@ -47,7 +47,9 @@ func (r *receiver) run(argv ...string) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	cmd.Stdout, cmd.Stderr, cmd.Dir = log, log, r.dir
+	cmd.Stdout = log
+	cmd.Stderr = log
+	cmd.Dir = r.dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		r.t.Fatal(err)
@@ -85,7 +87,8 @@ func (r *receiver) has(name string, want ...string) {
 func (r *receiver) until(what string, get func() string, want ...string) {
 	r.t.Helper()
 	for end := time.Now().Add(limit); ; <-time.After(50 * time.Millisecond) {
-		text, missing := get(), ""
+		text := get()
+		missing := ""
 		for _, w := range want {
 			if !strings.Contains(text, w) {
 				missing = w
@@ -109,7 +112,10 @@ func TestReceivers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			conf, received := start(&receiver{t, t.TempDir()})
-			conf.Name, conf.Severity, conf.Every, conf.Timeout = "noc", "warning", time.Second, 5*time.Second
+			conf.Name = "noc"
+			conf.Severity = "warning"
+			conf.Every = time.Second
+			conf.Timeout = 5 * time.Second
 			log := slog.New(slog.DiscardHandler)
 			j := journal.Open("", "lb-1", journal.Keep{}, log)
 			n := New(&conf, Settings{

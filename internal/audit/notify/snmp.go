@@ -41,7 +41,8 @@ func (n *Notifier) sendSNMP(ctx context.Context, m Message) (int, error) {
 		})
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })() // gosnmp does not interrupt a read
-	c.Timeout, c.Retries = n.conf.Timeout/informAttempts, informAttempts-1
+	c.Timeout = n.conf.Timeout / informAttempts
+	c.Retries = informAttempts - 1
 	for i := range m.Alerts {
 		if err := sendInform(c, n.snmpVariables(&m.Alerts[i])); err != nil {
 			return i, fmt.Errorf("%s did not acknowledge an INFORM; check server and the credentials: %w", n.conf.SNMP.Server, err)
@@ -127,7 +128,10 @@ func (n *Notifier) configureV3(c *gosnmp.GoSNMP, s *config.SNMP) error {
 		usm.AuthoritativeEngineID = string(engine)
 		usm.AuthoritativeEngineBoots, usm.AuthoritativeEngineTime = n.engineTime()
 	}
-	c.Version, c.SecurityModel, c.MsgFlags = gosnmp.Version3, gosnmp.UserSecurityModel, gosnmp.AuthPriv
-	c.ContextEngineID, c.SecurityParameters = string(engine), usm
+	c.Version = gosnmp.Version3
+	c.SecurityModel = gosnmp.UserSecurityModel
+	c.MsgFlags = gosnmp.AuthPriv
+	c.ContextEngineID = string(engine)
+	c.SecurityParameters = usm
 	return nil
 }

@@ -44,7 +44,8 @@ type clusterClock struct {
 func (c *clusterClock) observe(t time.Time) {
 	t = t.Round(0)
 	if t.After(c.extrapolate()) && time.Until(t) < maxClockLead {
-		c.latest, c.observedAt = t, time.Now()
+		c.latest = t
+		c.observedAt = time.Now()
 	}
 }
 

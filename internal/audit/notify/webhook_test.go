@@ -86,7 +86,8 @@ func TestClusterKeepsBotRateLimit(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var mu sync.Mutex
 			var sent []time.Time
-			senders, sites := map[string]bool{}, map[string]string{}
+			senders := map[string]bool{}
+			sites := map[string]string{}
 			for i := range tt.nodes {
 				sites[fmt.Sprint("node", i)] = "bj"
 			}
@@ -94,11 +95,13 @@ func TestClusterKeepsBotRateLimit(t *testing.T) {
 				n := newNotifier(config.Notify{Every: time.Second, Webhook: &config.Webhook{Format: tt.format}})
 				n.addEvents("first")
 				n.readJournal()
-				n.Self, n.Sites = name, sites
+				n.Self = name
+				n.Sites = sites
 				n.send = func(context.Context, Message) (int, error) {
 					mu.Lock()
 					defer mu.Unlock()
-					sent, senders[name] = append(sent, time.Now()), true
+					sent = append(sent, time.Now())
+					senders[name] = true
 					return 0, nil // the event stays queued, as in a burst that does not end
 				}
 				go n.Run(t.Context())

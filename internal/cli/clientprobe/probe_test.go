@@ -61,12 +61,15 @@ func TestFailuresAreClassified(t *testing.T) {
 			})
 		}
 		short := failAfter(0)
-		short.For, short.Timeout = time.Nanosecond, tt.timeout
+		short.For = time.Nanosecond
+		short.Timeout = tt.timeout
 		if s := Run(t.Context(), short, func(ProbeEvent) {}); s.OK() || !s.Down || s.Failed[tt.cause] != 1 {
 			t.Errorf("%s of a short connection: want cause %s, got\n%v", tt.name, tt.cause, s)
 		}
 		held := failAfter(3)
-		held.Held, held.HeldInterval, held.HeldTimeout = 1, minInterval, tt.timeout
+		held.Held = 1
+		held.HeldInterval = minInterval
+		held.HeldTimeout = tt.timeout
 		ctx, cancel := context.WithCancel(t.Context())
 		s := Run(ctx, held, func(e ProbeEvent) {
 			if e.Kind == KindLost {

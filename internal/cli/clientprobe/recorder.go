@@ -32,7 +32,8 @@ func (r *recorder) recordAttempt(a attempt) {
 		cause, detail := classify(a.err)
 		s.Failed[cause]++
 		if !s.Down {
-			s.Down, r.outageStart = true, a.start
+			s.Down = true
+			r.outageStart = a.start
 			r.emit(ProbeEvent{Time: a.start, Kind: KindOutage, Cause: cause, Detail: detail})
 		}
 		return

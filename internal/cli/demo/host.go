@@ -32,12 +32,14 @@ func (h *host) start() error {
 	}
 	defer log.Close() //nolint:errcheck // the child has its own
 	cmd := exec.Command(h.exe, "run", "--config", h.file, "--node", h.name)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("starting %s: %w", h.name, err)
 	}
-	h.process, h.done = cmd.Process, make(chan error, 1)
+	h.process = cmd.Process
+	h.done = make(chan error, 1)
 	go func() { h.done <- cmd.Wait() }()
 	return nil
 }

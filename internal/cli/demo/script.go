@@ -63,7 +63,8 @@ func (d *demo) play(ctx context.Context, s step) error {
 		return fmt.Errorf("%s: %w", s.what, err)
 	}
 	d.say("  -> %s", s.seen)
-	began, took := start.Sub(d.watch.start), at.Sub(start)
+	began := start.Sub(d.watch.start)
+	took := at.Sub(start)
 	d.table = append(d.table, fmt.Sprintf("  %.3fs\t%s\t%s\t%.3fs\n", began.Seconds(), s.what, s.seen, took.Seconds()))
 	return nil
 }

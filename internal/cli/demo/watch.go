@@ -64,7 +64,8 @@ func (w *watcher) compare(paths []router.Path, now time.Time) {
 	for _, l := range lines {
 		fmt.Fprintf(w.out, "  %8.3fs  router  %s\n", now.Sub(w.start).Seconds(), l)
 	}
-	w.rows, w.at = rows, now
+	w.rows = rows
+	w.at = now
 	close(w.grown)
 	w.grown = make(chan struct{})
 }
@@ -75,7 +76,9 @@ func (w *watcher) wait(ctx context.Context, what string, want holders) (time.Tim
 	defer cancel()
 	for {
 		w.mu.Lock()
-		ok, at, grown := want.hold(w.rows), w.at, w.grown
+		ok := want.hold(w.rows)
+		at := w.at
+		grown := w.grown
 		w.mu.Unlock()
 		if ok {
 			return at, nil

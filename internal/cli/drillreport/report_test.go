@@ -92,8 +92,11 @@ func TestVerdictAgainstRTO(t *testing.T) {
 		"no probes":     {func(r *report) { r.Services[0].Sites[0] = control.DrillSite{Unverified: true} }, "unverified: recovery"},
 		"ended early":   {func(r *report) { r.Services[0].Takeover, r.Restored = nil, ms(20) }, "unverified: recovery"},
 		"aborted":       {func(r *report) { r.Outcome = control.DrillAborted }, "unverified: the drill was aborted"},
-		"running":       {func(r *report) { r.Services[0].Takeover, r.Outcome = nil, control.DrillRunning }, "still running"},
-		"empty":         {func(r *report) { *r = report{} }, "unverified: no service"},
+		"running": {func(r *report) {
+			r.Services[0].Takeover = nil
+			r.Outcome = control.DrillRunning
+		}, "still running"},
+		"empty": {func(r *report) { *r = report{} }, "unverified: no service"},
 	} {
 		r := sample()
 		tt.change(r)

@@ -72,7 +72,8 @@ func summarise(r *control.DrillReport) string {
 	affected := 0
 	for i := range r.Services {
 		if latest, _ := r.Services[i].Recovery(); latest+r.Services[i].RealDetection > slowest {
-			slowest, detection = latest+r.Services[i].RealDetection, r.Services[i].RealDetection
+			slowest = latest + r.Services[i].RealDetection
+			detection = r.Services[i].RealDetection
 		}
 		if r.ServiceVerdict(&r.Services[i]) == verdict {
 			affected++
@@ -132,7 +133,8 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 	for _, site := range s.Sites {
 		st := step{Name: "reachable from " + site.Site, at: site.Reachable, Detail: prose.Join("; ", prefixed("at ", site.Node), site.Detail)}
 		if site.Unverified {
-			st.Time, st.at = "unverified", nil
+			st.Time = "unverified"
+			st.at = nil
 		}
 		steps = append(steps, againstRTO(st))
 	}
@@ -158,7 +160,8 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 		if st.at != nil {
 			st.Time = seconds(*st.at)
 		}
-		st.Time, st.Class = cmp.Or(st.Time, missing), cmp.Or(st.Class, "failover")
+		st.Time = cmp.Or(st.Time, missing)
+		st.Class = cmp.Or(st.Class, "failover")
 		st.Name, st.Detail = printable(st.Name), printable(st.Detail)
 	}
 	return steps

@@ -29,9 +29,11 @@ func anycastFiles(main string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	paths, dirs := []string{main}, []string{strings.TrimSuffix(main, ".conf") + ".d"}
+	paths := []string{main}
+	dirs := []string{strings.TrimSuffix(main, ".conf") + ".d"}
 	if info.IsDir() {
-		paths, dirs = nil, []string{main}
+		paths = nil
+		dirs = []string{main}
 	}
 	for i := 0; i < len(dirs); i++ {
 		entries, err := os.ReadDir(dirs[i])
@@ -72,7 +74,8 @@ func parseINI(s *source, path string) ([]*directive, error) {
 		case key != nil && indent > keyIndent:
 			key.words = append(key.words, s.directive(l.place, text).words...)
 		case text[0] == '[' && strings.Contains(text, "]"):
-			section, key = s.directive(l.place, text[:strings.LastIndexByte(text, ']')+1]), nil
+			section = s.directive(l.place, text[:strings.LastIndexByte(text, ']')+1])
+			key = nil
 			sections = append(sections, section)
 		case section == nil || separator < 1:
 			return nil, l.errorf("expected [SECTION] or KEY = VALUE; is it a configuration of %s?", s.format)
@@ -82,7 +85,8 @@ func parseINI(s *source, path string) ([]*directive, error) {
 			if name != "check_cmd" {
 				value = strings.Trim(value, `"'`)
 			}
-			key, keyIndent = s.directive(l.place, name, value), indent
+			key = s.directive(l.place, name, value)
+			keyIndent = indent
 			section.children = append(section.children, key)
 		}
 		section.end = l.line
@@ -129,7 +133,8 @@ func readAnycast(s *source, h *host) error {
 }
 
 func (h *host) anycastService(defaults, sections []*directive) {
-	at, keys := sections[0], &directive{}
+	at := sections[0]
+	keys := &directive{}
 	for _, d := range slices.Concat(defaults, sections) {
 		keys.children = append(keys.children, d.use().children...)
 	}
@@ -144,7 +149,8 @@ func (h *host) anycastService(defaults, sections []*directive) {
 		return
 	}
 	// A check is disabled unless the files enable it.
-	disabled, advertise := keys.take("check_disabled").boolean(true), advertisesWhenDisabled(keys.take("on_disabled"))
+	disabled := keys.take("check_disabled").boolean(true)
+	advertise := advertisesWhenDisabled(keys.take("on_disabled"))
 	in := &instance{at: at, host: h, name: strings.Trim(at.keyword(), "[]"), up: route{med: -1}, bind: "always"}
 	in.addVIP(prefix, prefix.prefix(1).Masked())
 	switch {

@@ -85,7 +85,8 @@ func (in *instance) commandCheck(at *directive, name, text string) *check {
 	_, needsShell := shellwords.Split(plainURL.ReplaceAllString(text, " URL"))
 	if !needsShell && len(argv) > 2 && path.Base(argv[0]) == "timeout" {
 		if limit, ok := parseSeconds(strings.TrimSuffix(argv[1], "s")); ok {
-			c.timeout, argv = limit, argv[2:]
+			c.timeout = limit
+			argv = argv[2:]
 		}
 	}
 	switch {

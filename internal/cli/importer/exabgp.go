@@ -256,7 +256,8 @@ func (h *host) staticRoute(d *directive) {
 		if n == 2 && words[1] == "[" {
 			n = cmp.Or(slices.Index(words, "]")+1, len(words))
 		}
-		d.children, words = append(d.children, d.source.directive(d.place, words[:n]...)), words[n:]
+		d.children = append(d.children, d.source.directive(d.place, words[:n]...))
+		words = words[n:]
 	}
 	if len(d.all("withdraw", "watchdog", "rd", "route-distinguisher", "label", "split")) > 0 {
 		d.children = nil

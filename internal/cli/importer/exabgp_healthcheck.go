@@ -65,7 +65,9 @@ func healthcheckOptions(run *directive, args []string) error {
 	for i := 0; i < len(args); i++ {
 		name, value, hasValue := strings.Cut(args[i], "=")
 		if len(name) > 2 && name[0] == '-' && strings.ContainsAny(name[1:2], "iftcnFpN") { // as in -i5
-			name, value, hasValue = name[:2], args[i][2:], true
+			name = name[:2]
+			value = args[i][2:]
+			hasValue = true
 		}
 		name = longOption(name)
 		takesValue := slices.Contains(strings.Fields(healthcheckValues), name) && name != "--syslog-facility"
@@ -127,7 +129,8 @@ func (h *host) process(d *directive) error {
 	in.attributes(run.take("--community"), run.take("--large-community"), run.take("--local-preference"))
 	h.addNextHop(d, run.take("--next-hop"), in.vips)
 	in.healthcheckRoutes(run)
-	increase, start := run.take("--increase").number(1, 0, math.MaxUint16), run.take("--start-ip").number(0, 0, math.MaxUint16)
+	increase := run.take("--increase").number(1, 0, math.MaxUint16)
+	start := run.take("--start-ip").number(0, 0, math.MaxUint16)
 	if len(in.vips) == 0 {
 		run.take("--start-ip").todof("gives each address on lo another first node; import again with --ip for each address")
 		in.noVIPs = "the addresses on lo that process " + entityName(d.arg(1)) + " announces"
@@ -138,8 +141,10 @@ func (h *host) process(d *directive) error {
 			run.notef("an earlier route or process announces %s, and decides for it", vip)
 			continue
 		}
-		one, n := *in, len(in.vips)
-		one.vips, one.up.med = []netip.Prefix{vip}, in.up.med+(i+n-start%n)%n*increase
+		one := *in
+		n := len(in.vips)
+		one.vips = []netip.Prefix{vip}
+		one.up.med = in.up.med + (i+n-start%n)%n*increase
 		if in.down != nil {
 			one.down = new(*in.down)
 			one.down.med += one.up.med - in.up.med

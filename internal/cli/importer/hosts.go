@@ -67,7 +67,8 @@ func (c *cluster) completeRouters() {
 			case native:
 				r.families = []string{"ipv4"}
 			default:
-				r.families, r.needsNextHop6 = nil, true
+				r.families = nil
+				r.needsNextHop6 = true
 			}
 		}
 	}
@@ -97,7 +98,8 @@ func (h *host) applyRouterFlags(o Options) {
 		if r.asn != 0 && o.RouterASN != 0 && r.asn != o.RouterASN || r.localASN != 0 && o.ASN != 0 && r.localASN != o.ASN {
 			r.at.notef("--asn or --router-asn replaces an AS number of this session")
 		}
-		r.asn, r.localASN = cmp.Or(o.RouterASN, r.asn), cmp.Or(o.ASN, r.localASN)
+		r.asn = cmp.Or(o.RouterASN, r.asn)
+		r.localASN = cmp.Or(o.ASN, r.localASN)
 	}
 	h.asn = cmp.Or(o.ASN, h.asn)
 }

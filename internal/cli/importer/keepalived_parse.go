@@ -39,7 +39,8 @@ func (p *keepalivedParser) file(path string, depth int) error {
 func (p *keepalivedParser) preprocess(l line) (line, error) {
 	l.text = strings.TrimFunc(l.text, isBlank)
 	for range maxNesting { // a parameter may contain a condition, or another parameter
-		condition, definition := hostCondition.FindStringSubmatch(l.text), parameterDefinition.FindStringSubmatch(l.text)
+		condition := hostCondition.FindStringSubmatch(l.text)
+		definition := parameterDefinition.FindStringSubmatch(l.text)
 		switch {
 		case condition != nil && p.host.configID == "":
 			return l, l.errorf("the line depends on the host name; give --node for each file")
@@ -90,7 +91,8 @@ func (p *keepalivedParser) substitute(l line) (text string, err error) {
 		name := strings.Trim(use, "${}")
 		value, defined := p.parameters[name]
 		if name == "_PWD" {
-			value, defined = p.originalDir(l), true
+			value = p.originalDir(l)
+			defined = true
 		}
 		if !defined || err != nil {
 			return use
@@ -137,7 +139,8 @@ func (p *keepalivedParser) line(l line, depth int) error {
 	}
 	tokens, err := tokenize(l, "{}", "#!")
 	if err != nil && strings.HasPrefix(l.text, "auth_pass") { // a password may have any character
-		tokens, err = []token{{text: "auth_pass"}}, nil
+		tokens = []token{{text: "auth_pass"}}
+		err = nil
 	}
 	for i := 0; i < len(tokens) && err == nil; i++ {
 		if tokens[i].punctuation {

@@ -159,7 +159,8 @@ func TestCommandChecks(t *testing.T) {
 func TestConditionsFollowTheConfigID(t *testing.T) {
 	text := vrrp("@high priority 170\n@^high priority 20")
 	named, dotted := pair(), pair()
-	named.ConfigIDs, dotted.Nodes[1].Name = []string{"low", "high"}, "high.bank.example"
+	named.ConfigIDs = []string{"low", "high"}
+	dotted.Nodes[1].Name = "high.bank.example"
 	for _, o := range []Options{named, dotted} {
 		if out, err := importTexts(t, Keepalived, o, text, text); err != nil || !strings.Contains(out, ", lb-1]  # by priority: 170, 20") {
 			t.Errorf("%v\n%s", err, out)

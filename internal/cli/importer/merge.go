@@ -111,7 +111,8 @@ func (c *cluster) coalesce() {
 			key += fmt.Sprintf(" %p", in.at)
 		}
 		if byOrder[key] == nil {
-			byOrder[key], out = s, append(out, s)
+			byOrder[key] = s
+			out = append(out, s)
 		} else {
 			byOrder[key].vips = append(byOrder[key].vips, s.vips...)
 		}

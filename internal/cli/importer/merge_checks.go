@@ -12,7 +12,9 @@ import (
 
 // mergeChecks names the best node's checks, and the weighted ones of all. A value that differs between nodes becomes a variable.
 func (c *cluster) mergeChecks(s *service) {
-	first, required, weighted := s.instances[0], map[*host]*unmatched{}, map[*host]*unmatched{}
+	first := s.instances[0]
+	required := map[*host]*unmatched{}
+	weighted := map[*host]*unmatched{}
 	for _, in := range s.instances {
 		required[in.host], weighted[in.host] = newUnmatched(in.host, in.checks), newUnmatched(in.host, in.weighted)
 	}
@@ -64,7 +66,8 @@ func (c *cluster) mergePenalties(s *service, weighted map[*host]*unmatched) {
 			byHost := counterparts(model, weighted)
 			name := c.addCheck(model, byHost)
 			if weights[name] == nil {
-				order, weights[name] = append(order, name), make([]int, len(c.hosts))
+				order = append(order, name)
+				weights[name] = make([]int, len(c.hosts))
 			}
 			for i, h := range c.hosts {
 				if own := byHost[h]; own != nil || h.source == nil {
@@ -74,7 +77,8 @@ func (c *cluster) mergePenalties(s *service, weighted map[*host]*unmatched) {
 		}
 	}
 	for _, name := range order {
-		own, variable := strconv.Itoa(slices.Max(weights[name])), c.variable("weight", prose.Strings(weights[name]))
+		own := strconv.Itoa(slices.Max(weights[name]))
+		variable := c.variable("weight", prose.Strings(weights[name]))
 		s.penalties = append(s.penalties, field{key: scalar(name), values: []string{own}, variables: []string{variable}})
 	}
 }
@@ -137,7 +141,8 @@ func (c *cluster) addCheck(model *check, byHost map[*host]*check) string {
 	text := merged.fields.String()
 	if c.checkByText[text] == "" {
 		merged.name = c.checkNames.add(model.name)
-		c.checks, c.checkByText[text] = append(c.checks, merged), merged.name
+		c.checks = append(c.checks, merged)
+		c.checkByText[text] = merged.name
 	}
 	return c.checkByText[text]
 }

@@ -68,7 +68,8 @@ func (s *source) lines(path string) ([]line, error) {
 	}
 	var out []line
 	for i, text := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n", "\x1a", "").Replace(string(data)), "\n") {
-		at, code := place{path, i + 1}, strings.TrimFunc(text, isBlank)
+		at := place{path, i + 1}
+		code := strings.TrimFunc(text, isBlank)
 		switch {
 		case code == "" || strings.ContainsAny(code[:1], "#!;"):
 		case conflictMarker.MatchString(code):
@@ -163,26 +164,31 @@ func tokenize(l line, punctuation, comments string) ([]token, error) {
 	var out []token
 	var word []byte
 	var quote rune
-	inWord, escaped := false, false
+	inWord := false
+	escaped := false
 	flush := func() {
 		if inWord {
 			out = append(out, token{text: string(word)})
 		}
-		word, inWord = nil, false
+		word = nil
+		inWord = false
 	}
 	for i, r := range l.text {
 		_, size := utf8.DecodeRuneInString(l.text[i:])
 		switch {
 		case escaped:
-			word, escaped = append(word, unescape(l.text[i:i+size])...), false
+			word = append(word, unescape(l.text[i:i+size])...)
+			escaped = false
 		case r == '\\':
-			inWord, escaped = true, true
+			inWord = true
+			escaped = true
 		case quote != 0 && r == quote:
 			quote = 0
 		case quote != 0:
 			word = append(word, l.text[i:i+size]...)
 		case r == '"' || r == '\'':
-			inWord, quote = true, r
+			inWord = true
+			quote = r
 		case strings.ContainsRune(comments, r):
 			flush()
 			return out, nil
@@ -193,7 +199,8 @@ func tokenize(l line, punctuation, comments string) ([]token, error) {
 		case unicode.IsSpace(r):
 			flush()
 		default:
-			word, inWord = append(word, l.text[i:i+size]...), true
+			word = append(word, l.text[i:i+size]...)
+			inWord = true
 		}
 	}
 	if quote != 0 {
@@ -246,7 +253,8 @@ func (t *tree) brace(at place, brace string) error {
 	case brace == "}" && len(t.open) == 1:
 		return at.errorf("} closes no block")
 	case brace == "}":
-		parent.end, t.open = at.line, t.open[:len(t.open)-1]
+		parent.end = at.line
+		t.open = t.open[:len(t.open)-1]
 	case len(parent.children) == 0 || parent.children[len(parent.children)-1].end != 0:
 		return at.errorf("{ follows no keyword; is it a configuration of %s?", t.source.format)
 	case len(t.open) > maxNesting:

@@ -135,7 +135,8 @@ func (h *host) routerFields(r *router) fields {
 
 // writeNodes puts the routers into a site if they are the same for all nodes.
 func (c *cluster) writeNodes(w *writer) {
-	routers, shared := make([][]fields, len(c.hosts)), true
+	routers := make([][]fields, len(c.hosts))
+	shared := true
 	for i, h := range c.hosts {
 		for _, r := range h.routers {
 			fs := h.routerFields(r)
@@ -283,7 +284,8 @@ func (n *notes) addSkipped(d, top *directive, parentFile string) {
 }
 
 func (c *cluster) writeNotes(w *writer) {
-	changed, skipped := &notes{places: map[string][]string{}}, &notes{places: map[string][]string{}}
+	changed := &notes{places: map[string][]string{}}
+	skipped := &notes{places: map[string][]string{}}
 	var visit func([]*directive)
 	visit = func(directives []*directive) {
 		for _, d := range directives {

@@ -15,7 +15,8 @@ func bmpStations(listen netip.AddrPort, r router) []netip.AddrPort {
 			station = netip.AddrPortFrom(peer, listen.Port())
 		}
 		if !slices.Contains(nodes, s.node) && !station.Addr().IsUnspecified() {
-			nodes, stations = append(nodes, s.node), append(stations, station)
+			nodes = append(nodes, s.node)
+			stations = append(stations, station)
 		}
 	}
 	return stations

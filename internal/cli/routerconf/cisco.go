@@ -39,7 +39,8 @@ func ciscoGracefulShutdown(t *text) {
 }
 
 func ciscoNeighbour(t *text, s session) {
-	peer, r := s.peer, s.router
+	peer := s.peer
+	r := s.router
 	t.line(" neighbor %s remote-as %d\n neighbor %[1]s description rhid on %[3]s", peer, s.asn, s.node)
 	if s.isLinkLocal() {
 		t.line(" neighbor %s update-source %s", peer, s.link)

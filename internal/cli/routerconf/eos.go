@@ -57,7 +57,8 @@ func eosPolicy(t *text, f family) {
 }
 
 func eosNeighbour(t *text, r router, s session) {
-	peer, o := s.peer, s.router
+	peer := s.peer
+	o := s.router
 	t.line(" neighbor %s remote-as %d\n neighbor %[1]s description rhid on %[3]s", peer, s.asn, s.node)
 	t.line(" neighbor %s timers %d %d", peer, seconds(o.Keepalive), seconds(o.Hold))
 	// Without a keyword it sends all kinds, large communities too.

@@ -123,7 +123,8 @@ func frrBFDProfileName(b *config.BFD) string {
 }
 
 func frrNeighbour(t *text, s session) {
-	peer, r := s.peer, s.router
+	peer := s.peer
+	r := s.router
 	if r.Interface != "" {
 		t.line(" neighbor %s interface v6only remote-as %d", peer, s.asn)
 	} else {

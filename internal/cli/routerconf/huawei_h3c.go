@@ -151,7 +151,8 @@ func gracefulShutdownPolicy(t *text, listKeyword, matchKeyword string) {
 
 // peerSession writes a peer's commands of the BGP view.
 func peerSession(t *text, s session, ttlCommand, passwordCommand string) {
-	peer, r := s.peer, s.router
+	peer := s.peer
+	r := s.router
 	t.line(" peer %s as-number %d\n peer %[1]s description rhid on %[3]s", peer, s.asn, s.node)
 	if s.isLinkLocal() {
 		t.line(" peer %s connect-interface %s", peer, s.link)

@@ -125,7 +125,8 @@ func junosGroup(t *text, r router, s session) {
 }
 
 func junosNeighbour(t *text, r router, s session) {
-	peer, o := junosGroupOf(s)+" neighbor "+s.peer, s.router
+	peer := junosGroupOf(s) + " neighbor " + s.peer
+	o := s.router
 	junosDropSettings(t, s, peer)
 	t.line("%s peer-as %d\n%[1]s description \"rhid on %[3]s\"", peer, s.asn, s.node)
 	t.line("%s hold-time %d", peer, seconds(o.Hold)) // the keepalive interval is a third of it

@@ -71,7 +71,8 @@ func newHost(cfg *config.Config, n *config.Node, o Options) host {
 	h := host{options: o, node: n.Name, routerID: n.RouterID, protocol: cfg.Kernel.Protocol, table: cfg.Kernel.Table}
 	h.vrf = config.VRFDevice(n.VRF, cfg.VRF)
 	if cfg.Kernel.NextHop == "tier" {
-		h.tiers, h.devices = cfg.Kernel.Tiers, cfg.Kernel.TierDevices
+		h.tiers = cfg.Kernel.Tiers
+		h.devices = cfg.Kernel.TierDevices
 	}
 	var vips []permit
 	for i := range cfg.Services {

@@ -32,10 +32,12 @@ func linuxRedirects(t *text, families []family) {
 // onInterface writes commands for the nodes' interface of a hardware router, with IFNAME for its name.
 // None has an interface of the default name, so they are comments until the operator names it.
 func (t *text) onInterface(commands ...string) {
-	write, name := t.line, t.routerInterface
+	write := t.line
+	name := t.routerInterface
 	if name == defaultInterface {
 		t.comment("Add by hand, or name the interface with --router-interface:")
-		write, name = t.comment, "INTERFACE"
+		write = t.comment
+		name = "INTERFACE"
 	}
 	for _, command := range commands {
 		write("%s", strings.ReplaceAll(command, "IFNAME", name))

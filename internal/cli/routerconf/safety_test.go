@@ -59,7 +59,8 @@ func TestEveryTextStopsRedirectsAndSaysHowToSave(t *testing.T) {
 		o := Options{For: vendor, Via: "bgp", RouterInterface: "v.7", RouterWide: true}
 		expectLines(t, vendor, mustWrite(t, parse(t, ""), o), wants[vendor]...)
 		if vendor == FRR || vendor == BIRD {
-			o.Via, o.Side = "kernel", SideRouter
+			o.Via = "kernel"
+			o.Side = SideRouter
 			expectLines(t, vendor+", OSPF", mustWrite(t, parse(t, ""), o), wants[vendor]...)
 		}
 	}

@@ -120,7 +120,8 @@ func changeModel(t *testing.T, m *modelRouter, history string, before, after clu
 	observe := func(command string) {
 		for _, n := range before.nodes {
 			for _, vip := range vipPool {
-				was, will := before.permits(vip), after.permits(vip)
+				was := before.permits(vip)
+				will := after.permits(vip)
 				if slices.Contains(after.nodes, n) && was == will && m.permits(nodeAddress(n), netip.MustParsePrefix(vip)) != was {
 					t.Fatalf("from %+v to %+v: after %q, %s from lb%d is permitted: %t", before, after, command, vip, n, !was)
 				}

@@ -13,7 +13,8 @@ import (
 func Split(text string) (argv []string, needsShell bool) {
 	var word strings.Builder
 	var quote rune
-	inWord, escaped := false, false
+	inWord := false
+	escaped := false
 	for _, r := range text + " " {
 		switch {
 		case escaped:
@@ -23,14 +24,16 @@ func Split(text string) (argv []string, needsShell bool) {
 			word.WriteRune(r)
 			escaped = false
 		case r == '\\' && quote != '\'':
-			inWord, escaped = true, true
+			inWord = true
+			escaped = true
 		case quote != 0 && r == quote:
 			quote = 0
 		case quote != 0:
 			needsShell = needsShell || quote == '"' && strings.ContainsRune("$`", r)
 			word.WriteRune(r)
 		case r == '"' || r == '\'':
-			inWord, quote = true, r
+			inWord = true
+			quote = r
 		case unicode.In(r, unicode.White_Space, unicode.Cf):
 			needsShell = needsShell || r == '\n'
 			if inWord {

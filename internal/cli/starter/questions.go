@@ -118,7 +118,8 @@ func ParseASN(text string) (uint32, error) {
 	if high, low, dotted := strings.Cut(digits, "."); dotted {
 		h, highErr := strconv.ParseUint(high, 10, 16)
 		l, lowErr := strconv.ParseUint(low, 10, 16)
-		n, err = h<<16|l, cmp.Or(highErr, lowErr)
+		n = h<<16 | l
+		err = cmp.Or(highErr, lowErr)
 	}
 	if err != nil || n == 0 {
 		return 0, fmt.Errorf("%.60q is not one number from 1 to 4294967295, or in asdot notation", text)

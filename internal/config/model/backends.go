@@ -207,9 +207,11 @@ func (m *Model) addPeer(r config.Router) error {
 	}
 	switch {
 	case c.Multihop == config.BFDMultihopAlways:
-		p.Hops, p.Auto = bfd.HopsMulti, false
+		p.Hops = bfd.HopsMulti
+		p.Auto = false
 	case c.Multihop == config.BFDMultihopNever || p.Address.Is6() && p.Address.IsLinkLocalUnicast():
-		p.Hops, p.Auto = bfd.HopsSingle, false
+		p.Hops = bfd.HopsSingle
+		p.Auto = false
 	}
 	if m.extra.dryRun != nil {
 		return nil

@@ -27,7 +27,8 @@ func TestUnqueriedOSPFDaemonIsDetected(t *testing.T) {
 			t.Fatal(err)
 		}
 		var b Backends
-		b.Kernel.Readback.FRRDirectory, b.Kernel.Readback.BIRDSocket = dir, filepath.Join(dir, "bird.ctl")
+		b.Kernel.Readback.FRRDirectory = dir
+		b.Kernel.Readback.BIRDSocket = filepath.Join(dir, "bird.ctl")
 		if tt.via {
 			b.Kernel.Routed = []netip.Prefix{netip.MustParsePrefix("10.255.0.10/32")}
 		}

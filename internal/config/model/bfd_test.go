@@ -28,8 +28,14 @@ func TestBFDPeer(t *testing.T) {
 		{"on the link", at(func(*config.Router) {}), bfd.HopsSingle, true, 255},
 		{"GTSM", at(func(r *config.Router) { r.TTLSecurity = true }), bfd.HopsMulti, true, 255},
 		{"two routers in between", at(func(r *config.Router) { r.Multihop = 3 }), bfd.HopsMulti, true, 1},
-		{"with a least TTL", at(func(r *config.Router) { r.Multihop, r.BFD.MinTTL = 3, 253 }), bfd.HopsMulti, true, 253},
-		{"single-hop in spite of GTSM", at(func(r *config.Router) { r.TTLSecurity, r.BFD.Multihop = true, "never" }), bfd.HopsSingle, false, 255},
+		{"with a least TTL", at(func(r *config.Router) {
+			r.Multihop = 3
+			r.BFD.MinTTL = 253
+		}), bfd.HopsMulti, true, 253},
+		{"single-hop in spite of GTSM", at(func(r *config.Router) {
+			r.TTLSecurity = true
+			r.BFD.Multihop = "never"
+		}), bfd.HopsSingle, false, 255},
 		{"multihop on the link", at(func(r *config.Router) { r.BFD.Multihop = "always" }), bfd.HopsMulti, false, 1},
 		{"link-local", at(func(r *config.Router) { r.Address = netip.MustParseAddr("fe80::1%eth0") }), bfd.HopsSingle, false, 255},
 	} {
@@ -48,7 +54,10 @@ func TestBFDPeer(t *testing.T) {
 	if err := none.addPeer(config.Router{}); none.Peers != nil || err != nil {
 		t.Error("a session with a router that has none configured")
 	}
-	if err := none.addPeer(at(func(r *config.Router) { r.BFD.Auth, r.BFD.KeyFile = config.BFDKeyedSHA1, "/nowhere" })); err == nil {
+	if err := none.addPeer(at(func(r *config.Router) {
+		r.BFD.Auth = config.BFDKeyedSHA1
+		r.BFD.KeyFile = "/nowhere"
+	})); err == nil {
 		t.Error("no error for a key that cannot be read")
 	}
 }

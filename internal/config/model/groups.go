@@ -13,7 +13,8 @@ import (
 func (m *Model) GroupMembers(name string) []string { return m.groupMembers[name] }
 
 func (m *Model) indexGroups() {
-	m.Groups, m.groupMembers = m.Config.Groups, map[string][]string{}
+	m.Groups = m.Config.Groups
+	m.groupMembers = map[string][]string{}
 	for i := range m.decide {
 		for _, g := range m.decide[i].Groups {
 			m.groupMembers[g.Name] = append(m.groupMembers[g.Name], m.decide[i].Name)

@@ -86,7 +86,8 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 	prober := func() (checks.Prober, error) { return typ.NewProber(c.Options, t, common) }
 	p, err := prober()
 	if err != nil && allowMissingFiles {
-		p, err = checks.Later(prober), nil
+		p = checks.Later(prober)
+		err = nil
 	}
 	if err != nil {
 		return checks.Spec{}, &checkError{r.name, err}
@@ -130,7 +131,10 @@ func newTarget(c *config.Check, target string) (checks.Target, error) {
 			return t, fmt.Errorf("target %s: %w", target, err)
 		}
 	}
-	t.Source, t.Device, t.Mark, t.Limit = c.Source, c.Interface, c.Mark, c.Timeout
+	t.Source = c.Source
+	t.Device = c.Interface
+	t.Mark = c.Mark
+	t.Limit = c.Timeout
 	t.ProxyProtocol = map[string]byte{"v1": 1, "v2": 2}[c.ProxyProtocol]
 	if addr, err := netip.ParseAddr(c.Resolve); err == nil {
 		t.Addr = addr.Unmap()

@@ -21,7 +21,8 @@ func Validate(path string, cfg *config.Config) error {
 	}
 	shared := newDryRun()
 	for i, node := range cfg.NodeNames() {
-		own, run := cfg, shared
+		own := cfg
+		run := shared
 		if cfg.Written.Varies {
 			var err error
 			if own, err = config.LoadAlone(path, node); err != nil {

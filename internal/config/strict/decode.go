@@ -56,7 +56,8 @@ func (d *Decoder) DecodeFields(n *Node, loose bool, into ...any) {
 			}
 			continue
 		}
-		key, msg := f.Key, "unknown key"+DidYouMean(f.Key, names)
+		key := f.Key
+		msg := "unknown key" + DidYouMean(f.Key, names)
 		if glued := gluedKey(f); glued != "" {
 			key, msg = glued, PairSlip(f.Key)
 		}

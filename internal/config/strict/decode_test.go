@@ -73,22 +73,32 @@ func TestDecode(t *testing.T) {
 		{"a number keeps its spelling", "name: 1.10", func(s *sample) { s.Name = "1.10" }},
 		{"zero is not absent", "name: x\nwords: []", func(s *sample) { s.Words = []string{} }},
 		{"scalars", "{name: x, port: 65535, on: True, wait: 1m, mode: slow}", func(s *sample) {
-			s.Port, s.On, s.Wait, s.Mode = 65535, true, time.Minute, "slow"
+			s.Port = 65535
+			s.On = true
+			s.Wait = time.Minute
+			s.Mode = "slow"
 		}},
 		{"addresses", "{name: x, addr: \"fd00::1\", prefix: 10.0.0.1/32, target: \"[::1]:80\"}", func(s *sample) {
-			s.Addr, s.Prefix = netip.MustParseAddr("fd00::1"), netip.MustParsePrefix("10.0.0.1/32")
+			s.Addr = netip.MustParseAddr("fd00::1")
+			s.Prefix = netip.MustParsePrefix("10.0.0.1/32")
 			s.Target = netip.MustParseAddrPort("[::1]:80")
 		}},
 		{"structs", "name: x\nmaybe: {}\nlist:\n- name: a\n- size: 1\nby_name:\n  k: {size: 2}\n", func(s *sample) {
-			s.Maybe, s.List = &inner{Size: 7}, []inner{{"a", 7}, {"", 1}}
+			s.Maybe = &inner{Size: 7}
+			s.List = []inner{{"a", 7}, {"", 1}}
 			s.ByName = map[string]*inner{"k": {Size: 2}}
 		}},
-		{"hook, inline", "name: x\npair: [l, r]\nbeside: b\n", func(s *sample) { s.Pair, s.Beside = pair{"l", "r"}, "b" }},
+		{"hook, inline", "name: x\npair: [l, r]\nbeside: b\n", func(s *sample) {
+			s.Pair = pair{"l", "r"}
+			s.Beside = "b"
+		}},
 		{"anchors and merges", "name: x\nmaybe: &m {name: m, size: 1}\nlist:\n- <<: *m\n  size: 2\n- *m\n", func(s *sample) {
-			s.Maybe, s.List = &inner{"m", 1}, []inner{{"m", 2}, {"m", 1}}
+			s.Maybe = &inner{"m", 1}
+			s.List = []inner{{"m", 2}, {"m", 1}}
 		}},
 		{"block text", "name: |\n  a\n  b\nlabels: {true: \"1\", 5: x}\n", func(s *sample) {
-			s.Name, s.Labels = "a\nb\n", map[string]string{"true": "1", "5": "x"}
+			s.Name = "a\nb\n"
+			s.Labels = map[string]string{"true": "1", "5": "x"}
 		}},
 	}
 	for _, tt := range tests {

@@ -45,7 +45,9 @@ func firstMaskedLine(n *yaml.Node) int {
 func encodingError(file string, data []byte, fromLine int) (at Place, msg string) {
 	const correction = "; save the file as UTF-8 (from GBK: iconv -f GBK -t UTF-8)"
 	at = Place{file, fromLine, 1}
-	number, invalidLine, found := 0, 0, false
+	number := 0
+	invalidLine := 0
+	found := false
 	for line := range bytes.Lines(data) {
 		number++
 		valid := utf8.Valid(line)
@@ -56,7 +58,8 @@ func encodingError(file string, data []byte, fromLine int) (at Place, msg string
 		if found || number < fromLine || i < 0 {
 			continue
 		}
-		at, found = (Place{file, number, i + 1}), true
+		at = (Place{file, number, i + 1})
+		found = true
 		if !valid {
 			return at, fmt.Sprintf("byte 0x%02x is not UTF-8 text", line[i]) + correction
 		}

@@ -24,9 +24,11 @@ type Error struct {
 
 // Error returns `file:line:column: services[1] "pos": check.timeout: message`.
 func (e Error) Error() string {
-	head, rest := e.Path, ""
+	head := e.Path
+	rest := ""
 	if i := strings.Index(e.Path, "]"); e.Item != "" && i >= 0 {
-		head, rest = e.Path[:i+1], strings.TrimPrefix(e.Path[i+1:], ".")
+		head = e.Path[:i+1]
+		rest = strings.TrimPrefix(e.Path[i+1:], ".")
 		head += fmt.Sprintf(" %q", e.Item)
 	}
 	return fmt.Sprintf("%s:%d:%d: %s", e.File, e.Line, e.Column, prose.Join(": ", head, rest, e.Msg))
@@ -49,7 +51,8 @@ func (es Errors) sorted() Errors {
 	})
 	seen := map[Error]bool{}
 	return slices.DeleteFunc(es, func(e Error) bool {
-		e.Path, e.Item = listIndex.ReplaceAllString(e.Path, "[]"), ""
+		e.Path = listIndex.ReplaceAllString(e.Path, "[]")
+		e.Item = ""
 		dup := seen[e]
 		seen[e] = true
 		return dup
@@ -95,11 +98,14 @@ func DidYouMean(word string, candidates []string) string {
 	if slip := nameSlip(word, candidates); slip != "" {
 		return slip
 	}
-	best, bestDist, lower := "", 0, strings.ToLower(word)
+	best := ""
+	bestDist := 0
+	lower := strings.ToLower(word)
 	for _, c := range candidates {
 		d := distance(lower, strings.ToLower(c))
 		if d <= max(1, min(3, len(c)/3)) && (best == "" || d < bestDist) {
-			best, bestDist = c, d
+			best = c
+			bestDist = d
 		}
 	}
 	if best == "" {

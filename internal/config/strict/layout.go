@@ -55,7 +55,8 @@ func mayAlterValue(text []byte, hasContent map[int]bool) bool {
 	if root == nil {
 		return false // nothing is loaded, and the remaining error is the useful one
 	}
-	startsNode, multiline := map[int]bool{}, false
+	startsNode := map[int]bool{}
+	multiline := false
 	var visit func(n *Node)
 	visit = func(n *Node) {
 		startsNode[n.Line] = true

@@ -65,12 +65,14 @@ func isBlank(r rune) bool { return r == ' ' || r == '\t' || IsPastedBlank(r) }
 // often notices a syntax error late, so the preceding line is then searched too.
 func (doc *Document) lookalikeErrors() Errors {
 	var out Errors
-	files, searched := map[string][]string{}, map[Place]bool{}
+	files := map[string][]string{}
+	searched := map[Place]bool{}
 	for _, e := range doc.errs {
 		if files[e.File] == nil {
 			files[e.File] = strings.SplitN(string(doc.sources[e.File]), "\n", MaxValues+1)
 		}
-		lines, remaining := files[e.File], 1
+		lines := files[e.File]
+		remaining := 1
 		if strings.HasPrefix(e.Msg, invalidYAML) {
 			remaining = 2
 		}
@@ -94,7 +96,8 @@ func (doc *Document) lookalikeErrors() Errors {
 // after a non-ASCII letter, which is prose.
 func findLookalikes(at Place, line string) Errors {
 	var out Errors
-	reported, inProse := map[rune]bool{}, false
+	reported := map[rune]bool{}
+	inProse := false
 	for _, r := range line {
 		at.Column++
 		ascii := toASCII(r)

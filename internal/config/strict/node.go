@@ -104,7 +104,9 @@ func (n *Node) textBytes() int { return len(n.Text) + n.childText }
 
 // measure sets size, height and childText from the children.
 func (n *Node) measure() {
-	n.size, n.height, n.childText = 1+len(n.Dups), 0, 0
+	n.size = 1 + len(n.Dups)
+	n.height = 0
+	n.childText = 0
 	count := func(c *Node) {
 		n.size += c.size
 		n.childText += c.textBytes()
@@ -174,7 +176,8 @@ func (n *Node) Append(items ...*Node) *Node {
 
 // Each returns a list or mapping with change applied to each child; step is the child's key or index.
 func (n *Node) Each(change func(step any, part *Node) *Node) *Node {
-	out, changed := *n, false
+	out := *n
+	changed := false
 	out.Items, out.Fields = slices.Clone(n.Items), slices.Clone(n.Fields)
 	for i, item := range n.Items {
 		out.Items[i] = change(i, item)
@@ -220,7 +223,8 @@ func (doc *Document) Fill(n *Node, p Path, vars *Node, unknown func(at Path, nam
 
 // fillText is Fill for a scalar. It checks the size limit before each substitution.
 func (doc *Document) fillText(n *Node, p Path, vars *Node, unknown func(at Path, name string) string) *Node {
-	out, size := *n, doc.grown
+	out := *n
+	size := doc.grown
 	used := map[string]*Node{}
 	var from []string
 	kind := String

@@ -43,7 +43,8 @@ func parse(file string, data []byte, report func(Place, string)) *Node {
 		report(top, fmt.Sprintf("the file has more than %d lines and commas", MaxValues))
 		return nil
 	}
-	original, isUTF8 := data, utf8.Valid(data)
+	original := data
+	isUTF8 := utf8.Valid(data)
 	if !isUTF8 {
 		data = maskNonASCII(data)
 	}
@@ -59,7 +60,9 @@ func parse(file string, data []byte, report func(Place, string)) *Node {
 	case err != nil && !errors.Is(err, io.EOF):
 		at, msg := syntaxError(err, data)
 		if line, column, slip := lineSlip(data, at.Line); slip != "" && strings.HasPrefix(msg, invalidYAML) {
-			at.Line, at.Column, msg = line, column, invalidYAML+slip
+			at.Line = line
+			at.Column = column
+			msg = invalidYAML + slip
 		}
 		if !isUTF8 {
 			msg += "; the file is also not UTF-8, so look for full-width punctuation and no-break spaces"

@@ -136,7 +136,8 @@ func unmarshalText(n *Node, v reflect.Value, u encoding.TextUnmarshaler) string 
 }
 
 func setWhole(n *Node, v reflect.Value) string {
-	text, bits := strings.TrimPrefix(n.Text, "+"), v.Type().Bits()
+	text := strings.TrimPrefix(n.Text, "+")
+	bits := v.Type().Bits()
 	switch {
 	case n.Kind == String:
 		return fmt.Sprintf("must be a whole number, not %q", n.Text)

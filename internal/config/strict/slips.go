@@ -67,7 +67,8 @@ func lineSlip(data []byte, errorLine int) (line, column int, msg string) {
 	case strings.HasPrefix(text, "\t"):
 		return errorLine, 1, "a tab cannot indent; use spaces"
 	}
-	nextIndent, remaining := -1, 2
+	nextIndent := -1
+	remaining := 2
 	for n := min(errorLine, len(lines)); n > 0 && remaining > 0; n-- {
 		m := gluedLine.FindStringSubmatch(lines[n-1])
 		if len(m) < 3 || m[2][0] == '#' {
@@ -76,11 +77,16 @@ func lineSlip(data []byte, errorLine int) (line, column int, msg string) {
 		// "- self:8080" is a valid list item, unless a further key is aligned with it.
 		mayBeItem := strings.Contains(m[1], "-") && nextIndent != len(m[1])
 		if slip := PairSlip(m[2]); slip != "" && !mayBeItem && !strings.HasSuffix(m[2], ",") {
-			line, column, msg = n, len(m[1])+1, slip
+			line = n
+			column = len(m[1]) + 1
+			msg = slip
 		} else if gluedDash.MatchString(m[2]) {
-			line, column, msg = n, len(m[1])+1, `a space is missing after the dash; start each item with "- "`
+			line = n
+			column = len(m[1]) + 1
+			msg = `a space is missing after the dash; start each item with "- "`
 		}
-		nextIndent, remaining = len(m[1]), remaining-1
+		nextIndent = len(m[1])
+		remaining = remaining - 1
 	}
 	return line, column, msg
 }

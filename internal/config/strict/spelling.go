@@ -31,7 +31,8 @@ func foldToASCII(text string) string {
 // standardSpelling rewrites a keyword, number, duration or address for decoding into v,
 // or explains why it is ambiguous. Free text only loses the blanks that were pasted around it.
 func standardSpelling(n *Node, v reflect.Value, info FieldInfo) (out *Node, problem string) {
-	text, retype := n.Value(), false
+	text := n.Value()
+	retype := false
 	switch {
 	case info.Name == "description": // prose, which may end with a direction mark or part of an emoji
 		text = n.Text
@@ -51,9 +52,11 @@ func standardSpelling(n *Node, v reflect.Value, info FieldInfo) (out *Node, prob
 			text = foldToASCII(text)
 		}
 	case v.Kind() == reflect.Bool:
-		text, retype = booleanWord(foldToASCII(text)), true
+		text = booleanWord(foldToASCII(text))
+		retype = true
 	case v.CanInt(), v.CanUint():
-		text, retype = foldToASCII(text), true
+		text = foldToASCII(text)
+		retype = true
 	}
 	if quoted := retype && n.Kind == String; text == n.Text && !quoted {
 		return n, problem

@@ -198,7 +198,9 @@ func (doc *Document) Errors() Errors {
 	}
 	out = append(out, doc.lookalikeErrors()...).sorted()
 	if last := out[len(out)-1]; doc.more {
-		last.Path, last.Item, last.Msg = "", "", "more errors are left out"
+		last.Path = ""
+		last.Item = ""
+		last.Msg = "more errors are left out"
 		out = append(out, last)
 	}
 	return out

@@ -168,10 +168,12 @@ func flatten(spans []span) ranges {
 // begin appends a range. It replaces a previous range that would be empty, and extends one with the same location.
 func (r *ranges) begin(start uint64, location uint16) {
 	if last := len(r.starts) - 1; last >= 0 && r.starts[last] == start {
-		r.starts, r.locations = r.starts[:last], r.locations[:last]
+		r.starts = r.starts[:last]
+		r.locations = r.locations[:last]
 	}
 	if last := len(r.starts) - 1; last < 0 || r.locations[last] != location {
-		r.starts, r.locations = append(r.starts, start), append(r.locations, location)
+		r.starts = append(r.starts, start)
+		r.locations = append(r.locations, location)
 	}
 }
 
@@ -189,7 +191,8 @@ func overlay(upper, lower *Map) (*Map, error) {
 					at[i]++
 				}
 			}
-			first, second := upper.locations[pair[0].locations[at[0]]], lower.locations[pair[1].locations[at[1]]]
+			first := upper.locations[pair[0].locations[at[0]]]
+			second := lower.locations[pair[1].locations[at[1]]]
 			index, err := b.indexOf(Location{cmp.Or(first.Region, second.Region), cmp.Or(first.ISP, second.ISP)})
 			if err != nil {
 				return nil, err

@@ -40,7 +40,10 @@ func parseCSV(data []byte, source Source, labels *matcher) (*Map, error) {
 	p.blank.fixed[fieldRegion], p.blank.fixed[fieldISP] = Normalise(source.Fixed.Region), Normalise(source.Fixed.ISP)
 	p.uncommentHeaders(text)
 	reader := csv.NewReader(bytes.NewReader(text))
-	reader.Comma, reader.Comment, reader.FieldsPerRecord, reader.ReuseRecord = p.separator, '#', -1, true
+	reader.Comma = p.separator
+	reader.Comment = '#'
+	reader.FieldsPerRecord = -1
+	reader.ReuseRecord = true
 	reader.TrimLeadingSpace = reader.Comma != '\t' // it would swallow empty cells
 	for {
 		cells, err := reader.Read()
@@ -84,7 +87,8 @@ func csvText(data []byte) ([]byte, error) {
 		return nil, err
 	}
 	const titleRows = 1000 // the estimate may count these; the builder has the exact limit
-	number, rows := 0, 0
+	number := 0
+	rows := 0
 	for line := range bytes.Lines(text) {
 		number++
 		if len(line) > maxLineBytes {
@@ -194,7 +198,8 @@ func (p *rowParser) parseRow(cells []string, line int) error {
 	}
 	n, err := p.layout.network(cells)
 	if errors.Is(err, errNoWholeSubnet) {
-		p.tooNarrow, p.firstNarrow = p.tooNarrow+1, cmp.Or(p.firstNarrow, line)
+		p.tooNarrow = p.tooNarrow + 1
+		p.firstNarrow = cmp.Or(p.firstNarrow, line)
 		return nil
 	}
 	if err != nil && p.takeHeader(cells, line) { // concatenated files have several headers
@@ -220,7 +225,8 @@ func (p *rowParser) takeHeader(cells []string, line int) bool {
 	if hasAddress(cells) || !p.blank.headings.isHeader(cells, p.blank.named[:], false) {
 		return false
 	}
-	p.header, p.headerLine = slices.Clone(cells), line
+	p.header = slices.Clone(cells)
+	p.headerLine = line
 	return true
 }
 
@@ -230,7 +236,8 @@ func (p *rowParser) beginLayout(cells []string, line int) (isData bool, err erro
 		return false, nil
 	}
 	if p.header == nil && !hasAddress(cells) && !p.startsWithInteger(cells) {
-		p.title, p.titleLine = slices.Clone(cells), line
+		p.title = slices.Clone(cells)
+		p.titleLine = line
 		return false, nil
 	}
 	l := p.blank
@@ -241,8 +248,9 @@ func (p *rowParser) beginLayout(cells []string, line int) (isData bool, err erro
 	if l.doubt != nil {
 		p.doubtLine = p.headerLine
 	} else if p.hasUnknownHeader() && l.cell(cells, fieldRegion)+l.cell(cells, fieldISP) != "" {
-		l.doubt, p.doubtLine = fmt.Errorf("the headers %s are unknown; rename them to prefix, region and isp, "+
-			"or name the columns in dns.clients", quoteSome(p.title)), p.titleLine
+		l.doubt = fmt.Errorf("the headers %s are unknown; rename them to prefix, region and isp, "+
+			"or name the columns in dns.clients", quoteSome(p.title))
+		p.doubtLine = p.titleLine
 	}
 	return true, nil
 }
@@ -263,8 +271,10 @@ func (p *rowParser) hasUnknownHeader() bool {
 
 // endLayout refuses the rows since the last header if their layout is still in doubt.
 func (p *rowParser) endLayout() error {
-	l, line := p.layout, p.doubtLine
-	p.layout, p.doubtLine = nil, 0
+	l := p.layout
+	line := p.doubtLine
+	p.layout = nil
+	p.doubtLine = 0
 	if l != nil && l.doubt != nil && !l.confirmed {
 		return fmt.Errorf("line %d: %w", line, l.doubt)
 	}

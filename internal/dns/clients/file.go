@@ -67,7 +67,9 @@ func decodeText(data []byte) ([]byte, error) {
 	}
 	text := make([]byte, 0, len(data))
 	decoder := simplifiedchinese.GB18030.NewDecoder()
-	number, firstUTF8, firstGBK := 0, 0, 0
+	number := 0
+	firstUTF8 := 0
+	firstGBK := 0
 	for line := range bytes.Lines(data) {
 		number++
 		decoded, err := decoder.Bytes(line)

@@ -81,7 +81,8 @@ func headerKey(header string) string {
 // isHeader reports whether a row without addresses names columns: it has a configured header, or two known ones.
 // Where a sentence could pass for a header, strict demands that every word is known.
 func (h headings) isHeader(cells, configured []string, strict bool) bool {
-	known, unknown := 0, 0
+	known := 0
+	unknown := 0
 	for _, cell := range cells {
 		heading, found := h[headerKey(cell)]
 		switch {

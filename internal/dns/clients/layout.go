@@ -96,7 +96,8 @@ func (l *layout) findByHeader(f field) error {
 		return fmt.Errorf("both %q and %q could be the %s column; rename one, or set columns.%[3]s in dns.clients",
 			l.header[best[0]], l.header[best[1]], f)
 	default:
-		l.columns[f], l.rivals[f] = best[0], others
+		l.columns[f] = best[0]
+		l.rivals[f] = others
 	}
 	return nil
 }
@@ -185,7 +186,8 @@ func (l *layout) findLabels() error {
 		return fmt.Errorf("none of the headers %s means region or ISP; rename them, or name the columns in dns.clients", quoteSome(l.header))
 	case len(missing) == 1 && len(unknown) == 1 && len(l.labels.of(missing[0]).names) > 0:
 		f := missing[0]
-		l.columns[f], l.assumed[f] = unknown[0], true
+		l.columns[f] = unknown[0]
+		l.assumed[f] = true
 		l.doubt = fmt.Errorf("the column %q has an unknown header and no configured %s; rename it to %s or note, "+
 			"or name the columns in dns.clients", l.header[unknown[0]], l.labels.of(f).kind, f)
 	}
@@ -193,7 +195,8 @@ func (l *layout) findLabels() error {
 }
 
 func (l *layout) network(row []string) (network, error) {
-	prefix, mask := l.cell(row, fieldPrefix), strings.TrimPrefix(l.cell(row, fieldMask), "/")
+	prefix := l.cell(row, fieldPrefix)
+	mask := strings.TrimPrefix(l.cell(row, fieldMask), "/")
 	switch next := l.columns[fieldPrefix] + 1; {
 	case l.has(fieldStart):
 		return parseRange(l.cell(row, fieldStart), l.cell(row, fieldEnd))
@@ -287,7 +290,8 @@ func (l *layout) weigh(row []string) {
 	if l.confirmed {
 		return
 	}
-	matches, mismatches := 0, 0
+	matches := 0
+	mismatches := 0
 	for _, f := range labelFields() {
 		switch v, cell := l.labels.of(f), l.cell(row, f); {
 		case !l.assumed[f] || l.fixed[f] != "" || len(v.names) == 0 || cell == "":

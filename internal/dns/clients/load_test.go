@@ -104,7 +104,8 @@ func TestWarnings(t *testing.T) {
 }
 
 func TestSizesAreCheckedBeforeAnyFileIsRead(t *testing.T) {
-	invalid, large := Source{Path: writeFile(t, []byte("invalid"))}, Source{Path: writeFile(t, nil), MMDB: true}
+	invalid := Source{Path: writeFile(t, []byte("invalid"))}
+	large := Source{Path: writeFile(t, nil), MMDB: true}
 	must(t, os.Truncate(large.Path, maxMMDBBytes))
 	for want, sources := range map[string][]Source{
 		"together are larger": {invalid, large, large},

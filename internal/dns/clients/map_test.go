@@ -42,7 +42,8 @@ func TestLookupGivesLongestMatchAndWidestScope(t *testing.T) {
 			entries = append(entries, e)
 			for i := range want {
 				if e.Prefix.Contains(address(i)) && e.Prefix.Bits() >= longest[i] {
-					want[i], longest[i] = e.Location, e.Prefix.Bits()
+					want[i] = e.Location
+					longest[i] = e.Prefix.Bits()
 				}
 			}
 		}

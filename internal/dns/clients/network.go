@@ -40,7 +40,8 @@ func parseNetwork(text string) (network, error) {
 		return prefixNetwork(netip.PrefixFrom(addr, addr.BitLen()))
 	}
 	if i := strings.IndexAny(text, rangeSigns); i >= 0 {
-		start, end := strings.TrimSpace(text[:i]), strings.TrimLeft(text[i:], rangeSigns+" ")
+		start := strings.TrimSpace(text[:i])
+		end := strings.TrimLeft(text[i:], rangeSigns+" ")
 		if isAddress(start) && isAddress(end) {
 			return parseRange(start, end)
 		}
@@ -93,7 +94,8 @@ func parseRange(start, end string) (network, error) {
 		return network{}, err
 	}
 	if first.Is4In6() && last.Is4In6() {
-		first, last = first.Unmap(), last.Unmap()
+		first = first.Unmap()
+		last = last.Unmap()
 	}
 	length, isNetmask := netmaskLength(end) // 255.255.255.255 also ends the last row of a complete list
 	switch {

@@ -45,7 +45,8 @@ func snapshotOf(zone string, locations *clients.Map) Snapshot {
 
 // connectInMemory joins both ends, for use in virtual time.
 func connectInMemory(t *testing.T) (*Publisher, *recorder) {
-	p, r := &Publisher{pending: make(chan struct{}, 1)}, &recorder{applied: make(chan Snapshot)}
+	p := &Publisher{pending: make(chan struct{}, 1)}
+	r := &recorder{applied: make(chan Snapshot)}
 	daemon, process := net.Pipe()
 	go func() { _ = p.serve(t.Context(), daemon) }()
 	go func() { _ = receive(t.Context(), process, r, discard) }()

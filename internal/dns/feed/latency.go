@@ -23,7 +23,8 @@ func (l *latencyExchange) prepare(u *update, plan *latency.Plan) {
 	if plan == nil {
 		l.report = nil
 	} else if time.Since(l.askedAt) >= heartbeatInterval {
-		u.WantLatency, l.askedAt = true, time.Now()
+		u.WantLatency = true
+		l.askedAt = time.Now()
 	}
 }
 

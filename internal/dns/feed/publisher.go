@@ -145,13 +145,17 @@ func (p *Publisher) serve(ctx context.Context, conn net.Conn) error {
 	var measuring latencyExchange
 	for {
 		p.mu.Lock()
-		snapshot, plan, next := p.snapshot, p.plan, update{Generation: p.status.Published}
+		snapshot := p.snapshot
+		plan := p.plan
+		next := update{Generation: p.status.Published}
 		p.mu.Unlock()
 		measuring.prepare(&next, plan)
 		if next.Generation != sentGeneration {
-			next.Snapshot, next.SameClients = &snapshot, snapshot.Clients == sent.Clients
+			next.Snapshot = &snapshot
+			next.SameClients = snapshot.Clients == sent.Clients
 			next.SameAnswers = sameAnswers(snapshot.Table.Zones, sent.Table.Zones)
-			sent, sentGeneration = snapshot, next.Generation
+			sent = snapshot
+			sentGeneration = next.Generation
 			if next.SameAnswers {
 				snapshot.Table.Zones = withoutAnswers(snapshot.Table.Zones)
 			}
@@ -195,7 +199,8 @@ func (p *Publisher) setReport(connected bool, report Report) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	old := p.status
-	p.status.Connected, p.status.Report = connected, report
+	p.status.Connected = connected
+	p.status.Report = report
 	if report.Generation != 0 && report.Generation == old.Published {
 		p.status.Confirmed = time.Now()
 	}

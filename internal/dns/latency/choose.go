@@ -37,7 +37,9 @@ func Choose(previous *Table, reports []*Report, s *Settings) *Table {
 
 // selectResolvers returns the busiest networks. It modifies entries.
 func selectResolvers(entries []Entry, reports []*Report, s *Settings) []Entry {
-	listed, queries, busiest := map[netip.Addr]bool{}, map[networkKey]uint64{}, map[networkKey]Resolver{}
+	listed := map[netip.Addr]bool{}
+	queries := map[networkKey]uint64{}
+	busiest := map[networkKey]Resolver{}
 	for _, report := range reports {
 		for _, r := range report.Resolvers {
 			if !s.Permits(r.Address) {
@@ -51,7 +53,8 @@ func selectResolvers(entries []Entry, reports []*Report, s *Settings) []Entry {
 			}
 		}
 	}
-	kept, incumbent := entries[:0], map[networkKey]bool{}
+	kept := entries[:0]
+	incumbent := map[networkKey]bool{}
 	for _, e := range entries {
 		key := keyOf(e.Address)
 		e.Unlisted++
@@ -63,7 +66,8 @@ func selectResolvers(entries []Entry, reports []*Report, s *Settings) []Entry {
 		}
 		e.Queries = queries[key]
 		if e.Address.IsValid() {
-			kept, incumbent[key] = append(kept, e), true
+			kept = append(kept, e)
+			incumbent[key] = true
 		}
 	}
 	for key, r := range busiest {

@@ -76,7 +76,9 @@ func TestChoice(t *testing.T) {
 }
 
 func TestJitterChangesNoChoice(t *testing.T) {
-	random, s, table := rand.New(rand.NewPCG(1, 2)), defaults(), &Table{}
+	random := rand.New(rand.NewPCG(1, 2))
+	s := defaults()
+	table := &Table{}
 	var windows [2]window
 	for round := range 24 * time.Hour / s.Interval {
 		for i := range windows {
@@ -119,9 +121,12 @@ func TestUnreportedDataExpires(t *testing.T) {
 }
 
 func TestTableHoldsTheBusiestNetworks(t *testing.T) {
-	s, table := defaults(), &Table{}
+	s := defaults()
+	table := &Table{}
 	s.MaxResolvers = 2
-	a, b, c := nthNetwork(1), nthNetwork(2), nthNetwork(3)
+	a := nthNetwork(1)
+	b := nthNetwork(2)
+	c := nthNetwork(3)
 	for _, step := range []struct {
 		name       string
 		one, other []Resolver

@@ -51,7 +51,8 @@ func (s *CookieSecret) Reply(reply *[CookieSize]byte, option []byte, source neti
 
 // hash is SipHash-2-4 of the cookie's first 16 bytes and the address.
 func (s *CookieSecret) hash(cookie *[CookieSize]byte, source netip.Addr) uint64 {
-	input, address := append(make([]byte, 0, hashOffset+16), cookie[:hashOffset]...), source.As16()
+	input := append(make([]byte, 0, hashOffset+16), cookie[:hashOffset]...)
+	address := source.As16()
 	input = append(input, address[len(address)-source.BitLen()/8:]...)
 	return siphash.Hash(binary.LittleEndian.Uint64(s[:]), binary.LittleEndian.Uint64(s[8:]), input)
 }

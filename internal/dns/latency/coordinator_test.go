@@ -48,7 +48,8 @@ func (c *testCluster) start(node string) {
 
 func (c *testCluster) exchange(nodes string) {
 	for node := range strings.FieldsSeq(nodes) {
-		path, report := sh, &Report{}
+		path := sh
+		report := &Report{}
 		if node == "a" {
 			path = bj
 		} else if node == "c" { // the only one that the resolver asks
@@ -66,7 +67,8 @@ func (c *testCluster) expect(when, chooser, choice string) {
 		if coordinator.Status() == nil || node == c.failing {
 			continue
 		}
-		plan, got := c.plans[node], coordinator.Status().Table.Chooser
+		plan := c.plans[node]
+		got := coordinator.Status().Table.Chooser
 		if got != chooser || len(plan.Targets) != 1 || order(plan.Settings.Paths, plan.Targets[0]) != choice {
 			c.t.Errorf("%s, %s has %+v from %s, want %s from %s", when, node, plan.Targets, got, choice, chooser)
 		}
@@ -117,7 +119,8 @@ func TestOnlyAChangeWakesTheOtherNodes(t *testing.T) {
 }
 
 func TestReportOfTheDNSProcessIsNotTrusted(t *testing.T) {
-	s, table := defaults(bj), &Table{Entries: []Entry{{Target: Target{Address: resolver}}, {Target: Target{Address: next}}}}
+	s := defaults(bj)
+	table := &Table{Entries: []Entry{{Target: Target{Address: resolver}}, {Target: Target{Address: next}}}}
 	s.MaxResolvers, s.Deny = 5, prefixes("10.0.0.0/8")
 	results := map[netip.Addr]Measurement{resolver: steady(20), next: between(30, 20), nthNetwork(0): steady(1)}
 	report := &Report{

@@ -71,7 +71,8 @@ func (m *Monitor) SetPlan(plan *Plan) {
 // Observe counts a query whose answer may depend on latency, without allocating. It returns the resolver's ranking
 // or nil, and whether to truncate the response, so that the resolver proves its address by asking over TCP.
 func (m *Monitor) Observe(source netip.Addr, proven bool) (ranking *policy.Ranking, challenge bool) {
-	plan, key := m.plan.Load(), keyOf(source)
+	plan := m.plan.Load()
+	key := keyOf(source)
 	return plan.rankings[key], m.tracker.observe(&plan.Settings, key, source, proven)
 }
 

@@ -37,7 +37,8 @@ type window struct {
 
 func (w *window) add(rtt time.Duration, answered bool, rounds int) {
 	if answered {
-		w.samples, w.losses = append(w.samples, rtt), 0
+		w.samples = append(w.samples, rtt)
+		w.losses = 0
 		w.samples = w.samples[max(len(w.samples)-rounds, 0):]
 	} else if w.losses++; w.losses >= rounds {
 		w.samples = nil
@@ -55,7 +56,8 @@ func (w *window) measurement(rounds int) Measurement {
 
 func (p *prober) run(ctx context.Context) {
 	for {
-		pause, started := time.Second, time.Now()
+		pause := time.Second
+		started := time.Now()
 		if plan := p.plan(); plan != nil && len(plan.Targets) > 0 {
 			p.round(ctx, plan)
 			pause = plan.Settings.Interval - time.Since(started)
@@ -99,7 +101,8 @@ func (p *prober) startRound(targets []Target) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.windows, func(r route, _ *window) bool { return !wanted[r.target] })
-	p.counters.Error, p.failure = p.failure, ""
+	p.counters.Error = p.failure
+	p.failure = ""
 }
 
 func (p *prober) record(r route, rtt time.Duration, err error, rounds int) {

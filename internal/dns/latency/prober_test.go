@@ -20,12 +20,14 @@ func TestProbeCountsOnlyAMatchingReply(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		result, source := make(chan error), addr("127.0.0.2")
+		result := make(chan error)
+		source := addr("127.0.0.2")
 		go func() {
 			_, err := Probe(t.Context(), []netip.Addr{addr("::1"), source}, netip.MustParseAddrPort(server.LocalAddr().String()))
 			result <- err
 		}()
-		packet, query := make([]byte, 512), new(dns.Msg)
+		packet := make([]byte, 512)
+		query := new(dns.Msg)
 		size, from, err := server.ReadFromUDPAddrPort(packet)
 		if err := errors.Join(err, query.Unpack(packet[:size])); err != nil {
 			t.Fatal(err)
@@ -37,9 +39,11 @@ func TestProbeCountsOnlyAMatchingReply(t *testing.T) {
 		refusal := func(id uint16) *dns.Msg {
 			return &dns.Msg{MsgHdr: dns.MsgHdr{Id: id, Response: true, Rcode: dns.RcodeRefused}}
 		}
-		replies, wantErr := []*dns.Msg{query, refusal(query.Id + 1)}, ErrNoReply
+		replies := []*dns.Msg{query, refusal(query.Id + 1)}
+		wantErr := ErrNoReply
 		if matching {
-			replies, wantErr = append(replies, refusal(query.Id)), nil
+			replies = append(replies, refusal(query.Id))
+			wantErr = nil
 		}
 		for _, reply := range replies {
 			packet, _ = reply.Pack()

@@ -82,7 +82,8 @@ func (r *Report) sanitised(s *Settings, table *Table) *Report {
 	seen := map[networkKey]bool{}
 	for _, resolver := range r.Resolvers[:min(len(r.Resolvers), s.MaxResolvers)] {
 		if key := keyOf(resolver.Address); s.Permits(resolver.Address) && !seen[key] {
-			seen[key], resolver.Queries = true, min(resolver.Queries, maxQueries)
+			seen[key] = true
+			resolver.Queries = min(resolver.Queries, maxQueries)
 			clean.Resolvers = append(clean.Resolvers, resolver)
 		}
 	}

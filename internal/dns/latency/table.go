@@ -61,7 +61,8 @@ func (t *Table) conformed(s *Settings) *Table {
 
 // reordered takes the old index of each path, or -1.
 func (e Entry) reordered(positions []int) Entry {
-	records, faster := make([]PathRecord, len(positions)), make([]policy.PathSet, len(positions))
+	records := make([]PathRecord, len(positions))
+	faster := make([]policy.PathSet, len(positions))
 	for i, old := range positions {
 		if old < 0 || old >= len(e.Paths) {
 			continue

@@ -81,7 +81,8 @@ func (t *tracker) observe(s *Settings, key networkKey, source netip.Addr, proven
 		floor = t.floor.Load()
 	}
 	hash := maphash.Comparable(t.seed, key)
-	slot, tag := &t.sketch[hash%sketchSlots], hash&slotTag
+	slot := &t.sketch[hash%sketchSlots]
+	tag := hash & slotTag
 	value := slot.Load()
 	switch {
 	case value&slotTag == tag:
@@ -104,7 +105,8 @@ func (t *tracker) observe(s *Settings, key networkKey, source netip.Addr, proven
 			value |= slotOffered
 		}
 	case value&slotChallenged == 0 && queries >= busyQueries && t.takeChallenge(s, source):
-		challenge, value = true, value|slotChallenged
+		challenge = true
+		value = value | slotChallenged
 	}
 	slot.Store(value)
 	return challenge

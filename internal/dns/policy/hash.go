@@ -58,9 +58,12 @@ func (p *pool) pickByWeight(set answerSet, network uint64) (best *candidate) {
 	var bestDraw, bestWeight uint64
 	for ; set != 0; set = set.withoutFirst() {
 		c := &p.candidates[set.first()]
-		draw, weight := exponential(mix(network^c.seed)), uint64(max(c.Weight, 1))
+		draw := exponential(mix(network ^ c.seed))
+		weight := uint64(max(c.Weight, 1))
 		if best == nil || draw*bestWeight < bestDraw*weight {
-			best, bestDraw, bestWeight = c, draw, weight
+			best = c
+			bestDraw = draw
+			bestWeight = weight
 		}
 	}
 	return best

@@ -8,7 +8,8 @@ import (
 )
 
 func TestOfferHasTheSitesThatClientsGet(t *testing.T) {
-	down, busy := Health{State: Down}, Health{State: Busy, Shed: 30}
+	down := Health{State: Down}
+	busy := Health{State: Busy, Shed: 30}
 	for title, tt := range map[string]struct {
 		name    Name
 		want    string

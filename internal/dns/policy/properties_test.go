@@ -23,7 +23,8 @@ func network(i int) netip.Addr {
 
 // chosenLinks resolves the main name for 100,000 networks, half of them IPv6.
 func chosenLinks(t *testing.T, table Table) []string {
-	p, links := compile(t, table), make([]string, networks)
+	p := compile(t, table)
+	links := make([]string, networks)
 	for i := range links {
 		client := network(i)
 		if i >= networks/2 {
@@ -65,7 +66,9 @@ func TestNodesAgreeAndSharesMatchWeights(t *testing.T) {
 
 func TestHashesAreStableAcrossReleases(t *testing.T) {
 	table, name := twoSites()
-	name.Trickle, name.Sites["bj"], name.Shift = 1, Health{Shed: 25}, &Shift{To: "sh", Percent: 10}
+	name.Trickle = 1
+	name.Sites["bj"] = Health{Shed: 25}
+	name.Shift = &Shift{To: "sh", Percent: 10}
 	if sum := crc32.ChecksumIEEE([]byte(strings.Join(chosenLinks(t, table), ""))); sum != 0x75e1848e {
 		t.Errorf("checksum %#x: nodes would disagree during a rolling upgrade", sum)
 	}

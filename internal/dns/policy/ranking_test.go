@@ -6,9 +6,12 @@ import (
 )
 
 func TestLatencyForNorthernTelecomResolver(t *testing.T) {
-	locations, resolver := parseClients(t, "10.0.0.0/8,north,telecom"), netip.MustParseAddr("10.0.0.53")
-	sites, links := []Path{{Site: "bj"}, {Site: "sh"}}, []Path{{"bj", "bj-telecom"}, {"bj", "bj-unicom"}, {Site: "sh"}}
-	shFaster, regionFirst := NewRanking(sites, []PathSet{0b10}), []Criterion{PreferRegion, PreferLatency, PreferISP}
+	locations := parseClients(t, "10.0.0.0/8,north,telecom")
+	resolver := netip.MustParseAddr("10.0.0.53")
+	sites := []Path{{Site: "bj"}, {Site: "sh"}}
+	links := []Path{{"bj", "bj-telecom"}, {"bj", "bj-unicom"}, {Site: "sh"}}
+	shFaster := NewRanking(sites, []PathSet{0b10})
+	regionFirst := []Criterion{PreferRegion, PreferLatency, PreferISP}
 	for _, c := range []struct {
 		name    string
 		ranking *Ranking

@@ -43,7 +43,9 @@ func (p *Policy) resolve(name string, family Family, client netip.Addr, location
 	}
 	location, locationBits := locations.Lookup(client)
 	q := query{pool: &n.pools[family], sites: p.regions[location.Region], isp: location.ISP, locationBits: locationBits}
-	q.network, q.scoped, q.ranking = networkOf(client.Unmap()), scoped, r
+	q.network = networkOf(client.Unmap())
+	q.scoped = scoped
+	q.ranking = r
 	chosen, reason := q.resolveMain()
 	if n.backup {
 		chosen, reason = q.resolveBackup(chosen)
@@ -119,9 +121,11 @@ func (q *query) resolveBackup(main *candidate) (*candidate, Reason) {
 	// If main itself is a last resort, an equally bad alternative still gives the retry a chance.
 	worst := max(tierHoldDown, main.tier)
 	different := q.filter(q.all, func(c *candidate) bool { return c.Address != main.Address })
-	others, reason := q.healthiest(different&^main.sameSite, worst), ReasonBackup
+	others := q.healthiest(different&^main.sameSite, worst)
+	reason := ReasonBackup
 	if others == 0 {
-		others, reason = q.healthiest(different, worst), ReasonNoBackup
+		others = q.healthiest(different, worst)
+		reason = ReasonNoBackup
 	}
 	if others == 0 {
 		return main, reason
@@ -172,7 +176,8 @@ func (q *query) chooseWithReason(set answerSet) (*candidate, Reason) {
 			set = set.preferring(byISP)
 		case PreferLatency:
 			fastest := q.fastest(set, q.ranking)
-			byLatency, set = fastest != set, fastest
+			byLatency = fastest != set
+			set = fastest
 			if !set.hasSeveral() && byLatency {
 				return &q.candidates[set.first()], ReasonLatency
 			}

@@ -52,7 +52,10 @@ func parseClients(t testing.TB, text string) *clients.Map {
 func TestRulesForNorthernTelecomClient(t *testing.T) {
 	type states = map[string]State
 	ispFirst := func(n *Name) { n.Prefer = []Criterion{PreferISP, PreferRegion} }
-	pin := func(n *Name) { n.Pin, n.Trickle = "sh", 100 }
+	pin := func(n *Name) {
+		n.Pin = "sh"
+		n.Trickle = 100
+	}
 	shift := func(n *Name) { n.Shift = &Shift{To: "sh", Percent: 100} }
 	shed := func(n *Name) { n.Sites["bj"] = Health{State: Busy, Shed: 100} }
 	trickle := func(n *Name) { n.Trickle = 100 }
@@ -91,7 +94,8 @@ func TestRulesForNorthernTelecomClient(t *testing.T) {
 	} {
 		table, name := twoSites()
 		for key, state := range c.states {
-			table.Links[key], name.Sites[key] = Health{State: state}, Health{State: state}
+			table.Links[key] = Health{State: state}
+			name.Sites[key] = Health{State: state}
 		}
 		if c.edit != nil {
 			c.edit(name)
@@ -144,8 +148,11 @@ func TestCompileRejectsInvalidTables(t *testing.T) {
 
 func TestResolveDoesNotAllocate(t *testing.T) {
 	table, name := twoSites()
-	name.Trickle, name.Sites["bj"], table.Links["sh-unicom"] = 10, Health{Shed: 30}, Health{State: Down}
-	p, locations := compile(t, table), parseClients(t, "10.0.0.0/18,north")
+	name.Trickle = 10
+	name.Sites["bj"] = Health{Shed: 30}
+	table.Links["sh-unicom"] = Health{State: Down}
+	p := compile(t, table)
+	locations := parseClients(t, "10.0.0.0/18,north")
 	if n := testing.AllocsPerRun(100, func() {
 		for i := range 128 {
 			p.Resolve(backupName, IPv4, network(i), locations)
@@ -164,7 +171,8 @@ func Benchmark1000Names(b *testing.B) {
 	for i := range networks {
 		rows = fmt.Appendf(rows, "%s/24,%s\n", network(i), []string{"north,telecom", "south,unicom", "north,mobile"}[i%3])
 	}
-	p, locations := compile(b, table), parseClients(b, string(rows))
+	p := compile(b, table)
+	locations := parseClients(b, string(rows))
 	b.Run("Compile", func(b *testing.B) {
 		for b.Loop() {
 			compile(b, table)

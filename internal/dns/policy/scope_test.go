@@ -16,12 +16,16 @@ func TestScopesAreAsWideAsTheAnswerAllows(t *testing.T) {
 		{"no share", func(*Name) {}, 1},
 		{"trickle of 1%", func(n *Name) { n.Trickle = 1 }, count / 12},
 		{"shift of 99%", func(n *Name) { n.Shift = &Shift{To: "sh", Percent: 99} }, count / 12},
-		{"weights of 99 to 1", func(n *Name) { n.Active, n.Answers[0].Weight = "", 99 }, count / 5},
+		{"weights of 99 to 1", func(n *Name) {
+			n.Active = ""
+			n.Answers[0].Weight = 99
+		}, count / 5},
 	} {
 		table, name := twoSites()
 		name.Active, name.Answers = "bj", []Answer{{Address: network(1), Site: "bj", Weight: 1}, {Address: network(2), Site: "sh", Weight: 1}}
 		tt.change(name)
-		p, queries := compile(t, table), 0
+		p := compile(t, table)
+		queries := 0
 		var scope netip.Prefix
 		var cached Answer
 		for i := range count {

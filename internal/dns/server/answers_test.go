@@ -161,7 +161,8 @@ func TestStaticRecordsAndWildcards(t *testing.T) {
 func TestNamesOfOneWildcardShareTheRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		snapshot := testSnapshot()
-		snapshot.Table.Zones[0].Names[2].Name, snapshot.Settings.RateLimit.PerSecond = "*", 1
+		snapshot.Table.Zones[0].Names[2].Name = "*"
+		snapshot.Settings.RateLimit.PerSecond = 1
 		r := responderFor(t, snapshot)
 		if got := r.outcome(queryFor("a.g.test."), "10.0.0.1") + " " + r.outcome(queryFor("b.g.test."), "10.0.0.1"); got != "NOERROR drop" {
 			t.Errorf("two names: %s, want the second dropped", got)
@@ -170,7 +171,8 @@ func TestNamesOfOneWildcardShareTheRateLimit(t *testing.T) {
 }
 
 func TestUnreliableServerLeavesQueriesToAReliableOne(t *testing.T) {
-	down, silent := policy.Health{State: policy.Down}, policy.Health{State: policy.Down, OutOfContact: true}
+	down := policy.Health{State: policy.Down}
+	silent := policy.Health{State: policy.Down, OutOfContact: true}
 	const ok = `NOERROR "ok"`
 	for _, tt := range []struct {
 		name          string
@@ -215,7 +217,9 @@ func TestUnreliableServerLeavesQueriesToAReliableOne(t *testing.T) {
 }
 
 func TestSteeredAnswerAllocatesNothing(t *testing.T) {
-	r, packet, buffer := responderFor(t, testSnapshot()), fromHex(rawQueries[0].packet), make([]byte, maxUDPSize)
+	r := responderFor(t, testSnapshot())
+	packet := fromHex(rawQueries[0].packet)
+	buffer := make([]byte, maxUDPSize)
 	if n := testing.AllocsPerRun(10, func() { r.respond(packet, addr("127.0.0.1"), time.Now(), buffer) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}

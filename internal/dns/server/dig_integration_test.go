@@ -95,7 +95,8 @@ func expectDig(t *testing.T, server, args string, want ...string) {
 func TestDNSProtocolWithDig(t *testing.T) {
 	startServer(t, testSnapshot("127.0.0.1:53"))
 	const soa = "g.test. 60 IN SOA ns1.g.test. hostmaster.g.test."
-	noData, refused := []string{"NOERROR", "qr aa rd;", "ANSWER: 0", soa}, []string{"REFUSED", "ANSWER: 0, AUTHORITY: 0"}
+	noData := []string{"NOERROR", "qr aa rd;", "ANSWER: 0", soa}
+	refused := []string{"REFUSED", "ANSWER: 0, AUTHORITY: 0"}
 	for args, want := range map[string][]string{
 		"wWw.G.tEsT":                            {"flags: qr aa rd;", ";wWw.G.tEsT. IN A", "wWw.G.tEsT. 30 IN A 192.0.2.1", "udp: 1232"},
 		"www.g.test AAAA +norec +noedns":        {"flags: qr aa;", "IN AAAA 2001:db8::1", "ADDITIONAL: 0"},
@@ -177,7 +178,8 @@ func TestDNSListenersLoseNoReplyUnderConcurrentLoad(t *testing.T) {
 		running.Go(func() {
 			conn := must(net.Dial("udp", address)) // receives only from that address
 			defer conn.Close()
-			query, reply := queryFor("www.g.test."), make([]byte, maxUDPSize)
+			query := queryFor("www.g.test.")
+			reply := make([]byte, maxUDPSize)
 			for round := range 1000 {
 				_ = conn.SetDeadline(time.Now().Add(30 * time.Second)) // fails only when closed
 				for range round % batchSize {

@@ -145,11 +145,13 @@ func queriesPerCPUSecond(t *testing.T, address string, pid int, queries string) 
 }
 
 func TestDNSEfficiencyBesideGdnsd(t *testing.T) {
-	rhid, gdnsd := startServer(t, benchSnapshot()).pid, startGdnsd(t)
+	rhid := startServer(t, benchSnapshot()).pid
+	gdnsd := startGdnsd(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {
 		query := benchQuery(random)
-		got, want := must(dns.Exchange(query, rhidAddress+":53")), must(dns.Exchange(query, gdnsdAddress+":53"))
+		got := must(dns.Exchange(query, rhidAddress+":53"))
+		want := must(dns.Exchange(query, gdnsdAddress+":53"))
 		if len(got.Answer) != 1 || fmt.Sprint(got.Answer) != fmt.Sprint(want.Answer) {
 			t.Fatalf("rhid answers %v, gdnsd %v", got.Answer, want.Answer)
 		}
@@ -162,7 +164,8 @@ func TestDNSEfficiencyBesideGdnsd(t *testing.T) {
 	}
 	slices.Sort(rhidRates)
 	slices.Sort(gdnsdRates)
-	rhidRate, gdnsdRate := rhidRates[benchRounds/2], gdnsdRates[benchRounds/2]
+	rhidRate := rhidRates[benchRounds/2]
+	gdnsdRate := gdnsdRates[benchRounds/2]
 	figures.Publish(t, "dns-rate", fmt.Sprintf("| server | queries per CPU-second | relative to gdnsd | peak memory |\n|---|---|---|---|\n"+
 		"| `rhid dns` | %.0f | %.2f × | %.0f MiB |\n| gdnsd | %.0f | 1.00 × | %.0f MiB |\n",
 		rhidRate, rhidRate/gdnsdRate, peakMiB(t, rhid), gdnsdRate, peakMiB(t, gdnsd)))

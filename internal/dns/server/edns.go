@@ -56,7 +56,9 @@ func (e *edns) parseOptions() int {
 			data, rest, ok = cut(data, int(binary.BigEndian.Uint16(header[2:])))
 		}
 		if !ok || !e.parseOption(binary.BigEndian.Uint16(header), data) {
-			e.subnet, e.client, e.cookie = nil, netip.Addr{}, nil
+			e.subnet = nil
+			e.client = netip.Addr{}
+			e.cookie = nil
 			return dns.RcodeFormatError
 		}
 	}
@@ -83,7 +85,8 @@ func (e *edns) parseSubnet(data []byte) bool {
 	if !ok {
 		return false
 	}
-	family, bits := binary.BigEndian.Uint16(fixed), int(fixed[2])
+	family := binary.BigEndian.Uint16(fixed)
+	bits := int(fixed[2])
 	e.subnet = data
 	if fixed[3] != 0 || len(address) != (bits+7)/8 || family > familyIPv6 {
 		return false
@@ -137,7 +140,8 @@ func appendOption(message []byte, code uint16, data []byte) []byte {
 // a client's place on the internet (RFC 7871, section 11.3), or 0 for a public address.
 func privateBits(client netip.Addr) int {
 	a := client.Unmap()
-	b, offset := a.As16(), client.BitLen()-a.BitLen()
+	b := a.As16()
+	offset := client.BitLen() - a.BitLen()
 	first, second := b[12], b[13]
 	switch {
 	case a.Is6() && (a.IsPrivate() || a.IsLinkLocalUnicast()):

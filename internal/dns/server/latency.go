@@ -46,10 +46,13 @@ func (s *server) stopMonitor() {
 // verifySource exchanges cookies: a resolver that has seen one repeats its queries over TCP if they stop (RFC 7873, 5.3).
 // A wrong cookie is no error for a question, since it may be another node's.
 func (r *responder) verifySource(source netip.Addr, now time.Time) (wrongCookie bool) {
-	r.monitor, r.proven, r.challenge = r.server.monitor.Load(), !r.udp, false
+	r.monitor = r.server.monitor.Load()
+	r.proven = !r.udp
+	r.challenge = false
 	if edns := &r.query.edns; edns.cookie != nil {
 		valid := r.server.cookies.Reply(&r.cookie, edns.cookie, source, now)
-		r.proven, edns.replyCookie = r.proven || valid, r.cookie[:]
+		r.proven = r.proven || valid
+		edns.replyCookie = r.cookie[:]
 		return !valid && len(edns.cookie) > clientCookieSize
 	}
 	return false

@@ -29,7 +29,8 @@ func writeLatencyQueries(t *testing.T, random *rand.Rand) (path string) {
 
 func TestDNSEfficiencyWithLatency(t *testing.T) {
 	const offAddress, onAddress = rhidAddress, "127.0.0.3"
-	snapshot, plan := preferLatency(benchSnapshot()), latencyPlan(addr("127.0.0.1"), addr(onAddress))
+	snapshot := preferLatency(benchSnapshot())
+	plan := latencyPlan(addr("127.0.0.1"), addr(onAddress))
 	snapshot.Settings.Listen = []netip.AddrPort{netip.AddrPortFrom(addr(onAddress), 53)}
 	for i := range plan.Settings.MaxResolvers - 1 {
 		prefix, _ := benchClient(i)

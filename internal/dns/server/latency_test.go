@@ -41,7 +41,8 @@ func latencyPlan(targets ...netip.Addr) *latency.Plan {
 
 // newMeasuringResponder passes the probes' targets to probed, and sends nothing.
 func newMeasuringResponder(t testing.TB, settings feed.Settings, plan *latency.Plan, probed func(netip.Addr)) *responder {
-	r, snapshot := newResponder(t, settings), preferLatency(testSnapshot())
+	r := newResponder(t, settings)
+	snapshot := preferLatency(testSnapshot())
 	r.server.probe = func(_ context.Context, _ []netip.Addr, target netip.AddrPort) (time.Duration, error) {
 		probed(target.Addr())
 		return time.Millisecond, nil
@@ -89,7 +90,8 @@ func TestLatencyDecidesOnlyWithoutAUsableSubnet(t *testing.T) {
 	const beijing, shanghai = "192.0.2.1", "192.0.2.2"
 	resolver := addr("10.2.0.53") // in the south
 	for subnet, want := range map[string]string{"": beijing, "192.168.0.0": beijing, "10.2.0.0": shanghai} {
-		r, query := newMeasuringResponder(t, feed.Settings{}, latencyPlan(resolver), nil), queryWithOptions()
+		r := newMeasuringResponder(t, feed.Settings{}, latencyPlan(resolver), nil)
+		query := queryWithOptions()
 		if subnet != "" {
 			ecs := &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: familyIPv4, SourceNetmask: 24, Address: addr(subnet).AsSlice()}
 			query = queryWithOptions(ecs)
@@ -102,9 +104,11 @@ func TestLatencyDecidesOnlyWithoutAUsableSubnet(t *testing.T) {
 
 func TestCookiesAreAlwaysAnsweredAndChallengesNeedLatency(t *testing.T) {
 	r := newMeasuringResponder(t, feed.Settings{}, latencyPlan(), nil)
-	query, cookieOnly := queryWithOptions(cookieOption(clientCookie)), queryWithOptions(cookieOption(clientCookie))
+	query := queryWithOptions(cookieOption(clientCookie))
+	cookieOnly := queryWithOptions(cookieOption(clientCookie))
 	wrongCookieOnly := queryWithOptions(cookieOption(strings.Repeat(clientCookie, 3)))
-	cookieOnly.Question, wrongCookieOnly.Question = nil, nil
+	cookieOnly.Question = nil
+	wrongCookieOnly.Question = nil
 	for _, want := range []struct {
 		source, results string
 		latency         bool
@@ -157,7 +161,8 @@ func TestSpoofedSourcesCauseNoProbe(t *testing.T) {
 			packets = append(packets, must(queryWithOptions(options...).Pack()))
 		}
 		const sources, seconds = 100_000, 20
-		buffer, before := make([]byte, maxUDPSize), liveHeap()
+		buffer := make([]byte, maxUDPSize)
+		before := liveHeap()
 		for i := range sources {
 			source := netip.AddrFrom4([4]byte{byte(20 + i>>16), byte(i >> 8), byte(i), 1})
 			if i%2 == 1 {
@@ -170,7 +175,8 @@ func TestSpoofedSourcesCauseNoProbe(t *testing.T) {
 				nextSecond()
 			}
 		}
-		growth, report := liveHeap()-before, r.server.LatencyReport()
+		growth := liveHeap() - before
+		report := r.server.LatencyReport()
 		t.Logf("the heap grew by %d bytes; %d challenges", growth, report.Counters.Challenges)
 		if len(report.Resolvers) > 0 || report.Counters.Challenges > 10*seconds || growth > 64<<10 {
 			t.Errorf("%d resolvers listed; want none, at most 10 challenges a second, and under 64 KiB", len(report.Resolvers))

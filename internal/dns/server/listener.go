@@ -27,9 +27,11 @@ type listener struct {
 type socketOption struct{ level, name, value int }
 
 func listen(address netip.AddrPort) (*listener, error) {
-	family, packetInfo := "6", socketOption{unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, 1}
+	family := "6"
+	packetInfo := socketOption{unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, 1}
 	if address.Addr().Unmap().Is4() {
-		family, packetInfo = "4", socketOption{unix.IPPROTO_IP, unix.IP_PKTINFO, 1}
+		family = "4"
+		packetInfo = socketOption{unix.IPPROTO_IP, unix.IP_PKTINFO, 1}
 	}
 	// The address may be a VIP that the host gets later. The option applies to IPv6 too.
 	freeBind := socketOption{unix.IPPROTO_IP, unix.IP_FREEBIND, 1}

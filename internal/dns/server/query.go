@@ -43,7 +43,8 @@ func (q *query) opcode() int { return int(q.flags >> opcodeShift & opcodeMask) }
 func (q *query) parse(packet []byte) int {
 	word := func(i int) uint16 { return binary.BigEndian.Uint16(packet[2*i:]) }
 	*q = query{id: word(0), flags: word(1), questions: int(word(2)), name: q.name[:0]}
-	rest, ok := packet[headerSize:], true
+	rest := packet[headerSize:]
+	ok := true
 	for i := 0; ok && i < int(word(2)); i++ {
 		if word(2) == 1 {
 			rest, ok = q.parseQuestion(rest)

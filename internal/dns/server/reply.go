@@ -54,10 +54,12 @@ func (r *reply) appendSteered(b []byte, q *query) []byte {
 	flags := flagResponse | flagAuthoritative | q.flags&(flagRecursionDesired|flagCheckingDisabled)
 	b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, q.id), flags)
 	b = append(append(b, 0, 1, 0, 1, 0, 0, 0, 0), q.question...) // one question, and one answer
-	recordType, octets := dns.TypeAAAA, r.steered.Address.As16()
+	recordType := dns.TypeAAAA
+	octets := r.steered.Address.As16()
 	address := octets[:]
 	if r.steered.Address.Is4() {
-		recordType, address = dns.TypeA, octets[12:]
+		recordType = dns.TypeA
+		address = octets[12:]
 	}
 	b = append(b, pointerMark, headerSize, 0, byte(recordType), 0, dns.ClassINET) // the question's name
 	return append(append(binary.BigEndian.AppendUint32(b, r.steered.TTL), 0, byte(len(address))), address...)

@@ -39,7 +39,9 @@ func (r *responder) respond(packet []byte, source netip.Addr, now time.Time, buf
 		return nil
 	}
 	source = source.Unmap().WithZone("")
-	r.catalog, r.class, r.reply = r.server.catalog.Load(), responseClass{}, reply{rcode: rcode}
+	r.catalog = r.server.catalog.Load()
+	r.class = responseClass{}
+	r.reply = reply{rcode: rcode}
 	switch wrongCookie := r.verifySource(source, now); {
 	case rcode != dns.RcodeSuccess:
 	case !r.asksOnlyForCookie():
@@ -53,7 +55,8 @@ func (r *responder) respond(packet []byte, source netip.Addr, now time.Time, buf
 	if r.challenge {
 		r.reply.truncate()
 	}
-	counters, limit := &r.server.counters, dns.MaxMsgSize
+	counters := &r.server.counters
+	limit := dns.MaxMsgSize
 	if r.udp {
 		limit = r.query.edns.udpLimit()
 		switch r.server.limiter.decide(&r.catalog.settings.RateLimit, source, r.class, now) {
@@ -123,7 +126,8 @@ func (r *responder) lookUp(name []byte, source netip.Addr, now time.Time) int {
 		return dns.RcodeRefused
 	case d == nil:
 		r.class = responseClass{name: z.soa.Hdr.Name, nxdomain: true}
-		r.reply.authoritative, r.reply.authority = true, z.soa
+		r.reply.authoritative = true
+		r.reply.authority = z.soa
 		return dns.RcodeNameError
 	}
 	r.class = responseClass{name: d.name, perHost: d.health}
@@ -152,7 +156,8 @@ func (r *responder) addSteered(d *domain, recordType uint16, source netip.Addr) 
 	} else if recordType != dns.TypeA {
 		return false
 	}
-	edns, result := &r.query.edns, &r.reply.steered
+	edns := &r.query.edns
+	result := &r.reply.steered
 	if usable, unusableBits := r.subnetIsUsable(); usable {
 		*result, found = r.catalog.policy.Resolve(d.name, family, edns.client, r.catalog.clients)
 		edns.scope = result.Scope

@@ -65,7 +65,8 @@ func testSnapshot(listen ...string) feed.Snapshot {
 }
 
 func newResponder(t testing.TB, settings feed.Settings) *responder {
-	snapshot, s := testSnapshot(), newServer(discard)
+	snapshot := testSnapshot()
+	s := newServer(discard)
 	snapshot.Settings = settings
 	if err := s.Apply(snapshot); err != nil {
 		t.Fatal(err)
@@ -129,7 +130,9 @@ func FuzzRespond(f *testing.F) {
 		f.Add(fromHex(q.packet))
 	}
 	f.Add(must(new(dns.Msg).SetQuestion("ns.large.sub.g.test.", dns.TypeANY).Pack()))
-	reused, now, buffer := newResponder(f, feed.Settings{}), time.Now(), make([]byte, maxUDPSize)
+	reused := newResponder(f, feed.Settings{})
+	now := time.Now()
+	buffer := make([]byte, maxUDPSize)
 	f.Fuzz(func(t *testing.T, packet []byte) {
 		response := reused.respond(packet, addr("127.0.0.1"), now, buffer)
 		if isQuery := len(packet) >= headerSize && packet[2]&0x80 == 0; isQuery != (response != nil) {
@@ -191,7 +194,8 @@ func TestRateLimit(t *testing.T) {
 }
 
 func TestCountersSurviveNewAndRejectedTables(t *testing.T) {
-	r, invalid := newResponder(t, feed.Settings{}), testSnapshot()
+	r := newResponder(t, feed.Settings{})
+	invalid := testSnapshot()
 	invalid.Table.Zones[0].Names[1].BackupOf = "missing"
 	for i, snapshot := range []feed.Snapshot{testSnapshot(), invalid, testSnapshot()} {
 		if err := r.server.Apply(snapshot); (err != nil) != (i == 1) {
@@ -223,7 +227,8 @@ func TestTCPConnectionsAreBounded(t *testing.T) {
 		if want := []bool{true, true, false, true}; !cmp.Equal(got, want) {
 			t.Errorf("answered: %v, want %v", got, want)
 		}
-		slow, start := connect(), time.Now()
+		slow := connect()
+		start := time.Now()
 		<-time.After(tcpTimeout / 2)
 		must(slow.Write([]byte{0, 30, 0}))
 		must(io.ReadAll(slow))
@@ -235,7 +240,10 @@ func TestTCPConnectionsAreBounded(t *testing.T) {
 
 func BenchmarkRespond(b *testing.B) {
 	r := newResponder(b, feed.Settings{RateLimit: feed.RateLimit{PerSecond: 1 << 30}})
-	packet, source, now, buffer := fromHex(rawQueries[0].packet), addr("127.0.0.1"), time.Now(), make([]byte, maxUDPSize)
+	packet := fromHex(rawQueries[0].packet)
+	source := addr("127.0.0.1")
+	now := time.Now()
+	buffer := make([]byte, maxUDPSize)
 	for b.Loop() {
 		r.respond(packet, source, now, buffer)
 	}

@@ -20,9 +20,12 @@ func RecordType(address netip.Addr) string {
 // Stranded returns the address families of a name that have no answer in use, although the name is not
 // drained or down as a whole. Their clients cannot follow the others to another site.
 func Stranded(name *policy.Name, links map[string]policy.Health) []services.StrandedFamily {
-	sites, usable, states := map[string][]string{}, map[string]bool{}, map[policy.State]bool{}
+	sites := map[string][]string{}
+	usable := map[string]bool{}
+	states := map[policy.State]bool{}
 	for _, a := range name.Answers {
-		recordType, site := RecordType(a.Address), name.Sites[a.Site]
+		recordType := RecordType(a.Address)
+		site := name.Sites[a.Site]
 		states[site.State] = true
 		if !slices.Contains(sites[recordType], a.Site) {
 			sites[recordType] = append(sites[recordType], a.Site)

@@ -29,7 +29,8 @@ func Forecast(cfg *config.Config, from, to services.Inputs, reports Reports) ([]
 				continue
 			}
 			fqdn := policy.FQDN(zone.Names[i].Name, zone.Zone)
-			now, then := current.Offer(fqdn), future.Offer(fqdn)
+			now := current.Offer(fqdn)
+			then := future.Offer(fqdn)
 			effects = append(effects, services.NameEffect{
 				Name: strings.TrimSuffix(fqdn, "."), Before: now.Sites(), After: then.Sites(),
 				Moves: !slices.Equal(now.Answers, then.Answers), Lost: then.AllDown, Stranded: Stranded(&zone.Names[i], after.Links),

@@ -29,7 +29,8 @@ func (b *builder) siteHealth(site string, required, optional []Summary) policy.H
 		}
 		label := service.configuredName
 		if i < len(required) {
-			worst, rampShed = max(worst, s.grade), max(rampShed, s.rampShed)
+			worst = max(worst, s.grade)
+			rampShed = max(rampShed, s.rampShed)
 			overloadShed = max(overloadShed, b.overloadShed(service.configuredName, &s))
 		} else {
 			label += " (optional)"
@@ -57,7 +58,8 @@ func (b *builder) siteHealth(site string, required, optional []Summary) policy.H
 // overloadShed is the largest request of the nodes that may carry the site's clients.
 // Only a VIP tells which those are.
 func (b *builder) overloadShed(service string, site *siteSummary) int {
-	nodes, shed := site.nodes, 0
+	nodes := site.nodes
+	shed := 0
 	if !b.dnsOnly[service] && site.elected != nil {
 		nodes = site.elected
 	}
@@ -78,7 +80,8 @@ func applyOverrides(name *policy.Name, required []Summary) {
 			latest = required[i].move
 		}
 	}
-	name.Pin, name.Shift = latest.pin, latest.shift
+	name.Pin = latest.pin
+	name.Shift = latest.shift
 	vacated := map[string]string{} // the target, by site
 	for i := range required {
 		for _, s := range required[i].siteSwitches {
@@ -112,7 +115,8 @@ func rankSilentSites(name *policy.Name, required []Summary) {
 	for _, a := range name.Answers {
 		weighted[a.Site] = weighted[a.Site] || a.Weight > 0
 	}
-	activeIsSilent, drillIsOn := false, false
+	activeIsSilent := false
+	drillIsOn := false
 	for site, h := range name.Sites {
 		activeIsSilent = activeIsSilent || h.OutOfContact && weighted[site]
 		drillIsOn = drillIsOn || slices.Max(append(damage(site, required), healthy)) == drilled

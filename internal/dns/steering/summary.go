@@ -49,7 +49,8 @@ func DNSOnly(cfg *config.Config) map[string]bool {
 
 // Summarise elects in.Services on gossip alone. A node's own route evidence is left out, because its peers may lack it.
 func Summarise(in services.Inputs, dnsOnly map[string]bool) Summaries {
-	minority, inContact := in.LacksQuorum(), map[string]bool{}
+	minority := in.LacksQuorum()
+	inContact := map[string]bool{}
 	in.Views = sharedViews(in.Views, minority)
 	for _, node := range in.Nodes {
 		inContact[node.Site] = inContact[node.Site] || in.Views[node.Name].Alive
@@ -77,7 +78,8 @@ func sharedViews(views map[string]services.View, minority bool) map[string]servi
 	for node, view := range views {
 		states := make(map[string]services.State, len(view.Services))
 		for name, state := range view.Services {
-			state.Witness, state.Overdue = services.Abstains, false
+			state.Witness = services.Abstains
+			state.Overdue = false
 			if minority && view.Alive && !state.Announcing && state.Fitness >= services.Trial {
 				state.Limit(services.Stuck, services.NoQuorumReason())
 			}

@@ -65,7 +65,8 @@ func (b *builder) buildName(conf *config.DNSName) policy.Name {
 	if conf.BackupOf != "" {
 		return name
 	}
-	name.Trickle, name.Sites = float64(conf.Trickle), map[string]policy.Health{}
+	name.Trickle = float64(conf.Trickle)
+	name.Sites = map[string]policy.Health{}
 	name.Prefer, name.Answers = slices.Grow(name.Prefer, len(conf.Prefer)), slices.Grow(name.Answers, len(conf.Answers))
 	for _, criterion := range conf.Prefer {
 		name.Prefer = append(name.Prefer, policy.Criterion(criterion))

@@ -52,7 +52,8 @@ func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownP
 	}
 	note := func(state *cluster.ServiceState) {
 		failing = failing || slices.ContainsFunc(state.Clients, cluster.ClientEvidence.IsOutage)
-		steppedDown, undone = steppedDown || state.Code == services.CodeSteppedDown, undone || state.TakesBackFrom != ""
+		steppedDown = steppedDown || state.Code == services.CodeSteppedDown
+		undone = undone || state.TakesBackFrom != ""
 		slices.Values(state.Paths)(notePath)
 	}
 	note(own)
@@ -138,7 +139,8 @@ func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready 
 	short := ready && !deferred && current.InRouters(others).Nodes < current.Plan.Wanted && (!v.Remote || s.knowsCandidates(v))
 	event := control.Event{Kind: "service", Subject: v.Name, Service: v.Name}
 	if !short && s.shortageLogged {
-		event.What, event.Detail = "announced as asked for again", "after "+v.Now.Sub(s.Short).Round(time.Millisecond).String()
+		event.What = "announced as asked for again"
+		event.Detail = "after " + v.Now.Sub(s.Short).Round(time.Millisecond).String()
 		v.Node.Record(slog.LevelInfo, event)
 		s.shortageLogged = false
 	}
@@ -150,7 +152,10 @@ func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready 
 	v.WakeAt(s.Short.Add(timing.AlarmAfter))
 	current.Short = s.Short
 	if alarm := status.TooFew(current, others, v.Now); alarm != nil {
-		event.What, event.Code, event.Detail, event.Drill = alarm.Code, alarm.Code, alarm.Detail, alarm.Drill
+		event.What = alarm.Code
+		event.Code = alarm.Code
+		event.Detail = alarm.Detail
+		event.Drill = alarm.Drill
 		v.Node.Record(slog.LevelError, event)
 		s.shortageLogged = true
 	}
@@ -226,11 +231,14 @@ func faultReason(c *services.Candidate) services.Reason {
 // TrackRedundancy counts the standbys of a service and records which nodes have failed.
 // underMaintenance is about this node.
 func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, underMaintenance bool) {
-	current, failedSince := status.Redundancy{LostSince: s.Redundancy.LostSince}, s.failedSince
-	expected, served := 0, false
+	current := status.Redundancy{LostSince: s.Redundancy.LostSince}
+	failedSince := s.failedSince
+	expected := 0
+	served := false
 	s.failedSince = nil
 	for i := range plan.Candidates {
-		c, state := &plan.Candidates[i], excused
+		c := &plan.Candidates[i]
+		state := excused
 		if plan.Wanted > 0 {
 			state = availabilityOf(v, c, underMaintenance)
 		}
@@ -277,7 +285,8 @@ func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, tentat
 	best := slices.IndexFunc(all, func(c services.Candidate) bool { return c.Chosen && c.Fitness > services.Stuck })
 	s.wasActive = slices.DeleteFunc(s.wasActive, func(node string) bool { return plan.Candidate(node).Node == "" })
 	for i := range all {
-		c, at := &all[i], slices.Index(s.wasActive, all[i].Node)
+		c := &all[i]
+		at := slices.Index(s.wasActive, all[i].Node)
 		switch planned := s.failedSince[c.Node].IsZero() && !isImpaired(c) && !isReplica(v, plan, c); {
 		case c.Chosen && at < 0 && c.Holds && c.Fitness > services.Stuck && !retriesExport(v, c.Node):
 			s.wasActive = append(s.wasActive, c.Node)

@@ -47,7 +47,8 @@ func (f *fixture) says(node string, state cluster.ServiceState) {
 
 // journal returns the entries since the last call.
 func (f *fixture) journal() (entries []status.Entry) {
-	entries, f.v.Node.Journal = f.v.Node.Journal, nil
+	entries = f.v.Node.Journal
+	f.v.Node.Journal = nil
 	return entries
 }
 
@@ -56,7 +57,9 @@ func (f *fixture) entry(level slog.Level, e control.Event) []status.Entry {
 	if e.Kind == "" {
 		e.Kind = "service"
 	}
-	e.Time, e.Subject, e.Service = f.v.Now, "atm", "atm"
+	e.Time = f.v.Now
+	e.Subject = "atm"
+	e.Service = "atm"
 	return []status.Entry{{Level: level, Event: e}}
 }
 
@@ -72,10 +75,14 @@ func decision(verdict services.Verdict, code services.Code) services.Decision {
 }
 
 func TestRecordPlan(t *testing.T) {
-	active, standby := decision(services.Announce, services.CodeHealthy), decision(services.Withdraw, services.CodeHealthy)
-	failed, blocked := decision(services.Withdraw, services.CodeCheckDown), decision(services.Hold, services.CodeHandoverBlocked)
-	second, kept := active, decision(services.Announce, services.CodeCheckDown)
-	second.Rank, kept.Degraded = 1, true
+	active := decision(services.Announce, services.CodeHealthy)
+	standby := decision(services.Withdraw, services.CodeHealthy)
+	failed := decision(services.Withdraw, services.CodeCheckDown)
+	blocked := decision(services.Hold, services.CodeHandoverBlocked)
+	second := active
+	kept := decision(services.Announce, services.CodeCheckDown)
+	second.Rank = 1
+	kept.Degraded = true
 	lastGood := time.Unix(1e8, 0)
 	for name, tt := range map[string]struct {
 		old, plan services.Decision
@@ -106,7 +113,8 @@ func TestRecordPlan(t *testing.T) {
 }
 
 func TestRemoteServiceHasNoLastGoodCheck(t *testing.T) {
-	f, plan := newFixture(), decision(services.Withdraw, "")
+	f := newFixture()
+	plan := decision(services.Withdraw, "")
 	f.v.Remote = true
 	f.RecordPlan(f.v, &services.Decision{}, &plan, failedAfter(f.v.Now))
 	expect(t, "journal", f.journal(), f.entry(slog.LevelInfo, control.Event{What: "withdraw"}))
@@ -118,7 +126,8 @@ func TestGroupSplitIsDatedFromItsStart(t *testing.T) {
 		f.RecordPlan(f.v, &services.Decision{}, &services.Decision{Placement: p}, nil)
 		return f.GroupSplit
 	}
-	start, split := f.v.Now, &services.Placement{Split: "no site has both"}
+	start := f.v.Now
+	split := &services.Placement{Split: "no site has both"}
 	expect(t, "split", track(split), start)
 	f.advance(time.Second)
 	expect(t, "still split", track(split), start)

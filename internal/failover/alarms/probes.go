@@ -30,7 +30,9 @@ type probeLoss struct {
 // RecordProbes journals when this node's probes stop and start reaching the service, from which the audit measures outages.
 // A loss that ends before it is confirmed gets one event, at its end.
 func (s *Service) RecordProbes(v *view.Service, in Probes) {
-	loss, lossTime, now := &s.loss, v.Node.Config().Cluster.LossTime, summarise(in)
+	loss := &s.loss
+	lossTime := v.Node.Config().Cluster.LossTime
+	now := summarise(in)
 	if now.lost && loss.logged == "" && (now.worst.Confirmed || in.Unexplained) {
 		loss.detail = describeLoss(&now.worst)
 	}
@@ -39,7 +41,10 @@ func (s *Service) RecordProbes(v *view.Service, in Probes) {
 		loss.since = v.Now.Add(-min(lossTime, timing.LossNoticed))
 	}
 	for event := loss.nextEvent(&now, v.Now, lossTime); event.What != ""; event = loss.nextEvent(&now, v.Now, lossTime) {
-		event.Kind, event.Subject, event.Service, loss.logged = "service", v.Name, v.Name, event.What
+		event.Kind = "service"
+		event.Subject = v.Name
+		event.Service = v.Name
+		loss.logged = event.What
 		v.Node.Record(slog.LevelInfo, event)
 		if !now.lost {
 			break
@@ -53,9 +58,13 @@ func (s *Service) RecordProbes(v *view.Service, in Probes) {
 func (loss *probeLoss) nextEvent(now *probeSummary, at time.Time, lossTime time.Duration) (event control.Event) {
 	switch logged := loss.logged != ""; {
 	case !logged && now.worst.Confirmed:
-		event.What, event.LastGood, event.Detail = control.ProbesLost, at.Add(-lossTime), loss.detail
+		event.What = control.ProbesLost
+		event.LastGood = at.Add(-lossTime)
+		event.Detail = loss.detail
 	case loss.logged == control.ProbesUnverified && now.worst.Confirmed && !now.worst.SoleObserver: // its routers' replies are lost too
-		event.What, event.LastGood, event.Detail = control.ProbesLost, at.Add(-timing.LossNoticed-timing.RecoveryNoticed), loss.detail
+		event.What = control.ProbesLost
+		event.LastGood = at.Add(-timing.LossNoticed - timing.RecoveryNoticed)
+		event.Detail = loss.detail
 	case loss.logged == control.ProbesLost && now.worst.SoleObserver:
 		event.What = control.ProbesUnverified
 	case now.lost:
@@ -64,7 +73,9 @@ func (loss *probeLoss) nextEvent(now *probeSummary, at time.Time, lossTime time.
 	case logged:
 		event.What = control.ProbesAnswered
 	case !loss.since.IsZero() && !loss.explained && !now.filtered:
-		event.What, event.LastGood, event.Detail = control.ProbesAnswered, loss.since, loss.detail
+		event.What = control.ProbesAnswered
+		event.LastGood = loss.since
+		event.Detail = loss.detail
 	}
 	return event
 }
@@ -78,7 +89,8 @@ func summarise(in Probes) (s probeSummary) {
 	for path := range in.Paths {
 		s.filtered = s.filtered || path.Filtered
 		if !path.Filtered && (path.Lost() || path.Suspect) && !s.worst.Confirmed {
-			s.lost, s.worst = true, path
+			s.lost = true
+			s.worst = path
 		}
 	}
 	return s

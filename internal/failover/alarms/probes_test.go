@@ -16,7 +16,8 @@ func TestRecordProbes(t *testing.T) {
 		in.Paths = slices.Values([]cluster.Path{path})
 		return in
 	}
-	answered, unknown := probes(cluster.Path{Nodes: []string{"a"}}, Probes{}), probes(cluster.Path{}, Probes{})
+	answered := probes(cluster.Path{Nodes: []string{"a"}}, Probes{})
+	unknown := probes(cluster.Path{}, Probes{})
 	suspect := probes(cluster.Path{Suspect: true}, Probes{Unexplained: true})
 	confirmed := probes(cluster.Path{Suspect: true, Confirmed: true}, Probes{Unexplained: true})
 	filtered := probes(cluster.Path{Suspect: true, Confirmed: true, Filtered: true}, Probes{})

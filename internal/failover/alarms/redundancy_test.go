@@ -30,7 +30,8 @@ func elected(c services.Candidate) services.Candidate {
 }
 
 func holding(c services.Candidate) services.Candidate {
-	c.Chosen, c.Holds = true, true
+	c.Chosen = true
+	c.Holds = true
 	return c
 }
 
@@ -42,7 +43,8 @@ func TestWhatAPeerContributesToRedundancy(t *testing.T) {
 	const counts, isExcused, cannotServe, isUnreachable = "standby", "excused", "cannot serve", "unreachable"
 	stuck := func(code services.Code) services.Candidate { return candidate("a", services.Stuck, code) }
 	removed, absent := failed("a"), failed("a")
-	removed.Place, absent.Alive = 3, false
+	removed.Place = 3
+	absent.Alive = false
 	for name, tt := range map[string]struct {
 		peer   services.Candidate
 		change func(*fixture)
@@ -85,7 +87,8 @@ func TestWhatAPeerContributesToRedundancy(t *testing.T) {
 }
 
 func TestOwnPlannedFailureIsNoFault(t *testing.T) {
-	f, plan := newFixture(), planOf(holding(standby("a")), failed("self"))
+	f := newFixture()
+	plan := planOf(holding(standby("a")), failed("self"))
 	f.TrackRedundancy(f.v, plan, true)
 	expect(t, "under maintenance", f.Redundancy, status.Redundancy{})
 	f.v.Node.Stopping = true
@@ -119,17 +122,23 @@ func TestDrainedServiceNeedsNoStandby(t *testing.T) {
 }
 
 func TestTargetOfAShiftIsAStandby(t *testing.T) {
-	f, plan := newFixture(), planOf(holding(standby("self")), holding(standby("a")), holding(standby("b")))
-	plan.Wanted, plan.Shift = 3, &services.TrafficShift{From: "self", To: "a", Percent: 10}
+	f := newFixture()
+	plan := planOf(holding(standby("self")), holding(standby("a")), holding(standby("b")))
+	plan.Wanted = 3
+	plan.Shift = &services.TrafficShift{From: "self", To: "a", Percent: 10}
 	f.TrackRedundancy(f.v, plan, false)
 	expect(t, "redundancy", f.Redundancy, status.Redundancy{Standbys: 1, StandbysExpected: 1})
 }
 
 func TestFailoverIsJournalledOnceByTheSuccessor(t *testing.T) {
 	type elections = [][]services.Candidate
-	self, a, b := standby("self"), standby("a"), standby("b")
-	degraded, stuck := candidate("a", services.Trial, services.CodeDegraded), candidate("a", services.Stuck, services.CodeNoRouter)
-	heldDown, drained := candidate("a", services.Trial, services.CodeFailback), candidate("a", services.Drained, services.CodeLinkDown)
+	self := standby("self")
+	a := standby("a")
+	b := standby("b")
+	degraded := candidate("a", services.Trial, services.CodeDegraded)
+	stuck := candidate("a", services.Stuck, services.CodeNoRouter)
+	heldDown := candidate("a", services.Trial, services.CodeFailback)
+	drained := candidate("a", services.Drained, services.CodeLinkDown)
 	for name, tt := range map[string]struct {
 		elections elections
 		want      services.Code // of the event at the last election

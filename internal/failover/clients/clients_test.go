@@ -40,7 +40,8 @@ func report(port clientwatch.Port, seen counts, connections bool) clientwatch.Re
 }
 
 func watched(conf *config.Service, port clientwatch.Port, connections bool, periods ...period) (*Watch, *timing.Clock) {
-	w, now := new(Watch), time.Unix(1e9, 0)
+	w := new(Watch)
+	now := time.Unix(1e9, 0)
 	w.Set(clientwatch.Packets, conf, now, lossTime)
 	for _, p := range periods {
 		for range p.length / clientwatch.Interval {
@@ -52,7 +53,8 @@ func watched(conf *config.Service, port clientwatch.Port, connections bool, peri
 }
 
 func TestVerdicts(t *testing.T) {
-	busy, failing := period{time.Minute, counts{Completed: 2}}, counts{Failed: 1, Working: 6}
+	busy := period{time.Minute, counts{Completed: 2}}
+	failing := counts{Failed: 1, Working: 6}
 	ignored := counts{Failed: 1, Ignored: true}
 	for name, tt := range map[string]struct {
 		periods []period
@@ -119,7 +121,8 @@ func TestUnlistedPortMayIgnoreAClient(t *testing.T) {
 
 // A move takes every VIP along, so the clients of one speak for a family that has none.
 func TestStrangerAtAnIdleVIPMovesNoWorkingClients(t *testing.T) {
-	idle, port := netip.MustParsePrefix("2001:db8::10/128"), clientwatch.Port{Number: 8583}
+	idle := netip.MustParsePrefix("2001:db8::10/128")
+	port := clientwatch.Port{Number: 8583}
 	conf := &config.Service{VIPs: []netip.Prefix{address, idle}, Ports: service.Ports}
 	for working, moves := range map[int]bool{0: true, 6: false} {
 		w, clock := watched(conf, port, true, period{lossTime, counts{Working: working}})
@@ -132,7 +135,8 @@ func TestStrangerAtAnIdleVIPMovesNoWorkingClients(t *testing.T) {
 }
 
 func TestOnlyTheClientsOfASuspectedVIPAnswerTheSuspicion(t *testing.T) {
-	other, port := netip.MustParsePrefix("10.255.0.11/32"), clientwatch.Port{Number: 8583}
+	other := netip.MustParsePrefix("10.255.0.11/32")
+	port := clientwatch.Port{Number: 8583}
 	conf := &config.Service{VIPs: []netip.Prefix{address, other}, Ports: []int{8583}}
 	for suspected, stays := range map[netip.Prefix]bool{address: true, other: false} {
 		w, clock := watched(conf, port, true, period{lossTime, counts{Completed: 1}})
@@ -173,7 +177,9 @@ func TestSilentPort(t *testing.T) {
 			for range p.length / once {
 				clock.Now = clock.Now.Add(once)
 				r := report(port, counts{Working: p.working}, true)
-				r.Senders[port], r.Before, active = p.senders, active, nil
+				r.Senders[port] = p.senders
+				r.Before = active
+				active = nil
 				w.Observe(address, r, clock.Now)
 			}
 		}
@@ -188,7 +194,8 @@ func TestPortOutsideTheSampleIsNotCutOff(t *testing.T) {
 	for sampled, want := range map[bool]cluster.ClientVerdict{false: cluster.ClientsCutOff, true: cluster.ClientsUnknown} {
 		w, clock := watched(service, port, true)
 		r := report(port, counts{Sampled: sampled}, true)
-		r.Senders[port], r.Before = 0, map[clientwatch.Port]clientwatch.Established{port: {All: 6, Active: 6}}
+		r.Senders[port] = 0
+		r.Before = map[clientwatch.Port]clientwatch.Established{port: {All: 6, Active: 6}}
 		w.Observe(address, r, clock.Now)
 		if got := w.evidence(Loss{VIP: address, Ports: []uint16{8583}}, clock.Now)[0].Verdict; got != want {
 			t.Errorf("sampled: %t; got %s, want %s", sampled, got, want)
@@ -217,9 +224,12 @@ func TestWatchOutlastsAReloadOnlyWithTheSameVIPsAndPorts(t *testing.T) {
 }
 
 func TestDecisions(t *testing.T) {
-	tcp, udp, other := clientwatch.Port{Number: 8583}, clientwatch.Port{Number: 514, UDP: true}, clientwatch.Port{}
+	tcp := clientwatch.Port{Number: 8583}
+	udp := clientwatch.Port{Number: 514, UDP: true}
+	other := clientwatch.Port{}
 	noPorts := &config.Service{VIPs: service.VIPs}
-	goes, stays := Decision{Failed: service.VIPs}, Decision{Stays: true, Serves: true}
+	goes := Decision{Failed: service.VIPs}
+	stays := Decision{Stays: true, Serves: true}
 	for name, tt := range map[string]struct {
 		conf        *config.Service
 		port        clientwatch.Port
@@ -257,7 +267,9 @@ func TestDecisions(t *testing.T) {
 		if failed := len(got.Failed) > 0; failed && got.Arrived == strings.Contains(got.Seen, "no packet arrived") {
 			t.Errorf("%s: arrived is %t, but it has seen %q", name, got.Arrived, got.Seen)
 		}
-		got.Seen, got.Arrived, got.Connections = "", false, false
+		got.Seen = ""
+		got.Arrived = false
+		got.Connections = false
 		if diff := cmp.Diff(tt.want, got, cmp.Comparer(func(a, b netip.Prefix) bool { return a == b })); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
@@ -266,10 +278,13 @@ func TestDecisions(t *testing.T) {
 
 // Thousands of VIPs may be watched, ten times a second.
 func TestOnlyANewVerdictCostsAnElectionOrGossip(t *testing.T) {
-	port, losses := clientwatch.Port{Number: 8583}, []Loss{{VIP: address, Ports: []uint16{8583}, Confirmed: true}}
+	port := clientwatch.Port{Number: 8583}
+	losses := []Loss{{VIP: address, Ports: []uint16{8583}, Confirmed: true}}
 	w, clock := watched(service, port, true, period{lossTime, counts{Completed: 1}})
 	var published Published
-	elections, renewals, news := 0, 0, 0
+	elections := 0
+	renewals := 0
+	news := 0
 	for i := range int(time.Minute / clientwatch.Interval) {
 		clock = new(timing.At(clock.Now.Add(clientwatch.Interval)))
 		if w.Observe(address, report(port, counts{Completed: 1 + i%7}, true), clock.Now) {

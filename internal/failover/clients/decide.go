@@ -58,7 +58,9 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 		return d
 	}
 	sortWorstFirst(all)
-	d.Seen, d.Arrived, d.Connections = all[0].String(), all[0].Verdict != cluster.ClientsCutOff, all[0].Working > 0
+	d.Seen = all[0].String()
+	d.Arrived = all[0].Verdict != cluster.ClientsCutOff
+	d.Connections = all[0].Working > 0
 	if len(d.Failed) > 0 {
 		return d
 	}
@@ -67,9 +69,12 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 		d.Stays = !slices.ContainsFunc(all, fails)
 	case cluster.ClientsCutOff:
 	case cluster.ClientsServed: // Script: clients-outrank-probes.
-		d.Stays, d.Serves, d.Proven = true, true, true
+		d.Stays = true
+		d.Serves = true
+		d.Proven = true
 	case cluster.ClientsOverloaded: // the load would follow the service. Script: full-proxy.
-		d.Stays, d.Serves = true, true
+		d.Stays = true
+		d.Serves = true
 	case cluster.ClientsUnknown: // the first client that fails decides. Script: quiet-terminals.
 		d.Stays = w.hasClients() || in.mayBeElsewhere()
 		d.Serves = d.Stays && clock.Elapsed(w.began, w.lossTime/2) // a busy client would have failed by now
@@ -112,7 +117,8 @@ func (p *Published) Update(clock *timing.Clock, w *Watch, losses []Loss) (news [
 		}
 	}
 	if len(news) > 0 || len(current) != len(p.Evidence) || len(current) > 0 && clock.Elapsed(p.renewedAt, timing.ClientCounts) {
-		p.Evidence, p.renewedAt = current, clock.Now
+		p.Evidence = current
+		p.renewedAt = clock.Now
 	}
 	if len(current) > 0 {
 		clock.WakeAt(p.renewedAt.Add(timing.ClientCounts))

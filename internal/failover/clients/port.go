@@ -42,12 +42,14 @@ const busyClients = 3
 
 func (a *arrivals) observe(senders clientwatch.Senders, busy bool, now time.Time) {
 	if senders&clientwatch.Probes != 0 {
-		a.probedAt, a.filtered = now, false
+		a.probedAt = now
+		a.filtered = false
 	} else if senders != 0 && now.Sub(a.probedAt) >= timing.RecoveryNoticed {
 		a.filtered = true
 	}
 	if senders != 0 {
-		a.lastAt, a.busy = now, busy
+		a.lastAt = now
+		a.busy = busy
 	}
 	a.busy = a.busy || busy
 }
@@ -87,7 +89,9 @@ func (p *port) observe(r clientwatch.PortReport, now time.Time, lossTime time.Du
 	}
 	switch {
 	case r.Completed > 0:
-		p.completedAt, p.newFailures, p.oldFailures = now, failures{}, failures{}
+		p.completedAt = now
+		p.newFailures = failures{}
+		p.oldFailures = failures{}
 	case r.Refused > 0:
 		p.newFailures.proven = true
 	case r.Failed > 0:
@@ -137,11 +141,14 @@ func (p *port) observeArrivals(senders clientwatch.Senders, before clientwatch.E
 }
 
 func (p *port) describe(e *cluster.ClientEvidence) {
-	e.Verdict, e.Working, e.Stalled = p.verdict, p.latest.Working, p.latest.Stalled
+	e.Verdict = p.verdict
+	e.Working = p.latest.Working
+	e.Stalled = p.latest.Stalled
 	if !p.oldFailures.first.IsZero() {
 		e.Stalled += p.latest.Waiting
 	}
 	for _, a := range p.recent {
-		e.Attempts, e.Completed = e.Attempts+a.all, e.Completed+a.completed
+		e.Attempts = e.Attempts + a.all
+		e.Completed = e.Completed + a.completed
 	}
 }

@@ -23,11 +23,13 @@ const minSilent = 2
 // observe judges only connections that were busy. Of quiet ones, a few are always silent for a while.
 func (t *terminals) observe(r *clientwatch.Report, now time.Time) {
 	for key, port := range r.Ports {
-		t.before.All, t.before.Active = t.before.All+r.Before[key].All, t.before.Active+r.Before[key].Active
+		t.before.All = t.before.All + r.Before[key].All
+		t.before.Active = t.before.Active + r.Before[key].Active
 		t.sampled = t.sampled || port.Sampled
 	}
 	if r.Heard > 0 || t.heardAt.IsZero() {
-		t.heard, t.heardAt = t.heard+r.Heard, now
+		t.heard = t.heard + r.Heard
+		t.heardAt = now
 	}
 	wereBusy := t.before.Active >= busyClients && 2*t.before.Active >= t.before.All
 	missing := t.before.Active-t.heard >= minSilent && now.Sub(t.heardAt) >= timing.ClientFailure

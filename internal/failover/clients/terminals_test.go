@@ -27,7 +27,9 @@ func TestFellSilent(t *testing.T) {
 		"too few to tell":       {before: sockets{All: 2, Active: 2}, reports: 30},
 		"outside of the sample": {before: sockets{All: 6, Active: 6}, reports: 30, sampled: true},
 	} {
-		w, now, port := new(Watch), time.Unix(1e9, 0), clientwatch.Port{Number: 443}
+		w := new(Watch)
+		now := time.Unix(1e9, 0)
+		port := clientwatch.Port{Number: 443}
 		w.Set(clientwatch.Packets, service, now, lossTime)
 		changed := false
 		for i := range tt.reports {

@@ -58,7 +58,8 @@ func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, 
 		for _, listed := range w.request.Ports {
 			v.ports[listed] = &port{verdict: cluster.ClientsUnknown}
 		}
-		w.vips[address], requests[address] = v, w.request
+		w.vips[address] = v
+		requests[address] = w.request
 	}
 	return requests
 }
@@ -91,12 +92,16 @@ func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Tim
 	wasSilent := v.terminals.fellSilent
 	v.terminals.observe(&r, now)
 	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections || v.terminals.fellSilent != wasSilent
-	v.reported, v.blind, v.cutOff, v.connections = true, blind, cutOff, r.Connections
+	v.reported = true
+	v.blind = blind
+	v.cutOff = cutOff
+	v.connections = r.Connections
 	for _, seen := range r.Ports {
 		w.hasWorked = w.hasWorked || seen.Completed+seen.Working > 0
 	}
 	for key, p := range v.ports {
-		verdict, listener := p.verdict, p.latest.Listener
+		verdict := p.verdict
+		listener := p.latest.Listener
 		p.observe(w.significant(key, r.Ports[key]), now, w.lossTime)
 		if key.Number != 0 && !key.UDP {
 			p.observeArrivals(r.Senders[key], r.Before[key], w.began, now, w.lossTime)

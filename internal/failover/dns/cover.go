@@ -30,7 +30,8 @@ func (c Cover) Successors(service *config.Service, excluded ...string) (sites []
 			var inUse []string
 			for site, h := range c.sites[displayName(zone.Names[i].Name, zone.Zone)] {
 				if h.State != policy.Down && h.State != policy.Drained && !slices.Contains(excluded, site) {
-					sites, inUse = append(sites, "site:"+site), append(inUse, site)
+					sites = append(sites, "site:"+site)
+					inUse = append(inUse, site)
 				}
 			}
 			if inUse == nil || !coversFamilies(&zone.Names[i], c.config.SitesOf(service), inUse) {

@@ -28,7 +28,8 @@ func recordSiteChanges(node *view.Node, before, after siteStates) {
 	slices.Sort(changed)
 	for _, name := range changed {
 		for _, site := range slices.Sorted(maps.Keys(before[name])) {
-			was, is := before[name][site], after[name][site]
+			was := before[name][site]
+			is := after[name][site]
 			if is.State == "" || was.State == is.State && was.Shed == is.Shed {
 				continue
 			}

@@ -16,7 +16,8 @@ import (
 
 func TestOtherClientDataIsTracked(t *testing.T) {
 	s := newSteering(t)
-	start, peer := s.node.Now, &s.node.Cluster.Nodes[0]
+	start := s.node.Now
+	peer := &s.node.Cluster.Nodes[0]
 	for _, tt := range []struct {
 		name, own, theirs string
 		liveness          cluster.Liveness
@@ -30,7 +31,8 @@ func TestOtherClientDataIsTracked(t *testing.T) {
 		{"a dead peer", "1", "3", cluster.Dead, nil},
 	} {
 		s.SetClients(tt.own)
-		peer.Liveness, peer.State = tt.liveness, &cluster.State{DNS: &cluster.DNSState{Clients: tt.theirs}}
+		peer.Liveness = tt.liveness
+		peer.State = &cluster.State{DNS: &cluster.DNSState{Clients: tt.theirs}}
 		if report, _ := s.Update(linkUp()); report.Clients != tt.own || !cmp.Equal(s.OtherClientData(), tt.want) {
 			t.Errorf("%s: reports %q; differing %v, want %v", tt.name, report.Clients, s.OtherClientData(), tt.want)
 		}
@@ -71,7 +73,8 @@ func TestDrainedNodeDoesNotResumeAfterARestart(t *testing.T) {
 
 func TestCoverNeedsEveryAddressFamily(t *testing.T) {
 	cfg := newSteering(t).node.Config()
-	up, www := policy.Health{State: policy.Normal}, &cfg.DNS.Zones[0].Names[1]
+	up := policy.Health{State: policy.Normal}
+	www := &cfg.DNS.Zones[0].Names[1]
 	www.Answers = append(www.Answers, config.DNSAnswer{Address: netip.MustParseAddr("2001:db8::1"), Site: "a"})
 	cover := Cover{cfg, siteStates{"www.example": {"a": up, "b": up}}}
 	for i, want := range []bool{false, true} {

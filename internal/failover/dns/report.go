@@ -65,7 +65,8 @@ func (r *ownReport) update(clock *timing.Clock, conf *config.DNS, health Health,
 			state = cluster.LinkUp
 		}
 		if state != "" {
-			r.links[name], report.Links[name] = state, state
+			r.links[name] = state
+			report.Links[name] = state
 		}
 	}
 	return report
@@ -75,12 +76,15 @@ func (r *ownReport) update(clock *timing.Clock, conf *config.DNS, health Health,
 // overloaded, and down once it has not been for a whole interval.
 func (r *ownReport) advanceShedding(clock *timing.Clock, conf *config.DNS, overload control.Condition) {
 	r.shed = min(r.shed, int(conf.Shed.Max))
-	schedule, since := services.Schedule{Step: int(conf.Shed.Step)}, timing.Latest(r.shedChangedAt, overload.Since)
+	schedule := services.Schedule{Step: int(conf.Shed.Step)}
+	since := timing.Latest(r.shedChangedAt, overload.Since)
 	if overload.State == checks.Down {
-		schedule.Percent, since = int(conf.Shed.Max), r.shedChangedAt
+		schedule.Percent = int(conf.Shed.Max)
+		since = r.shedChangedAt
 	}
 	if r.shed != schedule.Percent && !clock.Within(since, conf.Shed.Every) {
-		r.shed, r.shedChangedAt = schedule.Next(r.shed), clock.Now
+		r.shed = schedule.Next(r.shed)
+		r.shedChangedAt = clock.Now
 		clock.WakeAt(clock.Now.Add(conf.Shed.Every))
 	}
 }

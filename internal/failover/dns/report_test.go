@@ -71,7 +71,8 @@ func TestFailbackEndsOneLinkHoldDown(t *testing.T) {
 }
 
 func TestSheddingTakesOneStepPerInterval(t *testing.T) {
-	s, health := newSteering(t), linkUp()
+	s := newSteering(t)
+	health := linkUp()
 	start := s.node.Now
 	for _, tt := range []struct {
 		at       time.Duration

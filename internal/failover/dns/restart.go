@@ -47,7 +47,8 @@ func (s *Steering) trackRestarts() (restarting map[string][]string) {
 		if restarting == nil {
 			restarting = map[string][]string{}
 		}
-		s.stopped[peer.Name], restarting[peer.Name] = stopped, stopped.excepted
+		s.stopped[peer.Name] = stopped
+		restarting[peer.Name] = stopped.excepted
 	}
 	return restarting
 }

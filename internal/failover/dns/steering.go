@@ -60,13 +60,17 @@ func (s *Steering) Configure() {
 		return
 	}
 	s.node.TrackSince(&s.enabledAt, true)
-	s.roles, s.summaries, s.outdated = rolesOf(s.node.Config()), steering.Summaries{}, true
+	s.roles = rolesOf(s.node.Config())
+	s.summaries = steering.Summaries{}
+	s.outdated = true
 	s.dnsOnly = steering.DNSOnly(s.node.Config())
 	s.own.configure(s.node.Model)
 }
 
 func rolesOf(cfg *config.Config) map[string]role {
-	roles, listed, partsOf := map[string]role{}, cfg.DNS.Services(), map[string][]string{}
+	roles := map[string]role{}
+	listed := cfg.DNS.Services()
+	partsOf := map[string][]string{}
 	parts := cfg.Parts()
 	for i := range parts {
 		if conf := &parts[i]; listed[conf.Of()] {
@@ -108,7 +112,8 @@ func (s *Steering) OtherSiteHasClients(service string, least services.Fitness, c
 		for name := range own.companions {
 			state := peer.Service(name)
 			fit := state.Fitness >= least || state.KeepsClients && state.Code == services.CodeFailback
-			serves, startedTogether := state.IsExported() && fit, coldStart && state.Young
+			serves := state.IsExported() && fit
+			startedTogether := coldStart && state.Young
 			if peer.Site != s.node.Model.Self.Site && serves && !startedTogether {
 				return true
 			}
@@ -125,7 +130,8 @@ func (s *Steering) Summarise(in services.Inputs) {
 	in.Covered = nil // cover follows from the table, and must not feed back into it
 	for name, summary := range steering.Summarise(in, s.dnsOnly) {
 		if s.Lists(name) && !reflect.DeepEqual(s.summaries[name], summary) {
-			s.summaries[name], s.outdated = summary, true
+			s.summaries[name] = summary
+			s.outdated = true
 		}
 	}
 }
@@ -153,7 +159,9 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 		}
 	}
 	if last := s.lastReports(); !maps.EqualFunc(reports, s.reports, SameReport) || !maps.EqualFunc(last, s.last, SameReport) {
-		s.reports, s.last, s.outdated = reports, last, true
+		s.reports = reports
+		s.last = last
+		s.outdated = true
 	}
 	if !s.outdated || s.table == nil && !s.mayPublishFirstTable(health) {
 		return &own, nil
@@ -165,7 +173,8 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 	}
 	sites := sitesByName(&table)
 	recordSiteChanges(s.node, s.sites, sites)
-	s.table, s.sites = &table, sites
+	s.table = &table
+	s.sites = sites
 	return &own, s.table
 }
 

@@ -13,11 +13,14 @@ import (
 )
 
 func TestJournalOfOneTableIsBounded(t *testing.T) {
-	before, after, node := siteStates{}, siteStates{}, new(view.Node)
+	before := siteStates{}
+	after := siteStates{}
+	node := new(view.Node)
 	for i := range maxSiteEvents + 3 {
 		name := fmt.Sprint("www", i/2)
 		if before[name] == nil {
-			before[name], after[name] = map[string]policy.Health{}, map[string]policy.Health{}
+			before[name] = map[string]policy.Health{}
+			after[name] = map[string]policy.Health{}
 		}
 		before[name][fmt.Sprint(i)], after[name][fmt.Sprint(i)] = policy.Health{State: policy.Normal}, policy.Health{State: policy.Down}
 	}

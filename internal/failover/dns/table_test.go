@@ -52,17 +52,21 @@ func TestFirstTableWaitsUntilItIsNoGuess(t *testing.T) {
 		change     func(*view.Node, *Health)
 		now, later bool // at the start, and once the node counts as ready
 	}{
-		"settled":             {func(*view.Node, *Health) {}, true, true},
-		"no gossip yet":       {func(n *view.Node, _ *Health) { n.Cluster.Certainty = "" }, false, false},
-		"settling":            {func(n *view.Node, _ *Health) { n.Cluster.Certainty = cluster.Settling }, false, false},
-		"rejected":            {func(n *view.Node, _ *Health) { n.Cluster.Rejection.Unsynced = true }, false, false},
-		"stopping":            {func(n *view.Node, _ *Health) { n.Stopping = true }, false, false},
-		"a single node":       {func(n *view.Node, _ *Health) { n.Model.Nodes, n.Cluster = n.Model.Nodes[:1], cluster.View{} }, true, true},
+		"settled":       {func(*view.Node, *Health) {}, true, true},
+		"no gossip yet": {func(n *view.Node, _ *Health) { n.Cluster.Certainty = "" }, false, false},
+		"settling":      {func(n *view.Node, _ *Health) { n.Cluster.Certainty = cluster.Settling }, false, false},
+		"rejected":      {func(n *view.Node, _ *Health) { n.Cluster.Rejection.Unsynced = true }, false, false},
+		"stopping":      {func(n *view.Node, _ *Health) { n.Stopping = true }, false, false},
+		"a single node": {func(n *view.Node, _ *Health) {
+			n.Model.Nodes = n.Model.Nodes[:1]
+			n.Cluster = cluster.View{}
+		}, true, true},
 		"an unchecked link":   {func(_ *view.Node, h *Health) { h.Links = nil }, false, true},
 		"unchecked service":   {func(n *view.Node, _ *Health) { delete(n.Published.Services, "both") }, false, true},
 		"unchecked, unlisted": {func(n *view.Node, _ *Health) { delete(n.Published.Services, "unlisted") }, true, true},
 	} {
-		s, health := newSteering(t), linkUp()
+		s := newSteering(t)
+		health := linkUp()
 		tt.change(s.node, &health)
 		report, first := s.Update(health)
 		s.node.Now = s.node.Now.Add(timing.Ready)
@@ -171,10 +175,13 @@ func TestOtherSiteMustBeFitAndExported(t *testing.T) {
 }
 
 func TestJournalIsInTheOrderOfTheNames(t *testing.T) {
-	before, after, node := siteStates{}, siteStates{}, new(view.Node)
+	before := siteStates{}
+	after := siteStates{}
+	node := new(view.Node)
 	var want, got []string
 	for _, name := range strings.Fields("a b c d e f g h i j") {
-		before[name], after[name] = map[string]policy.Health{"x": {State: policy.Normal}}, map[string]policy.Health{"x": {State: policy.Down}}
+		before[name] = map[string]policy.Health{"x": {State: policy.Normal}}
+		after[name] = map[string]policy.Health{"x": {State: policy.Down}}
 		want = append(want, name+"@x")
 	}
 	recordSiteChanges(node, before, after)

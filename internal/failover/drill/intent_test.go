@@ -11,9 +11,16 @@ import (
 
 func TestPresentShowsOnlyARunningDrillUnderItsSubject(t *testing.T) {
 	type intents = []cluster.Intent
-	drain, running := cluster.Intent{Kind: "drain", For: time.Hour}, drillOf("atm", "a1")
-	shown, endless, malformed, nameless := running, running, running, running
-	shown.Subject, endless.For, malformed.Data, nameless.Data = "service:atm", 0, `{"id":"d1","rto":"soon"}`, "{}"
+	drain := cluster.Intent{Kind: "drain", For: time.Hour}
+	running := drillOf("atm", "a1")
+	shown := running
+	endless := running
+	malformed := running
+	nameless := running
+	shown.Subject = "service:atm"
+	endless.For = 0
+	malformed.Data = `{"id":"d1","rto":"soon"}`
+	nameless.Data = "{}"
 	for name, tt := range map[string]struct{ stored, want intents }{
 		"running":       {intents{drain, running}, intents{drain, shown}},
 		"ended":         {intents{drain, endOf("d1")}, intents{drain}},

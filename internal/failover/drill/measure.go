@@ -126,7 +126,9 @@ func (m *measurement) update(s *view.Service, plan *services.Decision, cover dns
 }
 
 func (m *measurement) measureFailover(s *view.Service, plan *services.Decision, cover dns.Cover) {
-	drilled, detected, withdrawn := &m.drill.spec, true, true
+	drilled := &m.drill.spec
+	detected := true
+	withdrawn := true
 	for _, node := range m.from {
 		state := s.Reported(node)
 		detected = detected && state.Fitness <= services.Out
@@ -140,7 +142,8 @@ func (m *measurement) measureFailover(s *view.Service, plan *services.Decision, 
 		successors, covered = cover.Successors(s.Model.Conf, drilled.sites(s.Node)...)
 	}
 	if detected && (covered || len(successors) > 0) && m.takenOver.IsZero() {
-		m.takenOver, m.to = s.Now, successors
+		m.takenOver = s.Now
+		m.to = successors
 	}
 }
 
@@ -190,7 +193,8 @@ func (m *measurement) measureReturn(s *view.Service, plan *services.Decision) {
 		return c.Drilled() || !c.Chosen && (c.Holds || s.Reported(c.Node).Left != "")
 	}
 	if m.from == nil || !slices.ContainsFunc(plan.Candidates, handingOver) {
-		m.returned, m.notReturned = s.Now, ""
+		m.returned = s.Now
+		m.notReturned = ""
 		m.finish(s.Now)
 	}
 }

@@ -13,8 +13,12 @@ import (
 )
 
 func TestOnlyVictimsThatWereActiveAreMeasured(t *testing.T) {
-	leaving, displaced, returned := active(), drilled(), standby()
-	leaving.Handover, displaced.Displaced, returned.Displaced = cluster.HandoverAwaitingProof, true, true
+	leaving := active()
+	displaced := drilled()
+	returned := standby()
+	leaving.Handover = cluster.HandoverAwaitingProof
+	displaced.Displaced = true
+	returned.Displaced = true
 	for name, tt := range map[string]struct {
 		state cluster.ServiceState
 		want  bool
@@ -72,8 +76,12 @@ func TestVictimAbortsOnceAnOutageLastsForTheRTO(t *testing.T) {
 		noRoute     = "a1 found that atm had no route for longer than the RTO of 10s"
 		unreachable = "a1 found that atm was unreachable from site b for longer than the RTO of 10s"
 	)
-	noUplink, answered, portLost := probing(standby()), probing(standby()), probing(standby(), "a2")
-	noUplink.Code, answered.Paths[0].Service, portLost.Paths[0].Service = services.CodeNoRouter, cluster.ServiceAnswers, cluster.ServiceLost
+	noUplink := probing(standby())
+	answered := probing(standby())
+	portLost := probing(standby(), "a2")
+	noUplink.Code = services.CodeNoRouter
+	answered.Paths[0].Service = cluster.ServiceAnswers
+	portLost.Paths[0].Service = cluster.ServiceLost
 	stale := probing(standby(), "a1")
 	stale.Paths[0].Service = cluster.ServiceAnswers
 	for name, tt := range map[string]struct {
@@ -190,8 +198,11 @@ func TestVIPCountsOnceItsProbesHaveBeenAnswered(t *testing.T) {
 func TestServiceReturnsWhenTheHandoverIsOver(t *testing.T) {
 	type candidates = []services.Candidate
 	const pending, wait = "the handover was not complete in time", timing.DrillClockTolerance
-	holding, lingering, stillDrilled := ready("a2"), standby(), unfit("a1", services.Out, services.CodeDrill)
-	holding.Holds, lingering.Left = true, "router r1"
+	holding := ready("a2")
+	lingering := standby()
+	stillDrilled := unfit("a1", services.Out, services.CodeDrill)
+	holding.Holds = true
+	lingering.Left = "router r1"
 	for name, tt := range map[string]struct {
 		a1, a2     cluster.ServiceState
 		candidates candidates

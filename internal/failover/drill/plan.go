@@ -174,7 +174,8 @@ func (p *Planner) requireCalmCluster() error {
 func (p *Planner) requireTakeover(planned *spec, failures []services.Failure) error {
 	moves := false
 	for _, effect := range services.Predict(p.Inputs, nil, failures...).Services {
-		name, s := effect.Service, p.Services[effect.Service]
+		name := effect.Service
+		s := p.Services[effect.Service]
 		isVictim := func(node string) bool { return planned.fails(node, name) }
 		losesDNSSite := s.Steered && planned.takesWholeSite(&s.Plan)
 		switch {

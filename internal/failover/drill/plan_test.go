@@ -21,7 +21,9 @@ func newPlanner(t *testing.T, text string, overrides ...services.Intent) *Planne
 	t.Helper()
 	r := newRig(t, text, "a1")
 	in := services.AllHealthy(r.node.Model.Nodes, r.node.Model.Deciding(nil))
-	in.Self, in.Intents, r.node.Overrides = "a1", overrides, overrides
+	in.Self = "a1"
+	in.Intents = overrides
+	r.node.Overrides = overrides
 	p := &Planner{Node: *r.node, Ready: true, Inputs: services.SteadyState(in), Services: map[string]*Service{}, Cover: r.dns.Cover()}
 	for _, d := range services.Decide(p.Inputs).Decisions {
 		p.Services[d.Service] = &Service{Conf: r.services[d.Service].Model.Conf, Plan: d, Reachable: true, Steered: r.dns.Requires(d.Service)}
@@ -86,7 +88,10 @@ func TestStartValidatesTheRequest(t *testing.T) {
 
 func TestStartNeedsACalmCluster(t *testing.T) {
 	deadWith := func(overrides ...services.Intent) func(*Planner) {
-		return func(p *Planner) { p.Node.Peer("b2").Liveness, p.Node.Overrides = cluster.Dead, overrides }
+		return func(p *Planner) {
+			p.Node.Peer("b2").Liveness = cluster.Dead
+			p.Node.Overrides = overrides
+		}
 	}
 	for name, tt := range map[string]struct {
 		change  func(*Planner)
@@ -169,7 +174,8 @@ func TestStartRefusesAnIntentTooLargeForGossip(t *testing.T) {
 }
 
 func TestStopEndsOnlyTheRunningDrill(t *testing.T) {
-	running, p := drillOf("atm", "a1"), newPlanner(t, routed)
+	running := drillOf("atm", "a1")
+	p := newPlanner(t, routed)
 	end := (&spec{ID: "d1", Subject: "service:atm"}).endIntent("bob", "stopped by bob on a1")
 	for name, tt := range map[string]struct {
 		stored      cluster.Intent

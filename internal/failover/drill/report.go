@@ -83,7 +83,8 @@ func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
 	if silent := r.Expected.SilentHost; !services.ParseSubject(d.spec.Subject).NamesServices() && silent.DetectionMS > fault.DetectionMS {
 		fault = silent
 	}
-	r.RealDetection, r.Assumed = checks.Millis(time.Duration(fault.DetectionMS)*time.Millisecond), fault.Assumed
+	r.RealDetection = checks.Millis(time.Duration(fault.DetectionMS) * time.Millisecond)
+	r.Assumed = fault.Assumed
 }
 
 func (d *drill) siteReport(name string, site *siteReach) control.DrillSite {
@@ -94,7 +95,8 @@ func (d *drill) siteReport(name string, site *siteReach) control.DrillSite {
 	if gap, rto := site.unreachable.longestAt(d.node.Now), d.spec.RTO; gap >= rto {
 		r.Detail = "unreachable for " + gap.Round(time.Millisecond).String()
 		if r.Reachable != nil && time.Duration(*r.Reachable) <= rto { // a later outage voids a timely recovery
-			r.Reachable, r.Node = nil, ""
+			r.Reachable = nil
+			r.Node = ""
 		}
 	}
 	return r
@@ -173,12 +175,16 @@ func describeService(s *control.DrillService) string {
 	if s.ReturnNote != "" {
 		steps = append(steps, s.ReturnNote)
 	}
-	from, to := strings.Join(s.From, ", "), cmp.Or(strings.Join(s.TakenOverBy, ", "), "no node")
+	from := strings.Join(s.From, ", ")
+	to := cmp.Or(strings.Join(s.TakenOverBy, ", "), "no node")
 	return fmt.Sprintf("%s from %s to %s: %s", s.Service, from, to, strings.Join(steps, "; "))
 }
 
 func (d *drill) record(event control.Event) {
-	event.Kind, event.Subject, event.Who, event.Drill = control.EventDrill, d.spec.Subject, d.intent.Who, true
+	event.Kind = control.EventDrill
+	event.Subject = d.spec.Subject
+	event.Who = d.intent.Who
+	event.Drill = true
 	event.Detail = d.spec.ID + ": " + event.Detail
 	d.node.Record(slog.LevelInfo, event)
 }

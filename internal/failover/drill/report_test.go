@@ -20,7 +20,9 @@ func runDrill(t *testing.T, observer string) *rig {
 	r.says("b1", "atm", probing(standby(), "a1"))
 	r.follow(drillOf("atm", "a1"))
 	detected, lingering := drilled(), drilled()
-	detected.Announcing, detected.Places, lingering.Left = true, 1, "router r1"
+	detected.Announcing = true
+	detected.Places = 1
+	lingering.Left = "router r1"
 	for i, step := range []struct {
 		node  string
 		state cluster.ServiceState

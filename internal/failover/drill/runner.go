@@ -66,13 +66,15 @@ func (r *Runner) Follow(all iter.Seq[*view.Service]) {
 	if r.drill != nil {
 		r.finish()
 	}
-	r.drill, r.lastID = begin(r.node, found, r.node.Cluster.Intents[at], all), found.ID
+	r.drill = begin(r.node, found, r.node.Cluster.Intents[at], all)
+	r.lastID = found.ID
 }
 
 func begin(node *view.Node, s spec, intent cluster.Intent, all iter.Seq[*view.Service]) *drill {
 	age := intent.For - intent.Left
 	d := &drill{node: node, spec: s, intent: intent, services: map[string]*measurement{}}
-	d.began, d.length = node.Now.Add(timing.DrillLead-age), intent.For-timing.DrillLead
+	d.began = node.Now.Add(timing.DrillLead - age)
+	d.length = intent.For - timing.DrillLead
 	d.partial = age > timing.DrillClockTolerance || node.Started.After(d.began)
 	for service := range all {
 		if s.affects(service.Model.Conf) {
@@ -87,7 +89,8 @@ func begin(node *view.Node, s spec, intent cluster.Intent, all iter.Seq[*view.Se
 
 // end lifts the simulated failure. cause is empty if the drill ran its full time.
 func (d *drill) end(cause string) {
-	d.ended, d.spec.End = d.node.Now, cause
+	d.ended = d.node.Now
+	d.spec.End = cause
 	d.record(control.Event{What: control.DrillStepRestored, Detail: cmp.Or(cause, "ran its full time")})
 	d.node.Recheck()
 }
@@ -107,7 +110,8 @@ func (r *Runner) FinishIfDue() {
 	if d == nil || d.ended.IsZero() {
 		return
 	}
-	conf, complete := r.node.Config(), true
+	conf := r.node.Config()
+	complete := true
 	for _, m := range d.services {
 		complete = complete && m.complete
 	}
@@ -126,7 +130,10 @@ func (r *Runner) finish() {
 
 // TakeEffects returns an intent that ends the drill on the other nodes too, and a report to store. Each may be nil.
 func (r *Runner) TakeEffects() (abort *cluster.Intent, finished *Record) {
-	abort, finished, r.abort, r.finished = r.abort, r.finished, nil, nil
+	abort = r.abort
+	finished = r.finished
+	r.abort = nil
+	r.finished = nil
 	return abort, finished
 }
 
@@ -177,7 +184,8 @@ func (r *Runner) Inject(s *view.Service, state services.State, rehearsal *servic
 		r.abortDrill("no node outside the drill can serve " + s.Name)
 	}
 	if m.failsNow(s) {
-		state.Fitness, state.Soon = services.Out, false
+		state.Fitness = services.Out
+		state.Soon = false
 		state.Reason = services.Reason{Code: services.CodeDrill, Evidence: "simulated failure: drill of " + r.drill.spec.Subject}
 	}
 	return state

@@ -95,8 +95,10 @@ func TestNodeThatMissedTheBeginningHasNoReport(t *testing.T) {
 		"late":         {timing.DrillClockTolerance + 1, time.Hour, false},
 		"just started": {time.Second, 0, false},
 	} {
-		r, intent := newRig(t, routed, "b1"), drillOf("atm", "a1")
-		intent.Left, r.node.Started = intent.For-tt.age, r.node.Now.Add(-tt.uptime)
+		r := newRig(t, routed, "b1")
+		intent := drillOf("atm", "a1")
+		intent.Left = intent.For - tt.age
+		r.node.Started = r.node.Now.Add(-tt.uptime)
 		r.follow(intent)
 		measures := r.Report().Report.Services != nil
 		r.follow()
@@ -109,11 +111,14 @@ func TestNodeThatMissedTheBeginningHasNoReport(t *testing.T) {
 }
 
 func TestInjectFailsOnlyAHealthyVictim(t *testing.T) {
-	healthy, stuck := services.State{Fitness: services.Trial, Soon: true}, services.State{Fitness: services.Stuck}
+	healthy := services.State{Fitness: services.Trial, Soon: true}
+	stuck := services.State{Fitness: services.Stuck}
 	failed := services.State{Fitness: services.Out}
 	failed.Reason = services.Reason{Code: services.CodeDrill, Evidence: "simulated failure: drill of service:atm"}
-	warned, displaced := healthy, failed
-	warned.Displaced, displaced.Displaced = true, true
+	warned := healthy
+	displaced := failed
+	warned.Displaced = true
+	displaced.Displaced = true
 	for name, tt := range map[string]struct {
 		self        string
 		at          time.Duration

@@ -15,7 +15,8 @@ func siteFailures(cfg *config.Config, site string) []services.Failure {
 	if cfg.DNS == nil {
 		return whole
 	}
-	addresses, spared := sparedAddresses(cfg, site), false
+	addresses := sparedAddresses(cfg, site)
+	spared := false
 	needsTakeover := func(vip netip.Prefix) bool { return !slices.ContainsFunc(addresses, vip.Contains) }
 	var failures []services.Failure
 	parts := cfg.Parts()

@@ -65,14 +65,16 @@ func (h hints) rankInRouters() int {
 
 // fromBGP judges a peer's route, and reports whether it is still expected to arrive.
 func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services.Witness, pending bool) {
-	state, current := peer.Service(h.view.Name), &h.peer(peer.Name).hint.bgp
+	state := peer.Service(h.view.Name)
+	current := &h.peer(peer.Name).hint.bgp
 	// The peer's own report that no router has its route confirms the hint, and must not end it.
 	if state.Announcing && state.Undelivered && !h.peer(peer.Name).hint.goneSince.IsZero() {
 		return services.RouteGone, false
 	}
 	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.
 	distant := bgp.shared[peer.Name] == nil && h.canProbe(peer, h.view.VIPs()[0])
-	ownRank, worst := h.rankInRouters(), len(h.view.Model.Conf.Order)
+	ownRank := h.rankInRouters()
+	worst := len(h.view.Model.Conf.Order)
 	equalMetric := h.view.Model.SpreadsFlows() && ownRank != unannounced
 	claim := announcement{
 		exported: state.IsExported(), rank: state.Rank, leaving: state.Rank >= worst,
@@ -123,7 +125,8 @@ func (h *receivedHistory) observe(node string, claim announcement, routes []Rece
 		replacedByEqual := !route.Withdrawn && route.Rank >= 0 && route.Rank <= claim.rank
 		switch {
 		case !route.Withdrawn && route.Node == node:
-			h.seenAt[route.Router], h.lost = true, false
+			h.seenAt[route.Router] = true
+			h.lost = false
 			return services.SeesRoute
 		case !h.seenAt[route.Router], replacedByEqual:
 		case claim.hidden && !h.lost: // many routers send nothing to the neighbour whose path they select
@@ -142,12 +145,14 @@ func (h *receivedHistory) observe(node string, claim announcement, routes []Rece
 // routes to this node, and none reflects this one. It reports whether the route still has time to arrive.
 // Script: filtered-from-start.
 func (h hints) awaitArrival(bgp *bgpTables, node string, claim announcement) bool {
-	c, shared := h.peer(node), bgp.shared[node]
+	c := h.peer(node)
+	shared := bgp.shared[node]
 	current := &c.hint.bgp
 	// The peer's own probes go through the same routers. Script: late-first-reflection.
 	probed := h.reaches(node) || h.view.PeerState(node).Reaches(node)
 	if excused := claim.hidden && h.own.Act.Announcing() || probed; excused || current.excused {
-		current.excused, current.excusedUntil = excused, h.view.Now
+		current.excused = excused
+		current.excusedUntil = h.view.Now
 	}
 	expected := shared != nil && claim.exported && !probed
 	if !expected || h.arrived(node, claim) {

@@ -39,18 +39,23 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 
 func (s *Service) lossOf(vip netip.Prefix) (loss clients.Loss, lost bool) {
 	loss.VIP = vip
-	allPorts, reached, backedUp := false, false, false
+	allPorts := false
+	reached := false
+	backedUp := false
 	for node, path := range s.allPaths(vip) {
 		if node != s.view.Node.Self() {
 			reached, backedUp = reached || slices.Contains(path.Nodes, s.view.Node.Self()), backedUp || s.view.PeerState(node).Backup
 		}
 		if path.Suspect {
-			lost, loss.Confirmed = true, loss.Confirmed || path.Confirmed || path.Unreachable || path.Filtered
-			loss.Ports, allPorts = append(loss.Ports, path.LostPorts...), allPorts || len(path.LostPorts) == 0
+			lost = true
+			loss.Confirmed = loss.Confirmed || path.Confirmed || path.Unreachable || path.Filtered
+			loss.Ports = append(loss.Ports, path.LostPorts...)
+			allPorts = allPorts || len(path.LostPorts) == 0
 		}
 	}
 	if since := s.unheardLossSince; !since.IsZero() {
-		lost, allPorts = true, true
+		lost = true
+		allPorts = true
 		loss.Confirmed = loss.Confirmed || s.view.Elapsed(since, s.view.Node.Config().Cluster.LossTime-timing.LossNoticed)
 	}
 	// A backup route stands for a confirmed loss, and draws the probes that would test this node. Script: black-hole-without-observer.
@@ -111,7 +116,8 @@ func (s *sources) closedEverywhere() (ports []uint16) {
 		switch {
 		case !isFit(&state.State) && state.Code != services.CodeNoListener:
 		case first:
-			ports, first = slices.Clone(state.NoListener), false
+			ports = slices.Clone(state.NoListener)
+			first = false
 		default:
 			ports = slices.DeleteFunc(ports, func(port uint16) bool { return !slices.Contains(state.NoListener, port) })
 		}
@@ -170,7 +176,8 @@ type arrivals struct {
 // trackArrivals finds an announcer that nobody's service probes test: something on the way answers
 // in its place, or the routers send them all to another member. Script: syn-proxy-with-window.
 func (r reachability) trackArrivals() {
-	a, self := &r.arrivals, r.view.Node.Self()
+	a := &r.arrivals
+	self := r.view.Node.Self()
 	if r.own.ActiveSince.IsZero() || len(r.view.Model.Conf.Ports) == 0 {
 		*a = arrivals{}
 		return
@@ -194,10 +201,12 @@ func (s *Service) Unprobed() bool { return s.arrivals.unprobed }
 
 // distrustAnswers takes the ports' answers for a SYN proxy's while no active node sees the probes arrive.
 func (r reachability) distrustAnswers() {
-	unprobed, probed := r.arrivals.unprobed, !r.arrivals.lastAt.IsZero() && !r.arrivals.unprobed
+	unprobed := r.arrivals.unprobed
+	probed := !r.arrivals.lastAt.IsZero() && !r.arrivals.unprobed
 	for peer := range r.view.Node.Peers {
 		if state := peer.Service(r.view.Name); state.IsExported() && !r.peer(peer.Name).superseded {
-			unprobed, probed = unprobed || state.Unprobed, probed || !state.Unprobed
+			unprobed = unprobed || state.Unprobed
+			probed = probed || !state.Unprobed
 		}
 	}
 	intercepted := unprobed && (!probed || r.view.Model.Conf.Metric.Step > 0)
@@ -212,7 +221,8 @@ func (r reachability) distrustAnswers() {
 // hasSilentRouter reports that a loss began with that of this node's probes of itself, and that no packet comes back from
 // the VIP. The router then forwards nothing, and no other node behind it would do better. Script: router-stalls.
 func (s *sources) hasSilentRouter(vip netip.Prefix) bool {
-	path, own := s.paths[vip], s.net.ownProbes(vip)
+	path := s.paths[vip]
+	own := s.net.ownProbes(vip)
 	silent := path.Lost && path.Service.Answered|path.Service.Refused|path.Service.Proxied == 0
 	return silent && !own.uplinkLostAt.IsZero() && path.lostAt.Sub(own.uplinkLostAt) < s.view.Node.Config().Cluster.LossTime
 }

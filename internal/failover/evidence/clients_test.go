@@ -19,7 +19,8 @@ func TestPortsThatTheClientsAreAskedAbout(t *testing.T) {
 
 // A member that the routers do not use sees no packet, and must not take that for a black hole.
 func TestSharesFlows(t *testing.T) {
-	member, second := inTurn(with(ecmp), steady("a2"), active, says("a3", suspects)), wait(time.Second)
+	member := inTurn(with(ecmp), steady("a2"), active, says("a3", suspects))
+	second := wait(time.Second)
 	arriving := probed(pathprobe.Result{Nodes: []string{"a2"}, Service: pathprobe.ServiceResult{Received: true}})
 	check(t, func(w *world) bool { return w.ForClients(&w.own, nil).SharesFlows },
 		when("no probe has arrived", false, member, second),

@@ -69,7 +69,8 @@ type successors struct {
 }
 
 func (s successors) describe(vip netip.Prefix) handover.VIP {
-	path, self := s.paths[vip], s.view.Node.Self()
+	path := s.paths[vip]
+	self := s.view.Node.Self()
 	unprobed := slices.ContainsFunc(s.nodes, func(peer *cluster.NodeView) bool { return !s.canProbe(peer, vip) })
 	v := handover.VIP{
 		Prefix: vip, Answered: len(path.Nodes) > 0 || path.responds(), ReachesSelf: path.leadsTo(self, self),
@@ -91,7 +92,8 @@ func (s successors) summarise() handover.Successors {
 	out := handover.Successors{Unroutable: true, OverIGP: s.bgp() == nil}
 	out.Accepted = len(s.nodes) > 0
 	for _, peer := range s.nodes {
-		state, probes := peer.Service(s.view.Name), s.net.probes.byNode[peer.Name]
+		state := peer.Service(s.view.Name)
+		probes := s.net.probes.byNode[peer.Name]
 		out.Routes += fmt.Sprintln(peer.Name, state.Term, probes.uplinkRecoveredAt.UnixMilli())
 		hidden := s.isHidden(peer)
 		out.Accepted = out.Accepted && (hidden || s.probesArrive(peer, peer))
@@ -138,7 +140,8 @@ func (s successors) isPassedOver(peer *cluster.NodeView, state *cluster.ServiceS
 // replacement describes the exchange of a backup that must leave, or does not help, for another. Script: drain-of-a-backup.
 func (s *sources) replacement(own *Own, d *services.Decision) (r handover.Replacement) {
 	self := s.view.Node.Self()
-	leaving, term := d.Candidate(self).IsDrained() || s.view.Node.Stopping, s.view.Node.Published.Services[s.view.Name].Term
+	leaving := d.Candidate(self).IsDrained() || s.view.Node.Stopping
+	term := s.view.Node.Published.Services[s.view.Name].Term
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
 		// A node that hands over has the worst rank too. Script: black-hole-during-handover.
@@ -271,7 +274,8 @@ func (l losses) silentSinceColdStart(vip netip.Prefix) bool {
 // Those of its own site with another result share one position: they use the same routers, so their
 // report of the loss is probably on its way. Script: backup-stagger.
 func (s *sources) position(d *services.Decision, vip netip.Prefix) int {
-	agreeing, lagging := 0, 0
+	agreeing := 0
+	lagging := 0
 	for _, c := range backupOrder(d) {
 		if c.Node == s.view.Node.Self() {
 			break

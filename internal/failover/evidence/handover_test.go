@@ -33,7 +33,8 @@ func TestSummaryIsEmptyForAnIdleStandby(t *testing.T) {
 
 func TestLossForABackup(t *testing.T) {
 	at := func(position int) handover.Loss { return handover.Loss{VIP: firstVIP(), Position: position} }
-	none, cold := handover.Loss{}, handover.Loss{VIP: firstVIP(), ColdStart: true}
+	none := handover.Loss{}
+	cold := handover.Loss{VIP: firstVIP(), ColdStart: true}
 	local := steady("a2")
 	leaving := inTurn(steady("b1"), announces("a2", backup), wait(time.Minute), reach("a2"), drained("a2"))
 	stops := inTurn(steady("b1"), says("b1", stopping))
@@ -67,9 +68,12 @@ func TestLossForABackup(t *testing.T) {
 
 func TestVIPDuringAHandover(t *testing.T) {
 	type vip = handover.VIP
-	local, proven := steady("a2"), vip{Verifiable: true, Answered: true, ServedElsewhere: true}
-	unproven, routed := vip{Verifiable: true, Answered: true}, inTurn(elected("b1"), reflected("b1", 0))
-	leaving, closed := inTurn(announces("a2", backup, stopping), reach("a2")), inTurn(local, connect("a2"), portClosed("a2"))
+	local := steady("a2")
+	proven := vip{Verifiable: true, Answered: true, ServedElsewhere: true}
+	unproven := vip{Verifiable: true, Answered: true}
+	routed := inTurn(elected("b1"), reflected("b1", 0))
+	leaving := inTurn(announces("a2", backup, stopping), reach("a2"))
+	closed := inTurn(local, connect("a2"), portClosed("a2"))
 	check(t, func(w *world) vip {
 		v := outranked(w).VIPs[0]
 		if v.Prefix != firstVIP() {
@@ -118,8 +122,11 @@ func TestPeersDuringAHandover(t *testing.T) {
 		when("the first healthy announcer", epoch().Add(time.Second),
 			announces("a2", unhealthy), wait(time.Second), announces("a3"), wait(time.Second), announces("b1")),
 	)
-	awaited, leaves := handover.Replacement{Awaited: true}, together(holds(handover.Backup), drained("a1"))
-	none, outranks, willing := handover.Replacement{}, handover.Replacement{Outranks: 1}, says("a2", reaching("a1"))
+	awaited := handover.Replacement{Awaited: true}
+	leaves := together(holds(handover.Backup), drained("a1"))
+	none := handover.Replacement{}
+	outranks := handover.Replacement{Outranks: 1}
+	willing := says("a2", reaching("a1"))
 	check(t, func(w *world) handover.Replacement { return outranked(w).Replacement },
 		when("a backup of this site", outranks, announces("a2", backup)),
 		when("… that came first", outranks, announces("a2", backup, term(1)), holds(handover.Backup), says("a1", term(2))),

@@ -38,7 +38,8 @@ func (h hints) update() (newlyGone bool) {
 	}
 	for peer := range h.view.Node.Peers {
 		current := &h.peer(peer.Name).hint
-		current.verdict, current.pending = services.Abstains, false
+		current.verdict = services.Abstains
+		current.pending = false
 		if bgp := h.bgp(); bgp != nil {
 			current.verdict, current.pending = h.fromBGP(bgp, peer)
 		} else {
@@ -73,7 +74,8 @@ func (h hints) weigh(peer *cluster.NodeView, current *hint) {
 		// Without probes a BGP hint must last, and the routers end it. The kernel cannot while this node announces.
 		probed := func(vip netip.Prefix) bool { return h.paths[vip].everAnswered && h.canProbe(peer, vip) }
 		if slices.ContainsFunc(h.view.VIPs(), probed) || current.kernel != nil && h.own.Act.Announcing() {
-			current.verdict, current.expired = services.Abstains, true
+			current.verdict = services.Abstains
+			current.expired = true
 		}
 	}
 }

@@ -25,7 +25,8 @@ func witness(node string) func(*world) services.Witness {
 func advertisedBy(node string) step { return inTurn(elected(node), reflected(node, 0)) }
 
 func TestBGPHintAboutALivePeer(t *testing.T) {
-	route, blocked := advertisedBy("a2"), says("b1", stage(cluster.HandoverBlocked))
+	route := advertisedBy("a2")
+	blocked := says("b1", stage(cluster.HandoverBlocked))
 	hold := configured(func(c *config.Config) { c.Cluster.UnverifiedHandover = "hold" })
 	check(t, witness("a2"),
 		when("nothing is known", abstains),
@@ -67,9 +68,12 @@ func TestRouteThatNeverArrives(t *testing.T) {
 		Witness services.Witness
 		Pending bool
 	}
-	none, pending, missing := hint{}, hint{Pending: true}, hint{Witness: gone}
+	none := hint{}
+	pending := hint{Pending: true}
+	missing := hint{Witness: gone}
 	reflects := inTurn(session(true), reflected("a3", 1), withdrawn)
-	expected, almost := inTurn(reflects, announces("a2")), wait(acceptTimeout-time.Millisecond)
+	expected := inTurn(reflects, announces("a2"))
+	almost := wait(acceptTimeout - time.Millisecond)
 	refused := func(w *world) { w.own.Export.Refused = "filtered" }
 	check(t, func(w *world) hint { return hint{w.PeerRoute("a2").Witness, w.PeerRoute("a2").Pending} },
 		when("none is announced", none, reflects),
@@ -103,7 +107,8 @@ func TestRouteThatNeverArrives(t *testing.T) {
 
 func TestKernelHint(t *testing.T) {
 	route := func(keys string) step { return inTurn(with(keys), announces("a2"), kernelHas(1)) }
-	installed, removed := route(viaKernel), inTurn(kernelHas(0), wait(timing.SPFSettle))
+	installed := route(viaKernel)
+	removed := inTurn(kernelHas(0), wait(timing.SPFSettle))
 	alone := inTurn(func(w *world) { w.net.ApplyKernelRoutes(KernelRoutes{}) }, wait(timing.SPFSettle))
 	hold := func(w *world) { w.node.Config().Kernel.WitnessHold = time.Second }
 	partly := inTurn(route(viaKernel+", "+twoVIPs), kernelHas(2), kernelHas(1), wait(timing.SPFSettle))

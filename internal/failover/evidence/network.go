@@ -200,9 +200,11 @@ func (n *Network) ApplyKernelRoutes(routes KernelRoutes) (changed []netip.Prefix
 
 // ApplyPeerProbe takes the result of the probes of a node's own addresses.
 func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Result) {
-	peer, answered := n.probes.byNode[target.Node], len(result.Nodes) > 0
+	peer := n.probes.byNode[target.Node]
+	answered := len(result.Nodes) > 0
 	if own := &n.probes.ownIPv6; target.VIP.IsValid() {
-		own.uplinkSeen, own.uplinkLost = own.uplinkSeen || answered, result.Lost
+		own.uplinkSeen = own.uplinkSeen || answered
+		own.uplinkLost = result.Lost
 		n.node.TrackSince(&own.uplinkLostAt, own.uplinkSeen && own.uplinkLost)
 		n.node.Recheck()
 		return
@@ -211,14 +213,17 @@ func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Resul
 	switch target.Kind {
 	case pathprobe.ToNode:
 		n.node.TrackSince(&peer.silentSince, peer.answers && !answered)
-		peer.answers, peer.troubles = answered, result.Troubles
+		peer.answers = answered
+		peer.troubles = result.Troubles
 	case pathprobe.ToRouter:
-		peer.routerSeen, peer.routerLost = peer.routerSeen || answered, result.Lost
+		peer.routerSeen = peer.routerSeen || answered
+		peer.routerLost = result.Lost
 	default:
 		if answered && peer.uplinkLost {
 			peer.uplinkRecoveredAt = n.node.Now
 		}
-		peer.uplinkSeen, peer.uplinkLost = peer.uplinkSeen || answered, result.Lost
+		peer.uplinkSeen = peer.uplinkSeen || answered
+		peer.uplinkLost = result.Lost
 		n.node.TrackSince(&peer.uplinkLostAt, peer.uplinkSeen && peer.uplinkLost)
 	}
 	n.probes.byNode[target.Node] = peer
@@ -237,7 +242,8 @@ func (n *Network) SyncOpenPaths() (forgotten bool) {
 	if at := slices.IndexFunc(intents, func(i cluster.Intent) bool { return i.Kind == override.ForgetPaths }); at >= 0 {
 		forgotten = intents[at].Clock > n.probes.forgottenAt
 		if forgotten {
-			n.probes.forgottenAt, n.probes.published = intents[at].Clock, nil
+			n.probes.forgottenAt = intents[at].Clock
+			n.probes.published = nil
 			clear(n.probes.open)
 			n.node.Recheck()
 		}
@@ -266,7 +272,8 @@ func (n *Network) learnOpenPath(sites cluster.ProbedSites) {
 }
 
 func (n *Network) sitesWith(node string, vip netip.Prefix) cluster.ProbedSites {
-	own, other := n.node.Model.Self.Site, n.node.SiteOf(node)
+	own := n.node.Model.Self.Site
+	other := n.node.SiteOf(node)
 	return cluster.ProbedSites{Sites: [2]string{min(own, other), max(own, other)}, IPv6: vip.Addr().Is6()}
 }
 

@@ -59,7 +59,8 @@ func TestRoutersAreSharedByAddressOrByNameWithinASite(t *testing.T) {
 
 func TestRouteIsExpectedOnlyFromRoutersThatGetItAndReflect(t *testing.T) {
 	s := twoSites(t, "scope: cluster")
-	bgp, now := &s.net.bgp, s.view.Now
+	bgp := &s.net.bgp
+	now := s.view.Now
 	bgp.sessions = map[string]Session{"10.1.1.254": {Established: true}}
 	for _, reflects := range []bool{false, true} {
 		bgp.reflecting["10.1.1.254"] = reflects

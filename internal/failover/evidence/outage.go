@@ -28,12 +28,16 @@ func (s *Service) HasLoss() bool { return s.losses > 0 }
 
 // ForRecovery also returns the VIPs whose loss this node's route may cause. order is that of the last election.
 func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Evidence, suspected []netip.Prefix) {
-	o, troubled := observations{reachability{&s.sources, own}}, false
-	e.Reached, e.Delivered = true, true
+	o := observations{reachability{&s.sources, own}}
+	troubled := false
+	e.Reached = true
+	e.Delivered = true
 	for _, vip := range s.view.VIPs() {
 		found := o.reportsAbout(vip)
-		troubled, e.Dark = troubled || found.troubled, e.Dark || found.dark
-		e.Reached, e.Delivered = e.Reached && found.works, e.Delivered && !s.paths[vip].selectedSince.IsZero()
+		troubled = troubled || found.troubled
+		e.Dark = e.Dark || found.dark
+		e.Reached = e.Reached && found.works
+		e.Delivered = e.Delivered && !s.paths[vip].selectedSince.IsZero()
 		if found.works && found.unreachedFrom != "" && own.Act.Rank == 0 {
 			e.Unreached = fmt.Sprintf("%s was unreachable from %s, although the routers had a path there", vip, found.unreachedFrom)
 		}
@@ -63,7 +67,8 @@ type reports struct {
 
 func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 	for node, path := range o.allPaths(vip) {
-		arrives, nowhere := slices.Contains(path.Nodes, o.view.Node.Self()), len(path.Nodes) == 0
+		arrives := slices.Contains(path.Nodes, o.view.Node.Self())
+		nowhere := len(path.Nodes) == 0
 		if !isLoss(path) || path.SoleObserver {
 			r.works = r.works || o.mayBeServedHere(node, &path)
 			continue
@@ -73,7 +78,9 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 		if !o.hasRoutes(node) || !aboutThisRoute && !o.isNeighbour(node) && !o.net.probes.byNode[node].routed() {
 			continue
 		}
-		r.troubled, r.dark, r.suspected = r.troubled || mayBeDark(path), r.dark || path.Unreachable, r.suspected || aboutThisRoute
+		r.troubled = r.troubled || mayBeDark(path)
+		r.dark = r.dark || path.Unreachable
+		r.suspected = r.suspected || aboutThisRoute
 		switch {
 		case !path.Unreachable, !path.Suspect, o.isStepDownFutile(node, vip): // a router forwards nothing. Script: router-stalls.
 		case aboutThisRoute:
@@ -126,7 +133,8 @@ func (o observations) needsAnotherActiveNode(node string, path *cluster.Path) bo
 	if peer == nil || !o.view.SameScope(peer) && slices.ContainsFunc(o.view.Announcers(), inItsSite) {
 		return false
 	}
-	state, routerAgrees := peer.Service(o.view.Name), len(path.Routers) > 0 && o.net.probes.byNode[node].routerSeen
+	state := peer.Service(o.view.Name)
+	routerAgrees := len(path.Routers) > 0 && o.net.probes.byNode[node].routerSeen
 	return !state.LastAttempt().Tried || state.Code == services.CodeSteppedDown || o.hasCompany(peer) || routerAgrees
 }
 
@@ -140,7 +148,8 @@ func (o observations) hasCompany(peer *cluster.NodeView) bool {
 }
 
 func (o observations) fault(vip netip.Prefix, found *reports) (f recovery.Fault) {
-	path, subject := o.paths[vip], vip.String()
+	path := o.paths[vip]
+	subject := vip.String()
 	if len(found.observers) > 1 {
 		found.observers = slices.DeleteFunc(found.observers, func(node string) bool { return node == o.view.Node.Self() })
 	}
@@ -168,9 +177,12 @@ func (s *Service) CountServed(e *recovery.Evidence, own []cluster.ClientEvidence
 
 // countServed goes by the worst probe result of a site, unless this node's clients show more.
 func (s *sources) countServed(vip netip.Prefix, e *recovery.Evidence, own []cluster.ClientEvidence) {
-	all, bySite, ownSite := max(1, len(s.view.Model.Conf.Ports)), map[string]int{}, s.view.Node.Model.Self.Site
+	all := max(1, len(s.view.Model.Conf.Ports))
+	bySite := map[string]int{}
+	ownSite := s.view.Node.Model.Self.Site
 	for node, path := range s.allPaths(vip) {
-		served, site := all, s.view.Node.SiteOf(node)
+		served := all
+		site := s.view.Node.SiteOf(node)
 		switch {
 		case mayBeDark(path) && len(path.LostPorts) == 0:
 			served = 0
@@ -210,7 +222,8 @@ func countPorts(clients []cluster.ClientEvidence, vip netip.Prefix, verdict clus
 func (o observations) addPeers(e *recovery.Evidence) {
 	order := o.view.Model.Conf.Order
 	for peer := range o.view.Node.Peers {
-		state, place := peer.Service(o.view.Name), slices.Index(order, peer.Name)
+		state := peer.Service(o.view.Name)
+		place := slices.Index(order, peer.Name)
 		failed := state.Code == services.CodeSteppedDown || state.LastAttempt().Tried
 		usable := peer.Liveness == cluster.Alive && state.IsExported() && !failed && o.net.hasPathTo(peer)
 		if usable {

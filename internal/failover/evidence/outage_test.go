@@ -157,7 +157,10 @@ func TestWhenResultsCount(t *testing.T) {
 }
 
 func TestFitPeers(t *testing.T) {
-	cutOff := func(s *cluster.ServiceState) { s.Fitness, s.Code = services.Stuck, services.CodeCutOff }
+	cutOff := func(s *cluster.ServiceState) {
+		s.Fitness = services.Stuck
+		s.Code = services.CodeCutOff
+	}
 	retrying := func(s *cluster.ServiceState) { s.Retrying = true }
 	check(t, func(w *world) bool { return forRecovery(w).Peers[0].Fit },
 		when("ready", true, fromNothing),

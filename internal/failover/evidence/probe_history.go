@@ -34,7 +34,8 @@ func (s *sources) shareProbeHistory() {
 // Script: restart-keeps-outage-alarm.
 func (s *Service) RestoreHistory(vip netip.Prefix) {
 	if path := s.paths[vip]; path != nil {
-		path.everAnswered, path.passedInSite = true, true
+		path.everAnswered = true
+		path.passedInSite = true
 	}
 }
 

@@ -29,7 +29,8 @@ func TestPublishedServiceProbes(t *testing.T) {
 	refused := func(confirmed pathprobe.PortSet) step {
 		return probed(pathprobe.Result{Nodes: a2, Service: pathprobe.ServiceResult{Lost: port80, Refused: port80, Confirmed: confirmed}})
 	}
-	unknown, closed := path{Nodes: a2}, path{Nodes: a2, Service: cluster.ServiceLost, Port: 80, LostPorts: []uint16{80}}
+	unknown := path{Nodes: a2}
+	closed := path{Nodes: a2, Service: cluster.ServiceLost, Port: 80, LostPorts: []uint16{80}}
 	otherPort := func(w *world) {
 		saved := Paths{}
 		w.SavePaths(saved)
@@ -60,8 +61,12 @@ func TestPublishedServiceProbes(t *testing.T) {
 
 func TestJudgementOfALoss(t *testing.T) {
 	type path = cluster.Path
-	innocent, suspect, unreachable := path{}, path{Suspect: true}, path{Suspect: true, Unreachable: true}
-	local, remote, confirm := steady("a2"), steady("b1"), wait(timing.LossConfirm)
+	innocent := path{}
+	suspect := path{Suspect: true}
+	unreachable := path{Suspect: true, Unreachable: true}
+	local := steady("a2")
+	remote := steady("b1")
+	confirm := wait(timing.LossConfirm)
 	open := func(w *world) { w.net.learnOpenPath(w.net.sitesWith("b2", firstVIP())) }
 	unanswered := inTurn(announces("b2"), wait(time.Minute), open)
 	young := func(s *cluster.ServiceState) { s.Young = true }
@@ -70,10 +75,12 @@ func TestJudgementOfALoss(t *testing.T) {
 		target := pathprobe.Target{Kind: pathprobe.ToUplink, Node: "a1", VIP: netip.MustParsePrefix("::/0")}
 		return func(w *world) { w.net.ApplyPeerProbe(target, r) }
 	}
-	passes, dropped := ownIPv6(pathprobe.Result{Nodes: []string{"a1"}}), ownIPv6(pathprobe.Result{Lost: true})
+	passes := ownIPv6(pathprobe.Result{Nodes: []string{"a1"}})
+	dropped := ownIPv6(pathprobe.Result{Lost: true})
 	judgement := func(w *world) path {
 		p := published(w)
-		p.Confirmed, p.LostPorts = false, nil
+		p.Confirmed = false
+		p.LostPorts = nil
 		return p
 	}
 	check(t, judgement,
@@ -204,7 +211,8 @@ func TestCutOff(t *testing.T) {
 		MayTry bool
 	}
 	const reason = "its probes of 10.255.0.10/32 do not reach b1, which is reachable from its own site"
-	no, yes := result{}, result{Reason: reason}
+	no := result{}
+	yes := result{Reason: reason}
 	works := inTurn(steady("b1"), says("b1", reaching("b1")))
 	drain := func(w *world) { w.node.Overrides = []services.Intent{{Kind: services.Drain, Node: "b1"}} }
 	check(t, func(w *world) result { return result{w.summary.CutOff, w.summary.MayTry} },

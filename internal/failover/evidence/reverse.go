@@ -28,7 +28,8 @@ func (s *Service) UpdateReverseProbes(announcing bool) (changed map[netip.Prefix
 		if changed == nil {
 			changed = map[netip.Prefix][]netip.Addr{}
 		}
-		path.pinged, changed[vip] = routers, routers
+		path.pinged = routers
+		changed[vip] = routers
 	}
 	return changed
 }
@@ -78,7 +79,8 @@ func (s *sources) routersToPing(vip netip.Prefix) []netip.Addr {
 
 // isSoleObserver reports a loss that this node's routers do not share. That outlasts a move, until the successor has pinged them.
 func (r reachability) isSoleObserver(vip netip.Prefix) bool {
-	path, alone := r.paths[vip], r.isLostAlone(vip)
+	path := r.paths[vip]
+	alone := r.isLostAlone(vip)
 	routed := alone && len(path.Routers) > 0 && !slices.ContainsFunc(path.Routers, func(router netip.Addr) bool {
 		return !slices.ContainsFunc(r.view.Announcers(), func(peer *cluster.NodeView) bool {
 			theirs, _ := peer.Service(r.view.Name).PathTo(vip)

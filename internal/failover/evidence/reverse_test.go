@@ -24,7 +24,8 @@ func lostThrough(addresses ...string) step {
 }
 
 func TestLoneNodeAsksForReverseProbes(t *testing.T) {
-	remote, loss := inTurn(steady("b1"), uplinkUp("b1")), lostThrough(ownRouter)
+	remote := inTurn(steady("b1"), uplinkUp("b1"))
+	loss := lostThrough(ownRouter)
 	check(t, func(w *world) int { return len(published(w).Routers) },
 		when("only this node has lost it", 1, remote, loss),
 		when("its neighbour knows nothing", 1, remote, says("a2", losing), loss),
@@ -39,7 +40,8 @@ func TestSoleObserver(t *testing.T) {
 	hears := func(addresses ...string) step {
 		return says("b1", finds(cluster.Path{RoutedFrom: routers(addresses...)}))
 	}
-	remote, loss := inTurn(steady("b1"), uplinkUp("b1")), lostThrough(ownRouter)
+	remote := inTurn(steady("b1"), uplinkUp("b1"))
+	loss := lostThrough(ownRouter)
 	check(t, func(w *world) bool { return published(w).SoleObserver },
 		when("no reply of its router arrives", false, remote, loss),
 		when("one does", true, remote, loss, hears(ownRouter)),

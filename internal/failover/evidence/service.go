@@ -113,17 +113,22 @@ func (s *Service) Configure(saved Paths) {
 	}
 	s.paths, s.rate = make(Paths, len(s.view.VIPs())), pathprobe.Off // new VIPs start there, so the rate must be set again
 	for _, vip := range s.view.VIPs() {
-		path, ports := cmp.Or(saved[vip], new(vipPath)), s.view.Model.Ports()
+		path := cmp.Or(saved[vip], new(vipPath))
+		ports := s.view.Model.Ports()
 		s.paths[vip] = path
 		if !slices.Equal(path.ports, ports) {
-			path.ports, path.knownPorts, path.Service, path.raw.Service = ports, 0, pathprobe.ServiceResult{}, pathprobe.ServiceResult{}
+			path.ports = ports
+			path.knownPorts = 0
+			path.Service = pathprobe.ServiceResult{}
+			path.raw.Service = pathprobe.ServiceResult{}
 		}
 	}
 }
 
 // ApplyProbe takes the result of the probes of a VIP.
 func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
-	path, node := s.paths[vip], s.view.Node
+	path := s.paths[vip]
+	node := s.view.Node
 	for _, name := range path.Nodes {
 		if !slices.Contains(result.Nodes, name) {
 			s.peer(name).probesLostAt = node.Now
@@ -155,7 +160,10 @@ func (s *Service) ApplyProbe(vip netip.Prefix, result pathprobe.Result) {
 // ForgetPaths keeps only what the probes show now.
 func (s *Service) ForgetPaths() {
 	for vip, path := range s.paths {
-		path.everAnswered, path.passedInSite, path.forgotten, path.knownPorts = false, false, true, 0
+		path.everAnswered = false
+		path.passedInSite = false
+		path.forgotten = true
+		path.knownPorts = 0
 		path.apply(path.raw)
 		for _, name := range path.Nodes {
 			if name != s.view.Node.Self() {
@@ -170,8 +178,10 @@ func (s *Service) ForgetPaths() {
 // The state of a peer that was unreachable may be stale, so it counts only once the peer is synchronised.
 func (s *Service) TrackPeers() (exported, missed []string) {
 	for peer := range s.view.Node.Peers {
-		route, state := s.peer(peer.Name), peer.Service(s.view.Name)
-		announcing, wasAnnouncing := peer.Liveness == cluster.Alive && state.Announcing, !route.announcingSince.IsZero()
+		route := s.peer(peer.Name)
+		state := peer.Service(s.view.Name)
+		announcing := peer.Liveness == cluster.Alive && state.Announcing
+		wasAnnouncing := !route.announcingSince.IsZero()
 		if attributes := (routeAttributes{state.Rank, state.Takeover}); announcing != wasAnnouncing || route.attributes != attributes {
 			if announcing && (state.Rank < route.attributes.rank || state.Takeover > route.attributes.takeover) {
 				route.changedAt = s.view.Now
@@ -191,9 +201,11 @@ func (s *Service) TrackPeers() (exported, missed []string) {
 		route.wasExported = announcing && (route.wasExported || inRouters)
 		// What became of its last route says nothing about this one. Script: new-observer-clears-no-step-down.
 		if route.unheard && announcing && (state.Term != route.term || state.Young) {
-			missed, route.hint = append(missed, peer.Name), hint{}
+			missed = append(missed, peer.Name)
+			route.hint = hint{}
 		}
-		route.term, route.unheard = state.Term, peer.Liveness == cluster.Dead
+		route.term = state.Term
+		route.unheard = peer.Liveness == cluster.Dead
 	}
 	return exported, missed
 }
@@ -325,7 +337,8 @@ func (s *Service) RoutesChanged() { s.changedAt = s.view.Node.Now }
 func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, doubted bool) (rate pathprobe.Rate, changed bool) {
 	announced := own.Act.Announcing() || s.view.HasUnheardNode()
 	for peer := range s.view.Node.Peers {
-		route, silent := s.peer(peer.Name), s.isSilentAnnouncer(peer) && !s.peer(peer.Name).superseded
+		route := s.peer(peer.Name)
+		silent := s.isSilentAnnouncer(peer) && !s.peer(peer.Name).superseded
 		announced = announced || silent || !route.announcingSince.IsZero()
 		doubted = doubted || silent || peer.Liveness == cluster.Alive && !route.hint.goneSince.IsZero()
 	}
@@ -343,7 +356,8 @@ func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, doubted boo
 	default:
 		rate = pathprobe.Steady
 	}
-	changed, s.rate = rate != s.rate, rate
+	changed = rate != s.rate
+	s.rate = rate
 	return rate, changed
 }
 
@@ -440,7 +454,8 @@ func (s *sources) servedElsewhere(vip netip.Prefix) bool {
 		state := s.view.PeerState(node)
 		return !state.Announcing || state.Fitness < services.Stuck
 	}
-	path, routes := s.paths[vip], s.received(vip)
+	path := s.paths[vip]
+	routes := s.received(vip)
 	switch {
 	case path.Service.Returned:
 		return false
@@ -507,7 +522,8 @@ func (s *sources) sharesLossWithSiteOf(active *cluster.NodeView, vip netip.Prefi
 // A silent node cannot withdraw, so its route is no sign of a filter.
 // Scripts: site-preference, site-preference-unheard.
 func (s *sources) mayBeSitePreference(node string) bool {
-	self, vip := s.view.Node, s.view.VIPs()[0]
+	self := s.view.Node
+	vip := s.view.VIPs()[0]
 	for peer := range self.Peers {
 		if peer.Site == self.SiteOf(node) || !s.anyReceived(func(r ReceivedRoute) bool { return r.Node == peer.Name }) {
 			continue

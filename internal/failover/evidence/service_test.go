@@ -16,7 +16,8 @@ import (
 
 func TestRemovedNodesAreForgotten(t *testing.T) {
 	node := &view.Node{}
-	v, net := &view.Service{Node: node, Name: "atm"}, NewNetwork(node)
+	v := &view.Service{Node: node, Name: "atm"}
+	net := NewNetwork(node)
 	s := NewService(v, net)
 	for i := range 10 {
 		peer := fmt.Sprint("peer", i)
@@ -31,7 +32,8 @@ services: [{name: atm, vips: [10.255.0.10/32], order: [self, %[1]s], via: [kerne
 		if node.Model, err = model.New(cfg, "self", model.Extra{}); err != nil {
 			t.Fatal(err)
 		}
-		v.Model, node.Cluster.Nodes = node.Model.Services[0], []cluster.NodeView{{Node: cluster.Node{Name: peer}}}
+		v.Model = node.Model.Services[0]
+		node.Cluster.Nodes = []cluster.NodeView{{Node: cluster.Node{Name: peer}}}
 		net.Configure()
 		s.Configure(nil)
 		net.ApplyPeerProbe(pathprobe.Target{Kind: pathprobe.ToNode, Node: peer}, pathprobe.Result{Lost: true})
@@ -73,7 +75,8 @@ services:
 		want        bool
 	}{{0, 0, false}, {timeout, 0, true}, {0, timeout, true}} {
 		v := &view.Service{Clock: timing.At(time.Unix(1e9, 0)), Node: node, Name: "atm", Model: m.Services[0]}
-		s, vip := NewService(v, NewNetwork(node)), v.VIPs()[0]
+		s := NewService(v, NewNetwork(node))
+		vip := v.VIPs()[0]
 		s.Configure(nil)
 		s.paths[vip].Nodes = []string{"old"}
 		s.peers["first"] = &peerRoute{exportedSince: v.Now.Add(-tt.first)}

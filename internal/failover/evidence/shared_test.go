@@ -73,7 +73,8 @@ func TestChangedKernelRoutes(t *testing.T) {
 
 func TestOpenPaths(t *testing.T) {
 	type paths = []cluster.ProbedSites
-	ab, ab6 := between("a", "b"), cluster.ProbedSites{Sites: [2]string{"a", "b"}, IPv6: true}
+	ab := between("a", "b")
+	ab6 := cluster.ProbedSites{Sites: [2]string{"a", "b"}, IPv6: true}
 	restarted := func(w *world) { w.net = NewNetwork(w.node, ab) }
 	sync := func(w *world) {
 		if w.net.SyncOpenPaths() {

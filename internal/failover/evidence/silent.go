@@ -20,7 +20,10 @@ func (s *sources) isSilentAnnouncer(peer *cluster.NodeView) bool {
 func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	route := h.peer(peer.Name)
 	if !h.isSilentAnnouncer(peer) {
-		route.superseded, route.lost, route.running, route.site = false, false, false, siteContact{}
+		route.superseded = false
+		route.lost = false
+		route.running = false
+		route.site = siteContact{}
 		return
 	}
 	route.superseded = route.superseded || h.hasRegularRoute()
@@ -151,7 +154,8 @@ func (s *sources) addProbeResults(e *takeover.Evidence) {
 // Script: failure-behind-silent-link.
 func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState) (stale takeover.Stale, found bool) {
 	route := s.peer(peer.Name)
-	probes, withdrawing := s.net.probes.byNode[peer.Name], state.Announcing || state.Left != ""
+	probes := s.net.probes.byNode[peer.Name]
+	withdrawing := state.Announcing || state.Left != ""
 	failed := state.Code == services.CodeSteppedDown || state.Fitness == services.Out && probes.uplinkSeen
 	cannotWithdraw := peer.Liveness == cluster.Alive && failed && withdrawing && !probes.uplinkAnswers()
 	if !cannotWithdraw && (!s.isSilentAnnouncer(peer) || route.hint.verdict == services.RouteGone) {
@@ -164,7 +168,8 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 	if stale.Silent {
 		stale.Permanent = route.running || probes.runsUnheard() || s.bgp() != nil && s.bgp().lacksHoldTimer()
 		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer) && !s.view.Within(route.site.returnedAt, timing.Rejoin)
-		stale.Probed, stale.Superseded = s.hasProbed(peer), route.superseded
+		stale.Probed = s.hasProbed(peer)
+		stale.Superseded = route.superseded
 		// One that says it is able keeps the clients that reach it. Script: able-node-is-not-superseded.
 		stale.Yields = peer.State.Has(cluster.CapabilityServiceProbes) && !s.SaysAble(peer.Name)
 	}

@@ -33,7 +33,12 @@ func TestEvidenceForAnElectedNode(t *testing.T) {
 func TestStaleRoute(t *testing.T) {
 	type stale = takeover.Stale
 	const lifetime = holdTime + timing.StaleRouteMargin
-	silent := func(node string, s stale) stale { s.Node, s.Silent, s.Lifetime = node, true, lifetime; return s }
+	silent := func(node string, s stale) stale {
+		s.Node = node
+		s.Silent = true
+		s.Lifetime = lifetime
+		return s
+	}
 	local, remote := inTurn(steady("a2"), dies("a2")), inTurn(announces("b1"), dies("b1"))
 	unconfirmed := silent("a2", stale{Probed: true, SiteAlive: true})
 	confirmed := silent("a2", stale{Probed: true, SiteAlive: true, Confirmed: true})

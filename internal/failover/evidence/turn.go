@@ -16,7 +16,8 @@ import (
 func (o observations) addTurn(e *recovery.Evidence, order *services.Decision) {
 	pending := slices.DeleteFunc(o.view.Announcers(), func(peer *cluster.NodeView) bool { return !o.awaitsVerdict(peer) })
 	vip := o.vipForBackup(len(pending) > 0)
-	e.DarkHere, e.Ahead = vip.IsValid(), len(pending)
+	e.DarkHere = vip.IsValid()
+	e.Ahead = len(pending)
 	switch {
 	case !o.own.Act.Announcing() && e.DarkHere:
 		e.Ahead += o.position(order, vip)
@@ -32,7 +33,8 @@ func (o observations) settledAt(pending []*cluster.NodeView) time.Time {
 		return time.Time{}
 	}
 	// A peer may only be the first to see a recovery.
-	settledAt, wait := o.lossEndedAt.Add(timing.RecoveryNoticed), o.propagationTime()
+	settledAt := o.lossEndedAt.Add(timing.RecoveryNoticed)
+	wait := o.propagationTime()
 	undecided := func(peer *cluster.NodeView) bool { // its own probes do not show where the packets go
 		paths := peer.Service(o.view.Name).Paths
 		return len(paths) == 0 || slices.ContainsFunc(paths, func(p cluster.Path) bool { return !slices.Contains(p.Nodes, peer.Name) })
@@ -52,7 +54,8 @@ func (o observations) settledAt(pending []*cluster.NodeView) time.Time {
 // awaitsVerdict reports that a peer's route has not been judged, and that no other node of its site shows it to work.
 func (o observations) awaitsVerdict(peer *cluster.NodeView) bool {
 	state := peer.Service(o.view.Name)
-	attempt, round := state.LastAttempt(), o.view.Reported(o.view.Node.Self()).LastAttempt().Round
+	attempt := state.LastAttempt()
+	round := o.view.Reported(o.view.Node.Self()).LastAttempt().Round
 	judged := attempt.Tried && attempt.Round >= round
 	if state.Handover == cluster.HandoverNone {
 		judged = state.Code == services.CodeSteppedDown
@@ -102,7 +105,8 @@ func (o observations) vipForBackup(othersFirst bool) netip.Prefix {
 // aboutToBeConfirmed gives an OSPF backup route a head start, because routers may calculate routes only once a second.
 // At the worst metric it draws no traffic unless they have lost the active node's route. Script: ospf-backup-lead.
 func (o observations) aboutToBeConfirmed(vip netip.Prefix) bool {
-	path, wait := o.paths[vip], o.view.Node.Config().Cluster.LossTime-timing.LossNoticed-timing.OSPFBackupLead
+	path := o.paths[vip]
+	wait := o.view.Node.Config().Cluster.LossTime - timing.LossNoticed - timing.OSPFBackupLead
 	harmless := o.bgp() == nil && o.view.Model.Conf.Metric.Step > 0 && !slices.ContainsFunc(o.view.Announcers(), o.net.hasPathTo)
 	return harmless && path.everAnswered && path.routeLost() && wait >= timing.LossConfirm && o.view.Elapsed(path.suspectSince, wait)
 }
@@ -111,7 +115,8 @@ func (o observations) aboutToBeConfirmed(vip netip.Prefix) bool {
 // silent, or that no path leads to any more. Scripts: takeover-cannot-win, stale-route-in-partition.
 func (o observations) staleRoutesExpire() (at time.Time) {
 	for peer := range o.view.Node.Peers {
-		route, since := o.peer(peer.Name), o.net.probes.byNode[peer.Name].uplinkLostAt
+		route := o.peer(peer.Name)
+		since := o.net.probes.byNode[peer.Name].uplinkLostAt
 		switch {
 		case o.isSilentAnnouncer(peer) && route.hint.verdict != services.RouteGone:
 			since = peer.Since
@@ -133,7 +138,8 @@ func (s *sources) lastWithdrawal() time.Time {
 
 // convergedAt allows for an advertisement interval, after this node's route or the path to some peer has appeared.
 func (o observations) convergedAt() time.Time {
-	since, wait := o.ownRouteSince(), o.view.Node.Config().Cluster.ConvergenceTime
+	since := o.ownRouteSince()
+	wait := o.view.Node.Config().Cluster.ConvergenceTime
 	for _, probes := range o.net.probes.byNode {
 		since = timing.Latest(since, probes.uplinkRecoveredAt)
 	}

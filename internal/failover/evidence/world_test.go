@@ -109,7 +109,8 @@ services: [{name: atm, ports: [80], check: {type: tcp, address: "self:80"}, `+st
 
 func newWorld(t *testing.T, m *model.Model) *world {
 	node := &view.Node{Clock: timing.At(epoch()), Model: m}
-	node.Cluster.Certainty, node.Published.Services = cluster.Settled, map[string]cluster.ServiceState{}
+	node.Cluster.Certainty = cluster.Settled
+	node.Published.Services = map[string]cluster.ServiceState{}
 	w := &world{t: t, node: node, own: Own{Export: new(status.Export)}, decision: services.Decision{Verdict: services.Withdraw}}
 	w.Service = NewService(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: m.Services[0]}, NewNetwork(node))
 	w.net.Configure()
@@ -191,18 +192,41 @@ func says(node string, reports ...report) step {
 	}
 }
 
-func exported(s *cluster.ServiceState)   { s.Announcing, s.Places = true, 1 }
-func unexported(s *cluster.ServiceState) { s.Announcing, s.Places = true, 0 }
-func noRoute(s *cluster.ServiceState)    { s.Announcing, s.Places = false, 0 }
-func serving(s *cluster.ServiceState)    { s.Serving = true }
-func tentative(s *cluster.ServiceState)  { s.Tentative, s.Rank = true, worstRank }
-func unhealthy(s *cluster.ServiceState)  { s.Fitness = services.Out }
-func stuck(s *cluster.ServiceState)      { s.Fitness = services.Stuck }
-func stopping(s *cluster.ServiceState)   { s.Fitness, s.Code = services.Drained, services.CodeStopping }
-func noRouter(s *cluster.ServiceState)   { s.Fitness, s.Code = services.Stuck, services.CodeNoRouter }
-func stepsDown(s *cluster.ServiceState)  { s.Fitness, s.Code = services.Stuck, services.CodeSteppedDown }
+func exported(s *cluster.ServiceState) {
+	s.Announcing = true
+	s.Places = 1
+}
+func unexported(s *cluster.ServiceState) {
+	s.Announcing = true
+	s.Places = 0
+}
+func noRoute(s *cluster.ServiceState) {
+	s.Announcing = false
+	s.Places = 0
+}
+func serving(s *cluster.ServiceState) { s.Serving = true }
+func tentative(s *cluster.ServiceState) {
+	s.Tentative = true
+	s.Rank = worstRank
+}
+func unhealthy(s *cluster.ServiceState) { s.Fitness = services.Out }
+func stuck(s *cluster.ServiceState)     { s.Fitness = services.Stuck }
+func stopping(s *cluster.ServiceState) {
+	s.Fitness = services.Drained
+	s.Code = services.CodeStopping
+}
+func noRouter(s *cluster.ServiceState) {
+	s.Fitness = services.Stuck
+	s.Code = services.CodeNoRouter
+}
+func stepsDown(s *cluster.ServiceState) {
+	s.Fitness = services.Stuck
+	s.Code = services.CodeSteppedDown
+}
 func backup(s *cluster.ServiceState) {
-	s.Backup, s.Handover, s.Rank = true, cluster.HandoverBackup, worstRank
+	s.Backup = true
+	s.Handover = cluster.HandoverBackup
+	s.Rank = worstRank
 }
 
 func undelivered(s *cluster.ServiceState) { s.Undelivered = true }
@@ -246,7 +270,8 @@ func drained(node string) step {
 			Views:   map[string]services.View{node: {Alive: true, Services: map[string]services.State{"atm": {Fitness: services.Ready}}}},
 			Intents: []services.Intent{{Kind: services.Drain, Node: node, Clock: 1}},
 		}).Decisions[0].Candidate(node)
-		c.Place, c.Chosen = w.candidate(node).Place, false
+		c.Place = w.candidate(node).Place
+		c.Chosen = false
 		*w.candidate(node) = c
 	}
 }
@@ -268,8 +293,11 @@ func oldVersion(node string) step {
 
 func activeAt(n int) step {
 	return together(says("a1", exported, rank(n)), func(w *world) {
-		w.own.Act, w.own.Handover = status.Act{Verdict: services.Announce, Rank: n}, handover.Active
-		w.own.Export, w.own.ActiveSince, w.own.ExportedSince = &status.Export{All: true, Places: 1}, w.node.Now, w.node.Now
+		w.own.Act = status.Act{Verdict: services.Announce, Rank: n}
+		w.own.Handover = handover.Active
+		w.own.Export = &status.Export{All: true, Places: 1}
+		w.own.ActiveSince = w.node.Now
+		w.own.ExportedSince = w.node.Now
 	})
 }
 
@@ -277,7 +305,9 @@ func active(w *world) { activeAt(0)(w) }
 
 func holds(state handover.State) step {
 	return together(activeAt(worstRank), func(w *world) {
-		w.own.Act.Verdict, w.own.Handover, w.own.ActiveSince = services.Hold, state, time.Time{}
+		w.own.Act.Verdict = services.Hold
+		w.own.Handover = state
+		w.own.ActiveSince = time.Time{}
 	})
 }
 

@@ -94,7 +94,8 @@ func (s *Service) overruleDoubts(vip netip.Prefix) {
 	}
 	delete(s.table.overruled, vip)
 	current := s.table.vips[vip]
-	route, changed := current.Routes[model.ViaBGP], false
+	route := current.Routes[model.ViaBGP]
+	changed := false
 	// The read-back lags behind the received routes, so it may still name a route that has just been withdrawn.
 	outdated := wasOverruled && !slices.Contains(s.network.RoutedToPeer, vip)
 	excused := outdated || s.Refusal.Reason == "" && s.network.SitePreference
@@ -104,9 +105,13 @@ func (s *Service) overruleDoubts(vip netip.Prefix) {
 	for i := range route.Places {
 		switch place := &route.Places[i]; {
 		case isDoubted(*place) && probed:
-			place.State, place.Why, changed = announce.Present, "", true
+			place.State = announce.Present
+			place.Why = ""
+			changed = true
 		case place.Doubt == announce.DoubtOutranked && excused: // Script: site-preference.
-			place.State, place.Why, changed = announce.Present, "sent; the router prefers the route of another site", true
+			place.State = announce.Present
+			place.Why = "sent; the router prefers the route of another site"
+			changed = true
 		}
 	}
 	if changed {
@@ -143,7 +148,8 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 	}
 	s.Timers.refusedNow = act.Verdict == services.Announce && refusal != ""
 	if s.Timers.refusedNow {
-		s.refused, s.Refusal.Subject = refusal, cmp.Or(s.Summary.RefusedAt, s.view.Name+"@"+self)
+		s.refused = refusal
+		s.Refusal.Subject = cmp.Or(s.Summary.RefusedAt, s.view.Name+"@"+self)
 		s.Timers.giveUp(self)
 		s.retryMoves = s.attemptMovesClients()
 	}
@@ -202,7 +208,8 @@ func (s *Service) servedByPeers() bool {
 func (s *Service) Retry(node string) {
 	s.Timers.Reset(node)
 	if node == s.view.Node.Self() {
-		s.Refusal.Reason, s.retryMoves = "", false
+		s.Refusal.Reason = ""
+		s.retryMoves = false
 	}
 }
 
@@ -236,10 +243,12 @@ func (s *Service) CountSessions(routers []config.Router, sessions map[string]evi
 	s.anySession = enough || slices.ContainsFunc(s.view.Node.Model.Routers, isUp)
 	s.table.hadSession = s.table.hadSession || enough && s.view.Via(model.ViaBGP)
 	if enough != s.hasSessions {
-		s.hasSessions, s.retryMoves = enough, false
+		s.hasSessions = enough
+		s.retryMoves = false
 		s.Timers.Reset(s.view.Node.Self())
 	}
-	first, s.hadRouter = enough && !s.hadRouter, s.hadRouter || enough
+	first = enough && !s.hadRouter
+	s.hadRouter = s.hadRouter || enough
 	return first
 }
 
@@ -248,7 +257,9 @@ func sessionShortage(v *view.Service, routers []config.Router, sessions map[stri
 	if !slices.ContainsFunc(v.VIPs(), func(vip netip.Prefix) bool { return vip.Addr().Is4() == ipv4 }) {
 		return ""
 	}
-	configured, established, family := 0, 0, ""
+	configured := 0
+	established := 0
+	family := ""
 	for i := range routers {
 		if v.Model.AnnouncesTo(&routers[i], ipv4) {
 			configured++
@@ -256,9 +267,11 @@ func sessionShortage(v *view.Service, routers []config.Router, sessions map[stri
 	}
 	for _, r := range v.Node.Model.Routers {
 		session := sessions[r.Place]
-		negotiated, name := session.IPv6, " for IPv6"
+		negotiated := session.IPv6
+		name := " for IPv6"
 		if ipv4 {
-			negotiated, name = session.IPv4, " for IPv4"
+			negotiated = session.IPv4
+			name = " for IPv4"
 		}
 		switch {
 		case !session.Established || !r.Conf.Tells(v.Model.Conf.Of()):

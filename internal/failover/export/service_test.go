@@ -85,7 +85,8 @@ func TestUpdateDoesNotHideTheProgressOfANewRoute(t *testing.T) {
 
 func TestEvidenceOverrulesDoubts(t *testing.T) {
 	type places = []announce.Place
-	probed, otherSite := evidence.OwnRoute{Reached: []netip.Prefix{firstVIP()}}, evidence.OwnRoute{SitePreference: true}
+	probed := evidence.OwnRoute{Reached: []netip.Prefix{firstVIP()}}
+	otherSite := evidence.OwnRoute{SitePreference: true}
 	for name, tt := range map[string]struct {
 		places  places
 		own     evidence.OwnRoute
@@ -100,14 +101,16 @@ func TestEvidenceOverrulesDoubts(t *testing.T) {
 		"a probe, but no doubt":     {places{filtered()}, probed, "", 0},
 	} {
 		f := newFixture()
-		f.own, f.Refusal.Reason = tt.own, tt.refusal
+		f.own = tt.own
+		f.Refusal.Reason = tt.refusal
 		expect(t, name, f.readBack(tt.places...).Places, tt.want)
 		expect(t, name+": read back", f.vips.ReadBack(firstVIP()), bgpRoute(tt.places...))
 	}
 }
 
 func TestCorrectionIsReportedAndSoIsItsEnd(t *testing.T) {
-	f, readBack := newFixture(), bgpRoute(missing())
+	f := newFixture()
+	readBack := bgpRoute(missing())
 	route := readBack.Routes[model.ViaBGP]
 	route.Differs = f.v.Now
 	readBack.Routes[model.ViaBGP] = route
@@ -194,10 +197,12 @@ func TestBackOffAfterARefusal(t *testing.T) {
 		"ends with a new session":       {func(f *fixture) { f.sessions(); f.sessions(ipv4Session()) }, false},
 		"ends on request":               {func(f *fixture) { f.Retry("self") }, false},
 	} {
-		f, want := newConnected(), Obstacles{HadRouter: true}
+		f := newConnected()
+		want := Obstacles{HadRouter: true}
 		f.refuse()
 		if tt.change(f); tt.overdue {
-			want.Overdue, want.Refused = true, refusal
+			want.Overdue = true
+			want.Refused = refusal
 		}
 		expect(t, name, f.evaluate(services.Hold), want)
 	}
@@ -218,9 +223,11 @@ func TestRefusalStaysOnRecordThroughTheNextAttempt(t *testing.T) {
 		"retry of this node":   {func(f *fixture) { f.Retry("self") }, services.Announce, false},
 		"retry of another one": {func(f *fixture) { f.Retry("a") }, services.Announce, true},
 	} {
-		f, want := newConnected(), status.Refusal{Subject: "10.255.0.10/32 at r1"}
+		f := newConnected()
+		want := status.Refusal{Subject: "10.255.0.10/32 at r1"}
 		if f.refuse(); tt.stays {
-			want.Reason, want.Since = refusal, f.v.Now
+			want.Reason = refusal
+			want.Since = f.v.Now
 		}
 		f.advance(2 * handoverTimeout)
 		f.readBack(unconfirmed())

@@ -35,7 +35,8 @@ func noRouter(why string) services.Reason {
 
 func TestShortageOfSessions(t *testing.T) {
 	type sessions = []evidence.Session
-	v4, v6 := ipv4Session(), evidence.Session{Established: true, IPv6: true}
+	v4 := ipv4Session()
+	v6 := evidence.Session{Established: true, IPv6: true}
 	needsTwo := func(f *fixture) { f.v.Node.Model.MinNeighbours = 2 }
 	dualStack := func(f *fixture) { f.conf.VIPs = append(f.conf.VIPs, ipv6VIP()) }
 	r1NotTold := func(f *fixture) { f.v.Node.Model.Routers[0].Conf.Services = []string{"web"} }
@@ -82,7 +83,8 @@ func TestLostSessionCountsAtOnce(t *testing.T) {
 }
 
 func TestDaemonFaultAffectsKernelRoutesOfItsFamily(t *testing.T) {
-	v4, v6 := DaemonFault{IPv4: true, Reason: "ospfd"}, DaemonFault{IPv6: true, Reason: "ospf6d"}
+	v4 := DaemonFault{IPv4: true, Reason: "ospfd"}
+	v6 := DaemonFault{IPv6: true, Reason: "ospf6d"}
 	for name, tt := range map[string]struct {
 		via    string
 		vip    netip.Prefix
@@ -94,7 +96,9 @@ func TestDaemonFaultAffectsKernelRoutesOfItsFamily(t *testing.T) {
 		"BGP":  {model.ViaBGP, firstVIP(), []DaemonFault{v4}, ""},
 	} {
 		f := newFixture()
-		f.conf.Via, f.conf.VIPs, f.v.Node.Started = []string{tt.via}, []netip.Prefix{tt.vip}, f.v.Now
+		f.conf.Via = []string{tt.via}
+		f.conf.VIPs = []netip.Prefix{tt.vip}
+		f.v.Node.Started = f.v.Now
 		expect(t, name+": changed", []bool{f.vips.ApplyDaemonFaults(tt.faults), f.vips.ApplyDaemonFaults(tt.faults)}, []bool{true, false})
 		expect(t, name, f.Obstacles(status.Act{}), Obstacles{NoRouter: noRouter(tt.want), HadRouter: true})
 	}

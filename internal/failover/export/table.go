@@ -51,7 +51,8 @@ func (t *Table) Apply(vip netip.Prefix, readBack announce.VIPStatus) {
 
 // ApplyDaemonFaults takes all faults, and reports whether they have changed.
 func (t *Table) ApplyDaemonFaults(faults []DaemonFault) (changed bool) {
-	changed, t.daemonFaults = !slices.Equal(t.daemonFaults, faults), faults
+	changed = !slices.Equal(t.daemonFaults, faults)
+	t.daemonFaults = faults
 	return changed
 }
 
@@ -64,7 +65,8 @@ func (t *Table) report(vip netip.Prefix, current announce.VIPStatus) {
 
 // TakeChanges returns the VIPs whose corrected status has changed, or nil.
 func (t *Table) TakeChanges() (changed map[netip.Prefix]announce.VIPStatus) {
-	changed, t.changed = t.changed, nil
+	changed = t.changed
+	t.changed = nil
 	return changed
 }
 
@@ -115,13 +117,16 @@ func (t *Table) HasRoute(s *model.Service) bool {
 func (t *Table) summarise(v *view.Service) status.Export {
 	summary := status.Export{All: true, Taken: true}
 	if v.DNSOnly() { // the answer table stands in for the routers
-		summary.Places, summary.Of = 1, 1
+		summary.Places = 1
+		summary.Of = 1
 	}
 	for i, vip := range v.VIPs() {
-		present, total := 0, 0
+		present := 0
+		total := 0
 		for _, backend := range v.Model.Conf.Via {
 			route := t.corrected(vip).Routes[backend]
-			count, needed := countPlaces(route.Places), 1
+			count := countPlaces(route.Places)
+			needed := 1
 			if backend == model.ViaBGP {
 				needed = max(1, min(v.Node.Model.MinNeighbours, len(route.Places)))
 			}
@@ -132,10 +137,12 @@ func (t *Table) summarise(v *view.Service) status.Export {
 			summary.Taken = summary.Taken && count.confirmed >= needed
 			summary.Sent = summary.Sent || count.sent > 0
 			summary.Left = cmp.Or(describeRemaining(vip, route.Places), summary.Left)
-			present, total = present+count.present, total+count.total
+			present = present + count.present
+			total = total + count.total
 		}
 		if i == 0 || present < summary.Places {
-			summary.Places, summary.Of = present, total
+			summary.Places = present
+			summary.Of = total
 		}
 	}
 	return summary

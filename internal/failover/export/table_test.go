@@ -43,7 +43,9 @@ type fixture struct {
 
 func newFixture() *fixture {
 	cfg := &config.Config{}
-	cfg.Cluster.HandoverTimeout, cfg.Stop.Timeout, cfg.BGP.AcceptTimeout = handoverTimeout, 12*time.Second, acceptTimeout
+	cfg.Cluster.HandoverTimeout = handoverTimeout
+	cfg.Stop.Timeout = 12 * time.Second
+	cfg.BGP.AcceptTimeout = acceptTimeout
 	node := &view.Node{Clock: timing.At(time.Unix(1e9, 0)), Model: &model.Model{Config: cfg, Self: config.Node{Name: "self"}}}
 	node.Model.MinNeighbours = 1
 	for _, name := range []string{"self", "a", "b"} {
@@ -56,7 +58,8 @@ func newFixture() *fixture {
 	}
 	conf := &config.Service{Name: "atm", VIPs: []netip.Prefix{firstVIP()}, Via: []string{model.ViaBGP}, Announcers: "1"}
 	conf.VIP = &config.ServiceVIP{}
-	v, table := &view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: &model.Service{Conf: conf}}, NewTable()
+	v := &view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: &model.Service{Conf: conf}}
+	table := NewTable()
 	return &fixture{Service: NewService(v, table), v: v, vips: table, conf: conf}
 }
 
@@ -108,7 +111,8 @@ func expect[T any](t *testing.T, what string, got, want T, options ...cmp.Option
 }
 
 func TestChangesAreTakenOnce(t *testing.T) {
-	table, route := NewTable(), bgpRoute(confirmed())
+	table := NewTable()
+	route := bgpRoute(confirmed())
 	table.Apply(firstVIP(), route)
 	table.Apply(secondVIP(), announce.VIPStatus{})
 	expect(t, "changes", table.TakeChanges(), statuses{firstVIP(): route, secondVIP(): {}})
@@ -128,7 +132,8 @@ func TestRemainingRoute(t *testing.T) {
 		"leaving": {false, announce.Leaving, "10.255.0.10/32 in bgp: r1 leaving"},
 		"gone":    {false, announce.Gone, ""},
 	} {
-		table, route := NewTable(), announce.RouteStatus{Wanted: tt.wanted, Places: []announce.Place{{Name: "r1", State: tt.state}}}
+		table := NewTable()
+		route := announce.RouteStatus{Wanted: tt.wanted, Places: []announce.Place{{Name: "r1", State: tt.state}}}
 		table.Apply(firstVIP(), announce.VIPStatus{Service: "atm", Routes: map[string]announce.RouteStatus{model.ViaBGP: route}})
 		expect(t, name, table.RemainingRoute(firstVIP()), tt.want)
 	}
@@ -150,7 +155,8 @@ func TestBound(t *testing.T) {
 		"rhid binds none":     {"never", absent, absent, true, true},
 	} {
 		f := newFixture()
-		f.conf.VIPs, f.conf.VIP.Bind = append(f.conf.VIPs, secondVIP()), tt.bind
+		f.conf.VIPs = append(f.conf.VIPs, secondVIP())
+		f.conf.VIP.Bind = tt.bind
 		f.vips.Apply(firstVIP(), tt.first)
 		f.vips.Apply(secondVIP(), tt.second)
 		bound, known := f.vips.Bound(f.v.Model)
@@ -197,7 +203,8 @@ func TestSummaryIsThatOfTheWorstVIP(t *testing.T) {
 }
 
 func TestUnwantedRouteIsNotExported(t *testing.T) {
-	f, route := newFixture(), announce.RouteStatus{Here: true, Places: []announce.Place{confirmed()}}
+	f := newFixture()
+	route := announce.RouteStatus{Here: true, Places: []announce.Place{confirmed()}}
 	f.vips.Apply(firstVIP(), announce.VIPStatus{Service: "atm", Routes: map[string]announce.RouteStatus{model.ViaBGP: route}})
 	expect(t, "exported", f.update().All, false)
 }

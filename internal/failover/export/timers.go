@@ -23,7 +23,8 @@ type Timers struct {
 // Timeout is how long an elected node may take. A stopping node can wait for only half of stop.timeout,
 // which must suffice to try two successors and to drain. Script: stopping-node-timeout.
 func (t *Timers) Timeout() time.Duration {
-	stopping, conf := t.view.Node.Stopping, t.view.Node.Config()
+	stopping := t.view.Node.Stopping
+	conf := t.view.Node.Config()
 	for peer := range t.view.Node.LivePeers {
 		if state := peer.Service(t.view.Name); state.Announcing && state.Code == services.CodeStopping {
 			stopping = true

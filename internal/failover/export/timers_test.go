@@ -30,7 +30,8 @@ func newOverdue() *fixture {
 }
 
 func TestTimeoutIsShorterWhileAnActiveNodeStops(t *testing.T) {
-	f, stopping := newFixture(), active(services.Drained)
+	f := newFixture()
+	stopping := active(services.Drained)
 	stopping.Code = services.CodeStopping
 	f.says("a", active(services.Ready))
 	f.says("b", cluster.ServiceState{State: services.State{Reason: stopping.Reason}})

@@ -70,7 +70,8 @@ type limit struct {
 }
 
 func limits(node *view.Node, in *Input) [13]limit {
-	quorum, cutOff := services.NoQuorumReason(), services.Stuck
+	quorum := services.NoQuorumReason()
+	cutOff := services.Stuck
 	if in.Network.MayTry { // lost probes veto no command, and leave no vacancy
 		cutOff = services.Trial
 	}
@@ -141,7 +142,8 @@ func (s *Service) CutOffJustEnded(clock *timing.Clock) bool {
 // trackCutOff starts a hold-down when a cut-off ends, as after any other recovery. That is not
 // needed if it was no longer than a route takes to propagate, or the routes were expected to change.
 func (s *Service) trackCutOff(in *Input) {
-	cutOff, expected := in.Network.CutOff != "", in.Network.ColdStarting || in.InDrill
+	cutOff := in.Network.CutOff != ""
+	expected := in.Network.ColdStarting || in.InDrill
 	if !cutOff && !expected && s.view.Elapsed(s.cutOffSince, in.Network.Propagation) {
 		s.StartSharedHoldDown() // the whole site was cut off. Script: site-returns-in-order.
 	}
@@ -162,7 +164,9 @@ func (s *Service) trackDemotions(in *Input) {
 	if s.groupLeft && !in.GroupLeft || s.noListener && !noListener && !in.Announcing {
 		s.StartSharedHoldDown()
 	}
-	s.demoted, s.groupLeft, s.noListener = demoted, in.GroupLeft, noListener
+	s.demoted = demoted
+	s.groupLeft = in.GroupLeft
+	s.noListener = noListener
 }
 
 // StartSharedHoldDown starts a hold-down that other nodes start at the same moment. If all ended together, each would announce.
@@ -193,7 +197,8 @@ func (s *Service) updateHoldDown(in *Input) {
 		return
 	}
 	coldStart := s.Tracker.Starting() && node.JustStarted()
-	otherActive, earlierActive := false, false
+	otherActive := false
+	earlierActive := false
 	for peer := range node.LivePeers {
 		state := peer.Service(s.view.Name)
 		active := state.Announcing && (state.Places > 0 || state.Sent)

@@ -117,7 +117,8 @@ func expect[T any](t *testing.T, what string, got, want T) {
 }
 
 func TestLimitsOfTheService(t *testing.T) {
-	noRouter, overload := services.Reason{Code: services.CodeNoRouter}, control.Condition{State: checks.Down}
+	noRouter := services.Reason{Code: services.CodeNoRouter}
+	overload := control.Condition{State: checks.Down}
 	for name, tt := range map[string]struct {
 		in   Input
 		want grade
@@ -176,18 +177,28 @@ func TestHoldDownAppliesOnlyBesideAnActiveNode(t *testing.T) {
 		change func(*fixture, *peer)
 		want   grade
 	}{
-		"drained":               {func(_ *fixture, p *peer) { p.Fitness = services.Drained }, heldDown()},
-		"stuck":                 {func(_ *fixture, p *peer) { p.Fitness = services.Stuck }, ready()},
-		"withdrawing":           {func(_ *fixture, p *peer) { p.Announcing = false }, ready()},
-		"not exported":          {func(_ *fixture, p *peer) { p.Places = 0 }, ready()},
-		"route in transit":      {func(_ *fixture, p *peer) { p.Places, p.Sent = 0, true }, heldDown()},
-		"in another election":   {func(f *fixture, _ *peer) { f.v.Model.Conf.Scope = "site" }, ready()},
-		"both just started":     {func(f *fixture, p *peer) { f.v.Node.Started, p.Young = f.v.Now, true }, ready()},
-		"only the peer did":     {func(_ *fixture, p *peer) { p.Young = true }, heldDown()},
-		"only this node did":    {func(f *fixture, _ *peer) { f.v.Node.Started = f.v.Now }, heldDown()},
-		"this node is settling": {func(f *fixture, p *peer) { f.v.Node.Cluster.Certainty, *p = cluster.Settling, peer{} }, heldDown()},
+		"drained":      {func(_ *fixture, p *peer) { p.Fitness = services.Drained }, heldDown()},
+		"stuck":        {func(_ *fixture, p *peer) { p.Fitness = services.Stuck }, ready()},
+		"withdrawing":  {func(_ *fixture, p *peer) { p.Announcing = false }, ready()},
+		"not exported": {func(_ *fixture, p *peer) { p.Places = 0 }, ready()},
+		"route in transit": {func(_ *fixture, p *peer) {
+			p.Places = 0
+			p.Sent = true
+		}, heldDown()},
+		"in another election": {func(f *fixture, _ *peer) { f.v.Model.Conf.Scope = "site" }, ready()},
+		"both just started": {func(f *fixture, p *peer) {
+			f.v.Node.Started = f.v.Now
+			p.Young = true
+		}, ready()},
+		"only the peer did":  {func(_ *fixture, p *peer) { p.Young = true }, heldDown()},
+		"only this node did": {func(f *fixture, _ *peer) { f.v.Node.Started = f.v.Now }, heldDown()},
+		"this node is settling": {func(f *fixture, p *peer) {
+			f.v.Node.Cluster.Certainty = cluster.Settling
+			*p = peer{}
+		}, heldDown()},
 	} {
-		f, state := newFixture(t, "atm"), active(services.Ready)
+		f := newFixture(t, "atm")
+		state := active(services.Ready)
 		tt.change(f, &state)
 		f.says("far", state)
 		expect(t, name, f.update(Input{}), tt.want)
@@ -195,7 +206,8 @@ func TestHoldDownAppliesOnlyBesideAnActiveNode(t *testing.T) {
 }
 
 func TestSiteWithDNSClientsKeepsAnotherInHoldDown(t *testing.T) {
-	f, state := newFixture(t, "web"), active(services.Ready)
+	f := newFixture(t, "web")
+	state := active(services.Ready)
 	state.Young = true
 	f.says("far", state)
 	f.update(Input{})
@@ -264,18 +276,22 @@ func TestHoldDownFollowsACutOff(t *testing.T) {
 		"at a cold start": {time.Second, true, false, ready()},
 		"in a drill":      {time.Second, false, true, ready()},
 	} {
-		f, in := newReady(t, "atm"), Input{Network: evidence.Summary{CutOff: "lost", Propagation: time.Second}}
+		f := newReady(t, "atm")
+		in := Input{Network: evidence.Summary{CutOff: "lost", Propagation: time.Second}}
 		f.update(in)
 		expect(t, name+": cut off", f.CutOff(), true)
 		f.advance(tt.lasts)
-		in.Network.CutOff, in.Network.ColdStarting, in.InDrill = "", tt.coldStart, tt.inDrill
+		in.Network.CutOff = ""
+		in.Network.ColdStarting = tt.coldStart
+		in.InDrill = tt.inDrill
 		expect(t, name, f.update(in), tt.want)
 		expect(t, name+": cut off afterwards", f.CutOff(), false)
 	}
 }
 
 func TestFlappingLinkIsDamped(t *testing.T) {
-	f, demoted := newReady(t, "atm"), Input{Demotion: services.Reason{Code: services.CodeLinkDown}}
+	f := newReady(t, "atm")
+	demoted := Input{Demotion: services.Reason{Code: services.CodeLinkDown}}
 	f.update(demoted)
 	f.update(demoted)
 	expect(t, "after one failure", f.update(Input{}), ready())
@@ -333,7 +349,8 @@ func TestFailingReloadEnds(t *testing.T) {
 func TestUndecidedHoldDownIsPublished(t *testing.T) {
 	f := newFixture(t, "atm")
 	f.says("near", active(services.Ready))
-	f.v.Node.Started, f.v.Node.Cluster.Certainty = f.v.Now, cluster.Settling
+	f.v.Node.Started = f.v.Now
+	f.v.Node.Cluster.Certainty = cluster.Settling
 	f.v.Node.Config().Cluster.SettleTimeout = time.Second
 	expect(t, "while settling", f.Update(&Input{}).Settling, true)
 	f.v.Node.Cluster.Certainty = cluster.Settled

@@ -167,7 +167,8 @@ func (t *transition) coldStartBackup() {
 // failing bounds how long a node whose service is down keeps its route while a healthy node announces.
 // Routers may prefer that route whatever its rank, and then it hides the successor's. Script: failed-hold-bounded.
 func (t *transition) failing() {
-	evidence, limit := &t.in.Evidence, t.in.Settings.DrainTime
+	evidence := &t.in.Evidence
+	limit := t.in.Settings.DrainTime
 	bounded := t.in.Own.Fitness <= services.Out
 	switch {
 	case evidence.drawsTraffic():
@@ -196,7 +197,8 @@ func (t *transition) observe() string {
 		if current.Routes != t.successors.Routes { // a new route must converge first, even on request
 			t.testedAt = t.clock.Now
 		}
-		t.successors, t.successorsSince = current, t.clock.Now
+		t.successors = current
+		t.successorsSince = t.clock.Now
 	}
 	return missing
 }
@@ -220,7 +222,8 @@ func (t *transition) routeIsDead() bool {
 // With BGP, or a route that its own routers do not use yet, that takes an advertisement interval. An IGP is
 // quick, unless it has just flushed an LSA for the VIP. Script: wait-for-delayed-lsa.
 func (t *transition) convergedAt() time.Time {
-	successors, settings := &t.in.Evidence.Successors, &t.in.Settings
+	successors := &t.in.Evidence.Successors
+	settings := &t.in.Settings
 	switch {
 	case !successors.OverIGP || !successors.Accepted:
 		return t.successorsSince.Add(settings.ConvergenceTime)
@@ -272,13 +275,17 @@ func (t *transition) becomeBackup(state State, cause string) {
 }
 
 func (t *transition) block(state State, cause string) {
-	t.cause, t.testedAt = cause, t.clock.Now
+	t.cause = cause
+	t.testedAt = t.clock.Now
 	t.enter(state)
 }
 
 func (t *transition) enter(state State) {
 	if t.State != state {
-		t.State, t.Since, t.guardedVIPs, t.dependents = state, t.clock.Now, nil, nil
+		t.State = state
+		t.Since = t.clock.Now
+		t.guardedVIPs = nil
+		t.dependents = nil
 	}
 }
 
@@ -293,7 +300,8 @@ func (t *transition) action() Action {
 	case Standby:
 		a.Rank = 0
 		if t.in.Election == Failing {
-			a.Degraded, a.Reason = false, t.in.Own.Reason
+			a.Degraded = false
+			a.Reason = t.in.Own.Reason
 		}
 	case AwaitingProof:
 		a.Reason = services.Reason{Code: services.CodeHandover, Evidence: "waiting for proof: " + t.cause}
@@ -313,10 +321,12 @@ func (t *transition) action() Action {
 	// A drained backup beats the stale route only if no other can. Scripts: silent-uplink-of-drained-site, drain-behind-silent-uplink.
 	givesWay := a.Draining && t.in.Evidence.Replacement.Awaited
 	if t.againstStale && t.State == Backup && !givesWay {
-		a.Rank, a.Draining = min(a.Rank, t.in.Evidence.Successors.rankAgainstStale()), false
+		a.Rank = min(a.Rank, t.in.Evidence.Successors.rankAgainstStale())
+		a.Draining = false
 	}
 	if outranks := t.in.Evidence.Replacement.Outranks; t.State == Backup && outranks > 0 { // a draining route could not
-		a.Rank, a.Draining = max(min(a.Rank, 1), a.Rank-outranks), false
+		a.Rank = max(min(a.Rank, 1), a.Rank-outranks)
+		a.Draining = false
 	}
 	return a
 }

@@ -59,7 +59,10 @@ func coldStartLoss(in *Input) {
 	probes(VIP{Lost: true})(in)
 	in.Evidence.Loss = Loss{VIP: vip, ColdStart: true}
 }
-func down(in *Input) { in.Election, in.Own.Fitness = Failing, services.Out }
+func down(in *Input) {
+	in.Election = Failing
+	in.Own.Fitness = services.Out
+}
 func request(in *Input) {
 	in.Requests = Requests{Move: start.Add(time.Hour), Withdrawal: start.Add(time.Hour)}
 }
@@ -157,7 +160,8 @@ func TestTransitionTable(t *testing.T) {
 	for _, class := range classes {
 		table += "| " + class.name + " |"
 		for _, from := range allStates {
-			m, now := reach(t, from), start.Add(time.Hour)
+			m := reach(t, from)
+			now := start.Add(time.Hour)
 			cell := "·"
 			if _, states := run(m, class.in, now, func(State) bool { return true }); states != nil {
 				if cell = letters[states[0]]; !changesAtOnce(t, m, class.in, now) {
@@ -211,7 +215,10 @@ func TestStatesKeepTheirReleasedNames(t *testing.T) {
 func TestDeadlines(t *testing.T) {
 	igp := func(in *Input) { in.Evidence.Successors.OverIGP = true }
 	now := start.Add(time.Hour)
-	brake := func(in *Input) { in.Proposed.Reason.Code, in.Evidence.HealthyRouteSince = services.CodeBrake, start }
+	brake := func(in *Input) {
+		in.Proposed.Reason.Code = services.CodeBrake
+		in.Evidence.HealthyRouteSince = start
+	}
 	for name, tt := range map[string]struct {
 		from State
 		in   *Input
@@ -233,7 +240,10 @@ func TestDeadlines(t *testing.T) {
 			Standby, input(loss, func(in *Input) { in.Evidence.Loss.Position = 1 }), 500 * time.Millisecond,
 		},
 		"a standby that may not step in": {
-			Standby, input(loss, func(in *Input) { in.Evidence.Loss.Position, in.Own.MayBackUp = 1, false }), 0,
+			Standby, input(loss, func(in *Input) {
+				in.Evidence.Loss.Position = 1
+				in.Own.MayBackUp = false
+			}), 0,
 		},
 		"a failed node that draws traffic":     {AwaitingSuccessor, input(down), time.Second},
 		"a failed node that draws none":        {AwaitingSuccessor, input(down, unprobed), 2 * time.Second},

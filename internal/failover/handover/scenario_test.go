@@ -44,8 +44,10 @@ func TestAction(t *testing.T) {
 	marked := func(in *Input) { in.Proposed.Draining = true }
 	outranks := func(n int) func(*Input) { return func(in *Input) { in.Evidence.Replacement.Outranks = n } }
 	kept := func(in *Input) {
-		in.Proposed, in.Own.Reason.Evidence = Action{Rank: 4, Degraded: true, Reason: services.Reason{Evidence: "kept"}}, "down"
-		in.Evidence.HealthyRouteSince, in.Settings.DrainTime = start, 0
+		in.Proposed = Action{Rank: 4, Degraded: true, Reason: services.Reason{Evidence: "kept"}}
+		in.Own.Reason.Evidence = "down"
+		in.Evidence.HealthyRouteSince = start
+		in.Settings.DrainTime = 0
 	}
 	for name, tt := range map[string]struct {
 		from State
@@ -112,7 +114,8 @@ func TestScenarios(t *testing.T) {
 		"… and is accepted again":              {Blocked, []*Input{input(unaccepted), input()}, Guarded},
 		"the cold-start VIP is answered":       {ColdStartBackup, []*Input{input(probes(VIP{Answered: true}))}, Standby},
 	} {
-		m, now := reach(t, tt.from), start.Add(time.Hour)
+		m := reach(t, tt.from)
+		now := start.Add(time.Hour)
 		for _, in := range tt.inputs {
 			for end := now.Add(time.Minute); m.State == tt.from && now.Before(end); now = now.Add(time.Second) {
 				m, _, _ = Next(m, in, now)

@@ -46,14 +46,20 @@ func NewChecks(node *view.Node) *Checks {
 
 // Configure follows a new model. Checks and links that the old one had keep their state.
 func (c *Checks) Configure() {
-	m, oldChecks, oldLinks := c.node.Model, c.byID, c.links
+	m := c.node.Model
+	oldChecks := c.byID
+	oldLinks := c.links
 	c.byID = make(map[string]*check, len(m.Specs))
 	for i := range m.Specs {
-		spec, current := &m.Specs[i], &check{name: m.Specs[i].Name}
+		spec := &m.Specs[i]
+		current := &check{name: m.Specs[i].Name}
 		current.period = spec.Timing.FastInterval + spec.Timing.Jitter + spec.Timing.Timeout
 		if old := oldChecks[spec.ID]; old != nil {
-			current.Check, current.changed, current.lastGood = old.Check, old.changed, old.lastGood
-			current.onset, current.timedOut = old.onset, old.timedOut
+			current.Check = old.Check
+			current.changed = old.changed
+			current.lastGood = old.lastGood
+			current.onset = old.onset
+			current.timedOut = old.timedOut
 		} else if spec.Passive { // a passive check sends no event until it has seen traffic
 			current.Check = status.Check{State: checks.Abstains, Detail: "no evidence yet"}
 		}
@@ -86,8 +92,11 @@ func (c *Checks) Apply(event checks.Event) []string {
 	if current == nil {
 		return nil
 	}
-	current.Check, current.changed, current.lastGood = status.CheckOf(event), event.At, event.LastGood
-	current.onset, current.timedOut = event.Onset, event.Result.Cause == checks.CauseTimeout
+	current.Check = status.CheckOf(event)
+	current.changed = event.At
+	current.lastGood = event.LastGood
+	current.onset = event.Onset
+	current.timedOut = event.Result.Cause == checks.CauseTimeout
 	return current.users
 }
 
@@ -108,7 +117,8 @@ func (c *Checks) member(id string) checks.Member {
 // demoted the node recovers, nothing else would start a hold-down, so holdDown asks for one.
 func (c *Checks) UpdateLinks(affected func(service string, holdDown bool)) {
 	for _, link := range c.node.Model.Links {
-		name, effect := link.Conf.Name, link.Conf.Effect
+		name := link.Conf.Name
+		effect := link.Conf.Effect
 		old := c.links[name]
 		outcome := link.Judge(c.linkCompositions[name], c.member)
 		current := control.Condition{State: outcome.State, Since: old.Since, Detail: outcome.Detail}
@@ -134,7 +144,8 @@ func (c *Checks) UpdateOverload() (changed bool) {
 	if c.node.Model.Overload == "" {
 		return false
 	}
-	current, old := c.judgeOverload(), c.overload
+	current := c.judgeOverload()
+	old := c.overload
 	c.overload = control.Condition{State: current.State, Since: old.Since, Detail: current.Detail}
 	if current.State != old.State {
 		c.overload.Since = c.node.Now

@@ -79,7 +79,8 @@ func newFixture(t *testing.T, serviceKeys, topLevelKeys string) *fixture {
 
 func (f *fixture) reload(serviceKeys, topLevelKeys string) {
 	m := newModel(f.t, serviceKeys, topLevelKeys)
-	f.v.Node.Model, f.v.Model = m, m.Services[0]
+	f.v.Node.Model = m
+	f.v.Model = m.Services[0]
 	f.all.Configure()
 	f.Configure()
 }
@@ -192,7 +193,8 @@ func TestForecastSaysWhyANewModelWouldBeDown(t *testing.T) {
 		"uplink": "link uplink is down: refused",
 		"soft":   "", "spare": "", "bgp-up": "",
 	} {
-		f, next := newFixture(t, oneCheck, ""), newModel(t, `check: db`, "")
+		f := newFixture(t, oneCheck, "")
+		next := newModel(t, `check: db`, "")
 		id := idsOf(t, next, failing)[0]
 		probed := map[string]checks.Member{id: {ID: id, State: checks.Down, Why: "refused"}}
 		expect(t, failing, f.all.Forecast(next, next.Services[0], probed), want)

@@ -72,7 +72,8 @@ func (f *fixture) reloadText(text string) string {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	f.v.Node.Model, f.v.Model = m, m.Services[0]
+	f.v.Node.Model = m
+	f.v.Model = m.Services[0]
 	f.all.Configure()
 	f.Configure()
 	return config.Text(cfg)

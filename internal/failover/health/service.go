@@ -50,8 +50,10 @@ func (s *Service) Configure() {
 		}
 		return c
 	}
-	conf, old := s.view.Model, s.groupChecks
-	s.composition, s.groupChecks = inherit(checks.NewComposition(conf.Term, conf.Pool), s.composition), nil
+	conf := s.view.Model
+	old := s.groupChecks
+	s.composition = inherit(checks.NewComposition(conf.Term, conf.Pool), s.composition)
+	s.groupChecks = nil
 	for _, check := range conf.GroupChecks {
 		if s.groupChecks == nil {
 			s.groupChecks = map[string]*checks.Composition{}
@@ -73,7 +75,8 @@ func (s *Service) Configure() {
 
 // Update evaluates the service. It is due after a change of a check, and at Outcome.Next.
 func (s *Service) Update() Result {
-	conf, node := s.view.Model, s.view.Node
+	conf := s.view.Model
+	node := s.view.Node
 	s.Outcome = s.composition.Judge(func(check string, server int) checks.Member {
 		return s.checks.member(conf.Check(check, server))
 	}, node.Now)
@@ -81,7 +84,8 @@ func (s *Service) Update() Result {
 
 	health, code := healthOf(conf.Conf, &s.Outcome)
 	if known := s.updatePenalty(); !known && health != services.HealthDown {
-		health, code = services.HealthUnknown, services.CodeNotChecked
+		health = services.HealthUnknown
+		code = services.CodeNotChecked
 	}
 	node.TrackSince(&s.DegradedSince, s.Outcome.Degraded)
 	r := Result{Health: health, Reason: services.Reason{Code: code, Evidence: s.Outcome.Detail}, depends: s.Outcome.Blame}
@@ -95,13 +99,15 @@ func (s *Service) Update() Result {
 	if group := s.updateGroupChecks(); group.Health < r.Health {
 		r = group
 	}
-	s.Outcome.Blame, r.GroupRecovered = r.depends, hadFaults && s.GroupFaults == nil
+	s.Outcome.Blame = r.depends
+	r.GroupRecovered = hadFaults && s.GroupFaults == nil
 	return r
 }
 
 // updatePenalty reports whether all those checks have a result. Their failure shows as a degraded service.
 func (s *Service) updatePenalty() (known bool) {
-	s.Penalty, known = 0, true
+	s.Penalty = 0
+	known = true
 	for _, p := range s.view.Model.Penalties {
 		switch check := s.judgePenalty(p); {
 		case check.State == checks.Down && p.Weight > 0:
@@ -187,7 +193,9 @@ func (s *Service) LastGood() time.Time {
 
 // updateGroupChecks returns the most that the checks of the service's groups allow.
 func (s *Service) updateGroupChecks() Result {
-	worst, old, now := Result{Health: services.HealthUp}, s.GroupFaults, s.view.Node.Now
+	worst := Result{Health: services.HealthUp}
+	old := s.GroupFaults
+	now := s.view.Node.Now
 	s.GroupFaults = nil
 	for _, check := range s.view.Model.GroupChecks {
 		name := check.Conf.Name
@@ -229,7 +237,8 @@ func healthOf(conf *config.Service, out *checks.Outcome) (services.Health, servi
 // judgeGroupCheck counts a check without a result as up, so that a passive one needs no traffic first.
 func judgeGroupCheck(check model.GroupCheck, c *checks.Composition, stateOf func(id string) checks.Member, now time.Time) Result {
 	outcome := c.Judge(func(name string, _ int) checks.Member { return stateOf(check.IDs[name]) }, now)
-	health, detail := services.HealthLimited, outcome.Detail
+	health := services.HealthLimited
+	detail := outcome.Detail
 	switch slow := degradedCheck(check, stateOf); {
 	case outcome.State == checks.Down && !outcome.Maintenance && check.Conf.Effect == model.EffectDown:
 		health = services.HealthDown

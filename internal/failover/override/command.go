@@ -39,8 +39,10 @@ func storedParts(m *model.Model, kind string, subject services.Subject, stored [
 		return nil, nil
 	}
 	for _, s := range m.Deciding(nil) {
-		part, whole := subject, subject
-		part.Name, whole.Name = s.Name, s.PartOf
+		part := subject
+		whole := subject
+		part.Name = s.Name
+		whole.Name = s.PartOf
 		switch {
 		case s.PartOf == s.Name:
 		case whole == subject && isStored(stored, kind, part):
@@ -77,7 +79,9 @@ func requirePinTarget(m *model.Model, subject, target services.Subject) error {
 }
 
 func requireCandidate(m *model.Model, s services.Service, target services.Subject) error {
-	name, order, site := cmp.Or(s.PartOf, s.Name), strings.Join(s.Order, ", "), target.Name
+	name := cmp.Or(s.PartOf, s.Name)
+	order := strings.Join(s.Order, ", ")
+	site := target.Name
 	if target.Kind == services.SubjectNode {
 		node, configured := m.Config.Node(target.Name)
 		if !configured || !slices.Contains(s.Order, target.Name) {
@@ -106,9 +110,11 @@ func RequireCapability(members *cluster.View, i control.Intent) error {
 	case i.Clear:
 		return nil
 	case toSite || services.ParseSubject(i.Subject).Kind == services.SubjectGroup:
-		capability, needs = cluster.CapabilityGroups, "groups and site targets need"
+		capability = cluster.CapabilityGroups
+		needs = "groups and site targets need"
 	case i.Kind == ForgetPaths:
-		capability, needs = cluster.CapabilityForgetPaths, "forget-paths needs"
+		capability = cluster.CapabilityForgetPaths
+		needs = "forget-paths needs"
 	default:
 		return nil
 	}

@@ -90,7 +90,8 @@ func TestResolveValidatesSubjectAndTarget(t *testing.T) {
 }
 
 func TestOverrideOfARemovedSubjectCanBeCleared(t *testing.T) {
-	m, stored := threeSites(t), []cluster.Intent{{Kind: Drain, Subject: "node:gone"}, {Kind: Pin, Subject: "service:old"}}
+	m := threeSites(t)
+	stored := []cluster.Intent{{Kind: Drain, Subject: "node:gone"}, {Kind: Pin, Subject: "service:old"}}
 	for subject, want := range map[string]string{"node:gone": "", "service:old": `there is no service "old"`} {
 		_, err := Resolve(m, control.Intent{Kind: Drain, Subject: subject, Clear: true}, stored)
 		if got := refusal(t, err); got != want {

@@ -65,7 +65,8 @@ func TestIntentsOfParts(t *testing.T) {
 			map[string]string{"atm-ipv4": "a", "atm-ipv6": "b"}},
 	} {
 		for range 2 {
-			drained, pins := []string{}, map[string]string{}
+			drained := []string{}
+			pins := map[string]string{}
 			for _, w := range Expand(inParts(t), tt.asked...) {
 				if w.Kind == services.Pin {
 					pins[w.Service] = w.Node

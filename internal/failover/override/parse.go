@@ -38,9 +38,11 @@ func parse(m *model.Model, kind string, subject services.Subject, target string)
 		means = pinTo(services.ParseTarget(target))
 		takes = []services.SubjectKind{services.SubjectSite, services.SubjectService, services.SubjectGroup}
 	case Failback:
-		means.Kind, takes = services.Failback, []services.SubjectKind{services.SubjectCluster, services.SubjectService, services.SubjectGroup}
+		means.Kind = services.Failback
+		takes = []services.SubjectKind{services.SubjectCluster, services.SubjectService, services.SubjectGroup}
 	case Freeze, ForgetPaths:
-		means.Kind, takes = services.Freeze, []services.SubjectKind{services.SubjectCluster}
+		means.Kind = services.Freeze
+		takes = []services.SubjectKind{services.SubjectCluster}
 	}
 	if !slices.Contains(takes, subject.Kind) || subject.OnNode && kind != Drain {
 		return nil, Refuse("%s of %q is not known", kind, subject)
@@ -114,7 +116,8 @@ func Expand(m *model.Model, all ...cluster.Intent) []services.Intent {
 			each.Clock = stored.Clock
 			ofParent := subject.Kind == services.SubjectService && subject.Name != each.Service
 			if stored.Kind == Shift {
-				each.Kind, each.Schedule = services.Shift, stored.Schedule
+				each.Kind = services.Shift
+				each.Schedule = stored.Schedule
 			} else if stored.Kind == Pin && ofParent && isStored(all, Pin, services.Subject{Kind: subject.Kind, Name: each.Service}) {
 				continue
 			}

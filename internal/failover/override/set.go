@@ -92,11 +92,14 @@ func (a *Applied) Take(s *view.Service) (r Requests) {
 		}
 		moves := each.Kind != services.Freeze && each.Kind != services.Drain || drainsNode(each, s.Node, s.Name)
 		if moves && each.Clock > a.move {
-			a.move, r.Move, r.Withdrawal = each.Clock, true, each.Kind != services.Pin
+			a.move = each.Clock
+			r.Move = true
+			r.Withdrawal = each.Kind != services.Pin
 		}
 		switch {
 		case each.Kind == services.Failback && each.Clock > a.failback:
-			r.Failback, r.failbackClock = true, max(r.failbackClock, each.Clock)
+			r.Failback = true
+			r.failbackClock = max(r.failbackClock, each.Clock)
 		case each.Kind == services.Pin && each.Clock > a.pin:
 			a.pin = each.Clock
 			for _, n := range s.Node.Model.Nodes {

@@ -54,7 +54,8 @@ services:
 }
 
 func TestEndedShiftIsIgnoredUntilTheClusterClearsIt(t *testing.T) {
-	node, set := &view.Node{Model: threeSites(t)}, new(Set)
+	node := &view.Node{Model: threeSites(t)}
+	set := new(Set)
 	stored := []cluster.Intent{{Kind: Shift, Subject: "group:pay", Arg: "b1", Clock: 1}, {Kind: Drain, Subject: "node:c1", Clock: 2}}
 	node.Cluster.Intents = stored
 	all := set.Refresh(node)
@@ -74,7 +75,8 @@ func TestEndedShiftIsIgnoredUntilTheClusterClearsIt(t *testing.T) {
 }
 
 func TestOverrideAsksOnce(t *testing.T) {
-	node, exported := &view.Node{Model: threeSites(t)}, cmpopts.IgnoreUnexported(Requests{})
+	node := &view.Node{Model: threeSites(t)}
+	exported := cmpopts.IgnoreUnexported(Requests{})
 	for name, tt := range map[string]struct {
 		override services.Intent
 		want     Requests
@@ -87,7 +89,8 @@ func TestOverrideAsksOnce(t *testing.T) {
 	} {
 		tt.override.Clock = 1
 		node.Overrides = []services.Intent{{Kind: services.Failback, Service: "pos", Clock: 2}, tt.override}
-		applied, atm := new(Applied), &view.Service{Node: node, Name: "atm"}
+		applied := new(Applied)
+		atm := &view.Service{Node: node, Name: "atm"}
 		got := applied.Take(atm)
 		if diff := cmp.Diff(tt.want, got, exported); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)

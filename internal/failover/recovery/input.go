@@ -79,7 +79,9 @@ func (t Tally) isWorseThan(before Tally) bool {
 // ConfirmFault records that this node fails its own clients, which needs no further proof.
 func (e *Evidence) ConfirmFault(fault Fault, now time.Time) {
 	fault.CertainAt = now
-	e.Fault, e.Dark, e.Works = fault, true, false
+	e.Fault = fault
+	e.Dark = true
+	e.Works = false
 }
 
 // Fault is a confirmed loss that this node's route may cause. Its zero value is none.

@@ -59,13 +59,28 @@ func input(changes ...change) *Input {
 	return in
 }
 
-func served(in *Input)      { in.Works, in.Served, in.SiteServed = true, 2, 1 }
-func nobody(in *Input)      { in.Dark, in.DarkHere, in.Fault = true, true, Fault{Reason: "lost"} }
-func onlyOthers(in *Input)  { nobody(in); in.Served = 1 }
-func certain(in *Input)     { in.Fault.Arrived, in.Fault.CertainAt = true, start }
+func served(in *Input) {
+	in.Works = true
+	in.Served = 2
+	in.SiteServed = 1
+}
+func nobody(in *Input) {
+	in.Dark = true
+	in.DarkHere = true
+	in.Fault = Fault{Reason: "lost"}
+}
+func onlyOthers(in *Input) { nobody(in); in.Served = 1 }
+func certain(in *Input) {
+	in.Fault.Arrived = true
+	in.Fault.CertainAt = start
+}
 func reachedHere(in *Input) { in.Reached = true }
 func unreached(in *Input) {
-	in.Dark, in.Served, in.SiteServed, in.Unreached, in.ConvergedAt = true, 1, 1, "unreached", start
+	in.Dark = true
+	in.Served = 1
+	in.SiteServed = 1
+	in.Unreached = "unreached"
+	in.ConvergedAt = start
 }
 
 func peer(p Peer) change { return func(in *Input) { in.Peers = append(in.Peers, p) } }
@@ -130,13 +145,15 @@ func describe(old, next *Machine, action Action) string {
 // firstChange lets time pass until a transition does something, and returns what, when, and the machine afterwards.
 func firstChange(from state, in *Input) (what string, after time.Duration, m Machine) {
 	current := *in
-	current.Role, m = from.role, from.machine
+	current.Role = from.role
+	m = from.machine
 	for now := start; !now.IsZero(); {
 		next, action, deadline := Next(m, &current, now)
 		if what = describe(&m, &next, action); what != "" {
 			return what, now.Sub(start), next
 		}
-		m, now = next, deadline
+		m = next
+		now = deadline
 	}
 	return "", 0, m
 }
@@ -187,11 +204,22 @@ func TestFirstChange(t *testing.T) {
 	const round = timing.RoundBackoff
 	inRound := func(n int) func(*Machine) { return func(m *Machine) { m.Attempt.Round = n } }
 	linkWorked := func(m *Machine) { m.linkWorked = true }
-	arrived, harmful := func(m *Machine) { m.StepDown.Arrived = true }, func(m *Machine) { m.harmful = true }
-	serves := func(ports int) change { return func(in *Input) { in.Served, in.SiteServed = ports, ports } }
-	second, delivered := func(in *Input) { in.Place = 1 }, func(in *Input) { in.Delivered = true }
+	arrived := func(m *Machine) { m.StepDown.Arrived = true }
+	harmful := func(m *Machine) { m.harmful = true }
+	serves := func(ports int) change {
+		return func(in *Input) {
+			in.Served = ports
+			in.SiteServed = ports
+		}
+	}
+	second := func(in *Input) { in.Place = 1 }
+	delivered := func(in *Input) { in.Delivered = true }
 	unheard := func(in *Input) { in.Unheard = true }
-	triedNeighbour := func(p Peer) change { p.Tried, p.MayBackUp = true, true; return peer(p) }
+	triedNeighbour := func(p Peer) change {
+		p.Tried = true
+		p.MayBackUp = true
+		return peer(p)
+	}
 	for name, tt := range map[string]struct {
 		from state
 		in   *Input
@@ -291,7 +319,10 @@ func TestFaultOfEveryNodeCountsAgainstNone(t *testing.T) {
 }
 
 func TestTurnStartsAgainWhenTheQueueMoves(t *testing.T) {
-	in := input(onlyOthers, func(in *Input) { in.Role, in.Ahead = Standby, 3 })
+	in := input(onlyOthers, func(in *Input) {
+		in.Role = Standby
+		in.Ahead = 3
+	})
 	m, _, _ := Next(Machine{}, in, start)
 	in.Ahead = 1
 	later := start.Add(time.Second)
@@ -304,7 +335,10 @@ func TestTurnStartsAgainWhenTheQueueMoves(t *testing.T) {
 
 func TestRetryIsNotJudgedByTheEvidenceOfTheLastAttempt(t *testing.T) {
 	for name, role := range map[string]Role{"it still hands over": Leaving, "it is the last resort": Active} {
-		asked := input(nobody, certain, fitPeer, func(in *Input) { in.Role, in.Retry = role, true })
+		asked := input(nobody, certain, fitPeer, func(in *Input) {
+			in.Role = role
+			in.Retry = true
+		})
 		m, _, _ := Next(steppedDown(triedOnce), asked, start)
 		if what, after, _ := firstChange(state{Active, m}, input(nobody, certain, fitPeer)); what != "step down" || after != lossTime {
 			t.Errorf("%s: %q after %v, want a step-down after %v", name, what, after, lossTime)

@@ -26,11 +26,14 @@ func (s *Service) updateChain(paused func(*cluster.NodeView) bool) {
 		}
 	}
 	if !slices.Equal(awaited, f.awaited[s.view.Name]) {
-		f.awaited[s.view.Name], f.changed = awaited, true
+		f.awaited[s.view.Name] = awaited
+		f.changed = true
 	}
 	slices.Sort(s.chain)
 	if !f.synced || !slices.Equal(s.chain, f.chains[s.view.Name]) {
-		f.chains[s.view.Name], f.synced, f.changed = s.chain, true, true
+		f.chains[s.view.Name] = s.chain
+		f.synced = true
+		f.changed = true
 	}
 }
 
@@ -42,7 +45,8 @@ func (s *Service) isChainMember(peer *cluster.NodeView) bool {
 	if peer.State == nil || role == cluster.ChainStarting {
 		member = slices.Contains(s.host.chains[s.view.Name], peer.Name)
 	}
-	alive, since := peer.Liveness == cluster.Alive, s.peerRetainsSince[peer.Name]
+	alive := peer.Liveness == cluster.Alive
+	since := s.peerRetainsSince[peer.Name]
 	s.view.TrackSince(&since, member && (!alive || role == cluster.ChainRetaining))
 	s.peerRetainsSince[peer.Name] = since
 	return member && (alive || !s.view.Elapsed(since, s.view.Model.Conf.RetentionLimit()))

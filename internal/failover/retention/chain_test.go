@@ -93,24 +93,28 @@ func TestConfigure(t *testing.T) {
 	f.v.Model.Conf.KeepConnections = false
 	expect(t, "switched off", effects(), Chains{})
 	expect(t, "still off", effects(), nil)
-	f.v.Model.Conf.KeepConnections, f.v.Node.Model.Nodes = true, f.v.Node.Model.Nodes[1:2]
+	f.v.Model.Conf.KeepConnections = true
+	f.v.Node.Model.Nodes = f.v.Node.Model.Nodes[1:2]
 	expect(t, "a single node", effects(), nil)
 }
 
 func TestAddedServiceStartsFromTheLastObservation(t *testing.T) {
 	f := newFixture(nil)
 	f.count(3)
-	plain, web := *f.v, *f.v
+	plain := *f.v
+	web := *f.v
 	conf := *f.v.Model.Conf
 	conf.KeepConnections = false
-	plain.Model, web.Name = &model.Service{Conf: &conf}, "web"
+	plain.Model = &model.Service{Conf: &conf}
+	web.Name = "web"
 	f.forwarding.Configure(slices.Values([]*view.Service{&plain, &web}))
 	connections, _ := f.forwarding.Service("web").Status()
 	expect(t, "connections", connections, 3)
 }
 
 func TestObservationAffectsAServiceOnlyIfItMatters(t *testing.T) {
-	f, atm := newFixture(nil), []string{"atm"}
+	f := newFixture(nil)
+	atm := []string{"atm"}
 	f.adjust(announce.Announce)
 	expect(t, "first count", f.count(1), atm)
 	expect(t, "new count of an active node", f.count(2), nil)
@@ -174,7 +178,8 @@ func TestFirstRouteWaitsForMutualForwarding(t *testing.T) {
 		"a previous run's route":  {func(f *fixture) { f.in.HasRoute = true }, false},
 		"a backup route":          {func(f *fixture) { f.in.Plan.Verdict = services.Hold }, false},
 	} {
-		f, want := newElected(), model.RouteAction{Action: announce.Announce}
+		f := newElected()
+		want := model.RouteAction{Action: announce.Announce}
 		if tt.change(f); tt.waits {
 			want = model.RouteAction{Action: announce.Withdraw, Prebind: true, Retain: true}
 		}

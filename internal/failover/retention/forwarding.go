@@ -41,7 +41,8 @@ func NewForwarding(stored Chains) *Forwarding { return &Forwarding{chains: store
 
 // Configure follows a new model, of which all are the services that this node is a candidate for.
 func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
-	oldChains, oldServices := f.chains, f.services
+	oldChains := f.chains
+	oldServices := f.services
 	f.chains, f.awaited, f.services = Chains{}, Chains{}, map[string]*Service{}
 	for v := range all {
 		if !v.Model.Conf.KeepConnections || !v.Node.Clustered() {
@@ -53,7 +54,8 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 		}
 		maps.DeleteFunc(s.peerRetainsSince, func(node string, _ time.Time) bool { return !v.Node.IsConfigured(node) })
 		s.readObservation()
-		f.chains[v.Name], f.services[v.Name] = oldChains[v.Name], s
+		f.chains[v.Name] = oldChains[v.Name]
+		f.services[v.Name] = s
 	}
 	switchedOff := len(oldChains) > 0 && len(f.chains) == 0
 	f.changed = f.changed || switchedOff || f.synced && len(f.chains) > 0
@@ -85,7 +87,9 @@ func (f *Forwarding) TakeEffects() (changed Chains, awaited []string, recount bo
 		slices.Sort(awaited)
 		awaited = slices.Compact(awaited)
 	}
-	recount, f.changed, f.recount = f.recount, false, false
+	recount = f.recount
+	f.changed = false
+	f.recount = false
 	return changed, awaited, recount
 }
 

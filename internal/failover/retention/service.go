@@ -55,7 +55,9 @@ func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	s.view.TrackSince(&s.withdrawnAt, route.Action != announce.Announce && !in.HasRoute)
 	if role := s.nextRole(route.Action, in); role != s.role {
 		s.recordRole(role)
-		s.role, s.since, s.publishedAt = role, s.view.Now, time.Time{}
+		s.role = role
+		s.since = s.view.Now
+		s.publishedAt = time.Time{}
 		s.view.Recheck()
 	}
 	// A retaining node confirms that it has no connections before it says so, or leaves the chain.
@@ -63,7 +65,8 @@ func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	s.host.recount = s.host.recount || s.awaitsCount && !s.withdrawnAt.IsZero()
 	s.refreshPublishedCount()
 	if s.awaitsChain(in) && route.Action == announce.Announce {
-		route.Action, route.Prebind = announce.Withdraw, true
+		route.Action = announce.Withdraw
+		route.Prebind = true
 	}
 	route.Retain = route.Action != announce.Announce && s.role != cluster.ChainStandby
 	return route
@@ -123,11 +126,15 @@ func (s *Service) countIsStale() bool {
 
 // readObservation summarises the forwarder's last state over the VIPs of the service.
 func (s *Service) readObservation() {
-	seen, vips := &s.host.observed, s.view.VIPs()
-	s.connections, s.counted, s.forwardsTo = 0, true, nil
+	seen := &s.host.observed
+	vips := s.view.VIPs()
+	s.connections = 0
+	s.counted = true
+	s.forwardsTo = nil
 	for _, vip := range vips {
 		count, counted := seen.Connections[vip]
-		s.connections, s.counted = s.connections+count, s.counted && counted
+		s.connections = s.connections + count
+		s.counted = s.counted && counted
 	}
 	for _, node := range seen.Installed[vips[0]] { // the rules of all VIPs change together
 		if node != s.view.Node.Self() {
@@ -143,12 +150,14 @@ func (s *Service) refreshPublishedCount() {
 		s.publishedCount = 0
 	case s.connections == s.publishedCount:
 	case s.connections == 0 || s.publishedCount == 0 || !s.view.Within(s.publishedAt, timing.CountInterval):
-		s.publishedCount, s.publishedAt = s.connections, s.view.Now
+		s.publishedCount = s.connections
+		s.publishedAt = s.view.Now
 	}
 }
 
 func (s *Service) recordRole(next cluster.ChainRole) {
-	level, event := slog.LevelInfo, control.Event{Kind: "connections", Subject: s.view.Name, Service: s.view.Name}
+	level := slog.LevelInfo
+	event := control.Event{Kind: "connections", Subject: s.view.Name, Service: s.view.Name}
 	switch {
 	case next == cluster.ChainRetaining && s.connections > 0:
 		event.What, event.Detail = "kept", fmt.Sprintf("%d open, for at most %s", s.connections, s.view.Model.Conf.RetentionLimit())
@@ -158,7 +167,8 @@ func (s *Service) recordRole(next cluster.ChainRole) {
 		level = slog.LevelWarn
 		event.What, event.Detail = "dropped", fmt.Sprintf("%d still open after %s", s.connections, s.view.Now.Sub(s.since).Round(time.Second))
 	default:
-		event.What, event.Detail = "closed", "no connection is left"
+		event.What = "closed"
+		event.Detail = "no connection is left"
 	}
 	s.view.Node.Record(level, event)
 }

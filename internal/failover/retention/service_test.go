@@ -142,7 +142,10 @@ func TestRoleAfterStart(t *testing.T) {
 		"none is left":          {func(f *fixture) { f.count(0) }, cluster.ChainLeaving},
 		"not counted yet":       {func(*fixture) {}, cluster.ChainStarting},
 		"the VIPs are not here": {func(f *fixture) { f.in.Bound = false }, cluster.ChainLeaving},
-		"they are not read yet": {func(f *fixture) { f.in.Bound, f.in.BindingKnown = false, false }, cluster.ChainStarting},
+		"they are not read yet": {func(f *fixture) {
+			f.in.Bound = false
+			f.in.BindingKnown = false
+		}, cluster.ChainStarting},
 		"the peers are unknown": {func(f *fixture) { f.count(0); f.v.Node.Cluster.Certainty = cluster.Settling }, cluster.ChainStarting},
 	} {
 		f := newFixture(nil)
@@ -152,7 +155,8 @@ func TestRoleAfterStart(t *testing.T) {
 }
 
 func TestStartEndsWithoutACount(t *testing.T) {
-	f, wait := newFixture(nil), 2*timing.Ready
+	f := newFixture(nil)
+	wait := 2 * timing.Ready
 	f.roleAfter(0)
 	expect(t, "wake-up", f.v.Deadline(), f.v.Now.Add(wait))
 	expect(t, "outlives the daemon", f.OutlivesDaemon(), true)
@@ -161,7 +165,8 @@ func TestStartEndsWithoutACount(t *testing.T) {
 
 func TestNodeBecomesActiveOnceItHasTheVIPs(t *testing.T) {
 	f := newFixture(nil)
-	f.in.Bound, f.in.BindingKnown = false, false
+	f.in.Bound = false
+	f.in.BindingKnown = false
 	expect(t, "route", f.adjust(announce.Announce), model.RouteAction{Action: announce.Announce})
 	expect(t, "in chain and recheck without the VIPs", []bool{f.InChain(), f.v.TakeRecheck()}, []bool{false, false})
 	f.in.Bound = true
@@ -201,7 +206,8 @@ func TestConnectionsAreDroppedAtTheLimit(t *testing.T) {
 
 func TestRetentionEndsWhenTheVIPsAreKnownToBeGone(t *testing.T) {
 	f := newRetaining(3)
-	f.in.Bound, f.in.BindingKnown = false, false
+	f.in.Bound = false
+	f.in.BindingKnown = false
 	expect(t, "not read back", f.roleAfter(0), cluster.ChainRetaining)
 	f.in.BindingKnown = true
 	expect(t, "gone", f.roleAfter(0), cluster.ChainLeaving)

@@ -73,7 +73,8 @@ func TestCheckRefusesAShiftThatCannotWork(t *testing.T) {
 	} {
 		err := Check(node, tt.command, func() services.Inputs {
 			in := services.AllHealthy(node.Model.Nodes, node.Model.Deciding(nil))
-			in.Self, in.Intents = node.Self(), tt.stored
+			in.Self = node.Self()
+			in.Intents = tt.stored
 			return services.SteadyState(in)
 		})
 		if (err != nil) != (tt.refused != "") ||

@@ -68,7 +68,8 @@ func (s *Service) Advance(v *view.Service, in Input) Output {
 	if v.Remote {
 		return out
 	}
-	before, percent := s.progress, 0
+	before := s.progress
+	percent := 0
 	if current := out.Current; current != nil && current.To == v.Node.Self() {
 		recordStep(v, in.Previous.Shift, current)
 		s.timeStep(v, current, in.Announcing && in.Exported)
@@ -76,7 +77,8 @@ func (s *Service) Advance(v *view.Service, in Input) Output {
 			percent = in.Decision.Share
 		}
 	} else {
-		s.progress, s.stepSince = services.ShiftProgress{}, time.Time{}
+		s.progress = services.ShiftProgress{}
+		s.stepSince = time.Time{}
 	}
 	out.Sampling = s.sample(v.VIPs(), percent)
 	if s.progress != before || in.Decision.Share != in.Previous.Share {
@@ -87,7 +89,9 @@ func (s *Service) Advance(v *view.Service, in Input) Output {
 
 // mayCancel keeps a bystander that is starting or isolated from cancelling a shift between healthy nodes.
 func mayCancel(node *view.Node, in Input) bool {
-	old, current, self := in.Previous.Shift, in.Decision.Shift, node.Self()
+	old := in.Previous.Shift
+	current := in.Decision.Shift
+	self := node.Self()
 	tookPart := old != nil && old.Override == current.Override && (old.From == self || old.To == self)
 	return tookPart || current.To == self || node.Settled() && in.Decision.Verdict == services.Announce
 }
@@ -100,10 +104,12 @@ func (s *Service) timeStep(v *view.Service, current *services.TrafficShift, inEf
 	if s.progress.Clock != current.Override.Clock {
 		s.stepSince = time.Time{}
 	}
-	s.progress.Clock, s.progress.Percent = current.Override.Clock, current.Percent
+	s.progress.Clock = current.Override.Clock
+	s.progress.Percent = current.Percent
 	v.TrackSince(&s.stepSince, inEffect && !current.Paused && current.Percent != current.Goal)
 	if v.Elapsed(s.stepSince, schedule.Every) {
-		s.progress.Percent, s.stepSince = schedule.Next(current.Percent), v.Now
+		s.progress.Percent = schedule.Next(current.Percent)
+		s.stepSince = v.Now
 	}
 }
 
@@ -128,7 +134,8 @@ func (s *Service) sample(vips []netip.Prefix, percent int) map[netip.Prefix]int 
 	}
 	sampling := map[netip.Prefix]int{}
 	for _, vip := range vips { // a reload may have reordered them
-		sampling[vip], percent = percent, 0
+		sampling[vip] = percent
+		percent = 0
 	}
 	return sampling
 }

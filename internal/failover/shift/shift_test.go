@@ -54,14 +54,16 @@ func TestWhoMayCancelAShift(t *testing.T) {
 }
 
 func TestIgnoredWeightsAreReportedUntilTheSamplingEnds(t *testing.T) {
-	v, s := newView(), new(Service)
+	v := newView()
+	s := new(Service)
 	plan := &services.Decision{Share: 30, Shift: &services.TrafficShift{From: "a", To: "self", Percent: 30, Goal: 30}}
 	in := Input{Decision: plan, Previous: plan, Announcing: true, Exported: true, PathProbes: true}
 	if s.Advance(v, in); !v.TakeRecheck() || !s.UnsharedSince.IsZero() {
 		t.Errorf("at the first step: %+v", s)
 	}
 	s.ApplySample("self", pathprobe.Sample{Expected: 30, Answered: 400, Own: 200})
-	plan.Shift.Unshared, plan.Share = s.Progress(v, false).Unshared, 40
+	plan.Shift.Unshared = s.Progress(v, false).Unshared
+	plan.Share = 40
 	if s.Advance(v, in); s.UnsharedSince.IsZero() || s.Progress(v, false).Unshared == "" {
 		t.Errorf("at the next step: %+v", s)
 	}

@@ -39,8 +39,10 @@ func TestStandbyOffersTheFirstStepOfARamp(t *testing.T) {
 		"a peer is too old":     {mayReturn: true, ramp: time.Minute, peers: []cluster.NodeView{{Liveness: cluster.Alive}}},
 		"an operator shifts it": {mayReturn: true, ramp: time.Minute, progress: shifted, want: shifted},
 	} {
-		v, s := newView(), Service{progress: tt.progress}
-		v.Model.Conf.Failback.Ramp, v.Node.Cluster.Nodes = tt.ramp, tt.peers
+		v := newView()
+		s := Service{progress: tt.progress}
+		v.Model.Conf.Failback.Ramp = tt.ramp
+		v.Node.Cluster.Nodes = tt.peers
 		if got := s.Progress(v, tt.mayReturn); got != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
 		}
@@ -61,7 +63,9 @@ func TestStepIsTimedOnlyWhileItIsInEffect(t *testing.T) {
 		"another target": {func(in *Input) { in.Decision.Shift.To = "b" }, services.ShiftProgress{}},
 		"cleared":        {func(in *Input) { in.Decision.Shift = nil }, services.ShiftProgress{}},
 	} {
-		v, s, in := newView(), new(Service), asTarget()
+		v := newView()
+		s := new(Service)
+		in := asTarget()
 		s.Advance(v, in)
 		if v.TakeRecheck(); v.Deadline().Sub(v.Now) != time.Minute {
 			t.Fatalf("the step ends at %s", v.Deadline())
@@ -75,7 +79,9 @@ func TestStepIsTimedOnlyWhileItIsInEffect(t *testing.T) {
 }
 
 func TestRampTakesNineEqualSteps(t *testing.T) {
-	v, s, in := newView(), new(Service), asTarget()
+	v := newView()
+	s := new(Service)
+	in := asTarget()
 	v.Model.Conf.Failback.Ramp = 90 * time.Second
 	in.Decision.Shift = &services.TrafficShift{From: "a", To: "self", Percent: 10, Goal: 100, Ramp: true}
 	s.Advance(v, in)
@@ -102,8 +108,11 @@ func TestTargetJournalsEachStepOnce(t *testing.T) {
 		"a new target":   {&services.TrafficShift{To: "b", Percent: 30}, step},
 		"the same step":  {&services.TrafficShift{To: "self", Percent: 30}, nil},
 	} {
-		v, in := newView(), asTarget()
-		v.Name, v.Node.Now, in.Previous.Shift = "atm", v.Now, tt.previous
+		v := newView()
+		in := asTarget()
+		v.Name = "atm"
+		v.Node.Now = v.Now
+		in.Previous.Shift = tt.previous
 		new(Service).Advance(v, in)
 		if diff := cmp.Diff(tt.want, v.Node.Journal); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -113,8 +122,10 @@ func TestTargetJournalsEachStepOnce(t *testing.T) {
 
 func TestChangedShareAsksForAnotherElection(t *testing.T) {
 	for share, want := range map[int]bool{30: false, 70: true} {
-		v, in := newView(), asTarget()
-		in.Decision.Shift.To, in.Decision.Share = "b", share
+		v := newView()
+		in := asTarget()
+		in.Decision.Shift.To = "b"
+		in.Decision.Share = share
 		out := new(Service).Advance(v, in)
 		if got := v.TakeRecheck(); got != want || out.Current != in.Decision.Shift || out.Cancel != nil {
 			t.Errorf("from 30%% to %d%%: recheck %t, %+v", share, got, out)
@@ -123,7 +134,8 @@ func TestChangedShareAsksForAnotherElection(t *testing.T) {
 }
 
 func TestSplitIsSampledOnTheFirstVIP(t *testing.T) {
-	first, second := netip.MustParsePrefix("10.255.0.10/32"), netip.MustParsePrefix("10.255.0.11/32")
+	first := netip.MustParsePrefix("10.255.0.10/32")
+	second := netip.MustParsePrefix("10.255.0.11/32")
 	for name, tt := range map[string]struct {
 		change func(*Input)
 		want   map[netip.Prefix]int
@@ -133,7 +145,9 @@ func TestSplitIsSampledOnTheFirstVIP(t *testing.T) {
 		"no path probes": {func(in *Input) { in.PathProbes = false }, map[netip.Prefix]int{first: 0, second: 0}},
 		"no split":       {func(in *Input) { in.Decision.Shift.Percent = 100 }, map[netip.Prefix]int{first: 0, second: 0}},
 	} {
-		v, s, in := newView(), new(Service), asTarget()
+		v := newView()
+		s := new(Service)
+		in := asTarget()
 		v.Model.Conf.VIPs = []netip.Prefix{first, second}
 		s.Advance(v, in)
 		tt.change(&in)
@@ -145,7 +159,8 @@ func TestSplitIsSampledOnTheFirstVIP(t *testing.T) {
 
 func TestSampleCountsOnlyIfCurrentAndNearlyComplete(t *testing.T) {
 	const deviates = "the routers of self send it 50% of the path probes instead of 30%"
-	v, s := newView(), new(Service)
+	v := newView()
+	s := new(Service)
 	s.Advance(v, asTarget())
 	for _, tt := range []struct {
 		sample   pathprobe.Sample
@@ -165,7 +180,8 @@ func TestSampleCountsOnlyIfCurrentAndNearlyComplete(t *testing.T) {
 
 func TestSourceOfAnEarlierShiftCancelsNoLaterOne(t *testing.T) {
 	in := asTarget()
-	in.Previous.Shift.From, in.Previous.Shift.To = "self", "b"
+	in.Previous.Shift.From = "self"
+	in.Previous.Shift.To = "b"
 	in.Decision.Shift = &services.TrafficShift{To: "b", Ended: "failed", Override: services.Intent{Kind: services.Shift, Clock: 8}}
 	if out := new(Service).Advance(newView(), in); out.Cancel != nil || out.Current != nil {
 		t.Errorf("%+v", out)

@@ -51,7 +51,8 @@ func LinkChanged(name string, w control.Condition) control.Event {
 func LoadChanged(node string, w control.Condition) control.Event {
 	e := control.Event{Time: w.Since, Kind: "node", Subject: node, What: "no longer overloaded", Detail: w.Detail}
 	if w.State == checks.Down {
-		e.What, e.Code = "overloaded", string(services.CodeOverloaded)
+		e.What = "overloaded"
+		e.Code = string(services.CodeOverloaded)
 	}
 	return e
 }
@@ -61,7 +62,8 @@ func NodeChanged(n cluster.NodeView) control.Event {
 	e := control.Event{Time: n.Since, Kind: "node", Subject: n.Name, What: string(n.Liveness)}
 	switch n.Liveness {
 	case cluster.Dead:
-		e.Code, e.Detail = control.AlarmNodeDead, "stopped responding"
+		e.Code = control.AlarmNodeDead
+		e.Detail = "stopped responding"
 		if n.Silent > 0 {
 			e.LastGood = n.Since.Add(-n.Silent)
 		}

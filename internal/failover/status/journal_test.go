@@ -55,7 +55,9 @@ func TestNodeChanged(t *testing.T) {
 			cluster.Dead, time.Second, control.Event{What: "dead", Code: dead, Detail: silent, LastGood: epoch().Add(-time.Second)},
 		},
 	} {
-		tt.want.Time, tt.want.Kind, tt.want.Subject = epoch(), "node", "peer"
+		tt.want.Time = epoch()
+		tt.want.Kind = "node"
+		tt.want.Subject = "peer"
 		peer := cluster.NodeView{Node: cluster.Node{Name: "peer"}, Liveness: tt.liveness, Since: epoch(), Silent: tt.silent}
 		expect(t, name, NodeChanged(peer), tt.want)
 	}

@@ -168,7 +168,8 @@ func TooFew(r *Service, others Routed, now time.Time) *control.Alarm {
 	if r.State.Code == services.CodeRefused { // a rejected node may not see the active nodes; its peers raise the alarm
 		return nil
 	}
-	routed, late := r.InRouters(others), timing.AlarmAfter
+	routed := r.InRouters(others)
+	late := timing.AlarmAfter
 	have := routed.Nodes
 	if have == 0 && !routed.Sent {
 		late = timing.OutageAfter
@@ -180,7 +181,8 @@ func TooFew(r *Service, others Routed, now time.Time) *control.Alarm {
 	for _, c := range r.Plan.Candidates {
 		who = append(who, fmt.Sprintf("%s: %s (%s)", c.Node, c.Fitness.Describe(), c.Reason.Code))
 	}
-	code, detail := control.AlarmNoHolder, "no router has a route of any node: "
+	code := control.AlarmNoHolder
+	detail := "no router has a route of any node: "
 	dnsOnly := r.Model.Conf != nil && r.Model.Conf.DNSOnly()
 	if have > 0 {
 		code, detail = control.AlarmFewHolders, fmt.Sprintf("%d of %d nodes announce it: ", have, r.Plan.Wanted)

@@ -36,7 +36,8 @@ func TestCheckOfDatesABlindCheck(t *testing.T) {
 	e := checks.Event{State: checks.Up, Degraded: true, Maintenance: true, Why: "slow", At: epoch()}
 	want := Check{State: checks.Up, Degraded: true, Maintenance: true, Detail: "slow"}
 	expect(t, "probing", CheckOf(e), want)
-	e.Blind, want.Blind = true, e.At
+	e.Blind = true
+	want.Blind = e.At
 	expect(t, "blind", CheckOf(e), want)
 }
 
@@ -69,10 +70,14 @@ func TestTooFew(t *testing.T) {
 	dnsOutage := func(drill bool) *control.Alarm { return alarm(control.AlarmNoHolder, "no node can serve it", drill) }
 	drill := func(fault services.Code) func(*Service) {
 		return func(s *Service) {
-			s.InDrill, s.Redundancy.Faults = true, []Fault{{Reason: services.Reason{Code: fault}}}
+			s.InDrill = true
+			s.Redundancy.Faults = []Fault{{Reason: services.Reason{Code: fault}}}
 		}
 	}
-	active := func(s *Service) { s.Act.Verdict, s.Exported.Places = services.Announce, 1 }
+	active := func(s *Service) {
+		s.Act.Verdict = services.Announce
+		s.Exported.Places = 1
+	}
 	const long = timing.AlarmAfter
 	for name, tt := range map[string]struct {
 		others Routed
@@ -93,11 +98,15 @@ func TestTooFew(t *testing.T) {
 		"real fault in a drill": {Routed{Nodes: 1}, long, drill(services.CodeCheckDown), few(false)},
 		"outage by a drill":     {Routed{}, long, drill(services.CodeDrill), outage},
 		"DNS only":              {Routed{}, long, func(s *Service) { s.Model.Conf.VIPs = nil }, dnsOutage(false)},
-		"DNS only in a drill":   {Routed{}, long, func(s *Service) { s.Model.Conf.VIPs, s.InDrill = nil, true }, dnsOutage(true)},
+		"DNS only in a drill": {Routed{}, long, func(s *Service) {
+			s.Model.Conf.VIPs = nil
+			s.InDrill = true
+		}, dnsOutage(true)},
 	} {
 		conf := &config.Service{VIPs: []netip.Prefix{netip.MustParsePrefix("10.255.0.10/32")}}
 		s := &Service{Model: &model.Service{Name: "atm", Conf: conf}, Short: epoch()}
-		s.Plan.Wanted, s.Plan.Candidates = 2, []services.Candidate{{Node: "self", Fitness: services.Out, Reason: services.Reason{Code: "down"}}}
+		s.Plan.Wanted = 2
+		s.Plan.Candidates = []services.Candidate{{Node: "self", Fitness: services.Out, Reason: services.Reason{Code: "down"}}}
 		if tt.change != nil {
 			tt.change(s)
 		}

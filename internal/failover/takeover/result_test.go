@@ -35,9 +35,18 @@ func play(steps []step) outcome {
 
 func TestResultAndDeadline(t *testing.T) {
 	const second = time.Second
-	yields := func(in *Input) { in.Stale.Confirmed, in.Stale.Yields = true, true }
-	partition := func(in *Input) { in.Stale.Confirmed, in.Stale.SiteAlive = true, false }
-	steppedDown := func(in *Input) { in.Stale.Confirmed, in.Stale.Silent = true, false }
+	yields := func(in *Input) {
+		in.Stale.Confirmed = true
+		in.Stale.Yields = true
+	}
+	partition := func(in *Input) {
+		in.Stale.Confirmed = true
+		in.Stale.SiteAlive = false
+	}
+	steppedDown := func(in *Input) {
+		in.Stale.Confirmed = true
+		in.Stale.Silent = false
+	}
 	answered := func(in *Input) { in.Stale.Confirmed = false }
 	displacing := outcome{Mode: Displacing, Level: 1, Displaced: "a1", Wait: 10 * second}
 	for name, tt := range map[string]struct {
@@ -66,7 +75,10 @@ func TestResultAndDeadline(t *testing.T) {
 		"… for good if a host answers":     {[]step{{0, partition}, {second / 4, answered}, {time.Minute, unchanged}}, outcome{Concedes: true}},
 		"… until the silent node speaks":   {[]step{{0, partition}, {second, routeGone}}, outcome{}},
 		"… even if its site is heard": {
-			[]step{{0, partition}, {second, func(in *Input) { in.Stale.SiteAlive, in.Stale.Confirmed = true, false }}},
+			[]step{{0, partition}, {second, func(in *Input) {
+				in.Stale.SiteAlive = true
+				in.Stale.Confirmed = false
+			}}},
 			outcome{Concedes: true, Wait: 9 * second},
 		},
 		"concedes nothing while tentative": {
@@ -83,7 +95,8 @@ func TestRankOnlyRouteIsUnselectedUntilProbesReturn(t *testing.T) {
 	in := Input{RankOnly: true, Evidence: Evidence{PeerMissing: true, Stale: Stale{Node: "a1", Silent: true, Probed: true}}}
 	var m Machine
 	var got []bool
-	selected, notSelected := func(in *Input) { in.Selected = true }, func(in *Input) { in.Selected = false }
+	selected := func(in *Input) { in.Selected = true }
+	notSelected := func(in *Input) { in.Selected = false }
 	for _, change := range []func(*Input){unchanged, confirm, selected, notSelected} {
 		change(&in)
 		m, _ = Next(m, &in, time.Unix(1e9, 0))

@@ -187,15 +187,21 @@ func (t *transition) mayDisplace() bool {
 
 func (t *transition) displace() {
 	t.enter(Displacing)
-	t.Unselected, t.AwaitsOtherSites = false, true
-	t.displaced, t.Level = t.in.Stale, t.in.Stale.Level+1
+	t.Unselected = false
+	t.AwaitsOtherSites = true
+	t.displaced = t.in.Stale
+	t.Level = t.in.Stale.Level + 1
 	if t.displaced.Yields {
 		t.From = t.displaced.Node
 	}
 	t.clock.WakeAt(t.since.Add(t.displaced.Lifetime))
 }
 
-func (t *transition) enter(mode Mode) { t.Mode, t.Level, t.since = mode, 0, t.clock.Now }
+func (t *transition) enter(mode Mode) {
+	t.Mode = mode
+	t.Level = 0
+	t.since = t.clock.Now
+}
 
 // IsTentativeStandby reports a tentative route of a node that was a standby before.
 func (m *Machine) IsTentativeStandby() bool { return m.Mode == Tentative && m.LastRank == 0 }

@@ -23,9 +23,12 @@ func TestNext(t *testing.T) {
 		steps []step
 		want  string
 	}{
-		"silent host":             {[]step{{0, unchanged}, {second, confirm}, {9 * second, unchanged}, {second, unchanged}}, "T D1 D1 R"},
-		"the route goes early":    {[]step{{0, confirm}, {second, routeGone}}, "D1 R"},
-		"second loss":             {[]step{{0, func(in *Input) { in.Stale.Confirmed, in.Stale.Level = true, 1 }}}, "D2"},
+		"silent host":          {[]step{{0, unchanged}, {second, confirm}, {9 * second, unchanged}, {second, unchanged}}, "T D1 D1 R"},
+		"the route goes early": {[]step{{0, confirm}, {second, routeGone}}, "D1 R"},
+		"second loss": {[]step{{0, func(in *Input) {
+			in.Stale.Confirmed = true
+			in.Stale.Level = 1
+		}}}, "D2"},
 		"the route outlives it":   {[]step{{0, confirm}, {10 * second, unchanged}, {second, unchanged}, {time.Hour, unchanged}}, "D1 R D1 D1"},
 		"partition":               {[]step{{0, func(in *Input) { in.Stale.SiteAlive = false }}, {second, confirm}}, "T R"},
 		"second rank":             {[]step{{0, func(in *Input) { in.Rank = 1 }}, {second, confirm}}, "T R"},
@@ -34,7 +37,10 @@ func TestNext(t *testing.T) {
 		"no result in time":       {[]step{{0, unchanged}, {4 * second, unchanged}, {second, unchanged}}, "T T R"},
 		"probes never reached it": {[]step{{0, func(in *Input) { in.Stale.Probed = false }}}, "R"},
 		"it returns at rank 0": {[]step{
-			{0, confirm}, {second, func(in *Input) { in.Stale, in.Contending = Stale{}, true }}, {second, func(in *Input) { in.Contending = false }},
+			{0, confirm}, {second, func(in *Input) {
+				in.Stale = Stale{}
+				in.Contending = true
+			}}, {second, func(in *Input) { in.Contending = false }},
 		}, "D1 D1 R"},
 	} {
 		in := Input{LossTime: 2 * second, Evidence: Evidence{

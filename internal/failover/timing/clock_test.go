@@ -19,7 +19,9 @@ func TestTrackSinceKeepsTheStartOfACondition(t *testing.T) {
 }
 
 func TestEarliestAndLatestSkipAZeroTime(t *testing.T) {
-	never, early, late := time.Time{}, time.Unix(1, 0), time.Unix(2, 0)
+	never := time.Time{}
+	early := time.Unix(1, 0)
+	late := time.Unix(2, 0)
 	for _, tt := range []struct{ a, b, earliest, latest time.Time }{
 		{never, never, never, never},
 		{never, early, early, early},

@@ -65,6 +65,7 @@ func (h *timerHeap) Push(x any) {
 func (h *timerHeap) Pop() any {
 	last := len(*h) - 1
 	t := (*h)[last]
-	*h, t.slot = (*h)[:last], 0
+	*h = (*h)[:last]
+	t.slot = 0
 	return t
 }

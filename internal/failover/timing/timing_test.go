@@ -60,10 +60,12 @@ func TestClockKeepsTheEarliestFutureDeadline(t *testing.T) {
 }
 
 func TestQueueFiresInOrder(t *testing.T) {
-	r, start := rand.New(rand.NewPCG(1, 1)), time.Unix(1e9, 0)
+	r := rand.New(rand.NewPCG(1, 1))
+	start := time.Unix(1e9, 0)
 	var q Queue
 	var fired []time.Time
-	timers, due := make([]Timer, 50), make([]time.Time, 50)
+	timers := make([]Timer, 50)
+	due := make([]time.Time, 50)
 	for range 500 {
 		i := r.IntN(len(timers))
 		if due[i] = start.Add(time.Duration(r.IntN(1000))); r.IntN(4) == 0 {

@@ -23,7 +23,8 @@ func newService() *Service {
 	nodes := []config.Node{{Name: "near", Site: "a"}, {Name: "self", Site: "a"}, {Name: "far", Site: "b"}}
 	n := &Node{Clock: timing.At(time.Unix(1e9, 0)), Model: &model.Model{Config: &config.Config{Nodes: nodes}, Self: nodes[1]}}
 	for i := range nodes {
-		name, site := nodes[i].Name, nodes[i].Site
+		name := nodes[i].Name
+		site := nodes[i].Site
 		n.Model.Nodes = append(n.Model.Nodes, services.Node{Name: name, Site: site})
 		n.Cluster.Nodes = append(n.Cluster.Nodes, cluster.NodeView{Node: cluster.Node{Name: name, Site: site}, Liveness: cluster.Alive})
 	}
@@ -133,7 +134,8 @@ func TestLacksQuorum(t *testing.T) {
 
 func TestRecordDatesEventsAndMarksDrills(t *testing.T) {
 	n := newService().Node
-	earlier, drill := n.Now.Add(-time.Second), string(services.CodeDrill)
+	earlier := n.Now.Add(-time.Second)
+	drill := string(services.CodeDrill)
 	n.Record(slog.LevelInfo, control.Event{Time: earlier})
 	n.Record(slog.LevelWarn, control.Event{Code: drill})
 	n.Record(slog.LevelError, control.Event{Drill: true})

@@ -66,7 +66,8 @@ func (s *Socket) Read() (frame Frame, ok bool, err error) {
 		}
 		frame = Frame{Data: s.buf[:n], At: s.packetTime(s.oob[:oobn], time.Now())}
 		if link, ok := from.(*unix.SockaddrLinklayer); ok {
-			frame.Interface, frame.Outgoing = link.Ifindex, link.Pkttype == unix.PACKET_OUTGOING
+			frame.Interface = link.Ifindex
+			frame.Outgoing = link.Pkttype == unix.PACKET_OUTGOING
 		}
 		return frame, true, nil
 	}

@@ -90,14 +90,17 @@ func parseIP(b []byte) (s Packet, length int, ok bool) {
 			return s, 0, false
 		}
 		s.Protocol, s.Data, length = b[9], b[header:], int(binary.BigEndian.Uint16(b[2:]))-header
-		src, dst = netip.AddrFrom4([4]byte(b[12:16])), netip.AddrFrom4([4]byte(b[16:20]))
+		src = netip.AddrFrom4([4]byte(b[12:16]))
+		dst = netip.AddrFrom4([4]byte(b[16:20]))
 	case len(b) >= IPv6Header && b[0]>>4 == 6:
 		s.Protocol, s.Data, length = b[6], b[IPv6Header:], int(binary.BigEndian.Uint16(b[4:]))
-		src, dst = netip.AddrFrom16([16]byte(b[8:24])), netip.AddrFrom16([16]byte(b[24:40]))
+		src = netip.AddrFrom16([16]byte(b[8:24]))
+		dst = netip.AddrFrom16([16]byte(b[24:40]))
 	default:
 		return s, 0, false
 	}
-	s.Src, s.Dst = netip.AddrPortFrom(src, 0), netip.AddrPortFrom(dst, 0)
+	s.Src = netip.AddrPortFrom(src, 0)
+	s.Dst = netip.AddrPortFrom(dst, 0)
 	return s, length, true
 }
 

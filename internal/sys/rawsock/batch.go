@@ -74,7 +74,8 @@ func (b *Batch) Read() (count int, open bool) {
 
 // Datagram returns one of those that were read.
 func (b *Batch) Datagram(i int) Datagram {
-	s, in := &b.slots[i], &b.in[i]
+	s := &b.slots[i]
+	in := &b.in[i]
 	return Datagram{Payload: s.payload[:in.size], Control: s.control[:in.header.Controllen], From: addressOf(&s.from)}
 }
 
@@ -83,7 +84,8 @@ func (b *Batch) ReplyBuffer() []byte { return b.slots[b.replies].answer }
 
 // Reply queues the reply to a datagram, at most one for each.
 func (b *Batch) Reply(i int, payload, control []byte) {
-	to, size := unsafe.Pointer(&b.slots[i].from), uintptr(b.in[i].header.Namelen)
+	to := unsafe.Pointer(&b.slots[i].from)
+	size := uintptr(b.in[i].header.Namelen)
 	b.out[b.replies].header = message(&b.slots[b.replies].outVector, payload, control, to, size)
 	b.replies++
 }

@@ -130,7 +130,8 @@ func message(vector *unix.Iovec, payload, control []byte, address unsafe.Pointer
 }
 
 func addressOf(raw *unix.RawSockaddrAny) netip.AddrPort {
-	v4, v6 := (*unix.RawSockaddrInet4)(unsafe.Pointer(raw)), (*unix.RawSockaddrInet6)(unsafe.Pointer(raw))
+	v4 := (*unix.RawSockaddrInet4)(unsafe.Pointer(raw))
+	v6 := (*unix.RawSockaddrInet6)(unsafe.Pointer(raw))
 	port := binary.BigEndian.Uint16((*[2]byte)(unsafe.Pointer(&v4.Port))[:]) // at the same offset in both
 	switch raw.Addr.Family {
 	case unix.AF_INET:

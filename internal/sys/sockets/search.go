@@ -80,7 +80,8 @@ func SearchDNAT(visit Visit) error {
 	request.AddData(nl.NewRtAttr(statusMask, nl.BEUint32Attr(destinationNAT)))
 	err = search(unix.NETLINK_NETFILTER, func(message []byte) bool {
 		entry := message[min(nl.SizeofNfgenmsg, len(message)):]
-		status, state := Attribute(entry, nl.CTA_STATUS), Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
+		status := Attribute(entry, nl.CTA_STATUS)
+		state := Attribute(entry, nl.CTA_PROTOINFO, nl.CTA_PROTOINFO_TCP, nl.CTA_PROTOINFO_TCP_STATE)
 		if len(status) != 4 || status[3]&destinationNAT == 0 || !slices.Equal(state, []byte{established}) {
 			return visit(netip.Addr{}, netip.Addr{})
 		}
@@ -195,7 +196,8 @@ func MayRedirect() bool {
 		return true
 	}
 	const maxRules = 20_000
-	found, rules := false, 0
+	found := false
+	rules := 0
 	err := search(unix.NETLINK_NETFILTER, func(message []byte) bool {
 		rules++
 		for _, expression := range Attributes(Attribute(message[min(nl.SizeofNfgenmsg, len(message)):], unix.NFTA_RULE_EXPRESSIONS)) {
@@ -273,7 +275,8 @@ func readDump(fd int, buffer []byte, visit func([]byte) bool) (complete bool, er
 		}
 		for rest := buffer[:n]; len(rest) >= unix.NLMSG_HDRLEN; {
 			length := min(max(int(binary.NativeEndian.Uint32(rest)), unix.NLMSG_HDRLEN), len(rest))
-			kind, body := binary.NativeEndian.Uint16(rest[4:]), rest[unix.NLMSG_HDRLEN:length]
+			kind := binary.NativeEndian.Uint16(rest[4:])
+			body := rest[unix.NLMSG_HDRLEN:length]
 			if kind == unix.NLMSG_DONE || kind == unix.NLMSG_ERROR {
 				return true, netlinkError(body)
 			}

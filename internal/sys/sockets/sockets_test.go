@@ -20,7 +20,8 @@ func TestListsListenersAndConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	server, client := netip.MustParseAddrPort(listener.Addr().String()), netip.MustParseAddrPort(conn.LocalAddr().String())
+	server := netip.MustParseAddrPort(listener.Addr().String())
+	client := netip.MustParseAddrPort(conn.LocalAddr().String())
 	var listening, connected bool
 	err = EachTCP(Listening|Connected, func(s Socket) {
 		listening = listening || s.Local == server && s.State == Listening

@@ -72,7 +72,8 @@ func (d *Dir) Put(name string, content []byte, mode os.FileMode) {
 // writes stay queued, and Faults reports the cause until they succeed.
 func (d *Dir) Flush() error {
 	d.mu.Lock()
-	idle, stalled := len(d.pending) == 0, !d.writingSince.IsZero() && time.Since(d.writingSince) >= stallLimit
+	idle := len(d.pending) == 0
+	stalled := !d.writingSince.IsZero() && time.Since(d.writingSince) >= stallLimit
 	d.mu.Unlock()
 	if idle {
 		d.clearFault(d.path)

@@ -99,7 +99,8 @@ func TestLoadRemovesOnlyItsOwnTempFiles(t *testing.T) {
 
 func TestStalledDiskIsAFaultAndBlocksNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, thawed := NewDir(t.TempDir()), make(chan struct{})
+		d := NewDir(t.TempDir())
+		thawed := make(chan struct{})
 		d.replace = func(path string, content []byte, mode os.FileMode, owner *Owner) error {
 			<-thawed
 			return ReplaceFile(path, content, mode, owner)

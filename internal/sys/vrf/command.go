@@ -120,7 +120,9 @@ func (n Name) serveSockets(listener int) {
 //
 //nolint:gosec // the arguments and results of socket(2) are C ints
 func (n Name) answer(listener int, call *notification) response {
-	family, kind, protocol := int(int32(call.args[0])), int(int32(call.args[1])), int(int32(call.args[2]))
+	family := int(int32(call.args[0]))
+	kind := int(int32(call.args[1]))
+	protocol := int(int32(call.args[2]))
 	base := kind &^ (unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK)
 	if family != unix.AF_INET && family != unix.AF_INET6 || base != unix.SOCK_STREAM && base != unix.SOCK_DGRAM {
 		return response{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}

@@ -22,10 +22,12 @@ type subnet struct {
 // ReadLayout takes what it cannot list for the default VRF.
 func ReadLayout() Layout {
 	links, _ := netlink.LinkList() //nolint:errcheck // an interrupted list is still of use
-	devices, l := map[int]Device{}, Layout{byLink: map[int]Device{}}
+	devices := map[int]Device{}
+	l := Layout{byLink: map[int]Device{}}
 	for _, link := range links {
 		if device := deviceOf(link); device.Name != "" {
-			devices[device.Index], l.byLink[device.Index] = device, device
+			devices[device.Index] = device
+			l.byLink[device.Index] = device
 		}
 	}
 	if len(devices) == 0 {

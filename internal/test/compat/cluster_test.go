@@ -69,7 +69,8 @@ func newClusterFrom(t *testing.T, configTemplate string, size int) *testCluster 
 	t.Cleanup(c.vaultServer.Close)
 
 	subnet := fmt.Sprintf("127.%d.%d.", 100+rand.IntN(150), rand.IntN(256))
-	c.subnet, c.router = subnet, netip.MustParseAddr(subnet+"100")
+	c.subnet = subnet
+	c.router = netip.MustParseAddr(subnet + "100")
 	settings := router.Settings{ASN: 65000, Address: c.router, Port: bgpPort}
 	for i := 1; i <= size; i++ {
 		name := fmt.Sprint("n", i)
@@ -148,9 +149,11 @@ func (n *node) request(line string) (code int, body string) {
 	n.t.Helper()
 	words := append(strings.SplitN(line, " ", 4), "")
 	host := net.JoinHostPort(n.Address, webPort)
-	network, address := "unix", n.Dir+"/"+words[0]+".sock"
+	network := "unix"
+	address := n.Dir + "/" + words[0] + ".sock"
 	if words[0] == "web" {
-		network, address = "tcp", host
+		network = "tcp"
+		address = host
 	}
 	client := http.Client{Timeout: timeout, Transport: &http.Transport{
 		DisableKeepAlives: true,

@@ -86,7 +86,8 @@ func (w schemaWalker) walk(key string, s *schema, parents []*schema) {
 		if key = "check"; w.facts[key] {
 			return
 		}
-		w.facts[key], parents = true, nil
+		w.facts[key] = true
+		parents = nil
 	}
 	if s.Type != nil {
 		w.facts.addf("%s %v", key, s.Type)

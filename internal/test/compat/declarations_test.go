@@ -84,7 +84,8 @@ func TestJSONStructs(t *testing.T) {
 		}
 		for _, line := range readLines(t, file) {
 			words := strings.Fields(line)
-			name, want := words[0], words[1:]
+			name := words[0]
+			want := words[1:]
 			lost := want
 			for _, fields := range successors(name, current) {
 				if missing := fields.missing(want); len(missing) < len(lost) {

@@ -143,7 +143,8 @@ func verifyEventually(t *testing.T, path string, observe func() facts) {
 		var since time.Time
 		waitFor(t, "a steady state", func() bool {
 			if now := observe(); !maps.Equal(now, last) {
-				last, since = now, time.Now()
+				last = now
+				since = time.Now()
 			}
 			return time.Since(since) > 6*time.Second
 		})

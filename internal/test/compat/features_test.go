@@ -210,7 +210,8 @@ func TestDNSServerState(t *testing.T) {
 		startProcess(t, nil, "dns", "--socket", n.Dir+"/dns.sock", "--log-level", "warn")
 		waitFor(t, "a DNS answer", n.resolves)
 		n.stop()
-		stored, recorded := n.Dir+"/state/dns-server.json", dir+"/state/dns-server.json"
+		stored := n.Dir + "/state/dns-server.json"
+		recorded := dir + "/state/dns-server.json"
 		if recording() {
 			writeFile(t, recorded, readFile(t, stored))
 		}
@@ -233,7 +234,8 @@ func TestDNSServerState(t *testing.T) {
 
 // restoredFeatures lists what n1 can only know from the files in the recorded directory state.
 func (c *featureCluster) restoredFeatures(state string) facts {
-	t, n := c.t, c.nodes[0]
+	t := c.t
+	n := c.nodes[0]
 	f := n.overrides()
 	decode := func(text string) (value map[string]any) {
 		_ = json.Unmarshal([]byte(text), &value) // an error shows as missing facts

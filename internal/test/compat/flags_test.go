@@ -36,7 +36,10 @@ func TestSetupCommands(t *testing.T) {
 func addCommand(t *testing.T, f facts, command string) {
 	_, usage, _ := strings.Cut(mustRun(t, command+" --help"), "Usage:")
 	for _, match := range flagLine.FindAllStringSubmatch(usage, -1) {
-		short, long, valueType, defaultValue := match[1], match[2], match[3], match[4]
+		short := match[1]
+		long := match[2]
+		valueType := match[3]
+		defaultValue := match[4]
 		f.addf("rhid%s %s%s %s", command, long, valueType, defaultValue)
 		if short != "" {
 			f.addf("rhid%s %s is %s", command, short, long)

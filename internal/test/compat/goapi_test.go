@@ -65,7 +65,8 @@ func writeAPI(t *testing.T, dir string, module *apidiff.Module) {
 }
 
 func readAPI(t *testing.T, dir string) *apidiff.Module {
-	module, imports := &apidiff.Module{Path: "rhid"}, map[string]*types.Package{}
+	module := &apidiff.Module{Path: "rhid"}
+	imports := map[string]*types.Package{}
 	for _, file := range glob(t, dir+"/*.export") {
 		path := strings.ReplaceAll(strings.TrimSuffix(filepath.Base(file), ".export"), ".", "/")
 		pkg, err := gcexportdata.Read(strings.NewReader(readFile(t, file)), token.NewFileSet(), imports, path)

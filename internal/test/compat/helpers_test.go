@@ -113,7 +113,8 @@ func readTree(t *testing.T, dir string) map[string]string {
 }
 
 func poll(done func() bool) bool {
-	deadline, tick := time.Now().Add(timeout), time.Tick(100*time.Millisecond)
+	deadline := time.Now().Add(timeout)
+	tick := time.Tick(100 * time.Millisecond)
 	for !done() {
 		if time.Now().After(deadline) {
 			return false

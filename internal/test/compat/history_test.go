@@ -44,7 +44,8 @@ func (f *fleet) observeHistory(cli string) facts {
 	check(f.t, json.Unmarshal([]byte(f.askFirstHost(cli, "config history -o json")), &revisions))
 	found := facts{}
 	for _, revision := range revisions {
-		name, dir := fmt.Sprint("revision ", revision["number"]), f.t.TempDir()
+		name := fmt.Sprint("revision ", revision["number"])
+		dir := f.t.TempDir()
 		delete(revision, "running") // it depends on the daemon
 		found.addValues(name+" ", revision)
 		f.askFirstHost(cli, fmt.Sprint("config fetch --dir ", dir, " --revision ", revision["number"]))

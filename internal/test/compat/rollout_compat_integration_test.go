@@ -11,7 +11,8 @@ import (
 // TestRolloutBetweenVersions runs the CLI of one version against the agents and daemons of the
 // other. The hosts must end as they do with the release alone.
 func TestRolloutBetweenVersions(t *testing.T) {
-	released, current := lab.BuildRelease(t, lab.LatestRelease), binary(t)
+	released := lab.BuildRelease(t, lab.LatestRelease)
+	current := binary(t)
 	for _, test := range []struct{ name, cli, installed string }{
 		{"released nodes", current, released},
 		{"released CLI", released, current},

@@ -54,7 +54,8 @@ func TestRolloutAgent(t *testing.T) {
 }
 
 func (f *fleet) replayRequests(dir string) {
-	t, agents := f.t, map[string]*agentProcess{}
+	t := f.t
+	agents := map[string]*agentProcess{}
 	for _, e := range readSession(t, dir) {
 		h := f.host(e.Node)
 		if e.Greeting != "" {
@@ -64,7 +65,8 @@ func (f *fleet) replayRequests(dir string) {
 			}
 			continue
 		}
-		agent, request := agents[e.Node], f.localiseRequest(h, dir, e.Request)
+		agent := agents[e.Node]
+		request := f.localiseRequest(h, dir, e.Request)
 		var lost []string
 		poll(func() bool {
 			check(t, json.NewEncoder(agent.requests).Encode(request))
@@ -179,7 +181,8 @@ func replayReplies(t *testing.T, dir string, session []exchange, node string, ss
 		return
 	}
 	fmt.Fprint(ssh.stdout, rest[0].Greeting)
-	last, rest := rest[0], rest[1:]
+	last := rest[0]
+	rest = rest[1:]
 	for requests := json.NewDecoder(ssh.stdin); ; {
 		var got exchange
 		if requests.Decode(&got.Request) != nil {
@@ -189,7 +192,8 @@ func replayReplies(t *testing.T, dir string, session []exchange, node string, ss
 			continue
 		}
 		if repeated := got.is("status") && last.is("status"); !repeated && len(rest) > 0 {
-			last, rest = rest[0], rest[1:]
+			last = rest[0]
+			rest = rest[1:]
 		}
 		if lost := requestFacts(got.Request).missing(requestFacts(last.Request).sorted()); len(lost) > 0 {
 			t.Errorf("%s: the request %q to %s lacks %q", dir, got.Request["op"], node, lost)

@@ -39,7 +39,8 @@ func TestShadowState(t *testing.T) {
 		copyDir(t, dir+"/state", n.Dir+"/state")
 		resetSaveTime(t, folder)
 		c.vaultServer.Close() // n1 must remember that it was the last to announce vault
-		before, shadowFlags := readTree(t, folder), n.flags
+		before := readTree(t, folder)
+		shadowFlags := n.flags
 
 		n.flags = nil
 		n.start()
@@ -62,7 +63,8 @@ func TestShadowState(t *testing.T) {
 }
 
 func recordShadowState(c *testCluster, dir string) {
-	t, n := c.t, c.nodes[0]
+	t := c.t
+	n := c.nodes[0]
 	c.start()
 	n.mustRun("drain service:atm@n1 --why new-certificate")
 	n.mustRun("drain service:esign --why retired")

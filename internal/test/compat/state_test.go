@@ -130,7 +130,8 @@ func TestStepDownState(t *testing.T) {
 		c := newCluster(t, 2)
 		c.runInParallel()
 		n := c.nodes[0]
-		stored, recorded := n.Dir+"/state/step-downs.json", dir+"/state/step-downs.json"
+		stored := n.Dir + "/state/step-downs.json"
+		recorded := dir + "/state/step-downs.json"
 		failBack := func(service string) {
 			n.mustRun("failback " + service)
 			waitFor(t, "the step-down to end", func() bool { return !strings.Contains(readFile(t, stored), service) })
@@ -208,7 +209,8 @@ func recordState(t *testing.T, c *testCluster, dir string, commands []string) {
 
 // overrides lists the operator overrides in force.
 func (n *node) overrides() facts {
-	s, f := n.status(), facts{}
+	s := n.status()
+	f := facts{}
 	f.addf("%d overrides", len(s.Cluster.Intents))
 	for _, override := range s.Cluster.Intents {
 		f.addf("%s %s expires: %t", override["kind"], override["subject"], override["until"] != nil)
@@ -221,7 +223,8 @@ func (n *node) overrides() facts {
 
 // restoredState is the part of a node's status that comes from its state directory.
 func (n *node) restoredState() facts {
-	s, f := n.status(), n.overrides()
+	s := n.status()
+	f := n.overrides()
 	for _, peer := range s.Cluster.Nodes {
 		if peer.PublicKey != "" {
 			f.addf("node %s has key %s", peer.Name, peer.PublicKey)

@@ -35,7 +35,8 @@ type rule struct {
 type graph map[string][]string
 
 func TestIndirectImports(t *testing.T) {
-	imports, rules := loadGraph(t), loadRules(t)
+	imports := loadGraph(t)
+	rules := loadRules(t)
 	for name, r := range rules {
 		if r.matchesNothing(imports) {
 			t.Errorf("rule %s applies to no package: %v", name, r.Files)
@@ -86,7 +87,8 @@ func (r rule) violations(imports graph, exempt []string) (found []string) {
 
 // appliesTo understands the patterns that the rules use: a tree, or the files of one directory.
 func (r rule) appliesTo(pkg string) bool {
-	included, restricted := false, false
+	included := false
+	restricted := false
 	for _, pattern := range r.Files {
 		pattern, excludes := strings.CutPrefix(pattern, "!")
 		pattern = strings.Replace(pattern, "${config-path}", "rhid", 1)
@@ -95,7 +97,8 @@ func (r rule) appliesTo(pkg string) bool {
 		if excludes && matches {
 			return false
 		}
-		included, restricted = included || matches, restricted || !excludes
+		included = included || matches
+		restricted = restricted || !excludes
 	}
 	return included || !restricted
 }

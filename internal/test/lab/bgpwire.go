@@ -47,7 +47,8 @@ func (s *stream) messages() []bgpMessage {
 
 // event fills in e from the message. It returns false for irrelevant types, such as KEEPALIVE.
 func (m bgpMessage) event(e *Event) bool {
-	e.Announced, e.Withdrawn = nil, nil
+	e.Announced = nil
+	e.Withdrawn = nil
 	switch m.kind {
 	case bgpTypeOpen:
 		e.Kind = BGPOpen
@@ -76,12 +77,16 @@ func parseUpdate(b []byte) (announced, withdrawn []netip.Prefix) {
 	}
 	announced = parseNLRI(nlri, false)
 	for len(attrs) >= 3 {
-		flags, kind, n, rest := attrs[0], attrs[1], int(attrs[2]), attrs[3:]
+		flags := attrs[0]
+		kind := attrs[1]
+		n := int(attrs[2])
+		rest := attrs[3:]
 		if flags&attrExtendedLen != 0 {
 			if len(attrs) < 4 {
 				break
 			}
-			n, rest = int(binary.BigEndian.Uint16(attrs[2:])), attrs[4:]
+			n = int(binary.BigEndian.Uint16(attrs[2:]))
+			rest = attrs[4:]
 		}
 		if n > len(rest) {
 			break

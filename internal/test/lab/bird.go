@@ -72,7 +72,8 @@ func (r birdRoute) bgp() (BGPPath, error) {
 		if err != nil {
 			return BGPPath{}, fmt.Errorf("next hop: %w", err)
 		}
-		p.NextHop, p.From = hop, hop
+		p.NextHop = hop
+		p.From = hop
 	}
 	p.Communities = birdTuples(r.attrs["BGP.community"])
 	p.LargeCommunities = birdTuples(r.attrs["BGP.large_community"])

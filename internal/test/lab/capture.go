@@ -115,7 +115,8 @@ func (c *Capture) read() {
 		c.fail(err)
 		return
 	}
-	buf, oob := make([]byte, 1<<18), make([]byte, 128)
+	buf := make([]byte, 1<<18)
+	oob := make([]byte, 128)
 	for {
 		var n, oobn int
 		var from unix.Sockaddr

@@ -24,7 +24,8 @@ func (l *Lab) link(spec LinkSpec) error {
 	a, b := l.nodes[ends[0].node], l.nodes[ends[1].node]
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name = ends[0].iface
-	attrs.MTU, attrs.Index = spec.mtu(), firstLinkIndex+len(l.peers)
+	attrs.MTU = spec.mtu()
+	attrs.Index = firstLinkIndex + len(l.peers)
 	veth := &netlink.Veth{LinkAttrs: attrs, PeerName: ends[1].iface, PeerMTU: uint32(spec.mtu()), PeerNamespace: netlink.NsFd(b.nsfd)}
 	if err := a.nl.LinkAdd(veth); err != nil {
 		return fmt.Errorf("link %s – %s: %w", ends[0], ends[1], err)

@@ -30,7 +30,8 @@ func parsePacket(b []byte, e Event, flows map[flow]*stream) []Event {
 	if !ok {
 		return nil
 	}
-	e.Src, e.Dst = netip.AddrPortFrom(src, 0), netip.AddrPortFrom(dst, 0)
+	e.Src = netip.AddrPortFrom(src, 0)
+	e.Dst = netip.AddrPortFrom(dst, 0)
 	switch proto {
 	case protoTCP:
 		return parseTCP(payload, e, flows)
@@ -40,7 +41,9 @@ func parsePacket(b []byte, e Event, flows map[flow]*stream) []Event {
 			return []Event{e}
 		}
 		if announced, withdrawn, ok := parseOSPF(payload); ok {
-			e.Kind, e.Announced, e.Withdrawn = OSPFUpdate, announced, withdrawn
+			e.Kind = OSPFUpdate
+			e.Announced = announced
+			e.Withdrawn = withdrawn
 			return []Event{e}
 		}
 	case protoICMP:
@@ -64,7 +67,8 @@ func parseIP(b []byte) (src, dst netip.Addr, proto byte, payload []byte, ok bool
 	}
 	switch b[0] >> 4 {
 	case 4:
-		head, total := int(b[0]&0xf)*4, int(binary.BigEndian.Uint16(b[2:]))
+		head := int(b[0]&0xf) * 4
+		total := int(binary.BigEndian.Uint16(b[2:]))
 		if total == 0 { // segmentation offload of more than 64 KiB
 			total = len(b)
 		}
@@ -101,7 +105,8 @@ func parseTCP(b []byte, e Event, flows map[flow]*stream) []Event {
 	sport, dport := binary.BigEndian.Uint16(b), binary.BigEndian.Uint16(b[2:])
 	e.Src = netip.AddrPortFrom(e.Src.Addr(), sport)
 	e.Dst = netip.AddrPortFrom(e.Dst.Addr(), dport)
-	seq, flags := binary.BigEndian.Uint32(b[4:]), b[13]
+	seq := binary.BigEndian.Uint32(b[4:])
+	flags := b[13]
 	key := flow{e.Src, e.Dst}
 	if flags&tcpRST != 0 {
 		delete(flows, key)

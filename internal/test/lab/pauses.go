@@ -62,7 +62,8 @@ func (p *Pauses) Within(from, to time.Time) (still time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, each := range p.pauses {
-		begin, end := each.from, each.to
+		begin := each.from
+		end := each.to
 		if from.After(begin) {
 			begin = from
 		}

@@ -20,7 +20,8 @@ func (v *verdict) Errorf(f string, a ...any) { v.failed = append(v.failed, fmt.S
 func TestMeasureNeverRetries(t *testing.T) {
 	for _, misses := range [][]string{nil, {"too slow"}} {
 		bubble(t, func(t *testing.T) {
-			v, runs := &verdict{TB: t}, 0
+			v := &verdict{TB: t}
+			runs := 0
 			Measure(v, func() []string { runs++; return misses })
 			if runs != 1 || len(v.failed) != len(misses) {
 				t.Errorf("misses %q: %d measurements, failed with %q", misses, runs, v.failed)

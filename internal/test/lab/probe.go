@@ -211,7 +211,8 @@ func summarise(attempts []Attempt) ProbeResult {
 	var down time.Time // start of the current outage
 	outage := func(until time.Time) {
 		if d := until.Sub(down); !down.IsZero() && d > r.LongestOutage {
-			r.LongestOutage, r.OutageFrom = d, down
+			r.LongestOutage = d
+			r.OutageFrom = down
 		}
 	}
 	for _, a := range attempts {

@@ -57,7 +57,8 @@ func (n *Node) RunContext(ctx context.Context, argv ...string) (string, error) {
 	var err error
 	derr := n.exec.do(func() {
 		cmd = n.command(ctx, argv)
-		cmd.Stdout, cmd.Stderr = &stdout, &stderr
+		cmd.Stdout = &stdout
+		cmd.Stderr = &stderr
 		err = cmd.Start()
 	})
 	if err = errors.Join(derr, err); err == nil {
@@ -112,7 +113,8 @@ func (n *Node) startTo(name string, argv []string, w io.Writer) (*Proc, error) {
 	derr := n.exec.do(func() {
 		p.cmd = n.command(context.Background(), argv)
 		both := io.MultiWriter(p.out, w)
-		p.cmd.Stdout, p.cmd.Stderr = both, both
+		p.cmd.Stdout = both
+		p.cmd.Stderr = both
 		err = p.cmd.Start()
 	})
 	if err = errors.Join(derr, err); err != nil {

@@ -34,9 +34,11 @@ func BuildRhid(tb testing.TB, race bool) string {
 	if err != nil {
 		tb.Fatalf("building rhid: %v", err)
 	}
-	args, name := []string{"build"}, "rhid"
+	args := []string{"build"}
+	name := "rhid"
 	if race {
-		args, name = append(args, "-race"), "rhid-race"
+		args = append(args, "-race")
+		name = "rhid-race"
 	}
 	bin := filepath.Join(root, "bin", name)
 	cmd := exec.Command("go", append(args, "-o", bin, "./cmd/rhid")...)

@@ -107,7 +107,9 @@ func pivotToOverlay() error {
 	if err := unix.Mount("lab", scratch, "tmpfs", 0, "mode=755"); err != nil {
 		return fmt.Errorf("mounting memory at %s: %w", scratch, err)
 	}
-	upper, work, root := scratch+"/upper", scratch+"/work", scratch+"/root"
+	upper := scratch + "/upper"
+	work := scratch + "/work"
+	root := scratch + "/root"
 	for _, d := range []string{upper, work, root} {
 		if err := os.Mkdir(d, 0o755); err != nil {
 			return err

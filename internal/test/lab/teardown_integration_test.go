@@ -58,7 +58,8 @@ func namespaces(t *testing.T, pids []string) (ids []string, forget func()) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ids, files = append(ids, id), append(files, f)
+			ids = append(ids, id)
+			files = append(files, f)
 		}
 	}
 	return ids, func() {
@@ -186,7 +187,8 @@ func TestKilledTestLeavesNothing(t *testing.T) {
 }
 
 func TestFailedStartLeavesNothing(t *testing.T) {
-	before, files := hostState(t), openFiles(t)
+	before := hostState(t)
+	files := openFiles(t)
 	_, err := lab.Up(context.Background(), "testdata/bad/bad.clab.yml", lab.Options{})
 	if err == nil || !strings.Contains(err.Error(), "a: false: exit status 1") {
 		t.Errorf("error %v", err)

@@ -176,7 +176,8 @@ func (t *Terminals) recordLoss(list *[]Break, s *echoSession, err error) {
 // openSessions hands count new sessions to use, which must close them, and counts them by greeting.
 func (n *Node) openSessions(addr netip.AddrPort, count int, use func(index int, s *echoSession)) map[string]int {
 	n.lab.tb.Helper()
-	names, errs := make([]string, count), make([]error, parallelDials)
+	names := make([]string, count)
+	errs := make([]error, parallelDials)
 	var workers sync.WaitGroup
 	for worker := range parallelDials {
 		workers.Go(func() {

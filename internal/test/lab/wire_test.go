@@ -56,7 +56,9 @@ func message(kind byte, body []byte) []byte {
 
 func TestParseUpdate(t *testing.T) {
 	origin := attr(1, []byte{0})
-	ipv6, ipv4, multicast := []byte{0, 2, 1}, []byte{0, 1, 1}, []byte{0, 2, 2}
+	ipv6 := []byte{0, 2, 1}
+	ipv4 := []byte{0, 1, 1}
+	multicast := []byte{0, 2, 2}
 	hop := slices.Concat([]byte{16}, netip.MustParseAddr("fd00::1").AsSlice(), []byte{0})
 	for name, c := range map[string]struct {
 		body                 []byte

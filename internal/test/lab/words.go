@@ -25,7 +25,8 @@ func splitWords(line string) ([]string, error) {
 			word.WriteRune(r)
 			esc = false
 		case r == '\\' && quote != '\'':
-			esc, open = true, true
+			esc = true
+			open = true
 		case quote != 0:
 			if r == quote {
 				quote = 0
@@ -33,7 +34,8 @@ func splitWords(line string) ([]string, error) {
 				word.WriteRune(r)
 			}
 		case r == '\'' || r == '"':
-			quote, open = r, true
+			quote = r
+			open = true
 		case r == ' ' || r == '\t' || r == '\n':
 			if open {
 				words = append(words, word.String())

@@ -68,7 +68,8 @@ func run(o options) error {
 		return err
 	}
 	generated := choose(all[len(rules):], o)
-	caughtRules, caught := try(all[:len(rules)], tests, o.budget), try(generated, tests, o.budget)
+	caughtRules := try(all[:len(rules)], tests, o.budget)
+	caught := try(generated, tests, o.budget)
 	fmt.Printf("rules: %d of %d caught by their scripts\ngenerated: %d of %d caught (%d possible)\n",
 		caughtRules, len(rules), caught, len(generated), len(all)-len(rules))
 	if caughtRules < len(rules) || 100*caught < minCaught*len(generated) {
@@ -125,7 +126,8 @@ func try(mutants []mutant, tests []*test, budget time.Duration) (caught int) {
 // writeOverlay writes the mutated sources and overlay.json into dir. The first mutants are the rules.
 // With a package, it mutates only that, and breaks no rule.
 func writeOverlay(dir, pkg string) ([]mutant, error) {
-	mutants, replace := make([]mutant, len(rules)), map[string]string{}
+	mutants := make([]mutant, len(rules))
+	replace := map[string]string{}
 	write := func(path, source string) error {
 		replace[path] = filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
 		return os.WriteFile(replace[path], []byte(source), 0o600)

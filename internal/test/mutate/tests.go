@@ -53,7 +53,8 @@ func buildTests(dir string, patterns ...string) (tests []*test, err error) {
 
 func output(dir, program string, args ...string) (string, error) {
 	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.Stderr = dir, os.Stderr
+	cmd.Dir = dir
+	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", cmd, err)
@@ -62,7 +63,8 @@ func output(dir, program string, args ...string) (string, error) {
 }
 
 func (t *test) measure() error {
-	hits, began := t.binary+"."+t.name, time.Now()
+	hits := t.binary + "." + t.name
+	began := time.Now()
 	err := os.WriteFile(hits, make([]byte, maxMutants), 0o600)
 	if err == nil {
 		err = t.run("^"+t.name+"$", time.Hour, "RHID_MUTANT_HITS="+hits)

@@ -56,7 +56,8 @@ func (a *action) next() (arg string) {
 		a.check(errors.New("an argument is missing"))
 		return ""
 	}
-	arg, a.args = a.args[0], a.args[1:]
+	arg = a.args[0]
+	a.args = a.args[1:]
 	return arg
 }
 
@@ -153,7 +154,9 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 	case "drop-service-probes":
 		w.DropServiceProbes(a.on)
 	case "filter":
-		router, hosts, vip := a.oneOf(w.routers), a.hosts(), netip.Prefix{}
+		router := a.oneOf(w.routers)
+		hosts := a.hosts()
+		vip := netip.Prefix{}
 		if len(a.args) > 0 {
 			var err error
 			vip, err = netip.ParsePrefix(a.next() + "/32")
@@ -188,7 +191,8 @@ func (s *Script) actOnEngines(verb string, a *action) {
 		return
 	}
 	if verb == "silence-uplink" || verb == "stall-router" {
-		site, set := a.oneOf(w.sites), w.SilenceUplink
+		site := a.oneOf(w.sites)
+		set := w.SilenceUplink
 		if verb == "stall-router" {
 			set = w.StallRouter
 		}

@@ -54,7 +54,8 @@ func (v *VIP) judgeAvailability() {
 func (c *client) waits() bool { return c.failing || c.interval == busyInterval }
 
 func (c *client) charge() {
-	w, account := c.vip.w, &c.availability
+	w := c.vip.w
+	account := &c.availability
 	if account.began.IsZero() {
 		account.began = w.Now()
 	}
@@ -73,7 +74,9 @@ func (c *client) charge() {
 }
 
 func (c *client) checkBound(failure Failure, bound time.Duration, faults int) {
-	w, account, exception := c.vip.w, &c.availability, NoException
+	w := c.vip.w
+	account := &c.availability
+	exception := NoException
 	switch {
 	case account.avoidable <= bound:
 		return

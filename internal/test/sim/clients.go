@@ -135,7 +135,8 @@ func (v *VIP) addClients(port uint16, terminal bool, pace Pace) {
 
 func (w *World) sampleClients() {
 	w.after(sampleInterval, w.sampleClients)
-	now, arrivals := w.Now(), make(routing, len(w.paths))
+	now := w.Now()
+	arrivals := make(routing, len(w.paths))
 	for _, vip := range w.VIPs {
 		for i, p := range w.paths {
 			arrivals[i] = vip.arrival(p.branch, p.flow)
@@ -163,7 +164,8 @@ func (c *client) admittedBy(h *Host) bool {
 }
 
 func (c *client) sample(arrival *Host) {
-	w, server := c.vip.w, arrival
+	w := c.vip.w
+	server := arrival
 	if h := c.connection; h != nil && (!h.On || !w.Healthy(h, c.vip.Service) || !h.BlackHoles.listens(c.port)) {
 		c.reset()
 	}
@@ -177,9 +179,11 @@ func (c *client) sample(arrival *Host) {
 		}
 		w.traceMove(c, server)
 	}
-	c.arrival, c.server = arrival, server
+	c.arrival = arrival
+	c.server = server
 	if server != nil {
-		c.outage, c.failing = 0, false
+		c.outage = 0
+		c.failing = false
 		return
 	}
 	if c.outage == 0 {
@@ -221,7 +225,8 @@ func (c *client) send(now time.Time) {
 	}
 	c.due = now.Add(c.interval)
 	if c.terminal {
-		c.connection, c.answeredAt = c.server, now
+		c.connection = c.server
+		c.answeredAt = now
 	}
 }
 
@@ -234,7 +239,8 @@ func (c *client) reset() {
 func (w *World) takeResets(service string) (resets int) {
 	for _, c := range w.clients {
 		if c.vip.Service == service {
-			resets, c.resets = resets+c.resets, 0
+			resets = resets + c.resets
+			c.resets = 0
 		}
 	}
 	return resets

@@ -51,7 +51,12 @@ func (c *clock) Advance(d time.Duration) {
 }
 
 // Close drops everything that is scheduled, so that a bubble can end.
-func (c *clock) Close() { c.Locked(func() { c.stopped, c.pending = true, nil }) }
+func (c *clock) Close() {
+	c.Locked(func() {
+		c.stopped = true
+		c.pending = nil
+	})
+}
 
 func (c *clock) after(d time.Duration, run func()) {
 	if c.stopped {
@@ -68,7 +73,8 @@ func (c *clock) after(d time.Duration, run func()) {
 func (c *clock) runUntil(end time.Time) {
 	for last := len(c.pending) - 1; last >= 0 && c.pending[last].at <= end.UnixNano(); last = len(c.pending) - 1 {
 		next := c.pending[last]
-		c.pending, c.now = c.pending[:last], time.Unix(0, next.at)
+		c.pending = c.pending[:last]
+		c.now = time.Unix(0, next.at)
 		next.run()
 	}
 }

@@ -100,7 +100,8 @@ func (e *engines) Start(h *Host) {
 	for _, vip := range w.VIPs {
 		n.vips[vip] = new(vipState)
 	}
-	e.nodes[h], e.left[h] = n, false
+	e.nodes[h] = n
+	e.left[h] = false
 	if w.SendsProbes(h) {
 		n.prober = pathprobe.New(pathprobe.Options{
 			Self: h.Name, Keys: func() [][]byte { return nil }, Network: n, Log: slog.New(slog.DiscardHandler),
@@ -108,7 +109,9 @@ func (e *engines) Start(h *Host) {
 		n.prober.Configure(m.ProbeSettings())
 	}
 	opts := failover.Options{PathProbes: n.prober != nil, ClientWatch: true}
-	opts.Holds, opts.OpenPaths, opts.StepDowns = e.holds[h], e.paths[h], e.stepDowns[h]
+	opts.Holds = e.holds[h]
+	opts.OpenPaths = e.paths[h]
+	opts.StepDowns = e.stepDowns[h]
 	n.engine = failover.New(m, opts, w.now)
 	n.step(n.observeSessions()...)
 	n.tickProber()
@@ -206,7 +209,10 @@ func (e *engines) pause(h *Host, frozen, on bool) {
 		if !h.paused {
 			n.pausedAt = e.w.now
 		}
-		e.w.interrupt(h, func() { h.paused, h.frozen = true, h.frozen || frozen })
+		e.w.interrupt(h, func() {
+			h.paused = true
+			h.frozen = h.frozen || frozen
+		})
 	case h.paused:
 		e.resume(n)
 	}
@@ -322,8 +328,10 @@ func (n *node) step(events ...failover.Event) {
 
 // deliver is step for periodic events, which are no sign of an oscillation.
 func (n *node) deliver(events ...failover.Event) {
-	w, view := n.w, n.view
-	view.Nodes, view.Intents = slices.Clone(view.Nodes), n.cluster.overrides
+	w := n.w
+	view := n.view
+	view.Nodes = slices.Clone(view.Nodes)
+	view.Intents = n.cluster.overrides
 	effects := n.engine.Step(w.now, append(events, failover.ClusterObserved{View: view})...)
 	for _, entry := range effects.Journal {
 		if e := entry.Event; e.Kind == "service" {
@@ -380,7 +388,8 @@ func (n *node) watchClients(changes map[netip.Prefix]clientwatch.Request) {
 }
 
 func (n *node) scheduleReport(vip *VIP, delay time.Duration) {
-	v, at := n.vips[vip], n.w.now.Add(delay)
+	v := n.vips[vip]
+	at := n.w.now.Add(delay)
 	if v.watch.Mode == clientwatch.Off || n.cluster.nodes[n.Host] != n {
 		at = time.Time{}
 	}
@@ -437,11 +446,14 @@ func (n *node) readBack(vips ...*VIP) {
 	if !n.running() {
 		return
 	}
-	exports, received := failover.ExportsChanged{}, failover.ReceivedRoutesChanged{}
+	exports := failover.ExportsChanged{}
+	received := failover.ReceivedRoutesChanged{}
 	for _, vip := range vips {
-		v, reflected := n.vips[vip], vip.Reflected(n.Host)
+		v := n.vips[vip]
+		reflected := vip.Reflected(n.Host)
 		if status := n.exportStatus(vip); !reflect.DeepEqual(status, v.status) {
-			v.status, exports[vip.Prefix] = status, status
+			v.status = status
+			exports[vip.Prefix] = status
 		}
 		if n.viaKernel(vip) || reflected == v.received && n.hasSession() {
 			continue
@@ -461,7 +473,8 @@ func (n *node) viaKernel(vip *VIP) bool {
 }
 
 func (n *node) exportStatus(vip *VIP) announce.VIPStatus {
-	wanted, backend := &n.vips[vip].wanted, model.ViaBGP
+	wanted := &n.vips[vip].wanted
+	backend := model.ViaBGP
 	status := announce.VIPStatus{Prefix: vip.Prefix, Service: wanted.Service, Action: wanted.Action}
 	status.Local.Here = n.cluster.HasVIP(n.Host, vip)
 	if n.viaKernel(vip) {
@@ -500,14 +513,20 @@ func (n *node) updateMembership() {
 	}
 	n.view.Certainty = cluster.Settled
 	for i, h := range n.w.Hosts {
-		seen, peer := &n.view.Nodes[i], n.cluster.nodes[h]
+		seen := &n.view.Nodes[i]
+		peer := n.cluster.nodes[h]
 		switch heard := peer.running() && n.w.Connected(n.Host, h); {
 		case heard && seen.Liveness != cluster.Alive:
-			seen.Liveness, seen.Since, seen.Synced, seen.State = cluster.Alive, n.w.now, true, peer.state
+			seen.Liveness = cluster.Alive
+			seen.Since = n.w.now
+			seen.Synced = true
+			seen.State = peer.state
 		case heard:
 			seen.State = peer.state
 		case seen.Liveness == cluster.Alive && !n.w.now.Before(h.noticedAt):
-			seen.Liveness, seen.Since, seen.Synced = cluster.Dead, n.w.now, false
+			seen.Liveness = cluster.Dead
+			seen.Since = n.w.now
+			seen.Synced = false
 			if n.cluster.left[h] {
 				seen.Liveness = cluster.Left
 			}

@@ -138,7 +138,8 @@ const (
 )
 
 func (w *scene) silentHost(r *rand.Rand) {
-	d, fault := oneOf(r, 4*time.Second, 7*time.Second, 15*time.Second), oneOf(r, paused("a1", true), unplugged("a1"))
+	d := oneOf(r, 4*time.Second, 7*time.Second, 15*time.Second)
+	fault := oneOf(r, paused("a1", true), unplugged("a1"))
 	w.apply(fault)
 	w.Advance(d)
 	w.undo(fault)

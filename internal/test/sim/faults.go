@@ -11,7 +11,9 @@ import (
 // Start switches a host on if it is off.
 func (w *World) Start(h *Host) {
 	if !w.when(func() bool { return !h.On }, func() {
-		h.On, h.timedOut, h.neverConnected = true, h.unplugged, h.unplugged
+		h.On = true
+		h.timedOut = h.unplugged
+		h.neverConnected = h.unplugged
 		w.noteFault("off", h.Name, false)
 		w.updateSessions(h)
 		for i := range h.Sessions {
@@ -56,7 +58,10 @@ func (w *World) restart(h *Host) {
 func (w *World) PowerOff(h *Host) { w.when(func() bool { return h.On }, func() { w.powerOff(h) }) }
 
 func (w *World) powerOff(h *Host) {
-	h.On, h.Stopping, h.paused, h.frozen = false, false, false, false
+	h.On = false
+	h.Stopping = false
+	h.paused = false
+	h.frozen = false
 	w.noteFault("off", h.Name, true)
 	w.noteFault("paused", h.Name, false)
 	for _, vip := range w.VIPs {
@@ -87,7 +92,9 @@ func (w *World) Reload(h *Host, text string) error {
 	if err != nil {
 		return err
 	}
-	oldText, old, running := h.Config, h.parsed, false
+	oldText := h.Config
+	old := h.parsed
+	running := false
 	w.Locked(func() {
 		h.configure(text, cfg)
 		w.configureServices(cfg)
@@ -151,7 +158,8 @@ func (w *World) drainedAt(h *Host) (latest time.Time) {
 func (w *World) FailCheck(h *Host, name string, fails bool) {
 	on := false
 	w.Locked(func() {
-		h.Failed[name], on = fails, h.On
+		h.Failed[name] = fails
+		on = h.On
 		w.noteFault("check", name+"@"+h.Name, fails)
 	})
 	if on {
@@ -164,7 +172,8 @@ func (w *World) SetSessions(h *Host, down, refuses bool, indices ...int) {
 	w.changeTopology(func() {
 		for i := range h.Sessions {
 			if s := &h.Sessions[i]; indices == nil || slices.Contains(indices, i) {
-				s.dropped, s.Refuses = down, refuses
+				s.dropped = down
+				s.Refuses = refuses
 			}
 		}
 		w.noteFault("session", h.Name, slices.ContainsFunc(h.Sessions, func(s Session) bool { return s.dropped || s.Refuses }))
@@ -198,7 +207,8 @@ func (w *World) interrupt(h *Host, change func()) {
 	}
 	w.rearm(&h.sessionTimer, w.Now().Add(delay), func() {
 		if h.timedOut != h.interrupted() {
-			h.timedOut, h.neverConnected = h.interrupted(), false
+			h.timedOut = h.interrupted()
+			h.neverConnected = false
 			w.updateSessions(h)
 			w.topologyChanged()
 		}

@@ -192,12 +192,14 @@ func (k *knownFailures) check(t *testing.T, id caseID, findings []Finding) bool 
 	t.Helper()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	got, listed := failuresOf(findings), k.cases[id]
+	got := failuresOf(findings)
+	listed := k.cases[id]
 	switch {
 	case slices.Equal(got, listed):
 		return true
 	case *updateKnown:
-		k.cases[id], k.index = got, nil
+		k.cases[id] = got
+		k.index = nil
 		return true
 	}
 	for _, failure := range got {

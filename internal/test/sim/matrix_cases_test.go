@@ -155,7 +155,8 @@ func newCase(cluster clusterKind, policy Policy, traffic string, faults ...fault
 		c.world += "/" + traffic
 	}
 	c.seed = hash(c.id(false).String())
-	r, s := rand.New(rand.NewPCG(c.seed, 1)), &c.setup
+	r := rand.New(rand.NewPCG(c.seed, 1))
+	s := &c.setup
 	s.Policy, s.Reflect = policy, r.IntN(3) > 0 || policy == SlowReflection
 	if len(faults) > 1 && traffic == "" {
 		traffic = oneOf(r, "busy", "busy", "quiet", "terminals", "short")
@@ -200,7 +201,8 @@ func pairCases() (cases []*matrixCase) {
 		for i, one := range faults {
 			for _, other := range faults[i+1:] {
 				first := hash(one.name, other.name)
-				policy, pair := policies[(first+uint64(turn))%uint64(len(policies))], []fault{one, other}
+				policy := policies[(first+uint64(turn))%uint64(len(policies))]
+				pair := []fault{one, other}
 				if (first>>32+uint64(turn))%2 == 1 {
 					slices.Reverse(pair)
 				}

@@ -116,7 +116,8 @@ func (w *World) connectRouters() {
 		for _, site := range w.sites {
 			w.neighbours[site] = append(w.neighbours[site], wanRouter)
 		}
-		w.routers, w.neighbours[wanRouter] = append(slices.Clone(w.sites), wanRouter), w.sites
+		w.routers = append(slices.Clone(w.sites), wanRouter)
+		w.neighbours[wanRouter] = w.sites
 	}
 	for _, router := range w.routers {
 		w.paths = append(w.paths, path{router, 0})
@@ -236,7 +237,8 @@ func (w *World) SendDirect(from *Host, to netip.Addr, deliver func(*Host)) {
 
 // SendRouted carries a path probe through the sender's router to a VIP or an uplink address.
 func (w *World) SendRouted(from *Host, to netip.Addr, deliver func(*Host)) {
-	target, vip := w.hostAt(to), w.VIP(to)
+	target := w.hostAt(to)
+	vip := w.VIP(to)
 	if vip != nil {
 		target = vip.probeArrival(from, 0)
 	}

@@ -84,7 +84,8 @@ func (r *recorder) flush() string {
 		if c.longest > 0 && !slices.Contains(outages, text) {
 			outages = append(outages, text)
 		}
-		c.outages, c.longest = 0, 0
+		c.outages = 0
+		c.longest = 0
 		if c.server == nil { // the outage continues in the next directive
 			c.outages = 1
 		}

@@ -23,7 +23,8 @@ type reportHistory struct {
 
 // judgeReports checks, once a second, that the nodes' alarms and verdicts agree with the clients.
 func (v *VIP) judgeReports() {
-	w, history := v.w, &v.reports
+	w := v.w
+	history := &v.reports
 	w.trackSince(&history.servedSince, !slices.ContainsFunc(w.VIPs, func(other *VIP) bool {
 		return other.Service == v.Service && other.served() != other.allClients()
 	}))

@@ -126,12 +126,14 @@ func (v *VIP) selectBest(router string) {
 		switch candidate := v.accepted(link{neighbour, router}); {
 		case candidate.Origin == "":
 		case best.Origin == "" || v.compare(router, candidate, best) < 0:
-			best, lastEqual = candidate, candidate
+			best = candidate
+			lastEqual = candidate
 		case v.w.ECMP && v.compare(router, candidate, best) == 0:
 			lastEqual = candidate
 		}
 	}
-	v.best[router], v.nextHops[router] = best, [2]string{best.via, lastEqual.via}
+	v.best[router] = best
+	v.nextHops[router] = [2]string{best.via, lastEqual.via}
 	for _, neighbour := range v.w.neighbours[router] {
 		v.advertise(link{router, neighbour}, false)
 	}
@@ -161,7 +163,8 @@ func (v *VIP) compare(router string, a, b Route) int {
 		const linkCost = 10
 		return cmp.Compare(int(a.Attrs.Metric)+linkCost*a.length, int(b.Attrs.Metric)+linkCost*b.length)
 	}
-	byPreference, byMED := cmp.Compare(preference(b), preference(a)), cmp.Compare(a.Attrs.Metric, b.Attrs.Metric)
+	byPreference := cmp.Compare(preference(b), preference(a))
+	byMED := cmp.Compare(a.Attrs.Metric, b.Attrs.Metric)
 	if w.SameAS {
 		return cmp.Or(byPreference, cmp.Compare(a.Attrs.Prepend, b.Attrs.Prepend), byMED, cmp.Compare(a.length, b.length))
 	}
@@ -200,7 +203,8 @@ func (v *VIP) passesOn(l link, r Route) bool {
 
 // advertise sends an update if needed. The advertisement interval holds announcements, not withdrawals.
 func (v *VIP) advertise(l link, intervalOver bool) {
-	w, update := v.w, v.exported(l)
+	w := v.w
+	update := v.exported(l)
 	if update == v.sent[l] || w.holdsUpdates(l) {
 		return
 	}
@@ -353,7 +357,8 @@ func (v *VIP) placesOfWithdrawal(h *Host) (places []announce.Place) {
 
 // placeOnceSent is what a host can find out about a route that its router has received.
 func (v *VIP) placeOnceSent(h *Host) announce.Place {
-	w, since := v.w, v.outranked[h]
+	w := v.w
+	since := v.outranked[h]
 	delete(v.outranked, h)
 	switch reflected := v.Reflected(h); {
 	case w.Policy == HostOSPF, w.Policy == RouterPair:

@@ -94,7 +94,9 @@ func (v *VIP) announcers() []string { return slices.Sorted(maps.Keys(v.announced
 
 func (w *scene) resetClients() {
 	for _, c := range w.clients {
-		c.outages, c.longest, c.moves = 0, 0, 0
+		c.outages = 0
+		c.longest = 0
+		c.moves = 0
 	}
 }
 

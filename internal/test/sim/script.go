@@ -86,13 +86,15 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 	}
 	opts := Options{Network: s.setup.Network, Config: text, Seed: 1, Driver: newEngines}
 	if s.Driver != nil {
-		opts.Driver, opts.Bubble = s.Driver, true
+		opts.Driver = s.Driver
+		opts.Bubble = true
 	}
 	w, err := New(opts)
 	if err != nil {
 		return err
 	}
-	s.World, w.SingleFaultBound = w, bound
+	s.World = w
+	w.SingleFaultBound = bound
 	if !d.HasArg("off") {
 		s.start(w.Hosts)
 		w.Advance(bootTime)

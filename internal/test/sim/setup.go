@@ -112,7 +112,8 @@ func (s setup) plainConfiguration() string {
 		for j := range max(1, s.VIPs) {
 			vips = append(vips, fmt.Sprintf("10.255.%d.%d/32", i, j+1))
 		}
-		first, backend := 2*i%len(nodes), "bgp"
+		first := 2 * i % len(nodes)
+		backend := "bgp"
 		order := strings.Join(slices.Concat(nodes[first:], nodes[:first]), ", ")
 		if i == 0 {
 			order = cmp.Or(s.Order, order)

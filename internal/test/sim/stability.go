@@ -88,14 +88,16 @@ func (c *client) releaseIfFailed() {
 
 // couldStayAt reports that a host would serve the client if it were the only announcer, and that no operator objects.
 func (c *client) couldStayAt(h *Host) bool {
-	w, service := c.vip.w, c.vip.Service
+	w := c.vip.w
+	service := c.vip.Service
 	willing := h.On && !h.Stopping && h.Exports() && h.inOrder[service] && w.HasQuorum(h) && !w.isDrained(h, service)
 	return willing && c.servedBy(h) && c.vip.routingUnder(announcers{first: h})[c.path] == h
 }
 
 // outlastsOutage reports an outage that no move would end, and that a connection to the client's home may survive.
 func (c *client) outlastsOutage() bool {
-	v, h := c.vip, c.stability.home
+	v := c.vip
+	h := c.stability.home
 	hopeless := !slices.ContainsFunc(v.w.VIPs, func(other *VIP) bool {
 		return other.conf.unit == v.conf.unit && other.served()|other.avoidable != 0
 	})
@@ -104,12 +106,14 @@ func (c *client) outlastsOutage() bool {
 
 func (c *client) allowMove(window time.Duration) {
 	if s, end := &c.stability, c.vip.w.Now().Add(window); s.moved || end.After(s.mayMoveBy) {
-		s.mayMoveBy, s.moved = end, false
+		s.mayMoveBy = end
+		s.moved = false
 	}
 }
 
 func (c *client) judgeMove() {
-	w, s := c.vip.w, &c.stability
+	w := c.vip.w
+	s := &c.stability
 	allowed := w.Now().Before(s.mayMoveBy)
 	switch {
 	case c.server != nil && c.server == s.home:
@@ -117,7 +121,8 @@ func (c *client) judgeMove() {
 		if allowed && c.vip.pending > 0 {
 			s.mayMoveBy = timing.Latest(s.mayMoveBy, w.Now().Add(outageWindow))
 		} else if s.moved {
-			s.mayMoveBy, s.moved = time.Time{}, false
+			s.mayMoveBy = time.Time{}
+			s.moved = false
 		}
 		return
 	case c.server == nil && (s.home == nil || s.interrupted):
@@ -129,7 +134,9 @@ func (c *client) judgeMove() {
 		}
 		w.record(NeedlessMove, exception, "%s leaves %s for %s", c, s.home, c.server)
 	}
-	s.home, s.interrupted, s.moved = c.server, false, true
+	s.home = c.server
+	s.interrupted = false
+	s.moved = true
 }
 
 // successors returns the host that the client is sent to or, while the routers have no route, those that announce.
@@ -153,7 +160,8 @@ func (c *client) rejoins() bool {
 
 // failsBack reports a move to a pinned node, or to a preferred one whose hold-down is over.
 func (c *client) failsBack() bool {
-	w, conf := c.vip.w, c.vip.conf
+	w := c.vip.w
+	conf := c.vip.conf
 	return slices.ContainsFunc(c.successors(), func(h *Host) bool {
 		history := &c.vip.history[h.index]
 		preferred := slices.Index(conf.order, h.Name) < slices.Index(conf.order, c.stability.home.Name)
@@ -167,7 +175,8 @@ func (c *client) failsBack() bool {
 // failsBackBlindly reports a fail-back that is due by all that the nodes can know: a fault that they have seen explains
 // the clients' failure, and has been over for the delay. Nothing tests a standby, so the later repair of its black hole is hidden.
 func (c *client) failsBackBlindly() bool {
-	w, conf := c.vip.w, c.vip.conf
+	w := c.vip.w
+	conf := c.vip.conf
 	return conf.failback.Mode == services.FailbackAuto && slices.ContainsFunc(c.successors(), func(h *Host) bool {
 		history := &c.vip.history[h.index]
 		preferred := slices.Index(conf.order, h.Name) < slices.Index(conf.order, c.stability.home.Name)
@@ -178,7 +187,8 @@ func (c *client) failsBackBlindly() bool {
 func (v *VIP) trackHosts() {
 	w := v.w
 	for _, h := range w.Hosts {
-		history, works := &v.history[h.index], w.works(h, v.Service)
+		history := &v.history[h.index]
+		works := w.works(h, v.Service)
 		w.trackSince(&history.failsSince, !works && v.sentInVain(h))
 		// The nodes have seen a fault that clients have run into for that long, and so must remember it.
 		proven := !history.failsSince.IsZero() && w.Now().Sub(history.failsSince) >= h.parsed.Cluster.LossTime/2
@@ -205,7 +215,8 @@ func (v *VIP) sentInVain(h *Host) bool {
 
 // trackMember lets a node draw its share of the clients if the service had fewer announcers than configured.
 func (v *VIP) trackMember(h *Host, fit bool) {
-	w, history := v.w, &v.history[h.index]
+	w := v.w
+	history := &v.history[h.index]
 	was := history.announces
 	history.announces = fit && !h.Stopping && !h.interrupted() && !w.isDrained(h, v.Service) && v.accepted(link{h.Name, h.router}).Origin != ""
 	if was || !history.announces || v.reports.samples == 0 {
@@ -226,7 +237,8 @@ func (v *VIP) trackMember(h *Host, fit bool) {
 
 // judgeRest checks that routes come to rest.
 func (v *VIP) judgeRest(h *Host) {
-	w, history := v.w, &v.history[h.index]
+	w := v.w
+	history := &v.history[h.index]
 	if w.bubble != nil || w.Now().Sub(w.lastEvent) < restAfter {
 		history.changes = nil
 		return

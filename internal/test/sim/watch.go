@@ -71,7 +71,8 @@ func (c *client) captureSend(now time.Time) {
 
 // report returns what the watcher on a host would, since the last call.
 func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
-	now, seen := v.w.Now(), &v.captures[h.index]
+	now := v.w.Now()
+	seen := &v.captures[h.index]
 	r := clientwatch.Report{
 		Ports: map[clientwatch.Port]clientwatch.PortReport{}, Packets: seen.packets,
 		Senders: map[clientwatch.Port]clientwatch.Senders{}, Before: map[clientwatch.Port]clientwatch.Established{},
@@ -95,8 +96,11 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 		}
 	}
 	r.Connections = r.Connections || slices.ContainsFunc(v.clients, func(c *client) bool { return c.connection == h })
-	r.Heard, seen.counted = len(seen.heard)-seen.counted, len(seen.heard)
-	seen.packets, seen.senders, seen.reported = false, [2]clientwatch.Senders{}, true
+	r.Heard = len(seen.heard) - seen.counted
+	seen.counted = len(seen.heard)
+	seen.packets = false
+	seen.senders = [2]clientwatch.Senders{}
+	seen.reported = true
 	seen.attempts = slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.knownAt.After(now) })
 	return r
 }

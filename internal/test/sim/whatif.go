@@ -57,13 +57,16 @@ func (v *VIP) bestServed(kept clientSet, admit func(*Host) bool) (best clientSet
 
 // backupChoices has at most one host for each other router, because a second one would hide the first or be hidden by it.
 func backupChoices(first *Host, able []*Host) []uint64 {
-	choices, base, router := []uint64{0}, 1, ""
+	choices := []uint64{0}
+	base := 1
+	router := ""
 	for _, h := range able {
 		if h.router == first.router {
 			continue
 		}
 		if h.router != router {
-			base, router = len(choices), h.router
+			base = len(choices)
+			router = h.router
 		}
 		for _, others := range choices[:base] {
 			choices = append(choices, others|1<<h.index)

@@ -204,7 +204,8 @@ func New(opts Options) (*World, error) {
 	for i := range parts {
 		for _, prefix := range parts[i].VIPs {
 			vip := newVIP(w, &w.clock, parts[i].Name, prefix)
-			vip.history, vip.captures = make([]hostHistory, len(w.Hosts)), make([]capture, len(w.Hosts))
+			vip.history = make([]hostHistory, len(w.Hosts))
+			vip.captures = make([]capture, len(w.Hosts))
 			w.VIPs = append(w.VIPs, vip)
 		}
 	}
@@ -254,14 +255,17 @@ func (w *World) addHost(node *config.Node, text string, cfg *config.Config) {
 		h.Sessions = append(h.Sessions, Session{Router: router.Address})
 	}
 	h.configure(text, cfg)
-	w.Hosts, w.byName[h.Name] = append(w.Hosts, h), h
+	w.Hosts = append(w.Hosts, h)
+	w.byName[h.Name] = h
 	if !slices.Contains(w.sites, h.Site) {
 		w.sites = append(w.sites, h.Site)
 	}
 }
 
 func (h *Host) configure(text string, cfg *config.Config) {
-	h.Config, h.parsed, h.inOrder = text, cfg, map[string]bool{}
+	h.Config = text
+	h.parsed = cfg
+	h.inOrder = map[string]bool{}
 	parts := cfg.Parts()
 	for i := range parts {
 		h.inOrder[parts[i].Name] = slices.Contains(parts[i].Order, h.Name)

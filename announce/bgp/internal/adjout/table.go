@@ -57,10 +57,13 @@ type Update struct {
 // MarkWriting records that p will be in the next UPDATEs. From now on the router must be assumed to hold the
 // route, even if the desired state changes.
 func (rib *Table) MarkWriting(now, batch time.Time, p netip.Prefix, t Update) {
-	old, next := rib.Routes[p], Route{Sent, t.Attrs, now, batch, Unwritten}
+	old := rib.Routes[p]
+	next := Route{Sent, t.Attrs, now, batch, Unwritten}
 	switch {
 	case !t.NextHop.IsValid():
-		next.Attrs, next.At, next.Batch = old.Attrs, old.At, old.Batch
+		next.Attrs = old.Attrs
+		next.At = old.At
+		next.Batch = old.Batch
 	case old.State == Sent && SameAttrs(old.Attrs, t.Attrs):
 		return // a resend of a route that the router already has
 	}
@@ -72,7 +75,8 @@ func (rib *Table) MarkWritten(now time.Time, t Update, end uint64) {
 	for _, p := range t.Prefixes {
 		r := rib.Routes[p]
 		if !t.NextHop.IsValid() {
-			r, rib.Unconfirmed = Route{State: Withdrawn, At: now}, true
+			r = Route{State: Withdrawn, At: now}
+			rib.Unconfirmed = true
 		} else if r.End != Unwritten {
 			continue
 		}
@@ -118,13 +122,15 @@ func (rib *Table) InFlight(p netip.Prefix) bool {
 
 // SameAttrs compares the attributes that go on the wire. Both arguments must be normalised.
 func SameAttrs(a, b announce.Attrs) bool {
-	a.Rank, b.Rank = 0, 0
+	a.Rank = 0
+	b.Rank = 0
 	return a.Equal(b)
 }
 
 // Reset empties the table for a new session.
 func (rib *Table) Reset() {
-	rib.Acked, rib.sentCount = 0, 0
+	rib.Acked = 0
+	rib.sentCount = 0
 	clear(rib.Routes)
 }
 
@@ -136,4 +142,7 @@ func (rib *Table) MarkStale() {
 }
 
 // Inherit takes over the routes of a neighbour that was reconfigured.
-func (rib *Table) Inherit(old *Table) { rib.Routes, rib.sentCount = old.Routes, old.sentCount }
+func (rib *Table) Inherit(old *Table) {
+	rib.Routes = old.Routes
+	rib.sentCount = old.sentCount
+}

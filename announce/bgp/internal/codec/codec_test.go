@@ -32,7 +32,8 @@ func TestMalformedAttributes(t *testing.T) {
 		a := slices.Concat(attrs...)
 		return slices.Concat([]byte{0, 0, 0, byte(len(a))}, a, []byte{32, 192, 0, 2, 10})
 	}
-	origin, path := attribute(FlagTransitive, AttrOrigin, 0), attribute(FlagTransitive, AttrASPath)
+	origin := attribute(FlagTransitive, AttrOrigin, 0)
+	path := attribute(FlagTransitive, AttrASPath)
 	hop := attribute(FlagTransitive, AttrNextHop, 1, 2, 3, 4)
 	for _, tt := range []struct {
 		name  string
@@ -86,7 +87,8 @@ func FuzzOpen(f *testing.F) {
 			return
 		}
 		again, note := ParseOpen(o.Pack()[HeaderLen:])
-		again.multiprotocolListed, o.multiprotocolListed = false, false
+		again.multiprotocolListed = false
+		o.multiprotocolListed = false
 		if note != nil || !o.FourOctet && o.ASN > 65535 || again.V6 != o.V6 || again.V4 != o.V4 || again.ASN != o.ASN ||
 			again.Extended != o.Extended {
 			t.Errorf("%+v became %+v, %v", o, again, note)

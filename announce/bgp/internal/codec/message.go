@@ -62,8 +62,10 @@ func ReadMessage(r io.Reader, buf []byte) (Message, error) {
 	if string(h[:16]) != marker {
 		return Message{}, &Notification{Code: 1, Subcode: 1}
 	}
-	length, kind := int(binary.BigEndian.Uint16(h[16:])), h[18]
-	least, most := HeaderLen, MaxMessage
+	length := int(binary.BigEndian.Uint16(h[16:]))
+	kind := h[18]
+	least := HeaderLen
+	most := MaxMessage
 	switch kind {
 	case MsgOpen:
 		least = 29
@@ -74,7 +76,8 @@ func ReadMessage(r io.Reader, buf []byte) (Message, error) {
 	case MsgKeepalive:
 		most = HeaderLen
 	case MsgRefresh:
-		least, most = 23, 23
+		least = 23
+		most = 23
 	default:
 		return Message{}, &Notification{Code: 1, Subcode: 3, Data: []byte{kind}}
 	}
@@ -107,7 +110,9 @@ func ParseOpen(b []byte) (OpenMessage, *Notification) {
 		return OpenMessage{}, &Notification{Code: 2, Subcode: 1, Data: []byte{0, 4}}
 	}
 	o := OpenMessage{ASN: uint32(binary.BigEndian.Uint16(b[1:])), Hold: binary.BigEndian.Uint16(b[3:]), ID: [4]byte(b[5:9])}
-	params, width, want := b[10:], 1, int(b[9])
+	params := b[10:]
+	width := 1
+	want := int(b[9])
 	if len(params) >= 3 && b[9] == 255 && params[0] == 255 { // RFC 9072
 		width, want, params = 2, int(binary.BigEndian.Uint16(params[1:])), params[3:]
 	}
@@ -119,7 +124,8 @@ func ParseOpen(b []byte) (OpenMessage, *Notification) {
 		if len(params) < 1+width {
 			return o, bad
 		}
-		kind, n := params[0], int(params[width])
+		kind := params[0]
+		n := int(params[width])
 		if width == 2 {
 			n |= int(params[1]) << 8
 		}

@@ -60,7 +60,10 @@ type UpdateParser struct {
 
 // Parse reads the body of an UPDATE. A Notification ends the session.
 func (r *UpdateParser) Parse(b []byte) (ParsedUpdate, *Notification) {
-	r.u, r.seen, r.as4, r.reached = ParsedUpdate{}, [256]bool{}, nil, false
+	r.u = ParsedUpdate{}
+	r.seen = [256]bool{}
+	r.as4 = nil
+	r.reached = false
 	list := &Notification{Code: 3, Subcode: 1}
 	withdrawn, b, ok := counted(b)
 	if !ok {
@@ -161,15 +164,20 @@ func (r *UpdateParser) attribute(b []byte) (rest []byte, note *Notification) {
 		r.bad("attributes overrun their length")
 		return nil, nil
 	}
-	flags, kind, n, from := b[0], b[1], int(b[2]), 3
+	flags := b[0]
+	kind := b[1]
+	n := int(b[2])
+	from := 3
 	if flags&FlagExtLength != 0 {
-		n, from = int(binary.BigEndian.Uint16(b[2:])), 4
+		n = int(binary.BigEndian.Uint16(b[2:]))
+		from = 4
 	}
 	if len(b) < from+n {
 		r.bad("attributes overrun their length")
 		return nil, nil
 	}
-	v, rest := b[from:from+n], b[from+n:]
+	v := b[from : from+n]
+	rest = b[from+n:]
 	if r.seen[kind] {
 		if kind == AttrMPReach || kind == AttrMPUnreach {
 			return nil, &Notification{Code: 3, Subcode: 1}
@@ -192,7 +200,8 @@ func (r *UpdateParser) multiprotocol(reach bool, v []byte) bool {
 	if len(v) < 3 {
 		return false
 	}
-	family, kind := binary.BigEndian.Uint16(v), v[2]
+	family := binary.BigEndian.Uint16(v)
+	kind := v[2]
 	v = v[3:]
 	if reach {
 		if len(v) < 1 || len(v) < 2+int(v[0]) {

@@ -53,7 +53,8 @@ func NewConn(s Speaker) *Conn {
 
 // Serve applies BMP messages until r ends or one is malformed.
 func (m *Conn) Serve(r io.Reader) error {
-	head, body := make([]byte, bmp.BMP_HEADER_SIZE), []byte(nil)
+	head := make([]byte, bmp.BMP_HEADER_SIZE)
+	body := []byte(nil)
 	for {
 		if _, err := io.ReadFull(r, head); err != nil {
 			return err

@@ -170,7 +170,8 @@ func (a *View) Evidence(p netip.Prefix, now time.Time) Evidence {
 		Selected: best.own, Unrouted: !best.present && a.instance.locRIB.covers(p, now),
 	}
 	if !after.present {
-		e.Missing, e.WithdrawnAt = reported || a.postPolicy && a.instance.postPolicy.covers(p, now), after.at
+		e.Missing = reported || a.postPolicy && a.instance.postPolicy.covers(p, now)
+		e.WithdrawnAt = after.at
 	}
 	return e
 }

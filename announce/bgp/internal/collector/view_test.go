@@ -8,7 +8,8 @@ import (
 
 func TestViewDoesNotCountDuringItsDump(t *testing.T) {
 	var view coverage
-	p, now := netip.MustParsePrefix("192.0.2.10/32"), time.Now()
+	p := netip.MustParsePrefix("192.0.2.10/32")
+	now := time.Now()
 	for range 100 {
 		view.recordRoute(p, now)
 		if now = now.Add(dumpPause / 2); view.covers(p, now) {

@@ -37,9 +37,13 @@ const (
 
 // Start begins a capture, which without CAP_NET_RAW stays empty.
 func Start(n Neighbour) Capture {
-	family, level, option := unix.AF_INET6, unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT
+	family := unix.AF_INET6
+	level := unix.IPPROTO_IPV6
+	option := unix.IPV6_RECVHOPLIMIT
 	if n.Address.Is4() {
-		family, level, option = unix.AF_INET, unix.IPPROTO_IP, unix.IP_RECVTTL
+		family = unix.AF_INET
+		level = unix.IPPROTO_IP
+		option = unix.IP_RECVTTL
 	}
 	fd, err := unix.Socket(family, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.IPPROTO_TCP)
 	if err != nil {
@@ -191,7 +195,8 @@ func parseSegment(b, control []byte, v4 bool) (s segment, ok bool) {
 			return s, true
 		default:
 			if kind == optionMD5 {
-				s.signed, s.digest = true, options[2:options[1]]
+				s.signed = true
+				s.digest = options[2:options[1]]
 			}
 			options = options[options[1]:]
 		}

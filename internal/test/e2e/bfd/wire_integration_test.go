@@ -70,7 +70,8 @@ func (w *wire) read(f *os.File) error {
 	if err != nil {
 		return err
 	}
-	buf, oob := make([]byte, 2048), make([]byte, 128)
+	buf := make([]byte, 2048)
+	oob := make([]byte, 128)
 	for {
 		var n, oobn int
 		var from unix.Sockaddr
@@ -84,7 +85,8 @@ func (w *wire) read(f *os.File) error {
 		}
 		ll, ok := from.(*unix.SockaddrLinklayer)
 		if p, is := decode(buf[:n]); ok && is {
-			p.at, p.out = stamp(oob[:oobn]), ll.Pkttype == unix.PACKET_OUTGOING
+			p.at = stamp(oob[:oobn])
+			p.out = ll.Pkttype == unix.PACKET_OUTGOING
 			w.mu.Lock()
 			w.all = append(w.all, p)
 			w.mu.Unlock()
@@ -107,10 +109,12 @@ func decode(b []byte) (packet, bool) {
 	var p packet
 	switch {
 	case len(b) > 20 && b[0]>>4 == 4 && b[9] == unix.IPPROTO_UDP:
-		p.src, p.dst = netip.AddrFrom4([4]byte(b[12:16])), netip.AddrFrom4([4]byte(b[16:20]))
+		p.src = netip.AddrFrom4([4]byte(b[12:16]))
+		p.dst = netip.AddrFrom4([4]byte(b[16:20]))
 		b = b[min(int(b[0]&15)*4, len(b)):]
 	case len(b) > 40 && b[0]>>4 == 6 && b[6] == unix.IPPROTO_UDP:
-		p.src, p.dst = netip.AddrFrom16([16]byte(b[8:24])), netip.AddrFrom16([16]byte(b[24:40]))
+		p.src = netip.AddrFrom16([16]byte(b[8:24]))
+		p.dst = netip.AddrFrom16([16]byte(b[24:40]))
 		b = b[40:]
 	default:
 		return p, false
@@ -123,7 +127,8 @@ func decode(b []byte) (packet, bool) {
 	}
 	flags := b[9]
 	p.state = [...]string{"admin-down", "down", "init", "up"}[flags>>6]
-	p.poll, p.final = flags&0x20 != 0, flags&0x10 != 0
+	p.poll = flags&0x20 != 0
+	p.final = flags&0x10 != 0
 	return p, true
 }
 

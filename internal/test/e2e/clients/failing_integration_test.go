@@ -184,7 +184,8 @@ func TestActiveMemberWithdrawsFromBlackHole(t *testing.T) {
 	faults := map[string]func(*pair){"host": hostDropsVIP, "port": hostDropsPorts, "router": routerDropsVIP}
 	runLabs(t, faults, func(t *testing.T, fault func(*pair)) {
 		p := startPair(t, design{activeBoth: true})
-		terminals, prober := p.busyTerminals(firstPort), p.newConnections(firstPort, 20)
+		terminals := p.busyTerminals(firstPort)
+		prober := p.newConnections(firstPort, 20)
 		p.WaitFor("connections through both nodes", patience, func() bool { return len(prober.Result().Who) == 2 })
 		p.wantWithin("no more failures", memberLimit, func() time.Duration {
 			fault(p)

@@ -43,7 +43,8 @@ type load func(*pair) (wantUnharmed func())
 func quiet(p *pair) func() { return p.unharmedTerminals(p.quietTerminals()) }
 
 func busy(p *pair) func() {
-	terminals, fresh := p.unharmedTerminals(p.busyTerminals(firstPort)), p.unharmedConnections(p.newConnections(firstPort, 20))
+	terminals := p.unharmedTerminals(p.busyTerminals(firstPort))
+	fresh := p.unharmedConnections(p.newConnections(firstPort, 20))
 	return func() { fresh(); terminals() }
 }
 
@@ -82,7 +83,8 @@ func udpRequests(p *pair) func() {
 			}
 		}()
 	}
-	conn, to := p.listenPacket(p.client, "udp4", ":0"), net.UDPAddrFromAddrPort(netip.MustParseAddrPort(firstPort))
+	conn := p.listenPacket(p.client, "udp4", ":0")
+	to := net.UDPAddrFromAddrPort(netip.MustParseAddrPort(firstPort))
 	ctx, stop := context.WithCancel(p.t.Context())
 	answers := map[string]int{} // "" counts the unanswered requests
 	var running sync.WaitGroup
@@ -127,7 +129,8 @@ func (p *pair) floodWithSYNs(perSecond, seconds int) {
 	p.client.Must("ip", "address", "add", source+"/24", "dev", "eth1")
 	filter("input", "ip daddr "+source+" drop", p.client)
 	conn := p.listenPacket(p.client, "ip4:tcp", source)
-	from, to := netip.MustParseAddr(source), netip.MustParseAddrPort(firstPort)
+	from := netip.MustParseAddr(source)
+	to := netip.MustParseAddrPort(firstPort)
 	tick := time.Tick(time.Second / batchesPerSecond)
 	for i := range perSecond * seconds {
 		if i%(perSecond/batchesPerSecond) == 0 {

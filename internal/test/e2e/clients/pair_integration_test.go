@@ -107,7 +107,8 @@ func (p *pair) configure() {
 	for _, key := range keys {
 		config += "    " + key + "\n"
 	}
-	gossipKeys, password := p.lb1.Must("cat", "/tmp/gossip.keys"), p.lb1.Must("cat", "/tmp/bgp.password")
+	gossipKeys := p.lb1.Must("cat", "/tmp/gossip.keys")
+	password := p.lb1.Must("cat", "/tmp/bgp.password")
 	for _, n := range p.hosts() {
 		n.WriteFile(configFile, config+after)
 		n.WriteFile("/var/lib/rhid/gossip.keys", gossipKeys)

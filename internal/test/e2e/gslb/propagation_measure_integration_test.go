@@ -126,7 +126,8 @@ func (b *healthBackend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !b.failed[node] {
-		b.failed[node], b.decided = true, time.Now()
+		b.failed[node] = true
+		b.decided = time.Now()
 	}
 	w.WriteHeader(http.StatusServiceUnavailable)
 }
@@ -136,6 +137,8 @@ func (b *healthBackend) setFailing(failing bool) time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	decided := b.decided
-	b.failing, b.failed, b.decided = failing, map[netip.Addr]bool{}, time.Time{}
+	b.failing = failing
+	b.failed = map[netip.Addr]bool{}
+	b.decided = time.Time{}
 	return decided
 }

@@ -41,7 +41,8 @@ type bareProber struct {
 
 func startBareProber(t *testing.T, n *lab.Node, shared bool) (p *bareProber, stop func()) {
 	t.Helper()
-	vip, self := netip.MustParsePrefix("10.255.0.10/32"), netip.MustParseAddr("10.9.9.2")
+	vip := netip.MustParsePrefix("10.255.0.10/32")
+	self := netip.MustParseAddr("10.9.9.2")
 	var host *pathprobe.Host
 	opened := make(chan error, 1)
 	n.Go(func() {

@@ -148,7 +148,8 @@ func testUnrelatedSession(t *testing.T, s software) {
 		fields := strings.Fields(branch.Must("ss", "-Htn", "state", "established", "dport", "179"))
 		return strings.Join(fields[min(2, len(fields)):], " ") // without the queue lengths
 	}
-	before, route := connection(), n.router.WatchFIB(branchPrefix)
+	before := connection()
+	route := n.router.WatchFIB(branchPrefix)
 
 	n.deployWithBFD()
 

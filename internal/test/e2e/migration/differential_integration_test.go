@@ -123,7 +123,9 @@ func TestSameChoiceAsKeepalived(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			p, checks, scripts := newPair(t), []string{"a", "b", "c"}[:len(c.weights)], ""
+			p := newPair(t)
+			checks := []string{"a", "b", "c"}[:len(c.weights)]
+			scripts := ""
 			for i, check := range checks {
 				scripts += fmt.Sprintf("vrrp_script %s {\nscript \"/usr/bin/test -e /run/%[1]s\"\nweight %d\n}\n", check, c.weights[i])
 			}
@@ -163,7 +165,8 @@ func holdersOfTheAddress(running map[*lab.Node]*lab.Proc) (nodes []string) {
 
 // healthyAfter returns the nodes that run and pass the only check.
 func healthyAfter(all []event) (healthy []string) {
-	failing, off := [2]bool{}, [2]bool{true, true}
+	failing := [2]bool{}
+	off := [2]bool{true, true}
 	for _, e := range all {
 		if e.check == "" {
 			off[e.node] = !e.up
@@ -191,7 +194,8 @@ func TestSameChoiceAsExaBGP(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			p, checks := newPair(t), []string{"a"}
+			p := newPair(t)
+			checks := []string{"a"}
 			var files [2]string
 			for i, n := range p.nodes() {
 				files[i] = strings.NewReplacer("curl -sf http://127.0.0.1:8080/healthz", "test -e /run/a", "--withdraw-on-down", c.options,
@@ -225,7 +229,8 @@ func TestSameChoiceAsAnycastHealthchecker(t *testing.T) {
 	t.Parallel()
 	const file = "[web]\ncheck_cmd = /usr/bin/test -e /run/a\ncheck_interval = 1\ncheck_timeout = 1\ncheck_fail = 1\ncheck_rise = 1\n" +
 		"check_disabled = false\nip_prefix = " + routedVIP + "/32\n"
-	p, checks := newPair(t), []string{"a"}
+	p := newPair(t)
+	checks := []string{"a"}
 	all := events(0, checks)
 	want := make([][]string, len(all))
 	for step := range all {

@@ -224,7 +224,8 @@ func (a *accepted) oneOfTwo() {
 	a.WaitFor("an alarm of the router that refuses a VIP", refusalSeen, refused)
 	clients := a.Node("client").Probe("10.255.2.9:9100", refusalProbe) // behind the other router
 	time.Sleep(time.Second)
-	got, by := clients.Stop(), a.activeNodes("two")
+	got := clients.Stop()
+	by := a.activeNodes("two")
 	if by != "lb1" || got.OK == 0 || got.Failed > 0 {
 		a.t.Errorf("one of two routers refuses a VIP: it is announced by %q, and clients of the other router found %+v", by, got)
 	}

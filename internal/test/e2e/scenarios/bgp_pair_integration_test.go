@@ -105,14 +105,17 @@ func outageDuring(l *lab.Lab, client, from, host string, change func()) (longest
 	awaitAnswers(host)
 	for _, c := range clients {
 		c.Stop()
-		served, failed := began, false
+		served := began
+		failed := false
 		for _, a := range c.Attempts() {
 			switch {
 			case a.Start.Before(began):
 			case a.Error != "" || a.Took >= ospfLost:
 				failed = true
 			case failed:
-				longest, served, failed = max(longest, a.Start.Sub(served)), a.Start, false
+				longest = max(longest, a.Start.Sub(served))
+				served = a.Start
+				failed = false
 			default:
 				served = a.Start
 			}

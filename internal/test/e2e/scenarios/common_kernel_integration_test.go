@@ -66,7 +66,8 @@ func watchKernel(t *testing.T, n *lab.Node) *siteKernel {
 			t.Errorf("%s: closing the network namespace: %v", n.Name, err)
 		}
 	})
-	routes, addrs := make(chan netlink.RouteUpdate, 4096), make(chan netlink.AddrUpdate, 4096)
+	routes := make(chan netlink.RouteUpdate, 4096)
+	addrs := make(chan netlink.AddrUpdate, 4096)
 	failed := func(err error) {
 		select {
 		case <-done:
@@ -103,14 +104,17 @@ func (k *siteKernel) collect(routes <-chan netlink.RouteUpdate, addrs <-chan net
 			if u.Dst == nil {
 				continue
 			}
-			c.Kind, c.Gone, c.Table = "route", u.Type == unix.RTM_DELROUTE, u.Table
+			c.Kind = "route"
+			c.Gone = u.Type == unix.RTM_DELROUTE
+			c.Table = u.Table
 			c.Prefix, _ = netip.ParsePrefix(u.Dst.String())
 		case u, ok := <-addrs:
 			if !ok {
 				addrs = nil
 				continue
 			}
-			c.Kind, c.Gone = "address", !u.NewAddr
+			c.Kind = "address"
+			c.Gone = !u.NewAddr
 			c.Prefix, _ = netip.ParsePrefix(u.LinkAddress.String())
 		}
 		c.At = time.Now()
@@ -170,7 +174,8 @@ func (k *siteKernel) addresses(prefix string) int {
 	if err != nil {
 		k.t.Fatalf("%s: listing addresses: %v", k.name, err)
 	}
-	want, n := netip.MustParsePrefix(prefix).Addr().AsSlice(), 0
+	want := netip.MustParsePrefix(prefix).Addr().AsSlice()
+	n := 0
 	for _, a := range all {
 		if a.IP.Equal(want) {
 			n++

@@ -188,7 +188,8 @@ func (s *crash) unwantedRemoved() {
 		n.KillAll("haproxy")
 	}
 	text := s.unleased()
-	from, to := strings.Index(text, "  - name: atm"), strings.Index(text, "  - name: counter")
+	from := strings.Index(text, "  - name: atm")
+	to := strings.Index(text, "  - name: counter")
 	s.configure(text[:from] + text[to:] + "    vip: {linger: 500ms}\n")
 	s.forget()
 	began := time.Now()

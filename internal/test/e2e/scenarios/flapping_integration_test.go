@@ -119,7 +119,8 @@ func (s *lostWithdrawLab) bounded(toggles int, took time.Duration) (wrong []stri
 				of := func(e lab.Event) bool {
 					return e.Sent && e.Iface == w.iface && e.Kind == w.kind && (e.Announces(vip) || e.Withdraws(vip))
 				}
-				sent, bound := fresh(s.wire.Events(of), vip), toggles+2
+				sent := fresh(s.wire.Events(of), vip)
+				bound := toggles + 2
 				if svc.via == "kernel" {
 					bound = 2 + 2*int(took/(flapSpacing+flapArrival))
 				}

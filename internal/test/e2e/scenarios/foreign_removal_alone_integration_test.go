@@ -220,7 +220,8 @@ func (s *foreignRemovalLab) check(r foreignRemoval) {
 func (s *foreignRemovalLab) forget() {
 	s.t.Helper()
 	s.settled()
-	s.misses, s.since = nil, time.Now()
+	s.misses = nil
+	s.since = time.Now()
 	s.host.reset()
 	s.wire.Reset()
 	for _, v := range siteVIPs() {
@@ -238,7 +239,8 @@ func (s *foreignRemovalLab) lastThere(vip string) time.Time {
 		if e.Kind == lab.FIBDelete {
 			gone = true
 		} else if gone {
-			at, gone = e.At, false
+			at = e.At
+			gone = false
 		}
 	}
 	return at
@@ -287,7 +289,8 @@ func (s *foreignRemovalLab) lostInFRR() []string {
 	began := time.Now()
 	s.lb.Must("ip", "route", "del", siteCounter, "dev", "lo", "metric", "10", "proto", "static")
 	s.lb.Must("ip", "-6", "route", "del", siteCounter6, "via", "fd00:9:1::99", "dev", "eth5", "metric", "10", "proto", "static")
-	four, six := false, false
+	four := false
+	six := false
 	s.WaitFor("status telling that FRR lost both", siteUp, func() bool {
 		four, six = four || s.lostByFRR(siteCounter), six || s.lostByFRR(siteCounter6)
 		return four && six
@@ -298,7 +301,8 @@ func (s *foreignRemovalLab) lostInFRR() []string {
 	}
 	s.fromHost(s.coreFRR, siteCounter, siteCounter6)
 	took := time.Since(began)
-	lost, back := s.waitEvent(last, "route", "lost", siteUp), s.waitEvent(last, "route", "repaired", siteUp)
+	lost := s.waitEvent(last, "route", "lost", siteUp)
+	back := s.waitEvent(last, "route", "repaired", siteUp)
 	s.t.Logf("events: %v later %s %s; then %s", lost.Time.Sub(began).Round(time.Millisecond), lost.What, lost.Detail, back.Detail)
 	s.t.Logf("forgotten by FRR: told after %s, healed at core-frr after %s", ms(told), ms(took))
 	if took > healLimit {

@@ -134,7 +134,9 @@ func (p *pattern) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 func (p *pattern) answer(queue, repeat string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queue, p.repeat, p.asked = queue, repeat, nil
+	p.queue = queue
+	p.repeat = repeat
+	p.asked = nil
 }
 
 // done waits until the queue is empty and the last response has been processed.
@@ -255,7 +257,8 @@ func (h *healthLab) window(t *testing.T, p *pattern) {
 		last := h.lastEvent()
 		p.answer("x.x.x", "")
 		began := time.Now()
-		down, n := h.goes(31), judged(last, "down")
+		down := h.goes(31)
+		n := judged(last, "down")
 		t.Logf("withdrawn after %d probes, %s: three of five failed", n, down.Sub(began).Round(10*time.Millisecond))
 		if n < 5 || n > 6 {
 			misses = append(misses, fmt.Sprintf("withdrawn after %d probes, want 5", n))

@@ -35,7 +35,8 @@ const (
 func isoServicesText() string {
 	var b strings.Builder
 	for i := 1; i <= isoServices; i++ {
-		via, target := "bgp", fmt.Sprintf("10.9.2.%d:%d", i, isoPort)
+		via := "bgp"
+		target := fmt.Sprintf("10.9.2.%d:%d", i, isoPort)
 		if i%5 == 2 {
 			via = "kernel"
 		}
@@ -201,7 +202,8 @@ func (s *iso) touched(when string) (wrong []string) {
 			slices.ContainsFunc(slices.Concat(e.Announced, e.Withdrawn), func(p netip.Prefix) bool { return !victim(p) })
 	})
 	other := func(c siteChange) bool { return isVIP(c) && !victim(c.Prefix) }
-	fib, host := s.far.where(other), s.host.where(other)
+	fib := s.far.where(other)
+	host := s.host.where(other)
 	if len(updates)+len(fib)+len(host) > 0 {
 		wrong = append(wrong,
 			fmt.Sprintf("%s: other services were touched: UPDATEs %v, router's kernel %v, host's kernel %v", when, updates, fib, host))
@@ -221,7 +223,8 @@ func (s *iso) flaps(when string, count int) []time.Duration {
 		lab.Measure(s.t, func() []string {
 			b, k, wrong := s.flap(when, i)
 			if len(wrong) == 0 {
-				bgp, kernel = append(bgp, b), append(kernel, k)
+				bgp = append(bgp, b)
+				kernel = append(kernel, k)
 			}
 			return wrong
 		})
@@ -342,7 +345,8 @@ func (s *iso) watchGrowth(atLeast time.Duration) *growth {
 		stop := g.stop
 		for end := time.Now().Add(atLeast); stop != nil || time.Now().Before(end); {
 			kib, files := lab.Uses(s.rhid.Pid())
-			g.memory, g.files = append(g.memory, kib), append(g.files, files)
+			g.memory = append(g.memory, kib)
+			g.files = append(g.files, files)
 			g.children = append(g.children, descendants(s.rhid.Pid()))
 			select {
 			case <-stop:

@@ -243,7 +243,8 @@ func (s *lostWithdrawLab) there(node, vip string) (sum time.Duration) {
 		case !isDelete(e):
 			since = earliest(since, e.At)
 		case !since.IsZero():
-			sum, since = sum+e.At.Sub(since), time.Time{}
+			sum = sum + e.At.Sub(since)
+			since = time.Time{}
 		}
 	}
 	return sum

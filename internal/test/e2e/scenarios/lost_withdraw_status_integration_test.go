@@ -62,7 +62,8 @@ func (s *lostWithdrawLab) alarmed(vip, via string, wanted bool, began time.Time,
 	var r announce.RouteStatus
 	var age time.Duration
 	a := s.alarm("wanted-not-actual", vip+" "+via, func(st control.Status, a control.Alarm) bool {
-		r, age = s.route(st, vip, via), time.Since(a.Since)
+		r = s.route(st, vip, via)
+		age = time.Since(a.Since)
 		return strings.Contains(a.Detail, why)
 	})
 	if r.Wanted != wanted || r.Differs.Before(began) || age < retryAlarm {

@@ -53,7 +53,8 @@ func TestMinNeighbours(t *testing.T) {
 		})
 		t.Logf("%s: after %v", what, took.Round(time.Millisecond))
 	}
-	atLB1, atLB2 := "10.1.1.1", "10.9.1.1"
+	atLB1 := "10.1.1.1"
+	atLB2 := "10.9.1.1"
 	activeNodes("lb1 announces, with two routers", atLB1)
 	s.WaitFor("the VIP at tor-bird", siteUp, func() bool { return s.torBird.BGP(siteATM).Present })
 

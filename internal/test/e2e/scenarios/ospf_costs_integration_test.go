@@ -80,7 +80,8 @@ func order(n int) string {
 // ownCost returns the metric of the LSA that lb1's daemon originated towards a router.
 func (s *siteLab) ownCost(n *lab.Node, vip string) (int, bool) {
 	s.t.Helper()
-	id, family := "10.1.0.11", "o4"
+	id := "10.1.0.11"
+	family := "o4"
 	if n == s.coreBird {
 		id = "10.1.0.12"
 	}

@@ -105,7 +105,8 @@ func (s *ospfStop) outage() (longest time.Duration) {
 		last := s.from
 		for _, a := range s.attempts(v) {
 			if a.Error == "" && a.Took < ospfLost {
-				longest, last = max(longest, a.Start.Sub(last)), a.Start
+				longest = max(longest, a.Start.Sub(last))
+				last = a.Start
 			}
 		}
 	}
@@ -125,7 +126,8 @@ func (s *ospfStop) passive(daemon string, on bool) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	from, to := `"eth1" { type ptp;`, `"eth1" { stub; type ptp;`
+	from := `"eth1" { type ptp;`
+	to := `"eth1" { stub; type ptp;`
 	if !on {
 		from, to = to, from
 	}

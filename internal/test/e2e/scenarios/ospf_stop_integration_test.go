@@ -192,8 +192,10 @@ func (s *ospfStop) lost() (wrong []string) {
 	s.t.Helper()
 	for v, p := range s.probes {
 		p.Stop()
-		lost, between := 0, 0
-		all, turns := s.attempts(v), s.via[v].Events()
+		lost := 0
+		between := 0
+		all := s.attempts(v)
+		turns := s.via[v].Events()
 		for _, a := range all {
 			switch {
 			case a.Error == "" && a.Took < ospfLost:

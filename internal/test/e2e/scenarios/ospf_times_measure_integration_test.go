@@ -168,7 +168,8 @@ func bareRoute(vip string, link int) *netlink.Route {
 		LinkIndex: link, Protocol: siteProto, Priority: 10, Table: unix.RT_TABLE_MAIN,
 	}
 	if prefix.Addr().Is4() {
-		r.Gw, r.Flags = net.IPv4(169, 254, 100, 10), int(netlink.FLAG_ONLINK)
+		r.Gw = net.IPv4(169, 254, 100, 10)
+		r.Flags = int(netlink.FLAG_ONLINK)
 	}
 	return r
 }
@@ -275,9 +276,11 @@ func (s *ospfTimes) compare(p ospfPath) (wrong []string) {
 			continue
 		}
 		by := s.figures[name]
-		middle, limit := median[time.Duration], timesAbove
+		middle := median[time.Duration]
+		limit := timesAbove
 		if len(by) < timesFew {
-			middle, limit = slices.Min[[]time.Duration], timesGross
+			middle = slices.Min[[]time.Duration]
+			limit = timesGross
 		}
 		bare := middle(s.figures[what+", bare"])
 		above := middle(by) - bare

@@ -17,7 +17,9 @@ func (s *stopLab) refused() {
 	typo.spare = false
 	typo.appendix = "  - {name: more, vips: [10.255.0.70/32], servres: {}, check: tcp-connect}\n"
 	asn := stopDefault()
-	asn.spare, asn.fresh, asn.asn = false, true, 65011
+	asn.spare = false
+	asn.fresh = true
+	asn.asn = 65011
 	for name, c := range map[string]struct{ text, want string }{
 		"no YAML":          {"bgp: {asn: [\n", siteConfig + ":"},
 		"a wrong key":      {typo.String(), siteConfig + ":"},
@@ -61,7 +63,8 @@ func (s *stopLab) changed() {
 		s.still("reload with "+name+" of a withdrawn service", nil)
 	}
 	c := stopDefault()
-	c.spare, c.fresh = false, true
+	c.spare = false
+	c.fresh = true
 	s.forget()
 	began := time.Now()
 	if what, detail := s.hup(c.String()); what != "reloaded" {
@@ -86,7 +89,9 @@ func (s *stopLab) changed() {
 func (s *stopLab) metricChanged() {
 	s.t.Helper()
 	c := stopDefault()
-	c.spare, c.fresh, c.atmBase = false, true, 150
+	c.spare = false
+	c.fresh = true
+	c.atmBase = 150
 	s.forget()
 	if what, detail := s.hup(c.String()); what != "reloaded" {
 		s.t.Errorf("reload of another metric: %s: %s", what, detail)
@@ -102,7 +107,9 @@ func (s *stopLab) metricChanged() {
 func (s *stopLab) routerRemoved() {
 	s.t.Helper()
 	c := stopDefault()
-	c.spare, c.fresh, c.torBird = false, true, false
+	c.spare = false
+	c.fresh = true
+	c.torBird = false
 	s.forget()
 	if what, detail := s.hup(c.String()); what != "reloaded" {
 		s.t.Errorf("reload without a router: %s: %s", what, detail)

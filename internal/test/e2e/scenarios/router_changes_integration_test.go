@@ -371,9 +371,11 @@ func (g *changeLab) awaitFilter(r revision) {
 // checkSessions compares the router's neighbours, and on FRR their BFD and passwords, with the configuration.
 func (g *changeLab) checkSessions(r revision) {
 	g.t.Helper()
-	argv, pattern := []string{"vtysh", "-c", "show running-config"}, `(?m)^ neighbor (\S+ (?:remote-as|bfd$|password))`
+	argv := []string{"vtysh", "-c", "show running-config"}
+	pattern := `(?m)^ neighbor (\S+ (?:remote-as|bfd$|password))`
 	if g.vendor == "bird" {
-		argv, pattern = []string{"birdc", "show protocols all"}, `Neighbor address: +(\S+)`
+		argv = []string{"birdc", "show protocols all"}
+		pattern = `Neighbor address: +(\S+)`
 	}
 	var got, want []string
 	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(g.router.Must(argv...), -1) {

@@ -160,7 +160,8 @@ func TestGeneratedImportTable(t *testing.T) {
 		t.Run("table 151"+nextHop, func(t *testing.T) {
 			t.Parallel()
 			g := startGeneratedLab(t, "bird")
-			host, neighbour := g.Node("lb1"), g.router
+			host := g.Node("lb1")
+			neighbour := g.router
 			host.WriteFile(siteConfig, `kernel: {table: 151`+nextHop+`}
 nodes: [{name: lb1, address: 10.9.9.1}]
 services: [{name: atm, via: [kernel], metric: {step: 0}, vips: [`+generatedVIP+`], check: {type: interface, device: lo}}]

@@ -103,7 +103,8 @@ func (s *routerText) birdBGP() {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	from, to := strings.Index(own, "protocol bgp rhid4"), strings.Index(own, "protocol bgp branch4")
+	from := strings.Index(own, "protocol bgp rhid4")
+	to := strings.Index(own, "protocol bgp branch4")
 	s.bird(s.torBird, own[:from]+own[to:]+s.print("--for", "bird", "--router", "tor-bird,tor-bird-6", "--secrets"))
 }
 

@@ -48,7 +48,9 @@ protocol bgp uplink {
 func TestSameHostDaemons(t *testing.T) {
 	t.Parallel()
 	l := lab.Start(t, "testdata/pair/pair.clab.yml", lab.Options{Rhid: lab.BuildRhid(t, false)})
-	lb1, lb2, router := l.Node("lb1"), l.Node("lb2"), l.Node("router")
+	lb1 := l.Node("lb1")
+	lb2 := l.Node("lb2")
+	router := l.Node("router")
 	for _, n := range []*lab.Node{lb1, lb2} {
 		n.Serve(":9100")
 		n.WriteFile(siteConfig, `cluster: {name: pair, insecure: true, settle_timeout: 2s}

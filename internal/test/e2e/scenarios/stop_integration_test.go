@@ -152,7 +152,8 @@ func (s *stopLab) hup(text string) (what, detail string) {
 	s.WaitFor("an answer to SIGHUP", 30*time.Second, func() bool {
 		for _, e := range s.events(since) {
 			if e.Kind == "daemon" && strings.HasPrefix(e.What, "reload") {
-				what, detail = e.What, e.Detail
+				what = e.What
+				detail = e.Detail
 			}
 		}
 		return what != ""
@@ -303,7 +304,8 @@ func (s *stopLab) secondSignal() {
 // stopBlackHoled returns a configuration whose hold time keeps the session up long after a router becomes unreachable.
 func stopBlackHoled() string {
 	c := stopDefault()
-	c.hold, c.drain = "60s", drainShort
+	c.hold = "60s"
+	c.drain = drainShort
 	return c.String()
 }
 

@@ -113,9 +113,11 @@ func TestUnnumberedTwins(t *testing.T) {
 		})
 	})
 	t.Logf("neighbour %v; the other: %s", first, why)
-	other, iface := s.coreFRR, "eth3"
+	other := s.coreFRR
+	iface := "eth3"
 	if first[0] == "right" {
-		other, iface = s.torFRR, "eth1"
+		other = s.torFRR
+		iface = "eth1"
 	}
 	event := s.waitEvent(0, "neighbour", "found and refused", siteUp)
 	if event.Subject != iface || !strings.Contains(event.Detail, why) {

@@ -184,7 +184,8 @@ func (s *withdrawOrderLab) judge(number int, r *withdrawRun, vip string, o withd
 	var line strings.Builder
 	since := func(at time.Time) string { return ms(at.Sub(r.died)) }
 	for _, w := range bankUplinks(r.svc.via) {
-		left, fib := o.left[w.router], o.fib[w.router]
+		left := o.left[w.router]
+		fib := o.fib[w.router]
 		if !left.Before(fib) {
 			bad("%s lost its route %v before the withdraw left", w.router, left.Sub(fib))
 		}

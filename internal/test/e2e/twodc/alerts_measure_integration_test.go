@@ -115,7 +115,8 @@ func (d *dc) alerts(what string, want []string, broken func(bool)) {
 		slices.Sort(all)
 		return slices.Compact(all)
 	}
-	began, seen := time.Now(), map[string]time.Duration{}
+	began := time.Now()
+	seen := map[string]time.Duration{}
 	broken(true)
 	d.until("the alerts fire while "+what, func() string {
 		now := firing()

@@ -99,7 +99,8 @@ func (d *dc) judgeClients(subject string, loads []*load) {
 
 func (d *dc) drill(subject string, successors map[string]string, end func(*lab.Proc)) {
 	d.t.Helper()
-	length, outcome := "10m", control.DrillAborted
+	length := "10m"
+	outcome := control.DrillAborted
 	if os.Getenv("RHID_FULL") != "" {
 		length, outcome, end = "12s", control.DrillCompleted, func(*lab.Proc) {}
 	}
@@ -112,7 +113,8 @@ func (d *dc) drill(subject string, successors map[string]string, end func(*lab.P
 	if err := terminal.Wait(time.Minute); terminal.Running() || (err == nil) != (outcome == control.DrillCompleted) {
 		d.t.Fatalf("%s should be %s: %v\n%s", subject, outcome, err, terminal.Output())
 	}
-	report, reported := d.waitDrillReport("a2", drillFinished), map[string]string{}
+	report := d.waitDrillReport("a2", drillFinished)
+	reported := map[string]string{}
 	for _, s := range report.Services {
 		reported[s.Service] = join(s.TakenOverBy)
 		if s.Detection == nil || s.Withdrawal == nil || s.Return == nil || report.Outcome != outcome {

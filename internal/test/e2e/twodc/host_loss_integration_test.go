@@ -31,7 +31,8 @@ type death struct {
 }
 
 func deaths() []death {
-	quick, drain := "failback: {mode: auto, delay: 500ms}", "500ms"
+	quick := "failback: {mode: auto, delay: 500ms}"
+	drain := "500ms"
 	return []death{
 		{name: "gossip only", set: settings{drain: drain, failback: quick}, before: "1", after: "2", goal: time.Second},
 		{
@@ -125,7 +126,8 @@ func (d *dc) dies(k death, v victim, f *deathFigures) {
 	clients.probes[0].Stop()
 
 	outage, failed := outageOf(clients.attempts())
-	f.outage, f.failed = append(f.outage, outage), f.failed+failed
+	f.outage = append(f.outage, outage)
+	f.failed = f.failed + failed
 	all := d.fib[s.name].moments()
 	if got := strings.ReplaceAll(sequence(all), " - ", " "); k.before == "1" && got != first+" "+second {
 		d.t.Errorf("%s of %s: the routers led to %s, want %s and then %s", k.name, first, sequence(all), first, second)
@@ -209,7 +211,8 @@ func (d *dc) sendBack(on bool) {
 	a := d.Node("core-a")
 	a.Must("vtysh", "-c", "configure terminal", "-c", "route-map NOTHING deny 10", "-c", "router bgp 65001",
 		"-c", "address-family ipv4 unicast", "-c", "neighbor RHID route-map "+name+" out")
-	b, conf := d.Node("core-b"), "/etc/bird/bird.conf"
+	b := d.Node("core-b")
+	conf := "/etc/bird/bird.conf"
 	if !on {
 		text, err := b.ReadFile(conf)
 		const filter = "filter to_host { if source = RTS_BGP then accept; reject; }"

@@ -177,7 +177,10 @@ func (s *gossipAttack) watch(host string) func() string {
 	s.t.Helper()
 	pid := s.Node(host).Pids("rhid")[0]
 	kib, files := lab.Uses(pid)
-	most, open, stop, done := kib, files, make(chan struct{}), make(chan struct{})
+	most := kib
+	open := files
+	stop := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for {
@@ -187,7 +190,8 @@ func (s *gossipAttack) watch(host string) func() string {
 			case <-time.After(20 * time.Millisecond):
 			}
 			k, f := lab.Uses(pid)
-			most, open = max(most, k), max(open, f)
+			most = max(most, k)
+			open = max(open, f)
 		}
 	}()
 	return func() string {

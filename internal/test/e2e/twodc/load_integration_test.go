@@ -111,8 +111,10 @@ func (d *dc) losses(what string, l *load) (misses []string) {
 	for _, p := range l.probes {
 		p.Stop()
 	}
-	lost, between := 0, 0
-	turns, all := d.fib[l.service].turns(), l.attempts()
+	lost := 0
+	between := 0
+	turns := d.fib[l.service].turns()
+	all := l.attempts()
 	for _, a := range all {
 		switch {
 		case !isLost(a), a.Error == "" && a.Took < lostPacket:
@@ -153,7 +155,8 @@ func underWay(all []lab.Attempt) (most int) {
 	var begins, ends []time.Time
 	for _, a := range all {
 		if !isLost(a) {
-			begins, ends = append(begins, a.Start), append(ends, a.Start.Add(a.Took))
+			begins = append(begins, a.Start)
+			ends = append(ends, a.Start.Add(a.Took))
 		}
 	}
 	slices.SortFunc(begins, time.Time.Compare)

@@ -21,7 +21,8 @@ func TestMoveTimeAgainstRelease(t *testing.T) {
 		current = d.measureMoves(func(*lab.Node) string { return "/usr/bin/rhid" })
 	}})
 	for _, move := range plannedMoves() {
-		before, after := released[move.command], current[move.command]
+		before := released[move.command]
+		after := current[move.command]
 		if len(before) == 0 || len(after) == 0 {
 			t.Fatalf("%s was not measured in both versions", move.command)
 		}

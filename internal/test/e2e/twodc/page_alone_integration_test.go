@@ -180,7 +180,8 @@ func (b *browser) picture(name string) float64 {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	red, all := 0, screen.Bounds()
+	red := 0
+	all := screen.Bounds()
 	for y := all.Min.Y; y < all.Max.Y; y++ {
 		for x := all.Min.X; x < all.Max.X; x++ {
 			if r, g, b, _ := screen.At(x, y).RGBA(); r > 2*g && r > 2*b {

@@ -19,7 +19,8 @@ const sharedProxyPort, lastProxyPort = 8080, 8081
 // testPageStates takes the page from healthy through lost redundancy to the outage of one service.
 func testPageStates(d *dc, count int) {
 	config, last := d.pageConfig(count)
-	sharedProxy, lastProxy := map[string]*lab.Proc{}, map[string]*lab.Proc{}
+	sharedProxy := map[string]*lab.Proc{}
+	lastProxy := map[string]*lab.Proc{}
 	for _, h := range dcHosts() {
 		sharedProxy[h.name], lastProxy[h.name] = d.startLocalProxy(h.name, sharedProxyPort), d.startLocalProxy(h.name, lastProxyPort)
 		d.Node(h.name).WriteFile(dcConfig, config)
@@ -84,15 +85,22 @@ func (d *dc) pageConfig(count int) (config, last string) {
 		"    site: a\n", "    site: a\n    description: rack 4\n", "    site: b\n", "    site: b\n    description: rack 9\n",
 	).Replace(head))
 	fmt.Fprintf(&text, "\nweb: {listen: %q}\nstop: {drain_time: 1s}\nservices:\n", pageAt)
-	shipped, descriptions := dcServices(), []string{"Cash 自助取款", "Cards 刷卡收单", "Tellers 柜面", "Signatures 电子签名"}
+	shipped := dcServices()
+	descriptions := []string{"Cash 自助取款", "Cards 刷卡收单", "Tellers 柜面", "Signatures 电子签名"}
 	for i := range count {
 		svc := shipped[i%len(shipped)]
-		name, vip, description, port := fmt.Sprintf("app-%03d", i+1), fmt.Sprintf("10.255.0.%d/32", 50+i), "", sharedProxyPort
+		name := fmt.Sprintf("app-%03d", i+1)
+		vip := fmt.Sprintf("10.255.0.%d/32", 50+i)
+		description := ""
+		port := sharedProxyPort
 		if i < len(shipped) {
-			name, vip, description = svc.name, svc.vip, descriptions[i]
+			name = svc.name
+			vip = svc.vip
+			description = descriptions[i]
 		}
 		if i == count-1 {
-			last, port = name, lastProxyPort
+			last = name
+			port = lastProxyPort
 		}
 		fmt.Fprintf(&text, `  - {name: %s, description: %q, vips: [%s], order: [%s], announcers: 1, failback: {delay: 1s},
      check: tcp, servers: {addresses: ["127.0.0.1:%d"]}}

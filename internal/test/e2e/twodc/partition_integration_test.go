@@ -101,7 +101,8 @@ func (d *dc) settledAt() time.Time {
 // judgeCut checks the sequence of one service's active nodes.
 func (d *dc) judgeCut(s service, healed time.Time) (misses []string) {
 	d.t.Helper()
-	wire, fib := d.wire[s.name].moments(), d.fib[s.name].moments()
+	wire := d.wire[s.name].moments()
+	fib := d.fib[s.name].moments()
 	more, fewer := 0, 0 // the cut adds an active node, and the heal removes it
 	// Two standbys may step in before either has the other's gossip. The later one then leaves again.
 	const gossipDelay = 100 * time.Millisecond
@@ -113,7 +114,8 @@ func (d *dc) judgeCut(s service, healed time.Time) (misses []string) {
 		case m.at.Sub(added) < gossipDelay:
 			fewer--
 		default:
-			more, added = more+1, m.at
+			more = more + 1
+			added = m.at
 		}
 	}
 	d.t.Logf("%s announced by %s, led to %s", s.name, d.wire[s.name], d.fib[s.name])

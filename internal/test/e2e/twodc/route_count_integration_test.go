@@ -41,7 +41,8 @@ func (d *dc) routes() routes {
 // liveLSAs counts the external LSAs in FRR's list of them, by prefix. One that was
 // flushed stays in the list for a minute, at the age of 3600 s (RFC 2328 §14).
 func liveLSAs(text string) map[string]int {
-	count, live := map[string]int{}, false
+	count := map[string]int{}
+	live := false
 	for line := range strings.Lines(text) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		switch key {

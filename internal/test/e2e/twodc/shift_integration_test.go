@@ -27,7 +27,8 @@ func TestTrafficShift(t *testing.T) {
 
 func testShares(d *dc) {
 	d.startForShifts()
-	atm, branch := serviceOf("atm"), d.Node("branch-a")
+	atm := serviceOf("atm")
+	branch := d.Node("branch-a")
 	terminals := branch.StartTerminals(atm.addr(), lab.TerminalOptions{Held: 200, Idle: 50})
 	shift := func(percent int, flags ...string) {
 		d.Node("b1").Must(append([]string{"rhid", "switch", "atm", "--to", "a2", "--percent", strconv.Itoa(percent)}, flags...)...)

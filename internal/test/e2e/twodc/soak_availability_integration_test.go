@@ -17,7 +17,8 @@ const availabilityTolerance = time.Second
 // startSiteClients connects through each core router: from branch a, and from beside core-b. No node sees a fault of a
 // branch's own link, nor that branch b's BIRD takes up to 2 s longer than its core, so the report cannot include those.
 func (s *soak) startSiteClients(f fault) map[string][]*lab.Prober {
-	clients, inSiteA := map[string][]*lab.Prober{}, s.Node("client-a")
+	clients := map[string][]*lab.Prober{}
+	inSiteA := s.Node("client-a")
 	if f.atBranch {
 		inSiteA = s.Node("srv-a")
 	}

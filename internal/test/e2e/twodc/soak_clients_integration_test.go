@@ -75,8 +75,10 @@ func (s *soak) judgeNewConnections(phase string, clients soakClients, allowance 
 		if c.terminals == nil {
 			failed -= result.Errors[lab.ConnReset] // without keep_connections a move resets open connections
 		}
-		outage, allowed := time.Duration(failed)*connectInterval, step.allowanceFor(c.service, allowance)
-		step.outage, step.attempts = max(step.outage, outage), step.attempts+result.OK+result.Failed
+		outage := time.Duration(failed) * connectInterval
+		allowed := step.allowanceFor(c.service, allowance)
+		step.outage = max(step.outage, outage)
+		step.attempts = step.attempts + result.OK + result.Failed
 		if outage > allowed {
 			s.violate("%s: %s was out for %v from %s, allowed %v: %v",
 				phase, c.name, outage, result.OutageFrom.Format("15:04:05.000"), allowed, result.Errors)
@@ -109,7 +111,8 @@ func (s *soak) judgeTerminals(phase string, clients soakClients, allowance time.
 		}
 		result := s.stopTerminals(c)
 		losses := slices.Concat(result.Lost, result.LostIdle)
-		step.held, step.lost = step.held+heldPerClient, step.lost+len(losses)
+		step.held = step.held + heldPerClient
+		step.lost = step.lost + len(losses)
 		if rule == lossAtTarget && step.affects(c.service) {
 			continue
 		}
@@ -145,7 +148,8 @@ func (s *soak) stopTerminals(c serviceClient) lab.TerminalResult {
 
 func queryName(client *lab.Node, server host) (address string, err error) {
 	var reply *dns.Msg
-	query, resolver := new(dns.Msg).SetQuestion("atm.gslb.bank.example.", dns.TypeA), dns.Client{Timeout: time.Second}
+	query := new(dns.Msg).SetQuestion("atm.gslb.bank.example.", dns.TypeA)
+	resolver := dns.Client{Timeout: time.Second}
 	client.Go(func() { reply, _, err = resolver.Exchange(query, server.addr+":53") })
 	if err != nil {
 		return "", err

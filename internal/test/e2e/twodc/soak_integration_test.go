@@ -85,7 +85,8 @@ func TestSoak(t *testing.T) {
 	t.Logf("SOAK_SEED=%d SOAK_TIME=%v; %s is never restarted", seed, length, s.longLived.name)
 	t.Cleanup(func() { t.Log(s.report()) }) // registered first, so it follows the lab's dump
 	play(t, scenario{"Faults", func(d *dc) {
-		s.dc, s.began = d, time.Now()
+		s.dc = d
+		s.began = time.Now()
 		s.startAndUpgrade(filter.MatchString(releaseUpgrade.name))
 		s.fillHistory()
 		s.runFaults(faults, length)
@@ -152,12 +153,14 @@ func (s *soak) startAndUpgrade(fromRelease bool) {
 
 // runStep has separate clients for the repair, because a fail-back is a planned move.
 func (s *soak) runStep(f fault, target host) {
-	step, began := &soakStep{fault: f, target: target}, time.Now()
+	step := &soakStep{fault: f, target: target}
+	began := time.Now()
 	s.steps = append(s.steps, step)
 	length := f.allowance/2 + time.Duration(1000+s.random.IntN(5000))*time.Millisecond
 	s.forget()
 
-	during, inSites := s.startClients(), s.startSiteClients(f)
+	during := s.startClients()
+	inSites := s.startSiteClients(f)
 	repair := f.inject(s, target)
 	time.Sleep(length)
 	s.await("the branches are served", during.unserved)

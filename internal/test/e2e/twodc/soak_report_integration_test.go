@@ -31,7 +31,8 @@ type resourceSample struct {
 
 // fillHistory fills the long-lived node's event and journal buffers, which would otherwise grow for hours and hide a leak.
 func (s *soak) fillHistory() {
-	node, began := s.Node(s.longLived.name), time.Now()
+	node := s.Node(s.longLived.name)
+	began := time.Now()
 	client := control.NewClient(node.ControlSocket())
 	node.WriteFile(dcConfig, "[") // a refused reload is a cheap event
 	for range journal.Size {

@@ -70,7 +70,8 @@ func testStop(d *dc) {
 // GRACEFUL_SHUTDOWN. It is an error if there never was one.
 func (d *dc) watchShutdown() func() string {
 	d.t.Helper()
-	stop, found := make(chan struct{}), ""
+	stop := make(chan struct{})
+	found := ""
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {

@@ -106,10 +106,12 @@ func (d *dc) calm(quiet time.Duration) {
 		}
 		return n
 	}
-	last, since := count(), time.Now()
+	last := count()
+	since := time.Now()
 	d.WaitFor(fmt.Sprintf("nothing moves for %v", quiet), dcUp, func() bool {
 		if n := count(); n != last {
-			last, since = n, time.Now()
+			last = n
+			since = time.Now()
 		}
 		return time.Since(since) >= quiet
 	})

@@ -49,7 +49,8 @@ func TestActiveNodeStepsDownFromBlackHole(t *testing.T) {
 		design
 		node, hook, match string
 	}
-	routerPort, ports := matchVIPs("oifname eth1", "daddr"), design{ServiceProbes: true}
+	routerPort := matchVIPs("oifname eth1", "daddr")
+	ports := design{ServiceProbes: true}
 	runVariants(t, map[string]variant{
 		"router port":      {design{}, "router-a", "forward", routerPort},
 		"router port OSPF": {design{Routing: ospf, ServiceProbes: true}, "router-a", "forward", routerPort},

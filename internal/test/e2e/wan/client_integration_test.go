@@ -127,12 +127,14 @@ func (c *client) periods(since time.Time) []period {
 	for _, r := range c.requests[first:] {
 		looped := 0
 		if r.server == forwardingLoop {
-			r.server, looped = "", 1
+			r.server = ""
+			looped = 1
 		}
 		if len(all) > 0 {
 			last := &all[len(all)-1]
 			if last.to = r.sent; last.server == r.server {
-				last.requests, last.looped = last.requests+1, last.looped+looped
+				last.requests = last.requests + 1
+				last.looped = last.looped + looped
 				continue
 			}
 		}

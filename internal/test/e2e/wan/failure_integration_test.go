@@ -120,7 +120,8 @@ func TestStandbyBeatsRouteKeptInPartition(t *testing.T) {
 		"BIRD":       {OnlyDaemon: bird, NoReflection: true},
 		"reflection": {},
 	}, func(t *testing.T, d *design) {
-		d.FastCheck, d.ServiceOption = true, "all_down: keep"
+		d.FastCheck = true
+		d.ServiceOption = "all_down: keep"
 		n := startServing(t, d)
 		n.silence("a1:eth9")
 		n.expectLastingAlarm(quietWindow(), control.AlarmNodeDead)

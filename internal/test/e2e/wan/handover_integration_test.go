@@ -71,9 +71,12 @@ func TestDrainIsBlockedWhileWANFiltersSuccessor(t *testing.T) {
 		"eBGP and hold": {ClusterOption: "unverified_handover: hold"},
 		"BGP into OSPF": {Routing: bgpIntoOSPF, OnlyDaemon: frr},
 	}, func(t *testing.T, d *design) {
-		router, list, limit := "wan", "FROM-router-b", guardedWithdrawalOutage
+		router := "wan"
+		list := "FROM-router-b"
+		limit := guardedWithdrawalOutage
 		if d.UsesOSPF() {
-			router, list = "router-b", "INTO-OSPF"
+			router = "router-b"
+			list = "INTO-OSPF"
 		}
 		if d.ClusterOption != "" {
 			limit = 0

@@ -203,7 +203,8 @@ func (n *network) silence(links ...string) (end func()) {
 func (n *network) pauseHost(host string) (resume func()) {
 	n.t.Helper()
 	uplink := n.silence(fmt.Sprint(host, ":eth", 1+slices.Index(hosts(), host)))
-	daemon, gossip := n.pauseDaemon(host), n.silence(host+":eth9")
+	daemon := n.pauseDaemon(host)
+	gossip := n.silence(host + ":eth9")
 	return func() { gossip(); uplink(); daemon() }
 }
 

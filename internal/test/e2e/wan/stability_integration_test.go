@@ -78,7 +78,8 @@ func TestFaultOffTheClientsPathCostsNothing(t *testing.T) {
 	const long, probes = 5 * time.Second, "udp dport 7847"
 	partition := func(n *network) func() {
 		sameSite := "ip saddr . ip daddr != { 10.7.0.1 . 10.7.0.2, 10.7.0.2 . 10.7.0.1, 10.7.0.3 . 10.7.0.4, 10.7.0.4 . 10.7.0.3 }"
-		link, gossip := n.silence("wan:eth6"), dropping(hosts(), "input", "iifname eth9 "+sameSite)(n)
+		link := n.silence("wan:eth6")
+		gossip := dropping(hosts(), "input", "iifname eth9 "+sameSite)(n)
 		return func() { link(); gossip() }
 	}
 	runVariants(t, map[string]*disturbance{
@@ -123,7 +124,8 @@ func TestPausedHostKeepsConnections(t *testing.T) {
 		"FRR OSPF":  {Routing: ospf, OnlyDaemon: frr},
 		"BIRD OSPF": {Routing: ospf, OnlyDaemon: bird},
 	}, func(t *testing.T, d design) {
-		d.ServiceOption, d.SlowFailback = "keep_connections: true", true
+		d.ServiceOption = "keep_connections: true"
+		d.SlowFailback = true
 		n := endure(t, &disturbance{d, 5 * time.Second, pausingHost})
 		if n.awaitActive("a2"); !d.UsesOSPF() { // a returning adjacency revives the old LSA until the routing daemon flushes it
 			n.expectServers("a1", "a2")

@@ -123,7 +123,8 @@ services:
 		t.Fatal(err)
 	}
 	r.cmd = exec.Command(bin, "run", "-c", file)
-	r.cmd.Stderr, r.cmd.Stdout = os.Stderr, os.Stderr
+	r.cmd.Stderr = os.Stderr
+	r.cmd.Stdout = os.Stderr
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	r.started = time.Now()
 	if err := r.cmd.Start(); err != nil {
@@ -295,7 +296,8 @@ func TestFootprint(t *testing.T) {
 	const rounds, each = 4, 5 * time.Second
 	var share []float64
 	for range rounds {
-		before, began := cpu(t, r.cmd.Process.Pid), time.Now()
+		before := cpu(t, r.cmd.Process.Pid)
+		began := time.Now()
 		time.Sleep(each)
 		share = append(share, 100*float64(cpu(t, r.cmd.Process.Pid)-before)/float64(time.Since(began)))
 	}

@@ -120,7 +120,8 @@ func (s *sink) update(b []byte, at time.Time) error {
 	if len(b) < 4+n {
 		return io.ErrUnexpectedEOF
 	}
-	gone, b := b[2:2+n], b[2+n:]
+	gone := b[2 : 2+n]
+	b = b[2+n:]
 	n = int(binary.BigEndian.Uint16(b))
 	if len(b) < 2+n {
 		return io.ErrUnexpectedEOF
@@ -152,7 +153,8 @@ func (s *sink) wait(n int, limit time.Duration) (time.Time, error) {
 	stop := time.After(limit)
 	for {
 		s.mu.Lock()
-		have, grown := 0, s.grown
+		have := 0
+		grown := s.grown
 		for _, ok := range s.routes {
 			if ok {
 				have++

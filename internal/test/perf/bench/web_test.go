@@ -24,7 +24,9 @@ const (
 // webConf returns the HTTP listener's configuration, with a new certificate.
 func webConf(t *testing.T, dir string) string {
 	t.Helper()
-	key, cert, token := filepath.Join(dir, "key"), filepath.Join(dir, "crt"), filepath.Join(dir, "token")
+	key := filepath.Join(dir, "key")
+	cert := filepath.Join(dir, "crt")
+	token := filepath.Join(dir, "token")
 	cmd := exec.Command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "30", "-subj",
 		"/CN=rhid", "-keyout", key, "-out", cert)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -62,13 +64,16 @@ func ask(c *http.Client, path, token string) (int, error) {
 // TestScrape measures the cost of scraping /metrics with 1,000 services.
 func TestScrape(t *testing.T) {
 	const scrapes = 100
-	r, c := start(t, services), browser("127.0.0.1", true)
+	r := start(t, services)
+	c := browser("127.0.0.1", true)
 	idle := func() time.Duration {
-		before, began := cpu(t, r.cmd.Process.Pid), time.Now()
+		before := cpu(t, r.cmd.Process.Pid)
+		began := time.Now()
 		time.Sleep(5 * time.Second)
 		return (cpu(t, r.cmd.Process.Pid) - before) * time.Second / time.Since(began) // per second
 	}()
-	before, began := cpu(t, r.cmd.Process.Pid), time.Now()
+	before := cpu(t, r.cmd.Process.Pid)
+	began := time.Now()
 	for range scrapes {
 		if code, err := ask(c, "/metrics", webToken); code != http.StatusOK {
 			t.Fatal(code, err)
@@ -89,7 +94,8 @@ func attack() {
 	var all sync.WaitGroup
 	for i := range 41 {
 		all.Go(func() {
-			c, token := browser(fmt.Sprintf("127.9.0.%d", i+1), i == 0), "a-wrong-token-1234"
+			c := browser(fmt.Sprintf("127.9.0.%d", i+1), i == 0)
+			token := "a-wrong-token-1234"
 			if i == 0 {
 				token = webToken
 			}
@@ -112,7 +118,8 @@ func TestAttackedListener(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	before, began := cpu(t, r.cmd.Process.Pid), time.Now()
+	before := cpu(t, r.cmd.Process.Pid)
+	began := time.Now()
 	attacked, _ := r.reactions(t, rounds)
 	busy := 100 * float64(cpu(t, r.cmd.Process.Pid)-before) / float64(time.Since(began))
 	if code, err := ask(browser("127.0.0.1", true), "/metrics", webToken); code != http.StatusOK {

@@ -30,7 +30,8 @@ func Publish(t *testing.T, name, text string) {
 		return
 	}
 	old, err := os.ReadFile(page) //nolint:gosec // chosen by the developer
-	begin, end := "<!-- "+name+": begin -->\n", "<!-- "+name+": end -->\n"
+	begin := "<!-- " + name + ": begin -->\n"
+	end := "<!-- " + name + ": end -->\n"
 	before, rest, _ := strings.Cut(string(old), begin)
 	_, after, found := strings.Cut(rest, end)
 	if !found {

@@ -36,8 +36,11 @@ func (r costResult) kibPerCheck(c checkCost) float64 {
 func measureCosts(t *testing.T, contenders []settings) (results []costResult) {
 	t.Helper()
 	for _, s := range contenders {
-		result, single, http := costResult{settings: s}, s, s
-		single.Checks, http.HTTP = 1, true
+		result := costResult{settings: s}
+		single := s
+		http := s
+		single.Checks = 1
+		http.HTTP = true
 		t.Run(s.Program+"/single", func(t *testing.T) { result.single = measureCost(t, single, 0) })
 		t.Run(s.Program+"/tcp", func(t *testing.T) { result.tcp = measureCost(t, s, costWindow) })
 		t.Run(s.Program+"/http", func(t *testing.T) { result.http = measureCost(t, http, costWindow) })
@@ -57,7 +60,8 @@ func measureCost(t *testing.T, s settings, window time.Duration) (cost checkCost
 	time.Sleep(checkInterval / 2) // some programs probe in bursts: measure between them
 	pids := d.daemonPids()
 	if window > 0 {
-		cpu, probes := cpuTime(t, pids), d.connectionsOpened(t)
+		cpu := cpuTime(t, pids)
+		probes := d.connectionsOpened(t)
 		time.Sleep(window)
 		cpu, probes = cpuTime(t, pids)-cpu, d.connectionsOpened(t)-probes
 		if due := s.Checks * int(window/checkInterval); probes < due/2 || !d.primaryActive() {

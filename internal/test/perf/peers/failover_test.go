@@ -47,7 +47,8 @@ func measureFailovers(t *testing.T, contenders []settings, runs int) []failoverR
 	var benches []*failoverBench
 	var results []failoverResult
 	for _, s := range contenders {
-		benches, results = append(benches, startFailoverBench(t, s)), append(results, failoverResult{settings: s})
+		benches = append(benches, startFailoverBench(t, s))
+		results = append(results, failoverResult{settings: s})
 	}
 	eachPair := func(measure func(*failoverBench, *failoverResult)) {
 		for i, b := range benches {
@@ -90,7 +91,8 @@ type firewallResult struct {
 func measureFirewallReloads(t *testing.T, contenders []settings, runs int) (results []firewallResult) {
 	t.Helper()
 	for _, s := range contenders {
-		b, r := startFailoverBench(t, s), firewallResult{settings: s}
+		b := startFailoverBench(t, s)
+		r := firewallResult{settings: s}
 		b.loadFirewall("accept")
 		for len(r.outage) < runs && !slices.Contains(r.outage, math.Inf(1)) {
 			b.awaitPrimary()

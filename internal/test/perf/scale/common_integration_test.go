@@ -99,7 +99,8 @@ func startCluster(t *testing.T, binary string, services int, clusterOption strin
 // writeTopology returns the path of the topology file.
 func (c clusterSpec) writeTopology(t *testing.T) string {
 	t.Helper()
-	dir, hosts := t.TempDir(), map[string]string{}
+	dir := t.TempDir()
+	hosts := map[string]string{}
 	for i := range c.nodes {
 		hosts[c.nodeName(i)] = c.nodeAddress(i)
 	}

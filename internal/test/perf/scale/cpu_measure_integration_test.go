@@ -24,7 +24,8 @@ const (
 // TestCPUByServiceCount measures the idle load, and the CPU time that one failing service costs all nodes together.
 func TestCPUByServiceCount(t *testing.T) {
 	t.Setenv("RHID_LABS", "2") // for the two versions
-	release, current := lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)
+	release := lab.BuildRelease(t, lab.LatestRelease)
+	current := lab.BuildRhid(t, false)
 	for _, services := range []int{100, 1000, 4000} {
 		t.Run(fmt.Sprintf("%d/failures", services), func(t *testing.T) {
 			old := startCluster(t, release, services, "")
@@ -45,7 +46,8 @@ func TestCPUByServiceCount(t *testing.T) {
 func measureFailures(t *testing.T, clusters [2]*testCluster) {
 	t.Helper()
 	coresDuring := func(work func()) (cores [2]float64) {
-		began, used := time.Now(), [2]time.Duration{clusters[0].cpuTime(t), clusters[1].cpuTime(t)}
+		began := time.Now()
+		used := [2]time.Duration{clusters[0].cpuTime(t), clusters[1].cpuTime(t)}
 		work()
 		for i, c := range clusters {
 			cores[i] = (c.cpuTime(t) - used[i]).Seconds() / time.Since(began).Seconds()
@@ -53,7 +55,8 @@ func measureFailures(t *testing.T, clusters [2]*testCluster) {
 		return cores
 	}
 	idle := func() { <-time.After(idleWindow) }
-	before, began := coresDuring(idle), time.Now()
+	before := coresDuring(idle)
+	began := time.Now()
 	busy := coresDuring(func() {
 		for turn := range 2 * failable {
 			clusters[turn%2].fail(turn / 2)
@@ -98,7 +101,8 @@ func logIdle(t *testing.T, first, second float64) {
 // usedCores returns how many cores the daemons use together.
 func (c *testCluster) usedCores(t *testing.T, window time.Duration) float64 {
 	t.Helper()
-	began, used := time.Now(), c.cpuTime(t)
+	began := time.Now()
+	used := c.cpuTime(t)
 	<-time.After(window)
 	return (c.cpuTime(t) - used).Seconds() / time.Since(began).Seconds()
 }

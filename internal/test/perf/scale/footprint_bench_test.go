@@ -148,7 +148,8 @@ func measureLargeStart(t *testing.T, binary string) usage {
 
 // TestFootprint is part of `make bench-peers`. docs/reference/figures.md describes the method.
 func TestFootprint(t *testing.T) {
-	release, current := lab.BuildRelease(t, lab.LatestRelease), lab.BuildRhid(t, false)
+	release := lab.BuildRelease(t, lab.LatestRelease)
+	current := lab.BuildRhid(t, false)
 	var b strings.Builder
 	b.WriteString("| a node of four | rhid 0.4 | rhid | ratio | keepalived | BIRD |\n|---|---|---|---|---|---|\n")
 	row := func(measure, format string, of func(usage) float64, programs ...usage) {

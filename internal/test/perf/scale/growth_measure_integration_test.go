@@ -23,7 +23,8 @@ func defaultSpec(nodes, services int) clusterSpec {
 
 // TestGrowthByServiceCount measures a cold start, an idle node, and the drain of a node with a quarter of the services.
 func TestGrowthByServiceCount(t *testing.T) {
-	release, current := lab.BuildRelease(t, lab.OldestRelease), lab.BuildRhid(t, false)
+	release := lab.BuildRelease(t, lab.OldestRelease)
+	current := lab.BuildRhid(t, false)
 	for _, router := range []string{"plain", "reflecting"} {
 		for _, services := range []int{100, 4000} {
 			spec := defaultSpec(nodeCount, services)

@@ -77,7 +77,8 @@ const maxRouteChanges = 8
 
 // checkAtRest checks the invariants of a world that has converged.
 func (w *harness) checkAtRest() {
-	whole, now := false, time.Now()
+	whole := false
+	now := time.Now()
 	w.Locked(func() {
 		whole = w.unpartitioned()
 		for _, s := range w.shape.units() {
@@ -133,7 +134,8 @@ func (w *harness) checkAgreement() {
 // disagreement describes the first two nodes whose elections differ, or returns "".
 func (w *harness) disagreement() string {
 	for _, s := range w.shape.units() {
-		first, from := "", ""
+		first := ""
+		from := ""
 		for _, n := range w.names {
 			h := w.nodes[n]
 			if on, stopping := w.power(n); !on || stopping || h.file != w.file || !slices.Contains(h.file.orders[serviceOf(s)], n) {
@@ -149,7 +151,8 @@ func (w *harness) disagreement() string {
 			}
 			text := strings.Join(chosen, " ")
 			if from == "" {
-				first, from = text, n
+				first = text
+				from = n
 			} else if text != first {
 				return fmt.Sprintf("%s chooses [%s] for %s, and %s chooses [%s]", from, first, s, n, text)
 			}

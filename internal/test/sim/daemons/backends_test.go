@@ -100,7 +100,9 @@ func (s *speaker) Neighbours() (all []bgp.NeighbourStatus) {
 		for i, session := range s.host.Sessions {
 			n := bgp.NeighbourStatus{Name: fmt.Sprint("r", i), Address: session.Router.String(), ASN: 65000, State: "active", Since: session.Since}
 			if !session.Down {
-				n.State, n.Families, n.HoldSeconds = "established", []string{"ipv4"}, 3
+				n.State = "established"
+				n.Families = []string{"ipv4"}
+				n.HoldSeconds = 3
 			}
 			all = append(all, n)
 		}
@@ -114,9 +116,11 @@ func (s *speaker) Sightings() map[netip.Prefix][]bgp.Sighting {
 		for _, prefix := range s.allowed {
 			route := s.world.VIP(prefix.Addr()).Reflected(s.host)
 			for _, session := range s.host.Sessions {
-				key, seen := sighting{session.Router, session.Since, prefix}, bgp.Sighting{Neighbour: session.Router.String()}
+				key := sighting{session.Router, session.Since, prefix}
+				seen := bgp.Sighting{Neighbour: session.Router.String()}
 				if route.Origin != "" {
-					seen.Here, seen.LargeCommunities = true, route.Attrs.LargeCommunities
+					seen.Here = true
+					seen.LargeCommunities = route.Attrs.LargeCommunities
 				}
 				if !session.Down && (seen.Here || s.sighted[key]) {
 					s.sighted[key], all[prefix] = true, append(all[prefix], seen)

@@ -48,7 +48,8 @@ func (f *forwarder) Set(desired forward.Desired) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	old := f.connections
-	f.chains, f.connections = map[netip.Prefix][]string{}, map[netip.Prefix]int{}
+	f.chains = map[netip.Prefix][]string{}
+	f.connections = map[netip.Prefix]int{}
 	for _, vip := range desired.VIPs {
 		f.chains[vip.Prefix], f.connections[vip.Prefix] = vip.Chain, old[vip.Prefix]
 	}
@@ -131,9 +132,11 @@ func TestRandomWorldsKeepConnections(t *testing.T) {
 		var all []step
 		var pauses []time.Duration
 		for j := range faults {
-			all, pauses = append(all, connect, faults[j]), append(pauses, 0, gaps[j])
+			all = append(all, connect, faults[j])
+			pauses = append(pauses, 0, gaps[j])
 		}
-		all, pauses = append(all, connect, connect, disconnect), append(pauses, 30*time.Second, 5*time.Second, 10*time.Second)
+		all = append(all, connect, connect, disconnect)
+		pauses = append(pauses, 30*time.Second, 5*time.Second, 10*time.Second)
 		if broken := runTraced(t, shape, seed, all, pauses); len(broken) > 0 {
 			t.Errorf("%s\n%s  %q", shape, describe(all, pauses), broken)
 		}

@@ -98,7 +98,10 @@ func TestDNSUsesLastReportOfSilentSite(t *testing.T) {
 
 func TestDNSMinorityDoesNotBecomeActive(t *testing.T) {
 	shape := dnsShape()
-	shape.Nodes, shape.Services, shape.Group, shape.Quorum = 5, 2, colocated, true
+	shape.Nodes = 5
+	shape.Services = 2
+	shape.Group = colocated
+	shape.Quorum = true
 	play(t, shape, func(s *stage) {
 		s.do(intent("pin", "service:web", "site:A", 0))
 		time.Sleep(detection)

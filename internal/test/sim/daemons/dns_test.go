@@ -126,7 +126,12 @@ func TestRandomDNS(t *testing.T) {
 	seeds.Run(t, 4, func(t *testing.T, seed uint64) {
 		r := rand.New(rand.NewPCG(seed, 25))
 		s := randomShape(r)
-		s.DNS, s.Sites, s.Services, s.Apart, s.Capacity, s.Brake = true, 2, 1, false, 0, 0
+		s.DNS = true
+		s.Sites = 2
+		s.Services = 1
+		s.Apart = false
+		s.Capacity = 0
+		s.Brake = 0
 		all, pauses := pick(r, s, 2+r.IntN(7))
 		site := []string{"A", "B"}[r.IntN(2)]
 		if r.IntN(2) == 0 {
@@ -306,7 +311,8 @@ func TestDNSShiftAndRamp(t *testing.T) {
 
 func TestDNSFollowsColocatedGroup(t *testing.T) {
 	shape := dnsShape()
-	shape.Services, shape.Group = 2, colocated
+	shape.Services = 2
+	shape.Group = colocated
 	play(t, shape, func(s *stage) {
 		s.wantInA(0, 100, "vip")
 		s.do(failsInSite("s1", "A", true))

@@ -39,7 +39,8 @@ func TestDrillKeepsConnections(t *testing.T) {
 func TestDrillReturnsWithoutARamp(t *testing.T) {
 	for _, keep := range []bool{false, true} {
 		shape := drillShape(2, "auto")
-		shape.Ramp, shape.KeepConnections = 9*time.Minute, keep
+		shape.Ramp = 9 * time.Minute
+		shape.KeepConnections = keep
 		play(t, shape, func(s *stage) {
 			s.must(s.startDrill("n1", "service:s0", 5*time.Second, 5*time.Second))
 			s.wantShares(detection, shares{"n1": 100})

@@ -69,7 +69,10 @@ func (w *harness) onFirstNode(command func(node string) error) {
 
 func (w *harness) startDrill(node, subject string, length, rto time.Duration) error {
 	var previous drillLog
-	w.Locked(func() { previous, w.drills = w.drills, drillLog{time.Now(), map[[2]string]bool{}} })
+	w.Locked(func() {
+		previous = w.drills
+		w.drills = drillLog{time.Now(), map[[2]string]bool{}}
+	})
 	request := control.DrillRequest{Subject: subject, Why: "exercise", Who: "tester", For: checks.Millis(length), RTO: checks.Millis(rto)}
 	_, err := w.nodes[node].daemon.StartDrill(w.t.Context(), request)
 	if err != nil {
@@ -123,7 +126,11 @@ func TestDrillsLeaveNoTrace(t *testing.T) {
 		for name, adjust := range map[string]func(*Shape){
 			"one announcer":  func(*Shape) {},
 			"two announcers": func(s *Shape) { s.Announcers = 2 },
-			"per site, kept": func(s *Shape) { s.PerSite, s.Keep, s.Brake = true, true, 1 },
+			"per site, kept": func(s *Shape) {
+				s.PerSite = true
+				s.Keep = true
+				s.Brake = 1
+			},
 		} {
 			t.Run(mode+", "+name, func(t *testing.T) {
 				shape := drillShape(4, mode)
@@ -164,7 +171,8 @@ func TestDrillReturnsToANodeThatIsNotFirstInTheOrder(t *testing.T) {
 func TestDrillReturnsAColocatedGroup(t *testing.T) {
 	for _, mode := range []string{"auto", "manual", "never"} {
 		shape := drillShape(2, mode)
-		shape.Services, shape.Group = 2, colocated
+		shape.Services = 2
+		shape.Group = colocated
 		play(t, shape, func(s *stage) {
 			for _, subject := range []string{groupSubject, "service:s0"} {
 				s.must(s.startDrill("n1", subject, 5*time.Second, time.Second))

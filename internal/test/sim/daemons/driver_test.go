@@ -107,7 +107,8 @@ func (d *driver) writeConfig(name, text string) string {
 }
 
 func (d *driver) Start(h *sim.Host) {
-	w, n := d.world, d.nodes[h.Name]
+	w := d.world
+	n := d.nodes[h.Name]
 	ctx, cancel := context.WithCancel(d.t.Context())
 	w.Locked(func() {
 		n.speaker, n.kernel, n.probes = newSpeaker(w, h), newFakeKernel(), &probeSocket{d, h, make(chan probeDatagram, 256)}
@@ -127,7 +128,9 @@ func (d *driver) Start(h *sim.Host) {
 		parts.Probes = n.probes
 	}
 	done := make(chan struct{})
-	n.cancel, n.stop, n.done = cancel, make(chan struct{}, 2), done
+	n.cancel = cancel
+	n.stop = make(chan struct{}, 2)
+	n.done = done
 	running, err := daemon.New(ctx, daemon.Options{
 		File: d.writeConfig(h.Name, h.Config), Node: h.Name, Version: "sim", Log: slog.New(&logger{w, h.Name}), Stop: n.stop, Parts: parts,
 		Wall: func() (now time.Time) {
@@ -154,7 +157,9 @@ func (d *driver) Kill(h *sim.Host) {
 func (d *driver) Stop(h *sim.Host) {
 	n := d.nodes[h.Name]
 	n.stop <- struct{}{}
-	exited, cancel, done := n.done, n.cancel, make(chan struct{})
+	exited := n.done
+	cancel := n.cancel
+	done := make(chan struct{})
 	n.done = done // Kill must wait for the power-off, which would otherwise hit the next daemon
 	go func() {
 		defer close(done)

@@ -54,9 +54,11 @@ func observe(t *testing.T, shape Shape, scene func(*observer)) {
 
 func (o *observer) record() {
 	for _, service := range o.shape.units() {
-		all, best := "-", "-"
+		all := "-"
+		best := "-"
 		if ranked := o.ranked(service); len(ranked) > 0 {
-			all, best = strings.Join(o.announcers(service), "+"), ranked[0]
+			all = strings.Join(o.announcers(service), "+")
+			best = ranked[0]
 		}
 		o.history[service] = slices.Compact(append(o.history[service], all))
 		o.best[service] = slices.Compact(append(o.best[service], best))
@@ -127,7 +129,8 @@ func (s *stage) failAllChecks(failing bool, nodes ...string) {
 // longestOutage runs a client of s0 during scene, and returns the longest time that it was not served.
 func (s *stage) longestOutage(scene func()) time.Duration {
 	const interval = 10 * time.Millisecond
-	stop, result := make(chan struct{}), make(chan time.Duration, 1)
+	stop := make(chan struct{})
+	result := make(chan time.Duration, 1)
 	go func() {
 		var outage, longest time.Duration
 		for {

@@ -61,7 +61,9 @@ func (w *harness) requireColocation() {
 	if w.shape.Group != colocated || slices.ContainsFunc(w.names, outdated) {
 		return
 	}
-	members, served, active := 0, map[string]int{}, map[string]bool{}
+	members := 0
+	served := map[string]int{}
+	active := map[string]bool{}
 	for _, unit := range w.shape.units() {
 		able := filter(w.names, func(n string) bool { return w.able(n, unit) })
 		if len(able) == 0 || w.Drained[unit] {
@@ -198,7 +200,8 @@ func TestOnlyAWholeGroupIsShiftedToAnotherSite(t *testing.T) {
 
 func TestNewMemberDoesNotMoveTheGroup(t *testing.T) {
 	play(t, groupShape("auto"), func(s *stage) {
-		with, without := s.file, s.file.clone()
+		with := s.file
+		without := s.file.clone()
 		delete(without.orders, "s2")
 		s.rollingReload(without, time.Second)
 		time.Sleep(calm)
@@ -231,7 +234,9 @@ func slowInSite(site string, slow bool) func(*harness) {
 func TestSlowGroupCheckMovesTheGroupButNeverWithdrawsIt(t *testing.T) {
 	for _, effect := range []string{"standby", "down"} {
 		shape := groupShape("auto")
-		shape.Nodes, shape.Services, shape.Group = 2, 2, colocated+", effect: "+effect
+		shape.Nodes = 2
+		shape.Services = 2
+		shape.Group = colocated + ", effect: " + effect
 		play(t, shape, func(s *stage) {
 			s.do(slowInSite("A", true))
 			s.groupIn(detection, "B")

@@ -51,8 +51,10 @@ func newHarness(t *testing.T, s Shape, seed uint64) *harness {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.World, w.nodes = world, w.driver.nodes
-	w.SingleFaultBound, w.OnRoute = detection+settle, w.routeChanged
+	w.World = world
+	w.nodes = w.driver.nodes
+	w.SingleFaultBound = detection + settle
+	w.OnRoute = w.routeChanged
 	if s.Uplink == "effect: down" {
 		w.SharedChecks = append(w.SharedChecks, uplink)
 	}
@@ -60,7 +62,8 @@ func newHarness(t *testing.T, s Shape, seed uint64) *harness {
 		w.SharedChecks = append(w.SharedChecks, groupCheck)
 	}
 	for _, h := range w.Hosts {
-		w.names, w.nodes[h.Name].file = append(w.names, h.Name), w.file
+		w.names = append(w.names, h.Name)
+		w.nodes[h.Name].file = w.file
 	}
 	w.Locked(w.StartClients)
 	return w
@@ -140,7 +143,8 @@ func (w *harness) cut(from, to []string, both, drop bool) {
 
 // intend gives an operator's command to a node, which may refuse it.
 func (w *harness) intend(name string, i control.Intent) (taken bool) {
-	i.Who, i.Why = "operator", "simulation"
+	i.Who = "operator"
+	i.Why = "simulation"
 	err := w.nodes[name].daemon.Intend(w.t.Context(), i)
 	if err != nil {
 		w.logf("%s refuses: %v", name, err)

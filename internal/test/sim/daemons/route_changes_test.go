@@ -23,7 +23,9 @@ func newRouteLog() routeLog {
 
 // routeChanged is called with the lock.
 func (w *harness) routeChanged(c sim.RouteChange) {
-	log, unit, verb := &w.routes, c.VIP.Service, "withdraws"
+	log := &w.routes
+	unit := c.VIP.Service
+	verb := "withdraws"
 	if log.last = time.Now(); c.Attrs != nil {
 		log.changed[[2]string{c.Host.Name, unit}]++
 		verb = "announces"
@@ -34,7 +36,8 @@ func (w *harness) routeChanged(c sim.RouteChange) {
 	announcers := strings.Join(w.announcers(unit), " ")
 	w.Tracef("%s %s %s; the routers have %s", c.Host, verb, unit, announcers)
 	if announcers != log.announcers[unit] {
-		log.announcers[unit], log.moved[unit] = announcers, time.Now()
+		log.announcers[unit] = announcers
+		log.moved[unit] = time.Now()
 		log.moves[unit]++
 	}
 	if c.Attrs == nil && announcers == "" {

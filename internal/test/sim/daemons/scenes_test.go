@@ -46,7 +46,8 @@ func TestBrake(t *testing.T) {
 					s.failCheck(service, true, s.names...)
 				}
 				time.Sleep(calm)
-				left, braked := 0, 0
+				left := 0
+				braked := 0
 				for _, service := range s.shape.units() {
 					s.Locked(func() { left += len(s.announcers(service)) })
 					for _, n := range s.names {
@@ -132,7 +133,8 @@ func TestUndrainIsDoneWhenTheHostServes(t *testing.T) {
 			for drained := true; drained; {
 				now, err := s.nodes["n0"].daemon.Snapshot(s.t.Context())
 				s.must(err)
-				drained, plan = len(now.View.Intents) > 0, now.Services[0].Plan
+				drained = len(now.View.Intents) > 0
+				plan = now.Services[0].Plan
 			}
 			<-cleared
 			is := slices.ContainsFunc(plan.Candidates, func(c services.Candidate) bool { return c.Returns })

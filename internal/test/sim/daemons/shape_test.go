@@ -191,7 +191,10 @@ func (f *file) clone() *file {
 func (f *file) text() string {
 	s := f.shape
 	var b strings.Builder
-	partition, allDown, scope, detection := "announce", "withdraw", "cluster", "fast"
+	partition := "announce"
+	allDown := "withdraw"
+	scope := "cluster"
+	detection := "fast"
 	if s.Far {
 		detection = "lan"
 	}
@@ -204,9 +207,11 @@ func (f *file) text() string {
 	if s.PerSite {
 		scope = "site"
 	}
-	timers, delay := "", twoDCFailback
+	timers := ""
+	delay := twoDCFailback
 	if !s.TwoDC {
-		timers, delay = fmt.Sprintf("settle_timeout: %s, handover_timeout: %s, witness_hold: %s, ", settle, handover, witnessHold), failback
+		timers = fmt.Sprintf("settle_timeout: %s, handover_timeout: %s, witness_hold: %s, ", settle, handover, witnessHold)
+		delay = failback
 		fmt.Fprintf(&b, "vip: {bind: never}\nstop: {drain_time: %s, timeout: %s}\n", cmp.Or(s.DrainTime, drainTime), stopTimeout)
 	}
 	fmt.Fprintf(&b, "cluster: {name: sim, detection: %s, %smax_withdrawals: %d, partition: %s, insecure: true}\n",
@@ -253,7 +258,8 @@ func (f *file) text() string {
 		for c := range f.checks[name] {
 			all = append(all, checkName(name, c))
 		}
-		vips, servers := vipOf(name).String(), ""
+		vips := vipOf(name).String()
+		servers := ""
 		if s.Apart {
 			vips = fmt.Sprintf("10.255.0.%d/32, 10.255.1.%d/32", i+1, i+1)
 			servers = ", fate: per-vip, servers: {addresses: [\"vip:80\"]}"

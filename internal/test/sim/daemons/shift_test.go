@@ -23,7 +23,8 @@ type shares map[string]int
 func shiftIntent(to string, percent, step int) control.Intent {
 	i := control.Intent{Kind: control.KindShift, Subject: "service:s0", Arg: to, Percent: &percent}
 	if step > 0 {
-		i.Step, i.Every = step, checks.Millis(shiftEvery)
+		i.Step = step
+		i.Every = checks.Millis(shiftEvery)
 	}
 	return i
 }
@@ -43,9 +44,11 @@ func (w *harness) routedShares(unit string) shares {
 			}
 		}
 	})
-	total, even := 0, false
+	total := 0
+	even := false
 	for _, weight := range weights {
-		total, even = total+weight, even || weight == 0
+		total = total + weight
+		even = even || weight == 0
 	}
 	for node, weight := range weights {
 		if weights[node] = 100 / len(weights); !even {
@@ -136,7 +139,8 @@ func TestShiftOutlivesOtherNodes(t *testing.T) {
 
 func TestShiftToASite(t *testing.T) {
 	shape := shiftShape()
-	shape.Nodes, shape.Sites = 4, 2
+	shape.Nodes = 4
+	shape.Sites = 2
 	for _, end := range []func(*harness){fails("n2"), func(w *harness) { w.kill("n2") }, intent("pin", "site:B", "site:A", 0)} {
 		play(t, shape, func(s *stage) {
 			ofSite := shiftIntent("site:B", 40, 0)
@@ -248,7 +252,10 @@ func TestRandomShifts(t *testing.T) {
 		}
 		all, pauses := pick(r, shape, 1+r.IntN(5))
 		for range 1 + r.IntN(3) {
-			at, to, percent, by := r.IntN(len(all)), nodeName(r.IntN(shape.Nodes)), 25*r.IntN(5), 20*r.IntN(3)
+			at := r.IntN(len(all))
+			to := nodeName(r.IntN(shape.Nodes))
+			percent := 25 * r.IntN(5)
+			by := 20 * r.IntN(3)
 			text := fmt.Sprintf("shift s0 to %s: %d%% by %d", to, percent, by)
 			all = slices.Insert(all, at, step{text: text, do: shiftTo(to, percent, by)})
 			pauses = slices.Insert(pauses, at, time.Duration(r.IntN(8000))*time.Millisecond)

@@ -87,7 +87,10 @@ func report(t *testing.T, s Shape, seed uint64, all []step, pauses []time.Durati
 			fewer := slices.Delete(slices.Clone(all), i, i+1)
 			shorter := slices.Delete(slices.Clone(pauses), i, i+1)
 			if b, _ := run(t, s, seed, fewer, shorter); len(b) > 0 {
-				all, pauses, broken, again = fewer, shorter, b, true
+				all = fewer
+				pauses = shorter
+				broken = b
+				again = true
 				break
 			}
 		}
@@ -141,7 +144,8 @@ func TestEveryPair(t *testing.T) {
 	count := uint64(len(all))
 	t.Logf("there are %d pairs", count)
 	seeds.Run(t, 32, func(t *testing.T, seed uint64) {
-		p, round := all[(seed-1)%count], (seed-1)/count
+		p := all[(seed-1)%count]
+		round := (seed - 1) / count
 		checkInvariants(t, p.shape, 1+round, []step{p.a, p.b}, []time.Duration{p.pause, 0})
 	})
 }

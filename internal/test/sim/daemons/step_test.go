@@ -161,7 +161,8 @@ func serviceSteps(s Shape, i int, l *list) {
 	if s.Services > 1 {
 		l.add("reload", name+" leaves the configuration and comes back", func(w *harness) {
 			f := w.file.clone()
-			o, c := f.orders[name], f.checks[name]
+			o := f.orders[name]
+			c := f.checks[name]
 			if len(f.orders) < 2 {
 				return
 			}
@@ -169,7 +170,8 @@ func serviceSteps(s Shape, i int, l *list) {
 			delete(f.checks, name)
 			w.rollingReload(f, 3*drainTime/2) // avoids the instant at which the successor completes its takeover
 			f = f.clone()
-			f.orders[name], f.checks[name] = o, c
+			f.orders[name] = o
+			f.checks[name] = c
 			w.rollingReload(f, time.Second)
 		})
 	}

@@ -103,7 +103,8 @@ func runInProcesses(t *testing.T, first, count uint64) {
 	name := t.Name()
 	batch := min(maxBatch, max(1, count/uint64(runtime.GOMAXPROCS(0))))
 	for done := uint64(0); done < count; done += batch {
-		from, n := first+done, min(batch, count-done)
+		from := first + done
+		n := min(batch, count-done)
 		t.Run(fmt.Sprintf("seeds=%d-%d", from, from+n-1), func(t *testing.T) {
 			t.Parallel()
 			child := exec.CommandContext(t.Context(), binary, "-test.run=^"+name+"$")
