@@ -206,7 +206,7 @@ func (a *Announcer) statusOf(p netip.Prefix) VIPStatus {
 	}
 	for _, r := range a.routes {
 		name := r.target.Name()
-		if rs := r.Status(p); !rs.none() || rs.late && slices.Contains(v.want.Via, name) {
+		if rs := r.Status(p); !rs.none() || (rs.late && slices.Contains(v.want.Via, name)) {
 			st.Routes[name] = rs
 		}
 	}
@@ -255,7 +255,7 @@ func (a *Announcer) adopt(vips []*VIP) {
 		a.dirty.add(want.Prefix)
 	}
 	for i, old := range last {
-		if i < len(vips) && vips[i] == old || moved.has(old.Prefix) {
+		if (i < len(vips) && vips[i] == old) || moved.has(old.Prefix) {
 			continue
 		}
 		v := a.vips[old.Prefix]

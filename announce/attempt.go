@@ -21,7 +21,7 @@ func (r *Reconciler) act(ctx context.Context) {
 		asked[o] = o.asked
 		switch {
 		case o.wants(Announce):
-		case o.seen.Here && (o.wants(Withdraw) || o.wish == nil && r.complete):
+		case o.seen.Here && (o.wants(Withdraw) || (o.wish == nil && r.complete)):
 			acted = r.attempt(ctx, p, o, nil) || acted
 		default:
 			r.rest(p, o)
@@ -156,7 +156,7 @@ func (r *Reconciler) statusOf(o *prefixState, now time.Time) RouteStatus {
 		st.Places[i] = place
 	}
 	switch {
-	case !st.Settled() || wanted && !r.target.Same(o.wish.Route, seen):
+	case !st.Settled() || (wanted && !r.target.Same(o.wish.Route, seen)):
 		st.Differs = old.Differs
 		if st.Differs.IsZero() || old.Wanted != wanted {
 			st.Differs = now
@@ -193,7 +193,7 @@ func (r *Reconciler) recordRepair(o *prefixState, s Seen) {
 		what = "changed"
 	}
 	for _, place := range slices.Backward(s.Places) { // prefer the kernel table, which sorts after the routing daemons
-		if place.Lost || what == "changed" && place.Why != "" {
+		if place.Lost || (what == "changed" && place.Why != "") {
 			what = place.Name + ": " + place.Why
 			break
 		}

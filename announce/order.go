@@ -86,7 +86,7 @@ func (a *Announcer) setReleased(p netip.Prefix, v *vip, now time.Time) {
 func (a *Announcer) wantLocal(p netip.Prefix, v *vip, now time.Time) (due time.Time) {
 	want := v.want
 	st := a.address.Status(p)
-	up := want.Bind == BindAlways || want.Bind == BindAnnouncing && want.Action == Announce
+	up := want.Bind == BindAlways || (want.Bind == BindAnnouncing && want.Action == Announce)
 	if !up && want.Bind == BindAnnouncing && st.Here {
 		switch {
 		case v.released.IsZero(), want.Retain:
@@ -144,7 +144,7 @@ func (a *Announcer) finished(p netip.Prefix, v *vip) bool {
 }
 
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

@@ -145,7 +145,7 @@ func (j *evaluator) decide() {
 	default:
 		j.state = j.base.current()
 	}
-	j.degraded = j.state == Up && (j.warned || j.slow != nil && j.slow.slow)
+	j.degraded = j.state == Up && (j.warned || (j.slow != nil && j.slow.slow))
 }
 
 // inDoubt reports whether fast_interval applies: the state is Unknown, or results contradict it. It never

@@ -100,7 +100,7 @@ func NetFailure(ctx context.Context, err error, late string) *Failure {
 		return Failf(CauseInternal, "the probe was stopped")
 	}
 	var ne net.Error
-	if errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &ne) && ne.Timeout() || ctx.Err() != nil {
+	if errors.Is(err, os.ErrDeadlineExceeded) || (errors.As(err, &ne) && ne.Timeout()) || ctx.Err() != nil {
 		return Failf(CauseTimeout, "%s", late)
 	}
 	return Failf(CauseNetwork, "%v", BareError(err))

@@ -47,7 +47,7 @@ func (v *view) servers(t *Term) Member {
 	for i, s := range v.pool.Servers {
 		m := v.ask(t, i)
 		m.ID = s.ID
-		degraded = degraded || m.State == Up && m.Degraded
+		degraded = degraded || (m.State == Up && m.Degraded)
 		if from := v.slowStart(s.ID, m.State); !from.IsZero() {
 			m.State = Down
 			m.Why = "up again, counts from " + from.Format("15:04:05 -0700") + " on"

@@ -148,7 +148,7 @@ func TestPoolSlowStart(t *testing.T) {
 		if got.State != s.want {
 			t.Errorf("after %d s: %s (%s), want %s", s.at, got.State, got.Detail, s.want)
 		}
-		if want := began.Add(s.next * time.Second); s.next > 0 && !got.Next.Equal(want) || s.next == 0 && !got.Next.IsZero() {
+		if want := began.Add(s.next * time.Second); (s.next > 0 && !got.Next.Equal(want)) || (s.next == 0 && !got.Next.IsZero()) {
 			t.Errorf("after %d s: changes at %s, want after %d s", s.at, got.Next, s.next)
 		}
 	}

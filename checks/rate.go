@@ -113,7 +113,7 @@ func (s *slowness) sentence() string {
 
 // sooner returns the earlier of two times, where zero means never.
 func sooner(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

@@ -163,7 +163,7 @@ func (r *Runner) conclude(u *run, res Result, now time.Time) {
 	}
 	e.run = nil
 	switch {
-	case r.ctx.Err() != nil || u.void || u.settled && res.Counts == nil: // late counts are kept: no later probe sees them
+	case r.ctx.Err() != nil || u.void || (u.settled && res.Counts == nil): // late counts are kept: no later probe sees them
 	case u.stalled && !res.OK && e.discarded < maxDiscards:
 		e.discarded++
 		e.next = now

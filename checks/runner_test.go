@@ -375,7 +375,7 @@ func TestTimeoutsEndWhenTheCheckFalls(t *testing.T) {
 			<-r.Events()
 			p.set(func(context.Context) Result { return Result{Cause: cause} })
 			elapse(time.Minute)
-			if got := len(r.Timeouts()); got != want || want > 0 && <-r.Timeouts() != "a" {
+			if got := len(r.Timeouts()); got != want || (want > 0 && <-r.Timeouts() != "a") {
 				t.Errorf("%s: %d timeouts, want %d of check a", cause, got, want)
 			}
 		})

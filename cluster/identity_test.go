@@ -131,7 +131,7 @@ func TestReinstalledHostNeedsItsNewKeyTrusted(t *testing.T) {
 		w.publish(list[2], 66)
 		w.pass(20 * time.Second)
 		for _, m := range list[:2] {
-			if v := m.see("n2"); v.Liveness == Alive || v.State != nil && v.State.Load == 66 {
+			if v := m.see("n2"); v.Liveness == Alive || (v.State != nil && v.State.Load == 66) {
 				t.Errorf("%s takes it: %s, %+v", m.name, v.Liveness, v.State)
 			}
 			if p := m.problemSummary(); !strings.Contains(p, "wrong-identity n2") || !strings.Contains(p, "rhid keys trust n2") {

@@ -43,7 +43,7 @@ func TestReinstalledNodeIsRejectedUntilAllPeersTrustIt(t *testing.T) {
 				m := list[2]
 				w.publish(m, 1)
 				w.within(gossipTimeout, "it has settled", func() bool { return m.View().Certainty != Settling })
-				if v := m.View(); v.Rejection.Reason == "" || v.Rejection.Unsynced != tt.unsynced || !tt.unsynced && len(v.Intents) != 1 {
+				if v := m.View(); v.Rejection.Reason == "" || v.Rejection.Unsynced != tt.unsynced || (!tt.unsynced && len(v.Intents) != 1) {
 					w.t.Fatalf("on settling: %+v, intents %v", v.Rejection, v.Intents)
 				}
 				w.within(gossipTimeout, "its old state no longer counts", all(list[:2], func(p *member) bool { return p.see("n2").Liveness == Dead }))

@@ -37,7 +37,7 @@ func (c *Cluster) explainedByRollout(q Problem) bool {
 	if q.Code != ProblemUnknownNode {
 		return false
 	}
-	if c.replicator.Peers[q.Node] != nil || q.Node == "" && c.members.NodeAt(q.Address) != "" {
+	if c.replicator.Peers[q.Node] != nil || (q.Node == "" && c.members.NodeAt(q.Address) != "") {
 		return true
 	}
 	for _, p := range c.replicator.Peers {

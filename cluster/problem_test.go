@@ -262,7 +262,7 @@ func TestUpgrade(t *testing.T) {
 func TestUnknownFieldsAreRelayed(t *testing.T) {
 	inCluster(t, 4, func(w *world, list []*member) {
 		a, b := w.nodes[0].Address, w.nodes[3].Address
-		w.cut(func(from, to netip.Addr) bool { return from == a && to == b || from == b && to == a })
+		w.cut(func(from, to netip.Addr) bool { return (from == a && to == b) || (from == b && to == a) })
 		m := list[0]
 		m.mu.Lock()
 		err := m.replicator.PublishState(&stateBody{State: State{Load: 42}}, []byte(`{"load":42,"moon":{"phase":["new"]}}`))

@@ -92,7 +92,7 @@ func (c *Cluster) handle(in inbound) {
 	}
 	if m.Authenticated {
 		p.RecordSigned(now)
-	} else if m.Signature != nil || m.Kind != message.Records && m.NeedsSignature() {
+	} else if m.Signature != nil || (m.Kind != message.Records && m.NeedsSignature()) {
 		c.replicator.Refuse(m.From, identity.ErrNotSigned)
 		return
 	}

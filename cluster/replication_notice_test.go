@@ -12,7 +12,7 @@ import (
 // cutBetween cuts both directions between two nodes, by their index.
 func (w *world) cutBetween(i, j int) {
 	a, b := w.nodes[i].Address, w.nodes[j].Address
-	w.cut(func(from, to netip.Addr) bool { return from == a && to == b || from == b && to == a })
+	w.cut(func(from, to netip.Addr) bool { return (from == a && to == b) || (from == b && to == a) })
 }
 
 // Gossip alone misses a peer only now and then, hence the many rounds.

@@ -56,7 +56,7 @@ func TestAsk(t *testing.T) {
 			took := time.Since(began)
 			t.Logf("%s: %d bytes after %s", tt.name, len(text), took)
 			if len(text) != tt.size || (err == nil) != (tt.err == "") ||
-				err != nil && !strings.Contains(err.Error(), tt.err) || errors.Is(err, ErrUnanswered) {
+				(err != nil && !strings.Contains(err.Error(), tt.err)) || errors.Is(err, ErrUnanswered) {
 				t.Errorf("%s: %d bytes, %v; want %d, %q", tt.name, len(text), err, tt.size, tt.err)
 			}
 			if took > 100*time.Millisecond {
@@ -135,7 +135,7 @@ func TestUnanswered(t *testing.T) {
 					t.Errorf("error %v, want %q", err, tt.want)
 				}
 				t.Log(err)
-				if took := time.Since(began); took > tt.after || tt.after == askTimeout && took < askTimeout {
+				if took := time.Since(began); took > tt.after || (tt.after == askTimeout && took < askTimeout) {
 					t.Errorf("after %s, want %s", took, tt.after)
 				}
 			})

@@ -53,7 +53,7 @@ func (c *configurations) hasNeverMatched(node string) bool { return c.ofPeer[nod
 func (c *Cluster) neverMatched(node string) bool {
 	report := c.replicator.PeerReportOf(node)
 	agreed := report != nil && slices.Contains(report.NeverMatched, c.s.Self)
-	return c.configurations.ofPeer[node] == missedChange || c.configurations.hasNeverMatched(node) && agreed
+	return c.configurations.ofPeer[node] == missedChange || (c.configurations.hasNeverMatched(node) && agreed)
 }
 
 // missedChange goes by a peer's last state, and also holds if that is unknown.

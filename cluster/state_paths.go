@@ -58,7 +58,7 @@ func (s ServiceProbe) Answered() bool { return s == ServiceVerified || s == Serv
 
 // Lost reports that the probes show no working service, which may not be confirmed yet.
 func (p Path) Lost() bool {
-	return p.Service == ServiceLost || len(p.Nodes) == 0 && !p.Service.Answered()
+	return p.Service == ServiceLost || (len(p.Nodes) == 0 && !p.Service.Answered())
 }
 
 // PathTo returns the node's probe result for a VIP, and whether it has one.

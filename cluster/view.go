@@ -176,8 +176,8 @@ func (v *View) Refusal() string {
 	for _, p := range v.Problems {
 		untrusted := p.Code == ProblemIdentity && p.Node == v.Self
 		duplicate := p.Code == ProblemNameConflict && p.Node == v.Self
-		foreign := p.Code == ProblemWrongKey || p.Code == ProblemWrongCluster && !v.inOtherMode(p.Node)
-		if untrusted || alone && (duplicate || foreign) {
+		foreign := p.Code == ProblemWrongKey || (p.Code == ProblemWrongCluster && !v.inOtherMode(p.Node))
+		if untrusted || (alone && (duplicate || foreign)) {
 			return string(p.Code) + ": " + p.Evidence
 		}
 	}

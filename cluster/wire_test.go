@@ -71,7 +71,7 @@ func TestSettings(t *testing.T) {
 		s := good()
 		tt.change(&s)
 		_, err := s.complete()
-		if tt.want == "" != (err == nil) || err != nil && !strings.Contains(err.Error(), tt.want) {
+		if tt.want == "" != (err == nil) || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
 		}
 	}

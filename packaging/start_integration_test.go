@@ -118,7 +118,7 @@ func (r *reader) enter(host, line, shown string) string {
 		}
 		same := timeless(printed) == timeless(shown)
 		if r.update {
-			same = !readOnly || timeless(printed) == last && time.Since(began) > 8*time.Second
+			same = !readOnly || (timeless(printed) == last && time.Since(began) > 8*time.Second)
 		}
 		if same && err == nil {
 			return strings.TrimPrefix(printed+"\n", "\n")

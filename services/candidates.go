@@ -38,7 +38,7 @@ func (d *decider) candidates(s Service, w overrides) []Candidate {
 		}
 		c.Holds = st.Announcing && (c.Alive || c.Usable())
 		c.stopping = st.Fitness == Drained
-		c.incumbent = c.Holds && c.Usable() && (c.Fitness < Ready || s.Sticky && !st.Young) || c.reclaims(s)
+		c.incumbent = (c.Holds && c.Usable() && (c.Fitness < Ready || (s.Sticky && !st.Young))) || c.reclaims(s)
 		c.preference = s.preference(c.Node, st.Penalty)
 		c.staysOnTie = s.Preferences != nil && c.Holds
 	}

@@ -124,7 +124,7 @@ func (e *siteElection) confine(service string, candidates []Candidate) {
 	}
 	serves := func(c Candidate) bool { return c.Site == site && c.Fitness >= Trial }
 	overridden := func(c Candidate) bool { return c.overrideClock > 0 }
-	if site == "" || !slices.ContainsFunc(candidates, serves) || e.Split != "" && slices.ContainsFunc(candidates, overridden) {
+	if site == "" || !slices.ContainsFunc(candidates, serves) || (e.Split != "" && slices.ContainsFunc(candidates, overridden)) {
 		return
 	}
 	for i := range candidates {

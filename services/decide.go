@@ -168,7 +168,7 @@ func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) in
 			c.Reason = c.Reason.and(ranks.describe(group[:i]))
 		}
 		c.Returns = !c.Chosen && d.willFailBack(*c, group[:i])
-		if c.Place > 0 && (c.Chosen || c.Holds && c.Usable()) { // capacity is released only after the withdrawal
+		if c.Place > 0 && (c.Chosen || (c.Holds && c.Usable())) { // capacity is released only after the withdrawal
 			d.load[c.Node]++
 		}
 	}

@@ -206,7 +206,7 @@ func checkDecision(t *testing.T, in Inputs, s Service, d Decision) {
 			ranks[group]++
 			right = min(right, c.Fitness)
 			st := in.Views[c.Node].Services[s.Name]
-			taken = taken || st.Announcing && st.Converged && st.Witness != RouteGone
+			taken = taken || (st.Announcing && st.Converged && st.Witness != RouteGone)
 			if c.Fitness < Stuck {
 				t.Errorf("%s: chose %s, which is %s", s.Name, c.Node, c.Fitness)
 			}

@@ -77,7 +77,7 @@ func (d *decider) overridesFor(service string) overrides {
 func (w overrides) drainClock(node, site string) uint64 {
 	var last uint64
 	for _, i := range w.drains {
-		if i.Node == node && node != "" || i.Site == site && site != "" {
+		if (i.Node == node && node != "") || (i.Site == site && site != "") {
 			last = max(last, i.Clock)
 		}
 	}

@@ -90,7 +90,7 @@ func TestDegraded(t *testing.T) {
 		for _, self := range []string{"a1", "a2"} {
 			d := rule{nodes: tt.nodes, self: self, set: tt.set}.decide()
 			out := d.Verdict >= Hold && !strings.Contains(tt.nodes, self+"=r") && !strings.Contains(tt.nodes, self+"=t")
-			if d.Degraded != out || self == "a1" && out != tt.want {
+			if d.Degraded != out || (self == "a1" && out != tt.want) {
 				t.Errorf("%s, %s: %s, degraded %v, want %v", tt.nodes, self, d.Verdict, d.Degraded, out)
 			}
 		}

@@ -12,7 +12,7 @@ func (s *State) Supersedes(node string, other *State, worstRank int) bool {
 		return false
 	}
 	active := s.Rank < worstRank && !s.Tentative
-	return s.TookOverFrom == node || other.PausedInTerm > 0 && s.Term > other.PausedInTerm && active
+	return s.TookOverFrom == node || (other.PausedInTerm > 0 && s.Term > other.PausedInTerm && active)
 }
 
 // holdDownSuperseded keeps a node that returns from drawing the traffic back. With PerSite, only its own site can replace it.

@@ -362,7 +362,7 @@ func TestAutoOrder(t *testing.T) {
 		}
 		for _, main := range []string{"", "a1"} {
 			order := AutoOrder(s, main, nodes)
-			if order[0][0] != order[1][0] || main != "" && order[0] != main {
+			if order[0][0] != order[1][0] || (main != "" && order[0] != main) {
 				t.Errorf("%s: %v leaves the site of its main node (%q) at once", s, order, main)
 			}
 		}

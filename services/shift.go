@@ -89,7 +89,7 @@ func operatorShift(w overrides, group []Candidate) *TrafficShift {
 	override := w.shift
 	shift := &TrafficShift{To: override.Node, Goal: override.Schedule.Percent, Override: override}
 	isTarget := func(c Candidate) bool {
-		return c.Node == override.Node || override.Node == "" && c.Site == override.Site
+		return c.Node == override.Node || (override.Node == "" && c.Site == override.Site)
 	}
 	started := func(c Candidate) bool { return isTarget(c) && c.state.Shift.Clock == override.Clock }
 	target, found := firstMatch(group, started,

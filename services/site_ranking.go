@@ -104,8 +104,8 @@ func (m member) fitnessIn(site string, established bool, assume assumption) (bes
 		fitness := c.Fitness
 		// A restarted node has no result for any member, and is no reason to stay.
 		added := fitness == Unknown && !c.drained && !c.restarted
-		waiting := added || fitness == Trial && c.state.Code == CodeFailback
-		if established && waiting || assume == holdDownsEnd && c.inHoldDown() {
+		waiting := added || (fitness == Trial && c.state.Code == CodeFailback)
+		if (established && waiting) || (assume == holdDownsEnd && c.inHoldDown()) {
 			fitness = Ready
 		}
 		if c.state.Unproven {
@@ -136,10 +136,10 @@ func (s *siteScore) addIncumbency(m member) {
 		}
 		s.overrideClock = max(s.overrideClock, c.overrideClock)
 		s.frozen = s.frozen || c.frozen
-		s.reclaims = s.reclaims || c.state.Displaced && c.Fitness == Ready
+		s.reclaims = s.reclaims || (c.state.Displaced && c.Fitness == Ready)
 		if c.Holds && !c.state.Unproven {
 			terms, active = append(terms, c.state.Term), active || m.activeOn(c)
-			s.sticky = s.sticky || m.service.Sticky && !c.state.Young
+			s.sticky = s.sticky || (m.service.Sticky && !c.state.Young)
 		}
 	}
 	if terms != nil {

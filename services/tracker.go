@@ -124,7 +124,7 @@ func (t *Tracker) recordTransition(was, penalise bool, now time.Time) {
 	if was && !is && penalise {
 		t.Penalise(now)
 	}
-	t.failed = t.failed || !is && (was || t.health == HealthDown)
+	t.failed = t.failed || (!is && (was || t.health == HealthDown))
 }
 
 // Starting reports that the node has not failed since start-up, so no peer has taken over from it.

@@ -96,7 +96,7 @@ func (d *decider) preferredStartingNode(s Service, group []Candidate, self Candi
 
 // starting reports that the node has just started, and still waits for its health checks, its sessions or its peers' states.
 func (c Candidate) starting() bool {
-	waits := c.Fitness == Unknown || c.Fitness == Stuck && c.state.Connecting || c.Fitness == Trial && c.state.Settling
+	waits := c.Fitness == Unknown || (c.Fitness == Stuck && c.state.Connecting) || (c.Fitness == Trial && c.state.Settling)
 	return c.Alive && c.restarted && waits
 }
 
@@ -104,7 +104,7 @@ func (c Candidate) starting() bool {
 // until its successors have taken over, with no timeout.
 func (d *decider) decideHandover(s Service, w overrides, group []Candidate, self Candidate, out *Decision) {
 	depends := self.state.Depends
-	out.Counts = self.Fitness <= Out && !w.drainedEverywhere && (depends == DependsShared || out.Everywhere && depends != DependsLocal)
+	out.Counts = self.Fitness <= Out && !w.drainedEverywhere && (depends == DependsShared || (out.Everywhere && depends != DependsLocal))
 	missing := pendingSuccessors(group, out.Candidates)
 	switch {
 	case w.drainedEverywhere && out.Draining && !self.state.Waited:
@@ -192,7 +192,7 @@ func (d *decider) decideAllDown(s Service, group []Candidate, self Candidate, ou
 		out.Degraded = true
 		why := "no node can serve; announcing until " + last + " takes over and routing converges"
 		out.Reason = Reason{CodeKeptDown, why}.and(self.Reason.Evidence)
-	case other && (s.KeepDown || d.in.Budget >= 0 && !local):
+	case other && (s.KeepDown || (d.in.Budget >= 0 && !local)):
 		out.Verdict = Withdraw
 		out.Reason = Reason{CodeBetterNode, "no node can serve, and " + last + " keeps announcing as the last active node"}
 	case d.in.Budget == 0 && !local:
@@ -235,7 +235,7 @@ func (in Inputs) lastResort(s *Service, group []Candidate) string {
 func lastResortNode(group []Candidate, kept bool) string {
 	var holders []Candidate
 	for _, c := range group {
-		if c.Alive && (c.state.Announcing || kept && c.state.Resumes) && (kept || c.state.Depends != DependsLocal) {
+		if c.Alive && (c.state.Announcing || (kept && c.state.Resumes)) && (kept || c.state.Depends != DependsLocal) {
 			holders = append(holders, c)
 		}
 	}

@@ -133,13 +133,13 @@ func (in Inputs) applyPlan(p Plan) bool {
 				continue
 			}
 			st := c.state
-			is := c.Chosen && !in.barredByQuorum(&in.Services[i], &c) || c.Node == last
+			is := (c.Chosen && !in.barredByQuorum(&in.Services[i], &c)) || c.Node == last
 			if is && !st.Announcing {
 				newest++
 				st.Term = newest
 			}
-			changed = changed || st.Announcing != is || is && st.Rank != c.Rank
-			changed = changed || is && st.Retrying
+			changed = changed || st.Announcing != is || (is && st.Rank != c.Rank)
+			changed = changed || (is && st.Retrying)
 			st.Unproven = st.Unproven && !is
 			st.Retrying = st.Retrying && !is
 			st.Announcing = is

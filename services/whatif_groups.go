@@ -12,10 +12,10 @@ func (in Inputs) failGroup(f Failure) {
 		colocated := s.Colocation() != nil && s.Colocation().Name == f.Name
 		for _, n := range in.Nodes {
 			active := slices.ContainsFunc(in.Nodes, func(other Node) bool {
-				together := other.Name == n.Name || colocated && other.Site == n.Site
+				together := other.Name == n.Name || (colocated && other.Site == n.Site)
 				return together && in.Views[other.Name].Services[s.Name].Announcing
 			})
-			if states := in.Views[n.Name].Services; states != nil && (f.Node == n.Name || f.Node == "" && active) {
+			if states := in.Views[n.Name].Services; states != nil && (f.Node == n.Name || (f.Node == "" && active)) {
 				failService(states, in.Services[i:i+1], s.Name)
 			}
 		}

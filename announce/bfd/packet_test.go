@@ -80,7 +80,7 @@ func TestAuthentication(t *testing.T) {
 			b := signed()
 			c.edit(b)
 			seq, err := c.with.verify(b)
-			if c.ok != (err == nil) || c.ok && seq != 42 {
+			if c.ok != (err == nil) || (c.ok && seq != 42) {
 				t.Errorf("sequence %d, error %v", seq, err)
 			}
 		})

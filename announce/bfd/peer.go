@@ -121,7 +121,7 @@ func (e *entry) shutdownDone(now time.Time) bool {
 		return false
 	}
 	acknowledged := e.remote == 0 || e.remoteState == Down || e.remoteState == AdminDown
-	return acknowledged || e.adminDownSent >= maxAdminDowns && !now.Before(e.nextAdminDown)
+	return acknowledged || (e.adminDownSent >= maxAdminDowns && !now.Before(e.nextAdminDown))
 }
 
 // due returns the next deadline, or zero if there is none.

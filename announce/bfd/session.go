@@ -276,7 +276,7 @@ func (s *session) due() time.Time { return earlier(s.nextTx, s.detectAt()) }
 
 // earlier returns the earlier of two deadlines. Zero means none.
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

@@ -257,7 +257,7 @@ func (s *Speaker) minTTL(d datagram) int {
 // find demultiplexes by the local discriminator or, without one, by address.
 func (s *Speaker) find(p packet, d datagram) *entry {
 	for _, e := range s.entries {
-		mine := p.your == e.local || p.your == 0 && !e.closing
+		mine := p.your == e.local || (p.your == 0 && !e.closing)
 		if mine && e.peer.Address == d.from && e.peer.usesPort(d.hops) {
 			return e
 		}

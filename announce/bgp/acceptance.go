@@ -56,7 +56,7 @@ func (s *Speaker) sentPlace(n *neighbour, p netip.Prefix, sent adjout.Route) ann
 		return doubted(announce.DoubtMissing, "the router has not yet confirmed that it uses the route",
 			"no path for it is in use at the router: "+likely(view.Accepted))
 	}
-	place := announce.Place{Name: n.place, State: announce.Present, Best: view.Selected || back.Here && s.isOwn(back.LargeCommunities)}
+	place := announce.Place{Name: n.place, State: announce.Present, Best: view.Selected || (back.Here && s.isOwn(back.LargeCommunities))}
 	if !place.Best && !view.Accepted {
 		place.Why = notConfirmed
 	}

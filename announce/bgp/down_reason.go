@@ -59,7 +59,7 @@ func (d Down) explains() bool {
 func (d Down) after(old *Down) Down {
 	d.cause = d.Text
 	d.seen = d.At
-	if old == nil || d.Kind != DownDial && d.Kind != DownSetup || d.explains() {
+	if old == nil || (d.Kind != DownDial && d.Kind != DownSetup) || d.explains() {
 		return d
 	}
 	kept := *old

@@ -95,7 +95,7 @@ func (s *Speaker) echoIsMissing(n *neighbour, p netip.Prefix, sent adjout.Route,
 // stopsEcho reports whether a well-known community (RFC 1997) forbids n to advertise a route back.
 func (n *neighbour) stopsEcho(community uint32) bool {
 	const noExport, noAdvertise, noExportSubconfed = 0xFFFFFF01, 0xFFFFFF02, 0xFFFFFF03
-	return community == noAdvertise || !n.ibgp && (community == noExport || community == noExportSubconfed)
+	return community == noAdvertise || (!n.ibgp && (community == noExport || community == noExportSubconfed))
 }
 
 func (s *Speaker) echoIndex(n *neighbour) map[bool]*echoIndex {

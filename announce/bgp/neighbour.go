@@ -69,8 +69,8 @@ func (n *neighbour) state() string {
 // session is not a recovery, nor is a one-way session in which the router does not receive this host's
 // messages.
 func (n *neighbour) failingSince(now time.Time) time.Time {
-	deaf := n.brief || n.down != nil && n.down.known
-	if !n.established() || n.brief && now.Sub(n.up) <= stableUptime || n.quiet && deaf {
+	deaf := n.brief || (n.down != nil && n.down.known)
+	if !n.established() || (n.brief && now.Sub(n.up) <= stableUptime) || (n.quiet && deaf) {
 		return n.failing
 	}
 	return time.Time{}
@@ -113,7 +113,7 @@ func (n *neighbour) sessionDown(now time.Time, d Down) {
 }
 
 func (n *neighbour) setDown(now time.Time, d Down) bool {
-	if d.Kind == DownCollision || d.Code == 6 && d.Subcode == 7 {
+	if d.Kind == DownCollision || (d.Code == 6 && d.Subcode == 7) {
 		return false // the surviving connection determines the outcome
 	}
 	old := n.down

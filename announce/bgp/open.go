@@ -54,5 +54,5 @@ func (x *session) ownOpen() codec.OpenMessage {
 
 func validRefresh(o codec.OpenMessage, b []byte, n Neighbour) bool {
 	return b[0] == 0 && b[2] == 0 && b[3] == codec.SAFIUnicast &&
-		(b[1] == codec.AFIIPv4 && o.V4 && n.IPv4 || b[1] == codec.AFIIPv6 && o.V6 && n.IPv6)
+		((b[1] == codec.AFIIPv4 && o.V4 && n.IPv4) || (b[1] == codec.AFIIPv6 && o.V6 && n.IPv6))
 }

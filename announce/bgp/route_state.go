@@ -81,10 +81,10 @@ func (n *neighbour) unwantedPlace(p netip.Prefix) announce.Place {
 }
 
 // hasFamily reports whether the family is configured for n.
-func (n Neighbour) hasFamily(v4 bool) bool { return v4 && n.IPv4 || !v4 && n.IPv6 }
+func (n Neighbour) hasFamily(v4 bool) bool { return (v4 && n.IPv4) || (!v4 && n.IPv6) }
 
 func (n *neighbour) negotiated(v4 bool) bool {
-	return n.conf.hasFamily(v4) && (v4 && n.open.V4 || !v4 && n.open.V6)
+	return n.conf.hasFamily(v4) && ((v4 && n.open.V4) || (!v4 && n.open.V6))
 }
 
 func familyName(v4 bool) string {

@@ -127,7 +127,7 @@ func (x *session) resolveCollision() *fault {
 		if o == x || !o.confirmed {
 			continue
 		}
-		if n.established() || o.dialled != x.dialled && x.dialled != ours || o.dialled == x.dialled && i > position {
+		if n.established() || (o.dialled != x.dialled && x.dialled != ours) || (o.dialled == x.dialled && i > position) {
 			x.s.mu.Unlock()
 			return collision()
 		}

@@ -137,7 +137,7 @@ func TestFlappingIsFailing(t *testing.T) {
 	check := func(when, since time.Duration) {
 		t.Helper()
 		got := n.failingSince(at(when))
-		if since < 0 && !got.IsZero() || since >= 0 && !got.Equal(at(since)) {
+		if (since < 0 && !got.IsZero()) || (since >= 0 && !got.Equal(at(since))) {
 			t.Errorf("after %v it fails since %v, want %v", when, got.Sub(now), since)
 		}
 	}

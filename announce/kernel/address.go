@@ -141,7 +141,7 @@ func (t *addresses) localRoutes(c *conf) ([]route, error) {
 }
 
 func (l *local) observedState(device link, borrowed bool) announce.Seen {
-	s := announce.Seen{Here: l.addr.prefix.IsValid() || len(l.anyIP) > 0 || l.lent && borrowed}
+	s := announce.Seen{Here: l.addr.prefix.IsValid() || len(l.anyIP) > 0 || (l.lent && borrowed)}
 	state := announce.Gone
 	if s.Here {
 		state = announce.Present
@@ -177,7 +177,7 @@ func (t *addresses) Same(r announce.Route, s announce.Seen) bool {
 	case r.Local == announce.LocalAnyIP:
 		return !l.addr.prefix.IsValid() && slices.Equal(l.anyIP, c.anyIPRoutes(r.Prefix))
 	}
-	return len(l.anyIP) == 0 && (t.borrowed[r.Prefix] && l.lent || l.works(c))
+	return len(l.anyIP) == 0 && ((t.borrowed[r.Prefix] && l.lent) || l.works(c))
 }
 
 // works reports whether rhid's address exists with the current ownership marks and its local route.

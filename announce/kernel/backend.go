@@ -225,7 +225,7 @@ func (w *World) handle(m syscall.NetlinkMessage) {
 // isRelevant reports whether adding or deleting r may change the result of Read. An address's new local route
 // matters only in IPv6, where it is added asynchronously and the address is unusable until then.
 func (c *conf) isRelevant(r route, comes bool) bool {
-	return c.protos[r.proto] || c.allowed[r.dst] && !(comes && r.proto == unix.RTPROT_KERNEL && r.dst.Addr().Is4())
+	return c.protos[r.proto] || (c.allowed[r.dst] && !(comes && r.proto == unix.RTPROT_KERNEL && r.dst.Addr().Is4()))
 }
 
 // CheckSysctls returns one sentence for each sysctl in this namespace that is unsafe for VIPs on lo. It changes nothing.

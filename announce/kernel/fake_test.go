@@ -54,7 +54,7 @@ func (f *fake) link(index int, name string) (link, error) {
 
 func (f *fake) routes(proto uint8, table int) ([]route, error) {
 	defer f.hold()()
-	other := func(r route) bool { return proto != 0 && r.proto != proto || table != 0 && r.table != table }
+	other := func(r route) bool { return (proto != 0 && r.proto != proto) || (table != 0 && r.table != table) }
 	return slices.DeleteFunc(slices.Clone(f.rs), other), f.refuse["list routes"]
 }
 

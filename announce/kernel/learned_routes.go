@@ -49,7 +49,7 @@ func (w *World) Alone() []readback.Alone {
 	}
 	c := w.conf.Load()
 	return slices.DeleteFunc(w.back.Alone(), func(a readback.Alone) bool {
-		needed := a.IPv4 && c.routesIPv4 || a.IPv6 && c.routesIPv6
+		needed := (a.IPv4 && c.routesIPv4) || (a.IPv6 && c.routesIPv6)
 		return a.Reason == readback.NotRunning && !needed
 	})
 }

@@ -83,7 +83,7 @@ func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) 
 	var begun sync.Once
 	for {
 		at := w.lease.renewed.Load()
-		if c := w.conf.Load(); c.leased() && (at == nil || stolen || time.Since(*at) >= c.renewInterval() && alive()) {
+		if c := w.conf.Load(); c.leased() && (at == nil || stolen || (time.Since(*at) >= c.renewInterval() && alive())) {
 			err := w.renewLease(c)
 			switch {
 			case err != nil && err.Error() != failed:
@@ -140,7 +140,7 @@ func NotifiesSourceRemoval() bool {
 func notifiesSourceRemoval(release string) bool {
 	var major, minor int
 	_, err := fmt.Sscanf(release, "%d.%d", &major, &minor)
-	return err == nil && (major > 6 || major == 6 && minor >= 7)
+	return err == nil && (major > 6 || (major == 6 && minor >= 7))
 }
 
 // Guard is the watchdog that withdraws routes when the lease is not renewed. It runs in its own

@@ -56,7 +56,7 @@ type Settings struct {
 // Validate rejects ownership marks that would make rhid claim objects of the kernel or a routing daemon.
 func (s Settings) Validate() error {
 	var errs []error
-	if p := s.Protocol; p < 5 || p > 255 || p == unix.RTPROT_ZEBRA || p == unix.RTPROT_BIRD || p >= 186 && p <= 198 {
+	if p := s.Protocol; p < 5 || p > 255 || p == unix.RTPROT_ZEBRA || p == unix.RTPROT_BIRD || (p >= 186 && p <= 198) {
 		errs = append(errs, fmt.Errorf("protocol number %d belongs to the kernel or to a routing daemon", p))
 	}
 	if n := len(s.Label); n < 4 || n >= unix.IFNAMSIZ || s.Label[:3] != "lo:" {
@@ -182,5 +182,5 @@ func (c *conf) ownAddr(a addr, marks bool) bool {
 
 // outdated reports whether rhid's address a carries a mark from earlier settings. Kernels before 5.18 always report protocol 0.
 func (c *conf) outdated(a addr) bool {
-	return a.prefix.Addr().Is4() && a.label != c.Label || a.proto != 0 && a.proto != uint8(c.Protocol) || a.link != c.vrf.Loopback()
+	return (a.prefix.Addr().Is4() && a.label != c.Label) || (a.proto != 0 && a.proto != uint8(c.Protocol)) || a.link != c.vrf.Loopback()
 }

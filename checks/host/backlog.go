@@ -104,7 +104,7 @@ func queueFor(addr netip.Addr, listeners []sockets.Socket) (queue acceptQueue) {
 	for _, bound := range candidates {
 		found := false
 		for _, l := range listeners {
-			if l.Local.Addr() != bound || l.IPv6Only && addr.Is4() {
+			if l.Local.Addr() != bound || (l.IPv6Only && addr.Is4()) {
 				continue
 			}
 			found = true
@@ -191,7 +191,7 @@ func dumpServers(limit time.Duration) serverDump {
 // judge returns the result for a port whose queue is stuck: it overflows, or a connection has waited for patience.
 func (d serverDump) judge(port uint16, queue acceptQueue, patience time.Duration) (res checks.Result, stuck bool) {
 	own := d.ports[port]
-	if d.err != nil || own == nil || !queue.overflows && own.longestWait < patience {
+	if d.err != nil || own == nil || (!queue.overflows && own.longestWait < patience) {
 		return res, false
 	}
 	busy := d.busyPort(own, queue.backlog, patience)

@@ -127,7 +127,7 @@ func (p *execProbe) Probe(ctx context.Context) checks.Result {
 	case <-g.flooded:
 		flooded = true
 	}
-	ended = ended || p.keepHelpers && g.hasExited() // the flood may come from a background helper
+	ended = ended || (p.keepHelpers && g.hasExited()) // the flood may come from a background helper
 	state := g.finish(ended && p.keepHelpers)
 	line := g.firstLine()
 	switch {

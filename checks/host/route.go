@@ -124,7 +124,7 @@ func (p *routeProbe) evaluate(all []netlink.Route, names map[int]string) (hops s
 		for _, h := range hopsOf(r, names) {
 			texts = append(texts, h.text())
 			usable = usable || !h.dead
-			wanted = wanted || !h.dead && p.wants(h) && (p.Protocol == 0 || p.Protocol == int(r.Protocol))
+			wanted = wanted || (!h.dead && p.wants(h) && (p.Protocol == 0 || p.Protocol == int(r.Protocol)))
 		}
 	}
 	hops = strings.Join(texts, " and ")

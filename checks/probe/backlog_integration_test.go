@@ -134,7 +134,7 @@ func (p *limitedProxy) await(prober checks.Prober, healthy bool, want string) {
 	var res checks.Result
 	for range 20 {
 		res = p.probe(prober)
-		if matches(res, want) || healthy && !res.OK && !res.Inconclusive {
+		if matches(res, want) || (healthy && !res.OK && !res.Inconclusive) {
 			break
 		}
 		time.Sleep(shortLimit / 3)

@@ -35,7 +35,7 @@ func (o *haproxyOptions) Problems() checks.Problems {
 	if strings.ContainsAny(o.Frontend, haproxySeparators) {
 		ps.Add("frontend", "%q is not the name of a frontend", o.Frontend)
 	}
-	if o.WatchMaxconn && (o.Frontend == "none" || o.Frontend == "" && o.Server != "") {
+	if o.WatchMaxconn && (o.Frontend == "none" || (o.Frontend == "" && o.Server != "")) {
 		ps.Add("watch_maxconn", "needs a frontend; name it with frontend")
 	}
 	return ps

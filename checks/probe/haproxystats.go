@@ -163,7 +163,7 @@ func newHAProxyRow(rec []string, at map[string]int) (row haproxyRow, err error) 
 	row = haproxyRow{name: strings.Clone(get("svname")), status: strings.Clone(get("status"))}
 	// A server that tracks another has no check status, but starts as "UP 1/N" like it.
 	tracksUnchecked := get("tracked") != "" && strings.HasPrefix(row.status, "UP 1/")
-	row.unchecked = strings.HasPrefix(row.status, "UP") && strings.HasSuffix(get("check_status"), "INI") || tracksUnchecked
+	row.unchecked = (strings.HasPrefix(row.status, "UP") && strings.HasSuffix(get("check_status"), "INI")) || tracksUnchecked
 	// An empty field is 0: HAProxy omits values that do not apply to a row.
 	number := func(col string) uint64 {
 		text := get(col)
@@ -244,7 +244,7 @@ func (r *haproxyRow) since(before *haproxyRow) checks.Counts {
 
 // up is false for an unpublished backend (HAProxy 3.4), to which no frontend sends clients.
 func (r *haproxyRow) up() bool {
-	return strings.HasPrefix(r.status, "UP") && !strings.Contains(r.status, "UNPUB") || r.status == "no check"
+	return (strings.HasPrefix(r.status, "UP") && !strings.Contains(r.status, "UNPUB")) || r.status == "no check"
 }
 
 // active returns the number of active servers that are up, their total number, and the percentage of their
@@ -279,7 +279,7 @@ func (b *haproxyBackend) failUnchecked() (unchecked int) {
 			s.status = "DOWN"
 			unchecked++
 		}
-		usable = usable || s.up() && s.weight > 0
+		usable = usable || (s.up() && s.weight > 0)
 	}
 	if unchecked > 0 && !usable {
 		b.sum.status = "DOWN"

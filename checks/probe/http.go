@@ -217,7 +217,7 @@ func redirected(req *http.Request, resp *http.Response) (*http.Request, *checks.
 	if away {
 		next.Host = u.Host
 	}
-	if away || req.URL.Scheme == "https" && u.Scheme == "http" {
+	if away || (req.URL.Scheme == "https" && u.Scheme == "http") {
 		// Configured headers usually hold credentials, which must not go to another host or in clear text.
 		next.Header = http.Header{}
 		for _, own := range []string{"User-Agent", "Accept", "Connection"} {

@@ -204,7 +204,7 @@ func FuzzStatuses(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, s string, code int) {
 		rs, text, err := parseStatuses([]string{s})
-		if err == nil && (len(rs) != 1 || text != s || included(rs, code) && (code < 100 || code > 599)) {
+		if err == nil && (len(rs) != 1 || text != s || (included(rs, code) && (code < 100 || code > 599))) {
 			t.Errorf("%q became %v, %q", s, rs, text)
 		}
 	})

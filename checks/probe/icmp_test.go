@@ -127,7 +127,7 @@ func TestICMPMatch(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			e := &echoes{id: 7, nonce: ours, raw: tt.raw, v4: tt.v4, sent: make([]time.Time, 2)}
 			seq, ok := e.match(tt.b)
-			if ok != tt.want || ok && seq != 1 {
+			if ok != tt.want || (ok && seq != 1) {
 				t.Errorf("matches %v (sequence %d), want %v", ok, seq, tt.want)
 			}
 		})

@@ -58,7 +58,7 @@ func (o *iso8583Options) Problems() checks.Problems {
 	if o.HeaderCounted && o.Header == "none" {
 		ps.Add("header_counted", "has no effect with header: none; leave it out")
 	}
-	if b, err := unhex(o.TPDU); err != nil || len(b) != isoTPDULength && len(b) != 0 {
+	if b, err := unhex(o.TPDU); err != nil || (len(b) != isoTPDULength && len(b) != 0) {
 		ps.Add("tpdu", "%q is not ten hexadecimal digits", o.TPDU)
 	}
 	if len(o.MessageHeader) > isoHeaderLimit {
@@ -166,7 +166,7 @@ func (o *iso8583Options) probe() *isoProbe {
 		before: slices.Concat(tpdu, []byte(o.MessageHeader), binaryHeader),
 		want:   o.ExpectCode, stan: rand.Uint32N(isoMaxSTAN), // so that nodes and restarts differ
 	}
-	if len(p.want) == 0 || o.is1993() && slices.Equal(p.want, []string{"00"}) {
+	if len(p.want) == 0 || (o.is1993() && slices.Equal(p.want, []string{"00"})) {
 		p.want = []string{map[bool]string{false: "00", true: "800"}[o.is1993()]}
 	}
 	return p

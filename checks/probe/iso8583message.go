@@ -41,7 +41,7 @@ var isoFormat = regexp.MustCompile(`^(n|a|an|ans|b)(\.{2,3})?([1-9][0-9]{0,2})$`
 // configured, without padding.
 func (o *iso8583Options) field(format string) (field.Field, error) {
 	m := isoFormat.FindStringSubmatch(format)
-	if len(m) == 0 || m[2] == ".." && len(m[3]) > 2 {
+	if len(m) == 0 || (m[2] == ".." && len(m[3]) > 2) {
 		return nil, fmt.Errorf("%q is not a format such as n6, an..25, ans...999 or b8", format)
 	}
 	length, _ := strconv.Atoi(m[3]) // the pattern admits only digits
@@ -79,7 +79,7 @@ func (e leftAlignedBCD) Decode(src []byte, length int) (value []byte, read int, 
 // spec describes the messages to the library.
 func (o *iso8583Options) spec() *iso8583.MessageSpec {
 	bitmap := &field.Spec{Description: "bitmap", Enc: encoding.Binary, Pref: prefix.Binary.Fixed}
-	if o.Bitmap == "hex" || o.Bitmap == "" && o.Encoding != "bcd" {
+	if o.Bitmap == "hex" || (o.Bitmap == "" && o.Encoding != "bcd") {
 		bitmap.Enc = encoding.BytesToASCIIHex
 		bitmap.Pref = prefix.Hex.Fixed
 	}

@@ -64,7 +64,7 @@ func TestSockaddrZone(t *testing.T) {
 	}
 	for _, zone := range []string{"lo", "1"} {
 		id, err := zoneID(zone)
-		if err != nil || zone == "lo" && id != uint32(lo.Index) || zone == "1" && id != 1 {
+		if err != nil || (zone == "lo" && id != uint32(lo.Index)) || (zone == "1" && id != 1) {
 			t.Errorf("zone %s is interface %d, %v", zone, id, err)
 		}
 	}

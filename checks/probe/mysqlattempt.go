@@ -137,7 +137,7 @@ func (a *mysqlAttempt) authenticate(transport net.Conn, useTLS bool) (driver.Con
 		cfg.DBName = a.options.Database
 	}
 	// PAM and LDAP accounts need the password itself.
-	cfg.AllowCleartextPasswords = cfg.Passwd == "" || useTLS && !a.options.SkipVerify
+	cfg.AllowCleartextPasswords = cfg.Passwd == "" || (useTLS && !a.options.SkipVerify)
 	if useTLS {
 		cfg.TLS = a.driverTLS()
 	}

@@ -58,7 +58,7 @@ func TestPassivePorts(t *testing.T) {
 		"(||x6446|)":                      0,
 		"(":                               0,
 	} {
-		if got, ok := parseEPSV(text); ok != (want > 0) || ok && got != want {
+		if got, ok := parseEPSV(text); ok != (want > 0) || (ok && got != want) {
 			t.Errorf("EPSV %q: %d %t, want %d", text, got, ok, want)
 		}
 	}
@@ -70,7 +70,7 @@ func TestPassivePorts(t *testing.T) {
 		"(,,,,,)":          0,
 		"(10,0,0,1,0,0)":   0,
 	} {
-		if got, ok := parsePASV(text); ok != (want > 0) || ok && got != want {
+		if got, ok := parsePASV(text); ok != (want > 0) || (ok && got != want) {
 			t.Errorf("PASV %q: %d %t, want %d", text, got, ok, want)
 		}
 	}

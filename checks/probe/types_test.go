@@ -58,7 +58,7 @@ func TestNeedsTarget(t *testing.T) {
 	}
 	for _, typ := range append(Types(), host.Types()...) {
 		want, other := others[typ.Name]
-		if got := typ.NeedsTarget(typ.New()); got != want && other || !other && got != checks.TargetPort {
+		if got := typ.NeedsTarget(typ.New()); (got != want && other) || (!other && got != checks.TargetPort) {
 			t.Errorf("%s has a target of kind %d", typ.Name, got)
 		}
 	}

@@ -145,7 +145,7 @@ func FuzzMessages(f *testing.F) {
 			w.see(s, time.Unix(1, 0))
 			w.end(s)
 		}
-		if n := w.seen.Good + w.seen.Bad(); n > 1 || err != nil && n > 0 {
+		if n := w.seen.Good + w.seen.Bad(); n > 1 || (err != nil && n > 0) {
 			t.Errorf("%+v of %d bytes", w.seen, len(b))
 		}
 	})

@@ -134,8 +134,8 @@ func TestOutcomes(t *testing.T) {
 				if outcome(packets) != tt.want || packets.Missed > 0 {
 					t.Errorf("%s, %s: %+v, want %+v", ip, tt.name, packets, tt.want)
 				}
-				if tt.want.Good > 0 && packets.FirstByte.Mean() < 5*time.Millisecond ||
-					tt.name == "silent, and asked again" && packets.Retransmits < 2 {
+				if (tt.want.Good > 0 && packets.FirstByte.Mean() < 5*time.Millisecond) ||
+					(tt.name == "silent, and asked again" && packets.Retransmits < 2) {
 					t.Errorf("%s, %s: %+v", ip, tt.name, packets)
 				}
 				tt.want.Status = [6]uint64{}

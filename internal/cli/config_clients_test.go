@@ -19,7 +19,7 @@ func TestConfigCheckReadsClientFiles(t *testing.T) {
 	} {
 		writeNamesFile(t, dir, "clients.csv", c.clients)
 		_, stderr, status := runConfig(t, "check", "--node", "a1", file)
-		if status != c.status || !strings.Contains(stderr, c.want) || c.want == "" && strings.Contains(stderr, "dns.clients") {
+		if status != c.status || !strings.Contains(stderr, c.want) || (c.want == "" && strings.Contains(stderr, "dns.clients")) {
 			t.Errorf("%q: got status %d and %q, want %d and %q", c.clients, status, stderr, c.status, c.want)
 		}
 	}

@@ -145,7 +145,7 @@ func TestConfigRouter(t *testing.T) {
 		{"no file", []string{"router", "/does/not/exist"}, exitUsage, ""},
 	} {
 		out, _, status := runConfig(t, tt.args...)
-		if status != tt.status || !strings.Contains(out, tt.out) || tt.out == "" && out != "" {
+		if status != tt.status || !strings.Contains(out, tt.out) || (tt.out == "" && out != "") {
 			t.Errorf("%s: status %d, want %d, and %q in:\n%s", tt.name, status, tt.status, tt.out, out)
 		}
 	}
@@ -181,7 +181,7 @@ services:
 	} {
 		var out, errs bytes.Buffer
 		status := run(append([]string{"config", "check", file}, tt.args...), &out, &errs)
-		if (status != 0) != (tt.output != nil) || status != 0 && status != exitUsage {
+		if (status != 0) != (tt.output != nil) || (status != 0 && status != exitUsage) {
 			t.Errorf("%v: status %d: %s", tt.args, status, errs.String())
 		}
 		for _, want := range tt.output {

@@ -58,7 +58,7 @@ func (s scope) takesOut(status *control.Status, site *control.DNSSite) bool {
 			some, all = some || s.hasNode(n.Name), all && s.hasNode(n.Name)
 		}
 	}
-	return some && (all && s.services == nil || slices.ContainsFunc(drainedServices(site), s.hasService))
+	return some && ((all && s.services == nil) || slices.ContainsFunc(drainedServices(site), s.hasService))
 }
 
 // drainedServices returns the required services that a site's reason lists as drained.

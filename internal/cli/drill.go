@@ -174,7 +174,7 @@ func (o *drillOutput) write(cmd *cobra.Command, r *control.DrillReport) error {
 		return err
 	}
 	stranded := slices.ContainsFunc(r.Services, func(s control.DrillService) bool { return s.Return == nil })
-	if r.Outcome == control.DrillAborted || r.Verdict == control.DrillRTOMissed || r.Outcome == control.DrillCompleted && stranded {
+	if r.Outcome == control.DrillAborted || r.Verdict == control.DrillRTOMissed || (r.Outcome == control.DrillCompleted && stranded) {
 		return &exitError{exitNo, nil}
 	}
 	return nil

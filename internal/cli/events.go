@@ -25,7 +25,7 @@ type eventFilter struct {
 }
 
 func (f *eventFilter) passes(e *control.Event) bool {
-	if e.Time.Before(f.from) || len(f.kinds) > 0 && !slices.Contains(f.kinds, e.Kind) {
+	if e.Time.Before(f.from) || (len(f.kinds) > 0 && !slices.Contains(f.kinds, e.Kind)) {
 		return false
 	}
 	words := strings.FieldsFunc(e.Subject, func(r rune) bool { return r == ' ' || r == '@' })

@@ -100,7 +100,7 @@ func isClearedBy(have, i control.Intent, parts map[string][]string) bool {
 	}
 	whole, part := services.ParseSubject(i.Subject), services.ParseSubject(have.Subject)
 	isPart := whole.Kind == services.SubjectService && part.Kind == whole.Kind && slices.Contains(parts[whole.Name], part.Name)
-	return part == whole || isPart && part.Node == whole.Node
+	return part == whole || (isPart && part.Node == whole.Node)
 }
 
 // inForce describes the current overrides that i would clear.

@@ -147,7 +147,7 @@ func TestCommandsReportTheirOutcome(t *testing.T) {
 		if args[0] == "__complete" {
 			text = out.String()
 		}
-		if status != tt.status || !strings.HasPrefix(text, tt.output[0]) && !strings.Contains(tt.output[0], "is in force: ") {
+		if status != tt.status || (!strings.HasPrefix(text, tt.output[0]) && !strings.Contains(tt.output[0], "is in force: ")) {
 			t.Errorf("rhid %s: status %d, want %d:\n%s", tt.args, status, tt.status, text)
 		}
 		for _, want := range tt.output {

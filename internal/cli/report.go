@@ -38,7 +38,7 @@ results and submit them about once a second with --count.`,
 			if count == 0 {
 				return usagef("--count must be at least 1")
 			}
-			if latency < 0 || latency > 0 && r.OK == 0 {
+			if latency < 0 || (latency > 0 && r.OK == 0) {
 				return usagef("--latency applies only to ok results and must not be negative")
 			}
 			return client(cmd).Report(cmd.Context(), []control.Report{r})

@@ -63,14 +63,14 @@ func (w *waiter) checkShiftInForce() error {
 // pendingShift describes what a service's shift has yet to achieve. Only the shift's own command waits for an operator's steps.
 func (w *waiter) pendingShift(s *control.Service) []string {
 	shift := s.Shift
-	if shift == nil || !shift.Ramp && !w.shift {
+	if shift == nil || (!shift.Ramp && !w.shift) {
 		return nil
 	}
 	announced := func(node string, share int) bool {
 		return slices.ContainsFunc(s.Holders, func(h control.Holder) bool { return h.Node == node && h.Share == share })
 	}
 	applied := announced(shift.To, shift.Percent) && announced(shift.From, services.AllTraffic-shift.Percent)
-	if shift.Percent != shift.Goal || shift.Unshared != "" || shift.Splits() && !applied {
+	if shift.Percent != shift.Goal || shift.Unshared != "" || (shift.Splits() && !applied) {
 		return []string{s.Name + ": " + shiftText(shift)}
 	}
 	return nil

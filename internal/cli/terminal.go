@@ -92,7 +92,7 @@ func (s *screen) end() error {
 }
 
 func escapeControls(line []byte) string {
-	if !slices.ContainsFunc(line, func(c byte) bool { return c > '~' || c < ' ' && c != '\n' }) {
+	if !slices.ContainsFunc(line, func(c byte) bool { return c > '~' || (c < ' ' && c != '\n') }) {
 		return string(line)
 	}
 	var out strings.Builder
@@ -114,7 +114,7 @@ func escapeControls(line []byte) string {
 // isTerminalControl reports whether a terminal interprets r instead of showing it: control characters other than
 // newline and tab, bidirectional controls, and the line and paragraph separators.
 func isTerminalControl(r rune) bool {
-	return r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
+	return (r != '\n' && r != '\t' && unicode.IsControl(r)) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
 }
 
 func wipeScreen(w io.Writer) {

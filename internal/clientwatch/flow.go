@@ -198,13 +198,13 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 	offset := p.Seq - (f.synSeq + 1)
 	continues := offset < maxFirstFlight
 	switch {
-	case continues && (f.attempt == answered || f.attempt == requested && f.vip.direct):
+	case continues && (f.attempt == answered || (f.attempt == requested && f.vip.direct)):
 		f.complete()
 	case f.attempt == presumed && p.Length > 0 && !f.up.hasData && p.Seq != f.synSeq+1:
 		f.attempt = settled // it began with a keepalive
 	}
 	bytes := f.down.acknowledge(p.Ack)
-	if bytes > 1 || bytes == 1 && f.down.hasData { // a FIN counts as one byte
+	if bytes > 1 || (bytes == 1 && f.down.hasData) { // a FIN counts as one byte
 		f.progress(continues, now)
 	}
 	if p.Length > 0 {
@@ -212,7 +212,7 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 			f.stalled = true
 			f.repeated = true
 		}
-		f.unanswered = f.unanswered || p.Length > 1 && f.up.sentAt.Equal(now)
+		f.unanswered = f.unanswered || (p.Length > 1 && f.up.sentAt.Equal(now))
 	}
 }
 
@@ -256,7 +256,7 @@ func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 	if p.Length > 0 {
 		// A client that acknowledges nothing may only have gone. One whose acknowledgement the server ignores is failed.
 		again := f.down.send(p, now)
-		f.stalled = f.stalled || again && !after(p.Seq+p.Length, f.down.acked)
+		f.stalled = f.stalled || (again && !after(p.Seq+p.Length, f.down.acked))
 	}
 	if speaks {
 		f.unanswered = false

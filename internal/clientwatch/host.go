@@ -110,7 +110,7 @@ func markDirect(vips []*vip, services []sockets.VirtualService) {
 	table := newVIPTable(vips)
 	byMark := false
 	for _, service := range services {
-		byMark = byMark || service.Direct && !service.Address.IsValid()
+		byMark = byMark || (service.Direct && !service.Address.IsValid())
 		if v := table.find(service.Address); v != nil && service.Direct {
 			v.direct = true
 		}
@@ -229,7 +229,7 @@ func (h *host) list() listeners {
 
 // at goes by sockets alone.
 func (l listeners) at(v *vip, port Port) (state Listener, queueFull bool) {
-	if port.Number != 0 && (port.UDP && l.hasUDP || !port.UDP && l.hasTCP) {
+	if port.Number != 0 && ((port.UDP && l.hasUDP) || (!port.UDP && l.hasTCP)) {
 		state = NoListener
 	}
 	for _, s := range l.byPort[port] {
@@ -247,7 +247,7 @@ func (l listeners) at(v *vip, port Port) (state Listener, queueFull bool) {
 
 // redirects reports whether something other than a socket may take packets. A new watch gets a new answer.
 func (h *host) redirects(now time.Time, fresh bool) bool {
-	if !now.Before(h.nextRedirect) || fresh && !now.Equal(h.redirectAt) {
+	if !now.Before(h.nextRedirect) || (fresh && !now.Equal(h.redirectAt)) {
 		start := time.Now()
 		services, err := sockets.VirtualServices()
 		h.mayRedirect = err != nil || len(services) > 0 || sockets.MayRedirect()

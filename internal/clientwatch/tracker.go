@@ -53,7 +53,7 @@ func (t *tracker) watch(vips vipTable) {
 func (t *tracker) resample(next sampling, now time.Time) {
 	for key, f := range t.flows {
 		visible := next.levels(f.server.Addr(), Port{Number: f.server.Port(), UDP: f.udp}).visible(f.hash)
-		if visible[established] != f.visible[established] || f.attempt != settled && visible != f.visible {
+		if visible[established] != f.visible[established] || (f.attempt != settled && visible != f.visible) {
 			delete(t.flows, key)
 		}
 		f.visible = visible

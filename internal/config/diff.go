@@ -30,7 +30,7 @@ func settingsOf(cfg *Config) setting {
 	root := reflect.ValueOf(cfg).Elem()
 	shown := forShowing()
 	brief := renderer{masks: true, omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
-		return shown.omits(section, value, info) || !info.Required && isDefault(value, info)
+		return shown.omits(section, value, info) || (!info.Required && isDefault(value, info))
 	}}
 	return setting{masked: shown.fields(root), plain: forLoading().fields(root), brief: brief.fields(root)}
 }

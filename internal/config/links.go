@@ -44,7 +44,7 @@ func (c *Config) CheckOfRef(ref *CheckRef) *Check {
 // link's. A service with another backend remains reachable through that one.
 func (l *Link) Concerns(s *Service) bool {
 	unaffected := func(via string) bool { return !slices.Contains(l.Backends, via) }
-	return len(l.Backends) == 0 || !s.DNSOnly() && !slices.ContainsFunc(s.Via, unaffected)
+	return len(l.Backends) == 0 || (!s.DNSOnly() && !slices.ContainsFunc(s.Via, unaffected))
 }
 
 // A stored copy of a configuration spells out every default, so the values alone must tell whether a link has a
@@ -85,7 +85,7 @@ func (l *Link) resolveThresholds(c *Check, doc *strict.Document, link strict.Pat
 	}
 	hasFall, hasRise := doc.Has(at.With("fall")), doc.Has(at.With("rise"))
 	if l.Check.Inline == nil {
-		looksDefault := hasFall && c.Fall == checkFall || hasRise && c.Rise == checkRise
+		looksDefault := (hasFall && c.Fall == checkFall) || (hasRise && c.Rise == checkRise)
 		spelledOut := doc.Has(at.With("may_raise")) // only a stored copy writes this key in an active check
 		if !looksDefault || spelledOut {
 			return
@@ -219,7 +219,7 @@ func (v *validator) linkProbes(p strict.Path, l *Link, c *Check) {
 	v.refuse(len(l.Addresses) == 0 && lacksTarget(c),
 		p.With("addresses"), "is required: the link has nothing to probe; or give the check an address")
 	v.refuse(l.MinHealthy.N > have, p.With("min_healthy"), "%d is more than the %d addresses", l.MinHealthy.N, have)
-	v.refuse(l.MaxDelay < 0 || l.MaxDelay > 0 && l.MaxDelay >= c.Timeout,
+	v.refuse(l.MaxDelay < 0 || (l.MaxDelay > 0 && l.MaxDelay >= c.Timeout),
 		p.With("max_delay"), "%s must be positive and shorter than the check's timeout %s: a later answer counts as lost",
 		l.MaxDelay, c.Timeout)
 }

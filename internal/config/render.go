@@ -46,14 +46,14 @@ type renderer struct {
 // forLoading leaves out the defaults of cluster too, because an older daemon refuses keys that it does not know.
 func forLoading() renderer {
 	return renderer{omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
-		return isUnused(section, value, info) || section.Type() == reflect.TypeFor[Cluster]() && scalar(value).Value == info.Default
+		return isUnused(section, value, info) || (section.Type() == reflect.TypeFor[Cluster]() && scalar(value).Value == info.Default)
 	}}
 }
 
 // forShowing leaves out a probe_port that equals port, which is valid only as a default.
 func forShowing() renderer {
 	return renderer{masks: true, omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
-		return isUnused(section, value, info) || info.Name == "probe_port" && value.Equal(section.FieldByName("Port"))
+		return isUnused(section, value, info) || (info.Name == "probe_port" && value.Equal(section.FieldByName("Port")))
 	}}
 }
 
@@ -88,7 +88,7 @@ func (w renderer) fields(v reflect.Value) *yaml.Node {
 
 // isUnused includes the default of a later version's key, so that the text loads in an older daemon.
 func isUnused(section, value reflect.Value, info strict.FieldInfo) bool {
-	return omit(value, info) || info.Since != "" && isDefault(value, info) || isUnusedKeepConnections(section, value, info)
+	return omit(value, info) || (info.Since != "" && isDefault(value, info)) || isUnusedKeepConnections(section, value, info)
 }
 
 // isDefault also holds for a section whose keys all have their defaults.
@@ -127,7 +127,7 @@ func hide(n *yaml.Node, inHex bool) {
 // omit reports whether leaving out a key would give the same value.
 func omit(v reflect.Value, info strict.FieldInfo) bool {
 	emptyList := (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
-	if info.HasDef || info.Required || !v.IsZero() && !emptyList {
+	if info.HasDef || info.Required || (!v.IsZero() && !emptyList) {
 		return false
 	}
 	// Show a zero that could have been written: it may differ from the inherited value, or from the

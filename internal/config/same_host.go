@@ -16,7 +16,7 @@ func (n *Node) SharesHost(r *Router) bool {
 
 // listensAt reports whether the speaker listens on an address and port.
 func (b *BGP) listensAt(address netip.Addr, port int) bool {
-	covers := func(a netip.Addr) bool { return a == address || a.IsUnspecified() && a.Is4() == address.Is4() }
+	covers := func(a netip.Addr) bool { return a == address || (a.IsUnspecified() && a.Is4() == address.Is4()) }
 	return b.Port == port && (b.ListenAddresses == nil || slices.ContainsFunc(b.ListenAddresses, covers))
 }
 
@@ -42,7 +42,7 @@ func (v *validator) sameHostRouter(n *Node, r placedRouter) {
 		"FRR 8 accepts no local session at %s; use the IPv4 address of one of the host's links", r.Address)
 	warn(r.Address.Is4() && (!r.Source.IsLoopback() || r.Source == r.Address), "source",
 		"FRR refuses its own addresses as neighbours; set source: 127.0.0.2")
-	fromLoopback := r.Source.IsLoopback() || r.Address.IsLoopback() && !r.Source.IsValid()
+	fromLoopback := r.Source.IsLoopback() || (r.Address.IsLoopback() && !r.Source.IsValid())
 	warn(fromLoopback && slices.Contains(r.Families, familyIPv4) && !r.NextHop.IsValid(), "next_hop",
 		"a loopback address is not a valid next hop; set next_hop to the host's address")
 	warn(n.IBGP(r.Router) && n.RouterID == n.Address, "asn",

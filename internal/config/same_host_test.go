@@ -42,7 +42,7 @@ func TestLocalASNValidation(t *testing.T) {
 		"asn: 65010, local_asn: 65020, attributes: {worst: {local_preference: 5}}": "is in AS 65020",
 	} {
 		_, err := Parse("rhid.yaml", []byte(strings.Replace(sameHostText, "asn: 65010, local_asn: 65020", keys, 1)), nil)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", keys, err, want)
 		}
 	}

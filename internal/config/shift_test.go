@@ -18,7 +18,7 @@ func TestRampIsRefusedWhereItCannotWork(t *testing.T) {
 bgp: {asn: 65010}
 nodes: [{name: a, address: 10.1.0.1, routers: [{address: 10.1.0.2, asn: 65000}]}]
 services: [{name: atm, vips: [10.255.0.10/32], check: {type: tcp, address: "a:80"}, `+keys+"}]\n"), nil)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", keys, err, want)
 		}
 	}

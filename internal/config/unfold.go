@@ -238,7 +238,7 @@ func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) 
 	}
 	return written, written.Each(func(step any, n *strict.Node) *strict.Node {
 		p := strict.Path{step}
-		if step != "nodes" && step != "sites" || n.Kind != strict.List {
+		if (step != "nodes" && step != "sites") || n.Kind != strict.List {
 			return u.fill(n, p, reader)
 		}
 		return n.Each(func(i any, item *strict.Node) *strict.Node {

@@ -140,7 +140,7 @@ func (v *validator) routerIDs() {
 			v.routerID(p, n.RouterID)
 		}
 		inherited := v.doc.Failed(strict.Path{"bgp", "router_id"}) || v.doc.Failed(strict.Path{"nodes", i, "address"})
-		if len(v.cfg.RoutersOf(n.Name)) == 0 || !own && inherited {
+		if len(v.cfg.RoutersOf(n.Name)) == 0 || (!own && inherited) {
 			continue
 		}
 		switch other, dup := seen[n.RouterID]; {

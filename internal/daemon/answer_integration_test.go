@@ -51,7 +51,7 @@ func TestChecksOfOtherNodes(t *testing.T) {
 	isUp := func(c *control.CheckState) bool { return c.State == checks.Up && len(c.Recent) == checks.History }
 	until("a2", isUp)
 	up := until("b1", isUp)
-	if got := strings.Join(up.Services, " "); up.ID != id || got != "s p" && got != "p s" ||
+	if got := strings.Join(up.Services, " "); up.ID != id || (got != "s p" && got != "p s") ||
 		time.Duration(up.Interval) != 500*time.Millisecond {
 		t.Errorf("the check of b1: %+v", up)
 	}
@@ -110,7 +110,7 @@ func (f *fleet) verifyCheckQueries(ask func(of, node string) ([]control.CheckSta
 		if len(all) == 1 {
 			got = all[0].ID
 		}
-		if got != tt.want || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
+		if got != tt.want || (err == nil) != (tt.err == "") || (err != nil && !strings.Contains(err.Error(), tt.err)) {
 			f.t.Errorf("checks of %q at %q: %q, %v; want %q, %q", tt.of, tt.node, got, err, tt.want, tt.err)
 		}
 		f.t.Logf("checks of %q at %q: %s", tt.of, tt.node, took.Round(10*time.Microsecond))

@@ -85,7 +85,7 @@ func TestReadChecks(t *testing.T) {
 		{"a clock of another age", `{"now":"9999-01-01T00:00:00Z","checks":[{"id":"b","since":"0001-01-01T00:00:01Z"}]}`, errTimes.Error()},
 	} {
 		_, err := readChecks([]byte(tt.text), "a", time.Now())
-		if (err == nil) != (tt.err == "") || err != nil && !strings.HasPrefix(err.Error(), tt.err) {
+		if (err == nil) != (tt.err == "") || (err != nil && !strings.HasPrefix(err.Error(), tt.err)) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.err)
 		}
 		if errors.Is(err, control.ErrNotFound) != (tt.name == "missing") {

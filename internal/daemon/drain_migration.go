@@ -69,7 +69,7 @@ func singleNodeChanges(dir *state.Dir, stored cluster.Stored, storedErr error) [
 		return nil
 	}
 	drains, found := loadDrains(dir)
-	if !found || !modeKnown && storedErr != nil {
+	if !found || (!modeKnown && storedErr != nil) {
 		return nil
 	}
 	var changes []cluster.IntentChange

@@ -39,7 +39,7 @@ func (s *copySchedule) next(view cluster.View, now time.Time, changed bool) (due
 		}
 		last := s.fetched[n.Name]
 		every := copyEvery*peers/smallCluster - copySoon
-		news := changed && peers == smallCluster || last.state != n.State
+		news := (changed && peers == smallCluster) || last.state != n.State
 		if n.State.Has(cluster.CapabilityJournalPush) {
 			every, news = max(every, copyRarely), news && !pushesOnChange(&view)
 		}

@@ -40,5 +40,5 @@ func isElectedSender(nodes []cluster.NodeView, self string, now time.Time) bool 
 			lost = append(lost, n.Name)
 		}
 	}
-	return len(alive) > len(lost) || len(alive) == len(lost) && slices.Min(alive) < slices.Min(lost)
+	return len(alive) > len(lost) || (len(alive) == len(lost) && slices.Min(alive) < slices.Min(lost))
 }

@@ -81,7 +81,7 @@ func TestReportOfParts(t *testing.T) {
 	}
 	for id, want := range map[string]float64{"business@web-ipv4": 7, "business@web-ipv6": 9, "business@atm": 0} {
 		st, ok := statusOf(d, id)
-		if !ok || st.Rate == nil && want > 0 || st.Rate != nil && float64(st.Rate.OK) != want {
+		if !ok || (st.Rate == nil && want > 0) || (st.Rate != nil && float64(st.Rate.OK) != want) {
 			t.Errorf("%s: %+v, want %v good ones", id, st.Rate, want)
 		}
 	}

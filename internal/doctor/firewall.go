@@ -102,7 +102,7 @@ func targetOf(e expr.Any) string {
 // loadsSource reports a test of the IPv4 or IPv6 source address.
 func loadsSource(e expr.Any) bool {
 	payload, ok := e.(*expr.Payload)
-	return ok && payload.Base == expr.PayloadBaseNetworkHeader && (payload.Offset == 12 || payload.Offset == 8 && payload.Len > 1)
+	return ok && payload.Base == expr.PayloadBaseNetworkHeader && (payload.Offset == 12 || (payload.Offset == 8 && payload.Len > 1))
 }
 
 // checkSYNProxy finds a proxy that answers service probes in place of the service.

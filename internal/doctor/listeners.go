@@ -114,7 +114,7 @@ func (h *Host) usesPort(s *model.Service, port uint16) bool {
 	for i := range h.Model.Specs {
 		spec := &h.Model.Specs[i]
 		_, checked, _ := net.SplitHostPort(spec.Target) //nolint:errcheck // many targets have no port
-		if (checked == strconv.Itoa(int(port)) || spec.Type == "dns" && port == 53) && slices.Contains(s.Members, spec.ID) {
+		if (checked == strconv.Itoa(int(port)) || (spec.Type == "dns" && port == 53)) && slices.Contains(s.Members, spec.ID) {
 			return true
 		}
 	}

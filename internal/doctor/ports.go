@@ -93,7 +93,7 @@ func (h *Host) checkPorts(r *report) {
 			}
 			other := s.Local.Addr()
 			anyAddress := other.IsUnspecified() || p.address.IsUnspecified()
-			return !p.address.IsValid() || other == p.address || anyAddress && (other.Is4() == p.address.Is4() || other.Is6() && !s.IPv6Only)
+			return !p.address.IsValid() || other == p.address || (anyAddress && (other.Is4() == p.address.Is4() || (other.Is6() && !s.IPv6Only)))
 		}
 		bound := map[string]listeners{"tcp": tcp, "udp": udp}[p.protocol][uint16(p.number)]
 		if slices.ContainsFunc(bound, conflicts) && (p.key != tunnelKey || !h.mayShareTunnelPort(p.number)) {

@@ -135,7 +135,7 @@ func listRules(family int, in vrf.Device) []netlink.Rule {
 func (h *Host) mayMatchReplies(rule *netlink.Rule, vip netip.Addr) bool {
 	byDevice := cmp.Or(rule.IifName, "lo") == "lo" && (rule.OifName == "" || rule.OifName == string(h.vrf.Name))
 	fromVIP := byDevice && (rule.Src == nil || ipaddr.PrefixOf(rule.Src).Contains(vip))
-	return rule.Table != unix.RT_TABLE_LOCAL && (fromVIP != rule.Invert || rule.Invert && isConditional(rule))
+	return rule.Table != unix.RT_TABLE_LOCAL && (fromVIP != rule.Invert || (rule.Invert && isConditional(rule)))
 }
 
 // isConditional reports a rule that applies to only some replies.

@@ -47,13 +47,13 @@ func (s *service) isUnproven(overdue bool) bool {
 		return false
 	}
 	c := &s.colocation
-	c.exportFailed = overdue || c.exportFailed && !s.export.Accepted()
+	c.exportFailed = overdue || (c.exportFailed && !s.export.Accepted())
 	down := s.plan.Everywhere && !s.fitness.Tracker.Starting()
 	if down || c.downEverywhere {
 		c.downEverywhereAt = s.view.Now
 	}
 	c.downEverywhere = down
-	return c.exportFailed || s.groupIsElsewhere() && s.view.Within(c.downEverywhereAt, s.view.Model.Rules.Delay)
+	return c.exportFailed || (s.groupIsElsewhere() && s.view.Within(c.downEverywhereAt, s.view.Model.Rules.Delay))
 }
 
 // groupsWithMemberDown returns the colocated groups of which this site cannot serve some member.

@@ -67,7 +67,7 @@ func (s *service) updateContact() {
 	hasRoutes := node.Clustered() && !s.view.DNSOnly()
 	disconnected := hasRoutes && s.export.Disconnected()
 	stalled := hasRoutes && s.trackStall()
-	lost := disconnected || stalled || hasRoutes && s.evidence.LinkJustFailed()
+	lost := disconnected || stalled || (hasRoutes && s.evidence.LinkJustFailed())
 	if lost || c.lost {
 		s.noteLossOfContact()
 	}
@@ -117,9 +117,9 @@ func (s *service) trackStall() bool {
 
 func (s *service) trackLink(disconnected bool) {
 	c := &s.contact
-	c.linkWasDown = c.linkWasDown || c.lost && s.evidence.LinkDown()
+	c.linkWasDown = c.linkWasDown || (c.lost && s.evidence.LinkDown())
 	c.wasAway = c.wasAway || c.linkWasDown || disconnected || c.stalled
-	c.keepsRoute = c.linkWasDown && !disconnected && (c.lost || s.view.Within(c.regainedAt, timing.Listen) && !s.evidence.ServedElsewhere())
+	c.keepsRoute = c.linkWasDown && !disconnected && (c.lost || (s.view.Within(c.regainedAt, timing.Listen) && !s.evidence.ServedElsewhere()))
 }
 
 // holdDownAfterMissedTakeover keeps a standby from preempting the node that took over in its absence. Script: standby-misses-takeover.
@@ -186,13 +186,13 @@ func (s *service) defersToUnheardNode() bool {
 	if s.act.Announcing() {
 		return s.view.Model.Conf.AnnouncersN() == 1 && s.view.Elapsed(s.takeover.replacedSince, timing.LSAInterval)
 	}
-	return !s.takeover.replacedSince.IsZero() || s.view.HasUnheardCandidate() && s.attempts.SteppedDown() && s.evidence.ServedElsewhere()
+	return !s.takeover.replacedSince.IsZero() || (s.view.HasUnheardCandidate() && s.attempts.SteppedDown() && s.evidence.ServedElsewhere())
 }
 
 // leavesToUnheardNode reports that this node is no last resort, because a candidate that it cannot hear
 // says that it is able. Script: kept-route-yields-in-partition.
 func (s *service) leavesToUnheardNode(d *services.Decision) bool {
-	lastResort := d.Degraded || d.Verdict == services.Announce && s.attempts.SteppedDown() && !s.attempts.Serves
+	lastResort := d.Degraded || (d.Verdict == services.Announce && s.attempts.SteppedDown() && !s.attempts.Serves)
 	return lastResort && slices.ContainsFunc(d.Candidates, func(c services.Candidate) bool {
 		return !c.Alive && s.evidence.SaysAble(c.Node)
 	})
@@ -212,7 +212,7 @@ func (s *service) awaitsNews() bool {
 	returning := false
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
-		returning = returning || s.view.SameScope(peer) && state.PausedInTerm > 0 && state.Fitness == services.Stuck
+		returning = returning || (s.view.SameScope(peer) && state.PausedInTerm > 0 && state.Fitness == services.Stuck)
 	}
 	wait := timing.Listen
 	switch {
@@ -236,17 +236,17 @@ func (s *service) awaitsSilentPeer(peer *cluster.NodeView, clock *timing.Clock) 
 	if clock.Within(peer.Since, s.view.Node.Config().Cluster.WitnessHold) {
 		return true
 	}
-	return !s.view.Remote && (s.evidence.SaysAble(peer.Name) || s.view.Node.IsRemote(peer.Name) && s.evidence.WorksElsewhere())
+	return !s.view.Remote && (s.evidence.SaysAble(peer.Name) || (s.view.Node.IsRemote(peer.Name) && s.evidence.WorksElsewhere()))
 }
 
 // withholdLastResort keeps a node from announcing while it listens, or would hide the route of a better node.
 func (s *service) withholdLastResort(d *services.Decision) (withheld bool) {
-	yields := s.leavesToUnheardNode(d) || s.attempts.Uncovering && d.Degraded || s.contact.stalled && hasActiveRemoteNode(&s.view)
+	yields := s.leavesToUnheardNode(d) || (s.attempts.Uncovering && d.Degraded) || (s.contact.stalled && hasActiveRemoteNode(&s.view))
 	if !yields && (!s.contact.listens || d.Verdict != services.Announce) {
 		return false
 	}
 	// The route that it gives up returns if that node fails too. Script: last-resort-yields-and-rests.
-	s.term.resumable = s.term.resumable || yields && s.act.Announcing()
+	s.term.resumable = s.term.resumable || (yields && s.act.Announcing())
 	d.Verdict = services.Withdraw
 	d.Rank = 0
 	d.Degraded = false
@@ -263,7 +263,7 @@ func (s *service) mayBeServedUnheard(network *evidence.Network) bool {
 	if s.view.Remote || !s.view.HasUnheardNode() || len(s.view.Exporters()) > 0 {
 		return false
 	}
-	return network.OwnLinkDown() || s.contact.listens && network.RouterSilent() || s.evidence.ServedElsewhere()
+	return network.OwnLinkDown() || (s.contact.listens && network.RouterSilent()) || s.evidence.ServedElsewhere()
 }
 
 // sharesRouterLoss reports that no live candidate has a router, so that the loss says nothing about this node.

@@ -199,7 +199,7 @@ func (e *Engine) refreshOverrides() {
 }
 
 func (e *Engine) checkReady() {
-	if e.ready || e.undecided > 0 && e.node.Within(e.node.Started, timing.Ready) {
+	if e.ready || (e.undecided > 0 && e.node.Within(e.node.Started, timing.Ready)) {
 		return
 	}
 	detail := "it has started, and knows which services to announce"

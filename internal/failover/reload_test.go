@@ -56,7 +56,7 @@ func TestForecastRegressions(t *testing.T) {
 			probed[event.ID] = checks.Member{ID: event.ID, State: checks.Down, Why: "refused"}
 		}
 		got := d.ForecastRegressions(d.node.Model, probed)
-		if (len(got) > 0) != (want != "") || len(got) > 0 && !strings.Contains(got[0].Reason, want) {
+		if (len(got) > 0) != (want != "") || (len(got) > 0 && !strings.Contains(got[0].Reason, want)) {
 			t.Errorf("%s fails: got %+v, want %q", failing, got, want)
 		}
 	}

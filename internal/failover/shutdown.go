@@ -60,7 +60,7 @@ func (s *shutdown) enter(node *view.Node, p Phase) {
 func (s *shutdown) advance(node *view.Node, local []*service, remainingVIP func() string) {
 	switch s.phase {
 	case Draining:
-		if node.Within(s.drainUntil, 0) || node.Within(s.drainBy, 0) && slices.ContainsFunc(local, awaitsSuccessor) {
+		if node.Within(s.drainUntil, 0) || (node.Within(s.drainBy, 0) && slices.ContainsFunc(local, awaitsSuccessor)) {
 			return
 		}
 	case Withdrawing:

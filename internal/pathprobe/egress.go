@@ -71,7 +71,7 @@ func (p *Prober) refreshGateways(now time.Time) {
 	age := now.Sub(p.egress.resolvedAt)
 	groups := p.egress.groups
 	settings := p.settings
-	due := age >= gatewayLifetime || p.egress.stale && age >= gatewayRetry
+	due := age >= gatewayLifetime || (p.egress.stale && age >= gatewayRetry)
 	if due {
 		p.egress.resolvedAt = now
 		p.egress.stale = false

@@ -323,7 +323,7 @@ func (p *Prober) recordAnswer(nonce uint64, node string, uplink netip.Addr) {
 	p.sampler.recordAnswer(nonce, node == p.opts.Self)
 	sent, found := p.findProbe(nonce)
 	t := sent.target
-	if !found || t.Kind != ToVIP && t.Node != node {
+	if !found || (t.Kind != ToVIP && t.Node != node) {
 		return
 	}
 	p.recordArrival(sent, node)
@@ -335,7 +335,7 @@ func (p *Prober) recordAnswer(nonce uint64, node string, uplink netip.Addr) {
 func (p *Prober) recordArrival(sent probe, node string) {
 	t := sent.target
 	previous := sent.path.node
-	recovered := t.result.Lost && (t.Kind == ToNode || t.Node == p.opts.Self && !t.VIP.IsValid())
+	recovered := t.result.Lost && (t.Kind == ToNode || (t.Node == p.opts.Self && !t.VIP.IsValid()))
 	changed := sent.path.recordAnswer(sent.sequence, node)
 	if t.Kind == ToVIP && node != anyProxy {
 		p.egress.noteAnswer(t.group, sent.path.gateway)

@@ -18,7 +18,7 @@ func (p *Prober) SetReverse(routers map[netip.Prefix][]netip.Addr) {
 	all := &p.schedule.reverse
 	all.next, all.targets = 0, slices.DeleteFunc(all.targets, func(t *target) bool {
 		wanted, replaced := routers[t.VIP]
-		ends := replaced && !slices.Contains(wanted, t.Router) || p.targets[Target{VIP: t.VIP}] == nil
+		ends := (replaced && !slices.Contains(wanted, t.Router)) || p.targets[Target{VIP: t.VIP}] == nil
 		if ends {
 			p.setRate(t, Off)
 		}

@@ -111,7 +111,7 @@ type arrivals struct {
 // an echo request also passes a SYN proxy, or a router that drops the port.
 func (p *Prober) recordPeerRequest(request ServicePacket) {
 	t := p.vipAt[request.Server]
-	if t == nil || t.rate == Off || len(t.ports) > 0 && !slices.Contains(t.ports, request.Port) {
+	if t == nil || t.rate == Off || (len(t.ports) > 0 && !slices.Contains(t.ports, request.Port)) {
 		return
 	}
 	t.arrivals.unseen = true

@@ -66,7 +66,7 @@ func expectAborts(t *testing.T, answer PacketKind) {
 	open := map[uint32]bool{}
 	sequences := map[uint32]bool{}
 	for _, packet := range a.services {
-		if packet.Kind == Abort && !open[packet.Sequence] || packet.Kind == Request && sequences[packet.Sequence] {
+		if (packet.Kind == Abort && !open[packet.Sequence]) || (packet.Kind == Request && sequences[packet.Sequence]) {
 			t.Fatalf("unexpected %+v", packet)
 		}
 		open[packet.Sequence] = packet.Kind == Request && packet.Port == 443

@@ -157,7 +157,7 @@ func forget(paths []*path) {
 // forgetServiceProbes drops the results of the echo requests, and with ports those of a gateway's other service probes.
 func (t *target) forgetServiceProbes(gateway Gateway, ports bool) (changed bool) {
 	for _, p := range t.service {
-		if p.probes == Echo || ports && p.gateway == gateway {
+		if p.probes == Echo || (ports && p.gateway == gateway) {
 			changed = changed || p.lost || p.node != ""
 			p.forget()
 		}

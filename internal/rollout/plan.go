@@ -378,8 +378,8 @@ func distinctName(path string, paths []string) string {
 func (r *Rollout) peersOf(n *node) (names []string) {
 	for _, other := range r.nodes {
 		known := findNode(n.host.Status, other.Node)
-		visible := known != nil && known.Liveness == alive || n.Role == roleStart
-		if other.Role == roleUpdate && visible || other.Role == roleStart && other.touched {
+		visible := (known != nil && known.Liveness == alive) || n.Role == roleStart
+		if (other.Role == roleUpdate && visible) || (other.Role == roleStart && other.touched) {
 			names = append(names, other.Node)
 		}
 	}

@@ -214,7 +214,7 @@ func (r *Rollout) takeStep(ctx context.Context, n *node) error {
 
 func (r *Rollout) verifyStep(ctx context.Context, n *node, note *string) (err error) {
 	want := r.expect(n)
-	if want.trusted, err = r.introduce(n); err != nil || *note == noteUnchanged && !want.trusted {
+	if want.trusted, err = r.introduce(n); err != nil || (*note == noteUnchanged && !want.trusted) {
 		return err
 	}
 	if n.Drain {
@@ -276,7 +276,7 @@ func (r *Rollout) awaitAdditions(ctx context.Context) error {
 	for began := time.Now(); ; {
 		certain, doubtful := want.unreachedNew(r.last.status)
 		waited := time.Since(began)
-		if certain == nil && (doubtful == nil || waited > usualTime) || waited > r.Wait {
+		if (certain == nil && (doubtful == nil || waited > usualTime)) || waited > r.Wait {
 			r.unreached = certain
 			if doubtful != nil {
 				r.Warn(firstLines(doubtful))

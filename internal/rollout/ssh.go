@@ -35,7 +35,7 @@ const sudoPrompt = "rhid-sudo-password:"
 
 // command starts the agent of a host. On that host itself, which "" also stands for, it needs no ssh.
 func (s SSH) command(host string) *exec.Cmd {
-	if self, err := os.Executable(); err == nil && (host == "" || os.Geteuid() == 0 && isOwn(host)) {
+	if self, err := os.Executable(); err == nil && (host == "" || (os.Geteuid() == 0 && isOwn(host))) {
 		cmd := exec.Command(self, AgentCommand)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // it must outlive the terminal
 		return cmd

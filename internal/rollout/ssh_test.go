@@ -18,7 +18,7 @@ func TestLogin(t *testing.T) {
 			return []byte(map[bool]string{false: "mistyped", true: "right"}[wrong]), nil
 		}}
 		c, err := s.connect("192.0.2.1")
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", script, err, want)
 		}
 		if err == nil {

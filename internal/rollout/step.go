@@ -260,7 +260,7 @@ func (s *step) awaitLaterNodes(ctx context.Context) {
 		return !slices.ContainsFunc(s.Later, func(name string) bool {
 			busy := func(i control.Intent) bool { return i.Subject == "node:"+name && i.Why == drainReason }
 			later := findNode(status, name)
-			return later != nil && later.Liveness == alive && later.Digest == self.Digest || slices.ContainsFunc(status.Cluster.Intents, busy)
+			return (later != nil && later.Liveness == alive && later.Digest == self.Digest) || slices.ContainsFunc(status.Cluster.Intents, busy)
 		})
 	})
 }
@@ -329,7 +329,7 @@ func (s *step) restoreFiles() (note string, restored bool, err error) {
 
 func (s *step) reloadPrevious(ctx context.Context, restored bool) error {
 	client := s.agent.client(ctx)
-	if status, err := client.Status(ctx); err != nil || status.Config.RollbackAt.IsZero() && !restored { // it was refused
+	if status, err := client.Status(ctx); err != nil || (status.Config.RollbackAt.IsZero() && !restored) { // it was refused
 		return err
 	}
 	if !restored { // the daemon still has the previous configuration, and returns to it when the time is up

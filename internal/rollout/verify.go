@@ -112,7 +112,7 @@ func (e *expectation) unmetService(s, before *control.Service, site string) (pen
 		}
 	}
 	fitness := services.Trial
-	if e.drained || before != nil && (e.before == nil || before.Remote) { // or it had no part in the service
+	if e.drained || (before != nil && (e.before == nil || before.Remote)) { // or it had no part in the service
 		fitness = services.Unknown
 	} else if before != nil {
 		fitness = min(fitness, before.Fitness)
@@ -129,7 +129,7 @@ func (e *expectation) unmetService(s, before *control.Service, site string) (pen
 // mustVerify reports a path that probes passed before. Those of a new node's site count too.
 func (e *expectation) mustVerify(path *control.Path, before *control.Service, site string) bool {
 	return before == nil || slices.ContainsFunc(before.Paths, func(old control.Path) bool {
-		return passed(old) && old.VIP == path.VIP && (old.Site == path.Site || e.before == nil && path.Site == site)
+		return passed(old) && old.VIP == path.VIP && (old.Site == path.Site || (e.before == nil && path.Site == site))
 	})
 }
 
@@ -146,7 +146,7 @@ func (e *expectation) unverified(now *control.Status) (names []string) {
 	for i := range now.Services {
 		s := &now.Services[i]
 		shown := func(vip control.Paths) bool {
-			return slices.ContainsFunc(vip, func(p control.Path) bool { return p.ServiceVerified || passed(p) && !e.hasPorts[p.VIP] })
+			return slices.ContainsFunc(vip, func(p control.Path) bool { return p.ServiceVerified || (passed(p) && !e.hasPorts[p.VIP]) })
 		}
 		if s.Paths.Has(control.PathUnreachable) || slices.ContainsFunc(s.Paths.ByVIP(), func(vip control.Paths) bool { return !shown(vip) }) {
 			names = append(names, s.Name)

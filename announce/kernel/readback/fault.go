@@ -31,7 +31,7 @@ const InStubArea = " has OSPF neighbours only in a stub area, which carries no e
 
 // Affects reports whether the fault affects p.
 func (a Alone) Affects(p netip.Prefix) bool {
-	return a.IPv4 && p.Addr().Is4() || a.IPv6 && p.Addr().Is6()
+	return (a.IPv4 && p.Addr().Is4()) || (a.IPv6 && p.Addr().Is6())
 }
 
 // Alone returns the processes that cannot export, for the families that no other routing daemon exports.

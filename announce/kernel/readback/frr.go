@@ -261,7 +261,7 @@ func countAdjacencies(all []frrNeighbour, stubAreas map[string]bool) adjacencies
 		if !strings.HasPrefix(r.State+r.State6, "Full") {
 			continue
 		}
-		if stubAreas[r.Area6] || r.Options != nil && *r.Options&takesExternal == 0 {
+		if stubAreas[r.Area6] || (r.Options != nil && *r.Options&takesExternal == 0) {
 			n.stub++
 			continue
 		}

@@ -53,7 +53,7 @@ type process struct {
 }
 
 func (p *process) minds(prefix netip.Prefix) bool {
-	return p.four && prefix.Addr().Is4() || p.six && prefix.Addr().Is6()
+	return (p.four && prefix.Addr().Is4()) || (p.six && prefix.Addr().Is6())
 }
 
 func (p *process) expect(prefix netip.Prefix, there bool) {
@@ -230,7 +230,7 @@ func (p *process) ack(prefix netip.Prefix) Ack {
 	switch {
 	case there && !p.some.Before(turned), !there && !p.every.Before(turned):
 		return Acked
-	case there && (p.withdrawsOnly || p.fell.After(turned) && time.Since(turned) >= resent):
+	case there && (p.withdrawsOnly || (p.fell.After(turned) && time.Since(turned) >= resent)):
 		return Presumed
 	}
 	return Unacked

@@ -262,7 +262,7 @@ func TestAcknowledged(t *testing.T) {
 			if a := answer(); a.Has != step.has || a.Full != step.full || a.Ack != step.ack {
 				t.Errorf("%s: %+v", step.name, a)
 			}
-			if alone := r.Alone(); (len(alone) == 1) != step.lone || step.lone && (alone[0].Name != "ospfd" || !alone[0].Affects(vip)) {
+			if alone := r.Alone(); (len(alone) == 1) != step.lone || (step.lone && (alone[0].Name != "ospfd" || !alone[0].Affects(vip))) {
 				t.Errorf("%s: alone: %+v", step.name, alone)
 			}
 		}

@@ -34,7 +34,7 @@ func TestKeyRemovalDuringReads(t *testing.T) {
 		if d := cmp.Diff(k("abcd"), held); d != "" {
 			t.Errorf("%s: the slice of a reader changed:\n%s", steps, d)
 		}
-		if want == "" != (err != nil) || want != "" && !cmp.Equal(k(want), r.GetKeys()) {
+		if want == "" != (err != nil) || (want != "" && !cmp.Equal(k(want), r.GetKeys())) {
 			t.Errorf("%s: %q, %v", steps, r.GetKeys(), err)
 		}
 	}

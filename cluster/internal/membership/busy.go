@@ -43,7 +43,7 @@ func (t *Table) isBusy(p *Peer, now time.Time) bool {
 func (t *Table) checkReachability(p *Peer, now time.Time) {
 	r := &p.reachability
 	overdue := p.silentFor(now) - (t.silenceLimit() - TickEvery - t.Profile.ProbeTimeout)
-	if t.Prober == nil || !p.Alive || p.suspectedAt.IsZero() && (overdue < 0 || overdue > t.Profile.Settle) {
+	if t.Prober == nil || !p.Alive || (p.suspectedAt.IsZero() && (overdue < 0 || overdue > t.Profile.Settle)) {
 		*r = reachability{}
 		return
 	}

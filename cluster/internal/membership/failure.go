@@ -45,7 +45,7 @@ func (t *Table) hasFailed(p *Peer, now time.Time) bool {
 		return true
 	}
 	overdue := now.Sub(t.suspicionDeadline(p))
-	return overdue >= t.Profile.Settle || overdue >= 0 && !t.isBusy(p, now)
+	return overdue >= t.Profile.Settle || (overdue >= 0 && !t.isBusy(p, now))
 }
 
 // Step sends heartbeats, probes suspected peers and marks those past their deadline as down.

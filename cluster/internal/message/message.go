@@ -136,7 +136,7 @@ func (m *Message) fields(w *wire.Codec) {
 	case Hello:
 		w.Uvarint(&m.Nonce)
 		w.Uvarint(&m.Sum)
-		if m.Features != 0 || w.Decoding && len(w.Buf) > 0 { // older versions omit it
+		if m.Features != 0 || (w.Decoding && len(w.Buf) > 0) { // older versions omit it
 			wire.Byte(w, &m.Features)
 		}
 	case Same:

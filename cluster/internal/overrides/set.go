@@ -169,7 +169,7 @@ func (s *Set) SignUnverifiable() {
 	now := time.Now()
 	for _, r := range s.records(now) {
 		key := s.ids.KeyOf(r.Ver.Origin)
-		if key == "" && s.ids.IsPeer(r.Ver.Origin) || key != "" && r.Signer == key {
+		if (key == "" && s.ids.IsPeer(r.Ver.Origin)) || (key != "" && r.Signer == key) {
 			continue
 		}
 		text, err := wire.Unpack(r.Body)

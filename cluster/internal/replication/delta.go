@@ -112,7 +112,7 @@ func (x *Replicator) PublishDelta(delta Delta, text []byte) error {
 // PeersReadDeltas judges a peer that is down by its last state: it may still be reached through others.
 func (x *Replicator) PeersReadDeltas() bool {
 	for name, p := range x.Peers {
-		if s := x.StateOf(name); s == nil && p.mayRead() || s != nil && !s.ReadsDeltas() {
+		if s := x.StateOf(name); (s == nil && p.mayRead()) || (s != nil && !s.ReadsDeltas()) {
 			return false
 		}
 	}

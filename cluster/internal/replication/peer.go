@@ -77,7 +77,7 @@ func (p *Peer) QueueMessage(m *message.Message) {
 // mayRead reports whether the peer is sent records. One with an untrusted key is, so that
 // it knows what is announced and drained: the gossip key suffices for reading.
 func (p *Peer) mayRead() bool {
-	return p.Alive || p.replica.IDs.PresentsUntrustedKey(p.Node.Name) && time.Since(p.helloReceivedAt) < helloBackoff
+	return p.Alive || (p.replica.IDs.PresentsUntrustedKey(p.Node.Name) && time.Since(p.helloReceivedAt) < helloBackoff)
 }
 
 func (p *Peer) queueRecord(k record.Key) {
@@ -139,7 +139,9 @@ func (p *Peer) IsFlushed() bool { return !p.sending && p.out.empty() }
 func (p *Peer) IsQueueFull() bool { return len(p.out.messages) >= maxQueuedMessages }
 
 // NeedsTCP reports a live peer whose UDP replies are long overdue.
-func (p *Peer) NeedsTCP(now time.Time) bool { return p.MissedPings(3, now) || p.Alive && p.hellos > 2 }
+func (p *Peer) NeedsTCP(now time.Time) bool {
+	return p.MissedPings(3, now) || (p.Alive && p.hellos > 2)
+}
 
 // MissingFor is how long an advertised record of the peer has failed to arrive.
 func (p *Peer) MissingFor(now time.Time) time.Duration {

@@ -138,7 +138,7 @@ func (x *Replicator) refute(s record.Stamp, now time.Time) {
 	x.refutes++
 	x.refutedAt = now
 	// A node that settled long ago has already seen every record of its earlier incarnation.
-	if x.refutes >= refuteMany || x.Sync.Certainty == Settled && now.Sub(x.Sync.since) > 2*x.Members.Profile.Settle {
+	if x.refutes >= refuteMany || (x.Sync.Certainty == Settled && now.Sub(x.Sync.since) > 2*x.Members.Profile.Settle) {
 		x.Events.Raise(events.NameConflict, x.self, "", "another node keeps publishing under this node's name")
 	}
 	life := s.Ver.Hi>>record.StartCountShift + 1

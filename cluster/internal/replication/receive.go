@@ -204,7 +204,7 @@ func (x *Replicator) queueMissing(p *Peer, has map[record.Key]record.Version, no
 		// Other nodes send their own records, but every node relays intents so that none is lost.
 		mine := e.Ver.Origin == x.self || e.Key.Kind == record.Intent
 		switch v, ok := has[e.Key]; {
-		case !mine || ok && e.Ver.Compare(v) <= 0:
+		case !mine || (ok && e.Ver.Compare(v) <= 0):
 		case p.inTransit(e.Stamp, now): // the peer requests it if it was lost
 		case e.Key.Kind == record.Delta:
 			p.queueStateAfter(e.Key.Name, cmp.Or(v, has[record.State.Of(e.Key.Name)]))

@@ -80,7 +80,7 @@ func (s *Sync) Rejection(now time.Time) (reason string, unsynced bool) {
 	for _, n := range s.Members.Nodes {
 		if p := s.Peers[n.Name]; p != nil {
 			reason = cmp.Or(reason, p.Rejection)
-			synced = synced || p.Alive && p.Synced && !p.removedBy(now)
+			synced = synced || (p.Alive && p.Synced && !p.removedBy(now))
 		}
 	}
 	return reason, reason != "" && !synced
@@ -94,7 +94,7 @@ func (s *Sync) IsDistrusted(now time.Time) bool {
 		if s.IDs.Private == nil || !p.Alive || !p.Compatible() {
 			continue
 		}
-		if p.removedBy(now) || report != nil && slices.Contains(report.Sees, s.self) {
+		if p.removedBy(now) || (report != nil && slices.Contains(report.Sees, s.self)) {
 			return false
 		}
 		heard = heard || now.Sub(p.AliveAt) >= s.Members.Profile.Settle

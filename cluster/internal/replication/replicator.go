@@ -166,7 +166,7 @@ func (r *replica) HasLeft(node string) bool {
 	e := r.Current(record.State.Of(node))
 	p := r.Peers[node]
 	state, ok := e.Value.(State)
-	return ok && (state.IsLeaving() || p.leftBeforeRestart && e.Ver.Hi > p.Meta.Incarnation)
+	return ok && (state.IsLeaving() || (p.leftBeforeRestart && e.Ver.Hi > p.Meta.Incarnation))
 }
 
 // StateOf returns a node's current state, or nil.
@@ -197,7 +197,7 @@ func (r *replica) PeerReportOf(name string) *PeerReport {
 // Current returns a node's record, unless it belongs to an earlier incarnation.
 func (r *replica) Current(k record.Key) record.Entry {
 	e := r.Store.Entries[k]
-	if p := r.Peers[k.Name]; e == nil || p != nil && e.Ver.Hi < p.Meta.Incarnation {
+	if p := r.Peers[k.Name]; e == nil || (p != nil && e.Ver.Hi < p.Meta.Incarnation) {
 		return record.Entry{}
 	}
 	return *e

@@ -155,7 +155,7 @@ func (s *Sync) updateCertainty(now time.Time) {
 	default:
 		over := now.Sub(s.since) >= s.Members.Profile.Settle
 		switch {
-		case alive > 0 && (over || waiting == 0 && (alive+gone == len(s.Peers) || s.absencesConfirmed())):
+		case alive > 0 && (over || (waiting == 0 && (alive+gone == len(s.Peers) || s.absencesConfirmed()))):
 			s.setCertainty(Settled)
 		case over:
 			s.setCertainty(Isolated)

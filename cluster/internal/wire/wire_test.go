@@ -27,7 +27,7 @@ func TestEncodingIsStableAndTruncationFails(t *testing.T) {
 		var out sample
 		r := Codec{Buf: encoded[:n], Decoding: true}
 		fields(&r, &out)
-		if complete := n == len(encoded); complete != (r.Err == nil) || complete && out != in {
+		if complete := n == len(encoded); complete != (r.Err == nil) || (complete && out != in) {
 			t.Errorf("%d bytes: decoded %v, error %v", n, out, r.Err)
 		}
 	}

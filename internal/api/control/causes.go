@@ -155,7 +155,7 @@ func (f *causeFinder) isolationCause(a *Alarm) (cause int, decided bool) {
 	case len(isolated) == 0:
 	case a.Code == AlarmIsolated && !f.isCutOff(a) && len(dead) > 0:
 		return dead[0], true
-	case a.Code == AlarmNodeDead || a.Code == AlarmNeighbourDown && f.node(a) == f.node(&f.alarms[isolated[0]]):
+	case a.Code == AlarmNodeDead || (a.Code == AlarmNeighbourDown && f.node(a) == f.node(&f.alarms[isolated[0]])):
 		if f.isCutOff(&f.alarms[isolated[0]]) {
 			return isolated[0], true
 		}

@@ -219,7 +219,7 @@ func TestIntend(t *testing.T) {
 	}
 	got := <-src.intent
 	uid := fmt.Sprintf("uid %d", os.Getuid())
-	if got.Why != "CHG1" || time.Duration(got.For) != time.Hour || !strings.HasSuffix(got.Who, uid+")") && got.Who != uid {
+	if got.Why != "CHG1" || time.Duration(got.For) != time.Hour || (!strings.HasSuffix(got.Who, uid+")") && got.Who != uid) {
 		t.Errorf("got %+v", got)
 	}
 	if err := c.Intend(t.Context(), Intent{Kind: "drain", Subject: "node:zz"}); err == nil ||

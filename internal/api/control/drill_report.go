@@ -117,7 +117,7 @@ func (r *DrillReport) ServiceVerdict(s *DrillService) string {
 	latest, complete := s.Recovery()
 	expired := r.Outcome != DrillRunning && (r.Restored == nil || *r.Restored >= r.RTO)
 	late := latest+s.RealDetection > r.RTO
-	if latest > r.RTO || late && !s.Assumed || !complete && expired {
+	if latest > r.RTO || (late && !s.Assumed) || (!complete && expired) {
 		return DrillRTOMissed
 	}
 	unprobed := len(s.Sites) == 0 || slices.ContainsFunc(s.Sites, func(site DrillSite) bool { return site.Unverified })

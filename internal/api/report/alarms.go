@@ -109,7 +109,7 @@ func vipAlarms(v announce.VIPStatus, now time.Time, keepalive time.Duration) []c
 		if target == model.ViaBGP && !st.Wanted { // only the router's next message confirms the withdrawal
 			after += keepalive
 		}
-		if st.Differs.IsZero() || now.Sub(st.Differs) < after || st.Wanted && onlyRefused(st) {
+		if st.Differs.IsZero() || now.Sub(st.Differs) < after || (st.Wanted && onlyRefused(st)) {
 			continue
 		}
 		want := "withdrawn"

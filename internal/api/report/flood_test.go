@@ -53,7 +53,7 @@ func TestNeighbourDownAlarm(t *testing.T) {
 		s := &Snapshot{Now: now, Model: &model.Model{}, Neighbours: []bgp.NeighbourStatus{tt.n}}
 		alarms := s.neighbourAlarms()
 		if why := s.neighbours()[0].Why; why != tt.want || len(alarms) > 0 != tt.present ||
-			tt.present && (alarms[0].Code != "neighbour-down" || alarms[0].Detail != tt.want) {
+			(tt.present && (alarms[0].Code != "neighbour-down" || alarms[0].Detail != tt.want)) {
 			t.Errorf("%s: why %q, alarms %+v", tt.name, why, alarms)
 		}
 	}

@@ -131,7 +131,7 @@ func describeTarget(p cluster.Path) string {
 // backupAlarm names the active node, whose route does not reach the backup's side of the network.
 func backupAlarm(r *Service, backup string, state *cluster.ServiceState) []control.Alarm {
 	active := slices.IndexFunc(r.Plan.Candidates, func(c services.Candidate) bool { return c.Chosen })
-	mayBeFiltered := func(p cluster.Path) bool { return p.SoleObserver || p.Filtered && p.Suspect } // which has its own alarm
+	mayBeFiltered := func(p cluster.Path) bool { return p.SoleObserver || (p.Filtered && p.Suspect) } // which has its own alarm
 	if active < 0 || r.Remote || len(lostRoutes(r)) > 0 || slices.ContainsFunc(state.Paths, mayBeFiltered) {
 		return nil
 	}

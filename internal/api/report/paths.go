@@ -92,24 +92,24 @@ func (s *Snapshot) isServiceVerified(service string, path *control.Path, shared 
 			return false // every active node must be shown to work
 		}
 		result, known := state.PathTo(path.VIP)
-		own := !sharesAll && (slices.Equal(result.Nodes, []string{n.Name}) || result.Service == "" && state.Announcing)
+		own := !sharesAll && (slices.Equal(result.Nodes, []string{n.Name}) || (result.Service == "" && state.Announcing))
 		switch works := result.Service == cluster.ServiceVerified; {
 		case n.Site != path.Site:
-			fromElsewhere = fromElsewhere || works && s.inSite(result.Nodes, path.Site)
+			fromElsewhere = fromElsewhere || (works && s.inSite(result.Nodes, path.Site))
 		case works:
 			verified = verified || !state.Announcing || s.hasOtherAnnouncer(service, n.Name)
 		case known && !own, result.Service == cluster.ServiceLost: // with ECMP, only some of its probes come back to it
 			return false
 		}
 	}
-	return verified || fromElsewhere && len(path.Nodes) > 0
+	return verified || (fromElsewhere && len(path.Nodes) > 0)
 }
 
 // mayFailClients allows for a failed node that probes still reach after its withdrawal.
 func mayFailClients(state *cluster.ServiceState, reached bool) bool {
 	clientsFail := len(state.Clients) > 0 && state.Clients[0].IsOutage()
-	hasFailed := state.Fitness == services.Out || state.Code == services.CodeSteppedDown && !state.FailedPartly
-	return state.Unprobed || clientsFail || (state.Announcing || reached) && hasFailed
+	hasFailed := state.Fitness == services.Out || (state.Code == services.CodeSteppedDown && !state.FailedPartly)
+	return state.Unprobed || clientsFail || ((state.Announcing || reached) && hasFailed)
 }
 
 // hasOtherAnnouncer is false if only an unheard host can have answered a node's service probes.
@@ -148,8 +148,8 @@ func (s *Snapshot) mayReachSilentNode(service string, path *control.Path) bool {
 		if !alive && slices.Contains(path.Nodes, n.Name) {
 			return true
 		}
-		silent = silent || n.Liveness == cluster.Dead && state.IsExported()
-		replaced = replaced || alive && n.Site == path.Site && state.IsExported() && state.Rank == 0 && !state.Tentative
+		silent = silent || (n.Liveness == cluster.Dead && state.IsExported())
+		replaced = replaced || (alive && n.Site == path.Site && state.IsExported() && state.Rank == 0 && !state.Tentative)
 	}
 	return silent && !replaced && len(path.Nodes) == 0
 }

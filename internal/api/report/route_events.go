@@ -26,7 +26,7 @@ func Reached(vips []announce.VIPStatus, target string) (announced, gone bool) {
 	for i := range vips {
 		st, known := statusIn(&vips[i], target)
 		announced = announced && known && st.Wanted && st.Settled()
-		gone = gone && (!known || !st.Wanted && st.Settled())
+		gone = gone && (!known || (!st.Wanted && st.Settled()))
 	}
 	return announced, gone
 }
@@ -100,7 +100,7 @@ func RepairsOf(vips []announce.VIPStatus, target string) Repaired {
 	for i := range vips {
 		st, _ := statusIn(&vips[i], target)
 		r := st.Repairs
-		if r == nil || !out.Lost.IsZero() && r.Lost.Before(out.Lost) {
+		if r == nil || (!out.Lost.IsZero() && r.Lost.Before(out.Lost)) {
 			continue
 		}
 		if r.Lost.After(out.Lost) {

@@ -52,7 +52,7 @@ func (a *Access) role(r *http.Request) Role {
 	best := Anybody
 	for _, g := range *a {
 		named := slices.ContainsFunc(names, func(n string) bool { return slices.Contains(g.Names, n) })
-		if named || g.Token != "" && control.SameToken(token, g.Token) {
+		if named || (g.Token != "" && control.SameToken(token, g.Token)) {
 			best = max(best, g.Role)
 		}
 	}

@@ -255,7 +255,7 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 func (v *view) events() {
 	for _, h := range v.Told {
 		for _, e := range h.Events {
-			if h.Node == v.Node || e.Node == h.Node && !control.Shared(e.Code) && (e.Kind != "node" || e.Subject == h.Node) {
+			if h.Node == v.Node || (e.Node == h.Node && !control.Shared(e.Code) && (e.Kind != "node" || e.Subject == h.Node)) {
 				e.Time = e.Time.Add(h.behind)
 				v.Events = append(v.Events, e)
 			}

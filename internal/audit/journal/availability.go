@@ -116,7 +116,7 @@ func (l *ledger) take(r *Record) {
 func (l *ledger) trackRuns(r *Record) {
 	l.latest = r.Time
 	own := l.running[r.Node]
-	if own == nil || r.Kind == "daemon" && r.What == control.Started {
+	if own == nil || (r.Kind == "daemon" && r.What == control.Started) {
 		l.endRun(r.Node, time.Time{})
 		own = &run{Period: Period{From: r.Time}}
 		l.runs = append(l.runs, own)

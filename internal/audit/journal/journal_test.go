@@ -96,7 +96,7 @@ func TestVerifyLocatesTampering(t *testing.T) {
 			}
 			// Further writes do not hide the damage.
 			written(t, dir, plenty, 1, 5)
-			if c, err = Verify(dir); err != nil || len(tt.want) > 0 && tt.file != headFile && len(c.Problems) == 0 {
+			if c, err = Verify(dir); err != nil || (len(tt.want) > 0 && tt.file != headFile && len(c.Problems) == 0) {
 				t.Errorf("after the next life: %q, %v", c.Problems, err)
 			}
 		})

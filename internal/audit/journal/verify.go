@@ -39,7 +39,7 @@ func Verify(dir string) (*Checked, error) {
 		head.Close()
 	}
 	names, lerr := list(dir)
-	if lerr != nil || err != nil && len(names) == 0 {
+	if lerr != nil || (err != nil && len(names) == 0) {
 		return nil, fmt.Errorf("there is no journal in %s: %w", dir, fs.ErrNotExist)
 	}
 	if hash == "" {

@@ -115,7 +115,7 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 		if explained[id] && !n.notified[id] {
 			continue
 		}
-		due := firing != n.notified[id] || n.resendsAlarms() && now.Sub(a.lastSent) >= resendInterval
+		due := firing != n.notified[id] || (n.resendsAlarms() && now.Sub(a.lastSent) >= resendInterval)
 		if !due || !n.matchesFilters(&a.Alert) {
 			continue
 		}

@@ -18,7 +18,7 @@ const (
 
 // sendsDatagrams reports whether the receiver gets a UDP datagram for each alert.
 func (n *Notifier) sendsDatagrams() bool {
-	return n.conf.SNMP != nil || n.conf.Syslog != nil && strings.HasPrefix(strings.ToLower(n.conf.Syslog.Server), "udp:")
+	return n.conf.SNMP != nil || (n.conf.Syslog != nil && strings.HasPrefix(strings.ToLower(n.conf.Syslog.Server), "udp:"))
 }
 
 // paceDatagrams calls write for each alert, and returns how many, from the first, count as delivered.

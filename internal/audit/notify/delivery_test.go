@@ -53,7 +53,7 @@ func (n *Notifier) addOutage(state string) {
 func (n *Notifier) wantAlarm(t *testing.T, detail string) {
 	t.Helper()
 	alarms := n.Alarms()
-	if (len(alarms) == 0) != (detail == "") || len(alarms) > 0 && !strings.Contains(alarms[0].Detail, detail) {
+	if (len(alarms) == 0) != (detail == "") || (len(alarms) > 0 && !strings.Contains(alarms[0].Detail, detail)) {
 		t.Errorf("alarms = %+v, want %q", alarms, detail)
 	}
 }

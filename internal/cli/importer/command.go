@@ -51,7 +51,7 @@ func alwaysUp(at *directive) *check {
 
 // directCheck translates a command that runs without a shell.
 func (in *instance) directCheck(at *directive, name string, argv []string) *check {
-	if len(argv) > 0 && strings.ContainsAny(argv[0], " \t\n|&;<>=") || shellwords.StartsWithShellWord(argv) {
+	if (len(argv) > 0 && strings.ContainsAny(argv[0], " \t\n|&;<>=")) || shellwords.StartsWithShellWord(argv) {
 		at.todof("is not a program, so the original cannot run it; write the check that was meant")
 	}
 	if slices.ContainsFunc(argv, shellOperator.MatchString) {
@@ -188,7 +188,7 @@ func (c *check) curl(argv []string) bool {
 		return false
 	}
 	u, err := url.Parse(o.url)
-	if err != nil || u.User != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.User != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return false
 	}
 	c.fields.set("type", u.Scheme)

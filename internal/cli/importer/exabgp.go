@@ -181,7 +181,7 @@ func (h *host) neighbour(d, n *directive) {
 		r.source = local.address(1)
 	}
 	h.asn = cmp.Or(h.asn, r.localASN)
-	if !h.address.IsValid() || h.address.Is6() && r.source.Is4() {
+	if !h.address.IsValid() || (h.address.Is6() && r.source.Is4()) {
 		h.address = r.source
 	}
 	if id := n.take("router-id"); id != nil && !h.routerID.IsValid() {
@@ -194,7 +194,7 @@ func (h *host) neighbour(d, n *directive) {
 		name := strings.Replace(family.keyword(), "inet", "ipv", 1) // as ExaBGP 3 also writes it
 		if family.keyword() == "all" {
 			family.use()
-		} else if family.arg(1) != "unicast" || name != "ipv4" && name != "ipv6" {
+		} else if family.arg(1) != "unicast" || (name != "ipv4" && name != "ipv6") {
 			family.skip("rhid announces only IPv4 and IPv6 unicast")
 		} else if family.use(); !slices.Contains(r.families, name) {
 			r.families = append(r.families, name)
@@ -246,7 +246,7 @@ func asn(d *directive) uint32 {
 
 // staticRoute translates `route PREFIX next-hop … ;` and its form with a block.
 func (h *host) staticRoute(d *directive) {
-	if d.keyword() != "route" && d.keyword() != "unicast" || d.used || len(d.notes) > 0 {
+	if (d.keyword() != "route" && d.keyword() != "unicast") || d.used || len(d.notes) > 0 {
 		return
 	}
 	// Attributes on the route's own line become children, to be listed like any directive.

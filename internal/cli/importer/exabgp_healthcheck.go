@@ -47,7 +47,7 @@ func healthcheckArgs(run *directive) ([]string, bool) {
 		// Sites give their own scripts this name too.
 		packaged := strings.HasSuffix(path.Dir(word), "exabgp/application")
 		copied := name == "healthcheck.py" && (packaged || slices.ContainsFunc(argv[i+1:], namesTest))
-		if name == "exabgp-healthcheck" || copied || module && strings.HasSuffix(name, "healthcheck") {
+		if name == "exabgp-healthcheck" || copied || (module && strings.HasSuffix(name, "healthcheck")) {
 			return argv[i+1:], true
 		}
 	}
@@ -75,7 +75,7 @@ func healthcheckOptions(run *directive, args []string) error {
 			i++
 			value = args[i]
 		}
-		if value != "" && slices.Contains(strings.Fields(healthcheckSwitches), name) || !strings.HasPrefix(name, "-") {
+		if (value != "" && slices.Contains(strings.Fields(healthcheckSwitches), name)) || !strings.HasPrefix(name, "-") {
 			run.failf("%.60q belongs to no option; quote a command that has blanks", args[i])
 		}
 		run.children = append(run.children, s.directive(run.place, name, value))

@@ -95,7 +95,7 @@ func (h *host) applyRouterFlags(o Options) {
 		h.routers = []*router{{}}
 	}
 	for _, r := range h.routers {
-		if r.asn != 0 && o.RouterASN != 0 && r.asn != o.RouterASN || r.localASN != 0 && o.ASN != 0 && r.localASN != o.ASN {
+		if (r.asn != 0 && o.RouterASN != 0 && r.asn != o.RouterASN) || (r.localASN != 0 && o.ASN != 0 && r.localASN != o.ASN) {
 			r.at.notef("--asn or --router-asn replaces an AS number of this session")
 		}
 		r.asn = cmp.Or(o.RouterASN, r.asn)

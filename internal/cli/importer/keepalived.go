@@ -189,7 +189,7 @@ func (in *instance) election(d *directive, strict bool) {
 	if state != nil && !in.master && !strings.EqualFold(state.arg(1), "BACKUP") {
 		state.skip("is neither MASTER nor BACKUP")
 	}
-	in.master = in.master && !strict || in.priority == ownerPriority
+	in.master = (in.master && !strict) || in.priority == ownerPriority
 	preempt, delay := d.take("nopreempt", "preempt"), d.take("preempt_delay")
 	switch {
 	case in.master:

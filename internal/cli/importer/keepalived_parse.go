@@ -124,8 +124,8 @@ var undefinedParameter = regexp.MustCompile(`^[^"'#!]*(\$\{?[A-Za-z_][A-Za-z0-9_
 
 // isFreeText reports a line whose values are not translated, and may have any character.
 func (p *keepalivedParser) isFreeText(l line) bool {
-	inGlobals := len(p.open) > 1 && p.open[1].keyword() == "global_defs" || strings.HasPrefix(l.text, "global_defs")
-	return inGlobals && !strings.HasPrefix(l.text, "include") || strings.HasPrefix(l.text, "auth_pass")
+	inGlobals := (len(p.open) > 1 && p.open[1].keyword() == "global_defs") || strings.HasPrefix(l.text, "global_defs")
+	return (inGlobals && !strings.HasPrefix(l.text, "include")) || strings.HasPrefix(l.text, "auth_pass")
 }
 
 func (p *keepalivedParser) line(l line, depth int) error {
@@ -196,6 +196,6 @@ func glob(pattern string) ([]string, error) {
 	}
 	return slices.DeleteFunc(paths, func(path string) bool {
 		info, err := os.Stat(path)
-		return err == nil && info.IsDir() || filepath.Base(path)[0] == '.' && filepath.Base(pattern)[0] != '.'
+		return (err == nil && info.IsDir()) || (filepath.Base(path)[0] == '.' && filepath.Base(pattern)[0] != '.')
 	}), nil
 }

@@ -124,7 +124,7 @@ func (h *host) routerFields(r *router) fields {
 	if r.nextHop.IsValid() && r.nextHop != cmp.Or(r.source, h.address) {
 		fs.set("next_hop", r.nextHop.String())
 	}
-	if r.needsNextHop6 || r.nextHop6.IsValid() && r.nextHop6 != r.source {
+	if r.needsNextHop6 || (r.nextHop6.IsValid() && r.nextHop6 != r.source) {
 		fs.set("next_hop6", addressText(r.nextHop6, "this node's IPv6 address, or give an IPv6 --router"))
 	}
 	if len(r.families) == 1 {
@@ -175,7 +175,7 @@ func (c *cluster) writeNodes(w *writer) {
 		if h.asn != c.hosts[0].asn {
 			w.linef("    asn: %s", scalar(asnText(h.asn, "this node's AS number (--asn)")))
 		}
-		if h.routerID.IsValid() && h.routerID != h.address || h.address.Is6() {
+		if (h.routerID.IsValid() && h.routerID != h.address) || h.address.Is6() {
 			w.linef("    router_id: %s", scalar(addressText(h.routerID, "an IPv4 address as BGP router ID")))
 		}
 		if h.vars != nil {
@@ -198,7 +198,7 @@ func (c *cluster) writeService(w *writer, s *service) {
 		w.linef("    # rhid does not answer ARP: clients in a VIP's own subnet cannot reach it.")
 	}
 	w.linef("    %s", vips)
-	if slices.ContainsFunc(s.vips, func(p netip.Prefix) bool { return p.Bits() < 24 || p.Addr().Is6() && p.Bits() < 48 }) {
+	if slices.ContainsFunc(s.vips, func(p netip.Prefix) bool { return p.Bits() < 24 || (p.Addr().Is6() && p.Bits() < 48) }) {
 		w.linef("    short_prefixes: true")
 	}
 	if len(s.ports) > 0 {

@@ -238,7 +238,7 @@ func (s *session) carries(family string) bool { return slices.Contains(s.router.
 
 // extended reports whether IPv4 VIPs have an IPv6 next hop (RFC 8950).
 func (s *session) extended() bool {
-	return s.carries("ipv4") && (!s.router.Address.Is4() && !s.router.NextHop.Is4() || s.router.NextHop.Is6())
+	return s.carries("ipv4") && ((!s.router.Address.Is4() && !s.router.NextHop.Is4()) || s.router.NextHop.Is6())
 }
 
 // families returns the address families that have VIPs, and that some session of the router carries.

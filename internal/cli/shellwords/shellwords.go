@@ -29,7 +29,7 @@ func Split(text string) (argv []string, needsShell bool) {
 		case quote != 0 && r == quote:
 			quote = 0
 		case quote != 0:
-			needsShell = needsShell || quote == '"' && strings.ContainsRune("$`", r)
+			needsShell = needsShell || (quote == '"' && strings.ContainsRune("$`", r))
 			word.WriteRune(r)
 		case r == '"' || r == '\'':
 			inWord = true

@@ -100,7 +100,7 @@ func each[T comparable](parse func(string) (T, error), field *[]T) func([]string
 func clash[T comparable](a, b T) bool {
 	first, isNode := any(a).(Node)
 	second, _ := any(b).(Node)
-	return a == b || isNode && (first.Name == second.Name || first.Address == second.Address)
+	return a == b || (isNode && (first.Name == second.Name || first.Address == second.Address))
 }
 
 func oneASN(field *uint32) func([]string) error {
@@ -144,7 +144,7 @@ func (s *Setup) parseAddress(text string) (netip.Addr, error) {
 	if withPort, portErr := netip.ParseAddrPort(text); portErr == nil {
 		return address, fmt.Errorf("has a port; write %s, and give the service's port with --port", withPort.Addr())
 	}
-	if err != nil || !s.AnyAddress && (address.Zone() != "" || !address.IsGlobalUnicast()) {
+	if err != nil || (!s.AnyAddress && (address.Zone() != "" || !address.IsGlobalUnicast())) {
 		return address, errors.New("has no unicast IP address; give one without a prefix length, as in 10.1.0.11")
 	}
 	return address.Unmap(), nil

@@ -209,7 +209,7 @@ func (m *Model) addPeer(r config.Router) error {
 	case c.Multihop == config.BFDMultihopAlways:
 		p.Hops = bfd.HopsMulti
 		p.Auto = false
-	case c.Multihop == config.BFDMultihopNever || p.Address.Is6() && p.Address.IsLinkLocalUnicast():
+	case c.Multihop == config.BFDMultihopNever || (p.Address.Is6() && p.Address.IsLinkLocalUnicast()):
 		p.Hops = bfd.HopsSingle
 		p.Auto = false
 	}

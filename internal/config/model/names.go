@@ -113,7 +113,7 @@ func (m *Model) OurAS(path []uint32) bool {
 	return slices.ContainsFunc(m.Config.Nodes, func(n config.Node) bool {
 		usesASN := func(r config.Router) bool { return n.LocalASN(&r) == from }
 		routers := m.Config.RoutersOf(n.Name)
-		return slices.ContainsFunc(routers, usesASN) || len(routers) == 0 && n.ASN == from
+		return slices.ContainsFunc(routers, usesASN) || (len(routers) == 0 && n.ASN == from)
 	})
 }
 

@@ -47,7 +47,7 @@ func (d *Decoder) DecodeFields(n *Node, loose bool, into ...any) {
 	}
 	d.repeated(n)
 	for _, f := range n.Fields {
-		if slices.Contains(names, f.Key) || loose && !slices.Contains(names, gluedKey(f)) {
+		if slices.Contains(names, f.Key) || (loose && !slices.Contains(names, gluedKey(f))) {
 			continue
 		}
 		if f.Key == "TODO" && f.Value.Kind == List && len(f.Value.Items) > 0 { // as rhid import writes it
@@ -139,7 +139,7 @@ func (d *Decoder) field(n *Node, v reflect.Value, info FieldInfo) {
 		default:
 			before := len(d.doc.errs)
 			d.value(c, v, info)
-			empty := v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0
+			empty := v.IsZero() || (v.Kind() == reflect.Slice && v.Len() == 0)
 			if info.Required && empty && len(d.doc.errs) == before {
 				d.Errorf(c, "must not be empty")
 			}
@@ -254,7 +254,7 @@ func Fields(t reflect.Type) []FieldInfo {
 			}
 			continue
 		}
-		if name == "" && !inline || name == "-" || !f.IsExported() {
+		if (name == "" && !inline) || name == "-" || !f.IsExported() {
 			continue
 		}
 		info := FieldInfo{

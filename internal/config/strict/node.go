@@ -149,7 +149,7 @@ func (n *Node) Over(base *Node, whole ...string) *Node {
 // With returns a mapping with key set to value; nil removes the key.
 func (n *Node) With(key string, value *Node) *Node {
 	i := slices.IndexFunc(n.Fields, func(f Field) bool { return f.Key == key })
-	if n.Kind != Map || i < 0 && value == nil || i >= 0 && n.Fields[i].Value == value {
+	if n.Kind != Map || (i < 0 && value == nil) || (i >= 0 && n.Fields[i].Value == value) {
 		return n
 	}
 	out := *n
@@ -280,7 +280,7 @@ func (doc *Document) fillText(n *Node, p Path, vars *Node, unknown func(at Path,
 func trimmedWithVariables(n *Node, used map[string]*Node, unescape bool) string {
 	trimmed := n.trimmed != ""
 	for _, v := range used {
-		trimmed = trimmed || v != nil && v.trimmed != ""
+		trimmed = trimmed || (v != nil && v.trimmed != "")
 	}
 	if !trimmed {
 		return ""

@@ -111,7 +111,7 @@ func FuzzParseNetwork(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		check := func(n network, err error) {
-			if err == nil && (n.first > n.last || n.is4 && (n.first<<32 != 0 || ^n.last<<32 != 0)) {
+			if err == nil && (n.first > n.last || (n.is4 && (n.first<<32 != 0 || ^n.last<<32 != 0))) {
 				t.Errorf("%q gives %+v", text, n)
 			}
 		}

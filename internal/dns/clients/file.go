@@ -76,7 +76,7 @@ func decodeText(data []byte) ([]byte, error) {
 		switch valid := utf8.Valid(line); {
 		case valid && bytes.ContainsFunc(line, func(r rune) bool { return unicode.Is(unicode.Han, r) }):
 			firstUTF8 = cmp.Or(firstUTF8, number)
-		case err != nil || bytes.ContainsRune(decoded, utf8.RuneError) || !valid && !hasAdjacentHighBytes(line):
+		case err != nil || bytes.ContainsRune(decoded, utf8.RuneError) || (!valid && !hasAdjacentHighBytes(line)):
 			return nil, fmt.Errorf("line %d: neither UTF-8 nor GBK; save the file as CSV UTF-8", number)
 		case !valid:
 			firstGBK = cmp.Or(firstGBK, number)

@@ -48,7 +48,7 @@ func (l *layout) reads(column int) bool { return slices.Contains(l.columns[:], c
 // namesLabels reports whether the configuration says where the labels are: in named columns, or fixed beside named addresses.
 func (l *layout) namesLabels() bool {
 	var none [fieldCount]string
-	return l.named[fieldRegion] != "" || l.named[fieldISP] != "" || l.named != none && l.fixed != none
+	return l.named[fieldRegion] != "" || l.named[fieldISP] != "" || (l.named != none && l.fixed != none)
 }
 
 func (l *layout) cell(row []string, f field) string {
@@ -248,7 +248,7 @@ func (l *layout) firstUnread(row []string) string {
 // checkWidth refuses a row in which a missing or an extra cell may have shifted others into the columns that are read.
 func (l *layout) checkWidth(row []string) error {
 	last := slices.Max(l.columns[:])
-	shifted := len(row) <= last || len(row) > l.width && cmp.Or(row[l.width:]...) != ""
+	shifted := len(row) <= last || (len(row) > l.width && cmp.Or(row[l.width:]...) != "")
 	positional := l.header == nil && !l.namesLabels()
 	if !shifted || positional || l.firstUnread(row[:min(last, len(row))]) == "" {
 		return nil

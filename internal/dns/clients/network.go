@@ -99,7 +99,7 @@ func parseRange(start, end string) (network, error) {
 	}
 	length, isNetmask := netmaskLength(end) // 255.255.255.255 also ends the last row of a complete list
 	switch {
-	case isInteger(start) != isInteger(end) || isNetmask && length < 32:
+	case isInteger(start) != isInteger(end) || (isNetmask && length < 32):
 		return network{}, fmt.Errorf("%.60q is a size or netmask, not the end of a range; give the last address, or name the column mask", end)
 	case first.Is4() != last.Is4():
 		return network{}, fmt.Errorf("the range %s-%s mixes IPv4 and IPv6; correct one end", first, last)

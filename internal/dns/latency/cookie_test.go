@@ -36,7 +36,7 @@ func TestCookies(t *testing.T) {
 		option, _ := hex.DecodeString(c.option)
 		var reply [CookieSize]byte
 		proven := new(CookieSecret(key)).Reply(&reply, option, addr(c.source), time.Unix(c.now, 0))
-		if got := hex.EncodeToString(reply[:]); proven != c.proven || c.reply != "" && got != c.reply || c.reply == "" && got == c.option {
+		if got := hex.EncodeToString(reply[:]); proven != c.proven || (c.reply != "" && got != c.reply) || (c.reply == "" && got == c.option) {
 			t.Errorf("%s: proven %t with reply %s, want %t with %q", c.name, proven, got, c.proven, c.reply)
 		}
 	}

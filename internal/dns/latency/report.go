@@ -62,7 +62,7 @@ type Measurement struct {
 func (m Measurement) Answered() bool { return m.Min > 0 }
 
 func (m Measurement) plausible() bool {
-	return m == Measurement{Silent: true} || m.Answered() && !m.Silent && m.Min <= m.Median && m.Median <= m.Max && m.Max <= maxRoundTrip
+	return m == Measurement{Silent: true} || (m.Answered() && !m.Silent && m.Min <= m.Median && m.Median <= m.Max && m.Max <= maxRoundTrip)
 }
 
 // sanitised returns what a node may pass on. The DNS process faces the Internet, so the daemon does

@@ -74,7 +74,7 @@ func (e *edns) parseOption(code uint16, data []byte) bool {
 			e.cookie = data
 		}
 		size := len(data) - clientCookieSize
-		return size == 0 || minServerCookieSize <= size && size <= maxServerCookieSize
+		return size == 0 || (minServerCookieSize <= size && size <= maxServerCookieSize)
 	}
 	return true
 }

@@ -145,7 +145,7 @@ func FuzzRespond(f *testing.F) {
 		if err := reply.Unpack(response); err != nil || !reply.Response || !bytes.HasPrefix(response, packet[:2]) {
 			t.Fatalf("invalid response %x: %v", response, err)
 		}
-		if len(response) > maxUDPSize || reply.IsEdns0() == nil && len(response) > dns.MinMsgSize {
+		if len(response) > maxUDPSize || (reply.IsEdns0() == nil && len(response) > dns.MinMsgSize) {
 			t.Errorf("response of %d bytes", len(response))
 		}
 		fresh := &responder{server: reused.server, udp: true}

@@ -62,7 +62,7 @@ func (g *grader) grade(c *services.Candidate) grade {
 
 // takesClientsInHoldDown reports a node that only the election holds back. Shedding handles overload, and a restart is no failure.
 func takesClientsInHoldDown(s *services.State) bool {
-	return s.Code == services.CodeOverloaded || s.Code == services.CodeFailback && s.KeepsClients
+	return s.Code == services.CodeOverloaded || (s.Code == services.CodeFailback && s.KeepsClients)
 }
 
 func (g *grader) gradeUnfit(c *services.Candidate) grade {
@@ -98,7 +98,7 @@ func (g *grader) servesAsStandby(site string) bool {
 	d := g.decision
 	elsewhere := func(c services.Candidate) bool { return c.Site != site }
 	pinsElsewhere := func(i services.Intent) bool {
-		if i.Kind != services.Pin || i.Service != "" && i.Service != d.Service {
+		if i.Kind != services.Pin || (i.Service != "" && i.Service != d.Service) {
 			return false
 		}
 		return cmp.Or(d.Candidate(i.Node).Site, i.Site, site) != site

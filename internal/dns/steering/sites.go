@@ -118,7 +118,7 @@ func rankSilentSites(name *policy.Name, required []Summary) {
 	activeIsSilent := false
 	drillIsOn := false
 	for site, h := range name.Sites {
-		activeIsSilent = activeIsSilent || h.OutOfContact && weighted[site]
+		activeIsSilent = activeIsSilent || (h.OutOfContact && weighted[site])
 		drillIsOn = drillIsOn || slices.Max(append(damage(site, required), healthy)) == drilled
 	}
 	for site, h := range name.Sites {

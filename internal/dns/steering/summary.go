@@ -101,7 +101,7 @@ func (g *grader) summariseSites(orderLength int) map[string]siteSummary {
 		site, seen := sites[c.Site]
 		own := g.grade(c)
 		// A node without a result does not contradict one that has found a failure. That one comes first.
-		if !seen || own < site.grade && (own != unchecked || site.grade != failed) {
+		if !seen || (own < site.grade && (own != unchecked || site.grade != failed)) {
 			site = siteSummary{grade: own, code: c.Reason.Code, elected: site.elected}
 			if own <= standby { // the election may have replaced it
 				site.code = g.report(c.Node).Code
@@ -130,13 +130,13 @@ func (s *Summary) applyPins(d *services.Decision, service *services.Service, ove
 		}
 	}
 	slices.SortStableFunc(s.siteSwitches, func(a, b services.Intent) int { return cmp.Compare(a.Clock, b.Clock) })
-	withinSite := len(s.sites) == 1 || service.PerSite && pin.Node != ""
+	withinSite := len(s.sites) == 1 || (service.PerSite && pin.Node != "")
 	if pin.Clock == 0 || withinSite {
 		return
 	}
 	for i := range d.Candidates {
 		c := &d.Candidates[i]
-		isTarget := c.Node == pin.Node || pin.Node == "" && c.Site == pin.Site
+		isTarget := c.Node == pin.Node || (pin.Node == "" && c.Site == pin.Site)
 		if isTarget && c.Chosen && c.Reason.Code == services.CodePinned {
 			s.move = move{clock: pin.Clock, pin: c.Site}
 		}

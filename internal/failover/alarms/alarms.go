@@ -46,7 +46,7 @@ type Service struct {
 func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownPaths iter.Seq[cluster.Path]) {
 	var failing, filtered, refused, steppedDown, undone bool
 	notePath := func(path cluster.Path) bool {
-		filtered = filtered || path.Filtered || path.Unreachable && path.SoleObserver
+		filtered = filtered || path.Filtered || (path.Unreachable && path.SoleObserver)
 		refused = refused || path.Service == cluster.ServiceRefused
 		return true
 	}
@@ -75,7 +75,7 @@ func (s *Service) TrackDrains(v *view.Service, plan *services.Decision) {
 	s.StillNeeded = nil
 	for i := range plan.Candidates {
 		c := &plan.Candidates[i]
-		stays := c.Chosen && c.Reason.Code != services.CodeMoveUndone || v.Reported(c.Node).Backup || plan.Defers()
+		stays := (c.Chosen && c.Reason.Code != services.CodeMoveUndone) || v.Reported(c.Node).Backup || plan.Defers()
 		if c.IsDrained() && c.Alive && c.Holds && stays {
 			s.StillNeeded = append(s.StillNeeded, c.Node)
 		}
@@ -261,7 +261,7 @@ func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, unde
 			continue
 		}
 		expected++
-		if !c.Chosen || plan.Shift.Splits() && plan.Shift.To == c.Node { // a shift's target can take all the traffic
+		if !c.Chosen || (plan.Shift.Splits() && plan.Shift.To == c.Node) { // a shift's target can take all the traffic
 			current.Standbys++
 		}
 	}
@@ -291,7 +291,7 @@ func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, tentat
 		case c.Chosen && at < 0 && c.Holds && c.Fitness > services.Stuck && !retriesExport(v, c.Node):
 			s.wasActive = append(s.wasActive, c.Node)
 		case c.Chosen, at < 0, tentative:
-		case planned || best >= 0 && all[best].Holds:
+		case planned || (best >= 0 && all[best].Holds):
 			s.wasActive = slices.Delete(s.wasActive, at, at+1)
 			if !planned && all[best].Node == v.Node.Self() {
 				recordFailover(v, plan, c, drilled(v.Name, c))

@@ -106,7 +106,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		w, clock := watched(service, clientwatch.Port{Number: 8583}, true, tt.periods...)
 		got := w.evidence(Loss{VIP: address, Ports: []uint16{8583}}, clock.Now)[0]
-		if got.Verdict != tt.want || tt.seen != "" && got.String() != tt.seen {
+		if got.Verdict != tt.want || (tt.seen != "" && got.String() != tt.seen) {
 			t.Errorf("%s: %s (%s), want %s (%s)", name, got.Verdict, got, tt.want, tt.seen)
 		}
 	}

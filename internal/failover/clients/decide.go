@@ -45,7 +45,7 @@ func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 		all = append(all, evidence...)
 		// Scripts: new-connections-fail, ecmp-member-fails.
 		failed := slices.ContainsFunc(evidence, func(e cluster.ClientEvidence) bool {
-			return fails(e) || e.Verdict == cluster.ClientsCutOff && in.SharesFlows
+			return fails(e) || (e.Verdict == cluster.ClientsCutOff && in.SharesFlows)
 		})
 		if failed && loss.Confirmed && in.Settled {
 			d.Failed = append(d.Failed, loss.VIP)
@@ -116,7 +116,7 @@ func (p *Published) Update(clock *timing.Clock, w *Watch, losses []Loss) (news [
 			news = append(news, e)
 		}
 	}
-	if len(news) > 0 || len(current) != len(p.Evidence) || len(current) > 0 && clock.Elapsed(p.renewedAt, timing.ClientCounts) {
+	if len(news) > 0 || len(current) != len(p.Evidence) || (len(current) > 0 && clock.Elapsed(p.renewedAt, timing.ClientCounts)) {
 		p.Evidence = current
 		p.renewedAt = clock.Now
 	}

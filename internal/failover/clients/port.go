@@ -68,7 +68,7 @@ type failures struct {
 }
 
 func (f *failures) add(now time.Time, conclusive bool) {
-	if f.first.IsZero() || !f.proven && now.Sub(f.last) > timing.ClientRetry {
+	if f.first.IsZero() || (!f.proven && now.Sub(f.last) > timing.ClientRetry) {
 		f.first = now
 	}
 	f.last = now
@@ -101,7 +101,7 @@ func (p *port) observe(r clientwatch.PortReport, now time.Time, lossTime time.Du
 	full := now.Sub(p.fullAt) < lossTime
 	if r.Working > 0 {
 		p.oldFailures = failures{}
-	} else if r.Stalled > 0 || full && r.Waiting > 0 {
+	} else if r.Stalled > 0 || (full && r.Waiting > 0) {
 		p.oldFailures.add(now, r.Ignored && r.Stalled > 0)
 	}
 	p.verdict = p.judge(now.Sub(p.completedAt) < lossTime, full)

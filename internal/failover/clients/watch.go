@@ -68,7 +68,7 @@ func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, 
 func (w *Watch) Covers(conf *config.Service) bool {
 	unwatched := func(address netip.Prefix) bool { return w.vips[address] == nil }
 	sameVIPs := len(w.vips) == len(conf.VIPs) && !slices.ContainsFunc(conf.VIPs, unwatched)
-	return w.request.Mode == clientwatch.Off || sameVIPs && slices.Equal(w.request.Ports, listedPorts(conf))
+	return w.request.Mode == clientwatch.Off || (sameVIPs && slices.Equal(w.request.Ports, listedPorts(conf)))
 }
 
 func listedPorts(conf *config.Service) (ports []clientwatch.Port) {

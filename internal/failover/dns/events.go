@@ -30,7 +30,7 @@ func recordSiteChanges(node *view.Node, before, after siteStates) {
 		for _, site := range slices.Sorted(maps.Keys(before[name])) {
 			was := before[name][site]
 			is := after[name][site]
-			if is.State == "" || was.State == is.State && was.Shed == is.Shed {
+			if is.State == "" || (was.State == is.State && was.Shed == is.Shed) {
 				continue
 			}
 			changes++

@@ -111,7 +111,7 @@ func (r *Restart) Resumes(s *Steering, v *view.Service, unfailed, routed bool) b
 func isDrained(v *view.Service) bool {
 	self := &v.Node.Model.Self
 	return slices.ContainsFunc(v.Node.Overrides, func(i services.Intent) bool {
-		here := i.Node == self.Name || i.Site != "" && i.Site == self.Site
+		here := i.Node == self.Name || (i.Site != "" && i.Site == self.Site)
 		return i.Kind == services.Drain && here && (i.Service == "" || i.Service == v.Name)
 	})
 }
@@ -119,10 +119,10 @@ func isDrained(v *view.Service) bool {
 // KeepsClients returns the value of services.State.KeepsClients. state is this node's, before the limits that a stop brings.
 func (r *Restart) KeepsClients(s *Steering, v *view.Service, state *services.State, ramping bool) bool {
 	resumed := r.phase == resuming
-	fit := state.Fitness == services.Ready || state.Code == services.CodeOverloaded || resumed && state.Code == services.CodeFailback
+	fit := state.Fitness == services.Ready || state.Code == services.CodeOverloaded || (resumed && state.Code == services.CodeFailback)
 	// A ramp begins a moment after the node is ready.
 	v.TrackSince(&r.readySince, resumed && state.Fitness == services.Ready && !ramping)
-	if impaired := !fit && state.Fitness != services.Unknown; resumed && impaired || v.Elapsed(r.readySince, timing.Rejoin) {
+	if impaired := !fit && state.Fitness != services.Unknown; (resumed && impaired) || v.Elapsed(r.readySince, timing.Rejoin) {
 		r.phase = concluded
 	}
 	if !v.Node.Stopping {

@@ -111,7 +111,7 @@ func (s *Steering) OtherSiteHasClients(service string, least services.Fitness, c
 	for peer := range s.node.LivePeers {
 		for name := range own.companions {
 			state := peer.Service(name)
-			fit := state.Fitness >= least || state.KeepsClients && state.Code == services.CodeFailback
+			fit := state.Fitness >= least || (state.KeepsClients && state.Code == services.CodeFailback)
 			serves := state.IsExported() && fit
 			startedTogether := coldStart && state.Young
 			if peer.Site != s.node.Model.Self.Site && serves && !startedTogether {
@@ -163,7 +163,7 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 		s.last = last
 		s.outdated = true
 	}
-	if !s.outdated || s.table == nil && !s.mayPublishFirstTable(health) {
+	if !s.outdated || (s.table == nil && !s.mayPublishFirstTable(health)) {
 		return &own, nil
 	}
 	table := steering.TableWithLastReports(s.node.Config(), s.summaries, reports, s.last)
@@ -192,7 +192,7 @@ func (s *Steering) latestFailback() (clock uint64) {
 func (s *Steering) mayPublishFirstTable(health Health) bool {
 	members := &s.node.Cluster
 	unsynced := members.Certainty == "" || members.Certainty == cluster.Settling || members.Rejection.Unsynced
-	if s.node.Clustered() && unsynced || s.node.Stopping {
+	if (s.node.Clustered() && unsynced) || s.node.Stopping {
 		return false
 	}
 	starting := slices.ContainsFunc(s.node.Model.Services, func(each *model.Service) bool {

@@ -95,7 +95,7 @@ func (s *spec) covered(cover dns.Cover, node *view.Node, conf *config.Service) b
 // hasSurvivor reports whether a node that is no victim can serve. A cut-off node still takes over after a failure.
 func (s *spec) hasSurvivor(d *services.Decision) bool {
 	return slices.ContainsFunc(d.Candidates, func(c services.Candidate) bool {
-		able := c.Fitness >= services.Trial || c.Reason.Code == services.CodeCutOff && !c.IsDrained()
+		able := c.Fitness >= services.Trial || (c.Reason.Code == services.CodeCutOff && !c.IsDrained())
 		return able && c.Alive && !s.fails(c.Node, d.Service)
 	})
 }

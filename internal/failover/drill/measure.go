@@ -161,7 +161,7 @@ func (m *measurement) measureSite(s *view.Service, site *siteReach) (lost bool) 
 		for _, vip := range s.VIPs() {
 			if path, _ := state.PathTo(vip); slices.Contains(vips, vip) {
 				answering = append(answering, path.Nodes...)
-				arrives := slices.ContainsFunc(path.Nodes, announces) || len(path.Nodes) == 0 && path.Service.Answered()
+				arrives := slices.ContainsFunc(path.Nodes, announces) || (len(path.Nodes) == 0 && path.Service.Answered())
 				lost = lost || !arrives || path.Service == cluster.ServiceLost
 			}
 		}
@@ -190,7 +190,7 @@ func (m *measurement) measureReturn(s *view.Service, plan *services.Decision) {
 		}
 	}
 	handingOver := func(c services.Candidate) bool {
-		return c.Drilled() || !c.Chosen && (c.Holds || s.Reported(c.Node).Left != "")
+		return c.Drilled() || (!c.Chosen && (c.Holds || s.Reported(c.Node).Left != ""))
 	}
 	if m.from == nil || !slices.ContainsFunc(plan.Candidates, handingOver) {
 		m.returned = s.Now

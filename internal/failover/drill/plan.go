@@ -98,7 +98,7 @@ func victimNodes(d *services.Decision, subject services.Subject) []string {
 	wholeSite := d.Placement != nil && subject == services.Subject{Kind: services.SubjectGroup, Name: d.Placement.Group}
 	var nodes []string
 	for i, c := range d.Candidates {
-		if i == best || wholeSite && c.Site == d.Candidates[best].Site {
+		if i == best || (wholeSite && c.Site == d.Candidates[best].Site) {
 			nodes = append(nodes, c.Node)
 		}
 	}
@@ -156,7 +156,7 @@ func (p *Planner) requireCalmCluster() error {
 	}
 	for peer := range p.Node.Peers {
 		drains := func(i services.Intent) bool {
-			return i.Kind == services.Drain && i.Service == "" && (i.Node == peer.Name || i.Site == peer.Site && i.Site != "")
+			return i.Kind == services.Drain && i.Service == "" && (i.Node == peer.Name || (i.Site == peer.Site && i.Site != ""))
 		}
 		if peer.Liveness == cluster.Dead && !slices.ContainsFunc(p.Node.Overrides, drains) {
 			return override.Refuse("there is an outage: node %s is down; repair or drain it first", peer.Name)

@@ -38,7 +38,7 @@ func request(subject string) control.DrillRequest {
 // expectRefusal expects no error if want is empty.
 func expectRefusal(t *testing.T, name string, err error, want string) {
 	t.Helper()
-	if (err != nil) != (want != "") || err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), want)) {
+	if (err != nil) != (want != "") || (err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), want))) {
 		t.Errorf("%s: got %v, want %q", name, err, want)
 	}
 }

@@ -166,7 +166,7 @@ func (r *Runner) IsVictim(service string) bool {
 // Failed also covers a victim whose withdrawal the routers showed before its gossip arrived.
 func (r *Runner) Failed(service string, c *services.Candidate) bool {
 	victim := r.drill != nil && r.drill.ended.IsZero() && r.drill.spec.fails(c.Node, service)
-	return c.Drilled() || victim && c.Reason.Code == services.CodeRouteGone
+	return c.Drilled() || (victim && c.Reason.Code == services.CodeRouteGone)
 }
 
 // Inject makes a victim Out. It bypasses the tracker, so the failure leaves no damping penalty and no

@@ -78,7 +78,7 @@ func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services
 	equalMetric := h.view.Model.SpreadsFlows() && ownRank != unannounced
 	claim := announcement{
 		exported: state.IsExported(), rank: state.Rank, leaving: state.Rank >= worst,
-		hidden: ownRank <= state.Rank || equalMetric || h.own.Act.Announcing() && distant,
+		hidden: ownRank <= state.Rank || equalMetric || (h.own.Act.Announcing() && distant),
 	}
 	// The route that the routers fall back to does not undo a takeover within this site. Script: crash-with-site-scope.
 	tookOver := !h.peer(peer.Name).hint.goneSince.IsZero() && h.own.Act.Verdict == services.Announce && !h.view.Node.IsRemote(peer.Name)
@@ -150,7 +150,7 @@ func (h hints) awaitArrival(bgp *bgpTables, node string, claim announcement) boo
 	current := &c.hint.bgp
 	// The peer's own probes go through the same routers. Script: late-first-reflection.
 	probed := h.reaches(node) || h.view.PeerState(node).Reaches(node)
-	if excused := claim.hidden && h.own.Act.Announcing() || probed; excused || current.excused {
+	if excused := (claim.hidden && h.own.Act.Announcing()) || probed; excused || current.excused {
 		current.excused = excused
 		current.excusedUntil = h.view.Now
 	}

@@ -89,7 +89,7 @@ func (s *sources) sharesFlows(own *Own) bool {
 	}
 	for peer := range s.view.Node.Peers {
 		state := peer.Service(s.view.Name)
-		runs := peer.Liveness == cluster.Alive || s.view.Model.IsShared() && s.SaysAble(peer.Name)
+		runs := peer.Liveness == cluster.Alive || (s.view.Model.IsShared() && s.SaysAble(peer.Name))
 		active := state.IsExported() && (s.view.Model.IsShared() || state.Handover == cluster.HandoverNone)
 		if runs && active && !s.view.Node.IsRemote(peer.Name) {
 			return true
@@ -272,7 +272,7 @@ func (s *sources) neighbourReaches(vip netip.Prefix) bool {
 // If the peer has lost ports too, that is its own report. Script: own-probes-dropped-behind-filter.
 func (s *sources) getsFurther(theirs cluster.Path, peer string) bool {
 	answered := theirs.Service.Answered() && !s.view.PeerState(peer).Announcing // or they come back to it, and the result is old
-	return answered || containsOther(theirs.Nodes, peer) && (!theirs.Lost() || s.paths[theirs.VIP].routeLost())
+	return answered || (containsOther(theirs.Nodes, peer) && (!theirs.Lost() || s.paths[theirs.VIP].routeLost()))
 }
 
 // anyPeerSees reports that a peer has a verdict on the clients of a VIP.

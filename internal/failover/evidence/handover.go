@@ -74,7 +74,7 @@ func (s successors) describe(vip netip.Prefix) handover.VIP {
 	unprobed := slices.ContainsFunc(s.nodes, func(peer *cluster.NodeView) bool { return !s.canProbe(peer, vip) })
 	v := handover.VIP{
 		Prefix: vip, Answered: len(path.Nodes) > 0 || path.responds(), ReachesSelf: path.leadsTo(self, self),
-		Lost: path.lost(), ServedElsewhere: s.servedElsewhere(vip), Verifiable: path.everAnswered && !unprobed || path.knownPorts != 0,
+		Lost: path.lost(), ServedElsewhere: s.servedElsewhere(vip), Verifiable: (path.everAnswered && !unprobed) || path.knownPorts != 0,
 	}
 	v.AwaitsClients = len(path.Nodes) > 0 && s.view.Within(path.lostAt, timing.LossConfirm)
 	for peer := range s.view.Node.LivePeers {
@@ -103,9 +103,9 @@ func (s successors) summarise() handover.Successors {
 		out.Unroutable = out.Unroutable && probes.unroutable()
 		out.Refused = out.Refused || state.Refused || s.isPassedOver(peer, &state)
 		out.HintExpired = out.HintExpired || s.peer(peer.Name).hint.expired
-		out.MayBeLate = out.MayBeLate || !hidden && s.routeMayBeLate(peer.Name)
-		out.OverIGP = out.OverIGP || s.view.Node.IsRemote(peer.Name) && s.net.interSiteIGP()
-		out.SameAS = out.SameAS || s.bgp() != nil && s.view.Node.Config().RoutersShareAS(s.view.Node.Self(), peer.Name)
+		out.MayBeLate = out.MayBeLate || (!hidden && s.routeMayBeLate(peer.Name))
+		out.OverIGP = out.OverIGP || (s.view.Node.IsRemote(peer.Name) && s.net.interSiteIGP())
+		out.SameAS = out.SameAS || (s.bgp() != nil && s.view.Node.Config().RoutersShareAS(s.view.Node.Self(), peer.Name))
 		out.LSADueAt = timing.Latest(out.LSADueAt, s.lsaDueAt(peer))
 	}
 	return out
@@ -148,7 +148,7 @@ func (s *sources) replacement(own *Own, d *services.Decision) (r handover.Replac
 		worstRank := state.Backup || state.Handover != cluster.HandoverNone
 		earlier := worstRank && state.Announcing && (!own.Act.Announcing() || state.Term < term)
 		switch {
-		case earlier && (!s.view.Node.IsRemote(peer.Name) || !leaving && isLeavingBackup(d, peer.Name, &state)):
+		case earlier && (!s.view.Node.IsRemote(peer.Name) || (!leaving && isLeavingBackup(d, peer.Name, &state))):
 			r.Outranks++
 		case !leaving, !own.Handover.IsBackup(), !MayExport(&state.State), !mayReplace(d.Candidate(peer.Name)):
 		case state.Backup && state.IsExported() && state.Reaches(peer.Name), state.Reaches(self) && !state.Announcing:

@@ -52,7 +52,7 @@ func (h hints) update() (newlyGone bool) {
 			current.kernel = nil // its next announcement is another route
 		}
 		gone := current.verdict == services.RouteGone
-		newlyGone = newlyGone || gone && current.goneSince.IsZero()
+		newlyGone = newlyGone || (gone && current.goneSince.IsZero())
 		h.view.TrackSince(&current.goneSince, gone)
 		current.expired = false
 		if gone && peer.Liveness == cluster.Alive {
@@ -73,7 +73,7 @@ func (h hints) weigh(peer *cluster.NodeView, current *hint) {
 	case h.view.Elapsed(current.goneSince, timing.HintLifetime):
 		// Without probes a BGP hint must last, and the routers end it. The kernel cannot while this node announces.
 		probed := func(vip netip.Prefix) bool { return h.paths[vip].everAnswered && h.canProbe(peer, vip) }
-		if slices.ContainsFunc(h.view.VIPs(), probed) || current.kernel != nil && h.own.Act.Announcing() {
+		if slices.ContainsFunc(h.view.VIPs(), probed) || (current.kernel != nil && h.own.Act.Announcing()) {
 			current.verdict = services.Abstains
 			current.expired = true
 		}

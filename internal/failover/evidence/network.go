@@ -116,7 +116,7 @@ func (n *Network) Sessions() map[string]Session { return n.bgp.sessions }
 // ApplySessions takes all BGP sessions, and reports whether one has come or gone.
 func (n *Network) ApplySessions(sessions map[string]Session) (changed bool) {
 	// Connection attempts move Since of a session that is down, which affects no election.
-	changed = !maps.EqualFunc(n.bgp.sessions, sessions, func(a, b Session) bool { return a == b || !a.Established && !b.Established })
+	changed = !maps.EqualFunc(n.bgp.sessions, sessions, func(a, b Session) bool { return a == b || (!a.Established && !b.Established) })
 	for address, session := range sessions {
 		if session.Established && !n.bgp.sessions[address].Established && n.bgp.established[address] {
 			n.repairs.Session++
@@ -176,7 +176,7 @@ func (n *Network) learnReflection(seen reflection) {
 func (n *Network) interSiteIGP() bool {
 	suggested := n.bgp.reflection.suggestsIGP()
 	for peer := range n.node.Peers {
-		suggested = suggested || peer.State != nil && peer.State.InterSiteIGP
+		suggested = suggested || (peer.State != nil && peer.State.InterSiteIGP)
 	}
 	return suggested && !n.bgp.reflection.remote
 }
@@ -286,7 +286,7 @@ func (n *Network) Published() (probed []cluster.ProbedSites, interSiteIGP bool) 
 // firewall rule drops them or the uplink is dead, and a route of this node helps in neither case. Script: new-firewall.
 func (n *Network) ownProbesDropped(vip netip.Prefix) bool {
 	own := n.ownProbes(vip)
-	return own.uplinkSeen && own.uplinkLost || n.OwnLinkDown()
+	return (own.uplinkSeen && own.uplinkLost) || n.OwnLinkDown()
 }
 
 // ownProbes returns the outcome of this node's probes of its own address in a VIP's family.
@@ -324,9 +324,9 @@ func (n *Network) siteAlive(silent *cluster.NodeView) bool {
 		return false
 	}
 	probes := n.probes.byNode[silent.Name]
-	alive := silent.Site == n.node.Model.Self.Site || probes.routerSeen && !probes.routerLost
+	alive := silent.Site == n.node.Model.Self.Site || (probes.routerSeen && !probes.routerLost)
 	for peer := range n.node.LivePeers {
-		alive = alive || peer.Site == silent.Site && peer != silent
+		alive = alive || (peer.Site == silent.Site && peer != silent)
 	}
 	return alive
 }
@@ -357,7 +357,7 @@ type peerProbe struct {
 
 func (p peerProbe) uplinkAnswers() bool { return p.uplinkSeen && !p.uplinkLost }
 
-func (p peerProbe) routed() bool { return p.uplinkAnswers() || p.routerSeen && !p.routerLost }
+func (p peerProbe) routed() bool { return p.uplinkAnswers() || (p.routerSeen && !p.routerLost) }
 
 // runsUnheard reports that the node answers through the routers.
 func (p peerProbe) runsUnheard() bool { return p.troubles != nil && p.uplinkAnswers() }
@@ -371,7 +371,7 @@ func (p *peerProbes) pathOpen(between cluster.ProbedSites) bool {
 			return known.IPv6 == between.IPv6 && (known.Sites[0] == site) != (known.Sites[1] == site)
 		})
 	}
-	return p.open[between] || crossedBorder(between.Sites[0]) && crossedBorder(between.Sites[1])
+	return p.open[between] || (crossedBorder(between.Sites[0]) && crossedBorder(between.Sites[1]))
 }
 
 // sharedRouters matches routers by address, or by name within a site. A daemon on another node's host is never shared.
@@ -381,7 +381,7 @@ func sharedRouters(m *model.Model) map[string][]sharedRouter {
 		for _, r := range m.Config.RoutersOf(node.Name) {
 			i := slices.IndexFunc(m.Routers, func(own *model.Router) bool {
 				sameAddress := r.Address.IsValid() && own.Conf.Address == r.Address
-				return sameAddress || own.Conf.Name == r.Name && node.Site == m.Self.Site
+				return sameAddress || (own.Conf.Name == r.Name && node.Site == m.Self.Site)
 			})
 			if onOtherHost := node.Name != m.Self.Name && node.SharesHost(&r); i < 0 || onOtherHost {
 				delete(shared, node.Name)

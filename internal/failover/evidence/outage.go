@@ -20,7 +20,7 @@ func isLoss(p cluster.Path) bool { return p.Suspect || p.Unreachable }
 
 // mayBeDark reports a loss that is confirmed, or that nothing has contradicted yet.
 func mayBeDark(p cluster.Path) bool {
-	return !p.SoleObserver && (p.Unreachable || p.Suspect && !p.Filtered)
+	return !p.SoleObserver && (p.Unreachable || (p.Suspect && !p.Filtered))
 }
 
 // HasLoss reports that some node has lost probes where they are known to pass.
@@ -74,8 +74,8 @@ func (o observations) reportsAbout(vip netip.Prefix) (r reports) {
 			continue
 		}
 		// Another site may lack a path, or may not have this node's route yet. Script: lone-node-keeps-its-site.
-		aboutThisRoute := path.Suspect && (arrives || nowhere && (o.isNeighbour(node) || o.paths[vip].routeLost()))
-		if !o.hasRoutes(node) || !aboutThisRoute && !o.isNeighbour(node) && !o.net.probes.byNode[node].routed() {
+		aboutThisRoute := path.Suspect && (arrives || (nowhere && (o.isNeighbour(node) || o.paths[vip].routeLost())))
+		if !o.hasRoutes(node) || (!aboutThisRoute && !o.isNeighbour(node) && !o.net.probes.byNode[node].routed()) {
 			continue
 		}
 		r.troubled = r.troubled || mayBeDark(path)
@@ -116,13 +116,13 @@ func (o observations) mayBeServedHere(node string, path *cluster.Path) bool {
 
 // isNeighbour reports that a node is in this site, or uses this node's routers. It holds for this node too.
 func (s *sources) isNeighbour(node string) bool {
-	return !s.view.Node.IsRemote(node) || s.bgp() != nil && s.bgp().shared[node] != nil
+	return !s.view.Node.IsRemote(node) || (s.bgp() != nil && s.bgp().shared[node] != nil)
 }
 
 // hasRoutes is false for a peer without a session, whose router may have no routes at all, unless
 // this node knows better because it uses that router too. Script: observer-without-session.
 func (o observations) hasRoutes(node string) bool {
-	return o.view.PeerState(node).Code != services.CodeNoRouter || o.bgp() != nil && o.bgp().shared[node] != nil
+	return o.view.PeerState(node).Code != services.CodeNoRouter || (o.bgp() != nil && o.bgp().shared[node] != nil)
 }
 
 // needsAnotherActiveNode is about a dark node of another site. If it is alone there, its own route has not brought its probes
@@ -130,7 +130,7 @@ func (o observations) hasRoutes(node string) bool {
 func (o observations) needsAnotherActiveNode(node string, path *cluster.Path) bool {
 	peer := o.view.Node.Peer(node)
 	inItsSite := func(other *cluster.NodeView) bool { return other.Site == peer.Site }
-	if peer == nil || !o.view.SameScope(peer) && slices.ContainsFunc(o.view.Announcers(), inItsSite) {
+	if peer == nil || (!o.view.SameScope(peer) && slices.ContainsFunc(o.view.Announcers(), inItsSite)) {
 		return false
 	}
 	state := peer.Service(o.view.Name)
@@ -249,5 +249,5 @@ func (o observations) addPeers(e *recovery.Evidence) {
 
 // isFit reports that a node could take the service over. One that is cut off can as soon as the active node has stepped down.
 func isFit(state *services.State) bool {
-	return state.Fitness > services.Stuck && !state.Retrying && state.Code != services.CodeStopping || state.Code == services.CodeCutOff
+	return (state.Fitness > services.Stuck && !state.Retrying && state.Code != services.CodeStopping) || state.Code == services.CodeCutOff
 }

@@ -89,5 +89,5 @@ func (r reachability) isSoleObserver(vip netip.Prefix) bool {
 	})
 	renewed := path.portLost() && !path.Lost && len(path.Nodes) == 0 // a peer's return has discarded the path probes' result
 	r.view.TrackSince(&path.unroutedSince, (alone || renewed) && !routed)
-	return routed || path.soleObserver && (r.view.Within(path.unroutedSince, timing.RecoveryNoticed) || alone && !r.routesSettled())
+	return routed || (path.soleObserver && (r.view.Within(path.unroutedSince, timing.RecoveryNoticed) || (alone && !r.routesSettled())))
 }

@@ -232,7 +232,7 @@ func (s *Service) RoutedToPeer() bool { return s.anyReceived(s.net.fromPeer) }
 // ServedElsewhere reports that another host answers the probes, or that a router advertises a peer's route and no probe contradicts it.
 func (s *Service) ServedElsewhere() bool {
 	answered := s.anyPath(func(p *vipPath) bool { return p.responds() || containsOther(p.Nodes, s.view.Node.Self()) })
-	return answered || s.RoutedToPeer() && !s.RouteIsLost()
+	return answered || (s.RoutedToPeer() && !s.RouteIsLost())
 }
 
 // WorksElsewhere reports that the probes reach an unheard node that says it is able, or a host that answers on every port. One that keeps
@@ -241,7 +241,7 @@ func (s *Service) WorksElsewhere() bool {
 	mayKeep := s.view.Model.Conf.KeepsRoute() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
 	return !s.anyPath(func(p *vipPath) bool {
 		answers := !mayKeep && p.knowsAllPorts() && p.works() && p.Service.Lost == 0
-		return p.lost() || !answers && !slices.ContainsFunc(p.Nodes, s.SaysAble)
+		return p.lost() || (!answers && !slices.ContainsFunc(p.Nodes, s.SaysAble))
 	})
 }
 
@@ -268,7 +268,7 @@ func (s *Service) DrawsTraffic() bool {
 func (s *Service) HasAllClients(own *Own, server string, wait time.Duration) bool {
 	for _, vip := range s.view.VIPs() {
 		for node, path := range s.allPaths(vip) {
-			ignored := path.Lost() && !mayBeDark(path) || s.view.Node.IsRemote(node) && s.hasSeveralAnnouncers()
+			ignored := (path.Lost() && !mayBeDark(path)) || (s.view.Node.IsRemote(node) && s.hasSeveralAnnouncers())
 			if !ignored && (!slices.Equal(path.Nodes, []string{server}) || path.Lost()) {
 				return false
 			}
@@ -340,7 +340,7 @@ func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, doubted boo
 		route := s.peer(peer.Name)
 		silent := s.isSilentAnnouncer(peer) && !s.peer(peer.Name).superseded
 		announced = announced || silent || !route.announcingSince.IsZero()
-		doubted = doubted || silent || peer.Liveness == cluster.Alive && !route.hint.goneSince.IsZero()
+		doubted = doubted || silent || (peer.Liveness == cluster.Alive && !route.hint.goneSince.IsZero())
 	}
 	for _, path := range s.paths {
 		unelected := func(node string) bool { return !plan.Candidate(node).Chosen }
@@ -473,7 +473,7 @@ func (s *sources) servedElsewhere(vip netip.Prefix) bool {
 		if r.Withdrawn || unfit(r.Node) {
 			return true
 		}
-		return !s.peer(r.Node).reachedAt.IsZero() || path.everAnswered && s.canProbe(s.view.Node.Peer(r.Node), vip)
+		return !s.peer(r.Node).reachedAt.IsZero() || (path.everAnswered && s.canProbe(s.view.Node.Peer(r.Node), vip))
 	})
 }
 
@@ -487,7 +487,7 @@ func (s *sources) peerServesClients(vip netip.Prefix) bool {
 		if s.servesUnheard(active) {
 			return true
 		}
-		if !s.view.PeerState(active.Name).Serving || !s.view.SameScope(active) && s.isRoutedWithinSite(vip) {
+		if !s.view.PeerState(active.Name).Serving || (!s.view.SameScope(active) && s.isRoutedWithinSite(vip)) {
 			continue
 		}
 		if !s.view.Node.IsRemote(active.Name) || slices.Contains(s.paths[vip].Nodes, active.Name) || s.sharesLossWithSiteOf(active, vip) {
@@ -509,7 +509,7 @@ func (s *sources) sharesLossWithSiteOf(active *cluster.NodeView, vip netip.Prefi
 	for peer := range s.view.Node.LivePeers {
 		theirs, known := peer.Service(s.view.Name).PathTo(vip)
 		explains := len(theirs.Nodes) == 0 || !s.canProbe(active, vip)
-		ownFault := theirs.SoleObserver || !theirs.Suspect && s.net.probes.byNode[peer.Name].uplinkLost
+		ownFault := theirs.SoleObserver || (!theirs.Suspect && s.net.probes.byNode[peer.Name].uplinkLost)
 		if known && theirs.Lost() && !ownFault && explains && peer.Site == active.Site && peer != active {
 			return !s.net.probes.byNode[active.Name].unroutable()
 		}
@@ -530,7 +530,7 @@ func (s *sources) mayBeSitePreference(node string) bool {
 		}
 		disproved := peer.Service(s.view.Name).Handover == cluster.HandoverBlocked && !self.HoldsUnverified()
 		verifiable := s.canProbe(peer, vip) || s.paths[vip].knownPorts != 0
-		if peer.Liveness == cluster.Alive && !disproved && verifiable || peer.Liveness != cluster.Alive && peer.Liveness != cluster.Left {
+		if (peer.Liveness == cluster.Alive && !disproved && verifiable) || (peer.Liveness != cluster.Alive && peer.Liveness != cluster.Left) {
 			return true
 		}
 	}

@@ -28,9 +28,9 @@ func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 	}
 	route.superseded = route.superseded || h.hasRegularRoute()
 	answers := !route.lost && !route.superseded && h.anyPath(func(p *vipPath) bool { return p.Service.Answered|p.Service.Refused != 0 })
-	route.running = route.running || answers && h.view.Elapsed(peer.Since, timing.RecoveryNoticed)
+	route.running = route.running || (answers && h.view.Elapsed(peer.Since, timing.RecoveryNoticed))
 	route.site.observe(h.net.siteAlive(peer), h.view.Now)
-	route.lost = h.lossConfirmedAt(peer) || route.lost && h.anyLiveNodeAnnounces() // whose route now answers the probes
+	route.lost = h.lossConfirmedAt(peer) || (route.lost && h.anyLiveNodeAnnounces()) // whose route now answers the probes
 	switch current := &route.hint; {
 	case h.servesUnheard(peer):
 		current.verdict = services.SeesRoute
@@ -49,7 +49,7 @@ func (h hints) judgeSilentPeer(peer *cluster.NodeView) {
 // Scripts: silent-host, replaced-route-defers-nothing.
 func (h hints) isObsolete(peer *cluster.NodeView) bool {
 	route := h.peer(peer.Name)
-	return route.lost || route.superseded && h.own.Act.Verdict == services.Announce || h.hasDemotedRoute(peer)
+	return route.lost || (route.superseded && h.own.Act.Verdict == services.Announce) || h.hasDemotedRoute(peer)
 }
 
 // hasDemotedRoute reports that the routers advertise a silent peer's route at the worst rank, which it did not
@@ -106,14 +106,14 @@ func (s *sources) hasProbed(peer *cluster.NodeView) bool {
 func (s *sources) lossConfirmedAt(peer *cluster.NodeView) bool {
 	route := s.peer(peer.Name)
 	// Behind a filter only the service probes have been answered lately, and an echo request proves no loss.
-	mayServe := s.servesUnheard(peer) || s.wasFiltered() && s.view.Within(peer.Since, timing.Listen) // Script: filter-before-partition.
+	mayServe := s.servesUnheard(peer) || (s.wasFiltered() && s.view.Within(peer.Since, timing.Listen)) // Script: filter-before-partition.
 	return !s.net.OwnLinkDown() && !mayServe && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
 		if s.SaysAble(peer.Name) && s.view.Within(s.paths[vip].lostAt, s.view.Node.Config().Cluster.LossTime+timing.ClientVerdict) {
 			return false // it is asking its clients. Script: unheard-node-asks-its-clients.
 		}
 		answeredPathProbes := !route.reachedAt.IsZero() && !s.net.ownProbesDropped(vip)
 		portLost := s.paths[vip].portLossConfirmed() && !s.hasSilentRouter(vip)
-		return (portLost || answeredPathProbes && s.paths[vip].routeLossConfirmed()) && !s.neighbourReaches(vip)
+		return (portLost || (answeredPathProbes && s.paths[vip].routeLossConfirmed())) && !s.neighbourReaches(vip)
 	})
 }
 
@@ -125,11 +125,11 @@ func (s *Service) ForTakeover(displaced string) (e takeover.Evidence) {
 			continue
 		}
 		state := peer.Service(s.view.Name)
-		e.PeerMissing = e.PeerMissing || peer.Liveness == cluster.Dead && state.Fitness != services.Unknown
+		e.PeerMissing = e.PeerMissing || (peer.Liveness == cluster.Dead && state.Fitness != services.Unknown)
 		active := peer.Liveness == cluster.Alive && state.IsExported() && !state.Backup && !state.Tentative
-		e.PeerAnnounces = e.PeerAnnounces || active && state.Code != services.CodeSteppedDown
+		e.PeerAnnounces = e.PeerAnnounces || (active && state.Code != services.CodeSteppedDown)
 		stale, found := s.staleRoute(peer, &state)
-		if found && (e.Stale.Node == "" || stale.Node == displaced || e.Stale.Node != displaced && stale.Term > e.Stale.Term) {
+		if found && (e.Stale.Node == "" || stale.Node == displaced || (e.Stale.Node != displaced && stale.Term > e.Stale.Term)) {
 			e.Stale = stale
 		}
 	}
@@ -156,7 +156,7 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 	route := s.peer(peer.Name)
 	probes := s.net.probes.byNode[peer.Name]
 	withdrawing := state.Announcing || state.Left != ""
-	failed := state.Code == services.CodeSteppedDown || state.Fitness == services.Out && probes.uplinkSeen
+	failed := state.Code == services.CodeSteppedDown || (state.Fitness == services.Out && probes.uplinkSeen)
 	cannotWithdraw := peer.Liveness == cluster.Alive && failed && withdrawing && !probes.uplinkAnswers()
 	if !cannotWithdraw && (!s.isSilentAnnouncer(peer) || route.hint.verdict == services.RouteGone) {
 		return stale, false
@@ -166,7 +166,7 @@ func (s *sources) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState
 		Lifetime: s.staleRouteTime(peer.Name) + timing.StaleRouteMargin,
 	}
 	if stale.Silent {
-		stale.Permanent = route.running || probes.runsUnheard() || s.bgp() != nil && s.bgp().lacksHoldTimer()
+		stale.Permanent = route.running || probes.runsUnheard() || (s.bgp() != nil && s.bgp().lacksHoldTimer())
 		stale.Confirmed, stale.SiteAlive = s.lossConfirmedAt(peer), s.net.siteAlive(peer) && !s.view.Within(route.site.returnedAt, timing.Rejoin)
 		stale.Probed = s.hasProbed(peer)
 		stale.Superseded = route.superseded

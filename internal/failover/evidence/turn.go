@@ -94,7 +94,7 @@ func (o observations) vipForBackup(othersFirst bool) netip.Prefix {
 	for _, vip := range o.view.VIPs() {
 		path := o.paths[vip]
 		// If only the service fails, at an active node of this site, a backup route could not outrank that.
-		lost := path.unreachable || !othersFirst && o.aboutToBeConfirmed(vip)
+		lost := path.unreachable || (!othersFirst && o.aboutToBeConfirmed(vip))
 		if lost && !path.soleObserver && !path.silentRouter && !slices.ContainsFunc(path.Nodes, inOwnSite) {
 			return vip
 		}

@@ -13,7 +13,7 @@ import (
 
 // HasLostProbes reports that this node's probes, which used to pass, do not.
 func (s *Service) HasLostProbes() bool {
-	return s.anyPath(func(p *vipPath) bool { return p.portLost() || p.everAnswered && p.routeLost() })
+	return s.anyPath(func(p *vipPath) bool { return p.portLost() || (p.everAnswered && p.routeLost()) })
 }
 
 func (s *sources) trackUnheardLoss() {
@@ -33,7 +33,7 @@ func (s *sources) SaysAble(node string) bool {
 // Once it has been replaced it has no clients to ask.
 func (s *sources) servesUnheard(peer *cluster.NodeView) bool {
 	route := s.peer(peer.Name)
-	sameWay := s.reaches(peer.Name) || s.isNeighbour(peer.Name) && (!route.superseded || s.view.Model.SpreadsFlows())
+	sameWay := s.reaches(peer.Name) || (s.isNeighbour(peer.Name) && (!route.superseded || s.view.Model.SpreadsFlows()))
 	return s.isSilentAnnouncer(peer) && s.SaysAble(peer.Name) && sameWay && !route.lost
 }
 
@@ -41,7 +41,7 @@ func (s *sources) servesUnheard(peer *cluster.NodeView) bool {
 func (s *Service) TakenOverUnheard() bool {
 	known := func(node string) bool {
 		peer := s.view.Node.Peer(node)
-		return peer == nil || peer.Liveness == cluster.Alive || s.isSilentAnnouncer(peer) && !s.peer(node).superseded
+		return peer == nil || peer.Liveness == cluster.Alive || (s.isSilentAnnouncer(peer) && !s.peer(node).superseded)
 	}
 	return s.WorksElsewhere() && !s.anyPath(func(p *vipPath) bool { return len(p.Nodes) == 0 || slices.ContainsFunc(p.Nodes, known) })
 }

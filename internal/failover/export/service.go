@@ -98,7 +98,7 @@ func (s *Service) overruleDoubts(vip netip.Prefix) {
 	changed := false
 	// The read-back lags behind the received routes, so it may still name a route that has just been withdrawn.
 	outdated := wasOverruled && !slices.Contains(s.network.RoutedToPeer, vip)
-	excused := outdated || s.Refusal.Reason == "" && s.network.SitePreference
+	excused := outdated || (s.Refusal.Reason == "" && s.network.SitePreference)
 	// If another router has the route, a probe may have come that way, and a refusal stands.
 	probed := slices.Contains(s.network.Reached, vip) && countPlaces(route.Places).present == 0
 	route.Places = slices.Clone(route.Places)
@@ -186,7 +186,7 @@ func (s *Service) attemptMovesClients() bool {
 		return slices.ContainsFunc(places, func(p announce.Place) bool { return p.State == announce.Present })
 	}
 	return s.view.Model.Conf.AnnouncersN() > 1 || s.view.Model.Conf.Scope == "site" ||
-		s.Summary.Refused != "" && len(s.view.VIPs()) > 1 && slices.ContainsFunc(s.view.VIPs(), taken)
+		(s.Summary.Refused != "" && len(s.view.VIPs()) > 1 && slices.ContainsFunc(s.view.VIPs(), taken))
 }
 
 // servedByPeers reports that enough healthy peers are active, and that no node has lost the service.
@@ -241,7 +241,7 @@ func (s *Service) CountSessions(routers []config.Router, sessions map[string]evi
 	enough := s.sessionShortage == ""
 	isUp := func(r *model.Router) bool { return sessions[r.Place].Established }
 	s.anySession = enough || slices.ContainsFunc(s.view.Node.Model.Routers, isUp)
-	s.table.hadSession = s.table.hadSession || enough && s.view.Via(model.ViaBGP)
+	s.table.hadSession = s.table.hadSession || (enough && s.view.Via(model.ViaBGP))
 	if enough != s.hasSessions {
 		s.hasSessions = enough
 		s.retryMoves = false
@@ -297,12 +297,12 @@ func (s *Service) Disconnected() bool {
 		return !slices.ContainsFunc(s.table.daemonFaults, func(fault DaemonFault) bool { return fault.affects(vip) })
 	}
 	overBGP, overKernel := s.view.Via(model.ViaBGP), s.view.Via(model.ViaKernel)
-	connected := overBGP && s.anySession || overKernel && slices.ContainsFunc(s.view.VIPs(), exportable)
+	connected := (overBGP && s.anySession) || (overKernel && slices.ContainsFunc(s.view.VIPs(), exportable))
 	return (overBGP || overKernel) && !connected
 }
 
 func (f DaemonFault) affects(vip netip.Prefix) bool {
-	return f.IPv4 && vip.Addr().Is4() || f.IPv6 && vip.Addr().Is6()
+	return (f.IPv4 && vip.Addr().Is4()) || (f.IPv6 && vip.Addr().Is6())
 }
 
 func (s *Service) noRouter() services.Reason {

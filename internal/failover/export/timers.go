@@ -80,7 +80,7 @@ func (t *Timers) ownRouteExported() {
 }
 
 func (t *Timers) observe(node string, elected, exported bool) {
-	if timer, runs := t.byNode[node]; runs || elected && !exported {
+	if timer, runs := t.byNode[node]; runs || (elected && !exported) {
 		timer.Observe(elected, exported, t.Timeout(), t.view.Now)
 		t.set(node, timer)
 	}

@@ -126,7 +126,7 @@ func (s *Service) Update(in *Input) services.State {
 			state.Limit(l.most, services.Reason{Code: l.code, Evidence: l.evidence})
 		}
 	}
-	state.Connecting = in.Export.NoRouter.Code != "" && !in.Export.HadRouter || in.Listens
+	state.Connecting = (in.Export.NoRouter.Code != "" && !in.Export.HadRouter) || in.Listens
 	state.Settling = state.Code == services.CodeFailback && !s.view.Node.Settled() && s.view.Node.Fresh()
 	return state
 }
@@ -161,7 +161,7 @@ func (s *Service) trackDemotions(in *Input) {
 		s.Tracker.Penalise(s.view.Now)
 	}
 	noListener := in.NoListener.Code != ""
-	if s.groupLeft && !in.GroupLeft || s.noListener && !noListener && !in.Announcing {
+	if (s.groupLeft && !in.GroupLeft) || (s.noListener && !noListener && !in.Announcing) {
 		s.StartSharedHoldDown()
 	}
 	s.demoted = demoted
@@ -205,9 +205,9 @@ func (s *Service) updateHoldDown(in *Input) {
 		if !active || !s.view.SameScope(peer) {
 			continue
 		}
-		startedNoEarlier := coldStart && state.Young || s.joinsBackup(in, peer.Name, &state.State)
-		otherActive = otherActive || state.Fitness >= services.Drained && !startedNoEarlier
-		earlierActive = earlierActive || in.Announcing && s.hasPriorClaim(in, peer.Name, &state.State)
+		startedNoEarlier := (coldStart && state.Young) || s.joinsBackup(in, peer.Name, &state.State)
+		otherActive = otherActive || (state.Fitness >= services.Drained && !startedNoEarlier)
+		earlierActive = earlierActive || (in.Announcing && s.hasPriorClaim(in, peer.Name, &state.State))
 	}
 	// This node skipped its hold-down because it saw no active node, but one was only
 	// behind a partition. Script: hold-down-resumes-after-partition.

@@ -86,7 +86,7 @@ func (t *transition) active() {
 func (t *transition) handingOver() {
 	missing := t.observe()
 	// No client is served here, and routers may prefer its route whatever the rank. Scripts: black-hole, long-pause.
-	useless := t.in.Own.Useless || t.in.Own.Reason.Code == services.CodeNoRouter && t.routeIsDead()
+	useless := t.in.Own.Useless || (t.in.Own.Reason.Code == services.CodeNoRouter && t.routeIsDead())
 	unused := t.in.Evidence.Hidden && missing == "" // Script: unused-route-leaves-first.
 	if (useless || unused) && t.successors.Routes != "" {
 		t.reset(Standby)
@@ -115,7 +115,7 @@ func (t *transition) needed(requestedAt time.Time, guarded, blocked State) {
 	if t.successors.Routes == t.neededWith.Routes { // Script: no-guard-after-failed-retry.
 		t.neededWith.Accepted = t.neededWith.Accepted && t.successors.Accepted
 	}
-	improved := t.successors.Routes != t.neededWith.Routes || t.successors.Accepted && !t.neededWith.Accepted
+	improved := t.successors.Routes != t.neededWith.Routes || (t.successors.Accepted && !t.neededWith.Accepted)
 	switch {
 	case t.in.Election == Outranked, t.in.Evidence.Successors.WentSilent:
 	case t.routeUnused(), len(t.in.Evidence.VIPs) == 0: // a reload may have left only DNS
@@ -132,7 +132,7 @@ func (t *transition) trackStaleRoute() {
 	evidence := &t.in.Evidence
 	cutOff := t.State == Backup && evidence.Successors.Routes != "" && evidence.Successors.Unroutable
 	unanswered := !slices.ContainsFunc(evidence.VIPs, func(v VIP) bool { return v.Answered || v.ReachesSelf })
-	t.againstStale = cutOff && (t.againstStale || unanswered && t.clock.Elapsed(t.Since, timing.Turn))
+	t.againstStale = cutOff && (t.againstStale || (unanswered && t.clock.Elapsed(t.Since, timing.Turn)))
 }
 
 // guarded ends as soon as the outcome of the withdrawal is known. A loss that only a peer sees counts too:
@@ -294,7 +294,7 @@ func (t *transition) reset(state State) { t.Machine = Machine{State: state} }
 func (t *transition) action() Action {
 	a := t.in.Proposed
 	// The election does not see the drain of a node that is cut off, or that has left the order.
-	a.Verdict, a.Draining = t.State.Verdict(), a.Draining || t.in.Own.Drained && (t.State.IsBackup() || t.State == Blocked)
+	a.Verdict, a.Draining = t.State.Verdict(), a.Draining || (t.in.Own.Drained && (t.State.IsBackup() || t.State == Blocked))
 	switch t.State {
 	case Active, AwaitingSuccessor: // as the election says
 	case Standby:

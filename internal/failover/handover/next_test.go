@@ -191,7 +191,7 @@ func TestTransitionTable(t *testing.T) {
 func changesAtOnce(t *testing.T, m Machine, in *Input, now time.Time) bool {
 	t.Helper()
 	next, action, _ := Next(m, in, now)
-	if action.Verdict != next.State.Verdict() || action.Verdict == services.Hold && action.Rank != in.Settings.WorstRank {
+	if action.Verdict != next.State.Verdict() || (action.Verdict == services.Hold && action.Rank != in.Settings.WorstRank) {
 		t.Errorf("from %s to %s: the action is %+v", m.State, next.State, action)
 	}
 	return next.State != m.State

@@ -128,7 +128,7 @@ func (c *Checks) UpdateLinks(affected func(service string, holdDown bool)) {
 			c.node.Record(slog.LevelInfo, status.LinkChanged(name, current))
 		}
 		c.links[name] = current
-		if current.State == old.State || effect != model.EffectDown && effect != model.EffectStandby {
+		if current.State == old.State || (effect != model.EffectDown && effect != model.EffectStandby) {
 			continue
 		}
 		for _, s := range c.node.Model.Services {

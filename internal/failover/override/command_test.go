@@ -83,7 +83,7 @@ func TestResolveValidatesSubjectAndTarget(t *testing.T) {
 		{Pin, "site:a", "b1", "site:a can only be switched to another site, as site:NAME"},
 	} {
 		got, err := Resolve(m, control.Intent{Kind: tt.kind, Subject: tt.subject, Arg: tt.target}, nil)
-		if reason := refusal(t, err); reason != tt.refused || err == nil && !cmp.Equal(got, []string{tt.subject}) {
+		if reason := refusal(t, err); reason != tt.refused || (err == nil && !cmp.Equal(got, []string{tt.subject})) {
 			t.Errorf("%+v: got %q, refusal %q", tt, got, reason)
 		}
 	}

@@ -118,7 +118,7 @@ func TestClearedParts(t *testing.T) {
 	} {
 		got, err := Resolve(inParts(t), control.Intent{Kind: "drain", Subject: tt.clear, Clear: true}, tt.asked)
 		if strings.Join(got, " ") != tt.want || (err != nil) != (tt.refused != "") ||
-			err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.refused)) {
+			(err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.refused))) {
 			t.Errorf("%s: %v, %v; want %q, %q", tt.name, got, err, tt.want, tt.refused)
 		}
 	}

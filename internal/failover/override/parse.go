@@ -44,7 +44,7 @@ func parse(m *model.Model, kind string, subject services.Subject, target string)
 		means.Kind = services.Freeze
 		takes = []services.SubjectKind{services.SubjectCluster}
 	}
-	if !slices.Contains(takes, subject.Kind) || subject.OnNode && kind != Drain {
+	if !slices.Contains(takes, subject.Kind) || (subject.OnNode && kind != Drain) {
 		return nil, Refuse("%s of %q is not known", kind, subject)
 	}
 	var all []services.Intent

@@ -90,7 +90,7 @@ func (a *Applied) Take(s *view.Service) (r Requests) {
 		if !affects(each, s.Name) {
 			continue
 		}
-		moves := each.Kind != services.Freeze && each.Kind != services.Drain || drainsNode(each, s.Node, s.Name)
+		moves := (each.Kind != services.Freeze && each.Kind != services.Drain) || drainsNode(each, s.Node, s.Name)
 		if moves && each.Clock > a.move {
 			a.move = each.Clock
 			r.Move = true
@@ -103,7 +103,7 @@ func (a *Applied) Take(s *view.Service) (r Requests) {
 		case each.Kind == services.Pin && each.Clock > a.pin:
 			a.pin = each.Clock
 			for _, n := range s.Node.Model.Nodes {
-				if n.Name == each.Node || n.Site == each.Site && each.Site != "" {
+				if n.Name == each.Node || (n.Site == each.Site && each.Site != "") {
 					r.RetryNodes = append(r.RetryNodes, n.Name)
 				}
 			}

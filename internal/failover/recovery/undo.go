@@ -16,7 +16,7 @@ type Undo struct {
 func (u *Undo) Update(v *view.Service, handsOver bool, term uint64, commanded bool) (began bool) {
 	if u.From != "" {
 		failed := v.Node.Peer(u.From)
-		repaired := failed == nil || failed.Liveness == cluster.Alive && failed.Service(v.Name).Fitness > services.Stuck
+		repaired := failed == nil || (failed.Liveness == cluster.Alive && failed.Service(v.Name).Fitness > services.Stuck)
 		if commanded || repaired {
 			u.From = ""
 		}

@@ -58,7 +58,7 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 		f.services[v.Name] = s
 	}
 	switchedOff := len(oldChains) > 0 && len(f.chains) == 0
-	f.changed = f.changed || switchedOff || f.synced && len(f.chains) > 0
+	f.changed = f.changed || switchedOff || (f.synced && len(f.chains) > 0)
 }
 
 // Service returns nil unless the service keeps connections.
@@ -71,7 +71,7 @@ func (f *Forwarding) Observe(o Observation, now time.Time) (affected []string) {
 	for name, s := range f.services {
 		old := *s
 		s.readObservation()
-		countMatters := s.awaitsCount || s.role != cluster.ChainActive && s.connections != old.connections
+		countMatters := s.awaitsCount || (s.role != cluster.ChainActive && s.connections != old.connections)
 		if countMatters || s.counted != old.counted || !slices.Equal(s.forwardsTo, old.forwardsTo) {
 			affected = append(affected, name)
 		}

@@ -62,7 +62,7 @@ func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	}
 	// A retaining node confirms that it has no connections before it says so, or leaves the chain.
 	s.awaitsCount = s.role == cluster.ChainRetaining && s.counted && s.connections == 0 && s.countIsStale()
-	s.host.recount = s.host.recount || s.awaitsCount && !s.withdrawnAt.IsZero()
+	s.host.recount = s.host.recount || (s.awaitsCount && !s.withdrawnAt.IsZero())
 	s.refreshPublishedCount()
 	if s.awaitsChain(in) && route.Action == announce.Announce {
 		route.Action = announce.Withdraw
@@ -86,7 +86,7 @@ func (s *Service) nextRole(action announce.Action, in Input) cluster.ChainRole {
 		}
 	case cluster.ChainRetaining:
 		idle := s.counted && s.connections == 0 && s.view.Elapsed(s.withdrawnAt, s.grace()) && !s.countIsStale()
-		if idle || in.BindingKnown && !in.Bound || s.view.Elapsed(s.since, s.view.Model.Conf.RetentionLimit()) {
+		if idle || (in.BindingKnown && !in.Bound) || s.view.Elapsed(s.since, s.view.Model.Conf.RetentionLimit()) {
 			return cluster.ChainLeaving
 		}
 	case cluster.ChainLeaving:
@@ -103,7 +103,7 @@ func (s *Service) roleAfterStart(in Input) cluster.ChainRole {
 	if in.Bound && s.connections > 0 {
 		return cluster.ChainRetaining
 	}
-	undetermined := !in.BindingKnown || !s.host.synced || in.Bound && !s.counted
+	undetermined := !in.BindingKnown || !s.host.synced || (in.Bound && !s.counted)
 	if !undetermined || s.view.Elapsed(s.since, s.view.Node.SettleTimeout()+timing.Ready) {
 		return cluster.ChainLeaving
 	}
@@ -198,5 +198,5 @@ func (s *Service) InChain() bool { return s != nil && s.role.IsMember() }
 
 // OutlivesDaemon reports that the service's VIPs and rules must stay in the kernel when the daemon exits.
 func (s *Service) OutlivesDaemon() bool {
-	return s != nil && (s.role == cluster.ChainStarting || s.InChain() && s.connections > 0)
+	return s != nil && (s.role == cluster.ChainStarting || (s.InChain() && s.connections > 0))
 }

@@ -78,7 +78,7 @@ func TestCheckRefusesAShiftThatCannotWork(t *testing.T) {
 			return services.SteadyState(in)
 		})
 		if (err != nil) != (tt.refused != "") ||
-			err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.refused)) {
+			(err != nil && (!errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), tt.refused))) {
 			t.Errorf("%s: got %v, want %q", name, err, tt.refused)
 		}
 	}

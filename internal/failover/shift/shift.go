@@ -93,7 +93,7 @@ func mayCancel(node *view.Node, in Input) bool {
 	current := in.Decision.Shift
 	self := node.Self()
 	tookPart := old != nil && old.Override == current.Override && (old.From == self || old.To == self)
-	return tookPart || current.To == self || node.Settled() && in.Decision.Verdict == services.Announce
+	return tookPart || current.To == self || (node.Settled() && in.Decision.Verdict == services.Announce)
 }
 
 func (s *Service) timeStep(v *view.Service, current *services.TrafficShift, inEffect bool) {

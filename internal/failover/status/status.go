@@ -160,7 +160,7 @@ func (r *Routed) Add(announcing bool, exported int, sent bool) {
 	if announcing && exported > 0 {
 		r.Nodes++
 	}
-	r.Sent = r.Sent || announcing && sent
+	r.Sent = r.Sent || (announcing && sent)
 }
 
 // TooFew returns the alarm for a service with too few active nodes, or nil. others covers the peers' routes.

@@ -129,7 +129,7 @@ type transition struct {
 func (t *transition) trackConcession() {
 	in := t.in
 	facesSilentNode := !in.RankOnly && t.Mode == Regular && in.Stale.Silent
-	concedes := facesSilentNode && (t.Concedes || !in.Stale.SiteAlive && !in.Earlier)
+	concedes := facesSilentNode && (t.Concedes || (!in.Stale.SiteAlive && !in.Earlier))
 	t.clock.TrackSince(&t.unansweredSince, concedes && in.Stale.Confirmed)
 	t.concessionEnded = facesSilentNode && (t.concessionEnded || t.clock.Elapsed(t.unansweredSince, timing.Turn))
 	t.Concedes = concedes && !t.concessionEnded
@@ -139,7 +139,7 @@ func (t *transition) trackConcession() {
 // Script: ospf-short-silence.
 func (t *transition) isUnselected() bool {
 	in := t.in
-	stillHidden := t.Unselected && (in.RankOnly || t.Mode == Regular && t.clock.Within(t.since, in.Stale.Lifetime))
+	stillHidden := t.Unselected && (in.RankOnly || (t.Mode == Regular && t.clock.Within(t.since, in.Stale.Lifetime)))
 	return in.Stale.Silent && !in.Selected && (t.Mode == Tentative || stillHidden)
 }
 
@@ -148,7 +148,7 @@ func (t *transition) isUnselected() bool {
 func (t *transition) regular() {
 	stale := t.in.Stale
 	again := stale.Node == t.displaced.Node && stale.Term == t.displaced.Term
-	if t.mayDisplace() && (!again || stale.Silent && t.clock.Within(t.since, stale.Lifetime)) {
+	if t.mayDisplace() && (!again || (stale.Silent && t.clock.Within(t.since, stale.Lifetime))) {
 		t.persists = again
 		t.displace()
 	}
@@ -172,9 +172,9 @@ func (t *transition) tentative() {
 // Routers advertise only their best route, so unless its node can say so, only the hold time tells.
 func (t *transition) displacing() {
 	stale := t.in.Stale
-	remains := stale.Node == t.displaced.Node && stale.SiteAlive || t.in.Contending
+	remains := (stale.Node == t.displaced.Node && stale.SiteAlive) || t.in.Contending
 	expires := !t.persists && !stale.Permanent
-	if !remains || t.in.Rank > 0 || expires && t.clock.Elapsed(t.since, t.displaced.Lifetime) {
+	if !remains || t.in.Rank > 0 || (expires && t.clock.Elapsed(t.since, t.displaced.Lifetime)) {
 		t.enter(Regular)
 	}
 }

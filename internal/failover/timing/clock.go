@@ -66,7 +66,7 @@ func (c *Clock) TrackSince(since *time.Time, condition bool) {
 
 // Earliest returns the earlier of two deadlines, where zero means never.
 func Earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

@@ -233,7 +233,7 @@ func (s *Service) Exporters() []string {
 // AskedToMoveFrom reports that an operator has drained a peer, or has pinned the service to this node or its site.
 func (s *Service) AskedToMoveFrom(peer *cluster.NodeView) bool {
 	names := func(i services.Intent, node, site string) bool {
-		return i.Node == node || i.Site != "" && i.Site == site
+		return i.Node == node || (i.Site != "" && i.Site == site)
 	}
 	return slices.ContainsFunc(s.Node.Overrides, func(i services.Intent) bool {
 		drained := i.Kind == services.Drain && names(i, peer.Name, peer.Site)

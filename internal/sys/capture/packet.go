@@ -121,7 +121,7 @@ func (s *Packet) Rejected() (quoted Packet, ok bool) {
 	v4 := s.Protocol == unix.IPPROTO_ICMP && s.Data[0] == Unreachable4 && s.Data[1] != fragmentationNeeded
 	v6 := s.Protocol == unix.IPPROTO_ICMPV6 && s.Data[0] == Unreachable6
 	quoted, _, ok = parseIP(s.Data[ICMPHeader:])
-	if !ok || !v4 && !v6 || len(quoted.Data) < 4 {
+	if !ok || (!v4 && !v6) || len(quoted.Data) < 4 {
 		return Packet{}, false
 	}
 	quoted.readPorts()

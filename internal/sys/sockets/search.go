@@ -207,7 +207,7 @@ func MayRedirect() bool {
 		return !found
 	}, netfilterRequest(unix.NFNL_SUBSYS_NFTABLES, unix.NFT_MSG_GETRULE))
 	withoutNftables := errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EPROTONOSUPPORT)
-	return found || err != nil && !withoutNftables
+	return found || (err != nil && !withoutNftables)
 }
 
 func redirects(expression []byte) bool {
@@ -233,7 +233,7 @@ func legacyMayRedirect() bool {
 		names, err := os.ReadFile(procNet + family + "_tables_names")
 		for _, table := range [][2]string{{"nat", family + "table_nat"}, {"mangle", "xt_TPROXY"}} {
 			listed := slices.Contains(strings.Fields(string(names)), table[0])
-			if listed || errors.Is(err, fs.ErrPermission) && loaded(table[1]) {
+			if listed || (errors.Is(err, fs.ErrPermission) && loaded(table[1])) {
 				return true
 			}
 		}

@@ -84,7 +84,7 @@ func each(protocol byte, states States, visit func(Socket)) error {
 func (s Socket) Accepts(prefix netip.Prefix) bool {
 	local := s.Local.Addr()
 	dualStack := local.Is6() && !s.IPv6Only
-	return prefix.Contains(local) || local.IsUnspecified() && (local.Is4() == prefix.Addr().Is4() || dualStack)
+	return prefix.Contains(local) || (local.IsUnspecified() && (local.Is4() == prefix.Addr().Is4() || dualStack))
 }
 
 // Reset aborts a TCP connection, so that both ends get an error. It needs CAP_NET_ADMIN, and fails

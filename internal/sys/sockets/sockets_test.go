@@ -24,8 +24,8 @@ func TestListsListenersAndConnections(t *testing.T) {
 	client := netip.MustParseAddrPort(conn.LocalAddr().String())
 	var listening, connected bool
 	err = EachTCP(Listening|Connected, func(s Socket) {
-		listening = listening || s.Local == server && s.State == Listening
-		connected = connected || s.Local == client && s.Remote == server
+		listening = listening || (s.Local == server && s.State == Listening)
+		connected = connected || (s.Local == client && s.Remote == server)
 	})
 	if err != nil || !listening || !connected {
 		t.Errorf("found the listener: %v, the connection: %v; error %v", listening, connected, err)

@@ -22,7 +22,7 @@ func TestDecode(t *testing.T) {
 		{"UTF-32", "\xff\xfe\x00\x00p\x00\x00\x00", "", "UTF-32"},
 	} {
 		got, err := Decode([]byte(tt.data))
-		if string(got) != tt.want || (err != nil) != (tt.wantErr != "") || err != nil && !strings.Contains(err.Error(), tt.wantErr) {
+		if string(got) != tt.want || (err != nil) != (tt.wantErr != "") || (err != nil && !strings.Contains(err.Error(), tt.wantErr)) {
 			t.Errorf("%s: got %q, %v; want %q, %s", tt.name, got, err, tt.want, tt.wantErr)
 		}
 	}

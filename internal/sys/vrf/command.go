@@ -124,7 +124,7 @@ func (n Name) answer(listener int, call *notification) response {
 	kind := int(int32(call.args[1]))
 	protocol := int(int32(call.args[2]))
 	base := kind &^ (unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK)
-	if family != unix.AF_INET && family != unix.AF_INET6 || base != unix.SOCK_STREAM && base != unix.SOCK_DGRAM {
+	if (family != unix.AF_INET && family != unix.AF_INET6) || (base != unix.SOCK_STREAM && base != unix.SOCK_DGRAM) {
 		return response{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 	}
 	fd, err := n.socket(family, kind, protocol)

@@ -148,7 +148,7 @@ func (c *featureCluster) awaitRest() {
 		for i, n := range c.nodes {
 			for j, service := range n.status().Services {
 				exported := len(service.Holders) > 0 && service.Holders[0].Exported > 0
-				if service.Fitness != "ready" || !exported || j == 0 && (service.Verdict == "announce") != (i == 0) {
+				if service.Fitness != "ready" || !exported || (j == 0 && (service.Verdict == "announce") != (i == 0)) {
 					return false
 				}
 			}

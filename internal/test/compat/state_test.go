@@ -235,7 +235,7 @@ func (n *node) restoredState() facts {
 		if service.Fitness == "drained" {
 			f.addf("service %s is drained", service.Name)
 		}
-		if service.Name == "esign" || service.Name == "vault" && storesLastActive {
+		if service.Name == "esign" || (service.Name == "vault" && storesLastActive) {
 			f.addf("service %s has verdict %s", service.Name, service.Verdict)
 		}
 	}

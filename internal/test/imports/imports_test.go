@@ -93,7 +93,7 @@ func (r rule) appliesTo(pkg string) bool {
 		pattern, excludes := strings.CutPrefix(pattern, "!")
 		pattern = strings.Replace(pattern, "${config-path}", "rhid", 1)
 		tree, isTree := strings.CutSuffix(pattern, "**")
-		matches := pattern == "$all" || pattern == pkg+"/*.go" || isTree && strings.HasPrefix(pkg+"/", tree)
+		matches := pattern == "$all" || pattern == pkg+"/*.go" || (isTree && strings.HasPrefix(pkg+"/", tree))
 		if excludes && matches {
 			return false
 		}

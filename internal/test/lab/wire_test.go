@@ -146,7 +146,7 @@ func TestBGPStream(t *testing.T) {
 		for _, p := range c.packets {
 			events = append(events, parsePacket(p, Event{}, flows)...)
 		}
-		if len(events) != c.want || len(events) > 0 && !events[len(events)-1].Withdraws("10.0.0.1/32") {
+		if len(events) != c.want || (len(events) > 0 && !events[len(events)-1].Withdraws("10.0.0.1/32")) {
 			t.Errorf("%s: %+v", name, events)
 		}
 	}

@@ -133,7 +133,7 @@ func writeOverlay(dir, pkg string) ([]mutant, error) {
 		return os.WriteFile(replace[path], []byte(source), 0o600)
 	}
 	visit := func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || pkg != "" && filepath.Dir(path) != pkg {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || (pkg != "" && filepath.Dir(path) != pkg) {
 			return err
 		}
 		text, err := os.ReadFile(path)

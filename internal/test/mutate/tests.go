@@ -98,7 +98,7 @@ func (m mutant) try(all []*test, budget time.Duration) string {
 	if strings.HasPrefix(m.script, "Test") {
 		only = m.script
 	}
-	tests := slices.DeleteFunc(slices.Clone(all), func(t *test) bool { return t.reaches[m.id] == 0 || m.script != "" && t.name != only })
+	tests := slices.DeleteFunc(slices.Clone(all), func(t *test) bool { return t.reaches[m.id] == 0 || (m.script != "" && t.name != only) })
 	cost := func(t *test) time.Duration {
 		if t.name == scripts { // slow for one test, but it catches the most
 			return t.took / 50

@@ -74,7 +74,7 @@ func (b BlackHole) arrives(port uint16) bool {
 }
 
 func (b BlackHole) listens(port uint16) bool {
-	return port == 0 || !b.has(NoListener) && (port != secondPort || !b.has(NoSecondListener))
+	return port == 0 || (!b.has(NoListener) && (port != secondPort || !b.has(NoSecondListener)))
 }
 
 func (b BlackHole) harmsClients() bool {

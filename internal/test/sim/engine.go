@@ -455,7 +455,7 @@ func (n *node) readBack(vips ...*VIP) {
 			v.status = status
 			exports[vip.Prefix] = status
 		}
-		if n.viaKernel(vip) || reflected == v.received && n.hasSession() {
+		if n.viaKernel(vip) || (reflected == v.received && n.hasSession()) {
 			continue
 		}
 		v.received, received[vip.Prefix] = reflected, n.receivedRoutes(reflected)

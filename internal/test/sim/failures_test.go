@@ -173,7 +173,7 @@ func (w *scene) commonFault(r *rand.Rand) {
 	w.OnRoute = func(c RouteChange) {
 		if c.VIP == w.VIPs[0] && c.Attrs != nil && c.Attrs.Rank == 0 && c.Attrs.Metric == defaultMED {
 			tries[c.Host]++
-			if tries[c.Host] > 1 || c.Host.Name == "a1" && len(tries) < len(w.Hosts) { // a1 is the last resort
+			if tries[c.Host] > 1 || (c.Host.Name == "a1" && len(tries) < len(w.Hosts)) { // a1 is the last resort
 				w.Violatef("%s is tried again before the back-off", c.Host)
 			}
 		}

@@ -37,7 +37,7 @@ func TestSingleFaultHasOneLeadingAlarm(t *testing.T) {
 	t.Parallel()
 	for _, c := range singleCases() {
 		cluster, policy, _ := strings.Cut(c.world, "/")
-		if os.Getenv(wholeMatrixVariable) == "" && (policy != string(PlainBGP) || cluster != "pair" && cluster != "fail-open") {
+		if os.Getenv(wholeMatrixVariable) == "" && (policy != string(PlainBGP) || (cluster != "pair" && cluster != "fail-open")) {
 			continue
 		}
 		t.Run(c.id(false).String(), func(t *testing.T) {
@@ -63,11 +63,11 @@ func (c *matrixCase) checkLeadingAlarms(t *testing.T) {
 		}
 		leading := leadingCodes(w.driver.Alarms(h), h.Name)
 		right := rightCauses(c.faults[0].name)
-		if strings.HasSuffix(c.world, "/terminals") && strings.HasPrefix(c.faults[0].name, "new-connections") ||
-			strings.HasSuffix(c.world, "/one-port") && strings.HasPrefix(c.faults[0].name, "no-second") { // no client meets the fault
+		if (strings.HasSuffix(c.world, "/terminals") && strings.HasPrefix(c.faults[0].name, "new-connections")) ||
+			(strings.HasSuffix(c.world, "/one-port") && strings.HasPrefix(c.faults[0].name, "no-second")) { // no client meets the fault
 			right = []string{control.AlarmProbesFiltered, control.AlarmCannotServe}
 		}
-		if len(leading) > 1 || len(leading) == 1 && !slices.Contains(right, leading[0]) {
+		if len(leading) > 1 || (len(leading) == 1 && !slices.Contains(right, leading[0])) {
 			t.Errorf("%s: %s leads with %v, want one of %v", c.id(false), h, leading, right)
 		}
 	}

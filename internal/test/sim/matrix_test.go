@@ -43,7 +43,7 @@ func (c *matrixCase) inSample() bool {
 	}
 	cluster, _, _ := strings.Cut(c.world, "/")
 	if strings.Count(c.world, "/") > 1 { // it names its clients
-		return cluster == "pair" || cluster == "two-announcers" && strings.HasPrefix(c.faults[0].name, "router-stalls")
+		return cluster == "pair" || (cluster == "two-announcers" && strings.HasPrefix(c.faults[0].name, "router-stalls"))
 	}
 	return c.setup.Policy == policies[hash(cluster, c.faults[0].name)%uint64(len(policies))]
 }
@@ -130,7 +130,7 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 					totals.add(len(c.faults), result.after)
 				}
 				totals.row(len(c.faults))["terminal resets"] += result.resets
-				if *caseFlag != "" || len(cases) == 1 || !agrees && traces < maxTraces {
+				if *caseFlag != "" || len(cases) == 1 || (!agrees && traces < maxTraces) {
 					traces++
 					t.Logf("%s\n%+v\n%s", c.id(false), c.setup, result.trace)
 				}
@@ -267,7 +267,7 @@ func (m *matrixTotals) add(faults int, findings []Finding) {
 	}
 	for _, f := range findings {
 		columns["unobservable"] = columns["unobservable"] || f.Exception == Unobservable
-		columns["lasting, alarmed"] = columns["lasting, alarmed"] || f.Exception == Alarmed && f.Failure == LastingOutage
+		columns["lasting, alarmed"] = columns["lasting, alarmed"] || (f.Exception == Alarmed && f.Failure == LastingOutage)
 	}
 	for column, counts := range columns {
 		if counts {

@@ -203,7 +203,7 @@ func (w *World) forwards(a, b string) bool { return w.joined(a, b) && !w.stalled
 
 // joined reports that the links between two routers work.
 func (w *World) joined(a, b string) bool {
-	return a == b || !w.cut[a] && !w.cut[b] && !w.silentUplinks[a] && !w.silentUplinks[b]
+	return a == b || (!w.cut[a] && !w.cut[b] && !w.silentUplinks[a] && !w.silentUplinks[b])
 }
 
 // GossipPasses reports that the network carries gossip from one host to another.
@@ -245,7 +245,7 @@ func (w *World) SendRouted(from *Host, to netip.Addr, deliver func(*Host)) {
 	if target == nil {
 		return
 	}
-	crosses := target.Site != from.Site && (w.Firewall == BetweenSites || w.Firewall == TowardsA && target.Site == w.sites[0])
+	crosses := target.Site != from.Site && (w.Firewall == BetweenSites || (w.Firewall == TowardsA && target.Site == w.sites[0]))
 	if w.Firewall == AtRouters || crosses || !w.routed(from, target) || !w.forwards(from.router, target.router) {
 		return
 	}
@@ -262,7 +262,7 @@ func (w *World) SendService(from *Host, source netip.Addr, packet pathprobe.Serv
 	drops := func() bool { return w.rand.Float64() < w.Loss }
 	lost := drops()
 	lost = lost || drops() // the answer
-	if lost || packet.Port == 0 && w.NoICMP || from.linkSilent() || w.serviceProbesDropped {
+	if lost || (packet.Port == 0 && w.NoICMP) || from.linkSilent() || w.serviceProbesDropped {
 		return
 	}
 	if kind, answered := w.answerService(from, source, packet); answered && packet.Kind == pathprobe.Request {
@@ -283,7 +283,7 @@ func (w *World) answerService(from *Host, source netip.Addr, packet pathprobe.Se
 		return pathprobe.Accept, true
 	}
 	target := vip.probeArrival(from, packet.ClientPort)
-	if target == nil || !target.BlackHoles.arrives(packet.Port) || target.BlackHoles.has(RouterDropsServiceProbes) && packet.Port != 0 {
+	if target == nil || !target.BlackHoles.arrives(packet.Port) || (target.BlackHoles.has(RouterDropsServiceProbes) && packet.Port != 0) {
 		return 0, false
 	}
 	vip.captures[target.index].note(packet.Port, clientwatch.Probes)
@@ -324,7 +324,7 @@ func (v *VIP) probeArrival(from *Host, port uint16) *Host {
 }
 
 func (w *World) transmit(from, to *Host, deliver func(*Host)) {
-	dropped := to != from && (w.Firewall == AtHosts || w.Firewall == AtB1 && to.Name == "b1")
+	dropped := to != from && (w.Firewall == AtHosts || (w.Firewall == AtB1 && to.Name == "b1"))
 	if dropped || w.rand.Float64() < w.Loss {
 		return
 	}

@@ -57,7 +57,7 @@ func newVIP(w *World, c *clock, service string, prefix netip.Prefix) *VIP {
 
 // Announce gives a host's speaker a route.
 func (v *VIP) Announce(h *Host, attrs announce.Attrs) {
-	if old := v.offered[h.Name]; h.SpeakerHangs || old != nil && old.Equal(attrs) {
+	if old := v.offered[h.Name]; h.SpeakerHangs || (old != nil && old.Equal(attrs)) {
 		return
 	}
 	v.offered[h.Name] = &attrs
@@ -151,7 +151,7 @@ func (v *VIP) compare(router string, a, b Route) int {
 	w := v.w
 	preference := func(r Route) int {
 		local := w.Policy == Redistribution && w.isHost(r.via) // ranks count only within a site
-		if local || w.Policy == PreferSiteA && !r.drained() && w.Host(r.Origin).Site == w.sites[0] {
+		if local || (w.Policy == PreferSiteA && !r.drained() && w.Host(r.Origin).Site == w.sites[0]) {
 			return 1
 		}
 		return 0
@@ -195,7 +195,7 @@ func (v *VIP) passesOn(l link, r Route) bool {
 	case r.via == l.to:
 		return false
 	case w.isHost(l.to):
-		return w.Policy == HostOSPF || w.Reflect && (w.Policy != Redistribution || w.isHost(r.via))
+		return w.Policy == HostOSPF || (w.Reflect && (w.Policy != Redistribution || w.isHost(r.via)))
 	default:
 		return l.from != wanRouter || w.Host(r.Origin).Site != l.to // a loop
 	}
@@ -208,7 +208,7 @@ func (v *VIP) advertise(l link, intervalOver bool) {
 	if update == v.sent[l] || w.holdsUpdates(l) {
 		return
 	}
-	slow := w.Policy == SlowWAN && l.to == wanRouter || w.Policy == SlowReflection && w.isHost(l.to)
+	slow := (w.Policy == SlowWAN && l.to == wanRouter) || (w.Policy == SlowReflection && w.isHost(l.to))
 	if slow && update.Origin != "" && !intervalOver {
 		v.holdUpdate(l)
 		return

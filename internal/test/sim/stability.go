@@ -71,7 +71,7 @@ func (c *client) releaseIfFailed() {
 	case s.home == nil:
 	case c.couldStayAt(s.home):
 		// The withdrawal for a fault that is over may still be on its way.
-		s.interrupted = s.interrupted || c.vip.Offers(s.home) && c.vip.pending > 0 && c.vip.forward(c.branch, c.flow) == nil
+		s.interrupted = s.interrupted || (c.vip.Offers(s.home) && c.vip.pending > 0 && c.vip.forward(c.branch, c.flow) == nil)
 		return
 	case c.outlastsOutage():
 		s.interrupted = true
@@ -154,7 +154,7 @@ func (c *client) rejoins() bool {
 	repaired := w.Now().Sub(w.lastRepair) < commandWindow+w.convergenceTime() && !w.lastFault.After(w.lastRepair)
 	away := c.vip.conf.perSite && c.stability.home.router != c.branch
 	return slices.ContainsFunc(c.successors(), func(h *Host) bool {
-		return repaired && c.vip.history[h.index].hadClients || away && h.router == c.branch
+		return (repaired && c.vip.history[h.index].hadClients) || (away && h.router == c.branch)
 	})
 }
 
@@ -168,7 +168,7 @@ func (c *client) failsBack() bool {
 		due := conf.failback.Mode == services.FailbackAuto && w.Now().Sub(history.unfitAt) >= conf.failback.Delay-time.Second
 		_, commanded := w.overrides[overrideKey{"failback", "cluster"}]
 		pinned := w.overrides[overrideKey{"pin", "service:" + c.vip.Service}].arg == h.Name
-		return pinned && !history.faulty || preferred && (due || commanded)
+		return (pinned && !history.faulty) || (preferred && (due || commanded))
 	})
 }
 

@@ -79,7 +79,7 @@ func backupChoices(first *Host, able []*Host) []uint64 {
 // of the takeover order stays obliged to its clients until they reach another.
 func (v *VIP) mayAnnounce(h *Host) bool {
 	inOrder, configured := h.inOrder[v.Service]
-	obliged := inOrder || configured && slices.ContainsFunc(v.clients, func(c *client) bool { return c.availability.lastServer == h })
+	obliged := inOrder || (configured && slices.ContainsFunc(v.clients, func(c *client) bool { return c.availability.lastServer == h }))
 	return obliged && v.w.canServe(h, v.Service) && v.w.HasQuorum(h)
 }
 

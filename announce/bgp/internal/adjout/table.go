@@ -117,7 +117,7 @@ func (rib *Table) set(p netip.Prefix, r Route) {
 // InFlight reports that the state of p awaits a TCP acknowledgement or any message, which name no prefix.
 func (rib *Table) InFlight(p netip.Prefix) bool {
 	sent := rib.Routes[p]
-	return sent.State == Withdrawn || sent.State == Sent && sent.End > rib.Acked
+	return sent.State == Withdrawn || (sent.State == Sent && sent.End > rib.Acked)
 }
 
 // SameAttrs compares the attributes that go on the wire. Both arguments must be normalised.

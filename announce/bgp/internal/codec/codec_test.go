@@ -83,13 +83,13 @@ func FuzzOpen(f *testing.F) {
 	f.Add([]byte{4, 0, 1, 0, 9, 1, 2, 3, 4, 255, 255, 0, 5, 2, 0, 2, 2, 0}) // RFC 9072
 	f.Fuzz(func(t *testing.T, body []byte) {
 		o, note := ParseOpen(body)
-		if note != nil || !o.V4 && !o.V6 { // which the speaker refuses
+		if note != nil || (!o.V4 && !o.V6) { // which the speaker refuses
 			return
 		}
 		again, note := ParseOpen(o.Pack()[HeaderLen:])
 		again.multiprotocolListed = false
 		o.multiprotocolListed = false
-		if note != nil || !o.FourOctet && o.ASN > 65535 || again.V6 != o.V6 || again.V4 != o.V4 || again.ASN != o.ASN ||
+		if note != nil || (!o.FourOctet && o.ASN > 65535) || again.V6 != o.V6 || again.V4 != o.V4 || again.ASN != o.ASN ||
 			again.Extended != o.Extended {
 			t.Errorf("%+v became %+v, %v", o, again, note)
 		}

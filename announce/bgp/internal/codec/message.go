@@ -157,8 +157,8 @@ func (o *OpenMessage) capabilities(b []byte) bool {
 		case b[0] == capMultiprotocol && len(v) == 4:
 			o.multiprotocolListed = true
 			family := binary.BigEndian.Uint16(v)
-			o.V4 = o.V4 || family == AFIIPv4 && v[3] == SAFIUnicast
-			o.V6 = o.V6 || family == AFIIPv6 && v[3] == SAFIUnicast
+			o.V4 = o.V4 || (family == AFIIPv4 && v[3] == SAFIUnicast)
+			o.V6 = o.V6 || (family == AFIIPv6 && v[3] == SAFIUnicast)
 		case b[0] == capExtended && len(v)%6 == 0:
 			for t := range slices.Chunk(v, 6) {
 				o.Extended = o.Extended || [6]byte(t) == [6]byte{0, AFIIPv4, 0, SAFIUnicast, 0, AFIIPv6}

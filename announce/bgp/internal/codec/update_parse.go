@@ -160,7 +160,7 @@ func (r *UpdateParser) prefixes(b []byte, v4, announced bool) bool {
 
 // attribute reads the first attribute and returns the others.
 func (r *UpdateParser) attribute(b []byte) (rest []byte, note *Notification) {
-	if len(b) < 3 || b[0]&FlagExtLength != 0 && len(b) < 4 {
+	if len(b) < 3 || (b[0]&FlagExtLength != 0 && len(b) < 4) {
 		r.bad("attributes overrun their length")
 		return nil, nil
 	}
@@ -209,7 +209,7 @@ func (r *UpdateParser) multiprotocol(reach bool, v []byte) bool {
 		}
 		v = v[2+int(v[0]):]
 	}
-	return kind != SAFIUnicast || family != AFIIPv4 && family != AFIIPv6 || r.prefixes(v, family == AFIIPv4, reach)
+	return kind != SAFIUnicast || (family != AFIIPv4 && family != AFIIPv6) || r.prefixes(v, family == AFIIPv4, reach)
 }
 
 // rightFlags reports whether the flags are valid for the attribute type.
@@ -277,7 +277,7 @@ func (r *UpdateParser) value(kind, flags byte, v []byte) {
 func asPath(v []byte, fourOctet, ibgp bool) (path []uint32, ok bool) {
 	const confedSequence, confedSet = 3, 4
 	known := func(kind byte) bool {
-		return kind == ASSet || kind == ASSequence || ibgp && (kind == confedSequence || kind == confedSet)
+		return kind == ASSet || kind == ASSequence || (ibgp && (kind == confedSequence || kind == confedSet))
 	}
 	size := 2
 	if fourOctet {

@@ -170,7 +170,7 @@ func (a *View) Evidence(p netip.Prefix, now time.Time) Evidence {
 		Selected: best.own, Unrouted: !best.present && a.instance.locRIB.covers(p, now),
 	}
 	if !after.present {
-		e.Missing = reported || a.postPolicy && a.instance.postPolicy.covers(p, now)
+		e.Missing = reported || (a.postPolicy && a.instance.postPolicy.covers(p, now))
 		e.WithdrawnAt = after.at
 	}
 	return e

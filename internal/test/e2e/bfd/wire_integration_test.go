@@ -139,7 +139,7 @@ func (w *wire) of(p path, since time.Time) []packet {
 	defer w.mu.Unlock()
 	var all []packet
 	for _, k := range w.all {
-		if k.at.After(since) && (k.src == far && k.dst == near || k.src == near && k.dst == far) {
+		if k.at.After(since) && ((k.src == far && k.dst == near) || (k.src == near && k.dst == far)) {
 			all = append(all, k)
 		}
 	}

@@ -176,7 +176,7 @@ func (p *pair) steady(s control.Status) bool {
 	}
 	slices.Sort(active)
 	// A SYN proxy's answers do not verify the ports.
-	verified := web.Verified == control.ServiceVerified || p.synProxy != nil && web.Verified == control.RouteVerified
+	verified := web.Verified == control.ServiceVerified || (p.synProxy != nil && web.Verified == control.RouteVerified)
 	redundant := strings.Join(active, "+") == p.initialNodes() && len(active)+web.Standbys == 2
 	unstable := slices.ContainsFunc(s.Neighbours, func(n control.Neighbour) bool { return !n.Failing.IsZero() })
 	return verified && redundant && !unstable && len(s.Alarms) == 0

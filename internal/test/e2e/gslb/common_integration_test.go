@@ -134,7 +134,7 @@ func (n *network) checkReady() error {
 		}
 		otherSite := map[string][]string{"beijing": {"front-sh", "ns2"}, "shanghai": {"front-bj", "ns1"}}[status.Site]
 		for _, s := range status.Services {
-			if status.State != "running" || s.Fitness != services.Ready && !slices.Contains(otherSite, s.Name) {
+			if status.State != "running" || (s.Fitness != services.Ready && !slices.Contains(otherSite, s.Name)) {
 				return fmt.Errorf("%s is %s, and %s for %s", node, status.State, s.Fitness, s.Name)
 			}
 		}

@@ -152,7 +152,7 @@ func (p *pair) waitFinding(on, about *lab.Node, severity control.FindingSeverity
 			return f.Node == about.Name && f.Severity == severity && f.Code == code
 		})
 	})
-	if !ok || severity == control.SeverityProblem && last.OK {
+	if !ok || (severity == control.SeverityProblem && last.OK) {
 		p.t.Fatalf("want a %s %s about %s, got %+v", severity, code, about.Name, last)
 	}
 	p.t.Logf("%+v", found)

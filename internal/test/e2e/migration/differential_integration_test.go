@@ -94,7 +94,7 @@ func (p *pair) wantFromRhid(all []event, checks []string, want [][]string, anyOf
 	rhid := program{func(n *lab.Node) *lab.Proc { return n.StartRhid(configFile, "--node", n.Name) }, p.routedTo}
 	p.replay(all, checks, rhid, func(step int, serving func() []string) {
 		agrees := func(got []string) bool {
-			return slices.Equal(got, want[step]) || anyOf(step) && len(got) == 1 && slices.Contains(want[step], got[0])
+			return slices.Equal(got, want[step]) || (anyOf(step) && len(got) == 1 && slices.Contains(want[step], got[0]))
 		}
 		lab.Poll(patience, func() bool { return agrees(serving()) })
 		got := stable(4*time.Second, serving)

@@ -95,7 +95,7 @@ func outageDuring(l *lab.Lab, client, from, host string, change func()) (longest
 			before := c.Result()
 			l.WaitFor("answers from "+host, ospfUp, func() bool {
 				now := c.Result()
-				return now.Who[host] > before.Who[host]+5 || host == "" && now.OK > before.OK
+				return now.Who[host] > before.Who[host]+5 || (host == "" && now.OK > before.OK)
 			})
 		}
 	}

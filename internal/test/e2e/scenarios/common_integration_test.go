@@ -212,7 +212,7 @@ func (s spread) percentile(p int) time.Duration { return s[(len(s)*p+99)/100-1] 
 
 // earliest and latest ignore the zero time.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

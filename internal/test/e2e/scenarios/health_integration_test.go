@@ -60,7 +60,7 @@ func startHealth(t *testing.T) *healthLab {
 	t.Helper()
 	used := []string{"lb1", "tor-frr", "srv1", "srv2", "sw"}
 	return &healthLab{watches: map[string]*lab.FIBWatch{}, siteLab: startSite(t, lab.Options{Skip: func(node, line string) bool {
-		return !slices.Contains(used, node) || node == "lb1" && !strings.HasPrefix(line, "ip ") && !strings.HasPrefix(line, "install ")
+		return !slices.Contains(used, node) || (node == "lb1" && !strings.HasPrefix(line, "ip ") && !strings.HasPrefix(line, "install "))
 	}})}
 }
 

@@ -125,7 +125,7 @@ func startIso(t *testing.T) *iso {
 	t.Helper()
 	used := []string{"lb1", "tor-frr", "srv1", "srv2", "sw"}
 	s := &iso{siteLab: startSite(t, lab.Options{Skip: func(node, line string) bool {
-		return !slices.Contains(used, node) || node == "lb1" && !strings.HasPrefix(line, "ip ") && !strings.HasPrefix(line, "install ")
+		return !slices.Contains(used, node) || (node == "lb1" && !strings.HasPrefix(line, "ip ") && !strings.HasPrefix(line, "install "))
 	}})}
 	s.lb.Must("ip", "route", "add", "10.9.2.0/24", "via", "10.9.1.1")
 	s.lb.Must("ip", "route", "add", "10.9.3.0/24", "via", "10.9.1.2")

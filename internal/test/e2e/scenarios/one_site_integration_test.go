@@ -66,8 +66,8 @@ func startBGPSite(t *testing.T) *siteLab {
 	t.Helper()
 	idle := []string{"core-frr", "core-bird", "branch", "client"}
 	return startSite(t, lab.Options{Skip: func(node, line string) bool {
-		return slices.Contains(idle, node) || node == "lb1" && !strings.HasPrefix(line, "ip ") &&
-			!strings.HasPrefix(line, "haproxy ") && !strings.HasPrefix(line, "install ")
+		return slices.Contains(idle, node) || (node == "lb1" && !strings.HasPrefix(line, "ip ") &&
+			!strings.HasPrefix(line, "haproxy ") && !strings.HasPrefix(line, "install "))
 	}})
 }
 

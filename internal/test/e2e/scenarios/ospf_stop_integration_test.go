@@ -200,7 +200,7 @@ func (s *ospfStop) lost() (wrong []string) {
 			switch {
 			case a.Error == "" && a.Took < ospfLost:
 			case slices.ContainsFunc(turns, func(e lab.FIBEvent) bool {
-				return a.ResetByMove(e.At) || a.Start.After(e.At.Add(-ospfObserverLag-a.Took)) && a.Start.Before(e.At)
+				return a.ResetByMove(e.At) || (a.Start.After(e.At.Add(-ospfObserverLag-a.Took)) && a.Start.Before(e.At))
 			}):
 				between++
 			default:

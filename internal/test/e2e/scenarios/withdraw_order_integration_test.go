@@ -230,7 +230,7 @@ func (s *withdrawOrderLab) refusals(r *withdrawRun, vip string, o withdrawSequen
 	var out []string
 	for _, e := range s.wire.Events(func(e lab.Event) bool { return e.Iface != "eth5" && e.Iface != "lo" && e.At.Before(o.gone) }) {
 		to := netip.MustParseAddrPort(bankAddr(vip))
-		reset := e.Kind == lab.TCPReset && (e.Src == to && !over[e.Dst] || e.Dst == to && !over[e.Src])
+		reset := e.Kind == lab.TCPReset && ((e.Src == to && !over[e.Dst]) || (e.Dst == to && !over[e.Src]))
 		if reset || e.Kind == lab.Unreachable {
 			out = append(out, fmt.Sprintf("%s %v before the address went, at %s (sent %v, %v to %v)",
 				e.Kind, o.gone.Sub(e.At), e.Iface, e.Sent, e.Src, e.Dst))
@@ -245,7 +245,7 @@ func (s *withdrawOrderLab) refusals(r *withdrawRun, vip string, o withdrawSequen
 func (r *withdrawRun) clients(vip string, o withdrawSequence) []string {
 	var out []string
 	for _, brk := range r.streams[vip].Breaks() {
-		if brk.At.Before(o.first) || brk.At.Before(o.gone) && brk.Kind == lab.ConnReset {
+		if brk.At.Before(o.first) || (brk.At.Before(o.gone) && brk.Kind == lab.ConnReset) {
 			out = append(out, fmt.Sprintf("a stream broke (%s) %v after the withdraw left", brk.Kind, brk.At.Sub(o.first)))
 		}
 	}

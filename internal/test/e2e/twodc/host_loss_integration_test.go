@@ -82,7 +82,7 @@ func (d *dc) die(times int, kinds ...death) {
 		for i := range times {
 			for j, v := range victims() {
 				// Every second run suffices where only the routers' own time is measured.
-				if i%2 == 0 || j == 0 && !k.power || times > 10 {
+				if i%2 == 0 || (j == 0 && !k.power) || times > 10 {
 					d.dies(k, v, got[v.core])
 				}
 			}

@@ -26,7 +26,7 @@ func testStop(d *dc) {
 	// Match only this session: a parallel connection may be refused.
 	notified := func(e lab.Event) bool {
 		ofSession := func(u lab.Event) bool {
-			return u.Kind == lab.BGPUpdate && (u.Src == e.Src && u.Dst == e.Dst || u.Src == e.Dst && u.Dst == e.Src)
+			return u.Kind == lab.BGPUpdate && ((u.Src == e.Src && u.Dst == e.Dst) || (u.Src == e.Dst && u.Dst == e.Src))
 		}
 		return e.Kind == lab.BGPNotification && len(wire.Events(ofSession)) > 0
 	}

@@ -261,7 +261,7 @@ func (w *harness) overridden(unit string) (of map[string]string, frozen bool) {
 				return nil, true
 			case o.Kind == "pin" && name == s && o.Arg == n:
 				of[n] = "pinned"
-			case o.Kind == "drain" && (what == "node" && name == n || what == "site" && name == w.shape.site(n) || name == s+"@"+n):
+			case o.Kind == "drain" && ((what == "node" && name == n) || (what == "site" && name == w.shape.site(n)) || name == s+"@"+n):
 				of[n] = "drained"
 			}
 		}
@@ -276,7 +276,7 @@ func (w *harness) expected(unit string, fit []string, overridden map[string]stri
 	if w.shape.Failback != "auto" && len(fit) > k { // the first to announce keeps the service
 		return nil, false
 	}
-	if w.shape.Damped || w.shape.Capacity > 0 && len(w.shape.units()) > 1 { // it depends on past failures, or on the other services
+	if w.shape.Damped || (w.shape.Capacity > 0 && len(w.shape.units()) > 1) { // it depends on past failures, or on the other services
 		return nil, false
 	}
 	linked := filter(fit, func(n string) bool { return !w.nodes[n].Failed[uplink] || overridden[n] == "pinned" })

@@ -114,7 +114,7 @@ func (w *harness) dnsFault() string {
 			}
 		})
 		for site := range w.dnsShares(table, name) {
-			if site == "" || len(able) > 0 && !able[site] {
+			if site == "" || (len(able) > 0 && !able[site]) {
 				return fmt.Sprintf("%s resolves to site %q, although only %v can serve: %+v", name, site, slices.Collect(maps.Keys(able)), table)
 			}
 		}

@@ -237,7 +237,7 @@ func (d *driver) TopologyChanged() {
 
 func (d *driver) HasVIP(h *sim.Host, vip *sim.VIP) bool {
 	kernel := d.nodes[h.Name].kernel
-	return d.staticVIPs || kernel != nil && kernel.addresses.has(vip.Prefix)
+	return d.staticVIPs || (kernel != nil && kernel.addresses.has(vip.Prefix))
 }
 
 // logger writes a daemon's service events and warnings into the trace.

@@ -575,7 +575,7 @@ func TestStopWaitsForADrainedSuccessor(t *testing.T) {
 func TestNodeWithoutRouteIsNotReportedActive(t *testing.T) {
 	shape := Shape{Nodes: 3, Sites: 1, Services: 2, Announcers: 1, PerSite: true, Failback: "never", Far: true}
 	both := filter(steps(shape), func(x step) bool {
-		return x.kind == "reload" && x.of == "s1" || x.kind == "export" && x.of == "n1" && x.ends == ""
+		return (x.kind == "reload" && x.of == "s1") || (x.kind == "export" && x.of == "n1" && x.ends == "")
 	})
 	slices.SortFunc(both, func(a, b step) int { return -strings.Compare(a.kind, b.kind) })
 	broken, trace := run(t, shape, 42817, both, []time.Duration{300 * time.Millisecond, 6 * time.Second})

@@ -232,7 +232,7 @@ func TestLinkDown(t *testing.T) {
 			play(t, shape, func(s *stage) {
 				s.failCheck("uplink", true, "n0")
 				s.after(detection, "s0", want)
-				if !s.alarmed("n0", control.AlarmLinkDown) || want == "n1" && s.reasonCode("n0", "s0") != services.CodeLinkDown {
+				if !s.alarmed("n0", control.AlarmLinkDown) || (want == "n1" && s.reasonCode("n0", "s0") != services.CodeLinkDown) {
 					t.Errorf("n0 says %s, and alarms are %+v", s.reasonCode("n0", "s0"), s.status("n0").Alarms)
 				}
 				s.failCheck("uplink", false, "n0")

@@ -122,8 +122,8 @@ func pairs() []pair {
 		all := filter(steps(s), func(x step) bool { return !x.brief && (s.Nodes > 2 || x.kind != "partition" || x.of == "n0") })
 		for _, a := range all {
 			for _, b := range all {
-				undoes := b.ends == "all" || strings.Contains(b.ends, a.kind) && (a.of == b.of || a.kind == "partition")
-				if a.ends != "" || b.ends != "" && !undoes {
+				undoes := b.ends == "all" || (strings.Contains(b.ends, a.kind) && (a.of == b.of || a.kind == "partition"))
+				if a.ends != "" || (b.ends != "" && !undoes) {
 					continue
 				}
 				for _, pause := range []time.Duration{300 * time.Millisecond, 7 * time.Second} { // during the reaction to the first step, and after it
