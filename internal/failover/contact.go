@@ -84,7 +84,7 @@ func (s *service) updateContact() {
 }
 
 func (s *service) updateListening(disconnected bool) {
-	routeGone := disconnected && (s.evidence.RouteIsLost() || s.evidence.ServedElsewhere()) // Script: session-returns-in-partition.
+	routeGone := disconnected && (s.evidence.RouteIsLost() || s.evidence.LeadsToAnotherHost()) // Script: session-returns-in-partition.
 	routeMayRemain := s.isActive() && !routeGone
 	c := &s.contact
 	mayBeReplaced := c.catchingUp() && !routeMayRemain && !s.evidence.DrawsTraffic() && s.awaitsNews()
@@ -119,7 +119,7 @@ func (s *service) trackLink(disconnected bool) {
 	c := &s.contact
 	c.linkWasDown = c.linkWasDown || (c.lost && s.evidence.LinkDown())
 	c.wasAway = c.wasAway || c.linkWasDown || disconnected || c.stalled
-	c.keepsRoute = c.linkWasDown && !disconnected && (c.lost || (s.view.Within(c.regainedAt, timing.Listen) && !s.evidence.ServedElsewhere()))
+	c.keepsRoute = c.linkWasDown && !disconnected && (c.lost || (s.view.Within(c.regainedAt, timing.Listen) && !s.evidence.LeadsToAnotherHost()))
 }
 
 // holdDownAfterMissedTakeover keeps a standby from preempting the node that took over in its absence. Script: standby-misses-takeover.
@@ -186,7 +186,7 @@ func (s *service) defersToUnheardNode() bool {
 	if s.act.Announcing() {
 		return s.view.Model.Conf.AnnouncersN() == 1 && s.view.Elapsed(s.takeover.replacedSince, timing.LSAInterval)
 	}
-	return !s.takeover.replacedSince.IsZero() || (s.view.HasUnheardCandidate() && s.attempts.SteppedDown() && s.evidence.ServedElsewhere())
+	return !s.takeover.replacedSince.IsZero() || (s.view.HasUnheardCandidate() && s.attempts.SteppedDown() && s.evidence.LeadsToAnotherHost())
 }
 
 // leavesToUnheardNode reports that this node is no last resort, because a candidate that it cannot hear
@@ -218,10 +218,10 @@ func (s *service) awaitsNews() bool {
 	switch {
 	case c.lost: // Script: silent-standby-is-no-target.
 		return unheard || s.evidence.LinkDown()
-	case s.evidence.ServedByLivePeers():
-	case unheard && s.evidence.WorksElsewhere():
+	case s.evidence.LeadsToHeardAnnouncer():
+	case unheard && s.evidence.ReachesWorkingHost():
 		return true
-	case unheard && s.evidence.ServedElsewhere():
+	case unheard && s.evidence.LeadsToAnotherHost():
 		wait = max(wait, s.view.Node.Config().Cluster.WitnessHold)
 	case c.wasActive: // so it comes before a standby that has lost the same router
 		wait = wait / 2
@@ -236,7 +236,7 @@ func (s *service) awaitsSilentPeer(peer *cluster.NodeView, clock *timing.Clock) 
 	if clock.Within(peer.Since, s.view.Node.Config().Cluster.WitnessHold) {
 		return true
 	}
-	return !s.view.Remote && (s.evidence.SaysAble(peer.Name) || (s.view.Node.IsRemote(peer.Name) && s.evidence.WorksElsewhere()))
+	return !s.view.Remote && (s.evidence.SaysAble(peer.Name) || (s.view.Node.IsRemote(peer.Name) && s.evidence.ReachesWorkingHost()))
 }
 
 // withholdLastResort keeps a node from announcing while it listens, or would hide the route of a better node.
@@ -263,7 +263,7 @@ func (s *service) mayBeServedUnheard(network *evidence.Network) bool {
 	if s.view.Remote || !s.view.HasUnheardNode() || len(s.view.Exporters()) > 0 {
 		return false
 	}
-	return network.OwnLinkDown() || (s.contact.listens && network.RouterSilent()) || s.evidence.ServedElsewhere()
+	return network.OwnLinkDown() || (s.contact.listens && network.RouterSilent()) || s.evidence.LeadsToAnotherHost()
 }
 
 // sharesRouterLoss reports that no live candidate has a router, so that the loss says nothing about this node.

@@ -30,7 +30,7 @@ func (s *Service) ForHandover(own *Own, d *services.Decision, backUp bool, expor
 		v := elected.describe(vip)
 		// A backup that leaves for a drained one would be asked to replace it, although it has failed to.
 		if own.Handover.IsBackup() && mayReplace(d.Candidate(s.view.Node.Self())) && s.reachesLeavingBackup(d, vip) {
-			v.ServedElsewhere = false
+			v.AtHealthyPeers = false
 		}
 		e.VIPs = append(e.VIPs, v)
 	}
@@ -74,7 +74,7 @@ func (s successors) describe(vip netip.Prefix) handover.VIP {
 	unprobed := slices.ContainsFunc(s.nodes, func(peer *cluster.NodeView) bool { return !s.canProbe(peer, vip) })
 	v := handover.VIP{
 		Prefix: vip, Answered: len(path.Nodes) > 0 || path.responds(), ReachesSelf: path.leadsTo(self, self),
-		Lost: path.lost(), ServedElsewhere: s.servedElsewhere(vip), Verifiable: (path.everAnswered && !unprobed) || path.knownPorts != 0,
+		Lost: path.lost(), AtHealthyPeers: s.leadsToHealthyPeers(vip), Verifiable: (path.everAnswered && !unprobed) || path.knownPorts != 0,
 	}
 	v.AwaitsClients = len(path.Nodes) > 0 && s.view.Within(path.lostAt, timing.LossConfirm)
 	for peer := range s.view.Node.LivePeers {

@@ -69,7 +69,7 @@ func TestLossForABackup(t *testing.T) {
 func TestVIPDuringAHandover(t *testing.T) {
 	type vip = handover.VIP
 	local := steady("a2")
-	proven := vip{Verifiable: true, Answered: true, ServedElsewhere: true}
+	proven := vip{Verifiable: true, Answered: true, AtHealthyPeers: true}
 	unproven := vip{Verifiable: true, Answered: true}
 	routed := inTurn(elected("b1"), reflected("b1", 0))
 	leaving := inTurn(announces("a2", backup, stopping), reach("a2"))
@@ -80,7 +80,7 @@ func TestVIPDuringAHandover(t *testing.T) {
 			t.Errorf("the VIP is %s", v.Prefix)
 		}
 		return vip{
-			Verifiable: v.Verifiable, Answered: v.Answered, ReachesSelf: v.ReachesSelf, Lost: v.Lost, ServedElsewhere: v.ServedElsewhere,
+			Verifiable: v.Verifiable, Answered: v.Answered, ReachesSelf: v.ReachesSelf, Lost: v.Lost, AtHealthyPeers: v.AtHealthyPeers,
 			LostAt: v.LostAt, AwaitsClients: v.AwaitsClients,
 		}
 	},
@@ -93,13 +93,13 @@ func TestVIPDuringAHandover(t *testing.T) {
 		when("this node is reached", vip{Verifiable: true, Answered: true, ReachesSelf: true}, local, reach("a1")),
 		when("service probes come back", vip{Verifiable: true, ReachesSelf: true}, local, says("a2", serving), returned),
 		when("lost", vip{Verifiable: true, Lost: true}, local, reflected("a2", 0), blip),
-		when("… but clients are served", vip{Verifiable: true, Lost: true, ServedElsewhere: true}, local, says("a2", serving), blip),
+		when("… but clients are served", vip{Verifiable: true, Lost: true, AtHealthyPeers: true}, local, says("a2", serving), blip),
 		when("the successor answers no probes", vip{Answered: true, ReachesSelf: true}, elected("a2"), mute("a2"), reach("a1")),
 		when("only service probes pass", proven, elected("a2"), connect()),
 		when("… to an unhealthy node", unproven, elected("a2", unhealthy), connect()),
 		when("… to an unknown host", unproven, connect()),
-		when("only the routers can tell", vip{ServedElsewhere: true}, routed),
-		when("… as probes never crossed sites", vip{Lost: true, ServedElsewhere: true}, routed, reach("a1"), blip),
+		when("only the routers can tell", vip{AtHealthyPeers: true}, routed),
+		when("… as probes never crossed sites", vip{Lost: true, AtHealthyPeers: true}, routed, reach("a1"), blip),
 		when("… but service probes come back", vip{ReachesSelf: true}, routed, returned),
 		when("… and have no route", vip{}, routed, withdrawn),
 		when("… and use an unhealthy node's", vip{}, routed, says("b1", unhealthy)),

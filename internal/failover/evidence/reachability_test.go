@@ -286,8 +286,8 @@ func TestExportOfAPeerIsReportedOnce(t *testing.T) {
 	)
 }
 
-func TestServedElsewhere(t *testing.T) {
-	check(t, (*world).ServedElsewhere,
+func TestLeadsToAnotherHost(t *testing.T) {
+	check(t, (*world).LeadsToAnotherHost,
 		when("this node answers", false, reach("a1")),
 		when("another does", true, reach("a2")),
 		when("only a router can tell", true, blip, reflected("a2", 0)),
@@ -295,8 +295,8 @@ func TestServedElsewhere(t *testing.T) {
 	)
 }
 
-func TestServedByLivePeers(t *testing.T) {
-	check(t, (*world).ServedByLivePeers,
+func TestLeadsToHeardAnnouncer(t *testing.T) {
+	check(t, (*world).LeadsToHeardAnnouncer,
 		when("an announcer is reached", true, steady("a2")),
 		when("… and is unheard", false, steady("a2"), dies("a2")),
 		when("no path probe is answered", true, announces("a2"), blip),

@@ -229,15 +229,15 @@ func (s *Service) PeerRoute(node string) PeerRoute {
 // RoutedToPeer reports that a router advertises another node's route for some VIP.
 func (s *Service) RoutedToPeer() bool { return s.anyReceived(s.net.fromPeer) }
 
-// ServedElsewhere reports that another host answers the probes, or that a router advertises a peer's route and no probe contradicts it.
-func (s *Service) ServedElsewhere() bool {
+// LeadsToAnotherHost reports that another host answers the probes, or that a router advertises a peer's route and no probe contradicts it.
+func (s *Service) LeadsToAnotherHost() bool {
 	answered := s.anyPath(func(p *vipPath) bool { return p.responds() || containsOther(p.Nodes, s.view.Node.Self()) })
 	return answered || (s.RoutedToPeer() && !s.RouteIsLost())
 }
 
-// WorksElsewhere reports that the probes reach an unheard node that says it is able, or a host that answers on every port. One that keeps
+// ReachesWorkingHost reports that the probes reach an unheard node that says it is able, or a host that answers on every port. One that keeps
 // its route after a failure would do the latter too, and a SYN proxy answers no echo request. Script: gossip-lost-between-sites.
-func (s *Service) WorksElsewhere() bool {
+func (s *Service) ReachesWorkingHost() bool {
 	mayKeep := s.view.Model.Conf.KeepsRoute() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
 	return !s.anyPath(func(p *vipPath) bool {
 		answers := !mayKeep && p.knowsAllPorts() && p.works() && p.Service.Lost == 0
@@ -245,9 +245,9 @@ func (s *Service) WorksElsewhere() bool {
 	})
 }
 
-// ServedByLivePeers reports that the probes of every VIP arrive at peers that this node hears. Where path probes are
+// LeadsToHeardAnnouncer reports that the probes of every VIP arrive at peers that this node hears. Where path probes are
 // not answered, it is enough that such a peer is active. Script: boot-beside-dead-peer.
-func (s *Service) ServedByLivePeers() bool {
+func (s *Service) LeadsToHeardAnnouncer() bool {
 	announces := func(node string) bool { return slices.Contains(s.view.Announcers(), s.view.Node.Peer(node)) }
 	return !s.anyPath(func(p *vipPath) bool {
 		if len(p.Nodes) == 0 {
@@ -447,9 +447,9 @@ func (s *sources) hasSeveralAnnouncers() bool {
 	return s.view.Model.Conf.Scope == "site" || s.view.Model.Conf.AnnouncersN() != 1
 }
 
-// servedElsewhere reports that a VIP's traffic goes to healthy peers. An answered probe decides, but a failed node answers
+// leadsToHealthyPeers reports that a VIP's traffic goes to healthy peers. An answered probe decides, but a failed node answers
 // probes too. Script: failed-peer-is-no-proof. The routers' best path counts only for a peer that probes cannot reach.
-func (s *sources) servedElsewhere(vip netip.Prefix) bool {
+func (s *sources) leadsToHealthyPeers(vip netip.Prefix) bool {
 	unfit := func(node string) bool {
 		state := s.view.PeerState(node)
 		return !state.Announcing || state.Fitness < services.Stuck

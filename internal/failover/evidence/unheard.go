@@ -43,5 +43,5 @@ func (s *Service) TakenOverUnheard() bool {
 		peer := s.view.Node.Peer(node)
 		return peer == nil || peer.Liveness == cluster.Alive || (s.isSilentAnnouncer(peer) && !s.peer(node).superseded)
 	}
-	return s.WorksElsewhere() && !s.anyPath(func(p *vipPath) bool { return len(p.Nodes) == 0 || slices.ContainsFunc(p.Nodes, known) })
+	return s.ReachesWorkingHost() && !s.anyPath(func(p *vipPath) bool { return len(p.Nodes) == 0 || slices.ContainsFunc(p.Nodes, known) })
 }

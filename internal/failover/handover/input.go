@@ -99,14 +99,14 @@ type Replacement struct {
 
 // VIP is the evidence about one VIP.
 type VIP struct {
-	Prefix          netip.Prefix
-	Verifiable      bool     // probes would be answered if they went to the successors
-	Answered        bool     // this node's probes reach some node
-	ReachesSelf     bool     // they reach this node
-	Lost            bool     // they are lost
-	AwaitsClients   bool     // a port has only just been lost, at a node that is about to ask its clients
-	ServedElsewhere bool     // its traffic goes to healthy peers
-	LostAt          []string // peers that have no sign of any route to it
+	Prefix         netip.Prefix
+	Verifiable     bool     // probes would be answered if they went to the successors
+	Answered       bool     // this node's probes reach some node
+	ReachesSelf    bool     // they reach this node
+	Lost           bool     // they are lost
+	AwaitsClients  bool     // a port has only just been lost, at a node that is about to ask its clients
+	AtHealthyPeers bool     // its traffic goes to healthy peers
+	LostAt         []string // peers that have no sign of any route to it
 }
 
 // Successors is the evidence about the elected peers that have exported their routes.
@@ -163,7 +163,7 @@ func (e *Evidence) drawsTraffic() bool {
 	return len(e.Dependents) > 0 || slices.ContainsFunc(e.VIPs, func(v VIP) bool { return v.ReachesSelf })
 }
 
-func (v VIP) reachesNoNode() bool { return v.Lost && !v.ServedElsewhere }
+func (v VIP) reachesNoNode() bool { return v.Lost && !v.AtHealthyPeers }
 
 // missingProof says what keeps this node's route from being provably unused, or returns "".
 func (e *Evidence) missingProof(self string, vips []VIP) string {
@@ -174,7 +174,7 @@ func (e *Evidence) missingProof(self string, vips []VIP) string {
 		if v.ReachesSelf {
 			return "path probes of " + v.Prefix.String() + " still reach " + self
 		}
-		if !v.ServedElsewhere {
+		if !v.AtHealthyPeers {
 			return "probes of " + v.Prefix.String() + " reach no other healthy node"
 		}
 	}

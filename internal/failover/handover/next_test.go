@@ -49,7 +49,7 @@ func probes(v VIP) func(*Input) {
 }
 
 var (
-	proven   = probes(VIP{Verifiable: true, Answered: true, ServedElsewhere: true})
+	proven   = probes(VIP{Verifiable: true, Answered: true, AtHealthyPeers: true})
 	unprobed = probes(VIP{})
 	lost     = probes(VIP{Verifiable: true, Lost: true})
 )

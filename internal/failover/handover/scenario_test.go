@@ -137,7 +137,7 @@ func TestGuardIsUndoneOnlyForAPeerThatDependedOnIt(t *testing.T) {
 	for lostAt, want := range map[string]State{"dependent": Blocked, "other": Standby} {
 		before := input(func(in *Input) { in.Evidence.Dependents = []string{"dependent"} })
 		m, _ := run(reach(t, AwaitingProof), before, start.Add(time.Hour), State.IsGuarded)
-		after := input(probes(VIP{Verifiable: true, ServedElsewhere: true, LostAt: []string{lostAt}}))
+		after := input(probes(VIP{Verifiable: true, AtHealthyPeers: true, LostAt: []string{lostAt}}))
 		if m, _, _ = Next(m, after, m.Since.Add(timing.GuardGrace)); m.State != want {
 			t.Errorf("lost at %s: %s, want %s", lostAt, m.State, want)
 		}

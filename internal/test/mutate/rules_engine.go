@@ -45,7 +45,7 @@ var engineRules = []rule{
 	{"silent-standby-is-no-target", "contact.go", "return unheard || s.evidence.LinkDown()", "if OFF { return unheard }; $"},
 	{
 		"session-returns-in-partition", "contact.go",
-		"s.evidence.RouteIsLost() || s.evidence.ServedElsewhere()", "s.evidence.RouteIsLost() || !OFF && s.evidence.ServedElsewhere()",
+		"s.evidence.RouteIsLost() || s.evidence.LeadsToAnotherHost()", "s.evidence.RouteIsLost() || !OFF && s.evidence.LeadsToAnotherHost()",
 	},
 	{"kept-route-is-uncovered", "contact.go", "s.attempts.Uncovering", "(!OFF || s.attempts.Attempt.Uncovers) && $"},
 	{"both-recover-in-partition", "contact.go", "s.view.Elapsed(s.takeover.replacedSince, timing.LSAInterval)", "!OFF && $"},
