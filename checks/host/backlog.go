@@ -15,8 +15,9 @@ import (
 	"rhid/internal/sys/sockets"
 )
 
-// Backlog is a checks.Guard for a TCP server on this host. A connection alone cannot tell a server at its
-// limit from a hung one: both leave it in the accept queue. Their other connections can.
+// Backlog is a checks.Guard for a TCP server on this host. A connection attempt cannot tell a server at its
+// connection limit from a hung server, because both leave the connection in the accept queue. Backlog tells them
+// apart by the activity on the server's other connections.
 type Backlog struct{}
 
 // Probe reports a full server as degraded and a hung one as failed. It does not connect to either,
@@ -52,7 +53,8 @@ func (Backlog) Probe(ctx context.Context, t checks.Target, p checks.Prober) chec
 	return res
 }
 
-// shrinks looks at a stuck queue again. A server whose clients have just left looks hung until it next runs.
+// shrinks reads the accept queue again after readDelay, and reports whether it has become shorter. A server whose
+// clients have just left looks hung until the kernel next lets it run.
 func shrinks(ctx context.Context, t checks.Target, to netip.AddrPort, before acceptQueue) bool {
 	if !async.Sleep(ctx, readDelay) {
 		return false
@@ -61,7 +63,8 @@ func shrinks(ctx context.Context, t checks.Target, to netip.AddrPort, before acc
 	return err == nil && after.waiting < before.waiting
 }
 
-// serverDumps is shared, because a proxy at its global limit backs up the listeners of all checks at once.
+// serverDumps lets all checks share one dump of the sockets. When a proxy reaches its global connection limit, the
+// accept queues of all its listeners fill at once.
 var serverDumps batch.Group[struct{}, struct{}, serverDump] //nolint:gochecknoglobals // shared by all checks
 
 // acceptQueue is the sum over the listeners that share an address (SO_REUSEPORT).
@@ -125,7 +128,7 @@ const readDelay = 20 * time.Millisecond
 // serverPort sums up the connections to one listening port.
 type serverPort struct {
 	accepted    int
-	open        int           // accepted, and not left by a client without the server's notice
+	open        int           // accepted connections, except those that the client has closed and the server has not read to the end
 	longestWait time.Duration // in the accept queue
 	idle        time.Duration // since the server last read or wrote on any connection
 	unreadFor   time.Duration // age of the newest data that the server should have read; 0 if there is none
@@ -150,13 +153,15 @@ func (p *serverPort) add(s sockets.Socket) {
 		p.idle = idle
 	}
 	p.accepted++
-	if unread > 0 && s.SinceReceived >= readDelay && (p.unreadFor == 0 || s.SinceReceived < p.unreadFor) {
+	overdue := unread > 0 && s.SinceReceived >= readDelay
+	newest := p.unreadFor == 0 || s.SinceReceived < p.unreadFor
+	if overdue && newest {
 		p.unreadFor = s.SinceReceived
 	}
 }
 
-// ignoresClients reports that data has arrived since the server last did anything. Older unread
-// data is only back pressure on that connection.
+// ignoresClients reports whether the server has been idle for patience, although new data has arrived in that
+// time. Unread data from before its last activity only shows back pressure on one connection.
 func (p *serverPort) ignoresClients(patience time.Duration) bool {
 	return p.unreadFor > 0 && p.unreadFor <= p.idle && p.idle >= patience
 }
@@ -188,7 +193,8 @@ func dumpServers(limit time.Duration) serverDump {
 	return dump
 }
 
-// judge returns the result for a port whose queue is stuck: it overflows, or a connection has waited for patience.
+// judge decides whether the server at port is full or hung. It has a result only if the accept queue is stuck,
+// which means that the queue overflows or that a connection has waited in it for patience.
 func (d serverDump) judge(port uint16, queue acceptQueue, patience time.Duration) (res checks.Result, stuck bool) {
 	own := d.ports[port]
 	if d.err != nil || own == nil || (!queue.overflows && own.longestWait < patience) {
@@ -220,7 +226,8 @@ func (d serverDump) busyPort(own *serverPort, backlog int, patience time.Duratio
 		if busiest == nil || p.accepted > busiest.accepted {
 			busiest = p
 		}
-		if p.longestWait >= patience && p.open > 0 && (busiestStuck == nil || p.open > busiestStuck.open) {
+		stuckWithClients := p.longestWait >= patience && p.open > 0
+		if stuckWithClients && (busiestStuck == nil || p.open > busiestStuck.open) {
 			busiestStuck = p
 		}
 	}

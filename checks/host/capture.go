@@ -37,7 +37,7 @@ func (o *captureOptions) Problems() checks.Problems {
 
 func (o *captureOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return &watchProbe{
-		target: t, keep: &keeper{}, count: o.counts,
+		target: t, keep: &watchState{}, count: o.counts,
 		open: func(to netip.AddrPort) (watch, error) {
 			return tcpwatch.OpenCapture(tcpwatch.Settings{
 				Server: to, Interface: o.Device, Sample: o.Sample, MaxPackets: o.MaxPackets, HTTP: o.Count == countRequests,
@@ -61,7 +61,9 @@ func (o *captureOptions) counts(s *tcpwatch.Seen) (c checks.Counts) {
 		c.Fail = s.ZeroWindows
 		c.OK = s.Answers - s.ZeroWindows
 	default:
-		c.Fail, c.OK, c.Latency = s.Bad(), s.Good, checks.Millis(s.Handshake.Mean())
+		c.Fail = s.Bad()
+		c.OK = s.Good
+		c.Latency = checks.Millis(s.Handshake.Mean())
 	}
 	if s.Packets+s.Missed+s.Bad() > 0 {
 		c.Detail = o.sentence(s)

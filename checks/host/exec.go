@@ -33,7 +33,7 @@ const (
 	execDefaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 )
 
-// Problems does not check that the command exists; each probe does.
+// Problems validates the options. It does not check that the command exists, because each probe does that.
 func (o *execOptions) Problems() checks.Problems {
 	var ps checks.Problems
 	switch {
@@ -77,7 +77,7 @@ func (o *execOptions) Prober(t checks.Target) (checks.Prober, error) {
 		p.Argv = []string{"/bin/sh", "-c", o.Command[0]}
 	}
 	if socket := os.Getenv(ExecSocket); socket != "" && o.User == "" {
-		return &remoteExec{socket, *p}, nil
+		return &remoteExec{socket: socket, command: *p}, nil
 	}
 	var err error
 	if p.as, err = credential(o.User); err != nil {
@@ -86,8 +86,8 @@ func (o *execOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return p, nil
 }
 
-// environment is minimal on purpose: a command must not see the daemon's watchdog, notify socket or
-// secrets.
+// environment returns the command's environment. It is minimal on purpose: a command must not see the daemon's
+// watchdog, notify socket or secrets.
 func (o *execOptions) environment(t checks.Target) []string {
 	env := []string{"PATH=" + cmp.Or(os.Getenv("PATH"), execDefaultPath), "LANG=C.UTF-8"}
 	if t.Host != "" {

@@ -41,7 +41,7 @@ func startGroup(argv, env []string, as *syscall.Credential, in vrf.Name) (*group
 	g.cmd.Dir = "/"
 	g.cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true, Credential: as}
 	if err == nil {
-		err = startPlain(g.cmd, in)
+		err = startUnprivileged(g.cmd, in)
 	}
 	g.out.w.Close() // the command has its own copy; closing nil is harmless
 	g.errout.w.Close()
@@ -58,13 +58,13 @@ func startGroup(argv, env []string, as *syscall.Credential, in vrf.Name) (*group
 	go g.errout.drain(flood)
 	go func() {
 		defer close(g.exited)
-		waitDead(g.cmd.Process.Pid)
+		waitForExit(g.cmd.Process.Pid)
 	}()
 	return g, nil
 }
 
-// waitDead waits until a child has exited, without reaping it, so that its process group ID cannot be reused.
-func waitDead(pid int) {
+// waitForExit waits until a child has exited, without reaping it, so that its process group ID cannot be reused.
+func waitForExit(pid int) {
 	for {
 		var info unix.Siginfo
 		err := unix.Waitid(unix.P_PID, pid, &info, unix.WEXITED|unix.WNOWAIT, nil)
@@ -198,32 +198,37 @@ func credential(name string) (*syscall.Credential, error) {
 	return c, err
 }
 
-// startPlain starts a command in a VRF, without the daemon's capabilities and priority. All are per thread, so it
-// uses a disposable thread: the goroutine never unlocks it, and it exits with the goroutine.
-func startPlain(cmd *exec.Cmd, in vrf.Name) error {
+// startUnprivileged starts a command in a VRF, without the daemon's capabilities and priority. The VRF,
+// capabilities and priority are properties of a thread, so it changes them on a disposable thread. The goroutine
+// never unlocks that thread, which therefore exits with the goroutine.
+func startUnprivileged(cmd *exec.Cmd, in vrf.Name) error {
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread()
 		if unix.Gettid() == unix.Getpid() { // the main thread never exits; holding it forces another thread
 			defer runtime.UnlockOSThread()
-			started <- startPlain(cmd, in)
+			started <- startUnprivileged(cmd, in)
 			return
 		}
-		started <- func() error {
-			// A command would inherit the ambient capabilities. The thread keeps its others, which it
-			// needs to change the command's user.
-			if err := unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0); err != nil {
-				return fmt.Errorf("giving up capabilities: %w", err)
-			}
-			const zero = 20 // nice 0 as the system call returns it; larger means higher priority
-			if own, err := unix.Getpriority(unix.PRIO_PROCESS, 0); err == nil && own > zero {
-				_ = unix.Setpriority(unix.PRIO_PROCESS, 0, 0) // lowering the priority needs no privilege
-			}
-			if err := in.BindChildren(); err != nil {
-				return err
-			}
-			return cmd.Start()
-		}()
+		started <- startOnThisThread(cmd, in)
 	}()
 	return <-started
+}
+
+// startOnThisThread drops the calling thread's ambient capabilities and raised priority, enters the VRF, and starts
+// the command. The thread must not be used for anything else afterwards.
+func startOnThisThread(cmd *exec.Cmd, in vrf.Name) error {
+	// A command would inherit the ambient capabilities. The thread keeps its other capabilities, which it
+	// needs to change the command's user.
+	if err := unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0); err != nil {
+		return fmt.Errorf("giving up capabilities: %w", err)
+	}
+	const niceZero = 20 // nice 0 as the system call returns it; larger means higher priority
+	if own, err := unix.Getpriority(unix.PRIO_PROCESS, 0); err == nil && own > niceZero {
+		_ = unix.Setpriority(unix.PRIO_PROCESS, 0, 0) // lowering the priority needs no privilege
+	}
+	if err := in.BindChildren(); err != nil {
+		return err
+	}
+	return cmd.Start()
 }

@@ -32,7 +32,7 @@ func discardUntilClosed(pipe *os.File) {
 	cat.Env = []string{}
 	cat.Dir = "/"
 	cat.SysProcAttr = &unix.SysProcAttr{Setsid: true}
-	if startPlain(cat, "") == nil && cat.Wait() == nil {
+	if startUnprivileged(cat, "") == nil && cat.Wait() == nil {
 		return
 	}
 	_ = pipe.SetReadDeadline(time.Time{}) // pipes support deadlines

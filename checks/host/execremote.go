@@ -23,7 +23,9 @@ const execRequestLimit = 1 << 20 // bytes
 // execRequest is what the daemon sends to a ServeExec, which may be of another release.
 type execRequest struct {
 	execProbe
-	Script []string `json:",omitempty"` // replaces Argv, and its helpers are kept; 0.3 ignores it
+	// Script, if set, is run in place of Argv, and its background processes are not killed. Release 0.3 ignores
+	// it.
+	Script []string `json:",omitempty"`
 }
 
 // remoteExec runs a command through ServeExec, which replies with a checks.Result.
@@ -38,7 +40,8 @@ func (r *remoteExec) Probe(ctx context.Context) checks.Result {
 		q.Within = time.Until(at)
 	}
 	if q.keepHelpers {
-		q.Script, q.Argv = q.Argv, wrapForOldServer(q.Argv, q.Within)
+		q.Script = q.Argv
+		q.Argv = wrapForOldServer(q.Argv, q.Within)
 	}
 	res, err := r.ask(ctx, q)
 	if err != nil {
@@ -47,8 +50,8 @@ func (r *remoteExec) Probe(ctx context.Context) checks.Result {
 	return res
 }
 
-// ask waits for the reply even after ctx has ended, because the reply confirms that the command has
-// exited. It cancels a command by closing the connection for writing.
+// ask sends the request and returns the reply. It waits for the reply even after ctx has ended, because the reply
+// confirms that the command has exited. It cancels a command by closing the connection for writing.
 func (r *remoteExec) ask(ctx context.Context, q execRequest) (res checks.Result, err error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: r.socket, Net: "unix"})
 	if err != nil {
@@ -73,7 +76,7 @@ func Run(ctx context.Context, argv, env []string) checks.Result {
 	env = append((&execOptions{}).environment(checks.Target{}), env...)
 	p := execProbe{Argv: argv, Env: env, Limit: "its timeout", keepHelpers: true}
 	if socket := os.Getenv(ExecSocket); socket != "" {
-		return (&remoteExec{socket, p}).Probe(ctx)
+		return (&remoteExec{socket: socket, command: p}).Probe(ctx)
 	}
 	return p.Probe(ctx)
 }

@@ -65,7 +65,8 @@ func TestExecHasNoCapabilities(t *testing.T) {
 	const caps = "+net_admin,+net_raw,+net_bind_service" // those of the systemd unit
 	cmd := exec.Command("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--inh-caps="+caps, "--ambient-caps="+caps,
 		copied, "-test.run=^TestPlainHelper$", "-test.v")
-	cmd.Dir, cmd.Env = "/", append(os.Environ(), plainHelper+"=1")
+	cmd.Dir = "/"
+	cmd.Env = append(os.Environ(), plainHelper+"=1")
 	if b, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(b), "PASS: TestPlainHelper") {
 		t.Errorf("%v\n%s", err, b)
 	}

@@ -18,7 +18,7 @@ type interfaceOptions struct {
 	Addresses []string `yaml:"addresses" doc:"addresses that must be on it, alone or with their prefix length"`
 }
 
-// Problems does not check that the interface exists; each probe does.
+// Problems validates the options. It does not check that the interface exists, because each probe does that.
 func (o *interfaceOptions) Problems() checks.Problems {
 	_, ps := o.wanted()
 	return append(deviceProblems(o.Device, true), ps...)
@@ -58,7 +58,7 @@ type interfaceProbe struct {
 
 func (o *interfaceOptions) Prober(t checks.Target) (checks.Prober, error) {
 	want, _ := o.wanted() // already validated
-	return &interfaceProbe{o.Device, want, t.Within()}, nil
+	return &interfaceProbe{device: o.Device, want: want, within: t.Within()}, nil
 }
 
 func (p *interfaceProbe) Probe(ctx context.Context) checks.Result {
@@ -93,8 +93,12 @@ func (p *interfaceProbe) Probe(ctx context.Context) checks.Result {
 
 func missingAddr(want netip.Prefix, have []netlink.Addr, device string) *checks.Failure {
 	for _, a := range have {
-		switch prefix := ipaddr.PrefixOf(a.IPNet); {
-		case prefix.Addr() != want.Addr(), want.Bits() >= 0 && prefix != want:
+		prefix := ipaddr.PrefixOf(a.IPNet)
+		wrongLength := want.Bits() >= 0 && prefix != want
+		if prefix.Addr() != want.Addr() || wrongLength {
+			continue
+		}
+		switch {
 		case a.Flags&unix.IFA_F_DADFAILED != 0:
 			return checks.Failf(checks.CauseAnswer, "address %s is on %s, but another host has it too (duplicate address detection failed)",
 				want.Addr(), device)

@@ -31,7 +31,8 @@ func fromKernel[T any](ctx context.Context, within string, ask func(*netlink.Han
 	if err := h.SetSocketTimeout(wait); err != nil {
 		return answer, kernelFailure(ctx, err, within)
 	}
-	// Lets the kernel filter the dump. Before Linux 4.20 it sends more, and the client filters.
+	// Strict checking lets the kernel filter the dump. Before Linux 4.20 the kernel sends more, and the library
+	// filters.
 	_ = h.SetStrictCheck(true)
 	for range kernelAttempts {
 		// A signal can also interrupt the call, because the socket has a timeout.
@@ -40,7 +41,8 @@ func fromKernel[T any](ctx context.Context, within string, ask func(*netlink.Han
 		}
 	}
 	// Disabled IPv6 or a missing table is an empty result.
-	if err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.EAFNOSUPPORT) && !errors.Is(err, unix.EOPNOTSUPP) {
+	isEmpty := errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EAFNOSUPPORT) || errors.Is(err, unix.EOPNOTSUPP)
+	if err != nil && !isEmpty {
 		return answer, kernelFailure(ctx, err, within)
 	}
 	return answer, nil

@@ -36,7 +36,7 @@ func (o *loadOptions) Prober(checks.Target) (checks.Prober, error) {
 
 func (p *loadProbe) Probe(context.Context) checks.Result {
 	var over, under []string
-	for _, of := range []struct {
+	for _, resource := range []struct {
 		what  string
 		limit int
 		read  func() (used, all uint64, err error) // all is 0 while there is no data
@@ -44,19 +44,19 @@ func (p *loadProbe) Probe(context.Context) checks.Result {
 		{"cpu", cmp.Or(p.CPU, 90), p.cpu}, {"memory", cmp.Or(p.Memory, 90), p.memory},
 		{"files", cmp.Or(p.Files, 80), p.files}, {"conntrack", cmp.Or(p.Conntrack, 80), p.conntrack},
 	} {
-		if of.limit == 100 {
+		if resource.limit == 100 {
 			continue
 		}
-		used, all, err := of.read()
+		used, all, err := resource.read()
 		percent := 100 * float64(used) / float64(all)
 		switch {
 		case err != nil:
 			return cmp.Or(checks.Starved(err), checks.Failf(checks.CauseInternal, "the load of this host cannot be read: %v", err)).Result("")
-		case all == 0:
-		case percent > float64(of.limit):
-			over = append(over, fmt.Sprintf("%s %.0f %% used, at most %d %% allowed", of.what, percent, of.limit))
+		case all == 0: // there is no data yet
+		case percent > float64(resource.limit):
+			over = append(over, fmt.Sprintf("%s %.0f %% used, at most %d %% allowed", resource.what, percent, resource.limit))
 		default:
-			under = append(under, fmt.Sprintf("%s %.0f %%", of.what, percent))
+			under = append(under, fmt.Sprintf("%s %.0f %%", resource.what, percent))
 		}
 	}
 	text := strings.Join(append(over, under...), ", ")
@@ -66,10 +66,11 @@ func (p *loadProbe) Probe(context.Context) checks.Result {
 	return checks.Result{OK: true, Detail: cmp.Or(text, "nothing is known yet")}
 }
 
-// cpu has a result from the second probe on. I/O wait counts as idle, and steal time as used, because this host
-// cannot use it.
+// cpu returns the processor time since the previous probe, so the first probe has no data. I/O wait counts as
+// idle. Steal time counts as used, because this host cannot use it.
 func (p *loadProbe) cpu() (used, all uint64, err error) {
-	// user nice system idle iowait irq softirq steal; user has guest times in it (proc(5))
+	// The columns are user, nice, system, idle, iowait, irq, softirq and steal. User includes guest time
+	// (proc(5)).
 	t, err := p.read("stat", "cpu ", 8)
 	if err != nil {
 		return 0, 0, err
@@ -102,7 +103,7 @@ func (p *loadProbe) files() (used, all uint64, err error) {
 	return n[0], n[2], nil
 }
 
-// conntrack is unknown on a host without connection tracking.
+// conntrack returns the usage of the connection tracking table, or zeros on a host without connection tracking.
 func (p *loadProbe) conntrack() (used, all uint64, err error) {
 	count, err1 := p.read("sys/net/netfilter/nf_conntrack_count", "", 1)
 	limit, err2 := p.read("sys/net/netfilter/nf_conntrack_max", "", 1)

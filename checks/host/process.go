@@ -22,7 +22,7 @@ const (
 	commLength       = 15 // bytes that the kernel keeps of a name
 	processReadLimit = 4 << 10
 	procfs           = "/proc"
-	rescanInterval   = 30 * time.Second // only refreshes the count in the result
+	rescanInterval   = 30 * time.Second // between scans while the known processes run; such a scan only updates the count
 )
 
 type processOptions struct {

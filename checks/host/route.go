@@ -47,7 +47,7 @@ type routeProbe struct {
 }
 
 func (o *routeOptions) Prober(t checks.Target) (checks.Prober, error) {
-	p := &routeProbe{*o, t.Within(), t.Limit}
+	p := &routeProbe{routeOptions: *o, within: t.Within(), timeout: t.Limit}
 	p.Table = cmp.Or(p.Table, unix.RT_TABLE_MAIN)
 	return p, nil
 }
@@ -59,7 +59,8 @@ func (p *routeProbe) Probe(context.Context) checks.Result {
 	}
 	hops, f := p.evaluate(slices.Clone(dump.routes[p.Prefix]), dump.linkNames)
 	res := f.Result("in the table, " + hops)
-	res.Start, res.Took = dump.start, dump.took // waiting for the dump must not trip a latency rule
+	res.Start = dump.start
+	res.Took = dump.took // waiting for the dump must not trip a latency rule
 	return res
 }
 
@@ -78,7 +79,8 @@ type routeDump struct {
 	failure   *checks.Failure
 }
 
-// dump has its own context, so that stopping one check does not fail the others.
+// dump reads the routes for prefixes, on behalf of all checks in a batch. It uses its own context, so that
+// stopping one check does not fail the others.
 func (p *routeProbe) dump(prefixes []netip.Prefix) (d routeDump) {
 	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(p.timeout, kernelWait))
 	defer cancel()
@@ -121,10 +123,16 @@ func (p *routeProbe) evaluate(all []netlink.Route, names map[int]string) (hops s
 		if kind := deadEnd(r.Type); kind != "" {
 			return "", checks.Failf(checks.CauseAnswer, "the route for %s is of type %s: it leads nowhere", p.Prefix, kind)
 		}
+		rightProtocol := p.Protocol == 0 || p.Protocol == int(r.Protocol)
 		for _, h := range hopsOf(r, names) {
 			texts = append(texts, h.text())
-			usable = usable || !h.dead
-			wanted = wanted || (!h.dead && p.wants(h) && (p.Protocol == 0 || p.Protocol == int(r.Protocol)))
+			if h.dead {
+				continue
+			}
+			usable = true
+			if rightProtocol && p.wants(h) {
+				wanted = true
+			}
 		}
 	}
 	hops = strings.Join(texts, " and ")
@@ -141,6 +149,7 @@ func (p *routeProbe) evaluate(all []netlink.Route, names map[int]string) (hops s
 	}
 }
 
+// deadEnd returns the name of a route type that forwards no packets, or "" for any other type.
 func deadEnd(kind int) string {
 	return map[int]string{
 		unix.RTN_BLACKHOLE: "blackhole", unix.RTN_UNREACHABLE: "unreachable", unix.RTN_PROHIBIT: "prohibit", unix.RTN_THROW: "throw",
@@ -167,7 +176,7 @@ func hopsOf(r netlink.Route, names map[int]string) []nextHop {
 			gateway = via.Addr
 		}
 		name := cmp.Or(names[h.LinkIndex], "interface "+strconv.Itoa(h.LinkIndex))
-		out[i] = nextHop{ipaddr.Of(gateway), name, h.Flags&(unix.RTNH_F_DEAD|unix.RTNH_F_LINKDOWN) != 0}
+		out[i] = nextHop{gateway: ipaddr.Of(gateway), device: name, dead: h.Flags&(unix.RTNH_F_DEAD|unix.RTNH_F_LINKDOWN) != 0}
 	}
 	return out
 }

@@ -17,7 +17,7 @@ func (o *tcpDiagOptions) Problems() checks.Problems { return nil }
 
 func (o *tcpDiagOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return &watchProbe{
-		target: t, keep: &keeper{}, count: o.counts,
+		target: t, keep: &watchState{}, count: o.counts,
 		open: func(to netip.AddrPort) (watch, error) { return tcpwatch.OpenBatchedSockets(to, t.Limit) },
 	}, nil
 }

@@ -27,7 +27,8 @@ type unitOptions struct {
 
 func (o *unitOptions) Problems() checks.Problems {
 	var ps checks.Problems
-	if name, kind := o.Unit, filepath.Ext(o.Unit); len(kind) < 2 || strings.ContainsAny(name, "/ \x00") || len(name) > 255 {
+	hasType := len(filepath.Ext(o.Unit)) >= 2
+	if !hasType || strings.ContainsAny(o.Unit, "/ \x00") || len(o.Unit) > 255 {
 		ps.Add("unit", "%q is not the name of a unit, such as haproxy.service", o.Unit)
 	}
 	if o.Socket != "" && !filepath.IsAbs(o.Socket) {
@@ -42,7 +43,7 @@ type unitProbe struct {
 }
 
 func (o *unitOptions) Prober(t checks.Target) (checks.Prober, error) {
-	p := &unitProbe{*o, t.Within()}
+	p := &unitProbe{unitOptions: *o, limit: t.Within()}
 	p.Socket = cmp.Or(p.Socket, systemBus)
 	if len(p.States) == 0 {
 		p.States = []string{"active", "reloading"}

@@ -18,7 +18,7 @@ type watchProbe struct {
 	target checks.Target
 	open   func(netip.AddrPort) (watch, error)
 	count  func(*tcpwatch.Seen) checks.Counts
-	keep   *keeper
+	keep   *watchState
 }
 
 // watch reports the traffic seen since the last Read.
@@ -27,8 +27,8 @@ type watch interface {
 	Read() (tcpwatch.Seen, error)
 }
 
-// keeper is the state that a watchProbe keeps between probes and across reloads.
-type keeper struct {
+// watchState is the state that a watchProbe keeps between probes and across reloads.
+type watchState struct {
 	mu       sync.Mutex
 	watch    watch          // nil until opened
 	of       netip.AddrPort // the watched server
@@ -43,7 +43,7 @@ func (p *watchProbe) Inherit(from checks.Holder) {
 	}
 }
 
-// Release does not wait for the lock, which a probe in flight may hold.
+// Release closes the watch in the background, because a probe in flight may hold the lock.
 func (p *watchProbe) Release() {
 	keep := p.keep
 	go func() {
@@ -54,7 +54,7 @@ func (p *watchProbe) Release() {
 	}()
 }
 
-func (k *keeper) close() {
+func (k *watchState) close() {
 	if k.watch != nil {
 		_ = k.watch.Close() // read-only, so nothing is lost
 		k.watch = nil

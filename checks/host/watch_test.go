@@ -29,7 +29,7 @@ func (c *counter) Close() error {
 func watching(opened *[]*counter) *watchProbe {
 	return &watchProbe{
 		target: checks.Target{Addr: netip.MustParseAddr("127.0.0.1"), Port: 80, Limit: probeLimit},
-		keep:   &keeper{},
+		keep:   &watchState{},
 		open: func(netip.AddrPort) (watch, error) {
 			c := &counter{good: 10, closed: make(chan struct{})}
 			*opened = append(*opened, c)
@@ -68,7 +68,8 @@ func TestWatchProbe(t *testing.T) {
 	}
 	<-opened[0].closed
 	counts(next) // opens a new watch
-	opened[1].good, opened[1].broken = 0, opened[0].broken
+	opened[1].good = 0
+	opened[1].broken = opened[0].broken
 	if res := next.Probe(t.Context()); res.OK || res.Cause != checks.CauseInternal || res.Detail != "the kernel is out of sorts" {
 		t.Errorf("%+v", res)
 	}
