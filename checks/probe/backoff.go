@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	failuresBeforeBackoff = 3 // the default of fall, so that one stray rejection takes nothing down
+	failuresBeforeBackoff = 3 // equals the default of fall, so that one stray rejection takes no check down
 	firstBackoff          = 2 * time.Second
 	maxLoginBackoff       = time.Minute // also the longest delay of a recovery
 )
@@ -21,7 +21,8 @@ type backoff struct {
 	last     checks.Result
 }
 
-// record notes the result of an attempt. A limit of zero means that repeating it is harmless.
+// record notes the result of an attempt. limit is the longest delay after this kind of failure, or zero if
+// repeating the attempt is harmless.
 func (b *backoff) record(res checks.Result, limit time.Duration) {
 	switch {
 	case res.OK:

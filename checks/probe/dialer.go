@@ -40,8 +40,8 @@ func (d dialer) dial(ctx context.Context, network string, to netip.AddrPort) (ne
 }
 
 func (d dialer) dialFailure(ctx context.Context, err error) *checks.Failure {
-	if lack, ok := errors.AsType[hostLacks](err); ok {
-		return checks.Failf(checks.CauseInternal, "%s", lack)
+	if setupErr, ok := errors.AsType[socketSetupError](err); ok {
+		return checks.Failf(checks.CauseInternal, "%s", setupErr)
 	}
 	f := checks.NetFailure(ctx, err, "no answer within "+d.Within()+" (SYN not answered)")
 	var call *os.SyscallError
@@ -96,7 +96,8 @@ func (d dialer) handshake(ctx context.Context, to netip.AddrPort) error {
 	return nil
 }
 
-// deferHandshakeAck saves a segment where this side sends or closes first: that then completes the handshake.
+// deferHandshakeAck delays the last ACK of the TCP handshake. Where this side sends or closes first, that segment
+// carries the ACK, which saves one packet.
 func deferHandshakeAck(fd int) error {
 	return os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK, 0))
 }
@@ -130,7 +131,8 @@ func (d dialer) startConnect(ctx context.Context, kind, proto int, to netip.Addr
 		sock.pending, err = tryConnect(fd, sa)
 	}
 	if sock.pending && ctx.Err() == nil {
-		// A target on this host has answered by now, which saves the timers for the wait.
+		// Ask again at once. A target on this host has answered by now, and then no timers need to be set up for a
+		// wait.
 		sock.pending, err = tryConnect(fd, sa)
 	}
 	if err != nil {
@@ -143,7 +145,7 @@ func (d dialer) startConnect(ctx context.Context, kind, proto int, to netip.Addr
 func (s rawSocket) await(ctx context.Context) (*os.File, error) {
 	f := os.NewFile(uintptr(s.fd), "socket")
 	if s.pending {
-		if err := connected(ctx, f, s.peer); err != nil {
+		if err := awaitConnect(ctx, f, s.peer); err != nil {
 			return nil, errors.Join(err, f.Close())
 		}
 	}
@@ -166,12 +168,12 @@ func tryConnect(fd int, sa rawsock.Address) (pending bool, err error) {
 func (d dialer) bindSource(fd int, hasPorts bool) error {
 	if d.Device != "" {
 		if err := unix.BindToDevice(fd, d.Device); err != nil {
-			return lacks("interface "+d.Device, err)
+			return newSocketSetupError("interface "+d.Device, err)
 		}
 	}
 	if d.Mark != 0 {
 		if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_MARK, int(d.Mark)); err != nil {
-			return lacks(fmt.Sprintf("mark %#x", d.Mark), err)
+			return newSocketSetupError(fmt.Sprintf("mark %#x", d.Mark), err)
 		}
 	}
 	if !d.Source.IsValid() {
@@ -191,22 +193,23 @@ func (d dialer) bindSource(fd int, hasPorts bool) error {
 	return os.NewSyscallError("bind", unix.Bind(fd, sa))
 }
 
-// hostLacks is an error about a device or privilege that this host lacks for a socket.
-type hostLacks string
+// socketSetupError is an error about a device or privilege that this host lacks for a socket.
+type socketSetupError string
 
-func (l hostLacks) Error() string { return string(l) }
+func (l socketSetupError) Error() string { return string(l) }
 
-func lacks(what string, err error) error {
+func newSocketSetupError(what string, err error) error {
 	switch {
 	case errors.Is(err, unix.ENODEV):
-		return hostLacks(what + " is not on this host")
+		return socketSetupError(what + " is not on this host")
 	case errors.Is(err, unix.EPERM):
-		return hostLacks(what + " cannot be used without CAP_NET_ADMIN")
+		return socketSetupError(what + " cannot be used without CAP_NET_ADMIN")
 	}
-	return hostLacks(fmt.Sprintf("%s cannot be used: %v", what, err))
+	return socketSetupError(fmt.Sprintf("%s cannot be used: %v", what, err))
 }
 
-func connected(ctx context.Context, f *os.File, sa rawsock.Address) error {
+// awaitConnect waits until the connect that is in progress on f has ended, and returns its outcome.
+func awaitConnect(ctx context.Context, f *os.File, sa rawsock.Address) error {
 	defer bind(ctx, f)()
 	raw, err := f.SyscallConn()
 	if err != nil {

@@ -43,7 +43,8 @@ func (*fileConn) LocalAddr() net.Addr { return nil }
 
 func (c *fileConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.peer) }
 
-// asNetError gives a file's error the form that package net uses, by which sessions classify failures.
+// asNetError converts an error of os.File to the form that package net uses, because sessions classify failures by
+// that form.
 func asNetError(err error) error {
 	if pe, ok := errors.AsType[*os.PathError](err); ok {
 		return &net.OpError{Op: pe.Op, Net: "tcp", Err: os.NewSyscallError(pe.Op, pe.Err)}

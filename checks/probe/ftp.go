@@ -27,9 +27,11 @@ type ftpOptions struct {
 
 func (o *ftpOptions) Problems() checks.Problems {
 	ps := eitherKey("password", o.Password, "password_file", o.PasswordFile)
-	for i, value := range []string{o.User, o.Password, o.Directory, o.File} {
-		if hasControlChars(value) {
-			ps.Add([]string{"user", "password", "directory", "file"}[i], "has characters that are invalid in an FTP command")
+	for _, setting := range []struct{ key, value string }{
+		{"user", o.User}, {"password", o.Password}, {"directory", o.Directory}, {"file", o.File},
+	} {
+		if hasControlChars(setting.value) {
+			ps.Add(setting.key, "has characters that are invalid in an FTP command")
 		}
 	}
 	return append(ps, o.tlsProblems(o.TLS == "explicit", "tls: explicit")...)

@@ -66,7 +66,7 @@ func (o *grpcOptions) Prober(t checks.Target) (checks.Prober, error) {
 }
 
 func (o *grpcOptions) ask(s *session, authority string) (good string) {
-	s.bounded.most = grpcBytesLimit
+	s.bounded.byteLimit = grpcBytesLimit
 	creds := insecure.NewCredentials() // keeps the library from doing TLS, which the session has already set up
 	if o.TLS {
 		creds = secured{creds}

@@ -63,7 +63,7 @@ type haproxyReader struct {
 
 	frontend              string // read along with the backend; empty for none
 	frontendRequired      bool
-	backendID, frontendID string    // set where the name selects another section
+	backendID, frontendID string    // HAProxy's numeric IDs, set if the name would select another section
 	lastRead              time.Time // initially the reader's creation time
 }
 
@@ -102,16 +102,18 @@ func (r *haproxyReader) read(ctx context.Context) (b *haproxyBackend, row *hapro
 
 func (r *haproxyReader) readBackend(ctx context.Context) (b *haproxyBackend, f *checks.Failure) {
 	b = r.readShared(ctx)
-	switch {
-	case b != nil:
-	case r.Socket != "":
-		b, f = r.readSocket(ctx)
-	default:
-		b, f = r.readPage(ctx)
+	if b == nil {
+		if r.Socket != "" {
+			b, f = r.readSocket(ctx)
+		} else {
+			b, f = r.readPage(ctx)
+		}
 	}
 	r.lastRead = time.Now()
 	if f == nil && b.frontend.belowBackend && !r.frontendRequired {
-		b.frontend = haproxyFrontend{} // the socket does not find it by name, and all three ways must agree
+		// Over the socket, the name does not find a frontend that is declared below its backend. Ignore the
+		// frontend here too, so that the socket, the page and the shared reading give the same result.
+		b.frontend = haproxyFrontend{}
 	}
 	return b, f
 }
@@ -124,7 +126,7 @@ func (r *haproxyReader) parse(ctx context.Context, s *session, stats io.Reader) 
 	if s.failed != nil {
 		return nil, s.failed
 	}
-	s.bounded.most = haproxyStatsLimit + answerLimit // allow for the headers
+	s.bounded.byteLimit = haproxyStatsLimit + answerLimit // allow for the headers
 	b, err := readHAProxyStats(stats, r.Backend, r.frontend)
 	switch {
 	case err != nil && (ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)): // the socket's deadline may fire before ctx

@@ -51,7 +51,7 @@ func TestReadHAProxyStats(t *testing.T) {
 		row      *haproxyRow
 		all, bad uint64
 	}{{&app.sum, 48, 14}, {&app.servers[0], 40, 6}, {&app.servers[1], 8, 8}, {&sql.sum, 4, 3}, {&sql.servers[0], 4, 3}} {
-		if all, bad := tt.row.judged(); all != tt.all || bad != tt.bad {
+		if all, bad := tt.row.outcomes(); all != tt.all || bad != tt.bad {
 			t.Errorf("%s: %d of %d bad, want %d of %d", tt.row.name, bad, all, tt.bad, tt.all)
 		}
 	}
@@ -93,7 +93,7 @@ func FuzzReadHAProxyStats(f *testing.F) {
 			return
 		}
 		for _, row := range append(b.servers, b.sum) {
-			if all, bad := row.judged(); bad > all {
+			if all, bad := row.outcomes(); bad > all {
 				t.Errorf("%+v: %d of %d are bad", row, bad, all)
 			}
 		}

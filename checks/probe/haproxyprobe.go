@@ -41,7 +41,8 @@ func (o *haproxyOptions) Problems() checks.Problems {
 	return ps
 }
 
-// UnderLoad returns the key of a limit at which load fails the check, if any, and whether load degrades it.
+// UnderLoad says how heavy load affects the check. limit is the key of a setting that makes load fail the check,
+// or "" if there is none. degrades reports whether load can degrade the check.
 func (o *haproxyOptions) UnderLoad() (limit string, degrades bool) {
 	switch {
 	case o.MaxSessions > 0:
@@ -106,7 +107,8 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 	if len(wrong) > 0 {
 		return checks.Failf(checks.CauseAnswer, "%s", strings.Join(wrong, "; ")).Result("")
 	}
-	if len(b.servers) == 0 { // no failure: the statistics do not show whether the backend answers by itself
+	// This is no failure, because the statistics do not show whether the backend answers requests by itself.
+	if len(b.servers) == 0 {
 		return checks.Result{OK: true, Degraded: true, Detail: "the backend has no servers; set min_servers: 1 to fail in this case"}
 	}
 	unchecked := b.failUnchecked()
@@ -123,7 +125,8 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 	return res
 }
 
-// inconclusive repeats the last outcome while the present one depends on unchecked servers.
+// inconclusive repeats the outcome of the last probe. It is used while the outcome depends on servers that HAProxy
+// has not checked yet.
 func (p *haproxyProbe) inconclusive(unchecked, all int) checks.Result {
 	res := checks.Result{OK: !p.failing, Inconclusive: true}
 	res.Detail = fmt.Sprintf("HAProxy has not yet checked %d of %d servers; the state is unchanged", unchecked, all)
@@ -141,18 +144,25 @@ func (p *haproxyProbe) limits(b *haproxyBackend, row *haproxyRow) (good string, 
 		what = "backend"
 		good = fmt.Sprintf("backend is %s: %d of %d active servers up with %d %% of the weight", row.status, up, all, weight)
 	}
-	unless := func(right bool, format string, args ...any) {
-		if !right {
-			wrong = append(wrong, fmt.Sprintf(format, args...))
-		}
+	addf := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
+	if b.frontend.closed() {
+		addf("frontend %s is disabled (%s)", p.frontend, b.frontend.status)
 	}
-	within := func(n uint64, most int) bool { return most == 0 || n <= uint64(most) }
-	unless(!b.frontend.closed(), "frontend %s is disabled (%s)", p.frontend, b.frontend.status)
-	unless(row.up(), "HAProxy says that the %s is %s", what, cmp.Or(row.status, "without a status"))
-	unless(up >= p.MinServers, "%d of %d active servers are up, min_servers is %d", up, all, p.MinServers)
-	unless(weight >= p.MinWeight, "%d %% of the active servers' weight is up, min_weight is %d %%", weight, p.MinWeight)
-	unless(within(row.sessions, p.MaxSessions), "%d sessions, max_sessions is %d", row.sessions, p.MaxSessions)
-	unless(within(row.queued, p.MaxQueue), "%d requests are waiting, max_queue is %d", row.queued, p.MaxQueue)
+	if !row.up() {
+		addf("HAProxy says that the %s is %s", what, cmp.Or(row.status, "without a status"))
+	}
+	if up < p.MinServers {
+		addf("%d of %d active servers are up, min_servers is %d", up, all, p.MinServers)
+	}
+	if weight < p.MinWeight {
+		addf("%d %% of the active servers' weight is up, min_weight is %d %%", weight, p.MinWeight)
+	}
+	if p.MaxSessions != 0 && row.sessions > uint64(p.MaxSessions) {
+		addf("%d sessions, max_sessions is %d", row.sessions, p.MaxSessions)
+	}
+	if p.MaxQueue != 0 && row.queued > uint64(p.MaxQueue) {
+		addf("%d requests are waiting, max_queue is %d", row.queued, p.MaxQueue)
+	}
 	return fmt.Sprintf("%s, %d sessions, %d waiting", good, row.sessions, row.queued), wrong
 }
 

@@ -20,8 +20,8 @@ const (
 	haproxySourceIdle   = time.Minute      // until an unused source is forgotten
 )
 
-// A shared reading serves for haproxyRestFactor times as long as it took, within these bounds, so
-// that a slow HAProxy is read less often. The upper one stays below the default check interval.
+// A shared reading is used for haproxyRestFactor times as long as it took to fetch, within these bounds, so that a
+// slow HAProxy is read less often. The upper bound is below the default check interval.
 const (
 	haproxyRestFactor     = 30
 	haproxyMinSnapshotAge = 500 * time.Millisecond
@@ -108,8 +108,9 @@ func newHAProxySnapshot(stats []byte, at time.Time) haproxySnapshot {
 	return snapshot
 }
 
-// readShared returns nil if the check must ask HAProxy itself, which also explains any
-// failure. A check never sees a reading twice, or one older than its last.
+// readShared returns the backend from the shared reading. It returns nil if the check must send its own request,
+// which then also yields the message for any failure. A check never sees a reading twice, or a reading that is
+// older than its last.
 func (r *haproxyReader) readShared(ctx context.Context) *haproxyBackend {
 	snapshot, ok := sharedHAProxyStats.snapshot(r.sourceKey(), r.lastRead, func() []byte { return r.fetchAll(ctx) })
 	if !ok {
@@ -133,7 +134,8 @@ func (r *haproxyReader) sourceKey() string {
 	return fmt.Sprint(r.http.req.URL, r.http.req.Header, r.http.Addr, r.http.Source, r.http.Device, r.http.Mark, r.http.ProxyProtocol)
 }
 
-// fetchAll leaves half of the probe's time for the check's own request.
+// fetchAll reads the full statistics, or returns nil. It uses at most half of the probe's timeout, which leaves
+// time for the check's own request.
 func (r *haproxyReader) fetchAll(ctx context.Context) []byte {
 	ctx, cancel := context.WithTimeout(ctx, r.http.Limit/2)
 	defer cancel()
@@ -155,7 +157,7 @@ func readAllStats(s *session, in io.Reader) []byte {
 	if s.failed != nil {
 		return nil
 	}
-	s.bounded.most = haproxyStatsLimit + answerLimit
+	s.bounded.byteLimit = haproxyStatsLimit + answerLimit
 	stats, err := io.ReadAll(io.LimitReader(in, haproxyStatsLimit))
 	if err != nil {
 		return nil

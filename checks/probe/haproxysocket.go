@@ -43,7 +43,8 @@ func (r *haproxyReader) readSocket(ctx context.Context) (*haproxyBackend, *check
 		if failure != nil {
 			return nil, failure
 		}
-		b.frontend, r.frontendID = all.frontend, all.frontend.id
+		b.frontend = all.frontend
+		r.frontendID = all.frontend.id
 	}
 	return b, failure
 }
@@ -63,7 +64,8 @@ func (r *haproxyReader) showStat(ctx context.Context, command string) (*haproxyB
 	return r.parse(ctx, s, s.in)
 }
 
-// lookUpBackendID uses a command that, unlike "show stat", looks among backends only.
+// lookUpBackendID returns HAProxy's numeric ID of the backend. It uses "show servers state", which, unlike "show
+// stat", looks for the name among backends only.
 func (r *haproxyReader) lookUpBackendID(ctx context.Context) (id string, exists bool, failure *checks.Failure) {
 	s := r.askSocket(ctx, "show servers state "+r.Backend)
 	defer s.close()
@@ -84,7 +86,7 @@ func (r *haproxyReader) lookUpBackendID(ctx context.Context) (id string, exists 
 func (r *haproxyReader) askSocket(ctx context.Context, command string) *session {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "unix", r.Socket)
-	for errors.Is(err, syscall.EAGAIN) { // once ctx ends, the error is another
+	for errors.Is(err, syscall.EAGAIN) { // the loop ends with ctx, because the dial then returns a different error
 		async.Sleep(ctx, haproxyBacklogRetry)
 		conn, err = d.DialContext(ctx, "unix", r.Socket)
 	}

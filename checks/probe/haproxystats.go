@@ -57,18 +57,20 @@ type haproxyFrontend struct {
 	sessions, maxconn uint64
 }
 
-func newHAProxyFrontend(rec []string, at map[string]int) haproxyFrontend {
-	f := haproxyFrontend{id: haproxyID(rec, at), status: haproxyColumn(rec, at, "status")}
+func newHAProxyFrontend(rec []string, columns map[string]int) haproxyFrontend {
+	f := haproxyFrontend{id: haproxyID(rec, columns), status: haproxyColumn(rec, columns, "status")}
 	// A missing number is 0, which is never full.
-	f.sessions, _ = strconv.ParseUint(haproxyColumn(rec, at, "scur"), 10, 64)
-	f.maxconn, _ = strconv.ParseUint(haproxyColumn(rec, at, "slim"), 10, 64)
+	f.sessions, _ = strconv.ParseUint(haproxyColumn(rec, columns, "scur"), 10, 64)
+	f.maxconn, _ = strconv.ParseUint(haproxyColumn(rec, columns, "slim"), 10, 64)
 	return f
 }
 
-// full compares the numbers, because HAProxy 2.6 reports a full frontend as OPEN.
+// full reports whether the frontend is at its maxconn. It compares the numbers, because HAProxy 2.6 reports a full
+// frontend as OPEN.
 func (f haproxyFrontend) full() bool { return f.maxconn > 0 && f.sessions >= f.maxconn }
 
-// closed is false for FULL: at maxconn clients wait, and are not refused.
+// closed reports whether the frontend is disabled. A FULL frontend is not closed: its clients wait, and are not
+// refused.
 func (f haproxyFrontend) closed() bool { return f.status == "PAUSED" || f.status == "STOP" }
 
 // readHAProxyStats reads HAProxy's statistics in CSV and returns one backend and one frontend. It finds
@@ -88,21 +90,21 @@ func readHAProxyStats(in io.Reader, backend, frontend string) (*haproxyBackend, 
 	case head[0] != "# pxname":
 		return nil, fmt.Errorf("not the statistics of HAProxy: %s", checks.OneLine([]byte(strings.Join(head, ",")), checks.QuoteLimit))
 	}
-	at := map[string]int{"pxname": 0}
+	columns := map[string]int{"pxname": 0}
 	for i, name := range head[1:] {
 		if name != "" {
-			at[strings.Clone(name)] = i + 1
+			columns[strings.Clone(name)] = i + 1
 		}
 	}
 	for _, need := range []string{"svname", "status", "act", "weight", "stot", "hrsp_2xx", "hrsp_5xx", "econ", "eresp"} {
-		if at[need] == 0 {
+		if columns[need] == 0 {
 			return nil, fmt.Errorf("the statistics of HAProxy lack the column %s", need)
 		}
 	}
-	return readHAProxyRows(r, at, backend, frontend)
+	return readHAProxyRows(r, columns, backend, frontend)
 }
 
-func readHAProxyRows(r *csv.Reader, at map[string]int, backend, frontend string) (*haproxyBackend, error) {
+func readHAProxyRows(r *csv.Reader, columns map[string]int, backend, frontend string) (*haproxyBackend, error) {
 	b := &haproxyBackend{}
 	secondReply := false // the reply to the separate command for the frontend
 	for {
@@ -114,20 +116,21 @@ func readHAProxyRows(r *csv.Reader, at map[string]int, backend, frontend string)
 			return nil, fmt.Errorf("reading the statistics of HAProxy: %w", err)
 		}
 		secondReply = secondReply || rec[0] == "# pxname"
-		if rec[0] == frontend && haproxyColumn(rec, at, "svname") == "FRONTEND" {
-			b.frontend = newHAProxyFrontend(rec, at)
+		if rec[0] == frontend && haproxyColumn(rec, columns, "svname") == "FRONTEND" {
+			b.frontend = newHAProxyFrontend(rec, columns)
 			b.frontend.belowBackend = b.exists() && !secondReply
 		}
 		if rec[0] != backend {
 			continue
 		}
-		row, err := newHAProxyRow(rec, at)
+		row, err := newHAProxyRow(rec, columns)
 		switch {
 		case err != nil:
 			return nil, err
 		case row.name == "FRONTEND":
 		case row.name == "BACKEND":
-			b.sum, b.id = row, haproxyID(rec, at)
+			b.sum = row
+			b.id = haproxyID(rec, columns)
 		case len(b.servers) < haproxyServersLimit:
 			b.servers = append(b.servers, row)
 		}
@@ -137,29 +140,30 @@ func readHAProxyRows(r *csv.Reader, at map[string]int, backend, frontend string)
 		// failures twice and miss others.
 		b.sum.counters.failed = b.sum.counters.status5xx
 		for i := range b.servers {
-			b.sum.counters.failed = less(b.sum.counters.failed, b.servers[i].counters.status5xx)
+			b.sum.counters.failed = subtractOrZero(b.sum.counters.failed, b.servers[i].counters.status5xx)
 		}
 	}
 	return b, nil
 }
 
-func haproxyColumn(rec []string, at map[string]int, name string) string {
-	if i, ok := at[name]; ok && i < len(rec) {
+func haproxyColumn(rec []string, columns map[string]int, name string) string {
+	if i, ok := columns[name]; ok && i < len(rec) {
 		return rec[i]
 	}
 	return ""
 }
 
-// haproxyID returns only a number, because it becomes part of a command.
-func haproxyID(rec []string, at map[string]int) string {
-	if id := haproxyColumn(rec, at, "iid"); digits(id) {
+// haproxyID returns the proxy's ID, or "" if it is not a number. The ID becomes part of a command, so it must not
+// contain any other text.
+func haproxyID(rec []string, columns map[string]int) string {
+	if id := haproxyColumn(rec, columns, "iid"); digits(id) {
 		return id
 	}
 	return ""
 }
 
-func newHAProxyRow(rec []string, at map[string]int) (row haproxyRow, err error) {
-	get := func(col string) string { return haproxyColumn(rec, at, col) }
+func newHAProxyRow(rec []string, columns map[string]int) (row haproxyRow, err error) {
+	get := func(col string) string { return haproxyColumn(rec, columns, col) }
 	row = haproxyRow{name: strings.Clone(get("svname")), status: strings.Clone(get("status"))}
 	// A server that tracks another has no check status, but starts as "UP 1/N" like it.
 	tracksUnchecked := get("tracked") != "" && strings.HasPrefix(row.status, "UP 1/")
@@ -176,26 +180,30 @@ func newHAProxyRow(rec []string, at map[string]int) (row haproxyRow, err error) 
 		}
 		return n
 	}
-	row.active, row.weight, row.uweight = number("act"), number("weight"), number("uweight")
-	row.queued, row.sessions = number("qcur"), number("scur")
+	row.active = number("act")
+	row.weight = number("weight")
+	row.uweight = number("uweight")
+	row.queued = number("qcur")
+	row.sessions = number("scur")
 	row.http = get("hrsp_2xx") != ""
 	c := &row.counters
 	for _, col := range []string{"hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other"} {
 		c.answers += number(col)
 	}
 	c.status5xx = number("hrsp_5xx")
-	c.sessions, c.failed = number("stot"), number("econ")+number("eresp")
+	c.sessions = number("stot")
+	c.failed = number("econ") + number("eresp")
 	if row.name != "BACKEND" {
-		c.sessions = less(c.sessions, number("wretr")) // a server's count includes retries
+		c.sessions = subtractOrZero(c.sessions, number("wretr")) // a server's count includes retries
 	}
 	if row.http && row.name != "BACKEND" {
-		c.failed = min(c.failed, less(c.sessions, c.answers)) // a broken answer counts twice in eresp
+		c.failed = min(c.failed, subtractOrZero(c.sessions, c.answers)) // a broken answer counts twice in eresp
 	}
 	return row, err
 }
 
-// less subtracts without going below 0.
-func less(a, b uint64) uint64 { return a - min(a, b) }
+// subtractOrZero subtracts without going below 0.
+func subtractOrZero(a, b uint64) uint64 { return a - min(a, b) }
 
 // before reports whether a counter of c is lower than in o, as after a restart of HAProxy.
 func (c haproxyCounters) before(o haproxyCounters) bool {
@@ -204,12 +212,14 @@ func (c haproxyCounters) before(o haproxyCounters) bool {
 
 func (c haproxyCounters) minus(o haproxyCounters) haproxyCounters {
 	return haproxyCounters{
-		sessions: less(c.sessions, o.sessions), answers: less(c.answers, o.answers),
-		status5xx: less(c.status5xx, o.status5xx), failed: less(c.failed, o.failed),
+		sessions: subtractOrZero(c.sessions, o.sessions), answers: subtractOrZero(c.answers, o.answers),
+		status5xx: subtractOrZero(c.status5xx, o.status5xx), failed: subtractOrZero(c.failed, o.failed),
 	}
 }
 
-func (r *haproxyRow) judged() (all, bad uint64) {
+// outcomes returns the number of all outcomes and of the bad ones. An outcome is a session in TCP mode, and a
+// request in HTTP mode.
+func (r *haproxyRow) outcomes() (all, bad uint64) {
 	c := r.counters
 	switch {
 	case !r.http:
@@ -223,10 +233,10 @@ func (r *haproxyRow) judged() (all, bad uint64) {
 
 // since returns the counts since an earlier reading.
 func (r *haproxyRow) since(before *haproxyRow) checks.Counts {
-	all, bad := r.judged()
-	allBefore, badBefore := before.judged()
-	out := checks.Counts{Fail: less(bad, badBefore)}
-	out.OK = less(less(all, allBefore), out.Fail)
+	all, bad := r.outcomes()
+	allBefore, badBefore := before.outcomes()
+	out := checks.Counts{Fail: subtractOrZero(bad, badBefore)}
+	out.OK = subtractOrZero(subtractOrZero(all, allBefore), out.Fail)
 	if out.Fail == 0 {
 		return out
 	}
@@ -242,7 +252,8 @@ func (r *haproxyRow) since(before *haproxyRow) checks.Counts {
 	return out
 }
 
-// up is false for an unpublished backend (HAProxy 3.4), to which no frontend sends clients.
+// up reports whether the server or backend can take clients. An unpublished backend (HAProxy 3.4) cannot, because
+// no frontend sends clients to it.
 func (r *haproxyRow) up() bool {
 	return (strings.HasPrefix(r.status, "UP") && !strings.Contains(r.status, "UNPUB")) || r.status == "no check"
 }

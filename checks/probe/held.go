@@ -14,8 +14,8 @@ import (
 	"rhid/checks"
 )
 
-// heldLost is the number of consecutive unanswered TCP keepalives that break the connection.
-const heldLost = 3
+// heldKeepaliveCount is the number of consecutive unanswered TCP keepalives that break the connection.
+const heldKeepaliveCount = 3
 
 type heldOptions struct {
 	TLS       bool `yaml:"tls" doc:"make it a TLS connection"`
@@ -60,7 +60,7 @@ func (p *heldProbe) Probe(ctx context.Context) checks.Result {
 	if tcp, ok := s.conn.(*net.TCPConn); ok {
 		// TCP keepalives detect a dead target on an idle connection.
 		every := cmp.Or(p.Keepalive, time.Second)
-		err := tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: every, Interval: every, Count: heldLost})
+		err := tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: every, Interval: every, Count: heldKeepaliveCount})
 		if err != nil {
 			s.fail(checks.CauseInternal, "the keepalive could not be set: %v", checks.BareError(err))
 		}
@@ -112,7 +112,8 @@ func (l *heldConn) hold(s *session) bool {
 	return true
 }
 
-// Release closes the TCP connection: closing TLS would write and might wait.
+// Release closes the TCP connection underneath any TLS layer. Closing the TLS layer would write to the target, and
+// might block.
 func (l *heldConn) Release() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,11 +142,11 @@ func (l *heldConn) listen(s *session) {
 	s.conn.Close()
 	if broken != nil {
 		s.ctx = context.Background() // the probe's context has ended
-		broken(s.breakOf(err, age))
+		broken(s.brokenResult(err, age))
 	}
 }
 
-func (s *session) breakOf(err error, age time.Duration) checks.Result {
+func (s *session) brokenResult(err error, age time.Duration) checks.Result {
 	f := checks.Failf(checks.CauseNetwork, "the target closed it")
 	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) { // the latter is TLS without close_notify
 		f = s.connFailure(err, "it was silent for too long")

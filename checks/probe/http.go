@@ -176,7 +176,7 @@ func (p *httpProbe) ask(s *session, req *http.Request) *http.Response {
 }
 
 func (p *httpProbe) judgeBody(s *session, body io.Reader) {
-	s.bounded.most = httpBodyLimit + 2*answerLimit // allow for headers and chunk framing
+	s.bounded.byteLimit = httpBodyLimit + 2*answerLimit // allow for headers and chunk framing
 	text, err := io.ReadAll(io.LimitReader(body, httpBodyLimit))
 	switch {
 	case p.body.Match(text): // a match wins over a later read error

@@ -59,15 +59,15 @@ func (o *icmpOptions) Prober(t checks.Target) (checks.Prober, error) {
 
 // echoes is the state of one probe.
 type echoes struct {
-	conn  *os.File
-	id    uint16
-	nonce [icmpNonce]byte
-	raw   bool
-	v4    bool
-	sent  []time.Time
-	back  []bool
-	n     int           // replies received
-	total time.Duration // sum of their round-trip times
+	conn     *os.File
+	id       uint16
+	nonce    [icmpNonce]byte
+	raw      bool
+	v4       bool
+	sent     []time.Time
+	answered []bool
+	n        int           // replies received
+	total    time.Duration // sum of their round-trip times
 }
 
 func (p *icmpProbe) Probe(ctx context.Context) checks.Result {
@@ -81,12 +81,12 @@ func (p *icmpProbe) Probe(ctx context.Context) checks.Result {
 	}
 	defer conn.Close()
 	defer bind(ctx, conn)()
-	e := &echoes{conn: conn, raw: raw, v4: to.Addr().Is4(), back: make([]bool, p.Count)}
+	e := &echoes{conn: conn, raw: raw, v4: to.Addr().Is4(), answered: make([]bool, p.Count)}
 	var seed [icmpNonce + 2]byte
 	_, _ = rand.Read(seed[:]) // never fails
 	copy(e.nonce[:], seed[2:])
 	e.id = binary.BigEndian.Uint16(seed[:])
-	if f := p.run(ctx, e); f != nil && e.n == 0 { // a network error counts only if no request was answered
+	if f := p.run(ctx, e); f != nil && e.n == 0 { // a network error counts only if no echo request was answered
 		return f.Result("")
 	}
 	return p.evaluate(ctx, e)
@@ -133,7 +133,7 @@ func onlyReplies(fd int, v4 bool) error {
 }
 
 // run sends the echo requests and collects the replies. If some are missing, it returns the last network error.
-func (p *icmpProbe) run(ctx context.Context, e *echoes) (trouble *checks.Failure) {
+func (p *icmpProbe) run(ctx context.Context, e *echoes) (lastFailure *checks.Failure) {
 	end, bounded := ctx.Deadline()
 	if !bounded {
 		return checks.Failf(checks.CauseInternal, "the probe has no time limit")
@@ -143,7 +143,7 @@ func (p *icmpProbe) run(ctx context.Context, e *echoes) (trouble *checks.Failure
 		if len(e.sent) < p.Count && !time.Now().Before(next) {
 			next = next.Add(p.Spacing)
 			if err := e.send(); err != nil {
-				trouble = p.icmpFailure(ctx, err)
+				lastFailure = p.icmpFailure(ctx, err)
 			}
 		}
 		until := end
@@ -154,12 +154,12 @@ func (p *icmpProbe) run(ctx context.Context, e *echoes) (trouble *checks.Failure
 		switch {
 		case err == nil:
 		case ctx.Err() != nil, errors.Is(err, os.ErrDeadlineExceeded) && until.Equal(end):
-			return trouble
-		case errors.Is(err, os.ErrDeadlineExceeded):
+			return lastFailure
+		case errors.Is(err, os.ErrDeadlineExceeded): // the next echo request is due
 		default:
-			trouble = p.icmpFailure(ctx, err)
+			lastFailure = p.icmpFailure(ctx, err)
 			if len(e.sent) == p.Count {
-				return trouble
+				return lastFailure
 			}
 		}
 	}
@@ -185,7 +185,8 @@ func (p *icmpProbe) evaluate(ctx context.Context, e *echoes) checks.Result {
 	return checks.Result{OK: true, Detail: fmt.Sprintf("%d of %d echo requests answered, round trip %s on average", e.n, p.Count, rtt)}
 }
 
-// send counts a request as sent even if the kernel rejects it, so that it counts as lost.
+// send sends the next echo request. The request counts as sent even if the kernel rejects it, and so later counts
+// as lost.
 func (e *echoes) send() error {
 	data := make([]byte, icmpPayload)
 	copy(data, e.nonce[:])
@@ -221,8 +222,8 @@ func (e *echoes) receive(ctx context.Context, until time.Time) error {
 	if err != nil {
 		return err
 	}
-	if seq, ok := e.match(buf[:n]); ok && !e.back[seq] {
-		e.back[seq] = true
+	if seq, ok := e.match(buf[:n]); ok && !e.answered[seq] {
+		e.answered[seq] = true
 		e.n++
 		e.total += now.Sub(e.sent[seq])
 	}

@@ -164,10 +164,13 @@ func (o *iso8583Options) probe() *isoProbe {
 	p := &isoProbe{
 		iso8583Options: o, spec: o.spec(), response: responseType(cmp.Or(o.MTI, "0800")),
 		before: slices.Concat(tpdu, []byte(o.MessageHeader), binaryHeader),
-		want:   o.ExpectCode, stan: rand.Uint32N(isoMaxSTAN), // so that nodes and restarts differ
+		want:   o.ExpectCode, stan: rand.Uint32N(isoMaxSTAN), // random, so that nodes and restarts use different STANs
 	}
 	if len(p.want) == 0 || (o.is1993() && slices.Equal(p.want, []string{"00"})) {
-		p.want = []string{map[bool]string{false: "00", true: "800"}[o.is1993()]}
+		p.want = []string{"00"}
+		if o.is1993() {
+			p.want = []string{"800"}
+		}
 	}
 	return p
 }
@@ -257,17 +260,17 @@ func (p *isoProbe) receiveAll(s *session) isoAnswer {
 	if s.failed != nil {
 		return isoAnswer{}
 	}
-	s.bounded.most = isoFrameLimit
+	s.bounded.byteLimit = isoFrameLimit
 	var got []byte
 	for part := make([]byte, 1<<10); ; {
 		n, err := s.in.Read(part)
 		got = append(got, part[:n]...)
-		answer, trouble := p.unpack(got[min(len(p.before), len(got)):])
+		answer, unpackErr := p.unpack(got[min(len(p.before), len(got)):])
 		switch {
-		case trouble == nil:
+		case unpackErr == nil:
 			return answer
 		case err != nil && len(got) > 0:
-			s.fail(checks.CauseAnswer, "the answer of %d bytes is not %s: %v", len(got), s.protocol, trouble)
+			s.fail(checks.CauseAnswer, "the answer of %d bytes is not %s: %v", len(got), s.protocol, unpackErr)
 			return answer
 		case err != nil:
 			s.failed = s.readFailure(err, "answer")

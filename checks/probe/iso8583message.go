@@ -135,7 +135,8 @@ func (o *iso8583Options) pack(spec *iso8583.MessageSpec, stan uint32, now time.T
 	if !o.LocalTime {
 		sent = now.UTC()
 	}
-	values[strconv.Itoa(isoTransmission)], values[strconv.Itoa(isoSTAN)] = sent.Format(isoTimes[10]), stanText(stan)
+	values[strconv.Itoa(isoTransmission)] = sent.Format(isoTimes[10])
+	values[strconv.Itoa(isoSTAN)] = stanText(stan)
 	for _, number := range o.Omit {
 		delete(values, number)
 	}
@@ -177,7 +178,8 @@ type isoAnswer struct {
 func (p *isoProbe) unpack(message []byte) (a isoAnswer, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			a, err = isoAnswer{}, fmt.Errorf("the library failed: %v", r)
+			a = isoAnswer{}
+			err = fmt.Errorf("the library failed: %v", r)
 		}
 	}()
 	m := iso8583.NewMessage(p.spec)

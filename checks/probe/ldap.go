@@ -55,7 +55,7 @@ func (o *ldapOptions) Problems() checks.Problems {
 
 func (o *ldapOptions) overTLS() bool { return o.TLS == "starttls" || o.TLS == "ldaps" }
 
-// Prober reads the password file, so a reload picks up a new password.
+// Prober returns the prober for one target. It reads the password file, so a reload picks up a new password.
 func (o *ldapOptions) Prober(t checks.Target) (checks.Prober, error) {
 	password, err := secretOf(o.Password, o.PasswordFile)
 	if err != nil {
@@ -78,7 +78,7 @@ func (o *ldapOptions) ask(s *session, password string) (good string) {
 	if s.failed != nil {
 		return ""
 	}
-	s.bounded.begins = ldapSequence
+	s.bounded.firstByte = ldapSequence
 	client := ldap.NewConn(s.bounded, o.overTLS())
 	if d, ok := s.ctx.Deadline(); ok {
 		client.SetTimeout(time.Until(d) + time.Second) // the connection's deadline fires first
@@ -125,7 +125,7 @@ func (s *session) ldapFailure(what string, err error) *checks.Failure {
 	if ldapErr, ok := errors.AsType[*ldap.Error](err); ok && ldapErr.ResultCode < ldap.ErrorNetwork {
 		return checks.Failf(checks.CauseAnswer, "the server refused %s: %s", what, ldapText(ldapErr))
 	}
-	if _, ended := s.bounded.state(); errors.Is(ended, errForeign) {
+	if _, ended := s.bounded.state(); errors.Is(ended, errWrongProtocol) {
 		s.wrongProtocol()
 		return s.failed
 	}
@@ -141,9 +141,9 @@ func ldapStartTLS(s *session) {
 		return
 	}
 	defer s.recoverLDAP()
-	s.bounded.begins = ldapSequence
+	s.bounded.firstByte = ldapSequence
 	packet, err := ber.ReadPacket(s.in)
-	if _, ended := s.bounded.state(); err != nil && !errors.Is(ended, errForeign) {
+	if _, ended := s.bounded.state(); err != nil && !errors.Is(ended, errWrongProtocol) {
 		s.failed = s.readFailure(err, "StartTLS answer")
 		return
 	}

@@ -46,9 +46,9 @@ func (o *mysqlOptions) Prober(t checks.Target) (checks.Prober, error) {
 	return &mysqlProber{dialer: dialer{t}, options: o, password: password, tls: cfg}, err
 }
 
-// mysqlProber has one connection open at most, and lets it outlive the probe's timeout.
-// Hanging up would free nothing: a login that connection_control delays and a slow query
-// both keep their slot, and an aborted handshake counts towards max_connect_errors.
+// mysqlProber runs a mysql check. It has at most one connection open, and lets that connection outlive the probe's
+// timeout. Closing it early would free nothing on the server: a login that connection_control delays and a slow
+// query both keep their connection slot, and an aborted handshake counts towards max_connect_errors.
 type mysqlProber struct {
 	dialer
 	options  *mysqlOptions
@@ -86,10 +86,11 @@ func (p *mysqlProber) Probe(ctx context.Context) checks.Result {
 
 func (p *mysqlProber) probeOver(ctx context.Context, conn net.Conn) checks.Result {
 	if tcp, ok := conn.(*net.TCPConn); ok {
-		// Detects a dead host during a delayed login. Should it fail, the attempt's limit still applies.
+		// Keepalives detect a dead host during a delayed login. If they cannot be set, the attempt's time limit
+		// still applies.
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: 3})
 	}
-	// The limit grows faster than the server's delay, so abandoned connections stay few.
+	// The attempt's time limit grows faster than the server's login delay, so few connections are abandoned.
 	attemptCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.Limit+minAttemptLimit+2*p.lastDuration)
 	a := &mysqlAttempt{
 		session: p.begin(attemptCtx, conn), options: p.options, password: p.password, tls: p.tls,

@@ -43,7 +43,7 @@ type mysqlAttempt struct {
 	tls      *tls.Config
 	tlsOnly  bool // test TLS without sending the credentials
 
-	// Progress, which interimResult reads while run is active.
+	// These fields record the progress of the attempt. interimResult reads them while run is active.
 	greeted, secured, loggedIn atomic.Bool
 	tlsFailure                 atomic.Pointer[checks.Failure]
 
@@ -87,7 +87,8 @@ func (a *mysqlAttempt) interimResult() checks.Result {
 }
 
 func (a *mysqlAttempt) login() (good string) {
-	// Reading the greeting here recognises other protocols at once, and lets the driver see it twice.
+	// Read the greeting before the driver does. That recognises another protocol at once, and the greeting can be
+	// replayed to the driver for a second attempt without TLS.
 	greeting := a.message("MySQL greeting", mysqlHeaderLen, func(head []byte) int {
 		n := int(head[0]) | int(head[1])<<8 | int(head[2])<<16
 		if n == 0 || n > mysqlGreetingLimit {
@@ -103,7 +104,8 @@ func (a *mysqlAttempt) login() (good string) {
 	conn, err := a.authenticate(transport, a.options.TLS)
 	if errors.Is(err, mysql.ErrNoTLS) {
 		a.tlsFailure.Store(checks.Failf(checks.CauseTLS, "the server does not offer TLS"))
-		a.tlsOnly, transport = true, a.replay(greeting)
+		a.tlsOnly = true
+		transport = a.replay(greeting)
 		conn, err = a.authenticate(transport, false)
 	}
 	if err != nil {
@@ -148,12 +150,14 @@ func (a *mysqlAttempt) authenticate(transport net.Conn, useTLS bool) (driver.Con
 	return connector.Connect(context.Background()) // the socket has the deadline
 }
 
-// driverTLS lets an anonymous attempt complete its handshake despite a bad certificate. The probe still fails.
+// driverTLS returns the TLS configuration for the driver. It lets an anonymous attempt complete its handshake
+// despite a bad certificate, because the server counts aborted handshakes against this host. The probe still
+// fails.
 func (a *mysqlAttempt) driverTLS() *tls.Config {
 	cfg := withCurrentCAs(a.tls)
 	cfg.ServerName = cmp.Or(cfg.ServerName, a.Host)
 	strict := cfg.Clone()
-	cfg.InsecureSkipVerify = true // VerifyConnection does it
+	cfg.InsecureSkipVerify = true // VerifyConnection verifies the certificate instead
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
 		if err := verifyServer(strict, state); err != nil {
 			a.tlsFailure.Store(a.handshakeFailure(err, cfg.ServerName, time.Now()))

@@ -89,7 +89,8 @@ func (o *postgresOptions) driverConfig() (*pgconn.Config, error) {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}
 	if !o.hasPassword() {
-		cfg.RequireAuth = "none" // hang up at the prompt as pg_isready does, which is no failed login
+		// Close the connection at the password prompt, as pg_isready does. That does not count as a failed login.
+		cfg.RequireAuth = "none"
 	}
 	cfg.User = cmp.Or(o.User, defaultDatabaseUser)
 	cfg.Database = cmp.Or(o.Database, "postgres")
@@ -123,8 +124,9 @@ func (o *postgresOptions) login(s *session, cfg *pgconn.Config) (good string) {
 	return o.compareResult(s, value)
 }
 
-// pgDriverConn preserves the evidence of a failure. After one, pgconn sends Terminate and
-// drains the connection from another goroutine, while the probe is still classifying it.
+// pgDriverConn is the connection that pgconn uses. After a failure, pgconn sends Terminate and drains the
+// connection from another goroutine. pgDriverConn freezes the connection's state at that point, because the probe
+// still needs it to classify the failure.
 type pgDriverConn struct{ *boundedConn }
 
 func (c pgDriverConn) Write(b []byte) (int, error) {
@@ -202,7 +204,8 @@ func (o *postgresOptions) classifyRefusal(s *session, refusal *pgconn.PgError) (
 	return ""
 }
 
-// pgStandardCode returns the SQLSTATE that PostgreSQL has for a refusal, which may be PgBouncer's.
+// pgStandardCode returns the SQLSTATE of a refusal. PgBouncer uses one code for all its own errors, so its
+// messages are translated to the codes that PostgreSQL would send.
 func pgStandardCode(refusal *pgconn.PgError) string {
 	switch {
 	case refusal.Code != pgProtocolError:

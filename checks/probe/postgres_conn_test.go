@@ -17,7 +17,7 @@ func TestPostgresTerminateKeepsTheLastAnswer(t *testing.T) {
 		_, _ = io.CopyN(io.Discard, server, int64(len(pgTerminate)))
 		_, _ = io.WriteString(server, " Bad Request")
 	}()
-	conn := pgDriverConn{&boundedConn{Conn: client, most: answerLimit}}
+	conn := pgDriverConn{&boundedConn{Conn: client, byteLimit: answerLimit}}
 	if _, err := io.CopyN(io.Discard, conn, int64(len(answer))); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,8 @@ import (
 	"rhid/internal/sys/ipaddr"
 )
 
-// sendProxyHeader gives the connection's own addresses, so that the server's access rules apply as they would without a header.
+// sendProxyHeader sends a PROXY protocol header with the connection's own addresses, so that the server's access
+// rules apply as they would without a header.
 func sendProxyHeader(w io.Writer, fd int, version byte, to netip.AddrPort) error {
 	local, err := unix.Getsockname(fd)
 	if err != nil {

@@ -29,27 +29,34 @@ func (o *radiusOptions) Problems() checks.Problems {
 		ps.Add("secret", "is missing; use secret or secret_file")
 	}
 	ps = append(ps, eitherKey("secret", o.Secret, "secret_file", o.SecretFile)...)
-	if status := o.Request == "status"; !status && o.User == "" {
+	if o.Request == "status" {
+		ps = append(ps, o.statusProblems()...)
+	} else if o.User == "" {
 		ps.Add("user", "is missing: an Access-Request is for a user; request: status needs none")
-	} else if status {
-		for i, set := range []bool{o.User != "", o.Password != "", o.PasswordFile != ""} {
-			if set {
-				ps.Add([]string{"user", "password", "password_file"}[i], "has no effect with request: status")
-			}
-		}
-		if o.Expect != "" && o.Expect != "accept" {
-			ps.Add("expect", "cannot be %s with request: status, which is never rejected", o.Expect)
-		}
 	}
-	for i, value := range []string{o.User, o.NASID} {
-		if len(value) > radiusMaxValue {
-			ps.Add([]string{"user", "nas_identifier"}[i], "has %d bytes; an attribute holds at most %d", len(value), radiusMaxValue)
+	for _, setting := range []struct{ key, value string }{{"user", o.User}, {"nas_identifier", o.NASID}} {
+		if len(setting.value) > radiusMaxValue {
+			ps.Add(setting.key, "has %d bytes; an attribute holds at most %d", len(setting.value), radiusMaxValue)
 		}
 	}
 	if len(o.Password) > radiusMaxPassword {
 		ps.Add("password", "is longer than the %d bytes that RADIUS allows", radiusMaxPassword)
 	}
 	return append(ps, eitherKey("password", o.Password, "password_file", o.PasswordFile)...)
+}
+
+// statusProblems rejects the settings that make no sense with request: status.
+func (o *radiusOptions) statusProblems() checks.Problems {
+	var ps checks.Problems
+	for _, setting := range []struct{ key, value string }{{"user", o.User}, {"password", o.Password}, {"password_file", o.PasswordFile}} {
+		if setting.value != "" {
+			ps.Add(setting.key, "has no effect with request: status")
+		}
+	}
+	if o.Expect != "" && o.Expect != "accept" {
+		ps.Add("expect", "cannot be %s with request: status, which is never rejected", o.Expect)
+	}
+	return ps
 }
 
 // Warning describes valid settings that `rhid config check` advises against.
@@ -60,7 +67,8 @@ func (o *radiusOptions) Warning() string {
 	return "every probe is a failed login, which can lock the account; use request: status, or an account that is accepted"
 }
 
-// Prober reads the secrets, so a reload picks up new ones.
+// Prober returns the prober for one target. It reads the secret and password files, so a reload picks up new
+// values.
 func (o *radiusOptions) Prober(t checks.Target) (checks.Prober, error) {
 	secret, err := secretOf(o.Secret, o.SecretFile)
 	if err != nil {
@@ -108,7 +116,7 @@ func (o *radiusOptions) request(id byte, auth radiusAuthenticator, secret, passw
 // await waits for the response. It skips an unauthenticated one, so that a forged packet cannot fail the check,
 // and reports it only if no valid response arrives.
 func (o *radiusOptions) await(s *session, id byte, auth radiusAuthenticator, secret []byte) *radiusReply {
-	var doubt *checks.Failure
+	var lastInvalid *checks.Failure
 	buf := make([]byte, radiusLimit)
 	for range radiusStrays {
 		if s.failed != nil {
@@ -118,25 +126,25 @@ func (o *radiusOptions) await(s *session, id byte, auth radiusAuthenticator, sec
 		if err != nil {
 			s.failed = s.connFailure(err, "no answer within "+s.Within()+
 				"; a RADIUS server silently discards requests from an unknown client or with a wrong secret")
-			if s.failed.Cause == checks.CauseTimeout && doubt != nil {
-				s.failed = doubt
+			if s.failed.Cause == checks.CauseTimeout && lastInvalid != nil {
+				s.failed = lastInvalid
 			}
 			return nil
 		}
 		answer, err := parseRadius(buf[:n])
 		switch {
 		case err != nil:
-			doubt = checks.Failf(checks.CauseAnswer, "the answer is not RADIUS: %v", err)
+			lastInvalid = checks.Failf(checks.CauseAnswer, "the answer is not RADIUS: %v", err)
 		case answer.id != id:
-			doubt = checks.Failf(checks.CauseAnswer, "an answer came that belongs to another request")
+			lastInvalid = checks.Failf(checks.CauseAnswer, "an answer came that belongs to another request")
 		default:
-			doubt = answer.verify(auth, secret, o.RequireMAC)
-			if doubt == nil {
+			lastInvalid = answer.verify(auth, secret, o.RequireMAC)
+			if lastInvalid == nil {
 				return answer
 			}
 		}
 	}
-	s.failed = doubt
+	s.failed = lastInvalid
 	return nil
 }
 

@@ -63,7 +63,7 @@ func quotedLine(text string) string {
 // quit sends QUIT, so that the server logs no aborted connection.
 func (s *session) quit() {
 	if s.failed != nil && s.failed.Cause == checks.CauseAnswer {
-		_, _ = s.bounded.Write([]byte("QUIT\r\n")) // due after an error reply too (RFC 5321, 4.1.1.10)
+		_, _ = s.bounded.Write([]byte("QUIT\r\n")) // QUIT is required after an error reply too (RFC 5321, 4.1.1.10)
 	}
 	if s.failed == nil && s.conn.SetDeadline(time.Now().Add(quitWait)) == nil {
 		s.command("QUIT", 221)

@@ -96,7 +96,7 @@ func (d dialer) begin(ctx context.Context, conn net.Conn) *session {
 }
 
 func (s *session) over(conn net.Conn) {
-	s.bounded = &boundedConn{Conn: conn, most: answerLimit}
+	s.bounded = &boundedConn{Conn: conn, byteLimit: answerLimit}
 	s.in = bufio.NewReader(s.bounded)
 }
 
@@ -113,8 +113,8 @@ func (s *session) fail(c checks.Cause, format string, args ...any) {
 	}
 }
 
-// secure upgrades the session to TLS, verifying ServerName or else the target. Data received before that is
-// unauthenticated.
+// secure upgrades the session to TLS, and verifies cfg.ServerName or else the target's name. It fails if unread
+// data arrived before the handshake, because such data is not authenticated.
 func (s *session) secure(cfg *tls.Config) {
 	switch {
 	case s.failed != nil:
@@ -180,8 +180,8 @@ func (s *session) readFailure(err error, what string) *checks.Failure {
 		err = ended
 	}
 	switch {
-	case errors.Is(err, errTooMuch):
-		return checks.Failf(checks.CauseAnswer, "the target sends more than %d bytes and no whole %s", s.bounded.most, what)
+	case errors.Is(err, errByteLimit):
+		return checks.Failf(checks.CauseAnswer, "the target sends more than %d bytes and no whole %s", s.bounded.byteLimit, what)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return checks.Failf(checks.CauseAnswer, "the target closed the connection without a whole %s", what)
 	}
@@ -221,22 +221,22 @@ func (s *session) connFailure(err error, late string) *checks.Failure {
 }
 
 var (
-	errTooMuch = errors.New("the target sends too much")
-	errForeign = errors.New("the target speaks another protocol")
+	errByteLimit     = errors.New("the target sends too much")
+	errWrongProtocol = errors.New("the target speaks another protocol")
 )
 
 // boundedConn is a connection whose reads fail after a byte limit, or on an unexpected first byte. A
 // library may still read from it while the probe finishes.
 type boundedConn struct {
 	net.Conn
-	most   int
-	begins byte // the required first byte of a response; 0 accepts any
+	byteLimit int
+	firstByte byte // the required first byte of a response; 0 accepts any
 
-	mu       sync.Mutex
-	came     int
-	received []byte // the first bytes received since the last write
-	ended    error
-	frozen   bool
+	mu        sync.Mutex
+	bytesRead int
+	received  []byte // the first bytes received since the last write
+	ended     error
+	frozen    bool
 }
 
 // freezeState keeps later reads and writes from changing the result of state.
@@ -257,22 +257,24 @@ func (c *boundedConn) Write(b []byte) (int, error) {
 
 func (c *boundedConn) Read(b []byte) (n int, err error) {
 	c.mu.Lock()
-	left := c.most - c.came
+	left := c.byteLimit - c.bytesRead
 	c.mu.Unlock()
-	if err = errTooMuch; left > 0 {
+	if left > 0 {
 		n, err = c.Conn.Read(b[:min(len(b), left)])
+	} else {
+		err = errByteLimit
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.came += n
+	c.bytesRead += n
 	if c.frozen {
 		return n, err
 	}
 	if c.received == nil && n > 0 {
 		c.received = bytes.Clone(b[:min(n, checks.QuoteLimit+1)])
-		if c.begins != 0 && b[0] != c.begins {
+		if c.firstByte != 0 && b[0] != c.firstByte {
 			n = 0
-			err = errForeign
+			err = errWrongProtocol
 		}
 	}
 	if c.ended == nil {

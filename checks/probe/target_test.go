@@ -135,7 +135,8 @@ func wantStates(t *testing.T, states []state) {
 		at := s.at
 		heal := func() {}
 		if w, ok := at.(while); ok {
-			at, heal = w.at, w.makes(t)
+			at = w.at
+			heal = w.makes(t)
 		}
 		limit := probeLimit
 		for _, l := range []time.Duration{shortLimit, partLimit} {

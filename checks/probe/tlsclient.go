@@ -27,9 +27,9 @@ type clientTLS struct {
 
 var tlsVersions = map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
 
-// tlsProblems validates the TLS keys without reading the files. If TLS is not used it rejects them all; on
-// names the setting that enables it.
-func (s *clientTLS) tlsProblems(used bool, on string) checks.Problems {
+// tlsProblems validates the TLS keys without reading the files. If TLS is not used, it rejects every key that is
+// set. enabledBy names the setting that turns TLS on, for the message.
+func (s *clientTLS) tlsProblems(used bool, enabledBy string) checks.Problems {
 	var ps checks.Problems
 	if !used {
 		for _, key := range []struct {
@@ -41,7 +41,7 @@ func (s *clientTLS) tlsProblems(used bool, on string) checks.Problems {
 			{"min_version", cmp.Or(s.MinVersion, "1.2") != "1.2"}, {"legacy_ciphers", s.LegacyCiphers},
 		} {
 			if key.set {
-				ps.Add(key.name, "has no effect without %s", on)
+				ps.Add(key.name, "has no effect without %s", enabledBy)
 			}
 		}
 		return ps

@@ -10,7 +10,8 @@ import (
 // maxAlertWait bounds the wait for a server that accepts a client and then sends nothing.
 const maxAlertWait = time.Second
 
-// watchCertificateRequest changes cfg, which must serve one handshake only, to note a request for a client certificate.
+// watchCertificateRequest changes cfg so that *requested is set when the server asks for a client certificate. cfg
+// must be used for one handshake only.
 func watchCertificateRequest(cfg *tls.Config) (requested *bool) {
 	requested = new(bool)
 	choose := cfg.GetClientCertificate
@@ -24,9 +25,10 @@ func watchCertificateRequest(cfg *tls.Config) (requested *bool) {
 	return requested
 }
 
-// awaitClientAuth fails the session if the server refuses the client. In TLS 1.3 its alert follows the
-// client's handshake, so a check that reads nothing would miss it. With hangUp, a server that accepts
-// the client ends the wait by closing too.
+// awaitClientAuth fails the session if the server refuses the client's certificate, or its absence. In TLS 1.3 the
+// server's alert arrives after the client has finished its handshake, so a check that reads nothing would miss it.
+// With hangUp, the client closes its side first. A server that accepts the client then closes too, which ends the
+// wait early.
 func (s *session) awaitClientAuth(hangUp bool) {
 	if s.failed != nil || !s.certPending {
 		return

@@ -27,8 +27,8 @@ func newRenewable[T any](load func() (T, error), paths ...string) (*renewable[T]
 	return &renewable[T]{paths: paths, load: load, value: value, versions: versions}, err
 }
 
-// current keeps the last good value while the files are unusable, so that a
-// half-finished renewal fails no probe.
+// current returns the value, after loading it again if the files have changed. It keeps the last good value while
+// the files are unusable, so that a half-finished renewal fails no probe.
 func (r *renewable[T]) current() T {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -44,7 +44,7 @@ func (r *renewable[T]) current() T {
 func statFiles(paths []string) []os.FileInfo {
 	versions := make([]os.FileInfo, len(paths))
 	for i, path := range paths {
-		versions[i], _ = os.Stat(path) // nil equals no version
+		versions[i], _ = os.Stat(path) // nil after an error, which sameFileVersion treats as a change
 	}
 	return versions
 }
@@ -59,8 +59,8 @@ func (s *clientTLS) useCAFile(c *tls.Config) error {
 		return err
 	}
 	c.RootCAs = roots.current()
-	// crypto/tls has no callback for a client's roots. It ignores this one in a
-	// client, and Clone keeps it, so it can carry them to withCurrentCAs.
+	// crypto/tls has no callback for a client's root certificates. GetConfigForClient is used in its place to
+	// carry them to withCurrentCAs: a TLS client never calls it, and Clone keeps it.
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		return &tls.Config{RootCAs: roots.current()}, nil
 	}

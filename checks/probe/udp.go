@@ -26,10 +26,12 @@ func (o *udpOptions) Problems() checks.Problems {
 	if o.Send == "" && o.SendHex == "" {
 		ps.Add("send", "is missing: a udp check needs a payload; use send or send_hex")
 	}
-	for i, n := range []int{len(o.Send), len(strings.Join(strings.Fields(o.SendHex), "")) / 2} {
-		if n > maxDatagram {
-			ps.Add([]string{"send", "send_hex"}[i], "is longer than the %d bytes of a datagram", maxDatagram)
-		}
+	const tooLong = "is longer than the %d bytes of a datagram"
+	if len(o.Send) > maxDatagram {
+		ps.Add("send", tooLong, maxDatagram)
+	}
+	if hexDigits := strings.Join(strings.Fields(o.SendHex), ""); len(hexDigits)/2 > maxDatagram {
+		ps.Add("send_hex", tooLong, maxDatagram)
 	}
 	if o.Silence == "ok" && o.Expect+o.ExpectHex != "" {
 		ps.Add("silence", "cannot be ok when an answer is expected")
