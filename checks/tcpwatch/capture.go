@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	pause       = 25 * time.Millisecond  // polling interval: a wake-up for each packet would cost more than reading it
-	beat        = 250 * time.Millisecond // interval for expiring flows and adjusting the sampling
-	calmPeriods = 30                     // quiet seconds after which more connections are sampled
+	pollInterval        = 25 * time.Millisecond  // a wake-up for each packet would cost more than reading it
+	maintenanceInterval = 250 * time.Millisecond // interval for expiring flows and adjusting the sampling
+	calmPeriods         = 30                     // quiet seconds after which more connections are sampled
 )
 
 // Settings select the traffic to capture.
@@ -54,7 +54,7 @@ func OpenCapture(set Settings) (*Capture, error) {
 		set: set, sample: set.Sample, stop: make(chan struct{}), done: make(chan struct{}), loopback: ifi.Flags&net.FlagLoopback != 0,
 		tracker: newTracker(set.Server, set.HTTP),
 	}
-	c.socket, err = capture.Open(ifi.Index, snap, beat, c.filter(c.sample)...)
+	c.socket, err = capture.Open(ifi.Index, snapLength, maintenanceInterval, c.filter(c.sample)...)
 	if err != nil {
 		return nil, err
 	}
@@ -89,10 +89,10 @@ func (c *Capture) Read() (Seen, error) {
 
 func (c *Capture) run() {
 	defer close(c.done)
-	ticker := time.NewTicker(pause)
+	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	p := pacer{limit: c.set.MaxPackets, floor: c.set.Sample, since: time.Now()}
-	next := time.Now().Add(beat)
+	next := time.Now().Add(maintenanceInterval)
 	for {
 		select {
 		case <-c.stop:
@@ -101,8 +101,8 @@ func (c *Capture) run() {
 		}
 		err := c.drain(&p)
 		if now := time.Now(); err == nil && (!now.Before(next) || p.packets > p.limit) {
-			next = now.Add(beat)
-			err = c.turn(&p, now)
+			next = now.Add(maintenanceInterval)
+			err = c.maintain(&p, now)
 		}
 		if err != nil {
 			c.mu.Lock()
@@ -130,7 +130,8 @@ func (c *Capture) drain(p *pacer) error {
 	return nil
 }
 
-func (c *Capture) turn(p *pacer, now time.Time) error {
+// maintain counts the dropped packets, adjusts the sampling ratio and expires idle connections.
+func (c *Capture) maintain(p *pacer, now time.Time) error {
 	drops, err := c.socket.Drops()
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ const (
 	maxFlows   = 4096                 // connections tracked at once, 128 bytes each
 	synWait    = time.Second          // until a SYN counts as unanswered; the kernel retransmits it then
 	idle       = 5 * time.Minute      // until an idle connection is forgotten
-	idleReset  = time.Second          // the same after a reset, which segments in flight may follow
-	idleSYN    = 20 * time.Second     // the same for an unanswered SYN; a fifth SYN would come 16 s after the fourth
+	idleReset  = time.Second          // until a reset connection is forgotten; segments in flight may follow the reset
+	idleSYN    = 20 * time.Second     // until an unanswered SYN is forgotten; a fifth SYN would come 16 s after the fourth
 	reordering = 3 * time.Millisecond // a gap filled within this time is reordering, not loss
 )
 
@@ -82,7 +82,7 @@ func (t *tracker) flow(client netip.AddrPort, s *capture.Packet, now time.Time) 
 		if s.Length == 0 {
 			return nil
 		}
-		f = t.room(client)
+		f = t.addFlow(client)
 		if f == nil {
 			return nil
 		}
@@ -96,7 +96,8 @@ func (t *tracker) flow(client netip.AddrPort, s *capture.Packet, now time.Time) 
 	return f
 }
 
-func (t *tracker) room(client netip.AddrPort) *flow {
+// addFlow starts to track a client's connection. It returns nil if the table is full.
+func (t *tracker) addFlow(client netip.AddrPort) *flow {
 	if len(t.flows) >= maxFlows {
 		t.seen.Skipped++
 		return nil
@@ -115,7 +116,7 @@ func (t *tracker) open(s *capture.Packet, now time.Time) {
 		f.countIn(&t.seen.Unanswered)
 		return
 	}
-	f = t.room(s.Src)
+	f = t.addFlow(s.Src)
 	if f == nil {
 		return
 	}
@@ -138,8 +139,8 @@ func (t *tracker) fromClient(f *flow, s *capture.Packet, now time.Time) {
 		f.reset = true // a client's reset is not the server's failure
 		return
 	}
-	again := t.advance(&f.up, s, now)
-	if t.http && !again && f.reqAt.IsZero() && isRequest(s.Data) {
+	retransmitted := t.advance(&f.up, s, now)
+	if t.http && !retransmitted && f.reqAt.IsZero() && isRequest(s.Data) {
 		f.reqAt = now
 	}
 	t.close(&f.up, f, s, s.Src)
@@ -148,7 +149,7 @@ func (t *tracker) fromClient(f *flow, s *capture.Packet, now time.Time) {
 func (t *tracker) fromServer(f *flow, s *capture.Packet, now time.Time) {
 	switch {
 	case s.Flags&capture.RST != 0:
-		t.broken(f)
+		t.countServerReset(f)
 		f.reset = true
 		return
 	case s.Flags&capture.SYN != 0:
@@ -159,17 +160,17 @@ func (t *tracker) fromServer(f *flow, s *capture.Packet, now time.Time) {
 		f.down = stream{next: s.Seq + 1, known: true}
 		return
 	}
-	again := t.advance(&f.down, s, now)
+	retransmitted := t.advance(&f.down, s, now)
 	if s.Length > 0 {
 		f.countIn(&t.seen.Good)
 	}
-	if !again && !f.reqAt.IsZero() {
+	if !retransmitted && !f.reqAt.IsZero() {
 		t.answer(f, s.Data, now)
 	}
 	t.close(&f.down, f, s, s.Dst)
 }
 
-func (t *tracker) broken(f *flow) {
+func (t *tracker) countServerReset(f *flow) {
 	switch {
 	case f.counted:
 		if !f.reqAt.IsZero() {
@@ -196,7 +197,8 @@ func (t *tracker) answer(f *flow, data []byte, now time.Time) {
 	f.reqAt = time.Time{}
 }
 
-func (t *tracker) advance(st *stream, s *capture.Packet, now time.Time) (again bool) {
+// advance follows the sequence numbers of one direction, and reports whether the segment is a retransmission.
+func (t *tracker) advance(st *stream, s *capture.Packet, now time.Time) (retransmitted bool) {
 	if s.Length == 0 {
 		return false
 	}
@@ -218,13 +220,13 @@ func (t *tracker) advance(st *stream, s *capture.Packet, now time.Time) (again b
 		late := !st.gapAt.IsZero() && int32(s.Seq-st.gap) >= 0 && now.Sub(st.gapAt) <= reordering //nolint:gosec // as above
 		if !late {
 			t.seen.Retransmits++
-			again = true
+			retransmitted = true
 		}
 	}
 	if int32(end-st.next) > 0 { //nolint:gosec // as above
 		st.next = end
 	}
-	return again
+	return retransmitted
 }
 
 // close handles a FIN. The connection is done once both sides have sent one.

@@ -188,7 +188,8 @@ func TestPacer(t *testing.T) {
 func packet4(data string, options int) []byte {
 	b := make([]byte, ipv4Header+tcpHeader+options, ipv4Header+tcpHeader+options+len(data))
 	b = append(b, data...)
-	b[0], b[9] = 0x45, 6
+	b[0] = 0x45
+	b[9] = 6
 	binary.BigEndian.PutUint16(b[2:], uint16(len(b)))
 	copy(b[12:], []byte{10, 9, 0, 1})
 	copy(b[16:], []byte{10, 9, 1, 1})
@@ -196,7 +197,8 @@ func packet4(data string, options int) []byte {
 	binary.BigEndian.PutUint16(tcp, 40000)
 	binary.BigEndian.PutUint16(tcp[2:], 80)
 	binary.BigEndian.PutUint32(tcp[4:], 7)
-	tcp[12], tcp[13] = byte((tcpHeader+options)/4)<<4, flagACK
+	tcp[12] = byte((tcpHeader+options)/4) << 4
+	tcp[13] = flagACK
 	binary.BigEndian.PutUint16(tcp[14:], 512)
 	return b
 }
@@ -205,7 +207,8 @@ func packet6(data string) []byte {
 	four := packet4(data, 0)
 	b := make([]byte, ipv6Header, ipv6Header+len(four))
 	b = append(b, four[ipv4Header:]...)
-	b[0], b[6] = 0x60, 6
+	b[0] = 0x60
+	b[6] = 6
 	binary.BigEndian.PutUint16(b[4:], uint16(len(b)-ipv6Header))
 	b[8], b[23], b[24], b[39] = 0xfd, 1, 0xfd, 2
 	return b

@@ -163,10 +163,15 @@ func parse(b []byte) (Socket, error) {
 		timeout := time.Duration(u32(8)) * time.Microsecond
 		s.Waits = max(0, timeout-time.Duration(binary.NativeEndian.Uint32(b[52:]))*time.Millisecond)
 	}
-	s.Retransmits, s.SegsIn, s.DataOut = u32(100), u32(140), u32(156)
-	s.Acked, s.Received = u64(120), u64(128)
-	if sent, again := u64(200), u64(208); sent > again {
-		s.Sent = sent - again
+	s.Retransmits = u32(100)
+	s.SegsIn = u32(140)
+	s.DataOut = u32(156)
+	s.Acked = u64(120)
+	s.Received = u64(128)
+	sent := u64(200)
+	retransmitted := u64(208)
+	if sent > retransmitted {
+		s.Sent = sent - retransmitted
 	}
 	return s, nil
 }
@@ -183,13 +188,16 @@ func destination(b []byte) netip.AddrPort {
 // request builds a dump request for the open connections to targets.
 func request(targets []netip.AddrPort) []byte {
 	var b [requestSize]byte
-	b[0], b[1], b[2] = byte(ipaddr.Family(targets[0].Addr())), unix.IPPROTO_TCP, 1<<(netlink.INET_DIAG_INFO-1)
+	b[0] = byte(ipaddr.Family(targets[0].Addr()))
+	b[1] = unix.IPPROTO_TCP
+	b[2] = 1 << (netlink.INET_DIAG_INFO - 1)
 	binary.NativeEndian.PutUint32(b[4:], 1<<netlink.TCP_ESTABLISHED|1<<netlink.TCP_SYN_SENT|1<<netlink.TCP_CLOSE_WAIT)
 	return append(b[:], nl.NewRtAttr(attrBytecode, destinationFilter(targets)).Serialize()...)
 }
 
-// destinationFilter builds inet_diag bytecode that accepts any of targets. Reaching the end
-// accepts and passing it rejects, so a match leads to a jump to the end, which a mismatch skips.
+// destinationFilter builds inet_diag bytecode that accepts a socket connected to any of targets. The kernel
+// accepts a socket if the program lands exactly on its end, and rejects it if the program jumps past the end. So
+// each condition but the last is followed by a jump to the end, and a mismatch skips that jump.
 func destinationFilter(targets []netip.AddrPort) []byte {
 	const opSize, hostCondSize = 4, 8 // struct inet_diag_bc_op, struct inet_diag_hostcond
 	condSize := opSize + hostCondSize + targets[0].Addr().BitLen()/8

@@ -17,7 +17,9 @@ import (
 // message builds the kernel's sock_diag message for one socket.
 func message(remote netip.AddrPort, state byte, cookie uint64, fill func(info []byte)) []byte {
 	b := make([]byte, messageSize+unix.SizeofRtAttr+infoSize)
-	b[0], b[1], b[2] = byte(ipaddr.Family(remote.Addr())), state, timerRetransmit
+	b[0] = byte(ipaddr.Family(remote.Addr()))
+	b[1] = state
+	b[2] = timerRetransmit
 	binary.NativeEndian.PutUint32(b[52:], 700)
 	binary.BigEndian.PutUint16(b[6:], remote.Port())
 	copy(b[24:40], remote.Addr().AsSlice())

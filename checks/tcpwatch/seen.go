@@ -70,5 +70,5 @@ func (d Delay) Mean() time.Duration {
 	if d.N == 0 {
 		return 0
 	}
-	return d.Sum / time.Duration(d.N) //nolint:gosec // far below
+	return d.Sum / time.Duration(d.N) //nolint:gosec // the count is far below the limit of int64
 }

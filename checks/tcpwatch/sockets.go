@@ -100,7 +100,8 @@ func (w *Sockets) Read() (Seen, error) {
 	return seen, err
 }
 
-// socketDumps batches by address family. Even a filtered dump walks every socket.
+// socketDumps lets the watches of one address family share a dump, because the kernel walks every socket even for
+// a filtered dump.
 var socketDumps batch.Group[int, netip.AddrPort, socketDump] //nolint:gochecknoglobals // shared by all checks
 
 type socketDump struct {
@@ -116,7 +117,7 @@ func (w *Sockets) look(now time.Time) error {
 	if live.err == nil {
 		w.updateLive(live.byTarget[w.target], now)
 	}
-	// Last, to include the connections that ended while waiting for the dump.
+	// Read the ended connections last, to include those that ended during the wait for the dump.
 	lost, err := drain(w.ended, w.end)
 	if lost {
 		w.seen.Missed++
@@ -184,8 +185,8 @@ func (w *Sockets) end(s Socket) {
 	}
 }
 
-// ended classifies a connection by its final counters. SYN and FIN count as one acknowledged byte each, so
-// a connection that is one short was aborted.
+// ended classifies a connection by its final counters. SYN and FIN count as one acknowledged byte each, so Acked
+// is Sent+2 after an orderly close, and less if the connection was aborted.
 func (seen *Seen) ended(s *Socket) {
 	switch {
 	case s.Acked == 0 && s.SegsIn == 0:
