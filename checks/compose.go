@@ -39,11 +39,11 @@ type Term struct {
 // Outcome is the result of evaluating a Composition.
 type Outcome struct {
 	State       State
-	Maintenance bool       // it is Down only because of maintenance, and could still serve
+	Maintenance bool       // the service is Down only because of maintenance, and could still serve
 	Degraded    bool       // Up, but needs attention
 	Blame       Dependency // the kind of dependency that failed, when Down
 	Detail      string     // one sentence
-	Next        time.Time  // when it changes without a new result; zero for never
+	Next        time.Time  // when the outcome changes without a new result; zero for never
 }
 
 // Composition combines the checks of one service, and keeps the state that hysteresis needs.
@@ -55,14 +55,14 @@ type Composition struct {
 
 // memory is the state that is kept between evaluations.
 type memory struct {
-	last   State
-	fell   bool                 // the pool fell below Low and has not reached High since
-	warm   map[string]time.Time // when a recovered server counts again; zero while it is down
-	scores map[scored]State
+	last       State
+	fell       bool                 // the pool fell below Low and has not reached High since
+	countsFrom map[string]time.Time // when a recovered server counts again; zero while it is down
+	scores     map[scoreKey]State
 }
 
-// scored identifies an OpScore term for one server, or for noServer.
-type scored struct {
+// scoreKey identifies an OpScore term for one server, or for noServer.
+type scoreKey struct {
 	*Term
 	server int
 }
@@ -72,7 +72,7 @@ const noServer = -1
 
 // NewComposition returns a Composition without history. pool applies to the OpPool terms in t.
 func NewComposition(t Term, pool Pool) *Composition {
-	return &Composition{&t, pool, memory{warm: map[string]time.Time{}, scores: map[scored]State{}}}
+	return &Composition{term: &t, pool: pool, memory: memory{countsFrom: map[string]time.Time{}, scores: map[scoreKey]State{}}}
 }
 
 // Inherit takes over the hysteresis state of the previous Composition at a reload.
@@ -81,7 +81,7 @@ func (c *Composition) Inherit(old *Composition) {
 	if reflect.DeepEqual(c.term, old.term) && reflect.DeepEqual(c.pool, old.pool) {
 		c.term = old.term // scores are keyed by term pointer
 	} else {
-		c.memory.scores = map[scored]State{}
+		c.memory.scores = map[scoreKey]State{}
 	}
 }
 
@@ -92,13 +92,13 @@ type Look func(check string, server int) Member
 // Judge evaluates the service's health at time now.
 func (c *Composition) Judge(look Look, now time.Time) Outcome {
 	v := &view{pool: &c.pool, memory: &c.memory, look: look, now: now, maintenance: true}
-	root := v.ask(c.term, noServer)
+	root := v.evaluateTerm(c.term, noServer)
 	out := Outcome{State: root.State, Degraded: root.State == Up && root.Degraded, Detail: root.Why, Next: v.next}
 	if c.term.Op == OpCheck {
 		out.Detail = "check " + root.ID + " is " + root.State.String() + ": " + root.reason()
 	}
 	if out.State == Down {
-		out.Maintenance = c.hypothetical(look, now, false) == Up
+		out.Maintenance = c.stateExcusing(look, now, false) == Up
 		out.Blame = c.blame(look, now)
 	}
 	c.memory.last = out.State
@@ -108,22 +108,23 @@ func (c *Composition) Judge(look Look, now time.Time) Outcome {
 // PoolDown reports whether too few servers were up at the last Judge.
 func (c *Composition) PoolDown() bool { return c.memory.fell }
 
-// hypothetical returns the state if failures of the excused dependencies were ignored. It leaves the
-// hysteresis state unchanged.
-func (c *Composition) hypothetical(look Look, now time.Time, maintenance bool, excused ...Dependency) State {
+// stateExcusing returns the state that the service would have if failures of the excused dependencies were
+// ignored. It leaves the hysteresis state unchanged.
+func (c *Composition) stateExcusing(look Look, now time.Time, maintenance bool, excused ...Dependency) State {
 	scratch := c.memory
-	scratch.warm, scratch.scores = maps.Clone(scratch.warm), maps.Clone(scratch.scores)
+	scratch.countsFrom = maps.Clone(scratch.countsFrom)
+	scratch.scores = maps.Clone(scratch.scores)
 	v := &view{pool: &c.pool, memory: &scratch, look: look, now: now, maintenance: maintenance, excused: excused}
-	return v.ask(c.term, noServer).State
+	return v.evaluateTerm(c.term, noServer).State
 }
 
 // blame classifies why the service is Down: DependsLocal if local checks alone take it down, DependsShared
 // if it would not be Down without the shared ones.
 func (c *Composition) blame(look Look, now time.Time) Dependency {
 	switch {
-	case c.hypothetical(look, now, true, DependsAuto, DependsShared) == Down:
+	case c.stateExcusing(look, now, true, DependsAuto, DependsShared) == Down:
 		return DependsLocal
-	case c.hypothetical(look, now, true, DependsShared) != Down:
+	case c.stateExcusing(look, now, true, DependsShared) != Down:
 		return DependsShared
 	default:
 		return DependsAuto
@@ -141,7 +142,7 @@ type view struct {
 	next        time.Time    // when the result changes without a new probe
 }
 
-func (v *view) ask(t *Term, server int) Member {
+func (v *view) evaluateTerm(t *Term, server int) Member {
 	switch t.Op {
 	case OpCheck:
 		return v.check(t, server)
@@ -151,7 +152,7 @@ func (v *view) ask(t *Term, server int) Member {
 	members := make([]Member, len(t.Of))
 	var all sum
 	for i := range t.Of {
-		members[i] = v.ask(&t.Of[i], server)
+		members[i] = v.evaluateTerm(&t.Of[i], server)
 		weight := 1
 		if t.Op == OpScore {
 			weight = max(t.Of[i].Weight, 1)
@@ -170,7 +171,8 @@ func (v *view) check(t *Term, server int) Member {
 		m.State = Abstains
 	}
 	if (v.maintenance || t.Withdraw) && m.Maintenance && m.State != Abstains {
-		m.State, m.Why = Down, "under maintenance; "+m.reason()
+		m.Why = "under maintenance; " + m.reason() // first, because the reason may name the previous state
+		m.State = Down
 	}
 	if m.State == Down && slices.Contains(v.excused, t.Dependency) {
 		m.State = Up
@@ -231,7 +233,7 @@ func (t *Term) count(all *sum, members []Member) Member {
 		state = Abstains
 	}
 	text := fmt.Sprintf("%d of %d checks up, %d needed", all.up, all.total(), need)
-	return Member{ID: t.label(), State: state, Degraded: all.degraded, Why: sentence(text, members)}
+	return Member{ID: t.label(), State: state, Degraded: all.degraded, Why: withReasons(text, members)}
 }
 
 // score combines terms by weight. Between its thresholds it keeps its previous state, which is up at the start.
@@ -239,16 +241,17 @@ func (v *view) score(t *Term, server int, all *sum, members []Member) Member {
 	state := Abstains
 	total := all.total()
 	if total > 0 {
-		state = v.between(t, server, 100*all.up, 100*(all.up+all.unknown), total)
+		state = v.applyThresholds(t, server, 100*all.up, 100*(all.up+all.unknown), total)
 	}
-	v.scores[scored{t, server}] = state
+	v.scores[scoreKey{t, server}] = state
 	text := fmt.Sprintf("score %d of 100, down below %d and up from %d on", 100*all.up/max(total, 1), t.Down, t.Up)
-	return Member{ID: t.label(), State: state, Degraded: all.degraded, Why: sentence(text, members)}
+	return Member{ID: t.label(), State: state, Degraded: all.degraded, Why: withReasons(text, members)}
 }
 
-// between applies the two thresholds to a score that lies between low and high, depending on the unknown members.
-func (v *view) between(t *Term, server, low, high, total int) State {
-	was := v.scores[scored{t, server}]
+// applyThresholds returns the state of an OpScore term. The score lies between low/total, if all unknown members
+// turn out to be down, and high/total, if they all turn out to be up.
+func (v *view) applyThresholds(t *Term, server, low, high, total int) State {
+	was := v.scores[scoreKey{t, server}]
 	switch {
 	case low >= t.Up*total:
 		return Up
@@ -265,19 +268,20 @@ func (v *view) between(t *Term, server, low, high, total int) State {
 	}
 }
 
-// sentence appends to text the first members that are down or unknown, with their reasons.
-func sentence(text string, members []Member) string {
+// withReasons appends to text the first members that are down or unknown, with their reasons.
+func withReasons(text string, members []Member) string {
 	named := 0
 	more := 0
 	for _, m := range members {
-		switch {
-		case m.State != Down && m.State != Unknown:
-		case named == poolNames:
-			more++
-		default:
-			named++
-			text += "; " + m.ID + ": " + m.reason()
+		if m.State != Down && m.State != Unknown {
+			continue
 		}
+		if named == maxNamedMembers {
+			more++
+			continue
+		}
+		named++
+		text += "; " + m.ID + ": " + m.reason()
 	}
 	if more > 0 {
 		text += fmt.Sprintf("; and %d more", more)

@@ -4,10 +4,10 @@ import "time"
 
 // evaluator applies the rules of one check to its results. It never reads the clock.
 type evaluator struct {
-	by   criteria
-	base verdict      // rise and fall, or the window that replaces them
-	rate *successRate // nil without a rate
-	slow *slowness    // nil without a latency rule
+	criteria criteria
+	base     verdict      // rise and fall, or the window that replaces them
+	rate     *successRate // nil without a rate
+	slow     *slowness    // nil without a latency rule
 
 	reportedState
 	warned      bool   // the last success was degraded
@@ -29,7 +29,7 @@ type criteria struct {
 }
 
 func criteriaOf(s *Spec) criteria {
-	c := criteria{s.Passive, s.Timing.Rise, s.Timing.Fall, s.Rules}
+	c := criteria{passive: s.Passive, rise: s.Timing.Rise, fall: s.Timing.Fall, Rules: s.Rules}
 	if c.passive && c.Rate.Over == 0 {
 		c.Rate = DefaultRate()
 	}
@@ -45,129 +45,129 @@ type verdict interface {
 }
 
 func newEvaluator(s *Spec) evaluator {
-	j := evaluator{}
-	j.setCriteria(criteriaOf(s))
-	j.decide()
-	return j
+	e := evaluator{}
+	e.setCriteria(criteriaOf(s))
+	e.decide()
+	return e
 }
 
 // setCriteria changes the rules. It keeps the state until the new rules decide, and drops the counts of
 // the old ones.
-func (j *evaluator) setCriteria(by criteria) {
-	j.by = by
+func (e *evaluator) setCriteria(c criteria) {
+	e.criteria = c
 	switch {
-	case by.Link.Size > 0:
-		j.base = &linkWindow{rule: by.Link, state: j.state}
-	case by.Window.Size > 0:
-		j.base = newNOfM(by.Window, j.state)
+	case c.Link.Size > 0:
+		e.base = &linkWindow{rule: c.Link, state: e.state}
+	case c.Window.Size > 0:
+		e.base = newNOfM(c.Window, e.state)
 	default:
-		j.base = newInARow(by.rise, by.fall, j.state)
+		e.base = newInARow(c.rise, c.fall, e.state)
 	}
-	j.rate = nil
-	j.slow = nil
-	if by.Rate.Over > 0 {
-		j.rate = newSuccessRate(by.Rate, !by.passive)
+	e.rate = nil
+	e.slow = nil
+	if c.Rate.Over > 0 {
+		e.rate = newSuccessRate(c.Rate, !c.passive)
 	}
-	if by.Latency.P95 > 0 {
-		j.slow = &slowness{rule: by.Latency, tally: newTally(by.Latency.Over, 0, false)}
+	if c.Latency.P95 > 0 {
+		e.slow = &slowness{rule: c.Latency, tally: newTally(c.Latency.Over, 0, false)}
 	}
 }
 
-func (j *evaluator) observe(res Result) {
-	j.maintenance = res.Maintenance
-	j.blind = res.Blind
+func (e *evaluator) observe(res Result) {
+	e.maintenance = res.Maintenance
+	e.blind = res.Blind
 	if res.Blind { // no evidence: keep the previous state
-		j.blindReason = res.Detail
+		e.blindReason = res.Detail
 		return
 	}
-	j.detail = res.Detail
+	e.detail = res.Detail
 	if res.Inconclusive {
 		return
 	}
 	at := res.End()
 	switch {
-	case !j.by.passive:
-		j.base.observe(res)
+	case !e.criteria.passive:
+		e.base.observe(res)
 		c := Counts{Fail: 1}
 		if res.OK {
 			c = Counts{OK: 1, Latency: res.Took}
-			j.warned = res.Degraded
+			e.warned = res.Degraded
 		}
-		j.feed(c, at)
+		e.feed(c, at)
 	case res.OK && res.Counts != nil:
-		j.feed(*res.Counts, at)
+		e.feed(*res.Counts, at)
 	default:
-		j.age(at) // a failed observation is no evidence
+		e.age(at) // a failed observation is no evidence
 	}
 }
 
-func (j *evaluator) feed(c Counts, at time.Time) {
+func (e *evaluator) feed(c Counts, at time.Time) {
 	if c.Detail != "" {
-		j.detail = c.Detail
+		e.detail = c.Detail
 	}
-	if j.rate != nil {
-		j.rate.add(c.OK, c.Fail, at)
+	if e.rate != nil {
+		e.rate.add(c.OK, c.Fail, at)
 	}
-	if j.slow != nil && c.Latency > 0 {
-		j.slow.add(c.OK, time.Duration(c.Latency), at)
+	if e.slow != nil && c.Latency > 0 {
+		e.slow.add(c.OK, time.Duration(c.Latency), at)
 	}
-	j.decide()
+	e.decide()
 }
 
 // age expires the evidence of a passive check that is too old at time now.
-func (j *evaluator) age(now time.Time) {
-	j.rate.evaluate(now)
-	if j.slow != nil {
-		j.slow.evaluate(now)
+func (e *evaluator) age(now time.Time) {
+	e.rate.evaluate(now)
+	if e.slow != nil {
+		e.slow.evaluate(now)
 	}
-	j.decide()
+	e.decide()
 }
 
 // due returns when a passive check may change without a new result, or zero for never. An active check
 // changes only on a result.
-func (j *evaluator) due() time.Time {
-	if !j.by.passive {
+func (e *evaluator) due() time.Time {
+	if !e.criteria.passive {
 		return time.Time{}
 	}
-	due := j.rate.tally.due()
-	if j.slow != nil {
-		due = sooner(due, j.slow.due())
+	due := e.rate.tally.due()
+	if e.slow != nil {
+		due = sooner(due, e.slow.due())
 	}
 	return due
 }
 
-func (j *evaluator) decide() {
+func (e *evaluator) decide() {
 	switch {
-	case j.by.passive:
-		j.state = j.rate.state
-	case j.rate != nil && j.rate.state == Down:
-		j.state = Down
+	case e.criteria.passive:
+		e.state = e.rate.state
+	case e.rate != nil && e.rate.state == Down:
+		e.state = Down
 	default:
-		j.state = j.base.current()
+		e.state = e.base.current()
 	}
-	j.degraded = j.state == Up && (j.warned || (j.slow != nil && j.slow.slow))
+	e.degraded = e.state == Up && (e.warned || (e.slow != nil && e.slow.slow))
 }
 
-// inDoubt reports whether fast_interval applies: the state is Unknown, or results contradict it. It never
+// needsFastInterval reports whether fast_interval applies: the state is Unknown, or results contradict it. It never
 // applies to a link window, which needs evenly spaced probes.
-func (j *evaluator) inDoubt() bool {
-	return !j.by.passive && j.by.Link.Size == 0 && (j.base.current() == Unknown || j.base.streak() > 0)
+func (e *evaluator) needsFastInterval() bool {
+	return !e.criteria.passive && e.criteria.Link.Size == 0 && (e.base.current() == Unknown || e.base.streak() > 0)
 }
 
-func (j *evaluator) why() string {
+func (e *evaluator) why() string {
 	switch {
-	case j.blind:
-		return joined("this host cannot probe, and the state is unchanged: "+j.blindReason, j.detail)
-	case j.by.passive:
-		return joined(j.rate.sentence(), j.detail)
-	case j.state == Down && j.base.current() != Down:
-		return joined(j.rate.sentence(), "last: "+j.detail)
-	case j.base.sentence() != "":
-		return joined(j.base.sentence(), "last: "+j.detail)
-	case j.degraded && !j.warned:
-		return joined(j.detail, j.slow.sentence())
+	case e.blind:
+		return joined("this host cannot probe, and the state is unchanged: "+e.blindReason, e.detail)
+	case e.criteria.passive:
+		return joined(e.rate.sentence(), e.detail)
+	case e.state == Down && e.base.current() != Down:
+		return joined(e.rate.sentence(), "last: "+e.detail)
+	case e.base.sentence() != "":
+		return joined(e.base.sentence(), "last: "+e.detail)
+	case e.degraded && !e.warned:
+		return joined(e.detail, e.slow.sentence())
 	default:
-		return j.detail
+		return e.detail
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 // QuoteLimit is the maximum number of response bytes quoted in a message.
 const QuoteLimit = 60
 
-// Failure is why a probe failed; nil is success. It is not an error, so that no typed
-// nil can hide in one.
+// Failure says why a probe failed; nil means success. It does not implement error, because a nil *Failure stored
+// in an error would not compare equal to nil.
 type Failure struct {
 	Cause  Cause
 	Detail string

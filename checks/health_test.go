@@ -54,13 +54,13 @@ func TestInDoubt(t *testing.T) {
 		ok   bool
 		want bool
 	}{{true, false}, {false, true}, {true, false}, {false, true}, {false, false}, {true, false}}
-	if !j.inDoubt() {
+	if !j.needsFastInterval() {
 		t.Error("a check of which nothing is known is not in doubt")
 	}
 	for i, s := range steps {
 		j.observe(Result{OK: s.ok})
-		if j.inDoubt() != s.want {
-			t.Errorf("step %d: in doubt %v, want %v", i, j.inDoubt(), s.want)
+		if j.needsFastInterval() != s.want {
+			t.Errorf("step %d: in doubt %v, want %v", i, j.needsFastInterval(), s.want)
 		}
 	}
 }

@@ -22,7 +22,8 @@ func (h *hostName) probe(ctx context.Context, once ProbeFunc) Result {
 	return h.try(ctx, addrs, once)
 }
 
-// try gives each address the whole timeout, which a slow answer may need. After a silent address, the next run begins with the next one.
+// try probes addrs in turn until one answers. Each address gets the whole timeout, which a slow answer may need.
+// So a timeout ends this run of the check, and the next run begins with the following address.
 func (h *hostName) try(ctx context.Context, addrs []netip.Addr, once ProbeFunc) (res Result) {
 	start := max(0, slices.Index(addrs, h.first))
 	var tried []string

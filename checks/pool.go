@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// poolNames is the maximum number of servers or checks named in a message.
-const poolNames = 5
+// maxNamedMembers is the maximum number of servers or checks named in a message.
+const maxNamedMembers = 5
 
 // Server is one server of a pool.
 type Server struct {
@@ -45,7 +45,7 @@ func (v *view) servers(t *Term) Member {
 	var main, backup sum
 	degraded := false
 	for i, s := range v.pool.Servers {
-		m := v.ask(t, i)
+		m := v.evaluateTerm(t, i)
 		m.ID = s.ID
 		degraded = degraded || (m.State == Up && m.Degraded)
 		if from := v.slowStart(s.ID, m.State); !from.IsZero() {
@@ -72,9 +72,9 @@ func (v *view) servers(t *Term) Member {
 		note = fmt.Sprintf(", %d abstain", abstain)
 	}
 	if main.up < need {
-		main.up = main.up + backup.up
-		main.down = main.down + backup.down
-		main.unknown = main.unknown + backup.unknown
+		main.up += backup.up
+		main.down += backup.down
+		main.unknown += backup.unknown
 		if backup.up > 0 {
 			degraded = true
 			note = " (with backup servers)" + note
@@ -91,22 +91,22 @@ func (v *view) servers(t *Term) Member {
 		note = " to come back" + note
 	}
 	text := fmt.Sprintf("%d of %d %s up, %d needed%s", main.up, main.total(), v.pool.noun(), need, note)
-	return Member{ID: "servers", State: state, Why: sentence(text, members), Degraded: degraded}
+	return Member{ID: "servers", State: state, Why: withReasons(text, members), Degraded: degraded}
 }
 
 // slowStart returns when a recovered server starts to count, or zero if it is not in slow start.
 func (v *view) slowStart(id string, state State) time.Time {
-	from, fell := v.warm[id]
+	from, fell := v.countsFrom[id]
 	switch {
 	case state == Down:
-		v.warm[id] = time.Time{}
+		v.countsFrom[id] = time.Time{}
 		return time.Time{}
 	case state == Up && fell && from.IsZero():
 		from = v.now.Add(v.pool.SlowStart)
-		v.warm[id] = from
+		v.countsFrom[id] = from
 	}
 	if state == Up && !v.now.Before(from) {
-		delete(v.warm, id)
+		delete(v.countsFrom, id)
 		return time.Time{}
 	}
 	return from
@@ -138,7 +138,7 @@ func (m Member) reason() string {
 // Pooled groups the per-server checks named in over into a pool. Sibling checks are combined for each server
 // before the servers are counted: if each half of a pool fails a different check, no server is up.
 func Pooled(t Term, over map[string]bool) Term {
-	if allOver(t, over) {
+	if isPerServer(t, over) {
 		inner := t
 		inner.Weight = 0
 		return Term{Op: OpPool, Weight: t.Weight, Of: []Term{inner}}
@@ -148,7 +148,7 @@ func Pooled(t Term, over map[string]bool) Term {
 	}
 	var of, pool []Term
 	for _, m := range t.Of {
-		if t.Op == OpAll && allOver(m, over) {
+		if t.Op == OpAll && isPerServer(m, over) {
 			pool = append(pool, m)
 			continue
 		}
@@ -165,9 +165,10 @@ func Pooled(t Term, over map[string]bool) Term {
 	return t
 }
 
-func allOver(t Term, over map[string]bool) bool {
+// isPerServer reports whether every check in t is one of the per-server checks named in over.
+func isPerServer(t Term, over map[string]bool) bool {
 	if t.Op == OpCheck {
 		return over[t.Check]
 	}
-	return !slices.ContainsFunc(t.Of, func(m Term) bool { return !allOver(m, over) })
+	return !slices.ContainsFunc(t.Of, func(m Term) bool { return !isPerServer(m, over) })
 }

@@ -120,7 +120,7 @@ func TestPoolWatermarks(t *testing.T) {
 			t.Errorf("%s, want %s", got.Detail, want)
 		}
 		allDown := func(string, int) Member { return Member{State: Down} }
-		if got := c.hypothetical(allDown, now, true); got != Down { // must not change the hysteresis state
+		if got := c.stateExcusing(allDown, now, true); got != Down { // must not change the hysteresis state
 			t.Errorf("step %d: %s", i, got)
 		}
 	}

@@ -100,7 +100,9 @@ func (t Type) NewProber(o Options, to Target, c Common) (Prober, error) {
 		return nil, nil
 	}
 	wrapped := common{Holder: holderOf(p), target: to, Common: c}
-	if kind := t.NeedsTarget(o); !to.Addr.IsValid() && !c.ResolveAll && (kind == TargetHost || kind == TargetPort) {
+	kind := t.NeedsTarget(o)
+	targetIsName := (kind == TargetHost || kind == TargetPort) && !to.Addr.IsValid()
+	if targetIsName && !c.ResolveAll {
 		wrapped.name = &hostName{target: to}
 	}
 	return wrapped, nil
@@ -123,7 +125,7 @@ func (c common) Probe(ctx context.Context) Result {
 		res = c.probeOnce(ctx)
 	}
 	res.setTimes(start)
-	return c.amend(res)
+	return c.applyCommonSettings(res)
 }
 
 func (c common) probeOnce(ctx context.Context) Result {
@@ -142,10 +144,11 @@ func (r *Result) setTimes(at time.Time) {
 }
 
 func (c common) Watch(broken func(Result)) {
-	c.Holder.Watch(func(res Result) { broken(c.amend(res)) })
+	c.Holder.Watch(func(res Result) { broken(c.applyCommonSettings(res)) })
 }
 
-// Inherit unwraps from: both probers of a check are wrapped in the same way.
+// Inherit passes the old prober's connection to the wrapped prober. It unwraps from first, because NewProber has
+// wrapped both probers of the check in the same way.
 func (c common) Inherit(from Holder) {
 	if old, ok := from.(common); ok {
 		from = old.Holder
@@ -153,12 +156,12 @@ func (c common) Inherit(from Holder) {
 	c.Holder.Inherit(from)
 }
 
-func (c common) amend(res Result) Result {
+func (c common) applyCommonSettings(res Result) Result {
 	if c.Invert {
 		res = inverted(res)
 	}
 	if c.MaintenanceFile != "" {
-		res = maintained(res, c.MaintenanceFile)
+		res = markMaintenance(res, c.MaintenanceFile)
 	}
 	return res
 }
@@ -179,15 +182,15 @@ func inverted(res Result) Result {
 	return res
 }
 
-// maintained marks the result if the maintenance file exists. The probe still runs, so that operators see
+// markMaintenance marks the result if the maintenance file exists. The probe still runs, so that operators see
 // when the target works again.
-func maintained(res Result, file string) Result {
+func markMaintenance(res Result, file string) Result {
 	_, err := os.Stat(file)
 	switch {
 	case err == nil:
 		res.Maintenance = true
 	case !errors.Is(err, fs.ErrNotExist):
-		// Otherwise an operator who creates the file would not learn that it has no effect.
+		// Report the error, or an operator who creates the file would not learn that it has no effect.
 		res.Degraded = res.OK
 		res.Detail = joined(res.Detail, "the maintenance file cannot be checked: "+err.Error())
 	}

@@ -64,7 +64,7 @@ func percentText(p float64) string {
 // slowness applies a Latency rule to the durations of successful probes.
 type slowness struct {
 	rule    Latency
-	tally   tally // ok is fast, fail is slow
+	tally   tally // counts a fast probe as ok, and a slow probe as fail
 	slow    bool
 	pending time.Time // since when the samples have contradicted slow; zero if they agree
 }
@@ -156,8 +156,8 @@ func (t *tally) add(ok, fail uint64, at time.Time) {
 	// The counts come from another program, and must not overflow the sums.
 	ok = min(ok, math.MaxUint32)
 	fail = min(fail, math.MaxUint32)
-	t.ok = t.ok + ok
-	t.fail = t.fail + fail
+	t.ok += ok
+	t.fail += fail
 	if n := len(t.buckets) - 1; n >= 0 && at.Sub(t.buckets[n].at) < t.grain {
 		t.buckets[n].ok += ok
 		t.buckets[n].fail += fail
@@ -171,11 +171,13 @@ func (t *tally) add(ok, fail uint64, at time.Time) {
 func (t *tally) trim(now time.Time) {
 	n := 0
 	for _, b := range t.buckets {
-		if now.Sub(b.at) < t.over && (t.last == 0 || t.total() < t.last+b.ok+b.fail) {
+		recent := now.Sub(b.at) < t.over
+		withinLast := t.last == 0 || t.total() < t.last+b.ok+b.fail
+		if recent && withinLast {
 			break
 		}
-		t.ok = t.ok - b.ok
-		t.fail = t.fail - b.fail
+		t.ok -= b.ok
+		t.fail -= b.fail
 		n++
 	}
 	t.buckets = slices.Delete(t.buckets, 0, n)

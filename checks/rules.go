@@ -164,14 +164,14 @@ type linkWindow struct {
 func (w *linkWindow) observe(r Result) {
 	switch {
 	case !r.OK:
-		w.lostInARow = w.lostInARow + 1
+		w.lostInARow++
 		w.goodInARow = 0
 	case w.isSlow(r):
 		w.lostInARow = 0
 		w.goodInARow = 0
 	default:
 		w.lostInARow = 0
-		w.goodInARow = w.goodInARow + 1
+		w.goodInARow++
 	}
 	if countedOnce := w.lostInARow > 1 && w.rule.Fall > w.rule.allowed()+1; !countedOnce {
 		w.last = append(w.last, r)
@@ -219,13 +219,16 @@ func (w *linkWindow) evaluate() {
 	n := len(w.last)
 	switch {
 	case w.state != Up && w.rule.Rise > 0 && w.goodInARow >= w.rule.Rise:
-		w.keepLast(w.goodInARow) // the old losses would take it down again
+		w.keepLast(w.goodInARow) // drop the old losses, which would take the link down again
 		w.state = Up
 	case w.hasFallen() || w.lost > allowed || w.slow > w.rule.Size/2:
 		w.state = Down
 	case w.state == Down && !w.hasRecovered():
-	case w.rule.Fall > 0 && w.lostInARow > 0: // the run may yet reach Fall
+	// The link stays Down.
+	case w.rule.Fall > 0 && w.lostInARow > 0:
+	// The state is unchanged, because the current run of losses may yet reach Fall.
 	case w.state == Unknown && n <= min(allowed, w.rule.Size-1):
+		// There are too few probes to decide.
 	default:
 		w.state = Up
 	}

@@ -26,7 +26,9 @@ func (r *Runner) Run(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(parent, cancel)()
 	now := time.Now()
-	r.ctx, r.lastBeat, r.origin = ctx, now, beat.Phase(r.opts.Phase).Next(now, heartbeat).Add(-heartbeat)
+	r.ctx = ctx
+	r.lastBeat = now
+	r.origin = beat.Phase(r.opts.Phase).Next(now, heartbeat).Add(-heartbeat)
 	for _, e := range r.entries {
 		r.begin(e, now)
 	}
@@ -41,11 +43,12 @@ func (r *Runner) Run(ctx context.Context) error {
 		var out chan Event
 		var next Event
 		if event != nil {
-			out, next = r.events, *event
+			out = r.events
+			next = *event
 		}
 		select {
 		case <-ctx.Done():
-		case <-r.poke:
+		case <-r.wakeUp:
 		case <-timer.C:
 		case out <- next:
 			r.delivered(e, event)
@@ -62,7 +65,7 @@ func (r *Runner) pass(ctx context.Context) (wake time.Time, from *entry, event *
 	r.locked(func(now time.Time) {
 		r.noticeStall(now)
 		if !now.Before(r.wakeAt) { // delivering an event needs no scan of all checks
-			r.attendAll(ctx, now)
+			r.handleDueChecks(ctx, now)
 		}
 		for len(r.outbox) > 0 && r.outbox[0].event == nil {
 			r.outbox[0] = nil
@@ -77,13 +80,13 @@ func (r *Runner) pass(ctx context.Context) (wake time.Time, from *entry, event *
 	return wake, from, event
 }
 
-// attendAll handles every check that is due. It scans them all, so the plan needs no sorting.
-func (r *Runner) attendAll(ctx context.Context, now time.Time) {
+// handleDueChecks handles every check that is due. It scans them all, so the plan needs no sorting.
+func (r *Runner) handleDueChecks(ctx context.Context, now time.Time) {
 	r.wakeAt = beat.Phase(r.opts.Phase).Next(now, heartbeat)
 	for i := range r.plan {
 		s := &r.plan[i]
 		if !s.at.IsZero() && !s.at.After(now) {
-			r.attend(ctx, s.entry, now)
+			r.handleCheck(ctx, s.entry, now)
 			s.at = s.entry.wake()
 		}
 		r.wakeAt = sooner(r.wakeAt, s.at)
@@ -99,28 +102,28 @@ func (r *Runner) delivered(e *entry, event *Event) {
 	}
 }
 
-// attend times out an overdue probe, or starts the next one.
-func (r *Runner) attend(ctx context.Context, e *entry, now time.Time) {
+// handleCheck times out an overdue probe, or starts the next one.
+func (r *Runner) handleCheck(ctx context.Context, e *entry, now time.Time) {
 	if e.spec.Passive {
 		e.judge.age(now)
 		r.report(e, now)
 	}
-	u := e.run
-	late := u != nil && !u.giveUp.After(now)
+	inFlight := e.run
+	late := inFlight != nil && !inFlight.giveUp.After(now)
 	switch {
-	case late && !u.settled:
-		u.settled = true
+	case late && !inFlight.settled:
+		inFlight.settled = true
 		res := Failf(CauseTimeout, "no result within %s", e.spec.Timing.Timeout).Result("")
-		res.Start = u.start
-		res.Took = Millis(now.Sub(u.start))
+		res.Start = inFlight.start
+		res.Took = Millis(now.Sub(inFlight.start))
 		r.record(e, res)
 	case e.next.IsZero() || e.next.After(now):
 		return
 	case late:
-		res := Failf(CauseTimeout, "previous run still has not ended after %s", now.Sub(u.start).Round(time.Millisecond)).Result("")
+		res := Failf(CauseTimeout, "previous run still has not ended after %s", now.Sub(inFlight.start).Round(time.Millisecond)).Result("")
 		res.Start = now
 		r.record(e, res)
-	case u == nil:
+	case inFlight == nil:
 		r.launch(ctx, e, now)
 	}
 	e.next = e.slot(now)
@@ -131,19 +134,19 @@ func (r *Runner) launch(ctx context.Context, e *entry, now time.Time) {
 	timeout := e.spec.Timing.Timeout
 	p := e.spec.Prober
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	u := &run{entry: e, start: now, giveUp: now.Add(timeout + grace(timeout)), cancel: cancel}
-	e.run = u
+	inFlight := &run{entry: e, start: now, giveUp: now.Add(timeout + grace(timeout)), cancel: cancel}
+	e.run = inFlight
 	r.probes.Go(func() {
 		defer cancel()
-		res := r.guarded(ctx, p)
+		res := r.probeRecovering(ctx, p)
 		res.setTimes(now)
-		r.locked(func(now time.Time) { r.conclude(u, res, now) })
+		r.locked(func(now time.Time) { r.conclude(inFlight, res, now) })
 	})
 }
 
-// guarded turns a panic in a prober into a failed result: a bug in one check must not withdraw the routes
+// probeRecovering turns a panic in a prober into a failed result: a bug in one check must not withdraw the routes
 // of all services.
-func (r *Runner) guarded(ctx context.Context, p Prober) (res Result) {
+func (r *Runner) probeRecovering(ctx context.Context, p Prober) (res Result) {
 	defer func() {
 		if v := recover(); v != nil {
 			r.log.LogAttrs(ctx, slog.LevelError, "probe panicked", slog.Any("panic", v), slog.String("stack", string(debug.Stack())))
@@ -154,17 +157,21 @@ func (r *Runner) guarded(ctx context.Context, p Prober) (res Result) {
 }
 
 // conclude processes the result of a finished probe.
-func (r *Runner) conclude(u *run, res Result, now time.Time) {
+func (r *Runner) conclude(inFlight *run, res Result, now time.Time) {
 	r.noticeStall(now)
-	e := u.entry // may have changed since the probe started
+	e := inFlight.entry // a reload may have replaced or removed the entry since the probe started
 	if e == nil {
-		maps.DeleteFunc(r.left, func(_ string, left *run) bool { return left == u })
+		maps.DeleteFunc(r.left, func(_ string, left *run) bool { return left == inFlight })
 		return
 	}
 	e.run = nil
 	switch {
-	case r.ctx.Err() != nil || u.void || (u.settled && res.Counts == nil): // late counts are kept: no later probe sees them
-	case u.stalled && !res.OK && e.discarded < maxDiscards:
+	case r.ctx.Err() != nil || inFlight.void:
+	// The Runner is stopping, or the check has changed, so the result is ignored.
+	case inFlight.settled && res.Counts == nil:
+		// The probe has already been counted as a timeout. Late Counts are still recorded below, because no later
+		// probe would see that traffic.
+	case inFlight.stalled && !res.OK && e.discarded < maxDiscards:
 		e.discarded++
 		e.next = now
 		r.trace(e, &res, true)
@@ -239,7 +246,7 @@ func (r *Runner) report(e *entry, at time.Time) {
 		ID: e.spec.ID, State: is.state, Degraded: is.degraded, Maintenance: is.maintenance, Blind: is.blind,
 		At: at, Why: e.judge.why(), Result: last, LastGood: e.lastGood, Onset: e.onset,
 	}
-	async.Signal(r.poke)
+	async.Signal(r.wakeUp)
 	r.queueLog(slog.LevelInfo, "check changed its state",
 		slog.String("check", e.spec.Name), slog.String("target", e.spec.Target), slog.String("state", is.state.String()),
 		slog.Bool("degraded", is.degraded), slog.Bool("blind", is.blind), slog.Bool("maintenance", is.maintenance),

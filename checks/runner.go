@@ -18,11 +18,11 @@ const (
 	// History is the number of results that Recent keeps for each check.
 	History = 10
 
-	heartbeat   = 250 * time.Millisecond // Progress increases at least this often
-	lateWaking  = 500 * time.Millisecond // a longer delay is a stall of the process
-	maxDiscards = 3                      // consecutive results that may be discarded because of stalls
-	maxTimeouts = 64                     // unread IDs that Timeouts holds
-	stopWait    = time.Second            // how long Run waits for cancelled probes
+	heartbeat      = 250 * time.Millisecond // Progress increases at least this often
+	stallThreshold = 500 * time.Millisecond // a scheduler that wakes later than this has been stalled
+	maxDiscards    = 3                      // consecutive results that may be discarded because of stalls
+	maxTimeouts    = 64                     // unread IDs that Timeouts holds
+	stopWait       = time.Second            // how long Run waits for cancelled probes
 )
 
 // Sessions reports whether the BFD session with a router is up, and the reason if it is not.
@@ -41,8 +41,8 @@ func SessionsOf(ctx context.Context) Sessions {
 type RunnerOptions struct {
 	// Sessions serves bfd checks, which fail without it. It must not block.
 	Sessions Sessions
-	// Phase delays the scheduler's wake-ups, which are aligned with Unix time. Give each host another, so that
-	// they do not all probe a target at the same moment.
+	// Phase delays the scheduler's wake-ups, which are aligned with Unix time. Give each host a different phase,
+	// so that the hosts do not all probe a target at the same moment.
 	Phase time.Duration
 }
 
@@ -53,7 +53,7 @@ type Runner struct {
 
 	events   chan Event
 	timeouts chan string
-	poke     chan struct{} // wakes the scheduler
+	wakeUp   chan struct{} // wakes the scheduler
 	beats    atomic.Uint64
 	probes   sync.WaitGroup // in flight
 
@@ -76,7 +76,7 @@ type entry struct {
 	run       *run          // the probe in flight, or nil
 	turn      int           // index in Runner.plan
 	next      time.Time     // the next slot; zero for a check without probes
-	phase     time.Time     // a slot; all others are whole intervals away
+	phase     time.Time     // the time of one slot; all other slots are whole intervals away
 	postponed bool          // its slot was postponed because of a stall
 	discarded int           // consecutive results discarded because of stalls
 	event     *Event        // undelivered event, or nil
@@ -104,7 +104,7 @@ func NewRunner(log *slog.Logger, opts RunnerOptions) *Runner {
 		opts:     opts,
 		events:   make(chan Event),
 		timeouts: make(chan string, maxTimeouts),
-		poke:     make(chan struct{}, 1),
+		wakeUp:   make(chan struct{}, 1),
 		entries:  map[string]*entry{},
 		left:     map[string]*run{},
 	}
@@ -115,7 +115,7 @@ func NewRunner(log *slog.Logger, opts RunnerOptions) *Runner {
 func (r *Runner) Events() <-chan Event { return r.events }
 
 // Timeouts delivers the ID of a check whose probe has timed out while the check is still up, so that a reader can
-// gather other evidence before it falls. They are dropped if nobody reads them.
+// gather other evidence before the check goes down. IDs are dropped if nobody reads them.
 func (r *Runner) Timeouts() <-chan string { return r.timeouts }
 
 // Progress returns a counter for a watchdog. It increases at least four times a second while the scheduler runs.
@@ -151,7 +151,7 @@ func (r *Runner) Update(specs []Spec) error {
 		}
 		r.replan()
 	})
-	async.Signal(r.poke)
+	async.Signal(r.wakeUp)
 	return nil
 }
 
@@ -194,15 +194,15 @@ func (r *Runner) add(s Spec, now time.Time) {
 
 func (r *Runner) replace(e *entry, s Spec, now time.Time) {
 	old := e.spec
-	by := criteriaOf(&s)
+	criteria := criteriaOf(&s)
 	e.spec = s
 	r.handOver(e, &old)
 	if old.Key != s.Key {
 		e.abandon()
 	}
-	same := old.Key == s.Key && e.judge.by == by
+	same := old.Key == s.Key && e.judge.criteria == criteria
 	if !same {
-		e.judge.setCriteria(by)
+		e.judge.setCriteria(criteria)
 	}
 	switch {
 	case r.ctx == nil:
@@ -273,23 +273,25 @@ func (r *Runner) Recent(id string) []Result {
 
 func (e *entry) status() Status {
 	st := e.stats
-	j := &e.judge
+	judge := &e.judge
 	st.ID = e.spec.ID
 	st.Name = e.spec.Name
 	st.Type = e.spec.Type
 	st.Target = e.spec.Target
 	st.Passive = e.spec.Passive
-	st.State = j.state
-	st.Degraded = j.degraded
-	st.Maintenance = j.maintenance
-	st.Blind = j.blind
+	st.State = judge.state
+	st.Degraded = judge.degraded
+	st.Maintenance = judge.maintenance
+	st.Blind = judge.blind
 	st.Causes = maps.Clone(st.Causes)
-	st.Streak, st.Why = j.base.streak(), j.why()
-	st.NextRun, st.Interval = e.next, Millis(e.step())
-	if j.rate != nil {
-		st.Rate = j.rate.status()
+	st.Streak = judge.base.streak()
+	st.Why = judge.why()
+	st.NextRun = e.next
+	st.Interval = Millis(e.step())
+	if judge.rate != nil {
+		st.Rate = judge.rate.status()
 	}
-	if link, ok := j.base.(*linkWindow); ok {
+	if link, ok := judge.base.(*linkWindow); ok {
 		st.Link = link.status()
 	}
 	return st

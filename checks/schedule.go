@@ -55,7 +55,7 @@ func slotAfter(now, phase time.Time, step time.Duration) time.Time {
 // step returns the current interval between probes of e.
 func (e *entry) step() time.Duration {
 	t := e.spec.Timing
-	if t.FastInterval > 0 && e.judge.inDoubt() {
+	if t.FastInterval > 0 && e.judge.needsFastInterval() {
 		return t.FastInterval
 	}
 	return t.Interval
@@ -106,7 +106,7 @@ func (r *Runner) reschedule(e *entry) {
 	r.plan[e.turn].at = at
 	if !at.IsZero() && at.Before(r.wakeAt) {
 		r.wakeAt = at
-		async.Signal(r.poke)
+		async.Signal(r.wakeUp)
 	}
 }
 
@@ -118,16 +118,17 @@ func (r *Runner) reschedule(e *entry) {
 func (r *Runner) noticeStall(now time.Time) {
 	gap := now.Sub(r.lastBeat)
 	r.lastBeat = now
-	if gap <= heartbeat+lateWaking {
+	if gap <= heartbeat+stallThreshold {
 		return
 	}
 	r.queueLog(slog.LevelWarn, "process stalled; ignoring failures of probes in flight", slog.Duration("took", gap))
 	for _, e := range r.entries {
-		if u := e.run; u != nil {
-			u.stalled = true
-			// It may only now begin, or be slow to return on a host that is catching up.
+		if inFlight := e.run; inFlight != nil {
+			inFlight.stalled = true
+			// Give the probe its whole timeout again. It may only now begin, or be slow to return on a host that
+			// is catching up.
 			timeout := e.spec.Timing.Timeout
-			u.giveUp = now.Add(timeout + grace(timeout))
+			inFlight.giveUp = now.Add(timeout + grace(timeout))
 		}
 		// Checks that became due meanwhile must not start together. They are postponed by the length of the stall, which
 		// keeps their spacing, or to their next slot if that is earlier. This happens only once, so that repeated stalls

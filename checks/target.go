@@ -33,14 +33,15 @@ type Target struct {
 	Source netip.Addr    // source address; zero lets the kernel choose
 	Device string        // outgoing interface (SO_BINDTODEVICE); empty lets the routing table choose
 	Mark   uint32        // packet mark for ip rule and nftables (SO_MARK); 0 for none
-	Limit  time.Duration // the check's timeout, for types that divide it
+	Limit  time.Duration // the check's timeout, for types that divide it among several steps
 
-	VRF string // for a type that runs a command; the others have it in Device
+	VRF string // VRF in which a command runs; the types that open sockets use Device instead
 
 	ProxyProtocol byte // version of the PROXY header that begins each TCP connection; 0 for none
 }
 
-// checked validates t for a kind of target and parses a literal address once, so that probes need not.
+// checked returns t with its literal address parsed, so that each probe need not parse it again. It returns an
+// error if t is not a valid target of the given kind.
 func (t Target) checked(kind TargetKind) (Target, error) {
 	t.Addr = t.Addr.Unmap()
 	t.Source = t.Source.Unmap()
@@ -59,7 +60,7 @@ func (t Target) checked(kind TargetKind) (Target, error) {
 	return t, nil
 }
 
-// addressKey is the context key of the address whose turn it is in a run of a check.
+// addressKey is the context key under which hostName tells a prober which address of the name to probe.
 type addressKey struct{}
 
 // Resolve returns the address to probe.
@@ -226,7 +227,7 @@ func (e *everyAddress) join(addrs []netip.Addr, results []Result) (out Result) {
 	}
 	need := e.min.Need(len(addrs))
 	text := fmt.Sprintf("%d of %d addresses of %s passed, %d required", all.up, len(addrs), e.target.Host, need)
-	out.Detail = sentence(text, members)
+	out.Detail = withReasons(text, members)
 	if len(addrs) == 1 {
 		out.Detail = joined(fmt.Sprintf("%s is the only address of %s", addrs[0], e.target.Host), results[0].Detail)
 	}

@@ -96,7 +96,8 @@ func StoodStill(f func()) time.Duration {
 				more = false
 			}
 			now := time.Now()
-			last, longest = now, max(longest, now.Sub(last))
+			longest = max(longest, now.Sub(last))
+			last = now
 		}
 	}()
 	f()

@@ -58,7 +58,8 @@ func (g *Group[T, Q, R]) join(key batchKey[T], window time.Duration, query Q, du
 	defer g.mu.Unlock()
 	now := time.Now()
 	if g.batches == nil {
-		g.origin, g.batches = now, map[batchKey[T]]*batch[Q, R]{}
+		g.origin = now
+		g.batches = map[batchKey[T]]*batch[Q, R]{}
 	}
 	maps.DeleteFunc(g.batches, func(_ batchKey[T], b *batch[Q, R]) bool { return !now.Before(b.due) })
 	b := g.batches[key]
