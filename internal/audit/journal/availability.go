@@ -14,7 +14,7 @@ import (
 // Availability is the account of one service for a period. An outage is a time in which any of its clients failed.
 type Availability struct {
 	Service        string   `json:"service"`
-	Percent        *float64 `json:"percent"` // of the time that is known; nil if none is
+	Percent        *float64 `json:"percent"` // share of the known time without an outage; nil if no time is known
 	OutageSeconds  float64  `json:"outage_seconds"`
 	UnknownSeconds float64  `json:"unknown_seconds"`
 	Outages        []Period `json:"outages"`
@@ -36,30 +36,32 @@ type run struct {
 	ended bool
 }
 
-// ledger adds to a timeline what availability needs.
+// ledger extends a Timeline with what the availability report needs: when each daemon ran, when path or service
+// probes were lost, and why routes were withdrawn.
 type ledger struct {
 	*Timeline
 	latest  time.Time
 	runs    []*run
-	running map[string]*run // the last of each node
+	running map[string]*run // the latest run of each node
 
-	losses      map[string][]*Period // of probes, by service
-	lost        map[holding]*Period
-	unverified  map[*Period]bool      // those of the losses that may not concern clients
-	withdrawals map[string][]Period   // by service: when a route went, and why
-	handsOver   map[holding]time.Time // since when, of a healthy node
+	losses      map[string][]*Period // periods of lost probes, by service
+	lost        map[serviceAtNode]*Period
+	unverified  map[*Period]bool            // the losses that may not have affected clients
+	withdrawals map[string][]Period         // when a route was withdrawn, and why
+	handsOver   map[serviceAtNode]time.Time // when a healthy node began to hand a service over
 	moves       map[string][]Move
 }
 
 func newLedger(since time.Time) *ledger {
 	return &ledger{
-		Timeline: newTimeline(since), running: map[string]*run{}, losses: map[string][]*Period{}, lost: map[holding]*Period{},
-		withdrawals: map[string][]Period{}, handsOver: map[holding]time.Time{}, moves: map[string][]Move{},
+		Timeline: newTimeline(since), running: map[string]*run{}, losses: map[string][]*Period{}, lost: map[serviceAtNode]*Period{},
+		withdrawals: map[string][]Period{}, handsOver: map[serviceAtNode]time.Time{}, moves: map[string][]Move{},
 		unverified: map[*Period]bool{},
 	}
 }
 
-// AvailabilityOf accounts for the time from since until now, in which the records' own node is running. It sorts them.
+// AvailabilityOf returns the availability of each service from since until now. It assumes that the node which
+// holds the records is still running. It sorts the records.
 func AvailabilityOf(records []Record, since, now time.Time) []Availability {
 	sortByTime(records)
 	l := newLedger(since)
@@ -69,8 +71,9 @@ func AvailabilityOf(records []Record, since, now time.Time) []Availability {
 	return l.account(since, now, now)
 }
 
-// Availability accounts for the period of the query, which needs History and both times. The journal
-// says nothing while all is well, so knownUntil tells how long its node has been running; zero means until its last record.
+// Availability returns the availability of each service in the period of the query, which must set History, From
+// and To. A node writes no records while all is well, so knownUntil says until when the journal's node is known to
+// have run. Zero means until the last record.
 func (r *Reader) Availability(knownUntil time.Time) ([]Availability, error) {
 	l := newLedger(r.query.From)
 	if err := r.replay(l.take); err != nil {
@@ -84,7 +87,7 @@ func (l *ledger) take(r *Record) {
 		return
 	}
 	l.trackRuns(r)
-	at := holding{r.Service, r.Node}
+	at := serviceAtNode{r.Service, r.Node}
 	switch {
 	case r.Kind != "service":
 	case r.What == control.ProbesLost:
@@ -135,7 +138,8 @@ func (l *ledger) trackRuns(r *Record) {
 	}
 }
 
-// endRun also ends the losses that a node has seen, which it can no longer follow.
+// endRun records that a node's daemon has ended. It also ends the probe losses that the node has reported, because
+// the node can no longer report their end.
 func (l *ledger) endRun(node string, at time.Time) {
 	last := l.running[node]
 	if last == nil {
@@ -153,7 +157,7 @@ func (l *ledger) endRun(node string, at time.Time) {
 	}
 }
 
-func (l *ledger) trackWithdrawal(at holding, r *Record) {
+func (l *ledger) trackWithdrawal(at serviceAtNode, r *Record) {
 	l.withdrawals[r.Service] = append(l.withdrawals[r.Service], Period{From: r.Time, Cause: r.Node + ": " + r.Detail})
 	var successors []string
 	for other := range l.open {
@@ -164,7 +168,7 @@ func (l *ledger) trackWithdrawal(at holding, r *Record) {
 	if since := l.handsOver[at]; !since.IsZero() && successors != nil {
 		slices.Sort(successors)
 		reason, _, _ := strings.Cut(r.Detail, "; ")
-		l.moves[r.Service] = append(l.moves[r.Service], Move{since, r.Node, successors, reason})
+		l.moves[r.Service] = append(l.moves[r.Service], Move{Time: since, From: r.Node, To: successors, Reason: reason})
 	}
 	delete(l.handsOver, at)
 }
@@ -186,7 +190,8 @@ func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {
 		outside := periods{{To: from}, {From: to, To: to.AddDate(1000, 0, 0)}}
 		a.Unknown = union(append(unknown[service], unobserved...)).without(outside)
 		a.Outages = union(failed[service]).without(outside).without(a.Unknown)
-		a.OutageSeconds, a.UnknownSeconds = periods(a.Outages).seconds(), periods(a.Unknown).seconds()
+		a.OutageSeconds = periods(a.Outages).seconds()
+		a.UnknownSeconds = periods(a.Unknown).seconds()
 		if known := whole.seconds() - a.UnknownSeconds; known > 0.001 {
 			a.Percent = new(100 * (1 - a.OutageSeconds/known))
 		}
@@ -201,7 +206,8 @@ func (l *ledger) account(from, to, knownUntil time.Time) (all []Availability) {
 	return all
 }
 
-// findOutages has an entry in unknown for each service that has ever had a route.
+// findOutages returns, by service, the periods in which clients failed and the periods about which nothing is
+// known. unknown has an entry for each service that has ever had a route.
 func (l *ledger) findOutages(from, to time.Time) (failed, unknown map[string][]Period) {
 	failed = map[string][]Period{}
 	unknown = map[string][]Period{}
@@ -226,7 +232,8 @@ func (l *ledger) findOutages(from, to time.Time) (failed, unknown map[string][]P
 	for service, losses := range l.losses {
 		var unverified []Period
 		for _, loss := range losses {
-			if p := (Period{From: loss.From, To: cmp.Or(loss.To, to), Cause: loss.Cause}); l.unverified[loss] {
+			p := Period{From: loss.From, To: cmp.Or(loss.To, to), Cause: loss.Cause}
+			if l.unverified[loss] {
 				unverified = append(unverified, p)
 			} else {
 				failed[service] = append(failed[service], p)
@@ -239,7 +246,8 @@ func (l *ledger) findOutages(from, to time.Time) (failed, unknown map[string][]P
 	return failed, unknown
 }
 
-// whyWithdrawn returns the decision or the death that ended a route, or "" if a reload has removed it.
+// whyWithdrawn returns why a service lost its route at the given time: a node's decision, its death or its
+// restart. It returns "" if none is recorded, which means that a reload removed the service.
 func (l *ledger) whyWithdrawn(service string, at time.Time) string {
 	const nearby = 5 * time.Second
 	for _, w := range slices.Concat(l.withdrawals[service], l.withdrawals[""]) {

@@ -164,7 +164,7 @@ func (f *files) append(records []Record, copied map[string]uint64) error {
 		}
 		return err
 	}
-	f.size = f.size + int64(text.Len())
+	f.size += int64(text.Len())
 	f.n = n
 	f.hash = hash
 	f.head.WriteAt(headOf(n, hash), 0) //nolint:errcheck,gosec // the next write reports a disk error
@@ -194,8 +194,8 @@ func (f *files) begin() error {
 	return dir.Sync()
 }
 
-// surplus returns the files that exceed the age or size limit. It records their range, so that Verify can distinguish
-// retention from any other deletion.
+// surplus returns the oldest files, which exceed the age or size limit. It notes the number of their last record
+// in f.removed, so that Verify can distinguish retention from any other deletion.
 func (f *files) surplus() ([]string, error) {
 	names, err := list(f.dir)
 	if err != nil {
@@ -229,7 +229,7 @@ func openShared(name string) (*os.File, error) {
 }
 
 func list(dir string) ([]string, error) {
-	names, err := fs.Glob(os.DirFS(dir), "*"+suffix) // dir is no pattern; the names come sorted
+	names, err := fs.Glob(os.DirFS(dir), "*"+suffix) // DirFS keeps dir from being read as a pattern; the names are sorted
 	for i, name := range names {
 		names[i] = filepath.Join(dir, name)
 	}
@@ -238,7 +238,7 @@ func list(dir string) ([]string, error) {
 
 // firstOf returns the number of a file's first line, from its name.
 func firstOf(name string) (n uint64) {
-	fmt.Sscanf(filepath.Base(name), "%d"+suffix, &n) //nolint:errcheck,gosec // 0 then
+	fmt.Sscanf(filepath.Base(name), "%d"+suffix, &n) //nolint:errcheck,gosec // n stays 0 after an error
 	return n
 }
 
@@ -249,7 +249,7 @@ func readHead(r io.ReaderAt) (n uint64, hash string) {
 	if _, err := r.ReadAt(b, 0); err != nil {
 		return 0, ""
 	}
-	fmt.Sscanf(string(b), "%d %s", &n, &hash) //nolint:errcheck,gosec // 0 then
+	fmt.Sscanf(string(b), "%d %s", &n, &hash) //nolint:errcheck,gosec // n stays 0 after an error
 	return n, hash
 }
 
@@ -273,7 +273,7 @@ func parse(line []byte) (r Record, hash string, err error) {
 	return r, hash, json.Unmarshal(line, &r)
 }
 
-// read is eachLine for a whole file.
+// read calls f for each complete line of a file.
 func read(name string, f func(line []byte)) error {
 	file, err := os.Open(name)
 	if err != nil {

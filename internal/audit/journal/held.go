@@ -9,9 +9,10 @@ import (
 	"rhid/internal/api/control"
 )
 
-// Holders returns the active node of each service over time. An interval runs from the read-back of the node's
-// route to the start of its withdrawal, so one without a node (Node is empty) is an upper bound. The present state
-// is included even if the records do not reach back to its start. It sorts the records.
+// Holders returns the active node of each service over time. A period runs from the read-back of the node's route
+// to the start of its withdrawal. A gap between two periods (Node is empty) is therefore an upper bound of the
+// time without a route. The present state is included even if the records do not reach back to its start. Holders
+// sorts the records.
 func Holders(records []Record, since time.Time, present []control.Held) []control.Held {
 	sortByTime(records)
 	h := newTimeline(since)
@@ -24,9 +25,9 @@ func Holders(records []Record, since time.Time, present []control.Held) []contro
 
 func newTimeline(since time.Time) *Timeline {
 	return &Timeline{
-		since: since, open: map[holding]*control.Held{}, routes: map[holding]map[string]bool{}, ranks: map[holding]int{},
-		leaves: map[holding]time.Time{}, silent: map[string]time.Time{},
-		failed: map[holding]bool{}, ongoing: map[string][]*Outage{}, suspected: map[string][]*Outage{}, disproved: map[*Outage]bool{},
+		since: since, open: map[serviceAtNode]*control.Held{}, routes: map[serviceAtNode]map[string]bool{}, ranks: map[serviceAtNode]int{},
+		leaves: map[serviceAtNode]time.Time{}, silent: map[string]time.Time{},
+		failed: map[serviceAtNode]bool{}, ongoing: map[string][]*Outage{}, suspected: map[string][]*Outage{}, disproved: map[*Outage]bool{},
 	}
 }
 
@@ -37,7 +38,9 @@ func (h *Timeline) finish(present []control.Held) {
 	}
 	for _, o := range present {
 		known := func(r *control.Held) bool { return r.Service == o.Service && r.Node == o.Node }
-		if at := (holding{o.Service, o.Node}); h.open[at] == nil && !slices.ContainsFunc(h.all, known) { // or it has ended meanwhile
+		at := serviceAtNode{o.Service, o.Node}
+		endedMeanwhile := slices.ContainsFunc(h.all, known)
+		if h.open[at] == nil && !endedMeanwhile {
 			h.open[at] = &o
 		}
 	}
@@ -53,27 +56,27 @@ func (h *Timeline) finish(present []control.Held) {
 // includesEnd reports whether a period with this end, zero for none, reaches into the timeline.
 func (h *Timeline) includesEnd(end time.Time) bool { return end.IsZero() || !end.Before(h.since) }
 
-type holding struct{ service, node string }
+type serviceAtNode struct{ service, node string }
 
 // Timeline is the history of routes and outages, replayed from records. The zero value is empty.
 type Timeline struct {
 	since  time.Time
 	all    []*control.Held
-	open   map[holding]*control.Held
-	routes map[holding]map[string]bool // announced routes, by the subject of their events
-	ranks  map[holding]int
-	leaves map[holding]time.Time // when the withdrawal was decided
-	silent map[string]time.Time  // nodes that peers declared lost, with no record of their own since
+	open   map[serviceAtNode]*control.Held
+	routes map[serviceAtNode]map[string]bool // announced routes, by the subject of their events
+	ranks  map[serviceAtNode]int
+	leaves map[serviceAtNode]time.Time // when the withdrawal was decided
+	silent map[string]time.Time        // nodes that peers declared lost, with no record of their own since
 
 	outages   []*Outage
-	failed    map[holding]bool     // the health checks are down
-	ongoing   map[string][]*Outage // by service
-	suspected map[string][]*Outage // by the silent node that caused them
+	failed    map[serviceAtNode]bool // the health checks are down
+	ongoing   map[string][]*Outage   // by service
+	suspected map[string][]*Outage   // by the silent node that caused them
 	disproved map[*Outage]bool
 }
 
 func (h *Timeline) take(r *Record) {
-	at := holding{r.Service, r.Node}
+	at := serviceAtNode{r.Service, r.Node}
 	if lost, was := h.silent[r.Node]; was && r.Kind != "journal" {
 		h.resolveSuspicion(r.Node, r.What == control.Started)
 		delete(h.silent, r.Node)
@@ -108,13 +111,13 @@ func (h *Timeline) trackSilence(r *Record) {
 	case !known && (r.What == "dead" || r.What == "left"):
 		h.silent[r.Subject] = r.Time
 		h.suspectNode(r)
-	case r.What == "alive": // after a short pause it has nothing to record itself
+	case r.What == "alive": // a node that only paused briefly writes no record of its own
 		h.resolveSuspicion(r.Subject, false)
 		delete(h.silent, r.Subject)
 	}
 }
 
-func (h *Timeline) route(at holding, r *Record) {
+func (h *Timeline) route(at serviceAtNode, r *Record) {
 	switch r.What {
 	case "announced":
 		if h.routes[at] == nil {
@@ -124,7 +127,7 @@ func (h *Timeline) route(at holding, r *Record) {
 		h.routes[at][r.Subject] = true
 	case "withdrawn":
 		if h.open[at] == nil {
-			h.begin(at, time.Time{}) // before the first record
+			h.begin(at, time.Time{}) // the route was announced before the first record
 		}
 		delete(h.routes[at], r.Subject)
 		if len(h.routes[at]) > 0 {
@@ -139,14 +142,14 @@ func (h *Timeline) route(at holding, r *Record) {
 	}
 }
 
-func (h *Timeline) begin(at holding, when time.Time) {
+func (h *Timeline) begin(at serviceAtNode, when time.Time) {
 	h.open[at] = &control.Held{Service: at.service, Node: at.node, Rank: h.ranks[at], From: when}
 	if !h.failed[at] && !when.IsZero() {
 		h.endOutages(at.service, when)
 	}
 }
 
-func (h *Timeline) end(at holding, when time.Time) {
+func (h *Timeline) end(at serviceAtNode, when time.Time) {
 	o := h.open[at]
 	o.To = when
 	h.all = append(h.all, o)
@@ -177,22 +180,23 @@ func (h *Timeline) Held() iter.Seq[control.Held] {
 	}
 }
 
-// withGaps visits the periods, and the gaps in which no node announced a service, after the first that did.
+// withGaps visits the periods in order, and also each gap in which no node announced a service. The time before a
+// service's first period is not a gap.
 func withGaps(all []*control.Held, visit func(control.Held)) {
 	var until time.Time // the latest end of a period so far
-	stays := false      // some period is still open
+	anyOpen := false    // some period is still open
 	for i, o := range all {
 		if i == 0 || all[i-1].Service != o.Service {
 			until = o.From
-			stays = false
+			anyOpen = false
 		}
-		if !stays && until.Before(o.From) {
+		if !anyOpen && until.Before(o.From) {
 			visit(control.Held{Service: o.Service, From: until, To: o.From})
 		}
 		visit(*o)
-		stays = stays || o.To.IsZero()
+		anyOpen = anyOpen || o.To.IsZero()
 		until = later(o.To, until)
-		if !stays && (i+1 == len(all) || all[i+1].Service != o.Service) {
+		if !anyOpen && (i+1 == len(all) || all[i+1].Service != o.Service) {
 			visit(control.Held{Service: o.Service, From: until})
 		}
 	}

@@ -20,11 +20,11 @@ import (
 const Size = 1 << 14
 
 const (
-	batch     = 512                    // records that are written at once
-	gather    = 100 * time.Millisecond // pause between writes, because each one syncs
-	retry     = time.Second            // after a failed write
-	late      = 5 * time.Second        // a write that takes longer raises an alarm
-	lostAlarm = 10 * time.Minute       // how long the alarm lasts after records were lost
+	batch      = 512                    // records that are written at once
+	writePause = 100 * time.Millisecond // pause between writes, because each one syncs
+	retry      = time.Second            // after a failed write
+	slowWrite  = 5 * time.Second        // a write that takes longer raises an alarm
+	lostAlarm  = 10 * time.Minute       // how long the alarm lasts after records were lost
 )
 
 // Record is one line of the journal.
@@ -60,10 +60,10 @@ type Journal struct {
 	grown  chan struct{} // closed and replaced with every record
 
 	lost       uint64    // records evicted before they were written
-	unrecorded uint64    // of those, the ones that the journal does not report yet
+	unrecorded uint64    // lost records for which no "lost" event has been written yet
 	lostAt     time.Time // time of the latest loss
 	busy       time.Time // start of the write in progress; zero for none
-	lastError  string    // its latest error
+	lastError  string    // latest error of the write in progress
 }
 
 // Open returns a node's journal with its files in dir, or in memory only if dir is "". File errors raise an alarm and
@@ -101,7 +101,7 @@ func (j *Journal) LastID() uint64 {
 	return j.last
 }
 
-// put is called with the lock held.
+// put appends a record, and evicts the oldest one if the memory is full. The caller must hold the lock.
 func (j *Journal) put(r Record) {
 	evicted := max(0, len(j.kept)+1-Size)
 	clear(j.kept[:evicted]) // the backing array would keep them alive
@@ -109,8 +109,8 @@ func (j *Journal) put(r Record) {
 	j.total++
 	if first := j.total - uint64(len(j.kept)); first > j.taken && j.files != nil {
 		j.taken = first
-		j.lost = j.lost + 1
-		j.unrecorded = j.unrecorded + 1
+		j.lost++
+		j.unrecorded++
 		j.lostAt = time.Now()
 	}
 	close(j.grown)
@@ -190,7 +190,7 @@ func (j *Journal) Alarms(now time.Time) []control.Alarm {
 	defer j.mu.Unlock()
 	a := control.Alarm{Code: control.AlarmJournal, Since: j.busy}
 	switch {
-	case !j.busy.IsZero() && now.Sub(j.busy) > late:
+	case !j.busy.IsZero() && now.Sub(j.busy) > slowWrite:
 		a.Detail = cmp.Or(j.lastError, "the disk does not answer")
 	case j.lost > 0 && now.Sub(j.lostAt) < lostAlarm:
 		a.Since = j.lostAt
@@ -240,22 +240,22 @@ func (j *Journal) write() {
 		if !j.retryUntilClosed(func() error { return j.files.append(records, copied) }) {
 			return
 		}
-		j.pause(gather)
+		j.pause(writePause)
 	}
 }
 
 // retryUntilClosed retries try until it succeeds, and reports false if the journal is closed first.
 func (j *Journal) retryUntilClosed(try func() error) bool {
-	j.state(time.Now(), "")
+	j.setWriteState(time.Now(), "")
 	for {
 		err := try()
 		if err == nil {
-			j.state(time.Time{}, "")
+			j.setWriteState(time.Time{}, "")
 			return true
 		}
 		if text := err.Error(); text != j.lastError { // only this goroutine changes it
 			j.log.Error("the journal is not written", "error", err, "retry", retry)
-			j.state(j.busy, text)
+			j.setWriteState(j.busy, text)
 		}
 		if !j.pause(retry) {
 			return false
@@ -263,7 +263,7 @@ func (j *Journal) retryUntilClosed(try func() error) bool {
 	}
 }
 
-func (j *Journal) state(busy time.Time, lastError string) {
+func (j *Journal) setWriteState(busy time.Time, lastError string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.busy = busy
@@ -310,8 +310,8 @@ func (j *Journal) take() ([]Record, map[string]uint64, bool) {
 	}
 }
 
-// remember puts the records from the files before those added since, and returns the last ID that
-// the files have of each other node.
+// remember puts the records from the files in front of those that were added since Open. For each other node, it
+// returns the ID of the last record that the files have.
 func (j *Journal) remember(old []Record) map[string]uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()

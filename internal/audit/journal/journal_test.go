@@ -153,7 +153,7 @@ func TestUnwritableDisk(t *testing.T) {
 		for i := range Size + 100 {
 			j.Add(control.Event{Time: time.Now(), Kind: "service", Detail: fmt.Sprint(i)})
 		}
-		<-time.After(late + retry)
+		<-time.After(slowWrite + retry)
 		if a := j.Alarms(time.Now()); len(a) != 1 || !strings.Contains(a[0].Detail, "no such file") ||
 			!strings.Contains(a[0].Detail, "16384 records wait, 100 were lost") {
 			t.Errorf("alarms: %+v", a)

@@ -33,8 +33,9 @@ func (h *Timeline) Outages() iter.Seq[Outage] {
 	}
 }
 
-// trackHealth follows a verdict, which has LastGood only while the service is down at its node.
-func (h *Timeline) trackHealth(at holding, r *Record) {
+// trackHealth begins or ends an outage when a node's decision about a service shows that its health has changed.
+// Such a record has LastGood only while the service is down at that node.
+func (h *Timeline) trackHealth(at serviceAtNode, r *Record) {
 	wasFailed := h.failed[at]
 	h.failed[at] = !r.LastGood.IsZero() || r.Code == string(services.CodeKeptDown)
 	switch {
@@ -44,7 +45,8 @@ func (h *Timeline) trackHealth(at holding, r *Record) {
 		outage.Cause = r.Node + ": " + r.Detail
 		outage.Onset = r.Onset
 	case wasFailed && !h.failed[at] && r.What != "withdraw":
-		h.endOutages(at.service, cmp.Or(r.Onset, r.Time)) // a route that was kept serves before the checks have risen
+		// A route that was kept serves clients again from the onset, before the health checks have risen.
+		h.endOutages(at.service, cmp.Or(r.Onset, r.Time))
 	}
 }
 
@@ -65,13 +67,15 @@ func (h *Timeline) suspectNode(r *Record) {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		outage := h.beginOutage(holding{name, r.Subject}, r.LastGood)
-		outage.Cause, h.suspected[r.Subject] = r.Subject+" stopped responding", append(h.suspected[r.Subject], outage)
+		outage := h.beginOutage(serviceAtNode{name, r.Subject}, r.LastGood)
+		outage.Cause = r.Subject + " stopped responding"
+		h.suspected[r.Subject] = append(h.suspected[r.Subject], outage)
 		h.endOutagesIfServed(name, r.Time)
 	}
 }
 
-// resolveSuspicion drops those outages if the node kept running, and only gossip had lost it.
+// resolveSuspicion settles the outages that suspectNode began for a node. They are disproved unless the node has
+// restarted, because it then kept running and only gossip had lost it.
 func (h *Timeline) resolveSuspicion(node string, restarted bool) {
 	for _, o := range h.suspected[node] {
 		h.disproved[o] = !restarted
@@ -79,7 +83,7 @@ func (h *Timeline) resolveSuspicion(node string, restarted bool) {
 	delete(h.suspected, node)
 }
 
-func (h *Timeline) beginOutage(at holding, lastGood time.Time) *Outage {
+func (h *Timeline) beginOutage(at serviceAtNode, lastGood time.Time) *Outage {
 	o := &Outage{Service: at.service, Node: at.node, LastGood: lastGood}
 	h.outages = append(h.outages, o)
 	h.ongoing[at.service] = append(h.ongoing[at.service], o)

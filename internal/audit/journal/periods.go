@@ -16,7 +16,7 @@ type Period struct {
 // periods are sorted, and do not overlap.
 type periods []Period
 
-// union joins periods that touch. The earliest gives the cause.
+// union merges the periods that overlap or touch. A merged period has the cause of its earliest part.
 func union(all []Period) (joined periods) {
 	all = slices.DeleteFunc(slices.Clone(all), func(p Period) bool { return !p.To.After(p.From) })
 	slices.SortStableFunc(all, func(a, b Period) int { return a.From.Compare(b.From) })
@@ -30,7 +30,7 @@ func union(all []Period) (joined periods) {
 	return joined
 }
 
-// without cuts others out, and fills in Seconds.
+// without returns the parts of all that lie outside others, with Seconds filled in.
 func (all periods) without(others periods) periods {
 	rest := periods{}
 	keep := func(p Period) {

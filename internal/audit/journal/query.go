@@ -17,12 +17,13 @@ type Query struct {
 	Kinds    []string
 }
 
-// namesService also matches the parts of a service, which are named SERVICE-PART.
+// namesService reports whether name is the queried service or one of its parts, which are named SERVICE-PART.
 func (q *Query) namesService(name string) bool {
 	return name == q.Service || strings.HasPrefix(name, q.Service+"-")
 }
 
-// concerns includes events of a whole node, such as its drain or its failure.
+// concerns reports whether an event is relevant to the queried service. Events of a whole node, such as its drain
+// or its failure, are relevant to every service.
 func (q *Query) concerns(e *control.Event) bool {
 	nodeWide := e.Service == "" && slices.Contains([]string{"intent", "node", "daemon", "journal", control.EventDrill}, e.Kind)
 	return q.Service == "" || q.namesService(e.Service) || nodeWide

@@ -13,8 +13,9 @@ import (
 	"rhid/internal/api/control"
 )
 
-// historyDepth is how many records of each topic from before Query.From are replayed, at least.
-// Each supersedes the one before, so the latest few determine which routes were out at that time.
+// historyDepth is the minimum number of records of each topic that are replayed from before Query.From. Each
+// record of a topic supersedes the previous one, so the latest few determine which routes were announced at that
+// time.
 const historyDepth = 32
 
 // Reader answers a query in memory that does not grow with the number of records.
@@ -104,7 +105,8 @@ func (r *Reader) topicOf(fields []byte) *topic {
 	r.topics[string(key)] = t
 	var e control.Event
 	if json.Unmarshal(fmt.Appendf(nil, "{%s}", key), &e) == nil {
-		t.concerned, t.selected = r.query.concerns(&e), r.query.selects(&e)
+		t.concerned = r.query.concerns(&e)
+		t.selected = r.query.selects(&e)
 	}
 	if e.Service != "" {
 		r.services[e.Service] = true
@@ -136,7 +138,8 @@ func (r *Reader) Timeline() (*Timeline, error) {
 	return timeline, nil
 }
 
-// replay visits the records that the query concerns, after enough of the earlier ones.
+// replay visits the records that the query concerns. It begins with the latest records of each topic from before
+// Query.From, which establish the state at that time.
 func (r *Reader) replay(take func(*Record)) error {
 	var history []position
 	for _, t := range r.topics {
