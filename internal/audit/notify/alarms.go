@@ -13,8 +13,9 @@ const (
 	firingLifetime = 365 * 24 * time.Hour // an outage must not resolve because every node is down
 	resendInterval = time.Minute          // Alertmanager forgets its alerts when it restarts
 
-	// Alertmanager ignores an end that is still in its future, and keeps the one a year ahead. So a
-	// resolved alert is repeated, for as long as Prometheus repeats its own.
+	// Alertmanager ignores an end time that lies in the future by its own clock, and keeps the earlier end time,
+	// which is a year ahead. So a resolved alert is repeated, for as long as Prometheus repeats its resolved
+	// alerts.
 	resolvedRetention = 15 * time.Minute
 )
 
@@ -78,7 +79,8 @@ func (n *Notifier) updateAnnouncers(e *control.Event) {
 	}
 }
 
-// forgetNode drops a lost node's part in cluster-wide alarms. It raises them again when it returns.
+// forgetNode clears a lost node's reports of cluster-wide alarms, and removes it from the announcers. The node
+// raises those alarms again when it returns.
 func (n *Notifier) forgetNode(node string, at time.Time) {
 	for _, a := range n.alarms {
 		if control.Shared(a.event.Code) {
@@ -115,7 +117,9 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 		if explained[id] && !n.notified[id] {
 			continue
 		}
-		due := firing != n.notified[id] || (n.resendsAlarms() && now.Sub(a.lastSent) >= resendInterval)
+		changed := firing != n.notified[id]
+		resendDue := n.resendsAlarms() && now.Sub(a.lastSent) >= resendInterval
+		due := changed || resendDue
 		if !due || !n.matchesFilters(&a.Alert) {
 			continue
 		}
@@ -124,7 +128,8 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 			alert.State = stateFiring
 			alert.Ends = now.Add(firingLifetime)
 		} else {
-			alert.State, alert.Active = stateResolved, slices.Sorted(maps.Keys(n.announcers[a.Service]))
+			alert.State = stateResolved
+			alert.Active = slices.Sorted(maps.Keys(n.announcers[a.Service]))
 		}
 		pending = append(pending, alert)
 	}
@@ -132,7 +137,8 @@ func (n *Notifier) pendingAlarms(now time.Time) []Alert {
 	return pending
 }
 
-// explainedAlarms returns the IDs of the firing alarms that follow from another which this receiver gets.
+// explainedAlarms returns the IDs of the firing alarms that are only a consequence of another firing alarm which
+// this receiver also gets.
 func (n *Notifier) explainedAlarms() map[string]bool {
 	var ids []string
 	var firing []control.Alarm

@@ -15,7 +15,8 @@ const (
 	stateResolved = "ends"
 )
 
-// failoverLifetime keeps a failover firing: Alertmanager does not route an alert that has already ended.
+// failoverLifetime is how long the alert for a failover stays firing. Alertmanager does not route an alert that
+// has already ended.
 const failoverLifetime = 5 * time.Minute
 
 // Alert is an alarm that fired or resolved, or an event.
@@ -97,12 +98,13 @@ func (m Message) Text() string {
 	return strings.Join(lines, "\n")
 }
 
-// alertID is the same on every node, which deduplicates cluster-wide alarms.
+// alertID returns the ID of an event's alert. It is the same on every node, which deduplicates cluster-wide
+// alarms.
 func alertID(e *control.Event) string {
 	switch {
 	case e.Kind != "alarm":
 		return fmt.Sprintf("%s %s at %s %d", e.Kind, e.Subject, e.Node, e.Time.UnixMicro())
-	case e.Drill: // so that it cannot hide the same alarm for a real fault
+	case e.Drill: // a separate ID keeps a drill from hiding the same alarm for a real fault
 		return "drill " + e.Code + " " + e.Subject
 	case control.Shared(e.Code):
 		return e.Code + " " + e.Subject
@@ -117,7 +119,8 @@ func (n *Notifier) newAlert(e *control.Event) Alert {
 		State: e.What, Detail: e.Detail, Began: e.Time, Ends: e.Time, Drill: e.Drill, ServiceState: e.ServiceState, event: *e,
 	}
 	if e.Kind == "alarm" {
-		a.Name, a.Severity = e.Code, control.Severity(e.Code)
+		a.Name = e.Code
+		a.Severity = control.Severity(e.Code)
 		if control.Shared(e.Code) {
 			a.Host = control.AffectedNode(e.Code, e.Subject)
 		}
@@ -133,7 +136,8 @@ func (n *Notifier) newAlert(e *control.Event) Alert {
 func (n *Notifier) matchesFilters(a *Alert) bool {
 	levels := []string{"info", "warning", "critical"}
 	hasSeverity := a.event.Kind == "alarm" || a.event.Kind == control.EventFailover
-	return (!hasSeverity || slices.Index(levels, a.Severity) >= slices.Index(levels, n.conf.Severity)) &&
-		(len(n.conf.Services) == 0 || slices.Contains(n.conf.Services, a.Service)) &&
-		(len(n.conf.Sites) == 0 || a.Host == "" || slices.Contains(n.conf.Sites, n.Sites[a.Host]))
+	severityMatches := !hasSeverity || slices.Index(levels, a.Severity) >= slices.Index(levels, n.conf.Severity)
+	serviceMatches := len(n.conf.Services) == 0 || slices.Contains(n.conf.Services, a.Service)
+	siteMatches := len(n.conf.Sites) == 0 || a.Host == "" || slices.Contains(n.conf.Sites, n.Sites[a.Host])
+	return severityMatches && serviceMatches && siteMatches
 }

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// batcher chooses the alerts of the next message so that one which the receiver rejects blocks
-// no other. A rejected batch is halved until one alert remains. That one is then retried
-// alone, in turn with the batches of the others.
+// batcher chooses the alerts of the next message, so that an alert which the receiver rejects does not block the
+// others. A rejected batch is halved until one alert remains. That alert is then retried alone, alternating with
+// the batches of the other alerts.
 type batcher struct {
 	limit     int // alerts in a batch; zero for all
 	rejected  map[alertKey]rejection

@@ -24,7 +24,7 @@ const (
 	dingTalkThrottledOld = 130101
 	weComThrottled       = 45009
 	feishuThrottled      = 11232
-	feishuBadRequest     = 9499 // for a malformed body too; only the text differs
+	feishuBadRequest     = 9499 // also the code for a malformed body; only the message differs
 )
 
 // dingTalkBlock is how long DingTalk blocks a bot that exceeded its limit.
@@ -77,7 +77,8 @@ func hmacBase64(key, message string) string {
 	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// checkBotReply finds an error inside a reply. It also covers bots that are addressed through a template alone.
+// checkBotReply returns the error that a chat bot reports in the body of its reply. It also checks webhooks with a
+// template of their own, because those may address such a bot too.
 func checkBotReply(w *config.Webhook, reply []byte) error {
 	isBot := slices.Contains([]string{"dingtalk", "wecom", "feishu"}, w.Format)
 	if !isBot && w.Template == "" {

@@ -18,8 +18,8 @@ type chatFormat struct {
 }
 
 func chatFormatOf(format string) (chatFormat, bool) {
-	const textIn20KB = 3000 // JSON may spend six bytes on one
-	// The bots have no escape for tags such as <at user_id="all">, so they get a full-width sign.
+	const textIn20KB = 3000 // fits a limit of 20 KB even if JSON escapes each byte as six
+	// The bots have no escape for tags such as <at user_id="all">, so "<" is replaced by its full-width form.
 	noTags := strings.NewReplacer("<", "＜")
 	switch format {
 	case "slack":
@@ -35,8 +35,8 @@ func chatFormatOf(format string) (chatFormat, bool) {
 	}
 }
 
-// share divides the rate limit among the configured nodes: one that seems dead may be sending from
-// the other side of a partition. It reports whether self may send now, and the pause that must follow.
+// share divides the rate limit among all configured nodes, because a node that seems dead may be sending from the
+// other side of a partition. It reports whether self may send now, and the pause that must follow.
 func (f chatFormat) share(self string, sites map[string]string, now time.Time) (mayNow bool, pause time.Duration) {
 	nodes := max(len(sites), 1)
 	switch {

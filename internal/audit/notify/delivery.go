@@ -76,7 +76,7 @@ func (n *Notifier) fitBatch(batch []Alert) ([]Alert, time.Duration) {
 }
 
 func (n *Notifier) handleRejection(unsent []Alert, err error) {
-	if n.conf.Webhook != nil && len(unsent) > 1 { // the others send alert by alert
+	if n.conf.Webhook != nil && len(unsent) > 1 { // the other kinds of receiver get one alert at a time
 		n.batcher.limit = len(unsent) / 2
 		return
 	}
@@ -100,7 +100,7 @@ func (n *Notifier) complete(a *Alert) {
 
 // sendToReceiver returns how many alerts, from the first, were delivered.
 func (n *Notifier) sendToReceiver(ctx context.Context, m Message) (sent int, err error) {
-	switch { // these apply the timeout to each step, as a batch may take longer
+	switch { // these senders apply the timeout to each step, because a whole batch may take longer
 	case n.conf.Exec != nil:
 		return n.runCommands(ctx, m)
 	case n.conf.SNMP != nil:

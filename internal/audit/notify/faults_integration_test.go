@@ -60,7 +60,8 @@ func TestAlertmanagerResolvesDespiteAClockLead(t *testing.T) {
 		t.Fatal("Alertmanager accepted an end in its future, so this test shows nothing")
 	}
 	next := newNotifier(conf)
-	next.Self, next.Journal = "b1", journal.Open("", "b1", journal.Keep{}, next.Log)
+	next.Self = "b1"
+	next.Journal = journal.Open("", "b1", journal.Keep{}, next.Log)
 	next.Journal.Copy("a1", first.Journal.Recent())
 	next.step(t)
 	if isFiring() {

@@ -76,7 +76,7 @@ func New(conf *config.Notify, settings Settings) *Notifier {
 // Reconfigure applies a reloaded configuration of the same name after the delivery in progress.
 // Queued events stay queued. It is safe to call while Run runs.
 func (n *Notifier) Reconfigure(conf *config.Notify, sites map[string]string) {
-	n.reload.Store(&reconfiguration{conf, sites})
+	n.reload.Store(&reconfiguration{conf: conf, sites: sites})
 }
 
 func (n *Notifier) applyReload() {

@@ -10,7 +10,7 @@ import (
 // Syslog and traps have no acknowledgement, so the sender listens briefly for a refusal.
 const (
 	icmpWait = 100 * time.Millisecond
-	tlsWait  = 400 * time.Millisecond // twice within the shortest timeout
+	tlsWait  = 400 * time.Millisecond // is waited twice for a message, which must fit within the shortest timeout
 )
 
 // awaitRefusal returns the ICMP error, TLS alert, reset or io.EOF that arrives within wait.

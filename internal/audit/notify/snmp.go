@@ -21,7 +21,7 @@ const (
 	uptimeOID = ".1.3.6.1.2.1.1.3.0"     // sysUpTime.0
 )
 
-// informAttempts share the receiver's timeout.
+// informAttempts is how often an INFORM is sent. The attempts share the receiver's timeout.
 const informAttempts = 3
 
 // sendSNMP sends a trap or an INFORM for each alert, and returns how many were delivered.

@@ -65,7 +65,8 @@ func buildRequest(ctx context.Context, w *config.Webhook, m Message) (*http.Requ
 	return request, nil
 }
 
-// followOnlyPOST stops at 301, 302 and 303, which would drop the body.
+// followOnlyPOST is the redirect policy of webhooks. It does not follow 301, 302 and 303, which would drop the
+// body.
 func followOnlyPOST(next *http.Request, via []*http.Request) error {
 	if next.Method != http.MethodPost || len(via) >= maxRedirects {
 		return http.ErrUseLastResponse
