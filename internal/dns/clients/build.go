@@ -61,12 +61,13 @@ func (b *builder) add(n network, location Location, line int) error {
 	index, err := b.indexOf(location)
 	if err == nil {
 		spans := b.family(n)
-		*spans = append(*spans, span{n.first, n.last, int32(line), index})
+		*spans = append(*spans, span{first: n.first, last: n.last, line: int32(line), location: index})
 	}
 	return err
 }
 
-// addMerged is add for disjoint networks in ascending order. One that continues the previous network takes no room.
+// addMerged adds a network from a list of disjoint networks in ascending order. If it continues the previous
+// network and has the same location, the two are merged and count once towards MaxPrefixes.
 func (b *builder) addMerged(n network, location Location) error {
 	if spans := *b.family(n); len(spans) > 0 {
 		if previous := &spans[len(spans)-1]; previous.last+1 == n.first && previous.location == b.indexes[location] {
@@ -116,8 +117,9 @@ func sortSpans(spans []span) {
 	slices.SortStableFunc(spans, func(a, b span) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(b.last, a.last)) })
 }
 
-// nest prepares the rows of a table for flatten. Where two overlap and neither lies inside the other, they
-// must agree: a repeated one is dropped, and otherwise the first is cut short.
+// nest prepares the rows of a table for flatten. Two rows that overlap, without one lying strictly inside the
+// other, must have the same location. A repeated row is then dropped, and a partly overlapping row is cut short
+// where the next begins.
 func nest(rows *[]span) error {
 	sortSpans(*rows)
 	spans := slices.CompactFunc(*rows, func(a, b span) bool { return a.first == b.first && a.last == b.last && a.location == b.location })

@@ -21,7 +21,8 @@ const (
 	separators    = ",;\t|"
 )
 
-// addressLike also matches mistyped prefixes, so that a bad first row is not skipped as a title.
+// addressLike matches text that looks like an address or a prefix. It matches mistyped ones too, so that a bad
+// first row is reported, and not skipped as a title.
 var addressLike = regexp.MustCompile(`(^|[^\d.])\d{1,3}(\.\w{1,3}){2}\b|[.:]\w*/\d|::|([[:xdigit:]]{1,4}:){7}`)
 
 // integerRange matches two neighbouring cells with integers, the second as large as an address.
@@ -37,14 +38,15 @@ func parseCSV(data []byte, source Source, labels *matcher) (*Map, error) {
 		return nil, err
 	}
 	p := rowParser{separator: detectSeparator(text), blank: layout{named: source.Columns.byField(), headings: knownHeadings(), labels: labels}}
-	p.blank.fixed[fieldRegion], p.blank.fixed[fieldISP] = Normalise(source.Fixed.Region), Normalise(source.Fixed.ISP)
+	p.blank.fixed[fieldRegion] = Normalise(source.Fixed.Region)
+	p.blank.fixed[fieldISP] = Normalise(source.Fixed.ISP)
 	p.uncommentHeaders(text)
 	reader := csv.NewReader(bytes.NewReader(text))
 	reader.Comma = p.separator
 	reader.Comment = '#'
 	reader.FieldsPerRecord = -1
 	reader.ReuseRecord = true
-	reader.TrimLeadingSpace = reader.Comma != '\t' // it would swallow empty cells
+	reader.TrimLeadingSpace = reader.Comma != '\t' // trimming tabs would remove empty cells
 	for {
 		cells, err := reader.Read()
 		if syntax, ok := errors.AsType[*csv.ParseError](err); ok {
@@ -86,7 +88,7 @@ func csvText(data []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	const titleRows = 1000 // the estimate may count these; the builder has the exact limit
+	const titleRows = 1000 // allowance for titles and headers, which this estimate counts; the builder has the exact limit
 	number := 0
 	rows := 0
 	for line := range bytes.Lines(text) {
@@ -144,7 +146,7 @@ type rowParser struct {
 	layout    *layout // nil until the first network below a header
 	doubtLine int
 
-	header, title         []string // a title may be a header in unknown words
+	header, title         []string // the title is kept because it may be a header in unknown words
 	headerLine, titleLine int
 
 	tooNarrow, firstNarrow int
@@ -164,7 +166,8 @@ func (p *rowParser) uncommentHeaders(text []byte) {
 	}
 }
 
-// clean normalises cells. Between spaces, it also drops a trailing comment and rejoins "first - last".
+// clean normalises the cells of a row. If the separator is a space, it also drops a trailing comment, and joins a
+// range written as "first - last" into one cell.
 func (p *rowParser) clean(cells []string) []string {
 	for i, cell := range cells {
 		cells[i] = Normalise(cell)
@@ -198,7 +201,7 @@ func (p *rowParser) parseRow(cells []string, line int) error {
 	}
 	n, err := p.layout.network(cells)
 	if errors.Is(err, errNoWholeSubnet) {
-		p.tooNarrow = p.tooNarrow + 1
+		p.tooNarrow++
 		p.firstNarrow = cmp.Or(p.firstNarrow, line)
 		return nil
 	}
@@ -230,7 +233,8 @@ func (p *rowParser) takeHeader(cells []string, line int) bool {
 	return true
 }
 
-// beginLayout takes a row before the first network as a header, as a title, or as that network, which settles the layout.
+// beginLayout handles a row that comes before any layout is known. The row is a header, a title, or the first
+// network. The first network settles the layout, and only for it is isData true.
 func (p *rowParser) beginLayout(cells []string, line int) (isData bool, err error) {
 	if p.takeHeader(cells, line) {
 		return false, nil
@@ -241,7 +245,8 @@ func (p *rowParser) beginLayout(cells []string, line int) (isData bool, err erro
 		return false, nil
 	}
 	l := p.blank
-	l.header, p.layout = p.header, &l
+	l.header = p.header
+	p.layout = &l
 	if err := l.resolve(cells); err != nil {
 		return false, fmt.Errorf("line %d: %w", cmp.Or(p.headerLine, line), err)
 	}

@@ -101,10 +101,15 @@ func (h headings) isHeader(cells, configured []string, strict bool) bool {
 func (h headings) candidates(header []string, f field) (best, others []int) {
 	rank := 0
 	for i, cell := range header {
-		switch heading, found := h[headerKey(cell)]; {
-		case !found || heading.field != f:
+		heading, found := h[headerKey(cell)]
+		if !found || heading.field != f {
+			continue
+		}
+		switch {
 		case best == nil || heading.rank < rank:
-			best, others, rank = []int{i}, append(others, best...), heading.rank
+			others = append(others, best...)
+			best = []int{i}
+			rank = heading.rank
 		case heading.rank == rank:
 			best = append(best, i)
 		default:

@@ -20,7 +20,7 @@ const encodedRangeSize = 8 + 2 // start and location index, big-endian
 // MarshalJSON encodes the map for the DNS process. Maps that give every address the same location have the same
 // JSON, whatever the order, layout and number of their files.
 func (m *Map) MarshalJSON() ([]byte, error) {
-	return json.Marshal(encodedMap{m.networks(), m.locations, m.ipv4.encode(), m.ipv6.encode()})
+	return json.Marshal(encodedMap{Prefixes: m.networks(), Locations: m.locations, IPv4: m.ipv4.encode(), IPv6: m.ipv6.encode()})
 }
 
 // UnmarshalJSON decodes and validates the output of MarshalJSON.
@@ -50,7 +50,8 @@ func decodeRanges(data []byte, locations, keyBits int) (r ranges, valid bool) {
 	count := len(data) / encodedRangeSize
 	r = ranges{make([]uint64, count), make([]uint16, count)}
 	for i := range count {
-		r.starts[i], r.locations[i] = binary.BigEndian.Uint64(data), binary.BigEndian.Uint16(data[8:])
+		r.starts[i] = binary.BigEndian.Uint64(data)
+		r.locations[i] = binary.BigEndian.Uint16(data[8:])
 		ascending := i == 0 || r.starts[i] > r.starts[i-1]
 		if !ascending || r.starts[i]<<keyBits != 0 || int(r.locations[i]) >= locations {
 			return ranges{}, false

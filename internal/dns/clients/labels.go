@@ -25,7 +25,7 @@ type matcher struct {
 // vocabulary is a matcher's state for either regions or ISPs. All its labels and names are normalised.
 type vocabulary struct {
 	kind      string            // "region" or "ISP"
-	key       string            // in columns, and with "_labels" in dns.clients
+	key       string            // the configuration key: as is under columns, and with "_labels" under dns.clients
 	names     map[string]string // by label
 	unseen    map[string]bool   // listed labels that no file has had
 	unmatched map[string]int    // labels of the current file, with their number of rows or records
@@ -40,13 +40,17 @@ func newMatcher(names Names, keepUnmatched bool) *matcher {
 }
 
 func newVocabulary(kind string, names []string, labels map[string][]string, keep bool) vocabulary {
-	v := vocabulary{kind, strings.ToLower(kind), map[string]string{}, map[string]bool{}, map[string]int{}, keep}
+	v := vocabulary{
+		kind: kind, key: strings.ToLower(kind), keep: keep,
+		names: map[string]string{}, unseen: map[string]bool{}, unmatched: map[string]int{},
+	}
 	for _, name := range names {
 		v.names[Normalise(name)] = Normalise(name)
 	}
 	for name, list := range labels {
 		for _, label := range list {
-			v.names[Normalise(label)], v.unseen[Normalise(label)] = Normalise(name), true
+			v.names[Normalise(label)] = Normalise(name)
+			v.unseen[Normalise(label)] = true
 		}
 	}
 	delete(v.names, "")

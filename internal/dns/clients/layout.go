@@ -45,7 +45,8 @@ func (l *layout) has(f field) bool { return l.columns[f] != absent }
 
 func (l *layout) reads(column int) bool { return slices.Contains(l.columns[:], column) }
 
-// namesLabels reports whether the configuration says where the labels are: in named columns, or fixed beside named addresses.
+// namesLabels reports whether the configuration says where the labels come from. It does so if it names a region
+// or ISP column, or if it names an address column and gives the whole file a fixed label.
 func (l *layout) namesLabels() bool {
 	var none [fieldCount]string
 	return l.named[fieldRegion] != "" || l.named[fieldISP] != "" || (l.named != none && l.fixed != none)
@@ -102,7 +103,8 @@ func (l *layout) findByHeader(f field) error {
 	return nil
 }
 
-// findAddress leaves either a prefix column, perhaps with a mask, or a start and an end.
+// findAddress finds the columns that hold the network. Afterwards the layout has either a prefix column, perhaps
+// with a mask column, or a start and an end column.
 func (l *layout) findAddress(row []string) error {
 	wanted := []field{fieldPrefix, fieldMask, fieldStart, fieldEnd}
 	if l.has(fieldPrefix) || l.has(fieldMask) {
@@ -122,9 +124,12 @@ func (l *layout) findAddress(row []string) error {
 	case l.has(fieldStart) && l.has(fieldEnd):
 		c[fieldPrefix], c[fieldMask] = absent, absent
 	case l.has(fieldEnd) && isAddress(prefix): // ip,end_ip
-		c[fieldStart], c[fieldPrefix], c[fieldMask] = c[fieldPrefix], absent, absent
+		c[fieldStart] = c[fieldPrefix]
+		c[fieldPrefix] = absent
+		c[fieldMask] = absent
 	case l.has(fieldStart) && l.has(fieldMask): // start_ip,mask
-		c[fieldPrefix], c[fieldStart] = c[fieldStart], absent
+		c[fieldPrefix] = c[fieldStart]
+		c[fieldStart] = absent
 	case l.has(fieldPrefix):
 		c[fieldStart], c[fieldEnd] = absent, absent
 	case l.has(fieldStart) || l.has(fieldEnd):
@@ -148,7 +153,9 @@ func (l *layout) findAddressByValue(row []string) error {
 	if _, isNetmask := netmaskLength(row[at+1]); isNetmask && row[at] != "0.0.0.0" {
 		l.columns[fieldMask] = at + 1
 	} else {
-		l.columns[fieldPrefix], l.columns[fieldStart], l.columns[fieldEnd] = absent, at, at+1
+		l.columns[fieldPrefix] = absent
+		l.columns[fieldStart] = at
+		l.columns[fieldEnd] = at + 1
 	}
 	return nil
 }
@@ -156,8 +163,10 @@ func (l *layout) findAddressByValue(row []string) error {
 func (l *layout) findLabels() error {
 	if l.header == nil {
 		next := slices.Max(l.columns[:]) + 1
-		l.columns[fieldRegion], l.columns[fieldISP] = next, next+1
-		l.assumed[fieldRegion], l.assumed[fieldISP] = true, true
+		l.columns[fieldRegion] = next
+		l.columns[fieldISP] = next + 1
+		l.assumed[fieldRegion] = true
+		l.assumed[fieldISP] = true
 		return nil
 	}
 	var missing []field
@@ -231,7 +240,7 @@ func (l *layout) location(row []string) (Location, error) {
 		return Location{}, fmt.Errorf("%s has neither a region nor an ISP; add one, or give the whole file one in dns.clients.files",
 			cmp.Or(l.cell(row, fieldPrefix), l.cell(row, fieldStart)))
 	}
-	l.weigh(row)
+	l.collectEvidence(row)
 	return Location{l.labels.regions.translate(labels[fieldRegion]), l.labels.isps.translate(labels[fieldISP])}, nil
 }
 
@@ -256,7 +265,8 @@ func (l *layout) checkWidth(row []string) error {
 	return fmt.Errorf("%d columns instead of %d; keep empty cells, and put quotation marks around text with a separator", len(row), l.width)
 }
 
-// checkRivals refuses a row whose label for f matches nothing, while a column that might be meant has one that does.
+// checkRivals refuses a row whose label for f matches no configured name, while another column that might be meant
+// for f has a label that does match.
 func (l *layout) checkRivals(row []string, f field, label string) error {
 	v := l.labels.of(f)
 	if v.has(label) || l.fixed[f] != "" || l.namesLabels() {
@@ -272,9 +282,13 @@ func (l *layout) checkRivals(row []string, f field, label string) error {
 	return nil
 }
 
-// isOtherLabel reports whether a cell is in its right place, because a region and an ISP have the same name.
+// isOtherLabel reports whether a cell that matches a name for f is really the row's other label. That happens when
+// a region and an ISP have the same name.
 func (l *layout) isOtherLabel(f field, column int, cell string) bool {
-	other := fieldRegion + fieldISP - f
+	other := fieldRegion
+	if f == fieldRegion {
+		other = fieldISP
+	}
 	return column == l.columns[other] && l.labels.of(other).has(cell)
 }
 
@@ -285,19 +299,23 @@ func (l *layout) correction(f field) string {
 	return fmt.Sprintf("head only the right column %s, or name the columns in dns.clients", f)
 }
 
-// weigh collects the evidence for and against the assumed columns.
-func (l *layout) weigh(row []string) {
+// collectEvidence collects the evidence for and against the assumed columns.
+func (l *layout) collectEvidence(row []string) {
 	if l.confirmed {
 		return
 	}
 	matches := 0
 	mismatches := 0
 	for _, f := range labelFields() {
-		switch v, cell := l.labels.of(f), l.cell(row, f); {
-		case !l.assumed[f] || l.fixed[f] != "" || len(v.names) == 0 || cell == "":
-		case v.has(cell):
+		v := l.labels.of(f)
+		cell := l.cell(row, f)
+		isEvidence := l.assumed[f] && l.fixed[f] == "" && len(v.names) > 0 && cell != ""
+		if !isEvidence {
+			continue
+		}
+		if v.has(cell) {
 			matches++
-		default:
+		} else {
 			mismatches++
 		}
 	}

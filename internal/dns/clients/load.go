@@ -84,7 +84,7 @@ func checkSizes(sources []Source) error {
 }
 
 func (s Source) read(labels *matcher) (m *Map, err error) {
-	data, err := readFile(s.Path, s.sizeLimit()) // not mapped: overwriting a mapped file would crash the process
+	data, err := readFile(s.Path, s.sizeLimit()) // no mmap: overwriting a mapped file would crash the process
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,8 @@ import (
 // rangeSigns may stand between the ends of a range.
 const rangeSigns = "-~–—至到"
 
-// errNoWholeSubnet marks a range that public IPv6 lists have, but that no client subnet can match.
+// errNoWholeSubnet marks a range that is smaller than a /64. Public IPv6 lists have such ranges, but no client
+// subnet can match them.
 var errNoWholeSubnet = errors.New("the range lies inside one /64")
 
 // network is an inclusive range of keys; see addressKey.
@@ -28,7 +29,7 @@ func prefixNetwork(prefix netip.Prefix) (network, error) {
 		return network{}, fmt.Errorf("%s is not supported; use an IPv4 prefix, or an IPv6 prefix of /%d or shorter", prefix, maxBitsIPv6)
 	}
 	first := addressKey(prefix.Masked().Addr())
-	return network{first, first | math.MaxUint64>>prefix.Bits(), prefix.Addr().Is4()}, nil
+	return network{first: first, last: first | math.MaxUint64>>prefix.Bits(), is4: prefix.Addr().Is4()}, nil
 }
 
 // parseNetwork reads a prefix, a range such as 192.0.2.0-192.0.2.99, or a single IPv4 address, such as a resolver's.
@@ -69,7 +70,8 @@ func parseMasked(address, mask string) (network, error) {
 	return prefixNetwork(prefix)
 }
 
-// netmaskLength accepts 255.0.0.0 to 255.255.255.255. 0.0.0.0 is more likely the wildcard mask of one host than a netmask.
+// netmaskLength returns the prefix length of a netmask from 255.0.0.0 to 255.255.255.255. It rejects 0.0.0.0,
+// which is more likely the wildcard mask of one host than a netmask.
 func netmaskLength(text string) (length int, ok bool) {
 	if !strings.HasPrefix(text, "255.") {
 		return 0, false
@@ -106,9 +108,9 @@ func parseRange(start, end string) (network, error) {
 	case last.Less(first):
 		return network{}, fmt.Errorf("the range %s-%s ends before it starts; give its first and then its last address", first, last)
 	case first.Is4():
-		return network{addressKey(first), addressKey(last) | math.MaxUint32, true}, nil
+		return network{first: addressKey(first), last: addressKey(last) | math.MaxUint32, is4: true}, nil
 	}
-	n := network{addressKey(first), addressKey(last), false}
+	n := network{first: addressKey(first), last: addressKey(last)}
 	if b := first.As16(); binary.BigEndian.Uint64(b[8:]) != 0 { // a divided /64 takes the location of its first address
 		if n.first == n.last {
 			return n, errNoWholeSubnet
