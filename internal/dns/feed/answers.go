@@ -16,7 +16,8 @@ func sameAnswers(a, b []policy.Zone) bool {
 	})
 }
 
-// withoutAnswers returns a copy, because a published table is shared.
+// withoutAnswers returns a copy of zones without the names' answers. It copies because a published table is
+// shared.
 func withoutAnswers(zones []policy.Zone) []policy.Zone {
 	zones = slices.Clone(zones)
 	for i := range zones {

@@ -91,7 +91,7 @@ type update struct {
 	Generation  uint64    `json:"generation"` // 0 until the daemon has a snapshot
 	Snapshot    *Snapshot `json:"snapshot,omitempty"`
 	SameClients bool      `json:"same_clients,omitempty"` // as in this connection's previous snapshot
-	SameAnswers bool      `json:"same_answers,omitempty"` // likewise, for every name
+	SameAnswers bool      `json:"same_answers,omitempty"` // every name has the answers of the previous snapshot
 
 	Latency     *latency.Plan `json:"latency,omitempty"`      // only when it has changed
 	WantLatency bool          `json:"want_latency,omitempty"` // asks for Report.Latency

@@ -18,7 +18,8 @@ import (
 	"rhid/internal/sys/unixsocket"
 )
 
-// maxReportSize bounds the memory that the DNS process, which faces the network, can cost the daemon.
+// maxReportSize limits a report, so that the DNS process, which faces the network, cannot exhaust the daemon's
+// memory.
 const maxReportSize = 4 << 20
 
 // Status is the daemon's view of the DNS process. Its maps and slices are read-only.
@@ -94,7 +95,8 @@ func (p *Publisher) Status() Status {
 	return p.status
 }
 
-// Retire has the DNS process stop answering, and then removes the socket. It does not block, and Close ends it early.
+// Retire tells the DNS process to stop answering, and then removes the socket. It does not block. Close ends the
+// wait for the DNS process early.
 func (p *Publisher) Retire() {
 	p.Publish(Snapshot{})
 	p.running.Go(func() {
