@@ -93,13 +93,17 @@ func sortEntries(entries []Entry, weight func(*Entry) uint64) {
 	})
 }
 
-// bestMeasurement takes the best of a site's nodes: one that alone is slow or unanswered has a fault of its own.
+// bestMeasurement returns the best measurement of a target among a site's nodes. If only one node is slow or gets
+// no answer, the fault is in that node, and not in the site's path.
 func bestMeasurement(nodes []map[netip.Addr]Measurement, target netip.Addr) (best Measurement) {
 	for _, results := range nodes {
-		switch m := results[target]; {
-		case !m.Answered():
+		m := results[target]
+		if !m.Answered() {
 			best.Silent = !best.Answered() && (best.Silent || m.Silent)
-		case !best.Answered(), slices.Compare([]Microseconds{m.Median, m.Max, m.Min}, []Microseconds{best.Median, best.Max, best.Min}) < 0:
+			continue
+		}
+		faster := slices.Compare([]Microseconds{m.Median, m.Max, m.Min}, []Microseconds{best.Median, best.Max, best.Min}) < 0
+		if !best.Answered() || faster {
 			best = m
 		}
 	}
@@ -114,7 +118,8 @@ func (r PathRecord) updated(m Measurement) PathRecord {
 	return r
 }
 
-// rank compares the paths in pairs. A pair keeps its order until the other path is clearly faster, or one has no replies.
+// rank returns, for each path, the set of paths that are faster. It compares the paths in pairs. A pair keeps its
+// previous order until the slower path becomes clearly faster, or until either path has no replies.
 func rank(paths []PathRecord, previous []policy.PathSet, s *Settings) []policy.PathSet {
 	faster := make([]policy.PathSet, len(paths))
 	for i, a := range paths {
@@ -134,7 +139,8 @@ func rank(paths []PathRecord, previous []policy.PathSet, s *Settings) []policy.P
 	return nilIfEmpty(faster)
 }
 
-// clearlyFaster compares a's slowest round with b's fastest, so that neither jitter nor a short spike decides.
+// clearlyFaster reports whether a is faster than b by the configured margins. It compares a's slowest round with
+// b's fastest, so that neither jitter nor a short spike decides.
 func (s *Settings) clearlyFaster(a, b Measurement) bool {
 	lead := b.Min.Duration() - a.Max.Duration()
 	return lead > 0 && lead >= s.MinMargin && float64(lead) >= s.Margin*float64(b.Min.Duration())

@@ -113,7 +113,8 @@ func TestUnreportedDataExpires(t *testing.T) {
 		if withoutSite.Entries[0].Faster == nil || len(withoutProof.Entries) == 0 {
 			t.Fatalf("expired after %d exchanges", i)
 		}
-		withoutSite, withoutProof = Choose(withoutSite, reportsOf(steady(20)), s), Choose(withoutProof, nil, s)
+		withoutSite = Choose(withoutSite, reportsOf(steady(20)), s)
+		withoutProof = Choose(withoutProof, nil, s)
 	}
 	if withoutSite.Entries[0].Faster != nil || len(withoutProof.Entries) > 0 {
 		t.Errorf("still in use: %+v and %+v", withoutSite.Entries, withoutProof.Entries)

@@ -28,13 +28,14 @@ const (
 // query with another node's cookie is answered as usual, and merely proves nothing.
 type CookieSecret [16]byte
 
-// NewCookieSecret returns a random one.
+// NewCookieSecret returns a random secret.
 func NewCookieSecret() (secret CookieSecret) {
 	_, _ = rand.Read(secret[:]) // never fails
 	return secret
 }
 
-// Reply writes the response's option for a well-formed one, and reports whether that proves the source address.
+// Reply writes the COOKIE option of a response into reply. option is the query's option, which must be
+// well-formed. Reply reports whether the query had a valid server cookie, which proves its source address.
 func (s *CookieSecret) Reply(reply *[CookieSize]byte, option []byte, source netip.Addr, now time.Time) (proven bool) {
 	copy(reply[:], option)
 	seconds := uint32(now.Unix())

@@ -15,8 +15,8 @@ import (
 // ExchangeInterval is how often Coordinator.Exchange is to be called.
 const ExchangeInterval = 2 * time.Second
 
-// patience is the number of failed requests in a row after which a live node is passed over as the chooser.
-const patience = 3
+// maxChooserFailures is the number of failed requests in a row after which a live node is passed over as the chooser.
+const maxChooserFailures = 3
 
 // The requests between nodes. A node that does not take part answers each with null.
 const (
@@ -40,7 +40,8 @@ type peerReport struct {
 	Version uint64 `json:"version"`
 }
 
-// Coordinator is the daemon's part. Of the live nodes that take part, the first by name chooses.
+// Coordinator is the daemon's part of the latency measurement. Of the live nodes that take part, the first by name
+// is the chooser: it computes the table, and the others adopt it.
 type Coordinator struct {
 	self     string
 	ask      AskFunc
@@ -78,7 +79,7 @@ func (c *Coordinator) Wait(ctx context.Context) bool {
 // Answer responds to another node. c may be nil.
 func (c *Coordinator) Answer(request string) ([]byte, error) {
 	switch status := c.Status(); {
-	case status == nil:
+	case status == nil: // this node does not take part
 	case request == requestTable:
 		return json.Marshal(status.Table)
 	case request == requestReport:
@@ -116,7 +117,7 @@ func (c *Coordinator) Exchange(ctx context.Context, s *Settings, peers []string,
 	publish(&Plan{Settings: *s, Targets: targets})
 	if !following && !sameTargets(targets, previous.targets()) {
 		for _, peer := range peers { // in turn, because a node answers only a few requests at once
-			_, _ = c.ask(ctx, peer, requestRefresh) // otherwise it asks at its next exchange
+			_, _ = c.ask(ctx, peer, requestRefresh) // after an error, the peer still asks at its next exchange
 		}
 	}
 }
@@ -130,15 +131,15 @@ func (c *Coordinator) follow(ctx context.Context, peers []string, previous *Tabl
 		table, err := request[Table](ctx, c.ask, peer, requestTable)
 		if err != nil {
 			c.failures[peer]++
-			if c.failures[peer] < patience {
+			if c.failures[peer] < maxChooserFailures {
 				return previous, true
 			}
 			continue
 		}
 		delete(c.failures, peer)
 		switch {
-		case table == nil:
-		case table.Version < previous.Version: // it will continue from ours
+		case table == nil: // the peer does not take part
+		case table.Version < previous.Version: // the chooser is behind, and will continue from this node's table
 			return previous, true
 		default:
 			return table, true
@@ -152,7 +153,7 @@ func (c *Coordinator) collect(ctx context.Context, peers []string, latest *Table
 	answers := make([]*peerReport, len(peers))
 	var asking sync.WaitGroup
 	for i, peer := range peers {
-		asking.Go(func() { answers[i], _ = request[peerReport](ctx, c.ask, peer, requestReport) }) // the grace period covers a failure
+		asking.Go(func() { answers[i], _ = request[peerReport](ctx, c.ask, peer, requestReport) }) // graceExchanges covers a failure
 	}
 	asking.Wait()
 	var reports []*Report

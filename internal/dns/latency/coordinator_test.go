@@ -101,7 +101,7 @@ func TestChooserThatStartedAloneAdoptsTheLaterTable(t *testing.T) {
 func TestUnresponsiveChooserIsPassedOver(t *testing.T) {
 	c := newTestCluster(t)
 	c.failing = "a"
-	c.exchange(strings.Repeat("b c ", patience-1))
+	c.exchange(strings.Repeat("b c ", maxChooserFailures-1))
 	c.expect("at first", "a", "sh<bj")
 	c.exchange("b c")
 	c.expect("later", "b", "sh<bj")
@@ -121,7 +121,8 @@ func TestOnlyAChangeWakesTheOtherNodes(t *testing.T) {
 func TestReportOfTheDNSProcessIsNotTrusted(t *testing.T) {
 	s := defaults(bj)
 	table := &Table{Entries: []Entry{{Target: Target{Address: resolver}}, {Target: Target{Address: next}}}}
-	s.MaxResolvers, s.Deny = 5, prefixes("10.0.0.0/8")
+	s.MaxResolvers = 5
+	s.Deny = prefixes("10.0.0.0/8")
 	results := map[netip.Addr]Measurement{resolver: steady(20), next: between(30, 20), nthNetwork(0): steady(1)}
 	report := &Report{
 		Resolvers: []Resolver{{resolver, 1 << 63}, {resolver.Next(), 1}, {addr("127.0.0.1"), 1}, {addr("10.0.0.1"), 1}, {}, {next, 1}},

@@ -37,7 +37,8 @@ type indexedPlan struct {
 	rankings map[networkKey]*policy.Ranking
 }
 
-// StartMonitor runs until Stop. It probes only while fresh reports true: without the daemon, targets would never expire.
+// StartMonitor starts a Monitor, which runs until Stop. It probes only while fresh reports true, because without
+// the daemon the targets would never expire.
 func StartMonitor(plan *Plan, probe ProbeFunc, fresh func() bool) *Monitor {
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &Monitor{tracker: newTracker(time.Now()), cancel: cancel}
@@ -79,7 +80,8 @@ func (m *Monitor) Observe(source netip.Addr, proven bool) (ranking *policy.Ranki
 // Report returns the proven resolvers and the latest measurements.
 func (m *Monitor) Report() *Report {
 	report := m.prober.report(m.plan.Load().Plan)
-	report.Resolvers, report.Counters.Challenges = busiestFirst(*m.tracker.proven.Load()), m.tracker.challenges.Load()
+	report.Resolvers = busiestFirst(*m.tracker.proven.Load())
+	report.Counters.Challenges = m.tracker.challenges.Load()
 	return report
 }
 

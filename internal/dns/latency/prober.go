@@ -40,7 +40,10 @@ func (w *window) add(rtt time.Duration, answered bool, rounds int) {
 		w.samples = append(w.samples, rtt)
 		w.losses = 0
 		w.samples = w.samples[max(len(w.samples)-rounds, 0):]
-	} else if w.losses++; w.losses >= rounds {
+		return
+	}
+	w.losses++
+	if w.losses >= rounds {
 		w.samples = nil
 	}
 }
@@ -70,7 +73,8 @@ func (p *prober) run(ctx context.Context) {
 	}
 }
 
-// round waits after every probe, so that no backlog can turn into a burst. More targets make it longer.
+// round probes each target once over each path. It pauses after every probe, so that no backlog can turn into a
+// burst. A round therefore takes longer with more targets.
 func (p *prober) round(ctx context.Context, plan *Plan) {
 	p.startRound(plan.Targets)
 	var pending sync.WaitGroup

@@ -55,14 +55,18 @@ type Measurement struct {
 	Min    Microseconds `json:"min,omitempty"`
 	Median Microseconds `json:"med,omitempty"`
 	Max    Microseconds `json:"max,omitempty"`
-	Silent bool         `json:"silent,omitempty"` // that many probes in a row were lost
+	Silent bool         `json:"silent,omitempty"` // Settings.Rounds probes in a row were lost
 }
 
 // Answered reports whether the measurement has round trips.
 func (m Measurement) Answered() bool { return m.Min > 0 }
 
 func (m Measurement) plausible() bool {
-	return m == Measurement{Silent: true} || (m.Answered() && !m.Silent && m.Min <= m.Median && m.Median <= m.Max && m.Max <= maxRoundTrip)
+	if m.Silent {
+		return m == Measurement{Silent: true}
+	}
+	ordered := m.Min <= m.Median && m.Median <= m.Max
+	return m.Answered() && ordered && m.Max <= maxRoundTrip
 }
 
 // sanitised returns what a node may pass on. The DNS process faces the Internet, so the daemon does

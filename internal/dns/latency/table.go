@@ -44,7 +44,8 @@ func (t Target) Preferred(path int) bool {
 	return path < len(t.Faster) && t.Faster[path] == 0 && slices.ContainsFunc(t.Faster, beaten)
 }
 
-// conformed returns the table within a node's own limits and paths, which differ from its peers' during a rollout.
+// conformed returns a copy of the table that keeps to this node's own limits and paths. These may differ from its
+// peers' during a rollout.
 func (t *Table) conformed(s *Settings) *Table {
 	out := &Table{Version: t.Version, Chooser: t.Chooser, Paths: s.Paths}
 	positions := make([]int, len(s.Paths))
@@ -59,7 +60,8 @@ func (t *Table) conformed(s *Settings) *Table {
 	return out
 }
 
-// reordered takes the old index of each path, or -1.
+// reordered returns the entry with its paths in a new order. positions has the old index of each path, or -1 for a
+// new path.
 func (e Entry) reordered(positions []int) Entry {
 	records := make([]PathRecord, len(positions))
 	faster := make([]policy.PathSet, len(positions))
@@ -74,7 +76,8 @@ func (e Entry) reordered(positions []int) Entry {
 			}
 		}
 	}
-	e.Paths, e.Faster = records, nilIfEmpty(faster)
+	e.Paths = records
+	e.Faster = nilIfEmpty(faster)
 	return e
 }
 
@@ -85,7 +88,7 @@ func nilIfEmpty(faster []policy.PathSet) []policy.PathSet {
 	return faster
 }
 
-// targets are sorted by address, so that they do not change with the query counts.
+// targets returns the targets sorted by address, so that their order does not change with the query counts.
 func (t *Table) targets() []Target {
 	targets := make([]Target, len(t.Entries))
 	for i, e := range t.Entries {

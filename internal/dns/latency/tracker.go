@@ -32,8 +32,9 @@ const (
 	slotCount      = slotOffered - 1
 )
 
-// tracker finds the busiest networks that have a proven address. Anyone can forge a UDP source,
-// so the others get only a slot in a sketch of constant size, which does not hold their address.
+// tracker finds the busiest networks that have a proven address. Anyone can forge a UDP source address, so a
+// network without a proof gets only a slot in the sketch: a hash table of constant size that holds counts, but no
+// addresses.
 type tracker struct {
 	seed   maphash.Seed
 	sketch [sketchSlots]atomic.Uint64
@@ -85,7 +86,7 @@ func (t *tracker) observe(s *Settings, key networkKey, source netip.Addr, proven
 	tag := hash & slotTag
 	value := slot.Load()
 	switch {
-	case value&slotTag == tag:
+	case value&slotTag == tag: // the slot already belongs to this network
 	case value&slotCount > 1: // a majority vote: the busiest network of a slot keeps it
 		slot.Store(value - 1)
 		if proven && floor == 0 { // forged queries must not keep a proof out of a table that has room
@@ -99,14 +100,14 @@ func (t *tracker) observe(s *Settings, key networkKey, source netip.Addr, proven
 		value++
 	}
 	switch queries := value & slotCount; {
-	case value&slotOffered != 0, queries <= floor:
+	case value&slotOffered != 0, queries <= floor: // its proof is already queued, or it is not busy enough
 	case proven:
 		if t.offer(s, proof{source, queries}) {
 			value |= slotOffered
 		}
 	case value&slotChallenged == 0 && queries >= busyQueries && t.takeChallenge(s, source):
 		challenge = true
-		value = value | slotChallenged
+		value |= slotChallenged
 	}
 	slot.Store(value)
 	return challenge
