@@ -167,7 +167,8 @@ func newCandidate(answer Answer, site, link Health) (candidate, error) {
 	c := candidate{Answer: answer, isp: clients.Normalise(answer.ISP), tier: max(siteTier, linkTier)}
 	c.shed = percentShare(float64(max(site.Shed, link.Shed)))
 	c.seed = hashAnswer(c.Address, c.Site, c.isp)
-	c.linkPath, c.sitePath = Path{c.Site, c.Link}.key(), Path{Site: c.Site}.key()
+	c.linkPath = Path{c.Site, c.Link}.key()
+	c.sitePath = Path{Site: c.Site}.key()
 	return c, nil
 }
 
@@ -183,7 +184,9 @@ func newPool(name *Name, prefer []Criterion, candidates []candidate) pool {
 	serving := func(site string) answerSet { return p.healthiest(p.inSite(p.all, site), tierHoldDown) }
 	p.pinned = serving(name.Pin)
 	if s := name.Shift; s != nil {
-		p.shift, p.shiftTo, p.shiftFrom = percentShare(float64(s.Percent)), serving(s.To), serving(s.From)
+		p.shift = percentShare(float64(s.Percent))
+		p.shiftTo = serving(s.To)
+		p.shiftFrom = serving(s.From)
 	}
 	return p
 }

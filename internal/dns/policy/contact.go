@@ -1,7 +1,8 @@
 package policy
 
-// OnlyGuesses reports that no name of a zone has a site that is known to serve, and that some are
-// answered with a site that is out of contact. A server that is in contact with it knows better.
+// OnlyGuesses reports whether this server can only guess the answers of a zone: no name has a site that is known
+// to serve, and some name is answered with a site that is out of contact. A server that is in contact with that
+// site can give a better answer.
 func (p *Policy) OnlyGuesses(zone *Zone) (guesses bool) {
 	for i := range zone.Names {
 		pools := p.names[FQDN(zone.Names[i].Name, zone.Zone)].pools

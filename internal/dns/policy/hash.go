@@ -21,8 +21,8 @@ type share uint32
 
 const allClients share = 1_000_000
 
-// Salts make the rules' shares independent of each other. They omit the
-// name, so that a client moves at the same step for all the names that it uses.
+// Salts make the rules' shares independent of each other. They do not depend on the domain name, so that a client
+// moves at the same percentage for all the names that it uses.
 const (
 	saltShift uint64 = iota + 1
 	saltShed
@@ -40,7 +40,8 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// hashAnswer includes labels, because a multihomed address may be listed once for each ISP.
+// hashAnswer hashes an address together with its labels, because a multihomed address may be listed once for each
+// ISP.
 func hashAnswer(address netip.Addr, labels ...string) uint64 {
 	b := address.As16()
 	hash := mix(mix(binary.BigEndian.Uint64(b[:8])) ^ binary.BigEndian.Uint64(b[8:]))

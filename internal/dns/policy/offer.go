@@ -36,7 +36,8 @@ func (o Offer) Sites() []string {
 	return slices.Compact(sites)
 }
 
-// offered follows query.resolveMain, taking every branch that some client takes.
+// offered returns every answer that some client may get. It mirrors query.resolveMain, and takes every branch that
+// some client takes.
 func (p *pool) offered() answerSet {
 	var set answerSet
 	if p.shift > 0 {

@@ -128,10 +128,14 @@ func randomTable(r *rand.Rand) (Table, *Name) {
 	name.Answers = nil
 	for i := range oneOf(r, 1, 2, 3, 4, 4, 6, 8, MaxAnswers) {
 		a := Answer{network(i), oneOf(r, "bj", "sh", "gz"), oneOf(r, "", "telecom", "unicom"), fmt.Sprint(i), r.IntN(4)}
-		name.Answers, name.Sites[a.Site], table.Links[a.Link] = append(name.Answers, a), health(), health()
+		name.Answers = append(name.Answers, a)
+		name.Sites[a.Site] = health()
+		table.Links[a.Link] = health()
 	}
 	name.Prefer = oneOf(r, nil, []Criterion{PreferISP, PreferRegion}, []Criterion{PreferISP})
-	name.Trickle, name.Active, name.Pin = oneOf(r, 0.0, 0, 30), oneOf(r, "", "", "bj"), oneOf(r, "", "", "", "sh")
+	name.Trickle = oneOf(r, 0.0, 0, 30)
+	name.Active = oneOf(r, "", "", "bj")
+	name.Pin = oneOf(r, "", "", "", "sh")
 	name.Shift = oneOf(r, nil, nil, &Shift{To: "sh", From: oneOf(r, "", "bj"), Percent: oneOf(r, 0, 40, 100)})
 	return table, name
 }
@@ -145,7 +149,8 @@ func TestRandomTablesAgreeAvoidFailuresAndKeepTheirScope(t *testing.T) {
 		entries := make([]clients.Entry, r.IntN(8))
 		for i := range entries {
 			entries[i].Prefix = netip.PrefixFrom(client(r.IntN(64)), 20+r.IntN(7))
-			entries[i].Region, entries[i].ISP = oneOf(r, "", "north", "south"), oneOf(r, "", "telecom", "unicom")
+			entries[i].Region = oneOf(r, "", "north", "south")
+			entries[i].ISP = oneOf(r, "", "telecom", "unicom")
 		}
 		locations, err := clients.New(entries)
 		if err != nil {

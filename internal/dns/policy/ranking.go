@@ -23,7 +23,7 @@ func (p Path) String() string {
 	return p.Site + "/" + p.Link
 }
 
-// key lets a query match paths without comparing strings.
+// key returns a hash of the path, so that a query can match paths without comparing strings.
 func (p Path) key() uint64 { return hashAnswer(netip.Addr{}, p.Site, "/", p.Link) }
 
 // PathSet has one bit for each index into a list of paths.
@@ -36,7 +36,8 @@ type Ranking struct {
 	faster []PathSet
 }
 
-// NewRanking takes, for each of at most MaxPaths paths, the set of those that are faster.
+// NewRanking returns a ranking of at most MaxPaths paths. faster has, for each path, the set of paths that are
+// faster.
 func NewRanking(paths []Path, faster []PathSet) *Ranking {
 	r := &Ranking{faster: make([]PathSet, len(paths))}
 	copy(r.faster, faster)

@@ -22,7 +22,8 @@ func TestScopesAreAsWideAsTheAnswerAllows(t *testing.T) {
 		}, count / 5},
 	} {
 		table, name := twoSites()
-		name.Active, name.Answers = "bj", []Answer{{Address: network(1), Site: "bj", Weight: 1}, {Address: network(2), Site: "sh", Weight: 1}}
+		name.Active = "bj"
+		name.Answers = []Answer{{Address: network(1), Site: "bj", Weight: 1}, {Address: network(2), Site: "sh", Weight: 1}}
 		tt.change(name)
 		p := compile(t, table)
 		queries := 0
@@ -31,7 +32,9 @@ func TestScopesAreAsWideAsTheAnswerAllows(t *testing.T) {
 		for i := range count {
 			r, _ := p.Resolve(mainName, IPv4, network(i), nil)
 			if !scope.Contains(network(i)) {
-				queries, scope, cached = queries+1, netip.PrefixFrom(network(i), r.Scope), r.Answer
+				queries++
+				scope = netip.PrefixFrom(network(i), r.Scope)
+				cached = r.Answer
 			}
 			if unscoped, _ := p.ResolveRanked(mainName, IPv4, network(i), nil, nil); cached != r.Answer || unscoped.Answer != r.Answer {
 				t.Fatalf("%s: %s gets %v, but %v from the cache of %s, and %v as a resolver", tt.name, network(i), r.Answer, cached, scope, unscoped)
@@ -51,7 +54,9 @@ func TestSilentSiteRanksBetweenDrainedAndDown(t *testing.T) {
 		guesses bool
 	}{{Normal, "bj", false}, {Drained, "bj", false}, {Down, "sh", true}} {
 		table, name := twoSites()
-		name.Active, name.Sites["bj"], name.Sites["sh"] = "bj", Health{State: tt.bj}, silent
+		name.Active = "bj"
+		name.Sites["bj"] = Health{State: tt.bj}
+		name.Sites["sh"] = silent
 		p := compile(t, table)
 		r, _ := p.Resolve(mainName, IPv4, network(0), nil)
 		if r.Site != tt.site || (r.Reason == ReasonOutOfContact) != tt.guesses || p.OnlyGuesses(&table.Zones[0]) != tt.guesses {

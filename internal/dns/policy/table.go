@@ -88,7 +88,8 @@ type Health struct {
 	Reason string `json:"reason,omitempty"` // for people
 	Shed   int    `json:"shed,omitempty"`   // percent of its clients to send elsewhere: when busy, or in a fail-back ramp
 	Score  int    `json:"score,omitempty"`  // 0 to 100, for people; never changes an answer
-	// OutOfContact qualifies Down: the site's nodes are silent, so it may still serve. It ranks above one that is known to be unable to.
+	// OutOfContact qualifies Down: the site's nodes are not heard, so the site may still serve. It ranks above a
+	// site that is known to be unable to serve.
 	OutOfContact bool `json:"out_of_contact,omitempty"`
 }
 
