@@ -190,7 +190,8 @@ func TestUnreliableServerLeavesQueriesToAReliableOne(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			snapshot := testSnapshot()
 			zone := &snapshot.Table.Zones[0]
-			zone.Names, zone.Names[0].Sites = zone.Names[:2], map[string]policy.Health{"bj": tt.bj, "sh": tt.sh}
+			zone.Names = zone.Names[:2]
+			zone.Names[0].Sites = map[string]policy.Health{"bj": tt.bj, "sh": tt.sh}
 			if snapshot.Settings.StaleAfter = time.Hour; tt.stale {
 				snapshot.Settings.StaleAfter = time.Second
 			}

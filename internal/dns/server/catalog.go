@@ -59,7 +59,7 @@ func (d *domain) add(record dns.RR) {
 	}
 }
 
-// newCatalog continues the counters of previous, which may be nil.
+// newCatalog prepares a snapshot for lookups. It continues the counters of previous, which may be nil.
 func newCatalog(snapshot feed.Snapshot, previous *catalog) (*catalog, error) {
 	compiled, err := policy.Compile(snapshot.Table)
 	if err != nil {
@@ -98,7 +98,8 @@ func (c *catalog) addZone(conf *policy.Zone, previous *catalog) {
 	c.zones[z.soa.Hdr.Name] = z
 }
 
-// newSOA uses a constant serial and timers: only secondaries read them, and transfers are refused.
+// newSOA returns the SOA record of a zone. Its serial and timers are constant, because only secondaries read them,
+// and transfers are refused.
 func newSOA(zone policy.Zone) *dns.SOA {
 	apex := policy.FQDN("@", zone.Zone)
 	soa := &dns.SOA{
@@ -147,7 +148,9 @@ func (c *catalog) addSteeredNames(zones []policy.Zone, previous *catalog) {
 			fqdn := policy.FQDN(name.Name, zone.Zone)
 			d := c.addDomain(fqdn)
 			d.byLatency = [2]bool{c.policy.PrefersLatency(fqdn, policy.IPv4), c.policy.PrefersLatency(fqdn, policy.IPv6)}
-			c.byLatency = c.byLatency || d.byLatency != [2]bool{}
+			if d.byLatency[policy.IPv4] || d.byLatency[policy.IPv6] {
+				c.byLatency = true
+			}
 			for _, answer := range answers[policy.FQDN(cmp.Or(name.BackupOf, name.Name), zone.Zone)] {
 				if d.counter(answer.Site) == nil {
 					d.answered = append(d.answered, cmp.Or(previous.domains[fqdn].counter(answer.Site), &siteCounter{site: answer.Site}))
@@ -157,13 +160,15 @@ func (c *catalog) addSteeredNames(zones []policy.Zone, previous *catalog) {
 	}
 }
 
-// addDomain also adds the name's ancestors: NXDOMAIN for one would deny all names below it (RFC 8020).
+// addDomain returns the domain of a name, and creates it if necessary. It also creates the name's ancestors,
+// because NXDOMAIN for an ancestor would deny all names below it (RFC 8020).
 func (c *catalog) addDomain(name string) *domain {
 	if c.domains[name] == nil {
 		d := &domain{name: name, zone: c.zoneOf(name), records: map[uint16][]dns.RR{}}
 		c.domains[name] = d
 		if label, rest, _ := strings.Cut(name, "."); c.zoneOf(rest) != nil {
-			if parent := c.addDomain(rest); label == "*" {
+			parent := c.addDomain(rest)
+			if label == "*" {
 				parent.wildcard = d
 			}
 		}
@@ -171,8 +176,8 @@ func (c *catalog) addDomain(name string) *domain {
 	return c.domains[name]
 }
 
-// find returns the domain that answers for a name: itself, or the wildcard below its closest
-// existing ancestor (RFC 4592). The domain is nil if there is none, and the zone outside all zones.
+// find returns the domain that answers for a name: the name's own, or the wildcard below its closest existing
+// ancestor (RFC 4592). The domain is nil if there is neither. The zone is nil if the name lies outside all zones.
 func (c *catalog) find(name []byte) (*domain, *zone) {
 	if d := c.domains[string(name)]; d != nil {
 		return d, d.zone

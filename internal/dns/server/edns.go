@@ -94,7 +94,7 @@ func (e *edns) parseSubnet(data []byte) bool {
 	var octets [16]byte
 	copy(octets[:], address)
 	switch {
-	case bits == 0: // older versions of dig send it with family 0
+	case bits == 0: // older versions of dig send a prefix length of 0 with family 0
 		return true
 	case family == familyIPv4:
 		e.client = netip.AddrFrom4([4]byte(octets[:]))

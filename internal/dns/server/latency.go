@@ -35,7 +35,8 @@ func (s *server) updateMonitor() {
 	}
 }
 
-// stopMonitor forgets the plan, whose proofs may have expired by the time that latency is used again.
+// stopMonitor stops measuring. It also forgets the plan, whose proofs may have expired by the time that latency is
+// used again.
 func (s *server) stopMonitor() {
 	if monitor := s.monitor.Swap(nil); monitor != nil {
 		monitor.Stop()
@@ -43,8 +44,12 @@ func (s *server) stopMonitor() {
 	}
 }
 
-// verifySource exchanges cookies: a resolver that has seen one repeats its queries over TCP if they stop (RFC 7873, 5.3).
-// A wrong cookie is no error for a question, since it may be another node's.
+// verifySource decides whether the query's source address is proven, by TCP or by a valid cookie, and prepares the
+// reply's cookie. Every query with a cookie gets one back, because a resolver that has seen cookies repeats its
+// queries over TCP if they stop (RFC 7873, 5.3).
+//
+// It reports whether the query had a wrong server cookie. That is no error for a query with a question, because
+// the cookie may come from another node.
 func (r *responder) verifySource(source netip.Addr, now time.Time) (wrongCookie bool) {
 	r.monitor = r.server.monitor.Load()
 	r.proven = !r.udp

@@ -39,7 +39,7 @@ func listen(address netip.AddrPort) (*listener, error) {
 		freeBind, {unix.SOL_SOCKET, unix.SO_REUSEPORT, 1},
 		{unix.SOL_SOCKET, unix.SO_RCVBUF, udpBufferSize}, {unix.SOL_SOCKET, unix.SO_SNDBUF, udpBufferSize},
 	}
-	if address.Addr().Unmap().IsUnspecified() { // it costs a route lookup for each query
+	if address.Addr().Unmap().IsUnspecified() { // only a wildcard needs packet info, which costs a route lookup for each query
 		udpOptions = append(udpOptions, packetInfo)
 	}
 	tcpOptions := []socketOption{freeBind, {unix.SOL_SOCKET, unix.SO_RCVBUF, tcpBufferSize}, {unix.SOL_SOCKET, unix.SO_SNDBUF, tcpBufferSize}}
@@ -55,7 +55,7 @@ func listen(address netip.AddrPort) (*listener, error) {
 			l.close()
 			return nil, err
 		}
-		l.udp = append(l.udp, udp.(*net.UDPConn)) //nolint:errcheck // likewise
+		l.udp = append(l.udp, udp.(*net.UDPConn)) //nolint:errcheck // the network determines the type
 	}
 	return l, nil
 }

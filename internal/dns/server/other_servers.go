@@ -12,8 +12,9 @@ import (
 	"rhid/internal/dns/feed"
 )
 
-// A server that cannot give a useful answer fails the query, so that the resolver asks another. It does so only
-// while one is known to be reliable: if all daemons have stopped, an old answer is better than none.
+// A server that cannot give a useful answer fails the query, so that the resolver asks another name server. It
+// does so only while another name server is known to be reliable: if all daemons have stopped, an old answer is
+// better than none.
 const (
 	otherServerInterval = time.Second
 	otherServerTimeout  = 800 * time.Millisecond
@@ -29,7 +30,8 @@ func (o *otherServer) works(now time.Time) bool {
 	return seen != nil && now.Sub(*seen) < otherServerLifetime
 }
 
-// isUnreliable also fails the zone's health name, so two servers never leave the queries to each other.
+// isUnreliable reports whether this server's answers for a zone are guesses or out of date. An unreliable server
+// also fails the zone's health name, so two unreliable servers never leave the queries to each other.
 func (s *server) isUnreliable(z *zone, now time.Time) bool {
 	return z.onlyGuesses || now.After(*s.freshUntil.Load())
 }
@@ -37,7 +39,8 @@ func (s *server) isUnreliable(z *zone, now time.Time) bool {
 // healthCheck reports whether the server at an address answers a zone's health name.
 type healthCheck func(ctx context.Context, apex string, address netip.Addr) bool
 
-// watchOtherServers sends nothing while this server is reliable.
+// watchOtherServers checks the health of a zone's name servers every second, but only while this server is
+// unreliable for that zone.
 func (s *server) watchOtherServers(ctx context.Context, isHealthy healthCheck) {
 	for tick := time.Tick(otherServerInterval); ; {
 		select {

@@ -45,15 +45,17 @@ func (q *query) parse(packet []byte) int {
 	*q = query{id: word(0), flags: word(1), questions: int(word(2)), name: q.name[:0]}
 	rest := packet[headerSize:]
 	ok := true
-	for i := 0; ok && i < int(word(2)); i++ {
-		if word(2) == 1 {
+	for i := 0; ok && i < q.questions; i++ {
+		if q.questions == 1 {
 			rest, ok = q.parseQuestion(rest)
 		} else if rest, ok = skipName(rest); ok {
 			_, rest, ok = cut(rest, questionFixedSize)
 		}
 	}
-	for i := 0; ok && i < int(word(3))+int(word(4))+int(word(5)); i++ {
-		rest, ok = q.parseRecord(rest, i >= int(word(3))+int(word(4)))
+	firstAdditional := int(word(3)) + int(word(4)) // after the answer and authority records
+	records := firstAdditional + int(word(5))
+	for i := 0; ok && i < records; i++ {
+		rest, ok = q.parseRecord(rest, i >= firstAdditional)
 	}
 	if !ok {
 		return dns.RcodeFormatError
@@ -81,12 +83,15 @@ func (q *query) parseQuestion(data []byte) (rest []byte, ok bool) {
 	}
 	fixed, rest, ok := cut(rest, 1+questionFixedSize)
 	if ok {
-		q.question, q.qtype, q.qclass = data[:len(data)-len(rest)], binary.BigEndian.Uint16(fixed[1:]), binary.BigEndian.Uint16(fixed[3:])
+		q.question = data[:len(data)-len(rest)]
+		q.qtype = binary.BigEndian.Uint16(fixed[1:])
+		q.qclass = binary.BigEndian.Uint16(fixed[3:])
 	}
 	return rest, ok
 }
 
-// parseRecord skips every record but OPT, of which the additional section may have one, owned by the root.
+// parseRecord reads an OPT record, and skips any other record. A query may have one OPT record, which must be in
+// the additional section and have the root as its name.
 func (q *query) parseRecord(data []byte, additional bool) (rest []byte, ok bool) {
 	rest, _ = skipName(data)
 	fixed, rest, ok := cut(rest, recordFixedSize)

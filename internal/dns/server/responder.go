@@ -42,8 +42,9 @@ func (r *responder) respond(packet []byte, source netip.Addr, now time.Time, buf
 	r.catalog = r.server.catalog.Load()
 	r.class = responseClass{}
 	r.reply = reply{rcode: rcode}
-	switch wrongCookie := r.verifySource(source, now); {
-	case rcode != dns.RcodeSuccess:
+	wrongCookie := r.verifySource(source, now)
+	switch {
+	case rcode != dns.RcodeSuccess: // the reply has the parser's response code
 	case !r.asksOnlyForCookie():
 		r.reply.rcode = r.validate()
 		if r.reply.rcode == dns.RcodeSuccess {
@@ -95,8 +96,8 @@ func (r *responder) validate() int {
 // maxAliases bounds a chain of CNAME records. The resolver may follow the rest.
 const maxAliases = 8
 
-// answer adds the records to the reply, and returns its response code. It follows aliases within
-// the server's zones (RFC 1034, 4.3.2), which a forwarder and the C library leave to it.
+// answer adds the records to the reply, and returns its response code. It follows aliases within the server's
+// zones (RFC 1034, 4.3.2), because a forwarder and the C library's resolver do not follow them.
 func (r *responder) answer(source netip.Addr, now time.Time) int {
 	rcode := r.lookUp(r.query.name, source, now)
 	class := r.class
@@ -131,7 +132,7 @@ func (r *responder) lookUp(name []byte, source netip.Addr, now time.Time) int {
 		return dns.RcodeNameError
 	}
 	r.class = responseClass{name: d.name, perHost: d.health}
-	if (d.health || d.answered != nil) && r.server.isUnreliable(z, now) && (d.health || z.otherServer.works(now)) {
+	if r.mustFail(d, z, now) {
 		return dns.RcodeServerFailure
 	}
 	r.reply.authoritative = true
@@ -147,6 +148,16 @@ func (r *responder) lookUp(name []byte, source netip.Addr, now time.Time) int {
 	}
 	r.reply.authority = z.soa // NODATA
 	return dns.RcodeSuccess
+}
+
+// mustFail reports whether a query for d gets SERVFAIL because this server is unreliable. The health name then always
+// fails, a steered name fails only while another name server works, and static records are still answered.
+func (r *responder) mustFail(d *domain, z *zone, now time.Time) bool {
+	if d.health {
+		return r.server.isUnreliable(z, now)
+	}
+	steered := d.answered != nil
+	return steered && r.server.isUnreliable(z, now) && z.otherServer.works(now)
 }
 
 func (r *responder) addSteered(d *domain, recordType uint16, source netip.Addr) (found bool) {
@@ -171,8 +182,9 @@ func (r *responder) addSteered(d *domain, recordType uint16, source netip.Addr) 
 	return found
 }
 
-// subnetIsUsable rejects a private client subnet, as forwarders send it, unless the client file has it.
-// It then returns the scope in which all subnets are rejected.
+// subnetIsUsable reports whether the query's client subnet can choose the answer. A private subnet, as forwarders
+// send it, is usable only if the client map has it. For an unusable subnet, scope is the length of the prefix in
+// which all subnets are unusable.
 func (r *responder) subnetIsUsable() (usable bool, scope int) {
 	client := r.query.edns.client
 	if !client.IsValid() {

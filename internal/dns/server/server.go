@@ -50,7 +50,8 @@ type server struct {
 
 func newServer(log *slog.Logger) *server {
 	s := &server{log: log, applied: make(chan struct{}, 1), limiter: newRateLimiter(), listeners: map[netip.AddrPort]*listener{}}
-	s.probe, s.cookies = latency.Probe, latency.NewCookieSecret()
+	s.probe = latency.Probe
+	s.cookies = latency.NewCookieSecret()
 	s.freshUntil.Store(new(time.Time))
 	return s
 }
