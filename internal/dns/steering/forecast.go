@@ -16,7 +16,8 @@ func Forecast(cfg *config.Config, from, to services.Inputs, reports Reports) ([]
 	if cfg.DNS == nil {
 		return nil, nil
 	}
-	before, after := Plan(cfg, from, reports), Plan(cfg, to, reports)
+	before := Plan(cfg, from, reports)
+	after := Plan(cfg, to, reports)
 	current, currentErr := policy.Compile(before)
 	future, futureErr := policy.Compile(after)
 	if err := cmp.Or(currentErr, futureErr); err != nil {

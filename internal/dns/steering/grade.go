@@ -19,12 +19,21 @@ const (
 	unrouted  // healthy, but without its route, or without the quorum to become active
 	unchecked // starting
 	failed
-	silent // no node of the site is heard, and its last report was of no fault
+	silent // no node of the site is heard, and this node's last report showed no fault
 	absent
 )
 
 func (g grade) state() policy.State {
-	return [...]policy.State{policy.Normal, policy.HoldDown, policy.Drained, policy.Down}[min(g, drilled)]
+	switch g {
+	case healthy:
+		return policy.Normal
+	case standby:
+		return policy.HoldDown
+	case drained:
+		return policy.Drained
+	default:
+		return policy.Down
+	}
 }
 
 // grader grades the candidates of one service.
@@ -60,7 +69,9 @@ func (g *grader) grade(c *services.Candidate) grade {
 	}
 }
 
-// takesClientsInHoldDown reports a node that only the election holds back. Shedding handles overload, and a restart is no failure.
+// takesClientsInHoldDown reports whether a node in hold-down may still get DNS clients. That applies to an
+// overloaded node, because shedding handles overload, and to a node that has only restarted, because a restart is
+// no failure.
 func takesClientsInHoldDown(s *services.State) bool {
 	return s.Code == services.CodeOverloaded || (s.Code == services.CodeFailback && s.KeepsClients)
 }
@@ -80,7 +91,8 @@ func (g *grader) gradeUnfit(c *services.Candidate) grade {
 	}
 }
 
-// mayStillServe judges the last report of a node that is no longer heard. A stopping daemon withdraws its VIPs.
+// mayStillServe reports whether a node that is no longer heard may still serve, judging by its last report. A
+// stopping daemon withdraws its VIPs, so only a service without VIPs survives that.
 func (g *grader) mayStillServe(last *services.State) bool {
 	switch last.Code {
 	case services.CodeStopping:

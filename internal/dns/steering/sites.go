@@ -55,8 +55,8 @@ func (b *builder) siteHealth(site string, required, optional []Summary) policy.H
 	return health
 }
 
-// overloadShed is the largest request of the nodes that may carry the site's clients.
-// Only a VIP tells which those are.
+// overloadShed returns the largest share of clients that any node which may carry the site's clients asks to shed.
+// With a VIP those are the elected nodes. Without one, any of the site's best nodes may carry clients.
 func (b *builder) overloadShed(service string, site *siteSummary) int {
 	nodes := site.nodes
 	shed := 0
@@ -109,7 +109,9 @@ func (b *builder) failUnreachableSites(name *policy.Name) {
 
 func inMinority(required []Summary) bool { return len(required) > 0 && required[0].minority }
 
-// rankSilentSites settles what a site that is out of contact is preferred to, beyond the sites that cannot serve.
+// rankSilentSites adjusts how the sites that are out of contact rank against the others. Such a site normally
+// ranks just above the sites that cannot serve. During a drill it loses that rank, because the drilled site is
+// known to serve. In a minority it also ranks above the standby sites, because a takeover requires quorum.
 func rankSilentSites(name *policy.Name, required []Summary) {
 	weighted := map[string]bool{}
 	for _, a := range name.Answers {
@@ -118,8 +120,12 @@ func rankSilentSites(name *policy.Name, required []Summary) {
 	activeIsSilent := false
 	drillIsOn := false
 	for site, h := range name.Sites {
-		activeIsSilent = activeIsSilent || (h.OutOfContact && weighted[site])
-		drillIsOn = drillIsOn || slices.Max(append(damage(site, required), healthy)) == drilled
+		if h.OutOfContact && weighted[site] {
+			activeIsSilent = true
+		}
+		if worst := slices.Max(append(damage(site, required), healthy)); worst == drilled {
+			drillIsOn = true
+		}
 	}
 	for site, h := range name.Sites {
 		switch {
@@ -144,8 +150,10 @@ func damage(site string, required []Summary) []grade {
 	return grades
 }
 
-// preferLeastDamagedSite breaks the tie when every site is drained or down. Otherwise one service that fails everywhere
-// would send clients back to a site that has lost power. A silent site may be in use, and a minority elects no site.
+// preferLeastDamagedSite makes the site with the best grades the active one when every site is drained or down.
+// Otherwise one service that fails everywhere would send clients back to a site that has lost power. It does
+// nothing if a site is out of contact, because that site may be in use, or if this node is in a minority, which
+// elects no site.
 func preferLeastDamagedSite(name *policy.Name, required []Summary) {
 	for _, h := range name.Sites {
 		if isInUse(h) || h.OutOfContact || inMinority(required) {

@@ -98,7 +98,9 @@ func TestStartingSiteOutranksFailedOne(t *testing.T) {
 	down := services.State{Fitness: services.Out, Reason: services.Reason{Code: services.CodeCheckDown}}
 	for want, a2 := range map[string]services.State{"a": {}, "": down} {
 		cfg, in := allWell(t)
-		in.Views["a1"].Services["web"], in.Views["a2"].Services["web"], in.Views["b1"].Services["web"] = services.State{}, a2, down
+		in.Views["a1"].Services["web"] = services.State{}
+		in.Views["a2"].Services["web"] = a2
+		in.Views["b1"].Services["web"] = down
 		if name := Plan(cfg, in, nil).Zones[0].Names[0]; name.Active != want {
 			t.Errorf("want the active site %q: %+v", want, name)
 		}

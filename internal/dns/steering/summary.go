@@ -71,8 +71,9 @@ func Summarise(in services.Inputs, dnsOnly map[string]bool) Summaries {
 	return all
 }
 
-// sharedViews drops local evidence. In a minority it demotes the standbys at once: until each
-// has reported that itself, it would be elected, and its site would become the active one.
+// sharedViews returns the views without this node's local evidence. In a minority it also marks the standbys as
+// stuck at once. Otherwise each standby would be elected until it has reported the loss of quorum itself, and its
+// site would become the active one.
 func sharedViews(views map[string]services.View, minority bool) map[string]services.View {
 	shared := make(map[string]services.View, len(views))
 	for node, view := range views {
@@ -100,10 +101,12 @@ func (g *grader) summariseSites(orderLength int) map[string]siteSummary {
 		}
 		site, seen := sites[c.Site]
 		own := g.grade(c)
-		// A node without a result does not contradict one that has found a failure. That one comes first.
-		if !seen || (own < site.grade && (own != unchecked || site.grade != failed)) {
+		// A better grade replaces the site's grade, with one exception: a node that has no result yet does not
+		// contradict a node that has found a failure. The failed node comes first among the candidates.
+		hidesFailure := own == unchecked && site.grade == failed
+		if !seen || (own < site.grade && !hidesFailure) {
 			site = siteSummary{grade: own, code: c.Reason.Code, elected: site.elected}
-			if own <= standby { // the election may have replaced it
+			if own <= standby { // use the node's own code, because the election may have replaced it
 				site.code = g.report(c.Node).Code
 			}
 		}
@@ -148,7 +151,8 @@ func (s *Summary) applyShift(d *services.Decision, views map[string]services.Vie
 	if shift == nil || shift.Ended != "" || shift.From == "" {
 		return
 	}
-	from, to := d.Candidate(shift.From).Site, d.Candidate(shift.To).Site
+	from := d.Candidate(shift.From).Site
+	to := d.Candidate(shift.To).Site
 	switch target := s.sites[to]; {
 	case from == to:
 	case !shift.Ramp:

@@ -67,11 +67,13 @@ func (b *builder) buildName(conf *config.DNSName) policy.Name {
 	}
 	name.Trickle = float64(conf.Trickle)
 	name.Sites = map[string]policy.Health{}
-	name.Prefer, name.Answers = slices.Grow(name.Prefer, len(conf.Prefer)), slices.Grow(name.Answers, len(conf.Answers))
+	name.Prefer = slices.Grow(name.Prefer, len(conf.Prefer))
+	name.Answers = slices.Grow(name.Answers, len(conf.Answers))
 	for _, criterion := range conf.Prefer {
 		name.Prefer = append(name.Prefer, policy.Criterion(criterion))
 	}
-	required, optional := b.partsOf(conf.Services), b.partsOf(conf.Optional)
+	required := b.partsOf(conf.Services)
+	optional := b.partsOf(conf.Optional)
 	for _, a := range conf.Answers {
 		name.Answers = append(name.Answers, policy.Answer{Address: a.Address, Site: a.Site, ISP: a.ISP, Link: a.Link, Weight: a.Weight})
 		if _, done := b.links[a.Link]; a.Link != "" && !done {
@@ -96,7 +98,8 @@ func (b *builder) partsOf(names []string) []Summary {
 	return parts
 }
 
-// linkHealth takes the best report from the link's site: a node that alone sees it down has a fault of its own.
+// linkHealth returns the best report on a link from the nodes of its site. If only one node sees the link down,
+// the fault is in that node.
 func (b *builder) linkHealth(site, link string) policy.Health {
 	reporters := map[cluster.LinkState][]string{}
 	for i := range b.cfg.Nodes {
