@@ -13,10 +13,11 @@ import (
 	"rhid/services"
 )
 
-// slowRecovery is from when the loss of a host deserves a warning.
+// slowRecovery is the longest wait after the loss of a host that gets no warning.
 const slowRecovery = 5 * time.Second
 
-// Configuration returns what the file alone tells: its warnings, and how long clients would wait.
+// Configuration returns the findings that follow from the configuration file alone: its warnings, and how long
+// clients would wait after a fault.
 func Configuration(cfg *config.Config, node, file string) []control.Finding {
 	r := report{node: node}
 	for _, warning := range cfg.Written.Warnings {
@@ -38,7 +39,8 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 	return r.public()
 }
 
-// The beginnings of the two estimates for a silent host: by the file, and where a running daemon sees no probe pass.
+// The findings that estimate the wait after a silent host begin with these texts. The first estimate follows from
+// the configuration. The second applies if a running daemon sees that path probes do not pass.
 const (
 	silentHostPrefix    = "after a silent host"
 	withoutProbesPrefix = "without working path probes, after a silent host"
@@ -74,7 +76,8 @@ func (o *slowestOutage) report(r *report, severity control.FindingSeverity, even
 	}
 }
 
-// reportWaitWithoutProbes estimates a silent host again, if services whose probes do not pass make it longer.
+// reportWaitWithoutProbes adds a second estimate of the wait after a silent host, if that wait is longer for the
+// services whose path probes do not pass.
 func reportWaitWithoutProbes(r *report, cfg *config.Config, unverified map[string]bool) {
 	var configured, actual slowestOutage
 	for _, s := range cfg.Parts() {
@@ -91,7 +94,9 @@ func reportWaitWithoutProbes(r *report, cfg *config.Config, unverified map[strin
 	}
 }
 
-// qualifyEstimate keeps the file's estimate for a silent host from promising what only working probes can deliver.
+// qualifyEstimate corrects the configuration's estimate of the wait after a silent host, which assumes that path
+// probes work. It removes that estimate if the daemon has found that they do not, and adds a caveat if no daemon
+// runs.
 func qualifyEstimate(d *control.Diagnosis) {
 	byFile := func(f control.Finding) bool { return strings.HasPrefix(f.Evidence, silentHostPrefix) }
 	if slices.ContainsFunc(d.Findings, func(f control.Finding) bool { return strings.HasPrefix(f.Evidence, withoutProbesPrefix) }) {
@@ -103,7 +108,8 @@ func qualifyEstimate(d *control.Diagnosis) {
 	}
 }
 
-// Cluster returns what a running daemon knows. differences says, by node, how its configuration differs from this one's.
+// Cluster returns the findings that follow from a running daemon's status. differences says, for each other node,
+// how its configuration differs from this node's.
 func Cluster(status *control.Status, cfg *config.Config, differences map[string]string) []control.Finding {
 	r := report{node: status.Node}
 	for _, alarm := range status.Alarms {
@@ -120,7 +126,14 @@ func Cluster(status *control.Status, cfg *config.Config, differences map[string]
 		checkNode(&r, status, &status.Cluster.Nodes[i], differences)
 	}
 	for _, override := range status.Cluster.Intents {
-		if undo := map[string]string{"drain": "rhid undrain " + Quote(override.Subject), "freeze": "rhid unfreeze"}[override.Kind]; undo != "" {
+		var undo string
+		switch override.Kind {
+		case "drain":
+			undo = "rhid undrain " + Quote(override.Subject)
+		case "freeze":
+			undo = "rhid unfreeze"
+		}
+		if undo != "" {
 			r.warn("override", undo, "%s of %s, by %s, limits what can take over", override.Kind, override.Subject, override.Who)
 		}
 	}
@@ -153,7 +166,7 @@ func Unverified(status *control.Status) map[string]bool {
 func checkNode(r *report, status *control.Status, n *control.Node, differences map[string]string) {
 	restart := "ssh " + Quote(n.Address) + " systemctl restart rhid"
 	switch liveness := cluster.Liveness(n.Liveness); {
-	case liveness == cluster.Dead: // it has an alarm
+	case liveness == cluster.Dead: // a dead node is already reported by its alarm
 	case liveness != cluster.Alive:
 		r.problem("node-absent", restart, "node %s is %s, so it can take nothing over", n.Name, n.Liveness)
 	case n.Version != "" && n.Version != status.Version:
@@ -166,7 +179,8 @@ func checkNode(r *report, status *control.Status, n *control.Node, differences m
 	}
 }
 
-// alarmSeverity is a problem unless the alarm leaves failover as it is.
+// alarmSeverity returns the severity of an alarm's finding: a warning if the alarm does not affect failover, and
+// otherwise a problem.
 func alarmSeverity(alarm *control.Alarm) control.FindingSeverity {
 	harmless := []string{
 		control.AlarmCovered, control.AlarmDegraded, control.AlarmCheckWarning, control.AlarmJournal, control.AlarmNotify, control.AlarmWeb,

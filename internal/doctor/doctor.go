@@ -18,12 +18,12 @@ import (
 	"rhid/internal/sys/vrf"
 )
 
-// Host is the host of one node, which must be the one that this process runs on.
+// Host examines the host that this process runs on, as the host of one node.
 type Host struct {
 	Model    *model.Model
-	Running  bool                // its daemon runs, so the ports and the tunnel are its own
+	Running  bool                // the node's daemon runs, so rhid's ports and tunnel are expected to be in use
 	Daemon   bool                // this process is that daemon, or about to be
-	Redirect *pathprobe.Redirect // the last that the daemon has received
+	Redirect *pathprobe.Redirect // the last ICMP redirect that the daemon has received
 
 	layout vrf.Layout
 	vrf    vrf.Device // of the VIPs
@@ -32,7 +32,7 @@ type Host struct {
 // Routine runs the checks that are cheap, and do not depend on whether the daemon or the load balancer runs.
 func (h *Host) Routine() []Finding {
 	r := report{node: h.Model.Self.Name}
-	if !h.checkVRF(&r) { // the other checks would only describe its effects
+	if !h.checkVRF(&r) { // the other checks would only report the effects of the wrong VRF
 		return r.findings
 	}
 	h.checkReturnRoutes(&r)
@@ -79,7 +79,8 @@ type report struct {
 // maxPerCode keeps one cause from being reported for thousands of services.
 const maxPerCode = 5
 
-// add returns the new finding, or a dummy if its code has enough.
+// add adds a finding and returns it. If there are already maxPerCode findings of that code and severity, it adds
+// nothing and returns a dummy.
 func (r *report) add(severity control.FindingSeverity, code, correction, evidence string, args ...any) *Finding {
 	same := 0
 	for i := range r.findings {
@@ -150,7 +151,7 @@ func (h *Host) eachVIP(yield func(*model.Service, netip.Prefix) bool) {
 	}
 }
 
-// Quote makes a name or a path one word of a correction.
+// Quote quotes a name or a path for the shell, so that it is one word in the command of a correction.
 func Quote(word string) string {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.,/:@="
 	if word != "" && strings.Trim(word, plain) == "" {

@@ -23,7 +23,7 @@ type firewall struct {
 	closedOutput   string // a table whose output chain drops by default
 	mentionsTunnel bool
 	synProxy       string // a table with a SYN proxy
-	proxyExempts   bool   // its rule, or one that turns tracking off for it, depends on the source address
+	proxyExempts   bool   // a SYN proxy rule, or a rule that turns tracking off, tests the source address
 }
 
 func (h *Host) readFirewall(r *report) (f firewall) {
@@ -99,10 +99,15 @@ func targetOf(e expr.Any) string {
 	return ""
 }
 
-// loadsSource reports a test of the IPv4 or IPv6 source address.
+// loadsSource reports whether an expression loads the IPv4 or IPv6 source address.
 func loadsSource(e expr.Any) bool {
 	payload, ok := e.(*expr.Payload)
-	return ok && payload.Base == expr.PayloadBaseNetworkHeader && (payload.Offset == 12 || (payload.Offset == 8 && payload.Len > 1))
+	if !ok || payload.Base != expr.PayloadBaseNetworkHeader {
+		return false
+	}
+	ipv4Source := payload.Offset == 12
+	ipv6Source := payload.Offset == 8 && payload.Len > 1 // a single byte there is the IPv4 TTL
+	return ipv4Source || ipv6Source
 }
 
 // checkSYNProxy finds a proxy that answers service probes in place of the service.
@@ -118,7 +123,8 @@ func (h *Host) hasPorts() bool {
 	return slices.ContainsFunc(h.Model.Services, func(s *model.Service) bool { return len(s.Conf.Ports) > 0 })
 }
 
-// translates reports a DNAT rule that names the VIP, or the port and no other address. Port 0 is any.
+// translates reports whether a DNAT rule applies to the VIP and port. Such a rule names the VIP, or names the port
+// and no address. Port 0 stands for any port of a rule that names the VIP.
 func (f *firewall) translates(vip netip.Prefix, port uint16) bool {
 	return slices.ContainsFunc(f.translations, func(rule *nftables.Rule) bool {
 		address, ports := matchedDestination(rule)
@@ -142,11 +148,13 @@ func matchedDestination(rule *nftables.Rule) (address netip.Addr, ports []uint16
 			}
 		case *expr.Cmp:
 			field := [2]uint32{loaded.Offset, loaded.Len}
+			isEquality := e.Op == expr.CmpOpEq && len(e.Data) == int(loaded.Len)
+			isPort := loaded.Base == expr.PayloadBaseTransportHeader && field == [2]uint32{2, 2}
+			isAddress := loaded.Base == expr.PayloadBaseNetworkHeader && (field == [2]uint32{16, 4} || field == [2]uint32{24, 16})
 			switch {
-			case e.Op != expr.CmpOpEq || len(e.Data) != int(loaded.Len):
-			case loaded.Base == expr.PayloadBaseTransportHeader && field == [2]uint32{2, 2}:
+			case isEquality && isPort:
 				ports = append(ports, binary.BigEndian.Uint16(e.Data))
-			case loaded.Base == expr.PayloadBaseNetworkHeader && (field == [2]uint32{16, 4} || field == [2]uint32{24, 16}):
+			case isEquality && isAddress:
 				address, _ = netip.AddrFromSlice(e.Data)
 			}
 			loaded = expr.Payload{}

@@ -19,7 +19,7 @@ const (
 	nftablesConf   = "/etc/nftables.conf"
 )
 
-// kernelRelease returns the text and its first two numbers.
+// kernelRelease returns the kernel's release as text, and as its major and minor version.
 func kernelRelease() (text string, version []int) {
 	var name unix.Utsname
 	_ = unix.Uname(&name) // it cannot fail
@@ -29,7 +29,8 @@ func kernelRelease() (text string, version []int) {
 	return text, version
 }
 
-// checkKernel tries each feature: a module that was built may be missing or forbidden.
+// checkKernel tries each kernel feature that the configuration needs. It does not trust the kernel's version,
+// because a module may be missing or forbidden.
 func (h *Host) checkKernel(r *report) {
 	release, version := kernelRelease()
 	hasPassword := func(router *model.Router) bool {
@@ -47,7 +48,7 @@ func (h *Host) checkKernel(r *report) {
 	if !h.keepsConnections() {
 		return
 	}
-	if !h.Running { // a daemon has an alarm for it
+	if !h.Running { // a running daemon raises an alarm for this instead
 		if err := forward.TryKernel(h.Model.ForwardingOptions()); errors.Is(err, os.ErrPermission) {
 			r.unchecked("the kernel's support for keep_connections", err)
 		} else if err != nil {
@@ -58,7 +59,8 @@ func (h *Host) checkKernel(r *report) {
 	judgeForwardingKernel(r, release, version, string(saved))
 }
 
-// tryTCPMD5 also fails in FIPS mode, which forbids the hash.
+// tryTCPMD5 sets a TCP MD5 key on a new socket. That fails if the kernel lacks the feature, and in FIPS mode,
+// which forbids MD5.
 func tryTCPMD5() error {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -69,7 +71,8 @@ func tryTCPMD5() error {
 	return unix.SetsockoptTCPMD5Sig(fd, unix.IPPROTO_TCP, unix.TCP_MD5SIG, &key)
 }
 
-// judgeForwardingKernel takes the rule set that the host loads at a firewall reload.
+// judgeForwardingKernel warns of a kernel version or a firewall reload that would disturb keep_connections.
+// firewall is the text of the rule set that the host loads at such a reload.
 func judgeForwardingKernel(r *report, release string, version []int, firewall string) {
 	if slices.Compare(version, []int{5, 10}) < 0 {
 		r.warn("kernel", standardKernel, "keep_connections is untested on Linux %s, and before 5.9 a lost connection may hang unreset", release)

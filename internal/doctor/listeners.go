@@ -21,12 +21,13 @@ type listeners map[uint16][]sockets.Socket
 
 func (l listeners) add(s sockets.Socket) { l[s.Local.Port()] = append(l[s.Local.Port()], s) }
 
-// accept reports that some socket takes packets for a port of a prefix.
+// accept reports whether some socket receives packets for a port of a prefix.
 func (l listeners) accept(prefix netip.Prefix, port uint16) bool {
 	return slices.ContainsFunc(l[port], func(s sockets.Socket) bool { return s.Accepts(prefix) })
 }
 
-// checkListeners matters most on a standby, which service probes never reach.
+// checkListeners finds the ports of VIPs on which nothing listens. This matters most on a standby, which service
+// probes never reach.
 func (h *Host) checkListeners(r *report, rules firewall) {
 	tcp := listeners{}
 	otherVRFs := listeners{}
@@ -58,15 +59,20 @@ func (h *Host) checkListeners(r *report, rules firewall) {
 			if !s.Binds() { // the VIP may end elsewhere, as in a container
 				severity = control.SeverityWarning
 			}
+			ipVersion := 6
+			if vip.Addr().Is4() {
+				ipVersion = 4
+			}
 			correction := fmt.Sprintf("sysctl -w net.ipv%d.ip_nonlocal_bind=1 # then have the load balancer listen on the VIP, or on all addresses",
-				map[bool]int{true: 4, false: 6}[vip.Addr().Is4()])
+				ipVersion)
 			r.add(severity, "no-listener", correction, "nothing listens on %s, so service %s would refuse its clients here",
 				netip.AddrPortFrom(vip.Addr(), port), s.Name)
 		}
 	}
 }
 
-// checkEnumeratingServers finds a UDP server that binds each address of the host, as BIND does. An AnyIP route is no address.
+// checkEnumeratingServers finds a UDP server that binds each address of the host separately, as BIND does. Such a
+// server misses a VIP in anyip mode, which is a route and not an address.
 func (h *Host) checkEnumeratingServers(r *report) {
 	var udp listeners
 	for _, s := range h.Model.Services {
@@ -79,7 +85,7 @@ func (h *Host) checkEnumeratingServers(r *report) {
 				_ = sockets.EachUDP(udp.add) //nolint:errcheck // checkListeners reports it
 			}
 			for _, port := range slices.Sorted(maps.Keys(udp)) {
-				if udp.enumerate(vip.Prefix, port) {
+				if udp.bindsEachAddressBut(vip.Prefix, port) {
 					h.reportEnumeratingServer(r, s, vip.Prefix, port)
 				}
 			}
@@ -87,7 +93,9 @@ func (h *Host) checkEnumeratingServers(r *report) {
 	}
 }
 
-func (l listeners) enumerate(vip netip.Prefix, port uint16) bool {
+// bindsEachAddressBut reports whether a port is bound to several addresses of the VIP's family, but not to the
+// VIP.
+func (l listeners) bindsEachAddressBut(vip netip.Prefix, port uint16) bool {
 	addresses := map[netip.Addr]bool{}
 	for _, s := range l[port] {
 		if s.Local.Addr().Is4() == vip.Addr().Is4() {
@@ -114,7 +122,8 @@ func (h *Host) usesPort(s *model.Service, port uint16) bool {
 	for i := range h.Model.Specs {
 		spec := &h.Model.Specs[i]
 		_, checked, _ := net.SplitHostPort(spec.Target) //nolint:errcheck // many targets have no port
-		if (checked == strconv.Itoa(int(port)) || (spec.Type == "dns" && port == 53)) && slices.Contains(s.Members, spec.ID) {
+		checksPort := checked == strconv.Itoa(int(port)) || (spec.Type == "dns" && port == 53)
+		if checksPort && slices.Contains(s.Members, spec.ID) {
 			return true
 		}
 	}

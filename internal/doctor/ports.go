@@ -24,7 +24,7 @@ func (h *Host) checkOtherDaemon(r *report) {
 	}
 }
 
-// port is one that the daemon binds. The zero address is any.
+// port is a port that the daemon binds. The zero address stands for all addresses.
 type port struct {
 	protocol, key string
 	address       netip.Addr
@@ -93,9 +93,13 @@ func (h *Host) checkPorts(r *report) {
 			}
 			other := s.Local.Addr()
 			anyAddress := other.IsUnspecified() || p.address.IsUnspecified()
-			return !p.address.IsValid() || other == p.address || (anyAddress && (other.Is4() == p.address.Is4() || (other.Is6() && !s.IPv6Only)))
+			familiesOverlap := other.Is4() == p.address.Is4() || (other.Is6() && !s.IPv6Only)
+			return !p.address.IsValid() || other == p.address || (anyAddress && familiesOverlap)
 		}
-		bound := map[string]listeners{"tcp": tcp, "udp": udp}[p.protocol][uint16(p.number)]
+		bound := tcp[uint16(p.number)]
+		if p.protocol == "udp" {
+			bound = udp[uint16(p.number)]
+		}
 		if slices.ContainsFunc(bound, conflicts) && (p.key != tunnelKey || !h.mayShareTunnelPort(p.number)) {
 			r.problem("port-in-use", fmt.Sprintf("ss -lnp --%s sport = :%d # stop that program, or change %s", p.protocol, p.number, p.key),
 				"another program uses %s port %d, which rhid needs for %s", p.protocol, p.number, p.key)
@@ -148,12 +152,12 @@ func (h *Host) checkPeers(r *report) {
 	}
 }
 
-// checkPeer takes a refusal as proof that packets get through. It sends no datagram to a
-// peer whose daemon runs, which would raise an alarm there.
+// checkPeer tries the ports of one peer. A refusal proves that packets get through. If the peer accepts the TCP
+// connection, its daemon runs, and the UDP ports are not tried, because a datagram would raise an alarm there.
 func checkPeer(r *report, in vrf.Name, from netip.Addr, peer *config.Node, ports []port) {
 	for _, p := range ports {
 		switch err := tryPort(p.protocol, in, from, netip.AddrPortFrom(peer.Address, uint16(p.number))); {
-		case errors.Is(err, syscall.ECONNREFUSED):
+		case errors.Is(err, syscall.ECONNREFUSED): // the port is reachable
 		case err == nil:
 			return
 		case p.protocol == "tcp":

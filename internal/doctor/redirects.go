@@ -12,10 +12,12 @@ import (
 	"rhid/internal/sys/sockets"
 )
 
-// redirectAlarm is how long a redirect counts for the alarm. Routers stop repeating one, so its absence proves no repair.
+// redirectAlarm is how long a redirect keeps the alarm raised. Routers stop repeating a redirect, so the absence
+// of new ones does not prove a repair.
 const redirectAlarm = time.Hour
 
-// checkRedirects finds a router that tells the clients on its link to bypass it. They stay with a node after a move.
+// checkRedirects finds a router whose ICMP redirects tell the clients on its link to send directly to a node.
+// Those clients stay with that node after the VIP has moved.
 func (h *Host) checkRedirects(r *report) {
 	if h.Redirect == nil {
 		return

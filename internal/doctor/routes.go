@@ -49,10 +49,11 @@ func (h *Host) checkReturnRoutes(r *report) {
 	h.checkStalledHandshakes(r, uplinks)
 }
 
-// uplinks has the known gateways by the index of each interface that clients' packets arrive on.
+// uplinks maps the index of each interface on which clients' packets arrive to the gateways that are known on it.
 type uplinks map[int][]netip.Addr
 
-// add takes the zero address for an unknown gateway.
+// add records a gateway on an interface, unless that is the loopback. The zero address stands for an unknown
+// gateway.
 func (u uplinks) add(index int, gateway netip.Addr) {
 	if index > loopback && !slices.Contains(u[index], gateway) {
 		u[index] = append(u[index], gateway)
@@ -65,7 +66,7 @@ func (u uplinks) carry(route *netlink.Route) bool {
 
 func (u uplinks) names() string { return linkNames(slices.Sorted(maps.Keys(u))) }
 
-// routeCorrection routes all replies from a VIP over the first uplink.
+// routeCorrection returns the commands that route all replies from a VIP over the first uplink.
 func (h *Host) routeCorrection(u uplinks, vip netip.Prefix) string {
 	index := slices.Min(slices.Collect(maps.Keys(u)))
 	ip := "ip"
@@ -113,7 +114,8 @@ func (h *Host) findUplinks(tables routeTables) uplinks {
 
 const loopback = 1
 
-// listRules gives the l3mdev rules the table of a VRF. In the default VRF they match nothing.
+// listRules returns the routing rules as they apply in a VRF. The l3mdev rules get the VRF's table. In the default
+// VRF they match nothing, and are left out.
 func listRules(family int, in vrf.Device) []netlink.Rule {
 	rules, err := netlink.RuleList(family)
 	if err != nil || len(rules) == 0 { // a kernel without policy routing
@@ -135,7 +137,13 @@ func listRules(family int, in vrf.Device) []netlink.Rule {
 func (h *Host) mayMatchReplies(rule *netlink.Rule, vip netip.Addr) bool {
 	byDevice := cmp.Or(rule.IifName, "lo") == "lo" && (rule.OifName == "" || rule.OifName == string(h.vrf.Name))
 	fromVIP := byDevice && (rule.Src == nil || ipaddr.PrefixOf(rule.Src).Contains(vip))
-	return rule.Table != unix.RT_TABLE_LOCAL && (fromVIP != rule.Invert || (rule.Invert && isConditional(rule)))
+	if rule.Table == unix.RT_TABLE_LOCAL {
+		return false
+	}
+	if rule.Invert { // an inverted rule matches the replies that fail any of its conditions
+		return !fromVIP || isConditional(rule)
+	}
+	return fromVIP
 }
 
 // isConditional reports a rule that applies to only some replies.
@@ -144,14 +152,16 @@ func isConditional(rule *netlink.Rule) bool {
 	return byPacket || rule.UIDRange != nil || rule.SuppressPrefixlen >= 0
 }
 
-// judgeReturnRoute follows the rules itself, because the kernel looks up no route from a VIP that a standby does not have.
-// The clients' networks are unknown, so it is certain only if no route at all leads over an uplink.
+// judgeReturnRoute checks that replies from a VIP leave by an uplink. It follows the routing rules itself, because
+// the kernel refuses a lookup from a VIP that this host, as a standby, does not have. The clients' networks are
+// unknown, so the fault is certain only if no route at all leads over an uplink.
 func (h *Host) judgeReturnRoute(r *report, vip netip.Prefix, via uplinks, rules []netlink.Rule, tables routeTables) {
 	policy := func(rule netlink.Rule) bool {
 		return !slices.Contains([]int{h.vrf.MainTable(), unix.RT_TABLE_MAIN, unix.RT_TABLE_DEFAULT}, rule.Table)
 	}
-	if route := routeTo(elsewhere(vip.Addr()), netip.Addr{}, h.vrf); route != nil && via.carry(route) && !slices.ContainsFunc(rules, policy) {
-		checkReversePath(r, vip, via, route)
+	defaultRoute := routeTo(documentationAddress(vip.Addr()), netip.Addr{}, h.vrf)
+	if defaultRoute != nil && via.carry(defaultRoute) && !slices.ContainsFunc(rules, policy) {
+		checkReversePath(r, vip, via, defaultRoute)
 		return // the usual case, without reading a table that may be large
 	}
 	last, covered := h.followRules(via, rules, tables.of(ipaddr.Family(vip.Addr())))
@@ -193,7 +203,8 @@ func checkReversePath(r *report, vip netip.Prefix, via uplinks, replies ...*netl
 	}
 }
 
-// followRules returns the route for any client, if there is one, and the routes over an uplink that come before it.
+// followRules walks the routing rules in order. last is the first default route that they reach, or nil. covered
+// has the more specific routes over an uplink that they reach until then.
 func (h *Host) followRules(
 	via uplinks, rules []netlink.Rule, tables map[int][]netlink.Route,
 ) (last *netlink.Route, covered []*netlink.Route) {
@@ -220,7 +231,8 @@ func (h *Host) followRules(
 	return last, covered
 }
 
-// checkStalledHandshakes finds the clients whose own route is wrong.
+// checkStalledHandshakes finds a client whose TCP handshake with a VIP is stalled because the route back to that
+// client does not leave by an uplink.
 func (h *Host) checkStalledHandshakes(r *report, via uplinks) {
 	const serviceProbePorts, maxLookups = 0xf000, 100
 	lookups := 0
@@ -262,7 +274,7 @@ func (h *Host) checkTunnelMTU(r *report) {
 	for i := range h.Model.Config.Nodes {
 		peer := &h.Model.Config.Nodes[i]
 		route := routeTo(peer.Address, netip.Addr{}, underlay)
-		if !h.keepsConnections() || h.Running || route == nil || route.Type != unix.RTN_UNICAST { // the daemon measures it
+		if !h.keepsConnections() || h.Running || route == nil || route.Type != unix.RTN_UNICAST { // a running daemon measures the MTU itself
 			continue
 		}
 		if link, err := netlink.LinkByIndex(linksOf(route)[0]); err == nil && cmp.Or(route.MTU, link.Attrs().MTU) < ethernet {
@@ -281,7 +293,8 @@ func (t routeTables) of(family int) map[int][]netlink.Route {
 		t[family] = map[int][]netlink.Route{}
 		routes, err := netlink.RouteListFiltered(family, &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE)
 		if errors.Is(err, netlink.ErrDumpInterrupted) {
-			routes, _ = netlink.RouteListFiltered(family, &netlink.Route{}, netlink.RT_FILTER_TABLE) //nolint:errcheck // the best there is
+			// Try once more, and use that dump even if it is interrupted too.
+			routes, _ = netlink.RouteListFiltered(family, &netlink.Route{}, netlink.RT_FILTER_TABLE) //nolint:errcheck // see above
 		}
 		for i := range routes {
 			t[family][routes[i].Table] = append(t[family][routes[i].Table], routes[i])
@@ -300,8 +313,9 @@ func routeTo(to, from netip.Addr, in vrf.Device) *netlink.Route {
 	return &routes[0]
 }
 
-// elsewhere returns an address for documentation, to which no network has a route of its own.
-func elsewhere(like netip.Addr) netip.Addr {
+// documentationAddress returns an address of the same family from a range that is reserved for documentation. No
+// network has a specific route to it, so a lookup finds the default route.
+func documentationAddress(like netip.Addr) netip.Addr {
 	if like.Is4() {
 		return netip.MustParseAddr("203.0.113.1")
 	}

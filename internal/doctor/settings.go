@@ -55,7 +55,8 @@ func (h *Host) keepsConnections() bool {
 	return len(h.Model.Nodes) > 1 && slices.ContainsFunc(h.Model.Services, func(s *model.Service) bool { return s.Conf.KeepConnections })
 }
 
-// checkClock finds a clock that nothing keeps right. The cluster's own alarm compares it with the peers'.
+// checkClock warns if the clock is not synchronised. Differences between the nodes' clocks have an alarm of their
+// own.
 func checkClock(r *report) {
 	if state, err := unix.Adjtimex(new(unix.Timex)); err == nil && state == unix.TIME_ERROR {
 		r.warn("clock", "timedatectl set-ntp true", "the clock is not synchronised: failover does not need it, but the journal and alerts do")

@@ -69,7 +69,8 @@ func (h *Host) vrfOfRouters() vrf.Name {
 	return found[0]
 }
 
-// vrfOfDaemon is that of `ip vrf exec`. An operator's shell is often in a management VRF, which says nothing.
+// vrfOfDaemon returns the VRF in which `ip vrf exec` started the daemon. It returns "" in any other process,
+// because an operator's shell often runs in a management VRF, which says nothing about the daemon.
 func (h *Host) vrfOfDaemon() vrf.Name {
 	if !h.Daemon {
 		return ""
@@ -94,7 +95,7 @@ func (h *Host) reachesDefaultVRF(from vrf.Name) bool {
 	return true
 }
 
-// vrfOfNode returns that of the gossip and the tunnel.
+// vrfOfNode returns the VRF of the node's own address, which gossip and the tunnel use.
 func (h *Host) vrfOfNode() vrf.Device {
 	device, _ := h.layout.OfAddress(h.Model.Self.Address, "").Find() //nolint:errcheck // it was just listed
 	return device

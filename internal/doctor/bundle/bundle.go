@@ -55,7 +55,8 @@ func New(w io.Writer, secrets []string) *Archive {
 	return &Archive{zip: zip, tar: tar.NewWriter(zip), secrets: strings.NewReplacer(pairs...)}
 }
 
-// credentialsInURL covers those of an earlier configuration, which the journal may quote.
+// credentialsInURL matches the user information and the query of a URL. Masking them also removes the secrets of
+// an earlier configuration, which the journal may quote.
 var credentialsInURL = regexp.MustCompile(`(://)[^/\s@]+(@)|(://[^\s?"]*\?)[^\s"]+()`)
 
 func (a *Archive) clean(text string) string {
