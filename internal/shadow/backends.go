@@ -85,10 +85,10 @@ func (k *Kernel) Addresses() announce.Target { return k.addresses }
 // Routes returns the target for the announcement routes.
 func (k *Kernel) Routes() announce.Target { return k.routes }
 
-// Sightings is empty: the real routes are not those of the shadow's peers.
+// Sightings returns none, because the real routes were not announced by the shadow's peers.
 func (*Kernel) Sightings() (kernel.Sightings, error) { return kernel.Sightings{}, nil }
 
-// Alone presumes that the routing daemons work.
+// Alone returns nothing, because the shadow presumes that the routing daemons work.
 func (*Kernel) Alone() []readback.Alone { return nil }
 
 // Configure has nothing to apply.
@@ -141,10 +141,10 @@ func (s *Speaker) Neighbours() []bgp.NeighbourStatus {
 	return slices.Clone(s.neighbours)
 }
 
-// Sightings is empty.
+// Sightings returns none, because the shadow receives no routes.
 func (*Speaker) Sightings() map[netip.Prefix][]bgp.Sighting { return nil }
 
-// ChangedSightings returns none either.
+// ChangedSightings returns none, because the shadow receives no routes.
 func (*Speaker) ChangedSightings() map[netip.Prefix][]bgp.Sighting { return nil }
 
 // Overlaps is empty.
@@ -198,7 +198,7 @@ func (f *Forwarder) Set(desired forward.Desired) {
 	announce.Signal(f.changed)
 }
 
-// Status is always up to date.
+// Status returns the state from the latest Set, as if the connections had just been counted.
 func (f *Forwarder) Status() forward.Status {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -206,7 +206,7 @@ func (f *Forwarder) Status() forward.Status {
 	return f.status
 }
 
-// Await has nobody to wait for.
+// Await does nothing, because the shadow presumes that every peer answers.
 func (*Forwarder) Await([]string) {}
 
 // Recount signals a new count.

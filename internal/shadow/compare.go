@@ -10,7 +10,8 @@ import (
 	"rhid/internal/api/control"
 )
 
-// Grace is how long the two programs may differ without a disagreement: their checks and timers are not in step.
+// Grace is how long rhid's choice may differ from what the hosts really do before it counts as a disagreement. The
+// health checks and timers of rhid and of the program in charge are not in step.
 const Grace = 10 * time.Second
 
 // maxDisagreements bounds the list in the status. The journal has all.
@@ -19,9 +20,9 @@ const maxDisagreements = 100
 // Election is what the shadows would do with one service.
 type Election struct {
 	Service string
-	Nodes   []string // that could serve it
-	Would   []string // that clients would be sent to, sorted
-	Reason  string   // of this node's verdict
+	Nodes   []string // the nodes that could serve it
+	Would   []string // the nodes that clients would be sent to, sorted
+	Reason  string   // the reason for this node's decision
 }
 
 // Comparison follows the agreement of each service over time. The zero value is empty. It is not safe for concurrent use.
@@ -34,11 +35,11 @@ type Comparison struct {
 type service struct {
 	control.ShadowService
 
-	moved       bool      // a VIP has been on an interface, so that it means something if no host has it
-	lastAgreed  []string  // the active nodes; nil before the first agreement on any
-	differsFrom time.Time // zero unless the latest visible sample differed
-	differsTo   time.Time // the time of that sample
-	open        *control.Disagreement
+	seenOnInterface bool      // a VIP has been seen on an interface, so its absence from all hosts is meaningful
+	lastAgreed      []string  // the active nodes; nil before the first agreement on any
+	differsFrom     time.Time // zero unless the latest visible sample differed
+	differsTo       time.Time // the time of that sample
+	open            *control.Disagreement
 }
 
 // Update takes one sample: the elections, and the signs of each host that has answered.
@@ -70,7 +71,7 @@ func (s *service) judge(e *Election, hosts map[string]Signs) control.Agreement {
 	}
 	silent := func(node string) bool { _, answered := hosts[node]; return !answered }
 	onLoopback := len(with[OnInterface]) == 0 && len(with[OnLoopback])+len(with[Receiving]) > 0
-	s.moved = s.moved || len(with[OnInterface]) > 0
+	s.seenOnInterface = s.seenOnInterface || len(with[OnInterface]) > 0
 	s.Would = append([]string{}, e.Would...)
 	s.Actual = []string{}
 	s.SeenBy = ""
@@ -85,14 +86,14 @@ func (s *service) judge(e *Election, hosts map[string]Signs) control.Agreement {
 	slices.Sort(s.Actual)
 	unexpected := slices.ContainsFunc(actual, func(node string) bool { return !slices.Contains(e.Would, node) })
 	switch {
-	case unexpected:
+	case unexpected: // a node that rhid would not use is a difference, whatever else cannot be seen
 	case slices.ContainsFunc(e.Would, silent), len(actual) == 0 && slices.ContainsFunc(e.Nodes, silent):
 		s.Detail = "no answer from " + names(slices.DeleteFunc(slices.Clone(e.Nodes), func(node string) bool { return !silent(node) }))
 	case onLoopback && len(actual) == 0:
 		s.Detail = "the VIP is on loopback, and no new TCP connection is seen"
 	case onLoopback && len(actual) < len(e.Would): // with ECMP, a node may just get no client
 		s.Detail = "the VIP is on loopback, and new TCP connections are seen only at " + names(s.Actual)
-	case !onLoopback && !s.moved:
+	case !onLoopback && !s.seenOnInterface:
 		s.Detail = "no node has had the VIP as an address"
 	}
 	if s.Detail != "" {

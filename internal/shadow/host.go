@@ -26,7 +26,8 @@ const (
 type Signs map[string]Sign
 
 const (
-	// receivingFor is how long a new connection counts. It delays the sight of a move, so it is well below Grace.
+	// receivingFor is how long a new connection counts as a sign. A move is seen that much later, so it is well
+	// below Grace.
 	receivingFor = 3 * time.Second
 	// maxTracked bounds the connections that are compared between two samples.
 	maxTracked = 200_000
@@ -42,7 +43,8 @@ type Host struct {
 // NewHost returns a Host that has seen nothing yet.
 func NewHost() *Host { return &Host{seed: maphash.MakeSeed(), connectedAt: map[string]time.Time{}} }
 
-// Sample returns the signs of the services that own some VIPs. The nodes' connections are checks, not clients.
+// Sample returns the signs of the services in owners, which maps each VIP to its service. Connections from nodes
+// are health checks, and do not count as clients.
 func (h *Host) Sample(owners map[netip.Prefix]string, nodes map[netip.Addr]bool, now time.Time) (Signs, error) {
 	addresses, err := localAddresses()
 	if err != nil {
@@ -108,7 +110,8 @@ func localAddresses() (map[netip.Addr]Sign, error) {
 	return addresses, err
 }
 
-// findNewConnections ignores the older ones, which stay on a host long after its route has gone.
+// findNewConnections notes the services that have a client connection which the previous sample lacked. It ignores
+// older connections, which stay on a host long after its route has gone.
 func (h *Host) findNewConnections(watched map[netip.Addr]string, isClient func(netip.Addr) bool, now time.Time) error {
 	previous := h.connections
 	current := map[uint64]bool{}
