@@ -2,7 +2,7 @@
 // code that they share: the dialer, and the session, which is one connection and its protocol steps.
 //
 // Every probe opens its own connection, directly to the target, from Target.Source if that is set.
-// Host names are resolved at each probe, within its timeout, and the first address is used.
+// Host names are resolved at each probe, within its timeout, and their addresses are tried in turn.
 // Responses are limited to 64 KiB, except for an HTTP body, HAProxy's statistics and a fetched file.
 //
 // A check must not harm its target: probes back off after a rejected login, and an ldap check binds
