@@ -8,10 +8,13 @@ import (
 	"rhid/internal/failover/view"
 )
 
-// brake applies max_withdrawals: a fault that all nodes share may withdraw only so many services a minute.
-// Script: max-withdrawals.
+// This file applies max_withdrawals.
+//
+// Capability: fitness.
+
+// brake counts the withdrawals for faults that all nodes share.
 type brake struct {
-	withdrawals []time.Time // that count towards the limit
+	withdrawals []time.Time // the times of those that count towards the limit
 }
 
 func (b *brake) record(node *view.Node) {
@@ -21,7 +24,15 @@ func (b *brake) record(node *view.Node) {
 	}
 }
 
-// budget returns how many more services may be withdrawn; -1 is no limit.
+// budget decides how many more services this node may withdraw for a fault that all nodes share.
+//
+// The node withdraws at most max_withdrawals such services within WithdrawalWindow (1 min), and keeps the routes of
+// the others. The result is -1 if there is no limit.
+//
+// Without this rule, a failed dependency of the health checks would withdraw every service at once, although the
+// services may still work.
+//
+// Script: max-withdrawals.
 func (b *brake) budget(node *view.Node, clock *timing.Clock) int {
 	left := brakeLimit(node)
 	if left == 0 {

@@ -1,39 +1,34 @@
 package failover
 
 import (
-	"fmt"
-	"log/slog"
 	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
-	"rhid/cluster"
-	"rhid/internal/api/control"
 	"rhid/internal/clientwatch"
 	"rhid/internal/failover/clients"
 	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/timing"
-	"rhid/services"
 )
 
-// clientEvidence is the stage that asks the clients whether a loss of probes concerns them.
+// This file asks the clients whether a loss of probes concerns them. Probes can be lost to a filter while every client
+// is served, so what the active node sees of its clients confirms or overrules them. Package clients judges the counts.
+//
+// Capability: clients.
+
+// clientEvidence is what this node sees of its clients, and what it concludes from that.
 type clientEvidence struct {
-	watch     clients.Watch
-	published clients.Published
-	decision  clients.Decision
+	// These are the facts.
+	watch          clients.Watch
+	unsampledSince time.Time // since when this node is suspected and has no sample of its clients; otherwise zero
+	checkDueBy     time.Time // when the next result is due of a health check that has timed out
 
-	mode           clientwatch.Mode // that the last evaluation has asked for
-	unsampledSince time.Time        // since when this node is suspected, and has no sample of its clients
-	checkDueBy     time.Time        // of a health check that has timed out, and may be about to fall
-	missing        []uint16         // the ports without a listener, while that matters
-	needed         []uint16         // those of them that would fail clients
-	reopenedAt     time.Time        // when every missing listener was back
-	allListen      bool
-
-	undisputedSince time.Time // since when a loss is confirmed, and its clients do not contradict it
-	acceptsLoss     bool      // that has lasted, so an unheard standby may take over
+	// These are the verdicts.
+	decision  clients.Decision  // whether the clients confirm or contradict the lost probes
+	published clients.Published // the verdict for each port, which is gossiped as Clients
+	mode      clientwatch.Mode  // what the watcher is to look at next
 }
 
 // ClientsObserved carries the reports on the VIPs of Effects.WatchClients.
@@ -54,7 +49,7 @@ func (ev ClientsObserved) apply(e *Engine) {
 	}
 }
 
-// ClientWatchTested says why the kernel cannot show the clients' packets; empty if it can.
+// ClientWatchTested says why the kernel cannot show the clients' packets. It is empty if the kernel can.
 type ClientWatchTested string
 
 func (ev ClientWatchTested) apply(e *Engine) {
@@ -62,7 +57,8 @@ func (ev ClientWatchTested) apply(e *Engine) {
 	e.node.TrackSince(&e.watchFault.Since, ev != "")
 }
 
-// CheckTimedOut carries the ID of a health check that is still up. The clients then show whether they fail too.
+// CheckTimedOut carries the ID of a health check that has timed out but is still up.
+// The active node then watches its clients, to learn whether they fail too.
 type CheckTimedOut string
 
 func (ev CheckTimedOut) apply(e *Engine) {
@@ -75,59 +71,72 @@ func (ev CheckTimedOut) apply(e *Engine) {
 	}
 }
 
-// outageTimes are those of the health checks, unless the clients contradict them.
-type outageTimes struct{ *service }
-
-func (s outageTimes) LastGood() time.Time { return s.health.LastGood() }
-
-// Onset is the present if only the check got no answer: the clients then fail no earlier than the route changes.
-func (s outageTimes) Onset() time.Time {
-	if s.health.TimedOut() && s.clients.watch.Answers() {
-		return s.view.Now
-	}
-	return s.health.Onset()
-}
-
-// askClients returns the evidence for a recovery. What this node sees of its clients confirms or overrules the probes.
+// askClients returns the evidence for a recovery. watching means that this host can watch its clients.
 func (s *service) askClients(watching bool) (e recovery.Evidence) {
 	c := &s.clients
 	own := s.ownRoute()
+
+	// 1. Take what the probes of all nodes show. The VIPs in suspected have a loss that this node's route may cause.
 	var suspected []netip.Prefix
 	disturbed := s.evidence.HasLoss() || !s.attempts.Idle() || c.mode == clientwatch.Packets
 	if disturbed {
 		e, suspected = s.evidence.ForRecovery(own, &s.plan)
 	}
+
+	// 2. Judge the clients at the VIPs whose probes are lost.
 	situation := s.evidence.ForClients(own, suspected)
 	c.decision = c.watch.Decide(&s.view.Clock, &situation)
+
+	// 3. Collect what else can prove a fault or delay one: the listeners, a backup with all clients, a missing sample.
 	listenersMatter := s.evidence.ListenersMatter()
-	missing := s.updateListeners(listenersMatter)
-	backup := s.backupThatStays()
-	// A busy host must not take a late sample for an absence of clients.
-	s.view.TrackSince(&c.unsampledSince, watching && len(suspected) > 0 && (c.mode != clientwatch.Packets || !c.watch.Sampled()))
+	missingPorts := s.updateListeners(listenersMatter)
+	backup := s.backupWithAllClients()
+	awaitsSample := watching && len(suspected) > 0 && (c.mode != clientwatch.Packets || !c.watch.Sampled())
+	s.view.TrackSince(&c.unsampledSince, awaitsSample)
+
+	// 4. Confirm or overrule the fault that the probes suggest.
+	s.weighFault(&e, own, missingPorts, backup)
+	e.Connections = c.decision.Connections
+
+	// 5. Conclude what the peers are told, and what to watch next.
+	s.trackUndisputedLoss(situation.Losses)
+	s.adjustWatch(own, &situation, listenersMatter)
+
+	// 6. Count the ports that work, by which the recovery compares the attempts of the nodes.
+	if disturbed {
+		s.evidence.CountServed(&e, c.published.Evidence)
+	}
+	return e
+}
+
+// weighFault decides whether this node has a fault for which it must step down.
+//
+// The first case that applies wins. A listener that only the previous active node has, failing clients, and a backup
+// that has all clients each prove a fault. Otherwise the fault that the probes suggest is dropped if the clients
+// contradict it, or while their first sample is missing, for at most ClientSample (3 s). Otherwise the probes stand.
+//
+// Without this rule, a firewall that drops only probes would move a service whose clients are served.
+//
+// Scripts: clients-outrank-probes, crash-onto-host-firewall, syn-proxy-on-hosts.
+func (s *service) weighFault(e *recovery.Evidence, own *evidence.Own, missingPorts []uint16, backup string) {
+	c := &s.clients
+	now := s.view.Now
 	switch {
-	case len(missing) > 0 && own.Act.Announcing() && s.evidence.PredecessorListens():
+	case s.lacksPredecessorsListener(own, missingPorts):
 		c.decision = clients.Decision{}
-		e.ConfirmFault(recovery.Fault{Reason: nothingListens(missing[0]), Arrived: true}, s.view.Now)
+		e.ConfirmFault(recovery.Fault{Reason: nothingListens(missingPorts[0]), Arrived: true}, now)
 	case len(c.decision.Failed) > 0:
-		e.ConfirmFault(recovery.Fault{Reason: c.decision.Reason(), VIP: c.decision.Failed[0], Arrived: c.decision.Arrived}, s.view.Now)
+		e.ConfirmFault(recovery.Fault{Reason: c.decision.Reason(), VIP: c.decision.Failed[0], Arrived: c.decision.Arrived}, now)
 	case backup != "":
-		e.ConfirmFault(recovery.Fault{Reason: "the routers sent every probe to the backup route of " + backup}, s.view.Now)
-	case c.decision.Stays, s.view.Within(c.unsampledSince, timing.ClientSample):
+		e.ConfirmFault(recovery.Fault{Reason: "the routers sent every probe to the backup route of " + backup}, now)
+	case c.decision.Stays || s.view.Within(c.unsampledSince, timing.ClientSample):
+		// A busy host may be late with its sample, which must not look like an absence of clients.
 		e.Fault = recovery.Fault{}
 		e.Reached = e.Reached || c.decision.Proven
 		e.Delivered = e.Delivered || c.decision.Serves
 	case e.Fault.Reason != "" && c.decision.Seen != "":
 		e.Fault.Reason += " (" + c.decision.Seen + ")"
 	}
-	confirmed := slices.ContainsFunc(situation.Losses, func(l clients.Loss) bool { return l.Confirmed })
-	s.view.TrackSince(&c.undisputedSince, confirmed && !c.decision.Stays)
-	c.acceptsLoss = s.view.Elapsed(c.undisputedSince, timing.ClientVerdict)
-	e.Connections = c.decision.Connections
-	s.adjustWatch(own, &situation, listenersMatter)
-	if disturbed {
-		s.evidence.CountServed(&e, c.published.Evidence)
-	}
-	return e
 }
 
 // adjustWatch publishes what the clients show, and chooses what to watch next.
@@ -137,12 +146,14 @@ func (s *service) adjustWatch(own *evidence.Own, situation *clients.Situation, l
 		situation.Losses = append(situation.Losses, c.published.Outages(s.evidence.LacksObserver)...)
 	}
 	for _, e := range c.published.Update(&s.view.Clock, &c.watch, situation.Losses) {
-		if e.IsOutage() || c.decision.Stays { // a step-down has the rest in its reason
+		if e.IsOutage() || c.decision.Stays { // Other evidence appears in the reason of the step-down.
 			s.recordClients(e)
 		}
 	}
 	switch {
-	case len(situation.Losses) > 0, own.Act.Announcing() && s.view.Within(c.checkDueBy, 0):
+	case len(situation.Losses) > 0:
+		c.mode = clientwatch.Packets
+	case own.Act.Announcing() && s.view.Within(c.checkDueBy, 0):
 		c.mode = clientwatch.Packets
 	case listenersMatter:
 		c.mode = clientwatch.Sockets
@@ -151,55 +162,12 @@ func (s *service) adjustWatch(own *evidence.Own, situation *clients.Situation, l
 	}
 }
 
-func (s *service) recordClients(e cluster.ClientEvidence) {
-	level := slog.LevelInfo
-	if e.IsOutage() {
-		level = slog.LevelWarn
-	}
-	s.view.Node.Record(level, control.Event{
-		Kind: "service", Subject: s.view.Name, What: "clients", Code: string(e.Verdict), Detail: fmt.Sprintf("%s, %s", e.VIP, e),
-	})
-}
-
-// servesClients is what the other nodes are told: their lost probes are only filtered.
+// servesClients reports that this node's clients are served in spite of lost probes. It is gossiped as Serving, so that
+// the peers take their loss for a filter against probes.
 func (s *service) servesClients() bool { return s.clients.decision.Serves }
 
-// updateListeners returns the ports without a listener. The peers hear of them for a moment longer: a port that was
-// closed everywhere opens on one node first, which must not draw the service. Script: port-reopens-everywhere.
-func (s *service) updateListeners(matter bool) (missing []uint16) {
-	c := &s.clients
-	c.allListen = false
-	if matter {
-		missing, c.allListen = c.watch.Listeners()
-	}
-	s.view.TrackSince(&c.reopenedAt, len(missing) == 0 && len(c.missing) > 0)
-	if !s.view.Within(c.reopenedAt, timing.Rejoin) {
-		harmless := func(port uint16) bool { return !s.evidence.NeedsListener(port) && !slices.Contains(c.needed, port) }
-		c.missing, c.needed = missing, slices.DeleteFunc(slices.Clone(missing), harmless)
-	}
-	return missing
-}
-
-// missingListener says why a standby is no target for a move, or returns "". Scripts: closed-everywhere, syn-proxy-on-hosts.
-func (s *service) missingListener() services.Reason {
-	needed := s.clients.needed
-	if s.act.Announcing() || len(needed) == 0 {
-		return services.Reason{}
-	}
-	for _, peer := range s.view.Announcers() {
-		openThere := func(port uint16) bool { return !slices.Contains(peer.Service(s.view.Name).NoListener, port) }
-		if s.view.AskedToMoveFrom(peer) && !slices.ContainsFunc(needed, openThere) { // Script: drain-with-closed-port.
-			return services.Reason{}
-		}
-	}
-	return services.Reason{Code: services.CodeNoListener, Evidence: nothingListens(needed[0])}
-}
-
-func nothingListens(port uint16) string {
-	return fmt.Sprintf("nothing listens on port %d of the VIP", port)
-}
-
-// endOutdatedWatches follows a reload. The other watches go on, or a reload could move a service whose probes are filtered.
+// endOutdatedWatches ends the watches of the services that a reload has removed, or whose VIPs or ports it has changed.
+// The other watches go on, or a reload could move a service whose probes are filtered.
 func (e *Engine) endOutdatedWatches(old map[string]*service) {
 	for name, s := range old {
 		if e.services[name] != s || !s.clients.watch.Covers(s.view.Model.Conf) {

@@ -23,7 +23,10 @@ func TestClientsTimeTheOutageOfACheckThatTimesOut(t *testing.T) {
 		r := restingRig(t, threeNodes(atm("self, peer", "ports: [443]")), Options{PathProbes: true, ClientWatch: true})
 		down := r.checksAre("web", checks.Down)
 		onset := r.node.Now
-		down[0].At, down[0].LastGood, down[0].Onset, down[0].Result.Cause = onset.Add(time.Second), onset, onset, tt.cause
+		down[0].At = onset.Add(time.Second)
+		down[0].LastGood = onset
+		down[0].Onset = onset
+		down[0].Result.Cause = tt.cause
 		r.send(CheckTimedOut(down[0].ID))
 		r.send(ClientsObserved{atmVIP: {Packets: true, Ports: map[clientwatch.Port]clientwatch.PortReport{{Number: 443}: tt.seen}}})
 		if tt.served {

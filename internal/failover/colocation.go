@@ -7,11 +7,15 @@ import (
 	"rhid/services"
 )
 
-// colocation is what keeps one member of a colocated group from moving the others for nothing.
+// This file keeps one member of a colocated group from moving the other members for nothing.
+//
+// Capability: fitness.
+
+// colocation holds the facts about one member of a colocated group.
 type colocation struct {
-	exportFailed     bool      // this node's last attempt to advertise the service
-	downEverywhereAt time.Time // when that last ended
-	downEverywhere   bool
+	exportFailed     bool      // this node's last attempt to advertise the service has failed
+	downEverywhere   bool      // the service was down on every node at the last evaluation
+	downEverywhereAt time.Time // when the service was last down on every node
 }
 
 func (s *service) groupIsElsewhere() bool {
@@ -19,29 +23,37 @@ func (s *service) groupIsElsewhere() bool {
 	return placement != nil && placement.Site != "" && placement.Site != s.view.Node.Model.Self.Site
 }
 
-// groupHasLeft reports that the group is in another site, and that this one cannot serve all its members.
+// groupHasLeft decides whether a standby is less fit because its colocated group has left its site.
+//
+// It is while the group is in another site and this site cannot serve some member of the group. The standby then has
+// at most the fitness Trial, and starts a hold-down when that member recovers.
+//
+// Without this rule, the healthy members would bring the group back before the fail-back is due, and move all its clients again.
+//
 // Script: group-member-fails-everywhere.
 func (s *service) groupHasLeft(memberDown map[string]bool) bool {
 	incomplete := s.plan.Placement != nil && memberDown[s.plan.Placement.Group]
 	return incomplete && s.act.Verdict != services.Announce && (s.groupIsElsewhere() || s.preferredPeerSawGroupLeave())
 }
 
-// preferredPeerSawGroupLeave keeps the order within a site: this node's placement is one election old, and it would
-// overtake a peer that was demoted first. Only earlier nodes count, so that two cannot keep each other demoted.
+// preferredPeerSawGroupLeave reports that an earlier node of this site is already demoted because the group has left.
+// This node's placement is one election old, so it would otherwise overtake that peer. Only earlier nodes count, so that
+// two nodes cannot keep each other demoted.
 func (s *service) preferredPeerSawGroupLeave() bool {
 	node := s.view.Node
-	order := s.view.Model.Conf.Order
-	preferred := order[:max(0, slices.Index(order, node.Self()))]
+	preferred := s.earlierNodes()
 	for peer := range node.LivePeers {
-		if slices.Contains(preferred, peer.Name) && !node.IsRemote(peer.Name) && peer.Service(s.view.Name).Code == services.CodeColocated {
+		preferredInSite := slices.Contains(preferred, peer.Name) && !node.IsRemote(peer.Name)
+		if preferredInSite && peer.Service(s.view.Name).Code == services.CodeColocated {
 			return true
 		}
 	}
 	return false
 }
 
-// isUnproven reports that this node may serve the member alone, but must not attract its group: it has failed to advertise
-// it, or the member has just recovered from a fault of all sites, and may do so in the group's site in a moment.
+// isUnproven reports that this node may serve this member, but must not attract the member's group. That is so in two
+// cases. Either this node has failed to advertise the member. Or the member has just recovered here from a fault of all
+// sites, and may recover in the group's site in a moment.
 func (s *service) isUnproven(overdue bool) bool {
 	if s.plan.Placement == nil {
 		return false
@@ -69,10 +81,15 @@ func groupsWithMemberDown(all []*service) (groups map[string]bool) {
 	return groups
 }
 
+// isDownInSite reports that neither this node nor a live peer in its site can serve.
 func (s *service) isDownInSite() bool {
-	down := s.attempts.health == services.HealthDown
-	for peer := range s.view.Node.LivePeers {
-		down = down && (s.view.Node.IsRemote(peer.Name) || peer.Service(s.view.Name).Fitness <= services.Out)
+	if s.attempts.health != services.HealthDown {
+		return false
 	}
-	return down
+	for peer := range s.view.Node.LivePeers {
+		if !s.view.Node.IsRemote(peer.Name) && peer.Service(s.view.Name).Fitness > services.Out {
+			return false
+		}
+	}
+	return true
 }

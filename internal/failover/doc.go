@@ -11,5 +11,29 @@
 //
 // drill, shift, retention, dns, override and alarms each add at most one hook before the election and one
 // after it. No stage can reach the Engine: they read package view, and ask package timing for the time.
-// Start reading at engine.go, then election.go. "Script" names a file in internal/test/sim/testdata.
+//
+// # Where to start
+//
+// Step (engine.go) calls evaluate (election.go), which runs observe (observe.go), the election, and conclude
+// (conclude.go). These functions number their steps. The rules that they call are in one file for each capability:
+//
+//	clients.go             the clients confirm or overrule lost probes
+//	recovery.go            step-downs and the last resort
+//	takeover.go            a host that goes silent
+//	rejoin.go, term.go     a node that returns after a loss of contact
+//	handover.go            planned moves, and undoing them; shutdown.go stops the daemon
+//	hold_down.go           hold-downs; brake.go and colocation.go add max_withdrawals and groups
+//	reporting.go           status, alarms and the journal
+//
+// Those files are enough for a pair of nodes. The others serve other topologies and unusual faults:
+//
+//	backup_routes.go       a site that is cut off from the active node
+//	lost_gossip.go         nodes that run but are unheard; routed_answers.go talks to them
+//	stalled_router.go      a router that keeps its sessions and forwards nothing
+//	listeners.go           closed ports and SYN proxies
+//	restart.go             a restart during an outage
+//	several_announcers.go  more than one announcer; site_scope.go has one election in each site
+//	ospf.go                routes without a MED
+//
+// The comment of each rule ends with the scripts that show it, which are files in internal/test/sim/testdata.
 package failover

@@ -28,11 +28,11 @@ import (
 
 // Options are the inputs of an Engine that never change.
 type Options struct {
-	Version     string                       // of the program, for the other nodes
+	Version     string                       // the program's version, which is gossiped
 	Holds       map[string]Hold              // the last Effects.Holds before the restart
-	StepDowns   map[string]recovery.StepDown // likewise
-	Chains      retention.Chains             // likewise
-	OpenPaths   []cluster.ProbedSites        // likewise
+	StepDowns   map[string]recovery.StepDown // the last Effects.StepDowns before the restart
+	Chains      retention.Chains             // the last Effects.Chains before the restart
+	OpenPaths   []cluster.ProbedSites        // the last Effects.OpenPaths before the restart
 	PathProbes  bool                         // this node sends and answers path probes
 	ClientWatch bool                         // the caller answers Effects.WatchClients, with ClientsObserved
 }
@@ -45,8 +45,8 @@ type Engine struct {
 	driftSince time.Time // since when a peer has another configuration
 
 	services  map[string]*service       // every configured service, by name
-	ordered   []*service                // the same, in configured order
-	local     []*service                // those that this node is a candidate for, in configured order
+	ordered   []*service                // every configured service, in configured order
+	local     []*service                // the services that this node is a candidate for, in configured order
 	byVIP     map[netip.Prefix]*service // the local services
 	undecided int                       // local services without a verdict
 
@@ -61,7 +61,7 @@ type Engine struct {
 	routedAnswers routedAnswers
 	shutdown      shutdown
 	watchFault    control.Condition // why the clients cannot be watched
-	guardedVIPs   int               // in a guarded withdrawal, of all services
+	guardedVIPs   int               // how many VIPs of all services are in a guarded withdrawal
 
 	dirty               map[string]bool // services to evaluate in this Step
 	timers              timing.Queue
@@ -131,8 +131,11 @@ func New(m *model.Model, opts Options, now time.Time) *Engine {
 	e.stepDowns = map[string]recovery.StepDown{}
 	maps.Copy(e.holds, opts.Holds)
 	maps.Copy(e.stepDowns, opts.StepDowns)
-	e.checks, e.network, e.exports = health.NewChecks(&e.node), evidence.NewNetwork(&e.node, opts.OpenPaths...), export.NewTable()
-	e.forwarding, e.dns = retention.NewForwarding(opts.Chains), dns.New(&e.node)
+	e.checks = health.NewChecks(&e.node)
+	e.network = evidence.NewNetwork(&e.node, opts.OpenPaths...)
+	e.exports = export.NewTable()
+	e.forwarding = retention.NewForwarding(opts.Chains)
+	e.dns = dns.New(&e.node)
 	e.drills = drill.NewRunner(&e.node, e.dns.Cover)
 	e.nodeTimer.Fire = func() { // evaluating every service sets the node's deadlines again
 		e.node.Clock = timing.At(e.node.Now)
@@ -171,7 +174,10 @@ func (e *Engine) Step(now time.Time, events ...Event) Effects {
 func (e *Engine) takeEffects() Effects {
 	e.publishNetwork()
 	out := e.effects
-	out.Journal, out.Exports, out.Complete, out.NextWake = e.node.Journal, e.exports.TakeChanges(), e.undecided == 0, e.timers.Next()
+	out.Journal = e.node.Journal
+	out.Exports = e.exports.TakeChanges()
+	out.Complete = e.undecided == 0
+	out.NextWake = e.timers.Next()
 	out.Chains, out.Awaited, out.Recount = e.forwarding.TakeEffects()
 	out.AbortDrill, out.FinishedDrill = e.drills.TakeEffects()
 	e.effects = Effects{}

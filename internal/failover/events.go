@@ -130,10 +130,15 @@ type ProbesChanged map[pathprobe.Target]pathprobe.Result
 
 func (ev ProbesChanged) apply(e *Engine) {
 	for target, result := range ev {
-		switch s := e.byVIP[target.VIP]; {
-		case target.Node != "":
+		if target.Node != "" {
 			e.network.ApplyPeerProbe(target, result)
-		case s == nil:
+			continue
+		}
+		s := e.byVIP[target.VIP]
+		if s == nil {
+			continue
+		}
+		switch {
 		case target.Kind == pathprobe.ToVIP:
 			s.evidence.ApplyProbe(target.VIP, result)
 			e.markVIP(target.VIP)
@@ -162,7 +167,7 @@ type Stalled struct{ For time.Duration }
 func (ev Stalled) apply(e *Engine) {
 	recordDaemonEvent(&e.node, "stood still", "", ev.For.String())
 	for _, s := range e.local {
-		s.resume()
+		s.resumeAfterPause()
 	}
 	e.node.Recheck()
 }
@@ -196,7 +201,7 @@ func (ev ClusterObserved) apply(e *Engine) {
 	if e.network.SyncOpenPaths() {
 		for _, s := range e.local {
 			s.evidence.ForgetPaths()
-			s.requests.Withdrawal = e.node.Now // of the backups that those paths caused
+			s.requests.Withdrawal = e.node.Now // This withdraws the backup routes that those paths caused.
 		}
 	}
 	if !sameMembership(&old, current) {
@@ -221,8 +226,10 @@ func (e *Engine) applyLivenessChanges(old *cluster.View) {
 		before[old.Nodes[i].Name] = old.Nodes[i].Liveness
 	}
 	for peer := range e.node.Peers {
+		if peer.Liveness == cmp.Or(before[peer.Name], cluster.Unknown) {
+			continue
+		}
 		switch peer.Liveness {
-		case cmp.Or(before[peer.Name], cluster.Unknown):
 		case cluster.Dead:
 			e.node.Record(slog.LevelWarn, status.NodeChanged(*peer))
 		case cluster.Alive:

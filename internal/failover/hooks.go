@@ -24,7 +24,7 @@ func (e *Engine) advanceShift(s *service, d *services.Decision) *services.Traffi
 	})
 	if out.Cancel != nil {
 		for _, stored := range e.overrides.EndShift(&e.node, out.Cancel.Override) {
-			e.effects.EndedShifts = append(e.effects.EndedShifts, EndedShift{stored, s.view.Name + ": " + out.Cancel.Ended})
+			e.effects.EndedShifts = append(e.effects.EndedShifts, EndedShift{Override: stored, Reason: s.view.Name + ": " + out.Cancel.Ended})
 			e.refreshOverrides()
 		}
 	}
@@ -50,13 +50,15 @@ func (e *Engine) updateDNS() {
 	own, table := e.dns.Update(dns.Health{Links: e.checks.Links(), Overload: e.checks.Overload()})
 	e.timers.Set(&e.dnsTimer, e.dns.Deadline())
 	if published := e.node.Published.DNS; own != nil && (published == nil || !dns.SameReport(*published, *own)) {
-		e.node.Published.DNS, e.effects.State = own, &e.node.Published
+		e.node.Published.DNS = own
+		e.effects.State = &e.node.Published
 	}
 	e.effects.DNSTable = table
 	if table == nil {
 		return
 	}
-	for _, s := range e.ordered { // the new table may cover a drained or drilled site, or no longer
+	// The new table may begin or cease to send the clients of a drained or drilled site elsewhere.
+	for _, s := range e.ordered {
 		if s.view.DNSOnly() && (e.drills.Affects(s.view.Name) || slices.ContainsFunc(s.plan.Candidates, services.Candidate.IsDrained)) {
 			e.timers.Set(&s.timer, e.node.Now.Add(timing.FollowUp))
 		}

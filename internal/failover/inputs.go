@@ -14,7 +14,8 @@ func (e *Engine) Inputs() services.Inputs {
 	return e.inputs(e.node.Model.Deciding(nil), new(timing.At(e.node.Now)))
 }
 
-// inputs collects what the election needs. A query passes a clock of its own, and so sets no timer.
+// inputs collects what the election needs. query is nil in an evaluation.
+// A query passes a clock of its own, so that it sets no timer.
 func (e *Engine) inputs(electing []services.Service, query *timing.Clock) services.Inputs {
 	node := &e.node
 	clock := cmp.Or(query, &e.node.Clock)
@@ -32,7 +33,7 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 			own.Services[electing[i].Name] = all[i].ownInput(cmp.Or(query, &all[i].view.Clock))
 		}
 	}
-	in.Views = (map[string]services.View{node.Self(): own})
+	in.Views = map[string]services.View{node.Self(): own}
 	if !node.Clustered() {
 		return in
 	}
@@ -59,7 +60,8 @@ func (e *Engine) inputs(electing []services.Service, query *timing.Clock) servic
 	return in
 }
 
-// ownState is what this node says about itself, to the election and to its peers.
+// ownState returns what this node says about itself, to the election and to its peers.
+// It adds the facts about the route to s.state, and is the only place that sets them.
 func (s *service) ownState() services.State {
 	state := s.state
 	state.Announcing = s.act.Announcing()
@@ -67,16 +69,15 @@ func (s *service) ownState() services.State {
 	state.Share = s.plan.Share
 	state.Keeps = s.plan.Verdict == services.Announce && s.plan.Everywhere && s.plan.Degraded
 	state.HandsOver = s.handsOver()
-	s.takeover.describe(&state)
-	// A backup at a good rank replaces no active node until a router selects it. Script: backup-replaces-nobody.
-	if s.handover.State.IsBackup() && state.Rank < len(s.view.Model.Conf.Order) {
-		state.Tentative = !s.evidence.DrawsTraffic()
-	}
+	state.Tentative = s.isTentative()
+	state.Takeover = s.takeover.Level
+	state.TookOverFrom = s.takeover.From
 	state.FailedPartly = s.attempts.SteppedDown() && s.attempts.Attempt.Served > 0
 	state.TakesBackFrom = s.attempts.undo.From
 	return state
 }
 
+// ownInput adds to ownState what only this node's own election uses.
 func (s *service) ownInput(clock *timing.Clock) services.State {
 	state := s.ownState()
 	state.Exported = state.Announcing && s.export.Summary.All
@@ -86,11 +87,13 @@ func (s *service) ownInput(clock *timing.Clock) services.State {
 	return state
 }
 
+// peerInputs returns a peer's states for the election. Each has the verdicts that the peer has gossiped, and what this
+// node has concluded about the peer's route.
 func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (states map[string]services.State) {
 	for i, s := range all {
 		reported := peer.Service(s.view.Name)
 		if reported.State == (services.State{}) && !slices.Contains(s.view.Model.Conf.Order, peer.Name) {
-			continue // in a large cluster most nodes have no part in a service
+			continue // In a large cluster, most nodes have no part in a service.
 		}
 		if states == nil {
 			states = make(map[string]services.State, len(all)-i)
@@ -105,8 +108,7 @@ func peerInputs(peer *cluster.NodeView, all []*service, query *timing.Clock) (st
 		}
 		state.Converged = clock.Elapsed(route.ExportedSince, s.view.Node.Config().Stop.DrainTime) && !route.Pending
 		state.Overdue = s.export.Timers.Overdue(clock, peer.Name)
-		// Otherwise each node of the site would take itself for the only fit one. Script: crash-onto-host-firewall.
-		if state.Code == services.CodeCutOff && !s.view.Node.IsRemote(peer.Name) && s.fitness.CutOffJustEnded(clock) {
+		if s.peerCutOffIsOutdated(peer, &state, clock) {
 			state.Fitness = max(state.Fitness, s.state.Fitness)
 		}
 		states[s.view.Name] = state

@@ -25,12 +25,16 @@ func (e *Engine) resetPublished() {
 
 func (e *Engine) publishNetwork() {
 	published := &e.node.Published
-	if probed, igp := e.network.Published(); igp != published.InterSiteIGP || !slices.Equal(probed, published.ProbedSites) {
-		published.ProbedSites, published.InterSiteIGP, e.effects.State = probed, igp, published
+	probed, igp := e.network.Published()
+	if igp != published.InterSiteIGP || !slices.Equal(probed, published.ProbedSites) {
+		published.ProbedSites = probed
+		published.InterSiteIGP = igp
+		e.effects.State = published
 		e.effects.OpenPaths = append([]cluster.ProbedSites{}, probed...)
 	}
 }
 
+// publishService gossips the state of a service if it has changed.
 func (e *Engine) publishService(s *service) {
 	published := &e.node.Published
 	state := s.published(e.shutdown.phase)
@@ -38,7 +42,7 @@ func (e *Engine) publishService(s *service) {
 	if known && cluster.SameServiceState(old, state) {
 		return
 	}
-	if s.view.Model.Conf.Order[0] != e.node.Self() { // a node's main service does not count against its capacity
+	if s.view.Model.Conf.Order[0] != e.node.Self() { // A node's main service does not count against its capacity.
 		if old.Announcing {
 			published.Load--
 		}
@@ -59,12 +63,23 @@ func (e *Engine) publishService(s *service) {
 func (s *service) published(phase Phase) cluster.ServiceState {
 	exported := &s.export.Summary
 	state := cluster.ServiceState{
-		State: s.ownState(), Of: exported.Of, Maintenance: s.health.UnderMaintenance,
-		Handover: s.handover.State.Published(), Backup: s.handover.State.IsBackup(),
-		Refused: s.export.Refusal.Reason != "", Unprobed: s.evidence.Unprobed(), Attempt: s.attempts.published(),
-		Serving: s.servesClients(), Clients: s.clients.published.Evidence, NoListener: s.clients.missing, Listens: s.clients.allListen,
+		State:       s.ownState(),
+		Of:          exported.Of,
+		Maintenance: s.health.UnderMaintenance,
+		Handover:    s.handover.State.Published(),
+		Backup:      s.handover.State.IsBackup(),
+		Refused:     s.export.Refusal.Reason != "",
+		Unprobed:    s.evidence.Unprobed(),
+		Attempt:     s.attempts.published(),
+		Serving:     s.servesClients(),
+		Clients:     s.clients.published.Evidence,
+		NoListener:  s.listeners.missing,
+		Listens:     s.listeners.allListen,
 	}
-	state.Announcing, state.Defers = state.Announcing && phase < Withdrawing, s.plan.Defers()
+	if phase >= Withdrawing { // A stopping daemon withdraws its routes, whatever the plan says.
+		state.Announcing = false
+	}
+	state.Defers = s.plan.Defers()
 	state.Paths, state.Misses = s.evidence.Published()
 	if state.Handover != cluster.HandoverNone {
 		state.HandoverDetail = s.plan.Reason.Evidence
@@ -82,7 +97,8 @@ func (s *service) published(phase Phase) cluster.ServiceState {
 	case exported.All:
 		state.Places = exported.Places
 	default:
-		state.Sent, state.Undelivered = exported.Sent, s.export.Undelivered()
+		state.Sent = exported.Sent
+		state.Undelivered = s.export.Undelivered()
 	}
 	return state
 }

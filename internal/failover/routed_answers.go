@@ -9,6 +9,11 @@ import (
 	"rhid/services"
 )
 
+// This file chooses the routed answers: what this node's prober tells the nodes that gossip does not reach, in its
+// answers to their path probes. The rules in lost_gossip.go read the answers of the other nodes.
+//
+// Capability: lost gossip.
+
 // routedAnswers is what the prober tells the nodes that gossip does not reach.
 type routedAnswers struct {
 	pathprobe.Unheard
@@ -16,26 +21,38 @@ type routedAnswers struct {
 	outdated bool // the troubles of some service have changed
 }
 
-// troubles are those of one service.
-type troubles struct{ unable, probesLost bool }
+// troubles is what the routed answers say about one service. Only trackTroubles sets it.
+type troubles struct {
+	unable     bool // this node cannot serve, so an unheard standby may take over
+	probesLost bool // this node's probes used to pass, and are now lost
+}
 
 func (e *Engine) trackTroubles(s *service) {
-	current := troubles{s.state.Fitness <= services.Stuck || s.clients.acceptsLoss, s.evidence.HasLostProbes()}
-	e.routedAnswers.outdated = e.routedAnswers.outdated || current != s.troubles
+	current := troubles{
+		unable:     s.state.Fitness <= services.Stuck || s.gossipLoss.acceptsLoss,
+		probesLost: s.evidence.HasLostProbes(),
+	}
+	if current != s.troubles {
+		e.routedAnswers.outdated = true
+	}
 	s.troubles = current
 }
 
+// updateRoutedAnswers tells the prober when the unheard nodes, or the troubles that they must learn of, have changed.
 func (e *Engine) updateRoutedAnswers() {
 	if !e.opts.PathProbes || !e.effects.Elected {
 		return
 	}
 	var current pathprobe.Unheard
 	for peer := range e.node.Peers {
-		if peer.Liveness != cluster.Alive && e.node.Elapsed(e.node.Started, timing.Listen) { // until then they may just be new
+		// Just after its start, this node may simply not have met the peer yet.
+		if peer.Liveness != cluster.Alive && e.node.Elapsed(e.node.Started, timing.Listen) {
 			current.Nodes = append(current.Nodes, peer.Name)
 		}
 	}
-	if slices.Equal(current.Nodes, e.routedAnswers.Nodes) && (current.Nodes == nil || !e.routedAnswers.outdated) {
+	sameNodes := slices.Equal(current.Nodes, e.routedAnswers.Nodes)
+	hasNews := current.Nodes != nil && e.routedAnswers.outdated
+	if sameNodes && !hasNews {
 		return
 	}
 	for _, s := range e.ordered {

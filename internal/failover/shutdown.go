@@ -9,6 +9,10 @@ import (
 	"rhid/services"
 )
 
+// This file takes a stopping daemon through its phases, so that its services are handed over before it exits.
+//
+// Capability: handover.
+
 // Phase is a stage of the daemon's life.
 type Phase uint8
 
@@ -27,11 +31,14 @@ func (p Phase) String() string {
 
 // shutdown divides stop.timeout: half for draining, a quarter for withdrawing and a quarter for closing sessions.
 type shutdown struct {
-	phase                         Phase
-	drainUntil                    time.Time // the earliest end of Draining
-	drainBy, withdrawBy, deadline time.Time
+	phase      Phase
+	drainUntil time.Time // the earliest end of Draining
+	drainBy    time.Time // the latest end of Draining
+	withdrawBy time.Time // the latest end of Withdrawing
+	deadline   time.Time // when the daemon must have exited
 }
 
+// request starts the shutdown, or skips one phase if it has started already.
 func (s *shutdown) request(node *view.Node, local []*service) {
 	if s.phase != Running {
 		s.enter(node, min(s.phase+1, Stopped))
@@ -79,8 +86,15 @@ func (s *shutdown) advance(node *view.Node, local []*service, remainingVIP func(
 	s.enter(node, s.phase+1)
 }
 
-// awaitsSuccessor reports that a node is taking the service over, or may once its checks have a result.
-// A daemon that has exited could not undo a guarded withdrawal. Script: stop-waits-for-guard.
+// awaitsSuccessor decides whether a stopping daemon goes on draining for a service.
+//
+// It goes on during a handover or a guarded withdrawal, and while a live candidate has no result of its health checks
+// yet, because that candidate may take over. The wait ends at half of stop.timeout.
+//
+// Without this rule, the daemon could exit during a guarded withdrawal, and nobody could undo it if the successor's
+// route does not reach the clients.
+//
+// Script: stop-waits-for-guard.
 func awaitsSuccessor(s *service) bool {
 	if s.handover.State.IsGuarded() {
 		return true
@@ -89,8 +103,15 @@ func awaitsSuccessor(s *service) bool {
 	return s.act.Announcing() && (s.plan.Verdict == services.Hold || slices.ContainsFunc(s.plan.Candidates, unchecked))
 }
 
-// givesWay reports that a peer that can only be a last resort must not wait for this daemon to exit.
-func (s *service) givesWay() bool {
+// givesWayToLastResort decides whether a stopping node leaves the election before it exits.
+//
+// A stopping node has the fitness Drained, and so is still elected before a peer with the fitness Stuck. If there is
+// such a peer, this node takes the fitness Out as soon as it withdraws its routes.
+//
+// Without this rule, that peer would announce only when this daemon has gone, and the clients would have no route until then.
+//
+// Script: stop-onto-stepped-down.
+func (s *service) givesWayToLastResort() bool {
 	for peer := range s.view.Node.LivePeers {
 		if s.view.Node.Withdrawing && peer.Service(s.view.Name).Fitness == services.Stuck {
 			return true
@@ -99,7 +120,14 @@ func (s *service) givesWay() bool {
 	return false
 }
 
-// confirmsLoss reports that this node is about to confirm a loss, of which it may be the only observer. Script: observer-stops.
+// confirmsLoss decides whether a stopping daemon stays to confirm a loss of probes.
+//
+// It stays for loss_time after it began to suspect a loss that a peer in its site does not see, because it may be the
+// only observer. The wait ends at three quarters of stop.timeout.
+//
+// Without this rule, the only observer would exit with its suspicion unconfirmed, and the active node would stay a black hole.
+//
+// Script: observer-stops.
 func confirmsLoss(s *service) bool {
 	node := s.view.Node
 	return node.Within(s.evidence.LastSuspicion(), node.Config().Cluster.LossTime)

@@ -1,130 +1,123 @@
 package failover
 
 import (
-	"slices"
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/config/model"
-	"rhid/internal/failover/handover"
 	"rhid/internal/failover/takeover"
-	"rhid/internal/failover/view"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
-// takeoverState is the stage that acts when an active node goes silent.
+// This file connects package takeover to the engine. That package chooses the attributes of an elected node's route
+// while the route of a silent node may still be in the routers.
+//
+// Capability: silent host.
+
+// takeoverState is the state of that stage.
 type takeoverState struct {
 	takeover.Machine
 
-	activeSince   time.Time // zero unless it is elected, and no tentative standby
-	replacedSince time.Time // zero unless all its probes arrive at a node that has taken over unheard
-	losesByMED    bool      // its tentative route keeps its rank, with a MED that is one higher
+	activeSince time.Time // since when this node is elected and is not a tentative standby; otherwise zero
+	losesByMED  bool      // the tentative route keeps its rank, with a MED that is one higher; see canLoseByMED
 }
 
-// handsOver reports that this node was active, is healthy, and still waits for proof. An older peer
-// would go on to the next standby while this node takes the service back.
-func (s *service) handsOver() bool {
-	state := s.handover.State
-	waiting := state != handover.Standby && state != handover.Active && !state.IsBackup()
-	return waiting && s.state.Fitness >= services.Trial && s.view.Node.LivePeersHave(cluster.CapabilityServiceProbes)
+// isActive reports that this node announces as the elected node, and not as a tentative standby.
+func (s *service) isActive() bool {
+	return s.act.Verdict == services.Announce && !s.takeover.IsTentativeStandby()
 }
 
-// advanceTakeover runs after the handover, and gives a tentative route its rank.
-func (s *service) advanceTakeover(probes bool) {
-	f := &s.takeover
+// awaitsSilentPeer decides how long the remaining route of a peer whose heartbeat is lost defers a takeover.
+//
+// While the routers still have that route, the peer is probably only partitioned. The standbys wait for witness_hold,
+// and after that only while the peer is known to serve (see unheardPeerStillServes). They do not wait if the route has gone.
+//
+// Without this rule, each short loss of gossip would make a second node active, and could move clients that are served.
+//
+// Scripts: gossip-partition, long-pause.
+func (s *service) awaitsSilentPeer(peer *cluster.NodeView, clock *timing.Clock) bool {
+	return clock.Within(peer.Since, s.view.Node.Config().Cluster.WitnessHold) || s.unheardPeerStillServes(peer)
+}
+
+// advanceTakeover runs after the handover. It chooses the takeover mode, and gives a tentative route its rank.
+// Without path probes nothing could end a tentative mode, so the mode is then always regular.
+func (s *service) advanceTakeover(pathProbes bool) {
+	t := &s.takeover
 	plan := &s.plan
 	if plan.Verdict == services.Undecided {
 		return
 	}
-	old := f.Machine
+	old := t.Machine
 	elected := plan.Verdict == services.Announce && !plan.Degraded
-	f.Machine = takeover.Machine{}
-	f.losesByMED = false
-	if elected && probes && !s.view.DNSOnly() {
-		contender := s.view.PeerState(old.Displaced())
-		in := takeover.Input{
-			Evidence: s.evidence.ForTakeover(old.Displaced()), Rank: plan.Rank, LossTime: s.view.Node.Config().Cluster.LossTime,
-			RankOnly:   !s.view.Via(model.ViaBGP),
-			Contending: contender.Announcing && contender.Rank == 0,
-		}
-		in.SharesAS = len(otherSitesInAS(&s.view)) > 0
-		in.Earlier = s.act.Verdict == services.Announce && s.term.number < in.Stale.Term
-		next, deadline := takeover.Next(old, &in, s.view.Now)
-		f.Machine, f.losesByMED = next, next.IsTentativeStandby() && canLoseByMED(&s.view, in.Stale.Node)
-		s.view.WakeAt(deadline)
-		// Two nodes that hear each other would outbid each other's term for ever. Script: last-resorts-come-to-rest.
-		if next.Mode == takeover.Displacing && in.Stale.Silent && s.act.Announcing() {
-			s.outlastTerm(in.Stale.Term)
-		}
+	t.Machine = takeover.Machine{}
+	t.losesByMED = false
+	if elected && pathProbes && !s.view.DNSOnly() {
+		s.chooseTakeoverMode(old)
 	}
-	switch f.Mode {
+	switch t.Mode {
 	case takeover.Tentative:
 		plan.Rank = s.tentativeRank()
 		plan.Reason.Evidence = "at a worse rank until probes show whether a silent node still serves; " + plan.Reason.Evidence
 	case takeover.Displacing:
-		plan.Reason.Evidence = "with the takeover attributes, against the route of " + f.Displaced() + "; " + plan.Reason.Evidence
-	case takeover.Regular:
+		plan.Reason.Evidence = "with the takeover attributes, against the route of " + t.Displaced() + "; " + plan.Reason.Evidence
+	case takeover.Regular: // the plan stays as the election made it
 	}
-	s.view.TrackSince(&f.activeSince, elected && !f.IsTentativeStandby())
+	s.view.TrackSince(&t.activeSince, elected && !t.IsTentativeStandby())
 }
 
-// otherSitesInAS returns the active nodes of the other sites' elections whose routers share an AS with this node's.
-func otherSitesInAS(v *view.Service) []*cluster.NodeView {
-	if v.Model.Conf.Scope != "site" || !v.Via(model.ViaBGP) {
-		return nil
+// chooseTakeoverMode runs the state machine for an elected node. old is its state after the last evaluation.
+func (s *service) chooseTakeoverMode(old takeover.Machine) {
+	contender := s.view.PeerState(old.Displaced())
+	in := takeover.Input{
+		Evidence:   s.evidence.ForTakeover(old.Displaced()),
+		Rank:       s.plan.Rank,
+		LossTime:   s.view.Node.Config().Cluster.LossTime,
+		RankOnly:   s.hasOnlyRanks(),
+		Contending: contender.Announcing && contender.Rank == 0,
+		SharesAS:   len(otherSitesInAS(&s.view)) > 0,
 	}
-	return slices.DeleteFunc(v.Announcers(), func(peer *cluster.NodeView) bool {
-		sharesAS := v.Node.Config().RoutersShareAS(v.Node.Self(), peer.Name)
-		return v.SameScope(peer) || peer.Service(v.Name).Rank > 0 || !sharesAS
-	})
+	in.Earlier = s.act.Verdict == services.Announce && s.term.number < in.Stale.Term
+	next, deadline := takeover.Next(old, &in, s.view.Now)
+	s.takeover.Machine = next
+	s.takeover.losesByMED = next.IsTentativeStandby() && canLoseByMED(&s.view, in.Stale.Node)
+	s.view.WakeAt(deadline)
+	if s.displacesSilentNode(&in.Stale) {
+		s.outlastTerm(in.Stale.Term)
+	}
 }
 
-// takeoverLevel is that of this node's route. Within one AS it follows that of the other sites, so that each keeps its clients.
-func (s *service) takeoverLevel() (level uint32) {
-	if !s.takeover.AwaitsOtherSites {
-		level = s.takeover.Level
-	}
-	if s.plan.Rank == 0 && !s.takeover.activeSince.IsZero() {
-		for _, peer := range otherSitesInAS(&s.view) {
-			level = max(level, peer.Service(s.view.Name).Takeover)
-		}
-	}
-	return level
+// displacesSilentNode decides whether a node that announces already needs a new term for the route that it displaces.
+//
+// It needs one only if the node of that route is silent. A node that is heard can raise its own term in reply.
+//
+// Without this rule, two last resorts that hear each other would outbid each other's term for ever, and their ranks
+// would never come to rest.
+//
+// Script: last-resorts-come-to-rest.
+func (s *service) displacesSilentNode(stale *takeover.Stale) bool {
+	return s.takeover.Mode == takeover.Displacing && stale.Silent && s.act.Announcing()
 }
 
-// canLoseByMED reports that a tentative route needs no worse rank, at which the routers would fall back to another
-// site's route first. They compare the MEDs of nodes in one AS. Script: paused-daemon-with-site-scope.
-func canLoseByMED(v *view.Service, silent string) bool {
-	peer, known := v.Node.Config().Node(silent)
-	return known && v.Model.Conf.Scope == "site" && v.Via(model.ViaBGP) && peer.ASN == v.Node.Model.Self.ASN
-}
-
-// tentativeRank of a standby is the worst with BGP. OSPF has no MED to win a tie there against
-// a failed node's kept route or a backup, so it uses the next rank. Script: ospf-kept-route.
+// tentativeRank decides which rank a route has while probes have not shown whether a silent node still serves.
+//
+// A standby takes the worst rank, which draws clients only if the silent node's route has gone. A node that announced
+// before keeps its rank. canLoseByMED and tentativeRankWithOSPF give the exceptions.
+//
+// Without this rule, a fault that ends within loss_time would move the clients to the standby and back.
+//
+// Script: short-blip.
 func (s *service) tentativeRank() int {
-	switch worst := len(s.view.Model.Conf.Order); {
+	switch {
 	case s.takeover.LastRank > 0:
 		return s.takeover.LastRank
 	case s.takeover.losesByMED:
 		return s.plan.Rank
-	case s.view.Via(model.ViaBGP):
-		return worst
+	case s.hasOnlyRanks():
+		return s.tentativeRankWithOSPF()
 	default:
-		return min(s.plan.Rank+1, worst)
+		return s.worstRank()
 	}
 }
 
-// mustWinTie reports that this node's tentative route must win a tie at the worst rank: a peer
-// that it cannot hear may have failed, and keep its route. Script: kept-route-in-partition.
-func (s *service) mustWinTie() bool {
-	mayKeep := s.keepsWhenAllDown() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
-	atWorstRank := s.takeover.IsTentativeStandby() && !s.takeover.losesByMED
-	return atWorstRank && mayKeep && s.view.Via(model.ViaBGP) && s.view.Model.Conf.Metric.Step > 1
-}
-
-// describe adds to what this node says about itself.
-func (f *takeoverState) describe(state *services.State) {
-	state.Tentative = f.Mode == takeover.Tentative || f.Unselected
-	state.Takeover = f.Level
-	state.TookOverFrom = f.From
-}
+// isTentative reports that the route waits for probes, or that the routers have not selected it since it did.
+func (t *takeoverState) isTentative() bool { return t.Mode == takeover.Tentative || t.Unselected }

@@ -7,12 +7,20 @@ import (
 	"rhid/services"
 )
 
-// term orders the periods in which nodes announce a service, without comparing clocks.
+// This file keeps this node's term. Terms order the periods in which nodes announce a service, without comparing
+// clocks: of two nodes that announce, the one with the lower term began first, and normally stays.
+//
+// Capability: rejoining.
+
+// term is this node's current or last period as an announcer.
 type term struct {
-	number    uint64 // of this node's current or last period
-	initial   bool   // it was among the first nodes to announce the service
-	active    bool   // this node announces, or did when it last ran
-	resumable bool   // it was active before its restart, and no node has been since
+	number  uint64
+	initial bool // this node was among the first to announce the service
+	active  bool // this node announces, or did when the daemon last ran
+
+	// resumable means that this node announced until it restarted or gave way as a last resort,
+	// and that no node has been active since.
+	resumable bool
 }
 
 // Hold is the state of an `all_down: keep` service that survives a restart. Its JSON form is stored.
@@ -23,78 +31,89 @@ type Hold struct {
 
 func restoreTerm(h Hold) term { return term{number: h.Term, active: h.Held, resumable: h.Held} }
 
-func (t *term) hold() Hold { return Hold{t.number, t.active} }
+func (t *term) hold() Hold { return Hold{Term: t.number, Held: t.active} }
 
-// describeTerm adds the term to what this node says about itself.
+// describeTerm adds the term to what this node says about itself. Only this function sets these four fields.
 func (s *service) describeTerm(state *services.State) {
 	t := &s.term
-	state.Term, state.Young, state.PausedInTerm = t.number, t.initial && s.view.Node.JustStarted(), 0
-	if s.contact.wasActive && s.contact.wasAway {
-		state.PausedInTerm = s.contact.knownTerm
-	}
+	state.Term = t.number
+	state.Young = t.initial && s.view.Node.JustStarted()
+	state.PausedInTerm = s.pausedInTerm()
 	state.Resumes = t.resumable && state.Fitness <= services.Out && state.Code != services.CodeDrill
 }
 
-// updateTerm gives a node that starts to announce a term after all others, so that of two active
-// nodes the earlier is known. Script: term-exceeds-peers.
+// pausedInTerm decides whether an active node gives way to a node that became active during its absence.
+//
+// It gives way only if it was away for its own site too: its link was down, it had no router, or it was paused.
+// It then gossips the highest term that it knew before, and any active node with a higher term supersedes it.
+// A short stall of its router is only a partition.
+//
+// Without this rule, the clients that stayed with this node during a partition would move to the other site afterwards.
+//
+// Script: router-stalls-with-gossip.
+func (s *service) pausedInTerm() uint64 {
+	a := &s.contact.absence
+	if a.wasActive && a.wasAway {
+		return a.knownTerm
+	}
+	return 0
+}
+
+// updateTerm follows the verdict that has just taken effect. views were the inputs of the election.
 func (s *service) updateTerm(wasAnnouncing bool, views map[string]services.View) {
 	t := &s.term
 	announcing := s.act.Announcing()
-	// The victim of a drill keeps its seniority as it returns, which is all that failback never goes by.
-	if s.state.Displaced && s.view.Model.Rules.Failback == services.FailbackNever {
+	// With `failback: never` only the term says who stays, so the victim of a drill keeps its term when it returns.
+	keepsTermInDrill := s.state.Displaced && s.view.Model.Rules.Failback == services.FailbackNever
+	if keepsTermInDrill {
 		t.initial = false
 	} else if announcing && !wasAnnouncing {
-		highest := t.number
-		initial := t.number == 0
-		for node, each := range views {
-			state := each.Services[s.view.Name]
-			// Announcers that start together share a term, so that the takeover order ranks them, and not who came first.
-			startedTogether := state.Young && s.plan.Candidate(node).Chosen
-			highest = max(highest, state.Term)
-			initial = initial && (state.Term == 0 || startedTogether)
-		}
-		t.number = highest + 1
-		t.initial = initial
-		if initial {
-			t.number = 1
-		}
+		s.beginTerm(views)
 	}
 	if s.plan.Verdict != services.Undecided {
 		t.active = announcing
 	}
-	activePeer := func(c services.Candidate) bool {
+	isActivePeer := func(c services.Candidate) bool {
 		state := views[c.Node].Services[s.view.Name]
 		return c.Node != s.view.Node.Self() && c.Holds && state.Exported && !export.DeclinesElection(&state)
 	}
-	if t.resumable && (announcing || slices.ContainsFunc(s.plan.Candidates, activePeer)) {
+	if t.resumable && (announcing || slices.ContainsFunc(s.plan.Candidates, isActivePeer)) {
 		t.resumable = false
 		s.view.Recheck()
 	}
-	s.describeTerm(&s.state) // peers must not see the route with the old term
+	s.describeTerm(&s.state) // Peers must not see the new route with the old term.
 }
 
-// outlastTerm makes a second announcer the successor of the node whose route it displaces, although it announced
-// as long as that node did. Script: second-announcer-takes-over.
-func (s *service) outlastTerm(displaced uint64) {
-	if s.term.number <= displaced {
-		s.term.number = displaced + 1
-		s.term.initial = false
-	}
-}
-
-// outlastFailedPeers keeps earlier failures from undoing the handover that begins now. Script: old-failure-undoes-nothing.
-func (s *service) outlastFailedPeers() {
-	for peer := range s.view.Node.LivePeers {
-		if state := peer.Service(s.view.Name); state.FailedAfter(s.term.number) {
-			s.term.number = state.Term
+// beginTerm decides which term a node takes when it begins to announce.
+//
+// It takes a term above all that it knows, so that of two active nodes the earlier one is known. The first announcers
+// of a service share term 1 if they start together, so that the takeover order ranks them, and not their timing.
+//
+// Without this rule, a node that took over during a partition could stay afterwards, and the partition would move
+// the service for good.
+//
+// Script: term-exceeds-peers.
+func (s *service) beginTerm(views map[string]services.View) {
+	t := &s.term
+	highest := t.number
+	initial := t.number == 0
+	for node, each := range views {
+		state := each.Services[s.view.Name]
+		highest = max(highest, state.Term)
+		startedTogether := state.Young && s.plan.Candidate(node).Chosen
+		if state.Term > 0 && !startedTogether {
+			initial = false
 		}
 	}
+	t.initial = initial
+	if initial {
+		t.number = 1
+	} else {
+		t.number = highest + 1
+	}
 }
 
-func (s *service) keepsWhenAllDown() bool {
-	return !s.view.Remote && s.view.Model.Conf.KeepsRoute()
-}
-
+// highestTerm returns the highest term of this node and its peers, including those that are down.
 func (s *service) highestTerm() uint64 {
 	highest := s.term.number
 	for peer := range s.view.Node.Peers {
@@ -103,8 +122,15 @@ func (s *service) highestTerm() uint64 {
 	return highest
 }
 
-// yieldIfSuperseded starts a hold-down if another node has taken over while this one was out of contact.
-// Its new term makes it the later of the two active nodes. Script: silent-host.
+// yieldIfSuperseded decides whether a node that still announces gives way to one that took over in its absence.
+//
+// It gives way if a live peer with a higher term gossips that it has displaced this node's route, or has become active
+// since this node's pausedInTerm. This node then starts a hold-down, and takes a new term, which makes it the later
+// of the two announcers.
+//
+// Without this rule, a host that returns from a silence would draw the clients back before the fail-back delay.
+//
+// Script: silent-host.
 func (s *service) yieldIfSuperseded() {
 	if !s.act.Announcing() {
 		return
@@ -113,10 +139,10 @@ func (s *service) yieldIfSuperseded() {
 	s.describeTerm(&own)
 	for peer := range s.view.Node.LivePeers {
 		state := peer.Service(s.view.Name)
-		if s.view.SameScope(peer) && state.Supersedes(s.view.Node.Self(), &own, len(s.view.Model.Conf.Order)) {
+		if s.view.SameScope(peer) && state.Supersedes(s.view.Node.Self(), &own, s.worstRank()) {
 			s.term.number = s.highestTerm() + 1
 			s.term.initial = false
-			s.contact.wasActive = false
+			s.contact.absence.wasActive = false
 			s.restartHoldDown()
 		}
 	}

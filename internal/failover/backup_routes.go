@@ -1,0 +1,90 @@
+package failover
+
+import (
+	"rhid/cluster"
+	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/handover"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file has the rules for backup routes. A standby announces one, at a worse rank, when its site is cut off from
+// the active node. Package recovery chooses the moment, and package handover keeps the route.
+//
+// Capability: backup routes.
+
+// mayBackUp decides whether this node may announce a backup route at all.
+//
+// It must be a full member of the cluster: settled, not listening, not stopping, and in the majority if
+// `partition: quorum` is set. It must also be able to serve, and know of no certain obstacle to exporting a route.
+//
+// Without this rule, a node in a minority would become a second announcer, although the operator has chosen an
+// outage over that.
+//
+// Script: no-backup-without-quorum.
+func (s *service) mayBackUp() bool {
+	node := s.view.Node
+	member := node.Settled() && !s.contact.listens && !node.Stopping && !node.LacksQuorum()
+	able := evidence.MayExport(&s.state) || s.state.Code == services.CodeNoListener
+	return member && able && s.listenersAllowBackup()
+}
+
+// withdrawsFailedBackup decides whether a node that is not elected withdraws its route without a handover.
+//
+// It withdraws at once when the recovery has found that this route, which already has the worst rank, serves nobody.
+//
+// Without this rule, a backup route into a black hole would stay, and hide the route of a node that can serve.
+//
+// Scripts: black-hole-at-backup, backup-without-listener.
+func (s *service) withdrawsFailedBackup(election handover.Election) bool {
+	return s.attempts.action.Withdraw && election.NeedsEvidence()
+}
+
+// backupWithAllClients decides whether the active node steps down for a backup that has all its clients.
+//
+// It does so only with `failback: never`, when the probes of every node arrive at that backup although the newest
+// route has had LSAInterval (7 s) to spread. The result is the name of the backup, or "".
+//
+// Without this rule, all clients would move again when the route of the active node returns.
+//
+// Script: backup-with-all-clients-stays.
+func (s *service) backupWithAllClients() string {
+	if s.view.Model.Rules.Failback != services.FailbackNever || !s.isActive() {
+		return ""
+	}
+	for peer := range s.view.Node.LivePeers {
+		isBackup := s.view.SameScope(peer) && peer.Service(s.view.Name).Backup
+		if isBackup && s.evidence.HasAllClients(s.ownRoute(), peer.Name, timing.LSAInterval) {
+			return peer.Name
+		}
+	}
+	return ""
+}
+
+// isTentative decides whether this node tells its peers that its route replaces no active node yet.
+//
+// A backup route at a better rank than the worst is tentative until this node's probes come back to it. Any other
+// route is tentative while the takeover waits for probes, or the routers still select a silent node's route.
+//
+// Without this rule, an active node that returns would give way to a backup route that no router has selected, and
+// its clients would move for nothing.
+//
+// Script: backup-replaces-nobody.
+func (s *service) isTentative() bool {
+	if s.handover.State.IsBackup() && s.act.Rank < s.worstRank() {
+		return !s.evidence.DrawsTraffic()
+	}
+	return s.takeover.isTentative()
+}
+
+// peerCutOffIsOutdated decides whether the election ignores a peer's report that it is cut off.
+//
+// It does for a peer in this site, for LossConfirm (0.3 s) after this node's own cut-off has ended. The peer's
+// cut-off has ended too, and its gossip is on the way. The peer then counts as at least as fit as this node.
+//
+// Without this rule, each node of the site would take itself for the only fit one, and all of them would announce.
+//
+// Script: crash-onto-host-firewall.
+func (s *service) peerCutOffIsOutdated(peer *cluster.NodeView, state *services.State, clock *timing.Clock) bool {
+	return state.Code == services.CodeCutOff && !s.view.Node.IsRemote(peer.Name) && s.fitness.CutOffJustEnded(clock)
+}

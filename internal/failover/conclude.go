@@ -1,0 +1,181 @@
+package failover
+
+import (
+	"net/netip"
+
+	"rhid/announce"
+	"rhid/internal/config"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/retention"
+	"rhid/internal/failover/status"
+	"rhid/internal/pathprobe"
+	"rhid/services"
+)
+
+// This file has the second half of an evaluation: from the result of the election to routes, alarms and gossip.
+
+// conclude runs the steps after the election. d is the election's result, and views were its inputs.
+// A remote service skips the steps that concern this node's route.
+func (e *Engine) conclude(s *service, d *services.Decision, views map[string]services.View) {
+	isCandidate := !s.view.Remote
+
+	// 1. Advance a traffic shift, and take the election's result as the plan.
+	d.Shift = e.advanceShift(s, d)
+	old := s.plan
+	s.plan = *d
+
+	if isCandidate {
+		// 2. Let the handover change the plan: it keeps a route that clients may still need, or adds a backup route.
+		e.applyHandover(s, d)
+
+		// 3. Let the takeover change the rank and the attributes, if a silent node's route may remain.
+		s.advanceTakeover(e.opts.PathProbes)
+
+		// 4. Start or end the watch of the clients, as askClients has chosen.
+		e.watchClients(s)
+	}
+
+	// 5. Record a change of the plan in the journal, and carry the plan out.
+	s.alarms.RecordPlan(&s.view, &old, &s.plan, outageTimes{s})
+	if isCandidate {
+		e.carryOut(s, &old, views)
+	}
+
+	// 6. Update the alarms.
+	e.trackAlarms(s)
+
+	// 7. Tell the peers: by gossip, and by routed answers those that gossip does not reach.
+	if isCandidate {
+		e.publishService(s)
+		e.trackTroubles(s)
+	}
+
+	// 8. Follow the progress of drains and drills, which may read what has just been published.
+	s.alarms.TrackDrains(&s.view, &s.plan)
+	e.drills.Measure(&s.view, &s.plan)
+}
+
+// applyHandover replaces the election's verdict in the plan by that of the handover.
+func (e *Engine) applyHandover(s *service, d *services.Decision) {
+	e.guardedVIPs -= s.handover.GuardedVIPs()
+	action := s.advanceHandover(d, e.guardedVIPs)
+	e.guardedVIPs += s.handover.GuardedVIPs()
+	s.plan.Verdict = action.Verdict
+	s.plan.Rank = action.Rank
+	s.plan.Reason = action.Reason
+	s.plan.Degraded = action.Degraded
+	s.plan.Draining = action.Draining
+}
+
+// carryOut turns the plan into routes, and starts the timers that follow from it. old is the previous plan.
+func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]services.View) {
+	plan := &s.plan
+	wasAnnouncing := s.act.Announcing()
+
+	// 1. Change the route. This node's own state is an input of the election, so a change needs another evaluation.
+	firstPlan := old.Service == ""
+	if firstPlan || old.Verdict != plan.Verdict || old.Rank != plan.Rank {
+		s.view.Recheck()
+	}
+	e.updateRoute(s)
+	e.recordAct(s, old)
+	if wasAnnouncing && plan.Verdict == services.Withdraw && plan.Counts {
+		e.brake.record(&e.node)
+	}
+
+	// 2. Update the term, and store what must survive a restart.
+	beginsHandover := old.Verdict == services.Announce && plan.Verdict == services.Hold
+	if beginsHandover {
+		s.outlastFailedPeers()
+	}
+	s.updateTerm(wasAnnouncing, views)
+	e.storeHold(s)
+	e.storeStepDown(s)
+
+	// 3. Update the export timers, the hold-down and the rate of the probes.
+	s.export.Timers.Update(plan, views, s.act.Announcing() && s.export.Summary.All)
+	if s.electionMayEndHoldDown(e.drills.Affects(s.view.Name)) {
+		s.fitness.EndHoldDownIfBest(plan)
+	}
+	s.export.TrackRefusal(plan.Verdict)
+	if e.opts.PathProbes {
+		e.updateProbes(s)
+	}
+}
+
+// recordAct notes the verdict that has taken effect, and counts the services that have none.
+func (e *Engine) recordAct(s *service, old *services.Decision) {
+	if old.Verdict == services.Undecided {
+		e.undecided--
+	}
+	if s.plan.Verdict == services.Undecided {
+		e.undecided++
+		return
+	}
+	s.act = status.Act{Verdict: s.plan.Verdict, Rank: s.plan.Rank}
+	if s.act.Announcing() && !s.view.DNSOnly() {
+		// Peers must hear the rank that the route really has. For a draining or degraded route that is the worst rank.
+		s.act.Rank = e.wanted[s.firstWanted].Attrs.Rank
+	}
+}
+
+// updateProbes tells the prober which routers to ping, and how often to probe the VIPs.
+func (e *Engine) updateProbes(s *service) {
+	addAll(&e.effects.ReverseProbes, s.evidence.UpdateReverseProbes(s.act.Announcing()))
+	if rate, changed := s.evidence.UpdateProbeRate(s.ownRoute(), &s.plan, s.export.Doubted); changed {
+		for _, vip := range s.view.VIPs() {
+			addAll(&e.effects.ProbeRates, map[netip.Prefix]pathprobe.Rate{vip: rate})
+		}
+	}
+}
+
+// updateRoute gives the announcer the route that follows from the plan, if that route has changed.
+func (e *Engine) updateRoute(s *service) {
+	route := routeFor(&s.plan, e.shutdown.phase)
+	announced := s.route.Action == announce.Announce
+	route.Takeover = s.takeoverLevel()
+	route.Concedes = s.takeover.Concedes || s.takeover.losesByMED
+	route.WinsTie = s.mustWinTie()
+	if s.contact.stall.routerIsLost { // See leavesStallToOtherSite for why the route may stay.
+		route.State = config.Draining
+	}
+	if s.retention != nil {
+		in := retention.Input{
+			Plan: &s.plan, Announced: announced, HasRoute: e.exports.HasRoute(s.view.Model), ExportTimeout: s.export.Timers.Timeout(),
+			Paused: s.evidence.MayBePaused,
+		}
+		in.Bound, in.BindingKnown = e.exports.Bound(s.view.Model)
+		route = s.retention.Adjust(route, in)
+	}
+	if route == s.route {
+		return
+	}
+	if announced && route.Action == announce.Announce {
+		s.export.AttributesChanged()
+	}
+	s.evidence.RoutesChanged()
+	s.route = route
+	e.effects.Wanted = e.wanted
+	copy(e.wanted[s.firstWanted:], s.view.Model.Wanted(route))
+}
+
+// routeFor maps a decision to a route. During shutdown routes first get the worst rank and
+// GRACEFUL_SHUTDOWN, and are then withdrawn.
+func routeFor(d *services.Decision, phase Phase) model.RouteAction {
+	route := model.RouteAction{Rank: d.Rank, Share: d.Share}
+	switch {
+	case d.Verdict == services.Undecided:
+		route.Action = announce.Leave
+	case d.Verdict == services.Withdraw, phase >= Withdrawing:
+		route.Action = announce.Withdraw
+	default:
+		route.Action = announce.Announce
+	}
+	switch {
+	case phase == Draining, d.Verdict == services.Hold && d.Draining:
+		route.State = config.Draining
+	case d.Degraded:
+		route.State = config.Degraded
+	}
+	return route
+}

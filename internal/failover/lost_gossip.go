@@ -1,0 +1,112 @@
+package failover
+
+import (
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/clients"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file has the rules for an unheard node: one that runs, but that gossip does not reach. This node learns about
+// it only from probes, and from the routed answers to them (see routed_answers.go).
+//
+// Capability: lost gossip.
+
+// gossipLoss is what this node knows and concludes for the sake of unheard nodes.
+type gossipLoss struct {
+	// These are the facts. Each time is zero while its condition is false.
+	replacedSince   time.Time // this node's probes arrive at a node that has taken over unheard
+	undisputedSince time.Time // a loss of probes is confirmed, and this node's clients do not contradict it
+
+	// acceptsLoss is the verdict that such a loss has lasted. This node then tells unheard standbys that it cannot serve.
+	acceptsLoss bool
+}
+
+// trackUndisputedLoss sets acceptsLoss when the clients have not contradicted a confirmed loss for ClientVerdict (1 s).
+func (s *service) trackUndisputedLoss(losses []clients.Loss) {
+	g := &s.gossipLoss
+	confirmed := slices.ContainsFunc(losses, func(l clients.Loss) bool { return l.Confirmed })
+	s.view.TrackSince(&g.undisputedSince, confirmed && !s.clients.decision.Stays)
+	g.acceptsLoss = s.view.Elapsed(g.undisputedSince, timing.ClientVerdict)
+}
+
+// giveWayToUnheardNode records whether an unheard node has taken over, and reports that this node must therefore not
+// announce. A node that gives up its route for that reason starts a hold-down, or it would take the clients back when
+// gossip returns.
+func (s *service) giveWayToUnheardNode() bool {
+	s.view.TrackSince(&s.gossipLoss.replacedSince, s.view.HasUnheardCandidate() && s.evidence.TakenOverUnheard())
+	defers := s.defersToUnheardNode()
+	if defers && s.act.Announcing() {
+		s.restartHoldDown()
+	}
+	return defers
+}
+
+// defersToUnheardNode decides whether this node leaves the service to an unheard node that has the clients.
+//
+// A standby does not announce while its probes reach a node that has taken over unheard. A node that has stepped down
+// is not tried again while another host answers. A node that announces already withdraws after LSAInterval (7 s),
+// which gives its own route time to be selected, unless the service has several announcers.
+//
+// Without this rule, a repaired node would announce beside the node that serves, and move its clients.
+//
+// Scripts: repair-in-partition, stepped-down-in-partition, both-recover-in-partition.
+func (s *service) defersToUnheardNode() bool {
+	replacedSince := s.gossipLoss.replacedSince
+	if s.act.Announcing() {
+		return s.view.Model.Conf.AnnouncersN() == 1 && s.view.Elapsed(replacedSince, timing.LSAInterval)
+	}
+	if !replacedSince.IsZero() {
+		return true
+	}
+	return s.view.HasUnheardCandidate() && s.attempts.SteppedDown() && s.evidence.LeadsToAnotherHost()
+}
+
+// leavesToUnheardNode decides whether a last resort gives up its route for a candidate that it cannot hear.
+//
+// This node is a last resort if it keeps its route although it has failed, or is elected although it has stepped down
+// and serves nobody. It gives way if the routed answers of an unheard candidate say that this candidate can serve.
+// So this rule depends on the verdict of that peer.
+//
+// Without this rule, the route of a failed node would draw clients that the unheard node could serve.
+//
+// Script: kept-route-yields-in-partition.
+func (s *service) leavesToUnheardNode(d *services.Decision) bool {
+	electedInVain := d.Verdict == services.Announce && s.attempts.SteppedDown() && !s.attempts.Serves
+	lastResort := d.Degraded || electedInVain
+	unheardButAble := func(c services.Candidate) bool { return !c.Alive && s.evidence.SaysAble(c.Node) }
+	return lastResort && slices.ContainsFunc(d.Candidates, unheardButAble)
+}
+
+// unheardPeerStillServes decides whether a takeover from an unheard node waits beyond witness_hold.
+//
+// The takeover waits while that node's routed answers say that it can serve. For a node of another site it is enough
+// that the service answers on every port, because routers may prefer a route from their own site, even a tentative one.
+//
+// Without this rule, a loss of gossip between sites would move the clients of the standby's site, although they are served.
+//
+// Script: gossip-lost-between-sites.
+func (s *service) unheardPeerStillServes(peer *cluster.NodeView) bool {
+	if s.view.Remote {
+		return false
+	}
+	return s.evidence.SaysAble(peer.Name) || (s.view.Node.IsRemote(peer.Name) && s.evidence.ReachesWorkingHost())
+}
+
+// mustWinTie decides whether a tentative BGP route must beat another route of the worst rank.
+//
+// With `all_down: keep` or max_withdrawals, an unheard peer may have failed and still keep its route at the worst rank.
+// A standby's tentative route has that rank too, so it gets a slightly better MED, if the metric's step leaves room for one.
+//
+// Without this rule, the routers could keep sending the clients to the failed node.
+//
+// Script: kept-route-in-partition.
+func (s *service) mustWinTie() bool {
+	failedPeerMayKeepRoute := s.keepsWhenAllDown() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
+	atWorstRank := s.takeover.IsTentativeStandby() && !s.takeover.losesByMED
+	return atWorstRank && failedPeerMayKeepRoute && s.view.Via(model.ViaBGP) && s.view.Model.Conf.Metric.Step > 1
+}

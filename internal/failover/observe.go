@@ -1,0 +1,138 @@
+package failover
+
+import (
+	"rhid/internal/api/control"
+	"rhid/internal/failover/drill"
+	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/fitness"
+	"rhid/internal/failover/override"
+	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file has the first half of an evaluation: from what has been observed to this node's input to the election.
+
+// surroundings is what a service needs to know about the rest of the node.
+type surroundings struct {
+	overload    control.Condition
+	drills      *drill.Runner
+	repairs     recovery.Repairs // how often a session or the link has come back
+	memberDown  map[string]bool  // the colocated groups with a member that is down in this site
+	clientWatch bool             // see Options.ClientWatch
+}
+
+// observe runs the steps before the election, and leaves their result in s.state.
+//
+// Each step sees the results of the steps above it. What it reads from a later step, such as s.state, s.plan, s.act or
+// the clients' decision, is from the previous evaluation.
+func (s *service) observe(shared *surroundings) {
+	s.view.Clock = timing.At(s.view.Node.Now)
+
+	// 1. Record which peers have a route. Nothing more is needed if this node is no candidate for the service.
+	exported, missed := s.evidence.TrackPeers()
+	for _, peer := range exported {
+		s.export.Timers.Reset(peer) // However late its route is, the peer has shown that it can export.
+	}
+	if s.view.Remote {
+		return
+	}
+
+	// 2. Record whether this node's own route is in the routers.
+	s.updateExport()
+
+	// 3. Take the operator's new commands.
+	asked := s.applyCommands()
+
+	// 4. Conclude from the probes and the routers' hints which routes are present, and which losses count.
+	network := s.evidence.Update(s.ownRoute())
+
+	// 5. Conclude whether this node is or was out of contact, and must listen or keep its route.
+	s.updateContact()
+
+	// 6. Start a hold-down if another node has taken over, and end one that would move the clients twice.
+	s.holdDownBehindUnheardAnnouncer(missed)
+	s.yieldIfSuperseded()
+	s.endHoldDownIfServing()
+
+	// 7. Ask the clients about lost probes, and conclude whether to step down or to try a backup route.
+	s.advanceRecovery(asked, shared)
+
+	// 8. Take the service back if the successor has stepped down.
+	s.undoFailedMove(asked.Move)
+
+	// 9. Update the health if the slow start of a server has ended. Events bring all other changes of the health.
+	if s.view.Elapsed(s.health.Outcome.Next, 0) {
+		s.updateHealth()
+		s.view.WakeAt(s.health.Outcome.Next)
+	}
+
+	// 10. Turn all these verdicts into one fitness.
+	s.updateFitness(network, shared)
+}
+
+// updateExport summarises the read-back of this node's routes. A new doubt about them has the service probed faster.
+func (s *service) updateExport() {
+	wasDoubted := s.export.Doubted
+	s.export.Update(s.act.Announcing(), s.evidence.OwnRoute)
+	if s.export.Doubted && !wasDoubted {
+		s.evidence.RoutesChanged()
+	}
+}
+
+// applyCommands acts once on each new operator override.
+func (s *service) applyCommands() override.Requests {
+	asked := s.applied.Take(&s.view)
+	if asked.Move {
+		s.requests.Move = s.view.Now
+	}
+	if asked.Withdrawal {
+		s.requests.Withdrawal = s.view.Now
+	}
+	// If the tracker cannot approve a fail-back yet, the request stays open until this node is healthy.
+	if asked.Failback && s.fitness.Tracker.ApproveFailback() {
+		s.applied.FailbackDone(asked)
+		s.export.Retry(s.view.Node.Self())
+	}
+	for _, node := range asked.RetryNodes {
+		s.export.Retry(node)
+	}
+	return asked
+}
+
+// updateFitness sets s.state. The table in fitness.limits says how far each verdict lowers the fitness.
+func (s *service) updateFitness(network evidence.Summary, shared *surroundings) {
+	shift := s.plan.Shift
+	in := fitness.Input{
+		Announcing:       s.act.Announcing(),
+		Shifting:         shift != nil,
+		Ramping:          shift != nil && shift.Ramp && shift.To == s.view.Node.Self(),
+		Term:             s.term.number,
+		TookOverFrom:     s.takeover.From,
+		Plan:             s.plan,
+		Demotion:         s.health.Demotion(),
+		Overload:         shared.overload,
+		Export:           s.export.Obstacles(s.act),
+		Network:          network,
+		SteppedDown:      s.attempts.StepDown.Reason,
+		Yields:           s.attempts.Yields,
+		GroupLeft:        s.groupHasLeft(shared.memberDown),
+		NoListener:       s.missingListener(),
+		GivesWay:         s.givesWayToLastResort(),
+		Listens:          s.contact.listens,
+		SharedRouterLoss: s.contact.absence.ongoing && s.sharesRouterLoss(),
+		InDrill:          shared.drills.Affects(s.view.Name),
+		Victim:           shared.drills.IsVictim(s.view.Name),
+	}
+	if s.contact.stall.routerIsLost && in.Export.NoRouter.Code == "" {
+		in.Export.NoRouter = services.Reason{Code: services.CodeNoRouter, Evidence: "its router forwards none of its probes"}
+	}
+	state := s.fitness.Update(&in)
+	state.Depends = services.Dependency(s.health.Outcome.Blame)
+	state.Penalty = s.health.Penalty
+	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)
+	state.Unproven = s.isUnproven(in.Export.Overdue)
+	state.Retrying = s.export.Retrying
+	s.describeTerm(&state)
+	s.state = state
+}

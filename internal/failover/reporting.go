@@ -1,0 +1,100 @@
+package failover
+
+import (
+	"fmt"
+	"log/slog"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/failover/alarms"
+	"rhid/internal/failover/drill"
+	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/status"
+)
+
+// This file feeds the status, the alarms and the journal. Nothing in it changes a route.
+//
+// Capability: reporting.
+
+// trackAlarms updates the alarms that follow from the plan and the probes.
+func (e *Engine) trackAlarms(s *service) {
+	current := s.status(e.drills)
+	s.alarms.TrackSymptoms(&s.view, &cluster.ServiceState{State: s.state, Clients: s.clients.published.Evidence}, s.evidence.OwnPaths)
+	s.alarms.RecordProbes(&s.view, alarms.Probes{
+		Paths:       s.evidence.OwnPaths,
+		Unexplained: !s.view.Remote && s.evidence.HasUnexplainedLoss(),
+		OwnFault:    s.contact.absence.ongoing || s.servesClients(),
+	})
+	s.alarms.TrackShortage(&s.view, &current, e.ready && !s.mayBeServedUnheard(e.network))
+	s.alarms.TrackRedundancy(&s.view, &s.plan, s.health.UnderMaintenance)
+	if !s.view.Remote {
+		s.alarms.TrackFailover(&s.view, &s.plan, s.ownState().Tentative, e.drills.Failed)
+	}
+}
+
+// mayBeServedUnheard decides whether a node that knows of no active node refrains from reporting an outage.
+//
+// It refrains if a candidate is unheard, and either this node's own link or router is silent, or another host
+// answers its probes. The unheard node may then be serving.
+//
+// Without this rule, a node that is cut off would raise a critical alarm for a service whose clients are served.
+//
+// Script: cut-off-node-claims-no-outage.
+func (s *service) mayBeServedUnheard(network *evidence.Network) bool {
+	if s.view.Remote || !s.view.HasUnheardNode() || len(s.view.Exporters()) > 0 {
+		return false
+	}
+	return network.OwnLinkDown() || (s.contact.listens && network.RouterSilent()) || s.evidence.LeadsToAnotherHost()
+}
+
+// outageTimes tells the journal when an outage began. The times are those of the health checks, unless the clients contradict them.
+type outageTimes struct{ service *service }
+
+// LastGood returns when the health checks last passed.
+func (o outageTimes) LastGood() time.Time { return o.service.health.LastGood() }
+
+// Onset returns when the clients began to fail. If a health check has timed out while the clients still get answers,
+// that is the present, because they fail no earlier than the route changes.
+func (o outageTimes) Onset() time.Time {
+	s := o.service
+	if s.health.TimedOut() && s.clients.watch.Answers() {
+		return s.view.Now
+	}
+	return s.health.Onset()
+}
+
+func (s *service) recordClients(e cluster.ClientEvidence) {
+	level := slog.LevelInfo
+	if e.IsOutage() {
+		level = slog.LevelWarn
+	}
+	s.view.Node.Record(level, control.Event{
+		Kind: "service", Subject: s.view.Name, What: "clients", Code: string(e.Verdict), Detail: fmt.Sprintf("%s, %s", e.VIP, e),
+	})
+}
+
+func (s *service) recordFailedAttempt() {
+	s.view.Node.Record(slog.LevelWarn, control.Event{
+		Kind: "service", Subject: s.view.Name, What: "attempt failed", Detail: s.attempts.Attempt.Result,
+	})
+}
+
+// status assembles what the stages report about the service.
+func (s *service) status(drills *drill.Runner) status.Service {
+	out := status.Service{
+		Model: s.view.Model, Remote: s.view.Remote, State: s.state, Plan: s.plan, Act: s.act, InDrill: drills.Affects(s.view.Name),
+		Outcome: s.health.Outcome, Degraded: s.health.DegradedSince, GroupFaults: s.health.GroupFaults,
+		Exported: s.export.Summary, Refusal: s.export.Refusal, Unreachable: s.evidence.UnreachableSince, Unshared: s.shift.UnsharedSince,
+		Changed: s.alarms.Changed, GroupSplit: s.alarms.GroupSplit, Short: s.alarms.Short, Redundancy: s.alarms.Redundancy,
+	}
+	out.SteppedDownSince = s.alarms.SteppedDownSince
+	out.UndoneSince = s.alarms.UndoneSince
+	out.ClientsSince = s.alarms.ClientsSince
+	out.FilteredSince = s.alarms.FilteredSince
+	out.RefusedSince = s.alarms.RefusedSince
+	out.StillNeeded = s.alarms.StillNeeded
+	out.StillNeededSince = s.alarms.StillNeededSince
+	out.Connections, out.Chain = s.retention.Status()
+	return out
+}

@@ -1,0 +1,35 @@
+package failover
+
+// This file stores what a service must remember across a restart of the daemon. newService restores it.
+//
+// Capability: restart.
+
+// storeStepDown decides what a restarted daemon remembers of a step-down.
+//
+// Each change of the step-down is stored. After a restart the node is still stepped down, and knows that the probes
+// of the VIP used to pass, so it raises the outage alarm again if they are lost.
+//
+// Without this rule, a restart, as in an upgrade, would make the service fail back into the black hole.
+//
+// Scripts: step-down-survives-restart, restart-keeps-outage-alarm.
+func (e *Engine) storeStepDown(s *service) {
+	current := s.attempts.StepDown
+	if current == e.stepDowns[s.view.Name] {
+		return
+	}
+	if s.attempts.SteppedDown() {
+		e.stepDowns[s.view.Name] = current
+	} else {
+		delete(e.stepDowns, s.view.Name)
+	}
+	e.effects.StepDowns = e.stepDowns
+}
+
+// storeHold stores the term of an `all_down: keep` service, and whether this node announces it.
+func (e *Engine) storeHold(s *service) {
+	hold := s.term.hold()
+	if s.keepsWhenAllDown() && hold != e.holds[s.view.Name] {
+		e.holds[s.view.Name] = hold
+		e.effects.Holds = e.holds
+	}
+}

@@ -1,0 +1,69 @@
+package failover
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file has the rules for a service that more than one node of an election announces at the same time.
+// site_scope.go has those for one election in each site.
+//
+// Capability: several announcers.
+
+// holdDownBehindUnheardAnnouncer decides whether a standby starts a hold-down when it hears an earlier node again.
+//
+// It does if the service has several announcers, and a node that comes earlier in the takeover order has begun to
+// announce while it was unheard. Unless that node has the best rank, it is still in its own hold-down, and so looks
+// less fit than this standby.
+//
+// missed names the peers that have begun to announce while they were unheard.
+//
+// Without this rule, the standby would replace that announcer when gossip returns, and draw the clients of its own site.
+//
+// Script: second-announcer-returns-unheard.
+func (s *service) holdDownBehindUnheardAnnouncer(missed []string) {
+	earlier := s.earlierNodes()
+	mayBeReplaced := func(node string) bool {
+		return slices.Contains(earlier, node) && s.view.SameScope(s.view.Node.Peer(node))
+	}
+	if !s.act.Announcing() && s.view.Model.Conf.AnnouncersN() > 1 && slices.ContainsFunc(missed, mayBeReplaced) {
+		s.fitness.StartSharedHoldDown()
+	}
+}
+
+// outlastTerm decides which term a second announcer has after it displaces the route of the first.
+//
+// It takes a term above that of the displaced node, although it has announced for just as long. No third node may
+// begin to announce, so only this new term shows that a takeover has happened.
+//
+// Without this rule, the first announcer would return without a hold-down, and draw its clients back at once.
+//
+// Script: second-announcer-takes-over.
+func (s *service) outlastTerm(displaced uint64) {
+	if s.term.number <= displaced {
+		s.term.number = displaced + 1
+		s.term.initial = false
+	}
+}
+
+// awaitsUnusedAnnouncer decides which of two announcers gives way first when both must hand over.
+//
+// The announcer whose route is unused goes first: its rank is worse, or it is in this site and its probes arrive at
+// this node. This node keeps its rank until then, for at most LossNoticed (0.5 s) from the start of its handover.
+//
+// Without this rule, this node's clients would move to the other announcer on their way to the successor.
+//
+// Scripts: second-announcer-leaves-first, unused-route-leaves-first, second-announcer-hears-late.
+func (s *service) awaitsUnusedAnnouncer(d *services.Decision) bool {
+	goesFirst := func(peer *cluster.NodeView) bool {
+		state := peer.Service(s.view.Name)
+		leavesToo := s.view.SameScope(peer) && !d.Candidate(peer.Name).Chosen
+		ranksLower := state.Handover == cluster.HandoverNone && state.Rank > s.act.Rank && state.Rank < s.worstRank()
+		hidden := !s.view.Node.IsRemote(peer.Name) && state.Reaches(s.view.Node.Self()) && !state.Reaches(peer.Name)
+		return leavesToo && (ranksLower || hidden) && s.view.Within(s.handover.Since, timing.LossNoticed)
+	}
+	return s.state.Fitness > services.Stuck && slices.ContainsFunc(s.view.Announcers(), goesFirst)
+}

@@ -1,0 +1,59 @@
+package failover
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/view"
+)
+
+// This file has the rules for `scope: site`, where each site elects its own active node. A takeover in one site must
+// not move the clients of another.
+//
+// Capability: several announcers.
+
+// otherSitesInAS returns the active nodes of the other sites' elections whose routers share an AS with this node's.
+func otherSitesInAS(v *view.Service) []*cluster.NodeView {
+	if v.Model.Conf.Scope != "site" || !v.Via(model.ViaBGP) {
+		return nil
+	}
+	return slices.DeleteFunc(v.Announcers(), func(peer *cluster.NodeView) bool {
+		sharesAS := v.Node.Config().RoutersShareAS(v.Node.Self(), peer.Name)
+		return v.SameScope(peer) || peer.Service(v.Name).Rank > 0 || !sharesAS
+	})
+}
+
+// takeoverLevel decides which level of takeover attributes this node's route has.
+//
+// The level is normally that of this node's own takeover, or 0. Routers within one AS compare the MEDs of all sites,
+// so an active node copies the highest level that another site's active node gossips. The node that takes over waits
+// for that, for at most Turn (0.5 s).
+//
+// Without this rule, the takeover MED of one site would draw the clients of the other sites.
+//
+// Script: silent-host-with-site-scope.
+func (s *service) takeoverLevel() (level uint32) {
+	if !s.takeover.AwaitsOtherSites {
+		level = s.takeover.Level
+	}
+	if s.plan.Rank == 0 && !s.takeover.activeSince.IsZero() {
+		for _, peer := range otherSitesInAS(&s.view) {
+			level = max(level, peer.Service(s.view.Name).Takeover)
+		}
+	}
+	return level
+}
+
+// canLoseByMED decides whether a tentative route keeps its rank, and loses to the silent node's route by its MED alone.
+//
+// It does so with `scope: site` and BGP, if both nodes are in one AS, because only then do the routers compare their MEDs.
+//
+// Without this rule, the routers would prefer another site's route to the tentative one, and this site's clients
+// would go there for a moment when the silent node's session expires.
+//
+// Script: paused-daemon-with-site-scope.
+func canLoseByMED(v *view.Service, silent string) bool {
+	peer, known := v.Node.Config().Node(silent)
+	return known && v.Model.Conf.Scope == "site" && v.Via(model.ViaBGP) && peer.ASN == v.Node.Model.Self.ASN
+}
