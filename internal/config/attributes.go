@@ -55,8 +55,9 @@ func (a *Attributes) BestRow(s *Service) Row {
 	return row
 }
 
-// TakeoverRow is BestRow for a route that must beat a silent node's. Its level is 1, and one more for each
-// takeover whose route may still be in the routers. Each further level lowers the MED by one.
+// TakeoverRow is like BestRow, but for a route that must beat the route of a silent node. The level starts at 1, and
+// rises by one for each earlier takeover whose route may still be in the routers. Each further level lowers the MED
+// by one.
 func (a *Attributes) TakeoverRow(s *Service, level uint32) Row {
 	row := a.BestRow(s)
 	med := *row.MED - min(*row.MED, 1)
@@ -121,7 +122,7 @@ func (c *Community) UnmarshalText(b []byte) error {
 	text := string(b)
 	if std, ok := wellKnown[strings.ToLower(text)]; ok {
 		*c = Community{Text: text, Std: std}
-		return allowed(std)
+		return checkCommunity(std)
 	}
 	parts := strings.Split(text, ":")
 	var nums [3]uint32
@@ -146,12 +147,12 @@ func (c *Community) UnmarshalText(b []byte) error {
 		return nil
 	default:
 		*c = Community{Text: text, Std: nums[0]<<16 | nums[1]}
-		return allowed(c.Std)
+		return checkCommunity(c.Std)
 	}
 }
 
-// allowed rejects communities that would break failover or drop the service's traffic.
-func allowed(std uint32) error {
+// checkCommunity rejects communities that would break failover or drop the service's traffic.
+func checkCommunity(std uint32) error {
 	switch std {
 	case communityGracefulShutdown:
 		return errors.New("graceful-shutdown is set by rhid itself, while it drains (RFC 8326)")
@@ -168,8 +169,8 @@ func (v *validator) attributeTable(p strict.Path, a *Attributes) {
 	if a == nil || !v.doc.Has(p) { // absent, or inherited from the site
 		return
 	}
-	v.refuse(len(a.Ranks) == 0 && a.Worst == nil && a.Draining == nil && a.Degraded == nil && a.Takeover == nil,
-		p, "is empty: set ranks, worst, draining, degraded or takeover")
+	noStateRows := a.Worst == nil && a.Draining == nil && a.Degraded == nil && a.Takeover == nil
+	v.refuse(len(a.Ranks) == 0 && noStateRows, p, "is empty: set ranks, worst, draining, degraded or takeover")
 	a.each(p, func(at strict.Path, row *Row) { v.communityList(at.With("communities"), row.Communities) })
 }
 
@@ -184,8 +185,8 @@ func (a *Attributes) each(p strict.Path, f func(strict.Path, *Row)) {
 	}
 }
 
-// rowsFit rejects attributes that the session type, iBGP or eBGP, does not carry.
-func (v *validator) rowsFit(n *Node, r placedRouter) {
+// rowsSuitSession rejects attributes that the session type, iBGP or eBGP, does not carry.
+func (v *validator) rowsSuitSession(n *Node, r placedRouter) {
 	p := r.path.With("attributes")
 	if r.Attributes == nil || !v.doc.Has(p) {
 		return

@@ -180,7 +180,7 @@ func (c *Config) Leaves(s *Service) []Leaf {
 		if check == nil || slices.ContainsFunc(out, func(l Leaf) bool { return l.Name == name }) {
 			return
 		}
-		leaf := Leaf{name, check, s.overServers(check), []string{check.Address}}
+		leaf := Leaf{Name: name, Check: check, OverServers: s.probesEachServer(check), Targets: []string{check.Address}}
 		if leaf.OverServers {
 			leaf.Targets = names(s.Servers.Addresses, func(srv *Server) string { return srv.Address })
 		}
@@ -195,9 +195,9 @@ func (c *Config) CheckOf(s *Service, r *CheckRef) (string, *Check) {
 	return cmp.Or(r.Name, s.Of()), c.CheckOfRef(r)
 }
 
-// overServers reports whether a check runs for each of the service's servers: it takes a target, and has
-// no address of its own.
-func (s *Service) overServers(c *Check) bool {
+// probesEachServer reports whether a check runs for each of the service's servers. It does if it takes a target and
+// has no address of its own.
+func (s *Service) probesEachServer(c *Check) bool {
 	if s.Servers == nil || c.Address != "" || c.Options == nil {
 		return false
 	}
@@ -269,7 +269,8 @@ func (c *Check) Rules() checks.Rules {
 	}
 }
 
-// mayUseTCP includes the types whose address is a URL, and those with a choice of transports.
+// mayUseTCP reports whether the check can open a TCP connection. That includes the types whose address is a URL, and
+// those with a choice of transports.
 func (c *Check) mayUseTCP() bool {
 	probes := slices.ContainsFunc(probe.Types(), func(t checks.Type) bool { return t.Name == c.Type })
 	return probes && !slices.Contains([]string{"udp", "icmp", "radius", "bfd", "report"}, c.Type)

@@ -289,7 +289,7 @@ type Service struct {
 	PartOf string `yaml:"-"` // see Of
 }
 
-// KeepsRoute reports whether a node announces the service while it fails on all.
+// KeepsRoute reports whether a node still announces the service while the service fails on all nodes.
 func (s *Service) KeepsRoute() bool { return s.AllDown == "keep" || s.AllDown == "announce" }
 
 // Failback configures when a recovered node takes the service back.

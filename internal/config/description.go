@@ -10,7 +10,7 @@ import (
 
 const maxDescription = 200 // characters
 
-// description keeps the text fit for one line of a table or a syslog message.
+// description verifies that a description fits on one line of a table or a syslog message.
 func (v *validator) description(owner strict.Path, text string) {
 	at := owner.With("description")
 	length := utf8.RuneCountInString(text)

@@ -65,7 +65,7 @@ func diffSettings(path string, old, next setting) []string {
 	return lines
 }
 
-// text shows a whole section without its defaults.
+// text returns the value for printing. A whole section is shown without its defaults.
 func (s setting) text() string { return flowText(cmp.Or(s.brief, s.masked)) }
 
 func (s setting) children() ([]string, map[string]setting) {
@@ -74,7 +74,7 @@ func (s setting) children() ([]string, map[string]setting) {
 	_, brief := childNodes(s.brief)
 	values := make(map[string]setting, len(keys))
 	for _, key := range keys {
-		values[key] = setting{masked[key], plain[key], brief[key]}
+		values[key] = setting{masked: masked[key], plain: plain[key], brief: brief[key]}
 	}
 	return keys, values
 }

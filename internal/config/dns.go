@@ -126,7 +126,8 @@ func (c *Config) SitesOf(s *Service) []string {
 	return sites
 }
 
-// withHostKeysAsWritten keeps the variables in those keys of the dns section that may differ between hosts.
+// withHostKeysAsWritten returns the filled dns section, except that the keys which may differ between hosts keep
+// their variables.
 func withHostKeysAsWritten(written, filled *strict.Node) *strict.Node {
 	section := *filled
 	section.Fields = slices.Clone(filled.Fields)

@@ -42,7 +42,7 @@ type DNSClientColumns struct {
 }
 
 // LoadClients reads the client files, which may take seconds. It returns nil if d is nil or has none.
-// The map's Warnings list which labels and configured names match nothing.
+// The map's Warnings list the labels and configured names that match nothing.
 func (d *DNS) LoadClients() (locations *clients.Map, err error) {
 	if sources := d.clientSources(); sources != nil {
 		locations, err = clients.Load(sources, clients.Names{
@@ -69,7 +69,8 @@ func (d *DNS) ClientWarnings(file string) (warnings Errors, err error) {
 	return warnings, nil
 }
 
-// positionIn returns an error without a message at p, or at the start of a file that can no longer be read.
+// positionIn returns the position of p in a file, as an error without a message. If the file can no longer be read,
+// the position is its start.
 func positionIn(file string, p strict.Path) strict.Error {
 	position := strict.Error{File: file, Line: 1, Column: 1, Path: p.String()}
 	text, err := ReadFile(file)
@@ -112,7 +113,7 @@ func (d *DNS) clientSources() (sources []clients.Source) {
 	return sources
 }
 
-// single returns the file that is given outside of files, which may be empty.
+// single returns the client file that is written directly under clients, and not in the list files. It may be empty.
 func (c *DNSClients) single() DNSClientFile {
 	return DNSClientFile{File: c.File, MMDB: c.MMDB, Columns: c.Columns}
 }
@@ -129,7 +130,9 @@ func (d *DNS) answerISPs() (isps []string) {
 }
 
 func (d *dnsValidator) locations(p strict.Path, conf *DNS) {
-	if c, at := conf.Clients, p.With("clients"); c == nil {
+	c := conf.Clients
+	at := p.With("clients")
+	if c == nil {
 		d.refuse(len(conf.Regions) > 0, p.With("regions"), "have no effect without clients, which gives each network its region")
 	} else {
 		if single := c.single(); single != (DNSClientFile{}) || len(c.Files) == 0 {
@@ -148,7 +151,7 @@ func (d *dnsValidator) locations(p strict.Path, conf *DNS) {
 		sites := conf.Regions[region]
 		unique(d.validator, seen, at, clients.Normalise(region), "regions are case-insensitive, and there is a region %q already", region)
 		d.refuse(len(sites) == 0, at, "must not be empty")
-		twice(d.validator, at, sites)
+		refuseDuplicates(d.validator, at, sites)
 		for i, site := range sites {
 			d.known(at.With(i), "site", site, d.siteNames)
 		}
@@ -157,7 +160,7 @@ func (d *dnsValidator) locations(p strict.Path, conf *DNS) {
 
 func (d *dnsValidator) clientFile(p strict.Path, f DNSClientFile) {
 	switch {
-	case count(f.File != "", f.MMDB != "") != 1:
+	case countTrue(f.File != "", f.MMDB != "") != 1:
 		d.fail(p, "needs either file or mmdb")
 	case f.MMDB != "":
 		d.absolute(p.With("mmdb"), f.MMDB)

@@ -29,7 +29,7 @@ type DNSRecord struct {
 	SRV   []string      `yaml:"srv" doc:"priority, weight, port and host, such as 0 5 443 ebank"`
 }
 
-// each passes every record with its path below the entry.
+// each calls visit for every record of the entry, with the record's path below the entry.
 func (r *DNSRecord) each(zone string, visit func(record records.Record, key strict.Path)) {
 	record := records.Record{Zone: zone, Name: r.Name, TTL: uint32(r.TTL / time.Second)} //nolint:gosec // at most a day
 	if r.CNAME != "" {
@@ -106,8 +106,8 @@ func (d *dnsValidator) recordValue(p strict.Path, record records.Record, zone *D
 		"would point to %s, which the zone does not have; a full name is written with a final dot", fqdn)
 }
 
-// warnOfNamesCutOffFromWildcards finds a name that exists only because one below it does.
-// No wildcard answers for it (RFC 4592, 2.2.2).
+// warnOfNamesCutOffFromWildcards warns of a name that exists only because a name below it does. No wildcard answers
+// for such a name (RFC 4592, 2.2.2).
 func warnOfNamesCutOffFromWildcards(cfg *Config, doc *strict.Document) {
 	if cfg.DNS == nil {
 		return

@@ -50,7 +50,8 @@ func (v *validator) forwarding() {
 	v.refuse(port == c.ProbePort && c.PathProbes, at, clash, port, "probe_port")
 }
 
-// isUnusedKeepConnections finds `keep_connections: false`, which an older daemon would refuse.
+// isUnusedKeepConnections reports whether a key is `keep_connections: false` with no keep_connections_for. It is left
+// out of the rendered text, because an older daemon would refuse it.
 func isUnusedKeepConnections(service, value reflect.Value, info strict.FieldInfo) bool {
 	return info.Name == "keep_connections" && value.IsZero() && service.FieldByName("KeepConnectionsFor").IsZero()
 }

@@ -22,7 +22,7 @@ func (g *ServiceGroup) name() string { return g.Name }
 // Colocated reports whether the members must be active in the same site.
 func (g *ServiceGroup) Colocated() bool { return g.Colocate == "site" }
 
-// CheckOwner returns a service without servers that has the group's check, which must be set.
+// CheckOwner returns a stand-in service that has the group's check and no servers. The group must have a check.
 func (g *ServiceGroup) CheckOwner() *Service {
 	return &Service{Name: "group:" + g.Name, Check: *g.Check}
 }
@@ -73,7 +73,7 @@ func (v *validator) serviceGroups() {
 		v.name(p.With("name"), g.Name)
 		unique(v, groups, p.With("name"), g.Name, "there is a group %q already", g.Name)
 		v.refuse(len(g.Services) == 0, p.With("services"), "must not be empty")
-		twice(v, p.With("services"), g.Services)
+		refuseDuplicates(v, p.With("services"), g.Services)
 		for j, member := range g.Services {
 			v.known(p.With("services", j), "service", member, v.serviceNames)
 		}
@@ -105,7 +105,7 @@ func (v *validator) groupCheck(p strict.Path, g *ServiceGroup) {
 	v.reference(p, owner, g.Check, 1)
 }
 
-// colocation validates a colocated group. colocated has the members of those before it.
+// colocation validates a colocated group. The map colocated has the members of the colocated groups before it.
 func (v *validator) colocation(p strict.Path, g *ServiceGroup, colocated map[string]strict.Path) {
 	for j, member := range g.Services {
 		s, known := v.cfg.Service(member)
@@ -119,7 +119,7 @@ func (v *validator) colocation(p strict.Path, g *ServiceGroup, colocated map[str
 	common := v.cfg.sitePreference(g)
 	v.refuse(len(common) == 0 && len(g.Services) > 0, p.With("colocate"),
 		"no site has a node in the order of every member; give the nodes a site, or extend the orders")
-	twice(v, p.With("sites"), g.Sites)
+	refuseDuplicates(v, p.With("sites"), g.Sites)
 	for j, site := range g.Sites {
 		at := p.With("sites", j)
 		v.known(at, "site", site, v.siteNames)

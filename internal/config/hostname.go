@@ -11,7 +11,8 @@ func (c *Config) NodeForHost(host string) (string, bool) {
 	return matchHostName(c.NodeNames(), host)
 }
 
-// matchHostName prefers the exact name, then ignores case, then the domain.
+// matchHostName finds a host among the names of the nodes. It tries the exact name first, then ignores the case, and
+// then the domain too.
 func matchHostName(nodes []string, host string) (string, bool) {
 	if slices.Contains(nodes, host) {
 		return host, true

@@ -32,7 +32,7 @@ func (c *Config) LinksOf(node string) []Link {
 	return slices.Concat(site.Links, n.Links)
 }
 
-// CheckOfRef returns the check of a reference that is no group.
+// CheckOfRef returns the check of a reference that is not a composition.
 func (c *Config) CheckOfRef(ref *CheckRef) *Check {
 	if ref.Inline != nil {
 		return ref.Inline
@@ -47,11 +47,12 @@ func (l *Link) Concerns(s *Service) bool {
 	return len(l.Backends) == 0 || (!s.DNSOnly() && !slices.ContainsFunc(s.Via, unaffected))
 }
 
-// A stored copy of a configuration spells out every default, so the values alone must tell whether a link has a
-// fall and rise of its own. An inline check has the link's defaults. A named one, which services may share, keeps these.
+// checkFall and checkRise are the default fall and rise of a check. A stored copy of a configuration spells out every
+// default, so the values alone must tell whether a link has a fall and rise of its own. An inline check has the
+// link's defaults. A named check, which services may share, keeps these two values.
 const checkFall, checkRise = 3, 2
 
-// neverFalls is the highest fall. It is the default of a link that tolerates any loss.
+// neverFalls is the highest value of fall. It is the default of a link that tolerates any loss.
 const neverFalls = 1000
 
 // defaultThresholds returns the fall and rise that leave the decision to the window.
@@ -76,8 +77,8 @@ func (l *Link) Rule(c *Check) checks.Link {
 	return rule
 }
 
-// resolveThresholds gives an inline check the link's defaults. A named check is copied into the link
-// if it has a written value that Rule would take for a default.
+// resolveThresholds gives an inline check the link's default fall and rise. A named check may have a written fall or
+// rise that Rule would mistake for a default. Such a check is copied into the link, as an inline check.
 func (l *Link) resolveThresholds(c *Check, doc *strict.Document, link strict.Path) {
 	at := link.With("check")
 	if l.Check.Inline == nil {
@@ -115,14 +116,14 @@ func resolveLinks(links []Link, doc *strict.Document, p strict.Path) {
 	}
 }
 
-// links validates a site's or node's links. names has those from a node's site.
+// links validates the links of a site or node. For a node, names has the link names of its site.
 func (v *validator) links(p strict.Path, links []Link, names map[string]strict.Path) {
 	for i := range links {
 		l := &links[i]
 		at := p.With(i)
 		v.name(at.With("name"), l.Name)
 		unique(v, names, at.With("name"), l.Name, "there is a link %q already", l.Name)
-		twice(v, at.With("backends"), l.Backends)
+		refuseDuplicates(v, at.With("backends"), l.Backends)
 		if l.Check.Group != nil {
 			v.composedLink(at, l)
 			continue
@@ -158,22 +159,23 @@ func (v *validator) composedLink(p strict.Path, l *Link) {
 	}
 }
 
-// warnOfDefaultThresholds points out a written fall or rise that Rule takes for the default. A single check is
-// copied into its link in that case, but a composition holds only names.
+// warnOfDefaultThresholds warns of a written fall or rise that Rule mistakes for the default. A single check is
+// copied into its link in that case, but a composition holds only names, so its checks cannot be copied.
 func (v *validator) warnOfDefaultThresholds(p strict.Path, leaf Leaf) {
 	at := strict.Path{"checks", leaf.Name}
 	defaultFall := v.doc.Has(at.With("fall")) && leaf.Check.Fall == checkFall
 	defaultRise := v.doc.Has(at.With("rise")) && leaf.Check.Rise == checkRise
-	if storedCopy := v.doc.Has(at.With("may_raise")); (defaultFall || defaultRise) && !storedCopy {
+	storedCopy := v.doc.Has(at.With("may_raise"))
+	if (defaultFall || defaultRise) && !storedCopy {
 		v.warn(p, "check %q has the default fall (%d) or rise (%d), so the link's window decides instead; "+
 			"give it another value, or change the link's window and max_loss", leaf.Name, checkFall, checkRise)
 	}
 }
 
-// activeComposition validates a composition outside of a service, and returns its checks. hasTargets says that its
-// place supplies the targets that they lack.
+// activeComposition validates a composition outside of a service, and returns its checks. If hasTargets is set, the
+// user of the composition, such as a link, supplies the targets that the checks lack.
 func (v *validator) activeComposition(p strict.Path, ref *CheckRef, hasTargets bool) []Leaf {
-	owner := &Service{Check: *ref, Servers: new(Servers)} // with servers, reference asks for no target
+	owner := &Service{Check: *ref, Servers: new(Servers)} // the empty Servers keep v.reference from requiring a target
 	v.reference(p, owner, ref, 1)
 	if v.doc.Failed(p) {
 		return nil
@@ -212,7 +214,7 @@ func (v *validator) linkProbes(p strict.Path, l *Link, c *Check) {
 	for i, text := range l.Addresses {
 		at := p.With("addresses", i)
 		if t, ok := v.target(at, c, text); ok {
-			unique(v, seen, at, sameTarget(t), "%s is listed twice", text)
+			unique(v, seen, at, canonicalTarget(t), "%s is listed twice", text)
 		}
 	}
 	have := max(1, len(l.Addresses))

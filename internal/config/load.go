@@ -88,11 +88,11 @@ func parseAsWritten(file string, data []byte, node string, include, readFile fun
 // revealing them. They exclude defaults, because another version of rhid may have more.
 type Written struct {
 	Digest string // SHA-256 of everything, in hexadecimal
-	Varies bool   // variables make it differ between nodes
+	Varies bool   // variables make the configuration differ between nodes
 
 	Warnings Errors // about settings that are valid but risky
 
-	Secrets SecretFindings // Warnings includes its warnings
+	Secrets SecretFindings // its warnings are also in Warnings
 
 	LenientChecks []string // sorted names of the exec checks that leave warning_is at its default
 
@@ -177,8 +177,8 @@ func (v *validator) password(p strict.Path, r *Router) {
 	}
 }
 
-// Password returns the router's MD5 password, "" for none: the first line of a file or
-// a credential, which needs $CREDENTIALS_DIRECTORY; see readPassword.
+// Password returns the router's MD5 password, or "" if it has none. The password is the first line of a file, or of a
+// systemd credential in $CREDENTIALS_DIRECTORY; see readPassword.
 func (r *Router) Password(readFile func(string) ([]byte, error)) (string, error) {
 	switch {
 	case r.PasswordFile != "":
@@ -221,7 +221,7 @@ func ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("not a file: %s", kind(info.Mode()))}
+		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("not a file: %s", describeFileType(info.Mode()))}
 	}
 	if info.Size() > strict.MaxBytes {
 		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("it has %d bytes, more than the limit of %d",
@@ -230,7 +230,7 @@ func ReadFile(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, strict.MaxBytes+1))
 }
 
-func kind(m fs.FileMode) string {
+func describeFileType(m fs.FileMode) string {
 	switch {
 	case m.IsDir():
 		return "a directory"
@@ -243,10 +243,10 @@ func kind(m fs.FileMode) string {
 	}
 }
 
-// private verifies that only a file's owner may read or write it. A file that cannot be examined is left for its
+// requirePrivate verifies that only a file's owner may read or write it. A file that cannot be examined is left for its
 // reader to report. systemd grants a unit's user access to credentials by an ACL, which looks like a group
 // permission.
-func private(path string) error {
+func requirePrivate(path string) error {
 	others := fs.FileMode(0o077)
 	if dir := credentialsDir(); dir != "" && filepath.Dir(path) == filepath.Clean(dir) {
 		others = 0o007

@@ -43,7 +43,7 @@ func (c *Config) expandCompositions() {
 }
 
 // namedComposition validates a composition in checks. Whether its checks have targets depends on where it is used.
-// It cannot name another one, which rules out cycles.
+// It cannot name another composition, which rules out cycles.
 func (v *validator) namedComposition(p strict.Path, g *Group) {
 	ref := CheckRef{Group: g}
 	ref.each(func(r *CheckRef) {

@@ -138,19 +138,20 @@ func (v *validator) notify(p strict.Path, all []Notify) {
 		if s := n.SNMP; s != nil {
 			v.snmp(at.With("snmp"), s)
 		}
-		v.refuse(count(n.Webhook != nil, n.Exec != nil, n.Syslog != nil, n.SNMP != nil) != 1,
+		v.refuse(countTrue(n.Webhook != nil, n.Exec != nil, n.Syslog != nil, n.SNMP != nil) != 1,
 			at, "needs one of webhook, exec, syslog and snmp")
 	}
 }
 
 func (v *validator) webhook(p strict.Path, w *Webhook) {
 	u, err := url.Parse(w.URL)
-	v.refuse(w.URL != hidden && (err != nil || u.Host == "" || !strings.HasPrefix(u.Scheme, "http")), // the masked output of Show must load
-		p.With("url"), "must begin with http:// or https:// and a host")
-	usable(v, p.With("template_file"), w.Body)
+	masked := w.URL == hidden // the output of Show must load
+	isHTTP := err == nil && u.Host != "" && strings.HasPrefix(u.Scheme, "http")
+	v.refuse(!masked && !isHTTP, p.With("url"), "must begin with http:// or https:// and a host")
+	readUsable(v, p.With("template_file"), w.Body)
 	if at := p.With("secret_file"); w.SecretFile != "" && v.absolute(at, w.SecretFile) {
 		v.refuse(w.Format != "dingtalk" && w.Format != "feishu", at, "format %s has no signature; use dingtalk or feishu, or remove it", w.Format)
-		usable(v, at, func(readFile func(string) ([]byte, error)) (string, error) {
+		readUsable(v, at, func(readFile func(string) ([]byte, error)) (string, error) {
 			return firstLine("secret", w.SecretFile, readFile)
 		})
 	}
@@ -166,7 +167,7 @@ func (v *validator) syslog(p strict.Path, s *Syslog) {
 		}
 	}
 	v.refuse((s.CertFile == "") != (s.KeyFile == ""), p, "a client certificate needs both cert_file and key_file")
-	usable(v, p, s.TLSConfig)
+	readUsable(v, p, s.TLSConfig)
 }
 
 func (v *validator) snmp(p strict.Path, s *SNMP) {

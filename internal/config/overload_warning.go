@@ -22,8 +22,8 @@ type overloadFault struct {
 	cause, fix string
 }
 
-// warnOfOverloadWithdrawals finds the checks that fail under load. The load follows the route, so they
-// fail on each node in turn. A check is reported once, however many services use it.
+// warnOfOverloadWithdrawals warns of the checks that fail under load. The load follows the route, so such a check
+// fails on each node in turn. A check is reported once, however many services use it.
 func warnOfOverloadWithdrawals(cfg *Config, doc *strict.Document) {
 	reported := map[*Check]bool{}
 	for i := range cfg.Services {
@@ -52,8 +52,12 @@ func warnOfOverloadWithdrawals(cfg *Config, doc *strict.Document) {
 	}
 }
 
+// overloadFault reports whether a check of the service fails on an overloaded node, and why.
 func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (fault overloadFault, fails bool) {
 	check := leaf.Check
+	if check.Invert {
+		return overloadFault{}, false
+	}
 	at := strict.Path{"checks", leaf.Name}
 	if check == s.Check.Inline {
 		at = service.With("check")
@@ -65,21 +69,21 @@ func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (faul
 	}
 	typ, _ := TypeOf(check.Type)
 	const separate = "move it to a check that the top-level key overload names"
+	// A server at its connection limit leaves new connections in its accept queue, where those of the check wait too.
+	waitsInQueue := !check.WatchBacklog && check.connectsOverTCP() && !typ.Holds && c.allOnOwnHost(leaf.Targets)
 	switch {
-	case check.Invert:
 	case check.Type == "load":
-		return overloadFault{at, "this check fails on a busy host", separate}, true
+		return overloadFault{at: at, cause: "this check fails on a busy host", fix: separate}, true
 	case limit != "":
-		return overloadFault{at.With(limit), "the check fails above this limit", "remove it"}, true
+		return overloadFault{at: at.With(limit), cause: "the check fails above this limit", fix: "remove it"}, true
 	case (check.WatchBacklog || degrades) && s.Degraded == "down":
-		return overloadFault{service.With("degraded"), "a full server degrades check " + leaf.Name, "set degraded: alarm"}, true
-	case check.WatchBacklog || !check.connectsOverTCP() || typ.Holds || !c.allOnOwnHost(leaf.Targets):
-	case check.Type == "haproxy":
-		return overloadFault{at, "HAProxy does not serve its statistics page at its global maxconn", "use its socket"}, true
-	default:
-		return overloadFault{at, "this check fails while its server is at its connection limit", "set watch_backlog: true"}, true
+		return overloadFault{at: service.With("degraded"), cause: "a full server degrades check " + leaf.Name, fix: "set degraded: alarm"}, true
+	case waitsInQueue && check.Type == "haproxy":
+		return overloadFault{at: at, cause: "HAProxy does not serve its statistics page at its global maxconn", fix: "use its socket"}, true
+	case waitsInQueue:
+		return overloadFault{at: at, cause: "this check fails while its server is at its connection limit", fix: "set watch_backlog: true"}, true
 	}
-	return fault, false
+	return overloadFault{}, false
 }
 
 // allOnOwnHost reports whether every target is on the node that runs the check.
@@ -94,7 +98,7 @@ func (c *Config) allOnOwnHost(targets []string) bool {
 	})
 }
 
-// failsWith reports whether a service is down while the checks in faults are, and all others are up.
+// failsWith reports whether a service is down when the checks in faults are down and all its other checks are up.
 func (c *Config) failsWith(s *Service, faults map[string]overloadFault) bool {
 	term := s.Check.Term(func(r *CheckRef) checks.Term {
 		name, _ := c.CheckOf(s, r)

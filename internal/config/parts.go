@@ -60,7 +60,9 @@ func (s *Service) parts() []Service {
 
 func (s *Service) part(name string, vips []netip.Prefix) Service {
 	p := *s
-	p.Name, p.VIPs, p.PartOf = name, vips, s.Name
+	p.Name = name
+	p.VIPs = vips
+	p.PartOf = s.Name
 	if s.Servers == nil || len(vips) == 0 {
 		return p
 	}

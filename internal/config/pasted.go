@@ -8,8 +8,8 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// parse repairs pasted indentation and colons only in a configuration that is
-// invalid as written, so a valid one never changes its meaning.
+// parse parses a configuration. If it is invalid as written, parse repairs pasted indentation and colons, and tries
+// again. A valid configuration is never repaired, so its meaning cannot change.
 func parse(file string, data []byte, node string, include, readFile func(string) ([]byte, error)) (*Config, error) {
 	files := map[string][]byte{file: data}
 	read := include
@@ -35,7 +35,9 @@ func parse(file string, data []byte, node string, include, readFile func(string)
 			if !tried[path] {
 				files[path] = strict.RepairLayout(content)
 				tried[path] = true
-				changed = changed || !bytes.Equal(files[path], content)
+				if !bytes.Equal(files[path], content) {
+					changed = true
+				}
 			}
 		}
 		if !changed {
@@ -47,7 +49,8 @@ func parse(file string, data []byte, node string, include, readFile func(string)
 // pastedEdges are typographic quotes, and non-ASCII or zero-width spaces.
 const pastedEdges = "“”‘’\u00a0\u202f\u3000\u200b\ufeff"
 
-// isHidden leaves out the ideographic space, which is ordinary within Chinese and Japanese text.
+// isHidden reports whether r is an invisible character or an unusual space. The ideographic space does not count,
+// because it is ordinary in Chinese and Japanese text.
 func isHidden(r rune) bool { return r != '\u3000' && strict.IsPastedBlank(r) }
 
 // pastedTextWarnings finds values with a character that cannot be seen, or that looks
@@ -82,7 +85,7 @@ func pastedTextWarnings(root *strict.Node) Errors {
 // sharedSecret validates a secret that a router must match byte for byte. A space at
 // either end is legal, but usually left by "echo secret > file" on Windows.
 func (v *validator) sharedSecret(p strict.Path, read func(readFile func(string) ([]byte, error)) (string, error)) {
-	if secret := usable(v, p, read); secret != strings.TrimSpace(secret) {
+	if secret := readUsable(v, p, read); secret != strings.TrimSpace(secret) {
 		v.warn(p, "the secret starts or ends with a space; delete it unless the router's secret has it too")
 	}
 }

@@ -19,8 +19,10 @@ func (c *Check) PortableOptions() checks.Options {
 		}
 	}
 	for key, value := range byKey {
+		if value.String() == "" {
+			continue
+		}
 		switch {
-		case value.String() == "":
 		case key == "password_file":
 			value.SetZero()
 			byKey["password"].SetString("placeholder")

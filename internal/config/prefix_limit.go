@@ -23,7 +23,7 @@ func (c *Config) PrefixLimit(node string, r *Router, family string) int {
 	return limit
 }
 
-// sessionVIPs counts what a session carries when its node is the last one left.
+// sessionVIPs counts the VIPs of a family that a session carries when its node is the last one left.
 func (c *Config) sessionVIPs(node string, r *Router, family string) (count int) {
 	if !slices.Contains(r.Families, family) {
 		return 0

@@ -15,7 +15,8 @@ const (
 	routingTime = 500 * time.Millisecond
 	// ospfDeadInterval is the default of RFC 2328. rhid cannot see the routing daemon's actual value.
 	ospfDeadInterval = 40 * time.Second
-	// detourPrepends outweigh the routers between two sites in different ASes.
+	// detourPrepends is how many prepends make up for the longer AS path between two sites whose routers are in different
+	// ASes.
 	detourPrepends = 2
 )
 
@@ -24,7 +25,8 @@ func (c *Cluster) heartbeatTime() time.Duration {
 	return map[string]time.Duration{"fast": 700 * time.Millisecond, "lan": 4 * time.Second, "wan": 15 * time.Second}[c.Detection]
 }
 
-// FrequentHeartbeat reports that the heartbeat would otherwise take longer than loss_time, and delay a takeover.
+// FrequentHeartbeat reports whether gossip must probe more often than usual. It must if the usual heartbeat would
+// take longer than loss_time, and so delay a takeover.
 func (c *Cluster) FrequentHeartbeat() bool {
 	return c.Detection == "fast" && c.LossTime < c.heartbeatTime()
 }
@@ -42,7 +44,8 @@ func (c *Config) Recovery(s *Service, from, to string) services.Recovery {
 	return services.Recovery{FailedCheck: c.failedCheckRecovery(s), SilentHost: c.silentHostRecovery(s, from, to)}
 }
 
-// AddRecovery estimates the outage of each service that moves in an outlook. unverified has those whose probes get no answer.
+// AddRecovery estimates the outage of each service that moves in an outlook. The set unverified has the services
+// whose path probes get no answer.
 func (c *Config) AddRecovery(outlook *services.Outlook, unverified map[string]bool) {
 	parts := c.Parts()
 	byName := map[string]*Service{}
@@ -82,7 +85,8 @@ func newOutage(detection time.Duration, detectedBy, advice string) services.Outa
 	}
 }
 
-// failedCheckRecovery assumes that the slowest active check is the one to notice, and that its probes time out.
+// failedCheckRecovery estimates the outage after a failed health check. It assumes that the slowest active check is
+// the one to notice, and that its probes time out.
 func (c *Config) failedCheckRecovery(s *Service) services.Outage {
 	slowest := time.Duration(0)
 	by := "its passive checks, once they have seen enough traffic"
@@ -90,7 +94,8 @@ func (c *Config) failedCheckRecovery(s *Service) services.Outage {
 		t := &leaf.Check.Timing
 		took := t.Interval + time.Duration(t.Fall-1)*t.FastInterval + t.Jitter + t.Timeout
 		if kind, _ := TypeOf(leaf.Check.Type); !kind.Passive && took > slowest {
-			slowest, by = took, fmt.Sprintf("check %s, %d failures %s apart", leaf.Name, t.Fall, t.FastInterval)
+			slowest = took
+			by = fmt.Sprintf("check %s, %d failures %s apart", leaf.Name, t.Fall, t.FastInterval)
 		}
 	}
 	if slowest == 0 {
@@ -223,12 +228,14 @@ func compareRoutes(takeover, stale sentRoute) string {
 	}
 }
 
-// warnOfFutileTakeovers covers each service's first failover, and names each obstacle once.
+// warnOfFutileTakeovers warns of a takeover route that could not displace the route of a silent node. It looks at
+// each service's first failover, and names each obstacle once.
 func warnOfFutileTakeovers(cfg *Config, doc *strict.Document) {
 	named := map[string]bool{"": true}
 	for i := range cfg.Services {
 		s := &cfg.Services[i]
-		if len(s.Order) < 2 || s.DNSOnly() || !s.HasVia(ViaBGP) || !cfg.Cluster.PathProbes || cfg.bfdTime(s.Order[0]) > 0 {
+		failsOverByBGP := len(s.Order) >= 2 && !s.DNSOnly() && s.HasVia(ViaBGP)
+		if !failsOverByBGP || !cfg.Cluster.PathProbes || cfg.bfdTime(s.Order[0]) > 0 {
 			continue
 		}
 		if obstacle := cfg.takeoverObstacle(s, s.Order[0], s.Order[1]); !named[obstacle] {

@@ -10,9 +10,9 @@ import (
 	"rhid/internal/dns/policy"
 )
 
-// Removals names what clients would lose if next replaced running, as in "service web". A change of a
-// setting is no removal, and neither is a VIP that moves to another service. The end of confirm_removals
-// is one, because an old file that lacks the key would otherwise open the way for the next.
+// Removals names what clients would lose if next replaced running, as in "service web". A changed setting is not a
+// removal, and neither is a VIP that moves to another service. Switching confirm_removals off is a removal:
+// otherwise, an old file that lacks the key would let the next reload remove anything.
 func Removals(running, next *Config) []string {
 	kept := map[string]bool{}
 	for _, a := range next.assets() {
@@ -36,13 +36,13 @@ func Removals(running, next *Config) []string {
 type asset struct {
 	id   string // equal in two configurations that both have it
 	name string // for people
-	// needs has the ids of earlier assets whose removal implies this one's, which is then not named as well.
+	// needs has the ids of earlier assets that this asset depends on. If one of them is removed, this asset is not named too.
 	needs []string
 }
 
 func newAsset(name string, needs ...string) asset { return asset{id: name, name: name, needs: needs} }
 
-// assets lists the gravest first.
+// assets lists the assets of the configuration. Those whose loss is the most serious come first.
 func (c *Config) assets() []asset {
 	var all []asset
 	for i := range c.Services {
@@ -139,7 +139,7 @@ func (d *DNS) assets() []asset {
 	return all
 }
 
-// assets returns the zone itself first.
+// assets lists the assets of a zone, starting with the zone itself.
 func (z *DNSZone) assets() []asset {
 	zone := newAsset("DNS zone " + fullName("@", z.Zone))
 	all := []asset{zone}

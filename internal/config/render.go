@@ -39,18 +39,20 @@ func Text(cfg *Config) string { return string(forLoading().render(cfg)) }
 
 // renderer converts values to YAML nodes.
 type renderer struct {
-	masks bool // secrets
+	masks bool // replace secrets with asterisks
 	omits func(section, value reflect.Value, info strict.FieldInfo) bool
 }
 
-// forLoading leaves out the defaults of cluster too, because an older daemon refuses keys that it does not know.
+// forLoading returns the renderer for a text that will be parsed again. It also leaves out the defaults of the
+// cluster section, because an older daemon refuses keys that it does not know.
 func forLoading() renderer {
 	return renderer{omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
 		return isUnused(section, value, info) || (section.Type() == reflect.TypeFor[Cluster]() && scalar(value).Value == info.Default)
 	}}
 }
 
-// forShowing leaves out a probe_port that equals port, which is valid only as a default.
+// forShowing returns the renderer for a text that people read. It masks secrets, and leaves out a probe_port that
+// equals port, which is valid only as a default.
 func forShowing() renderer {
 	return renderer{masks: true, omits: func(section, value reflect.Value, info strict.FieldInfo) bool {
 		return isUnused(section, value, info) || (info.Name == "probe_port" && value.Equal(section.FieldByName("Port")))
@@ -86,12 +88,13 @@ func (w renderer) fields(v reflect.Value) *yaml.Node {
 	return out
 }
 
-// isUnused includes the default of a later version's key, so that the text loads in an older daemon.
+// isUnused reports whether a key is left out of every rendering. That includes a key of a later version that has its
+// default, so that the text loads in an older daemon.
 func isUnused(section, value reflect.Value, info strict.FieldInfo) bool {
 	return omit(value, info) || (info.Since != "" && isDefault(value, info)) || isUnusedKeepConnections(section, value, info)
 }
 
-// isDefault also holds for a section whose keys all have their defaults.
+// isDefault reports whether a key has its default value. A section has it if all its keys do.
 func isDefault(value reflect.Value, info strict.FieldInfo) bool {
 	switch {
 	case info.HasDef && value.Type() == reflect.TypeFor[time.Duration]():

@@ -29,18 +29,19 @@ func (v *validator) endpoint(p strict.Path, e *Endpoint) {
 	if e.TLS != nil {
 		v.absolute(p.With("tls", "cert_file"), e.TLS.CertFile)
 		v.absolute(p.With("tls", "key_file"), e.TLS.KeyFile)
-		usable(v, p.With("tls"), e.TLS.Certificate)
+		readUsable(v, p.With("tls"), e.TLS.Certificate)
 	}
 	v.vrf(p, e.VRF)
 }
 
 func (v *validator) tokenFile(p strict.Path, path string) {
 	if v.absolute(p, path) {
-		usable(v, p, func(readFile func(string) ([]byte, error)) (string, error) { return Token(path, readFile) })
+		readUsable(v, p, func(readFile func(string) ([]byte, error)) (string, error) { return Token(path, readFile) })
 	}
 }
 
-// onNetwork reports whether a valid listen address is beyond loopback, for any node if it is self.
+// onNetwork reports whether a valid listen address can be reached from other hosts. For the address self, one node
+// that is not on loopback is enough.
 func (v *validator) onNetwork(listen string) bool {
 	address, _ := parseListenAddress(listen, netip.Addr{}) //nolint:errcheck // endpoint reports it first
 	if address.Addr().IsValid() {
@@ -63,13 +64,13 @@ func (t *EndpointTLS) Certificate(readFile func(string) ([]byte, error)) (*tls.C
 	if err != nil {
 		return nil, fmt.Errorf("the certificate in %s with the key in %s: %w", t.CertFile, t.KeyFile, err)
 	}
-	if err := private(t.KeyFile); err != nil {
+	if err := requirePrivate(t.KeyFile); err != nil {
 		return nil, err
 	}
 	return &c, nil
 }
 
-// readNamed reads and decodes a text file; an error names it once.
+// readNamed reads and decodes a text file. Its error names the file exactly once.
 func readNamed(path string, readFile func(string) ([]byte, error)) ([]byte, error) {
 	b, err := readFile(path)
 	if err == nil {
@@ -98,7 +99,7 @@ func firstLine(kind, path string, readFile func(string) ([]byte, error)) (string
 	if err != nil {
 		return "", fmt.Errorf("%s file %w", kind, err)
 	}
-	if err := private(path); err != nil {
+	if err := requirePrivate(path); err != nil {
 		return "", err
 	}
 	first, _ := textfile.FirstLine(data)
@@ -108,7 +109,8 @@ func firstLine(kind, path string, readFile func(string) ([]byte, error)) (string
 // Token returns the first line of a token file. Errors never contain the token.
 func Token(path string, readFile func(string) ([]byte, error)) (string, error) {
 	token, err := firstLine("token", path, readFile)
-	switch n := len(token); {
+	n := len(token)
+	switch {
 	case err != nil:
 		return "", err
 	case n < minToken:
@@ -130,7 +132,7 @@ func (v *validator) web(p strict.Path, w *Web) {
 		p.With("listen"), "%q is on the network, where anyone could read it: it needs viewer or operator", w.Listen)
 	if at := p.With("client_ca_file"); w.ClientCA != "" && v.absolute(at, w.ClientCA) {
 		v.refuse(w.TLS == nil, at, "has no effect without tls")
-		usable(v, at, w.ClientCAs)
+		readUsable(v, at, w.ClientCAs)
 	}
 	v.webRole(p.With("viewer"), w, w.Viewer)
 	v.webRole(p.With("operator"), w, w.Operator)

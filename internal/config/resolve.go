@@ -114,7 +114,7 @@ func resolveService(cfg *Config, doc *strict.Document, index int) {
 	s.VIP = cmp.Or(s.VIP, new(ServiceVIP))
 	s.VIP.Bind = cmp.Or(s.VIP.Bind, cfg.VIP.Bind)
 	s.VIP.Mode = cmp.Or(s.VIP.Mode, cfg.VIP.Mode)
-	if !doc.Has(p.With("linger")) { // an explicit 0s overrides it
+	if !doc.Has(p.With("linger")) { // an explicit 0s overrides the top-level linger
 		s.VIP.Linger = cfg.VIP.Linger
 	}
 }
@@ -150,6 +150,7 @@ func (c *Config) Service(name string) (*Service, bool) {
 	return named(c.Services, name, (*Service).name)
 }
 
+// named returns the item of a list that has a name. If there is none, it returns a pointer to a zero item, and false.
 func named[T any](list []T, name string, of func(*T) string) (*T, bool) {
 	for i := range list {
 		if of(&list[i]) == name {

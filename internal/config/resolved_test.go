@@ -33,10 +33,17 @@ cluster: {insecure: true}
 		ConnectRetry: 2 * time.Second, Families: []string{"ipv4", "ipv6"}, WarnPrefixes: 1000, MaxPrefixes: 1000,
 	}
 	want := []Router{base, base, base}
-	want[0].Address, want[0].Name = netip.MustParseAddr("10.1.0.1"), "10.1.0.1"
-	want[1].Address, want[1].Name, want[1].Families = netip.MustParseAddr("10.1.0.2"), "tor", []string{"ipv4"}
-	want[1].Hold, want[1].Keepalive, want[1].ConnectRetry = 6*time.Second, 2*time.Second, time.Second
-	want[2].Address, want[2].Name, want[2].Keepalive = netip.MustParseAddr("10.1.0.3"), "10.1.0.3", 5*time.Second
+	want[0].Address = netip.MustParseAddr("10.1.0.1")
+	want[0].Name = "10.1.0.1"
+	want[1].Address = netip.MustParseAddr("10.1.0.2")
+	want[1].Name = "tor"
+	want[1].Families = []string{"ipv4"}
+	want[1].Hold = 6 * time.Second
+	want[1].Keepalive = 2 * time.Second
+	want[1].ConnectRetry = time.Second
+	want[2].Address = netip.MustParseAddr("10.1.0.3")
+	want[2].Name = "10.1.0.3"
+	want[2].Keepalive = 5 * time.Second
 	if diff := cmp.Diff(want, cfg.RoutersOf("a"), comparer()); diff != "" {
 		t.Errorf("routers of a (-want +got):\n%s", diff)
 	}

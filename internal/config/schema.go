@@ -56,14 +56,14 @@ func (g *schemaMaker) object(types ...reflect.Type) schemaNode {
 		}
 	}
 	out := schemaNode{"type": "object", "properties": props, "additionalProperties": false}
-	if required != nil && types[0] != reflect.TypeFor[Service]() { // they may come from a template
+	if required != nil && types[0] != reflect.TypeFor[Service]() { // a service's required keys may come from a template
 		out["required"] = required
 	}
 	return out
 }
 
-// shares returns the types with the keys that unfolding removes from a mapping of type t.
-func shares(t reflect.Type) []reflect.Type {
+// unfoldedTypes returns the types with the keys that unfolding removes from a mapping of type t.
+func unfoldedTypes(t reflect.Type) []reflect.Type {
 	switch t {
 	case reflect.TypeFor[Site](), reflect.TypeFor[Node]():
 		return []reflect.Type{reflect.TypeFor[Variables]()}
@@ -86,7 +86,9 @@ func (g *schemaMaker) ref(name string, build func() schemaNode) schemaNode {
 func (g *schemaMaker) value(t reflect.Type, info strict.FieldInfo) schemaNode {
 	s := g.plain(t, info)
 	_, mapping := s["$ref"]
-	if typ := s["type"]; mapping || typ == "array" || typ == "object" || reflect.DeepEqual(typ, textOrNumber()["type"]) {
+	typ := s["type"]
+	isCollection := mapping || typ == "array" || typ == "object"
+	if isCollection || reflect.DeepEqual(typ, textOrNumber()["type"]) {
 		return s
 	}
 	g.defs["variable"] = schemaNode{"type": "string", "pattern": `\$\{[A-Za-z_][A-Za-z0-9_-]*\}`}
@@ -134,7 +136,7 @@ func (g *schemaMaker) plain(t reflect.Type, info strict.FieldInfo) schemaNode {
 	}
 	switch t.Kind() {
 	case reflect.Struct:
-		return g.ref(t.Name(), func() schemaNode { return g.object(append([]reflect.Type{t}, shares(t)...)...) })
+		return g.ref(t.Name(), func() schemaNode { return g.object(append([]reflect.Type{t}, unfoldedTypes(t)...)...) })
 	case reflect.Map:
 		return schemaNode{"type": "object", "additionalProperties": g.value(t.Elem(), strict.FieldInfo{})}
 	case reflect.Slice:
@@ -229,7 +231,8 @@ func textOrNumber() schemaNode { return schemaNode{"type": []string{"string", "n
 func number(t reflect.Type, info strict.FieldInfo) schemaNode {
 	s := schemaNode{"type": "integer"}
 	if strings.HasPrefix(t.Kind().String(), "uint") {
-		s["minimum"], s["maximum"] = 0, uint64(1)<<(t.Bits()-1)*2-1
+		s["minimum"] = 0
+		s["maximum"] = uint64(1)<<(t.Bits()-1)*2 - 1
 	}
 	if info.Min != "" {
 		s["minimum"] = json.Number(info.Min)

@@ -2,7 +2,6 @@ package config
 
 import (
 	"path/filepath"
-	"slices"
 
 	"rhid/internal/config/strict"
 	"rhid/internal/sys/textfile"
@@ -10,9 +9,9 @@ import (
 
 // SecretFindings is what is wrong with the content of a configuration's secrets.
 type SecretFindings struct {
-	// Encrypted lists ansible-vault's ciphertext in the secrets of health checks and notifications; elsewhere it is an
-	// error of Load. It fails a check of the file and a reload. A start goes ahead, because other services must not
-	// wait for one check's password, and the readers of such a file refuse it themselves.
+	// Encrypted lists the secrets of health checks and notifications that are still encrypted by ansible-vault. In other
+	// places, such a secret is an error of Load. These findings fail a check of the file and a reload, but not a start:
+	// other services must not wait for one check's password, and the code that reads such a file refuses it anyway.
 	Encrypted Errors
 
 	// Warnings lists the files of which rhid uses the first line and ignores further ones.
@@ -41,15 +40,16 @@ func (s *secretInspector) visit(n *strict.Node, p strict.Path) {
 	for _, f := range n.Fields {
 		at := append(p, f.Key) //nolint:gocritic // an error copies its path
 		switch f.Key {
-		case "env", "headers": // their keys are the user's
+		case "env", "headers": // the user chooses the keys of these mappings
 		case "password", "secret":
 			if textfile.IsVault([]byte(f.Value.Value())) {
 				s.encrypted.ErrorAt(f.Value, at, "%v", textfile.ErrVault)
 			}
 		case "password_file", "secret_file", "token_file", "community_file", "auth_file", "priv_file":
 			s.file(f.Value, at, f.Value.Value(), true)
-		case "key_file": // a PEM file and the gossip keys have several lines
-			s.file(f.Value, at, f.Value.Value(), slices.Equal(p[max(0, len(p)-1):], strict.Path{"bfd"}))
+		case "key_file": // only a BFD key is one line; a PEM file and the gossip keys have several
+			isBFDKey := len(p) > 0 && p[len(p)-1] == "bfd"
+			s.file(f.Value, at, f.Value.Value(), isBFDKey)
 		case "password_credential":
 			if dir := credentialsDir(); dir != "" {
 				s.file(f.Value, at, filepath.Join(dir, f.Value.Value()), true)
@@ -59,7 +59,7 @@ func (s *secretInspector) visit(n *strict.Node, p strict.Path) {
 	}
 }
 
-// file leaves a file that cannot be read to its reader: this node may not need it.
+// file inspects the file of a secret. It ignores a file that cannot be read, because this node may not need it.
 func (s *secretInspector) file(n *strict.Node, p strict.Path, path string, oneLine bool) {
 	if s.readFile == nil || path == "" || s.seen[path] {
 		return

@@ -7,7 +7,7 @@ import (
 	"rhid/services"
 )
 
-// minRamp gives the routers a second for each step.
+// minRamp is the shortest fail-back ramp. It gives the routers a second for each step.
 const minRamp = 10 * time.Second
 
 // ShiftObstacle explains why the service's traffic cannot be divided by percent, or returns "".
@@ -23,8 +23,11 @@ func (s *Service) ShiftObstacle() string {
 }
 
 func (v *validator) ramp(at strict.Path, s *Service) {
-	switch ramp := s.Failback.Ramp; {
-	case ramp == 0:
+	ramp := s.Failback.Ramp
+	if ramp == 0 {
+		return
+	}
+	switch {
 	case ramp < minRamp:
 		v.fail(at, "%s is too short for the routers to follow; use at least %s, or 0 for no ramp", ramp, minRamp)
 	case s.Failback.Mode == services.FailbackNever:

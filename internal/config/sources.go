@@ -14,7 +14,7 @@ func LoadSources(path, node string) (*Config, []Source, error) {
 	read := func(name string) ([]byte, error) {
 		content, err := ReadFile(name)
 		if err == nil {
-			sources = append(sources, Source{name, content})
+			sources = append(sources, Source{Path: name, Content: content})
 		}
 		return content, err
 	}

@@ -125,7 +125,7 @@ func (u *unfolding) join(n, more *strict.Node) *strict.Node {
 	return n
 }
 
-// services applies its template and the defaults to each service, and substitutes its variables.
+// services completes each service from its template and the defaults, and substitutes its variables.
 func (u *unfolding) services(root *strict.Node) *strict.Node {
 	templates, defaults := root.Get("templates"), root.Get("defaults")
 	root = root.With("templates", nil).With("defaults", nil)
@@ -187,7 +187,8 @@ func (u *unfolding) vars(of *strict.Node, p strict.Path) *strict.Node {
 	for _, f := range vars.Fields {
 		u.defined[f.Key] = true
 		at := p.With("vars", f.Key)
-		switch k := f.Value.Kind; {
+		k := f.Value.Kind
+		switch {
 		case k == strict.Null:
 			u.doc.ErrorAt(f.Value, at, "has no value; give it one or leave the key out")
 		case k == strict.Map || k == strict.List:
@@ -207,9 +208,11 @@ type place struct {
 
 func placeName(p *place) string { return p.name }
 
-// variables substitutes the variables of nodes and sites. A node's entry uses its own. Other entries use
-// those of the node that reads the file, and another site those of its first node. It returns the document
-// before and after substitution, both without the definitions.
+// variables substitutes the variables of nodes and sites. It returns the document before and after the substitution,
+// both without the definitions.
+//
+// A node's entry uses the node's own variables. The entry of another site uses those of that site's first node.
+// Everything else uses the variables of the node that reads the file.
 func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) {
 	places := map[string][]place{}
 	written = root
@@ -218,7 +221,8 @@ func (u *unfolding) variables(root *strict.Node) (written, filled *strict.Node) 
 		if list := root.Get(key); list != nil && list.Kind == strict.List {
 			for i, n := range list.Items {
 				pl := place{vars: u.vars(n, strict.Path{key, i})}
-				pl.name, pl.site = text(n, "name"), text(n, "site")
+				pl.name = scalarAt(n, "name")
+				pl.site = scalarAt(n, "site")
 				if s, ok := named(places["sites"], pl.site, placeName); key == "nodes" && ok {
 					pl.vars = pl.vars.Over(s.vars)
 				}
@@ -281,7 +285,8 @@ func isCommandArgument(p strict.Path) bool {
 	return isItem && p[len(p)-2] == "command"
 }
 
-func text(n *strict.Node, key string) string {
+// scalarAt returns the text of a mapping's key, or "" if the key is absent.
+func scalarAt(n *strict.Node, key string) string {
 	if v := n.Get(key); v != nil {
 		return v.Value()
 	}

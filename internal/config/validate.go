@@ -32,7 +32,7 @@ type validator struct {
 
 	nodeNames, siteNames, serviceNames, checkNames []string
 
-	vips  vips                    // of overlapping VIPs, only the first
+	vips  vips                    // of VIPs that overlap, only the first is indexed
 	taken map[netip.Addr][]string // addresses that cannot be VIPs, with their uses
 
 	warnings Errors
@@ -48,7 +48,7 @@ func newValidator(cfg *Config, doc *strict.Document, readFile func(string) ([]by
 	for i := range cfg.Services {
 		for j, p := range cfg.Services[i].VIPs {
 			if p.IsValid() && p.Bits() > 0 && p == p.Masked() {
-				v.vips.add(vipAt{p, cfg.Services[i].Name, strict.Path{"services", i, "vips", j}})
+				v.vips.add(vipAt{prefix: p, service: cfg.Services[i].Name, path: strict.Path{"services", i, "vips", j}})
 			}
 		}
 	}
@@ -133,7 +133,8 @@ func (v *validator) general() {
 	c := v.cfg
 	v.allowList(strict.Path{"allow"}, c.Allow)
 	v.sockets(&c.Control)
-	if p, r := (strict.Path{"control", "report"}), c.Control.Report; r != nil {
+	if r := c.Control.Report; r != nil {
+		p := strict.Path{"control", "report"}
 		v.endpoint(p, &r.Endpoint)
 		v.tokenFile(p.With("token_file"), r.TokenFile)
 	}
@@ -161,8 +162,8 @@ func unique[K comparable](v *validator, seen map[K]strict.Path, p strict.Path, k
 	seen[key] = p
 }
 
-// count returns the number of true arguments.
-func count(set ...bool) int {
+// countTrue returns the number of true arguments.
+func countTrue(set ...bool) int {
 	n := 0
 	for _, is := range set {
 		if is {
@@ -172,14 +173,16 @@ func count(set ...bool) int {
 	return n
 }
 
-func twice[T comparable](v *validator, p strict.Path, list []T) {
+// refuseDuplicates records an error for each item that repeats an earlier item of the list.
+func refuseDuplicates[T comparable](v *validator, p strict.Path, list []T) {
 	seen := map[T]strict.Path{}
 	for i, x := range list {
 		unique(v, seen, p.With(i), x, "%v is listed twice", x)
 	}
 }
 
-// absolute refuses a path that depends on where the daemon was started.
+// absolute reports whether a path is absolute, and records an error if not: a relative path would depend on where the
+// daemon was started.
 func (v *validator) absolute(p strict.Path, path string) bool {
 	v.refuse(!filepath.IsAbs(path), p, "%q must be an absolute path", path)
 	return filepath.IsAbs(path)
@@ -198,8 +201,9 @@ func (v *validator) known(p strict.Path, kind, name string, names []string) bool
 	return is
 }
 
-// usable returns what read does, and records its error. It does nothing if files are not being read.
-func usable[T any](v *validator, p strict.Path, read func(readFile func(string) ([]byte, error)) (T, error)) (value T) {
+// readUsable calls read with the validator's file reader, records its error, and returns its value. It does nothing
+// if files are not being read.
+func readUsable[T any](v *validator, p strict.Path, read func(readFile func(string) ([]byte, error)) (T, error)) (value T) {
 	if v.readFile == nil {
 		return value
 	}
@@ -218,7 +222,7 @@ func (v *validator) cluster() {
 	at := strict.Path{"cluster"}
 	v.name(at.With("name"), c.Name)
 	if c.KeyFile != "" && v.absolute(at.With("key_file"), c.KeyFile) && v.readFile != nil {
-		err := private(c.KeyFile)
+		err := requirePrivate(c.KeyFile)
 		v.refuse(err != nil, at.With("key_file"), "%v", err)
 	}
 	v.refuse(c.Insecure && c.KeyFile != "", at.With("insecure"), "there is a key_file: leave out one of them")
@@ -245,18 +249,18 @@ func (v *validator) kernel() {
 	v.tierDevices(k)
 	hold := v.cfg.Cluster.WitnessHold
 	v.refuse(k.WitnessHold > hold, strict.Path{"kernel", "witness_hold"}, "%s is longer than cluster.witness_hold, %s", k.WitnessHold, hold)
-	twice(v, strict.Path{"kernel", "readback", "from"}, k.Readback.From)
+	refuseDuplicates(v, strict.Path{"kernel", "readback", "from"}, k.Readback.From)
 	v.absolute(strict.Path{"kernel", "readback", "frr_directory"}, k.Readback.FRRDirectory)
 	v.absolute(strict.Path{"kernel", "readback", "bird_socket"}, k.Readback.BIRDSocket)
 }
 
-// tierDevices does not check that the devices exist, which depends on the host.
+// tierDevices validates kernel.tier_devices. It does not check that the devices exist, which depends on the host.
 func (v *validator) tierDevices(k *Kernel) {
 	at := strict.Path{"kernel", "tier_devices"}
 	for i, name := range k.TierDevices {
 		v.refuse(!interfaceName.MatchString(name), at.With(i), "%q is not the name of an interface", name)
 	}
-	twice(v, at, k.TierDevices)
+	refuseDuplicates(v, at, k.TierDevices)
 	n := len(k.TierDevices)
 	v.refuse(n > 0 && k.NextHop != "tier", at, "is for next_hop tier, and next_hop is %s", k.NextHop)
 	v.refuse(n > 0 && n != len(k.Tiers), at, "must be one for each of the %d tiers, and there are %d", len(k.Tiers), n)

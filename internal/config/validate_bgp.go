@@ -21,13 +21,13 @@ func (v *validator) speaker() {
 		v.refuse(m.Listen.Port() == 0 || m.Listen.Addr().Is4In6() || m.Listen.Addr().IsMulticast(),
 			strict.Path{"bmp", "listen"}, "%s is not an address and port to listen on", m.Listen)
 	}
-	twice(v, p.With("listen_addresses"), b.ListenAddresses)
+	refuseDuplicates(v, p.With("listen_addresses"), b.ListenAddresses)
 	for i, a := range b.ListenAddresses {
 		v.refuse(a.Is4In6() || a.IsMulticast(), p.With("listen_addresses", i), "%s is not an address to listen on", a)
 	}
 }
 
-// asn refuses numbers that no neighbour may have; 0 means not given.
+// asn refuses the AS numbers that no neighbour may have. Zero means that none is given.
 func (v *validator) asn(p strict.Path, asn uint32) {
 	v.refuse(asn == 23456, p, "23456 is AS_TRANS, which no network has (RFC 6793)")
 	v.refuse(asn == 65535 || asn == 4294967295, p, "%d is reserved (RFC 7300)", asn)
@@ -58,8 +58,8 @@ func (v *validator) routers(routers []placedRouter) {
 	}
 }
 
-// distinct rejects neighbours of one node that share an address, interface or name.
-func (v *validator) distinct(routers []placedRouter) {
+// distinctRouters rejects neighbours of one node that share an address, interface or name.
+func (v *validator) distinctRouters(routers []placedRouter) {
 	addrs := map[netip.Addr]strict.Path{}
 	names := map[string]strict.Path{}
 	links := map[netip.Addr]*Router{} // by link-local address without the interface
@@ -97,7 +97,7 @@ func (v *validator) router(p strict.Path, r *Router) {
 		p.With("ttl_security"), "cannot be combined with multihop: it accepts direct neighbours only (RFC 5082)")
 	v.refuse(r.Passive && v.cfg.BGP.Port == -1, p.With("passive"), "neither side would connect: bgp.port is -1")
 	v.refuse(r.Families != nil && len(r.Families) == 0, p.With("families"), "must not be empty")
-	twice(v, p.With("families"), r.Families)
+	refuseDuplicates(v, p.With("families"), r.Families)
 	v.host(p.With("source"), r.Source)
 	v.refuse(r.Source.IsValid() && r.Address.IsValid() && r.Source.Is4() != r.Address.Is4(),
 		p.With("source"), "%s is not of the same address family as the router %s", r.Source, r.Address)

@@ -211,15 +211,16 @@ func checkHost(host string) error {
 		return nil
 	}
 	labels := strings.Split(strings.TrimSuffix(host, "."), ".")
-	_, lastIsNumber := strconv.Atoi(labels[len(labels)-1])
-	if len(host) > 253 || !hostName.MatchString(host) || lastIsNumber == nil {
+	_, err := strconv.Atoi(labels[len(labels)-1])
+	lastIsNumber := err == nil
+	if len(host) > 253 || !hostName.MatchString(host) || lastIsNumber {
 		return fmt.Errorf("%q is neither an IP address nor a host name", host)
 	}
 	return nil
 }
 
-// sameTarget returns a target's canonical form, for finding duplicates.
-func sameTarget(t checks.Target) string {
+// canonicalTarget returns a target's canonical form, for finding duplicates.
+func canonicalTarget(t checks.Target) string {
 	host := strings.ToLower(strings.TrimSuffix(t.Host, "."))
 	if a, err := netip.ParseAddr(host); err == nil {
 		host = a.Unmap().String()

@@ -21,13 +21,14 @@ func (v *validator) serviceCheck(p strict.Path, s *Service) {
 	if v.doc.Failed(at) {
 		return
 	}
-	v.evidence(at, s)
+	v.requireRaisingCheck(at, s)
 	v.ownVIP(at, s)
 	if s.Servers != nil {
 		v.servers(p.With("servers"), at, s)
 	}
 }
 
+// reference validates a reference to a check, or a composition, at a nesting depth from 1.
 func (v *validator) reference(p strict.Path, s *Service, r *CheckRef, depth int) {
 	if r.Group != nil {
 		v.group(p, s, r.Group, depth)
@@ -39,13 +40,13 @@ func (v *validator) reference(p strict.Path, s *Service, r *CheckRef, depth int)
 		v.known(p, "check", r.Name, v.checkNames)
 	}
 	_, c := v.cfg.CheckOf(s, r)
-	v.refuse(lacksTarget(c) && !s.overServers(c),
+	v.refuse(lacksTarget(c) && !s.probesEachServer(c),
 		p, "has no target: give the service servers, or the check an address")
 }
 
 func (v *validator) group(p strict.Path, s *Service, g *Group, depth int) {
 	counts := g.AtLeast != checks.Quorum{}
-	ways := count(g.All != nil, g.Any != nil, counts, g.Score != nil)
+	ways := countTrue(g.All != nil, g.Any != nil, counts, g.Score != nil)
 	v.refuse(depth > maxDepth, p, "compositions are nested deeper than %d", maxDepth)
 	v.refuse(ways > 1, p, "all, any, at_least and score exclude each other; nest them")
 	if depth > maxDepth || ways > 1 {
@@ -63,7 +64,7 @@ func (v *validator) group(p strict.Path, s *Service, g *Group, depth int) {
 
 func (v *validator) members(p strict.Path, s *Service, g *Group, depth int) {
 	seen := map[string]strict.Path{}
-	one := func(at strict.Path, r *CheckRef) {
+	validate := func(at strict.Path, r *CheckRef) {
 		v.reference(at, s, r, depth+1)
 		if r.Name != "" {
 			unique(v, seen, at, r.Name, "check %q is listed twice", r.Name)
@@ -71,18 +72,18 @@ func (v *validator) members(p strict.Path, s *Service, g *Group, depth int) {
 	}
 	for key, list := range map[string][]CheckRef{"all": g.All, "any": g.Any, "of": g.Of} {
 		for i := range list {
-			one(p.With(key, i), &list[i])
+			validate(p.With(key, i), &list[i])
 		}
 	}
 	if g.Score != nil {
 		for i := range g.Score.Of {
-			one(p.With("score", "of", i, "check"), &g.Score.Of[i].Check)
+			validate(p.With("score", "of", i, "check"), &g.Score.Of[i].Check)
 		}
 	}
 }
 
-// evidence verifies that a service has a check that can bring it up.
-func (v *validator) evidence(p strict.Path, s *Service) {
+// requireRaisingCheck verifies that a service has a check that can bring it up.
+func (v *validator) requireRaisingCheck(p strict.Path, s *Service) {
 	for _, l := range v.cfg.Leaves(s) {
 		if typ, known := TypeOf(l.Check.Type); !known || !typ.Passive || l.Check.MayRaise {
 			return
@@ -92,8 +93,8 @@ func (v *validator) evidence(p strict.Path, s *Service) {
 		"combine it with an active check (all: [...]), or set may_raise")
 }
 
-// ownVIP refuses a check of a VIP that is local only while the check is up: once down, it would probe whichever
-// other node announces the VIP.
+// ownVIP refuses a check of the service's own VIP if that VIP is local only while the check is up. Once down, the
+// check would probe whichever other node announces the VIP.
 func (v *validator) ownVIP(p strict.Path, s *Service) {
 	if s.VIP.Bind != bindAnnouncing {
 		return
@@ -131,7 +132,7 @@ func (v *validator) servers(p, check strict.Path, s *Service) {
 		for _, l := range over {
 			t, ok := v.target(at, l.Check, srv.Address)
 			if ok && l.Name == over[0].Name {
-				unique(v, seen, at, sameTarget(t), "%s is listed twice", srv.Address)
+				unique(v, seen, at, canonicalTarget(t), "%s is listed twice", srv.Address)
 			}
 		}
 		weight += srv.Weight
@@ -147,6 +148,7 @@ func (v *validator) servers(p, check strict.Path, s *Service) {
 	}
 }
 
+// watermarks validates min_healthy and recover_healthy against the number of primary servers and the total weight.
 func (v *validator) watermarks(p strict.Path, s *Servers, primaries, weight int) {
 	low := s.MinHealthy
 	high := s.RecoverHealthy

@@ -15,7 +15,7 @@ import (
 	"rhid/internal/dns/policy"
 )
 
-// maxDomainName counts the final dot (RFC 1035, 2.3.4).
+// maxDomainName is the length limit of a domain name, including the final dot (RFC 1035, 2.3.4).
 const maxDomainName = 254
 
 var domainName = regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9])?\.)+$`)
@@ -80,7 +80,7 @@ func (v *validator) dnsOnlyServices() {
 
 func (d *dnsValidator) server(p strict.Path, conf *DNS) {
 	d.refuse(len(conf.Listen) == 0, p.With("listen"), "must not be empty")
-	twice(d.validator, p.With("listen"), conf.Listen)
+	refuseDuplicates(d.validator, p.With("listen"), conf.Listen)
 	for i, text := range conf.Listen {
 		_, err := parseListenAddress(text, netip.Addr{})
 		d.refuse(err != nil, p.With("listen", i), "%q is not an IP address and port, such as 192.0.2.53:53 or self:53", text)
@@ -141,7 +141,7 @@ func (d *dnsValidator) zone(p strict.Path, zone *DNSZone) {
 			d.owner(at, name, apex)
 			d.refuse(len(addresses) == 0, at, "needs an address; a nameserver outside the zone is written with a final dot")
 		}
-		twice(d.validator, at, addresses)
+		refuseDuplicates(d.validator, at, addresses)
 		for i, address := range addresses {
 			d.recordAddress(at.With(i), address)
 		}
@@ -182,7 +182,7 @@ func (d *dnsValidator) mainName(p strict.Path, name *DNSName) {
 	most := max(ipv4, len(name.Answers)-ipv4)
 	d.refuse(most > policy.MaxAnswers, p.With("answers"), "there are %d of one address family; the limit is %d", most, policy.MaxAnswers)
 	d.refuse(len(name.Prefer) == 0, p.With("prefer"), "must not be empty")
-	twice(d.validator, p.With("prefer"), name.Prefer)
+	refuseDuplicates(d.validator, p.With("prefer"), name.Prefer)
 	listed := map[string]strict.Path{}
 	checkedSites := d.nameServices(p.With("services"), name.Services, listed)
 	d.nameServices(p.With("optional_services"), name.Optional, listed)

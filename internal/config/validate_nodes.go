@@ -19,7 +19,7 @@ func (v *validator) sites() {
 		unique(v, seen, p.With("name"), s.Name, "there is a site %q already", s.Name)
 		routers := placed(p.With("routers"), s.Routers)
 		v.routers(routers)
-		v.distinct(routers)
+		v.distinctRouters(routers)
 		v.attributeTable(p.With("attributes"), s.Attributes)
 		v.allowList(p.With("allow"), s.Allow)
 		n := len(s.Routers)
@@ -95,7 +95,7 @@ func (v *validator) node(p strict.Path, n *Node) {
 	v.allowList(p.With("allow"), n.Allow)
 	v.routers(placed(p.With("routers"), n.Routers))
 	all := v.placedRouters(p, n)
-	v.distinct(all)
+	v.distinctRouters(all)
 	for _, r := range all {
 		v.refuse(r.Multihop != 0 && n.IBGP(r.Router),
 			r.path.With("multihop"), "is for eBGP; node %q and this router are both in AS %d", n.Name, n.LocalASN(r.Router))
@@ -103,10 +103,11 @@ func (v *validator) node(p strict.Path, n *Node) {
 			r.path.With("role"), "is for eBGP; node %q and this router are both in AS %d", n.Name, n.LocalASN(r.Router))
 		v.refuse(r.Address == n.Address && r.Port == v.cfg.BGP.Port, r.path.With("address"),
 			"%s is node %q itself; for a routing daemon on that host, set bgp.port: -1", r.Address, n.Name)
-		v.rowsFit(n, r)
+		v.rowsSuitSession(n, r)
 	}
 }
 
+// placedRouter is a router with its path in the document.
 type placedRouter struct {
 	*Router
 	path strict.Path
@@ -115,7 +116,7 @@ type placedRouter struct {
 func placed(p strict.Path, routers []Router) []placedRouter {
 	out := make([]placedRouter, len(routers))
 	for i := range routers {
-		out[i] = placedRouter{&routers[i], p.With(i)}
+		out[i] = placedRouter{Router: &routers[i], path: p.With(i)}
 	}
 	return out
 }
@@ -139,11 +140,13 @@ func (v *validator) routerIDs() {
 		if own {
 			v.routerID(p, n.RouterID)
 		}
-		inherited := v.doc.Failed(strict.Path{"bgp", "router_id"}) || v.doc.Failed(strict.Path{"nodes", i, "address"})
-		if len(v.cfg.RoutersOf(n.Name)) == 0 || (!own && inherited) {
+		// A router ID that comes from an invalid setting has been reported there.
+		sourceFailed := v.doc.Failed(strict.Path{"bgp", "router_id"}) || v.doc.Failed(strict.Path{"nodes", i, "address"})
+		if len(v.cfg.RoutersOf(n.Name)) == 0 || (!own && sourceFailed) {
 			continue
 		}
-		switch other, dup := seen[n.RouterID]; {
+		other, dup := seen[n.RouterID]
+		switch {
 		case !n.RouterID.IsValid():
 			v.fail(p, "is required: the node has BGP neighbours and its address %s is not IPv4", n.Address)
 		case dup:

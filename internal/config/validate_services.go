@@ -10,7 +10,8 @@ import (
 	"rhid/internal/config/strict"
 )
 
-// kernelMetrics keeps the top byte free, which FRR reads as the administrative distance.
+// kernelMetrics is the number of usable kernel metrics. The top byte stays zero, because FRR reads it as the
+// administrative distance.
 const kernelMetrics = 1 << 24
 
 // The metrics of the routes that routing daemons put into the kernel: zebra's
@@ -126,7 +127,8 @@ func needsTarget(c *Check) bool {
 	return k == checks.TargetHost || k == checks.TargetPort
 }
 
-// lacksTarget is false for a missing or unreadable check, which is reported already.
+// lacksTarget reports whether a check needs a target and has no address. It is false for a missing or unreadable
+// check, which is reported already.
 func lacksTarget(c *Check) bool {
 	return c != nil && c.Options != nil && c.Address == "" && needsTarget(c)
 }
@@ -134,7 +136,7 @@ func lacksTarget(c *Check) bool {
 func (v *validator) via(p strict.Path, s *Service) {
 	at := p.With("via")
 	v.refuse(len(s.Via) == 0, at, "must not be empty")
-	twice(v, at, s.Via)
+	refuseDuplicates(v, at, s.Via)
 	frr := slices.Contains(v.cfg.Kernel.Readback.From, "frr")
 	v.refuse(frr && s.HasVia(ViaKernel) && s.VIP.Mode == "address" && s.VIP.Bind != "never", at,
 		"kernel with vip.mode address: FRR, in kernel.readback.from, prefers the connected route of the address and exports nothing; use anyip")
@@ -147,16 +149,21 @@ func (v *validator) via(p strict.Path, s *Service) {
 func (v *validator) viaBGP(p strict.Path, s *Service) bool {
 	var noASN, noRouter []string
 	for _, name := range s.Order {
-		switch n, ok := v.cfg.Node(name); {
-		case !ok:
+		n, known := v.cfg.Node(name)
+		if !known { // reported already
+			continue
+		}
+		switch {
 		case n.ASN == 0:
 			noASN = append(noASN, name)
 		case len(v.cfg.RoutersOf(name)) == 0 && (n.Site == "" || slices.Contains(v.siteNames, n.Site)):
 			noRouter = append(noRouter, name)
 		}
 	}
+	if noASN != nil && v.doc.Failed(strict.Path{"bgp", "asn"}) { // reported already
+		return false
+	}
 	switch {
-	case noASN != nil && v.doc.Failed(strict.Path{"bgp", "asn"}):
 	case noASN != nil:
 		v.fail(p.With("via"), "bgp needs an AS number: set bgp.asn, or asn of %s", strings.Join(noASN, ", "))
 	case noRouter != nil:

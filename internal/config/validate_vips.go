@@ -17,6 +17,7 @@ const (
 	shortest6 = 48
 )
 
+// vipAt is a VIP with its service and its path in the document.
 type vipAt struct {
 	prefix  netip.Prefix
 	service string
@@ -73,7 +74,8 @@ func (v *validator) serviceVIPs(p strict.Path, s *Service) {
 		}
 		first, _ := v.vips.overlaps(vip)
 		dup := first.path != nil && !slices.Equal(first.path, at)
-		switch what := v.takenIn(vip); {
+		what := v.takenIn(vip)
+		switch {
 		case dup && first.service == s.Name && first.prefix == vip:
 			v.fail(at, "%s is listed twice", vip)
 		case dup && first.prefix == vip:
@@ -137,9 +139,10 @@ func unusableVIP(a netip.Addr) string {
 	return ""
 }
 
-type guard struct {
-	allow []netip.Prefix
-	of    string // the list's owner, for messages
+// allowList is the list of prefixes that the cluster, a site or a node may announce.
+type allowList struct {
+	prefixes []netip.Prefix
+	owner    string // for messages
 }
 
 // Refuses returns why a node may not announce a prefix: it is a default route, or outside an allow-list. It is
@@ -150,12 +153,14 @@ func (c *Config) Refuses(n *Node, p netip.Prefix) string {
 	}
 	site, _ := c.Site(n.Site)
 	covers := func(a netip.Prefix) bool { return a.Bits() <= p.Bits() && a.Contains(p.Addr()) }
-	for _, g := range []guard{
-		{c.Allow, "the cluster"}, {site.Allow, "site " + strconv.Quote(site.Name)}, {n.Allow, "node " + strconv.Quote(n.Name)},
+	for _, allow := range []allowList{
+		{prefixes: c.Allow, owner: "the cluster"},
+		{prefixes: site.Allow, owner: "site " + strconv.Quote(site.Name)},
+		{prefixes: n.Allow, owner: "node " + strconv.Quote(n.Name)},
 	} {
-		if len(g.allow) > 0 && !slices.ContainsFunc(g.allow, covers) {
-			list := strings.Join(names(g.allow, (*netip.Prefix).String), ", ")
-			return fmt.Sprintf("%s is outside the prefixes that %s may announce (allow: %s)", p, g.of, list)
+		if len(allow.prefixes) > 0 && !slices.ContainsFunc(allow.prefixes, covers) {
+			list := strings.Join(names(allow.prefixes, (*netip.Prefix).String), ", ")
+			return fmt.Sprintf("%s is outside the prefixes that %s may announce (allow: %s)", p, allow.owner, list)
 		}
 	}
 	return ""
@@ -175,8 +180,11 @@ func (v *validator) vipAllowed(at strict.Path, s *Service, vip netip.Prefix) {
 func (v *validator) allowList(p strict.Path, list []netip.Prefix) {
 	seen := map[netip.Prefix]strict.Path{}
 	for i, a := range list {
-		switch at := p.With(i); {
-		case !a.IsValid():
+		if !a.IsValid() { // reported already
+			continue
+		}
+		at := p.With(i)
+		switch {
 		case a != a.Masked():
 			v.fail(at, "%s is not a network; write %s", a, a.Masked())
 		case a.Bits() == 0:

@@ -30,7 +30,8 @@ func findWarnings(cfg *Config, root *strict.Node) Errors {
 	return doc.Errors()
 }
 
-// warnOfChecks covers the named checks and those of services. It returns the sorted names of the lenient ones.
+// warnOfChecks warns of risky settings in the named checks and in the inline checks of services. It returns the
+// sorted names of the lenient checks; see warnOfCheck.
 func warnOfChecks(cfg *Config, doc *strict.Document) (lenient []string) {
 	for _, name := range slices.Sorted(maps.Keys(cfg.Checks)) {
 		if warnOfCheck(cfg.Checks[name], doc, strict.Path{"checks", name}) {
@@ -47,8 +48,8 @@ func warnOfChecks(cfg *Config, doc *strict.Document) (lenient []string) {
 	return lenient
 }
 
-// warnOfCheck reports whether it is an exec check whose exit status 1 counts as up only by
-// default. That default suits Nagios plugins, but pgrep and grep fail with 1.
+// warnOfCheck warns of risky settings in a check. It reports whether the check is lenient: an exec check whose exit
+// status 1 counts as up only by default. That default suits Nagios plugins, but pgrep and grep fail with 1.
 func warnOfCheck(c *Check, doc *strict.Document, at strict.Path) (lenient bool) {
 	lenient = c.Type == "exec" && !doc.Has(at.With("warning_is"))
 	if lenient {
@@ -71,7 +72,7 @@ func warnOfLostMajority(cfg *Config, doc *strict.Document) {
 	for i := range cfg.Nodes {
 		perSite[cfg.Nodes[i].Site]++
 	}
-	var critical []string // two sites at most, and then of equal size
+	var critical []string // the sites whose loss leaves no majority: at most two, and then of equal size
 	remaining := 0
 	for i := range cfg.Sites {
 		name := cfg.Sites[i].Name
@@ -80,7 +81,8 @@ func warnOfLostMajority(cfg *Config, doc *strict.Document) {
 			remaining = left
 		}
 	}
-	switch at := (strict.Path{"cluster", "partition"}); {
+	at := strict.Path{"cluster", "partition"}
+	switch {
 	case len(critical) > 0:
 		doc.Errorf(at, "losing site %s "+consequence, strings.Join(critical, " or "), remaining, total,
 			"nodes in another site until each site has fewer than half")

@@ -66,7 +66,8 @@ func (m *Model) kernel() kernel.Settings {
 			VRF: string(m.VRF),
 		},
 	}
-	// A pause must not move clients sooner than lost probes would. Without probes, loss_time has no meaning.
+	// A stalled daemon must not lose its routes sooner than lost path probes would move the clients. Without path probes,
+	// loss_time has no meaning.
 	if cluster := &m.Config.Cluster; cluster.PathProbes && len(m.Config.Nodes) > 1 {
 		settings.LeaseTimeout = cluster.LossTime
 	}
@@ -122,16 +123,18 @@ func (m *Model) listenAddresses() []netip.Addr {
 	if conf.Port < 0 || conf.ListenAddresses != nil {
 		return conf.ListenAddresses
 	}
-	reaches := func(v6 bool) bool {
+	usesFamily := func(ipv6 bool) bool {
 		return slices.ContainsFunc(m.Config.RoutersOf(m.Self.Name), func(r config.Router) bool {
-			return r.Interface != "" || r.Address.Is6() == v6
+			return r.Interface != "" || r.Address.Is6() == ipv6
 		})
 	}
+	usesIPv4 := usesFamily(false)
+	usesIPv6 := usesFamily(true)
 	var all []netip.Addr
-	if reaches(false) || !reaches(true) {
+	if usesIPv4 || !usesIPv6 {
 		all = append(all, netip.IPv4Unspecified())
 	}
-	if reaches(true) {
+	if usesIPv6 {
 		all = append(all, netip.IPv6Unspecified())
 	}
 	return all
@@ -157,7 +160,8 @@ func (m *Model) newNeighbour(r config.Router) (bgp.Neighbour, error) {
 
 // NeedsRestart returns an error if the new model changes a setting that cannot change at run time.
 func (m *Model) NeedsRestart(now *Model) error {
-	switch old := m; {
+	old := m
+	switch {
 	case (old.BGP == nil) != (now.BGP == nil):
 		return errors.New("the BGP speaker cannot be added or removed at run time: restart the daemon")
 	case old.Config.Cluster != now.Config.Cluster, (len(old.Nodes) > 1) != (len(now.Nodes) > 1), old.Self.Address != now.Self.Address:

@@ -3,7 +3,8 @@ package model
 import "rhid/internal/config"
 
 const (
-	// maxBandwidth is the most Mbit/s whose bytes a second fit 32 bits. FRR 8.4 wraps larger values.
+	// maxBandwidth is the highest bandwidth, in Mbit/s, that fits into 32 bits as bytes per second. FRR 8.4 wraps larger
+	// values.
 	maxBandwidth = 34359
 	// bandwidthPerPercent keeps every share exact in the community's 32-bit float.
 	bandwidthPerPercent = 10

@@ -14,8 +14,8 @@ type Composed struct {
 	ids  map[string][]string // by check name: one ID for each of a link's addresses, or one for the node
 }
 
-// Start returns the state that Judge keeps between calls, which a score's two thresholds need. It continues
-// previous, which is that of an earlier model or nil.
+// Start returns the state that Judge keeps between calls, which the two thresholds of a score need. The state
+// continues from previous, which is the state of an earlier model, or nil.
 func (c *Composed) Start(previous *checks.Composition) *checks.Composition {
 	state := checks.NewComposition(c.term, c.pool)
 	if previous != nil {
@@ -24,7 +24,7 @@ func (c *Composed) Start(previous *checks.Composition) *checks.Composition {
 	return state
 }
 
-// Judge combines the states of the checks. state is from Start.
+// Judge combines the states of the checks. The argument state comes from Start.
 func (c *Composed) Judge(state *checks.Composition, of func(id string) checks.Member) checks.Outcome {
 	return state.Judge(func(check string, server int) checks.Member { return of(c.ids[check][max(server, 0)]) }, time.Time{})
 }

@@ -51,7 +51,8 @@ func (m *Model) addGroupChecks(s *Service, specs map[string]bool) error {
 	return nil
 }
 
-// addGroupReports lets group:NAME take reports, and makes each report count once in a check that parts share.
+// addGroupReports adds each group, as group:NAME, to the receivers of reports. It also removes duplicate IDs, so that
+// a report counts once in a group's check that several parts of a service share.
 func (m *Model) addGroupReports(receivers map[string][]string, unfed func(id string) bool) {
 	for _, s := range m.Services {
 		for _, check := range s.GroupChecks {

@@ -27,7 +27,7 @@ func (k *Link) Start(previous *checks.Composition) *checks.Composition {
 	return k.composed.Start(previous)
 }
 
-// Judge combines the states of a link's checks. state is from Start.
+// Judge combines the states of a link's checks. The argument state comes from Start.
 func (k *Link) Judge(state *checks.Composition, of func(id string) checks.Member) checks.Outcome {
 	if k.Conf.Check.Group != nil {
 		return k.composed.Judge(state, of)
@@ -54,7 +54,8 @@ func (m *Model) addLinks() error {
 	return nil
 }
 
-// newLink treats the addresses like a service's servers: each must satisfy the check or the composition itself.
+// newLink builds a link. It treats the addresses like a service's servers: each address must satisfy the check or the
+// composition by itself.
 func (m *Model) newLink(conf config.Link) (*Link, error) {
 	link := &Link{Conf: conf, composed: Composed{ids: map[string][]string{}}}
 	owner := &config.Service{Name: conf.Name, Check: conf.Check}

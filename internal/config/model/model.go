@@ -47,7 +47,7 @@ type Model struct {
 
 	decide  []services.Service
 	at      map[string]int // index in decide, by name
-	recipes []recipe       // how to recreate each of Specs
+	recipes []recipe       // how to recreate each spec in Specs
 	extra   Extra
 	layout  vrf.Layout // only with a VRF
 
@@ -61,8 +61,8 @@ type Extra struct {
 	Holds  map[string]bool // services that the node announces, kept even if their order no longer names it
 	Speaks bool            // the BGP speaker is running, and stays when its last service is removed
 
-	// Lacking creates a check whose file is missing in the failed state, so that other services need not
-	// wait for the file. A reload leaves it unset, and is refused instead.
+	// Lacking tolerates a check whose file is missing: the check is created in the failed state, so that other services
+	// need not wait for the file. A reload leaves Lacking unset, so a missing file refuses the reload.
 	Lacking bool
 
 	dryRun *dryRun // set by Validate, whose models never run
@@ -78,12 +78,12 @@ type Service struct {
 	Rules   services.Rules
 
 	GroupChecks []GroupCheck // Members includes their IDs
-	Penalties   []Penalty    // likewise
+	Penalties   []Penalty    // Members includes their IDs
 
 	model *Model
-	ids   map[string][]string // by check name: one ID for each server, or one for the node
-	std   []uint32
-	large []announce.LargeCommunity
+	ids   map[string][]string       // by check name: one ID for each server, or one for the node
+	std   []uint32                  // the standard communities
+	large []announce.LargeCommunity // the large communities
 }
 
 // New builds the model of a node.
@@ -182,14 +182,13 @@ func (s *Service) Ordered() bool { return slices.Contains(s.Conf.Order, s.model.
 // OwnTarget replaces the host name self with the node's address, so that one configuration lets every node
 // check its own load balancer.
 func (m *Model) OwnTarget(target string) string {
-	switch port, ok := strings.CutPrefix(target, "self:"); {
-	case ok:
+	if port, ok := strings.CutPrefix(target, "self:"); ok {
 		return net.JoinHostPort(m.Self.Address.String(), port)
-	case target == "self":
-		return m.Self.Address.String()
-	default:
-		return target
 	}
+	if target == "self" {
+		return m.Self.Address.String()
+	}
+	return target
 }
 
 // vips returns the VIPs of this node's services that use the backend via, or of all if via is empty.

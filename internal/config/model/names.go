@@ -33,7 +33,7 @@ func (m *Model) Order(service string) []string {
 	return nil
 }
 
-// Called returns the service with a name, or the parts that it was expanded into.
+// Called returns the services that a name stands for: the service itself, or the parts that it was split into.
 func (m *Model) Called(name string) []string {
 	var out []string
 	for i := range m.decide {

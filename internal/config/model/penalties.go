@@ -9,11 +9,11 @@ import (
 type Penalty struct {
 	Name     string
 	ID       string    // of a single check
-	Composed *Composed // in place of ID
+	Composed *Composed // set in place of ID for a composition
 	Weight   int
 }
 
-// addPenalties adds those checks to a service's own. specs has the IDs that exist already.
+// addPenalties adds the checks of a service's penalties to its own checks. specs has the IDs that exist already.
 func (m *Model) addPenalties(s *Service, specs map[string]bool) error {
 	if s.Conf.Preference == nil {
 		return nil

@@ -20,33 +20,40 @@ func (m *Model) ProbeSettings() pathprobe.Settings {
 		settings.Nodes[node.Name] = node.Address.Unmap()
 		routers := m.Config.RoutersOf(node.Name)
 		routable := slices.IndexFunc(routers, func(r config.Router) bool { return r.Address.IsGlobalUnicast() && !node.SharesHost(&r) })
-		if routable >= 0 && (node.Name == m.Self.Name || node.Site != m.Self.Site) { // this node is a sign of life from its own site
+		// The other nodes of this site need no router here, because this node itself shows that the site is alive.
+		if routable >= 0 && (node.Name == m.Self.Name || node.Site != m.Self.Site) {
 			settings.Routers[node.Name] = routers[routable].Address.Unmap()
 		}
 	}
 	for _, s := range m.Services {
 		for _, vip := range s.Conf.VIPs {
-			egress := pathprobe.Egress{IGP: slices.Contains(s.Conf.Via, ViaKernel), Ports: s.Ports()}
-			egress.Shared = s.IsShared()
-			for _, r := range m.Routers {
-				switch {
-				case !slices.Contains(s.Conf.Via, ViaBGP) || !s.AnnouncesTo(&r.Conf, vip.Addr().Is4()):
-				case m.Self.SharesHost(&r.Conf):
-					egress.IGP = true // the daemon's upstream routers are known only from the routing table
-				default:
-					egress.Routers = append(egress.Routers, r.Conf.Address.Unmap())
-					if nextHop := configuredNextHop(&r.Conf, vip); nextHop.IsValid() {
-						egress.NextHops = append(egress.NextHops, nextHop)
-					}
-				}
-			}
-			settings.VIPs[vip] = egress
+			settings.VIPs[vip] = m.egressOf(s, vip)
 		}
 	}
 	return settings
 }
 
-// configuredNextHop returns the zero address if the kernel chooses it, as the source of the session.
+// egressOf returns the routers through which a VIP of the service is probed.
+func (m *Model) egressOf(s *Service, vip netip.Prefix) pathprobe.Egress {
+	egress := pathprobe.Egress{IGP: slices.Contains(s.Conf.Via, ViaKernel), Ports: s.Ports(), Shared: s.IsShared()}
+	for _, r := range m.Routers {
+		if !slices.Contains(s.Conf.Via, ViaBGP) || !s.AnnouncesTo(&r.Conf, vip.Addr().Is4()) {
+			continue
+		}
+		if m.Self.SharesHost(&r.Conf) {
+			egress.IGP = true // the routing daemon's upstream routers are known only from the routing table
+			continue
+		}
+		egress.Routers = append(egress.Routers, r.Conf.Address.Unmap())
+		if nextHop := configuredNextHop(&r.Conf, vip); nextHop.IsValid() {
+			egress.NextHops = append(egress.NextHops, nextHop)
+		}
+	}
+	return egress
+}
+
+// configuredNextHop returns the next hop that a router gets for a VIP. It returns the zero address if none is
+// configured; the next hop is then the session's source address, which the kernel chooses.
 func configuredNextHop(r *config.Router, vip netip.Prefix) netip.Addr {
 	nextHop := r.NextHop6
 	if vip.Addr().Is4() {

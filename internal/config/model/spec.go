@@ -14,6 +14,7 @@ import (
 	"rhid/internal/config"
 )
 
+// recipe has what is needed to create the spec of a check, so that further instances can be created later.
 type recipe struct {
 	name    string
 	check   *config.Check
@@ -29,7 +30,7 @@ func (m *Model) newSpec(name string, c *config.Check, target, service string) (c
 	r := recipe{name: name, check: c, target: m.OwnTarget(target), service: service}
 	r.vrf = m.vrfOfTarget(c, r.target)
 	if m.extra.dryRun != nil {
-		return m.extra.dryRun.spec(&r, trial{c, target, m.Self.Address.Unmap().Is4()})
+		return m.extra.dryRun.spec(&r, trial{check: c, target: target, selfIPv4: m.Self.Address.Unmap().Is4()})
 	}
 	if m.fingerprints[c] == "" {
 		m.fingerprints[c] = c.Fingerprint()
@@ -41,7 +42,8 @@ func (m *Model) newSpec(name string, c *config.Check, target, service string) (c
 	return spec, err
 }
 
-// vrfOfTarget lets a check of this host's load balancer follow the address that it listens on.
+// vrfOfTarget returns the VRF in which a check probes its target. Unless the check sets one, a target on this host is
+// probed in the VRF that has its address.
 func (m *Model) vrfOfTarget(c *config.Check, target string) string {
 	if c.VRF != "" || m.VRF == "" {
 		return config.VRFDevice(c.VRF)
@@ -72,7 +74,7 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 		return checks.Spec{}, err
 	}
 	t.Device = cmp.Or(t.Device, r.vrf)
-	if r.target != "" || c.VRF != "" { // otherwise nothing says where a command connects to
+	if r.target != "" || c.VRF != "" { // without either, it is unknown where a command connects to
 		t.VRF = r.vrf
 	}
 	common := checks.Common{
@@ -99,13 +101,14 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 	}, nil
 }
 
-// isCalled also lets link:NAME stand for each check of that link's composition.
+// isCalled reports whether a name selects the check. The name link:NAME selects each check of that link's composition.
 func (r *recipe) isCalled(name string) bool {
 	return r.name == name || strings.HasPrefix(r.name, name+":")
 }
 
 func (r *recipe) specID() string {
-	switch typ, _ := config.TypeOf(r.check.Type); {
+	typ, _ := config.TypeOf(r.check.Type)
+	switch {
 	case typ.PerService:
 		return r.name + "@" + r.service
 	case r.target != "":

@@ -14,7 +14,8 @@ import (
 // from running it. It needs nothing from the nodes' hosts: no password, certificate or account. A file with per-node
 // variables is read again as each node would. The error is of type config.Errors, or wraps config.ErrUnreadable.
 //
-// A start does not call it, because a fault of one check or of another node must not keep a node down.
+// The daemon does not call Validate when it starts, because a fault of one check or of another node must not keep a
+// node down.
 func Validate(path string, cfg *config.Config) error {
 	if encrypted := cfg.Written.Secrets.Encrypted; encrypted != nil {
 		return encrypted
@@ -63,8 +64,8 @@ func (d *dryRun) spec(r *recipe, key trial) (checks.Spec, error) {
 	return checks.Spec{ID: r.specID(), Name: r.name}, err
 }
 
-// locate reports the first error of a node's model at the check that it is about, or else at the node. For what comes
-// from another file, the position is that of the enclosing key in the main file.
+// locate gives the first error of a node's model a position: the check that the error is about, or else the node. If
+// that is written in an included file, the position is the enclosing key in the main file.
 func locate(path string, cfg *config.Config, node int, err error) error {
 	at := strict.Path{"nodes", node}
 	if failed, ok := errors.AsType[*checkError](err); ok {

@@ -19,22 +19,24 @@ type RouteAction struct {
 	Share  int // percent of new connections during a traffic shift; 0 otherwise
 	// Takeover is 0, or the level of the attributes that displace a stale route; see config.Attributes.TakeoverRow.
 	Takeover uint32
-	// Concedes adds one to the MED, to lose against another route of the same rank.
+	// Concedes adds one to the MED, so that the route loses against another route of the same rank.
 	Concedes bool
-	// WinsTie subtracts one, to win against it.
+	// WinsTie subtracts one from the MED, so that the route wins against another route of the same rank.
 	WinsTie bool
 
 	Prebind bool // make the VIPs local although they are not announced yet
-	Retain  bool // keep them local although they are withdrawn
+	Retain  bool // keep the VIPs local although they are withdrawn
 }
 
 // Wanted returns the desired state of the service's VIPs.
 func (s *Service) Wanted(d RouteAction) []*announce.VIP {
 	if d.State != config.Serving {
-		d.Rank, d.Takeover = len(s.Conf.Order), 0 // after all other nodes
+		d.Rank = len(s.Conf.Order) // after all other nodes
+		d.Takeover = 0
 	}
-	attrs := s.attrs(d)
-	attrs, towards := d.breakTie(attrs), s.towards(d, attrs)
+	base := s.attrs(d)
+	attrs := d.breakTie(base)
+	towards := s.towards(d, base)
 	out := make([]*announce.VIP, len(s.Conf.VIPs))
 	for i, p := range s.Conf.VIPs {
 		out[i] = &announce.VIP{
@@ -69,13 +71,15 @@ func (s *Service) bind(d RouteAction) announce.Bind {
 	}
 }
 
-// localOf chooses AnyIP for the kernel backend: FRR prefers an address's connected
-// route to a kernel route for the same prefix, and exports nothing.
+// localOf returns how a VIP is made local. In mode auto, the kernel backend gets AnyIP, because FRR prefers an
+// address's connected route to a kernel route for the same prefix, and then exports nothing.
 func (s *Service) localOf(p netip.Prefix) announce.LocalMode {
+	mode := s.Conf.VIP.Mode
+	autoWithKernel := mode == "auto" && slices.Contains(s.Conf.Via, ViaKernel)
 	switch {
 	case s.Conf.VIP.Bind == "never":
 		return announce.LocalNone
-	case s.Conf.VIP.Mode == "anyip", !p.IsSingleIP(), s.Conf.VIP.Mode == "auto" && slices.Contains(s.Conf.Via, ViaKernel):
+	case mode == "anyip" || !p.IsSingleIP() || autoWithKernel:
 		return announce.LocalAnyIP
 	default:
 		return announce.LocalAddress

@@ -59,12 +59,14 @@ func (d *Decoder) DecodeFields(n *Node, loose bool, into ...any) {
 		key := f.Key
 		msg := "unknown key" + DidYouMean(f.Key, names)
 		if glued := gluedKey(f); glued != "" {
-			key, msg = glued, PairSlip(f.Key)
+			key = glued
+			msg = PairSlip(f.Key)
 		}
 		d.doc.add(f.Place, d.path.With(key), msg)
 	}
 }
 
+// must reports whether n is of the kind k, and records an error if not.
 func (d *Decoder) must(n *Node, k Kind) bool {
 	if n.Kind != k {
 		d.Errorf(n, "%s", wrongKind(n, k))
@@ -147,7 +149,7 @@ func (d *Decoder) field(n *Node, v reflect.Value, info FieldInfo) {
 	})
 }
 
-// absent sets the default of a key; a struct gets those of its own keys.
+// absent sets the default of a key that is not written. A struct gets the defaults of its own keys.
 func (d *Decoder) absent(parent *Node, v reflect.Value, info FieldInfo) {
 	if info.HasDef {
 		d.setDefault(parent, v, info)

@@ -15,7 +15,8 @@ import (
 // maskedByte replaces each non-ASCII byte of such a file while it is parsed.
 const maskedByte = "¿"
 
-// maskNonASCII also masks valid UTF-8 sequences: GBK text can form them by chance.
+// maskNonASCII replaces each non-ASCII byte with maskedByte. It also masks valid UTF-8 sequences, because GBK text
+// can form them by chance.
 func maskNonASCII(data []byte) []byte {
 	out := make([]byte, 0, len(data))
 	for _, b := range data {
@@ -58,7 +59,7 @@ func encodingError(file string, data []byte, fromLine int) (at Place, msg string
 		if found || number < fromLine || i < 0 {
 			continue
 		}
-		at = (Place{file, number, i + 1})
+		at = Place{File: file, Line: number, Column: i + 1}
 		found = true
 		if !valid {
 			return at, fmt.Sprintf("byte 0x%02x is not UTF-8 text", line[i]) + correction

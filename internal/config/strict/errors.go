@@ -59,8 +59,8 @@ func (es Errors) sorted() Errors {
 	})
 }
 
-// longest is the maximum length of a quoted value in a message.
-const longest = 60
+// maxQuotedLength is the maximum length of a quoted value in a message.
+const maxQuotedLength = 60
 
 // shortened abbreviates the quoted values of a message.
 func shortened(msg string) string {
@@ -76,8 +76,8 @@ func shortened(msg string) string {
 		}
 		out.WriteString(msg[:start])
 		msg = msg[start+len(value):]
-		if utf8.RuneCountInString(value) > longest+2 {
-			value = fmt.Sprintf(`%.*s…"`, longest+1, value)
+		if utf8.RuneCountInString(value) > maxQuotedLength+2 {
+			value = fmt.Sprintf(`%.*s…"`, maxQuotedLength+1, value)
 		}
 		out.WriteString(value)
 	}
@@ -95,8 +95,8 @@ func truncate(text string) string {
 // DidYouMean returns `; did you mean "x"?` for the candidate that is closest
 // to word, or the correction of its case, and "" where none is close. Validation uses it for names.
 func DidYouMean(word string, candidates []string) string {
-	if slip := nameSlip(word, candidates); slip != "" {
-		return slip
+	if hint := explainNameTypo(word, candidates); hint != "" {
+		return hint
 	}
 	best := ""
 	bestDist := 0

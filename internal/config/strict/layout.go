@@ -60,7 +60,9 @@ func mayAlterValue(text []byte, hasContent map[int]bool) bool {
 	var visit func(n *Node)
 	visit = func(n *Node) {
 		startsNode[n.Line] = true
-		multiline = multiline || strings.Contains(n.Text, "\n") || strings.Contains(n.Text, " #")
+		if strings.Contains(n.Text, "\n") || strings.Contains(n.Text, " #") {
+			multiline = true
+		}
 		for _, item := range n.Items {
 			visit(item)
 		}

@@ -22,7 +22,8 @@ func toASCII(r rune) rune {
 	if r < utf8.RuneSelf {
 		return r
 	}
-	switch narrow := width.LookupRune(r).Narrow(); {
+	narrow := width.LookupRune(r).Narrow()
+	switch {
 	case punctuation[r] != 0:
 		return punctuation[r]
 	case unicode.Is(unicode.Zs, r):
@@ -35,7 +36,7 @@ func toASCII(r rune) rune {
 	return r
 }
 
-// IsPastedBlank reports a non-ASCII space or an invisible character. YAML takes both for text.
+// IsPastedBlank reports whether r is a non-ASCII space or an invisible character. YAML treats both as text.
 func IsPastedBlank(r rune) bool {
 	return r >= utf8.RuneSelf && (unicode.IsSpace(r) || unicode.In(r, unicode.Cf, unicode.Other_Default_Ignorable_Code_Point))
 }

@@ -42,7 +42,7 @@ type Node struct {
 	Text   string  // of a scalar, without quotes
 	Items  []*Node // of a List
 	Fields []Field // of a Map, in the document's order
-	Dups   []Field // of a Map: repeated keys; the first one counts
+	Dups   []Field // of a Map: later occurrences of repeated keys; only the first occurrence counts
 
 	from    string // the variables that Text came from, for messages
 	trimmed string // Text without pasted blanks, where that differs
@@ -178,14 +178,19 @@ func (n *Node) Append(items ...*Node) *Node {
 func (n *Node) Each(change func(step any, part *Node) *Node) *Node {
 	out := *n
 	changed := false
-	out.Items, out.Fields = slices.Clone(n.Items), slices.Clone(n.Fields)
+	out.Items = slices.Clone(n.Items)
+	out.Fields = slices.Clone(n.Fields)
 	for i, item := range n.Items {
 		out.Items[i] = change(i, item)
-		changed = changed || out.Items[i] != item
+		if out.Items[i] != item {
+			changed = true
+		}
 	}
 	for i, f := range n.Fields {
 		out.Fields[i].Value = change(f.Key, f.Value)
-		changed = changed || out.Fields[i].Value != f.Value
+		if out.Fields[i].Value != f.Value {
+			changed = true
+		}
 	}
 	if !changed {
 		return n
@@ -205,11 +210,11 @@ func HasVariables(text string) bool {
 // Escape returns a text that Fill turns into the given one.
 func Escape(text string) string { return variable.ReplaceAllString(text, "$$$0") }
 
-// Fill returns the node with ${name} replaced from vars in all scalars. A scalar that is only a variable
-// also takes its type. For any other name, unknown returns the error message, or "" to keep it as text. If
-// unknown is nil, such names are left for a later Fill.
+// Fill returns the node with ${name} replaced from vars in all scalars. A scalar that is only a variable also takes
+// the variable's type. For a name that is not in vars, unknown returns the error message, or "" to keep the name as
+// text. If unknown is nil, such names are left for a later Fill.
 func (doc *Document) Fill(n *Node, p Path, vars *Node, unknown func(at Path, name string) string) *Node {
-	if doc.overLimit || doc.more {
+	if doc.overLimit || doc.truncated {
 		return n
 	}
 	if n.Kind == List || n.Kind == Map {
@@ -224,7 +229,7 @@ func (doc *Document) Fill(n *Node, p Path, vars *Node, unknown func(at Path, nam
 // fillText is Fill for a scalar. It checks the size limit before each substitution.
 func (doc *Document) fillText(n *Node, p Path, vars *Node, unknown func(at Path, name string) string) *Node {
 	out := *n
-	size := doc.grown
+	size := doc.filledBytes
 	used := map[string]*Node{}
 	var from []string
 	kind := String
@@ -252,15 +257,15 @@ func (doc *Document) fillText(n *Node, p Path, vars *Node, unknown func(at Path,
 				from = append(from, fmt.Sprintf("${%s} in %s", name, doc.lineOf(v)))
 			}
 			return v.Text
-		case unknown != nil && !repeated && !doc.more:
+		case unknown != nil && !repeated && !doc.truncated:
 			if message := unknown(p, name); message != "" {
 				doc.ErrorAt(n, p, "%s", message)
 			}
 		}
 		return found
 	})
-	doc.grown += len(out.Text)
-	if max(size, doc.grown) > MaxBytes {
+	doc.filledBytes += len(out.Text)
+	if max(size, doc.filledBytes) > MaxBytes {
 		doc.overLimit = true
 		doc.ErrorAt(n, p, "the variables expand beyond the limit: over %d MiB; shorten them, or use them less often", MaxBytes>>20)
 		return n
@@ -280,13 +285,16 @@ func (doc *Document) fillText(n *Node, p Path, vars *Node, unknown func(at Path,
 func trimmedWithVariables(n *Node, used map[string]*Node, unescape bool) string {
 	trimmed := n.trimmed != ""
 	for _, v := range used {
-		trimmed = trimmed || (v != nil && v.trimmed != "")
+		if v != nil && v.trimmed != "" {
+			trimmed = true
+		}
 	}
 	if !trimmed {
 		return ""
 	}
 	return variable.ReplaceAllStringFunc(n.Value(), func(found string) string {
-		switch escaped := strings.HasPrefix(found, "$$"); {
+		escaped := strings.HasPrefix(found, "$$")
+		switch {
 		case escaped && unescape:
 			return found[1:]
 		case escaped || used[found] == nil:

@@ -59,10 +59,10 @@ func parse(file string, data []byte, report func(Place, string)) *Node {
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		at, msg := syntaxError(err, data)
-		if line, column, slip := lineSlip(data, at.Line); slip != "" && strings.HasPrefix(msg, invalidYAML) {
+		if line, column, typo := findSyntaxTypo(data, at.Line); typo != "" && strings.HasPrefix(msg, invalidYAML) {
 			at.Line = line
 			at.Column = column
-			msg = invalidYAML + slip
+			msg = invalidYAML + typo
 		}
 		if !isUTF8 {
 			msg += "; the file is also not UTF-8, so look for full-width punctuation and no-break spaces"
@@ -93,8 +93,8 @@ func next(loader *yaml.Loader) (doc *yaml.Node, err error) {
 	return doc, loader.Load(doc)
 }
 
-// inWords maps the YAML library's messages for common mistakes to a correction.
-var inWords = map[string]string{
+// plainMessages maps the YAML library's messages for common mistakes to a correction.
+var plainMessages = map[string]string{
 	"could not find expected ':'":                            "a key must end with ': '",
 	"found unexpected end of stream":                         "the quotes that begin here are never closed",
 	"did not find expected ',' or '}'":                       "',' or '}' is missing",
@@ -111,7 +111,8 @@ var inWords = map[string]string{
 	"found incompatible YAML document":                       "directives are not used here",
 }
 
-var neverEnded = []string{"could not find expected ':'", "found unexpected end of stream"}
+// unterminatedErrors are the library's messages for a key or a quoted text that never ends.
+var unterminatedErrors = []string{"could not find expected ':'", "found unexpected end of stream"}
 
 // syntaxError returns the position and message of a library error. For an invalid byte the library reports
 // only an offset, which may be slightly past it.
@@ -131,10 +132,10 @@ func syntaxError(err error, data []byte) (at yaml.Mark, msg string) {
 	}
 	last := bytes.Count(bytes.TrimRight(data, "\n"), []byte("\n")) + 1
 	at = e.Mark
-	if at.Line > last || slices.Contains(neverEnded, e.Message) { // the start of the construct is the useful position
+	if at.Line > last || slices.Contains(unterminatedErrors, e.Message) { // the start of the construct is the useful position
 		at = e.ContextMark
 	}
-	return yaml.Mark{Line: min(max(1, at.Line), last), Column: max(1, at.Column)}, invalidYAML + cmp.Or(inWords[e.Message], e.Message)
+	return yaml.Mark{Line: min(max(1, at.Line), last), Column: max(1, at.Column)}, invalidYAML + cmp.Or(plainMessages[e.Message], e.Message)
 }
 
 // build converts n. It records an error and continues with the parent node.
@@ -221,7 +222,7 @@ func (b *builder) merge(out *Node, f Field, seen map[string]int) {
 	}
 }
 
-// alias returns the node with the anchor, or none after an error.
+// alias returns the node that an alias refers to. After an error, it returns the empty node none.
 func (b *builder) alias(n *yaml.Node, none *Node, depth int) *Node {
 	v := b.anchors[n.Alias]
 	switch {

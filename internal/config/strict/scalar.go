@@ -32,7 +32,7 @@ func textKind(text string) Kind {
 }
 
 func (d *Decoder) scalar(n *Node, v reflect.Value, info FieldInfo) {
-	if d.doc.more { // the document is refused, and no further error is reported
+	if d.doc.truncated { // the document is refused, and no further error is reported
 		return
 	}
 	if n.Kind == List || n.Kind == Map || n.Kind == Null {
@@ -62,7 +62,7 @@ func set(n *Node, v reflect.Value, enum []string) string {
 		v.SetString(n.Text)
 		return ""
 	case v.CanInt() || v.CanUint():
-		return setWhole(n, v)
+		return setInteger(n, v)
 	default:
 		return "cannot be decoded into " + v.Type().String()
 	}
@@ -135,7 +135,7 @@ func unmarshalText(n *Node, v reflect.Value, u encoding.TextUnmarshaler) string 
 	return err.Error()
 }
 
-func setWhole(n *Node, v reflect.Value) string {
+func setInteger(n *Node, v reflect.Value) string {
 	text := strings.TrimPrefix(n.Text, "+")
 	bits := v.Type().Bits()
 	switch {
@@ -185,7 +185,7 @@ func checkBounds(v reflect.Value, info FieldInfo) string {
 	return ""
 }
 
-// parseBound reports false for an absent bound.
+// parseBound parses the text of a min or max tag. It reports false if there is no such bound.
 func parseBound(v reflect.Value, text string) (float64, bool) {
 	if is[time.Duration](v) {
 		d, err := time.ParseDuration(text)

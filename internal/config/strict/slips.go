@@ -19,7 +19,8 @@ var (
 // PairSlip returns the cause and correction if text is a key and its value
 // without ": " between them, and otherwise "". The value may be a secret.
 func PairSlip(text string) string {
-	switch m := gluedPair.FindStringSubmatch(text); {
+	m := gluedPair.FindStringSubmatch(text)
+	switch {
 	case m == nil:
 		return ""
 	case m[2] == ":":
@@ -58,8 +59,9 @@ func wrongKind(n *Node, want Kind) string {
 	}
 }
 
-// lineSlip looks for the cause of a syntax error on its line, and for a missing space also on the line before.
-func lineSlip(data []byte, errorLine int) (line, column int, msg string) {
+// findSyntaxTypo looks for the cause of a syntax error on the error's line. It looks for a missing space on the line
+// before, too.
+func findSyntaxTypo(data []byte, errorLine int) (line, column int, msg string) {
 	lines := strings.SplitN(string(data), "\n", errorLine+1)
 	switch text := lines[min(errorLine, len(lines))-1]; {
 	case strings.HasPrefix(text, "```"):
@@ -76,23 +78,23 @@ func lineSlip(data []byte, errorLine int) (line, column int, msg string) {
 		}
 		// "- self:8080" is a valid list item, unless a further key is aligned with it.
 		mayBeItem := strings.Contains(m[1], "-") && nextIndent != len(m[1])
-		if slip := PairSlip(m[2]); slip != "" && !mayBeItem && !strings.HasSuffix(m[2], ",") {
+		if typo := PairSlip(m[2]); typo != "" && !mayBeItem && !strings.HasSuffix(m[2], ",") {
 			line = n
 			column = len(m[1]) + 1
-			msg = slip
+			msg = typo
 		} else if gluedDash.MatchString(m[2]) {
 			line = n
 			column = len(m[1]) + 1
 			msg = `a space is missing after the dash; start each item with "- "`
 		}
 		nextIndent = len(m[1])
-		remaining = remaining - 1
+		remaining--
 	}
 	return line, column, msg
 }
 
-// nameSlip returns the correction of a name in the wrong case, or of names without commas between them.
-func nameSlip(word string, candidates []string) string {
+// explainNameTypo returns the correction of a name in the wrong case, or of names without commas between them.
+func explainNameTypo(word string, candidates []string) string {
 	if i := slices.IndexFunc(candidates, func(c string) bool { return c != word && strings.EqualFold(c, word) }); i >= 0 {
 		return fmt.Sprintf("; case matters: write %q", candidates[i])
 	}

@@ -58,11 +58,13 @@ func standardSpelling(n *Node, v reflect.Value, info FieldInfo) (out *Node, prob
 		text = foldToASCII(text)
 		retype = true
 	}
-	if quoted := retype && n.Kind == String; text == n.Text && !quoted {
+	quoted := retype && n.Kind == String
+	if text == n.Text && !quoted {
 		return n, problem
 	}
 	rewritten := *n // aliases and templates share n
-	rewritten.Text, rewritten.Kind = text, textKind(text)
+	rewritten.Text = text
+	rewritten.Kind = textKind(text)
 	return &rewritten, problem
 }
 
@@ -103,7 +105,7 @@ func netmaskToLength(text string) (prefix, problem string) {
 	if err != nil || !mask.Is4() || strings.Contains(address, ":") {
 		return text, ""
 	}
-	// Zero is a mask with gaps, or 0.0.0.0, which is /32 to those who mean a wildcard mask.
+	// The length is zero for a mask with gaps, and for 0.0.0.0, which means /32 if it was meant as a wildcard mask.
 	length, _ := net.IPMask(mask.AsSlice()).Size()
 	if length == 0 {
 		return text, fmt.Sprintf("%s is a wildcard mask or has gaps; write a prefix length, such as %s/32", mask, address)

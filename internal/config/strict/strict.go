@@ -34,7 +34,7 @@ func (doc *Document) Add(file string, data []byte) *Node {
 	}
 	before := len(doc.errs)
 	root := parse(file, data, func(at Place, msg string) { doc.add(at, nil, msg) })
-	if len(doc.errs) > before || doc.more {
+	if len(doc.errs) > before || doc.truncated {
 		return nil
 	}
 	return root
@@ -51,14 +51,14 @@ type Document struct {
 	Root         *Node // the tree that Decode and paths use
 	NullIsAbsent bool  // treat a key without a value as absent, not as an error
 
-	file  string
-	errs  []located
-	more  bool // errors were dropped because of the limits
-	grown int  // bytes of the texts that had variables
+	file        string
+	errs        []located
+	truncated   bool // errors were dropped because of the limits
+	filledBytes int  // the size of the texts that had variables, after substitution
 
 	sources    map[string][]byte // text by file name, for error messages
 	overLimit  bool              // unfolding has stopped
-	errorBytes int               // of all messages before they were shortened
+	errorBytes int               // the size of all messages before they were shortened
 }
 
 // located is an Error with its structured path.
@@ -119,7 +119,7 @@ func (doc *Document) lineOf(at *Node) string {
 
 // Failed reports whether there is an error at, above or below the path.
 func (doc *Document) Failed(p Path) bool {
-	return doc.more || slices.ContainsFunc(doc.errs, func(e located) bool {
+	return doc.truncated || slices.ContainsFunc(doc.errs, func(e located) bool {
 		return p.within(e.path) || e.path.within(p)
 	})
 }
@@ -152,7 +152,7 @@ func (doc *Document) ErrorAt(n *Node, p Path, format string, args ...any) {
 
 func (doc *Document) add(at Place, p Path, msg string) {
 	if len(doc.errs) == MaxErrors || doc.errorBytes > maxErrorBytes {
-		doc.more = true
+		doc.truncated = true
 		return
 	}
 	doc.errorBytes += len(msg)
@@ -163,7 +163,7 @@ func (doc *Document) add(at Place, p Path, msg string) {
 	}})
 }
 
-// item is the name (or address) of the outermost list item on the path.
+// item returns the name, or else the address, of the outermost list item on the path.
 func (doc *Document) item(p Path) string {
 	for i, step := range p {
 		if _, isIndex := step.(int); !isIndex {
@@ -197,7 +197,7 @@ func (doc *Document) Errors() Errors {
 		out[i] = e.Error
 	}
 	out = append(out, doc.lookalikeErrors()...).sorted()
-	if last := out[len(out)-1]; doc.more {
+	if last := out[len(out)-1]; doc.truncated {
 		last.Path = ""
 		last.Item = ""
 		last.Msg = "more errors are left out"
