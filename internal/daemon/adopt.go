@@ -25,8 +25,8 @@ func (l *loop) applyModel(m *model.Model, handOver ...failover.Regression) error
 	}
 	defer l.closeUnusedDNSSocket(publisher)
 	old := l.backends
-	wide := m.Backends.Besides(old)
-	err = l.d.configure(wide)
+	combined := m.Backends.Besides(old)
+	err = l.d.configure(combined)
 	if err == nil && l.d.cluster != nil {
 		if err = l.d.cluster.SetNodes(clusterNodes(m.Config)); err != nil {
 			err = fmt.Errorf("changing the nodes: %w", err)
@@ -46,8 +46,8 @@ func (l *loop) applyModel(m *model.Model, handOver ...failover.Regression) error
 	l.setModel(m)
 	l.configureDNS(m.Config.DNS, publisher)
 	l.configureLatency(m)
-	l.backends = wide
-	l.wide = true
+	l.backends = combined
+	l.hasOldVIPs = true
 	l.step(failover.Reloaded{Model: m}, failover.RegressionsApplied(handOver), l.observeReceivedRoutes())
 	return nil
 }
@@ -81,7 +81,7 @@ func (l *loop) setModel(m *model.Model) {
 // pruneRemovedVIPs takes VIPs that are no longer configured off the backends once they are withdrawn,
 // and drops the services that this node has handed over after the takeover order stopped naming it.
 func (l *loop) pruneRemovedVIPs() {
-	if l.wide {
+	if l.hasOldVIPs {
 		removed := func(v announce.VIPStatus) bool {
 			s := l.engine.Service(v.Service)
 			return s == nil || !slices.Contains(s.Model.Conf.VIPs, v.Prefix)
@@ -94,7 +94,7 @@ func (l *loop) pruneRemovedVIPs() {
 			return
 		}
 		l.backends = l.m.Backends
-		l.wide = false
+		l.hasOldVIPs = false
 		l.retiring = slices.ContainsFunc(l.m.Services, func(s *model.Service) bool { return !s.Ordered() })
 	}
 	if l.retiring {
@@ -132,7 +132,9 @@ func (l *loop) addRouter(h model.Found, now time.Time) {
 		}
 	}
 	if err != nil {
-		ev.What, ev.Code, ev.Detail = "found and refused", "config", fmt.Sprintf("%s: %v", ev.Detail, err)
+		ev.What = "found and refused"
+		ev.Code = "config"
+		ev.Detail = fmt.Sprintf("%s: %v", ev.Detail, err)
 	}
 	l.journal.add(ev)
 }

@@ -21,7 +21,8 @@ type alarmKey struct {
 
 const alarmsEvery = 2 * time.Second
 
-// alarmWatch journals the alarms that fire and resolve, and exchanges those of single nodes.
+// alarmWatch journals the alarms that fire and resolve. It also exchanges with the peers the alarms that only one
+// node can detect.
 type alarmWatch struct {
 	peers
 
@@ -31,7 +32,8 @@ type alarmWatch struct {
 	exchange alarmExchange
 }
 
-// run waits until the daemon has settled, so that an alarm continues across a restart.
+// run journals each change of the alarms until ctx ends. It first waits until the daemon has settled, so that an
+// alarm continues across a restart.
 func (w *alarmWatch) run(ctx context.Context) error {
 	if w.cluster != nil {
 		var following sync.WaitGroup
@@ -60,20 +62,20 @@ func (w *alarmWatch) run(ctx context.Context) error {
 			event.ServiceState = stateOf(a.Service)
 			return event
 		}
-		now := map[alarmKey]control.Alarm{}
+		firing := map[alarmKey]control.Alarm{}
 		for _, a := range current {
-			k := alarmKey{a.Code, a.What, a.Drill}
-			if raised[k].Code == "" && now[k].Code == "" {
+			k := alarmKey{code: a.Code, what: a.What, drill: a.Drill}
+			if raised[k].Code == "" && firing[k].Code == "" {
 				w.journal.record(slog.LevelWarn, changed(a, "begins"))
 			}
-			now[k] = a
+			firing[k] = a
 		}
 		for k, a := range raised {
-			if now[k].Code == "" {
+			if firing[k].Code == "" {
 				w.journal.add(changed(a, "ends"))
 			}
 		}
-		raised = now
+		raised = firing
 	}
 	return nil
 }
@@ -85,7 +87,8 @@ func (w *alarmWatch) lastAlarms() map[alarmKey]control.Alarm {
 		if r.Kind != "alarm" || r.Node != w.journal.node || control.Shared(r.Code) {
 			continue
 		}
-		if k := (alarmKey{r.Code, r.Subject, r.Drill}); r.What == "begins" {
+		k := alarmKey{code: r.Code, what: r.Subject, drill: r.Drill}
+		if r.What == "begins" {
 			out[k] = control.Alarm{Code: r.Code, What: r.Subject, Service: r.Service, Detail: r.Detail, Drill: r.Drill}
 		} else {
 			delete(out, k)

@@ -88,7 +88,10 @@ func (q *queries) Local(ctx context.Context, node string) (*report.Local, error)
 
 // Checks returns the checks of a service, or all checks, on this node or another.
 func (d *Daemon) Checks(ctx context.Context, of, node string) ([]control.CheckState, error) {
-	err := d.inLoop(ctx, func(l *loop) (err error) { node, of, err = l.resolveChecksQuery(of, node); return err })
+	err := d.inLoop(ctx, func(l *loop) (err error) {
+		node, of, err = l.resolveChecksQuery(of, node)
+		return err
+	})
 	switch {
 	case err != nil:
 		return nil, err
@@ -99,7 +102,8 @@ func (d *Daemon) Checks(ctx context.Context, of, node string) ([]control.CheckSt
 	}
 }
 
-// resolveChecksQuery returns the node to query ("" for this one) and the service. of may name a node instead of a service.
+// resolveChecksQuery returns the node to query ("" for this node) and the service. The first argument may name a node
+// instead of a service.
 func (l *loop) resolveChecksQuery(of, node string) (string, string, error) {
 	_, isNode := l.m.Config.Node(of)
 	if node == "" && isNode && len(l.m.Called(of)) == 0 {
@@ -138,7 +142,9 @@ func (l *loop) usersOf(of string) (map[string][]string, error) {
 		out[l.m.Specs[i].ID] = []string{}
 	}
 	for _, s := range l.m.Services {
-		local = local || slices.Contains(called, s.Name)
+		if slices.Contains(called, s.Name) {
+			local = true
+		}
 		for _, id := range s.Members {
 			out[id] = append(out[id], s.Name)
 		}

@@ -17,18 +17,18 @@ import (
 	"rhid/internal/sys/beat"
 )
 
-// Parts replaces the daemon's backends. With them there is no BFD, router discovery, DNS feed or notification.
-// A simulation has no control socket or endpoint either.
+// Parts replaces the daemon's backends. A daemon with replaced backends has no BFD, router discovery, DNS feed or
+// notifications. In a simulation it has no control socket or HTTP endpoint either.
 type Parts struct {
 	Kernel    Kernel
 	Speaker   Speaker
-	Checks    Checks               // of a simulation; a shadow runs the real ones
-	Transport memberlist.Transport // of the gossip; nil is UDP and TCP
-	Random    rand.Source          // of the gossip; see cluster.Settings
+	Checks    Checks               // the health checks of a simulation; shadow mode runs the real ones
+	Transport memberlist.Transport // carries the gossip; nil means UDP and TCP
+	Random    rand.Source          // the gossip's random numbers; see cluster.Settings
 	Probes    pathprobe.Network    // nil for no path probes
-	Clients   Clients              // nil if they cannot be watched
+	Clients   Clients              // nil if the clients cannot be watched
 	Forwarder Forwarder            // required
-	Phase     beat.Phase           // of the periodic jobs; replaces the one derived from the node's name
+	Phase     beat.Phase           // when the periodic jobs run; replaces the phase derived from the node's name
 }
 
 // Kernel is the network of the host; see kernel.World.

@@ -148,7 +148,8 @@ func (c *commands) RotateKey(ctx context.Context, key []byte) error {
 	err := c.cluster.RotateKey(ctx, key)
 	ev := control.Event{Kind: "daemon", Subject: "gossip key", What: "rotated", Detail: cluster.KeyID(key)}
 	if err != nil {
-		ev.What, ev.Detail = "rotation failed", err.Error()
+		ev.What = "rotation failed"
+		ev.Detail = err.Error()
 	}
 	c.journal.add(ev)
 	if err != nil {

@@ -50,7 +50,7 @@ type Daemon struct {
 
 	opts     Options
 	log      *slog.Logger
-	phase    beat.Phase // of every periodic job
+	phase    beat.Phase // when, within its period, each periodic job runs
 	network  network
 	system   system
 	systemd  *systemd
@@ -61,9 +61,9 @@ type Daemon struct {
 	runner    Checks
 	announcer *announce.Announcer
 	forwarder Forwarder
-	speaker   Speaker      // nil without BGP
-	bfd       *bfd.Speaker // nil without BGP
-	world     Kernel
+	speaker   Speaker               // nil without BGP
+	bfd       *bfd.Speaker          // nil without BGP
+	world     Kernel                // the host's addresses and routes
 	cluster   *cluster.Cluster      // nil with a single node
 	drains    *singleNodeDrainStore // nil in a cluster
 	prober    *pathprobe.Prober     // nil without path probes
@@ -82,10 +82,10 @@ type Daemon struct {
 	latency atomic.Pointer[latency.Coordinator] // nil unless a name prefers latency
 }
 
-// loopCaller is Daemon.inLoop.
+// loopCaller is the type of Daemon.inLoop, for the parts that have no reference to the Daemon.
 type loopCaller func(ctx context.Context, f func(*loop) error) error
 
-// taskStarter runs f until the daemon ends. Its error ends the daemon.
+// taskStarter runs f until the daemon ends. An error from f ends the daemon.
 type taskStarter func(name string, f func(context.Context) error)
 
 var errEnded = errors.New("the daemon is shutting down")

@@ -36,23 +36,23 @@ type dnsFeed struct {
 	conf       *config.DNS
 	engine     *failover.Engine // nil without a dns section
 	publisher  *feed.Publisher
-	retiring   *feed.Publisher // of a section that has been removed
+	retiring   *feed.Publisher // the publisher of a dns section that has been removed
 	hasClients bool            // the first attempt to read the client file has ended
-	digest     string          // of Clients
+	digest     string          // identifies the content of Clients
 	awaited    uint64          // the generation that BehindSince refers to
 }
 
 // openDNSSocket returns the publisher for m: the current one, a new one, or nil.
-func (l *loop) openDNSSocket(m *model.Model) (publisher *feed.Publisher, err error) {
-	switch conf := m.Config.DNS; {
-	case conf == nil:
-	case l.dns.conf != nil && l.dns.conf.Socket == conf.Socket:
-		publisher = l.dns.publisher
-	default:
-		l.closeUnusedDNSSocket(l.dns.retiring)
-		publisher, err = l.d.network.listenDNS(conf.Socket)
+func (l *loop) openDNSSocket(m *model.Model) (*feed.Publisher, error) {
+	conf := m.Config.DNS
+	if conf == nil {
+		return nil, nil //nolint:nilnil // without a dns section, nothing is published
 	}
-	return publisher, err
+	if l.dns.conf != nil && l.dns.conf.Socket == conf.Socket {
+		return l.dns.publisher, nil
+	}
+	l.closeUnusedDNSSocket(l.dns.retiring)
+	return l.d.network.listenDNS(conf.Socket)
 }
 
 // closeUnusedDNSSocket closes a publisher unless it is nil or the current one.
@@ -81,7 +81,8 @@ func (l *loop) configureDNS(conf *config.DNS, publisher *feed.Publisher) {
 	}
 }
 
-// startDNS opens the socket of the dns section. Without one, it retires the DNS process of an earlier run.
+// startDNS opens the socket of the dns section. Without that section, it tells the DNS process of an earlier run to
+// stop answering.
 func (l *loop) startDNS() error {
 	publisher, err := l.openDNSSocket(l.m)
 	if err != nil {
@@ -100,9 +101,9 @@ func (l *loop) startDNS() error {
 	return nil
 }
 
-// retireDNSServer stops the answers of the DNS process at a publisher, which may be nil.
+// retireDNSServer tells the DNS process that is connected to publisher to stop answering. The publisher may be nil.
 func (l *loop) retireDNSServer(publisher *feed.Publisher) {
-	l.dns = (dnsFeed{retiring: l.dns.retiring})
+	l.dns = dnsFeed{retiring: l.dns.retiring}
 	if publisher != nil {
 		publisher.Retire()
 		l.dns.retiring = publisher
@@ -135,14 +136,16 @@ func (d *Daemon) loadDNSClients(conf *config.DNS) {
 	})
 }
 
-// digestOf identifies client data, or its absence, to the other nodes. A large map takes too long for the loop.
+// digestOf returns a hash of the client map, or of its absence, which the nodes compare. Call it outside the event
+// loop, because encoding a large map is slow.
 func digestOf(locations *clients.Map) string {
 	text, _ := json.Marshal(locations) // strings and bytes always encode
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:8])
 }
 
-// applyDNSClients takes the new client map or, with an error, the stored one.
+// applyDNSClients switches to a newly loaded client map. If loading failed with err, locations is the stored copy,
+// which is used only if there is no map yet.
 func (l *loop) applyDNSClients(locations *clients.Map, digest string, err error) {
 	f := &l.dns
 	if err == nil || f.Clients == nil {
@@ -159,7 +162,8 @@ func (l *loop) applyDNSClients(locations *clients.Map, digest string, err error)
 	l.step(failover.DNSClientsLoaded{Digest: f.digest})
 }
 
-// publishDNS sends nothing incomplete: until then, the DNS process answers from the previous run's table.
+// publishDNS sends the table to the DNS process, but only once both the table and the client map are known. Until
+// then, the DNS process answers from the previous run's table.
 func (l *loop) publishDNS(table *policy.Table) {
 	f := &l.dns
 	f.Table = table
@@ -172,7 +176,8 @@ func (l *loop) publishDNS(table *policy.Table) {
 	}})
 }
 
-// observe returns the current state. A server that keeps up with a stream of tables is never behind for long.
+// observe returns the current state of the feed. BehindSince restarts whenever the DNS process reaches the awaited
+// generation, so a process that keeps up with a stream of tables never counts as behind for long.
 func (f *dnsFeed) observe(now time.Time) report.DNS {
 	if f.engine != nil {
 		f.OtherClientData = f.engine.DNSOtherClientData()

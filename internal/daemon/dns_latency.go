@@ -29,7 +29,9 @@ func (l *loop) configureLatency(m *model.Model) {
 	if m != nil && l.dns.publisher != nil {
 		task.settings = latencySettings(m.Config, &m.Self)
 	}
-	switch on, running := task.settings != nil, task.cancel != nil; {
+	on := task.settings != nil
+	running := task.cancel != nil
+	switch {
 	case on && running:
 		l.d.latency.Load().Wake()
 	case on:
@@ -62,11 +64,12 @@ func latencySettings(cfg *config.Config, self *config.Node) *latency.Settings {
 		Interval: conf.Interval, Rounds: conf.Rounds, Margin: float64(conf.Margin) / 100, MinMargin: conf.MinMargin,
 	}
 	for _, path := range paths {
-		if source, _ := conf.Source(path); path.Site == self.Site {
+		source, _ := conf.Source(path)
+		if path.Site == self.Site {
 			s.Sources = append(s.Sources, latency.Source{Path: path, Addresses: source.Addresses})
 		}
 	}
-	// Fixed shares keep the total within the rate, even in a partition.
+	// Each node that sends probes gets a fixed share of the rate. The total then stays within the rate, even in a partition.
 	probers := 0
 	for i := range cfg.Nodes {
 		if slices.ContainsFunc(paths, func(p policy.Path) bool { return p.Site == cfg.Nodes[i].Site }) {
@@ -77,7 +80,8 @@ func latencySettings(cfg *config.Config, self *config.Node) *latency.Settings {
 	return s
 }
 
-// exchangeLatency runs outside the loop, because it waits for other nodes and encodes large tables.
+// exchangeLatency exchanges measurements with the peers, and publishes the resulting plan, until ctx ends. It runs
+// outside the loop, because it waits for other nodes and encodes large tables.
 func (d *Daemon) exchangeLatency(ctx context.Context, coordinator *latency.Coordinator) {
 	publish := func(plan *latency.Plan) {
 		_ = d.inLoop(ctx, func(l *loop) error { // fails only when the exchange ends
@@ -91,7 +95,7 @@ func (d *Daemon) exchangeLatency(ctx context.Context, coordinator *latency.Coord
 		var settings *latency.Settings
 		var publisher *feed.Publisher
 		err := d.inLoop(ctx, func(l *loop) error {
-			if l.dns.Table != nil { // until then, this node may not know its peers, and would choose alone
+			if l.dns.Table != nil { // before the first table, this node may not know its peers, and would choose alone
 				settings = l.latency.settings
 				publisher = l.dns.publisher
 			}

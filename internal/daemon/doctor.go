@@ -21,7 +21,7 @@ const askDoctor = "doctor"
 
 const (
 	routineInterval = 10 * time.Second // between the checks of the host that list routes and sockets
-	examineTimeout  = 5 * time.Second  // for a peer
+	examineTimeout  = 5 * time.Second  // how long a peer may take to examine its host
 )
 
 // hostWatch keeps the result of the routine checks between their runs.
@@ -30,7 +30,7 @@ type hostWatch struct {
 	model    *model.Model
 	at       time.Time
 	findings []doctor.Finding
-	since    map[string]time.Time // by code and severity
+	since    map[string]time.Time // when each finding first appeared, by code and severity
 }
 
 // alarms logs each new finding, and returns the `host` alarms.
@@ -40,7 +40,10 @@ func (w *hostWatch) alarms(h *doctor.Host, log *slog.Logger) (alarms []control.A
 	key := func(f *doctor.Finding) string { return f.Code + string(f.Severity) }
 	if h.Model != w.model || time.Since(w.at) >= routineInterval {
 		previous := w.since
-		w.model, w.at, w.findings, w.since = h.Model, time.Now(), h.Routine(), map[string]time.Time{}
+		w.model = h.Model
+		w.at = time.Now()
+		w.findings = h.Routine()
+		w.since = map[string]time.Time{}
 		for i := range w.findings {
 			f := &w.findings[i]
 			w.since[key(f)] = previous[key(f)]

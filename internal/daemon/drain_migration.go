@@ -17,12 +17,12 @@ const modeFile = "mode.json"
 // written after those files, so an interrupted migration is repeated.
 type storedMode struct {
 	Clustered     bool     `json:"clustered"`
-	ClusterStarts uint64   `json:"cluster_starts,omitempty"` // of cluster.json, when the node became single
-	Inherited     []string `json:"inherited,omitempty"`      // subjects of the drains it took from there
+	ClusterStarts uint64   `json:"cluster_starts,omitempty"` // the start counter of cluster.json when the node became single
+	Inherited     []string `json:"inherited,omitempty"`      // subjects of the drains that were taken from cluster.json
 }
 
-// ranSingleLast also compares the start counter, which a cluster member raises in the
-// same write that imports the drains.
+// ranSingleLast reports whether the node's previous run was as a single node. The mode alone may be out of date, so
+// the start counter is compared too: a cluster member raises it in the same write that imports the drains.
 func (m storedMode) ranSingleLast(stored cluster.Stored) bool {
 	return !m.Clustered && stored.Starts <= m.ClusterStarts
 }

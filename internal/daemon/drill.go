@@ -44,7 +44,12 @@ func (c *commands) commandDrill(ctx context.Context, plan func(*drill.Planner) (
 	c.drillMu.Lock()
 	defer c.drillMu.Unlock()
 	var planner *drill.Planner
-	if err := c.inLoop(ctx, func(l *loop) error { l.step(); planner = l.engine.DrillPlanner(); return nil }); err != nil {
+	err := c.inLoop(ctx, func(l *loop) error {
+		l.step()
+		planner = l.engine.DrillPlanner()
+		return nil
+	})
+	if err != nil {
 		return ref, err
 	}
 	intent, id, err := plan(planner)
@@ -60,7 +65,7 @@ func (c *commands) commandDrill(ctx context.Context, plan func(*drill.Planner) (
 
 func (l *loop) applyDrillEffects(effects *failover.Effects) {
 	if effects.AbortDrill != nil {
-		go l.d.replicateDrillAbort(*effects.AbortDrill) // it waits for the disk
+		go l.d.replicateDrillAbort(*effects.AbortDrill) // outside the loop, because it waits for the disk
 	}
 	if effects.FinishedDrill != nil {
 		l.drills = append(l.drills[max(0, len(l.drills)+1-maxStoredDrills):], *effects.FinishedDrill)
@@ -79,11 +84,16 @@ func (c *commands) replicateDrillAbort(end cluster.Intent) {
 	}
 }
 
-// DrillReport implements control.Source. Every node measures a drill, so the report survives any of them.
-// That of the node that took the command is preferred, because it has the exact start.
+// DrillReport implements control.Source. Every node measures a drill, so the report survives the loss of any node.
+// The report of the node that took the command is preferred, because it has the exact start time.
 func (q *queries) DrillReport(ctx context.Context, id string) (control.DrillReport, error) {
 	var running, own *drill.Record
-	if err := q.inLoop(ctx, func(l *loop) error { running, own = l.engine.RunningDrill(), l.finishedDrill(id); return nil }); err != nil {
+	err := q.inLoop(ctx, func(l *loop) error {
+		running = l.engine.RunningDrill()
+		own = l.finishedDrill(id)
+		return nil
+	})
+	if err != nil {
 		return control.DrillReport{}, err
 	}
 	if running != nil && (id == "" || id == running.Report.ID) {

@@ -43,7 +43,7 @@ type endpoint struct {
 	tls       atomic.Pointer[tls.Config] // nil without TLS, and until the files are loaded
 
 	mu       sync.Mutex
-	fault    string // why it is not open, or not as configured
+	fault    string // why the endpoint is not open, or not as configured
 	since    time.Time
 	overflow overflow
 }

@@ -19,7 +19,7 @@ func (e *endpoint) watchCertificates(ctx context.Context) {
 		case err == nil:
 			lastError = ""
 		case err.Error() != lastError:
-			// No alarm: certificate and key are often replaced one after the other.
+			// This raises no alarm, because the certificate and the key are often replaced one after the other.
 			lastError = err.Error()
 			e.log.Warn("certificate files are unusable, keeping the loaded certificate", "endpoint", e.key, "error", err)
 		}

@@ -21,14 +21,14 @@ const eventsSize = 10_000
 type events struct {
 	log  *slog.Logger
 	node string
-	kept *journal.Journal // nil in simulations
+	kept *journal.Journal // the audit journal; nil in simulations
 	// reword, if set, changes each event, or drops it by reporting false.
 	reword func(control.Event) (control.Event, bool)
 
 	mu      sync.Mutex
 	seq     uint64
 	events  []control.Event
-	grown   chan struct{} // closed and replaced at every event
+	grown   chan struct{} // closed and replaced at every event, to wake the followers
 	lines   []line        // waiting to be logged
 	busy    bool          // the writer goroutine is running
 	writing sync.WaitGroup
@@ -46,7 +46,8 @@ func newEvents(log *slog.Logger, node string, kept *journal.Journal) *events {
 
 func (j *events) add(e control.Event) { j.record(slog.LevelInfo, e) }
 
-// record logs asynchronously, so that a blocked log cannot delay a decision.
+// record stores an event, journals it and queues it for the log. Logging is asynchronous, so that a blocked log
+// cannot delay a decision.
 func (j *events) record(level slog.Level, e control.Event) {
 	if j.reword != nil {
 		var keep bool
@@ -63,7 +64,8 @@ func (j *events) record(level slog.Level, e control.Event) {
 		e.Time = time.Now()
 	}
 	e.Node = cmp.Or(e.Node, j.node)
-	if j.kept != nil && e.Kind != "check" && e.Node == j.node { // a peer journals its own events and replicates them
+	// The events of a peer are left out, because the peer journals and replicates them itself.
+	if j.kept != nil && e.Kind != "check" && e.Node == j.node {
 		j.kept.Add(e)
 	}
 	evicted := max(0, len(j.events)+1-eventsSize)

@@ -22,7 +22,7 @@ func newForeignRoutes() foreignRoutes {
 	return foreignRoutes{keepsCommunities: map[string]bool{}, untagged: map[netip.Prefix][]bgp.Sighting{}}
 }
 
-// track keeps the VIPs that a scan must look at.
+// track updates untagged, the set of VIPs that the next scan must look at.
 func (f *foreignRoutes) track(m *model.Model, changed map[netip.Prefix][]bgp.Sighting) {
 	report.LearnCommunityRouters(m, f.keepsCommunities, changed)
 	for vip, routes := range changed {

@@ -32,16 +32,18 @@ type forwarding struct {
 	report    report.Forwarding
 }
 
-// cleanUpForwarding leaves the tunnel in place unless the daemon has stopped with no connection left.
+// cleanUpForwarding removes the tunnel if the daemon has stopped with no connection left. Otherwise the tunnel stays.
 func (d *Daemon) cleanUpForwarding(context.Context) error {
-	switch l := d.loop; {
-	case l == nil || l.engine.Phase() != failover.Stopped || len(l.forwarding.desired.VIPs) == 0:
-	case l.engine.NeedsForwarding():
+	l := d.loop
+	if l == nil || l.engine.Phase() != failover.Stopped || len(l.forwarding.desired.VIPs) == 0 {
+		return nil
+	}
+	if l.engine.NeedsForwarding() {
 		d.log.Info("the tunnel and the VIPs with connections stay in the kernel; rhid cleanup removes them")
-	default:
-		if _, err := forward.Cleanup(); err != nil {
-			d.log.Warn("removing the tunnel failed", "error", err)
-		}
+		return nil
+	}
+	if _, err := forward.Cleanup(); err != nil {
+		d.log.Warn("removing the tunnel failed", "error", err)
 	}
 	return nil
 }

@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// With many services the heap is most of a node's memory, and at rest it hardly changes. Go's default reserves as
-// much again. A tight collector would slow down a start or a large failover by a third, so it is only for rest.
+// With many services the heap is most of a node's memory, and it hardly changes while the node is idle. By default,
+// Go's garbage collector lets the heap grow to twice its live size. A tighter setting saves memory, but would slow
+// down a start or a large failover by a third, so it applies only while the node is idle.
 const (
 	manyServices     = 500
-	burstServices    = 100 // whose state changes at once
+	burstServices    = 100 // a burst is a step that changes the state of this many services
 	restAfterBurst   = 10 * time.Second
 	defaultGCPercent = 100
 	tightGCPercent   = 25
@@ -35,7 +36,8 @@ func (*hostSystem) gcPolicy(now time.Time) gcPolicy {
 	}}
 }
 
-// observe follows a step of the engine, in which the state of some of this node's services has changed.
+// observe adjusts the collector after a step of the engine. It is given the number of services on this node, and how
+// many of them the step has changed.
 func (p *gcPolicy) observe(now time.Time, services, changed int) {
 	if changed >= burstServices {
 		p.lastBurst = now

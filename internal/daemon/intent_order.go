@@ -35,7 +35,8 @@ func (c *commands) writeIntent(i control.Intent) error {
 // intentSyncTimeout bounds the delay of a command while a peer is unreachable.
 const intentSyncTimeout = 3 * time.Second
 
-// awaitClusterSync polls, because the event loop is the only reader of Cluster.Changes.
+// awaitClusterSync waits until this node has synchronised with its peers, for at most intentSyncTimeout. It polls,
+// because the event loop is the only reader of Cluster.Changes.
 func (c *commands) awaitClusterSync() {
 	deadline := time.Now().Add(intentSyncTimeout)
 	for c.cluster.View().Certainty == cluster.Settling && time.Now().Before(deadline) {

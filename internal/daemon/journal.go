@@ -20,13 +20,13 @@ const (
 	journalPage = 1000      // records in an answer
 )
 
-// journalExchange gives each node the journal records of all.
+// journalExchange copies journal records between the nodes, so that each node has those of the whole cluster.
 type journalExchange struct {
 	peers
 
 	kept         *journal.Journal
 	phase        beat.Phase
-	copy         chan struct{} // signals a change in the cluster, whose records are fetched while the node that made it is up
+	copy         chan struct{} // signals a change in the cluster; its records are fetched at once, while their node is still up
 	overrideSeen atomic.Bool   // a peer has sent an override since the journals were last fetched
 	copying      sync.Map      // by node: the semaphore of updateCopy
 }
@@ -37,7 +37,9 @@ func (x *journalExchange) run(ctx context.Context) error {
 	}
 	var schedule copySchedule
 	var pushed uint64
-	for pause, periodic := copySoon, x.phase.After(copyEvery); ; {
+	pause := copySoon
+	periodic := x.phase.After(copyEvery)
+	for {
 		changed := false
 		select {
 		case <-ctx.Done():
@@ -50,7 +52,8 @@ func (x *journalExchange) run(ctx context.Context) error {
 				return nil
 			}
 		}
-		if x.overrideSeen.Swap(false) { // a command need not change the state of the node that took it
+		// An override need not change the gossiped state of the node that took the command, so all journals are fetched.
+		if x.overrideSeen.Swap(false) {
 			schedule = copySchedule{}
 		}
 		view := x.cluster.SparseView()
@@ -67,8 +70,8 @@ func (x *journalExchange) copyFrom(ctx context.Context, nodes []string) {
 	x.withPeers(nodes, func(node string) error { return x.updateCopy(ctx, node, journalPush{}) })
 }
 
-// updateCopy stores the pushed records of a node, or fetches them if they would leave a gap.
-// It waits for a copy that is under way, because two would fetch the same records.
+// updateCopy stores the records that a node has pushed. If they would leave a gap, it fetches the node's records
+// instead. Only one call at a time runs for each node, because two would fetch the same records.
 func (x *journalExchange) updateCopy(ctx context.Context, node string, push journalPush) error {
 	stored, _ := x.copying.LoadOrStore(node, make(chan struct{}, 1))
 	turn, _ := stored.(chan struct{})

@@ -20,7 +20,8 @@ import (
 func (f *fleet) records(at, of string) ([]journal.Record, error) {
 	all, err := readJournal(filepath.Join(f.dir, at, "journal"), func(r *journal.Record) bool { return r.Node == of && r.Kind != "journal" })
 	for i := range all {
-		all[i].N, all[i].Prev = 0, ""
+		all[i].N = 0
+		all[i].Prev = ""
 	}
 	return all, err
 }

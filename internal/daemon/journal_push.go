@@ -9,16 +9,18 @@ import (
 	"rhid/internal/audit/journal"
 )
 
-// maxPushedRecords is more than fit into a request, and spares encoding a long backlog.
+// maxPushedRecords limits how many records are read for a push. That many never fit into a request, so the limit only
+// saves encoding a long backlog.
 const maxPushedRecords = 64
 
-// journalPush is the argument of askCopy. A node that gets none, or is too old to read it, fetches the records.
+// journalPush is the argument of askCopy. A node that gets an empty argument, or is too old to read it, fetches the
+// records instead.
 type journalPush struct {
 	After   uint64           `json:"after"`
-	Records []journal.Record `json:"records"` // all that follow that ID
+	Records []journal.Record `json:"records"` // all records that follow the ID After
 }
 
-// encode returns "" if the records do not fit.
+// encode returns the push as JSON, or "" if the records do not fit into a request.
 func (p journalPush) encode() string {
 	text, err := json.Marshal(p)
 	if err != nil || len(text) > cluster.MaxArgument || len(p.Records) >= maxPushedRecords {
@@ -27,13 +29,14 @@ func (p journalPush) encode() string {
 	return string(text)
 }
 
-// continues reports that the push has all records after an ID.
+// continues reports whether the push has all records that follow id.
 func (p journalPush) continues(id uint64) bool { return len(p.Records) > 0 && p.After <= id }
 
-// pushNewRecords returns the ID up to which every live peer has this node's records.
+// pushNewRecords sends the records after the ID pushed to the live peers. It returns the ID up to which they all have
+// this node's records.
 func (x *journalExchange) pushNewRecords(ctx context.Context, pushed uint64) uint64 {
 	last := x.kept.LastID()
-	if last != pushed && !x.pushJournal(ctx, journalPush{pushed, x.kept.After(pushed, maxPushedRecords)}) {
+	if last != pushed && !x.pushJournal(ctx, journalPush{After: pushed, Records: x.kept.After(pushed, maxPushedRecords)}) {
 		return pushed
 	}
 	return last

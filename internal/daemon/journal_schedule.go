@@ -9,9 +9,9 @@ import (
 // Every node fetches from every other, with a signed request and a signed answer. Beyond
 // smallCluster peers the fetches slow down, so that their total does not grow quadratically.
 const (
-	copyEvery    = 2 * time.Second        // from a peer that shows no change
-	copyRarely   = 30 * time.Second       // from one that pushes its records, in case a push was lost
-	copySoon     = 100 * time.Millisecond // after a change in the cluster
+	copyEvery    = 2 * time.Second        // between fetches from a peer that shows no change
+	copyRarely   = 30 * time.Second       // between fetches from a peer that pushes its records, in case a push was lost
+	copySoon     = 100 * time.Millisecond // the delay of a fetch after a change in the cluster
 	smallCluster = 4
 )
 
@@ -25,10 +25,11 @@ type copySchedule struct {
 
 type lastFetch struct {
 	at    time.Time
-	state *cluster.State // as published then; each change is a new pointer
+	state *cluster.State // the peer's state at that time; each change is a new pointer
 }
 
-// next returns the peers that are due, and the pause before the round after this one. changed reports a change in the cluster.
+// next returns the peers whose journals are due, and the pause before the following round. The argument changed says
+// that the cluster has changed since the previous round.
 func (s *copySchedule) next(view cluster.View, now time.Time, changed bool) (due []string, pause time.Duration) {
 	peers := time.Duration(max(smallCluster, len(view.Nodes)-1))
 	fetched := make(map[string]lastFetch, len(view.Nodes))
@@ -39,13 +40,16 @@ func (s *copySchedule) next(view cluster.View, now time.Time, changed bool) (due
 		}
 		last := s.fetched[n.Name]
 		every := copyEvery*peers/smallCluster - copySoon
-		news := (changed && peers == smallCluster) || last.state != n.State
+		mayHaveNews := (changed && peers == smallCluster) || last.state != n.State
 		if n.State.Has(cluster.CapabilityJournalPush) {
-			every, news = max(every, copyRarely), news && !pushesOnChange(&view)
+			every = max(every, copyRarely)
+			if pushesOnChange(&view) { // the peer pushes its new records without being asked
+				mayHaveNews = false
+			}
 		}
-		if news || now.Sub(last.at) >= every {
+		if mayHaveNews || now.Sub(last.at) >= every {
 			due = append(due, n.Name)
-			last = lastFetch{now, n.State}
+			last = lastFetch{at: now, state: n.State}
 		}
 		fetched[n.Name] = last
 	}

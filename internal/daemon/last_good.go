@@ -53,7 +53,7 @@ func (g *LastGood) Load() (*config.Config, error) {
 	return cfg, Preflight(cfg, g.Node, false)
 }
 
-// lastGoodStore writes the copy. A nil store keeps none.
+// lastGoodStore writes the copy of the last good configuration. A nil store writes nothing.
 type lastGoodStore struct {
 	dir     *state.Dir
 	node    string
@@ -67,19 +67,20 @@ type lastGoodUpdate struct {
 	unconfirmed string
 }
 
-// openLastGood returns nil without a directory.
+// openLastGood returns the store, or nil if the options name no directory for it.
 func openLastGood(opts *Options, stateDir *state.Dir) *lastGoodStore {
 	if opts.LastGoodDir == "" {
 		return nil
 	}
 	dir := state.NewDir(opts.LastGoodDir)
 	if dir.Path(lastGoodFile) == stateDir.Path(lastGoodFile) {
-		dir = stateDir // which retries, and raises the disk alarm
+		dir = stateDir // the state directory retries failed writes, and raises the disk alarm
 	}
 	return &lastGoodStore{dir: dir, node: opts.Node, log: opts.Log}
 }
 
-// recordStartupConfig keeps a good file, or raises the config alarm for a broken one. It runs before the loop.
+// recordStartupConfig saves a good file as the last good copy, or raises the config alarm for a broken file. It runs
+// before the event loop starts.
 func (x *reloader) recordStartupConfig(cfg *config.Config, fileError error) {
 	x.warnOfSecrets(cfg)
 	if fileError == nil {
@@ -91,8 +92,8 @@ func (x *reloader) recordStartupConfig(cfg *config.Config, fileError error) {
 	x.log.Error("started from the last good configuration", "error", fileError)
 }
 
-// keepOnceRunning saves the configuration of a start after the loop's first turn. A file with which the daemon does
-// not get that far must not replace the copy that the next attempt needs.
+// keepOnceRunning saves the startup configuration once the event loop has completed its first turn. A file with which
+// the daemon does not get that far must not replace the copy that the next start needs.
 func (x *reloader) keepOnceRunning(cfg *config.Config) {
 	_ = x.inLoop(context.Background(), func() error { // fails only when the daemon stops
 		if x.model().Config == cfg { // a reload that came first has decided what to keep
@@ -102,10 +103,11 @@ func (x *reloader) keepOnceRunning(cfg *config.Config) {
 	})
 }
 
-// save does not block: rendering a large configuration would delay failovers.
+// save writes cfg as the last good copy, in the background, because rendering a large configuration would delay
+// failovers.
 func (s *lastGoodStore) save(cfg *config.Config, unconfirmed string) {
 	if s != nil {
-		s.pending.Store(&lastGoodUpdate{cfg, unconfirmed})
+		s.pending.Store(&lastGoodUpdate{cfg: cfg, unconfirmed: unconfirmed})
 		go s.flush()
 	}
 }

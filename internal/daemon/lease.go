@@ -15,9 +15,9 @@ import (
 	"rhid/internal/sys/async"
 )
 
-// alive returns a function that reports whether both the event loop and the checks have made progress since it last
-// returned true. Each caller needs its own.
-func (d *Daemon) alive() func() bool {
+// newProgressCheck returns a function that reports whether both the event loop and the health checks have made
+// progress since it last returned true. The function has state, so each caller needs its own.
+func (d *Daemon) newProgressCheck() func() bool {
 	var turns, beats uint64
 	return func() bool {
 		t := d.turns.Load()
@@ -40,7 +40,7 @@ func (d *Daemon) keepLease(ctx context.Context, s kernel.Settings) error {
 	startGuard := func() {
 		g.Go(func() error { d.keepGuard(ctx, s); return nil })
 	}
-	g.Go(func() error { return d.world.KeepLease(ctx, d.alive(), startGuard) })
+	g.Go(func() error { return d.world.KeepLease(ctx, d.newProgressCheck(), startGuard) })
 	return g.Wait()
 }
 

@@ -24,7 +24,7 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 func TestAlive(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		d := &Daemon{runner: checks.NewRunner(slog.New(slog.DiscardHandler), checks.RunnerOptions{})}
-		alive := d.alive()
+		alive := d.newProgressCheck()
 		// The checks' timers fire at the same instants: let them finish first.
 		wait := func() { <-time.After(time.Second); synctest.Wait() }
 		d.turns.Add(1)

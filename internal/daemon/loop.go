@@ -39,11 +39,11 @@ type loop struct {
 
 	stalls *stallDetector
 	pace   report.Pace
-	drills []drill.Record // finished ones, oldest first
+	drills []drill.Record // the finished drills, oldest first
 
-	backends model.Backends // the settings that the backends have
-	wide     bool           // the backends still include VIPs of an earlier configuration
-	retiring bool           // the model has services that this node keeps only until it has handed them over
+	backends   model.Backends // the settings that the backends have
+	hasOldVIPs bool           // the backends still include VIPs of an earlier configuration
+	retiring   bool           // the model has services that this node keeps only until it has handed them over
 
 	sessions      failover.SessionsObserved
 	bfdUp         map[netip.Addr]bool
@@ -156,7 +156,7 @@ func (l *loop) poll() {
 func (l *loop) requestStop() {
 	l.d.systemd.stopping()
 	l.step(failover.StopRequested{})
-	l.d.closers.by = l.engine.StopDeadline()
+	l.d.closers.deadline = l.engine.StopDeadline()
 }
 
 // collectCheckEvents batches the pending events, so that a burst causes one election.

@@ -57,7 +57,8 @@ func TestFailedReloadKeepsTheNodes(t *testing.T) {
 		next := *l.m
 		cfg := *l.m.Config
 		cfg.Nodes = cfg.Nodes[:2]
-		next.Config, next.Specs = &cfg, slices.Concat(next.Specs, next.Specs) // the checks are refused after the nodes are set
+		next.Config = &cfg
+		next.Specs = slices.Concat(next.Specs, next.Specs) // the checks are refused after the nodes are set
 		return l.applyModel(&next)
 	})
 	if err == nil || !strings.Contains(err.Error(), "changing the checks") {

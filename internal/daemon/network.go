@@ -19,13 +19,14 @@ import (
 	"rhid/internal/pathprobe"
 )
 
-// network is what the daemon acts through: its host's, or the replacements of a simulation or a shadow.
+// network creates the backends through which the daemon acts. They are the host's real ones, or replacements in a
+// simulation and in shadow mode.
 type network interface {
 	openKernel(m *model.Model) (Kernel, error)
 	openSpeaker(ctx context.Context, m *model.Model) (Speaker, error)
 	// openProbes returns nil for what is not available.
 	openProbes(m *model.Model, closers *teardown) (pathprobe.Network, Clients)
-	// openForwarder takes the step that removes its state from the kernel at the end.
+	// openForwarder may add cleanUp to closers, to remove the forwarder's state from the kernel at the end.
 	openForwarder(m *model.Model, closers *teardown, cleanUp func(context.Context) error) Forwarder
 	// startBFD and listenDNS may return nil.
 	startBFD(m *model.Model, hooks bfd.Hooks) *bfd.Speaker
@@ -36,7 +37,7 @@ type network interface {
 	describe(s *report.Snapshot)
 }
 
-// hostNetwork is the real one.
+// hostNetwork is the real network of the host.
 type hostNetwork struct {
 	log    *slog.Logger
 	system *hostSystem

@@ -74,7 +74,8 @@ func (n *notifications) run(ctx context.Context) error {
 				settings.Sites[node.Name] = node.Site
 			}
 			settings.StopGrace = min(time.Second, m.Config.Stop.Timeout/8) // the teardown needs the rest of the last quarter
-			if byName != nil {                                             // a receiver added by a reload gets no earlier events
+			// A receiver that a reload adds gets no earlier events.
+			if byName != nil {
 				settings.Since = time.Now()
 			}
 			byName = n.reconcileNotifiers(ctx, byName, m.Config.Notify, settings, &running)
@@ -88,20 +89,20 @@ func (n *notifications) reconcileNotifiers(
 	current := map[string]runningNotifier{}
 	var all []*notify.Notifier
 	for _, receiver := range receivers {
-		one, exists := previous[receiver.Name]
+		notifier, exists := previous[receiver.Name]
 		if exists {
-			one.Reconfigure(&receiver, settings.Sites)
+			notifier.Reconfigure(&receiver, settings.Sites)
 		} else {
 			notifierCtx, stop := context.WithCancel(ctx)
-			one = runningNotifier{notify.New(&receiver, settings), stop}
-			running.Go(func() { one.Run(notifierCtx) })
+			notifier = runningNotifier{Notifier: notify.New(&receiver, settings), stop: stop}
+			running.Go(func() { notifier.Run(notifierCtx) })
 		}
-		current[receiver.Name] = one
-		all = append(all, one.Notifier)
+		current[receiver.Name] = notifier
+		all = append(all, notifier.Notifier)
 	}
-	for name, one := range previous {
+	for name, notifier := range previous {
 		if _, kept := current[name]; !kept {
-			one.stop()
+			notifier.stop()
 		}
 	}
 	n.mu.Lock()

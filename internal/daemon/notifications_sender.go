@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// senderHandoff is a new sender's delay, by which the previous one has stopped.
+	// senderHandoff is how long a new sender waits, so that the previous sender has stopped by then.
 	senderHandoff = 5 * time.Second
 	// minorityDelay is how long the smaller side of a partition leaves sending to the larger.
 	minorityDelay = 15 * time.Second
@@ -29,8 +29,10 @@ func isElectedSender(nodes []cluster.NodeView, self string, now time.Time) bool 
 	alive := []string{self}
 	lost := []string{}
 	for _, n := range nodes {
+		if n.Name == self {
+			continue
+		}
 		switch {
-		case n.Name == self:
 		case n.Liveness == cluster.Alive:
 			if n.Name < self && now.Sub(n.Started) >= timing.Ready {
 				return false
@@ -40,5 +42,7 @@ func isElectedSender(nodes []cluster.NodeView, self string, now time.Time) bool 
 			lost = append(lost, n.Name)
 		}
 	}
-	return len(alive) > len(lost) || (len(alive) == len(lost) && slices.Min(alive) < slices.Min(lost))
+	isLargerSide := len(alive) > len(lost)
+	winsTie := len(alive) == len(lost) && slices.Min(alive) < slices.Min(lost)
+	return isLargerSide || winsTie
 }

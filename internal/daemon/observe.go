@@ -21,7 +21,8 @@ type changeSignals struct {
 func (d *Daemon) changeSignals() changeSignals {
 	var signals changeSignals
 	if d.cluster != nil {
-		signals.cluster, signals.kernelRoutes = d.cluster.Changes(), d.world.Sighted()
+		signals.cluster = d.cluster.Changes()
+		signals.kernelRoutes = d.world.Sighted()
 	}
 	if d.cluster != nil && d.speaker != nil {
 		signals.receivedRoutes = d.speaker.Sighted()
@@ -38,8 +39,8 @@ func (d *Daemon) changeSignals() changeSignals {
 	return signals
 }
 
-// observe reads the backends together, so that the engine never sees an effect without its
-// cause. Sessions are read after the received routes, which a lost session takes with it.
+// observe reads the backends together, so that the engine never sees an effect without its cause. Sessions are read
+// after the received routes, because the loss of a session also removes its routes.
 func (l *loop) observe(now time.Time) []failover.Event {
 	if l.d.cluster == nil {
 		return []failover.Event{failover.ClusterObserved{View: cluster.View{Intents: l.d.drains.intents()}}, l.observeSessions(now)}
@@ -56,7 +57,8 @@ func (l *loop) observe(now time.Time) []failover.Event {
 	return append(events, l.observeSessions(now))
 }
 
-// observeKernelRoutes returns no event while the kernel backend returns its cached map, which saves comparing every VIP.
+// observeKernelRoutes returns an event if the other nodes' routes in the kernel have changed. While they have not,
+// the kernel backend returns its cached map, which saves comparing every VIP.
 func (l *loop) observeKernelRoutes() []failover.Event {
 	seen, err := l.d.world.Sightings()
 	if err != nil {

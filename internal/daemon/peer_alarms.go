@@ -36,7 +36,7 @@ func (x *alarmExchange) publish(raised []control.Alarm) {
 	x.own = report.NodeAlarms(raised)
 }
 
-// answer has the form of report.Local, which is what older peers answer with.
+// answer returns this node's alarms to a peer. They have the form of report.Local, which is what older peers answer with.
 func (x *alarmExchange) answer(context.Context, string, string) ([]byte, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -98,10 +98,15 @@ func (w *alarmWatch) followPeerAlarms(ctx context.Context) {
 func (w *alarmWatch) refreshPeerAlarms(ctx context.Context, n *cluster.NodeView, changed bool) {
 	known := w.exchange.get(n.Name)
 	outdated := len(known.alarms) > 0 && time.Since(known.fetched) >= peerAlarmsRefresh
-	known.stale = known.stale || changed || outdated || !known.started.Equal(n.Started)
-	// By then the peer has published its first alarms, also those that outlasted a restart and are not journalled again.
+	restarted := !known.started.Equal(n.Started)
+	if changed || outdated || restarted {
+		known.stale = true
+	}
+	// After this time the peer has published its first alarms. They include the alarms that outlasted its restart, which
+	// are not journalled again.
 	hasStarted := time.Since(n.Started) >= timing.Ready+alarmsEvery
-	if known.stale && n.Liveness == cluster.Alive && (hasStarted || n.State.Has(cluster.CapabilityAlarms)) {
+	canAnswer := n.Liveness == cluster.Alive && (hasStarted || n.State.Has(cluster.CapabilityAlarms))
+	if known.stale && canAnswer {
 		if alarms, err := w.fetchAlarms(ctx, n); err != nil {
 			w.log.Debug("a peer's alarms are not known for now", "node", n.Name, "error", err)
 		} else {
@@ -133,8 +138,8 @@ func (w *alarmWatch) fetchAlarms(ctx context.Context, n *cluster.NodeView) ([]co
 	return alarms, nil
 }
 
-// alarmsToJournal omits cannot-serve where the affected node journals it itself. A dead
-// proxy would otherwise write a record for each service on each node.
+// alarmsToJournal returns the firing alarms, without the cannot-serve alarms that the affected node journals itself.
+// A dead proxy would otherwise write a record for each service on each node.
 func alarmsToJournal(s *report.Snapshot) []control.Alarm {
 	return slices.DeleteFunc(s.Raised(), func(a control.Alarm) bool {
 		node := control.AffectedNode(a.Code, a.What)

@@ -20,7 +20,7 @@ type peers struct {
 	log     *slog.Logger
 }
 
-// livePeers names those that have all the given capabilities.
+// livePeers returns the names of the live peers that have all the given capabilities.
 func (p peers) livePeers(capabilities ...string) []string {
 	if p.cluster == nil {
 		return nil

@@ -22,7 +22,8 @@ type Clients interface {
 	Run(context.Context) error
 }
 
-// testClientWatch finds a missing permission at the start, and not in the first outage.
+// testClientWatch tries the client watch once, so that a missing permission is found at the start and not in the
+// first outage.
 func (l *loop) testClientWatch() failover.ClientWatchTested {
 	if l.d.clients == nil {
 		return ""

@@ -8,7 +8,7 @@ import (
 func TestPulse(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		moved := false
-		p := &pulse{moved: func() bool { was := moved; moved = false; return was }}
+		p := &pulse{progressed: func() bool { was := moved; moved = false; return was }}
 		want := func(alive bool, when string) {
 			t.Helper()
 			if p.alive() != alive {

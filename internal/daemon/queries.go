@@ -19,7 +19,7 @@ import (
 	"rhid/services"
 )
 
-// queries has the control API's handlers that change no decision, and answers those of peers.
+// queries has the control API's handlers that change no decision. It also answers the peers' queries.
 type queries struct {
 	peers
 
@@ -68,7 +68,9 @@ func (q *queries) Foresee(ctx context.Context, failures []string) (services.Outl
 		reports steering.Reports
 	)
 	err := q.inLoop(ctx, func(l *loop) error {
-		in, cfg, reports = l.engine.Inputs(), l.m.Config, l.engine.DNSReports()
+		in = l.engine.Inputs()
+		cfg = l.m.Config
+		reports = l.engine.DNSReports()
 		return nil
 	})
 	if err != nil {
@@ -100,7 +102,7 @@ func (q *queries) Held(ctx context.Context, since time.Time) ([]control.Held, er
 		return []control.Held{}, err
 	}
 	var present []control.Held
-	dnsOnly := map[string]bool{} // these have no routes, and so no history of them
+	dnsOnly := map[string]bool{} // DNS-only services have no routes, and so no history of routes
 	for _, s := range snap.Model.Config.Services {
 		dnsOnly[s.Name] = s.DNSOnly()
 	}
@@ -117,7 +119,8 @@ func (q *queries) Held(ctx context.Context, since time.Time) ([]control.Held, er
 	return journal.Holders(q.journal.kept.Recent(), since, present), nil
 }
 
-// Outages returns the periods since then in which the clients of a service were not served, as far as the records in memory go.
+// Outages returns the periods after since in which the clients of a service were not served. It uses only the records
+// in memory.
 func (q *queries) Outages(since time.Time) (periods []control.Held) {
 	if q.journal.kept == nil {
 		return nil
@@ -141,8 +144,9 @@ func (q *queries) Report(_ context.Context, rs []control.Report) error {
 	at := time.Now()
 	known := *q.reported.Load()
 	for _, r := range rs {
-		switch ids, here := known[r.Service]; {
-		case !here:
+		ids, isLocal := known[r.Service]
+		switch {
+		case !isLocal:
 			return fmt.Errorf("service %q on this node: %w", r.Service, control.ErrNotFound)
 		case len(ids) == 0:
 			return fmt.Errorf("%w: service %q has no check of type report, so the results would be ignored", control.ErrRefused, r.Service)
@@ -163,7 +167,7 @@ func (q *queries) TestCheck(ctx context.Context, name string) ([]control.CheckTe
 	if err := q.inLoop(ctx, func(l *loop) error { m = l.m; return nil }); err != nil {
 		return nil, err
 	}
-	return test(ctx, m, name)
+	return testCheck(ctx, m, name)
 }
 
 // TestCheckOf runs a check of a configuration once, as the daemon of a node would.
@@ -175,15 +179,15 @@ func TestCheckOf(ctx context.Context, cfg *config.Config, node, name string) ([]
 	if err != nil {
 		return nil, err
 	}
-	return test(ctx, m, name)
+	return testCheck(ctx, m, name)
 }
 
 // maxTests limits how many targets of a check are tested concurrently.
 const maxTests = 64
 
-// test runs a check once, for all its targets or, if name is an ID, for one. It creates new probers, because the
-// scheduled ones must not run concurrently.
-func test(ctx context.Context, m *model.Model, name string) ([]control.CheckTest, error) {
+// testCheck runs a check once, for all its targets or, if name is an ID, for one target. It creates new probers,
+// because the scheduled ones must not run concurrently.
+func testCheck(ctx context.Context, m *model.Model, name string) ([]control.CheckTest, error) {
 	specs, err := m.NewSpecs(name)
 	if err != nil {
 		return nil, err

@@ -34,7 +34,7 @@ type reloader struct {
 	inLoop     func(context.Context, func() error) error
 	stopped    <-chan struct{} // closed when the loop has ended
 	engine     *failover.Engine
-	model      func() *model.Model // the one in force
+	model      func() *model.Model // returns the model in force
 	applyModel func(m *model.Model, handOver ...failover.Regression) error
 	endpoints  []*endpoint
 	system     system
@@ -45,13 +45,13 @@ type reloader struct {
 	systemd    *systemd
 	lastGood   *lastGoodStore
 
-	reading   []request // those that wait for the file being read; nil if no read is in progress
-	requests  []request // made during that read
+	reading   []request // the requests that wait for the file being read; nil if no read is in progress
+	requests  []request // the requests that have arrived during that read
 	loaded    time.Time
-	lastErr   string                // of a refused reload
+	lastErr   string                // why the last reload was refused
 	failedAt  time.Time             // when lastErr was last set
-	proposed  []failover.Regression // of the reload in progress
-	unsettled []forecast            // of applied reloads whose failing checks may not have fallen yet
+	proposed  []failover.Regression // the regressions that the reload in progress would cause
+	unsettled []forecast            // forecasts of applied reloads whose failing checks may not be down yet
 	rollback  *rollback             // nil unless a reload awaits confirmation
 }
 
@@ -72,11 +72,12 @@ func (x *reloader) dropRetiredServices() {
 	}
 }
 
-type reading struct {
-	m     *model.Model
-	err   error
-	from  *model.Model    // the current model when the read began
-	holds map[string]bool // services that this node announced then
+// preparedReload is the result of the part of a reload that runs outside the event loop.
+type preparedReload struct {
+	m         *model.Model
+	err       error
+	from      *model.Model    // the current model when the read began
+	announced map[string]bool // the services that this node announced when the read began
 
 	changes  []string // see config.Diff
 	warnings []string // about the routers' prefix limits
@@ -122,21 +123,32 @@ func (x *reloader) Preview(ctx context.Context, configuration string) (out servi
 
 func (x *reloader) preview(ctx context.Context, configuration string) (services.Outlook, error) {
 	var from *model.Model
-	var holds map[string]bool
-	if err := x.inLoop(ctx, func() error { from, holds = x.model(), x.engine.Announced(); return nil }); err != nil {
+	var announced map[string]bool
+	err := x.inLoop(ctx, func() error {
+		from = x.model()
+		announced = x.engine.Announced()
+		return nil
+	})
+	if err != nil {
 		return services.Outlook{}, err
 	}
-	m, err := x.newModel(configuration, from, holds)
+	m, err := x.newModel(configuration, from, announced)
 	if err != nil {
 		return services.Outlook{}, control.WithCode(err, control.CodeInvalidConfiguration)
 	}
 	var before services.Inputs
 	var refusal error
-	if err := x.inLoop(ctx, func() error { before, refusal = x.engine.Inputs(), x.checkReload(m, false); return nil }); err != nil {
+	err = x.inLoop(ctx, func() error {
+		before = x.engine.Inputs()
+		refusal = x.checkReload(m, false)
+		return nil
+	})
+	if err != nil {
 		return services.Outlook{}, err
 	}
 	after := before
-	after.Nodes, after.Services = m.Nodes, m.Deciding(nil)
+	after.Nodes = m.Nodes
+	after.Services = m.Deciding(nil)
 	out := services.Compare([]string{}, services.SteadyState(before), services.SteadyState(after))
 	out.Changes = append(config.Diff(from.Config, m.Config), from.Changes(m)...)
 	out.Removals = config.Removals(from.Config, m.Config)
@@ -150,20 +162,20 @@ func (x *reloader) preview(ctx context.Context, configuration string) (services.
 }
 
 // newModel builds the next model from configuration, or from the file if that is empty.
-func (x *reloader) newModel(configuration string, from *model.Model, holds map[string]bool) (*model.Model, error) {
+func (x *reloader) newModel(configuration string, from *model.Model, announced map[string]bool) (*model.Model, error) {
 	cfg, err := x.load(configuration)
 	if err != nil {
 		return nil, err
 	}
-	m, err := model.New(cfg, x.node, from.Next(holds))
+	m, err := model.New(cfg, x.node, from.Next(announced))
 	if err != nil {
 		return nil, err
 	}
 	return m, rehearse(m)
 }
 
-// load accepts only a file that every node can run. A client's text has this node's variables filled in, so it says
-// nothing about the others.
+// load parses configuration or, if that is empty, the file. The file is accepted only if every node can run it. A
+// text from an API client has this node's variables filled in, so it cannot be validated for the other nodes.
 func (x *reloader) load(configuration string) (*config.Config, error) {
 	if configuration != "" {
 		return config.Parse("configuration", []byte(configuration), config.ReadFile)
@@ -185,10 +197,10 @@ func (x *reloader) startReload() {
 	x.prepareModel()
 }
 
-// prepareModel builds and probes the model for x.reading. Without a request, it
-// rebuilds the one in force to drop the services that have been handed over.
+// prepareModel builds and probes the model for x.reading, in a goroutine. Without a request, it rebuilds the current
+// model to drop the services that have been handed over.
 func (x *reloader) prepareModel() {
-	r := &reading{from: x.model(), holds: x.engine.Announced()}
+	r := &preparedReload{from: x.model(), announced: x.engine.Announced()}
 	restore := x.rollbackTarget()
 	requested := len(x.reading) > 0
 	go func() {
@@ -199,14 +211,14 @@ func (x *reloader) prepareModel() {
 }
 
 // read fills in r, outside the loop. It does all the work on the new configuration that needs no running part.
-func (x *reloader) read(ctx context.Context, r *reading, restore *config.Config, requested bool) (err error) {
+func (x *reloader) read(ctx context.Context, r *preparedReload, restore *config.Config, requested bool) (err error) {
 	switch {
 	case restore != nil:
-		r.m, err = model.New(restore, r.from.Self.Name, r.from.Next(r.holds))
+		r.m, err = model.New(restore, r.from.Self.Name, r.from.Next(r.announced))
 	case requested:
-		r.m, err = x.newModel("", r.from, r.holds)
+		r.m, err = x.newModel("", r.from, r.announced)
 	default:
-		r.m, err = r.from.Holding(r.holds)
+		r.m, err = r.from.Holding(r.announced)
 	}
 	if err != nil || !requested {
 		return err
@@ -217,8 +229,8 @@ func (x *reloader) read(ctx context.Context, r *reading, restore *config.Config,
 	return err
 }
 
-func (x *reloader) finishRead(r *reading, now time.Time) {
-	if r.err == nil && (r.from != x.model() || !maps.Equal(r.holds, x.engine.Announced())) {
+func (x *reloader) finishRead(r *preparedReload, now time.Time) {
+	if r.err == nil && (r.from != x.model() || !maps.Equal(r.announced, x.engine.Announced())) {
 		x.prepareModel() // the model or the announced services changed meanwhile
 		return
 	}
@@ -251,7 +263,7 @@ func (x *reloader) reloadForced() bool {
 	return slices.ContainsFunc(x.reading, func(q request) bool { return q.Force })
 }
 
-func (x *reloader) tryReload(r *reading, now time.Time) error {
+func (x *reloader) tryReload(r *preparedReload, now time.Time) error {
 	force := x.reloadForced()
 	if err := x.checkReload(r.m, force); err != nil {
 		return err
@@ -269,7 +281,7 @@ func (x *reloader) tryReload(r *reading, now time.Time) error {
 		x.unsettled = append(x.unsettled, r.forecast)
 	}
 	for _, e := range x.endpoints {
-		e.setFault(Contain(e.read)) // the model is in force, whatever happens here
+		e.setFault(Contain(e.read)) // the new model stays in force, even if this read fails or panics
 	}
 	return nil
 }

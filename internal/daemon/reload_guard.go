@@ -19,8 +19,8 @@ import (
 	"rhid/services"
 )
 
-// askServable asks a peer which VIPs and DNS-only services it can continue to serve. Gossip is not enough: a peer that
-// has just loaded the same typo looks healthy until its checks have fallen.
+// askServable asks a peer which VIPs and DNS-only services it can continue to serve. Gossip is not enough: a peer
+// that has just loaded the same typo looks healthy until its checks go down.
 const (
 	askServable        = "servable"
 	askServableTimeout = 3 * time.Second
@@ -33,7 +33,7 @@ const maxNamedRemovals = 5
 type forecast struct {
 	probed      map[string]checks.Member
 	regressions []failover.Regression
-	covered     []failover.Regression // those that a peer can take over
+	covered     []failover.Regression // the regressions whose services a peer can take over
 	outage      error                 // the regressions that no peer covers
 	applied     time.Time             // zero until the reload is applied
 }
@@ -54,9 +54,11 @@ func (f *forecast) settled(running []checks.Status) bool {
 	})
 }
 
-// forecastReload probes next and looks for peers to cover what fails. Unless it is a dry run,
-// this node stops offering those VIPs before it asks, so that nodes which reload at the
-// same time cannot rely on each other, and it refuses removals that nobody has confirmed.
+// forecastReload runs the changed checks of next, and looks for peers that can take over the services that would fail.
+//
+// Unless it is a dry run, it does two more things. It refuses removals that nobody has confirmed. And this node stops
+// offering the failing VIPs before it asks its peers, so that nodes which reload at the same time cannot rely on each
+// other.
 func (x *reloader) forecastReload(ctx context.Context, from, next *model.Model, dryRun bool) (forecast, error) {
 	if !dryRun {
 		if err := x.guardRemovals(ctx, from, next); err != nil {

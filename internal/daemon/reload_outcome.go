@@ -17,7 +17,7 @@ const (
 )
 
 // finishReload journals the outcome and answers the requests.
-func (x *reloader) finishReload(r *reading, err error) {
+func (x *reloader) finishReload(r *preparedReload, err error) {
 	event := control.Event{Kind: "daemon", Subject: x.model().Self.Name, What: "reloaded", Who: requesters(x.reading)}
 	var result control.ReloadResult
 	if err != nil {
@@ -27,7 +27,8 @@ func (x *reloader) finishReload(r *reading, err error) {
 		event.Detail = x.lastErr
 		err = fmt.Errorf("%w: %w", errReload, err)
 	} else {
-		x.lastErr, result = "", x.commitReload(r)
+		x.lastErr = ""
+		result = x.commitReload(r)
 		result.Warnings = r.warnings
 		for _, warning := range result.Warnings {
 			x.log.Warn("a router's prefix limit needs raising", "detail", warning)
@@ -57,7 +58,7 @@ func (x *reloader) warnOfSecrets(cfg *config.Config) (lines []string) {
 }
 
 // commitReload schedules the rollback of an applied configuration, or keeps it as the last good one.
-func (x *reloader) commitReload(r *reading) control.ReloadResult {
+func (x *reloader) commitReload(r *preparedReload) control.ReloadResult {
 	result := control.ReloadResult{Failing: r.forecast.describeRegressions()}
 	for _, q := range x.reading {
 		if q.ConfirmWithin > 0 {
@@ -73,7 +74,7 @@ func (x *reloader) commitReload(r *reading) control.ReloadResult {
 	return result
 }
 
-func (x *reloader) describeReload(r *reading, result control.ReloadResult) string {
+func (x *reloader) describeReload(r *preparedReload, result control.ReloadResult) string {
 	text := x.model().Digest + " by " + requesters(x.reading)
 	if x.reloadForced() {
 		text += ", forced"

@@ -24,7 +24,7 @@ func (*hostSystem) probeChangedChecks(ctx context.Context, from, next *model.Mod
 	probed := map[string]checks.Member{}
 	slots := make(chan struct{}, reloadProbeWorkers)
 	for _, spec := range from.ChangedChecks(next) {
-		if spec.Passive || spec.Type == "bfd" { // these need traffic or a session, which only follow the reload
+		if spec.Passive || spec.Type == "bfd" { // these checks need traffic or a session, which exist only after the reload
 			continue
 		}
 		slots <- struct{}{}
@@ -40,7 +40,7 @@ func (*hostSystem) probeChangedChecks(ctx context.Context, from, next *model.Mod
 	return probed
 }
 
-// probeCheck counts a check as down unless a probe succeeds.
+// probeCheck runs a check up to reloadProbeAttempts times. The check counts as down unless an attempt succeeds.
 func probeCheck(ctx context.Context, m *model.Model, spec *checks.Spec) checks.Member {
 	member := checks.Member{ID: spec.ID, State: checks.Down, Why: "no result within " + reloadProbeTimeout.String()}
 	for attempt := 0; attempt < reloadProbeAttempts && ctx.Err() == nil; attempt++ {

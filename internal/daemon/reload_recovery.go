@@ -21,8 +21,8 @@ func (e *panicError) Error() string {
 	return fmt.Sprintf("internal error: %v; this is a bug in rhid, so please report it with the configuration", e.value)
 }
 
-// Contain runs f and returns its panic as an error. It surrounds the work on a configuration that is not in force yet,
-// because a bug that a new file triggers must cost that file, and not the routes.
+// Contain runs f and returns its panic as an error. It surrounds the work on a configuration that is not in force
+// yet: if a new file triggers a bug, the file must be refused, and the routes must stay.
 func Contain(f func() error) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -58,8 +58,9 @@ func rehearse(m *model.Model) error {
 	})
 }
 
-// applyModelOrRestore is applyModel, which undoes its own errors, made safe against a panic half-way through. It then
-// applies the old model again, which resets every backend and the engine however far the new one had come.
+// applyModelOrRestore calls applyModel, and survives a panic in it. After an error, applyModel rolls back by itself.
+// After a panic, the old model is applied again, which resets every backend and the engine, however far the change
+// had come.
 //
 // A second panic is not caught: the engine would be in an unknown state, and a restart is the better repair.
 func (l *loop) applyModelOrRestore(m *model.Model, handOver ...failover.Regression) error {
@@ -68,6 +69,6 @@ func (l *loop) applyModelOrRestore(m *model.Model, handOver ...failover.Regressi
 	if PanicStack(err) == "" {
 		return err
 	}
-	l.m = old // applyModel falls back to it after an error
+	l.m = old // applyModel rolls back to l.m after an error
 	return errors.Join(err, l.applyModel(old))
 }

@@ -29,15 +29,17 @@ func (x *reloader) scheduleRollback(to *config.Config, after time.Duration) {
 	x.rollback = pending
 }
 
-// beginRollback runs as an ordinary reload, so it too is refused if it would take a service's last node down.
+// beginRollback starts a rollback that is due. It runs as an ordinary reload, so it too is refused if it would take a
+// service's last node down.
 func (x *reloader) beginRollback(due *rollback) {
-	switch {
-	case x.rollback != due: // confirmed or moved while the timer fired
-	case x.reading != nil:
-		due.timer.Reset(tick)
-	default:
-		x.reload(request{restore: due.to})
+	if x.rollback != due { // the reload was confirmed, or its deadline moved, while the timer fired
+		return
 	}
+	if x.reading != nil { // another reload is in progress
+		due.timer.Reset(tick)
+		return
+	}
+	x.reload(request{restore: due.to})
 }
 
 // rollbackTarget returns the configuration that is being restored, or nil.
@@ -48,7 +50,7 @@ func (x *reloader) rollbackTarget() *config.Config {
 	return x.reading[0].restore
 }
 
-func (x *reloader) finishRollback(r *reading, err error) {
+func (x *reloader) finishRollback(r *preparedReload, err error) {
 	x.rollback = nil
 	event := control.Event{Kind: "daemon", Subject: x.model().Self.Name, Code: control.AlarmConfig}
 	if err != nil {
@@ -58,7 +60,8 @@ func (x *reloader) finishRollback(r *reading, err error) {
 		x.lastGood.save(x.model().Config, "")
 	} else {
 		x.lastErr = "the reload was not confirmed and was rolled back; the file still has the change: correct it and run rhid reload"
-		event.What, event.Detail = "rolled-back", x.model().Digest+": "+summarizeChanges(r.changes)
+		event.What = "rolled-back"
+		event.Detail = x.model().Digest + ": " + summarizeChanges(r.changes)
 	}
 	x.journal.add(event)
 }

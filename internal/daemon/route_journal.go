@@ -24,7 +24,7 @@ type routeJournal struct {
 // serviceRoutes are the VIPs of one service and their last journalled state.
 type serviceRoutes struct {
 	vips      []announce.VIPStatus // sorted
-	announced []string             // backends
+	announced []string             // the backends that announce the service
 	refused   map[string]bool      // by router
 	lost      map[string]time.Time // the last removal by another program, by backend
 	back      map[string]time.Time // the last repair, by backend
@@ -41,7 +41,7 @@ func (s *serviceRoutes) set(vip netip.Prefix, status *announce.VIPStatus) {
 	}
 }
 
-// setEntry makes a map on first use, because most services never need these.
+// setEntry sets a key of *m, and makes the map on first use, because most services never need their maps.
 func setEntry[V any](m *map[string]V, key string, value V) {
 	if *m == nil {
 		*m = map[string]V{}
@@ -50,7 +50,12 @@ func setEntry[V any](m *map[string]V, key string, value V) {
 }
 
 func newRouteJournal(journal *events, onWithdrawn func(string, time.Time)) routeJournal {
-	return routeJournal{journal, onWithdrawn, map[string]*serviceRoutes{}, map[netip.Prefix]string{}}
+	return routeJournal{
+		journal:     journal,
+		onWithdrawn: onWithdrawn,
+		services:    map[string]*serviceRoutes{},
+		owners:      map[netip.Prefix]string{},
+	}
 }
 
 func (j *routeJournal) update(changed map[netip.Prefix]announce.VIPStatus, now time.Time) {
@@ -60,7 +65,7 @@ func (j *routeJournal) update(changed map[netip.Prefix]announce.VIPStatus, now t
 			j.services[old].set(vip, nil)
 			touched[old] = true
 		}
-		if status.Service == "" { // the announcer has forgotten it
+		if status.Service == "" { // the announcer has forgotten the VIP
 			delete(j.owners, vip)
 			continue
 		}
@@ -79,41 +84,58 @@ func (j *routeJournal) update(changed map[netip.Prefix]announce.VIPStatus, now t
 	}
 }
 
-func (j *routeJournal) record(service string, of *serviceRoutes, now time.Time) {
-	vips := of.vips
+// record journals what has changed about the routes of a service.
+func (j *routeJournal) record(service string, routes *serviceRoutes, now time.Time) {
+	j.recordAnnouncements(service, routes, now)
+	j.recordRefusals(service, routes, now)
+	j.recordRepairs(service, routes, now)
+}
+
+// recordAnnouncements journals the backends that have begun or ceased to announce the service.
+func (j *routeJournal) recordAnnouncements(service string, routes *serviceRoutes, now time.Time) {
 	for _, target := range [...]string{model.ViaBGP, model.ViaKernel} {
-		switch out, gone := report.Reached(vips, target); {
-		case out && !slices.Contains(of.announced, target):
-			of.announced = append(of.announced, target)
-			j.journal.add(report.RoutesChanged(service, target, "announced", vips, now))
-		case gone && slices.Contains(of.announced, target):
-			of.announced = slices.DeleteFunc(of.announced, func(each string) bool { return each == target })
+		announced, withdrawn := report.Reached(routes.vips, target)
+		wasAnnounced := slices.Contains(routes.announced, target)
+		switch {
+		case announced && !wasAnnounced:
+			routes.announced = append(routes.announced, target)
+			j.journal.add(report.RoutesChanged(service, target, "announced", routes.vips, now))
+		case withdrawn && wasAnnounced:
+			routes.announced = slices.DeleteFunc(routes.announced, func(each string) bool { return each == target })
 			j.onWithdrawn(service, now)
-			j.journal.add(report.RoutesChanged(service, target, "withdrawn", vips, now))
+			j.journal.add(report.RoutesChanged(service, target, "withdrawn", routes.vips, now))
 		}
 	}
-	refused := report.At(vips, announce.Refused)
+}
+
+// recordRefusals journals the routers that have refused a route, and those that have accepted it after a refusal.
+func (j *routeJournal) recordRefusals(service string, routes *serviceRoutes, now time.Time) {
+	refused := report.At(routes.vips, announce.Refused)
 	for _, router := range slices.Sorted(maps.Keys(refused)) {
-		if !of.refused[router] {
-			setEntry(&of.refused, router, true)
+		if !routes.refused[router] {
+			setEntry(&routes.refused, router, true)
 			j.journal.record(slog.LevelError, report.RouteRefused(service, router, refused[router], now))
 		}
 	}
-	taken := report.At(vips, announce.Present)
-	for router := range of.refused {
-		if refused[router] == nil && taken[router] != nil {
-			delete(of.refused, router)
-			j.journal.add(report.RouteAccepted(service, router, taken[router], now))
+	accepted := report.At(routes.vips, announce.Present)
+	for router := range routes.refused {
+		if refused[router] == nil && accepted[router] != nil {
+			delete(routes.refused, router)
+			j.journal.add(report.RouteAccepted(service, router, accepted[router], now))
 		}
 	}
+}
+
+// recordRepairs journals the addresses and routes that another program has removed, and their repair.
+func (j *routeJournal) recordRepairs(service string, routes *serviceRoutes, now time.Time) {
 	for _, target := range [...]string{announce.AddressTarget, model.ViaKernel} {
-		r := report.RepairsOf(vips, target)
-		if r.Lost.After(of.lost[target]) {
-			setEntry(&of.lost, target, r.Lost)
+		r := report.RepairsOf(routes.vips, target)
+		if r.Lost.After(routes.lost[target]) {
+			setEntry(&routes.lost, target, r.Lost)
 			j.journal.record(slog.LevelWarn, report.RouteRemoved(service, target, r, now))
 		}
-		if r.Back.After(of.back[target]) && !r.Back.Before(r.Lost) {
-			setEntry(&of.back, target, r.Back)
+		if r.Back.After(routes.back[target]) && !r.Back.Before(r.Lost) {
+			setEntry(&routes.back, target, r.Back)
 			j.journal.add(report.RouteRestored(service, target, r))
 		}
 	}

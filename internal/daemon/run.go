@@ -62,14 +62,14 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 		}
 	default:
 		host := &hostSystem{log: d.log}
-		d.network = hostNetwork{d.log, host}
+		d.network = hostNetwork{log: d.log, system: host}
 		d.system = host
 	}
 	d.journal = newEvents(d.log, m.Self.Name, d.system.openJournal(m, d.stateDir, d.closers))
 	d.journal.reword = reword
 	d.closers.add("log", d.journal.flush)
 	d.journal.add(control.Event{Kind: "daemon", Subject: m.Self.Name, What: control.Started, Detail: "version " + opts.Version})
-	d.pulse = &pulse{moved: d.alive()}
+	d.pulse = &pulse{progressed: d.newProgressCheck()}
 	if err := d.start(ctx, m); err != nil {
 		return nil, errors.Join(err, d.closers.run())
 	}
@@ -139,8 +139,9 @@ func (d *Daemon) startTasks(m *model.Model, task taskStarter) {
 	}
 }
 
+// leave tells the peers that this node has stopped. It does so only after a stop request.
 func (d *Daemon) leave(ctx context.Context) {
-	if d.cluster == nil || d.closers.by.IsZero() {
+	if d.cluster == nil || d.closers.deadline.IsZero() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

@@ -20,14 +20,14 @@ import (
 )
 
 const (
-	askSigns     = "signs" // request subject: the evidence of each service on the peer's host
-	compareEvery = time.Second
-	signsLast    = 3 * time.Second // so that one lost answer does not hide a host
+	askSigns      = "signs" // request subject: the evidence of each service on the peer's host
+	compareEvery  = time.Second
+	signsValidFor = 3 * time.Second // how long a host's signs stay valid, so that one lost answer does not hide the host
 )
 
 var errShadowDrill = fmt.Errorf("%w: a drill measures real traffic, and this daemon runs in shadow mode", control.ErrRefused)
 
-// StateDir returns the part of a state directory that a daemon uses. A shadow has
+// StateDir returns the part of a state directory that a daemon uses. A daemon in shadow mode has a subdirectory of
 // its own, so that nothing it stores can change the decisions of a later live run.
 func StateDir(dir string, isShadow bool) string {
 	if isShadow && dir != "" {
@@ -36,7 +36,8 @@ func StateDir(dir string, isShadow bool) string {
 	return dir
 }
 
-// shadowWatch is the network of a shadow. It changes nothing, and compares the elections with the real active nodes.
+// shadowWatch is the network of a daemon in shadow mode. It changes nothing, and compares the elections with the real
+// active nodes.
 type shadowWatch struct {
 	*Parts
 	peers
@@ -71,7 +72,7 @@ func (w *shadowWatch) attach(d *Daemon, _ *model.Model, task taskStarter) {
 	task("shadow", w.compareShadow)
 }
 
-// describe hides the sessions, which are only presumed.
+// describe adds the comparison to s. It removes the BGP sessions, because shadow mode only presumes them.
 func (w *shadowWatch) describe(s *report.Snapshot) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -154,7 +155,7 @@ func (w *shadowWatch) answerSigns(context.Context, string, string) ([]byte, erro
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	own := w.signs[w.journal.node]
-	if time.Since(own.at) >= signsLast {
+	if time.Since(own.at) >= signsValidFor {
 		return nil, errors.New("it has not seen its host yet")
 	}
 	return json.Marshal(own.signs)
@@ -163,7 +164,7 @@ func (w *shadowWatch) answerSigns(context.Context, string, string) ([]byte, erro
 func (w *shadowWatch) store(node string, signs shadow.Signs) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.signs[node] = datedSigns{signs, time.Now()}
+	w.signs[node] = datedSigns{signs: signs, at: time.Now()}
 }
 
 func (w *shadowWatch) compare(all []shadow.Election, now time.Time) []control.Event {
@@ -171,7 +172,7 @@ func (w *shadowWatch) compare(all []shadow.Election, now time.Time) []control.Ev
 	defer w.mu.Unlock()
 	hosts := map[string]shadow.Signs{}
 	for node, latest := range w.signs {
-		if now.Sub(latest.at) < signsLast {
+		if now.Sub(latest.at) < signsValidFor {
 			hosts[node] = latest.signs
 		}
 	}

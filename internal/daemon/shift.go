@@ -10,7 +10,8 @@ import (
 	"rhid/internal/failover/override"
 )
 
-// applyShiftEffects passes sampling requests to the prober, and clears ended shifts off the loop, because that writes to disk.
+// applyShiftEffects passes sampling requests to the prober, and clears ended shifts. Clearing runs outside the event
+// loop, because it writes to disk.
 func (l *loop) applyShiftEffects(effects *failover.Effects) {
 	if effects.Sampling != nil {
 		l.d.prober.SetSampling(effects.Sampling)
@@ -20,7 +21,8 @@ func (l *loop) applyShiftEffects(effects *failover.Effects) {
 	}
 }
 
-// clearEndedShift leaves a newer shift of the same subject alone, including one that a starting node has yet to learn.
+// clearEndedShift clears the override of a traffic shift that has ended. A newer shift of the same subject stays. A
+// starting node may not know of such a shift yet, so it synchronises first.
 func (c *commands) clearEndedShift(ended failover.EndedShift) {
 	c.awaitClusterSync()
 	old := ended.Override

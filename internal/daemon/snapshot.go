@@ -45,7 +45,8 @@ func (d *Daemon) alarmSnapshot(ctx context.Context, vips func() []announce.VIPSt
 	if d.cluster != nil {
 		v := d.cluster.SparseView()
 		v.Intents = overrides
-		s.View, s.PeerAlarms = &v, d.alarms.exchange.ofLivePeers(&v)
+		s.View = &v
+		s.PeerAlarms = d.alarms.exchange.ofLivePeers(&v)
 	}
 	if d.speaker != nil {
 		s.Neighbours = d.speaker.Neighbours()
@@ -68,8 +69,12 @@ func (d *Daemon) alarmSnapshot(ctx context.Context, vips func() []announce.VIPSt
 // fill copies the state that only the loop may read.
 func (l *loop) fill(s *report.Snapshot) {
 	s.SetEngine(l.engine.Status(s.Services))
-	s.Forwarding, s.DNS = l.forwarding.report, l.dns.observe(time.Now())
-	s.Now, s.Pace, s.Strangers, s.Latency = time.Now(), l.pace, l.foreignRoutes.alarms, l.d.latency.Load().Status()
+	s.Forwarding = l.forwarding.report
+	s.DNS = l.dns.observe(time.Now())
+	s.Now = time.Now()
+	s.Pace = l.pace
+	s.Strangers = l.foreignRoutes.alarms
+	s.Latency = l.d.latency.Load().Status()
 	l.d.reloader.describe(s)
 }
 

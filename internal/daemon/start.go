@@ -43,7 +43,9 @@ func (d *Daemon) openParts(ctx context.Context, m *model.Model) error {
 	d.closers.add("kernel", func(context.Context) error { return world.Close() })
 	targets := []announce.Target{world.Routes()}
 	if m.BGP != nil {
-		d.closers.add("bfd", d.stopBFD) // after BGP: sessions with other neighbours must stay up while one is slow to close
+		// The steps run in reverse order, so BFD stops after BGP. Its sessions with the other neighbours must stay up while
+		// one BGP session is slow to close.
+		d.closers.add("bfd", d.stopBFD)
 		s, err := d.network.openSpeaker(ctx, m)
 		if err != nil {
 			return fmt.Errorf("starting the BGP speaker: %w", err)
@@ -63,13 +65,13 @@ func (d *Daemon) openParts(ctx context.Context, m *model.Model) error {
 	pace.Phase = time.Duration(d.phase)
 	d.announcer = announce.New(world.Addresses(), targets, pace, d.log)
 	d.forwarder = d.network.openForwarder(m, d.closers, d.cleanUpForwarding)
-	d.runner = d.system.openChecks(checks.RunnerOptions{Sessions: d.session, Phase: time.Duration(d.phase)})
+	d.runner = d.system.openChecks(checks.RunnerOptions{Sessions: d.bfdSession, Phase: time.Duration(d.phase)})
 	if err := d.runner.Update(m.Specs); err != nil {
 		return fmt.Errorf("setting up the checks: %w", err)
 	}
 	d.endpoints = d.system.endpoints(d, m)
 	d.loop = newLoop(d, m)
-	d.connect(m.Self.Name)
+	d.createParts(m.Self.Name)
 	d.loop.setModel(m)
 	if d.speaker != nil { // nothing is sent until the event loop runs
 		lost := func(peer netip.Addr, why string) { d.speaker.Lost(peer, "BFD: "+why) }
@@ -78,9 +80,9 @@ func (d *Daemon) openParts(ctx context.Context, m *model.Model) error {
 	return nil
 }
 
-// connect gives each part beside the loop its inputs.
-func (d *Daemon) connect(self string) {
-	others := peers{d.cluster, self, d.log}
+// createParts creates the parts of the daemon that work beside the event loop, and gives each its inputs.
+func (d *Daemon) createParts(self string) {
+	others := peers{cluster: d.cluster, self: self, log: d.log}
 	l := d.loop
 	now := time.Now()
 	d.journals = &journalExchange{peers: others, kept: d.journal.kept, phase: d.phase, copy: make(chan struct{}, 1)}
@@ -143,7 +145,7 @@ func (d *Daemon) join(m *model.Model) error {
 // the BGP session is still up.
 const bfdAfterBGP = 500 * time.Millisecond
 
-// endBFD keeps sessions from coming back up after a router closes them along with BGP.
+// endBFD runs before BGP stops. It keeps the BFD sessions from coming back up after a router closes them along with BGP.
 func (d *Daemon) endBFD(context.Context) error {
 	d.pulse.end() // in case the loop never ran
 	if d.bfd != nil {
@@ -160,7 +162,8 @@ func (d *Daemon) stopBFD(ctx context.Context) error {
 	return d.bfd.Stop(ctx, bfdAfterBGP)
 }
 
-func (d *Daemon) session(router string) (up bool, why string) {
+// bfdSession returns the state of the BFD session with the named router, for the checks of type bfd.
+func (d *Daemon) bfdSession(router string) (up bool, why string) {
 	if d.bfd != nil {
 		for _, s := range d.bfd.Sessions() {
 			if s.Name == router {
@@ -190,7 +193,7 @@ func (*hostSystem) endpoints(d *Daemon, m *model.Model) []*endpoint {
 func (d *Daemon) reportsEndpoint(r *config.Report) *endpoint {
 	var known atomic.Value
 	return &endpoint{
-		key: "control.report", code: control.AlarmReports, conf: &r.Endpoint, handshakes: 100, // one for each batch
+		key: "control.report", code: control.AlarmReports, conf: &r.Endpoint, handshakes: 100, // an application may connect anew for each batch
 		handler: control.ReportsHandler(func() string { return known.Load().(string) }, d, d.log),
 		secrets: func() (*x509.CertPool, error) {
 			token, err := config.Token(r.TokenFile, config.ReadFile)

@@ -30,7 +30,7 @@ type system interface {
 	describe(s *report.Snapshot, world Kernel)
 }
 
-// hostSystem is the real one, also in shadow mode.
+// hostSystem is the real operating system. Shadow mode uses it too.
 type hostSystem struct {
 	log    *slog.Logger
 	probes *pathprobe.Host // nil without path probes
@@ -43,7 +43,7 @@ func (p *hostSystem) openJournal(m *model.Model, stateDir string, closers *teard
 	dir := ""
 	_, err := os.Stat(c.Cluster.StateDir)
 	if len(m.Nodes) > 1 || err == nil {
-		err = os.MkdirAll(stateDir, 0o750) // the journal is its first user
+		err = os.MkdirAll(stateDir, 0o750) // the journal is the first to use the directory
 	}
 	if err == nil || len(m.Nodes) > 1 {
 		dir = filepath.Join(stateDir, "journal")
@@ -88,11 +88,14 @@ func (p *hostSystem) describe(s *report.Snapshot, world Kernel) {
 	for _, f := range h.Sysctls() {
 		s.Host = append(s.Host, f.Evidence)
 	}
-	s.Unread, s.Alone = s.Model.Backends.Unread(), world.Alone()
+	s.Unread = s.Model.Backends.Unread()
+	s.Alone = world.Alone()
 	s.Alarms = append(s.Alarms, p.watch.alarms(h, p.log)...)
-	if world, ok := world.(interface{ SharedMarks() error }); ok && world.SharedMarks() != nil && s.Model.ChangesKernel() {
-		s.Alarms = append(s.Alarms, control.Alarm{ // only a reload gets here
-			Code: control.AlarmHost, What: "second-daemon", Since: s.Loaded, Detail: world.SharedMarks().Error(),
+	// openKernel refuses to start with marks that another daemon shares, so only a reload can lead to this alarm.
+	marks, ok := world.(interface{ SharedMarks() error })
+	if ok && marks.SharedMarks() != nil && s.Model.ChangesKernel() {
+		s.Alarms = append(s.Alarms, control.Alarm{
+			Code: control.AlarmHost, What: "second-daemon", Since: s.Loaded, Detail: marks.SharedMarks().Error(),
 		})
 	}
 }

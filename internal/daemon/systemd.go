@@ -37,7 +37,8 @@ func (n *systemd) send(state string) {
 func (n *systemd) ready()    { n.send(daemon.SdNotifyReady) }
 func (n *systemd) stopping() { n.send(daemon.SdNotifyStopping) }
 
-// reloading carries the monotonic time that an operator's own unit with Type=notify-reload needs.
+// reloading reports the start of a reload. The message carries the monotonic time, which a unit with
+// Type=notify-reload needs.
 func (n *systemd) reloading() {
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &ts); err != nil {

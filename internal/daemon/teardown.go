@@ -14,23 +14,23 @@ const defaultTeardownTimeout = 3 * time.Second
 
 // teardown closes resources in reverse order of opening.
 type teardown struct {
-	log   *slog.Logger
-	by    time.Time // the deadline, which the loop sets on a stop request; zero means defaultTeardownTimeout after run starts
-	steps []step
+	log      *slog.Logger
+	deadline time.Time // set by the loop on a stop request; zero means defaultTeardownTimeout after run starts
+	steps    []teardownStep
 }
 
-type step struct {
+type teardownStep struct {
 	name string
 	f    func(context.Context) error
 }
 
 func (t *teardown) add(name string, f func(context.Context) error) {
-	t.steps = append(t.steps, step{name, f})
+	t.steps = append(t.steps, teardownStep{name: name, f: f})
 }
 
 // run executes every step, even if some fail.
 func (t *teardown) run() error {
-	ctx, cancel := context.WithDeadline(context.Background(), cmp.Or(t.by, time.Now().Add(defaultTeardownTimeout)))
+	ctx, cancel := context.WithDeadline(context.Background(), cmp.Or(t.deadline, time.Now().Add(defaultTeardownTimeout)))
 	defer cancel()
 	var errs []error
 	for _, s := range slices.Backward(t.steps) {
