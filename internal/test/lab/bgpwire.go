@@ -9,7 +9,7 @@ import (
 // Numbers of RFC 4271 and RFC 4760.
 const (
 	bgpHeader       = 19
-	bgpLongest      = 4096
+	bgpMaxLength    = 4096
 	bgpTypeOpen     = 1
 	bgpTypeUpdate   = 2
 	bgpTypeNotify   = 3
@@ -32,7 +32,7 @@ func (s *stream) messages() []bgpMessage {
 	var out []bgpMessage
 	for len(s.buf) >= bgpHeader {
 		length := int(binary.BigEndian.Uint16(s.buf[16:]))
-		if !bytes.Equal(s.buf[:16], marker) || length < bgpHeader || length > bgpLongest {
+		if !bytes.Equal(s.buf[:16], marker) || length < bgpHeader || length > bgpMaxLength {
 			s.buf = nil
 			break
 		}

@@ -54,7 +54,7 @@ type Capture struct {
 	node  *Node
 	file  *os.File
 	done  chan struct{}
-	flows map[flow]*stream // of the reading goroutine
+	flows map[flow]*stream // used only by the reading goroutine
 
 	mu     sync.Mutex
 	events []Event
@@ -68,8 +68,8 @@ func (n *Node) Capture(iface string) *Capture {
 	n.lab.tb.Helper()
 	c := &Capture{node: n, done: make(chan struct{}), flows: map[flow]*stream{}, wake: make(chan struct{})}
 	var err error
-	derr := n.net.do(func() { c.file, err = n.packetSocket(iface) })
-	if err = errors.Join(derr, err); err != nil {
+	threadErr := n.net.do(func() { c.file, err = n.packetSocket(iface) })
+	if err = errors.Join(threadErr, err); err != nil {
 		n.lab.tb.Fatalf("%s: capturing at %q: %v", n.Name, iface, err)
 	}
 	go c.read()
@@ -154,7 +154,7 @@ func packetTime(oob []byte) time.Time {
 	for _, m := range msgs {
 		if m.Header.Level == unix.SOL_SOCKET && m.Header.Type == unix.SCM_TIMESTAMPNS && len(m.Data) >= 16 {
 			ts := time.Unix(int64(binary.NativeEndian.Uint64(m.Data)), int64(binary.NativeEndian.Uint64(m.Data[8:])))
-			return now.Add(ts.Sub(now.Round(0))) // uses the wall clock, which matters only if that is stepped
+			return now.Add(ts.Sub(now.Round(0))) // uses the wall clock, which matters only if the clock is stepped
 		}
 	}
 	return now

@@ -60,10 +60,10 @@ func (n *Node) connect(addr netip.AddrPort, deadline time.Time) (*os.File, error
 	family, sa := sockaddr(addr)
 	var fd int
 	var err error
-	derr := n.net.do(func() {
+	threadErr := n.net.do(func() {
 		fd, err = unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, unix.IPPROTO_TCP)
 	})
-	if err = errors.Join(derr, err); err != nil {
+	if err = errors.Join(threadErr, err); err != nil {
 		return nil, fmt.Errorf("%s: opening a socket: %w", n.Name, err)
 	}
 	if err := unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1); err != nil {
@@ -80,8 +80,8 @@ func (n *Node) connect(addr netip.AddrPort, deadline time.Time) (*os.File, error
 	return f, nil
 }
 
-// localEnd returns the local address and port of a connected socket.
-func localEnd(f *os.File) (netip.AddrPort, error) {
+// localAddress returns the local address and port of a connected socket.
+func localAddress(f *os.File) (netip.AddrPort, error) {
 	raw, err := f.SyscallConn()
 	if err != nil {
 		return netip.AddrPort{}, err
@@ -101,8 +101,8 @@ func localEnd(f *os.File) (netip.AddrPort, error) {
 	}
 }
 
-// resentBy returns a connected socket's number of retransmissions.
-func resentBy(f *os.File) (int, error) {
+// countRetransmissions returns a connected socket's number of retransmissions.
+func countRetransmissions(f *os.File) (int, error) {
 	raw, err := f.SyscallConn()
 	if err != nil {
 		return 0, err

@@ -40,8 +40,8 @@ func (n *Node) Forward(one, other string) *Forwarder {
 	f := &Forwarder{node: n}
 	for i, name := range []string{one, other} {
 		var err error
-		derr := n.net.do(func() { f.files[i], err = n.frameSocket(name) })
-		if err = errors.Join(derr, err); err != nil {
+		threadErr := n.net.do(func() { f.files[i], err = n.frameSocket(name) })
+		if err = errors.Join(threadErr, err); err != nil {
 			n.lab.tb.Fatalf("%s: forwarding at %s: %v", n.Name, name, err)
 		}
 	}
@@ -102,7 +102,7 @@ func (f *Forwarder) read(from *os.File, queue chan<- frame) {
 			continue
 		}
 		select {
-		case queue <- frame{time.Now().Add(time.Duration(f.delay.Load())), append([]byte(nil), buf[:n]...)}:
+		case queue <- frame{due: time.Now().Add(time.Duration(f.delay.Load())), data: append([]byte(nil), buf[:n]...)}:
 		default: // the queue is full
 		}
 	}

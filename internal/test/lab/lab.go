@@ -82,7 +82,7 @@ func Start(tb testing.TB, file string, opts Options) *Lab {
 
 // Up builds the topology outside a test; the caller closes the lab.
 func Up(ctx context.Context, file string, opts Options) (*Lab, error) {
-	return up(ctx, outside{}, file, opts)
+	return up(ctx, outsideTest{}, file, opts)
 }
 
 func up(ctx context.Context, tb testing.TB, file string, opts Options) (*Lab, error) {
@@ -261,20 +261,21 @@ func Poll(limit time.Duration, cond func() bool) (took time.Duration, ok bool) {
 	}
 }
 
-// pollPause is the minimum polling interval. RHID_POLL sets a longer one, where emulation makes each question costly.
+// pollPause returns the minimum polling interval. RHID_POLL sets a longer one for emulated machines, where each poll
+// is costly.
 func pollPause() time.Duration {
 	given, _ := time.ParseDuration(os.Getenv("RHID_POLL")) //nolint:errcheck // it is usually unset
 	return max(given, 10*time.Millisecond)
 }
 
-// outside replaces testing.TB outside a test: a failure panics.
-type outside struct{ testing.TB }
+// outsideTest replaces testing.TB outside a test: a failure panics.
+type outsideTest struct{ testing.TB }
 
-func (outside) Helper() {}
+func (outsideTest) Helper() {}
 
-func (outside) Cleanup(func()) {}
+func (outsideTest) Cleanup(func()) {}
 
-func (outside) Fatalf(format string, a ...any) { panic(fmt.Sprintf("lab: "+format, a...)) }
+func (outsideTest) Fatalf(format string, a ...any) { panic(fmt.Sprintf("lab: "+format, a...)) }
 
 func (l *Lab) logf(format string, a ...any) {
 	if l.opts.Log != nil {

@@ -11,8 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// firstLinkIndex keeps the two ends of a link from having the same interface index. Linux would then report a
-// loss of carrier only a second after the last link event in any namespace, so that Cut began like Blackhole.
+// firstLinkIndex keeps the two ends of a link from having the same interface index. With equal indexes, Linux reports
+// a loss of carrier only a second after the last link event in any namespace, so Cut would at first behave like
+// Blackhole.
 const firstLinkIndex = 1000
 
 // link creates a veth pair between two nodes, and brings both ends up.
@@ -36,7 +37,8 @@ func (l *Lab) link(spec LinkSpec) error {
 	if err := b.setUp(ends[1].iface, true); err != nil {
 		return err
 	}
-	l.peers[ends[0]], l.peers[ends[1]] = ends[1], ends[0]
+	l.peers[ends[0]] = ends[1]
+	l.peers[ends[1]] = ends[0]
 	return nil
 }
 
@@ -49,7 +51,7 @@ func (l *Lab) awaitLinkLocalAddresses() error {
 	for end := range l.peers {
 		node := l.nodes[end.node]
 		if node.spec.Sysctls["net.ipv6.conf.default.accept_dad"] != "0" {
-			continue // it has no use for IPv6, and duplicate address detection would take another 2 s
+			continue // the node does not use IPv6, and duplicate address detection would take another 2 s
 		}
 		var err error
 		if _, ok := Poll(linkStart, func() bool { err = node.checkLinkLocal(end.iface); return err == nil }); !ok {

@@ -11,8 +11,8 @@ func Measuring() bool { return os.Getenv("RHID_RUNS") != "" }
 // observerLag is how late a busy machine may report a route change.
 const observerLag = 500 * time.Millisecond
 
-// ResetByMove reports that a connection was established at one host and reset
-// by another, because of the route change that was observed at a given time.
+// ResetByMove reports whether the attempt was established at one host and reset by another, because of the route
+// change that was observed at the given time.
 func (a Attempt) ResetByMove(observed time.Time) bool {
 	return a.Error == ConnReset && a.Start.Before(observed) && observed.Sub(a.Start) < a.Took+observerLag
 }

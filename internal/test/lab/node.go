@@ -28,7 +28,7 @@ type Node struct {
 	net   *thread // in its network namespace only: creates sockets, sets sysctls
 	nsfd  int     // its network namespace
 	nl    *netlink.Handle
-	rhid  *http.Client // client of the node's rhid
+	rhid  *http.Client // for the control socket of the node's rhid
 	mu    sync.Mutex
 	procs []*Proc
 	links map[int]string // names of interfaces by index
@@ -57,7 +57,7 @@ func newNode(l *Lab, name string, spec NodeSpec, binds []bind) (n *Node, err err
 	if n.net, err = newThread(func() error { return n.hold.enter(unix.CLONE_NEWNET) }); err != nil {
 		return n, err
 	}
-	n.rhid = n.askRhid()
+	n.rhid = n.newControlClient()
 	return n, n.prepare()
 }
 
@@ -76,8 +76,8 @@ func (n *Node) prepare() error {
 		}
 	}
 	if n.spec.Privileged == nil || !*n.spec.Privileged {
-		derr := n.exec.do(func() { err = errors.Join(sealProc(), limitCaps(n.spec.CapAdd)) })
-		if err = errors.Join(derr, err); err != nil {
+		threadErr := n.exec.do(func() { err = errors.Join(sealProc(), limitCaps(n.spec.CapAdd)) })
+		if err = errors.Join(threadErr, err); err != nil {
 			return err
 		}
 	}
@@ -125,10 +125,10 @@ func (n *Node) sysctl(key, value string) error {
 		return fmt.Errorf("sysctl %s: only net.* belongs to a node, the rest is the host's", key)
 	}
 	var err error
-	derr := n.net.do(func() {
+	threadErr := n.net.do(func() {
 		err = os.WriteFile("/proc/sys/"+strings.ReplaceAll(key, ".", "/"), []byte(value), 0)
 	})
-	if err = errors.Join(derr, err); err != nil {
+	if err = errors.Join(threadErr, err); err != nil {
 		return fmt.Errorf("sysctl %s=%s: %w", key, value, err)
 	}
 	return nil
@@ -156,12 +156,12 @@ func (n *Node) Go(f func()) {
 func (n *Node) WriteFile(path, content string) {
 	n.lab.tb.Helper()
 	var err error
-	derr := n.exec.do(func() {
+	threadErr := n.exec.do(func() {
 		if err = makeMountPoint(path, false); err == nil {
 			err = os.WriteFile(path, []byte(content), 0o644)
 		}
 	})
-	if err = errors.Join(derr, err); err != nil {
+	if err = errors.Join(threadErr, err); err != nil {
 		n.lab.tb.Fatalf("%s: writing %s: %v", n.Name, path, err)
 	}
 }
@@ -170,8 +170,8 @@ func (n *Node) WriteFile(path, content string) {
 func (n *Node) ReadFile(path string) (string, error) {
 	var data []byte
 	var err error
-	derr := n.exec.do(func() { data, err = os.ReadFile(path) })
-	if err = errors.Join(derr, err); err != nil {
+	threadErr := n.exec.do(func() { data, err = os.ReadFile(path) })
+	if err = errors.Join(threadErr, err); err != nil {
 		return "", fmt.Errorf("%s: %w", n.Name, err)
 	}
 	return string(data), nil
@@ -181,12 +181,12 @@ func (n *Node) ReadFile(path string) (string, error) {
 func (n *Node) Listen(addr string) (net.Listener, error) {
 	var lis net.Listener
 	var err error
-	derr := n.net.do(func() {
+	threadErr := n.net.do(func() {
 		lc := net.ListenConfig{}
 		lc.SetMultipathTCP(false) // plain TCP, like the programs that it simulates
 		lis, err = lc.Listen(n.lab.ctx, "tcp", addr)
 	})
-	if err = errors.Join(derr, err); err != nil {
+	if err = errors.Join(threadErr, err); err != nil {
 		return nil, fmt.Errorf("%s: listening on %s: %w", n.Name, addr, err)
 	}
 	return lis, nil

@@ -41,7 +41,7 @@ func parseOSPF(b []byte) (announced, withdrawn []netip.Prefix, ok bool) {
 		p, external := externalPrefix(b[:length], v3)
 		age := binary.BigEndian.Uint16(b) &^ lsaDoNotAge
 		switch {
-		case !external:
+		case !external: // other LSAs carry no VIP
 		case age >= lsaMaxAge:
 			withdrawn = append(withdrawn, p)
 		default:

@@ -147,8 +147,10 @@ type stream struct {
 
 func (s *stream) push(seq uint32, data []byte) {
 	ahead := int32(seq - s.next) // modulo 2^32, as TCP counts
+	if len(data) == 0 {
+		return
+	}
 	switch {
-	case len(data) == 0:
 	case ahead > 0: // a gap
 		s.buf = append([]byte(nil), data...)
 		s.next = seq + uint32(len(data))

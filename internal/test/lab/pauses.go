@@ -53,7 +53,7 @@ func (p *Pauses) add(due, woke time.Time) {
 	late := woke.Sub(due)
 	p.longest = max(p.longest, late)
 	if late >= latePause {
-		p.pauses = append(p.pauses, pause{due, woke})
+		p.pauses = append(p.pauses, pause{from: due, to: woke})
 	}
 }
 

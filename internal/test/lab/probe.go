@@ -29,13 +29,13 @@ type Attempt struct {
 
 // Prober repeatedly opens new connections from a node.
 type Prober struct {
-	node    *Node
-	addr    netip.AddrPort
-	request string
-	most    int32 // limit on concurrent attempts; 0 is unlimited
-	under   atomic.Int32
-	stop    chan struct{}
-	running sync.WaitGroup
+	node        *Node
+	addr        netip.AddrPort
+	request     string
+	maxInFlight int32        // limit on concurrent attempts; 0 is unlimited
+	inFlight    atomic.Int32 // attempts in progress
+	stop        chan struct{}
+	running     sync.WaitGroup
 
 	mu       sync.Mutex
 	stopped  bool
@@ -63,9 +63,9 @@ func (n *Node) Probe(addr string, every time.Duration) *Prober {
 
 // ProbeAtMost is Probe with a limit on concurrent attempts, to avoid overloading a busy machine. Hanging attempts
 // delay new ones, so use Probe to measure outages.
-func (n *Node) ProbeAtMost(addr string, every time.Duration, most int32) *Prober {
+func (n *Node) ProbeAtMost(addr string, every time.Duration, maxInFlight int32) *Prober {
 	n.lab.tb.Helper()
-	return n.probe(addr, every, "", most)
+	return n.probe(addr, every, "", maxInFlight)
 }
 
 // ProbeHTTP is Probe for an HTTP server that responds with its name.
@@ -74,22 +74,22 @@ func (n *Node) ProbeHTTP(addr string, every time.Duration) *Prober {
 	return n.probe(addr, every, "GET / HTTP/1.0\r\n\r\n", 0)
 }
 
-func (n *Node) probe(addr string, every time.Duration, request string, most int32) *Prober {
+func (n *Node) probe(addr string, every time.Duration, request string, maxInFlight int32) *Prober {
 	n.lab.tb.Helper()
 	ap, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		n.lab.tb.Fatalf("%s: probing %q: %v", n.Name, addr, err)
 	}
-	p := &Prober{node: n, addr: ap, request: request, most: most, stop: make(chan struct{})}
+	p := &Prober{node: n, addr: ap, request: request, maxInFlight: maxInFlight, stop: make(chan struct{})}
 	p.running.Add(1)
 	go func() {
 		defer p.running.Done()
 		tick := time.NewTicker(every)
 		defer tick.Stop()
 		for {
-			if p.most == 0 || p.under.Load() < p.most {
+			if p.maxInFlight == 0 || p.inFlight.Load() < p.maxInFlight {
 				p.running.Add(1)
-				p.under.Add(1)
+				p.inFlight.Add(1)
 				go p.attempt()
 			}
 			select {
@@ -107,7 +107,7 @@ func (n *Node) probe(addr string, every time.Duration, request string, most int3
 // attempt makes one connection and records the result.
 func (p *Prober) attempt() {
 	defer p.running.Done()
-	defer p.under.Add(-1)
+	defer p.inFlight.Add(-1)
 	a := Attempt{Start: time.Now()}
 	who, err := p.ask(&a)
 	a.Took = time.Since(a.Start)
@@ -132,14 +132,14 @@ func (p *Prober) ask(a *Attempt) (who string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if a.Local, err = localEnd(f); err != nil {
+	if a.Local, err = localAddress(f); err != nil {
 		return "", err
 	}
 	if err := f.SetDeadline(deadline); err != nil {
 		return "", err
 	}
 	who, err = p.answer(f)
-	resent, rerr := resentBy(f)
+	resent, rerr := countRetransmissions(f)
 	a.Resent = resent
 	return who, errors.Join(err, rerr)
 }

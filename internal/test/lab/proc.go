@@ -55,13 +55,13 @@ func (n *Node) RunContext(ctx context.Context, argv ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
 	var cmd *exec.Cmd
 	var err error
-	derr := n.exec.do(func() {
+	threadErr := n.exec.do(func() {
 		cmd = n.command(ctx, argv)
 		cmd.Stdout = &stdout
 		cmd.Stderr = &stderr
 		err = cmd.Start()
 	})
-	if err = errors.Join(derr, err); err == nil {
+	if err = errors.Join(threadErr, err); err == nil {
 		err = cmd.Wait()
 	}
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
@@ -110,14 +110,14 @@ func (n *Node) start(name string, argv []string) (*Proc, error) {
 func (n *Node) startTo(name string, argv []string, w io.Writer) (*Proc, error) {
 	p := &Proc{Name: name, node: n, out: &tail{limit: outputKept}, done: make(chan struct{})}
 	var err error
-	derr := n.exec.do(func() {
+	threadErr := n.exec.do(func() {
 		p.cmd = n.command(context.Background(), argv)
 		both := io.MultiWriter(p.out, w)
 		p.cmd.Stdout = both
 		p.cmd.Stderr = both
 		err = p.cmd.Start()
 	})
-	if err = errors.Join(derr, err); err != nil {
+	if err = errors.Join(threadErr, err); err != nil {
 		return nil, fmt.Errorf("%s: starting %s: %w", n.Name, strings.Join(argv, " "), err)
 	}
 	go func() {
@@ -179,7 +179,7 @@ func (p *Proc) Stop() { p.Signal(syscall.SIGSTOP) }
 // Cont resumes the process (SIGCONT).
 func (p *Proc) Cont() { p.Signal(syscall.SIGCONT) }
 
-// Kill kills it (SIGKILL) and waits until it is gone.
+// Kill kills the process (SIGKILL) and waits until it is gone.
 func (p *Proc) Kill() {
 	p.Signal(syscall.SIGKILL)
 	<-p.done
@@ -245,7 +245,7 @@ func (n *Node) Pids(name string) []int {
 	for _, d := range dirs {
 		comm, err := os.ReadFile(d + "/comm")
 		if err != nil || strings.TrimSpace(string(comm)) != name {
-			continue // or it has exited meanwhile
+			continue // another program, or a process that has exited meanwhile
 		}
 		pid, aerr := strconv.Atoi(filepath.Base(d))
 		if ns, err := os.Readlink(d + "/ns/pid"); err == nil && aerr == nil && ns == want {

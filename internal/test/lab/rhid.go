@@ -19,8 +19,8 @@ import (
 
 const (
 	rhidInNode = "/usr/bin/rhid"       // where the topologies bind it
-	rhidSocket = "/run/rhid/rhid.sock" // its default
-	rhidReady  = time.Minute           // until it answers on the socket
+	rhidSocket = "/run/rhid/rhid.sock" // rhid's default control socket
+	rhidReady  = time.Minute           // how long rhid may take to answer on the socket
 )
 
 // BuildRhid builds rhid and returns its path, for Options.Rhid. If RHID_BIN is set, it returns that instead. race
@@ -81,13 +81,13 @@ func (n *Node) StartRhid(config string, args ...string) *Proc {
 // answers reports whether a Unix socket in the node accepts connections.
 func (n *Node) answers(path string) bool {
 	var err error
-	derr := n.exec.do(func() {
+	threadErr := n.exec.do(func() {
 		var c net.Conn
 		if c, err = net.Dial("unix", path); err == nil {
 			err = c.Close()
 		}
 	})
-	return derr == nil && err == nil
+	return threadErr == nil && err == nil
 }
 
 // Ask requests a path such as "/v1/status" on the node's control socket, and decodes the response. Running the CLI
@@ -116,8 +116,8 @@ func (n *Node) Ask(path string, into any) (err error) {
 // ControlSocket is the path of the node's control socket, as seen from outside the node.
 func (n *Node) ControlSocket() string { return fmt.Sprintf("/proc/%d/root%s", n.Pid(), rhidSocket) }
 
-// askRhid returns the HTTP client for the control socket, which connects on demand.
-func (n *Node) askRhid() *http.Client {
+// newControlClient returns the HTTP client for the control socket, which connects on demand.
+func (n *Node) newControlClient() *http.Client {
 	path := n.ControlSocket()
 	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer

@@ -22,8 +22,8 @@ type tree struct {
 	dir  bool
 }
 
-// grab clones the source of b from the host as a detached mount.
-func grab(b bind) (tree, error) {
+// cloneMount clones the source of b from the host as a detached mount.
+func cloneMount(b bind) (tree, error) {
 	st, err := os.Stat(b.source)
 	if err != nil {
 		return tree{}, fmt.Errorf("bind to %s: %w", b.target, err)
@@ -76,7 +76,7 @@ func buildRoot(hostname string, binds []bind) error {
 		binds = append(binds, bind{source: "/dev/" + dev, target: "/dev/" + dev})
 	}
 	for _, b := range binds {
-		t, err := grab(b)
+		t, err := cloneMount(b)
 		if err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func buildRoot(hostname string, binds []bind) error {
 	if err := os.RemoveAll("/var/lib/rhid"); err != nil { // hide the state of a daemon on the host
 		return err
 	}
-	if err := mountOwn(); err != nil {
+	if err := mountPrivateFileSystems(); err != nil {
 		return err
 	}
 	for _, t := range trees {
@@ -122,8 +122,8 @@ func pivotToOverlay() error {
 	if err := unix.Chdir(root); err != nil {
 		return err
 	}
-	// both arguments the same: the old root ends up on top of the new one and
-	// can be detached at once (pivot_root(2), NOTES)
+	// With the same directory for both arguments, the old root ends up on top of the new one, and can be detached at once
+	// (pivot_root(2), NOTES).
 	if err := unix.PivotRoot(".", "."); err != nil {
 		return fmt.Errorf("changing the root: %w", err)
 	}
@@ -133,8 +133,8 @@ func pivotToOverlay() error {
 	return unix.Chdir("/")
 }
 
-// mountOwn mounts the node's private, empty file systems.
-func mountOwn() error {
+// mountPrivateFileSystems mounts the node's private, empty file systems.
+func mountPrivateFileSystems() error {
 	mounts := []struct{ fs, path, data string }{
 		{"tmpfs", "/run", "mode=755"},
 		{"tmpfs", "/tmp", "mode=1777"},

@@ -52,7 +52,7 @@ func (n *Node) KernelTable(table int, prefix string) []KernelRoute {
 	for {
 		found, err = n.nl.RouteListFiltered(family, filter, netlink.RT_FILTER_DST|netlink.RT_FILTER_TABLE)
 		if !errors.Is(err, netlink.ErrDumpInterrupted) {
-			break // otherwise the dump was interrupted: retry
+			break // only an interrupted dump is repeated
 		}
 	}
 	if err != nil {
@@ -204,7 +204,7 @@ func (w *FIBWatch) fail(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	select {
-	case <-w.stop: // closing makes an error too
+	case <-w.stop: // closing the watch causes an error too
 	default:
 		w.err = err
 	}

@@ -15,8 +15,8 @@ import (
 // slotDir holds one lock file for each lab that may run. scripts/run-tier.sh uses it too.
 const slotDir = "/run/lock/rhid-lab"
 
-// labsPerCPU follows from a lab's peak of half a core. On a saturated machine the daemons
-// miss heartbeats, which looks like a failure of rhid.
+// labsPerCPU is two because a lab uses up to half a core. On a saturated machine the daemons miss heartbeats, which
+// looks like a failure of rhid.
 const labsPerCPU = 2
 
 // slots limits how many labs run at once, across all test processes of the machine. It uses
@@ -30,13 +30,13 @@ type slots struct {
 func machineSlots() (slots, error) {
 	text := os.Getenv("RHID_LABS")
 	if text == "" {
-		return slots{slotDir, labsPerCPU * runtime.NumCPU()}, nil
+		return slots{dir: slotDir, limit: labsPerCPU * runtime.NumCPU()}, nil
 	}
 	limit, err := strconv.Atoi(text)
 	if err != nil || limit < 1 {
 		return slots{}, fmt.Errorf("RHID_LABS=%q: want the number of labs that may run at once, at least 1", text)
 	}
-	return slots{slotDir, limit}, nil
+	return slots{dir: slotDir, limit: limit}, nil
 }
 
 // acquire waits for a free slot and calls boot. Closing the file frees the slot.

@@ -23,7 +23,7 @@ const (
 type TerminalOptions struct {
 	Held             int           // connections held open
 	Idle             int           // how many of them send nothing until Stop
-	RequestEvery     time.Duration // on each of the others; default 1 s
+	RequestEvery     time.Duration // between the requests on each connection that is not idle; default 1 s
 	TransactionEvery time.Duration // between the starts of two transactions; 0 for none
 	ThinkTime        time.Duration // between a transaction's two steps; default 200 ms
 	Timeout          time.Duration // without an answer, a connection hangs (ConnTimeout); default 30 s
@@ -107,8 +107,11 @@ func (t *Terminals) Result() TerminalResult {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.result
-	r.Held, r.Transactions = maps.Clone(r.Held), maps.Clone(r.Transactions)
-	r.Lost, r.LostIdle, r.FailedTransactions = slices.Clone(r.Lost), slices.Clone(r.LostIdle), slices.Clone(r.FailedTransactions)
+	r.Held = maps.Clone(r.Held)
+	r.Transactions = maps.Clone(r.Transactions)
+	r.Lost = slices.Clone(r.Lost)
+	r.LostIdle = slices.Clone(r.LostIdle)
+	r.FailedTransactions = slices.Clone(r.FailedTransactions)
 	return r
 }
 
@@ -127,7 +130,7 @@ func (t *Terminals) hold(ctx context.Context, index int, s *echoSession) {
 		losses = &t.result.LostIdle
 		<-ctx.Done()
 	}
-	// Twenty batches per interval avoid both one burst and a wake-up for each request.
+	// The requests are sent in twenty batches per interval. That avoids both a single burst and a wake-up for each request.
 	const batches = 20
 	every := t.opts.RequestEvery
 	phase := every * time.Duration(index%batches) / batches
@@ -173,7 +176,8 @@ func (t *Terminals) recordLoss(list *[]Break, s *echoSession, err error) {
 	*list = append(*list, Break{At: time.Now(), Kind: connError(err), Who: s.who, After: time.Since(s.opened)})
 }
 
-// openSessions hands count new sessions to use, which must close them, and counts them by greeting.
+// openSessions opens count sessions and passes each to use, which must close it. It returns how many sessions each
+// server has greeted.
 func (n *Node) openSessions(addr netip.AddrPort, count int, use func(index int, s *echoSession)) map[string]int {
 	n.lab.tb.Helper()
 	names := make([]string, count)

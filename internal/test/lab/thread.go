@@ -48,8 +48,8 @@ func newThread(setup func() error) (*thread, error) {
 	return t, nil
 }
 
-// onOwnThread runs f on a dedicated OS thread, which ends with f, in whatever namespaces. It never uses the main
-// thread, which cannot end and whose namespaces /proc/self shows.
+// onOwnThread runs f on a dedicated OS thread. The thread ends with f, so f may leave it in other namespaces. The
+// main thread is never used, because it cannot end, and /proc/self shows its namespaces.
 func onOwnThread(f func()) {
 	go func() {
 		runtime.LockOSThread()
@@ -68,8 +68,7 @@ func onOwnThread(f func()) {
 	}()
 }
 
-// do runs f on the thread and waits for it. f must not end its goroutine, so no
-// testing.TB.Fatal in it.
+// do runs f on the thread and waits for it. f must not end its goroutine, so it must not call testing.TB.Fatal.
 func (t *thread) do(f func()) error {
 	ran := make(chan struct{})
 	select {
@@ -97,8 +96,8 @@ type holder struct {
 // startHolder must run on a thread that lives as long as the node.
 func startHolder() (*holder, error) {
 	cmd := exec.Command("env", "--ignore-signal=CHLD", "cat")
-	// The pipe is never written to. It ends with this process, which covers the
-	// moment before the child has asked for its death signal.
+	// The pipe is never written to. It closes when this process exits, which ends the holder even if the holder has not
+	// yet asked for its death signal.
 	if _, err := cmd.StdinPipe(); err != nil {
 		return nil, fmt.Errorf("making the holder's pipe: %w", err)
 	}

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -97,9 +98,9 @@ func parseTopology(file string, data []byte) (*Topology, error) {
 // replaced if the node sets them.
 func merge(d, n NodeSpec) NodeSpec {
 	m := n
-	m.Kind = first(n.Kind, d.Kind)
-	m.Image = first(n.Image, d.Image)
-	m.Cmd = first(n.Cmd, d.Cmd)
+	m.Kind = cmp.Or(n.Kind, d.Kind)
+	m.Image = cmp.Or(n.Image, d.Image)
+	m.Cmd = cmp.Or(n.Cmd, d.Cmd)
 	m.Binds = slices.Concat(d.Binds, n.Binds)
 	m.Exec = slices.Concat(d.Exec, n.Exec)
 	m.CapAdd = slices.Concat(d.CapAdd, n.CapAdd)
@@ -109,13 +110,6 @@ func merge(d, n NodeSpec) NodeSpec {
 		m.Privileged = d.Privileged
 	}
 	return m
-}
-
-func first(a, b string) string {
-	if a != "" {
-		return a
-	}
-	return b
 }
 
 func joinMaps[V any](a, b map[string]V) map[string]V {
@@ -228,7 +222,9 @@ func parseBind(dir, s string) (bind, error) {
 			if o != "ro" && o != "rw" {
 				return bind{}, fmt.Errorf("bind %q: unknown option %q", s, o)
 			}
-			b.readOnly = b.readOnly || o == "ro"
+			if o == "ro" {
+				b.readOnly = true
+			}
 		}
 	}
 	return b, nil

@@ -102,7 +102,9 @@ func segment(src, dst string, seq uint32, flags byte, data []byte) []byte {
 
 func packet4(proto byte, src, dst netip.Addr, payload []byte) []byte {
 	ip := make([]byte, 20)
-	ip[0], ip[8], ip[9] = 0x45, 64, proto
+	ip[0] = 0x45
+	ip[8] = 64
+	ip[9] = proto
 	binary.BigEndian.PutUint16(ip[2:], uint16(20+len(payload)))
 	copy(ip[12:], src.AsSlice())
 	copy(ip[16:], dst.AsSlice())
@@ -111,7 +113,9 @@ func packet4(proto byte, src, dst netip.Addr, payload []byte) []byte {
 
 func packet6(next byte, src, dst netip.Addr, payload []byte) []byte {
 	ip := make([]byte, ipv6Header)
-	ip[0], ip[6], ip[7] = 0x60, next, 64
+	ip[0] = 0x60
+	ip[6] = next
+	ip[7] = 64
 	binary.BigEndian.PutUint16(ip[4:], uint16(len(payload)))
 	copy(ip[8:], src.AsSlice())
 	copy(ip[24:], dst.AsSlice())
@@ -196,7 +200,8 @@ func lsa(age uint16, kind []byte, id []byte, body ...byte) []byte {
 
 func lsUpdate(version byte, lsas ...[]byte) []byte {
 	head := make([]byte, map[byte]int{2: ospfHeaderV2, 3: ospfHeaderV3}[version])
-	head[0], head[1] = version, ospfTypeUpdate
+	head[0] = version
+	head[1] = ospfTypeUpdate
 	head = binary.BigEndian.AppendUint32(head, uint32(len(lsas)))
 	return append(head, slices.Concat(lsas...)...)
 }
