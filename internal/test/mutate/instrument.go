@@ -15,7 +15,7 @@ type mutant struct {
 	id       int
 	position string
 	change   string
-	script   string // that must catch it; only for a rule
+	script   string // the script that must catch the mutant; set only for a broken rule
 }
 
 // maxMutants is the size of the table in which a test run counts the mutants that it reaches.
@@ -54,7 +54,7 @@ type insertion struct {
 	text   string
 }
 
-// instrument returns the source with a switch for each mutant, and appends those to mutants.
+// instrument returns the source with a switch for each possible mutant, and mutants with the new ones appended.
 func instrument(path, source string, mutants []mutant) (string, []mutant, error) {
 	in := instrumenter{files: token.NewFileSet(), source: source, mutants: mutants}
 	file, err := parser.ParseFile(in.files, path, source, parser.SkipObjectResolution)
@@ -76,7 +76,8 @@ func instrument(path, source string, mutants []mutant) (string, []mutant, error)
 	return out.String() + source[done:], in.mutants, nil
 }
 
-// walk visits nodes in source order, and inserts on the way down and up, so that the insertions nest.
+// walk visits nodes in source order. It inserts text both before and after it visits a node's children, so that the
+// insertions nest.
 func (in *instrumenter) walk(node ast.Node) {
 	switch n := node.(type) {
 	case *ast.GenDecl:
@@ -130,9 +131,9 @@ func (in *instrumenter) negate(n ast.Node, at token.Pos, change string) {
 }
 
 func (in *instrumenter) wrap(n ast.Node, before, after string, inside func()) {
-	in.edits = append(in.edits, insertion{in.files.Position(n.Pos()).Offset, before})
+	in.edits = append(in.edits, insertion{offset: in.files.Position(n.Pos()).Offset, text: before})
 	inside()
-	in.edits = append(in.edits, insertion{in.files.Position(n.End()).Offset, after})
+	in.edits = append(in.edits, insertion{offset: in.files.Position(n.End()).Offset, text: after})
 }
 
 // add registers a mutant, and returns the expression that is true while it is in effect.

@@ -78,7 +78,8 @@ func run(o options) error {
 	return nil
 }
 
-// runPackage takes seconds, because it leaves out the simulators.
+// runPackage tries the mutants of one package against its own tests. It takes only seconds, because it leaves out the
+// simulators.
 func runPackage(dir, pkg string, o options) error {
 	all, err := writeOverlay(dir, pkg)
 	if err != nil {
@@ -104,7 +105,7 @@ func choose(all []mutant, o options) []mutant {
 	return all[:min(o.count, len(all))]
 }
 
-// try prints the survivors, and counts the others.
+// try runs the tests against each mutant. It prints the mutants that survive, and returns how many were caught.
 func try(mutants []mutant, tests []*test, budget time.Duration) (caught int) {
 	killed := make([]bool, len(mutants))
 	var group errgroup.Group
@@ -123,8 +124,8 @@ func try(mutants []mutant, tests []*test, budget time.Duration) (caught int) {
 	return len(slices.DeleteFunc(killed, func(k bool) bool { return !k }))
 }
 
-// writeOverlay writes the mutated sources and overlay.json into dir. The first mutants are the rules.
-// With a package, it mutates only that, and breaks no rule.
+// writeOverlay writes the mutated sources and overlay.json into dir. The first mutants are the broken rules. If pkg
+// is set, only that package is mutated, and no rule is broken.
 func writeOverlay(dir, pkg string) ([]mutant, error) {
 	mutants := make([]mutant, len(rules))
 	replace := map[string]string{}
@@ -133,7 +134,9 @@ func writeOverlay(dir, pkg string) ([]mutant, error) {
 		return os.WriteFile(replace[path], []byte(source), 0o600)
 	}
 	visit := func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || (pkg != "" && filepath.Dir(path) != pkg) {
+		isSource := filepath.Ext(path) == ".go" && !strings.HasSuffix(path, "_test.go")
+		isSelected := pkg == "" || filepath.Dir(path) == pkg
+		if err != nil || !isSource || !isSelected {
 			return err
 		}
 		text, err := os.ReadFile(path)

@@ -17,11 +17,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// test is a top-level test, with what it does without a mutant.
+// test is a top-level test, with its duration and the mutants that it reaches, measured while no mutant is in effect.
 type test struct {
 	binary, dir, name string
 	took              time.Duration
-	reaches           []byte // by mutant ID
+	reaches           []byte // indexed by mutant ID; 1 if the test runs the mutant's code
 }
 
 // buildTests compiles the packages with the overlay in dir, and runs each test once.
@@ -81,9 +81,10 @@ func (t *test) run(pattern string, limit time.Duration, variable string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, t.binary, "-test.failfast", "-test.run", pattern)
-	cmd.Dir, cmd.Env = t.dir, append(os.Environ(), "GOMAXPROCS=1", variable)
+	cmd.Dir = t.dir
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", variable)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		if ctx.Err() != nil { // on an overloaded machine this may not be the mutant's doing
+		if ctx.Err() != nil { // on an overloaded machine, the mutant may not be the cause
 			fmt.Printf("%s: %s timed out, which counts as caught\n", variable, t.name)
 		}
 		return fmt.Errorf("%w\n%.2000s", err, out)
@@ -91,7 +92,7 @@ func (t *test) run(pattern string, limit time.Duration, variable string) error {
 	return nil
 }
 
-// try returns "" if a test fails or hangs with the mutant, and otherwise how it was tried.
+// try returns "" if a test fails or hangs with the mutant. Otherwise it says how many tests the mutant has survived.
 func (m mutant) try(all []*test, budget time.Duration) string {
 	const scripts = "TestScripts"
 	only := scripts
@@ -100,7 +101,7 @@ func (m mutant) try(all []*test, budget time.Duration) string {
 	}
 	tests := slices.DeleteFunc(slices.Clone(all), func(t *test) bool { return t.reaches[m.id] == 0 || (m.script != "" && t.name != only) })
 	cost := func(t *test) time.Duration {
-		if t.name == scripts { // slow for one test, but it catches the most
+		if t.name == scripts { // this test is slow, but catches the most mutants, so it runs early
 			return t.took / 50
 		}
 		return t.took
