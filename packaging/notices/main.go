@@ -66,14 +66,16 @@ func main() {
 	}
 }
 
-// run writes nothing unless every component has a licence.
+// run writes the notices of the listed packages to out. It writes nothing unless every component has a licence.
 func run(list io.Reader, out io.Writer, goRoot, goVersion string) error {
 	components, err := readComponents(list, goRoot, goVersion)
 	if err != nil {
 		return err
 	}
 	// Linux distributions move the licence out of GOROOT.
-	if std, other := components[standardLibrary], components[goLicenceModule]; std != nil && other != nil && std.checkLicence() != nil {
+	std := components[standardLibrary]
+	other := components[goLicenceModule]
+	if std != nil && other != nil && std.checkLicence() != nil {
 		std.root = other.root
 		std.dirs = map[string]bool{".": true}
 	}
@@ -92,7 +94,8 @@ func run(list io.Reader, out io.Writer, goRoot, goVersion string) error {
 // readComponents groups the listed packages by module path, without the main module.
 func readComponents(list io.Reader, goRoot, goVersion string) (map[string]*component, error) {
 	components := map[string]*component{}
-	for decoder := json.NewDecoder(list); ; {
+	decoder := json.NewDecoder(list)
+	for {
 		var p listedPackage
 		if err := decoder.Decode(&p); errors.Is(err, io.EOF) {
 			break
@@ -102,14 +105,17 @@ func readComponents(list io.Reader, goRoot, goVersion string) (map[string]*compo
 		name := standardLibrary
 		title := standardLibrary + " " + goVersion
 		root := goRoot
-		switch m := p.Module; {
-		case p.Standard:
-		case m == nil:
-			return nil, fmt.Errorf("package %s is in no module", p.ImportPath)
-		case m.Main:
-			continue
-		default:
-			name, title, root = m.Path, m.title(), m.Dir
+		if !p.Standard {
+			m := p.Module
+			if m == nil {
+				return nil, fmt.Errorf("package %s is in no module", p.ImportPath)
+			}
+			if m.Main {
+				continue
+			}
+			name = m.Path
+			title = m.title()
+			root = m.Dir
 		}
 		dir, err := filepath.Rel(root, p.Dir)
 		if err != nil || !filepath.IsLocal(dir) {

@@ -32,7 +32,7 @@ func main() {
 	}
 }
 
-// object keeps the members that this command does not know.
+// object is a JSON object. It keeps the members that this command does not know.
 type object = map[string]json.RawMessage
 
 func complete(document []byte, date time.Time) ([]byte, error) {
