@@ -116,7 +116,8 @@ func (f *fleet) command(h *host, own string, args ...string) *exec.Cmd {
 		enter := []string{"--map-root-user", "--mount", "--uts", "sh", "-ec", enterHost, "sh", h.Name, f.installed}
 		cmd = exec.Command("unshare", append(enter, args...)...)
 	}
-	cmd.Dir, cmd.Env = h.Dir, append(slices.Clone(h.environment), binaryVariable+"="+binary(f.t))
+	cmd.Dir = h.Dir
+	cmd.Env = append(slices.Clone(h.environment), binaryVariable+"="+binary(f.t))
 	return cmd
 }
 

@@ -292,7 +292,8 @@ func (s *foreignRemovalLab) lostInFRR() []string {
 	four := false
 	six := false
 	s.WaitFor("status telling that FRR lost both", siteUp, func() bool {
-		four, six = four || s.lostByFRR(siteCounter), six || s.lostByFRR(siteCounter6)
+		four = four || s.lostByFRR(siteCounter)
+		six = six || s.lostByFRR(siteCounter6)
 		return four && six
 	})
 	told := time.Since(began)

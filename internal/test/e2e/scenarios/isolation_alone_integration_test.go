@@ -134,7 +134,8 @@ func startIso(t *testing.T) *iso {
 		"add table ip hole; add chain ip hole in { type filter hook prerouting priority -300; }; add rule ip hole in ip daddr 10.9.3.0/24 drop")
 	s.srv1.Serve(fmt.Sprintf(":%d", isoPort))
 	s.server = s.srv1.Serve(fmt.Sprintf(":%d", isoPort+1))
-	s.host, s.far = watchKernel(t, s.lb), watchKernel(t, s.torFRR)
+	s.host = watchKernel(t, s.lb)
+	s.far = watchKernel(t, s.torFRR)
 	s.wire = s.torFRR.Capture("eth1")
 	s.rhid = s.run(isoConfig(false))
 	s.WaitFor("all BGP services at tor-frr", siteUp, func() bool {
@@ -243,7 +244,8 @@ func (s *iso) flap(when string, number int) (bgp, kernel time.Duration, wrong []
 	s.server.Stop()
 	gone := s.wire.Wait("the withdraw", siteUp, func(e lab.Event) bool { return e.Kind == lab.BGPUpdate && e.Withdraws(isoVictim) })
 	s.WaitFor("the kernel route going", siteUp, func() bool { return len(s.hostRoutes(true)) > 0 })
-	bgp, kernel = gone.At.Sub(died), s.hostRoutes(true)[0].At.Sub(died)
+	bgp = gone.At.Sub(died)
+	kernel = s.hostRoutes(true)[0].At.Sub(died)
 	time.Sleep(200 * time.Millisecond) // until the addresses are removed after linger
 	s.server.Resume()
 	s.wire.Wait("the announcement", siteUp, func(e lab.Event) bool { return e.Kind == lab.BGPUpdate && e.Announces(isoVictim) })

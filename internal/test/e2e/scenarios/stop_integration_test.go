@@ -100,7 +100,8 @@ func TestReloadAndStop(t *testing.T) {
 	ebb := s.srv1.Serve(fmt.Sprintf(":%d", stopEbbPort))
 	s.rhid = s.run(stopDefault().String())
 	s.host = watchKernel(t, s.lb)
-	s.frr, s.bird = s.torFRR.Capture("eth1"), s.torBird.Capture("eth1")
+	s.frr = s.torFRR.Capture("eth1")
+	s.bird = s.torBird.Capture("eth1")
 	s.settled()
 	s.waitBranch(stopEbb, stopSpare)
 	s.sessions = s.frrSessions()
@@ -229,7 +230,8 @@ func (s *stopLab) drained() {
 	var frr, bird lab.BGPPath
 	for _, v := range []string{siteATM6, siteATM} {
 		s.WaitFor(v+" drained at both routers", drainTime, func() bool {
-			frr, bird = s.torFRR.BGP(v), s.torBird.BGP(v)
+			frr = s.torFRR.BGP(v)
+			bird = s.torBird.BGP(v)
 			return stopDrained(frr) && stopDrained(bird)
 		})
 	}

@@ -152,7 +152,8 @@ func (s *withdrawOrderLab) order(svc *bankService, vip string) withdrawSequence 
 	for _, w := range bankUplinks(svc.via) {
 		left := s.wire.Wait("the withdraw of "+vip+" to "+w.router, withdrawLimit, w.withdraws(vip)).At
 		o.left[w.router] = left
-		o.first, o.released = earliest(o.first, left), latest(o.released, left)
+		o.first = earliest(o.first, left)
+		o.released = latest(o.released, left)
 		s.gone(&o, w.router, vip)
 	}
 	s.gone(&o, "branch", vip)

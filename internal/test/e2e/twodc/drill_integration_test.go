@@ -102,7 +102,9 @@ func (d *dc) drill(subject string, successors map[string]string, end func(*lab.P
 	length := "10m"
 	outcome := control.DrillAborted
 	if os.Getenv("RHID_FULL") != "" {
-		length, outcome, end = "12s", control.DrillCompleted, func(*lab.Proc) {}
+		length = "12s"
+		outcome = control.DrillCompleted
+		end = func(*lab.Proc) {}
 	}
 	terminal, loads := d.startDrill("b2", subject, length, successors)
 	d.waitDrillReport("b2", func(r *control.DrillReport) bool {

@@ -245,7 +245,8 @@ func (d *dc) watchRouters() {
 	for _, h := range dcHosts() {
 		captures[h.name] = d.Node(h.core).Capture(h.iface)
 	}
-	d.fib, d.wire = map[string]*fibJournal{}, map[string]*wireJournal{}
+	d.fib = map[string]*fibJournal{}
+	d.wire = map[string]*wireJournal{}
 	routers := [4]*lab.Node{d.Node("core-a"), d.Node("core-b"), d.Node("branch-a"), d.Node("branch-b")}
 	for _, s := range dcServices() {
 		j := &fibJournal{vip: s.vip, routers: routers}

@@ -22,7 +22,8 @@ func testPageStates(d *dc, count int) {
 	sharedProxy := map[string]*lab.Proc{}
 	lastProxy := map[string]*lab.Proc{}
 	for _, h := range dcHosts() {
-		sharedProxy[h.name], lastProxy[h.name] = d.startLocalProxy(h.name, sharedProxyPort), d.startLocalProxy(h.name, lastProxyPort)
+		sharedProxy[h.name] = d.startLocalProxy(h.name, sharedProxyPort)
+		lastProxy[h.name] = d.startLocalProxy(h.name, lastProxyPort)
 		d.Node(h.name).WriteFile(dcConfig, config)
 	}
 	defer sharedProxy["b2"].Kill()

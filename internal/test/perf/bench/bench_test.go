@@ -47,7 +47,8 @@ func (s *server) open() error {
 	if err != nil {
 		return err
 	}
-	s.l, s.addr = l, l.Addr().String()
+	s.l = l
+	s.addr = l.Addr().String()
 	go func() {
 		for {
 			c, err := l.Accept()

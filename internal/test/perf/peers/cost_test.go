@@ -63,7 +63,8 @@ func measureCost(t *testing.T, s settings, window time.Duration) (cost checkCost
 		cpu := cpuTime(t, pids)
 		probes := d.connectionsOpened(t)
 		time.Sleep(window)
-		cpu, probes = cpuTime(t, pids)-cpu, d.connectionsOpened(t)-probes
+		cpu = cpuTime(t, pids) - cpu
+		probes = d.connectionsOpened(t) - probes
 		if due := s.Checks * int(window/checkInterval); probes < due/2 || !d.primaryActive() {
 			t.Fatalf("%d of %d probes ran; service up: %v", probes, due, d.primaryActive())
 		}

@@ -132,7 +132,8 @@ func plot(t *testing.T, failovers []failoverResult, costs []costResult) string {
 func output(t *testing.T, input string, argv ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), t.Output()
+	cmd.Stdin = strings.NewReader(input)
+	cmd.Stderr = t.Output()
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("running %s: %v", argv[0], err)

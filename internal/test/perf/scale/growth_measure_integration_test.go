@@ -54,7 +54,8 @@ func measureGrowth(t *testing.T, c *testCluster) {
 	t.Logf("resident memory of a node: %d MiB", residentKiB/c.nodes/1024)
 
 	routes.await(t, c.nextHopsWithout(""))
-	began, used := time.Now(), c.cpuTime(t)
+	began = time.Now()
+	used := c.cpuTime(t)
 	c.Node("h1").Start("drain", "/usr/bin/rhid", "drain", "node:h1")
 	routes.await(t, c.nextHopsWithout("h1"))
 	t.Logf("drain of %d services, until all routes have moved: %.2f s, with %.2f s of CPU time on all nodes",
