@@ -16,13 +16,13 @@ const CapabilityStateDeltas = "state-deltas"
 // CapabilityDrills means that the node takes part in drills, and answers requests for their reports.
 const CapabilityDrills = "drills"
 
-// CapabilityAlarms means that the node answers requests for its alarms, and journals its own cannot-serve.
+// CapabilityAlarms means that the node answers requests for its alarms, and writes its own cannot-serve alarm to its journal.
 const CapabilityAlarms = "alarms"
 
 // CapabilityTrafficShift means that the node takes part in traffic shifts and fail-back ramps.
 const CapabilityTrafficShift = "traffic-shift"
 
-// CapabilityGroups means that the node honours overrides of groups, and pins to and of sites.
+// CapabilityGroups means that the node honours operator overrides of groups, and pins that name a site.
 const CapabilityGroups = "groups"
 
 // CapabilityForgetPaths means that the node forgets State.ProbedSites on an operator's request.

@@ -34,7 +34,7 @@ type Cluster struct {
 	gate    *transport.Gate
 	list    *memberlist.Memberlist
 	bursts  membership.Bursts
-	tick    *time.Ticker // of the loop
+	tick    *time.Ticker // drives the main loop in Run
 	inbox   chan inbound
 	save    chan struct{}
 	flushed chan struct{} // a peer's worker has emptied its outbox
@@ -96,7 +96,7 @@ func Start(s Settings, log *slog.Logger) (*Cluster, error) {
 	return c, nil
 }
 
-// assemble connects the parts.
+// assemble creates the membership table, the replicator and the other components, and connects them to each other.
 func (c *Cluster) assemble(profile membership.Profile, stored overrides.File) {
 	s := &c.s
 	store := record.NewStore(s.Self)
@@ -115,7 +115,8 @@ func (c *Cluster) assemble(profile membership.Profile, stored overrides.File) {
 	c.members.Gossip = peerEvents{c.replicator, &c.requests}
 }
 
-// peerEvents tells the requests, too, of a peer that is down.
+// peerEvents passes membership events to the replicator. When a peer goes down, it also cancels the pending requests to
+// that peer.
 type peerEvents struct {
 	*replication.Replicator
 

@@ -1,7 +1,7 @@
 // Package cluster tracks membership and replicates node state and intents (operator
 // overrides, such as a drain) to every node. It makes no routing decisions.
 //
-// This package has the API, what a node publishes (state*.go), the lock, the goroutines and the calls of
+// This package contains the API, the state that a node publishes (state*.go), the lock, the goroutines and the calls to
 // memberlist. The rules are in packages under internal, which do no network I/O and start no goroutine:
 //
 //   - membership: admission and failure detection

@@ -86,7 +86,8 @@ func TestChanges(t *testing.T) {
 		from := list[random.IntN(len(list))]
 		w.serve(from, services, 1+i)
 		took := each(t, list, from, "a change is there", func(m *member) bool { return m.see(from.name).State.Load == 1+i })
-		every, last = append(every, took...), append(last, slices.Max(took))
+		every = append(every, took...)
+		last = append(last, slices.Max(took))
 		time.Sleep(100 * time.Millisecond)
 	}
 	t.Logf("one change: each node %v; the last node %v", every, last)

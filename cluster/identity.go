@@ -8,11 +8,12 @@ import (
 	"rhid/cluster/internal/identity"
 )
 
-// Trust pins and returns the untrusted key that a node presents, replacing the pinned one. If there is
-// none, it returns "" and the next key presented is pinned.
+// Trust accepts the untrusted key that a node presents: it replaces the node's pinned key, and returns the new key. If
+// the node presents no such key, Trust returns "" and the next key that the node presents is pinned.
 func (c *Cluster) Trust(node string) (string, error) { return c.TrustKey(node, "") }
 
-// TrustKey is Trust for a key that has come by another way. An empty key stands for the one that the node presents.
+// TrustKey is like Trust, for a key that the operator has obtained out of band. An empty key means the key that the node
+// presents.
 func (c *Cluster) TrustKey(node, key string) (string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -32,7 +33,8 @@ func PublicKey(text string) string {
 	return string(key)
 }
 
-// sharedKeyProblems finds a cloned host, which can sign in the name of its original.
+// sharedKeyProblems reports nodes that have the same node key. Such a node is probably a cloned host, and can sign in
+// the name of its original.
 func (c *Cluster) sharedKeyProblems() (problems []Problem) {
 	owners := map[string]string{}
 	for _, n := range c.members.Nodes {

@@ -19,13 +19,13 @@ type Intent struct {
 	Why     string        `json:"why,omitempty"`
 	For     time.Duration `json:"for,omitempty"` // duration from Set; 0 means until cleared
 
-	Schedule services.Schedule `json:"schedule,omitzero"` // of a traffic shift
+	Schedule services.Schedule `json:"schedule,omitzero"` // the steps of a traffic shift
 
 	// Data holds machine-readable parameters; at most MaxIntentData bytes.
 	Data string `json:"data,omitempty"`
 
 	// The rest is filled in by the cluster.
-	Node  string        `json:"node,omitempty"`  // where it was set
+	Node  string        `json:"node,omitempty"`  // the node where it was set
 	Set   time.Time     `json:"set"`             // by that node's wall clock
 	Left  time.Duration `json:"left,omitempty"`  // remainder of For
 	Until time.Time     `json:"until,omitzero"`  // by this node's wall clock; zero without For

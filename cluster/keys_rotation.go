@@ -48,8 +48,8 @@ func (c *Cluster) RotateKey(ctx context.Context, key []byte) error {
 			continue
 		}
 		if op == keyring.Add { // safe to roll back: no node encrypts with it yet
-			undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.members.Profile.TCPTimeout)
-			err = errors.Join(err, c.changeKeys(undo, keyring.Remove, key))
+			rollbackCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.members.Profile.TCPTimeout)
+			err = errors.Join(err, c.changeKeys(rollbackCtx, keyring.Remove, key))
 			cancel()
 		}
 		return fmt.Errorf("rotate the key (another attempt, with any key, ends it): %w", err)
@@ -103,7 +103,8 @@ func (c *Cluster) changeKeys(ctx context.Context, op keyring.Op, key []byte) err
 func (c *Cluster) askKeyChange(ctx context.Context, node string, op keyring.Op, key []byte) error {
 	c.mu.Lock()
 	c.requests.keyChanges++
-	nonce := c.replicator.Incarnation>>record.StartCountShift<<record.StartCountShift + c.requests.keyChanges
+	startCount := c.replicator.Incarnation >> record.StartCountShift
+	nonce := startCount<<record.StartCountShift + c.requests.keyChanges // increases across restarts too
 	m := &message.Message{Kind: message.KeyChange, Nonce: nonce, Op: op, Key: key}
 	c.mu.Unlock()
 	for ctx.Err() == nil {
@@ -113,13 +114,13 @@ func (c *Cluster) askKeyChange(ctx context.Context, node string, op keyring.Op, 
 			<-wait.Done()
 		}
 		cancel()
-		switch {
-		case answer == nil:
-		case answer.Text != "":
-			return errors.New(answer.Text)
-		default:
-			return nil
+		if answer == nil {
+			continue
 		}
+		if answer.Text != "" {
+			return errors.New(answer.Text)
+		}
+		return nil
 	}
 	return fmt.Errorf("no answer: %w", ctx.Err())
 }

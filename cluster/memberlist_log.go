@@ -29,12 +29,12 @@ const foreignLabel = "it sends for cluster "
 
 // Write is called once for each line.
 func (l *memberlistLogWriter) Write(b []byte) (int, error) {
-	how, text, _ := strings.Cut(strings.TrimSpace(string(b)), " memberlist: ")
+	severity, text, _ := strings.Cut(strings.TrimSpace(string(b)), " memberlist: ")
 	if isMembershipNews(text) {
 		l.c.bursts.Begin()
 	}
 	level := slog.LevelDebug
-	if how == "[ERR]" && !strings.Contains(text, emptyStream) {
+	if severity == "[ERR]" && !strings.Contains(text, emptyStream) {
 		code, evidence := classify(text)
 		if code != "" {
 			l.c.reportRefusedMessage(code, text, evidence)
@@ -53,7 +53,7 @@ func isMembershipNews(line string) bool {
 	return strings.HasPrefix(line, "Suspect ") || strings.HasPrefix(line, "Refuting ") || strings.HasPrefix(line, "Marking ")
 }
 
-// due limits each kind of log line to one per minute.
+// due reports whether a line may be logged now. It allows one line of each kind per minute.
 func (l *memberlistLogWriter) due(text string) bool {
 	kind := text[:min(len(text), 24)]
 	now := time.Now()

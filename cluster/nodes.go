@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// rolloutGrace is how long an unknown node is put down to a rolling reload.
+	// rolloutGrace is how long an unknown node raises no problem, if a rolling reload may explain it.
 	rolloutGrace = 10 * time.Minute
 	// nodeListKey is the entry of State.Keys that covers the node list.
 	nodeListKey = "nodes"
@@ -31,8 +31,9 @@ func (c *Cluster) notifyRemoved(from netip.Addr) {
 	}
 }
 
-// explainedByRollout reports an unknown node that has been configured since, or that
-// appeared while live peers have another node list: digest-differs names that cause.
+// explainedByRollout reports whether an unknown-node problem is only a side effect of a configuration rollout. That is
+// so if the node has been added to the configuration since, or if a live peer has a different node list. ProblemDigest
+// already reports the different list.
 func (c *Cluster) explainedByRollout(q Problem) bool {
 	if q.Code != ProblemUnknownNode {
 		return false

@@ -80,7 +80,7 @@ func (c *Cluster) derivedProblems(v *View, now time.Time) []Problem {
 	add(self, code, text)
 	list = append(list, c.sharedKeyProblems()...)
 	alive := 0
-	var off []*replication.Peer
+	var skewed []*replication.Peer
 	for _, n := range v.Nodes {
 		p := c.replicator.Peers[n.Name]
 		if p == nil || n.Liveness != Alive {
@@ -88,7 +88,7 @@ func (c *Cluster) derivedProblems(v *View, now time.Time) []Problem {
 		}
 		alive++
 		if p.Skew.Abs() > clockTolerance {
-			off = append(off, p)
+			skewed = append(skewed, p)
 		}
 		code, text := pathProblem(p, c.members.Profile, now)
 		add(n.Node, code, text)
@@ -96,11 +96,11 @@ func (c *Cluster) derivedProblems(v *View, now time.Time) []Problem {
 			add(n.Node, ProblemDigest, c.stateOf(c.s.Self).differsFrom(n.State))
 		}
 	}
-	if len(off) > 1 && len(off)*2 > alive {
-		add(self, ProblemClock, fmt.Sprintf("the clock of this node differs from those of %d of %d others", len(off), alive))
+	if len(skewed) > 1 && len(skewed)*2 > alive {
+		add(self, ProblemClock, fmt.Sprintf("the clock of this node differs from those of %d of %d others", len(skewed), alive))
 		return list
 	}
-	for _, p := range off {
+	for _, p := range skewed {
 		add(Node(p.Node), ProblemClock, fmt.Sprintf("its clock is %s off this node's", p.Skew.Round(time.Second)))
 	}
 	return list
@@ -108,9 +108,10 @@ func (c *Cluster) derivedProblems(v *View, now time.Time) []Problem {
 
 // pathProblem reports UDP loss or an MTU fault on the path to a live peer.
 func pathProblem(p *replication.Peer, profile membership.Profile, now time.Time) (ProblemCode, string) {
-	blocked := p.MissedPings(7, now) // more than for Peer.NeedsTCP, so that random packet loss raises no alarm
+	// The limit is higher than that of Peer.NeedsTCP, so that random packet loss raises no alarm.
+	blocked := p.MissedPings(7, now)
 	switch {
-	case p.Rejection != "": // it drops packets on purpose
+	case p.Rejection != "": // the peer rejects this node, and drops its packets on purpose
 		return "", ""
 	case blocked && p.RoundTrip() > profile.ProbeTimeout*9/10:
 		return ProblemUDP, profile.TooFar(p.RoundTrip())
@@ -126,7 +127,7 @@ func pathProblem(p *replication.Peer, profile membership.Profile, now time.Time)
 // keyProblem returns the current problem with the node key or gossip keys, if any.
 func (c *Cluster) keyProblem(ids []string, now time.Time) (ProblemCode, string) {
 	switch {
-	case c.replicator.Sync.IsDistrusted(now) && c.replicator.Sync.WasAccepted: // its key has not changed, so it has stalled or lost packets
+	case c.replicator.Sync.IsDistrusted(now) && c.replicator.Sync.WasAccepted: // the key was accepted before
 		return ProblemAccused, "its peers take this node for dead; it may be short of CPU time, or its packets may not reach them"
 	case c.replicator.Sync.IsDistrusted(now):
 		return ProblemIdentity, "peers trust another key for this node and reject it (there: rhid keys trust " + c.s.Self + ")"

@@ -7,7 +7,7 @@ import (
 	"rhid/cluster/internal/replication"
 )
 
-// minDeltaServices is the size from which a state changes by deltas. A smaller one is cheap
+// minDeltaServices is the number of services from which changes of a state are sent as deltas. A smaller state is cheap
 // to send whole, and then needs no repair after a lost packet.
 const minDeltaServices = 32
 
@@ -37,14 +37,14 @@ type publisher struct {
 	failed     bool   // changes were lost, so the next state must be whole
 }
 
-// current returns nil before the first state.
+// current returns the state that this node published last, or nil before the first.
 func (p *publisher) current() *stateBody {
 	b, _ := p.replicator.StateOf(p.self).(*stateBody)
 	return b
 }
 
 func (p *publisher) publish(s State) error {
-	body, text, err := s.own(p.leaving)
+	body, text, err := s.encodeOwn(p.leaving)
 	if err == nil {
 		err = p.replicator.PublishState(body, text)
 	}
@@ -55,7 +55,7 @@ func (p *publisher) publish(s State) error {
 	return nil
 }
 
-// republish publishes the current state whole.
+// republish publishes the current state again, as a whole state without deltas.
 func (p *publisher) republish() error {
 	var whole State
 	if current := p.current(); current != nil {
@@ -67,7 +67,7 @@ func (p *publisher) republish() error {
 	return err
 }
 
-// publishDelta reports false if the change needs a whole state.
+// publishDelta publishes the changed services as a delta. It returns false if the caller must publish a whole state instead.
 func (p *publisher) publishDelta(s State, changed []string) bool {
 	current := p.current()
 	worthwhile := len(s.Services) >= minDeltaServices && len(changed) <= len(s.Services)/2

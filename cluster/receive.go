@@ -51,9 +51,9 @@ func (c *Cluster) receive(ctx context.Context) {
 // All other messages follow in their order, because deltas build on each other.
 func newestStatesFirst(batch []inbound) []inbound {
 	var states, others []inbound
-	ordered := func(r record.Record) bool { return r.Key.Kind != record.State && r.Key.Kind != record.PeerReport }
+	mustStayInOrder := func(r record.Record) bool { return r.Key.Kind != record.State && r.Key.Kind != record.PeerReport }
 	for _, in := range batch {
-		if in.err == nil && in.message.Kind == message.Records && !slices.ContainsFunc(in.message.Records, ordered) {
+		if in.err == nil && in.message.Kind == message.Records && !slices.ContainsFunc(in.message.Records, mustStayInOrder) {
 			states = append(states, in)
 		} else {
 			others = append(others, in)
@@ -116,7 +116,7 @@ func (c *Cluster) dispatch(p *replication.Peer, m *message.Message, now time.Tim
 	}
 }
 
-// parseBody ignores fields that are not known here; the record keeps them.
+// parseBody decodes and checks the JSON of a record. It ignores fields that this version does not know; the record keeps them.
 func parseBody(r *record.Record, text []byte) (any, error) {
 	var v interface{ check() error }
 	switch r.Key.Kind {

@@ -139,7 +139,8 @@ func TestDeltasUnderLossShowOnlyPublishedStatesInOrder(t *testing.T) {
 		shown := map[string]int{}
 		for i := range 200 {
 			w.paths(func(_, _ netip.Addr, p *memnet.Path) {
-				p.Loss, p.Delay = 0.2, time.Duration(1+random.IntN(15))*time.Millisecond
+				p.Loss = 0.2
+				p.Delay = time.Duration(1+random.IntN(15)) * time.Millisecond
 			})
 			n0.state.Digest = strconv.Itoa(i / 70) // whole states race with the deltas
 			n0.change("s" + strconv.Itoa(random.IntN(len(n0.state.Services))))
@@ -242,7 +243,8 @@ func TestDisturbedServicesFollowDeltas(t *testing.T) {
 		n0.state.Services["s1"] = ServiceState{Handover: HandoverBlocked}
 		w.must(n0.Publish(n0.state))
 		wantOnly("s1")
-		n0.state.Services["s1"], n0.state.Services["s2"] = ServiceState{}, ServiceState{Paths: []Path{{Unreachable: true}}}
+		n0.state.Services["s1"] = ServiceState{}
+		n0.state.Services["s2"] = ServiceState{Paths: []Path{{Unreachable: true}}}
 		w.must(n0.PublishChanges(n0.state, []string{"s1", "s2"}))
 		wantOnly("s2")
 	})

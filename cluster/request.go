@@ -25,12 +25,12 @@ var ErrUnanswered = errors.New("does not answer")
 
 var errRequestSize = fmt.Errorf("a question has at most %d bytes of subject and %d of argument", wire.MaxName, MaxArgument)
 
-// requests are those under way, in both directions.
+// requests holds the requests that are in progress, in both directions.
 type requests struct {
 	pending       map[uint64]pendingRequest // outbound, awaiting an answer
 	answering     int                       // inbound, in progress
-	keyChanges    uint64                    // that this node has asked for
-	lastKeyChange map[string]uint64         // nonce of each peer's latest, to detect replays
+	keyChanges    uint64                    // the number of key changes that this node has requested
+	lastKeyChange map[string]uint64         // the nonce of each peer's latest key change, to detect replays
 }
 
 type pendingRequest struct {
@@ -70,7 +70,7 @@ func (c *Cluster) Ask(ctx context.Context, node, subject, argument string) ([]by
 
 // exchange sends a request and returns the response with the same nonce, or nil if the node is down or ctx ends.
 func (c *Cluster) exchange(ctx context.Context, node string, m *message.Message) *message.Message {
-	q := pendingRequest{node, make(chan *message.Message, 1)}
+	q := pendingRequest{node: node, answer: make(chan *message.Message, 1)}
 	c.mu.Lock()
 	if c.unreachable(node) != "" {
 		c.mu.Unlock()

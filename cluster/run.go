@@ -13,14 +13,14 @@ import (
 	"rhid/internal/sys/beat"
 )
 
-// Run is called once. It does not notify peers when it ends: call Leave first.
+// Run takes part in the cluster until ctx ends. Call it only once. It does not notify peers when it ends: call Leave first.
 func (c *Cluster) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.mu.Lock()
 	c.run = ctx
 	c.members.Start(time.Now())
-	for _, name := range slices.Sorted(maps.Keys(c.replicator.Peers)) { // each draws from c.random
+	for _, name := range slices.Sorted(maps.Keys(c.replicator.Peers)) { // sorted, so that a seeded c.random is reproducible
 		c.startWorker(c.replicator.Peers[name])
 	}
 	c.mu.Unlock()
@@ -67,7 +67,7 @@ func (c *Cluster) step(now time.Time) {
 	}
 	for _, i := range intents {
 		if c.s.OnIntent != nil {
-			c.s.OnIntent(RemoteIntent{Intent(i.Intent), i.Cleared, i.From})
+			c.s.OnIntent(RemoteIntent{Intent: Intent(i.Intent), Cleared: i.Cleared, From: i.From})
 		}
 	}
 }
@@ -97,7 +97,7 @@ func (c *Cluster) Leave(ctx context.Context, reason string) error {
 	c.publisher.leaving = cmp.Or(reason, "leaving")
 	err := c.publisher.republish()
 	c.mu.Unlock()
-	for err == nil && !c.idle() {
+	for err == nil && !c.outboxesFlushed() {
 		select {
 		case <-ctx.Done():
 			err = ctx.Err()
@@ -121,7 +121,8 @@ func (c *Cluster) Leave(ctx context.Context, reason string) error {
 	return nil
 }
 
-func (c *Cluster) idle() bool {
+// outboxesFlushed reports whether nothing waits to be sent to a live peer.
+func (c *Cluster) outboxesFlushed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.run == nil || c.ended {

@@ -33,17 +33,17 @@ func (c *Cluster) startWorker(p *replication.Peer) {
 // runPeerWorker sends the peer's outbox, and retries joining for as long as the peer is down, because
 // memberlist never reconnects to dead nodes.
 func (c *Cluster) runPeerWorker(ctx context.Context, p *replication.Peer, joinIn time.Duration) {
-	again := time.NewTimer(joinIn)
-	defer again.Stop()
+	rejoinTimer := time.NewTimer(joinIn)
+	defer rejoinTimer.Stop()
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 			return
 		case <-p.Wake:
 			c.flush(p)
-		case <-again.C:
+		case <-rejoinTimer.C:
 			c.rejoin(p)
-			again.Reset(c.members.RejoinInterval())
+			rejoinTimer.Reset(c.members.RejoinInterval())
 		}
 	}
 }
@@ -110,7 +110,8 @@ func (c *Cluster) send(to *memberlist.Node, b []byte, reliable bool) error {
 	return c.list.SendBestEffort(to, b)
 }
 
-// sendNotice sends at most one packet to each peer. It bypasses the outboxes, where it could delay records and requests.
+// sendNotice tells every live peer, in at most one packet, which records this node has received from other nodes. It
+// bypasses the outboxes, where the notice could delay records and requests.
 func (c *Cluster) sendNotice() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -59,8 +59,8 @@ type Settings struct {
 
 	// Detection is the failure detection profile: fast (default), lan or wan. The figures are in DESIGN.md.
 	Detection string
-	// FrequentProbes has the fast profile notice a failure about 0.15 s sooner. A suspect has the same time
-	// to reply, but the round trip between nodes should be under 40 ms.
+	// FrequentProbes makes the fast profile detect a failure about 0.15 s sooner. A suspected node has the same time to
+	// reply, but the round trip between nodes should be under 40 ms.
 	FrequentProbes bool
 	// SettleTimeout is how long a starting node waits for missing peers. The default is 3 s for fast, 10 s for
 	// lan and 20 s for wan.
@@ -69,7 +69,7 @@ type Settings struct {
 	// Dir is the state directory for the incarnation, the intents and, with Keys, this node's private key and
 	// its peers' public keys. If it is empty, nothing is persisted or signed.
 	Dir string
-	// KeyDir has this node's private key; "" means Dir.
+	// KeyDir is the directory of this node's private key; "" means Dir.
 	KeyDir string
 	// Import is applied on top of the stored intents, in the same write that counts this start.
 	Import []IntentChange
@@ -83,8 +83,8 @@ type Settings struct {
 
 	// Transport replaces UDP and TCP, for tests: memnet.Network makes one.
 	Transport memberlist.Transport
-	// Random, for tests, draws the incarnation, the delays of first joins and the peers to ask. Each Start
-	// needs its own, with another seed. Nil means a randomly seeded source.
+	// Random is the source of the incarnation, the delays of first joins and the choice of peers to ask. Tests set it;
+	// each Start needs its own source, with a different seed. Nil means a randomly seeded source.
 	Random rand.Source
 
 	protocolMin, protocolMax uint8 // for upgrade tests; 0 selects the defaults
@@ -137,7 +137,7 @@ func (s *Settings) complete() (membership.Profile, error) {
 	return p, nil
 }
 
-// self requires that complete has succeeded.
+// self returns this node's entry in Nodes. It may be called only after complete has succeeded.
 func (s *Settings) self() Node {
 	return s.Nodes[slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Name == s.Self })]
 }

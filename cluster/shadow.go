@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// shadowSuffix cannot be part of a configured name. Every release rejects a label other than its own,
-// so also one that predates shadow mode refuses a shadow.
+// shadowSuffix is appended to the cluster's name in shadow mode. A configured name cannot contain it. Every release
+// rejects a label other than its own, so even a release without shadow mode refuses a shadow node.
 const shadowSuffix = " (shadow)"
 
 // The evidence of ProblemWrongCluster between a shadow and a live node of one cluster.
@@ -23,7 +23,8 @@ func (s *Settings) label() string {
 	return s.Cluster
 }
 
-// explainLabel replaces the evidence about a foreign label if that is this cluster's in the other mode.
+// explainLabel improves the evidence of ProblemWrongCluster if the sender belongs to this cluster, but runs in the other
+// mode (shadow or live). It returns any other evidence unchanged.
 func (s *Settings) explainLabel(evidence string) string {
 	switch evidence {
 	case foreignLabel + strconv.Quote(s.Cluster+shadowSuffix):
@@ -36,8 +37,8 @@ func (s *Settings) explainLabel(evidence string) string {
 	return evidence
 }
 
-// inOtherMode reports a peer that is a shadow while this node is live, or the reverse. That is
-// a step of a migration, and no sign that this node is the one that is misconfigured.
+// inOtherMode reports whether a peer runs in shadow mode while this node is live, or the reverse. That is normal during
+// a migration, and does not show that this node is misconfigured.
 func (v *View) inOtherMode(node string) bool {
 	return slices.ContainsFunc(v.Problems, func(p Problem) bool {
 		return p.Node == node && (p.Evidence == peerIsShadow || p.Evidence == peerIsLive)

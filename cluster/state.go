@@ -21,66 +21,103 @@ const (
 	maxConfigKeys = 64
 )
 
-// State is what a node publishes about itself.
+// State is what a node publishes about itself. The comments of the published types call that node the sender.
 type State struct {
-	Site     string                  `json:"site,omitempty"`
-	Version  string                  `json:"version,omitempty"` // of the program
-	Digest   string                  `json:"digest,omitempty"`  // of the configuration
-	Keys     map[string]string       `json:"keys,omitempty"`    // digest of each configuration key that must match across nodes
-	Capacity int                     `json:"capacity,omitempty"`
-	Load     int                     `json:"load,omitempty"`
+	// Site is the name of the sender's site.
+	Site string `json:"site,omitempty"`
+	// Version is the version of rhid that the sender runs.
+	Version string `json:"version,omitempty"`
+	// Digest is a hash of the sender's configuration.
+	Digest string `json:"digest,omitempty"`
+	// Keys holds a hash of each configuration key that must match on all nodes.
+	Keys map[string]string `json:"keys,omitempty"`
+	// Capacity is how many services the sender may announce besides its main one; 0 means no limit.
+	Capacity int `json:"capacity,omitempty"`
+	// Load is how many services the sender announces besides its main one.
+	Load int `json:"load,omitempty"`
+	// Services holds the sender's state of each service, by name.
 	Services map[string]ServiceState `json:"services,omitempty"`
+	// ProbedSites lists the pairs of sites between which path probes are known to pass.
+	ProbedSites []ProbedSites `json:"probed_sites,omitempty"`
+	// InterSiteIGP is the sender's verdict that its routers learn the VIPs of other sites from an IGP: they have
+	// a route to another site, but advertise to the sender only the VIPs of its own site.
+	InterSiteIGP bool `json:"inter_site_igp,omitempty"`
+	// DNS is the sender's state for DNS steering, or nil if it has no DNS steering.
+	DNS *DNSState `json:"dns,omitempty"`
 
-	ProbedSites  []ProbedSites `json:"probed_sites,omitempty"`   // where path probes are known to pass
-	InterSiteIGP bool          `json:"inter_site_igp,omitempty"` // its routers appear to learn other sites' VIPs from an IGP
-
-	DNS *DNSState `json:"dns,omitempty"` // nil without DNS steering
-
-	// Capabilities are the optional features that the node's version supports; see Has.
+	// Capabilities are the optional features that the sender's version supports; see Has.
 	Capabilities []string `json:"capabilities,omitempty"`
 }
 
-// ServiceState is what a node publishes about one service.
+// ServiceState is what a node, the sender, publishes about one service.
+//
+// An observation is something that the sender has seen itself. A verdict is a conclusion that the sender has drawn from
+// its observations, and sometimes from what its peers publish. The other fields describe what the sender is doing.
 type ServiceState struct {
 	services.State
 
-	Places int      `json:"exported,omitempty"` // routers or local routing daemons that have the route
-	Of     int      `json:"of,omitempty"`       // total number of export targets
-	Sent   bool     `json:"sent,omitempty"`     // the route is in transit, but no target has it yet
-	Left   string   `json:"left,omitempty"`     // describes where a withdrawn route may remain
-	Misses []string `json:"misses,omitempty"`   // announcing nodes whose route no router advertises to this node
+	// Places is the number of routers or local routing daemons that have the sender's route (an observation). It is 0
+	// unless the sender announces the service and the routes of all its VIPs are exported.
+	Places int `json:"exported,omitempty"`
+	// Of is the number of routers or local routing daemons that should have the route.
+	Of int `json:"of,omitempty"`
+	// Sent means that the sender has sent its route, but the export is not confirmed yet (an observation).
+	Sent bool `json:"sent,omitempty"`
+	// Left says, for people, why the sender's withdrawal is not complete: for example, which router may still have the
+	// route. It is empty once the withdrawal is complete.
+	Left string `json:"left,omitempty"`
+	// Misses names the announcing peers whose route no router has advertised to the sender for bgp.accept_timeout (an
+	// observation).
+	Misses []string `json:"misses,omitempty"`
 
-	Maintenance bool `json:"maintenance,omitempty"` // a maintenance file is present, so failing checks are expected
-	// Serving means that its clients do not fail although no other node reaches the service there.
+	// Maintenance means that the sender has found a maintenance file (an observation), so failing health checks are expected.
+	Maintenance bool `json:"maintenance,omitempty"`
+	// Serving is the sender's verdict that its clients do not fail, although other nodes lose their probes of the
+	// service. Those nodes then treat their lost probes as filtered.
+	// It is also true if clients fail only because the sender is overloaded: the load would follow the service.
 	Serving bool `json:"serving,omitempty"`
-	// Clients is what it sees of them while a loss of probes is confirmed, the worst verdict first.
+	// Clients holds the sender's verdicts on its own client traffic, one for each port, the worst first. It is set only
+	// while a loss of probes is confirmed.
 	Clients []ClientEvidence `json:"clients,omitempty"`
-	// NoListener has the ports that nothing listens on, and Listens means that all have a socket.
-	// Both are set only while some Path is Closed or Proxied.
+	// NoListener lists the service's ports on which no socket listens on the sender's host (an observation).
+	// The sender looks only while some Path is Closed or Proxied.
 	NoListener []uint16 `json:"no_listener,omitempty"`
-	Listens    bool     `json:"listens,omitempty"`
-	// Unprobed means that it is active, and that no service probe of another node arrives there.
+	// Listens means that a socket listens on each of the service's ports (an observation). Like NoListener, it is
+	// set only while some Path is Closed or Proxied.
+	Listens bool `json:"listens,omitempty"`
+	// Unprobed means that the sender is active, but the service probes that it expects from other nodes do not arrive
+	// (an observation). Something else, such as a SYN proxy, may be answering them.
 	Unprobed bool `json:"unprobed,omitempty"`
-	// Refused means that its routers did not use its route at the last attempt.
+	// Refused is the sender's verdict that its routers did not use its route when it last announced the service.
 	Refused bool `json:"refused,omitempty"`
-	// Undelivered means that its BGP route has got to no router, so it is not merely hidden by another.
+	// Undelivered means that no router has received the sender's BGP route (an observation). So the route is really
+	// missing, and not merely hidden behind a better route of another node.
 	Undelivered bool `json:"undelivered,omitempty"`
 
-	Attempt *Attempt `json:"attempt,omitempty"` // nil unless it has a part in a recovery; never modified
+	// Attempt is the sender's part in a recovery, or nil if it has none. The value must not be modified.
+	Attempt *Attempt `json:"attempt,omitempty"`
 
+	// Forwarding is the sender's part in keeping connections alive when the service moves.
 	Forwarding Forwarding `json:"forwarding,omitzero"`
 
-	Paths          []Path    `json:"paths,omitempty"` // of the VIPs that have a probe result
-	Handover       Handover  `json:"handover,omitempty"`
-	Backup         bool      `json:"backup,omitempty"`          // its route began as a backup, also during a guarded withdrawal
-	HandoverDetail string    `json:"handover_detail,omitempty"` // what it waits for, or why it stays
-	HandoverSince  time.Time `json:"handover_since,omitzero"`   // by the node's wall clock; only shown
+	// Paths holds the sender's observations and verdicts for each VIP that has a result of path probes.
+	Paths []Path `json:"paths,omitempty"`
+	// Handover is the sender's handover state: why it still has a route, or may announce one again, although it is not elected.
+	Handover Handover `json:"handover,omitempty"`
+	// Backup means that the sender's route began as a backup route, not as the route of the active node. It stays true
+	// during a guarded withdrawal of that route.
+	Backup bool `json:"backup,omitempty"`
+	// HandoverDetail says, for people, what the handover waits for or why the sender keeps its route.
+	HandoverDetail string `json:"handover_detail,omitempty"`
+	// HandoverSince is when the handover state began, by the sender's wall clock. It is for display only.
+	HandoverSince time.Time `json:"handover_since,omitzero"`
 }
 
 // IsExported reports whether the node announces the service and a router has its route. Unlike the
 // Exported field, which is a local observation, it is derived from the published state.
 func (s ServiceState) IsExported() bool { return s.Announcing && s.Places > 0 }
 
+// stateBody is the body of a state record: a State, and what this package adds to it.
 type stateBody struct {
 	State
 	Leaving string `json:"leaving,omitempty"` // the reason for a graceful leave
@@ -168,10 +205,12 @@ func (s ServiceState) truncated() ServiceState {
 	return s
 }
 
-// own builds and encodes this node's state body, copying the caller's maps.
-func (s State) own(leaving string) (*stateBody, []byte, error) {
+// encodeOwn builds and encodes the body of this node's state record. It copies the caller's maps.
+func (s State) encodeOwn(leaving string) (*stateBody, []byte, error) {
 	b := &stateBody{State: s, Leaving: wire.Truncate(leaving, wire.MaxWord)}
-	b.Capabilities, b.ProbedSites, b.Keys = slices.Clone(s.Capabilities), slices.Clone(s.ProbedSites), maps.Clone(s.Keys)
+	b.Capabilities = slices.Clone(s.Capabilities)
+	b.ProbedSites = slices.Clone(s.ProbedSites)
+	b.Keys = maps.Clone(s.Keys)
 	b.Services = make(map[string]ServiceState, len(s.Services))
 	for name, v := range s.Services {
 		b.Services[name] = v.truncated()

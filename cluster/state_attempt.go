@@ -2,21 +2,32 @@ package cluster
 
 import "time"
 
-// Attempt is a node's part in the recovery of a service that some site cannot reach.
+// Attempt is the sender's part in the recovery of a service that some site cannot reach. In a recovery the nodes try
+// their routes one after another. A round ends when every node has tried.
 type Attempt struct {
-	// Tried means that its route has failed in this round. Served counts the ports of all VIPs and sites that worked meanwhile.
-	Tried  bool `json:"tried,omitempty"`
-	Round  int  `json:"round,omitempty"` // 0 for the first of an outage
-	Served int  `json:"served,omitempty"`
-	// Uncovers means that it has withdrawn the last route of its election, so that clients can find another.
+	// Tried is the sender's verdict that its route has failed in this round.
+	Tried bool `json:"tried,omitempty"`
+	// Round is the number of the round that the sender is in. The first round of an outage is 0.
+	Round int `json:"round,omitempty"`
+	// Served counts the ports that worked while the sender's route was tried, over all VIPs and sites. It sums up
+	// the observations of several nodes. If every route fails, the nodes prefer the route that served most.
+	Served int `json:"served,omitempty"`
+	// Uncovers means that the sender has withdrawn the last route of its election, so that clients can find a route that
+	// this one was hiding. It describes an action, not an observation.
 	Uncovers bool `json:"uncovers,omitempty"`
 
-	// The rest is only shown. The times are by the node's wall clock.
-	Backup   bool        `json:"backup,omitempty"` // the failed route had the worst rank
-	Result   string      `json:"result,omitempty"`
-	FailedAt time.Time   `json:"failed_at,omitzero"`
-	Next     AttemptStep `json:"next,omitempty"`
-	NextAt   time.Time   `json:"next_at,omitzero"`
+	// The remaining fields are for display only. The times are by the sender's wall clock.
+
+	// Backup means that the failed route had the worst rank, because the sender was not the active node.
+	Backup bool `json:"backup,omitempty"`
+	// Result says, for people, why the sender judged that its route had failed.
+	Result string `json:"result,omitempty"`
+	// FailedAt is when the sender reached that verdict.
+	FailedAt time.Time `json:"failed_at,omitzero"`
+	// Next is the step that the sender plans to take.
+	Next AttemptStep `json:"next,omitempty"`
+	// NextAt is when the sender plans to take that step.
+	NextAt time.Time `json:"next_at,omitzero"`
 }
 
 // AttemptStep is what a node will do unless the service recovers, or another node acts first.
@@ -24,14 +35,15 @@ type AttemptStep string
 
 // The steps.
 const (
-	StepDown     AttemptStep = "step-down" // its route counts as failed
-	StepBackup   AttemptStep = "backup"    // it announces a backup route
-	StepHandover AttemptStep = "handover"  // it hands the service to the next candidate
-	StepReturn   AttemptStep = "return"    // it ends the attempt in which no node announces
-	StepRetry    AttemptStep = "retry"     // it takes part in the next round
+	StepDown     AttemptStep = "step-down" // the node counts its route as failed
+	StepBackup   AttemptStep = "backup"    // the node announces a backup route
+	StepHandover AttemptStep = "handover"  // the node hands the service to the next candidate
+	StepReturn   AttemptStep = "return"    // the node announces again after Attempt.Uncovers
+	StepRetry    AttemptStep = "retry"     // the node takes part in the next round
 )
 
-// LastAttempt returns the zero value if the node has no part in a recovery, or has a version without attempts.
+// LastAttempt returns the sender's Attempt. It returns the zero value if the sender has no part in a recovery, or runs a
+// version that publishes no attempts.
 func (s ServiceState) LastAttempt() Attempt {
 	if s.Attempt == nil {
 		return Attempt{}

@@ -23,18 +23,29 @@ func ClientVerdicts() []ClientVerdict {
 	return []ClientVerdict{ClientsFailing, ClientsOverloaded, ClientsCutOff, ClientsServed, ClientsUnknown}
 }
 
-// ClientEvidence is the verdict on one port of a VIP, with the counts behind it. It has nothing about any single client.
+// ClientEvidence is the sender's verdict on the clients of one port of a VIP, with the observed counts that led to the
+// verdict. It contains nothing about any single client.
 type ClientEvidence struct {
-	VIP     netip.Prefix  `json:"vip"`
-	Port    uint16        `json:"port,omitempty"` // 0 for any, if the service lists none
-	UDP     bool          `json:"udp,omitempty"`
+	// VIP is the address or prefix that the clients connect to.
+	VIP netip.Prefix `json:"vip"`
+	// Port is the port that the clients connect to. 0 stands for all ports.
+	Port uint16 `json:"port,omitempty"`
+	// UDP means that Port is a UDP port, not a TCP port.
+	UDP bool `json:"udp,omitempty"`
+	// Verdict is what the sender concludes from its observations.
 	Verdict ClientVerdict `json:"verdict"`
 
-	Seconds   float64 `json:"seconds"`             // the period of Attempts and Completed
-	Attempts  int     `json:"attempts,omitempty"`  // new connections, or UDP requests; a sample of them under high load
-	Completed int     `json:"completed,omitempty"` // or answered
-	Working   int     `json:"working,omitempty"`   // established connections that carry data
-	Stalled   int     `json:"stalled,omitempty"`   // established connections whose client gets no answer
+	// Seconds is the length of the period in which Attempts and Completed were counted.
+	Seconds float64 `json:"seconds"`
+	// Attempts counts the new connections or UDP requests that arrived (an observation). Under high load, the sender
+	// counts only a sample of them.
+	Attempts int `json:"attempts,omitempty"`
+	// Completed counts the Attempts whose handshake completed, or whose request was answered (an observation).
+	Completed int `json:"completed,omitempty"`
+	// Working counts the established connections that carry data (an observation).
+	Working int `json:"working,omitempty"`
+	// Stalled counts the established connections whose client gets no answer (an observation).
+	Stalled int `json:"stalled,omitempty"`
 }
 
 // String returns, for example, "port 8583: 0 of 14 new connections completed in 2 s; 6 old ones work".

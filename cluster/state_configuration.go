@@ -16,7 +16,7 @@ const (
 	missedChange // this node's configuration changed while the peer was down
 )
 
-// configurations has the comparisons with all peers.
+// configurations remembers how each peer's configuration has compared with this node's.
 type configurations struct {
 	ownDigest string // at the last comparison
 	ofPeer    map[string]comparison
@@ -36,11 +36,13 @@ func (c *configurations) compare(peers map[string]*membership.Peer, stateOf func
 		if !p.Alive || c.ofPeer[name] == hasMatched {
 			continue
 		}
-		switch s := stateOf(name); {
-		case s == nil || s.Digest == "":
-		case own.differsFrom(&s.State) == "":
+		s := stateOf(name)
+		if s == nil || s.Digest == "" {
+			continue
+		}
+		if own.differsFrom(&s.State) == "" {
 			c.ofPeer[name] = hasMatched
-		case c.ofPeer[name] != missedChange:
+		} else if c.ofPeer[name] != missedChange {
 			c.ofPeer[name] = neverMatched
 		}
 	}
@@ -48,15 +50,17 @@ func (c *configurations) compare(peers map[string]*membership.Peer, stateOf func
 
 func (c *configurations) hasNeverMatched(node string) bool { return c.ofPeer[node] == neverMatched }
 
-// neverMatched needs both sides to agree. In a rolling restart, the restarted node has
-// never seen a match either, but its peers remember one.
+// neverMatched reports whether this node and a peer have never run the same configuration, or the peer was down during a
+// change. For the former, both nodes must say so: in a rolling restart, the restarted node has never seen a match
+// either, but its peers remember one.
 func (c *Cluster) neverMatched(node string) bool {
 	report := c.replicator.PeerReportOf(node)
 	agreed := report != nil && slices.Contains(report.NeverMatched, c.s.Self)
 	return c.configurations.ofPeer[node] == missedChange || (c.configurations.hasNeverMatched(node) && agreed)
 }
 
-// missedChange goes by a peer's last state, and also holds if that is unknown.
+// missedChange reports whether a peer was down when this node's configuration changed, and the peer's last state does
+// not show the present configuration. An unknown last state counts as a different configuration.
 func (c *configurations) missedChange(node string, own, last *stateBody) bool {
 	return c.ofPeer[node] == missedChange && (last == nil || own.differsFrom(&last.State) != "")
 }

@@ -47,7 +47,7 @@ func (b *stateBody) sameShape(s State) bool {
 	return reflect.DeepEqual(old, s)
 }
 
-// sameOnWire ignores the fields that are not gossiped.
+// sameOnWire reports whether two states have the same JSON. So it ignores the fields that are not gossiped.
 func (s ServiceState) sameOnWire(other ServiceState) bool {
 	a, errA := json.Marshal(s)
 	b, errB := json.Marshal(other)

@@ -9,6 +9,7 @@ import (
 	"rhid/services"
 )
 
+// disturbed reports whether the sender shows a handover, a failed move or failing probes for the service.
 func (s ServiceState) disturbed() bool {
 	troubled := func(p Path) bool { return p.Unreachable || p.Filtered || p.Service == ServiceRefused }
 	moving := s.Handover != HandoverNone || s.Code == services.CodeSteppedDown || s.TakesBackFrom != "" || s.Attempt != nil
@@ -50,7 +51,8 @@ func (v *View) DisturbedServices() map[string]bool {
 	return disturbed
 }
 
-// maybeDisturbed includes services that were disturbed in the whole state and have changed since.
+// maybeDisturbed returns the services that are disturbed on the node. It may also return services that were disturbed in
+// the last whole state and have recovered since.
 func (n *NodeView) maybeDisturbed() []string {
 	if n.sparse == nil {
 		return new(disturbedIndex).of(n.Services)

@@ -7,17 +7,22 @@ const CapabilityDNSRestart = "dns-restart"
 // DNSState is what a node publishes for DNS steering. Each node times its own hold-downs and shedding steps,
 // so all nodes derive the same answers without comparing clocks. It must not be modified once published.
 type DNSState struct {
-	Links map[string]LinkState `json:"links,omitempty"` // those that answers depend on, once they have a result
-	Shed  int                  `json:"shed,omitempty"`  // percent of clients that it asks to be sent to other sites
+	// Links holds the state of each tracked link that DNS answers depend on. A link without a result yet is left out.
+	Links map[string]LinkState `json:"links,omitempty"`
+	// Shed is the percentage of its clients that the sender asks to have sent to other sites.
+	Shed int `json:"shed,omitempty"`
 
-	Clients string `json:"clients,omitempty"` // digest of its client data; empty until that is loaded, and from older versions
+	// Clients is a hash of the sender's client data. It is empty until the data is loaded, and in older versions.
+	Clients string `json:"clients,omitempty"`
 
-	// Missing has the nodes of its site that it has lost. If it falls silent too, its last report is later than theirs.
+	// Missing names the nodes of the sender's site with which it has lost contact. If the sender goes silent too, this
+	// shows that its last report is newer than theirs.
 	Missing []string `json:"missing,omitempty"`
 
-	Stopping bool `json:"stopping,omitempty"` // its daemon is being stopped gracefully
-	// Restarting has the peers that stopped gracefully a moment ago, each with the services for which it was
-	// not taking DNS clients then. A restarted peer learns from it that the others need no hold-down.
+	// Stopping means that the sender's daemon is being stopped gracefully.
+	Stopping bool `json:"stopping,omitempty"`
+	// Restarting names the peers that stopped gracefully a moment ago. For each, it lists the services for which that
+	// peer was not taking DNS clients then. After its restart, the peer needs no hold-down for its other services.
 	Restarting map[string][]string `json:"restarting,omitempty"`
 }
 

@@ -6,7 +6,8 @@ import (
 	"sync"
 )
 
-// overlayShards keeps a shard at about 64 services at most, which is what one change copies.
+// overlayShards is the number of shards in an overlay. A shard then has at most about 64 services, and a change of one
+// service copies only its shard.
 const overlayShards = 64
 
 // overlay holds the services that deltas have changed since a whole state. It is immutable,
@@ -45,7 +46,7 @@ func (s *overlayShard) all() map[string]*ServiceState {
 	return s.services
 }
 
-// base returns the whole state that b is, or is built on.
+// base returns the whole state on which b is built, or b itself if no delta has been applied.
 func (b *stateBody) base() *stateBody {
 	if b.overlay == nil {
 		return b
@@ -115,7 +116,7 @@ func (n *NodeView) Services(yield func(string, ServiceState) bool) {
 	}
 }
 
-// baseServices has the names of the node's services; its values may be outdated.
+// baseServices returns a map whose keys are the node's services. Its values may be outdated, because they ignore deltas.
 func (n *NodeView) baseServices() map[string]ServiceState {
 	switch {
 	case n.State == nil:

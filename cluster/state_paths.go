@@ -5,40 +5,64 @@ import (
 	"slices"
 )
 
-// Path is the result of a node's path probes for one VIP.
+// Path is what a node, the sender, knows about one VIP from its path probes and service probes.
+//
+// An observation is something that the sender has seen itself. A verdict is a conclusion that the sender has drawn from
+// its observations, and sometimes from what its peers publish. As a loss goes on, it is first Suspect and then
+// Confirmed. It is Unreachable if nothing explains it, and Filtered if other evidence shows that the VIP works.
 type Path struct {
-	VIP       netip.Prefix `json:"vip"`
-	Nodes     []string     `json:"nodes,omitempty"`     // that answer; none if the probes go unanswered
-	Reflected bool         `json:"reflected,omitempty"` // they go unanswered although a router advertises a route
-	// Unreachable means that they or the service probes go unanswered, and that a firewall is not a plausible cause.
+	// VIP is the address or prefix that the sender probes.
+	VIP netip.Prefix `json:"vip"`
+	// Nodes names the nodes that answer the sender's path probes of the VIP (an observation). It is empty if the path
+	// probes are lost.
+	Nodes []string `json:"nodes,omitempty"`
+	// Reflected means that the path probes are lost although a router advertises a route for the VIP to the sender (an
+	// observation).
+	Reflected bool `json:"reflected,omitempty"`
+	// Unreachable is the sender's verdict that clients cannot reach the VIP. The loss is confirmed, it has lasted long
+	// enough to act on, and a firewall is not a plausible cause. The verdict depends on the peers' reports: for example,
+	// it is false while a neighbour reaches the VIP.
 	Unreachable bool `json:"unreachable,omitempty"`
 
+	// Service is the result of the sender's service probes of the VIP (an observation).
 	Service ServiceProbe `json:"service,omitempty"`
-	Port    uint16       `json:"port,omitempty"` // the one that is lost or refused
-	// LostPorts has every port that is lost, if anything else is answered.
+	// Port is the first port that is lost or refused, if Service is ServiceLost or ServiceRefused (an observation).
+	Port uint16 `json:"port,omitempty"`
+	// LostPorts lists the ports that used to accept service probes and no longer do (an observation). It is empty if no
+	// probe of the VIP is answered at all.
 	LostPorts []uint16 `json:"lost_ports,omitempty"`
-	// Closed means that a lost port is refused, beside one that accepts connections.
+	// Closed means that a lost port answers with a reset, while another port accepts connections (an observation).
 	Closed bool `json:"closed,omitempty"`
-	// Proxied means that a SYN proxy answers for a port, so that the port is not tested.
+	// Proxied means that a SYN proxy answers the service probes of some port (an observation), so those probes do not
+	// test the port.
 	Proxied bool `json:"proxied,omitempty"`
-	// Filtered means that probes are lost for good although the service probes are answered, or clients are served.
+	// Filtered is the sender's verdict that only probes are dropped, and clients are not affected. The loss is
+	// confirmed, but stronger evidence shows that the VIP works: service probes are answered, a neighbour reaches the
+	// VIP, or clients are served. The verdict depends on the peers' reports, such as ServiceState.Serving.
 	Filtered bool `json:"filtered,omitempty"`
-	// Suspect means that it is lost where probes are known to pass. Only the progress of clients can explain that.
+	// Suspect is the sender's verdict that its probes are lost on a path where they are known to pass, and that its own
+	// link or router is not the cause. Only evidence that clients are served can explain such a loss.
 	Suspect bool `json:"suspect,omitempty"`
-	// Confirmed means that it has been suspect for loss_time, even if clients are served.
+	// Confirmed is the sender's verdict that a Suspect loss has lasted for loss_time. It stays true even if clients are served.
 	Confirmed bool `json:"confirmed,omitempty"`
-	// SoleObserver means that a neighbour, or this node's routers, have reached the VIP since this node lost it.
-	// The likely cause is a filter against this node's probes.
+	// SoleObserver is the sender's verdict that the loss concerns only the sender: since it began, a neighbour has
+	// reached the VIP, or the sender's routers have (see RoutedFrom). The likely cause is a filter against the sender's
+	// probes. The verdict depends on the peers' reports.
 	SoleObserver bool `json:"sole_observer,omitempty"`
-	// Routers asks the announcers to ping this node's gateways from the VIP, which only this node of its site has lost.
+	// Routers is a request: it asks the announcing nodes to ping these addresses, the sender's routers, from the VIP.
+	// The sender sets it when it has lost the VIP, and no other node of its site can confirm or contradict the loss.
 	Routers []netip.Addr `json:"routers,omitempty"`
-	// RoutedFrom has those of other nodes whose replies arrive here.
+	// RoutedFrom answers the Routers of other nodes: it lists the routers whose replies to those pings arrive at the
+	// sender (an observation). These routers can therefore reach the VIP.
 	RoutedFrom []netip.Addr `json:"routed_from,omitempty"`
-	// SiteReached means that the VIP is lost although the routers have a path to the active node's site.
+	// SiteReached means that the sender has lost the VIP where probes are known to pass, although its path probes still
+	// reach an announcing node's uplink or router (an observation). So the sender is not cut off from that node's site.
 	SiteReached bool `json:"site_reached,omitempty"`
-	// PassedInSite tells a peer that has no answer yet that probes from their site have been answered before.
+	// PassedInSite means that path probes of the VIP from the sender's site have been answered before (an observation,
+	// possibly learnt from a neighbour). It is set only while a peer in that site has no answer of its own yet.
 	PassedInSite bool `json:"passed_in_site,omitempty"`
-	// PortsPassed is the same for the service probes of every port.
+	// PortsPassed means that every port has accepted the sender's service probes before (an observation). It is set only
+	// while a peer in the sender's site has no result for its own service probes.
 	PortsPassed bool `json:"ports_passed,omitempty"`
 }
 
@@ -53,7 +77,7 @@ const (
 	ServiceRefused  ServiceProbe = "refused"  // a port has only ever answered with a reset
 )
 
-// Answered reports that the VIP works, whichever node it leads to.
+// Answered reports whether the service probes show that the VIP works. They do not show which node answers.
 func (s ServiceProbe) Answered() bool { return s == ServiceVerified || s == ServiceAnswers }
 
 // Lost reports that the probes show no working service, which may not be confirmed yet.
@@ -80,7 +104,8 @@ type ProbedSites struct {
 	IPv6  bool      `json:"ipv6,omitempty"`
 }
 
-// Handover is why a node that is not elected still has a part in a service. It is empty for an active node and a standby.
+// Handover says why a node that is not elected still has a route for a service, or may announce one again. It is empty
+// for an active node and for a standby.
 type Handover string
 
 // The handover states. maintainers/architecture.md has the transitions.

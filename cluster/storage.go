@@ -26,7 +26,7 @@ func ReadStored(dir string) (Stored, error) {
 	return Stored{Starts: file.Starts, Saved: file.Saved, Intents: publicIntents(active)}, err
 }
 
-// loadNodeKey returns nil if this node signs nothing.
+// loadNodeKey returns this node's private key, and creates it at the first start. It returns nil if this node signs nothing.
 func (c *Cluster) loadNodeKey() ed25519.PrivateKey {
 	if len(c.s.Keys) == 0 || c.s.Dir == "" {
 		return nil

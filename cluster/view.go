@@ -31,9 +31,8 @@ const (
 	Isolated = Certainty(replication.Isolated) // no peer is reachable, although some are expected
 )
 
-// Rejection reports that running peers do not accept this node as a member. They elect active nodes without
-// it, so it must not compete with them. It is based on signed evidence and ends when those peers stop
-// responding.
+// Rejection reports that running peers do not accept this node as a member. They elect active nodes without this node,
+// so it must not compete with them. A rejection is based on signed evidence, and ends when those peers stop responding.
 type Rejection struct {
 	Reason   string // with the correction; empty while no peer rejects this node
 	Unsynced bool   // no peer shares its state: what is announced or drained is unknown
@@ -61,14 +60,15 @@ type NodeView struct {
 	Started  time.Time     // when its current incarnation was first seen; unaffected by partitions
 	Silent   time.Duration // since the last direct contact
 	RTT      time.Duration
-	Synced   bool     // this node has every record of its digest
+	Synced   bool     // this node has every record that the node's digest lists
 	Sees     []string // peers that it reports as alive
-	Resets   bool     // it accepts gossip connections and resets them
+	Resets   bool     // the node accepts gossip connections and then resets them
 
-	// NeverMatched means that neither this node nor that one has seen the other with the same
-	// configuration: they were started with different files, or it was down during a change. It is false during a rollout.
+	// NeverMatched means that this node and the described node have never seen each other with the same configuration:
+	// they were started with different files, or the described node was down during a change. It is false during a
+	// rollout.
 	NeverMatched bool
-	// MissedChange means that it is down, and that this node has had another configuration since.
+	// MissedChange means that the described node is down, and that this node's configuration has changed since it went down.
 	MissedChange bool
 
 	// State is the node's last published state, which is kept while it is down. It is nil until its current
@@ -101,8 +101,8 @@ func (c *Cluster) View() View {
 	return v
 }
 
-// SparseView is View at a cost that does not depend on the number of services. State.Services may be nil in it:
-// use Service, Services and ChangedSince of NodeView.
+// SparseView is like View, but its cost does not depend on the number of services. State.Services may be nil in the
+// result: use the methods Service, Services and ChangedSince of NodeView instead.
 func (c *Cluster) SparseView() View {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +122,9 @@ func (c *Cluster) SparseView() View {
 		v.Nodes = append(v.Nodes, c.nodeView(Node(n), now))
 	}
 	for raised := range c.events.Problems {
-		q := Problem{ProblemCode(raised.Code), raised.Node, raised.Address, raised.Evidence, raised.Since}
+		q := Problem{
+			Code: ProblemCode(raised.Code), Node: raised.Node, Address: raised.Address, Evidence: raised.Evidence, Since: raised.Since,
+		}
 		if !c.explainedByRollout(q) {
 			v.Problems = append(v.Problems, q)
 		}
@@ -142,7 +144,8 @@ func (c *Cluster) nodeView(n Node, now time.Time) NodeView {
 		v.Since = p.Since
 		v.Started = p.Began
 		v.RTT = p.RTT
-		v.Synced, v.Resets = p.Alive && p.Synced, p.ResetsConnections()
+		v.Synced = p.Alive && p.Synced
+		v.Resets = p.ResetsConnections()
 		v.NeverMatched = v.Liveness == Alive && c.neverMatched(n.Name)
 		v.MissedChange = !p.Alive && c.configurations.missedChange(n.Name, c.stateOf(c.s.Self), c.stateOf(n.Name))
 		if !p.LastSeen.IsZero() {

@@ -37,7 +37,7 @@ func FuzzBody(f *testing.F) {
 			return
 		}
 		if s, ok := v.(*stateBody); ok {
-			if _, _, err := s.own(s.Leaving); err != nil {
+			if _, _, err := s.encodeOwn(s.Leaving); err != nil {
 				t.Fatalf("what was taken cannot be published: %v", err)
 			}
 		}

@@ -79,22 +79,23 @@ func (n *Network) path(from, to netip.Addr) Path {
 // Traffic returns the number of UDP packets sent, and the bytes sent over UDP and TCP, including headers.
 func (n *Network) Traffic() (packets, bytes uint64) { return n.packets.Load(), n.bytes.Load() }
 
-func (n *Network) passage(from netip.Addr, to netip.AddrPort, size int) (*Transport, time.Duration) {
+// routePacket returns the receiver of a UDP packet and its transit time. The receiver is nil if the packet is lost.
+func (n *Network) routePacket(from netip.Addr, to netip.AddrPort, size int) (*Transport, time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p := n.path(from, to.Addr())
 	if p.Cut || p.CutPackets || size > packetMax || p.tooLarge(size) || n.lost(p) {
 		return nil, 0
 	}
-	return n.nodes[to], n.takes(p)
+	return n.nodes[to], n.delay(p)
 }
 
-// round simulates a TCP handshake. It returns the listener, if any, the round-trip time, and whether both directions work.
-func (n *Network) round(from netip.Addr, to netip.AddrPort) (t *Transport, takes time.Duration, ok bool) {
+// handshake simulates a TCP handshake. It returns the listener, if any, the round-trip time, and whether both directions work.
+func (n *Network) handshake(from netip.Addr, to netip.AddrPort) (t *Transport, delay time.Duration, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	there, back := n.path(from, to.Addr()), n.path(to.Addr(), from)
-	return n.nodes[to], n.takes(there) + n.takes(back), there.carries() && back.carries()
+	return n.nodes[to], n.delay(there) + n.delay(back), there.carries() && back.carries()
 }
 
 // carry returns the transit time of stream data, and whether it arrives.
@@ -102,7 +103,7 @@ func (n *Network) carry(from, to netip.Addr, size int) (time.Duration, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	there, back := n.path(from, to), n.path(to, from)
-	d := n.takes(there)
+	d := n.delay(there)
 	for n.lost(there) && there.Loss < 1 {
 		d += retransmit
 	}
@@ -115,7 +116,7 @@ func (p Path) carries() bool { return !p.Cut && !p.CutStreams && p.Loss < 1 }
 
 func (n *Network) lost(p Path) bool { return p.Loss > 0 && n.rng.Float64() < p.Loss }
 
-func (n *Network) takes(p Path) time.Duration {
+func (n *Network) delay(p Path) time.Duration {
 	d := p.Delay
 	if p.Jitter > 0 {
 		d += time.Duration(n.rng.Int64N(int64(p.Jitter)))

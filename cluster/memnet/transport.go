@@ -65,12 +65,12 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	}
 	t.net.packets.Add(1)
 	t.net.bytes.Add(uint64(len(b) + headUDP))
-	to, takes := t.net.passage(t.addr.Addr(), at, len(b))
+	to, delay := t.net.routePacket(t.addr.Addr(), at, len(b))
 	if to == nil {
 		return now, nil
 	}
 	p := &memberlist.Packet{Buf: append([]byte(nil), b...), From: net.UDPAddrFromAddrPort(t.addr)}
-	time.AfterFunc(takes, func() {
+	time.AfterFunc(delay, func() {
 		p.Timestamp = time.Now()
 		select {
 		case <-to.ctx.Done():
@@ -87,14 +87,15 @@ func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	if err != nil {
 		return nil, fmt.Errorf("dial: %w", err)
 	}
-	to, takes, ok := t.net.round(t.addr.Addr(), at)
-	if ok = ok && takes <= timeout; !ok {
-		takes = timeout
+	to, delay, ok := t.net.handshake(t.addr.Addr(), at)
+	ok = ok && delay <= timeout
+	if !ok {
+		delay = timeout
 	}
 	select {
 	case <-t.ctx.Done():
 		return nil, net.ErrClosed
-	case <-time.After(takes):
+	case <-time.After(delay):
 	}
 	switch {
 	case !ok:
@@ -156,13 +157,13 @@ func (n *Network) deliver(from, to netip.Addr, in, out net.Conn) {
 	}()
 	defer close(queue)
 	b := make([]byte, 16<<10)
-	for whole := true; ; {
+	for intact := true; ; {
 		size, err := in.Read(b)
 		n.bytes.Add(uint64(size + headTCP))
-		takes, ok := n.carry(from, to, size)
-		whole = whole && ok
-		if whole {
-			queue <- chunk{time.Now().Add(takes), append([]byte(nil), b[:size]...)}
+		delay, ok := n.carry(from, to, size)
+		intact = intact && ok
+		if intact {
+			queue <- chunk{time.Now().Add(delay), append([]byte(nil), b[:size]...)}
 		}
 		if err != nil {
 			return

@@ -46,12 +46,12 @@ type seenProblem struct {
 	until time.Time // monotonic
 }
 
-// Raise raises or renews a problem. New ones beyond maxProblems are dropped, as the others already reveal the flood.
+// Raise raises or renews a problem. Beyond maxProblems, new problems are dropped, because the others already reveal the flood.
 func (q *Queue) Raise(code ProblemCode, node, address, evidence string) {
 	q.RaiseFor(problemLasts, code, node, address, evidence)
 }
 
-// RaiseFor is Raise with another retention.
+// RaiseFor is like Raise, but the problem lasts for d after its last occurrence.
 func (q *Queue) RaiseFor(d time.Duration, code ProblemCode, node, address, evidence string) {
 	until := time.Now().Add(d)
 	i := slices.IndexFunc(q.problems, func(p seenProblem) bool { return p.Code == code && p.Node == node && p.Address == address })
@@ -63,7 +63,8 @@ func (q *Queue) RaiseFor(d time.Duration, code ProblemCode, node, address, evide
 			p.until = until
 		}
 	case len(q.problems) < maxProblems:
-		q.problems = append(q.problems, seenProblem{Problem{code, node, address, evidence, q.wall()}, until})
+		problem := Problem{Code: code, Node: node, Address: address, Evidence: evidence, Since: q.wall()}
+		q.problems = append(q.problems, seenProblem{Problem: problem, until: until})
 		q.Log(slog.LevelWarn, "cluster problem", "code", code, "node", node, "address", address, "evidence", evidence)
 		q.NotifyChange()
 	}

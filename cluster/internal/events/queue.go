@@ -28,7 +28,7 @@ type LogLine struct {
 	Args  []any
 }
 
-// NewQueue takes the clock that dates problems.
+// NewQueue returns an empty queue. The clock wall supplies the start times of problems.
 func NewQueue(wall func() time.Time) *Queue {
 	return &Queue{Changed: make(chan struct{}, 1), Wake: make(chan struct{}, 1), wall: wall}
 }
@@ -39,7 +39,7 @@ func (q *Queue) NotifyChange() {
 	q.WakeLoop()
 }
 
-// WakeLoop signals Wake. It needs no serialisation.
+// WakeLoop signals Wake. It may be called without the caller's lock.
 func (q *Queue) WakeLoop() { async.Signal(q.Wake) }
 
 // Log queues a line, or drops it in a flood.

@@ -25,7 +25,7 @@ func (m *Meta) fields(w *wire.Codec) {
 	wire.String(w, &m.Key, ed25519.PublicKeySize)
 }
 
-// ParseMeta does not verify the signature.
+// ParseMeta decodes a node's metadata, and reports whether it is well-formed. It does not verify the signature.
 func ParseMeta(b []byte) (Meta, bool) {
 	var m Meta
 	var magic uint8

@@ -12,10 +12,11 @@ import (
 	"rhid/cluster/internal/wire"
 )
 
-// ErrNotSigned is a message or record that may be forged.
+// ErrNotSigned is the error for a message or record that may be forged.
 var ErrNotSigned = errors.New("not signed with the node's trusted key")
 
-// ErrReplacedKey is no problem: peers repeat a node's old key until they trust the new one.
+// ErrReplacedKey is the error for metadata with a node's previous key. It raises no problem, because peers keep relaying
+// the old key until they trust the new one.
 var ErrReplacedKey = errors.New("the node's key has been replaced")
 
 // Registry knows which key each node must sign with. The caller serialises access.
@@ -30,8 +31,8 @@ type Registry struct {
 type peerKeys struct {
 	configured string // "" means trust on first use
 	checked    string // last verified metadata
-	untrusted  string // the rejected key that it presents
-	replaced   string // its key before the present one was trusted
+	untrusted  string // the rejected key that the peer presents
+	replaced   string // the key that was trusted before the present one
 }
 
 // NewRegistry returns a registry without peers.
@@ -50,10 +51,10 @@ func (r *Registry) SetPeer(name, configured string) {
 	r.peers[name].configured = configured
 }
 
-// RemovePeer keeps the peer's pinned key.
+// RemovePeer forgets a peer, but keeps its pinned key.
 func (r *Registry) RemovePeer(name string) { delete(r.peers, name) }
 
-// IsPeer reports another configured node.
+// IsPeer reports whether name is a configured node other than this one.
 func (r *Registry) IsPeer(name string) bool { return r.peers[name] != nil }
 
 // KeyOf returns a node's public key, or "" if none is known; its messages are then not verified.
@@ -75,8 +76,9 @@ func (r *Registry) PresentsUntrustedKey(name string) bool {
 	return r.IsPeer(name) && r.peers[name].untrusted != ""
 }
 
-// VerifyMetadata pins a peer's key on first use. current is the key of its last accepted metadata.
-// otherKey reports validly signed metadata of a key that is not the trusted one.
+// VerifyMetadata checks the signature and the key of a peer's metadata b, and pins the key on first use. The argument
+// current is the key of the peer's last accepted metadata. The result otherKey is true if b is validly signed, but with
+// a key that is not trusted.
 func (r *Registry) VerifyMetadata(name string, b []byte, current string, alive bool) (otherKey bool, err error) {
 	p := r.peers[name]
 	if r.Private == nil || p == nil || p.checked == string(b) {
@@ -115,7 +117,7 @@ func (r *Registry) pin(name, key string) {
 	r.events.WakeLoop()
 }
 
-// Trust replaces a peer's pinned key, and returns the new one. An empty key stands for the one that the peer presents.
+// Trust replaces a peer's pinned key, and returns the new key. An empty key means the key that the peer presents.
 func (r *Registry) Trust(node, key string) (string, error) {
 	p := r.peers[node]
 	switch {

@@ -45,7 +45,7 @@ func Parse(path, file string) ([][]byte, error) {
 	return keys, nil
 }
 
-// parseKey never quotes its input, which may be a mistyped secret.
+// parseKey decodes one key. Its errors never quote the input, which may be a mistyped secret.
 func parseKey(text string) ([]byte, error) {
 	key, err := base64.StdEncoding.Strict().DecodeString(text)
 	if err != nil {

@@ -20,7 +20,7 @@ type Ring struct {
 	mu   sync.Mutex // serialises changes
 }
 
-// NewRing takes keys of which the first encrypts. save, if set, persists each change.
+// NewRing returns a Ring with keys, of which the first encrypts. If save is set, it persists each change.
 func NewRing(keys [][]byte, save func([][]byte) error) (*Ring, error) {
 	if len(keys) == 0 {
 		return &Ring{}, nil

@@ -8,7 +8,7 @@ import (
 	"rhid/cluster/internal/events"
 )
 
-// HostProber gives signs of life that do not wait in a queue of either process. Without one, no peer counts as busy.
+// HostProber provides signs of life that do not wait in a queue of either process. Without a HostProber, no peer counts as busy.
 type HostProber interface {
 	LastPacket(from netip.Addr) (packet, heartbeat time.Time)
 	SendHeartbeat(to netip.AddrPort)
@@ -18,12 +18,13 @@ type HostProber interface {
 // reachability tracks the TCP handshakes with a peer whose replies are overdue.
 type reachability struct {
 	startedAt time.Time   // of the latest handshake
-	finish    func() bool // nil unless that one is pending
+	finish    func() bool // nil unless that handshake is pending
 	confirmed bool        // the latest finished handshake succeeded
 }
 
-// isBusy tells an overloaded peer from a failed one. Packets show that its process runs, and a handshake that
-// it can be reached. After a failure, one of the two lapses before memberlist can report it, so detection is no slower.
+// isBusy reports whether a suspected peer is only overloaded, and has not failed. Recent packets show that its process
+// runs, and a TCP handshake shows that it can be reached. After a real failure, one of these signs ends before
+// memberlist can report the failure, so detection is no slower.
 func (t *Table) isBusy(p *Peer, now time.Time) bool {
 	if !p.reachability.confirmed || t.isMisconfigured(p) {
 		return false
@@ -38,12 +39,14 @@ func (t *Table) isBusy(p *Peer, now time.Time) bool {
 	return now.Sub(lastPacket) < t.Profile.EarliestReport(alive+1)
 }
 
-// checkReachability repeats the handshake with a suspect. It begins early for a silent peer, which
-// would be declared dead without a further probe.
+// checkReachability repeats the TCP handshake with a suspected peer. For a silent peer it begins before the suspicion,
+// because such a peer would be declared dead without a further probe.
 func (t *Table) checkReachability(p *Peer, now time.Time) {
 	r := &p.reachability
 	overdue := p.silentFor(now) - (t.silenceLimit() - TickEvery - t.Profile.ProbeTimeout)
-	if t.Prober == nil || !p.Alive || (p.suspectedAt.IsZero() && (overdue < 0 || overdue > t.Profile.Settle)) {
+	nearSilenceLimit := overdue >= 0 && overdue <= t.Profile.Settle
+	inDoubt := !p.suspectedAt.IsZero() || nearSilenceLimit
+	if t.Prober == nil || !p.Alive || !inDoubt {
 		*r = reachability{}
 		return
 	}
@@ -62,13 +65,13 @@ func (t *Table) checkReachability(p *Peer, now time.Time) {
 	}
 }
 
-// isMisconfigured reports whether what runs at the peer's address was refused since the peer's last reply.
+// isMisconfigured reports whether this node has refused traffic from the peer's address since the peer's last reply.
 func (t *Table) isMisconfigured(p *Peer) bool {
 	refusals := []events.ProblemCode{events.WrongKey, events.WrongCluster, events.UnknownNode, events.NameConflict}
 	at := p.Address()
 	for problem, seen := range t.events.Problems {
-		there := problem.Address == at.Addr().String() || problem.Address == at.String()
-		if there && slices.Contains(refusals, problem.Code) && seen.After(p.LastSeen) {
+		fromPeer := problem.Address == at.Addr().String() || problem.Address == at.String()
+		if fromPeer && slices.Contains(refusals, problem.Code) && seen.After(p.LastSeen) {
 			return true
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // Suspect handles memberlist's report of a failure, which anyone with the gossip key can forge.
 // Unless the peer has left or has long been silent, it is first asked for a signed reply.
 func (t *Table) Suspect(p *Peer, now time.Time) {
-	p.suspectedAt, p.probed = now, p.silentFor(now) < t.silenceLimit()
+	p.suspectedAt = now
+	p.probed = p.silentFor(now) < t.silenceLimit()
 	t.checkReachability(p, now)
 	if t.hasFailed(p, now) {
 		t.markDown(p)
@@ -21,12 +22,13 @@ func (t *Table) Suspect(p *Peer, now time.Time) {
 	t.events.WakeLoop()
 }
 
-// silenceLimit exceeds the time between two of memberlist's probes of a peer.
+// silenceLimit is how long a peer may be silent and still get time to reply to a suspicion. It exceeds the time between
+// two of memberlist's probes of a peer.
 func (t *Table) silenceLimit() time.Duration {
 	return max(t.Profile.Silence(), t.Profile.ProbeInterval*time.Duration(2*len(t.Peers)+1))
 }
 
-// suspicionDeadline is when a suspect is declared dead, unless it is busy. One that has replied gets time
+// suspicionDeadline returns when a suspected peer is declared dead, unless it is busy. A peer that has replied gets time
 // for two more probes, because signing and verifying are slow on overloaded hosts.
 func (t *Table) suspicionDeadline(p *Peer) time.Time {
 	switch silence := t.Profile.Silence(); {
@@ -39,7 +41,8 @@ func (t *Table) suspicionDeadline(p *Peer) time.Time {
 	}
 }
 
-// hasFailed judges a suspect. The wait for a busy one is bounded, because its signs of life are not signed.
+// hasFailed reports whether a suspected peer must be declared dead. The wait for a busy peer is limited, because its
+// signs of life are not signed.
 func (t *Table) hasFailed(p *Peer, now time.Time) bool {
 	if t.Gossip.HasLeft(p.Node.Name) { // memberlist's leave can overtake the leave notice
 		return true
@@ -54,8 +57,10 @@ func (t *Table) Step(now time.Time) {
 	for _, p := range t.Peers {
 		t.checkChallenge(p, now)
 		t.checkReachability(p, now)
+		if p.suspectedAt.IsZero() || !p.Alive {
+			continue
+		}
 		switch {
-		case p.suspectedAt.IsZero() || !p.Alive:
 		case t.hasFailed(p, now):
 			t.markDown(p)
 		default:
@@ -73,13 +78,14 @@ func (t *Table) Step(now time.Time) {
 // name. A node that lost its key in a quick restart answers memberlist's pings, so its
 // last state would otherwise count for ever.
 func (t *Table) checkChallenge(p *Peer, now time.Time) {
-	switch {
-	case p.challenged.IsZero() || !p.Alive:
-	case now.Sub(p.challenged) >= 3*t.Profile.Silence():
-		t.markDown(p)
-	default:
-		t.Gossip.RequestReply(p.Node.Name, now, t.Profile.ProbeInterval)
+	if p.challenged.IsZero() || !p.Alive {
+		return
 	}
+	if now.Sub(p.challenged) >= 3*t.Profile.Silence() {
+		t.markDown(p)
+		return
+	}
+	t.Gossip.RequestReply(p.Node.Name, now, t.Profile.ProbeInterval)
 }
 
 func (t *Table) markDown(p *Peer) {

@@ -17,7 +17,7 @@ type heartbeats struct {
 	wake        chan struct{}
 }
 
-// heartbeatPlan expires, so that a node whose loop hangs falls silent.
+// heartbeatPlan lists the peers that get heartbeats. It expires, so that a node whose main loop hangs stops sending them.
 type heartbeatPlan struct {
 	peers   []netip.AddrPort
 	expires time.Time
@@ -45,8 +45,8 @@ func (t *Table) planHeartbeats(now time.Time) {
 	async.Signal(t.heartbeats.wake)
 }
 
-// answerHeartbeats shows an overloaded peer that this node runs. A heartbeat that closely
-// follows one of this node's may itself be an answer, and gets none.
+// answerHeartbeats answers the heartbeats of overloaded peers, to show them that this node runs. A heartbeat that
+// arrives soon after one from this node may itself be an answer, so it is not answered.
 func (t *Table) answerHeartbeats(now time.Time) {
 	for _, p := range t.Peers {
 		if _, received := t.Prober.LastPacket(p.Node.Address); received.Sub(p.heartbeatSentAt) > TickEvery+t.Profile.ProbeTimeout {
@@ -67,7 +67,7 @@ func (t *Table) needsHeartbeats(now time.Time) bool {
 	return t.Gossip.IsSettling() || t.LagAllowance(now) > 0
 }
 
-// SendHeartbeats takes no lock, so that only a lack of CPU time delays it.
+// SendHeartbeats sends the planned heartbeats until ctx ends. It takes no lock, so that only a lack of CPU time delays it.
 func (t *Table) SendHeartbeats(ctx context.Context) {
 	for {
 		var next <-chan time.Time

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// LagWindow is how long a delay is remembered at least, and half of how long at most.
+	// LagWindow is the minimum time for which a delay is remembered. The maximum is twice as long.
 	LagWindow = 2 * time.Second
 	// lagMultiplier covers the queues that a hello and its reply pass on both nodes.
 	lagMultiplier = 8
@@ -37,8 +37,8 @@ func (r *recentMax) advance(now time.Time) {
 	}
 }
 
-// LagAllowance is how much later replies may seem while this node is overloaded. It is zero on a node that
-// keeps up. It must not delay failure detection: see isBusy.
+// LagAllowance returns the extra time to wait for replies while this node is overloaded. It is zero on a node that keeps
+// up. It must not be used to delay failure detection: see isBusy.
 func (t *Table) LagAllowance(now time.Time) time.Duration {
 	lag := max(t.timerLag.get(now), t.inboxLag.get(now))
 	if t.running {
@@ -47,7 +47,7 @@ func (t *Table) LagAllowance(now time.Time) time.Duration {
 	return min(max(0, lagMultiplier*(lag-t.Profile.ProbeTimeout/2)), t.Profile.Settle)
 }
 
-// RetryAllowance delays a repeated request while the reply may still be waiting in an inbox.
+// RetryAllowance returns the extra time to wait before repeating a request, whose reply may still be waiting in an inbox.
 func (t *Table) RetryAllowance(now time.Time) time.Duration {
 	return min(2*t.inboxLag.get(now), t.Profile.Settle/2)
 }
@@ -57,13 +57,13 @@ func (t *Table) IsStalled(now time.Time) bool {
 	return t.running && len(t.Peers) > 0 && now.Sub(t.steppedAt) > t.Profile.Stall
 }
 
-// Start begins to watch the loop.
+// Start records that the main loop has started, so that its delays are measured from now on.
 func (t *Table) Start(now time.Time) {
 	t.running = true
 	t.steppedAt = now
 }
 
-// ObserveLoop follows each turn of the loop, and reports whether it has stalled since the last.
+// ObserveLoop must be called at each iteration of the main loop. It reports whether the loop has stalled since the last one.
 func (t *Table) ObserveLoop(now time.Time) (stalled bool) {
 	t.timerLag.observe(now.Sub(t.steppedAt)-TickEvery, now)
 	stalled = t.IsStalled(now)
@@ -75,5 +75,5 @@ func (t *Table) ObserveLoop(now time.Time) (stalled bool) {
 	return stalled
 }
 
-// ObserveInbox takes the time for which a message has waited.
+// ObserveInbox records how long a message has waited in the inbox.
 func (t *Table) ObserveInbox(waited time.Duration, now time.Time) { t.inboxLag.observe(waited, now) }

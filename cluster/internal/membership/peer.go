@@ -37,7 +37,7 @@ type Peer struct {
 	before          Liveness  // reported while it is joining
 	seen            bool      // has joined since this node started
 	suspectedAt     time.Time // memberlist reported it dead, and it is being probed
-	probed          bool      // as a suspect, it gets time to reply
+	probed          bool      // it gets time to reply to the current suspicion
 	challenged      time.Time // another key was shown in its name, and it has signed nothing since
 	reachability    reachability
 	heartbeatSentAt time.Time // in the future while more are planned
@@ -64,21 +64,22 @@ func (p *Peer) Compatible() bool {
 	return p.Meta.Low <= p.table.ProtocolMax && p.Meta.High >= p.table.ProtocolMin
 }
 
-// Address is where it gossips.
+// Address returns the peer's gossip address and port.
 func (p *Peer) Address() netip.AddrPort {
 	return netip.AddrPortFrom(p.Node.Address.Unmap(), p.table.Port)
 }
 
-// NeedsJoin reports that memberlist takes it for dead, and so would never contact it again.
+// NeedsJoin reports whether memberlist considers the peer dead. It would then never contact the peer again by itself.
 func (p *Peer) NeedsJoin() bool { return !p.Alive || !p.suspectedAt.IsZero() }
 
-// RecordSigned follows a message with its valid signature.
+// RecordSigned records that a message with the peer's valid signature has arrived.
 func (p *Peer) RecordSigned(now time.Time) {
 	p.LastSeen = now
 	p.challenged = time.Time{}
 }
 
-// Challenge follows metadata in its name with another key.
+// Challenge records that metadata with another key has arrived in the peer's name. The peer must now send a signed
+// message, or checkChallenge marks it as down.
 func (p *Peer) Challenge(now time.Time) {
 	if p.Alive && p.challenged.IsZero() {
 		p.challenged = now
@@ -87,15 +88,16 @@ func (p *Peer) Challenge(now time.Time) {
 
 func (p *Peer) silentFor(now time.Time) time.Duration { return now.Sub(later(p.LastSeen, p.AliveAt)) }
 
-// MissedPings reports a live peer without a UDP reply for some rounds of probes. It does not count the time before
-// the last stall of this node, when it sent no pings.
+// MissedPings reports whether a live peer has sent no UDP reply for that many rounds of probes. It counts only the time
+// since the last stall of this node, because a stalled node sends no pings.
 func (p *Peer) MissedPings(rounds int, now time.Time) bool {
 	t := p.table
 	limit := t.Profile.ProbeInterval*time.Duration(len(t.Peers)*rounds) + time.Second + t.LagAllowance(now)
 	return p.Alive && !t.IsStalled(now) && now.Sub(later(later(p.AliveAt, p.Pong), t.resumedAt)) > limit
 }
 
-// RoundTrip is measured over TCP, because memberlist reports no UDP reply that comes too late. It is 0 if unknown.
+// RoundTrip returns the round-trip time to the peer, or 0 if it is unknown. It is measured over TCP, because memberlist
+// does not report a UDP reply that comes too late.
 func (p *Peer) RoundTrip() time.Duration {
 	if meter, ok := p.table.Prober.(interface {
 		RoundTrip(netip.Addr) time.Duration

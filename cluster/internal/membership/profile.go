@@ -29,7 +29,7 @@ func ProfileOf(detection string) (Profile, bool) {
 		m.SuspicionMaxTimeoutMult = 2
 		m.AwarenessMaxMultiplier = 3
 		m.TCPTimeout = time.Second
-		return Profile{m, time.Second, 3 * time.Second, 500 * time.Millisecond}, true
+		return Profile{Config: m, Rejoin: time.Second, Settle: 3 * time.Second, Stall: 500 * time.Millisecond}, true
 	case "lan":
 		m.ProbeInterval = 300 * time.Millisecond
 		m.ProbeTimeout = 150 * time.Millisecond
@@ -38,7 +38,7 @@ func ProfileOf(detection string) (Profile, bool) {
 		m.SuspicionMaxTimeoutMult = 3
 		m.AwarenessMaxMultiplier = 4
 		m.TCPTimeout = 3 * time.Second
-		return Profile{m, 2 * time.Second, 10 * time.Second, 1500 * time.Millisecond}, true
+		return Profile{Config: m, Rejoin: 2 * time.Second, Settle: 10 * time.Second, Stall: 1500 * time.Millisecond}, true
 	case "wan":
 		m.ProbeInterval = time.Second
 		m.ProbeTimeout = 500 * time.Millisecond
@@ -48,7 +48,7 @@ func ProfileOf(detection string) (Profile, bool) {
 		m.AwarenessMaxMultiplier = 4
 		m.TCPTimeout = 5 * time.Second
 		m.PushPullInterval = 10 * time.Second
-		return Profile{m, 5 * time.Second, 20 * time.Second, 5 * time.Second}, true
+		return Profile{Config: m, Rejoin: 5 * time.Second, Settle: 20 * time.Second, Stall: 5 * time.Second}, true
 	default:
 		return Profile{}, false
 	}
@@ -65,7 +65,8 @@ func (p Profile) EarliestReport(nodes int) time.Duration {
 	return p.ProbeInterval + time.Duration(scale*float64(p.SuspicionMult)*float64(p.ProbeInterval))
 }
 
-// TooFar names the fastest detection that allows for a round trip and some jitter.
+// TooFar returns the message for a round trip that is too long for this profile. The message recommends the fastest
+// detection setting that allows for the round trip and some jitter.
 func (p Profile) TooFar(roundTrip time.Duration) string {
 	detection := "wan"
 	if lan, _ := ProfileOf("lan"); roundTrip < lan.ProbeTimeout*4/5 {

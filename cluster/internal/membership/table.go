@@ -30,17 +30,17 @@ type Node struct {
 	Key     string // its public key; "" means trust on first use
 }
 
-// Gossip is what failure detection needs to know of, and do with, the records and messages.
+// Gossip is the part of replication that failure detection uses.
 type Gossip interface {
-	// HasLeft tells a leave from a failure by the node's last state, as memberlist reports both alike.
+	// HasLeft reports whether the node's last state announced a graceful leave. memberlist reports leaves and failures alike.
 	HasLeft(node string) bool
 	// RemovedBy reports that the node no longer has this one in its configuration.
 	RemovedBy(node string, now time.Time) bool
-	// RequestReply asks for a signed message, unless that was done within a time.
+	// RequestReply asks the node for a signed message, unless the last request is more recent than unlessWithin.
 	RequestReply(node string, now time.Time, unlessWithin time.Duration)
-	// IsSettling reports a synchronisation with all peers, which loads every node.
+	// IsSettling reports whether this node is synchronising with all peers, which causes load on every node.
 	IsSettling() bool
-	// PeerDown ends what was under way with the node.
+	// PeerDown cancels all exchanges with the node that are in progress.
 	PeerDown(node string)
 }
 
@@ -59,7 +59,7 @@ type Table struct {
 	Nodes  []Node           // in configured order, with this one
 	Peers  map[string]*Peer // all others
 	Gossip Gossip
-	Prober HostProber // nil if the transport is none
+	Prober HostProber // nil if the transport is not a HostProber
 
 	events     *events.Queue
 	size       atomic.Int32
@@ -76,10 +76,12 @@ func NewTable(s Settings, queue *events.Queue) *Table {
 	return &Table{Settings: s, events: queue, heartbeats: heartbeats{wake: make(chan struct{}, 1)}}
 }
 
-// SetNodes returns the peers that are gone and those that are new. One with another address is in both lists.
+// SetNodes replaces the configured nodes, and returns the removed and the added peers. A peer whose address has changed
+// is in both lists.
 func (t *Table) SetNodes(nodes []Node) (removed, added []*Peer) {
 	old := t.Peers
-	t.Nodes, t.Peers = nodes, map[string]*Peer{}
+	t.Nodes = nodes
+	t.Peers = map[string]*Peer{}
 	t.size.Store(int32(len(nodes)))
 	for _, n := range nodes {
 		if n.Name == t.Self {
@@ -98,10 +100,10 @@ func (t *Table) SetNodes(nodes []Node) (removed, added []*Peer) {
 	return slices.Collect(maps.Values(old)), added
 }
 
-// Size counts the configured nodes. It needs no serialisation.
+// Size returns the number of configured nodes. It may be called without the caller's lock.
 func (t *Table) Size() int { return int(t.size.Load()) }
 
-// RejoinInterval is the pause between attempts to join a peer that is down. It needs no serialisation.
+// RejoinInterval returns the pause between attempts to join a peer that is down. It may be called without the caller's lock.
 func (t *Table) RejoinInterval() time.Duration {
 	return t.Profile.Rejoin * max(1, time.Duration(t.Size())/RejoinNodes)
 }
@@ -146,8 +148,8 @@ func (t *Table) ProtocolVersion() uint8 {
 	return v
 }
 
-// MarkAlive follows memberlist's report. It reports whether the peer may have missed something, as opposed
-// to having only refuted a suspicion.
+// MarkAlive records memberlist's report that a peer is alive. It returns true if the peer was down or has restarted, and
+// so may have missed records. It returns false if the peer has only refuted a suspicion.
 func (t *Table) MarkAlive(p *Peer, m identity.Meta, now time.Time) (returned bool) {
 	restarted := p.Alive && p.Meta.Incarnation != m.Incarnation
 	if !p.Alive {
@@ -177,7 +179,7 @@ func (t *Table) MarkAlive(p *Peer, m identity.Meta, now time.Time) (returned boo
 	return returned
 }
 
-// MarkJoined makes a live peer count as such.
+// MarkJoined ends a live peer's initial synchronisation, so that its Liveness becomes Alive.
 func (t *Table) MarkJoined(p *Peer) {
 	if !p.Joined {
 		p.Joined = true
@@ -187,9 +189,9 @@ func (t *Table) MarkJoined(p *Peer) {
 	}
 }
 
-// RecordPong follows a direct UDP reply. After a silence it ends wrong-key and wrong-cluster: an answer proves
-// both directions, whereas a peer that lacks this node's key may still be heard. A peer that
-// has answered all along is not the sender of what was refused, so that problem stays.
+// RecordPong records a direct UDP reply. If the peer was silent before, it also clears the peer's wrong-key and
+// wrong-cluster problems. Only a reply proves that both directions work: a peer that lacks this node's key may still be
+// heard. A peer that has replied all along did not send the refused traffic, so its problems stay.
 func (t *Table) RecordPong(p *Peer, rtt time.Duration, now time.Time) {
 	if now.Sub(p.Pong) >= 3*t.Profile.ProbeInterval*time.Duration(len(t.Peers)) {
 		t.events.Clear(events.WrongKey, p.Node.Name)

@@ -61,8 +61,8 @@ type Message struct {
 	Subject, Argument string
 	Body              []byte
 
-	Signature     []byte // by the sender, over the receiver and all preceding bytes
-	Signed        int
+	Signature     []byte        // by the sender, over the receiver and all preceding bytes
+	Signed        int           // the number of bytes that Signature covers
 	Authenticated bool          // the signature is valid, or no key is known for the sender
 	Waited        time.Duration // in the inbox
 }
@@ -118,7 +118,8 @@ func Decode(b []byte, low, high uint8) (*Message, error) {
 		return nil, fmt.Errorf("message of kind %d from %q: %w", m.Kind, m.From, w.Err)
 	}
 	if at := len(b) - ed25519.SignatureSize; len(w.Buf) > ed25519.SignatureSize && b[at-1] == ed25519.SignatureSize {
-		m.Signed, m.Signature = at-1, bytes.Clone(b[at:])
+		m.Signed = at - 1
+		m.Signature = bytes.Clone(b[at:])
 	}
 	return m, nil
 }

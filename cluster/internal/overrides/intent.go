@@ -93,7 +93,7 @@ func (b *Body) Lifetime() time.Duration {
 	return b.For
 }
 
-// Parse ignores fields that are not known here; the record keeps them.
+// Parse decodes and checks the JSON of an intent. It ignores fields that this version does not know; the record keeps them.
 func Parse(key record.Key, text []byte) (*Body, error) {
 	if len(text) > MaxSize {
 		return nil, fmt.Errorf("%w: %d bytes", errIntent, len(text))

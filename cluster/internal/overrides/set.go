@@ -72,7 +72,8 @@ func (s *Set) Add(b *Body, left time.Duration) error {
 	return nil
 }
 
-// Admits rejects a clock that is far ahead, and unconfigured nodes, whose signatures cannot be verified.
+// Admits reports whether an intent with version v is acceptable. It rejects a Lamport time that is far ahead, and an
+// origin that is not configured, whose signature cannot be verified.
 func (s *Set) Admits(v record.Version) bool {
 	verifiable := s.ids.Private == nil || v.Origin == s.self || s.ids.IsPeer(v.Origin)
 	return verifiable && v.Hi <= min(maxLamport, s.lamport+maxLamportJump)
@@ -83,7 +84,7 @@ func (s *Set) MakeRoom(r record.Record) error {
 	n := 1
 	size := len(r.Body)
 	now := time.Now()
-	var over []*record.Entry
+	var inactive []*record.Entry
 	for _, e := range s.store.Entries {
 		if e.Key.Kind != record.Intent || e.Key == r.Key {
 			continue
@@ -91,29 +92,30 @@ func (s *Set) MakeRoom(r record.Record) error {
 		n++
 		size += len(e.Body)
 		if !isActive(e, now) {
-			over = append(over, e)
+			inactive = append(inactive, e)
 		}
 	}
-	slices.SortFunc(over, func(a, b *record.Entry) int { return a.Ver.Compare(b.Ver) })
-	gone := 0
-	for ; gone < len(over) && (n > maxIntents || size > maxTotalIntentBytes); gone++ {
+	slices.SortFunc(inactive, func(a, b *record.Entry) int { return a.Ver.Compare(b.Ver) })
+	evicted := 0
+	for ; evicted < len(inactive) && (n > maxIntents || size > maxTotalIntentBytes); evicted++ {
 		n--
-		size -= len(over[gone].Body)
+		size -= len(inactive[evicted].Body)
 	}
 	if n > maxIntents || size > maxTotalIntentBytes {
 		return ErrFull
 	}
-	for _, e := range over[:gone] {
+	for _, e := range inactive[:evicted] {
 		delete(s.store.Entries, e.Key)
 	}
 	return nil
 }
 
-// Merged follows a new intent in the store.
+// Merged must be called after a new intent has been merged into the store.
 func (s *Set) Merged(e *record.Entry, from string, now time.Time) {
 	b, ok := e.Value.(*Body)
 	if ok && from != s.self && len(s.received) < maxIntents { // bounded: the first intents of a flood suffice for the log
-		s.received = append(s.received, Received{Body{intentOf(e, now, s.wall()), b.Cleared}, from})
+		body := Body{Intent: intentOf(e, now, s.wall()), Cleared: b.Cleared}
+		s.received = append(s.received, Received{Body: body, From: from})
 	}
 	s.lamport = max(s.lamport, e.Ver.Hi)
 	s.events.Unsaved = true
@@ -126,7 +128,7 @@ func (s *Set) TakeReceived() []Received {
 	return received
 }
 
-// Step notices expiries. They are saved, so that a wrong clock cannot revive an intent after a restart.
+// Step detects expired intents and has them saved, so that a wrong clock cannot revive an intent after a restart.
 func (s *Set) Step(now time.Time) {
 	count := 0
 	for _, e := range s.store.Entries {
@@ -144,7 +146,7 @@ func (s *Set) Step(now time.Time) {
 	}
 }
 
-// ToSave returns the intents for Disk.Save. Inactive ones are tombstones against stale peers.
+// ToSave returns the intents for Disk.Save. It includes the inactive ones, so that a stale peer cannot revive them.
 func (s *Set) ToSave(now time.Time) []record.Record {
 	s.savedAt = now
 	return s.records(now)
@@ -169,7 +171,9 @@ func (s *Set) SignUnverifiable() {
 	now := time.Now()
 	for _, r := range s.records(now) {
 		key := s.ids.KeyOf(r.Ver.Origin)
-		if (key == "" && s.ids.IsPeer(r.Ver.Origin)) || (key != "" && r.Signer == key) {
+		awaitsKey := key == "" && s.ids.IsPeer(r.Ver.Origin)
+		verified := key != "" && r.Signer == key
+		if awaitsKey || verified {
 			continue
 		}
 		text, err := wire.Unpack(r.Body)
@@ -178,7 +182,7 @@ func (s *Set) SignUnverifiable() {
 			continue
 		}
 		value := s.store.Entries[r.Key].Value
-		r.Ver.Lo = r.Ver.Lo + 1
+		r.Ver.Lo++
 		r.Ver.Origin = s.self
 		if err == nil {
 			err = s.ids.Seal(&r, identity.StripSignature(text))
@@ -195,7 +199,7 @@ func (s *Set) SignUnverifiable() {
 // during this node's absence, whose Lamport times it does not know yet.
 const importClockLead = 1 << 16
 
-// Restore takes the stored intents, and then the changes that were made outside a cluster.
+// Restore loads the stored intents, and then applies the changes that were made while the node ran outside a cluster.
 func (s *Set) Restore(stored File, changes []Body) {
 	if stored.legacy && s.ids.Private != nil {
 		claimLegacyIntents(stored.entries, s.self)

@@ -117,7 +117,7 @@ func (i *storedIntent) recordBody() []byte {
 }
 
 // entry restores an intent after downtime. Its TTL is a wall-clock estimate until a peer corrects it.
-func (i *storedIntent) entry(off time.Duration) (record.Entry, error) {
+func (i *storedIntent) entry(downtime time.Duration) (record.Entry, error) {
 	if i.Clock > maxLamport || i.Node == "" || len(i.Node) > wire.MaxName {
 		return record.Entry{}, fmt.Errorf("clock %d of node %.40q", i.Clock, i.Node)
 	}
@@ -126,7 +126,7 @@ func (i *storedIntent) entry(off time.Duration) (record.Entry, error) {
 	if i.Left != nil {
 		left := time.Duration(min(max(0, *i.Left), record.MaxTTL.Milliseconds())) * time.Millisecond
 		// An expired intent stays expired, regardless of the wall clock.
-		r.TTL = record.TTL{Bounded: true, Left: max(0, left-off), Estimated: left > 0 || i.Guess}
+		r.TTL = record.TTL{Bounded: true, Left: max(0, left-downtime), Estimated: left > 0 || i.Guess}
 	}
 	text, err := wire.Unpack(r.Body)
 	if err != nil {

@@ -40,9 +40,9 @@ func (d Disk) loadLegacy(wall time.Time) (m File) {
 	return m
 }
 
-// claimLegacyIntents makes this node the origin of imported intents, so that it signs
-// them: peers take an unsigned intent of another node for a forgery. The true origin's
-// version ranks higher, which restores the attribution once that node is upgraded.
+// claimLegacyIntents makes this node the origin of imported intents, so that it signs them. Peers would treat an
+// unsigned intent of another node as a forgery. The true origin's version ranks higher, which restores the attribution
+// once that node is upgraded.
 func claimLegacyIntents(intents []record.Entry, self string) {
 	for n := range intents {
 		v := &intents[n].Ver
@@ -53,7 +53,8 @@ func claimLegacyIntents(intents []record.Entry, self string) {
 	}
 }
 
-// SupersedeLegacy must follow a save, so that the marker reaches the disk after cluster.json.
+// SupersedeLegacy writes the marker that prevents a second import of the legacy files. Call it after Save, so that the
+// marker reaches the disk after cluster.json.
 func (d Disk) SupersedeLegacy() {
 	if d.Exists(legacyIntentsFile) && !d.Exists(legacyMarkerFile) {
 		d.Put(legacyMarkerFile, []byte("intents.json is a backup; the current state is in cluster.json\n"), 0o640)

@@ -21,7 +21,7 @@ const (
 	Delta      Kind = 4 // a change to a node's state; keyed by node
 )
 
-// Known is false for the kinds of a later version.
+// Known reports whether this version knows the kind. Later versions may add kinds.
 func (k Kind) Known() bool { return k >= State && k <= Delta }
 
 // NeededToSettle reports whether such records must be synchronised before a node is settled. Peer reports
@@ -122,6 +122,6 @@ func (r *Record) Fields(w *wire.Codec) {
 		w.Fail()
 		return
 	}
-	r.TTL = TTL{flags&ttlBounded != 0, time.Duration(left) * time.Millisecond, flags&ttlEstimated != 0}
+	r.TTL = TTL{Bounded: flags&ttlBounded != 0, Left: time.Duration(left) * time.Millisecond, Estimated: flags&ttlEstimated != 0}
 	wire.String(w, &r.Body, wire.MaxPacked)
 }

@@ -11,9 +11,9 @@ import (
 type Entry struct {
 	Record
 	Value   any       // State body, delta log, peer report or intent body; never changed
-	Expires time.Time // monotonic; meaningful when ttl.bounded
+	Expires time.Time // monotonic; meaningful if TTL.Bounded is set
 
-	// estimates holds each node's estimated expiry while ttl.estimated is set.
+	// estimates holds each node's estimated expiry while TTL.Estimated is set.
 	estimates map[string]time.Time
 }
 

@@ -28,7 +28,7 @@ const MaxTTL = 10 * 365 * 24 * time.Hour
 
 // Expiring is the value of a record that may have a TTL.
 type Expiring interface {
-	// Lifetime is 0 if it never expires.
+	// Lifetime returns how long the value lasts, or 0 if it never expires.
 	Lifetime() time.Duration
 }
 
@@ -61,31 +61,31 @@ func (e *Entry) TTLRunning(now time.Time) bool {
 	return e.Key.Kind == Intent && e.TTL.Bounded && (e.TTL.Estimated || now.Before(e.Expires))
 }
 
-// MergeTTL applies a peer's TTL for an intent, and reports whether the expiry changed.
-// A measured TTL beats an estimate. Of two measured ones the shorter wins, because transit
-// only adds time. Of estimates the lower median wins, which tolerates one wrong clock in three.
+// MergeTTL applies a peer's TTL for an intent, and reports whether the expiry changed. A measured TTL beats an estimate.
+// Of two measured TTLs the shorter wins, because transit only adds time. Among estimates the lower median wins, which
+// tolerates one wrong clock in three.
 func (s *Store) MergeTTL(r Record, from string, now time.Time) bool {
 	e := s.Entries[r.Key]
 	if e == nil || e.Ver != r.Ver || !e.TTL.Bounded || !r.TTL.Bounded {
 		return false
 	}
 	r.TTL = r.TTL.clampTo(e.Value)
-	said := now.Add(r.TTL.Left)
-	was := e.Expires
+	reported := now.Add(r.TTL.Left)
+	previous := e.Expires
 	switch {
 	case r.TTL.Estimated && e.TTL.Estimated:
-		e.estimates[from] = said
+		e.estimates[from] = reported
 		e.Expires = median(e.estimates)
-		return e.Expires.Sub(was).Abs() > ttlTolerance
+		return e.Expires.Sub(previous).Abs() > ttlTolerance
 	case r.TTL.Estimated:
 		return false
 	case e.TTL.Estimated:
 		e.TTL.Estimated = false
 		e.estimates = nil
-	case !now.Before(was), r.TTL.Left > 0 && was.Sub(said) < ttlTolerance:
+	case !now.Before(previous), r.TTL.Left > 0 && previous.Sub(reported) < ttlTolerance:
 		return false
 	}
-	e.Expires = said
+	e.Expires = reported
 	return true
 }
 

@@ -40,7 +40,7 @@ func (x *Replicator) deltasOf(node string) (deltaLog, record.Version) {
 	return deltaLog{}, record.Version{}
 }
 
-// recordsAfter returns what a peer needs whose copy of a node's state has the given version.
+// recordsAfter returns the records that a peer needs if its copy of a node's state has the version has.
 func (x *Replicator) recordsAfter(node string, has record.Version) []record.Record {
 	var records []record.Record
 	if e := x.Store.Entries[record.State.Of(node)]; e != nil && e.Ver.Compare(has) > 0 {
@@ -80,7 +80,7 @@ func (l deltaLog) extend(r record.Record, d Delta) (deltaLog, error) {
 	if err != nil {
 		return l, err
 	}
-	return deltaLog{append(l.records, r), l.bytes + len(r.Body), next}, nil
+	return deltaLog{records: append(l.records, r), bytes: l.bytes + len(r.Body), state: next}, nil
 }
 
 // Head returns the sequence number of a node's latest state or delta, and the number of deltas since its whole state.
@@ -89,7 +89,8 @@ func (x *Replicator) Head(node string) (sequence uint64, deltas int) {
 	return head.Lo, len(log.records)
 }
 
-// PublishDelta fails when the log is full. A whole state starts a new one.
+// PublishDelta replicates a change of this node's state. It fails when the log of deltas is full; publishing a whole
+// state then starts a new log.
 func (x *Replicator) PublishDelta(delta Delta, text []byte) error {
 	r := record.Record{Stamp: x.nextStamp(record.Delta)}
 	if err := x.IDs.Seal(&r, text); err != nil {
@@ -109,7 +110,8 @@ func (x *Replicator) PublishDelta(delta Delta, text []byte) error {
 	return nil
 }
 
-// PeersReadDeltas judges a peer that is down by its last state: it may still be reached through others.
+// PeersReadDeltas reports whether every peer can apply deltas. A peer that is down is judged by its last state, because
+// other nodes may still relay records to it.
 func (x *Replicator) PeersReadDeltas() bool {
 	for name, p := range x.Peers {
 		if s := x.StateOf(name); (s == nil && p.mayRead()) || (s != nil && !s.ReadsDeltas()) {

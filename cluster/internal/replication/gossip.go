@@ -79,8 +79,8 @@ func (x *Replicator) NextNotice() (packet []byte) {
 	return packet
 }
 
-// packetRepeats is how often a node sends its own record to each peer again. Gossip picks peers at random, so
-// one that has lost the direct packet could otherwise wait seconds for the next exchange of digests.
+// packetRepeats is how often a node resends its own record to each peer. Gossip picks peers at random, so a peer that
+// has lost the direct packet could otherwise wait seconds for the next exchange of digests.
 const packetRepeats = 2
 
 // repeats has this node's records that went out in a packet and are to be sent again.
@@ -95,7 +95,7 @@ type repeat struct {
 func (r repeats) schedule(key record.Key, fitsPacket bool, now time.Time) {
 	delete(r, key)
 	if fitsPacket {
-		r[key] = repeat{packetRepeats, now.Add(membership.TickEvery)}
+		r[key] = repeat{left: packetRepeats, due: now.Add(membership.TickEvery)}
 	}
 }
 
@@ -107,7 +107,7 @@ func (r repeats) sendDue(peers map[string]*Peer, now time.Time) {
 		for _, p := range peers {
 			p.queueRecord(key)
 		}
-		r[key] = repeat{next.left - 1, now.Add(membership.TickEvery / 2)}
+		r[key] = repeat{left: next.left - 1, due: now.Add(membership.TickEvery / 2)}
 		if next.left == 1 {
 			delete(r, key)
 		}

@@ -28,7 +28,7 @@ type Peer struct {
 	pendingTTLs       map[record.Key]bool // intents whose TTL it has yet to report
 	helloReceivedAt   time.Time           // its last hello, which is not signed
 	helloSentAt       time.Time
-	hellos            int
+	hellos            int            // hellos sent to it since the synchronisation began
 	round             uint64         // nonce of its last hello
 	stateSent         record.Version // of this node's whole state, as last sent to it
 	stateSentAt       time.Time
@@ -74,8 +74,8 @@ func (p *Peer) QueueMessage(m *message.Message) {
 	p.WakeWorker()
 }
 
-// mayRead reports whether the peer is sent records. One with an untrusted key is, so that
-// it knows what is announced and drained: the gossip key suffices for reading.
+// mayRead reports whether records are sent to the peer. A peer with an untrusted key gets them too, so that it knows
+// what is announced and drained: the gossip key is enough for reading.
 func (p *Peer) mayRead() bool {
 	return p.Alive || (p.replica.IDs.PresentsUntrustedKey(p.Node.Name) && time.Since(p.helloReceivedAt) < helloBackoff)
 }

@@ -16,8 +16,8 @@ import (
 
 const (
 	peerReportInterval = 500 * time.Millisecond
-	refuteGap          = time.Second
-	refuteMany         = 3 // in a minute: more than a restart explains
+	refuteGap          = time.Second // minimum time between two raises of the incarnation
+	refutesForConflict = 3           // this many raises in a minute are more than a restart explains
 )
 
 // PublishState replicates this node's whole state, unless its JSON is unchanged.
@@ -100,7 +100,8 @@ func (x *Replicator) put(k record.Kind, text []byte, value any) error {
 // Accept merges a verified record and gossips it if it is new. This node's own states and
 // intents are also sent directly to every peer.
 func (x *Replicator) Accept(r record.Record, value any, from string, now time.Time) {
-	if e, p := x.Store.Entries[r.Key], x.Peers[r.Key.Name]; r.Key.Kind == record.State && e != nil && p != nil && r.Ver.Hi > e.Ver.Hi {
+	e := x.Store.Entries[r.Key]
+	if p := x.Peers[r.Key.Name]; r.Key.Kind == record.State && e != nil && p != nil && r.Ver.Hi > e.Ver.Hi {
 		p.leftBeforeRestart = x.HasLeft(p.Node.Name)
 	}
 	if !x.Store.Merge(r, value, from, now) {
@@ -110,7 +111,7 @@ func (x *Replicator) Accept(r record.Record, value any, from string, now time.Ti
 		return
 	}
 	delete(x.missing, r.Key)
-	e := x.Store.Entries[r.Key]
+	e = x.Store.Entries[r.Key]
 	if r.Key.Kind == record.Intent {
 		x.Intents.Merged(e, from, now)
 	}
@@ -138,12 +139,12 @@ func (x *Replicator) refute(s record.Stamp, now time.Time) {
 	x.refutes++
 	x.refutedAt = now
 	// A node that settled long ago has already seen every record of its earlier incarnation.
-	if x.refutes >= refuteMany || (x.Sync.Certainty == Settled && now.Sub(x.Sync.since) > 2*x.Members.Profile.Settle) {
+	if x.refutes >= refutesForConflict || (x.Sync.Certainty == Settled && now.Sub(x.Sync.since) > 2*x.Members.Profile.Settle) {
 		x.Events.Raise(events.NameConflict, x.self, "", "another node keeps publishing under this node's name")
 	}
-	life := s.Ver.Hi>>record.StartCountShift + 1
-	x.Events.Log(slog.LevelWarn, "cluster incarnation raised", "seen", s.Ver.Hi>>record.StartCountShift, "now", life)
-	x.Incarnation = life<<record.StartCountShift | uint64(x.Random.Uint32())
+	startCount := s.Ver.Hi>>record.StartCountShift + 1
+	x.Events.Log(slog.LevelWarn, "cluster incarnation raised", "seen", s.Ver.Hi>>record.StartCountShift, "now", startCount)
+	x.Incarnation = startCount<<record.StartCountShift | uint64(x.Random.Uint32())
 	x.sequence = 0
 	x.ownReport = nil
 	if x.StateOf(x.self) != nil {

@@ -41,8 +41,8 @@ func (x *Replicator) Receive(p *Peer, m *message.Message, now time.Time) bool {
 }
 
 func (x *Replicator) handleHello(p *Peer, m *message.Message, now time.Time) {
-	// A new nonce may mean a restart with an older version, whose hello can overtake the notice of the restart. It
-	// must not settle on a state that lacks the deltas.
+	// A new nonce may mean that the peer has restarted with an older version, and its hello can overtake the notice of
+	// the restart. Such a peer cannot apply deltas, and must not settle on an outdated state, so it needs a whole state.
 	if m.Nonce != p.round && m.Features&message.FeatureDeltas == 0 {
 		x.compactDeltas()
 	}
@@ -173,7 +173,7 @@ func (x *Replicator) isNewer(r record.Record, from string, now time.Time) bool {
 	return r.Newer(x.Store.Entries[r.Key].Record)
 }
 
-// handleDigest compares a peer's digest with the local store. messageSame means that the peer matches the
+// handleDigest compares a peer's digest with the local store. A message of the kind Same means that the peer matches the
 // store as it was when the hello was sent.
 func (x *Replicator) handleDigest(p *Peer, m *message.Message, now time.Time) {
 	if m.Nonce != 0 {
@@ -202,13 +202,16 @@ func (x *Replicator) handleDigest(p *Peer, m *message.Message, now time.Time) {
 func (x *Replicator) queueMissing(p *Peer, has map[record.Key]record.Version, now time.Time) {
 	for _, e := range x.Store.Entries {
 		// Other nodes send their own records, but every node relays intents so that none is lost.
-		mine := e.Ver.Origin == x.self || e.Key.Kind == record.Intent
-		switch v, ok := has[e.Key]; {
-		case !mine || (ok && e.Ver.Compare(v) <= 0):
-		case p.inTransit(e.Stamp, now): // the peer requests it if it was lost
-		case e.Key.Kind == record.Delta:
+		sentByThisNode := e.Ver.Origin == x.self || e.Key.Kind == record.Intent
+		v, ok := has[e.Key]
+		upToDate := ok && e.Ver.Compare(v) <= 0
+		// The peer requests a record in transit if that was lost.
+		if !sentByThisNode || upToDate || p.inTransit(e.Stamp, now) {
+			continue
+		}
+		if e.Key.Kind == record.Delta {
 			p.queueStateAfter(e.Key.Name, cmp.Or(v, has[record.State.Of(e.Key.Name)]))
-		default:
+		} else {
 			p.queueRecord(e.Key)
 		}
 	}
@@ -219,10 +222,10 @@ func (x *Replicator) queueMissing(p *Peer, has map[record.Key]record.Version, no
 func (x *Replicator) trackMissing(list []record.Stamp, from string, now time.Time) {
 	for _, s := range x.Store.Missing(list) {
 		if p := x.Peers[s.Key.Name]; p != nil && s.Key.Kind.OfNode() && !p.lacksRecord() {
-			p.missing = missingRecord{s, from, now}
+			p.missing = missingRecord{stamp: s, from: from, at: now}
 		}
 		if earlier, known := x.missing[s.Key]; known || len(x.missing) < wire.MaxListItems {
-			x.missing[s.Key] = missingRecord{s, from, cmp.Or(earlier.at, now)}
+			x.missing[s.Key] = missingRecord{stamp: s, from: from, at: cmp.Or(earlier.at, now)}
 		}
 	}
 }

@@ -13,7 +13,8 @@ import (
 
 // acceptance is the evidence on whether one peer accepts this node.
 type acceptance struct {
-	// The first and the last of consecutive digests without a record of this node.
+	// firstOmitted and lastOmitted are when the first and the last of consecutive digests arrived that list no record of
+	// this node.
 	firstOmitted, lastOmitted time.Time
 	removedAt                 time.Time // of its last removal notice
 }
@@ -39,8 +40,8 @@ func (s *Sync) updateAcceptance(p *Peer, m *message.Message, now time.Time) {
 	}
 }
 
-// notAddedBy reports a peer that is heard only through others, has another node list,
-// and does not see this node.
+// notAddedBy reports whether a peer's configuration seems not to list this node yet: the peer is heard only through
+// others, has a different node list, and does not report this node as alive.
 func (s *Sync) notAddedBy(p *Peer, now time.Time) bool {
 	if !p.Alive || p.Joined || now.Sub(p.AliveAt) < p.rejectionDelay() {
 		return false
@@ -68,7 +69,9 @@ func (s *Sync) updateRejections(now time.Time) {
 	for _, p := range s.Peers {
 		if reason := s.rejectionBy(p, now); reason != p.Rejection {
 			p.Rejection = reason
-			p.Pong, p.hellos = now, 0 // probes that it ignored do not indicate UDP loss
+			// The pings and hellos that the peer has ignored do not indicate UDP loss.
+			p.Pong = now
+			p.hellos = 0
 			s.Events.NotifyChange()
 		}
 	}
@@ -88,7 +91,7 @@ func (s *Sync) Rejection(now time.Time) (reason string, unsynced bool) {
 
 // IsDistrusted reports whether no peer lists this node as alive, although one has had time to.
 func (s *Sync) IsDistrusted(now time.Time) bool {
-	heard := false
+	hadTime := false
 	for name, p := range s.Peers {
 		report := s.PeerReportOf(name)
 		if s.IDs.Private == nil || !p.Alive || !p.Compatible() {
@@ -97,12 +100,13 @@ func (s *Sync) IsDistrusted(now time.Time) bool {
 		if p.removedBy(now) || (report != nil && slices.Contains(report.Sees, s.self)) {
 			return false
 		}
-		heard = heard || now.Sub(p.AliveAt) >= s.Members.Profile.Settle
+		hadTime = hadTime || now.Sub(p.AliveAt) >= s.Members.Profile.Settle
 	}
-	return heard
+	return hadTime
 }
 
-// noteAcceptance waits as long as IsDistrusted does, because a peer's first report may be about an earlier run.
+// noteAcceptance sets WasAccepted once a peer lists this node as alive. It waits as long as IsDistrusted does, because a
+// peer's first report may be about an earlier run of this node.
 func (s *Sync) noteAcceptance() {
 	for name, p := range s.Peers {
 		if report := s.PeerReportOf(name); !s.WasAccepted && p.Alive && p.Synced && report != nil && slices.Contains(report.Sees, s.self) {

@@ -20,7 +20,7 @@ const gossipMult = 3
 
 // State is the value of a node's state record. It is immutable.
 type State interface {
-	// IsLeaving reports the last state of a node that leaves gracefully.
+	// IsLeaving reports whether this is the last state of a node that leaves gracefully.
 	IsLeaving() bool
 	ReadsDeltas() bool
 	// NodeList is a digest of the nodes in its configuration.
@@ -44,7 +44,7 @@ type Settings struct {
 	Intents *overrides.Set
 	Random  *rand.Rand
 	Wall    func() time.Time
-	Starts  uint64 // of this node, with this one
+	Starts  uint64 // how often this node has started, including this start
 
 	// Parse reads the body of a state, a delta or an intent. It runs within Unlocked.
 	Parse func(r *record.Record, text []byte) (any, error)
@@ -52,7 +52,7 @@ type Settings struct {
 	Unlocked func(func())
 	// Republish publishes this node's current state whole.
 	Republish func() error
-	// IncarnationRaised has the node's metadata sent again.
+	// IncarnationRaised is called after the incarnation has changed, so that the node's metadata is sent again.
 	IncarnationRaised func()
 }
 
@@ -98,14 +98,14 @@ func New(s Settings) *Replicator {
 	}
 }
 
-// AddPeer follows membership.Table.SetNodes.
+// AddPeer adds a peer that membership.Table.SetNodes has returned as new.
 func (x *Replicator) AddPeer(member *membership.Peer) *Peer {
 	p := &Peer{Peer: member, Wake: make(chan struct{}, 1), replica: x.replica}
 	x.Peers[member.Node.Name] = p
 	return p
 }
 
-// RemovePeer also drops the node's records, unless it has only changed its address.
+// RemovePeer forgets a peer. It also drops the peer's records, unless the peer has only changed its address.
 func (x *Replicator) RemovePeer(name string) {
 	delete(x.Peers, name)
 	if x.Members.Peers[name] == nil {
@@ -115,7 +115,7 @@ func (x *Replicator) RemovePeer(name string) {
 	}
 }
 
-// PeerUp follows membership.Table.MarkAlive.
+// PeerUp starts to synchronise with a peer after membership.Table.MarkAlive, whose result is the argument returned.
 func (x *Replicator) PeerUp(p *Peer, returned bool, now time.Time) {
 	p.leftBeforeRestart = false
 	if returned {
@@ -150,7 +150,7 @@ func (x *Replicator) RemovedBy(node string, now time.Time) bool { return x.Peers
 // IsSettling implements membership.Gossip.
 func (x *Replicator) IsSettling() bool { return x.Sync.Certainty == Settling }
 
-// Step repeats what is overdue.
+// Step repeats the overdue requests and transmissions.
 func (x *Replicator) Step(now time.Time) {
 	x.fetchMissing(now)
 	x.repeats.sendDue(x.Peers, now)

@@ -72,14 +72,14 @@ func (x *Replicator) hello() *message.Message {
 func (x *Replicator) batch(p *Peer, now time.Time) *message.Message {
 	m := &message.Message{Kind: message.Records}
 	size := 0
-	give := p.out.records
-	for _, k := range slices.SortedFunc(maps.Keys(give), record.Key.Compare) {
+	queued := p.out.records
+	for _, k := range slices.SortedFunc(maps.Keys(queued), record.Key.Compare) {
 		r, ok := x.Store.Get(k, now)
 		size += len(r.Body)
 		if size > batchBytes && len(m.Records) > 0 {
 			break
 		}
-		delete(give, k)
+		delete(queued, k)
 		if ok {
 			m.Records = append(m.Records, r)
 		}

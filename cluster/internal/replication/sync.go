@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	helloInterval = 300 * time.Millisecond
-	helloAnswered = time.Second
+	helloInterval         = 300 * time.Millisecond
+	answeredHelloInterval = time.Second // the interval once the peer has answered and its records are in transit
 	// After this many unsuccessful hellos, the peer probably has records that this node cannot accept.
 	hellosBeforeBackoff = 10
 	helloBackoff        = 5 * time.Second
@@ -29,7 +29,7 @@ const (
 	Isolated Certainty = "isolated" // no peer is reachable, although some are expected
 )
 
-// Sync follows the synchronisation with all peers: after a start, a stall or isolation.
+// Sync tracks the synchronisation with all peers, which follows a start, a stall or isolation.
 type Sync struct {
 	*replica
 
@@ -52,7 +52,7 @@ func (s *Sync) begin(now time.Time) {
 	s.nonce = rand.Uint64() | 1 // 0 marks an unsolicited digest
 }
 
-// Step follows the failure detection.
+// Step updates the certainty. Call it after membership.Table.Step.
 func (s *Sync) Step(now time.Time) {
 	s.joinUnsyncedPeers(now)
 	s.updateCertainty(now)
@@ -64,7 +64,8 @@ func (s *Sync) setCertainty(to Certainty) {
 		return
 	}
 	s.Events.Log(slog.LevelInfo, "cluster certainty", "from", s.Certainty, "to", to)
-	s.Certainty, s.ChangedAt = to, s.Wall()
+	s.Certainty = to
+	s.ChangedAt = s.Wall()
 	s.Events.NotifyChange()
 }
 
@@ -89,7 +90,7 @@ func (s *Sync) sendHellos(now time.Time) {
 			wait = helloBackoff
 		case p.digest != nil:
 			// The peer has answered, and its records are in transit.
-			wait = helloAnswered
+			wait = answeredHelloInterval
 		}
 		if p.hellos > 0 {
 			wait += s.Members.RetryAllowance(now)
@@ -153,11 +154,14 @@ func (s *Sync) updateCertainty(now time.Time) {
 	case Single:
 		s.Restart(now)
 	default:
-		over := now.Sub(s.since) >= s.Members.Profile.Settle
+		timedOut := now.Sub(s.since) >= s.Members.Profile.Settle
+		allSynced := alive > 0 && waiting == 0
 		switch {
-		case alive > 0 && (over || (waiting == 0 && (alive+gone == len(s.Peers) || s.absencesConfirmed()))):
+		case alive > 0 && timedOut:
 			s.setCertainty(Settled)
-		case over:
+		case allSynced && (alive+gone == len(s.Peers) || s.absencesConfirmed()):
+			s.setCertainty(Settled)
+		case timedOut:
 			s.setCertainty(Isolated)
 		}
 	}

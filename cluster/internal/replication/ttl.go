@@ -10,10 +10,10 @@ import (
 const verifyEvery = 30 * time.Second
 
 // requestTTLs asks a peer for the TTLs of shared intents. It is not synced until it replies.
-func (x *Replicator) requestTTLs(p *Peer, both func(record.Stamp) bool, now time.Time) {
+func (x *Replicator) requestTTLs(p *Peer, isShared func(record.Stamp) bool, now time.Time) {
 	p.pendingTTLs = map[record.Key]bool{}
 	for _, e := range x.Store.Entries {
-		if e.TTLRunning(now) && both(e.Stamp) {
+		if e.TTLRunning(now) && isShared(e.Stamp) {
 			p.pendingTTLs[e.Key] = true
 			p.requestRecords(e.Stamp)
 		}

@@ -13,8 +13,8 @@ import (
 const (
 	MaxStreamsPerNode = 8        // concurrent connections per node
 	maxStreams        = 64       // in total; raised to the node count in larger clusters
-	maxHeldFrom       = 8 << 20  // bytes read from one node's open connections
-	maxHeld           = 48 << 20 // bytes read from all open connections
+	maxBytesPerNode   = 8 << 20  // bytes read from one node's open connections
+	maxBytes          = 48 << 20 // bytes read from all open connections
 )
 
 // removalNoticeGap is the minimum interval between notices to one removed node.
@@ -23,7 +23,7 @@ const removalNoticeGap = 200 * time.Millisecond
 // NotConfigured is why the gate refuses an unknown address.
 const NotConfigured = "not the address of a configured node"
 
-var errHeld = errors.New("its connections exceed the size limit")
+var errTooManyBytes = errors.New("its connections exceed the size limit")
 
 // Gate filters and limits traffic by source address before memberlist reads it. memberlist accepts
 // unlimited connections, and reads up to 20 MiB from each before checking the key.
@@ -95,13 +95,13 @@ func (g *Gate) stream(c *net.TCPConn) net.Conn {
 
 // count adds to an address's usage, and reports whether the byte limits are still met.
 func (g *Gate) count(from netip.Addr, more usage) bool {
-	h := usage{g.from[from].streams + more.streams, g.from[from].bytes + more.bytes}
+	h := usage{streams: g.from[from].streams + more.streams, bytes: g.from[from].bytes + more.bytes}
 	g.from[from] = h
 	if h == (usage{}) {
 		delete(g.from, from)
 	}
-	g.all = usage{g.all.streams + more.streams, g.all.bytes + more.bytes}
-	return h.bytes <= maxHeldFrom && g.all.bytes <= maxHeld
+	g.all = usage{streams: g.all.streams + more.streams, bytes: g.all.bytes + more.bytes}
+	return h.bytes <= maxBytesPerNode && g.all.bytes <= maxBytes
 }
 
 type inbound struct {
@@ -119,8 +119,8 @@ func (c *inbound) Read(b []byte) (int, error) {
 	ok := c.gate.count(c.from, usage{bytes: n})
 	c.gate.mu.Unlock()
 	if n > 0 && !ok {
-		c.gate.refused(c.from, errHeld.Error())
-		return 0, errHeld
+		c.gate.refused(c.from, errTooManyBytes.Error())
+		return 0, errTooManyBytes
 	}
 	return n, err
 }
@@ -129,18 +129,19 @@ func (c *inbound) Close() error {
 	c.once.Do(func() {
 		c.gate.mu.Lock()
 		defer c.gate.mu.Unlock()
-		c.gate.count(c.from, usage{-1, -c.read})
+		c.gate.count(c.from, usage{streams: -1, bytes: -c.read})
 	})
 	return c.TCPConn.Close()
 }
 
-// removedNode was configured earlier in the life of this process.
+// removedNode is a node that a reload has removed from the configuration.
 type removedNode struct {
 	name       string
 	notifiedAt time.Time
 }
 
-// RemovalNoticeDue returns the removed node at an address, at a limited rate.
+// RemovalNoticeDue returns the name of the removed node at an address, and whether a removal notice should be sent to it
+// now. It limits the rate of the notices.
 func (g *Gate) RemovalNoticeDue(from netip.Addr, now time.Time) (string, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

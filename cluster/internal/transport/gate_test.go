@@ -10,8 +10,8 @@ func TestGateLimitsBytesRead(t *testing.T) {
 	addr := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}) }
 	g := NewGate(nil)
 	for i := range 6 {
-		if !g.count(addr(i), usage{1, maxHeldFrom}) || g.count(addr(i), usage{bytes: 1}) {
-			t.Errorf("node %d may not have %d bytes, or more", i, maxHeldFrom)
+		if !g.count(addr(i), usage{1, maxBytesPerNode}) || g.count(addr(i), usage{bytes: 1}) {
+			t.Errorf("node %d may not have %d bytes, or more", i, maxBytesPerNode)
 		}
 		g.count(addr(i), usage{bytes: -1})
 	}
@@ -20,7 +20,7 @@ func TestGateLimitsBytesRead(t *testing.T) {
 	}
 	g.count(addr(7), usage{-1, -1})
 	for i := range 6 {
-		g.count(addr(i), usage{-1, -maxHeldFrom})
+		g.count(addr(i), usage{-1, -maxBytesPerNode})
 	}
 	if len(g.from) > 0 || g.all != (usage{}) {
 		t.Errorf("%v, %v of nothing", g.from, g.all)

@@ -42,7 +42,7 @@ func (t *Transport) StartHandshake(to netip.AddrPort) (finish func() (establishe
 	})
 }
 
-// recordRoundTrip takes the kernel's measurement, which a busy process does not lengthen.
+// recordRoundTrip stores the kernel's round-trip time of a connection. A busy process does not lengthen that measurement.
 func (t *Transport) recordRoundTrip(c net.Conn) {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
@@ -60,7 +60,7 @@ func (t *Transport) recordRoundTrip(c net.Conn) {
 	}
 }
 
-// RoundTrip returns that of the latest connection to a node, or 0.
+// RoundTrip returns the round-trip time of the latest connection to a node, or 0.
 func (t *Transport) RoundTrip(to netip.Addr) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -31,7 +31,7 @@ const (
 // them, so that an unresponsive peer cannot delay it.
 type Transport struct {
 	address netip.Addr
-	vrf     vrf.Name // that has the address
+	vrf     vrf.Name // the VRF that has the address
 	gate    *Gate
 	udp     *net.UDPConn
 	tcp     *net.TCPListener
@@ -59,7 +59,8 @@ func Listen(bind netip.Addr, port int, g *Gate) (*Transport, error) {
 	if err != nil {
 		return nil, errors.Join(err, streams.Close())
 	}
-	tcp, udp := streams.(*net.TCPListener), packets.(*net.UDPConn) //nolint:errcheck // the networks determine the types
+	tcp := streams.(*net.TCPListener) //nolint:errcheck // the network determines the type
+	udp := packets.(*net.UDPConn)     //nolint:errcheck // the network determines the type
 	// The kernel silently caps the size at the host's limit.
 	if err := udp.SetReadBuffer(packetBuffer); err != nil {
 		return nil, errors.Join(err, tcp.Close(), udp.Close())
@@ -142,7 +143,7 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	return time.Now(), err
 }
 
-// send waits only if the socket's buffer is full.
+// send sends a UDP packet. It waits only if the socket's buffer is full.
 func (t *Transport) send(b []byte, to netip.AddrPort) error {
 	err := rawsock.Send(t.udp, netip.AddrPortFrom(to.Addr().Unmap(), to.Port()), b, nil)
 	if err != nil {

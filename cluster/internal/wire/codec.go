@@ -30,7 +30,8 @@ func Byte[T ~uint8](w *Codec, v *T) {
 	case len(w.Buf) == 0:
 		w.Fail()
 	default:
-		*v, w.Buf = T(w.Buf[0]), w.Buf[1:]
+		*v = T(w.Buf[0])
+		w.Buf = w.Buf[1:]
 	}
 }
 
@@ -41,7 +42,8 @@ func (w *Codec) Uvarint(v *uint64) {
 		return
 	}
 	if value, n := binary.Uvarint(w.Buf); n > 0 {
-		*v, w.Buf = value, w.Buf[n:]
+		*v = value
+		w.Buf = w.Buf[n:]
 	} else {
 		w.Fail()
 	}
@@ -54,7 +56,8 @@ func (w *Codec) Time(t *time.Time) {
 	*t = time.UnixMilli(int64(ms))
 }
 
-// String copies, so that a small name does not keep a large message in memory.
+// String encodes or decodes a length-prefixed string. Decoding copies it, so that a small name does not keep a large
+// message in memory.
 func String[T ~string | ~[]byte](w *Codec, v *T, limit int) {
 	if !w.Decoding {
 		w.Buf = AppendString(w.Buf, *v)
@@ -62,12 +65,12 @@ func String[T ~string | ~[]byte](w *Codec, v *T, limit int) {
 	}
 	var n uint64
 	w.Uvarint(&n)
-	switch {
-	case n > uint64(limit) || n > uint64(len(w.Buf)):
+	if n > uint64(limit) || n > uint64(len(w.Buf)) {
 		w.Fail()
-	default:
-		*v, w.Buf = T(string(w.Buf[:n])), w.Buf[n:]
+		return
 	}
+	*v = T(string(w.Buf[:n]))
+	w.Buf = w.Buf[n:]
 }
 
 // AppendString appends a length-prefixed string.
