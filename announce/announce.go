@@ -134,7 +134,7 @@ type Place struct {
 	Doubt Doubt      `json:"-"`              // set where Pending or Refused is only inferred
 }
 
-// Doubt is why a route that a router has received is thought not to be in use.
+// Doubt is the reason to believe that a router does not use a route that it has received.
 type Doubt uint8
 
 // The values of Doubt.
@@ -149,7 +149,7 @@ type Seen struct {
 	Here   bool    // rhid's own object for the prefix exists in the target
 	Route  Route   // as far as the target can tell; meaningful when Here
 	Places []Place // sorted by name
-	Anew   bool    // present, but must be reinstalled because a routing daemon lost it
+	Anew   bool    // the object is present, but must be reinstalled because a routing daemon lost it
 }
 
 // Later is the error returned for a rate-limited change.

@@ -76,8 +76,8 @@ type VIPStatus struct {
 	Routes  map[string]RouteStatus `json:"routes"` // by target
 }
 
-// blindFor is how long a VIP stays announced after it stops being local, to allow time to repair the address.
-const blindFor = 2 * time.Second
+// addressRepairGrace is how long a VIP stays announced after it stops being local, to allow time to repair the address.
+const addressRepairGrace = 2 * time.Second
 
 // AddressTarget is the name of the target that makes VIPs local.
 const AddressTarget = "address"
@@ -94,8 +94,8 @@ type Announcer struct {
 
 	mu         sync.Mutex // taken before that of a Reconciler
 	given      []*VIP     // argument of the last Set
-	signalling bool       // Changed has been scheduled since the last Collect
-	complete   bool
+	signalling bool       // a signal on Changed has been scheduled since the last Collect
+	complete   bool       // the last Set gave the complete desired state, so leftovers may be removed
 	vips       map[netip.Prefix]*vip
 	dirty      set                   // VIPs to re-evaluate
 	timed      map[netip.Prefix]*vip // VIPs with a pending deadline
@@ -206,7 +206,7 @@ func (a *Announcer) statusOf(p netip.Prefix) VIPStatus {
 	}
 	for _, r := range a.routes {
 		name := r.target.Name()
-		if rs := r.Status(p); !rs.none() || (rs.late && slices.Contains(v.want.Via, name)) {
+		if rs := r.Status(p); !rs.none() || (rs.stale && slices.Contains(v.want.Via, name)) {
 			st.Routes[name] = rs
 		}
 	}
@@ -239,7 +239,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 // VIP missing from the set is withdrawn in the usual order and then deleted.
 func (a *Announcer) adopt(vips []*VIP) {
 	last := a.given
-	moved := set{}
+	changed := set{}
 	for i, want := range vips {
 		if i < len(last) && last[i] == want {
 			continue
@@ -251,11 +251,11 @@ func (a *Announcer) adopt(vips []*VIP) {
 		}
 		v.want = *want
 		v.removed = false
-		moved.add(want.Prefix)
+		changed.add(want.Prefix)
 		a.dirty.add(want.Prefix)
 	}
 	for i, old := range last {
-		if (i < len(vips) && vips[i] == old) || moved.has(old.Prefix) {
+		if (i < len(vips) && vips[i] == old) || changed.has(old.Prefix) {
 			continue
 		}
 		v := a.vips[old.Prefix]

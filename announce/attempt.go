@@ -9,22 +9,23 @@ import (
 	"time"
 )
 
-// act reconciles the suspect and failing prefixes. Withdrawals go first: a wrong route does more harm than a missing one.
+// act reconciles the prefixes that are queued for comparison or for a retry. Withdrawals go first, because a wrong route
+// does more harm than a missing one.
 func (r *Reconciler) act(ctx context.Context) {
-	todo := r.suspect
-	r.suspect = set{}
+	todo := r.toCompare
+	r.toCompare = set{}
 	maps.Copy(todo, r.failing)
-	asked := make(map[*prefixState]int, len(todo)) // generations covered by this pass; they may advance meanwhile
+	wishGeneration := make(map[*prefixState]int, len(todo)) // generations covered by this pass; they may advance meanwhile
 	acted := false
 	for p := range todo {
 		o := r.objects[p]
-		asked[o] = o.asked
+		wishGeneration[o] = o.wishGeneration
 		switch {
 		case o.wants(Announce):
 		case o.seen.Here && (o.wants(Withdraw) || (o.wish == nil && r.complete)):
 			acted = r.attempt(ctx, p, o, nil) || acted
 		default:
-			r.rest(p, o)
+			r.stopRetrying(p, o)
 		}
 	}
 	for p := range todo {
@@ -35,12 +36,12 @@ func (r *Reconciler) act(ctx context.Context) {
 		if r.differs(o) {
 			acted = r.attempt(ctx, p, o, new(o.wish.Route)) || acted
 		} else {
-			r.rest(p, o)
+			r.stopRetrying(p, o)
 		}
 	}
 	for p := range todo {
-		if o := r.objects[p]; o.done != asked[o] {
-			o.done = asked[o]
+		if o := r.objects[p]; o.statusGeneration != wishGeneration[o] {
+			o.statusGeneration = wishGeneration[o]
 			r.dirty.add(p)
 		}
 	}
@@ -49,10 +50,10 @@ func (r *Reconciler) act(ctx context.Context) {
 	}
 }
 
-// rest stops retrying a prefix that is in its desired state.
-func (r *Reconciler) rest(p netip.Prefix, o *prefixState) {
+// stopRetrying clears the failures and the backoff of a prefix.
+func (r *Reconciler) stopRetrying(p netip.Prefix, o *prefixState) {
 	if r.failing.has(p) {
-		o.try = try{}
+		o.retry = retryState{}
 		r.dirty.add(p)
 		delete(r.failing, p)
 	}
@@ -60,15 +61,15 @@ func (r *Reconciler) rest(p netip.Prefix, o *prefixState) {
 
 // attempt installs route, or removes p if route is nil, unless p is backing off. It reports whether a read-back is needed.
 func (r *Reconciler) attempt(ctx context.Context, p netip.Prefix, o *prefixState, route *Route) bool {
-	if time.Now().Before(o.try.next) {
+	if time.Now().Before(o.retry.next) {
 		return false
 	}
-	asked := o.asked
+	wishGeneration := o.wishGeneration
 	op := "withdraw"
 	if route != nil {
 		op = "announce"
 	}
-	err := r.work(ctx, func(ctx context.Context) error {
+	err := r.callTarget(ctx, func(ctx context.Context) error {
 		if route != nil {
 			return r.target.Put(ctx, *route)
 		}
@@ -76,23 +77,24 @@ func (r *Reconciler) attempt(ctx context.Context, p netip.Prefix, o *prefixState
 	})
 	r.dirty.add(p)
 	if err == nil {
-		if o.try.failures > 0 {
-			r.log.Info("succeeded after failures", "operation", op, "prefix", p, "failures", o.try.failures)
+		if o.retry.failures > 0 {
+			r.log.Info("succeeded after failures", "operation", op, "prefix", p, "failures", o.retry.failures)
 		}
-		r.rest(p, o)
+		r.stopRetrying(p, o)
 		o.recordApplied(route)
 		r.active.add(p)
 		return true
 	}
-	later, putOff := errors.AsType[*Later](err)
-	if o.asked != asked {
-		return !putOff // the desired state changed meanwhile, so skip the backoff
+	later, deferred := errors.AsType[*Later](err)
+	if o.wishGeneration != wishGeneration {
+		return !deferred // the desired state changed meanwhile, so skip the backoff
 	}
 	r.failing.add(p)
-	t := &o.try
+	t := &o.retry
 	t.last = time.Now()
-	if putOff { // a deferral leaves the failure count unchanged
-		t.next, t.err = later.At, later.Error()
+	if deferred { // a deferral leaves the failure count unchanged
+		t.next = later.At
+		t.err = later.Error()
 		return false
 	}
 	t.failures++
@@ -128,7 +130,7 @@ func (r *Reconciler) publish(now time.Time) {
 		o := r.objects[p]
 		o.status = r.statusOf(o, now)
 		r.news.add(p)
-		if o.wish == nil && o.status.none() && !r.suspect.has(p) && !r.failing.has(p) {
+		if o.wish == nil && o.status.none() && !r.toCompare.has(p) && !r.failing.has(p) {
 			delete(r.objects, p)
 			delete(r.active, p)
 		}
@@ -144,7 +146,7 @@ func (r *Reconciler) statusOf(o *prefixState, now time.Time) RouteStatus {
 	wanted := o.wants(Announce)
 	st := RouteStatus{
 		Wanted: wanted, Here: seen.Here, Places: make([]Place, len(seen.Places)),
-		Err: o.try.err, Attempts: o.try.failures, acked: o.acked,
+		Err: o.retry.err, Attempts: o.retry.failures, acked: o.acked,
 	}
 	for i, place := range seen.Places {
 		place.Since = now
@@ -165,9 +167,9 @@ func (r *Reconciler) statusOf(o *prefixState, now time.Time) RouteStatus {
 		o.repaired(now)
 	}
 	if !wanted {
-		o.fixed = nil
+		o.repairs = nil
 	}
-	st.Repairs = o.fixed
+	st.Repairs = o.repairs
 	return st
 }
 
@@ -182,7 +184,7 @@ type Repairs struct {
 
 // recordRepair records drift if o was in its desired state and the new observation s is not.
 func (r *Reconciler) recordRepair(o *prefixState, s Seen) {
-	if !o.wants(Announce) || o.done != o.asked || !o.status.Wanted || !o.status.Differs.IsZero() {
+	if !o.wants(Announce) || o.statusGeneration != o.wishGeneration || !o.status.Wanted || !o.status.Differs.IsZero() {
 		return
 	}
 	what := ""
@@ -201,19 +203,19 @@ func (r *Reconciler) recordRepair(o *prefixState, s Seen) {
 	if what == "" {
 		return
 	}
-	fixed := Repairs{What: what, Lost: r.lastRead}
-	if o.fixed != nil {
-		fixed.Count = o.fixed.Count
+	repairs := Repairs{What: what, Lost: r.lastRead}
+	if o.repairs != nil {
+		repairs.Count = o.repairs.Count
 	}
-	o.fixed = &fixed
+	o.repairs = &repairs
 }
 
 func (o *prefixState) repaired(now time.Time) {
-	if o.fixed != nil && o.fixed.Back.IsZero() {
-		fixed := *o.fixed // copy, because published statuses share the pointer
-		fixed.Count++
-		fixed.Back = now
-		o.fixed = &fixed
+	if o.repairs != nil && o.repairs.Back.IsZero() {
+		repairs := *o.repairs // copy, because published statuses share the pointer
+		repairs.Count++
+		repairs.Back = now
+		o.repairs = &repairs
 	}
 }
 

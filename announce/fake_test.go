@@ -54,7 +54,8 @@ func withRigAt(t *testing.T, phase time.Duration, f func(r *rig)) {
 	t.Helper()
 	bubble(t, func(t *testing.T) {
 		r := &rig{t: t, start: time.Now()}
-		r.addr, r.bgp = newFake(r, AddressTarget), newFake(r, "bgp")
+		r.addr = newFake(r, AddressTarget)
+		r.bgp = newFake(r, "bgp")
 		withoutTime := func(_ []string, a slog.Attr) slog.Attr {
 			if a.Key == slog.TimeKey {
 				return slog.Attr{}

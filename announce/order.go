@@ -86,23 +86,23 @@ func (a *Announcer) setReleased(p netip.Prefix, v *vip, now time.Time) {
 func (a *Announcer) wantLocal(p netip.Prefix, v *vip, now time.Time) (due time.Time) {
 	want := v.want
 	st := a.address.Status(p)
-	up := want.Bind == BindAlways || (want.Bind == BindAnnouncing && want.Action == Announce)
-	if !up && want.Bind == BindAnnouncing && st.Here {
+	keepLocal := want.Bind == BindAlways || (want.Bind == BindAnnouncing && want.Action == Announce)
+	if !keepLocal && want.Bind == BindAnnouncing && st.Here {
 		switch {
 		case v.released.IsZero(), want.Retain:
-			up = true
+			keepLocal = true
 		case now.Before(v.released.Add(want.Linger)):
-			up = true
+			keepLocal = true
 			due = v.released.Add(want.Linger)
 		}
 	}
-	if !up || want.Local == LocalNone {
+	if !keepLocal || want.Local == LocalNone {
 		a.address.Want(p, Wish{Action: Withdraw})
 		v.local = false
 		v.localAt = time.Time{}
 		return due
 	}
-	a.address.Want(p, Wish{Announce, Route{Prefix: p, Service: want.Service, Local: want.Local}})
+	a.address.Want(p, Wish{Action: Announce, Route: Route{Prefix: p, Service: want.Service, Local: want.Local}})
 	was := v.local
 	v.local = st.effective()
 	if v.local || was {
@@ -111,26 +111,27 @@ func (a *Announcer) wantLocal(p netip.Prefix, v *vip, now time.Time) (due time.T
 	return due
 }
 
-// wantRoutes announces the VIP once it is local, and for blindFor after it stops being local. While the address
-// state is still unknown, existing routes are left unchanged.
+// wantRoutes announces the VIP once it is local, and for addressRepairGrace after it stops being local. While the state
+// of the address is still unknown, existing routes are left unchanged.
 func (a *Announcer) wantRoutes(p netip.Prefix, v *vip, now time.Time) (due time.Time) {
-	up := v.want.Action == Announce
-	other := Wish{Action: Withdraw}
-	if st := a.address.Status(p); up && v.want.Bind != BindNever && !st.effective() {
-		blind := v.localAt.Add(blindFor)
-		up = !v.localAt.IsZero() && now.Before(blind)
-		if up {
-			due = blind
-		} else if v.localAt.IsZero() && st.late {
-			other.Action = Leave
+	announcing := v.want.Action == Announce
+	otherwise := Wish{Action: Withdraw}
+	if st := a.address.Status(p); announcing && v.want.Bind != BindNever && !st.effective() {
+		graceEnd := v.localAt.Add(addressRepairGrace)
+		announcing = !v.localAt.IsZero() && now.Before(graceEnd)
+		if announcing {
+			due = graceEnd
+		} else if v.localAt.IsZero() && st.stale {
+			otherwise.Action = Leave
 		}
 	}
 	for _, r := range a.routes {
-		if up && slices.Contains(v.want.Via, r.target.Name()) {
-			r.Want(p, Wish{Announce, Route{Prefix: p, Service: v.want.Service, Attrs: v.want.Attrs, Towards: v.want.Towards}})
+		if announcing && slices.Contains(v.want.Via, r.target.Name()) {
+			route := Route{Prefix: p, Service: v.want.Service, Attrs: v.want.Attrs, Towards: v.want.Towards}
+			r.Want(p, Wish{Action: Announce, Route: route})
 			v.released = time.Time{}
 		} else {
-			r.Want(p, other)
+			r.Want(p, otherwise)
 		}
 	}
 	return due

@@ -30,7 +30,7 @@ func (r *Reconciler) read(ctx context.Context) {
 		return
 	}
 	var seen map[netip.Prefix]Seen
-	err := r.work(ctx, func(ctx context.Context) (err error) {
+	err := r.callTarget(ctx, func(ctx context.Context) (err error) {
 		seen, err = r.target.Read(ctx)
 		return err
 	})
@@ -58,18 +58,18 @@ func (r *Reconciler) read(ctx context.Context) {
 	}
 	for p := range r.active {
 		o := r.stateFor(p)
-		now, listed := seen[p]
-		r.applySeen(p, o, now)
+		current, listed := seen[p]
+		r.applySeen(p, o, current)
 		if !listed && !o.wants(Announce) {
 			delete(r.active, p)
 		}
 		if full && r.differs(o) {
-			r.suspect.add(p)
+			r.toCompare.add(p)
 		}
 	}
 }
 
-// readChanges reports false if the whole target must be read.
+// readChanges refreshes only the prefixes that the target reports as changed. It returns false if the whole target must be read.
 func (r *Reconciler) readChanges() bool {
 	target, ok := r.target.(ChangeReader)
 	resync := r.resyncAfter(r.lastFull)
@@ -98,7 +98,7 @@ func (r *Reconciler) applySeen(p netip.Prefix, o *prefixState, seen Seen) {
 		r.mark(p)
 	}
 	if seen.Anew {
-		r.suspect.add(p)
+		r.toCompare.add(p)
 	}
 	if o.acked {
 		r.dirty.add(p)

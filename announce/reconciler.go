@@ -46,8 +46,8 @@ type RouteStatus struct {
 	Err      string    `json:"error,omitempty"`        // why the last attempt failed
 	Attempts int       `json:"attempts,omitempty"`     // consecutive failures
 	Repairs  *Repairs  `json:"repairs,omitempty"`      // nil unless changed externally
-	acked    bool
-	late     bool // possibly stale: the desired state has changed, or nothing has been read yet
+	acked    bool      // installed successfully, but not read back yet
+	stale    bool      // the desired state has changed since, or nothing has been read yet
 }
 
 // effective reports whether the object was read back as present, or has just been installed successfully.
@@ -63,13 +63,13 @@ func (s RouteStatus) none() bool { return !s.Wanted && !s.Here && len(s.Places) 
 // Released reports whether this host has done its part of a withdrawal: no place has the route or is still
 // waiting for the withdrawal to be sent.
 func (s RouteStatus) Released() bool {
-	return !s.Here && !s.late && !slices.ContainsFunc(s.Places, func(p Place) bool { return p.State == Present || p.State == Leaving })
+	return !s.Here && !s.stale && !slices.ContainsFunc(s.Places, func(p Place) bool { return p.State == Present || p.State == Leaving })
 }
 
 // Settled reports whether read-back confirms the desired state at every place. A change that was only just
 // applied is not settled, because its places are not known yet.
 func (s RouteStatus) Settled() bool {
-	if s.Here != s.Wanted || s.acked || s.late {
+	if s.Here != s.Wanted || s.acked || s.stale {
 		return false
 	}
 	want := Gone
@@ -108,32 +108,35 @@ type Reconciler struct {
 	mu       sync.Mutex // released during target I/O
 	objects  map[netip.Prefix]*prefixState
 	complete bool // remove objects that have no Wish
-	active   set  // may be wanted or in the target; a read cannot change the others unless it lists them
-	suspect  set  // to be compared
-	failing  set  // to be retried
-	dirty    set  // status to be recomputed
-	news     set  // to be returned by News
-	readDue  time.Time
-	lastRead time.Time
-	lastFull time.Time // time of the last full comparison
-	readOK   bool
-	readErr  string
+	// active holds the prefixes that may be desired or in the target. A read cannot change another prefix unless it
+	// lists that prefix.
+	active    set
+	toCompare set // prefixes whose desired and observed state must be compared
+	failing   set // prefixes whose last change failed, and must be retried
+	dirty     set // prefixes whose status must be recomputed
+	news      set // prefixes that the next call of News returns
+	readDue   time.Time
+	lastRead  time.Time
+	lastFull  time.Time // time of the last full comparison
+	readOK    bool
+	readErr   string
 }
 
 type prefixState struct {
-	wish   *Wish // nil if no desired state is set
-	asked  int   // generation of wish
-	done   int   // generation that status reflects
-	seen   Seen
-	acked  bool // installed successfully, not yet read back
-	try    try
-	status RouteStatus
-	fixed  *Repairs // nil unless changed externally
+	wish             *Wish // nil if no desired state is set
+	wishGeneration   int   // counts the changes of wish
+	statusGeneration int   // the value of wishGeneration that status reflects
+	seen             Seen
+	acked            bool // installed successfully, not yet read back
+	retry            retryState
+	status           RouteStatus
+	repairs          *Repairs // nil unless changed externally
 }
 
 func (o *prefixState) wants(a Action) bool { return o.wish != nil && o.wish.Action == a }
 
-type try struct {
+// retryState holds the failures and the backoff of one prefix.
+type retryState struct {
 	failures int
 	last     time.Time
 	next     time.Time
@@ -144,14 +147,14 @@ type try struct {
 func NewReconciler(t Target, pace Pace, log *slog.Logger) *Reconciler {
 	return &Reconciler{
 		target: t, pace: pace, log: log.With("target", t.Name()),
-		wake:    make(chan struct{}, 1),
-		changed: make(chan struct{}, 1),
-		objects: map[netip.Prefix]*prefixState{},
-		active:  set{},
-		suspect: set{},
-		failing: set{},
-		dirty:   set{},
-		news:    set{},
+		wake:      make(chan struct{}, 1),
+		changed:   make(chan struct{}, 1),
+		objects:   map[netip.Prefix]*prefixState{},
+		active:    set{},
+		toCompare: set{},
+		failing:   set{},
+		dirty:     set{},
+		news:      set{},
 	}
 }
 
@@ -176,9 +179,9 @@ func (r *Reconciler) Forget(p netip.Prefix) {
 
 // change stores a new desired state and resets the backoff, so that it is attempted immediately.
 func (r *Reconciler) change(p netip.Prefix, o *prefixState, w *Wish) {
-	r.rest(p, o)
+	r.stopRetrying(p, o)
 	o.wish = w
-	o.asked++
+	o.wishGeneration++
 	r.mark(p)
 }
 
@@ -192,7 +195,7 @@ func (r *Reconciler) Go(complete bool) {
 		}
 	}
 	r.complete = complete
-	if len(r.suspect) > 0 {
+	if len(r.toCompare) > 0 {
 		Signal(r.wake)
 	}
 }
@@ -206,7 +209,7 @@ func (r *Reconciler) Status(p netip.Prefix) RouteStatus {
 		return RouteStatus{}
 	}
 	st := o.status
-	st.late = o.done != o.asked
+	st.stale = o.statusGeneration != o.wishGeneration
 	return st
 }
 
@@ -232,7 +235,7 @@ func (r *Reconciler) stateFor(p netip.Prefix) *prefixState {
 func (r *Reconciler) mark(p netip.Prefix) {
 	r.active.add(p)
 	r.dirty.add(p)
-	r.suspect.add(p)
+	r.toCompare.add(p)
 }
 
 func sameRoute(a, b Route) bool {
@@ -244,26 +247,26 @@ func (r *Reconciler) Run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
-		other := false
+		externalChange := false
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-r.wake:
 		case <-r.target.Changes():
-			other = true
+			externalChange = true
 		case <-timer.C:
 		}
-		timer.Reset(time.Until(r.step(ctx, other)))
+		timer.Reset(time.Until(r.step(ctx, externalChange)))
 	}
 }
 
-// step reads back if due, reconciles, publishes status and returns when to run next. other signals a
-// possible external change.
-func (r *Reconciler) step(ctx context.Context, other bool) (next time.Time) {
+// step reads back if that is due, reconciles, publishes the status and returns when to run next. The argument
+// externalChange means that another program may have changed the target.
+func (r *Reconciler) step(ctx context.Context, externalChange bool) (next time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	if other {
+	if externalChange {
 		r.retrySoon(now)
 	}
 	if r.readOK {
@@ -278,15 +281,15 @@ func (r *Reconciler) step(ctx context.Context, other bool) (next time.Time) {
 	r.publish(time.Now())
 	next = r.readDue
 	for p := range r.failing {
-		if t := r.objects[p].try.next; t.Before(next) {
+		if t := r.objects[p].retry.next; t.Before(next) {
 			next = t
 		}
 	}
 	return next
 }
 
-// work runs a target operation with a timeout. It releases the lock so that Status and Want do not block.
-func (r *Reconciler) work(ctx context.Context, f func(context.Context) error) error {
+// callTarget runs an operation of the target with a timeout. It releases the lock so that Status and Want do not block.
+func (r *Reconciler) callTarget(ctx context.Context, f func(context.Context) error) error {
 	r.mu.Unlock()
 	defer r.mu.Lock()
 	ctx, cancel := context.WithTimeout(ctx, r.pace.Timeout)
@@ -298,7 +301,7 @@ func (r *Reconciler) work(ctx context.Context, f func(context.Context) error) er
 func (r *Reconciler) retrySoon(now time.Time) {
 	r.readSoon(now)
 	for p := range r.failing {
-		t := &r.objects[p].try
+		t := &r.objects[p].retry
 		if soon := t.last.Add(r.pace.RetryMin); soon.Before(t.next) {
 			t.next = soon
 		}

@@ -42,7 +42,10 @@ func TestRepairsAreReported(t *testing.T) {
 		}
 		changed := func(place Place) func() {
 			return func() {
-				r.bgp.changeExternally(func() { r.bgp.have[pfx(vip1)], r.bgp.place[pfx(vip1)] = Route{}, place })
+				r.bgp.changeExternally(func() {
+					r.bgp.have[pfx(vip1)] = Route{}
+					r.bgp.place[pfx(vip1)] = place
+				})
 			}
 		}
 		for i, tt := range []struct {

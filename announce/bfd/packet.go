@@ -118,10 +118,14 @@ func micros(b []byte) time.Duration {
 // append writes the mandatory section, without an authentication section.
 func (p packet) append(b []byte) []byte {
 	flags := byte(p.state) << 6
-	for bit, set := range map[byte]bool{flagPoll: p.poll, flagFinal: p.final, flagDemand: p.demand} {
-		if set {
-			flags |= bit
-		}
+	if p.poll {
+		flags |= flagPoll
+	}
+	if p.final {
+		flags |= flagFinal
+	}
+	if p.demand {
+		flags |= flagDemand
 	}
 	b = append(b, version<<5|byte(p.diag)&31, flags, p.mult, headerLen)
 	for _, v := range [...]uint32{p.my, p.your, uint32(p.minTx / time.Microsecond), uint32(p.minRx / time.Microsecond), 0} {

@@ -38,7 +38,7 @@ type Peer struct {
 	Interval   time.Duration
 	Multiplier uint8
 	Auth       Auth
-	VRF        string // its device; empty for the default VRF
+	VRF        string // the VRF's device; empty for the default VRF
 }
 
 // minTTL returns the minimum TTL of a packet received on the port for h. Single-hop requires 255 (RFC 5881, 5).

@@ -85,7 +85,8 @@ func (s *session) accept(now time.Time, p packet, raw []byte, hops Hops) error {
 	return nil
 }
 
-// authenticate takes the sender's multiplier, which is how many of its packets may be lost in a row.
+// authenticate checks a packet's digest and sequence number. The argument mult is the sender's detection multiplier,
+// which is how many of its packets may be lost in a row.
 func (s *session) authenticate(now time.Time, raw []byte, mult uint8) error {
 	seq, err := s.peer.Auth.verify(raw)
 	if err != nil {
@@ -248,9 +249,12 @@ func (s *session) transmit(now time.Time) []byte {
 	p := s.build()
 	switch {
 	case s.final:
-		p.final, s.final = true, false // a Final is sent immediately and leaves the transmit timer unchanged
+		// A Final is sent immediately and leaves the transmit timer unchanged.
+		p.final = true
+		s.final = false
 	case !s.nextTx.IsZero() && !now.Before(s.nextTx):
-		s.lastTx, s.nextTx = now, now.Add(s.jittered(s.paced))
+		s.lastTx = now
+		s.nextTx = now.Add(s.jittered(s.paced))
 		s.sent = p
 		p.poll = s.poll
 	default:

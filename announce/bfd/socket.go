@@ -37,7 +37,9 @@ type listenKey struct {
 	vrf  vrf.Name
 }
 
-func (p Peer) listenKey(h Hops) listenKey { return listenKey{p.Address.Is6(), h, vrf.Name(p.VRF)} }
+func (p Peer) listenKey(h Hops) listenKey {
+	return listenKey{v6: p.Address.Is6(), hops: h, vrf: vrf.Name(p.VRF)}
+}
 
 func (k listenKey) network() string {
 	if k.v6 {

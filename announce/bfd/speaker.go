@@ -217,8 +217,8 @@ func (s *Speaker) read(l *listener, now time.Time) (more bool) {
 
 // deliver passes a packet to its session. The cheap checks come first to limit the cost of a flood: source, TTL, then the digest.
 func (s *Speaker) deliver(now time.Time, d datagram) {
-	least := s.minTTL(d)
-	if least == 0 || len(d.body) > maxPacket {
+	minTTL := s.minTTL(d)
+	if minTTL == 0 || len(d.body) > maxPacket {
 		return // unknown source or oversized packet
 	}
 	p, raw, err := parse(d.body)
@@ -226,8 +226,8 @@ func (s *Speaker) deliver(now time.Time, d datagram) {
 	switch {
 	case err != nil || e == nil: // malformed, or for no session
 		return
-	case d.ttl < least:
-		err = fmt.Errorf("TTL %d below %d: the sender is more hops away than the peer", d.ttl, least)
+	case d.ttl < minTTL:
+		err = fmt.Errorf("TTL %d below %d: the sender is more hops away than the peer", d.ttl, minTTL)
 	case p.your == 0 && !e.initLimiter.AllowN(now, 1):
 		err = errFlood
 	default:

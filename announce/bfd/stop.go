@@ -35,13 +35,13 @@ func (s *Speaker) Stop(ctx context.Context, grace time.Duration) error {
 		}
 	})
 	announce.Signal(s.wake)
-	late := time.NewTimer(grace)
-	defer late.Stop()
+	graceTimer := time.NewTimer(grace)
+	defer graceTimer.Stop()
 	var err error
 	for s.closing() && err == nil {
 		select {
 		case <-s.gone:
-		case <-late.C:
+		case <-graceTimer.C:
 			s.Configure(nil)
 		case <-ctx.Done():
 			err = fmt.Errorf("bfd: not every peer has acknowledged the shutdown: %w", ctx.Err())

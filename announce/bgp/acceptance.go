@@ -28,14 +28,14 @@ func (s *Speaker) isOwn(large []announce.LargeCommunity) bool {
 // dampening suppresses as accepted.
 func (s *Speaker) sentPlace(n *neighbour, p netip.Prefix, sent adjout.Route) announce.Place {
 	now := time.Now()
-	back := s.seen.at[p][n.place]
+	advertised := s.seen.at[p][n.place]
 	view := n.bmpView.Evidence(p, now)
-	late := now.Sub(later(later(sent.At, back.At), view.Since)) >= s.set.AcceptTimeout
+	timedOut := now.Sub(later(later(sent.At, advertised.At), view.Since)) >= s.set.AcceptTimeout
 	refused := func(doubt announce.Doubt, cause string) announce.Place {
 		return announce.Place{Name: n.place, State: announce.Refused, Doubt: doubt, Why: cause + n.orNextHop(p)}
 	}
 	doubted := func(doubt announce.Doubt, meanwhile, cause string) announce.Place {
-		if late {
+		if timedOut {
 			return refused(doubt, cause)
 		}
 		return announce.Place{Name: n.place, State: announce.Pending, Doubt: doubt, Why: meanwhile}
@@ -47,16 +47,17 @@ func (s *Speaker) sentPlace(n *neighbour, p netip.Prefix, sent adjout.Route) ann
 	case view.Missing:
 		return doubted(announce.DoubtMissing, "the router has not yet confirmed that it has the route",
 			"the router reports by BMP that it does not have the route: "+likelyPolicy)
-	case s.outranked(n, sent.Attrs, back):
+	case s.outranked(n, sent.Attrs, advertised):
 		return doubted(announce.DoubtOutranked, "the router still uses the longer path of another host",
-			"the router uses a longer path of another host and not this one: "+likely(view.Accepted))
-	case !back.Here && late && s.echoIsMissing(n, p, sent, back):
-		return refused(announce.DoubtMissing, "the router sends other VIPs of this host back and not this one: "+likely(view.Accepted))
-	case view.Unrouted && !back.Here:
+			"the router uses a longer path of another host and not this one: "+likelyCause(view.Accepted))
+	case !advertised.Here && timedOut && s.echoIsMissing(n, p, sent, advertised):
+		return refused(announce.DoubtMissing, "the router sends other VIPs of this host back and not this one: "+likelyCause(view.Accepted))
+	case view.Unrouted && !advertised.Here:
 		return doubted(announce.DoubtMissing, "the router has not yet confirmed that it uses the route",
-			"no path for it is in use at the router: "+likely(view.Accepted))
+			"no path for it is in use at the router: "+likelyCause(view.Accepted))
 	}
-	place := announce.Place{Name: n.place, State: announce.Present, Best: view.Selected || (back.Here && s.isOwn(back.LargeCommunities))}
+	best := view.Selected || (advertised.Here && s.isOwn(advertised.LargeCommunities))
+	place := announce.Place{Name: n.place, State: announce.Present, Best: best}
 	if !place.Best && !view.Accepted {
 		place.Why = notConfirmed
 	}
@@ -68,8 +69,8 @@ const (
 	likelyDamping = "route dampening has suppressed it, or something else is preferred there"
 )
 
-func refusedBy(before bool) string {
-	if before {
+func refusedBy(receivedPrePolicy bool) string {
+	if receivedPrePolicy {
 		return "the router has the route before its import policy and not after: " + likelyPolicy
 	}
 	return "the router refused the route: " + likelyPolicy
@@ -84,8 +85,9 @@ func (n *neighbour) orNextHop(p netip.Prefix) string {
 	return ""
 }
 
-func likely(has bool) string {
-	if has {
+// likelyCause returns the probable reason why a router does not use a route, given whether its import policy accepted the route.
+func likelyCause(accepted bool) string {
+	if accepted {
 		return likelyDamping
 	}
 	return "route dampening has suppressed it, or " + likelyPolicy
@@ -95,18 +97,18 @@ func likely(has bool) string {
 // one each on import and export.
 const maxRouterASNs = 3
 
-// outranked reports that the router selects another node's route although its AS path is
-// certainly longer than this node's. Within one AS the length is no evidence.
-func (s *Speaker) outranked(n *neighbour, a announce.Attrs, back Sighting) bool {
-	fromPeer := OriginatorOf(back.LargeCommunities, s.asn).ID != 0 && !s.isOwn(back.LargeCommunities)
-	if !back.Here || n.ibgp || !fromPeer {
+// outranked reports whether the router selects another node's route although that route's AS path is certainly longer
+// than this node's. Within one AS, the length proves nothing.
+func (s *Speaker) outranked(n *neighbour, a announce.Attrs, advertised Sighting) bool {
+	fromPeer := OriginatorOf(advertised.LargeCommunities, s.asn).ID != 0 && !s.isOwn(advertised.LargeCommunities)
+	if !advertised.Here || n.ibgp || !fromPeer {
 		return false
 	}
 	originated := 0
-	for _, asn := range back.ASPath {
+	for _, asn := range advertised.ASPath {
 		if asn == n.conf.localASN(s.asn) {
 			originated++
 		}
 	}
-	return max(originated, len(back.ASPath)-maxRouterASNs) > 1+a.Prepend
+	return max(originated, len(advertised.ASPath)-maxRouterASNs) > 1+a.Prepend
 }

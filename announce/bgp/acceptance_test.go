@@ -133,7 +133,7 @@ func FuzzMonitor(f *testing.F) {
 	f.Add([]byte{3, 255, 255, 255, 255, 0})
 	f.Fuzz(func(_ *testing.T, b []byte) {
 		s := &Speaker{asn: ourASN, routerID: [4]byte{192, 0, 2, 200}, changes: make(chan struct{}, 1)}
-		s.seen.observe([]netip.Prefix{netip.MustParsePrefix(takenVIP)})
+		s.seen.setAllowed([]netip.Prefix{netip.MustParsePrefix(takenVIP)})
 		n := newNeighbour(Neighbour{Address: netip.MustParseAddr("127.0.1.1"), ASN: routeASN, IPv4: true}, ourASN)
 		n.local = netip.MustParseAddr("127.0.0.1")
 		s.neighbours = []*neighbour{n}

@@ -21,7 +21,8 @@ func manyRoutes(b testing.TB) (*harness, []string) {
 	for i := range 4 {
 		r := newRouter(b, netip.AddrFrom4([4]byte{127, 0, 1, byte(i + 1)}).String(), routeASN)
 		r.in = nil // discard received messages
-		routers, neighbours = append(routers, r), append(neighbours, r.neighbour())
+		routers = append(routers, r)
+		neighbours = append(neighbours, r.neighbour())
 	}
 	s := start(b, strings.Join(prefixes, " "), neighbours...)
 	for _, r := range routers {

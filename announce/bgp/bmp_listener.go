@@ -38,7 +38,7 @@ func listenBMP(ctx context.Context, st Station, in vrf.Name) (net.Listener, erro
 // acceptMonitors accepts BMP connections until the listener is closed.
 func (s *Speaker) acceptMonitors(ctx context.Context, l net.Listener) {
 	slots := make(chan struct{}, maxMonitors)
-	var failures, strangers, crowds logLimiter
+	var failures, unknownHosts, overLimit logLimiter
 	for {
 		c, err := l.Accept()
 		switch {
@@ -46,12 +46,12 @@ func (s *Speaker) acceptMonitors(ctx context.Context, l net.Listener) {
 			return
 		case err != nil:
 			failures.log(s.log.Error, "cannot accept BMP connections", "error", err)
-			pause(ctx.Done(), ackSlow)
+			pause(ctx.Done(), maxPollInterval)
 			continue
 		}
 		from := remoteAddr(c)
 		if !s.mayMonitor(from) {
-			strangers.log(s.log.Warn, "closed BMP connections of hosts that are not configured", "last", from)
+			unknownHosts.log(s.log.Warn, "closed BMP connections of hosts that are not configured", "last", from)
 			_ = c.Close()
 			continue
 		}
@@ -62,7 +62,7 @@ func (s *Speaker) acceptMonitors(ctx context.Context, l net.Listener) {
 				s.serveMonitor(c, from)
 			}()
 		default:
-			crowds.log(s.log.Warn, "closed BMP connections: there are too many", "last", from, "limit", maxMonitors)
+			overLimit.log(s.log.Warn, "closed BMP connections: there are too many", "last", from, "limit", maxMonitors)
 			_ = c.Close()
 		}
 	}

@@ -21,7 +21,8 @@ func (s *Speaker) CarrierLost(iface string, subnets []netip.Prefix) {
 	}
 }
 
-// dependsOnLink is false for a session that may survive over another path.
+// dependsOnLink reports whether the session with n must fail when the interface does. It is false for a session that may
+// survive over another path.
 func (n *neighbour) dependsOnLink(iface string, subnets []netip.Prefix) bool {
 	if zone := n.conf.Address.Zone(); zone != "" {
 		return zone == iface

@@ -33,8 +33,8 @@ func (s *Speaker) reconfigure(st Settings) error {
 		return errStopped
 	}
 	s.set = st
-	more := s.seen.observe(st.Allowed)
-	more = more || slices.ContainsFunc(st.ClusterVIPs, func(p netip.Prefix) bool { return !s.clusterVIPs[p] })
+	vipsAdded := s.seen.setAllowed(st.Allowed)
+	vipsAdded = vipsAdded || slices.ContainsFunc(st.ClusterVIPs, func(p netip.Prefix) bool { return !s.clusterVIPs[p] })
 	s.clusterVIPs = st.vipSet()
 	for p := range s.table { // it may have become a VIP
 		s.queueUpdate(p)
@@ -67,7 +67,7 @@ func (s *Speaker) reconfigure(st Settings) error {
 		s.mu.Unlock()
 		errs = append(errs, s.addPeer(n))
 	}
-	if more {
+	if vipsAdded {
 		s.requestRouteRefresh()
 	}
 	s.changed()
@@ -100,9 +100,9 @@ func (s *Speaker) dropPeer(n *neighbour) error {
 		x.end(&fault{down: Down{Kind: DownConfiguration, Text: "the configuration of the neighbour changed"},
 			note: &codec.Notification{Code: 6, Subcode: 3}})
 	}
-	bare := n.conf
-	bare.Password = ""
-	if err := guardListeners(s.listeners, bare); err != nil {
+	withoutPassword := n.conf
+	withoutPassword.Password = ""
+	if err := guardListeners(s.listeners, withoutPassword); err != nil {
 		return fmt.Errorf("taking the password of neighbour %s off the listener: %w", n.place, err)
 	}
 	s.log.Info("neighbour removed", n.logged()...)

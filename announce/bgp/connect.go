@@ -16,12 +16,12 @@ import (
 const (
 	// maxConns limits a neighbour's connections in setup: one inbound, one outbound and one stalled.
 	maxConns    = 3
-	logInterval = time.Minute // minimum between repeats of a listener's log message
-	neverPassed = 24 * time.Hour
+	logInterval = time.Minute    // minimum between repeats of a listener's log message
+	untilWoken  = 24 * time.Hour // a wait that only an event is expected to end
 )
 
 func (s *Speaker) accept(ctx context.Context, l *net.TCPListener) {
-	var strangers, failures logLimiter
+	var unknownHosts, failures logLimiter
 	for {
 		c, err := l.AcceptTCP()
 		switch {
@@ -29,7 +29,7 @@ func (s *Speaker) accept(ctx context.Context, l *net.TCPListener) {
 			return
 		case err != nil:
 			failures.log(s.log.Error, "cannot accept connections", "error", err)
-			pause(ctx.Done(), ackSlow)
+			pause(ctx.Done(), maxPollInterval)
 			continue
 		}
 		from := remoteAddr(c)
@@ -38,7 +38,7 @@ func (s *Speaker) accept(ctx context.Context, l *net.TCPListener) {
 		s.mu.Unlock()
 		if n == nil {
 			_ = c.Close()
-			strangers.log(s.log.Info, "closed connections of hosts that are not neighbours", "last", from)
+			unknownHosts.log(s.log.Info, "closed connections of hosts that are not neighbours", "last", from)
 			continue
 		}
 		if err := n.admit(c); err != nil {
@@ -82,7 +82,7 @@ func (s *Speaker) keepDialling(n *neighbour) {
 		s.mu.Lock()
 		wait := time.Until(n.dialAt)
 		if slices.ContainsFunc(n.conns, func(x *session) bool { return x.dialled || x.confirmed }) {
-			wait = neverPassed
+			wait = untilWoken
 		} else if wait <= 0 {
 			n.dialAt = time.Now().Add(jitter(max(n.conf.ConnectRetry, n.shutdownPause())))
 		}
@@ -95,14 +95,14 @@ func (s *Speaker) keepDialling(n *neighbour) {
 			}
 			continue
 		}
-		heard := diagnose.Start(n.captureSettings())
+		capture := diagnose.Start(n.captureSettings())
 		c, err := dial(n.ctx, n, s.vrf)
 		if err != nil {
-			s.noSession(n, dialReason(err, heard.Explain(n.captureSettings(), diagnose.NotConnected)))
+			s.noSession(n, dialReason(err, capture.Explain(n.captureSettings(), diagnose.NotConnected)))
 		} else {
 			s.startSession(n, c, true)
 		}
-		_ = heard.Close() // fails harmlessly if the capture never started
+		_ = capture.Close() // fails harmlessly if the capture never started
 	}
 }
 
@@ -111,7 +111,7 @@ func (s *Speaker) keepDialling(n *neighbour) {
 func (s *Speaker) startSession(n *neighbour, c *net.TCPConn, dialled bool) {
 	x := &session{
 		s: s, n: n, conn: c, dialled: dialled, capture: diagnose.Start(n.captureSettings()),
-		over: make(chan struct{}), parted: make(chan struct{}), acks: make(chan struct{}, 1),
+		over: make(chan struct{}), connClosed: make(chan struct{}), acks: make(chan struct{}, 1),
 		due: map[netip.Prefix]bool{}, kick: make(chan struct{}, 1),
 	}
 	s.mu.Lock()

@@ -54,9 +54,9 @@ func (d Down) explains() bool {
 	return d.Code != 0 && d.Code != 5 && (d.Code != 6 || d.Subcode != 0 || d.Kind != DownSetup)
 }
 
-// after merges d with the previous reason. An explicit cause is kept, and a later connection failure is
-// appended to it because it may indicate a second problem.
-func (d Down) after(old *Down) Down {
+// mergedWith combines d with the previous reason. An explicit cause is kept, and a later connection failure is appended
+// to it because it may indicate a second problem.
+func (d Down) mergedWith(old *Down) Down {
 	d.cause = d.Text
 	d.seen = d.At
 	if old == nil || (d.Kind != DownDial && d.Kind != DownSetup) || d.explains() {
@@ -64,11 +64,12 @@ func (d Down) after(old *Down) Down {
 	}
 	kept := *old
 	kept.Text = old.cause
-	said := old.explains() || old.Kind == DownBFD || old.noCarrier
+	oldIsExplicit := old.explains() || old.Kind == DownBFD || old.noCarrier
+	diagnosisApplies := old.known && d.silent && !d.known && d.At.Sub(old.seen) < diagnosisLifetime
 	switch {
-	case said && d.closed, old.known && d.silent && !d.known && d.At.Sub(old.seen) < diagnosisLifetime:
+	case oldIsExplicit && d.closed, diagnosisApplies:
 		return kept
-	case said:
+	case oldIsExplicit:
 		kept.Text += "; since then: " + d.Text
 		return kept
 	default:

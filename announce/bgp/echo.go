@@ -8,11 +8,13 @@ import (
 	"rhid/announce/bgp/internal/adjout"
 )
 
-// An echo is this node's own route, advertised back by a router. A missing echo shows a refusal only if the router
-// was echoing when it selected that route. That can differ by family and change with its update groups. A router
-// that never echoes still seems to when a session starts: it advertises the node's routes as it has learnt them
-// from another router, and withdraws them when it selects the direct ones. So the evidence is always another echo,
-// of the same family and from the same moment, that has not been withdrawn.
+// An echo is this node's own route, advertised back by a router. A missing echo shows that the router refused the route,
+// but only if the router was sending echoes when it selected that route. Whether it does can differ by address family,
+// and can change with the router's update groups.
+//
+// A router that never sends echoes still seems to do so when a session starts: it advertises the node's routes as it has
+// learnt them from another router, and withdraws them when it selects the direct routes. So a missing echo counts only
+// beside another echo of the same family, from the same moment, that has not been withdrawn.
 
 const (
 	// selectionDelay is how long FRR collects UPDATEs before it selects and advertises their routes together.
@@ -24,7 +26,7 @@ const (
 // echoes is what one session's echoes have shown. Speaker.mu guards it.
 type echoes struct {
 	lost    map[netip.Prefix]bool      // the router's last UPDATE for the prefix withdrew an echo
-	missing map[netip.Prefix]time.Time // refusals, with the time when the route was sent; they outlast their evidence
+	missing map[netip.Prefix]time.Time // refused routes and when each was sent; kept after the evidence has gone
 	index   map[bool]*echoIndex        // true is IPv4; nil when outdated
 
 	batch, lastFlush time.Time // see nextBatch
@@ -33,7 +35,7 @@ type echoes struct {
 
 // echoIndex summarises the current echoes of one family.
 type echoIndex struct {
-	oldest  time.Time               // when one was first received
+	oldest  time.Time               // when the oldest current echo was received
 	batches map[time.Time]time.Time // by batch: when its last echo was received
 	seconds map[int64][2]time.Time  // by second of the session: when the first and the last echoed route were sent
 }
@@ -42,10 +44,12 @@ func newEchoes() echoes {
 	return echoes{lost: map[netip.Prefix]bool{}, missing: map[netip.Prefix]time.Time{}}
 }
 
-// nextBatch returns the time that identifies the batch of the routes being sent now: those that the router selects
-// together. The first UPDATE after a pause starts its delay. In a longer stream, the boundaries are unknown.
+// nextBatch returns the time that identifies the batch of the routes being sent now. A batch is the routes that the
+// router selects together: the first UPDATE after a pause starts the router's selectionDelay. In a longer stream of
+// UPDATEs the boundaries are unknown, so each flush is a batch of its own.
 func (e *echoes) nextBatch(now time.Time) time.Time {
-	if paused := now.Sub(e.lastFlush) >= selectionDelay; paused || !e.batchOpen || now.Sub(e.batch) >= selectionDelay {
+	paused := now.Sub(e.lastFlush) >= selectionDelay
+	if paused || !e.batchOpen || now.Sub(e.batch) >= selectionDelay {
 		e.batch = now
 		e.batchOpen = paused
 	}
@@ -54,10 +58,10 @@ func (e *echoes) nextBatch(now time.Time) time.Time {
 	return e.batch
 }
 
-// noteWithdrawal is called before a received withdrawal is stored.
+// noteWithdrawal records whether a received withdrawal removes an echo. Call it before the withdrawal is stored.
 func (s *Speaker) noteWithdrawal(n *neighbour, p netip.Prefix) {
-	if back := s.seen.at[p][n.place]; back.Here && s.seen.watched.allowed[p] {
-		n.echoes.lost[p] = s.isOwn(back.LargeCommunities)
+	if advertised := s.seen.at[p][n.place]; advertised.Here && s.seen.watched.allowed[p] {
+		n.echoes.lost[p] = s.isOwn(advertised.LargeCommunities)
 	}
 	n.echoes.index = nil
 }
@@ -68,9 +72,9 @@ func (e *echoes) noteAnnouncement(p netip.Prefix) {
 	e.index = nil
 }
 
-// echoIsMissing reports that the router would advertise p if it used the route. The router has no route for p
-// towards this node, and has had the accept timeout to send one.
-func (s *Speaker) echoIsMissing(n *neighbour, p netip.Prefix, sent adjout.Route, back Sighting) bool {
+// echoIsMissing reports whether the router would advertise p back if it used this node's route. The caller has checked
+// that the router advertises no route for p, and that the accept timeout has passed.
+func (s *Speaker) echoIsMissing(n *neighbour, p netip.Prefix, sent adjout.Route, advertised Sighting) bool {
 	if n.echoes.missing[p].Equal(sent.At) {
 		return true
 	}
@@ -78,13 +82,14 @@ func (s *Speaker) echoIsMissing(n *neighbour, p netip.Prefix, sent adjout.Route,
 		return false
 	}
 	others := s.echoIndex(n)[p.Addr().Is4()]
-	// A withdrawal dates the router's selection: earlier echoes are no evidence.
-	selected := later(sent.At, back.At.Add(-sameSelection))
+	// A withdrawal shows when the router made its selection. Echoes from before that time prove nothing.
+	selected := later(sent.At, advertised.At.Add(-sameSelection))
 	span := others.seconds[n.second(sent)]
 	sentTogether := others.batches[sent.Batch].After(selected)
 	sentBetween := span[0].Before(sent.At) && span[1].After(selected)
-	// A router that stops echoing, as after a change of its export policy, withdraws all echoes, not one.
-	lostAlone := n.echoes.lost[p] && back.At.Sub(sent.At) >= s.set.AcceptTimeout && !others.oldest.IsZero() && others.oldest.Before(back.At)
+	// A router that stops sending echoes, as after a change of its export policy, withdraws all of them, not just one.
+	lostLater := n.echoes.lost[p] && advertised.At.Sub(sent.At) >= s.set.AcceptTimeout
+	lostAlone := lostLater && !others.oldest.IsZero() && others.oldest.Before(advertised.At)
 	if !sentTogether && !sentBetween && !lostAlone {
 		return false
 	}
@@ -107,8 +112,9 @@ func (s *Speaker) echoIndex(n *neighbour) map[bool]*echoIndex {
 		n.echoes.index[v4] = &echoIndex{batches: map[time.Time]time.Time{}, seconds: map[int64][2]time.Time{}}
 	}
 	for p, sent := range n.adjOut.Routes {
-		if back := s.seen.at[p][n.place]; sent.State == adjout.Sent && back.Here && back.At.After(sent.At) && s.isOwn(back.LargeCommunities) {
-			n.echoes.index[p.Addr().Is4()].add(sent, n.second(sent), back.At)
+		advertised := s.seen.at[p][n.place]
+		if sent.State == adjout.Sent && advertised.Here && advertised.At.After(sent.At) && s.isOwn(advertised.LargeCommunities) {
+			n.echoes.index[p.Addr().Is4()].add(sent, n.second(sent), advertised.At)
 		}
 	}
 	return n.echoes.index

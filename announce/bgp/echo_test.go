@@ -116,7 +116,7 @@ func (e *echoScript) play(step string) {
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	if note := e.take(body); note != nil {
+	if note := e.apply(body); note != nil {
 		e.t.Fatal(note)
 	}
 }

@@ -63,7 +63,8 @@ func TestSessionWithGoBGP(t *testing.T) {
 	has("192.0.2.10/32[{Origin: i} {AsPath: 65010 65010} {Nexthop: 192.0.2.200} {Med: 100} {Communities: 65010:7}] <nil>")
 	b.until("more KEEPALIVEs than fit into the hold time", func() (enough bool, state string) {
 		err := router.ListPeer(t.Context(), &api.ListPeerRequest{}, func(p *api.Peer) {
-			enough, state = p.GetState().GetMessages().GetReceived().GetKeepalive() >= 5, p.GetState().String()
+			enough = p.GetState().GetMessages().GetReceived().GetKeepalive() >= 5
+			state = p.GetState().String()
 		})
 		return enough, fmt.Sprint(state, err)
 	})

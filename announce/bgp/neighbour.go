@@ -69,8 +69,9 @@ func (n *neighbour) state() string {
 // session is not a recovery, nor is a one-way session in which the router does not receive this host's
 // messages.
 func (n *neighbour) failingSince(now time.Time) time.Time {
-	deaf := n.brief || (n.down != nil && n.down.known)
-	if !n.established() || (n.brief && now.Sub(n.up) <= stableUptime) || (n.quiet && deaf) {
+	oneWay := n.quiet && (n.brief || (n.down != nil && n.down.known))
+	notStableYet := n.brief && now.Sub(n.up) <= stableUptime
+	if !n.established() || notStableYet || oneWay {
 		return n.failing
 	}
 	return time.Time{}
@@ -112,22 +113,24 @@ func (n *neighbour) sessionDown(now time.Time, d Down) {
 	n.bmpView = nil
 }
 
+// setDown records why there is no session, and reports whether the reason is new.
 func (n *neighbour) setDown(now time.Time, d Down) bool {
 	if d.Kind == DownCollision || (d.Code == 6 && d.Subcode == 7) {
 		return false // the surviving connection determines the outcome
 	}
 	old := n.down
 	d.At = now
-	d = d.after(old)
-	news := old == nil || old.Text != d.Text
-	if !news {
+	d = d.mergedWith(old)
+	isNew := old == nil || old.Text != d.Text
+	if !isNew {
 		d.At = old.At
 	}
 	n.down = &d
-	return news
+	return isNew
 }
 
-// scheduleRedial counts one attempt. The end of an established session overrides the time of an earlier one.
+// scheduleRedial counts a failed attempt, and sets when to dial next. That time is only ever postponed, unless an
+// established session has just ended.
 func (n *neighbour) scheduleRedial(now time.Time, d Down, wasUp bool) {
 	if at := now.Add(n.backOff(d)); wasUp || at.After(n.dialAt) {
 		n.dialAt = at
@@ -144,7 +147,8 @@ func (n *neighbour) backOff(d Down) time.Duration {
 	return max(min(firstPause<<min(n.attempts-1, 8), longestPause), n.shutdownPause())
 }
 
-// shutdownPause damps the attempts after an administrative shutdown (RFC 4486, 4). The router may dial at any time.
+// shutdownPause returns the minimum pause between attempts after the router has shut the session down administratively
+// (RFC 4486, 4). The router may still connect at any time.
 func (n *neighbour) shutdownPause() time.Duration {
 	if n.down == nil || n.down.Code != 6 || n.down.Subcode != 2 {
 		return 0

@@ -10,7 +10,7 @@ import (
 
 const (
 	nextHopResolution = 1500 * time.Millisecond // time allowed for a router to resolve a new next hop
-	resendInterval    = refusalDelay / 2        // so that the next report arrives before this one counts
+	resendInterval    = refusalDelay / 2        // short enough for the next BMP report to arrive before a refusal counts
 )
 
 // mayBeResolving reports that the router may still be resolving the configured next hop of a route.

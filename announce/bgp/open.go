@@ -24,7 +24,7 @@ func checkOpen(o codec.OpenMessage, n Neighbour, asn uint32, own [4]byte) *codec
 		return &codec.Notification{Code: 2, Subcode: 6, Detail: fmt.Sprintf("it says %d s", o.Hold)}
 	case !o.V4 && !o.V6:
 		return &codec.Notification{Code: 2, Subcode: 7, Detail: "it offers neither IPv4 nor IPv6 unicast", Data: codec.UnicastCapabilities()}
-	case n.Role != "" && o.Role != "" && o.Role != counterpart(n.Role):
+	case n.Role != "" && o.Role != "" && o.Role != counterpartRole(n.Role):
 		return &codec.Notification{Code: 2, Subcode: 11, Detail: fmt.Sprintf("it says %s, and role is %s here", o.Role, n.Role)}
 	default:
 		return nil
@@ -33,11 +33,13 @@ func checkOpen(o codec.OpenMessage, n Neighbour, asn uint32, own [4]byte) *codec
 
 const rolePeer = "peer"
 
-func counterpart(role string) string {
+// counterpartRole returns the role that a router must have towards a host with the given role (RFC 9234, 4.2).
+func counterpartRole(role string) string {
 	return map[string]string{"customer": "provider", "rs-client": "rs", rolePeer: rolePeer}[role]
 }
 
-// ownOpen leaves out the capabilities that the session can do without, once the router has refused some (RFC 5492, 3).
+// ownOpen returns this host's OPEN. Once the router has refused a capability, the OPEN leaves out those that the session
+// can do without (RFC 5492, 3).
 func (x *session) ownOpen() codec.OpenMessage {
 	n := &x.n.conf
 	host, _ := os.Hostname()

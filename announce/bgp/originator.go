@@ -6,7 +6,7 @@ import (
 	"rhid/announce"
 )
 
-// nodeTagBit is set in every node tag, which tells it from the status values in <asn>:0:<n>.
+// nodeTagBit is set in every node tag. It distinguishes a tag from the status values in <asn>:0:<n>.
 const nodeTagBit = 1 << 31
 
 // NodeTag returns the value that identifies a node in the large community <asn>:0:<tag>.

@@ -10,8 +10,8 @@ import (
 	"github.com/osrg/gobgp/v3/pkg/packet/bgp"
 )
 
-// normal returns r with its lists sorted and without duplicates, so that routes compare.
-func normal(r announce.Route) announce.Route {
+// normaliseRoute returns r with its lists sorted and without duplicates, so that routes can be compared.
+func normaliseRoute(r announce.Route) announce.Route {
 	r.Attrs = normalise(r.Attrs)
 	if len(r.Towards.Attrs) > 0 {
 		own := make(map[string]announce.Attrs, len(r.Towards.Attrs))
@@ -38,9 +38,9 @@ func sortedSet[T comparable](list []T, compare func(a, b T) int) []T {
 	return slices.Compact(list)
 }
 
-// towards returns a route's attributes for one neighbour, and whether it is announced there. The bandwidth is
-// the same for all neighbours.
-func towards(r *announce.Route, place string) (a announce.Attrs, told bool) {
+// attrsTowards returns a route's attributes for one neighbour, and whether the route is announced to that neighbour. The
+// bandwidth is the same for all neighbours.
+func attrsTowards(r *announce.Route, place string) (a announce.Attrs, announced bool) {
 	a, own := r.Towards.Attrs[place]
 	if !own {
 		a = r.Attrs

@@ -34,7 +34,7 @@ func TestRouteStateAccountsForQueuedUpdates(t *testing.T) {
 	n.sessionUp(time.Now(), codec.OpenMessage{V4: true})
 	announces := func() { _ = s.Put(t.Context(), announce.Route{Prefix: p}) }
 	withdraws := func() { _ = s.Remove(t.Context(), p) }
-	again := func() { x.repeat(true) }
+	again := func() { x.resendFamily(true) }
 	var waiting []adjout.Update
 	waits := func() { waiting = x.pendingUpdates() }
 	writes := func() {

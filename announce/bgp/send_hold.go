@@ -16,7 +16,7 @@ func (x *session) awaitAcks() {
 	sendHold := 2 * cmp.Or(x.hold(), x.n.conf.Hold) // longer than the hold time, which explains a dead link better
 	acked := x.ackedBytes()
 	progressAt := time.Now()
-	for wait := ackFast; !x.s.acknowledged(x); wait = min(2*wait, ackSlow) {
+	for wait := minAckPollInterval; !x.s.acknowledged(x); wait = min(2*wait, maxPollInterval) {
 		if now := x.ackedBytes(); now != acked {
 			acked = now
 			progressAt = time.Now()

@@ -19,7 +19,7 @@ const (
 	maxSetupTimeout     = 30 * time.Second
 	maxCollisionWait    = time.Second // longest wait for an earlier connection, which may be stalled
 	refreshEvery        = time.Second // rate limit per family: each refresh resends the whole table
-	ackFast             = 200 * time.Microsecond
+	minAckPollInterval  = 200 * time.Microsecond
 )
 
 func (x *session) serve() {
@@ -50,7 +50,7 @@ func (x *session) recoverPanic() {
 
 // exchangeOpens exchanges OPEN messages and resolves any connection collision.
 func (x *session) exchangeOpens(r io.Reader, buf []byte) *fault {
-	if !x.turn() {
+	if !x.awaitTurn() {
 		return collision()
 	}
 	m, f := x.exchange(r, buf, x.ownOpen().Pack())
@@ -71,22 +71,22 @@ func (x *session) exchangeOpens(r io.Reader, buf []byte) *fault {
 	return x.resolveCollision()
 }
 
-// turn waits for earlier connections in the opposite direction, and reports whether x is still needed. If the
-// router received an OPEN on both, each side might close the one that the other keeps, leaving no session
+// awaitTurn waits for earlier connections in the opposite direction, and reports whether x is still needed. If the
+// router received an OPEN on both connections, each side might close the one that the other keeps, leaving no session
 // until the next retry.
-func (x *session) turn() bool {
+func (x *session) awaitTurn() bool {
 	x.s.mu.Lock()
-	first := slices.Clone(x.n.conns[:max(0, slices.Index(x.n.conns, x))])
+	earlier := slices.Clone(x.n.conns[:max(0, slices.Index(x.n.conns, x))])
 	x.s.mu.Unlock()
-	late := time.After(maxCollisionWait)
-	for _, o := range first {
+	timeout := time.After(maxCollisionWait)
+	for _, o := range earlier {
 		if o.dialled == x.dialled {
 			continue
 		}
 		select {
 		case <-o.over:
 		case <-x.over:
-		case <-late:
+		case <-timeout:
 			return true
 		}
 	}
@@ -116,7 +116,7 @@ func (x *session) exchange(r io.Reader, buf, own []byte) (codec.Message, *fault)
 func (x *session) resolveCollision() *fault {
 	x.s.mu.Lock()
 	n := x.n
-	ours := cmp.Or(slices.Compare(x.s.routerID[:], x.open.ID[:]), cmp.Compare(x.localASN(), x.open.ASN)) > 0
+	ownIDIsHigher := cmp.Or(slices.Compare(x.s.routerID[:], x.open.ID[:]), cmp.Compare(x.localASN(), x.open.ASN)) > 0
 	var losers []*session
 	position := slices.Index(n.conns, x)
 	if position < 0 { // it has ended meanwhile
@@ -127,13 +127,17 @@ func (x *session) resolveCollision() *fault {
 		if o == x || !o.confirmed {
 			continue
 		}
-		if n.established() || (o.dialled != x.dialled && x.dialled != ours) || (o.dialled == x.dialled && i > position) {
+		losesByID := o.dialled != x.dialled && x.dialled != ownIDIsHigher
+		losesToNewer := o.dialled == x.dialled && i > position
+		if n.established() || losesByID || losesToNewer {
 			x.s.mu.Unlock()
 			return collision()
 		}
 		losers = append(losers, o)
 	}
-	x.confirmed, n.session, n.local = true, x, addrOf(x.conn.LocalAddr()).WithZone("")
+	x.confirmed = true
+	n.session = x
+	n.local = addrOf(x.conn.LocalAddr()).WithZone("")
 	x.s.mu.Unlock()
 	for _, o := range losers {
 		o.end(collision())
@@ -179,7 +183,7 @@ func (x *session) read(r io.Reader, buf []byte) (codec.Message, *fault) {
 // receiveLoop handles the router's messages.
 func (x *session) receiveLoop(r *bufio.Reader, buf []byte) *fault {
 	received := newReceiver(x)
-	repeats := map[byte]time.Time{} // latest refresh per family; a scheduled one covers further requests
+	refreshedAt := map[byte]time.Time{} // latest refresh per family; a scheduled one covers further requests
 	for {
 		x.restartHoldTimer(r)
 		m, f := x.read(r, buf)
@@ -192,17 +196,17 @@ func (x *session) receiveLoop(r *bufio.Reader, buf []byte) *fault {
 		case codec.MsgOpen:
 			return refuse(&codec.Notification{Code: 5, Subcode: 3})
 		case codec.MsgUpdate:
-			if note := received.take(m.Body()); note != nil {
+			if note := received.apply(m.Body()); note != nil {
 				return refuse(note)
 			}
 		case codec.MsgRefresh:
 			b := m.Body()
 			now := time.Now()
-			if last := repeats[b[1]]; validRefresh(x.open, b, x.n.conf) && !last.After(now) {
+			if last := refreshedAt[b[1]]; validRefresh(x.open, b, x.n.conf) && !last.After(now) {
 				next := later(now, last.Add(refreshEvery))
 				v4 := b[1] == codec.AFIIPv4
-				repeats[b[1]] = next
-				time.AfterFunc(next.Sub(now), func() { x.repeat(v4) })
+				refreshedAt[b[1]] = next
+				time.AfterFunc(next.Sub(now), func() { x.resendFamily(v4) })
 			}
 		}
 	}

@@ -26,7 +26,7 @@ func (s *Speaker) sessionUp(x *session) {
 		return
 	}
 	n.sessionUp(time.Now(), x.open)
-	s.newsLocked()
+	s.wakeWaitersLocked()
 	logged := n.logged()
 	others := slices.DeleteFunc(slices.Clone(n.conns), func(o *session) bool { return o == x })
 	s.mu.Unlock()
@@ -41,14 +41,14 @@ func (s *Speaker) sessionUp(x *session) {
 func (x *session) end(f *fault) {
 	x.once.Do(func() {
 		close(x.over)
-		x.s.sessionOver(x, x.unheard(f.down))
+		x.s.sessionOver(x, x.withDiagnosis(f.down))
 		go x.notifyAndClose(f.note)
 	})
 }
 
-// unheard replaces a hold timer expiry or a lost connection with the capture's diagnosis, if any. A one-way
-// session can end in either way, depending on which side notices first.
-func (x *session) unheard(d Down) Down {
+// withDiagnosis replaces a hold timer expiry or a lost connection with the capture's diagnosis, if there is one. A
+// one-way session can end in either way, depending on which side notices first.
+func (x *session) withDiagnosis(d Down) Down {
 	if d.Code == 4 || d.Kind == DownClosed {
 		if why := x.capture.Explain(x.n.captureSettings(), diagnose.Connected); why != "" {
 			return Down{Kind: DownSetup, silent: true, known: true, Text: why}
@@ -58,15 +58,15 @@ func (x *session) unheard(d Down) Down {
 }
 
 func (x *session) notifyAndClose(note *codec.Notification) {
-	defer close(x.parted)
+	defer close(x.connClosed)
 	defer func() { _ = x.capture.Close() }()
 	defer func() { _ = x.conn.Close() }()
 	if note == nil {
 		return
 	}
 	_ = x.conn.SetDeadline(time.Now().Add(notificationTimeout))
-	late := time.AfterFunc(notificationTimeout, func() { _ = x.conn.Close() }) // the setup may set another deadline meanwhile
-	defer late.Stop()
+	closeTimer := time.AfterFunc(notificationTimeout, func() { _ = x.conn.Close() }) // the setup may set another deadline meanwhile
+	defer closeTimer.Stop()
 	x.writeMu.Lock() // the deadline releases a blocked writer
 	_, err := x.conn.Write(codec.Pack(codec.MsgNotification, append([]byte{note.Code, note.Subcode}, note.Data...)))
 	x.writeMu.Unlock()
@@ -97,7 +97,7 @@ func (s *Speaker) sessionOver(x *session, d Down) {
 		n.scheduleRedial(now, d, wasUp)
 	}
 	logged := append(n.logged(), "kind", d.Kind, "reason", d.Text)
-	s.newsLocked()
+	s.wakeWaitersLocked()
 	s.mu.Unlock()
 	switch {
 	case wasUp && d.Kind == DownStopped:
@@ -142,13 +142,14 @@ func (x *session) notificationFault(n *codec.Notification) *fault {
 	if x.isUp() {
 		d.Kind = DownReceived
 		text = "the neighbour ended the session: "
-	} else if n.Code == 4 { // its hold timer expired: it received nothing
+	} else if n.Code == 4 { // the router's hold timer expired, so it has received nothing
 		return x.lost(os.ErrDeadlineExceeded)
 	}
 	d.Text = text + n.Error() + n.Advice(x.localASN(), addrOf(x.conn.LocalAddr()))
 	return &fault{down: d}
 }
 
+// lost returns the fault for a failed read or write, with the capture's diagnosis if the session was still being set up.
 func (x *session) lost(err error) *fault {
 	timeout := errors.Is(err, os.ErrDeadlineExceeded)
 	if x.isUp() {
@@ -157,19 +158,19 @@ func (x *session) lost(err error) *fault {
 		}
 		return &fault{down: Down{Kind: DownClosed, Text: "connection lost: closed by the neighbour, or reset"}}
 	}
-	d := Down{Kind: DownSetup}
-	r := diagnose.Connected
+	stage := diagnose.Connected
 	if !timeout {
-		r = diagnose.Answered
+		stage = diagnose.Answered
 	}
-	d.known, d.silent, d.closed, d.Text = true, true, !timeout, x.capture.Explain(x.n.captureSettings(), r)
+	diagnosis := x.capture.Explain(x.n.captureSettings(), stage)
+	d := Down{Kind: DownSetup, silent: true, closed: !timeout}
 	switch {
-	case d.Text != "":
+	case diagnosis != "":
+		d.known = true
+		d.Text = diagnosis
 	case timeout:
-		d.known = false
 		d.Text = "the neighbour accepted the connection and does not answer"
 	default:
-		d.known = false
 		d.Text = "the neighbour closed the connection during the setup of the session; is this host configured there? " +
 			"If so, check whether the session is shut down there, or has reached a prefix limit"
 	}
@@ -198,7 +199,7 @@ func (s *Speaker) recordWritten(x *session, t adjout.Update, length int) {
 		for _, p := range t.Prefixes {
 			s.markReread(p)
 		}
-		s.newsLocked()
+		s.wakeWaitersLocked()
 	}
 	s.mu.Unlock()
 	if len(t.Prefixes) > 0 {
@@ -220,7 +221,7 @@ func (s *Speaker) acknowledged(x *session) bool {
 	defer s.mu.Unlock()
 	if have := written - min(written, uint64(left)); x.n.session == x && have > x.n.adjOut.Acked { //nolint:gosec // never negative
 		x.n.adjOut.Acked = have
-		s.newsLocked()
+		s.wakeWaitersLocked()
 		s.markedChanged()
 	}
 	return left == 0
@@ -241,7 +242,7 @@ func (s *Speaker) recordReceived(x *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n.session == x && n.adjOut.ConfirmWithdrawals(time.Now()) {
-		s.newsLocked()
+		s.wakeWaitersLocked()
 		s.markedChanged()
 	}
 }

@@ -31,7 +31,8 @@ func TestHungConnectionsDoNotBlockSetup(t *testing.T) {
 func TestIdleConnectionDoesNotStopDialling(t *testing.T) {
 	r := newRouter(t, "127.0.1.1", routeASN)
 	n := r.neighbour()
-	n.Passive, n.Port = false, freePort(t)
+	n.Passive = false
+	n.Port = freePort(t)
 	b := start(t, "192.0.2.10/32", n)
 	b.place("192.0.2.10/32", "127.0.1.1", "", "")
 	b.dial(r)
@@ -64,7 +65,8 @@ func TestCollisionSendsOneOpen(t *testing.T) {
 	}
 	defer func() { _ = l.Close() }()
 	n := r.neighbour()
-	n.Passive, n.Port = false, l.Addr().(*net.TCPAddr).Port
+	n.Passive = false
+	n.Port = l.Addr().(*net.TCPAddr).Port
 	b := start(t, "192.0.2.10/32", n)
 	theirs, err := l.Accept()
 	if err != nil {

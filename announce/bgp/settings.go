@@ -21,7 +21,7 @@ type Settings struct {
 	NodeTag         uint32       // likewise, see NodeTag; takes precedence over NodeID on a tagged route
 	Neighbours      []Neighbour
 	Allowed         []netip.Prefix // all VIPs: only these can ever be exported
-	ClusterVIPs     []netip.Prefix // also those of other nodes; for NeighbourStatus.ReceivedVIPs
+	ClusterVIPs     []netip.Prefix // the VIPs of all nodes; for NeighbourStatus.ReceivedVIPs
 	BMP             Station
 	VRF             string        // device of the sessions; empty for the default VRF
 	AcceptTimeout   time.Duration // time allowed for a router that reports acceptance to accept a route
@@ -51,7 +51,7 @@ type Neighbour struct {
 	LocalASN uint32
 	// IntegerBandwidth encodes the link bandwidth as an integer instead of an IEEE float, for FRR before 8.1.
 	IntegerBandwidth bool
-	// Role is this host's in an eBGP session (RFC 9234): customer, rs-client or peer. Empty offers none.
+	// Role is this host's role in an eBGP session (RFC 9234): customer, rs-client or peer. If it is empty, no role is offered.
 	Role string
 }
 

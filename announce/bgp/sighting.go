@@ -46,7 +46,7 @@ type watched struct {
 func newSightings(allowed []netip.Prefix) sightings {
 	s := sightings{at: map[netip.Prefix]map[string]Sighting{}, count: map[string]int{}, changed: make(chan struct{}, 1)}
 	s.unread = map[netip.Prefix]bool{}
-	s.observe(allowed)
+	s.setAllowed(allowed)
 	return s
 }
 
@@ -74,9 +74,9 @@ func (w watched) overlaps(p netip.Prefix) bool {
 	return w.covers[p] || slices.ContainsFunc(w.blocks, func(b netip.Prefix) bool { return b.Bits() < p.Bits() && b.Contains(p.Addr()) })
 }
 
-// observe replaces the allowed prefixes and reports whether any were added.
-func (s *sightings) observe(allowed []netip.Prefix) (more bool) {
-	more = slices.ContainsFunc(allowed, func(p netip.Prefix) bool { return !s.watched.allowed[p] })
+// setAllowed replaces the allowed prefixes and reports whether any were added.
+func (s *sightings) setAllowed(allowed []netip.Prefix) (added bool) {
+	added = slices.ContainsFunc(allowed, func(p netip.Prefix) bool { return !s.watched.allowed[p] })
 	before := s.watched
 	s.watched = watch(allowed)
 	clear(s.count)
@@ -93,14 +93,14 @@ func (s *sightings) observe(allowed []netip.Prefix) (more bool) {
 			}
 		}
 	}
-	return more
+	return added
 }
 
 // ignores reports whether received routes for p are discarded.
 func (w watched) ignores(p netip.Prefix) bool { return !w.allowed[p] && !w.overlaps(p) }
 
-// take stores a received route, and returns false if it exceeds the neighbour's prefix limit.
-func (s *sightings) take(p netip.Prefix, st Sighting, most int) bool {
+// store stores a received route, and returns false if the route exceeds the neighbour's prefix limit.
+func (s *sightings) store(p netip.Prefix, st Sighting, limit int) bool {
 	allowed := s.watched.allowed[p]
 	_, known := s.at[p][st.Neighbour]
 	switch {
@@ -109,7 +109,7 @@ func (s *sightings) take(p netip.Prefix, st Sighting, most int) bool {
 			s.drop(p, st.Neighbour)
 		}
 		return true
-	case !known && s.count[st.Neighbour] >= most && !allowed:
+	case !known && s.count[st.Neighbour] >= limit && !allowed:
 		return false
 	case s.at[p] == nil:
 		s.at[p] = map[string]Sighting{}

@@ -96,18 +96,18 @@ func (n *neighbour) prepare(fd int) error {
 // setIPOptions sets the DSCP, the TTL and the minimum TTL of a session's socket.
 func (n *neighbour) setIPOptions(fd int) error {
 	ttl := 0
-	least := 0
+	minTTL := 0
 	switch {
 	case n.conf.TTLSecurity:
 		ttl = 255
-		least = 255
+		minTTL = 255
 	case n.conf.Multihop > 1:
 		ttl = n.conf.Multihop
 	case !n.ibgp:
 		ttl = 1
 	}
 	v4 := n.conf.Address.Is4()
-	return errors.Join(setDSCP(fd, v4), setTTL(fd, v4, ttl, least))
+	return errors.Join(setDSCP(fd, v4), setTTL(fd, v4, ttl, minTTL))
 }
 
 // trafficClassCS6 is DSCP 48, network control (RFC 4594, 3.2), in the upper six bits.
@@ -127,21 +127,21 @@ func setDSCP(fd int, v4 bool) error {
 	return nil
 }
 
-func setTTL(fd int, v4 bool, ttl, least int) error {
+func setTTL(fd int, v4 bool, ttl, minTTL int) error {
 	level := unix.IPPROTO_IPV6
 	ttlOption := unix.IPV6_UNICAST_HOPS
-	leastOption := unix.IPV6_MINHOPCOUNT
+	minTTLOption := unix.IPV6_MINHOPCOUNT
 	if v4 {
 		level = unix.IPPROTO_IP
 		ttlOption = unix.IP_TTL
-		leastOption = unix.IP_MINTTL
+		minTTLOption = unix.IP_MINTTL
 	}
 	var errs []error
 	if ttl != 0 {
 		errs = append(errs, unix.SetsockoptInt(fd, level, ttlOption, ttl))
 	}
-	if least != 0 {
-		errs = append(errs, unix.SetsockoptInt(fd, level, leastOption, least))
+	if minTTL != 0 {
+		errs = append(errs, unix.SetsockoptInt(fd, level, minTTLOption, minTTL))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("setting the TTL: %w", err)

@@ -61,7 +61,7 @@ type neighbour struct {
 
 	ctx     context.Context //nolint:containedctx // ends with the neighbour
 	cancel  context.CancelFunc
-	kick    chan struct{} // a connection has ended
+	kick    chan struct{} // tells keepDialling that a connection has ended
 	conns   []*session    // all connections
 	session *session      // the winner of collision resolution, if any
 
@@ -99,20 +99,20 @@ type session struct {
 	n       *neighbour
 	conn    *net.TCPConn
 	dialled bool
-	open    codec.OpenMessage // the router's
+	open    codec.OpenMessage // the router's OPEN
 	capture diagnose.Capture  // until the router has sent something in the session
 
-	writeMu sync.Mutex // serialises writes to conn
-	over    chan struct{}
-	parted  chan struct{} // closed after any NOTIFICATION is sent and conn is closed
-	once    sync.Once
-	acks    chan struct{} // signals data awaiting TCP acknowledgement
-	kick    chan struct{} // signals new entries in due
+	writeMu    sync.Mutex    // serialises writes to conn
+	over       chan struct{} // closed when the session ends
+	connClosed chan struct{} // closed after any NOTIFICATION is sent and conn is closed
+	once       sync.Once
+	acks       chan struct{} // signals data awaiting TCP acknowledgement
+	kick       chan struct{} // signals new entries in due
 
-	due map[netip.Prefix]bool // Speaker.mu: prefixes to send; true forces a resend if unchanged
+	due map[netip.Prefix]bool // prefixes to send; true forces a resend; guarded by Speaker.mu
 
-	confirmed bool   // Speaker.mu: the router's OPEN was accepted
-	written   uint64 // Speaker.mu: bytes
+	confirmed bool   // the router's OPEN was accepted; guarded by Speaker.mu
+	written   uint64 // bytes written to conn; guarded by Speaker.mu
 }
 
 // changed tells the reconciler that Read may return something new.
@@ -121,11 +121,11 @@ func (s *Speaker) changed() {
 	announce.Signal(s.changes)
 }
 
-// markedChanged is changed for an event that concerns only prefixes given to markReread.
+// markedChanged is like changed, for an event that concerns only the prefixes that were passed to markReread.
 func (s *Speaker) markedChanged() { announce.Signal(s.changes) }
 
-// newsLocked wakes all goroutines blocked in await.
-func (s *Speaker) newsLocked() {
+// wakeWaitersLocked wakes all goroutines that are blocked in await.
+func (s *Speaker) wakeWaitersLocked() {
 	close(s.news)
 	s.news = make(chan struct{})
 }

@@ -73,7 +73,7 @@ func (s *Speaker) shutDownNeighbour(writeCtx context.Context, n *neighbour, text
 	for _, x := range conns {
 		note := &codec.Notification{Code: 6, Subcode: 2, Data: append([]byte{byte(len(text))}, text...)}
 		x.end(&fault{down: Down{Kind: DownStopped, Text: "the speaker is stopping"}, note: note})
-		<-x.parted // after notificationTimeout at the latest
+		<-x.connClosed // after notificationTimeout at the latest
 	}
 	if !written {
 		return fmt.Errorf("bgp: neighbour %s: %d withdraws were not written: it accepts no data", n.place, unwritten)

@@ -25,7 +25,7 @@ func (s *Speaker) Same(r announce.Route, seen announce.Seen) bool {
 		return a.Prefix == b.Prefix && adjout.SameAttrs(a.Attrs, b.Attrs) && a.Towards.Equal(b.Towards)
 	}
 	// Normalising allocates, and most routes are equal without it.
-	return seen.Here && (same(r, seen.Route) || same(normal(r), normal(seen.Route)))
+	return seen.Here && (same(r, seen.Route) || same(normaliseRoute(r), normaliseRoute(seen.Route)))
 }
 
 // Put announces r, replacing any earlier route for its prefix in one UPDATE (RFC 4271 3.1). It does not block.
@@ -38,7 +38,7 @@ func (s *Speaker) Put(_ context.Context, r announce.Route) error {
 			return fmt.Errorf("bgp: %v: %d prepends are not between 0 and %d", r.Prefix, a.Prepend, maxPrepend)
 		}
 	}
-	r = normal(r)
+	r = normaliseRoute(r)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopping {
@@ -58,11 +58,11 @@ func (s *Speaker) Remove(_ context.Context, p netip.Prefix) error {
 	return nil
 }
 
-func (s *Speaker) removeAll(goes func(netip.Prefix) bool) {
+func (s *Speaker) removeAll(shouldRemove func(netip.Prefix) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for p := range s.table {
-		if goes(p) {
+		if shouldRemove(p) {
 			delete(s.table, p)
 			s.queueUpdate(p)
 		}
@@ -136,7 +136,7 @@ func (s *Speaker) readPrefix(p netip.Prefix, neighboursFor []*neighbour) announc
 	places := make([]announce.Place, 0, len(s.neighbours))
 	if r := s.table[p]; r != nil {
 		for _, n := range neighboursFor {
-			if a, told := towards(r, n.place); told {
+			if a, announced := attrsTowards(r, n.place); announced {
 				places = append(places, s.wantedPlace(n, p, a))
 			} else if n.adjOut.Routes[p].State != adjout.None {
 				places = append(places, n.unwantedPlace(p))

@@ -78,7 +78,7 @@ type receiver struct {
 // receivedCount estimates the distinct prefixes that a neighbour has announced.
 type receivedCount struct {
 	vips, others int
-	restart      bool // some of the others may have become VIPs, and the router was asked to send all again
+	restart      bool // count again: the router was asked to resend all routes, because VIPs were added
 }
 
 func newReceiver(x *session) *receiver {
@@ -96,9 +96,9 @@ func newReceiver(x *session) *receiver {
 	return r
 }
 
-// take applies an UPDATE, and returns a NOTIFICATION if the session must end. It parses without the lock, so
-// that receiving a full table does not delay outgoing UPDATEs.
-func (r *receiver) take(body []byte) *codec.Notification {
+// apply processes an UPDATE, and returns a NOTIFICATION if the session must end. It parses without the lock, so that
+// receiving a full table does not delay outgoing UPDATEs.
+func (r *receiver) apply(body []byte) *codec.Notification {
 	s := r.x.s
 	n := r.x.n
 	s.mu.Lock()
@@ -126,17 +126,18 @@ func (r *receiver) take(body []byte) *codec.Notification {
 			s.log.Warn("malformed routes treated as withdrawn", "neighbour", n.place, "why", u.Malformed, "count", n.malformed)
 		}
 	}
-	n.received.vips, n.received.others = r.vips.count(), r.others.count()
+	n.received.vips = r.vips.count()
+	n.received.others = r.others.count()
 	n.ignored += uint64(u.Total - len(u.Announced) - len(u.Withdrawn)) //nolint:gosec // a part of all
 	now := time.Now()
 	for _, p := range u.Withdrawn {
 		s.noteWithdrawal(n, p)
-		s.seen.take(p, Sighting{Neighbour: n.place, At: now}, n.conf.MaxPrefixes)
+		s.seen.store(p, Sighting{Neighbour: n.place, At: now}, n.conf.MaxPrefixes)
 	}
 	seen := Sighting{Neighbour: n.place, Here: true, MED: u.MED, Communities: u.Communities, LargeCommunities: u.Large, ASPath: path, At: now}
 	for _, p := range u.Announced {
 		n.echoes.noteAnnouncement(p)
-		if !s.seen.take(p, seen, n.conf.MaxPrefixes) {
+		if !s.seen.store(p, seen, n.conf.MaxPrefixes) {
 			n.ignored++
 		}
 	}
@@ -144,7 +145,7 @@ func (r *receiver) take(body []byte) *codec.Notification {
 		if s.table[p] != nil { // the UPDATE may show whether the router accepted this node's route
 			s.markReread(p)
 		}
-		s.markedChanged() // also for other prefixes: router.Router follows Overlaps by it
+		s.markedChanged() // for any prefix, because router.Router uses this signal to follow Overlaps
 	}
 	return nil
 }

@@ -25,15 +25,15 @@ const (
 	defaultLocalPref = 100
 )
 
-// queueUpdate schedules an UPDATE with the current state of p. s.mu is held.
-// With again, it is sent even if unchanged.
-func (x *session) queueUpdate(p netip.Prefix, again bool) {
-	x.due[p] = x.due[p] || again
+// queueUpdate schedules an UPDATE with the current state of p. With resend, the UPDATE is sent even if nothing has
+// changed. s.mu is held.
+func (x *session) queueUpdate(p netip.Prefix, resend bool) {
+	x.due[p] = x.due[p] || resend
 	announce.Signal(x.kick)
 }
 
-// repeat resends the routes of a family (RFC 2918).
-func (x *session) repeat(v4 bool) {
+// resendFamily resends the routes of an address family (RFC 2918).
+func (x *session) resendFamily(v4 bool) {
 	x.s.mu.Lock()
 	defer x.s.mu.Unlock()
 	for p, t := range x.n.adjOut.Routes {
@@ -111,17 +111,18 @@ func (x *session) pendingUpdates() (out []adjout.Update) {
 	var batch time.Time
 	for _, p := range slices.SortedFunc(maps.Keys(x.due), netip.Prefix.Compare) {
 		t := adjout.Update{V4: p.Addr().Is4()}
-		told := n.adjOut.Routes[p]
+		previous := n.adjOut.Routes[p]
 		if r := s.table[p]; r != nil && s.exportFilter(n, p) == "" {
-			if a, tell := towards(r, n.place); tell {
-				t.Attrs, t.NextHop = a, n.nextHop(t.V4)
+			if a, announced := attrsTowards(r, n.place); announced {
+				t.Attrs = a
+				t.NextHop = n.nextHop(t.V4)
 			}
 		}
 		if t.NextHop.IsValid() {
-			if told.State == adjout.Sent && adjout.SameAttrs(told.Attrs, t.Attrs) && !x.due[p] {
+			if previous.State == adjout.Sent && adjout.SameAttrs(previous.Attrs, t.Attrs) && !x.due[p] {
 				continue
 			}
-		} else if told.State != adjout.Sent {
+		} else if previous.State != adjout.Sent {
 			continue
 		}
 		i := slices.IndexFunc(out, func(o adjout.Update) bool {
@@ -132,8 +133,8 @@ func (x *session) pendingUpdates() (out []adjout.Update) {
 			out = append(out, t)
 		}
 		out[i].Prefixes = append(out[i].Prefixes, p)
-		if told.State != adjout.Sent {
-			n.bmpView.Forget(p) // any report is of the route that was withdrawn
+		if previous.State != adjout.Sent {
+			n.bmpView.Forget(p) // any BMP report so far is about the route that was withdrawn
 		}
 		if batch.IsZero() {
 			batch = n.echoes.nextBatch(now)
@@ -203,13 +204,13 @@ func (x *session) attributes(t adjout.Update) []bgp.PathAttributeInterface {
 	a := t.Attrs
 	asn := x.localASN()
 	var path []bgp.AsPathParamInterface
-	long := bgp.NewAs4PathParam(bgp.BGP_ASPATH_ATTR_TYPE_SEQ, slices.Repeat([]uint32{asn}, 1+a.Prepend))
+	fourOctetPath := bgp.NewAs4PathParam(bgp.BGP_ASPATH_ATTR_TYPE_SEQ, slices.Repeat([]uint32{asn}, 1+a.Prepend))
 	switch {
 	case x.n.ibgp:
 	case x.open.FourOctet:
-		path = append(path, long)
+		path = append(path, fourOctetPath)
 	default:
-		path = append(path, bgp.NewAsPathParam(long.Type, slices.Repeat([]uint16{codec.ShortASN(asn)}, 1+a.Prepend)))
+		path = append(path, bgp.NewAsPathParam(fourOctetPath.Type, slices.Repeat([]uint16{codec.ShortASN(asn)}, 1+a.Prepend)))
 	}
 	out := []bgp.PathAttributeInterface{bgp.NewPathAttributeOrigin(uint8(a.Origin)), bgp.NewPathAttributeAsPath(path)}
 	if t.NextHop.Is4() {
@@ -226,7 +227,7 @@ func (x *session) attributes(t adjout.Update) []bgp.PathAttributeInterface {
 		out = append(out, linkBandwidth(asn, a.Bandwidth, x.n.conf.IntegerBandwidth))
 	}
 	if !x.n.ibgp && !x.open.FourOctet && asn != uint32(codec.ShortASN(asn)) { // RFC 6793
-		out = append(out, bgp.NewPathAttributeAs4Path([]*bgp.As4PathParam{long}))
+		out = append(out, bgp.NewPathAttributeAs4Path([]*bgp.As4PathParam{fourOctetPath}))
 	}
 	var large []*bgp.LargeCommunity
 	for _, c := range a.LargeCommunities {

@@ -2,8 +2,8 @@ package bgp
 
 import "time"
 
-// ackSlow is the longest interval between polls of a socket.
-const ackSlow = 50 * time.Millisecond
+// maxPollInterval is the longest interval between polls of a socket.
+const maxPollInterval = 50 * time.Millisecond
 
 // pause waits for d, or until done.
 func pause(done <-chan struct{}, d time.Duration) {

@@ -52,7 +52,7 @@ func TestNotificationExplainsFailedWrite(t *testing.T) {
 					_, f := x.read(bytes.NewReader(tt.unread), make([]byte, codec.MaxMessage))
 					x.end(f)
 				}
-				<-x.parted
+				<-x.connClosed
 				down := x.n.ended
 				if diff := cmp.Diff(tt.want, reason{down.Kind, down.Code, down.Subcode}); diff != "" {
 					t.Errorf("the session ended with %q (-want +got):\n%s", down.Text, diff)
@@ -81,7 +81,7 @@ func closedConn(t *testing.T) *net.TCPConn {
 func establishedSession(conn *net.TCPConn) *session {
 	n := newNeighbour(Neighbour{Address: netip.MustParseAddr("192.0.2.1"), IPv4: true}, ourASN)
 	s := &Speaker{log: discard(), seen: newSightings(nil), neighbours: []*neighbour{n}, news: make(chan struct{})}
-	n.session = &session{s: s, n: n, conn: conn, over: make(chan struct{}), parted: make(chan struct{})}
+	n.session = &session{s: s, n: n, conn: conn, over: make(chan struct{}), connClosed: make(chan struct{})}
 	n.sessionUp(time.Now(), codec.OpenMessage{V4: true})
 	return n.session
 }

@@ -12,13 +12,14 @@ import (
 )
 
 const (
-	serviceProbePorts = 0xf000 // the first of their 256 source ports
+	serviceProbePorts = 0xf000 // the first of the 256 source ports of service probes
 
 	// openStates are the TCP states in which data may still be in transit.
 	openStates = sockets.Connected | sockets.Opening | 1<<netlink.TCP_LAST_ACK | 1<<netlink.TCP_CLOSING
 )
 
-// countConnections streams a sock_diag dump. The library's own dump would hold every socket in memory, TIME_WAIT included.
+// countConnections counts this host's TCP connections to each VIP. It streams a sock_diag dump, because the netlink
+// library's own dump would hold every socket in memory, including those in TIME_WAIT.
 func countConnections(vips []VIP) (map[netip.Prefix]int, error) {
 	counts := map[netip.Prefix]int{}
 	var lengths []int
@@ -46,7 +47,8 @@ func countConnections(vips []VIP) (map[netip.Prefix]int, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("counting TCP connections: %w", err)
 	}
-	// Its own counters include the handshakes that service probes leave open.
+	// IPVS connections are counted one by one, because the counters of IPVS include the handshakes that service probes
+	// leave open.
 	err = sockets.SearchIPVS(func(server, _ netip.Addr) bool {
 		add(server)
 		return true

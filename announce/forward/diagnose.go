@@ -12,7 +12,8 @@ import (
 // damageNotice is how long a change by another program is reported after its repair.
 const damageNotice = 5 * time.Minute
 
-// diagnose adds what the installed rules have seen, and what the host does to them.
+// diagnose adds warnings and notices to status: about events that the installed rules have recorded, and about the
+// host's firewall.
 func (r *reconciler) diagnose(status *Status) {
 	installed := r.tables.installed
 	r.updateSelfTest()

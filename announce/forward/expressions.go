@@ -25,19 +25,21 @@ const (
 // clause is one match or statement of a rule.
 type clause = []expr.Any
 
-// family holds what differs between the two tables. One inet table would not do: it has no dup.
+// family holds what differs between the IPv4 and the IPv6 table. A single inet table is not possible, because that
+// family has no dup statement.
 type family struct {
 	name, title         string
 	etherType           uint16
 	id                  nftables.TableFamily
 	addressType         nftables.SetDatatype
 	source, destination uint32 // offsets in the IP header
-	hopLimit            uint32 // likewise
+	hopLimit            uint32 // offset of the TTL in the IP header
 	headerSize          uint16
 	loopback            netip.Addr
 	tooBig              clause // matches the ICMP error of path MTU discovery
 
-	testSource, testGateway netip.Addr // of the self-test: an address that no network uses, and one on the tunnel
+	// testSource and testGateway belong to the self-test: a source address that no network uses, and a gateway on the tunnel.
+	testSource, testGateway netip.Addr
 }
 
 func families() []family {
@@ -69,7 +71,7 @@ func (f family) loadPrefix(address expr.Any, length int) clause {
 	return clause{address, mask(net.CIDRMask(length, f.loopback.BitLen()))}
 }
 
-// lastHop matches a packet whose TTL would not outlast another duplication. Each one lowers it.
+// lastHop matches a packet whose TTL is too low for another duplication. Each duplication lowers the TTL.
 func (f family) lastHop() clause {
 	load := &expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: f.hopLimit, Len: 1}
 	return clause{load, &expr.Cmp{Op: expr.CmpOpLte, Register: 1, Data: []byte{1}}}
@@ -116,10 +118,12 @@ func tcpFlags(bits, value byte) clause {
 	return append(protocolIs(unix.IPPROTO_TCP), loadHeader(1, 13, 1), mask([]byte{bits}), equals(value))
 }
 
-// bareReset matches TCP's "no such connection". Aborts and refused SYNs have the ACK flag too.
+// bareReset matches a reset without the ACK flag, with which TCP says that it has no such connection. The resets for an
+// abort or a refused SYN have the ACK flag too.
 func bareReset() clause { return headerIs(unix.IPPROTO_TCP, 13, flagRST) }
 
-// deviceIs matches by name: nft cannot load a saved rule with the index of a device that does not exist yet.
+// deviceIs matches a device by its name, because nft cannot load a saved rule with the index of a device that does not
+// exist yet.
 func deviceIs(key expr.MetaKey, device string) clause {
 	name := make([]byte, unix.IFNAMSIZ)
 	copy(name, device)
@@ -152,7 +156,7 @@ func sourceIsLocal() clause {
 	return clause{&expr.Fib{Register: 1, FlagSADDR: true, ResultADDRTYPE: true}, equals(native(unix.RTN_LOCAL)...)}
 }
 
-// setTCPFlags is for a packet of this host, whose checksum has not been computed yet.
+// setTCPFlags overwrites the TCP flags. It suits only a packet from this host, whose checksum has not been computed yet.
 func setTCPFlags(flags byte) clause {
 	return clause{
 		&expr.Immediate{Register: 1, Data: []byte{flags}},
@@ -188,10 +192,11 @@ func notInSet(key clause, set string) clause {
 	return slices.Concat(key, clause{&expr.Lookup{SourceRegister: 1, SetName: set, Invert: true}})
 }
 
-// recordEvent uses the protocol as its key, because older versions of nft cannot print a constant one.
+// recordEvent adds an element to a set, to record that the rule has matched. The key is the packet's protocol, because
+// older versions of nft cannot print a constant key.
 func recordEvent(set string) clause { return addToSet(clause{loadMeta(expr.MetaKeyL4PROTO)}, set) }
 
-// addToSet ends the rule if the set is full.
+// addToSet adds a key to a set, or renews it. If the set is full, the rest of the rule is skipped.
 func addToSet(key clause, set string) clause {
 	return slices.Concat(key, clause{&expr.Dynset{SrcRegKey: 1, SetName: set, Operation: unix.NFT_DYNSET_OP_UPDATE}})
 }
@@ -204,12 +209,13 @@ func deviceIndex(index int) expr.Any {
 	return &expr.Immediate{Register: 2, Data: native(uint32(index))}
 }
 
-// computedIndex always gives the index too. But nft prints it as a number, which it can load while the device does not exist.
+// computedIndex loads a device's index, like deviceIndex. But nft prints this form as a number, not as a name, and so
+// can load the saved rule while the device does not exist.
 func computedIndex(index int) expr.Any {
 	return &expr.Numgen{Register: 2, Type: unix.NFT_NG_RANDOM, Modulus: 1, Offset: uint32(index)}
 }
 
-// lowerMSS rewrites the TCP option. The kernel never raises it.
+// lowerMSS sets the MSS option of a TCP packet. The kernel only ever lowers the value.
 func lowerMSS(size uint16) clause {
 	return clause{
 		&expr.Immediate{Register: 1, Data: binary.BigEndian.AppendUint16(nil, size)},

@@ -109,14 +109,15 @@ func (o Options) validate() error {
 	return nil
 }
 
-// copyMark marks the copy of a packet that waits on the loopback device for TCP's verdict. The host's
-// rules may overwrite any mark, so no mark decides where a packet is forwarded.
+// copyMark returns the mark of a packet's copy, which waits on the loopback device until TCP has accepted or refused the
+// original. The host's rules may overwrite any mark, so no mark decides where a packet is forwarded.
 func (o Options) copyMark() uint32 { return 1 << bits.TrailingZeros32(o.Mark) }
 
 // tunnelMark marks a packet that arrived through the tunnel.
 func (o Options) tunnelMark() uint32 { return o.Mark &^ o.copyMark() }
 
-// canFragment is false for an IPv6 underlay, where Linux drops oversized VXLAN packets.
+// canFragment reports whether the tunnel's packets can be fragmented. They cannot over IPv6, where Linux drops oversized
+// VXLAN packets.
 func (o Options) canFragment() bool { return o.Self.Address.Is4() }
 
 // unfragmentedSize is the largest IP packet that fits in an Ethernet frame after encapsulation.

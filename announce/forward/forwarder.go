@@ -22,8 +22,8 @@ const (
 type Forwarder struct {
 	options          Options
 	flowLimit        uint32
-	ownTables        bool            // where the kernel can; see ownedTable
-	lacks            missingFeatures // known in advance
+	ownTables        bool            // protect the tables if the kernel can; see ownedTable
+	lacks            missingFeatures // kernel features that are known in advance to be missing
 	updated, changed chan struct{}
 	recount          chan struct{}
 
@@ -105,14 +105,15 @@ func (f *Forwarder) Run(ctx context.Context) {
 	}
 }
 
-// runWhileNeeded returns once nothing is desired or left to remove, so an unused Forwarder has no timers.
+// runWhileNeeded reconciles until nothing is desired or left to remove. So an unused Forwarder runs no timers.
 func (f *Forwarder) runWhileNeeded(ctx context.Context, r *reconciler) {
 	ctx, cancel := context.WithCancel(ctx)
 	var counter sync.WaitGroup
 	counter.Go(func() { f.runCounter(ctx) })
 	defer counter.Wait()
 	defer cancel()
-	probe, verify := time.NewTicker(probeInterval), time.NewTicker(verifyInterval)
+	probe := time.NewTicker(probeInterval)
+	verify := time.NewTicker(verifyInterval)
 	defer probe.Stop()
 	defer verify.Stop()
 	for due := true; ; {
@@ -164,7 +165,8 @@ func (f *Forwarder) publish(attempted *Desired, status Status) {
 	}
 }
 
-// runCounter has its own goroutine because a dump of many sockets would delay the probes.
+// runCounter counts the connections until ctx ends. It has its own goroutine, because a dump of many sockets would delay
+// the tunnel's probes.
 func (f *Forwarder) runCounter(ctx context.Context) {
 	for requested := false; ; {
 		started := time.Now()

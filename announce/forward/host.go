@@ -32,7 +32,7 @@ func (p plan) describeVIPs(in vrf.Device) error {
 	return nil
 }
 
-// localPrefixes returns nil for the default VRF.
+// localPrefixes returns the prefixes that are local in a VRF. It returns nil for the default VRF.
 func localPrefixes(in vrf.Device) (local map[netip.Prefix]bool, err error) {
 	if in.Name == "" {
 		return nil, nil //nolint:nilnil // the rules ask the kernel

@@ -8,22 +8,23 @@ const (
 	maxUnanswered    = 7
 )
 
-// liveness judges one peer. It counts unanswered probes instead of measuring
-// time, so a stall of this process cannot evict the peer.
+// liveness tracks whether one peer answers through the tunnel. It counts unanswered probes instead of measuring time, so
+// a stall of this process cannot evict the peer.
 type liveness struct {
 	peer                        Peer
 	unanswered, unansweredLarge int
 	replied                     bool
 	status                      PeerStatus
 
-	largeSize     int  // of the last large probe
-	largeAnswered bool // likewise
+	largeSize     int  // the size of the last large probe
+	largeAnswered bool // the last large probe was answered
 	largeProbes   int
-	search        mtuSearch // zero unless it drops fragments
-	misses        int       // in a row, of probes of the size that the search has found
+	search        mtuSearch // zero unless the peer drops fragments
+	misses        int       // consecutive unanswered probes of the size that the search has found
 }
 
-// newLiveness presumes that the peer answers: waiting for proof would reset its connections at every restart.
+// newLiveness returns the state of a new peer, which is presumed to answer. Waiting for proof would reset the peer's
+// connections at every restart of rhid.
 func newLiveness(peer Peer) *liveness {
 	return &liveness{peer: peer, status: PeerStatus{Answers: true}}
 }
@@ -34,8 +35,9 @@ func (l *liveness) recordReply(large bool) {
 	l.largeAnswered = l.largeAnswered || large
 }
 
-// nextLargeSize judges the last large probe and returns the size of the next. That is full, unless the peer drops
-// fragments. After the search, the size that fits takes turns with full and with unfragmented, to notice any change.
+// nextLargeSize evaluates the last large probe and returns the size of the next. The size is full, unless the peer drops
+// fragments; then an mtuSearch chooses it. After the search, the size that was found alternates with full and with
+// unfragmented, so that any change of the path is noticed.
 func (l *liveness) nextLargeSize(full, unfragmented int) int {
 	l.judgeLargeProbe(full, unfragmented)
 	l.largeProbes++
@@ -46,7 +48,7 @@ func (l *liveness) nextLargeSize(full, unfragmented int) int {
 	case l.search == mtuSearch{}:
 		l.search = newMTUSearch(unfragmented)
 		l.misses = 0
-		fallthrough
+		l.largeSize = l.search.trying
 	case l.search.trying != 0:
 		l.largeSize = l.search.trying
 	default:
@@ -57,7 +59,9 @@ func (l *liveness) nextLargeSize(full, unfragmented int) int {
 }
 
 func (l *liveness) judgeLargeProbe(full, unfragmented int) {
-	switch size, answered := l.largeSize, l.largeAnswered; {
+	size := l.largeSize
+	answered := l.largeAnswered
+	switch {
 	case size == full && answered:
 		l.unansweredLarge = 0
 	case size == l.search.trying && size != 0:

@@ -7,19 +7,19 @@ const (
 	sizeTries = 2
 )
 
-// mtuSearch bisects for the largest packet that reaches a peer which drops fragments.
-// A reply does not tell the size of its probe, so only one is under way at a time.
+// mtuSearch does a binary search for the largest packet that reaches a peer which drops fragments. A reply does not show
+// the size of its probe, so only one probe is in flight at a time.
 type mtuSearch struct {
 	fits, tooLarge int
 	trying, misses int // trying is 0 before the search and after it
 }
 
-// newMTUSearch tries the most likely size first, which is also the largest.
+// newMTUSearch starts a search with the most likely size, which is also the largest.
 func newMTUSearch(largest int) mtuSearch {
 	return mtuSearch{fits: minPacket, tooLarge: largest + 1, trying: largest}
 }
 
-// result is 0 until it is known.
+// result returns the largest size that fits, or 0 while the search is running.
 func (s *mtuSearch) result() int {
 	if s.trying != 0 {
 		return 0
@@ -27,7 +27,7 @@ func (s *mtuSearch) result() int {
 	return s.fits
 }
 
-// record takes the outcome of a probe of the size being tried.
+// record advances the search with the outcome of a probe of the size that is being tried.
 func (s *mtuSearch) record(answered bool) {
 	s.misses++
 	switch {

@@ -17,7 +17,8 @@ type endpoint struct {
 	gateway4, gateway6 netip.Addr
 }
 
-// tunnelSubnet holds the probe targets and the IPv4 gateways: dup ignores a gateway that has no route.
+// tunnelSubnet returns the subnet of the probe targets and the IPv4 gateways. The gateways need one, because dup ignores
+// a gateway that has no route.
 func tunnelSubnet() netip.Prefix { return netip.MustParsePrefix("169.254.152.0/22") }
 
 func tunnelMAC(name string) [6]byte {
@@ -66,8 +67,8 @@ func newEndpoints(self Peer, peers []Peer, assigned map[[6]byte]netip.Addr) (end
 	return endpoints, warnings
 }
 
-// hops are the gateways for packets of unknown connections; a zero address means none.
-// Tunnelled packets go only to later names, so they cannot loop even if nodes disagree on the chain.
+// hops are the gateways to which packets of unknown connections are forwarded; a zero address means none. A packet from
+// the tunnel goes only to a node whose name sorts later, so it cannot loop even if nodes disagree on the chain.
 type hops struct {
 	first netip.Addr // for packets from the network
 	next  netip.Addr // for packets from the tunnel
@@ -82,7 +83,7 @@ type plan struct {
 	endpoints map[string]endpoint
 	vips      map[netip.Prefix]hops
 	conntrack bool
-	maxPacket int // that reaches every peer; 0 if all carry fragments
+	maxPacket int // the largest packet that reaches every peer; 0 if all carry fragments
 }
 
 // newPlan selects each VIP's hops among the peers that answer.

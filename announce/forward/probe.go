@@ -31,7 +31,7 @@ type prober struct {
 	socket           int
 	device           int // 0 while the socket is closed
 	round            int
-	largeSize        int // of the largest packet that clients send
+	largeSize        int // the size of the largest packet that clients send
 	unfragmentedSize int
 	peers            map[[6]byte]*liveness
 }
@@ -124,7 +124,7 @@ func (p *prober) runRound() (changed bool) {
 	return changed
 }
 
-// send reports whether the probe reached the device. A local failure is no evidence about the peer.
+// send sends a probe and reports whether it reached the device. A local failure says nothing about the peer.
 func (p *prober) send(to [6]byte, target string, size int) bool {
 	packet := make([]byte, size)
 	copy(packet, arpRequestHeader)

@@ -36,7 +36,8 @@ func TestLocalRequestRate(t *testing.T) {
 				for _, side := range random.Perm(2) {
 					took[side] = bursts[side]()
 				}
-				times[round], ratios[round] = took[0], float64(took[0])/float64(took[1])
+				times[round] = took[0]
+				ratios[round] = float64(took[0]) / float64(took[1])
 			}
 			slices.Sort(ratios)
 			slices.Sort(times)

@@ -21,7 +21,8 @@ type attributes map[uint16]string
 // tableAttribute is the type of the table's name in messages about tables, chains, rules, sets and elements.
 const tableAttribute = 1
 
-// isIntact compares digests only if some program has committed a transaction since the last comparison.
+// isIntact reports whether the kernel still has the installed rules. It compares digests only if some program has
+// committed a transaction since the last comparison.
 func (i *installation) isIntact() bool {
 	var generation string
 	if replies, err := query(0, unix.NFT_MSG_GETGEN, 0); err == nil && len(replies) == 1 {

@@ -20,9 +20,10 @@ type reconciler struct {
 	tables            tables
 	selfTest          selfTest
 	claim             *claim.Claim
-	overlay, underlay vrf.Device // of the VIPs, and of the node address
+	overlay, underlay vrf.Device // the VRFs of the VIPs and of the node's address
 	awaited           []string   // see Forwarder.Await
-	// conntrack stays set, because the rule that it enables keeps tracking switched on.
+	// conntrack means that the host tracks connections. It stays set, because the rule that it enables keeps tracking
+	// switched on.
 	conntrack bool
 }
 
@@ -30,7 +31,7 @@ func newReconciler(options Options, flowLimit uint32) *reconciler {
 	return &reconciler{options: options, prober: newProber(options), tables: tables{options: options, flowLimit: flowLimit}}
 }
 
-// claimName covers the device and the tables, of which a host has one set.
+// claimName is the name of the claim on the device and the tables, which exist only once on a host.
 const claimName = "forward"
 
 func (r *reconciler) close() {
@@ -74,7 +75,8 @@ func (r *reconciler) findVRFs() error {
 	return errors.Join(overlayErr, underlayErr)
 }
 
-// apply orders the steps so that no rule uses a missing neighbour, and the port never opens unfiltered.
+// apply brings the device, its neighbours and the rules to the desired state. The order of the steps ensures that no
+// rule uses a missing neighbour, and that the port is never open without its filter.
 func (r *reconciler) apply(desired Desired, status *Status) error {
 	link, err := ensureDevice(r.options, r.overlay, r.underlay)
 	if err != nil {
@@ -123,7 +125,7 @@ func (r *reconciler) remove() error {
 	if link, err := findDevice(); link == nil && r.tables.installed == nil {
 		return err
 	}
-	if r.claim == nil && claim.Held(claimName) != nil { // they are another daemon's
+	if r.claim == nil && claim.Held(claimName) != nil { // the device and the tables belong to another daemon
 		return nil
 	}
 	if _, err := cleanup(&r.tables.session); err != nil {
@@ -168,7 +170,7 @@ func cleanup(s *session) (removed []string, err error) {
 	return append(removed, deleted...), err
 }
 
-// hostTracksConnections relies on the probes, which create entries wherever tracking is on.
+// hostTracksConnections reports whether conntrack has any entries. If tracking is on, the tunnel's own probes create some.
 func hostTracksConnections() bool {
 	count := sysctl.Read("net/netfilter/nf_conntrack_count")
 	return count != "" && count != "0"

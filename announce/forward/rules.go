@@ -21,7 +21,7 @@ const (
 	finalSet      = "final"       // flows that go no further, so their resets leave the host
 	relayedSet    = "relayed"     // flows that came through the tunnel, so they may only go to a later node
 	overflowSet   = "overflow"    // not empty if refusedSet has been full lately
-	markErasedSet = "mark-erased" // or if a packet has lost the mark that the rules gave it
+	markErasedSet = "mark-erased" // not empty if a packet has lately lost the mark that the rules gave it
 	translatedSet = "translated"  // VIPs with connections that the host has translated to another destination
 
 	defaultFlowLimit  = 262144
@@ -73,8 +73,8 @@ func (w *ruleWriter) writeTable(flowLimit uint32) {
 	}
 }
 
-// writeTranslationWatch records the VIPs whose connections end in no socket at the VIP, and so cannot be kept.
-// It sees a translated connection's later packets, while they still have the VIP as their destination.
+// writeTranslationWatch writes the rules that record the VIPs with DNAT connections. Such a connection has no socket at
+// the VIP, and so cannot be kept. The rules see its later packets, while those still have the VIP as their destination.
 func (w *ruleWriter) writeTranslationWatch() {
 	const beforeDNAT, statusDNAT = -110, 1 << 5 // IPS_DST_NAT
 	w.addSet(&nftables.Set{
@@ -111,7 +111,8 @@ func (w *ruleWriter) writePrerouting() {
 	rule(fromTunnel(), goTo("from-tunnel"))
 }
 
-// writeAdmitChain relays or resets if this host no longer has the VIP. Routing the packet would loop or hang the client.
+// writeAdmitChain writes the chain for tunnelled packets to a VIP, and returns its name. If this host no longer has the
+// VIP, the chain relays the packet or answers with a reset. Routing the packet would cause a loop, or hang the client.
 func (w *ruleWriter) writeAdmitChain(via hops) string {
 	name := chainName("admit", via)
 	rule := w.addChain(name)
@@ -131,7 +132,8 @@ func (w *ruleWriter) writeAdmitChain(via hops) string {
 }
 
 func (w *ruleWriter) writeInput() {
-	rule, senders := w.addChain("peers"), []netip.Addr{w.options.Self.Address} // for the self-test
+	rule := w.addChain("peers")
+	senders := []netip.Addr{w.options.Self.Address} // this node sends the self-test
 	for _, name := range slices.Sorted(maps.Keys(w.plan.endpoints)) {
 		senders = append(senders, w.plan.endpoints[name].Address)
 	}
@@ -153,7 +155,8 @@ func (w *ruleWriter) writeInput() {
 	w.dispatch(rule, "input", w.loadAddress(1, w.destination), w.writeVIPChain)
 }
 
-// writeVIPChain gives a packet to TCP and queues a copy behind it. The copy is forwarded if TCP refused the original.
+// writeVIPChain writes the input chain for a VIP, and returns its name. The chain gives a packet to TCP and queues a
+// copy behind it. The copy is forwarded if TCP refused the original.
 func (w *ruleWriter) writeVIPChain(via hops) string {
 	if !via.first.IsValid() {
 		return "ignore"
@@ -205,8 +208,9 @@ func (w *ruleWriter) writeVIPChain(via hops) string {
 	return name
 }
 
-// writeSendChain never sends a tunnelled packet to an earlier node, so that it cannot loop. It tells
-// one by its device or its flow, which the host's rules cannot erase. The TTL bounds what they can reroute.
+// writeSendChain writes the chain that sends a packet into the tunnel. To prevent loops, a packet that came from the
+// tunnel never goes to a node whose name sorts earlier. The chain recognises such a packet by its device or its flow,
+// which the host's rules cannot erase. If those rules reroute packets, the TTL ends the loop.
 func (w *ruleWriter) writeSendChain(name string, via hops) {
 	onwards := back()
 	if via.next.IsValid() {
@@ -219,8 +223,8 @@ func (w *ruleWriter) writeSendChain(name string, via hops) {
 	rule(w.toTunnel(via.first))
 }
 
-// writeLoopbackChain tells the queued copies from the host's own packets. A copy that has lost its mark, and
-// that is not needed, goes to TCP as a duplicate.
+// writeLoopbackChain writes the chain that separates the queued copies from the host's own packets, and returns its
+// name. A copy that has lost its mark and need not be forwarded goes to TCP as a duplicate.
 func (w *ruleWriter) writeLoopbackChain(via hops, divert, local string) string {
 	name := chainName("loopback", via)
 	copied := w.options.copyMark()
@@ -234,12 +238,13 @@ func (w *ruleWriter) writeLoopbackChain(via hops, divert, local string) string {
 	return name
 }
 
-// writeLocalClientChain is for a client on this host that connected before the VIP came here. Replies from another node
-// cannot reach it any more, so TCP resets it. The other end gets each packet as a reset, which a node without the connection ignores.
+// writeLocalClientChain writes the chain for a client on this host that connected before the VIP moved here, and returns
+// its name. Replies from the other node cannot reach that client any more, so TCP resets it. The chain also sends each
+// packet to the other nodes as a reset, to close the server's end. A node without the connection ignores the reset.
 func (w *ruleWriter) writeLocalClientChain(via hops) string {
 	name := chainName("local-client", via)
 	rule := w.addChain(name)
-	if w.options.VRF != "" { // there its resets do not leave by lo
+	if w.options.VRF != "" { // in a VRF, TCP's resets to a local client do not leave through lo
 		rule(protocolIs(unix.IPPROTO_TCP), addToSet(w.inboundFlow(), finalSet))
 	}
 	rule(jump("ignore-vips"))
@@ -250,7 +255,7 @@ func (w *ruleWriter) writeLocalClientChain(via hops) string {
 	return name
 }
 
-// arrivedOn matches in the input hook.
+// arrivedOn matches a packet that arrived on a device. It works in the input hook.
 func (w *ruleWriter) arrivedOn(device string) clause {
 	if w.options.VRF != "" {
 		return deviceIs(metaSDIFNAME, device)

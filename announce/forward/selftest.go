@@ -13,15 +13,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Forwarded packets pass the host's output chains, untracked, and ARP probes do not. The self-test has the rules
-// duplicate a made-up TCP packet to both devices, and records the copies behind the last chain. None leaves the host.
+// Forwarded packets pass through the host's output chains, untracked, where a firewall may drop them. The ARP probes do
+// not, so they cannot detect that. In the self-test, the rules duplicate a made-up TCP packet to the tunnel and to lo,
+// and record the copies that get past the last chain. No copy leaves the host.
 const (
 	toTunnelSet   = "passed-to-tunnel" // the source ports of the copies that came through
 	toLoopbackSet = "passed-to-loopback"
 	passedTimeout = time.Second
 	lastPriority  = 1000
 
-	// selfTestInterval covers iptables-legacy. A change in nftables starts a test at once.
+	// selfTestInterval is how often the test is repeated, to notice changes in iptables-legacy. A change in nftables
+	// starts a test at once.
 	selfTestInterval = 30 * time.Second
 )
 
@@ -35,7 +37,7 @@ func (w *ruleWriter) writeSelfTest(output func(...clause)) {
 	}
 	record(toTunnelSet, deviceIs(expr.MetaKeyOIFNAME, Device))
 	record(toLoopbackSet, loopbackIs(expr.MetaKeyOIF))
-	if w.options.VRF != "" { // a packet passes the hooks for that device first
+	if w.options.VRF != "" { // a packet passes the hooks for the VRF device first
 		rule(isTest, deviceIs(expr.MetaKeyOIFNAME, w.options.VRF), accept())
 	}
 	rule(isTest, drop())
@@ -50,7 +52,7 @@ func (w *ruleWriter) recordSourcePort(set string) clause {
 type selfTest struct {
 	at         time.Time
 	generation string
-	blocked    []string // the devices that the firewall keeps forwarded packets from
+	blocked    []string // the devices to which the firewall drops forwarded packets
 	filtered   []string // the families whose packets from the tunnel fail a reverse-path filter
 }
 
@@ -73,16 +75,17 @@ func (r *reconciler) updateSelfTest() {
 	}
 }
 
-// blockedDevices returns nil if the family has no VIP, or the test cannot be made.
+// blockedDevices runs the self-test, and returns the devices to which the firewall drops forwarded packets. It returns
+// nil if the family has no VIP, or the test cannot be made.
 func (f family) blockedDevices(p plan) (blocked []string) {
 	vip := f.firstVIP(p)
 	port := binary.BigEndian.AppendUint16(nil, uint16(rand.Uint32()))
 	if !vip.IsValid() || !f.sendTestPacket(vip, port) {
 		return nil
 	}
-	for i, set := range []string{toTunnelSet, toLoopbackSet} {
-		if passed, err := dumpKeys(f, set); err == nil && !slices.Contains(passed, string(port)) {
-			blocked = append(blocked, []string{Device, "lo"}[i])
+	for _, output := range []struct{ set, device string }{{toTunnelSet, Device}, {toLoopbackSet, "lo"}} {
+		if passed, err := dumpKeys(f, output.set); err == nil && !slices.Contains(passed, string(port)) {
+			blocked = append(blocked, output.device)
 		}
 	}
 	return blocked
@@ -97,11 +100,12 @@ func (f family) firstVIP(p plan) (vip netip.Addr) {
 	return vip
 }
 
-// testPacket has a wrong TCP checksum, so that it does nothing if the rules are missing.
+// testPacket builds the self-test's packet. Its TCP checksum is wrong, so that it has no effect if the rules are missing.
 func testPacket(source, vip netip.Addr, sourcePort []byte) []byte {
 	const hopLimit, ipv4Size, https = 64, 40, 443
 	tcp := slices.Concat(sourcePort, binary.BigEndian.AppendUint16(nil, https), []byte(testNumbers), make([]byte, 8))
-	tcp[12], tcp[13] = tcpHeaderSize/4<<4, flagACK
+	tcp[12] = tcpHeaderSize / 4 << 4
+	tcp[13] = flagACK
 	if vip.Is6() {
 		return slices.Concat([]byte{0x60, 0, 0, 0, 0, tcpHeaderSize, unix.IPPROTO_TCP, hopLimit}, source.AsSlice(), vip.AsSlice(), tcp)
 	}
@@ -114,7 +118,8 @@ func testPacket(source, vip netip.Addr, sourcePort []byte) []byte {
 	return append(header, tcp...)
 }
 
-// sendTestPacket reports that the packet has reached the rules, which drop the original. It is routed to the loopback address.
+// sendTestPacket sends the self-test's packet by the route to the loopback address. It reports whether the packet
+// reached the rules: they drop the original, so that sending fails with EPERM.
 func (f family) sendTestPacket(vip netip.Addr, sourcePort []byte) bool {
 	domain := unix.AF_INET
 	route := unix.Sockaddr(&unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}})

@@ -12,8 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The route back to a client does not lead through the tunnel, so a firewall's strict reverse-path filter drops forwarded
-// packets. The host sends itself two through the tunnel, which differ only in whether their source would pass such a filter.
+// The route back to a client does not lead through the tunnel, so a firewall's strict reverse-path filter drops
+// forwarded packets. To detect such a filter, the host sends itself two packets through the tunnel. They differ only in
+// whether their source address would pass the filter.
 const (
 	fromTunnelSet = "passed-from-tunnel"
 	testNumbers   = "selftest" // the sequence and acknowledgement numbers of a test packet
@@ -21,7 +22,7 @@ const (
 
 func (w *ruleWriter) writeInboundTest(fromTunnelRule func(...clause)) {
 	isTest := append(headerIs(unix.IPPROTO_TCP, 4, []byte(testNumbers[:4])...), loadHeader(1, 8, 4), equals([]byte(testNumbers[4:])...))
-	if w.plan.conntrack { // unlike a client's, it belongs to no connection
+	if w.plan.conntrack { // unlike a client's packet, the test packet belongs to no connection
 		fromTunnelRule(isTest, clause{&expr.Notrack{}})
 	}
 	fromTunnelRule(isTest, setMark(w.options.Mark, w.options.tunnelMark()), accept())
@@ -29,7 +30,8 @@ func (w *ruleWriter) writeInboundTest(fromTunnelRule func(...clause)) {
 	rule(fromTunnel(), isTest, w.recordSourcePort(fromTunnelSet), drop())
 }
 
-// filtersReversePath is false if the family has no VIP, or the test cannot be made.
+// filtersReversePath reports whether a reverse-path filter drops the packets from the tunnel. It returns false if the
+// family has no VIP, or the test cannot be made.
 func (r *reconciler) filtersReversePath(f family) bool {
 	installed := r.tables.installed.plan
 	vip := f.firstVIP(installed)
@@ -48,11 +50,12 @@ func (r *reconciler) filtersReversePath(f family) bool {
 	defer conn.Close()
 	send := func(source netip.Addr, port uint16) string {
 		key := binary.BigEndian.AppendUint16(nil, port)
-		_, _ = conn.Write(r.options.encapsulate(f, testPacket(source, vip, key))) // it does not pass then
+		_, _ = conn.Write(r.options.encapsulate(f, testPacket(source, vip, key))) // a packet that is not sent counts as dropped
 		return string(key)
 	}
 	port := uint16(rand.Uint32()) | 0x8000
-	fromClient, control := send(client, port), send(f.testGateway, port^1)
+	fromClient := send(client, port)
+	control := send(f.testGateway, port^1)
 	passed, err := dumpKeys(f, fromTunnelSet)
 	return err == nil && slices.Contains(passed, control) && !slices.Contains(passed, fromClient)
 }

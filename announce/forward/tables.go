@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// pruneDelay lets packets that are still in the old rules finish. Deleting
-	// their maps along with the rules could fail a lookup and let a reset out.
+	// pruneDelay is how long old maps and chains are kept, so that packets that are still in the old rules can finish.
+	// Deleting the maps together with the rules could make a lookup fail, and let a reset out.
 	pruneDelay  = 50 * time.Millisecond
 	maxUnpruned = 16
-	// quiesceTime is the same for a table that is about to be deleted, while the tunnel is closed.
+	// quiesceTime is how long such packets get before a whole table is deleted. The tunnel is closed meanwhile.
 	quiesceTime = 5 * time.Millisecond
 )
 
@@ -34,13 +34,14 @@ type tables struct {
 	damagedAt      time.Time // when another program last changed the rules
 }
 
-// missingFeatures are those of the kernel that the rules can do without.
+// missingFeatures lists the optional features that this kernel lacks. The rules can do without them.
 type missingFeatures struct {
-	reject bool // in the prerouting hook, as before Linux 5.9
-	numgen bool // its module cannot be loaded
+	reject bool // reject in the prerouting hook, which needs Linux 5.9
+	numgen bool // the numgen expression, whose module may be missing
 }
 
-// learnFrom reports that a rejected transaction may succeed without one more feature.
+// learnFrom records the missing feature that an error points to. It reports whether that is new, so that the rejected
+// transaction may succeed without the feature.
 func (m *missingFeatures) learnFrom(err error) bool {
 	before := *m
 	m.reject = m.reject || errors.Is(err, unix.EOPNOTSUPP)
@@ -71,7 +72,8 @@ func (t *tables) ensure(wanted plan) error {
 		}
 	}
 	if !t.tested {
-		t.tested, t.mayOwn = true, t.mayOwn && t.session.supportsOwnership()
+		t.tested = true
+		t.mayOwn = t.mayOwn && t.session.supportsOwnership()
 	}
 	next, err := t.replace(wanted)
 	if err != nil { // the table may have other flags, or hold incompatible objects
@@ -93,16 +95,21 @@ func (t *tables) ensure(wanted plan) error {
 	return nil
 }
 
-// pruneIfDue lets a new plan, which is urgent, wait for pruning only if plans keep changing.
+// pruneIfDue deletes old maps and chains once the plan is stable. A new plan is urgent, so it waits for pruning only if
+// plans keep changing.
 func (t *tables) pruneIfDue(wanted plan) {
 	settled := t.unpruned > 0 && time.Since(t.installed.at) > pruneDelay && t.installed.plan.equal(wanted)
 	if !settled && t.unpruned < maxUnpruned {
 		return
 	}
-	// Leftovers are unreachable, so a failure is only retried.
-	if err := t.prune(); err == nil {
+	// No packet can reach the leftovers, so after a failure it is enough to try again later.
+	err := t.prune()
+	if err == nil {
 		t.unpruned = 0
-	} else if t.unpruned++; t.unpruned == maxUnpruned {
+		return
+	}
+	t.unpruned++
+	if t.unpruned == maxUnpruned {
 		t.options.Log.Warn("old forwarding rules cannot be deleted, and use kernel memory", "error", err)
 	}
 }
@@ -136,8 +143,8 @@ func (t *tables) replace(wanted plan, deleteFirst ...family) (*installation, err
 	return next, err
 }
 
-// recreate is atomic too, but empties the flow sets. It closes the tunnel first: a packet
-// from there whose lookup failed in the deleted table would be answered with a reset.
+// recreate deletes the tables and writes them again. Like replace it is atomic, but it empties the sets of flows. It
+// closes the tunnel first: a tunnelled packet whose lookup failed in the deleted table would be answered with a reset.
 func (t *tables) recreate(wanted plan) (*installation, error) {
 	existing, _ := existingTables() //nolint:errcheck // the transaction will tell
 	err := t.session.commit(0, func(conn *nftables.Conn) error {
@@ -153,7 +160,8 @@ func (t *tables) recreate(wanted plan) (*installation, error) {
 	return t.replace(wanted, existing...)
 }
 
-// release leaves ordinary tables behind. An earlier version of rhid could not adopt any other.
+// release replaces owned tables (see ownedTable) with ordinary ones, and closes the session. An earlier version of rhid
+// could not adopt an owned table.
 func (t *tables) release() {
 	defer t.session.close()
 	if t.installed == nil || !t.mayOwn {

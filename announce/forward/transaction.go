@@ -68,8 +68,8 @@ func encodeTransaction(tableFlags uint32, build func(*nftables.Conn) error) (bat
 	return batch, errors.Join(err, flushErr)
 }
 
-// firstError reads all replies. The kernel has queued them by the time that a transaction is sent,
-// and only errors have any. The later ones follow from the first.
+// firstError reads all replies to a transaction and returns the first error; the later errors follow from it. The kernel
+// replies only to errors, and has queued those replies when the send returns.
 func (s *session) firstError() (first error) {
 	buffer := make([]byte, 1<<16)
 	for overflowed := error(nil); ; {
@@ -94,7 +94,8 @@ func (s *session) firstError() (first error) {
 	}
 }
 
-// supportsOwnership tries the flags on a table that is deleted in the same transaction.
+// supportsOwnership reports whether the kernel accepts the flags of ownedTable. It tries them on a table that is deleted
+// in the same transaction.
 func (s *session) supportsOwnership() bool {
 	return s.commit(ownedTable, func(conn *nftables.Conn) error {
 		conn.DelTable(conn.AddTable(&nftables.Table{Name: Table + "-test", Family: nftables.TableFamilyIPv4}))

@@ -23,7 +23,7 @@ const (
 	devconfRPFilter = 8     // IPV4_DEVCONF_RP_FILTER
 )
 
-// findDevice returns nil if the device does not exist.
+// findDevice returns the tunnel device, or nil if it does not exist.
 func findDevice() (netlink.Link, error) {
 	link, err := netlink.LinkByName(Device)
 	if err != nil && !errors.As(err, new(netlink.LinkNotFoundError)) {
@@ -137,7 +137,8 @@ func addNeighbours(p plan, existing map[string]netlink.Neigh) (stale []netlink.N
 	existing = maps.Clone(existing)
 	ipv6 := p.hasIPv6VIP()
 	if ipv6 && sysctl.Read("net/ipv6/conf/"+Device+"/disable_ipv6") == "1" {
-		ipv6, err = false, fmt.Errorf("IPv6 is disabled on the tunnel: set net.ipv6.conf.%s.disable_ipv6 to 0", Device)
+		ipv6 = false
+		err = fmt.Errorf("IPv6 is disabled on the tunnel: set net.ipv6.conf.%s.disable_ipv6 to 0", Device)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.endpoints)) {
 		peer := p.endpoints[name]

@@ -22,7 +22,7 @@ type addresses struct {
 	w       *World
 	changes chan struct{}
 	own     map[netip.Prefix]*local // as of the last Read, Put and Remove
-	spare   map[netip.Prefix]*local // of the Read before, reused because every VIP is listed each second
+	spare   map[netip.Prefix]*local // the map of the Read before that, reused because all VIPs are listed every second
 	// borrowed holds the VIPs that Put found already on lo as foreign addresses. rhid uses them but never removes them.
 	borrowed map[netip.Prefix]bool
 	clients  localClients
@@ -30,11 +30,11 @@ type addresses struct {
 
 // local holds the kernel objects that may make one prefix local.
 type local struct {
-	addr    addr      // rhid's address; the prefix is invalid if there is none
-	missing time.Time // when the local route of addr was first found missing
-	anyIP   []route   // rhid's AnyIP routes
-	lent    bool      // lo has the VIP as a foreign address
-	foreign []announce.Place
+	addr              addr      // rhid's address; the prefix is invalid if there is none
+	missing           time.Time // when the local route of addr was first found missing
+	anyIP             []route   // rhid's AnyIP routes
+	foreignOnLoopback bool      // lo has the VIP as a foreign address
+	foreign           []announce.Place
 }
 
 // Name returns the value of announce.AddressTarget.
@@ -53,7 +53,8 @@ func (t *addresses) Read(ctx context.Context) (map[netip.Prefix]announce.Seen, e
 	if err != nil {
 		return nil, err
 	}
-	t.own, t.spare, t.clients = own, t.own, localClients{}
+	t.own, t.spare = own, t.own
+	t.clients = localClients{}
 	seen := make(map[netip.Prefix]announce.Seen, len(own))
 	for p, l := range own {
 		seen[p] = l.observedState(lo, t.borrowed[p])
@@ -62,7 +63,7 @@ func (t *addresses) Read(ctx context.Context) (map[netip.Prefix]announce.Seen, e
 	return seen, nil
 }
 
-// list overwrites spare, which may be nil.
+// list reads from the kernel what makes each VIP local. It reuses and overwrites the map spare, which may be nil.
 func (t *addresses) list(ctx context.Context, c *conf, spare map[netip.Prefix]*local) (map[netip.Prefix]*local, error) {
 	as, err := t.w.stack.addrs(unix.AF_INET, unix.AF_INET6)
 	if err != nil {
@@ -75,25 +76,26 @@ func (t *addresses) list(ctx context.Context, c *conf, spare map[netip.Prefix]*l
 	if err != nil {
 		return nil, err
 	}
-	own, at := recycle(spare)
+	own, entryOf := recycle(spare)
 	now := time.Now()
-	marks := slices.ContainsFunc(as, func(a addr) bool { return a.proto != 0 })
+	kernelHasMarks := slices.ContainsFunc(as, func(a addr) bool { return a.proto != 0 })
 	for _, a := range as {
 		host := netip.PrefixFrom(a.prefix.Addr(), a.prefix.Addr().BitLen())
 		switch {
 		case a.prefix == leaseAddress():
-		case c.ownAddr(a, marks):
-			l := at(a.prefix)
+		case c.ownAddr(a, kernelHasMarks):
+			l := entryOf(a.prefix)
 			l.addr = a
 			l.missing = now
 			if was := t.own[a.prefix]; was != nil && !was.missing.IsZero() {
 				l.missing = was.missing
 			}
 		case c.allowed[host] && a.link == c.vrf.Loopback():
-			at(host).lent = true
+			entryOf(host).foreignOnLoopback = true
 		case c.allowed[host]:
 			if on, err := t.w.stack.link(a.link, ""); err == nil && on.index != 0 {
-				at(host).foreign = append(at(host).foreign, announce.Place{Name: on.name, Why: "another program added the address to " + on.name})
+				l := entryOf(host)
+				l.foreign = append(l.foreign, announce.Place{Name: on.name, Why: "another program added the address to " + on.name})
 			}
 		}
 	}
@@ -101,7 +103,7 @@ func (t *addresses) list(ctx context.Context, c *conf, spare map[netip.Prefix]*l
 		switch {
 		case r.kind != unix.RTN_LOCAL:
 		case c.protos[r.proto]:
-			at(r.dst).anyIP = append(at(r.dst).anyIP, r)
+			entryOf(r.dst).anyIP = append(entryOf(r.dst).anyIP, r)
 		case own[r.dst] != nil && r.link == c.vrf.Loopback():
 			own[r.dst].missing = time.Time{}
 		}
@@ -109,8 +111,9 @@ func (t *addresses) list(ctx context.Context, c *conf, spare map[netip.Prefix]*l
 	return own, nil
 }
 
-// recycle empties a table. at returns the entry of a prefix, and makes a missing one from the old entries.
-func recycle(spare map[netip.Prefix]*local) (own map[netip.Prefix]*local, at func(netip.Prefix) *local) {
+// recycle empties the map spare for reuse, and returns it as own. The function entryOf returns the entry of a prefix in
+// own. It creates a missing entry, and reuses an old one for that if it can.
+func recycle(spare map[netip.Prefix]*local) (own map[netip.Prefix]*local, entryOf func(netip.Prefix) *local) {
 	own = spare
 	if own == nil {
 		own = map[netip.Prefix]*local{}
@@ -118,19 +121,21 @@ func recycle(spare map[netip.Prefix]*local) (own map[netip.Prefix]*local, at fun
 	unused := slices.AppendSeq(make([]*local, 0, len(own)), maps.Values(own))
 	clear(own)
 	return own, func(p netip.Prefix) *local {
-		switch {
-		case own[p] != nil:
-		case len(unused) == 0:
-			own[p] = &local{}
-		default:
-			own[p], unused = unused[0], unused[1:]
-			*own[p] = local{}
+		if own[p] != nil {
+			return own[p]
 		}
+		if len(unused) == 0 {
+			own[p] = &local{}
+			return own[p]
+		}
+		own[p] = unused[0]
+		unused = unused[1:]
+		*own[p] = local{}
 		return own[p]
 	}
 }
 
-// localRoutes includes the copies of a VRF's routes in the default VRF.
+// localRoutes returns the routes of the local table. For a VRF it includes their copies in the default VRF; see anyIPRoutes.
 func (t *addresses) localRoutes(c *conf) ([]route, error) {
 	routes, err := t.w.stack.routes(0, c.vrf.LocalTable())
 	if err != nil || c.vrf.Name == "" {
@@ -141,7 +146,7 @@ func (t *addresses) localRoutes(c *conf) ([]route, error) {
 }
 
 func (l *local) observedState(device link, borrowed bool) announce.Seen {
-	s := announce.Seen{Here: l.addr.prefix.IsValid() || len(l.anyIP) > 0 || (l.lent && borrowed)}
+	s := announce.Seen{Here: l.addr.prefix.IsValid() || len(l.anyIP) > 0 || (l.foreignOnLoopback && borrowed)}
 	state := announce.Gone
 	if s.Here {
 		state = announce.Present
@@ -151,9 +156,9 @@ func (l *local) observedState(device link, borrowed bool) announce.Seen {
 	case !l.missing.IsZero() && len(l.anyIP) == 0:
 		lo.State = announce.Pending
 		lo.Why = "the local route of the address is missing"
-	case l.lent && !s.Here:
+	case l.foreignOnLoopback && !s.Here:
 		lo.Why = "another program added the address to " + device.name
-	case l.lent && borrowed:
+	case l.foreignOnLoopback && borrowed:
 		lo.Why = "the address on " + device.name + " belongs to another program and is kept"
 	case !device.up:
 		lo.Why = device.name + " is down" // remaining addresses still work, but the IPv6 ones were flushed
@@ -177,7 +182,7 @@ func (t *addresses) Same(r announce.Route, s announce.Seen) bool {
 	case r.Local == announce.LocalAnyIP:
 		return !l.addr.prefix.IsValid() && slices.Equal(l.anyIP, c.anyIPRoutes(r.Prefix))
 	}
-	return len(l.anyIP) == 0 && ((t.borrowed[r.Prefix] && l.lent) || l.works(c))
+	return len(l.anyIP) == 0 && ((t.borrowed[r.Prefix] && l.foreignOnLoopback) || l.works(c))
 }
 
 // works reports whether rhid's address exists with the current ownership marks and its local route.
@@ -200,8 +205,8 @@ func (t *addresses) Put(_ context.Context, r announce.Route) error {
 	if r.Local == announce.LocalAnyIP {
 		return t.putAnyIP(c, l, c.anyIPRoutes(p))
 	}
-	t.borrowed[p] = l.lent
-	if !l.lent && !l.works(c) {
+	t.borrowed[p] = l.foreignOnLoopback
+	if !l.foreignOnLoopback && !l.works(c) {
 		if !c.outdated(l.addr) && time.Since(l.missing) < routeGrace {
 			return nil // IPv6 is about to add the route
 		}
@@ -265,7 +270,7 @@ func (t *addresses) Remove(_ context.Context, p netip.Prefix) error {
 	return errors.Join(t.dropAddr(l), t.dropAnyIP(l))
 }
 
-// leavesHost reports that the VIP is local only through rhid's objects.
+// leavesHost reports whether the VIP stops being local when rhid removes its own objects.
 func (l *local) leavesHost() bool {
-	return !l.lent && l.foreign == nil && (l.addr.prefix.IsValid() || len(l.anyIP) > 0)
+	return !l.foreignOnLoopback && l.foreign == nil && (l.addr.prefix.IsValid() || len(l.anyIP) > 0)
 }

@@ -109,7 +109,7 @@ func (w *World) Configure(s Settings) {
 	}
 	w.conf.Store(next)
 	announce.Signal(w.lease.configured)
-	w.compare()
+	w.rereadAll()
 }
 
 // Close closes the sockets; call it after Run returns. Installed routes and addresses stay in the kernel.
@@ -120,8 +120,8 @@ func (w *World) Close() error {
 	return nil
 }
 
-// compare triggers a re-read of both targets and the learned routes.
-func (w *World) compare() {
+// rereadAll makes both targets and the learned routes be read again.
+func (w *World) rereadAll() {
 	w.invalidateLearnedRoutes(true)
 	w.signal()
 }
@@ -137,21 +137,21 @@ func (w *World) Run(ctx context.Context) error {
 	g.Go(func() error { return w.watch(ctx) })
 	if w.back != nil {
 		g.Go(func() error { return w.back.Run(ctx) })
-		g.Go(func() error { return w.passOn(ctx) })
+		g.Go(func() error { return w.watchDaemons(ctx) })
 	}
 	return g.Wait()
 }
 
-// passOn triggers route reconciliation when a routing daemon's state changes.
-func (w *World) passOn(ctx context.Context) error {
-	var was []readback.Alone
+// watchDaemons triggers route reconciliation when a routing daemon's state changes.
+func (w *World) watchDaemons(ctx context.Context) error {
+	var previous []readback.Alone
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-w.back.Changes():
-			if is := w.back.Alone(); !slices.Equal(is, was) {
-				was = is
+			if current := w.back.Alone(); !slices.Equal(current, previous) {
+				previous = current
 				w.invalidateLearnedRoutes(true)
 			}
 			announce.Signal(w.route.changes)
@@ -163,7 +163,7 @@ func (w *World) passOn(ctx context.Context) error {
 // to a buffer overflow.
 func (w *World) watch(ctx context.Context) error {
 	defer context.AfterFunc(ctx, w.sub.Close)()
-	w.compare()
+	w.rereadAll()
 	var logged time.Time
 	for {
 		msgs, from, err := w.sub.Receive()
@@ -171,7 +171,7 @@ func (w *World) watch(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
-			w.compare()
+			w.rereadAll()
 			async.Sleep(ctx, missedPause)
 			if time.Since(logged) > missedLogGap {
 				logged = time.Now()
@@ -189,8 +189,9 @@ func (w *World) watch(ctx context.Context) error {
 func (w *World) handle(m syscall.NetlinkMessage) {
 	c := w.conf.Load()
 	kind := m.Header.Type
-	differs := true             // the result of Read may have changed
-	learnt, ofVIP := true, true // learned routes may have changed, including those to VIPs
+	differs := true // the result of Read may have changed
+	learnt := true  // learned routes may have changed
+	ofVIP := true   // those may include a route to a VIP
 	switch kind {
 	case unix.RTM_NEWROUTE, unix.RTM_DELROUTE:
 		r, ok := parseRoute(m.Data)
@@ -224,8 +225,8 @@ func (w *World) handle(m syscall.NetlinkMessage) {
 
 // isRelevant reports whether adding or deleting r may change the result of Read. An address's new local route
 // matters only in IPv6, where it is added asynchronously and the address is unusable until then.
-func (c *conf) isRelevant(r route, comes bool) bool {
-	return c.protos[r.proto] || (c.allowed[r.dst] && !(comes && r.proto == unix.RTPROT_KERNEL && r.dst.Addr().Is4()))
+func (c *conf) isRelevant(r route, added bool) bool {
+	return c.protos[r.proto] || (c.allowed[r.dst] && !(added && r.proto == unix.RTPROT_KERNEL && r.dst.Addr().Is4()))
 }
 
 // CheckSysctls returns one sentence for each sysctl in this namespace that is unsafe for VIPs on lo. It changes nothing.
@@ -234,10 +235,10 @@ func CheckSysctls() []string { return checkSysctls("/proc/sys") }
 // SysctlProblem is a setting that is unsafe for VIPs on lo.
 type SysctlProblem struct {
 	Name, Wanted string
-	Text         string // as CheckSysctls has it
+	Text         string // the sentence that CheckSysctls returns
 }
 
-// SysctlProblems is CheckSysctls with the corrections.
+// SysctlProblems is like CheckSysctls, but also returns the name and the wanted value of each setting.
 func SysctlProblems() []SysctlProblem { return sysctlProblems("/proc/sys") }
 
 func checkSysctls(root string) (texts []string) {

@@ -52,7 +52,8 @@ func WatchCarrier(ctx context.Context, log *slog.Logger, lost func(iface string,
 	return nil
 }
 
-// awaitLinkChange skips the frequent changes of VIPs and the lease on lo. After an error, changes may have been missed.
+// awaitLinkChange blocks until a link or an address has changed. It skips the frequent changes of VIPs and of the lease
+// on lo. It also returns after an error, because changes may have been missed.
 func awaitLinkChange(sub *nl.NetlinkSocket) {
 	relevant := func(m syscall.NetlinkMessage) bool {
 		// ifinfomsg and ifaddrmsg have the interface index at the same offset.
@@ -65,7 +66,8 @@ func awaitLinkChange(sub *nl.NetlinkSocket) {
 	}
 }
 
-// listConnectedLinks reads the addresses first, so that a link that is still up afterwards has all of them.
+// listConnectedLinks returns the interfaces that have carrier, with their subnets. It reads the addresses first, so that
+// the list is complete for a link that is still up afterwards.
 func listConnectedLinks() (connectedLinks, error) {
 	addrs, err := netlink.AddrList(nil, netlink.FAMILY_ALL)
 	if err != nil {

@@ -124,16 +124,16 @@ func (w *World) putRoute(c *conf, want route) error {
 	if errors.Is(err, unix.EEXIST) {
 		rs, errList := w.stack.routes(0, want.table)
 		err = cmp.Or(errList, err)
-		for _, there := range rs {
+		for _, existing := range rs {
 			switch {
-			case there.dst != want.dst || there.metric != want.metric:
-			case there == want:
+			case existing.dst != want.dst || existing.metric != want.metric:
+			case existing == want:
 				return nil
-			case c.protos[there.proto]:
+			case c.protos[existing.proto]:
 				err = w.stack.replaceRoute(want)
 			default:
 				err = fmt.Errorf("protocol %s owns a route to %s with metric %d in table %d",
-					protoName(there.proto), there.dst, there.metric, there.table)
+					protoName(existing.proto), existing.dst, existing.metric, existing.table)
 			}
 		}
 	}

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	repairMargin = 500 * time.Millisecond // added to a routing daemon's normal origination delay
-	repairTries  = 5                      // reinstallations of a lost route before giving up
-	unreadYet    = "not read back yet"
-	sentOnly     = "sent, not confirmed" // the daemon does not report acknowledgements
+	repairMargin   = 500 * time.Millisecond // added to a routing daemon's normal origination delay
+	repairTries    = 5                      // reinstallations of a lost route before giving up
+	notReadBackYet = "not read back yet"
+	sentOnly       = "sent, not confirmed" // the daemon does not report acknowledgements
 )
 
 // confirmation tracks whether routing daemons export rhid's routes. The zero value disables read-back.
@@ -40,13 +40,13 @@ func newConfirmation(back *readback.Readback) confirmation {
 	}
 }
 
-func (f *confirmation) expect(p netip.Prefix, there bool) {
+func (f *confirmation) expect(p netip.Prefix, present bool) {
 	if f.back == nil {
 		return
 	}
 	f.touched[p] = time.Now()
-	f.expected[p] = there
-	f.back.Expect(p, there)
+	f.expected[p] = present
+	f.back.Expect(p, present)
 }
 
 // follow updates the read-back's expectations for routes added or deleted externally.
@@ -56,8 +56,8 @@ func (f *confirmation) follow(own map[netip.Prefix][]route) {
 			f.expect(p, true)
 		}
 	}
-	for p, there := range f.expected {
-		if there && own[p] == nil {
+	for p, present := range f.expected {
+		if present && own[p] == nil {
 			f.expect(p, false)
 		}
 	}
@@ -69,25 +69,25 @@ func (f *confirmation) add(c *conf, own map[netip.Prefix][]route, seen map[netip
 	}
 	f.follow(own)
 	now := time.Now()
-	for p := range f.subjects(c, own) {
+	for p := range f.prefixesToCheck(c, own) {
 		s := seen[p]
 		s.Route.Prefix = p
 		for i := range s.Places {
 			s.Places[i].Host = true
 		}
-		open := s.Here
+		unsettled := s.Here
 		var lost []*readback.Daemon
 		for _, d := range f.back.Daemons {
 			place := f.place(d, p, s.Here)
 			s.Places = append(s.Places, place)
-			open = open || place.State != announce.Gone
+			unsettled = unsettled || place.State != announce.Gone
 			if place.Lost {
 				lost = append(lost, d)
 			}
 		}
 		f.recordLoss(p, lost, now)
 		s.Anew = f.needsRepair(p)
-		if open {
+		if unsettled {
 			sortPlaces(s.Places)
 			seen[p] = s
 			continue
@@ -97,9 +97,9 @@ func (f *confirmation) add(c *conf, own map[netip.Prefix][]route, seen map[netip
 	}
 }
 
-// subjects returns the prefixes to check: rhid's current and recently deleted routes, and VIPs that a daemon
-// originates without a route from rhid.
-func (f *confirmation) subjects(c *conf, own map[netip.Prefix][]route) map[netip.Prefix]bool {
+// prefixesToCheck returns rhid's current and recently deleted routes, and the VIPs that a routing daemon originates
+// without a route from rhid.
+func (f *confirmation) prefixesToCheck(c *conf, own map[netip.Prefix][]route) map[netip.Prefix]bool {
 	out := map[netip.Prefix]bool{}
 	for p := range own {
 		out[p] = true
@@ -122,11 +122,10 @@ func (f *confirmation) place(d *readback.Daemon, p netip.Prefix, here bool) (pla
 	a := d.Answer(p)
 	fresh := !a.Asked.IsZero() && !a.Asked.Before(f.touched[p])
 	place.Name = d.Name
-	switch {
-	case here:
+	if here {
 		place.State, place.Why = announced(d, a, fresh)
 		place.Lost = fresh && !a.Has && a.Fault == "" && a.Helper == "" && !a.Stub
-	default:
+	} else {
 		place.State, place.Why = withdrawn(d, a, fresh)
 	}
 	if place.Why != "" && a.Helper != "" {
@@ -140,7 +139,7 @@ func announced(d *readback.Daemon, a readback.Answer, fresh bool) (announce.Plac
 	case a.Fault != "":
 		return announce.Pending, a.Fault
 	case !fresh:
-		return announce.Pending, unreadYet
+		return announce.Pending, notReadBackYet
 	case a.Stub:
 		return announce.Pending, d.Title + readback.InStubArea
 	case !a.Has:
@@ -168,7 +167,7 @@ func withdrawn(d *readback.Daemon, a readback.Answer, fresh bool) (announce.Plac
 	case a.Fault != "" && !fresh:
 		return state, a.Fault
 	case !fresh:
-		return announce.Leaving, unreadYet
+		return announce.Leaving, notReadBackYet
 	case a.Has:
 		return announce.Leaving, fmt.Sprintf("not in the kernel, %s's OSPF database still has it", d.Title)
 	case a.Fault == "" && a.Ack != readback.Acked && a.Stub:

@@ -310,7 +310,9 @@ func TestTierDevice(t *testing.T) {
 func TestLeaseInTheKernel(t *testing.T) {
 	b := newHarness(t)
 	s := testSettings()
-	s.Lease, s.LeaseSource, s.Routed = true, NotifiesSourceRemoval(), s.VIPs
+	s.Lease = true
+	s.LeaseSource = NotifiesSourceRemoval()
+	s.Routed = s.VIPs
 	w := b.world(s)
 	k := b.stack()
 	put := func() (renewed time.Time) {

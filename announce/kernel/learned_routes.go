@@ -41,8 +41,8 @@ type learnedRoutes struct {
 	changed chan struct{}
 }
 
-// Alone returns the routing daemons that cannot export. A stopped one counts only if a VIP
-// needs it: a host without IPv6 VIPs does not have to run ospf6d.
+// Alone returns the routing daemons that cannot export routes. A stopped daemon counts only if a VIP needs it: a host
+// without IPv6 VIPs does not have to run ospf6d.
 func (w *World) Alone() []readback.Alone {
 	if w.back == nil {
 		return nil

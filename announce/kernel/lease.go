@@ -30,7 +30,7 @@ const (
 	leaseMissed       = 1100 * time.Millisecond
 	leasePollInterval = 50 * time.Millisecond // polling interval of KeepLease and the guard
 
-	// With these the routes outlast a pause of 1.5 s, whenever it begins.
+	// With the next two values, the routes survive a pause of the daemon of 1.5 s, whenever the pause begins.
 	maxLeaseTimeout    = leaseLife - 2*leasePollInterval
 	frequentLeaseRenew = 200 * time.Millisecond
 )
@@ -79,11 +79,11 @@ func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) 
 	ticker := time.NewTicker(leasePollInterval)
 	defer ticker.Stop()
 	var failed string
-	stolen := false // deleted externally before expiry
+	deletedEarly := false // deleted externally before expiry
 	var begun sync.Once
 	for {
 		at := w.lease.renewed.Load()
-		if c := w.conf.Load(); c.leased() && (at == nil || stolen || (time.Since(*at) >= c.renewInterval() && alive())) {
+		if c := w.conf.Load(); c.leased() && (at == nil || deletedEarly || (time.Since(*at) >= c.renewInterval() && alive())) {
 			err := w.renewLease(c)
 			switch {
 			case err != nil && err.Error() != failed:
@@ -104,10 +104,10 @@ func (w *World) KeepLease(ctx context.Context, alive func() bool, first func()) 
 		case <-ctx.Done():
 			return nil
 		case <-w.lease.gone:
-			stolen = w.lease.held()
+			deletedEarly = w.lease.held()
 		case <-w.lease.configured:
 		case <-ticks:
-			stolen = false
+			deletedEarly = false
 		}
 	}
 }
@@ -192,12 +192,12 @@ func guard(ctx context.Context, k stack, s Settings, parent <-chan struct{}, log
 type leaseWatch struct {
 	timeout time.Duration
 	stamp   uint32
-	looked  time.Time
+	looked  time.Time // when poll last ran
 	renewed time.Time // when the stamp was first seen
 }
 
-// poll reports whether a lease renewal was missed. Time during which the guard itself stalled is
-// ignored: usually the whole host did.
+// poll reports whether a renewal of the lease was missed. It ignores time during which the guard itself stalled, because
+// then the whole host has usually stalled.
 func (l *leaseWatch) poll(k stack, now time.Time) (missed bool, err error) {
 	if gap := now.Sub(l.looked); !l.looked.IsZero() && gap > 2*leasePollInterval {
 		l.renewed = l.renewed.Add(gap - leasePollInterval)

@@ -9,14 +9,15 @@ import (
 	"rhid/internal/sys/sockets"
 )
 
-// localClients are the connections of clients that need no router to get here: programs on this host, its
-// containers, and hosts on its links. They can hang without an error once their VIP is gone.
+// localClients are the connections of clients that reach this host without a router: programs on this host, its
+// containers, and hosts on its links. Such a connection can hang without an error once its VIP is gone.
 type localClients struct {
-	listed      bool // since the last Read, so that removing many VIPs costs one list
+	listed      bool // listed since the last Read, so that removing many VIPs lists the sockets only once
 	connections []sockets.Socket
 }
 
-// resetLocalClients must come before a VIP is removed, or the resets could not be sent.
+// resetLocalClients resets the connections of localClients to a VIP. Call it before the VIP is removed, or the resets
+// cannot be sent.
 func (w *World) resetLocalClients(known *localClients, vip netip.Prefix) {
 	if w.kernel == nil {
 		return
@@ -29,7 +30,8 @@ func (w *World) resetLocalClients(known *localClients, vip netip.Prefix) {
 	count := 0
 	for _, connection := range known.connections {
 		if err == nil && vip.Contains(connection.Local.Addr()) {
-			count, err = count+1, connection.Reset()
+			count++
+			err = connection.Reset()
 		}
 	}
 	switch {
@@ -52,7 +54,7 @@ func listLocalClients(k stack, protocol int) (connections []sockets.Socket, err 
 	for _, a := range addresses {
 		add(a.prefix)
 	}
-	// Containers with a route each have no subnet, and AnyIP has no address.
+	// Routes count too: a container with its own host route is in no subnet, and an AnyIP VIP has no address.
 	for _, origin := range []uint8{unix.RTPROT_BOOT, unix.RTPROT_STATIC, uint8(protocol)} {
 		routes, routeErr := k.routes(origin, 0)
 		for _, r := range routes {

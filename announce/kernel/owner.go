@@ -11,25 +11,34 @@ import (
 	"rhid/internal/sys/claim"
 )
 
-// ownership keeps two daemons on one host from removing each other's routes and addresses.
-// It has the claims by name; those of earlier settings too, whose objects may be left.
+// ownership keeps two daemons on one host from removing each other's routes and addresses. It holds this daemon's claims
+// by name. It keeps the claims of earlier settings too, because objects with those marks may remain.
 type ownership map[string]*claim.Claim
 
-// claimNames returns what the settings need for themselves, each with the way to stop sharing it.
-func (s Settings) claimNames() [][2]string {
+// neededClaim is a claim that a daemon must not share with another.
+type neededClaim struct {
+	name   string
+	remedy string // what the operator can do if another daemon holds the claim
+}
+
+// neededClaims returns the claims that a daemon with these settings needs.
+func (s Settings) neededClaims() []neededClaim {
 	const separate = "give each its own kernel.protocol and vip.label"
-	names := [][2]string{{"protocol/" + strconv.Itoa(s.Protocol), separate}, {"label/" + s.Label, separate}}
-	if s.Lease && len(s.Routed) > 0 {
-		names = append(names, [2]string{"lease", "only one of them can have kernel.lease"})
+	claims := []neededClaim{
+		{name: "protocol/" + strconv.Itoa(s.Protocol), remedy: separate},
+		{name: "label/" + s.Label, remedy: separate},
 	}
-	return names
+	if s.Lease && len(s.Routed) > 0 {
+		claims = append(claims, neededClaim{name: "lease", remedy: "only one of them can have kernel.lease"})
+	}
+	return claims
 }
 
 // Conflict reports a running daemon that has the same ownership marks. It changes nothing.
 func (s Settings) Conflict() error {
-	for _, name := range s.claimNames() {
-		if err := claim.Held(name[0]); err != nil {
-			return conflictError(err, name[1])
+	for _, needed := range s.neededClaims() {
+		if err := claim.Held(needed.name); err != nil {
+			return conflictError(err, needed.remedy)
 		}
 	}
 	return nil
@@ -40,15 +49,15 @@ func conflictError(held error, remedy string) error {
 }
 
 func (o ownership) take(s Settings) error {
-	for _, name := range s.claimNames() {
-		if o[name[0]] != nil {
+	for _, needed := range s.neededClaims() {
+		if o[needed.name] != nil {
 			continue
 		}
-		held, err := claim.Take(name[0])
+		held, err := claim.Take(needed.name)
 		if errors.As(err, new(claim.HeldError)) {
-			return conflictError(err, name[1])
+			return conflictError(err, needed.remedy)
 		}
-		o[name[0]] = held // a sandbox without Unix sockets must not stop the daemon
+		o[needed.name] = held // other errors are ignored: a sandbox without Unix sockets must not stop the daemon
 	}
 	return nil
 }
@@ -60,8 +69,8 @@ func (o ownership) release() {
 	clear(o)
 }
 
-// SharedMarks reports that another daemon on this host has this one's ownership marks. Only configured
-// VIPs are managed then, but the other daemon still removes them.
+// SharedMarks returns an error if another daemon on this host uses the same ownership marks. This daemon then manages
+// only its configured VIPs, but the other daemon still removes them.
 func (w *World) SharedMarks() error { return w.conf.Load().shared }
 
 // hideForeign drops the objects that may be another daemon's, so that the reconciler does not remove them.

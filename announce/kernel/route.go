@@ -138,7 +138,7 @@ func (t *routes) Put(_ context.Context, r announce.Route) error {
 	last := t.changed[p]
 	spacing := c.Spacing
 	if last.put == want { // restore an externally deleted route as soon as routers accept a new LSA
-		spacing = min(spacing, arrival)
+		spacing = min(spacing, minLSArrival)
 	}
 	if !slices.Contains(t.own[p], want) {
 		if err := last.tooSoon(spacing); err != nil {
@@ -153,7 +153,7 @@ func (t *routes) Put(_ context.Context, r announce.Route) error {
 	if err := t.w.putRoute(c, want); err != nil {
 		return err
 	}
-	t.changed[p] = lastChange{time.Now(), want}
+	t.changed[p] = lastChange{at: time.Now(), put: want}
 	t.expect(p, true)
 	left, err := t.w.deleteRoutes(t.own[p], want)
 	t.own[p] = append(left, want)
@@ -165,7 +165,7 @@ func (t *routes) Remove(_ context.Context, p netip.Prefix) error {
 	if len(t.own[p]) == 0 {
 		return nil
 	}
-	if err := t.changed[p].tooSoon(min(t.w.conf.Load().Spacing, arrival)); err != nil {
+	if err := t.changed[p].tooSoon(min(t.w.conf.Load().Spacing, minLSArrival)); err != nil {
 		return err
 	}
 	left, err := t.w.deleteRoutes(t.own[p], route{})
@@ -178,10 +178,10 @@ func (t *routes) Remove(_ context.Context, p netip.Prefix) error {
 	return err
 }
 
-// arrival slightly exceeds MinLSArrival (RFC 2328, appendix B): a router discards an LSA received within a
-// second of the previous instance, which delays it until retransmission. A withdrawal waits no longer than this,
-// because a routing daemon may flush an LSA at any time.
-const arrival = 1100 * time.Millisecond
+// minLSArrival slightly exceeds OSPF's MinLSArrival (RFC 2328, appendix B): a router discards an LSA received within a
+// second of the previous instance, which delays it until retransmission. A withdrawal waits no longer than this, because
+// a routing daemon may flush an LSA at any time.
+const minLSArrival = 1100 * time.Millisecond
 
 // lastChange records rhid's latest change to an announcement; put is zero for a withdrawal.
 type lastChange struct {

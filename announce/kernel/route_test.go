@@ -288,11 +288,11 @@ func TestSpacing(t *testing.T) {
 	const spacing = 5100 * time.Millisecond
 	for name, steps := range map[string][]step{
 		"announced anew":           {{"announce", put(100), 0}, {"the same", put(100), 0}, {"other cost", put(200), spacing}},
-		"withdrawn soon":           {{"announce", put(100), 0}, {"withdraw", withdraw, arrival}, {"announce", put(100), spacing}},
+		"withdrawn soon":           {{"announce", put(100), 0}, {"withdraw", withdraw, minLSArrival}, {"announce", put(100), spacing}},
 		"withdrawn, nothing there": {{"withdraw", withdraw, 0}, {"announce", put(100), 0}},
-		"taken away by somebody": {{"announce", put(100), 0}, {"steal", steal, 0}, {"announce", put(100), arrival},
+		"taken away by somebody": {{"announce", put(100), 0}, {"steal", steal, 0}, {"announce", put(100), minLSArrival},
 			{"steal", steal, 0}, {"other cost", put(200), spacing}},
-		"withdrawn after quiet time": {{"announce", put(100), 0}, {"quiet", pause(arrival), 0}, {"withdraw", withdraw, 0},
+		"withdrawn after quiet time": {{"announce", put(100), 0}, {"quiet", pause(minLSArrival), 0}, {"withdraw", withdraw, 0},
 			{"announce", put(100), spacing}},
 	} {
 		t.Run(name, func(t *testing.T) {

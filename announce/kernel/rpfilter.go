@@ -35,7 +35,7 @@ func CheckReversePathFilter(routers []netip.Addr, interfaces []string) []string 
 		"than their replies leave by are dropped; set net.ipv4.conf.all.rp_filter to 2", strings.Join(strict, ", "), len(uplinks))}
 }
 
-// rpFilter returns "" for an interface that is gone.
+// rpFilter returns an interface's rp_filter setting, or "" if the interface is gone.
 func rpFilter(name string) string { return sysctl.Read("net/ipv4/conf/" + name + "/rp_filter") }
 
 // egressInterfaces looks an address up in the routing table, and names the interfaces of all next hops.

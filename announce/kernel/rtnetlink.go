@@ -100,7 +100,7 @@ func (k *rtnetlink) link(index int, name string) (link, error) {
 	case errors.Is(err, unix.ENODEV):
 		return link{name: name}, nil
 	case err != nil:
-		return link{}, fmt.Errorf("look at interface %s%s: %w", name, on(index), err)
+		return link{}, fmt.Errorf("look at interface %s%s: %w", name, devSuffix(index), err)
 	}
 	const ready = unix.IFF_UP | unix.IFF_LOWER_UP
 	got := nl.DeserializeIfInfomsg(m)

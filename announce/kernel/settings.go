@@ -28,14 +28,15 @@ const maxMetric = 1<<24 - 1
 // between them without an outage. It is also the value that IPv6 substitutes for 0.
 const anyIPMetric = 1024
 
-// anyIPMetricInVRF puts it before the announcement and the routing daemon's routes, which are in the same table there.
+// anyIPMetricInVRF makes an AnyIP route win over the announcement route and the routing daemon's routes. In a VRF they
+// are all in the same table.
 const anyIPMetricInVRF = 1
 
 // Settings define the ownership marks and form of rhid's kernel objects. They are built from a validated configuration.
 type Settings struct {
 	Protocol int    // routing protocol number, see Validate
 	Table    int    // table of the announcement routes; 254 is main
-	VRF      string // device that takes the place of lo, and whose table takes that of main; it cannot change
+	VRF      string // the device that replaces lo, and whose table replaces main; it cannot change
 	NextHop  string // form of the announcement routes
 	Tiers    []int  // last byte of the next hop, by rank; the final entry also covers all later ranks
 	// Devices are the interfaces of IPv6 routes, one per tier, because the kernel rejects an IPv6 next hop on lo. If
@@ -56,7 +57,9 @@ type Settings struct {
 // Validate rejects ownership marks that would make rhid claim objects of the kernel or a routing daemon.
 func (s Settings) Validate() error {
 	var errs []error
-	if p := s.Protocol; p < 5 || p > 255 || p == unix.RTPROT_ZEBRA || p == unix.RTPROT_BIRD || (p >= 186 && p <= 198) {
+	usedByKernel := s.Protocol < 5
+	usedByDaemon := s.Protocol == unix.RTPROT_ZEBRA || s.Protocol == unix.RTPROT_BIRD || (s.Protocol >= 186 && s.Protocol <= 198)
+	if p := s.Protocol; usedByKernel || usedByDaemon || p > 255 {
 		errs = append(errs, fmt.Errorf("protocol number %d belongs to the kernel or to a routing daemon", p))
 	}
 	if n := len(s.Label); n < 4 || n >= unix.IFNAMSIZ || s.Label[:3] != "lo:" {
@@ -112,7 +115,8 @@ func (c *conf) announcement(r announce.Route) route {
 	v4 := r.Prefix.Addr().Is4()
 	switch {
 	case c.NextHop == NextHopBlackhole:
-		n.kind, n.link = unix.RTN_BLACKHOLE, loopback // IPv6 shows blackholes on lo
+		n.kind = unix.RTN_BLACKHOLE
+		n.link = loopback // IPv6 shows blackholes on lo
 		if v4 {
 			n.link = 0
 		}
@@ -136,7 +140,8 @@ func (c *conf) anyIP(p netip.Prefix) route {
 	return n
 }
 
-// anyIPRoutes adds a copy for IPv4 in a VRF: Linux replies only from an address that the default VRF's local table has, or a device.
+// anyIPRoutes returns the local routes that make p local. For IPv4 in a VRF, it adds a copy in the default VRF's local
+// table: Linux replies only from an address that is in that table or on a device.
 func (c *conf) anyIPRoutes(p netip.Prefix) []route {
 	routes := []route{c.anyIP(p)}
 	if c.vrf.Name != "" && p.Addr().Is4() {
@@ -146,7 +151,7 @@ func (c *conf) anyIPRoutes(p netip.Prefix) []route {
 	return routes
 }
 
-// isAnyIP reports whether r makes a VIP local rather than announcing it. In a VRF it is on that device.
+// isAnyIP reports whether r makes a VIP local rather than announcing it. In a VRF, such a route is on the VRF's device.
 func isAnyIP(r route) bool {
 	return r.kind == unix.RTN_LOCAL && (r.table == unix.RT_TABLE_LOCAL || r.link != loopback)
 }
@@ -167,8 +172,9 @@ func (c *conf) address(p netip.Prefix) addr {
 
 const vip6Flags = unix.IFA_F_NODAD | unix.IFA_F_NOPREFIXROUTE
 
-// ownAddr reports whether a carries one of rhid's ownership marks. marks is true if the kernel supports IFA_PROTO.
-func (c *conf) ownAddr(a addr, marks bool) bool {
+// ownAddr reports whether a carries one of rhid's ownership marks. The argument kernelHasMarks is true if the kernel
+// supports IFA_PROTO.
+func (c *conf) ownAddr(a addr, kernelHasMarks bool) bool {
 	switch {
 	case a.link != loopback && a.link != c.vrf.Loopback():
 		return false
@@ -177,7 +183,7 @@ func (c *conf) ownAddr(a addr, marks bool) bool {
 	case a.prefix.Addr().Is4():
 		return c.labels[a.label]
 	}
-	return !marks && a.flags&vip6Flags == vip6Flags && a.prefix.IsSingleIP() && c.known[a.prefix.Addr()]
+	return !kernelHasMarks && a.flags&vip6Flags == vip6Flags && a.prefix.IsSingleIP() && c.known[a.prefix.Addr()]
 }
 
 // outdated reports whether rhid's address a carries a mark from earlier settings. Kernels before 5.18 always report protocol 0.

@@ -69,7 +69,7 @@ func (r route) String() string {
 	if r.gateway.IsValid() {
 		fmt.Fprintf(&b, " via %s", r.gateway)
 	}
-	b.WriteString(on(r.link))
+	b.WriteString(devSuffix(r.link))
 	if r.src.IsValid() {
 		fmt.Fprintf(&b, " src %s", r.src)
 	}
@@ -79,7 +79,8 @@ func (r route) String() string {
 
 func protoName(p uint8) string { return netlink.RouteProtocol(p).String() }
 
-func on(link int) string {
+// devSuffix names the interface with an index in the style of "ip route", or returns "" for index 0.
+func devSuffix(link int) string {
 	switch link {
 	case 0:
 		return ""
@@ -101,7 +102,7 @@ type addr struct {
 
 // String formats the relevant fields in the style of "ip address".
 func (a addr) String() string {
-	s := a.prefix.String() + on(a.link)
+	s := a.prefix.String() + devSuffix(a.link)
 	if a.label != "" {
 		s += " label " + a.label
 	}

@@ -26,8 +26,9 @@ const (
 	hopLimit    = 255              // a forwarded packet has a lower value (RFC 4861, 6.1.2)
 )
 
-// advertisement is the body length in bytes. Hop limit, flags, lifetime, reachable time and retransmission timer are all zero.
-const advertisement = 12
+// advertisementSize is the length of an advertisement's body in bytes. Hop limit, flags, lifetime, reachable time and
+// retransmission timer are all zero.
+const advertisementSize = 12
 
 // allNodes and allRouters return the multicast groups of RFC 4291.
 func allNodes() *net.IPAddr   { return &net.IPAddr{IP: net.IP{0: 0xff, 1: 2, 15: 1}} }
@@ -69,7 +70,7 @@ func (w *watcher) run(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	defer func() { _ = conn.Close() }()
-	return w.talk(conn.IPv6PacketConn(), ifi)
+	return w.exchangeAdvertisements(conn.IPv6PacketConn(), ifi)
 }
 
 func open(ifi *net.Interface) (*icmp.PacketConn, error) {
@@ -94,8 +95,9 @@ func open(ifi *net.Interface) (*icmp.PacketConn, error) {
 	return conn, nil
 }
 
-func (w *watcher) talk(p *ipv6.PacketConn, ifi *net.Interface) error {
-	body, err := (&icmp.Message{Type: ipv6.ICMPTypeRouterAdvertisement, Body: &icmp.RawBody{Data: make([]byte, advertisement)}}).Marshal(nil)
+func (w *watcher) exchangeAdvertisements(p *ipv6.PacketConn, ifi *net.Interface) error {
+	message := icmp.Message{Type: ipv6.ICMPTypeRouterAdvertisement, Body: &icmp.RawBody{Data: make([]byte, advertisementSize)}}
+	body, err := message.Marshal(nil)
 	if err != nil {
 		return fmt.Errorf("making an advertisement: %w", err)
 	}
@@ -116,13 +118,13 @@ func (w *watcher) talk(p *ipv6.PacketConn, ifi *net.Interface) error {
 			return fmt.Errorf("waiting for advertisements: %w", err)
 		}
 		n, cm, src, err := p.ReadFrom(buf)
-		var late net.Error
+		var netErr net.Error
 		switch {
-		case errors.As(err, &late) && late.Timeout():
+		case errors.As(err, &netErr) && netErr.Timeout():
 		case err != nil:
 			return fmt.Errorf("hearing advertisements: %w", err)
 		case cm != nil && cm.IfIndex == ifi.Index && cm.HopLimit == hopLimit && n > 0:
-			if w.hear(ipv6.ICMPType(buf[0]), address(src, w.iface), time.Now()) {
+			if w.handleMessage(ipv6.ICMPType(buf[0]), address(src, w.iface), time.Now()) {
 				due = time.Now() // answer solicitations and new routers immediately
 			}
 		}
@@ -136,8 +138,8 @@ func (w *watcher) pause(now time.Time) time.Duration {
 	return sendEvery
 }
 
-// hear handles a received message and reports whether to answer it.
-func (w *watcher) hear(kind ipv6.ICMPType, from netip.Addr, now time.Time) (answer bool) {
+// handleMessage processes a received message and reports whether to answer it.
+func (w *watcher) handleMessage(kind ipv6.ICMPType, from netip.Addr, now time.Time) (answer bool) {
 	switch {
 	case !from.IsLinkLocalUnicast():
 		return false

@@ -29,7 +29,7 @@ func TestRouterDiscovery(t *testing.T) {
 		{10*time.Second + forgetAfter + 1, ipv6.ICMPTypeRouterAdvertisement, "fe80::2%eth1", true, "fe80::2%eth1"},
 	} {
 		now := begin.Add(tt.after)
-		if got := w.hear(tt.kind, netip.MustParseAddr(tt.from), now); got != tt.answer {
+		if got := w.handleMessage(tt.kind, netip.MustParseAddr(tt.from), now); got != tt.answer {
 			t.Errorf("step %d: answered %v, want %v", i, got, tt.answer)
 		}
 		last := ""

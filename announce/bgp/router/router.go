@@ -75,7 +75,7 @@ func (r *Router) Paths() []Path {
 	var out []Path
 	for p, from := range r.speaker.Overlaps() {
 		for _, st := range from {
-			out = append(out, Path{p, r.hosts[st.Neighbour], st})
+			out = append(out, Path{Prefix: p, From: r.hosts[st.Neighbour], Sighting: st})
 		}
 	}
 	slices.SortFunc(out, func(a, b Path) int {

@@ -30,9 +30,9 @@ const maxAge = 3600
 // deadInterval is how long a router keeps using an unresponsive neighbour's routes: 40 s by default, and seldom more.
 const deadInterval = 40 * time.Second
 
-// resent bounds the acknowledgement time of an LSA that was lost once: 5 s until retransmission (RxmtInterval),
-// plus up to 2 s for the acknowledgement.
-const resent = 7 * time.Second
+// retransmitAckTime is the longest time until an LSA that was lost once is acknowledged: 5 s until retransmission
+// (RxmtInterval), plus up to 2 s for the acknowledgement.
+const retransmitAckTime = 7 * time.Second
 
 // Ack is whether OSPF neighbours have acknowledged the announcement or withdrawal of a prefix.
 type Ack uint8
@@ -46,24 +46,27 @@ const (
 
 // acks holds the timestamps from which the Ack of a prefix is inferred.
 type acks struct {
-	turned    map[netip.Prefix]time.Time // when each prefix entered or left the database
-	some      time.Time                  // when some neighbour last had an empty retransmission list
-	every     time.Time                  // when all retransmission lists were last empty
-	fell      time.Time                  // when the number of unacknowledged LSAs last decreased
-	alone     time.Time                  // when the last adjacency was lost; zero while one exists
-	stubSince time.Time                  // since when all neighbours are in stub areas; otherwise zero
+	changedAt     map[netip.Prefix]time.Time // when each prefix entered or left the database
+	some          time.Time                  // when some neighbour last had an empty retransmission list
+	every         time.Time                  // when all retransmission lists were last empty
+	unackedFellAt time.Time                  // when the number of unacknowledged LSAs last decreased
+	alone         time.Time                  // when the last adjacency was lost; zero while one exists
+	stubSince     time.Time                  // since when all neighbours are in stub areas; otherwise zero
 }
 
 // learn updates the timestamps from two consecutive responses.
 func (a *acks) learn(old, response answer, at time.Time) {
-	if a.turned == nil {
-		a.turned = map[netip.Prefix]time.Time{}
+	if a.changedAt == nil {
+		a.changedAt = map[netip.Prefix]time.Time{}
 	}
-	for _, pair := range [...][2]map[netip.Prefix]bool{{old.has, response.has}, {response.has, old.has}} {
-		for p := range pair[0] {
-			if !pair[1][p] {
-				a.turned[p] = at
-			}
+	for p := range old.has {
+		if !response.has[p] {
+			a.changedAt[p] = at
+		}
+	}
+	for p := range response.has {
+		if !old.has[p] {
+			a.changedAt[p] = at
 		}
 	}
 	switch {
@@ -79,9 +82,9 @@ func (a *acks) learn(old, response answer, at time.Time) {
 	}
 	if response.full < old.full { // the remaining neighbours may lack LSAs that the lost one acknowledged
 		a.some = time.Time{}
-		a.fell = time.Time{}
+		a.unackedFellAt = time.Time{}
 	} else if response.unacked < old.unacked {
-		a.fell = at
+		a.unackedFellAt = at
 	}
 	if response.some {
 		a.some = at

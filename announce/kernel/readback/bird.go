@@ -40,7 +40,7 @@ func askBIRD(c *conn) (answer, error) {
 		out.adjacencies = birdAdjacencies(out.adjacencies, replies[1], replies[2])
 		stub := birdStubNeighbours(replies[3])
 		out.full = max(0, out.full-stub)
-		out.stub = out.stub + stub
+		out.stub += stub
 	}
 	return out, nil
 }

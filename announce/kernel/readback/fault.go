@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Alone is a process of a routing daemon that cannot export routes.
+// Alone describes a process of a routing daemon that cannot export routes.
 type Alone struct {
 	Name       string
 	IPv4, IPv6 bool // the families that are not exported
@@ -26,7 +26,7 @@ const (
 	StubArea                  // all its neighbours are in stub areas
 )
 
-// InStubArea follows the name of a process or daemon, to explain StubArea.
+// InStubArea explains StubArea in a message. It is appended to the name of a process or daemon.
 const InStubArea = " has OSPF neighbours only in a stub area, which carries no external routes: make it a normal area or an NSSA"
 
 // Affects reports whether the fault affects p.
@@ -52,23 +52,25 @@ func (r *Readback) Alone() []Alone {
 		noIPv6 = noIPv6 && ipv6
 	}
 	for i := range all {
-		all[i].IPv4, all[i].IPv6 = all[i].IPv4 && noIPv4, all[i].IPv6 && noIPv6
+		all[i].IPv4 = all[i].IPv4 && noIPv4
+		all[i].IPv6 = all[i].IPv6 && noIPv6
 	}
 	return slices.DeleteFunc(all, func(a Alone) bool { return !a.IPv4 && !a.IPv6 })
 }
 
-// exportFault ignores a process that is only slow, or that rhid has no permission to ask: it may well export.
+// exportFault returns why the process cannot export routes, if it cannot. It ignores a process that is only slow, or
+// that rhid has no permission to query, because such a process may well export.
 func (p *process) exportFault() (Alone, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
 	case errors.Is(p.refused, syscall.ECONNREFUSED), errors.Is(p.refused, syscall.ENOENT):
-		zebra := !p.four && !p.six // it passes the routes of both families on
-		return Alone{Name: p.name, IPv4: p.four || zebra, IPv6: p.six || zebra, Since: p.silent, Reason: NotRunning}, true
+		zebra := !p.ipv4 && !p.ipv6 // zebra passes on the routes of both families
+		return Alone{Name: p.name, IPv4: p.ipv4 || zebra, IPv6: p.ipv6 || zebra, Since: p.silent, Reason: NotRunning}, true
 	case p.onlyStub() && p.faultLocked() == "":
-		return Alone{Name: p.name, IPv4: p.four, IPv6: p.six, Since: p.stubSince, Reason: StubArea}, true
+		return Alone{Name: p.name, IPv4: p.ipv4, IPv6: p.ipv6, Since: p.stubSince, Reason: StubArea}, true
 	case !p.alone.IsZero() && p.faultLocked() == "":
-		return Alone{Name: p.name, IPv4: p.four, IPv6: p.six, Since: p.alone, Reason: NoNeighbour}, true
+		return Alone{Name: p.name, IPv4: p.ipv4, IPv6: p.ipv6, Since: p.alone, Reason: NoNeighbour}, true
 	}
 	return Alone{}, false
 }

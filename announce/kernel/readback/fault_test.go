@@ -65,12 +65,12 @@ func TestExitIsNoticedBetweenPolls(t *testing.T) {
 			t.Fatalf("while it runs: %+v", got)
 		}
 		_ = theirs.Close()
-		<-time.After(2 * hotGap)
-		if got := r.Alone(); len(got) != 1 || got[0].Reason != NotRunning || !ospfd.about(vip).Stale {
-			t.Errorf("after its exit: %+v, %+v", got, ospfd.about(vip))
+		<-time.After(2 * fastPollInterval)
+		if got := r.Alone(); len(got) != 1 || got[0].Reason != NotRunning || !ospfd.answerFor(vip).Stale {
+			t.Errorf("after its exit: %+v, %+v", got, ospfd.answerFor(vip))
 		}
 		<-time.After(deadInterval)
-		if ospfd.about(vip).Stale {
+		if ospfd.answerFor(vip).Stale {
 			t.Error("its LSAs are taken to outlive the dead interval")
 		}
 	})

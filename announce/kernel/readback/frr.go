@@ -222,9 +222,9 @@ type frrNeighbour struct {
 	Left6   int    `json:"reTransListCount"`
 }
 
-// takesExternal are the OSPF options of a neighbour that accepts external routes: the E-bit
-// (RFC 2328, 12.1.2) or, in an NSSA, the N-bit (RFC 3101, 2.1). A stub area has neither.
-// FRR keeps a type 5 LSA for each type 7 LSA that it originates, so one database serves for both.
+// takesExternal holds the OSPF options of a neighbour that accepts external routes: the E-bit (RFC 2328, 12.1.2) or, in
+// an NSSA, the N-bit (RFC 3101, 2.1). A stub area has neither. FRR keeps a type 5 LSA for each type 7 LSA that it
+// originates, so one database serves for both.
 const takesExternal = 0x02 | 0x08
 
 // parseNeighbours parses neighbour details. ospfd nests lists by router ID under one key; ospf6d keys

@@ -19,52 +19,53 @@ import (
 )
 
 const (
-	responseTimeout = time.Second            // timeout after which a process counts as unresponsive
-	hotGap          = 30 * time.Millisecond  // polling interval just after a change
-	hotFor          = 2 * time.Second        // how long hotGap applies
-	warmGap         = 250 * time.Millisecond // polling interval while a change remains unconfirmed
-	workShare       = 10                     // minimum ratio of pause to query duration
-	redial          = time.Second            // maximum interval between connection attempts
-	maxAnswer       = 64 << 20               // bytes
+	responseTimeout     = time.Second            // timeout after which a process counts as unresponsive
+	fastPollInterval    = 30 * time.Millisecond  // polling interval just after a change
+	fastPollPeriod      = 2 * time.Second        // how long fastPollInterval applies
+	pendingPollInterval = 250 * time.Millisecond // polling interval while a change remains unconfirmed
+	minPauseRatio       = 10                     // minimum ratio of pause to query duration
+	redial              = time.Second            // maximum interval between connection attempts
+	maxAnswer           = 64 << 20               // bytes
 )
 
 type process struct {
-	vrf       string
-	name      string // display name
-	dial      func(context.Context) (net.Conn, error)
-	four, six bool // address families in its OSPF database
-	ask       func(*conn) (answer, error)
-	client    string // zebra client name, or "" if it is not a client
+	vrf        string
+	name       string // display name
+	dial       func(context.Context) (net.Conn, error)
+	ipv4, ipv6 bool // address families in its OSPF database
+	ask        func(*conn) (answer, error)
+	client     string // zebra client name, or "" if it is not a client
 
 	log      *slog.Logger
 	interval time.Duration
 	changes  chan<- struct{}
 	wake     chan struct{}
 
-	mu       sync.Mutex
-	answer                         // latest response
-	acks                           // acknowledgement state of its prefixes
-	asked    time.Time             // start of the last successful query
-	took     time.Duration         // duration of that query
-	silent   time.Time             // when it became unresponsive; zero while it responds
-	refused  error                 // why there is no connection
-	expected map[netip.Prefix]bool // expected presence; false entries are dropped once confirmed
-	poked    time.Time             // when expected changed last
+	mu                sync.Mutex
+	answer                                  // latest response
+	acks                                    // acknowledgement state of its prefixes
+	asked             time.Time             // start of the last successful query
+	took              time.Duration         // duration of that query
+	silent            time.Time             // when it became unresponsive; zero while it responds
+	refused           error                 // why there is no connection
+	expected          map[netip.Prefix]bool // expected presence; false entries are dropped once confirmed
+	expectedChangedAt time.Time             // when expected changed last
 }
 
-func (p *process) minds(prefix netip.Prefix) bool {
-	return (p.four && prefix.Addr().Is4()) || (p.six && prefix.Addr().Is6())
+// handlesFamilyOf reports whether the process's OSPF database covers the address family of prefix.
+func (p *process) handlesFamilyOf(prefix netip.Prefix) bool {
+	return (p.ipv4 && prefix.Addr().Is4()) || (p.ipv6 && prefix.Addr().Is6())
 }
 
-func (p *process) expect(prefix netip.Prefix, there bool) {
+func (p *process) expect(prefix netip.Prefix, present bool) {
 	p.mu.Lock()
-	p.expected[prefix] = there
-	p.poked = time.Now()
+	p.expected[prefix] = present
+	p.expectedChangedAt = time.Now()
 	p.mu.Unlock()
 	announce.Signal(p.wake)
 }
 
-func (p *process) about(prefix netip.Prefix) Answer {
+func (p *process) answerFor(prefix netip.Prefix) Answer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return Answer{
@@ -73,8 +74,8 @@ func (p *process) about(prefix netip.Prefix) Answer {
 	}
 }
 
-// help returns the reason why zebra process p is not serving other, or "" if none is known.
-func (p *process) help(other *process) string {
+// helperFault returns why p, which is zebra, does not serve the process other, or "" if no reason is known.
+func (p *process) helperFault(other *process) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if fault := p.faultLocked(); fault != "" || p.asked.IsZero() || p.clients[other.client] {
@@ -86,15 +87,15 @@ func (p *process) help(other *process) string {
 func (p *process) faultLocked() string {
 	switch {
 	case p.refused != nil:
-		return fmt.Sprintf("%s has been unreachable since %s: %v", p.name, clock(p.silent), p.refused)
+		return fmt.Sprintf("%s has been unreachable since %s: %v", p.name, formatClock(p.silent), p.refused)
 	case !p.silent.IsZero():
-		return fmt.Sprintf("%s does not answer since %s", p.name, clock(p.silent))
+		return fmt.Sprintf("%s does not answer since %s", p.name, formatClock(p.silent))
 	}
 	return ""
 }
 
-// clock formats an absolute time, so that the message of a persistent fault stays constant.
-func clock(t time.Time) string { return t.Format("15:04:05 MST") }
+// formatClock formats an absolute time, so that the message of a persistent fault stays constant.
+func formatClock(t time.Time) string { return t.Format("15:04:05 MST") }
 
 func (p *process) run(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -105,11 +106,12 @@ func (p *process) run(ctx context.Context) {
 	}
 }
 
-// redialPause is short just after the connection broke: only a failed dial shows that the process has exited.
+// redialPause returns the pause before the next connection attempt. It is short just after the connection broke, because
+// only a failed attempt shows that the process has exited.
 func (p *process) redialPause() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return min(max(hotGap, time.Since(p.silent)), redial)
+	return min(max(fastPollInterval, time.Since(p.silent)), redial)
 }
 
 func (p *process) session(ctx context.Context) error {
@@ -122,16 +124,16 @@ func (p *process) session(ctx context.Context) error {
 	defer c.Close()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
-	talk := &conn{Conn: c, vrf: p.vrf}
+	control := &conn{Conn: c, vrf: p.vrf}
 	for ctx.Err() == nil {
 		began := time.Now()
-		talk.late = func() { p.late(began) }
-		response, err := p.ask(talk)
+		control.late = func() { p.late(began) }
+		response, err := p.ask(control)
 		if err != nil {
 			return err
 		}
 		p.learn(response, began)
-		if err := talk.idle(ctx, p.wake, p.pause()); err != nil {
+		if err := control.idle(ctx, p.wake, p.pause()); err != nil {
 			return err
 		}
 	}
@@ -177,16 +179,18 @@ func (p *process) lost(err error) {
 
 func (p *process) learn(response answer, asked time.Time) {
 	p.mu.Lock()
-	back := !p.silent.IsZero()
+	recovered := !p.silent.IsZero()
 	// The first response after a change is signalled even if identical, because the previous one could not confirm it.
-	news := back || !p.asked.After(p.poked) || p.adjacencies != response.adjacencies ||
+	news := recovered || !p.asked.After(p.expectedChangedAt) || p.adjacencies != response.adjacencies ||
 		!maps.Equal(p.has, response.has) || !maps.Equal(p.clients, response.clients)
 	p.acks.learn(p.answer, response, asked)
-	p.answer, p.asked, p.took = response, asked, min(time.Since(asked), responseTimeout) // any excess was a stall, not query cost
+	p.answer = response
+	p.asked = asked
+	p.took = min(time.Since(asked), responseTimeout) // any excess was a stall, not the cost of the query
 	p.silent = time.Time{}
 	p.refused = nil
 	p.mu.Unlock()
-	if back {
+	if recovered {
 		p.log.Info("the routing daemon answers")
 	}
 	if news {
@@ -199,38 +203,38 @@ func (p *process) pause() time.Duration {
 	defer p.mu.Unlock()
 	gap := p.interval
 	switch {
-	case p.poked.After(p.asked):
+	case p.expectedChangedAt.After(p.asked):
 		gap = 0
-	case p.pending() && time.Since(p.poked) < hotFor:
-		gap = hotGap
+	case p.pending() && time.Since(p.expectedChangedAt) < fastPollPeriod:
+		gap = fastPollInterval
 	case p.pending():
-		gap = min(warmGap, p.interval)
+		gap = min(pendingPollInterval, p.interval)
 	}
-	return max(gap, workShare*p.took)
+	return max(gap, minPauseRatio*p.took)
 }
 
 // pending reports whether an expected change is missing from the database or unacknowledged.
 func (p *process) pending() bool {
-	for prefix, there := range p.expected {
-		if p.has[prefix] != there || p.ack(prefix) == Unacked {
+	for prefix, present := range p.expected {
+		if p.has[prefix] != present || p.ack(prefix) == Unacked {
 			return true
 		}
-		if !there {
+		if !present {
 			delete(p.expected, prefix)
 		}
 	}
 	return false
 }
 
-// ack returns the acknowledgement state of prefix. If the retransmission lists never drain, an announcement is
-// presumed received after resent, provided that neighbours have acknowledged something since.
+// ack returns the acknowledgement state of prefix. If the retransmission lists never drain, an announcement is presumed
+// received after retransmitAckTime, provided that neighbours have acknowledged something since.
 func (p *process) ack(prefix netip.Prefix) Ack {
-	turned := p.turned[prefix]
-	there := p.has[prefix]
+	changedAt := p.changedAt[prefix]
+	present := p.has[prefix]
 	switch {
-	case there && !p.some.Before(turned), !there && !p.every.Before(turned):
+	case present && !p.some.Before(changedAt), !present && !p.every.Before(changedAt):
 		return Acked
-	case there && (p.withdrawsOnly || (p.fell.After(turned) && time.Since(turned) >= resent)):
+	case present && (p.withdrawsOnly || (p.unackedFellAt.After(changedAt) && time.Since(changedAt) >= retransmitAckTime)):
 		return Presumed
 	}
 	return Unacked

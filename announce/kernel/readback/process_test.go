@@ -167,14 +167,14 @@ func TestPollsFastWhileChangeIsPending(t *testing.T) {
 		if !heard(r) || answer().Asked.Before(changed) {
 			t.Error("not asked at once after a change")
 		}
-		if n := d.countQueries(hotFor); n < 50 || n > 70 {
-			t.Errorf("after a change: asked %d times in %v", n, hotFor)
+		if n := d.countQueries(fastPollPeriod); n < 50 || n > 70 {
+			t.Errorf("after a change: asked %d times in %v", n, fastPollPeriod)
 		}
 		if n := d.countQueries(10 * time.Second); n < 38 || n > 42 {
 			t.Errorf("while lost: asked %d times in 10 s, want some 40", n)
 		}
 		d.set(func() { d.has = true })
-		<-time.After(warmGap)
+		<-time.After(pendingPollInterval)
 		if !heard(r) || !answer().Has {
 			t.Errorf("the change was not heard: %+v", answer())
 		}
@@ -197,7 +197,7 @@ func TestUnresponsiveDaemon(t *testing.T) {
 		heard(r)
 		<-time.After(responseTimeout)
 		a := answer()
-		if want := "ospfd does not answer since " + clock(frozen); !heard(r) || a.Fault != want || a.Gone || !a.Has {
+		if want := "ospfd does not answer since " + formatClock(frozen); !heard(r) || a.Fault != want || a.Gone || !a.Has {
 			t.Errorf("frozen: %+v, want fault %q", a, want)
 		}
 		if n := d.countQueries(30 * time.Second); n != 0 {
@@ -215,8 +215,8 @@ func TestUnresponsiveDaemon(t *testing.T) {
 			t.Errorf("as it goes on: %+v", a)
 		}
 		// The 30 s stall must not count as query cost, or the next query would be minutes away.
-		if n := d.countQueries(workShare * responseTimeout); n == 0 {
-			t.Errorf("not asked again within %v", workShare*responseTimeout)
+		if n := d.countQueries(minPauseRatio * responseTimeout); n == 0 {
+			t.Errorf("not asked again within %v", minPauseRatio*responseTimeout)
 		}
 		if n := d.countQueries(10 * time.Second); n != 10 {
 			t.Errorf("at rest again: asked %d times in 10 s, want 10", n)
@@ -266,7 +266,7 @@ func TestAcknowledged(t *testing.T) {
 				t.Errorf("%s: alone: %+v", step.name, alone)
 			}
 		}
-		<-time.After(deadInterval + warmGap)
+		<-time.After(deadInterval + pendingPollInterval)
 		if a := answer(); a.Ack != Acked {
 			t.Errorf("after the dead interval: %+v", a)
 		}
@@ -290,16 +290,19 @@ func TestRetransmissionListNeverDrains(t *testing.T) {
 				d := &daemon{adjacencies: neighbours(2)}
 				r, answer := startReadback(t, d)
 				answer()
-				d.set(func() { d.has, d.adjacencies = true, neighbours(3) })
+				d.set(func() {
+					d.has = true
+					d.adjacencies = neighbours(3)
+				})
 				r.Expect(vip, true)
 				answer()
 				<-time.After(time.Second)
 				d.set(func() { d.adjacencies = neighbours(tt.later) })
-				<-time.After(resent - time.Second - warmGap)
+				<-time.After(retransmitAckTime - time.Second - pendingPollInterval)
 				if a := answer(); a.Ack != Unacked {
 					t.Errorf("before it was sent again: %+v", a)
 				}
-				<-time.After(2 * warmGap)
+				<-time.After(2 * pendingPollInterval)
 				if a := answer(); a.Ack != tt.want {
 					t.Errorf("after that: %+v, want %v", a, tt.want)
 				}

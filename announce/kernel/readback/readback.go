@@ -111,12 +111,12 @@ func New(s Settings, log *slog.Logger) *Readback {
 	}
 	if slices.Contains(s.From, BIRD) {
 		add(&Daemon{Name: BIRD, Title: "BIRD", Slow: birdSlow, Finds: birdSlow},
-			&process{name: "BIRD", dial: dialer(s.BIRDSocket), four: true, six: true, ask: askBIRD})
+			&process{name: "BIRD", dial: dialer(s.BIRDSocket), ipv4: true, ipv6: true, ask: askBIRD})
 	}
 	if slices.Contains(s.From, FRR) {
 		add(&Daemon{Name: FRR, Title: "FRR", Slow: frrSlow},
-			&process{name: "ospfd", dial: dialer(filepath.Join(s.FRRDirectory, "ospfd.vty")), four: true, client: "ospf", ask: askOspfd},
-			&process{name: "ospf6d", dial: dialer(filepath.Join(s.FRRDirectory, "ospf6d.vty")), six: true, client: "ospf6", ask: askOspf6d},
+			&process{name: "ospfd", dial: dialer(filepath.Join(s.FRRDirectory, "ospfd.vty")), ipv4: true, client: "ospf", ask: askOspfd},
+			&process{name: "ospf6d", dial: dialer(filepath.Join(s.FRRDirectory, "ospf6d.vty")), ipv6: true, client: "ospf6", ask: askOspf6d},
 			&process{name: "zebra", dial: dialer(filepath.Join(s.FRRDirectory, "zebra.vty")), ask: askZebra})
 	}
 	return r
@@ -141,10 +141,10 @@ func (r *Readback) Run(ctx context.Context) error {
 // Changes receives a value when an Answer may have changed.
 func (r *Readback) Changes() <-chan struct{} { return r.changes }
 
-// Expect speeds up polling until the presence of p in the OSPF databases matches there.
+// Expect speeds up polling until p is in the OSPF databases (if there is true) or has left them (if there is false).
 func (r *Readback) Expect(p netip.Prefix, there bool) {
 	for _, process := range r.processes {
-		if process.minds(p) {
+		if process.handlesFamilyOf(p) {
 			process.expect(p, there)
 		}
 	}
@@ -154,7 +154,7 @@ func (r *Readback) Expect(p netip.Prefix, there bool) {
 func (r *Readback) PollSoon() {
 	for _, p := range r.processes {
 		p.mu.Lock()
-		rested := time.Since(p.asked) >= max(warmGap, workShare*p.took)
+		rested := time.Since(p.asked) >= max(pendingPollInterval, minPauseRatio*p.took)
 		p.mu.Unlock()
 		if rested {
 			announce.Signal(p.wake)
@@ -172,14 +172,14 @@ func (d *Daemon) Answer(p netip.Prefix) Answer {
 	var a Answer
 	var client *process
 	for _, process := range d.processes {
-		if process.minds(p) {
-			a = process.about(p)
+		if process.handlesFamilyOf(p) {
+			a = process.answerFor(p)
 			client = process
 		}
 	}
 	for _, process := range d.processes {
-		if client != nil && !process.four && !process.six {
-			a.Helper = process.help(client)
+		if client != nil && !process.ipv4 && !process.ipv6 {
+			a.Helper = process.helperFault(client)
 		}
 	}
 	return a

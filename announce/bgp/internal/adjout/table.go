@@ -58,7 +58,7 @@ type Update struct {
 // route, even if the desired state changes.
 func (rib *Table) MarkWriting(now, batch time.Time, p netip.Prefix, t Update) {
 	old := rib.Routes[p]
-	next := Route{Sent, t.Attrs, now, batch, Unwritten}
+	next := Route{State: Sent, Attrs: t.Attrs, At: now, Batch: batch, End: Unwritten}
 	switch {
 	case !t.NextHop.IsValid():
 		next.Attrs = old.Attrs
@@ -86,19 +86,19 @@ func (rib *Table) MarkWritten(now time.Time, t Update, end uint64) {
 }
 
 // ConfirmWithdrawals removes the withdrawals that a message received at now confirms, and reports whether there were any.
-func (rib *Table) ConfirmWithdrawals(now time.Time) (some bool) {
+func (rib *Table) ConfirmWithdrawals(now time.Time) (confirmed bool) {
 	rib.Unconfirmed = false
 	for p, t := range rib.Routes {
 		switch {
 		case t.State != Withdrawn:
 		case t.End <= rib.Acked && now.Sub(t.At) >= travelTime:
 			delete(rib.Routes, p)
-			some = true
+			confirmed = true
 		default:
 			rib.Unconfirmed = true
 		}
 	}
-	return some
+	return confirmed
 }
 
 // SentCount returns the number of routes advertised in the current session.
@@ -114,7 +114,8 @@ func (rib *Table) set(p netip.Prefix, r Route) {
 	rib.Routes[p] = r
 }
 
-// InFlight reports that the state of p awaits a TCP acknowledgement or any message, which name no prefix.
+// InFlight reports whether the state of p waits for a TCP acknowledgement, or for any message from the router. Neither
+// of those names a prefix, so the caller must read such a prefix again.
 func (rib *Table) InFlight(p netip.Prefix) bool {
 	sent := rib.Routes[p]
 	return sent.State == Withdrawn || (sent.State == Sent && sent.End > rib.Acked)

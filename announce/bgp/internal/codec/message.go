@@ -64,24 +64,24 @@ func ReadMessage(r io.Reader, buf []byte) (Message, error) {
 	}
 	length := int(binary.BigEndian.Uint16(h[16:]))
 	kind := h[18]
-	least := HeaderLen
-	most := MaxMessage
+	minLength := HeaderLen
+	maxLength := MaxMessage
 	switch kind {
 	case MsgOpen:
-		least = 29
+		minLength = 29
 	case MsgUpdate:
-		least = 23
+		minLength = 23
 	case MsgNotification:
-		least = 21
+		minLength = 21
 	case MsgKeepalive:
-		most = HeaderLen
+		maxLength = HeaderLen
 	case MsgRefresh:
-		least = 23
-		most = 23
+		minLength = 23
+		maxLength = 23
 	default:
 		return Message{}, &Notification{Code: 1, Subcode: 3, Data: []byte{kind}}
 	}
-	if length < least || length > most {
+	if length < minLength || length > maxLength {
 		return Message{}, &Notification{Code: 1, Subcode: 2, Data: slices.Clone(h[16:18])}
 	}
 	_, err := io.ReadFull(r, buf[HeaderLen:length])
@@ -114,7 +114,9 @@ func ParseOpen(b []byte) (OpenMessage, *Notification) {
 	width := 1
 	want := int(b[9])
 	if len(params) >= 3 && b[9] == 255 && params[0] == 255 { // RFC 9072
-		width, want, params = 2, int(binary.BigEndian.Uint16(params[1:])), params[3:]
+		width = 2
+		want = int(binary.BigEndian.Uint16(params[1:]))
+		params = params[3:]
 	}
 	bad := &Notification{Code: 2}
 	if len(params) != want {
@@ -164,9 +166,10 @@ func (o *OpenMessage) capabilities(b []byte) bool {
 				o.Extended = o.Extended || [6]byte(t) == [6]byte{0, AFIIPv4, 0, SAFIUnicast, 0, AFIIPv6}
 			}
 		case b[0] == capFourOctet && len(v) == 4:
-			o.FourOctet, o.ASN = true, binary.BigEndian.Uint32(v)
+			o.FourOctet = true
+			o.ASN = binary.BigEndian.Uint32(v)
 		case b[0] == capRole && len(v) == 1:
-			o.Role = append(roles(), "unknown")[min(int(v[0]), len(roles()))]
+			o.Role = roleName(v[0])
 		case b[0] == capRefresh && len(v) == 0:
 			o.Refresh = true
 		}
@@ -212,8 +215,15 @@ func UnicastCapabilities() []byte {
 	return []byte{capMultiprotocol, 4, 0, AFIIPv4, 0, SAFIUnicast, capMultiprotocol, 4, 0, AFIIPv6, 0, SAFIUnicast}
 }
 
-// roles are in the order of their codes (RFC 9234, 4.1).
+// roles returns the names of the roles in the order of their codes (RFC 9234, 4.1).
 func roles() []string { return []string{"provider", "rs", "rs-client", "customer", "peer"} }
+
+func roleName(code byte) string {
+	if names := roles(); int(code) < len(names) {
+		return names[code]
+	}
+	return "unknown"
+}
 
 // ShortASN returns asn for a two-octet field, or AS_TRANS if it does not fit (RFC 6793).
 func ShortASN(asn uint32) uint16 {

@@ -52,10 +52,10 @@ type UpdateParser struct {
 	IBGP      bool
 	Want      func(p netip.Prefix, announced bool) bool
 
-	u       ParsedUpdate
-	seen    [256]bool
-	as4     []uint32
-	reached bool // there are prefixes outside MP_REACH_NLRI
+	u              ParsedUpdate
+	seen           [256]bool
+	as4            []uint32
+	hasClassicNLRI bool // the UPDATE announces prefixes outside MP_REACH_NLRI
 }
 
 // Parse reads the body of an UPDATE. A Notification ends the session.
@@ -63,20 +63,20 @@ func (r *UpdateParser) Parse(b []byte) (ParsedUpdate, *Notification) {
 	r.u = ParsedUpdate{}
 	r.seen = [256]bool{}
 	r.as4 = nil
-	r.reached = false
-	list := &Notification{Code: 3, Subcode: 1}
-	withdrawn, b, ok := counted(b)
+	r.hasClassicNLRI = false
+	malformedList := &Notification{Code: 3, Subcode: 1}
+	withdrawn, b, ok := cutLengthPrefixed(b)
 	if !ok {
-		return r.u, list
+		return r.u, malformedList
 	}
-	attrs, nlri, ok := counted(b)
+	attrs, nlri, ok := cutLengthPrefixed(b)
 	if !ok {
-		return r.u, list
+		return r.u, malformedList
 	}
 	if !r.prefixes(withdrawn, true, false) || !r.prefixes(nlri, true, true) {
 		return r.u, &Notification{Code: 3, Subcode: 10}
 	}
-	r.reached = len(nlri) > 0
+	r.hasClassicNLRI = len(nlri) > 0
 	for len(attrs) > 0 {
 		var note *Notification
 		attrs, note = r.attribute(attrs)
@@ -92,8 +92,8 @@ func (r *UpdateParser) Parse(b []byte) (ParsedUpdate, *Notification) {
 	return r.u, nil
 }
 
-// counted splits off a field with a two-byte length prefix.
-func counted(b []byte) (of, rest []byte, ok bool) {
+// cutLengthPrefixed splits off a field with a two-byte length prefix.
+func cutLengthPrefixed(b []byte) (field, rest []byte, ok bool) {
 	if len(b) < 2 {
 		return nil, nil, false
 	}
@@ -111,13 +111,13 @@ func (r *UpdateParser) bad(why string) {
 
 // complete checks for mandatory attributes and merges AS4_PATH into AS_PATH.
 func (r *UpdateParser) complete() {
-	if r.reached || r.seen[AttrMPReach] {
+	if r.hasClassicNLRI || r.seen[AttrMPReach] {
 		switch {
 		case !r.seen[AttrOrigin]:
 			r.bad("no ORIGIN")
 		case !r.seen[AttrASPath]:
 			r.bad("no AS_PATH")
-		case r.reached && !r.seen[AttrNextHop]:
+		case r.hasClassicNLRI && !r.seen[AttrNextHop]:
 			r.bad("no NEXT_HOP")
 		}
 	}
@@ -212,8 +212,8 @@ func (r *UpdateParser) multiprotocol(reach bool, v []byte) bool {
 	return kind != SAFIUnicast || (family != AFIIPv4 && family != AFIIPv6) || r.prefixes(v, family == AFIIPv4, reach)
 }
 
-// rightFlags reports whether the flags are valid for the attribute type.
-func rightFlags(kind, flags byte) bool {
+// validFlags reports whether the flags are valid for the attribute type.
+func validFlags(kind, flags byte) bool {
 	switch kind {
 	case AttrOrigin, AttrASPath, AttrNextHop, AttrLocalPref, AttrAtomic:
 		return flags == FlagTransitive
@@ -226,7 +226,7 @@ func rightFlags(kind, flags byte) bool {
 }
 
 func (r *UpdateParser) value(kind, flags byte, v []byte) {
-	if !rightFlags(kind, flags) {
+	if !validFlags(kind, flags) {
 		r.bad("attribute flags")
 		return
 	}

@@ -25,7 +25,7 @@ const (
 type Speaker struct {
 	Mutex    *sync.Mutex // guards all views; held for every callback, except that Changed may run without it
 	RouterID [4]byte
-	Settle   time.Duration // after a withdrawal, until Changed is called again
+	Settle   time.Duration // Changed is called again this long after a withdrawal
 	Sessions func(router, local netip.Addr) []*Session
 	IsVIP    func(netip.Prefix) bool
 	IsOwn    func([]announce.LargeCommunity) bool
@@ -35,7 +35,7 @@ type Speaker struct {
 // Session is a BGP session of the speaker that a router reports on.
 type Session struct {
 	View      **View               // where the speaker keeps the view; it clears it when the session ends
-	Withdrawn func([]netip.Prefix) // from the post-policy view
+	Withdrawn func([]netip.Prefix) // called with the prefixes withdrawn from the post-policy view
 }
 
 // Conn is one BMP connection, which may report on many sessions.
@@ -70,14 +70,14 @@ func (m *Conn) Serve(r io.Reader) error {
 		if _, err := io.ReadFull(r, body); err != nil {
 			return err
 		}
-		if err := m.take(h.Type, body); err != nil {
+		if err := m.apply(h.Type, body); err != nil {
 			return err
 		}
 	}
 }
 
-// take applies one BMP message.
-func (m *Conn) take(kind uint8, b []byte) error {
+// apply processes one BMP message.
+func (m *Conn) apply(kind uint8, b []byte) error {
 	if kind != bmp.BMP_MSG_ROUTE_MONITORING && kind != bmp.BMP_MSG_PEER_UP_NOTIFICATION && kind != bmp.BMP_MSG_PEER_DOWN_NOTIFICATION {
 		return nil
 	}

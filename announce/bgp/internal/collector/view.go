@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// dumpPause without a route ends the initial table dump. End-of-RIB is no guide: FRR
-	// also sends it for views that it does not monitor.
+	// dumpPause is the time without a route after which the initial table dump counts as complete. End-of-RIB cannot be
+	// used for that: FRR also sends it for views that it does not monitor.
 	dumpPause = 500 * time.Millisecond
 	// LocRIBFiltered is the F flag of a Loc-RIB peer header (RFC 9069, 4.2).
 	LocRIBFiltered = 0x80
@@ -99,7 +99,7 @@ func (m *Conn) applyRouteMonitoring(n *Session, peer *bmp.BMPPeerHeader, b []byt
 	}
 }
 
-// parseUpdate returns the VIPs in a monitored UPDATE, and records in view, unless nil, that it has shown a route.
+// parseUpdate returns the VIPs in a monitored UPDATE. Unless view is nil, it also records there that the view has shown a route.
 func (m *Conn) parseUpdate(peer *bmp.BMPPeerHeader, b []byte, view *coverage) codec.ParsedUpdate {
 	msg, err := codec.ReadMessage(bytes.NewReader(b), m.buf)
 	if err != nil || msg.Type != codec.MsgUpdate {
@@ -145,10 +145,10 @@ type Evidence struct {
 	Since       time.Time // when the router began to report on the session
 	Received    bool      // in the pre-policy view
 	Accepted    bool      // in the post-policy view
-	Missing     bool      // not in a post-policy view that would show it
-	WithdrawnAt time.Time // when that view reported so, if it did
+	Missing     bool      // absent from a post-policy view that would show the route
+	WithdrawnAt time.Time // when that view reported a withdrawal, if it did
 	Selected    bool      // the Loc-RIB has this node's path
-	Unrouted    bool      // no path at all is in a Loc-RIB that would show it
+	Unrouted    bool      // the Loc-RIB has no path at all, although it would show one
 }
 
 // Forget drops the post-policy report on p. The view may be nil.

@@ -29,13 +29,13 @@ type Neighbour struct {
 type Capture struct{ *os.File }
 
 const (
-	captureMost  = 64 // limit on segments examined
+	maxSegments  = 64 // limit on segments examined
 	flagReset    = 4
 	optionMD5    = 19 // RFC 2385
 	tcpHeaderLen = 20
 )
 
-// Start begins a capture, which without CAP_NET_RAW stays empty.
+// Start begins a capture. Without CAP_NET_RAW, the capture stays empty.
 func Start(n Neighbour) Capture {
 	family := unix.AF_INET6
 	level := unix.IPPROTO_IPV6
@@ -73,12 +73,12 @@ func sockaddr(a netip.Addr) unix.Sockaddr {
 }
 
 type segment struct {
-	ttl     int
-	hasData bool
-	signed  bool
-	right   bool   // signed with the password that is configured here
-	digest  []byte // of the signature
-	tcp     []byte
+	ttl             int
+	hasData         bool
+	signed          bool
+	passwordMatches bool   // signed with the password that is configured here
+	digest          []byte // of the signature
+	tcp             []byte
 }
 
 // Stage is how far a connection progressed before it failed.
@@ -102,12 +102,13 @@ func (c Capture) Explain(n Neighbour, r Stage) string {
 	}
 	var segments []segment
 	_ = rc.Control(func(fd uintptr) {
-		buf, oob := make([]byte, 256), make([]byte, 64) // the segments of a setup are short
-		own, err := unix.Getsockname(int(fd))           //nolint:gosec // a descriptor
+		buf := make([]byte, 256)
+		oob := make([]byte, 64)               // the segments of a setup are short
+		own, err := unix.Getsockname(int(fd)) //nolint:gosec // a descriptor
 		if err != nil {
 			return
 		}
-		for range captureMost {
+		for range maxSegments {
 			size, more, _, from, err := unix.Recvmsg(int(fd), buf, oob, unix.MSG_DONTWAIT) //nolint:gosec // a descriptor
 			if err != nil {
 				return
@@ -116,7 +117,8 @@ func (c Capture) Explain(n Neighbour, r Stage) string {
 				continue
 			}
 			if s, ok := parseSegment(buf[:size], oob[:more], n.Address.Is4()); ok {
-				s.right = size == len(buf) || s.signedWith(n.Password, n.Address, ipaddr.OfSocket(own).Addr()) // a truncated segment cannot be verified
+				truncated := size == len(buf) // such a segment cannot be verified
+				s.passwordMatches = truncated || s.signedWith(n.Password, n.Address, ipaddr.OfSocket(own).Addr())
 				segments = append(segments, s)
 			}
 		}
@@ -124,7 +126,8 @@ func (c Capture) Explain(n Neighbour, r Stage) string {
 	return explainAll(segments, n, r)
 }
 
-// explainAll goes by the TTL of the neighbour's daemon if that has sent anything: FRR's listener always uses 255.
+// explainAll returns the last mismatch that the segments show. If the neighbour's BGP daemon has sent data, the TTL of
+// that segment counts for all, because FRR's listening socket always uses 255.
 func explainAll(segments []segment, n Neighbour, r Stage) (why string) {
 	fromDaemon := slices.IndexFunc(segments, func(s segment) bool { return s.hasData })
 	for _, s := range segments {
@@ -146,7 +149,7 @@ func (s segment) explain(n Neighbour, r Stage) string {
 		return ""
 	case s.signed && n.Password == "":
 		return "the neighbour has an MD5 password for this host, and none is configured here"
-	case s.signed && s.right:
+	case s.signed && s.passwordMatches:
 		return ""
 	case s.signed:
 		return "the neighbour has another MD5 password for this host than is configured here"
@@ -185,7 +188,8 @@ func parseSegment(b, control []byte, v4 bool) (s segment, ok bool) {
 	if err != nil || len(messages) != 1 || len(messages[0].Data) != 4 {
 		return s, false
 	}
-	s.tcp, s.ttl = b, int(binary.NativeEndian.Uint32(messages[0].Data))
+	s.tcp = b
+	s.ttl = int(binary.NativeEndian.Uint32(messages[0].Data))
 	s.hasData = len(b) > 4*int(b[12]>>4)
 	for options := b[tcpHeaderLen:max(tcpHeaderLen, min(len(b), 4*int(b[12]>>4)))]; len(options) > 0; {
 		switch kind := options[0]; {
