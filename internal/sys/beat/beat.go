@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Phase is how long after each multiple of a period, in Unix time, the beat falls. Jobs with the same Phase share their wake-ups.
+// Phase is the offset of a job's runs, called beats, from each multiple of its period in Unix time. Jobs with the same
+// Phase share their wake-ups.
 type Phase time.Duration
 
 // PhaseOf derives a phase of under a second from a node's name, so that nodes do not all probe at the same moment.

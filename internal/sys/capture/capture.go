@@ -27,8 +27,9 @@ type Frame struct {
 	Outgoing  bool
 }
 
-// Open captures up to snap bytes of each packet on an interface, or on all if index is 0, in the thread's network
-// namespace. A timestamp older than maxAge is taken for a step of the clock. It needs CAP_NET_RAW.
+// Open captures up to snap bytes of each packet on an interface, or on all interfaces if index is 0, in the thread's
+// network namespace. A timestamp older than maxAge is ignored, because the clock has probably been stepped. Open needs
+// CAP_NET_RAW.
 func Open(index, snap int, maxAge time.Duration, filter ...Pattern) (*Socket, error) {
 	// With protocol 0, no packet arrives before the filter is attached and the socket is bound.
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
@@ -48,7 +49,7 @@ func Open(index, snap int, maxAge time.Duration, filter ...Pattern) (*Socket, er
 // Filter replaces the filter. Packets that the previous one accepted stay queued.
 func (s *Socket) Filter(patterns ...Pattern) error { return Attach(s.fd, patterns...) }
 
-// Close must be called only once.
+// Close closes the socket. It must be called only once.
 func (s *Socket) Close() error { return os.NewSyscallError("close", unix.Close(s.fd)) }
 
 // Read returns the next queued packet, if there is one. It never waits.

@@ -30,7 +30,7 @@ func (p *Pattern) MatchAddr(addr netip.Addr, at uint32) {
 // Pass ends the pattern: it accepts up to length bytes of a packet that passed all tests.
 func (p Pattern) Pass(length uint32) Pattern { return p.Then(bpf.RetConstant{Val: length}) }
 
-// Then ends the pattern with what to do if all tests pass. The whole may have 256 instructions.
+// Then ends the pattern with the instructions to run if all tests pass. The whole pattern may have at most 256 instructions.
 func (p Pattern) Then(body ...bpf.Instruction) Pattern {
 	p = slices.Concat(p, body)
 	for i := range len(p) - len(body) {
@@ -42,7 +42,8 @@ func (p Pattern) Then(body ...bpf.Instruction) Pattern {
 	return p
 }
 
-// FirstOf continues after the first of some ended patterns that matches, and drops a packet that matches none.
+// FirstOf combines patterns that have been ended with Then. After the first pattern that matches, the filter continues
+// with the instructions that follow the result. A packet that matches none is dropped.
 func FirstOf(patterns ...Pattern) Pattern {
 	rest := Pattern{bpf.RetConstant{}}
 	for _, p := range slices.Backward(patterns) {

@@ -69,8 +69,10 @@ func ParseAny(b []byte) (Packet, bool) {
 			return s, false
 		}
 		s.readPorts()
-		s.Seq, s.Ack = binary.BigEndian.Uint32(t[4:]), binary.BigEndian.Uint32(t[8:])
-		s.Flags, s.Window = t[13], binary.BigEndian.Uint16(t[14:])
+		s.Seq = binary.BigEndian.Uint32(t[4:])
+		s.Ack = binary.BigEndian.Uint32(t[8:])
+		s.Flags = t[13]
+		s.Window = binary.BigEndian.Uint16(t[14:])
 		s.Length = uint32(length - offset) //nolint:gosec // at most 64 KiB
 		if offset < len(t) {
 			s.Data = t[offset:min(len(t), length)]
@@ -79,7 +81,7 @@ func ParseAny(b []byte) (Packet, bool) {
 	return s, true
 }
 
-// parseIP also returns the length of the IP payload, of which Data has the captured part.
+// parseIP parses an IP header. It also returns the length of the IP payload, of which Data holds the captured part.
 func parseIP(b []byte) (s Packet, length int, ok bool) {
 	var src, dst netip.Addr
 	switch {
@@ -89,11 +91,15 @@ func parseIP(b []byte) (s Packet, length int, ok bool) {
 		if header < IPv4Header || header > len(b) || fragment {
 			return s, 0, false
 		}
-		s.Protocol, s.Data, length = b[9], b[header:], int(binary.BigEndian.Uint16(b[2:]))-header
+		s.Protocol = b[9]
+		s.Data = b[header:]
+		length = int(binary.BigEndian.Uint16(b[2:])) - header
 		src = netip.AddrFrom4([4]byte(b[12:16]))
 		dst = netip.AddrFrom4([4]byte(b[16:20]))
 	case len(b) >= IPv6Header && b[0]>>4 == 6:
-		s.Protocol, s.Data, length = b[6], b[IPv6Header:], int(binary.BigEndian.Uint16(b[4:]))
+		s.Protocol = b[6]
+		s.Data = b[IPv6Header:]
+		length = int(binary.BigEndian.Uint16(b[4:]))
 		src = netip.AddrFrom16([16]byte(b[8:24]))
 		dst = netip.AddrFrom16([16]byte(b[24:40]))
 	default:
@@ -104,15 +110,15 @@ func parseIP(b []byte) (s Packet, length int, ok bool) {
 	return s, length, true
 }
 
-// readPorts consumes Data, which must have at least the two ports.
+// readPorts moves the two ports from the start of Data into Src and Dst, and clears Data. Data must have at least four bytes.
 func (s *Packet) readPorts() {
 	s.Src = netip.AddrPortFrom(s.Src.Addr(), binary.BigEndian.Uint16(s.Data))
 	s.Dst = netip.AddrPortFrom(s.Dst.Addr(), binary.BigEndian.Uint16(s.Data[2:]))
 	s.Data = nil
 }
 
-// Rejected returns the addresses, ports and protocol of the packet that an ICMP "destination unreachable"
-// quotes (RFC 792; RFC 4443, 3.1). "Fragmentation needed" rejects nothing.
+// Rejected returns the addresses, ports and protocol of the packet that an ICMP "destination unreachable" quotes (RFC
+// 792; RFC 4443, 3.1). "Fragmentation needed" does not count as a rejection.
 func (s *Packet) Rejected() (quoted Packet, ok bool) {
 	const fragmentationNeeded = 4
 	if len(s.Data) < ICMPHeader {
@@ -128,7 +134,8 @@ func (s *Packet) Rejected() (quoted Packet, ok bool) {
 	return quoted, true
 }
 
-// IsServiceProbe reports whether this is the SYN of a node's service probe, which is never completed and is no client.
+// IsServiceProbe reports whether this is the SYN of a node's service probe. Such a handshake is never completed, and
+// must not count as a client.
 func (s *Packet) IsServiceProbe() bool {
 	const window = 7847
 	return s.Flags == SYN && s.Window == window

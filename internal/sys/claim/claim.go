@@ -24,8 +24,8 @@ func (e HeldError) Error() string {
 	return fmt.Sprintf("another rhid (process %d) runs on this host", e.PID)
 }
 
-// Take claims a name. Any user can bind it, so a holder that could not change the network is
-// no obstacle: Take then returns nil and no error.
+// Take claims a name. Any user can bind the name, so a holder without the right to change the network is ignored: Take
+// then returns nil and no error.
 func Take(name string) (*Claim, error) {
 	address := &net.UnixAddr{Net: "unix", Name: "@rhid/" + name}
 	listener, err := net.ListenUnix("unix", address)

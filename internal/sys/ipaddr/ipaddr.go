@@ -14,7 +14,7 @@ func Of(ip net.IP) netip.Addr {
 	return address.Unmap()
 }
 
-// PrefixOf is like Of. It keeps the host bits.
+// PrefixOf converts a network to a prefix, or nil to the zero prefix. It unmaps IPv4 and keeps the host bits.
 func PrefixOf(network *net.IPNet) netip.Prefix {
 	if network == nil {
 		return netip.Prefix{}

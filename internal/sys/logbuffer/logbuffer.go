@@ -84,7 +84,7 @@ func (b *Buffer) drain() {
 	}
 }
 
-// takeLines empties the queue. After nil the writing goroutine must end.
+// takeLines empties the queue and returns its lines. If it returns nil, the writing goroutine must end.
 func (b *Buffer) takeLines() [][]byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -97,7 +97,7 @@ func (b *Buffer) takeLines() [][]byte {
 	return lines
 }
 
-// reportDrops bypasses the queue, which may still be full.
+// reportDrops logs how many lines were dropped since the last report. It bypasses the queue, which may still be full.
 func (b *Buffer) reportDrops() {
 	dropped := b.droppedLines()
 	if dropped == b.reported {

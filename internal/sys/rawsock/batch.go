@@ -72,7 +72,7 @@ func (b *Batch) Read() (count int, open bool) {
 	return b.read, true
 }
 
-// Datagram returns one of those that were read.
+// Datagram returns the datagram with index i from the last Read.
 func (b *Batch) Datagram(i int) Datagram {
 	s := &b.slots[i]
 	in := &b.in[i]

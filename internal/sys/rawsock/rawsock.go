@@ -61,10 +61,13 @@ type Address struct {
 	size uintptr
 }
 
-// NewAddress takes the index of the address's interface, or 0.
+// NewAddress converts an address to the kernel's form. The argument zone is the index of the address's interface, or 0.
 func NewAddress(to netip.AddrPort, zone uint32) Address {
 	port := binary.NativeEndian.Uint16([]byte{byte(to.Port() >> 8), byte(to.Port())})
-	a := Address{unix.RawSockaddrInet6{Family: unix.AF_INET6, Port: port, Addr: to.Addr().As16(), Scope_id: zone}, unix.SizeofSockaddrInet6}
+	a := Address{
+		raw:  unix.RawSockaddrInet6{Family: unix.AF_INET6, Port: port, Addr: to.Addr().As16(), Scope_id: zone},
+		size: unix.SizeofSockaddrInet6,
+	}
 	if to.Addr().Is4() {
 		*(*unix.RawSockaddrInet4)(unsafe.Pointer(&a.raw)) = unix.RawSockaddrInet4{Family: unix.AF_INET, Port: port, Addr: to.Addr().As4()}
 		a.size = unix.SizeofSockaddrInet4
@@ -72,7 +75,7 @@ func NewAddress(to netip.AddrPort, zone uint32) Address {
 	return a
 }
 
-// Connect starts to connect a non-blocking socket, or reports how far that has come.
+// Connect starts to connect a non-blocking socket. A repeated call returns the state of that attempt, as connect(2) does.
 func Connect(fd int, to *Address) error {
 	if _, _, errno := unix.RawSyscall(unix.SYS_CONNECT, uintptr(fd), uintptr(unsafe.Pointer(&to.raw)), to.size); errno != 0 {
 		return errno
@@ -100,7 +103,9 @@ func SendOnLink(socket syscall.Conn, ifindex int, hardwareAddress string, protoc
 		Halen    uint8
 		Addr     [32]byte
 	}
-	link.Family, link.Ifindex, link.Halen = unix.AF_PACKET, int32(ifindex), uint8(copy(link.Addr[:], hardwareAddress)) //nolint:gosec // small
+	link.Family = unix.AF_PACKET
+	link.Ifindex = int32(ifindex)                           //nolint:gosec // small
+	link.Halen = uint8(copy(link.Addr[:], hardwareAddress)) //nolint:gosec // small
 	binary.BigEndian.PutUint16(link.Protocol[:], protocol)
 	return send(socket, unsafe.Pointer(&link), unsafe.Sizeof(link), packet, nil)
 }

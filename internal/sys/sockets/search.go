@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// procNet is that of the thread's network namespace, like the netlink sockets.
+// procNet is the /proc/net of the calling thread's network namespace, which the netlink sockets use too.
 const procNet = "/proc/thread-self/net/"
 
 // Visit is given the two ends of a connection, and returns false to end the search.
@@ -40,18 +40,22 @@ func CountClients() map[netip.Addr]int {
 		}
 		return true
 	}
-	_, _ = SearchEstablished(count), SearchIPVS(count) // rhid doctor reports that
+	// Errors are ignored here, because rhid doctor reports them.
+	_ = SearchEstablished(count)
+	_ = SearchIPVS(count)
 	return counts
 }
 
-// SearchTCP visits the TCP sockets that are in some states at a local port, or at any if it is 0, until visit returns false.
+// SearchTCP visits the TCP sockets that are in one of the states, until visit returns false. Unless port is 0, it visits
+// only the sockets with that local port.
 func SearchTCP(states States, port uint16, visit func(Socket) bool) error {
 	wanted := Socket{State: states, extensions: 1 << (netlink.INET_DIAG_INFO - 1)}
 	binary.BigEndian.PutUint16(wanted.id[:], port)
 	return searchSockets(unix.IPPROTO_TCP, wanted, visit)
 }
 
-// searchSockets always asks for both families: IPv4 clients of a dual-stack listener have IPv6 sockets.
+// searchSockets visits the sockets that match wanted. It always asks for both families, because the IPv4 clients of a
+// dual-stack listener have IPv6 sockets.
 func searchSockets(protocol byte, wanted Socket, visit func(Socket) bool) error {
 	request := func(family byte) *nl.NetlinkRequest {
 		wanted.family = family
@@ -96,7 +100,7 @@ func SearchDNAT(visit Visit) error {
 	return nil
 }
 
-// SearchIPVS visits the connections of IPVS. Those that are not established TCP connections have no addresses.
+// SearchIPVS visits the connections of IPVS. For an entry that is not an established TCP connection, visit gets zero addresses.
 func SearchIPVS(visit Visit) error {
 	return readProc("ip_vs_conn", func(r io.Reader) error { return searchIPVS(r, visit) })
 }
@@ -107,7 +111,8 @@ func searchIPVS(r io.Reader, visit Visit) error {
 		var server, client netip.Addr
 		f := strings.Fields(lines.Text()) // protocol, then address and port of the client, the service and the real server, then state
 		if len(f) > 7 && f[0] == "TCP" && f[7] == "ESTABLISHED" {
-			server, client = ipvsAddress(f[3]), ipvsAddress(f[1])
+			server = ipvsAddress(f[3])
+			client = ipvsAddress(f[1])
 		}
 		if !visit(server, client) {
 			break
@@ -133,7 +138,8 @@ func VirtualServices() (services []VirtualService, err error) {
 	return services, err
 }
 
-// VirtualServicesOf returns the services at the addresses of a VIP. If there is none, those with a firewall mark may take its packets.
+// VirtualServicesOf returns the services at the addresses of a VIP. If there are none, it returns the services that a
+// firewall mark selects, because they may take the VIP's packets.
 func VirtualServicesOf(vip netip.Prefix, all []VirtualService) []VirtualService {
 	var named, marked []VirtualService
 	for _, service := range all {
@@ -177,7 +183,7 @@ func ipvsAddress(text string) netip.Addr {
 	return address
 }
 
-// readProc takes a missing file for an empty table: its module is not loaded.
+// readProc passes a file of procNet to read. A missing file counts as an empty table, because its kernel module is not loaded.
 func readProc(name string, read func(io.Reader) error) error {
 	file, err := os.Open(procNet + name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -223,7 +229,8 @@ func redirects(expression []byte) bool {
 	return false
 }
 
-// legacyMayRedirect looks for the tables of iptables-legacy. Only root may list them, so others go by the loaded modules.
+// legacyMayRedirect reports whether iptables-legacy has a table that can redirect packets. Only root may list the
+// tables, so for other users it looks at the loaded modules.
 func legacyMayRedirect() bool {
 	loaded := func(module string) bool {
 		_, err := os.Stat("/sys/module/" + module)
@@ -231,9 +238,9 @@ func legacyMayRedirect() bool {
 	}
 	for _, family := range []string{"ip", "ip6"} {
 		names, err := os.ReadFile(procNet + family + "_tables_names")
-		for _, table := range [][2]string{{"nat", family + "table_nat"}, {"mangle", "xt_TPROXY"}} {
-			listed := slices.Contains(strings.Fields(string(names)), table[0])
-			if listed || (errors.Is(err, fs.ErrPermission) && loaded(table[1])) {
+		for _, table := range []struct{ name, module string }{{"nat", family + "table_nat"}, {"mangle", "xt_TPROXY"}} {
+			listed := slices.Contains(strings.Fields(string(names)), table.name)
+			if listed || (errors.Is(err, fs.ErrPermission) && loaded(table.module)) {
 				return true
 			}
 		}
@@ -247,7 +254,8 @@ func netfilterRequest(subsystem, message int) *nl.NetlinkRequest {
 	return request
 }
 
-// search streams some dumps until visit returns false. ExecuteIter would read the remainder, however large.
+// search sends netlink dump requests and streams the replies until visit returns false. The library's ExecuteIter would
+// read the remainder of a dump, however large.
 func search(protocol int, visit func([]byte) bool, requests ...*nl.NetlinkRequest) error {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
 	if err != nil {
@@ -266,7 +274,8 @@ func search(protocol int, visit func([]byte) bool, requests ...*nl.NetlinkReques
 	return nil
 }
 
-// readDump never waits: each read makes the kernel queue the next part.
+// readDump visits the messages of one dump, and reports whether it reached the end. It never waits, because each read
+// makes the kernel queue the next part.
 func readDump(fd int, buffer []byte, visit func([]byte) bool) (complete bool, err error) {
 	for {
 		n, _, err := unix.Recvfrom(fd, buffer, unix.MSG_DONTWAIT)

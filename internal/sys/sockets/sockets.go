@@ -34,14 +34,14 @@ type Socket struct {
 	Local, Remote netip.AddrPort // IPv4 addresses are unmapped
 	State         States
 	Retransmits   int
-	Interface     int  // that it is bound to, such as a VRF device; 0 for none
+	Interface     int  // the index of the device that it is bound to, such as a VRF; 0 for none
 	IPv6Only      bool // a listener on :: that takes no IPv4 clients
 	QueueFull     bool // a TCP listener whose accept queue is full
-	Owned         bool // by a process: it has been accepted, and not closed
+	Owned         bool // a process has accepted the connection, and has not closed it
 	Unread        int  // bytes, or the connections in a listener's accept queue
 	Backlog       int  // of a listener
 
-	SinceSent, SinceReceived time.Duration // of the last data; only SearchTCP sets them
+	SinceSent, SinceReceived time.Duration // time since the last data; only SearchTCP sets them
 
 	family     byte
 	extensions byte // of a request: the attributes that it asks for
@@ -63,10 +63,10 @@ func (m MissingModuleError) Error() string {
 	return "the kernel module " + string(m) + " is not loaded"
 }
 
-// EachTCP streams the TCP sockets that are in some states.
+// EachTCP calls visit for each TCP socket that is in one of the states.
 func EachTCP(states States, visit func(Socket)) error { return each(unix.IPPROTO_TCP, states, visit) }
 
-// EachUDP streams the UDP sockets that wait for any client.
+// EachUDP calls visit for each UDP socket that is bound but not connected.
 func EachUDP(visit func(Socket)) error { return each(unix.IPPROTO_UDP, Bound, visit) }
 
 func each(protocol byte, states States, visit func(Socket)) error {
@@ -75,7 +75,10 @@ func each(protocol byte, states States, visit func(Socket)) error {
 		return true
 	})
 	if errors.Is(err, unix.ENOENT) {
-		return map[byte]MissingModuleError{unix.IPPROTO_TCP: "tcp_diag", unix.IPPROTO_UDP: "udp_diag"}[protocol]
+		if protocol == unix.IPPROTO_UDP {
+			return MissingModuleError("udp_diag")
+		}
+		return MissingModuleError("tcp_diag")
 	}
 	return err
 }
@@ -97,7 +100,8 @@ func (s Socket) Reset() error {
 	return nil
 }
 
-// CanReset asks the kernel to reset a connection that does not exist. It is true if only the capability is missing.
+// CanReset reports whether the kernel supports Reset, by resetting a connection that does not exist. It returns true
+// even if the caller lacks CAP_NET_ADMIN.
 func CanReset() bool { return !errors.Is(Socket{family: unix.AF_INET}.Reset(), unix.EOPNOTSUPP) }
 
 func newRequest(message, flags int, protocol byte, s Socket) *nl.NetlinkRequest {
@@ -117,11 +121,13 @@ func parse(message []byte) (s Socket, ok bool) {
 		}
 		return netip.AddrPortFrom(netip.AddrFrom16([16]byte(address)).Unmap(), binary.BigEndian.Uint16(port))
 	}
-	s.Local, s.Remote = endpoint(s.id[0:], s.id[4:]), endpoint(s.id[2:], s.id[20:])
+	s.Local = endpoint(s.id[0:], s.id[4:])
+	s.Remote = endpoint(s.id[2:], s.id[20:])
 	s.Interface = int(binary.NativeEndian.Uint32(s.id[36:]))
 	number := binary.NativeEndian.Uint32
 	s.Owned = number(message[68:]) != 0 // it has an inode
-	s.Unread, s.Backlog = int(number(message[56:])), int(number(message[60:]))
+	s.Unread = int(number(message[56:]))
+	s.Backlog = int(number(message[60:]))
 	s.QueueFull = s.State == Listening && s.Unread > s.Backlog
 	v6Only := Attribute(message[messageSize:], netlink.INET_DIAG_SKV6ONLY)
 	s.IPv6Only = len(v6Only) > 0 && v6Only[0] != 0

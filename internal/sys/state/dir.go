@@ -19,7 +19,7 @@ import (
 
 const (
 	retryInterval = 500 * time.Millisecond
-	// stallLimit is how long a caller waits for the disk. A command must answer although that hangs.
+	// stallLimit is how long a caller waits for the disk. A command must answer even if the disk hangs.
 	stallLimit = 2 * time.Second
 )
 

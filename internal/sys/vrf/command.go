@@ -87,7 +87,8 @@ func interceptSockets() (listener int, err error) {
 	if errno != 0 {
 		return -1, errno
 	}
-	// A kernel that can pass descriptors looks for the call, and one that cannot rejects the request.
+	// This request tests whether the kernel can pass descriptors. If it can, it looks for the intercepted call and fails
+	// with ENOENT. An older kernel rejects the request itself.
 	if _, err := ioctl(int(fd), unix.SECCOMP_IOCTL_NOTIF_ADDFD, &newDescriptor{}); !errors.Is(err, unix.ENOENT) {
 		unix.Close(int(fd))
 		return -1, errors.ErrUnsupported
@@ -95,7 +96,7 @@ func interceptSockets() (listener int, err error) {
 	return int(fd), nil
 }
 
-// serveSockets returns when the last of the processes has gone.
+// serveSockets answers the intercepted socket(2) calls. It returns when the last of the processes has exited.
 func (n Name) serveSockets(listener int) {
 	defer unix.Close(listener)
 	for {
@@ -116,7 +117,8 @@ func (n Name) serveSockets(listener int) {
 	}
 }
 
-// answer leaves raw sockets to the kernel: this process may have a capability for them that the caller lacks.
+// answer creates a socket in the VRF for an intercepted call. It leaves raw sockets to the kernel, because this
+// process may have a capability for them that the caller lacks.
 //
 //nolint:gosec // the arguments and results of socket(2) are C ints
 func (n Name) answer(listener int, call *notification) response {

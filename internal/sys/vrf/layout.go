@@ -19,7 +19,8 @@ type subnet struct {
 	device Device
 }
 
-// ReadLayout takes what it cannot list for the default VRF.
+// ReadLayout reads the host's VRFs from the kernel. An interface or address that cannot be listed counts as part of the
+// default VRF.
 func ReadLayout() Layout {
 	links, _ := netlink.LinkList() //nolint:errcheck // an interrupted list is still of use
 	devices := map[int]Device{}
@@ -60,12 +61,13 @@ func (l Layout) Devices() (devices []Device) {
 // OfLink returns the VRF of the interface with an index.
 func (l Layout) OfLink(index int) Device { return l.byLink[index] }
 
-// OfAddress returns the VRF that has one of the host's addresses. If several or none have it, that is preferred.
+// OfAddress returns the VRF that has one of the host's addresses. It returns preferred if no VRF has the address, or if
+// preferred is one of those that have it.
 func (l Layout) OfAddress(address netip.Addr, preferred Name) Name {
 	return l.find(preferred, func(own netip.Prefix) bool { return own.Addr() == address.Unmap().WithZone("") })
 }
 
-// OfNeighbour is OfAddress for a host on one of the links.
+// OfNeighbour is like OfAddress, for the address of another host in one of this host's subnets.
 func (l Layout) OfNeighbour(address netip.Addr, preferred Name) Name {
 	return l.find(preferred, func(own netip.Prefix) bool { return own.Contains(address.Unmap()) })
 }

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// RulePriorities returns those of the l3mdev rules, which select the table of a packet's VRF.
-// The netlink library shows them like rules that discard every packet.
+// RulePriorities returns the priorities of the l3mdev rules, which select the table of a packet's VRF. The netlink
+// library shows them like rules that discard every packet.
 func RulePriorities(family int) (priorities []int) {
 	request := nl.NewNetlinkRequest(unix.RTM_GETRULE, unix.NLM_F_DUMP)
 	request.AddData(nl.NewIfInfomsg(family))

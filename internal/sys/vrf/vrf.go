@@ -37,7 +37,7 @@ type Device struct {
 	table int
 }
 
-// Find looks the VRF up. It does not ask the kernel for the default VRF.
+// Find looks the VRF up. For the default VRF it makes no system call.
 func (n Name) Find() (Device, error) {
 	if n == "" {
 		return Device{}, nil
@@ -58,7 +58,7 @@ func (n Name) Find() (Device, error) {
 // deviceOf returns the default VRF for a link that is no VRF device.
 func deviceOf(link netlink.Link) Device {
 	if device, ok := link.(*netlink.Vrf); ok {
-		return Device{Name(device.Name), device.Index, int(device.Table)}
+		return Device{Name: Name(device.Name), Index: device.Index, table: int(device.Table)}
 	}
 	return Device{}
 }
@@ -90,7 +90,7 @@ func (d Device) Lookup(to netip.Addr) *netlink.RouteGetOptions {
 	return &netlink.RouteGetOptions{OifIndex: d.Index}
 }
 
-// OfProcess returns the VRF of new sockets, which `ip vrf exec` sets.
+// OfProcess returns the VRF in which this process's new sockets are created, as set by `ip vrf exec`.
 func OfProcess() Name {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
