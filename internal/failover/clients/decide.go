@@ -4,142 +4,186 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"time"
 
 	"rhid/cluster"
 	"rhid/internal/failover/timing"
 )
 
-// Situation is what the probes of all nodes show, for a node that announces.
+// This file combines the verdicts on the ports with what the probes of all nodes show.
+//
+// Capability: clients.
+
+// Situation is what the probes of all nodes show, for a node that announces. The peers' verdicts enter this package only here.
 type Situation struct {
-	Losses      []Loss
-	Suspected   []netip.Prefix // the VIPs whose loss the probes lay at this node's door
-	Settled     bool           // its route is old enough for the losses to be about it
-	WasFiltered bool           // the probes were known to be filtered moments ago, as before a failover
+	// Losses has the VIPs whose probes some node has lost.
+	Losses []Loss
+	// Suspected has the VIPs whose loss this node's route may cause.
+	Suspected []netip.Prefix
+	// Settled means that this node's route is old enough for the losses to be about that route.
+	Settled bool
+	// WasFiltered means that the probes were known to be filtered moments ago, for example before a failover.
+	WasFiltered bool
 	// SharesFlows means that the routers spread the traffic over this node and others, so a loss is not known to be here.
 	SharesFlows bool
 	// ClosedEverywhere has the ports that no other node listens on either.
 	ClosedEverywhere []uint16
 }
 
-// mayBeElsewhere reports that the loss has a likely cause other than this node.
-func (in *Situation) mayBeElsewhere() bool { return in.SharesFlows || in.WasFiltered }
-
-// Decision is what the clients make of a situation.
-type Decision struct {
-	Failed      []netip.Prefix // the VIPs for which this node must step down, whatever the probes suggest
-	Seen        string         // the worst evidence, if there is any
-	Stays       bool           // a suspicion must not move the service
-	Serves      bool           // and other nodes can take the lost probes for a filter
-	Arrived     bool           // packets get to the port of that evidence
-	Connections bool           // established ones work there
-	Proven      bool           // clients have connected in spite of the suspicion
+// Loss is a VIP whose probes some node has lost.
+type Loss struct {
+	// VIP is the address that the probes were sent to.
+	VIP netip.Prefix
+	// Ports has the TCP ports whose service probes are lost. It is nil if the loss concerns all ports.
+	Ports []uint16
+	// Confirmed means that the loss has lasted for loss_time.
+	Confirmed bool
 }
 
-// Decide applies the table in the manual's page on failures.
+// Decision is what the clients say about a situation. If Failed is empty and Stays is false, the probes alone count.
+type Decision struct {
+	// Failed has the VIPs for which this node must step down, whatever the probes suggest.
+	Failed []netip.Prefix
+	// Stays means that the suspicion must not move the service.
+	Stays bool
+	// Serves means, in addition to Stays, that the other nodes can put their lost probes down to a filter.
+	Serves bool
+	// Proven means, in addition to Serves, that clients have connected in spite of the suspicion.
+	Proven bool
+
+	// Seen describes the port with the worst verdict. It is empty if there is no verdict.
+	Seen string
+	// Arrived means that packets get to that port.
+	Arrived bool
+	// Connections means that established connections work at that port.
+	Connections bool
+}
+
+// Reason says why this node steps down. Failed must not be empty.
+func (d *Decision) Reason() string { return fmt.Sprintf("%s failed here (%s)", d.Failed[0], d.Seen) }
+
+// Decide applies the table in the manual's page on failures. It first looks for clients
+// that fail. If there are none, it asks whether the clients contradict the suspicion.
 func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
 	var all []cluster.ClientEvidence
-	fails := func(e cluster.ClientEvidence) bool { return e.Verdict == cluster.ClientsFailing && !w.isFutile(e, in) }
 	for _, loss := range in.Losses {
 		evidence := w.evidence(loss, clock.Now)
 		all = append(all, evidence...)
-		// Scripts: new-connections-fail, ecmp-member-fails.
-		failed := slices.ContainsFunc(evidence, func(e cluster.ClientEvidence) bool {
-			return fails(e) || (e.Verdict == cluster.ClientsCutOff && in.SharesFlows)
-		})
-		if failed && loss.Confirmed && in.Settled {
+		if w.hasFailedHere(loss, evidence, in) {
 			d.Failed = append(d.Failed, loss.VIP)
 		}
 	}
-	if len(d.Failed) == 0 && !in.SharesFlows && len(in.Suspected) > 0 { // Script: clients-answer-every-loss.
-		all = slices.DeleteFunc(all, func(e cluster.ClientEvidence) bool { return !slices.Contains(in.Suspected, e.VIP) })
+	if len(d.Failed) == 0 {
+		all = relevantEvidence(all, in)
 	}
 	if len(all) == 0 {
 		return d
 	}
 	sortWorstFirst(all)
-	d.Seen = all[0].String()
-	d.Arrived = all[0].Verdict != cluster.ClientsCutOff
-	d.Connections = all[0].Working > 0
-	if len(d.Failed) > 0 {
-		return d
-	}
-	switch all[0].Verdict {
-	case cluster.ClientsFailing:
-		d.Stays = !slices.ContainsFunc(all, fails)
-	case cluster.ClientsCutOff:
-	case cluster.ClientsServed: // Script: clients-outrank-probes.
-		d.Stays = true
-		d.Serves = true
-		d.Proven = true
-	case cluster.ClientsOverloaded: // the load would follow the service. Script: full-proxy.
-		d.Stays = true
-		d.Serves = true
-	case cluster.ClientsUnknown: // the first client that fails decides. Script: quiet-terminals.
-		d.Stays = w.hasClients() || in.mayBeElsewhere()
-		d.Serves = d.Stays && clock.Elapsed(w.began, w.lossTime/2) // a busy client would have failed by now
+	worst := all[0]
+	d.Seen = worst.String()
+	d.Arrived = worst.Verdict != cluster.ClientsCutOff
+	d.Connections = worst.Working > 0
+	if len(d.Failed) == 0 {
+		w.weighSuspicion(&d, clock, all, in)
 	}
 	return d
 }
 
-// isFutile reports a move that would reset the other ports' connections, and find this port closed again. Script: closed-everywhere.
-func (w *Watch) isFutile(e cluster.ClientEvidence, in *Situation) bool {
-	return !e.UDP && slices.Contains(in.ClosedEverywhere, e.Port) && w.hasClients()
+// hasFailedHere decides whether this node must step down because its own clients fail.
+//
+// Some node must have lost the VIP's probes for loss_time, this node's route must be old enough to be the cause, and the
+// clients of a port of that loss must be failing here. Failing clients without lost probes never move a service, so a
+// SYN flood cannot.
+//
+// Without this rule, a node whose old connections work would keep the service although no client can connect.
+//
+// Script: new-connections-fail.
+func (w *Watch) hasFailedHere(loss Loss, evidence []cluster.ClientEvidence, in *Situation) bool {
+	fails := func(e cluster.ClientEvidence) bool { return w.needsMove(e, in) || isCutOffMember(e, in) }
+	return loss.Confirmed && in.Settled && slices.ContainsFunc(evidence, fails)
 }
 
-// maxPublished bounds a service's gossip.
-const maxPublished = 8
-
-// Published is the evidence that the other nodes, the alarms and the journal have. Its counts change
-// all the time, so it is renewed with each verdict and otherwise rarely.
-type Published struct {
-	Evidence []cluster.ClientEvidence
-
-	renewedAt time.Time
+// needsMove reports whether the clients of a port fail, and another node might serve them.
+func (w *Watch) needsMove(e cluster.ClientEvidence, in *Situation) bool {
+	return e.Verdict == cluster.ClientsFailing && !w.isMoveFutile(e, in)
 }
 
-// Update covers the confirmed losses, and returns the entries whose verdict is new.
-func (p *Published) Update(clock *timing.Clock, w *Watch, losses []Loss) (news []cluster.ClientEvidence) {
-	var current []cluster.ClientEvidence
-	for _, loss := range losses {
-		if loss.Confirmed {
-			current = append(current, w.evidence(loss, clock.Now)...)
+// relevantEvidence decides which clients may answer a suspicion.
+//
+// If some VIPs are suspected, only their clients count. If none is, or if the routers spread the traffic over several
+// nodes, the clients of every lost VIP count. So the clients also explain a loss that says nothing against this node.
+//
+// Without this rule, one VIP's clients could excuse or accuse another VIP, or a harmless loss would raise a critical alarm.
+//
+// Script: clients-answer-every-loss.
+func relevantEvidence(all []cluster.ClientEvidence, in *Situation) []cluster.ClientEvidence {
+	if in.SharesFlows || len(in.Suspected) == 0 {
+		return all
+	}
+	return slices.DeleteFunc(all, func(e cluster.ClientEvidence) bool { return !slices.Contains(in.Suspected, e.VIP) })
+}
+
+// weighSuspicion decides whether the service stays although its probes are lost.
+//
+// The port with the worst verdict counts. If it is served, the service stays. If it is overloaded, the service stays
+// too, because the load would follow a move. If it is cut off, or failing where a move could help, the clients do not
+// object to a move. If its clients are quiet, staysWhileQuiet answers.
+//
+// The evidence must be sorted, with the worst first.
+//
+// Without this rule, a firewall rule against probes or a peak of load would move a working service, and reset its connections.
+//
+// Scripts: clients-outrank-probes, full-proxy.
+func (w *Watch) weighSuspicion(d *Decision, clock *timing.Clock, evidence []cluster.ClientEvidence, in *Situation) {
+	switch evidence[0].Verdict {
+	case cluster.ClientsFailing:
+		d.Stays = !slices.ContainsFunc(evidence, func(e cluster.ClientEvidence) bool { return w.needsMove(e, in) })
+	case cluster.ClientsCutOff:
+		d.Stays = false
+	case cluster.ClientsServed:
+		d.Stays = true
+		d.Serves = true
+		d.Proven = true
+	case cluster.ClientsOverloaded:
+		d.Stays = true
+		d.Serves = true
+	case cluster.ClientsUnknown:
+		d.Stays = w.staysWhileQuiet(in)
+		d.Serves = d.Stays && w.hasWatchedLongEnough(clock)
+	}
+}
+
+// staysWhileQuiet decides whether the service stays while no client shows either success or failure.
+//
+// The service stays if a move would reset a connection or take a working port away, or if the loss has another likely
+// cause: a known filter, or another node that shares the traffic. The first client that fails then moves it.
+// If there is nothing to lose, the probes alone count.
+//
+// Without this rule, a filter against probes would move the service, and reset terminals that were merely quiet.
+//
+// Script: quiet-terminals.
+func (w *Watch) staysWhileQuiet(in *Situation) bool {
+	return w.hasClients() || in.SharesFlows || filterExplainsLoss(in)
+}
+
+// hasWatchedLongEnough reports whether the watch has run for half of loss_time. A busy client would have failed by then.
+func (w *Watch) hasWatchedLongEnough(clock *timing.Clock) bool {
+	return clock.Elapsed(w.began, w.lossTime/2)
+}
+
+// hasClients reports whether a move would reset a connection, or take a working port of any VIP away.
+func (w *Watch) hasClients() bool {
+	return w.anyVIP(func(v *vip) bool {
+		packetsArrive := !v.seen.blind && !v.cutOff
+		return packetsArrive && (v.seen.connections || v.hasServedPort())
+	})
+}
+
+func (v *vip) hasServedPort() bool {
+	for _, p := range v.ports {
+		if p.verdict == cluster.ClientsServed {
+			return true
 		}
 	}
-	if len(current) > 0 && !clock.Elapsed(w.began, w.lossTime/2) { // too early to say that nothing happens
-		current = slices.DeleteFunc(current, func(e cluster.ClientEvidence) bool { return e.Attempts+e.Stalled == 0 })
-	}
-	sortWorstFirst(current)
-	current = current[:min(len(current), maxPublished)]
-	for _, e := range current {
-		if !slices.ContainsFunc(p.Evidence, func(old cluster.ClientEvidence) bool { return sameVerdict(old, e) }) {
-			news = append(news, e)
-		}
-	}
-	if len(news) > 0 || len(current) != len(p.Evidence) || (len(current) > 0 && clock.Elapsed(p.renewedAt, timing.ClientCounts)) {
-		p.Evidence = current
-		p.renewedAt = clock.Now
-	}
-	if len(current) > 0 {
-		clock.WakeAt(p.renewedAt.Add(timing.ClientCounts))
-	}
-	return news
+	return false
 }
-
-// Outages returns the failures that must stay under watch, because no probe would report their end.
-func (p *Published) Outages(unobserved func(netip.Prefix) bool) (losses []Loss) {
-	for _, e := range p.Evidence {
-		known := slices.ContainsFunc(losses, func(loss Loss) bool { return loss.VIP == e.VIP })
-		if e.IsOutage() && !known && unobserved(e.VIP) {
-			losses = append(losses, Loss{VIP: e.VIP, Confirmed: true})
-		}
-	}
-	return losses
-}
-
-func sameVerdict(a, b cluster.ClientEvidence) bool {
-	return a.VIP == b.VIP && a.Port == b.Port && a.UDP == b.UDP && a.Verdict == b.Verdict
-}
-
-// Reason is why a node steps down.
-func (d *Decision) Reason() string { return fmt.Sprintf("%s failed here (%s)", d.Failed[0], d.Seen) }

@@ -7,36 +7,50 @@ import (
 	"rhid/internal/failover/timing"
 )
 
-// terminals follows the connections that a VIP had when its watch began. Clients whose
-// packets no longer arrive leave no other trace, while those of other sites are served.
+// This file finds clients that have been cut off while others are served. That matters if their
+// site has only one node, whose lost probes no neighbour can confirm.
+//
+// Capability: lone node.
+
+// terminals records what has been seen of the connections that a VIP had when its watch began.
 type terminals struct {
-	before     clientwatch.Established
-	heard      int
-	heardAt    time.Time // when that last grew
-	sampled    bool      // so heard is too low
-	fellSilent bool
+	before  clientwatch.Established
+	heard   int       // So many of the connections have sent a packet since.
+	heardAt time.Time // That count last grew then.
+	sampled bool      // Only a sample of the packets was seen, so the count is too low.
 }
 
-// minSilent is more than the one connection that may have just ended its work.
+// minSilent is 2, because a single silent connection may just have ended its work.
 const minSilent = 2
 
-// observe judges only connections that were busy. Of quiet ones, a few are always silent for a while.
-func (t *terminals) observe(r *clientwatch.Report, now time.Time) {
+func (t *terminals) record(r *clientwatch.Report, now time.Time) {
 	for key, port := range r.Ports {
-		t.before.All = t.before.All + r.Before[key].All
-		t.before.Active = t.before.Active + r.Before[key].Active
+		t.before.All += r.Before[key].All
+		t.before.Active += r.Before[key].Active
 		t.sampled = t.sampled || port.Sampled
 	}
 	if r.Heard > 0 || t.heardAt.IsZero() {
-		t.heard = t.heard + r.Heard
+		t.heard += r.Heard
 		t.heardAt = now
 	}
-	wereBusy := t.before.Active >= busyClients && 2*t.before.Active >= t.before.All
-	missing := t.before.Active-t.heard >= minSilent && now.Sub(t.heardAt) >= timing.ClientFailure
-	t.fellSilent = wereBusy && missing && !t.sampled && r.Blind == ""
 }
 
-// FellSilent reports that busy connections of some VIP have sent nothing since the watch began.
+// haveFallenSilent decides whether some of a VIP's busy connections have stopped sending.
+//
+// At least three connections, and at least half of all, must have been busy before the watch. They have fallen silent if two
+// or more have sent nothing since, and no further one has been heard for ClientFailure (0.5 s). Quiet connections are not
+// judged, because a few of them are always silent for a while.
+//
+// Without this rule, a lone node's lost probes would be taken for a filter, and the clients of its site would stay unserved.
+//
+// Script: lone-sites-router-drops-vip.
+func (t *terminals) haveFallenSilent(now time.Time) bool {
+	wereBusy := t.before.Active >= busyClients && 2*t.before.Active >= t.before.All
+	someAreMissing := t.before.Active-t.heard >= minSilent && now.Sub(t.heardAt) >= timing.ClientFailure
+	return wereBusy && someAreMissing && !t.sampled
+}
+
+// FellSilent reports whether busy connections of some VIP have sent nothing since the watch began.
 func (w *Watch) FellSilent() bool {
-	return w.anyVIP(func(v *vip) bool { return v.terminals.fellSilent })
+	return w.anyVIP(func(v *vip) bool { return v.fellSilent })
 }

@@ -1,9 +1,6 @@
-// Package clients judges, from the reports of internal/clientwatch, whether this node serves its clients. Probes only
-// raise a suspicion; this decides it. "Script" names a file in internal/test/sim/testdata.
 package clients
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -11,7 +8,6 @@ import (
 	"rhid/cluster"
 	"rhid/internal/clientwatch"
 	"rhid/internal/config"
-	"rhid/internal/failover/timing"
 )
 
 // Watch is what has been seen of one service since its watch began. The zero value is off.
@@ -21,24 +17,28 @@ type Watch struct {
 	began    time.Time
 	lossTime time.Duration
 
-	hasWorked bool // for some client, at any VIP
+	hasWorked bool // The service has worked for some client, at any VIP.
 }
 
+// vip holds the facts about one VIP, and the verdicts that follow from them.
 type vip struct {
-	ports       map[clientwatch.Port]*port
-	terminals   terminals
-	reported    bool
-	blind       bool
-	packetAt    time.Time
-	gapEndedAt  time.Time // when a packet last ended a silence; zero if a probe has arrived since
-	cutOff      bool
-	connections bool
+	ports map[clientwatch.Port]*port // It has each listed port, and the zero Port for all others.
+	seen  vipFacts
+
+	cutOff     bool // No packets arrive for the VIP any more.
+	fellSilent bool // Some of its busy connections have stopped sending.
 }
 
-// Requests are for the watcher, by VIP.
+// port holds the facts about one port of a VIP, and the verdict that follows from them.
+type port struct {
+	seen    portFacts
+	verdict cluster.ClientVerdict
+}
+
+// Requests tell the watcher how to watch each VIP.
 type Requests = map[netip.Prefix]clientwatch.Request
 
-// Set changes the mode, and returns the requests for the watcher; nil if they are the same.
+// Set changes the mode, which starts a new watch. It returns the requests for the watcher, or nil if the mode is the same.
 func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, lossTime time.Duration) Requests {
 	if mode == w.request.Mode {
 		return nil
@@ -54,17 +54,22 @@ func (w *Watch) Set(mode clientwatch.Mode, conf *config.Service, now time.Time, 
 	request := clientwatch.Request{Mode: mode, Ports: listedPorts(conf)}
 	*w = Watch{request: request, vips: map[netip.Prefix]*vip{}, began: now, lossTime: lossTime}
 	for _, address := range conf.VIPs {
-		v := &vip{ports: map[clientwatch.Port]*port{{}: {verdict: cluster.ClientsUnknown}}}
-		for _, listed := range w.request.Ports {
-			v.ports[listed] = &port{verdict: cluster.ClientsUnknown}
-		}
-		w.vips[address] = v
-		requests[address] = w.request
+		w.vips[address] = newVIP(request.Ports)
+		requests[address] = request
 	}
 	return requests
 }
 
-// Covers reports that the watch is off, or has just the VIPs and ports of a service.
+func newVIP(listed []clientwatch.Port) *vip {
+	v := &vip{ports: map[clientwatch.Port]*port{}}
+	v.ports[clientwatch.Port{}] = &port{verdict: cluster.ClientsUnknown}
+	for _, key := range listed {
+		v.ports[key] = &port{verdict: cluster.ClientsUnknown}
+	}
+	return v
+}
+
+// Covers reports whether the watch is off, or has exactly the VIPs and ports of a service.
 func (w *Watch) Covers(conf *config.Service) bool {
 	unwatched := func(address netip.Prefix) bool { return w.vips[address] == nil }
 	sameVIPs := len(w.vips) == len(conf.VIPs) && !slices.ContainsFunc(conf.VIPs, unwatched)
@@ -81,65 +86,36 @@ func listedPorts(conf *config.Service) (ports []clientwatch.Port) {
 	return ports
 }
 
-// Observe takes a report, and says whether it changes a verdict. Most do not, and must not cost an election.
+// Observe records a report, renews the verdicts on its VIP, and says whether anything has changed that a decision
+// depends on. Most reports change nothing of that kind, and must not cost an election.
 func (w *Watch) Observe(address netip.Prefix, r clientwatch.Report, now time.Time) (changed bool) {
 	v := w.vips[address]
 	if v == nil {
 		return false
 	}
-	blind := r.Blind != ""
-	cutOff := v.observePackets(&r, w.began, now, w.lossTime) && !blind
-	wasSilent := v.terminals.fellSilent
-	v.terminals.observe(&r, now)
-	changed = !v.reported || v.blind != blind || v.cutOff != cutOff || v.connections != r.Connections || v.terminals.fellSilent != wasSilent
-	v.reported = true
-	v.blind = blind
-	v.cutOff = cutOff
-	v.connections = r.Connections
-	for _, seen := range r.Ports {
-		w.hasWorked = w.hasWorked || seen.Completed+seen.Working > 0
-	}
-	for key, p := range v.ports {
-		verdict := p.verdict
-		listener := p.latest.Listener
-		p.observe(w.significant(key, r.Ports[key]), now, w.lossTime)
-		if key.Number != 0 && !key.UDP {
-			p.observeArrivals(r.Senders[key], r.Before[key], w.began, now, w.lossTime)
-		}
-		changed = changed || p.verdict != verdict || p.latest.Listener != listener
-	}
-	return changed
+	factsChanged := w.record(v, &r, now)
+	verdictsChanged := w.renewVerdicts(v, now)
+	return factsChanged || verdictsChanged
 }
 
-// significant drops the failures that would decide at once, where they may be normal. An unlisted port may be closed, and
-// once a client has contradicted the probes, one that is ignored may be a stranger. Script: first-ignored-client-decides.
-func (w *Watch) significant(key clientwatch.Port, seen clientwatch.PortReport) clientwatch.PortReport {
-	if key.Number == 0 {
-		seen.Refused = 0
-	}
-	seen.Ignored = seen.Ignored && key.Number != 0 && !w.hasWorked
-	return seen
-}
+// Sampled reports whether every VIP has had a report.
+func (w *Watch) Sampled() bool { return !w.anyVIP(func(v *vip) bool { return !v.seen.reported }) }
 
-// observePackets reports that nothing arrives any more. Without probes, quiet clients leave long gaps. Script: last-node-unprobed.
-func (v *vip) observePackets(r *clientwatch.Report, began, now time.Time, lossTime time.Duration) (silent bool) {
-	if r.Packets {
-		if now.Sub(timing.Latest(began, v.packetAt)) >= timing.RecoveryNoticed {
-			v.gapEndedAt = now
-		}
-		v.packetAt = now
-	}
-	for _, senders := range r.Senders {
-		if senders&clientwatch.Probes != 0 {
-			v.gapEndedAt = time.Time{}
+// Answers reports whether the service answers its clients' requests, and leaves none waiting.
+func (w *Watch) Answers() bool {
+	working := 0
+	for _, v := range w.vips {
+		for _, p := range v.ports {
+			latest := p.seen.latest
+			attemptsFail := p.seen.failedAttempts.hasBegun() || p.seen.failedAttempts.proven
+			if attemptsFail || latest.Stalled+latest.Waiting > 0 {
+				return false
+			}
+			working += latest.Working
 		}
 	}
-	sporadic := v.packetAt.Sub(v.gapEndedAt) < lossTime && !v.gapEndedAt.IsZero()
-	return now.Sub(v.packetAt) >= lossTime && (!sporadic || now.Sub(v.packetAt) >= timing.ClientSilence)
+	return working > 0
 }
-
-// Sampled reports that every VIP has had a report.
-func (w *Watch) Sampled() bool { return !w.anyVIP(func(v *vip) bool { return !v.reported }) }
 
 func (w *Watch) anyVIP(match func(*vip) bool) bool {
 	for _, v := range w.vips {
@@ -148,83 +124,4 @@ func (w *Watch) anyVIP(match func(*vip) bool) bool {
 		}
 	}
 	return false
-}
-
-// Loss is a VIP whose probes some node has lost.
-type Loss struct {
-	VIP       netip.Prefix
-	Ports     []uint16 // the TCP ports, if the others are answered
-	Confirmed bool     // for loss_time
-}
-
-// evidence returns the verdicts on the ports of a loss, the worst first; none if the kernel shows no packets.
-func (w *Watch) evidence(loss Loss, now time.Time) (all []cluster.ClientEvidence) {
-	v := w.vips[loss.VIP]
-	if v == nil || !v.reported || v.blind || w.request.Mode != clientwatch.Packets {
-		return nil
-	}
-	seconds := min(w.lossTime, now.Sub(w.began)).Round(clientwatch.Interval).Seconds()
-	if v.cutOff {
-		return []cluster.ClientEvidence{{VIP: loss.VIP, Verdict: cluster.ClientsCutOff, Seconds: seconds}}
-	}
-	judged := slices.DeleteFunc(slices.Clone(w.request.Ports), func(p clientwatch.Port) bool {
-		return !p.UDP && loss.Ports != nil && !slices.Contains(loss.Ports, p.Number)
-	})
-	if !slices.ContainsFunc(w.request.Ports, func(p clientwatch.Port) bool { return !p.UDP }) {
-		judged = append(judged, clientwatch.Port{})
-	}
-	for _, key := range judged {
-		e := cluster.ClientEvidence{VIP: loss.VIP, Port: key.Number, UDP: key.UDP, Seconds: seconds}
-		v.ports[key].describe(&e)
-		all = append(all, e)
-	}
-	sortWorstFirst(all)
-	return all
-}
-
-func sortWorstFirst(all []cluster.ClientEvidence) {
-	order := cluster.ClientVerdicts()
-	slices.SortStableFunc(all, func(a, b cluster.ClientEvidence) int {
-		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
-	})
-}
-
-// hasClients reports that a move would reset a connection, or take a working port of any VIP away.
-func (w *Watch) hasClients() bool {
-	return w.anyVIP(func(v *vip) bool {
-		served := false
-		for _, p := range v.ports {
-			served = served || p.verdict == cluster.ClientsServed
-		}
-		return !v.blind && !v.cutOff && (v.connections || served)
-	})
-}
-
-// Answers reports that the service answers its clients' requests, and leaves none waiting.
-func (w *Watch) Answers() bool {
-	working := 0
-	for _, v := range w.vips {
-		for _, p := range v.ports {
-			if !p.newFailures.first.IsZero() || p.newFailures.proven || p.latest.Stalled+p.latest.Waiting > 0 {
-				return false
-			}
-			working += p.latest.Working
-		}
-	}
-	return working > 0
-}
-
-// Listeners returns the listed TCP ports that nothing listens on, and reports whether all have a socket.
-func (w *Watch) Listeners() (missing []uint16, allListen bool) {
-	allListen = len(w.vips) > 0
-	for _, key := range w.request.Ports {
-		if key.UDP {
-			continue
-		}
-		if w.anyVIP(func(v *vip) bool { return v.ports[key].latest.Listener == clientwatch.NoListener }) {
-			missing = append(missing, key.Number)
-		}
-		allListen = allListen && !w.anyVIP(func(v *vip) bool { return v.ports[key].latest.Listener != clientwatch.Listens })
-	}
-	return missing, allListen
 }

@@ -1,15 +1,42 @@
 // Package recovery restores a service that some site cannot reach although its nodes are healthy. A lost probe does not
-// say where it went, so the nodes do not infer the cause: they make one attempt at a time, and keep what serves most.
+// say where it went, so the nodes do not infer the cause. They make one attempt at a time, and keep what serves most.
 //
-//  1. While nobody is served, each candidate announces alone. After the last, nobody does if a node is out of contact.
-//  2. While some sites are served, each node of a dark site tries a backup route. Then the service is handed over.
-//  3. An attempt that serves less is undone.
-//  4. No attempt is judged while a silent node's route may remain.
-//  5. A node that has stepped down is not tried again while the service works, unless every node has failed.
+// # Terms
 //
-// There is no leader. Each node counts the attempts that come before its own, and waits that many turns.
-// Any change of a route starts the wait again, so an attempt always has the routes to itself.
+//   - A site is dark when its nodes have lost their probes of the service for loss_time (2 s by default).
+//   - An attempt is one node's route while it is under test, as the active node's route or as a backup route.
+//     The attempt fails if a loss goes on that this route may cause. Its result is the number of ports that worked.
+//   - A backup route has the worst rank. A standby announces it for the clients that cannot reach the active node.
+//   - A node steps down when its attempt has shown a fault. The election then prefers every fit node to it.
+//   - A node is fit if it could take the service over, and has not stepped down.
+//   - The last resort is the node that announces although it has stepped down, because no node is fit.
+//     A node yields when it leaves that role to another node, or to nobody.
+//   - A round gives each candidate one attempt. The first round of an outage has the number 0.
+//   - A turn is 0.5 s. There is no leader: a node waits one turn for each attempt that comes before its own.
+//   - To uncover is to withdraw the last resort's route, so that the routers can use a route that it was hiding.
+//     That route belongs to a node whose gossip is lost, or with scope: site to another site.
 //
-// [Next] is a pure function. maintainers/architecture.md has its table, which TestTransitionTable
-// generates. "Script" names a file in internal/test/sim/testdata.
+// # An ordinary run
+//
+// The nodes a1 and a2 are a pair, a1 is active, and its router begins to drop the packets for it.
+//
+//  1. After loss_time the site is dark, and the evidence gives a1 a [Fault]. The route of a1 is judged first, so a2
+//     waits one turn before it would announce a backup route (isTurn).
+//  2. The attempt of a1 fails (judgeOwnRoute), and a1 steps down (mustStepDown). The election chooses a2.
+//  3. If a2 serves, the outage ends loss_time later (endOutage). The step-down of a1 lasts until a1 sees a repair
+//     (isRepaired), an operator asks (startOver), or a2 fails in a later outage (mayRetry). No timer ends it.
+//  4. If a2 fails too, it steps down as well. The node that served most ports is the last resort, or the first node in
+//     the takeover order if neither served any (hasBetterLastResort).
+//  5. While nobody is served, a new round begins after 30 s, and then after twice as long each time (joinOrBeginRound).
+//     The node that is not the last resort is tried again (retry).
+//
+// If only a second site is dark, its standbys try backup routes one by one (offerBackupRoute). A backup route that
+// serves less than before is withdrawn (judgeFailedBackup). If the site stays dark although the routers have a path to
+// it, the active node hands the service over (handOverForDarkSite).
+//
+// # Reading the code
+//
+// [Input] holds what the evidence and the peers say now, and [Machine] holds what this node remembers. [Next] is a pure
+// function of both, and lists the order of the conclusions. A script is a file in internal/test/sim/testdata.
+// TestTransitionTable generates the table of all transitions in maintainers/architecture.md.
 package recovery

@@ -7,73 +7,99 @@ import (
 	"rhid/cluster"
 )
 
-// Role is what this node's route is for.
+// Role says what this node's route is for.
 type Role uint8
 
-// The roles.
+// The roles. Those from Leaving on have a route that can be judged.
 const (
-	Bystander Role = iota // it cannot take part: it is unhealthy, has no router, or its route is tentative
+	// Bystander is a node that cannot take part: it is unhealthy, it has no router, or its route is tentative.
+	Bystander Role = iota
+	// Standby is a node that has no route, and could announce one.
 	Standby
-	Leaving // it hands over
+	// Leaving is a node that keeps its route while it hands the service over.
+	Leaving
+	// Backup is a node that announces a backup route.
 	Backup
+	// Active is an elected node, which includes the last resort.
 	Active
 )
+
+// hasRoute reports whether a node in this role announces a route that can be judged.
+func (r Role) hasRoute() bool { return r >= Leaving }
 
 // Input is all that a transition depends on, besides the machine and the time.
 type Input struct {
 	Evidence
 
-	Role       Role
-	Place      int // in the takeover order
-	Repairs    Repairs
-	LinkWorks  bool // its router returns its probes
-	NoListener bool // on a port that its clients need, so it would not be elected
-	Retry      bool // an operator has asked for it
-	LossTime   time.Duration
+	// Role says what this node's route is for.
+	Role Role
+	// Place is this node's position in the takeover order, counted from 0.
+	Place int
+	// Repairs counts the recoveries that this node has seen so far.
+	Repairs Repairs
+	// LinkWorks means that this node's router returns its path probes.
+	LinkWorks bool
+	// NoListener means that nothing listens here on a port that the clients need, so this node would not be elected.
+	NoListener bool
+	// Retry means that an operator has just asked for this node to be tried again.
+	Retry bool
+	// LossTime is the configured loss_time.
+	LossTime time.Duration
 }
 
 // Repairs counts how often something on this node has recovered from a failure.
 type Repairs struct {
+	// Session counts how often a BGP session has come back.
 	Session int
-	Link    int
-	Service int // its health
+	// Link counts how often this node's link has come back.
+	Link int
+	// Service counts how often the service's health has risen from down.
+	Service int
 }
 
 // Evidence is what the probes of all nodes, and this node's clients, show.
 type Evidence struct {
 	Tally
 
-	Dark     bool // in this site, or in one that the routers have a path to
-	DarkHere bool // this node's own probes are lost, and a route of its own could draw them
-	Works    bool // some site is served, and none is dark or about to be
+	// Dark means that this site is dark, or a site that the routers have a path to.
+	Dark bool
+	// DarkHere means that this node's own probes are lost, and that a route of its own could draw them.
+	DarkHere bool
+	// Works means that some site is served, and that no site is dark or about to be. While a loss
+	// waits for its confirmation, both Dark and Works are false.
+	Works bool
 
-	Fault       Fault
-	Unreached   string // describes a dark site that might reach another active node; empty if there is none
-	Reached     bool   // the probes of a peer, or clients, get through to the service here
-	Delivered   bool   // this node's own probes come back to it
-	Replaces    bool   // a backup in this site is drained or stopping, so this node's route is meant to take its clients
-	Connections bool   // established connections work here, although new ones fail
+	// Fault is the confirmed loss that this node's route may cause, if there is one.
+	Fault Fault
+	// Unreached describes a dark site that might reach another active node. It is empty if there is no such site.
+	Unreached string
+	// Reached means that a peer's probes, or clients, get through to the service at this node.
+	Reached bool
+	// Delivered means that this node's own probes come back to it, or that its clients are taken to be served.
+	Delivered bool
+	// Replaces means that a backup in this site is drained or stopping, so this node's route is meant to take its clients.
+	Replaces bool
+	// Connections means that established connections work at this node, even if new connections fail.
+	Connections bool
 
-	SettledAt   time.Time // from when the results are about the present routes; zero while a node is changing one
-	ConvergedAt time.Time // by when this node's route must have got to every site
-	Ahead       int       // how many attempts come before this node's
+	// SettledAt is the time from which the probe results are about the present routes. It is zero while a node is
+	// changing its route, and lies in the future while a silent node's route may remain in the routers.
+	SettledAt time.Time
+	// ConvergedAt is the time by which this node's route must have reached every site.
+	ConvergedAt time.Time
+	// Ahead is the number of attempts that come before this node's attempt.
+	Ahead int
 
-	Peers        []Peer
-	Unheard      bool      // a candidate is out of contact, and may announce
-	OtherScope   bool      // with scope: site, the routers have a path to another site's active node
-	OtherRouteAt time.Time // of the latest route of a node that they have a path to, and that has not failed; zero if there is none
-}
-
-// Tally counts the ports that work, over all VIPs.
-type Tally struct {
-	Served     int // in all sites
-	SiteServed int // in this one
-	Failing    int // those that do not work, in the other sites that the routers have a path to
-}
-
-// isWorseThan ignores the sites that this node's route cannot affect. Scripts: harmful-backup-in-own-site, backup-beside-unrelated-cut.
-func (t Tally) isWorseThan(before Tally) bool {
-	return t.SiteServed < before.SiteServed || t.Failing > before.Failing
+	// Peers are the other live candidates of this node's election.
+	Peers []Peer
+	// Unheard means that the gossip of some candidate is lost, so that node may announce without this node's knowledge.
+	Unheard bool
+	// OtherScope means that the service has scope: site, and that the routers have a path to another
+	// site's announcing node, which has not failed.
+	OtherScope bool
+	// OtherRouteAt is when the newest usable route of a peer appeared, or zero if there is none.
+	// A route is usable if the routers have a path to its node, and that node has not failed.
+	OtherRouteAt time.Time
 }
 
 // ConfirmFault records that this node fails its own clients, which needs no further proof.
@@ -84,22 +110,49 @@ func (e *Evidence) ConfirmFault(fault Fault, now time.Time) {
 	e.Works = false
 }
 
-// Fault is a confirmed loss that this node's route may cause. Its zero value is none.
-type Fault struct {
-	Reason    string
-	VIP       netip.Prefix // whose probes are lost, if any are
-	Arrived   bool         // the packets get to this host
-	CertainAt time.Time    // from when no other route can explain it; zero if one can
+// Tally counts ports, once for each VIP and site. A service without ports counts as having one.
+type Tally struct {
+	// Served is the number of ports that work, summed over all sites.
+	Served int
+	// SiteServed is the number of ports that work in this node's site.
+	SiteServed int
+	// Failing is the number of ports that do not work in the other sites that the routers have a path to.
+	Failing int
 }
 
-// Peer is a live node that takes part in the same election.
+// Fault is a confirmed loss that this node's route may cause. The zero value means that there is none.
+type Fault struct {
+	// Reason describes the loss to an operator.
+	Reason string
+	// VIP is the address whose probes are lost. It is zero if the fault was found in another way.
+	VIP netip.Prefix
+	// Arrived means that the packets get to this host, so the fault is in the host and not in the network.
+	Arrived bool
+	// CertainAt is the time from which no other route can explain the loss. It is zero if another route can.
+	CertainAt time.Time
+}
+
+func (f *Fault) exists() bool    { return f.Reason != "" }
+func (f *Fault) isCertain() bool { return !f.CertainAt.IsZero() }
+
+// Peer is a live node that takes part in the same election. Its Attempt, Fit and SteppedDown are that node's
+// own verdicts, as gossip has brought them. A rule here that depends on such a verdict reads it from a Peer.
 type Peer struct {
 	cluster.Attempt
 
-	Fit         bool // it would be elected before a node that has stepped down
+	// Fit means that the peer would be elected before a node that has stepped down.
+	Fit bool
+	// SteppedDown means that the peer has stepped down.
 	SteppedDown bool
-	Announces   bool
-	ActiveHere  bool // it is the active node, and in this site
-	MayBackUp   bool // it is in this site, has lost the service too, and can announce
-	Earlier     bool // in the takeover order
+	// Announces means that the routers have the peer's route.
+	Announces bool
+	// ActiveHere means that the peer is the active node, and is in this site.
+	ActiveHere bool
+	// MayBackUp means that the peer is in this site or uses its routers, has lost the service too, and can announce.
+	MayBackUp bool
+	// Earlier means that the peer comes before this node in the takeover order.
+	Earlier bool
 }
+
+func isFit(p Peer) bool     { return p.Fit }
+func announces(p Peer) bool { return p.Announces }

@@ -7,46 +7,71 @@ import (
 	"rhid/cluster"
 )
 
-// StepDown keeps a node from being elected, except as a last resort. Its zero value is none. Its JSON form is stored.
+// StepDown keeps a node from being elected, except as a last resort. The zero value means that
+// the node has not stepped down. The JSON form is stored, so that a step-down outlasts a restart.
 type StepDown struct {
-	Reason  string       `json:"reason"`
-	At      time.Time    `json:"at"`
-	Arrived bool         `json:"arrived,omitempty"` // the packets got to the host, so no repair of the network ends it
-	VIP     netip.Prefix `json:"vip,omitzero"`      // whose probes were lost, if that was the reason
+	// Reason describes the fault to an operator.
+	Reason string `json:"reason"`
+	// At is when the node stepped down.
+	At time.Time `json:"at"`
+	// Arrived means that the packets got to the host, so no repair of the network ends the step-down.
+	Arrived bool `json:"arrived,omitempty"`
+	// VIP is the address whose probes were lost, if that was the reason.
+	VIP netip.Prefix `json:"vip,omitzero"`
 }
 
 // Machine is this node's part in the recovery of one service. The zero value is that of a node that has not failed.
+// All its fields are verdicts, except for seen.
 type Machine struct {
-	StepDown   StepDown
-	Attempt    cluster.Attempt
-	Yields     bool // it must not even be the last resort
-	Uncovering bool // that is because no node of this election is to announce, not even with all_down: keep
-	Serves     bool // it has stepped down only for another site, so its clients need an ordinary handover
+	// StepDown says whether this node has stepped down, and why.
+	StepDown StepDown
+	// Attempt is what the peers are told about this node's latest attempt and its next step.
+	Attempt cluster.Attempt
+	// Yields means that this node must not even be the last resort.
+	Yields bool
+	// Uncovering means that no node of this election is to announce, not even with all_down: keep.
+	Uncovering bool
+	// Serves means that this node has stepped down only for the sake of another site.
+	// Its own clients are served, so they need an ordinary handover.
+	Serves bool
 
-	repairs       Repairs   // as counted when its attempt failed
-	linkWorked    bool      // at that time, so that a later flap of the link repairs nothing
-	roundAt       time.Time // when its attempt failed, or the round began
-	before        Tally     // its backup route
-	harmful       bool      // that route served less
-	common        bool      // every candidate has failed, and another announces as a last resort with the same result
-	uncoveredAt   time.Time // when it last withdrew its route to uncover another; zero if it has not in this round
-	retriedAt     time.Time // when an operator last had its remaining route tried again
-	ahead         int       // as of stepSince
-	stepSince     time.Time
-	worksSince    time.Time
-	unservedSince time.Time
+	backupDidHarm bool // This node's backup route made things worse in this outage.
+	faultIsCommon bool // Every candidate has failed, and the last resort does no better than this node did.
+
+	seen history
 }
 
-// SteppedDown reports that the node is at most a last resort.
+// history is what this node has observed or done, and when. The rules draw their verdicts from it and from the Input.
+type history struct {
+	worksSince    time.Time // Evidence.Works has been true since then, while the machine was not idle.
+	unservedSince time.Time // No port has worked in this site since then, while this node was uncovering.
+
+	repairsAtFailure    Repairs // These were the counts when this node's attempt failed.
+	linkWorkedAtFailure bool    // Input.LinkWorks was true at that time.
+	beforeBackup        Tally   // These ports worked just before this node announced its backup route.
+
+	roundAt     time.Time // This node's attempt failed then, or its round began then, whichever is later.
+	uncoveredAt time.Time // This node last withdrew its route then, to uncover another. It is zero in a new round.
+	retriedAt   time.Time // An operator last ended a step-down then, while this node still had its route.
+
+	stepSince time.Time // This node has waited since then for the turn of its next step.
+	ahead     int       // This was Evidence.Ahead when this node last waited for its turn.
+}
+
+// SteppedDown reports whether this node is at most a last resort.
 func (m *Machine) SteppedDown() bool { return m.StepDown.Reason != "" }
 
-// Idle reports that only a new loss can cause a transition.
+// Idle reports whether this node has no part in a recovery, so that only a new loss can cause a transition.
 func (m *Machine) Idle() bool { return !m.SteppedDown() && m.Attempt == cluster.Attempt{} }
 
-// Action is what follows from a transition, besides the fitness.
+// Action is what the engine must do after a transition, besides updating this node's fitness.
 type Action struct {
-	BackUp   bool // announce a backup route
-	Withdraw bool // withdraw the route, which has the worst rank
-	Failed   bool // an attempt has just failed
-	HoldDown bool // a step-down has just ended by itself
+	// BackUp asks for a backup route.
+	BackUp bool
+	// Withdraw asks for the withdrawal of this node's route, which has the worst rank.
+	Withdraw bool
+	// Failed means that an attempt has just failed.
+	Failed bool
+	// HoldDown asks for a hold-down, because a step-down has just ended without an operator's command.
+	HoldDown bool
 }

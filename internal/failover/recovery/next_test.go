@@ -28,7 +28,7 @@ type state struct {
 }
 
 func steppedDown(attempt cluster.Attempt) Machine {
-	return Machine{StepDown: StepDown{Reason: "lost", At: start}, Attempt: attempt, roundAt: start}
+	return Machine{StepDown: StepDown{Reason: "lost", At: start}, Attempt: attempt, seen: history{roundAt: start}}
 }
 
 var (
@@ -36,13 +36,13 @@ var (
 	stateNames = []string{"S", "B", "A", "FS", "FB", "D", "L", "U"}
 	states     = map[string]state{
 		"S": {role: Standby}, "B": {role: Backup}, "A": {role: Active},
-		"FS": {Standby, Machine{Attempt: triedOnce, roundAt: start}},
-		"FB": {Backup, Machine{Attempt: triedOnce, roundAt: start}},
+		"FS": {Standby, Machine{Attempt: triedOnce, seen: history{roundAt: start}}},
+		"FB": {Backup, Machine{Attempt: triedOnce, seen: history{roundAt: start}}},
 		"D":  {Standby, steppedDown(cluster.Attempt{})},
 		"L":  {Active, steppedDown(triedOnce)},
 		"U": {Bystander, func() Machine {
 			m := steppedDown(cluster.Attempt{Tried: true, Uncovers: true})
-			m.uncoveredAt = start
+			m.seen.uncoveredAt = start
 			return m
 		}()},
 	}
@@ -119,8 +119,10 @@ func describe(old, next *Machine, action Action) string {
 	switch {
 	case !old.Idle() && old.Attempt.Next == "" && next.Idle():
 		return "clear"
-	case next.Attempt.Uncovers != old.Attempt.Uncovers:
-		return map[bool]string{true: "uncover", false: "return"}[next.Attempt.Uncovers]
+	case next.Attempt.Uncovers && !old.Attempt.Uncovers:
+		return "uncover"
+	case !next.Attempt.Uncovers && old.Attempt.Uncovers:
+		return "return"
 	case action.Failed && next.Serves:
 		return "hand over"
 	case action.Failed && next.SteppedDown():
@@ -203,9 +205,9 @@ func TestFirstChange(t *testing.T) {
 	}
 	const round = timing.RoundBackoff
 	inRound := func(n int) func(*Machine) { return func(m *Machine) { m.Attempt.Round = n } }
-	linkWorked := func(m *Machine) { m.linkWorked = true }
+	linkWorked := func(m *Machine) { m.seen.linkWorkedAtFailure = true }
 	arrived := func(m *Machine) { m.StepDown.Arrived = true }
-	harmful := func(m *Machine) { m.harmful = true }
+	harmful := func(m *Machine) { m.backupDidHarm = true }
 	serves := func(ports int) change {
 		return func(in *Input) {
 			in.Served = ports
@@ -238,7 +240,7 @@ func TestFirstChange(t *testing.T) {
 			states["B"], input(onlyOthers, func(in *Input) { in.Failing = 1 }), result{"withdraw", 0},
 		},
 		"… or its own site": {
-			states["B"].with(func(m *Machine) { m.before.SiteServed = 1 }), input(onlyOthers), result{"withdraw", 0},
+			states["B"].with(func(m *Machine) { m.seen.beforeBackup.SiteServed = 1 }), input(onlyOthers), result{"withdraw", 0},
 		},
 		"… and does not return":          {states["FS"].with(harmful), input(onlyOthers), result{}},
 		"… until nobody is served":       {states["FS"].with(harmful), input(nobody), result{"next round", round}},
@@ -276,7 +278,7 @@ func TestFirstChange(t *testing.T) {
 		"a lost route is proven by its own probes": {states["L"], input(served, delivered), result{"clear", lossTime}},
 		"a firewall is not":                        {states["L"].with(arrived), input(served, delivered), result{}},
 		"a standby may uncover again after an outage": {
-			states["D"].with(func(m *Machine) { m.uncoveredAt = start }), input(served, func(in *Input) { in.OtherScope = true }),
+			states["D"].with(func(m *Machine) { m.seen.uncoveredAt = start }), input(served, func(in *Input) { in.OtherScope = true }),
 			result{"uncover", lossTime},
 		},
 		"… nor repaired by the network": {

@@ -6,29 +6,52 @@ import (
 	"rhid/services"
 )
 
-// Undo takes a service back from a successor that has stepped down. Script: drain-onto-black-hole.
+// This file undoes a planned move whose successor turns out not to serve.
+//
+// Capability: handover.
+
+// Undo takes a service back from a successor that has stepped down.
 type Undo struct {
-	From string // that successor; empty unless the move is undone
+	// From names that successor. It is empty unless a move is being undone.
+	From string
 }
 
-// Update reports that the move has just been undone. That lasts until the successor may be tried again,
-// or an operator gives another command. handsOver says that this node was active in a term, and waits for proof.
+// Update decides whether this node takes a service back from its successor.
+//
+// This node was active, and still keeps its route while it waits for proof of the handover. If a successor steps down
+// meanwhile, this node takes the service back, even if it is drained. That lasts until the successor may be tried again,
+// or an operator gives another command.
+//
+// handsOver says that this node waits for that proof, and term is the term in which it was active. The result is true
+// only in the call in which the undoing begins.
+//
+// Without this rule, a drain onto a black hole would leave the clients unserved beside a node that works.
+//
+// Script: drain-onto-black-hole.
 func (u *Undo) Update(v *view.Service, handsOver bool, term uint64, commanded bool) (began bool) {
 	if u.From != "" {
-		failed := v.Node.Peer(u.From)
-		repaired := failed == nil || (failed.Liveness == cluster.Alive && failed.Service(v.Name).Fitness > services.Stuck)
-		if commanded || repaired {
+		if commanded || !u.successorStillFails(v) {
 			u.From = ""
 		}
 		return false
 	}
+	if !handsOver {
+		return false
+	}
 	for peer := range v.Node.LivePeers {
-		if !handsOver {
-			break
-		}
-		if state := peer.Service(v.Name); v.SameScope(peer) && state.FailedAfter(term) {
+		state := peer.Service(v.Name)
+		if v.SameScope(peer) && state.FailedAfter(term) {
 			u.From = peer.Name
 		}
 	}
 	return u.From != ""
+}
+
+// successorStillFails reports whether the failed successor is still in the cluster, and is not known to be fit again.
+func (u *Undo) successorStillFails(v *view.Service) bool {
+	successor := v.Node.Peer(u.From)
+	if successor == nil {
+		return false
+	}
+	return successor.Liveness != cluster.Alive || successor.Service(v.Name).Fitness <= services.Stuck
 }

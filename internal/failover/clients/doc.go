@@ -1,0 +1,35 @@
+// Package clients judges, from the reports of internal/clientwatch, whether this node serves its clients.
+// Lost probes only raise a suspicion, because a filter may drop them while the clients are served. The clients settle it.
+//
+// # Terms
+//
+//   - A watch is the time during which this node counts its clients' packets. It runs while probes are lost.
+//   - A loss is a VIP whose probes some node has lost. It is confirmed after loss_time (2 s by default).
+//   - A VIP is suspected if this node's route may be the cause of its loss.
+//   - An attempt, in this package, is a client's TCP handshake or UDP request.
+//   - A listed port is one that the service's configuration names. All other ports are counted together, as port 0.
+//   - The verdict on a port is served, failing, overloaded (its accept queue is full), cut off (no packets
+//     arrive) or unknown (no client has shown anything).
+//   - The watch is blind if the kernel cannot show the packets. There are then no verdicts, and the probes alone count.
+//
+// # The order of the conclusions
+//
+//  1. [Watch.Observe] records what a report shows, and when (facts.go).
+//  2. It then derives a verdict on each port and VIP from those facts (verdicts.go).
+//  3. [Watch.Decide] combines the verdicts with what the probes of all nodes show, and says whether this node
+//     must step down, must stay, or leaves the question to the probes (decide.go).
+//  4. [Published.Update] chooses the verdicts that the peers, the alarms and the journal get (published.go).
+//
+// # An ordinary run
+//
+// A firewall reload on the active node drops new connections to one port.
+//
+//  1. The standby loses its service probes of that port, and the active node begins a watch.
+//  2. The clients' handshakes fail, and none completes, so the port is failing (judge).
+//  3. The loss is confirmed, so the active node steps down (hasFailedHere), and the standby takes over.
+//
+// Had the firewall dropped only the probes, the handshakes would have completed. The port
+// would be served, and the service would stay where it is (weighSuspicion).
+//
+// A script is a file in internal/test/sim/testdata.
+package clients

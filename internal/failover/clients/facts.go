@@ -1,0 +1,202 @@
+package clients
+
+import (
+	"slices"
+	"time"
+
+	"rhid/internal/clientwatch"
+	"rhid/internal/failover/timing"
+)
+
+// This file records what the reports have shown, and when. It reads no verdict.
+//
+// Capability: clients.
+
+// vipFacts is what the watch has seen of a VIP as a whole.
+type vipFacts struct {
+	reported    bool // At least one report has arrived.
+	blind       bool // In the latest report, the kernel could not show the packets.
+	connections bool // The VIP has established connections that a move would reset.
+
+	packetAt   time.Time // The latest packet arrived then, from a client or a probe.
+	gapEndedAt time.Time // A packet last ended a silence then. It is zero if a probe has arrived since.
+
+	terminals terminals
+}
+
+// portFacts is what the watch has seen of one port of a VIP.
+type portFacts struct {
+	latest clientwatch.PortReport
+	recent []attempts // These are the attempts of the last loss_time.
+
+	completedAt time.Time // An attempt last completed then.
+	fullAt      time.Time // The accept queue was last full then.
+	arrivals    arrivals  // These are recorded only for a listed TCP port.
+
+	// A completed attempt ends both of these runs.
+	failedAttempts     failures
+	stalledConnections failures
+}
+
+// attempts counts the handshakes or UDP requests of one report.
+type attempts struct {
+	at        time.Time
+	all       int
+	completed int
+}
+
+// arrivals records whose packets have arrived at a port.
+type arrivals struct {
+	lastAt   time.Time // Any packet last arrived then. It is zero if none has arrived in this watch.
+	probedAt time.Time // A probe last arrived then.
+
+	busy          bool // The port was busy when its last packet arrived, or before the watch.
+	used          bool // The port had connections before the watch.
+	withoutProbes bool // Clients' packets have arrived while probes did not.
+}
+
+// busyClients is how many connections or attempts within seconds make a silence of loss_time significant.
+const busyClients = 3
+
+// failures is a run of failures without a success between them.
+type failures struct {
+	first  time.Time
+	last   time.Time
+	proven bool // The run is more than a scan or a lost packet.
+}
+
+// record adds a report to the facts about a VIP, and reports a change in those that a decision reads directly.
+func (w *Watch) record(v *vip, r *clientwatch.Report, now time.Time) (changed bool) {
+	blind := r.Blind != ""
+	changed = !v.seen.reported || v.seen.blind != blind || v.seen.connections != r.Connections
+	v.seen.reported = true
+	v.seen.blind = blind
+	v.seen.connections = r.Connections
+	v.seen.recordPackets(r, w.began, now)
+	v.seen.terminals.record(r, now)
+	for _, counts := range r.Ports {
+		if counts.Completed+counts.Working > 0 {
+			w.hasWorked = true
+		}
+	}
+	for key, p := range v.ports {
+		counts := w.discountStrangers(key, r.Ports[key])
+		if counts.Listener != p.seen.latest.Listener {
+			changed = true
+		}
+		p.seen.record(counts, now, w.lossTime)
+		if key.Number != 0 && !key.UDP {
+			p.seen.recordArrivals(r.Senders[key], r.Before[key], now)
+		}
+	}
+	return changed
+}
+
+func (f *vipFacts) recordPackets(r *clientwatch.Report, began, now time.Time) {
+	if r.Packets {
+		silence := now.Sub(timing.Latest(began, f.packetAt))
+		if silence >= timing.RecoveryNoticed {
+			f.gapEndedAt = now
+		}
+		f.packetAt = now
+	}
+	for _, senders := range r.Senders {
+		if senders&clientwatch.Probes != 0 {
+			f.gapEndedAt = time.Time{}
+		}
+	}
+}
+
+// discountStrangers decides whether one refused or ignored client is proof of a fault.
+//
+// At a listed port, one refusal is proof. So is one client that this host ignores, but only until some client has been
+// served in this watch: after that, an ignored client may be a stranger whom the firewall is meant to drop.
+// At an unlisted port neither is proof, because that port may be closed on purpose.
+//
+// Without this rule, quiet terminals would wait for several failures before a move, or one stranger could move the service.
+//
+// Script: first-ignored-client-decides.
+func (w *Watch) discountStrangers(key clientwatch.Port, counts clientwatch.PortReport) clientwatch.PortReport {
+	listed := key.Number != 0
+	if !listed {
+		counts.Refused = 0
+	}
+	counts.Ignored = counts.Ignored && listed && !w.hasWorked
+	return counts
+}
+
+func (f *portFacts) record(r clientwatch.PortReport, now time.Time, lossTime time.Duration) {
+	listenerIsBack := f.latest.Listener == clientwatch.NoListener && r.Listener == clientwatch.Listens
+	if listenerIsBack {
+		f.failedAttempts = failures{}
+	}
+	f.latest = r
+	f.recent = slices.DeleteFunc(f.recent, func(a attempts) bool { return now.Sub(a.at) >= lossTime })
+	if all := r.Completed + r.Failed + r.Refused; all > 0 {
+		f.recent = append(f.recent, attempts{at: now, all: all, completed: r.Completed})
+	}
+	if r.QueueFull {
+		f.fullAt = now
+	}
+	switch {
+	case r.Completed > 0:
+		f.completedAt = now
+		f.failedAttempts = failures{}
+		f.stalledConnections = failures{}
+	case r.Refused > 0:
+		f.failedAttempts.proven = true
+	case r.Failed > 0:
+		f.failedAttempts.add(now, r.Ignored)
+	}
+	// A server may leave some messages unanswered, so waiting clients count only if its accept queue is full too.
+	processHangs := r.Waiting > 0 && f.wasFull(now, lossTime)
+	if r.Working > 0 {
+		f.stalledConnections = failures{}
+	} else if r.Stalled > 0 || processHangs {
+		f.stalledConnections.add(now, r.Ignored && r.Stalled > 0)
+	}
+}
+
+// wasFull reports whether the accept queue has been full within the last loss_time.
+func (f *portFacts) wasFull(now time.Time, lossTime time.Duration) bool {
+	return now.Sub(f.fullAt) < lossTime
+}
+
+// recordArrivals must be called after record, whose counts it reads.
+func (f *portFacts) recordArrivals(senders clientwatch.Senders, before clientwatch.Established, now time.Time) {
+	if f.latest.Sampled { // The clients' packets may all be outside the sample.
+		senders |= clientwatch.Clients
+	}
+	a := &f.arrivals
+	if before.All > 0 {
+		a.used = true
+	}
+	if senders&clientwatch.Probes != 0 {
+		a.probedAt = now
+		a.withoutProbes = false
+	} else if senders != 0 && now.Sub(a.probedAt) >= timing.RecoveryNoticed {
+		a.withoutProbes = true
+	}
+	busy := max(before.Active, f.latest.Working, len(f.recent)) >= busyClients
+	if senders != 0 {
+		a.lastAt = now
+		a.busy = busy
+	} else if busy {
+		a.busy = true
+	}
+}
+
+func (f *failures) hasBegun() bool { return !f.first.IsZero() }
+
+// add records a failure. The run is proven once it has lasted for ClientFailure, or by one conclusive
+// failure. A run that is not proven starts again after a pause of more than ClientRetry.
+func (f *failures) add(now time.Time, conclusive bool) {
+	expired := !f.proven && now.Sub(f.last) > timing.ClientRetry
+	if !f.hasBegun() || expired {
+		f.first = now
+	}
+	f.last = now
+	if conclusive || now.Sub(f.first) >= timing.ClientFailure {
+		f.proven = true
+	}
+}

@@ -1,0 +1,157 @@
+package clients
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/clientwatch"
+	"rhid/internal/failover/timing"
+)
+
+// This file derives the verdicts on a VIP and its ports from the recorded facts. No verdict here depends on a peer.
+//
+// Capability: clients.
+
+// renewVerdicts judges a VIP and each of its ports, and reports whether any verdict has changed.
+func (w *Watch) renewVerdicts(v *vip, now time.Time) (changed bool) {
+	cutOff := v.seen.isCutOff(now, w.lossTime)
+	fellSilent := !v.seen.blind && v.seen.terminals.haveFallenSilent(now)
+	changed = cutOff != v.cutOff || fellSilent != v.fellSilent
+	v.cutOff = cutOff
+	v.fellSilent = fellSilent
+	for _, p := range v.ports {
+		previous := p.verdict
+		p.renewVerdict(w.began, now, w.lossTime)
+		if p.verdict != previous {
+			changed = true
+		}
+	}
+	return changed
+}
+
+// renewVerdict judges a port by its clients' outcomes, unless their packets no longer arrive.
+// The only fact that it changes is the run of failed attempts, which it drops at the end of an overload.
+func (p *port) renewVerdict(began, now time.Time, lossTime time.Duration) {
+	verdict := p.seen.judge(now, lossTime)
+	onlyAttemptsFail := verdict == cluster.ClientsFailing && !p.seen.stalledConnections.proven
+	if onlyAttemptsFail && p.verdict == cluster.ClientsOverloaded {
+		// The queue is no longer full, and the attempts that failed while it was prove no fault.
+		p.seen.failedAttempts = failures{}
+		verdict = cluster.ClientsUnknown
+	}
+	if p.seen.arrivals.isCutOff(began, now, lossTime) {
+		verdict = cluster.ClientsCutOff
+	}
+	p.verdict = verdict
+}
+
+// judge decides whether the clients of a port are served.
+//
+// A port is served if an attempt has completed within loss_time. Otherwise it is failing if its connections have stalled,
+// or its attempts have failed, for ClientFailure (0.5 s). If only the attempts fail and the accept queue is full, it is
+// overloaded instead. A verdict stands until a client contradicts it, however long that takes.
+//
+// Without this rule, a node that takes no new connections would keep the service, or a peak of load would move it.
+//
+// Scripts: new-connections-fail, full-proxy.
+func (f *portFacts) judge(now time.Time, lossTime time.Duration) cluster.ClientVerdict {
+	switch {
+	case now.Sub(f.completedAt) < lossTime:
+		return cluster.ClientsServed
+	case f.stalledConnections.proven:
+		return cluster.ClientsFailing
+	case f.failedAttempts.proven && f.wasFull(now, lossTime):
+		return cluster.ClientsOverloaded
+	case f.failedAttempts.proven:
+		return cluster.ClientsFailing
+	case !f.completedAt.IsZero():
+		return cluster.ClientsServed
+	default:
+		return cluster.ClientsUnknown
+	}
+}
+
+// isCutOff decides whether the clients' packets no longer arrive at one port.
+//
+// If a router drops a port, its clients leave no trace but their silence. A port that was busy is cut off when nothing has
+// arrived for loss_time. A quiet port is cut off after ClientSilence (20 s), and only if it had connections before the watch.
+//
+// Without this rule, the clients of a dropped port would stay unserved for as long as the other ports work.
+//
+// Script: router-drops-port.
+func (a *arrivals) isCutOff(began, now time.Time, lossTime time.Duration) bool {
+	switch {
+	case a.onlyProbesAreDropped():
+		return false
+	case a.busy:
+		return now.Sub(a.lastAt) >= lossTime
+	default:
+		return a.used && now.Sub(timing.Latest(began, a.lastAt)) >= timing.ClientSilence
+	}
+}
+
+// isCutOff reports whether no packet has arrived for a VIP for loss_time, from any client or probe.
+func (f *vipFacts) isCutOff(now time.Time, lossTime time.Duration) bool {
+	silence := now.Sub(f.packetAt)
+	return !f.blind && silence >= lossTime && !f.isPauseOfQuietClients(silence, lossTime)
+}
+
+// evidence returns the verdicts on the ports of a loss, the worst first. It returns none if the watch sees no packets.
+func (w *Watch) evidence(loss Loss, now time.Time) (all []cluster.ClientEvidence) {
+	v := w.vips[loss.VIP]
+	if v == nil || !v.seen.reported || v.seen.blind || w.request.Mode != clientwatch.Packets {
+		return nil
+	}
+	seconds := min(w.lossTime, now.Sub(w.began)).Round(clientwatch.Interval).Seconds()
+	if v.cutOff {
+		return []cluster.ClientEvidence{{VIP: loss.VIP, Verdict: cluster.ClientsCutOff, Seconds: seconds}}
+	}
+	for _, key := range w.portsOf(loss) {
+		e := cluster.ClientEvidence{VIP: loss.VIP, Port: key.Number, UDP: key.UDP, Seconds: seconds}
+		v.ports[key].describe(&e)
+		all = append(all, e)
+	}
+	sortWorstFirst(all)
+	return all
+}
+
+// portsOf returns the ports that a loss may concern: its TCP ports, and every UDP port, which no probe tests.
+// The unlisted ports count only for a service that lists no TCP port.
+func (w *Watch) portsOf(loss Loss) (ports []clientwatch.Port) {
+	listsTCP := false
+	for _, key := range w.request.Ports {
+		if !key.UDP {
+			listsTCP = true
+		}
+		if key.UDP || loss.Ports == nil || slices.Contains(loss.Ports, key.Number) {
+			ports = append(ports, key)
+		}
+	}
+	if !listsTCP {
+		ports = append(ports, clientwatch.Port{})
+	}
+	return ports
+}
+
+// describe fills in a port's verdict, and the counts behind it.
+func (p *port) describe(e *cluster.ClientEvidence) {
+	e.Verdict = p.verdict
+	e.Working = p.seen.latest.Working
+	e.Stalled = p.seen.latest.Stalled
+	if p.seen.stalledConnections.hasBegun() {
+		e.Stalled += p.seen.latest.Waiting
+	}
+	for _, a := range p.seen.recent {
+		e.Attempts += a.all
+		e.Completed += a.completed
+	}
+}
+
+func sortWorstFirst(all []cluster.ClientEvidence) {
+	order := cluster.ClientVerdicts()
+	slices.SortStableFunc(all, func(a, b cluster.ClientEvidence) int {
+		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
+	})
+}

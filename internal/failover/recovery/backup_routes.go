@@ -1,0 +1,136 @@
+package recovery
+
+import (
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+)
+
+// This file serves a site that cannot reach the active node: first with backup routes, and then with a handover.
+//
+// Capability: backup routes.
+
+// offerBackupRoute decides when a standby announces a backup route.
+//
+// A standby whose own probes are lost announces at its turn, if a route of its own could draw them. It remembers which
+// ports worked just before, so that the route's effect can be judged. The first route that ends the loss ends the
+// other standbys' wait too.
+//
+// Without this rule, a site that cannot reach the active node would stay unserved beside its own healthy standbys.
+//
+// Script: backup-stagger.
+func (t *transition) offerBackupRoute(extraWait time.Duration) {
+	t.seen.beforeBackup = t.in.Tally
+	t.action.BackUp = t.isTurn(cluster.StepBackup, extraWait, time.Time{})
+}
+
+// judgeFailedBackup decides whether a node withdraws its route of the worst rank after its attempt has failed.
+//
+// While the fault lasts, the route stays only if nothing better is left to try: this node must be its site's last
+// resort, and the route must not be hiding another. A route that has made things worse is never that last resort,
+// and is not tried again while anybody is served.
+//
+// Without this rule, routers that prefer a dead backup route would send it clients that another node was serving.
+//
+// Script: preferred-backup-is-black-hole.
+func (t *transition) judgeFailedBackup() {
+	if t.in.isWorseThan(t.seen.beforeBackup) {
+		t.backupDidHarm = true
+	}
+	if t.in.Fault.exists() && (t.mayHideNewerRoute() || !t.isLastResortBackup()) {
+		t.action.Withdraw = true
+		t.seen.uncoveredAt = t.clock.Now
+	}
+}
+
+// isWorseThan decides whether a backup route has made things worse.
+//
+// The route has done harm if fewer ports work in this node's site than before, or if more ports fail in the sites that
+// the routers have a path to. Any other site is ignored, because this node's route cannot affect it.
+//
+// Without this rule, a backup route that takes a working port away would stay, or a useful route would go for an unrelated fault.
+//
+// Scripts: harmful-backup-in-own-site, backup-beside-unrelated-cut.
+func (t Tally) isWorseThan(before Tally) bool {
+	return t.SiteServed < before.SiteServed || t.Failing > before.Failing
+}
+
+// mayHideNewerRoute decides whether a failed backup route may be hiding a route that works.
+//
+// Routers may prefer their own site's backup route to any other, even if it is dead. So the route makes way if this site
+// is not served at all, and a peer's usable route has appeared since this node last withdrew. It does so once for each such route.
+//
+// Without this rule, the site's clients would go to a dead backup although another site could serve them.
+//
+// Script: black-hole-at-backup.
+func (t *transition) mayHideNewerRoute() bool {
+	return t.in.SiteServed == 0 && t.in.OtherRouteAt.After(t.seen.uncoveredAt)
+}
+
+// waitBeforeBackupReturns returns how long a failed backup route stays away before it returns as the site's last resort.
+// If a peer has a usable route, the routers get the time that OSPF may need to switch to that route.
+func (t *transition) waitBeforeBackupReturns() time.Duration {
+	if t.in.OtherRouteAt.IsZero() {
+		return 0
+	}
+	return timing.LSAInterval
+}
+
+// isLastResortBackup decides whether this node's failed backup route is still the best that its site has.
+//
+// The route is the best if it did no harm, the active node is not in this site, and no neighbour is untried or served more.
+// In a tie, a node that has stepped down loses to one that has not, and a standby loses to a neighbour that announces or
+// comes earlier. While nobody is served no backup stays, because each candidate must announce alone.
+//
+// Without this rule, a black hole could remain as the site's backup route, in place of a node that would serve.
+//
+// Script: failed-backup-yields-to-unproven.
+func (t *transition) isLastResortBackup() bool {
+	return t.in.Served > 0 && !t.backupDidHarm && !t.anyPeer(t.isBetterForSite)
+}
+
+// isBetterForSite reports whether a peer's route has a better claim to this site's clients than this node's failed backup route.
+func (t *transition) isBetterForSite(p Peer) bool {
+	switch {
+	case p.ActiveHere:
+		return true
+	case !p.MayBackUp:
+		return false
+	case !p.Tried:
+		return true
+	case p.Served != t.Attempt.Served:
+		return p.Served > t.Attempt.Served
+	}
+	peerComesFirst := t.in.Role == Standby && (p.Announces || p.Earlier)
+	onlyThisNodeSteppedDown := t.SteppedDown() && !p.SteppedDown
+	return peerComesFirst || onlyThisNodeSteppedDown
+}
+
+// keepsBackupBesideLastResort decides whether a node that has stepped down keeps its route although a peer is the better last resort.
+//
+// A node that announces a backup route does not yield to the last resort, even if that peer has served more ports.
+// The backup route serves clients that the last resort does not reach.
+//
+// Without this rule, a site with no route to the last resort would lose the ports that still work there.
+//
+// Script: backup-outlasts-last-resort.
+func (t *transition) keepsBackupBesideLastResort() bool {
+	return t.in.Role == Backup
+}
+
+// handOverForDarkSite decides when an active node that works hands the service over for the sake of a dark site.
+//
+// Another site is dark although the routers have a path to it, and its backup routes have not helped. The active node
+// waits until its route must have arrived there (convergence_time), then for loss_time and its turn. It then steps down
+// with an ordinary handover, because its own clients are served.
+//
+// Without this rule, a filter against the active node's route would leave a site unserved that could reach the next node.
+//
+// Script: filtered-active-node.
+func (t *transition) handOverForDarkSite() {
+	if t.isTurn(cluster.StepHandover, t.in.LossTime, t.in.ConvergedAt) {
+		t.failAttempt(Fault{Reason: t.in.Unreached})
+		t.Serves = true
+	}
+}

@@ -1,0 +1,39 @@
+package recovery
+
+// This file says which node announces when every candidate has stepped down.
+//
+// Capability: step-down.
+
+// yieldsLastResort reports whether this node has stepped down, and leaves the role of last resort to a peer.
+func (t *transition) yieldsLastResort() bool {
+	return t.SteppedDown() && !t.keepsBackupBesideLastResort() && t.hasBetterLastResort()
+}
+
+// hasBetterLastResort decides whether a peer is a better last resort than this node.
+//
+// Once every node has been tried, the node whose attempt served most ports is the best. If none served any, the best is
+// the first in the takeover order, to which a fail-back would lead. In any other tie no node yields, so the election
+// keeps the node that was tried last, and no client is reset.
+//
+// While a peer is still untried, the results are not compared. In a later round, a node without a route then yields to
+// the node that announces, which keeps its route until the untried peer takes over.
+//
+// Without this rule, the service would stay at the node that was tried last, even if another node served more clients.
+//
+// Script: last-resort-serves-most.
+func (t *transition) hasBetterLastResort() bool {
+	own := t.Attempt
+	if t.anyPeer(isUntried) {
+		return own.Round > 0 && !t.in.Role.hasRoute() && t.anyPeer(announces)
+	}
+	isBetter := func(p Peer) bool {
+		servedMore := p.Served > own.Served
+		neitherServed := p.Served == 0 && own.Served == 0
+		return p.SteppedDown && p.Tried && (servedMore || (neitherServed && p.Earlier))
+	}
+	hasResult := own.Tried || own.Round > 0
+	return hasResult && t.anyPeer(isBetter)
+}
+
+// isUntried reports whether a peer can still make an attempt.
+func isUntried(p Peer) bool { return p.Fit || (p.SteppedDown && !p.Tried) }

@@ -1,0 +1,118 @@
+package recovery
+
+import (
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+)
+
+// This file says when a node that has failed is tried again.
+//
+// Capability: step-down.
+
+// allowsAnotherRound decides whether the nodes that have failed may be tried again in this outage.
+//
+// Another round is allowed while nobody is served. It is also allowed while this node's site is not served at all,
+// unless this node's backup route has done harm. In any other partial outage, no further round begins.
+//
+// Without this rule, each round would reset the connections of the clients that are still served.
+//
+// Script: last-resort-serves-most.
+func (t *transition) allowsAnotherRound() bool {
+	nobodyServed := t.in.Served == 0
+	siteHasNothingToLose := t.in.SiteServed == 0 && !t.backupDidHarm
+	return nobodyServed || siteHasNothingToLose
+}
+
+// joinOrBeginRound decides when this node enters the next round.
+//
+// It joins a peer's later round at once. Otherwise it begins a round RoundBackoff (30 s) after its own failure or the
+// start of its round. That wait doubles with each round, up to 16 minutes, and grows by twice loss_time for each place
+// in the takeover order. The routes must also have been settled for loss_time.
+//
+// Without this rule, a repair that no node can see would never be found, and the clients would stay unserved.
+//
+// Scripts: fault-on-every-node, dead-backups-take-turns.
+func (t *transition) joinOrBeginRound() (entered bool) {
+	in := t.in
+	round := t.latestRound()
+	backoffEnds := t.seen.roundAt.Add(backoff(round) + t.delayByPlace())
+	due := timing.Latest(backoffEnds, in.SettledAt.Add(in.LossTime))
+	if round == t.Attempt.Round && t.isStepDue(cluster.StepRetry, due) && !in.SettledAt.IsZero() {
+		round++
+	}
+	entered = round > t.Attempt.Round
+	t.Attempt.Round = round
+	return entered
+}
+
+// enterRound gives this node a new attempt. The last resort's route has been failing all along, so it counts as tried.
+func (t *transition) enterRound() {
+	t.Attempt.Tried = t.in.Role == Active
+	t.seen.roundAt = t.clock.Now
+	t.seen.uncoveredAt = time.Time{}
+}
+
+// latestRound returns the highest round of this node and its peers.
+func (t *transition) latestRound() int {
+	round := t.Attempt.Round
+	for _, p := range t.in.Peers {
+		round = max(round, p.Round)
+	}
+	return round
+}
+
+// delayByPlace keeps the two sides of a partition from acting at the same time, although they cannot hear each other.
+func (t *transition) delayByPlace() time.Duration {
+	return time.Duration(t.in.Place) * 2 * t.in.LossTime
+}
+
+// backoff returns the wait after a round. It grows, because routers would damp a route that kept changing.
+func backoff(round int) time.Duration {
+	const maxDoublings = 10
+	doublings := min(max(round, 0), maxDoublings)
+	return min(timing.RoundBackoff<<doublings, timing.MaxRoundBackoff)
+}
+
+// mayRetry decides whether a node that has stepped down is to be tried again.
+//
+// A site must be dark, no peer may be fit, and this node must not have been tried in the current round. In the first
+// round of a new outage that is enough, so there is no back-off. In a later round, nobody may be served.
+//
+// Without this rule, a node that was repaired unnoticed would stay unused while the clients of its successor fail.
+//
+// Script: second-black-hole.
+func (t *transition) mayRetry() bool {
+	untried := t.SteppedDown() && !t.Attempt.Tried
+	worthAMove := t.Attempt.Round == 0 || t.in.Served == 0
+	needed := t.in.Dark && !t.anyPeer(isFit)
+	return untried && worthAMove && needed && t.listenersAllowRetry()
+}
+
+// retry ends this node's step-down at its turn, so that the election can choose it.
+// The node waits one more turn for each earlier standby that is to be tried again too.
+func (t *transition) retry() {
+	var wait time.Duration
+	for _, p := range t.in.Peers {
+		if p.Earlier && !p.Announces && t.awaitsAttempt(p) {
+			wait += timing.Turn
+		}
+	}
+	if t.isTurn(cluster.StepRetry, wait, time.Time{}) {
+		t.StepDown = StepDown{}
+		t.action.HoldDown = true
+	}
+}
+
+// awaitsAttempt decides whether a peer that has stepped down has yet to be tried in this node's round.
+//
+// A peer awaits its attempt if it says that it is untried. It also does if its gossip still names an earlier round,
+// because it has not joined the new round yet.
+//
+// Without this rule, a new round could begin by uncovering, and the clients would wait longer for a repaired peer.
+//
+// Script: uncovering-ends-the-round.
+func (t *transition) awaitsAttempt(p Peer) bool {
+	return p.SteppedDown && (!p.Tried || p.Round < t.Attempt.Round)
+}

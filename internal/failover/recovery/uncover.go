@@ -1,0 +1,78 @@
+package recovery
+
+import (
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+)
+
+// This file has the attempt in which no node of this election announces, so that the routers can use the route
+// of a node whose gossip is lost. The same attempt serves scope: site, whose reason for it is in site_scope.go.
+//
+// Capability: lost gossip.
+
+// mayUncover reports whether this node now withdraws its route to uncover another. It does so at most
+// once in a round, and only if it has stepped down for a fault of its own and no peer is fit.
+func (t *transition) mayUncover() bool {
+	onlyLastResorts := t.SteppedDown() && !t.Serves && !t.anyPeer(isFit)
+	hasUncovered := !t.seen.uncoveredAt.IsZero()
+	if !onlyLastResorts || hasUncovered {
+		return false
+	}
+	return t.mayHideOtherSite() || t.mayHideUnheardNode()
+}
+
+// mayHideUnheardNode decides when the last resort makes way for a candidate whose gossip is lost.
+//
+// The unheard node may announce a route that works. So the round ends with an attempt in which nobody announces, once
+// every peer has been tried, nobody is served, and no established connection works here. The last resort first waits
+// twice loss_time for each place in the takeover order, so that the sides of a partition withdraw at different times.
+//
+// Without this rule, a dead last resort would draw the clients for as long as the gossip is lost.
+//
+// Script: black-hole-in-partition.
+func (t *transition) mayHideUnheardNode() bool {
+	in := t.in
+	failsAsLastResort := in.Role == Active && in.Fault.exists() && t.Attempt.Tried
+	nothingToLose := in.Served == 0 && !in.Connections
+	if !in.Unheard || !failsAsLastResort || !nothingToLose || t.anyPeer(t.awaitsAttempt) {
+		return false
+	}
+	return t.clock.Elapsed(t.seen.roundAt, t.delayByPlace())
+}
+
+func (t *transition) beginUncovering() {
+	t.Attempt.Uncovers = true
+	t.seen.uncoveredAt = t.clock.Now
+}
+
+// electionUncovers reports whether this node uncovers, or has stepped down and follows a peer that says it does.
+func (t *transition) electionUncovers() bool {
+	peerUncovers := t.anyPeer(func(p Peer) bool { return p.Uncovers })
+	return t.Attempt.Uncovers || (t.SteppedDown() && peerUncovers)
+}
+
+// continueUncovering decides when the attempt in which no node announces ends.
+//
+// The attempt lasts for as long as this site is served by the uncovered route. It ends when a peer is fit again, or when the
+// site has been unserved for loss_time, and at least for IGPPropagation (2.2 s). The last resort then announces again.
+//
+// Without this rule, the clients would be left without any route if there was nothing to uncover.
+//
+// Scripts: site-without-working-node, uncovering-ends-the-round.
+func (t *transition) continueUncovering() {
+	t.clock.TrackSince(&t.seen.unservedSince, t.in.SiteServed == 0)
+	failed := false
+	if since := t.seen.unservedSince; !since.IsZero() {
+		wait := max(t.in.LossTime, timing.IGPPropagation)
+		failed = t.isStepDue(cluster.StepReturn, since.Add(wait))
+	}
+	if t.anyPeer(isFit) {
+		t.seen.uncoveredAt = time.Time{} // If that peer fails too, this node may uncover again.
+	}
+	if failed || t.seen.uncoveredAt.IsZero() {
+		t.Attempt.Uncovers = false
+		t.seen.unservedSince = time.Time{}
+	}
+}

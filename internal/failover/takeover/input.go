@@ -1,0 +1,62 @@
+package takeover
+
+import "time"
+
+// Input is all that a transition depends on, besides the machine and the time.
+type Input struct {
+	Evidence
+
+	// Rank is the rank that the election gives this node. The best is 0.
+	Rank int
+	// Earlier means that this node announced before the stale route's node did, so it is that node that concedes.
+	Earlier bool
+	// RankOnly means that this node's routes cannot carry takeover attributes, as with OSPF.
+	RankOnly bool
+	// Contending means that the node that this node has displaced is back, and has not lowered its rank yet.
+	Contending bool
+	// SharesAS means that, with scope: site, the routers compare this node's MED with that of another site's active node.
+	SharesAS bool
+	// LossTime is the configured loss_time.
+	LossTime time.Duration
+}
+
+// Evidence is what the elected node knows about its peers and its probes.
+type Evidence struct {
+	// Stale describes the stale route that matters most, if there is any.
+	Stale Stale
+	// PeerMissing means that a candidate's heartbeat is lost, so that candidate may have taken over.
+	PeerMissing bool
+	// PeerAnnounces means that a live peer is active or answers the probes, and that the silent node does not answer them.
+	PeerAnnounces bool
+	// Selected means that this node's path probes come back to it, so its routers use its route.
+	Selected bool
+	// Answered means that some host answers the probes of the service.
+	Answered bool
+}
+
+// Stale is a peer's route that may still be in the routers although it serves nobody. The zero value means that there is none.
+type Stale struct {
+	// Node names the peer.
+	Node string
+	// Term is the term in which the peer announced the route.
+	Term uint64
+	// Level is the level of the route's own takeover attributes, or 0 if it has none.
+	Level uint32
+	// Lifetime is how long the peer's routers keep the route after the peer has gone silent.
+	Lifetime time.Duration
+
+	// Silent means that the peer's heartbeat is lost. Otherwise the peer is heard, and has failed or stepped down.
+	Silent bool
+	// Permanent means that Lifetime does not apply: the peer's routers have no hold timer, or its sessions go on.
+	Permanent bool
+	// Probed means that this node's probes can tell whether the peer serves.
+	Probed bool
+	// Confirmed means that those probes have been lost for loss_time, or that the peer itself says that it has failed.
+	Confirmed bool
+	// SiteAlive means that the peer's site shows a sign of life, so this is no partition.
+	SiteAlive bool
+	// Superseded means that another node has been active since the peer went silent.
+	Superseded bool
+	// Yields means that the peer's release of rhid obeys Machine.From, and that the peer does not say that it can serve.
+	Yields bool
+}

@@ -1,0 +1,53 @@
+package takeover
+
+import "time"
+
+// Mode is how an elected node announces.
+type Mode uint8
+
+// The modes, which the package comment describes.
+const (
+	Regular Mode = iota
+	Tentative
+	Displacing
+)
+
+// Machine is a mode, with what it remembers. The zero value is that of a node that is not elected.
+type Machine struct {
+	// Mode is how this node announces.
+	Mode Mode
+	// Level is the level of this node's takeover attributes, or 0 if it has none.
+	Level uint32
+	// From names the silent node that this node has displaced, which must not draw the traffic back when it returns.
+	From string
+	// AwaitsOtherSites holds the takeover attributes back until the other sites' active nodes have taken them.
+	AwaitsOtherSites bool
+	// Concedes makes this node's route lose the tie with the route of a node behind a partition.
+	Concedes bool
+	// Unselected means that a silent node's route still has the traffic, so this node does not supersede that node.
+	Unselected bool
+	// LastRank is the rank that this node had when it was last not tentative, or 0 if it was a standby.
+	// A node that was already announcing keeps that rank while it is tentative.
+	LastRank int
+
+	// These verdicts are kept for later transitions.
+	outlivesHoldTime bool // The displaced route was still there after its hold time.
+	concessionEnded  bool // This node has stopped conceding to the silent node.
+
+	// These fields record what has happened, and when.
+	elected         bool      // This node was elected in the previous transition too.
+	modeSince       time.Time // The mode began then. While it is tentative, each answered probe renews the time.
+	displaced       Stale     // This route was the object of the last takeover.
+	unansweredSince time.Time // This node has conceded since then to a route whose loss is confirmed.
+}
+
+// IsTentativeStandby reports whether this node's route is tentative, and the node was a standby before.
+func (m *Machine) IsTentativeStandby() bool { return m.Mode == Tentative && m.LastRank == 0 }
+
+// Displaced returns the node whose route the takeover attributes are against, or "".
+func (m *Machine) Displaced() string {
+	if m.Mode != Displacing {
+		return ""
+	}
+	return m.displaced.Node
+}
