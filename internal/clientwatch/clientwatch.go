@@ -39,11 +39,11 @@ type Report struct {
 	// Packets means that something has arrived for the VIP from the network: from a client, or a probe of any node.
 	// It is also true while sampling or an overrun of the capture may hide such a packet.
 	Packets bool
-	// Senders says the same of each listed port. It has no entry for a port at which nothing has arrived.
+	// Senders says whose packets have arrived at each listed port. It has no entry for a port at which nothing has arrived.
 	Senders map[Port]Senders
 	// Before is in the first report only. It has the established sockets when the watch began.
 	Before map[Port]Established
-	// Heard counts the connections from before the watch whose client has sent its first packet since.
+	// Heard counts the connections that are older than the watch, and whose client has now been seen for the first time.
 	Heard int
 	// Connections means that the VIP has, or may have, established connections that a move would reset.
 	Connections bool
@@ -54,7 +54,7 @@ type Report struct {
 // Established counts a port's connections from other hosts.
 type Established struct {
 	All    int
-	Active int // they have just received data
+	Active int // those that have just received data
 }
 
 // Senders is a set of the origins of packets.
@@ -78,7 +78,7 @@ type PortReport struct {
 	Waiting int // the kernel has acknowledged the client's data, and for a second the server has sent none
 
 	// Ignored means that this host has sent no answer at all to a failed SYN, or to a stalled connection's data.
-	// A packet that was lost on the way does not look like that; one that its firewall drops does.
+	// That is the sign of this host's firewall: a packet that was lost on the way would not have been seen at all.
 	Ignored bool
 
 	Listener  Listener
@@ -96,5 +96,5 @@ const (
 	NoListener
 )
 
-// Reports are by VIP.
+// Reports holds one report for each VIP.
 type Reports map[netip.Prefix]Report

@@ -13,7 +13,8 @@ import (
 	"rhid/internal/sys/capture"
 )
 
-// The kernel charges the old and the new filter to net.core.optmem_max, which was 20 KiB before Linux 6.9.
+// These limits keep the filter small. While it is replaced, the old and the new filter must
+// both fit into net.core.optmem_max, which was 20 KiB before Linux 6.9.
 const (
 	maxCover4, maxCover6 = 24, 6 // prefixes
 	maxRuleInstructions  = 300
@@ -24,11 +25,11 @@ const maxSnap = 2*capture.IPv6Header + capture.ICMPHeader + 4
 
 // The filter's scratch memory.
 const (
-	memAddress  = 0 // the server's, up to four words
+	memAddress  = 0 // the server's address, up to four words
 	memClient   = 4 // the last word of the client's address
 	memReply    = 5 // 1 for a packet from the server
 	memProtocol = 6
-	memPort     = 7 // the server's, as portWord has it
+	memPort     = 7 // the server's port, as portWord encodes it
 	memHash     = 8
 	memPhase    = 9
 	memSnap     = 10
@@ -108,7 +109,8 @@ func equals(value uint32, loads ...bpf.Instruction) (p capture.Pattern) {
 
 func (f *filter) program() capture.Pattern {
 	packetType := bpf.LoadExtension{Num: bpf.ExtType}
-	var initial capture.Pattern // the kernel's verifier cannot tell that each slot is written before it is read
+	// The program first writes every slot, because the kernel's verifier cannot tell that none is read too early.
+	var initial capture.Pattern
 	for slot := range memSnap + 1 {
 		initial = append(initial, store(slot))
 	}
@@ -119,8 +121,14 @@ func (f *filter) program() capture.Pattern {
 			equals(unix.PACKET_HOST, packetType).Then(set(memReply, 0)...),
 			equals(unix.PACKET_OUTGOING, packetType).Then(set(memReply, 1)...)))
 	for _, layout := range []ipLayout{
-		{unix.ETH_P_IP, 1, 12, 9, unix.IPPROTO_ICMP, capture.Unreachable4, capture.IPv4Header},
-		{unix.ETH_P_IPV6, 4, 8, 6, unix.IPPROTO_ICMPV6, capture.Unreachable6, capture.IPv6Header},
+		{
+			etherType: unix.ETH_P_IP, size: capture.IPv4Header, words: 1, sourceAt: 12, protocolAt: 9,
+			icmp: unix.IPPROTO_ICMP, unreachable: capture.Unreachable4,
+		},
+		{
+			etherType: unix.ETH_P_IPV6, size: capture.IPv6Header, words: 4, sourceAt: 8, protocolAt: 6,
+			icmp: unix.IPPROTO_ICMPV6, unreachable: capture.Unreachable6,
+		},
 	} {
 		if slices.ContainsFunc(f.cover, layout.has) {
 			family := f.family(layout)
@@ -162,7 +170,7 @@ func (f *filter) family(l ipLayout) capture.Pattern {
 	if l.words == 1 {
 		header = bpf.LoadMemShift{}
 	}
-	// An ICMP error may come from any address of this host. The kernel limits their rate.
+	// Every outgoing ICMP error is accepted, because it may come from any address of this host. The kernel limits their rate.
 	rejection := slices.Concat(equals(l.icmp), equals(1, load(memReply)), equals(l.unreachable, bpf.LoadIndirect{Size: 1}))
 	var covered []capture.Pattern
 	for _, prefix := range f.cover {
@@ -216,7 +224,7 @@ func (f *filter) transport() capture.Pattern {
 		})
 }
 
-// within tests the server's address.
+// within returns a test of whether the server's address is in a prefix.
 func within(prefix netip.Prefix) (p capture.Pattern) {
 	address := prefix.Masked().Addr().AsSlice()
 	for word := 0; 32*word < prefix.Bits(); word++ {
@@ -243,15 +251,15 @@ func (r rule) program() capture.Pattern {
 
 func comparePorts(a, b Port) int { return int(portWord(a)) - int(portWord(b)) }
 
-// program accepts or drops every packet.
+// program accepts a packet if its flow is in the sample of its phase, and drops it otherwise.
 func (l levels) program() capture.Pattern {
 	accept := capture.Pattern{load(memSnap), bpf.RetA{}}
 	if l == (levels{}) {
 		return accept
 	}
-	return slices.Concat(capture.Pattern{
-		bpf.LoadConstant{Dst: bpf.RegX, Val: l.limit(established)},
-	}, equals(uint32(opening), load(memPhase)).Then(bpf.LoadConstant{Dst: bpf.RegX, Val: l.limit(opening)}), capture.Pattern{
-		load(memHash), bpf.JumpIfX{Cond: bpf.JumpGreaterThan, SkipFalse: 1}, bpf.RetConstant{},
-	}, accept)
+	loadLimit := slices.Concat(
+		capture.Pattern{bpf.LoadConstant{Dst: bpf.RegX, Val: l.limit(established)}},
+		equals(uint32(opening), load(memPhase)).Then(bpf.LoadConstant{Dst: bpf.RegX, Val: l.limit(opening)}))
+	dropAboveLimit := capture.Pattern{load(memHash), bpf.JumpIfX{Cond: bpf.JumpGreaterThan, SkipFalse: 1}, bpf.RetConstant{}}
+	return slices.Concat(loadLimit, dropAboveLimit, accept)
 }

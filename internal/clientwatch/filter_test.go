@@ -76,7 +76,8 @@ func largestFilter() filter {
 	table := tableOf([]Port{web}, vips...)
 	demands := map[class]demand{}
 	for _, prefix := range vips {
-		demands[class{prefix, web, opening}], demands[class{prefix, Port{}, established}] = demand{rate: 1000}, demand{rate: 500}
+		demands[class{prefix, web, opening}] = demand{rate: 1000}
+		demands[class{prefix, Port{}, established}] = demand{rate: 500}
 	}
 	return filter{cover: cover(table), sampling: allot(demands, table, packetBudget), salt: 0x9e3779b9, tunnel: 9}
 }

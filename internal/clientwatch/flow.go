@@ -11,24 +11,25 @@ const (
 	answerTimeout = 300 * time.Millisecond  // for this host's SYN-ACK
 	clientTimeout = time.Second             // for the client's next segment, or the reply to a UDP request
 	repeatTimeout = 1300 * time.Millisecond // by then either side has repeated a SYN that was lost (RFC 6298, 2.1)
-	waitingAfter  = time.Second
-	recent        = 2 * time.Second
-	// A packet shows once on each of a bond, its member, a VLAN and a bridge. A retransmission timeout is at least twice this.
-	sameCopy = 100 * time.Millisecond
+	waitingAfter  = time.Second             // a server that sends nothing for so long leaves its client waiting
+	recent        = 2 * time.Second         // a connection is counted for so long after its last packet
+	// copyWindow is the time within which a repeated packet is a copy, not a retransmission. The capture shows a packet
+	// once on each of a bond, its member, a VLAN and a bridge. A retransmission timeout is at least twice as long.
+	copyWindow = 100 * time.Millisecond
 )
 
 // attempt is how far a handshake or a UDP request has come.
 type attempt uint8
 
 const (
-	settled   attempt = iota // counted, or not seen
+	settled   attempt = iota // the attempt is over, or was not seen
 	requested                // a SYN or a request has arrived
 	answered                 // a SYN-ACK has left
 	proxied                  // a SYN proxy has answered, and the server has not yet
 	presumed                 // the SYN is outside the sample, but the flow began as a handshake ends
 )
 
-// flowID is what outlasts a connection when its client reuses the port.
+// flowID is the part of a flow that stays the same when its client opens a new connection from the same port.
 type flowID struct {
 	vip    *vip
 	port   Port // as it is reported
@@ -40,7 +41,7 @@ type flowID struct {
 // flow is one client's TCP connection, or its UDP requests from one port.
 type flow struct {
 	flowID
-	visible [2]bool // by phase
+	visible [2]bool // for each phase, whether the sample includes this flow
 	foreign bool    // tunnelled to or from another node, or opened by this host
 	last    time.Time
 
@@ -51,11 +52,12 @@ type flow struct {
 	sawSYN    bool
 	heard     bool // see Report.Heard
 
-	up, down     stream // from and to the client
-	workedAt     time.Time
-	waitingSince time.Time
-	unanswered   bool // the client has sent data since the server last did
-	repeated     bool // it has retransmitted since the server's last segment
+	up           stream    // from the client
+	down         stream    // to the client
+	workedAt     time.Time // when the client last acknowledged new data
+	waitingSince time.Time // since when the server owes an answer to data that its kernel has acknowledged
+	unanswered   bool      // the client has sent data since the server last did
+	repeated     bool      // the client has retransmitted since the server's last segment
 	stalled      bool
 	closed       bool
 }
@@ -64,7 +66,7 @@ type flow struct {
 type stream struct {
 	next, acked       uint32
 	hasData, hasAcked bool
-	sentAt            time.Time // when next last advanced
+	sentAt            time.Time // when new data was last sent
 }
 
 // after compares sequence numbers (RFC 9293, 3.4).
@@ -84,7 +86,7 @@ func (s *stream) send(p *capture.Packet, now time.Time) (again bool) {
 		return false
 	}
 	keepalive := p.Length == 1 && (!s.hasAcked || !after(end, s.acked))
-	return !keepalive && now.Sub(s.sentAt) >= sameCopy
+	return !keepalive && now.Sub(s.sentAt) >= copyWindow
 }
 
 // acknowledge returns the number of newly acknowledged bytes.
@@ -106,13 +108,15 @@ func (f *flow) isOpen() bool { return !f.udp && !f.closed && f.attempt == settle
 
 // begin looks at a flow's first packet.
 func (f *flow) begin(p *capture.Packet, dir direction, now time.Time) {
+	bareACK := p.Flags == capture.ACK && p.Length == 0
 	switch {
 	case f.udp:
 		f.foreign = dir == toClient && f.port.Number == 0
 	case dir == toClient:
 		f.foreign = p.Flags&capture.SYN != 0
-	case !f.visible[opening] && p.Flags == capture.ACK && p.Length == 0 && now.Sub(f.vip.gapless) >= maxAckDelay:
-		// In an old connection, a bare ACK would have followed a segment of the server. This finds the clients in a SYN flood.
+	case !f.visible[opening] && bareACK && now.Sub(f.vip.gaplessSince) >= maxAckDelay:
+		// The ACK must end a handshake: in an old connection, the server's segment before it would have been seen.
+		// This finds the real clients during a SYN flood, when few SYNs are sampled.
 		f.attempt = presumed
 		f.synSeq = p.Seq - 1
 	}
@@ -123,10 +127,11 @@ func (f *flow) packet(p *capture.Packet, dir direction, now time.Time) {
 	switch {
 	case dir == toServer && p.Flags&(capture.SYN|capture.ACK) == capture.SYN:
 		f.syn(p, now)
-	case dir == tunnelled && p.Flags&capture.RST == 0: // every node gets a copy of a reset
+	case dir == tunnelled && p.Flags&capture.RST == 0: // A reset says nothing, because every node gets a copy of it.
 		f.foreign = true
 		f.attempt = settled
 	case f.foreign || dir == tunnelled:
+		return // The packet is not from a client of this host.
 	case f.udp:
 		f.datagram(dir, now)
 	case dir == toServer:
@@ -148,7 +153,7 @@ func (f *flow) datagram(dir direction, now time.Time) {
 
 func (f *flow) syn(p *capture.Packet, now time.Time) {
 	repeated := f.sawSYN && p.Seq == f.synSeq
-	if repeated && now.Sub(f.attemptAt) < sameCopy {
+	if repeated && now.Sub(f.attemptAt) < copyWindow {
 		return
 	}
 	if repeated {
@@ -175,7 +180,7 @@ func (f *flow) synAck(p *capture.Packet, now time.Time) {
 			f.deadline = f.attemptAt.Add(clientTimeout)
 		}
 		f.down = stream{acked: p.Seq + 1, hasAcked: true, sentAt: now}
-	case f.attempt == answered && !f.visible[established] && now.Sub(f.down.sentAt) >= sameCopy:
+	case f.attempt == answered && !f.visible[established] && now.Sub(f.down.sentAt) >= copyWindow:
 		f.fail()
 	}
 }
@@ -198,10 +203,10 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 	offset := p.Seq - (f.synSeq + 1)
 	continues := offset < maxFirstFlight
 	switch {
-	case continues && (f.attempt == answered || (f.attempt == requested && f.vip.direct)):
+	case continues && (f.attempt == answered || f.awaitsUnseenReply()):
 		f.complete()
 	case f.attempt == presumed && p.Length > 0 && !f.up.hasData && p.Seq != f.synSeq+1:
-		f.attempt = settled // it began with a keepalive
+		f.attempt = settled // The flow began with a keepalive, not with a handshake.
 	}
 	bytes := f.down.acknowledge(p.Ack)
 	if bytes > 1 || (bytes == 1 && f.down.hasData) { // a FIN counts as one byte
@@ -245,7 +250,7 @@ func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 	case f.attempt == proxied && (p.Window > 0 || p.Length > 0), f.attempt == presumed && speaks:
 		f.complete()
 	case f.attempt == presumed && !f.up.hasData:
-		f.attempt = settled // the answer to a keepalive
+		f.attempt = settled // The server has answered a keepalive, so this was no handshake.
 	}
 	if f.up.acknowledge(p.Ack) > 0 {
 		f.stalled = false
@@ -254,7 +259,8 @@ func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 		}
 	}
 	if p.Length > 0 {
-		// A client that acknowledges nothing may only have gone. One whose acknowledgement the server ignores is failed.
+		// A retransmission counts only if the client has acknowledged that data, so that the server must have missed
+		// the acknowledgement. A client that acknowledges nothing may simply have gone away.
 		again := f.down.send(p, now)
 		f.stalled = f.stalled || (again && !after(p.Seq+p.Length, f.down.acked))
 	}
@@ -274,10 +280,11 @@ func (f *flow) complete() {
 // isPending reports an attempt that has not been counted yet.
 func (f *flow) isPending() bool { return f.attempt != settled && !f.deadline.IsZero() }
 
-// mayFail is false for an unlisted UDP port: anybody may send datagrams that deserve no reply.
+// mayFail reports whether a pending attempt can count as failed or refused. An attempt at an unlisted
+// UDP port cannot, because anybody may send datagrams that deserve no reply.
 func (f *flow) mayFail() bool { return f.isPending() && (!f.udp || f.port.Number != 0) }
 
-// fail leaves the attempt open, because it may still complete.
+// fail counts the attempt as failed. It leaves the attempt open, because that may still complete.
 func (f *flow) fail() {
 	if f.mayFail() {
 		f.counts().Failed++
@@ -288,8 +295,16 @@ func (f *flow) fail() {
 	f.deadline = time.Time{}
 }
 
-// noteIgnored does nothing with direct server return, where no answer passes this host.
-func (f *flow) noteIgnored() { f.counts().Ignored = f.counts().Ignored || !f.vip.direct }
+// noteIgnored records that this host has not answered a client. That means nothing
+// with direct server return, where no answer passes this host.
+func (f *flow) noteIgnored() {
+	if !f.vip.direct {
+		f.counts().Ignored = true
+	}
+}
+
+// awaitsUnseenReply reports whether a request has arrived whose reply will bypass this host.
+func (f *flow) awaitsUnseenReply() bool { return f.attempt == requested && f.vip.direct }
 
 func (f *flow) refuse() {
 	if f.mayFail() {
@@ -305,23 +320,27 @@ func (f *flow) expire(now time.Time) {
 		return
 	}
 	age := now.Sub(f.attemptAt)
-	unseenReply := f.attempt == requested && f.vip.direct
+	unseenReply := f.awaitsUnseenReply()
 	switch {
 	case f.udp && unseenReply:
 		f.attempt = settled
 	case f.visible[established] && unseenReply && age < clientTimeout:
+		return // The client's next segment may still show that it got a reply.
 	case f.visible[established], f.attempt == requested && !unseenReply:
 		f.fail()
-	case f.attempt != answered: // only segments outside the sample could tell
+	case f.attempt != answered: // Only segments outside the sample could show the outcome.
 		f.attempt = settled
-	case age >= repeatTimeout:
+	case age >= repeatTimeout: // Neither side has repeated its SYN, so the handshake has completed.
 		f.complete()
 	}
 }
 
+// countConnection counts a client's established TCP connection as stalled, waiting or working.
 func (f *flow) countConnection(now time.Time) {
+	if f.foreign || f.udp || f.attempt != settled {
+		return
+	}
 	switch {
-	case f.foreign || f.udp || f.attempt != settled:
 	case f.stalled && !f.closed:
 		f.counts().Stalled++
 		if f.repeated {

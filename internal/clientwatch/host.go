@@ -14,7 +14,7 @@ import (
 const (
 	restRatio   = 50 // after reading a large kernel table, rest this many times as long as that took
 	maxRest     = 10 * time.Second
-	maxSearched = 20_000 // connections; beyond them, every VIP may have some
+	maxSearched = 20_000 // a search ends after so many connections, and then assumes that every VIP has some
 )
 
 // host reads the kernel's tables.
@@ -74,7 +74,8 @@ func (h *host) searchConnections(vips []*vip) {
 	}
 }
 
-// countEstablished lets a port's silence be told from its usual quiet. The watch begins about half a second after a loss.
+// countEstablished counts the connections of the VIPs whose watch has just begun, and how many of them were busy.
+// That tells an unusual silence from a port's usual quiet. A watch begins about half a second after a loss.
 func (h *host) countEstablished(vips []*vip) {
 	const recently = 1500 * time.Millisecond
 	vips = slices.DeleteFunc(slices.Clone(vips), func(v *vip) bool { return !v.fresh || !v.connections })
@@ -106,12 +107,19 @@ func (h *host) countEstablished(vips []*vip) {
 	}
 }
 
+// markDirect marks the VIPs whose replies bypass this host, because IPVS routes them directly.
+// A virtual service that selects by firewall mark names no address, so it may concern every VIP.
 func markDirect(vips []*vip, services []sockets.VirtualService) {
 	table := newVIPTable(vips)
 	byMark := false
 	for _, service := range services {
-		byMark = byMark || (service.Direct && !service.Address.IsValid())
-		if v := table.find(service.Address); v != nil && service.Direct {
+		if !service.Direct {
+			continue
+		}
+		if !service.Address.IsValid() {
+			byMark = true
+		}
+		if v := table.find(service.Address); v != nil {
 			v.direct = true
 		}
 	}
@@ -168,23 +176,27 @@ func ownAddresses() (map[netip.Addr]bool, error) {
 	return own, err
 }
 
-// listeners are those of this host.
+// listeners holds the listening sockets of this host.
 type listeners struct {
 	byPort         map[Port][]sockets.Socket // Port{} has those whose accept queue is full
-	hasTCP, hasUDP bool                      // the kernel has listed them; each protocol needs a module
+	hasTCP, hasUDP bool                      // the kernel could list that protocol's sockets, for which it needs a module
 }
 
-// findListeners updates the ports' Listener and QueueFull. A failure is reported together with the queue that may explain it.
+// findListeners updates the ports' Listener and QueueFull. It lists the sockets early if an attempt
+// has failed, so that the failure is reported together with the full queue that may explain it.
 func (h *host) findListeners(vips []*vip, now time.Time) {
 	if len(vips) == 0 {
 		return
 	}
 	age := now.Sub(h.listenersAt)
-	stale := age >= h.listenersRest && (age >= socketsInterval-Interval || slices.ContainsFunc(vips, hasFailures))
+	rested := age >= h.listenersRest
+	due := age >= socketsInterval-Interval
+	stale := rested && (due || slices.ContainsFunc(vips, hasFailures))
 	if stale || slices.ContainsFunc(vips, isFresh) {
 		start := time.Now()
 		h.listeners = h.list()
-		h.listenersAt, h.listenersRest = now, restAfter(start)
+		h.listenersAt = now
+		h.listenersRest = restAfter(start)
 	}
 	for _, v := range vips {
 		if v.listenersAt.Equal(h.listenersAt) {
@@ -227,14 +239,18 @@ func (h *host) list() listeners {
 	return found
 }
 
-// at goes by sockets alone.
+// at returns the state of a port's listener, judged by the sockets alone. For Port{} it
+// reports only whether some unlisted port has a full accept queue.
 func (l listeners) at(v *vip, port Port) (state Listener, queueFull bool) {
-	if port.Number != 0 && ((port.UDP && l.hasUDP) || (!port.UDP && l.hasTCP)) {
+	socketsKnown := (port.UDP && l.hasUDP) || (!port.UDP && l.hasTCP)
+	if port.Number != 0 && socketsKnown {
 		state = NoListener
 	}
 	for _, s := range l.byPort[port] {
+		if !s.Accepts(v.prefix) {
+			continue
+		}
 		switch {
-		case !s.Accepts(v.prefix):
 		case port.Number != 0:
 			state = Listens
 			queueFull = queueFull || s.QueueFull
@@ -245,13 +261,14 @@ func (l listeners) at(v *vip, port Port) (state Listener, queueFull bool) {
 	return state, queueFull
 }
 
-// redirects reports whether something other than a socket may take packets. A new watch gets a new answer.
+// redirects reports whether something other than a socket may take packets. The answer is cached, except for a new watch.
 func (h *host) redirects(now time.Time, fresh bool) bool {
 	if !now.Before(h.nextRedirect) || (fresh && !now.Equal(h.redirectAt)) {
 		start := time.Now()
 		services, err := sockets.VirtualServices()
 		h.mayRedirect = err != nil || len(services) > 0 || sockets.MayRedirect()
-		h.redirectAt, h.nextRedirect = now, now.Add(max(socketsInterval-Interval, restAfter(start)))
+		h.redirectAt = now
+		h.nextRedirect = now.Add(max(socketsInterval-Interval, restAfter(start)))
 	}
 	return h.mayRedirect
 }

@@ -206,7 +206,7 @@ func (r *rig) until(vip netip.Prefix, done func(Report) bool) Report {
 		case <-r.watcher.Changed():
 		}
 		for prefix, report := range r.watcher.Collect() {
-			r.total[prefix] = report.after(r.total[prefix])
+			r.total[prefix] = report.including(r.total[prefix])
 		}
 		if report, ok := r.total[vip]; ok && done(report) {
 			return report

@@ -12,11 +12,15 @@ import (
 const (
 	packetBudget = 4000 // packets a second that the filter should accept
 	pacePeriod   = time.Second
-	overrunHold  = 5 * time.Second // each overrun voids the attempts under way, so do not risk the next one at once
 	maxLevel     = 24
-	maxRelief    = 3   // levels in one period: an empty sample says little about the load
-	maxStrangers = 256 // covered addresses that are no VIPs, counted one by one
-	maxRuleSize  = 250 // instructions; a conditional jump skips at most 255
+	// overrunHold is how long the sample does not grow after packets were missed. Each overrun voids the attempts under way.
+	overrunHold = 5 * time.Second
+	// maxRelief is by how many levels the sample may grow in one period, because an empty sample says little about the load.
+	maxRelief = 3
+	// maxStrangers is how many addresses are counted one by one that the filter covers although they are no VIPs.
+	maxStrangers = 256
+	// maxRuleSize limits the instructions of one rule, because a conditional jump skips at most 255.
+	maxRuleSize = 250
 )
 
 // phase divides a port's packets into two kinds that are sampled separately. A SYN flood then hides no established
@@ -68,7 +72,7 @@ func (s sampling) equal(other sampling) bool {
 		slices.EqualFunc(s.rules, other.rules, func(a, b rule) bool { return a.prefix == b.prefix && maps.Equal(a.ports, b.ports) })
 }
 
-// class is a share of the load. Its prefix is zero for what no rule can select.
+// class is a kind of packets whose load is counted separately. Its prefix is zero for packets that no rule can select.
 type class struct {
 	prefix netip.Prefix
 	port   Port
@@ -99,12 +103,12 @@ func (p *pacer) add(c class) {
 // addStranger counts a packet of an address that is covered, but not watched.
 func (p *pacer) addStranger(address netip.Addr, ph phase) {
 	c := class{prefix: netip.PrefixFrom(address, address.BitLen()), phase: ph}
-	switch {
-	case p.counts[c] > 0:
-	case p.strangers < maxStrangers:
-		p.strangers++
-	default:
-		c.prefix = netip.Prefix{}
+	if p.counts[c] == 0 {
+		if p.strangers < maxStrangers {
+			p.strangers++
+		} else {
+			c.prefix = netip.Prefix{}
+		}
 	}
 	p.add(c)
 }
@@ -144,7 +148,8 @@ func (p *pacer) next(current sampling, vips vipTable, now time.Time) sampling {
 	for _, r := range current.rules {
 		for port, l := range r.ports {
 			for ph, level := range l {
-				demands[class{r.prefix, port, phase(ph)}] = demand{floor: level - min(level, relief)} //nolint:gosec // 0 or 1
+				c := class{prefix: r.prefix, port: port, phase: phase(ph)} //nolint:gosec // 0 or 1
+				demands[c] = demand{floor: level - min(level, relief)}
 			}
 		}
 	}
@@ -208,7 +213,7 @@ func newRule(prefix netip.Prefix, v *vip) rule {
 	return r
 }
 
-// sharedLevels keeps each phase of some prefixes together within a rate.
+// sharedLevels returns the levels at which the summed load of some prefixes stays within a rate, for each phase.
 func sharedLevels(demands map[class]demand, prefixes map[netip.Prefix]float64, limit float64) levels {
 	var sums [2]demand
 	for c, d := range demands {

@@ -16,7 +16,7 @@ const (
 	reopenInterval = 5 * time.Second
 	maxQueued      = 10 * time.Second // a timestamp that is older comes from a step of the clock
 	maxRead        = 8192             // packets in one poll; more than the socket's buffer holds
-	tunnelDevice   = "rhid-forward"   // of keep_connections
+	tunnelDevice   = "rhid-forward"   // the tunnel that keep_connections uses
 )
 
 // tap feeds a tracker from a packet socket, and keeps the socket's filter in step with the VIPs and the load.
@@ -24,8 +24,8 @@ type tap struct {
 	log    *slog.Logger
 	vips   []*vip
 	socket *capture.Socket // nil without VIPs, or while blind
-	blind  string
-	reopen time.Time
+	blind  string          // why the socket cannot be used; empty if it can
+	reopen time.Time       // when to try again after a failure
 
 	tracker *tracker
 	pacer   *pacer
@@ -66,7 +66,7 @@ func (t *tap) open(now time.Time) {
 	t.pacer = newPacer(now)
 	t.tracker = newTracker(table, salt, t.pacer)
 	for _, v := range t.vips {
-		v.gapless = now
+		v.gaplessSince = now
 	}
 }
 
@@ -110,6 +110,7 @@ func (v *vip) discardCounts() {
 	}
 }
 
+// correction returns what an operator can do about an error, as the end of its message.
 func correction(err error) string {
 	switch {
 	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES):
@@ -147,7 +148,7 @@ func (t *tap) refilter(sampling sampling) error {
 	if err := t.socket.Filter(t.filter.program()); err != nil {
 		return err
 	}
-	err := t.drain() // what the previous filter has accepted
+	err := t.drain() // The queued packets were accepted by the previous filter, and belong to its sampling.
 	now := time.Now()
 	if !sampling.equal(t.tracker.sampling) {
 		t.pacer.restart(now)
@@ -185,7 +186,8 @@ func (t *tap) count(now time.Time) {
 	}
 }
 
-// tunnelIndex returns 0 without a tunnel. Package net would list every interface.
+// tunnelIndex returns the tunnel's interface index, or 0 without a tunnel.
+// It uses an ioctl, because package net would list every interface.
 func tunnelIndex() int {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {

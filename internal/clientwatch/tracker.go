@@ -12,17 +12,17 @@ import (
 
 const (
 	maxFlows = 1 << 15
-	// A flow is remembered between its retransmissions, while there is room.
+	// longMemory is how long an idle connection is remembered while there is room, so that its retransmissions are recognised.
 	longMemory = 15 * time.Second
 	// maxAckDelay is how long after a segment its acknowledgement may come (RFC 9293, 3.8.6.3).
 	maxAckDelay = 500 * time.Millisecond
 )
 
-// What marks the probes of internal/pathprobe.
+// The probes of internal/pathprobe are told from clients by these values.
 const (
-	serviceProbePorts  = 0xf0 // the high byte of their source ports
+	serviceProbePorts  = 0xf0 // the high byte of a service probe's source port
 	pathProbeSize      = 50
-	firstPathProbePort = 61000 // as a source port, unless that is the probe port
+	firstPathProbePort = 61000 // the lowest source port of a path probe, other than the probe port itself
 )
 
 // tracker follows the flows of the watched VIPs, and counts their outcomes there. It has no clock and does no I/O.
@@ -49,11 +49,14 @@ func (t *tracker) watch(vips vipTable) {
 	}
 }
 
-// resample forgets the attempts of which another part is now sampled: their silence would mean nothing.
+// resample applies a new sampling. It forgets the flows that enter or leave the sample, because
+// some of their packets were or will be hidden, and would be taken for missing answers.
 func (t *tracker) resample(next sampling, now time.Time) {
 	for key, f := range t.flows {
 		visible := next.levels(f.server.Addr(), Port{Number: f.server.Port(), UDP: f.udp}).visible(f.hash)
-		if visible[established] != f.visible[established] || (f.attempt != settled && visible != f.visible) {
+		connectionAffected := visible[established] != f.visible[established]
+		attemptAffected := f.attempt != settled && visible != f.visible
+		if connectionAffected || attemptAffected {
 			delete(t.flows, key)
 		}
 		f.visible = visible
@@ -63,14 +66,15 @@ func (t *tracker) resample(next sampling, now time.Time) {
 			l := next.levels(v.prefix.Addr(), port)
 			counts.Sampled = l != levels{}
 			if l[established] < t.sampling.levels(v.prefix.Addr(), port)[established] {
-				v.gapless = now
+				v.gaplessSince = now
 			}
 		}
 	}
 	t.sampling = next
 }
 
-// missed is told that packets were lost. Any of them may have been an answer, or a VIP's only packet.
+// missed forgets every sign of failure after the capture has lost packets.
+// Any of those packets may have been an answer, or a VIP's only packet.
 func (t *tracker) missed(now time.Time) {
 	for key, f := range t.flows {
 		if f.attempt != settled {
@@ -81,7 +85,7 @@ func (t *tracker) missed(now time.Time) {
 	}
 	for _, v := range t.vips.byPrefix {
 		v.packets = true
-		v.gapless = now
+		v.gaplessSince = now
 	}
 }
 
@@ -91,7 +95,7 @@ func (t *tracker) key(server, client netip.AddrPort, protocol byte) uint64 {
 		ports          [3]uint16
 	}
 	ports := [3]uint16{server.Port(), client.Port(), uint16(protocol)}
-	return maphash.Comparable(t.seed, ends{server.Addr().As16(), client.Addr().As16(), ports})
+	return maphash.Comparable(t.seed, ends{server: server.Addr().As16(), client: client.Addr().As16(), ports: ports})
 }
 
 func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
@@ -112,7 +116,7 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 	}
 	actual := Port{Number: server.Port(), UDP: p.Protocol == unix.IPPROTO_UDP}
 	port := v.listed(actual)
-	t.pacer.add(class{v.prefix.Masked(), port, ph})
+	t.pacer.add(class{prefix: v.prefix.Masked(), port: port, phase: ph})
 	sender := Probes
 	if isClient(p, server, client, port) {
 		sender = Clients
@@ -147,6 +151,7 @@ func phaseOf(p *capture.Packet) phase {
 	return established
 }
 
+// isClient reports whether a packet belongs to a client, and not to a path probe or a service probe.
 func isClient(p *capture.Packet, server, client netip.AddrPort, port Port) bool {
 	switch p.Protocol {
 	case unix.IPPROTO_TCP:
@@ -158,9 +163,10 @@ func isClient(p *capture.Packet, server, client netip.AddrPort, port Port) bool 
 	return false
 }
 
-// startsFlow is false for resets, and for answers to a SYN that was not seen.
+// startsFlow reports whether a packet may be the first of a flow. A reset may not, nor the answer to a SYN that was not seen.
 func startsFlow(p *capture.Packet, dir direction) bool {
-	return p.Flags&capture.RST == 0 && (dir != toClient || p.Flags&(capture.SYN|capture.ACK) != capture.SYN|capture.ACK)
+	answersSYN := dir == toClient && p.Flags&(capture.SYN|capture.ACK) == capture.SYN|capture.ACK
+	return p.Flags&capture.RST == 0 && !answersSYN
 }
 
 func (t *tracker) rejected(quoted *capture.Packet) {

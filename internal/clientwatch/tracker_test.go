@@ -37,7 +37,7 @@ func (r *replay) advance(to time.Time) {
 	for !r.now.Add(Interval).After(to) {
 		r.now = r.now.Add(Interval)
 		r.tracker.count(r.now)
-		r.total = r.vip.report().after(r.total)
+		r.total = r.vip.report().including(r.total)
 	}
 }
 

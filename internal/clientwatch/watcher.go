@@ -17,7 +17,8 @@ const (
 	socketsInterval = time.Second
 )
 
-// Watcher has no socket and no timer while it watches no VIP. It is safe for concurrent use.
+// Watcher reports on the clients of the VIPs that it is asked to watch. It has no socket
+// and no timer while it watches no VIP. It is safe for concurrent use.
 type Watcher struct {
 	log           *slog.Logger
 	wake, changed chan struct{}
@@ -60,7 +61,8 @@ func (w *Watcher) Collect() Reports {
 	return reports
 }
 
-// Run watches until ctx ends, in the network namespace of its thread. What the kernel refuses is reported, not returned.
+// Run watches until ctx ends, in the network namespace of its thread. If the kernel refuses
+// the capture, the reports say so, and Run goes on.
 func (w *Watcher) Run(ctx context.Context) error {
 	var s *session
 	for {
@@ -103,16 +105,16 @@ func (w *Watcher) publish(reports Reports) {
 	defer w.mu.Unlock()
 	for prefix, report := range reports {
 		if _, outdated := w.requests[prefix]; !outdated {
-			w.reports[prefix] = report.after(w.reports[prefix])
+			w.reports[prefix] = report.including(w.reports[prefix])
 		}
 	}
 	async.Signal(w.changed)
 }
 
-// after adds what an earlier report has counted. It changes the map of r.
-func (r Report) after(earlier Report) Report {
+// including returns r with the counts of an earlier report added. It changes the maps of r.
+func (r Report) including(earlier Report) Report {
 	r.Packets = r.Packets || earlier.Packets
-	r.Heard = r.Heard + earlier.Heard
+	r.Heard += earlier.Heard
 	if r.Before == nil {
 		r.Before = earlier.Before
 	}
@@ -137,22 +139,22 @@ func (r Report) after(earlier Report) Report {
 type vip struct {
 	prefix netip.Prefix
 	mode   Mode
-	ports  map[Port]*PortReport // the next report; it has Port{}
+	ports  map[Port]*PortReport // the counts for the next report, of each listed port and of Port{}
 	fresh  bool                 // not yet reported
 
-	packets     bool
-	reached     bool // a packet has arrived since the watch began
-	senders     map[Port]Senders
-	before      map[Port]Established
-	heard       int
-	connections bool
-	listenersAt time.Time // when its ports' listeners were listed
-	direct      bool      // the replies bypass this host
-	gapless     time.Time // since when no packet of its sampled connections has been missed
+	packets      bool
+	reached      bool // a packet has arrived since the watch began
+	senders      map[Port]Senders
+	before       map[Port]Established
+	heard        int
+	connections  bool
+	listenersAt  time.Time // when its ports' listeners were listed
+	direct       bool      // the replies bypass this host
+	gaplessSince time.Time // since when no packet of its sampled connections has been missed
 }
 
 func newVIP(prefix netip.Prefix, request Request, now time.Time) *vip {
-	v := &vip{prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, gapless: now}
+	v := &vip{prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, gaplessSince: now}
 	for _, port := range request.Ports {
 		if port.Number != 0 {
 			v.ports[port] = &PortReport{}
@@ -161,7 +163,7 @@ func newVIP(prefix netip.Prefix, request Request, now time.Time) *vip {
 	return v
 }
 
-// listed returns the port under which a port is reported.
+// listed returns the key under which a port is reported: the port itself, or Port{} if it is not listed.
 func (v *vip) listed(port Port) Port {
 	if v.ports[port] == nil {
 		return Port{}
@@ -181,12 +183,12 @@ func (v *vip) noteSender(port Port, sender Senders) {
 
 // report returns the next report, and resets the counts.
 func (v *vip) report() Report {
-	report := Report{Ports: make(map[Port]PortReport, len(v.ports)), Packets: v.packets, Connections: v.connections}
-	report.Senders = v.senders
-	report.Before = v.before
+	report := Report{
+		Ports: make(map[Port]PortReport, len(v.ports)), Packets: v.packets, Connections: v.connections,
+		Senders: v.senders, Before: v.before, Heard: v.heard,
+	}
 	v.senders = nil
 	v.before = nil
-	report.Heard = v.heard
 	v.heard = 0
 	for port, counts := range v.ports {
 		report.Ports[port] = *counts
