@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Gateways are resolved at these intervals: normally, and while one is missing or suspect.
+// Gateways are resolved again after gatewayLifetime, or after gatewayRetry while a gateway is missing or suspect.
 const (
 	gatewayLifetime = 30 * time.Second
 	gatewayRetry    = time.Second
@@ -28,6 +28,7 @@ type egressGroup struct {
 	forwarding forwarding
 }
 
+// regroup sorts the VIPs into groups. A group that existed before keeps what is known of its forwarding.
 func (e *egressTable) regroup(vips []*target, settings Settings) {
 	previous := e.byKey
 	byKey := map[string]*egressGroup{}
@@ -65,7 +66,8 @@ func (e *egressTable) gatewaysTo(address netip.Addr) []Gateway {
 	return nil
 }
 
-// refreshGateways asks the network without holding the lock, so that answers are not delayed.
+// refreshGateways resolves the gateways again if that is due. It asks the
+// network without holding the lock, so that answers are not delayed.
 func (p *Prober) refreshGateways(now time.Time) {
 	p.mu.Lock()
 	age := now.Sub(p.egress.resolvedAt)

@@ -18,7 +18,7 @@ const maxFallbackGateways = 2
 // FallbackNetwork is a Network that knows other first hops than the BGP neighbours,
 // which may be route reflectors or route servers that forward nothing.
 type FallbackNetwork interface {
-	// FallbackGateways is like Network.Gateways.
+	// FallbackGateways resolves those other first hops for vip. Its results mean the same as those of Network.Gateways.
 	FallbackGateways(vip netip.Prefix, settings Settings) (gateways []Gateway, complete bool)
 }
 
@@ -30,7 +30,7 @@ type forwarding uint8
 const (
 	forwardingUnknown forwarding = iota
 	forwardingDoubted            // probes are lost and none has ever passed, so the fallback gateways are used too
-	forwardingProven             // for good: a later loss is an outage, which another way out must not hide
+	forwardingProven             // a probe has passed; this is final, so that no other gateway hides a later outage
 )
 
 // noteLoss starts the use of the fallback gateways.
@@ -41,7 +41,7 @@ func (e *egressTable) noteLoss(group *egressGroup) {
 	}
 }
 
-// noteAnswer ends it, if the probe of a VIP has passed a BGP neighbour.
+// noteAnswer ends the use of the fallback gateways, if the probe of a VIP has passed a BGP neighbour.
 func (e *egressTable) noteAnswer(group *egressGroup, via Gateway) {
 	if via.Fallback {
 		return
@@ -50,7 +50,8 @@ func (e *egressTable) noteAnswer(group *egressGroup, via Gateway) {
 	group.forwarding = forwardingProven
 }
 
-// withFallback adds the fallback gateways that are not among gateways. They come first, since the first names the uplink.
+// withFallback adds the fallback gateways that are not among gateways. They come
+// first, because the first gateway's source address is given to the peers as this node's uplink.
 func withFallback(gateways, fallback []Gateway) (all []Gateway) {
 	for _, gateway := range fallback {
 		if !slices.ContainsFunc(gateways, gateway.sameRouter) && len(all) < maxFallbackGateways {
@@ -93,7 +94,8 @@ func (h *Host) clientLinks(egress Egress) (links []int) {
 	return links
 }
 
-// hopsTowards returns the next hops on some links of the longest routes that cover vip, or else of all routes.
+// hopsTowards returns the next hops of the longest routes that cover vip, or of all routes if none covers it.
+// It considers only next hops on the given links that are not nodes of the cluster.
 func hopsTowards(vip netip.Prefix, routes []netlink.Route, links []int, settings Settings) []Gateway {
 	nodes := slices.Collect(maps.Values(settings.Nodes))
 	unfit := func(g Gateway) bool { return !slices.Contains(links, g.Interface) || slices.Contains(nodes, g.Address) }

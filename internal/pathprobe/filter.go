@@ -11,7 +11,8 @@ import (
 	"rhid/internal/sys/capture"
 )
 
-// field is a test of a classic BPF program: size bytes at an offset, masked unless mask is 0, have a value.
+// field is one test of a classic BPF program. It loads size bytes at offset, applies mask unless
+// that is 0, and compares the result with value.
 type field struct {
 	size                int
 	offset, mask, value uint32
@@ -30,26 +31,29 @@ func ipv6Filter(port uint16, self nodeID) []capture.Pattern {
 // probeFilter accepts this node's own path probes, what may belong to its service probes, and redirects.
 func probeFilter(protocolAt, headerSize, icmp, redirectType uint32, port uint16, self nodeID) []capture.Pattern {
 	ownPathProbe := []field{
-		{1, protocolAt, 0, unix.IPPROTO_UDP},
-		{2, headerSize + 2, 0, uint32(port)},
-		{4, headerSize + capture.UDPHeader + senderOffset, 0, binary.BigEndian.Uint32(self[:])},
+		{size: 1, offset: protocolAt, value: unix.IPPROTO_UDP},
+		{size: 2, offset: headerSize + 2, value: uint32(port)},
+		{size: 4, offset: headerSize + capture.UDPHeader + senderOffset, value: binary.BigEndian.Uint32(self[:])},
 	}
-	redirect := []field{{1, protocolAt, 0, icmp}, {1, headerSize, 0, redirectType}}
+	redirect := []field{{size: 1, offset: protocolAt, value: icmp}, {size: 1, offset: headerSize, value: redirectType}}
 	return acceptAny(append(serviceProbeFields(protocolAt, headerSize, icmp), ownPathProbe, redirect))
 }
 
-// serviceProbeFields match no segment that carries data, so the filter copies next to none of the clients' traffic.
+// serviceProbeFields returns the tests for the packets of service probes. They match no
+// segment that carries data, so the filter copies almost none of the clients' traffic.
 func serviceProbeFields(protocolAt, headerSize, icmp uint32) [][]field {
-	tcp := field{1, protocolAt, 0, unix.IPPROTO_TCP}
-	flags := func(set uint32) field { return field{1, headerSize + 13, capture.SYN | capture.RST | capture.ACK, set} }
+	tcp := field{size: 1, offset: protocolAt, value: unix.IPPROTO_TCP}
+	flags := func(set uint32) field {
+		return field{size: 1, offset: headerSize + 13, mask: capture.SYN | capture.RST | capture.ACK, value: set}
+	}
 	clientPort := func(at uint32) field {
-		return field{2, headerSize + at, 0x10000 - clientPorts, firstClientPort}
+		return field{size: 2, offset: headerSize + at, mask: 0x10000 - clientPorts, value: firstClientPort}
 	}
 	return [][]field{
 		{tcp, flags(capture.SYN | capture.ACK), clientPort(2)},
 		{tcp, flags(capture.RST | capture.ACK), clientPort(2)},
-		{tcp, flags(capture.SYN), clientPort(0), {2, headerSize + 14, 0, probeWindow}},
-		{{1, protocolAt, 0, icmp}, clientPort(4)},
+		{tcp, flags(capture.SYN), clientPort(0), {size: 2, offset: headerSize + 14, value: probeWindow}},
+		{{size: 1, offset: protocolAt, value: icmp}, clientPort(4)},
 	}
 }
 

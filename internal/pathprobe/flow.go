@@ -15,8 +15,8 @@ type flow struct {
 	sequence uint32 // of the SYN, which is retransmitted until it has a reply
 	lastUsed uint64 // path.sent at the latest SYN
 	pending  bool   // that SYN has no reply
-	failing  bool   // it has none, or was refused
-	node     string // that answered last, like path.node
+	failing  bool   // that SYN has no reply, or was refused
+	node     string // who answered last, with the same values as path.node
 }
 
 // flowSet chooses the source port of each TCP service probe of a path.
@@ -33,7 +33,8 @@ type flowSet struct {
 // is repeated, so that the other announcers' answers cannot hide its loss. With one announcer the rule is the
 // reverse: a flow that works is kept, and one that fails is left, since IPVS may have bound it to a dead real server.
 func (s *flowSet) next(self string) (f *flow, port uint16) {
-	switch failing := s.flows[s.current].failing; {
+	failing := s.flows[s.current].failing
+	switch {
 	case s.shared && !failing:
 		s.current = s.longestIdle(self)
 	case !s.shared && failing:
@@ -42,7 +43,8 @@ func (s *flowSet) next(self string) (f *flow, port uint16) {
 	return &s.flows[s.current], s.firstPort + uint16(s.current) //nolint:gosec // below flowsPerPath
 }
 
-// longestIdle avoids two probes in a row that return to this host, because they only delay the test of the others.
+// longestIdle returns the flow that has been unused for longest. After a probe that returned to this host, it
+// prefers a flow that leads elsewhere, because a second such probe would only delay the test of the other announcers.
 func (s *flowSet) longestIdle(self string) int {
 	returned := s.flows[s.current].node == self
 	best := s.current
@@ -84,8 +86,8 @@ func (s *flowSet) restart() {
 	}
 }
 
-// recordSYN prepares the next SYN, and reports a retransmission. That needs a reset
-// first, because Linux repeats a SYN-ACK only twice a second.
+// recordSYN prepares the next SYN, and reports whether it is a retransmission. The caller must
+// send a reset before a retransmission, because Linux repeats a SYN-ACK only twice a second.
 func (f *flow) recordSYN(sent uint64) (retransmission bool) {
 	retransmission = f.pending
 	switch {

@@ -51,7 +51,8 @@ func (h *Host) resolve(hops []Gateway, vip netip.Prefix, settings Settings) (gat
 	return gateways, complete
 }
 
-// firstHop returns a BGP neighbour, or the next hop towards a multihop one. A neighbour on this host has none.
+// firstHop returns the first hop towards a BGP neighbour, which is the neighbour itself
+// unless the session is multihop. A neighbour on this host has no first hop.
 func (h *Host) firstHop(router netip.Addr) (Gateway, bool) {
 	routes, err := h.netlink.RouteGetWithOptions(router.AsSlice(), h.vrf.Lookup(router))
 	if err != nil || len(routes) == 0 || routes[0].Type != unix.RTN_UNICAST {
@@ -130,7 +131,8 @@ func nextHops(route *netlink.Route) []Gateway {
 	return hops
 }
 
-// resolveMAC reads the neighbour table. Probes bypass it, so the kernel is asked to refresh a missing or stale entry.
+// resolveMAC sets a hop's MAC address from the neighbour table, and reports success. Probes bypass
+// that table, so the kernel is asked to refresh a missing or stale entry.
 func (h *Host) resolveMAC(hop *Gateway, link netlink.Link) bool {
 	if link.Attrs().RawFlags&unix.IFF_NOARP != 0 {
 		return true
@@ -147,7 +149,8 @@ func (h *Host) resolveMAC(hop *Gateway, link netlink.Link) bool {
 	return i >= 0
 }
 
-// chooseSource prefers an address of the uplink, which passes the router's reverse-path check.
+// chooseSource sets a hop's source address, and reports success. It prefers an
+// address of the uplink, which passes the router's reverse-path check.
 func (h *Host) chooseSource(hop *Gateway, uplink netlink.Link, vip netip.Prefix, settings Settings) bool {
 	usable := func(a netip.Addr) bool {
 		_, isVIP := settings.VIPs[netip.PrefixFrom(a, a.BitLen())]
@@ -163,18 +166,22 @@ func (h *Host) chooseSource(hop *Gateway, uplink netlink.Link, vip netip.Prefix,
 	var onUplink, node, elsewhere []netip.Addr
 	layout := vrf.ReadLayout()
 	for i := range addresses {
-		switch a, link := ipaddr.Of(addresses[i].IP), addresses[i].LinkIndex; {
+		a := ipaddr.Of(addresses[i].IP)
+		link := addresses[i].LinkIndex
+		switch {
 		case link == uplink.Attrs().Index:
 			onUplink = append(onUplink, a)
 		case layout.OfLink(link) != h.vrf:
+			continue
 		case a == h.address:
 			node = append(node, a)
 		default:
 			elsewhere = append(elsewhere, a)
 		}
 	}
-	for _, hop.Source = range slices.Concat(onUplink, node, elsewhere) {
-		if usable(hop.Source) {
+	for _, address := range slices.Concat(onUplink, node, elsewhere) {
+		hop.Source = address
+		if usable(address) {
 			return true
 		}
 	}

@@ -28,14 +28,14 @@ import (
 //
 // Probes leave through a packet socket, because the kernel would deliver one to a local VIP
 // without asking the router. They arrive on UDP sockets, behind the host's firewall. Only this node's
-// own probes are read from the packet socket: the kernel or a reverse-path filter drops them for their local source.
-// So are the answers to service probes, which belong to no socket.
+// own path probes are read from the packet socket, because the kernel or a reverse-path filter drops them for their
+// local source address. The answers to service probes are read there too, because they belong to no socket.
 type Host struct {
 	address  netip.Addr // the node address
 	port     uint16
 	vrf      vrf.Device     // of the VIPs and the routers
-	udp      []*net.UDPConn // for each family in that VRF, and in that of the node address
-	sender   *net.UDPConn   // the one for the node address
+	udp      []*net.UDPConn // one for each address family in that VRF, and in the node address's VRF
+	sender   *net.UDPConn   // the UDP socket for the node address
 	packet   *os.File       // sends all probes, and receives IPv4
 	packet6  *os.File       // receives IPv6
 	netlink  *netlink.Handle
@@ -116,7 +116,8 @@ func (h *Host) listen() error {
 	return nil
 }
 
-// listenUDP shares the port if another VRF needs it too: a socket of the default VRF would block it in all.
+// listenUDP binds the probe port in a VRF. It shares the port if another VRF needs it
+// too, because a socket of the default VRF would otherwise block the port in every VRF.
 func listenUDP(ipv4 bool, port uint16, in vrf.Name, shared bool) (*net.UDPConn, error) {
 	network := "udp6"
 	level := unix.SOL_IPV6
@@ -141,10 +142,10 @@ func listenUDP(ipv4 bool, port uint16, in vrf.Name, shared bool) (*net.UDPConn, 
 }
 
 func growReceiveBuffer(fd int) {
-	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) // the default size only costs retries
+	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) // If this fails, the smaller buffer only costs retries.
 }
 
-// openPacketSocket attaches the filter before binding, so that no client traffic is ever queued.
+// openPacketSocket opens a filtered packet socket. It attaches the filter before binding, so that no client traffic is ever queued.
 func openPacketSocket(protocol uint16, filter []capture.Pattern) (*os.File, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -192,8 +193,8 @@ type Redirect struct {
 	At                  time.Time
 }
 
-// LastRedirect returns nil unless a router has sent one. A router that does so for this node's
-// probes also tells the clients on its link to bypass it, and they stay with a node after a move.
+// LastRedirect returns the latest ICMP redirect, or nil if no router has sent any. A router that redirects this node's
+// probes also tells the clients on its link to bypass it. Those clients then stay with the old node after a move.
 func (h *Host) LastRedirect() *Redirect { return h.redirect.Load() }
 
 const readSize = 128
@@ -226,8 +227,9 @@ func (h *Host) deliverPacket(data []byte, receiver Receiver) {
 	if packet, ok := parseServicePacket(data); ok {
 		receiver.DeliverService(packet)
 	} else if router, destination, ok := parseRedirect(data); ok {
-		h.redirect.Store(&Redirect{router, destination, time.Now()})
-	} else if to, payload, ok := parseProbe(data); ok && h.local.contains(to) { // as another node's probe needs the VIP to be
+		h.redirect.Store(&Redirect{Router: router, Destination: destination, At: time.Now()})
+	} else if to, payload, ok := parseProbe(data); ok && h.local.contains(to) {
+		// This node's own path probe counts only while the VIP is local, as another node's path probe would.
 		receiver.Deliver(to, payload)
 	}
 }

@@ -15,12 +15,13 @@ import (
 // of the node's own probes, so it avoids netlink.RouteGet, which allocates 64 KiB a call.
 type localAddresses struct {
 	conn *netlink.Conn
-	vrf  []byte // the attribute that selects it
+	vrf  []byte // the netlink attribute that selects the VRF
 }
 
 func openLocalAddresses(vrfIndex int) (localAddresses, error) {
 	conn, err := netlink.Dial(unix.NETLINK_ROUTE, nil)
-	return localAddresses{conn, nl.NewRtAttr(unix.RTA_OIF, nl.Uint32Attr(uint32(vrfIndex))).Serialize()}, err
+	vrf := nl.NewRtAttr(unix.RTA_OIF, nl.Uint32Attr(uint32(vrfIndex))).Serialize()
+	return localAddresses{conn: conn, vrf: vrf}, err
 }
 
 func (l localAddresses) close() {

@@ -35,7 +35,8 @@ type message struct {
 	address netip.Addr
 }
 
-// nodeID derives from the name, which unlike the configured id is the same in every version of the configuration.
+// nodeID identifies a node in a message. It derives from the node's name, which unlike
+// the configured id is the same in every version of the configuration.
 type nodeID [8]byte
 
 func idOf(name string) nodeID {
@@ -51,7 +52,7 @@ type codec struct {
 }
 
 func (c *codec) setKeys(keys [][]byte) {
-	if len(keys) == 0 { // cluster.insecure: the name still keeps clusters apart
+	if len(keys) == 0 { // With cluster.insecure, the cluster's name still keeps clusters apart.
 		keys = [][]byte{[]byte(c.cluster)}
 	}
 	if slices.EqualFunc(c.keys, keys, bytes.Equal) {

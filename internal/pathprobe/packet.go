@@ -18,7 +18,7 @@ const (
 	echoRequest6, echoReply6 = 128, 129
 	redirect4, redirect6     = 5, 137
 
-	// Some firewalls drop a SYN without this option, which every client sends.
+	// The SYN has the MSS option, as that of every client does, because some firewalls drop a SYN without it.
 	optionMSS, segmentSize = 0x0204, 1220
 	// probeWindow marks the SYN of a service probe, for the socket filter and for captures.
 	probeWindow = 7847
@@ -60,7 +60,7 @@ func buildServicePacket(from netip.Addr, s ServicePacket) []byte {
 	flags := uint16(capture.SYN)
 	options := []uint16{optionMSS, segmentSize}
 	if s.Kind == Abort {
-		sequence = sequence + 1
+		sequence++
 		flags = capture.RST
 		options = nil
 	}
@@ -89,7 +89,8 @@ func parseServicePacket(packet []byte) (s ServicePacket, ok bool) {
 	case protocol == unix.IPPROTO_TCP && len(packet) >= capture.TCPHeader:
 		s, ok = parseSegment(packet)
 	case (protocol == unix.IPPROTO_ICMP || protocol == unix.IPPROTO_ICMPV6) && len(packet) >= echoSize:
-		s.ClientPort, s.Sequence = binary.BigEndian.Uint16(packet[4:]), binary.BigEndian.Uint32(packet[8:])
+		s.ClientPort = binary.BigEndian.Uint16(packet[4:])
+		s.Sequence = binary.BigEndian.Uint32(packet[8:])
 		if packet[0] == echoReply4 || packet[0] == echoReply6 {
 			s.Kind = Accept
 		}
@@ -133,16 +134,18 @@ func parseProbe(packet []byte) (to netip.Addr, payload []byte, ok bool) {
 // parseRedirect returns the sender of an ICMP redirect, and the destination that it is about (RFC 792; RFC 4861, 4.5).
 func parseRedirect(packet []byte) (router, destination netip.Addr, ok bool) {
 	const headerSize = 8
-	switch router, _, protocol, icmp := splitIP(packet); {
+	router, _, protocol, icmp := splitIP(packet)
+	switch {
 	case protocol == unix.IPPROTO_ICMP && len(icmp) >= headerSize+capture.IPv4Header && icmp[0] == redirect4:
 		return router, netip.AddrFrom4([4]byte(icmp[headerSize+16:])), true
 	case protocol == unix.IPPROTO_ICMPV6 && len(icmp) >= headerSize+32 && icmp[0] == redirect6:
 		return router, netip.AddrFrom16([16]byte(icmp[headerSize+16:])), true
 	}
-	return router, destination, false
+	return netip.Addr{}, netip.Addr{}, false
 }
 
-// splitIP returns zero values for a packet with IPv4 options, or too short for its header.
+// splitIP returns the addresses, the protocol and the payload of an IP packet.
+// It returns zero values if the packet has IPv4 options, or is too short for its header.
 func splitIP(packet []byte) (from, to netip.Addr, protocol byte, payload []byte) {
 	switch {
 	case len(packet) >= capture.IPv4Header && packet[0] == 0x45:

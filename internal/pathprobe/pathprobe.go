@@ -1,9 +1,10 @@
 // Package pathprobe finds out which node the network delivers a VIP's traffic to, and whether it works there.
 //
 // A path probe is a small authenticated UDP packet to the VIP through each of this node's routers. The node
-// that receives it answers between the node addresses and, while that path is down, through its routers. A service probe
-// takes the way of a path probe, and is answered by the kernel as a client would be:
-// a TCP SYN that is never completed, or an ICMP echo request.
+// that receives it answers from its node address to the sender's. While that path is down, it also answers through
+// its routers. A service probe is a TCP SYN that is never completed, or an ICMP echo request. It takes
+// the same way as a path probe, and the kernel answers it as it would answer a client.
+//
 // The package reports changes in the answers; internal/failover decides what they mean.
 package pathprobe
 
@@ -29,7 +30,7 @@ const (
 	ToUplink
 	// Sampled marks the result of sampling a VIP; see Prober.SetSampling.
 	Sampled
-	// ToRouter is an ICMP echo request to a node's router, which shows that it is there where path probes are filtered.
+	// ToRouter is an ICMP echo request to a node's router, which shows that the router is up even if path probes are filtered.
 	ToRouter
 	// Reverse is an echo request from a VIP to another node's router. The reply shows that the router routes the VIP to this host.
 	Reverse
@@ -45,15 +46,16 @@ type Target struct {
 
 // Result is the outcome of the recent probes of a target. The zero value means unknown.
 type Result struct {
-	Nodes []string // that answer, over all routers; sorted
+	Nodes []string // the nodes that answer through any router; sorted
 	Lost  bool     // probes go unanswered through every router
 	// Confirmed means that the path probes of a VIP have been lost for Settings.LossTime.
 	Confirmed bool
-	Routers   []netip.Addr // through which they are lost, if other nodes can ping them
+	Routers   []netip.Addr // the routers through which the probes are lost, if other nodes can ping them
 
 	Service ServiceResult // of a VIP
 	Sample  Sample        // of a Sampled target
-	// Troubles are those of the last routed answer of a ToNode target; nil unless it is unheard and has sent one.
+	// Troubles is what the peer of a ToNode target said in its last routed answer.
+	// It is nil unless the peer's gossip is lost and it has sent such an answer.
 	Troubles *Troubles
 }
 
@@ -63,7 +65,7 @@ type PortSet uint16
 // Echo stands for the ICMP echo request, which is sent only while path probes go unanswered.
 const Echo PortSet = 1
 
-// AllPorts returns the set of so many TCP ports.
+// AllPorts returns the set of the first count TCP ports.
 func AllPorts(count int) PortSet { return (1<<count - 1) << 1 }
 
 // First returns the first TCP port of the set, or 0.
@@ -92,9 +94,9 @@ type ServiceResult struct {
 	Lost      PortSet // unanswered or reset through every router
 	Confirmed PortSet // lost for Settings.LossTime
 	Refused   PortSet // lost, and reset
-	Returned  bool    // a router has sent one back to this host, where it tests nothing
+	Returned  bool    // a router has sent a service probe back to this host, where it tests nothing
 	Proxied   PortSet // answered only as a SYN proxy does, which proves nothing; neither Answered nor Lost
-	Received  bool    // those of other nodes arrive at this host
+	Received  bool    // the service probes of other nodes arrive at this host
 }
 
 // Rate is how often a VIP is probed.
@@ -113,7 +115,7 @@ type Settings struct {
 	Nodes    map[string]netip.Addr // all node addresses, by name
 	Routers  map[string]netip.Addr // one router of each node that needs a ToRouter target
 	VIPs     map[netip.Prefix]Egress
-	LossTime time.Duration // that confirms a loss
+	LossTime time.Duration // how long a loss must last to be confirmed
 }
 
 // Egress says through which routers a VIP is announced, and what it serves.
@@ -123,7 +125,7 @@ type Egress struct {
 	Ports   []uint16     // TCP; at most 15
 	Shared  bool         // several nodes may announce it, so that the source port can decide where a probe goes
 
-	NextHops []netip.Addr // announced to Routers, where the configuration names them
+	NextHops []netip.Addr // the next hops that are announced to Routers, if the configuration names any
 }
 
 // Gateway is a first hop for probes of one address family.
@@ -162,7 +164,7 @@ type Receiver interface {
 	DeliverService(packet ServicePacket)
 }
 
-// PacketKind is the part of a packet in a service probe.
+// PacketKind is the role that a packet has in a service probe.
 type PacketKind uint8
 
 // The packets of a service probe.

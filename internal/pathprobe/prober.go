@@ -35,7 +35,7 @@ type Prober struct {
 	id      nodeID
 	changed chan struct{}
 	wake    chan struct{}
-	warned  atomic.Bool // of a probe that could not be sent
+	warned  atomic.Bool // a warning has been logged about a probe that could not be sent
 
 	mu       sync.Mutex
 	settings Settings
@@ -52,11 +52,12 @@ type Prober struct {
 	unheard  Unheard
 }
 
+// probe is a path probe or a service probe that has been sent.
 type probe struct {
 	target   *target
 	path     *path
 	sequence uint64
-	at       time.Time // of a path probe
+	at       time.Time // when it was sent; set only for a path probe
 }
 
 // datagram is a packet that is ready to send: a path probe, or else a packet of a service probe.
@@ -82,7 +83,9 @@ func (p *Prober) Configure(settings Settings) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	removed := p.targets
-	p.settings, p.targets, p.names = settings, map[Target]*target{}, map[nodeID]string{}
+	p.settings = settings
+	p.targets = map[Target]*target{}
+	p.names = map[nodeID]string{}
 	keep := func(key Target, rate Rate) *target {
 		t := removed[key]
 		delete(removed, key)
@@ -96,7 +99,8 @@ func (p *Prober) Configure(settings Settings) {
 	p.vipAt = map[netip.Addr]*target{}
 	for _, vip := range slices.SortedFunc(maps.Keys(settings.VIPs), netip.Prefix.Compare) {
 		t := keep(Target{Kind: ToVIP, VIP: vip}, Off)
-		t.address, vips = probeAddress(vip), append(vips, t)
+		t.address = probeAddress(vip)
+		vips = append(vips, t)
 		p.vipAt[t.address] = t
 		if egress := settings.VIPs[vip]; !slices.Equal(t.ports, egress.Ports) || t.shared != egress.Shared {
 			t.ports = egress.Ports
@@ -108,8 +112,9 @@ func (p *Prober) Configure(settings Settings) {
 	for _, name := range slices.Sorted(maps.Keys(settings.Nodes)) {
 		peers = append(peers, keep(Target{Kind: ToUplink, Node: name}, Steady))
 		if router := settings.Routers[name]; router.IsValid() {
-			peers = append(peers, keep(Target{Kind: ToRouter, Node: name}, Steady))
-			peers[len(peers)-1].address = router
+			t := keep(Target{Kind: ToRouter, Node: name}, Steady)
+			t.address = router
+			peers = append(peers, t)
 		}
 		p.names[idOf(name)] = name
 		if name == p.opts.Self {
@@ -120,21 +125,23 @@ func (p *Prober) Configure(settings Settings) {
 		p.setGateways(t, []Gateway{{}})
 		peers = append(peers, t)
 	}
-	if len(vips) > 0 && vips[0].address.Is4() && vips[len(vips)-1].address.Is6() {
+	hasBothFamilies := len(vips) > 0 && vips[0].address.Is4() && vips[len(vips)-1].address.Is6()
+	if hasBothFamilies {
 		peers = append(peers, keep(p.ipv6SelfTest(), Steady))
 	}
 	for _, t := range removed {
 		p.setRate(t, Off)
 	}
 	p.egress.regroup(vips, settings)
-	// Each batch should sample the VIPs of every node, so that the loss of a site shows at once.
+	// The VIPs are shuffled. Each batch should sample the VIPs of every node, so that the loss of a site shows at once.
 	rand.New(rand.NewPCG(binary.BigEndian.Uint64(p.id[:]), 0)).Shuffle(len(vips), reflect.Swapper(vips))
 	p.schedule.enqueue(peers...)
 	p.schedule.vips = rotation{targets: vips}
 	p.schedule.peers = rotation{targets: peers}
 }
 
-// ipv6SelfTest is a target on a node with VIPs of both families, whose uplink is otherwise probed over IPv4.
+// ipv6SelfTest returns the target that probes this node's own uplink over IPv6. Only a node
+// with VIPs of both families has it, because its uplink is otherwise probed over IPv4 alone.
 func (p *Prober) ipv6SelfTest() Target {
 	return Target{Kind: ToUplink, Node: p.opts.Self, VIP: netip.PrefixFrom(netip.IPv6Unspecified(), 0)}
 }
@@ -201,7 +208,7 @@ func (p *Prober) Run(ctx context.Context) error {
 	}
 }
 
-// Tick sends the probes that are due and returns when more are. Run calls it and Deliver; so may a simulator.
+// Tick sends the probes that are due and returns when more are. A simulator may call Tick and Deliver in place of Run.
 func (p *Prober) Tick(now time.Time) (next time.Time) {
 	p.refreshGateways(now)
 	batch, next := p.dueProbes(now, p.opts.Keys())
@@ -211,7 +218,7 @@ func (p *Prober) Tick(now time.Time) (next time.Time) {
 	return next
 }
 
-// send treats a failure as packet loss.
+// send sends a datagram. A failure is only logged, and then counts like a lost packet.
 func (p *Prober) send(d datagram) {
 	var err error
 	switch {
@@ -226,8 +233,9 @@ func (p *Prober) send(d datagram) {
 		return
 	}
 	level := slog.LevelDebug
-	// A link that is down or full has alarms of its own. Any other cause would leave the paths unverified without a word.
-	if errno, _ := errors.AsType[syscall.Errno](err); !slices.Contains(transientErrors(), errno) && !p.warned.Swap(true) {
+	// A link that is down or full has alarms of its own. Any other cause gets one warning, or nothing would explain the unverified paths.
+	errno, _ := errors.AsType[syscall.Errno](err)
+	if !slices.Contains(transientErrors(), errno) && !p.warned.Swap(true) {
 		level = slog.LevelWarn
 	}
 	p.opts.Log.Log(context.Background(), level, "a probe could not be sent", "to", cmp.Or(d.to, d.service.Server), "error", err)
@@ -247,7 +255,8 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 		return batch
 	}
 	if t.hasNewDoubt() {
-		// The state of the peers must be known by the time that the loss is, and the router may have been replaced.
+		// The peers are probed now, because their state must be known when the loss is reported.
+		// The gateways are resolved again, because the router may have been replaced.
 		p.schedule.enqueue(p.schedule.peers.targets...)
 		p.egress.stale = true
 	}
@@ -261,7 +270,7 @@ func (p *Prober) appendProbes(batch []datagram, t *target, now time.Time) []data
 			continue
 		}
 		nonce := rand.Uint64()
-		p.inFlight[0][nonce] = probe{t, path, path.sent, now}
+		p.inFlight[0][nonce] = probe{target: t, path: path, sequence: path.sent, at: now}
 		payload := p.codec.encode(message{kind: typeProbe, nonce: nonce, sender: p.id, address: t.address})
 		gateway := path.gateway
 		if t.Kind == ToUplink && t.Node == p.opts.Self {
@@ -291,18 +300,21 @@ func (p *Prober) handle(to netip.Addr, payload []byte) []datagram {
 	defer p.mu.Unlock()
 	m, valid := p.codec.decode(payload)
 	sender, known := p.names[m.sender]
+	if !valid || !known {
+		return nil
+	}
 	switch {
-	case !valid || !known:
 	case m.kind == typeAnswer:
 		p.recordAnswer(m.nonce, sender, m.address)
 	case m.kind == typeRoutedAnswer:
 		p.recordRoutedAnswer(m.nonce, sender, m.address.As16())
 	case m.kind != typeProbe || m.address != to:
-	case m.sender == p.id: // the router has sent it back
+		return nil // The type is unknown, or this is a copy of a probe that was sent to another address.
+	case m.sender == p.id: // The router has sent this node's own probe back.
 		p.recordAnswer(m.nonce, sender, netip.Addr{})
 	default:
 		if peer := p.targets[Target{Kind: ToNode, Node: sender}]; peer.result.Lost && to == p.settings.Nodes[p.opts.Self] {
-			p.schedule.enqueue(peer) // it has started, and may be given a service before its turn
+			p.schedule.enqueue(peer) // The peer has just started, and may get a service before its next regular probe.
 		}
 		reply := message{kind: typeAnswer, nonce: m.nonce, sender: p.id, address: p.egress.uplinkAddress()}
 		return p.appendRoutedAnswer([]datagram{{to: p.settings.Nodes[sender], payload: p.codec.encode(reply)}}, sender, m.nonce)
@@ -310,7 +322,7 @@ func (p *Prober) handle(to netip.Addr, payload []byte) []datagram {
 	return nil
 }
 
-// findProbe returns a recent probe that has had no answer, so that a replay changes nothing.
+// findProbe returns a recent probe, and reports whether it still awaits its answer. A replayed answer thus changes nothing.
 func (p *Prober) findProbe(key uint64) (probe, bool) {
 	sent, found := p.inFlight[0][key]
 	if !found {
@@ -335,7 +347,8 @@ func (p *Prober) recordAnswer(nonce uint64, node string, uplink netip.Addr) {
 func (p *Prober) recordArrival(sent probe, node string) {
 	t := sent.target
 	previous := sent.path.node
-	recovered := t.result.Lost && (t.Kind == ToNode || (t.Node == p.opts.Self && !t.VIP.IsValid()))
+	isOwnUplink := t.Node == p.opts.Self && !t.VIP.IsValid()
+	recovered := t.result.Lost && (t.Kind == ToNode || isOwnUplink)
 	changed := sent.path.recordAnswer(sent.sequence, node)
 	if t.Kind == ToVIP && node != anyProxy {
 		p.egress.noteAnswer(t.group, sent.path.gateway)
@@ -355,8 +368,8 @@ func (p *Prober) recordArrival(sent probe, node string) {
 	}
 }
 
-// discardLosses follows a loss of contact, in which only the answers to path probes may have been lost. If
-// this node's own link was at fault, that also holds for the service probes.
+// discardLosses forgets the VIPs' lost path probes when contact with a peer returns, because only their answers
+// may have been lost. If this node's own link was at fault, it forgets the lost service probes too.
 func (p *Prober) discardLosses(ownLink bool) {
 	for _, t := range p.schedule.vips.targets {
 		switch {
@@ -375,7 +388,8 @@ func (p *Prober) discardLosses(ownLink bool) {
 func (p *Prober) updateResult(t *target) {
 	result := t.summarise(p.opts.Self)
 	sameRoute := result.Lost == t.result.Lost && slices.Equal(result.Nodes, t.result.Nodes) && slices.Equal(result.Routers, t.result.Routers)
-	if sameRoute && result.Confirmed == t.result.Confirmed && result.Service == t.result.Service && result.Troubles == t.result.Troubles {
+	sameDetails := result.Confirmed == t.result.Confirmed && result.Service == t.result.Service && result.Troubles == t.result.Troubles
+	if sameRoute && sameDetails {
 		return
 	}
 	routeChanged := !sameRoute && (t.result.Lost || t.result.Nodes != nil)

@@ -11,14 +11,17 @@ import (
 // maxReverse bounds the echo requests that a large outage sends to routers, which answer them in software.
 const maxReverse = 64
 
-// SetReverse replaces the routers that some VIPs have Reverse targets for.
+// SetReverse sets the routers that get Reverse probes from each given VIP. Other VIPs keep their routers.
 func (p *Prober) SetReverse(routers map[netip.Prefix][]netip.Addr) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := &p.schedule.reverse
-	all.next, all.targets = 0, slices.DeleteFunc(all.targets, func(t *target) bool {
+	all.next = 0
+	all.targets = slices.DeleteFunc(all.targets, func(t *target) bool {
 		wanted, replaced := routers[t.VIP]
-		ends := (replaced && !slices.Contains(wanted, t.Router)) || p.targets[Target{VIP: t.VIP}] == nil
+		routerRemoved := replaced && !slices.Contains(wanted, t.Router)
+		vipRemoved := p.targets[Target{VIP: t.VIP}] == nil
+		ends := routerRemoved || vipRemoved
 		if ends {
 			p.setRate(t, Off)
 		}
@@ -49,7 +52,8 @@ func (p *Prober) addReverse(key Target) {
 	p.schedule.enqueue(t)
 }
 
-// routers returns the gateways of a VIP for its Reverse targets at other nodes; none unless they all have a suitable address.
+// routers returns the addresses of a VIP's gateways, to which other nodes can send Reverse probes.
+// It returns none unless every gateway has a global address of the VIP's family.
 func (t *target) routers() (all []netip.Addr) {
 	for _, p := range t.paths {
 		address := p.gateway.Address

@@ -39,7 +39,8 @@ func (t *Troubles) MayHave(trouble Trouble, service string) bool {
 	return t[index]&mask != 0
 }
 
-// position gives each trouble half of the filter, so that many lost probes make no node look unable.
+// position returns the bit for a service's trouble. Each kind of trouble has its own half
+// of the filter, so that many lost probes cannot make a node look unable.
 func position(trouble Trouble, service string) (index int, mask byte) {
 	const half = len(Troubles{}) / 2
 	sum := crc32.ChecksumIEEE([]byte(service))
@@ -70,8 +71,9 @@ func (p *Prober) appendRoutedAnswer(answers []datagram, node string, nonce uint6
 	return append(answers, datagram{gateway: via.gateway, to: uplink.address, payload: payload})
 }
 
-// recordRoutedAnswer takes the troubles only from the answer to a later probe than before, so that a replay changes nothing.
-// The ordinary answer may have come first. This one says nothing about the node's own address.
+// recordRoutedAnswer records a peer's routed answer, even if the ordinary answer has come first. It takes the troubles
+// only from the answer to a later probe than before, so that a replay changes nothing. A routed answer does not
+// count for a ToNode target, because it does not show that the path between the node addresses works.
 func (p *Prober) recordRoutedAnswer(nonce uint64, node string, troubles Troubles) {
 	sent, unanswered := p.findProbe(nonce)
 	if sent.path == nil || !slices.Contains(p.unheard.Nodes, node) {

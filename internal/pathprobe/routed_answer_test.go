@@ -11,7 +11,8 @@ import (
 
 // partitioned returns two nodes that know each other's uplinks, and whose own addresses no longer reach each other.
 func partitioned() (a, b *node) {
-	a, b = newNode("a", "key", Steady, testVIP), newNode("b", "key", Off, testVIP)
+	a = newNode("a", "key", Steady, testVIP)
+	b = newNode("b", "key", Off, testVIP)
 	a.uplink = netip.MustParseAddr("10.1.0.1")
 	b.uplink = netip.MustParseAddr("10.1.0.2")
 	b.run(time.Second, a)

@@ -37,9 +37,9 @@ type sampleRound struct {
 	Sample
 
 	vip     netip.Prefix
-	due     time.Time // of the first probes, and then of the result
+	due     time.Time // when the first probes are due, and after the last probe when the result is
 	sent    int
-	pending map[uint64]bool // nonces
+	pending map[uint64]bool // the nonces of the unanswered probes
 }
 
 // SetSampling samples VIPs for as long as their expected share is not 0. A new share starts a new sample.

@@ -22,7 +22,7 @@ const (
 )
 
 // A late tick means that the node is short of CPU time, so that answers are late too and cause
-// retries. Each one halves the budget of the fast rate; it never limits urgent VIPs and peers.
+// retries. Each late tick halves the budget of the fast rate. Urgent VIPs and peers are exempt from that.
 const (
 	lateTick      = 10 * time.Millisecond
 	minFastBudget = 8
@@ -31,7 +31,7 @@ const (
 // stallTime is how late a tick must be for all results to count as stale.
 const stallTime = time.Second
 
-// generation is how long an answer is accepted at least, and half of how long at most.
+// generation is the period in which the probes in flight are forgotten. An answer is accepted for one to two generations.
 const generation = time.Second
 
 // Several unexpected changes within one generation suggest a network-wide event, and start
@@ -70,7 +70,7 @@ func (r *rotation) take(due []*target, budget int) []*target {
 		r.next = (r.next + 1) % len(r.targets)
 		if t.rate != Off && !t.queued {
 			due = append(due, t)
-			budget = budget - len(t.paths)
+			budget -= len(t.paths)
 		}
 	}
 	return due
@@ -80,7 +80,8 @@ func (s *schedule) enqueue(targets ...*target) {
 	for _, t := range targets {
 		t.retry = false
 		if !t.queued && t.rate != Off {
-			t.queued, s.queue = true, append(s.queue, t)
+			t.queued = true
+			s.queue = append(s.queue, t)
 		}
 	}
 }
@@ -104,7 +105,7 @@ func (s *schedule) takeQueued(due []*target) []*target {
 			continue
 		}
 		due = append(due, t)
-		budget = budget - len(t.paths)
+		budget -= len(t.paths)
 	}
 	return due
 }
@@ -120,7 +121,8 @@ func (s *schedule) adaptThrottle(now time.Time) {
 	s.throttle = max(0, fastBudget-budget)
 }
 
-// restInterval is shorter with a short loss time, which the wait for the next probe would otherwise outweigh.
+// restInterval returns the time between two steady ticks. It is shorter with a short
+// loss time, or waiting for the next probe would take longer than confirming its loss.
 func (p *Prober) restInterval() time.Duration {
 	return min(steadyInterval, max(p.settings.LossTime/4, 2*fastInterval).Truncate(fastInterval))
 }
@@ -159,7 +161,9 @@ func (p *Prober) dueProbes(now time.Time, keys [][]byte) (batch []datagram, next
 	}
 	due := s.previous[:0]
 	if !now.Before(s.nextSteady) {
-		due = s.reverse.take(s.peers.take(s.vips.take(due, steadyBudget), peerBudget), steadyBudget)
+		due = s.vips.take(due, steadyBudget)
+		due = s.peers.take(due, peerBudget)
+		due = s.reverse.take(due, steadyBudget)
 		s.nextSteady = now.Add(p.restInterval())
 		if p.opts.Align != nil {
 			s.nextSteady = p.opts.Align(now, p.restInterval())

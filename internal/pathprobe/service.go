@@ -30,16 +30,19 @@ func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagr
 			abort := request
 			abort.Kind = Abort
 			batch = append(batch, datagram{gateway: path.gateway, to: t.address, service: abort})
-			// The other announcers would get no probe while this one is repeated, and take themselves for cut off.
+			// A second reset goes out on another flow. Otherwise the other announcers would get no
+			// packet while this flow is repeated, and would conclude that they are cut off.
 			if other := path.flows.firstPort + uint16(path.sent%flowsPerPath); t.shared && other != port {
 				abort.ClientPort = other
 				batch = append(batch, datagram{gateway: path.gateway, to: t.address, service: abort})
 			}
 		}
 	case t.Kind == ToVIP:
-		// Nothing ends an echo session: a firewall would pass a reused identifier as established, whatever its rules now say.
+		// Each echo request gets another identifier. Nothing ends an echo session, so a firewall
+		// would pass a reused identifier as established, whatever its rules now say.
 		p.echoes++
-		request.ClientPort, request.Sequence = firstClientPort+p.echoes%clientPorts, rand.Uint32()
+		request.ClientPort = firstClientPort + p.echoes%clientPorts
+		request.Sequence = rand.Uint32()
 	default:
 		request.Sequence = rand.Uint32()
 	}
@@ -49,7 +52,7 @@ func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagr
 
 // DeliverService implements Receiver.
 func (p *Prober) DeliverService(packet ServicePacket) {
-	// The kernel would send this reset too, unless a firewall drops the SYN-ACK or the VIP is still local.
+	// A reset ends the open handshake. The kernel would send it too, unless a firewall drops the SYN-ACK or the VIP is still local.
 	if gateway, open := p.handleService(packet); open {
 		packet.Kind = Abort
 		p.send(datagram{gateway: gateway, to: packet.Server, service: packet})
@@ -70,12 +73,10 @@ func (p *Prober) handleService(packet ServicePacket) (gateway Gateway, open bool
 	}
 	node := p.answerer(t, packet.Kind)
 	flowChanged := sent.path.recordReply(packet, node)
-	switch {
-	case !fresh:
-	case packet.Kind == Refuse:
+	if fresh && packet.Kind == Refuse {
 		sent.path.refused = true
 		p.updateResult(t)
-	default:
+	} else if fresh {
 		p.recordArrival(sent, node)
 	}
 	if flowChanged {
@@ -103,8 +104,8 @@ func (p *Prober) answerer(t *target, reply PacketKind) string {
 // arrivals tracks the service probes of other nodes that reach this host for a VIP.
 type arrivals struct {
 	recent bool      // see ServiceResult.Received
-	unseen bool      // one has arrived since the VIP's last turn, which supplies the time
-	at     time.Time // of the latest
+	unseen bool      // a service probe has arrived since the VIP was last probed; the next tick records its time
+	at     time.Time // when the latest service probe arrived
 }
 
 // recordPeerRequest notes another node's service probe. For a VIP with ports only a SYN counts:
@@ -135,8 +136,9 @@ func (p *Prober) expireArrivals(t *target, now time.Time) (changed bool) {
 	return true
 }
 
-// arrivalTimeout is a few of the rounds in which a peer at rest probes every VIP. A peer may have more routers than
-// this node, which slows its rounds, and of its flows to a shared VIP only one may lead here.
+// arrivalTimeout returns how long the peers' service probes may stay away before they count as missing. That is a few
+// of the rounds in which a peer at rest probes every VIP. It allows for a peer with more routers than this node,
+// whose rounds are slower, and for a shared VIP, to which only one of the peer's flows may lead here.
 func (p *Prober) arrivalTimeout(t *target) time.Duration {
 	rounds := 4
 	if t.shared {

@@ -23,7 +23,7 @@ type target struct {
 
 	arrivals   arrivals  // of a VIP
 	troubles   *Troubles // of a ToNode target
-	troublesAt time.Time // when the probe was sent that they answered
+	troublesAt time.Time // when the probe was sent whose answer had those troubles
 }
 
 // path is one kind of probe of a target through one gateway.
@@ -36,11 +36,11 @@ type path struct {
 	firstSent, sentAt time.Time // of the first unanswered probe, and of the latest one
 	waiting           bool      // no answer, not even a late one, has arrived since the latest probe
 
-	node                     string // that answers; empty if unknown or lost
+	node                     string // the node that answers; empty if that is unknown or the path is lost
 	lost, confirmed, refused bool
 }
 
-// The nodes of an answered service probe, which does not say who has answered it.
+// These values stand in path.node for an answered service probe, because its answer names no node.
 const (
 	anyServer = "*"
 	anyProxy  = "*proxy"
@@ -49,7 +49,7 @@ const (
 const (
 	// doubtThreshold is how many probes in a row must go unanswered before the cause is looked for.
 	doubtThreshold = 2
-	// lossThreshold is how many make a path lost: half a second at the fast rate. With 5 % loss
+	// lossThreshold is how many unanswered probes make a path lost: half a second at the fast rate. With 5 % loss
 	// in each direction that happens by chance once in 10^10 probes.
 	lossThreshold = 10
 )
@@ -63,12 +63,13 @@ type lossLimits struct {
 	time   time.Duration
 }
 
-// lossLimits has a peer or a router found lost no later than a VIP is confirmed, although their retries begin later.
-// A router is quicker still, because its state must be known when a heartbeat is lost.
+// lossLimits returns the limits for a target. A peer or a router needs fewer unanswered probes than a VIP: its retries
+// begin later, but its loss must be known by the time that the VIP's loss is confirmed. A router needs
+// fewer still, because its state must be known when a heartbeat is lost.
 func (t *target) lossLimits(lossTime time.Duration) lossLimits {
 	probes := uint64(lossTime / fastInterval)
 	if t.Kind == ToVIP {
-		return lossLimits{min(lossThreshold, probes), lossTime}
+		return lossLimits{probes: min(lossThreshold, probes), time: lossTime}
 	}
 	if t.isRouter() {
 		probes = min(probes, lossThreshold-1)
@@ -154,7 +155,7 @@ func forget(paths []*path) {
 	}
 }
 
-// forgetServiceProbes drops the results of the echo requests, and with ports those of a gateway's other service probes.
+// forgetServiceProbes drops the results of the echo requests. If ports is true, it also drops those of the TCP probes through gateway.
 func (t *target) forgetServiceProbes(gateway Gateway, ports bool) (changed bool) {
 	for _, p := range t.service {
 		if p.probes == Echo || (ports && p.gateway == gateway) {
@@ -207,7 +208,7 @@ func (t *target) probedPaths(yield func(*path) bool) {
 	doubted := !slices.ContainsFunc(t.paths, func(p *path) bool { return !p.waiting || p.sent-p.answered < doubtThreshold })
 	for _, p := range t.service {
 		if p.probes == Echo && doubted && !p.waiting && p.node == "" {
-			p.sent = p.sent + doubtThreshold
+			p.sent += doubtThreshold
 			p.waiting = true
 			p.firstSent = t.paths[0].firstSent
 		}
@@ -276,7 +277,7 @@ func (t *target) summariseService(self string) ServiceResult {
 	}
 	service.Lost &^= notLost
 	service.Confirmed = service.Lost &^ notConfirmed
-	service.Refused = service.Refused & service.Lost
+	service.Refused &= service.Lost
 	service.Proxied &^= service.Answered
 	return service
 }
