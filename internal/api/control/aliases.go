@@ -28,7 +28,7 @@ func WithAliases(v any) any {
 	}
 }
 
-// mapSlice keeps nil and empty apart, because JSON does.
+// mapSlice converts each item. A nil slice stays nil, because JSON encodes nil and empty slices differently.
 func mapSlice[From, To any](in []From, convert func(From) To) []To {
 	if in == nil {
 		return nil
@@ -86,7 +86,7 @@ func aliasService(s Service) aliasedService {
 	return aliasedService{s, readiness(s.Fitness), mapSlice(s.VIPs, aliasVIP)}
 }
 
-// readiness maps fitness to the coarser scale that it replaced.
+// readiness maps a fitness to the deprecated JSON field readiness, which has fewer values.
 func readiness(f services.Fitness) string {
 	switch f {
 	case services.Unknown:

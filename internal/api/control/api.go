@@ -62,7 +62,7 @@ type Node struct {
 	Version    string    `json:"version,omitempty"`
 	Digest     string    `json:"digest,omitempty"`
 	Load       int       `json:"load"`
-	Capacity   int       `json:"capacity"`
+	Capacity   int       `json:"capacity"`   // the services that it announces
 	Announcing []string  `json:"announcing"` // services
 
 	Leaving map[string]string `json:"leaving,omitempty"` // services whose routes may still be at a router, and where
@@ -124,8 +124,8 @@ type Service struct {
 	Since   time.Time        `json:"since,omitzero"`   // of the verdict
 	Reason  services.Reason  `json:"reason"`
 
-	Degraded    bool `json:"degraded,omitempty"`    // its checks pass, with a warning
-	Maintenance bool `json:"maintenance,omitempty"` // it would be up, but for maintenance files
+	Degraded    bool `json:"degraded,omitempty"`    // the health checks pass, with a warning
+	Maintenance bool `json:"maintenance,omitempty"` // the service would be up without its maintenance files
 
 	Description string `json:"description,omitempty"`
 
@@ -145,7 +145,7 @@ type Service struct {
 	Verified  Verification `json:"verified,omitempty"` // summary of all Paths
 	Handovers []Handover   `json:"handovers,omitempty"`
 	Recovery  []Attempt    `json:"recovery,omitempty"` // while some node has failed an attempt, or is about to make one
-	Clients   []Clients    `json:"clients,omitempty"`  // what the announcing nodes see of them, while probes are lost
+	Clients   []Clients    `json:"clients,omitempty"`  // what the announcing nodes see of their clients, while probes are lost
 
 	Shift *services.TrafficShift `json:"shift,omitempty"` // the shift or fail-back ramp in progress
 
@@ -156,7 +156,8 @@ type Service struct {
 // Odd reports whether the service is in an abnormal state that deserves an operator's attention.
 func (s *Service) Odd() bool {
 	impaired := !s.Remote && (s.Fitness != services.Ready || s.Degraded || s.Verdict == services.Hold)
-	return impaired || len(s.Holders) == 0 || s.Paths.Has(PathUnreachable) || len(s.Clients) > 0
+	clientsMayFail := len(s.Holders) == 0 || s.Paths.Has(PathUnreachable) || len(s.Clients) > 0
+	return impaired || clientsMayFail
 }
 
 // Reached reports whether a router has the holder's route. It is true if no router can be observed.
@@ -230,11 +231,11 @@ type Explanation struct {
 	Decision services.Decision `json:"decision"`
 	Pool     string            `json:"pool"` // the pool's state as one sentence
 	Checks   []checks.Status   `json:"checks"`
-	Links    []Link            `json:"links"` // that the service depends on
+	Links    []Link            `json:"links"` // the links that the service depends on
 
 	Parts []Explanation `json:"parts,omitempty"` // for a service in parts; the other fields then hold only its name
 
-	Alarms []Alarm `json:"alarms,omitempty"` // of the service, with those that they follow
+	Alarms []Alarm `json:"alarms,omitempty"` // the service's alarms, and the alarms that caused them
 
 	Shadow bool `json:"shadow,omitempty"` // in shadow mode: the verdict is not carried out
 }
@@ -302,7 +303,7 @@ const (
 	AlarmPortRefused    = "port-refused"    // a port of a service has only ever refused its service probes
 
 	AlarmClientsFailing = "clients-failing"  // a node sees that its clients' connections fail
-	AlarmProxyFull      = "proxy-full"       // they fail because a listener's accept queue is full
+	AlarmProxyFull      = "proxy-full"       // connections fail because a listener's accept queue is full
 	AlarmClientWatch    = "client-watch-off" // the kernel cannot show the clients' packets
 
 	AlarmCannotServe   = "cannot-serve"   // a node is up and cannot serve a service of its takeover order

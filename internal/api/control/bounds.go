@@ -88,12 +88,14 @@ func bufferBody(h http.Handler, log *slog.Logger) http.Handler {
 			code := http.StatusBadRequest
 			why := "the body cannot be read: " + err.Error()
 			if long := new(http.MaxBytesError); errors.As(err, &long) {
-				code, why = http.StatusRequestEntityTooLarge, fmt.Sprintf("the body is longer than %d bytes", limit)
+				code = http.StatusRequestEntityTooLarge
+				why = fmt.Sprintf("the body is longer than %d bytes", limit)
 			} else if errors.Is(err, os.ErrDeadlineExceeded) {
-				code, why = http.StatusRequestTimeout, fmt.Sprintf("the body was not received within %v", requestTimeout)
+				code = http.StatusRequestTimeout
+				why = fmt.Sprintf("the body was not received within %v", requestTimeout)
 			}
 			w.Header().Set("Connection", "close")
-			answer(w, code, Problem{Error: why}, log)
+			writeJSON(w, code, Problem{Error: why}, log)
 			return
 		}
 		_ = c.SetReadDeadline(time.Time{}) // the same call succeeded above

@@ -10,8 +10,8 @@ import (
 // noLoginUID is the login UID of a process outside any login session, such as a service.
 const noLoginUID = "4294967295"
 
-// caller names the user at the other end of the control socket for the audit log, and the login user
-// where sudo or su made them differ. Both come from the kernel; a client could set SUDO_USER.
+// caller names the user at the other end of the control socket, for the audit log. After sudo or su it also names
+// the user who logged in. Both come from the kernel, because a client could forge SUDO_USER.
 func caller(r *http.Request) string {
 	g, ok := r.Context().Value(connKey{}).(*limitedConn)
 	if !ok || g.peer == nil {

@@ -25,13 +25,14 @@ const (
 	namesItsNode // the alarm's detail lists the cause's node
 )
 
+// causeRule names the alarms that can be the cause of another alarm.
 type causeRule struct {
 	relation relation
-	codes    string // of the causes, the most likely first
+	codes    string // the codes of the causes, separated by spaces, the most likely first
 }
 
-// causeRules lists what an alarm can follow from, in the order in which it is tried. A critical alarm follows only
-// another critical one, so that a receiver of critical alarms always hears of an outage.
+// causeRules lists the possible causes of an alarm, in the order in which they are tried. Only a critical alarm can be
+// the cause of a critical alarm, so that a receiver of critical alarms always hears of an outage.
 func causeRules(code string) []causeRule {
 	const outage = "no-holder all-down proxy-full clients-failing vip-unreachable"
 	const nodeFault = "node-dead isolated link-down neighbour-down"
@@ -68,7 +69,18 @@ func causeRules(code string) []causeRule {
 type causeFinder struct {
 	alarms []Alarm
 	self   string
-	byKey  map[[2]string][]int // by code, and by service or node
+	byKey  map[alarmKey][]int // indexes into alarms
+}
+
+// alarmKey selects the alarms of one code.
+type alarmKey struct {
+	code  string
+	scope string // "service NAME", "node NAME", or "" for all alarms of the code
+}
+
+// find returns the indexes of the alarms with a code in a scope.
+func (f *causeFinder) find(code, scope string) []int {
+	return f.byKey[alarmKey{code: code, scope: scope}]
 }
 
 // node returns the node that an alarm is about, or "".
@@ -88,11 +100,12 @@ func (f *causeFinder) node(a *Alarm) string {
 
 // LinkAlarms sets each alarm's Severity and Follows. self is the node whose own alarms have no Node.
 func LinkAlarms(alarms []Alarm, self string) {
-	f := causeFinder{alarms: alarms, self: self, byKey: map[[2]string][]int{}}
+	f := causeFinder{alarms: alarms, self: self, byKey: map[alarmKey][]int{}}
 	for i := range alarms {
 		a := &alarms[i]
 		for _, scope := range []string{"", "service " + a.Service, "node " + f.node(a)} {
-			f.byKey[[2]string{a.Code, scope}] = append(f.byKey[[2]string{a.Code, scope}], i)
+			key := alarmKey{code: a.Code, scope: scope}
+			f.byKey[key] = append(f.byKey[key], i)
 		}
 	}
 	causes := make([]int, len(alarms))
@@ -104,25 +117,23 @@ func LinkAlarms(alarms []Alarm, self string) {
 		for steps := 0; causes[leader] >= 0 && steps < len(alarms); steps++ {
 			leader = causes[leader]
 		}
-		alarms[i].Severity, alarms[i].Follows = Severity(alarms[i].Code), ""
+		alarms[i].Severity = Severity(alarms[i].Code)
+		alarms[i].Follows = ""
 		if leader != i && causes[leader] < 0 {
 			alarms[i].Follows = alarms[leader].ID()
 		}
 	}
 }
 
-// cause returns the index of an alarm's direct cause, or -1. A drill explains no real alarm.
+// cause returns the index of an alarm's direct cause, or -1. An alarm of a drill is never the cause of a real alarm.
 func (f *causeFinder) cause(a *Alarm) int {
 	if i, decided := f.isolationCause(a); decided {
 		return i
 	}
 	for _, rule := range causeRules(a.Code) {
-		scope := map[relation]string{
-			sameNode: "node " + f.node(a), sameRouter: "node " + f.node(a),
-			sameService: "service " + a.Service, sameServiceAndNode: "service " + a.Service,
-		}[rule.relation]
+		scope := f.scope(rule.relation, a)
 		for code := range strings.FieldsSeq(rule.codes) {
-			for _, i := range f.byKey[[2]string{code, scope}] {
+			for _, i := range f.find(code, scope) {
 				if cause := &f.alarms[i]; (a.Drill || !cause.Drill) && f.related(rule.relation, a, cause) {
 					return i
 				}
@@ -132,6 +143,19 @@ func (f *causeFinder) cause(a *Alarm) int {
 	return -1
 }
 
+// scope returns the scope in which to look for the cause of an alarm.
+func (f *causeFinder) scope(r relation, a *Alarm) string {
+	switch r {
+	case sameNode, sameRouter:
+		return "node " + f.node(a)
+	case sameService, sameServiceAndNode:
+		return "service " + a.Service
+	default:
+		return ""
+	}
+}
+
+// related reports whether an alarm and a possible cause from its scope have the relation r.
 func (f *causeFinder) related(r relation, a, cause *Alarm) bool {
 	switch r {
 	case sameServiceAndNode:
@@ -148,21 +172,25 @@ func (f *causeFinder) related(r relation, a, cause *Alarm) bool {
 	}
 }
 
-// isolationCause decides between "my peers are dead" and "I am cut off". The survivor of a pair is merely alone.
+// isolationCause decides whether the alarm "isolated" is a cause or an effect. If the node is cut off, its isolation
+// explains the dead peers and its lost BGP sessions. Otherwise the node has survived its only peer, whose death is the cause.
 func (f *causeFinder) isolationCause(a *Alarm) (cause int, decided bool) {
-	isolated, dead := f.byKey[[2]string{AlarmIsolated, ""}], f.byKey[[2]string{AlarmNodeDead, ""}]
-	switch {
-	case len(isolated) == 0:
-	case a.Code == AlarmIsolated && !f.isCutOff(a) && len(dead) > 0:
+	isolated := f.find(AlarmIsolated, "")
+	if len(isolated) == 0 {
+		return -1, false
+	}
+	if dead := f.find(AlarmNodeDead, ""); a.Code == AlarmIsolated && !f.isCutOff(a) && len(dead) > 0 {
 		return dead[0], true
-	case a.Code == AlarmNodeDead || (a.Code == AlarmNeighbourDown && f.node(a) == f.node(&f.alarms[isolated[0]])):
-		if f.isCutOff(&f.alarms[isolated[0]]) {
-			return isolated[0], true
-		}
+	}
+	isolation := &f.alarms[isolated[0]]
+	lostOwnSession := a.Code == AlarmNeighbourDown && f.node(a) == f.node(isolation)
+	if (a.Code == AlarmNodeDead || lostOwnSession) && f.isCutOff(isolation) {
+		return isolated[0], true
 	}
 	return -1, false
 }
 
+// isCutOff reports whether an isolated node has lost more than a single peer: several peers, or also a BGP neighbour.
 func (f *causeFinder) isCutOff(isolated *Alarm) bool {
-	return len(f.byKey[[2]string{AlarmNodeDead, ""}]) > 1 || len(f.byKey[[2]string{AlarmNeighbourDown, "node " + f.node(isolated)}]) > 0
+	return len(f.find(AlarmNodeDead, "")) > 1 || len(f.find(AlarmNeighbourDown, "node "+f.node(isolated))) > 0
 }

@@ -26,9 +26,9 @@ type CheckTest struct {
 	Result  checks.Result `json:"result"`
 }
 
-// Checks returns the checks of service of on a node, or all the node's checks if of is empty or the node's name. The
-// node defaults to the one that of names, or else the daemon's own. The error wraps ErrAway if that node does not
-// answer.
+// Checks returns health checks of one node. The argument of names a service; if it is empty or a node's name, all
+// checks of the node are returned. An empty node means the node that of names, or else the daemon's own node.
+// The error wraps ErrAway if that node does not answer.
 func (c *Client) Checks(ctx context.Context, of, node string) ([]CheckState, error) {
 	return ask[[]CheckState](ctx, c, http.MethodGet, "/v1/checks?"+url.Values{"of": {of}, "node": {node}}.Encode(), nil)
 }

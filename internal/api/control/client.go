@@ -113,8 +113,9 @@ const answerTimeout = 10 * time.Second
 // timeLimit returns a request's timeout. Requests that wait, compute or involve other nodes get the server's own limit.
 func timeLimit(path string) time.Duration {
 	route, query, _ := strings.Cut(path, "?")
-	if values, _ := url.ParseQuery(query); route == "/v1/events" { //nolint:errcheck // Events has encoded it
-		wait, _ := time.ParseDuration(values.Get("wait")) //nolint:errcheck // likewise
+	if route == "/v1/events" {
+		values, _ := url.ParseQuery(query)                //nolint:errcheck // Events has encoded the query
+		wait, _ := time.ParseDuration(values.Get("wait")) //nolint:errcheck // Events has formatted the duration
 		return answerTimeout + min(wait, maxWait)
 	}
 	slow := []string{"/v1/reload", previewPath, provisionalPath, "/v1/keys", "/v1/foresee", "/v1/checks/", doctorPath}
@@ -140,6 +141,7 @@ func (c *Client) unreachable(req *http.Request, err error) error {
 	return fmt.Errorf("%w on %s: %w", ErrUnreachable, c.socket, err)
 }
 
+// ask sends a request to the daemon and decodes the JSON response.
 func ask[T any](ctx context.Context, c *Client, method, path string, body io.Reader) (out T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeLimit(path))
 	defer cancel()
@@ -157,7 +159,7 @@ func ask[T any](ctx context.Context, c *Client, method, path string, body io.Rea
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return out, c.unreachable(req, err)
-	case err != nil:
+	case err != nil: // reported below
 	case resp.StatusCode == http.StatusOK:
 		err = json.Unmarshal(oneLine(text), &out)
 	case resp.StatusCode == http.StatusNotFound && !json.Valid(text):
@@ -183,7 +185,14 @@ type answerError struct {
 func (e *answerError) Error() string { return e.text }
 
 func (e *answerError) Unwrap() error {
-	return map[int]error{http.StatusNotFound: ErrNotFound, http.StatusBadGateway: ErrAway}[e.status]
+	switch e.status {
+	case http.StatusNotFound:
+		return ErrNotFound
+	case http.StatusBadGateway:
+		return ErrAway
+	default:
+		return nil
+	}
 }
 
 // oneLine replaces the escaped line breaks in a JSON response, so that text from a checked service cannot forge a line

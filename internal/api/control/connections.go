@@ -15,10 +15,10 @@ type Connections struct {
 	Stale bool `json:"stale,omitempty"`
 }
 
-// ForwardingNotice ends the subject of a forwarding alarm about something that forwarding copes with.
+// ForwardingNotice is the suffix of a forwarding alarm's subject if forwarding still works despite the condition.
 const ForwardingNotice = " (notice)"
 
-// IsForwardingNotice reports such an alarm.
+// IsForwardingNotice reports whether an alarm is a forwarding alarm with the suffix ForwardingNotice.
 func IsForwardingNotice(a *Alarm) bool {
 	return a.Code == AlarmForwarding && strings.HasSuffix(a.What, ForwardingNotice)
 }

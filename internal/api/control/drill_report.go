@@ -68,8 +68,8 @@ type DrillService struct {
 	Return      *checks.Millis `json:"return_ms,omitempty"`
 	ReturnNote  string         `json:"return_note,omitempty"` // why the service has not returned
 
-	// Expected estimates the outage after real faults. RealDetection is how long the kind of fault that the drill stands
-	// for takes to be noticed, which a simulated one leaves out. A report of version 0.3 has neither.
+	// Expected estimates the outage after real faults. RealDetection is the time that rhid needs to notice a real fault
+	// of the drill's kind; the simulated fault skips that time. A report of version 0.3 has neither field.
 	Expected      *services.Recovery `json:"expected,omitempty"`
 	RealDetection checks.Millis      `json:"real_detection_ms,omitempty"`
 	Assumed       bool               `json:"real_detection_assumed,omitempty"` // see services.Outage
@@ -94,8 +94,8 @@ type DrillEvent struct {
 	Detail  string        `json:"detail,omitempty"`
 }
 
-// Recovery returns the latest of the observed takeover and reachability times, and
-// whether the takeover and every site that could be probed are among them.
+// Recovery returns the latest of the observed takeover and reachability times. The result is complete if the takeover
+// was observed, and the service was reached from every site that could be probed.
 func (s *DrillService) Recovery() (latest checks.Millis, complete bool) {
 	if s.Takeover != nil {
 		latest = *s.Takeover
@@ -111,8 +111,8 @@ func (s *DrillService) Recovery() (latest checks.Millis, complete bool) {
 	return latest, complete
 }
 
-// ServiceVerdict judges one service against the RTO, real detection included. A missing step is a miss only
-// if the drill has ended and lasted at least the RTO.
+// ServiceVerdict judges one service against the RTO, including the time to detect a real fault. A step that was not
+// observed misses the RTO only if the drill has ended and lasted at least as long as the RTO.
 func (r *DrillReport) ServiceVerdict(s *DrillService) string {
 	latest, complete := s.Recovery()
 	expired := r.Outcome != DrillRunning && (r.Restored == nil || *r.Restored >= r.RTO)

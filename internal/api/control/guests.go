@@ -33,7 +33,8 @@ type limitedConn struct {
 	since         time.Time
 	authenticated bool // guarded by limiter.mu
 
-	streaming, keptAlive bool // its reservations; guarded by limiter.mu
+	streaming bool // it holds a reservation from ReserveStream; guarded by limiter.mu
+	keptAlive bool // it holds a reservation from ReserveKeepAlive; guarded by limiter.mu
 }
 
 func limitConnections(l net.Listener, total, source int, crowded func(from string)) *connLimiter {

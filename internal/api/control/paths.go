@@ -43,7 +43,7 @@ const (
 	ServiceVerified Verification = "service" // its ports accept connections
 )
 
-// Verification returns what holds for all paths.
+// Verification returns the highest degree of verification that all paths have.
 func (paths Paths) Verification() Verification {
 	switch {
 	case len(paths) == 0 || paths.Has(PathUnreachable):

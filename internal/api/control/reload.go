@@ -14,7 +14,7 @@ import (
 // ReloadRequest asks the daemon to read its configuration again.
 type ReloadRequest struct {
 	Force         bool          // apply it even if no node is left to serve a service
-	Yes           bool          // its removals are meant, which confirm_removals asks for
+	Yes           bool          // the operator confirms the removals, as confirm_removals requires
 	ConfirmWithin time.Duration // roll back unless confirmed in this time; 0 for never
 	Who           string        // set by the server
 }
@@ -26,8 +26,8 @@ type ReloadResult struct {
 	RollbackAt time.Time `json:"rollback_at,omitzero"` // unless confirmed before
 }
 
-// provisionalPath is a route of its own because an older daemon would ignore
-// a new parameter, and apply the configuration with no rollback.
+// provisionalPath is the route of a reload that must be confirmed. It is separate from /v1/reload because an older
+// daemon would ignore a new parameter there, and apply the configuration with no rollback.
 const provisionalPath = "/v1/reload/provisional"
 
 func handleReloads(handle route, src Source) {

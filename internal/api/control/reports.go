@@ -84,7 +84,7 @@ func (r *Report) Latency() time.Duration {
 // ReportsHandler serves POST /v1/reports, limited to 100 requests per second. It calls token for each request, so the
 // bearer token (RFC 6750) can change. The token permits only reporting.
 func ReportsHandler(token func() string, src Source, log *slog.Logger) http.Handler {
-	// Unauthenticated requests have their own limit, so that they cannot exhaust that of the applications.
+	// Unauthenticated requests have their own rate limit, so that they cannot use up the applications' limit.
 	authenticated := rate.NewLimiter(reportsRate, reportsBurst)
 	anonymous := rate.NewLimiter(reportsRate, reportsBurst)
 	mux := http.NewServeMux()
@@ -101,18 +101,18 @@ func ReportsHandler(token func() string, src Source, log *slog.Logger) http.Hand
 		switch {
 		case !limit.Allow():
 			w.Header().Set("Retry-After", "1")
-			answer(w, http.StatusTooManyRequests, Problem{Error: fmt.Sprintf("more than %d batches a second", reportsRate)}, log)
+			writeJSON(w, http.StatusTooManyRequests, Problem{Error: fmt.Sprintf("more than %d batches a second", reportsRate)}, log)
 		case !valid:
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			answer(w, http.StatusUnauthorized, Problem{Error: "the token is missing or wrong"}, log)
+			writeJSON(w, http.StatusUnauthorized, Problem{Error: "the token is missing or wrong"}, log)
 		default:
-			reply(w, struct{}{}, takeReports(r, src), log)
+			reply(w, struct{}{}, acceptReports(r, src), log)
 		}
 	})
 	return mux
 }
 
-func takeReports(r *http.Request, src Source) error {
+func acceptReports(r *http.Request, src Source) error {
 	rs, err := decodeReports(r.Body)
 	if err != nil {
 		return err

@@ -97,7 +97,7 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 		i.Who = caller(r)
 		return struct{}{}, src.Intend(r.Context(), i)
 	}))
-	handle("POST /v1/reports", func(r *http.Request) (any, error) { return struct{}{}, takeReports(r, src) })
+	handle("POST /v1/reports", func(r *http.Request) (any, error) { return struct{}{}, acceptReports(r, src) })
 	handle("POST /v1/keys", withBody(func(r *http.Request, k keyRequest) (any, error) {
 		if k.Here {
 			return struct{}{}, src.AddKey(r.Context(), k.Key)
@@ -119,14 +119,16 @@ func MonitorHandler(src Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
 	handleReadOnly(routes(mux, false, log), src)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusForbidden, Problem{Error: "this socket is for monitoring: it is read-only"}, log)
+		writeJSON(w, http.StatusForbidden, Problem{Error: "this socket is for monitoring: it is read-only"}, log)
 	})
 	return mux
 }
 
+// route registers a function that answers the requests for a pattern with JSON.
 type route func(pattern string, f func(*http.Request) (any, error))
 
-// routes with aliases adds the deprecated field names to each response. The monitoring interfaces never had those names.
+// routes returns a route that registers on mux. With aliases, each response also has the deprecated field names,
+// which the monitoring interfaces never had.
 func routes(mux *http.ServeMux, aliases bool, log *slog.Logger) route {
 	return func(pattern string, f func(*http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -207,6 +209,7 @@ type badRequest struct{ msg string }
 
 func (e *badRequest) Error() string { return e.msg }
 
+// reply sends v, or else err as a Problem with the matching HTTP status.
 func reply(w http.ResponseWriter, v any, err error, log *slog.Logger) {
 	code := http.StatusOK
 	switch {
@@ -223,10 +226,11 @@ func reply(w http.ResponseWriter, v any, err error, log *slog.Logger) {
 	if err != nil {
 		v = Problem{Error: err.Error(), Code: cmp.Or(CodeOf(err), CodeFailed)}
 	}
-	answer(w, code, v, log)
+	writeJSON(w, code, v, log)
 }
 
-func answer(w http.ResponseWriter, code int, v any, log *slog.Logger) {
+// writeJSON sends v as JSON with the given HTTP status.
+func writeJSON(w http.ResponseWriter, code int, v any, log *slog.Logger) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	if err := json.NewEncoder(w).Encode(v); err != nil {

@@ -41,7 +41,7 @@ func (i *Intent) CheckSchedule() error {
 		return errors.New("a shift needs percent, from 0 to 100")
 	case s.Percent < 0 || s.Percent > services.AllTraffic:
 		return fmt.Errorf("percent must be from 0 to 100, not %d", s.Percent)
-	case !stepped:
+	case !stepped: // valid: the shift happens all at once
 	case s.Step < 1 || s.Step > services.AllTraffic:
 		return fmt.Errorf("step must be from 1 to 100, not %d", s.Step)
 	case s.Every < minShiftStep || s.Every > maxShiftStep:

@@ -19,7 +19,7 @@ const (
 	RoleActive      Role = "active"
 	RoleStandby     Role = "standby"
 	RoleHandingOver Role = "handing over"
-	RoleHeldDown    Role = "held down" // it can serve, but only if no standby can
-	RoleDrained     Role = "drained"   // also if it was stopped, or is under maintenance
+	RoleHeldDown    Role = "held down" // the node can serve, but is elected only if no standby can
+	RoleDrained     Role = "drained"   // the node is drained, stopped or under maintenance
 	RoleFailed      Role = "failed"
 )

@@ -9,8 +9,8 @@ const (
 	keepAliveEighths = 2
 )
 
-// ReserveStream reserves room for a long-lived response, and reports whether there was any.
-// If so, the caller calls release when the response ends.
+// ReserveStream reserves a share of the listener's connections for a long-lived response.
+// If ok is true, the caller must call release when the response ends.
 func ReserveStream(r *http.Request) (release func(), ok bool) {
 	conn, limited := r.Context().Value(connKey{}).(*limitedConn)
 	if !limited {
