@@ -60,6 +60,7 @@ func lostRoutes(r *Service) []control.Alarm {
 	return out
 }
 
+// shortageAlarms returns an alarm if no node, or too few nodes, announce a service.
 func (s *Snapshot) shortageAlarms(r *Service) []control.Alarm {
 	if r.Short.IsZero() || s.isCutOff() {
 		return nil
@@ -71,10 +72,11 @@ func (s *Snapshot) shortageAlarms(r *Service) []control.Alarm {
 			others.Add(state.Announcing, state.Places, state.Sent)
 		}
 	}
-	if alarm := status.TooFew(r, others, s.Now); alarm != nil && (alarm.Code != control.AlarmNoHolder || !s.isStillForwarded(r)) {
-		return []control.Alarm{*alarm}
+	alarm := status.TooFew(r, others, s.Now)
+	if alarm == nil || (alarm.Code == control.AlarmNoHolder && s.isStillForwarded(r)) {
+		return nil
 	}
-	return nil
+	return []control.Alarm{*alarm}
 }
 
 // keepalive returns the longest keepalive interval of any neighbour: a third of the hold time (RFC 4271, 4.4).

@@ -25,7 +25,7 @@ func isOutage(c control.Clients) bool {
 	return cluster.ClientEvidence{Verdict: cluster.ClientVerdict(c.Verdict)}.IsOutage()
 }
 
-// clientAlarms are raised whether or not a move can help.
+// clientAlarms returns the alarms about a node's failing clients. They are raised whether or not a move can help.
 func clientAlarms(r *Service, node string, evidence []cluster.ClientEvidence) (alarms []control.Alarm) {
 	add := func(code string, verdict cluster.ClientVerdict) {
 		var seen []string
@@ -43,7 +43,7 @@ func clientAlarms(r *Service, node string, evidence []cluster.ClientEvidence) (a
 	return alarms
 }
 
-// filterEvidence begins the detail of the alarm about filtered probes. It claims no more than was seen.
+// filterEvidence returns the start of the probes-filtered alarm's detail, which says what shows that the service works.
 func filterEvidence(clients []control.Clients) string {
 	const lost = "a firewall drops probes: "
 	for _, c := range clients {

@@ -21,7 +21,8 @@ func (s *Snapshot) connections(r *Service) []control.Connections {
 		listed := entry.Retained
 		switch {
 		case n.Name == s.Model.Self.Name:
-			entry.Count, listed = r.Connections, state.Role.IsMember()
+			entry.Count = r.Connections
+			listed = state.Role.IsMember()
 		case n.Liveness != cluster.Alive || n.State == nil || state.Role == cluster.ChainStarting:
 			entry.Retained = true
 			entry.Stale = true

@@ -127,7 +127,8 @@ func (d *DNS) familyAlarms() []control.Alarm {
 	return alarms
 }
 
-// isOnlyDrilled reports that a site is down, and would serve every service but for a drill.
+// isOnlyDrilled reports whether a drill is the only reason why a site is down. The reason has one clause for each
+// failed service, and every clause must name the drill.
 func isOnlyDrilled(h policy.Health) bool {
 	return strings.Count(h.Reason, ": "+string(services.CodeDrill)) == strings.Count(h.Reason, "; ")+1
 }

@@ -40,8 +40,8 @@ func MayFollowFromDrift(code string) bool {
 	}, code)
 }
 
-// driftAlarms merges the differences from all peers into one alarm for the cluster. Only a
-// rollout that does no harm gets the grace period.
+// driftAlarms merges the differences from all peers into one alarm for the cluster. The alarm waits for DriftGrace,
+// unless the difference may have caused other alarms or a peer's configuration has never matched.
 func (s *Snapshot) driftAlarms() []control.Alarm {
 	var differences []string
 	for _, d := range s.Differences() {
@@ -62,10 +62,13 @@ func (s *Snapshot) driftAlarms() []control.Alarm {
 	return []control.Alarm{{Code: control.AlarmDigestDiffers, What: s.Model.Config.Cluster.Name, Since: s.DriftSince, Detail: detail}}
 }
 
-// missedChangeAlarms warns before such a node returns with its old configuration.
+// missedChangeAlarms names the nodes that were down during a change, before they return with their old configuration.
 func (s *Snapshot) missedChangeAlarms() []control.Alarm {
+	if s.View == nil {
+		return nil
+	}
 	var behind []string
-	for i := 0; s.View != nil && i < len(s.View.Nodes); i++ {
+	for i := range s.View.Nodes {
 		if s.View.Nodes[i].MissedChange {
 			behind = append(behind, s.View.Nodes[i].Name)
 		}
@@ -77,8 +80,8 @@ func (s *Snapshot) missedChangeAlarms() []control.Alarm {
 	return []control.Alarm{{Code: control.AlarmDigestDiffers, What: s.Model.Config.Cluster.Name, Since: s.Loaded, Detail: detail}}
 }
 
-// driftEffects returns the codes of the alarms that the difference may have caused. Older
-// alarms do not count: the rollout may be their repair.
+// driftEffects returns the codes of the alarms that the difference may have caused. Alarms that began before the
+// difference do not count, because the rollout may be meant to repair them.
 func (s *Snapshot) driftEffects() []string {
 	others := *s
 	others.DriftSince = time.Time{}

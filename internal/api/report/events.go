@@ -13,7 +13,8 @@ import (
 func SessionChanged(n bgp.NeighbourStatus, at time.Time) control.Event {
 	e := control.Event{Time: at, Kind: "neighbour", Subject: n.Name, What: "up", Detail: "session established"}
 	if n.State != Established {
-		e.What, e.Detail = "down", neighbour(n).Why
+		e.What = "down"
+		e.Detail = neighbour(n).Why
 	}
 	return e
 }

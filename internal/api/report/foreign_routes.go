@@ -18,7 +18,7 @@ import (
 type ForeignRoute struct {
 	Prefix netip.Prefix
 	Router string // neighbour address
-	OwnAS  bool   // it may be a peer's, whose communities were stripped on the way
+	OwnAS  bool   // the route may come from a peer whose communities were stripped on the way
 }
 
 // ForeignRoutes holds an alarm for each foreign route that overlaps a VIP: a hijack, a separately
@@ -32,7 +32,7 @@ func (x ForeignRoutes) Alarms() []control.Alarm {
 	})
 }
 
-// foreignRouteAlarms leaves out a route that the probes show to be a peer's.
+// foreignRouteAlarms returns the alarms for foreign routes, except for a route that path probes show to be a peer's.
 func (s *Snapshot) foreignRouteAlarms() []control.Alarm {
 	foreign := maps.Clone(s.Strangers)
 	maps.DeleteFunc(foreign, func(route ForeignRoute, a control.Alarm) bool {
@@ -41,6 +41,7 @@ func (s *Snapshot) foreignRouteAlarms() []control.Alarm {
 	return foreign.Alarms()
 }
 
+// leadsToPeer reports whether this site's path probes reach a VIP while another node announces it.
 func (s *Snapshot) leadsToPeer(vip netip.Prefix) bool {
 	i := slices.IndexFunc(s.Services, func(r Service) bool { return slices.Contains(r.Model.Conf.VIPs, vip) })
 	if i < 0 {
@@ -83,7 +84,7 @@ func FindForeignRoutes(m *model.Model, passes map[string]bool, vips, others map[
 		for _, st := range list {
 			inside, around := m.Overlaps(p)
 			switch {
-			case m.Ours(st.LargeCommunities):
+			case m.Ours(st.LargeCommunities): // the cluster's own route
 			case around.IsValid():
 				add(p, st, control.AlarmSplit, "%s %s, a part of the VIP %s: it draws that part's traffic from every node",
 					p, describeOrigin(st), around)

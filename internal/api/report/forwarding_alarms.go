@@ -20,7 +20,7 @@ type Forwarding struct {
 	peerFaultSince          map[string]time.Time
 }
 
-// Next returns the record that follows f.
+// Next returns the record for a new status. A fault that continues keeps the start time that it has in f.
 func (f Forwarding) Next(status forward.Status, now time.Time) Forwarding {
 	next := Forwarding{Status: status, peerFaultSince: map[string]time.Time{}}
 	if status.Err != nil || len(status.Warnings) > 0 {
@@ -54,14 +54,16 @@ func (s *Snapshot) forwardingAlarms() []control.Alarm {
 		raise(s.Model.Self.Name+control.ForwardingNotice, f.noticeSince, strings.Join(f.Notices, "; "))
 	}
 	for n := range s.liveNodes {
-		switch since, silent := f.peerFaultSince[n.Name]; {
-		case !silent || s.Now.Sub(since) < AlarmAfter || !s.expectsTunnel(n):
-		case !n.State.Has(cluster.CapabilityKeepConnections):
-			raise(n.Name, since, "its version of rhid lacks keep_connections; upgrade it")
-		default:
-			raise(n.Name, since, fmt.Sprintf("it does not answer through the tunnel, so a move resets its connections; "+
-				"check its configuration, and open UDP port %d between the nodes", s.Model.Config.Tunnel().Port))
+		since, silent := f.peerFaultSince[n.Name]
+		if !silent || s.Now.Sub(since) < AlarmAfter || !s.expectsTunnel(n) {
+			continue
 		}
+		if !n.State.Has(cluster.CapabilityKeepConnections) {
+			raise(n.Name, since, "its version of rhid lacks keep_connections; upgrade it")
+			continue
+		}
+		raise(n.Name, since, fmt.Sprintf("it does not answer through the tunnel, so a move resets its connections; "+
+			"check its configuration, and open UDP port %d between the nodes", s.Model.Config.Tunnel().Port))
 	}
 	return alarms
 }

@@ -53,7 +53,12 @@ func (s *Snapshot) splitByDrill(group string) bool {
 	faulty := false
 	for i := range s.Services {
 		if r := &s.Services[i]; r.Plan.Placement != nil && r.Plan.Placement.Group == group {
-			drilled, faulty = drilled || r.Plan.Drilled(), faulty || r.Redundancy.HasRealFault()
+			if r.Plan.Drilled() {
+				drilled = true
+			}
+			if r.Redundancy.HasRealFault() {
+				faulty = true
+			}
 		}
 	}
 	return drilled && !faulty

@@ -60,28 +60,36 @@ func Locally(s *Snapshot, st *control.Status, events []control.Event) *Local {
 		out.Events[i].Detail = checks.Cut(out.Events[i].Detail, maxDetailBytes)
 	}
 	out.Alarms = NodeAlarms(st.Alarms)
-	n := 0
+	out.addChecks(s)
+	return out
+}
+
+// addChecks lists the health checks of each service, up to the size limits, and counts the rest.
+// The checks that are not up come first, so that the limits do not hide them.
+func (l *Local) addChecks(s *Snapshot) {
+	listed := 0
 	for _, up := range []bool{false, true} {
 		for i := range s.Services {
 			name := s.Services[i].Model.Name
 			for _, id := range s.Services[i].Model.Members {
-				switch c, ok := s.Runs[id]; {
-				case !ok || (c.State == checks.Up) != up:
-				case n == maxChecks || len(out.Checks[name]) == maxChecksPerService:
-					out.More[name]++
-				default:
-					n++
-					out.Checks[name] = append(out.Checks[name], checks.Status{
-						ID: id, State: c.State, Since: c.Since, Why: checks.Cut(c.Why, maxDetailBytes), Last: checks.Result{Cause: c.Last.Cause},
-					})
+				c, ok := s.Runs[id]
+				if !ok || (c.State == checks.Up) != up {
+					continue
 				}
+				if listed == maxChecks || len(l.Checks[name]) == maxChecksPerService {
+					l.More[name]++
+					continue
+				}
+				listed++
+				l.Checks[name] = append(l.Checks[name], checks.Status{
+					ID: id, State: c.State, Since: c.Since, Why: checks.Cut(c.Why, maxDetailBytes), Last: checks.Result{Cause: c.Last.Cause},
+				})
 			}
 		}
 	}
-	return out
 }
 
-// CountConnections adds up the host's established connections, which are given by their local address.
+// CountConnections counts the established connections of each service. byAddress has the host's counts by local address.
 func (l *Local) CountConnections(s *Snapshot, byAddress map[netip.Addr]int) {
 	l.Connections = map[string]int{}
 	for i := 0; i < len(s.Services) && len(l.Connections) < maxChecks; i++ {

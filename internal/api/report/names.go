@@ -130,7 +130,7 @@ func (s *Snapshot) explainClient(compiled *policy.Policy, fqdn string, client ne
 	return out
 }
 
-// findName accepts a full name, or first labels that only one name has.
+// findName looks up a DNS name by its full name, or by its first labels if only one name starts with them.
 func findName(names []control.DNSName, text string) (control.DNSName, error) {
 	wanted := strings.ToLower(strings.TrimSuffix(text, "."))
 	var found control.DNSName

@@ -9,7 +9,7 @@ import (
 	"rhid/internal/dns/policy"
 )
 
-// listedResolvers keeps the status small; `rhid explain` shows any other.
+// listedResolvers limits the resolvers in the status, to keep it small. `rhid explain` can show any resolver.
 const listedResolvers = 20
 
 func (s *Snapshot) latencyStatus() *control.DNSLatency {

@@ -90,7 +90,7 @@ func (s *Snapshot) neighbourAlarms() []control.Alarm {
 	return out
 }
 
-// floodAlarm is raised when a neighbour's export filter seems to be missing.
+// floodAlarm returns an alarm if a neighbour sends so many other prefixes that its export filter seems to be missing.
 func floodAlarm(m *model.Model, n bgp.NeighbourStatus) []control.Alarm {
 	i := slices.IndexFunc(m.Routers, func(r *model.Router) bool { return r.Place == n.Address })
 	others := n.Received - n.ReceivedVIPs

@@ -35,13 +35,17 @@ func (s *Snapshot) pathAlarms(r *Service) []control.Alarm {
 
 // drainAlarms names the drained nodes that clients still depend on.
 func drainAlarms(r *Service, now time.Time) (alarms []control.Alarm) {
-	for i := 0; i < len(r.StillNeeded) && now.Sub(r.StillNeededSince) >= timing.AlarmAfter; i++ {
+	if now.Sub(r.StillNeededSince) < timing.AlarmAfter {
+		return nil
+	}
+	for i := range r.StillNeeded {
 		detail := r.StillNeeded[i] + " is drained, and keeps its route: no other node is known to serve its clients"
 		alarms = append(alarms, alarmAt(r, r.StillNeeded[i], control.AlarmHandoverBlocked, r.StillNeededSince, detail))
 	}
 	return alarms
 }
 
+// failedMoveAlarms returns the alarms for a node that has stepped down, or has taken the service back from its successor.
 func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (alarms []control.Alarm) {
 	if state.Code == services.CodeSteppedDown {
 		detail := node + " is only a last resort: " + firstClause(state.Evidence) + "; after the repair, run rhid failback"
@@ -86,7 +90,7 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	}
 	add(control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ",
 		func(p cluster.Path) bool { return p.Unreachable && !p.SoleObserver })
-	if alarms == nil && !r.Unreachable.IsZero() { // each attempt must confirm the loss anew
+	if alarms == nil && !r.Unreachable.IsZero() { // during a recovery, each attempt has to confirm the loss again
 		alarms = append(alarms, r.Alarm(control.AlarmUnreachable, r.Unreachable, "probes got no answer, and another node is being tried"))
 	}
 	if alarms != nil && !s.failsOnlyAtPorts(r) {
@@ -94,7 +98,7 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	}
 	add(control.AlarmProbesFiltered, r.FilteredSince, "one node has lost it, but that node's router reaches it: ",
 		func(p cluster.Path) bool { return p.Unreachable && p.SoleObserver })
-	// A full queue drops probes too, and has its own alarm.
+	// A full accept queue also drops probes. Failing clients have their own alarms, so no filter is reported then.
 	if clients := s.clients(r); !slices.ContainsFunc(clients, isOutage) {
 		evidence := filterEvidence(clients)
 		if unheard := unheardNodes(r); unheard != nil {
@@ -128,10 +132,11 @@ func describeTarget(p cluster.Path) string {
 	return p.VIP.String()
 }
 
-// backupAlarm names the active node, whose route does not reach the backup's side of the network.
+// backupAlarm returns an alarm about the active node when another node announces a backup route: the active node's
+// route does not reach that node's part of the network.
 func backupAlarm(r *Service, backup string, state *cluster.ServiceState) []control.Alarm {
 	active := slices.IndexFunc(r.Plan.Candidates, func(c services.Candidate) bool { return c.Chosen })
-	mayBeFiltered := func(p cluster.Path) bool { return p.SoleObserver || (p.Filtered && p.Suspect) } // which has its own alarm
+	mayBeFiltered := func(p cluster.Path) bool { return p.SoleObserver || (p.Filtered && p.Suspect) } // probes-filtered covers this case
 	if active < 0 || r.Remote || len(lostRoutes(r)) > 0 || slices.ContainsFunc(state.Paths, mayBeFiltered) {
 		return nil
 	}
@@ -139,7 +144,8 @@ func backupAlarm(r *Service, backup string, state *cluster.ServiceState) []contr
 	return []control.Alarm{alarmAt(r, r.Plan.Candidates[active].Node, control.AlarmRouteGone, state.HandoverSince, detail)}
 }
 
-// refusalAlarms keep a refusal visible after the refused route was withdrawn. raised are the alarms of the current routes.
+// refusalAlarms keeps the alarm route-refused raised after the refused route was withdrawn.
+// raised holds the alarms of the current routes, which are not repeated.
 func (s *Snapshot) refusalAlarms(raised []control.Alarm) []control.Alarm {
 	current := map[string]bool{}
 	for _, alarm := range raised {
@@ -156,38 +162,60 @@ func (s *Snapshot) refusalAlarms(raised []control.Alarm) []control.Alarm {
 	return alarms
 }
 
-// firstReachLimit is longer than a first route takes to spread, and a sweep of the probes over all VIPs.
+// firstReachLimit is how long a new VIP may stay unreached without an alarm. It allows for the first route to spread,
+// and for the path probes to visit every VIP.
 const firstReachLimit = 45 * time.Second
 
-// neverReachedAlarms finds a new VIP that a router filters. Lost probes that never passed are no
-// evidence by themselves, but here the same node answers them at another VIP.
+// probeAnswerer is a node that answers path probes of one address family.
+type probeAnswerer struct {
+	node string
+	ipv4 bool
+}
+
+// neverReachedAlarms returns an alarm for each new VIP that a router seems to filter. Path probes that were never
+// answered prove nothing by themselves, so the active node must also answer the probes to another VIP.
 func (s *Snapshot) neverReachedAlarms() (alarms []control.Alarm) {
-	type answerer struct {
-		node string
-		ipv4 bool
+	unreached, answerers := s.ownProbeResults()
+	if len(unreached) == 0 || s.Now.Sub(s.Loaded) <= firstReachLimit {
+		return nil
 	}
-	answers := map[answerer]bool{}
-	silent := map[*Service]netip.Prefix{}
-	for self := range s.liveNodes {
-		for i := 0; self.Name == s.Model.Self.Name && i < len(s.Services); i++ {
-			r := &s.Services[i]
-			for _, path := range self.Service(r.Model.Name).Paths {
-				if path.Lost() && !path.Suspect && !path.Filtered && s.Now.Sub(r.Changed) > firstReachLimit {
-					silent[r] = path.VIP
-				} else if len(path.Nodes) > 0 && path.Nodes[0] != self.Name {
-					answers[answerer{path.Nodes[0], path.VIP.Addr().Is4()}] = true
-				}
-			}
-		}
-	}
-	for i := 0; len(silent) > 0 && s.Now.Sub(s.Loaded) > firstReachLimit && i < len(s.Services); i++ {
+	for i := range s.Services {
 		r := &s.Services[i]
-		vip, lost := silent[r]
-		if holders := s.holders(r); lost && len(holders) == 1 && holders[0].Exported > 0 && answers[answerer{holders[0].Node, vip.Addr().Is4()}] {
+		vip, lost := unreached[r]
+		if !lost {
+			continue
+		}
+		holders := s.holders(r)
+		hasSingleRoute := len(holders) == 1 && holders[0].Exported > 0
+		if hasSingleRoute && answerers[probeAnswerer{node: holders[0].Node, ipv4: vip.Addr().Is4()}] {
 			detail := fmt.Sprintf("probes reach %s at other VIPs, but have never reached %s: "+
 				"a router's filter probably lacks it; compare it with rhid config router", holders[0].Node, vip)
 			alarms = append(alarms, alarmAt(r, holders[0].Node, control.AlarmRouteRefused, r.Changed, detail))
 		}
 	}
 	return alarms
+}
+
+// ownProbeResults summarises this node's path probes: for each service a VIP that they have never reached,
+// and the other nodes that answer them.
+func (s *Snapshot) ownProbeResults() (unreached map[*Service]netip.Prefix, answerers map[probeAnswerer]bool) {
+	unreached = map[*Service]netip.Prefix{}
+	answerers = map[probeAnswerer]bool{}
+	for node := range s.liveNodes {
+		if node.Name != s.Model.Self.Name {
+			continue
+		}
+		for i := range s.Services {
+			r := &s.Services[i]
+			for _, path := range node.Service(r.Model.Name).Paths {
+				neverAnswered := path.Lost() && !path.Suspect && !path.Filtered
+				if neverAnswered && s.Now.Sub(r.Changed) > firstReachLimit {
+					unreached[r] = path.VIP
+				} else if len(path.Nodes) > 0 && path.Nodes[0] != node.Name {
+					answerers[probeAnswerer{node: path.Nodes[0], ipv4: path.VIP.Addr().Is4()}] = true
+				}
+			}
+		}
+	}
+	return unreached, answerers
 }

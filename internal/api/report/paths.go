@@ -48,8 +48,8 @@ func (s *Snapshot) Paths(r *Service) control.Paths {
 	return paths
 }
 
-// pathFrom merges the probe results of a site's nodes. One node that cannot reach
-// the VIP decides, because the clients behind its router cannot either.
+// pathFrom merges the probe results of a site's nodes. The VIP is unreachable from the site if any one node cannot
+// reach it, because the clients behind that node's router cannot reach it either.
 func (s *Snapshot) pathFrom(site string, m *model.Service, vip netip.Prefix) control.Path {
 	service := m.Name
 	path := control.Path{VIP: vip, Site: site, State: control.PathUnverified}
@@ -77,8 +77,8 @@ func (s *Snapshot) pathFrom(site string, m *model.Service, vip netip.Prefix) con
 	return path
 }
 
-// isServiceVerified reports that the ports accept connections from a site. A node cannot send a
-// service probe to itself, so where it is alone in its site those of the other sites count.
+// isServiceVerified reports whether the service's ports accept connections from a site. A node cannot send a service
+// probe to itself, so for a node that is alone in its site, the service probes of the other sites count.
 func (s *Snapshot) isServiceVerified(service string, path *control.Path, shared bool) bool {
 	verified := false
 	fromElsewhere := false
@@ -92,27 +92,36 @@ func (s *Snapshot) isServiceVerified(service string, path *control.Path, shared 
 			return false // every active node must be shown to work
 		}
 		result, known := state.PathTo(path.VIP)
-		own := !sharesAll && (slices.Equal(result.Nodes, []string{n.Name}) || (result.Service == "" && state.Announcing))
-		switch works := result.Service == cluster.ServiceVerified; {
+		probesItself := !sharesAll && (slices.Equal(result.Nodes, []string{n.Name}) || (result.Service == "" && state.Announcing))
+		works := result.Service == cluster.ServiceVerified
+		switch {
 		case n.Site != path.Site:
-			fromElsewhere = fromElsewhere || (works && s.inSite(result.Nodes, path.Site))
+			if works && s.inSite(result.Nodes, path.Site) {
+				fromElsewhere = true
+			}
 		case works:
-			verified = verified || !state.Announcing || s.hasOtherAnnouncer(service, n.Name)
-		case known && !own, result.Service == cluster.ServiceLost: // with ECMP, only some of its probes come back to it
+			if !state.Announcing || s.hasOtherAnnouncer(service, n.Name) {
+				verified = true
+			}
+		case known && !probesItself:
+			return false
+		case result.Service == cluster.ServiceLost: // with ECMP, a node that probes itself also probes other nodes
 			return false
 		}
 	}
 	return verified || (fromElsewhere && len(path.Nodes) > 0)
 }
 
-// mayFailClients allows for a failed node that probes still reach after its withdrawal.
+// mayFailClients reports whether clients may fail at a node: it is not probed, it sees its clients fail, or it has
+// failed and still gets traffic. reached means that path probes arrive there, which can continue after a withdrawal.
 func mayFailClients(state *cluster.ServiceState, reached bool) bool {
 	clientsFail := len(state.Clients) > 0 && state.Clients[0].IsOutage()
 	hasFailed := state.Fitness == services.Out || (state.Code == services.CodeSteppedDown && !state.FailedPartly)
 	return state.Unprobed || clientsFail || ((state.Announcing || reached) && hasFailed)
 }
 
-// hasOtherAnnouncer is false if only an unheard host can have answered a node's service probes.
+// hasOtherAnnouncer reports whether another live node announces the service. If none does, the answers to this node's
+// service probes can only come from a host that gossip does not reach.
 func (s *Snapshot) hasOtherAnnouncer(service, node string) bool {
 	for n := range s.liveNodes {
 		if n.Name != node && n.Service(service).Announcing {
@@ -122,7 +131,8 @@ func (s *Snapshot) hasOtherAnnouncer(service, node string) bool {
 	return false
 }
 
-// allAnnounce reports that a site has several nodes, and no standby: each is tested only by the others' probes.
+// allAnnounce reports whether a site has several nodes and all of them announce the service. With no standby to probe
+// them, each node is tested only by the service probes of the other announcing nodes.
 func (s *Snapshot) allAnnounce(service, site string) bool {
 	announcers := 0
 	for n := range s.liveNodes {
@@ -137,19 +147,28 @@ func (s *Snapshot) allAnnounce(service, site string) bool {
 	return announcers > 1
 }
 
-// mayReachSilentNode reports that the ports' answers may be those of a proxy whose health nobody knows.
+// mayReachSilentNode reports whether the service probes may be answered by a node that gossip does not reach,
+// so that the health of its proxy is unknown.
 func (s *Snapshot) mayReachSilentNode(service string, path *control.Path) bool {
-	silent := false
-	replaced := false
-	for i := 0; s.View != nil && i < len(s.View.Nodes); i++ {
+	if s.View == nil {
+		return false
+	}
+	silent := false   // a dead node's route may still be in the routers
+	replaced := false // a live node of the site has exported a route of the best rank
+	for i := range s.View.Nodes {
 		n := &s.View.Nodes[i]
 		state := n.Service(service)
 		alive := n.Liveness == cluster.Alive
 		if !alive && slices.Contains(path.Nodes, n.Name) {
 			return true
 		}
-		silent = silent || (n.Liveness == cluster.Dead && state.IsExported())
-		replaced = replaced || (alive && n.Site == path.Site && state.IsExported() && state.Rank == 0 && !state.Tentative)
+		if n.Liveness == cluster.Dead && state.IsExported() {
+			silent = true
+		}
+		hasBestRoute := state.IsExported() && state.Rank == 0 && !state.Tentative
+		if alive && n.Site == path.Site && hasBestRoute {
+			replaced = true
+		}
 	}
 	return silent && !replaced && len(path.Nodes) == 0
 }

@@ -13,7 +13,9 @@ func (s *Snapshot) recovery(r *Service) (attempts []control.Attempt) {
 	involved := false
 	for n := range s.liveNodes {
 		state := n.Service(r.Model.Name)
-		involved = involved || state.Attempt != nil || state.Code == services.CodeSteppedDown
+		if state.Attempt != nil || state.Code == services.CodeSteppedDown {
+			involved = true
+		}
 	}
 	if !involved {
 		return nil
@@ -39,7 +41,7 @@ func describeAttempt(node string, state *cluster.ServiceState) control.Attempt {
 		out.State = control.AttemptFailed
 	case state.Code == services.CodeSteppedDown:
 		out.State = control.AttemptSteppedDown
-		if out.Result == "" { // an older release
+		if out.Result == "" { // a node of an older release sends no result
 			out.Result = firstClause(state.Evidence)
 		}
 	case state.Announcing:

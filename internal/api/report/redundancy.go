@@ -38,14 +38,16 @@ func redundancyAlarms(r *Service, now time.Time) []control.Alarm {
 	return alarms
 }
 
-// keepsFailedRoute reports an outage that all_down: keep or max_withdrawals hides from the alarm no-holder.
+// keepsFailedRoute reports whether no node can serve the service while one still announces it, because of
+// all_down: keep or max_withdrawals. The alarm no-holder misses such an outage.
 func keepsFailedRoute(r *Service) bool {
 	mayServe := func(c services.Candidate) bool { return c.Usable() && c.Reason.Code != services.CodeNoRouter }
 	keeps := func(c services.Candidate) bool { return c.Holds && !c.Usable() }
 	return r.Plan.Wanted > 0 && !slices.ContainsFunc(r.Plan.Candidates, mayServe) && slices.ContainsFunc(r.Plan.Candidates, keeps)
 }
 
-// mayBeServedByUnheardNode reports a partition: the service answers, but not from a node that this one hears.
+// mayBeServedByUnheardNode reports whether the service seems to answer from a node that gossip does not reach,
+// as in a partition.
 // Script: kept-route-in-partition.
 func mayBeServedByUnheardNode(r *Service) bool {
 	return !r.FilteredSince.IsZero() && unheardNodes(r) != nil

@@ -121,7 +121,7 @@ func RouteRemoved(service, target string, r Repaired, at time.Time) control.Even
 	return routeEvent(service, " "+target, "lost", control.AlarmLostAgain, summariseVIPs(r.VIPs)+": "+r.What, at)
 }
 
-// RouteRestored returns the event for the repair of such a removal.
+// RouteRestored returns the event for VIPs that rhid has restored after another process removed them.
 func RouteRestored(service, target string, r Repaired) control.Event {
 	detail := fmt.Sprintf("%s: %s for %s, repair %d", summariseVIPs(r.VIPs), r.What, r.Back.Sub(r.Lost).Round(time.Millisecond), r.Count)
 	return routeEvent(service, " "+target, "repaired", control.AlarmLostAgain, detail, r.Back)

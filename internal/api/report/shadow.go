@@ -7,17 +7,20 @@ import (
 	"rhid/internal/api/control"
 )
 
-// hypothetical removes from a shadow's service what only its stand-in backends have confirmed. The election remains.
-func hypothetical(s *control.Service) {
+// makeHypothetical removes from a service's status everything that only the simulated backends of shadow mode have
+// confirmed. The result of the election remains.
+func makeHypothetical(s *control.Service) {
 	s.Paths = nil
 	s.Verified = control.Unverified
 	s.Connections = nil
 	for i := range s.Holders {
-		s.Holders[i].Exported, s.Holders[i].Of = 0, 0
+		s.Holders[i].Exported = 0
+		s.Holders[i].Of = 0
 	}
 	s.VIPs = slices.Clone(s.VIPs)
 	for i := range s.VIPs {
-		s.VIPs[i].Local, s.VIPs[i].Routes = announce.RouteStatus{}, map[string]announce.RouteStatus{}
+		s.VIPs[i].Local = announce.RouteStatus{}
+		s.VIPs[i].Routes = map[string]announce.RouteStatus{}
 	}
 }
 

@@ -31,7 +31,7 @@ type Snapshot struct {
 	Version, File        string
 	Phase                string    // daemon lifecycle phase
 	Refused              string    // why the last reload was refused
-	RefusedAt            time.Time // when
+	RefusedAt            time.Time // when the last reload was refused
 	RollbackAt           time.Time // zero unless a reload awaits confirmation
 	Model                *model.Model
 	Services             []Service // all services, in configured order

@@ -29,7 +29,7 @@ func States(s *Snapshot) func(service string) control.ServiceState {
 	}
 }
 
-// isCutOff reports a node that reaches neither a peer nor a router, and so knows nothing about the clients.
+// isCutOff reports whether this node reaches neither a peer nor a router, and so knows nothing about the clients.
 func (s *Snapshot) isCutOff() bool {
 	return s.View != nil && s.View.Certainty == cluster.Isolated && len(s.Neighbours) > 0 &&
 		!slices.ContainsFunc(s.Neighbours, func(n bgp.NeighbourStatus) bool { return n.State == Established })
@@ -49,21 +49,13 @@ func (s *Snapshot) isStillForwarded(r *Service) bool {
 
 // assess returns the state of a service for its clients, and why it is not up.
 func (s *Snapshot) assess(r *Service, v *control.Service) (control.ServiceState, string) {
-	routed := slices.ContainsFunc(v.Holders, control.Holder.Reached)
 	switch {
 	case s.Shadow != nil:
 		return control.StateUnverified, "shadow mode"
 	case s.isCutOff():
 		return control.StateUnverified, "this node is cut off"
-	case routed || s.isStillForwarded(r):
-	case r.Plan.Wanted == 0 && len(r.Plan.Candidates) > 0:
-		return control.StateDown, "drained by an operator"
-	case r.Plan.Defers():
-		return control.StateUnverified, "a silent node has the route"
-	case r.Short.IsZero() || r.State.Code == services.CodeRefused:
-		return control.StateUnverified, "the active node is not known yet"
-	default:
-		return control.StateDown, "no node announces it"
+	case !slices.ContainsFunc(v.Holders, control.Holder.Reached) && !s.isStillForwarded(r):
+		return assessUnrouted(r)
 	}
 	if keepsFailedRoute(r) {
 		if mayBeServedByUnheardNode(r) {
@@ -84,18 +76,39 @@ func (s *Snapshot) assess(r *Service, v *control.Service) (control.ServiceState,
 	return control.StateUp, ""
 }
 
-// isProbed needs one site for each VIP: another may have no live node to probe from.
+// assessUnrouted is assess for a service that no live node has a route of.
+func assessUnrouted(r *Service) (control.ServiceState, string) {
+	switch {
+	case r.Plan.Wanted == 0 && len(r.Plan.Candidates) > 0:
+		return control.StateDown, "drained by an operator"
+	case r.Plan.Defers():
+		return control.StateUnverified, "a silent node has the route"
+	case r.Short.IsZero() || r.State.Code == services.CodeRefused:
+		return control.StateUnverified, "the active node is not known yet"
+	default:
+		return control.StateDown, "no node announces it"
+	}
+}
+
+// isProbed reports whether probes confirm each VIP from at least one site. One site is enough, because another site
+// may have no live node to probe from.
 func isProbed(paths control.Paths) bool {
 	return !slices.ContainsFunc(paths.ByVIP(), func(vip control.Paths) bool {
 		return !slices.ContainsFunc(vip, func(p control.Path) bool { return p.State == control.PathReached || p.ServiceVerified })
 	})
 }
 
-// assessClients returns "" if nothing shows that clients fail. It is down if nothing shows that any is served.
-func assessClients(r *Service, v *control.Service) (control.ServiceState, string) {
-	downIf := func(everywhere bool) control.ServiceState {
-		return map[bool]control.ServiceState{true: control.StateDown, false: control.StateDegraded}[everywhere]
+// downIf returns the state of a service with failing clients: down if they fail everywhere, and degraded otherwise.
+func downIf(everywhere bool) control.ServiceState {
+	if everywhere {
+		return control.StateDown
 	}
+	return control.StateDegraded
+}
+
+// assessClients returns the state of a service whose clients or probes fail, and why. It returns "" if nothing shows
+// a failure. The service is down only if nothing shows that any client is served.
+func assessClients(r *Service, v *control.Service) (control.ServiceState, string) {
 	onlyPort := len(r.Model.Conf.Ports) <= 1
 	if i := slices.IndexFunc(v.Clients, isOutage); i >= 0 {
 		c := &v.Clients[i]
@@ -121,7 +134,7 @@ func assessClients(r *Service, v *control.Service) (control.ServiceState, string
 	return "", ""
 }
 
-// weaknessOf says what a served service lacks, or returns "".
+// weaknessOf says why a service whose clients are served is degraded, or returns "".
 func weaknessOf(r *Service, v *control.Service) string {
 	active := len(slices.DeleteFunc(slices.Clone(v.Holders), func(h control.Holder) bool { return !h.Reached() }))
 	standsBy := func(c services.Candidate) bool { return c.Alive && !c.Chosen && c.Fitness >= services.Trial }

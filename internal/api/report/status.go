@@ -31,7 +31,8 @@ func (s *Snapshot) ownStatus() control.Status {
 		Services: []control.Service{}, Parts: s.Model.Parts(), Groups: s.groups(), Exportable: s.Exportable,
 		Neighbours: s.neighbours(), Links: s.links(nil), Overload: s.overload(), Cluster: s.cluster(), Alarms: s.Raised(),
 	}
-	out.Description, out.SiteDescription = self.Description, s.siteDescription(self.Site)
+	out.Description = self.Description
+	out.SiteDescription = s.siteDescription(self.Site)
 	out.DNS = s.dnsStatus()
 	out.Shadow = s.Shadow
 	vips := map[string][]announce.VIPStatus{}
@@ -73,7 +74,7 @@ func (s *Snapshot) service(r *Service, vips []announce.VIPStatus) control.Servic
 	out.State, out.Summary = s.assess(r, &out)
 	out.Roles = s.roles(r, &out)
 	if s.Shadow != nil {
-		hypothetical(&out)
+		makeHypothetical(&out)
 	}
 	return out
 }
@@ -118,11 +119,13 @@ func Explain(s *Snapshot, name string) (control.Explanation, error) {
 	return control.Explanation{Service: whole, Parts: parts}, nil
 }
 
-// alarmsOf returns a service's alarms, and those that they follow.
+// alarmsOf returns a service's alarms, and the alarms that caused them.
 func alarmsOf(service string, all []control.Alarm) []control.Alarm {
 	leaders := map[string]bool{}
 	for i := range all {
-		leaders[all[i].Follows] = leaders[all[i].Follows] || all[i].Service == service
+		if all[i].Service == service {
+			leaders[all[i].Follows] = true
+		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(a control.Alarm) bool { return a.Service != service && !leaders[a.ID()] })
 }
@@ -201,7 +204,8 @@ func (s *Snapshot) cluster() *control.Cluster {
 			member.ConfigDiffers = differences[i].Detail
 		}
 		if conf, ok := s.Model.Config.Node(n.Name); ok {
-			member.Description, member.SiteDescription = conf.Description, s.siteDescription(conf.Site)
+			member.Description = conf.Description
+			member.SiteDescription = s.siteDescription(conf.Site)
 		}
 		out.Nodes = append(out.Nodes, member)
 	}
