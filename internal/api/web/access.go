@@ -47,7 +47,7 @@ func (a *Access) role(r *http.Request) Role {
 	var names []string
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		c := r.TLS.VerifiedChains[0][0]
-		names = append(c.DNSNames, c.Subject.CommonName) //nolint:gocritic // the names of both
+		names = append(c.DNSNames, c.Subject.CommonName) //nolint:gocritic // a grant may match a DNS name or the common name
 	}
 	best := Anybody
 	for _, g := range *a {

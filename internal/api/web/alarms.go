@@ -16,7 +16,7 @@ type alarm struct {
 	Now   time.Time // on the same clock as Since
 	Hosts []string  // nodes that raise it; empty if it is cluster-wide
 
-	Followers []alarm // that it explains
+	Followers []alarm // the alarms that this one has caused
 
 	Drift bool // different configurations may be the cause
 }
@@ -30,7 +30,7 @@ type alarmGroup struct {
 // Listed returns the alarms that the page has room for.
 func (g alarmGroup) Listed() []alarm { return g.Alarms[:min(len(g.Alarms), maxAlarms)] }
 
-// Omitted counts the rest.
+// Omitted counts the alarms that Listed leaves out.
 func (g alarmGroup) Omitted() int { return len(g.Alarms) - len(g.Listed()) }
 
 // OnlyDrill reports whether a drill alone causes every alarm of the group.
@@ -38,7 +38,7 @@ func (g alarmGroup) OnlyDrill() bool {
 	return !slices.ContainsFunc(g.Alarms, func(a alarm) bool { return !a.Drill })
 }
 
-// Colour is red where traffic may be lost.
+// Colour returns the style sheet's class: red if traffic may be lost, and amber otherwise.
 func (g alarmGroup) Colour() string {
 	if control.Severity(g.Code) == "critical" {
 		return "red"
@@ -65,7 +65,7 @@ func (v *view) groupAlarms() {
 	})
 }
 
-// nestFollowers returns the leading alarms.
+// nestFollowers moves each alarm with a known cause into the Followers of that cause, and returns the remaining alarms.
 func nestFollowers(all []alarm, self string) (leading []alarm) {
 	linked := make([]control.Alarm, len(all))
 	for i := range all {
@@ -89,10 +89,10 @@ func nestFollowers(all []alarm, self string) (leading []alarm) {
 	return leading
 }
 
-// ListedFollowers returns those that the page has room for.
+// ListedFollowers returns the followers that the page has room for.
 func (a alarm) ListedFollowers() []alarm { return a.Followers[:min(len(a.Followers), maxFollowers)] }
 
-// OmittedFollowers counts the rest.
+// OmittedFollowers counts the followers that ListedFollowers leaves out.
 func (a alarm) OmittedFollowers() int { return len(a.Followers) - len(a.ListedFollowers()) }
 
 // mergeAlarms makes one line of an alarm that several nodes raise.
@@ -114,7 +114,7 @@ func (v *view) mergeAlarms() []alarm {
 	for _, a := range v.Status.Alarms {
 		add(a, v.Node, v.Now)
 	}
-	for _, h := range v.Told {
+	for _, h := range v.Reports {
 		for _, a := range h.Alarms {
 			if h.Node != v.Node && !control.Shared(a.Code) { // older releases share fewer codes
 				add(a, h.Node, h.Clock(v.Now))

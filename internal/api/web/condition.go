@@ -17,13 +17,22 @@ const (
 	outage
 )
 
-// String is the message code.
+// String returns the condition's code in the message catalogue.
 func (c condition) String() string {
 	return [...]string{"healthy", "reduced-redundancy", "no-standby", "unreachable", "outage"}[c]
 }
 
-// Colour is the style sheet's class.
-func (c condition) Colour() string { return [...]string{"", "amber", "amber", "red", "red"}[c] }
+// Colour returns the style sheet's class.
+func (c condition) Colour() string {
+	switch c {
+	case reducedRedundancy, noStandby:
+		return "amber"
+	case unreachable, outage:
+		return "red"
+	default:
+		return ""
+	}
+}
 
 func alarmCondition(code string) condition {
 	switch code {
@@ -50,7 +59,7 @@ func (v *view) assessServices() map[string]condition {
 			v.Worst = max(v.Worst, conditions[a.Service])
 		}
 	}
-	for i := range v.Status.Services { // the state comes before its alarm, and covers failing clients too
+	for i := range v.Status.Services { // a service is down before its alarm is raised, and also if its clients fail
 		if s := &v.Status.Services[i]; s.State == control.StateDown && conditions[s.Name] < unreachable {
 			conditions[s.Name] = outage
 			v.Worst = outage
@@ -70,7 +79,7 @@ func (v *view) Total() bool {
 	return v.Worst == outage && !v.namesInHeadline && len(v.Affected) == len(v.Status.Services)
 }
 
-// assessNames puts DNS names that are down in the headline, unless a service's outage is there.
+// assessNames puts the DNS names that are down in the headline, unless the headline already reports a service's outage.
 func (v *view) assessNames() {
 	if v.DNS == nil || v.Worst == outage {
 		return
@@ -88,7 +97,7 @@ func (v *view) assessNames() {
 	}
 }
 
-// Colour is the headline's. It follows the worst alarm, so that lost redundancy does not mask a critical one.
+// Colour returns the headline's colour. It follows the worst alarm, so that lost redundancy does not mask a critical alarm.
 func (v *view) Colour() string {
 	if len(v.Alarms) > 0 && v.Worst < unreachable {
 		return v.Alarms[0].Colour()
@@ -96,7 +105,7 @@ func (v *view) Colour() string {
 	return v.Worst.Colour()
 }
 
-// AllUp reports whether every service is.
+// AllUp reports whether every service is up.
 func (v *view) AllUp() bool {
 	return !slices.ContainsFunc(v.Status.Services, func(s control.Service) bool { return s.State != control.StateUp })
 }

@@ -31,7 +31,16 @@ func listNames(dns *control.DNS, find string) nameList {
 		}
 		return !matchesSearch(text, find)
 	})
-	urgency := func(n control.DNSName) float64 { return boolValue(n.AllDown) + boolValue(n.NeedsAttention()) }
+	urgency := func(n control.DNSName) int {
+		switch {
+		case n.AllDown:
+			return 2
+		case n.NeedsAttention():
+			return 1
+		default:
+			return 0
+		}
+	}
 	slices.SortStableFunc(names, func(a, b control.DNSName) int { return cmp.Compare(urgency(b), urgency(a)) })
 	listed := min(len(names), maxServices)
 	return nameList{Listed: names[:listed], Omitted: len(names) - listed, Total: len(dns.Names)}

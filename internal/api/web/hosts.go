@@ -26,10 +26,10 @@ func (h host) Clock(now time.Time) time.Time { return now.Add(-h.behind) }
 
 // peerQuery holds the state of the query to one peer.
 type peerQuery struct {
-	last   host
-	fresh  bool // no response yet
-	at     time.Time
-	answer chan host // nil unless a query is in flight
+	last        host
+	awaitsFirst bool // no response yet
+	at          time.Time
+	answer      chan host // nil unless a query is in flight
 }
 
 // hosts returns own and each peer's latest report. Peers are queried only on demand, and all clients share the responses.
@@ -37,7 +37,7 @@ func (s *server) hosts(ctx context.Context, own host, nodes []column) []host {
 	for _, n := range nodes {
 		a := s.others[n.Name]
 		if a == nil {
-			a = &peerQuery{last: host{Local: new(report.Local), Node: n.Name, Missing: "a query was sent recently"}, fresh: true}
+			a = &peerQuery{last: host{Local: new(report.Local), Node: n.Name, Missing: "a query was sent recently"}, awaitsFirst: true}
 			s.others[n.Name] = a
 		}
 		if n.Name != own.Node && a.answer == nil && time.Since(a.at) >= peerQueryInterval {
@@ -69,7 +69,7 @@ func (s *server) ask(ctx context.Context, node string, answer chan<- host) {
 
 // latest returns the newest report. It blocks only for the first response, until ctx ends.
 func (a *peerQuery) latest(ctx context.Context) host {
-	if a.fresh || len(a.answer) > 0 {
+	if a.awaitsFirst || len(a.answer) > 0 {
 		select {
 		case h := <-a.answer:
 			if h.Missing != "" { // keep the events that led up to the failure
@@ -78,7 +78,7 @@ func (a *peerQuery) latest(ctx context.Context) host {
 			}
 			a.last = h
 			a.answer = nil
-			a.fresh = false
+			a.awaitsFirst = false
 		case <-ctx.Done():
 		}
 	}

@@ -88,8 +88,8 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// alarms exports those of peers and of drills separately, so that a rule on rhid_alarms fires
-// only for a real fault, and only for the node that has it.
+// alarms exports the alarm counts. The alarms of peers and of drills have their own metrics, so that a rule on
+// rhid_alarms fires only for a real fault, and only on the node that has the fault.
 func (e exposition) alarms(all []control.Alarm) {
 	own := e.gauge("alarms", "Alarms that this node raises, by code.", "code")
 	peers := e.gauge("peer_alarms", "Alarms that only another node can detect, by code.", "code", "node")
@@ -157,7 +157,7 @@ func (e exposition) redundancy(snap *report.Snapshot) {
 	}
 }
 
-// services covers every configured service.
+// services exports the election and the routes of every configured service.
 func (e exposition) services(snap *report.Snapshot, st *control.Status) {
 	announced := e.gauge("service_announced", "Whether this host announces the service.", "service")
 	fitness := e.gauge("service_fitness", "Fitness of this host: 0 unknown, 1 out, 2 stuck, 3 drained, 4 trial, 5 ready.", "service")
@@ -197,7 +197,7 @@ func (e exposition) services(snap *report.Snapshot, st *control.Status) {
 	}
 }
 
-// paths are the probe results and handovers of the whole cluster.
+// paths exports the probe results and handovers of the whole cluster.
 func (e exposition) paths(all []control.Service) {
 	path := e.gauge("vip_path", "Path probe result from a site: reached (at node), unreachable or unverified. Always 1.",
 		"service", "vip", "from_site", "state", "node")
@@ -224,7 +224,10 @@ func (e exposition) paths(all []control.Service) {
 		}
 		for _, c := range s.Clients {
 			port := strconv.Itoa(c.Port)
-			protocol := map[bool]string{false: "tcp", true: "udp"}[c.UDP]
+			protocol := "tcp"
+			if c.UDP {
+				protocol = "udp"
+			}
 			clients.set(1, s.Name, c.Node, c.VIP.String(), protocol, port, c.Verdict)
 			attempts.set(float64(c.Completed), s.Name, c.Node, c.VIP.String(), protocol, port, "completed")
 			attempts.set(float64(c.Attempts-c.Completed), s.Name, c.Node, c.VIP.String(), protocol, port, "failed")

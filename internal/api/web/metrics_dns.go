@@ -26,7 +26,8 @@ func (e exposition) dns(snap *report.Snapshot, status *control.DNS) {
 	}
 }
 
-// dnsLatency has no series for single resolvers, because outside clients would control the cardinality.
+// dnsLatency exports the latency measurements. A single resolver gets no series, because outside clients would then
+// control the number of series.
 func (e exposition) dnsLatency(l *control.DNSLatency, c *latency.Counters) {
 	e.gauge("dns_latency_resolvers", "Resolver networks in the latency table.").set(float64(l.Resolvers))
 	e.gauge("dns_latency_resolvers_limit", "Size limit of the latency table.").set(float64(l.Limit))

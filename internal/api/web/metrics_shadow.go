@@ -2,7 +2,7 @@ package web
 
 import "rhid/internal/api/control"
 
-// shadow exports only the comparison: alerting rules would treat the usual metrics as real.
+// shadow exports the comparison of shadow mode. It replaces the usual metrics, which alerting rules would treat as real.
 func (e exposition) shadow(s *control.Shadow) {
 	e.gauge("shadow", "The daemon runs in shadow mode. Always 1.").set(1)
 	agreement := e.gauge("shadow_agreement", "Agreement of the election with the real active node. Always 1.", "service", "state")

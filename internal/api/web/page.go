@@ -109,7 +109,8 @@ func (s *server) live(w http.ResponseWriter, r *http.Request) {
 
 // render renders the requested page, or returns a recent one from the cache.
 func (s *server) render(r *http.Request) (renderedPage, error) {
-	lang, find := r.FormValue("lang"), r.FormValue("find")
+	lang := r.FormValue("lang")
+	find := r.FormValue("find")
 	if s.pages[lang] == nil {
 		lang = "en"
 		if strings.HasPrefix(r.Header.Get("Accept-Language"), "zh") {
@@ -164,7 +165,7 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 	}
 	own := report.Locally(snap, &v.Status, events)
 	own.CountConnections(snap, sockets.CountClients())
-	v.Told = s.hosts(ctx, host{Local: own, Node: v.Node}, v.Hosts)
+	v.Reports = s.hosts(ctx, host{Local: own, Node: v.Node}, v.Hosts)
 	v.groupAlarms()
 	v.events()
 	held = slices.DeleteFunc(held, func(h control.Held) bool { return h.Node == "" })

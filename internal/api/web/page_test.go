@@ -78,7 +78,8 @@ func TestTimeline(t *testing.T) {
 	now := time.Now()
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
 	v := &view{Now: now, Hosts: []column{{Node: control.Node{Name: "a1"}}, {Node: control.Node{Name: "a2"}}}, Services: make([]row, 2)}
-	v.Services[0].Service.Name, v.Services[1].Service.Name = "atm", "new"
+	v.Services[0].Service.Name = "atm"
+	v.Services[1].Service.Name = "new"
 	v.timeline([]control.Held{
 		{Service: "atm", Node: "a2", To: ago(3 * time.Hour)},
 		{Service: "atm", From: ago(3 * time.Hour), To: ago(3*time.Hour - 300*time.Millisecond)},

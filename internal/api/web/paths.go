@@ -22,7 +22,7 @@ func (r row) PathRows() []control.Paths {
 // OmittedVIPs counts the VIPs that PathRows leaves out.
 func (r row) OmittedVIPs() int { return max(0, len(r.Service.Paths.ByVIP())-maxPathRows) }
 
-// summarisePaths covers all services, also those that the page does not list.
+// summarisePaths counts the verified services, including those that the page does not list.
 func (v *view) summarisePaths() {
 	for i := range v.Status.Services {
 		switch v.Status.Services[i].Paths.Verification() {

@@ -11,7 +11,8 @@ import (
 // The service is the last of more than the page lists, and is announced.
 func TestPageShowsUnreachableVIP(t *testing.T) {
 	snap := busy(t, 101)
-	snap.View.Nodes[1].Site, snap.View.Nodes[1].Liveness = "sh", cluster.Alive
+	snap.View.Nodes[1].Site = "sh"
+	snap.View.Nodes[1].Liveness = cluster.Alive
 	snap.View.Nodes[1].State = &cluster.State{Services: map[string]cluster.ServiceState{"s100": {
 		State: services.State{Announcing: true}, Handover: cluster.HandoverBackup,
 		Paths: []cluster.Path{{VIP: snap.Services[100].Model.Conf.VIPs[0], Unreachable: true}},
@@ -37,7 +38,8 @@ func TestPageShowsUnreachableVIP(t *testing.T) {
 func TestPageTellsVerifiedServiceFromVerifiedRoute(t *testing.T) {
 	for result, want := range map[cluster.ServiceProbe]int{cluster.ServiceVerified: 2, cluster.ServiceAnswers: 0, "": 0} {
 		snap := busy(t, 1)
-		snap.View.Nodes[1].Site, snap.View.Nodes[1].Liveness = "sh", cluster.Alive
+		snap.View.Nodes[1].Site = "sh"
+		snap.View.Nodes[1].Liveness = cluster.Alive
 		snap.View.Nodes[1].State = &cluster.State{Services: map[string]cluster.ServiceState{"s0": {
 			Paths: []cluster.Path{{VIP: snap.Services[0].Model.Conf.VIPs[0], Nodes: []string{"lb-1"}, Service: result}},
 		}}}

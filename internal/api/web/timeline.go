@@ -63,7 +63,7 @@ func (v *view) timeline(held []control.Held) {
 				v.Tracks = append(v.Tracks, track{Service: name, Node: h.Node})
 			}
 			percent := func(d time.Duration) float64 { return 100 * float64(d) / float64(whole) }
-			v.Tracks[at].Bars = append(v.Tracks[at].Bars, bar{h, percent(from.Sub(start)), percent(to.Sub(from))})
+			v.Tracks[at].Bars = append(v.Tracks[at].Bars, bar{Held: h, X: percent(from.Sub(start)), Width: percent(to.Sub(from))})
 		}
 		if mine := v.Tracks[begin:]; len(mine) > 0 {
 			slices.SortFunc(mine, func(a, b track) int { return cmp.Compare(v.column(a.Node), v.column(b.Node)) })

@@ -33,7 +33,7 @@ type view struct {
 	Announced int
 	Tracks    []track
 	Ticks     []time.Time
-	Told      []host // local report of each of Hosts
+	Reports   []host // local report of each of Hosts
 	Alarms    []alarmGroup
 	Raised    int             // total alarms, including unlisted ones
 	Events    []control.Event // newest first
@@ -41,12 +41,12 @@ type view struct {
 
 	Differences []report.Difference // peers with another configuration
 
-	Worst           condition // of any service
+	Worst           condition // the worst condition of any service
 	Affected        []string  // services in that condition
 	Verified        int       // services whose VIPs every site reaches
-	ServiceVerified int       // of those, the ones whose ports accept connections
+	ServiceVerified int       // verified services whose ports also accept connections
 
-	namesInHeadline bool // Affected has DNS names instead
+	namesInHeadline bool // Affected lists DNS names instead of services
 }
 
 // column is a node in the map, or a site heading that spans Hosts nodes.
@@ -140,9 +140,18 @@ func (r *row) urgency() int {
 	}
 }
 
-// Colour is that of the service's state.
+// Colour returns the style sheet's class for the service's state.
 func (r row) Colour() string {
-	return map[control.ServiceState]string{control.StateUp: "green", control.StateDegraded: "amber", control.StateDown: "red"}[r.Service.State]
+	switch r.Service.State {
+	case control.StateUp:
+		return "green"
+	case control.StateDegraded:
+		return "amber"
+	case control.StateDown:
+		return "red"
+	default:
+		return ""
+	}
 }
 
 // Routers formats how many routers have the node's route, out of how many should.
@@ -230,8 +239,10 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 	}
 	for _, h := range e.Service.Holders {
 		to := at[h.Node]
+		if to == nil {
+			continue
+		}
 		switch {
-		case to == nil:
 		case !h.Reached():
 			to.Word = "no router"
 		case to.Word == "taking over":
@@ -253,9 +264,10 @@ func (v *view) cells(e *control.Explanation, perSite bool) []cell {
 // events merges the events of all nodes on the local clock. Membership and cluster-wide alarm events come
 // from this node only, to avoid duplicates.
 func (v *view) events() {
-	for _, h := range v.Told {
+	for _, h := range v.Reports {
 		for _, e := range h.Events {
-			if h.Node == v.Node || (e.Node == h.Node && !control.Shared(e.Code) && (e.Kind != "node" || e.Subject == h.Node)) {
+			onlyFromThatNode := e.Node == h.Node && !control.Shared(e.Code) && (e.Kind != "node" || e.Subject == h.Node)
+			if h.Node == v.Node || onlyFromThatNode {
 				e.Time = e.Time.Add(h.behind)
 				v.Events = append(v.Events, e)
 			}

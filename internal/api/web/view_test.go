@@ -82,7 +82,7 @@ func TestPeerAlarmIsListedUnderItsNode(t *testing.T) {
 	snap := busy(t, 1)
 	snap.PeerAlarms = []control.Alarm{{Code: control.AlarmLinkDown, What: "wan", Node: "lb-2", Detail: "40% loss"}}
 	v := newView(snap, "")
-	v.Told = []host{{Node: "lb-2", Local: &report.Local{Alarms: snap.PeerAlarms}}}
+	v.Reports = []host{{Node: "lb-2", Local: &report.Local{Alarms: snap.PeerAlarms}}}
 	v.groupAlarms()
 	wantOnPage(t, "en", v, ">wan<", "<span>lb-2: ", "40% loss")
 }
