@@ -41,8 +41,10 @@ func anycastFiles(main string) ([]string, error) {
 			return nil, err
 		}
 		for _, entry := range entries {
+			if strings.HasPrefix(entry.Name(), ".") {
+				continue
+			}
 			switch path := filepath.Join(dirs[i], entry.Name()); {
-			case strings.HasPrefix(entry.Name(), "."):
 			case entry.IsDir() && dirs[i] == main:
 				dirs = append(dirs, path)
 			case strings.HasSuffix(path, ".conf"):
@@ -126,7 +128,7 @@ func readAnycast(s *source, h *host) error {
 		}
 	}
 	if len(h.instances) == 0 {
-		return cmp.Or(s.err, s.foreign("section with ip_prefix and check_disabled = false (give a node's main file or directory)"))
+		return cmp.Or(s.err, s.wrongFormatError("section with ip_prefix and check_disabled = false (give a node's main file or directory)"))
 	}
 	anycastReasons().explain(h.directives, anycastKeywords)
 	return nil
@@ -143,7 +145,8 @@ func (h *host) anycastService(defaults, sections []*directive) {
 			d.skip("%s", reason)
 		}
 	}
-	prefix, command := keys.take("ip_prefix"), keys.take("check_cmd")
+	prefix := keys.take("ip_prefix")
+	command := keys.take("check_cmd")
 	if prefix == nil || command == nil {
 		skip("lacks ip_prefix or check_cmd")
 		return

@@ -20,13 +20,13 @@ type check struct {
 	at      *directive
 	name    string
 	fields  fields
-	weight  int           // what its failure takes from keepalived's priority
-	timeout time.Duration // that the command sets for itself
+	weight  int           // what its failure subtracts from keepalived's priority
+	timeout time.Duration // the limit that the command sets for itself, as with curl -m
 
 	// patient is the schedule of a second run of this check, which waits for the original's whole timeout.
 	// It is nil if one check is enough.
 	patient *timing
-	// isImplicit says that the original names no such check: it stands in, because a service needs one.
+	// isImplicit is set if the original has no such check, and the import has added it because a service needs a check.
 	isImplicit bool
 	// mayStopKeepalived says that the check runs a script, which could do more than report its result.
 	mayStopKeepalived bool
@@ -39,7 +39,7 @@ func duration(d time.Duration) string {
 	return strconv.FormatInt(d.Milliseconds(), 10) + "ms"
 }
 
-// alwaysUp stands in where the source checks nothing, because a service needs a check.
+// alwaysUp returns a check for a service that the original does not check, because every service needs a check.
 func alwaysUp(at *directive) *check {
 	at.notef("has no health check; its check passes unless /run/rhid/down exists")
 	c := &check{at: at, name: "always-up", isImplicit: true}
@@ -65,13 +65,15 @@ var shellOperator = regexp.MustCompile(`^(\|\|?|&&?|;|[0-9&]?>.*|<.*)$`)
 // hiddenPath matches the directories that rhid's units cannot see.
 var hiddenPath = regexp.MustCompile(`(?:^|[^\w./-])(/tmp|/var/tmp|/home|/root|/run/user)/`)
 
+// findHiddenPath records a TODO if text names a path that rhid's units cannot see.
 func findHiddenPath(at *directive, text string) {
 	if m := hiddenPath.FindStringSubmatch(text); m != nil {
 		at.todof("rhid's units cannot see %s; move the file, for example to /run or /usr/local, and correct its path", m[1])
 	}
 }
 
-// plainURL matches a URL whose only shell syntax is ? and brackets. As a pattern it matches no file, so a shell leaves it alone.
+// plainURL matches a URL whose only shell syntax is ? and brackets. Such a pattern matches no file, so a shell passes it
+// on unchanged.
 var plainURL = regexp.MustCompile(` https?://[\w.:/?=%@,+\[\]-]+`)
 
 // commandCheck translates a shell's command line, to a built-in check where one does the same.
@@ -98,7 +100,7 @@ func (in *instance) commandCheck(at *directive, name, text string) *check {
 	case !c.process(argv) && !c.curl(argv) && !c.netcat(argv):
 		c.exec(argv...)
 	}
-	in.asksVIP(c, text)
+	in.keepVIPForCheck(c, text)
 	if c.fields.get("type") == "exec" {
 		findHiddenPath(at, text)
 	}
@@ -114,8 +116,8 @@ func (c *check) exec(argv ...string) {
 
 var addressLike = regexp.MustCompile(`[0-9]+(\.[0-9]+){3}|[0-9A-Fa-f]*(:[0-9A-Fa-f]*){2,}`)
 
-// asksVIP keeps the VIP bound if a check connects to it: a standby could never become healthy otherwise.
-func (in *instance) asksVIP(c *check, command string) {
+// keepVIPForCheck keeps the VIP bound on every node if a check connects to it. Otherwise a standby could never become healthy.
+func (in *instance) keepVIPForCheck(c *check, command string) {
 	for _, word := range addressLike.FindAllString(command, -1) {
 		if a, err := netip.ParseAddr(word); err == nil && in.hasVIP(a) && in.bind != "never" {
 			in.bind = "always"
@@ -129,7 +131,8 @@ func (in *instance) asksVIP(c *check, command string) {
 
 var programName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 
-// process translates the commands that look for a process, which rhid's unit hides from a command.
+// process translates a command that looks for a process into a process check, and reports whether argv is such a
+// command. An exec check would not work, because rhid's unit hides other processes from it.
 func (c *check) process(argv []string) bool {
 	name := argv[len(argv)-1]
 	if len(argv) < 2 || !programName.MatchString(name) {
@@ -137,7 +140,7 @@ func (c *check) process(argv []string) bool {
 	}
 	options := slices.DeleteFunc(slices.Clone(argv[1:len(argv)-1]), func(word string) bool { return word == "-q" })
 	switch strings.Join(append([]string{path.Base(argv[0])}, options...), " ") {
-	case "killall -0", "killall -s 0", "pidof", "pidof -s", "pgrep -x", "pkill -0 -x":
+	case "killall -0", "killall -s 0", "pidof", "pidof -s", "pgrep -x", "pkill -0 -x": // these match the whole name, as the process check does
 	case "pgrep", "pkill -0":
 		c.at.notef("the process check needs the program's whole name, where this command also matched a part of it")
 	default:
@@ -161,7 +164,9 @@ func parseCurl(args []string) (o curlOptions, ok bool) {
 	long := map[string]string{"--silent": "-s", "--show-error": "-S", "--fail": "-f", "--insecure": "-k", "--head": "-I",
 		"--output": "-o", "--max-time": "-m"}
 	for i := 0; i < len(args); i++ {
-		switch word, more := cmp.Or(long[args[i]], args[i]), i+1 < len(args); {
+		word := cmp.Or(long[args[i]], args[i])
+		more := i+1 < len(args)
+		switch {
 		case curlSwitches.MatchString(word):
 			o.fail = o.fail || strings.Contains(word, "f")
 			o.insecure = o.insecure || strings.Contains(word, "k")
@@ -182,6 +187,7 @@ func parseCurl(args []string) (o curlOptions, ok bool) {
 	return o, true
 }
 
+// curl translates a curl command into an HTTP check, and reports whether that was possible.
 func (c *check) curl(argv []string) bool {
 	o, ok := parseCurl(argv[1:])
 	if path.Base(argv[0]) != "curl" || !ok {
@@ -192,12 +198,20 @@ func (c *check) curl(argv []string) bool {
 		return false
 	}
 	c.fields.set("type", u.Scheme)
-	c.fields.set("address", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])))
+	defaultPort := "80"
+	if u.Scheme == "https" {
+		defaultPort = "443"
+	}
+	c.fields.set("address", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPort)))
 	c.fields.set("path", u.RequestURI())
 	if o.head {
 		c.fields.set("method", "HEAD")
 	}
-	c.fields.setList("expect_status", map[bool]string{true: "200-399", false: "200-599"}[o.fail])
+	statuses := "200-599"
+	if o.fail {
+		statuses = "200-399"
+	}
+	c.fields.setList("expect_status", statuses)
 	if o.insecure && u.Scheme == "https" {
 		c.fields.set("skip_verify", "true")
 	}
@@ -209,6 +223,7 @@ func (c *check) curl(argv []string) bool {
 
 var netcatCommand = regexp.MustCompile(`^(?:nc|ncat|netcat) -[nv]*z[nv]*(?: -w ?([0-9]+))? ([A-Za-z0-9:][A-Za-z0-9.:-]*) ([0-9]+)$`)
 
+// netcat translates a port scan with netcat into a TCP check, and reports whether argv is such a command.
 func (c *check) netcat(argv []string) bool {
 	m := netcatCommand.FindStringSubmatch(path.Base(argv[0]) + " " + shellwords.Join(argv[1:]))
 	if m == nil {

@@ -46,6 +46,7 @@ func (d *directive) arg(i int) string {
 	return d.words[i]
 }
 
+// use marks d as translated, and returns it.
 func (d *directive) use() *directive {
 	if d != nil {
 		d.used = true
@@ -53,6 +54,7 @@ func (d *directive) use() *directive {
 	return d
 }
 
+// notef records why d is not translated, or how its translation differs.
 func (d *directive) notef(format string, args ...any) {
 	if note := fmt.Sprintf(format, args...); d != nil && !slices.Contains(d.notes, note) {
 		d.notes = append(d.notes, note)
@@ -69,7 +71,8 @@ func (d *directive) todof(format string, args ...any) {
 // skip marks d and everything in it as not translated.
 func (d *directive) skip(format string, args ...any) {
 	if d != nil {
-		d.used, d.notes = false, []string{fmt.Sprintf(format, args...)}
+		d.used = false
+		d.notes = []string{fmt.Sprintf(format, args...)}
 	}
 }
 
@@ -87,7 +90,8 @@ func (d *directive) all(keywords ...string) []*directive {
 	return out
 }
 
-// take uses the last child with one of the keywords, which overrides earlier ones.
+// take returns the last child with one of the keywords, or nil. It marks that child as translated, and the earlier
+// ones as overridden.
 func (d *directive) take(keywords ...string) *directive {
 	found := d.all(keywords...)
 	if len(found) == 0 {
@@ -103,7 +107,7 @@ func (d *directive) take(keywords ...string) *directive {
 	return last.use()
 }
 
-// items uses the blocks with one of the keywords and returns their entries.
+// items marks the blocks with one of the keywords as translated, and returns their entries.
 func (d *directive) items(keywords ...string) []*directive {
 	var out []*directive
 	for _, block := range d.all(keywords...) {
@@ -119,7 +123,7 @@ func (d *directive) failf(format string, args ...any) {
 	}
 }
 
-// number returns the argument as a whole number within bounds, or absent without d.
+// number returns the argument as a whole number within bounds. If d is nil, it returns absent.
 func (d *directive) number(absent, least, most int) int {
 	if d == nil {
 		return absent
@@ -136,7 +140,7 @@ func (d *directive) numberAt(i, least, most int) int {
 	return n
 }
 
-// seconds returns the argument as a duration, or absent without d.
+// seconds returns the argument as a duration. If d is nil, it returns absent.
 func (d *directive) seconds(absent time.Duration) time.Duration {
 	if d == nil {
 		return absent
@@ -156,7 +160,7 @@ func parseSeconds(text string) (time.Duration, bool) {
 	return 0, false
 }
 
-// address returns the word at index i as an IP address, or the zero value without d.
+// address returns the word at index i as an IP address. If d is nil, it returns the zero address.
 func (d *directive) address(i int) netip.Addr {
 	a, err := netip.ParseAddr(d.arg(i))
 	if d != nil && err != nil {
@@ -220,7 +224,7 @@ func (r reasons) explain(directives []*directive, translated string) {
 			switch reason := byKeyword[d.keyword()]; {
 			case d.used:
 				visit(d.children)
-			case len(d.notes) > 0:
+			case len(d.notes) > 0: // it has a reason already
 			case reason != "":
 				d.notef("%s", reason)
 			case suggestions == 0:

@@ -2,7 +2,7 @@ package importer
 
 import "slices"
 
-// findIneffectiveChecks gives a TODO to a service that would stay on a node whose application has failed.
+// findIneffectiveChecks records a TODO for a service that would stay on a node whose application has failed.
 // The original may have moved it by means that its files do not show, such as a script that ends keepalived.
 func (s *service) findIneffectiveChecks() {
 	first := s.instances[0]
@@ -21,8 +21,8 @@ func (s *service) findIneffectiveChecks() {
 	}
 }
 
-// findIneffectiveScripts looks among checks that do work for scripts whose weights do nothing.
-// Small weights that add up to a move are meant that way.
+// findIneffectiveScripts records a TODO for each script whose weight is too small to move the service, although other
+// checks can. Small weights that together move the service are taken to be intended.
 func (s *service) findIneffectiveScripts() {
 	small := slices.DeleteFunc(slices.Clone(s.instances[0].weighted), func(c *check) bool { return s.movesWithout(c) })
 	if s.movesWithout(small...) {

@@ -77,12 +77,21 @@ func exabgpLine(t *tree, l line) error {
 			err = t.brace(l.place, tok.text)
 		}
 	}
-	// A block's brace may be on the next line, and a list in brackets or a route may span lines.
-	if err == nil && t.words != nil && !slices.Contains([]string{"neighbor", "process", "group", "route", "unicast"}, t.words[0]) &&
-		len(t.words) > 1 && !slices.ContainsFunc(t.words, func(w string) bool { return strings.HasPrefix(w, "[") }) {
+	if err == nil && lacksSemicolon(t.words) {
 		return l.errorf("the statement does not end with a semicolon; is it a configuration of exabgp?")
 	}
 	return err
+}
+
+// lacksSemicolon reports whether the words that are left at the end of a line cannot continue on the next line.
+// A block's brace may be on the next line, and a list in brackets or a route may span lines.
+func lacksSemicolon(words []string) bool {
+	if len(words) <= 1 {
+		return false
+	}
+	opensBlockOrRoute := slices.Contains([]string{"neighbor", "process", "group", "route", "unicast"}, words[0])
+	hasList := slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(w, "[") })
+	return !opensBlockOrRoute && !hasList
 }
 
 // readExaBGP translates one node's configuration of ExaBGP 3 or 4.
@@ -135,7 +144,7 @@ func readExaBGP(s *source, h *host) error {
 		}
 	}
 	if len(h.instances) == 0 {
-		return cmp.Or(s.err, s.foreign("process or static route"))
+		return cmp.Or(s.err, s.wrongFormatError("process or static route"))
 	}
 	feeds.noteUnequal(h.routers)
 	h.chooseNextHops(feeds)
@@ -174,7 +183,7 @@ func inherited(d *directive, templates map[string]*directive, depth int) []*dire
 	return append(out, d.children...)
 }
 
-// neighbour translates n, which is d with its inherited settings.
+// neighbour translates an ExaBGP neighbour into a router. d is its block, and n is a copy with the inherited settings.
 func (h *host) neighbour(d, n *directive) {
 	r := &router{at: d, address: d.address(1), asn: asn(n.take("peer-as")), localASN: asn(n.take("local-as"))}
 	if local := n.take("local-address"); local.arg(1) != "auto" {
@@ -192,12 +201,16 @@ func (h *host) neighbour(d, n *directive) {
 	r.session(n)
 	for _, family := range n.items("family") {
 		name := strings.Replace(family.keyword(), "inet", "ipv", 1) // as ExaBGP 3 also writes it
-		if family.keyword() == "all" {
+		switch {
+		case family.keyword() == "all":
 			family.use()
-		} else if family.arg(1) != "unicast" || (name != "ipv4" && name != "ipv6") {
+		case family.arg(1) != "unicast" || (name != "ipv4" && name != "ipv6"):
 			family.skip("rhid announces only IPv4 and IPv6 unicast")
-		} else if family.use(); !slices.Contains(r.families, name) {
-			r.families = append(r.families, name)
+		default:
+			family.use()
+			if !slices.Contains(r.families, name) {
+				r.families = append(r.families, name)
+			}
 		}
 	}
 	h.routers = append(h.routers, r)
@@ -220,7 +233,8 @@ func (r *router) session(n *directive) {
 		r.extra.set("password_file", file)
 		password.notef("write the password to %s, with mode 0600", file)
 	}
-	incoming, outgoing := n.take("incoming-ttl"), n.take("outgoing-ttl")
+	incoming := n.take("incoming-ttl")
+	outgoing := n.take("outgoing-ttl")
 	const systemTTL = 64 // ExaBGP's default; the files do not say whether the router is adjacent
 	switch ttl := cmp.Or(outgoing.number(0, 0, 255), systemTTL); {
 	case incoming.arg(1) == "255":
@@ -282,7 +296,8 @@ func (h *host) staticRoute(d *directive) {
 	h.announce(in)
 }
 
-// announce adds an instance of a program that speaks BGP, where a route returns as soon as its check passes.
+// announce adds an instance from ExaBGP or anycast_healthchecker. Both announce a route again as soon as its check
+// passes, so the fail-back has no delay.
 func (h *host) announce(in *instance) {
 	if len(h.instances) == maxInstances {
 		in.at.failf("the node has more than %d VIPs", maxInstances)
@@ -301,16 +316,19 @@ func (in *instance) attributes(community, large, preference *directive) {
 			in.communities = append(in.communities, list(d.words[1:]...)...)
 		}
 	}
-	switch n := preference.number(-1, -1, math.MaxInt32); {
-	case n <= 0:
-	case slices.ContainsFunc(in.host.routers, func(r *router) bool { return r.asn == r.localASN }):
-		in.up.localPreference = n
-	default:
-		preference.skip("is only sent over iBGP")
+	n := preference.number(-1, -1, math.MaxInt32)
+	if n <= 0 {
+		return
 	}
+	hasIBGP := slices.ContainsFunc(in.host.routers, func(r *router) bool { return r.asn == r.localASN })
+	if !hasIBGP {
+		preference.skip("is only sent over iBGP")
+		return
+	}
+	in.up.localPreference = n
 }
 
-// prepends returns by how much an AS path is longer than the usual one.
+// prepends returns the number of prepends in an AS path: its length, less one.
 func (in *instance) prepends(path *directive) int {
 	if path == nil {
 		return 0

@@ -81,7 +81,7 @@ func (f feeds) reachesANeighbour(d *directive) bool {
 }
 
 // unnamedProcesses returns the processes that are left out, because ExaBGP sends their routes to no neighbour.
-// If that holds for all, the file is probably a fragment or a draft, so they are imported with a TODO.
+// If no neighbour names any process, the file is probably a fragment or a draft, so all are imported with a TODO.
 func (f feeds) unnamedProcesses(root *directive) map[*directive]bool {
 	processes := root.all("process")
 	anyIsNamed := slices.ContainsFunc(processes, f.reachesANeighbour)
@@ -126,7 +126,8 @@ func (h *host) addNextHop(feed, option *directive, vips []netip.Prefix) {
 	if option.arg(1) != "self" {
 		hop.address = option.address(1)
 	}
-	for _, hop.forIPv6 = range []bool{false, true} {
+	for _, forIPv6 := range []bool{false, true} {
+		hop.forIPv6 = forIPv6
 		hasFamily := slices.ContainsFunc(vips, func(vip netip.Prefix) bool { return vip.Addr().Is6() == hop.forIPv6 })
 		sameFamily := hop.address.Is6() == hop.forIPv6
 		switch {
@@ -138,7 +139,7 @@ func (h *host) addNextHop(feed, option *directive, vips []netip.Prefix) {
 	}
 }
 
-// chooseNextHops moves the routes' next hops to the routers, where rhid has one for each family.
+// chooseNextHops sets each router's next hops from those of its routes. rhid has one for each router and family.
 func (h *host) chooseNextHops(f feeds) {
 	for i, r := range h.routers {
 		var ipv4, ipv6 []nextHop
@@ -156,7 +157,8 @@ func (h *host) chooseNextHops(f feeds) {
 	}
 }
 
-// commonNextHop returns the next hop for all of a router's routes of one family, and gives a TODO to each that has another.
+// commonNextHop returns the next hop for all of a router's routes of one family, and records a TODO for each route
+// with a different next hop.
 // The session's own address wins, because it is known to lead to this node.
 func (r *router) commonNextHop(hops []nextHop) netip.Addr {
 	if len(hops) == 0 {

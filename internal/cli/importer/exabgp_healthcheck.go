@@ -44,9 +44,9 @@ func healthcheckArgs(run *directive) ([]string, bool) {
 	for i, word := range argv {
 		name := path.Base(word)
 		module := i > 0 && (argv[i-1] == "-m" || path.Base(argv[i-1]) == "exabgp" || argv[i-1] == "--run")
-		// Sites give their own scripts this name too.
+		// An operator's own script may also be named healthcheck.py, so its directory or its options must match too.
 		packaged := strings.HasSuffix(path.Dir(word), "exabgp/application")
-		copied := name == "healthcheck.py" && (packaged || slices.ContainsFunc(argv[i+1:], namesTest))
+		copied := name == "healthcheck.py" && (packaged || slices.ContainsFunc(argv[i+1:], isCommandOption))
 		if name == "exabgp-healthcheck" || copied || (module && strings.HasSuffix(name, "healthcheck")) {
 			return argv[i+1:], true
 		}
@@ -54,7 +54,8 @@ func healthcheckArgs(run *directive) ([]string, bool) {
 	return nil, false
 }
 
-func namesTest(argument string) bool {
+// isCommandOption reports whether an argument is the option that gives the health check its command.
+func isCommandOption(argument string) bool {
 	name, _, _ := strings.Cut(argument, "=")
 	return slices.Contains([]string{"--cmd", "--command"}, name)
 }
@@ -144,7 +145,7 @@ func (h *host) process(d *directive) error {
 		one := *in
 		n := len(in.vips)
 		one.vips = []netip.Prefix{vip}
-		one.up.med = in.up.med + (i+n-start%n)%n*increase
+		one.up.med = in.up.med + (i+n-start%n)%n*increase // --start-ip rotates the addresses
 		if in.down != nil {
 			one.down = new(*in.down)
 			one.down.med += one.up.med - in.up.med
@@ -156,9 +157,10 @@ func (h *host) process(d *directive) error {
 
 func (in *instance) healthcheckRoutes(run *directive) {
 	path := run.take("--as-path")
-	in.up.med, in.up.prepends = run.take("--up-metric").number(100, 0, math.MaxInt32), in.prepends(cmp.Or(run.take("--up-as-path"), path))
+	in.up.med = run.take("--up-metric").number(100, 0, math.MaxInt32)
+	in.up.prepends = in.prepends(cmp.Or(run.take("--up-as-path"), path))
 	if run.take("--withdraw-on-down") == nil {
-		in.down = &route{in.up.localPreference, in.prepends(cmp.Or(run.take("--down-as-path"), path)), 0}
+		in.down = &route{localPreference: in.up.localPreference, prepends: in.prepends(cmp.Or(run.take("--down-as-path"), path))}
 		in.down.med = run.take("--down-metric").number(1000, 0, math.MaxInt32)
 	}
 	for _, d := range run.all("--neighbor") {
@@ -188,8 +190,10 @@ func (in *instance) healthcheckVIPs(run *directive) {
 }
 
 func (in *instance) healthcheck(run *directive) {
-	switch dynamic, never := run.take("--dynamic-ip-setup"), run.take("--no-ip-setup"); {
-	case dynamic != nil:
+	dynamic := run.take("--dynamic-ip-setup")
+	never := run.take("--no-ip-setup")
+	switch {
+	case dynamic != nil: // rhid's default binding does the same
 	case never != nil:
 		in.bind = "never"
 	default:

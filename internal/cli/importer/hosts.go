@@ -62,9 +62,12 @@ func (c *cluster) completeRouters() {
 		h.applyRouterFlags(c.options)
 		native := slices.ContainsFunc(h.routers, func(r *router) bool { return r.address.Is6() })
 		for _, r := range h.routers {
+			needsIPv6Session := hasIPv6 && r.address.Is4() && !r.nextHop6.IsValid()
+			if !needsIPv6Session {
+				continue
+			}
 			switch {
-			case !hasIPv6 || !r.address.Is4() || r.nextHop6.IsValid():
-			case native:
+			case native: // another session carries the IPv6 VIPs
 				r.families = []string{"ipv4"}
 			default:
 				r.families = nil
@@ -95,7 +98,9 @@ func (h *host) applyRouterFlags(o Options) {
 		h.routers = []*router{{}}
 	}
 	for _, r := range h.routers {
-		if (r.asn != 0 && o.RouterASN != 0 && r.asn != o.RouterASN) || (r.localASN != 0 && o.ASN != 0 && r.localASN != o.ASN) {
+		replacesRouterASN := r.asn != 0 && o.RouterASN != 0 && r.asn != o.RouterASN
+		replacesLocalASN := r.localASN != 0 && o.ASN != 0 && r.localASN != o.ASN
+		if replacesRouterASN || replacesLocalASN {
 			r.at.notef("--asn or --router-asn replaces an AS number of this session")
 		}
 		r.asn = cmp.Or(o.RouterASN, r.asn)

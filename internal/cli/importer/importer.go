@@ -37,7 +37,8 @@ type Options struct {
 // Import returns the configuration for files, each of which belongs to one node.
 // An error about a file's content starts with its name and line.
 func Import(format string, files []string, o Options) ([]byte, error) {
-	read, known := map[string]func(*source, *host) error{Keepalived: readKeepalived, ExaBGP: readExaBGP, Anycast: readAnycast}[format]
+	readers := map[string]func(*source, *host) error{Keepalived: readKeepalived, ExaBGP: readExaBGP, Anycast: readAnycast}
+	read, known := readers[format]
 	switch {
 	case !known:
 		return nil, fmt.Errorf("%q is not one of %s", format, strings.Join(Formats(), ", "))
@@ -84,7 +85,7 @@ type cluster struct {
 	notify   []*notifier
 
 	checkNames, notifierNames, variableNames names
-	checkByText, variableByText              map[string]string // their names, by their values
+	checkByText, variableByText              map[string]string // the name of each check and variable in the output, by its content
 }
 
 // host is the translation of one node's files.
@@ -99,11 +100,11 @@ type host struct {
 	routers    []*router
 	instances  []*instance
 	nextHops   []nextHop             // of ExaBGP's routes
-	announced  map[netip.Prefix]bool // by instances
+	announced  map[netip.Prefix]bool // the VIPs of its instances
 	vars       fields
 
 	configID   string                // what keepalived compares with @NAME
-	conditions map[string]*directive // the first line for each such name
+	conditions map[string]*directive // the first line with each @NAME
 }
 
 // router is a BGP neighbour of one host.
@@ -128,8 +129,8 @@ type instance struct {
 	master   bool
 	up       route
 	down     *route   // while its check fails; nil if it withdraws
-	checks   []*check // that withdraw it
-	weighted []*check // that lower its priority
+	checks   []*check // checks whose failure withdraws the VIPs
+	weighted []*check // checks whose failure lowers the priority
 	notify   []*notifier
 	ports    []int
 	failback fields

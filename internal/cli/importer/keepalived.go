@@ -77,7 +77,7 @@ func readKeepalived(s *source, h *host) error {
 		k.serversWithoutVRRP(root)
 	}
 	if len(h.instances) == 0 {
-		return cmp.Or(s.err, s.foreign("vrrp_instance with a routable virtual_ipaddress"))
+		return cmp.Or(s.err, s.wrongFormatError("vrrp_instance with a routable virtual_ipaddress"))
 	}
 	h.directives = slices.Concat(root.children, p.includes)
 	keepalivedReasons().explain(h.directives, keepalivedKeywords)
@@ -143,7 +143,7 @@ func (k keepalived) instance(owner *directive, members ...*directive) {
 	}
 	k.virtualServers(in)
 	if len(in.checks) == 0 {
-		in.untracked(members[0])
+		in.addDefaultCheck(members[0])
 	}
 	k.host.instances = append(k.host.instances, in)
 }
@@ -179,7 +179,7 @@ func keepalivedAddress(word string) netip.Addr {
 	return address
 }
 
-// ownerPriority is that of the address's owner, which always preempts and has no weights.
+// ownerPriority is the VRRP priority of an address's owner, which always preempts and ignores weights.
 const ownerPriority = 255
 
 func (in *instance) election(d *directive, strict bool) {
@@ -190,7 +190,8 @@ func (in *instance) election(d *directive, strict bool) {
 		state.skip("is neither MASTER nor BACKUP")
 	}
 	in.master = (in.master && !strict) || in.priority == ownerPriority
-	preempt, delay := d.take("nopreempt", "preempt"), d.take("preempt_delay")
+	preempt := d.take("nopreempt", "preempt")
+	delay := d.take("preempt_delay")
 	switch {
 	case in.master:
 		if preempt.arg(0) == "nopreempt" {
@@ -209,8 +210,8 @@ func (in *instance) election(d *directive, strict bool) {
 	}
 }
 
-// untracked checks what keepalived tracks by default: the instance's own interface.
-func (in *instance) untracked(d *directive) {
+// addDefaultCheck adds a check to an instance that has none. Like keepalived, it tracks the instance's own interface if it can.
+func (in *instance) addDefaultCheck(d *directive) {
 	if d.take("dont_track_primary") != nil || len(d.all("interface")) == 0 {
 		in.checks = append(in.checks, alwaysUp(in.at))
 		return

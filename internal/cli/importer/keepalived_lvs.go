@@ -16,7 +16,8 @@ func virtualServersByVIP(root *directive) map[netip.Addr][]*directive {
 	return servers
 }
 
-// virtualServers takes the ports of the instance's VIPs. Their pools decide nothing about a VIP.
+// virtualServers gives the instance the ports of its VIPs' virtual servers. Their real servers are ignored, because
+// they never move a VIP in keepalived.
 func (k keepalived) virtualServers(in *instance) {
 	for _, vip := range in.vips {
 		for _, vs := range k.servers[vip.Addr()] {

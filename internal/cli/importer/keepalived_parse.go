@@ -75,7 +75,7 @@ func (p *keepalivedParser) conditional(at place, negated bool, name, text string
 
 func (h *host) answersTo(name string) bool { return name == h.configID || name == h.name }
 
-// findUnusedConditions looks for @NAME that is no node's. It is probably an argument of keepalived -i.
+// findUnusedConditions records a TODO for each @NAME that matches no node. Such a name is probably given to keepalived -i.
 func (c *cluster) findUnusedConditions() {
 	for _, h := range c.hosts {
 		for _, name := range slices.Sorted(maps.Keys(h.conditions)) {
@@ -122,7 +122,7 @@ func (p *keepalivedParser) originalDir(l line) string {
 
 var undefinedParameter = regexp.MustCompile(`^[^"'#!]*(\$\{?[A-Za-z_][A-Za-z0-9_]*\}?)`)
 
-// isFreeText reports a line whose values are not translated, and may have any character.
+// isFreeText reports whether a line has values that are not translated, and may contain any character.
 func (p *keepalivedParser) isFreeText(l line) bool {
 	inGlobals := (len(p.open) > 1 && p.open[1].keyword() == "global_defs") || strings.HasPrefix(l.text, "global_defs")
 	return (inGlobals && !strings.HasPrefix(l.text, "include")) || strings.HasPrefix(l.text, "auth_pass")
@@ -196,6 +196,8 @@ func glob(pattern string) ([]string, error) {
 	}
 	return slices.DeleteFunc(paths, func(path string) bool {
 		info, err := os.Stat(path)
-		return (err == nil && info.IsDir()) || (filepath.Base(path)[0] == '.' && filepath.Base(pattern)[0] != '.')
+		isDir := err == nil && info.IsDir()
+		isHidden := filepath.Base(path)[0] == '.' && filepath.Base(pattern)[0] != '.'
+		return isDir || isHidden
 	}), nil
 }

@@ -9,7 +9,7 @@ import (
 	"rhid/internal/config"
 )
 
-// queryPrograms report a result and change nothing.
+// queryPrograms are the programs that only report a result, and so cannot stop keepalived.
 const queryPrograms = "[ cat curl dig false grep host ls nc ncat nslookup pgrep pidof ping stat test true wget"
 
 // stopsKeepalived matches a line of a script that ends keepalived: "killall keepalived", or "service keepalived stop".

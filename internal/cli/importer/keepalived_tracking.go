@@ -39,8 +39,9 @@ func (t tracker) block(d *directive) {
 	}
 }
 
-// add takes the weight of the tracking entry, or else of its definition, which is nil for an interface.
-// It tells translate whether the result must be a single check: a composition has no penalty, and cannot be inverted.
+// add adds the check for a tracking entry. The weight comes from the entry, or else from def, which is nil for an
+// interface. It tells translate whether the result must be a single check, because a composition of checks can
+// neither have a penalty nor be inverted.
 func (t tracker) add(item, def *directive, translate func(alone bool) *check) {
 	weight, reverse := weightOf(item.use(), def.use().take("weight"))
 	switch {
@@ -70,7 +71,8 @@ func (t tracker) add(item, def *directive, translate func(alone bool) *check) {
 }
 
 func weightOf(item, defined *directive) (weight int, reverse bool) {
-	weight, reverse = defined.number(0, -254, 254), defined.arg(2) == "reverse"
+	weight = defined.number(0, -254, 254)
+	reverse = defined.arg(2) == "reverse"
 	for i := 1; i < len(item.words); i++ {
 		switch word := item.words[i]; word {
 		case "weight":
@@ -113,7 +115,8 @@ func (t tracker) script(def *directive, alone bool) *check {
 	return c
 }
 
-// keepalivedCommand splits the first argument, which keepalived executes without a shell. Further ones name a user, or nothing.
+// keepalivedCommand splits the directive's first argument into the command that keepalived executes without a shell.
+// Further arguments name a user, or are ignored.
 func keepalivedCommand(d *directive) (argv []string) {
 	tokens, err := tokenize(line{d.place, d.arg(1)}, "", "")
 	if err != nil || len(tokens) == 0 {

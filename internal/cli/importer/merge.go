@@ -20,10 +20,10 @@ type service struct {
 	penalties fields   // by check
 	metric    fields
 
-	preferences fields // by node; nil if the order says all
+	preferences fields // by node; nil if the order is sufficient
 }
 
-// mergeServices joins the hosts' instances by their VIPs, which must agree where names need not.
+// mergeServices joins the hosts' instances into services. It matches them by VIP, because their names may differ.
 func (c *cluster) mergeServices() {
 	known := owners{byVIP: map[netip.Prefix]*service{}, withoutVIPs: map[string]*service{}}
 	for _, h := range c.hosts {
@@ -49,7 +49,7 @@ func (c *cluster) mergeServices() {
 // owners finds the service of an instance.
 type owners struct {
 	byVIP       map[netip.Prefix]*service
-	all, wide   []netip.Prefix // its keys, and those with several addresses
+	all, wide   []netip.Prefix // the keys of byVIP, and those of them that cover several addresses
 	withoutVIPs map[string]*service
 }
 
@@ -68,7 +68,9 @@ func (o *owners) of(vip netip.Prefix) *service {
 }
 
 func (o *owners) add(s *service, vip netip.Prefix) {
-	s.vips, o.all, o.byVIP[vip] = append(s.vips, vip), append(o.all, vip), s
+	s.vips = append(s.vips, vip)
+	o.all = append(o.all, vip)
+	o.byVIP[vip] = s
 	if !vip.IsSingleIP() {
 		o.wide = append(o.wide, vip)
 	}
@@ -164,15 +166,17 @@ func (c *cluster) mergeNotifiers(s *service) {
 func (s *service) noteDifferences() {
 	first := s.instances[0]
 	for _, in := range s.instances[1:] {
+		changesElection := s.mayPreempt(in) && in.failback.get("mode") != first.failback.get("mode")
 		for _, difference := range []struct {
-			what          string
-			found, steers bool
+			what   string
+			found  bool
+			steers bool // it can change which node serves
 		}{
-			{"ports", !slices.Equal(in.ports, first.ports), false},
-			{"VIP binding", in.bind != first.bind, false},
-			{"communities", !slices.Equal(in.communities, first.communities), true},
-			{"withdrawal", (in.down == nil) != (first.down == nil), true},
-			{"preemption", !in.failback.equal(first.failback), s.mayPreempt(in) && in.failback.get("mode") != first.failback.get("mode")},
+			{what: "ports", found: !slices.Equal(in.ports, first.ports)},
+			{what: "VIP binding", found: in.bind != first.bind},
+			{what: "communities", found: !slices.Equal(in.communities, first.communities), steers: true},
+			{what: "withdrawal", found: (in.down == nil) != (first.down == nil), steers: true},
+			{what: "preemption", found: !in.failback.equal(first.failback), steers: changesElection},
 		} {
 			if difference.found && difference.steers {
 				in.at.todof("differs in %s from %s, whose settings now apply to all nodes; choose one", difference.what, first.at.place)

@@ -10,13 +10,15 @@ import (
 	"rhid/internal/sys/prose"
 )
 
-// mergeChecks names the best node's checks, and the weighted ones of all. A value that differs between nodes becomes a variable.
+// mergeChecks gives a service the required checks of its best node, and the weighted checks of all its nodes.
+// A value that differs between nodes becomes a variable.
 func (c *cluster) mergeChecks(s *service) {
 	first := s.instances[0]
 	required := map[*host]*unmatched{}
 	weighted := map[*host]*unmatched{}
 	for _, in := range s.instances {
-		required[in.host], weighted[in.host] = newUnmatched(in.host, in.checks), newUnmatched(in.host, in.weighted)
+		required[in.host] = newUnmatched(in.host, in.checks)
+		weighted[in.host] = newUnmatched(in.host, in.weighted)
 	}
 	listed := map[string]bool{}
 	for _, model := range first.checks {
@@ -46,7 +48,9 @@ func (c *cluster) addRequiredCheck(model *check, byHost map[*host]*check) string
 	patient := map[*host]*check{}
 	for h, own := range byHost {
 		if own != nil {
-			runsAsTwo = runsAsTwo || own.patient != nil
+			if own.patient != nil {
+				runsAsTwo = true
+			}
 			patient[h] = own.patientCheck()
 		}
 	}
@@ -57,7 +61,7 @@ func (c *cluster) addRequiredCheck(model *check, byHost map[*host]*check) string
 	return fields{{key: "any", values: []string{name, second}, isList: true}}.String()
 }
 
-// mergePenalties gives a check the weight 0 on a node that does not track it.
+// mergePenalties turns the weighted checks into penalties. A check has the weight 0 on a node that does not track it.
 func (c *cluster) mergePenalties(s *service, weighted map[*host]*unmatched) {
 	var order []string
 	weights := map[string][]int{} // by check, for each host
@@ -83,7 +87,7 @@ func (c *cluster) mergePenalties(s *service, weighted map[*host]*unmatched) {
 	}
 }
 
-// unmatched has those checks of a host that are not yet part of a merged one.
+// unmatched holds a host's checks, and records which of them have been merged with the checks of other hosts.
 type unmatched struct {
 	all    []*check
 	byText map[string][]*check
@@ -109,7 +113,7 @@ func (u *unmatched) rest() []*check {
 // take returns the check that is equal to model, or else differs only in values, or nil.
 func (u *unmatched) take(model *check) *check {
 	for _, candidates := range [][]*check{u.byText[model.fields.String()], u.all} {
-		if i := slices.IndexFunc(candidates, func(o *check) bool { return !u.taken[o] && model.fields.sameKeys(o.fields) }); i >= 0 {
+		if i := slices.IndexFunc(candidates, func(o *check) bool { return !u.taken[o] && model.fields.differsOnlyInValues(o.fields) }); i >= 0 {
 			u.taken[candidates[i]] = true
 			return candidates[i]
 		}

@@ -15,7 +15,7 @@ func entityName(text string) string {
 	return cmp.Or(name[:min(len(name), 56)], "unnamed")
 }
 
-// names makes valid names that differ. It counts the uses of each.
+// names hands out valid, unique names. It counts the uses of each name.
 type names map[string]int
 
 func (taken names) add(text string) string {

@@ -12,8 +12,7 @@ func (c *cluster) rank(s *service) {
 		if c.format != Keepalived {
 			return a.up.compare(b.up)
 		}
-		master := map[bool]int{true: 1}
-		return cmp.Or(cmp.Compare(b.priority, a.priority), master[b.master]-master[a.master], b.host.address.Compare(a.host.address))
+		return cmp.Or(cmp.Compare(b.priority, a.priority), compareMaster(a, b), b.host.address.Compare(a.host.address))
 	})
 	for _, in := range s.instances {
 		s.order = append(s.order, in.host)
@@ -28,6 +27,18 @@ func (c *cluster) rank(s *service) {
 	}
 }
 
+// compareMaster sorts an instance with the state MASTER first.
+func compareMaster(a, b *instance) int {
+	switch {
+	case a.master == b.master:
+		return 0
+	case a.master:
+		return -1
+	default:
+		return 1
+	}
+}
+
 func (s *service) hasWeights() bool {
 	return slices.ContainsFunc(s.instances, func(in *instance) bool { return len(in.weighted) > 0 })
 }
@@ -37,10 +48,11 @@ func (s *service) mayPreempt(in *instance) bool {
 	return s.hasWeights() || in.priority > s.instances[len(s.instances)-1].priority
 }
 
-// highestWithWeights is the limit of a priority after its weights.
+// highestWithWeights is the highest priority that an instance can have after its weights are applied.
 const highestWithWeights = 254
 
-// rankByPriority needs preferences if weights change the order, or if it has ties, on which the active node stays.
+// rankByPriority sets the service's preferences if a fixed order cannot express keepalived's election: weights can
+// change the order, or two nodes have the same priority, in which case the active node stays.
 func (s *service) rankByPriority() {
 	first := s.instances[0]
 	if len(s.instances) == 1 {
@@ -50,7 +62,8 @@ func (s *service) rankByPriority() {
 	if len(levels) == len(s.instances) && !s.hasWeights() {
 		return
 	}
-	if first.priority == ownerPriority && len(first.weighted) == 0 && len(s.instances) > 1 && s.instances[1].priority >= highestWithWeights {
+	tiesWithOwner := len(s.instances) > 1 && s.instances[1].priority >= highestWithWeights
+	if first.priority == ownerPriority && len(first.weighted) == 0 && tiesWithOwner {
 		first.at.todof("255 counts as 254 in rhid; lower the preference of the other nodes")
 	}
 	s.setPreferences(s.priorityOf)
@@ -73,12 +86,13 @@ func (s *service) setPreferences(of func(rank int) int) {
 // rankByRoute gives each node a worse MED than the one before, or all the same. If only some share the
 // traffic, preferences keep the others from announcing.
 func (s *service) rankByRoute() {
-	const usualStep, best = 100, 200
+	const usualStep = 100 // between the MEDs of two ranks
+	const best = 200      // the preference of the first nodes
 	first := s.instances[0]
 	levels := slices.CompactFunc(slices.Clone(s.instances), func(a, b *instance) bool { return a.up.compare(b.up) == 0 })
 	step := 0
 	switch {
-	case len(levels) == 1:
+	case len(levels) == 1: // all nodes share the traffic
 	case len(levels) < len(s.instances):
 		s.setPreferences(func(rank int) int {
 			in := s.instances[min(rank, len(s.instances)-1)]

@@ -42,7 +42,8 @@ func (c *check) schedule(original timing) {
 	c.fields.setTiming(t)
 }
 
-// scheduleAlone translates the original's timing to a single check, whose interval gives way to the timeout.
+// scheduleAlone translates the original's timing to a single check. If the timeout is longer than the interval,
+// the interval is raised to match.
 func (c *check) scheduleAlone(original timing) {
 	t := c.fit(original)
 	if t.timeout > t.interval {
@@ -52,13 +53,14 @@ func (c *check) scheduleAlone(original timing) {
 	c.fields.setTiming(t)
 }
 
-// fit applies the command's own timeout. If the fast interval has no room for the timeout, it grows at the cost
-// of the interval, at most until both are equal, so that a failure is noticed as soon as before.
+// fit adapts the original's timing to the check. It applies the command's own timeout. If the fast interval is shorter
+// than the timeout, it raises the fast interval and lowers the interval, at most until both are equal, so that a
+// failure is noticed as soon as before.
 func (c *check) fit(t timing) timing {
 	if c.timeout > 0 && (t.timeout == 0 || c.timeout < t.timeout) {
 		t.timeout = c.timeout
 	}
-	if c.fields.get("address") == "" && c.fields.get("type") != "exec" { // it asks the kernel, and does not wait
+	if c.fields.get("address") == "" && c.fields.get("type") != "exec" { // such a check asks the kernel, and never waits
 		t.timeout = 0
 	}
 	if t.fast > 0 && t.fast < min(t.timeout, t.interval) {
@@ -78,7 +80,7 @@ func (c *check) fit(t timing) timing {
 	return t
 }
 
-// setTiming writes a schedule. A timeout that equals an interval ends just before the next run.
+// setTiming writes a schedule. A timeout that equals the interval is shortened, so that a run ends before the next begins.
 func (fs *fields) setTiming(t timing) {
 	const margin = 10 * time.Millisecond
 	fs.set("interval", duration(t.interval))
@@ -95,7 +97,7 @@ func (fs *fields) setTiming(t timing) {
 	fs.set("rise", strconv.Itoa(t.rise))
 }
 
-// patientCheck returns the second check of a command that runs as two. For any other it returns a copy.
+// patientCheck returns the second check of a command that runs as two. For any other check it returns a copy.
 func (c *check) patientCheck() *check {
 	second := &check{at: c.at, name: c.name + "-patient", fields: slices.Clone(c.fields)}
 	if c.patient != nil {

@@ -47,7 +47,7 @@ var (
 	templateMarker = regexp.MustCompile(`\{\{\s*[^\s.]|^[^"']*\{\{|\{%|<%`)
 )
 
-// lines reads a file, and refuses what no program could have run with.
+// lines reads a file. It refuses a file that the original program could not have used, such as an unrendered template.
 func (s *source) lines(path string) ([]line, error) {
 	s.files = append(s.files, path)
 	if len(s.files) > maxFiles {
@@ -71,7 +71,7 @@ func (s *source) lines(path string) ([]line, error) {
 		at := place{path, i + 1}
 		code := strings.TrimFunc(text, isBlank)
 		switch {
-		case code == "" || strings.ContainsAny(code[:1], "#!;"):
+		case code == "" || strings.ContainsAny(code[:1], "#!;"): // an empty line or a comment
 		case conflictMarker.MatchString(code):
 			return nil, at.errorf("a merge conflict marker; resolve the conflict first")
 		case templateMarker.MatchString(code):
@@ -82,7 +82,7 @@ func (s *source) lines(path string) ([]line, error) {
 	return out, nil
 }
 
-// spend counts text that is read or that a substitution produces.
+// spend adds n bytes, read or produced by a substitution, to the node's total, and returns an error above maxBytes.
 func (s *source) spend(n int) error {
 	s.bytes += n
 	if s.bytes > maxBytes {
@@ -119,10 +119,12 @@ func (s *source) locate(from, path string) string {
 	if rest, ok := strings.CutPrefix(path, s.usualDir()+"/"); ok && s.hasCopy(rest) {
 		return filepath.Join(filepath.Dir(s.main), rest)
 	}
-	// The copy may have any of the path's directories. A pattern alone would match too much.
+	// Try each suffix of the path beside the main file. A suffix that starts with a pattern would match too many files.
 	for rest, more := path[1:], true; more; _, rest, more = strings.Cut(rest, "/") {
 		beside := filepath.Join(filepath.Dir(s.main), rest)
-		if first, _, _ := strings.Cut(rest, "/"); !strings.ContainsAny(first, "*?[") && beside != filepath.Clean(s.main) && s.hasCopy(rest) {
+		first, _, _ := strings.Cut(rest, "/")
+		startsWithPattern := strings.ContainsAny(first, "*?[")
+		if !startsWithPattern && beside != filepath.Clean(s.main) && s.hasCopy(rest) {
 			return beside
 		}
 	}
@@ -132,7 +134,7 @@ func (s *source) locate(from, path string) string {
 func (s *source) usualDir() string { return "/etc/" + s.format }
 
 func (s *source) hasCopy(pattern string) bool {
-	found, _ := filepath.Glob(filepath.Join(filepath.Dir(s.main), pattern)) //nolint:errcheck // reading it reports that
+	found, _ := filepath.Glob(filepath.Join(filepath.Dir(s.main), pattern)) //nolint:errcheck // a bad pattern is reported later
 	return len(found) > 0
 }
 
@@ -144,12 +146,12 @@ func includeError(d *directive, err error) error {
 	return err
 }
 
-// foreign is the error for a file without anything to import.
-func (s *source) foreign(lacks string) error {
+// wrongFormatError returns the error for a file without anything to import, which is probably in another format.
+func (s *source) wrongFormatError(lacks string) error {
 	return fmt.Errorf("%s: no %s found; is it a configuration of %s?", s.main, lacks, s.format)
 }
 
-// isBlank includes the no-break and invisible characters of pasted text.
+// isBlank reports whether r is white space, including the no-break and invisible characters of pasted text.
 func isBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
 
 // token is a word, or one character of punctuation.
@@ -194,8 +196,8 @@ func tokenize(l line, punctuation, comments string) ([]token, error) {
 			return out, nil
 		case strings.ContainsRune(punctuation, r):
 			flush()
-			out = append(out, token{string(r), true})
-		case unicode.Is(unicode.Cf, r):
+			out = append(out, token{text: string(r), punctuation: true})
+		case unicode.Is(unicode.Cf, r): // invisible characters are dropped
 		case unicode.IsSpace(r):
 			flush()
 		default:
@@ -211,10 +213,16 @@ func tokenize(l line, punctuation, comments string) ([]token, error) {
 }
 
 func unescape(char string) string {
-	if i := strings.Index("nrt", char); i >= 0 {
-		return "\n\r\t"[i : i+1]
+	switch char {
+	case "n":
+		return "\n"
+	case "r":
+		return "\r"
+	case "t":
+		return "\t"
+	default:
+		return char
 	}
-	return char
 }
 
 // tree builds nested directives from words and braces.

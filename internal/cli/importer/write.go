@@ -85,7 +85,7 @@ func (c *cluster) writeTodos(w *writer) {
 	}
 }
 
-// allVIPs returns nil while some are unknown.
+// allVIPs returns the VIPs of all services, or nil if some are unknown.
 func (c *cluster) allVIPs() []string {
 	var out []string
 	for _, s := range c.services {
@@ -141,7 +141,9 @@ func (c *cluster) writeNodes(w *writer) {
 		for _, r := range h.routers {
 			fs := h.routerFields(r)
 			routers[i] = append(routers[i], fs)
-			shared = shared && cmp.Or(fs.get("source"), fs.get("next_hop"), fs.get("next_hop6")) == ""
+			if cmp.Or(fs.get("source"), fs.get("next_hop"), fs.get("next_hop6")) != "" { // these belong to one node
+				shared = false
+			}
 		}
 		shared = shared && slices.EqualFunc(routers[i], routers[0], fields.equal)
 	}
@@ -157,7 +159,7 @@ func (c *cluster) writeNodes(w *writer) {
 				continue
 			}
 			w.linef("        password_file: %s", starter.PasswordFile)
-			if strings.HasPrefix(fs.get("address"), todo("")) { // it would be a second error
+			if strings.HasPrefix(fs.get("address"), todo("")) { // BFD without an address would cause a second error
 				w.linef("        # bfd: %s", starter.BFD)
 			} else {
 				w.linef("        bfd: %s", starter.BFD)
@@ -256,7 +258,7 @@ type notes struct {
 	places  map[string][]string
 }
 
-// add names a directive by its keyword only: its arguments may be secrets.
+// add records the reasons for a directive. It names the directive only by its keyword, because the arguments may be secrets.
 func (n *notes) add(d *directive, reasons []string) {
 	at := d.place.String()
 	if !d.used && d.end > d.line {

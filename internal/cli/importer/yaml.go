@@ -49,8 +49,8 @@ func (fs fields) equal(other fields) bool {
 	return slices.EqualFunc(fs, other, func(a, b field) bool { return a.key == b.key && slices.Equal(a.values, b.values) })
 }
 
-// sameKeys reports whether variables can express the differences of two checks.
-func (fs fields) sameKeys(other fields) bool {
+// differsOnlyInValues reports whether variables can express the differences of two checks.
+func (fs fields) differsOnlyInValues(other fields) bool {
 	return fs.get("type") == other.get("type") && slices.EqualFunc(fs, other, func(a, b field) bool {
 		if slices.ContainsFunc(slices.Concat(a.values, b.values), needsLiteral) && !slices.Equal(a.values, b.values) {
 			return false
@@ -59,7 +59,7 @@ func (fs fields) sameKeys(other fields) bool {
 	})
 }
 
-// needsLiteral reports text that would change as a variable's value.
+// needsLiteral reports whether text would change its meaning as the value of a variable.
 func needsLiteral(text string) bool {
 	return strict.HasVariables(text) || text == "true" || text == "false"
 }
