@@ -100,7 +100,7 @@ func birdChannels(t *text, r router, s session) {
 		if f.isIdle() {
 			filter = "none"
 		}
-		// BIRD restarts a session that gains or loses a channel, so one that has lost its last VIP stays.
+		// BIRD restarts a session that gains or loses a channel, so a channel that has lost its last VIP stays.
 		isNeeded := !f.isIdle() || t.current.hasSetting(s.peer, f.name)
 		if !s.carries(f.name) || !isNeeded {
 			continue
@@ -134,8 +134,8 @@ func birdKernel(t *text, h host) {
 	birdOSPF(t, h, "export filter rhid_to_ospf", h.options.HostInterface)
 }
 
-// birdKernelImport learns rhid's routes. BIRD allows one kernel protocol for each of its tables,
-// so a kernel table other than main gets its own, which leaves the master table to the host's.
+// birdKernelImport writes the protocol that learns rhid's routes. BIRD allows one kernel protocol for each of its
+// tables, so a kernel table other than main gets its own BIRD table. The master table stays free for the host's protocol.
 func birdKernelImport(t *text, h host, f family) {
 	table := "master" + f.short
 	if h.table != mainTable {
@@ -155,13 +155,17 @@ func birdKernelImport(t *text, h host, f family) {
 
 func birdOSPF(t *text, h host, export, iface string) {
 	for _, f := range h.families {
-		t.line("protocol ospf %s rhid_o%s {", map[string]string{"ipv4": "v2", "ipv6": "v3"}[f.name], f.short)
+		version := "v2"
+		if f.name == "ipv6" {
+			version = "v3"
+		}
+		t.line("protocol ospf %s rhid_o%s {", version, f.short)
 		t.line("  %s { import all; %s; };", f.name, export)
 		t.line("  area %s { interface %q { type ptp; hello 1; dead 4; retransmit 2; }; };\n}", h.options.Area, iface)
 	}
 }
 
-// birdOSPFRouter is the router at the other end of the host's link.
+// birdOSPFRouter writes the configuration of the router at the other end of the host's link.
 func birdOSPFRouter(t *text, h host) {
 	t.line("# The router (BIRD) on the link to %s: OSPF, with the same timers. Merge with what is there.", h.node)
 	birdOSPF(t, h, "export none", h.options.RouterInterface)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// bmpStations returns one address of each node. A link-local address is of no use without its interface.
+// bmpStations returns one BMP address for each node. It skips link-local addresses, which need an interface to be usable.
 func bmpStations(listen netip.AddrPort, r router) []netip.AddrPort {
 	var stations []netip.AddrPort
 	var nodes []string
@@ -32,7 +32,8 @@ func frrBMP(t *text, r router) {
 			t.line("  bmp monitor %s unicast post-policy", f.name)
 		}
 	}
-	// One target for each station: FRR 10.3 can skip a station's table dump once another of its target has finished.
+	// Each station gets its own target: FRR 10.3 can skip a station's table dump once another station of the same
+	// target has finished.
 	for _, station := range r.stations {
 		beginTarget("RHID-" + station.Addr().String())
 		t.line("  bmp connect %s port %d min-retry 1000 max-retry 2000\n exit", station.Addr(), station.Port())
@@ -46,7 +47,8 @@ func frrBMP(t *text, r router) {
 	t.line("!")
 }
 
-// describeBMP prints no commands: they vary by release, and a numbered server could replace an existing one.
+// describeBMP writes comments about BMP instead of commands, because the commands vary by release, and a numbered
+// server could replace an existing one.
 func describeBMP(t *text, r router) {
 	t.comment("Add by hand, if the release has it: post-policy or Loc-RIB BMP for each address family.")
 	t.comment("Pre-policy BMP cannot show that a VIP was filtered; only rhid's path probes notice that then.")

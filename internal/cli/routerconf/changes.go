@@ -8,8 +8,8 @@ import (
 	"rhid/internal/config"
 )
 
-// Changes is what a new configuration asks of the routers, by the time at which it is due. Each item is a phrase for people.
-// It follows from the two configurations alone: rhid cannot see what a router has.
+// Changes lists what must change at the routers for a new configuration, grouped by when it is due. Each item is a
+// phrase for people. The list follows from the two configurations alone: rhid cannot see what a router has.
 type Changes struct {
 	Before   []string // the new configuration does not work without these
 	Together []string // both sides of a session must agree on these, so neither can go first without harm
@@ -18,13 +18,14 @@ type Changes struct {
 
 // Compare returns the changes at the routers of one way of announcing, o.Via.
 func Compare(running, next *config.Config, o Options) Changes {
-	was, will := demandsOf(running, o), demandsOf(next, o)
+	oldDemands := demandsOf(running, o)
+	newDemands := demandsOf(next, o)
 	var c Changes
-	for _, d := range will {
-		c.compareNew(d, findDemand(was, d))
+	for _, d := range newDemands {
+		c.compareNew(d, findDemand(oldDemands, d))
 	}
-	for _, d := range was {
-		c.compareOld(d, findDemand(will, d))
+	for _, d := range oldDemands {
+		c.compareOld(d, findDemand(newDemands, d))
 	}
 	return Changes{Before: distinct(c.Before), Together: distinct(c.Together), After: distinct(c.After)}
 }
@@ -33,9 +34,9 @@ func Compare(running, next *config.Config, o Options) Changes {
 type demand struct {
 	place    string // the router or daemon
 	session  string
-	vips     []netip.Prefix // that the node may announce there
+	vips     []netip.Prefix // the VIPs that the node may announce there
 	filter   []permit
-	features []string       // that the router must have for as long as the node uses them
+	features []string       // what the router must support for as long as the node uses it
 	limits   map[string]int // of prefixes, by family
 	agreed   string         // the settings that both sides must share, for comparison only
 }
@@ -75,7 +76,7 @@ func (c *Changes) compareNew(d, old *demand) {
 	}
 }
 
-// compareOld notes what d has needed beyond next, which is nil for a session that ends.
+// compareOld notes what the old demand d needed and next does not. next is nil for a session that ends.
 func (c *Changes) compareOld(d, next *demand) {
 	if next == nil {
 		c.After = append(c.After, d.place+": remove "+d.session)
@@ -166,7 +167,8 @@ func familyName(vip netip.Prefix) string {
 	return "ipv6"
 }
 
-// bfdAuth is empty for a session without BFD too, so that adding plain BFD is no change of it.
+// bfdAuth describes a session's BFD authentication. It is empty both without BFD and without authentication,
+// so that adding plain BFD does not count as a change that both sides must make together.
 func bfdAuth(b *config.BFD) string {
 	if b == nil || b.Auth == "" {
 		return ""

@@ -7,8 +7,8 @@ import (
 	"rhid/internal/config"
 )
 
-// frrBGP leaves graceful restart alone: rhid does not offer the capability, so its routes are
-// never retained.
+// frrBGP writes the BGP configuration of an FRR router. It leaves graceful restart alone: rhid does not offer
+// the capability, so its routes are never retained.
 func frrBGP(t *text, r router) {
 	t.line("!")
 	importMap := "RHID-VIPS"
@@ -78,7 +78,7 @@ func frrFilters(t *text, r router) {
 	for _, f := range idle {
 		frrDeleteList(t, f)
 	}
-	if r.host != "" { // its entries from releases up to 0.5.0 match the lists of the usual names
+	if r.host != "" { // route-map entries from releases up to 0.5.0 still refer to the lists of the usual names
 		frrRouteMap(t, r, idle)
 		frrLocalRouteMap(t, withLocalLists(familiesWithoutVIPs(r.vips)))
 	}
@@ -89,11 +89,15 @@ func (r *router) hasIBGP() bool {
 	return slices.ContainsFunc(r.allSessions, func(s session) bool { return s.isIBGP() })
 }
 
-// frrRouteMap permits the VIPs. FRR honours GRACEFUL_SHUTDOWN by itself only on eBGP sessions.
+// frrRouteMap writes the route-map that permits the VIPs. With iBGP it also honours GRACEFUL_SHUTDOWN,
+// which FRR does by itself only on eBGP sessions.
 func frrRouteMap(t *text, r router, families []family) {
 	const entry = "route-map RHID-VIPS permit %d\n match %s address prefix-list %s"
 	for _, f := range families {
-		sequence := map[string]int{"ipv4": 10, "ipv6": 20}[f.name]
+		sequence := 10
+		if f.name == "ipv6" {
+			sequence = 20
+		}
 		if r.hasIBGP() {
 			t.line(entry, sequence-5, f.ip, f.list)
 			t.line(" match community RHID-GSHUT\n set local-preference 0\nexit")
@@ -103,7 +107,7 @@ func frrRouteMap(t *text, r router, families []family) {
 	}
 }
 
-// frrBFDProfiles holds the timers. FRR 8.4 does not save timers set directly on a neighbour.
+// frrBFDProfiles writes the BFD timers as profiles, because FRR 8.4 does not save timers set directly on a neighbour.
 func frrBFDProfiles(t *text, r router) {
 	written := map[string]bool{}
 	for _, s := range r.sessions {
@@ -152,7 +156,8 @@ func frrNeighbour(t *text, s session) {
 	}
 }
 
-// deactivateIPv4 undoes the default of FRR, IOS XE and EOS, which would leave the family active and unfiltered.
+// deactivateIPv4 turns IPv4 off in the sessions that do not carry it. FRR, IOS XE and EOS activate it by default,
+// and it would be unfiltered.
 func deactivateIPv4(t *text, r router, familyName, exit string) {
 	sessions := r.sessionsWithoutIPv4()
 	if len(sessions) == 0 {

@@ -40,7 +40,7 @@ func checkFRRRankChanges(h host) error {
 	return nil
 }
 
-// frrImportTable has zebra copy the VIPs into the main table, the only one that ospfd sees.
+// frrImportTable makes zebra copy the VIPs into the main table, because ospfd sees no other table.
 func frrImportTable(t *text, h host) {
 	t.comment("zebra copies the VIPs of table %d into the main table.", h.table)
 	t.comment("Print this text again before changing nodes, services, tiers or FRR's version: not all combinations work.")

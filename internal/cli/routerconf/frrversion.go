@@ -33,7 +33,7 @@ func importTableComparesNextHops(version string) bool {
 
 func (h host) needsLegacySyntax(f family) bool { return h.legacyOSPF6 && f.name == "ipv6" }
 
-// frrLegacyMetricType ends an entry of the OSPFv3 route-map.
+// frrLegacyMetricType sets the metric type in an entry of the OSPFv3 route-map, if the FRR version needs it there.
 func frrLegacyMetricType(t *text, h host) {
 	if h.legacyOSPF6 {
 		t.line(" set metric-type type-1")

@@ -37,9 +37,11 @@ func junosBGP(t *text, r router) {
 	weightedMultipath(t, r, family{})
 }
 
-// junosPolicies ends each policy with an unnamed term, which stays last when a later text adds a family.
+// junosPolicies writes the import and export policies. Each ends with an unnamed term, which stays last when
+// a later text adds a family.
 func junosPolicies(t *text, r router) {
-	const in, out = "set policy-options policy-statement RHID-IN", "set policy-options policy-statement RHID-OUT"
+	const in = "set policy-options policy-statement RHID-IN"
+	const out = "set policy-options policy-statement RHID-OUT"
 	t.comment(gracefulShutdownNote)
 	t.line("set policy-options community RHID-GSHUT members 65535:0")
 	t.line("%s term gshut from community RHID-GSHUT\n%[1]s term gshut then local-preference 0", in)

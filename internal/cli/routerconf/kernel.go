@@ -22,7 +22,7 @@ type host struct {
 	table    int
 	vrf      string   // empty for the default VRF
 	tiers    []int    // nil without tiers
-	devices  []string // of IPv6 routes, one for each of tiers; nil without
+	devices  []string // the devices of IPv6 routes, one for each tier; nil without kernel.tier_devices
 	families []family
 	idle     []family // the families without VIPs
 	services []*config.Service
@@ -50,13 +50,18 @@ func writeKernel(cfg *config.Config, o Options) (string, error) {
 				return "", err
 			}
 		}
-		sides := map[string][2]func(*text, host){FRR: {frrKernel, frrOSPFRouter}, BIRD: {birdKernel, birdOSPFRouter}}[o.For]
+		writeHost := frrKernel
+		writeRouter := frrOSPFRouter
+		if o.For == BIRD {
+			writeHost = birdKernel
+			writeRouter = birdOSPFRouter
+		}
 		t.testStatus()
 		if o.Side != SideRouter {
-			sides[0](t, h)
+			writeHost(t, h)
 		}
 		if o.Side != SideHost {
-			sides[1](t, h)
+			writeRouter(t, h)
 			t.redirects(h.families)
 		}
 		t.howToSave()
@@ -79,7 +84,7 @@ func newHost(cfg *config.Config, n *config.Node, o Options) host {
 		if s := &cfg.Services[i]; s.HasVia(config.ViaKernel) && slices.Contains(s.Order, n.Name) {
 			h.services = append(h.services, s)
 			for _, p := range s.VIPs {
-				vips = permits(vips, p, allowed(cfg, n))
+				vips = addPermit(vips, p, allowed(cfg, n))
 			}
 		}
 	}
@@ -136,7 +141,8 @@ func frrKernel(t *text, h host) {
 	}
 }
 
-// frrRouterID leaves out an ID that ospf6d is known to have: FRR 8.4 restarts OSPFv3 at this command, even for the same ID.
+// frrRouterID writes the router ID, unless ospf6d is known to have it already: FRR 8.4 restarts OSPFv3 at this command,
+// even for the same ID.
 func frrRouterID(t *text, h host, f family) {
 	command := fmt.Sprintf("%s router-id %s", f.ospf, h.routerID)
 	if f.name == "ipv6" {
@@ -149,7 +155,7 @@ func frrRouterID(t *text, h host, f family) {
 	t.line(" %s", command)
 }
 
-// ospfTimers make FRR flood LSAs and run SPF without delay.
+// ospfTimers returns the commands that make FRR flood LSAs and run SPF without delay.
 func (f *family) ospfTimers() []string {
 	timers := []string{" timers throttle spf 0 50 1000", " timers lsa min-arrival 0"}
 	if f.name == "ipv4" {

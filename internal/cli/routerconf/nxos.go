@@ -2,7 +2,8 @@ package routerconf
 
 import "slices"
 
-// NX-OS configures each neighbour in a mode of its own. It activates no family by default.
+// nxosBGP writes the BGP configuration of an NX-OS router. NX-OS configures each neighbour in a mode of its own,
+// and activates no family by default.
 
 func nxosBGP(t *text, r router) {
 	features := []string{"feature bgp"}

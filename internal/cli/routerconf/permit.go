@@ -10,8 +10,8 @@ import (
 	"rhid/internal/config"
 )
 
-// limitRestartMinutes is how long a router keeps a session down that exceeded its prefix limit. By default
-// most keep it down until an operator clears it.
+// limitRestartMinutes is how long a router keeps a session down after it has exceeded its prefix limit. By default
+// most routers keep it down until an operator clears it.
 const limitRestartMinutes = 1
 
 // permit is a prefix-list entry: a block and a minimum prefix length. The block comes from an allow-list, so that a new
@@ -30,9 +30,9 @@ func (p permit) ranged() string {
 	return fmt.Sprintf("%s ge %d", p, p.least)
 }
 
-// permits adds the entry for a VIP, using the first block that covers it.
-func permits(have []permit, vip netip.Prefix, blocks []netip.Prefix) []permit {
-	p := permit{vip, vip.Bits()}
+// addPermit adds the entry for a VIP, using the first block that covers it.
+func addPermit(have []permit, vip netip.Prefix, blocks []netip.Prefix) []permit {
+	p := permit{Prefix: vip, least: vip.Bits()}
 	if i := slices.IndexFunc(blocks, func(b netip.Prefix) bool { return b.Bits() <= vip.Bits() && b.Contains(vip.Addr()) }); i >= 0 {
 		p.Prefix = blocks[i].Masked()
 	}
@@ -55,10 +55,14 @@ func (r *router) addVIPs(cfg *config.Config, n config.Node, of config.Router) {
 		if !svc.AnnouncedTo(n.Name, &of) {
 			continue
 		}
-		r.multipath = r.multipath || svc.Announcers != "1"
-		r.weighted = r.weighted || svc.Failback.Ramp > 0
+		if svc.Announcers != "1" {
+			r.multipath = true
+		}
+		if svc.Failback.Ramp > 0 {
+			r.weighted = true
+		}
 		for _, p := range svc.VIPs {
-			r.vips = permits(r.vips, p, allowed(cfg, &n))
+			r.vips = addPermit(r.vips, p, allowed(cfg, &n))
 		}
 	}
 }
@@ -113,6 +117,7 @@ func familiesWithoutVIPs(vips []permit) []family {
 	return slices.DeleteFunc(bothFamilies(vips), func(f family) bool { return !f.isIdle() })
 }
 
+// isIdle reports whether the family has no VIPs.
 func (f *family) isIdle() bool { return len(f.vips) == 0 }
 
 // namedByContent gives each family's list a name that depends on its entries. Loading such a list never changes one that
@@ -157,7 +162,7 @@ func (f *family) prefixList(t *text) {
 	}
 }
 
-// entries returns a prefix list's entries. There is at least one, because an empty list permits all on most routers.
+// entries returns a prefix list's entries. There is at least one, because an empty list permits everything on most routers.
 func (f *family) entries() []string {
 	if f.isIdle() {
 		return []string{fmt.Sprintf("seq 5 deny %s le %d", f.all, f.all.Addr().BitLen())}

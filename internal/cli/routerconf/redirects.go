@@ -29,8 +29,8 @@ func linuxRedirects(t *text, families []family) {
 	}
 }
 
-// onInterface writes commands for the nodes' interface of a hardware router, with IFNAME for its name.
-// None has an interface of the default name, so they are comments until the operator names it.
+// onInterface writes commands for the nodes' interface of a hardware router, with IFNAME for its name. No hardware
+// router has an interface with the default name, so the commands are comments until the operator names the interface.
 func (t *text) onInterface(commands ...string) {
 	write := t.line
 	name := t.routerInterface
@@ -67,7 +67,8 @@ func junosRedirects(t *text, families []family) {
 	t.onInterface(commands...)
 }
 
-// globalRedirects is for a vendor that has one command for all interfaces, with FAMILY for ip or ipv6.
+// globalRedirects returns the writer for a vendor that turns redirects off with one command for all interfaces.
+// In the command, FAMILY stands for ip or ipv6.
 func globalRedirects(purpose, command string) func(*text, []family) {
 	return func(t *text, families []family) {
 		var commands []string

@@ -9,9 +9,9 @@ import (
 	"rhid/internal/config"
 )
 
-// A text cannot delete what it does not know the name of: a removed node's session, or an earlier prefix list. These
-// are found in Options.Current. Their commands are printed separately, because they come after the rollout: until then
-// a removed node may still be active.
+// The generated text cannot delete an object whose name it does not know, such as a removed node's session or an
+// earlier prefix list. This file finds such objects in Options.Current. Their commands are printed separately, because
+// they must be loaded after the rollout: until then a removed node may still be active.
 
 // leftover is a kind of object that earlier texts created.
 type leftover struct {
@@ -100,8 +100,8 @@ func removePeers(t *text, cfg *config.Config, wanted current) {
 	}
 }
 
-// mayBeInUse reports whether a session that the text lacks could belong to the configuration all the same: to a router
-// that --router left out, or to a node whose address or interface the operator had to fill in.
+// mayBeInUse reports whether a session that the text lacks could still be needed: it may belong to a router that
+// --router left out, or to a node whose address or interface the operator had to fill in.
 func mayBeInUse(cfg *config.Config, peer currentPeer, o Options) bool {
 	for _, n := range cfg.Nodes {
 		for _, r := range cfg.RoutersOf(n.Name) {
@@ -164,7 +164,7 @@ func otherUser(c, wanted current, kind leftover, object string) (user string, fo
 	return "", false
 }
 
-// howToRemove ends a BGP text with what it cannot do by itself.
+// howToRemove ends a BGP text with comments on how to remove what the text itself leaves behind.
 func (t *text) howToRemove() {
 	if t.options.For == BIRD {
 		t.comment("Replace the earlier text with this one. Print it with --current bird.conf, so that no session restarts.")
@@ -174,15 +174,15 @@ func (t *text) howToRemove() {
 	t.comment("in a file, and add --current FILE --removals: that prints the commands for everything that is left over.")
 }
 
-// negations are a vendor's commands that take a setting from a neighbour, with PEER for the neighbour.
+// negations are a vendor's commands that remove a setting from a neighbour, with PEER for the neighbour.
 type negations struct {
 	bfd, password         string
 	ttlSecurity, multihop string
 }
 
-// dropSettings takes from a session what an earlier text may have set. It comes before the session's settings, because
-// TTL security and multihop exclude each other. Some releases reset a session when either is negated, even if it was
-// not set, so these two are negated only if the router is known to have them.
+// dropSettings removes from a session the settings that only an earlier text had. It must come before the session's
+// new settings, because TTL security and multihop exclude each other. Some releases reset a session when either is
+// negated, even if it was not set, so these two are negated only if the router is known to have them.
 func (t *text) dropSettings(s session) {
 	negate := func(commands string) { t.line("%s", strings.ReplaceAll(commands, "PEER", s.peer)) }
 	isSet := func(negation string) bool {

@@ -57,7 +57,7 @@ type Options struct {
 
 	// RouterWide prints settings that affect other neighbours as commands instead of comments.
 	RouterWide bool
-	// Prerequisites does so only for the features that the other commands need.
+	// Prerequisites is like RouterWide, but only for the features that the other commands need.
 	Prerequisites bool
 	// Weighted adds weighted multipath, which traffic shifts need. A failback.ramp implies it.
 	Weighted bool
@@ -88,8 +88,9 @@ type router struct {
 
 	// All nodes share the router's filters, so these fields ignore Options.Node.
 	allSessions []session
-	vips        []permit // that rhid may send it
-	// twinFamilies have VIPs at a neighbour that is probably this router under another name (see addTwinFamilies).
+	vips        []permit // the filter entries for the VIPs that rhid may send it
+	// twinFamilies are the address families with VIPs at a neighbour that is probably this router under another name.
+	// See addTwinFamilies.
 	twinFamilies []string
 
 	multipath bool             // some service has several announcers
@@ -97,7 +98,7 @@ type router struct {
 	stations  []netip.AddrPort // of BMP
 }
 
-// ParseVendor returns one of Vendors.
+// ParseVendor returns the entry of Vendors that a name stands for.
 func ParseVendor(name string) (string, error) {
 	vendor := strings.Replace(strings.ToLower(name), arista, EOS, 1)
 	if !slices.Contains(Vendors(), vendor) {
@@ -108,6 +109,7 @@ func ParseVendor(name string) (string, error) {
 
 // Write returns the text, one section for each side and each router.
 func Write(cfg *config.Config, o Options) (_ string, err error) {
+	lacksJunosUnit := cmp.Or(o.RouterInterface, defaultInterface) != defaultInterface && !junosUnit.MatchString(o.RouterInterface)
 	o.For, err = ParseVendor(o.For)
 	switch {
 	case err != nil:
@@ -116,7 +118,7 @@ func Write(cfg *config.Config, o Options) (_ string, err error) {
 		return "", fmt.Errorf("--side %s: must be host, router or both", o.Side)
 	case o.Via == config.ViaKernel && o.For != FRR && o.For != BIRD:
 		return "", fmt.Errorf("via kernel is for the routing daemon beside rhid, frr or bird, not %s", o.For)
-	case o.For == Junos && cmp.Or(o.RouterInterface, defaultInterface) != defaultInterface && !junosUnit.MatchString(o.RouterInterface):
+	case o.For == Junos && lacksJunosUnit:
 		return "", fmt.Errorf("--router-interface %q has no unit, which Junos needs; write it as irb.10 or xe-0/0/1.0", o.RouterInterface)
 	case o.Removals && o.Current == "":
 		return "", errors.New("--removals needs --current FILE, with the router's running configuration or the text that it loaded last")

@@ -25,8 +25,8 @@ func frrPlaceholderRoutes(t *text, r router) {
 	}
 }
 
-// withLocalLists renames the lists for an FRR on the node itself, where the text for OSPF may use the usual names for
-// other VIPs.
+// withLocalLists renames the prefix lists for an FRR on the node itself. That FRR may also have the text for OSPF,
+// whose lists have the usual names and other VIPs.
 func withLocalLists(families []family) []family {
 	for i, f := range families {
 		families[i].list = strings.Replace(f.list, "RHID-", "RHID-LOCAL-", 1)
@@ -34,11 +34,13 @@ func withLocalLists(families []family) []family {
 	return families
 }
 
-// frrLocalRouteMap is the import policy of an FRR that runs on the node itself. FRR drops a route whose next hop is its
-// own address, in 8.4 even with allow-martian-nexthop, but checks after the import policy. The weight makes it pass on
-// the local route at any rank, so that the upstream routers choose.
+// frrLocalRouteMap writes the import policy of an FRR that runs on the node itself. The policy replaces the next hop with
+// a placeholder: FRR drops a route whose next hop is its own address, in 8.4 even with allow-martian-nexthop, but
+// checks that only after the import policy. The weight makes FRR pass on the local route at any rank, so that the
+// upstream routers choose.
 //
-// Releases up to 0.5.0 gave entry 10 to IPv6 if there was no IPv4 VIP. So IPv6 gets entry 20 first, and then leaves 10.
+// Releases up to 0.5.0 used entry 10 for IPv6 if there was no IPv4 VIP. So entry 20 is written for IPv6 first, and
+// only then are the IPv6 settings removed from entry 10.
 func frrLocalRouteMap(t *text, families []family) {
 	for _, f := range slices.Backward(families) {
 		if f.name == "ipv6" {

@@ -138,7 +138,7 @@ func (t *text) comment(format string, args ...any) {
 	t.line("%s%s %s", strings.TrimSuffix(line, body), t.commentMark, body)
 }
 
-// routerWide writes indented commands that affect other neighbours too: as comments, unless they were asked for.
+// routerWide writes commands that also affect other neighbours. They are comments unless Options.RouterWide is set.
 func (t *text) routerWide(purpose string, commands ...string) {
 	indent := strings.TrimSuffix(commands[0], strings.TrimLeft(commands[0], " "))
 	t.comment("%sAffects all neighbours (--router-wide): %s.", indent, purpose)
@@ -198,7 +198,8 @@ func (t *text) howToSave() {
 	}
 }
 
-// compareMED is needed for nodes in different ASes, whose MEDs a router does not compare by default.
+// compareMED writes the command that compares MEDs across ASes, if the nodes are in several. A router does not do
+// that by default.
 func (t *text) compareMED(r router, command string) {
 	if r.hasSeveralPeerASes() {
 		t.routerWide("compare the MED of nodes in different ASes", command)
@@ -215,8 +216,8 @@ func (t *text) passwordLine(s session, command string) {
 	}
 }
 
-// security writes a session's TTL and password, with a vendor's commands after prefix. It first takes away the
-// settings that the session no longer has.
+// security writes a session's TTL and password settings; each line is prefix followed by the vendor's command.
+// It first removes the settings that the session no longer has.
 func (t *text) security(s session, prefix, ttlSecurity, multihop, password string) {
 	t.dropSettings(s)
 	switch {
@@ -228,7 +229,7 @@ func (t *text) security(s session, prefix, ttlSecurity, multihop, password strin
 	t.passwordLine(s, prefix+" "+password)
 }
 
-// multipath writes the command for a number of equal paths, and relax where the nodes' AS paths differ.
+// multipath writes the command that allows a number of equal paths. It adds the command relax if the nodes' AS paths differ.
 func (t *text) multipath(r router, paths int, command, relax string) {
 	if r.multipath && paths > 1 {
 		commands := []string{fmt.Sprintf("%s %d", command, paths)}

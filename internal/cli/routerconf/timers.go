@@ -8,11 +8,11 @@ import (
 const (
 	// HardwareHold is a hold time that a hardware router's control plane can keep. BFD then detects the failures.
 	HardwareHold = 30 * time.Second
-	// shortHold is the least that Juniper and Huawei advise.
+	// shortHold is the shortest hold time that Juniper and Huawei advise.
 	shortHold = 20 * time.Second
 )
 
-// IsHardware reports that a vendor's routers are no Linux hosts.
+// IsHardware reports whether a vendor makes hardware routers, as opposed to routing daemons for Linux.
 func IsHardware(vendor string) bool { return vendor != FRR && vendor != BIRD }
 
 func (r router) hasShortHoldTime() bool {
@@ -20,7 +20,11 @@ func (r router) hasShortHoldTime() bool {
 }
 
 func warnOfTimers(t *text, r router) {
-	const leastMultiplier, mostMultiplier, leastInterval = 3, 50, 50 * time.Millisecond
+	const (
+		leastMultiplier = 3
+		mostMultiplier  = 50
+		leastInterval   = 50 * time.Millisecond
+	)
 	if !IsHardware(t.options.For) {
 		return
 	}
