@@ -24,7 +24,7 @@ type Agent struct {
 	Path    string // of the configuration, unless the daemon's unit names another
 	Socket  string // of the daemon, unless a configuration has another
 	Archive string // a directory for the files that a rollout replaces; only root may write it
-	History string // a directory for the revisions; likewise
+	History string // a directory for the revisions; only root may write it
 
 	// DaemonDir is the daemon's default state directory, in which 0.5.0 kept the history.
 	DaemonDir string
@@ -43,11 +43,11 @@ type Agent struct {
 	step    *step  // nil until the node is changed, and after the end
 }
 
-// Serve answers requests. If they or ctx end before a commit, or the replies are not read, it rolls the node back.
+// Serve answers requests. It rolls the node back if the input or ctx ends before a commit, or if the replies are not read.
 func (a *Agent) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	syscall.Umask(0o022) // the daemon must be able to enter new directories
 	defer a.releaseLock()
-	a.converse(ctx, in, out)
+	a.serveRequests(ctx, in, out)
 	if a.step == nil {
 		return nil
 	}
@@ -57,14 +57,14 @@ func (a *Agent) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	return err
 }
 
-// converse returns when the operator's side has gone, in whatever way.
-func (a *Agent) converse(ctx context.Context, in io.Reader, out io.Writer) {
+// serveRequests answers requests until the operator's side has disconnected, fallen silent or hung.
+func (a *Agent) serveRequests(ctx context.Context, in io.Reader, out io.Writer) {
 	ctx, abandon := context.WithCancel(ctx)
 	defer abandon()
 	requests := make(chan request)
 	go readRequests(ctx, abandon, in, requests)
 	for line := []byte(greeting); writeLine(out, line) == nil; {
-		// A command that hangs may still send its pings. It has the time of the whole rollout for its next request.
+		// An operator's command that hangs may still send pings, so its next request must come within the rollout's time limit.
 		var overdue <-chan time.Time
 		if a.step != nil {
 			overdue = time.After(a.step.Limit + silenceLimit)
@@ -125,9 +125,10 @@ func encode(answer reply, failure error) []byte {
 func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error) {
 	switch {
 	case r.Op == opInspect:
-		answer.Host, err = &a.host, a.inspect(ctx, &r)
+		answer.Host = &a.host
+		err = a.inspect(ctx, &r)
 	case r.Op == opHistory, r.Op == opFetch:
-		return a.recall(ctx, &r)
+		return a.readRevisions(ctx, &r)
 	case a.lock == nil:
 		err = control.WithCode(errors.New("the node has not been inspected"), control.CodeFailed)
 	case r.Op == opStatus:
@@ -152,24 +153,26 @@ func (a *Agent) handle(ctx context.Context, r request) (answer reply, err error)
 	return answer, err
 }
 
+// finish commits or rolls back the node's step, if it has one.
 func (a *Agent) finish(ctx context.Context, op operation) (answer reply, err error) {
-	switch {
-	case a.step == nil:
-	case op == opCommit:
-		if err := a.step.confirm(ctx); err != nil {
-			return answer, err // the step stays, and is rolled back when the connection ends
-		}
-		s := a.step
-		a.step = nil
-		answer.Note, err = s.commit(ctx)
-	default:
+	if a.step == nil {
+		return answer, nil
+	}
+	if op != opCommit {
 		answer.Note, err = a.step.rollBack(ctx)
 		a.step = nil
+		return answer, err
 	}
+	if err := a.step.confirm(ctx); err != nil {
+		return answer, err // the step stays, and is rolled back when the connection ends
+	}
+	s := a.step
+	a.step = nil
+	answer.Note, err = s.commit(ctx)
 	return answer, err
 }
 
-// takeLock locks the configuration's directory, which leaves nothing behind.
+// takeLock excludes other rollouts. It locks the configuration's directory, so that no lock file is left behind.
 func (a *Agent) takeLock() error {
 	dir, err := os.Open(filepath.Dir(a.Path))
 	switch {
@@ -190,7 +193,8 @@ func (a *Agent) releaseLock() {
 	}
 }
 
-// findDaemon tries the sockets of the old and the new configuration. If none answers, it returns the first with its error.
+// findDaemon returns the socket on which the daemon answers, and its status. It tries the sockets of the old and the new
+// configuration. If none answers, it returns the first socket and its error.
 func (a *Agent) findDaemon(ctx context.Context) (socket string, _ *control.Status, first error) {
 	if err := a.disk.refuseLinks(a.sockets...); err != nil {
 		return "", nil, err
@@ -206,11 +210,11 @@ func (a *Agent) findDaemon(ctx context.Context) (socket string, _ *control.Statu
 }
 
 func (a *Agent) client(ctx context.Context) *control.Client {
-	socket, _, _ := a.findDaemon(ctx) //nolint:errcheck // the request fails too
+	socket, _, _ := a.findDaemon(ctx) //nolint:errcheck // the caller's request fails with the same error
 	return a.clientOf(socket)
 }
 
-// clientOf keeps one connection, because the daemon limits their number.
+// clientOf returns the client for a socket. Clients are reused, because the daemon limits the number of connections.
 func (a *Agent) clientOf(socket string) *control.Client {
 	if a.clients[socket] == nil {
 		a.clients[socket] = control.NewClient(socket)

@@ -150,9 +150,9 @@ func TestDecisionsUseCodes(t *testing.T) {
 		"a reworded failure":        {len(failingServices(&services.Outlook{Failing: []string{"other words"}})) == 1, true},
 		"the words in a change":     {len(failingServices(&services.Outlook{Failing: []string{}, Changes: oldFailure})) == 1, false},
 		"an older daemon's failure": {len(failingServices(&services.Outlook{Changes: oldFailure})) == 1, true},
-		"a missing file":            {isForLackOf(control.WithCode(errors.New("other words"), control.CodeInvalidConfiguration), lacks), true},
-		"the path, another code":    {isForLackOf(control.WithCode(namesFile, control.CodeFailed), lacks), false},
-		"an older daemon lacks it":  {isForLackOf(namesFile, lacks), true},
+		"a missing file":            {mayLackFiles(control.WithCode(errors.New("other words"), control.CodeInvalidConfiguration), lacks), true},
+		"the path, another code":    {mayLackFiles(control.WithCode(namesFile, control.CodeFailed), lacks), false},
+		"an older daemon lacks it":  {mayLackFiles(namesFile, lacks), true},
 	} {
 		if c.got != c.want {
 			t.Errorf("%s: got %t", name, c.got)

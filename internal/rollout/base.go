@@ -15,17 +15,17 @@ import (
 	"rhid/internal/sys/state"
 )
 
-// baseSuffix makes the name of the file that records the base of a fetched configuration: rhid.yaml.base.
-// That file stays on the operator's machine, so nobody inherits it with the configuration.
+// baseSuffix is appended to the name of a fetched configuration to name the file with its base: rhid.yaml.base.
+// That file stays on the operator's machine, so it does not reach other operators with the configuration.
 const baseSuffix = ".base"
 
-// base is the state of the cluster that the operator's files were derived from.
-// A node that has another state has a change which those files would undo.
+// base is the state of the cluster that the operator's files were derived from. If a node has moved on from that
+// state, rolling out those files would undo somebody's change.
 type base struct {
 	Running version  `json:"running"`
-	Latest  Revision `json:"latest,omitzero"` // the last entry of the history; an agent of 0.5.0 does not tell it
+	Latest  Revision `json:"latest,omitzero"` // the last entry of the history; an agent of 0.5.0 does not send it
 
-	digest string // for a file that was edited on a node: what that node runs, whose files are gone
+	digest string // for a file that was edited on a node: the digest that the node runs, whose files the edit has replaced
 }
 
 // readBase returns nil if the configuration has no recorded base.
@@ -57,7 +57,7 @@ func (b *base) save(configuration string) error {
 	return state.ReplaceFile(configuration+baseSuffix, append(text, '\n'), 0o600, nil)
 }
 
-// covers reports whether the base includes what a node runs: the same, or a revision that came before it.
+// covers reports whether the base includes what a node runs: the node runs the base itself, or an earlier revision.
 func (b *base) covers(h *hostState) bool {
 	last := h.lastRevision()
 	if h.version().matches(b.Running) {
@@ -74,8 +74,9 @@ func (b *base) covers(h *hostState) bool {
 	return known && h.version().matches(last.version())
 }
 
-// checkAge refuses files that would undo somebody's change. Where that may be meant, it adds a loss to the plan.
-func (r *Rollout) checkAge(plan *Plan) error {
+// checkNotStale refuses files that would undo somebody's change. If the operator may intend that, it adds a loss to the
+// plan instead.
+func (r *Rollout) checkNotStale(plan *Plan) error {
 	r.noteEdits(plan)
 	running := r.inForce()
 	if running == nil || r.Revert { // an operator who asks for an earlier revision means to undo what came after it
@@ -91,23 +92,26 @@ func (r *Rollout) checkAge(plan *Plan) error {
 		if b != nil && canCompare && !n.host.version().matches(r.planned(n)) && !b.covers(n.host) {
 			return fmt.Errorf("the cluster has changed since %s was %s: %s runs another configuration%s; "+
 				"run rhid config fetch --from %s in an empty directory, and repeat your edit. To undo that change instead, %s",
-				r.File, source.origin, n.Node, describe(n.host.Revisions, n.host.version()), n.address, source.override)
+				r.File, source.origin, n.Node, describeRevision(n.host.Revisions, n.host.version()), n.address, source.override)
 		}
 	}
-	if now, planned := running.host.version(), r.planned(running); !now.matches(planned) {
-		// A revision of 0.5.0 has no data files, so it cannot tell earlier ones from new ones.
+	now := running.host.version()
+	planned := r.planned(running)
+	if !now.matches(planned) {
+		// A revision of 0.5.0 records no data files, so a match with it does not show that the planned data files are old.
 		all := slices.DeleteFunc(r.revisions(), func(old Revision) bool { return old.Hash == now.Hash && old.Data == nil })
-		if earlier := describe(all, planned); earlier != "" {
+		if earlier := describeRevision(all, planned); earlier != "" {
 			plan.Losses = append(plan.Losses, "every change since this file was last in force"+earlier)
 		}
 	}
 	return nil
 }
 
-// baseSource has the words for a refusal, which depend on how the base is known.
+// baseSource holds the parts of a refusal's message that depend on where the base came from.
 type baseSource struct{ origin, override string }
 
-// findBase returns nil for a file of the operator's own, which is the only source of the configuration.
+// findBase returns the base of the operator's file. It returns nil if the file was neither fetched from a node nor
+// edited on one: the operator's file is then the only source of the configuration.
 func (r *Rollout) findBase(running *hostState, plan *Plan) (*base, baseSource, error) {
 	if h := r.editedOn(); h != nil {
 		if h.latest() == 0 { // it has not taken part in a rollout, so its file may come from anywhere
@@ -117,9 +121,9 @@ func (r *Rollout) findBase(running *hostState, plan *Plan) (*base, baseSource, e
 		if h.Status != nil {
 			b.digest = h.Status.Config.Digest
 		}
-		return b, baseSource{"installed on this node", "roll out a copy of the file"}, nil
+		return b, baseSource{origin: "installed on this node", override: "roll out a copy of the file"}, nil
 	}
-	source := baseSource{"fetched", "delete " + r.File + baseSuffix}
+	source := baseSource{origin: "fetched", override: "delete " + r.File + baseSuffix}
 	b, err := readBase(r.File)
 	if b == nil && err == nil {
 		source.override = "delete the comment '# Fetched at' in the file"
@@ -132,7 +136,8 @@ func (r *Rollout) findBase(running *hostState, plan *Plan) (*base, baseSource, e
 	return b, source, err
 }
 
-// editedOn returns the host whose own file is being rolled out, or nil. If several have that file, it is the newest.
+// editedOn returns the host whose own file is being rolled out, or nil. If several hosts have that file, it returns
+// the host with the latest revision.
 func (r *Rollout) editedOn() (newest *hostState) {
 	own, err := os.Stat(r.File)
 	if err != nil {
@@ -170,7 +175,7 @@ func (r *Rollout) advanceBase() {
 	}
 }
 
-// findRevision returns the last revision that has a version.
+// findRevision returns the last revision whose content matches v.
 func findRevision(all []Revision, v version) (Revision, bool) {
 	for _, r := range slices.Backward(all) {
 		if r.version().matches(v) {
@@ -180,8 +185,8 @@ func findRevision(all []Revision, v version) (Revision, bool) {
 	return Revision{}, false
 }
 
-// describe names the last revision that has a version, in parentheses, or returns "".
-func describe(all []Revision, v version) string {
+// describeRevision names the last revision whose content matches v, in parentheses, or returns "".
+func describeRevision(all []Revision, v version) string {
 	r, found := findRevision(all, v)
 	if !found {
 		return ""

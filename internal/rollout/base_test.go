@@ -40,7 +40,7 @@ func TestFileThatAnOlderReleaseFetched(t *testing.T) {
 		r := Rollout{File: t.TempDir() + "/rhid.yaml", Who: "me", files: asFiles(c.file), nodes: []*node{{host: host}}}
 		var plan Plan
 		got := "accepted"
-		err := r.checkAge(&plan)
+		err := r.checkNotStale(&plan)
 		if err != nil {
 			got = "refused"
 		} else if plan.Losses != nil {

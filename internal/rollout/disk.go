@@ -69,7 +69,8 @@ func (d disk) followOperatorLinks(path string) (dir, rest string, err error) {
 	if rest, err = filepath.Abs(path); err != nil {
 		return "", "", err
 	}
-	dir, daemon := "/", daemonOwner()
+	dir = "/"
+	daemon := daemonOwner()
 	for links := 0; links <= maxLinks; {
 		rest = strings.TrimLeft(rest, "/")
 		first, below, _ := strings.Cut(rest, "/")
@@ -99,7 +100,8 @@ func (d disk) followOperatorLinks(path string) (dir, rest string, err error) {
 	return "", "", &fs.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
 }
 
-// refuseLinks checks paths that other code is going to open.
+// refuseLinks returns an error if a path leads through a link that the daemon may have made. It guards the paths that
+// other code opens without disk.
 func (d disk) refuseLinks(paths ...string) error {
 	for _, path := range paths {
 		root, _, err := d.open(path)
@@ -150,7 +152,7 @@ func (d disk) remove(path string) error {
 }
 
 // put replaces a file atomically, and keeps its owner, its mode and the operator's links to it.
-// A new file is for the daemon's user to read.
+// A new file is readable by the daemon's user.
 func (d disk) put(f file) error {
 	root, name, err := d.open(f.Path)
 	if err != nil {
@@ -223,13 +225,13 @@ func ownerOf(info fs.FileInfo) state.Owner {
 	return state.Owner{UID: int(stat.Uid), GID: int(stat.Gid)}
 }
 
-// daemonOwner is nil on a host without the package's user.
+// daemonOwner returns the IDs of the user rhid, or nil if the host has no such user.
 func daemonOwner() *state.Owner {
 	account, err := user.Lookup("rhid")
 	if err != nil {
 		return nil
 	}
-	uid, _ := strconv.Atoi(account.Uid) //nolint:errcheck // they are numbers on Linux
-	gid, _ := strconv.Atoi(account.Gid) //nolint:errcheck // as above
+	uid, _ := strconv.Atoi(account.Uid) //nolint:errcheck // it is a number on Linux
+	gid, _ := strconv.Atoi(account.Gid) //nolint:errcheck // it is a number on Linux
 	return &state.Owner{UID: uid, GID: gid}
 }

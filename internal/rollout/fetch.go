@@ -58,10 +58,11 @@ func (s SSH) Fetch(host string, revision int) (*Fetched, error) {
 	return fetched, nil
 }
 
-// RecordBase notes beside the main file what the cluster ran at the fetch. A rollout refuses the files if it has moved on.
+// RecordBase notes beside the main file what the cluster ran at the fetch. A rollout refuses the files if the cluster
+// has changed since.
 func (f *Fetched) RecordBase(main string) error {
 	if f.base == nil {
-		return disk{}.remove(main + baseSuffix) // it is of an earlier fetch
+		return disk{}.remove(main + baseSuffix) // an existing base belongs to an earlier fetch
 	}
 	return f.base.save(main)
 }

@@ -23,7 +23,7 @@ type replacement struct {
 	existed bool
 }
 
-// write leaves a file that has the content already as it is.
+// write installs a file, and saves the content that it replaces. A file that already has the content is left alone.
 func (n *installation) write(f file) error {
 	old, _, err := n.disk.read(f.Path)
 	switch {
@@ -36,7 +36,7 @@ func (n *installation) write(f file) error {
 	if err := n.keep("previous", file{Path: f.Path, Content: old}); err != nil {
 		return err
 	}
-	n.replaced = append(n.replaced, replacement{file{f.Path, old, f.Private}, true})
+	n.replaced = append(n.replaced, replacement{file: file{Path: f.Path, Content: old, Private: f.Private}, existed: true})
 	return n.disk.put(f)
 }
 
@@ -44,11 +44,11 @@ func (n *installation) remove(f file) error {
 	if err := n.keep("previous", f); err != nil {
 		return err
 	}
-	n.replaced = append(n.replaced, replacement{f, true})
+	n.replaced = append(n.replaced, replacement{file: f, existed: true})
 	return n.disk.remove(f.Path)
 }
 
-// keep saves a copy where no include pattern finds it.
+// keep saves a copy of a file in the archive, where no include pattern finds it.
 func (n *installation) keep(kind string, f file) error {
 	if err := makePrivateDir(n.archive); err != nil {
 		return err

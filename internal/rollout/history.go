@@ -47,7 +47,7 @@ func (h history) path(number int) string {
 }
 
 func (h history) numbers() (numbers []int) {
-	entries, _ := os.ReadDir(string(h)) //nolint:errcheck // no rollout has made it yet
+	entries, _ := os.ReadDir(string(h)) //nolint:errcheck // the directory is missing before the first rollout
 	for _, entry := range entries {
 		var number int
 		if _, err := fmt.Sscanf(entry.Name(), "%d.json", &number); err == nil && filepath.Base(h.path(number)) == entry.Name() {
@@ -75,7 +75,7 @@ func (h history) read(number int) (r storedRevision, err error) {
 	return r, nil
 }
 
-// list goes on after a damaged revision, whose number must not be used again.
+// list returns all revisions, oldest first. A damaged revision is listed too, because its number must not be used again.
 func (h history) list() (all []Revision) {
 	for _, number := range h.numbers() {
 		r, err := h.read(number)

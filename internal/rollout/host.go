@@ -142,14 +142,17 @@ func (a *Agent) inspect(ctx context.Context, r *request) error {
 	h.Fingerprints = map[string]fingerprint{}
 	for _, path := range r.Compare {
 		if content, info, err := a.disk.read(path); err == nil {
-			h.Fingerprints[path] = fingerprint{sumOf(content, r.Salt), h.Status != nil && info.ModTime().After(h.Status.Config.Loaded)}
+			h.Fingerprints[path] = fingerprint{
+				Sum:    sumOf(content, r.Salt),
+				Unread: h.Status != nil && info.ModTime().After(h.Status.Config.Loaded),
+			}
 		}
 	}
 	return nil
 }
 
-// recall lists the history, or returns one configuration with the base that a rollout of it will need.
-func (a *Agent) recall(ctx context.Context, r *request) (answer reply, err error) {
+// readRevisions lists the history, or returns one configuration with the base that a rollout of it will need.
+func (a *Agent) readRevisions(ctx context.Context, r *request) (answer reply, err error) {
 	if err := a.readHost(ctx); err != nil {
 		return answer, err
 	}

@@ -6,8 +6,8 @@ import (
 	"rhid/internal/api/control"
 )
 
-// introduce makes the running nodes trust the identity key that a node has shown over ssh.
-func (r *Rollout) introduce(n *node) (trusted bool, err error) {
+// trustIdentity makes the running nodes trust the identity key that a node has shown over ssh.
+func (r *Rollout) trustIdentity(n *node) (trusted bool, err error) {
 	status := n.host.Status
 	if status == nil && findNode(r.before, n.Node) != nil {
 		answer, err := n.agent.call(request{Op: opStatus})
@@ -26,12 +26,15 @@ func (r *Rollout) introduce(n *node) (trusted bool, err error) {
 	return trusted, nil
 }
 
-// distrusting returns the running nodes that know another key of a node than its own status has.
+// distrusting returns the running nodes that know a different identity key for n than the one in n's own status.
 func (r *Rollout) distrusting(n *node, status *control.Status) (peers []*node) {
 	own := findNode(status, n.Node)
 	for _, peer := range r.nodes {
 		known := findNode(peer.host.Status, n.Node)
-		if own != nil && known != nil && peer.Role == roleUpdate && known.PublicKey != "" && known.PublicKey != own.PublicKey {
+		if own == nil || known == nil || peer.Role != roleUpdate {
+			continue
+		}
+		if known.PublicKey != "" && known.PublicKey != own.PublicKey {
 			peers = append(peers, peer)
 		}
 	}

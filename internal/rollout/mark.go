@@ -8,19 +8,19 @@ import (
 	"rhid/internal/sys/textfile"
 )
 
-// 0.5.0 recorded the base of a fetched file in a comment, the mark. The mark travels to the nodes with the file,
-// and from there into everybody's copies, so it does not tell whose a file is.
+// markPattern matches the mark: a comment in which 0.5.0 recorded the base of a fetched file. The mark travels to the
+// nodes with the file, and from there into every operator's copy, so it does not identify the fetch of one copy.
 const markPattern = `# Fetched at \S+, when the nodes had ([0-9a-f]{16})\. rhid rollout reads this line\.`
 
 var (
-	// hashedMark is what the stored hashes leave out. It can join two lines, so it must not be used to edit a file.
+	// hashedMark matches the text that hashOf ignores. Removing it can join two lines, so it must not be used to edit a file.
 	hashedMark = regexp.MustCompile(`\n?` + markPattern + `\r?\n?`)
 	// markLine is a line with a mark, and the empty line that 0.5.0 put before it.
 	markLine = regexp.MustCompile(`(?m)^(?:\r?\n)?` + markPattern + `\r?(?:\n|\z)`)
 	mark     = regexp.MustCompile(markPattern)
 )
 
-// withoutMark leaves a mark in UTF-16 as it is. The recorded base takes precedence over it.
+// withoutMark removes the mark from a file. A mark in UTF-16 stays, which is harmless: the recorded base takes precedence.
 func withoutMark(content []byte) []byte { return markLine.ReplaceAll(content, nil) }
 
 // findMark returns the mark of a file in any encoding, and the hash in it.
@@ -37,8 +37,9 @@ func findMark(content []byte) (line []byte, hash string) {
 
 // baseOfMark returns the base of a file that 0.5.0 has fetched, or nil.
 //
-// If the nodes run a file with the same mark, 0.5.0 has rolled this one out, and did not record that. The first change
-// after the fetch was that rollout. Any later one may be an edit on a node, and only its author tells.
+// If the nodes run a file with the same mark, 0.5.0 has rolled this copy out without updating the mark. That rollout
+// was the first change after the fetch. A later change may come from this copy or from an edit on a node, so it is
+// accepted only if the present operator was its author.
 func (r *Rollout) baseOfMark(running *hostState, plan *Plan) *base {
 	line, hash := findMark(r.files[0].Content)
 	if line == nil {
@@ -59,7 +60,7 @@ func (r *Rollout) baseOfMark(running *hostState, plan *Plan) *base {
 			return fetched
 		}
 		if hashOf(r.files) != hashOf(running.Files) {
-			plan.Losses = append(plan.Losses, "any change that was not made in this copy of the file"+describe(changes, running.version()))
+			plan.Losses = append(plan.Losses, "any change that was not made in this copy of the file"+describeRevision(changes, running.version()))
 		}
 	}
 	return &base{Running: running.version(), Latest: running.lastRevision()}

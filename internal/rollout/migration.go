@@ -15,8 +15,8 @@ import (
 // importedName is the file in a history that lists the checksums of the revisions that importFrom has seen.
 const importedName = "imported"
 
-// importFrom copies the revisions that 0.5.0 has stored in the daemon's directory. It leaves them there for a downgrade,
-// and so runs again each time: 0.5.0 may have added more.
+// importFrom copies the revisions that 0.5.0 has stored in the daemon's directory. The originals stay there for a
+// downgrade, during which 0.5.0 may add more, so the import runs at every start of an agent.
 //
 // The first run takes every file, because 0.5.0 trusted them all. Later runs take only files that root has written,
 // so that the daemon cannot add a revision.
@@ -47,7 +47,8 @@ func (h history) importFrom(former history, d disk) error {
 	return nil
 }
 
-// adopt stores a revision of 0.5.0 unchanged. If this version has used its number before a downgrade, it gets the next one.
+// adopt stores a revision of 0.5.0 unchanged. If this version had used the same number before a downgrade, the revision
+// gets the next free number.
 func (h history) adopt(number int, text []byte, first bool) error {
 	var r storedRevision
 	intact := json.Unmarshal(text, &r) == nil && r.Number == number

@@ -18,7 +18,7 @@ type namedFiles struct {
 	keyOf map[string]string
 }
 
-// filesNamedBy takes nil for a node that is being removed.
+// filesNamedBy returns the files that a configuration names. cfg is nil for a node that is being removed.
 func filesNamedBy(cfg *config.Config) namedFiles {
 	named := namedFiles{keyOf: map[string]string{}}
 	if cfg == nil {

@@ -18,25 +18,25 @@ import (
 	"rhid/services"
 )
 
-// node is one that a rollout is connected to.
+// node is a node that a rollout is connected to.
 type node struct {
 	change
 	address netip.Addr
-	cfg     *config.Config // as it reads the new file; nil if that does not list it
+	cfg     *config.Config // the new configuration as this node reads it; nil if the node is being removed
 	sources []config.Source
 	agent   *connection
 	host    *hostState
-	touched bool
+	touched bool // its step has begun, so a rollback includes it
 
-	old       bool // its agent is of 0.4.0, and has compared only the shared secrets
-	named     namedFiles
-	data      map[string]string // the checksums of its data files after the rollout, as far as they are known
-	transfers []transfer
-	newFiles  []string // the certificates and data files that it lacks, and the certificates that are replaced
+	isLegacyAgent bool // its agent is version 0.4.0, which compares only the shared secrets
+	named         namedFiles
+	data          map[string]string // the checksums of its data files after the rollout, as far as they are known
+	transfers     []transfer
+	newFiles      []string // the certificates and data files that it lacks, and the certificates that are replaced
 
 	replacesCredentials bool
 
-	status *control.Status // the last one, after its step
+	status *control.Status // its latest status, after its step
 }
 
 // Plan is what a rollout is going to do.
@@ -80,7 +80,7 @@ func (r *Rollout) Prepare() (plan Plan, err error) {
 			errs = append(errs, fmt.Errorf("node %s: %w", n.Node, err))
 		}
 	}
-	if err := r.checkAge(&plan); err != nil {
+	if err := r.checkNotStale(&plan); err != nil {
 		return plan, err
 	}
 	if drained := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool { return !n.Drain }); len(drained) > 1 {
@@ -89,7 +89,8 @@ func (r *Rollout) Prepare() (plan Plan, err error) {
 	if errs != nil {
 		return plan, errors.Join(errs...)
 	}
-	plan.New, plan.Losses = r.cfg, append(r.removals(), plan.Losses...)
+	plan.New = r.cfg
+	plan.Losses = append(r.removals(), plan.Losses...)
 	r.sortSteps()
 	r.planRecords(time.Now())
 	return plan, r.preview(&plan)
@@ -129,7 +130,8 @@ func (r *Rollout) connect(plan *Plan) error {
 	return r.inspect(removed)
 }
 
-// removals compares the file with the running cluster, whose own file may be gone.
+// removals lists the services, VIPs and nodes that the file removes. It compares the file with the cluster's status,
+// because the file that the cluster runs may be gone.
 func (r *Rollout) removals() (lost []string) {
 	if r.before == nil {
 		return nil
@@ -175,7 +177,10 @@ func (r *Rollout) load() error {
 	if err := model.Validate(r.File, cfg); err != nil {
 		return err
 	}
-	r.cfg, r.files, r.salt, r.sums = cfg, filesOf(sources), []byte(rand.Text()), map[string]string{}
+	r.cfg = cfg
+	r.files = filesOf(sources)
+	r.salt = []byte(rand.Text())
+	r.sums = map[string]string{}
 	for i := range cfg.Nodes {
 		n := &node{change: change{Node: cfg.Nodes[i].Name}, address: cfg.Nodes[i].Address, cfg: cfg, sources: sources}
 		if cfg.Written.Varies {
@@ -220,7 +225,7 @@ func (r *Rollout) inspect(nodes []*node) (err error) {
 			for path, content := range n.host.Secrets {
 				n.host.Fingerprints[path] = fingerprint{Sum: r.sum(content)}
 			}
-			n.old = true
+			n.isLegacyAgent = true
 		}
 		if status := n.host.Status; status != nil && status.Node != n.Node {
 			return fmt.Errorf("node %s: %s runs as node %s; correct the address, or remove the old node first", n.Node, n.address, status.Node)
@@ -229,7 +234,7 @@ func (r *Rollout) inspect(nodes []*node) (err error) {
 	return nil
 }
 
-// removedNodes are those that run, and that the file no longer lists.
+// removedNodes returns the running nodes that the file no longer lists.
 func (r *Rollout) removedNodes() (removed []*node) {
 	if r.before == nil || r.before.Cluster == nil {
 		return nil
@@ -293,8 +298,8 @@ func (r *Rollout) previousOf(n *node) *hostState {
 	return nil
 }
 
-// sortSteps puts removed nodes first, which must not outlive their entry, then standbys, then active
-// nodes. New nodes come last: one that no peer lists would announce every VIP.
+// sortSteps orders the nodes. Removed nodes come first, so that they stop before their peers forget them. Standbys
+// and then active nodes follow. New nodes come last, because a node that no peer lists would announce every VIP.
 func (r *Rollout) sortSteps() {
 	roles := []role{roleRemove, roleUpdate, roleCopy, roleStart}
 	load := func(n *node) int {
@@ -329,19 +334,22 @@ func (r *Rollout) filesFor(n *node) ([]file, error) {
 	return append(files, data...), err
 }
 
-// dataFor returns the operator's data files. If the operator lacks one, a node keeps its own or gets that of a running node.
+// dataFor returns the data files that a node gets from the operator. If the operator lacks a file, the node keeps its
+// own copy, or gets the copy of a running node.
 func (r *Rollout) dataFor(n *node) (files []file, _ error) {
 	n.data = map[string]string{}
 	for _, path := range n.named.data {
 		own, has := n.host.Fingerprints[path]
-		n.Reload = n.Reload || own.Unread
+		if own.Unread {
+			n.Reload = true
+		}
 		content, err := r.readLocal(path, distinctName(path, n.named.data))
 		source := r.runningWith(path)
 		switch {
 		case err == nil:
 			files = append(files, file{Path: path, Content: content})
 			n.data[path] = checksum(content)
-			if !has && !n.old {
+			if !has && !n.isLegacyAgent {
 				n.newFiles = append(n.newFiles, path)
 			}
 		case !errors.Is(err, fs.ErrNotExist):
@@ -350,7 +358,8 @@ func (r *Rollout) dataFor(n *node) (files []file, _ error) {
 			if sum, known := n.host.Data[path]; known {
 				n.data[path] = sum
 			}
-		case n.old || (r.DryRun && n.host.Fingerprints == nil): // an agent of 0.4.0 does not tell; it checks before it reloads
+		case n.isLegacyAgent || (r.DryRun && n.host.Fingerprints == nil):
+			// An agent of 0.4.0 does not say whether it has the file. It checks that before it reloads.
 		case source != nil:
 			n.transfers = append(n.transfers, transfer{path: path, from: source})
 		default:
@@ -360,7 +369,8 @@ func (r *Rollout) dataFor(n *node) (files []file, _ error) {
 	return files, nil
 }
 
-// distinctName returns the file name of path, with as many directories as tell it from the other paths: v4/cn.txt and v6/cn.txt.
+// distinctName returns the file name of path, with enough directories to distinguish it from the other paths:
+// v4/cn.txt and v6/cn.txt.
 func distinctName(path string, paths []string) string {
 	path = filepath.Clean(path)
 	name := filepath.Base(path)
@@ -389,7 +399,7 @@ func (r *Rollout) peersOf(n *node) (names []string) {
 func (r *Rollout) expect(n *node) *expectation {
 	e := &expectation{
 		digest: n.Digest, before: n.host.Status, cluster: r.before, peers: r.peersOf(n), drained: n.Drain,
-		verified: n.cfg.Cluster.PathProbes && len(n.cfg.Nodes) > 1, hasPorts: map[netip.Prefix]bool{},
+		hasProbes: n.cfg.Cluster.PathProbes && len(n.cfg.Nodes) > 1, hasPorts: map[netip.Prefix]bool{},
 	}
 	for i := range n.cfg.Services {
 		for _, vip := range n.cfg.Services[i].VIPs {

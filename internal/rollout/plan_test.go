@@ -29,7 +29,8 @@ dns:
 func (r *Rollout) hostWith(secrets map[string]string) *hostState {
 	h := &hostState{Path: "/etc/rhid/rhid.yaml", Secrets: map[string][]byte{}, Fingerprints: map[string]fingerprint{}}
 	for path, content := range secrets {
-		h.Secrets[path], h.Fingerprints[path] = []byte(content), fingerprint{Sum: r.sum([]byte(content))}
+		h.Secrets[path] = []byte(content)
+		h.Fingerprints[path] = fingerprint{Sum: r.sum([]byte(content))}
 	}
 	return h
 }
@@ -52,8 +53,10 @@ func TestFilesOfARunningAndANewNode(t *testing.T) {
 	}
 	const path, key = "/etc/rhid/rhid.yaml", "/var/lib/rhid/gossip.keys"
 	a, b := r.nodes[0], r.nodes[1]
-	a.Role, a.host = roleUpdate, r.hostWith(map[string]string{key: "rotated key"})
-	b.Role, b.host = roleStart, r.hostWith(map[string]string{key: "stale key"})
+	a.Role = roleUpdate
+	a.host = r.hostWith(map[string]string{key: "rotated key"})
+	b.Role = roleStart
+	b.host = r.hostWith(map[string]string{key: "stale key"})
 	a.host.Status = new(control.Status)
 	common := []string{
 		path + " include", "/etc/rhid/teams/atm.yaml services", "/srv/rhid-test/clients.csv clients", "/etc/rhid/bgp.password local password",
@@ -145,7 +148,8 @@ func TestChangedSecretIsAppliedOrRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, own := range []string{"old\n", c.onB} {
-			r.nodes[i].Role, r.nodes[i].host = roleUpdate, r.hostWith(map[string]string{password: own, "/var/lib/rhid/gossip.keys": "key"})
+			r.nodes[i].Role = roleUpdate
+			r.nodes[i].host = r.hostWith(map[string]string{password: own, "/var/lib/rhid/gossip.keys": "key"})
 		}
 		var plan Plan
 		a := r.nodes[0]
@@ -207,12 +211,14 @@ func TestCredentialsOfANode(t *testing.T) {
 				files[path] = "old"
 			}
 			for _, n := range r.nodes {
-				n.Role, n.host = roleUpdate, r.hostWith(files)
+				n.Role = roleUpdate
+				n.host = r.hostWith(files)
 				n.host.Status = new(control.Status)
 			}
 			b := r.nodes[1]
 			if c.lost {
-				b.Role, b.host = roleStart, r.hostWith(nil)
+				b.Role = roleStart
+				b.host = r.hostWith(nil)
 			}
 			var plan Plan
 			var err error

@@ -31,13 +31,13 @@ func (r *Rollout) preview(plan *Plan) (err error) {
 		if r.distrusting(n, n.host.Status) != nil {
 			action += "; its new identity key is trusted"
 		}
-		plan.Steps = append(plan.Steps, Step{n.Node, action})
+		plan.Steps = append(plan.Steps, Step{Node: n.Node, Action: action})
 	}
 	r.protectRemovals(plan)
 	return nil
 }
 
-// hasFiles reports that no file of a node would be written.
+// hasFiles reports whether a node already has all its files, so that none would be written.
 func (r *Rollout) hasFiles(n *node) bool {
 	differs := func(f file) bool {
 		if i := slices.IndexFunc(n.host.Files, func(have file) bool { return have.Path == f.Path }); i >= 0 {
@@ -50,11 +50,11 @@ func (r *Rollout) hasFiles(n *node) bool {
 
 func (r *Rollout) previewUpdate(n *node, plan *Plan) (action string, err error) {
 	answer, err := n.agent.call(request{Op: opPreview, Text: config.Text(n.cfg)})
-	pending := n.newSecrets() // it cannot preview without them
+	pending := n.newSecrets() // the daemon may refuse the preview until it has these files
 	if n.host.Fingerprints == nil {
 		pending = n.sharedSecrets()
 	}
-	if err != nil && !isForLackOf(err, pending) {
+	if err != nil && !mayLackFiles(err, pending) {
 		return "", err
 	}
 	if err != nil {
@@ -73,7 +73,7 @@ func (r *Rollout) previewUpdate(n *node, plan *Plan) (action string, err error) 
 	}
 	changes := n.host.Status.Config.Digest != n.Digest
 	switch {
-	case n.Drain && n.old:
+	case n.Drain && n.isLegacyAgent:
 		return "", errors.New("--replace-secrets needs this version's package there")
 	case answer.Restart || n.Restart:
 		if changes && (previous == nil || r.NoCopy) {
@@ -105,7 +105,8 @@ func describeRestart(n *node) string {
 
 func shortList(names []string) string { return prose.List(names, 5) }
 
-// parseRunning returns nil if no host has the files, or a later version wrote them.
+// parseRunning returns the configuration that a node runs. It returns nil if no host has the files any more, or if
+// a later version wrote them.
 func parseRunning(previous *hostState) *config.Config {
 	if previous == nil {
 		return nil
@@ -117,7 +118,8 @@ func parseRunning(previous *hostState) *config.Config {
 	return cfg
 }
 
-// compare adds the differences if the daemon has not told them, and refuses those that would split the cluster.
+// compare adds the differences to the plan if the daemon has not reported them. It refuses a change that would split
+// the cluster.
 func compare(old *config.Config, n *node, plan *Plan) error {
 	changes := n.host.Status.Config.Digest != n.Digest
 	if plan.Old == nil || changes {
@@ -126,9 +128,11 @@ func compare(old *config.Config, n *node, plan *Plan) error {
 	if len(plan.Outlook.Changes) == 0 && changes {
 		plan.Outlook.Changes = config.Diff(old, n.cfg)
 	}
-	was := &old.Cluster
-	will := &n.cfg.Cluster
-	if n.host.Status.Cluster != nil && (was.Name != will.Name || was.Port != will.Port || (was.KeyFile == "") != (will.KeyFile == "")) {
+	before := &old.Cluster
+	after := &n.cfg.Cluster
+	changesEncryption := (before.KeyFile == "") != (after.KeyFile == "")
+	splitsGossip := before.Name != after.Name || before.Port != after.Port || changesEncryption
+	if n.host.Status.Cluster != nil && splitsGossip {
 		return errors.New("nodes that differ in cluster.name, cluster.port or encryption cannot see each other; stop all, then roll out")
 	}
 	return nil

@@ -9,7 +9,8 @@ import (
 	"rhid/services"
 )
 
-// AgentCommand is all that a remote shell ever sees. Names and paths travel as JSON lines on its standard input.
+// AgentCommand is the subcommand that starts an agent, and the only argument that a remote shell ever sees.
+// Names and paths travel as JSON lines on the agent's standard input.
 const AgentCommand = "rollout-agent"
 
 // greeting is an agent's first line. A login script may print others before it.
@@ -34,16 +35,16 @@ const (
 	opRollBack operation = "roll-back"
 	opSecret   operation = "secret"
 	opTrust    operation = "trust"
-	opHistory  operation = "history" // this and the next need no inspection
-	opFetch    operation = "fetch"
+	opHistory  operation = "history" // needs no earlier opInspect
+	opFetch    operation = "fetch"   // needs no earlier opInspect
 )
 
 type request struct {
 	Op       operation `json:"op"`
 	Text     string    `json:"text,omitempty"`      // the configuration to preview, a node's name, or a secret's path
 	Secrets  []string  `json:"secrets,omitempty"`   // the files that an agent of 0.4.0 sends whole
-	Compare  []string  `json:"compare,omitempty"`   // the files that a later one sends fingerprints of, instead
-	Salt     []byte    `json:"salt,omitempty"`      // of those
+	Compare  []string  `json:"compare,omitempty"`   // the files that a later agent sends as fingerprints
+	Salt     []byte    `json:"salt,omitempty"`      // for those fingerprints
 	Key      string    `json:"key,omitempty"`       // the public key to trust
 	Revision int       `json:"revision,omitempty"`  // to fetch; 0 is the running one
 	WithData bool      `json:"with_data,omitempty"` // fetch the data files too
@@ -57,7 +58,7 @@ type reply struct {
 	Host      *hostState        `json:"host,omitempty"`
 	Status    *control.Status   `json:"status,omitempty"`
 	Outlook   *services.Outlook `json:"outlook,omitempty"`
-	Restart   bool              `json:"restart,omitempty"` // the previewed configuration needs one
+	Restart   bool              `json:"restart,omitempty"` // the previewed configuration needs a restart
 	Files     []file            `json:"files,omitempty"`   // a secret, or a fetched configuration
 	Revisions []Revision        `json:"revisions,omitempty"`
 	Data      []file            `json:"data,omitempty"` // the data files of a fetched configuration
@@ -70,7 +71,7 @@ type hostState struct {
 	Path    string            `json:"path"`              // of its configuration
 	Digest  string            `json:"digest,omitempty"`  // of the files there, if they are valid
 	Files   []file            `json:"files,omitempty"`   // that configuration and its includes
-	Text    string            `json:"text,omitempty"`    // the same, resolved
+	Text    string            `json:"text,omitempty"`    // the same configuration, resolved into one text
 	Secrets map[string][]byte `json:"secrets,omitempty"` // those of the requested files that exist
 	Status  *control.Status   `json:"status,omitempty"`  // nil if no daemon runs
 
@@ -79,7 +80,7 @@ type hostState struct {
 	Data         map[string]string      `json:"data,omitempty"`        // the checksum of each data file, by its path
 }
 
-// inForce reports that the node runs the configuration in its files.
+// inForce reports whether the node runs the configuration that is in its files.
 func (h *hostState) inForce() bool { return h.Status != nil && h.Status.Config.Digest == h.Digest }
 
 type file struct {
@@ -94,7 +95,7 @@ type role string
 const (
 	roleUpdate role = "update" // reload or restart it
 	roleStart  role = "start"  // a new node
-	roleCopy   role = "copy"   // a node that has been stopped stays so
+	roleCopy   role = "copy"   // only copy the files: a stopped node stays stopped
 	roleRemove role = "remove" // drain and stop it
 )
 
@@ -104,15 +105,15 @@ type change struct {
 	Role     role          `json:"role"`
 	Digest   string        `json:"digest"`
 	Files    []file        `json:"files,omitempty"`    // none with --no-copy
-	Previous []file        `json:"previous,omitempty"` // another node's, if this one's files had been edited already
+	Previous []file        `json:"previous,omitempty"` // the running files, from another node, if this node's had already been edited
 	Restart  bool          `json:"restart,omitempty"`  // even if a reload would do
 	Later    []string      `json:"later,omitempty"`    // the nodes that roll back before this one
 	Wait     time.Duration `json:"wait_ns"`            // for a drain or a start
 	Limit    time.Duration `json:"limit_ns"`           // of the whole rollout
 
 	Reload bool             `json:"reload,omitempty"` // even if no file is replaced
-	Drain  bool             `json:"drain,omitempty"`  // until the commit, because its sessions will end
-	Record []storedRevision `json:"record,omitempty"` // at the commit; one without files gets the node's new ones
+	Drain  bool             `json:"drain,omitempty"`  // drain the node until the commit, because its sessions will end
+	Record []storedRevision `json:"record,omitempty"` // stored at the commit; an entry without files gets the node's new files
 
 	Confirmed bool `json:"confirmed,omitempty"` // the operator has confirmed the removals, as confirm_removals demands
 

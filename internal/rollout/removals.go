@@ -7,8 +7,8 @@ import (
 	"rhid/services"
 )
 
-// addRemovals adds to the plan what a running node would lose. Its daemon knows that best. One that is older
-// or has not previewed the file, as before a restart, is compared by the files that it runs.
+// addRemovals adds to the plan what a running node would lose. The daemon's preview is the best source. The running
+// configuration is compared too, because an older daemon reports no removals, and there is no preview before a restart.
 func (p *Plan) addRemovals(n *node, previewed *services.Outlook, running *config.Config) {
 	var removals []string
 	if previewed != nil {
@@ -33,8 +33,9 @@ func withoutRepeats(items []string) []string {
 	})
 }
 
-// protectRemovals finds out whether any node runs with confirm_removals. The new file has no say in that.
-// A plan with removals is then run only once the operator has confirmed it, which the steps tell the daemons.
+// protectRemovals marks the plan as protected if any node runs with confirm_removals; the new file's setting does not
+// count. A protected plan with removals runs only after the operator has confirmed them, so its steps tell the daemons
+// that they are confirmed.
 func (r *Rollout) protectRemovals(plan *Plan) {
 	plan.Protected = slices.ContainsFunc(r.nodes, func(n *node) bool {
 		return n.host.Status != nil && n.host.Status.Config.ConfirmRemovals

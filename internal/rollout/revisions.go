@@ -16,7 +16,8 @@ type version struct {
 	Data map[string]string `json:"data,omitempty"` // the checksum of each data file, by its path
 }
 
-// matches ignores a data file that only one side knows, because 0.5.0 tells of none.
+// matches reports whether two versions have the same content. It ignores a data file that only one of them lists,
+// because 0.5.0 lists none.
 func (v version) matches(other version) bool {
 	for path, sum := range v.Data {
 		if otherSum, known := other.Data[path]; known && otherSum != sum {
@@ -56,7 +57,7 @@ func filesOf(sources []config.Source) (files []file) {
 // planned returns what a node will have after the rollout.
 func (r *Rollout) planned(n *node) version { return version{Hash: hashOf(r.files), Data: n.data} }
 
-// inForce returns a node whose files are in force, or nil. A node that has missed a rollout comes last.
+// inForce returns a node whose files are in force, or nil. It prefers the node with the newest configuration.
 func (r *Rollout) inForce() (latest *node) {
 	for _, n := range r.nodes {
 		if n.host.inForce() && (latest == nil || n.host.isNewerThan(latest.host)) {
@@ -81,7 +82,7 @@ func (h *hostState) lastRevision() Revision {
 	return h.Revisions[len(h.Revisions)-1]
 }
 
-// latest returns the number of its last revision, or 0.
+// latest returns the number of the host's last revision, or 0.
 func (h *hostState) latest() int { return h.lastRevision().Number }
 
 // revisions merges the nodes' histories.
@@ -93,7 +94,8 @@ func (r *Rollout) revisions() (all []Revision) {
 	return slices.CompactFunc(all, func(a, b Revision) bool { return a.Number == b.Number })
 }
 
-// planRecords numbers the new configuration, and before it the running one if no rollout has recorded that.
+// planRecords chooses the revisions that each node adds to its history: the new configuration, and before it the
+// running configuration if no rollout has recorded that.
 func (r *Rollout) planRecords(now time.Time) {
 	var last Revision
 	if all := r.revisions(); len(all) > 0 {

@@ -20,11 +20,12 @@ import (
 )
 
 const (
-	// settleTime is how long all must be well before the next step. A reset session or a falling check shows late.
+	// settleTime is how long a node must stay healthy before the next step. A reset session or a failing check takes
+	// time to show.
 	settleTime = 3 * time.Second
 	// outageLimit is how long clients may be without a service before the change counts as harmful.
 	outageLimit = 5 * time.Second
-	// usualTime is how long sessions and first probes may take before that is worth a word.
+	// usualTime is how long sessions and first probes may take before the rollout reports that it is waiting.
 	usualTime = 10 * time.Second
 )
 
@@ -48,10 +49,10 @@ type Rollout struct {
 	cfg    *config.Config
 	files  []file
 	salt   []byte
-	sums   map[string]string // by content
+	sums   map[string]string // a cache of sumOf, by content
 	nodes  []*node           // in the order of their steps
-	last   *node             // that was verified
-	before *control.Status   // of any node; nil if none ran
+	last   *node             // the node that was verified last
+	before *control.Status   // the status of any node before the rollout; nil if no daemon ran
 
 	settle time.Duration // in place of settleTime, for tests
 
@@ -74,7 +75,7 @@ func (r *Rollout) readLocal(path, name string) ([]byte, error) {
 	return content, nil
 }
 
-// Run takes the steps. At the first harm it returns every node to its previous state.
+// Run takes the steps. If a step fails or harms a service, it returns every node to its previous state.
 func (r *Rollout) Run(ctx context.Context) error {
 	if err := r.fetchSecrets(); err != nil {
 		return fmt.Errorf("%w\nnothing was changed", err)
@@ -100,7 +101,8 @@ func (r *Rollout) Run(ctx context.Context) error {
 }
 
 func (r *Rollout) commit() error {
-	// All are told before any answer is awaited, so that a dying terminal cannot divide them.
+	// Every node gets the commit before any answer is awaited, so that the death of this process cannot leave some
+	// nodes committed and the others rolling back.
 	for _, n := range r.nodes {
 		n.agent.send(request{Op: opCommit})
 	}
@@ -188,7 +190,7 @@ func (r *Rollout) startCluster(ctx context.Context) error {
 	return nil
 }
 
-// verdict is what the last status allows to say about the clients.
+// verdict returns the end of a step's report, which says whether probes confirm that clients are served.
 func (r *Rollout) verdict() string {
 	if names := r.expect(r.last).unverified(r.last.status); names != nil {
 		return "; no probe confirms " + shortList(names)
@@ -199,8 +201,10 @@ func (r *Rollout) verdict() string {
 func (r *Rollout) takeStep(ctx context.Context, n *node) error {
 	n.touched = true
 	answer, err := n.agent.call(request{Op: opApply, Change: &n.change})
+	if err != nil {
+		return err
+	}
 	switch {
-	case err != nil:
 	case n.Role == roleRemove:
 		err = r.forgetDrain(n)
 	case n.Role != roleCopy:
@@ -214,7 +218,7 @@ func (r *Rollout) takeStep(ctx context.Context, n *node) error {
 
 func (r *Rollout) verifyStep(ctx context.Context, n *node, note *string) (err error) {
 	want := r.expect(n)
-	if want.trusted, err = r.introduce(n); err != nil || (*note == noteUnchanged && !want.trusted) {
+	if want.trusted, err = r.trustIdentity(n); err != nil || (*note == noteUnchanged && !want.trusted) {
 		return err
 	}
 	if n.Drain {
@@ -227,7 +231,7 @@ func (r *Rollout) verifyStep(ctx context.Context, n *node, note *string) (err er
 	return nil
 }
 
-// forgetDrain clears the drain of a removed node, which would outlive it.
+// forgetDrain clears the drain of a removed node, which would otherwise stay in the cluster.
 func (r *Rollout) forgetDrain(removed *node) error {
 	i := slices.IndexFunc(r.nodes, func(n *node) bool { return n.Role == roleUpdate })
 	_, err := r.nodes[i].agent.call(request{Op: opUndrain, Text: removed.Node})
@@ -255,7 +259,7 @@ func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error 
 		switch {
 		case len(all) == 0 && now.Sub(lastBad) >= cmp.Or(r.settle, settleTime):
 			return nil
-		case len(all) == 0:
+		case len(all) == 0: // healthy, but not yet for settleTime
 		case now.Sub(lastServed) > outageLimit, now.Sub(began) > r.Wait:
 			return errors.New(firstLines(all))
 		default:
@@ -270,13 +274,15 @@ func (r *Rollout) verify(ctx context.Context, n *node, want *expectation) error 
 	}
 }
 
-// awaitAdditions gives new services and VIPs time to be reached. They harm nobody, so they stay if they are not.
+// awaitAdditions waits for probes to reach the new services and VIPs. Those that are not reached are reported but not
+// rolled back, because no existing client depends on them.
 func (r *Rollout) awaitAdditions(ctx context.Context) error {
 	want := r.expect(r.last)
 	for began := time.Now(); ; {
 		certain, doubtful := want.unreachedNew(r.last.status)
 		waited := time.Since(began)
-		if (certain == nil && (doubtful == nil || waited > usualTime)) || waited > r.Wait {
+		nothingToAwait := certain == nil && (doubtful == nil || waited > usualTime)
+		if nothingToAwait || waited > r.Wait {
 			r.unreached = certain
 			if doubtful != nil {
 				r.Warn(firstLines(doubtful))

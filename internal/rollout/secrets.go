@@ -19,15 +19,17 @@ import (
 	"rhid/internal/sys/textfile"
 )
 
-// fingerprint stands for a file that must not be sent, because sudo may log the connection.
+// fingerprint identifies the content of a file that must not be sent, because sudo may log the connection.
 type fingerprint struct {
 	Sum    string `json:"sum"`
 	Unread bool   `json:"unread,omitempty"` // the file is newer than the daemon's last reload
 }
 
-// sumOf is slow, as for a stored password. It ignores the encoding and the line ending, as the daemon does.
+// sumOf returns a salted hash that is deliberately slow, as for a stored password. Like the daemon, it ignores the
+// encoding and the final line ending.
 func sumOf(content, salt []byte) string {
-	const rounds, size = 50000, 8
+	const rounds = 50000
+	const size = 8 // bytes
 	if text, err := textfile.Decode(content); err == nil {
 		content = text
 	}
@@ -42,7 +44,7 @@ type transfer struct {
 	private bool
 }
 
-// sharedSecrets are the files that a node cannot start without, and the only ones that an agent of 0.4.0 compares.
+// sharedSecrets returns the files that a node cannot start without. An agent of 0.4.0 compares no others.
 func (n *node) sharedSecrets() []string {
 	if n.cfg == nil {
 		return nil
@@ -62,7 +64,7 @@ func (n *node) routerSecrets() []string {
 // credentials returns a node's secrets and certificates. The passwords of other nodes' routers are not among them.
 func (n *node) credentials() []string {
 	paths := n.sharedSecrets()
-	if n.cfg == nil || n.old {
+	if n.cfg == nil || n.isLegacyAgent {
 		return paths
 	}
 	var ofRouters []string
@@ -94,7 +96,7 @@ func (n *node) runsWithout(path string) bool {
 }
 
 // beside returns where the operator keeps a copy of a node's secret or certificate: under its file name beside the
-// configuration, or with as many directories as tell it from another of that name.
+// configuration, or with enough directories to distinguish it from another file of that name.
 func (r *Rollout) beside(n *node, path string) string {
 	distinct := filepath.Join(filepath.Dir(r.File), distinctName(path, n.named.credentials()))
 	if exists(distinct) {
@@ -108,7 +110,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// planSecrets installs the secrets and certificates that a node lacks, and never passes over a changed one in silence.
+// planSecrets plans to install the secrets and certificates that a node lacks. If the operator's copy of a file differs
+// from the node's, it plans a replacement, warns or refuses.
 func (r *Rollout) planSecrets(n *node, plan *Plan) error {
 	if n.host.Fingerprints == nil { // a dry run, and an agent of 0.4.0
 		return nil
@@ -121,10 +124,12 @@ func (r *Rollout) planSecrets(n *node, plan *Plan) error {
 		case path == n.cfg.Cluster.KeyFile:
 			errs = append(errs, r.planGossipKey(n, path, plan))
 		case has:
-			n.Reload = n.Reload || own.Unread
+			if own.Unread {
+				n.Reload = true
+			}
 			errs = append(errs, r.planReplacement(n, path, plan))
 		case local, slices.Contains(n.sharedSecrets(), path):
-			// A certificate comes from where its key does. The operator's may be left over from before a renewal.
+			// A certificate must come from the same place as its key: the operator's copy may predate a renewal.
 			key := n.named.keyOf[path]
 			errs = append(errs, r.planInstallation(n, path, local && (key == "" || exists(r.beside(n, key)))))
 		case r.runningWith(path) != nil && !n.runsWithout(path):
@@ -135,7 +140,8 @@ func (r *Rollout) planSecrets(n *node, plan *Plan) error {
 	return errors.Join(errs...)
 }
 
-// planGossipKey goes by the cluster's key, which may have been rotated.
+// planGossipKey gives a new node the gossip key of the running nodes. It prefers that key to the operator's copy,
+// because the key may have been rotated.
 func (r *Rollout) planGossipKey(n *node, path string, plan *Plan) error {
 	own, has := n.host.Fingerprints[path]
 	source := r.runningWith(path)
@@ -190,11 +196,13 @@ func (r *Rollout) planReplacement(n *node, path string, plan *Plan) error {
 	hasIt := func(other *node) bool { return other.host.Fingerprints[path].Sum == r.sum(local) }
 	forRouters := slices.Contains(n.routerSecrets(), path)
 	switch {
-	case hasIt(n):
+	case hasIt(n): // nothing to replace
 	case slices.Contains(r.ReplaceSecrets, n.Node):
 		n.addCredential(path, local)
 		n.replacesCredentials = true
-		n.Drain = n.Drain || (forRouters && n.Role == roleUpdate)
+		if forRouters && n.Role == roleUpdate {
+			n.Drain = true
+		}
 	// A certificate only gets the warning below: another tool may have renewed it on the nodes.
 	case r.ReplaceSecrets == nil && !slices.ContainsFunc(r.nodes, hasIt) && !n.isCertificate(path):
 		return fmt.Errorf("%s differs from its %s; if yours is new, add --replace-secrets %s; if it is old, delete it", beside, path, n.Node)
@@ -220,7 +228,7 @@ func (r *Rollout) runningWith(path string) *node {
 	return nil
 }
 
-// fetchSecrets completes the nodes' files. Only now does a secret leave a node.
+// fetchSecrets adds to each node's files those that it gets from another node. No secret leaves a node before this.
 func (r *Rollout) fetchSecrets() error {
 	for _, n := range r.nodes {
 		for _, t := range n.transfers {
@@ -266,10 +274,10 @@ func certifiesOnly(content []byte, owner, other *node) bool {
 	if err != nil {
 		return false
 	}
-	names := func(n *node) bool {
+	isValidFor := func(n *node) bool {
 		return certificate.VerifyHostname(n.address.String()) == nil || certificate.VerifyHostname(n.Node) == nil
 	}
-	return names(owner) && !names(other)
+	return isValidFor(owner) && !isValidFor(other)
 }
 
 // newSecrets returns the secrets, certificates and missing data files that the node will get.
@@ -285,9 +293,9 @@ func (n *node) newSecrets() (paths []string) {
 	return append(paths, n.newFiles...)
 }
 
-// isForLackOf reports whether a daemon may have refused a preview only because it does not yet have some files.
+// mayLackFiles reports whether a daemon may have refused a preview only because it does not yet have some files.
 // The agent checks the configuration again when it has installed them.
-func isForLackOf(refusal error, paths []string) bool {
+func mayLackFiles(refusal error, paths []string) bool {
 	if code := control.CodeOf(refusal); code != "" {
 		return code == control.CodeInvalidConfiguration && len(paths) > 0
 	}

@@ -26,14 +26,16 @@ type SSH struct {
 	Command []string // the program and its options
 	Sudo    bool
 
-	// Password returns sudo's password, or a new one if that was wrong. If it is nil, sudo must not ask.
+	// Password returns sudo's password; wrong means that sudo has refused the last one. If it is nil, sudo must not ask.
 	Password func(host string, wrong bool) ([]byte, error)
 }
 
-// sudoPrompt tells that sudo is reading a password, which must not reach the agent.
+// sudoPrompt is the prompt that sudo is told to print. The password is sent only after it, so that the password
+// never reaches the agent.
 const sudoPrompt = "rhid-sudo-password:"
 
-// command starts the agent of a host. On that host itself, which "" also stands for, it needs no ssh.
+// command returns the command that starts a host's agent. It uses no ssh if host is empty, or is this host and the
+// user is root.
 func (s SSH) command(host string) *exec.Cmd {
 	if self, err := os.Executable(); err == nil && (host == "" || (os.Geteuid() == 0 && isOwn(host))) {
 		cmd := exec.Command(self, AgentCommand)
@@ -52,7 +54,7 @@ func (s SSH) command(host string) *exec.Cmd {
 }
 
 func isOwn(address string) bool {
-	own, _ := net.InterfaceAddrs() //nolint:errcheck // ssh reaches this host too
+	own, _ := net.InterfaceAddrs() //nolint:errcheck // without addresses, ssh is used for this host too
 	return slices.ContainsFunc(own, func(a net.Addr) bool { return strings.HasPrefix(a.String(), address+"/") })
 }
 
@@ -69,7 +71,7 @@ func (s SSH) callOnce(host string, r request) (reply, error) {
 	return answer, err
 }
 
-// connection leads one agent.
+// connection is the operator's end of the conversation with one agent.
 type connection struct {
 	cmd     *exec.Cmd
 	stderr  diagnostics
@@ -98,7 +100,8 @@ func (d *diagnostics) Write(b []byte) (int, error) {
 
 func (s SSH) connect(host string) (*connection, error) {
 	c := &connection{cmd: s.command(host), stop: make(chan struct{}), stderr: diagnostics{prompts: make(chan struct{}, 1)}}
-	c.cmd.Stderr, c.cmd.WaitDelay = &c.stderr, time.Second // an ssh master process may keep stderr open
+	c.cmd.Stderr = &c.stderr
+	c.cmd.WaitDelay = time.Second // an ssh master process may keep stderr open
 	stdout, err := c.cmd.StdoutPipe()
 	if err == nil {
 		c.requests, err = c.cmd.StdinPipe()
@@ -150,7 +153,7 @@ type login struct {
 	lastLine string
 }
 
-// awaitGreeting passes over what a login script prints, even without a final newline.
+// awaitGreeting reads up to the agent's greeting. It skips what a login script prints, even without a final newline.
 func awaitGreeting(lines *bufio.Reader) (l login) {
 	for {
 		line, err := lines.ReadString('\n')
@@ -175,11 +178,11 @@ func (c *connection) keepAlive() {
 	}
 }
 
-// send leaves a failure to receive.
+// send writes a request. It returns no error, because the next receive reports a broken connection.
 func (c *connection) send(r request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_ = json.NewEncoder(c.requests).Encode(r) //nolint:errcheck // see above
+	_ = json.NewEncoder(c.requests).Encode(r) //nolint:errcheck // receive reports it
 }
 
 func (c *connection) receive() (r reply, err error) {
@@ -197,18 +200,19 @@ func (c *connection) call(r request) (reply, error) {
 	return c.receive()
 }
 
-// endedError has the last words of an agent, or of ssh or sudo.
+// endedError reports that a connection has ended, with what the agent, ssh or sudo wrote to standard error.
 type endedError struct{ said string }
 
 func (e endedError) Error() string { return e.said }
 
-// end waits for the agent's process.
+// end closes the connection, waits for the agent's process, and returns an endedError.
 func (c *connection) end() error {
 	close(c.stop)
 	c.requests.Close()
 	err := c.cmd.Wait()
 	said := strings.TrimSpace(strings.ReplaceAll(string(c.stderr.text), "\r", ""))
-	switch has := func(text string) bool { return strings.Contains(said, text) }; {
+	has := func(text string) bool { return strings.Contains(said, text) }
+	switch {
 	case said == "" && err == nil:
 		said = "the connection has ended"
 	case said == "":

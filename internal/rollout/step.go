@@ -29,10 +29,11 @@ type step struct {
 	change
 	files installation
 
+	// These record what the step has done to the node, and so what a rollback must undo.
 	drained, reloaded, restarted, started, stopped bool
 }
 
-// apply returns what it has done.
+// apply carries out the change, and returns a note of what it has done.
 func (s *step) apply(ctx context.Context) (string, error) {
 	if s.Drain || s.Role == roleRemove {
 		if err := s.drain(ctx); err != nil {
@@ -57,7 +58,7 @@ func (s *step) apply(ctx context.Context) (string, error) {
 	}
 }
 
-// install leaves files that the daemon can run.
+// install writes the new files, and verifies that the daemon could run with them.
 func (s *step) install() error {
 	path := s.agent.host.Path
 	for _, f := range s.Files {
@@ -65,14 +66,14 @@ func (s *step) install() error {
 			return err
 		}
 	}
-	for _, old := range s.agent.host.Files { // a pattern may still include them
+	for _, old := range s.agent.host.Files { // remove the old files, which an include pattern may still match
 		if s.replacesConfiguration() && !slices.ContainsFunc(s.Files, func(f file) bool { return f.Path == old.Path }) {
 			if err := s.files.remove(old); err != nil {
 				return err
 			}
 		}
 	}
-	if alone, err := config.LoadAlone(path, s.Node); err == nil { // a full load opens the files that it names
+	if alone, err := config.LoadAlone(path, s.Node); err == nil { // check for links first: config.Load opens the named files
 		named := filesNamedBy(alone)
 		if err := s.files.disk.refuseLinks(slices.Concat(named.credentials(), named.data)...); err != nil {
 			return err
@@ -141,7 +142,8 @@ func (s *step) restart(ctx context.Context) error {
 	return s.undrain(ctx)
 }
 
-// drain waits until the node may be stopped. An operator's drain stays as it is, and a single node has nobody to hand over to.
+// drain drains the node, and waits until it may be stopped. It leaves an operator's drain as it is, and does nothing
+// on a node without a cluster, which has nobody to hand over to.
 func (s *step) drain(ctx context.Context) error {
 	socket, status, err := s.agent.findDaemon(ctx)
 	if err != nil || status.Cluster == nil {
@@ -159,11 +161,11 @@ func (s *step) drain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.drained = true // for a limited time, in case this process is killed
+	s.drained = true // the drain expires by itself, in case this process is killed
 	return run(ctx, self, "drain", "--socket", socket, "--why", drainReason, "--for", s.Limit.String(), "--wait", s.Wait.String(), subject)
 }
 
-// undrain waits for the daemon's peers, whose record of the drain it must supersede.
+// undrain clears the rollout's drain. It first waits for the daemon's peers, whose record of the drain it must supersede.
 func (s *step) undrain(ctx context.Context) error {
 	if !s.drained {
 		return nil
@@ -184,7 +186,8 @@ func (s *step) confirm(ctx context.Context) error {
 	return s.agent.client(ctx).Confirm(ctx)
 }
 
-// commit returns a warning if the history or the journal cannot be written, which is no reason to undo the change.
+// commit records the step in the history and the journal, and undrains the node. A failure to record is only a
+// warning, because it is no reason to undo the change.
 func (s *step) commit(ctx context.Context) (warning string, err error) {
 	var warnings []string
 	if err := s.record(); err != nil {
@@ -209,12 +212,13 @@ func (s *step) newRevision() Revision {
 	return s.Record[len(s.Record)-1].Revision
 }
 
-// journal has the daemon record the end of the step. It is no error if that is stopped, or older than 0.6.0.
+// journal asks the daemon to record the end of the step. It is no error if the daemon is stopped, or older than 0.6.0.
 func (s *step) journal(ctx context.Context, record control.RolloutRecord) error {
 	record.Operator = s.Who
 	record.Why = s.Why
 	if s.Who == "" { // a command of 0.5.0 sends them only for the history
-		record.Operator, record.Why = s.newRevision().Who, s.newRevision().Why
+		record.Operator = s.newRevision().Who
+		record.Why = s.newRevision().Why
 	}
 	if err := s.agent.client(ctx).RecordRollout(ctx, record); control.CodeOf(err) != "" {
 		return err
@@ -246,7 +250,8 @@ func (s *step) record() error {
 	return nil
 }
 
-// awaitLaterNodes keeps the order of a rollback that nobody leads, so that no two nodes restart at once.
+// awaitLaterNodes waits until the nodes that were changed after this one have rolled back. It keeps the order of a
+// rollback after the operator's side has gone, so that no two nodes restart at once.
 func (s *step) awaitLaterNodes(ctx context.Context) {
 	before := s.agent.host.Status
 	if before == nil || before.Config.Digest == s.Digest || s.Role == roleRemove {
@@ -260,12 +265,13 @@ func (s *step) awaitLaterNodes(ctx context.Context) {
 		return !slices.ContainsFunc(s.Later, func(name string) bool {
 			busy := func(i control.Intent) bool { return i.Subject == "node:"+name && i.Why == drainReason }
 			later := findNode(status, name)
-			return (later != nil && later.Liveness == alive && later.Digest == self.Digest) || slices.ContainsFunc(status.Cluster.Intents, busy)
+			hasNewConfiguration := later != nil && later.Liveness == alive && later.Digest == self.Digest
+			return hasNewConfiguration || slices.ContainsFunc(status.Cluster.Intents, busy)
 		})
 	})
 }
 
-// await gives up silently, and at once without a daemon.
+// await polls the daemon's status until done is true. It gives up silently after limit, and at once without a daemon.
 func (s *step) await(ctx context.Context, limit time.Duration, done func(*control.Status) bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -291,7 +297,7 @@ func (s *step) rollBack(ctx context.Context) (note string, err error) {
 	case s.restarted && changed && !restored:
 		err = errors.Join(err, errors.New("it was restarted, and no node has the previous file: restore that, and restart it"))
 	case s.restarted && (changed || !s.runs(ctx)):
-		_ = s.drain(ctx) // the previous configuration comes first
+		_ = s.drain(ctx) // restore the previous configuration even if the drain fails
 		err = errors.Join(err, s.systemctl(ctx, "restart", "rhid"))
 	case s.reloaded, s.restarted && replacedFiles: // a secret or a data file changes no digest
 		err = errors.Join(err, s.reloadPrevious(ctx, restored))
@@ -307,7 +313,7 @@ func (s *step) runs(ctx context.Context) bool {
 	return err == nil
 }
 
-// restoreFiles reports whether the files now have the configuration that was in force.
+// restoreFiles undoes the step's changes to files, and reports whether they now hold the configuration that was in force.
 func (s *step) restoreFiles() (note string, restored bool, err error) {
 	host := &s.agent.host
 	if err = s.files.undo(); err != nil || len(s.Previous) == 0 {
@@ -329,8 +335,12 @@ func (s *step) restoreFiles() (note string, restored bool, err error) {
 
 func (s *step) reloadPrevious(ctx context.Context, restored bool) error {
 	client := s.agent.client(ctx)
-	if status, err := client.Status(ctx); err != nil || (status.Config.RollbackAt.IsZero() && !restored) { // it was refused
+	status, err := client.Status(ctx)
+	if err != nil {
 		return err
+	}
+	if status.Config.RollbackAt.IsZero() && !restored { // the daemon has refused the reload, so there is nothing to undo
+		return nil
 	}
 	if !restored { // the daemon still has the previous configuration, and returns to it when the time is up
 		_, err := client.ReloadWith(ctx, control.ReloadRequest{ConfirmWithin: time.Millisecond, Yes: true})
@@ -344,7 +354,8 @@ func (s *step) reloadPrevious(ctx context.Context, restored bool) error {
 	return err
 }
 
-// systemctl is not interrupted by the end of the rollout, which would leave the unit's state unknown.
+// systemctl runs systemctl to completion even if the rollout ends, because an interruption would leave the unit's
+// state unknown.
 func (s *step) systemctl(ctx context.Context, args ...string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Wait+time.Minute)
 	defer cancel()

@@ -13,20 +13,21 @@ import (
 
 const alive = string(cluster.Alive)
 
-// expectation is what must hold on a node after its step. Whatever was broken before is not held against the change.
+// expectation is what must hold on a node after its step. A fault that existed before the rollout does not count.
 type expectation struct {
-	digest   string
-	before   *control.Status // of the node, or nil for a new one
-	cluster  *control.Status // of any node before the rollout, or nil for a new cluster
-	peers    []string        // that run now
-	verified bool            // the configuration has probes
-	drained  bool            // the node is, for its step
-	trusted  bool            // its peers have just been given its key
+	digest    string
+	before    *control.Status // of the node, or nil for a new one
+	cluster   *control.Status // of any node before the rollout, or nil for a new cluster
+	peers     []string        // the nodes that must be running
+	hasProbes bool            // the configuration has path probes
+	drained   bool            // the rollout has drained this node
+	trusted   bool            // its peers have just been given its key
 
 	hasPorts map[netip.Prefix]bool // for each VIP of the new configuration
 }
 
-// unmet returns what clients suffer from, and what else is not yet as it should be.
+// unmet compares a status with the expectation. It returns the outages that clients suffer, and the other conditions
+// that are not met yet.
 func (e *expectation) unmet(now *control.Status) (outages, pending []string) {
 	if now.Config.Digest != e.digest {
 		pending = append(pending, "the new configuration is not in force: "+cmp.Or(now.Config.LastError, "see journalctl -u rhid"))
@@ -39,7 +40,7 @@ func (e *expectation) unmet(now *control.Status) (outages, pending []string) {
 	whole := wholeNames(now)
 	for i := range now.Services {
 		s := now.Services[i]
-		if isSettled(now, &s) && old.lostVIP[cmp.Or(whole[s.Name], s.Name)] { // it replaces a VIP that worked
+		if isSettled(now, &s) && old.lostVIP[cmp.Or(whole[s.Name], s.Name)] { // the service's new VIP replaces one that worked
 			certain, _ := e.unreached(now, &s, old)
 			outages = append(outages, certain...)
 		}
@@ -62,10 +63,16 @@ func (e *expectation) unmet(now *control.Status) (outages, pending []string) {
 
 func (e *expectation) unmetPeers(now *control.Status) (pending []string) {
 	for _, name := range e.peers {
-		peer, earlier := findNode(now, name), findNode(e.before, name)
-		mustAccept := e.trusted || earlier == nil || slices.Contains(earlier.Sees, now.Node)
+		if name == now.Node {
+			continue
+		}
+		peer := findNode(now, name)
+		if peer == nil {
+			continue
+		}
+		peerBefore := findNode(e.before, name)
+		mustAccept := e.trusted || peerBefore == nil || slices.Contains(peerBefore.Sees, now.Node)
 		switch {
-		case peer == nil || name == now.Node:
 		case peer.Liveness != alive:
 			pending = append(pending, fmt.Sprintf("node %s is %s", name, peer.Liveness))
 		case mustAccept && !slices.Contains(peer.Sees, now.Node):
@@ -78,8 +85,8 @@ func (e *expectation) unmetPeers(now *control.Status) (pending []string) {
 func (e *expectation) unmetSessions(now *control.Status) (pending []string) {
 	for i := range now.Neighbours {
 		n := &now.Neighbours[i]
-		was := func(old control.Neighbour) bool { return old.Address == n.Address && old.Established }
-		if !n.Established && (e.before == nil || slices.ContainsFunc(e.before.Neighbours, was)) {
+		hadSession := func(old control.Neighbour) bool { return old.Address == n.Address && old.Established }
+		if !n.Established && (e.before == nil || slices.ContainsFunc(e.before.Neighbours, hadSession)) {
 			pending = append(pending, fmt.Sprintf("there is no session with router %s: %s", n.Address, n.Why))
 		}
 		hadBFD := func(old control.Neighbour) bool {
@@ -102,17 +109,21 @@ func findOutage(s *control.Service) string {
 	return ""
 }
 
-// unmetService takes a nil before for a new cluster.
+// unmetService returns the conditions that a service does not meet yet. before is nil in a new cluster.
 func (e *expectation) unmetService(s, before *control.Service, site string) (pending []string) {
 	for _, path := range s.Paths {
-		if path.State == control.PathUnverified && !path.ServiceVerified && e.verified && e.mustVerify(&path, before, site) {
+		if !e.hasProbes || path.ServiceVerified {
+			continue
+		}
+		if path.State == control.PathUnverified && e.mustVerify(&path, before, site) {
 			pending = append(pending, fmt.Sprintf("%s: no probe from site %s has reached %s", s.Name, path.Site, path.VIP))
-		} else if e.verified && e.hasPorts[path.VIP] && !path.ServiceVerified && wasServiceVerified(before, &path) {
+		} else if e.hasPorts[path.VIP] && wasServiceVerified(before, &path) {
 			pending = append(pending, fmt.Sprintf("%s: no service probe from site %s connects to %s", s.Name, path.Site, path.VIP))
 		}
 	}
 	fitness := services.Trial
-	if e.drained || (before != nil && (e.before == nil || before.Remote)) { // or it had no part in the service
+	isNewToService := before != nil && (e.before == nil || before.Remote)
+	if e.drained || isNewToService {
 		fitness = services.Unknown
 	} else if before != nil {
 		fitness = min(fitness, before.Fitness)
@@ -126,7 +137,8 @@ func (e *expectation) unmetService(s, before *control.Service, site string) (pen
 	return pending
 }
 
-// mustVerify reports a path that probes passed before. Those of a new node's site count too.
+// mustVerify reports whether probes must confirm a path: in a new cluster, or if they confirmed it before. For a new
+// node, the path from its own site must also be confirmed if any site reached the VIP before.
 func (e *expectation) mustVerify(path *control.Path, before *control.Service, site string) bool {
 	return before == nil || slices.ContainsFunc(before.Paths, func(old control.Path) bool {
 		return passed(old) && old.VIP == path.VIP && (old.Site == path.Site || (e.before == nil && path.Site == site))
@@ -141,7 +153,7 @@ func wasServiceVerified(before *control.Service, path *control.Path) bool {
 	})
 }
 
-// unverified names the services of which probes do not show that clients are served.
+// unverified names the services for which probes do not show that clients are served.
 func (e *expectation) unverified(now *control.Status) (names []string) {
 	for i := range now.Services {
 		s := &now.Services[i]

@@ -15,7 +15,7 @@ type earlier struct {
 	byVIP   map[netip.Prefix]*control.Service
 	lostVIP map[string]bool // by configured service: a VIP that worked is no longer in the file
 
-	routeProbes, serviceProbes map[string]bool // the sites from which they passed
+	routeProbes, serviceProbes map[string]bool // the sites from which path probes and service probes passed
 }
 
 func (e *expectation) indexBefore() *earlier {
@@ -30,17 +30,21 @@ func (e *expectation) indexBefore() *earlier {
 		old.byName[s.Name] = s
 		for _, path := range s.Paths {
 			old.byVIP[path.VIP] = s
-			if _, kept := e.hasPorts[path.VIP]; !kept && (passed(path) || !e.verified) {
+			if _, kept := e.hasPorts[path.VIP]; !kept && (passed(path) || !e.hasProbes) {
 				old.lostVIP[cmp.Or(whole[s.Name], s.Name)] = true
 			}
-			old.routeProbes[path.Site] = old.routeProbes[path.Site] || passed(path)
-			old.serviceProbes[path.Site] = old.serviceProbes[path.Site] || path.ServiceVerified
+			if passed(path) {
+				old.routeProbes[path.Site] = true
+			}
+			if path.ServiceVerified {
+				old.serviceProbes[path.Site] = true
+			}
 		}
 	}
 	return old
 }
 
-// service also finds one that has been renamed.
+// service returns the earlier status of a service, or nil. A renamed service is found by its VIPs.
 func (old *earlier) service(s *control.Service) *control.Service {
 	found := old.byName[s.Name]
 	for i := 0; i < len(s.Paths) && found == nil; i++ {
@@ -60,7 +64,7 @@ func wholeNames(status *control.Status) map[string]string {
 	return whole
 }
 
-// isSettled reports that the service's active nodes have this node's configuration. Until then they announce the old VIPs.
+// isSettled reports whether the service's active nodes have this node's configuration. Until then they announce the old VIPs.
 func isSettled(now *control.Status, s *control.Service) bool {
 	self := findNode(now, now.Node)
 	return self == nil || !slices.ContainsFunc(s.Holders, func(h control.Holder) bool {
@@ -69,8 +73,8 @@ func isSettled(now *control.Status, s *control.Service) bool {
 	})
 }
 
-// unreached says why the new VIPs of a service, or all of a new one, are not shown to work. A reason is doubtful if such
-// probes have never passed in this cluster.
+// unreached says why the new VIPs of a service, or all VIPs of a new service, are not shown to work. A reason is
+// doubtful if such probes have never passed in this cluster.
 func (e *expectation) unreached(now *control.Status, s *control.Service, old *earlier) (certain, doubtful []string) {
 	paths := slices.DeleteFunc(slices.Clone(s.Paths), func(p control.Path) bool { return old.byVIP[p.VIP] != nil })
 	if len(paths) == 0 && old.service(s) != nil {
@@ -95,7 +99,7 @@ func (e *expectation) unreached(now *control.Status, s *control.Service, old *ea
 		switch {
 		case p.Port != 0:
 			add(true, fmt.Sprintf("port %d of %s accepts no connections; does the load balancer listen there?", p.Port, p.VIP.Addr()))
-		case !e.verified, p.ServiceVerified:
+		case !e.hasProbes, p.ServiceVerified: // probes are off, or confirm the service
 		case !passed(p):
 			isCertain := old.routeProbes[p.Site] || p.State == control.PathUnreachable
 			add(isCertain, fmt.Sprintf("no probe from site %s reaches %s; %s", p.Site, p.VIP, filter))
@@ -107,7 +111,7 @@ func (e *expectation) unreached(now *control.Status, s *control.Service, old *ea
 	return certain, doubtful
 }
 
-// unreachedNew judges all that the rollout adds.
+// unreachedNew is unreached for all services.
 func (e *expectation) unreachedNew(now *control.Status) (certain, doubtful []string) {
 	old := e.indexBefore()
 	for i := range now.Services {

@@ -45,7 +45,7 @@ func TestHarmIsWhatTheChangeHasBroken(t *testing.T) {
 	} {
 		now := healthy()
 		c.fault(now)
-		want := expectation{digest: "new", before: healthy(), cluster: healthy(), peers: []string{"b"}, verified: true}
+		want := expectation{digest: "new", before: healthy(), cluster: healthy(), peers: []string{"b"}, hasProbes: true}
 		outages, pending := want.unmet(now)
 		if diff := cmp.Diff([]int{c.outages, c.pending}, []int{len(outages), len(pending)}); diff != "" {
 			t.Errorf("%s: %q, %q", name, outages, pending)
@@ -62,7 +62,8 @@ func TestNewClusterMustServe(t *testing.T) {
 	now.Config.Digest = "old"
 	now.Cluster.Nodes[0].Liveness = "dead"
 	now.Neighbours[0].Established = false
-	now.Services[0].Holders, now.Services[0].Fitness = nil, services.Out
+	now.Services[0].Holders = nil
+	now.Services[0].Fitness = services.Out
 	want := expectation{digest: "new", peers: []string{"b"}}
 	if outages, pending := want.unmet(now); len(outages) != 0 || len(pending) != 5 {
 		t.Errorf("%q, %q", outages, pending)
@@ -90,7 +91,7 @@ func TestNewVIPs(t *testing.T) {
 		now.Services[0].Paths = c.paths
 		now.Cluster.Nodes[0].Digest = c.holderDigest
 		now.Cluster.Nodes = append(now.Cluster.Nodes, control.Node{Name: "a"})
-		want := expectation{digest: "new", before: before, cluster: before, verified: true, hasPorts: map[netip.Prefix]bool{}}
+		want := expectation{digest: "new", before: before, cluster: before, hasProbes: true, hasPorts: map[netip.Prefix]bool{}}
 		for _, path := range c.paths {
 			want.hasPorts[path.VIP] = false
 		}

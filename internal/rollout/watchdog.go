@@ -11,7 +11,7 @@ import (
 
 var errNotRead = errors.New("the operator's side does not read the replies")
 
-// watchedReader restarts a timer whenever bytes arrive, so that a large request on a slow link is no silence.
+// watchedReader restarts a timer whenever bytes arrive, so that a large request on a slow link does not count as silence.
 type watchedReader struct {
 	in      io.Reader
 	silence *time.Timer
@@ -23,8 +23,8 @@ func (r watchedReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// writeLine gives up when out has taken nothing for silenceLimit. A write cannot be interrupted, so it runs in
-// a goroutine that is left behind; the agent then rolls back and ends.
+// writeLine writes a line, and gives up when out has accepted nothing for silenceLimit. A write cannot be interrupted,
+// so it runs in a goroutine that is then abandoned; the agent rolls back and exits.
 func writeLine(out io.Writer, line []byte) error {
 	const chunkBytes = 16 << 10
 	progress := make(chan struct{}, 1)
