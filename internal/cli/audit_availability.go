@@ -67,7 +67,7 @@ has no evidence is unknown, and counts neither way.`,
 	return cmd
 }
 
-// parsePeriod ends a period now at the latest.
+// parsePeriod returns the period of --month, or of --since and --until. A period never ends later than now.
 func parsePeriod(month, since, until string, now time.Time) (from, to time.Time, err error) {
 	to = now
 	if month != "" {
@@ -94,13 +94,13 @@ func readAvailability(dir string, q journal.Query, knownUntil time.Time) (*Avail
 	}
 	defer reader.Close()
 	if names, found := reader.Services(); q.Service != "" && !found {
-		return nil, usagef("--service %q: the journal has no record of this service; it has: %s", q.Service, singleLine(dash(names)))
+		return nil, usagef("--service %q: the journal has no record of this service; it has: %s", q.Service, singleLine(listOrDash(names)))
 	}
 	all, err := reader.Availability(knownUntil)
-	return &AvailabilityReport{q.From, q.To, append([]journal.Availability{}, all...)}, err
+	return &AvailabilityReport{From: q.From, To: q.To, Services: append([]journal.Availability{}, all...)}, err
 }
 
-// percentText rounds down, so that no outage reads as 100.
+// percentText formats an availability. It rounds down, so that a service with an outage never shows 100.
 func percentText(percent *float64) string {
 	if percent == nil {
 		return "unknown"
@@ -128,17 +128,18 @@ func (r *AvailabilityReport) print(p page) {
 			periods = append(periods, []string{s.Service, "unknown", o.From.Local().Format(time.DateTime), secondsText(o.Seconds), o.Cause})
 		}
 		for _, m := range s.Moves {
-			moves = append(moves, []string{s.Service, m.Time.Local().Format(time.DateTime), m.From, dash(m.To), m.Reason})
+			moves = append(moves, []string{s.Service, m.Time.Local().Format(time.DateTime), m.From, listOrDash(m.To), m.Reason})
 		}
 	}
-	for i, header := range []string{
-		"SERVICE PERCENT OUTAGES DOWN UNKNOWN PLANNED-MOVES", "SERVICE PERIOD BEGAN FOR CAUSE", "SERVICE MOVED FROM TO WHY",
-	} {
-		if rows := [][][]string{totals, periods, moves}[i]; rows != nil {
+	printTable := func(header string, rows [][]string) {
+		if rows != nil {
 			fmt.Fprintln(p)
 			table(p, header, rows)
 		}
 	}
+	printTable("SERVICE PERCENT OUTAGES DOWN UNKNOWN PLANNED-MOVES", totals)
+	printTable("SERVICE PERIOD BEGAN FOR CAUSE", periods)
+	printTable("SERVICE MOVED FROM TO WHY", moves)
 }
 
 func (r *AvailabilityReport) writeCSV(w *csv.Writer) error {
@@ -159,7 +160,7 @@ func (r *AvailabilityReport) writeCSV(w *csv.Writer) error {
 			add("unknown", s.Service, unknown, "")
 		}
 		for _, m := range s.Moves {
-			add("move", s.Service, journal.Period{From: m.Time, To: m.Time, Cause: m.From + " to " + dash(m.To) + ": " + m.Reason}, "")
+			add("move", s.Service, journal.Period{From: m.Time, To: m.Time, Cause: m.From + " to " + listOrDash(m.To) + ": " + m.Reason}, "")
 		}
 	}
 	return w.WriteAll(rows)

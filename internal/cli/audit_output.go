@@ -13,25 +13,26 @@ import (
 	"rhid/internal/audit/journal"
 )
 
-// printAudit streams the answer, which may be as large as the journal.
+// printAudit prints the active nodes, the outages and the records. It streams them, because they may be the whole journal.
 func printAudit(p page, timeline *journal.Timeline, reader *journal.Reader) error {
 	streamTable(p, "SERVICE FROM TO FOR ACTIVE", timeline.Held(), func(h control.Held) []string {
 		holder := "nobody"
 		if h.Node != "" {
 			holder = fmt.Sprintf("%s, rank %d", h.Node, h.Rank)
 		}
-		return []string{h.Service, clock(h.From, "before"), p.endTime(h.From, h.To, "now"), lasted(h.From, h.To), holder}
+		return []string{h.Service, clock(h.From, "before"), p.endTime(h.From, h.To, "now"), periodText(h.From, h.To), holder}
 	})
 	streamTable(p, "SERVICE LAST-GOOD RESTORED OUTAGE FAILED", timeline.Outages(), func(o journal.Outage) []string {
-		return []string{o.Service, clock(o.LastGood, "-"), p.endTime(o.LastGood, o.Restored, "not yet"), lasted(o.LastGood, o.Restored), o.Node}
+		restored := p.endTime(o.LastGood, o.Restored, "not yet")
+		return []string{o.Service, clock(o.LastGood, "-"), restored, periodText(o.LastGood, o.Restored), o.Node}
 	})
 	return reader.Each(func(r *journal.Record) error {
-		_, err := io.WriteString(p, p.fold(r.Node+" "+sentence(&r.Event), "  | "))
+		_, err := io.WriteString(p, p.fold(r.Node+" "+eventText(&r.Event), "  | "))
 		return err
 	})
 }
 
-// streamTable starts a new table every 1000 rows, because aligning needs the rows in memory.
+// streamTable prints a table of any length. It starts a new table every 1000 rows, because aligning needs the rows in memory.
 func streamTable[T any](p page, header string, items iter.Seq[T], cells func(T) []string) {
 	var rows [][]string
 	flush := func() {
@@ -66,7 +67,9 @@ func exportAudit(w io.Writer, timeline *journal.Timeline, reader *journal.Reader
 	}
 	records := jsonArray{out: out, key: "records"}
 	err := reader.Each(func(r *journal.Record) error {
-		r.N, r.Prev = 0, "" // so that the exports of two nodes can be compared
+		// The position in the hash chain differs between nodes. Without it, their exports can be compared.
+		r.N = 0
+		r.Prev = ""
 		return records.add(r)
 	})
 	switch {
@@ -115,6 +118,7 @@ func (a *jsonArray) add(element any) error {
 	return err
 }
 
+// clock formats a time to the millisecond, or returns none for the zero time.
 func clock(t time.Time, none string) string {
 	if t.IsZero() {
 		return none
@@ -122,7 +126,7 @@ func clock(t time.Time, none string) string {
 	return t.Local().Format("01-02 15:04:05.000 -0700")
 }
 
-// endTime saves columns by leaving out a zone offset that the start of the period has shown.
+// endTime formats the end of a period. To save columns, it omits the zone offset if the start has the same one.
 func (p page) endTime(from, to time.Time, none string) string {
 	if p.wide() || from.IsZero() {
 		return clock(to, none)
@@ -130,8 +134,8 @@ func (p page) endTime(from, to time.Time, none string) string {
 	return strings.TrimSuffix(clock(to, none), from.Local().Format(" -0700"))
 }
 
-// lasted is exact to the millisecond below a minute.
-func lasted(from, to time.Time) string {
+// periodText formats the length of a period, to the millisecond if it is under a minute.
+func periodText(from, to time.Time) string {
 	if from.IsZero() || to.IsZero() {
 		return "-"
 	}

@@ -49,8 +49,8 @@ The exit status is 1 when a check is down, and 3 when the node does not answer.`
 func printChecks(w page, all []control.CheckState, now time.Time) {
 	tableOf(w, "CHECK STATE SINCE LAST RATE NEXT SERVICES WHY", all, func(c control.CheckState) []string {
 		return []string{
-			c.ID, marked(c.State, c.Degraded, c.Maintenance), age(c.Since, now), lastResults(c.Recent), rateText(c.Rate), nextText(&c, now),
-			dash(c.Services), c.Why,
+			c.ID, stateWithFlags(c.State, c.Degraded, c.Maintenance), age(c.Since, now), lastResults(c.Recent), rateText(c.Rate), nextText(&c, now),
+			listOrDash(c.Services), c.Why,
 		}
 	})
 }

@@ -19,7 +19,7 @@ import (
 	"rhid/checks/host"
 )
 
-// These follow packaging/systemd.
+// These values must match the units in packaging/systemd.
 const (
 	daemonUser     = "rhid"
 	execUser       = "rhid-check"
@@ -70,7 +70,8 @@ func runAsDaemon(ctx context.Context, args []string, stdin io.Reader, stdout io.
 		return &identityError{err}
 	}
 	defer listener.Close()
-	server.Env, server.ExtraFiles = append(server.Env, "LISTEN_FDS=1"), []*os.File{listener}
+	server.Env = append(server.Env, "LISTEN_FDS=1")
+	server.ExtraFiles = []*os.File{listener}
 	worker.Env = append(worker.Env, host.ExecSocket+"="+socket)
 	worker.Stdin = stdin
 	worker.Stdout = stdout
@@ -130,8 +131,8 @@ func listenFor(uid uint32, path string) (*os.File, error) {
 	return l.File()
 }
 
-// runWithoutNewPrivileges makes sudo fail as it does in the units. The flag belongs to a thread and cannot
-// be cleared, so the calling goroutine keeps its thread and must end afterwards.
+// runWithoutNewPrivileges runs both processes with NoNewPrivileges, so that sudo fails as it does in the systemd units.
+// The flag belongs to a thread and cannot be cleared, so the calling goroutine keeps its thread and must end afterwards.
 func runWithoutNewPrivileges(worker, server *exec.Cmd) error {
 	runtime.LockOSThread()
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
@@ -140,10 +141,10 @@ func runWithoutNewPrivileges(worker, server *exec.Cmd) error {
 	if err := server.Start(); err != nil {
 		return &identityError{fmt.Errorf("no process can be started as %s: %w", execUser, err)}
 	}
-	defer func() {
+	defer func() { // the server runs until it is killed
 		_ = server.Process.Kill()
 		_ = server.Wait()
-	}() // it serves until it is killed
+	}()
 	if err := worker.Start(); err != nil {
 		return &identityError{fmt.Errorf("no process can be started as %s: %w", daemonUser, err)}
 	}

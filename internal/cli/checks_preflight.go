@@ -69,7 +69,8 @@ type workerReply struct {
 	Unreadable string              `json:"unreadable"` // why the file does not load with the child's identity
 }
 
-// askTestWorker passes the configuration on standard input, because only root may be able to read the file.
+// askTestWorker runs the check in a child process with the daemon's identity. It passes the configuration on
+// standard input, because the file may be readable only by root.
 func askTestWorker(ctx context.Context, cfg *config.Config, file, node, name string) (workerReply, error) {
 	var reply workerReply
 	file, err := filepath.Abs(file)

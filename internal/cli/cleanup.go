@@ -58,8 +58,8 @@ status is 0 when nothing is left, and 1 when something could not be removed.`,
 	return cmd
 }
 
-// settings identifies the objects to remove. An invalid or missing configuration must not leave the host
-// announcing VIPs that no daemon checks.
+// settings identifies the objects to remove. It falls back to the defaults if the configuration is invalid or
+// missing, because the host must not go on announcing VIPs that no daemon checks.
 func (f *cleanupFlags) settings(cmd *cobra.Command) (kernel.Settings, error) {
 	s := kernel.Settings{Protocol: f.protocol, Label: f.label}
 	// LoadAlone, because the password files are not needed.

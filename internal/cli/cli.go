@@ -43,9 +43,10 @@ func usagef(format string, args ...any) error { return usageError{fmt.Errorf(for
 
 // Run executes a command line and returns its exit status.
 func Run(build Build, args []string, stdout, stderr io.Writer) int {
-	out, errs := newScreen(stdout, args...), newScreen(stderr, args...)
-	defer out.end()  //nolint:errcheck // the output is gone
-	defer errs.end() //nolint:errcheck // as above
+	out := newScreen(stdout, args...)
+	errs := newScreen(stderr, args...)
+	defer out.flush()  //nolint:errcheck // there is nowhere to report a failed write
+	defer errs.flush() //nolint:errcheck // there is nowhere to report a failed write
 	stdout = out
 	stderr = errs
 	root := newRootCmd(build)
@@ -69,7 +70,7 @@ func Run(build Build, args []string, stdout, stderr io.Writer) int {
 	}
 	ee := &exitError{exitNo, err}
 	switch {
-	case errors.As(err, &ee):
+	case errors.As(err, &ee): // the error has its own exit status
 	case errors.Is(err, config.ErrUnreadable):
 		ee.code = exitUsage
 	case errors.Is(err, control.ErrUnreachable), errors.Is(err, control.ErrAway):

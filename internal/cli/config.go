@@ -52,7 +52,7 @@ status.`,
 			file := configArgument(args)
 			if len(args) == 0 {
 				file = findConfig(file)
-				if passesOverLocal(file) {
+				if hasOtherLocalConfig(file) {
 					defer cmd.PrintErrf("note: %s was checked; for the file in this directory, run rhid config check %s\n", file, localConfig)
 				}
 			}
@@ -108,8 +108,8 @@ func checkHost(file string, cfg *config.Config, givenNode string) ([]control.Fin
 	return hostFindings(cfg, node), nil
 }
 
-// suggestNoFiles adds a hint if the check passes with --no-files. It goes after the last error, so that each line still
-// starts with its position.
+// suggestNoFiles adds a hint to err if the check would pass with --no-files. The hint is appended to the last error,
+// so that each line still starts with its position.
 func suggestNoFiles(err error, path, node string) error {
 	if _, invalid := loadForAll(config.LoadAlone, path, node); invalid != nil {
 		return err
@@ -122,7 +122,7 @@ func suggestNoFiles(err error, path, node string) error {
 	return fmt.Errorf("%w"+hint, err)
 }
 
-// loadForAll also builds what each node would run, so that one host finds the errors of all.
+// loadForAll loads a configuration and builds every node's model from it, so that one host finds the errors of all nodes.
 func loadForAll(load func(path, node string) (*config.Config, error), path, node string) (cfg *config.Config, err error) {
 	err = daemon.Contain(func() (err error) {
 		if cfg, err = load(path, cmp.Or(node, hostName())); err != nil {
@@ -142,7 +142,7 @@ type checkReport struct {
 	Errors   config.Errors `json:"errors"`
 	Warnings config.Errors `json:"warnings,omitempty"`
 
-	Host []control.Finding `json:"host,omitempty"` // on the node itself
+	Host []control.Finding `json:"host,omitempty"` // findings about this host, if it is a node
 }
 
 func reportCheck(p page, file string, cfg *config.Config, host []control.Finding, err error) error {

@@ -77,11 +77,11 @@ func TestFindConfigPrefersTheInstalledFile(t *testing.T) {
 		t.Errorf("without any file: %s", got)
 	}
 	writeNamesFile(t, ".", "rhid.yaml", "")
-	if got := findConfig(installed); got != "./rhid.yaml" || passesOverLocal(got) {
+	if got := findConfig(installed); got != "./rhid.yaml" || hasOtherLocalConfig(got) {
 		t.Errorf("with a local file: %s", got)
 	}
 	writeNamesFile(t, filepath.Dir(installed), "rhid.yaml", "")
-	if got := findConfig(installed); got != installed || !passesOverLocal(got) {
+	if got := findConfig(installed); got != installed || !hasOtherLocalConfig(got) {
 		t.Errorf("with both files: %s", got)
 	}
 }

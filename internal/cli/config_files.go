@@ -25,8 +25,8 @@ func findConfig(installed string) string {
 	return installed
 }
 
-// passesOverLocal reports that the working directory has a configuration other than file.
-func passesOverLocal(file string) bool {
+// hasOtherLocalConfig reports whether the working directory has a rhid.yaml that is not the given file.
+func hasOtherLocalConfig(file string) bool {
 	local, localErr := os.Stat(localConfig)
 	chosen, chosenErr := os.Stat(file)
 	return localErr == nil && chosenErr == nil && !os.SameFile(local, chosen)
@@ -37,12 +37,15 @@ func fileExists(path string) bool {
 	return err == nil
 }
 
-func beside(file, path string) string { return filepath.Join(filepath.Dir(file), filepath.Base(path)) }
+// pathBeside returns where a copy of path would be in the directory of file.
+func pathBeside(file, path string) string {
+	return filepath.Join(filepath.Dir(file), filepath.Base(path))
+}
 
-// readBeside prefers the copy of a secret that rhid rollout would install.
+// readBeside returns a reader of secrets. It prefers a copy in the directory of file, which rhid rollout would install.
 func readBeside(file string) func(string) ([]byte, error) {
 	return func(path string) ([]byte, error) {
-		content, err := config.ReadFile(beside(file, path))
+		content, err := config.ReadFile(pathBeside(file, path))
 		if errors.Is(err, fs.ErrNotExist) {
 			return config.ReadFile(path)
 		}
@@ -55,17 +58,16 @@ func isInstalled(file string) bool {
 	return err == nil && filepath.Dir(path) == filepath.Dir(defaultConfig)
 }
 
-// awaitsRollout reports a file like that of rhid init: a secret is beside it, and not yet in its place on this host.
+// awaitsRollout reports whether a configuration has not been rolled out yet, as after rhid init: a secret is in the
+// file's directory, but not at its configured path on this host.
 func awaitsRollout(file string) bool {
 	cfg, err := config.LoadAlone(file, hostName())
 	return err == nil && !isInstalled(file) && slices.ContainsFunc(config.SecretFiles(cfg), func(path string) bool {
-		_, inPlace := os.Stat(path)
-		_, copied := os.Stat(beside(file, path))
-		return inPlace != nil && copied == nil
+		return !fileExists(path) && fileExists(pathBeside(file, path))
 	})
 }
 
-// checkReadable finds an installed file that root can read, and the daemon's user cannot.
+// checkReadable returns an error for each installed configuration file that the daemon's user cannot read.
 func checkReadable(file, node string) error {
 	account, err := user.Lookup(daemonUser)
 	if err != nil || !isInstalled(file) {
@@ -80,11 +82,13 @@ func checkReadable(file, node string) error {
 	return err
 }
 
-// mayRead goes by the mode. A file with an access list is given the benefit of the doubt.
+// mayRead reports whether a file's mode lets the account read it. It returns true when the mode does not decide:
+// the file has an access control list, or it cannot be examined.
 func mayRead(account *user.User, path string) bool {
 	var stat syscall.Stat_t
 	groups, err := account.GroupIds()
-	if size, _ := syscall.Getxattr(path, "system.posix_acl_access", nil); size > 0 || err != nil || syscall.Stat(path, &stat) != nil {
+	aclSize, _ := syscall.Getxattr(path, "system.posix_acl_access", nil) // an error means that there is no list
+	if aclSize > 0 || err != nil || syscall.Stat(path, &stat) != nil {
 		return true
 	}
 	switch {

@@ -22,7 +22,7 @@ func printConnections(p page, all []control.Service, list bool) {
 			state := "active"
 			if c.Retained {
 				state = "retained"
-				retained = retained + c.Count
+				retained += c.Count
 			}
 			if c.Stale {
 				state += "; rhid is down there, so the count is out of date"
@@ -42,8 +42,10 @@ func remainingConnections(status *control.Status, drained string, unconfirmed bo
 	for i := range status.Services {
 		s := &status.Services[i]
 		for _, c := range s.Connections {
+			if !c.Retained || !subject.hasService(s.Name) || !subject.hasNode(c.Node) {
+				continue
+			}
 			switch {
-			case !c.Retained || !subject.hasService(s.Name) || !subject.hasNode(c.Node):
 			case c.Stale:
 				lines = append(lines, fmt.Sprintf("%s: connections may remain on %s, where rhid is down and cannot count them", s.Name, c.Node))
 			case c.Count == 1:
@@ -56,7 +58,8 @@ func remainingConnections(status *control.Status, drained string, unconfirmed bo
 	return lines
 }
 
-// forwardingFaults returns the alarms between the nodes that had the moved services with keep_connections, and those that have them now.
+// forwardingFaults describes the forwarding alarms between the previous and the present active nodes
+// of the services with keep_connections that have moved.
 func (w *waiter) forwardingFaults() (faults []string) {
 	previous := map[string][]control.Holder{}
 	involved := map[string]bool{}
@@ -66,7 +69,9 @@ func (w *waiter) forwardingFaults() (faults []string) {
 		}
 	}
 	for i := range w.affected {
-		if s := &w.affected[i]; len(previous[s.Name]) > 0 && len(s.Holders) > 0 && holderNames(s.Holders) != holderNames(previous[s.Name]) {
+		s := &w.affected[i]
+		hasMoved := len(previous[s.Name]) > 0 && len(s.Holders) > 0 && holderNames(s.Holders) != holderNames(previous[s.Name])
+		if hasMoved {
 			for _, holder := range slices.Concat(previous[s.Name], s.Holders) {
 				involved[holder.Node] = true
 			}
@@ -74,7 +79,8 @@ func (w *waiter) forwardingFaults() (faults []string) {
 	}
 	for _, a := range slices.Concat(w.before.Alarms, w.status.Alarms) {
 		fault := a.What + ": " + a.Detail
-		if a.Code == control.AlarmForwarding && involved[a.What] && involved[cmp.Or(a.Node, w.status.Node)] && !slices.Contains(faults, fault) {
+		betweenInvolved := involved[a.What] && involved[cmp.Or(a.Node, w.status.Node)]
+		if a.Code == control.AlarmForwarding && betweenInvolved && !slices.Contains(faults, fault) {
 			faults = append(faults, fault)
 		}
 	}
@@ -98,7 +104,7 @@ func (w *waiter) finishDrain(cmd *cobra.Command, limit time.Duration) error {
 	}
 	if limit > 0 {
 		reporter := progress{out: cmd.ErrOrStderr()}
-		err := until(cmd, limit, w.subject+": not safe to stop", func() ([]string, error) {
+		err := pollUntil(cmd, limit, w.subject+": not safe to stop", func() ([]string, error) {
 			pending, err := w.poll(cmd.Context())
 			pending = append(pending, remainingConnections(&w.status, w.subject, true)...)
 			reporter.report(pending, time.Now())
@@ -131,7 +137,9 @@ func cachedAnswersCaveat(dns *control.DNS) string {
 	for _, name := range dns.Names {
 		longest = max(longest, name.TTL)
 		for _, site := range name.Sites {
-			drained = drained || site.State == policy.Drained
+			if site.State == policy.Drained {
+				drained = true
+			}
 		}
 	}
 	if !drained {

@@ -79,9 +79,11 @@ func (e *examination) run(cmd *cobra.Command) error {
 	if e.status != nil {
 		e.askDaemon(cmd, m)
 	} else if m != nil {
-		d.Nodes, d.Findings = []string{e.node}, slices.Concat((&doctor.Host{Model: m}).Examine(), doctor.Configuration(e.cfg, e.node, e.file))
+		d.Nodes = []string{e.node}
+		d.Findings = slices.Concat((&doctor.Host{Model: m}).Examine(), doctor.Configuration(e.cfg, e.node, e.file))
 	}
-	if daemonErr != nil && !errors.Is(daemonErr, fs.ErrNotExist) && !errors.Is(daemonErr, syscall.ECONNREFUSED) {
+	notRunning := errors.Is(daemonErr, fs.ErrNotExist) || errors.Is(daemonErr, syscall.ECONNREFUSED)
+	if daemonErr != nil && !notRunning {
 		e.add(control.SeverityProblem, "daemon", "systemctl restart rhid", daemonErr.Error())
 	}
 	if fileErr != nil {
@@ -106,7 +108,7 @@ func (e *examination) findDaemon(cmd *cobra.Command) error {
 	return err
 }
 
-// load returns a model along with the error if the file is valid and only the host lacks something.
+// load reads the configuration. If the file is valid and only the host lacks something, it returns both a model and an error.
 func (e *examination) load() (m *model.Model, err error) {
 	if e.cfg, err = config.LoadAlone(e.file, cmp.Or(e.node, hostName())); err != nil {
 		return nil, err
@@ -167,13 +169,13 @@ func printDiagnosis(p page, d *control.Diagnosis) {
 	p.say("%s, %s; %s", count(counts[control.SeverityProblem], "problem"), count(counts[control.SeverityWarning], "warning"), scope)
 }
 
-// hostFindings are for `rhid config check`. They mean something only on the node itself.
+// hostFindings examines this host for `rhid config check`. It returns nil unless the host has the node's address.
 func hostFindings(cfg *config.Config, node string) (findings []control.Finding) {
 	m, err := model.New(cfg, node, model.Extra{Lacking: true})
 	if err != nil || m.Self.Address.IsLoopback() {
 		return nil
 	}
-	addresses, _ := net.InterfaceAddrs() //nolint:errcheck // this is no node then
+	addresses, _ := net.InterfaceAddrs() //nolint:errcheck // without addresses, the host does not count as a node
 	if !slices.ContainsFunc(addresses, func(a net.Addr) bool { return strings.HasPrefix(a.String(), m.Self.Address.String()+"/") }) {
 		return nil
 	}

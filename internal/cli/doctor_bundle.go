@@ -15,7 +15,7 @@ import (
 	"rhid/internal/doctor/bundle"
 )
 
-// The part of the journal that a bundle has.
+// Limits of the journal records in a support bundle.
 const (
 	bundleJournalAge     = 24 * time.Hour
 	bundleJournalRecords = 20000

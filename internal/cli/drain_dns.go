@@ -24,9 +24,9 @@ func stillAnswered(status *control.Status, drained string) []string {
 		})
 		for i := range name.Sites {
 			site := &name.Sites[i]
-			// Neither an outage of the whole name, nor an operator's drain of it, holds up maintenance.
+			// Maintenance need not wait for a name that is down everywhere, or that an operator has drained everywhere.
 			outOfService := !servedElsewhere && (site.State == policy.Down || isDrainedEverywhere(status, site))
-			if outOfService || !subject.takesOut(status, site) {
+			if outOfService || !subject.disablesSite(status, site) {
 				continue
 			}
 			for _, recordType := range eligibleTypes(site) {
@@ -48,17 +48,23 @@ func eligibleTypes(site *control.DNSSite) (types []string) {
 	return slices.Compact(types)
 }
 
-// takesOut reports that stopping the subject leaves a site unable to serve a name:
-// it is all that runs there, or it has a service that is drained on all the site's nodes.
-func (s scope) takesOut(status *control.Status, site *control.DNSSite) bool {
-	some := false
-	all := true
+// disablesSite reports whether stopping the subject leaves a site unable to serve a name. That is so if the subject
+// covers all nodes and services of the site, or has a service that is drained on all the site's nodes.
+func (s scope) disablesSite(status *control.Status, site *control.DNSSite) bool {
+	hasSomeNodes := false
+	hasAllNodes := true
 	for _, n := range status.Cluster.Nodes {
-		if n.Site == site.Site {
-			some, all = some || s.hasNode(n.Name), all && s.hasNode(n.Name)
+		if n.Site != site.Site {
+			continue
+		}
+		if s.hasNode(n.Name) {
+			hasSomeNodes = true
+		} else {
+			hasAllNodes = false
 		}
 	}
-	return some && ((all && s.services == nil) || slices.ContainsFunc(drainedServices(site), s.hasService))
+	coversSite := hasAllNodes && s.services == nil
+	return hasSomeNodes && (coversSite || slices.ContainsFunc(drainedServices(site), s.hasService))
 }
 
 // drainedServices returns the required services that a site's reason lists as drained.

@@ -147,7 +147,7 @@ func (o *drillOutput) register(cmd *cobra.Command) *cobra.Command {
 	return withOutputFlag(withSocketFlag(cmd))
 }
 
-// checkWritable finds a wrong path before any traffic moves, and leaves the file as it was.
+// checkWritable tests the path of --html before the drill moves any traffic. It leaves the file as it was.
 func (o *drillOutput) checkWritable() error {
 	if o.html == "" {
 		return nil
@@ -173,8 +173,9 @@ func (o *drillOutput) write(cmd *cobra.Command, r *control.DrillReport) error {
 	if err = errors.Join(err, o.writeHTML(r)); err != nil {
 		return err
 	}
-	stranded := slices.ContainsFunc(r.Services, func(s control.DrillService) bool { return s.Return == nil })
-	if r.Outcome == control.DrillAborted || r.Verdict == control.DrillRTOMissed || (r.Outcome == control.DrillCompleted && stranded) {
+	someNotReturned := slices.ContainsFunc(r.Services, func(s control.DrillService) bool { return s.Return == nil })
+	failedToReturn := r.Outcome == control.DrillCompleted && someNotReturned
+	if r.Outcome == control.DrillAborted || r.Verdict == control.DrillRTOMissed || failedToReturn {
 		return &exitError{exitNo, nil}
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"rhid/internal/sys/duration"
 )
 
-// durationFlag gives a standard duration flag the units of the configuration.
+// durationFlag makes a standard duration flag accept the same units as the configuration file.
 type durationFlag struct{ pflag.Value }
 
 func (f durationFlag) Set(text string) error {

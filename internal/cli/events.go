@@ -144,11 +144,11 @@ func printEvent(p page, e control.Event) error {
 	if p.json {
 		return json.NewEncoder(p).Encode(e)
 	}
-	_, err := io.WriteString(p, p.fold(fmt.Sprintf("%6d %s", e.Seq, sentence(&e)), "       | "))
+	_, err := io.WriteString(p, p.fold(fmt.Sprintf("%6d %s", e.Seq, eventText(&e)), "       | "))
 	return err
 }
 
-func sentence(e *control.Event) string {
+func eventText(e *control.Event) string {
 	code := ""
 	if e.Code != "" && e.Code != e.What {
 		code = " [" + e.Code + "]"
@@ -156,7 +156,7 @@ func sentence(e *control.Event) string {
 	when := e.Time.Local().Format("2006-01-02 15:04:05.000 -0700")
 	text := fmt.Sprintf("%s %-9s %s: %s%s %s", when, e.Kind, e.Subject, e.What, code, e.Detail)
 	if !e.LastGood.IsZero() {
-		text += " (last good " + lasted(e.LastGood, e.Time) + " earlier)"
+		text += " (last good " + periodText(e.LastGood, e.Time) + " earlier)"
 	}
 	return text
 }

@@ -41,8 +41,8 @@ func newExplainCmd() *cobra.Command {
 	return cmd
 }
 
-// shownEvidence records the evidence that has been printed, so that a cause shared by the verdict and a candidate
-// appears once. A check has no code to print instead, so its row repeats the reason.
+// shownEvidence records the evidence that has been printed, so that a cause shared by an alarm, the pool and a
+// candidate appears once. The rows of health checks always repeat their reason, because they have no code to show instead.
 type shownEvidence []string
 
 // once returns the evidence, or "" if it has been printed.
@@ -66,7 +66,7 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 	}
 	s := e.Service
 	var above shownEvidence
-	w.say("%s", answer(&s))
+	w.say("%s", describeState(&s))
 	printAlarms(w, e.Alarms, now)
 	for i := range e.Alarms {
 		above.once(e.Alarms[i].Detail)
@@ -94,7 +94,7 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 	fmt.Fprintln(w)
 	tableOf(w, "CHECK STATE SINCE FAILED/RUN TOOK WHY", e.Checks, func(c checks.Status) []string {
 		return []string{
-			c.ID, marked(c.State, c.Degraded, c.Maintenance), age(c.Since, now), fmt.Sprintf("%d/%d", c.Fails, c.Runs),
+			c.ID, stateWithFlags(c.State, c.Degraded, c.Maintenance), age(c.Since, now), fmt.Sprintf("%d/%d", c.Fails, c.Runs),
 			c.Last.Took.Rounded(), c.Why,
 		}
 	})
@@ -108,8 +108,8 @@ func printExplanation(w page, e control.Explanation, now time.Time) {
 	printRoutes(w, control.Status{Services: []control.Service{s}}, true, now)
 }
 
-// answer says whether clients are served, and by whom.
-func answer(s *control.Service) string {
+// describeState returns a sentence that says whether clients are served, and by which nodes.
+func describeState(s *control.Service) string {
 	text := s.Name + " is " + cmp.Or(string(s.State), "of an unknown state") + prefixed(": ", s.Summary)
 	switch len(s.Holders) {
 	case 0:
@@ -121,7 +121,7 @@ func answer(s *control.Service) string {
 	}
 }
 
-// plainReason stands in for evidence that is missing, or has been printed.
+// plainReason returns a reason's code in words, for use when its evidence is missing or has already been printed.
 func plainReason(r services.Reason) string {
 	if r.Code == services.CodeBetterNode {
 		return cmp.Or(r.Evidence, "healthy")

@@ -27,10 +27,16 @@ func printAttempts(p page, s *control.Service, now time.Time) {
 }
 
 func attemptText(a *control.Attempt) string {
-	text := map[control.AttemptState]string{
-		control.AttemptUntried: "not tried", control.AttemptTrying: "announces", control.AttemptSteppedDown: "stepped down",
-	}[a.State]
-	text = cmp.Or(text, string(a.State))
+	text := string(a.State)
+	switch a.State {
+	case control.AttemptUntried:
+		text = "not tried"
+	case control.AttemptTrying:
+		text = "announces"
+	case control.AttemptSteppedDown:
+		text = "stepped down"
+	case control.AttemptFailed: // the state's own name is the text
+	}
 	if a.Backup {
 		text += " as a backup"
 	}
@@ -60,10 +66,12 @@ func nextAttemptText(s *control.Service, now time.Time) string {
 }
 
 func stepText(a *control.Attempt) string {
-	text := map[cluster.AttemptStep]string{
-		cluster.StepDown: "gives up its attempt", cluster.StepBackup: "announces a backup route",
-		cluster.StepHandover: "hands over to the next candidate", cluster.StepReturn: "announces again",
-		cluster.StepRetry: "begins another round",
-	}[cluster.AttemptStep(a.Next)]
-	return a.Node + " " + cmp.Or(text, a.Next)
+	actions := map[cluster.AttemptStep]string{
+		cluster.StepDown:     "gives up its attempt",
+		cluster.StepBackup:   "announces a backup route",
+		cluster.StepHandover: "hands over to the next candidate",
+		cluster.StepReturn:   "announces again",
+		cluster.StepRetry:    "begins another round",
+	}
+	return a.Node + " " + cmp.Or(actions[cluster.AttemptStep(a.Next)], a.Next)
 }

@@ -30,7 +30,7 @@ func TestScreenEscapesControlCharacters(t *testing.T) {
 				}
 				rest = rest[n:]
 			}
-			if err := h.end(); err != nil || b.String() != want {
+			if err := h.flush(); err != nil || b.String() != want {
 				t.Errorf("%q in pieces of %d became %q, want %q", in, size, b.String(), want)
 			}
 		}
@@ -93,7 +93,7 @@ func FuzzHarmless(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
-		if err := h.end(); err != nil || !utf8.ValidString(out.String()) || strings.ContainsFunc(out.String(), isTerminalControl) {
+		if err := h.flush(); err != nil || !utf8.ValidString(out.String()) || strings.ContainsFunc(out.String(), isTerminalControl) {
 			t.Fatalf("%q became %q", b, out.String())
 		}
 	})

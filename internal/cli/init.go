@@ -68,8 +68,9 @@ func addVendorFlag(cmd *cobra.Command, vendor *string) {
 	must(cmd.RegisterFlagCompletionFunc("for", cobra.FixedCompletions(routerconf.Vendors(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
-// ask repeats a question until its answer is valid. Without a terminal it names all that is wrong or missing.
-// A question with a proposal is asked only after another one, so that a complete command line never waits for input.
+// ask fills in the answers that the flags leave out. At a terminal it repeats each question until the answer is valid;
+// otherwise it returns an error for every wrong or missing answer. A question with a default answer is asked only
+// after another question, so that a complete command line never waits for input.
 func ask(cmd *cobra.Command, questions []*starter.Question) error {
 	out, isScreen := cmd.OutOrStdout().(*screen)
 	interactive := isScreen && isTerminal(cmd.InOrStdin())
@@ -100,7 +101,7 @@ func askUntilValid(out *screen, lines *bufio.Scanner, q *starter.Question) error
 		} else {
 			fmt.Fprintf(out, "%s, as in %s: ", q.Prompt, q.Example)
 		}
-		if out.end() != nil || !lines.Scan() {
+		if out.flush() != nil || !lines.Scan() {
 			return errors.New("cancelled: nothing was written")
 		}
 		q.Words = starter.Words(lines.Text())

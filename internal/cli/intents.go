@@ -24,7 +24,7 @@ type overrideFlags struct {
 }
 
 // command makes cmd submit the override that intent builds from its arguments. names supplies the completions, and is
-// nil for a command without arguments.
+// nil for a command without arguments. A lasting override stays in force until it is cleared, and gets the flag --for.
 func (a *overrideFlags) command(
 	cmd *cobra.Command, lasting bool, names func(*control.Status) []string, intent func(args []string) (control.Intent, error),
 ) *cobra.Command {
@@ -53,7 +53,7 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
 	c := client(cmd)
 	var before control.Status
 	var err error
-	if i.Clear || a.wait != 0 { // the status of thousands of services would delay the override
+	if i.Clear || a.wait != 0 { // only when needed: fetching the status of thousands of services would delay the override
 		if before, err = c.Status(cmd.Context()); err != nil {
 			return err
 		}
@@ -95,10 +95,12 @@ func (a *overrideFlags) send(cmd *cobra.Command, i control.Intent) error {
 
 // isClearedBy reports whether request i clears the override have.
 func isClearedBy(have, i control.Intent, parts map[string][]string) bool {
-	if clearedWithPin := have.Kind == control.KindShift && i.Kind == "pin"; have.Kind != i.Kind && !clearedWithPin {
+	clearedWithPin := have.Kind == control.KindShift && i.Kind == "pin"
+	if have.Kind != i.Kind && !clearedWithPin {
 		return false
 	}
-	whole, part := services.ParseSubject(i.Subject), services.ParseSubject(have.Subject)
+	whole := services.ParseSubject(i.Subject)
+	part := services.ParseSubject(have.Subject)
 	isPart := whole.Kind == services.SubjectService && part.Kind == whole.Kind && slices.Contains(parts[whole.Name], part.Name)
 	return part == whole || (isPart && part.Node == whole.Node)
 }
@@ -121,7 +123,7 @@ func printCleared(cmd *cobra.Command, c *control.Client, before *control.Status,
 	if len(all) == 0 {
 		return fmt.Errorf("nothing to clear: no %s of %s is in force; rhid status shows what is", i.Kind, i.Subject)
 	}
-	err := until(cmd, 5*time.Second, "still in force", func() ([]string, error) {
+	err := pollUntil(cmd, 5*time.Second, "still in force", func() ([]string, error) {
 		s, err := c.Status(cmd.Context())
 		return inForce(&s, i), err
 	})
@@ -135,7 +137,7 @@ func printCleared(cmd *cobra.Command, c *control.Client, before *control.Status,
 // printSet waits until the daemon has applied the override, normally for milliseconds, and prints it.
 func printSet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
 	var applied string
-	err := until(cmd, 5*time.Second, i.Kind+" "+i.Subject+": not in force", func() ([]string, error) {
+	err := pollUntil(cmd, 5*time.Second, i.Kind+" "+i.Subject+": not in force", func() ([]string, error) {
 		s, err := c.Status(cmd.Context())
 		if err != nil || s.Cluster == nil {
 			return nil, err
@@ -155,9 +157,10 @@ func printSet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
 	return nil
 }
 
-func subject(text string) error {
+func validateSubject(text string) error {
 	s := services.ParseSubject(text)
-	if known := s.NamesServices() || s.Kind == services.SubjectNode || s.Kind == services.SubjectSite; !known || s.Name == "" {
+	known := s.NamesServices() || s.Kind == services.SubjectNode || s.Kind == services.SubjectSite
+	if !known || s.Name == "" {
 		return usagef("%q is none of node:NAME, site:NAME, service:NAME[@NODE] and group:NAME[@NODE]", text)
 	}
 	return nil
@@ -186,7 +189,7 @@ many remain, and --wait-connections waits until they have closed.`,
 		if a.waitConnections < 0 {
 			return control.Intent{}, usagef("--wait-connections %s is negative; give a time limit such as 30m", a.waitConnections)
 		}
-		err := subject(args[0])
+		err := validateSubject(args[0])
 		if err == nil && !yes {
 			err = confirmServiceDrain(cmd, args[0])
 		}
@@ -200,7 +203,7 @@ func newUndrainCmd() *cobra.Command {
 		Short: "Clear a drain",
 		Args:  cobra.ExactArgs(1),
 	}, false, drained, func(args []string) (control.Intent, error) {
-		return control.Intent{Kind: "drain", Subject: args[0], Clear: true}, subject(args[0])
+		return control.Intent{Kind: "drain", Subject: args[0], Clear: true}, validateSubject(args[0])
 	})
 }
 

@@ -28,7 +28,7 @@ func withLogger(level, format string, run func(*slog.Logger) error) error {
 	if format != "text" && format != "json" {
 		return usagef("--log-format %s: must be text or json", format)
 	}
-	// A blocked write holds its file's lock. On os.Stderr that would block the exit.
+	// The log gets its own descriptor: a blocked write holds its file's lock, which on os.Stderr would block the exit.
 	fd, err := unix.FcntlInt(uintptr(unix.Stderr), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
 		return fmt.Errorf("duplicate stderr for the log: %w", err)

@@ -26,7 +26,7 @@ func explainSubjects(s *control.Status) []string {
 	return all
 }
 
-// printNames summarises many healthy names unless list is set.
+// printNames shows the DNS server and the steered names. Unless list is set, many healthy names are only counted.
 func printNames(p page, dns *control.DNS, list bool, now time.Time) {
 	if dns == nil {
 		if list {
@@ -48,7 +48,7 @@ func printNames(p page, dns *control.DNS, list bool, now time.Time) {
 		switch {
 		case n.NeedsAttention():
 			affected = append(affected, nameRows(n)...)
-		case list || len(dns.Names) <= many:
+		case list || len(dns.Names) <= maxListedRows:
 			healthy = append(healthy, nameRows(n)...)
 		default:
 			omitted++
@@ -167,7 +167,9 @@ func printResolver(p page, r *control.DNSResolver) {
 		spread := "-"
 		note := "not measured"
 		if path.MedianMS > 0 {
-			median, spread, note = fmt.Sprintf("%.1fms", path.MedianMS), fmt.Sprintf("%.1f-%.1fms", path.MinMS, path.MaxMS), ""
+			median = fmt.Sprintf("%.1fms", path.MedianMS)
+			spread = fmt.Sprintf("%.1f-%.1fms", path.MinMS, path.MaxMS)
+			note = ""
 		}
 		if path.Silent {
 			note = "no reply"
@@ -191,6 +193,6 @@ func printNameEffects(p page, effects []services.NameEffect) {
 		case e.Moves:
 			note = "moves as cached answers expire"
 		}
-		return []string{e.Name, dash(e.Before), dash(e.After), note}
+		return []string{e.Name, listOrDash(e.Before), listOrDash(e.After), note}
 	})
 }

@@ -210,7 +210,8 @@ func TestHealthyClusterFitsOneScreen(t *testing.T) {
 	if n := strings.Count(b.String(), "\n"); n > 24 {
 		t.Errorf("%d lines:\n%s", n, b.String())
 	}
-	s.Services[0].Fitness, s.Services[0].Reason.Evidence = services.Out, strings.Repeat("0 of 2 servers up: connection refused, ", 9)
+	s.Services[0].Fitness = services.Out
+	s.Services[0].Reason.Evidence = strings.Repeat("0 of 2 servers up: connection refused, ", 9)
 	printStatus(page{Writer: &b, columns: columns}, s, nil, now)
 	printStatus(page{Writer: &b, columns: columns}, s, []string{"services"}, now)
 	printStatus(page{Writer: &b, columns: columns}, s, []string{"routes"}, now)
@@ -273,7 +274,7 @@ func TestColoursAreForTerminals(t *testing.T) {
 		h := &screen{w: &b, terminal: true, mono: mono}
 		fmt.Fprint(h, "ALARM no-hol")
 		fmt.Fprint(h, "der atm [critical]\nHOST  SITE\nlb-1  x\nrest")
-		if err := h.end(); err != nil || b.String() != want {
+		if err := h.flush(); err != nil || b.String() != want {
 			t.Errorf("mono %v: %q, want %q", mono, b.String(), want)
 		}
 	}

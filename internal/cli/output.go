@@ -44,7 +44,7 @@ type page struct {
 	json    bool
 }
 
-// columns is the width of the manual, a ticket and a default terminal.
+// columns is the width of wrapped output. It fits the manual, a ticket and a default terminal.
 const columns = 80
 
 func newPage(cmd *cobra.Command) page {
@@ -152,7 +152,7 @@ func tableOf[T any](p page, header string, items []T, cells func(T) []string) {
 	table(p, header, rows)
 }
 
-// tableIfAny prints no header without rows.
+// tableIfAny prints a table, or nothing if there are no rows.
 func tableIfAny(p page, header string, rows [][]string) {
 	if len(rows) > 0 {
 		table(p, header, rows)
@@ -166,10 +166,10 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-// singleLine keeps untrusted text from starting a line. The screen escapes all other control characters.
+// singleLine escapes line breaks, so that untrusted text cannot start a line. The screen escapes all other control characters.
 func singleLine(text string) string { return strings.ReplaceAll(text, "\n", `\n`) }
 
-// zonedDateTime has a numeric zone, because abbreviations such as CST are ambiguous.
+// zonedDateTime is a time layout with a numeric zone, because abbreviations such as CST are ambiguous.
 const zonedDateTime = time.DateTime + " -0700"
 
 // timestamp shows a time in the reader's zone, whichever node recorded it.

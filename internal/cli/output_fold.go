@@ -12,11 +12,11 @@ func (p page) fold(text, lead string) string {
 	if p.wide() {
 		return rest + "\n"
 	}
-	// Escapes take columns, so they cannot be left to the screen.
+	// Control characters are escaped here and not by the screen, because their escapes count towards the width.
 	rest = strings.TrimRight(strings.ReplaceAll(escapeControls([]byte(rest)), "\t", " "), " ")
 	var out strings.Builder
 	for room := p.columns; ; room = p.columns - displayWidth(lead) {
-		end := fitting(rest, room)
+		end := fittingLength(rest, room)
 		if end == len(rest) {
 			return out.String() + rest + "\n"
 		}
@@ -28,8 +28,8 @@ func (p page) fold(text, lead string) string {
 	}
 }
 
-// fitting returns the length in bytes of the longest prefix of text that fits into columns.
-func fitting(text string, columns int) int {
+// fittingLength returns the length in bytes of the longest prefix of text that fits into columns.
+func fittingLength(text string, columns int) int {
 	for i, r := range text {
 		columns--
 		if r >= utf8.RuneSelf {

@@ -31,7 +31,7 @@ is 1 when a service or a DNS name would be lost or a node would be over its capa
 			if (len(fail) == 0) == (each == "") {
 				return usagef("specify exactly one of --fail and --each")
 			}
-			foresee, nodes, err := forecaster(cmd, file)
+			foresee, nodes, err := newForecast(cmd, file)
 			if err != nil {
 				return err
 			}
@@ -49,9 +49,11 @@ is 1 when a service or a DNS name would be lost or a node would be over its capa
 	return cmd
 }
 
-type foreseer func(failures []string) (services.Outlook, error)
+// forecast predicts the effect of failures that happen together.
+type forecast func(failures []string) (services.Outlook, error)
 
-func forecaster(cmd *cobra.Command, file string) (foreseer, []services.Node, error) {
+// newForecast returns a prediction function and the cluster's nodes: from the file if one is given, else from the daemon.
+func newForecast(cmd *cobra.Command, file string) (forecast, []services.Node, error) {
 	if file == "" {
 		c := client(cmd)
 		s, err := c.Status(cmd.Context())
@@ -64,7 +66,7 @@ func forecaster(cmd *cobra.Command, file string) (foreseer, []services.Node, err
 		}
 		return func(f []string) (services.Outlook, error) { return c.Foresee(cmd.Context(), f) }, nodes, nil
 	}
-	cfg, err := config.LoadAlone(file, hostName()) // a plan needs no secret, and the host may be no node
+	cfg, err := config.LoadAlone(file, hostName()) // a plan needs no secrets, and this host need not be a node
 	if err != nil {
 		return nil, nil, err
 	}
@@ -106,7 +108,11 @@ func planCases(fail []string, each string, nodes []services.Node) ([][]string, e
 	var out [][]string
 	seen := map[string]bool{"": true}
 	for _, n := range nodes {
-		if name := map[string]string{"node": n.Name, "site": n.Site}[each]; !seen[name] {
+		name := n.Name
+		if each == "site" {
+			name = n.Site
+		}
+		if !seen[name] {
 			seen[name] = true
 			out = append(out, []string{each + ":" + name})
 		}
@@ -114,7 +120,7 @@ func planCases(fail []string, each string, nodes []services.Node) ([][]string, e
 	return out, nil
 }
 
-func showPlans(cmd *cobra.Command, cases [][]string, foresee foreseer) error {
+func showPlans(cmd *cobra.Command, cases [][]string, foresee forecast) error {
 	var all []services.Outlook
 	bad := false
 	for _, c := range cases {
@@ -123,8 +129,11 @@ func showPlans(cmd *cobra.Command, cases [][]string, foresee foreseer) error {
 			return err
 		}
 		all = append(all, o)
-		bad = bad || len(o.Full) > 0 || slices.ContainsFunc(o.Names, func(e services.NameEffect) bool { return e.Lost })
-		bad = bad || slices.ContainsFunc(o.Services, func(e services.Effect) bool { return e.Lost })
+		losesName := slices.ContainsFunc(o.Names, func(e services.NameEffect) bool { return e.Lost })
+		losesService := slices.ContainsFunc(o.Services, func(e services.Effect) bool { return e.Lost })
+		if len(o.Full) > 0 || losesName || losesService {
+			bad = true
+		}
 	}
 	return show(cmd, all, bad, func(p page) {
 		for _, o := range all {
@@ -161,7 +170,7 @@ func printOutlook(w page, o services.Outlook) {
 		case len(o.Fail) == 0: // a reload leaves most services unchanged
 			continue
 		}
-		rows = append(rows, []string{e.Service, dash(e.Before), dash(e.After), note})
+		rows = append(rows, []string{e.Service, listOrDash(e.Before), listOrDash(e.After), note})
 	}
 	tableIfAny(w, "SERVICE NOW THEN EFFECT", rows)
 	if len(rows)+len(o.Changes)+len(o.Full) == 0 {
@@ -188,7 +197,7 @@ func printStrandedFamilies(w page, effects []services.NameEffect) {
 	}
 }
 
-// printRecovery shows each different estimate once, with the services that it holds for.
+// printRecovery shows each distinct estimate of the outage once, with the services that it applies to.
 func printRecovery(w page, effects []services.Effect) {
 	var estimates []services.Recovery
 	names := map[services.Recovery][]string{}
@@ -212,4 +221,4 @@ func printOutage(w page, fault string, o services.Outage) {
 	w.say("  %s: up to %.1f s, noticed by %s%s", fault, float64(o.TotalMS)/1000, o.DetectedBy, prefixed("; to shorten it: ", o.Advice))
 }
 
-func dash(names []string) string { return cmp.Or(strings.Join(names, ", "), "-") }
+func listOrDash(names []string) string { return cmp.Or(strings.Join(names, ", "), "-") }

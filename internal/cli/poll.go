@@ -17,9 +17,9 @@ const (
 	maxTimeoutLines  = 20
 )
 
-// until polls for the conditions that are still pending, until there are none.
-// After limit it lists them under the heading failure, and the command exits 1.
-func until(cmd *cobra.Command, limit time.Duration, failure string, poll func() ([]string, error)) error {
+// pollUntil calls poll until it returns no pending conditions. If limit passes first, it prints the pending conditions
+// under the heading failure, and the command exits with status 1.
+func pollUntil(cmd *cobra.Command, limit time.Duration, failure string, poll func() ([]string, error)) error {
 	for deadline := time.Now().Add(limit); ; {
 		pending, err := poll()
 		if err != nil || len(pending) == 0 {

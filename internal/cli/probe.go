@@ -59,7 +59,7 @@ func runProbe(ctx context.Context, out page, o *clientprobe.Options) error {
 	var err error
 	summary := clientprobe.Run(ctx, o, func(e clientprobe.ProbeEvent) {
 		switch {
-		case err != nil:
+		case err != nil: // an earlier write has failed
 		case out.json:
 			err = json.NewEncoder(out).Encode(e)
 		default:

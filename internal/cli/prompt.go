@@ -41,7 +41,7 @@ func atTerminal(cmd *cobra.Command) bool {
 
 func confirm(cmd *cobra.Command, statement string) bool {
 	fmt.Fprintf(cmd.OutOrStdout(), "%s\nContinue? [y/N] ", statement)
-	if out, ok := cmd.OutOrStdout().(*screen); ok && out.end() != nil {
+	if out, ok := cmd.OutOrStdout().(*screen); ok && out.flush() != nil {
 		return false
 	}
 	answer, err := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')

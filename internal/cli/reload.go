@@ -87,7 +87,7 @@ func reload(cmd *cobra.Command, request control.ReloadRequest, wait time.Duratio
 	if after.Config.Digest == before.Config.Digest {
 		same = ", the same as before"
 	}
-	fmt.Fprintf(out, "%s is in force: configuration %s%s\n", after.Config.File, short(after.Config.Digest), same)
+	fmt.Fprintf(out, "%s is in force: configuration %s%s\n", after.Config.File, shortDigest(after.Config.Digest), same)
 	if !result.RollbackAt.IsZero() {
 		fmt.Fprintf(out, "rolls back at %s unless you run rhid confirm on this node\n", result.RollbackAt.Format(time.DateTime+" -07:00"))
 	}

@@ -46,7 +46,7 @@ func (r *remoteFlags) ssh(cmd *cobra.Command) (s rollout.SSH, err error) {
 	s.Sudo = r.sudo || r.passwordFile != ""
 	var password []byte
 	switch {
-	case r.passwordFile != "" && (r.passwordFile != "-" || !isTerminal(cmd.InOrStdin())): // a terminal would show the password
+	case r.passwordFile != "" && (r.passwordFile != "-" || !isTerminal(cmd.InOrStdin())): // at a terminal, "-" would echo the password
 		if password, err = r.readPassword(cmd.InOrStdin()); err != nil {
 			return s, usagef("--sudo-password-file: %v", err)
 		}
@@ -58,7 +58,7 @@ func (r *remoteFlags) ssh(cmd *cobra.Command) (s rollout.SSH, err error) {
 		}
 	case isTerminal(cmd.InOrStdin()):
 		s.Password = func(host string, wrong bool) (_ []byte, err error) {
-			if password == nil || wrong { // it is usually the same on all nodes
+			if password == nil || wrong { // ask only once, because the password is usually the same on all nodes
 				fmt.Fprintf(os.Stderr, "sudo password on %s: ", host)
 				password, err = term.ReadPassword(int(os.Stdin.Fd()))
 				fmt.Fprintln(os.Stderr)
@@ -117,6 +117,7 @@ func (r *remoteFlags) fetch(cmd *cobra.Command, ssh rollout.SSH, dir string) (st
 	return main, err
 }
 
+// explain adds to an error which host was asked, or how to ask another.
 func (r *remoteFlags) explain(err error) error {
 	if r.from == "" {
 		return fmt.Errorf("%w; on a machine that is not a node, add --from HOST", err)

@@ -86,20 +86,19 @@ and drains a node around a restart. It logs in to each node's address.`,
 }
 
 func rolloutFile(args []string) string {
-	_, installed := os.Stat(defaultConfig)
-	if _, local := os.Stat("rhid.yaml"); len(args) == 0 && installed != nil && local == nil {
+	if len(args) == 0 && !fileExists(defaultConfig) && fileExists("rhid.yaml") {
 		return "rhid.yaml"
 	}
 	return configArgument(args)
 }
 
-// rollOutStored takes a node's running configuration, or one from its history.
+// rollOutStored rolls out a node's running configuration, or a revision from its history.
 func rollOutStored(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags) error {
 	dir, err := os.MkdirTemp("", "rhid-rollout-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir) //nolint:errcheck // only its owner can read it
+	defer os.RemoveAll(dir) //nolint:errcheck // a leftover is harmless: only its owner can read it
 	if r.File, err = flags.fetch(cmd, r.SSH, dir); err != nil {
 		return err
 	}
@@ -136,7 +135,7 @@ func runRollout(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags, nam
 	ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	defer context.AfterFunc(ctx, func() {
-		stop() // a second signal ends this command, and the nodes go on alone
+		stop() // a second signal ends this command, and the nodes roll back by themselves
 		fmt.Fprintln(os.Stderr, "rhid: interrupted; the nodes are returning to their previous configuration")
 	})()
 	if err = r.Run(ctx); err == nil {
@@ -152,7 +151,8 @@ func newRolloutAgentCmd() *cobra.Command {
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			// The end of the session must not end the rollback. Ignored signals would be inherited by systemctl.
+			// The rollback must survive the end of the ssh session. The signals are caught and not ignored,
+			// because systemctl would inherit ignored signals.
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGINT, syscall.SIGPIPE)
 			agent := rollout.Agent{
 				Path: defaultConfig, Socket: defaultSocket, Archive: rolloutArchive, History: rolloutHistory, DaemonDir: daemonStateDir,

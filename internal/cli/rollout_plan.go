@@ -9,7 +9,7 @@ import (
 	"rhid/internal/rollout"
 )
 
-// reviewPlan prints a plan, the gravest part first, and returns an error if it must not be carried out.
+// reviewPlan prints a plan, the most serious changes first, and returns an error if it must not be carried out.
 func reviewPlan(cmd *cobra.Command, plan *rollout.Plan, flags *rolloutFlags, dry bool) error {
 	p := newPage(cmd)
 	printRemovals(p, plan.Losses)

@@ -33,7 +33,7 @@ func printRouterChanges(p page, running, next *config.Config, vendor string) {
 	}
 }
 
-// routerText is empty if the configuration announces nothing in that way.
+// routerText returns the routers' configuration, or "" if no service is announced through o.Via.
 func routerText(cfg *config.Config, o routerconf.Options) string {
 	uses := func(s config.Service) bool { return s.HasVia(o.Via) && !s.DNSOnly() }
 	if !slices.ContainsFunc(cfg.Services, uses) {

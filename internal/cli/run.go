@@ -74,12 +74,13 @@ elections with the node that really has each VIP.`,
 	return cmd
 }
 
-// chooseShadow applies RHID_SHADOW unless the flag is given. Under systemd it leaves a marker for
-// ExecStopPost, which must not clean up after a shadow and cannot see its flags.
+// chooseShadow applies RHID_SHADOW unless the flag is given. Under systemd it also writes a marker file, because
+// ExecStopPost cannot see the daemon's flags, and must not clean up after a daemon in shadow mode.
 func chooseShadow(cmd *cobra.Command, shadow *bool) (err error) {
 	if text := os.Getenv("RHID_SHADOW"); text != "" && !cmd.Flags().Changed("shadow") {
 		if *shadow, err = strconv.ParseBool(text); err != nil {
-			*shadow, err = true, usagef("RHID_SHADOW=%s: must be 1 or 0", text) // a typo must not go live
+			*shadow = true // a typo must not make the daemon announce routes
+			err = usagef("RHID_SHADOW=%s: must be 1 or 0", text)
 		}
 	}
 	if dir := os.Getenv("RUNTIME_DIRECTORY"); dir != "" && *shadow {
@@ -90,7 +91,7 @@ func chooseShadow(cmd *cobra.Command, shadow *bool) (err error) {
 }
 
 func hostName() string {
-	name, _ := os.Hostname() //nolint:errcheck // it then matches no node
+	name, _ := os.Hostname() //nolint:errcheck // an empty name matches no node
 	return name
 }
 
@@ -157,7 +158,7 @@ func newGuardCmd() *cobra.Command {
 			orphaned := make(chan struct{})
 			go func() {
 				defer close(orphaned)
-				io.Copy(io.Discard, cmd.InOrStdin()) //nolint:errcheck // an error is an end, too
+				io.Copy(io.Discard, cmd.InOrStdin()) //nolint:errcheck // a read error also means that the daemon is gone
 			}()
 			return withLogger("info", "text", func(log *slog.Logger) error { return kernel.Guard(cmd.Context(), s, orphaned, log) })
 		},
@@ -168,7 +169,7 @@ func newGuardCmd() *cobra.Command {
 	return cmd
 }
 
-// newExecChecksCmd is what rhid-exec.service runs.
+// newExecChecksCmd returns the command that rhid-exec.service runs.
 func newExecChecksCmd() *cobra.Command {
 	return &cobra.Command{
 		Use:    "exec-checks",
@@ -176,11 +177,11 @@ func newExecChecksCmd() *cobra.Command {
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			const first = 3 // sd_listen_fds(3)
+			const firstFD = 3 // the first descriptor that systemd passes; see sd_listen_fds(3)
 			if os.Getenv("LISTEN_FDS") != "1" {
 				return &exitError{exitUsage, errors.New("systemd starts this, by rhid-exec.socket")}
 			}
-			l, err := net.FileListener(os.NewFile(first, "rhid-exec.socket"))
+			l, err := net.FileListener(os.NewFile(firstFD, "rhid-exec.socket"))
 			if err == nil {
 				err = host.ServeExec(l)
 			}

@@ -52,7 +52,7 @@ func (f *shiftFlags) apply(i control.Intent) (control.Intent, error) {
 	return i, nil
 }
 
-// checkShiftInForce ends the wait for a shift that was aborted.
+// checkShiftInForce returns an error if the shift that the command waits for has been aborted.
 func (w *waiter) checkShiftInForce() error {
 	if w.shift && len(inForce(&w.status, control.Intent{Kind: control.KindShift, Subject: w.subject})) == 0 {
 		return fmt.Errorf("%s: the shift has ended early; rhid events shows why", w.subject)
@@ -60,7 +60,8 @@ func (w *waiter) checkShiftInForce() error {
 	return nil
 }
 
-// pendingShift describes what a service's shift has yet to achieve. Only the shift's own command waits for an operator's steps.
+// pendingShift describes what a service's shift has yet to achieve. Every command waits for a fail-back ramp,
+// but only the command that started an operator's shift waits for that shift.
 func (w *waiter) pendingShift(s *control.Service) []string {
 	shift := s.Shift
 	if shift == nil || (!shift.Ramp && !w.shift) {

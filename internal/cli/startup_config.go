@@ -62,7 +62,8 @@ func distrustFile(opts *daemon.Options, saved *daemon.LastGood, stderr io.Writer
 // failedStartEnv carries the error of a start from the file into the process that restartFromLastGood runs.
 const failedStartEnv = "RHID_FAILED_START"
 
-// takeFailedStart returns that error, or nil in a first attempt. The daemon's children do not inherit it.
+// takeFailedStart returns the error in failedStartEnv, or nil in a first attempt. It unsets the variable, so that
+// the daemon's children do not inherit it.
 func takeFailedStart() error {
 	text := os.Getenv(failedStartEnv)
 	if text == "" {

@@ -10,12 +10,12 @@ import (
 	"rhid/internal/daemon"
 )
 
-// crashFile lies beside the last good configuration. Its first line names an attempt to start from a new file, and Go's
-// runtime appends its report if that process crashes. This covers panics in any goroutine, which no recover can.
+// crashFile is kept beside the last good configuration. Its first line names an attempt to start from a new file, and
+// Go's runtime appends its report if that process crashes. Unlike recover, this catches a panic in any goroutine.
 const crashFile = "start-crash.log"
 
-// describeAttempt returns that first line. It no longer matches once the file has been corrected, rhid has been
-// upgraded, or the start has succeeded and replaced the last good configuration.
+// describeAttempt returns the first line of crashFile. The line changes once the configuration has been corrected, rhid
+// has been upgraded, or the start has succeeded and replaced the last good configuration.
 func describeAttempt(opts *daemon.Options, saved *daemon.LastGood) string {
 	return fmt.Sprintf("rhid %s starts from configuration %s; the last good one is %s\n",
 		opts.Version, opts.Config.Written.Digest, saved.Digest)
@@ -24,7 +24,7 @@ func describeAttempt(opts *daemon.Options, saved *daemon.LastGood) string {
 // earlierCrash returns an error if the same attempt has crashed before.
 func earlierCrash(opts *daemon.Options, saved *daemon.LastGood) error {
 	path := filepath.Join(opts.LastGoodDir, crashFile)
-	text, _ := os.ReadFile(path) //nolint:errcheck // without a record, the file gets its attempt
+	text, _ := os.ReadFile(path) //nolint:errcheck // without a record, no crash is known
 	if report, same := strings.CutPrefix(string(text), describeAttempt(opts, saved)); same && report != "" {
 		return fmt.Errorf("rhid crashed when it last started from the file, which is a bug; please report it with %s", path)
 	}

@@ -69,8 +69,8 @@ func watchStatus(cmd *cobra.Command, c *control.Client, p page, args []string) e
 	}
 }
 
-// many is the number of rows of one kind above which they are summarised instead of listed.
-const many = 12
+// maxListedRows is the number of rows of one kind above which they are summarised instead of listed.
+const maxListedRows = 12
 
 func printStatus(p page, s control.Status, parts []string, now time.Time) {
 	all := len(parts) == 0
@@ -120,7 +120,7 @@ func printStatus(p page, s control.Status, parts []string, now time.Time) {
 	}
 }
 
-// printHead is one line for the cluster.
+// printHead prints a one-line summary of the cluster.
 func printHead(p page, s *control.Status, now time.Time) {
 	head := s.Node + ": " + summariseServices(s.Services)
 	if c := s.Cluster; c != nil {
@@ -136,7 +136,7 @@ func printHead(p page, s *control.Status, now time.Time) {
 		head += fmt.Sprintf("; cluster %s, %s", s.Cluster.Name, s.Cluster.Certainty)
 	}
 	if p.wide() {
-		head += fmt.Sprintf("; rhid %s, configuration %s", s.Version, short(s.Config.Digest))
+		head += fmt.Sprintf("; rhid %s, configuration %s", s.Version, shortDigest(s.Config.Digest))
 	}
 	p.say("%s", head)
 	fmt.Fprintln(p)
@@ -146,7 +146,7 @@ func statesWorstFirst() []control.ServiceState {
 	return []control.ServiceState{control.StateDown, control.StateDegraded, control.StateUnverified, control.StateUp}
 }
 
-// summariseServices names only the worst state, to fit in a line.
+// summariseServices counts the services in the worst state. It omits the other states, to fit in a line.
 func summariseServices(all []control.Service) string {
 	for _, state := range statesWorstFirst() {
 		n := len(slices.DeleteFunc(slices.Clone(all), func(s control.Service) bool { return s.State != state }))
@@ -159,7 +159,7 @@ func summariseServices(all []control.Service) string {
 			return fmt.Sprintf("%d of %d services are %s", n, len(all), state)
 		}
 	}
-	return count(len(all), "service") // of a daemon that reports no states
+	return count(len(all), "service") // an older daemon reports no states
 }
 
 // printNotices lists the alarms and the operator's overrides.
@@ -179,9 +179,9 @@ func printNotices(p page, s control.Status, now time.Time) {
 	}
 }
 
-func short(digest string) string { return digest[:min(12, len(digest))] }
+func shortDigest(digest string) string { return digest[:min(12, len(digest))] }
 
-// printServices has one line for each service, the worst first. Many healthy ones are only counted, unless list is set.
+// printServices prints a line for each service, the worst first. Unless list is set, many healthy services are only counted.
 func printServices(p page, s control.Status, list bool) {
 	all := slices.Clone(s.Services)
 	slices.SortStableFunc(all, func(a, b control.Service) int {
@@ -201,7 +201,7 @@ func printServices(p page, s control.Status, list bool) {
 		}
 	}
 	n := len(rows)
-	if !list && n > many {
+	if !list && n > maxListedRows {
 		rows = nil
 	}
 	header := "SERVICE STATE ACTIVE THIS-NODE NOTE"
@@ -217,7 +217,7 @@ func printServices(p page, s control.Status, list bool) {
 	fmt.Fprintln(p)
 }
 
-// roleHere goes by the verdict if the daemon reports no roles.
+// roleHere returns this node's role in a service, or its verdict if the daemon is too old to report roles.
 func roleHere(s *control.Service, node string) string {
 	if s.Remote {
 		return "-"
@@ -225,8 +225,8 @@ func roleHere(s *control.Service, node string) string {
 	return cmp.Or(string(s.Roles[node]), s.Verdict.String())
 }
 
-// marked appends the degraded and maintenance flags to a state.
-func marked(state fmt.Stringer, degraded, maintenance bool) string {
+// stateWithFlags appends the degraded and maintenance flags to a state.
+func stateWithFlags(state fmt.Stringer, degraded, maintenance bool) string {
 	text := state.String()
 	if degraded {
 		text += ",degraded"
@@ -248,7 +248,7 @@ func holderNames(all []control.Holder) string {
 			names[i] += " (no router)"
 		}
 	}
-	return dash(names)
+	return listOrDash(names)
 }
 
 func printRoutes(p page, s control.Status, list bool, now time.Time) {
@@ -270,7 +270,7 @@ func printRoutes(p page, s control.Status, list bool, now time.Time) {
 	}
 	tableIfAny(p, "PREFIX TARGET WANTED ACTUAL PLACES", rows)
 	down := slices.ContainsFunc(s.Services, func(s control.Service) bool { return s.State == control.StateDown })
-	if len(rows) < n && !down { // it would read as good news
+	if len(rows) < n && !down { // during an outage, "in sync" would read as good news
 		p.say("%d of %d VIPs and routes are in sync: rhid status routes", n-len(rows), n)
 	}
 	fmt.Fprintln(p)
@@ -323,7 +323,7 @@ func printNeighbours(p page, s control.Status, list bool, now time.Time) {
 	}
 	for _, n := range s.Neighbours {
 		note := prose.Join("; ", n.Why, prefixed("lacks ", strings.Join(n.Lacks, ", ")))
-		if !list && len(s.Neighbours) > many && n.State == "established" && note == "" {
+		if !list && len(s.Neighbours) > maxListedRows && n.State == "established" && note == "" {
 			continue
 		}
 		row := []string{n.Name, n.State, age(n.Since, now), fmt.Sprint(n.Exported)}

@@ -11,17 +11,11 @@ import (
 	"rhid/internal/api/report"
 )
 
-// printAlarms lists the leading alarms, the critical ones first, each with those that follow from it. It lists
-// the first of each code and counts the rest, so that one fault that affects hundreds of services does not hide another.
+// printAlarms lists the leading alarms, the critical ones first, each with the alarms that it has caused. It lists the
+// first few of each code and counts the rest, so that a fault that affects hundreds of services does not hide another.
 func printAlarms(p page, alarms []control.Alarm, now time.Time) {
 	drift := slices.ContainsFunc(alarms, func(a control.Alarm) bool { return a.Code == control.AlarmDigestDiffers })
-	urgency := func(a control.Alarm) int {
-		if a.Code == control.AlarmDigestDiffers { // the likely cause of others
-			return 1
-		}
-		return map[string]int{control.Critical: 0, control.Warning: 2, control.Info: 3}[control.Severity(a.Code)]
-	}
-	alarms = slices.SortedStableFunc(slices.Values(alarms), func(a, b control.Alarm) int { return urgency(a) - urgency(b) })
+	alarms = slices.SortedStableFunc(slices.Values(alarms), func(a, b control.Alarm) int { return alarmOrder(a.Code) - alarmOrder(b.Code) })
 	followers := map[string][]control.Alarm{}
 	for _, a := range alarms {
 		followers[a.Follows] = append(followers[a.Follows], a)
@@ -29,7 +23,7 @@ func printAlarms(p page, alarms []control.Alarm, now time.Time) {
 	counts := map[string]int{}
 	listed := func(a *control.Alarm) bool {
 		counts[a.Code]++
-		return counts[a.Code] <= many || p.wide()
+		return counts[a.Code] <= maxListedRows || p.wide()
 	}
 	for _, a := range followers[""] {
 		if drift && report.MayFollowFromDrift(a.Code) {
@@ -47,9 +41,23 @@ func printAlarms(p page, alarms []control.Alarm, now time.Time) {
 		delete(followers, a.ID())
 	}
 	for _, code := range slices.Sorted(maps.Keys(counts)) {
-		if counts[code] > many && !p.wide() {
-			p.say("%d more %s alarms: rhid status -o wide", counts[code]-many, code)
+		if counts[code] > maxListedRows && !p.wide() {
+			p.say("%d more %s alarms: rhid status -o wide", counts[code]-maxListedRows, code)
 		}
+	}
+}
+
+// alarmOrder returns the position of an alarm code in the list; lower numbers come first.
+func alarmOrder(code string) int {
+	switch severity := control.Severity(code); {
+	case code == control.AlarmDigestDiffers: // the likely cause of other warnings
+		return 1
+	case severity == control.Critical:
+		return 0
+	case severity == control.Warning:
+		return 2
+	default:
+		return 3
 	}
 }
 
@@ -65,7 +73,7 @@ func alarmSubject(a *control.Alarm, now time.Time) string {
 	return a.Code + " " + subject
 }
 
-// printDifferences names the keys during the grace period of digest-differs.
+// printDifferences names the configuration keys that differ between nodes, until the alarm digest-differs does.
 func printDifferences(p page, s control.Status) {
 	if s.Cluster == nil || slices.ContainsFunc(s.Alarms, func(a control.Alarm) bool { return a.Code == control.AlarmDigestDiffers }) {
 		return

@@ -10,7 +10,7 @@ import (
 	"rhid/internal/api/control"
 )
 
-// clusterOf returns an empty cluster for a daemon that is in none.
+// clusterOf returns the daemon's cluster, or an empty cluster if it has none.
 func clusterOf(s *control.Status) *control.Cluster { return cmp.Or(s.Cluster, &control.Cluster{}) }
 
 // printCluster prints the members, and their connectivity if some live nodes cannot see each other.
@@ -29,10 +29,10 @@ func printCluster(p page, s control.Status, now time.Time) {
 		}
 		row := []string{n.Name, cmp.Or(n.Site, "-"), n.Liveness, age(n.Since, now), load}
 		if p.wide() {
-			row = append(row, n.Address, cmp.Or(n.Version, "-"), cmp.Or(short(n.Digest), "-"))
+			row = append(row, n.Address, cmp.Or(n.Version, "-"), cmp.Or(shortDigest(n.Digest), "-"))
 		}
-		announces := dash(n.Announcing)
-		if len(n.Announcing) > many && !p.wide() {
+		announces := listOrDash(n.Announcing)
+		if len(n.Announcing) > maxListedRows && !p.wide() {
 			announces = fmt.Sprintf("%d services", len(n.Announcing))
 		}
 		return append(row, announces)
@@ -52,6 +52,7 @@ func intentText(i *control.Intent) string {
 	return text + prefixed(" by ", i.Who) + prefixed(" on ", i.Node) + prefixed(": ", i.Why)
 }
 
+// prefixed returns prefix + text, or "" if text is empty.
 func prefixed(prefix, text string) string {
 	if text == "" {
 		return ""

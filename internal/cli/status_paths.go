@@ -38,7 +38,7 @@ func printPaths(p page, all []control.Service, list bool) {
 		return
 	}
 	rows := unreachable
-	if list || total <= many {
+	if list || total <= maxListedRows {
 		rows = append(rows, others...)
 	}
 	tableIfAny(p, "VIP SERVICE VERIFIED SITE-REACHES", rows)
@@ -85,12 +85,12 @@ func printHandovers(p page, all []control.Service, list bool, now time.Time) {
 	tableOrSummary(p, "HANDOVER SERVICE NODE SINCE WHY", rows, list, summary)
 }
 
-// tableOrSummary prints a section if it has rows. Without list, the summary stands for many rows.
+// tableOrSummary prints a section if it has rows. Unless list is set, it prints the summary instead of many rows.
 func tableOrSummary(p page, header string, rows [][]string, list bool, summary string) {
 	if len(rows) == 0 {
 		return
 	}
-	if list || len(rows) <= many {
+	if list || len(rows) <= maxListedRows {
 		table(p, header, rows)
 	} else {
 		p.say("%s", summary)
@@ -98,7 +98,7 @@ func tableOrSummary(p page, header string, rows [][]string, list bool, summary s
 	fmt.Fprintln(p)
 }
 
-// printClients shows what the nodes see of their clients. They look only while probes are lost.
+// printClients shows what the nodes see of their clients. A node watches its clients only while probes are lost.
 func printClients(p page, all []control.Service, list bool) {
 	var rows [][]string
 	for i := range all {
@@ -111,7 +111,7 @@ func printClients(p page, all []control.Service, list bool) {
 	}
 	shown := rows
 	if !list {
-		shown = rows[:min(len(rows), many)]
+		shown = rows[:min(len(rows), maxListedRows)]
 	}
 	table(p, "VIP SERVICE NODE CLIENTS SEEN", shown)
 	if len(shown) < len(rows) {

@@ -9,22 +9,24 @@ import (
 
 const shadowNotice = "SHADOW MODE: nothing is announced or verified; this is what rhid would do"
 
-// printShadow shows the agreement of each service, and the disagreements. Unless list is set, it counts what would fill the screen.
+// printShadow shows the agreement of each service, and the disagreements. Unless list is set, a long list of
+// services that agree is only counted.
 func printShadow(p page, shadow *control.Shadow, list bool, now time.Time) {
 	var rows [][]string
 	for _, s := range shadow.Services {
-		if !list && len(shadow.Services) > many && s.Agreement == control.Agrees && s.Disagreements == 0 {
+		alwaysAgreed := s.Agreement == control.Agrees && s.Disagreements == 0
+		if alwaysAgreed && !list && len(shadow.Services) > maxListedRows {
 			continue
 		}
 		agreement := string(s.Agreement)
-		actual := dash(s.Actual)
+		actual := listOrDash(s.Actual)
 		note := prefixed("seen by ", s.SeenBy) + s.Detail
 		if s.Agreement == control.Unseen {
 			agreement = "cannot be seen"
 			actual = "?"
 		}
 		rows = append(rows, []string{
-			s.Name, dash(s.Would), actual, agreement, age(s.Since, now), fmt.Sprint(s.Moves), fmt.Sprint(s.Disagreements), note,
+			s.Name, listOrDash(s.Would), actual, agreement, age(s.Since, now), fmt.Sprint(s.Moves), fmt.Sprint(s.Disagreements), note,
 		})
 	}
 	tableIfAny(p, "SERVICE WOULD-USE ACTUAL AGREEMENT SINCE MOVES DISAGREED NOTE", rows)
@@ -42,8 +44,8 @@ func printDisagreements(p page, shadow *control.Shadow, list bool) {
 		if !d.To.IsZero() {
 			to = timestamp(d.To)
 		}
-		if list || d.To.IsZero() || i >= len(shadow.Disagreements)-many {
-			rows = append(rows, []string{d.Service, timestamp(d.From), to, dash(d.Would), dash(d.Actual), d.Reason})
+		if list || d.To.IsZero() || i >= len(shadow.Disagreements)-maxListedRows {
+			rows = append(rows, []string{d.Service, timestamp(d.From), to, listOrDash(d.Would), listOrDash(d.Actual), d.Reason})
 		}
 	}
 	if len(rows) == 0 {

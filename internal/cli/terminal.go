@@ -45,14 +45,14 @@ func (s *screen) Write(b []byte) (int, error) {
 	if whole := bytes.LastIndexByte(text, '\n') + 1; whole > 0 && !s.terminal { // no colours, so one write will do
 		s.line = append(s.line, text[:whole]...)
 		text = text[whole:]
-		if err := s.end(); err != nil {
+		if err := s.flush(); err != nil {
 			return 0, err
 		}
 	}
 	for part := range bytes.Lines(text) {
 		s.line = append(s.line, part...)
 		if part[len(part)-1] == '\n' {
-			if err := s.end(); err != nil {
+			if err := s.flush(); err != nil {
 				return 0, err
 			}
 		}
@@ -72,13 +72,13 @@ var (
 	heading   = regexp.MustCompile(`^[A-Z][A-Z/-]+( +[A-Z][A-Z/-]+)+\n$`)
 )
 
-// end flushes the current line.
-func (s *screen) end() error {
+// flush flushes the current line.
+func (s *screen) flush() error {
 	text := escapeControls(s.line)
 	s.line = s.line[:0]
 	colour := ""
 	switch {
-	case !s.terminal || s.mono:
+	case !s.terminal || s.mono: // no colours
 	case alarmLine.MatchString(text):
 		colour = red
 	case heading.MatchString(text):
@@ -119,6 +119,6 @@ func isTerminalControl(r rune) bool {
 
 func wipeScreen(w io.Writer) {
 	if s, ok := w.(*screen); ok && s.terminal {
-		io.WriteString(s.w, wipe) //nolint:errcheck,gosec // what follows will fail, too
+		io.WriteString(s.w, wipe) //nolint:errcheck,gosec // the next write reports the error
 	}
 }

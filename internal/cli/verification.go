@@ -20,10 +20,10 @@ const (
 type verification struct {
 	shadow   bool // nothing was announced
 	services int
-	verified int // of those, the ones whose ports accept connections from every site
+	verified int // services whose ports accept connections from every site
 	reached  int // paths that end at an announcing node
 
-	// The other paths, a sentence each.
+	// The remaining paths are described in one sentence each.
 	unreachable, stale, missing []string
 }
 
@@ -57,13 +57,13 @@ func verify(affected []control.Service) verification {
 	return v
 }
 
-// grace is how long a better result is worth waiting for.
+// grace returns how long to wait for the probes to give a better result.
 func (v verification) grace(s *control.Status) time.Duration {
-	probes := func(n control.Node) bool { return slices.Contains(n.Capabilities, cluster.CapabilityPathProbes) }
+	sendsProbes := func(n control.Node) bool { return slices.Contains(n.Capabilities, cluster.CapabilityPathProbes) }
 	switch {
 	case len(v.stale) > 0:
 		return staleResultGrace
-	case len(v.missing) > 0 && s.Cluster != nil && slices.ContainsFunc(s.Cluster.Nodes, probes):
+	case len(v.missing) > 0 && s.Cluster != nil && slices.ContainsFunc(s.Cluster.Nodes, sendsProbes):
 		return missingResultGrace
 	default:
 		return 0

@@ -42,7 +42,7 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 	reporter := progress{out: cmd.ErrOrStderr()}
 	deadline := time.Now().Add(limit)
 	lastPending := time.Now()
-	err := until(cmd, limit, failure, func() ([]string, error) {
+	err := pollUntil(cmd, limit, failure, func() ([]string, error) {
 		pending, err := w.poll(cmd.Context())
 		if err != nil {
 			return nil, err
@@ -53,7 +53,7 @@ func (w *waiter) wait(cmd *cobra.Command, limit time.Duration, failure string) (
 			reporter.report(pending, now)
 			return pending, nil
 		}
-		// Probe results trail the routes. They get a moment, but their absence never fails the command.
+		// Probe results lag behind the routes. Wait briefly for them, but never fail the command for their absence.
 		result = verify(w.affected)
 		if now.Sub(lastPending) < result.grace(&w.status) && deadline.Sub(now) > pollInterval {
 			return []string{"path probes have not confirmed the routes yet"}, nil
@@ -86,7 +86,8 @@ func (w *waiter) poll(ctx context.Context) (pending []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		pending = append(append(pending, refusal...), unsettled(s)...)
+		pending = append(pending, refusal...)
+		pending = append(pending, unsettled(s)...)
 		pending = append(pending, w.pendingShift(s)...)
 	}
 	return append(pending, w.unreachableMoves()...), w.checkShiftInForce()
@@ -117,7 +118,7 @@ func (w *waiter) selectAffected(ctx context.Context) error {
 	return nil
 }
 
-// targetRefusal explains why the target of a switch is not elected, if so.
+// targetRefusal explains why the target of a switch is not elected. It returns nil if the target is elected.
 func (w *waiter) targetRefusal(ctx context.Context, s *control.Service) ([]string, error) {
 	subject := newScope(&w.status, w.subject)
 	target := scope{nodes: []string{w.target}}

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// A node that takes over the VIP resets an idle connection only when a packet of it arrives.
+	// keepaliveInterval makes idle connections send packets: only then does a node that has taken over the VIP reset them.
 	keepaliveInterval = time.Second
 	maxAnswer         = 64 << 10 // bytes searched for Options.Expect
 )

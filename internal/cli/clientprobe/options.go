@@ -11,7 +11,7 @@ import (
 
 const (
 	minInterval    = 10 * time.Millisecond
-	maxConnections = 1000 // held, and again short ones in progress
+	maxConnections = 1000 // limit of held connections, and separately of short connections in progress
 )
 
 // Options are the settings of a run; docs/how-to/probe.md describes them.
@@ -51,7 +51,7 @@ func (o *Options) Validate() error {
 	return nil
 }
 
-// ParseTarget reads VIP:PORT. It refuses names, so that a DNS failure cannot pass for an outage.
+// ParseTarget reads VIP:PORT. It refuses host names, so that a DNS failure cannot be mistaken for an outage.
 func ParseTarget(text string) (netip.AddrPort, error) {
 	target, err := netip.ParseAddrPort(text)
 	if err != nil || target.Port() == 0 {

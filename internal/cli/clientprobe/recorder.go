@@ -22,7 +22,7 @@ func newRecorder(target string, now time.Time, emit func(ProbeEvent)) *recorder 
 	return &recorder{emit: emit, started: now, summary: ProbeSummary{Target: target, Failed: map[string]int{}, HeldLost: map[string]int{}}}
 }
 
-// recordAttempt takes attempts in the order of their starts.
+// recordAttempt records the result of a short connection. Attempts must be passed in the order in which they started.
 func (r *recorder) recordAttempt(a attempt) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,7 +80,7 @@ func (r *recorder) recordLost(number int, opened, now time.Time, err error) {
 	r.emit(ProbeEvent{Time: now, Kind: KindLost, Connection: number, Cause: cause, Detail: detail, Duration: checks.Millis(now.Sub(opened))})
 }
 
-// finish is called once every connection has ended.
+// finish emits and returns the summary. It is called once every connection has ended.
 func (r *recorder) finish(end time.Time) ProbeSummary {
 	if r.summary.Down {
 		r.countOutage(end)

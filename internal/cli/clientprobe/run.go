@@ -10,7 +10,7 @@ import (
 	"rhid/internal/sys/async"
 )
 
-const reconnectDelay = time.Second // of a held connection
+const reconnectDelay = time.Second // before a lost held connection is opened again
 
 // attempt is the result of one short connection.
 type attempt struct {
@@ -33,8 +33,8 @@ func Run(ctx context.Context, o *Options, emit func(ProbeEvent)) ProbeSummary {
 	for i := range o.Held {
 		running.Go(func() { keepConnected(ctx, o, i+1, rec) })
 	}
-	// Attempts overlap, so that an outage is timed to the interval and not to the
-	// timeout. The queue restores their order.
+	// Attempts overlap, so that the precision of an outage's length is the interval and not the timeout.
+	// The queue puts their results back in order.
 	queue := make(chan chan attempt, maxConnections)
 	running.Go(func() {
 		for result := range queue {
@@ -61,7 +61,7 @@ func startAttempts(ctx context.Context, o *Options, queue chan<- chan attempt) {
 			if err == nil {
 				conn.Close()
 			}
-			result <- attempt{start, time.Since(start), err}
+			result <- attempt{start: start, took: time.Since(start), err: err}
 		}()
 		select {
 		case <-ctx.Done():
@@ -74,7 +74,7 @@ func startAttempts(ctx context.Context, o *Options, queue chan<- chan attempt) {
 // keepConnected holds one connection and reopens it after a loss. Failures to connect
 // are not recorded: the short connections measure those.
 func keepConnected(ctx context.Context, o *Options, number int, rec *recorder) {
-	// Opening one each millisecond keeps a large number within the listen backlog.
+	// The first connections open a millisecond apart, so that a large number does not overflow the listen backlog.
 	for delay := time.Duration(number-1) * time.Millisecond; async.Sleep(ctx, delay); delay = reconnectDelay {
 		conn, err := o.connect(ctx)
 		if err != nil {

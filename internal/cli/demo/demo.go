@@ -32,10 +32,10 @@ type Options struct {
 }
 
 const (
-	limit      = 2 * time.Minute // for one step; generous for slow machines
-	routerAddr = "127.100.0.1"
-	routerASN  = 65000
-	hostASN    = 65010
+	stepTimeout = 2 * time.Minute // generous for slow machines
+	routerAddr  = "127.100.0.1"
+	routerASN   = 65000
+	hostASN     = 65010
 )
 
 type node struct{ name, site, addr string }
@@ -89,7 +89,7 @@ func Run(ctx context.Context, opts Options) (err error) {
 	}
 	d.timeline()
 	if opts.Keep {
-		return d.keep(ctx)
+		return d.repeat(ctx)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func (d *demo) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.watch = &watcher{router: r, out: io.Discard, start: time.Now(), grown: make(chan struct{})}
+	d.watch = &watcher{router: r, out: io.Discard, start: time.Now(), changed: make(chan struct{})}
 	d.say("Branch router AS %d on %s:%d. Four rhid nodes, AS %d, with a web server for each service:",
 		routerASN, routerAddr, d.ports.bgp, hostASN)
 	for _, p := range nodes() {
@@ -186,7 +186,7 @@ func (d *demo) cleanup(failed error) error {
 			if h.done != nil {
 				_ = h.signal(syscall.SIGKILL) // fails if it has already exited
 			}
-			errs = append(errs, h.ended())
+			errs = append(errs, h.awaitExit())
 			if failed != nil && !errors.Is(failed, context.Canceled) {
 				if b, err := os.ReadFile(h.log()); err == nil {
 					d.say("\nlog of %s:\n%s", h.name, b)
@@ -195,7 +195,7 @@ func (d *demo) cleanup(failed error) error {
 		}
 	}
 	if d.watch != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 		defer cancel()
 		errs = append(errs, d.watch.router.Stop(ctx))
 	}
@@ -210,5 +210,5 @@ func (d *demo) timeline() {
 	tw := tabwriter.NewWriter(d.opts.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(tw, "  AT\tWHAT HAPPENED\tWHAT THE ROUTER SAW\tAFTER")
 	fmt.Fprint(tw, strings.Join(d.table, ""))
-	tw.Flush() //nolint:errcheck,gosec // the terminal is gone
+	tw.Flush() //nolint:errcheck,gosec // there is nowhere to report a failed write
 }

@@ -23,14 +23,14 @@ type host struct {
 
 // start waits for the previous daemon to exit, and starts a new one.
 func (h *host) start() error {
-	if err := h.ended(); err != nil {
+	if err := h.awaitExit(); err != nil {
 		return err
 	}
 	log, err := os.OpenFile(h.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("opening the log of %s: %w", h.name, err)
 	}
-	defer log.Close() //nolint:errcheck // the child has its own
+	defer log.Close() //nolint:errcheck // the child has its own descriptor
 	cmd := exec.Command(h.exe, "run", "--config", h.file, "--node", h.name)
 	cmd.Stdout = log
 	cmd.Stderr = log
@@ -53,8 +53,8 @@ func (h *host) signal(s syscall.Signal) error {
 	return nil
 }
 
-// ended waits for a signalled daemon to exit. A non-zero exit status is an error; death by a signal is not.
-func (h *host) ended() error {
+// awaitExit waits for a signalled daemon to exit. A non-zero exit status is an error; death by a signal is not.
+func (h *host) awaitExit() error {
 	if h.done == nil {
 		return nil
 	}
@@ -65,8 +65,8 @@ func (h *host) ended() error {
 			return fmt.Errorf("%s did not end in order: %w", h.name, err)
 		}
 		return nil
-	case <-time.After(limit):
-		return fmt.Errorf("%s has not ended after %s", h.name, limit)
+	case <-time.After(stepTimeout):
+		return fmt.Errorf("%s has not ended after %s", h.name, stepTimeout)
 	}
 }
 

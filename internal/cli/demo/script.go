@@ -20,7 +20,8 @@ type step struct {
 // holders maps each service to the nodes that announce it: "atm" → "a1".
 type holders map[string]string
 
-func bound(change ...string) holders {
+// preferredExcept returns each service on its preferred node, except for the pairs of service and node in change.
+func preferredExcept(change ...string) holders {
 	h := holders{"atm": "a1", "pos": "a2", "counter": "b1", "esign": "b2"}
 	for i := 0; i < len(change); i += 2 {
 		h[change[i]] = change[i+1]
@@ -28,7 +29,8 @@ func bound(change ...string) holders {
 	return h
 }
 
-func everyone() holders {
+// allNodes returns each service on all nodes.
+func allNodes() holders {
 	h := holders{}
 	for _, b := range demoServices() {
 		h[b.name] = "a1 a2 b1 b2"
@@ -38,17 +40,17 @@ func everyone() holders {
 
 func (d *demo) steps() []step {
 	return []step{
-		{"all four nodes start, announcers: all", d.start("a1", "a2", "b1", "b2"), "16 routes: plain anycast", everyone()},
-		{"announcers: 1 (SIGHUP)", d.bind, "4 routes: each service on its preferred node", bound()},
-		{"the atm server at a1 answers 503", d.setFailing("atm@a1", true), "atm fails over to a2", bound("atm", "a2")},
-		{"the atm server recovers", d.setFailing("atm@a1", false), "atm fails back to a1, after failback.delay", bound()},
-		{"node a1 is killed (kill -9)", d.signal(syscall.SIGKILL, "a1"), "atm fails over to a2", bound("atm", "a2")},
-		{"a1 restarts", d.start("a1"), "atm fails back to a1", bound()},
+		{"all four nodes start, announcers: all", d.start("a1", "a2", "b1", "b2"), "16 routes: plain anycast", allNodes()},
+		{"announcers: 1 (SIGHUP)", d.useOneAnnouncer, "4 routes: each service on its preferred node", preferredExcept()},
+		{"the atm server at a1 answers 503", d.setFailing("atm@a1", true), "atm fails over to a2", preferredExcept("atm", "a2")},
+		{"the atm server recovers", d.setFailing("atm@a1", false), "atm fails back to a1, after failback.delay", preferredExcept()},
+		{"node a1 is killed (kill -9)", d.signal(syscall.SIGKILL, "a1"), "atm fails over to a2", preferredExcept("atm", "a2")},
+		{"a1 restarts", d.start("a1"), "atm fails back to a1", preferredExcept()},
 		{"data centre beijing fails: a1 and a2 are killed", d.signal(syscall.SIGKILL, "a1", "a2"), "atm and pos fail over to shanghai",
-			bound("atm", "b1", "pos", "b2")},
-		{"beijing recovers", d.start("a1", "a2"), "atm and pos fail back to beijing", bound()},
-		{"b2 shuts down (SIGTERM)", d.signal(syscall.SIGTERM, "b2"), "esign moves to b1 before b2 withdraws", bound("esign", "b1")},
-		{"b2 restarts", d.start("b2"), "esign fails back to b2", bound()},
+			preferredExcept("atm", "b1", "pos", "b2")},
+		{"beijing recovers", d.start("a1", "a2"), "atm and pos fail back to beijing", preferredExcept()},
+		{"b2 shuts down (SIGTERM)", d.signal(syscall.SIGTERM, "b2"), "esign moves to b1 before b2 withdraws", preferredExcept("esign", "b1")},
+		{"b2 restarts", d.start("b2"), "esign fails back to b2", preferredExcept()},
 	}
 }
 
@@ -69,9 +71,10 @@ func (d *demo) play(ctx context.Context, s step) error {
 	return nil
 }
 
-func (h holders) hold(rows map[string]string) bool {
+// matches reports whether the router's table has exactly these holders.
+func (h holders) matches(rows map[string]string) bool {
 	for _, b := range demoServices() {
-		if from(rows, b.vip) != h[b.name] {
+		if announcersOf(rows, b.vip) != h[b.name] {
 			return false
 		}
 	}
@@ -96,8 +99,8 @@ func (d *demo) signal(s syscall.Signal, names ...string) func() error {
 	return d.each(func(h *host) error { return h.signal(s) }, names...)
 }
 
-// bind reconfigures every service to have one announcer.
-func (d *demo) bind() error {
+// useOneAnnouncer reconfigures every service to have one announcer.
+func (d *demo) useOneAnnouncer() error {
 	if err := d.configure("1"); err != nil {
 		return err
 	}
@@ -105,11 +108,14 @@ func (d *demo) bind() error {
 }
 
 func (d *demo) setFailing(where string, failing bool) func() error {
-	return func() error { d.backends[where].failing.Store(failing); return nil }
+	return func() error {
+		d.backends[where].failing.Store(failing)
+		return nil
+	}
 }
 
-// keep plays the script again, slowly, until ctx ends.
-func (d *demo) keep(ctx context.Context) error {
+// repeat plays the script again, slowly, until ctx ends.
+func (d *demo) repeat(ctx context.Context) error {
 	const pause = 5 * time.Second
 	d.say("\nRepeating the failures slowly until Ctrl-C.")
 	for {

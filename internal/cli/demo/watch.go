@@ -18,10 +18,10 @@ type watcher struct {
 	out    io.Writer
 	start  time.Time
 
-	mu    sync.Mutex
-	rows  map[string]string // route attributes, by prefix and node
-	at    time.Time         // of the newest change
-	grown chan struct{}     // closed and replaced at every change
+	mu      sync.Mutex
+	rows    map[string]string // route attributes, by prefix and node
+	at      time.Time         // of the newest change
+	changed chan struct{}     // closed and replaced at every change
 }
 
 // run follows the table until ctx ends.
@@ -66,33 +66,33 @@ func (w *watcher) compare(paths []router.Path, now time.Time) {
 	}
 	w.rows = rows
 	w.at = now
-	close(w.grown)
-	w.grown = make(chan struct{})
+	close(w.changed)
+	w.changed = make(chan struct{})
 }
 
 // wait returns when the table first had the wanted holders, or an error after limit.
 func (w *watcher) wait(ctx context.Context, what string, want holders) (time.Time, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	for {
 		w.mu.Lock()
-		ok := want.hold(w.rows)
+		ok := want.matches(w.rows)
 		at := w.at
-		grown := w.grown
+		changed := w.changed
 		w.mu.Unlock()
 		if ok {
 			return at, nil
 		}
 		select {
-		case <-grown:
+		case <-changed:
 		case <-ctx.Done():
 			return time.Time{}, fmt.Errorf("waiting for %s: %w", what, context.Cause(ctx))
 		}
 	}
 }
 
-// from names the hosts that announce a prefix, in alphabetical order.
-func from(rows map[string]string, prefix string) string {
+// announcersOf names the hosts that announce a prefix, in alphabetical order.
+func announcersOf(rows map[string]string, prefix string) string {
 	var names []string
 	for k := range rows {
 		if name, ok := strings.CutPrefix(k, prefix+" from "); ok {

@@ -90,8 +90,11 @@ func TestVerdictAgainstRTO(t *testing.T) {
 		"never reached": {func(r *report) { r.Services[0].Sites[0].Reachable = nil }, "missed: 1 of 1"},
 		"no takeover":   {func(r *report) { r.Services[0].Takeover = nil }, "missed: 1 of 1"},
 		"no probes":     {func(r *report) { r.Services[0].Sites[0] = control.DrillSite{Unverified: true} }, "unverified: recovery"},
-		"ended early":   {func(r *report) { r.Services[0].Takeover, r.Restored = nil, ms(20) }, "unverified: recovery"},
-		"aborted":       {func(r *report) { r.Outcome = control.DrillAborted }, "unverified: the drill was aborted"},
+		"ended early": {func(r *report) {
+			r.Services[0].Takeover = nil
+			r.Restored = ms(20)
+		}, "unverified: recovery"},
+		"aborted": {func(r *report) { r.Outcome = control.DrillAborted }, "unverified: the drill was aborted"},
 		"running": {func(r *report) {
 			r.Services[0].Takeover = nil
 			r.Outcome = control.DrillRunning

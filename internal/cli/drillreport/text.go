@@ -10,11 +10,15 @@ import (
 	"rhid/internal/api/control"
 )
 
-// hang marks the column at which a line continues. Users' text cannot contain it: see printable.
+// hang marks the column to which the continuation of a wrapped line is indented. Users' text cannot contain the mark,
+// because printable escapes it.
 const hang = "\x00"
 
-// A line continues at shortHang if its mark is beyond maxHang, where too little room is left.
-const maxHang, shortHang = 48, 16
+// A mark beyond the column maxHang would leave too little room, so such a line is indented by shortHang instead.
+const (
+	maxHang   = 48
+	shortHang = 16
+)
 
 // WriteText writes the report for a terminal or a ticket. fold returns text as complete lines, and begins those
 // after the first with lead.

@@ -49,12 +49,16 @@ func newView(r *control.DrillReport) view {
 	for i := range r.Services {
 		s := &r.Services[i]
 		steps := listSteps(r, s)
-		v.Services = append(v.Services, serviceView{printable(s.Service), r.ServiceVerdict(s), steps, newChart(steps, r.RTO)})
+		v.Services = append(v.Services, serviceView{
+			Name: printable(s.Service), Verdict: r.ServiceVerdict(s), Steps: steps, Chart: newChart(steps, r.RTO),
+		})
 	}
 	byTime := func(a, b control.DrillEvent) int { return cmp.Compare(a.At, b.At) }
 	for _, e := range slices.SortedStableFunc(slices.Values(r.Timeline), byTime) {
 		detail := prose.Join(": ", prose.Join(" ", e.Service, prefixed("on ", e.Node), prefixed("from site ", e.Site)), e.Detail)
-		v.Timeline = append(v.Timeline, eventView{seconds(e.At), printable(strings.ReplaceAll(e.Step, "_", " ")), printable(detail)})
+		v.Timeline = append(v.Timeline, eventView{
+			Time: seconds(e.At), Step: printable(strings.ReplaceAll(e.Step, "_", " ")), Detail: printable(detail),
+		})
 	}
 	for _, text := range r.Simulated {
 		v.Simulated = append(v.Simulated, printable(text))
@@ -121,7 +125,8 @@ func listFacts(r *control.DrillReport) []fact {
 func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 	againstRTO := func(st step) step {
 		if st.at != nil && *st.at > r.RTO {
-			st.Class, st.Detail = "late", prose.Join("; ", st.Detail, seconds(*st.at-r.RTO)+" over the RTO")
+			st.Class = "late"
+			st.Detail = prose.Join("; ", st.Detail, seconds(*st.at-r.RTO)+" over the RTO")
 		}
 		return st
 	}
@@ -138,7 +143,7 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 		}
 		steps = append(steps, againstRTO(st))
 	}
-	if measured, complete := s.Recovery(); complete && s.RealDetection > 0 { // the figure of the summary and the verdict
+	if measured, complete := s.Recovery(); complete && s.RealDetection > 0 { // the summary and the verdict use this time
 		detail := fmt.Sprintf("%s measured, and %s to notice it", seconds(measured), seconds(s.RealDetection))
 		steps = append(steps, step{Name: "recovery from a real fault", at: new(measured + s.RealDetection), Detail: detail, Class: "simulated"})
 	}
@@ -162,7 +167,8 @@ func listSteps(r *control.DrillReport, s *control.DrillService) []step {
 		}
 		st.Time = cmp.Or(st.Time, missing)
 		st.Class = cmp.Or(st.Class, "failover")
-		st.Name, st.Detail = printable(st.Name), printable(st.Detail)
+		st.Name = printable(st.Name)
+		st.Detail = printable(st.Detail)
 	}
 	return steps
 }

@@ -36,8 +36,8 @@ func (s *Setup) Allowed() []netip.Prefix {
 	return s.proposeAllow()
 }
 
-// proposeAllow returns a range around each VIP. A block with a node or a router in it is a network of hosts, and no part
-// of it is known to be free: a mistyped VIP there would take another host's traffic. It gets only the VIP itself.
+// proposeAllow returns a range around each VIP. If that range contains a node or a router, it proposes only the VIP
+// itself: such a range is a network of hosts, and a mistyped VIP there would take another host's traffic.
 func (s *Setup) proposeAllow() []netip.Prefix {
 	var ranges []netip.Prefix
 	for _, vip := range s.VIPs {
@@ -70,7 +70,7 @@ func (s *Setup) hostIn(block netip.Prefix) netip.Addr {
 
 func (s *Setup) parseAllow(words []string) error {
 	var ranges []netip.Prefix
-	if err := each(s.parseRange, &ranges)(words); err != nil {
+	if err := parseEach(s.parseRange, &ranges)(words); err != nil {
 		return err
 	}
 	for _, vip := range s.VIPs {

@@ -51,7 +51,7 @@ func (s *Setup) Order() (names []string) {
 	return names
 }
 
-// HasIPv6 reports that each session must be limited to its own family.
+// HasIPv6 reports whether any router has an IPv6 address. Each session must then be limited to its own family.
 func (s *Setup) HasIPv6() bool { return slices.ContainsFunc(s.Routers, netip.Addr.Is6) }
 
 // Hold returns the hold time that suits the routers, or 0 for the default.
@@ -96,13 +96,18 @@ func (s *Setup) FilesWith(text string, cfg *config.Config) ([]File, error) {
 	const passwordLength = 24 // 120 bits; Cisco takes 25 characters, and wants a letter first
 	password := "R" + rand.Text()[:passwordLength]
 	files := []File{
-		{ConfigName, "the configuration of all nodes", text, false},
-		{filepath.Base(KeyFile), "encrypts their gossip; keep it secret", base64.StdEncoding.EncodeToString(cluster.GenerateKey()) + "\n", true},
+		{Name: ConfigName, Purpose: "the configuration of all nodes", Content: text},
+		{
+			Name: filepath.Base(KeyFile), Purpose: "encrypts their gossip; keep it secret", Secret: true,
+			Content: base64.StdEncoding.EncodeToString(cluster.GenerateKey()) + "\n",
+		},
 	}
-	if !strings.Contains(text, "password_file: "+PasswordFile+"\n") { // the sessions exist already
+	if !strings.Contains(text, "password_file: "+PasswordFile+"\n") { // an import keeps the existing sessions
 		return files, nil
 	}
-	files = append(files, File{filepath.Base(PasswordFile), "signs their BGP sessions; keep it secret", password + "\n", true})
+	files = append(files, File{
+		Name: filepath.Base(PasswordFile), Purpose: "signs their BGP sessions; keep it secret", Content: password + "\n", Secret: true,
+	})
 	if cfg == nil {
 		return files, nil
 	}
@@ -115,7 +120,7 @@ func (s *Setup) FilesWith(text string, cfg *config.Config) ([]File, error) {
 			return nil, err
 		}
 		name := "router-" + strings.ReplaceAll(router.String(), ":", "-") + ".conf"
-		files = append(files, File{name, "for that router; it has the password", text, true})
+		files = append(files, File{Name: name, Purpose: "for that router; it has the password", Content: text, Secret: true})
 	}
 	return files, nil
 }

@@ -37,7 +37,7 @@ type Question struct {
 	Flag, Help, Prompt, Example string
 	Words                       []string // the unparsed answer
 
-	// Propose returns the answer that an empty one stands for. It is nil if an answer is required.
+	// Propose returns the default answer. It is nil if an answer is required.
 	Propose func() string
 
 	parse func([]string) error
@@ -63,27 +63,58 @@ func Words(text string) []string {
 // Questions returns the settings that have no default.
 func (s *Setup) Questions() []*Question {
 	return []*Question{
-		{"node", "a load balancer's host name and address, as `NAME=ADDRESS`; the first is active", "The nodes, the active one first",
-			"lb-1=10.1.0.11,lb-2=10.1.0.12", nil, nil, each(s.parseNode, &s.Nodes)},
-		{"router", "`address` of a BGP router of all nodes; may be repeated", "Their routers",
-			"10.1.0.1", nil, nil, each(s.parseAddress, &s.Routers)},
-		{"router-asn", "AS `number` of the routers", "The routers' AS number",
-			"65000", nil, nil, oneASN(&s.RouterASN)},
-		{"asn", "AS `number` of the nodes", "The nodes' AS number",
-			"65010", nil, nil, oneASN(&s.ASN)},
-		{"vip", "virtual IP `address` of the service; may be repeated", "The service's virtual IP addresses",
-			"10.255.0.10", nil, nil, each(s.parseVIP, &s.VIPs)},
-		{"port", "TCP `port` of the service; the first is health-checked", "Its TCP ports",
-			"8080", nil, nil, each(parsePort, &s.Ports)},
+		{
+			Flag:    "node",
+			Help:    "a load balancer's host name and address, as `NAME=ADDRESS`; the first is active",
+			Prompt:  "The nodes, the active one first",
+			Example: "lb-1=10.1.0.11,lb-2=10.1.0.12",
+			parse:   parseEach(s.parseNode, &s.Nodes),
+		},
+		{
+			Flag:    "router",
+			Help:    "`address` of a BGP router of all nodes; may be repeated",
+			Prompt:  "Their routers",
+			Example: "10.1.0.1",
+			parse:   parseEach(s.parseAddress, &s.Routers),
+		},
+		{
+			Flag:    "router-asn",
+			Help:    "AS `number` of the routers",
+			Prompt:  "The routers' AS number",
+			Example: "65000",
+			parse:   oneASN(&s.RouterASN),
+		},
+		{
+			Flag:    "asn",
+			Help:    "AS `number` of the nodes",
+			Prompt:  "The nodes' AS number",
+			Example: "65010",
+			parse:   oneASN(&s.ASN),
+		},
+		{
+			Flag:    "vip",
+			Help:    "virtual IP `address` of the service; may be repeated",
+			Prompt:  "The service's virtual IP addresses",
+			Example: "10.255.0.10",
+			parse:   parseEach(s.parseVIP, &s.VIPs),
+		},
+		{
+			Flag:    "port",
+			Help:    "TCP `port` of the service; the first is health-checked",
+			Prompt:  "Its TCP ports",
+			Example: "8080",
+			parse:   parseEach(parsePort, &s.Ports),
+		},
 	}
 }
 
-func each[T comparable](parse func(string) (T, error), field *[]T) func([]string) error {
+// parseEach returns a parser that reads every word of an answer into field, and refuses duplicates.
+func parseEach[T comparable](parse func(string) (T, error), field *[]T) func([]string) error {
 	return func(words []string) error {
 		var values []T
 		for _, word := range words {
 			value, err := parse(word)
-			if err == nil && slices.ContainsFunc(values, func(earlier T) bool { return clash(earlier, value) }) {
+			if err == nil && slices.ContainsFunc(values, func(earlier T) bool { return areDuplicates(earlier, value) }) {
 				err = errors.New("is given twice")
 			}
 			if err != nil {
@@ -96,8 +127,8 @@ func each[T comparable](parse func(string) (T, error), field *[]T) func([]string
 	}
 }
 
-// clash also holds for nodes that share only their name or their address.
-func clash[T comparable](a, b T) bool {
+// areDuplicates reports whether two values are duplicates. Two nodes are duplicates if they share a name or an address.
+func areDuplicates[T comparable](a, b T) bool {
 	first, isNode := any(a).(Node)
 	second, _ := any(b).(Node)
 	return a == b || (isNode && (first.Name == second.Name || first.Address == second.Address))
