@@ -1,14 +1,28 @@
 // Package alarms tracks what alarms and the journal are made from: since when a service has too few
 // active nodes or no standby, which nodes have failed, and what has taken over. Nothing here affects an election.
+//
+// # Terms
+//
+//   - A symptom is a sign of trouble that some live node gossips, such as failing clients or filtered probes.
+//   - A shortage means that the routers have the routes of fewer nodes than the configuration asks for.
+//   - The redundancy of a service is the number of standbys that could take it over.
+//   - A failover is the replacement of an active node because of a fault. A drain or a fail-back is none.
+//
+// # An ordinary failover
+//
+//  1. The health check of the active node fails, and it withdraws. [Service.RecordPlan] journals its new verdict.
+//  2. [Service.TrackRedundancy] records the node's fault, and that the service may have no standby left.
+//  3. [Service.TrackShortage] starts to time the shortage. If no router has a route for OutageAfter (1 s),
+//     it journals an outage.
+//  4. The standby announces, which ends the shortage. [Service.TrackFailover] journals the failover on that node.
+//
+// The package internal/api/report makes the alarms from the times that are recorded here.
 package alarms
 
 import (
-	"cmp"
-	"fmt"
 	"iter"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"rhid/cluster"
@@ -19,7 +33,11 @@ import (
 	"rhid/services"
 )
 
-// Service is the bookkeeping of one service.
+// This file times the symptoms, the drains and the shortages of a service, and journals its verdicts.
+//
+// Capability: reporting.
+
+// Service has the times and counts from which the alarms of one service are made.
 type Service struct {
 	Changed    time.Time // when its verdict last changed
 	GroupSplit time.Time // since when no site can serve all of its colocated group
@@ -28,36 +46,40 @@ type Service struct {
 
 	ClientsSince  time.Time // when some node began to see its clients fail
 	FilteredSince time.Time // when some node's probes began to count as filtered
-	RefusedSince  time.Time // or to be refused
+	RefusedSince  time.Time // when some node's probes began to be refused
 
 	SteppedDownSince time.Time // when some node stepped down
-	UndoneSince      time.Time // or took the service back
+	UndoneSince      time.Time // when some node took the service back after a failed move
 
 	StillNeeded      []string // see status.Service
 	StillNeededSince time.Time
 
 	shortageLogged bool
 	loss           probeLoss
-	failedSince    map[string]time.Time // of the nodes that a fault makes unavailable
+	failedSince    map[string]time.Time // since when a fault makes each node unavailable
 	wasActive      []string             // nodes that announced as elected ones, and have not been replaced yet
 }
 
-// TrackSymptoms times what any live node reports. own has this node's State and Clients, and ownPaths its probe results.
+// TrackSymptoms records since when any live node, including this one, reports each symptom. own has this node's State and
+// Clients, and ownPaths has its probe results.
 func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownPaths iter.Seq[cluster.Path]) {
 	var failing, filtered, refused, steppedDown, undone bool
-	notePath := func(path cluster.Path) bool {
+	notePath := func(path cluster.Path) {
 		filtered = filtered || path.Filtered || (path.Unreachable && path.SoleObserver)
 		refused = refused || path.Service == cluster.ServiceRefused
-		return true
 	}
 	note := func(state *cluster.ServiceState) {
 		failing = failing || slices.ContainsFunc(state.Clients, cluster.ClientEvidence.IsOutage)
 		steppedDown = steppedDown || state.Code == services.CodeSteppedDown
 		undone = undone || state.TakesBackFrom != ""
-		slices.Values(state.Paths)(notePath)
+		for _, path := range state.Paths {
+			notePath(path)
+		}
 	}
 	note(own)
-	ownPaths(notePath)
+	for path := range ownPaths {
+		notePath(path)
+	}
 	for peer := range v.Node.LivePeers {
 		state := peer.Service(v.Name)
 		note(&state)
@@ -69,13 +91,21 @@ func (s *Service) TrackSymptoms(v *view.Service, own *cluster.ServiceState, ownP
 	v.TrackSince(&s.UndoneSince, undone)
 }
 
-// TrackDrains finds the drained nodes whose route no handover will end. A move that was undone has an alarm of its own.
+// TrackDrains decides which drained nodes must not be stopped, because no handover will end their route.
+//
+// A drained node is still needed if it is elected as the last resort, if it announces a backup route, or if the failover
+// from a silent node is deferred. An alarm names it after AlarmAfter (3 s). A move that was undone has an alarm of its
+// own.
+//
+// Without this rule, an operator would stop a drained node that still has the clients' only route.
+//
 // Script: drain-without-successor.
 func (s *Service) TrackDrains(v *view.Service, plan *services.Decision) {
 	s.StillNeeded = nil
 	for i := range plan.Candidates {
 		c := &plan.Candidates[i]
-		stays := (c.Chosen && c.Reason.Code != services.CodeMoveUndone) || v.Reported(c.Node).Backup || plan.Defers()
+		lastResort := c.Chosen && c.Reason.Code != services.CodeMoveUndone
+		stays := lastResort || v.Reported(c.Node).Backup || plan.Defers()
 		if c.IsDrained() && c.Alive && c.Holds && stays {
 			s.StillNeeded = append(s.StillNeeded, c.Node)
 		}
@@ -90,7 +120,8 @@ type Health interface {
 	Onset() time.Time
 }
 
-// RecordPlan journals a new verdict, and what changes for clients although the verdict stays.
+// RecordPlan journals a new verdict. It also journals the changes that leave the verdict as it is: a blocked handover, the
+// beginning or end of an outage, and the failure or recovery of a standby.
 func (s *Service) RecordPlan(v *view.Service, old, plan *services.Decision, health Health) {
 	v.TrackSince(&s.GroupSplit, plan.Placement != nil && plan.Placement.Split != "")
 	newlyBlocked := plan.Reason.Code == services.CodeHandoverBlocked && old.Reason.Code != plan.Reason.Code
@@ -136,7 +167,8 @@ func (s *Service) TrackShortage(v *view.Service, current *status.Service, ready 
 		others.Add(state.Announcing, state.Places, state.Sent)
 	}
 	deferred := current.Plan.Defers() // the routers have the route of a silent node, which has an alarm of its own
-	short := ready && !deferred && current.InRouters(others).Nodes < current.Plan.Wanted && (!v.Remote || s.knowsCandidates(v))
+	tooFew := current.InRouters(others).Nodes < current.Plan.Wanted
+	short := ready && !deferred && tooFew && (!v.Remote || s.knowsCandidates(v))
 	event := control.Event{Kind: "service", Subject: v.Name, Service: v.Name}
 	if !short && s.shortageLogged {
 		event.What = "announced as asked for again"
@@ -171,155 +203,11 @@ func (s *Service) knowsCandidates(v *view.Service) bool {
 		if s.shortageLogged || !slices.Contains(v.Model.Conf.Order, peer.Name) {
 			continue
 		}
-		if state := peer.Service(v.Name); state.Fitness == services.Unknown && (state.Code == "" || v.Within(peer.Started, timing.Ready)) {
+		state := peer.Service(v.Name)
+		lacksService := state.Code == ""
+		if state.Fitness == services.Unknown && (lacksService || v.Within(peer.Started, timing.Ready)) {
 			return false
 		}
 	}
 	return true
-}
-
-// availability is what a candidate contributes to the redundancy of a service.
-type availability uint8
-
-const (
-	excused     availability = iota // drained, under maintenance, stopped, or not started yet
-	available                       // active, or able to take over
-	unable                          // up, with failed health checks or no way to advertise
-	unreachable                     // dead, or the network does not use its route; both have their own alarms
-)
-
-func availabilityOf(v *view.Service, c *services.Candidate, underMaintenance bool) availability {
-	if c.IsDrained() || c.Place >= len(v.Model.Conf.Order) {
-		return excused
-	}
-	planned := underMaintenance || v.Node.Stopping
-	if peer := v.Node.Peer(c.Node); peer != nil {
-		if peer.Liveness == cluster.Dead {
-			return unreachable
-		}
-		planned = peer.Leaving != "" || peer.Service(v.Name).Maintenance
-	}
-	switch code := c.Reason.Code; {
-	case c.IsRetrying(): // only a route shows that it has recovered
-		return unable
-	case c.Fitness >= services.Trial, code == services.CodeCutOff: // a cut-off node still takes over after a failure
-		return available
-	case planned, !c.Alive, code == services.CodeStopping:
-		return excused
-	case code == services.CodeRouteGone, code == services.CodeNotTaken, code == services.CodeSteppedDown:
-		return unreachable
-	case c.Fitness == services.Out, code == services.CodeNoRouter, code == services.CodeNotExported, code == services.CodeNoListener:
-		return unable
-	default:
-		return excused
-	}
-}
-
-// isReplica reports that a node fails the check of an exclusive service only because another passes it.
-func isReplica(v *view.Service, plan *services.Decision, c *services.Candidate) bool {
-	passes := func(other services.Candidate) bool { return other.Alive && other.Fitness > services.Out }
-	return v.Model.Conf.Exclusive && c.Reason.Code == services.CodeCheckDown && slices.ContainsFunc(plan.Candidates, passes)
-}
-
-func faultReason(c *services.Candidate) services.Reason {
-	if c.IsRetrying() {
-		return services.Reason{Code: services.CodeNotExported, Evidence: "its route was not advertised within handover_timeout; trying again"}
-	}
-	return c.Reason
-}
-
-// TrackRedundancy counts the standbys of a service and records which nodes have failed.
-// underMaintenance is about this node.
-func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, underMaintenance bool) {
-	current := status.Redundancy{LostSince: s.Redundancy.LostSince}
-	failedSince := s.failedSince
-	expected := 0
-	served := false
-	s.failedSince = nil
-	for i := range plan.Candidates {
-		c := &plan.Candidates[i]
-		state := excused
-		if plan.Wanted > 0 {
-			state = availabilityOf(v, c, underMaintenance)
-		}
-		if state == unable && isReplica(v, plan, c) {
-			state = available
-		}
-		served = served || c.Chosen
-		if state >= unable && !v.Node.Rejected() { // a rejected node knows too little of its peers
-			if s.failedSince == nil {
-				s.failedSince = map[string]time.Time{}
-			}
-			s.failedSince[c.Node] = cmp.Or(failedSince[c.Node], v.Now)
-			current.Faults = append(current.Faults, status.Fault{
-				Node: c.Node, Reason: faultReason(c), Since: s.failedSince[c.Node],
-				CannotServe: state == unable, QuietUntil: startupEnd(v.Node, c.Node),
-			})
-			expected++
-		}
-		if state != available {
-			continue
-		}
-		expected++
-		if !c.Chosen || (plan.Shift.Splits() && plan.Shift.To == c.Node) { // a shift's target can take all the traffic
-			current.Standbys++
-		}
-	}
-	current.StandbysExpected = max(current.Standbys, expected-plan.Wanted)
-	v.TrackSince(&current.LostSince, served && current.Standbys == 0 && current.StandbysExpected > 0)
-	s.Redundancy = current
-}
-
-// startupEnd is when a node's proxy and router sessions are expected to be up.
-func startupEnd(node *view.Node, name string) time.Time {
-	if peer := node.Peer(name); peer != nil {
-		return peer.Started.Add(timing.Ready)
-	}
-	return node.Started.Add(timing.Ready)
-}
-
-// TrackFailover journals the replacement of an active node that has failed, after TrackRedundancy.
-// Only the best elected node does so, which makes it one event in the cluster. A tentative route has moved no client yet.
-func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, tentative bool, drilled func(string, *services.Candidate) bool) {
-	all := plan.Candidates
-	best := slices.IndexFunc(all, func(c services.Candidate) bool { return c.Chosen && c.Fitness > services.Stuck })
-	s.wasActive = slices.DeleteFunc(s.wasActive, func(node string) bool { return plan.Candidate(node).Node == "" })
-	for i := range all {
-		c := &all[i]
-		at := slices.Index(s.wasActive, all[i].Node)
-		switch planned := s.failedSince[c.Node].IsZero() && !isImpaired(c) && !isReplica(v, plan, c); {
-		case c.Chosen && at < 0 && c.Holds && c.Fitness > services.Stuck && !retriesExport(v, c.Node):
-			s.wasActive = append(s.wasActive, c.Node)
-		case c.Chosen, at < 0, tentative:
-		case planned || (best >= 0 && all[best].Holds):
-			s.wasActive = slices.Delete(s.wasActive, at, at+1)
-			if !planned && all[best].Node == v.Node.Self() {
-				recordFailover(v, plan, c, drilled(v.Name, c))
-			}
-		}
-	}
-}
-
-// retriesExport reports that a peer's last route timed out or was refused. If its next one fails too, nothing has failed over.
-func retriesExport(v *view.Service, node string) bool {
-	peer := v.Node.Peer(node)
-	if peer == nil {
-		return false
-	}
-	state := peer.Service(v.Name)
-	return state.Retrying || state.Refused
-}
-
-// isImpaired reports that a fault has demoted a node that could still serve.
-func isImpaired(c *services.Candidate) bool {
-	faults := []services.Code{services.CodeDegraded, services.CodeLinkDown, services.CodeGroupCheck}
-	return c.Fitness == services.Trial && slices.Contains(faults, c.Reason.Code)
-}
-
-func recordFailover(v *view.Service, plan *services.Decision, from *services.Candidate, drilled bool) {
-	elected := strings.Join(control.NewElection(plan).Elected, ", ")
-	v.Node.Record(slog.LevelWarn, control.Event{
-		Kind: control.EventFailover, Subject: v.Name, Service: v.Name, What: "taken over", Code: string(from.Reason.Code),
-		Detail: fmt.Sprintf("from %s to %s: %s", from.Node, elected, from.Reason.Evidence), Drill: drilled,
-	})
 }

@@ -15,16 +15,16 @@ import (
 // Probes is what this node's probes show of a service.
 type Probes struct {
 	Paths       iter.Seq[cluster.Path]
-	Unexplained bool // some are lost, and nothing contradicts them so far
+	Unexplained bool // some probes are lost, and nothing contradicts them so far
 	OwnFault    bool // this node's link has failed, or its own clients are served
 }
 
 // probeLoss is a time in which this node's probes of a service are lost. Its zero value is none.
 type probeLoss struct {
-	since     time.Time // zero until it is unexplained
+	since     time.Time // when the loss began; zero until Probes.Unexplained has been true
 	detail    string
-	explained bool   // at any time
-	logged    string // the last event
+	explained bool   // Probes.OwnFault has been true at some time during the loss
+	logged    string // the last event that was journaled for the loss
 }
 
 // RecordProbes journals when this node's probes stop and start reaching the service, from which the audit measures outages.
@@ -32,57 +32,58 @@ type probeLoss struct {
 func (s *Service) RecordProbes(v *view.Service, in Probes) {
 	loss := &s.loss
 	lossTime := v.Node.Config().Cluster.LossTime
-	now := summarise(in)
-	if now.lost && loss.logged == "" && (now.worst.Confirmed || in.Unexplained) {
-		loss.detail = describeLoss(&now.worst)
+	probes := summarise(in)
+	if probes.lost && loss.logged == "" && (probes.worst.Confirmed || in.Unexplained) {
+		loss.detail = describeLoss(&probes.worst)
 	}
 	loss.explained = loss.explained || in.OwnFault
 	if in.Unexplained && loss.since.IsZero() {
 		loss.since = v.Now.Add(-min(lossTime, timing.LossNoticed))
 	}
-	for event := loss.nextEvent(&now, v.Now, lossTime); event.What != ""; event = loss.nextEvent(&now, v.Now, lossTime) {
+	for event := loss.nextEvent(&probes, v.Now, lossTime); event.What != ""; event = loss.nextEvent(&probes, v.Now, lossTime) {
 		event.Kind = "service"
 		event.Subject = v.Name
 		event.Service = v.Name
 		loss.logged = event.What
 		v.Node.Record(slog.LevelInfo, event)
-		if !now.lost {
+		if !probes.lost {
 			break
 		}
 	}
-	if !now.lost {
+	if !probes.lost {
 		*loss = probeLoss{}
 	}
 }
 
-func (loss *probeLoss) nextEvent(now *probeSummary, at time.Time, lossTime time.Duration) (event control.Event) {
-	switch logged := loss.logged != ""; {
-	case !logged && now.worst.Confirmed:
-		event.What = control.ProbesLost
-		event.LastGood = at.Add(-lossTime)
-		event.Detail = loss.detail
-	case loss.logged == control.ProbesUnverified && now.worst.Confirmed && !now.worst.SoleObserver: // its routers' replies are lost too
-		event.What = control.ProbesLost
-		event.LastGood = at.Add(-timing.LossNoticed - timing.RecoveryNoticed)
-		event.Detail = loss.detail
-	case loss.logged == control.ProbesLost && now.worst.SoleObserver:
-		event.What = control.ProbesUnverified
-	case now.lost:
-	case logged && now.filtered:
-		event.What = control.ProbesFiltered
+// nextEvent returns the next event that the journal lacks for this loss. Its What is empty if there is none.
+func (loss *probeLoss) nextEvent(probes *probeSummary, now time.Time, lossTime time.Duration) control.Event {
+	logged := loss.logged != ""
+	worst := &probes.worst
+	switch {
+	case !logged && worst.Confirmed:
+		return control.Event{What: control.ProbesLost, LastGood: now.Add(-lossTime), Detail: loss.detail}
+	case loss.logged == control.ProbesUnverified && worst.Confirmed && !worst.SoleObserver:
+		// The replies of this node's routers are now lost too.
+		return control.Event{What: control.ProbesLost, LastGood: now.Add(-timing.LossNoticed - timing.RecoveryNoticed), Detail: loss.detail}
+	case loss.logged == control.ProbesLost && worst.SoleObserver:
+		return control.Event{What: control.ProbesUnverified}
+	case probes.lost:
+		return control.Event{}
+	case logged && probes.filtered:
+		return control.Event{What: control.ProbesFiltered}
 	case logged:
-		event.What = control.ProbesAnswered
-	case !loss.since.IsZero() && !loss.explained && !now.filtered:
-		event.What = control.ProbesAnswered
-		event.LastGood = loss.since
-		event.Detail = loss.detail
+		return control.Event{What: control.ProbesAnswered}
+	case !loss.since.IsZero() && !loss.explained && !probes.filtered:
+		// The loss has ended before it was confirmed, so this one event also gives its beginning.
+		return control.Event{What: control.ProbesAnswered, LastGood: loss.since, Detail: loss.detail}
+	default:
+		return control.Event{}
 	}
-	return event
 }
 
 type probeSummary struct {
 	lost, filtered bool
-	worst          cluster.Path // of those that are lost and not filtered
+	worst          cluster.Path // the worst of the paths that are lost and not filtered
 }
 
 func summarise(in Probes) (s probeSummary) {

@@ -1,6 +1,28 @@
 // Package export judges whether this node's routes are in its routers, from what the announcer
 // reads back, and times how long each elected node takes to get its routes there.
-// "Script" names a file in internal/test/sim/testdata.
+//
+// # Terms
+//
+//   - The read-back is the announcer's report of a route's state at each place. A place is a BGP neighbour,
+//     or a local routing daemon.
+//   - The routes of a service are exported when every VIP is at min_neighbours BGP neighbours, and at one
+//     place of every other backend.
+//   - A doubt is a sign that a router has received a route but does not use it. A refusal is the conclusion
+//     that it will not.
+//   - An attempt lasts from a node's election until its routes are exported, are refused, or are late.
+//   - A node is overdue from a failed attempt until the end of its back-off. The election treats it as Stuck.
+//
+// # An ordinary export
+//
+//  1. A node is elected and announces. Every node starts a timer for it ([Timers.Update]).
+//  2. The router acknowledges the route, and the announcer reads that back ([Table.Apply]).
+//  3. [Service.Update] finds that all routes are exported. The node gossips that, the timers stop, and the
+//     old active node can go on with its handover.
+//
+// If step 3 does not come within handover_timeout (10 s), the node is overdue ([Service.Obstacles]), and the
+// next candidate is elected. The first node is tried again after 20 s, then after 40 s, and so on.
+//
+// The scripts that the rules name are in internal/test/sim/testdata.
 package export
 
 import (
@@ -25,8 +47,8 @@ type DaemonFault struct {
 // Table is what all services of a node share: the read-back status of the VIPs, and the state of the backends.
 type Table struct {
 	vips      map[netip.Prefix]announce.VIPStatus // as the announcer read them back
-	overruled map[netip.Prefix]announce.VIPStatus // those that path probes correct
-	changed   map[netip.Prefix]announce.VIPStatus // since TakeChanges
+	overruled map[netip.Prefix]announce.VIPStatus // the statuses that overruleDoubts has corrected
+	changed   map[netip.Prefix]announce.VIPStatus // the statuses that have changed since TakeChanges
 
 	daemonFaults []DaemonFault
 	hadSession   bool // some service has had enough BGP sessions
@@ -37,10 +59,10 @@ func NewTable() *Table {
 	return &Table{vips: map[netip.Prefix]announce.VIPStatus{}, overruled: map[netip.Prefix]announce.VIPStatus{}}
 }
 
-// Configure follows a new model, whose services will make their corrections again.
+// Configure forgets the corrections after a reload. The services of the new configuration will make theirs again.
 func (t *Table) Configure() { clear(t.overruled) }
 
-// Apply takes the status of a VIP. One without a service has been removed.
+// Apply records the read-back status of a VIP. A status without a service means that the VIP has been removed.
 func (t *Table) Apply(vip netip.Prefix, readBack announce.VIPStatus) {
 	t.report(vip, readBack)
 	t.vips[vip] = readBack
@@ -137,8 +159,8 @@ func (t *Table) summarise(v *view.Service) status.Export {
 			summary.Taken = summary.Taken && count.confirmed >= needed
 			summary.Sent = summary.Sent || count.sent > 0
 			summary.Left = cmp.Or(describeRemaining(vip, route.Places), summary.Left)
-			present = present + count.present
-			total = total + count.total
+			present += count.present
+			total += count.total
 		}
 		if i == 0 || present < summary.Places {
 			summary.Places = present

@@ -10,18 +10,30 @@ import (
 	"rhid/services"
 )
 
+// This file times how long each elected node takes to export its routes. Every node times every candidate, so that the
+// election can pass over a node that does not notice its own failure.
+//
+// Capability: export.
+
 // Timers has a timer for each node that is elected and has not exported its route.
-// One that runs out makes the node stuck, with back-off. Script: export-timeout.
 type Timers struct {
 	view   *view.Service
-	byNode map[string]services.HandoverTimer // only those that run
+	byNode map[string]services.HandoverTimer // has entries only for the timers that run
 
 	refusedNow    bool // this node's route is sent, but not used
 	refusedBefore bool // this node's last attempt was refused, and the present one may yet be
 }
 
-// Timeout is how long an elected node may take. A stopping node can wait for only half of stop.timeout,
-// which must suffice to try two successors and to drain. Script: stopping-node-timeout.
+// Timeout decides how long an elected node may take to export its routes.
+//
+// The time is handover_timeout (10 s). While this node or an announcing peer is stopping, it is at most a sixth of
+// stop.timeout. A stopping node can wait for only half of stop.timeout, which must suffice to try two successors and to
+// drain.
+//
+// Without this rule, one hung standby would use up the time, and the stopping node would exit before the next had
+// announced.
+//
+// Script: stopping-node-timeout.
 func (t *Timers) Timeout() time.Duration {
 	stopping := t.view.Node.Stopping
 	conf := t.view.Node.Config()
@@ -36,7 +48,16 @@ func (t *Timers) Timeout() time.Duration {
 	return conf.Cluster.HandoverTimeout
 }
 
-// Overdue reports that a node failed to export in time and is not yet due for another attempt.
+// Overdue decides whether a node is passed over because it did not export its routes in time.
+//
+// A node is overdue from the end of its Timeout until the end of its back-off. The back-off is twice the timeout after the
+// first failure, and doubles with each further one, up to 32 times the timeout. The election treats an overdue node as
+// Stuck.
+//
+// Without this rule, a handover to a node that gets no route out would never end, and the next candidate would not be
+// tried.
+//
+// Script: export-timeout.
 func (t *Timers) Overdue(clock *timing.Clock, node string) bool {
 	timer, runs := t.byNode[node]
 	if !runs {
@@ -60,14 +81,21 @@ func (t *Timers) Configure() {
 	maps.DeleteFunc(t.byNode, func(node string, _ services.HandoverTimer) bool { return !t.view.Node.IsConfigured(node) })
 }
 
+// giveUp ends a node's attempt at once, as if its time had run out.
 func (t *Timers) giveUp(node string) {
 	timer := t.byNode[node]
 	timer.GiveUp(t.Timeout(), t.view.Now)
 	t.set(node, timer)
 }
 
-// ownRouteExported stops this node's timer. A route can count as exported until its refusal shows,
-// which must not reset the back-off. Script: no-guard-after-failed-retry.
+// ownRouteExported decides whether an exported route resets this node's back-off.
+//
+// An exported route stops the timer, and normally resets the back-off too. After a refusal the count of failures stays,
+// because the new route can look exported until its own refusal shows.
+//
+// Without this rule, the pauses between refused attempts would never grow, and each attempt can disturb the clients.
+//
+// Script: no-guard-after-failed-retry.
 func (t *Timers) ownRouteExported() {
 	self := t.view.Node.Self()
 	if !t.refusedBefore {
@@ -97,7 +125,7 @@ func (t *Timers) set(node string, timer services.HandoverTimer) {
 }
 
 // Update starts the timer of each node that was elected, and stops the others.
-// views are the inputs of that election, and exported is about this node.
+// views are the inputs of that election. exported says whether this node's own routes are exported.
 func (t *Timers) Update(plan *services.Decision, views map[string]services.View, exported bool) {
 	exported = exported && !t.refusedNow
 	for i := range plan.Candidates {
@@ -119,7 +147,8 @@ func (t *Timers) Update(plan *services.Decision, views map[string]services.View,
 	}
 }
 
-// PeerReturned follows a peer's return. If it was active all along, the standbys that saw it were right not to export.
+// PeerReturned runs when gossip finds a peer again. If that peer was active all along, the standbys that still saw it were
+// right not to export, so their timers are reset.
 func (t *Timers) PeerReturned(returned *cluster.NodeView) {
 	if !returned.Service(t.view.Name).IsExported() {
 		return

@@ -15,16 +15,16 @@ type Election uint8
 const (
 	Undecided Election = iota // nothing may change yet
 	Elected
-	Outranked // it can serve, but others are elected, and their routes have not converged
-	Replaced  // it can serve, and the election needs no route of it
-	Failing   // it cannot serve, but all_down, max_withdrawals or drain_time keeps its route for now
-	Failed    // it cannot serve, or the whole service is drained
+	Outranked // this node can serve, but others are elected, and their routes have not converged
+	Replaced  // this node can serve, and the election no longer needs its route
+	Failing   // this node cannot serve, but all_down, max_withdrawals or drain_time keeps its route for now
+	Failed    // this node cannot serve, or the whole service is drained
 )
 
 // NeedsEvidence reports that Next may read Input.Evidence.
 func (e Election) NeedsEvidence() bool { return e == Outranked || e == Replaced || e == Failing }
 
-// Classify derives the result from a decision. canServe is about the node itself.
+// Classify derives the result from the election's verdict. canServe says whether this node itself is able to serve.
 func Classify(verdict services.Verdict, canServe bool) Election {
 	switch {
 	case verdict == services.Undecided:
@@ -45,7 +45,7 @@ func Classify(verdict services.Verdict, canServe bool) Election {
 // Input is all that a transition depends on, besides the machine and the time.
 type Input struct {
 	Election Election
-	Proposed Action // by the election
+	Proposed Action // what the election alone would do with the route
 	Own      Own
 	Evidence Evidence
 	Requests Requests
@@ -57,16 +57,16 @@ type Own struct {
 	Name      string
 	Fitness   services.Fitness
 	Reason    services.Reason
-	Drained   bool // by an operator or a reload, whatever else lowers its fitness
-	InRouters bool // a router has its route
-	Useless   bool // it has stepped down, because its clients are not served
-	MayBackUp bool // it is in the order, settled, running and with quorum, and may be able to export
+	Drained   bool // an operator or a reload has drained the node, even if its fitness is lower still
+	InRouters bool // a router has the node's route
+	Useless   bool // the node has stepped down, because its clients are not served
+	MayBackUp bool // the node is in the order, settled, running and with quorum, and may be able to export
 }
 
 // Requests has the times of the operator's last commands.
 type Requests struct {
-	Move       time.Time // any that moves the service off this node
-	Withdrawal time.Time // one that is also about a backup route
+	Move       time.Time // the last command that moves the service off this node
+	Withdrawal time.Time // the last such command that also applies to a backup route: any but a pin
 }
 
 // Settings come from the configuration.
@@ -81,9 +81,9 @@ type Settings struct {
 // Evidence is what is known about the paths to the service.
 type Evidence struct {
 	VIPs        []VIP
-	Dependents  []string      // peers whose probes arrive at this node
-	Hidden      bool          // its own arrive at a neighbour that is not elected either
-	Propagation time.Duration // of a new route
+	Dependents  []string      // the peers whose path probes arrive at this node
+	Hidden      bool          // this node's path probes arrive at a node of its site that is not elected either
+	Propagation time.Duration // how long a new route may take to carry traffic
 	// HealthyRouteSince is since when some healthy peer has announced; zero if none does.
 	HealthyRouteSince time.Time
 	Successors        Successors
@@ -102,33 +102,24 @@ type VIP struct {
 	Prefix         netip.Prefix
 	Verifiable     bool     // probes would be answered if they went to the successors
 	Answered       bool     // this node's probes reach some node
-	ReachesSelf    bool     // they reach this node
-	Lost           bool     // they are lost
+	ReachesSelf    bool     // this node's probes reach this node
+	Lost           bool     // this node's probes are lost
 	AwaitsClients  bool     // a port has only just been lost, at a node that is about to ask its clients
-	AtHealthyPeers bool     // its traffic goes to healthy peers
-	LostAt         []string // peers that have no sign of any route to it
+	AtHealthyPeers bool     // the VIP's traffic goes to healthy peers
+	LostAt         []string // the peers that have no sign of any route to the VIP
 }
 
 // Successors is the evidence about the elected peers that have exported their routes.
 type Successors struct {
 	Fingerprint
-	WentSilent  bool      // one has just stopped answering probes
-	Unroutable  bool      // the routed path to each is known to be down
-	Refused     bool      // the routers are known not to use the route of one
-	HintExpired bool      // a hint said that the route of one is gone, and probes have not confirmed it
-	MayBeLate   bool      // the route of one is new, and may just be slow to get here
+	WentSilent  bool      // a successor has just stopped answering probes
+	Unroutable  bool      // the routed path to every successor is known to be down
+	Refused     bool      // the routers are known not to use some successor's route
+	HintExpired bool      // a hint said that a successor's route is gone, and probes have not confirmed it
+	MayBeLate   bool      // a successor's route is new, and may just be slow to get here
 	OverIGP     bool      // an IGP carries their routes here, so no advertisement interval applies
 	SameAS      bool      // their routers are in the AS of this node's, which then compare the MEDs
 	LSADueAt    time.Time // a router that has just flushed an LSA may delay theirs until then
-}
-
-// rankAgainstStale is the worst rank that this site's routers prefer to a successor's route. Within one AS it takes a tie,
-// which each router decides for its own hosts. Scripts: silent-uplink, silent-uplink-in-one-as.
-func (s *Successors) rankAgainstStale() int {
-	if s.SameAS {
-		return 0
-	}
-	return 1
 }
 
 // Fingerprint is what the success of a guarded withdrawal depends on.
@@ -140,7 +131,7 @@ type Fingerprint struct {
 // Loss is a VIP that the clients on this node's side cannot reach. Its zero value is none.
 type Loss struct {
 	VIP       netip.Prefix
-	ColdStart bool // it has never been answered, so a firewall may be the cause
+	ColdStart bool // the VIP has never been answered, so a firewall may be the cause
 	Position  int  // how many standbys should step in before this one
 }
 
@@ -156,31 +147,12 @@ func (e *Evidence) where(match func(VIP) bool) []VIP {
 	return slices.DeleteFunc(slices.Clone(e.VIPs), func(v VIP) bool { return !match(v) })
 }
 
+// verifiable returns the VIPs for which path probes can give proof.
 func (e *Evidence) verifiable() []VIP { return e.where(func(v VIP) bool { return v.Verifiable }) }
 
-// drawsTraffic reports that the probes of some node arrive at this one.
+// drawsTraffic reports that the path probes of some node, including this one, arrive at this node.
 func (e *Evidence) drawsTraffic() bool {
 	return len(e.Dependents) > 0 || slices.ContainsFunc(e.VIPs, func(v VIP) bool { return v.ReachesSelf })
 }
 
 func (v VIP) reachesNoNode() bool { return v.Lost && !v.AtHealthyPeers }
-
-// missingProof says what keeps this node's route from being provably unused, or returns "".
-func (e *Evidence) missingProof(self string, vips []VIP) string {
-	if len(vips) == 0 {
-		return "path probes give no evidence"
-	}
-	for _, v := range vips {
-		if v.ReachesSelf {
-			return "path probes of " + v.Prefix.String() + " still reach " + self
-		}
-		if !v.AtHealthyPeers {
-			return "probes of " + v.Prefix.String() + " reach no other healthy node"
-		}
-	}
-	// This site may have the successor's route while another still uses this one. Script: no-proof-while-peer-reaches.
-	if len(e.Dependents) > 0 {
-		return "path probes from " + e.Dependents[0] + " still reach " + self
-	}
-	return ""
-}

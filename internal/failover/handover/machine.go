@@ -61,23 +61,25 @@ func (s State) IsBackup() bool { return s == Backup || s == BackupGuarded || s =
 // Machine is a state, with what it remembers. The zero value is Standby. Entering Standby or Active forgets everything.
 type Machine struct {
 	State     State
-	Since     time.Time // of the state; zero in Standby and Active
+	Since     time.Time // when the state began; zero in Standby and Active
 	DemotedAt time.Time // since when the route has the worst rank
+	cause     string    // why the node is in this state, for people
 
-	cause    string    // of the state, for people
-	provenAt time.Time // since when probes show that no traffic uses the route
+	// What the node has observed, and when.
+	provenAt          time.Time    // since when path probes show that no traffic uses the route
+	successors        Fingerprint  // the successors at the last evaluation
+	successorsSince   time.Time    // since when that fingerprint is unchanged
+	backupNeededSince time.Time    // since when this standby has had a reason to announce a backup route
+	backupVIP         netip.Prefix // the VIP whose loss started the backup route
 
-	successors      Fingerprint // as last seen
-	successorsSince time.Time
-	neededWith      Fingerprint // the successors when the route was last found to be needed
-	testedAt        time.Time   // an operator's request counts only after this
+	// What the node has concluded.
+	neededWith   Fingerprint // the successors when the route was last found to be needed
+	testedAt     time.Time   // an operator's request counts only if it is later than this
+	againstStale bool        // the backup route must beat a stale route
 
+	// What a guarded withdrawal watches.
 	guardedVIPs []netip.Prefix
-	dependents  []string // peers whose probes reached this node before the guarded withdrawal
-
-	againstStale      bool // its backup route must beat a stale one
-	backupNeededSince time.Time
-	backupVIP         netip.Prefix // whose loss started the backup
+	dependents  []string // the peers whose path probes reached this node before the withdrawal
 }
 
 // GuardedVIPs counts the VIPs that a guarded withdrawal watches.
@@ -88,6 +90,6 @@ type Action struct {
 	Verdict  services.Verdict
 	Rank     int
 	Reason   services.Reason
-	Degraded bool // announced though down
-	Draining bool // marked with GRACEFUL_SHUTDOWN
+	Degraded bool // the route is announced although the service is down
+	Draining bool // the route is marked with GRACEFUL_SHUTDOWN
 }

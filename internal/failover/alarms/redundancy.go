@@ -1,0 +1,178 @@
+package alarms
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/failover/status"
+	"rhid/internal/failover/timing"
+	"rhid/internal/failover/view"
+	"rhid/services"
+)
+
+// This file counts the standbys of a service, and journals the failovers.
+
+// availability is what a candidate contributes to the redundancy of a service.
+type availability uint8
+
+const (
+	excused     availability = iota // drained, under maintenance, stopped, or not started yet
+	available                       // active, or able to take over
+	unable                          // up, with failed health checks or no way to advertise
+	unreachable                     // dead, or the network does not use its route; both have their own alarms
+)
+
+// availabilityOf classifies a candidate. underMaintenance says whether this node is under maintenance.
+func availabilityOf(v *view.Service, c *services.Candidate, underMaintenance bool) availability {
+	if c.IsDrained() || c.Place >= len(v.Model.Conf.Order) {
+		return excused
+	}
+	planned := underMaintenance || v.Node.Stopping
+	if peer := v.Node.Peer(c.Node); peer != nil {
+		if peer.Liveness == cluster.Dead {
+			return unreachable
+		}
+		planned = peer.Leaving != "" || peer.Service(v.Name).Maintenance
+	}
+	switch code := c.Reason.Code; {
+	case c.IsRetrying(): // only a route shows that it has recovered
+		return unable
+	case c.Fitness >= services.Trial, code == services.CodeCutOff: // a cut-off node still takes over after a failure
+		return available
+	case planned, !c.Alive, code == services.CodeStopping:
+		return excused
+	case code == services.CodeRouteGone, code == services.CodeNotTaken, code == services.CodeSteppedDown:
+		return unreachable
+	case c.Fitness == services.Out, code == services.CodeNoRouter, code == services.CodeNotExported, code == services.CodeNoListener:
+		return unable
+	default:
+		return excused
+	}
+}
+
+// isReplica reports that a node fails the check of an exclusive service only because another passes it.
+func isReplica(v *view.Service, plan *services.Decision, c *services.Candidate) bool {
+	passes := func(other services.Candidate) bool { return other.Alive && other.Fitness > services.Out }
+	return v.Model.Conf.Exclusive && c.Reason.Code == services.CodeCheckDown && slices.ContainsFunc(plan.Candidates, passes)
+}
+
+func faultReason(c *services.Candidate) services.Reason {
+	if c.IsRetrying() {
+		return services.Reason{Code: services.CodeNotExported, Evidence: "its route was not advertised within handover_timeout; trying again"}
+	}
+	return c.Reason
+}
+
+// TrackRedundancy counts the standbys of a service and records which nodes have failed.
+// underMaintenance says whether this node is under maintenance.
+func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, underMaintenance bool) {
+	current := status.Redundancy{LostSince: s.Redundancy.LostSince}
+	failedSince := s.failedSince
+	expected := 0
+	served := false
+	s.failedSince = nil
+	for i := range plan.Candidates {
+		c := &plan.Candidates[i]
+		state := excused
+		if plan.Wanted > 0 {
+			state = availabilityOf(v, c, underMaintenance)
+		}
+		if state == unable && isReplica(v, plan, c) {
+			state = available
+		}
+		served = served || c.Chosen
+		failed := state == unable || state == unreachable
+		if failed && !v.Node.Rejected() { // A rejected node knows too little of its peers.
+			if s.failedSince == nil {
+				s.failedSince = map[string]time.Time{}
+			}
+			s.failedSince[c.Node] = cmp.Or(failedSince[c.Node], v.Now)
+			current.Faults = append(current.Faults, status.Fault{
+				Node: c.Node, Reason: faultReason(c), Since: s.failedSince[c.Node],
+				CannotServe: state == unable, QuietUntil: startupEnd(v.Node, c.Node),
+			})
+			expected++
+		}
+		if state != available {
+			continue
+		}
+		expected++
+		if !c.Chosen || (plan.Shift.Splits() && plan.Shift.To == c.Node) { // a shift's target can take all the traffic
+			current.Standbys++
+		}
+	}
+	current.StandbysExpected = max(current.Standbys, expected-plan.Wanted)
+	v.TrackSince(&current.LostSince, served && current.Standbys == 0 && current.StandbysExpected > 0)
+	s.Redundancy = current
+}
+
+// startupEnd is when a node's proxy and router sessions are expected to be up.
+func startupEnd(node *view.Node, name string) time.Time {
+	if peer := node.Peer(name); peer != nil {
+		return peer.Started.Add(timing.Ready)
+	}
+	return node.Started.Add(timing.Ready)
+}
+
+// TrackFailover journals the replacement of an active node that has failed. It must run after TrackRedundancy.
+// Only the best elected node writes the event, so the cluster has it once. tentative says that the new route
+// has moved no client yet, so the old node has not been replaced.
+func (s *Service) TrackFailover(v *view.Service, plan *services.Decision, tentative bool, drilled func(string, *services.Candidate) bool) {
+	all := plan.Candidates
+	best := slices.IndexFunc(all, func(c services.Candidate) bool { return c.Chosen && c.Fitness > services.Stuck })
+	bestAnnounces := best >= 0 && all[best].Holds
+	s.wasActive = slices.DeleteFunc(s.wasActive, func(node string) bool { return plan.Candidate(node).Node == "" })
+	for i := range all {
+		c := &all[i]
+		at := slices.Index(s.wasActive, c.Node)
+		if at < 0 && isActive(v, c) {
+			s.wasActive = append(s.wasActive, c.Node)
+		}
+		if at < 0 || c.Chosen || tentative {
+			continue
+		}
+		// The node was active, and is no longer elected.
+		planned := s.failedSince[c.Node].IsZero() && !isImpaired(c) && !isReplica(v, plan, c)
+		if planned || bestAnnounces {
+			s.wasActive = slices.Delete(s.wasActive, at, at+1)
+		}
+		if !planned && bestAnnounces && all[best].Node == v.Node.Self() {
+			recordFailover(v, plan, c, drilled(v.Name, c))
+		}
+	}
+}
+
+// isActive reports that a candidate is elected and announces, and that its route is expected to work.
+func isActive(v *view.Service, c *services.Candidate) bool {
+	return c.Chosen && c.Holds && c.Fitness > services.Stuck && !retriesExport(v, c.Node)
+}
+
+// retriesExport reports that a peer's last route timed out or was refused. If its next one fails too, nothing has failed over.
+func retriesExport(v *view.Service, node string) bool {
+	peer := v.Node.Peer(node)
+	if peer == nil {
+		return false
+	}
+	state := peer.Service(v.Name)
+	return state.Retrying || state.Refused
+}
+
+// isImpaired reports that a fault has demoted a node that could still serve.
+func isImpaired(c *services.Candidate) bool {
+	faults := []services.Code{services.CodeDegraded, services.CodeLinkDown, services.CodeGroupCheck}
+	return c.Fitness == services.Trial && slices.Contains(faults, c.Reason.Code)
+}
+
+func recordFailover(v *view.Service, plan *services.Decision, from *services.Candidate, drilled bool) {
+	elected := strings.Join(control.NewElection(plan).Elected, ", ")
+	v.Node.Record(slog.LevelWarn, control.Event{
+		Kind: control.EventFailover, Subject: v.Name, Service: v.Name, What: "taken over", Code: string(from.Reason.Code),
+		Detail: fmt.Sprintf("from %s to %s: %s", from.Node, elected, from.Reason.Evidence), Drill: drilled,
+	})
+}

@@ -1,0 +1,174 @@
+package export
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"rhid/announce"
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/status"
+	"rhid/services"
+)
+
+// This file has the rules for this node's attempts to export: when one has failed, and when the next may start.
+//
+// Capability: export.
+
+// Obstacles is what keeps this node from exporting the routes.
+type Obstacles struct {
+	NoRouter  services.Reason // why this node has no router; the Code is empty if it has one
+	HadRouter bool            // this node has had a router, so a missing one is a failure and not part of the start-up
+	Refused   string          // why the routers do not use this node's route
+	Overdue   bool            // this node's last attempt has failed, and the next is not due yet
+}
+
+// Obstacles decides whether this node's attempt to export its routes has failed.
+//
+// An attempt fails if the routes are not exported within handover_timeout (10 s) of the election, at once if the routers
+// refuse them, and after loss_time (2 s) if exported routes vanish. The node is then Stuck until its back-off ends, so the
+// next candidate is elected.
+//
+// Without this rule, an elected node that gets no route out would keep every other node from serving.
+//
+// Script: export-timeout.
+func (s *Service) Obstacles(act status.Act) Obstacles {
+	self := s.view.Node.Self()
+	refusal := s.currentRefusal()
+	s.held = act.Verdict == services.Hold
+	exported := refusal == "" && act.Announcing() && s.Summary.All
+	if exported && (s.refused == "" || s.Summary.Taken) {
+		s.Timers.ownRouteExported()
+	}
+	s.Timers.refusedNow = act.Verdict == services.Announce && refusal != ""
+	if s.Timers.refusedNow {
+		s.refused = refusal
+		s.Refusal.Subject = cmp.Or(s.Summary.RefusedAt, s.view.Name+"@"+self)
+		s.Timers.giveUp(self)
+		s.retryMoves = s.attemptMovesClients()
+	}
+	if s.view.Elapsed(s.vanishedAt, s.view.Node.Config().Cluster.LossTime) {
+		s.Timers.giveUp(self)
+	}
+	overdue := s.Timers.Overdue(&s.view.Clock, self)
+	s.trackRetry(act, overdue)
+	if s.retryMoves && exported && s.Accepted() {
+		s.retryMoves = false
+	}
+	if s.postponesRetry() {
+		overdue = true
+	}
+	if !overdue {
+		s.refused = ""
+	}
+	if len(s.table.daemonFaults) > 0 {
+		s.hadRouter = true
+	}
+	return Obstacles{NoRouter: s.noRouter(), HadRouter: s.hadRouter, Refused: s.refused, Overdue: overdue}
+}
+
+// currentRefusal says why the routers do not use this node's route at present, or returns "".
+func (s *Service) currentRefusal() string {
+	refusal := cmp.Or(s.Summary.Refused, s.network.MissedByPeer)
+	// A stopping node shortens the export timeout, which may then end before accept_timeout has turned a doubt into a refusal.
+	if s.Doubted && !s.Summary.All && s.Timers.Overdue(&s.view.Clock, s.view.Node.Self()) {
+		return cmp.Or(refusal, "the routers did not select its route in time")
+	}
+	return refusal
+}
+
+// trackRetry decides whether this node's announcement is only a retry after an export timeout.
+//
+// It is a retry from the timeout until a router receives a route. The election gives such a node no rank at the cost of
+// the others, so the active node keeps its own. A lost session or a refusal is another fault, and ends the retry.
+//
+// Without this rule, every failed retry would give the active node the worst rank for a while, which can move its clients.
+//
+// Scripts: retry-changes-no-route, kernel-retry-changes-no-route.
+func (s *Service) trackRetry(act status.Act, overdue bool) {
+	if !act.Announcing() {
+		return
+	}
+	timedOut := s.Retrying || overdue
+	hasRouter := (s.hasSessions || !s.view.Via(model.ViaBGP)) && s.noRouter().Code == ""
+	s.Retrying = timedOut && s.isMissing() && hasRouter && s.refused == ""
+}
+
+// postponesRetry decides whether a refused node stays Stuck after its back-off has ended.
+//
+// It does if another attempt would move clients, and healthy peers serve them. The next attempt then needs an operator's
+// command, a change in this node's sessions, or an outage.
+//
+// Without this rule, the clients of a VIP that the routers accept would move to this node and back at every attempt.
+//
+// Script: partial-refusal-not-repeated.
+func (s *Service) postponesRetry() bool {
+	return s.retryMoves && s.refused != "" && s.servedByPeers()
+}
+
+// attemptMovesClients reports that even a refused attempt moves clients. Either the routers accept some of the VIPs, or
+// one of several announcers makes room for this node.
+func (s *Service) attemptMovesClients() bool {
+	taken := func(vip netip.Prefix) bool {
+		places := s.table.corrected(vip).Routes[model.ViaBGP].Places
+		return slices.ContainsFunc(places, func(p announce.Place) bool { return p.State == announce.Present })
+	}
+	severalAnnouncers := s.view.Model.Conf.AnnouncersN() > 1 || s.view.Model.Conf.Scope == "site"
+	partlyRefused := s.Summary.Refused != "" && len(s.view.VIPs()) > 1 && slices.ContainsFunc(s.view.VIPs(), taken)
+	return severalAnnouncers || partlyRefused
+}
+
+// servedByPeers reports that enough healthy peers are active, and that no node has lost the service.
+func (s *Service) servedByPeers() bool {
+	active := 0
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Service(s.view.Name)
+		if slices.ContainsFunc(state.Paths, func(p cluster.Path) bool { return p.Unreachable }) {
+			return false
+		}
+		if state.IsExported() && state.Fitness >= services.Trial && s.view.SameScope(peer) {
+			active++
+		}
+	}
+	return active >= max(1, s.view.Model.Conf.AnnouncersN())
+}
+
+// Retry gives a node another attempt to export at once, on an operator's request.
+func (s *Service) Retry(node string) {
+	s.Timers.Reset(node)
+	if node == s.view.Node.Self() {
+		s.Refusal.Reason = ""
+		s.retryMoves = false
+	}
+}
+
+// TrackRefusal keeps a refusal on record until the route is accepted, or this node is no longer elected for another reason.
+func (s *Service) TrackRefusal(verdict services.Verdict) {
+	if s.refused != "" {
+		s.Refusal.Reason = s.refused
+	} else if s.Refusal.Reason != "" && (verdict == services.Withdraw || s.Accepted()) {
+		s.Refusal.Reason = ""
+	}
+	s.Timers.refusedBefore = s.Refusal.Reason != ""
+	s.view.TrackSince(&s.Refusal.Since, s.Refusal.Reason != "")
+}
+
+// Accepted decides whether the routers use this node's exported routes, so that an earlier refusal is over.
+//
+// They do if they confirm the routes, if path probes arrive by one, or if no peer has missed them for three times
+// accept_timeout (9 s). The test is stricter at the worst rank, where no refusal shows, if another attempt would move
+// clients: the routers must confirm the routes, or path probes must arrive for every VIP.
+//
+// Without this rule, path probes of the one accepted VIP would end a partial refusal, and the next attempt would move
+// clients again.
+//
+// Script: partial-refusal-while-held.
+func (s *Service) Accepted() bool {
+	// A peer needs one accept_timeout to miss the route and another before it says so.
+	unchallenged := s.view.Elapsed(s.ExportedSince, 3*s.view.Node.Config().BGP.AcceptTimeout)
+	if s.held && s.retryMoves {
+		return s.Summary.All && (s.Summary.Taken || len(s.network.Reached) == len(s.view.VIPs()))
+	}
+	return s.Summary.All && (s.Summary.Taken || s.network.Reached != nil || unchallenged)
+}

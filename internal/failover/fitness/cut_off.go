@@ -1,0 +1,70 @@
+package fitness
+
+import (
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file has the fitness of a node that is cut off: it cannot reach the active node, although that node is well.
+//
+// Capability: backup routes.
+
+// CutOff reports that this node could not reach the active node at the last Update.
+func (s *Service) CutOff() bool { return !s.cutOffSince.IsZero() }
+
+// CutOffJustEnded reports that this node's cut-off ended less than LossConfirm ago. The other nodes of this site may not
+// have reported the end of theirs yet.
+func (s *Service) CutOffJustEnded(clock *timing.Clock) bool {
+	return clock.Within(s.cutOffUntil, timing.LossConfirm)
+}
+
+// limitIfCutOff decides how fit a node is that cannot reach the active node.
+//
+// The node is Stuck, so it is no target for a fail-back. It is Trial instead, and can be elected, if an operator has asked
+// for the move, or if an announcer's place would otherwise stay empty.
+//
+// Without this rule, a fail-back would move the service to a node that most clients may be unable to reach.
+//
+// Script: cut-off-is-no-target.
+func limitIfCutOff(state *services.State, in *Input) {
+	most := services.Stuck
+	if in.Network.MayTry {
+		most = services.Trial
+	}
+	if in.Network.CutOff != "" {
+		limit(state, most, services.CodeCutOff, in.Network.CutOff)
+	}
+}
+
+// trackCutOff decides whether the end of a cut-off starts a hold-down.
+//
+// It does, as after any other recovery, unless the cut-off was shorter than a route's propagation time, or happened in a
+// cold start or a drill. The whole site was cut off, so its nodes' hold-downs end in the takeover order, HoldDownStagger
+// (300 ms) apart.
+//
+// Without this rule, the second node of the site could take the service for a moment, and clients would move twice.
+//
+// Script: site-returns-in-order.
+func (s *Service) trackCutOff(in *Input) {
+	cutOff := in.Network.CutOff != ""
+	expected := in.Network.ColdStarting || in.InDrill
+	if !cutOff && !expected && s.view.Elapsed(s.cutOffSince, in.Network.Propagation) {
+		s.StartSharedHoldDown()
+	}
+	if !cutOff && s.CutOff() {
+		s.cutOffUntil = s.view.Now
+	}
+	s.view.TrackSince(&s.cutOffSince, cutOff)
+}
+
+// joinsBackup decides whether a peer that announces is too new to hold this backup down.
+//
+// A backup has the clients of its site. A node of the same site that began to announce later does not count as another
+// active node, so the backup starts no hold-down because of it.
+//
+// Without this rule, the site's clients would move from the backup to its neighbour without need.
+//
+// Script: backup-becomes-first-announcer.
+func (s *Service) joinsBackup(in *Input, peer string, state *services.State) bool {
+	return in.Plan.Reason.Code == services.CodeBackup && state.Term > in.Term && !s.view.Node.IsRemote(peer)
+}

@@ -1,0 +1,174 @@
+package fitness
+
+import (
+	"slices"
+	"time"
+
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file has the rules that start, skip, end and resume a hold-down, and those of flap damping. services.Tracker keeps
+// their timers.
+//
+// Capability: fitness.
+
+// trackRouters decides whether the loss of this node's routers counts towards flap damping.
+//
+// A lost session is a failure like any other: it adds a damping penalty, and a hold-down follows its return. A session
+// that was never established adds none. The penalty is taken back if every candidate has lost its routers, because the
+// fault is then not this node's.
+//
+// Without this rule, a router's restarts would damp the active node, and its clients would move to a standby without need.
+//
+// Script: router-restarts.
+func (s *Service) trackRouters(in *Input) {
+	if in.Export.HadRouter {
+		s.Tracker.Routed(in.Export.NoRouter, s.view.Now)
+	}
+	if in.SharedRouterLoss {
+		s.Tracker.ExcuseRouterLoss()
+	}
+}
+
+// trackDemotions damps a flapping link, and starts a hold-down after two kinds of recovery that the tracker does not see.
+func (s *Service) trackDemotions(in *Input) {
+	demoted := in.Demotion.Code != ""
+	if demoted && !s.demoted {
+		s.Tracker.Penalise(s.view.Now)
+	}
+	noListener := in.NoListener.Code != ""
+	listenerReturned := s.noListener && !noListener && !in.Announcing
+	// The group has left this site for one member's fault. When that member recovers, the other members
+	// must not bring the group back before the fail-back is due.
+	memberRecovered := s.groupLeft && !in.GroupLeft
+	if listenerReturned || memberRecovered {
+		s.StartSharedHoldDown()
+	}
+	s.demoted = demoted
+	s.groupLeft = in.GroupLeft
+	s.noListener = noListener
+}
+
+// StartSharedHoldDown starts a hold-down that other nodes start at the same moment. Each place in the takeover order adds
+// HoldDownStagger to it. If all of them ended together, every node would announce.
+func (s *Service) StartSharedHoldDown() {
+	place := max(0, slices.Index(s.view.Model.Conf.Order, s.view.Node.Self()))
+	s.Tracker.RestartHoldDown(s.view.Now.Add(time.Duration(place) * timing.HoldDownStagger))
+}
+
+// confirmEndedHoldDown decides when the early end of a hold-down becomes final.
+//
+// A node that takes over during its hold-down ends the hold-down early. resumeHoldDown can undo that only while the route
+// from this takeover lasts. Once the node has no route, the end is final.
+//
+// Without this rule, a later move to this node would restart its hold-down, and send the clients to another node and back.
+//
+// Script: skipped-hold-down-ends-with-route.
+func (s *Service) confirmEndedHoldDown(in *Input) {
+	if !in.Announcing {
+		s.Tracker.Withdrawn()
+	}
+}
+
+// updateHoldDown tells the tracker whether another node is active. A hold-down only keeps this node from taking
+// a service away from another, so it is skipped if no other node is active when this one recovers.
+func (s *Service) updateHoldDown(in *Input) {
+	node := s.view.Node
+	restarted := s.restart.Resumes(s.dns, s.view, s.Tracker.Starting(), in.Export.HadRouter)
+	if !node.Settled() || in.Listens {
+		return
+	}
+	coldStart := s.Tracker.Starting() && node.JustStarted()
+	otherActive, earlierActive := s.findActivePeers(in, coldStart)
+	s.resumeHoldDown(in, earlierActive)
+	othersHaveClients := otherActive || in.Plan.Defers() || s.dns.OtherSiteHasClients(s.view.Name, services.Trial, coldStart)
+	s.Tracker.DecideHoldDown(othersHaveClients)
+	// After a graceful restart, a hold-down applies only to a VIP that another node has taken over.
+	if restarted && (s.view.DNSOnly() || !otherActive) {
+		s.Tracker.ApproveFailback()
+	}
+}
+
+// findActivePeers looks at the peers of this election whose routes have been sent to a router. otherActive says that one
+// of them is a reason for a hold-down. earlierActive says that this node announces too, and that one of them was first.
+func (s *Service) findActivePeers(in *Input, coldStart bool) (otherActive, earlierActive bool) {
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Service(s.view.Name)
+		active := state.Announcing && (state.Places > 0 || state.Sent)
+		if !active || !s.view.SameScope(peer) {
+			continue
+		}
+		startedTogether := coldStart && state.Young
+		if state.Fitness >= services.Drained && !startedTogether && !s.joinsBackup(in, peer.Name, &state.State) {
+			otherActive = true
+		}
+		if in.Announcing && s.hasPriorClaim(in, peer.Name, &state.State) {
+			earlierActive = true
+		}
+	}
+	return otherActive, earlierActive
+}
+
+// resumeHoldDown decides whether a hold-down that ended early starts again.
+//
+// A node in hold-down takes over when it sees no active node, which ends the hold-down. If the earlier active node turns
+// out to have been only behind a partition, the hold-down starts again, and that node keeps the service. A traffic shift
+// is exempt, because two nodes announce on purpose.
+//
+// Without this rule, a few seconds of lost gossip would move the clients in spite of `failback: manual`.
+//
+// Script: hold-down-resumes-after-partition.
+func (s *Service) resumeHoldDown(in *Input, earlierActive bool) {
+	s.preempts = earlierActive && !in.Shifting
+	if s.preempts {
+		s.Tracker.ResumeHoldDown(s.view.Node.Now)
+	}
+}
+
+// hasPriorClaim decides whether a peer that announces has an earlier right to the service than this node.
+//
+// The peer has that right if it is at least Trial, and began to announce first, which its lower term shows. It has none if
+// an operator has drained it, or if this node took over while the peer was out of contact.
+//
+// Without this rule, a drain onto nodes that are in hold-down would restart their hold-downs, and move the clients more
+// than once.
+//
+// Script: drain-during-hold-down.
+func (s *Service) hasPriorClaim(in *Input, peer string, state *services.State) bool {
+	own := services.State{Announcing: true, Term: in.Term, TookOverFrom: in.TookOverFrom}
+	yields := own.Supersedes(peer, state, len(s.view.Model.Conf.Order)) || in.Plan.Candidate(peer).IsDrained()
+	return state.Fitness >= services.Trial && state.Term < in.Term && !yields
+}
+
+// restoreHoldDownAfterFailedExport decides whether a skipped hold-down applies after all.
+//
+// A recovered node skips its hold-down if no other node is active. If it then fails to export its route within
+// handover_timeout (10 s), another node takes the clients. The rest of the hold-down then applies.
+//
+// Without this rule, the node's next attempt would move the clients before it had been healthy for the fail-back delay.
+//
+// Script: failed-export-keeps-hold-down.
+func (s *Service) restoreHoldDownAfterFailedExport(in *Input) {
+	if in.Export.Overdue && !in.Announcing {
+		s.Tracker.ExportFailed()
+	}
+}
+
+// EndHoldDownIfBest runs after an election. It ends the hold-down of a node that is the best announcer anyway, because
+// that node has nothing to wait for.
+func (s *Service) EndHoldDownIfBest(plan *services.Decision) {
+	best := plan.Verdict == services.Announce && plan.Rank == 0 && !plan.Degraded && !plan.Draining
+	if !best || !s.view.Node.Settled() {
+		return
+	}
+	sharesClients := s.preempts || plan.Shift.Splits() || s.dns.OtherSiteHasClients(s.view.Name, services.Ready, false)
+	if sharesClients {
+		return
+	}
+	before := *s.Tracker
+	s.Tracker.EndHoldDown()
+	if *s.Tracker != before {
+		s.view.Recheck()
+	}
+}

@@ -1,0 +1,105 @@
+package handover
+
+import (
+	"slices"
+	"time"
+
+	"rhid/internal/failover/timing"
+)
+
+// This file has the rules of a backup route: when a standby announces it, and with which rank. A backup route ends by the
+// rule needed, in guard.go.
+//
+// Capability: backup routes.
+
+// standby decides when a standby announces a backup route.
+//
+// The evidence names a VIP that the clients on this node's side cannot reach, and how many standbys should step in first.
+// The node waits one Turn (500 ms) for each of them, and then announces at the worst rank. The first backup route normally
+// ends the loss, so the others never announce.
+//
+// Without this rule, all standbys of a site would announce together, and split its connections among them.
+//
+// Script: backup-stagger.
+func (t *transition) standby() {
+	loss := t.in.Evidence.Loss
+	t.clock.TrackSince(&t.backupNeededSince, loss.VIP.IsValid() && t.in.Own.MayBackUp)
+	if !t.clock.Elapsed(t.backupNeededSince, time.Duration(loss.Position)*timing.Turn) {
+		return
+	}
+	state := Backup
+	t.backupVIP = loss.VIP
+	if loss.ColdStart {
+		state = ColdStartBackup
+	}
+	t.becomeBackup(state, "the active node does not answer the probes of "+loss.VIP.String())
+}
+
+// becomeBackup decides whether a new backup route may later be tested by a guarded withdrawal.
+//
+// A successor's route may only be late, for example behind a delayed LSA. The backup then records that route as not
+// accepted, so that its acceptance counts as an improvement, which allows one guarded withdrawal.
+//
+// Without this rule, routers that prefer their own site would keep its clients on the backup for ever.
+//
+// Script: late-route-after-takeover.
+func (t *transition) becomeBackup(state State, cause string) {
+	successors := &t.in.Evidence.Successors
+	t.neededWith = Fingerprint{Routes: successors.Routes, Accepted: successors.Accepted && !successors.MayBeLate}
+	t.block(state, cause)
+}
+
+// trackStaleRoute decides whether a backup route has to compete with a stale route.
+//
+// After a silent failure of the uplink, the routers keep the active node's route until their hold time ends, and prefer it
+// to the worst rank. The backup concludes this if there is no path to the successors, and its own path probes are
+// unanswered one Turn (500 ms) after it announced. The conclusion lasts until the path returns.
+//
+// Without this rule, the clients of the cut-off site would have no service for the routers' hold time, which may be
+// minutes.
+//
+// Script: silent-uplink.
+func (t *transition) trackStaleRoute() {
+	evidence := &t.in.Evidence
+	cutOff := t.State == Backup && evidence.Successors.Routes != "" && evidence.Successors.Unroutable
+	if !cutOff {
+		t.againstStale = false
+		return
+	}
+	answered := slices.ContainsFunc(evidence.VIPs, func(v VIP) bool { return v.Answered || v.ReachesSelf })
+	if !t.againstStale && !answered && t.clock.Elapsed(t.Since, timing.Turn) {
+		t.againstStale = true
+	}
+}
+
+// outrankStaleRoute decides which attributes a backup route has while it competes with a stale route.
+//
+// The route takes the rank from rankAgainstStale, and carries no GRACEFUL_SHUTDOWN, even on a drained node. The exception
+// is a drained node that another standby is about to replace: it keeps the worst rank, so that the replacement can win.
+//
+// Without this rule, the routers would prefer the stale route, and the backup would draw no client.
+//
+// Scripts: silent-uplink, silent-uplink-of-drained-site, drain-behind-silent-uplink.
+func (t *transition) outrankStaleRoute(a *Action) {
+	givesWay := a.Draining && t.awaitsReplacement()
+	if t.againstStale && t.State == Backup && !givesWay {
+		a.Rank = min(a.Rank, t.in.Evidence.Successors.rankAgainstStale())
+		a.Draining = false
+	}
+}
+
+// rankAgainstStale decides which is the worst rank that this site's routers prefer to a successor's stale route.
+//
+// Between two ASes that is rank 1, which loses to the successor again when the path returns. Within one AS the routers
+// compare MEDs, so it takes rank 0: a tie, which each router decides for its own hosts.
+//
+// Without this rule, a backup in the active node's AS would lose to the stale route, and its site would stay without
+// service.
+//
+// Scripts: silent-uplink, silent-uplink-in-one-as, silent-uplink-backup-in-one-as.
+func (s *Successors) rankAgainstStale() int {
+	if s.SameAS {
+		return 0
+	}
+	return 1
+}

@@ -1,0 +1,56 @@
+package handover
+
+import (
+	"time"
+
+	"rhid/services"
+)
+
+// This file has the rules for a node that cannot serve, but whose route the election keeps because of `all_down: keep` or
+// max_withdrawals.
+//
+// Capability: fitness.
+
+// failing decides when a node whose service is down withdraws the route that the election would keep.
+//
+// The node keeps its route at the worst rank while no healthy node announces. It withdraws when the time from
+// failedRouteLimit has passed, both since its route got the worst rank and since a healthy node began to announce.
+//
+// Without this rule, routers that prefer the failed node at any rank would never use the successor's route.
+//
+// Script: failed-hold-bounded.
+func (t *transition) failing() {
+	limit, limited := t.failedRouteLimit()
+	bounded := limited && t.in.Own.Fitness <= services.Out
+	if bounded && t.clock.Elapsed(t.DemotedAt, limit) && t.clock.Elapsed(t.in.Evidence.HealthyRouteSince, limit) {
+		t.reset(Standby)
+	} else {
+		t.enter(AwaitingSuccessor)
+	}
+}
+
+// failedRouteLimit decides how long a failed node may keep its route beside that of a healthy node.
+//
+// The limit is drain_time (2 s). A route that still draws traffic gets at most the propagation time (1.2 s with BGP), and
+// one that no router has gets none. A route that max_withdrawals keeps gets convergence_time (35 s), and has no limit
+// while it is provably unused.
+//
+// Without this rule, a failed node's undelivered route would draw the clients as soon as its session returned.
+//
+// Scripts: failed-hold-bounded, undelivered-route-is-not-kept.
+func (t *transition) failedRouteLimit() (limit time.Duration, limited bool) {
+	evidence := &t.in.Evidence
+	settings := &t.in.Settings
+	switch {
+	case evidence.drawsTraffic():
+		return min(settings.DrainTime, evidence.Propagation), true
+	case !t.in.Own.InRouters:
+		return 0, true
+	case t.in.Proposed.Reason.Code != services.CodeBrake:
+		return settings.DrainTime, true
+	case evidence.missingProof(t.in.Own.Name, evidence.verifiable()) == "":
+		return 0, false // The route does no harm, and the other nodes may be about to find the same fault.
+	default:
+		return settings.ConvergenceTime, true
+	}
+}

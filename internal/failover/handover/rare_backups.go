@@ -1,0 +1,49 @@
+package handover
+
+// This file has the rules for two rare kinds of backup route: the one that replaces another backup, and the one after a
+// cold start.
+//
+// Capability: rare backups.
+
+// awaitsReplacement decides whether a backup that is drained or stopping keeps its route for now.
+//
+// A backup that serves clients leaves as an active node does. If another standby can take its clients, it makes no guarded
+// withdrawal, and waits until that standby's route gives it proof.
+//
+// Without this rule, the drain of a backup would leave its clients without a route until the next standby noticed the
+// loss.
+//
+// Script: drain-of-a-backup.
+func (t *transition) awaitsReplacement() bool {
+	return t.in.Evidence.Replacement.Awaited
+}
+
+// outrankEarlierBackups improves the rank of a backup route by one for each worst-rank route that it must beat, but
+// not beyond rank 1. It also removes GRACEFUL_SHUTDOWN, with which the route could beat none of them.
+func (t *transition) outrankEarlierBackups(a *Action) {
+	if outranks := t.in.Evidence.Replacement.Outranks; t.State == Backup && outranks > 0 {
+		a.Rank = max(min(a.Rank, 1), a.Rank-outranks)
+		a.Draining = false
+	}
+}
+
+// coldStartBackup decides whether a backup route for a VIP that has never been answered stays.
+//
+// If path probes now reach this node, a route filter had hidden the active node's route, and the route stays as an
+// ordinary backup. If they reach another node, or none within twice the propagation time, the node withdraws without an
+// alarm. In the last case a firewall drops the path probes.
+//
+// Without this rule, a route filter would leave a new service unreachable, or a firewall would leave a needless backup
+// route.
+//
+// Script: cold-start-backup.
+func (t *transition) coldStartBackup() {
+	v, configured := t.in.Evidence.find(t.backupVIP)
+	if v.ReachesSelf {
+		t.enter(Backup)
+		return
+	}
+	if !configured || v.Answered || t.clock.Elapsed(t.Since, 2*t.in.Evidence.Propagation) {
+		t.reset(Standby)
+	}
+}
