@@ -15,7 +15,8 @@ func AutoOrder(service, main string, nodes []Node) []string {
 	weight := make(map[string]uint64, len(nodes))
 	for i, n := range nodes {
 		order[i] = n.Name
-		site[n.Name], weight[n.Name] = n.Site, rendezvous(service, n.Name)
+		site[n.Name] = n.Site
+		weight[n.Name] = rendezvous(service, n.Name)
 	}
 	slices.SortFunc(order, func(a, b string) int { return cmp.Or(cmp.Compare(weight[b], weight[a]), cmp.Compare(a, b)) })
 	if main == "" && len(order) > 0 {

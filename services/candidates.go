@@ -4,7 +4,7 @@ import "slices"
 
 // candidates returns the nodes in the service's order, followed by any others that still announce it, each
 // with its fitness and reason.
-func (d *decider) candidates(s Service, w overrides) []Candidate {
+func (d *decider) candidates(s Service, o overrides) []Candidate {
 	order := slices.Clone(s.Order)
 	for _, n := range d.sorted {
 		if d.in.Views[n].Services[s.Name].Announcing && !slices.Contains(s.Order, n) {
@@ -28,21 +28,28 @@ func (d *decider) candidates(s Service, w overrides) []Candidate {
 	for i := range out {
 		c := &out[i]
 		st := &out[i].state
-		if failed := c.failedSuccessor(out); failed != "" && !w.drainedEverywhere {
-			c.takeBack(failed, w)
+		if failed := c.failedSuccessor(out); failed != "" && !o.drainedEverywhere {
+			c.takeBack(failed, o)
 		} else {
 			if i >= len(s.Order) {
 				c.limit(Drained, Reason{CodeNotInOrder, "not in the service's order; announces until a listed node takes over"})
 			}
-			w.apply(c)
+			o.apply(c)
 		}
 		c.Holds = st.Announcing && (c.Alive || c.Usable())
 		c.stopping = st.Fitness == Drained
-		c.incumbent = (c.Holds && c.Usable() && (c.Fitness < Ready || (s.Sticky && !st.Young))) || c.reclaims(s)
+		c.incumbent = c.winsAgainstEquals(s) || c.reclaims(s)
 		c.preference = s.preference(c.Node, st.Penalty)
 		c.staysOnTie = s.Preferences != nil && c.Holds
 	}
 	return out
+}
+
+// winsAgainstEquals reports that the node is active, and keeps the service against a node of the same fitness. Below Ready
+// that is always so, because a move would gain nothing. At Ready it takes failback never, and a node that has not just started.
+func (c *Candidate) winsAgainstEquals(s Service) bool {
+	neverFailsBack := s.Sticky && !c.state.Young
+	return c.Holds && c.Usable() && (c.Fitness < Ready || neverFailsBack)
 }
 
 // applyFailureDetection lowers fitness on a lost heartbeat, a lost route or a handover timeout.
@@ -50,8 +57,9 @@ func (c *Candidate) applyFailureDetection(view View) {
 	if c.Fitness == Unknown && c.Reason.Code == "" {
 		c.Reason = Reason{CodeNotChecked, "the node has not reported its health yet"}
 	}
+	routeRemains := c.state.Announcing && c.state.Witness == SeesRoute
 	switch {
-	case !view.Alive && view.Lost && c.state.Witness == SeesRoute && c.state.Announcing:
+	case !view.Alive && view.Lost && routeRemains:
 		c.Reason = Reason{CodeRouteSeen, "heartbeat lost, but the routers still have its route: failover is deferred"}
 	case !view.Alive:
 		c.Fitness = Out
@@ -90,6 +98,7 @@ func (s *State) heldDown() bool {
 
 func limit(f *Fitness, r *Reason, most Fitness, why Reason) {
 	if *f > most {
-		*f, *r = most, why.and(r.Evidence)
+		*f = most
+		*r = why.and(r.Evidence)
 	}
 }

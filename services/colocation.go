@@ -119,13 +119,16 @@ func describeSplit(sites []siteScore) string {
 // confine excludes a member's candidates outside the group's site, provided that one inside can serve.
 func (e *siteElection) confine(service string, candidates []Candidate) {
 	site := e.Site
-	if e.trial.retries[service] { // alone, so that a failed attempt does not move the whole group there and back
+	if e.trial.retries[service] { // The member retries alone, so that a failed attempt does not move the whole group there and back.
 		site = e.trial.site
 	}
 	serves := func(c Candidate) bool { return c.Site == site && c.Fitness >= Trial }
 	overridden := func(c Candidate) bool { return c.overrideClock > 0 }
-	if site == "" || !slices.ContainsFunc(candidates, serves) || (e.Split != "" && slices.ContainsFunc(candidates, overridden)) {
+	if site == "" || !slices.ContainsFunc(candidates, serves) {
 		return
+	}
+	if e.Split != "" && slices.ContainsFunc(candidates, overridden) {
+		return // The group is split anyway, so a pin or freeze of this member decides alone.
 	}
 	for i := range candidates {
 		candidates[i].offSite = candidates[i].Site != site
@@ -136,8 +139,10 @@ func (e *siteElection) confine(service string, candidates []Candidate) {
 func (e *siteElection) explain(candidates []Candidate) {
 	for i := range candidates {
 		c := &candidates[i]
+		if !c.offSite || c.Chosen {
+			continue
+		}
 		switch {
-		case !c.offSite, c.Chosen:
 		case c.Fitness == Ready:
 			c.Reason = Reason{CodeColocated, fmt.Sprintf("group %s is colocated in site %s", e.Group, cmp.Or(e.Site, e.trial.site))}
 		case c.inHoldDown():

@@ -37,42 +37,44 @@ func byPriority(all []Service) []Service {
 	return sorted
 }
 
+// decider holds the state of one call of Decide.
 type decider struct {
 	in     Inputs
 	nodes  map[string]Node
-	sorted []string                 // names of nodes
+	sorted []string                 // the names of the nodes, sorted
 	load   map[string]int           // services assigned besides the main one, by node
 	sites  map[string]*siteElection // by colocated group
 }
 
+// decideService elects the nodes of one service, and then derives the local node's verdict.
 func (d *decider) decideService(s Service) Decision {
-	w := d.overridesFor(s.Name)
+	o := d.overridesFor(s.Name)
 	out := Decision{Service: s.Name}
-	candidates := d.candidates(s, w)
+	candidates := d.candidates(s, o)
 	if g := s.Colocation(); g != nil {
 		d.sites[g.Name].confine(s.Name, candidates)
 		out.Placement = &d.sites[g.Name].Placement
 	} else if !s.PerSite {
-		w.applySiteSwitches(candidates)
+		o.applySiteSwitches(candidates)
 	}
-	split := electionGroups(s, candidates)
+	groups := electionGroups(s, candidates)
 	served := bestFitness(candidates) >= Trial
-	for _, group := range split {
-		out.Wanted += d.electWithShift(s, w, group, served, &out)
+	for _, group := range groups {
+		out.Wanted += d.electWithShift(s, o, group, served, &out)
 	}
 	if p := out.Placement; p != nil {
 		d.sites[p.Group].explain(candidates)
 	}
-	deselectStoppingNodes(split)
-	if len(split) == 1 && len(candidates) > 0 {
-		out.Candidates = split[0] // saves a copy; verdict only reads the groups
+	deselectStoppingNodes(groups)
+	if len(groups) == 1 && len(candidates) > 0 {
+		out.Candidates = groups[0] // saves a copy; verdict only reads the groups
 	} else {
-		out.Candidates = slices.Concat(split...)
+		out.Candidates = slices.Concat(groups...)
 	}
-	if w.drainedEverywhere {
+	if o.drainedEverywhere {
 		out.Wanted = 0
 	}
-	d.verdict(s, w, split, &out)
+	d.verdict(s, o, groups, &out)
 	d.applyShare(&out)
 	if d.in.Covered[s.Name] {
 		d.releaseDrainedNodes(&out)
@@ -80,7 +82,8 @@ func (d *decider) decideService(s Service) Decision {
 	return out
 }
 
-// releaseDrainedNodes lets the drain of a whole site complete.
+// releaseDrainedNodes deselects the drained nodes of a service whose clients DNS sends to other sites. They are not needed
+// as a last resort, so the drain of a whole site can complete.
 func (d *decider) releaseDrainedNodes(out *Decision) {
 	for i := range out.Candidates {
 		c := &out.Candidates[i]
@@ -117,12 +120,12 @@ func electionGroups(s Service, all []Candidate) [][]Candidate {
 
 // deselectStoppingNodes removes stopping nodes from the result once another elected node can
 // advertise.
-func deselectStoppingNodes(split [][]Candidate) {
+func deselectStoppingNodes(groups [][]Candidate) {
 	stays := func(c Candidate) bool { return c.Chosen && c.Fitness > Stuck && !c.stopping }
-	if !slices.ContainsFunc(split, func(g []Candidate) bool { return slices.ContainsFunc(g, stays) }) {
+	if !slices.ContainsFunc(groups, func(g []Candidate) bool { return slices.ContainsFunc(g, stays) }) {
 		return
 	}
-	for _, group := range split {
+	for _, group := range groups {
 		for i := range group {
 			group[i].Chosen = group[i].Chosen && !group[i].stopping
 		}
@@ -137,14 +140,15 @@ func bestFitness(group []Candidate) Fitness {
 	return f
 }
 
-// electActiveNodes sorts a group, marks the elected nodes and returns the desired count. Drained and
-// stuck nodes are a last resort; drained ones are skipped while another group can serve.
+// electActiveNodes sorts a group, marks the elected nodes and returns the desired count. Drained and stuck nodes are
+// elected only if the group has no better one. served says that some node, in any group, is at least Trial. Drained nodes
+// are then skipped.
 func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) int {
 	slices.SortStableFunc(group, compareCandidates)
 	want := cmp.Or(s.Announcers, len(group))
-	least := min(bestFitness(group), Trial)
-	if least == Drained && served {
-		least = Trial
+	leastFitness := min(bestFitness(group), Trial)
+	if leastFitness == Drained && served {
+		leastFitness = Trial
 	}
 	ranks := ranking{want: want}
 	asked := 0
@@ -155,24 +159,43 @@ func (d *decider) electActiveNodes(s Service, group []Candidate, served bool) in
 		if c.isAsked(s) && !outranked {
 			asked++
 		}
-		switch {
-		case !c.Usable(), c.offSite && c.Share == 0:
-		case ranks.hasRoomFor(c) && c.Fitness >= least && !outranked:
-			ranks.elect(c)
-		case c.Fitness == Ready && outranked:
-			why := fmt.Sprintf("its preference is %d, and that of %s is %d", c.preference, group[0].Node, group[0].preference)
-			c.Reason = Reason{CodeBetterNode, why}
-		case c.Fitness == Ready:
-			c.Reason = Reason{CodeBetterNode, ranks.describe(group[:i])}
-		default: // keep the reason, which explains the lower rank
-			c.Reason = c.Reason.and(ranks.describe(group[:i]))
+		if c.isEligible() {
+			if ranks.hasRoomFor(c) && c.Fitness >= leastFitness && !outranked {
+				ranks.elect(c)
+			} else {
+				c.explainDefeat(&group[0], ranks.describe(group[:i]))
+			}
 		}
 		c.Returns = !c.Chosen && d.willFailBack(*c, group[:i])
-		if c.Place > 0 && (c.Chosen || (c.Holds && c.Usable())) { // capacity is released only after the withdrawal
+		if c.usesCapacity() {
 			d.load[c.Node]++
 		}
 	}
 	return min(want, asked)
+}
+
+// isEligible reports that the node takes part in the election: it is usable, and it is in the site of its colocated group
+// unless a traffic shift gives it a share.
+func (c *Candidate) isEligible() bool { return c.Usable() && (!c.offSite || c.Share != 0) }
+
+// usesCapacity reports that the service counts against the node's capacity. A main node's service never does. Capacity is
+// released only after the withdrawal.
+func (c *Candidate) usesCapacity() bool {
+	stillAnnounces := c.Holds && c.Usable()
+	return c.Place > 0 && (c.Chosen || stillAnnounces)
+}
+
+// explainDefeat gives a node the reason why it was not elected. best is the first candidate, and elected names the winners.
+func (c *Candidate) explainDefeat(best *Candidate, elected string) {
+	switch {
+	case c.Fitness != Ready: // The node's own reason explains its lower fitness.
+		c.Reason = c.Reason.and(elected)
+	case c.preference < best.preference:
+		why := fmt.Sprintf("its preference is %d, and that of %s is %d", c.preference, best.Node, best.preference)
+		c.Reason = Reason{CodeBetterNode, why}
+	default:
+		c.Reason = Reason{CodeBetterNode, elected}
+	}
 }
 
 // isAsked reports that the configuration and the operator want the node to be able to announce.
@@ -184,8 +207,9 @@ func (c *Candidate) isAsked(s Service) bool {
 // checks.
 func (d *decider) willFailBack(c Candidate, better []Candidate) bool {
 	starts := c.Alive && c.Fitness == Unknown && d.in.Views[c.Node].Fresh
-	c.incumbent = false
 	soon := c.inHoldDown() || starts
+	// Compare this copy as the node will be then.
+	c.incumbent = false
 	c.Fitness = Ready
 	return soon && slices.ContainsFunc(better, func(b Candidate) bool { return b.Chosen && compareCandidates(c, b) < 0 })
 }
@@ -195,27 +219,31 @@ func (c *Candidate) lacksRouter() bool {
 	return c.Fitness == Stuck && (c.state.Code == CodeNoRouter || c.state.Connecting)
 }
 
-// compareCandidates orders by traffic share, the group's site, latest operator override, frozen rank, fitness, having a router,
-// incumbency (earlier term first), preference, spare capacity and configured order.
+// compareCandidates sorts the better candidate first. The first line that tells two candidates apart decides.
 func compareCandidates(a, b Candidate) int {
-	frozen := 0
-	keep := 0
+	frozenRank := 0
 	if a.frozen && b.frozen {
-		frozen = cmp.Compare(a.state.Rank, b.state.Rank)
+		frozenRank = cmp.Compare(a.state.Rank, b.state.Rank)
 	}
-	if a.incumbent {
-		keep = cmp.Compare(a.state.Term, b.state.Term)
+	earlierTerm := 0
+	if a.incumbent { // This counts only if b is an incumbent too.
+		earlierTerm = cmp.Compare(a.state.Term, b.state.Term)
 	}
 	return cmp.Or(
-		trueFirst(a.Share > 0, b.Share > 0),
-		trueFirst(!a.offSite, !b.offSite),
-		cmp.Compare(b.overrideClock, a.overrideClock), trueFirst(a.frozen, b.frozen), frozen,
-		cmp.Compare(b.Fitness, a.Fitness),
-		trueFirst(!a.lacksRouter(), !b.lacksRouter()),
-		trueFirst(!a.stopping, !b.stopping), trueFirst(a.incumbent, b.incumbent), keep,
-		cmp.Compare(b.preference, a.preference), trueFirst(a.staysOnTie, b.staysOnTie),
-		trueFirst(!a.atCapacity, !b.atCapacity),
-		cmp.Compare(a.Place, b.Place),
+		trueFirst(a.Share > 0, b.Share > 0),           // the two nodes of a traffic shift
+		trueFirst(!a.offSite, !b.offSite),             // the site of a colocated group
+		cmp.Compare(b.overrideClock, a.overrideClock), // the latest pin or freeze
+		trueFirst(a.frozen, b.frozen),                 // a node that a freeze keeps active
+		frozenRank,                                    // of two such nodes, the one with the better rank
+		cmp.Compare(b.Fitness, a.Fitness),             // the fitter node
+		trueFirst(!a.lacksRouter(), !b.lacksRouter()), // of two Stuck nodes, the one that has a router
+		trueFirst(!a.stopping, !b.stopping),           // of two Drained nodes, the one that keeps running
+		trueFirst(a.incumbent, b.incumbent),           // the active node, where a move would gain nothing
+		earlierTerm,                                   // of two such nodes, the one that was active first
+		cmp.Compare(b.preference, a.preference),       // the higher preference
+		trueFirst(a.staysOnTie, b.staysOnTie),         // at equal preferences, the active node
+		trueFirst(!a.atCapacity, !b.atCapacity),       // a node with spare capacity
+		cmp.Compare(a.Place, b.Place),                 // the takeover order
 	)
 }
 
@@ -231,6 +259,7 @@ func trueFirst(a, b bool) int {
 	}
 }
 
+// names lists the nodes of the candidates that pass a test, separated by commas.
 func names(cands []Candidate, pass func(Candidate) bool) string {
 	var out []string
 	for _, c := range cands {

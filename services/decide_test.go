@@ -158,7 +158,8 @@ func randomInputs(r *rand.Rand) Inputs {
 			st := State{Fitness: Fitness(r.IntN(6)), Term: uint64(r.IntN(4)), Announcing: r.IntN(2) > 0} //nolint:gosec // small
 			st.Exported = st.Announcing && r.IntN(2) > 0
 			st.Converged = st.Exported && r.IntN(2) > 0
-			st.Witness, st.Overdue = Witness(r.IntN(4)), r.IntN(4) == 0 //nolint:gosec // small
+			st.Witness = Witness(r.IntN(4)) //nolint:gosec // small
+			st.Overdue = r.IntN(4) == 0
 			in.Views[n.Name].Services[s.Name] = st
 		}
 	}

@@ -14,6 +14,17 @@
 // evidence of path probes to its verdict: it keeps a healthy node's route until the
 // successor is reached, announces backup routes, and bounds the Hold of a failed node.
 //
+// # An ordinary failover
+//
+// A service has the order a1, a2, and one announcer.
+//
+//  1. Both nodes are Ready. The order breaks the tie, so a1 is elected and announces.
+//  2. The health check of a1 fails. It is Out, and gossips that. Both nodes now elect a2, which announces.
+//     a1 withdraws; the section Verdict says when it waits for a2 first.
+//  3. a1 recovers. Because a2 is active, a1 is in hold-down, and its fitness is Trial. a2 stays elected.
+//  4. After failback.delay, a1 is Ready, and wins by the order again. It announces, and a2 keeps its route
+//     at the worst rank until the route of a1 has been in the routers for drain_time.
+//
 // # Determinism
 //
 // [Decide] is a pure function of its [Inputs]: it uses no clock, network or stored

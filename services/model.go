@@ -61,7 +61,7 @@ type State struct {
 	TookOverFrom  string `json:"took_over_from,omitempty"`  // the silent node whose route it has displaced
 	PausedInTerm  uint64 `json:"paused_in_term,omitempty"`  // it was active, and knew this term, when it paused or lost contact
 	HandsOver     bool   `json:"hands_over,omitempty"`      // it was active, and will return if its successor steps down
-	TakesBackFrom string `json:"takes_back_from,omitempty"` // the successor that has; this outranks operator overrides
+	TakesBackFrom string `json:"takes_back_from,omitempty"` // the successor that stepped down; this outranks operator overrides
 
 	// KeepsClients means that only a graceful restart of its daemon, which may be under way, has interrupted
 	// the service. The hold-down or ramp that follows does not keep DNS clients away.
@@ -110,9 +110,9 @@ type Candidate struct {
 	Place   int     `json:"place"` // in the takeover order, 0 is the main node
 	Alive   bool    `json:"alive"`
 	Fitness Fitness `json:"fitness"` // after failure detection and operator overrides
-	Chosen  bool    `json:"chosen"`
-	Rank    int     `json:"rank"` // among the announcers; meaningful when Chosen
-	Holds   bool    `json:"holds"`
+	Chosen  bool    `json:"chosen"`  // it is elected
+	Rank    int     `json:"rank"`    // among the announcers; meaningful when Chosen
+	Holds   bool    `json:"holds"`   // it announces now, at any rank
 	Reason  Reason  `json:"reason"`
 	Remedy  string  `json:"remedy,omitempty"`  // what would improve its fitness
 	Returns bool    `json:"returns,omitempty"` // it will preempt after its hold-down or first health checks
@@ -120,7 +120,7 @@ type Candidate struct {
 
 	state         State
 	preference    int    // see Service.preference
-	staysOnTie    bool   // active, in a service with preferences
+	staysOnTie    bool   // it is active, so it wins against a node of equal preference
 	overrideClock uint64 // logical time of the pin or freeze that favours it; 0 if none
 	frozen        bool   // a freeze keeps it active
 	stopping      bool   // its daemon is stopping, so it ranks below other drained nodes
@@ -128,8 +128,8 @@ type Candidate struct {
 	offSite       bool   // outside the site of its colocated group
 	restarted     bool   // its daemon started within the settle timeout
 	takesBack     bool   // it undoes a move that has failed
-	atCapacity    bool
-	incumbent     bool // active, and a failover would gain nothing
+	atCapacity    bool   // it has no capacity left for this service
+	incumbent     bool   // it is active, and wins against a node of equal fitness
 }
 
 // Usable reports whether the node could announce the service.

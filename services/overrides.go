@@ -36,47 +36,49 @@ type overrides struct {
 	pin               string   // pinned node
 	pinSite           string   // pinned site, in place of a node
 	siteSwitches      []Intent // pins of whole sites, oldest first
-	pinned            uint64
-	frozen            uint64 // logical time of the freeze; 0 if none
+	pinned            uint64   // logical time of the pin; 0 if none
+	frozen            uint64   // logical time of the freeze; 0 if none
 	drains            []Intent
-	shift             Intent // the latest; zero if none
+	shift             Intent // the latest shift; zero if none
 }
 
 func (d *decider) overridesFor(service string) overrides {
-	var w overrides
-	var thawed uint64
+	var o overrides
+	var lastFailback uint64
 	for _, i := range d.in.Intents {
+		if i.Service != "" && i.Service != service {
+			continue
+		}
 		switch {
-		case i.Service != "" && i.Service != service:
 		case i.Kind == Drain && i.Service != "" && i.Node == "":
-			w.drainedEverywhere = true
+			o.drainedEverywhere = true
 		case i.Kind == Drain:
-			w.drains = append(w.drains, i)
+			o.drains = append(o.drains, i)
 		case i.Kind == Pin && i.From != "":
-			w.siteSwitches = append(w.siteSwitches, i)
-		case i.Kind == Pin && i.Clock > w.pinned:
-			w.pin = i.Node
-			w.pinSite = i.Site
-			w.pinned = i.Clock
-		case i.Kind == Shift && i.Clock > w.shift.Clock:
-			w.shift = i
+			o.siteSwitches = append(o.siteSwitches, i)
+		case i.Kind == Pin && i.Clock > o.pinned:
+			o.pin = i.Node
+			o.pinSite = i.Site
+			o.pinned = i.Clock
+		case i.Kind == Shift && i.Clock > o.shift.Clock:
+			o.shift = i
 		case i.Kind == Freeze:
-			w.frozen = max(w.frozen, i.Clock)
+			o.frozen = max(o.frozen, i.Clock)
 		case i.Kind == Failback:
-			thawed = max(thawed, i.Clock)
+			lastFailback = max(lastFailback, i.Clock)
 		}
 	}
-	slices.SortStableFunc(w.siteSwitches, func(a, b Intent) int { return cmp.Compare(a.Clock, b.Clock) })
-	if thawed > w.frozen {
-		w.frozen = 0
+	slices.SortStableFunc(o.siteSwitches, func(a, b Intent) int { return cmp.Compare(a.Clock, b.Clock) })
+	if lastFailback > o.frozen { // A fail-back suspends an earlier freeze.
+		o.frozen = 0
 	}
-	return w
+	return o
 }
 
 // drainClock returns the logical time of the node's latest drain, or 0.
-func (w overrides) drainClock(node, site string) uint64 {
+func (o overrides) drainClock(node, site string) uint64 {
 	var last uint64
-	for _, i := range w.drains {
+	for _, i := range o.drains {
 		if (i.Node == node && node != "") || (i.Site == site && site != "") {
 			last = max(last, i.Clock)
 		}
@@ -85,12 +87,12 @@ func (w overrides) drainClock(node, site string) uint64 {
 }
 
 // apply adjusts a candidate for drains, pins and freezes.
-func (w overrides) apply(c *Candidate) {
-	drained := w.drainClock(c.Node, c.Site)
-	c.frozen = w.frozen > drained && c.state.Announcing && c.state.Exported && c.Fitness >= Trial
-	pinned := w.pin == c.Node && w.pin != "" && w.pinned > drained
+func (o overrides) apply(c *Candidate) {
+	drained := o.drainClock(c.Node, c.Site)
+	c.frozen = o.frozen > drained && c.state.Announcing && c.state.Exported && c.Fitness >= Trial
+	pinned := o.pin == c.Node && o.pin != "" && o.pinned > drained
 	switch {
-	case w.drainedEverywhere && c.Usable():
+	case o.drainedEverywhere && c.Usable():
 		c.limit(Out, Reason{CodeDrained, "the service is drained on every node"})
 		return
 	case drained > 0 && !c.frozen && !pinned:
@@ -98,13 +100,13 @@ func (w overrides) apply(c *Candidate) {
 		c.limit(Drained, Reason{CodeDrained, "drained by an operator"})
 	}
 	if c.frozen {
-		c.overrideClock = w.frozen
+		c.overrideClock = o.frozen
 	}
-	if w.pinSite != "" {
-		c.pinToSite(w.pinSite, w.pinned)
+	if o.pinSite != "" {
+		c.pinToSite(o.pinSite, o.pinned)
 	}
 	if pinned && c.Fitness >= Trial {
-		c.overrideClock = max(c.overrideClock, w.pinned)
+		c.overrideClock = max(c.overrideClock, o.pinned)
 		c.Reason = Reason{CodePinned, "pinned to this node"}.and(c.Reason.Evidence)
 	}
 }

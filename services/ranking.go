@@ -5,11 +5,13 @@ package services
 // A node that retries after a handover timeout will probably fail again. Until a router has received its route, it takes
 // no rank from the others and displaces no active node, so a failed retry changes no route.
 type ranking struct {
-	want    int // announcers
+	want    int // how many announcers the service asks for
 	elected int
-	retries int // among the elected
+	retries int // how many of the elected nodes are retrying
 }
 
+// hasRoomFor reports that another node can be elected. The nodes that are retrying take no room from one that announces
+// already.
 func (r *ranking) hasRoomFor(c *Candidate) bool {
 	if c.Holds && !c.retries() {
 		return r.elected-r.retries < r.want
@@ -39,7 +41,8 @@ func (r *ranking) describe(better []Candidate) string {
 	}
 }
 
-// retries excludes a last resort and the nodes of a traffic shift, which have their own rules.
+// retries reports that the node is trying again after a handover timeout. That excludes a last resort and the nodes of a
+// traffic shift, which have their own rules.
 func (c *Candidate) retries() bool { return c.state.Retrying && c.Fitness >= Trial && c.Share == 0 }
 
 // IsRetrying reports that the node is elected again after a handover timeout, and that no router has received its route yet.

@@ -12,14 +12,20 @@ func (s *State) Supersedes(node string, other *State, worstRank int) bool {
 		return false
 	}
 	active := s.Rank < worstRank && !s.Tentative
-	return s.TookOverFrom == node || (other.PausedInTerm > 0 && s.Term > other.PausedInTerm && active)
+	beganDuringPause := other.PausedInTerm > 0 && s.Term > other.PausedInTerm
+	return s.TookOverFrom == node || (beganDuringPause && active)
 }
 
-// holdDownSuperseded keeps a node that returns from drawing the traffic back. With PerSite, only its own site can replace it.
+// holdDownSuperseded lowers to Trial each node that was replaced while it was out of contact, and gives it a later term
+// than its successor's. The node therefore does not draw the traffic back when it returns. With PerSite, only a node of
+// its own site can replace it.
 func holdDownSuperseded(s *Service, all []Candidate) {
 	for i := range all {
 		c := &all[i]
-		for j := 0; c.state.Announcing && j < len(all); j++ {
+		if !c.state.Announcing {
+			continue
+		}
+		for j := range all {
 			successor := &all[j]
 			sameElection := !s.PerSite || successor.Site == c.Site
 			if sameElection && successor.Alive && successor.state.Supersedes(c.Node, &c.state, len(s.Order)) {
@@ -38,16 +44,20 @@ func (c *Candidate) failedSuccessor(all []Candidate) string {
 	if !c.Alive || c.Fitness < Trial {
 		return ""
 	}
-	for i := 0; c.state.HandsOver && i < len(all); i++ {
-		if all[i].Alive && all[i].state.FailedAfter(c.state.Term) {
-			return all[i].Node
+	if c.state.HandsOver {
+		for i := range all {
+			if all[i].Alive && all[i].state.FailedAfter(c.state.Term) {
+				return all[i].Node
+			}
 		}
 	}
 	return c.state.TakesBackFrom
 }
 
-// takeBack puts c first, overriding all earlier operator overrides.
-func (c *Candidate) takeBack(from string, w overrides) {
-	c.takesBack, c.overrideClock, c.drained = true, math.MaxUint64, w.drainClock(c.Node, c.Site) > 0
+// takeBack undoes a move whose target has failed. It puts c first, before all earlier operator overrides.
+func (c *Candidate) takeBack(from string, o overrides) {
+	c.takesBack = true
+	c.overrideClock = math.MaxUint64
+	c.drained = o.drainClock(c.Node, c.Site) > 0
 	c.Reason = Reason{CodeMoveUndone, "the service was unreachable at " + from + ", so the move is undone"}
 }

@@ -27,9 +27,9 @@ func (s Schedule) Next(current int) int {
 // ShiftProgress is what the target of a shift reports. It alone times the steps, so the two shares always add
 // up. A standby with failback.ramp reports its first step in advance, so that no peer sees it preempt outright.
 type ShiftProgress struct {
-	Clock    uint64 `json:"clock,omitempty"`    // of the override; 0 for a fail-back ramp
+	Clock    uint64 `json:"clock,omitempty"`    // logical time of the override; 0 for a fail-back ramp
 	Percent  int    `json:"percent,omitempty"`  // the current step
-	Unshared string `json:"unshared,omitempty"` // how path probes contradict it
+	Unshared string `json:"unshared,omitempty"` // how path probes contradict that share; empty if they do not
 }
 
 // TrafficShift is a division of a service's new connections between two nodes.
@@ -39,7 +39,7 @@ type TrafficShift struct {
 	Percent  int    `json:"percent"`            // the target's share at the current step
 	Goal     int    `json:"goal"`               // its share after the last step
 	Ramp     bool   `json:"ramp,omitempty"`     // started by failback.ramp, not by an operator
-	Paused   bool   `json:"paused,omitempty"`   // by a freeze
+	Paused   bool   `json:"paused,omitempty"`   // a freeze has stopped the steps
 	Unshared string `json:"unshared,omitempty"` // evidence that the routers do not apply the shares
 
 	Override Intent `json:"-"` // zero for a ramp
@@ -52,22 +52,22 @@ func (t *TrafficShift) Splits() bool {
 }
 
 // electWithShift is electActiveNodes for a service that may have a shift or a ramp.
-func (d *decider) electWithShift(s Service, w overrides, group []Candidate, served bool, out *Decision) int {
-	possible := w.shift.Clock > 0 || slices.ContainsFunc(group, Candidate.offersRamp)
+func (d *decider) electWithShift(s Service, o overrides, group []Candidate, served bool, out *Decision) int {
+	possible := o.shift.Clock > 0 || slices.ContainsFunc(group, Candidate.offersRamp)
 	if !possible || !s.Shiftable {
 		return d.electActiveNodes(s, group, served)
 	}
 	slices.SortStableFunc(group, compareCandidates)
 	shift := failbackRamp(group)
-	if w.shift.Clock > 0 {
-		shift = operatorShift(w, group)
+	if o.shift.Clock > 0 {
+		shift = operatorShift(o, group)
 	}
 	out.Shift = shift
 	if shift == nil || shift.Ended != "" || shift.From == "" {
 		return d.electActiveNodes(s, group, served)
 	}
 	shift.Percent = min(max(shift.Percent, 0), AllTraffic)
-	shift.Paused = w.frozen > shift.Override.Clock
+	shift.Paused = o.frozen > shift.Override.Clock
 	group[candidateIndex(group, shift.From)].Share = AllTraffic - shift.Percent
 	target := &group[candidateIndex(group, shift.To)]
 	target.Share = shift.Percent
@@ -78,15 +78,16 @@ func (d *decider) electWithShift(s Service, w overrides, group []Candidate, serv
 	wanted := d.electActiveNodes(s, group, served)
 	for i := range group {
 		if c := &group[i]; c.Share > 0 {
-			c.Rank, c.Reason = 0, c.Reason.and(fmt.Sprintf("gets %d%% of new connections", c.Share))
+			c.Rank = 0
+			c.Reason = c.Reason.and(fmt.Sprintf("gets %d%% of new connections", c.Share))
 		}
 	}
 	return min(wanted, 1)
 }
 
 // operatorShift applies a Shift override to sorted candidates.
-func operatorShift(w overrides, group []Candidate) *TrafficShift {
-	override := w.shift
+func operatorShift(o overrides, group []Candidate) *TrafficShift {
+	override := o.shift
 	shift := &TrafficShift{To: override.Node, Goal: override.Schedule.Percent, Override: override}
 	isTarget := func(c Candidate) bool {
 		return c.Node == override.Node || (override.Node == "" && c.Site == override.Site)
@@ -98,7 +99,7 @@ func operatorShift(w overrides, group []Candidate) *TrafficShift {
 	switch {
 	case !found:
 		shift.Ended = "the target is not in the service's order"
-	case w.pinned > override.Clock, w.siteSwitchEndsShift(group):
+	case o.pinned > override.Clock, o.siteSwitchEndsShift(group):
 		shift.Ended = "a later switch replaces it"
 	case !target.takesShare() && shift.Goal > 0: // a shift to 0 % must keep its target from failing back
 		shift.Ended = fmt.Sprintf("%s cannot take traffic (%s): %s", target.Node, target.Reason.Code, target.Reason.Evidence)
@@ -108,20 +109,21 @@ func operatorShift(w overrides, group []Candidate) *TrafficShift {
 	}
 	shift.From = shiftSource(group, isTarget)
 	shift.To = target.Node
-	switch {
-	case !target.takesShare():
-	case started(target):
+	if !target.takesShare() {
+		return shift
+	}
+	if started(target) {
 		shift.Percent = target.state.Shift.Percent
-	default:
+	} else {
 		shift.Percent = override.Schedule.Next(target.currentShare())
 	}
 	return shift
 }
 
 // siteSwitchEndsShift reports a later switch away from a site in which the service is active.
-func (w overrides) siteSwitchEndsShift(group []Candidate) bool {
-	return slices.ContainsFunc(w.siteSwitches, func(move Intent) bool {
-		return move.Clock > w.shift.Clock && slices.ContainsFunc(group, func(c Candidate) bool { return c.Site == move.From && c.isActive() })
+func (o overrides) siteSwitchEndsShift(group []Candidate) bool {
+	return slices.ContainsFunc(o.siteSwitches, func(move Intent) bool {
+		return move.Clock > o.shift.Clock && slices.ContainsFunc(group, func(c Candidate) bool { return c.Site == move.From && c.isActive() })
 	})
 }
 
@@ -140,7 +142,8 @@ func failbackRamp(group []Candidate) *TrafficShift {
 		return nil
 	}
 	source, found := firstMatch(group[1:], func(c Candidate) bool {
-		return c.isActive() && c.Alive && c.Fitness == Ready && c.Place > target.Place && !c.state.Young && !c.offSite
+		healthyActive := c.isActive() && c.Alive && c.Fitness == Ready
+		return healthyActive && c.Place > target.Place && !c.state.Young && !c.offSite
 	})
 	if !found {
 		return nil
@@ -166,7 +169,7 @@ func (d *decider) applyShare(out *Decision) {
 	out.Share = self.Share
 }
 
-// firstMatch returns the first candidate that passes the first test that any passes.
+// firstMatch tries the tests in order, and returns the first candidate that passes the current one.
 func firstMatch(group []Candidate, tests ...func(Candidate) bool) (Candidate, bool) {
 	for _, test := range tests {
 		if i := slices.IndexFunc(group, test); i >= 0 {
@@ -176,6 +179,7 @@ func firstMatch(group []Candidate, tests ...func(Candidate) bool) (Candidate, bo
 	return Candidate{}, false
 }
 
+// offersRamp reports that the node has published a step of a fail-back ramp.
 func (c Candidate) offersRamp() bool { return c.state.Shift.Clock == 0 && c.state.Shift.Percent > 0 }
 
 func (c Candidate) isActive() bool { return c.Holds && c.state.Rank == 0 }

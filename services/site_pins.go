@@ -11,10 +11,11 @@ func (c *Candidate) pinToSite(site string, clock uint64) {
 	}
 }
 
-// applySiteSwitches pins a service to the target of each switch of the site in which it would be active.
-// Once there it stays, so that shutting the old site down does not send it to a third.
-func (w overrides) applySiteSwitches(candidates []Candidate) {
-	for _, move := range w.siteSwitches {
+// applySiteSwitches applies the switches of whole sites. A switch pins the service to the target site if the service would
+// otherwise be active in the site that is being left. Once the service has arrived it stays pinned, so that shutting the
+// old site down does not send it to a third site.
+func (o overrides) applySiteSwitches(candidates []Candidate) {
+	for _, move := range o.siteSwitches {
 		arrived := slices.ContainsFunc(candidates, func(c Candidate) bool { return c.Site == move.Site && c.isActive() })
 		if !arrived && slices.MinFunc(candidates, compareCandidates).Site != move.From {
 			continue

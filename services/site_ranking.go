@@ -9,9 +9,9 @@ import (
 type assumption uint8
 
 const (
-	asReported assumption = iota
-	retriesSucceed
-	holdDownsEnd
+	asReported     assumption = iota // the nodes are as they report
+	retriesSucceed                   // the nodes that failed to advertise will succeed this time
+	holdDownsEnd                     // the running hold-downs have ended
 )
 
 // siteScore is how well one site can host a colocated group.
@@ -45,23 +45,25 @@ func rankSites(g *Group, members []member, switches []Intent, assume assumption)
 	return sites
 }
 
-// compareSites is compareCandidates for sites: members served, latest override, fitness, incumbency.
-// The configured preference breaks a tie.
+// compareSites sorts the better site for a colocated group first. The first line that tells two sites apart
+// decides. A tie leaves them in the configured order.
 func compareSites(a, b siteScore) int {
-	incumbency := cmp.Or(cmp.Compare(b.active, a.active), cmp.Compare(len(b.terms), len(a.terms)))
-	frozen := 0
-	keep := 0
+	frozenMembers := 0
 	if a.frozen && b.frozen {
-		frozen = incumbency
+		frozenMembers = cmp.Or(cmp.Compare(b.active, a.active), cmp.Compare(len(b.terms), len(a.terms)))
 	}
+	longerActive := 0
 	if a.incumbent() && b.incumbent() {
-		keep = cmp.Or(cmp.Compare(len(b.terms), len(a.terms)), slices.Compare(a.terms, b.terms))
+		longerActive = cmp.Or(cmp.Compare(len(b.terms), len(a.terms)), slices.Compare(a.terms, b.terms))
 	}
 	return cmp.Or(
-		cmp.Compare(len(a.lacks), len(b.lacks)),
-		cmp.Compare(b.overrideClock, a.overrideClock), frozen,
-		cmp.Compare(a.impaired, b.impaired), trueFirst(a.reclaims, b.reclaims),
-		trueFirst(a.incumbent(), b.incumbent()), keep,
+		cmp.Compare(len(a.lacks), len(b.lacks)),       // the site that can serve more members
+		cmp.Compare(b.overrideClock, a.overrideClock), // the latest pin, freeze or site switch
+		frozenMembers,                           // in a freeze, the site that announces more members
+		cmp.Compare(a.impaired, b.impaired),     // the site that has a Ready node for more members
+		trueFirst(a.reclaims, b.reclaims),       // the site that a drill displaced the group from
+		trueFirst(a.incumbent(), b.incumbent()), // the active site, where a move would gain nothing
+		longerActive,                            // of two such sites, the one with more members, or with earlier terms
 	)
 }
 
@@ -72,8 +74,8 @@ func (s *siteScore) incumbent() bool {
 
 func scoreSite(site string, members []member, assume assumption) siteScore {
 	score := siteScore{site: site, retries: map[string]bool{}}
-	// Hold-down and start-up only keep a group from coming. Where it runs, they must not drive it
-	// away, as they would when a reload adds a member.
+	// A hold-down or a start-up only keeps a group from moving to a site. Neither may drive the group away from
+	// the site where it is established, which would otherwise happen when a reload adds a member.
 	established := slices.ContainsFunc(members, func(m member) bool {
 		return slices.ContainsFunc(m.candidates, func(c Candidate) bool { return c.Site == site && c.Fitness == Ready && m.activeOn(&c) })
 	})
@@ -102,7 +104,8 @@ func (m member) fitnessIn(site string, established bool, assume assumption) (bes
 			continue
 		}
 		fitness := c.Fitness
-		// A restarted node has no result for any member, and is no reason to stay.
+		// A member without a result has just been added by a reload, unless the whole node has restarted.
+		// A restarted node is no reason for the group to stay.
 		added := fitness == Unknown && !c.drained && !c.restarted
 		waiting := added || (fitness == Trial && c.state.Code == CodeFailback)
 		if (established && waiting) || (assume == holdDownsEnd && c.inHoldDown()) {
@@ -138,7 +141,8 @@ func (s *siteScore) addIncumbency(m member) {
 		s.frozen = s.frozen || c.frozen
 		s.reclaims = s.reclaims || (c.state.Displaced && c.Fitness == Ready)
 		if c.Holds && !c.state.Unproven {
-			terms, active = append(terms, c.state.Term), active || m.activeOn(c)
+			terms = append(terms, c.state.Term)
+			active = active || m.activeOn(c)
 			s.sticky = s.sticky || (m.service.Sticky && !c.state.Young)
 		}
 	}

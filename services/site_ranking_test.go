@@ -17,7 +17,8 @@ func groupOf(members ...rule) Inputs {
 		group.Sites = append(group.Sites, n.Site)
 	}
 	slices.Sort(group.Sites)
-	in.Services, group.Sites = nil, slices.Compact(group.Sites)
+	in.Services = nil
+	group.Sites = slices.Compact(group.Sites)
 	for i, m := range members {
 		own := m.inputs()
 		s := own.Services[0]

@@ -116,22 +116,28 @@ func (t *Tracker) ExcuseRouterLoss() {
 
 func (t *Tracker) eligible() bool { return t.health >= HealthLimited && t.noRoute.Code == "" }
 
-func (t *Tracker) recordTransition(was, penalise bool, now time.Time) {
-	is := t.eligible()
-	if is && !was {
-		t.RestartHoldDown(now)
+// recordTransition starts a hold-down if the node has become eligible. If it has stopped being eligible,
+// the tracker records a failure, which adds a damping penalty if penalise is set.
+func (t *Tracker) recordTransition(wasEligible, penalise bool, now time.Time) {
+	if t.eligible() {
+		if !wasEligible {
+			t.RestartHoldDown(now)
+		}
+		return
 	}
-	if was && !is && penalise {
+	if wasEligible && penalise {
 		t.Penalise(now)
 	}
-	t.failed = t.failed || (!is && (was || t.health == HealthDown))
+	if wasEligible || t.health == HealthDown {
+		t.failed = true
+	}
 }
 
 // Starting reports that the node has not failed since start-up, so no peer has taken over from it.
 func (t *Tracker) Starting() bool { return !t.failed }
 
-// DecideHoldDown keeps a newly eligible node in hold-down only if another node is active. Only the first call
-// after recovery counts.
+// DecideHoldDown keeps a newly eligible node in hold-down if held is true, which means that another node is active.
+// Otherwise the node skips the hold-down. Only the first call after a recovery counts.
 func (t *Tracker) DecideHoldDown(held bool) {
 	if t.eligible() && !t.decided {
 		t.decided = true
@@ -207,8 +213,10 @@ func (t *Tracker) State(now time.Time) (State, time.Time) {
 		return wait(Reason{CodeDamped, t.reason.Evidence}.and(why), until)
 	}
 	ready := t.since.Add(t.rules.Delay)
-	switch mode := t.rules.Failback; {
-	case t.holdDownOver, mode == FailbackNever, mode != FailbackManual && !now.Before(ready):
+	mode := t.rules.Failback
+	delayOver := mode != FailbackManual && !now.Before(ready)
+	switch {
+	case t.holdDownOver || mode == FailbackNever || delayOver:
 		t.holdDownOver = true
 		return state(Ready, t.reason), time.Time{}
 	case mode == FailbackManual:
@@ -241,7 +249,9 @@ func (t *Tracker) dampedUntil(now time.Time) time.Time {
 	if !t.damped || d.Penalty <= 0 {
 		return time.Time{}
 	}
-	if left, reuse := t.decayedPenalty(now), float64(d.Reuse); left > reuse {
+	left := t.decayedPenalty(now)
+	reuse := float64(d.Reuse)
+	if left > reuse {
 		return now.Add(time.Duration(math.Log2(left/reuse)*float64(d.HalfLife)) + time.Millisecond)
 	}
 	t.damped = false

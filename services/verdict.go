@@ -7,25 +7,29 @@ import (
 )
 
 // verdict derives the local node's action from the election result.
-func (d *decider) verdict(s Service, w overrides, split [][]Candidate, out *Decision) {
-	own := slices.IndexFunc(split, func(g []Candidate) bool { return candidateIndex(g, d.in.Self) >= 0 })
+func (d *decider) verdict(s Service, o overrides, groups [][]Candidate, out *Decision) {
+	own := slices.IndexFunc(groups, func(g []Candidate) bool { return candidateIndex(g, d.in.Self) >= 0 })
 	if own < 0 {
 		out.Verdict = Withdraw
 		out.Reason = Reason{CodeNotInOrder, fmt.Sprintf("the order of %s does not name %s", s.Name, d.in.Self)}
 		return
 	}
-	group := split[own]
+	group := groups[own]
 	self := group[candidateIndex(group, d.in.Self)]
 	out.Everywhere = bestFitness(out.Candidates) < Stuck // in any site
-	out.Draining = !self.Chosen && self.state.Fitness >= Stuck && (w.drainedEverywhere || self.Fitness == Drained)
+	drained := o.drainedEverywhere || self.Fitness == Drained
+	out.Draining = drained && !self.Chosen && self.state.Fitness >= Stuck
 	switch {
 	case self.Chosen:
 		d.decideTakeover(s, group, self, out)
 	case self.Fitness == Unknown:
 		out.Verdict = Undecided
 		out.Reason = self.Reason
-	case self.state.Announcing, out.Everywhere && (self.state.Resumes || d.in.lastResort(&s, group) == self.Node):
-		d.decideHandover(s, w, group, self, out)
+	case self.state.Announcing:
+		d.decideHandover(s, o, group, self, out)
+	case out.Everywhere && (self.state.Resumes || d.in.lastResort(&s, group) == self.Node):
+		// No node can serve, and this one may have to start announcing as the last resort.
+		d.decideHandover(s, o, group, self, out)
 	default:
 		out.Verdict = Withdraw
 		out.Reason = self.Reason
@@ -96,21 +100,25 @@ func (d *decider) preferredStartingNode(s Service, group []Candidate, self Candi
 
 // starting reports that the node has just started, and still waits for its health checks, its sessions or its peers' states.
 func (c Candidate) starting() bool {
-	waits := c.Fitness == Unknown || (c.Fitness == Stuck && c.state.Connecting) || (c.Fitness == Trial && c.state.Settling)
-	return c.Alive && c.restarted && waits
+	awaitsChecks := c.Fitness == Unknown
+	awaitsSessions := c.Fitness == Stuck && c.state.Connecting
+	awaitsPeers := c.Fitness == Trial && c.state.Settling
+	return c.Alive && c.restarted && (awaitsChecks || awaitsSessions || awaitsPeers)
 }
 
 // decideHandover gives the verdict of an active node that lost the election. A healthy one announces
 // until its successors have taken over, with no timeout.
-func (d *decider) decideHandover(s Service, w overrides, group []Candidate, self Candidate, out *Decision) {
+func (d *decider) decideHandover(s Service, o overrides, group []Candidate, self Candidate, out *Decision) {
 	depends := self.state.Depends
-	out.Counts = self.Fitness <= Out && !w.drainedEverywhere && (depends == DependsShared || (out.Everywhere && depends != DependsLocal))
+	failed := self.Fitness <= Out && !o.drainedEverywhere
+	sharedFault := depends == DependsShared || (out.Everywhere && depends != DependsLocal)
+	out.Counts = failed && sharedFault
 	missing := pendingSuccessors(group, out.Candidates)
 	switch {
-	case w.drainedEverywhere && out.Draining && !self.state.Waited:
+	case o.drainedEverywhere && out.Draining && !self.state.Waited:
 		out.Verdict = Hold
 		out.Reason = self.Reason
-	case w.drainedEverywhere:
+	case o.drainedEverywhere:
 		out.Verdict = Withdraw
 		out.Reason = self.Reason
 	case out.Everywhere:
@@ -129,16 +137,17 @@ func (d *decider) decideHandover(s Service, w overrides, group []Candidate, self
 	}
 }
 
-// pendingSuccessors lists the elected nodes whose routes have not converged, from all groups if none
-// in the own group can advertise. Stuck nodes count only if there are no others.
+// pendingSuccessors lists the elected nodes that a handover still waits for, because their routes have not converged. It
+// looks at this node's group, or at all groups if no node of this one can advertise. Stuck nodes count only if there are
+// no others.
 func pendingSuccessors(group, all []Candidate) string {
 	chosen := func(c Candidate) bool { return c.Chosen }
 	if slices.ContainsFunc(group, func(c Candidate) bool { return c.Chosen && c.Fitness > Stuck }) {
 		all = group
 	}
-	there := func(c Candidate) bool { return c.Chosen && c.state.Announcing && c.state.Converged }
-	missing := names(all, func(c Candidate) bool { return c.Chosen && c.Fitness > Stuck && !there(c) })
-	if missing == "" && !slices.ContainsFunc(all, there) {
+	converged := func(c Candidate) bool { return c.Chosen && c.state.Announcing && c.state.Converged }
+	missing := names(all, func(c Candidate) bool { return c.Chosen && c.Fitness > Stuck && !converged(c) })
+	if missing == "" && !slices.ContainsFunc(all, converged) {
 		return cmp.Or(names(all, chosen), "no node yet")
 	}
 	return missing
@@ -146,14 +155,14 @@ func pendingSuccessors(group, all []Candidate) string {
 
 // decideAfterLocalFailure gives the verdict of an active node that is Out while others can serve.
 func (d *decider) decideAfterLocalFailure(s Service, self Candidate, missing string, out *Decision) {
-	braked := d.in.Budget >= 0 && self.state.Depends != DependsLocal
+	rateLimited := d.in.Budget >= 0 && self.state.Depends != DependsLocal
 	switch {
 	case out.Counts && d.in.Budget == 0:
 		// Peers may be about to detect the same fault, which would leave no active node.
 		out.Verdict = Hold
 		out.Degraded = true
 		out.Reason = Reason{CodeBrake, "a shared dependency failed, and max_withdrawals is reached"}.and(self.Reason.Evidence)
-	case (s.KeepDown || braked) && missing != "":
+	case (s.KeepDown || rateLimited) && missing != "":
 		// The same fault may hit the successor a moment later, so the last active node must not withdraw yet.
 		out.Verdict = Hold
 		out.Degraded = true
@@ -181,18 +190,20 @@ func (d *decider) countWithdrawal(out *Decision) {
 func (d *decider) decideAllDown(s Service, group []Candidate, self Candidate, out *Decision) {
 	local := self.state.Depends == DependsLocal
 	last := d.in.lastResort(&s, group)
-	switch other := last != "" && last != self.Node; {
+	peerIsLast := last != "" && last != self.Node
+	rateLimited := d.in.Budget >= 0 && !local // max_withdrawals applies
+	switch {
 	case s.KeepDown && last == self.Node:
 		out.Verdict = Announce
 		out.Degraded = true
 		out.Reason = Reason{CodeKeptDown, "no node can serve, the last active node keeps announcing"}.and(self.Reason.Evidence)
-	case other && s.KeepDown && self.state.Announcing && !announcesAsLastResort(group[candidateIndex(group, last)]):
+	case peerIsLast && s.KeepDown && self.state.Announcing && !announcesAsLastResort(group[candidateIndex(group, last)]):
 		// Until their views converge, two nodes might each treat the other as the last active node.
 		out.Verdict = Hold
 		out.Degraded = true
 		why := "no node can serve; announcing until " + last + " takes over and routing converges"
 		out.Reason = Reason{CodeKeptDown, why}.and(self.Reason.Evidence)
-	case other && (s.KeepDown || (d.in.Budget >= 0 && !local)):
+	case peerIsLast && (s.KeepDown || rateLimited):
 		out.Verdict = Withdraw
 		out.Reason = Reason{CodeBetterNode, "no node can serve, and " + last + " keeps announcing as the last active node"}
 	case d.in.Budget == 0 && !local:
@@ -235,7 +246,9 @@ func (in Inputs) lastResort(s *Service, group []Candidate) string {
 func lastResortNode(group []Candidate, kept bool) string {
 	var holders []Candidate
 	for _, c := range group {
-		if c.Alive && (c.state.Announcing || (kept && c.state.Resumes)) && (kept || c.state.Depends != DependsLocal) {
+		wasActive := c.state.Announcing || (kept && c.state.Resumes)
+		qualifies := kept || c.state.Depends != DependsLocal
+		if c.Alive && wasActive && qualifies {
 			holders = append(holders, c)
 		}
 	}
@@ -243,14 +256,17 @@ func lastResortNode(group []Candidate, kept bool) string {
 		return ""
 	}
 	return slices.MinFunc(holders, func(a, b Candidate) int {
-		held := 0
+		laterTerm := 0
 		if !a.state.Announcing { // only matters if b is not announcing either
-			held = cmp.Compare(b.state.Term, a.state.Term)
+			laterTerm = cmp.Compare(b.state.Term, a.state.Term)
 		}
 		return cmp.Or(
-			trueFirst(a.state.Exported, b.state.Exported), trueFirst(a.state.Keeps, b.state.Keeps),
-			trueFirst(a.state.Announcing, b.state.Announcing), held,
-			cmp.Compare(a.state.Rank, b.state.Rank), cmp.Compare(a.Place, b.Place),
+			trueFirst(a.state.Exported, b.state.Exported),
+			trueFirst(a.state.Keeps, b.state.Keeps),
+			trueFirst(a.state.Announcing, b.state.Announcing),
+			laterTerm,
+			cmp.Compare(a.state.Rank, b.state.Rank),
+			cmp.Compare(a.Place, b.Place),
 		)
 	}).Node
 }

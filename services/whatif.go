@@ -124,27 +124,29 @@ func (in Inputs) applyPlan(p Plan) bool {
 		if d.Everywhere && in.Services[i].KeepDown {
 			last = in.lastResort(&in.Services[i], d.Candidates)
 		}
-		var newest uint64
-		for _, c := range d.Candidates {
-			newest = max(newest, c.state.Term)
-		}
+		newest := newestTerm(d.Candidates)
 		for _, c := range d.Candidates {
 			if c.keepsBackupRoute() {
 				continue
 			}
 			st := c.state
-			is := (c.Chosen && !in.barredByQuorum(&in.Services[i], &c)) || c.Node == last
-			if is && !st.Announcing {
+			elected := c.Chosen && !in.barredByQuorum(&in.Services[i], &c)
+			announces := elected || c.Node == last
+			if announces && !st.Announcing {
 				newest++
 				st.Term = newest
 			}
-			changed = changed || st.Announcing != is || (is && st.Rank != c.Rank)
-			changed = changed || (is && st.Retrying)
-			st.Unproven = st.Unproven && !is
-			st.Retrying = st.Retrying && !is
-			st.Announcing = is
-			st.Exported = is
-			st.Converged = is
+			routeChanges := announces && (st.Rank != c.Rank || st.Retrying)
+			if st.Announcing != announces || routeChanges {
+				changed = true
+			}
+			if announces { // A simulated attempt to advertise always succeeds.
+				st.Unproven = false
+				st.Retrying = false
+			}
+			st.Announcing = announces
+			st.Exported = announces
+			st.Converged = announces
 			st.Rank = c.Rank
 			if services := in.Views[c.Node].Services; services != nil {
 				services[d.Service] = st
@@ -152,6 +154,14 @@ func (in Inputs) applyPlan(p Plan) bool {
 		}
 	}
 	return changed
+}
+
+func newestTerm(candidates []Candidate) uint64 {
+	var newest uint64
+	for _, c := range candidates {
+		newest = max(newest, c.state.Term)
+	}
+	return newest
 }
 
 // Defers reports that failover is deferred: an elected node's heartbeat is lost, but the routers still have its route.
@@ -212,11 +222,11 @@ func Predict(in Inputs, names []string, failures ...Failure) Outlook {
 func Compare(names []string, before, after Inputs) Outlook {
 	out := Outlook{Fail: names, Services: []Effect{}, Full: []string{}}
 	load := map[string]int{}
-	then := map[string]Decision{}
+	futureByName := map[string]Decision{}
 	current, _ := before.decideWithinQuorum()
 	future, denied := after.decideWithinQuorum()
 	for _, a := range future {
-		then[a.Service] = a
+		futureByName[a.Service] = a
 		out.addPlacement(a.Placement)
 		for _, c := range a.Candidates {
 			if c.Chosen && c.Place > 0 {
@@ -225,11 +235,11 @@ func Compare(names []string, before, after Inputs) Outlook {
 		}
 	}
 	for _, b := range current {
-		a, still := then[b.Service]
+		a, configured := futureByName[b.Service]
 		e := Effect{Service: b.Service, Before: ElectedNodes(b), After: ElectedNodes(a), NoQuorum: denied[b.Service]}
 		e.Moves = !slices.Equal(e.Before, e.After)
-		e.Removed = !still
-		e.Lost = still && len(e.Before) > 0 && len(e.After) == 0
+		e.Removed = !configured
+		e.Lost = configured && len(e.Before) > 0 && len(e.After) == 0
 		e.OneSite = len(sites(b)) > 1 && len(sites(a)) == 1
 		out.Services = append(out.Services, e)
 	}
@@ -241,6 +251,7 @@ func Compare(names []string, before, after Inputs) Outlook {
 	return out
 }
 
+// sites returns the sites that have a usable candidate.
 func sites(d Decision) map[string]bool {
 	out := map[string]bool{}
 	for _, c := range d.Candidates {

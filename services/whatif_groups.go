@@ -15,7 +15,8 @@ func (in Inputs) failGroup(f Failure) {
 				together := other.Name == n.Name || (colocated && other.Site == n.Site)
 				return together && in.Views[other.Name].Services[s.Name].Announcing
 			})
-			if states := in.Views[n.Name].Services; states != nil && (f.Node == n.Name || (f.Node == "" && active)) {
+			fails := f.Node == n.Name || (f.Node == "" && active)
+			if states := in.Views[n.Name].Services; states != nil && fails {
 				failService(states, in.Services[i:i+1], s.Name)
 			}
 		}
