@@ -8,15 +8,17 @@ import (
 	"rhid/internal/dns/steering"
 )
 
-// Cover says where DNS sends the clients of each name. It never changes.
+// Cover says where DNS sends the clients of each name. A Cover is a snapshot, and never changes.
 type Cover struct {
 	config *config.Config
 	sites  siteStates // nil before the first table
 }
 
-// Successors reports whether clients can do without a DNS-only service of one site: each name that requires
-// it has another site in use, apart from the excluded ones, for each address family that this site answers.
-// It returns those sites, as site:NAME. A VIP is never given up, as resolvers have cached it.
+// Successors reports whether clients can do without a DNS-only service that runs in one site. They can if each name that
+// requires the service has another site in use, for each address family that the service's site answers. The excluded
+// sites do not count. Successors returns the sites in use, as site:NAME.
+//
+// A service with a VIP is never covered, because resolvers have cached the VIP.
 func (c Cover) Successors(service *config.Service, excluded ...string) (sites []string, covered bool) {
 	if !service.DNSOnly() || c.sites == nil || len(c.config.SitesOf(service)) > 1 {
 		return nil, false

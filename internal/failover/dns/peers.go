@@ -29,8 +29,9 @@ func missingNodes(node *view.Node) (names []string) {
 	return names
 }
 
-// Outdated reports that a peer is down, and that another node of its site has reported since. Otherwise a node
-// that crashed in good health would speak for its site for ever. Two nodes that had lost each other both count.
+// Outdated reports that a peer is down, and that another node of its site has reported it as missing. The peer's last
+// report then no longer counts. Otherwise a node that crashed in good health would describe its site for ever. If two
+// nodes have reported each other as missing, both reports still count.
 func (s *Steering) Outdated(peer *cluster.NodeView) bool {
 	if peer.Liveness == cluster.Alive {
 		return false
@@ -43,7 +44,7 @@ func (s *Steering) Outdated(peer *cluster.NodeView) bool {
 	return false
 }
 
-// lastReports returns the last word of the sites that have no live node.
+// lastReports returns the last reports of the nodes in the sites that have no live node.
 func (s *Steering) lastReports() steering.Reports {
 	inContact := map[string]bool{s.node.Model.Self.Site: true}
 	for peer := range s.node.LivePeers {

@@ -16,9 +16,9 @@ import (
 
 // ownReport is what this node tells the others about its links and its load.
 type ownReport struct {
-	links           map[string]cluster.LinkState // those that answers depend on; "" without a result
-	appliedFailback uint64
-	shed            int // percent
+	links           map[string]cluster.LinkState // the links that DNS answers depend on; "" until a link has a result
+	appliedFailback uint64                       // the Lamport time of the last fail-back that has been acted on
+	shed            int                          // the percentage of its clients that this node sheds
 	shedChangedAt   time.Time
 }
 
@@ -27,7 +27,8 @@ func SameReport(a, b cluster.DNSState) bool {
 	return a.Shed == b.Shed && maps.Equal(a.Links, b.Links) && a.Clients == b.Clients && a.Stopping == b.Stopping && SameWitness(&a, &b)
 }
 
-// SameWitness reports that two reports say the same about other nodes, which affects every service. Either may be nil.
+// SameWitness reports that two reports say the same about other nodes: which are missing, and which are restarting. A
+// change in that affects every service. Either report may be nil.
 func SameWitness(a, b *cluster.DNSState) bool {
 	if a == nil || b == nil {
 		return a == b
@@ -58,7 +59,7 @@ func (r *ownReport) update(clock *timing.Clock, conf *config.DNS, health Health,
 		switch link := health.Links[name]; {
 		case link.State == checks.Down:
 			state = cluster.LinkDown
-		case link.State != checks.Up: // starting, or a reload has replaced its check
+		case link.State != checks.Up: // The check has no result yet, after a start or a reload, so the state stays.
 		case recovering && !endsHoldDown && clock.Within(link.Since, conf.LinkHoldDown):
 			state = cluster.LinkHoldDown
 		default:
@@ -72,8 +73,8 @@ func (r *ownReport) update(clock *timing.Clock, conf *config.DNS, health Health,
 	return report
 }
 
-// advanceShedding takes at most one step per interval: up while the node is
-// overloaded, and down once it has not been for a whole interval.
+// advanceShedding changes the percentage of shed clients by at most one step in each interval. It rises while the node is
+// overloaded, and falls once the node has not been overloaded for a whole interval.
 func (r *ownReport) advanceShedding(clock *timing.Clock, conf *config.DNS, overload control.Condition) {
 	r.shed = min(r.shed, int(conf.Shed.Max))
 	schedule := services.Schedule{Step: int(conf.Shed.Step)}

@@ -16,9 +16,9 @@ import (
 
 // stoppedPeer is a peer that is stopping, or has stopped gracefully.
 type stoppedPeer struct {
-	at       time.Time // zero while it is stopping
-	excepted []string  // the services for which it was not taking DNS clients
-	state    *cluster.State
+	at       time.Time      // when the peer stopped; zero while it is still stopping
+	excepted []string       // the services for which it was not taking DNS clients
+	state    *cluster.State // the report from which excepted was made
 }
 
 // trackRestarts returns the value of cluster.DNSState.Restarting.
@@ -26,23 +26,25 @@ func (s *Steering) trackRestarts() (restarting map[string][]string) {
 	for peer := range s.node.Peers {
 		stopped, known := s.stopped[peer.Name]
 		stopping := reportOf(peer).Stopping
+		stillRunning := stopping && peer.Liveness == cluster.Alive
 		switch {
 		case peer.Liveness == cluster.Dead, !stopping && !known:
 			delete(s.stopped, peer.Name)
 			continue
-		case stopping && peer.Liveness == cluster.Alive:
+		case stillRunning:
 			stopped.at = time.Time{}
-		case !known: // its last report came with its leave. Since is zero if this node never saw it
+		case !known: // The peer's last report arrived together with its leave. Since is zero if this node never saw the peer.
 			stopped.at = peer.Since
 		case stopped.at.IsZero():
 			stopped.at = s.clock.Now
 		}
-		if underWay := stopping && peer.Liveness == cluster.Alive; !underWay && !s.clock.Within(stopped.at, timing.Restart) {
+		if !stillRunning && !s.clock.Within(stopped.at, timing.Restart) {
 			delete(s.stopped, peer.Name)
 			continue
 		}
 		if stopping && peer.State != stopped.state {
-			stopped.state, stopped.excepted = peer.State, s.servicesWithoutClients(peer)
+			stopped.state = peer.State
+			stopped.excepted = s.servicesWithoutClients(peer)
 		}
 		if restarting == nil {
 			restarting = map[string][]string{}
@@ -63,7 +65,7 @@ func (s *Steering) servicesWithoutClients(peer *cluster.NodeView) (names []strin
 }
 
 // vouchedFor reports that a peer saw this node stop gracefully a moment ago, while it was taking a service's clients.
-// An older peer would go on giving other answers for the hold-down, so all must understand.
+// Every live peer must support this, because an older one would give other DNS answers during the hold-down.
 func (s *Steering) vouchedFor(service string) bool {
 	for peer := range s.node.LivePeers {
 		if excepted, seen := reportOf(peer).Restarting[s.node.Self()]; seen && !slices.Contains(excepted, service) {
@@ -76,22 +78,22 @@ func (s *Steering) vouchedFor(service string) bool {
 // Restart carries a node's DNS clients of one service across a graceful restart of its daemon.
 type Restart struct {
 	phase      restartPhase
-	readySince time.Time // while resuming, and not in a ramp
-	hasClients bool      // until the stop began, and nothing has failed since
+	readySince time.Time // since when the node has been Ready while resuming, outside a ramp
+	hasClients bool      // the node had clients when its stop began, and nothing has failed since
 }
 
 type restartPhase uint8
 
 const (
-	starting  restartPhase = iota
-	vouched                // a peer has vouched for it, and it waits for its router session
-	resuming               // it has its clients, while the election holds it down or ramps it up
-	concluded              // the usual rules apply
+	starting  restartPhase = iota // no peer has vouched for the node yet
+	vouched                       // a peer has vouched for it, and it waits for its router session
+	resuming                      // it has its clients, while the election holds it down or ramps it up
+	concluded                     // the usual rules apply
 )
 
 // Resumes reports that the hold-down after this node's start does not apply to its DNS clients.
-// unfailed says that the service has not failed since the start, and routed that its VIPs can be announced.
-func (r *Restart) Resumes(s *Steering, v *view.Service, unfailed, routed bool) bool {
+// neverFailed says that the service has not failed since the start, and routed that its VIPs can be announced.
+func (r *Restart) Resumes(s *Steering, v *view.Service, neverFailed, routed bool) bool {
 	if r.phase == concluded {
 		return false
 	}
@@ -99,7 +101,9 @@ func (r *Restart) Resumes(s *Steering, v *view.Service, unfailed, routed bool) b
 		r.phase = vouched
 	}
 	switch {
-	case !unfailed, isDrained(v), r.phase != resuming && !v.Node.JustStarted():
+	case !neverFailed || isDrained(v):
+		r.phase = concluded
+	case r.phase != resuming && !v.Node.JustStarted(): // It is too late to begin.
 		r.phase = concluded
 	case r.phase == vouched && routed && v.Node.Settled():
 		r.phase = resuming
@@ -119,10 +123,12 @@ func isDrained(v *view.Service) bool {
 // KeepsClients returns the value of services.State.KeepsClients. state is this node's, before the limits that a stop brings.
 func (r *Restart) KeepsClients(s *Steering, v *view.Service, state *services.State, ramping bool) bool {
 	resumed := r.phase == resuming
-	fit := state.Fitness == services.Ready || state.Code == services.CodeOverloaded || (resumed && state.Code == services.CodeFailback)
+	excusedHoldDown := resumed && state.Code == services.CodeFailback
+	fit := state.Fitness == services.Ready || state.Code == services.CodeOverloaded || excusedHoldDown
 	// A ramp begins a moment after the node is ready.
 	v.TrackSince(&r.readySince, resumed && state.Fitness == services.Ready && !ramping)
-	if impaired := !fit && state.Fitness != services.Unknown; (resumed && impaired) || v.Elapsed(r.readySince, timing.Rejoin) {
+	impaired := !fit && state.Fitness != services.Unknown
+	if (resumed && impaired) || v.Elapsed(r.readySince, timing.Rejoin) {
 		r.phase = concluded
 	}
 	if !v.Node.Stopping {

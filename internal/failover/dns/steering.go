@@ -25,21 +25,21 @@ type Steering struct {
 	node      *view.Node
 	clock     timing.Clock // of the last Update
 	enabledAt time.Time
-	roles     map[string]role // of the services that names list
+	roles     map[string]role // by service, for those that some DNS name lists
 	dnsOnly   map[string]bool
 
 	summaries steering.Summaries
 	reports   steering.Reports
-	last      steering.Reports // of the sites that are out of contact
+	last      steering.Reports // the last reports from the sites that are out of contact
 	outdated  bool             // an input has changed since the table was built
 	table     *policy.Table    // nil until this node has settled
-	sites     siteStates       // of the table
+	sites     siteStates       // the states of the sites in that table
 
 	own     ownReport
 	stopped map[string]stoppedPeer
 
 	clients      string               // digest of this node's client data
-	otherClients map[string]time.Time // the live peers that have another, and since when
+	otherClients map[string]time.Time // the live peers that have another digest, and since when
 }
 
 // role is a service's part in DNS steering.
@@ -101,8 +101,9 @@ func (s *Steering) Lists(service string) bool {
 // Requires reports that some name depends on a service.
 func (s *Steering) Requires(service string) bool { return len(s.roles[service].companions) > 0 }
 
-// OtherSiteHasClients reports that another site, at least that fit, serves a name that requires a site-local
-// service. The service's own election does not see that site, but must keep a recovered node in hold-down for it.
+// OtherSiteHasClients reports that another site serves a DNS name that requires this service, on a node whose fitness is
+// not below least. It applies only to a service whose election never leaves its site. That election does not see the other
+// site, but a recovered node must still stay in hold-down while the other site has the clients.
 func (s *Steering) OtherSiteHasClients(service string, least services.Fitness, coldStart bool) bool {
 	own := s.roles[service]
 	if !own.siteLocal {
@@ -127,7 +128,7 @@ func (s *Steering) Summarise(in services.Inputs) {
 	if !slices.ContainsFunc(in.Services, func(each services.Service) bool { return s.Lists(each.Name) }) {
 		return
 	}
-	in.Covered = nil // cover follows from the table, and must not feed back into it
+	in.Covered = nil // Covered is derived from the table, so it must not be an input of the table.
 	for name, summary := range steering.Summarise(in, s.dnsOnly) {
 		if s.Lists(name) && !reflect.DeepEqual(s.summaries[name], summary) {
 			s.summaries[name] = summary
@@ -150,7 +151,10 @@ func (s *Steering) Update(health Health) (*cluster.DNSState, *policy.Table) {
 		return nil, nil
 	}
 	own := s.own.update(&s.clock, s.node.Config().DNS, health, s.latestFailback())
-	own.Clients, own.Missing, own.Stopping, own.Restarting = s.clients, missingNodes(s.node), s.node.Stopping, s.trackRestarts()
+	own.Clients = s.clients
+	own.Missing = missingNodes(s.node)
+	own.Stopping = s.node.Stopping
+	own.Restarting = s.trackRestarts()
 	s.trackClientData()
 	reports := steering.Reports{s.node.Self(): own}
 	for peer := range s.node.LivePeers {
@@ -188,7 +192,9 @@ func (s *Steering) latestFailback() (clock uint64) {
 	return clock
 }
 
-// mayPublishFirstTable keeps a restarted node from replacing the DNS server's last table with a guess.
+// mayPublishFirstTable reports that this node knows enough for its first table: it has the peers' states, and its health
+// checks have results or have had timing.Ready to produce them. Before that, a restarted node would replace the DNS
+// server's last table with a guess.
 func (s *Steering) mayPublishFirstTable(health Health) bool {
 	members := &s.node.Cluster
 	unsynced := members.Certainty == "" || members.Certainty == cluster.Settling || members.Rejection.Unsynced
@@ -211,4 +217,4 @@ func (s *Steering) Deadline() time.Time { return s.clock.Deadline() }
 func (s *Steering) Reports() steering.Reports { return s.reports }
 
 // Cover returns the sites that the current table uses.
-func (s *Steering) Cover() Cover { return Cover{s.node.Config(), s.sites} }
+func (s *Steering) Cover() Cover { return Cover{config: s.node.Config(), sites: s.sites} }

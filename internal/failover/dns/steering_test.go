@@ -22,7 +22,8 @@ func TestJournalOfOneTableIsBounded(t *testing.T) {
 			before[name] = map[string]policy.Health{}
 			after[name] = map[string]policy.Health{}
 		}
-		before[name][fmt.Sprint(i)], after[name][fmt.Sprint(i)] = policy.Health{State: policy.Normal}, policy.Health{State: policy.Down}
+		before[name][fmt.Sprint(i)] = policy.Health{State: policy.Normal}
+		after[name][fmt.Sprint(i)] = policy.Health{State: policy.Down}
 	}
 	recordSiteChanges(node, before, after)
 	if n := len(node.Journal); n != maxSiteEvents+1 || node.Journal[n-1].Event.Detail != "3 more site states" {

@@ -156,7 +156,10 @@ func drillOf(service string, victims ...string) cluster.Intent {
 
 func replicated(s *spec) cluster.Intent {
 	intent := s.intent("alice", "exercise", timing.DrillLead+drillLength)
-	intent.Node, intent.Clock, intent.Left, intent.Set = "a1", 7, intent.For, injectedAt().Add(-timing.DrillLead)
+	intent.Node = "a1"
+	intent.Clock = 7
+	intent.Left = intent.For
+	intent.Set = injectedAt().Add(-timing.DrillLead)
 	return intent
 }
 

@@ -37,13 +37,14 @@ func (s *spec) intent(who, why string, ttl time.Duration) cluster.Intent {
 	return cluster.Intent{Kind: Kind, Subject: string(services.SubjectCluster), Data: string(data), Who: who, Why: why, For: ttl}
 }
 
-// endIntent replaces the drill's intent. Unlike a cleared intent, it tells the other nodes the cause.
+// endIntent returns the intent that replaces that of a drill which ends early. Unlike a cleared intent, it tells the other
+// nodes the cause.
 func (s *spec) endIntent(who, cause string) cluster.Intent {
 	end := spec{ID: s.ID, Subject: s.Subject, End: cause}
 	return end.intent(who, "", timing.DrillEndTTL)
 }
 
-// find returns the drill among intents and its index, or -1. One without a TTL would never end, and is ignored.
+// find returns the drill among intents and its index, or -1. A drill without a TTL would never end, so it is ignored.
 func find(intents []cluster.Intent) (spec, int) {
 	var s spec
 	at := slices.IndexFunc(intents, func(i cluster.Intent) bool { return i.Kind == Kind && i.For > 0 })
@@ -78,7 +79,7 @@ func (s *spec) affects(conf *config.Service) bool {
 	return slices.ContainsFunc(conf.Order, func(node string) bool { return s.fails(node, conf.Name) })
 }
 
-// sites returns those of the victims.
+// sites returns the sites of the victims.
 func (s *spec) sites(node *view.Node) (sites []string) {
 	for victim := range s.Victims {
 		sites = append(sites, node.SiteOf(victim))
@@ -100,7 +101,7 @@ func (s *spec) hasSurvivor(d *services.Decision) bool {
 	})
 }
 
-// takesWholeSite reports that the drill fails every able node of some site.
+// takesWholeSite reports that the drill fails every node that can serve in some site.
 func (s *spec) takesWholeSite(d *services.Decision) bool {
 	able := func(c services.Candidate) bool { return c.Fitness >= services.Trial }
 	return slices.ContainsFunc(d.Candidates, func(victim services.Candidate) bool {

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"rhid/cluster"
@@ -24,10 +23,10 @@ type measurement struct {
 	detected, withdrawn, takenOver, returned time.Time
 
 	unannounced outage
-	sites       map[string]*siteReach // those from which path probes were answered
-	needed      bool                  // only victims can serve it
-	complete    bool                  // it has returned, or will not
-	notReturned string                // why not
+	sites       map[string]*siteReach // the sites from which path probes were answered
+	needed      bool                  // only victims can serve the service
+	complete    bool                  // the service has returned, or will not
+	notReturned string                // why the service has not returned
 }
 
 // siteReach is the reachability of a service from the nodes of one site.
@@ -51,7 +50,8 @@ func (o *outage) longestAt(now time.Time) time.Duration {
 	return max(o.longest, now.Sub(o.since))
 }
 
-// track reports that the current outage has lasted for the limit. A drain of the whole service is none.
+// track records whether the service is down, and reports that the current outage has lasted for the limit. A drain of the
+// whole service is not an outage.
 func (o *outage) track(s *view.Service, down bool, limit time.Duration) bool {
 	o.longest = o.longestAt(s.Now)
 	s.TrackSince(&o.since, down && !s.DrainedEverywhere())
@@ -63,7 +63,7 @@ func newMeasurement(d *drill, s *view.Service) *measurement {
 	for _, node := range s.Model.Conf.Order {
 		state := s.Reported(node)
 		active := state.Announcing && state.Handover == cluster.HandoverNone
-		displaced := state.Displaced && state.Code == services.CodeDrill // the intent came late
+		displaced := state.Displaced && state.Code == services.CodeDrill // The node failed before this one heard of the drill.
 		if d.spec.fails(node, s.Name) && (active || displaced) {
 			m.from = append(m.from, node)
 		}
@@ -80,8 +80,8 @@ func (m *measurement) failsNow(s *view.Service) bool {
 		return d.ended.IsZero() && s.Elapsed(d.began, 0)
 	}
 	stillFailed := func(node string) bool { return s.PeerState(node).Code == services.CodeDrill }
-	yields := !m.needed && slices.ContainsFunc(m.from, stillFailed) && s.Within(d.ended, timing.DrillClockTolerance)
-	return d.ended.IsZero() || yields
+	awaitsActive := !m.needed && slices.ContainsFunc(m.from, stillFailed) && s.Within(d.ended, timing.DrillClockTolerance)
+	return d.ended.IsZero() || awaitsActive
 }
 
 func (m *measurement) learnProbedVIPs(s *view.Service) {
@@ -109,14 +109,18 @@ func (m *measurement) update(s *view.Service, plan *services.Decision, cover dns
 	if d.ended.IsZero() {
 		m.measureFailover(s, plan, cover)
 	}
-	if m.unannounced.track(s, len(s.Exporters()) == 0 && !d.spec.covered(cover, s.Node, s.Model.Conf), d.spec.RTO) {
+	noRoute := len(s.Exporters()) == 0 && !d.spec.covered(cover, s.Node, s.Model.Conf)
+	if m.unannounced.track(s, noRoute, d.spec.RTO) {
 		overdue = "had no route"
 	}
 	m.learnProbedVIPs(s)
 	for _, name := range slices.Sorted(maps.Keys(m.sites)) {
 		site := m.sites[name]
 		if site.unreachable.track(s, m.measureSite(s, site), d.spec.RTO) && overdue == "" {
-			overdue = strings.TrimSuffix("was unreachable from site "+name, " from site ")
+			overdue = "was unreachable"
+			if name != "" {
+				overdue += " from site " + name
+			}
 		}
 	}
 	if !d.ended.IsZero() {
@@ -168,7 +172,8 @@ func (m *measurement) measureSite(s *view.Service, site *siteReach) (lost bool) 
 	}
 	recovered := len(answering) > 0 && !lost && !slices.ContainsFunc(answering, victim)
 	if recovered && site.reached.IsZero() && m.drill.ended.IsZero() {
-		site.reached, site.answeredBy = s.Now, slices.Min(answering)
+		site.reached = s.Now
+		site.answeredBy = slices.Min(answering)
 	}
 	return lost
 }

@@ -74,7 +74,9 @@ func (p *Planner) Stop(id, who string) (cluster.Intent, string, error) {
 }
 
 func validate(r control.DrillRequest) error {
-	switch length, rto := time.Duration(r.For), time.Duration(r.RTO); {
+	length := time.Duration(r.For)
+	rto := time.Duration(r.RTO)
+	switch {
 	case length < timing.MinDrill || length > timing.MaxDrill:
 		return override.Refuse("--for %s: a drill lasts between 1s and 24h", length)
 	case rto <= 0 || rto > timing.MaxDrill:
@@ -85,8 +87,8 @@ func validate(r control.DrillRequest) error {
 	return nil
 }
 
-// victimNodes returns the subject's node, or else a service's best active node or,
-// in a drill of its colocated group, that node's whole site.
+// victimNodes returns the nodes on which a drill fails a service. That is the node that the subject names, or else the
+// best active node. In a drill of the service's colocated group, it is every candidate in that node's site.
 func victimNodes(d *services.Decision, subject services.Subject) []string {
 	if subject.OnNode {
 		return []string{subject.Node}
@@ -120,7 +122,7 @@ func (p *Planner) victimsOf(failures []services.Failure) map[string][]string {
 	return victims
 }
 
-// failures resolves a subject.
+// failures returns the simulated failures that a subject stands for.
 func (p *Planner) failures(subject services.Subject) ([]services.Failure, error) {
 	var failures []services.Failure
 	switch subject.Kind {
@@ -140,6 +142,8 @@ func (p *Planner) failures(subject services.Subject) ([]services.Failure, error)
 	return failures, override.Require(p.Node.Model, subject)
 }
 
+// requireCalmCluster refuses a drill unless this node is synchronised, every node supports drills, and there is no other
+// drill, no freeze and no outage.
 func (p *Planner) requireCalmCluster() error {
 	members := &p.Node.Cluster
 	if !p.Ready || !p.Node.Settled() || members.Refusal() != "" {
@@ -179,9 +183,9 @@ func (p *Planner) requireTakeover(planned *spec, failures []services.Failure) er
 		isVictim := func(node string) bool { return planned.fails(node, name) }
 		losesDNSSite := s.Steered && planned.takesWholeSite(&s.Plan)
 		switch {
-		case s.Plan.Shift != nil && planned.affects(s.Conf): // the failure would cancel it for good
+		case s.Plan.Shift != nil && planned.affects(s.Conf): // The failure would cancel the shift for good.
 			return override.Refuse("the traffic of %s is being shifted; wait, or run rhid switch %s --auto", name, name)
-		case !slices.ContainsFunc(effect.Before, isVictim) && !losesDNSSite:
+		case !slices.ContainsFunc(effect.Before, isVictim) && !losesDNSSite: // The drill does not move this service.
 		case effect.NoQuorum:
 			return override.Refuse("no node would take %s over: the others have no quorum without %s", name, planned.Subject)
 		case (effect.Lost || !planned.hasSurvivor(&s.Plan)) && !planned.covered(p.Cover, &p.Node, s.Conf):

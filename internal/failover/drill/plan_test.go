@@ -110,7 +110,10 @@ func TestStartNeedsACalmCluster(t *testing.T) {
 		"dead, service drained": {deadWith(services.Intent{Kind: services.Drain, Service: "far", Node: "b2"}), "node b2 is down"},
 		"a service is down":     {func(p *Planner) { p.Services["far"].Plan.Everywhere = true }, "far is down or unreachable"},
 		"it is unreachable":     {func(p *Planner) { p.Services["far"].Reachable = false }, "far is down or unreachable"},
-		"it is not wanted":      {func(p *Planner) { p.Services["far"].Reachable, p.Services["far"].Plan.Wanted = false, 0 }, ""},
+		"it is not wanted": {func(p *Planner) {
+			p.Services["far"].Reachable = false
+			p.Services["far"].Plan.Wanted = 0
+		}, ""},
 	} {
 		p := newPlanner(t, routed)
 		tt.change(p)

@@ -23,7 +23,7 @@ type Record struct {
 	Report control.DrillReport `json:"report"`
 }
 
-// offset returns nil for a step that has not happened.
+// offset returns the time of a step since the drill began, or nil for a step that has not happened.
 func (d *drill) offset(t time.Time) *checks.Millis {
 	if t.IsZero() {
 		return nil
@@ -53,7 +53,8 @@ func (d *drill) report(outcome string) *Record {
 			r.Services = append(r.Services, d.serviceReport(name, m))
 		}
 	}
-	r.Timeline, r.Verdict = timeline(&r), r.RTOVerdict()
+	r.Timeline = timeline(&r)
+	r.Verdict = r.RTOVerdict()
 	return &Record{Clock: d.intent.Clock, Origin: d.intent.Node, Report: r}
 }
 
@@ -71,7 +72,8 @@ func (d *drill) serviceReport(name string, m *measurement) control.DrillService 
 	return r
 }
 
-// addEstimate takes a drill of a node or a site to stand for the slower of a failed check and a silent host.
+// addEstimate adds how long a real fault would take to be noticed. A drill of a service stands for a failed health check.
+// A drill of a node or a site stands for the slower of a failed health check and a silent host.
 func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
 	others := slices.DeleteFunc(slices.Clone(m.conf.Order), func(node string) bool { return d.spec.fails(node, r.Service) })
 	successor := slices.Concat(m.to, others, m.from)[0]
@@ -80,7 +82,8 @@ func (d *drill) addEstimate(r *control.DrillService, m *measurement) {
 	}
 	r.Expected = new(d.node.Config().Recovery(m.conf, m.from[0], successor))
 	fault := r.Expected.FailedCheck
-	if silent := r.Expected.SilentHost; !services.ParseSubject(d.spec.Subject).NamesServices() && silent.DetectionMS > fault.DetectionMS {
+	failsHosts := !services.ParseSubject(d.spec.Subject).NamesServices()
+	if silent := r.Expected.SilentHost; failsHosts && silent.DetectionMS > fault.DetectionMS {
 		fault = silent
 	}
 	r.RealDetection = checks.Millis(time.Duration(fault.DetectionMS) * time.Millisecond)
@@ -92,9 +95,10 @@ func (d *drill) siteReport(name string, site *siteReach) control.DrillSite {
 		return control.DrillSite{Site: name, Unverified: true, Detail: "no path probe from this site was answered, before or during the drill"}
 	}
 	r := control.DrillSite{Site: name, Reachable: d.offset(site.reached), Node: site.answeredBy}
-	if gap, rto := site.unreachable.longestAt(d.node.Now), d.spec.RTO; gap >= rto {
+	rto := d.spec.RTO
+	if gap := site.unreachable.longestAt(d.node.Now); gap >= rto {
 		r.Detail = "unreachable for " + gap.Round(time.Millisecond).String()
-		if r.Reachable != nil && time.Duration(*r.Reachable) <= rto { // a later outage voids a timely recovery
+		if r.Reachable != nil && time.Duration(*r.Reachable) <= rto { // A recovery within the RTO does not count if a longer outage followed.
 			r.Reachable = nil
 			r.Node = ""
 		}

@@ -24,8 +24,8 @@ type Runner struct {
 	drill  *drill // nil unless one is in progress
 	lastID string
 
-	abort    *cluster.Intent // since TakeEffects
-	finished *Record
+	abort    *cluster.Intent // the intent that aborts the drill, until TakeEffects takes it
+	finished *Record         // the report of a finished drill, until TakeEffects takes it
 }
 
 // drill is the drill in progress, from its intent's arrival until the services have returned.
@@ -49,11 +49,13 @@ func NewRunner(node *view.Node, cover func() dns.Cover) *Runner {
 func (r *Runner) Follow(all iter.Seq[*view.Service]) {
 	found, at := find(r.node.Cluster.Intents)
 	if d := r.drill; d != nil && d.ended.IsZero() {
+		early := r.node.Now.Sub(d.began) < d.length-timing.DrillClockTolerance
 		switch {
-		case found.ID == d.spec.ID && found.End == "":
 		case found.ID == d.spec.ID:
-			d.end(found.End)
-		case r.node.Now.Sub(d.began) < d.length-timing.DrillClockTolerance && at >= 0:
+			if found.End != "" {
+				d.end(found.End)
+			}
+		case early && at >= 0:
 			d.end("replaced by the drill of " + found.Subject)
 		default:
 			d.end("")
@@ -95,7 +97,7 @@ func (d *drill) end(cause string) {
 	d.node.Recheck()
 }
 
-// abortDrill takes effect here at once, without waiting for any other node or the disk.
+// abortDrill ends the drill on this node at once, without waiting for any other node or the disk.
 func (r *Runner) abortDrill(cause string) {
 	if r.drill.ended.IsZero() {
 		cause = r.node.Self() + " found that " + cause
@@ -163,7 +165,8 @@ func (r *Runner) IsVictim(service string) bool {
 	return r.Affects(service) && r.drill.spec.fails(r.node.Self(), service)
 }
 
-// Failed also covers a victim whose withdrawal the routers showed before its gossip arrived.
+// Failed reports that the drill has failed a candidate. That includes a victim whose withdrawal the routers showed before
+// its gossip arrived.
 func (r *Runner) Failed(service string, c *services.Candidate) bool {
 	victim := r.drill != nil && r.drill.ended.IsZero() && r.drill.spec.fails(c.Node, service)
 	return c.Drilled() || (victim && c.Reason.Code == services.CodeRouteGone)

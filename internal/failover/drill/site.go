@@ -8,8 +8,8 @@ import (
 	"rhid/services"
 )
 
-// siteFailures fails a whole site, except for the addresses that DNS gives out for it. No other
-// site can take those over, so the availability guarantee keeps them up for cached answers.
+// siteFailures returns the failures of a drill of a whole site. It spares the services whose VIPs DNS gives out for that
+// site alone. No other site can take those over, and they must stay up for the clients that have cached them.
 func siteFailures(cfg *config.Config, site string) []services.Failure {
 	whole := []services.Failure{{Kind: "site", Name: site}}
 	if cfg.DNS == nil {
@@ -57,8 +57,9 @@ func sparedAddresses(cfg *config.Config, site string) []netip.Addr {
 	}
 	kept := map[netip.Addr]bool{}
 	for name := range cfg.DNS.Names {
-		moves := slices.ContainsFunc(name.Services, func(service string) bool { return failsOver[service] }) &&
-			slices.ContainsFunc(name.Answers, func(a config.DNSAnswer) bool { return a.Site != site })
+		affected := slices.ContainsFunc(name.Services, func(service string) bool { return failsOver[service] })
+		hasOtherSite := slices.ContainsFunc(name.Answers, func(a config.DNSAnswer) bool { return a.Site != site })
+		moves := affected && hasOtherSite
 		for _, answer := range name.Answers {
 			addresses = append(addresses, answer.Address)
 			kept[answer.Address] = kept[answer.Address] || !moves

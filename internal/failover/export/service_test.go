@@ -270,9 +270,12 @@ func TestAttemptThatMovesClientsWaitsWhilePeersServe(t *testing.T) {
 		change func(*fixture)
 		waits  bool
 	}{
-		"they serve":             {func(*fixture) {}, true},
-		"one is drained":         {func(f *fixture) { f.says("b", active(services.Drained)) }, false},
-		"one is in another site": {func(f *fixture) { f.conf.Scope, f.v.Node.Peer("b").Site = "site", "far" }, false},
+		"they serve":     {func(*fixture) {}, true},
+		"one is drained": {func(f *fixture) { f.says("b", active(services.Drained)) }, false},
+		"one is in another site": {func(f *fixture) {
+			f.conf.Scope = "site"
+			f.v.Node.Peer("b").Site = "far"
+		}, false},
 		"one has lost the VIP":   {func(f *fixture) { f.says("b", lost) }, false},
 		"its backup is sent":     {func(f *fixture) { f.readBack(unconfirmed()) }, true},
 		"its backup is accepted": {func(f *fixture) { f.readBack(confirmed()) }, false},

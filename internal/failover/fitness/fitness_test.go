@@ -144,7 +144,9 @@ func TestLimitsOfTheService(t *testing.T) {
 func TestLimitsOfTheNode(t *testing.T) {
 	f := newReady(t, "atm")
 	node := f.v.Node
-	node.Config().Cluster.Partition, node.Peer("near").Liveness, node.Peer("far").Liveness = "quorum", cluster.Dead, cluster.Dead
+	node.Config().Cluster.Partition = "quorum"
+	node.Peer("near").Liveness = cluster.Dead
+	node.Peer("far").Liveness = cluster.Dead
 	expect(t, "standby without quorum", f.update(Input{}), stuck(services.CodeNoQuorum))
 	expect(t, "active without quorum", f.update(Input{Announcing: true}), ready())
 	node.Stopping = true

@@ -21,7 +21,7 @@ type Checks struct {
 	links    map[string]control.Condition
 	overload control.Condition
 
-	// The compositions keep what a score needs between its two thresholds.
+	// A composition remembers its last state, which stays while a score is between its two thresholds.
 	linkCompositions    map[string]*checks.Composition
 	overloadComposition *checks.Composition
 	linkBlame           map[string]checks.Dependency // what each link's failure depends on
@@ -30,10 +30,10 @@ type Checks struct {
 type check struct {
 	status.Check
 
-	name     string        // as configured; its targets share it
-	users    []string      // services
-	changed  time.Time     // of the last event
-	lastGood time.Time     // the last successful probe before it
+	name     string        // the configured name, which all targets of the check share
+	users    []string      // the services that use the check
+	changed  time.Time     // the time of the last event
+	lastGood time.Time     // the last successful probe before that event
 	onset    time.Time     // when its target probably changed
 	timedOut bool          // the probe of the last event got no answer
 	period   time.Duration // the longest time between two results while it is falling
@@ -113,8 +113,8 @@ func (c *Checks) member(id string) checks.Member {
 	return checks.Member{ID: id, State: current.State, Why: current.Detail, Degraded: current.Degraded, Maintenance: current.Maintenance}
 }
 
-// UpdateLinks evaluates the links, and reports each service that a change affects. When a link that only
-// demoted the node recovers, nothing else would start a hold-down, so holdDown asks for one.
+// UpdateLinks evaluates the links, and calls affected for each service that a change affects. holdDown is true when a link
+// with `effect: standby` has recovered. The service never failed in that case, so nothing else would start a hold-down.
 func (c *Checks) UpdateLinks(affected func(service string, holdDown bool)) {
 	for _, link := range c.node.Model.Links {
 		name := link.Conf.Name
@@ -128,7 +128,8 @@ func (c *Checks) UpdateLinks(affected func(service string, holdDown bool)) {
 			c.node.Record(slog.LevelInfo, status.LinkChanged(name, current))
 		}
 		c.links[name] = current
-		if current.State == old.State || (effect != model.EffectDown && effect != model.EffectStandby) {
+		affectsServices := effect == model.EffectDown || effect == model.EffectStandby
+		if current.State == old.State || !affectsServices {
 			continue
 		}
 		for _, s := range c.node.Model.Services {
@@ -165,7 +166,7 @@ func (c *Checks) judgeOverload() checks.Outcome {
 	return checks.Outcome{State: only.State, Detail: only.Detail}
 }
 
-// Overload is down while this node is overloaded.
+// Overload returns the state of the overload check, which is down while this node is overloaded.
 func (c *Checks) Overload() control.Condition { return c.overload }
 
 // Links returns the state of the links, by name. It must not be changed.

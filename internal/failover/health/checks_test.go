@@ -105,7 +105,10 @@ func (f *fixture) id(name string) string { return idsOf(f.t, f.v.Node.Model, nam
 
 // apply delivers an event a second after the previous one, which is when the check last passed.
 func (f *fixture) apply(id string, e checks.Event) (users []string) {
-	e.ID, e.LastGood, e.At, e.Why = id, f.now(), f.now().Add(time.Second), "why"
+	e.ID = id
+	e.LastGood = f.now()
+	e.At = f.now().Add(time.Second)
+	e.Why = "why"
 	f.v.Node.Clock = timing.At(e.At)
 	return f.all.Apply(e)
 }

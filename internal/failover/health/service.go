@@ -17,17 +17,17 @@ import (
 
 // Service is the health of one service on this node.
 type Service struct {
-	Outcome          checks.Outcome // of its own checks
+	Outcome          checks.Outcome // the combined result of the service's own health checks
 	DegradedSince    time.Time
 	GroupFaults      []status.GroupFault
 	UnderMaintenance bool // one of its checks has its maintenance file
-	Penalty          int  // of the failing checks that lower its preference
+	Penalty          int  // the total weight of the failing checks that lower this node's preference
 
 	view        *view.Service
 	checks      *Checks
 	composition *checks.Composition
 	groupChecks map[string]*checks.Composition // by group
-	penalties   map[string]*checks.Composition // by name, for those that are composed
+	penalties   map[string]*checks.Composition // by name, for the weighted checks that are composed of others
 }
 
 // Result is the worst of what a service's checks, links and groups allow.
@@ -104,7 +104,8 @@ func (s *Service) Update() Result {
 	return r
 }
 
-// updatePenalty reports whether all those checks have a result. Their failure shows as a degraded service.
+// updatePenalty adds up the weights of the failing checks that lower this node's preference, and reports whether all such
+// checks have a result. A failing one shows as a degraded service.
 func (s *Service) updatePenalty() (known bool) {
 	s.Penalty = 0
 	known = true
@@ -158,7 +159,7 @@ func (s *Service) nameFailedChecks(reason services.Reason) services.Reason {
 // Onset estimates when the service failed or recovered, by the check that changed last. It may be zero.
 func (s *Service) Onset() time.Time { return s.lastChanged().onset }
 
-// TimedOut reports that the check that changed last got no answer at all, so that the fault may be on its own path.
+// TimedOut reports that the check that changed last got no answer at all. The fault may then be on the path to its target.
 func (s *Service) TimedOut() bool { return s.lastChanged().timedOut }
 
 func (s *Service) lastChanged() *check {
@@ -171,8 +172,8 @@ func (s *Service) lastChanged() *check {
 	return latest
 }
 
-// LastGood is the last successful probe of a service that is down, and otherwise zero. It goes by the
-// check that failed last: a pool may have served for days without the servers that failed earlier.
+// LastGood returns the time of the last successful probe of a service that is down, and otherwise zero. It uses the check
+// that failed last, because a pool may have served for days without the servers that failed earlier.
 func (s *Service) LastGood() time.Time {
 	latest := &check{}
 	consider := func(id string) checks.Member {
@@ -234,7 +235,8 @@ func healthOf(conf *config.Service, out *checks.Outcome) (services.Health, servi
 	}
 }
 
-// judgeGroupCheck counts a check without a result as up, so that a passive one needs no traffic first.
+// judgeGroupCheck returns the health that a group's check allows. A check without a result counts as up, so that a passive
+// check needs no traffic first.
 func judgeGroupCheck(check model.GroupCheck, c *checks.Composition, stateOf func(id string) checks.Member, now time.Time) Result {
 	outcome := c.Judge(func(name string, _ int) checks.Member { return stateOf(check.IDs[name]) }, now)
 	health := services.HealthLimited
@@ -242,7 +244,7 @@ func judgeGroupCheck(check model.GroupCheck, c *checks.Composition, stateOf func
 	switch slow := degradedCheck(check, stateOf); {
 	case outcome.State == checks.Down && !outcome.Maintenance && check.Conf.Effect == model.EffectDown:
 		health = services.HealthDown
-	case outcome.State == checks.Down:
+	case outcome.State == checks.Down: // The health stays limited.
 	case slow != "":
 		detail = slow
 	default:
@@ -252,7 +254,8 @@ func judgeGroupCheck(check model.GroupCheck, c *checks.Composition, stateOf func
 	return Result{Health: health, Reason: reason, depends: outcome.Blame}
 }
 
-// degradedCheck describes a degraded check of a group, or returns "". A composition would not count a passive one.
+// degradedCheck describes a degraded check of a group, or returns "". It reads the checks themselves, because a
+// composition would not count a degraded passive check.
 func degradedCheck(check model.GroupCheck, stateOf func(id string) checks.Member) string {
 	for _, id := range slices.Sorted(maps.Values(check.IDs)) {
 		if state := stateOf(id); state.Degraded && state.State != checks.Down {

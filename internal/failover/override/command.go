@@ -44,7 +44,7 @@ func storedParts(m *model.Model, kind string, subject services.Subject, stored [
 		part.Name = s.Name
 		whole.Name = s.PartOf
 		switch {
-		case s.PartOf == s.Name:
+		case s.PartOf == s.Name: // This part has the name of its service, so it has no override of its own.
 		case whole == subject && isStored(stored, kind, part):
 			parts = append(parts, part.String())
 		case part == subject && s.PartOf != "" && !isStored(stored, kind, part) && isStored(stored, kind, whole):

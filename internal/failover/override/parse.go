@@ -28,40 +28,41 @@ func Refuse(format string, args ...any) error {
 
 // parse returns what an override means for each service and part. The error names an unknown subject.
 func parse(m *model.Model, kind string, subject services.Subject, target string) ([]services.Intent, error) {
-	var means services.Intent
-	var takes []services.SubjectKind
+	var meaning services.Intent
+	var validSubjects []services.SubjectKind
 	switch kind {
 	case Drain:
-		means = services.Intent{Kind: services.Drain, Node: subject.Node}
-		takes = []services.SubjectKind{services.SubjectNode, services.SubjectSite, services.SubjectService, services.SubjectGroup}
+		meaning = services.Intent{Kind: services.Drain, Node: subject.Node}
+		validSubjects = []services.SubjectKind{services.SubjectNode, services.SubjectSite, services.SubjectService, services.SubjectGroup}
 	case Pin, Shift:
-		means = pinTo(services.ParseTarget(target))
-		takes = []services.SubjectKind{services.SubjectSite, services.SubjectService, services.SubjectGroup}
+		meaning = pinTo(services.ParseTarget(target))
+		validSubjects = []services.SubjectKind{services.SubjectSite, services.SubjectService, services.SubjectGroup}
 	case Failback:
-		means.Kind = services.Failback
-		takes = []services.SubjectKind{services.SubjectCluster, services.SubjectService, services.SubjectGroup}
+		meaning.Kind = services.Failback
+		validSubjects = []services.SubjectKind{services.SubjectCluster, services.SubjectService, services.SubjectGroup}
 	case Freeze, ForgetPaths:
-		means.Kind = services.Freeze
-		takes = []services.SubjectKind{services.SubjectCluster}
+		meaning.Kind = services.Freeze
+		validSubjects = []services.SubjectKind{services.SubjectCluster}
 	}
-	if !slices.Contains(takes, subject.Kind) || (subject.OnNode && kind != Drain) {
+	if !slices.Contains(validSubjects, subject.Kind) || (subject.OnNode && kind != Drain) {
 		return nil, Refuse("%s of %q is not known", kind, subject)
 	}
 	var all []services.Intent
 	switch {
-	case kind == ForgetPaths: // no input of the election
+	case kind == ForgetPaths: // This override is no input of the election.
 	case subject.NamesServices():
-		for _, means.Service = range Services(m, subject) {
-			all = append(all, means)
+		for _, service := range Services(m, subject) {
+			meaning.Service = service
+			all = append(all, meaning)
 		}
 	case subject.Kind == services.SubjectCluster:
-		all = append(all, means)
+		all = append(all, meaning)
 	case subject.Kind == services.SubjectNode:
 		all = append(all, services.Intent{Kind: services.Drain, Node: subject.Name})
 	case kind == Drain:
 		all = append(all, services.Intent{Kind: services.Drain, Site: subject.Name})
 	default:
-		all = append(all, services.Intent{Kind: services.Pin, From: subject.Name, Site: means.Site})
+		all = append(all, services.Intent{Kind: services.Pin, From: subject.Name, Site: meaning.Site})
 	}
 	return all, Require(m, subject)
 }
@@ -111,8 +112,8 @@ func Expand(m *model.Model, all ...cluster.Intent) []services.Intent {
 	var out []services.Intent
 	for _, stored := range all {
 		subject := services.ParseSubject(stored.Subject)
-		means, _ := parse(m, stored.Kind, subject, stored.Arg) //nolint:errcheck // the node that accepted it has validated it
-		for _, each := range means {
+		meaning, _ := parse(m, stored.Kind, subject, stored.Arg) //nolint:errcheck // the node that accepted it has validated it
+		for _, each := range meaning {
 			each.Clock = stored.Clock
 			ofParent := subject.Kind == services.SubjectService && subject.Name != each.Service
 			if stored.Kind == Shift {

@@ -23,7 +23,7 @@ func contains(all []cluster.Intent, i cluster.Intent) bool {
 	return slices.ContainsFunc(all, func(other cluster.Intent) bool { return Same(i, other) })
 }
 
-// InForce returns the overrides as they are stored.
+// InForce returns the overrides that are in force, in their stored form.
 func (s *Set) InForce(node *view.Node) []cluster.Intent {
 	return slices.DeleteFunc(slices.Clone(node.Cluster.Intents), func(i cluster.Intent) bool {
 		expired := !node.Clustered() && !i.Until.IsZero() && !i.Until.After(node.Now) // a cluster expires overrides itself
@@ -31,7 +31,8 @@ func (s *Set) InForce(node *view.Node) []cluster.Intent {
 	})
 }
 
-// Refresh returns the overrides as the election takes them.
+// Refresh forgets the ended shifts that the cluster has cleared. It returns the overrides in force, in the form that the
+// election takes.
 func (s *Set) Refresh(node *view.Node) []services.Intent {
 	s.ended = slices.DeleteFunc(s.ended, func(i cluster.Intent) bool { return !contains(node.Cluster.Intents, i) })
 	inForce := s.InForce(node)
@@ -76,10 +77,10 @@ type Applied struct{ failback, pin, move uint64 }
 
 // Requests is what new overrides ask for once, apart from their lasting effect on the election.
 type Requests struct {
-	Failback   bool     // end the hold-down. It is asked for again until Applied.FailbackDone
-	RetryNodes []string // were pinned, so each gets another attempt to export
+	Failback   bool     // the hold-down should end; Take repeats this until Applied.FailbackDone
+	RetryNodes []string // the nodes that were pinned, each of which gets another attempt to export
 	Move       bool     // the service should leave this node
-	Withdrawal bool     // by a drain, fail-back or shift: a pin says nothing against a backup route
+	Withdrawal bool     // that move also applies to a backup route: it is a drain, fail-back or shift, not a pin
 
 	failbackClock uint64
 }
@@ -90,7 +91,8 @@ func (a *Applied) Take(s *view.Service) (r Requests) {
 		if !affects(each, s.Name) {
 			continue
 		}
-		moves := (each.Kind != services.Freeze && each.Kind != services.Drain) || drainsNode(each, s.Node, s.Name)
+		choosesNode := each.Kind != services.Freeze && each.Kind != services.Drain // a pin, fail-back or shift
+		moves := choosesNode || drainsNode(each, s.Node, s.Name)
 		if moves && each.Clock > a.move {
 			a.move = each.Clock
 			r.Move = true

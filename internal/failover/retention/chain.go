@@ -37,8 +37,9 @@ func (s *Service) updateChain(paused func(*cluster.NodeView) bool) {
 	}
 }
 
-// isChainMember goes by the last role that a peer published. Its host serves while its daemon is down,
-// and the forwarder bypasses a host that stops answering, so liveness only starts the time limit.
+// isChainMember reports that a peer may have connections, according to the last role that it published. A peer whose
+// daemon is down stays a member until the retention limit ends. Its host goes on serving, and the forwarder bypasses a
+// host that stops answering.
 func (s *Service) isChainMember(peer *cluster.NodeView) bool {
 	role := peer.Service(s.view.Name).Forwarding.Role
 	member := role.IsMember()
@@ -93,11 +94,14 @@ func (s *Service) awaitsChain(in Input) bool {
 		if peer == nil {
 			continue
 		}
-		switch state := peer.Service(s.view.Name); {
-		case !state.Announcing: // a route that is not read back yet may have clients already
-		case !c.Alive || c.Fitness < services.Drained:
+		state := peer.Service(s.view.Name)
+		if !state.Announcing { // The test is not IsExported, because a route may have clients before it is read back.
+			continue
+		}
+		if !c.Alive || c.Fitness < services.Drained {
 			return false
-		case state.Forwarding.Role == cluster.ChainActive:
+		}
+		if state.Forwarding.Role == cluster.ChainActive {
 			mutual := slices.Contains(state.Forwarding.To, s.view.Node.Self()) && slices.Contains(s.forwardsTo, c.Node)
 			pending = pending || !mutual
 		}

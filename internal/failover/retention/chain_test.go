@@ -54,7 +54,8 @@ func TestDeadPeerStaysInTheChainUntilTheLimit(t *testing.T) {
 	f.advance(limit)
 	expect(t, "both are up", f.changes(), nil)
 	f.configure()
-	f.v.Node.Peer("a").Liveness, f.v.Node.Peer("b").Liveness = cluster.Dead, cluster.Dead
+	f.v.Node.Peer("a").Liveness = cluster.Dead
+	f.v.Node.Peer("b").Liveness = cluster.Dead
 	expect(t, "the limit of b runs from its withdrawal", f.changes(), Chains{"atm": {"a"}})
 	f.advance(limit)
 	expect(t, "that of a from its death", f.changes(), Chains{"atm": nil})

@@ -32,18 +32,21 @@ type Forwarding struct {
 	awaited  Chains // the members that are silent, and whose packets must not be reset yet
 	services map[string]*Service
 	// synced is set once the peers' states are known. Until then the rules of the previous run stay unchanged.
-	synced           bool
-	changed, recount bool // since TakeEffects
+	synced  bool
+	changed bool // the chains have changed since TakeEffects
+	recount bool // a service has asked for a new count since TakeEffects
 }
 
 // NewForwarding starts from the chains that the previous run stored.
 func NewForwarding(stored Chains) *Forwarding { return &Forwarding{chains: stored} }
 
-// Configure follows a new model, of which all are the services that this node is a candidate for.
+// Configure follows a new model. The argument all has the services for which this node is a candidate.
 func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 	oldChains := f.chains
 	oldServices := f.services
-	f.chains, f.awaited, f.services = Chains{}, Chains{}, map[string]*Service{}
+	f.chains = Chains{}
+	f.awaited = Chains{}
+	f.services = map[string]*Service{}
 	for v := range all {
 		if !v.Model.Conf.KeepConnections || !v.Node.Clustered() {
 			continue
@@ -58,10 +61,13 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 		f.services[v.Name] = s
 	}
 	switchedOff := len(oldChains) > 0 && len(f.chains) == 0
-	f.changed = f.changed || switchedOff || (f.synced && len(f.chains) > 0)
+	inUse := f.synced && len(f.chains) > 0
+	if switchedOff || inUse {
+		f.changed = true
+	}
 }
 
-// Service returns nil unless the service keeps connections.
+// Service returns the state of a service, or nil unless it keeps connections.
 func (f *Forwarding) Service(name string) *Service { return f.services[name] }
 
 // Observe takes the forwarder's state, and returns the services that it affects.
@@ -83,7 +89,8 @@ func (f *Forwarding) Observe(o Observation, now time.Time) (affected []string) {
 // and whether the connections must be counted again.
 func (f *Forwarding) TakeEffects() (changed Chains, awaited []string, recount bool) {
 	if f.changed {
-		changed, awaited = f.chains, slices.Concat(slices.Collect(maps.Values(f.awaited))...)
+		changed = f.chains
+		awaited = slices.Concat(slices.Collect(maps.Values(f.awaited))...)
 		slices.Sort(awaited)
 		awaited = slices.Compact(awaited)
 	}

@@ -43,9 +43,9 @@ type Input struct {
 	Announced     bool // the announcer was last told to announce
 	HasRoute      bool // a backend has a route, possibly from the previous run
 	Bound         bool // the host has one of the VIPs
-	BindingKnown  bool // that has been read back
+	BindingKnown  bool // Bound has been read back
 	ExportTimeout time.Duration
-	Paused        func(*cluster.NodeView) bool // a silent peer may only be paused
+	Paused        func(*cluster.NodeView) bool // reports that a silent peer may only be paused, and not dead
 }
 
 // Adjust updates the chain and this node's role in it. It returns the route that keeps the VIPs
@@ -62,7 +62,9 @@ func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	}
 	// A retaining node confirms that it has no connections before it says so, or leaves the chain.
 	s.awaitsCount = s.role == cluster.ChainRetaining && s.counted && s.connections == 0 && s.countIsStale()
-	s.host.recount = s.host.recount || (s.awaitsCount && !s.withdrawnAt.IsZero())
+	if s.awaitsCount && !s.withdrawnAt.IsZero() {
+		s.host.recount = true
+	}
 	s.refreshPublishedCount()
 	if s.awaitsChain(in) && route.Action == announce.Announce {
 		route.Action = announce.Withdraw
@@ -72,7 +74,9 @@ func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	return route
 }
 
-// nextRole keeps a node in the chain only while it has the VIPs.
+// nextRole returns this node's role in the chain. A node is Active while it announces, and Retaining after its withdrawal,
+// until its connections have ended or the retention limit is reached. It is then Leaving until no peer forwards to it, and
+// last Standby. It stays in the chain only while it has the VIPs.
 func (s *Service) nextRole(action announce.Action, in Input) cluster.ChainRole {
 	if action == announce.Announce && in.Bound {
 		return cluster.ChainActive
@@ -86,7 +90,8 @@ func (s *Service) nextRole(action announce.Action, in Input) cluster.ChainRole {
 		}
 	case cluster.ChainRetaining:
 		idle := s.counted && s.connections == 0 && s.view.Elapsed(s.withdrawnAt, s.grace()) && !s.countIsStale()
-		if idle || (in.BindingKnown && !in.Bound) || s.view.Elapsed(s.since, s.view.Model.Conf.RetentionLimit()) {
+		lostVIPs := in.BindingKnown && !in.Bound
+		if idle || lostVIPs || s.view.Elapsed(s.since, s.view.Model.Conf.RetentionLimit()) {
 			return cluster.ChainLeaving
 		}
 	case cluster.ChainLeaving:
@@ -110,6 +115,7 @@ func (s *Service) roleAfterStart(in Input) cluster.ChainRole {
 	return cluster.ChainStarting
 }
 
+// grace is how long after a withdrawal new connections may still arrive.
 func (s *Service) grace() time.Duration {
 	return max(s.view.Model.Conf.VIP.Linger, timing.MinRetention)
 }
@@ -133,7 +139,7 @@ func (s *Service) readObservation() {
 	s.forwardsTo = nil
 	for _, vip := range vips {
 		count, counted := seen.Connections[vip]
-		s.connections = s.connections + count
+		s.connections += count
 		s.counted = s.counted && counted
 	}
 	for _, node := range seen.Installed[vips[0]] { // the rules of all VIPs change together
@@ -145,11 +151,15 @@ func (s *Service) readObservation() {
 
 // refreshPublishedCount rate-limits the count, except a change from or to zero, which operators wait for.
 func (s *Service) refreshPublishedCount() {
-	switch {
-	case s.role != cluster.ChainRetaining:
+	if s.role != cluster.ChainRetaining {
 		s.publishedCount = 0
-	case s.connections == s.publishedCount:
-	case s.connections == 0 || s.publishedCount == 0 || !s.view.Within(s.publishedAt, timing.CountInterval):
+		return
+	}
+	if s.connections == s.publishedCount {
+		return
+	}
+	urgent := s.connections == 0 || s.publishedCount == 0
+	if urgent || !s.view.Within(s.publishedAt, timing.CountInterval) {
 		s.publishedCount = s.connections
 		s.publishedAt = s.view.Now
 	}
@@ -160,12 +170,14 @@ func (s *Service) recordRole(next cluster.ChainRole) {
 	event := control.Event{Kind: "connections", Subject: s.view.Name, Service: s.view.Name}
 	switch {
 	case next == cluster.ChainRetaining && s.connections > 0:
-		event.What, event.Detail = "kept", fmt.Sprintf("%d open, for at most %s", s.connections, s.view.Model.Conf.RetentionLimit())
+		event.What = "kept"
+		event.Detail = fmt.Sprintf("%d open, for at most %s", s.connections, s.view.Model.Conf.RetentionLimit())
 	case s.role != cluster.ChainRetaining || next != cluster.ChainLeaving || s.publishedAt.IsZero():
 		return
 	case s.connections > 0:
 		level = slog.LevelWarn
-		event.What, event.Detail = "dropped", fmt.Sprintf("%d still open after %s", s.connections, s.view.Now.Sub(s.since).Round(time.Second))
+		event.What = "dropped"
+		event.Detail = fmt.Sprintf("%d still open after %s", s.connections, s.view.Now.Sub(s.since).Round(time.Second))
 	default:
 		event.What = "closed"
 		event.Detail = "no connection is left"

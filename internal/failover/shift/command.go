@@ -13,7 +13,7 @@ import (
 )
 
 // Check refuses a shift that cannot work now, and shift settings on any other command.
-// inputs returns those of the election.
+// The function inputs returns the current inputs of the election.
 func Check(node *view.Node, i control.Intent, inputs func() services.Inputs) error {
 	if err := i.CheckSchedule(); err != nil {
 		return override.Refuse("%v", err)
@@ -41,8 +41,11 @@ func Check(node *view.Node, i control.Intent, inputs func() services.Inputs) err
 	in := inputs()
 	in.Intents = slices.Concat(in.Intents, shifts)
 	for _, d := range services.Decide(in).Decisions {
-		switch shift := d.Shift; {
-		case shift == nil || shift.Override.Clock != newest:
+		shift := d.Shift
+		if shift == nil || shift.Override.Clock != newest {
+			continue
+		}
+		switch {
 		case shift.Ended != "":
 			return override.Refuse("%s: %s", d.Service, shift.Ended)
 		case splitsGroup(node, &d, shifted):

@@ -40,22 +40,23 @@ func (s *Service) Progress(v *view.Service, mayReturn bool) services.ShiftProgre
 	return s.progress
 }
 
-// Input is the result of an election, beside the one before.
+// Input is the result of an election, and of the election before it.
 type Input struct {
 	Decision, Previous *services.Decision
 	Announcing         bool
 	Exported           bool
-	PathProbes         bool // this node sends them
+	PathProbes         bool // this node sends path probes
 }
 
 // Output is what follows from an election.
 type Output struct {
 	Current  *services.TrafficShift // nil if there is none, or it has ended
-	Cancel   *services.TrafficShift // its override must be cleared, because its target has failed
+	Cancel   *services.TrafficShift // a shift that has ended, and whose override must be cleared
 	Sampling map[netip.Prefix]int   // the changed arguments of pathprobe.Prober.SetSampling
 }
 
-// Advance runs after each election.
+// Advance runs after each election. On the target of a shift, it times the current step and has path probes check the
+// share.
 func (s *Service) Advance(v *view.Service, in Input) Output {
 	out := Output{Current: in.Decision.Shift}
 	if current := out.Current; current != nil && current.Ended != "" {
@@ -87,7 +88,9 @@ func (s *Service) Advance(v *view.Service, in Input) Output {
 	return out
 }
 
-// mayCancel keeps a bystander that is starting or isolated from cancelling a shift between healthy nodes.
+// mayCancel reports that this node may clear the override of a shift that has ended. It must have taken part in the shift,
+// be its target, or be settled and elected. Otherwise a node that is starting or isolated could cancel a shift between
+// healthy nodes.
 func mayCancel(node *view.Node, in Input) bool {
 	old := in.Previous.Shift
 	current := in.Decision.Shift
@@ -96,6 +99,7 @@ func mayCancel(node *view.Node, in Input) bool {
 	return tookPart || current.To == self || (node.Settled() && in.Decision.Verdict == services.Announce)
 }
 
+// timeStep moves on to the next share when the current step has been in effect for its time.
 func (s *Service) timeStep(v *view.Service, current *services.TrafficShift, inEffect bool) {
 	schedule := current.Override.Schedule
 	if current.Ramp {
@@ -123,7 +127,8 @@ func recordStep(v *view.Service, old, current *services.TrafficShift) {
 	})
 }
 
-// sample has path probes measure a share on the first VIP, or none for 0. It returns nil if nothing changes.
+// sample asks the path probes to measure a share on the first VIP, or to stop measuring if percent is 0. It returns the
+// new setting for every VIP, or nil if nothing changes.
 func (s *Service) sample(vips []netip.Prefix, percent int) map[netip.Prefix]int {
 	if percent == s.sampled {
 		return nil
@@ -133,7 +138,7 @@ func (s *Service) sample(vips []netip.Prefix, percent int) map[netip.Prefix]int 
 		s.progress.Unshared = ""
 	}
 	sampling := map[netip.Prefix]int{}
-	for _, vip := range vips { // a reload may have reordered them
+	for _, vip := range vips { // The other VIPs get 0, because a reload may have changed which is first.
 		sampling[vip] = percent
 		percent = 0
 	}
@@ -153,9 +158,11 @@ func (s *Service) ApplySample(self string, sample pathprobe.Sample) bool {
 	return true
 }
 
-// measureShare allows five standard deviations for the routers' hash, and one point for their rounding.
+// measureShare returns the share that a sample shows, and whether it deviates from the expected one. The tolerance is five
+// standard deviations for the routers' hash, plus one point for their rounding.
 func measureShare(sample pathprobe.Sample) (percent int, deviates bool) {
-	expected, flows := float64(sample.Expected), float64(sample.Answered)
+	expected := float64(sample.Expected)
+	flows := float64(sample.Answered)
 	measured := services.AllTraffic * float64(sample.Own) / flows
 	tolerance := 5*math.Sqrt(expected*(services.AllTraffic-expected)/flows) + 1
 	return int(math.Round(measured)), math.Abs(measured-expected) > tolerance

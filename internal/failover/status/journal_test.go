@@ -17,7 +17,10 @@ func TestCheckedNamesTheMostSpecificState(t *testing.T) {
 		"degraded":    {State: checks.Up, Degraded: true},
 		"maintenance": {State: checks.Up, Degraded: true, Maintenance: true},
 	} {
-		e.ID, e.At, e.Why, e.Result.Cause = "tcp", epoch(), "too slow", "timeout"
+		e.ID = "tcp"
+		e.At = epoch()
+		e.Why = "too slow"
+		e.Result.Cause = "timeout"
 		expect(t, what, Checked(e), control.Event{Time: e.At, Kind: "check", Subject: "tcp", What: what, Code: "timeout", Detail: "too slow"})
 	}
 }

@@ -49,13 +49,13 @@ type Service struct {
 	Unreachable      time.Time // when some node's path probes stopped reaching one of its VIPs
 	ClientsSince     time.Time // when some node began to see its clients fail
 	SteppedDownSince time.Time // when some node stepped down
-	UndoneSince      time.Time // or took the service back
+	UndoneSince      time.Time // when some node took the service back after a failed move
 
 	StillNeeded      []string // drained nodes that are the last resort or a backup
 	StillNeededSince time.Time
 
 	FilteredSince time.Time // when some node's probes began to count as filtered
-	RefusedSince  time.Time // or to be refused
+	RefusedSince  time.Time // when some node's probes began to be refused
 	Unshared      time.Time // since when the routers do not apply the shares of a shift
 	Refusal       Refusal
 	Redundancy    Redundancy
@@ -70,8 +70,8 @@ type Service struct {
 
 // Refusal is why the routers did not use this node's route at the last attempt.
 type Refusal struct {
-	Reason  string // empty if they did
-	Subject string // of its alarm
+	Reason  string // empty if the routers did use the route
+	Subject string // the subject of the alarm
 	Since   time.Time
 }
 
@@ -177,20 +177,22 @@ func TooFew(r *Service, others Routed, now time.Time) *control.Alarm {
 	if r.Short.IsZero() || have >= r.Plan.Wanted || now.Sub(r.Short) < late {
 		return nil
 	}
-	var who []string
+	var candidates []string
 	for _, c := range r.Plan.Candidates {
-		who = append(who, fmt.Sprintf("%s: %s (%s)", c.Node, c.Fitness.Describe(), c.Reason.Code))
+		candidates = append(candidates, fmt.Sprintf("%s: %s (%s)", c.Node, c.Fitness.Describe(), c.Reason.Code))
 	}
 	code := control.AlarmNoHolder
 	detail := "no router has a route of any node: "
 	dnsOnly := r.Model.Conf != nil && r.Model.Conf.DNSOnly()
 	if have > 0 {
-		code, detail = control.AlarmFewHolders, fmt.Sprintf("%d of %d nodes announce it: ", have, r.Plan.Wanted)
+		code = control.AlarmFewHolders
+		detail = fmt.Sprintf("%d of %d nodes announce it: ", have, r.Plan.Wanted)
 	} else if dnsOnly {
 		detail = "no node can serve it: "
 	}
-	a := r.Alarm(code, r.Short, detail+strings.Join(who, ", "))
-	a.Drill = (have > 0 || dnsOnly) && r.InDrill && !r.Redundancy.HasRealFault() // the outage of a VIP is real, whatever its cause
+	a := r.Alarm(code, r.Short, detail+strings.Join(candidates, ", "))
+	vipIsDown := have == 0 && !dnsOnly // Such an outage is real, even if a drill has caused it.
+	a.Drill = r.InDrill && !vipIsDown && !r.Redundancy.HasRealFault()
 	return &a
 }
 

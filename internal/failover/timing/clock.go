@@ -3,8 +3,9 @@ package timing
 
 import "time"
 
-// Clock is the time of one evaluation. It remembers the earliest deadline that a rule has asked
-// about, so a rule cannot wait for a time at which nothing runs it.
+// Clock is the time of one evaluation. Elapsed, Within and WakeAt also record the earliest deadline that they
+// were asked about, and the engine evaluates the service again at that time. A rule that waits is therefore
+// always run when its wait ends. It follows that moving such a call, even out of a condition, changes the schedule.
 type Clock struct {
 	Now time.Time
 

@@ -8,11 +8,11 @@ import "time"
 const (
 	// BGPPropagation is how long a new BGP route may take to carry traffic.
 	BGPPropagation = 1200 * time.Millisecond
-	// IGPPropagation is the same for a route that OSPF carries; BIRD calculates routes once a second.
+	// IGPPropagation is how long a new route may take if OSPF carries it; BIRD calculates routes once a second.
 	IGPPropagation = 2200 * time.Millisecond
 	// LSAInterval is OSPF's MinLSInterval of 5 s (RFC 2328, appendix B) plus a route calculation at each end.
 	LSAInterval = 7 * time.Second
-	// OSPFDeadInterval is the one that `rhid config router` prints; the daemon cannot see the actual one.
+	// OSPFDeadInterval is the dead interval that `rhid config router` prints. The daemon cannot see the routers' actual setting.
 	OSPFDeadInterval = 4 * time.Second
 	// SPFSettle is how long a kernel route must be absent to count as lost. FRR and BIRD may remove
 	// and reinstall a route between two SPF runs, which the recommended timers keep 50 ms apart.
@@ -36,7 +36,8 @@ const (
 	// ClientVerdict is how long a confirmed loss must go uncontradicted before a node tells unheard peers that it cannot serve.
 	// Failing clients make it step down by itself before that.
 	ClientVerdict = 2 * ClientFailure
-	// ClientRetry is the longest pause between two failures of one run, and outlasts a client's first retransmissions.
+	// ClientRetry is the longest pause between two client failures that still count as one series. It outlasts a client's
+	// first retransmissions.
 	ClientRetry = 5 * time.Second
 	// ClientSilence is how long nothing may arrive at a port that was quiet, before it counts as cut off.
 	ClientSilence = 20 * time.Second
@@ -83,7 +84,7 @@ const (
 	HoldDownStagger = 300 * time.Millisecond
 	// RoundBackoff is the first wait before a node is tried again for a service that is unreachable at all of them.
 	RoundBackoff = 30 * time.Second
-	// MaxRoundBackoff ends its doubling.
+	// MaxRoundBackoff is the limit up to which RoundBackoff doubles.
 	MaxRoundBackoff = 16 * time.Minute
 )
 
@@ -131,6 +132,6 @@ const (
 	DrillEndTTL = time.Minute
 	// MinDrill is the length of the shortest drill.
 	MinDrill = time.Second
-	// MaxDrill is the length of the longest.
+	// MaxDrill is the length of the longest drill.
 	MaxDrill = 24 * time.Hour
 )

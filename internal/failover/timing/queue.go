@@ -20,7 +20,7 @@ type Queue struct{ timers timerHeap }
 func (q *Queue) Set(t *Timer, due time.Time) {
 	t.due = due
 	switch {
-	case t.slot == 0 && due.IsZero():
+	case t.slot == 0 && due.IsZero(): // The timer is stopped already.
 	case t.slot == 0:
 		heap.Push(&q.timers, t)
 	case due.IsZero():
@@ -53,7 +53,8 @@ func (h *timerHeap) Less(i, j int) bool { return (*h)[i].due.Before((*h)[j].due)
 func (h *timerHeap) Swap(i, j int) {
 	all := *h
 	all[i], all[j] = all[j], all[i]
-	all[i].slot, all[j].slot = i+1, j+1
+	all[i].slot = i + 1
+	all[j].slot = j + 1
 }
 
 func (h *timerHeap) Push(x any) {

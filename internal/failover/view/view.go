@@ -20,18 +20,18 @@ import (
 
 // Node is this node's view of itself and the cluster.
 type Node struct {
-	// Clock is for rules about the whole node. Its deadline, or a recheck, has every service evaluated.
+	// Clock is for rules about the whole node. At its deadline, or after a recheck, the engine evaluates every service.
 	timing.Clock
 
 	Model       *model.Model
 	Cluster     cluster.View
 	Published   cluster.State     // this node's own gossip
-	Overrides   []services.Intent // those in force, as the election takes them
+	Overrides   []services.Intent // the operator overrides in force, in the form that the election takes
 	Started     time.Time
 	Stopping    bool
-	Withdrawing bool // it is stopping, and gives up its routes whatever the others do
+	Withdrawing bool // this node is stopping, and gives up its routes whatever the others do
 
-	Journal []status.Entry // of the current step
+	Journal []status.Entry // the events of the current step
 }
 
 // Self returns this node's name.
@@ -71,7 +71,7 @@ func (n *Node) Peer(name string) *cluster.NodeView {
 	return nil
 }
 
-// IsConfigured reports that the configuration has a node.
+// IsConfigured reports that the configuration has a node of that name.
 func (n *Node) IsConfigured(node string) bool {
 	_, configured := n.Config().Node(node)
 	return configured
@@ -144,7 +144,7 @@ func (n *Node) Record(level slog.Level, event control.Event) {
 
 // Service is the view of one service.
 type Service struct {
-	// Clock is for the rules of this service. Its deadline, or a recheck, has the service evaluated.
+	// Clock is for the rules of this service. At its deadline, or after a recheck, the engine evaluates the service.
 	timing.Clock
 
 	Node   *Node
@@ -189,7 +189,8 @@ func (s *Service) SameScope(peer *cluster.NodeView) bool {
 // HasUnheardCandidate reports that a node of this election is out of contact, and may announce.
 func (s *Service) HasUnheardCandidate() bool { return s.hasUnheard(s.SameScope) }
 
-// HasUnheardNode is the same for the elections of all sites.
+// HasUnheardNode reports that a candidate in any site is out of contact, and may announce. It differs from
+// HasUnheardCandidate only with `scope: site`.
 func (s *Service) HasUnheardNode() bool {
 	return s.hasUnheard(func(*cluster.NodeView) bool { return true })
 }

@@ -104,7 +104,8 @@ func TestRejectedNeedsAReason(t *testing.T) {
 func TestStartUpPeriodsEndWithAWakeUp(t *testing.T) {
 	for configured, settle := range map[time.Duration]time.Duration{0: timing.Ready, time.Minute: time.Minute} {
 		n := newService().Node
-		n.Started, n.Config().Cluster.SettleTimeout = n.Now, configured
+		n.Started = n.Now
+		n.Config().Cluster.SettleTimeout = configured
 		expect(t, "at the start", []any{n.Fresh(), n.JustStarted(), n.Deadline()}, []any{true, true, n.Now.Add(settle)})
 		n.Clock = timing.At(n.Deadline())
 		expect(t, "once settled", []any{n.Fresh(), n.JustStarted(), n.Deadline()}, []any{false, true, n.Now.Add(timing.FirstCheck)})
@@ -160,7 +161,9 @@ func TestOnlyLiveNodesWithAnExportedRouteCount(t *testing.T) {
 	expect(t, "announcers at first", names(s.Announcers()), nil)
 	expect(t, "exporters at first", s.Exporters(), nil)
 
-	s.Node.Published, s.Node.Peer("near").State, s.Node.Peer("far").State = state, &state, &state
+	s.Node.Published = state
+	s.Node.Peer("near").State = &state
+	s.Node.Peer("far").State = &state
 	s.Node.Peer("near").Liveness = cluster.Dead
 	expect(t, "announcers", names(s.Announcers()), []string{"far"})
 	expect(t, "exporters", s.Exporters(), []string{"self", "far"})
