@@ -14,7 +14,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
 	"rhid/internal/failover/drill"
-	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/retention"
 	"rhid/internal/sys/async"
@@ -47,7 +47,7 @@ type loop struct {
 
 	sessions      failover.SessionsObserved
 	bfdUp         map[netip.Addr]bool
-	received      map[netip.Prefix][]evidence.ReceivedRoute
+	received      map[netip.Prefix][]observed.ReceivedRoute
 	kernelRoutes  failover.KernelRoutesObserved
 	routeJournal  routeJournal
 	foreignRoutes foreignRoutes
@@ -61,7 +61,7 @@ func newLoop(d *Daemon, m *model.Model) *loop {
 	l := &loop{
 		d: d, journal: d.journal, ask: make(chan func()), stopped: make(chan struct{}), timer: time.NewTimer(time.Hour),
 		backends: m.Backends, foreignRoutes: newForeignRoutes(),
-		received: map[netip.Prefix][]evidence.ReceivedRoute{}, gc: d.system.gcPolicy(now),
+		received: map[netip.Prefix][]observed.ReceivedRoute{}, gc: d.system.gcPolicy(now),
 	}
 	l.routeJournal = newRouteJournal(d.journal, l.timeWithdrawal)
 	l.drills, _ = state.LoadJSON[[]drill.Record](d.state, drillsFile)

@@ -10,7 +10,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/api/report"
 	"rhid/internal/failover"
-	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/observed"
 )
 
 // changeSignals receive a value when a backend's state changes. Those of absent backends are nil.
@@ -79,7 +79,7 @@ func (l *loop) observeSessions(now time.Time) failover.SessionsObserved {
 	}
 	sessions := failover.SessionsObserved{}
 	for _, n := range l.d.speaker.Neighbours() {
-		session := evidence.Session{
+		session := observed.Session{
 			Established: n.State == report.Established, Since: n.Since, NoHoldTimer: n.State == report.Established && n.HoldSeconds == 0,
 			IPv4: slices.Contains(n.Families, "ipv4"), IPv6: slices.Contains(n.Families, "ipv6"),
 		}
@@ -100,10 +100,10 @@ func (l *loop) observeReceivedRoutes() failover.ReceivedRoutesChanged {
 	changed := failover.ReceivedRoutesChanged{}
 	l.foreignRoutes.track(l.m, sightings)
 	for vip, list := range sightings {
-		var routes []evidence.ReceivedRoute
+		var routes []observed.ReceivedRoute
 		for _, s := range list {
 			node, rank := l.m.Originator(s.LargeCommunities)
-			routes = append(routes, evidence.ReceivedRoute{Router: s.Neighbour, Withdrawn: !s.Here, Node: node, Rank: rank})
+			routes = append(routes, observed.ReceivedRoute{Router: s.Neighbour, Withdrawn: !s.Here, Node: node, Rank: rank})
 		}
 		if !slices.Equal(routes, l.received[vip]) {
 			changed[vip] = routes

@@ -4,7 +4,9 @@
 // must be done. It starts no goroutine, reads no clock and does no I/O. An event marks the services that it
 // affects, and each of those passes once through these stages:
 //
-//	health, export, evidence   what checks, read-back, probes and routers show
+//	health, export, observed   what checks, read-back, probes and routers show
+//	evidence, clients          what follows from that for the clients
+//	recovery.Next              whether this node steps down, or tries a backup route
 //	fitness                    how fit this node is
 //	services.Decide            who should announce
 //	handover.Next              what happens to this node's route
@@ -36,4 +38,5 @@
 //	ospf.go                routes without a MED
 //
 // The comment of each rule ends with the scripts that show it, which are files in internal/test/sim/testdata.
+// maintainers/rules.md has all rules on one page.
 package failover

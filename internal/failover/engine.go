@@ -14,9 +14,9 @@ import (
 	"rhid/internal/dns/policy"
 	"rhid/internal/failover/dns"
 	"rhid/internal/failover/drill"
-	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/export"
 	"rhid/internal/failover/health"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/retention"
@@ -51,7 +51,7 @@ type Engine struct {
 	undecided int                       // local services without a verdict
 
 	checks        *health.Checks
-	network       *evidence.Network
+	network       *observed.Network
 	exports       *export.Table
 	overrides     override.Set
 	forwarding    *retention.Forwarding
@@ -132,7 +132,7 @@ func New(m *model.Model, opts Options, now time.Time) *Engine {
 	maps.Copy(e.holds, opts.Holds)
 	maps.Copy(e.stepDowns, opts.StepDowns)
 	e.checks = health.NewChecks(&e.node)
-	e.network = evidence.NewNetwork(&e.node, opts.OpenPaths...)
+	e.network = observed.NewNetwork(&e.node, opts.OpenPaths...)
 	e.exports = export.NewTable()
 	e.forwarding = retention.NewForwarding(opts.Chains)
 	e.dns = dns.New(&e.node)

@@ -11,8 +11,8 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/failover/dns"
-	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/export"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/override"
 	"rhid/internal/failover/retention"
 	"rhid/internal/failover/status"
@@ -78,7 +78,7 @@ func (e *Engine) markVIP(vip netip.Prefix) *service {
 }
 
 // SessionsObserved carries all BGP sessions, by router address.
-type SessionsObserved map[string]evidence.Session
+type SessionsObserved map[string]observed.Session
 
 func (ev SessionsObserved) apply(e *Engine) {
 	if e.network.ApplySessions(ev) {
@@ -96,7 +96,7 @@ func (e *Engine) countSessions() {
 }
 
 // ReceivedRoutesChanged carries, for each VIP that changed, what every router advertises to this node.
-type ReceivedRoutesChanged map[netip.Prefix][]evidence.ReceivedRoute
+type ReceivedRoutesChanged map[netip.Prefix][]observed.ReceivedRoute
 
 func (ev ReceivedRoutesChanged) apply(e *Engine) {
 	for vip, routes := range ev {
@@ -108,10 +108,10 @@ func (ev ReceivedRoutesChanged) apply(e *Engine) {
 }
 
 // KernelRoutesObserved carries what local routing daemons have installed in the kernel.
-type KernelRoutesObserved evidence.KernelRoutes
+type KernelRoutesObserved observed.KernelRoutes
 
 func (ev KernelRoutesObserved) apply(e *Engine) {
-	for _, vip := range e.network.ApplyKernelRoutes(evidence.KernelRoutes(ev)) {
+	for _, vip := range e.network.ApplyKernelRoutes(observed.KernelRoutes(ev)) {
 		e.markVIP(vip)
 	}
 }

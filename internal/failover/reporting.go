@@ -9,7 +9,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/failover/alarms"
 	"rhid/internal/failover/drill"
-	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
 )
 
@@ -41,7 +41,7 @@ func (e *Engine) trackAlarms(s *service) {
 // Without this rule, a node that is cut off would raise a critical alarm for a service whose clients are served.
 //
 // Script: cut-off-node-claims-no-outage.
-func (s *service) mayBeServedUnheard(network *evidence.Network) bool {
+func (s *service) mayBeServedUnheard(network *observed.Network) bool {
 	if s.view.Remote || !s.view.HasUnheardNode() || len(s.view.Exporters()) > 0 {
 		return false
 	}

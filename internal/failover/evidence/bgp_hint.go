@@ -1,102 +1,135 @@
 package evidence
 
 import (
-	"math"
 	"net/netip"
 	"slices"
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
+// Many routers advertise their best route back to the nodes. This file concludes from that whether a peer's route is
+// there. A router advertises only its best route, so an absent route may merely be hidden by a better one.
+//
+// Capability: BGP hints.
+
 // bgpHint tracks a peer's route among those that the routers advertise to this node.
 type bgpHint struct {
 	history      map[netip.Prefix]*receivedHistory
-	excused      bool      // its absence means nothing: it is hidden, or probes reach the peer
+	excused      bool      // The route's absence means nothing, because it is hidden or probes reach the peer.
 	excusedUntil time.Time // when that was last so
-	neverArrived bool      // the shared routers did not advertise the route within accept_timeout
+	neverArrived bool      // The shared routers did not advertise the route within accept_timeout.
 }
 
 // announcement is what a peer reports about its route, compared with this node's.
 type announcement struct {
 	exported bool
 	rank     int
-	hidden   bool // this node's route is at least as good, so a router that selects it does not advertise the peer's
-	leaving  bool // it has the worst rank
+	hidden   bool // This node's route is at least as good, so a router that selects it does not advertise the peer's.
+	leaving  bool // The route has the worst rank.
 }
 
 // receivedHistory distinguishes a route that was withdrawn from one that is never reflected.
-// It covers one rank: at another rank the routers may never select the route.
+// It covers one rank, because at another rank the routers may never select the route.
 type receivedHistory struct {
 	rank   int
 	seenAt map[string]bool // by router address
-	lost   bool            // it was withdrawn and has not been seen since
+	lost   bool            // The route was withdrawn, and has not been seen since.
 }
 
-// rankHistory is the last change in this node's rank.
-type rankHistory struct {
-	current, previous int
-	changedAt         time.Time
-}
-
-// unannounced is the rank of a node that does not announce.
-const unannounced = math.MaxInt
-
-func (h hints) trackOwnRank() {
-	rank := unannounced
-	if h.own.Act.Announcing() {
-		rank = h.own.Act.Rank
-	}
-	if r := &h.ownRank; rank != r.current {
-		*r = rankHistory{rank, r.current, h.view.Now}
-	}
-}
-
-// rankInRouters is the best rank that the routers' updates may still be answering. Otherwise one of several announcers
-// would take its own earlier route for the loss of another's, and change its route for ever.
-func (h hints) rankInRouters() int {
-	if r := h.ownRank; r.previous < r.current && h.view.Within(r.changedAt, timing.LossConfirm) {
-		return r.previous
-	}
-	return h.ownRank.current
-}
-
-// fromBGP judges a peer's route, and reports whether it is still expected to arrive.
-func (h hints) fromBGP(bgp *bgpTables, peer *cluster.NodeView) (verdict services.Witness, pending bool) {
-	state := peer.Service(h.view.Name)
-	current := &h.peer(peer.Name).hint.bgp
-	// The peer's own report that no router has its route confirms the hint, and must not end it.
-	if state.Announcing && state.Undelivered && !h.peer(peer.Name).hint.goneSince.IsZero() {
-		return services.RouteGone, false
-	}
-	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.
-	distant := bgp.shared[peer.Name] == nil && h.canProbe(peer, h.view.VIPs()[0])
-	ownRank := h.rankInRouters()
-	worst := len(h.view.Model.Conf.Order)
-	equalMetric := h.view.Model.SpreadsFlows() && ownRank != unannounced
-	claim := announcement{
-		exported: state.IsExported(), rank: state.Rank, leaving: state.Rank >= worst,
-		hidden: ownRank <= state.Rank || equalMetric || (h.own.Act.Announcing() && distant),
-	}
-	// The route that the routers fall back to does not undo a takeover within this site. Script: crash-with-site-scope.
-	tookOver := !h.peer(peer.Name).hint.goneSince.IsZero() && h.own.Act.Verdict == services.Announce && !h.view.Node.IsRemote(peer.Name)
-	if claim.exported && !tookOver && h.mayBeSitePreference(peer.Name) {
-		*current = bgpHint{excused: true}
+// hintFromBGP judges a peer's route, and reports whether it is still expected to arrive.
+func (j judge) hintFromBGP(peer *cluster.NodeView) (verdict services.Witness, pending bool) {
+	current := &j.verdictOn(peer.Name).hint
+	if !j.usesBGP() {
+		current.bgp = bgpHint{}
 		return services.Abstains, false
 	}
-	verdict = current.observe(peer.Name, h.view.VIPs(), claim, bgp.received)
-	pending = h.awaitArrival(bgp, peer.Name, claim)
-	if current.neverArrived {
+	// The peer's own report that no router has its route confirms the hint, and must not end it.
+	state := peer.Service(j.view.Name)
+	if state.Announcing && state.Undelivered && !current.goneSince.IsZero() {
+		return services.RouteGone, false
+	}
+	claim := j.announcementOf(peer, &state)
+	if claim.exported && !j.tookOverWithinSite(peer) && j.mayBeSitePreference(peer.Name) {
+		current.bgp = bgpHint{excused: true}
+		return services.Abstains, false
+	}
+	verdict = current.bgp.observe(peer.Name, j.view.VIPs(), claim, j.net.BGP.Received)
+	pending = j.awaitArrival(peer.Name, claim)
+	if current.bgp.neverArrived {
 		verdict = services.RouteGone
 	}
 	return verdict, pending
 }
 
-// observe returns SeesRoute if a router has the peer's route for any VIP, and RouteGone if one had and none has.
-func (h *bgpHint) observe(node string, vips []netip.Prefix, claim announcement, byVIP map[netip.Prefix][]ReceivedRoute) services.Witness {
-	if !claim.exported { // an earlier announcement says nothing about the next
+func (j judge) announcementOf(peer *cluster.NodeView, state *cluster.ServiceState) announcement {
+	ownRank := j.rankInRouters()
+	equalMetric := j.view.Model.SpreadsFlows() && ownRank != observed.Unannounced
+	// A router may prefer this node's worse rank to a longer path from another site. Probes judge that route instead.
+	nearer := j.own.Act.Announcing() && !j.sharesRouters(peer.Name) && j.canProbe(peer, j.view.VIPs()[0])
+	return announcement{
+		exported: state.IsExported(),
+		rank:     state.Rank,
+		leaving:  state.Rank >= len(j.view.Model.Conf.Order),
+		hidden:   ownRank <= state.Rank || equalMetric || nearer,
+	}
+}
+
+// rankInRouters is the best rank of this node that the routers' updates may still be answering. Otherwise one of
+// several announcers would take its own earlier route for the loss of another's, and change its route for ever.
+func (s *Service) rankInRouters() int {
+	rank := s.facts.OwnRank
+	if rank.Previous < rank.Current && s.view.Within(rank.ChangedAt, timing.LossConfirm) {
+		return rank.Previous
+	}
+	return rank.Current
+}
+
+// tookOverWithinSite decides whether a hint stands when the routers fall back to another site's route.
+//
+// It stands if this node has already been elected in place of a peer of its own site, whose route is gone.
+//
+// Without this rule, the fallback would look like a site preference and undo the takeover, and the clients would move twice.
+//
+// Script: crash-with-site-scope.
+func (j judge) tookOverWithinSite(peer *cluster.NodeView) bool {
+	routeGone := !j.verdictOn(peer.Name).hint.goneSince.IsZero()
+	return routeGone && j.own.Act.Verdict == services.Announce && !j.view.Node.IsRemote(peer.Name)
+}
+
+// mayBeSitePreference decides whether a node's route is absent only because the routers prefer another site.
+//
+// A local preference looks like a filter from here. It is assumed while the routers advertise the route of a node in another site
+// that is unheard, or whose guarded withdrawal can settle the question and has not failed.
+//
+// Without this rule, the successor would count as refused, and no switch against a local preference could succeed.
+//
+// Scripts: site-preference, site-preference-unheard.
+func (s *Service) mayBeSitePreference(node string) bool {
+	vip := s.view.VIPs()[0]
+	for peer := range s.view.Node.Peers {
+		fromPeer := func(r observed.ReceivedRoute) bool { return r.Node == peer.Name }
+		if peer.Site == s.view.Node.SiteOf(node) || !s.facts.AnyReceived(fromPeer) {
+			continue
+		}
+		unheard := peer.Liveness != cluster.Alive && peer.Liveness != cluster.Left
+		disproved := peer.Service(s.view.Name).Handover == cluster.HandoverBlocked && !s.view.Node.HoldsUnverified()
+		verifiable := s.canProbe(peer, vip) || s.path(vip).KnownPorts != 0
+		if unheard || (peer.Liveness == cluster.Alive && !disproved && verifiable) {
+			return true
+		}
+	}
+	return false
+}
+
+// observe returns SeesRoute if a router has the peer's route for any VIP, and RouteGone if one had it and none has it now.
+func (h *bgpHint) observe(
+	node string, vips []netip.Prefix, claim announcement, byVIP map[netip.Prefix][]observed.ReceivedRoute,
+) services.Witness {
+	if !claim.exported { // An earlier announcement says nothing about the next.
 		h.history = nil
 		return services.Abstains
 	}
@@ -116,22 +149,24 @@ func (h *bgpHint) observe(node string, vips []netip.Prefix, claim announcement, 
 
 // observe compares what the routers advertise for a VIP with what they did before. A lost route
 // stays lost until it is seen again, so that this node's takeover does not hide the loss.
-func (h *receivedHistory) observe(node string, claim announcement, routes []ReceivedRoute) services.Witness {
-	if len(routes) == 0 { // this node has no session, and its history is stale
+func (h *receivedHistory) observe(node string, claim announcement, routes []observed.ReceivedRoute) services.Witness {
+	if len(routes) == 0 { // This node has no session, so its history is stale.
 		clear(h.seenAt)
 		h.lost = false
 	}
 	for _, route := range routes {
-		replacedByEqual := !route.Withdrawn && route.Rank >= 0 && route.Rank <= claim.rank
-		switch {
-		case !route.Withdrawn && route.Node == node:
+		if !route.Withdrawn && route.Node == node {
 			h.seenAt[route.Router] = true
 			h.lost = false
 			return services.SeesRoute
-		case !h.seenAt[route.Router], replacedByEqual:
-		case claim.hidden && !h.lost: // many routers send nothing to the neighbour whose path they select
+		}
+		replacedByEqual := route.OfCluster() && route.Rank <= claim.rank
+		if !h.seenAt[route.Router] || replacedByEqual {
+			continue
+		}
+		if claim.hidden && !h.lost { // Many routers send nothing to the neighbour whose path they select.
 			delete(h.seenAt, route.Router)
-		default:
+		} else {
 			h.lost = true
 		}
 	}
@@ -141,59 +176,68 @@ func (h *receivedHistory) observe(node string, claim announcement, routes []Rece
 	return services.Abstains
 }
 
-// awaitArrival detects a route that is filtered from the start: every router of the peer reflects other
-// routes to this node, and none reflects this one. It reports whether the route still has time to arrive.
-// Script: filtered-from-start.
-func (h hints) awaitArrival(bgp *bgpTables, node string, claim announcement) bool {
-	c := h.peer(node)
-	shared := bgp.shared[node]
-	current := &c.hint.bgp
-	// The peer's own probes go through the same routers. Script: late-first-reflection.
-	probed := h.reaches(node) || h.view.PeerState(node).Reaches(node)
-	if excused := (claim.hidden && h.own.Act.Announcing()) || probed; excused || current.excused {
+// awaitArrival decides whether a peer's route has been filtered from the start.
+//
+// It has if every router of the peer reflects other routes to this node, and none reflects this one within accept_timeout (3 s).
+// A probe that reaches the peer, including the peer's own, shows that the route is there.
+//
+// The result reports whether the route still has time to arrive.
+//
+// Without this rule, a route that was never seen could not be missed, and a slowly reflected one would count as filtered.
+//
+// Scripts: filtered-from-start, late-first-reflection.
+func (j judge) awaitArrival(node string, claim announcement) (pending bool) {
+	current := &j.verdictOn(node).hint.bgp
+	shared := j.net.BGP.Shared[node]
+	probed := j.facts.Reaches(node) || j.view.PeerState(node).Reaches(node)
+	if excused := (claim.hidden && j.own.Act.Announcing()) || probed; excused || current.excused {
 		current.excused = excused
-		current.excusedUntil = h.view.Now
+		current.excusedUntil = j.view.Now
 	}
 	expected := shared != nil && claim.exported && !probed
-	if !expected || h.arrived(node, claim) {
+	if !expected || j.arrived(node, claim) {
 		current.neverArrived = false
 		return false
 	}
-	sessionDown := func(r sharedRouter) bool {
-		return r.conf.Tells(h.view.Model.Conf.Of()) && !bgp.sessions[r.address].Established
+	sessionDown := func(r observed.SharedRouter) bool {
+		return r.Conf.Tells(j.view.Model.Conf.Of()) && !j.net.BGP.Sessions[r.Address].Established
 	}
-	current.neverArrived = current.neverArrived && !slices.ContainsFunc(shared, sessionDown)
-	bothWorstRank := claim.hidden && h.own.Act.Verdict == services.Hold
-	cannotTell := bothWorstRank || h.own.Export.Refused != "" || c.exportedSince.IsZero()
+	if slices.ContainsFunc(shared, sessionDown) {
+		current.neverArrived = false
+	}
+	exportedSince := j.facts.Peer(node).ExportedSince
+	bothWorstRank := claim.hidden && j.own.Act.Verdict == services.Hold
+	cannotTell := bothWorstRank || j.own.Export.Refused != "" || exportedSince.IsZero()
 	if current.neverArrived || cannotTell {
 		return false
 	}
-	since := h.expectedSince(bgp, shared, timing.Latest(c.exportedSince, current.excusedUntil))
-	current.neverArrived = h.view.Elapsed(since, h.view.Node.Config().BGP.AcceptTimeout)
+	since := j.expectedSince(shared, timing.Latest(exportedSince, current.excusedUntil))
+	current.neverArrived = j.view.Elapsed(since, j.view.Node.Config().BGP.AcceptTimeout)
 	return !since.IsZero() && !current.neverArrived
 }
 
-// arrived reports that a router advertises the peer's route, or a third node's that may hide it.
-func (h hints) arrived(node string, claim announcement) bool {
-	return h.anyReceived(func(route ReceivedRoute) bool {
-		return !route.Withdrawn && route.Node != h.view.Node.Self() && (route.Node == node || route.Rank <= claim.rank)
+// arrived reports that a router advertises the peer's route, or a third node's route that may hide it.
+func (s *Service) arrived(node string, claim announcement) bool {
+	return s.facts.AnyReceived(func(route observed.ReceivedRoute) bool {
+		return !route.Withdrawn && route.Node != s.self() && (route.Node == node || route.Rank <= claim.rank)
 	})
 }
 
 // expectedSince returns since when the routers could have reflected a route, or zero if they cannot be expected to.
-func (h hints) expectedSince(bgp *bgpTables, shared []sharedRouter, since time.Time) time.Time {
+func (s *Service) expectedSince(shared []observed.SharedRouter, since time.Time) time.Time {
 	for _, router := range shared {
-		if !router.conf.Tells(h.view.Model.Conf.Of()) {
+		if !router.Conf.Tells(s.view.Model.Conf.Of()) {
 			continue
 		}
-		switch session := bgp.sessions[router.address]; {
-		case !bgp.reflecting[router.address]:
+		session := s.net.BGP.Sessions[router.Address]
+		switch {
+		case !s.net.BGP.Reflecting[router.Address]:
 			return time.Time{}
 		case session.Established:
 			since = timing.Latest(since, session.Since)
-		case h.view.Elapsed(session.Since, h.view.Node.Config().BGP.AcceptTimeout):
+		case s.view.Elapsed(session.Since, s.view.Node.Config().BGP.AcceptTimeout):
 			return time.Time{}
-		default: // the session may return in a moment
+		default: // The session may return in a moment.
 			return session.Since
 		}
 	}

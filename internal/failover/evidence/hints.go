@@ -6,85 +6,111 @@ import (
 	"time"
 
 	"rhid/cluster"
-	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
-// hint is what BGP and the kernel's table say about a peer's route.
+// A hint is what the routers pass on about a peer's route, through BGP or the kernel's table. It arrives within
+// milliseconds, so it starts a takeover sooner than probes or gossip can. It is also weaker, so probes overrule it.
+//
+// Capability: BGP hints.
+
+// peerVerdict is what this node concludes about one peer's route.
+type peerVerdict struct {
+	hint   hint
+	silent silentVerdict
+}
+
+// hint is the verdict on whether a peer's route is in the routers.
 type hint struct {
-	verdict   services.Witness // the conclusion, for the election
-	pending   bool             // a shared router should advertise the route, and still has time to
-	goneSince time.Time        // since when they say that it is gone
-	expired   bool             // they still do, but no longer count
+	verdict   services.Witness // for the election
+	pending   bool             // A shared router should advertise the route, and still has time to.
+	goneSince time.Time        // since when the routers say that the route is gone
+	expired   bool             // They still say so, but that no longer counts.
 
 	bgp    bgpHint
 	kernel kernelHint
 }
 
-// hints judges the peers' routes by what the routers pass on.
-type hints struct {
-	*sources
-
-	own *Own
+func (s *Service) verdictOn(node string) *peerVerdict {
+	verdict := s.peerVerdicts[node]
+	if verdict == nil {
+		verdict = new(peerVerdict)
+		s.peerVerdicts[node] = verdict
+	}
+	return verdict
 }
 
-// update reports that some route has just disappeared.
-func (h hints) update() (newlyGone bool) {
-	h.trackOwnRank()
-	var sole *cluster.NodeView
-	if h.view.Via(model.ViaKernel) {
-		sole = h.soleAnnouncer()
-	}
-	for peer := range h.view.Node.Peers {
-		current := &h.peer(peer.Name).hint
-		current.verdict = services.Abstains
-		current.pending = false
-		if bgp := h.bgp(); bgp != nil {
-			current.verdict, current.pending = h.fromBGP(bgp, peer)
-		} else {
-			current.bgp = bgpHint{}
-		}
-		tookOver := current.kernel != nil && h.view.Via(model.ViaKernel) && h.own.Act.Announcing() && peer.Service(h.view.Name).IsExported()
-		if tookOver || peer == sole {
-			current.verdict = max(current.verdict, h.fromKernel(peer))
-		} else {
-			current.kernel = nil // its next announcement is another route
-		}
+// PeerRoute is the verdict on a peer's route, for the election.
+type PeerRoute struct {
+	Witness       services.Witness
+	Pending       bool // A shared router should advertise the route, and still has time to.
+	ExportedSince time.Time
+}
+
+// PeerRoute returns the verdict as of the last Update.
+func (s *Service) PeerRoute(node string) PeerRoute {
+	current := &s.verdictOn(node).hint
+	return PeerRoute{Witness: current.verdict, Pending: current.pending, ExportedSince: s.facts.Peer(node).ExportedSince}
+}
+
+// judgePeerRoutes takes each peer's hint from BGP and the kernel, and then lets the probes correct it.
+func (j judge) judgePeerRoutes() {
+	inKernelTable := j.soleAnnouncer()
+	for peer := range j.view.Node.Peers {
+		current := &j.verdictOn(peer.Name).hint
+		fromBGP, pending := j.hintFromBGP(peer)
+		current.verdict = max(fromBGP, j.hintFromKernel(peer, peer == inKernelTable))
+		current.pending = pending
+
 		gone := current.verdict == services.RouteGone
-		newlyGone = newlyGone || (gone && current.goneSince.IsZero())
-		h.view.TrackSince(&current.goneSince, gone)
+		if gone && current.goneSince.IsZero() {
+			j.RoutesChanged()
+		}
+		j.view.TrackSince(&current.goneSince, gone)
 		current.expired = false
 		if gone && peer.Liveness == cluster.Alive {
-			h.weigh(peer, current)
+			j.weighHint(peer, current)
 		}
-		h.judgeSilentPeer(peer)
+		j.judgeSilentPeer(peer)
 	}
-	return newlyGone
 }
 
-// weigh lets probes overrule the hint that a live peer's route is gone. A hint is faster than a probe, so it
-// counts at first. Scripts: probe-overrules-hint, hint-expires.
-func (h hints) weigh(peer *cluster.NodeView, current *hint) {
-	switch {
-	case h.reaches(peer.Name) && h.view.Elapsed(current.goneSince, timing.HintRefute):
+// weighHint decides how long the hint that a live peer's route is gone keeps that peer from being elected.
+//
+// It counts at once. After HintRefute (1 s), a probe that still reaches the peer discards it. After HintLifetime (5 s) it expires,
+// if probes can judge the peer. The node that took over then becomes a backup, so that the peer's route can show again.
+//
+// Without this rule, a standby would go on competing with a healthy node whose route had only flapped.
+//
+// Scripts: probe-overrules-hint, hint-expires.
+func (j judge) weighHint(peer *cluster.NodeView, current *hint) {
+	if j.facts.Reaches(peer.Name) && j.view.Elapsed(current.goneSince, timing.HintRefute) {
 		*current = hint{}
-	case h.isBypassed(peer):
-	case h.view.Elapsed(current.goneSince, timing.HintLifetime):
-		// Without probes a BGP hint must last, and the routers end it. The kernel cannot while this node announces.
-		probed := func(vip netip.Prefix) bool { return h.paths[vip].everAnswered && h.canProbe(peer, vip) }
-		if slices.ContainsFunc(h.view.VIPs(), probed) || (current.kernel != nil && h.own.Act.Announcing()) {
-			current.verdict = services.Abstains
-			current.expired = true
-		}
+		return
+	}
+	if j.isBypassed(peer) || !j.view.Elapsed(current.goneSince, timing.HintLifetime) {
+		return
+	}
+	probed := func(vip netip.Prefix) bool { return j.path(vip).EverAnswered && j.canProbe(peer, vip) }
+	// Without probes a BGP hint must last until the routers end it. The kernel cannot end one while this node announces.
+	neverEnds := current.kernel != nil && j.own.Act.Announcing()
+	if slices.ContainsFunc(j.view.VIPs(), probed) || neverEnds {
+		current.verdict = services.Abstains
+		current.expired = true
 	}
 }
 
-// isBypassed reports that a peer's own probes confirm the hint: they arrive at a third node, whose rank is worse.
-// Such a hint need not expire, because those probes will show when the route is back. Script: confirmed-hint-lasts.
-func (h hints) isBypassed(peer *cluster.NodeView) bool {
-	state := peer.Service(h.view.Name)
-	return !state.Reaches(peer.Name) && slices.ContainsFunc(h.view.Announcers(), func(other *cluster.NodeView) bool {
-		return state.Reaches(other.Name) && other.Service(h.view.Name).Rank > state.Rank
-	})
+// missedPeers returns the peers whose route has been absent for accept_timeout from the routers that they share with this node.
+func (s *Service) missedPeers() (peers []string) {
+	if !s.usesBGP() {
+		return nil
+	}
+	for peer := range s.view.Node.LivePeers {
+		if s.view.Elapsed(s.verdictOn(peer.Name).hint.goneSince, s.view.Node.Config().BGP.AcceptTimeout) && s.sharesRouters(peer.Name) {
+			peers = append(peers, peer.Name)
+		}
+	}
+	slices.Sort(peers)
+	return peers
 }

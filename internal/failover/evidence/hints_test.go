@@ -8,6 +8,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/failover/handover"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -109,7 +110,7 @@ func TestKernelHint(t *testing.T) {
 	route := func(keys string) step { return inTurn(with(keys), announces("a2"), kernelHas(1)) }
 	installed := route(viaKernel)
 	removed := inTurn(kernelHas(0), wait(timing.SPFSettle))
-	alone := inTurn(func(w *world) { w.net.ApplyKernelRoutes(KernelRoutes{}) }, wait(timing.SPFSettle))
+	alone := inTurn(func(w *world) { w.net.ApplyKernelRoutes(observed.KernelRoutes{}) }, wait(timing.SPFSettle))
 	hold := func(w *world) { w.node.Config().Kernel.WitnessHold = time.Second }
 	partly := inTurn(route(viaKernel+", "+twoVIPs), kernelHas(2), kernelHas(1), wait(timing.SPFSettle))
 	check(t, witness("a2"),
@@ -174,7 +175,7 @@ func TestOwnRoute(t *testing.T) {
 		})
 	}
 	elsewhere := func(w *world) { // the route of another service
-		w.net.ApplyReceived(netip.MustParsePrefix("10.255.0.20/32"), []ReceivedRoute{{Router: ownRouter, Node: "a2"}})
+		w.net.ApplyReceived(netip.MustParsePrefix("10.255.0.20/32"), []observed.ReceivedRoute{{Router: ownRouter, Node: "a2"}})
 	}
 	check(t, func(w *world) OwnRoute { return w.OwnRoute(true) },
 		when("reached", OwnRoute{Reached: vips}, elsewhere, misses, reach("a1"), reflected("a1", 0)),

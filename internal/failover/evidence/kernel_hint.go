@@ -5,27 +5,34 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/config/model"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
-// kernelHint tracks a peer's route in the kernel table, by VIP, where a local routing daemon
-// speaks OSPF. The table does not say whose route it holds, and this node's own route hides
-// all others, so it is evidence only while exactly one peer announces and this node does not.
+// With OSPF on the hosts, a standby has the active node's route in its kernel table. The table does not say whose
+// route it holds, and this node's own route hides all others. So it is evidence only while exactly one peer announces.
+//
+// Capability: OSPF.
+
+// kernelHint tracks a peer's route in the kernel table, by VIP.
 type kernelHint map[netip.Prefix]*kernelRouteHistory
 
 type kernelRouteHistory struct {
 	seen, lost   bool
-	hidden       bool // it was lost, and this node's own route has covered it since
+	hidden       bool // The route was lost, and this node's own route has covered it since.
 	missingSince time.Time
-	revealedAt   time.Time // when that ended
+	revealedAt   time.Time // when this node's own route stopped covering it
 }
 
-// soleAnnouncer returns the only peer that reports an exported route, or nil.
-func (h hints) soleAnnouncer() *cluster.NodeView {
+// soleAnnouncer returns the only peer that reports an exported route, or nil. It is always nil without kernel routes.
+func (s *Service) soleAnnouncer() *cluster.NodeView {
+	if !s.view.Via(model.ViaKernel) {
+		return nil
+	}
 	var sole *cluster.NodeView
-	for peer := range h.view.Node.Peers {
-		if peer.Liveness == cluster.Left || !peer.Service(h.view.Name).IsExported() {
+	for peer := range s.view.Node.Peers {
+		if peer.Liveness == cluster.Left || !peer.Service(s.view.Name).IsExported() {
 			continue
 		}
 		if sole != nil {
@@ -36,49 +43,72 @@ func (h hints) soleAnnouncer() *cluster.NodeView {
 	return sole
 }
 
-// fromKernel judges the route of the sole announcer. OSPF takes 1 to 2 s to remove a dead
-// host's route, longer than gossip, so a remaining route delays a takeover only by kernel.witness_hold.
+// hintFromKernel decides what the kernel's table says about the route of the sole announcer.
+//
+// The route is gone if no VIP has it any more. OSPF takes 1 to 2 s longer than gossip to notice a dead host,
+// so a route that remains delays a takeover only by kernel.witness_hold. The verdict lasts through this node's takeover.
+//
+// Without this rule, a standby would have to wait for gossip or for loss_time before it took over.
+//
 // Script: kernel-hint.
-func (h hints) fromKernel(peer *cluster.NodeView) services.Witness {
-	current := &h.peer(peer.Name).hint
+func (j judge) hintFromKernel(peer *cluster.NodeView, sole bool) services.Witness {
+	current := &j.verdictOn(peer.Name).hint
+	tookOver := current.kernel != nil && j.view.Via(model.ViaKernel) && j.own.Act.Announcing() && peer.Service(j.view.Name).IsExported()
+	if !sole && !tookOver {
+		current.kernel = nil // The peer's next announcement is another route.
+		return services.Abstains
+	}
 	if current.kernel == nil {
 		current.kernel = kernelHint{}
 	}
 	verdict := services.Abstains
-	for _, vip := range h.view.VIPs() {
+	for _, vip := range j.view.VIPs() {
 		if current.kernel[vip] == nil {
 			current.kernel[vip] = new(kernelRouteHistory)
 		}
-		verdict = max(verdict, h.judgeKernelRoute(vip, current.kernel[vip]))
+		verdict = max(verdict, j.judgeKernelRoute(vip, current.kernel[vip]))
 	}
-	for _, history := range current.kernel { // the loss of only some VIPs is left to the probes
-		history.lost = history.lost && verdict != services.SeesRoute
+	if verdict == services.SeesRoute { // The loss of only some VIPs is left to the probes.
+		for _, history := range current.kernel {
+			history.lost = false
+		}
 	}
-	holdExpired := peer.Liveness != cluster.Alive && !h.view.Within(peer.Since, h.view.Node.Config().Kernel.WitnessHold)
+	holdExpired := peer.Liveness != cluster.Alive && !j.view.Within(peer.Since, j.view.Node.Config().Kernel.WitnessHold)
 	if verdict == services.SeesRoute && holdExpired {
 		return services.Abstains
 	}
 	return verdict
 }
 
-// judgeKernelRoute gives a route time to arrive after another was withdrawn, which may have been the one in the table.
+// judgeKernelRoute decides when a VIP's missing kernel route counts as lost.
+//
+// It must have been there, and then be missing for SPFSettle (0.15 s) while the table has other routes. After any node's withdrawal
+// it gets IGPPropagation (2.2 s), because the withdrawn route may have been the one in the table.
+//
+// Without this rule, the gap between the old route and the new one would make a standby take over from the new active node.
+//
 // Script: new-route-is-no-kernel-hint.
-func (h hints) judgeKernelRoute(vip netip.Prefix, history *kernelRouteHistory) services.Witness {
-	switch table := &h.net.kernel; {
-	case h.own.Act.Announcing():
+func (j judge) judgeKernelRoute(vip netip.Prefix, history *kernelRouteHistory) services.Witness {
+	table := &j.net.Kernel
+	hasOtherRoutes := table.IPv6
+	if vip.Addr().Is4() {
+		hasOtherRoutes = table.IPv4
+	}
+	switch {
+	case j.own.Act.Announcing():
 		*history = kernelRouteHistory{lost: history.lost, hidden: history.lost}
 	case table.VIPs[vip]:
 		*history = kernelRouteHistory{seen: true}
 		return services.SeesRoute
-	case vip.Addr().Is4() && !table.IPv4, vip.Addr().Is6() && !table.IPv6: // the local daemon has lost its own neighbours
+	case !hasOtherRoutes: // The local routing daemon has lost its own neighbours.
 		*history = kernelRouteHistory{}
 	default:
-		if history.hidden { // the daemon needs a route calculation to install the peer's route again
-			*history = kernelRouteHistory{seen: true, revealedAt: h.view.Now}
+		if history.hidden { // The daemon needs a route calculation to install the peer's route again.
+			*history = kernelRouteHistory{seen: true, revealedAt: j.view.Now}
 		}
-		h.view.TrackSince(&history.missingSince, history.seen)
-		onItsWay := h.view.Within(timing.Latest(history.revealedAt, h.lastWithdrawal()), timing.IGPPropagation)
-		history.lost = h.view.Elapsed(history.missingSince, timing.SPFSettle) && !onItsWay
+		j.view.TrackSince(&history.missingSince, history.seen)
+		onItsWay := j.view.Within(timing.Latest(history.revealedAt, j.facts.LastWithdrawal()), timing.IGPPropagation)
+		history.lost = j.view.Elapsed(history.missingSince, timing.SPFSettle) && !onItsWay
 	}
 	if history.lost {
 		return services.RouteGone

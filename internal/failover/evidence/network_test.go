@@ -11,6 +11,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
 	"rhid/internal/pathprobe"
@@ -44,7 +45,7 @@ services:
 	if node.Model, err = model.New(cfg, "a1", model.Extra{}); err != nil {
 		t.Fatal(err)
 	}
-	s := NewService(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: node.Model.Services[0]}, NewNetwork(node))
+	s := NewService(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: node.Model.Services[0]}, observed.NewNetwork(node))
 	s.net.Configure()
 	s.Configure(nil)
 	return s
@@ -52,19 +53,19 @@ services:
 
 func TestRoutersAreSharedByAddressOrByNameWithinASite(t *testing.T) {
 	s := twoSites(t, "scope: cluster")
-	if diff := cmp.Diff([]string{"a1", "a2", "b2"}, slices.Sorted(maps.Keys(s.net.bgp.shared))); diff != "" {
+	if diff := cmp.Diff([]string{"a1", "a2", "b2"}, slices.Sorted(maps.Keys(s.net.BGP.Shared))); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestRouteIsExpectedOnlyFromRoutersThatGetItAndReflect(t *testing.T) {
 	s := twoSites(t, "scope: cluster")
-	bgp := &s.net.bgp
+	bgp := &s.net.BGP
 	now := s.view.Now
-	bgp.sessions = map[string]Session{"10.1.1.254": {Established: true}}
+	bgp.Sessions = map[string]observed.Session{"10.1.1.254": {Established: true}}
 	for _, reflects := range []bool{false, true} {
-		bgp.reflecting["10.1.1.254"] = reflects
-		if since := (hints{sources: &s.sources}).expectedSince(bgp, bgp.shared["a1"], now); since.Equal(now) != reflects {
+		bgp.Reflecting["10.1.1.254"] = reflects
+		if since := s.expectedSince(bgp.Shared["a1"], now); since.Equal(now) != reflects {
 			t.Errorf("its router reflects: %t; expected since %v", reflects, since)
 		}
 	}

@@ -67,7 +67,7 @@ func TestJudgementOfALoss(t *testing.T) {
 	local := steady("a2")
 	remote := steady("b1")
 	confirm := wait(timing.LossConfirm)
-	open := func(w *world) { w.net.learnOpenPath(w.net.sitesWith("b2", firstVIP())) }
+	open := func(w *world) { peerKnows(between("a", "b"))(w) }
 	unanswered := inTurn(announces("b2"), wait(time.Minute), open)
 	young := func(s *cluster.ServiceState) { s.Young = true }
 	cold := inTurn(says("b1", reaching("b2")), open, wait(timing.BGPPropagation), outage)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/override"
-	"rhid/internal/failover/recovery"
 	"rhid/internal/failover/timing"
 )
 
@@ -36,10 +36,10 @@ func TestWhatConcernsEveryService(t *testing.T) {
 		when("an attempt fails", false, session(false), second, session(false)),
 		when("the first route of a peer", true, reflected("a3", 0), reflected("a2", 0)),
 		when("the same again", false, reflected("a2", 0), reflected("a2", 0)),
-		when("… from another router", true, reflected("a2", 0), advertised(ReceivedRoute{Router: "10.1.2.254", Node: "a2"})),
+		when("… from another router", true, reflected("a2", 0), advertised(observed.ReceivedRoute{Router: "10.1.2.254", Node: "a2"})),
 		when("this node's own route", false, reflected("a1", 0)),
 		when("a peer's route beside it", true, func(w *world) {
-			w.net.ApplyReceived(firstVIP(), []ReceivedRoute{{Router: ownRouter, Node: "a1"}, {Router: "10.1.2.254", Node: "a2"}})
+			w.net.ApplyReceived(firstVIP(), []observed.ReceivedRoute{{Router: ownRouter, Node: "a1"}, {Router: "10.1.2.254", Node: "a2"}})
 		}),
 		when("a sign of an IGP", true, reach("b1"), reflected("a1", 0)),
 		when("the kernel's first IPv4 route", true, kernelHas(0)),
@@ -51,19 +51,19 @@ func TestWhatConcernsEveryService(t *testing.T) {
 }
 
 func TestRepairs(t *testing.T) {
-	check(t, func(w *world) recovery.Repairs { return w.net.Repairs() },
-		when("a session is down", recovery.Repairs{}, session(false)),
-		when("it comes for the first time", recovery.Repairs{}, session(true)),
-		when("it returns and stays", recovery.Repairs{Session: 1}, session(true), session(false), session(true), session(true)),
-		when("the link stays up", recovery.Repairs{}, uplinkUp("a1"), uplinkUp("a1")),
-		when("the link stays down", recovery.Repairs{}, uplinkDown("a1"), mute("a2")),
-		when("the link returns", recovery.Repairs{Link: 1}, uplinkDown("a1"), uplinkUp("a1")),
+	check(t, func(w *world) observed.Repairs { return w.net.Repairs() },
+		when("a session is down", observed.Repairs{}, session(false)),
+		when("it comes for the first time", observed.Repairs{}, session(true)),
+		when("it returns and stays", observed.Repairs{Session: 1}, session(true), session(false), session(true), session(true)),
+		when("the link stays up", observed.Repairs{}, uplinkUp("a1"), uplinkUp("a1")),
+		when("the link stays down", observed.Repairs{}, uplinkDown("a1"), mute("a2")),
+		when("the link returns", observed.Repairs{Link: 1}, uplinkDown("a1"), uplinkUp("a1")),
 	)
 }
 
 func TestChangedKernelRoutes(t *testing.T) {
 	check(t, func(w *world) []netip.Prefix {
-		return w.net.ApplyKernelRoutes(KernelRoutes{VIPs: map[netip.Prefix]bool{firstVIP(): true}})
+		return w.net.ApplyKernelRoutes(observed.KernelRoutes{VIPs: map[netip.Prefix]bool{firstVIP(): true}})
 	},
 		when("comes", []netip.Prefix{firstVIP()}),
 		when("stays", []netip.Prefix{}, kernelHas(1)),
@@ -75,7 +75,7 @@ func TestOpenPaths(t *testing.T) {
 	type paths = []cluster.ProbedSites
 	ab := between("a", "b")
 	ab6 := cluster.ProbedSites{Sites: [2]string{"a", "b"}, IPv6: true}
-	restarted := func(w *world) { w.net = NewNetwork(w.node, ab) }
+	restarted := func(w *world) { w.net = observed.NewNetwork(w.node, ab) }
 	sync := func(w *world) {
 		if w.net.SyncOpenPaths() {
 			t.Error("forgotten without a command")

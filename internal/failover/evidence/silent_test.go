@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"rhid/cluster"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/takeover"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
@@ -45,7 +46,7 @@ func TestStaleRoute(t *testing.T) {
 	superseded := silent("a2", stale{Probed: true, SiteAlive: true, Superseded: true})
 	steppedDown := stale{Node: "a2", Lifetime: lifetime, Confirmed: true, SiteAlive: true}
 	noHoldTimer := func(w *world) {
-		w.net.ApplySessions(map[string]Session{ownRouter: {Established: true, NoHoldTimer: true}})
+		w.net.ApplySessions(map[string]observed.Session{ownRouter: {Established: true, NoHoldTimer: true}})
 	}
 	check(t, func(w *world) stale { return w.ForTakeover("").Stale },
 		when("a live peer", stale{}, steady("a2")),

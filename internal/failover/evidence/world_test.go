@@ -14,6 +14,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/handover"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/internal/failover/view"
@@ -112,7 +113,7 @@ func newWorld(t *testing.T, m *model.Model) *world {
 	node.Cluster.Certainty = cluster.Settled
 	node.Published.Services = map[string]cluster.ServiceState{}
 	w := &world{t: t, node: node, own: Own{Export: new(status.Export)}, decision: services.Decision{Verdict: services.Withdraw}}
-	w.Service = NewService(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: m.Services[0]}, NewNetwork(node))
+	w.Service = NewService(&view.Service{Clock: node.Clock, Node: node, Name: "atm", Model: m.Services[0]}, observed.NewNetwork(node))
 	w.net.Configure()
 	w.Configure(nil)
 	for place, name := range []string{"a2", "b1", "a3", "a1", "b2"} {
@@ -370,18 +371,18 @@ func newFirewall(w *world) { together(routerUp("a1"), uplinkDown("a1"))(w) }
 
 // What the routers pass on.
 
-func advertised(route ReceivedRoute) step {
-	return func(w *world) { w.net.ApplyReceived(firstVIP(), []ReceivedRoute{route}) }
+func advertised(route observed.ReceivedRoute) step {
+	return func(w *world) { w.net.ApplyReceived(firstVIP(), []observed.ReceivedRoute{route}) }
 }
 
 func reflected(node string, n int) step {
-	return advertised(ReceivedRoute{Router: ownRouter, Node: node, Rank: n})
+	return advertised(observed.ReceivedRoute{Router: ownRouter, Node: node, Rank: n})
 }
-func withdrawn(w *world) { advertised(ReceivedRoute{Router: ownRouter, Withdrawn: true})(w) }
+func withdrawn(w *world) { advertised(observed.ReceivedRoute{Router: ownRouter, Withdrawn: true})(w) }
 
 func session(established bool) step {
 	return func(w *world) {
-		w.net.ApplySessions(map[string]Session{ownRouter: {Established: established, Since: w.node.Now}})
+		w.net.ApplySessions(map[string]observed.Session{ownRouter: {Established: established, Since: w.node.Now}})
 	}
 }
 
@@ -389,7 +390,7 @@ func session(established bool) step {
 func kernelHas(count int) step {
 	return func(w *world) {
 		is4 := w.view.VIPs()[0].Addr().Is4()
-		routes := KernelRoutes{VIPs: map[netip.Prefix]bool{}, IPv4: is4, IPv6: !is4}
+		routes := observed.KernelRoutes{VIPs: map[netip.Prefix]bool{}, IPv4: is4, IPv6: !is4}
 		for _, vip := range w.view.VIPs()[:count] {
 			routes.VIPs[vip] = true
 		}

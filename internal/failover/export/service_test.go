@@ -9,6 +9,7 @@ import (
 	"rhid/cluster"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/services"
@@ -58,7 +59,7 @@ func TestExportedSinceNeedsAnAnnouncedAndExportedRoute(t *testing.T) {
 
 func TestRouteStaysExportedWhileItsUpdateIsReadBack(t *testing.T) {
 	for name, tt := range map[string]struct {
-		session evidence.Session
+		session observed.Session
 		after   time.Duration
 		place   announce.Place
 		want    bool
@@ -66,7 +67,7 @@ func TestRouteStaysExportedWhileItsUpdateIsReadBack(t *testing.T) {
 		"pending":         {ipv4Session(), timing.UpdateGrace - 1, at(announce.Pending), true},
 		"for too long":    {ipv4Session(), timing.UpdateGrace, at(announce.Pending), false},
 		"refused":         {ipv4Session(), 0, filtered(), false},
-		"session is lost": {evidence.Session{}, 0, at(announce.Pending), false},
+		"session is lost": {observed.Session{}, 0, at(announce.Pending), false},
 	} {
 		f := newConnected()
 		f.readBack(confirmed())

@@ -8,7 +8,7 @@ import (
 
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/view"
 	"rhid/services"
 )
@@ -17,7 +17,7 @@ import (
 
 // CountSessions records whether the service has min_neighbours BGP sessions, or all that are configured for it. routers
 // are this node's configured routers. The result is true the first time that there are enough sessions.
-func (s *Service) CountSessions(routers []config.Router, sessions map[string]evidence.Session) (first bool) {
+func (s *Service) CountSessions(routers []config.Router, sessions map[string]observed.Session) (first bool) {
 	s.sessionShortage = cmp.Or(sessionShortage(s.view, routers, sessions, true), sessionShortage(s.view, routers, sessions, false))
 	enough := s.sessionShortage == ""
 	isUp := func(r *model.Router) bool { return sessions[r.Place].Established }
@@ -34,7 +34,7 @@ func (s *Service) CountSessions(routers []config.Router, sessions map[string]evi
 }
 
 // sessionShortage says why a service's IPv4 or IPv6 routes have too few sessions, or returns "".
-func sessionShortage(v *view.Service, routers []config.Router, sessions map[string]evidence.Session, ipv4 bool) string {
+func sessionShortage(v *view.Service, routers []config.Router, sessions map[string]observed.Session, ipv4 bool) string {
 	if !slices.ContainsFunc(v.VIPs(), func(vip netip.Prefix) bool { return vip.Addr().Is4() == ipv4 }) {
 		return ""
 	}

@@ -6,18 +6,18 @@ import (
 
 	"rhid/internal/config"
 	"rhid/internal/config/model"
-	"rhid/internal/failover/evidence"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/status"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
-func ipv4Session() evidence.Session { return evidence.Session{Established: true, IPv4: true} }
+func ipv4Session() observed.Session { return observed.Session{Established: true, IPv4: true} }
 
 // sessions reports those of r1 and r2, in that order.
-func (f *fixture) sessions(all ...evidence.Session) (first bool) {
+func (f *fixture) sessions(all ...observed.Session) (first bool) {
 	var routers []config.Router
-	byPlace := map[string]evidence.Session{}
+	byPlace := map[string]observed.Session{}
 	for i, r := range f.v.Node.Model.Routers {
 		if routers = append(routers, r.Conf); i < len(all) {
 			byPlace[r.Place] = all[i]
@@ -34,9 +34,9 @@ func noRouter(why string) services.Reason {
 }
 
 func TestShortageOfSessions(t *testing.T) {
-	type sessions = []evidence.Session
+	type sessions = []observed.Session
 	v4 := ipv4Session()
-	v6 := evidence.Session{Established: true, IPv6: true}
+	v6 := observed.Session{Established: true, IPv6: true}
 	needsTwo := func(f *fixture) { f.v.Node.Model.MinNeighbours = 2 }
 	dualStack := func(f *fixture) { f.conf.VIPs = append(f.conf.VIPs, ipv6VIP()) }
 	r1NotTold := func(f *fixture) { f.v.Node.Model.Routers[0].Conf.Services = []string{"web"} }

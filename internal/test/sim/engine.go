@@ -17,8 +17,8 @@ import (
 	"rhid/internal/clientwatch"
 	"rhid/internal/config/model"
 	"rhid/internal/failover"
-	"rhid/internal/failover/evidence"
 	"rhid/internal/failover/export"
+	"rhid/internal/failover/observed"
 	"rhid/internal/failover/recovery"
 	"rhid/internal/pathprobe"
 )
@@ -302,7 +302,7 @@ func (n *node) observeSessions() (events []failover.Event) {
 	if len(n.model.Routers) > 0 {
 		sessions := failover.SessionsObserved{}
 		for _, s := range n.Sessions {
-			sessions[s.Router.String()] = evidence.Session{Established: !s.Down, IPv4: true, Since: s.Since}
+			sessions[s.Router.String()] = observed.Session{Established: !s.Down, IPv4: true, Since: s.Since}
 		}
 		events = append(events, sessions)
 	}
@@ -486,9 +486,9 @@ func (n *node) exportStatus(vip *VIP) announce.VIPStatus {
 	return status
 }
 
-func (n *node) receivedRoutes(reflected Route) (routes []evidence.ReceivedRoute) {
+func (n *node) receivedRoutes(reflected Route) (routes []observed.ReceivedRoute) {
 	for _, session := range n.Sessions {
-		route := evidence.ReceivedRoute{Router: session.Router.String(), Withdrawn: reflected.Origin == "", Node: reflected.Origin}
+		route := observed.ReceivedRoute{Router: session.Router.String(), Withdrawn: reflected.Origin == "", Node: reflected.Origin}
 		if !route.Withdrawn {
 			route.Rank = reflected.Attrs.Rank
 		}

@@ -1,0 +1,208 @@
+package evidence
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/handover"
+	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/timing"
+)
+
+// When a site cannot reach the active node, one of its standbys announces a backup route at the worst rank.
+// This file finds such a site, and counts how many ports work, so that an attempt that serves less can be undone.
+//
+// Capability: backup routes.
+
+// vipForBackup returns an unreachable VIP that a route of this node could draw, or the zero value.
+// othersFirst reports that an announcer has yet to judge its own route.
+func (s *Service) vipForBackup(othersFirst bool) netip.Prefix {
+	activeInThisSite := func(node string) bool {
+		return !s.view.Node.IsRemote(node) && s.view.PeerState(node).Handover == cluster.HandoverNone
+	}
+	for _, vip := range s.view.VIPs() {
+		verdict := s.lossVerdicts[vip]
+		lost := verdict.unreachable || (!othersFirst && s.aboutToBeConfirmed(vip))
+		// If only a port fails, at an active node of this site, a backup route could not outrank that node's.
+		outranked := slices.ContainsFunc(s.path(vip).Nodes, activeInThisSite)
+		if lost && !verdict.soleObserver && !verdict.silentRouter && !outranked {
+			return vip
+		}
+	}
+	return netip.Prefix{}
+}
+
+// onlyOtherSitesReach reports that peers reach a VIP, that none of them is in this site, and that this site's routers
+// advertise no route. That makes a loss credible although the VIP has never been answered here.
+func (s *Service) onlyOtherSitesReach(vip netip.Prefix) bool {
+	reached := false
+	for peer := range s.view.Node.LivePeers {
+		if theirs, _ := s.reportOf(peer, vip); len(theirs.Nodes) > 0 {
+			if !s.view.Node.IsRemote(peer.Name) {
+				return false
+			}
+			reached = true
+		}
+	}
+	return reached && !s.facts.IsReflected(vip)
+}
+
+// backupHidesLoss decides whether an active node must ask its clients although no node reports a loss.
+//
+// It must if a peer is a backup, no peer's probes arrive here, and its own come back. A backup route stands
+// for a confirmed loss, and draws away the probes that would test this node.
+//
+// Without this rule, the active node could remain a black hole for its own site, with nobody left to notice.
+//
+// Script: black-hole-without-observer.
+func (s *Service) backupHidesLoss(vip netip.Prefix) bool {
+	peerIsBackup := false
+	for peer := range s.view.Node.LivePeers {
+		theirs, known := s.reportOf(peer, vip)
+		if slices.Contains(theirs.Nodes, s.self()) {
+			return false
+		}
+		if known && peer.Service(s.view.Name).Backup {
+			peerIsBackup = true
+		}
+	}
+	return peerIsBackup && !s.path(vip).ReturningSince.IsZero()
+}
+
+// cutOff decides whether this node is cut off, and so no target for a fail-back.
+//
+// It is if it reaches a VIP nowhere or only at a backup, while a sound active node is reached from its own site.
+// It may still be elected (mayTry) if an operator asks for a move, or if it is a backup and an announcer is missing.
+//
+// Without this rule, a fail-back would move the service into a site that the other branches cannot reach.
+//
+// Scripts: cut-off-is-no-target, cut-off-node-fills-vacancy.
+func (j judge) cutOff() (reason string, mayTry bool) {
+	standbyOrBackup := j.own.Handover == handover.Standby || j.own.Handover.IsBackup()
+	if !standbyOrBackup || j.view.Node.Stopping {
+		return "", false
+	}
+	for _, vip := range j.view.VIPs() {
+		if !j.dependsOnBackup(vip) {
+			continue
+		}
+		for _, peer := range j.view.Announcers() {
+			if j.isSoundActiveNode(peer) && j.siteReaches(peer, vip) {
+				reason = fmt.Sprintf("its probes of %s do not reach %s, which is reachable from its own site", vip, peer.Name)
+				return reason, j.view.AskedToMoveFrom(peer) || (j.own.Handover.IsBackup() && j.hasVacancy())
+			}
+		}
+	}
+	return "", false
+}
+
+// isSoundActiveNode decides whether the fault lies between this node and an announcer, and not at the announcer.
+//
+// The announcer must be active in this election, and report no impairment. It must not have just stopped answering, because its reports
+// are then stale. Unless this node is cut off already, the announcer must have been heard for Rejoin (3 s).
+//
+// Without this rule, the first node to hear the active node again would give way, and a neighbour would take over for a moment.
+//
+// Script: site-rejoins.
+func (j judge) isSoundActiveNode(peer *cluster.NodeView) bool {
+	state := peer.Service(j.view.Name)
+	active := !state.Backup && j.view.SameScope(peer)
+	justWentSilent := j.view.Within(j.net.ProbesOf(peer.Name).SilentSince, timing.SlowestDetection)
+	justReturned := !j.own.CutOff && j.view.Within(peer.Since, timing.Rejoin)
+	return active && state.Unimpaired() && !justWentSilent && !justReturned
+}
+
+// dependsOnBackup reports that a VIP is unreachable from this node, or reachable only at a backup.
+func (j judge) dependsOnBackup(vip netip.Prefix) bool {
+	path := j.path(vip)
+	if path.IsLost() {
+		unexplainedSince := j.lossVerdicts[vip].unexplainedSince
+		if j.own.CutOff && !unexplainedSince.IsZero() {
+			return true
+		}
+		// An unconfirmed loss may be the active node's failure. Counting it would let a later standby take over first.
+		return j.view.Elapsed(unexplainedSince, timing.LossConfirm) && (path.RouteLossConfirmed() || path.PortLossConfirmed())
+	}
+	isNoBackup := func(node string) bool {
+		if node == j.self() {
+			return !j.own.Handover.IsBackup()
+		}
+		return !j.view.PeerState(node).Backup
+	}
+	return len(path.Nodes) > 0 && !slices.ContainsFunc(path.Nodes, isNoBackup)
+}
+
+// siteReaches reports that a node in the site of an announcer reaches a VIP there. The announcer's own probes
+// do not pass its firewall, so they count only while no other node of its site says otherwise.
+func (s *Service) siteReaches(announcer *cluster.NodeView, vip netip.Prefix) bool {
+	reachesItself := false
+	contradicted := !s.view.Node.IsRemote(announcer.Name) // by this node's own probes
+	for peer := range s.view.Node.LivePeers {
+		if peer.Site != announcer.Site {
+			continue
+		}
+		theirs, known := s.reportOf(peer, vip)
+		reaches := slices.Contains(theirs.Nodes, announcer.Name) && !theirs.Lost()
+		switch {
+		case peer == announcer:
+			reachesItself = reaches
+		case reaches:
+			return true
+		case known && theirs.Lost():
+			contradicted = true
+		}
+	}
+	return reachesItself && !contradicted
+}
+
+// CountServed adds how many ports work in each site. own is what this node sees of its clients.
+func (s *Service) CountServed(e *recovery.Evidence, own []cluster.ClientEvidence) {
+	for _, vip := range s.view.VIPs() {
+		s.countServed(vip, e, own)
+	}
+	e.Works = e.Works && e.Served > 0
+}
+
+// countServed decides how many ports of a VIP work and fail, for comparing attempts.
+//
+// Each site has the count of its worst report, unless this node's clients show that more work here. A service without ports counts as
+// one. Failing ports count only in the other sites that the routers have a path to, since this node's route cannot affect the rest.
+//
+// Without this rule, a backup route that works would be undone because an unrelated site was cut off at the same time.
+//
+// Script: backup-beside-unrelated-cut.
+func (s *Service) countServed(vip netip.Prefix, e *recovery.Evidence, own []cluster.ClientEvidence) {
+	all := max(1, len(s.view.Model.Conf.Ports))
+	bySite := map[string]int{}
+	for node, report := range s.allReports(vip) {
+		served := all
+		switch {
+		case mayBeDark(report) && len(report.LostPorts) == 0:
+			served = 0
+		case mayBeDark(report):
+			served -= len(report.LostPorts)
+		case report.Lost() && !report.Suspect: // This node's probes are no evidence.
+			continue
+		case node == s.self(): // A node's own probes do not test its ports.
+			served -= countPorts(own, vip, cluster.ClientsFailing)
+		default:
+			served -= countPorts(s.view.PeerState(node).Clients, vip, cluster.ClientsFailing)
+		}
+		site := s.view.Node.SiteOf(node)
+		if earlier, found := bySite[site]; found {
+			served = min(served, earlier)
+		}
+		bySite[site] = max(0, served)
+	}
+	ownSite := s.view.Node.Model.Self.Site
+	bySite[ownSite] = max(bySite[ownSite], min(all, countPorts(own, vip, cluster.ClientsServed)))
+	for site, served := range bySite {
+		e.Served += served
+		if site != ownSite && s.net.HasPathToSite(site) {
+			e.Failing += all - served
+		}
+	}
+	e.SiteServed += bySite[ownSite]
+}

@@ -1,0 +1,111 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/observed"
+	"rhid/services"
+)
+
+// This file answers where the traffic goes. Each caller needs a different degree of proof:
+//
+//	RoutedToPeer           a router advertises a peer's route, whether or not it works
+//	LeadsToAnotherHost     some VIP leads to another host, healthy or not
+//	LeadsToHeardAnnouncer  every VIP leads to an announcer that gossip reaches
+//	leadsToHealthyPeers    one VIP leads only to healthy announcers, and its ports work
+//	ReachesWorkingHost     every VIP works at a host that gossip need not reach (lost_gossip.go)
+//	peerServesClients      an announcer sees its own clients make progress (clients.go)
+//
+// Capability: probes.
+
+// RoutedToPeer reports that a router advertises another node's route for some VIP.
+func (s *Service) RoutedToPeer() bool { return s.facts.AnyReceived(s.net.IsFromPeer) }
+
+// LeadsToAnotherHost reports that another host answers the probes, or that a router advertises
+// a peer's route and the probes do not contradict it.
+func (s *Service) LeadsToAnotherHost() bool {
+	answered := s.facts.AnyPath(func(p *observed.Path) bool { return p.Responds() || observed.ContainsOther(p.Nodes, s.self()) })
+	return answered || (s.RoutedToPeer() && !s.RouteIsLost())
+}
+
+// LeadsToHeardAnnouncer decides whether every VIP is served by a peer that this node hears.
+//
+// The path probes must arrive at such a peer. Where they are not answered, it is enough that a live node is active.
+//
+// Without this rule, a node that boots beside a dead peer would wait for news of that peer, and never fail back.
+//
+// Script: boot-beside-dead-peer.
+func (s *Service) LeadsToHeardAnnouncer() bool {
+	announces := func(node string) bool { return slices.Contains(s.view.Announcers(), s.view.Node.Peer(node)) }
+	return s.facts.AllPaths(func(p *observed.Path) bool {
+		if len(p.Nodes) == 0 {
+			return s.hasRegularRoute()
+		}
+		return slices.ContainsFunc(p.Nodes, announces)
+	})
+}
+
+// leadsToHealthyPeers decides whether the traffic of a VIP goes to peers that can serve it.
+//
+// Served clients are proof. Otherwise every known port must work, and the nodes that answer the probes must be
+// healthy announcers. The routers' best path counts only for a peer that probes cannot reach.
+//
+// Without this rule, a failed successor or one with a closed port would end a handover, because it answers path probes too.
+//
+// Scripts: failed-peer-is-no-proof, drain-onto-closed-port.
+func (s *Service) leadsToHealthyPeers(vip netip.Prefix) bool {
+	unfit := func(node string) bool {
+		state := s.view.PeerState(node)
+		return !state.Announcing || state.Fitness < services.Stuck
+	}
+	path := s.path(vip)
+	switch {
+	case path.Service.Returned:
+		return false
+	case path.IsLost() && s.peerServesClients(vip):
+		return true
+	case !path.PortsWork():
+		return false
+	case len(path.Nodes) > 0:
+		return !slices.ContainsFunc(path.Nodes, unfit)
+	case path.Responds(): // The answer does not name its host, so it may come from any announcer.
+		announcers := s.view.Announcers()
+		return len(announcers) > 0 && !slices.ContainsFunc(announcers, func(peer *cluster.NodeView) bool { return unfit(peer.Name) })
+	}
+	provesNothing := func(route observed.ReceivedRoute) bool {
+		if route.Withdrawn || unfit(route.Node) {
+			return true
+		}
+		reachedBefore := !s.facts.Peer(route.Node).ReachedAt.IsZero()
+		return reachedBefore || (path.EverAnswered && s.canProbe(s.view.Node.Peer(route.Node), vip))
+	}
+	routes := s.facts.Received(vip)
+	return len(routes) > 0 && !slices.ContainsFunc(routes, provesNothing)
+}
+
+// DrawsTraffic reports that the routers send this node's probes back to it.
+func (s *Service) DrawsTraffic() bool {
+	return s.facts.AnyPath(func(p *observed.Path) bool { return p.LeadsTo(s.self(), s.self()) })
+}
+
+// HasAllClients reports that the probes of every node arrive at the given server, although the newest
+// route has had the given time to spread. With several announcers, only this site counts.
+func (s *Service) HasAllClients(own *Own, server string, wait time.Duration) bool {
+	for _, vip := range s.view.VIPs() {
+		for node, report := range s.allReports(vip) {
+			harmlessLoss := report.Lost() && !mayBeDark(report)
+			hasOwnAnnouncer := s.view.Node.IsRemote(node) && s.hasSeveralAnnouncers()
+			if harmlessLoss || hasOwnAnnouncer {
+				continue
+			}
+			if report.Lost() || !slices.Equal(report.Nodes, []string{server}) {
+				return false
+			}
+		}
+	}
+	selected := s.facts.AnyPath(func(p *observed.Path) bool { return p.LeadsTo(server, s.self()) })
+	return selected && s.view.Elapsed(judge{s, own}.newestRoute(), wait)
+}

@@ -1,0 +1,35 @@
+// Package evidence draws verdicts from the facts in package observed: whose route is in the routers, and whether lost
+// probes mean that clients fail. It changes no route. The later stages get its verdicts from the methods ForClients,
+// ForRecovery, ForHandover and ForTakeover. maintainers/rules.md lists all rules, and explains the terms.
+//
+// The strongest evidence is that clients are served. Then come a service probe, a path probe, and a hint from BGP or
+// the kernel's table. A lost probe counts only where probes are known to pass.
+//
+// # Order of the verdicts
+//
+// [Service.Update] runs these steps in each evaluation. A step reads the facts, the results of the steps before it,
+// and the verdicts that the peers have gossiped. The few that read a later step's result get that of the previous evaluation.
+//
+//  1. judgePeerRoutes: is each peer's route in the routers? (hints.go, silent_host.go)
+//  2. judgeSYNProxy: do the ports' answers prove anything? (listeners.go)
+//  3. judgeVIP: for each VIP, is a loss credible, confirmed, contradicted, and unreachable? (loss.go)
+//  4. countLosses: does any node find the service unreachable? (loss.go)
+//  5. isFiltered: for each VIP, is the loss only a filter against probes? (probe_filter.go)
+//  6. cutOff: is this node's site cut off from the active node? (backup_routes.go)
+//
+// # Verdicts in gossip
+//
+// reportOn, in reports.go, is the one place that turns these verdicts into the five flags of [cluster.Path].
+// A rule reads a peer's verdict only through such a flag, and the rule page shows which flags each rule reads.
+//
+//	Suspect       the probes are lost where they are known to pass (step 3)
+//	Confirmed     they have been lost for loss_time (step 3)
+//	SoleObserver  a neighbour or this node's router still reaches the VIP (step 3)
+//	Unreachable   nothing explains the loss, and the routes have settled, so nodes may act on it (step 3)
+//	Filtered      the loss lasts although the VIP works (step 5)
+//
+// # Files
+//
+// A pair of nodes needs loss.go, reports.go, destination.go, clients.go, step_down.go, silent_host.go and handover.go.
+// Each of the other files adds one capability, and says which.
+package evidence

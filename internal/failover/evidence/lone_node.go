@@ -1,0 +1,148 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// A node that is alone in its site has no neighbour to compare its lost probes with, so its routers stand in. Each announcer
+// pings them from the VIP, which is a reverse probe. Their replies take the same route as the site's clients.
+//
+// Capability: lone node.
+
+// isLostAlone reports that no probe of this node is answered, and that no other node of its site confirms or contradicts that.
+func (s *Service) isLostAlone(vip netip.Prefix) bool {
+	hasOpinion := func(report cluster.Path, _ string) bool { return report.Suspect || !report.Lost() }
+	lost := s.lossVerdicts[vip].credible && s.path(vip).RouteLost()
+	return lost && !s.view.Model.SpreadsFlows() && !s.anySitePeerReports(vip, hasOpinion)
+}
+
+// routersToPing returns the routers that this node asks the announcers to ping. It is empty unless
+// an announcer of another site could reach them.
+func (s *Service) routersToPing(vip netip.Prefix) []netip.Addr {
+	canPing := func(peer *cluster.NodeView) bool { return !s.isNeighbour(peer.Name) && s.net.HasPathTo(peer) }
+	if !s.isLostAlone(vip) || !slices.ContainsFunc(s.view.Announcers(), canPing) {
+		return nil
+	}
+	return s.path(vip).Routers
+}
+
+// UpdateReverseProbes returns the routers that the peers ask this node to ping, for each VIP where they have changed.
+func (s *Service) UpdateReverseProbes(announcing bool) (changed map[netip.Prefix][]netip.Addr) {
+	for vip, path := range s.facts.Paths {
+		var routers []netip.Addr
+		for peer := range s.view.Node.LivePeers {
+			if announcing && s.HasLoss() && !s.isNeighbour(peer.Name) {
+				theirs, _ := s.reportOf(peer, vip)
+				routers = append(routers, theirs.Routers...)
+			}
+		}
+		if slices.Equal(routers, path.Pinged) {
+			continue
+		}
+		if changed == nil {
+			changed = map[netip.Prefix][]netip.Addr{}
+		}
+		path.Pinged = routers
+		changed[vip] = routers
+	}
+	return changed
+}
+
+// routedFrom decides which routers' replies an announcer reports as proof that their site reaches it.
+//
+// It reports none if its busy terminals have fallen silent, because a router's own packets skip its forwarding rules. Replies are
+// also read before this host's firewall. So if the peers' service probes arrive here, some peer's probes must pass that firewall.
+//
+// Without this rule, the replies would excuse a router or a host firewall that drops the clients' packets.
+//
+// Scripts: lone-sites-router-drops-vip, lone-nodes-host-firewall.
+func (s *Service) routedFrom(vip netip.Prefix) []netip.Addr {
+	if s.terminalsFellSilent {
+		return nil
+	}
+	path := s.path(vip)
+	if len(path.RoutedFrom) == 0 || !path.Raw.Service.Received {
+		return path.RoutedFrom
+	}
+	for peer := range s.view.Node.LivePeers {
+		theirs, _ := s.reportOf(peer, vip)
+		if (!theirs.Lost() || theirs.Filtered) && slices.Contains(theirs.Nodes, s.self()) {
+			return path.RoutedFrom
+		}
+	}
+	return nil
+}
+
+// isSoleObserver decides whether a lone node's loss is only a filter against its own probes.
+//
+// It is if an announcer gets the replies of all this node's routers. The verdict outlasts their end by RecoveryNoticed (0.75 s),
+// and lasts through a move until the successor has pinged them.
+//
+// Without this rule, the node would announce a backup route, which its router prefers, and move its site's working clients.
+//
+// Script: lone-standby-probes-dropped.
+func (j judge) isSoleObserver(vip netip.Prefix) bool {
+	path := j.path(vip)
+	verdict := j.lossVerdicts[vip]
+	alone := j.isLostAlone(vip)
+	routed := alone && j.announcersHearAllRouters(vip)
+	// When a peer returns, the prober discards the result of the path probes, and only the lost ports remain.
+	restarted := path.PortLost() && !path.Lost && len(path.Nodes) == 0
+	j.view.TrackSince(&verdict.unroutedSince, (alone || restarted) && !routed)
+	if routed {
+		return true
+	}
+	return verdict.soleObserver && (j.view.Within(verdict.unroutedSince, timing.RecoveryNoticed) || (alone && !j.routesSettled()))
+}
+
+func (s *Service) announcersHearAllRouters(vip netip.Prefix) bool {
+	routers := s.path(vip).Routers
+	for _, router := range routers {
+		hears := func(peer *cluster.NodeView) bool {
+			theirs, _ := s.reportOf(peer, vip)
+			return slices.Contains(theirs.RoutedFrom, router)
+		}
+		if !slices.ContainsFunc(s.view.Announcers(), hears) {
+			return false
+		}
+	}
+	return len(routers) > 0
+}
+
+// needsAnotherActiveNode decides whether a dark node of another site is a reason to hand the service over.
+//
+// It is, except for a lone node whose own backup route has not brought its probes back, and whose router cannot be pinged.
+// A filter against that node is then the likelier cause. A site with its own election and announcer is no reason either.
+//
+// Without this rule, such a filter would move every site's clients, or a lone site that cannot back up would stay dark.
+//
+// Scripts: lone-standby-without-icmp, lone-site-cannot-back-up.
+func (s *Service) needsAnotherActiveNode(node string, report *cluster.Path) bool {
+	peer := s.view.Node.Peer(node)
+	if peer == nil {
+		return false
+	}
+	inItsSite := func(other *cluster.NodeView) bool { return other.Site == peer.Site }
+	if !s.view.SameScope(peer) && slices.ContainsFunc(s.view.Announcers(), inItsSite) {
+		return false
+	}
+	state := peer.Service(s.view.Name)
+	backupDrewNothing := state.LastAttempt().Tried && state.Code != services.CodeSteppedDown
+	routerAgrees := len(report.Routers) > 0 && s.net.ProbesOf(node).RouterSeen
+	return !backupDrewNothing || s.hasCompany(peer) || routerAgrees
+}
+
+// hasCompany reports that another live node, possibly this one, is in a peer's site.
+func (s *Service) hasCompany(peer *cluster.NodeView) bool {
+	for other := range s.view.Node.LivePeers {
+		if other != peer && other.Site == peer.Site {
+			return true
+		}
+	}
+	return !s.view.Node.IsRemote(peer.Name)
+}

@@ -1,0 +1,283 @@
+package evidence
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/observed"
+	"rhid/internal/failover/timing"
+	"rhid/internal/pathprobe"
+	"rhid/services"
+)
+
+// This file decides when lost probes count. With the default timers, the prober reports a loss 0.5 s after the
+// last answer. The loss is suspect at once, and confirmed and unreachable after loss_time, 2 s.
+//
+// Capability: probes.
+
+// lossVerdict is what this node concludes from its own probes of one VIP. Each flag is assigned in one statement.
+type lossVerdict struct {
+	credible     bool // The probes are lost where they are known to pass.
+	confirmed    bool // They have been lost for loss_time.
+	silentRouter bool // This node's router forwards nothing, so the loss says nothing about any node.
+	contradicted bool // A neighbour has reached the VIP since this node lost it.
+	soleObserver bool // The loss is contradicted, or this node's routers still reach the VIP.
+	unreachable  bool // The loss has lasted without an explanation, so nodes may act on it.
+	filtered     bool // The loss is lasting, and stronger evidence says that the VIP works.
+
+	// Each timer is the start of a condition that must last before a flag changes. It is zero while the condition is false.
+	unexplainedSince      time.Time // The loss is credible, and no served client explains it.
+	silenceEndedAt        time.Time // This node's router forwards again.
+	neighbourReachesSince time.Time // The VIP is lost here, and a neighbour reaches it.
+	unroutedSince         time.Time // The VIP is lost at this node alone, and its routers' replies are lost too.
+	refutedSince          time.Time // Other nodes show that the confirmed loss concerns no client.
+}
+
+// judgeVIP decides whether this node finds a VIP unreachable.
+//
+// The loss must be credible and confirmed. For LossConfirm (0.3 s), no served client or healthy peer may have explained
+// it. No neighbour may reach the VIP, and the routes must have settled. The verdict then stands while the loss lasts.
+//
+// During a cold start, a VIP that has never answered gets LSAInterval (7 s) instead, because the routers may be starting too.
+//
+// Without this rule, one lost probe or a route that is still spreading would move the service.
+//
+// Scripts: short-blip, restart-while-cut-off.
+func (j judge) judgeVIP(vip netip.Prefix) {
+	verdict := j.lossVerdicts[vip]
+	verdict.credible, verdict.confirmed = j.judgeLoss(vip)
+	unexplained := verdict.credible && !j.own.Serving && !j.leadsToHealthyPeers(vip)
+	j.view.TrackSince(&verdict.unexplainedSince, unexplained)
+	verdict.silentRouter = verdict.credible && j.isBehindSilentRouter(vip)
+
+	wait := timing.LossConfirm
+	if !j.path(vip).EverAnswered && j.coldStarting() {
+		wait = timing.LSAInterval
+	}
+	lasting := j.view.Elapsed(verdict.unexplainedSince, wait) && verdict.confirmed && !j.neighbourReaches(vip)
+
+	verdict.contradicted = j.isContradicted(vip)
+	verdict.soleObserver = verdict.contradicted || j.isSoleObserver(vip)
+	verdict.unreachable = lasting && (verdict.unreachable || j.routesSettled())
+}
+
+// judgeLoss decides whether lost probes are credible, and whether they are confirmed.
+//
+// A loss is credible if this node's own link works, some node should have a route, and the lost probe is
+// known to pass: a path probe, or the service probe of a port. It is confirmed once it has lasted for loss_time (2 s).
+//
+// Without this rule, a firewall against probes, or a fault of a second, would move a service whose clients are served.
+//
+// Scripts: new-firewall, short-blip.
+func (j judge) judgeLoss(vip netip.Prefix) (credible, confirmed bool) {
+	path := j.path(vip)
+	if !path.IsLost() {
+		return false, false
+	}
+	isolated := j.net.OwnLinkDown() || (j.own.Disconnected && j.net.RouterSilent())
+	if isolated || !j.expectsRoute() {
+		return false, false
+	}
+	routeLost := path.RouteLost() && j.pathProbesPass(vip)
+	credible = routeLost || path.PortLost()
+	confirmed = (routeLost && path.RouteLossConfirmed()) || path.PortLossConfirmed()
+	return credible, confirmed
+}
+
+// expectsRoute decides whether the routers should have a route of the service now.
+//
+// They should if a live node has exported one, has lost or failed to export one while it still announces, or defers to a
+// silent node; or if probes reach an unheard node. The answer is no while a silent node's route is still seen, because it may serve.
+//
+// Without this rule, the gap before any first route would count as a loss, and a node whose BGP speaker hangs would not be replaced.
+//
+// Scripts: active-speaker-hangs, backup-behind-deferring-peer, gossip-partition.
+func (j judge) expectsRoute() bool {
+	expected := j.own.Act.Announcing() && j.own.Export.Places > 0
+	for peer := range j.view.Node.Peers {
+		state := peer.Service(j.view.Name)
+		switch {
+		case peer.Liveness == cluster.Alive:
+			vanished := state.Code != services.CodeNoRouter && j.facts.Peer(peer.Name).WasExported
+			missing := vanished || state.Code == services.CodeNotExported
+			if state.IsExported() || state.Defers || (state.Announcing && missing) {
+				expected = true
+			}
+		case j.facts.Reaches(peer.Name):
+			expected = true
+		case state.IsExported() && j.verdictOn(peer.Name).hint.verdict == services.SeesRoute:
+			return false
+		}
+	}
+	return expected
+}
+
+// pathProbesPass decides whether this node's path probes of a VIP would be answered if the route worked.
+//
+// They must have been answered before, here or only in other sites. The probes of this node's own address must still return,
+// and every announcer must answer probes. If no peer answers at all, an announcer goes by its own probes.
+//
+// Without this rule, a firewall or an older peer would look like an outage, or the last node would not notice that its route is refused.
+//
+// Script: last-node-is-filtered.
+func (j judge) pathProbesPass(vip netip.Prefix) bool {
+	path := j.path(vip)
+	anyNodeAnswers := j.own.Act.Announcing() && path.PassedInSite && j.net.OwnProbes(vip).UplinkAnswers()
+	for peer := range j.view.Node.Peers {
+		if j.net.ProbesOf(peer.Name).Answers {
+			anyNodeAnswers = true
+		}
+		if peer.Liveness == cluster.Alive && peer.Service(j.view.Name).IsExported() && !j.canProbe(peer, vip) {
+			return false
+		}
+	}
+	return anyNodeAnswers && !j.net.OwnProbesDropped(vip) && (path.EverAnswered || j.onlyOtherSitesReach(vip))
+}
+
+// canProbe reports that a path probe of a VIP would be answered if the routers sent it to a peer. Once the VIP has been
+// answered, that is assumed for this site. With several announcers no probe may ever cross sites, so it is assumed for all.
+func (s *Service) canProbe(peer *cluster.NodeView, vip netip.Prefix) bool {
+	if s.net.OwnProbesDropped(vip) || !peer.State.Has(cluster.CapabilityPathProbes) || !s.net.ProbesOf(peer.Name).Answers {
+		return false
+	}
+	assumedOpen := s.path(vip).EverAnswered && (s.hasSeveralAnnouncers() || !s.view.Node.IsRemote(peer.Name))
+	return assumedOpen || s.net.IsPathOpen(peer.Name, vip)
+}
+
+// restartSuspicionIfRouteReturns decides what becomes of lost ports when the lost route of a VIP returns.
+//
+// The ports were lost only with the route, and their next probes are still on the way. So the wait for
+// LossConfirm starts again, at the fast probe rate.
+//
+// Without this rule, the old results would count against the node that has just restored the route.
+//
+// Script: boot-beside-dead-peer.
+func (s *Service) restartSuspicionIfRouteReturns(vip netip.Prefix, result pathprobe.Result) {
+	path := s.path(vip)
+	newlyAnswered := result.Service.Answered&^path.Raw.Service.Answered != 0
+	if path.RouteLost() && path.PortLost() && (len(result.Nodes) > 0 || newlyAnswered) {
+		s.lossVerdicts[vip].unexplainedSince = time.Time{}
+		s.RoutesChanged()
+	}
+}
+
+// routesSettled reports that no node is about to change its route, and that the newest route has had time to spread.
+func (j judge) routesSettled() bool {
+	for peer := range j.view.Node.LivePeers {
+		state := peer.Service(j.view.Name)
+		route := j.facts.Peer(peer.Name)
+		takingOver := state.Tentative && j.view.Within(route.AnnouncingSince, j.lossTime()+timing.Rejoin)
+		// A release without path probes never answers them, so a loss means something only once its route has gone.
+		leaving := !peer.State.Has(cluster.CapabilityPathProbes) && j.view.Within(route.WithdrawnAt, j.propagationTime())
+		if state.Handover == cluster.HandoverGuarded || takingOver || leaving {
+			return false
+		}
+	}
+	return !j.view.Within(j.newestRoute(), j.propagationTime())
+}
+
+// newestRoute returns when a route was last exported or improved.
+func (j judge) newestRoute() time.Time {
+	newest := j.ownRouteSince()
+	for peer := range j.view.Node.LivePeers {
+		if j.servesOnlyItsSite(peer) {
+			continue
+		}
+		route := j.facts.Peer(peer.Name)
+		newest = timing.Latest(newest, cmp.Or(route.ExportedSince, route.AnnouncingSince))
+		newest = timing.Latest(newest, route.ImprovedAt)
+	}
+	return newest
+}
+
+// ownRouteSince returns since when this node's route has had its present form.
+func (j judge) ownRouteSince() time.Time {
+	return timing.Latest(j.facts.AnnouncingSince, timing.Latest(j.own.ExportedSince, j.own.ActiveSince))
+}
+
+// propagationTime is how long a new route may take to carry traffic: 1.2 s with BGP, and 2.2 s if OSPF carries it.
+func (s *Service) propagationTime() time.Duration {
+	if s.view.Via(model.ViaKernel) || s.net.InterSiteIGP() {
+		return timing.IGPPropagation
+	}
+	return timing.BGPPropagation
+}
+
+// settleTime is how long a route must have been in use before a loss counts against it.
+func (s *Service) settleTime() time.Duration { return max(s.lossTime(), s.propagationTime()) }
+
+// lossTally sums up the reports of all nodes.
+type lossTally struct {
+	count       int       // how many reports are losses
+	lastEndedAt time.Time // when that number last fell
+	filtered    bool      // Some report puts its loss down to a filter.
+	filteredAt  time.Time // when that last held
+}
+
+// countLosses updates the tally, and reports whether the service counts as unreachable. An outage stays
+// on record while the next node is tried, although the loss of that node's route is not confirmed yet.
+func (s *Service) countLosses() (unreachable bool) {
+	var count int
+	var corroborated, filtered bool
+	for _, vip := range s.view.VIPs() {
+		for _, report := range s.allReports(vip) {
+			filtered = filtered || report.Filtered || report.SoleObserver
+			if !isLoss(report) {
+				continue
+			}
+			count++
+			if !report.SoleObserver {
+				corroborated = true
+				unreachable = unreachable || report.Unreachable
+			}
+		}
+	}
+	if count < s.losses.count {
+		s.losses.lastEndedAt = s.view.Now
+	}
+	if filtered || s.losses.filtered {
+		s.losses.filteredAt = s.view.Now
+	}
+	s.losses.count = count
+	s.losses.filtered = filtered
+	if unreachable {
+		return true
+	}
+	wasUnreachable := !s.UnreachableSince.IsZero()
+	mayGoOn := corroborated || (wasUnreachable && s.view.Within(s.losses.lastEndedAt, timing.RecoveryNoticed))
+	return mayGoOn && s.anyAttemptFailed()
+}
+
+func (s *Service) anyAttemptFailed() bool {
+	return slices.ContainsFunc(s.view.Node.Model.Nodes, func(n services.Node) bool { return s.view.Reported(n.Name).LastAttempt().Tried })
+}
+
+// HasLoss reports that some node has lost probes where they are known to pass.
+func (s *Service) HasLoss() bool { return s.losses.count > 0 }
+
+// RouteIsLost reports that this node's probes of every VIP have stopped being answered.
+func (s *Service) RouteIsLost() bool {
+	return s.facts.AllPaths(func(p *observed.Path) bool { return p.EverAnswered && p.RouteLost() })
+}
+
+// HasUnexplainedLoss reports lost probes that nothing contradicts so far. Only the journal uses it.
+func (s *Service) HasUnexplainedLoss() bool {
+	return s.facts.AnyPath((*observed.Path).IsLost) && slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		counts := s.lossVerdicts[vip].credible || s.path(vip).PortLost()
+		return counts && !s.peerServesClients(vip) && !s.neighbourReaches(vip)
+	})
+}
+
+// LastSuspicion returns when this node last began to suspect a loss that a peer in its site does not see, or zero.
+func (s *Service) LastSuspicion() (since time.Time) {
+	for vip, verdict := range s.lossVerdicts {
+		if verdict.unexplainedSince.After(since) && s.anySitePeerReports(vip, isAnswered) {
+			since = verdict.unexplainedSince
+		}
+	}
+	return since
+}

@@ -1,0 +1,125 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/observed"
+	"rhid/internal/failover/timing"
+	"rhid/internal/pathprobe"
+)
+
+// Nodes that lose each other's gossip still answer each other's path probes through the routers. Such a routed answer says two
+// things about a service: whether the node can serve it, and whether the node's probes of it are lost. That is enough
+// for the usual division of work, in which a standby reports its loss and the active node asks its clients.
+//
+// Capability: lost gossip.
+
+// HasLostProbes reports that this node's probes used to pass, and do not now. Its routed answers say so.
+func (s *Service) HasLostProbes() bool {
+	return s.facts.AnyPath(func(p *observed.Path) bool { return p.PortLost() || (p.EverAnswered && p.RouteLost()) })
+}
+
+// SaysAble reports that an unheard node says that it can take the service, or that its clients are served.
+func (s *Service) SaysAble(node string) bool {
+	probes := s.net.ProbesOf(node)
+	if probes.Troubles == nil || probes.Troubles.MayHave(pathprobe.Unable, s.view.Name) {
+		return false
+	}
+	return probes.RunsUnheard() || s.facts.Reaches(node)
+}
+
+// servesUnheard decides whether to believe a silent announcer that says that it can serve.
+//
+// Its word counts if its clients come the way of this node's probes: those arrive there, or it is a neighbour that has not been
+// replaced. It stops counting once a loss is confirmed, because the node then has no clients left to ask.
+//
+// Without this rule, lost gossip together with a filter against probes would move the clients of a node that works.
+//
+// Script: filter-in-partition.
+func (s *Service) servesUnheard(peer *cluster.NodeView) bool {
+	if !s.isSilentAnnouncer(peer) || !s.SaysAble(peer.Name) {
+		return false
+	}
+	silent := &s.verdictOn(peer.Name).silent
+	stillHasClients := !silent.superseded || s.view.Model.SpreadsFlows()
+	sameWay := s.facts.Reaches(peer.Name) || (s.isNeighbour(peer.Name) && stillHasClients)
+	return sameWay && !silent.lost
+}
+
+// mayServeUnheard decides whether lost probes cannot yet confirm that a silent peer has failed.
+//
+// They cannot while its word is believed. Behind a known filter they were lost all along, so this node also waits
+// for Listen (1.8 s) after the lost heartbeat, for the first routed answer.
+//
+// Without this rule, an old filter would confirm the loss at the moment that gossip fails.
+//
+// Script: filter-before-partition.
+func (s *Service) mayServeUnheard(peer *cluster.NodeView) bool {
+	return s.servesUnheard(peer) || (s.wasFiltered() && s.view.Within(peer.Since, timing.Listen))
+}
+
+// isAskingItsClients decides how long a standby leaves a loss to an unheard announcer that says that it can serve.
+//
+// It waits for loss_time plus ClientVerdict (3 s in all) from the start of the loss. By then the announcer has
+// learned of the loss from the routed answers, and has asked its clients.
+//
+// Without this rule, the standby would take over only for its own site, and leave the other site with the black hole.
+//
+// Script: unheard-node-asks-its-clients.
+func (s *Service) isAskingItsClients(peer *cluster.NodeView, vip netip.Prefix) bool {
+	return s.SaysAble(peer.Name) && s.view.Within(s.path(vip).LostAt, s.lossTime()+timing.ClientVerdict)
+}
+
+// willYield decides whether a displaced peer is told to give way when it is heard again.
+//
+// It is, unless it says that it can serve, or its release does not understand the request.
+//
+// Without this rule, a node that has kept its own site's clients would start a hold-down when gossip returns, and move them.
+//
+// Script: able-node-is-not-superseded.
+func (s *Service) willYield(peer *cluster.NodeView) bool {
+	return peer.State.Has(cluster.CapabilityServiceProbes) && !s.SaysAble(peer.Name)
+}
+
+// hasDemotedRoute decides whether a silent peer asks to be replaced.
+//
+// It does if the routers advertise its route at the worst rank, which it did not have when it was last heard.
+// The peer then runs, and has failed.
+//
+// Without this rule, a standby would wait for witness_hold while the failed node keeps the clients.
+//
+// Script: kept-route-seen-in-partition.
+func (s *Service) hasDemotedRoute(peer *cluster.NodeView) bool {
+	worst := len(s.view.Model.Conf.Order)
+	demoted := func(r observed.ReceivedRoute) bool { return !r.Withdrawn && r.Node == peer.Name && r.Rank >= worst }
+	return peer.Service(s.view.Name).Rank < worst && s.facts.AnyReceived(demoted)
+}
+
+// ReachesWorkingHost decides whether every VIP works at a host that gossip may not reach.
+//
+// The probes must arrive at a node that says that it can serve, or every port must answer. The ports do not count
+// with `all_down: keep` or `max_withdrawals`, because a failed node then keeps its route and may answer too.
+//
+// Without this rule, a standby in another site would take over after witness_hold, and move its site's clients for nothing.
+//
+// Script: gossip-lost-between-sites.
+func (s *Service) ReachesWorkingHost() bool {
+	failedNodeMayAnswer := s.view.Model.Conf.KeepsRoute() || s.view.Node.Config().Cluster.MaxWithdrawals != 0
+	return s.facts.AllPaths(func(p *observed.Path) bool {
+		// A SYN proxy answers for the ports, but not the echo request, which is then among the lost probes.
+		portsAnswer := !failedNodeMayAnswer && p.KnowsAllPorts() && p.PortsWork() && p.Service.Lost == 0
+		return !p.IsLost() && (portsAnswer || slices.ContainsFunc(p.Nodes, s.SaysAble))
+	})
+}
+
+// TakenOverUnheard reports that the service works at a node that did not announce when it was last heard.
+func (s *Service) TakenOverUnheard() bool {
+	expected := func(node string) bool {
+		peer := s.view.Node.Peer(node)
+		return peer == nil || peer.Liveness == cluster.Alive || s.isSilentAndUnreplaced(peer)
+	}
+	leadsToUnexpectedNode := func(p *observed.Path) bool { return len(p.Nodes) > 0 && !slices.ContainsFunc(p.Nodes, expected) }
+	return s.ReachesWorkingHost() && s.facts.AllPaths(leadsToUnexpectedNode)
+}

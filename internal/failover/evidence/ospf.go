@@ -1,0 +1,93 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/config/model"
+	"rhid/internal/failover/timing"
+)
+
+// This file allows for the timers of OSPF, whether it runs on the hosts or carries the VIPs between the sites.
+//
+// Capability: OSPF.
+
+// usesBGP decides whether the routes that BGP routers reflect say anything about this service.
+//
+// They do only if the service is announced over BGP. A node may run BGP for other services.
+//
+// Without this rule, standbys would expect the service's OSPF routes in BGP, declare them gone, and take over from healthy nodes.
+//
+// Script: ospf-ignores-bgp-hints.
+func (s *Service) usesBGP() bool { return s.view.Via(model.ViaBGP) }
+
+// staleRouteTime decides how long the routers keep the route of a node that has gone silent.
+//
+// With BGP that is the hold time, or the detection time of BFD. With OSPF it is OSPFDeadInterval (4 s).
+//
+// Without this rule, an OSPF successor would step down for a loss that the silent node's route still causes.
+//
+// Script: ospf-silent-host.
+func (s *Service) staleRouteTime(node string) time.Duration {
+	if !s.usesBGP() {
+		return timing.OSPFDeadInterval
+	}
+	return s.view.Node.Config().StaleRouteTime(node)
+}
+
+// aboutToBeConfirmed decides whether an OSPF backup route gets a head start.
+//
+// If no path leads to any announcer, it is announced OSPFBackupLead (0.65 s) before the loss is confirmed. At the
+// worst metric it draws no traffic unless the routers have lost the active node's route.
+//
+// Without this rule, clients would wait up to a second longer, because some routers calculate routes only once a second.
+//
+// Script: ospf-backup-lead.
+func (s *Service) aboutToBeConfirmed(vip netip.Prefix) bool {
+	path := s.path(vip)
+	wait := s.lossTime() - timing.LossNoticed - timing.OSPFBackupLead
+	harmless := !s.usesBGP() && s.view.Model.Conf.Metric.Step > 0 && !slices.ContainsFunc(s.view.Announcers(), s.net.HasPathTo)
+	if !harmless || !path.EverAnswered || !path.RouteLost() || wait < timing.LossConfirm {
+		return false
+	}
+	return s.view.Elapsed(s.lossVerdicts[vip].unexplainedSince, wait)
+}
+
+// lsaDueAt decides when a successor's LSA must be out.
+//
+// If a node of its site withdrew before it announced, their router has flushed the VIP's LSA, and delays the
+// next one. That is due LSAInterval (7 s) after the withdrawal.
+//
+// Without this rule, a guarded withdrawal would come too early, fail, and block a sound handover.
+//
+// Script: wait-for-delayed-lsa.
+func (s *Service) lsaDueAt(successor *cluster.NodeView) (due time.Time) {
+	announcedAt := s.facts.Peer(successor.Name).AnnouncingSince
+	for peer := range s.view.Node.Peers {
+		flushedAt := s.facts.Peer(peer.Name).WithdrawnAt
+		if peer.Site == successor.Site && !flushedAt.After(announcedAt) {
+			due = timing.Latest(due, flushedAt.Add(timing.LSAInterval))
+		}
+	}
+	return due
+}
+
+// routeMayBeLate decides whether a successor's route may still be on its way here.
+//
+// It may if no probe has reached the successor since it took over, or if probes from another site did and were lost within
+// LSAInterval (7 s). After a crash, probes follow the old LSA to the standby in that site, which proves nothing about the new LSA.
+//
+// Without this rule, a backup would never try to withdraw, and would keep its site's clients for ever.
+//
+// Script: late-route-after-takeover.
+func (s *Service) routeMayBeLate(node string) bool {
+	route := s.facts.Peer(node)
+	tookOver := route.AnnouncingSince.After(s.facts.FirstExportAt)
+	if route.ReachedAt.Before(route.AnnouncingSince) {
+		return tookOver || s.facts.SawColdStart
+	}
+	lostEarly := route.ProbesLostAt.After(route.ReachedAt) && route.ProbesLostAt.Sub(route.AnnouncingSince) < timing.LSAInterval
+	return tookOver && lostEarly && s.view.Node.IsRemote(node)
+}

@@ -1,0 +1,52 @@
+package evidence
+
+import (
+	"slices"
+
+	"rhid/cluster"
+	"rhid/internal/failover/observed"
+	"rhid/internal/failover/timing"
+	"rhid/internal/pathprobe"
+	"rhid/services"
+)
+
+// UpdateProbeRate returns how often the VIPs should be probed, and whether that has changed.
+// ownDoubted reports that a router's reports put this node's route in doubt.
+func (s *Service) UpdateProbeRate(own *Own, plan *services.Decision, ownDoubted bool) (rate pathprobe.Rate, changed bool) {
+	switch {
+	case own.Handover.IsGuarded():
+		rate = pathprobe.Urgent
+	case !own.Act.Announcing() && !s.anyPeerMayAnnounce():
+		rate = pathprobe.Off
+	case (ownDoubted || s.anyRouteIsInDoubt(plan)) && s.view.Within(s.facts.ChangedAt, timing.FastProbing):
+		rate = pathprobe.Fast
+	default:
+		rate = pathprobe.Steady
+	}
+	changed = rate != s.probeRate
+	s.probeRate = rate
+	return rate, changed
+}
+
+func (s *Service) anyPeerMayAnnounce() bool {
+	for peer := range s.view.Node.Peers {
+		if s.isSilentAndUnreplaced(peer) || !s.facts.Peer(peer.Name).AnnouncingSince.IsZero() {
+			return true
+		}
+	}
+	return s.view.HasUnheardNode()
+}
+
+// anyRouteIsInDoubt reports that a peer's route may have gone, or that the probes do not arrive at the elected nodes.
+func (s *Service) anyRouteIsInDoubt(plan *services.Decision) bool {
+	for peer := range s.view.Node.Peers {
+		hintedGone := peer.Liveness == cluster.Alive && !s.verdictOn(peer.Name).hint.goneSince.IsZero()
+		if hintedGone || s.isSilentAndUnreplaced(peer) {
+			return true
+		}
+	}
+	unelected := func(node string) bool { return !plan.Candidate(node).Chosen }
+	return s.facts.AnyPath(func(p *observed.Path) bool {
+		return len(p.Nodes) == 0 || p.IsLost() || slices.ContainsFunc(p.Nodes, unelected)
+	})
+}

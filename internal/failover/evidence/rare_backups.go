@@ -1,0 +1,184 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/handover"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file has the reasons for a backup route that are no outage yet: a backup must leave, a stopping node still has
+// the traffic, or a new VIP has never answered. It also keeps a third site from waiting for the second.
+//
+// Capability: rare backups.
+
+// lossToBackUp returns the VIP that this standby should announce a backup route for, if any.
+// itsTurn reports that package recovery asks for one, because of an outage.
+func (j judge) lossToBackUp(d *services.Decision, itsTurn bool, exportTimeout func() time.Duration) handover.Loss {
+	if itsTurn {
+		return handover.Loss{VIP: j.vipForBackup(false)}
+	}
+	for _, vip := range j.view.VIPs() {
+		holderLeaves := j.aboutToBeLost(d, vip, exportTimeout) || j.needsReplacement(d, vip)
+		if (holderLeaves || j.silentSinceColdStart(vip)) && j.routesSettled() {
+			return handover.Loss{VIP: vip, ColdStart: !holderLeaves, Position: j.standbysAhead(d, vip)}
+		}
+	}
+	return handover.Loss{}
+}
+
+// aboutToBeLost decides whether a standby steps in for a stopping node, which cannot wait for proof.
+//
+// It does if its probes reach only that node, although a successor in that node's site has had its route exported for the
+// export timeout, and no backup route exists yet.
+//
+// Without this rule, this site's clients would have no route from the node's exit until the loss was confirmed.
+//
+// Script: backup-for-stopping-node.
+func (s *Service) aboutToBeLost(d *services.Decision, vip netip.Prefix, exportTimeout func() time.Duration) bool {
+	nodes := s.path(vip).Nodes
+	if len(nodes) != 1 || s.view.PeerState(nodes[0]).Code != services.CodeStopping {
+		return false
+	}
+	stopping := nodes[0]
+	ineffective := false
+	for _, peer := range s.view.Announcers() {
+		if peer.Service(s.view.Name).Backup {
+			return false
+		}
+		successor := d.Candidate(peer.Name).Chosen && peer.Name != stopping && peer.Site == s.view.Node.SiteOf(stopping)
+		if successor && s.view.Elapsed(s.facts.Peer(peer.Name).ExportedSince, exportTimeout()) {
+			ineffective = true
+		}
+	}
+	return ineffective
+}
+
+// needsReplacement decides whether a standby replaces a backup that is drained or stopping.
+//
+// It does if its probes reach only that backup, it is neither drained nor stepped down itself, and no other backup has stepped in.
+//
+// Without this rule, draining a backup would either never finish, or leave its site without a route.
+//
+// Script: drain-of-a-backup.
+func (s *Service) needsReplacement(d *services.Decision, vip netip.Prefix) bool {
+	if !s.reachesLeavingBackup(d, vip) || !mayReplace(d.Candidate(s.self())) {
+		return false
+	}
+	return !slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		state := peer.Service(s.view.Name)
+		return state.Backup && state.Reaches(peer.Name) && !isLeavingBackup(d, peer.Name, &state)
+	})
+}
+
+// replacement decides how a backup route takes the place of another route that has the worst rank.
+//
+// The new backup gets one rank better for each earlier such route in its site, including that of a node that hands over,
+// and for each leaving backup elsewhere. A leaving backup waits while another node is about to take its clients.
+//
+// Without this rule, the routers would keep the older of two equal routes, and the new one would draw no client.
+//
+// Scripts: drain-of-a-backup, black-hole-during-handover.
+func (j judge) replacement(d *services.Decision) (r handover.Replacement) {
+	leaving := d.Candidate(j.self()).IsDrained() || j.view.Node.Stopping
+	ownTerm := j.view.Node.Published.Services[j.view.Name].Term
+	for peer := range j.view.Node.LivePeers {
+		state := peer.Service(j.view.Name)
+		worstRank := state.Backup || state.Handover != cluster.HandoverNone
+		earlier := worstRank && state.Announcing && (!j.own.Act.Announcing() || state.Term < ownTerm)
+		competes := !j.view.Node.IsRemote(peer.Name) || (!leaving && isLeavingBackup(d, peer.Name, &state))
+		if earlier && competes {
+			r.Outranks++
+			continue
+		}
+		mayStepIn := MayExport(&state.State) && mayReplace(d.Candidate(peer.Name))
+		if !leaving || !j.own.Handover.IsBackup() || !mayStepIn {
+			continue
+		}
+		hasSteppedIn := state.Backup && state.IsExported() && state.Reaches(peer.Name)
+		willStepIn := state.Reaches(j.self()) && !state.Announcing
+		switch {
+		case hasSteppedIn || willStepIn:
+			r.Awaited = true
+		case state.Backup && state.Announcing && !r.Awaited:
+			r.Awaited = j.view.Within(j.facts.Peer(peer.Name).AnnouncingSince, j.view.Node.Config().Cluster.HandoverTimeout)
+		}
+	}
+	return r
+}
+
+// reachesLeavingBackup reports that this node's probes of a VIP arrive only at a backup that is drained or stopping.
+func (s *Service) reachesLeavingBackup(d *services.Decision, vip netip.Prefix) bool {
+	nodes := s.path(vip).Nodes
+	return len(nodes) == 1 && isLeavingBackup(d, nodes[0], new(s.view.PeerState(nodes[0])))
+}
+
+func (s *Service) neighbourIsLeavingBackup(d *services.Decision) bool {
+	return slices.ContainsFunc(s.view.Announcers(), func(peer *cluster.NodeView) bool {
+		return s.isNeighbour(peer.Name) && isLeavingBackup(d, peer.Name, new(peer.Service(s.view.Name)))
+	})
+}
+
+func isLeavingBackup(d *services.Decision, node string, state *cluster.ServiceState) bool {
+	return state.Backup && state.Announcing && (d.Candidate(node).IsDrained() || state.Code == services.CodeStopping)
+}
+
+func mayReplace(c services.Candidate) bool {
+	return !c.IsDrained() && c.Reason.Code != services.CodeSteppedDown
+}
+
+// silentSinceColdStart decides whether a standby tries a backup route for a VIP that has never answered.
+//
+// If no node has any sign of the route, the cause is a route filter or a firewall against probes, and only another node's
+// route can tell which. Each standby tries once, within ColdStartWindow (20 s), while there are no connections to disturb.
+//
+// Without this rule, a route that is filtered from the start would be taken for a firewall, and no client would ever be served.
+//
+// Script: cold-start-backup.
+func (s *Service) silentSinceColdStart(vip netip.Prefix) bool {
+	path := s.path(vip)
+	silent := path.RouteLost() && !path.EverAnswered && path.KnownPorts == 0 && !s.facts.IsReflected(vip)
+	if !silent || s.hasBeenBackup || !s.coldStarting() {
+		return false
+	}
+	announced := false
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Service(s.view.Name)
+		theirs, _ := state.PathTo(vip)
+		hasSign := len(theirs.Nodes) > 0 || theirs.Service.Answered() || theirs.Reflected
+		answersNoProbes := state.Announcing && !s.net.ProbesOf(peer.Name).Answers
+		if hasSign || answersNoProbes {
+			return false
+		}
+		announced = announced || state.IsExported()
+	}
+	return announced
+}
+
+func (s *Service) coldStarting() bool {
+	return s.facts.SawColdStart && s.view.Within(s.facts.FirstExportAt, timing.ColdStartWindow)
+}
+
+// BackupStarted records that this node has announced a backup route. It does so only once for a VIP that has never answered.
+func (s *Service) BackupStarted() { s.hasBeenBackup = true }
+
+// servesOnlyItsSite decides whether a standby may ignore the backup route of another site.
+//
+// It may while no path leads to any active node. The routers may keep that node's route and prefer it to every backup route,
+// so one site's backup cannot help another.
+//
+// Without this rule, a third site would wait for the second site's attempt, and its clients would wait longer.
+//
+// Script: silent-uplink-three-sites.
+func (j judge) servesOnlyItsSite(peer *cluster.NodeView) bool {
+	if !peer.Service(j.view.Name).Backup || !j.view.Node.IsRemote(peer.Name) || j.own.Act.Announcing() {
+		return false
+	}
+	return !slices.ContainsFunc(j.view.Announcers(), func(other *cluster.NodeView) bool {
+		return !other.Service(j.view.Name).Backup && !j.net.ProbesOf(other.Name).Unroutable()
+	})
+}

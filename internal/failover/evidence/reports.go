@@ -1,0 +1,108 @@
+package evidence
+
+import (
+	"iter"
+	"net/netip"
+	"slices"
+
+	"rhid/cluster"
+)
+
+// A report is what one node gossips about one VIP: its probe results, and its verdicts on them.
+// This file writes this node's reports, and reads those of all nodes.
+
+// reportOn returns this node's report on a VIP. It is the only place that sets the five flags.
+func (s *Service) reportOn(vip netip.Prefix) cluster.Path {
+	verdict := s.lossVerdicts[vip]
+	suspect := verdict.credible && !verdict.silentRouter
+
+	report := s.path(vip).Report(vip)
+	report.Suspect = suspect
+	report.Confirmed = suspect && verdict.confirmed
+	report.SoleObserver = verdict.soleObserver
+	report.Unreachable = verdict.unreachable
+	report.Filtered = verdict.filtered
+	return report
+}
+
+// Published returns the reports on the VIPs that have a probe result, with what helps the peers to read
+// them. It also returns the peers whose route this node has not seen in their routers for accept_timeout.
+func (s *Service) Published() (reports []cluster.Path, misses []string) {
+	for _, vip := range s.view.VIPs() {
+		path := s.path(vip)
+		if !path.Lost && len(path.Nodes) == 0 {
+			continue
+		}
+		report := s.reportOn(vip)
+		report.Reflected = path.Lost && s.facts.IsReflected(vip)
+		report.SiteReached = s.lossVerdicts[vip].credible && slices.ContainsFunc(s.view.Announcers(), s.net.HasPathTo)
+		// The history is published only while a peer needs it, so that it costs nothing at rest.
+		report.PassedInSite = path.PassedInSite && s.anySitePeerReports(vip, isUncountedLoss)
+		report.PortsPassed = path.KnowsAllPorts() && s.anySitePeerReports(vip, lacksPortHistory)
+		report.Routers = s.routersToPing(vip)
+		report.RoutedFrom = s.routedFrom(vip)
+		reports = append(reports, report)
+	}
+	return reports, s.missedPeers()
+}
+
+// OwnPaths yields this node's reports, without what Published adds for its peers.
+func (s *Service) OwnPaths(yield func(cluster.Path) bool) {
+	for vip := range s.facts.Paths {
+		if !yield(s.reportOn(vip)) {
+			return
+		}
+	}
+}
+
+// allReports iterates over the reports of this node and of its live peers, with the name of each node.
+func (s *Service) allReports(vip netip.Prefix) iter.Seq2[string, cluster.Path] {
+	return func(yield func(string, cluster.Path) bool) {
+		if !yield(s.self(), s.reportOn(vip)) {
+			return
+		}
+		for peer := range s.view.Node.LivePeers {
+			if theirs, known := s.reportOf(peer, vip); known && !yield(peer.Name, theirs) {
+				return
+			}
+		}
+	}
+}
+
+// reportOf returns a peer's report on a VIP, and whether it has one.
+func (s *Service) reportOf(peer *cluster.NodeView, vip netip.Prefix) (cluster.Path, bool) {
+	return peer.Service(s.view.Name).PathTo(vip)
+}
+
+// anySitePeerReports reports that the report of some live peer in this site matches.
+func (s *Service) anySitePeerReports(vip netip.Prefix, match func(report cluster.Path, peer string) bool) bool {
+	for peer := range s.view.Node.LivePeers {
+		if s.view.Node.IsRemote(peer.Name) {
+			continue
+		}
+		if theirs, known := s.reportOf(peer, vip); known && match(theirs, peer.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+// isLoss reports that a node has lost probes that used to pass, whatever may explain that.
+func isLoss(report cluster.Path) bool { return report.Suspect || report.Unreachable }
+
+// mayBeDark reports that the clients in a node's site may be failing: the node has confirmed its loss,
+// or nothing has contradicted that loss yet.
+func mayBeDark(report cluster.Path) bool {
+	return !report.SoleObserver && (report.Unreachable || (report.Suspect && !report.Filtered))
+}
+
+func isAnswered(report cluster.Path, _ string) bool { return !report.Lost() }
+
+// isUncountedLoss reports that a peer's probes are lost, and that it does not count that as evidence.
+func isUncountedLoss(report cluster.Path, _ string) bool { return report.Lost() && !report.Suspect }
+
+// lacksPortHistory reports that a peer's path probes arrive at another node, and that it cannot judge the ports there.
+func lacksPortHistory(report cluster.Path, peer string) bool {
+	judged := report.Service == cluster.ServiceVerified || report.Service == cluster.ServiceLost || report.Proxied
+	return !judged && len(report.Nodes) > 0 && !slices.Contains(report.Nodes, peer)
+}

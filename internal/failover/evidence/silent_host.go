@@ -1,0 +1,278 @@
+package evidence
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/observed"
+	"rhid/internal/failover/takeover"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// A silent announcer is a peer whose heartbeat was lost while the routers had its route. It may be dead, paused, or only
+// cut off from gossip, and the routers may keep its route for their hold time. This file decides whether it still serves.
+//
+// Capability: silent host.
+
+// silentVerdict is what this node concludes about a silent announcer. It is zero for any other peer.
+type silentVerdict struct {
+	superseded bool // A live node's regular route has taken the place of the peer's.
+	running    bool // The peer's host has answered since its heartbeat was lost, so its sessions may last.
+	lost       bool // Probes have confirmed that the peer serves nobody.
+
+	siteSilent     bool      // Nothing in the peer's site shows a sign of life.
+	siteReturnedAt time.Time // when that last ended
+}
+
+func (s *Service) isSilentAnnouncer(peer *cluster.NodeView) bool {
+	return peer.Liveness == cluster.Dead && peer.Service(s.view.Name).IsExported()
+}
+
+func (s *Service) isSilentAndUnreplaced(peer *cluster.NodeView) bool {
+	return s.isSilentAnnouncer(peer) && !s.verdictOn(peer.Name).silent.superseded
+}
+
+// judgeSilentPeer updates the verdict on a peer, and corrects the hint about its route by what the probes show.
+func (j judge) judgeSilentPeer(peer *cluster.NodeView) {
+	verdict := j.verdictOn(peer.Name)
+	silent := &verdict.silent
+	if !j.isSilentAnnouncer(peer) {
+		*silent = silentVerdict{}
+		return
+	}
+	silent.superseded = silent.superseded || j.hasRegularRoute()
+	silent.running = silent.running || j.hostStillAnswers(peer)
+
+	siteAlive := j.siteAlive(peer)
+	if silent.siteSilent && siteAlive {
+		silent.siteReturnedAt = j.view.Now
+	}
+	silent.siteSilent = !siteAlive
+
+	// Once a live node announces, the answers come from that node, and do not show that the silent one is back.
+	silent.lost = j.lossConfirmedAt(peer) || (silent.lost && j.anyLiveNodeAnnounces())
+	verdict.hint.verdict = j.witnessForSilentPeer(peer, verdict.hint.verdict)
+}
+
+// witnessForSilentPeer decides whether the election waits for a silent announcer.
+//
+// It waits (SeesRoute) if the peer says that it serves, and not if its route is obsolete. With BGP, a standby in another site
+// also waits for a confirmed loss, if its probes can tell and no live node announces. Otherwise the routers' hint stands.
+//
+// Without this rule, routers that prefer their own site's route would follow even a tentative one, and move clients for a blip.
+//
+// Scripts: silent-link-between-sites, blip-with-remote-successor.
+func (j judge) witnessForSilentPeer(peer *cluster.NodeView, hinted services.Witness) services.Witness {
+	switch {
+	case j.servesUnheard(peer):
+		return services.SeesRoute
+	case !j.usesBGP() || hinted == services.RouteGone:
+		return hinted
+	case j.isObsolete(peer):
+		return services.Abstains
+	}
+	replaced := j.verdictOn(peer.Name).silent.superseded || len(j.view.Exporters()) > 0
+	if !replaced && !j.isNeighbour(peer.Name) && j.hasProbed(peer) {
+		return services.SeesRoute
+	}
+	return hinted
+}
+
+// isObsolete decides whether a silent peer's route stops deferring a takeover, although the routers still have it.
+//
+// It stops once probes have confirmed that the peer serves nobody, once this node is elected in its place, or if the
+// peer has lowered the route to the worst rank.
+//
+// Without this rule, clients would wait for the routers' hold time, or the successor would give way to a stale route.
+//
+// Scripts: silent-host, replaced-route-defers-nothing.
+func (j judge) isObsolete(peer *cluster.NodeView) bool {
+	silent := &j.verdictOn(peer.Name).silent
+	replacedHere := silent.superseded && j.own.Act.Verdict == services.Announce
+	return silent.lost || replacedHere || j.hasDemotedRoute(peer)
+}
+
+// hostStillAnswers decides whether a silent peer's host still runs, so that its route will not expire.
+//
+// It runs if a port of a VIP accepts or resets a service probe RecoveryNoticed (0.75 s) after its heartbeat was lost,
+// before any other node has replaced it.
+//
+// Without this rule, the successor would drop its takeover attributes after the hold time, and the failed node would get the clients back.
+//
+// Script: takeover-of-a-running-host.
+func (s *Service) hostStillAnswers(peer *cluster.NodeView) bool {
+	silent := &s.verdictOn(peer.Name).silent
+	answers := s.facts.AnyPath(func(p *observed.Path) bool { return p.Service.Answered|p.Service.Refused != 0 })
+	return !silent.lost && !silent.superseded && answers && s.view.Elapsed(peer.Since, timing.RecoveryNoticed)
+}
+
+// siteAlive reports a sign of life from the site of a silent node: another node, or the node's router.
+// Without one, the silence may be a partition.
+func (s *Service) siteAlive(silent *cluster.NodeView) bool {
+	if s.net.OwnLinkDown() {
+		return false
+	}
+	for peer := range s.view.Node.LivePeers {
+		if peer.Site == silent.Site && peer != silent {
+			return true
+		}
+	}
+	return silent.Site == s.view.Node.Model.Self.Site || s.net.ProbesOf(silent.Name).RouterAnswers()
+}
+
+// anyLiveNodeAnnounces includes a route whose export has not been reported yet, because it may carry traffic already.
+func (s *Service) anyLiveNodeAnnounces() bool {
+	for peer := range s.view.Node.LivePeers {
+		if peer.Service(s.view.Name).Announcing {
+			return true
+		}
+	}
+	return s.view.Reported(s.self()).Announcing
+}
+
+// hasRegularRoute decides whether a live node has replaced a silent one.
+//
+// It has once its route is exported at rank 0 with ordinary attributes: not as a backup, not with the takeover attributes,
+// and not while no router has selected it.
+//
+// Without this rule, a standby that has served nobody would make the silent node give way when it returns, and move its clients.
+//
+// Script: ospf-short-silence.
+func (s *Service) hasRegularRoute() bool {
+	return slices.ContainsFunc(s.view.Exporters(), func(node string) bool {
+		state := s.view.Reported(node)
+		sameScope := node == s.self() || s.view.SameScope(s.view.Node.Peer(node))
+		return sameScope && state.Rank == 0 && state.Takeover == 0 && !state.Tentative && !state.Backup
+	})
+}
+
+// hasProbed reports that this node's probes can tell whether a peer serves.
+func (s *Service) hasProbed(peer *cluster.NodeView) bool {
+	return !s.facts.Peer(peer.Name).ReachedAt.IsZero() || s.facts.AnyPath(func(p *observed.Path) bool { return p.KnownPorts != 0 })
+}
+
+// lossConfirmedAt decides whether a silent peer has stopped serving.
+//
+// It has if a port, or path probes that it used to answer, have been lost for loss_time (2 s). That does not count
+// if this node's link or router is at fault, if a neighbour reaches the VIP, or if the peer may still serve unheard.
+//
+// Without this rule, a lost heartbeat alone would move the clients of a node that works.
+//
+// Scripts: silent-host, short-blip.
+func (s *Service) lossConfirmedAt(peer *cluster.NodeView) bool {
+	if s.mayServeUnheard(peer) || s.net.OwnLinkDown() {
+		return false
+	}
+	return slices.ContainsFunc(s.view.VIPs(), func(vip netip.Prefix) bool {
+		if s.isAskingItsClients(peer, vip) {
+			return false
+		}
+		path := s.path(vip)
+		portLost := path.PortLossConfirmed() && !s.hasSilentRouter(vip)
+		answeredPathProbes := !s.facts.Peer(peer.Name).ReachedAt.IsZero() && !s.net.OwnProbesDropped(vip)
+		routeLost := answeredPathProbes && path.RouteLossConfirmed()
+		return (portLost || routeLost) && !s.neighbourReaches(vip)
+	})
+}
+
+// ForTakeover decides which stale route an elected node must win against.
+//
+// Of several, it keeps to the one that it displaces already. Otherwise it takes the one with the latest term.
+//
+// Without this rule, a second silent node would end the takeover, and the first one's route would win again.
+//
+// Script: partition-during-takeover.
+func (s *Service) ForTakeover(displaced string) (e takeover.Evidence) {
+	for peer := range s.view.Node.Peers {
+		if !s.view.SameScope(peer) || peer.Liveness == cluster.Left {
+			continue
+		}
+		state := peer.Service(s.view.Name)
+		if peer.Liveness == cluster.Dead && state.Fitness != services.Unknown {
+			e.PeerMissing = true
+		}
+		active := peer.Liveness == cluster.Alive && state.IsExported() && !state.Backup && !state.Tentative
+		if active && state.Code != services.CodeSteppedDown {
+			e.PeerAnnounces = true
+		}
+		stale, found := s.staleRoute(peer, &state)
+		later := e.Stale.Node != displaced && stale.Term > e.Stale.Term
+		if found && (e.Stale.Node == "" || stale.Node == displaced || later) {
+			e.Stale = stale
+		}
+	}
+	s.addProbeResults(&e)
+	return e
+}
+
+func (s *Service) addProbeResults(e *takeover.Evidence) {
+	e.Selected = s.DrawsTraffic()
+	for vip, path := range s.facts.Paths {
+		e.Answered = e.Answered || path.Responds() || len(path.Nodes) > 0 || s.neighbourReaches(vip)
+		for _, node := range path.Nodes {
+			e.PeerAnnounces = e.PeerAnnounces || s.view.PeerState(node).Announcing
+		}
+	}
+	// Of several announcers, an idle one may be heard again before the silent one that has the traffic.
+	if e.Stale.Silent && s.facts.Reaches(e.Stale.Node) {
+		e.PeerAnnounces = false
+	}
+}
+
+// staleRoute describes the route of a peer that is silent, or that cannot withdraw it.
+func (s *Service) staleRoute(peer *cluster.NodeView, state *cluster.ServiceState) (stale takeover.Stale, found bool) {
+	verdict := s.verdictOn(peer.Name)
+	silent := s.isSilentAnnouncer(peer) && verdict.hint.verdict != services.RouteGone
+	if !silent && !s.cannotWithdraw(peer, state) {
+		return stale, false
+	}
+	stale = takeover.Stale{
+		Node: peer.Name, Term: state.Term, Level: state.Takeover, Lifetime: s.staleRouteTime(peer.Name) + timing.StaleRouteMargin,
+	}
+	if !silent { // The peer has said itself that it does not serve.
+		stale.Confirmed = true
+		stale.SiteAlive = true
+		return stale, true
+	}
+	stale.Silent = true
+	stale.Permanent = verdict.silent.running || s.net.ProbesOf(peer.Name).RunsUnheard() || (s.usesBGP() && s.net.BGP.LacksHoldTimer())
+	stale.Confirmed = s.lossConfirmedAt(peer)
+	// When a partition ends, the site's router answers before its VIPs and its gossip do. That is no silent host.
+	stale.SiteAlive = s.siteAlive(peer) && !s.view.Within(verdict.silent.siteReturnedAt, timing.Rejoin)
+	stale.Probed = s.hasProbed(peer)
+	stale.Superseded = verdict.silent.superseded
+	stale.Yields = s.willYield(peer)
+	return stale, true
+}
+
+// cannotWithdraw decides whether the route of a peer that gossip still reaches is stale.
+//
+// It is if the peer has failed or stepped down, its route is still in the routers, and its uplink answers no probes.
+// Its withdrawal then cannot get to its router.
+//
+// Without this rule, the successor would not displace that route, and clients would wait for the hold time.
+//
+// Script: failure-behind-silent-link.
+func (s *Service) cannotWithdraw(peer *cluster.NodeView, state *cluster.ServiceState) bool {
+	probes := s.net.ProbesOf(peer.Name)
+	failed := state.Code == services.CodeSteppedDown || (state.Fitness == services.Out && probes.UplinkSeen)
+	routeRemains := state.Announcing || state.Left != ""
+	return peer.Liveness == cluster.Alive && failed && routeRemains && !probes.UplinkAnswers()
+}
+
+// MayBePaused reports that a silent peer's route may still be in its routers, so that its connections can go on if it wakes.
+func (s *Service) MayBePaused(peer *cluster.NodeView) bool {
+	verdict := s.verdictOn(peer.Name)
+	if !s.isSilentAnnouncer(peer) || verdict.hint.verdict == services.RouteGone {
+		return false
+	}
+	if s.usesBGP() {
+		return !verdict.silent.superseded && s.view.Within(peer.Since, s.staleRouteTime(peer.Name))
+	}
+	// With OSPF, a successor's rank 0 shows the end of the stale route only if it drew the traffic before a loss was confirmed.
+	mayRemain := !verdict.silent.superseded || verdict.silent.lost
+	return mayRemain && s.view.Within(peer.Since, s.staleRouteTime(peer.Name)+timing.Rejoin)
+}

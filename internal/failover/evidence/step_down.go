@@ -1,0 +1,199 @@
+package evidence
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"rhid/cluster"
+	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file merges the reports of all nodes for package recovery: is a site dark, and may this node's route be the cause?
+//
+// Capability: step-down.
+
+// ForRecovery returns the evidence for package recovery, and the VIPs whose loss this node's route may cause.
+// order is the result of the last election.
+func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Evidence, suspected []netip.Prefix) {
+	j := judge{s, own}
+	anyMayBeDark := false
+	e.Reached = true
+	e.Delivered = true
+	for _, vip := range s.view.VIPs() {
+		found := j.mergeReports(vip)
+		anyMayBeDark = anyMayBeDark || found.mayBeDark
+		e.Dark = e.Dark || found.dark
+		e.Reached = e.Reached && found.worksHere
+		e.Delivered = e.Delivered && !s.path(vip).ReturningSince.IsZero()
+		if found.worksHere && found.unreachedFrom != "" && own.Act.Rank == 0 {
+			e.Unreached = fmt.Sprintf("%s was unreachable from %s, although the routers had a path there", vip, found.unreachedFrom)
+		}
+		if !found.worksHere && found.suspected && own.Act.Announcing() {
+			suspected = append(suspected, vip)
+			e.Fault = cmp.Or(e.Fault, j.fault(vip, &found))
+		}
+	}
+	e.Works = !anyMayBeDark && s.facts.UnheardLossSince.IsZero()
+	e.Replaces = s.neighbourIsLeavingBackup(order)
+	j.addTurn(&e, order)
+	s.addPeers(&e)
+	return e, suspected
+}
+
+// findings is what all nodes report about one VIP, as far as it concerns this node.
+type findings struct {
+	mayBeDark     bool     // Some node has a loss that nothing has contradicted.
+	dark          bool     // Some node finds the VIP unreachable.
+	worksHere     bool     // A peer reaches the service at this node, or may do so.
+	suspected     bool     // Some node has a loss, and its probes may be routed to this node.
+	observers     []string // those of them that find the VIP unreachable
+	lostPort      uint16   // a port that such a node has lost, although its path probes arrive here
+	unreachedFrom string   // a dark node of another site, which another active node might serve
+}
+
+// mergeReports decides which nodes' losses count against this node's route.
+//
+// A loss counts if the node's path probes arrive here. If they arrive nowhere, it counts if the node is a neighbour,
+// or if this node has lost the route too. Any other loss is only a dark site, and is ignored unless the routers have a path there.
+//
+// Without this rule, an active node would step down because another site is cut off, and its own site would lose the service too.
+//
+// Script: lone-node-keeps-its-site.
+func (j judge) mergeReports(vip netip.Prefix) (found findings) {
+	for node, report := range j.allReports(vip) {
+		if !isLoss(report) || report.SoleObserver {
+			found.worksHere = found.worksHere || j.mayBeServedHere(node, &report)
+			continue
+		}
+		arrivesHere := slices.Contains(report.Nodes, j.self())
+		lostNearby := len(report.Nodes) == 0 && (j.isNeighbour(node) || j.path(vip).RouteLost())
+		aboutThisRoute := report.Suspect && (arrivesHere || lostNearby)
+		withinReach := aboutThisRoute || j.isNeighbour(node) || j.net.ProbesOf(node).Routed()
+		if !withinReach || !j.routerHasRoutes(node) {
+			continue
+		}
+		found.mayBeDark = found.mayBeDark || mayBeDark(report)
+		found.dark = found.dark || report.Unreachable
+		found.suspected = found.suspected || aboutThisRoute
+
+		// A node whose own router forwards nothing reports Unreachable without Suspect, and so blames nobody.
+		blames := report.Unreachable && report.Suspect && !j.isStepDownFutile(node, vip)
+		switch {
+		case blames && aboutThisRoute:
+			found.observers = append(found.observers, node)
+			if arrivesHere {
+				found.lostPort = report.Port
+			}
+		case blames && j.needsAnotherActiveNode(node, &report):
+			found.unreachedFrom = node
+		}
+	}
+	return found
+}
+
+// mayBeServedHere decides whether a peer's report shows that the service works at this node.
+//
+// The peer must have lost nothing, and must have verified the ports if this node knows them. Its path probes must arrive here.
+// If they are filtered, it must be a standby of this election, whose answers can come only from an announcer such as this node.
+//
+// Without this rule, a black hole would be excused by another site's own active node, or by a peer that has not tested the ports yet.
+//
+// Scripts: other-site-vouches-for-nobody, new-observer-clears-no-step-down.
+func (s *Service) mayBeServedHere(node string, report *cluster.Path) bool {
+	peer := s.view.Node.Peer(node)
+	if peer == nil || report.Lost() {
+		return false
+	}
+	portsTested := report.Service == cluster.ServiceVerified || !s.path(report.VIP).KnowsAllPorts()
+	hostUnnamed := len(report.Nodes) == 0 && !s.view.PeerState(node).Announcing && s.view.SameScope(peer)
+	return portsTested && (hostUnnamed || slices.Contains(report.Nodes, s.self()))
+}
+
+// routerHasRoutes decides whether the loss of a peer without a BGP session counts.
+//
+// Such a peer's router may have no routes at all. Its loss counts only if this node uses that router too, and so knows better.
+//
+// Without this rule, a restarting router would move a service of another site, or a pair's only observer would be ignored.
+//
+// Script: observer-without-session.
+func (s *Service) routerHasRoutes(node string) bool {
+	return s.view.PeerState(node).Code != services.CodeNoRouter || s.sharesRouters(node)
+}
+
+// fault describes the loss that observers blame on this node. It is certain if the packets get to this host, or
+// if this node's link is down, because no other node's route can then explain it.
+func (j judge) fault(vip netip.Prefix, found *findings) (f recovery.Fault) {
+	observers := found.observers
+	if len(observers) > 1 {
+		observers = slices.DeleteFunc(observers, func(node string) bool { return node == j.self() })
+	}
+	if len(observers) == 0 {
+		return f
+	}
+	subject := vip.String()
+	if found.lostPort != 0 {
+		subject = fmt.Sprintf("port %d of %s", found.lostPort, vip)
+	}
+	returningSince := j.path(vip).ReturningSince
+	f.VIP = vip
+	f.Reason = fmt.Sprintf("%s was unreachable here from %s", subject, strings.Join(observers, ", "))
+	f.Arrived = found.lostPort != 0 || !returningSince.IsZero()
+	if f.Arrived || j.net.OwnLinkDown() {
+		f.CertainAt = timing.Latest(j.ownRouteSince().Add(j.settleTime()), returningSince.Add(timing.RecoveryNoticed))
+	}
+	return f
+}
+
+// addPeers describes the other candidates, and their routes.
+func (s *Service) addPeers(e *recovery.Evidence) {
+	order := s.view.Model.Conf.Order
+	for peer := range s.view.Node.Peers {
+		state := peer.Service(s.view.Name)
+		steppedDown := state.Code == services.CodeSteppedDown
+		failed := steppedDown || state.LastAttempt().Tried
+		routeMayWork := peer.Liveness == cluster.Alive && state.IsExported() && !failed && s.net.HasPathTo(peer)
+		if routeMayWork {
+			e.OtherRouteAt = timing.Latest(e.OtherRouteAt, s.facts.Peer(peer.Name).AnnouncingSince)
+		}
+		place := slices.Index(order, peer.Name)
+		if place < 0 {
+			continue
+		}
+		switch {
+		case peer.Liveness != cluster.Alive:
+			e.Unheard = e.Unheard || peer.Liveness != cluster.Left
+		case !s.view.SameScope(peer):
+			e.OtherScope = e.OtherScope || routeMayWork
+		default:
+			e.Peers = append(e.Peers, recovery.Peer{
+				Attempt:     state.LastAttempt(),
+				Fit:         isFit(&state.State),
+				SteppedDown: steppedDown,
+				Announces:   state.IsExported(),
+				ActiveHere:  state.IsExported() && state.Handover == cluster.HandoverNone && !s.view.Node.IsRemote(peer.Name),
+				MayBackUp:   s.isNeighbour(peer.Name) && MayExport(&state.State) && slices.ContainsFunc(state.Paths, mayBeDark),
+				Earlier:     place < slices.Index(order, s.self()),
+			})
+		}
+	}
+}
+
+// isFit reports that a node could take the service over. A node that is cut off can, as soon as the active node has stepped down.
+func isFit(state *services.State) bool {
+	available := state.Fitness > services.Stuck && !state.Retrying && state.Code != services.CodeStopping
+	return available || state.Code == services.CodeCutOff
+}
+
+// MayExport reports that a node can serve, and knows of no certain obstacle to announcing.
+// A router's suspected refusal or an export timeout is not certain.
+func MayExport(state *services.State) bool {
+	obstacles := []services.Code{
+		services.CodeNoRouter, services.CodeNoQuorum, services.CodeRefused, services.CodeStopping, services.CodeNoListener,
+	}
+	return state.Fitness >= services.Stuck && !slices.Contains(obstacles, state.Code)
+}

@@ -1,0 +1,218 @@
+package evidence
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/observed"
+	"rhid/internal/failover/recovery"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// The nodes make one attempt at a time, without a leader. This file counts from gossip how many attempts come before
+// this node's. Package recovery waits one Turn, 0.5 s, for each.
+//
+// Capability: turns.
+
+// addTurn adds when this node may act.
+func (j judge) addTurn(e *recovery.Evidence, order *services.Decision) {
+	pending := slices.DeleteFunc(j.view.Announcers(), func(peer *cluster.NodeView) bool { return !j.awaitsVerdict(peer) })
+	vip := j.vipForBackup(len(pending) > 0)
+	e.DarkHere = vip.IsValid()
+	switch {
+	case !j.own.Act.Announcing() && e.DarkHere:
+		e.Ahead = len(pending) + j.standbysAhead(order, vip)
+	case e.Fault.Reason != "":
+		for _, peer := range pending {
+			if j.isJudgedFirst(peer.Name) {
+				e.Ahead++
+			}
+		}
+	default:
+		e.Ahead = len(pending)
+	}
+	e.SettledAt = j.settledAt(pending)
+	e.ConvergedAt = j.convergedAt()
+}
+
+// awaitsVerdict reports that a peer's route may be the cause of a loss, and that the peer has yet to judge it.
+func (j judge) awaitsVerdict(peer *cluster.NodeView) bool {
+	state := peer.Service(j.view.Name)
+	judged := state.Code == services.CodeSteppedDown
+	if state.Handover != cluster.HandoverNone {
+		attempt := state.LastAttempt()
+		judged = attempt.Tried && attempt.Round >= j.view.Reported(j.self()).LastAttempt().Round
+	}
+	if judged || j.servesOnlyItsSite(peer) || state.Serving || state.Fitness < services.Stuck {
+		return false
+	}
+	for _, vip := range j.view.VIPs() {
+		for node, report := range j.allReports(vip) {
+			if j.view.Node.SiteOf(node) == peer.Site && mayBeDark(report) && report.Suspect {
+				return true
+			}
+		}
+	}
+	// A lone active node has no observer in its site, but its clients may be about to show a fault.
+	return !state.Backup && !j.hasCompany(peer) && j.net.HasPathTo(peer)
+}
+
+// routeClass orders the routes that may cause a loss. The lowest is judged first.
+type routeClass int
+
+const (
+	backupRoute routeClass = iota
+	routeInUse             // The probes went there when the loss began.
+	activeRoute
+	leavingRoute
+)
+
+// isJudgedFirst decides whether a peer's route is judged before this node's, when either may cause a loss.
+//
+// Backup routes come first, then the route that was in use when the loss began, then active nodes, and last those
+// that hand over. Within a class the worse rank comes first, then the later term, then the node's name.
+//
+// Without this rule, a healthy node would step down for the black hole of a node that the routers prefer.
+//
+// Scripts: black-hole-at-preferred-scope, black-hole-at-preferred-site.
+func (j judge) isJudgedFirst(peer string) bool {
+	own := j.view.Reported(j.self())
+	other := j.view.Reported(peer)
+	return cmp.Or(
+		cmp.Compare(j.classOf(peer, &other), j.classOf(j.self(), &own)),
+		cmp.Compare(other.Rank, own.Rank),
+		cmp.Compare(own.Term, other.Term),
+		cmp.Compare(peer, j.self()),
+	) < 0
+}
+
+func (j judge) classOf(node string, state *cluster.ServiceState) routeClass {
+	atRestSince := j.newestRoute().Add(j.settleTime())
+	wasInUse := func(p *observed.Path) bool {
+		return p.LostAt.After(atRestSince) && slices.Contains(p.LastReached, node)
+	}
+	switch {
+	case state.Backup:
+		return backupRoute
+	case j.facts.AnyPath(wasInUse):
+		return routeInUse
+	case state.Handover == cluster.HandoverNone:
+		return activeRoute
+	default:
+		return leavingRoute
+	}
+}
+
+// standbysAhead decides how many standbys may announce a backup route before this node.
+//
+// It counts the earlier standbys that could step in and have the same probe result. Those of this site with another
+// result count as one: they use the same routers, so their report of the loss is probably on its way.
+//
+// Without this rule, all standbys of a dark site would announce at once, and split its connections.
+//
+// Script: backup-stagger.
+func (s *Service) standbysAhead(d *services.Decision, vip netip.Prefix) int {
+	var agreeing, lagging int
+	for _, candidate := range backupOrder(d) {
+		if candidate.Node == s.self() {
+			break
+		}
+		state := s.view.PeerState(candidate.Node)
+		theirs, known := state.PathTo(vip)
+		if !known || state.Announcing || state.LastAttempt().Tried || !MayExport(&state.State) {
+			continue
+		}
+		if slices.Equal(theirs.Nodes, s.path(vip).Nodes) && theirs.Lost() == s.path(vip).IsLost() {
+			agreeing++
+		} else if !s.view.Node.IsRemote(candidate.Node) {
+			lagging++
+		}
+	}
+	return agreeing + min(lagging, 1)
+}
+
+// backupOrder is the takeover order, except that drained and stepped-down nodes come last. It ignores
+// fitness, because the nodes of a site that is cut off lower theirs at different moments.
+func backupOrder(d *services.Decision) []services.Candidate {
+	place := func(c *services.Candidate) int {
+		if c.IsDrained() || c.Reason.Code == services.CodeSteppedDown {
+			return len(d.Candidates) + c.Place
+		}
+		return c.Place
+	}
+	return slices.SortedFunc(slices.Values(d.Candidates), func(a, b services.Candidate) int { return place(&a) - place(&b) })
+}
+
+// settledAt returns from when the probe results are about the present routes, or zero while a route is changing.
+// pending has the peers that have yet to judge their own routes.
+func (j judge) settledAt(pending []*cluster.NodeView) time.Time {
+	if !j.routesSettled() {
+		return time.Time{}
+	}
+	announcing := j.own.Act.Announcing()
+	wait := j.propagationTime()
+	if announcing || len(pending) > 0 {
+		wait = j.settleTime()
+	}
+	settledAt := timing.Latest(j.newestRoute(), j.facts.LastWithdrawal()).Add(wait)
+	// If one node's loss has ended, the others may be about to see the same.
+	settledAt = timing.Latest(settledAt, j.losses.lastEndedAt.Add(timing.RecoveryNoticed))
+	if announcing || slices.ContainsFunc(pending, j.mayBeHiddenByStaleRoute) {
+		settledAt = timing.Latest(settledAt, j.staleRoutesExpire())
+	}
+	if announcing && j.own.ExportedSince.IsZero() { // A routing daemon may hold a route back for seconds.
+		settledAt = timing.Latest(settledAt, j.facts.AnnouncingSince.Add(j.view.Node.Config().Cluster.HandoverTimeout))
+	}
+	return settledAt
+}
+
+// mayBeHiddenByStaleRoute reports that an announcer's own probes do not all come back to it.
+func (s *Service) mayBeHiddenByStaleRoute(peer *cluster.NodeView) bool {
+	reports := peer.Service(s.view.Name).Paths
+	return len(reports) == 0 || slices.ContainsFunc(reports, func(p cluster.Path) bool { return !slices.Contains(p.Nodes, peer.Name) })
+}
+
+// staleRoutesExpire decides when a loss can no longer be caused by a stale route.
+//
+// The routers keep the route of a node that has gone silent, or that no path leads to any more, for their hold time.
+// No attempt is judged until that has passed, plus StaleRouteMargin (1 s), unless its packets are seen to arrive.
+//
+// Without this rule, each healthy successor would step down in turn for a loss that the stale route causes.
+//
+// Scripts: takeover-cannot-win, stale-route-in-partition.
+func (s *Service) staleRoutesExpire() (at time.Time) {
+	for peer := range s.view.Node.Peers {
+		if since := s.routeStaleSince(peer); !since.IsZero() {
+			at = timing.Latest(at, since.Add(s.staleRouteTime(peer.Name)+timing.StaleRouteMargin))
+		}
+	}
+	return at
+}
+
+// routeStaleSince returns since when a peer has been unable to withdraw a route that the routers may have, or zero.
+func (s *Service) routeStaleSince(peer *cluster.NodeView) time.Time {
+	if s.isSilentAnnouncer(peer) && s.verdictOn(peer.Name).hint.verdict != services.RouteGone {
+		return peer.Since
+	}
+	route := s.facts.Peer(peer.Name)
+	lostAt := s.net.ProbesOf(peer.Name).UplinkLostAt
+	withdrewInTime := route.AnnouncingSince.IsZero() && route.WithdrawnAt.Before(lostAt)
+	if peer.Liveness != cluster.Alive || withdrewInTime {
+		return time.Time{}
+	}
+	return lostAt
+}
+
+// convergedAt returns by when this node's route must have got to every site. It allows for an
+// advertisement interval after the route, or the path to some peer, has appeared.
+func (j judge) convergedAt() time.Time {
+	wait := j.view.Node.Config().Cluster.ConvergenceTime
+	if !j.usesBGP() || j.net.InterSiteIGP() {
+		wait = min(wait, timing.LSAInterval)
+	}
+	return timing.Latest(j.ownRouteSince(), j.net.LastUplinkRecovery()).Add(wait)
+}

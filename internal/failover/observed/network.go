@@ -1,0 +1,81 @@
+package observed
+
+import (
+	"maps"
+	"net/netip"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/view"
+)
+
+// Network has the facts that all services of a node share. When one changes in a way that can
+// affect a service, Network asks the node to evaluate all of them again.
+type Network struct {
+	BGP    BGPTables
+	Kernel KernelRoutes
+
+	// LinkFailedAt is when this node's link went down, or its router stopped forwarding. It is zero while both work.
+	LinkFailedAt time.Time
+
+	node       *view.Node
+	nodeProbes map[string]NodeProbes // by node, including this one
+	// ownIPv6Probes is used only if there are VIPs of both families, which a firewall may treat differently.
+	ownIPv6Probes NodeProbes
+	openPaths     openPaths
+	repairs       Repairs
+}
+
+// Repairs counts how often a BGP session, and this node's link, have come back after a failure.
+type Repairs struct{ Session, Link int }
+
+// NewNetwork returns a network of which only the open paths of an earlier run are known.
+func NewNetwork(node *view.Node, open ...cluster.ProbedSites) *Network {
+	n := &Network{
+		BGP:        newBGPTables(),
+		node:       node,
+		nodeProbes: map[string]NodeProbes{},
+		openPaths:  openPaths{known: map[cluster.ProbedSites]bool{}},
+	}
+	n.restoreOpenPaths(open)
+	return n
+}
+
+// Configure follows a new model, and forgets the nodes that it no longer has.
+func (n *Network) Configure() {
+	n.BGP.Shared = sharedRouters(n.node.Model)
+	maps.DeleteFunc(n.nodeProbes, func(name string, _ NodeProbes) bool { return !n.node.IsConfigured(name) })
+	maps.DeleteFunc(n.BGP.RoutesFrom, func(_ string, count int) bool { return count == 0 })
+}
+
+// Published returns what this node tells the others about the network.
+func (n *Network) Published() (probed []cluster.ProbedSites, interSiteIGP bool) {
+	return n.openPaths.sorted, n.BGP.reflection.suggestsIGP()
+}
+
+// Repairs returns the counts so far.
+func (n *Network) Repairs() Repairs { return n.repairs }
+
+// KernelRoutes is what local routing daemons have installed in the kernel.
+type KernelRoutes struct {
+	VIPs map[netip.Prefix]bool
+	// IPv4 and IPv6 report that there are also routes to other destinations of the family.
+	IPv4, IPv6 bool
+}
+
+// ApplyKernelRoutes records the kernel's table, and returns the VIPs whose route has come or gone.
+func (n *Network) ApplyKernelRoutes(routes KernelRoutes) (changed []netip.Prefix) {
+	old := n.Kernel
+	n.Kernel = routes
+	if old.IPv4 != routes.IPv4 || old.IPv6 != routes.IPv6 {
+		n.node.Recheck()
+	}
+	for _, table := range []map[netip.Prefix]bool{old.VIPs, routes.VIPs} {
+		for vip, present := range table {
+			if present && old.VIPs[vip] != routes.VIPs[vip] {
+				changed = append(changed, vip)
+			}
+		}
+	}
+	return changed
+}

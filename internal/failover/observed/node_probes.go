@@ -1,0 +1,148 @@
+package observed
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+	"rhid/internal/pathprobe"
+	"rhid/services"
+)
+
+// This file records the path probes of the nodes' own addresses. They show which parts of the
+// network work, whoever announces a VIP.
+//
+// Capability: probes.
+
+// NodeProbes has the results of three probes of one node: directly to its node address, through the
+// routers to its uplink address, and to its router.
+type NodeProbes struct {
+	Answers     bool      // The node answers at its node address.
+	SilentSince time.Time // when it stopped answering there
+	// Troubles is what the node says about its services while gossip does not reach it; see pathprobe.Result.
+	Troubles *pathprobe.Troubles
+
+	UplinkSeen        bool      // Its uplink address has answered at some time.
+	UplinkLost        bool      // Its uplink address does not answer now.
+	UplinkLostAt      time.Time // zero unless both of those hold
+	UplinkRecoveredAt time.Time
+
+	RouterSeen bool // Its router has answered at some time.
+	RouterLost bool // Its router does not answer now.
+}
+
+// UplinkAnswers reports that probes get through the routers to the node.
+func (p NodeProbes) UplinkAnswers() bool { return p.UplinkSeen && !p.UplinkLost }
+
+// RouterAnswers reports that probes get to the node's router.
+func (p NodeProbes) RouterAnswers() bool { return p.RouterSeen && !p.RouterLost }
+
+// Routed reports that the routers have a path to the node, or at least to its router.
+func (p NodeProbes) Routed() bool { return p.UplinkAnswers() || p.RouterAnswers() }
+
+// Unroutable reports that the routers had a path to the node, and have lost it.
+func (p NodeProbes) Unroutable() bool { return p.UplinkSeen && !p.Routed() }
+
+// RunsUnheard reports that the node answers through the routers, although gossip does not reach it.
+func (p NodeProbes) RunsUnheard() bool { return p.Troubles != nil && p.UplinkAnswers() }
+
+func (p *NodeProbes) recordUplink(answered, lost bool, clock *timing.Clock) {
+	p.UplinkSeen = p.UplinkSeen || answered
+	p.UplinkLost = lost
+	clock.TrackSince(&p.UplinkLostAt, p.UplinkSeen && lost)
+}
+
+// ApplyPeerProbe records the result of the probes of a node's own addresses.
+func (n *Network) ApplyPeerProbe(target pathprobe.Target, result pathprobe.Result) {
+	n.node.Recheck()
+	answered := len(result.Nodes) > 0
+	if target.VIP.IsValid() { // Only the probe of this node's IPv6 uplink names both a node and a prefix.
+		n.ownIPv6Probes.recordUplink(answered, result.Lost, &n.node.Clock)
+		return
+	}
+	linkWasDown := n.OwnLinkDown()
+	probes := n.nodeProbes[target.Node]
+	switch target.Kind {
+	case pathprobe.ToNode:
+		n.node.TrackSince(&probes.SilentSince, probes.Answers && !answered)
+		probes.Answers = answered
+		probes.Troubles = result.Troubles
+	case pathprobe.ToRouter:
+		probes.RouterSeen = probes.RouterSeen || answered
+		probes.RouterLost = result.Lost
+	default:
+		if answered && probes.UplinkLost {
+			probes.UplinkRecoveredAt = n.node.Now
+		}
+		probes.recordUplink(answered, result.Lost, &n.node.Clock)
+	}
+	n.nodeProbes[target.Node] = probes
+
+	ownUplinkLost := !n.ProbesOf(n.node.Self()).UplinkLostAt.IsZero()
+	n.node.TrackSince(&n.LinkFailedAt, n.OwnLinkDown() || ownUplinkLost)
+	if linkWasDown && !n.OwnLinkDown() {
+		n.repairs.Link++
+	}
+}
+
+// ProbesOf returns the results for a node, which may be this one.
+func (n *Network) ProbesOf(node string) NodeProbes { return n.nodeProbes[node] }
+
+// OwnProbes returns the results for this node's own address, in the address family of a VIP.
+func (n *Network) OwnProbes(vip netip.Prefix) NodeProbes {
+	if vip.Addr().Is6() && n.ownIPv6Probes.UplinkSeen {
+		return n.ownIPv6Probes
+	}
+	return n.ProbesOf(n.node.Self())
+}
+
+// OwnProbesDropped decides whether the routers have stopped returning this node's probes of its own address.
+//
+// Either a new firewall rule drops all path probes, or this node's uplink is dead. A route of this node
+// would help in neither case, so its lost path probes of a VIP then prove nothing.
+//
+// Without this rule, a firewall rule against path probes would cause backup routes and alarms for a service that works.
+//
+// Script: new-firewall.
+func (n *Network) OwnProbesDropped(vip netip.Prefix) bool {
+	own := n.OwnProbes(vip)
+	return (own.UplinkSeen && own.UplinkLost) || n.OwnLinkDown()
+}
+
+// OwnLinkDown decides whether this node has lost its own link.
+//
+// That is so when its router used to answer or return its probes, and now does neither. All of this node's
+// probes are then lost, which says nothing about any other node.
+//
+// Without this rule, a standby with a dead link would announce, and its route would move the clients when the link returns.
+//
+// Script: standby-link-silent.
+func (n *Network) OwnLinkDown() bool {
+	own := n.ProbesOf(n.node.Self())
+	return (own.UplinkSeen || own.RouterSeen) && !own.Routed()
+}
+
+// RouterSilent is like OwnLinkDown, but also holds if no probe has ever been answered, as after a boot or behind a firewall.
+func (n *Network) RouterSilent() bool {
+	own, probed := n.nodeProbes[n.node.Self()]
+	return probed && !own.Routed()
+}
+
+// HasPathTo reports that probes get through the routers to a peer's uplink or its router.
+func (n *Network) HasPathTo(peer *cluster.NodeView) bool { return n.ProbesOf(peer.Name).Routed() }
+
+// HasPathToSite reports the same of any node of a site.
+func (n *Network) HasPathToSite(site string) bool {
+	routed := func(peer services.Node) bool { return peer.Site == site && n.ProbesOf(peer.Name).Routed() }
+	return slices.ContainsFunc(n.node.Model.Nodes, routed)
+}
+
+// LastUplinkRecovery returns when the path to some node last came back, or zero.
+func (n *Network) LastUplinkRecovery() (last time.Time) {
+	for _, probes := range n.nodeProbes {
+		last = timing.Latest(last, probes.UplinkRecoveredAt)
+	}
+	return last
+}

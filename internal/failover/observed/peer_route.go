@@ -1,0 +1,103 @@
+package observed
+
+import (
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
+)
+
+// This file records when each peer's route came and went, by this node's clock.
+//
+// Capability: rejoining.
+
+// PeerRoute is the history of one peer's route.
+type PeerRoute struct {
+	AnnouncingSince time.Time // zero unless the peer announces
+	ExportedSince   time.Time // zero unless the peer reports that a router has its route
+	WithdrawnAt     time.Time // when the peer last stopped announcing
+	ImprovedAt      time.Time // when its route last got a better rank or takeover level
+	WasExported     bool      // A router has had the route at some time since the peer began to announce.
+
+	ReachedAt    time.Time // when a new result of this node's probes last named the peer
+	ProbesLostAt time.Time // when those probes last stopped reaching the peer
+
+	// These are as of the last evaluation.
+	rank     int
+	takeover uint32
+	term     uint64
+	unheard  bool
+}
+
+// Peer returns the history of a peer's route, which is empty at first.
+func (s *Service) Peer(node string) *PeerRoute {
+	route := s.peers[node]
+	if route == nil {
+		route = new(PeerRoute)
+		s.peers[node] = route
+	}
+	return route
+}
+
+// TrackPeers records what the peers report. It returns those whose route has just been exported,
+// and those that are heard again and have begun to announce meanwhile.
+func (s *Service) TrackPeers() (exported, missed []string) {
+	for peer := range s.view.Node.Peers {
+		route := s.Peer(peer.Name)
+		state := peer.Service(s.view.Name)
+		announcing := peer.Liveness == cluster.Alive && state.Announcing
+		s.trackAnnouncement(route, &state, announcing)
+
+		// The state of a peer that was unreachable may be stale, so it counts only once the peer is synchronised.
+		inRouters := announcing && peer.Synced && state.IsExported()
+		if inRouters && route.ExportedSince.IsZero() {
+			exported = append(exported, peer.Name)
+		}
+		s.view.TrackSince(&route.ExportedSince, inRouters)
+		route.WasExported = announcing && (route.WasExported || inRouters)
+
+		if announcing && route.beganUnheard(&state) {
+			missed = append(missed, peer.Name)
+		}
+		route.term = state.Term
+		route.unheard = peer.Liveness == cluster.Dead
+	}
+	return exported, missed
+}
+
+func (s *Service) trackAnnouncement(route *PeerRoute, state *cluster.ServiceState, announcing bool) {
+	wasAnnouncing := !route.AnnouncingSince.IsZero()
+	if announcing != wasAnnouncing || state.Rank != route.rank || state.Takeover != route.takeover {
+		s.RoutesChanged()
+	}
+	if announcing && (state.Rank < route.rank || state.Takeover > route.takeover) {
+		route.ImprovedAt = s.view.Now
+	}
+	if wasAnnouncing && !announcing {
+		route.WithdrawnAt = s.view.Now
+	}
+	route.rank = state.Rank
+	route.takeover = state.Takeover
+	s.view.TrackSince(&route.AnnouncingSince, announcing)
+}
+
+// beganUnheard decides whether a peer that is heard again announces another route than before.
+//
+// That is so if its term has changed, or if it has just started. What the routers said about its
+// earlier route is then discarded.
+//
+// Without this rule, the loss of the earlier route would count against the new one, and this node would take over for nothing.
+//
+// Script: new-observer-clears-no-step-down.
+func (r *PeerRoute) beganUnheard(state *cluster.ServiceState) bool {
+	return r.unheard && (state.Term != r.term || state.Young)
+}
+
+// LastWithdrawal returns when this node or a live peer last stopped announcing.
+func (s *Service) LastWithdrawal() time.Time {
+	last := s.WithdrawnAt
+	for peer := range s.view.Node.LivePeers {
+		last = timing.Latest(last, s.Peer(peer.Name).WithdrawnAt)
+	}
+	return last
+}

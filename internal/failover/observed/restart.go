@@ -1,0 +1,100 @@
+package observed
+
+import (
+	"net/netip"
+
+	"rhid/cluster"
+	"rhid/internal/pathprobe"
+)
+
+// A lost probe counts only if it used to be answered. A node that starts during an outage has no such
+// history of its own, so this file takes the history from its state directory and from its peers.
+//
+// Capability: restart.
+
+// restoreOpenPaths decides what a restarted node knows about the paths between the sites.
+//
+// It knows the open paths that it had stored in paths.json.
+//
+// Without this rule, a site that restarts while it is cut off would take the loss for a firewall, and not serve its own clients.
+//
+// Script: restart-while-cut-off.
+func (n *Network) restoreOpenPaths(stored []cluster.ProbedSites) {
+	for _, sites := range stored {
+		n.learnOpenPath(sites)
+	}
+}
+
+// RestoreHistory decides what a node that restarts with a stored step-down knows about the step-down's VIP.
+//
+// A step-down needs lost probes that used to pass, so the node counts them as answered before.
+//
+// Without this rule, restarting the last node would end the critical alarm although its clients still fail.
+//
+// Script: restart-keeps-outage-alarm.
+func (s *Service) RestoreHistory(vip netip.Prefix) {
+	if path := s.Paths[vip]; path != nil {
+		path.EverAnswered = true
+		path.PassedInSite = true
+	}
+}
+
+// learnPathHistory decides whether path probes that have never been answered here count as answered before.
+//
+// They do if a peer in this site says that probes from the site used to pass, and its uplink answers this
+// node's probes. A firewall against path probes that was added since would drop those too.
+//
+// Without this rule, a standby that starts after a fault could not report it, and the active node would remain a black hole.
+//
+// Script: observer-restarts.
+func (s *Service) learnPathHistory() {
+	for vip, path := range s.Paths {
+		if ContainsOther(path.Nodes, s.view.Node.Self()) {
+			path.PassedInSite = true
+		}
+		if path.PassedInSite && path.EverAnswered {
+			continue
+		}
+		for peer := range s.view.Node.LivePeers {
+			if s.view.Node.IsRemote(peer.Name) {
+				continue
+			}
+			theirs, _ := peer.Service(s.view.Name).PathTo(vip)
+			if ContainsOther(theirs.Nodes, peer.Name) {
+				path.PassedInSite = true
+			}
+			if theirs.PassedInSite && !path.forgotten && s.net.ProbesOf(peer.Name).UplinkAnswers() {
+				path.EverAnswered = true
+			}
+		}
+	}
+}
+
+// LearnPortHistory decides whether ports that have never answered this node count as answered before.
+//
+// They do if a peer with the same configuration has verified them, or says that they used to pass. A standby
+// believes only its own site. An elected node, whose own service probes only come back to it, believes every site.
+//
+// Without this rule, a standby that starts after a port has failed could not report that port as lost.
+//
+// Script: observer-of-port-restarts.
+func (s *Service) LearnPortHistory(elected bool) {
+	if len(s.view.Model.Conf.Ports) == 0 {
+		return
+	}
+	for peer := range s.view.Node.LivePeers {
+		samePath := elected || !s.view.Node.IsRemote(peer.Name)
+		if !samePath || peer.State == nil || peer.State.Digest != s.view.Node.Model.Digest {
+			continue
+		}
+		for _, theirs := range peer.Service(s.view.Name).Paths {
+			path := s.Paths[theirs.VIP]
+			if path == nil {
+				continue
+			}
+			if theirs.Service == cluster.ServiceVerified || (theirs.PortsPassed && !path.forgotten) {
+				path.KnownPorts = pathprobe.AllPorts(len(path.Ports)) &^ path.Service.Proxied
+			}
+		}
+	}
+}
