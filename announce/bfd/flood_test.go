@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 )
@@ -44,6 +45,8 @@ func TestFilterOfIPv6Addresses(t *testing.T) {
 	}{
 		{nil, false},
 		{[]netip.Addr{netip.MustParseAddr("::2"), netip.MustParseAddr("fe80::1%lo")}, false},
+		{append(slices.Repeat([]netip.Addr{netip.MustParseAddr("::2")}, maxFiltered), own), true},
+		{nil, false},
 		{[]netip.Addr{netip.MustParseAddr("fd00::1"), own, netip.MustParseAddr("fd00::2")}, true},
 	} {
 		if err := l.setFilter(c.from); err != nil {

@@ -206,10 +206,10 @@ const (
 
 // setFilter makes the kernel drop packets from other addresses before they occupy the socket buffer. It needs no capability.
 func (l *listener) setFilter(from []netip.Addr) error {
-	if len(from) > maxFiltered {
-		return nil
-	}
 	const whole = 1 << 16
+	if len(from) > maxFiltered { // pass everything: the previous filter would drop the packets of the new peers
+		return rawsock.Control(l.raw, func(fd int) error { return capture.Attach(fd, capture.Pattern{}.Pass(whole)) })
+	}
 	patterns := make([]capture.Pattern, len(from))
 	for i, a := range from {
 		offset := uint32(source6)
