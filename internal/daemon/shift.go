@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
 	"rhid/internal/failover"
@@ -32,11 +33,18 @@ func (c *commands) clearEndedShift(ended failover.EndedShift) {
 	if !slices.ContainsFunc(c.storedIntents(), same) {
 		return
 	}
-	const maxReason = 900 // bytes; the cluster limits the size of an intent
-	why := ended.Reason[:min(len(ended.Reason), maxReason)]
-	if err := c.intend(control.Intent{Kind: old.Kind, Subject: old.Subject, Clear: true, Who: "rhid", Why: why}); err != nil {
+	if err := c.intend(clearingIntent(ended)); err != nil {
 		c.log.Error("clearing an ended traffic shift failed", "subject", old.Subject, "error", err)
 	}
+}
+
+// maxShiftReason limits the bytes of a reason, because the cluster limits the size of an intent.
+const maxShiftReason = 900
+
+// clearingIntent returns the intent that clears an ended shift.
+func clearingIntent(ended failover.EndedShift) control.Intent {
+	why := checks.Cut(ended.Reason, maxShiftReason)
+	return control.Intent{Kind: ended.Override.Kind, Subject: ended.Override.Subject, Clear: true, Who: "rhid", Why: why}
 }
 
 // clearShiftsWithPin makes `switch --auto` end the shifts of its subject too.
