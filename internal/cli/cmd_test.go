@@ -56,6 +56,7 @@ func TestExitStatus(t *testing.T) {
 		{[]string{"events", "--since", "x"}, exitUsage},
 		{[]string{"events", "--kind", "services"}, exitUsage},
 		{[]string{"plan", "--each", "rack", "-c", "../../packaging/examples/one-node.yaml"}, exitUsage},
+		{[]string{"plan", "--each", "site", "-c", "../../packaging/examples/one-node.yaml"}, exitUsage},
 		{[]string{"plan", "--fail", "node:zz", "-c", "../../packaging/examples/one-node.yaml"}, exitUsage},
 	}
 	for _, tt := range tests {

@@ -61,6 +61,9 @@ func newForecast(cmd *cobra.Command, file string) (forecast, []services.Node, er
 			return nil, nil, err
 		}
 		var nodes []services.Node
+		if s.Cluster == nil { // a single node reports no members
+			nodes = append(nodes, services.Node{Name: s.Node})
+		}
 		for _, n := range clusterOf(&s).Nodes {
 			nodes = append(nodes, services.Node{Name: n.Name, Site: n.Site})
 		}
@@ -116,6 +119,9 @@ func planCases(fail []string, each string, nodes []services.Node) ([][]string, e
 			seen[name] = true
 			out = append(out, []string{each + ":" + name})
 		}
+	}
+	if out == nil {
+		return nil, usagef("--each site: no node has a site, or the daemon is a single node, which reports none; use --each node")
 	}
 	return out, nil
 }
