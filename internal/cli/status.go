@@ -45,7 +45,7 @@ In shadow mode, "services" compares each election with the real active node.`,
 			return show(cmd, s, len(s.Alarms) > 0, func(p page) { printStatus(p, s, args, time.Now()) })
 		},
 	}))
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second, until interrupted")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second, until interrupted; with -o json, print one object each time")
 	addJSONFlag(cmd)
 	return cmd
 }
@@ -56,9 +56,16 @@ func watchStatus(cmd *cobra.Command, c *control.Client, p page, args []string) e
 	for {
 		s, err := c.Status(cmd.Context())
 		wipeScreen(cmd.OutOrStdout())
-		if err != nil {
+		switch {
+		case err != nil && p.json: // standard output must stay a stream of JSON objects
+			cmd.PrintErrln("rhid:", err)
+		case err != nil:
 			fmt.Fprintln(p, "rhid:", err)
-		} else {
+		case p.json:
+			if err := printJSON(p, s); err != nil {
+				return err
+			}
+		default:
 			printStatus(p, s, args, time.Now())
 		}
 		select {
