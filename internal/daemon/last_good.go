@@ -9,12 +9,17 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"rhid/internal/config"
 	"rhid/internal/sys/state"
 )
 
 const lastGoodFile = "last-good.json"
+
+// probation is how long a new last good copy can be taken back. It is long enough for the first results of the health
+// checks and probes, which may reach code that accepting the configuration did not.
+const probation = time.Minute
 
 // LastGood is the stored copy of the last configuration that a node accepted.
 type LastGood struct {
@@ -58,8 +63,11 @@ type lastGoodStore struct {
 	dir     *state.Dir
 	node    string
 	log     *slog.Logger
-	mu      sync.Mutex // orders the writes
 	pending atomic.Pointer[lastGoodUpdate]
+
+	mu         sync.Mutex // orders the writes, and guards the fields below
+	replaced   *LastGood  // the copy of the previous configuration; nil if this process has not replaced one
+	replacedAt time.Time
 }
 
 type lastGoodUpdate struct {
@@ -131,8 +139,31 @@ func (s *lastGoodStore) flush() {
 
 func (s *lastGoodStore) write(update *lastGoodUpdate) error {
 	written := update.cfg.Written
+	if old, err := ReadLastGood(filepath.Dir(s.dir.Path(lastGoodFile))); err == nil && old.Digest != written.Digest {
+		old.Unconfirmed = "" // it spoke of a file that has now been accepted or replaced
+		s.replaced = &old
+		s.replacedAt = time.Now()
+	}
 	s.dir.PutJSON(lastGoodFile, LastGood{
 		Node: s.node, Text: config.Text(update.cfg), Digest: written.Digest, Shared: written.Shared, Unconfirmed: update.unconfirmed,
 	})
 	return s.dir.Flush()
+}
+
+// takeBack restores the previous copy if the present one is still on probation. The event loop calls it when it
+// crashes. If the file then makes a start crash too, there is still another configuration to fall back to.
+func (s *lastGoodStore) takeBack() {
+	if s == nil {
+		return
+	}
+	s.flush()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.replaced == nil || time.Since(s.replacedAt) > probation {
+		return
+	}
+	s.dir.PutJSON(lastGoodFile, s.replaced)
+	if err := s.dir.Flush(); err != nil {
+		s.log.Error("the previous last good configuration was not restored", "error", err)
+	}
 }

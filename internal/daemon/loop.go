@@ -98,7 +98,7 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 	for turn != nil {
 		l.d.turns.Add(1)
 		l.stalls.beginTurn()
-		turn()
+		l.runTurn(turn)
 		l.stalls.endTurn()
 		if l.engine.Phase() == failover.Stopped {
 			break
@@ -106,6 +106,19 @@ func (l *loop) run(ctx context.Context, stop, reload <-chan struct{}) error {
 		turn = l.nextTurn(ctx, changed, stop, reload)
 	}
 	return nil
+}
+
+// runTurn runs one turn. A panic in it ends the process, because the engine's state is then unknown. A configuration
+// that was accepted just before may be the cause, so it must not remain the last good one.
+func (l *loop) runTurn(turn func()) {
+	completed := false
+	defer func() {
+		if !completed {
+			l.d.lastGood.takeBack()
+		}
+	}()
+	turn()
+	completed = true
 }
 
 // nextTurn waits for work, and returns nil when ctx ends.

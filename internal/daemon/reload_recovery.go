@@ -65,7 +65,13 @@ func rehearse(m *model.Model) error {
 // A second panic is not caught: the engine would be in an unknown state, and a restart is the better repair.
 func (l *loop) applyModelOrRestore(m *model.Model, handOver ...failover.Regression) error {
 	old := l.m
-	err := Contain(func() error { return l.applyModel(m, handOver...) })
+	err := Contain(func() error {
+		if err := l.applyModel(m, handOver...); err != nil {
+			return err
+		}
+		l.step() // the first ordinary evaluation, while the reload can still be refused
+		return nil
+	})
 	if PanicStack(err) == "" {
 		return err
 	}

@@ -1,0 +1,52 @@
+package daemon
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rhid/internal/config"
+	"rhid/internal/sys/state"
+)
+
+func TestCrashTakesBackARecentLastGoodCopy(t *testing.T) {
+	type save struct{ digest, unconfirmed string }
+	for _, tt := range []struct {
+		name  string
+		saves []save
+		after time.Duration
+		want  string
+	}{
+		{"soon after a reload", []save{{"old", ""}, {"new", ""}}, time.Second, "old"},
+		{"soon after a repeated save", []save{{"old", ""}, {"new", ""}, {"new", ""}}, time.Second, "old"},
+		{"soon after a confirmation", []save{{"old", "new"}, {"new", ""}}, time.Second, "old"},
+		{"long after a reload", []save{{"old", ""}, {"new", ""}}, probation + time.Second, "new"},
+		{"without an earlier copy", []save{{"new", ""}}, time.Second, "new"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				dir := t.TempDir()
+				store := openLastGood(&Options{LastGoodDir: dir, Log: slog.New(slog.DiscardHandler)}, state.NewDir(t.TempDir()))
+				for _, s := range tt.saves {
+					cfg := new(config.Config)
+					cfg.Written.Digest = s.digest
+					store.save(cfg, s.unconfirmed)
+					store.flush()
+				}
+				time.Sleep(tt.after)
+				l := &loop{d: &Daemon{reloader: &reloader{lastGood: store}}}
+				err := Contain(func() error {
+					l.runTurn(func() { panic("a bug") })
+					return nil
+				})
+				if PanicStack(err) == "" {
+					t.Error("the panic was swallowed")
+				}
+				if got, err := ReadLastGood(dir); err != nil || got.Digest != tt.want || got.Unconfirmed != "" {
+					t.Errorf("the copy is %q, with %q unconfirmed (%v); want %q", got.Digest, got.Unconfirmed, err, tt.want)
+				}
+			})
+		})
+	}
+}
