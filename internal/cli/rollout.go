@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -139,7 +140,7 @@ func runRollout(cmd *cobra.Command, r *rollout.Rollout, flags *rolloutFlags, nam
 		fmt.Fprintln(os.Stderr, "rhid: interrupted; the nodes are returning to their previous configuration")
 	})()
 	if err = r.Run(ctx); err == nil {
-		p.say("%s is in force on every running node", name)
+		p.say("%s is in force on every running node%s", name, prefixed(" except ", strings.Join(plan.StillRunning, ", ")))
 	}
 	return err
 }

@@ -47,6 +47,8 @@ type Plan struct {
 	Steps    []Step
 	Warnings []string
 
+	StillRunning []string // the skipped nodes that run, and so keep their configuration
+
 	Protected bool // a node runs with confirm_removals, so Losses must be confirmed before Run
 }
 
@@ -103,8 +105,7 @@ func (r *Rollout) connect(plan *Plan) error {
 			return fmt.Errorf("--replace-secrets: %s has no node %q", r.File, name)
 		}
 	}
-	skipped := func(n *node) bool { return slices.Contains(r.Skip, n.Node) }
-	r.nodes = slices.DeleteFunc(r.nodes, skipped)
+	r.nodes = slices.DeleteFunc(r.nodes, r.isSkipped)
 	if len(r.nodes) == 0 {
 		return errors.New("--skip leaves no node")
 	}
@@ -114,18 +115,10 @@ func (r *Rollout) connect(plan *Plan) error {
 	if i := slices.IndexFunc(r.nodes, func(n *node) bool { return n.host.Status != nil }); i >= 0 {
 		r.before = r.nodes[i].host.Status
 	}
-	for _, name := range r.Skip {
-		_, listed := r.cfg.Node(name)
-		switch known := findNode(r.before, name); {
-		case known == nil && !listed:
-			return fmt.Errorf("--skip: %s has no node %q", r.File, name)
-		case known != nil && known.Liveness == alive:
-			plan.warn(name + " is skipped although it runs; it keeps its configuration, and may contradict the others")
-		default:
-			plan.warn(name + " is skipped; the others raise an alarm until it is back and a rollout has reached it")
-		}
+	if err := r.checkSkipped(plan); err != nil {
+		return err
 	}
-	removed := slices.DeleteFunc(r.removedNodes(), skipped)
+	removed := slices.DeleteFunc(r.removedNodes(), r.isSkipped)
 	r.nodes = append(r.nodes, removed...)
 	return r.inspect(removed)
 }
