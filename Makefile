@@ -81,9 +81,9 @@ unit: ## unit and simulator tests, no root needed
 race: ## with the race detector, the tests that "unit" runs without it
 	@scripts/run-unit.sh race -timeout $(INTEGRATION_TIMEOUT)
 
-matrix: ## every single fault and pair of faults in the simulator, and 2,000 triples; UPDATE=1 rewrites the known failures
-	RHID_WHOLE_MATRIX=1 $(GO) test -vet=off -count=1 -v -timeout $(INTEGRATION_TIMEOUT) -run '^Test(Matrix|KnownFailuresAreCases)$$' \
-	  ./internal/test/sim $(if $(filter 1,$(UPDATE)),-update-known)
+matrix: ## the simulator's whole fault matrix; FAMILY=hours or SHARD=2/8 for a part; UPDATE=1 rewrites the known failures
+	RHID_WHOLE_MATRIX=1 $(GO) test -vet=off -count=1 -v -timeout $(MEASURE_TIMEOUT) -run '^Test(Matrix|KnownFailuresAreCases)$$' \
+	  ./internal/test/sim $(if $(FAMILY),-family $(FAMILY)) $(if $(SHARD),-shard $(SHARD)) $(if $(filter 1,$(UPDATE)),-update-known)
 
 # A search, not a test: it is part of no other target.
 seeds: ## search the simulators' new seeds for failures; RHID_SEEDS=N, RHID_FIRST_SEED=N

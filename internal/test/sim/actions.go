@@ -17,7 +17,8 @@ func (s *Script) runActions(input string) error {
 		if len(fields) == 0 {
 			continue
 		}
-		w, a := s.World, &action{w: s.World, on: fields[0] != "undo"}
+		w := s.World
+		a := &action{w: w, on: fields[0] != "undo"}
 		if !a.on {
 			fields = fields[1:]
 		}
@@ -140,6 +141,8 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 	switch w := s.World; verb {
 	case "drop-session":
 		each(a.hosts(), func(h *Host) { w.SetSessions(h, a.on, false) })
+	case "drop-first-session":
+		each(a.hosts(), func(h *Host) { w.SetSessions(h, a.on, false, 0) })
 	case "hang-speaker":
 		each(a.hosts(), func(h *Host) { w.HangSpeaker(h, a.on) })
 	case "cut-uplink":

@@ -13,17 +13,25 @@ const (
 
 	// outageGap is how long a client must be served before its next wait is another outage.
 	outageGap = 10 * time.Second
+
+	// The manual's pauses between the rounds in which all failed nodes are tried again.
+	// They are repeated here so that a change of the engine's timers does not change the oracle.
+	firstRoundPause   = 30 * time.Second
+	longestRoundPause = 16 * time.Minute
+	// longOutage is the age from which an outage may wait for the next round. A younger one has the bounds above.
+	longOutage = 5 * time.Minute
 )
 
 // clientAvailability is the account of a client's current outage.
 type clientAvailability struct {
-	lastServer *Host // while it stays able to serve
+	lastServer *Host // the host that served it last, while that host stays able to serve
 	began      time.Time
-	served     time.Duration // since it last waited
-	avoidable  time.Duration
+	roundDue   time.Time     // until when it may wait for the next round
+	served     time.Duration // how long it has been served since it last waited
+	avoidable  time.Duration // how long it has waited although other announcers would have served it
 	unobserved time.Duration // the part of avoidable that no node could observe
 	converging time.Duration // not part of avoidable: the routers had updates on their way
-	recorded   []Finding     // without their details
+	recorded   []Finding     // the findings of this outage, without their details
 }
 
 // judgeAvailability charges each waiting client's account, if the best set of announcers would serve it.
@@ -44,8 +52,13 @@ func (v *VIP) judgeAvailability() {
 				*account = clientAvailability{}
 			}
 			account.lastServer = c.server
-		case v.avoidable.has(i) && c.waits():
-			c.charge()
+			c.endWait()
+		case !c.waits():
+			// A quiet client has not met the outage yet.
+		case v.avoidable.has(i):
+			c.extendWait(c.charge())
+		default:
+			c.extendWait(c.whyUnavoidable())
 		}
 	}
 }
@@ -53,24 +66,55 @@ func (v *VIP) judgeAvailability() {
 // waits is true of a busy client throughout an outage, and of a quiet one from its first attempt.
 func (c *client) waits() bool { return c.failing || c.interval == busyInterval }
 
-func (c *client) charge() {
+// charge adds one sample to the account of a client that could be served. It returns why that time is excused, if it is.
+func (c *client) charge() Excuse {
 	w := c.vip.w
 	account := &c.availability
 	if account.began.IsZero() {
 		account.began = w.Now()
+		account.roundDue = c.nextRoundDue()
 	}
 	account.served = 0
+	if w.Now().Before(w.checksDue) {
+		return CheckPending
+	}
+	if w.Now().Before(account.roundDue) {
+		return AwaitsRound
+	}
 	faults := w.faultsSince(account.began.Add(-outageGap))
 	if c.vip.pending > 0 && account.converging < time.Duration(faults)*w.convergenceTime() {
 		account.converging += sampleInterval
-		return
+		return Converging
 	}
 	account.avoidable += sampleInterval
-	if !w.observable(c) {
+	observable := w.observable(c)
+	if !observable {
 		account.unobserved += sampleInterval
 	}
 	c.checkBound(LateRecovery, w.outageBound(faults), faults)
 	c.checkBound(LastingOutage, max(lastingBound, w.SingleFaultBound), faults)
+	switch observed := account.avoidable - account.unobserved; {
+	case !observable:
+		return NotObserved
+	case observed > w.SingleFaultBound && observed <= w.outageBound(faults):
+		return SeveralFaults
+	case observed > w.SingleFaultBound && faults > 2 && w.bubble == nil && c.vip.alarmedRecently():
+		return AlarmRaised
+	default:
+		return noExcuse
+	}
+}
+
+// nextRoundDue returns when the nodes must have tried every node again, if a silent repair has just made a long outage of all
+// clients avoidable. Otherwise it returns zero. The pause between two rounds starts at firstRoundPause and doubles,
+// so it is never longer than that and the outage so far together.
+func (c *client) nextRoundDue() time.Time {
+	w := c.vip.w
+	justRepaired := w.Now().Sub(w.lastSilentRepair) <= quietTerminalInterval
+	if !justRepaired || c.outage < longOutage || c.vip.served() != 0 {
+		return time.Time{}
+	}
+	return w.Now().Add(min(c.outage+firstRoundPause, longestRoundPause) + lastingBound)
 }
 
 func (c *client) checkBound(failure Failure, bound time.Duration, faults int) {

@@ -12,12 +12,13 @@ type BlackHole uint16
 const (
 	RouterDropsVIPs BlackHole = 1 << iota // at the router's port to the host
 	HostDropsVIPs                         // the host's firewall, in either direction
-	HostDropsPort                         // both ports
+	HostDropsPort                         // every port of the service
 	HostDropsNewConnections
 	NoListener
 	NoSecondListener
 	QueueFull          // its listeners accept nothing more
 	HostDropsSecondVIP // as with a rule for one address family
+	HostDropsSecondPort
 	RouterDropsSecondPort
 	RouterDropsServiceProbes
 	HostDropsServiceProbes // it admits only the branches' subnets to the ports
@@ -29,7 +30,7 @@ func blackHoleNames() map[string]BlackHole {
 		"router": RouterDropsVIPs, "host": HostDropsVIPs, "port": HostDropsPort, "new-connections": HostDropsNewConnections,
 		"listener": NoListener, "second-listener": NoSecondListener, "full": QueueFull, "second-vip": HostDropsSecondVIP,
 		"router-port": RouterDropsSecondPort, "router-probes": RouterDropsServiceProbes,
-		"probes-to": HostDropsServiceProbes, "probes-from": RouterDropsProbesOfHost,
+		"probes-to": HostDropsServiceProbes, "probes-from": RouterDropsProbesOfHost, "second-port": HostDropsSecondPort,
 	}
 }
 
@@ -46,7 +47,7 @@ func (b BlackHole) String() string {
 
 func (b BlackHole) has(kinds BlackHole) bool { return b&kinds != 0 }
 
-// blackHolesAt returns those of a host that concern this VIP.
+// blackHolesAt returns the black holes of a host that concern this VIP.
 func (v *VIP) blackHolesAt(h *Host) BlackHole {
 	if h.BlackHoles.has(HostDropsSecondVIP) && v.isSecond() {
 		return h.BlackHoles | HostDropsVIPs
@@ -60,6 +61,8 @@ func (v *VIP) isSecond() bool { return v.Prefix.Addr().AsSlice()[v.Prefix.Addr()
 func (b BlackHole) admit(port uint16, established bool) bool {
 	switch {
 	case b.has(RouterDropsVIPs | HostDropsVIPs), !b.arrives(port):
+		return false
+	case port == secondPort && b.has(HostDropsSecondPort):
 		return false
 	case port == 0:
 		return true

@@ -23,8 +23,15 @@ type PortTraffic struct {
 	Connections Pace // new, short ones
 }
 
-// Traffic has an entry for each of the two ports.
+// Traffic has an entry for firstPort, which also applies to any further port, and one for secondPort.
 type Traffic [2]PortTraffic
+
+func (t Traffic) at(port uint16) PortTraffic {
+	if port == secondPort {
+		return t[1]
+	}
+	return t[0]
+}
 
 func trafficNames() map[string]Traffic {
 	return map[string]Traffic{
@@ -38,7 +45,7 @@ func trafficNames() map[string]Traffic {
 	}
 }
 
-// The ports of every service.
+// The ports of a service, unless Network.PortList has others.
 const (
 	firstPort  uint16 = 443
 	secondPort uint16 = 8583
@@ -63,23 +70,25 @@ type client struct {
 	terminal bool
 	interval time.Duration
 
-	arrival    *Host         // that its packets get to
-	server     *Host         // that would answer it now; nil during an outage
-	connection *Host         // of a terminal that has one
-	due        time.Time     // of its next request or connection
-	answeredAt time.Time     // of a terminal's last request
-	triedAt    time.Time     // of the last attempt that a watcher has seen
-	failing    bool          // it has sent in this outage
-	outage     time.Duration // the length of the current one
+	arrival    *Host         // the host that its packets get to
+	server     *Host         // the host that would answer it now; nil during an outage
+	connection *Host         // the host that a terminal is connected to, if any
+	due        time.Time     // when it sends its next request or opens its next connection
+	answeredAt time.Time     // when a terminal's last request was answered
+	triedAt    time.Time     // when a host's client watch last saw it try to connect
+	failing    bool          // it has sent something during the current outage
+	outage     time.Duration // the length of the current outage
 
 	availability clientAvailability
 	stability    clientStability
-	unalarmed    time.Duration // of this outage, in a row: a node could have raised an alarm, and none had one
+	wait         clientWait
+	unalarmed    time.Duration // for how long a node could have raised an alarm for this outage, and none has
 
-	outages int // these since a test last reset them
+	// The counters run until a test resets them.
+	outages int
 	longest time.Duration
 	moves   int
-	resets  int     // of a terminal's connection
+	resets  int     // how often a terminal has lost its connection
 	visited []*Host // the servers, in turn
 }
 
@@ -97,11 +106,14 @@ func (w *World) StartClients() {
 		if w.IdleSecondVIP && vip.isSecond() {
 			continue
 		}
-		for i, port := range []uint16{firstPort, secondPort} {
-			vip.addClients(port, false, w.Traffic[i].Connections)
-			vip.addClients(port, true, w.Traffic[i].Terminals)
+		for _, port := range w.clientPorts() {
+			vip.addClients(port, false, w.Traffic.at(port).Connections)
+			vip.addClients(port, true, w.Traffic.at(port).Terminals)
 		}
-		for i, c := range vip.clients { // out of phase
+		if len(vip.clients) > maxClients {
+			w.Violatef("%s has %d clients, and the oracle can judge %d", vip.Prefix, len(vip.clients), maxClients)
+		}
+		for i, c := range vip.clients { // The clients take turns within their interval.
 			c.due = w.Now().Add(c.interval * time.Duration(i) / time.Duration(len(vip.clients)))
 			c.answeredAt = c.due.Add(-c.interval)
 		}
@@ -239,14 +251,14 @@ func (c *client) reset() {
 func (w *World) takeResets(service string) (resets int) {
 	for _, c := range w.clients {
 		if c.vip.Service == service {
-			resets = resets + c.resets
+			resets += c.resets
 			c.resets = 0
 		}
 	}
 	return resets
 }
 
-// server returns the host that accepts a branch's new connections on both ports, or nil.
+// server returns the host that accepts a branch's new connections on every port, or nil.
 func (v *VIP) server(p path) *Host {
 	if h := v.arrival(p.branch, p.flow); h != nil && v.w.Healthy(h, v.Service) && !v.blackHolesAt(h).harmsClients() {
 		return h

@@ -88,7 +88,7 @@ func (c *clock) trackSince(since *time.Time, holds bool) {
 	}
 }
 
-// rearm moves a timer, whose due time is in *due, to at.
+// rearm sets a timer to run at a time, or stops it for the zero time. *due holds the timer's state.
 func (c *clock) rearm(due *time.Time, at time.Time, run func()) {
 	if due.Equal(at) {
 		return

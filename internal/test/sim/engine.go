@@ -42,9 +42,9 @@ type engines struct {
 	w         *World
 	nodes     map[*Host]*node                        // of the hosts that are on
 	holds     map[*Host]map[string]failover.Hold     // stored across restarts
-	stepDowns map[*Host]map[string]recovery.StepDown // likewise
-	paths     map[*Host][]cluster.ProbedSites        // likewise
-	left      map[*Host]bool                         // its last daemon stopped gracefully
+	stepDowns map[*Host]map[string]recovery.StepDown // stored across restarts
+	paths     map[*Host][]cluster.ProbedSites        // stored across restarts
+	left      map[*Host]bool                         // the host's last daemon stopped gracefully
 	overrides []cluster.Intent
 	lamport   uint64
 	steps     int
@@ -60,6 +60,7 @@ type node struct {
 	engine                 *failover.Engine
 	prober                 *pathprobe.Prober
 	engineWake, proberWake time.Time
+	checksDue              time.Time
 	pausedAt               time.Time
 	view                   cluster.View
 	state                  *cluster.State
@@ -118,17 +119,26 @@ func (e *engines) Start(h *Host) {
 	w.after(firstCheckDelay+w.jitter(), n.reportChecks)
 }
 
-func (e *engines) Kill(h *Host)          { delete(e.nodes, h) }
-func (e *engines) Stop(h *Host)          { e.nodes[h].step(failover.StopRequested{}) }
-func (e *engines) ChecksChanged(h *Host) { e.nodes[h].reportChecks() }
-func (e *engines) Reload(h *Host) error  { return e.nodes[h].reload() }
+func (e *engines) Kill(h *Host)         { delete(e.nodes, h) }
+func (e *engines) Stop(h *Host)         { e.nodes[h].step(failover.StopRequested{}) }
+func (e *engines) Reload(h *Host) error { return e.nodes[h].reload() }
+
+// ChecksChanged reports a host's health checks once they have been steady for the world's CheckDelay.
+func (e *engines) ChecksChanged(h *Host) {
+	n := e.nodes[h]
+	if e.w.CheckDelay == 0 {
+		n.reportChecks()
+	} else if n != nil {
+		e.w.rearm(&n.checksDue, e.w.now.Add(e.w.CheckDelay), n.reportChecks)
+	}
+}
 
 func (e *engines) RoutesChanged(h *Host, vip *VIP) { e.nodes[h].readBack(vip) }
 
 func (e *engines) ServiceProbeArrived(h *Host, packet pathprobe.ServicePacket) {
 	if n := e.nodes[h]; n.running() && n.prober != nil {
 		n.prober.DeliverService(packet)
-		if len(n.prober.Changed()) > 0 { // not within the sender's tick
+		if len(n.prober.Changed()) > 0 { // The receiver must not step while the sender's prober is running.
 			e.w.after(0, n.collectProbes)
 		}
 	}
@@ -221,11 +231,13 @@ func (e *engines) pause(h *Host, frozen, on bool) {
 func (e *engines) resume(n *node) {
 	h := n.Host
 	e.w.interrupt(h, func() {
-		h.paused, h.frozen, n.view.Certainty = false, false, cluster.Settling // as the cluster does after a stall
+		h.paused = false
+		h.frozen = false
+		n.view.Certainty = cluster.Settling // as the cluster does after a stall
 		n.step(append([]failover.Event{failover.Stalled{For: e.w.now.Sub(n.pausedAt)}}, n.observeSessions()...)...)
 		n.reportChecks()
 		n.tickProber()
-		if h.Stopping && n.engine.Phase() == failover.Running { // the signal has waited
+		if h.Stopping && n.engine.Phase() == failover.Running { // The stop signal arrived during the pause.
 			n.step(failover.StopRequested{})
 		}
 	})
@@ -302,13 +314,13 @@ func (n *node) observeSessions() (events []failover.Event) {
 	if len(n.model.Routers) > 0 {
 		sessions := failover.SessionsObserved{}
 		for _, s := range n.Sessions {
-			sessions[s.Router.String()] = observed.Session{Established: !s.Down, IPv4: true, Since: s.Since}
+			sessions[s.Router.String()] = observed.Session{Established: !s.Down, IPv4: true, IPv6: n.w.hasIPv6(), Since: s.Since}
 		}
 		events = append(events, sessions)
 	}
 	faults := failover.RoutingDaemonsObserved{}
 	if n.w.Policy == HostOSPF && !n.hasSession() {
-		faults = append(faults, export.DaemonFault{IPv4: true, Reason: "ospfd has no OSPF neighbour"})
+		faults = append(faults, export.DaemonFault{IPv4: true, IPv6: n.w.hasIPv6(), Reason: "ospfd has no OSPF neighbour"})
 	}
 	return append(events, faults)
 }
@@ -318,7 +330,7 @@ func (n *node) step(events ...failover.Event) {
 		return
 	}
 	n.cluster.steps++
-	if n.cluster.steps > maxSteps {
+	if n.cluster.steps > maxSteps+n.w.extraSteps {
 		n.w.record(RestlessRoutes, NoException, "the engine of %s does not come to rest", n.Name)
 		n.w.Kill(n.Host)
 		return
@@ -326,7 +338,7 @@ func (n *node) step(events ...failover.Event) {
 	n.deliver(events...)
 }
 
-// deliver is step for periodic events, which are no sign of an oscillation.
+// deliver gives events to the engine and applies its effects. Periodic events come here directly, so that step does not count them.
 func (n *node) deliver(events ...failover.Event) {
 	w := n.w
 	view := n.view
@@ -458,7 +470,8 @@ func (n *node) readBack(vips ...*VIP) {
 		if n.viaKernel(vip) || (reflected == v.received && n.hasSession()) {
 			continue
 		}
-		v.received, received[vip.Prefix] = reflected, n.receivedRoutes(reflected)
+		v.received = reflected
+		received[vip.Prefix] = n.receivedRoutes(reflected)
 	}
 	if n.w.Policy == HostOSPF {
 		n.step(exports, received, n.kernelRoutes())
@@ -500,7 +513,7 @@ func (n *node) receivedRoutes(reflected Route) (routes []observed.ReceivedRoute)
 }
 
 func (n *node) kernelRoutes() failover.KernelRoutesObserved {
-	kernel := failover.KernelRoutesObserved{VIPs: map[netip.Prefix]bool{}, IPv4: n.hasSession()}
+	kernel := failover.KernelRoutesObserved{VIPs: map[netip.Prefix]bool{}, IPv4: n.hasSession(), IPv6: n.hasSession() && n.w.hasIPv6()}
 	for _, vip := range n.w.VIPs { // the node's own route hides all others
 		kernel.VIPs[vip.Prefix] = vip.Reflected(n.Host).Origin != "" && !vip.Offers(n.Host)
 	}
@@ -563,8 +576,8 @@ func (n *node) collectProbes() {
 	}
 }
 
-func (n *node) Gateways(netip.Prefix, pathprobe.Settings) ([]pathprobe.Gateway, bool) {
-	return n.w.Gateways(n.Host), true
+func (n *node) Gateways(vip netip.Prefix, _ pathprobe.Settings) ([]pathprobe.Gateway, bool) {
+	return n.w.gatewaysFor(n.Host, vip), true
 }
 
 func (n *node) Receive(context.Context, pathprobe.Receiver) {}

@@ -18,8 +18,12 @@ func bootRandom(t *testing.T, r *rand.Rand, seed uint64, among []Policy, adjust 
 	if r.IntN(8) == 0 {
 		s.Nodes = []string{"a1", "a2", "b1", "b2", "c1", "c2"}
 	}
-	s.Policy, s.Reflect, s.BMP, s.InBandGossip = oneOf(r, among...), r.IntN(3) > 0, r.IntN(4) == 0, r.IntN(3) == 0
-	s.Traffic, s.SameAS = trafficNames()[oneOf(r, "short", "busy")], s.Policy == PlainBGP && r.IntN(2) == 0
+	s.Policy = oneOf(r, among...)
+	s.Reflect = r.IntN(3) > 0
+	s.BMP = r.IntN(4) == 0
+	s.InBandGossip = r.IntN(3) == 0
+	s.Traffic = trafficNames()[oneOf(r, "short", "busy")]
+	s.SameAS = s.Policy == PlainBGP && r.IntN(2) == 0
 	s.Service = oneOf(r, "", "", "all_down: keep", "failback: {mode: never}")
 	adjust(&s)
 	w := newScene(t, s, seed)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// loggedFault is a fault of a run. The bound of an outage depends on their number.
+// loggedFault is a fault of a run. The bound of an outage depends on the number of faults.
 type loggedFault struct {
 	kind, subject string
 	ended         time.Time
@@ -19,7 +19,8 @@ func (w *World) noteFault(kind, subject string, on bool) {
 		w.faults = append(w.faults, loggedFault{kind: kind, subject: subject})
 		w.lastFault = w.Now()
 	} else if !on && i >= 0 {
-		w.faults[i].ended, w.lastRepair = w.Now(), w.Now()
+		w.faults[i].ended = w.Now()
+		w.lastRepair = w.Now()
 	}
 }
 

@@ -66,6 +66,7 @@ func (w *World) powerOff(h *Host) {
 	w.noteFault("paused", h.Name, false)
 	for _, vip := range w.VIPs {
 		vip.drop(h)
+		vip.history[h.index].order.excused = true
 	}
 	for _, c := range w.clients {
 		if c.availability.lastServer == h {
@@ -98,6 +99,7 @@ func (w *World) Reload(h *Host, text string) error {
 	w.Locked(func() {
 		h.configure(text, cfg)
 		w.configureServices(cfg)
+		w.excuseFromOrder()
 		w.noteCommand()
 		running = h.On && !h.Stopping
 	})
@@ -160,6 +162,7 @@ func (w *World) FailCheck(h *Host, name string, fails bool) {
 	w.Locked(func() {
 		h.Failed[name] = fails
 		on = h.On
+		w.checksDue = w.Now().Add(w.CheckDelay)
 		w.noteFault("check", name+"@"+h.Name, fails)
 	})
 	if on {
@@ -184,7 +187,8 @@ func (w *World) SetSessions(h *Host, down, refuses bool, indices ...int) {
 func (w *World) updateSessions(h *Host) {
 	for i := range h.Sessions {
 		if s := &h.Sessions[i]; s.Down != (s.dropped || h.timedOut) {
-			s.Down, s.Since = !s.Down, w.Now()
+			s.Down = !s.Down
+			s.Since = w.Now()
 		}
 	}
 }
@@ -296,6 +300,8 @@ func (w *World) SetBlackHole(h *Host, kind BlackHole, on bool) {
 		h.BlackHoles &^= kind
 		if on {
 			h.BlackHoles |= kind
+		} else {
+			w.lastSilentRepair = w.Now()
 		}
 		w.noteFault("black hole: "+kind.String(), h.Name, on)
 	})

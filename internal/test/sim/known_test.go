@@ -41,7 +41,8 @@ type knownFailures struct {
 // load reads headings, each with a failure, and below them indented lines of "FAULTS: WORLD WORLD".
 func (k *knownFailures) load() error {
 	text, err := os.ReadFile(knownFile)
-	k.cases, k.worlds = map[caseID][]Failure{}, map[*testing.T][]*World{}
+	k.cases = map[caseID][]Failure{}
+	k.worlds = map[*testing.T][]*World{}
 	var failure Failure
 	for line := range strings.Lines(string(text)) {
 		left, right, found := strings.Cut(strings.TrimSpace(line), ": ")
@@ -161,6 +162,9 @@ func (k *knownFailures) checkAtEnd(t *testing.T, w *World) {
 		k.mu.Lock()
 		for _, w := range k.worlds[t] {
 			findings = append(findings, w.TakeFindings()...)
+			for _, wait := range w.TakeExcusedWaits() {
+				t.Logf("excused: %s", wait)
+			}
 		}
 		delete(k.worlds, t)
 		k.mu.Unlock()
@@ -198,6 +202,7 @@ func (k *knownFailures) check(t *testing.T, id caseID, findings []Finding) bool 
 	case slices.Equal(got, listed):
 		return true
 	case *updateKnown:
+		t.Logf("updated: %s: from %v to %v: %v", id, listed, got, findings)
 		k.cases[id] = got
 		k.index = nil
 		return true

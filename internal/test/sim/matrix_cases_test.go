@@ -33,6 +33,11 @@ func clusterKinds() []clusterKind {
 	}
 }
 
+func clusterNamed(name string) clusterKind {
+	kinds := clusterKinds()
+	return kinds[slices.IndexFunc(kinds, func(k clusterKind) bool { return k.name == name })]
+}
+
 // fault is a fault or an operator's command, as actions of a script.
 type fault struct {
 	name          string // KIND@SUBJECT
@@ -40,9 +45,12 @@ type fault struct {
 	byTraffic     bool   // the clients' pace decides what the nodes should do
 }
 
-const faultSeparator = " + "
+const (
+	faultSeparator = " + "
+	noRepair       = "-"
+)
 
-// faultKind is a fault with $ for its subject. Its repair is "undo", unless it names another or "-" for none.
+// faultKind is a fault with $ for its subject. Its repair is "undo", unless it names another or noRepair.
 type faultKind struct {
 	name, begin, repair string
 	byTraffic           bool
@@ -52,18 +60,18 @@ var (
 	hostFaults = []faultKind{
 		{name: "crash", begin: "crash $", repair: "start $"},
 		{name: "stop", begin: "stop $", repair: "restart $"},
-		{name: "restart", begin: "restart $", repair: "-"},
-		{name: "blocked-boot", begin: "crash $\nwait 10s\nsilence-link $ 6s\nstart $", repair: "-"},
+		{name: "restart", begin: "restart $", repair: noRepair},
+		{name: "blocked-boot", begin: "crash $\nwait 10s\nsilence-link $ 6s\nstart $", repair: noRepair},
 		{name: "service-fails", begin: "fail s0 $"},
 		{name: "session-lost", begin: "drop-session $"},
 		{name: "speaker-hangs", begin: "hang-speaker $"},
 		{name: "daemon-paused", begin: "pause $"},
 		{name: "host-frozen", begin: "freeze-host $"},
 		{name: "link-silent", begin: "silence-link $"},
-		{name: "link-silent-3s", begin: "silence-link $ 3s", repair: "-"},
+		{name: "link-silent-3s", begin: "silence-link $ 3s", repair: noRepair},
 		{name: "router-drops-vip", begin: "black-hole router $"},
 		{name: "host-drops-vip", begin: "black-hole host $", byTraffic: true},
-		{name: "host-drops-vip-10s", begin: "black-hole host $\nwait 10s\nundo black-hole host $", repair: "-"},
+		{name: "host-drops-vip-10s", begin: "black-hole host $\nwait 10s\nundo black-hole host $", repair: noRepair},
 		{name: "new-connections-dropped", begin: "black-hole new-connections $", byTraffic: true},
 		{name: "no-listener", begin: "black-hole listener $"},
 		{name: "no-second-listener", begin: "black-hole second-listener $", byTraffic: true},
@@ -75,7 +83,7 @@ var (
 		{name: "switch", begin: "switch s0 $"},
 	}
 	siteFaults = []faultKind{
-		{name: "router-stalls-3s", begin: "stall-router $ 3s", repair: "-", byTraffic: true},
+		{name: "router-stalls-3s", begin: "stall-router $ 3s", repair: noRepair, byTraffic: true},
 	}
 	// interSiteFaults need a second site.
 	interSiteFaults = []faultKind{
@@ -97,15 +105,7 @@ var (
 
 // faults returns the faults of a cluster, with those of its first hosts only.
 func (s setup) faults(hosts int) (all []fault) {
-	add := func(kinds []faultKind, subject string) {
-		inside := slices.DeleteFunc(slices.Clone(s.nodes()), func(node string) bool { return node[0] != subject[0] })
-		outside := slices.DeleteFunc(slices.Clone(s.nodes()), func(node string) bool { return node[0] == subject[0] })
-		r := strings.NewReplacer("$", subject, "SITE", subject[:1], "INSIDE", strings.Join(inside, ","), "OUTSIDE", strings.Join(outside, ","))
-		for _, k := range kinds {
-			repair := strings.Trim(cmp.Or(k.repair, "undo "+k.begin), "-")
-			all = append(all, fault{k.name + "@" + subject, r.Replace(k.begin), r.Replace(repair), k.byTraffic})
-		}
-	}
+	add := func(kinds []faultKind, subject string) { all = append(all, s.faultsOf(kinds, subject)...) }
 	for _, node := range s.nodes()[:min(hosts, len(s.nodes()))] {
 		add(hostFaults, node)
 	}
@@ -119,6 +119,22 @@ func (s setup) faults(hosts int) (all []fault) {
 	return all
 }
 
+// faultsOf fills a host, a site or "all" into some kinds of fault. SITE is the subject's site,
+// INSIDE the nodes of that site, and OUTSIDE all other nodes.
+func (s setup) faultsOf(kinds []faultKind, subject string) (faults []fault) {
+	inside := slices.DeleteFunc(slices.Clone(s.nodes()), func(node string) bool { return node[0] != subject[0] })
+	outside := slices.DeleteFunc(slices.Clone(s.nodes()), func(node string) bool { return node[0] == subject[0] })
+	r := strings.NewReplacer("$", subject, "SITE", subject[:1], "INSIDE", strings.Join(inside, ","), "OUTSIDE", strings.Join(outside, ","))
+	for _, k := range kinds {
+		f := fault{name: k.name + "@" + subject, begin: r.Replace(k.begin), byTraffic: k.byTraffic}
+		if k.repair != noRepair {
+			f.repair = r.Replace(cmp.Or(k.repair, "undo "+k.begin))
+		}
+		faults = append(faults, f)
+	}
+	return faults
+}
+
 // matrixCase is one run: some faults in a world, and later their repair.
 type matrixCase struct {
 	world  string
@@ -126,6 +142,11 @@ type matrixCase struct {
 	faults []fault
 	gaps   []time.Duration // before each fault but the first
 	seed   uint64
+
+	family            string
+	sampled           bool          // `make test` runs it
+	watchFor          time.Duration // how long the faults last, if not the usual time
+	independentFaults int           // how many faults the oracle's bounds allow for, if not len(faults)
 }
 
 // id names a case before its repair, or after it.
@@ -157,19 +178,26 @@ func newCase(cluster clusterKind, policy Policy, traffic string, faults ...fault
 	c.seed = hash(c.id(false).String())
 	r := rand.New(rand.NewPCG(c.seed, 1))
 	s := &c.setup
-	s.Policy, s.Reflect = policy, r.IntN(3) > 0 || policy == SlowReflection
+	s.Policy = policy
+	s.Reflect = r.IntN(3) > 0 || policy == SlowReflection
 	if len(faults) > 1 && traffic == "" {
 		traffic = oneOf(r, "busy", "busy", "quiet", "terminals", "short")
 	}
 	s.Traffic = trafficNames()[cmp.Or(traffic, "busy")]
 	if !s.Init {
-		s.Ports, s.BMP, s.BFD, s.InBandGossip = 2, r.IntN(4) == 0, r.IntN(4) == 0, r.IntN(3) == 0
-		s.VIPs, s.Loss, s.SameAS = oneOf(r, 1, 1, 1, 1, 1, 2), oneOf(r, 0, 0, 0, 0.05), policy == PlainBGP && r.IntN(3) == 0
+		s.Ports = len(s.clientPorts())
+		s.BMP = r.IntN(4) == 0
+		s.BFD = r.IntN(4) == 0
+		s.InBandGossip = r.IntN(3) == 0
+		s.VIPs = oneOf(r, 1, 1, 1, 1, 1, 2)
+		s.Loss = oneOf(r, 0, 0, 0, 0.05)
+		s.SameAS = policy == PlainBGP && r.IntN(3) == 0
 		s.Cluster = oneOf(r, "", "", "", "max_withdrawals: 1")
 	}
 	for range faults[1:] {
 		c.gaps = append(c.gaps, oneOf(r, 300*time.Millisecond, 3*time.Second, 10*time.Second, 45*time.Second))
 	}
+	c.sampled = len(faults) > 1 && c.seed%400 == 0 // A family may choose others.
 	return c
 }
 
@@ -178,16 +206,29 @@ func singleCases() (cases []*matrixCase) {
 	for _, cluster := range clusterKinds() {
 		for _, f := range cluster.faults(len(cluster.nodes())) {
 			for _, policy := range policies {
-				cases = append(cases, newCase(cluster, policy, "", f))
+				c := newCase(cluster, policy, "", f)
+				c.sampled = isSampledSingle(cluster, f) && policy == policies[hash(cluster.name, f.name)%uint64(len(policies))]
+				cases = append(cases, c)
 			}
 			for _, traffic := range []string{"quiet", "terminals", "short", "one-port"} {
 				if f.byTraffic {
-					cases = append(cases, newCase(cluster, PlainBGP, traffic, f))
+					c := newCase(cluster, PlainBGP, traffic, f)
+					c.sampled = cluster.name == "pair" || (cluster.name == "two-announcers" && strings.HasPrefix(f.name, "router-stalls"))
+					cases = append(cases, c)
 				}
 			}
 		}
 	}
 	return cases
+}
+
+// isSampledSingle takes every fault of the two clusters that the manual advises. Of the other clusters it takes
+// every fault of a site, of all nodes and of the first node, and one in eight of the rest.
+func isSampledSingle(cluster clusterKind, f fault) bool {
+	if cluster.name == "pair" || cluster.name == "two-sites" || f.strikes("a1", "a", "b", "c", "all") {
+		return true
+	}
+	return hash(f.name, cluster.name)%8 == 0
 }
 
 // pairHosts leaves out the last node of four, on which two faults cannot put a service.
@@ -223,7 +264,9 @@ func tripleCases(firstSeed, count uint64) (cases []*matrixCase) {
 			ranks[f.name] = hash(fmt.Sprint(seed), f.name)
 		}
 		slices.SortFunc(faults, func(a, b fault) int { return cmp.Compare(ranks[a.name], ranks[b.name]) })
-		cases = append(cases, newCase(cluster, oneOf(r, policies...), "", faults[:3]...))
+		c := newCase(cluster, oneOf(r, policies...), "", faults[:3]...)
+		c.family = "triples"
+		cases = append(cases, c)
 	}
 	return cases
 }
@@ -241,16 +284,18 @@ func chosenCases() []*matrixCase {
 		chosenCase("two-sites", HostOSPF, "busy", later, "uplink-cut@a link-silent@a1 router-drops-vip@b1"),
 		chosenCase("two-sites", PlainBGP, "busy", later, "host-drops-vip@a1 restart@a1"),
 		chosenCase("per-site", PlainBGP, "short", later, "host-drops-vip-10s@a1 crash@a2"),
+		chosenCase("two-sites", PlainBGP, "busy", later, "probes-refused@all no-second-listener@all"),
 	}
 }
 
 func chosenCase(cluster string, policy Policy, traffic string, gap time.Duration, faults string) *matrixCase {
-	kind := clusterKinds()[slices.IndexFunc(clusterKinds(), func(k clusterKind) bool { return k.name == cluster })]
-	c := &matrixCase{world: cluster + "/" + string(policy) + chosenSuffix, setup: kind.setup, seed: 1}
-	c.setup.Policy, c.setup.Traffic, c.setup.Ports = policy, trafficNames()[traffic], 2
-	all := kind.faults(len(kind.nodes()))
+	kind := clusterNamed(cluster)
+	c := &matrixCase{world: cluster + "/" + string(policy) + chosenSuffix, setup: kind.setup, seed: 1, sampled: true}
+	c.setup.Policy = policy
+	c.setup.Traffic = trafficNames()[traffic]
+	c.setup.Ports = 2
 	for name := range strings.FieldsSeq(faults) {
-		c.faults = append(c.faults, all[slices.IndexFunc(all, func(f fault) bool { return f.name == name })])
+		c.faults = append(c.faults, kind.faultNamed(name))
 		c.gaps = append(c.gaps, gap)
 	}
 	return c

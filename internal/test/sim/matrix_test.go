@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"text/tabwriter"
 	"time"
 
 	"rhid/internal/test/sim/seeds"
@@ -19,6 +19,8 @@ import (
 var (
 	caseFlag   = flag.String("case", "", "run the cases of the matrix whose `FAULTS: WORLD` has this text, and print their traces")
 	faultsFlag = flag.Int("faults", 0, "run only the cases of the matrix with this many faults")
+	familyFlag = flag.String("family", "", "run all cases of these families of the matrix, a list with commas")
+	shardFlag  = flag.String("shard", "1/1", "run only one part of the selected cases, such as 2/8")
 )
 
 const (
@@ -27,39 +29,52 @@ const (
 
 	fixedTriples = 2000
 
+	// longRunSteps is what a run of an hour adds to the engines' limit of steps.
+	longRunSteps = 10 * maxSteps
+
 	// notRestored is the matrix's own failure: an alarm or a surplus route outlasts all repairs and `rhid failback`.
 	notRestored Failure = "not-restored"
 )
 
-func allCases() []*matrixCase {
-	return slices.Concat(singleCases(), pairCases(), tripleCases(1, fixedTriples), chosenCases())
+func allCases() (all []*matrixCase) {
+	for _, family := range caseFamilies() {
+		for _, c := range family.cases() {
+			c.family = family.name
+			all = append(all, c)
+		}
+	}
+	return all
 }
 
-// inSample has every single fault of every cluster under one policy, every kind of client at the pair and for a stall
-// between two announcers, and a few of the other cases.
-func (c *matrixCase) inSample() bool {
-	if len(c.faults) > 1 {
-		return c.seed%200 == 0 || strings.HasSuffix(c.world, chosenSuffix)
+// isSelected applies the flags. Without -case, -family or the variable, only the sample runs.
+func (c *matrixCase) isSelected(shard, shards uint64) bool {
+	switch {
+	case *faultsFlag != 0 && len(c.faults) != *faultsFlag:
+		return false
+	case *familyFlag != "" && !slices.Contains(strings.Split(*familyFlag, ","), c.family):
+		return false
+	case hash("shard", c.id(false).String())%shards != shard-1:
+		return false
+	case *caseFlag != "":
+		return strings.Contains(c.id(true).String(), *caseFlag)
+	default:
+		return c.sampled || *familyFlag != "" || os.Getenv(wholeMatrixVariable) != ""
 	}
-	cluster, _, _ := strings.Cut(c.world, "/")
-	if strings.Count(c.world, "/") > 1 { // it names its clients
-		return cluster == "pair" || (cluster == "two-announcers" && strings.HasPrefix(c.faults[0].name, "router-stalls"))
-	}
-	return c.setup.Policy == policies[hash(cluster, c.faults[0].name)%uint64(len(policies))]
 }
 
 func TestMatrix(t *testing.T) {
-	cases := slices.DeleteFunc(allCases(), func(c *matrixCase) bool {
-		if *faultsFlag != 0 && len(c.faults) != *faultsFlag {
-			return true
+	var shard, shards uint64
+	if _, err := fmt.Sscanf(*shardFlag, "%d/%d", &shard, &shards); err != nil || shard < 1 || shard > shards {
+		t.Fatalf("-shard is %q; write 2/8 for the second of eight parts", *shardFlag)
+	}
+	for name := range strings.SplitSeq(*familyFlag, ",") {
+		if name != "" && !slices.ContainsFunc(caseFamilies(), func(f caseFamily) bool { return f.name == name }) {
+			t.Fatalf("the matrix has no family %q; maintainers/simulator.md lists them", name)
 		}
-		if *caseFlag != "" {
-			return !strings.Contains(c.id(true).String(), *caseFlag)
-		}
-		return os.Getenv(wholeMatrixVariable) == "" && !c.inSample()
-	})
+	}
+	cases := slices.DeleteFunc(allCases(), func(c *matrixCase) bool { return !c.isSelected(shard, shards) })
 	if len(cases) == 0 {
-		t.Fatalf("no case matches %q", *caseFlag)
+		t.Fatal("no case matches the flags")
 	}
 	runCases(t, cases, func(id caseID, findings []Finding) bool { return known.check(t, id, findings) })
 }
@@ -85,7 +100,11 @@ func TestRandomTriples(t *testing.T) {
 func TestKnownFailuresAreCases(t *testing.T) {
 	exists := map[caseID]bool{}
 	for _, c := range allCases() {
-		exists[c.id(false)], exists[c.id(true)] = true, true
+		if exists[c.id(false)] && c.family != "triples" { // Two seeds may draw the same triple.
+			t.Errorf("two cases have the name %q", c.id(false))
+		}
+		exists[c.id(false)] = true
+		exists[c.id(true)] = true
 	}
 	for id := range known.cases {
 		if id.world != noWorld && !exists[id] {
@@ -111,7 +130,7 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 	var (
 		mu      sync.Mutex
 		workers sync.WaitGroup
-		totals  matrixTotals
+		totals  = newMatrixTotals()
 		traces  int
 	)
 	queue := make(chan *matrixCase)
@@ -124,12 +143,15 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 					t.Errorf("%s: %v", c.id(false), result.err)
 				}
 				agrees := check(c.id(false), result.before)
-				totals.add(len(c.faults), result.before)
+				totals.addCase(c, result.before)
 				if c.isRepaired() {
 					agrees = check(c.id(true), result.after) && agrees
-					totals.add(len(c.faults), result.after)
+					totals.addCase(c, result.after)
 				}
-				totals.row(len(c.faults))["terminal resets"] += result.resets
+				totals.addRun(c, &result)
+				for _, wait := range result.excused {
+					t.Logf("excused: %s: %s", c.id(false), wait)
+				}
 				if *caseFlag != "" || len(cases) == 1 || (!agrees && traces < maxTraces) {
 					traces++
 					t.Logf("%s\n%+v\n%s", c.id(false), c.setup, result.trace)
@@ -143,11 +165,12 @@ func runCases(t *testing.T, cases []*matrixCase, check func(caseID, []Finding) b
 	}
 	close(queue)
 	workers.Wait()
-	t.Logf("%d runs\n%s", len(cases), &totals)
+	t.Logf("%d runs\n%s", len(cases), totals)
 }
 
 type caseResult struct {
-	before, after []Finding // the repair
+	before, after []Finding // before and after the repair
+	excused       []ExcusedWait
 	resets        int
 	trace         string
 	err           error
@@ -163,7 +186,10 @@ func (c *matrixCase) start(driver func(*World) Driver) (*World, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.independentFaults = len(c.faults)
+	w.independentFaults = cmp.Or(c.independentFaults, len(c.faults))
+	if c.watchFor > 0 {
+		w.extraSteps = longRunSteps
+	}
 	for _, h := range w.Hosts {
 		w.after(w.jitter(), func() { w.Start(h) })
 	}
@@ -186,7 +212,8 @@ func (c *matrixCase) run(driver func(*World) Driver) (result caseResult) {
 		}
 		act(f.begin)
 	}
-	w.watch()
+	w.disturbPeriodically(w.Now().Add(c.watchFor))
+	w.Advance(cmp.Or(c.watchFor, w.watchTime()))
 	if c.isRepaired() {
 		result.before = w.TakeFindings()
 	}
@@ -209,6 +236,7 @@ func (c *matrixCase) run(driver func(*World) Driver) (result caseResult) {
 	for _, service := range c.setup.services() {
 		result.resets += w.takeResets(service)
 	}
+	result.excused = w.TakeExcusedWaits()
 	result.trace = w.Trace()
 	return result
 }
@@ -221,10 +249,8 @@ func (w *World) slowness() time.Duration {
 	return 0
 }
 
-// watch lets the faults last for longer than any bound of the oracle, and than a hold-down.
-func (w *World) watch() {
-	w.Advance(lastingBound + 10*time.Second + w.slowness())
-}
+// watchTime lets the faults last for longer than any bound of the oracle, and than a hold-down.
+func (w *World) watchTime() time.Duration { return lastingBound + 10*time.Second + w.slowness() }
 
 func (w *World) watchHoldDown() {
 	for waited := time.Duration(0); waited < lastingBound && w.holdDownRuns(); waited += 5 * time.Second {
@@ -252,63 +278,4 @@ func (w *World) awaitRestored() {
 		}
 	}
 	w.record(notRestored, NoException, "after all repairs: %s", remains)
-}
-
-// matrixTotals counts the cases with each kind of failure, by the number of faults.
-type matrixTotals [3]map[string]int
-
-var totalColumns = []string{"cases", "failing", "lasting outages", "late recoveries", "needless moves", "untrue reports", "not restored",
-	"unobservable", "lasting, alarmed", "terminal resets"}
-
-func (m *matrixTotals) add(faults int, findings []Finding) {
-	columns := map[string]bool{"cases": true}
-	for _, failure := range failuresOf(findings) {
-		columns["failing"], columns[columnOf(failure)] = true, true
-	}
-	for _, f := range findings {
-		columns["unobservable"] = columns["unobservable"] || f.Exception == Unobservable
-		columns["lasting, alarmed"] = columns["lasting, alarmed"] || (f.Exception == Alarmed && f.Failure == LastingOutage)
-	}
-	for column, counts := range columns {
-		if counts {
-			m.row(faults)[column]++
-		}
-	}
-}
-
-func (m *matrixTotals) row(faults int) map[string]int {
-	if m[faults-1] == nil {
-		m[faults-1] = map[string]int{}
-	}
-	return m[faults-1]
-}
-
-func columnOf(failure Failure) string {
-	switch failure {
-	case LastingOutage:
-		return "lasting outages"
-	case LateRecovery:
-		return "late recoveries"
-	case NeedlessMove, RestlessRoutes, IgnoredDrain:
-		return "needless moves"
-	case notRestored:
-		return "not restored"
-	default:
-		return "untrue reports"
-	}
-}
-
-func (m *matrixTotals) String() string {
-	var b strings.Builder
-	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(table, "faults\t%s\t\n", strings.Join(totalColumns, "\t"))
-	for row, counts := range m {
-		fmt.Fprint(table, row+1, "\t")
-		for _, column := range totalColumns {
-			fmt.Fprint(table, counts[column], "\t")
-		}
-		fmt.Fprintln(table)
-	}
-	table.Flush() //nolint:errcheck // into a strings.Builder
-	return b.String()
 }

@@ -53,10 +53,23 @@ type Network struct {
 	SYNProxy        SYNProxy
 	NoRoutedAnswers bool // as with release 0.4.0; bare engines only
 
+	// CheckDelay is how long a service must have failed, or have worked again, before its health check says so; bare engines only.
+	CheckDelay time.Duration
+
+	// PortList has the ports that clients use; by default firstPort and secondPort. The faults of a single port
+	// always strike secondPort, so its place in the list decides which of a service's ports is the faulty one.
+	PortList      []uint16
 	Traffic       Traffic
 	SecondPortUDP bool
 	IdleSecondVIP bool // it has no clients
 	SYNFlood      bool // spoofed SYNs get to every host that other packets do
+}
+
+func (n *Network) clientPorts() []uint16 {
+	if n.PortList == nil {
+		return []uint16{firstPort, secondPort}
+	}
+	return n.PortList
 }
 
 // SYNProxy is what answers every SYN in the server's place.
@@ -127,7 +140,7 @@ func (w *World) connectRouters() {
 	}
 }
 
-// probeFlow hashes a probe's source.
+// probeFlow returns the ECMP flow of a probe, from a hash of its sender and source port.
 func (w *World) probeFlow(from *Host, port uint16) flow {
 	const golden = 0x9e3779b97f4a7c15
 	return flow((w.seed<<24 | uint64(from.index)<<16 | uint64(port)) * golden >> 63) //nolint:gosec // an index; one bit
@@ -152,7 +165,7 @@ func (h *Host) hasSession() bool {
 	return slices.ContainsFunc(h.Sessions, func(s Session) bool { return !s.Down })
 }
 
-// holdsUpdates reports a link that is silent while its sessions last.
+// holdsUpdates reports that a link is silent while its sessions last, so that no update crosses it and its routes go stale.
 func (w *World) holdsUpdates(l link) bool {
 	if h := cmp.Or(w.byName[l.from], w.byName[l.to]); h != nil {
 		return h.linkSilent() && w.linkUp(l)
@@ -226,6 +239,36 @@ func (w *World) Gateways(h *Host) []pathprobe.Gateway {
 		return []pathprobe.Gateway{{Interface: 1}}
 	}
 	return []pathprobe.Gateway{{Address: h.Sessions[0].Router, Source: h.uplink}}
+}
+
+// gatewaysFor returns a gateway for each of a host's routers, in the address family of a VIP.
+func (w *World) gatewaysFor(h *Host, vip netip.Prefix) []pathprobe.Gateway {
+	if w.Policy == RouterPair {
+		return w.Gateways(h)
+	}
+	gateways := make([]pathprobe.Gateway, len(h.Sessions))
+	for i, session := range h.Sessions {
+		gateways[i] = pathprobe.Gateway{Address: session.Router, Source: h.uplink}
+		if vip.Addr().Is6() {
+			gateways[i] = pathprobe.Gateway{Address: inIPv6(session.Router), Source: inIPv6(h.uplink)}
+		}
+	}
+	return gateways
+}
+
+// inIPv6 returns the IPv6 address of the interface that has an address. It ends with the four bytes of the IPv4 address.
+func inIPv6(address netip.Addr) netip.Addr {
+	if address.Is6() {
+		return address
+	}
+	bytes := [16]byte{0: 0xfd}
+	copy(bytes[12:], address.AsSlice())
+	return netip.AddrFrom16(bytes)
+}
+
+// hasIPv6 reports that the sessions and routing tables also carry IPv6, because a VIP needs it.
+func (w *World) hasIPv6() bool {
+	return slices.ContainsFunc(w.VIPs, func(v *VIP) bool { return v.Prefix.Addr().Is6() })
 }
 
 // SendDirect carries a path probe or its answer to a node's address, along the path of gossip.
@@ -309,7 +352,8 @@ func (w *World) answerService(from *Host, source netip.Addr, packet pathprobe.Se
 // routerAnswers reports that a host gets the reply to its echo request. A reply to a VIP goes wherever the router's table leads.
 func (w *World) routerAnswers(from *Host, source, router netip.Addr) bool {
 	return slices.ContainsFunc(w.Hosts, func(h *Host) bool {
-		arrives := h.Sessions[0].Router == router && (h.router == from.router || w.forwards(from.router, h.router))
+		isItsRouter := inIPv6(h.Sessions[0].Router) == inIPv6(router)
+		arrives := isItsRouter && (h.router == from.router || w.forwards(from.router, h.router))
 		vip := w.VIP(source)
 		return arrives && (vip == nil || vip.accepting(vip.deliverOwn(h.router, 0)) == from)
 	})
@@ -333,7 +377,7 @@ func (w *World) transmit(from, to *Host, deliver func(*Host)) {
 
 func (w *World) hostAt(address netip.Addr) *Host {
 	for _, h := range w.Hosts {
-		if h.Address == address || h.uplink == address {
+		if h.Address == address || h.uplink == address || (address.Is6() && inIPv6(h.uplink) == address) {
 			return h
 		}
 	}

@@ -20,6 +20,8 @@ const (
 	NeedlessMove   Failure = "needless-move"
 	RestlessRoutes Failure = "restless-routes"
 	IgnoredDrain   Failure = "ignored-drain"
+	RepeatedMoves  Failure = "repeated-moves"
+	WrongSuccessor Failure = "wrong-successor"
 
 	MissingAlarm  Failure = "missing-alarm"
 	FalseVerified Failure = "false-verified"
@@ -53,8 +55,8 @@ type oracleState struct {
 	whatIf    whatIfCache
 }
 
-// judge checks the guarantees after each sample of the clients. It cannot wait for a whole
-// daemon to answer, and knows nothing of drills, shifts and capacities: so of those it checks only availability.
+// judge checks the guarantees after each sample of the clients. With whole daemons it checks only
+// availability, because it cannot wait for a daemon to answer, and knows nothing of drills, shifts and capacities.
 func (w *World) judge() {
 	for _, vip := range w.VIPs {
 		vip.judgeAvailability()
@@ -65,6 +67,7 @@ func (w *World) judge() {
 	w.judgeMoves()
 	for _, vip := range w.VIPs {
 		vip.judgeDrains()
+		vip.judgeOrder()
 		vip.judgeReports()
 	}
 }
@@ -100,15 +103,26 @@ func (w *World) Broken() []string {
 	return broken
 }
 
-// observable reports that some node's probes or health checks fail because of a client's outage: rhid has no agent in a branch.
-func (w *World) observable(c *client) bool {
+// observable reports that some node could know of a client's outage, although rhid has no agent in a branch.
+func (w *World) observable(c *client) bool { return w.arrivesAtNode(c) || w.failsProbes(c) }
+
+// arrivesAtNode reports that a client's packets get to a running node, which could watch the client fail.
+// The whole daemons of the simulator have no client watch.
+func (w *World) arrivesAtNode(c *client) bool {
+	h := c.arrival
+	return w.bubble == nil && h != nil && !h.paused && h.BlackHoles.arrives(c.port)
+}
+
+// failsProbes reports that the cause of a client's outage also makes some node's probes or health checks fail.
+// A node's probes share the fate of the clients in the branch behind its router, its neighbours.
+func (w *World) failsProbes(c *client) bool {
 	sees := func(h *Host, neighbour *client) bool {
 		switch at := neighbour.arrival; {
 		case neighbour.server != nil || neighbour.branch != h.router:
 			return false
 		case at == nil || !w.Healthy(at, c.vip.Service):
 			return true
-		case neighbour.port != c.port && c.arrival != at: // another fault
+		case neighbour.port != c.port && c.arrival != at: // The neighbour suffers from another fault.
 			return false
 		default: // a node's own probes do not pass its firewall or reach its listener
 			return at != h && (c.vip.blackHolesAt(at).has(HostDropsVIPs) || slices.Contains(c.vip.conf.ports, neighbour.port))

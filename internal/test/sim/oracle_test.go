@@ -36,6 +36,16 @@ func (d swapsWhileANodeIsDown) Kill(down *Host) {
 	swap("a1", "a2")
 }
 
+// skipsTheSuccessor sends a failed service to the other site, with a pin that the oracle is not told of.
+type skipsTheSuccessor struct{ wrongDriver }
+
+func (d skipsTheSuccessor) ChecksChanged(h *Host) {
+	if err := d.Override(Override{Kind: "pin", Subject: "service:s0", Arg: "b1", Clear: !h.Failed["s0"]}); err != nil {
+		d.w.Violatef("%v", err)
+	}
+	d.Driver.ChecksChanged(h)
+}
+
 type hidesOutageAlarms struct{ wrongDriver }
 
 func (d hidesOutageAlarms) Alarms(h *Host) []control.Alarm {
@@ -87,7 +97,8 @@ func TestOracleRejectsWrongEngines(t *testing.T) {
 		want        []Failure
 	}{
 		{"ignores overrides", "drain@a1", func(d wrongDriver) Driver { return ignoresOverrides{d} }, []Failure{IgnoredDrain}},
-		{"swaps", "crash@b2", func(d wrongDriver) Driver { return swapsWhileANodeIsDown{d} }, []Failure{NeedlessMove}},
+		{"swaps", "crash@b2", func(d wrongDriver) Driver { return swapsWhileANodeIsDown{d} }, []Failure{NeedlessMove, RepeatedMoves}},
+		{"skips a node", "service-fails@a1", func(d wrongDriver) Driver { return skipsTheSuccessor{d} }, []Failure{WrongSuccessor}},
 		{"no alarm", "service-fails@all", func(d wrongDriver) Driver { return hidesOutageAlarms{d} }, []Failure{MissingAlarm}},
 		{"wrong service", "service-fails@all", func(d wrongDriver) Driver { return namesAnotherService{d} }, []Failure{MissingAlarm}},
 		{"false alarm", "crash@b2", func(d wrongDriver) Driver { return takesADeadNodeForAnOutage{d} }, []Failure{FalseAlarm}},
@@ -121,6 +132,59 @@ func TestOracleExceptsWhatNoNodeCanObserve(t *testing.T) {
 	lasting := slices.IndexFunc(result.before, func(f Finding) bool { return f.Failure == LastingOutage })
 	if lasting < 0 || result.before[lasting].Exception != Unobservable || failuresOf(result.before) != nil {
 		t.Errorf("found %v, want a lasting outage that no node can observe\n%s", result.before, result.trace)
+	}
+}
+
+// No probe tests the last running node, but its clients' packets arrive there.
+func TestOracleCountsArrivingClientsAsObservable(t *testing.T) {
+	w, err := chosenCase("pair", PlainBGP, "busy", 0, "crash@a2").start(newEngines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Kill(w.Host("a2"))
+	for hole, want := range map[BlackHole]bool{HostDropsPort: true, RouterDropsSecondPort: false} {
+		w.SetBlackHole(w.Host("a1"), hole, true)
+		w.Advance(2 * sampleInterval)
+		c := w.clients[len(w.clients)-1]
+		if c.server != nil || w.observable(c) != want {
+			t.Errorf("with the black hole %q, %s reaches %s; observable: %v, want %v", hole, c, c.server, w.observable(c), want)
+		}
+		w.SetBlackHole(w.Host("a1"), hole, false)
+	}
+}
+
+func TestOracleLimitsTheMovesAfterOneEvent(t *testing.T) {
+	w, err := chosenCase("pair", PlainBGP, "busy", 0, "crash@a2").start(newEngines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := w.clients[0]
+	for move := 1; move <= 3; move++ {
+		c.server = w.Hosts[move%2]
+		c.countMove()
+		if got, want := slices.Contains(failuresOf(w.TakeFindings()), RepeatedMoves), move > len(w.Hosts); got != want {
+			t.Errorf("move %d between two nodes is one too many: %v, want %v", move, got, want)
+		}
+	}
+}
+
+func TestOracleListsExcusedWaits(t *testing.T) {
+	for fault, want := range map[string][]Excuse{
+		"crash@a1":          nil,
+		"service-fails@all": {NoAbleNode},
+		"wan-filter@a1":     {NotObserved},
+	} {
+		var got []Excuse
+		for _, wait := range chosenCase("pair", PlainBGP, "busy", 0, fault).run(newEngines).excused {
+			for excuse, length := range wait.Parts {
+				if length > time.Minute {
+					got = append(got, excuse)
+				}
+			}
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s has these excuses for over a minute (-want +got):\n%s", fault, diff)
+		}
 	}
 }
 

@@ -95,7 +95,8 @@ func (r *recorder) flush() string {
 			outages = append(outages, fmt.Sprintf("terminal resets of %s: %d\n", service, resets))
 		}
 	}
-	r.lines, r.began = nil, r.w.Now()
+	r.lines = nil
+	r.began = r.w.Now()
 	return b.String() + strings.Join(outages, "")
 }
 

@@ -18,7 +18,7 @@ const (
 type reportHistory struct {
 	samples     int
 	alarmedAt   time.Time // when a node last had a critical alarm that names the service
-	servedSince time.Time // every client of the service
+	servedSince time.Time // since when every client of the service has been served
 }
 
 // judgeReports checks, once a second, that the nodes' alarms and verdicts agree with the clients.
@@ -45,7 +45,7 @@ func (v *VIP) judgeReports() {
 // judgeVerified ignores the branch at the WAN router, because the verdict is about the sites.
 func (v *VIP) judgeVerified() {
 	i := slices.IndexFunc(v.clients, func(c *client) bool {
-		return c.outage > verifiedBound && c.branch != wanRouter && slices.Contains(v.conf.ports, c.port)
+		return c.outage > verifiedBound+v.w.CheckDelay && c.branch != wanRouter && slices.Contains(v.conf.ports, c.port)
 	})
 	if i < 0 {
 		return
@@ -82,7 +82,7 @@ func (v *VIP) judgeOutageAlarm() {
 	}
 }
 
-// alarmedRecently allows for an alarm that clears while another node is tried.
+// alarmedRecently reports a critical alarm within alarmBound, because an alarm may clear while another node is tried.
 func (v *VIP) alarmedRecently() bool { return v.w.Now().Sub(v.reports.alarmedAt) <= alarmBound }
 
 // findAlarm returns an alarm of any node that names the VIP's service, or nil.

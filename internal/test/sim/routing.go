@@ -112,6 +112,7 @@ func (v *VIP) refresh() {
 	v.tablesChanged()
 }
 
+// imagined reports that this VIP is the copy on which the oracle tries other announcers.
 func (v *VIP) imagined() bool { return v.clock != &v.w.clock }
 
 func (v *VIP) tablesChanged() {
@@ -288,7 +289,7 @@ func (v *VIP) deliver(router string, f flow) *Host {
 	return nil
 }
 
-// deliverOwn is the same for a packet that the router itself sends.
+// deliverOwn returns the host that a packet gets to if the router itself sends it, or nil.
 func (v *VIP) deliverOwn(router string, f flow) *Host {
 	h := v.forward(router, f)
 	if h == nil || !h.On || h.linkSilent() || v.w.stalled[router] || v.w.stalled[h.router] {

@@ -112,12 +112,17 @@ func (s *setup) setOption(key, value string, bound *time.Duration) (err error) {
 		"reflect": &s.Reflect, "bmp": &s.BMP, "in-band-gossip": &s.InBandGossip, "extra-bgp": &s.ExtraBGP,
 		"no-icmp": &s.NoICMP, "same-as": &s.SameAS, "bfd": &s.BFD, "ecmp": &s.ECMP, "init": &s.Init, "off": new(bool),
 		"udp": &s.SecondPortUDP, "idle-second-vip": &s.IdleSecondVIP, "no-routed-answers": &s.NoRoutedAnswers,
+		"two-routers": &s.TwoRouters,
 	}
 	switch key {
 	case "policy":
 		s.Policy, err = choose(value, PlainBGP, SlowWAN, SlowReflection, PreferSiteA, Redistribution, HostOSPF, RouterPair)
 	case "firewall":
 		s.Firewall, err = parseFirewall(value)
+	case "family":
+		s.Family, err = choose(value, ipv6Only, dualStack)
+	case "check-delay":
+		s.CheckDelay, err = time.ParseDuration(value)
 	case "services":
 		s.Services, err = strconv.Atoi(value)
 	case "vips":

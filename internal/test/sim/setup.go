@@ -14,18 +14,45 @@ import (
 type setup struct {
 	Network
 
-	Nodes    []string // in takeover order; the first letter is the site. By default a1, a2, b1 and b2
-	Init     bool     // the configuration is what `rhid init` writes for the nodes, with the keys of Service
-	Services int      // s0 prefers site a, s1 site b, and so on in turn; 0 is one
-	VIPs     int      // of each service; 0 is one
-	Order    string   // replaces the takeover order of s0
-	Cluster  string   // more keys of the configuration
-	Service  string
-	Site     string
-	Group    string // makes all services one group
-	Ports    int    // how many of the two ports the services list for service probes
-	BFD      bool
-	ExtraBGP bool // with HostOSPF, the last service uses BGP, and routers reflect its route
+	Nodes      []string // in takeover order; the first letter is the site. By default a1, a2, b1 and b2
+	Init       bool     // the configuration is what `rhid init` writes for the nodes, with the keys of Service
+	Services   int      // s0 prefers site a, s1 site b, and so on in turn; 0 is one
+	VIPs       int      // of each service; 0 is one
+	Order      string   // replaces the takeover order of s0
+	Cluster    string   // more keys of the configuration
+	Service    string
+	Site       string
+	Group      string // makes all services one group
+	Ports      int    // how many of the clients' ports the services list for service probes
+	Family     family
+	TwoRouters bool // each host has a session with both routers of its site, which forward as one
+	BFD        bool
+	ExtraBGP   bool // with HostOSPF, the last service uses BGP, and routers reflect its route
+}
+
+// family is the address family of a service's VIPs.
+type family string
+
+const (
+	ipv4Only  family = ""
+	ipv6Only  family = "ipv6" // the sessions use IPv6 too
+	dualStack family = "dual" // the second VIP is an IPv6 address, and the sessions use IPv4
+)
+
+// vips returns the VIPs of the service with an index.
+func (s setup) vips(service int) (vips []string) {
+	count := max(1, s.VIPs)
+	if s.Family == dualStack {
+		count = 2
+	}
+	for i := range count {
+		if s.Family == ipv6Only || (s.Family == dualStack && i == 1) {
+			vips = append(vips, fmt.Sprintf("'fd00:255:%d::%d/128'", service, i+1))
+		} else {
+			vips = append(vips, fmt.Sprintf("10.255.%d.%d/32", service, i+1))
+		}
+	}
+	return vips
 }
 
 func (s setup) nodes() []string {
@@ -57,10 +84,25 @@ func (s setup) routersOf(site string) string {
 	if !s.SameAS {
 		asn += int(site[0] - 'a')
 	}
-	if s.BFD {
-		return fmt.Sprintf("{address: 10.1.%d.254, asn: %d, bfd: {interval: 300ms}}", site[0], asn)
+	routers := s.router(netip.AddrFrom4([4]byte{10, 1, site[0], 254}), asn)
+	if s.TwoRouters {
+		routers += ", " + s.router(netip.AddrFrom4([4]byte{10, 1, site[0], 253}), asn)
 	}
-	return fmt.Sprintf("{address: 10.1.%d.254, asn: %d}", site[0], asn)
+	return routers
+}
+
+func (s setup) router(address netip.Addr, asn int) string {
+	keys := fmt.Sprintf("address: %s, asn: %d", address, asn)
+	if s.Family == ipv6Only {
+		keys = fmt.Sprintf("address: '%s', asn: %d", inIPv6(address), asn)
+	}
+	if s.Family == dualStack {
+		keys += ", next_hop6: '${hop}'" // required, although simulated routers know where a route comes from
+	}
+	if s.BFD {
+		keys += ", bfd: {interval: 300ms}"
+	}
+	return "{" + keys + "}"
 }
 
 func (s setup) configuration() (string, error) {
@@ -104,14 +146,14 @@ func (s setup) plainConfiguration() string {
 	b.WriteString("nodes:\n")
 	nodes := s.nodes()
 	for _, node := range nodes {
-		fmt.Fprintf(&b, "  - {name: %s, site: %s, address: 10.7.%d.%d}\n", node, node[:1], node[0], node[1])
+		vars := ""
+		if s.Family == dualStack {
+			vars = fmt.Sprintf(", vars: {hop: 'fd00::%s'}", node)
+		}
+		fmt.Fprintf(&b, "  - {name: %s, site: %s, address: 10.7.%d.%d%s}\n", node, node[:1], node[0], node[1], vars)
 	}
 	b.WriteString("services:\n")
 	for i, service := range s.services() {
-		var vips []string
-		for j := range max(1, s.VIPs) {
-			vips = append(vips, fmt.Sprintf("10.255.%d.%d/32", i, j+1))
-		}
 		first := 2 * i % len(nodes)
 		backend := "bgp"
 		order := strings.Join(slices.Concat(nodes[first:], nodes[:first]), ", ")
@@ -125,14 +167,11 @@ func (s setup) plainConfiguration() string {
 		if s.SecondPortUDP {
 			keys += fmt.Sprintf(", udp_ports: [%d]", secondPort)
 		}
-		switch s.Ports {
-		case 1:
-			keys += fmt.Sprintf(", ports: [%d]", firstPort)
-		case 2:
-			keys += fmt.Sprintf(", ports: [%d, %d]", firstPort, secondPort)
+		if ports := s.clientPorts(); s.Ports > 0 {
+			keys += ", ports: " + strings.ReplaceAll(fmt.Sprint(ports[:min(s.Ports, len(ports))]), " ", ", ")
 		}
 		fmt.Fprintf(&b, "  - {name: %s, vips: [%s], order: [%s], via: [%s], damping: {penalty: 0}, check: %s, %s}\n",
-			service, strings.Join(vips, ", "), order, backend, fmt.Sprintf(checkFormat, i), keys)
+			service, strings.Join(s.vips(i), ", "), order, backend, fmt.Sprintf(checkFormat, i), keys)
 	}
 	if s.Group != "" {
 		fmt.Fprintf(&b, "groups: [{name: all, services: [%s], %s}]\n", strings.Join(s.services(), ", "), s.Group)

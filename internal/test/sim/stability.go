@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// outageWindow is how long after an outage a move may still be its result, once the routers have converged.
+	// outageWindow is how long after an outage, and after the routers have converged, a move still counts as its result.
 	outageWindow = 5 * time.Second
 	// commandWindow is the same for a command, which may have to wait for convergence_time.
 	commandWindow = 45 * time.Second
@@ -22,22 +22,27 @@ const (
 
 // clientStability is what decides whether a client may move.
 type clientStability struct {
-	home        *Host     // the server that it has a claim to; nil from a justified move until it is served again
+	home        *Host     // the server that it may expect to stay with; nil from a justified move until it is served again
 	mayMoveBy   time.Time // one move is justified until then
 	moved       bool      // it has made that move, and the routers may not have converged yet
 	interrupted bool      // it is waiting for its home
+
+	lastServer  *Host     // the host that served it last
+	moves       int       // how often it has changed from one server to another since countedFrom
+	countedFrom time.Time // the last fault, repair or command
 }
 
 // hostHistory is what the oracle remembers of a host, for one VIP.
 type hostHistory struct {
-	unfitAt    time.Time // when it last could not serve, or was known to fail its clients
-	noticedAt  time.Time // when it last had a fault that its node notices even as a standby
-	failedAt   time.Time // when clients were last sent to it in vain
-	failsSince time.Time // since when clients have been sent to it in vain
-	faulty     bool      // that has lasted, and its fault is still there
-	announces  bool      // a healthy service, and its router has accepted the route
-	hadClients bool      // at the previous sample
-	changes    []time.Time
+	unfitAt    time.Time   // when it last could not serve, or was known to fail its clients
+	noticedAt  time.Time   // when it last had a fault that its node notices even as a standby
+	failedAt   time.Time   // when clients were last sent to it in vain
+	failsSince time.Time   // since when clients have been sent to it in vain
+	faulty     bool        // clients have failed there for long enough to be noticed, and the fault remains
+	announces  bool        // it announces a healthy service, and its router has accepted the route
+	hadClients bool        // at the previous sample
+	changes    []time.Time // when it has changed its route in the last minute
+	order      orderHistory
 }
 
 // judgeMoves checks that a served client changes node only for a command, a fail-back or an outage.
@@ -51,6 +56,7 @@ func (w *World) judgeMoves() {
 	for _, vip := range w.VIPs {
 		for _, c := range vip.clients {
 			c.judgeMove()
+			c.countMove()
 		}
 		for _, h := range w.Hosts {
 			vip.history[h.index].hadClients = vip.hasClients(h)
@@ -62,13 +68,15 @@ func (v *VIP) hasClients(h *Host) bool {
 	return slices.ContainsFunc(v.clients, func(c *client) bool { return c.server == h })
 }
 
-// releaseIfFailed frees a client whose server cannot keep it. Its outage then justifies moving the clients that it shares a network with.
+// releaseIfFailed lets a client move if its server cannot keep it. Its outage then also justifies a move of every client
+// of the same services whose branch is connected to its own.
 func (c *client) releaseIfFailed() {
 	s := &c.stability
 	switch {
 	case c.server != nil && (s.home == nil || s.home == c.server):
 		return
 	case s.home == nil:
+		// The client has been released already, and its outage goes on.
 	case c.couldStayAt(s.home):
 		// The withdrawal for a fault that is over may still be on its way.
 		s.interrupted = s.interrupted || (c.vip.Offers(s.home) && c.vip.pending > 0 && c.vip.forward(c.branch, c.flow) == nil)
@@ -137,6 +145,27 @@ func (c *client) judgeMove() {
 	s.home = c.server
 	s.interrupted = false
 	s.moved = true
+}
+
+// countMove limits the moves of a client during an outage of other clients, in which judgeMove allows any move.
+// Each move resets its connection. After an event, the nodes may try each of the others once, and then return to the best.
+func (c *client) countMove() {
+	w := c.vip.w
+	s := &c.stability
+	if !s.countedFrom.Equal(w.lastEvent) {
+		s.countedFrom = w.lastEvent
+		s.moves = 0
+	}
+	if c.server == nil || c.server == s.lastServer {
+		return
+	}
+	if s.lastServer != nil {
+		s.moves++
+	}
+	s.lastServer = c.server
+	if s.moves > len(w.Hosts) {
+		w.record(RepeatedMoves, NoException, "%s has changed its server %d times since the last event", c, s.moves)
+	}
 }
 
 // successors returns the host that the client is sent to or, while the routers have no route, those that announce.

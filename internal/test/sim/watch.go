@@ -22,10 +22,10 @@ type capture struct {
 	on       bool
 	since    time.Time
 	packets  bool
-	senders  [2]clientwatch.Senders // at each port
+	senders  map[uint16]clientwatch.Senders // by port
 	reported bool
 	heard    []*client // the terminals that have sent on an older connection
-	counted  int       // of those
+	counted  int       // how many of heard the watcher has reported
 	attempts []attempt
 }
 
@@ -38,12 +38,13 @@ type attempt struct {
 
 func (c *capture) note(port uint16, sender clientwatch.Senders) {
 	c.packets = true
-	if i := slices.Index([]uint16{firstPort, secondPort}, port); i >= 0 {
-		c.senders[i] |= sender
+	if c.senders == nil {
+		c.senders = map[uint16]clientwatch.Senders{}
 	}
+	c.senders[port] |= sender
 }
 
-// startCapture discards what a host has seen, and has it go on or stop.
+// startCapture discards what a host has seen, and switches its capture on or off.
 func (v *VIP) startCapture(h *Host, on bool) { v.captures[h.index] = capture{on: on, since: v.w.Now()} }
 
 // captureSend notes a client's packet at the host that it gets to.
@@ -64,7 +65,9 @@ func (c *client) captureSend(now time.Time) {
 	c.triedAt = now
 	a := attempt{knownAt: now.Add(handshakeTimeout), port: c.port}
 	if c.admittedBy(h) { // a proxy accepts connections even if its health checks fail
-		a.knownAt, a.completed, a.refused = now, h.BlackHoles.listens(c.port), !h.BlackHoles.listens(c.port)
+		a.knownAt = now
+		a.completed = h.BlackHoles.listens(c.port)
+		a.refused = !a.completed
 	}
 	seen.attempts = append(seen.attempts, a)
 }
@@ -77,20 +80,23 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 		Ports: map[clientwatch.Port]clientwatch.PortReport{}, Packets: seen.packets,
 		Senders: map[clientwatch.Port]clientwatch.Senders{}, Before: map[clientwatch.Port]clientwatch.Established{},
 	}
-	for i, number := range []uint16{firstPort, secondPort} {
+	for _, number := range v.w.clientPorts() {
 		key := clientwatch.Port{Number: number, UDP: v.w.isUDP(number)}
 		if !slices.Contains(request.Ports, key) {
 			key = clientwatch.Port{}
 		}
 		port := r.Ports[key]
-		port.Listener, port.QueueFull = clientwatch.Listens, h.BlackHoles.has(QueueFull)
+		port.Listener = clientwatch.Listens
+		port.QueueFull = h.BlackHoles.has(QueueFull)
 		if !h.BlackHoles.listens(number) {
 			port.Listener = clientwatch.NoListener
 		}
 		if request.Mode == clientwatch.Packets {
 			v.countClients(h, number, &port)
 		}
-		r.Ports[key], r.Senders[key], r.Connections = port, seen.senders[i], r.Connections || key.UDP
+		r.Ports[key] = port
+		r.Senders[key] = seen.senders[number]
+		r.Connections = r.Connections || key.UDP
 		if !seen.reported {
 			r.Before[key] = v.addEstablished(r.Before[key], h, number)
 		}
@@ -99,7 +105,7 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 	r.Heard = len(seen.heard) - seen.counted
 	seen.counted = len(seen.heard)
 	seen.packets = false
-	seen.senders = [2]clientwatch.Senders{}
+	clear(seen.senders)
 	seen.reported = true
 	seen.attempts = slices.DeleteFunc(seen.attempts, func(a attempt) bool { return !a.knownAt.After(now) })
 	return r
@@ -138,7 +144,8 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 		switch {
 		case c.port != number || c.connection == nil:
 		case c.failing && c.arrival == h && h.BlackHoles.arrives(number) && now.Sub(c.due) >= minRetransmission:
-			port.Stalled, port.Ignored = port.Stalled+1, port.Ignored || !c.admittedBy(h)
+			port.Stalled++
+			port.Ignored = port.Ignored || !c.admittedBy(h)
 		case c.connection == h && now.Sub(c.answeredAt) < connectionWindow && c.answeredAt.After(v.captures[h.index].since):
 			port.Working++
 		}

@@ -11,6 +11,8 @@ import (
 // clientSet has a bit for each client of a VIP.
 type clientSet uint64
 
+const maxClients = 64
+
 func (s clientSet) has(index int) bool { return s&(1<<index) != 0 }
 
 // routing has, for each of World.paths, the host that the routers deliver to.
@@ -55,7 +57,8 @@ func (v *VIP) bestServed(kept clientSet, admit func(*Host) bool) (best clientSet
 	return best
 }
 
-// backupChoices has at most one host for each other router, because a second one would hide the first or be hidden by it.
+// backupChoices returns the sets of hosts that could announce backup routes beside the first announcer.
+// A set has at most one host for each other router, because a router uses only one of its hosts' routes.
 func backupChoices(first *Host, able []*Host) []uint64 {
 	choices := []uint64{0}
 	base := 1
@@ -75,8 +78,8 @@ func backupChoices(first *Host, able []*Host) []uint64 {
 	return choices
 }
 
-// mayAnnounce reports that a host is obliged to serve if it can. One that a reload took out
-// of the takeover order stays obliged to its clients until they reach another.
+// mayAnnounce reports that a host is able and obliged to serve. A host that a reload took out
+// of the takeover order stays obliged until its clients reach another host.
 func (v *VIP) mayAnnounce(h *Host) bool {
 	inOrder, configured := h.inOrder[v.Service]
 	obliged := inOrder || (configured && slices.ContainsFunc(v.clients, func(c *client) bool { return c.availability.lastServer == h }))

@@ -98,7 +98,7 @@ type World struct {
 	routers    []string
 	neighbours map[string][]string // of each router
 	paths      []path
-	topology   int // counts its changes
+	topology   int // counts the changes of links, filters and hosts
 
 	cut           map[string]bool // sites without their uplink
 	silentUplinks map[string]bool // sites whose uplink carries nothing, and still has its sessions
@@ -116,10 +116,14 @@ type World struct {
 	routeChanges          int
 	overrides             map[overrideKey]overrideValue
 	faults                []loggedFault
+	extraSteps            int       // how many steps a long run allows the engines beyond maxSteps
 	independentFaults     int       // if known: one cause, such as a failed database, may strike several hosts
 	lastEvent             time.Time // a fault, a repair or a command
 	lastFault, lastRepair time.Time
+	lastSilentRepair      time.Time // the end of a black hole, of which no node gets a sign
+	checksDue             time.Time // when the health checks will have followed the last change of a service
 	findings              []Finding
+	excusedWaits          []ExcusedWait
 	tracedMoves           []tracedMove
 	log                   []string
 }
@@ -157,7 +161,7 @@ type Session struct {
 	Refuses bool // the router takes no route, and the host can tell
 	Since   time.Time
 
-	dropped bool // by a fault of its own
+	dropped bool // by a fault of the session itself, not by the silence of its host
 }
 
 // RouteChange is an announcement, an update or a withdrawal.
@@ -218,11 +222,12 @@ func parse(text string) (*config.Config, error) { return config.Parse("rhid.yaml
 
 // serviceConfig is what the oracle needs of a service's configuration.
 type serviceConfig struct {
-	unit       string // the services that move together have the same
+	unit       string // services that move together have the same unit
 	order      []string
-	ports      []uint16 // that are probed
+	ports      []uint16 // the ports that are probed
 	announcers int      // 0 for all
 	perSite    bool
+	grouped    bool
 	failback   config.Failback
 }
 
@@ -233,7 +238,12 @@ func (w *World) configureServices(cfg *config.Config) {
 			conf.ports = append(conf.ports, uint16(port)) //nolint:gosec // validated
 		}
 		for i := range cfg.Groups {
-			if group := &cfg.Groups[i]; group.Colocated() && slices.Contains(group.Services, s.Name) {
+			group := &cfg.Groups[i]
+			if !slices.Contains(group.Services, s.Name) {
+				continue
+			}
+			conf.grouped = true
+			if group.Colocated() {
 				conf.unit = "group:" + group.Name
 			}
 		}
