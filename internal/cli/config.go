@@ -256,9 +256,10 @@ on the host, which redistributes its kernel routes into OSPF, and that of the ro
 the link. Review the text, and merge it into the existing configuration.
 
 The text replaces the filters of any earlier one, and VIPs that stay are never
-refused. For a router that is in service, give --current too. After a rollout,
---removals prints the commands that delete what is left over, such as the
-sessions of removed nodes.
+refused. For a router that is in service, give --current too. Load a text that
+adds something before the rollout, and one that takes something away after it;
+rhid rollout --dry-run lists which is which. Last, --removals prints the commands
+that delete what is left over, such as the sessions of removed nodes.
 
 The FRR and BIRD texts are tested on the real programs. The others (IOS XE,
 NX-OS, EOS, Junos, Huawei and H3C) have never been loaded on a device.`,
