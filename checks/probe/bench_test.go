@@ -82,8 +82,8 @@ func BenchmarkRunner1000(b *testing.B) {
 	b.ReportMetric(float64(m.Sys)/(1<<20), "MiB")
 	var runs, fails uint64
 	for _, st := range r.Status() {
-		runs = runs + st.Runs
-		fails = fails + st.Fails
+		runs += st.Runs
+		fails += st.Fails
 		for _, res := range r.Recent(st.ID) {
 			if !res.OK {
 				b.Logf("%s: %s after %s", st.ID, res.Detail, res.Took)

@@ -48,8 +48,8 @@ func (w *witness) look(t *testing.T) {
 }
 
 func (w *witness) note(c *checks.Counts) {
-	w.ok = w.ok + c.OK
-	w.fail = w.fail + c.Fail
+	w.ok += c.OK
+	w.fail += c.Fail
 	w.runner.Feed("evidence", *c, time.Now())
 	if c.OK+c.Fail > 0 {
 		w.last = c.Detail

@@ -125,7 +125,7 @@ func origin(c net.Conn) (from string, peer *unix.Ucred) {
 	if raw, err := local.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) {
 			if cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil { //nolint:gosec // a descriptor fits
-				from = from + strconv.FormatUint(uint64(cred.Uid), 10)
+				from += strconv.FormatUint(uint64(cred.Uid), 10)
 				peer = cred
 			}
 		})

@@ -95,20 +95,27 @@ func (j judge) replacement(d *services.Decision) (r handover.Replacement) {
 			r.Outranks++
 			continue
 		}
-		mayStepIn := MayExport(&state.State) && mayReplace(d.Candidate(peer.Name))
-		if !leaving || !j.own.Handover.IsBackup() || !mayStepIn {
-			continue
-		}
-		hasSteppedIn := state.Backup && state.IsExported() && state.Reaches(peer.Name)
-		willStepIn := state.Reaches(j.self()) && !state.Announcing
-		switch {
-		case hasSteppedIn || willStepIn:
-			r.Awaited = true
-		case state.Backup && state.Announcing && !r.Awaited:
-			r.Awaited = j.view.Within(j.facts.Peer(peer.Name).AnnouncingSince, j.view.Node.Config().Cluster.HandoverTimeout)
+		if leaving && j.own.Handover.IsBackup() && !r.Awaited {
+			r.Awaited = mayReplace(d.Candidate(peer.Name)) && j.isSteppingIn(peer.Name, &state)
 		}
 	}
 	return r
+}
+
+// isSteppingIn reports that a peer has a backup route that works or still has time to, or is about to announce one.
+func (s *Service) isSteppingIn(peer string, state *cluster.ServiceState) bool {
+	switch {
+	case !MayExport(&state.State):
+		return false
+	case !state.Announcing:
+		return state.Reaches(s.self())
+	case !state.Backup:
+		return false
+	case state.IsExported() && state.Reaches(peer):
+		return true
+	default:
+		return s.view.Within(s.facts.Peer(peer).AnnouncingSince, s.view.Node.Config().Cluster.HandoverTimeout)
+	}
 }
 
 // reachesLeavingBackup reports that this node's probes of a VIP arrive only at a backup that is drained or stopping.

@@ -70,9 +70,7 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 			found.worksHere = found.worksHere || j.mayBeServedHere(node, &report)
 			continue
 		}
-		arrivesHere := slices.Contains(report.Nodes, j.self())
-		lostNearby := len(report.Nodes) == 0 && (j.isNeighbour(node) || j.path(vip).RouteLost())
-		aboutThisRoute := report.Suspect && (arrivesHere || lostNearby)
+		aboutThisRoute := report.Suspect && j.mayBeRoutedHere(node, &report)
 		withinReach := aboutThisRoute || j.isNeighbour(node) || j.net.ProbesOf(node).Routed()
 		if !withinReach || !j.routerHasRoutes(node) {
 			continue
@@ -86,7 +84,7 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 		switch {
 		case blames && aboutThisRoute:
 			found.observers = append(found.observers, node)
-			if arrivesHere {
+			if slices.Contains(report.Nodes, j.self()) {
 				found.lostPort = report.Port
 			}
 		case blames && j.needsAnotherActiveNode(node, &report):
@@ -94,6 +92,14 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 		}
 	}
 	return found
+}
+
+// mayBeRoutedHere reports that a node's path probes arrive at this node, or are lost on a way that may lead here.
+func (s *Service) mayBeRoutedHere(node string, report *cluster.Path) bool {
+	if len(report.Nodes) > 0 {
+		return slices.Contains(report.Nodes, s.self())
+	}
+	return s.isNeighbour(node) || s.path(report.VIP).RouteLost()
 }
 
 // mayBeServedHere decides whether a peer's report shows that the service works at this node.

@@ -76,7 +76,7 @@ func (r *rule) parseComment(name, comment string) error {
 		return fmt.Errorf("its comment has %d paragraphs, want a question, an answer, a fault and the scripts", len(paragraphs))
 	}
 	question := questionForm.FindStringSubmatch(paragraphs[0])
-	if question == nil || question[1] != name {
+	if len(question) == 0 || question[1] != name {
 		return fmt.Errorf("its first paragraph is not %q", name+" decides whether ….")
 	}
 	const without = "Without this rule, "
@@ -135,7 +135,7 @@ func (s *source) rules(t *testing.T) (all []rule) {
 func capabilityOf(t *testing.T, path string, file *ast.File) string {
 	for _, comment := range file.Comments {
 		match := capabilityLine.FindStringSubmatch(comment.Text())
-		if match != nil && slices.ContainsFunc(capabilities, func(c capability) bool { return c.name == match[1] }) {
+		if len(match) > 0 && slices.ContainsFunc(capabilities, func(c capability) bool { return c.name == match[1] }) {
 			return match[1]
 		}
 	}

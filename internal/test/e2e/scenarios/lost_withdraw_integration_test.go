@@ -243,7 +243,7 @@ func (s *lostWithdrawLab) there(node, vip string) (sum time.Duration) {
 		case !isDelete(e):
 			since = earliest(since, e.At)
 		case !since.IsZero():
-			sum = sum + e.At.Sub(since)
+			sum += e.At.Sub(since)
 			since = time.Time{}
 		}
 	}

@@ -127,7 +127,7 @@ func (d *dc) dies(k death, v victim, f *deathFigures) {
 
 	outage, failed := outageOf(clients.attempts())
 	f.outage = append(f.outage, outage)
-	f.failed = f.failed + failed
+	f.failed += failed
 	all := d.fib[s.name].moments()
 	if got := strings.ReplaceAll(sequence(all), " - ", " "); k.before == "1" && got != first+" "+second {
 		d.t.Errorf("%s of %s: the routers led to %s, want %s and then %s", k.name, first, sequence(all), first, second)

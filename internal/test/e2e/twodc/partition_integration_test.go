@@ -114,7 +114,7 @@ func (d *dc) judgeCut(s service, healed time.Time) (misses []string) {
 		case m.at.Sub(added) < gossipDelay:
 			fewer--
 		default:
-			more = more + 1
+			more++
 			added = m.at
 		}
 	}

@@ -78,7 +78,7 @@ func (s *soak) judgeNewConnections(phase string, clients soakClients, allowance 
 		outage := time.Duration(failed) * connectInterval
 		allowed := step.allowanceFor(c.service, allowance)
 		step.outage = max(step.outage, outage)
-		step.attempts = step.attempts + result.OK + result.Failed
+		step.attempts += result.OK + result.Failed
 		if outage > allowed {
 			s.violate("%s: %s was out for %v from %s, allowed %v: %v",
 				phase, c.name, outage, result.OutageFrom.Format("15:04:05.000"), allowed, result.Errors)
@@ -111,8 +111,8 @@ func (s *soak) judgeTerminals(phase string, clients soakClients, allowance time.
 		}
 		result := s.stopTerminals(c)
 		losses := slices.Concat(result.Lost, result.LostIdle)
-		step.held = step.held + heldPerClient
-		step.lost = step.lost + len(losses)
+		step.held += heldPerClient
+		step.lost += len(losses)
 		if rule == lossAtTarget && step.affects(c.service) {
 			continue
 		}

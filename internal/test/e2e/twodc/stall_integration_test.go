@@ -54,8 +54,8 @@ func (d *dc) probes(host, service string) (runs, fails uint64) {
 		d.t.Fatalf("%s has no checks of %s", host, service)
 	}
 	for _, c := range ex.Checks {
-		runs = runs + c.Runs
-		fails = fails + c.Fails
+		runs += c.Runs
+		fails += c.Fails
 	}
 	return runs, fails
 }

@@ -133,8 +133,8 @@ func (c *client) periods(since time.Time) []period {
 		if len(all) > 0 {
 			last := &all[len(all)-1]
 			if last.to = r.sent; last.server == r.server {
-				last.requests = last.requests + 1
-				last.looped = last.looped + looped
+				last.requests++
+				last.looped += looped
 				continue
 			}
 		}
