@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -329,4 +330,16 @@ func TestAnnouncementThatBeganUnheard(t *testing.T) {
 			t.Errorf("%s: missed %v, want one: %t", name, missed, tt.missed)
 		}
 	}
+}
+
+// The journal names the first VIP that is lost, which must not depend on chance.
+func TestOwnPathsFollowTheConfiguredOrder(t *testing.T) {
+	const vips = "10.255.0.14/32, 10.255.0.11/32, 10.255.0.15/32, 10.255.0.12/32, 10.255.0.10/32, 10.255.0.13/32"
+	check(t, func(w *world) string {
+		var order []string
+		for report := range w.OwnPaths {
+			order = append(order, report.VIP.String())
+		}
+		return strings.Join(order, ", ")
+	}, when("six VIPs", vips, with("vips: ["+vips+"]")))
 }

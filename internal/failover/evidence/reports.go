@@ -46,9 +46,12 @@ func (s *Service) Published() (reports []cluster.Path, misses []string) {
 	return reports, s.missedPeers()
 }
 
-// OwnPaths yields this node's reports, without what Published adds for its peers.
+// OwnPaths yields this node's reports in the order of the VIPs, without what Published adds for its peers.
 func (s *Service) OwnPaths(yield func(cluster.Path) bool) {
-	for vip := range s.facts.Paths {
+	if s.view.Remote {
+		return
+	}
+	for _, vip := range s.view.VIPs() {
 		if !yield(s.reportOn(vip)) {
 			return
 		}
