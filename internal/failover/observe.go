@@ -100,7 +100,7 @@ func (s *service) applyCommands() override.Requests {
 	return asked
 }
 
-// updateFitness sets s.state. The table in fitness.limits says how far each verdict lowers the fitness.
+// updateFitness sets s.state. fitness.applyLimits says how far each verdict lowers the fitness.
 func (s *service) updateFitness(network evidence.Summary, shared *surroundings) {
 	shift := s.plan.Shift
 	in := fitness.Input{

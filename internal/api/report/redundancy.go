@@ -47,8 +47,7 @@ func keepsFailedRoute(r *Service) bool {
 }
 
 // mayBeServedByUnheardNode reports whether the service seems to answer from a node that gossip does not reach,
-// as in a partition.
-// Script: kept-route-in-partition.
+// as in a partition. The simulator's script kept-route-in-partition shows the case.
 func mayBeServedByUnheardNode(r *Service) bool {
 	return !r.FilteredSince.IsZero() && unheardNodes(r) != nil
 }

@@ -13,8 +13,8 @@ import (
 
 // isMoveFutile decides whether a failing port is no reason to move, because it is closed on every node.
 //
-// If no other node listens on the TCP port either, and this node has clients to lose, the service stays and there is
-// only an alarm. It moves as soon as a standby listens.
+// If no peer that could take over listens on the TCP port either, and this node has clients to lose, the service stays and
+// there is only an alarm. A peer that has stepped down does not count. The service moves as soon as a fit standby listens.
 //
 // Without this rule, a move would reset the other ports' connections, and find the port closed again.
 //

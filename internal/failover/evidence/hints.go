@@ -80,6 +80,7 @@ func (j judge) judgePeerRoutes() {
 //
 // It counts at once. After HintRefute (1 s), a probe that still reaches the peer discards it. After HintLifetime (5 s) it expires,
 // if probes can judge the peer. The node that took over then becomes a backup, so that the peer's route can show again.
+// Where path probes do not pass, a BGP hint never expires: it lasts until the routers advertise the route again.
 //
 // Without this rule, a standby would go on competing with a healthy node whose route had only flapped.
 //
@@ -93,7 +94,7 @@ func (j judge) weighHint(peer *cluster.NodeView, current *hint) {
 		return
 	}
 	probed := func(vip netip.Prefix) bool { return j.path(vip).EverAnswered && j.canProbe(peer, vip) }
-	// Without probes a BGP hint must last until the routers end it. The kernel cannot end one while this node announces.
+	// The kernel's table cannot end a hint while this node announces, because this node's route hides all others.
 	neverEnds := current.kernel != nil && j.own.Act.Announcing()
 	if slices.ContainsFunc(j.view.VIPs(), probed) || neverEnds {
 		current.verdict = services.Abstains

@@ -14,9 +14,9 @@ import (
 
 // standby decides when a standby announces a backup route.
 //
-// The evidence names a VIP that the clients on this node's side cannot reach, and how many standbys should step in first.
-// The node waits one Turn (500 ms) for each of them, and then announces at the worst rank. The first backup route normally
-// ends the loss, so the others never announce.
+// In an outage it announces at the worst rank as soon as recovery.offerBackupRoute asks, which has waited for its turn already.
+// For the rarer reasons, such as a cold start, it waits here: one Turn (500 ms) for each standby that should step in first.
+// The first backup route normally ends the loss, so the others never announce.
 //
 // Without this rule, all standbys of a site would announce together, and split its connections among them.
 //

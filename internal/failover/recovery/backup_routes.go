@@ -122,8 +122,9 @@ func (t *transition) keepsBackupBesideLastResort() bool {
 // handOverForDarkSite decides when an active node that works hands the service over for the sake of a dark site.
 //
 // Another site is dark although the routers have a path to it, and its backup routes have not helped. The active node
-// waits until its route must have arrived there (convergence_time), then for loss_time and its turn. It then steps down
-// with an ordinary handover, because its own clients are served.
+// waits until its own route, and the path to each peer, are convergence_time old. After the last backup route has come or gone,
+// it waits for the routes to settle, for loss_time and for its turn. It then steps down with an ordinary handover, because its own
+// clients are served.
 //
 // Without this rule, a filter against the active node's route would leave a site unserved that could reach the next node.
 //
