@@ -143,20 +143,19 @@ func capabilityOf(t *testing.T, path string, file *ast.File) string {
 	return ""
 }
 
+// row names files without linking to them, because the packages install the page but not the source.
 func (r *rule) row(t *testing.T) string {
-	var scripts []string
 	for _, script := range r.scripts {
 		path := scriptsDir + "/" + script + ".txt"
 		if _, err := os.Stat(filepath.Join(root, path)); err != nil {
 			t.Errorf("%s: %v", r.name, err)
 		}
-		scripts = append(scripts, fmt.Sprintf("[%s](../%s)", script, path))
 	}
 	answer := r.answer
 	if len(r.verdicts) > 0 {
 		answer += " *Reads " + strings.Join(r.verdicts, ", ") + ".*"
 	}
-	cells := []string{fmt.Sprintf("[`%s`](../%s)", r.name, r.file), r.question, answer, r.fault, strings.Join(scripts, ", ")}
+	cells := []string{fmt.Sprintf("`%s` in %s", r.name, filepath.Base(r.file)), r.question, answer, r.fault, strings.Join(r.scripts, ", ")}
 	for i := range cells {
 		cells[i] = strings.ReplaceAll(cells[i], "|", `\|`)
 	}
