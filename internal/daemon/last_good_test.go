@@ -34,7 +34,7 @@ func TestCrashTakesBackARecentLastGoodCopy(t *testing.T) {
 					store.save(cfg, s.unconfirmed)
 					store.flush()
 				}
-				time.Sleep(tt.after)
+				<-time.After(tt.after)
 				l := &loop{d: &Daemon{reloader: &reloader{lastGood: store}}}
 				err := Contain(func() error {
 					l.runTurn(func() { panic("a bug") })

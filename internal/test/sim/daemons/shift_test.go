@@ -47,7 +47,7 @@ func (w *harness) routedShares(unit string) shares {
 	total := 0
 	even := false
 	for _, weight := range weights {
-		total = total + weight
+		total += weight
 		even = even || weight == 0
 	}
 	for node, weight := range weights {
