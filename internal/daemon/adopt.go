@@ -33,7 +33,7 @@ func (l *loop) applyModel(m *model.Model, handOver ...failover.Regression) error
 		}
 	}
 	if err == nil {
-		if err = l.d.runner.Update(m.Specs); err != nil {
+		if err = l.d.reloader.runner.Update(m.Specs); err != nil {
 			err = fmt.Errorf("changing the checks: %w", err)
 		}
 	}

@@ -57,7 +57,7 @@ func (r *rig) startFaulty() *faults {
 	f := new(faults)
 	apply := d.reloader.applyModel
 	d.reloader.system = faultySystem{d.system, f}
-	d.runner = faultyRunner{d.runner, f}
+	d.reloader.runner = faultyRunner{d.runner, f}
 	d.reloader.applyModel = func(m *model.Model, handOver ...failover.Regression) error {
 		switch {
 		case f.due("engine, at its beginning"):
