@@ -49,6 +49,8 @@ type codec struct {
 	cluster string
 	keys    [][]byte
 	macs    []hash.Hash
+	newMAC  func() hash.Hash  // See Options.NewMAC.
+	sum     [sha256.Size]byte // authenticate writes its result here, which saves an allocation for each message.
 }
 
 func (c *codec) setKeys(keys [][]byte) {
@@ -61,15 +63,24 @@ func (c *codec) setKeys(keys [][]byte) {
 	c.keys = keys
 	c.macs = nil
 	for _, key := range keys {
-		derived := authenticate(hmac.New(sha256.New, key), []byte("rhid path probe\x00"+c.cluster))
-		c.macs = append(c.macs, hmac.New(sha256.New, derived))
+		c.macs = append(c.macs, c.macFor(key))
 	}
 }
 
-func authenticate(mac hash.Hash, data []byte) []byte {
+// macFor derives a key of the probes' own from a gossip key, and returns the MAC that uses it.
+func (c *codec) macFor(key []byte) hash.Hash {
+	if c.newMAC != nil {
+		return c.newMAC()
+	}
+	derived := c.authenticate(hmac.New(sha256.New, key), []byte("rhid path probe\x00"+c.cluster))
+	return hmac.New(sha256.New, bytes.Clone(derived))
+}
+
+// authenticate returns the MAC of the data. The result is valid until the next call.
+func (c *codec) authenticate(mac hash.Hash, data []byte) []byte {
 	mac.Reset()
 	mac.Write(data)
-	return mac.Sum(nil)
+	return mac.Sum(c.sum[:0])
 }
 
 func (c *codec) encode(m message) []byte {
@@ -77,14 +88,14 @@ func (c *codec) encode(m message) []byte {
 	b := append(make([]byte, 0, messageSize), wireVersion, m.kind)
 	b = binary.BigEndian.AppendUint64(b, m.nonce)
 	b = append(append(b, m.sender[:]...), address[:]...)
-	return append(b, authenticate(c.macs[0], b)[:macSize]...)
+	return append(b, c.authenticate(c.macs[0], b)[:macSize]...)
 }
 
 func (c *codec) decode(b []byte) (m message, ok bool) {
 	if len(b) != messageSize || b[0] != wireVersion {
 		return message{}, false
 	}
-	signed := func(mac hash.Hash) bool { return hmac.Equal(authenticate(mac, b[:bodySize])[:macSize], b[bodySize:]) }
+	signed := func(mac hash.Hash) bool { return hmac.Equal(c.authenticate(mac, b[:bodySize])[:macSize], b[bodySize:]) }
 	if !slices.ContainsFunc(c.macs, signed) {
 		return message{}, false
 	}

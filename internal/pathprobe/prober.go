@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"hash"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -27,6 +28,9 @@ type Options struct {
 	Log           *slog.Logger
 	// Align, if set, returns when the next probes at rest are due, at most one interval from now.
 	Align func(now time.Time, interval time.Duration) time.Time
+	// NewMAC, if set, replaces HMAC-SHA256 with another hash of at least 16 bytes. It is for the
+	// simulator, which has no attacker and would spend a quarter of its time on signatures.
+	NewMAC func() hash.Hash
 }
 
 // Prober sends and answers path probes. It is safe for concurrent use.
@@ -72,7 +76,7 @@ type datagram struct {
 func New(opts Options) *Prober {
 	p := &Prober{
 		opts: opts, id: idOf(opts.Self), changed: make(chan struct{}, 1), wake: make(chan struct{}, 1),
-		codec: codec{cluster: opts.Cluster}, results: map[Target]Result{}, inFlight: [2]map[uint64]probe{{}, {}},
+		codec: codec{cluster: opts.Cluster, newMAC: opts.NewMAC}, results: map[Target]Result{}, inFlight: [2]map[uint64]probe{{}, {}},
 	}
 	p.codec.setKeys(opts.Keys())
 	return p

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"hash/fnv"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -106,6 +107,7 @@ func (e *engines) Start(h *Host) {
 	if w.SendsProbes(h) {
 		n.prober = pathprobe.New(pathprobe.Options{
 			Self: h.Name, Keys: func() [][]byte { return nil }, Network: n, Log: slog.New(slog.DiscardHandler),
+			NewMAC: fnv.New128a,
 		})
 		n.prober.Configure(m.ProbeSettings())
 	}
