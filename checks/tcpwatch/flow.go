@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/probemark"
 )
 
 const (
@@ -54,7 +55,7 @@ func (t *tracker) reset() { clear(t.flows) }
 func (t *tracker) packet(s *capture.Packet, now time.Time) {
 	t.seen.Packets++
 	switch {
-	case s.IsServiceProbe():
+	case probemark.IsProbe(s):
 	case s.Dst == t.server && s.Flags&(capture.SYN|capture.ACK) == capture.SYN:
 		t.open(s, now)
 	case s.Dst == t.server:

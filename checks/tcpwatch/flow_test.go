@@ -217,6 +217,7 @@ func packet6(data string) []byte {
 func TestParsePacket(t *testing.T) {
 	got, ok := capture.Parse(packet4("GET /", 12)[:ipv4Header+tcpHeader+12+3]) // truncated by the capture
 	want := capture.Packet{Src: clientAddr, Dst: serverAddr, Protocol: 6, Seq: 7, Flags: flagACK, Window: 512, Length: 5, Data: []byte("GET")}
+	want.OptionsLength = 12
 	same := cmp.Options{cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })}
 	if d := cmp.Diff(want, got, same); !ok || d != "" {
 		t.Errorf("IPv4: %t (-want +got):\n%s", ok, d)

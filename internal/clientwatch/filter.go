@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/probemark"
 )
 
 // These limits keep the filter small. While it is replaced, the old and the new filter must
@@ -212,6 +213,7 @@ func (f *filter) transport() capture.Pattern {
 	other.Must(bpf.JumpNotEqual, unix.IPPROTO_UDP)
 	tcp := slices.Concat(snap(capture.TCPHeader), opens.Then(set(memPhase, uint32(opening))...))
 	udp := capture.Pattern{load(memPort), bpf.ALUOpConstant{Op: bpf.ALUOpOr, Val: portWord(Port{UDP: true})}, store(memPort)}
+	udp = append(udp, pathProbeHeader().Then(snap(capture.UDPHeader+probemark.PathProbeMarkSize)...)...)
 	multiply := bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: hashFactor}
 	return slices.Concat(
 		set(memPhase, uint32(established)), snap(capture.UDPHeader),
@@ -222,6 +224,15 @@ func (f *filter) transport() capture.Pattern {
 			load(memClient), bpf.ALUOpConstant{Op: bpf.ALUOpXor, Val: f.salt}, multiply,
 			bpf.LoadScratch{Dst: bpf.RegX, N: memHash}, bpf.ALUOpX{Op: bpf.ALUOpAdd}, multiply, store(memHash),
 		})
+}
+
+// pathProbeHeader returns a test for a datagram with the size and the first bytes of a path probe. The filter copies the
+// start of such a payload, and of no other, so that probemark.IsProbe can examine it.
+func pathProbeHeader() capture.Pattern {
+	const lengthAt = 4
+	return slices.Concat(
+		equals(capture.UDPHeader+probemark.PathProbeSize, bpf.LoadIndirect{Off: lengthAt, Size: 2}),
+		equals(probemark.PathProbeVersion<<8|probemark.PathProbeType, bpf.LoadIndirect{Off: capture.UDPHeader, Size: 2}))
 }
 
 // within returns a test of whether the server's address is in a prefix.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/probemark"
 )
 
 var (
@@ -30,7 +31,8 @@ func encode(p capture.Packet) []byte {
 		header := be.AppendUint16(append(be.AppendUint32(be.AppendUint32(ports, p.Seq), p.Ack), 5<<4, p.Flags), p.Window)
 		payload = slices.Concat(header, make([]byte, 4+p.Length))
 	case unix.IPPROTO_UDP:
-		payload = slices.Concat(ports, make([]byte, 4+p.Length))
+		payload = slices.Concat(be.AppendUint16(ports, uint16(capture.UDPHeader+p.Length)), make([]byte, 2+p.Length))
+		copy(payload[capture.UDPHeader:], p.Data)
 	}
 	addresses := slices.Concat(p.Src.Addr().AsSlice(), p.Dst.Addr().AsSlice())
 	if p.Src.Addr().Is6() {
@@ -38,6 +40,16 @@ func encode(p capture.Packet) []byte {
 	}
 	start := be.AppendUint16([]byte{0x45, 0}, uint16(capture.IPv4Header+len(payload)))
 	return slices.Concat(start, []byte{0, 0, 0, 0, 64, p.Protocol, 0, 0}, addresses, payload)
+}
+
+// pathProbeTo returns the payload of a path probe, without a signature.
+func pathProbeTo(vip netip.Prefix) []byte {
+	payload := make([]byte, probemark.PathProbeSize)
+	payload[0] = probemark.PathProbeVersion
+	payload[1] = probemark.PathProbeType
+	address := vip.Addr().As16()
+	copy(payload[probemark.PathProbeAddressAt:], address[:])
+	return payload
 }
 
 // scatteredVIPs are of both families, and do not aggregate.
@@ -127,6 +139,10 @@ func TestFilterCopiesHeadersOfWatchedVIPs(t *testing.T) {
 	reply := packet(unix.IPPROTO_TCP, "192.0.2.1:80", "10.0.0.2:4000")
 	rejection := packet(unix.IPPROTO_ICMP, "10.0.0.1:0", "10.0.0.2:0")
 	rejection.Data[0] = capture.Unreachable4
+	datagram := packet(unix.IPPROTO_UDP, "10.0.0.2:61000", "192.0.2.1:7847")
+	datagram.Length = probemark.PathProbeSize
+	pathProbe := datagram
+	pathProbe.Data = pathProbeTo(vip4)
 	for name, c := range map[string]struct {
 		on     link
 		packet capture.Packet
@@ -141,6 +157,8 @@ func TestFilterCopiesHeadersOfWatchedVIPs(t *testing.T) {
 		"another address":       {arriving, packet(unix.IPPROTO_TCP, "10.0.0.2:4000", "192.0.2.2:80"), 0},
 		"UDP in a prefix":       {arriving, packet(unix.IPPROTO_UDP, "[fd00::2]:4000", "[2001:db8:0:f::7]:53"), 48},
 		"beside a prefix":       {arriving, packet(unix.IPPROTO_UDP, "[fd00::2]:4000", "[2001:db8:0:10::7]:53"), 0},
+		"path probe":            {arriving, pathProbe, 62},
+		"datagram of its size":  {arriving, datagram, 28},
 		"echo":                  {arriving, packet(unix.IPPROTO_ICMP, "10.0.0.2:0", "192.0.2.1:0"), 28},
 		"this host's rejection": {leaving, rejection, 52},
 		"another's rejection":   {arriving, rejection, 0},

@@ -186,7 +186,9 @@ func (f *flow) synAck(p *capture.Packet, now time.Time) {
 }
 
 func (f *flow) fromClient(p *capture.Packet, now time.Time) {
-	if !f.sawSYN && !f.heard {
+	// A reset shows an older connection only if the server has sent data on it. A prober's kernel also resets a bare ACK.
+	isConnected := p.Flags&capture.RST == 0 || f.down.hasData
+	if isConnected && !f.sawSYN && !f.heard {
 		f.heard = true
 		f.vip.heard++
 	}

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/probemark"
 )
 
 const (
@@ -16,13 +17,6 @@ const (
 	longMemory = 15 * time.Second
 	// maxAckDelay is how long after a segment its acknowledgement may come (RFC 9293, 3.8.6.3).
 	maxAckDelay = 500 * time.Millisecond
-)
-
-// The probes of internal/pathprobe are told from clients by these values.
-const (
-	serviceProbePorts  = 0xf0 // the high byte of a service probe's source port
-	pathProbeSize      = 50
-	firstPathProbePort = 61000 // the lowest source port of a path probe, other than the probe port itself
 )
 
 // tracker follows the flows of the watched VIPs, and counts their outcomes there. It has no clock and does no I/O.
@@ -117,16 +111,13 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 	actual := Port{Number: server.Port(), UDP: p.Protocol == unix.IPPROTO_UDP}
 	port := v.listed(actual)
 	t.pacer.add(class{prefix: v.prefix.Masked(), port: port, phase: ph})
-	sender := Probes
-	if isClient(p, server, client, port) {
-		sender = Clients
-	}
 	if dir == toServer {
 		v.packets = true
 		v.reached = true
-		v.noteSender(port, sender)
+		v.noteSender(port, senderOf(p))
 	}
-	if sender != Clients {
+	hasPorts := p.Protocol == unix.IPPROTO_TCP || p.Protocol == unix.IPPROTO_UDP
+	if !hasPorts || probemark.IsProbe(p) {
 		return
 	}
 	key := t.key(server, client, p.Protocol)
@@ -151,16 +142,16 @@ func phaseOf(p *capture.Packet) phase {
 	return established
 }
 
-// isClient reports whether a packet belongs to a client, and not to a path probe or a service probe.
-func isClient(p *capture.Packet, server, client netip.AddrPort, port Port) bool {
-	switch p.Protocol {
-	case unix.IPPROTO_TCP:
-		return client.Port()>>8 != serviceProbePorts && !p.IsServiceProbe()
-	case unix.IPPROTO_UDP:
-		fromProbePort := client.Port() == server.Port() || client.Port() >= firstPathProbePort
-		return port.Number != 0 || p.Length != pathProbeSize || !fromProbePort
+// senderOf returns who has sent a packet to a VIP, or 0 if the packet does not show that.
+// An unmarked reset does not, because a prober's kernel answers a SYN-ACK with one.
+func senderOf(p *capture.Packet) Senders {
+	switch {
+	case probemark.IsProbe(p):
+		return Probes
+	case p.Flags&capture.RST != 0:
+		return 0
 	}
-	return false
+	return Clients
 }
 
 // startsFlow reports whether a packet may be the first of a flow. A reset may not, nor the answer to a SYN that was not seen.

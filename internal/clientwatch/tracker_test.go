@@ -61,7 +61,7 @@ func (r *replay) send(at time.Time, dir direction, client netip.AddrPort, port P
 }
 
 // play runs steps of the form "milliseconds direction flags seq ack length". The direction is > to the server, < to
-// the client, or ~ through the tunnel. The flag Z is a zero window, and P that of a service probe. A time alone lets it pass.
+// the client, or ~ through the tunnel. The flag Z is a zero window, and P the mark of a probe. A time alone lets it pass.
 func (r *replay) play(client netip.AddrPort, port Port, script string) {
 	for step := range strings.SplitSeq(script, ";") {
 		var ms int
@@ -74,6 +74,9 @@ func (r *replay) play(client netip.AddrPort, port Port, script string) {
 			if window, ok := map[rune]uint16{'Z': 0, 'P': 7847}[flag]; ok {
 				p.Window = window
 			}
+		}
+		if port.UDP && flags == "P" {
+			p.Data = pathProbeTo(vip4)
 		}
 		switch arrow {
 		case "":
@@ -161,7 +164,8 @@ func TestTracker(t *testing.T) {
 		{name: "UDP unanswered", port: dns, script: "0 > -; 500 > -; 1100 > -; 2100", want: PortReport{Failed: 2}},
 		{name: "unlisted UDP", port: Port{54, true}, script: "0 > -; 1 < -; 2 > -; 2000", want: PortReport{Completed: 1}},
 		{name: "this host's queries", port: Port{54, true}, script: "0 < -; 1 > -; 2 < -; 100"},
-		{name: "path probe", port: Port{40000, true}, script: "0 > - 0 0 50; 1 < - 0 0 50; 100"},
+		{name: "path probe", port: Port{40000, true}, script: "0 > P 0 0 50; 1 < - 0 0 50; 100"},
+		{name: "request of a path probe's size", port: Port{40000, true}, script: "0 > - 0 0 50; 1 < -; 100", want: PortReport{Completed: 1}},
 		{name: "unlisted TCP", port: Port{Number: 81}, script: "0 > S 99; 300", want: PortReport{Failed: 1, Ignored: true}},
 
 		{
@@ -193,6 +197,31 @@ func TestTracker(t *testing.T) {
 					t.Errorf("packets %t (-want +got):\n%s", r.total.Packets, diff)
 				}
 			})
+		}
+	}
+}
+
+func TestSourcePortMakesNoProbe(t *testing.T) {
+	for _, c := range []struct {
+		script  string
+		senders Senders
+		want    PortReport
+	}{
+		{"0 > S 99; 300", Clients, PortReport{Failed: 1, Ignored: true}},
+		{"0 > S 99; 1 < SA 499 100; 2 > A 100 500; 300", Clients, PortReport{Completed: 1}},
+		{"0 > A 100 500 10; 200 > A 100 500 10; 300", Clients, PortReport{Stalled: 1, Ignored: true}},
+		{"0 > SP 99; 250 > RP 100; 250 > SP 99; 2000", Probes, PortReport{}},
+		{"0 > SP 99; 1 < SA 499 100; 2 > RZ 100; 2 > RP 100; 2000", Probes, PortReport{}},
+		{"0 > SP 99; 1 < RA 0 100; 2000", Probes, PortReport{}},
+		{"0 > SP 99; 1 < A 520 110; 2 > RZ 110; 2000", Probes, PortReport{}},
+	} {
+		for _, port := range []uint16{1024, 50000, 61440, 61695} {
+			r := newReplay(web)
+			r.play(netip.AddrPortFrom(someClient.Addr(), port), web, c.script)
+			heardProbe := c.senders == Probes && r.total.Heard > 0
+			if r.total.Ports[web] != c.want || r.total.Senders[web] != c.senders || heardProbe {
+				t.Errorf("%q from port %d: %+v", c.script, port, r.total)
+			}
 		}
 	}
 }

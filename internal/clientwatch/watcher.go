@@ -172,7 +172,7 @@ func (v *vip) listed(port Port) Port {
 }
 
 func (v *vip) noteSender(port Port, sender Senders) {
-	if port.Number == 0 {
+	if port.Number == 0 || sender == 0 {
 		return
 	}
 	if v.senders == nil {

@@ -4,7 +4,6 @@ package clientwatch
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"strings"
@@ -196,13 +195,27 @@ func TestOwnTrafficIsNoClient(t *testing.T) {
 		if got := r.until(vip, func(Report) bool { return true }); got.Packets || got.Connections {
 			t.Errorf("from the host itself: %+v", got)
 		}
-		r.client.do(func() {
-			dialer := net.Dialer{LocalAddr: &net.TCPAddr{Port: 0xf001}}
-			must(dialer.Dial("tcp", netip.AddrPortFrom(vip.Addr(), 80).String())).Close()
-		})
-		if got := r.until(vip, func(r Report) bool { return r.Packets }).Ports[web]; got != (PortReport{Listener: Listens}) {
-			t.Errorf("from a service probe's port: %+v", got)
+	})
+}
+
+func TestClientAtPortOfServiceProbes(t *testing.T) {
+	eachFamily(t, "", func(t *testing.T, r *rig, vip netip.Prefix) {
+		r.client.sh("echo 61440 61695 >/proc/sys/net/ipv4/ip_local_port_range")
+		testServedAndDropped(t, r, vip)
+	})
+}
+
+func TestPathProbeIsNoClient(t *testing.T) {
+	eachFamily(t, "", func(t *testing.T, r *rig, vip netip.Prefix) {
+		port := Port{Number: 80, UDP: true}
+		r.watch(vip, Packets, port)
+		c := r.client.dial("udp", vip, 80, waitLimit)
+		must(c.Write(pathProbeTo(vip)))
+		if got := r.until(vip, func(r Report) bool { return r.Packets }).Senders[port]; got != Probes {
+			t.Errorf("the senders of a path probe are %v", got)
 		}
+		must(c.Write(make([]byte, len(pathProbeTo(vip)))))
+		r.until(vip, func(r Report) bool { return r.Senders[port]&Clients != 0 })
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"rhid/internal/pathprobe"
 	"rhid/internal/sys/ipaddr"
+	"rhid/internal/sys/probemark"
 	"rhid/internal/sys/sockets"
 	"rhid/internal/sys/sysctl"
 	"rhid/internal/sys/vrf"
@@ -234,11 +235,11 @@ func (h *Host) followRules(
 // checkStalledHandshakes finds a client whose TCP handshake with a VIP is stalled because the route back to that
 // client does not leave by an uplink.
 func (h *Host) checkStalledHandshakes(r *report, via uplinks) {
-	const serviceProbePorts, maxLookups = 0xf000, 100
+	const maxLookups = 100
 	lookups := 0
 	found := false
 	_ = sockets.EachTCP(sockets.Opening, func(s sockets.Socket) { //nolint:errcheck // checkListeners reports it
-		if found || lookups == maxLookups || s.Retransmits == 0 || s.Remote.Port()&^0xff == serviceProbePorts {
+		if found || lookups == maxLookups || s.Retransmits == 0 || probemark.IsAbandonedHandshake(s) {
 			return
 		}
 		lookups++

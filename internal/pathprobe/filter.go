@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/probemark"
 )
 
 // field is one test of a classic BPF program. It loads size bytes at offset, applies mask unless
@@ -47,12 +48,12 @@ func serviceProbeFields(protocolAt, headerSize, icmp uint32) [][]field {
 		return field{size: 1, offset: headerSize + 13, mask: capture.SYN | capture.RST | capture.ACK, value: set}
 	}
 	clientPort := func(at uint32) field {
-		return field{size: 2, offset: headerSize + at, mask: 0x10000 - clientPorts, value: firstClientPort}
+		return field{size: 2, offset: headerSize + at, mask: 0x10000 - probemark.Ports, value: probemark.FirstPort}
 	}
 	return [][]field{
 		{tcp, flags(capture.SYN | capture.ACK), clientPort(2)},
 		{tcp, flags(capture.RST | capture.ACK), clientPort(2)},
-		{tcp, flags(capture.SYN), clientPort(0), {size: 2, offset: headerSize + 14, value: probeWindow}},
+		{tcp, flags(capture.SYN), {size: 2, offset: headerSize + 14, value: probemark.Window}},
 		{{size: 1, offset: protocolAt, value: icmp}, clientPort(4)},
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"rhid/internal/sys/probemark"
 )
 
 // newFlowProber returns a node that probes one port, and a peer that answers its path probes.
@@ -35,7 +37,7 @@ func TestDeadMemberOfASharedVIPIsLost(t *testing.T) {
 				reply := Accept
 				replies := true
 				a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) {
-					if syn.ClientPort == firstClientPort+5 {
+					if syn.ClientPort == probemark.FirstPort+5 {
 						return reply, replies
 					}
 					return Request, true
@@ -62,7 +64,7 @@ func TestDeadMemberOfASharedVIPIsLost(t *testing.T) {
 
 func TestAnswersOfOtherMembersDoNotHideADeadOne(t *testing.T) {
 	for dead := range uint16(flowsPerPath) {
-		a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) { return Accept, syn.ClientPort != firstClientPort+dead })
+		a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) { return Accept, syn.ClientPort != probemark.FirstPort+dead })
 		a.run(4500*time.Millisecond, b)
 		a.expectService(t, "one flow in eight", ServiceResult{Lost: https, Confirmed: https})
 	}
@@ -153,7 +155,7 @@ func TestLossOfSomePacketsIsNotConfirmed(t *testing.T) {
 }
 
 func TestOtherMembersGetPacketsWhileAFlowIsRepeated(t *testing.T) {
-	a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) { return Accept, syn.ClientPort != firstClientPort })
+	a, b := newFlowProber(true, func(syn ServicePacket) (PacketKind, bool) { return Accept, syn.ClientPort != probemark.FirstPort })
 	a.run(10*time.Second, b)
 	a.services = nil
 	a.run(2*time.Second, b)

@@ -8,22 +8,24 @@ import (
 	"hash"
 	"net/netip"
 	"slices"
+
+	"rhid/internal/sys/probemark"
 )
 
 // The wire format: version (1 byte), type (1), nonce (8), sender (8), address (16), and the first
 // 16 bytes of an HMAC-SHA256 over these. An answer is no larger than a probe, so it cannot amplify.
 const (
-	wireVersion = 1
-	typeProbe   = 1
+	wireVersion = probemark.PathProbeVersion
+	typeProbe   = probemark.PathProbeType
 	typeAnswer  = 2
 	// typeRoutedAnswer goes to the prober's uplink. Release 0.4.0 ignores it.
 	typeRoutedAnswer = 3
 
 	senderOffset  = 10
-	addressOffset = 18
-	bodySize      = 34
-	macSize       = 16
-	messageSize   = bodySize + macSize
+	addressOffset = probemark.PathProbeAddressAt
+	bodySize      = addressOffset + 16
+	macSize       = messageSize - bodySize
+	messageSize   = probemark.PathProbeSize
 )
 
 type message struct {

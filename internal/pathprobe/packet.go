@@ -8,20 +8,17 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/probemark"
 )
 
 const (
-	echoSize = 12
 	hopLimit = 64
 
-	echoReply4, echoRequest4 = 0, 8
-	echoRequest6, echoReply6 = 128, 129
-	redirect4, redirect6     = 5, 137
+	echoReply4, echoReply6 = 0, 129
+	redirect4, redirect6   = 5, 137
 
 	// The SYN has the MSS option, as that of every client does, because some firewalls drop a SYN without it.
 	optionMSS, segmentSize = 0x0204, 1220
-	// probeWindow marks the SYN of a service probe, for the socket filter and for captures.
-	probeWindow = 7847
 )
 
 // buildPacket returns an IP packet with a UDP datagram. Fixed ports keep the probes of a VIP on one ECMP path.
@@ -66,41 +63,43 @@ func buildServicePacket(from netip.Addr, s ServicePacket) []byte {
 	}
 	tcp := binary.BigEndian.AppendUint32(appendWords(nil, s.ClientPort, s.Port), sequence)
 	size := uint16(capture.TCPHeader + 2*len(options))
-	tcp = appendWords(appendWords(tcp, 0, 0, size/4<<12|flags, probeWindow, 0, 0), options...)
+	tcp = appendWords(appendWords(tcp, 0, 0, size/4<<12|flags, probemark.Window, 0, 0), options...)
 	binary.BigEndian.PutUint16(tcp[16:], transportChecksum(from, s.Server, unix.IPPROTO_TCP, tcp))
 	return withIPHeader(from, s.Server, unix.IPPROTO_TCP, tcp)
 }
 
 func buildEcho(from netip.Addr, s ServicePacket) []byte {
-	icmp := binary.BigEndian.AppendUint32(appendWords(nil, echoRequest4<<8, 0, s.ClientPort, 0), s.Sequence)
+	icmp := binary.BigEndian.AppendUint32(appendWords(nil, capture.EchoRequest4<<8, 0, s.ClientPort, 0), s.Sequence)
 	if s.Server.Is4() {
 		binary.BigEndian.PutUint16(icmp[2:], checksum(icmp))
 		return withIPHeader(from, s.Server, unix.IPPROTO_ICMP, icmp)
 	}
-	icmp[0] = echoRequest6
+	icmp[0] = capture.EchoRequest6
 	binary.BigEndian.PutUint16(icmp[2:], transportChecksum(from, s.Server, unix.IPPROTO_ICMPV6, icmp))
 	return withIPHeader(from, s.Server, unix.IPPROTO_ICMPV6, icmp)
 }
 
 // parseServicePacket reads an IP packet that may belong to a service probe. It ignores checksums, which an offloading host leaves out.
 func parseServicePacket(packet []byte) (s ServicePacket, ok bool) {
-	from, to, protocol, packet := splitIP(packet)
+	from, to, protocol, payload := splitIP(packet)
 	switch {
-	case protocol == unix.IPPROTO_TCP && len(packet) >= capture.TCPHeader:
-		s, ok = parseSegment(packet)
-	case (protocol == unix.IPPROTO_ICMP || protocol == unix.IPPROTO_ICMPV6) && len(packet) >= echoSize:
-		s.ClientPort = binary.BigEndian.Uint16(packet[4:])
-		s.Sequence = binary.BigEndian.Uint32(packet[8:])
-		if packet[0] == echoReply4 || packet[0] == echoReply6 {
+	case protocol == unix.IPPROTO_TCP && len(payload) >= capture.TCPHeader:
+		s, ok = parseSegment(payload)
+	case (protocol == unix.IPPROTO_ICMP || protocol == unix.IPPROTO_ICMPV6) && len(payload) >= probemark.EchoSize:
+		s.ClientPort = binary.BigEndian.Uint16(payload[4:])
+		s.Sequence = binary.BigEndian.Uint32(payload[8:])
+		if payload[0] == echoReply4 || payload[0] == echoReply6 {
 			s.Kind = Accept
 		}
-		ok = s.Kind == Accept || packet[0] == echoRequest4 || packet[0] == echoRequest6
+		ok = true
 	}
-	s.Server = from
-	if s.Kind == Request {
-		s.Server = to
+	if s.Kind != Request {
+		s.Server = from // The prober recognises an answer by its sequence number.
+		return s, ok
 	}
-	return s, ok
+	s.Server = to
+	request, valid := capture.ParseAny(packet)
+	return s, ok && valid && probemark.IsProbe(&request)
 }
 
 func parseSegment(tcp []byte) (ServicePacket, bool) {

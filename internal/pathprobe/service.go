@@ -4,12 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
-)
 
-// Service probes come from these ports, which Linux does not give to connections by default.
-const (
-	firstClientPort = 0xf000
-	clientPorts     = 256
+	"rhid/internal/sys/probemark"
 )
 
 // key identifies a service probe among those in flight.
@@ -19,7 +15,7 @@ func (s ServicePacket) key() uint64 {
 
 // appendRequest adds a service probe, or an echo request to a router.
 func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagram {
-	request := ServicePacket{Server: t.address, Port: path.probes.First(t.ports), ClientPort: firstClientPort}
+	request := ServicePacket{Server: t.address, Port: path.probes.First(t.ports), ClientPort: probemark.FirstPort}
 	switch {
 	case path.flows != nil:
 		f, port := path.flows.next(p.opts.Self)
@@ -41,7 +37,7 @@ func (p *Prober) appendRequest(batch []datagram, t *target, path *path) []datagr
 		// Each echo request gets another identifier. Nothing ends an echo session, so a firewall
 		// would pass a reused identifier as established, whatever its rules now say.
 		p.echoes++
-		request.ClientPort = firstClientPort + p.echoes%clientPorts
+		request.ClientPort = probemark.FirstPort + p.echoes%probemark.Ports
 		request.Sequence = rand.Uint32()
 	default:
 		request.Sequence = rand.Uint32()

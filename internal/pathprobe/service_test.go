@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/probemark"
 )
 
 const https, iso8583 PortSet = 2, 4
@@ -111,10 +112,10 @@ func TestReceivedFollowsTheProbesOfOtherNodes(t *testing.T) {
 	b := newNode("b", "key", Off)
 	a.run(time.Second, b)
 	a.expectService(t, "its own probes", ServiceResult{Returned: true})
-	a.DeliverService(ServicePacket{Server: testVIP.Addr(), ClientPort: firstClientPort})
-	a.DeliverService(ServicePacket{Server: testNodes["a"], Port: 443, ClientPort: firstClientPort})
+	a.DeliverService(ServicePacket{Server: testVIP.Addr(), ClientPort: probemark.FirstPort})
+	a.DeliverService(ServicePacket{Server: testNodes["a"], Port: 443, ClientPort: probemark.FirstPort})
 	a.expectService(t, "an echo request, and a SYN to another address", ServiceResult{Returned: true})
-	syn := ServicePacket{Server: testVIP.Addr(), Port: 443, ClientPort: firstClientPort}
+	syn := ServicePacket{Server: testVIP.Addr(), Port: 443, ClientPort: probemark.FirstPort}
 	a.DeliverService(syn)
 	a.expectService(t, "a peer's SYN", ServiceResult{Returned: true, Received: true})
 	for range 20 {
@@ -132,7 +133,7 @@ func TestReceivedFollowsTheProbesOfOtherNodes(t *testing.T) {
 
 func TestReceivedOutlastsARoundOfManyVIPs(t *testing.T) {
 	a, b := newNode("a", "key", Steady, manyVIPs()[:400]...), newNode("b", "key", Off)
-	a.DeliverService(ServicePacket{Server: testVIP.Addr(), ClientPort: firstClientPort})
+	a.DeliverService(ServicePacket{Server: testVIP.Addr(), ClientPort: probemark.FirstPort})
 	a.run(15*time.Second, b)
 	a.expectService(t, "after three rounds", ServiceResult{Received: true})
 	a.run(80*time.Second, b)
@@ -159,7 +160,7 @@ func TestStallDiscardsResults(t *testing.T) {
 func FuzzParseServicePacket(f *testing.F) {
 	for _, addresses := range [][2]string{{"192.0.2.1", "192.0.2.2"}, {"2001:db8::1", "2001:db8::2"}} {
 		for _, port := range []uint16{0, 443} {
-			request := ServicePacket{Server: netip.MustParseAddr(addresses[1]), Port: port, ClientPort: firstClientPort, Sequence: 7}
+			request := ServicePacket{Server: netip.MustParseAddr(addresses[1]), Port: port, ClientPort: probemark.FirstPort, Sequence: 7}
 			packet := buildServicePacket(netip.MustParseAddr(addresses[0]), request)
 			if got, ok := parseServicePacket(packet); !ok || got != request {
 				f.Errorf("%+v is read as %+v, %v", request, got, ok)
@@ -168,9 +169,9 @@ func FuzzParseServicePacket(f *testing.F) {
 		}
 		server, client := netip.MustParseAddr(addresses[1]), netip.MustParseAddr(addresses[0])
 		for window, kind := range map[uint16]PacketKind{0: Proxy, 1: Accept, 64240: Accept} {
-			synAck := appendWords(nil, 443, firstClientPort, 0, 0, 0, 8, 5<<12|capture.SYN|capture.ACK, window, 0, 0)
+			synAck := appendWords(nil, 443, probemark.FirstPort, 0, 0, 0, 8, 5<<12|capture.SYN|capture.ACK, window, 0, 0)
 			packet := withIPHeader(server, client, unix.IPPROTO_TCP, synAck)
-			want := ServicePacket{Kind: kind, Server: server, Port: 443, ClientPort: firstClientPort, Sequence: 7}
+			want := ServicePacket{Kind: kind, Server: server, Port: 443, ClientPort: probemark.FirstPort, Sequence: 7}
 			if got, ok := parseServicePacket(packet); !ok || got != want {
 				f.Errorf("a SYN-ACK with window %d is read as %+v, %v", window, got, ok)
 			}

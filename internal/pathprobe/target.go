@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"rhid/internal/sys/probemark"
 )
 
 // target is the probing state of a VIP or a peer.
@@ -188,7 +190,7 @@ func (t *target) setGateways(gateways []Gateway) {
 	}
 	t.paths = nil
 	t.service = nil
-	var firstPort uint16 = firstClientPort
+	var firstPort uint16 = probemark.FirstPort
 	for _, gateway := range gateways {
 		t.paths = append(t.paths, keep(gateway, 0))
 		for i := 0; t.Kind == ToVIP && i <= len(t.ports); i++ {

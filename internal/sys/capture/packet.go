@@ -30,6 +30,12 @@ const (
 	Unreachable6 = 1
 )
 
+// The types of "echo request" in ICMP and ICMPv6.
+const (
+	EchoRequest4 = 8
+	EchoRequest6 = 128
+)
+
 // Packet holds the headers of an IP packet.
 type Packet struct {
 	Src, Dst netip.AddrPort // the ports are 0 unless it is TCP or UDP
@@ -37,8 +43,10 @@ type Packet struct {
 	Seq, Ack uint32
 	Flags    byte
 	Window   uint16
-	Length   uint32 // payload length of TCP or UDP, even if the capture was truncated
-	Data     []byte // the captured payload of TCP, or of IP for protocols other than TCP and UDP
+	Length   uint32 // payload length of TCP or UDP, or of IP for other protocols, even if the capture was truncated
+	Data     []byte // the captured part of that payload
+
+	OptionsLength int // of the TCP header, in bytes
 }
 
 // Parse parses a TCP segment from its IP header on. It rejects later fragments and IPv6 extension headers.
@@ -60,6 +68,7 @@ func ParseAny(b []byte) (Packet, bool) {
 		}
 		s.readPorts()
 		s.Length = uint32(length - UDPHeader) //nolint:gosec // at most 64 KiB
+		s.Data = t[UDPHeader:min(len(t), length)]
 	case s.Protocol == unix.IPPROTO_TCP:
 		if len(t) < TCPHeader {
 			return s, false
@@ -74,9 +83,12 @@ func ParseAny(b []byte) (Packet, bool) {
 		s.Flags = t[13]
 		s.Window = binary.BigEndian.Uint16(t[14:])
 		s.Length = uint32(length - offset) //nolint:gosec // at most 64 KiB
+		s.OptionsLength = offset - TCPHeader
 		if offset < len(t) {
 			s.Data = t[offset:min(len(t), length)]
 		}
+	default:
+		s.Length = uint32(max(length, 0)) //nolint:gosec // at most 64 KiB
 	}
 	return s, true
 }
@@ -132,11 +144,4 @@ func (s *Packet) Rejected() (quoted Packet, ok bool) {
 	}
 	quoted.readPorts()
 	return quoted, true
-}
-
-// IsServiceProbe reports whether this is the SYN of a node's service probe. Such a handshake is never completed, and
-// must not count as a client.
-func (s *Packet) IsServiceProbe() bool {
-	const window = 7847
-	return s.Flags == SYN && s.Window == window
 }
