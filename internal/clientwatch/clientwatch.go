@@ -25,12 +25,17 @@ const (
 	Off     Mode = iota
 	Sockets      // a report has only the ports' Listener, once a second; no packet is captured
 	Packets      // a report has everything
+	// Retained is for a node that has withdrawn the VIP and keeps its connections (keep_connections). It is like Packets, but
+	// the clients' packets come through the tunnel, and a report has neither Before nor Connections.
+	Retained
 )
 
 // Request says how to watch a VIP. A change of it starts the watch again.
 type Request struct {
 	Mode  Mode
 	Ports []Port
+	// AnswersDue has the UDP ports at which a health check expects an answer. They need not be in Ports.
+	AnswersDue []uint16
 }
 
 // Report is what has happened at a VIP since its previous report.

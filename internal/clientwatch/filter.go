@@ -42,7 +42,8 @@ type direction uint8
 const (
 	toServer direction = iota
 	toClient
-	tunnelled // to the server, through the tunnel of keep_connections
+	tunnelled  // to the server, into the tunnel of keep_connections
+	fromTunnel // to the server, out of that tunnel
 )
 
 // filter describes the packets that the kernel copies: the headers of the sampled flows at the covered addresses.
@@ -55,8 +56,10 @@ type filter struct {
 
 func (f *filter) direction(frame capture.Frame) direction {
 	switch {
-	case frame.Interface == f.tunnel:
+	case frame.Interface == f.tunnel && frame.Outgoing:
 		return tunnelled
+	case frame.Interface == f.tunnel:
+		return fromTunnel
 	case frame.Outgoing:
 		return toClient
 	}

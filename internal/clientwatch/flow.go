@@ -265,6 +265,9 @@ func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 		// the acknowledgement. A client that acknowledges nothing may simply have gone away.
 		again := f.down.send(p, now)
 		f.stalled = f.stalled || (again && !after(p.Seq+p.Length, f.down.acked))
+		// A client that has just got through the tunnel has not gone away. If it acknowledges no reply, the way back is dead.
+		neverAcknowledged := f.vip.mode == Retained && f.up.hasData && f.workedAt.IsZero()
+		f.stalled = f.stalled || (again && neverAcknowledged)
 	}
 	if speaks {
 		f.unanswered = false

@@ -108,6 +108,12 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 		t.pacer.addStranger(server.Addr(), ph)
 		return
 	}
+	if dir == fromTunnel {
+		dir = tunnelled
+		if v.mode == Retained { // A packet that this host relays goes into the tunnel again, which makes its flow foreign.
+			dir = toServer
+		}
+	}
 	actual := Port{Number: server.Port(), UDP: p.Protocol == unix.IPPROTO_UDP}
 	port := v.listed(actual)
 	t.pacer.add(class{prefix: v.prefix.Masked(), port: port, phase: ph})

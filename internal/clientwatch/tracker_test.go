@@ -61,7 +61,7 @@ func (r *replay) send(at time.Time, dir direction, client netip.AddrPort, port P
 }
 
 // play runs steps of the form "milliseconds direction flags seq ack length". The direction is > to the server, < to
-// the client, or ~ through the tunnel. The flag Z is a zero window, and P the mark of a probe. A time alone lets it pass.
+// the client, ~ into the tunnel, or ^ out of it. The flag Z is a zero window, and P the mark of a probe. A time alone lets it pass.
 func (r *replay) play(client netip.AddrPort, port Port, script string) {
 	for step := range strings.SplitSeq(script, ";") {
 		var ms int
@@ -84,7 +84,7 @@ func (r *replay) play(client netip.AddrPort, port Port, script string) {
 		case "missed":
 			r.tracker.missed(at)
 		default:
-			r.send(at, map[string]direction{">": toServer, "<": toClient, "~": tunnelled}[arrow], client, port, p)
+			r.send(at, map[string]direction{">": toServer, "<": toClient, "~": tunnelled, "^": fromTunnel}[arrow], client, port, p)
 		}
 	}
 }
@@ -197,6 +197,28 @@ func TestTracker(t *testing.T) {
 					t.Errorf("packets %t (-want +got):\n%s", r.total.Packets, diff)
 				}
 			})
+		}
+	}
+}
+
+func TestRetainedConnections(t *testing.T) {
+	const request = "0 ^ A 100 500 10;"
+	for name, c := range map[string]struct {
+		mode   Mode
+		script string
+		want   PortReport
+	}{
+		"served":       {Retained, request + "1 < A 500 110 20; 2 ^ A 110 520; 300", PortReport{Working: 1}},
+		"dropped":      {Retained, request + "200 ^ A 100 500 10; 300", PortReport{Stalled: 1, Ignored: true}},
+		"no way back":  {Retained, request + "1 < A 500 110 20; 201 < A 500 110 20; 300", PortReport{Stalled: 1}},
+		"relayed":      {Retained, request + "0 ~ A 100 500 10; 200 ^ A 100 500 10; 200 ~ A 100 500 10; 300", PortReport{}},
+		"not retained": {Packets, request + "200 ^ A 100 500 10; 300", PortReport{}},
+	} {
+		r := newReplay(web)
+		r.vip.mode = c.mode
+		r.play(someClient, web, c.script)
+		if diff := cmp.Diff(c.want, r.total.Ports[web]); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }
@@ -342,7 +364,7 @@ func FuzzTracker(f *testing.F) {
 			size := min(int(b[1]), len(b)-2)
 			now = now.Add(time.Duration(b[0]) * 10 * time.Millisecond)
 			if p, ok := capture.ParseAny(b[2 : 2+size]); ok {
-				tracker.packet(&p, direction(b[0]%3), now)
+				tracker.packet(&p, direction(b[0]%4), now)
 			}
 			tracker.count(now)
 			b = b[2+size:]

@@ -43,7 +43,7 @@ func (w *Watcher) Watch(requests map[netip.Prefix]Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for prefix, request := range requests {
-		w.requests[prefix] = Request{Mode: request.Mode, Ports: slices.Clone(request.Ports)}
+		w.requests[prefix] = Request{Mode: request.Mode, Ports: slices.Clone(request.Ports), AnswersDue: slices.Clone(request.AnswersDue)}
 		delete(w.reports, prefix)
 	}
 	async.Signal(w.wake)
@@ -230,7 +230,7 @@ func (t vipTable) find(address netip.Addr) *vip {
 // session is the state of Run while some VIP is watched.
 type session struct {
 	vips              map[netip.Prefix]*vip
-	captured, passive []*vip // in the modes Packets and Sockets
+	captured, passive []*vip // passive has those in the mode Sockets
 	tap               *tap
 	host              host
 
@@ -263,8 +263,7 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 			if s.nextReport.Before(now) {
 				s.nextReport = now.Add(Interval)
 			}
-			s.host.findConnections(s.captured, now)
-			s.host.countEstablished(s.captured)
+			s.readConnections(now)
 			s.tap.count(now)
 			due = slices.Clone(s.captured)
 		}
@@ -282,12 +281,21 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 	reports := make(Reports, len(due))
 	for _, v := range due {
 		report := v.report()
-		if v.mode == Packets {
+		if v.mode >= Packets {
 			report.Blind = s.tap.blind
 		}
 		reports[v.prefix] = report
 	}
 	return reports
+}
+
+// readConnections reads the kernel's tables for the VIPs in the mode Packets. A retention can last for a day, and does not need them.
+func (s *session) readConnections(now time.Time) {
+	vips := slices.DeleteFunc(slices.Clone(s.captured), func(v *vip) bool { return v.mode != Packets })
+	if len(vips) > 0 {
+		s.host.findConnections(vips, now)
+		s.host.countEstablished(vips)
+	}
 }
 
 func (s *session) apply(requests map[netip.Prefix]Request, now time.Time) {
@@ -305,7 +313,7 @@ func (s *session) apply(requests map[netip.Prefix]Request, now time.Time) {
 	s.captured = nil
 	s.passive = nil
 	for _, v := range s.vips {
-		if v.mode == Packets {
+		if v.mode >= Packets {
 			s.captured = append(s.captured, v)
 		} else {
 			s.passive = append(s.passive, v)
