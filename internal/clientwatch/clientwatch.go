@@ -76,11 +76,14 @@ type PortReport struct {
 	Completed int // handshakes that have completed, or UDP requests that were answered
 	Failed    int // SYNs, repeated ones too, that have led to no connection in time, or UDP requests without an answer
 	Refused   int // attempts that the host has answered with a reset or an ICMP error; not part of Failed
+	Repeated  int // the part of Failed whose SYN was a retransmission, and so no new attempt
 
 	// These are distinct TCP connections that were seen in the last two seconds, so they do not add up over reports.
 	Working int // the server has sent data, and the client has acknowledged it
 	Stalled int // the client retransmits, or the server repeats what the client has acknowledged
 	Waiting int // the kernel has acknowledged the client's data, and for a second the server has sent none
+	// Unacknowledged is the part of Stalled whose retransmission this host has not answered at all. It is 0 with direct server return.
+	Unacknowledged int
 
 	// Ignored means that this host has sent no answer at all to a failed SYN, or to a stalled connection's data.
 	// That is the sign of this host's firewall: a packet that was lost on the way would not have been seen at all.

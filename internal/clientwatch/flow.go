@@ -50,6 +50,7 @@ type flow struct {
 	deadline  time.Time // zero once the attempt has been counted as failed
 	synSeq    uint32
 	sawSYN    bool
+	isRetry   bool // the attempt began with a retransmitted SYN
 	heard     bool // see Report.Heard
 
 	up           stream    // from the client
@@ -104,7 +105,8 @@ func (s *stream) acknowledge(ack uint32) (bytes uint32) {
 
 func (f *flow) counts() *PortReport { return f.vip.ports[f.port] }
 
-func (f *flow) isOpen() bool { return !f.udp && !f.closed && f.attempt == settled }
+// mayRetransmit reports whether the client may still repeat a SYN or data.
+func (f *flow) mayRetransmit() bool { return !f.udp && !f.closed }
 
 // begin looks at a flow's first packet.
 func (f *flow) begin(p *capture.Packet, dir direction, now time.Time) {
@@ -167,6 +169,7 @@ func (f *flow) syn(p *capture.Packet, now time.Time) {
 	f.deadline = now.Add(answerTimeout)
 	f.synSeq = p.Seq
 	f.sawSYN = true
+	f.isRetry = repeated
 }
 
 func (f *flow) synAck(p *capture.Packet, now time.Time) {
@@ -293,6 +296,9 @@ func (f *flow) mayFail() bool { return f.isPending() && (!f.udp || f.port.Number
 func (f *flow) fail() {
 	if f.mayFail() {
 		f.counts().Failed++
+		if f.isRetry {
+			f.counts().Repeated++
+		}
 		if !f.udp && f.attempt == requested && !f.down.hasAcked {
 			f.noteIgnored()
 		}
@@ -348,7 +354,8 @@ func (f *flow) countConnection(now time.Time) {
 	switch {
 	case f.stalled && !f.closed:
 		f.counts().Stalled++
-		if f.repeated {
+		if f.repeated && !f.vip.direct {
+			f.counts().Unacknowledged++
 			f.noteIgnored()
 		}
 	case !f.closed && !f.waitingSince.IsZero() && now.Sub(f.waitingSince) >= waitingAfter:

@@ -13,7 +13,7 @@ import (
 
 const (
 	maxFlows = 1 << 15
-	// longMemory is how long an idle connection is remembered while there is room, so that its retransmissions are recognised.
+	// longMemory is how long an idle flow is remembered while there is room, so that its retransmissions are recognised.
 	longMemory = 15 * time.Second
 	// maxAckDelay is how long after a segment its acknowledgement may come (RFC 9293, 3.8.6.3).
 	maxAckDelay = 500 * time.Millisecond
@@ -180,7 +180,7 @@ func (t *tracker) count(now time.Time) {
 		idle := now.Sub(f.last)
 		if idle < recent {
 			f.countConnection(now)
-		} else if crowded || idle >= longMemory || !f.isOpen() {
+		} else if crowded || idle >= longMemory || !f.mayRetransmit() {
 			delete(t.flows, key)
 		}
 	}

@@ -110,11 +110,14 @@ func TestTracker(t *testing.T) {
 		{name: "closed without data", script: opened + "3 < FA 500 100; 4 > FA 100 501; 1500", want: PortReport{Completed: 1}},
 		{name: "SYN not yet overdue", script: "1 > S 99; 300"},
 		{name: "SYN dropped", script: "0 > S 99; 300", want: PortReport{Failed: 1, Ignored: true}},
-		{name: "each SYN counts", script: "0 > S 99; 1000 > S 99; 3000 > S 99; 7000 > S 99; 9000", want: PortReport{Failed: 4, Ignored: true}},
+		{
+			name: "each SYN counts", script: "0 > S 99; 1000 > S 99; 3000 > S 99; 7000 > S 99; 9000",
+			want: PortReport{Failed: 4, Repeated: 3, Ignored: true},
+		},
 		{name: "next segment not yet overdue", script: "0 > S 99; 1 < SA 499 100; 900"},
 		{
 			name: "replies dropped", script: "50 > S 99; 51 < SA 499 100; 1050 > S 99; 1051 < SA 499 100; 1060 < SA 499 100; 2100",
-			want: PortReport{Failed: 2},
+			want: PortReport{Failed: 2, Repeated: 1},
 		},
 		{
 			name: "late success", script: "0 > S 99; 400 < SA 499 100; 401 > A 100 500; 2000",
@@ -137,9 +140,12 @@ func TestTracker(t *testing.T) {
 		{name: "old connection works", script: exchange + "100", want: PortReport{Working: 1}},
 		{
 			name: "client retransmits", script: exchange + "10 > A 110 520 10; 210 > A 110 520 10; 300",
-			want: PortReport{Stalled: 1, Ignored: true},
+			want: PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true},
 		},
-		{name: "after a long back-off", script: "0 > A 110 520 10; 6400 > A 110 520 10; 6500", want: PortReport{Stalled: 1, Ignored: true}},
+		{
+			name: "after a long back-off", script: "0 > A 110 520 10; 6400 > A 110 520 10; 6500",
+			want: PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true},
+		},
 		{name: "answer lost", script: "0 > A 100 500 9; 1 < A 500 109; 200 > A 100 500 9; 201 < A 500 109; 300", want: PortReport{Stalled: 1}},
 		{name: "client has gone", script: "0 > A 100 500; 0 < A 500 100 20; 200 < A 500 100 20; 300"},
 		{
@@ -209,7 +215,7 @@ func TestRetainedConnections(t *testing.T) {
 		want   PortReport
 	}{
 		"served":       {Retained, request + "1 < A 500 110 20; 2 ^ A 110 520; 300", PortReport{Working: 1}},
-		"dropped":      {Retained, request + "200 ^ A 100 500 10; 300", PortReport{Stalled: 1, Ignored: true}},
+		"dropped":      {Retained, request + "200 ^ A 100 500 10; 300", PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true}},
 		"no way back":  {Retained, request + "1 < A 500 110 20; 201 < A 500 110 20; 300", PortReport{Stalled: 1}},
 		"relayed":      {Retained, request + "0 ~ A 100 500 10; 200 ^ A 100 500 10; 200 ~ A 100 500 10; 300", PortReport{}},
 		"not retained": {Packets, request + "200 ^ A 100 500 10; 300", PortReport{}},
@@ -231,7 +237,7 @@ func TestSourcePortMakesNoProbe(t *testing.T) {
 	}{
 		{"0 > S 99; 300", Clients, PortReport{Failed: 1, Ignored: true}},
 		{"0 > S 99; 1 < SA 499 100; 2 > A 100 500; 300", Clients, PortReport{Completed: 1}},
-		{"0 > A 100 500 10; 200 > A 100 500 10; 300", Clients, PortReport{Stalled: 1, Ignored: true}},
+		{"0 > A 100 500 10; 200 > A 100 500 10; 300", Clients, PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true}},
 		{"0 > SP 99; 250 > RP 100; 250 > SP 99; 2000", Probes, PortReport{}},
 		{"0 > SP 99; 1 < SA 499 100; 2 > RZ 100; 2 > RP 100; 2000", Probes, PortReport{}},
 		{"0 > SP 99; 1 < RA 0 100; 2000", Probes, PortReport{}},

@@ -129,6 +129,7 @@ func (r Report) including(earlier Report) Report {
 		sum.Completed += before.Completed
 		sum.Failed += before.Failed
 		sum.Refused += before.Refused
+		sum.Repeated += before.Repeated
 		sum.Ignored = sum.Ignored || before.Ignored
 		r.Ports[port] = sum
 	}
