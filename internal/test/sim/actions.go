@@ -123,8 +123,8 @@ func (s *Script) act(verb string, a *action) {
 	case "restart":
 		each(a.hosts(), w.restart)
 	case "fail":
-		service := a.oneOf(s.setup.services())
-		each(a.hosts(), func(h *Host) { w.FailCheck(h, service, a.on) })
+		check := a.oneOf(append(s.setup.services(), groupCheck))
+		each(a.hosts(), func(h *Host) { w.FailCheck(h, check, a.on) })
 	case "reorder":
 		s.setup.Order = strings.ReplaceAll(a.next(), ",", ", ")
 		text, err := s.setup.configuration()

@@ -170,11 +170,15 @@ func (s setup) plainConfiguration() string {
 		if ports := s.clientPorts(); s.Ports > 0 {
 			keys += ", ports: " + strings.ReplaceAll(fmt.Sprint(ports[:min(s.Ports, len(ports))]), " ", ", ")
 		}
-		fmt.Fprintf(&b, "  - {name: %s, vips: [%s], order: [%s], via: [%s], damping: {penalty: 0}, check: %s, %s}\n",
+		if !strings.Contains(keys, "damping:") {
+			keys += ", damping: {penalty: 0}"
+		}
+		fmt.Fprintf(&b, "  - {name: %s, vips: [%s], order: [%s], via: [%s], check: %s, %s}\n",
 			service, strings.Join(s.vips(i), ", "), order, backend, fmt.Sprintf(checkFormat, i), keys)
 	}
 	if s.Group != "" {
-		fmt.Fprintf(&b, "groups: [{name: all, services: [%s], %s}]\n", strings.Join(s.services(), ", "), s.Group)
+		fmt.Fprintf(&b, "checks: {%s: {type: tcp, address: 'self:79'}}\n", groupCheck)
+		fmt.Fprintf(&b, "groups: [{name: all, services: [%s], check: %s, %s}]\n", strings.Join(s.services(), ", "), groupCheck, s.Group)
 	}
 	return b.String()
 }
