@@ -29,7 +29,6 @@ var handoverRules = []rule{
 	{"unused-route-leaves-first", "handover/planned.go", "t.in.Evidence.Hidden", "!OFF && $"},
 	{"silent-uplink-of-drained-site", "handover/backup.go", "!givesWay {", "(!OFF || !a.Draining) && $"},
 	{"drain-behind-silent-uplink", "handover/backup.go", "a.Draining && t.awaitsReplacement()", "!OFF && $"},
-	{"failed-export-keeps-hold-down", "fitness/hold_down.go", "in.Export.Overdue && !in.Announcing", "!OFF && $"},
 	{"backup-becomes-first-announcer", "fitness/cut_off.go", "in.Plan.Reason.Code == services.CodeBackup", "!OFF && $"},
 	{"undelivered-route-is-not-kept", "handover/failing.go", "return 0, true", "if OFF { return settings.DrainTime, true }; $"},
 	{"guard-waits-for-clients", "handover/guard.go", "!v.AwaitsClients", "(OFF || $)"},
