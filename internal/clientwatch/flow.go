@@ -16,17 +16,22 @@ const (
 	// copyWindow is the time within which a repeated packet is a copy, not a retransmission. The capture shows a packet
 	// once on each of a bond, its member, a VLAN and a bridge. A retransmission timeout is at least twice as long.
 	copyWindow = 100 * time.Millisecond
+	// ackTimeout is the time in which this host, or a server behind it, acknowledges a retransmission.
+	ackTimeout = 50 * time.Millisecond
+	// maxFirstFlight is the most that a client sends with its SYN, or before the server's first acknowledgement.
+	maxFirstFlight = 1 << 16
 )
 
 // attempt is how far a handshake or a UDP request has come.
 type attempt uint8
 
 const (
-	settled   attempt = iota // the attempt is over, or was not seen
-	requested                // a SYN or a request has arrived
-	answered                 // a SYN-ACK has left
-	proxied                  // a SYN proxy has answered, and the server has not yet
-	presumed                 // the SYN is outside the sample, but the flow began as a handshake ends
+	settled    attempt = iota // the attempt is over, or was not seen
+	requested                 // a SYN or a request has arrived
+	answered                  // a SYN-ACK has left
+	challenged                // a segment of an older connection from the same port has answered the SYN
+	proxied                   // a SYN proxy has answered, and the server has not yet
+	presumed                  // the SYN is outside the sample, but the flow began as a handshake ends
 )
 
 // flowID is the part of a flow that stays the same when its client opens a new connection from the same port.
@@ -58,7 +63,7 @@ type flow struct {
 	workedAt     time.Time // when the client last acknowledged new data
 	waitingSince time.Time // since when the server owes an answer to data that its kernel has acknowledged
 	unanswered   bool      // the client has sent data since the server last did
-	repeated     bool      // the client has retransmitted since the server's last segment
+	repeatedAt   time.Time // when the client first retransmitted after the server's last segment, or zero
 	stalled      bool
 	closed       bool
 }
@@ -155,7 +160,8 @@ func (f *flow) datagram(dir direction, now time.Time) {
 
 func (f *flow) syn(p *capture.Packet, now time.Time) {
 	repeated := f.sawSYN && p.Seq == f.synSeq
-	if repeated && now.Sub(f.attemptAt) < copyWindow {
+	isCopy := repeated && !f.closed && now.Sub(f.attemptAt) < copyWindow // After a reset, a client may try again at once.
+	if isCopy {
 		return
 	}
 	if repeated {
@@ -174,17 +180,22 @@ func (f *flow) syn(p *capture.Packet, now time.Time) {
 
 func (f *flow) synAck(p *capture.Packet, now time.Time) {
 	switch {
-	case f.attempt == requested:
+	case f.attempt == requested || f.attempt == challenged:
 		f.attempt = answered
 		if p.Window == 0 {
 			f.attempt = proxied
 		}
-		if !f.deadline.IsZero() {
-			f.deadline = f.attemptAt.Add(clientTimeout)
-		}
+		f.awaitClient()
 		f.down = stream{acked: p.Seq + 1, hasAcked: true, sentAt: now}
 	case f.attempt == answered && !f.visible[established] && now.Sub(f.down.sentAt) >= copyWindow:
 		f.fail()
+	}
+}
+
+// awaitClient gives the client time to react to the answer to its SYN.
+func (f *flow) awaitClient() {
+	if f.isPending() {
+		f.deadline = f.attemptAt.Add(clientTimeout)
 	}
 }
 
@@ -204,12 +215,13 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 		return
 	}
 	// A segment of an earlier connection from the same port completes nothing.
-	const maxFirstFlight = 1 << 16
 	offset := p.Seq - (f.synSeq + 1)
 	continues := offset < maxFirstFlight
 	switch {
 	case continues && (f.attempt == answered || f.awaitsUnseenReply()):
 		f.complete()
+	case f.attempt == challenged:
+		f.attempt = settled // The older connection goes on, so the SYN was a late duplicate.
 	case f.attempt == presumed && p.Length > 0 && !f.up.hasData && p.Seq != f.synSeq+1:
 		f.attempt = settled // The flow began with a keepalive, not with a handshake.
 	}
@@ -218,12 +230,18 @@ func (f *flow) fromClient(p *capture.Packet, now time.Time) {
 		f.progress(continues, now)
 	}
 	if p.Length > 0 {
-		if f.up.send(p, now) {
-			f.stalled = true
-			f.repeated = true
-		}
-		f.unanswered = f.unanswered || (p.Length > 1 && f.up.sentAt.Equal(now))
+		f.clientData(p, now)
 	}
+}
+
+func (f *flow) clientData(p *capture.Packet, now time.Time) {
+	if f.up.send(p, now) {
+		f.stalled = true
+		if f.repeatedAt.IsZero() {
+			f.repeatedAt = now
+		}
+	}
+	f.unanswered = f.unanswered || (p.Length > 1 && f.up.sentAt.Equal(now))
 }
 
 // progress records that the client has acknowledged new data.
@@ -242,14 +260,38 @@ func (f *flow) progress(continuesSYN bool, now time.Time) {
 func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 	switch {
 	case p.Flags&capture.RST != 0:
-		f.refuse()
-		f.closed = true
-		return
+		f.serverReset(p)
 	case p.Flags&capture.SYN != 0:
 		f.synAck(p, now)
+	case f.attempt == requested || f.attempt == challenged:
+		// This host still has a connection from that port, for example because the terminal has restarted. It answers
+		// with an ACK, so that the client resets that connection and sends its SYN again (RFC 5961, 4.2).
+		f.attempt = challenged
+		f.awaitClient()
+	default:
+		f.serverSegment(p, now)
+	}
+}
+
+// serverReset ends the flow. During a handshake it ignores a reset that the client ignores too, because that reset
+// answers a late segment of an older connection from the same port (RFC 9293, 3.10.7.3).
+func (f *flow) serverReset(p *capture.Packet) {
+	acknowledgesSYN := p.Flags&capture.ACK != 0 && p.Ack-(f.synSeq+1) < maxFirstFlight
+	followsSYNACK := f.down.hasAcked && p.Seq == f.down.acked
+	isOpening := f.attempt == requested || f.attempt == challenged || f.attempt == answered
+	if isOpening && !acknowledgesSYN && !followsSYNACK {
 		return
 	}
-	f.repeated = false
+	f.refuse()
+	f.closed = true
+}
+
+// serverSegment handles a segment from the server that is neither a SYN nor a reset.
+func (f *flow) serverSegment(p *capture.Packet, now time.Time) {
+	f.repeatedAt = time.Time{}
+	if p.Window == 0 {
+		f.stalled = false // The server reads slowly, and its client repeats a byte to probe the window (RFC 9293, 3.8.6.1).
+	}
 	speaks := p.Length > 0 || p.Flags&capture.FIN != 0
 	switch {
 	case f.attempt == proxied && (p.Window > 0 || p.Length > 0), f.attempt == presumed && speaks:
@@ -264,19 +306,25 @@ func (f *flow) fromServer(p *capture.Packet, now time.Time) {
 		}
 	}
 	if p.Length > 0 {
-		// A retransmission counts only if the client has acknowledged that data, so that the server must have missed
-		// the acknowledgement. A client that acknowledges nothing may simply have gone away.
-		again := f.down.send(p, now)
-		f.stalled = f.stalled || (again && !after(p.Seq+p.Length, f.down.acked))
-		// A client that has just got through the tunnel has not gone away. If it acknowledges no reply, the way back is dead.
-		neverAcknowledged := f.vip.mode == Retained && f.up.hasData && f.workedAt.IsZero()
-		f.stalled = f.stalled || (again && neverAcknowledged)
+		f.serverData(p, now)
 	}
 	if speaks {
 		f.unanswered = false
 		f.waitingSince = time.Time{}
 	}
 	f.closed = f.closed || p.Flags&capture.FIN != 0
+}
+
+func (f *flow) serverData(p *capture.Packet, now time.Time) {
+	if again := f.down.send(p, now); !again {
+		return
+	}
+	// A retransmission counts only if the client has acknowledged that data, so that the server must have missed
+	// the acknowledgement. A client that acknowledges nothing may simply have gone away.
+	missedAcknowledgement := !after(p.Seq+p.Length, f.down.acked)
+	// A client that has just got through the tunnel has not gone away. If it acknowledges no reply, the way back is dead.
+	neverAcknowledged := f.vip.mode == Retained && f.up.hasData && f.workedAt.IsZero()
+	f.stalled = f.stalled || missedAcknowledgement || neverAcknowledged
 }
 
 func (f *flow) complete() {
@@ -354,7 +402,8 @@ func (f *flow) countConnection(now time.Time) {
 	switch {
 	case f.stalled && !f.closed:
 		f.counts().Stalled++
-		if f.repeated && !f.vip.direct {
+		isOverdue := !f.repeatedAt.IsZero() && now.Sub(f.repeatedAt) >= ackTimeout
+		if isOverdue && !f.vip.direct {
 			f.counts().Unacknowledged++
 			f.noteIgnored()
 		}

@@ -93,6 +93,8 @@ func TestTracker(t *testing.T) {
 	const (
 		opened   = "0 > S 99; 1 < SA 499 100; 2 > A 100 500;"
 		exchange = "3 > A 100 500 10; 4 < A 500 110 20; 5 > A 110 520;"
+
+		challenged = "0 > S 9000; 1 < A 520 110; 2 > R 110;"
 	)
 	dns := Port{Number: 53, UDP: true}
 	noSYNs := levels{opening: maxLevel}
@@ -133,7 +135,48 @@ func TestTracker(t *testing.T) {
 		{name: "opened by this host", script: "0 < S 499; 1 > SA 99 500;" + exchange + "100"},
 		{name: "packets missed", script: "0 > S 99; 10 missed; 2000"},
 
-		{name: "SYN proxy, server opens", script: "0 > S 99; 1 < SAZ 499 100; 2 > A 100 500; 3 < A 500 100; 100", want: PortReport{Completed: 1}},
+		{name: "challenge ACK", script: "0 > S 9000; 1 < A 520 110; 900"},
+		{name: "challenge ACK is lost", script: "0 > S 9000; 1 < A 520 110; 1000", want: PortReport{Failed: 1}},
+		{
+			name:   "challenge ACK, reset, new SYN",
+			script: challenged + "1000 > S 9000; 1001 < SA 1 9001; 1002 > A 9001 2; 3000",
+			want:   PortReport{Completed: 1},
+		},
+		{
+			name:   "challenge ACK, reset, new SYN at once",
+			script: challenged + "12 > S 9000; 13 < SA 1 9001; 14 > A 9001 2; 2000",
+			want:   PortReport{Completed: 1},
+		},
+		{
+			name: "old ACK before the SYN-ACK", script: "0 > S 9000; 1 < A 520 110; 2 < SA 1 9001; 3 > A 9001 2; 2000",
+			want: PortReport{Completed: 1},
+		},
+		{
+			name:   "old reset before the SYN-ACK",
+			script: "0 > S 99; 1 < R 7000; 1 < SA 499 100; 2 > A 100 500; 2000",
+			want:   PortReport{Completed: 1},
+		},
+		{
+			name:   "old reset after the SYN-ACK",
+			script: "0 > S 99; 1 < SA 499 100; 1 < R 7000; 2 > A 100 500; 2000",
+			want:   PortReport{Completed: 1},
+		},
+		{name: "reset after the SYN-ACK", script: "0 > S 99; 1 < SA 499 100; 2 < R 500; 2000", want: PortReport{Refused: 1}},
+		{
+			name:   "late duplicate of the SYN",
+			script: opened + "200 > S 99; 201 < A 500 100; 700 > A 100 500 10; 701 < A 500 110 20; 702 > A 110 520; 1900",
+			want:   PortReport{Completed: 1, Working: 1},
+		},
+		{
+			name: "fast open", script: "0 > S 99 0 10; 1 < SA 499 110; 2 < A 500 110 20; 3 > A 110 520; 1900",
+			want: PortReport{Completed: 1, Working: 1},
+		},
+
+		{
+			name:   "SYN proxy, server opens",
+			script: "0 > S 99; 1 < SAZ 499 100; 2 > A 100 500; 3 < A 500 100; 100",
+			want:   PortReport{Completed: 1},
+		},
 		{name: "SYN proxy alone", script: "0 > S 99; 1 < SAZ 499 100; 2 > A 100 500; 1000", want: PortReport{Failed: 1}},
 		{name: "SYN proxy, reset", script: "0 > S 99; 1 < SAZ 499 100; 2 > A 100 500; 3 < R 500; 1000", want: PortReport{Refused: 1}},
 
@@ -147,6 +190,11 @@ func TestTracker(t *testing.T) {
 			want: PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true},
 		},
 		{name: "answer lost", script: "0 > A 100 500 9; 1 < A 500 109; 200 > A 100 500 9; 201 < A 500 109; 300", want: PortReport{Stalled: 1}},
+		{name: "answer not yet overdue", script: "0 > A 100 500 9; 299 > A 100 500 9; 300", want: PortReport{Stalled: 1}},
+		{
+			name:   "window probes",
+			script: "0 > A 100 500 9; 1 < AZ 500 109; 300 > A 109 500 1; 301 < AZ 500 109; 600 > A 109 500 1; 601 < AZ 500 109; 900",
+		},
 		{name: "client has gone", script: "0 > A 100 500; 0 < A 500 100 20; 200 < A 500 100 20; 300"},
 		{
 			name: "acknowledgement dropped", script: "0 > A 100 500; 0 < A 500 100 20; 10 > A 100 520; 2200 < A 500 100 20; 2300",
@@ -203,6 +251,22 @@ func TestTracker(t *testing.T) {
 					t.Errorf("packets %t (-want +got):\n%s", r.total.Packets, diff)
 				}
 			})
+		}
+	}
+}
+
+// A terminal restarts and reuses its port. The host answers the SYN with an ACK (RFC 5961), so it has not ignored it.
+// Nor does a connection that goes on after such a SYN show that replies bypass this host.
+func TestChallengeACKIsAnAnswer(t *testing.T) {
+	for _, script := range []string{
+		"0 > S 9000; 1 < A 520 110; 900",
+		"0 > S 9000; 1 < A 520 110; 1000 > S 9000; 1001 < A 520 110; 5000",
+		"0 > S 99; 1 < A 500 100; 2 > A 100 500 10; 3 < A 500 110 20; 4 > A 110 520; 900",
+	} {
+		r := newReplay(web)
+		r.play(someClient, web, script)
+		if got := r.total.Ports[web]; got.Ignored || r.vip.direct {
+			t.Errorf("%s: %+v, direct %t", script, got, r.vip.direct)
 		}
 	}
 }

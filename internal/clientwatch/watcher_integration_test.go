@@ -4,6 +4,7 @@ package clientwatch
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"strings"
@@ -90,6 +91,21 @@ func TestIgnoredTerminal(t *testing.T) {
 		r.watch(vip, Packets, web)
 		must(old.Write([]byte("ping")))
 		r.expect(vip, web, PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true, Listener: Listens})
+	})
+}
+
+// A terminal restarts without closing its connection, and connects again from the same port.
+func TestRestartedTerminal(t *testing.T) {
+	eachFamily(t, "", func(_ *testing.T, r *rig, vip netip.Prefix) {
+		r.client.sh("echo 50000 50000 >/proc/sys/net/ipv4/ip_local_port_range")
+		old := r.served("tcp", vip, 80).(*net.TCPConn)
+		must(0, must(old.SyscallConn()).Control(func(fd uintptr) { // In repair mode, a socket closes without a packet.
+			must(0, unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_REPAIR, 1))
+		}))
+		old.Close()
+		r.watch(vip, Packets, web)
+		r.served("tcp", vip, 80)
+		r.expect(vip, web, PortReport{Completed: 1, Working: 1, Listener: Listens})
 	})
 }
 
