@@ -82,7 +82,8 @@ type PortReport struct {
 	Working int // the server has sent data, and the client has acknowledged it
 	Stalled int // the client retransmits, or the server repeats what the client has acknowledged
 	Waiting int // the kernel has acknowledged the client's data, and for a second the server has sent none
-	// Unacknowledged is the part of Stalled whose retransmission this host has not answered at all. It is 0 with direct server return.
+	// Unacknowledged is the part of Stalled that is this host's doing: it has not answered a retransmission at all, or has
+	// ignored an acknowledgement. It is 0 with direct server return.
 	Unacknowledged int
 
 	// Ignored means that this host has sent no answer at all to a failed SYN, or to a stalled connection's data.

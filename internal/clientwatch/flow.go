@@ -65,6 +65,7 @@ type flow struct {
 	unanswered   bool      // the client has sent data since the server last did
 	repeatedAt   time.Time // when the client first retransmitted after the server's last segment, or zero
 	stalled      bool
+	ackIgnored   bool // the stall is one in which the server repeats what the client has acknowledged
 	closed       bool
 }
 
@@ -247,7 +248,7 @@ func (f *flow) clientData(p *capture.Packet, now time.Time) {
 // progress records that the client has acknowledged new data.
 func (f *flow) progress(continuesSYN bool, now time.Time) {
 	f.workedAt = now
-	f.stalled = false
+	f.endStall()
 	switch {
 	case f.attempt == presumed && f.up.hasData:
 		f.complete()
@@ -290,7 +291,7 @@ func (f *flow) serverReset(p *capture.Packet) {
 func (f *flow) serverSegment(p *capture.Packet, now time.Time) {
 	f.repeatedAt = time.Time{}
 	if p.Window == 0 {
-		f.stalled = false // The server reads slowly, and its client repeats a byte to probe the window (RFC 9293, 3.8.6.1).
+		f.endStall() // The server reads slowly, and its client repeats a byte to probe the window (RFC 9293, 3.8.6.1).
 	}
 	speaks := p.Length > 0 || p.Flags&capture.FIN != 0
 	switch {
@@ -300,7 +301,7 @@ func (f *flow) serverSegment(p *capture.Packet, now time.Time) {
 		f.attempt = settled // The server has answered a keepalive, so this was no handshake.
 	}
 	if f.up.acknowledge(p.Ack) > 0 {
-		f.stalled = false
+		f.endStall()
 		if f.unanswered && f.waitingSince.IsZero() {
 			f.waitingSince = now
 		}
@@ -325,6 +326,12 @@ func (f *flow) serverData(p *capture.Packet, now time.Time) {
 	// A client that has just got through the tunnel has not gone away. If it acknowledges no reply, the way back is dead.
 	neverAcknowledged := f.vip.mode == Retained && f.up.hasData && f.workedAt.IsZero()
 	f.stalled = f.stalled || missedAcknowledgement || neverAcknowledged
+	f.ackIgnored = f.ackIgnored || missedAcknowledgement
+}
+
+func (f *flow) endStall() {
+	f.stalled = false
+	f.ackIgnored = false
 }
 
 func (f *flow) complete() {
@@ -403,9 +410,11 @@ func (f *flow) countConnection(now time.Time) {
 	case f.stalled && !f.closed:
 		f.counts().Stalled++
 		isOverdue := !f.repeatedAt.IsZero() && now.Sub(f.repeatedAt) >= ackTimeout
-		if isOverdue && !f.vip.direct {
-			f.counts().Unacknowledged++
+		if isOverdue {
 			f.noteIgnored()
+		}
+		if (isOverdue && !f.vip.direct) || f.ackIgnored {
+			f.counts().Unacknowledged++
 		}
 	case !f.closed && !f.waitingSince.IsZero() && now.Sub(f.waitingSince) >= waitingAfter:
 		f.counts().Waiting++

@@ -74,7 +74,7 @@ func (t *tracker) missed(now time.Time) {
 		if f.attempt != settled {
 			delete(t.flows, key)
 		}
-		f.stalled = false
+		f.endStall()
 		f.waitingSince = time.Time{}
 	}
 	for _, v := range t.vips.byPrefix {

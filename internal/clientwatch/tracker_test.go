@@ -198,7 +198,7 @@ func TestTracker(t *testing.T) {
 		{name: "client has gone", script: "0 > A 100 500; 0 < A 500 100 20; 200 < A 500 100 20; 300"},
 		{
 			name: "acknowledgement dropped", script: "0 > A 100 500; 0 < A 500 100 20; 10 > A 100 520; 2200 < A 500 100 20; 2300",
-			want: PortReport{Stalled: 1},
+			want: PortReport{Stalled: 1, Unacknowledged: 1},
 		},
 		{name: "loss repaired", script: "0 < A 500 100 20; 200 < A 500 100 20; 201 > A 100 520; 300", want: PortReport{Working: 1}},
 		{name: "keepalives", script: "0 > A 99 500 1; 1 < A 500 100; 1000 > A 99 500 1; 1001 < A 500 100; 2500"},
