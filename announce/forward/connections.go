@@ -1,73 +1,84 @@
 package forward
 
 import (
-	"errors"
+	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
-	"github.com/vishvananda/netlink"
-
-	"rhid/internal/sys/sockets"
+	"rhid/announce"
+	"rhid/internal/sys/conncount"
 )
 
-const (
-	serviceProbePorts = 0xf000 // the first of the 256 source ports of service probes
+// runCounter counts the connections until ctx ends. It has its own goroutine, because waiting for a dump of many sockets
+// would delay the tunnel's probes.
+func (f *Forwarder) runCounter(ctx context.Context) {
+	for requested := false; ; {
+		if len(f.latestDesired().VIPs) > 0 {
+			count := f.options.Counter.Count
+			if requested {
+				count = f.options.Counter.Recount
+			}
+			if counts := count(ctx); ctx.Err() == nil {
+				f.publishCounts(&counts, requested)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(conncount.MinInterval):
+			requested = false
+		case <-f.recount:
+			requested = true
+		}
+	}
+}
 
-	// openStates are the TCP states in which data may still be in transit.
-	openStates = sockets.Connected | sockets.Opening | 1<<netlink.TCP_LAST_ACK | 1<<netlink.TCP_CLOSING
-)
+// publishCounts puts a count into the status, and signals it if it was requested or differs from the previous one.
+func (f *Forwarder) publishCounts(counts *conncount.Counts, requested bool) {
+	byVIP := sumByVIP(counts, f.latestDesired().VIPs)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.desired.VIPs) == 0 {
+		return
+	}
+	sameCounts := maps.Equal(byVIP, f.status.Connections) && counts.Incomplete == f.status.Incomplete
+	sameError := fmt.Sprint(counts.Err) == fmt.Sprint(f.countErr) // Each count makes a new error value.
+	f.status.Connections = byVIP
+	f.status.Incomplete = counts.Incomplete
+	f.status.CountedAt = counts.At
+	f.countErr = counts.Err
+	if requested || !sameCounts || !sameError {
+		announce.Signal(f.changed)
+	}
+}
 
-// countConnections counts this host's TCP connections to each VIP. It streams a sock_diag dump, because the netlink
-// library's own dump would hold every socket in memory, including those in TIME_WAIT.
-func countConnections(vips []VIP) (map[netip.Prefix]int, error) {
-	counts := map[netip.Prefix]int{}
+// sumByVIP returns the open connections of each VIP. If the count is incomplete, a VIP at which it has found none gets no
+// entry, because its connections may be in the part that was not read.
+func sumByVIP(counts *conncount.Counts, vips []VIP) map[netip.Prefix]int {
+	sums := map[netip.Prefix]int{}
 	var lengths []int
 	for _, vip := range vips {
-		counts[vip.Prefix.Masked()] = 0
+		sums[vip.Prefix.Masked()] = 0
 		if vip.Prefix.IsValid() && !slices.Contains(lengths, vip.Prefix.Bits()) {
 			lengths = append(lengths, vip.Prefix.Bits())
 		}
 	}
-	add := func(local netip.Addr) {
+	for address, n := range counts.Open {
 		for _, length := range lengths {
-			prefix := netip.PrefixFrom(local, length).Masked()
-			if _, isVIP := counts[prefix]; isVIP {
-				counts[prefix]++
+			prefix := netip.PrefixFrom(address, length).Masked()
+			if _, isVIP := sums[prefix]; isVIP {
+				sums[prefix] += n
 			}
 		}
 	}
-	err := sockets.EachTCP(openStates, func(s sockets.Socket) {
-		if hasRemoteClient(s) {
-			add(s.Local.Addr())
-		}
-	})
-	if errors.As(err, new(sockets.MissingModuleError)) {
-		return nil, fmt.Errorf("counting TCP connections: %w: load it", err)
-	} else if err != nil {
-		return nil, fmt.Errorf("counting TCP connections: %w", err)
-	}
-	// IPVS connections are counted one by one, because the counters of IPVS include the handshakes that service probes
-	// leave open.
-	err = sockets.SearchIPVS(func(server, _ netip.Addr) bool {
-		add(server)
-		return true
-	})
-	if err != nil {
-		return nil, fmt.Errorf("counting the connections of IPVS: %w", err)
-	}
 	byVIP := make(map[netip.Prefix]int, len(vips))
 	for _, vip := range vips {
-		byVIP[vip.Prefix] = counts[vip.Prefix.Masked()]
+		if sum := sums[vip.Prefix.Masked()]; sum > 0 || !counts.Incomplete {
+			byVIP[vip.Prefix] = sum
+		}
 	}
-	return byVIP, nil
-}
-
-// hasRemoteClient reports whether a client on another host depends on a socket.
-func hasRemoteClient(s sockets.Socket) bool {
-	closedAndDelivered := s.State == sockets.FinWait2 && !s.Owned
-	fromThisHost := s.Remote.Addr() == s.Local.Addr() || s.Remote.Addr().IsLoopback() // such as a health check
-	// If the VIP has moved before a service probe was reset, its handshake stays open here for a minute.
-	serviceProbe := s.State == sockets.Opening && s.Remote.Port()&^0xff == serviceProbePorts
-	return !closedAndDelivered && !fromThisHost && !serviceProbe
+	return byVIP
 }

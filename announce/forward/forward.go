@@ -17,6 +17,8 @@ import (
 	"math/bits"
 	"net/netip"
 	"time"
+
+	"rhid/internal/sys/conncount"
 )
 
 // Names of the kernel objects.
@@ -40,6 +42,9 @@ type Options struct {
 	Mark uint32       // exactly two bits of the packet mark that nothing else on the host uses
 	VRF  string       // device of the VIPs; empty for the default VRF. The tunnel runs in the one that has Self.Address
 	Log  *slog.Logger // nil discards
+
+	// Counter lets rhid's daemon share the counts of the connections. With nil, the Forwarder has a counter of its own.
+	Counter *conncount.Counter
 }
 
 // Peer is a node and its tunnel endpoint.
@@ -54,6 +59,9 @@ type VIP struct {
 	// Chain names the nodes that may have connections, in any order.
 	// This node and names that are not among the peers are ignored.
 	Chain []string
+	// Skip names, for some TCP ports, the nodes of Chain that get none of that port's packets. Their connections at that
+	// port are reset when they next send. The entry of port 0 applies to every port that has no entry of its own.
+	Skip map[uint16][]string
 }
 
 // Desired is the complete desired state. Without VIPs, the tunnel and the rules are removed.
@@ -75,7 +83,10 @@ type Status struct {
 	// Connections counts this host's TCP connections with remote clients, those of IPVS included.
 	// A VIP has no entry until it has been counted.
 	Connections map[netip.Prefix]int
-	CountedAt   time.Time // when that count started; advances without a signal on Changed, except after Recount
+	// Incomplete means that the count was cut short or failed, so that there may be more connections.
+	// A VIP at which it has found none then has no entry in Connections.
+	Incomplete bool
+	CountedAt  time.Time // when that count started; advances without a signal on Changed, except after Recount
 }
 
 // PeerStatus is the result of probing a peer through the tunnel.
@@ -92,6 +103,7 @@ func (o Options) withDefaults() Options {
 	o.VNI = cmp.Or(o.VNI, DefaultVNI)
 	o.Mark = cmp.Or(o.Mark, DefaultMark)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Counter = cmp.Or(o.Counter, new(conncount.Counter))
 	return o
 }
 

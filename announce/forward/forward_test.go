@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"rhid/internal/sys/sockets"
 )
 
 func testPeers(names string) (peers []Peer) {
@@ -33,7 +31,7 @@ func TestHopsFollowNameOrderAmongAnsweringPeers(t *testing.T) {
 		for name := range endpoints {
 			statuses[name] = PeerStatus{Answers: name != test.dead}
 		}
-		got := newPlan(test.self, []VIP{{prefix, strings.Fields(test.chain)}}, endpoints, statuses).vips[prefix]
+		got := newPlan(test.self, []VIP{{Prefix: prefix, Chain: strings.Fields(test.chain)}}, endpoints, statuses).vips[prefix]
 		if want := (hops{first: endpoints[test.first].gateway4, next: endpoints[test.next].gateway4}); got != want {
 			t.Errorf("%+v: got %v, want %v", test, got, want)
 		}
@@ -94,21 +92,6 @@ func FuzzParseReply(f *testing.F) {
 			t.Errorf("parsed %x and %x", from, target)
 		}
 	})
-}
-
-func TestHandshakeOfServiceProbeIsNoConnection(t *testing.T) {
-	for _, tt := range []struct {
-		state sockets.States
-		port  uint16
-		want  bool
-	}{{sockets.Opening, 0xf007, false}, {sockets.Opening, 0xf107, true}, {sockets.Established, 0xf007, true}} {
-		s := sockets.Socket{
-			State: tt.state, Local: netip.MustParseAddrPort("[fd00::1]:443"), Remote: netip.AddrPortFrom(netip.MustParseAddr("fd00::2"), tt.port),
-		}
-		if got := hasRemoteClient(s); got != tt.want {
-			t.Errorf("%+v: counted is %v", tt, got)
-		}
-	}
 }
 
 func TestSearchFindsTheLargestPacketAndFollowsChanges(t *testing.T) {

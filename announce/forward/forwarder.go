@@ -2,7 +2,6 @@ package forward
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,11 +11,7 @@ import (
 	"rhid/announce"
 )
 
-const (
-	verifyInterval = time.Second
-	countInterval  = 500 * time.Millisecond
-	countRestRatio = 20 // with many sockets, rest this many times as long as a count took
-)
+const verifyInterval = time.Second
 
 // Forwarder reconciles the kernel with a [Desired] state. It is safe for concurrent use.
 type Forwarder struct {
@@ -49,8 +44,14 @@ func (f *Forwarder) Set(desired Desired) {
 	desired = Desired{Peers: slices.Clone(desired.Peers), VIPs: slices.Clone(desired.VIPs)}
 	for i, vip := range desired.VIPs {
 		desired.VIPs[i].Chain = slices.Sorted(slices.Values(vip.Chain))
+		desired.VIPs[i].Skip = maps.Clone(vip.Skip)
+		for port, nodes := range vip.Skip {
+			desired.VIPs[i].Skip[port] = slices.Sorted(slices.Values(nodes))
+		}
 	}
-	sameVIP := func(a, b VIP) bool { return a.Prefix == b.Prefix && slices.Equal(a.Chain, b.Chain) }
+	sameVIP := func(a, b VIP) bool {
+		return a.Prefix == b.Prefix && slices.Equal(a.Chain, b.Chain) && maps.EqualFunc(a.Skip, b.Skip, slices.Equal)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.desired != nil && slices.Equal(f.desired.Peers, desired.Peers) && slices.EqualFunc(f.desired.VIPs, desired.VIPs, sameVIP) {
@@ -83,7 +84,8 @@ func (f *Forwarder) Status() Status {
 	return status
 }
 
-// Recount starts a new count of the connections, whose result is signalled even if it is unchanged. It does not block.
+// Recount asks for a new count of the connections, whose result is signalled even if it is unchanged. It does not block.
+// With many connections the count begins only after a pause, which limits its share of the processor.
 func (f *Forwarder) Recount() { announce.Signal(f.recount) }
 
 // Changed signals that Status has changed. Signals are coalesced.
@@ -153,6 +155,7 @@ func (f *Forwarder) publish(attempted *Desired, status Status) {
 	status.Pending = attempted != f.desired
 	if len(attempted.VIPs) > 0 {
 		status.Connections = old.Connections
+		status.Incomplete = old.Incomplete
 		status.CountedAt = old.CountedAt
 	} else {
 		f.countErr = nil
@@ -162,36 +165,5 @@ func (f *Forwarder) publish(attempted *Desired, status Status) {
 		slices.Equal(old.Notices, status.Notices)
 	if !sameProblems || old.Pending != status.Pending || !maps.Equal(old.Peers, status.Peers) {
 		announce.Signal(f.changed)
-	}
-}
-
-// runCounter counts the connections until ctx ends. It has its own goroutine, because a dump of many sockets would delay
-// the tunnel's probes.
-func (f *Forwarder) runCounter(ctx context.Context) {
-	for requested := false; ; {
-		started := time.Now()
-		if vips := f.latestDesired().VIPs; len(vips) > 0 {
-			counts, err := countConnections(vips)
-			f.mu.Lock()
-			if len(f.desired.VIPs) > 0 {
-				if requested || !maps.Equal(counts, f.status.Connections) || !errors.Is(err, f.countErr) {
-					announce.Signal(f.changed)
-				}
-				f.status.Connections = counts
-				f.status.CountedAt = started
-				f.countErr = err
-			}
-			f.mu.Unlock()
-		}
-		// The cap keeps a stall of the process from postponing the next count for minutes.
-		rest := min(max(countInterval, countRestRatio*time.Since(started)), 10*countInterval)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(rest):
-			requested = false
-		case <-f.recount:
-			requested = true
-		}
 	}
 }

@@ -29,6 +29,11 @@ func (p plan) describeVIPs(in vrf.Device) error {
 		via.absent = local != nil && !local[vip]
 		p.vips[vip] = via
 	}
+	for key, via := range p.ports {
+		via.virtual = p.vips[key.prefix].virtual
+		via.absent = p.vips[key.prefix].absent
+		p.ports[key] = via
+	}
 	return nil
 }
 

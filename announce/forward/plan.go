@@ -77,40 +77,48 @@ type hops struct {
 	absent  bool // the VIP is not local; only set in a VRF, where the rules cannot ask for that on every kernel
 }
 
+// vipPort is one TCP port of a VIP.
+type vipPort struct {
+	prefix netip.Prefix
+	port   uint16
+}
+
+func compareVIPPorts(a, b vipPort) int {
+	return cmp.Or(a.prefix.Compare(b.prefix), cmp.Compare(a.port, b.port))
+}
+
 // plan holds everything variable that the rules depend on.
 type plan struct {
 	device    int // interface index
 	endpoints map[string]endpoint
 	vips      map[netip.Prefix]hops
+	ports     map[vipPort]hops // the ports whose hops differ from those of their VIP
 	conntrack bool
 	maxPacket int // the largest packet that reaches every peer; 0 if all carry fragments
 }
 
 // newPlan selects each VIP's hops among the peers that answer.
 func newPlan(self string, vips []VIP, endpoints map[string]endpoint, peers map[string]PeerStatus) plan {
-	chains := map[netip.Prefix][]string{}
+	merged := map[netip.Prefix]VIP{}
 	for _, vip := range vips {
 		if prefix := vip.Prefix.Masked(); prefix.IsValid() {
-			chains[prefix] = append(chains[prefix], vip.Chain...)
+			vip.Chain = slices.Concat(vip.Chain, merged[prefix].Chain)
+			merged[prefix] = vip
 		}
 	}
-	p := plan{endpoints: endpoints, vips: make(map[netip.Prefix]hops, len(chains))}
-	for prefix, chain := range chains {
-		var via hops
-		slices.Sort(chain)
-		for _, name := range slices.Backward(chain) {
-			if !peers[name].Answers {
-				continue
-			}
-			via.first = endpoints[name].gateway6
-			if prefix.Addr().Is4() {
-				via.first = endpoints[name].gateway4
-			}
-			if name > self {
-				via.next = via.first
+	p := plan{endpoints: endpoints, vips: make(map[netip.Prefix]hops, len(merged)), ports: map[vipPort]hops{}}
+	for prefix, vip := range merged {
+		slices.Sort(vip.Chain)
+		hopsAt := func(port uint16) hops {
+			unusable := func(name string) bool { return !peers[name].Answers || slices.Contains(vip.Skip[port], name) }
+			return p.selectHops(self, prefix, slices.DeleteFunc(slices.Clone(vip.Chain), unusable))
+		}
+		p.vips[prefix] = hopsAt(0)
+		for port := range vip.Skip {
+			if via := hopsAt(port); via != p.vips[prefix] {
+				p.ports[vipPort{prefix: prefix, port: port}] = via
 			}
 		}
-		p.vips[prefix] = via
 	}
 	for _, peer := range peers {
 		if size := cmp.Or(peer.MaxPacket, minPacket); peer.DropsFragments {
@@ -120,9 +128,24 @@ func newPlan(self string, vips []VIP, endpoints map[string]endpoint, peers map[s
 	return p
 }
 
+// selectHops returns the hops towards a sorted chain of peers.
+func (p plan) selectHops(self string, vip netip.Prefix, chain []string) (via hops) {
+	for _, name := range slices.Backward(chain) {
+		via.first = p.endpoints[name].gateway6
+		if vip.Addr().Is4() {
+			via.first = p.endpoints[name].gateway4
+		}
+		if name > self {
+			via.next = via.first
+		}
+	}
+	return via
+}
+
 func (p plan) equal(other plan) bool {
 	sameHost := p.device == other.device && p.conntrack == other.conntrack && p.maxPacket == other.maxPacket
-	return sameHost && maps.Equal(p.endpoints, other.endpoints) && maps.Equal(p.vips, other.vips)
+	sameHops := maps.Equal(p.vips, other.vips) && maps.Equal(p.ports, other.ports)
+	return sameHost && sameHops && maps.Equal(p.endpoints, other.endpoints)
 }
 
 func (p plan) hasIPv6VIP() bool {

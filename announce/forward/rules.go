@@ -82,7 +82,7 @@ func (w *ruleWriter) writeTranslationWatch() {
 	})
 	destination := w.loadAddress(1, w.destination)
 	w.addChain("record-translated")(addToSet(clause{destination}, translatedSet))
-	w.dispatch(w.addChain("translations"), "translations", destination, func(hops) string { return "record-translated" })
+	w.dispatch(w.addChain("translations"), "translations", w.toVIP(), func(hops) string { return "record-translated" })
 	rule := w.addBaseChain("before-dnat", nftables.ChainHookPrerouting, beforeDNAT)
 	rule(conntrackHas(expr.CtKeySTATUS, statusDNAT), protocolIs(unix.IPPROTO_TCP), goTo("translations"))
 }
@@ -98,7 +98,7 @@ func (w *ruleWriter) writePrerouting() {
 
 	rule = w.addChain("admit")
 	rule(setMark(w.options.Mark, w.options.tunnelMark()))
-	w.dispatch(rule, "admit", w.loadAddress(1, w.destination), w.writeAdmitChain)
+	w.dispatch(rule, "admit", w.toVIP(), w.writeAdmitChain)
 	rule(goTo("refuse"))
 
 	rule = w.addChain("from-tunnel")
@@ -144,7 +144,7 @@ func (w *ruleWriter) writeInput() {
 	}
 	rule(drop())
 
-	w.dispatch(w.addChain("ignore-vips"), "sources", w.loadAddress(1, w.source), func(hops) string { return "ignore" })
+	w.dispatch(w.addChain("ignore-vips"), "sources", w.fromVIP(), func(hops) string { return "ignore" })
 
 	rule = w.addBaseChain("input", nftables.ChainHookInput, firstPriority)
 	rule(hasSocket(), accept()) // nearly all local traffic ends here
@@ -152,7 +152,7 @@ func (w *ruleWriter) writeInput() {
 	const vniOffset = 12
 	hasVNI := clause{loadHeader(1, vniOffset, 3), equals(binary.BigEndian.AppendUint32(nil, w.options.VNI)[1:]...)}
 	rule(headerIs(unix.IPPROTO_UDP, 2, binary.BigEndian.AppendUint16(nil, w.options.Port)...), hasVNI, goTo("peers"))
-	w.dispatch(rule, "input", w.loadAddress(1, w.destination), w.writeVIPChain)
+	w.dispatch(rule, "input", w.toVIP(), w.writeVIPChain)
 }
 
 // writeVIPChain writes the input chain for a VIP, and returns its name. The chain gives a packet to TCP and queues a
@@ -271,7 +271,7 @@ func (w *ruleWriter) writeOutput() {
 	rule(addToSet(w.outboundFlow(), refusedSet), drop())
 	rule(recordEvent(overflowSet))
 
-	w.dispatch(w.addChain("resets"), "resets", w.loadAddress(1, w.source), func(via hops) string {
+	w.dispatch(w.addChain("resets"), "resets", w.fromVIP(), func(via hops) string {
 		if via.first.IsValid() {
 			return "suppress"
 		}
@@ -287,26 +287,52 @@ func (w *ruleWriter) writeOutput() {
 	if w.plan.maxPacket != 0 || !w.options.canFragment() {
 		size := cmp.Or(uint16(w.plan.maxPacket), w.options.unfragmentedSize())
 		w.addChain("clamp")(lowerMSS(size - w.headerSize - tcpHeaderSize))
-		w.dispatch(w.addChain("handshakes"), "handshakes", w.loadAddress(1, w.source), func(hops) string { return "clamp" })
+		w.dispatch(w.addChain("handshakes"), "handshakes", w.fromVIP(), func(hops) string { return "clamp" })
 		rule(tcpFlags(flagSYN, flagSYN), goTo("handshakes"))
 	}
 }
 
+// vipEnd says where a packet has the address and the TCP port of a VIP.
+type vipEnd struct {
+	address    expr.Any
+	portOffset uint32
+}
+
+func (w *ruleWriter) toVIP() vipEnd {
+	return vipEnd{address: w.loadAddress(1, w.destination), portOffset: 2}
+}
+func (w *ruleWriter) fromVIP() vipEnd {
+	return vipEnd{address: w.loadAddress(1, w.source), portOffset: 0}
+}
+
 // dispatch sends packets whose address is a VIP to the chain that target names; VIPs with equal hops share it.
 // One verdict map for each prefix length, longest first, allows nested prefixes, which an interval map does not.
-func (w *ruleWriter) dispatch(rule func(...clause), name string, address expr.Any, target func(hops) string) {
+// A port with hops of its own has a rule before the map of its VIP.
+func (w *ruleWriter) dispatch(rule func(...clause), name string, end vipEnd, target func(hops) string) {
 	verdicts := map[hops]*expr.Verdict{}
+	verdictFor := func(via hops) *expr.Verdict {
+		if verdicts[via] == nil {
+			verdicts[via] = &expr.Verdict{Kind: expr.VerdictGoto, Chain: target(via)}
+		}
+		return verdicts[via]
+	}
 	byLength := map[int][]nftables.SetElement{}
 	for prefix, via := range w.plan.vips {
 		if !w.contains(prefix.Addr()) {
 			continue
 		}
-		if verdicts[via] == nil {
-			verdicts[via] = &expr.Verdict{Kind: expr.VerdictGoto, Chain: target(via)}
-		}
-		byLength[prefix.Bits()] = append(byLength[prefix.Bits()], nftables.SetElement{Key: prefix.Addr().AsSlice(), VerdictData: verdicts[via]})
+		element := nftables.SetElement{Key: prefix.Addr().AsSlice(), VerdictData: verdictFor(via)}
+		byLength[prefix.Bits()] = append(byLength[prefix.Bits()], element)
 	}
+	ports := slices.SortedFunc(maps.Keys(w.plan.ports), compareVIPPorts)
 	for _, length := range slices.Backward(slices.Sorted(maps.Keys(byLength))) {
+		for _, key := range ports {
+			if key.prefix.Bits() == length && w.contains(key.prefix.Addr()) {
+				isVIP := append(w.loadPrefix(end.address, length), equals(key.prefix.Addr().AsSlice()...))
+				isPort := headerIs(unix.IPPROTO_TCP, end.portOffset, binary.BigEndian.AppendUint16(nil, key.port)...)
+				rule(isVIP, isPort, clause{verdictFor(w.plan.ports[key])})
+			}
+		}
 		set := &nftables.Set{
 			Name: fmt.Sprintf("%s-%d-%s", name, length, w.suffix), IsMap: true, KeyType: w.addressType, DataType: nftables.TypeVerdict,
 			Size: uint32(len(byLength[length])), // a fixed-size hash table is always dumped in the same order
@@ -315,7 +341,7 @@ func (w *ruleWriter) dispatch(rule func(...clause), name string, address expr.An
 		for elements := range slices.Chunk(byLength[length], elementsPerMessage) {
 			w.err = errors.Join(w.err, w.conn.SetAddElements(set, elements))
 		}
-		rule(w.loadPrefix(address, length), clause{&expr.Lookup{SourceRegister: 1, SetName: set.Name, IsDestRegSet: true}})
+		rule(w.loadPrefix(end.address, length), clause{&expr.Lookup{SourceRegister: 1, SetName: set.Name, IsDestRegSet: true}})
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 func printConnections(p page, all []control.Service, list bool) {
 	var rows [][]string
 	retained := 0
+	atLeast := ""
 	for i := range all {
 		for _, c := range all[i].Connections {
 			state := "active"
@@ -27,10 +28,16 @@ func printConnections(p page, all []control.Service, list bool) {
 			if c.Stale {
 				state += "; rhid is down there, so the count is out of date"
 			}
+			if c.Incomplete {
+				state += "; the count was cut short, so there may be more"
+				if c.Retained {
+					atLeast = "at least "
+				}
+			}
 			rows = append(rows, []string{strconv.Itoa(c.Count), all[i].Name, c.Node, state})
 		}
 	}
-	summary := fmt.Sprintf("connections retained on previous nodes: %d (rhid status paths)", retained)
+	summary := fmt.Sprintf("connections retained on previous nodes: %s%d (rhid status paths)", atLeast, retained)
 	tableOrSummary(p, "CONNECTIONS SERVICE NODE STATE", rows, list, summary)
 }
 
@@ -48,6 +55,8 @@ func remainingConnections(status *control.Status, drained string, unconfirmed bo
 			switch {
 			case c.Stale:
 				lines = append(lines, fmt.Sprintf("%s: connections may remain on %s, where rhid is down and cannot count them", s.Name, c.Node))
+			case c.Incomplete:
+				lines = append(lines, fmt.Sprintf("%s: %d or more connections remain on %s, which could not count all", s.Name, c.Count, c.Node))
 			case c.Count == 1:
 				lines = append(lines, fmt.Sprintf("%s: 1 connection remains on %s", s.Name, c.Node))
 			case c.Count > 0 || unconfirmed:

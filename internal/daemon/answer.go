@@ -14,7 +14,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/failover/override"
-	"rhid/internal/sys/sockets"
+	"rhid/internal/sys/conncount"
 )
 
 // Subjects of requests between nodes.
@@ -60,8 +60,16 @@ func (q *queries) answerLocal(ctx context.Context, _, _ string) ([]byte, error) 
 	}
 	status := report.Status(s)
 	local := report.Locally(s, &status, q.journal.after(ctx, 0))
-	local.CountConnections(s, sockets.CountClients())
+	local.CountConnections(s, q.Connections(ctx))
 	return json.Marshal(local)
+}
+
+// Connections counts the clients' connections on this host. It does not wait for a slow count, so that a page stays quick.
+func (q *queries) Connections(ctx context.Context) conncount.Counts {
+	const patience = 100 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return q.counter.Count(ctx)
 }
 
 func (q *queries) answerChecks(ctx context.Context, _, argument string) ([]byte, error) {

@@ -16,6 +16,7 @@ import (
 	"rhid/internal/dns/latency"
 	"rhid/internal/pathprobe"
 	"rhid/internal/sys/beat"
+	"rhid/internal/sys/conncount"
 	"rhid/internal/sys/state"
 )
 
@@ -53,6 +54,7 @@ type Daemon struct {
 	phase    beat.Phase // when, within its period, each periodic job runs
 	network  network
 	system   system
+	counter  *conncount.Counter // of the clients' connections, for the forwarder and the queries
 	systemd  *systemd
 	stateDir string
 	state    *state.Dir

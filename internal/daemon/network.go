@@ -17,6 +17,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/dns/feed"
 	"rhid/internal/pathprobe"
+	"rhid/internal/sys/conncount"
 )
 
 // network creates the backends through which the daemon acts. They are the host's real ones, or replacements in a
@@ -39,8 +40,9 @@ type network interface {
 
 // hostNetwork is the real network of the host.
 type hostNetwork struct {
-	log    *slog.Logger
-	system *hostSystem
+	log     *slog.Logger
+	system  *hostSystem
+	counter *conncount.Counter
 }
 
 func (n hostNetwork) openKernel(m *model.Model) (Kernel, error) {
@@ -76,6 +78,7 @@ func (n hostNetwork) openProbes(m *model.Model, closers *teardown) (pathprobe.Ne
 func (n hostNetwork) openForwarder(m *model.Model, closers *teardown, cleanUp func(context.Context) error) Forwarder {
 	options := m.ForwardingOptions()
 	options.Log = n.log
+	options.Counter = n.counter
 	closers.add("forwarding", cleanUp)
 	return forward.New(options)
 }

@@ -16,6 +16,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/dns/steering"
 	"rhid/internal/doctor"
+	"rhid/internal/sys/conncount"
 	"rhid/services"
 )
 
@@ -29,6 +30,7 @@ type queries struct {
 	journal  *events
 	journals *journalExchange
 	system   system
+	counter  *conncount.Counter
 	file     string
 	reported atomic.Pointer[map[string][]string] // model.Reported of the current model
 }

@@ -16,6 +16,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/shadow"
 	"rhid/internal/sys/beat"
+	"rhid/internal/sys/conncount"
 )
 
 // Run loads the configuration and runs until a stop request or a fatal error. A stop withdraws all routes, within
@@ -43,7 +44,7 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 	}
 	d := &Daemon{
 		opts: opts, log: opts.Log, systemd: newSystemd(opts.Log, opts.Parts == nil), closers: &teardown{log: opts.Log},
-		phase: beat.PhaseOf(m.Self.Name), stateDir: StateDir(cfg.Cluster.StateDir, opts.Shadow),
+		phase: beat.PhaseOf(m.Self.Name), stateDir: StateDir(cfg.Cluster.StateDir, opts.Shadow), counter: new(conncount.Counter),
 	}
 	var reword func(control.Event) (control.Event, bool)
 	switch {
@@ -62,7 +63,7 @@ func New(ctx context.Context, opts Options) (*Daemon, error) {
 		}
 	default:
 		host := &hostSystem{log: d.log}
-		d.network = hostNetwork{log: d.log, system: host}
+		d.network = hostNetwork{log: d.log, system: host, counter: d.counter}
 		d.system = host
 	}
 	d.journal = newEvents(d.log, m.Self.Name, d.system.openJournal(m, d.stateDir, d.closers))

@@ -13,6 +13,8 @@ type Connections struct {
 	Retained bool `json:"retained,omitempty"`
 	// Stale means that the node's daemon is down while its host still serves; Count is the last one that it published.
 	Stale bool `json:"stale,omitempty"`
+	// Incomplete means that the node could not count all of its connections, so it may have more than Count.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // ForwardingNotice is the suffix of a forwarding alarm's subject if forwarding still works despite the condition.

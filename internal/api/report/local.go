@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/internal/sys/conncount"
 )
 
 // Size limits of the report that a node sends to peers for their status pages.
@@ -32,6 +32,8 @@ type Local struct {
 	More    map[string]int             `json:"more"`   // number of omitted checks, by service
 
 	Connections map[string]int `json:"connections,omitempty"` // established, by service; see CountConnections
+	// ConnectionsIncomplete means that the count was cut short, so that any service may have more connections.
+	ConnectionsIncomplete bool `json:"connections_incomplete,omitempty"`
 }
 
 // Router counts a node's routes by outcome at one BGP neighbour or local routing table.
@@ -89,8 +91,10 @@ func (l *Local) addChecks(s *Snapshot) {
 	}
 }
 
-// CountConnections counts the established connections of each service. byAddress has the host's counts by local address.
-func (l *Local) CountConnections(s *Snapshot, byAddress map[netip.Addr]int) {
+// CountConnections counts the established connections of each service, from the counts of the host.
+func (l *Local) CountConnections(s *Snapshot, counts conncount.Counts) {
+	byAddress := counts.Established
+	l.ConnectionsIncomplete = counts.Incomplete
 	l.Connections = map[string]int{}
 	for i := 0; i < len(s.Services) && len(l.Connections) < maxChecks; i++ {
 		n := 0

@@ -15,7 +15,6 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/sys/async"
-	"rhid/internal/sys/sockets"
 )
 
 //go:embed page.html messages static
@@ -164,7 +163,7 @@ func (s *server) buildView(ctx context.Context, find string) (*view, error) {
 		v.seen = events[len(events)-1].Seq
 	}
 	own := report.Locally(snap, &v.Status, events)
-	own.CountConnections(snap, sockets.CountClients())
+	own.CountConnections(snap, s.src.Connections(ctx))
 	v.Reports = s.hosts(ctx, host{Local: own, Node: v.Node}, v.Hosts)
 	v.groupAlarms()
 	v.events()

@@ -15,6 +15,7 @@ import (
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/internal/config/model"
+	"rhid/internal/sys/conncount"
 	"rhid/services"
 )
 
@@ -101,3 +102,5 @@ func TestTimeline(t *testing.T) {
 }
 
 func (*hostile) Outages(time.Time) []control.Held { return nil }
+
+func (*hostile) Connections(context.Context) conncount.Counts { return conncount.Counts{} }

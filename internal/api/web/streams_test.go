@@ -13,6 +13,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
+	"rhid/internal/sys/conncount"
 )
 
 // quiet is a fake daemon without events, so long polls stay open.
@@ -106,3 +107,5 @@ func TestBrowsersDoNotUseUpTheRateLimitOfMetrics(t *testing.T) {
 }
 
 func (quiet) Outages(time.Time) []control.Held { return nil }
+
+func (quiet) Connections(context.Context) conncount.Counts { return conncount.Counts{} }

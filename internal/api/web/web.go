@@ -20,6 +20,7 @@ import (
 
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
+	"rhid/internal/sys/conncount"
 )
 
 // Source provides the daemon's state.
@@ -31,6 +32,8 @@ type Source interface {
 	Local(ctx context.Context, node string) (*report.Local, error)
 	// Outages returns the periods in which the clients of a service were not served.
 	Outages(since time.Time) []control.Held
+	// Connections counts the clients' connections on this host.
+	Connections(ctx context.Context) conncount.Counts
 }
 
 // server holds the handlers' shared state.

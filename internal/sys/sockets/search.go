@@ -31,21 +31,6 @@ func SearchEstablished(visit Visit) error {
 	return searchSockets(unix.IPPROTO_TCP, Socket{State: Established}, func(s Socket) bool { return visit(s.Local.Addr(), s.Remote.Addr()) })
 }
 
-// CountClients returns the established connections of other hosts, by this host's address. It leaves out what the kernel cannot list.
-func CountClients() map[netip.Addr]int {
-	counts := map[netip.Addr]int{}
-	count := func(server, client netip.Addr) bool {
-		if server != client && !client.IsLoopback() {
-			counts[server.Unmap()]++
-		}
-		return true
-	}
-	// Errors are ignored here, because rhid doctor reports them.
-	_ = SearchEstablished(count)
-	_ = SearchIPVS(count)
-	return counts
-}
-
 // SearchTCP visits the TCP sockets that are in one of the states, until visit returns false. Unless port is 0, it visits
 // only the sockets with that local port.
 func SearchTCP(states States, port uint16, visit func(Socket) bool) error {
@@ -100,33 +85,14 @@ func SearchDNAT(visit Visit) error {
 	return nil
 }
 
-// SearchIPVS visits the connections of IPVS. For an entry that is not an established TCP connection, visit gets zero addresses.
-func SearchIPVS(visit Visit) error {
-	return readProc("ip_vs_conn", func(r io.Reader) error { return searchIPVS(r, visit) })
-}
-
-func searchIPVS(r io.Reader, visit Visit) error {
-	lines := bufio.NewScanner(r)
-	for lines.Scan() {
-		var server, client netip.Addr
-		f := strings.Fields(lines.Text()) // protocol, then address and port of the client, the service and the real server, then state
-		if len(f) > 7 && f[0] == "TCP" && f[7] == "ESTABLISHED" {
-			server = ipvsAddress(f[3])
-			client = ipvsAddress(f[1])
-		}
-		if !visit(server, client) {
-			break
-		}
-	}
-	return lines.Err()
-}
-
 // VirtualService is a service of IPVS.
 type VirtualService struct {
 	Address netip.Addr // zero if a firewall mark selects its packets
 	Port    uint16     // 0 for all
 	UDP     bool
 	Direct  bool // a real server answers the clients itself: direct routing or tunnelling
+
+	active, inactive int // These are the kernel's counters of its connections, summed over the real servers.
 }
 
 // VirtualServices lists the services of IPVS, if the kernel has it.
@@ -166,11 +132,22 @@ func parseVirtualServices(r io.Reader) (services []VirtualService, err error) {
 			colon := strings.LastIndex(f[1], ":")
 			port, _ := strconv.ParseUint(f[1][colon+1:], 16, 16) //nolint:errcheck // the kernel's are well-formed
 			services = append(services, VirtualService{Address: ipvsAddress(f[1][:max(colon, 0)]), Port: uint16(port), UDP: f[0] == "UDP"})
-		case f[0] == "->" && len(services) > 0 && (f[2] == "Route" || f[2] == "Tunnel"):
-			services[len(services)-1].Direct = true
+		case f[0] == "->" && len(services) > 0 && len(f) > 5:
+			services[len(services)-1].addServer(f[2], f[4], f[5])
 		}
 	}
 	return services, lines.Err()
+}
+
+// addServer takes three columns of a real server's line.
+func (s *VirtualService) addServer(method, active, inactive string) {
+	number := func(text string) int {
+		n, _ := strconv.Atoi(text) //nolint:errcheck // the kernel's are well-formed
+		return max(n, 0)
+	}
+	s.Direct = s.Direct || method == "Route" || method == "Tunnel"
+	s.active += number(active)
+	s.inactive += number(inactive)
 }
 
 // ipvsAddress reads IPv4 in hexadecimal, or IPv6 with optional brackets.
@@ -255,7 +232,7 @@ func netfilterRequest(subsystem, message int) *nl.NetlinkRequest {
 }
 
 // search sends netlink dump requests and streams the replies until visit returns false. The library's ExecuteIter would
-// read the remainder of a dump, however large.
+// read the remainder of a dump, however large. It returns ErrCutShort once it has used up its time or its entries.
 func search(protocol int, visit func([]byte) bool, requests ...*nl.NetlinkRequest) error {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, protocol)
 	if err != nil {
@@ -263,11 +240,12 @@ func search(protocol int, visit func([]byte) bool, requests ...*nl.NetlinkReques
 	}
 	defer unix.Close(fd)
 	buffer := make([]byte, 32<<10) // the largest part of a dump
+	left := newBudget(maxDumpEntries, maxDumpTime)
 	for _, request := range requests {
 		if _, err := unix.Write(fd, request.Serialize()); err != nil {
 			return err
 		}
-		if complete, err := readDump(fd, buffer, visit); err != nil || !complete {
+		if complete, err := readDump(fd, buffer, left, visit); err != nil || !complete {
 			return err
 		}
 	}
@@ -276,7 +254,7 @@ func search(protocol int, visit func([]byte) bool, requests ...*nl.NetlinkReques
 
 // readDump visits the messages of one dump, and reports whether it reached the end. It never waits, because each read
 // makes the kernel queue the next part.
-func readDump(fd int, buffer []byte, visit func([]byte) bool) (complete bool, err error) {
+func readDump(fd int, buffer []byte, left *budget, visit func([]byte) bool) (complete bool, err error) {
 	for {
 		n, _, err := unix.Recvfrom(fd, buffer, unix.MSG_DONTWAIT)
 		if err != nil {
@@ -288,6 +266,9 @@ func readDump(fd int, buffer []byte, visit func([]byte) bool) (complete bool, er
 			body := rest[unix.NLMSG_HDRLEN:length]
 			if kind == unix.NLMSG_DONE || kind == unix.NLMSG_ERROR {
 				return true, netlinkError(body)
+			}
+			if !left.spend() {
+				return false, ErrCutShort
 			}
 			if !visit(body) {
 				return false, nil

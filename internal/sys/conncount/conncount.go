@@ -1,0 +1,182 @@
+// Package conncount counts the clients' TCP connections on this host, those of IPVS included. A daemon has one Counter,
+// which the forwarder, the status page and the peers' queries share, so that their number does not add to the cost.
+package conncount
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/vishvananda/netlink"
+
+	"rhid/internal/sys/probemark"
+	"rhid/internal/sys/sockets"
+)
+
+const (
+	// MinInterval is how long a count is reused, even if it was cheap.
+	MinInterval = 500 * time.Millisecond
+
+	// After a read, the next one waits restRatio times as long as that took. The cap keeps a stall of the process from
+	// postponing it for minutes.
+	restRatio = 20
+	maxRest   = 20 * time.Second
+
+	// maxAge is the age up to which a count is returned to a caller who cannot wait for the next.
+	maxAge = time.Minute
+	// maxAddresses limits the size of a count. A VIP that is a large prefix can have an address for each connection.
+	maxAddresses = 1 << 16
+
+	// openStates are the TCP states in which data may still be in transit.
+	openStates = sockets.Connected | sockets.Opening | 1<<netlink.TCP_LAST_ACK | 1<<netlink.TCP_CLOSING
+)
+
+// Counts is the result of one read of the kernel's tables. Its maps are shared, and must not be modified.
+type Counts struct {
+	// Open has, by this host's address, the connections that a client on another host depends on.
+	Open map[netip.Addr]int
+	// Established has those of Open that are neither opening nor closing.
+	Established map[netip.Addr]int
+	// Incomplete means that there may be more connections, at any address: a table was too large, or could not be read.
+	Incomplete bool
+	// Err says why a table could not be read. A table that is too large is no error.
+	Err error
+	// At is when the read began.
+	At time.Time
+}
+
+// Counter reads the kernel's tables on demand, one read at a time, and caches the result. The zero value is ready to use,
+// and is safe for concurrent use. Its methods wait for the kernel, so the daemon's loop must not call them.
+type Counter struct {
+	read func() Counts // nil means readKernel
+
+	mu        sync.Mutex
+	last      Counts
+	restUntil time.Time
+	done      chan struct{} // It is closed when the running read ends, and nil if none is running.
+}
+
+// Count returns the cached count, or a new one if that is due. If ctx ends first, the read goes on for the next caller,
+// and Count returns the previous count, or an incomplete one if there is no recent count.
+func (c *Counter) Count(ctx context.Context) Counts {
+	c.mu.Lock()
+	if time.Since(c.last.At) >= MinInterval {
+		c.startIfRested()
+	}
+	done := c.done
+	c.mu.Unlock()
+	if done != nil {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.last.At) > maxAge {
+		return Counts{Incomplete: true}
+	}
+	return c.last
+}
+
+// Recount returns a count that has begun since the call. It waits for the rest after the previous read, because that
+// bounds the cost. If ctx ends first, the count is incomplete.
+func (c *Counter) Recount(ctx context.Context) Counts {
+	asked := time.Now()
+	for ctx.Err() == nil {
+		c.mu.Lock()
+		if last := c.last; !last.At.Before(asked) {
+			c.mu.Unlock()
+			return last
+		}
+		c.startIfRested()
+		done := c.done
+		var rested <-chan time.Time
+		if done == nil {
+			rested = time.After(time.Until(c.restUntil))
+		}
+		c.mu.Unlock()
+		select {
+		case <-done:
+		case <-rested:
+		case <-ctx.Done():
+		}
+	}
+	return Counts{Incomplete: true}
+}
+
+// startIfRested starts a read, unless one is running or the rest after the last has not ended. The caller holds c.mu.
+func (c *Counter) startIfRested() {
+	started := time.Now()
+	if c.done != nil || started.Before(c.restUntil) {
+		return
+	}
+	read := c.read
+	if read == nil {
+		read = readKernel
+	}
+	c.done = make(chan struct{})
+	go func() {
+		counts := read()
+		counts.At = started
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.last = counts
+		c.restUntil = time.Now().Add(min(restRatio*time.Since(started), maxRest))
+		close(c.done)
+		c.done = nil
+	}()
+}
+
+// readKernel counts the sockets and the connections of IPVS. Package sockets limits each read in time and entries.
+func readKernel() Counts {
+	counts := Counts{Open: map[netip.Addr]int{}, Established: map[netip.Addr]int{}}
+	err := sockets.EachTCP(openStates, func(s sockets.Socket) {
+		if hasRemoteClient(s) {
+			counts.add(s.Local.Addr(), 1, s.State == sockets.Established)
+		}
+	})
+	if errors.As(err, new(sockets.MissingModuleError)) {
+		err = fmt.Errorf("%w: load it", err)
+	}
+	counts.noteError("TCP connections", err)
+
+	virtual, err := sockets.CountIPVS()
+	for address, n := range virtual {
+		counts.add(address, n, true)
+	}
+	counts.noteError("the connections of IPVS", err)
+	return counts
+}
+
+func (c *Counts) add(address netip.Addr, n int, established bool) {
+	if len(c.Open) >= maxAddresses && c.Open[address] == 0 {
+		c.Incomplete = true
+		return
+	}
+	c.Open[address] += n
+	if established {
+		c.Established[address] += n
+	}
+}
+
+// noteError records the outcome of reading one table.
+func (c *Counts) noteError(table string, err error) {
+	if err == nil {
+		return
+	}
+	c.Incomplete = true
+	if c.Err == nil && !errors.Is(err, sockets.ErrCutShort) {
+		c.Err = fmt.Errorf("counting %s: %w", table, err)
+	}
+}
+
+// hasRemoteClient reports whether a client on another host depends on a socket.
+func hasRemoteClient(s sockets.Socket) bool {
+	closedAndDelivered := s.State == sockets.FinWait2 && !s.Owned
+	fromThisHost := s.Remote.Addr() == s.Local.Addr() || s.Remote.Addr().IsLoopback() // such as a health check
+	return !closedAndDelivered && !fromThisHost && !probemark.IsAbandonedHandshake(s)
+}
