@@ -28,5 +28,6 @@ func samePath(a, b Path) bool {
 }
 
 func sameForwarding(a, b Forwarding) bool {
-	return a.Role == b.Role && a.Connections == b.Connections && slices.Equal(a.To, b.To)
+	sameCount := a.Connections == b.Connections && a.Incomplete == b.Incomplete
+	return a.Role == b.Role && sameCount && slices.Equal(a.To, b.To) && slices.Equal(a.Failing, b.Failing)
 }

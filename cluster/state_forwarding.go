@@ -1,5 +1,7 @@
 package cluster
 
+import "net/netip"
+
 // CapabilityKeepConnections means that the node supports keep_connections and publishes ServiceState.Forwarding.
 const CapabilityKeepConnections = "keep-connections"
 
@@ -10,6 +12,18 @@ type Forwarding struct {
 	To []string `json:"to,omitempty"`
 	// Connections is set only with ChainRetaining, and refreshed every few seconds.
 	Connections int `json:"connections,omitempty"`
+	// Incomplete means that the node could not count all of its connections, so it may have more.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// Failing has the ports at which the node no longer serves its connections. The other nodes reset those connections
+	// instead of forwarding them.
+	Failing []FailingPort `json:"failing,omitempty"`
+}
+
+// FailingPort is a TCP port of a VIP.
+type FailingPort struct {
+	VIP netip.Prefix `json:"vip"`
+	// Port is 0 for all ports that the service does not list.
+	Port uint16 `json:"port,omitempty"`
 }
 
 // ChainRole is a node's role in the forwarding chain: the nodes that may have connections to a service.

@@ -50,6 +50,11 @@ func (d *Daemon) cleanUpForwarding(context.Context) error {
 
 func (l *loop) applyChains(chains retention.Chains, awaited []string) {
 	l.forwarding.desired = l.m.DesiredForwarding(chains)
+	skips := l.engine.ForwardingSkips()
+	for i := range l.forwarding.desired.VIPs {
+		vip := &l.forwarding.desired.VIPs[i]
+		vip.Skip = skips[vip.Prefix]
+	}
 	l.d.forwarder.Await(awaited)
 	l.d.forwarder.Set(l.forwarding.desired)
 	l.d.state.PutJSON(chainsFile, chains)
@@ -65,7 +70,9 @@ func (l *loop) observeForwarding(now time.Time) failover.ForwardingObserved {
 		}
 	}
 	f.report = f.report.Next(status, now)
-	observed := failover.ForwardingObserved{Connections: status.Connections, CountedAt: status.CountedAt, Installed: f.installed}
+	observed := failover.ForwardingObserved{
+		Connections: status.Connections, Incomplete: status.Incomplete, CountedAt: status.CountedAt, Installed: f.installed,
+	}
 	for name, peer := range status.Peers {
 		if peer.Answers {
 			observed.Answering = append(observed.Answering, name)

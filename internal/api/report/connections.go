@@ -17,7 +17,9 @@ func (s *Snapshot) connections(r *Service) []control.Connections {
 	for i := range s.View.Nodes {
 		n := &s.View.Nodes[i]
 		state := n.Service(r.Model.Name).Forwarding
-		entry := control.Connections{Node: n.Name, Count: state.Connections, Retained: state.Role == cluster.ChainRetaining}
+		entry := control.Connections{
+			Node: n.Name, Count: state.Connections, Incomplete: state.Incomplete, Retained: state.Role == cluster.ChainRetaining,
+		}
 		listed := entry.Retained
 		switch {
 		case n.Name == s.Model.Self.Name:

@@ -17,6 +17,7 @@ import (
 // Observation is the state of connection forwarding on this host.
 type Observation struct {
 	Connections map[netip.Prefix]int      // has an entry for each VIP that was counted
+	Incomplete  bool                      // the count was cut short, so there may be more connections
 	CountedAt   time.Time                 // when that count began; zero means now
 	Installed   map[netip.Prefix][]string // the nodes in each VIP's rules
 	Answering   []string                  // the peers that answer through the tunnel
@@ -53,7 +54,10 @@ func (f *Forwarding) Configure(all iter.Seq[*view.Service]) {
 		}
 		s := oldServices[v.Name]
 		if s == nil {
-			s = &Service{view: v, host: f, role: cluster.ChainStarting, since: v.Node.Now, peerRetainsSince: map[string]time.Time{}}
+			s = &Service{
+				view: v, host: f, role: cluster.ChainStarting, since: v.Node.Now,
+				peerRetainsSince: map[string]time.Time{}, ports: map[cluster.FailingPort]portHealth{},
+			}
 		}
 		maps.DeleteFunc(s.peerRetainsSince, func(node string, _ time.Time) bool { return !v.Node.IsConfigured(node) })
 		s.readObservation()
@@ -78,7 +82,8 @@ func (f *Forwarding) Observe(o Observation, now time.Time) (affected []string) {
 		old := *s
 		s.readObservation()
 		countMatters := s.awaitsCount || (s.role != cluster.ChainActive && s.connections != old.connections)
-		if countMatters || s.counted != old.counted || !slices.Equal(s.forwardsTo, old.forwardsTo) {
+		certaintyChanged := s.counted != old.counted || s.incomplete != old.incomplete
+		if countMatters || certaintyChanged || !slices.Equal(s.forwardsTo, old.forwardsTo) {
 			affected = append(affected, name)
 		}
 	}

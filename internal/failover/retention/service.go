@@ -30,8 +30,13 @@ type Service struct {
 
 	connections int
 	counted     bool
+	incomplete  bool // the last count was cut short
 	awaitsCount bool // the last count found no connection, but is too old to rely on
 	forwardsTo  []string
+
+	ports   map[cluster.FailingPort]portHealth // only those with a sign of trouble
+	failing []cluster.FailingPort              // this node's, as they are published
+	skips   Skips                              // from the failing ports of the peers
 
 	publishedCount int
 	publishedAt    time.Time
@@ -52,6 +57,7 @@ type Input struct {
 // local for as long as needed, and that delays a first announcement until the chain is in place.
 func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 	s.updateChain(in.Paused)
+	s.updateSkips()
 	s.view.TrackSince(&s.withdrawnAt, route.Action != announce.Announce && !in.HasRoute)
 	if role := s.nextRole(route.Action, in); role != s.role {
 		s.recordRole(role)
@@ -66,6 +72,7 @@ func (s *Service) Adjust(route model.RouteAction, in Input) model.RouteAction {
 		s.host.recount = true
 	}
 	s.refreshPublishedCount()
+	s.updateFailing(in.Plan)
 	if s.awaitsChain(in) && route.Action == announce.Announce {
 		route.Action = announce.Withdraw
 		route.Prebind = true
@@ -105,7 +112,7 @@ func (s *Service) nextRole(action announce.Action, in Input) cluster.ChainRole {
 
 // roleAfterStart adopts the connections that the previous run left, once they are counted.
 func (s *Service) roleAfterStart(in Input) cluster.ChainRole {
-	if in.Bound && s.connections > 0 {
+	if in.Bound && s.mayHaveConnections() {
 		return cluster.ChainRetaining
 	}
 	undetermined := !in.BindingKnown || !s.host.synced || (in.Bound && !s.counted)
@@ -114,6 +121,9 @@ func (s *Service) roleAfterStart(in Input) cluster.ChainRole {
 	}
 	return cluster.ChainStarting
 }
+
+// mayHaveConnections reports that the last count has found a connection, or was cut short before it could.
+func (s *Service) mayHaveConnections() bool { return s.connections > 0 || s.incomplete }
 
 // grace is how long after a withdrawal new connections may still arrive.
 func (s *Service) grace() time.Duration {
@@ -136,6 +146,7 @@ func (s *Service) readObservation() {
 	vips := s.view.VIPs()
 	s.connections = 0
 	s.counted = true
+	s.incomplete = seen.Incomplete
 	s.forwardsTo = nil
 	for _, vip := range vips {
 		count, counted := seen.Connections[vip]
@@ -178,6 +189,10 @@ func (s *Service) recordRole(next cluster.ChainRole) {
 		level = slog.LevelWarn
 		event.What = "dropped"
 		event.Detail = fmt.Sprintf("%d still open after %s", s.connections, s.view.Now.Sub(s.since).Round(time.Second))
+	case s.incomplete:
+		level = slog.LevelWarn
+		event.What = "dropped"
+		event.Detail = "some may still be open; they could not be counted"
 	default:
 		event.What = "closed"
 		event.Detail = "no connection is left"
@@ -193,7 +208,10 @@ func (s *Service) Published() (state cluster.Forwarding, counting bool) {
 	case s.role == cluster.ChainStandby:
 		return cluster.Forwarding{Role: s.role}, false
 	default:
-		return cluster.Forwarding{Role: s.role, To: s.forwardsTo, Connections: s.publishedCount}, s.awaitsCount
+		state = cluster.Forwarding{Role: s.role, To: s.forwardsTo, Connections: s.publishedCount, Incomplete: s.incomplete, Failing: s.failing}
+		// Older releases ignore Incomplete, and would take a count of zero for the end of a drain.
+		zeroIsUnproven := s.role == cluster.ChainRetaining && s.incomplete && s.connections == 0
+		return state, s.awaitsCount || zeroIsUnproven
 	}
 }
 
@@ -210,5 +228,5 @@ func (s *Service) InChain() bool { return s != nil && s.role.IsMember() }
 
 // OutlivesDaemon reports that the service's VIPs and rules must stay in the kernel when the daemon exits.
 func (s *Service) OutlivesDaemon() bool {
-	return s != nil && (s.role == cluster.ChainStarting || (s.InChain() && s.connections > 0))
+	return s != nil && (s.role == cluster.ChainStarting || (s.InChain() && s.mayHaveConnections()))
 }

@@ -1,0 +1,169 @@
+package retention
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"rhid/cluster"
+	"rhid/internal/api/control"
+	"rhid/internal/clientwatch"
+	"rhid/internal/failover/timing"
+	"rhid/services"
+)
+
+// This file finds the ports at which this node no longer serves its connections, and tells the peers. They then answer
+// those connections with a reset instead of forwarding them, so that the clients reconnect. This node cannot send that
+// reset itself, because the fault may drop it too.
+
+const (
+	// skipTime is how long the peers skip a port after its last sign of failure. Meanwhile no packet can show a repair, so
+	// the time is limited. It covers the gaps between a client's first six retransmissions.
+	skipTime = 15 * time.Second
+	// minStalled is 2, because a single connection may stall through a fault of its own client.
+	minStalled = 2
+	// maxFailing limits the gossip of one service. Further ports take their turn when the first have none of their clients left.
+	maxFailing = 64
+)
+
+// portHealth is what the client watch has shown of the established connections at one port.
+type portHealth struct {
+	stalledSince time.Time // Some connection has been stalled since then. It is zero if none is.
+	failedAt     time.Time // The port was last seen to fail then. It is zero if a connection has worked since.
+}
+
+// Skips has, for some TCP ports of some VIPs, the chain members that must not get their packets. See forward.VIP.Skip.
+type Skips map[netip.Prefix]map[uint16][]string
+
+// WatchesClients reports whether this node retains connections, so that the client watch must show whether they work.
+func (s *Service) WatchesClients() bool {
+	return s != nil && s.role == cluster.ChainRetaining && s.mayHaveConnections()
+}
+
+// ObserveClients takes a report of the client watch, and reports whether a port has begun or ceased to fail. The reports
+// from the time before a withdrawal count too, so that the first packet after a black hole's failover gets a reset.
+func (s *Service) ObserveClients(vip netip.Prefix, report clientwatch.Report, now time.Time) (changed bool) {
+	if s == nil {
+		return false
+	}
+	for port, counts := range report.Ports {
+		if port.UDP {
+			continue
+		}
+		key := cluster.FailingPort{VIP: vip, Port: port.Number}
+		old := s.ports[key]
+		health := s.nextHealth(old, &counts, now)
+		if health == (portHealth{}) {
+			delete(s.ports, key)
+		} else {
+			s.ports[key] = health
+		}
+		if health.isFailing(now) != old.isFailing(now) {
+			changed = true
+		}
+	}
+	return changed
+}
+
+// nextHealth adds a report to what is known of a port. The port fails if none of its connections works, some have been
+// stalled for ClientFailure, and one client's fault does not explain that: this host leaves their packets unanswered, or
+// several have stalled, or the service has no other connection. Failing attempts and silence are no sign, because the
+// connections may work through the tunnel.
+func (s *Service) nextHealth(health portHealth, counts *clientwatch.PortReport, now time.Time) portHealth {
+	if counts.Working > 0 {
+		health.failedAt = time.Time{}
+	}
+	if counts.Stalled == 0 {
+		health.stalledSince = time.Time{}
+		return health
+	}
+	health.stalledSince = cmp.Or(health.stalledSince, now)
+	lasts := now.Sub(health.stalledSince) >= timing.ClientFailure
+	isOnlyConnection := s.connections == 1 && !s.incomplete
+	faultIsHere := counts.Ignored || counts.Stalled >= minStalled || isOnlyConnection
+	if counts.Working == 0 && lasts && faultIsHere {
+		health.failedAt = now
+	}
+	return health
+}
+
+func (h portHealth) isFailing(now time.Time) bool { return now.Sub(h.failedAt) < skipTime }
+
+// updateFailing selects the failing ports to publish. An elected node publishes none, because its clients come directly.
+func (s *Service) updateFailing(plan *services.Decision) {
+	var failing []cluster.FailingPort
+	if s.role.IsMember() && plan.Verdict != services.Announce {
+		for key, health := range s.ports {
+			if s.view.Within(health.failedAt, skipTime) {
+				failing = append(failing, key)
+			}
+		}
+	}
+	slices.SortFunc(failing, func(a, b cluster.FailingPort) int { return cmp.Or(a.VIP.Compare(b.VIP), cmp.Compare(a.Port, b.Port)) })
+	failing = failing[:min(len(failing), maxFailing)]
+	for _, key := range failing {
+		if !slices.Contains(s.failing, key) {
+			s.recordFailing(key)
+		}
+	}
+	s.failing = failing
+}
+
+func (s *Service) recordFailing(key cluster.FailingPort) {
+	ports := "the ports that are not listed"
+	if key.Port != 0 {
+		ports = fmt.Sprint("port ", key.Port)
+	}
+	s.view.Node.Record(slog.LevelWarn, control.Event{
+		Kind: "connections", Subject: s.view.Name, Service: s.view.Name, What: "dropped",
+		Detail: fmt.Sprintf("those to %s at %s get no answer from this node, so the active node resets them", key.VIP, ports),
+	})
+}
+
+// updateSkips takes the failing ports of the chain's members. It ignores a member whose daemon is down, because that
+// member could not take its verdict back.
+func (s *Service) updateSkips() {
+	skips := Skips{}
+	conf := s.view.Model.Conf
+	for _, name := range s.chain {
+		peer := s.view.Node.Peer(name)
+		if peer == nil || peer.Liveness != cluster.Alive {
+			continue
+		}
+		for _, key := range peer.Service(s.view.Name).Forwarding.Failing {
+			knownPort := key.Port == 0 || slices.Contains(conf.Ports, int(key.Port))
+			if knownPort && slices.Contains(conf.VIPs, key.VIP) {
+				skips.add(key, name, conf.Ports)
+			}
+		}
+	}
+	samePorts := func(a, b map[uint16][]string) bool { return maps.EqualFunc(a, b, slices.Equal) }
+	if !maps.EqualFunc(skips, s.skips, samePorts) {
+		s.skips = skips
+		s.host.changed = true
+	}
+}
+
+// add skips a node at one port. Each listed port gets an entry, so that the entry of port 0 does not apply to it.
+func (s Skips) add(key cluster.FailingPort, node string, listed []int) {
+	if s[key.VIP] == nil {
+		s[key.VIP] = map[uint16][]string{}
+		for _, port := range listed {
+			s[key.VIP][uint16(port)] = nil //nolint:gosec // validated
+		}
+	}
+	s[key.VIP][key.Port] = append(s[key.VIP][key.Port], node)
+}
+
+// Skips returns the exceptions to the chains. TakeEffects returns the chains whenever they change.
+func (f *Forwarding) Skips() Skips {
+	all := Skips{}
+	for _, s := range f.services {
+		maps.Copy(all, s.skips)
+	}
+	return all
+}
