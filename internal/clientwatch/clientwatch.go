@@ -1,6 +1,7 @@
 // Package clientwatch counts what becomes of the clients' packets at some VIPs of this host. It sees them on the
-// links, before the firewall, so it needs no socket on the host. It reads headers only, stores no client data, and does
-// nothing while no VIP is watched. It decides nothing; internal/failover does.
+// links, before the firewall, so it needs no socket on the host. It reads headers only, and the start of
+// a datagram that looks like a path probe. It stores no client data, and does nothing while no VIP is watched.
+// It decides nothing; internal/failover does.
 package clientwatch
 
 import (
@@ -72,9 +73,12 @@ const (
 )
 
 // PortReport counts clients only: no probe of rhid, and nothing that this host sends to itself.
+//
+// An answer is due at a UDP port that is in Request.AnswersDue, or that has answered in any watch since Run began.
+// Any other UDP port is one-way. A datagram arrives there if it passes this host's firewall to a socket, to DNAT or to IPVS.
 type PortReport struct {
-	Completed int // handshakes that have completed, or UDP requests that were answered
-	Failed    int // SYNs, repeated ones too, that have led to no connection in time, or UDP requests without an answer
+	Completed int // handshakes that have completed, UDP requests that were answered, or datagrams that have arrived at a one-way port
+	Failed    int // SYNs, repeated ones too, that have led to no connection in time, or datagrams without a due answer or arrival
 	Refused   int // attempts that the host has answered with a reset or an ICMP error; not part of Failed
 	Repeated  int // the part of Failed whose SYN was a retransmission, and so no new attempt
 

@@ -111,29 +111,24 @@ func equals(value uint32, loads ...bpf.Instruction) (p capture.Pattern) {
 	return p
 }
 
+// prologue begins a program. It drops what this host sends to itself.
+func prologue() (p capture.Pattern) {
+	// The program first writes every slot, because the kernel's verifier cannot tell that none is read too early.
+	for slot := range memSnap + 1 {
+		p = append(p, store(slot))
+	}
+	return append(p, equals(unix.ARPHRD_LOOPBACK, bpf.LoadExtension{Num: bpf.ExtLinkLayerType}).Pass(0)...)
+}
+
+// program returns the filter of the packet socket.
 func (f *filter) program() capture.Pattern {
 	packetType := bpf.LoadExtension{Num: bpf.ExtType}
-	// The program first writes every slot, because the kernel's verifier cannot tell that none is read too early.
-	var initial capture.Pattern
-	for slot := range memSnap + 1 {
-		initial = append(initial, store(slot))
-	}
-	program := slices.Concat(initial,
-		equals(unix.ARPHRD_LOOPBACK, bpf.LoadExtension{Num: bpf.ExtLinkLayerType}).Pass(0),
+	program := slices.Concat(prologue(),
 		capture.FirstOf(
 			equals(uint32(f.tunnel), bpf.LoadExtension{Num: bpf.ExtInterfaceIndex}).Then(set(memReply, 0)...), //nolint:gosec // positive
 			equals(unix.PACKET_HOST, packetType).Then(set(memReply, 0)...),
 			equals(unix.PACKET_OUTGOING, packetType).Then(set(memReply, 1)...)))
-	for _, layout := range []ipLayout{
-		{
-			etherType: unix.ETH_P_IP, size: capture.IPv4Header, words: 1, sourceAt: 12, protocolAt: 9,
-			icmp: unix.IPPROTO_ICMP, unreachable: capture.Unreachable4,
-		},
-		{
-			etherType: unix.ETH_P_IPV6, size: capture.IPv6Header, words: 4, sourceAt: 8, protocolAt: 6,
-			icmp: unix.IPPROTO_ICMPV6, unreachable: capture.Unreachable6,
-		},
-	} {
+	for _, layout := range []ipLayout{ipv4Layout(), ipv6Layout()} {
 		if slices.ContainsFunc(f.cover, layout.has) {
 			family := f.family(layout)
 			program = append(program, bpf.LoadExtension{Num: bpf.ExtProto},
@@ -144,6 +139,21 @@ func (f *filter) program() capture.Pattern {
 	return program
 }
 
+// deliveryProgram returns the filter of a capture.UDPSocket. It accepts the same clients' datagrams as program does.
+func (f *filter) deliveryProgram(family int) capture.Pattern {
+	layout := ipv4Layout()
+	if family == unix.AF_INET6 { // The data of such a socket begins after the IP header.
+		layout = ipv6Layout()
+		layout.size = 0
+		layout.sourceAt += capture.NetworkHeader
+		layout.protocolAt += capture.NetworkHeader
+	}
+	if !slices.ContainsFunc(f.cover, layout.has) {
+		return nil
+	}
+	return slices.Concat(prologue(), set(memReply, 0), f.family(layout))
+}
+
 // ipLayout describes the header of IPv4 or IPv6.
 type ipLayout struct {
 	etherType            uint32
@@ -151,6 +161,20 @@ type ipLayout struct {
 	sourceAt, protocolAt uint32
 	icmp, unreachable    uint32
 	size                 uint32
+}
+
+func ipv4Layout() ipLayout {
+	return ipLayout{
+		etherType: unix.ETH_P_IP, size: capture.IPv4Header, words: 1, sourceAt: 12, protocolAt: 9,
+		icmp: unix.IPPROTO_ICMP, unreachable: capture.Unreachable4,
+	}
+}
+
+func ipv6Layout() ipLayout {
+	return ipLayout{
+		etherType: unix.ETH_P_IPV6, size: capture.IPv6Header, words: 4, sourceAt: 8, protocolAt: 6,
+		icmp: unix.IPPROTO_ICMPV6, unreachable: capture.Unreachable6,
+	}
 }
 
 func (l ipLayout) has(prefix netip.Prefix) bool { return prefix.Addr().BitLen() == 32*l.words }

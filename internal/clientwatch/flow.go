@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	answerTimeout = 300 * time.Millisecond  // for this host's SYN-ACK
+	answerTimeout = 300 * time.Millisecond  // for this host's SYN-ACK, or its refusal of a datagram
 	clientTimeout = time.Second             // for the client's next segment, or the reply to a UDP request
 	repeatTimeout = 1300 * time.Millisecond // by then either side has repeated a SYN that was lost (RFC 6298, 2.1)
 	waitingAfter  = time.Second             // a server that sends nothing for so long leaves its client waiting
@@ -55,8 +55,9 @@ type flow struct {
 	deadline  time.Time // zero once the attempt has been counted as failed
 	synSeq    uint32
 	sawSYN    bool
-	isRetry   bool // the attempt began with a retransmitted SYN
-	heard     bool // see Report.Heard
+	isRetry   bool     // the attempt began with a retransmitted SYN
+	delivery  delivery // of a UDP attempt
+	heard     bool     // see Report.Heard
 
 	up           stream    // from the client
 	down         stream    // to the client
@@ -146,16 +147,6 @@ func (f *flow) packet(p *capture.Packet, dir direction, now time.Time) {
 		f.fromClient(p, now)
 	default:
 		f.fromServer(p, now)
-	}
-}
-
-func (f *flow) datagram(dir direction, now time.Time) {
-	switch {
-	case dir == toClient && f.attempt == requested:
-		f.complete()
-	case dir == toServer && !f.isPending():
-		f.attempt = requested
-		f.deadline = now.Add(clientTimeout)
 	}
 }
 

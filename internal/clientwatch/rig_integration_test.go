@@ -159,6 +159,30 @@ func newRig(t testing.TB, stack string) *rig {
 	return r
 }
 
+// container returns a namespace behind the host, with the addresses 10.1.0.2 and fd01::2.
+func (r *rig) container() *namespace {
+	container := newNamespace(r.t)
+	r.host.link("down0", container, "eth0")
+	r.host.sh(`ip address add 10.1.0.1/24 dev down0; ip address add fd01::1/64 dev down0 nodad
+		echo 1 >/proc/sys/net/ipv4/ip_forward; echo 1 >/proc/sys/net/ipv6/conf/all/forwarding`)
+	container.sh(`ip address add 10.1.0.2/24 dev eth0; ip address add fd01::2/64 dev eth0 nodad
+		ip route add default via 10.1.0.1; ip route add default via fd01::1`)
+	return container
+}
+
+// awaitRest waits until the watcher has closed its packet socket and its raw sockets.
+func (r *rig) awaitRest() {
+	r.t.Helper()
+	for _, kind := range []string{"packet", "raw", "raw6"} {
+		sockets := fmt.Sprintf("/proc/self/task/%d/net/%s", r.thread, kind)
+		for end := time.Now().Add(waitLimit); strings.Count(string(must(os.ReadFile(sockets))), "\n") > 1; time.Sleep(10 * time.Millisecond) {
+			if time.Now().After(end) {
+				r.t.Fatalf("a %s socket stays open at rest", kind)
+			}
+		}
+	}
+}
+
 // run starts the watcher, after prepare has run on its thread.
 func (r *rig) run(prepare func()) {
 	r.watcher = NewWatcher(slog.New(slog.DiscardHandler))
@@ -188,10 +212,16 @@ func keepCapabilities(capabilities ...int) {
 // watch returns the VIP's first report.
 func (r *rig) watch(vip netip.Prefix, mode Mode, ports ...Port) Report {
 	r.t.Helper()
+	return r.start(vip, Request{Mode: mode, Ports: ports})
+}
+
+// start is like watch for any request.
+func (r *rig) start(vip netip.Prefix, request Request) Report {
+	r.t.Helper()
 	if r.watcher == nil {
 		r.run(func() { keepCapabilities(unix.CAP_NET_ADMIN, unix.CAP_NET_RAW) })
 	}
-	r.watcher.Watch(map[netip.Prefix]Request{vip: {Mode: mode, Ports: ports}})
+	r.watcher.Watch(map[netip.Prefix]Request{vip: request})
 	delete(r.total, vip)
 	return r.until(vip, func(Report) bool { return true })
 }

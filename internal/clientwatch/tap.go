@@ -27,9 +27,10 @@ type tap struct {
 	blind  string          // why the socket cannot be used; empty if it can
 	reopen time.Time       // when to try again after a failure
 
-	tracker *tracker
-	pacer   *pacer
-	filter  filter
+	deliveries *deliveries
+	tracker    *tracker
+	pacer      *pacer
+	filter     filter
 }
 
 // watch replaces the VIPs.
@@ -62,6 +63,7 @@ func (t *tap) open(now time.Time) {
 		return
 	}
 	t.socket = socket
+	t.deliveries = openDeliveries(t.log, &t.filter)
 	t.blind = ""
 	t.pacer = newPacer(now)
 	t.tracker = newTracker(table, salt, t.pacer)
@@ -81,7 +83,9 @@ func (w *Watcher) Test() string {
 func (t *tap) close() {
 	if t.socket != nil {
 		t.socket.Close()
+		t.deliveries.close()
 	}
+	t.deliveries = nil
 	t.socket = nil
 	t.tracker = nil
 	t.pacer = nil
@@ -145,7 +149,7 @@ func (t *tap) poll(now time.Time) {
 
 func (t *tap) refilter(sampling sampling) error {
 	t.filter.sampling = sampling
-	if err := t.socket.Filter(t.filter.program()); err != nil {
+	if err := errors.Join(t.deliveries.refilter(&t.filter), t.socket.Filter(t.filter.program())); err != nil {
 		return err
 	}
 	err := t.drain() // The queued packets were accepted by the previous filter, and belong to its sampling.
@@ -158,6 +162,10 @@ func (t *tap) refilter(sampling sampling) error {
 }
 
 func (t *tap) drain() error {
+	delivered, err := t.deliveries.read() // These are read first, so that the links' copies of all of them are queued.
+	if err != nil {
+		return err
+	}
 	read := 0
 	for ; read < maxRead; read++ {
 		frame, ok, err := t.socket.Read()
@@ -171,6 +179,7 @@ func (t *tap) drain() error {
 			t.tracker.packet(&packet, t.filter.direction(frame), frame.At)
 		}
 	}
+	t.tracker.noteDeliveries(delivered, func(d capture.Datagram) bool { return t.deliveries.isPassedOn(d, time.Now()) })
 	drops, err := t.socket.Drops()
 	if drops > 0 || read == maxRead {
 		t.pacer.overrun = true

@@ -17,6 +17,8 @@ const (
 	longMemory = 15 * time.Second
 	// maxAckDelay is how long after a segment its acknowledgement may come (RFC 9293, 3.8.6.3).
 	maxAckDelay = 500 * time.Millisecond
+	// maxLookups is how many datagrams of one poll may cost a lookup in conntrack.
+	maxLookups = 16
 )
 
 // tracker follows the flows of the watched VIPs, and counts their outcomes there. It has no clock and does no I/O.
@@ -27,6 +29,8 @@ type tracker struct {
 	pacer    *pacer
 	seed     maphash.Seed
 	flows    map[uint64]*flow // by a keyed hash, so that no client's address is kept
+
+	oneWay []capture.Datagram // the attempts at one-way ports since the last call of noteDeliveries
 }
 
 func newTracker(vips vipTable, salt uint32, pacer *pacer) *tracker {
@@ -126,19 +130,54 @@ func (t *tracker) packet(p *capture.Packet, dir direction, now time.Time) {
 	if !hasPorts || probemark.IsProbe(p) {
 		return
 	}
-	key := t.key(server, client, p.Protocol)
+	t.clientPacket(p, dir, flowID{vip: v, port: port, server: server, udp: actual.UDP}, client, now)
+}
+
+// clientPacket gives a packet to its flow, which it starts if the sample includes it.
+func (t *tracker) clientPacket(p *capture.Packet, dir direction, id flowID, client netip.AddrPort, now time.Time) {
+	key := t.key(id.server, client, p.Protocol)
 	f := t.flows[key]
 	if f == nil {
-		hash := sampleHash(client, t.salt)
-		visible := t.sampling.levels(server.Addr(), actual).visible(hash)
-		if !visible[ph] || len(t.flows) >= maxFlows || !startsFlow(p, dir) {
+		id.hash = sampleHash(client, t.salt)
+		visible := t.sampling.levels(id.server.Addr(), Port{Number: id.server.Port(), UDP: id.udp}).visible(id.hash)
+		if !visible[phaseOf(p)] || len(t.flows) >= maxFlows || !startsFlow(p, dir) {
 			return
 		}
-		f = &flow{flowID: flowID{vip: v, port: port, server: server, udp: actual.UDP, hash: hash}, visible: visible}
+		f = &flow{flowID: id, visible: visible}
 		f.begin(p, dir, now)
 		t.flows[key] = f
 	}
+	wasPending := f.isPending()
 	f.packet(p, dir, now)
+	if f.udp && !wasPending && f.isPending() && f.isOneWay() {
+		t.follow(f, capture.Datagram{Src: client, Dst: id.server})
+	}
+}
+
+// follow has noteDeliveries look for a datagram, unless too many are waiting for that.
+func (t *tracker) follow(f *flow, datagram capture.Datagram) {
+	if len(t.oneWay) == maxLookups {
+		f.delivery = unchecked
+		return
+	}
+	t.oneWay = append(t.oneWay, datagram)
+}
+
+// noteDeliveries records the datagrams that this host has delivered locally, which must have been seen on a link before.
+// It asks isPassedOn about the other new datagrams to one-way ports.
+func (t *tracker) noteDeliveries(delivered []capture.Datagram, isPassedOn func(capture.Datagram) bool) {
+	flowOf := func(d capture.Datagram) *flow { return t.flows[t.key(d.Dst, d.Src, unix.IPPROTO_UDP)] }
+	for _, datagram := range delivered {
+		if f := flowOf(datagram); f != nil && f.delivery != passedOn {
+			f.delivery = local
+		}
+	}
+	for _, datagram := range t.oneWay {
+		if f := flowOf(datagram); f != nil && f.isPending() && f.delivery == onLink && isPassedOn(datagram) {
+			f.delivery = passedOn
+		}
+	}
+	t.oneWay = nil
 }
 
 func phaseOf(p *capture.Packet) phase {
@@ -176,6 +215,7 @@ func (t *tracker) rejected(quoted *capture.Packet) {
 func (t *tracker) count(now time.Time) {
 	crowded := len(t.flows) > maxFlows/2
 	for key, f := range t.flows {
+		f.settleOneWay(now)
 		f.expire(now)
 		idle := now.Sub(f.last)
 		if idle < recent {

@@ -60,8 +60,19 @@ func (r *replay) send(at time.Time, dir direction, client netip.AddrPort, port P
 	}
 }
 
+// deliver has the host deliver a client's datagram locally, or pass it on.
+func (r *replay) deliver(at time.Time, client netip.AddrPort, port Port, locally bool) {
+	r.advance(at)
+	var delivered []capture.Datagram
+	if locally {
+		delivered = append(delivered, capture.Datagram{Src: client, Dst: netip.AddrPortFrom(vip4.Addr(), port.Number)})
+	}
+	r.tracker.noteDeliveries(delivered, func(capture.Datagram) bool { return !locally })
+}
+
 // play runs steps of the form "milliseconds direction flags seq ack length". The direction is > to the server, < to
 // the client, ~ into the tunnel, or ^ out of it. The flag Z is a zero window, and P the mark of a probe. A time alone lets it pass.
+// In place of a direction, "delivered" and "translated" say what the host does with the last datagram.
 func (r *replay) play(client netip.AddrPort, port Port, script string) {
 	for step := range strings.SplitSeq(script, ";") {
 		var ms int
@@ -81,6 +92,8 @@ func (r *replay) play(client netip.AddrPort, port Port, script string) {
 		switch arrow {
 		case "":
 			r.advance(at)
+		case "delivered", "translated":
+			r.deliver(at, client, port, arrow == "delivered")
 		case "missed":
 			r.tracker.missed(at)
 		default:

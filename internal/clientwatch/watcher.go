@@ -65,6 +65,7 @@ func (w *Watcher) Collect() Reports {
 // the capture, the reports say so, and Run goes on.
 func (w *Watcher) Run(ctx context.Context) error {
 	var s *session
+	answering := answeringPorts{}
 	for {
 		var due <-chan time.Time
 		if s != nil {
@@ -80,7 +81,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 		case <-due:
 		}
 		if s == nil {
-			s = newSession(w.log)
+			s = newSession(w.log, answering)
 		}
 		w.publish(s.step(w.takeRequests()))
 		if len(s.vips) == 0 {
@@ -143,6 +144,10 @@ type vip struct {
 	ports  map[Port]*PortReport // the counts for the next report, of each listed port and of Port{}
 	fresh  bool                 // not yet reported
 
+	answersDue []uint16       // see Request.AnswersDue
+	answering  answeringPorts // shared by all watches
+	listeners  *listeners     // of the whole host
+
 	packets      bool
 	reached      bool // a packet has arrived since the watch began
 	senders      map[Port]Senders
@@ -155,7 +160,10 @@ type vip struct {
 }
 
 func newVIP(prefix netip.Prefix, request Request, now time.Time) *vip {
-	v := &vip{prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, gaplessSince: now}
+	v := &vip{
+		prefix: prefix, mode: request.Mode, ports: map[Port]*PortReport{{}: {}}, fresh: true, gaplessSince: now,
+		answersDue: request.AnswersDue, answering: answeringPorts{}, listeners: &listeners{},
+	}
 	for _, port := range request.Ports {
 		if port.Number != 0 {
 			v.ports[port] = &PortReport{}
@@ -234,12 +242,13 @@ type session struct {
 	captured, passive []*vip // passive has those in the mode Sockets
 	tap               *tap
 	host              host
+	answering         answeringPorts
 
 	nextPoll, nextReport, nextPassive time.Time
 }
 
-func newSession(log *slog.Logger) *session {
-	return &session{vips: map[netip.Prefix]*vip{}, tap: &tap{log: log}, host: host{log: log}}
+func newSession(log *slog.Logger, answering answeringPorts) *session {
+	return &session{vips: map[netip.Prefix]*vip{}, tap: &tap{log: log}, host: host{log: log}, answering: answering}
 }
 
 func (s *session) due() time.Time {
@@ -307,7 +316,10 @@ func (s *session) apply(requests map[netip.Prefix]Request, now time.Time) {
 	for prefix, request := range requests {
 		delete(s.vips, prefix)
 		if request.Mode != Off && prefix.IsValid() {
-			s.vips[prefix] = newVIP(prefix, request, now)
+			v := newVIP(prefix, request, now)
+			v.answering = s.answering
+			v.listeners = &s.host.listeners
+			s.vips[prefix] = v
 		}
 	}
 	before := s.captured

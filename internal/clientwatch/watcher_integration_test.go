@@ -3,10 +3,10 @@
 package clientwatch
 
 import (
-	"fmt"
+	"errors"
+	"log/slog"
 	"net"
 	"net/netip"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -141,13 +141,8 @@ func TestFullAcceptQueue(t *testing.T) {
 
 func TestDNAT(t *testing.T) {
 	eachFamily(t, "", func(t *testing.T, r *rig, vip netip.Prefix) {
-		container := newNamespace(t)
+		container := r.container()
 		port := Port{Number: 90}
-		r.host.link("down0", container, "eth0")
-		r.host.sh(`ip address add 10.1.0.1/24 dev down0; ip address add fd01::1/64 dev down0 nodad
-			echo 1 >/proc/sys/net/ipv4/ip_forward; echo 1 >/proc/sys/net/ipv6/conf/all/forwarding`)
-		container.sh(`ip address add 10.1.0.2/24 dev eth0; ip address add fd01::2/64 dev eth0 nodad
-			ip route add default via 10.1.0.1; ip route add default via fd01::1`)
 		container.echo(90, "10.1.0.2", "fd01::2")
 		r.host.rules("nat", "postrouting", 100, "ip daddr 203.0.113.1 snat ip to 10.0.0.1")
 		if got := r.watch(vip, Sockets, port).Ports[port].Listener; got != NoListener {
@@ -283,12 +278,7 @@ func TestManyVIPsAndRest(t *testing.T) {
 	r.expect(vip6, web, PortReport{Completed: 1, Working: 1, Listener: Listens})
 
 	r.watcher.Watch(off)
-	sockets := fmt.Sprintf("/proc/self/task/%d/net/packet", r.thread)
-	for end := time.Now().Add(waitLimit); strings.Count(string(must(os.ReadFile(sockets))), "\n") > 1; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the packet socket stays open at rest")
-		}
-	}
+	r.awaitRest()
 }
 
 // The old and the new filter must both fit the default limit of older kernels.
@@ -303,8 +293,10 @@ func TestLargestFilterFits(t *testing.T) {
 			err = socket.Filter(f.program())
 			socket.Close()
 		}
-		if err != nil {
-			t.Errorf("%d instructions: %v", len(f.program()), err)
+		d := openDeliveries(slog.New(slog.DiscardHandler), &f)
+		defer d.close()
+		if err = errors.Join(err, d.refilter(&f)); err != nil || len(d.raw) != 2 {
+			t.Errorf("%d instructions, %d raw sockets: %v", len(f.program()), len(d.raw), err)
 		}
 	})
 }
