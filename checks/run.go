@@ -139,6 +139,9 @@ func (r *Runner) launch(ctx context.Context, e *entry, now time.Time) {
 	r.probes.Go(func() {
 		defer cancel()
 		res := r.probeRecovering(ctx, p)
+		if !res.OK && !res.Blind && r.opts.FirewallReloading != nil && r.opts.FirewallReloading() {
+			res = Blindf("this host's firewall is being reloaded (%s)", res.Detail).Result("")
+		}
 		res.setTimes(now)
 		r.locked(func(now time.Time) { r.conclude(inFlight, res, now) })
 	})

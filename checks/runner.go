@@ -44,6 +44,9 @@ type RunnerOptions struct {
 	// Phase delays the scheduler's wake-ups, which are aligned with Unix time. Give each host a different phase,
 	// so that the hosts do not all probe a target at the same moment.
 	Phase time.Duration
+	// FirewallReloading, if set, is asked after each failed probe whether this host's firewall drops all new connections
+	// for a moment. The result is then Blind. It is called concurrently.
+	FirewallReloading func() bool
 }
 
 // Runner runs checks and keeps their states. No method waits for a probe.

@@ -22,6 +22,7 @@ bird2           bird
 bird2           birdc
 haproxy         haproxy
 keepalived      keepalived
+firewalld       firewalld
 exabgp          exabgp
 chromium        chromium
 socat           socat
