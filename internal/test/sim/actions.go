@@ -152,6 +152,10 @@ func (s *Script) actOnNetwork(verb string, a *action) {
 	case "black-hole":
 		kind := blackHoleNames()[a.oneOf(slices.Sorted(maps.Keys(blackHoleNames())))]
 		each(a.hosts(), func(h *Host) { w.SetBlackHole(h, kind, a.on) })
+	case "strangers":
+		w.SetStranger(Stranger(a.oneOf([]string{string(Monitor), string(Scanners)})), a.on)
+	case "lose-way-back":
+		a.during(w.LoseWayBack)
 	case "syn-flood":
 		w.Locked(func() { w.SYNFlood = a.on })
 	case "drop-service-probes":

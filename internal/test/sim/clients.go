@@ -21,6 +21,7 @@ const (
 type PortTraffic struct {
 	Terminals   Pace // each keeps one long connection
 	Connections Pace // new, short ones
+	OneWay      bool // the Connections are UDP datagrams that get no answer
 }
 
 // Traffic has an entry for firstPort, which also applies to any further port, and one for secondPort.
@@ -35,13 +36,15 @@ func (t Traffic) at(port uint16) PortTraffic {
 
 func trafficNames() map[string]Traffic {
 	return map[string]Traffic{
-		"busy":      {},
-		"quiet":     {{Quiet, Quiet}, {Quiet, Quiet}},
-		"terminals": {{Quiet, Absent}, {Quiet, Absent}},
-		"short":     {{Absent, Busy}, {Absent, Busy}},
-		"none":      {{Absent, Absent}, {Absent, Absent}},
-		"udp":       {{Absent, Absent}, {Absent, Busy}},
-		"one-port":  {{Quiet, Quiet}, {Absent, Absent}},
+		"busy":           {},
+		"quiet":          {{Terminals: Quiet, Connections: Quiet}, {Terminals: Quiet, Connections: Quiet}},
+		"terminals":      {{Terminals: Quiet, Connections: Absent}, {Terminals: Quiet, Connections: Absent}},
+		"busy-terminals": {{Connections: Absent}, {Connections: Absent}},
+		"short":          {{Terminals: Absent, Connections: Busy}, {Terminals: Absent, Connections: Busy}},
+		"none":           {{Terminals: Absent, Connections: Absent}, {Terminals: Absent, Connections: Absent}},
+		"udp":            {{Terminals: Absent, Connections: Absent}, {Terminals: Absent, Connections: Busy}},
+		"syslog":         {{Terminals: Absent, Connections: Absent}, {Terminals: Absent, Connections: Busy, OneWay: true}},
+		"one-port":       {{Terminals: Quiet, Connections: Quiet}, {Terminals: Absent, Connections: Absent}},
 	}
 }
 
@@ -159,16 +162,22 @@ func (w *World) sampleClients() {
 				c.send(now)
 			}
 		}
+		vip.captureStrangers(now)
 	}
 	w.judge()
 }
 
 // servedBy reports that a host answers this client, if its packets get there.
 func (c *client) servedBy(h *Host) bool {
-	if h == nil || !c.vip.w.Healthy(h, c.vip.Service) {
+	if h == nil || !c.vip.w.Healthy(h, c.vip.Service) || c.lacksWayBack() {
 		return false
 	}
 	return c.admittedBy(h) && h.BlackHoles.listens(c.port)
+}
+
+// lacksWayBack reports that no host's answer gets to this client.
+func (c *client) lacksWayBack() bool {
+	return c.vip.w.wayBackLost && c.branch == wanRouter && !c.vip.w.Traffic.at(c.port).OneWay
 }
 
 func (c *client) admittedBy(h *Host) bool {

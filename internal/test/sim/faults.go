@@ -315,6 +315,14 @@ func (w *World) DropServiceProbes(drop bool) {
 	})
 }
 
+// LoseWayBack drops every answer to the branch at the WAN router, or ends that. No node's probes take that way.
+func (w *World) LoseWayBack(lost bool) {
+	w.Locked(func() {
+		w.wayBackLost = lost
+		w.noteFault("way back", "", lost)
+	})
+}
+
 // SetFirewall changes where path probes are dropped.
 func (w *World) SetFirewall(where Firewall) {
 	w.Locked(func() {

@@ -286,6 +286,25 @@ func durationCase(cluster clusterKind, f fault, draw int) *matrixCase {
 	return c
 }
 
+var (
+	// hiddenBehindFilter are filters that drop strangers too. The strangers come when the clients have contradicted the loss.
+	hiddenBehindFilter = []faultKind{
+		{
+			name: "monitor-refused", begin: "black-hole probes-to $\nwait 10s\nstrangers monitor",
+			repair: "undo black-hole probes-to $\nundo strangers monitor",
+		},
+		{
+			name: "scanners-refused", begin: "black-hole probes-to $\nwait 10s\nstrangers scanners",
+			repair: "undo black-hole probes-to $\nundo strangers scanners",
+		},
+	}
+	// eventsOutside happen beyond the sites, so that no move can help.
+	eventsOutside = []faultKind{
+		{name: "way-back-lost-10s", begin: "lose-way-back 10s", repair: noRepair},
+		{name: "strangers", begin: "strangers monitor\nstrangers scanners", repair: "undo strangers monitor\nundo strangers scanners"},
+	}
+)
+
 // hiddenCases has each fault that no client notices, and a minute later an ordinary event, in the networks that the manual advises.
 func hiddenCases() (cases []*matrixCase) {
 	const hidden = `no-listener@a2 no-second-listener@a2 host-drops-vip@a2 new-connections-dropped@a2 router-drops-vip@a2 route-filtered@a2
@@ -295,8 +314,8 @@ func hiddenCases() (cases []*matrixCase) {
 	const events = `crash@a1 restart@a1 service-fails@a1 service-fails-10s@a1 host-frozen@a1 link-silent-3s@a1 drain@a1 session-lost@a1
 		host-drops-vip-10s@a1 no-listener@a1 router-stalls-3s@a uplink-cut@a site-service-fails@a site-drain@a`
 	for _, advised := range advisedClusters() {
-		for _, first := range advised.faultsAmong(hidden) {
-			for _, event := range advised.faultsAmong(events) {
+		for _, first := range append(advised.faultsAmong(hidden), advised.faultsOf(hiddenBehindFilter, "all")...) {
+			for _, event := range append(advised.faultsAmong(events), advised.faultsOf(eventsOutside, wanRouter)...) {
 				r := randomFor(advised.name, first.name, event.name)
 				s := randomShape(r)
 				s.twoRouters = true

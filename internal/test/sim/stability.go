@@ -77,6 +77,10 @@ func (c *client) releaseIfFailed() {
 		return
 	case s.home == nil:
 		// The client has been released already, and its outage goes on.
+	case c.lacksWayBack() && c.arrival == s.home:
+		// No move would help this client, so its outage justifies none.
+		s.interrupted = true
+		return
 	case c.couldStayAt(s.home):
 		// The withdrawal for a fault that is over may still be on its way.
 		s.interrupted = s.interrupted || (c.vip.Offers(s.home) && c.vip.pending > 0 && c.vip.forward(c.branch, c.flow) == nil)

@@ -34,6 +34,8 @@ type attempt struct {
 	knownAt            time.Time
 	port               uint16
 	completed, refused bool
+	answered           bool // the host has answered, in vain
+	repeated           bool // it is a retransmission
 }
 
 func (c *capture) note(port uint16, sender clientwatch.Senders) {
@@ -58,13 +60,18 @@ func (c *client) captureSend(now time.Time) {
 	if c.connection == h && !slices.Contains(seen.heard, c) {
 		seen.heard = append(seen.heard, c)
 	}
-	repeated := c.failing && c.interval != busyInterval && now.Sub(c.triedAt) < synRetransmission
-	if c.connection != nil || repeated {
+	retransmits := c.failing && c.interval != busyInterval
+	if c.connection != nil || (retransmits && now.Sub(c.triedAt) < synRetransmission) {
 		return
 	}
+	a := attempt{knownAt: now.Add(handshakeTimeout), port: c.port, repeated: retransmits && now.Sub(c.triedAt) < 2*synRetransmission}
 	c.triedAt = now
-	a := attempt{knownAt: now.Add(handshakeTimeout), port: c.port}
-	if c.admittedBy(h) { // a proxy accepts connections even if its health checks fail
+	switch {
+	case !c.admittedBy(h):
+	case c.lacksWayBack() && h.BlackHoles.listens(c.port):
+		a.knownAt = now.Add(synRetransmission)
+		a.answered = true
+	default: // a proxy accepts connections even if its health checks fail
 		a.knownAt = now
 		a.completed = h.BlackHoles.listens(c.port)
 		a.refused = !a.completed
@@ -111,7 +118,9 @@ func (v *VIP) report(h *Host, request clientwatch.Request) clientwatch.Report {
 	return r
 }
 
-func (n *Network) isUDP(port uint16) bool { return n.SecondPortUDP && port == secondPort }
+func (n *Network) isUDP(port uint16) bool {
+	return port == secondPort && (n.SecondPortUDP || n.Traffic.at(port).OneWay)
+}
 
 func (v *VIP) addEstablished(count clientwatch.Established, h *Host, port uint16) clientwatch.Established {
 	for _, c := range v.clients {
@@ -135,9 +144,16 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 			port.Completed++
 		case a.refused:
 			port.Refused++
+		case v.w.isUDP(number):
+			if v.w.SecondPortUDP { // A datagram to an unlisted port never fails.
+				port.Failed++
+			}
 		default:
 			port.Failed++
-			port.Ignored = port.Ignored || !v.w.isUDP(number)
+			port.Ignored = port.Ignored || !a.answered
+			if a.repeated {
+				port.Repeated++
+			}
 		}
 	}
 	for _, c := range v.clients {
@@ -145,7 +161,10 @@ func (v *VIP) countClients(h *Host, number uint16, port *clientwatch.PortReport)
 		case c.port != number || c.connection == nil:
 		case c.failing && c.arrival == h && h.BlackHoles.arrives(number) && now.Sub(c.due) >= minRetransmission:
 			port.Stalled++
-			port.Ignored = port.Ignored || !c.admittedBy(h)
+			if !c.admittedBy(h) {
+				port.Unacknowledged++
+				port.Ignored = true
+			}
 		case c.connection == h && now.Sub(c.answeredAt) < connectionWindow && c.answeredAt.After(v.captures[h.index].since):
 			port.Working++
 		}

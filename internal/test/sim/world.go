@@ -111,6 +111,8 @@ type World struct {
 	gossipDrops   map[[2]*Host]bool // by sender and receiver
 
 	serviceProbesDropped bool
+	wayBackLost          bool                   // no answer gets to the branch at the WAN router
+	strangers            map[Stranger]time.Time // since when each kind sends
 
 	clients               []*client
 	routeChanges          int
