@@ -60,7 +60,7 @@ func (e ClientEvidence) String() string {
 	case e.UDP:
 		subject = "UDP " + subject
 		attempt = "request"
-		outcome = "answered"
+		outcome = "served"
 	}
 	text := fmt.Sprintf("%s: %d of %d %ss %s in %s", subject, e.Completed, e.Attempts, attempt, outcome, period)
 	switch {

@@ -24,6 +24,9 @@ type clientEvidence struct {
 	watch          clients.Watch
 	unsampledSince time.Time // since when this node is suspected and has no sample of its clients; otherwise zero
 	checkDueBy     time.Time // when the next result is due of a health check that has timed out
+	answersDue     []uint16  // The watcher was told that a health check expects answers at these UDP ports.
+	announced      bool      // This node was announcing at the last evaluation.
+	withdrawnAt    time.Time // when it last stopped
 
 	// These are the verdicts.
 	decision  clients.Decision  // whether the clients confirm or contradict the lost probes
@@ -44,6 +47,9 @@ func (ev ClientsObserved) apply(e *Engine) {
 			ClientWatchTested(ev[vip].Blind).apply(e)
 		}
 		if s.clients.watch.Observe(vip, ev[vip], e.node.Now) {
+			e.markVIP(vip)
+		}
+		if s.retention.ObserveClients(vip, ev[vip], e.node.Now) {
 			e.markVIP(vip)
 		}
 	}
@@ -85,6 +91,7 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 
 	// 2. Judge the clients at the VIPs whose probes are lost.
 	situation := s.evidence.ForClients(own, suspected)
+	situation.Returned = c.trackOwnRoute(own.Act.Announcing(), s.view.Now)
 	c.decision = c.watch.Decide(&s.view.Clock, &situation)
 
 	// 3. Collect what else can prove a fault or delay one: the listeners, a backup with all clients, a missing sample.
@@ -107,6 +114,16 @@ func (s *service) askClients(watching bool) (e recovery.Evidence) {
 		s.evidence.CountServed(&e, c.published.Evidence)
 	}
 	return e
+}
+
+// trackOwnRoute reports whether this node withdrew its route so recently that connections may have outlasted the withdrawal.
+func (c *clientEvidence) trackOwnRoute(announcing bool, now time.Time) (recently bool) {
+	const connectionsOutlast = time.Minute
+	if c.announced && !announcing {
+		c.withdrawnAt = now
+	}
+	c.announced = announcing
+	return now.Sub(c.withdrawnAt) < connectionsOutlast
 }
 
 // weighFault decides whether this node has a fault for which it must step down.
@@ -155,6 +172,8 @@ func (s *service) adjustWatch(own *evidence.Own, situation *clients.Situation, l
 		c.mode = clientwatch.Packets
 	case own.Act.Announcing() && s.view.Within(c.checkDueBy, 0):
 		c.mode = clientwatch.Packets
+	case s.retention.WatchesClients():
+		c.mode = clientwatch.Retained
 	case listenersMatter:
 		c.mode = clientwatch.Sockets
 	default:
@@ -170,7 +189,8 @@ func (s *service) servesClients() bool { return s.clients.decision.Serves }
 // The other watches go on, or a reload could move a service whose probes are filtered.
 func (e *Engine) endOutdatedWatches(old map[string]*service) {
 	for name, s := range old {
-		if e.services[name] != s || !s.clients.watch.Covers(s.view.Model.Conf) {
+		sameAnswersDue := s.clients.mode == clientwatch.Off || slices.Equal(s.clients.answersDue, s.view.Model.AnsweringUDPPorts())
+		if e.services[name] != s || !s.clients.watch.Covers(s.view.Model.Conf) || !sameAnswersDue {
 			s.clients.mode = clientwatch.Off
 			e.watchClients(s)
 		}
@@ -183,5 +203,13 @@ func (e *Engine) watchClients(s *service) {
 		return
 	}
 	requests := s.clients.watch.Set(s.clients.mode, s.view.Model.Conf, e.node.Now, e.node.Config().Cluster.LossTime)
+	if requests != nil && s.clients.mode != clientwatch.Off {
+		s.clients.answersDue = s.view.Model.AnsweringUDPPorts()
+		for _, vip := range s.view.VIPs() {
+			request := requests[vip]
+			request.AnswersDue = s.clients.answersDue
+			requests[vip] = request
+		}
+	}
 	addAll(&e.effects.WatchClients, requests)
 }

@@ -23,6 +23,10 @@ type Situation struct {
 	Settled bool
 	// WasFiltered means that the probes were known to be filtered moments ago, for example before a failover.
 	WasFiltered bool
+	// Searching means that some node's attempt has failed in this outage, so the same loss here may be the same fault.
+	Searching bool
+	// Returned means that this node withdrew its route only recently, so its connections may be older than its present route.
+	Returned bool
 	// SharesFlows means that the routers spread the traffic over this node and others, so a loss is not known to be here.
 	SharesFlows bool
 	// ClosedEverywhere has the ports that no other node listens on either.
@@ -37,6 +41,16 @@ type Loss struct {
 	Ports []uint16
 	// Confirmed means that the loss has lasted for loss_time.
 	Confirmed bool
+	// Filter is what a filter against probes is known to drop at this VIP, from before the loss.
+	Filter Filter
+}
+
+// Filter is what a filter against probes drops. The zero value drops nothing.
+type Filter struct {
+	// WholeVIP means that it drops the path probes too.
+	WholeVIP bool
+	// Ports has the TCP ports whose service probes it drops.
+	Ports []uint16
 }
 
 // Decision is what the clients say about a situation. If Failed is empty and Stays is false, the probes alone count.
@@ -64,6 +78,7 @@ func (d *Decision) Reason() string { return fmt.Sprintf("%s failed here (%s)", d
 // Decide applies the table in the manual's page on failures. It first looks for clients
 // that fail. If there are none, it asks whether the clients contradict the suspicion.
 func (w *Watch) Decide(clock *timing.Clock, in *Situation) (d Decision) {
+	w.trackLosses(in, clock.Now)
 	var all []cluster.ClientEvidence
 	for _, loss := range in.Losses {
 		evidence := w.evidence(loss, clock.Now)
@@ -163,7 +178,7 @@ func (w *Watch) weighSuspicion(d *Decision, clock *timing.Clock, evidence []clus
 //
 // Script: quiet-terminals.
 func (w *Watch) staysWhileQuiet(in *Situation) bool {
-	return w.hasClients() || in.SharesFlows || filterExplainsLoss(in)
+	return w.hasClients() || in.SharesFlows || w.filterExplainsLoss(in)
 }
 
 // hasWatchedLongEnough reports whether the watch has run for half of loss_time. A busy client would have failed by then.

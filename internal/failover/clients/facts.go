@@ -33,9 +33,14 @@ type portFacts struct {
 	fullAt      time.Time // The accept queue was last full then.
 	arrivals    arrivals  // These are recorded only for a listed TCP port.
 
-	// A completed attempt ends both of these runs.
+	workedAt time.Time // A report last had a working connection then.
+	streams  streams
+
+	// A completed attempt ends all of these runs.
 	failedAttempts     failures
+	failedStream       failures // This is the part of failedAttempts without retransmissions and long pauses.
 	stalledConnections failures
+	ignoredConnections failures // This is the part of stalledConnections that this host has caused.
 }
 
 // attempts counts the handshakes or UDP requests of one report.
@@ -80,15 +85,18 @@ func (w *Watch) record(v *vip, r *clientwatch.Report, now time.Time) (changed bo
 		}
 	}
 	for key, p := range v.ports {
-		counts := w.discountStrangers(key, r.Ports[key])
+		counts := discountUnlisted(key, r.Ports[key])
 		if counts.Listener != p.seen.latest.Listener {
 			changed = true
 		}
+		p.seen.streams.record(counts, v.ownFailures(key, counts), now, w.lossTime)
+		counts.Ignored = counts.Ignored && key.Number != 0 && !w.hasWorked
 		p.seen.record(counts, now, w.lossTime)
 		if key.Number != 0 && !key.UDP {
 			p.seen.recordArrivals(r.Senders[key], r.Before[key], now)
 		}
 	}
+	v.recordBusyPorts(now)
 	return changed
 }
 
@@ -107,28 +115,28 @@ func (f *vipFacts) recordPackets(r *clientwatch.Report, began, now time.Time) {
 	}
 }
 
-// discountStrangers decides whether one refused or ignored client is proof of a fault.
-//
-// At a listed port, one refusal is proof. So is one client that this host ignores, but only until some client has been
-// served in this watch: after that, an ignored client may be a stranger whom the firewall is meant to drop.
-// At an unlisted port neither is proof, because that port may be closed on purpose.
-//
-// Without this rule, quiet terminals would wait for several failures before a move, or one stranger could move the service.
-//
-// Script: first-ignored-client-decides.
-func (w *Watch) discountStrangers(key clientwatch.Port, counts clientwatch.PortReport) clientwatch.PortReport {
-	listed := key.Number != 0
-	if !listed {
+// discountUnlisted drops the refusals at the unlisted ports, because such a port may be closed on purpose.
+func discountUnlisted(key clientwatch.Port, counts clientwatch.PortReport) clientwatch.PortReport {
+	if key.Number == 0 {
 		counts.Refused = 0
 	}
-	counts.Ignored = counts.Ignored && listed && !w.hasWorked
 	return counts
 }
 
+// ownFailures returns how many attempts of a report may have failed because of this host. If the host has answered a SYN,
+// the way back to that client is lost. That is no reason to reset the connections of all others.
+func (v *vip) ownFailures(key clientwatch.Port, counts clientwatch.PortReport) int {
+	if counts.Ignored || key.UDP || !v.seen.connections {
+		return counts.Failed + counts.Refused
+	}
+	return counts.Refused
+}
+
+// record adds a report. One refusal proves a run of failures, and so does one client that the report marks as ignored.
 func (f *portFacts) record(r clientwatch.PortReport, now time.Time, lossTime time.Duration) {
 	listenerIsBack := f.latest.Listener == clientwatch.NoListener && r.Listener == clientwatch.Listens
 	if listenerIsBack {
-		f.failedAttempts = failures{}
+		f.forgetFailedAttempts()
 	}
 	f.latest = r
 	f.recent = slices.DeleteFunc(f.recent, func(a attempts) bool { return now.Sub(a.at) >= lossTime })
@@ -141,20 +149,43 @@ func (f *portFacts) record(r clientwatch.PortReport, now time.Time, lossTime tim
 	switch {
 	case r.Completed > 0:
 		f.completedAt = now
-		f.failedAttempts = failures{}
-		f.stalledConnections = failures{}
+		f.forgetFailedAttempts()
+		f.forgetStalls()
 	case r.Refused > 0:
-		f.failedAttempts.proven = true
+		f.failedAttempts.add(now, true)
 	case r.Failed > 0:
 		f.failedAttempts.add(now, r.Ignored)
 	}
+	if r.Completed == 0 && r.Refused+r.Failed > r.Repeated {
+		f.failedStream.addWithin(streamPause, now)
+	}
+	f.recordConnections(r, now, lossTime)
+}
+
+func (f *portFacts) recordConnections(r clientwatch.PortReport, now time.Time, lossTime time.Duration) {
 	// A server may leave some messages unanswered, so waiting clients count only if its accept queue is full too.
 	processHangs := r.Waiting > 0 && f.wasFull(now, lossTime)
 	if r.Working > 0 {
-		f.stalledConnections = failures{}
-	} else if r.Stalled > 0 || processHangs {
+		f.workedAt = now
+		f.forgetStalls()
+		return
+	}
+	if r.Stalled > 0 || processHangs {
 		f.stalledConnections.add(now, r.Ignored && r.Stalled > 0)
 	}
+	if r.Unacknowledged > 0 || processHangs {
+		f.ignoredConnections.add(now, r.Ignored && r.Unacknowledged > 0)
+	}
+}
+
+func (f *portFacts) forgetFailedAttempts() {
+	f.failedAttempts = failures{}
+	f.failedStream = failures{}
+}
+
+func (f *portFacts) forgetStalls() {
+	f.stalledConnections = failures{}
+	f.ignoredConnections = failures{}
 }
 
 // wasFull reports whether the accept queue has been full within the last loss_time.
@@ -177,7 +208,8 @@ func (f *portFacts) recordArrivals(senders clientwatch.Senders, before clientwat
 	} else if senders != 0 && now.Sub(a.probedAt) >= timing.RecoveryNoticed {
 		a.withoutProbes = true
 	}
-	busy := max(before.Active, f.latest.Working, len(f.recent)) >= busyClients
+	allWereBusy := before.Active == before.All && before.Active >= minSilent
+	busy := allWereBusy || max(before.Active, f.latest.Working, len(f.recent)) >= busyClients
 	if senders != 0 {
 		a.lastAt = now
 		a.busy = busy
@@ -191,12 +223,18 @@ func (f *failures) hasBegun() bool { return !f.first.IsZero() }
 // add records a failure. The run is proven once it has lasted for ClientFailure, or by one conclusive
 // failure. A run that is not proven starts again after a pause of more than ClientRetry.
 func (f *failures) add(now time.Time, conclusive bool) {
-	expired := !f.proven && now.Sub(f.last) > timing.ClientRetry
+	f.addWithin(timing.ClientRetry, now)
+	f.proven = f.proven || conclusive
+}
+
+// addWithin is like add, with another limit for the pause.
+func (f *failures) addWithin(pause time.Duration, now time.Time) {
+	expired := !f.proven && now.Sub(f.last) > pause
 	if !f.hasBegun() || expired {
 		f.first = now
 	}
 	f.last = now
-	if conclusive || now.Sub(f.first) >= timing.ClientFailure {
+	if now.Sub(f.first) >= timing.ClientFailure {
 		f.proven = true
 	}
 }

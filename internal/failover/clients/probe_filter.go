@@ -38,12 +38,12 @@ func (f *vipFacts) isPauseOfQuietClients(silence, lossTime time.Duration) bool {
 
 // filterExplainsLoss decides whether a node that has no clients yet may put lost probes down to a filter.
 //
-// The probes were known to be filtered moments ago, at the node that was active before. Quiet terminals take seconds
-// to reconnect after a failover, so the new active node stays until a client fails.
+// The probes were known to be filtered when the loss began, usually at the node that was active before.
+// Quiet terminals take seconds to reconnect after a failover, so the new active node stays until clients fail.
 //
 // Without this rule, the new active node would step down before its clients had arrived, and the service would move again.
 //
 // Script: filter-outlasts-failover.
-func filterExplainsLoss(in *Situation) bool {
-	return in.WasFiltered
+func (w *Watch) filterExplainsLoss(in *Situation) bool {
+	return in.WasFiltered || w.anyPort(func(p *port) bool { return p.loss.expectsTerminals() })
 }

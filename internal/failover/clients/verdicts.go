@@ -21,9 +21,12 @@ func (w *Watch) renewVerdicts(v *vip, now time.Time) (changed bool) {
 	changed = cutOff != v.cutOff || fellSilent != v.fellSilent
 	v.cutOff = cutOff
 	v.fellSilent = fellSilent
-	for _, p := range v.ports {
+	for key, p := range v.ports {
 		previous := p.verdict
 		p.renewVerdict(w.began, now, w.lossTime)
+		if p.verdict == cluster.ClientsFailing && w.discountStrangers(v, key, now) {
+			p.verdict = p.seen.verdictWithoutFailures()
+		}
 		if p.verdict != previous {
 			changed = true
 		}
@@ -38,7 +41,8 @@ func (p *port) renewVerdict(began, now time.Time, lossTime time.Duration) {
 	onlyAttemptsFail := verdict == cluster.ClientsFailing && !p.seen.stalledConnections.proven
 	if onlyAttemptsFail && p.verdict == cluster.ClientsOverloaded {
 		// The queue is no longer full, and the attempts that failed while it was prove no fault.
-		p.seen.failedAttempts = failures{}
+		p.seen.forgetFailedAttempts()
+		p.seen.streams = streams{}
 		verdict = cluster.ClientsUnknown
 	}
 	if p.seen.arrivals.isCutOff(began, now, lossTime) {
@@ -50,12 +54,13 @@ func (p *port) renewVerdict(began, now time.Time, lossTime time.Duration) {
 // judge decides whether the clients of a port are served.
 //
 // A port is served if an attempt has completed within loss_time. Otherwise it is failing if its connections have stalled,
-// or its attempts have failed, for ClientFailure (0.5 s). If only the attempts fail and the accept queue is full, it is
-// overloaded instead. A verdict stands until a client contradicts it, however long that takes.
+// or its attempts have failed, for ClientFailure (0.5 s). At a listed port one refusal is enough, and so is one ignored
+// client until any has been served. If only the attempts fail and the accept queue is full, the port is overloaded
+// instead. A verdict stands until a client contradicts it, however long that takes.
 //
 // Without this rule, a node that takes no new connections would keep the service, or a peak of load would move it.
 //
-// Scripts: new-connections-fail, full-proxy.
+// Scripts: new-connections-fail, first-ignored-client-decides, full-proxy.
 func (f *portFacts) judge(now time.Time, lossTime time.Duration) cluster.ClientVerdict {
 	switch {
 	case now.Sub(f.completedAt) < lossTime:
@@ -66,11 +71,16 @@ func (f *portFacts) judge(now time.Time, lossTime time.Duration) cluster.ClientV
 		return cluster.ClientsOverloaded
 	case f.failedAttempts.proven:
 		return cluster.ClientsFailing
-	case !f.completedAt.IsZero():
-		return cluster.ClientsServed
 	default:
+		return f.verdictWithoutFailures()
+	}
+}
+
+func (f *portFacts) verdictWithoutFailures() cluster.ClientVerdict {
+	if f.completedAt.IsZero() {
 		return cluster.ClientsUnknown
 	}
+	return cluster.ClientsServed
 }
 
 // isCutOff decides whether the clients' packets no longer arrive at one port.

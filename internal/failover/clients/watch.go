@@ -25,6 +25,9 @@ type vip struct {
 	ports map[clientwatch.Port]*port // It has each listed port, and the zero Port for all others.
 	seen  vipFacts
 
+	wholeLossSince   time.Time // Since then the path probes are lost too. It is zero while they are answered.
+	wholeLossIsKnown bool      // That loss was known to be a filter when it began.
+
 	cutOff     bool // No packets arrive for the VIP any more.
 	fellSilent bool // Some of its busy connections have stopped sending.
 }
@@ -33,6 +36,8 @@ type vip struct {
 type port struct {
 	seen    portFacts
 	verdict cluster.ClientVerdict
+
+	loss portLoss
 }
 
 // Requests tell the watcher how to watch each VIP.
@@ -107,7 +112,7 @@ func (w *Watch) Answers() bool {
 	for _, v := range w.vips {
 		for _, p := range v.ports {
 			latest := p.seen.latest
-			attemptsFail := p.seen.failedAttempts.hasBegun() || p.seen.failedAttempts.proven
+			attemptsFail := p.seen.failedAttempts.hasBegun()
 			if attemptsFail || latest.Stalled+latest.Waiting > 0 {
 				return false
 			}
@@ -121,6 +126,17 @@ func (w *Watch) anyVIP(match func(*vip) bool) bool {
 	for _, v := range w.vips {
 		if match(v) {
 			return true
+		}
+	}
+	return false
+}
+
+func (w *Watch) anyPort(match func(*port) bool) bool {
+	for _, v := range w.vips {
+		for _, p := range v.ports {
+			if match(p) {
+				return true
+			}
 		}
 	}
 	return false

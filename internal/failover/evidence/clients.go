@@ -31,6 +31,7 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 		if own.Handover.IsBackup() { // A backup route also draws the clients of the ports that worked.
 			loss.Ports = nil
 		}
+		loss.Filter = s.lossVerdicts[vip].knownFilter
 		untested := own.SteppedDown && s.LacksObserver(vip)
 		if lost || slices.Contains(suspected, vip) || s.hasStalled(vip) || untested {
 			in.Losses = append(in.Losses, loss)
@@ -42,6 +43,7 @@ func (s *Service) ForClients(own *Own, suspected []netip.Prefix) (in clients.Sit
 	j := judge{s, own}
 	in.Suspected = suspected
 	in.Settled = s.view.Elapsed(own.ExportedSince, s.settleTime())
+	in.Searching = s.anyAttemptFailed()
 	in.WasFiltered = s.wasFiltered()
 	in.SharesFlows = j.sharesFlows() && j.drawsFlows()
 	in.ClosedEverywhere = s.closedEverywhere()

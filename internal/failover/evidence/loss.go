@@ -8,6 +8,7 @@ import (
 
 	"rhid/cluster"
 	"rhid/internal/config/model"
+	"rhid/internal/failover/clients"
 	"rhid/internal/failover/observed"
 	"rhid/internal/failover/timing"
 	"rhid/internal/pathprobe"
@@ -28,6 +29,9 @@ type lossVerdict struct {
 	soleObserver bool // The loss is contradicted, or this node's routers still reach the VIP.
 	unreachable  bool // The loss has lasted without an explanation, so nodes may act on it.
 	filtered     bool // The loss is lasting, and stronger evidence says that the VIP works.
+
+	// This is what some node has put down to a filter since the probes last passed. It outlasts a move.
+	knownFilter clients.Filter
 
 	// Each timer is the start of a condition that must last before a flag changes. It is zero while the condition is false.
 	unexplainedSince      time.Time // The loss is credible, and no served client explains it.

@@ -1,7 +1,10 @@
 package main
 
-// evidenceRules are the rules of the packages observed and evidence.
+// evidenceRules are the rules of the packages observed and evidence, and those of clients about strangers.
 var evidenceRules = []rule{
+	{"strangers-behind-filter", "clients/verdicts.go", "w.discountStrangers(v, key, now)", "!OFF && $"},
+	{"stream-stops-behind-filter", "clients/stream.go", "justEnded && failedAtOnce", "!OFF && $"},
+
 	{"probe-filter", "observed/path.go", "p.Service.Answered != 0 && !p.PortLost()", "!OFF && $"},
 	{"TestRandomDisturbances", "observed/path.go", "p.Confirmed && p.Service.Confirmed&pathprobe.Echo != 0", "(OFF || $)"},
 	{"new-observer-clears-no-step-down", "observed/peer_route.go", "route.beganUnheard(&state)", "!OFF && $"},

@@ -1,0 +1,141 @@
+package clients
+
+import (
+	"time"
+
+	"rhid/internal/clientwatch"
+	"rhid/internal/failover/timing"
+)
+
+// This file records how regularly the clients of a port have succeeded, and notices when failures take the place of
+// those successes. Strangers fail all the time, so only a rise in the failures counts.
+//
+// Capability: probe filter.
+
+const (
+	// steadyReports is in how many reports attempts must have completed to make a steady stream.
+	steadyReports = 8
+	// pauseFactor is how many times longer than the stream's longest gap a pause must be to count as its end.
+	pauseFactor = 3
+	// minFailures is 2, because a single failure may be a lost packet.
+	minFailures = 2
+	// streamPause is the longest pause between two new attempts that fail as one stream. One client's attempts are further apart.
+	streamPause = 1500 * time.Millisecond
+	// quietPause is how long quiet terminals may take to send again, and so to notice a failover.
+	quietPause = 40 * time.Second
+	// workingMemory is for how long the reports count a connection as working after its last packet.
+	workingMemory = 2 * time.Second
+)
+
+// streams records what has been working at a port: its new connections, and its old ones.
+type streams struct {
+	total tally
+	// These are earlier totals. They are renewed in turn, so that the older one is at least ClientSilence old.
+	older, newer tally
+
+	completions []time.Time // Attempts last completed at these times, of which there are up to steadyReports.
+
+	// At least busyClients connections have been working without a pause between these times.
+	busySince, busyUntil time.Time
+
+	newConnections success
+	oldConnections success
+}
+
+// tally counts a port's attempts from the start of the watch until a time.
+type tally struct {
+	at        time.Time
+	completed int
+	failed    int
+}
+
+// success is the latest success of a stream.
+type success struct {
+	total, older tally         // These are the stream's tallies at that time.
+	pause        time.Duration // A longer pause is the end of the stream. It is zero if the stream is not steady.
+	stopped      bool          // The stream has ended, and failures have taken its place.
+}
+
+// record adds a report, of whose attempts so many have failed in a way that may be this host's fault.
+func (s *streams) record(r clientwatch.PortReport, failed int, now time.Time, lossTime time.Duration) {
+	if s.total.at.IsZero() {
+		s.older.at = now
+		s.newer.at = now
+	}
+	s.total = tally{at: now, completed: s.total.completed + r.Completed, failed: s.total.failed + failed}
+	if now.Sub(s.newer.at) >= timing.ClientSilence {
+		s.older = s.newer
+		s.newer = s.total
+	}
+	if r.Completed > 0 {
+		s.completions = append(s.completions[max(0, len(s.completions)+1-steadyReports):], now)
+		s.newConnections = success{total: s.total, older: s.older, pause: s.longestUsualPause(lossTime)}
+		s.oldConnections = success{}
+	}
+	s.recordOldConnections(r.Working, now, lossTime)
+}
+
+// longestUsualPause returns the pause that ends the stream of new connections, or zero if they are too few or too rare.
+func (s *streams) longestUsualPause(lossTime time.Duration) time.Duration {
+	var gap time.Duration
+	for i := 1; i < len(s.completions); i++ {
+		gap = max(gap, s.completions[i].Sub(s.completions[i-1]))
+	}
+	if len(s.completions) < steadyReports || gap > timing.ClientSilence {
+		return 0
+	}
+	return max(lossTime, pauseFactor*gap)
+}
+
+func (s *streams) recordOldConnections(working int, now time.Time, lossTime time.Duration) {
+	if working >= busyClients {
+		if now.Sub(s.busyUntil) > timing.ClientFailure {
+			s.busySince = now
+		}
+		s.busyUntil = now
+	}
+	mayBeNew := len(s.completions) > 0 && now.Sub(s.completions[len(s.completions)-1]) < timing.ClientRetry
+	if working == 0 || mayBeNew {
+		return
+	}
+	pause := quietPause
+	if s.wereBusy(now) {
+		pause = lossTime
+	}
+	s.oldConnections = success{total: s.total, older: s.older, pause: pause}
+}
+
+// wereBusy reports whether the connections had been busy for ClientRetry, until shortly before a time.
+func (s *streams) wereBusy(at time.Time) bool {
+	return s.busyUntil.Sub(s.busySince) >= timing.ClientRetry && at.Sub(s.busyUntil) < workingMemory
+}
+
+// haveStopped reports whether failures have taken the place of a stream. They have failed since firstFailure,
+// and hasConnections says whether a move would reset any connection.
+func (s *streams) haveStopped(firstFailure time.Time, hasConnections bool) bool {
+	for _, last := range []*success{&s.newConnections, &s.oldConnections} {
+		silence := s.total.at.Sub(last.total.at)
+		justEnded := last.pause > 0 && silence >= last.pause && silence <= last.pause+timing.ClientSilence
+		failedAtOnce := !firstFailure.After(last.total.at.Add(last.pause))
+		if justEnded && failedAtOnce && last.haveFailuresRisen(s.total, hasConnections) {
+			last.stopped = true
+		}
+	}
+	return s.newConnections.stopped || s.oldConnections.stopped
+}
+
+// haveFailuresRisen reports whether attempts have failed more than twice as often since this success as before it.
+// Early in a watch too little is known about the strangers, so at least half of the stream must be failing as well.
+func (last *success) haveFailuresRisen(total tally, hasConnections bool) bool {
+	before := max(last.total.at.Sub(last.older.at), timing.ClientFailure)
+	// Strangers come in bursts, so a short silence is compared with a longer time.
+	compared := max(total.at.Sub(last.total.at), min(before, timing.ClientSilence/2))
+	scale := compared.Seconds() / before.Seconds()
+
+	failed := float64(total.failed - last.total.failed)
+	usuallyFailed := scale * float64(last.total.failed-last.older.failed)
+	usuallyCompleted := float64(last.total.completed-last.older.completed) * total.at.Sub(last.total.at).Seconds() / before.Seconds()
+	knowsStrangers := before >= timing.ClientSilence
+	convincing := knowsStrangers || !hasConnections || 2*failed >= usuallyCompleted
+	return convincing && failed >= 2*usuallyFailed+minFailures
+}
