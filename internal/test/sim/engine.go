@@ -303,10 +303,11 @@ func (n *node) reportChecks() {
 	var events failover.ChecksChanged
 	for _, s := range n.model.Services {
 		state := checks.Up
-		if !n.w.Healthy(n.Host, s.Name) || s.Name == n.wrongCheck {
+		if n.Failed[s.Name] || s.Name == n.wrongCheck {
 			state = checks.Down
 		}
 		events = append(events, checks.Event{ID: s.Members[0], State: state, At: n.w.now})
+		events = append(events, n.groupCheckResults(s)...)
 	}
 	n.step(events)
 }

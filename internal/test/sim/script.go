@@ -95,6 +95,7 @@ func (s *Script) createWorld(d *datadriven.TestData) error {
 	}
 	s.World = w
 	w.SingleFaultBound = bound
+	w.SharedChecks = append(w.SharedChecks, groupCheck)
 	if !d.HasArg("off") {
 		s.start(w.Hosts)
 		w.Advance(bootTime)
