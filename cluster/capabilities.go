@@ -38,6 +38,9 @@ const CapabilityDNSLatency = "dns-latency"
 // CapabilityJournalPush means that the node sends its new journal records to its peers, or asks them to fetch them.
 const CapabilityJournalPush = "journal-push"
 
+// CapabilityGroupWait means that the node's election honours services.State.JustFailed and Recovering.
+const CapabilityGroupWait = "group-wait"
+
 const maxCapabilities = 256
 
 // Capabilities returns this version's capabilities, for State.Capabilities. The names are part of the
@@ -46,6 +49,7 @@ func Capabilities() []string {
 	return []string{
 		CapabilityNodeTag, CapabilityStateDeltas, CapabilityAlarms, CapabilityTrafficShift, CapabilityKeepConnections,
 		CapabilityGroups, CapabilityDrills, CapabilityForgetPaths, CapabilityServiceProbes, CapabilityDNSLatency, CapabilityJournalPush,
+		CapabilityGroupWait,
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 type Placement struct {
 	Group string `json:"group"`
 	Site  string `json:"site,omitempty"`  // empty if no site can serve any member
-	Split string `json:"split,omitempty"` // why no site can serve all members; empty if Site can
+	Split string `json:"split,omitempty"` // why the members are in several sites; empty if Site serves all
 }
 
 // member is a service of a colocated group that some node can serve.
@@ -27,6 +27,7 @@ type siteElection struct {
 	afterDelay string    // the winner once the running hold-downs have ended
 
 	starting map[string]string // by site, a node that is still starting some member
+	stays    map[string]string // by healthy member, the site in which it stays instead of following the group
 }
 
 // electSites elects the site of each colocated group, by group name.
@@ -71,7 +72,67 @@ func (d *decider) electSite(all []*Service) *siteElection {
 	if len(sites[0].lacks) > 0 {
 		out.Split = describeSplit(sites)
 	}
+	out.keepHealthyMembers(members, sites)
 	return out
+}
+
+// keepHealthyMembers finds the members that do not follow the group to its best site yet. sites are ranked, best first.
+//
+// A member that fails moves at once. A healthy member follows only for the sake of colocation, and loses its connections
+// by that. It therefore stays while the move may be in vain: some member has just failed, and may be about to fail in
+// the other sites too, or some member has failed in the new site recently. It does not wait if an operator has asked for
+// the new site, or if its own site can serve the whole group, which makes the move a fail-back.
+func (e *siteElection) keepHealthyMembers(members []member, sites []siteScore) {
+	best := &sites[0]
+	relapsing := slices.IndexFunc(members, func(m member) bool { return m.isRecoveringIn(best.site) })
+	if relapsing < 0 && !slices.ContainsFunc(members, member.hasJustFailed) {
+		return
+	}
+	e.stays = map[string]string{}
+	for _, current := range sites[1:] {
+		hasFault := len(current.lacks)+current.impaired > 0
+		if !hasFault || best.overrideClock > current.overrideClock {
+			continue
+		}
+		for _, m := range members {
+			if m.isHealthyIn(current.site) && m.hasLeft(best.site) {
+				e.stays[m.service.Name] = current.site
+			}
+		}
+	}
+	// The short wait after a failure is part of an ordinary move. Only the longer one is reported.
+	if relapsing >= 0 && len(e.stays) > 0 && e.Split == "" {
+		e.Split = fmt.Sprintf("healthy members do not follow to site %s yet, because %s has failed there recently",
+			best.site, members[relapsing].service.Name)
+	}
+}
+
+func (m member) hasJustFailed() bool {
+	return slices.ContainsFunc(m.candidates, func(c Candidate) bool { return c.Alive && c.state.JustFailed })
+}
+
+// isRecoveringIn reports that a site can serve the member, but only on nodes at which it has failed recently.
+func (m member) isRecoveringIn(site string) bool {
+	recovering := false
+	for i := range m.candidates {
+		c := &m.candidates[i]
+		if c.Site != site || c.Fitness < Trial {
+			continue
+		}
+		if !c.state.Recovering {
+			return false
+		}
+		recovering = true
+	}
+	return recovering
+}
+
+// isHealthyIn reports that a node of a site is active for the member, and has no fault. A hold-down is no fault.
+func (m member) isHealthyIn(site string) bool {
+	return slices.ContainsFunc(m.candidates, func(c Candidate) bool {
+		healthy := c.Fitness == Ready || (c.Fitness == Trial && c.state.heldDown())
+		return c.Site == site && healthy && m.activeOn(&c)
+	})
 }
 
 func startingNodes(members []member) map[string]string {
@@ -122,6 +183,7 @@ func (e *siteElection) confine(service string, candidates []Candidate) {
 	if e.trial.retries[service] { // The member retries alone, so that a failed attempt does not move the whole group there and back.
 		site = e.trial.site
 	}
+	site = cmp.Or(e.stays[service], site)
 	serves := func(c Candidate) bool { return c.Site == site && c.Fitness >= Trial }
 	overridden := func(c Candidate) bool { return c.overrideClock > 0 }
 	if site == "" || !slices.ContainsFunc(candidates, serves) {
@@ -136,13 +198,16 @@ func (e *siteElection) confine(service string, candidates []Candidate) {
 }
 
 // explain gives the reasons of the candidates that confine has excluded.
-func (e *siteElection) explain(candidates []Candidate) {
+func (e *siteElection) explain(service string, candidates []Candidate) {
 	for i := range candidates {
 		c := &candidates[i]
 		if !c.offSite || c.Chosen {
 			continue
 		}
 		switch {
+		case c.Fitness == Ready && e.stays[service] != "":
+			why := fmt.Sprintf("it stays in site %s until the other members of group %s are stable", e.stays[service], e.Group)
+			c.Reason = Reason{CodeColocated, why}
 		case c.Fitness == Ready:
 			c.Reason = Reason{CodeColocated, fmt.Sprintf("group %s is colocated in site %s", e.Group, cmp.Or(e.Site, e.trial.site))}
 		case c.inHoldDown():

@@ -63,7 +63,7 @@ func (d *decider) decideService(s Service) Decision {
 		out.Wanted += d.electWithShift(s, o, group, served, &out)
 	}
 	if p := out.Placement; p != nil {
-		d.sites[p.Group].explain(candidates)
+		d.sites[p.Group].explain(s.Name, candidates)
 	}
 	deselectStoppingNodes(groups)
 	if len(groups) == 1 && len(candidates) > 0 {

@@ -55,6 +55,10 @@ type State struct {
 	Unproven   bool `json:"unproven,omitempty"`   // its last attempt to advertise a colocated service failed
 	Retrying   bool `json:"retrying,omitempty"`   // its last attempt timed out, and no router has received its route since
 
+	// JustFailed and Recovering are set only for a colocated service. They keep the healthy members of its group from following it.
+	JustFailed bool `json:"just_failed,omitempty"` // it was active when a fault struck, and other nodes may be about to find the same fault
+	Recovering bool `json:"recovering,omitempty"`  // it had a fault within the fail-back delay, or is damped
+
 	Tentative     bool   `json:"tentative,omitempty"`       // elected, but at a worse rank while a silent node may still serve
 	FailedPartly  bool   `json:"failed_partly,omitempty"`   // it has stepped down, but some of its VIPs worked
 	Takeover      uint32 `json:"takeover,omitempty"`        // the level of its takeover attributes; 0 without them

@@ -107,8 +107,14 @@ func (m member) fitnessIn(site string, established bool, assume assumption) (bes
 		// A member without a result has just been added by a reload, unless the whole node has restarted.
 		// A restarted node is no reason for the group to stay.
 		added := fitness == Unknown && !c.drained && !c.restarted
-		waiting := added || (fitness == Trial && c.state.Code == CodeFailback)
-		if (established && waiting) || (assume == holdDownsEnd && c.inHoldDown()) {
+		activeButDamped := c.state.Code == CodeDamped && m.activeOn(c)
+		waiting := added || (fitness == Trial && (c.state.Code == CodeFailback || activeButDamped))
+		switch {
+		case assume == holdDownsEnd && c.inHoldDown():
+			fitness = Ready
+		case c.state.Recovering && m.hasLeft(site): // Its return is a fail-back, even if other members are still here.
+			fitness = min(fitness, Trial)
+		case established && waiting:
 			fitness = Ready
 		}
 		if c.state.Unproven {
@@ -126,6 +132,22 @@ func (m member) fitnessIn(site string, established bool, assume assumption) (bes
 // activeOn reports that a node announces the member, other than at the worst rank of a handover or a backup route.
 func (m member) activeOn(c *Candidate) bool {
 	return c.Holds && !c.state.Unproven && !c.state.Tentative && c.state.Rank < len(m.service.Order)
+}
+
+// activeSites returns the site of each node that is active for the member, and can serve it.
+func (m member) activeSites() (sites []string) {
+	for i := range m.candidates {
+		if c := &m.candidates[i]; c.Fitness >= Trial && m.activeOn(c) {
+			sites = append(sites, c.Site)
+		}
+	}
+	return sites
+}
+
+// hasLeft reports that the member is active in other sites only.
+func (m member) hasLeft(site string) bool {
+	active := m.activeSites()
+	return len(active) > 0 && !slices.Contains(active, site)
 }
 
 // addIncumbency counts a member's routes and overrides in the site.

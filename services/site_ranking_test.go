@@ -36,6 +36,47 @@ func on(nodes string, set ...setting) rule { return rule{nodes: nodes, set: set}
 
 func unproven(node string) setting { return edit(node, func(s *State) { s.Unproven = true }) }
 
+func justFailed(node string) setting { return edit(node, func(s *State) { s.JustFailed = true }) }
+func recovering(node string) setting { return edit(node, func(s *State) { s.Recovering = true }) }
+
+func damped(node string) setting { return edit(node, func(s *State) { s.Code = CodeDamped }) }
+
+func TestHealthyMemberFollowsOnlyAStableOne(t *testing.T) {
+	toB := overridden(Intent{Kind: Pin, From: "A", Site: "B"})
+	healthy := on("a1=r+ b1=r b2=r")
+	for name, tt := range map[string]struct {
+		first, second rule
+		want          string
+		split         bool
+	}{
+		"it follows an old failure":      {healthy, on("a1=d b1=r+ b2=r"), "b1 b1", false},
+		"it waits after a new one":       {healthy, on("a1=d b1=r b2=r", justFailed("a1")), "a1 b1", false},
+		"and after one in a third site":  {on("a1=r+ b1=r c1=r"), on("a1=d b1=d c1=r", justFailed("b1")), "a1 c1", false},
+		"but not against an operator":    {on("a1=r+ b1=r", toB), on("a1=d b1=r+", justFailed("a1")), "b1 b1", false},
+		"nor once it has moved":          {on("a1=r+ b1=r+"), on("a1=d b1=r+", justFailed("a1")), "b1 b1", false},
+		"it does not move twice":         {on("a1=d a2=r b1=r"), on("a1=d a2=d b1=r", justFailed("a1")), "b1 b1", false},
+		"it avoids a relapse":            {healthy, on("a1=d b1=r+ b2=d", recovering("b1")), "a1 b1", true},
+		"also its own":                   {on("a1=r+ b1=r", recovering("b1")), on("a1=d b1=r+"), "a1 b1", true},
+		"one stable node suffices":       {healthy, on("a1=d b1=t b2=r+", recovering("b1")), "b1 b2", false},
+		"a member that left waits":       {healthy, on("a1=t b1=r+ b2=r", recovering("a1")), "b1 b1", false},
+		"damping does not drive it away": {healthy, on("a1=t+ b1=r b2=r", damped("a1"), recovering("a1")), "a1 a1", false},
+		"a fail-back moves all members":  {on("a1=r b1=r+ b2=r"), on("a1=r b1=r+ b2=d", justFailed("b2")), "a1 a1", false},
+	} {
+		in := groupOf(tt.first, tt.second)
+		placement := Decide(in).Decisions[0].Placement
+		if got := activeNodes(in); got != tt.want || (placement.Split != "") != tt.split {
+			t.Errorf("%s: active on %s with %+v, want %s and split %v", name, got, placement, tt.want, tt.split)
+		}
+	}
+}
+
+func TestSteadyStateEndsTheWaitOfHealthyMembers(t *testing.T) {
+	in := groupOf(on("a1=r+ b1=r"), on("a1=d b1=r+", justFailed("a1")))
+	if got := activeNodes(SteadyState(in)); got != "b1 b1" {
+		t.Errorf("active on %s, want b1 b1", got)
+	}
+}
+
 func TestSiteRanking(t *testing.T) {
 	freeze := overridden(Intent{Kind: Freeze})
 	aToC := overridden(Intent{Kind: Pin, From: "A", Site: "C"})

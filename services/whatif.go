@@ -104,6 +104,10 @@ func SteadyState(in Inputs) Inputs {
 	for name, v := range in.Views {
 		v.Lost = false
 		v.Services = maps.Clone(v.Services)
+		for service, state := range v.Services {
+			state.JustFailed = false
+			v.Services[service] = state
+		}
 		out.Views[name] = v
 	}
 	for range len(in.Nodes) + 1 {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -16,6 +18,89 @@ type colocation struct {
 	exportFailed     bool      // this node's last attempt to advertise the service has failed
 	downEverywhere   bool      // the service was down on every node at the last evaluation
 	downEverywhereAt time.Time // when the service was last down on every node
+
+	wasFit      bool      // this node has been able to serve since it started, so a low fitness is no longer its start-up
+	faulty      bool      // this node had a fault at the last evaluation
+	failedAt    time.Time // when a fault last struck while this node was active
+	recoveredAt time.Time // when its last fault ended
+
+	groupCheckFailsSince time.Time // since when a group's check has lowered the fitness; zero while none does
+}
+
+// forgetFaults lets the group follow an operator's command at once, in spite of the faults that have ended.
+func (c *colocation) forgetFaults() {
+	c.downEverywhere = false
+	c.downEverywhereAt = time.Time{}
+	c.faulty = false
+	c.recoveredAt = time.Time{}
+}
+
+// describeMember decides when the healthy members of a colocated group follow one that has failed, and when they return.
+//
+// They follow FaultSpread (5 s) after its active node has failed, but not to a site in which some member has had a fault
+// within failback.delay, or is damped. They return when the fail-back of all members is due. If the group's check fails,
+// an active node keeps its members for up to NeighbourCheck (2 s) while a neighbour passes that check.
+//
+// Without this rule, a fault that strikes a whole site or all sites, or that keeps returning, would reset the connections
+// of healthy members again and again.
+//
+// Scripts: group-member-fails-everywhere, group-member-keeps-failing, group-moves-once, group-check-flaps.
+func (s *service) describeMember(state *services.State, exportOverdue bool) {
+	if s.plan.Placement == nil {
+		return
+	}
+	if s.awaitsNeighboursCheck(state) {
+		state.Fitness = services.Ready
+	}
+	state.Unproven = s.isUnproven(exportOverdue)
+	s.trackMemberFaults(state)
+}
+
+// trackMemberFaults records when this node's faults begin and end, and sets state.JustFailed and state.Recovering.
+func (s *service) trackMemberFaults(state *services.State) {
+	c := &s.colocation
+	c.wasFit = c.wasFit || state.Fitness >= services.Trial
+	faulty := c.wasFit && hasFault(state)
+	if faulty && !c.faulty && s.act.Verdict == services.Announce {
+		c.failedAt = s.view.Now
+	}
+	if c.faulty && !faulty {
+		c.recoveredAt = s.view.Now
+	}
+	c.faulty = faulty
+	if !s.view.Node.LivePeersHave(cluster.CapabilityGroupWait) {
+		return // An older peer would take a healthy member over while this node keeps it.
+	}
+	state.JustFailed = s.view.Within(c.failedAt, timing.FaultSpread)
+	failedRecently := s.view.Within(c.recoveredAt, s.view.Model.Rules.Delay) || state.Code == services.CodeDamped
+	state.Recovering = failedRecently && !faulty
+}
+
+// hasFault reports that a fault lowers the fitness, as opposed to a hold-down or an operator.
+func hasFault(state *services.State) bool {
+	if state.Fitness == services.Trial {
+		return state.Code == services.CodeDegraded || state.Code == services.CodeGroupCheck
+	}
+	return state.Fitness <= services.Stuck && state.Code != services.CodeStopping
+}
+
+// awaitsNeighboursCheck reports that this active node stays Ready for a moment although its group's check fails.
+// Otherwise a neighbour would take over, whose check may be about to find the same fault.
+func (s *service) awaitsNeighboursCheck(state *services.State) bool {
+	since := &s.colocation.groupCheckFailsSince
+	s.view.TrackSince(since, state.Fitness == services.Trial && state.Code == services.CodeGroupCheck)
+	activeAndReady := s.act.Verdict == services.Announce && s.state.Fitness == services.Ready
+	if !activeAndReady || !s.view.Within(*since, timing.NeighbourCheck) {
+		return false
+	}
+	for peer := range s.view.Node.LivePeers {
+		theirs := peer.Service(s.view.Name)
+		passes := theirs.Fitness == services.Ready && theirs.Code != services.CodeGroupCheck
+		if passes && !s.view.Node.IsRemote(peer.Name) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *service) groupIsElsewhere() bool {
@@ -23,14 +108,9 @@ func (s *service) groupIsElsewhere() bool {
 	return placement != nil && placement.Site != "" && placement.Site != s.view.Node.Model.Self.Site
 }
 
-// groupHasLeft decides whether a standby is less fit because its colocated group has left its site.
-//
-// It is while the group is in another site and this site cannot serve some member of the group. The standby then has
-// at most the fitness Trial, and starts a hold-down when that member recovers.
-//
-// Without this rule, the healthy members would bring the group back before the fail-back is due, and move all its clients again.
-//
-// Script: group-member-fails-everywhere.
+// groupHasLeft reports that this standby's group is in another site, and that this site cannot serve some member.
+// The standby then has at most the fitness Trial, and starts a hold-down when that member recovers. The healthy members
+// therefore cannot bring the group back before the fail-back is due.
 func (s *service) groupHasLeft(memberDown map[string]bool) bool {
 	incomplete := s.plan.Placement != nil && memberDown[s.plan.Placement.Group]
 	return incomplete && s.act.Verdict != services.Announce && (s.groupIsElsewhere() || s.preferredPeerSawGroupLeave())
@@ -55,9 +135,6 @@ func (s *service) preferredPeerSawGroupLeave() bool {
 // cases. Either this node has failed to advertise the member. Or the member has just recovered here from a fault of all
 // sites, and may recover in the group's site in a moment.
 func (s *service) isUnproven(overdue bool) bool {
-	if s.plan.Placement == nil {
-		return false
-	}
 	c := &s.colocation
 	c.exportFailed = overdue || (c.exportFailed && !s.export.Accepted())
 	down := s.plan.Everywhere && !s.fitness.Tracker.Starting()

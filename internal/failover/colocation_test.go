@@ -7,6 +7,8 @@ import (
 
 	"rhid/announce"
 	"rhid/checks"
+	"rhid/cluster"
+	"rhid/internal/failover/timing"
 	"rhid/services"
 )
 
@@ -23,6 +25,8 @@ func TestGroupLeavesWithAFailedMemberAndReturnsAfterAHoldDown(t *testing.T) {
 	r := restingRig(t, colocated("self, far"), Options{})
 	r.wantCode("pos", services.CodeHealthy)
 	r.send(r.checksAre("web", checks.Down))
+	r.wantRoute("pos", bestRoute)
+	r.wait(timing.FaultSpread)
 	r.wantRoute("pos", worstRank)
 	r.farTakesTheGroup()
 	r.wantRoute("pos", noRoute)
@@ -31,6 +35,25 @@ func TestGroupLeavesWithAFailedMemberAndReturnsAfterAHoldDown(t *testing.T) {
 	r.wantCode("pos", services.CodeFailback)
 	r.equal("unproven", r.published("atm").Unproven, false)
 	r.wait(time.Minute)
+	r.wantRoute("atm", bestRoute)
+	r.wantRoute("pos", bestRoute)
+}
+
+// An older peer takes the healthy member over at once, so this node must not keep it too.
+func TestHealthyMemberFollowsAtOnceBesideAnOlderPeer(t *testing.T) {
+	r := restingRig(t, colocated("self, far"), Options{})
+	r.send(r.changes("far", func(n *cluster.NodeView) { n.State.Capabilities = nil }))
+	r.send(r.checksAre("web", checks.Down))
+	r.wantRoute("pos", worstRank)
+}
+
+func TestFailbackCommandEndsTheWaitForARecoveredMember(t *testing.T) {
+	r := restingRig(t, colocated("self, far"), Options{})
+	r.send(r.checksAre("web", checks.Down))
+	r.farTakesTheGroup()
+	r.send(r.checksAre("web", checks.Up))
+	r.equal("recovering", r.published("atm").Recovering, true)
+	r.send(r.command(cluster.Intent{Kind: "failback", Subject: "cluster"}))
 	r.wantRoute("atm", bestRoute)
 	r.wantRoute("pos", bestRoute)
 }

@@ -85,6 +85,7 @@ func (s *service) applyCommands() override.Requests {
 	asked := s.applied.Take(&s.view)
 	if asked.Move {
 		s.requests.Move = s.view.Now
+		s.colocation.forgetFaults()
 	}
 	if asked.Withdrawal {
 		s.requests.Withdrawal = s.view.Now
@@ -92,6 +93,7 @@ func (s *service) applyCommands() override.Requests {
 	// If the tracker cannot approve a fail-back yet, the request stays open until this node is healthy.
 	if asked.Failback && s.fitness.Tracker.ApproveFailback() {
 		s.applied.FailbackDone(asked)
+		s.colocation.forgetFaults()
 		s.export.Retry(s.view.Node.Self())
 	}
 	for _, node := range asked.RetryNodes {
@@ -131,7 +133,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Penalty = s.health.Penalty
 	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)
-	state.Unproven = s.isUnproven(in.Export.Overdue)
+	s.describeMember(&state, in.Export.Overdue)
 	state.Retrying = s.export.Retrying
 	s.describeTerm(&state)
 	s.state = state

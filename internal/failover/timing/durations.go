@@ -88,6 +88,14 @@ const (
 	MaxRoundBackoff = 16 * time.Minute
 )
 
+// Colocated groups.
+const (
+	// NeighbourCheck is how much later a neighbour's check may find a fault of the whole site: two default check intervals.
+	NeighbourCheck = 2 * time.Second
+	// FaultSpread is how much later the checks of another site may find a fault that strikes all sites.
+	FaultSpread = 5 * time.Second
+)
+
 // The node.
 const (
 	// FollowUp is how soon a service is evaluated again after its own state has changed.
