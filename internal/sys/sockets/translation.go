@@ -3,18 +3,19 @@ package sockets
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
+	"os"
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
-
-	"rhid/internal/sys/sysctl"
 )
 
 // IsTranslatedUDP reports whether conntrack has a UDP flow whose destination it translates. Conntrack keeps a flow only
 // if its first datagram has passed the firewall. This looks up one entry, and reads no table. It needs CAP_NET_ADMIN.
 func IsTranslatedUDP(server, client netip.AddrPort) (bool, error) {
-	if count := sysctl.Read("net/netfilter/nf_conntrack_count"); count == "" || count == "0" { // A request would load the module.
+	count, err := os.ReadFile("/proc/sys/net/netfilter/nf_conntrack_count")
+	if errors.Is(err, fs.ErrNotExist) || string(count) == "0\n" { // A request would load the module.
 		return false, nil
 	}
 	family := uint8(unix.AF_INET6)
