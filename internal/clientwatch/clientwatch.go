@@ -89,6 +89,9 @@ type PortReport struct {
 	// Unacknowledged is the part of Stalled that is this host's doing: it has not answered a retransmission at all, or has
 	// ignored an acknowledgement. It is 0 with direct server return.
 	Unacknowledged int
+	// Unanswered counts the connections on which this host has sent nothing for 0.3 s after the client's new data, even if
+	// the client has not been seen to repeat that data. They may also be in the other counts. It is 0 with direct server return.
+	Unanswered int
 
 	// Ignored means that this host has sent no answer at all to a failed SYN, or to a stalled connection's data.
 	// That is the sign of this host's firewall: a packet that was lost on the way would not have been seen at all.

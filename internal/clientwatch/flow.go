@@ -63,6 +63,7 @@ type flow struct {
 	down         stream    // to the client
 	workedAt     time.Time // when the client last acknowledged new data
 	waitingSince time.Time // since when the server owes an answer to data that its kernel has acknowledged
+	dataAt       time.Time // when the client first sent data after the server's last segment, or zero
 	unanswered   bool      // the client has sent data since the server last did
 	repeatedAt   time.Time // when the client first retransmitted after the server's last segment, or zero
 	stalled      bool
@@ -233,6 +234,9 @@ func (f *flow) clientData(p *capture.Packet, now time.Time) {
 			f.repeatedAt = now
 		}
 	}
+	if p.Length > 1 && f.dataAt.IsZero() { // One byte may be a keepalive.
+		f.dataAt = now
+	}
 	f.unanswered = f.unanswered || (p.Length > 1 && f.up.sentAt.Equal(now))
 }
 
@@ -281,6 +285,7 @@ func (f *flow) serverReset(p *capture.Packet) {
 // serverSegment handles a segment from the server that is neither a SYN nor a reset.
 func (f *flow) serverSegment(p *capture.Packet, now time.Time) {
 	f.repeatedAt = time.Time{}
+	f.dataAt = time.Time{}
 	if p.Window == 0 {
 		f.endStall() // The server reads slowly, and its client repeats a byte to probe the window (RFC 9293, 3.8.6.1).
 	}
@@ -392,10 +397,19 @@ func (f *flow) expire(now time.Time) {
 	}
 }
 
+// isDataOverdue reports whether this host should have acknowledged the client's data by now, and has sent nothing.
+func (f *flow) isDataOverdue(now time.Time) bool {
+	awaitsAck := !f.dataAt.IsZero() && after(f.up.next, f.up.acked)
+	return awaitsAck && now.Sub(f.dataAt) >= answerTimeout && !f.closed && !f.vip.direct
+}
+
 // countConnection counts a client's established TCP connection as stalled, waiting or working.
 func (f *flow) countConnection(now time.Time) {
 	if f.foreign || f.udp || f.attempt != settled {
 		return
+	}
+	if f.isDataOverdue(now) {
+		f.counts().Unanswered++
 	}
 	switch {
 	case f.stalled && !f.closed:

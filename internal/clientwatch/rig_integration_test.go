@@ -250,7 +250,8 @@ func (r *rig) expect(vip netip.Prefix, port Port, want PortReport) Report {
 	report := r.until(vip, func(report Report) bool {
 		got := report.Ports[port]
 		return got.Completed >= want.Completed && got.Failed >= want.Failed && got.Refused >= want.Refused &&
-			got.Working >= want.Working && got.Stalled >= want.Stalled && got.Waiting >= want.Waiting && got.QueueFull == want.QueueFull
+			got.Working >= want.Working && got.Stalled >= want.Stalled && got.Waiting >= want.Waiting && got.QueueFull == want.QueueFull &&
+			got.Unacknowledged >= want.Unacknowledged && got.Unanswered >= want.Unanswered
 	})
 	if got := report.Ports[port]; got != want || !report.Packets {
 		r.t.Errorf("%s %v: %+v, packets %t; want %+v", vip, port, got, report.Packets, want)

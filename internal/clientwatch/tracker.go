@@ -80,6 +80,7 @@ func (t *tracker) missed(now time.Time) {
 		}
 		f.endStall()
 		f.waitingSince = time.Time{}
+		f.dataAt = time.Time{}
 	}
 	for _, v := range t.vips.byPrefix {
 		v.packets = true

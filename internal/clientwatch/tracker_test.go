@@ -200,14 +200,18 @@ func TestTracker(t *testing.T) {
 		},
 		{
 			name: "after a long back-off", script: "0 > A 110 520 10; 6400 > A 110 520 10; 6500",
-			want: PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true},
+			want: PortReport{Stalled: 1, Unacknowledged: 1, Unanswered: 1, Ignored: true},
 		},
 		{name: "answer lost", script: "0 > A 100 500 9; 1 < A 500 109; 200 > A 100 500 9; 201 < A 500 109; 300", want: PortReport{Stalled: 1}},
-		{name: "answer not yet overdue", script: "0 > A 100 500 9; 299 > A 100 500 9; 300", want: PortReport{Stalled: 1}},
+		{name: "answer not yet overdue", script: "99 > A 100 500 9; 299 > A 100 500 9; 300", want: PortReport{Stalled: 1}},
 		{
 			name:   "window probes",
 			script: "0 > A 100 500 9; 1 < AZ 500 109; 300 > A 109 500 1; 301 < AZ 500 109; 600 > A 109 500 1; 601 < AZ 500 109; 900",
 		},
+		{name: "one segment is dropped", script: "0 > A 100 500 9; 300", want: PortReport{Unanswered: 1}},
+		{name: "acknowledgement may be delayed", script: "0 > A 100 500 9; 200"},
+		{name: "one segment is answered", script: "0 > A 100 500 9; 1 < AZ 500 100; 300"},
+		{name: "one segment, and packets missed", script: "0 > A 100 500 9; 10 missed; 300"},
 		{name: "client has gone", script: "0 > A 100 500; 0 < A 500 100 20; 200 < A 500 100 20; 300"},
 		{
 			name: "acknowledgement dropped", script: "0 > A 100 500; 0 < A 500 100 20; 10 > A 100 520; 2200 < A 500 100 20; 2300",
@@ -292,7 +296,7 @@ func TestRetainedConnections(t *testing.T) {
 		want   PortReport
 	}{
 		"served":       {Retained, request + "1 < A 500 110 20; 2 ^ A 110 520; 300", PortReport{Working: 1}},
-		"dropped":      {Retained, request + "200 ^ A 100 500 10; 300", PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true}},
+		"dropped":      {Retained, request + "200 ^ A 100 500 10; 300", PortReport{Stalled: 1, Unacknowledged: 1, Unanswered: 1, Ignored: true}},
 		"no way back":  {Retained, request + "1 < A 500 110 20; 201 < A 500 110 20; 300", PortReport{Stalled: 1}},
 		"relayed":      {Retained, request + "0 ~ A 100 500 10; 200 ^ A 100 500 10; 200 ~ A 100 500 10; 300", PortReport{}},
 		"not retained": {Packets, request + "200 ^ A 100 500 10; 300", PortReport{}},
@@ -314,7 +318,7 @@ func TestSourcePortMakesNoProbe(t *testing.T) {
 	}{
 		{"0 > S 99; 300", Clients, PortReport{Failed: 1, Ignored: true}},
 		{"0 > S 99; 1 < SA 499 100; 2 > A 100 500; 300", Clients, PortReport{Completed: 1}},
-		{"0 > A 100 500 10; 200 > A 100 500 10; 300", Clients, PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true}},
+		{"0 > A 100 500 10; 200 > A 100 500 10; 300", Clients, PortReport{Stalled: 1, Unacknowledged: 1, Unanswered: 1, Ignored: true}},
 		{"0 > SP 99; 250 > RP 100; 250 > SP 99; 2000", Probes, PortReport{}},
 		{"0 > SP 99; 1 < SA 499 100; 2 > RZ 100; 2 > RP 100; 2000", Probes, PortReport{}},
 		{"0 > SP 99; 1 < RA 0 100; 2000", Probes, PortReport{}},

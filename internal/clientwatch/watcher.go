@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rhid/internal/sys/async"
+	"rhid/internal/sys/sockets"
 )
 
 const (
@@ -299,12 +300,18 @@ func (s *session) step(requests map[netip.Prefix]Request) Reports {
 	return reports
 }
 
-// readConnections reads the kernel's tables for the VIPs in the mode Packets. A retention can last for a day, and does not need them.
+// readConnections reads the kernel's tables for the VIPs in the mode Packets. A retention can last for a day,
+// so for its VIPs only the services of IPVS are read, and only once.
 func (s *session) readConnections(now time.Time) {
 	vips := slices.DeleteFunc(slices.Clone(s.captured), func(v *vip) bool { return v.mode != Packets })
 	if len(vips) > 0 {
 		s.host.findConnections(vips, now)
 		s.host.countEstablished(vips)
+	}
+	retained := slices.DeleteFunc(slices.Clone(s.captured), func(v *vip) bool { return v.mode != Retained || !v.fresh })
+	if len(retained) > 0 {
+		services, _ := sockets.VirtualServices() //nolint:errcheck // without the list, no VIP is known to be direct
+		markDirect(retained, services)
 	}
 }
 

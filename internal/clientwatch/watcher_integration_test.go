@@ -90,7 +90,7 @@ func TestIgnoredTerminal(t *testing.T) {
 		r.host.rules("filter", "input", 0, "tcp dport 80 drop")
 		r.watch(vip, Packets, web)
 		must(old.Write([]byte("ping")))
-		r.expect(vip, web, PortReport{Stalled: 1, Unacknowledged: 1, Ignored: true, Listener: Listens})
+		r.expect(vip, web, PortReport{Stalled: 1, Unacknowledged: 1, Unanswered: 1, Ignored: true, Listener: Listens})
 	})
 }
 
