@@ -41,6 +41,8 @@ type Socket struct {
 	Unread        int  // bytes, or the connections in a listener's accept queue
 	Backlog       int  // of a listener
 
+	Cgroup uint64 // the control group of the process that made the socket or its listener; 0 before Linux 5.7
+
 	SinceSent, SinceReceived time.Duration // time since the last data; only SearchTCP sets them
 
 	family     byte
@@ -53,6 +55,7 @@ const (
 	messageSize      = 72 // struct inet_diag_msg
 	lastDataSent     = 44 // in struct tcp_info
 	lastDataReceived = 52
+	cgroupAttribute  = 21 // INET_DIAG_CGROUP_ID
 	destroyMessage   = 21 // SOCK_DESTROY
 )
 
@@ -131,6 +134,9 @@ func parse(message []byte) (s Socket, ok bool) {
 	s.QueueFull = s.State == Listening && s.Unread > s.Backlog
 	v6Only := Attribute(message[messageSize:], netlink.INET_DIAG_SKV6ONLY)
 	s.IPv6Only = len(v6Only) > 0 && v6Only[0] != 0
+	if cgroup := Attribute(message[messageSize:], cgroupAttribute); len(cgroup) == 8 {
+		s.Cgroup = binary.NativeEndian.Uint64(cgroup)
+	}
 	if info := Attribute(message[messageSize:], netlink.INET_DIAG_INFO); len(info) >= lastDataReceived+4 {
 		s.SinceSent = time.Duration(number(info[lastDataSent:])) * time.Millisecond
 		s.SinceReceived = time.Duration(number(info[lastDataReceived:])) * time.Millisecond
