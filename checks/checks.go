@@ -33,6 +33,9 @@ type Result struct {
 	Start    time.Time `json:"start,omitzero"`     // when the probe began
 	Took     Millis    `json:"took_ms"`            // end to end
 
+	// Full is set, with Degraded, when the target works but has no room for further clients.
+	Full bool `json:"-"`
+
 	// Warning is set when a command exited with status 1 and this counted as OK.
 	Warning bool `json:"warning,omitempty"`
 
@@ -125,6 +128,7 @@ type Event struct {
 	ID          string
 	State       State
 	Degraded    bool      // Up, but needs attention
+	Full        bool      // Degraded, because the latest probe has found the target full
 	Maintenance bool      // its maintenance file exists
 	Blind       bool      // this host cannot probe, so the state is unchanged
 	At          time.Time // end of the deciding probe, or when the counts were evaluated

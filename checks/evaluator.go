@@ -11,14 +11,15 @@ type evaluator struct {
 
 	reportedState
 	warned      bool   // the last success was degraded
+	foundFull   bool   // the last conclusive result was "full"
 	blindReason string // why this host cannot probe
 	detail      string // from the last result, or the last counts that had one
 }
 
 // reportedState is the visible state of a check. Each change of it is an Event.
 type reportedState struct {
-	state                        State
-	degraded, maintenance, blind bool
+	state                              State
+	degraded, full, maintenance, blind bool
 }
 
 // criteria are the settings by which a check is evaluated.
@@ -88,6 +89,7 @@ func (e *evaluator) observe(res Result) {
 	switch {
 	case !e.criteria.passive:
 		e.base.observe(res)
+		e.foundFull = res.OK && res.Full
 		c := Counts{Fail: 1}
 		if res.OK {
 			c = Counts{OK: 1, Latency: res.Took}
@@ -146,6 +148,7 @@ func (e *evaluator) decide() {
 		e.state = e.base.current()
 	}
 	e.degraded = e.state == Up && (e.warned || (e.slow != nil && e.slow.slow))
+	e.full = e.state == Up && e.foundFull
 }
 
 // needsFastInterval reports whether fast_interval applies: the state is Unknown, or results contradict it. It never

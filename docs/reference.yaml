@@ -402,6 +402,8 @@ sites:
           allow_vip: false
           # for a TCP server on this host: full is degraded, hung is down
           watch_backlog: false
+          # near it, a wrong answer means full
+          connection_limit: 0
           # echo requests of one probe, 1 to 100 (default 1)
           count: 1
           # between two echo requests of one probe; all must leave within the timeout (default 100ms)
@@ -671,7 +673,7 @@ checks:
     backend: atm
     # frontend that must not be disabled, or none; by default the one named like the backend
     frontend: branches
-    # degraded while the frontend is at its maxconn
+    # degraded while the frontend is at its maxconn or rate limit
     watch_maxconn: false
     # active servers that must be up; HAProxy decides by default
     min_servers: 1

@@ -15,51 +15,78 @@ import (
 	"rhid/internal/sys/sockets"
 )
 
-// Backlog is a checks.Guard for a TCP server on this host. A connection attempt cannot tell a server at its
-// connection limit from a hung server, because both leave the connection in the accept queue. Backlog tells them
-// apart by the activity on the server's other connections.
-type Backlog struct{}
+// This file tells a full server on this host from a hung one, by its accept queue and its connections.
 
-// Probe reports a full server as degraded and a hung one as failed. It does not connect to either,
-// which would only lengthen the queue. Any other target is left to p.
-func (Backlog) Probe(ctx context.Context, t checks.Target, p checks.Prober) checks.Result {
-	to, failure := t.Resolve(ctx)
-	if failure != nil {
-		return failure.Result("")
+// judgeHostQueue has a result only if the accept queue is stuck.
+func (g *guard) judgeHostQueue(ctx context.Context, t checks.Target) (res checks.Result, stuck bool) {
+	previous := g.queue
+	g.queue = &queueSnapshot{}
+	queue, _ := g.readQueue(t) // explainHostTimeout reports an error where it matters
+	if queue.waiting == 0 {
+		return res, false
 	}
-	queue, err := localQueue(t, to)
-	if queue.waiting > 0 {
-		dump := serverDumps.Do(struct{}{}, t.Limit, struct{}{}, func([]struct{}) serverDump { return dumpServers(t.Limit / 2) })
-		res, stuck := dump.judge(to.Port(), queue, t.Limit)
-		if stuck && (res.OK || !shrinks(ctx, t, to, queue)) {
-			return res
-		}
-		err = dump.err
+	before, beforeErr := g.waitingAtPort()
+	dump := serverDumps.Do(struct{}{}, t.Limit, struct{}{}, func([]struct{}) serverDump { return dumpServers(t.Limit / 2) })
+	own := dump.ports[g.server.Address.Port()]
+	after, afterErr := g.waitingAtPort()
+	if beforeErr != nil || afterErr != nil || dump.err != nil || own == nil {
+		g.queue = nil
+		return res, false
 	}
-	res := p.Probe(ctx)
-	if res.Cause != checks.CauseTimeout {
-		return res
-	}
-	if err == nil {
-		queue, err = localQueue(t, to)
-	}
+	g.queue = &queueSnapshot{lengthBefore: before, members: own.waiting, lengthAfter: after}
+	accepts := previous != nil && g.queue.hasAdvancedSince(previous)
+	res, stuck = dump.judge(g.server, queue, accepts, t.Limit)
+	return res, stuck && (res.OK || !g.shrinks(ctx, t, queue))
+}
+
+// explainHostTimeout leaves the verdict to the next probe if connections wait, because no time is left for a dump.
+func (g *guard) explainHostTimeout(t checks.Target, res checks.Result) checks.Result {
+	queue, err := g.readQueue(t)
 	switch {
 	case err != nil:
 		res.Detail += "; the accept queue cannot be read: " + err.Error()
-	case queue.waiting > 0: // no time is left for a dump, so the next probe decides
+	case queue.waiting > 0 && g.queue != nil: // Without a snapshot the dumps fail, and no later probe would decide.
 		res.Inconclusive = true
 		res.Detail += fmt.Sprintf("; %s; the state is unchanged", queue)
 	}
 	return res
 }
 
+// waitingAtPort counts the connections in the accept queues of the server's port, at all addresses.
+func (g *guard) waitingAtPort() (waiting int, err error) {
+	err = g.server.SearchTCP(sockets.Listening, g.server.Address.Port(), func(listener sockets.Socket) bool {
+		waiting += listener.Unread
+		return true
+	})
+	return waiting, err
+}
+
+// queueSnapshot has the clients that wait at a port. Listing them takes time, so they are counted before and after.
+type queueSnapshot struct {
+	lengthBefore, lengthAfter int
+	members                   map[netip.AddrPort]bool
+}
+
+// hasAdvancedSince reports whether the server has accepted a connection since an earlier snapshot. It has if more
+// connections have joined the queue than the queue has grown by. A member's absence would prove nothing, because a
+// connection that its client has reset is no longer listed, but keeps its place.
+func (q *queueSnapshot) hasAdvancedSince(earlier *queueSnapshot) bool {
+	joined := 0
+	for client := range q.members {
+		if !earlier.members[client] {
+			joined++
+		}
+	}
+	return joined > q.lengthAfter-earlier.lengthBefore
+}
+
 // shrinks reads the accept queue again after readDelay, and reports whether it has become shorter. A server whose
 // clients have just left looks hung until the kernel next lets it run.
-func shrinks(ctx context.Context, t checks.Target, to netip.AddrPort, before acceptQueue) bool {
+func (g *guard) shrinks(ctx context.Context, t checks.Target, before acceptQueue) bool {
 	if !async.Sleep(ctx, readDelay) {
 		return false
 	}
-	after, err := localQueue(t, to)
+	after, err := g.readQueue(t)
 	return err == nil && after.waiting < before.waiting
 }
 
@@ -77,49 +104,27 @@ func (q acceptQueue) String() string {
 	return fmt.Sprintf("%d waiting in the accept queue, backlog %d", q.waiting, q.backlog)
 }
 
-// localQueue returns the queue that a connection to the target joins. It is empty if the target is another host.
-func localQueue(t checks.Target, to netip.AddrPort) (acceptQueue, error) {
-	var listeners []sockets.Socket
-	err := sockets.SearchTCP(sockets.Listening, to.Port(), func(s sockets.Socket) bool {
-		listeners = append(listeners, s)
-		return true
-	})
-	queue := queueFor(to.Addr().WithZone(""), listeners)
-	if err != nil || queue.waiting == 0 {
-		return acceptQueue{}, err
-	}
-	routes, err := netlink.RouteGetWithOptions(to.Addr().AsSlice(), &netlink.RouteGetOptions{Oif: t.Device, Mark: t.Mark})
-	if err != nil {
-		return acceptQueue{}, fmt.Errorf("looking up the route to %s: %w", to.Addr(), err)
-	}
-	if len(routes) == 0 || routes[0].Type != unix.RTN_LOCAL {
-		return acceptQueue{}, nil
-	}
-	return queue, nil
-}
-
-// queueFor selects among the listeners of a port as the kernel does: the most specific address wins.
-func queueFor(addr netip.Addr, listeners []sockets.Socket) (queue acceptQueue) {
-	candidates := []netip.Addr{addr, netip.IPv6Unspecified()}
-	if addr.Is4() {
-		candidates = []netip.Addr{addr, netip.IPv4Unspecified(), netip.IPv6Unspecified()}
-	}
-	for _, bound := range candidates {
-		found := false
-		for _, l := range listeners {
-			if l.Local.Addr() != bound || (l.IPv6Only && addr.Is4()) {
-				continue
-			}
-			found = true
-			queue.waiting += l.Unread
-			queue.backlog += l.Backlog
-			queue.overflows = queue.overflows || l.Unread > l.Backlog
-		}
-		if found {
-			break
-		}
+func queueOf(listeners []sockets.Socket) (queue acceptQueue) {
+	for _, listener := range listeners {
+		queue.waiting += listener.Unread
+		queue.backlog += listener.Backlog
+		queue.overflows = queue.overflows || listener.QueueFull
 	}
 	return queue
+}
+
+// isServerHere reports whether the server is on this host. A listener with the same port is not the server if the
+// target is another host.
+func (g *guard) isServerHere(t checks.Target) (bool, error) {
+	if g.server.Container != nil {
+		return true, nil
+	}
+	address := g.server.Address.Addr()
+	routes, err := netlink.RouteGetWithOptions(address.AsSlice(), &netlink.RouteGetOptions{Oif: t.Device, Mark: t.Mark})
+	if err != nil {
+		return false, fmt.Errorf("looking up the route to %s: %w", address, err)
+	}
+	return len(routes) > 0 && routes[0].Type == unix.RTN_LOCAL, nil
 }
 
 // readDelay is how long data may be unread in a server that works.
@@ -132,11 +137,17 @@ type serverPort struct {
 	longestWait time.Duration // in the accept queue
 	idle        time.Duration // since the server last read or wrote on any connection
 	unreadFor   time.Duration // age of the newest data that the server should have read; 0 if there is none
+
+	waiting map[netip.AddrPort]bool // the clients in the accept queue
 }
 
 func (p *serverPort) add(s sockets.Socket) {
 	if !s.Owned {
 		p.longestWait = max(p.longestWait, s.SinceSent) // nothing was sent, so this is the connection's age
+		if p.waiting == nil {
+			p.waiting = map[netip.AddrPort]bool{}
+		}
+		p.waiting[s.Remote] = true
 		return
 	}
 	unread := s.Unread
@@ -193,24 +204,24 @@ func dumpServers(limit time.Duration) serverDump {
 	return dump
 }
 
-// judge decides whether the server at port is full or hung. It has a result only if the accept queue is stuck,
+// judge decides whether a server is full or hung. It has a result only if the accept queue is stuck,
 // which means that the queue overflows or that a connection has waited in it for patience.
-func (d serverDump) judge(port uint16, queue acceptQueue, patience time.Duration) (res checks.Result, stuck bool) {
-	own := d.ports[port]
-	if d.err != nil || own == nil || (!queue.overflows && own.longestWait < patience) {
+// A server that still accepts connections, such as one with a rate limit, is never hung.
+func (d serverDump) judge(server sockets.Server, queue acceptQueue, accepts bool, patience time.Duration) (res checks.Result, stuck bool) {
+	own := d.ports[server.Address.Port()]
+	if !queue.overflows && own.longestWait < patience {
 		return res, false
 	}
 	busy := d.busyPort(own, queue.backlog, patience)
 	switch {
+	case accepts:
 	case d.partial: // a working connection may be in the rest of the dump
 	case busy == nil:
-		return checks.Failf(checks.CauseTimeout, "the server at port %d hangs: it has no clients and accepts none; %s",
-			port, queue).Result(""), true
+		return hungResult(server, fmt.Sprintf("it has no clients and accepts none; %s", queue)), true
 	case busy.ignoresClients(patience):
-		return checks.Failf(checks.CauseTimeout, "the server at port %d hangs: it has served no client for %s; %s",
-			port, busy.idle.Round(100*time.Millisecond), queue).Result(""), true
+		return hungResult(server, fmt.Sprintf("it has served no client for %s; %s", busy.idle.Round(100*time.Millisecond), queue)), true
 	}
-	return checks.Result{OK: true, Degraded: true, Detail: fmt.Sprintf("the server at port %d is full: %s", port, queue)}, true
+	return fullResult(server, queue.String()), true
 }
 
 // busyPort returns the port whose clients explain why own accepts no more, or nil. A limit may cover

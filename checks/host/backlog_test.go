@@ -1,6 +1,8 @@
 package host
 
 import (
+	"context"
+	"net"
 	"net/netip"
 	"strings"
 	"testing"
@@ -8,31 +10,91 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"rhid/checks"
 	"rhid/internal/sys/sockets"
 )
 
 type tcpSocket = sockets.Socket
 
-func TestQueueFor(t *testing.T) {
-	listener := func(addr string, waiting int) tcpSocket {
-		return tcpSocket{Local: netip.AddrPortFrom(netip.MustParseAddr(addr), 443), Unread: waiting, Backlog: 4}
+func clientPorts(ports ...uint16) map[netip.AddrPort]bool {
+	clients := map[netip.AddrPort]bool{}
+	for _, port := range ports {
+		clients[netip.AddrPortFrom(netip.MustParseAddr("10.3.0.2"), port)] = true
 	}
-	ipv6Only := listener("::", 3)
-	ipv6Only.IPv6Only = true
+	return clients
+}
+
+func TestQueueOfSharedPort(t *testing.T) {
+	got := queueOf([]tcpSocket{{Unread: 5, Backlog: 4, QueueFull: true}, {Unread: 1, Backlog: 4}})
+	if diff := cmp.Diff(acceptQueue{6, 8, true}, got, cmp.AllowUnexported(acceptQueue{})); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestQueueAdvances(t *testing.T) {
+	earlier := queueSnapshot{3, 3, clientPorts(1, 2, 3)}
 	for name, tt := range map[string]struct {
-		to        string
-		listeners []tcpSocket
-		want      acceptQueue
+		now  queueSnapshot
+		want bool
 	}{
-		"the address before a wildcard": {"10.0.0.1", []tcpSocket{listener("0.0.0.0", 5), listener("10.0.0.1", 0)}, acceptQueue{0, 4, false}},
-		"another address":               {"10.0.0.1", []tcpSocket{listener("10.0.0.2", 5)}, acceptQueue{}},
-		"dual stack":                    {"10.0.0.1", []tcpSocket{listener("::", 4)}, acceptQueue{4, 4, false}},
-		"IPv4 at an IPv6-only listener": {"10.0.0.1", []tcpSocket{ipv6Only}, acceptQueue{}},
-		"IPv6":                          {"fd00::1", []tcpSocket{listener("0.0.0.0", 5), ipv6Only}, acceptQueue{3, 4, false}},
-		"SO_REUSEPORT":                  {"10.0.0.1", []tcpSocket{listener("0.0.0.0", 5), listener("0.0.0.0", 1)}, acceptQueue{6, 8, true}},
+		"the same clients wait":             {earlier, false},
+		"more clients wait":                 {queueSnapshot{4, 4, clientPorts(1, 2, 3, 4)}, false},
+		"one joins while they are listed":   {queueSnapshot{3, 4, clientPorts(1, 2, 3, 4)}, false},
+		"one has reset its connection":      {queueSnapshot{3, 3, clientPorts(2, 3)}, false},
+		"one has taken a free place":        {queueSnapshot{3, 3, clientPorts(2, 3, 4)}, true},
+		"it grows slower than clients join": {queueSnapshot{4, 4, clientPorts(2, 3, 4, 5)}, true},
+		"it shrinks":                        {queueSnapshot{2, 2, clientPorts(2, 3)}, true},
 	} {
-		if diff := cmp.Diff(tt.want, queueFor(netip.MustParseAddr(tt.to), tt.listeners), cmp.AllowUnexported(acceptQueue{})); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
+		if got := tt.now.hasAdvancedSince(&earlier); got != tt.want {
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
+func TestContainerHangs(t *testing.T) {
+	stuck := queueSnapshot{2, 2, clientPorts(1, 2)}
+	previous := containerLook{queue: stuck, clients: 6, unread: clientPorts(9), segmentsSent: 100}
+	for name, tt := range map[string]struct {
+		look  containerLook
+		hangs bool
+	}{
+		"quiet clients":                  {containerLook{queue: stuck, clients: 6, segmentsSent: 100}, false},
+		"a request in flight":            {containerLook{queue: stuck, clients: 6, unread: clientPorts(8), segmentsSent: 100}, false},
+		"one slow client":                {containerLook{queue: stuck, clients: 6, unread: clientPorts(9), segmentsSent: 130}, false},
+		"a rate limit":                   {containerLook{queue: queueSnapshot{2, 2, clientPorts(2, 3)}, segmentsSent: 100}, false},
+		"an unread request":              {containerLook{queue: stuck, clients: 6, unread: clientPorts(9), segmentsSent: 100}, true},
+		"no clients, and a busy sidecar": {containerLook{queue: stuck, segmentsSent: 130}, true},
+	} {
+		if sign := tt.look.signOfHang(&previous); (sign != "") != tt.hangs {
+			t.Errorf("%s: got %q, want a hang: %v", name, sign, tt.hangs)
+		}
+	}
+}
+
+func TestFailuresAtConnectionLimit(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	address := netip.MustParseAddrPort(listener.Addr().String())
+	target := checks.Target{Addr: address.Addr(), Port: address.Port(), Limit: time.Second}
+	for name, tt := range map[string]struct {
+		limit int
+		cause checks.Cause
+		full  bool
+	}{
+		"a wrong answer at the limit": {1, checks.CauseAnswer, true},
+		"a reset at the limit":        {1, checks.CauseNetwork, true},
+		"a timeout at the limit":      {1, checks.CauseTimeout, false},
+		"a refusal at the limit":      {1, checks.CauseRefused, false},
+		"below the limit":             {1_000_000, checks.CauseAnswer, false},
+		"without a limit":             {0, checks.CauseAnswer, false},
+	} {
+		fails := checks.ProbeFunc(func(context.Context) checks.Result { return checks.Result{Cause: tt.cause} })
+		res := Backlog{ConnectionLimit: tt.limit}.Probe(t.Context(), target, fails)
+		if res.OK != tt.full || res.Full != tt.full {
+			t.Errorf("%s: got %+v, want full: %v", name, res, tt.full)
 		}
 	}
 }
@@ -54,6 +116,7 @@ func TestJudgeBacklog(t *testing.T) {
 	for name, tt := range map[string]struct {
 		own, other         []tcpSocket
 		overflows, partial bool
+		accepts            bool
 		want               string
 	}{
 		"a short wait":                      {own: []tcpSocket{fresh, served}},
@@ -67,6 +130,7 @@ func TestJudgeBacklog(t *testing.T) {
 		"unread requests":                   {own: []tcpSocket{waiting, throttled, ignored, quiet}, other: []tcpSocket{served}, want: noService},
 		"an incomplete dump":                {own: []tcpSocket{waiting, ignored}, partial: true, want: full},
 		"no clients":                        {own: []tcpSocket{waiting}, other: []tcpSocket{served}, want: noClients},
+		"a rate limit":                      {own: []tcpSocket{waiting}, accepts: true, want: full},
 		"a queue of reset connections":      {overflows: true, want: noClients},
 		"clients that gave up":              {own: []tcpSocket{waiting, abandoned}, want: noClients},
 		"filled by clients that gave up":    {own: []tcpSocket{waiting, abandoned, abandoned, abandoned}, want: full},
@@ -80,9 +144,10 @@ func TestJudgeBacklog(t *testing.T) {
 				dump.ports[port].add(s)
 			}
 		}
-		res, stuck := dump.judge(443, acceptQueue{waiting: 1, backlog: 3, overflows: tt.overflows}, patience)
+		server := sockets.Server{Address: netip.MustParseAddrPort("10.0.0.1:443")}
+		res, stuck := dump.judge(server, acceptQueue{waiting: 1, backlog: 3, overflows: tt.overflows}, tt.accepts, patience)
 		isFull := tt.want == full
-		if stuck != (tt.want != "") || !strings.Contains(res.Detail, tt.want) || res.OK != isFull || res.Degraded != isFull {
+		if stuck != (tt.want != "") || !strings.Contains(res.Detail, tt.want) || res.OK != isFull || res.Full != isFull {
 			t.Errorf("%s: stuck is %v with %+v, want %q", name, stuck, res, tt.want)
 		}
 	}

@@ -63,8 +63,8 @@ func startLimitedProxy(t *testing.T, globalMaxconn int) *limitedProxy {
 		t.Fatal(err)
 	}
 	p := &limitedProxy{server: startServer(t, "tcp 8404", "haproxy", "-db", "-f", file), t: t}
-	p.tcp = p.prober(&tcpOptions{}, "127.0.0.1", 8001, host.Backlog{})
-	p.http = p.prober(&httpOptions{Path: "/"}, "127.0.0.1", 8404, host.Backlog{})
+	p.tcp = p.prober(&tcpOptions{}, "127.0.0.1", 8001, host.Backlog{ConnectsOnly: true}.NewGuard())
+	p.http = p.prober(&httpOptions{Path: "/"}, "127.0.0.1", 8404, host.Backlog{}.NewGuard())
 	p.socket = p.prober(&haproxyOptions{haproxyAccess: haproxyAccess{Socket: socket, Backend: "echo"}, WatchMaxconn: true}, "", 0, nil)
 	checktest.Eventually(t, "HAProxy answers", func() bool { return p.probe(p.socket).OK })
 	return p

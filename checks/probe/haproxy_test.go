@@ -151,3 +151,16 @@ func TestPassiveProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestHAProxyFrontendIsFull(t *testing.T) {
+	for frontend, want := range map[haproxyFrontend]string{
+		{sessions: 7, maxconn: 8, rate: 500}: "",
+		{sessions: 8, maxconn: 8}:            "8 connections, maxconn is 8",
+		{rate: 10, rateLimit: 20}:            "",
+		{rate: 19, rateLimit: 20}:            "19 sessions a second, rate-limit sessions is 20",
+	} {
+		if got := frontend.whyFull(); got != want {
+			t.Errorf("%+v: got %q, want %q", frontend, got, want)
+		}
+	}
+}

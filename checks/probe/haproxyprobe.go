@@ -15,7 +15,7 @@ type haproxyOptions struct {
 
 	Frontend string `yaml:"frontend" doc:"frontend that must not be disabled, or none; by default the one named like the backend"`
 
-	WatchMaxconn bool `yaml:"watch_maxconn" since:"0.5" doc:"degraded while the frontend is at its maxconn"`
+	WatchMaxconn bool `yaml:"watch_maxconn" since:"0.5" doc:"degraded while the frontend is at its maxconn or rate limit"`
 
 	MinServers  int           `yaml:"min_servers" min:"0" max:"4096" doc:"active servers that must be up; HAProxy decides by default"`
 	MinWeight   int           `yaml:"min_weight" min:"0" max:"100" doc:"percentage of the active servers' weight that must be up, 1 to 100"`
@@ -117,10 +117,10 @@ func (p *haproxyProbe) evaluate(ctx context.Context) checks.Result {
 		return p.inconclusive(unchecked, len(b.servers))
 	}
 	res := checks.Result{OK: true, Detail: strings.Join(append([]string{good}, rates...), "; ")}
-	if p.WatchMaxconn && b.frontend.full() {
+	if why := b.frontend.whyFull(); p.WatchMaxconn && why != "" {
 		res.Degraded = true
-		res.Detail = fmt.Sprintf("frontend %s is full: %d connections, maxconn is %d; %s",
-			p.frontend, b.frontend.sessions, b.frontend.maxconn, res.Detail)
+		res.Full = true
+		res.Detail = fmt.Sprintf("frontend %s is full: %s; %s", p.frontend, why, res.Detail)
 	}
 	return res
 }

@@ -55,6 +55,7 @@ type haproxyFrontend struct {
 	belowBackend bool   // declared after the backend
 
 	sessions, maxconn uint64
+	rate, rateLimit   uint64 // new sessions a second
 }
 
 func newHAProxyFrontend(rec []string, columns map[string]int) haproxyFrontend {
@@ -62,7 +63,21 @@ func newHAProxyFrontend(rec []string, columns map[string]int) haproxyFrontend {
 	// A missing number is 0, which is never full.
 	f.sessions, _ = strconv.ParseUint(haproxyColumn(rec, columns, "scur"), 10, 64)
 	f.maxconn, _ = strconv.ParseUint(haproxyColumn(rec, columns, "slim"), 10, 64)
+	f.rate, _ = strconv.ParseUint(haproxyColumn(rec, columns, "rate"), 10, 64)
+	f.rateLimit, _ = strconv.ParseUint(haproxyColumn(rec, columns, "rate_lim"), 10, 64)
 	return f
+}
+
+// whyFull says which limit the frontend has reached, or returns "". HAProxy's measure of the rate wavers just below the limit.
+func (f haproxyFrontend) whyFull() string {
+	switch {
+	case f.full():
+		return fmt.Sprintf("%d connections, maxconn is %d", f.sessions, f.maxconn)
+	case f.rateLimit > 0 && f.rate >= f.rateLimit-f.rateLimit/10:
+		return fmt.Sprintf("%d sessions a second, rate-limit sessions is %d", f.rate, f.rateLimit)
+	default:
+		return ""
+	}
 }
 
 // full reports whether the frontend is at its maxconn. It compares the numbers, because HAProxy 2.6 reports a full

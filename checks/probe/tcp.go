@@ -46,6 +46,9 @@ func (o *tcpOptions) Problems() checks.Problems {
 	return ps
 }
 
+// ConnectsOnly reports that the check awaits no answer.
+func (o *tcpOptions) ConnectsOnly() bool { return o.Expect == "" && o.ExpectHex == "" }
+
 func unhex(s string) ([]byte, error) {
 	b, err := hex.DecodeString(strings.Join(strings.Fields(s), ""))
 	if err != nil {

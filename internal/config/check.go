@@ -114,6 +114,7 @@ type Check struct {
 	Maintenance     string            `yaml:"maintenance" default:"standby" enum:"standby,withdraw" doc:"action during maintenance"`
 	AllowVIP        bool              `yaml:"allow_vip" doc:"let the probe go to one of rhid's own VIPs"`
 	WatchBacklog    bool              `yaml:"watch_backlog" since:"0.5" doc:"for a TCP server on this host: full is degraded, hung is down"`
+	ConnectionLimit int               `yaml:"connection_limit" since:"0.6" min:"0" max:"1000000000" doc:"near it, a wrong answer means full"`
 
 	Options checks.Options `yaml:",inline"` // specific to the type
 

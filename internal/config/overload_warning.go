@@ -16,6 +16,12 @@ func (c *Check) connectsOverTCP() bool {
 	return c.NeedsTarget() == checks.TargetPort && !typ.Passive && !slices.Contains([]string{"udp", "dns", "radius"}, c.Type)
 }
 
+// ConnectsOnly reports whether a check passes as soon as it has a connection, without an answer from the server.
+func (c *Check) ConnectsOnly() bool {
+	o, ok := c.Options.(interface{ ConnectsOnly() bool })
+	return ok && o.ConnectsOnly()
+}
+
 // overloadFault is the reason why a check fails on a node that has too many clients.
 type overloadFault struct {
 	at         strict.Path
@@ -25,29 +31,63 @@ type overloadFault struct {
 // warnOfOverloadWithdrawals warns of the checks that fail under load. The load follows the route, so such a check
 // fails on each node in turn. A check is reported once, however many services use it.
 func warnOfOverloadWithdrawals(cfg *Config, doc *strict.Document) {
-	reported := map[*Check]bool{}
+	w := overloadWarner{cfg: cfg, doc: doc, reported: map[*Check]bool{}}
 	for i := range cfg.Services {
 		s := &cfg.Services[i]
 		if s.DNSOnly() || s.KeepsRoute() {
 			continue
 		}
-		faults := map[string]overloadFault{}
-		leaves := cfg.Leaves(s)
-		for _, leaf := range leaves {
-			if fault, fails := cfg.overloadFault(strict.Path{"services", i}, s, leaf); fails {
-				faults[leaf.Name] = fault
+		w.warn(s.Name, strict.Path{"services", i}, s)
+		for j := range cfg.Groups {
+			group := &cfg.Groups[j]
+			if group.Check != nil && group.Effect == "down" && slices.Contains(group.Services, s.Name) {
+				w.warn(s.Name, strict.Path{"groups", j}, group.CheckOwner())
 			}
 		}
-		if !cfg.failsWith(s, faults) {
-			continue
+		for j := range cfg.Sites {
+			w.warnOfLinks(s, strict.Path{"sites", j}, cfg.Sites[j].Links)
 		}
-		for _, leaf := range leaves {
-			fault, fails := faults[leaf.Name]
-			if fails && !reported[leaf.Check] {
-				reported[leaf.Check] = true
-				doc.Errorf(fault.at, "an overload would withdraw service %s from every node in turn: %s; %s, or set all_down: keep",
-					s.Name, fault.cause, fault.fix)
-			}
+		for j := range cfg.Nodes {
+			w.warnOfLinks(s, strict.Path{"nodes", j}, cfg.Nodes[j].Links)
+		}
+	}
+}
+
+// overloadWarner writes the warnings about one configuration.
+type overloadWarner struct {
+	cfg      *Config
+	doc      *strict.Document
+	reported map[*Check]bool
+}
+
+func (w *overloadWarner) warnOfLinks(s *Service, owner strict.Path, links []Link) {
+	for i := range links {
+		link := &links[i]
+		if link.Effect == "down" && link.Concerns(s) && len(link.Addresses) == 0 {
+			w.warn(s.Name, owner.With("links").With(i), &Service{Name: "link:" + link.Name, Check: link.Check})
+		}
+	}
+}
+
+// warn reports the checks of owner, if an overload makes them withdraw the named service. The owner is that service,
+// or a stand-in for one of its groups or links, and at is its place.
+func (w *overloadWarner) warn(service string, at strict.Path, owner *Service) {
+	faults := map[string]overloadFault{}
+	leaves := w.cfg.Leaves(owner)
+	for _, leaf := range leaves {
+		if fault, fails := w.cfg.overloadFault(at, owner, leaf); fails {
+			faults[leaf.Name] = fault
+		}
+	}
+	if len(faults) == 0 || !w.cfg.failsWith(owner, faults) {
+		return
+	}
+	for _, leaf := range leaves {
+		fault, fails := faults[leaf.Name]
+		if fails && !w.reported[leaf.Check] {
+			w.reported[leaf.Check] = true
+			w.doc.Errorf(fault.at, "an overload would withdraw service %s from every node in turn: %s; %s, or set all_down: keep",
+				service, fault.cause, fault.fix)
 		}
 	}
 }
@@ -69,32 +109,57 @@ func (c *Config) overloadFault(service strict.Path, s *Service, leaf Leaf) (faul
 	}
 	typ, _ := TypeOf(check.Type)
 	const separate = "move it to a check that the top-level key overload names"
+	local := c.allOnOwnHost(leaf.Targets)
+	degrades = degrades || check.WatchBacklog || (local && check.Latency != nil)
+	reconnects := local && check.connectsOverTCP() && !typ.Holds
 	// A server at its connection limit leaves new connections in its accept queue, where those of the check wait too.
-	waitsInQueue := !check.WatchBacklog && check.connectsOverTCP() && !typ.Holds && c.allOnOwnHost(leaf.Targets)
+	waitsInQueue := reconnects && !check.WatchBacklog
+	// Or it accepts them and then turns them away, which a check that awaits an answer takes for a fault.
+	turnedAway := reconnects && !check.ConnectsOnly() && check.ConnectionLimit == 0 && !asksHAProxy(leaf)
 	switch {
 	case check.Type == "load":
 		return overloadFault{at: at, cause: "this check fails on a busy host", fix: separate}, true
 	case limit != "":
 		return overloadFault{at: at.With(limit), cause: "the check fails above this limit", fix: "remove it"}, true
-	case (check.WatchBacklog || degrades) && s.Degraded == "down":
+	case degrades && s.Degraded == "down":
 		return overloadFault{at: service.With("degraded"), cause: "a full server degrades check " + leaf.Name, fix: "set degraded: alarm"}, true
 	case waitsInQueue && check.Type == "haproxy":
 		return overloadFault{at: at, cause: "HAProxy does not serve its statistics page at its global maxconn", fix: "use its socket"}, true
 	case waitsInQueue:
-		return overloadFault{at: at, cause: "this check fails while its server is at its connection limit", fix: "set watch_backlog: true"}, true
+		fix := "set watch_backlog: true"
+		if turnedAway {
+			fix += " and connection_limit"
+		}
+		return overloadFault{at: at, cause: "this check fails while its server is at its connection limit", fix: fix}, true
+	case turnedAway:
+		const cause = "a full nginx closes this check's connection or answers 500, as a broken server does"
+		return overloadFault{at: at, cause: cause, fix: "set connection_limit to the number of connections that the server can hold"}, true
+	case local && (check.Type == "capture" || check.Type == "tcp-diag"):
+		const cause = "this check counts the clients that a full server turns away"
+		return overloadFault{at: at, cause: cause, fix: "watch the backends instead"}, true
 	}
 	return overloadFault{}, false
 }
 
-// allOnOwnHost reports whether every target is on the node that runs the check.
+// asksHAProxy reports whether a check is answered by HAProxy itself, which queues the clients beyond its limit.
+// Port 8404 is the customary one for HAProxy's monitor and statistics pages.
+func asksHAProxy(leaf Leaf) bool {
+	otherPort := func(target string) bool { return !strings.HasSuffix(target, ":8404") }
+	return leaf.Check.Type == "haproxy" || !slices.ContainsFunc(leaf.Targets, otherPort)
+}
+
+// allOnOwnHost reports whether every target is on the node that runs the check, or in one of its containers.
 func (c *Config) allOnOwnHost(targets []string) bool {
+	docker := netip.MustParsePrefix("172.17.0.0/16") // These are the default networks.
+	podman := netip.MustParsePrefix("10.88.0.0/16")
 	return !slices.ContainsFunc(targets, func(target string) bool {
 		host, _, _ := splitTarget(target)
 		addr, err := netip.ParseAddr(host)
 		if err != nil {
 			return !slices.Contains([]string{ownNode, ownVIP, "localhost"}, strings.ToLower(host))
 		}
-		return !addr.IsLoopback() && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Address == addr })
+		inContainer := len(targets) == 1 && (docker.Contains(addr) || podman.Contains(addr))
+		return !addr.IsLoopback() && !inContainer && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Address == addr })
 	})
 }
 

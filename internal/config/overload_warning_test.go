@@ -47,6 +47,16 @@ func TestOverloadWarnings(t *testing.T) {
 		"check: {score: {up: 60, down: 40, of: [{check: pid}, {check: proxy}]}}":            "",
 		"check: {score: {up: 60, down: 40, of: [{check: pid}, {check: proxy, weight: 2}]}}": proxy,
 
+		`check: {type: tcp, address: "172.17.0.2:80"}`:                            "set watch_backlog: true, or",
+		`check: {type: http, address: "self:80"}`:                                 "set watch_backlog: true and connection_limit",
+		`check: {type: capture, address: "self:80", device: lo, may_raise: true}`: "watch the backends",
+
+		`check: {type: http, address: "self:8081", watch_backlog: true}`:                        "set connection_limit",
+		`check: {type: tcp, address: "self:80", expect: x, watch_backlog: true}`:                "set connection_limit",
+		`check: {type: http, address: "self:8081", watch_backlog: true, connection_limit: 512}`: "",
+		`check: {type: http, address: "self:8404", watch_backlog: true}`:                        "",
+		`check: {type: http, address: "10.9.1.1:80", watch_backlog: true}`:                      "",
+
 		watched:                                           "",
 		watched + ", degraded: down":                      "degraded: an overload",
 		socket + "}, degraded: down":                      "",
@@ -65,6 +75,21 @@ func TestOverloadWarningNamesSharedCheckOnce(t *testing.T) {
 	text := overloadText("check: proxy") + "- {name: pos, vips: [10.255.0.2/32], via: [kernel], check: proxy}\n"
 	if got := mustParse(t, text).Written.Warnings; len(got) != 1 {
 		t.Errorf("got %v, want one warning", got)
+	}
+}
+
+func TestOverloadWarningsOfGroupsAndLinks(t *testing.T) {
+	group := func(effect string) string {
+		return overloadText("check: pid") + "groups: [{name: g, services: [atm], check: proxy, effect: " + effect + "}]\n"
+	}
+	link := func(effect string) string {
+		const node = "address: 10.0.1.2"
+		return strings.Replace(overloadText("check: pid"), node, node+", links: [{name: l, check: proxy, effect: "+effect+"}]", 1)
+	}
+	for text, want := range map[string]bool{group("down"): true, group("standby"): false, link("down"): true, link("alarm"): false} {
+		if got := mustParse(t, text).Written.Warnings.Error(); strings.Contains(got, "checks.proxy: an overload") != want {
+			t.Errorf("got %q, want a warning: %v, for\n%s", got, want, text)
+		}
 	}
 }
 
@@ -88,6 +113,7 @@ func TestShippedFilesOutlastOverload(t *testing.T) {
 
 func TestWrongLimitWatches(t *testing.T) {
 	for check, want := range map[string]string{
+		`http, address: "self:80", connection_limit: 512`:                          "add watch_backlog: true",
 		`udp, address: "self:53", send: x, watch_backlog: true`:                    "is for checks that connect to a TCP port",
 		`tcp-diag, address: "self:80", watch_backlog: true`:                        "is for checks that connect to a TCP port",
 		`haproxy, socket: /run/h, backend: b, watch_backlog: true`:                 "is for checks that connect to a TCP port",
@@ -105,7 +131,8 @@ func TestWrongLimitWatches(t *testing.T) {
 
 // An older daemon must be able to load the text, and a check must keep its fingerprint.
 func TestTextOmitsUnusedLimitWatches(t *testing.T) {
-	if text := Text(mustParse(t, overloadText("check: {type: haproxy, socket: /run/h, backend: b}"))); strings.Contains(text, "watch_") {
+	if text := Text(mustParse(t, overloadText("check: {type: haproxy, socket: /run/h, backend: b}"))); strings.Contains(text, "watch_") ||
+		strings.Contains(text, "connection_limit") {
 		t.Errorf("an unused key is written:\n%s", text)
 	}
 }

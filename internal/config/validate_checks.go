@@ -112,6 +112,8 @@ func (v *validator) rules(p strict.Path, c *Check) {
 func (v *validator) common(p strict.Path, c *Check) {
 	v.passive(p, c)
 	v.resolving(p, c)
+	v.refuse(c.ConnectionLimit > 0 && !c.WatchBacklog,
+		p.With("connection_limit"), "is the limit of a server that watch_backlog watches; add watch_backlog: true")
 	if c.WatchBacklog {
 		at := p.With("watch_backlog")
 		v.refuse(!c.connectsOverTCP(), at, "is for checks that connect to a TCP port, which this %s check does not; remove it", c.Type)

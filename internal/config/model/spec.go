@@ -82,7 +82,7 @@ func (r *recipe) make(allowMissingFiles bool) (checks.Spec, error) {
 		MaintenanceFile: strings.ReplaceAll(c.MaintenanceFile, "{target}", r.target),
 	}
 	if c.WatchBacklog {
-		common.Guard = host.Backlog{}
+		common.Guard = host.Backlog{ConnectionLimit: c.ConnectionLimit, ConnectsOnly: c.ConnectsOnly()}.NewGuard()
 	}
 	typ, _ := config.TypeOf(c.Type)
 	prober := func() (checks.Prober, error) { return typ.NewProber(c.Options, t, common) }
