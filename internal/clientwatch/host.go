@@ -29,6 +29,7 @@ type host struct {
 
 	mayRedirect              bool
 	redirectAt, nextRedirect time.Time
+	translations             translations
 }
 
 func restAfter(start time.Time) time.Duration { return min(restRatio*time.Since(start), maxRest) }
@@ -204,7 +205,11 @@ func (h *host) findListeners(vips []*vip, now time.Time) {
 		}
 		v.listenersAt = h.listenersAt
 		for port, report := range v.ports {
+			mayBeFull := !port.UDP && (report.Failed > 0 || report.QueueFull)
 			report.Listener, report.QueueFull = h.listeners.at(v, port)
+			if mayBeFull && !report.QueueFull && h.redirects(now, v.fresh) {
+				report.QueueFull = h.isTranslatedQueueFull(translatedPort{v.prefix, port.Number}, now)
+			}
 			if report.Listener == NoListener && h.redirects(now, v.fresh) {
 				report.Listener = MayListen
 			}

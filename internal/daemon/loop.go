@@ -137,7 +137,7 @@ func (l *loop) nextTurn(ctx context.Context, changed changeSignals, stop, reload
 	case <-changed.probes:
 		return func() { l.step(failover.ProbesChanged(l.d.prober.Collect())) }
 	case <-changed.clients:
-		return func() { l.step(failover.ClientsObserved(l.d.clients.Collect())) }
+		return func() { l.step(l.engine.WithFullServers(l.d.clients.Collect())) }
 	case <-changed.receivedRoutes:
 		return func() { l.step(l.observeReceivedRoutes()) }
 	case <-changed.bfd:

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"rhid/cluster"
@@ -40,6 +41,26 @@ func clientAlarms(r *Service, node string, evidence []cluster.ClientEvidence) (a
 	}
 	add(control.AlarmClientsFailing, cluster.ClientsFailing)
 	add(control.AlarmProxyFull, cluster.ClientsOverloaded)
+	return alarms
+}
+
+// fullServerAlarms returns proxy-full for each service that this node announces while a health check finds its server full.
+// A server that accepts connections and then closes them passes the service probes, so no client evidence would raise it.
+// raised has the alarms that the client evidence has led to.
+func (s *Snapshot) fullServerAlarms(raised []control.Alarm) (alarms []control.Alarm) {
+	self := s.Model.Self.Name
+	for i := range s.Services {
+		r := &s.Services[i]
+		full := slices.IndexFunc(r.Model.Members, func(id string) bool { return s.Checks[id].Full })
+		if full < 0 || !r.Act.Announcing() || r.Degraded.IsZero() {
+			continue
+		}
+		id := r.Model.Members[full]
+		alarm := alarmAt(r, self, control.AlarmProxyFull, r.Degraded, fmt.Sprintf("at %s, check %s: %s", self, id, s.Checks[id].Detail))
+		if !slices.ContainsFunc(raised, func(a control.Alarm) bool { return a.Code == alarm.Code && a.What == alarm.What }) {
+			alarms = append(alarms, alarm)
+		}
+	}
 	return alarms
 }
 

@@ -130,6 +130,11 @@ func (s *Service) judgePenalty(p model.Penalty) checks.Member {
 	return checks.Member{State: outcome.State, Why: outcome.Detail}
 }
 
+// IsFull reports that a health check of the service finds its server full.
+func (s *Service) IsFull() bool {
+	return slices.ContainsFunc(s.view.Model.Members, func(id string) bool { return s.checks.byID[id].Full })
+}
+
 // Demotion says which failed link makes other nodes preferable. Its Code is empty if none does.
 func (s *Service) Demotion() services.Reason {
 	_, why := s.checks.failedLink(s.view.Model.Conf, model.EffectStandby)

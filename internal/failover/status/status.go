@@ -101,6 +101,7 @@ type Export struct {
 type Check struct {
 	State       checks.State
 	Degraded    bool
+	Full        bool
 	Maintenance bool
 	Detail      string
 	Blind       time.Time // when this host became unable to probe; zero while it can
@@ -108,7 +109,7 @@ type Check struct {
 
 // CheckOf converts a health check event to a Check.
 func CheckOf(e checks.Event) Check {
-	c := Check{State: e.State, Degraded: e.Degraded, Maintenance: e.Maintenance, Detail: e.Why}
+	c := Check{State: e.State, Degraded: e.Degraded, Full: e.Full, Maintenance: e.Maintenance, Detail: e.Why}
 	if e.Blind {
 		c.Blind = e.At
 	}

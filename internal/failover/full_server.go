@@ -1,0 +1,32 @@
+package failover
+
+import (
+	"maps"
+
+	"rhid/internal/clientwatch"
+)
+
+// Capability: clients.
+
+// WithFullServers adds to the watcher's reports what the health checks know: a server that a check finds full counts
+// like a full accept queue at each TCP port of its service. The watcher cannot see every queue, for example behind TPROXY.
+//
+// The clients that wait in such a queue are no sign of a hang, because the check has just seen the server work.
+func (e *Engine) WithFullServers(reports clientwatch.Reports) ClientsObserved {
+	observed := ClientsObserved(maps.Clone(reports))
+	for vip, report := range reports {
+		if s := e.byVIP[vip]; s == nil || !s.health.IsFull() {
+			continue
+		}
+		report.Ports = maps.Clone(report.Ports)
+		for port, counts := range report.Ports {
+			if !port.UDP {
+				counts.QueueFull = true
+				counts.Waiting = 0
+				report.Ports[port] = counts
+			}
+		}
+		observed[vip] = report
+	}
+	return observed
+}

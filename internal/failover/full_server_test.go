@@ -1,0 +1,37 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"rhid/checks"
+	"rhid/internal/clientwatch"
+	"rhid/services"
+)
+
+func TestCheckThatSaysFullCountsLikeAFullQueue(t *testing.T) {
+	for name, tt := range map[string]struct {
+		full bool
+		seen clientwatch.PortReport
+		want services.Code
+	}{
+		"the server is not full":    {false, clientwatch.PortReport{Failed: 2, Working: 6}, services.CodeSteppedDown},
+		"it is full":                {true, clientwatch.PortReport{Failed: 2, Working: 6}, services.CodeHealthy},
+		"clients wait in its queue": {true, clientwatch.PortReport{Failed: 2, Waiting: 9}, services.CodeHealthy},
+		"its terminals fail too":    {true, clientwatch.PortReport{Failed: 2, Stalled: 6}, services.CodeSteppedDown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := restingRig(t, threeNodes(atm("self, peer", "ports: [443]")), Options{PathProbes: true, ClientWatch: true})
+			verdict := r.checksAre("web", checks.Up)
+			verdict[0].Degraded = tt.full
+			verdict[0].Full = tt.full
+			r.send(verdict, probesReach("self"), r.says("peer", "atm", missesSelf()))
+			ports := map[clientwatch.Port]clientwatch.PortReport{{Number: 443}: tt.seen}
+			senders := map[clientwatch.Port]clientwatch.Senders{{Number: 443}: clientwatch.Clients | clientwatch.Probes}
+			for end := r.node.Now.Add(5 * time.Second); r.node.Now.Before(end); r.wait(clientwatch.Interval) {
+				r.send(r.WithFullServers(clientwatch.Reports{atmVIP: {Packets: true, Connections: true, Ports: ports, Senders: senders}}))
+			}
+			r.wantCode("atm", tt.want)
+		})
+	}
+}
