@@ -21,6 +21,8 @@ frr             vtysh
 bird2           bird
 bird2           birdc
 haproxy         haproxy
+nginx           nginx
+libnginx-mod-stream /usr/lib/nginx/modules/ngx_stream_module.so
 keepalived      keepalived
 firewalld       firewalld
 exabgp          exabgp
