@@ -69,23 +69,27 @@ func (s *Service) ObserveClients(vip netip.Prefix, report clientwatch.Report, no
 	return changed
 }
 
-// nextHealth adds a report to what is known of a port. The port fails if none of its connections works, some have been
-// stalled for ClientFailure, and one client's fault does not explain that: this host leaves their packets unanswered, or
-// several have stalled, or the service has no other connection. Failing attempts and silence are no sign, because the
+// nextHealth adds a report to what is known of a port. The port fails if none of its connections works, and either this
+// host leaves their data unanswered or their replies are lost. Failing attempts and silence are no sign, because the
 // connections may work through the tunnel.
 func (s *Service) nextHealth(health portHealth, counts *clientwatch.PortReport, now time.Time) portHealth {
-	if counts.Working > 0 {
-		health.failedAt = time.Time{}
-	}
 	if counts.Stalled == 0 {
 		health.stalledSince = time.Time{}
-		return health
+	} else {
+		health.stalledSince = cmp.Or(health.stalledSince, now)
 	}
-	health.stalledSince = cmp.Or(health.stalledSince, now)
-	lasts := now.Sub(health.stalledSince) >= timing.ClientFailure
+	// An active node is watched only while it is suspected, and may see little of a client before it steps down.
+	// Less evidence will do there, because it has no effect unless the service moves.
+	suspected := s.role == cluster.ChainActive
+	stallLasts := counts.Stalled > 0 && (suspected || now.Sub(health.stalledSince) >= timing.ClientFailure)
 	isOnlyConnection := s.connections == 1 && !s.incomplete
-	faultIsHere := counts.Ignored || counts.Stalled >= minStalled || isOnlyConnection
-	if counts.Working == 0 && lasts && faultIsHere {
+	// One stalled connection among others may be its client's fault, unless this host ignores it.
+	stalls := stallLasts && (counts.Stalled >= minStalled || isOnlyConnection || counts.Unacknowledged > 0)
+	hostDrops := counts.Unanswered >= minStalled || (counts.Unanswered > 0 && suspected)
+	switch {
+	case counts.Working > 0:
+		health.failedAt = time.Time{}
+	case stalls || hostDrops:
 		health.failedAt = now
 	}
 	return health

@@ -41,12 +41,14 @@ func TestOnlyAPortWhoseConnectionsFailIsGivenUp(t *testing.T) {
 		length      time.Duration
 		want        []uint16
 	}{
-		"the host drops the port":       {9, portReport{Stalled: 1, Ignored: true}, time.Second, []uint16{443}},
+		"the host drops the port":       {9, portReport{Stalled: 1, Unacknowledged: 1}, time.Second, []uint16{443}},
+		"it drops several segments":     {9, portReport{Unanswered: 2}, clientwatch.Interval, []uint16{443}},
+		"it drops one stray segment":    {9, portReport{Unanswered: 1}, time.Minute, nil},
 		"the replies are lost":          {9, portReport{Stalled: 2}, time.Second, []uint16{443}},
 		"the only client's are lost":    {1, portReport{Stalled: 1}, time.Second, []uint16{443}},
-		"only for a moment":             {9, portReport{Stalled: 6, Ignored: true}, timing.ClientFailure, nil},
+		"only for a moment":             {9, portReport{Stalled: 6}, timing.ClientFailure, nil},
 		"one client among quiet ones":   {9, portReport{Stalled: 1}, time.Minute, nil},
-		"one branch among working ones": {9, portReport{Stalled: 5, Working: 1, Ignored: true}, time.Minute, nil},
+		"one branch among working ones": {9, portReport{Stalled: 5, Working: 1, Unanswered: 5}, time.Minute, nil},
 		"only new connections fail":     {9, portReport{Failed: 9, Refused: 9, Ignored: true}, time.Minute, nil},
 		"nothing arrives":               {9, portReport{}, time.Minute, nil},
 		"the server is slow":            {9, portReport{Waiting: 9, QueueFull: true}, time.Minute, nil},
@@ -62,7 +64,8 @@ func TestFailureBeforeTheWithdrawalIsPublishedWithIt(t *testing.T) {
 	f := newFixture(nil)
 	f.in.Plan.Verdict = services.Announce
 	f.count(6)
-	f.watch(portReport{Stalled: 6, Ignored: true}, time.Second)
+	f.adjust(announce.Announce)
+	f.watch(portReport{Unanswered: 1}, clientwatch.Interval)
 	f.adjust(announce.Announce)
 	state, _ := f.Published()
 	expect(t, "published while elected", len(state.Failing), 0)
@@ -78,7 +81,7 @@ func TestFailureBeforeTheWithdrawalIsPublishedWithIt(t *testing.T) {
 
 func TestFailingPortIsTriedAgain(t *testing.T) {
 	f := newRetaining(6)
-	stalled := portReport{Stalled: 6, Ignored: true}
+	stalled := portReport{Stalled: 6}
 	f.watch(stalled, time.Second)
 	f.watch(portReport{}, skipTime-time.Second)
 	expect(t, "while no packet comes", f.failingPorts(), []uint16{443})
