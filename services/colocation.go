@@ -107,8 +107,12 @@ func (e *siteElection) keepHealthyMembers(members []member, sites []siteScore) {
 	}
 }
 
+// hasJustFailed reports that an active node of the member has just failed. The routers may tell of its withdrawal before gossip does.
 func (m member) hasJustFailed() bool {
-	return slices.ContainsFunc(m.candidates, func(c Candidate) bool { return c.Alive && c.state.JustFailed })
+	return slices.ContainsFunc(m.candidates, func(c Candidate) bool {
+		routeJustWent := c.state.Witness == RouteGone && m.activeOn(&c)
+		return c.Alive && (c.state.JustFailed || routeJustWent)
+	})
 }
 
 // isRecoveringIn reports that a site can serve the member, but only on nodes at which it has failed recently.

@@ -43,6 +43,7 @@ func damped(node string) setting { return edit(node, func(s *State) { s.Code = C
 
 func TestHealthyMemberFollowsOnlyAStableOne(t *testing.T) {
 	toB := overridden(Intent{Kind: Pin, From: "A", Site: "B"})
+	routeGone := edit("a1", func(s *State) { s.Witness = RouteGone })
 	healthy := on("a1=r+ b1=r b2=r")
 	for name, tt := range map[string]struct {
 		first, second rule
@@ -51,6 +52,7 @@ func TestHealthyMemberFollowsOnlyAStableOne(t *testing.T) {
 	}{
 		"it follows an old failure":      {healthy, on("a1=d b1=r+ b2=r"), "b1 b1", false},
 		"it waits after a new one":       {healthy, on("a1=d b1=r b2=r", justFailed("a1")), "a1 b1", false},
+		"also before gossip tells of it": {healthy, on("a1=r+ b1=r b2=r", routeGone), "a1 b1", false},
 		"and after one in a third site":  {on("a1=r+ b1=r c1=r"), on("a1=d b1=d c1=r", justFailed("b1")), "a1 c1", false},
 		"but not against an operator":    {on("a1=r+ b1=r", toB), on("a1=d b1=r+", justFailed("a1")), "b1 b1", false},
 		"nor once it has moved":          {on("a1=r+ b1=r+"), on("a1=d b1=r+", justFailed("a1")), "b1 b1", false},

@@ -11,6 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/internal/failover/timing"
 	"rhid/internal/test/sim/seeds"
 )
 
@@ -131,6 +132,11 @@ func TestGroupFailsOverAndBackTogether(t *testing.T) {
 				play(t, groupShape(mode), func(s *stage) {
 					s.groupIn(0, "A")
 					s.do(failsInSite(failing, "A", true))
+					if failing != groupCheck { // The failed member moves at once, and the healthy ones follow it.
+						s.after(detection, failing, "n2")
+						s.after(0, "s0", "n0")
+						time.Sleep(timing.FaultSpread - detection)
+					}
 					s.groupIn(detection, "B")
 					s.do(failsInSite(failing, "A", false))
 					s.rests(failback - time.Second)
