@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"rhid/announce/bgp/internal/codec"
 	"rhid/internal/sys/rawsock"
 )
 
@@ -45,6 +47,53 @@ func linkLocalOf(zone string) (netip.Addr, error) {
 		}
 	}
 	return netip.Addr{}, fmt.Errorf("interface %s has no IPv6 link-local address", zone)
+}
+
+// followOwnAddress ends a session whose link-local source has been replaced by another address. The router's packets
+// no longer arrive, and both sides would otherwise wait for the hold time before they use the new address.
+func (x *session) followOwnAddress() {
+	router := x.n.conf.Address
+	own := addrOf(x.conn.LocalAddr()).WithZone("")
+	if !own.Is6() || !own.IsLinkLocalUnicast() {
+		return
+	}
+	ticker := time.NewTicker(rebindEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-x.over:
+			return
+		case <-ticker.C:
+		}
+		if isRemoved(own, router) {
+			x.end(&fault{
+				down: Down{Kind: DownClosed, Text: fmt.Sprintf("this host no longer has %s on %s", own, router.Zone())},
+				note: &codec.Notification{Code: 6, Subcode: 6}, // other configuration change (RFC 4486)
+			})
+			return
+		}
+	}
+}
+
+// isRemoved reports whether the interface towards a link-local router is known to lack the address own. It first
+// asks which source the kernel would choose, because a list of the host's addresses has every VIP, and is costly.
+func isRemoved(own, router netip.Addr) bool {
+	const anyPort = 9 // Connecting a UDP socket sends nothing.
+	if c, err := net.DialUDP("udp6", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(router, anyPort))); err == nil {
+		defer c.Close()
+		if chosen, ok := c.LocalAddr().(*net.UDPAddr); ok && chosen.IP.Equal(own.AsSlice()) {
+			return false
+		}
+	}
+	ifi, err := net.InterfaceByName(router.Zone())
+	if err != nil {
+		return false
+	}
+	addrs, err := ifi.Addrs()
+	return err == nil && !slices.ContainsFunc(addrs, func(a net.Addr) bool {
+		subnet, ok := a.(*net.IPNet)
+		return ok && subnet.IP.Equal(own.AsSlice())
+	})
 }
 
 // withZoneIndex replaces an interface name with its current index. An unknown name stays, for the caller's error.

@@ -37,6 +37,7 @@ func (x *session) serve() {
 	go x.sendKeepalives()
 	go x.writeUpdatesLoop()
 	go x.acknowledge()
+	go x.followOwnAddress()
 	x.end(x.receiveLoop(r, buf))
 }
 

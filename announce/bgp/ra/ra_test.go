@@ -2,6 +2,7 @@ package ra
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -29,7 +30,7 @@ func TestRouterDiscovery(t *testing.T) {
 		{10*time.Second + forgetAfter + 1, ipv6.ICMPTypeRouterAdvertisement, "fe80::2%eth1", true, "fe80::2%eth1"},
 	} {
 		now := begin.Add(tt.after)
-		if got := w.handleMessage(tt.kind, netip.MustParseAddr(tt.from), now); got != tt.answer {
+		if got := w.handleMessage(tt.kind, netip.MustParseAddr(tt.from), netip.IPv6LinkLocalAllNodes(), now); got != tt.answer {
 			t.Errorf("step %d: answered %v, want %v", i, got, tt.answer)
 		}
 		last := ""
@@ -40,7 +41,39 @@ func TestRouterDiscovery(t *testing.T) {
 			t.Errorf("step %d: found %q, want %q", i, last, tt.found)
 		}
 	}
-	if w.pause(begin) != sendEvery || w.pause(begin.Add(2*forgetAfter+time.Minute)) != sendFirst {
-		t.Error("the wrong pause between advertisements")
+}
+
+// Another router takes the place of one that no longer answers at its address, and of no other.
+func TestRouterIsReplacedOnlyWhenItIsGone(t *testing.T) {
+	first := netip.MustParseAddr("fe80::1%eth1")
+	second := netip.MustParseAddr("fe80::2%eth1")
+	own := netip.MustParseAddr("fe80::a")
+	w := &watcher{iface: "eth1", found: func(netip.Addr) {}}
+	now := time.Now()
+	tick := func() (sent []ipv6.ICMPType) {
+		now = now.Add(tickEvery)
+		for _, m := range w.tick(now) {
+			sent = append(sent, m.kind)
+		}
+		w.handleMessage(ipv6.ICMPTypeRouterAdvertisement, second, netip.IPv6LinkLocalAllNodes(), now)
+		return sent
+	}
+	w.handleMessage(ipv6.ICMPTypeRouterAdvertisement, first, netip.IPv6LinkLocalAllNodes(), now)
+	for i := range 2 * maxUnanswered {
+		tick()
+		if advertise := w.handleMessage(ipv6.ICMPTypeNeighborAdvertisement, first, own, now); advertise != (i == 0) {
+			t.Errorf("answer %d: advertise is %v", i, advertise)
+		}
+	}
+	if !w.handleMessage(ipv6.ICMPTypeNeighborAdvertisement, first, own.Next(), now) {
+		t.Error("a new address of this host is not advertised")
+	}
+	for range maxUnanswered {
+		if sent := tick(); w.router != first || !slices.Equal(sent, []ipv6.ICMPType{ipv6.ICMPTypeNeighborSolicitation}) {
+			t.Fatalf("the router is %s, and %v were sent", w.router, sent)
+		}
+	}
+	if sent := tick(); w.router != second || !slices.Contains(sent, ipv6.ICMPTypeRouterSolicitation) {
+		t.Errorf("the router is %s, and %v were sent", w.router, sent)
 	}
 }

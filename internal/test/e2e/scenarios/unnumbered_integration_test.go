@@ -89,7 +89,7 @@ func TestUnnumberedTwins(t *testing.T) {
 	_, tail, _ = strings.Cut(tail, "nodes:\n")
 	text := "stop: {drain_time: 300ms}\nvip: {linger: 300ms}\n" + head + "    routers:\n      - {name: left, interface: eth1, " +
 		"asn: 65001, hold: 3s}\n      - {name: right, interface: eth3, asn: 65003, hold: 3s}\nnodes:\n" + tail
-	rhid := s.run(text)
+	s.run(text)
 
 	up := func() (names []string, refusal string) {
 		for _, n := range s.status().Neighbours {
@@ -129,9 +129,7 @@ func TestUnnumberedTwins(t *testing.T) {
 
 	other.Must("ip", "-6", "address", "add", "fe80::2/64", "dev", "eth1", "nodad")
 	other.Must("ip", "-6", "address", "delete", "fe80::1/64", "dev", "eth1")
-	s.lb.StopRhid(rhid, siteUp) // a silent router would be forgotten only after 35 s
 	began := time.Now()
-	s.run(text)
 	s.WaitFor("both neighbours", 2*siteUp, func() bool { names, _ := up(); return len(names) == 2 })
 	for n, own := range map[*lab.Node]string{s.torFRR: "eth1", s.coreFRR: "eth3"} {
 		for _, vip := range []string{siteATM, siteATM6} {
