@@ -12,6 +12,9 @@
 // an expired detection timer drains the sockets first. A stall of this process is therefore not mistaken for a
 // silent peer.
 //
+// A session outlasts a reload of the host's firewall that passes only established flows, because the speaker marks
+// its flows as established for connection tracking.
+//
 // A planned shutdown is not a failure. Stop, and Configure for a removed peer, send AdminDown until the peer
 // answers. AdminDown from a peer ends the session without calling Hooks.Down (RFC 5882, 3.2).
 //

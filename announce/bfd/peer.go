@@ -77,6 +77,10 @@ type entry struct {
 	openErr error // why conn is nil
 	sendErr error // of the last packet
 
+	// These are the destination and the source port of the last accepted packet.
+	ownAddress netip.Addr
+	peerPort   uint16
+
 	since       time.Time // time of the last state change
 	flaps       int       // unplanned transitions from Up
 	rejected    uint64

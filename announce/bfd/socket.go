@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"rhid/internal/sys/capture"
+	"rhid/internal/sys/ipaddr"
 	"rhid/internal/sys/rawsock"
 	"rhid/internal/sys/vrf"
 )
@@ -63,18 +64,22 @@ type listener struct {
 
 // datagram is a received packet. body is valid only until the next read.
 type datagram struct {
-	from netip.Addr // with its zone if link-local
-	ttl  int
-	hops Hops
-	body []byte
+	from     netip.Addr // with its zone if link-local
+	fromPort uint16
+	to       netip.Addr
+	ttl      int
+	hops     Hops
+	body     []byte
 }
 
 func listen(k listenKey, port uint16) (*listener, error) {
 	conn, raw, err := k.open("", int(port), func(fd int) error {
 		if k.v6 {
-			return unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, 1)
+			return errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, 1),
+				unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, 1))
 		}
-		return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVTTL, 1)
+		return errors.Join(unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVTTL, 1),
+			unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_PKTINFO, 1))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("listening for BFD on UDP port %d: %w", port, err)
@@ -125,25 +130,29 @@ func (l *listener) recv(fd int) (datagram, bool) {
 			return datagram{}, false // usually EAGAIN; other errors are left to the next call
 		}
 		if err == nil {
-			return datagram{from: address(from), ttl: l.ttlOf(l.oob[:oobn]), hops: l.key.hops, body: l.buf[:n]}, true
+			d := datagram{from: address(from), fromPort: ipaddr.OfSocket(from).Port(), hops: l.key.hops, body: l.buf[:n]}
+			d.ttl, d.to = l.header(l.oob[:oobn])
+			return d, true
 		}
 	}
 }
 
-// ttlOf returns the TTL or hop limit from a control message, or 0 if it is absent.
-func (l *listener) ttlOf(oob []byte) int {
+// header returns the TTL or hop limit and the destination from the control messages, or zero values if they are absent.
+func (l *listener) header(oob []byte) (hopLimit int, to netip.Addr) {
 	if l.key.v6 {
 		var cm ipv6.ControlMessage
 		if cm.Parse(oob) != nil {
-			return 0
+			return 0, to
 		}
-		return cm.HopLimit
+		to, _ = netip.AddrFromSlice(cm.Dst)
+		return cm.HopLimit, to
 	}
 	var cm ipv4.ControlMessage
 	if cm.Parse(oob) != nil {
-		return 0
+		return 0, to
 	}
-	return cm.TTL
+	to, _ = netip.AddrFromSlice(cm.Dst)
+	return cm.TTL, to.Unmap()
 }
 
 func address(sa unix.Sockaddr) netip.Addr {

@@ -45,6 +45,7 @@ type Speaker struct {
 	changes chan struct{}
 	wake    chan struct{}
 	gone    chan struct{} // signalled when sessions are removed
+	cameUp  chan struct{} // signalled when a session comes up
 	quit    chan struct{}
 	tasks   sync.WaitGroup
 
@@ -72,11 +73,12 @@ func start(peers []Peer, hooks Hooks, log *slog.Logger, at ports) *Speaker {
 	s := &Speaker{
 		log: log, hooks: hooks, ports: at,
 		changes: make(chan struct{}, 1), wake: make(chan struct{}, 1), gone: make(chan struct{}, 1), quit: make(chan struct{}),
-		listeners: map[listenKey]*listener{}, listenErr: map[listenKey]error{},
+		cameUp: make(chan struct{}, 1), listeners: map[listenKey]*listener{}, listenErr: map[listenKey]error{},
 	}
 	s.Configure(peers)
 	s.locked(s.reopen)
 	s.tasks.Go(s.run)
+	s.tasks.Go(s.keepFlowsEstablished)
 	return s
 }
 
@@ -191,6 +193,9 @@ func (s *Speaker) step(e *entry, now time.Time, f func()) {
 	}
 	e.since = now
 	announce.Signal(s.changes)
+	if e.state == Up {
+		announce.Signal(s.cameUp)
+	}
 	level := slog.LevelInfo
 	if was == Up && !e.planned() {
 		level = slog.LevelWarn
@@ -239,6 +244,8 @@ func (s *Speaker) deliver(now time.Time, d datagram) {
 		s.log.Debug("bfd packet refused", "from", d.from.String(), "error", err)
 		return
 	}
+	e.ownAddress = d.to
+	e.peerPort = d.fromPort
 	if s.hooks.Alive() {
 		s.sendDue(e, now)
 	}
