@@ -27,7 +27,7 @@
 // target's name, which the caller prepends. CauseInternal means that the probing host is at fault, not the
 // target: it has no file descriptor left, or may not send ICMP. If it lacks the resources to probe at all
 // (descriptors, memory, ports), the result is Blind and is not counted: the check keeps its state and
-// reports the condition.
+// reports the condition. So is a failure during a reload of the host's firewall (RunnerOptions.FirewallReloading).
 //
 // # Check types
 //

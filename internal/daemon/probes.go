@@ -39,6 +39,9 @@ func (d *Daemon) openProber(m *model.Model, closers *teardown) {
 	}
 	var network pathprobe.Network
 	network, d.clients = d.network.openProbes(m, closers)
+	if d.clients != nil {
+		d.clients = excusedClients{Clients: d.clients, firewallReloading: d.system.firewallReloading}
+	}
 	if network != nil {
 		d.prober = pathprobe.New(pathprobe.Options{
 			Cluster: conf.Name, Self: m.Self.Name, Keys: d.cluster.GossipKeys, Network: network, Log: d.log, Align: d.phase.Next,

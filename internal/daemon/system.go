@@ -15,6 +15,7 @@ import (
 	"rhid/internal/config/model"
 	"rhid/internal/doctor"
 	"rhid/internal/pathprobe"
+	"rhid/internal/sys/firewall"
 )
 
 // system is what the daemon needs of the operating system besides the network. A simulation has none of it.
@@ -28,14 +29,18 @@ type system interface {
 	gcPolicy(now time.Time) gcPolicy
 	examine(m *model.Model) []control.Finding
 	describe(s *report.Snapshot, world Kernel)
+	firewallReloading() bool
 }
 
 // hostSystem is the real operating system. Shadow mode uses it too.
 type hostSystem struct {
-	log    *slog.Logger
-	probes *pathprobe.Host // nil without path probes
-	watch  hostWatch
+	log     *slog.Logger
+	probes  *pathprobe.Host // nil without path probes
+	watch   hostWatch
+	reloads *firewall.ReloadDetector // made by openChecks
 }
+
+func (p *hostSystem) firewallReloading() bool { return p.reloads.Reloading() }
 
 // openJournal keeps the events only in memory if there is no state directory, as in a trial run.
 func (p *hostSystem) openJournal(m *model.Model, stateDir string, closers *teardown) *journal.Journal {
@@ -56,6 +61,8 @@ func (p *hostSystem) openJournal(m *model.Model, stateDir string, closers *teard
 }
 
 func (p *hostSystem) openChecks(options checks.RunnerOptions) Checks {
+	p.reloads = firewall.NewReloadDetector(p.log)
+	options.FirewallReloading = p.firewallReloading
 	return checks.NewRunner(p.log, options)
 }
 
@@ -109,6 +116,7 @@ func (simulatedSystem) endpoints(*Daemon, *model.Model) []*endpoint             
 func (simulatedSystem) serveControl(control.Source, config.Control, taskStarter) error { return nil }
 func (simulatedSystem) gcPolicy(time.Time) gcPolicy                                    { return gcPolicy{} }
 func (simulatedSystem) examine(*model.Model) []control.Finding                         { return nil }
+func (simulatedSystem) firewallReloading() bool                                        { return false }
 func (simulatedSystem) describe(*report.Snapshot, Kernel)                              {}
 
 func (simulatedSystem) probeChangedChecks(context.Context, *model.Model, *model.Model) map[string]checks.Member {
