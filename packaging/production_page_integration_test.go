@@ -52,8 +52,9 @@ func (p *pair) operatorFile(name string) string { return text(p.t, p.lb1.file("/
 func (p *pair) runScript(h *host, script string) {
 	p.t.Helper()
 	out := h.run("cd /root\n" + script)
-	// Only these two warnings of `rhid doctor` depend on the machine that runs the lab.
-	if strings.Count(out, "WARNING ") > strings.Count(out, "WARNING clock ")+strings.Count(out, "WARNING kernel ") {
+	// Only these warnings of `rhid doctor` depend on the machine that runs the lab, which may not let systemd raise a limit.
+	tolerated := strings.Count(out, "WARNING clock ") + strings.Count(out, "WARNING kernel ") + strings.Count(out, "WARNING memory-lock ")
+	if strings.Count(out, "WARNING ") > tolerated {
 		p.t.Errorf("%s: %s", h.name, out)
 	}
 }

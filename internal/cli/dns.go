@@ -26,6 +26,7 @@ answers. While the daemon is down, it answers from the last table.`,
 			defer stop()
 			signal.Ignore(syscall.SIGHUP) // a reload signal sent to every rhid process must not end this one
 			return withLogger(level, format, func(log *slog.Logger) error {
+				lockMemory(log)
 				server.Run(ctx, socket, log)
 				return nil
 			})

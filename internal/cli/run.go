@@ -22,6 +22,7 @@ import (
 	"rhid/internal/config"
 	"rhid/internal/daemon"
 	"rhid/internal/sys/async"
+	"rhid/internal/sys/memlock"
 )
 
 func newRunCmd(version string) *cobra.Command {
@@ -56,6 +57,7 @@ elections with the node that really has each VIP.`,
 			}
 			err = withLogger(cmp.Or(level, opts.Config.Log.Level), cmp.Or(format, opts.Config.Log.Format), func(log *slog.Logger) error {
 				opts.Log = log
+				lockMemory(log)
 				return runDaemon(cmd.Context(), opts)
 			})
 			if errors.As(err, new(failedStartError)) {
@@ -108,6 +110,13 @@ func ownNode(cfg *config.Config, given string) (string, error) {
 		return cfg.Nodes[0].Name, nil
 	}
 	return "", usagef("the configuration has no node with the host name %q; say which one this is with --node", host)
+}
+
+// lockMemory keeps a host that is short of memory from stalling this process. The process also works without that.
+func lockMemory(log *slog.Logger) {
+	if err := memlock.Lock(); err != nil {
+		log.Info("the memory is not locked; set LimitMEMLOCK=infinity, or grant CAP_IPC_LOCK", "reason", err)
+	}
 }
 
 func runDaemon(ctx context.Context, opts daemon.Options) error {
@@ -182,10 +191,13 @@ func newExecChecksCmd() *cobra.Command {
 				return &exitError{exitUsage, errors.New("systemd starts this, by rhid-exec.socket")}
 			}
 			l, err := net.FileListener(os.NewFile(firstFD, "rhid-exec.socket"))
-			if err == nil {
-				err = host.ServeExec(l)
+			if err != nil {
+				return err
 			}
-			return err
+			return withLogger("info", "text", func(log *slog.Logger) error {
+				lockMemory(log)
+				return host.ServeExec(l)
+			})
 		},
 	}
 }
