@@ -49,8 +49,10 @@ func (h *Host) Examine() []control.Finding {
 	h.checkListeners(&r, rules)
 	h.checkFirewall(&r, rules)
 	h.checkSYNProxy(&r, rules)
+	h.checkFirewalldReload(&r, rules)
 	h.checkKernel(&r)
 	h.checkTunnelMTU(&r)
+	h.checkMemoryLock(&r)
 	checkClock(&r)
 	if !h.Running {
 		h.checkOtherDaemon(&r)

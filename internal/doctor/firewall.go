@@ -22,6 +22,7 @@ type firewall struct {
 	strictIPv6     string // a table with a strict reverse-path filter
 	closedOutput   string // a table whose output chain drops by default
 	mentionsTunnel bool
+	firewalld      bool   // firewalld has loaded its table
 	synProxy       string // a table with a SYN proxy
 	proxyExempts   bool   // a SYN proxy rule, or a rule that turns tracking off, tests the source address
 }
@@ -39,6 +40,7 @@ func (h *Host) readFirewall(r *report) (f firewall) {
 		if chain.Table.Name == forward.Table {
 			continue
 		}
+		f.firewalld = f.firewalld || chain.Table.Name == "firewalld"
 		drops := chain.Policy != nil && *chain.Policy == nftables.ChainPolicyDrop
 		if drops && chain.Hooknum != nil && *chain.Hooknum == *nftables.ChainHookOutput {
 			f.closedOutput = chain.Table.Name

@@ -64,7 +64,6 @@ func (h *Host) ownPorts() []port {
 		}
 	}
 	if len(m.Peers) > 0 {
-		const bfdPort = 3784
 		ports = append(ports, port{"udp", "the routers' bfd", netip.Addr{}, bfdPort})
 	}
 	if m.Config.BMP != nil {
