@@ -5,7 +5,7 @@ topology:
   defaults:
     kind: linux
     image: rhid-lab:latest
-    cap-add: [NET_ADMIN, NET_RAW, SYS_ADMIN]
+    cap-add: [NET_ADMIN, NET_RAW, SYS_ADMIN, IPC_LOCK]
     sysctls:
       net.ipv4.conf.all.arp_ignore: 1
       net.ipv4.conf.all.arp_announce: 2
