@@ -167,8 +167,9 @@ func (s *Service) CountServed(e *recovery.Evidence, own []cluster.ClientEvidence
 
 // countServed decides how many ports of a VIP work and fail, for comparing attempts.
 //
-// Each site has the count of its worst report, unless this node's clients show that more work here. A service without ports counts as
-// one. Failing ports count only in the other sites that the routers have a path to, since this node's route cannot affect the rest.
+// Each site has the count of its worst report, unless the clients of the node that it reaches show that more work.
+// A service without ports counts as one. Failing ports count only in the other sites that the routers have a path to, since this
+// node's route cannot affect the rest.
 //
 // Without this rule, a backup route that works would be undone because an unrelated site was cut off at the same time.
 //
@@ -190,6 +191,7 @@ func (s *Service) countServed(vip netip.Prefix, e *recovery.Evidence, own []clus
 		default:
 			served -= countPorts(s.view.PeerState(node).Clients, vip, cluster.ClientsFailing)
 		}
+		served = max(served, min(all, s.portsServedAt(report.Nodes, vip, own)))
 		site := s.view.Node.SiteOf(node)
 		if earlier, found := bySite[site]; found {
 			served = min(served, earlier)
@@ -205,4 +207,16 @@ func (s *Service) countServed(vip netip.Prefix, e *recovery.Evidence, own []clus
 		}
 	}
 	e.SiteServed += bySite[ownSite]
+}
+
+// portsServedAt returns at how many ports of a VIP the clients are served, at the one node that answers some path probes.
+func (s *Service) portsServedAt(answering []string, vip netip.Prefix, own []cluster.ClientEvidence) int {
+	switch {
+	case len(answering) != 1:
+		return 0
+	case answering[0] == s.self():
+		return countPorts(own, vip, cluster.ClientsServed)
+	default:
+		return countPorts(s.view.PeerState(answering[0]).Clients, vip, cluster.ClientsServed)
+	}
 }

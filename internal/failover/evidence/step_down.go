@@ -27,6 +27,7 @@ func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Ev
 	for _, vip := range s.view.VIPs() {
 		found := j.mergeReports(vip)
 		anyMayBeDark = anyMayBeDark || found.mayBeDark
+		e.ProbesLost = e.ProbesLost || found.lost
 		e.Dark = e.Dark || found.dark
 		e.Reached = e.Reached && found.worksHere
 		e.Delivered = e.Delivered && !s.path(vip).ReturningSince.IsZero()
@@ -47,6 +48,7 @@ func (s *Service) ForRecovery(own *Own, order *services.Decision) (e recovery.Ev
 
 // findings is what all nodes report about one VIP, as far as it concerns this node.
 type findings struct {
+	lost          bool     // Some node has a loss, even if a filter explains it.
 	mayBeDark     bool     // Some node has a loss that nothing has contradicted.
 	dark          bool     // Some node finds the VIP unreachable.
 	worksHere     bool     // A peer reaches the service at this node, or may do so.
@@ -75,6 +77,7 @@ func (j judge) mergeReports(vip netip.Prefix) (found findings) {
 		if !withinReach || !j.routerHasRoutes(node) {
 			continue
 		}
+		found.lost = true
 		found.mayBeDark = found.mayBeDark || mayBeDark(report)
 		found.dark = found.dark || report.Unreachable
 		found.suspected = found.suspected || aboutThisRoute
@@ -176,7 +179,9 @@ func (s *Service) addPeers(e *recovery.Evidence) {
 		case !s.view.SameScope(peer):
 			e.OtherScope = e.OtherScope || routeMayWork
 		default:
+			losesPorts, servesLostPorts := s.portsLostAt(peer)
 			e.Peers = append(e.Peers, recovery.Peer{
+				Name:        peer.Name,
 				Attempt:     state.LastAttempt(),
 				Fit:         isFit(&state.State),
 				SteppedDown: steppedDown,
@@ -184,9 +189,37 @@ func (s *Service) addPeers(e *recovery.Evidence) {
 				ActiveHere:  state.IsExported() && state.Handover == cluster.HandoverNone && !s.view.Node.IsRemote(peer.Name),
 				MayBackUp:   s.isNeighbour(peer.Name) && MayExport(&state.State) && slices.ContainsFunc(state.Paths, mayBeDark),
 				Earlier:     place < slices.Index(order, s.self()),
+
+				LosesPorts:      losesPorts,
+				ServesLostPorts: servesLostPorts,
+				FailsSome:       slices.ContainsFunc(state.Clients, failsBesideConnections),
 			})
 		}
 	}
+}
+
+// portsLostAt reports whether this node's service probes of some port are lost although its path probes arrive at a peer,
+// and whether that peer's clients are served at all those ports.
+func (s *Service) portsLostAt(peer *cluster.NodeView) (lost, served bool) {
+	served = true
+	for _, vip := range s.view.VIPs() {
+		report := s.path(vip).Report(vip)
+		if !slices.Equal(report.Nodes, []string{peer.Name}) {
+			continue
+		}
+		for _, port := range report.LostPorts {
+			isServed := func(e cluster.ClientEvidence) bool {
+				return e.VIP == vip && e.Port == port && !e.UDP && e.Verdict == cluster.ClientsServed
+			}
+			lost = true
+			served = served && slices.ContainsFunc(peer.Service(s.view.Name).Clients, isServed)
+		}
+	}
+	return lost, lost && served
+}
+
+func failsBesideConnections(e cluster.ClientEvidence) bool {
+	return e.Verdict == cluster.ClientsFailing && e.Working > 0
 }
 
 // isFit reports that a node could take the service over. A node that is cut off can, as soon as the active node has stepped down.

@@ -23,12 +23,13 @@
 //  1. After loss_time the site is dark, and the evidence gives a1 a [Fault]. The route of a1 is judged first, so a2
 //     waits one turn before it would announce a backup route (isTurn).
 //  2. The attempt of a1 fails (judgeOwnRoute), and a1 steps down (mustStepDown). The election chooses a2.
-//  3. If a2 serves, the outage ends loss_time later (endOutage). The step-down of a1 lasts until a1 sees a repair
-//     (isRepaired), an operator asks (startOver), or a2 fails in a later outage (mayRetry). No timer ends it.
+//  3. If a2 serves, the outage ends loss_time later (endOutage). The step-down of a1 lasts until its cause is seen to
+//     have ended (causeHasEnded), an operator asks (startOver), or a2 fails in a later outage (mayRetry).
 //  4. If a2 fails too, it steps down as well. The node that served most ports is the last resort, or the first node in
 //     the takeover order if neither served any (hasBetterLastResort).
 //  5. While nobody is served, a new round begins after 30 s, and then after twice as long each time (joinOrBeginRound).
 //     The node that is not the last resort is tried again (retry).
+//  6. If the failure ends at the node that has the service, it was not a node's fault, and both step-downs end (hasEndedAtFollower).
 //
 // If only a second site is dark, its standbys try backup routes one by one (offerBackupRoute). A backup route that
 // serves less than before is withdrawn (judgeFailedBackup). If the site stays dark although the routers have a path to

@@ -41,6 +41,10 @@ type Input struct {
 	LinkWorks bool
 	// NoListener means that nothing listens here on a port that the clients need, so this node would not be elected.
 	NoListener bool
+	// Listens means that no port is seen to lack a listening socket on this node.
+	Listens bool
+	// ListenerReturnedAt is when Listens last became true after a socket had been missing.
+	ListenerReturnedAt time.Time
 	// Retry means that an operator has just asked for this node to be tried again.
 	Retry bool
 	// LossTime is the configured loss_time.
@@ -55,6 +59,8 @@ type Repairs struct {
 	Link int
 	// Service counts how often the service's health has risen from down.
 	Service int
+	// Listener counts how often a missing listening socket has come back.
+	Listener int
 }
 
 // Evidence is what the probes of all nodes, and this node's clients, show.
@@ -68,6 +74,8 @@ type Evidence struct {
 	// Works means that some site is served, and that no site is dark or about to be. While a loss
 	// waits for its confirmation, both Dark and Works are false.
 	Works bool
+	// ProbesLost means that some node within reach has lost its probes, even if a filter explains that.
+	ProbesLost bool
 
 	// Fault is the confirmed loss that this node's route may cause, if there is one.
 	Fault Fault
@@ -140,6 +148,8 @@ func (f *Fault) isCertain() bool { return !f.CertainAt.IsZero() }
 type Peer struct {
 	cluster.Attempt
 
+	// Name is the peer's node name.
+	Name string
 	// Fit means that the peer would be elected before a node that has stepped down.
 	Fit bool
 	// SteppedDown means that the peer has stepped down.
@@ -152,6 +162,13 @@ type Peer struct {
 	MayBackUp bool
 	// Earlier means that the peer comes before this node in the takeover order.
 	Earlier bool
+
+	// LosesPorts means that this node's path probes arrive at the peer, and that its service probes of some port are lost.
+	LosesPorts bool
+	// ServesLostPorts means, in addition, that the peer's clients are served at all those ports.
+	ServesLostPorts bool
+	// FailsSome means that some of the peer's clients fail at a port at which established connections work.
+	FailsSome bool
 }
 
 func isFit(p Peer) bool     { return p.Fit }

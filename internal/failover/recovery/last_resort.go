@@ -23,6 +23,9 @@ func (t *transition) yieldsLastResort() bool {
 // Script: last-resort-serves-most.
 func (t *transition) hasBetterLastResort() bool {
 	own := t.Attempt
+	if t.isKnownFailure() { // A move would only reset the connections that work.
+		return false
+	}
 	if t.anyPeer(isUntried) {
 		return own.Round > 0 && !t.in.Role.hasRoute() && t.anyPeer(announces)
 	}

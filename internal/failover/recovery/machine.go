@@ -36,7 +36,9 @@ type Machine struct {
 	Serves bool
 
 	backupDidHarm bool // This node's backup route made things worse in this outage.
-	faultIsCommon bool // Every candidate has failed, and the last resort does no better than this node did.
+
+	follower follower       // This peer has the service, and the same failure as this node had.
+	partial  partialFailure // This node has failed for only some of its clients.
 
 	seen history
 }
@@ -44,10 +46,14 @@ type Machine struct {
 // history is what this node has observed or done, and when. The rules draw their verdicts from it and from the Input.
 type history struct {
 	worksSince    time.Time // Evidence.Works has been true since then, while the machine was not idle.
+	passingSince  time.Time // No probes have been lost since then, while this node remembered a failure.
 	unservedSince time.Time // No port has worked in this site since then, while this node was uncovering.
 
 	repairsAtFailure    Repairs // These were the counts when this node's attempt failed.
 	linkWorkedAtFailure bool    // Input.LinkWorks was true at that time.
+	lackedListener      bool    // Input.Listens was false at that time.
+	lossHasEnded        bool    // The probes have passed for loss_time since that time.
+	lossWasRefuted      bool    // Since that time, a peer has served its clients at the ports whose probes are lost.
 	beforeBackup        Tally   // These ports worked just before this node announced its backup route.
 
 	roundAt     time.Time // This node's attempt failed then, or its round began then, whichever is later.

@@ -207,6 +207,8 @@ func TestFirstChange(t *testing.T) {
 	inRound := func(n int) func(*Machine) { return func(m *Machine) { m.Attempt.Round = n } }
 	linkWorked := func(m *Machine) { m.seen.linkWorkedAtFailure = true }
 	arrived := func(m *Machine) { m.StepDown.Arrived = true }
+	lackedListener := func(m *Machine) { m.seen.lackedListener = true }
+	listenerReturns := func(in *Input) { in.Repairs.Listener++ }
 	harmful := func(m *Machine) { m.backupDidHarm = true }
 	serves := func(ports int) change {
 		return func(in *Input) {
@@ -273,7 +275,7 @@ func TestFirstChange(t *testing.T) {
 		"a later round moves no served client": {states["D"].with(inRound(1)), input(onlyOthers), result{"back up", 0}},
 		"a partition's sides uncover in turn":  {states["L"], input(nobody, unheard, second), result{"uncover", 2 * lossTime}},
 		"… unless connections work": {
-			states["L"], input(nobody, unheard, func(in *Input) { in.Connections = true }), result{"next round", round},
+			states["L"], input(nobody, unheard, func(in *Input) { in.Connections = true }), result{},
 		},
 		"a lost route is proven by its own probes": {states["L"], input(served, delivered), result{"clear", lossTime}},
 		"a firewall is not":                        {states["L"].with(arrived), input(served, delivered), result{}},
@@ -290,6 +292,16 @@ func TestFirstChange(t *testing.T) {
 		"… but its router may be, by a new session": {
 			states["D"].with(linkWorked), input(served, func(in *Input) { in.Repairs.Session++ }), result{"clear", 0},
 		},
+		"a proxy is repaired by its listener": {
+			states["D"].with(arrived).with(lackedListener), input(served, listenerReturns), result{"clear", 0},
+		},
+		"… but a firewall is not": {states["D"].with(arrived), input(served, listenerReturns), result{}},
+		"… unless the cause was lost in a restart": {
+			state{Standby, Machine{StepDown: StepDown{Reason: "lost", Arrived: true}}}, input(served, listenerReturns), result{"clear", 0},
+		},
+		"a listener that is back gets its time": {
+			states["A"], input(nobody, certain, func(in *Input) { in.ListenerReturnedAt = start }), result{"step down", timing.RecoveryNoticed},
+		},
 		"a firewall is repaired by the service": {
 			states["D"].with(arrived), input(served, func(in *Input) { in.Repairs.Service++ }), result{"clear", 0},
 		},
@@ -301,21 +313,71 @@ func TestFirstChange(t *testing.T) {
 	}
 }
 
-func TestFaultOfEveryNodeCountsAgainstNone(t *testing.T) {
-	lastResort := peer(Peer{Attempt: triedOnce, SteppedDown: true, Announces: true})
+func TestFailureThatFollowsCountsAgainstNone(t *testing.T) {
+	lastResort := peer(Peer{Name: "b", Attempt: triedOnce, SteppedDown: true, Announces: true})
+	betterLastResort := peer(Peer{Name: "b", Attempt: cluster.Attempt{Tried: true, Served: 1}, SteppedDown: true, Announces: true})
+	active := peer(Peer{Name: "b", Fit: true, Announces: true})
+	losesPorts := peer(Peer{Name: "b", Fit: true, Announces: true, LosesPorts: true})
+	filtered := peer(Peer{Name: "b", Fit: true, Announces: true, LosesPorts: true, ServesLostPorts: true})
+	nextNode := peer(Peer{Name: "c", Fit: true, Announces: true})
 	for name, tt := range map[string]struct {
-		during, after *Input
-		want          string
+		during *Input
+		lasts  time.Duration
+		after  *Input
+		want   string
 	}{
-		"the last resort recovers":        {input(nobody, lastResort), input(served, fitPeer), "clear"},
-		"… and has yet to say so":         {input(nobody, lastResort), input(served, lastResort), ""},
-		"an untried node ends the outage": {input(nobody, lastResort, fitPeer), input(served, fitPeer), ""},
-		"an unheard one does":             {input(nobody, failedPeer(0, true)), input(served, fitPeer), ""},
+		"the last resort recovers":       {input(nobody, lastResort), 0, input(served, active), "clear"},
+		"… and has yet to say so":        {input(nobody, lastResort), 0, input(served, lastResort), ""},
+		"… from another fault":           {input(nobody, betterLastResort), 0, input(served, active), ""},
+		"the next node ends the outage":  {input(nobody, lastResort, fitPeer), 0, input(served, nextNode), ""},
+		"an unheard one does":            {input(nobody, failedPeer(0, true)), 0, input(served, fitPeer), ""},
+		"probes return at the successor": {input(nobody, losesPorts), timing.LossNoticed, input(served, active), "clear"},
+		"… as they do after any move":    {input(nobody, losesPorts), timing.LossNoticed - 1, input(served, active), ""},
+		"… but had only been filtered":   {input(nobody, filtered), lossTime, input(served, active), ""},
 	} {
-		m, _, _ := Next(steppedDown(triedOnce), tt.during, start)
+		m, _, _ := Next(steppedDown(triedOnce), tt.during, start.Add(-tt.lasts))
+		m, _, _ = Next(m, tt.during, start)
 		m.Attempt.Next = ""
 		if got, _, _ := firstChange(state{Standby, m}, tt.after); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestPartialFailureIsSearchedAgainOnlyOnNewEvidence(t *testing.T) {
+	active := func(in *Input) { in.Role = Active }
+	besideConnections := func(in *Input) { in.Connections = true }
+	filtered := func(in *Input) { in.ProbesLost = true }
+	partial := input(nobody, certain, active, filtered, besideConnections, fitPeer)
+	for name, tt := range map[string]struct {
+		pause     *Input
+		lasts     time.Duration
+		again     *Input
+		stepsDown bool
+	}{
+		"nothing has changed":      {input(served, active, filtered), time.Minute, partial, false},
+		"the probes have passed":   {input(served, active), time.Minute, partial, true},
+		"it was long ago":          {input(served, active, filtered), timing.MaxRoundBackoff, partial, true},
+		"an operator has asked":    {input(served, active, filtered, func(in *Input) { in.Retry = true }), time.Minute, partial, true},
+		"the connections fail too": {input(served, active, filtered), time.Minute, input(nobody, certain, active, filtered, fitPeer), true},
+	} {
+		var m Machine
+		now := start
+		// hold applies an input at the beginning and at the end of a period.
+		hold := func(in *Input, period time.Duration) {
+			m, _, _ = Next(m, in, now)
+			now = now.Add(period)
+			m, _, _ = Next(m, in, now)
+		}
+		hold(input(nobody, certain, active, filtered, besideConnections, failedPeer(0, false)), time.Second)
+		hold(input(served, active, filtered, reachedHere), lossTime)
+		if m.SteppedDown() {
+			t.Fatalf("%s: the last resort has not recovered", name)
+		}
+		hold(tt.pause, tt.lasts)
+		hold(tt.again, 0)
+		if m.SteppedDown() != tt.stepsDown {
+			t.Errorf("%s: stepped down: %t, want %t", name, m.SteppedDown(), tt.stepsDown)
 		}
 	}
 }

@@ -14,7 +14,8 @@ import (
 // allowsAnotherRound decides whether the nodes that have failed may be tried again in this outage.
 //
 // Another round is allowed while nobody is served. It is also allowed while this node's site is not served at all,
-// unless this node's backup route has done harm. In any other partial outage, no further round begins.
+// unless this node's backup route has done harm. In any other partial outage, and while connections work at a failing port,
+// no further round begins.
 //
 // Without this rule, each round would reset the connections of the clients that are still served.
 //
@@ -22,7 +23,8 @@ import (
 func (t *transition) allowsAnotherRound() bool {
 	nobodyServed := t.in.Served == 0
 	siteHasNothingToLose := t.in.SiteServed == 0 && !t.backupDidHarm
-	return nobodyServed || siteHasNothingToLose
+	connectionsWork := t.failsSomeClients() || t.isKnownFailure()
+	return (nobodyServed || siteHasNothingToLose) && !connectionsWork
 }
 
 // joinOrBeginRound decides when this node enters the next round.
@@ -87,7 +89,7 @@ func (t *transition) mayRetry() bool {
 	untried := t.SteppedDown() && !t.Attempt.Tried
 	worthAMove := t.Attempt.Round == 0 || t.in.Served == 0
 	needed := t.in.Dark && !t.anyPeer(isFit)
-	return untried && worthAMove && needed && t.listenersAllowRetry()
+	return untried && worthAMove && needed && !t.isKnownFailure() && t.listenersAllowRetry()
 }
 
 // retry ends this node's step-down at its turn, so that the election can choose it.

@@ -1,0 +1,165 @@
+package recovery
+
+import (
+	"slices"
+	"time"
+
+	"rhid/internal/failover/timing"
+)
+
+// This file covers a failure that follows the service to the next node. Such a failure is not a node's fault: a router has
+// closed the port, for example, or some clients have no way back.
+//
+// Capability: step-down.
+
+// follower is a peer that announces the service, and at which this node's failure has been seen again.
+// The zero value means that there is none.
+type follower struct {
+	name        string
+	steppedDown bool // The peer has concluded that its own attempt has failed.
+	losesProbes bool // This node's service probes have been lost at the peer for longer than a move explains.
+
+	lostSince    time.Time // They have been lost there since then.
+	refutedSince time.Time // The peer's clients have been served in spite of that since then.
+}
+
+// partialFailure is a failure of some clients at a port at which established connections work.
+type partialFailure struct {
+	seenAt       time.Time // The failure was last seen then, here or at a later node. It is zero if there is none.
+	isOngoing    bool      // It is seen now.
+	isEverywhere bool      // No fit node is left that might serve those clients.
+}
+
+// trackLoss records when the loss of probes ends in which this node has failed. Any later loss is another incident.
+func (t *transition) trackLoss() {
+	remembersFailure := t.SteppedDown() || !t.partial.seenAt.IsZero()
+	// While there is no route, no probe counts as lost. An idle node gets no evidence unless some are.
+	passing := !t.in.ProbesLost && (t.in.Works || t.Idle())
+	t.clock.TrackSince(&t.seen.passingSince, remembersFailure && passing)
+	if t.probesPass() {
+		t.seen.lossHasEnded = true
+	}
+}
+
+// probesPass reports whether no probes have been lost for loss_time.
+func (t *transition) probesPass() bool { return t.clock.Elapsed(t.seen.passingSince, t.in.LossTime) }
+
+// trackFollower looks for this node's failure at the peers. It forgets a follower that gives the service up, because the
+// next node may work for the mere reason that it does not share the fault.
+func (t *transition) trackFollower() {
+	if !t.SteppedDown() || t.in.Role == Active {
+		t.follower = follower{}
+		return
+	}
+	peer, found := t.findPeer(t.isFollower)
+	if !found {
+		t.follower = follower{}
+		if peer, found = t.findPeer(t.mayFollow); !found {
+			return
+		}
+		t.follower.name = peer.Name
+	}
+	f := &t.follower
+	t.clock.TrackSince(&f.lostSince, t.losesSameProbes(peer))
+	t.clock.TrackSince(&f.refutedSince, peer.ServesLostPorts)
+	if t.failsAlike(peer) {
+		f.steppedDown = true
+	}
+	if t.clock.Elapsed(f.lostSince, timing.LossNoticed) {
+		f.losesProbes = true
+	}
+	if t.clock.Elapsed(f.refutedSince, t.in.LossTime) {
+		t.seen.lossWasRefuted = true
+	}
+}
+
+func (t *transition) isFollower(p Peer) bool {
+	f := &t.follower
+	showedFailure := f.steppedDown || f.losesProbes
+	return p.Announces && p.Name == f.name && (showedFailure || t.mayFollow(p))
+}
+
+func (t *transition) mayFollow(p Peer) bool { return t.failsAlike(p) || t.losesSameProbes(p) }
+
+// failsAlike reports whether a peer announces although it has stepped down, and serves no more ports than this node did.
+func (t *transition) failsAlike(p Peer) bool {
+	hasFailed := p.Announces && p.SteppedDown && p.Tried && t.in.Dark
+	return hasFailed && !t.seen.lossHasEnded && p.Served <= t.Attempt.Served
+}
+
+// losesSameProbes reports whether the loss in which this node failed goes on at a peer, and no more ports work there.
+func (t *transition) losesSameProbes(p Peer) bool {
+	return p.Announces && p.LosesPorts && !t.seen.lossHasEnded && t.in.Served <= t.Attempt.Served
+}
+
+// hasEndedAtFollower decides whether a failure that has followed the service counts against none of the nodes.
+//
+// It counts against none if it ends at the node to which it followed, without a further move. The failure has followed if that
+// node has stepped down without serving more ports. It has also followed if this node's service probes were lost there for
+// LossNoticed (0.5 s), unless that node's clients have shown them to be filtered.
+//
+// The node that has the service becomes fit first. The others wait until the service has worked for loss_time, plus
+// HoldDownStagger (0.3 s) for each place in the takeover order, so that they do not all announce.
+//
+// Without this rule, a port that the routers close for a minute would leave every node but one stepped down.
+//
+// Scripts: port-closed-everywhere, filter-ends-no-step-down, different-faults-count-apart, common-fault-ends-in-order.
+func (t *transition) hasEndedAtFollower() bool {
+	f := &t.follower
+	probesReturned := f.losesProbes && !t.seen.lossWasRefuted && t.probesPass()
+	if !f.steppedDown && !probesReturned {
+		return false
+	}
+	peer, _ := t.findPeer(t.isFollower)
+	wait := t.in.LossTime + time.Duration(t.in.Place)*timing.HoldDownStagger
+	return peer.Fit && t.clock.Elapsed(t.seen.worksSince, wait)
+}
+
+// trackPartialFailure renews the memory of a partial failure while it recurs, and drops it when the evidence has changed.
+func (t *transition) trackPartialFailure() {
+	isOutdated := !t.partial.isOngoing && !t.clock.Within(t.partial.seenAt, timing.MaxRoundBackoff)
+	if t.probesPass() || isOutdated {
+		t.partial = partialFailure{}
+	}
+	wasOngoing := t.partial.isOngoing
+	t.partial.isOngoing = !t.partial.seenAt.IsZero() && t.failsSomeClients()
+	if wasOngoing || t.partial.isOngoing {
+		t.partial.seenAt = t.clock.Now
+	}
+	if !t.partial.isOngoing {
+		return
+	}
+	hasSteppedDown := func(p Peer) bool { return p.SteppedDown }
+	if t.SteppedDown() && t.anyPeer(hasSteppedDown) && !t.anyPeer(isFit) {
+		t.partial.isEverywhere = true
+	}
+}
+
+// isKnownFailure decides whether a failure of only some clients is searched for again.
+//
+// It is not if this node has already failed beside working connections, and the node that has the service now does too.
+// This node is then not tried again, and once every node has failed in that way, the service stays where it is. That holds until the
+// evidence changes: the probes pass, the connections fail too, the failure stays away for MaxRoundBackoff (16 min), or an operator asks.
+//
+// Without this rule, behind a filter against probes each return of the failure would be a new outage, and reset the working clients.
+//
+// Script: partial-failure-is-searched-once.
+func (t *transition) isKnownFailure() bool {
+	// When the failure ends, the peers go on reporting a dark site for a moment.
+	justEnded := t.partial.isEverywhere && t.clock.Within(t.partial.seenAt, t.in.LossTime)
+	return t.partial.isOngoing || justEnded
+}
+
+// failsSomeClients reports whether some clients fail, here or at a peer, at a port at which established connections work.
+func (t *transition) failsSomeClients() bool {
+	failsHere := t.in.Fault.exists() && t.in.Connections
+	return failsHere || t.anyPeer(func(p Peer) bool { return p.Announces && p.FailsSome })
+}
+
+func (t *transition) findPeer(match func(Peer) bool) (peer Peer, found bool) {
+	i := slices.IndexFunc(t.in.Peers, match)
+	if i < 0 {
+		return Peer{}, false
+	}
+	return t.in.Peers[i], true
+}
