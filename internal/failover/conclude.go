@@ -97,7 +97,7 @@ func (e *Engine) carryOut(s *service, old *services.Decision, views map[string]s
 	if s.electionMayEndHoldDown(e.drills.Affects(s.view.Name)) {
 		s.fitness.EndHoldDownIfBest(plan)
 	}
-	s.export.TrackRefusal(plan.Verdict)
+	s.export.TrackRefusal(plan.Verdict, s.state.Code == services.CodeFailback)
 	if e.opts.PathProbes {
 		e.updateProbes(s)
 	}

@@ -1,6 +1,9 @@
 package failover
 
 import (
+	"slices"
+
+	"rhid/cluster"
 	"rhid/internal/failover/timing"
 	"rhid/services"
 )
@@ -23,6 +26,48 @@ func (s *service) updateHealth() {
 	}
 	s.fitness.Tracker.Observe(result.Health, result.Reason, s.view.Node.Now)
 	s.attempts.observeHealth(result.Health)
+}
+
+// awaitsEarlierFailback decides when an operator's fail-back takes effect on this node.
+//
+// The command reaches every node at about the same time. A node waits while a peer that comes earlier in the takeover order has yet to
+// end its own hold-down or step-down, for at most Rejoin (3 s).
+//
+// Without this rule, the second node of a site would announce before it heard that the first is ready, and clients would move twice.
+//
+// Script: failback-in-order.
+func (s *service) awaitsEarlierFailback(asked bool) bool {
+	s.view.TrackSince(&s.failbackAskedAt, asked)
+	if !asked {
+		return false
+	}
+	endedByFailback := []services.Code{
+		services.CodeFailback, services.CodeDamped, services.CodeSteppedDown, services.CodeNotTaken, services.CodeNotExported,
+	}
+	for peer := range s.view.Node.LivePeers {
+		comesFirst := s.view.SameScope(peer) && slices.Contains(s.earlierNodes(), peer.Name)
+		if comesFirst && slices.Contains(endedByFailback, peer.Service(s.view.Name).Code) {
+			return s.view.Within(s.failbackAskedAt, timing.Rejoin)
+		}
+	}
+	return false
+}
+
+// returnBehindSuccessor gives a new term to a node that recovers while it is still handing the service over. With `failback: never`
+// there is no hold-down, and only the term says which of two announcers stays. The victim of a drill keeps its term, and returns.
+func (s *service) returnBehindSuccessor(fitness services.Fitness) {
+	recovers := fitness > s.state.Fitness && fitness >= services.Trial && !s.state.Displaced
+	if !recovers || s.act.Verdict != services.Hold || s.view.Model.Rules.Failback != services.FailbackNever {
+		return
+	}
+	for peer := range s.view.Node.LivePeers {
+		state := peer.Service(s.view.Name)
+		active := state.IsExported() && state.Handover == cluster.HandoverNone && state.Fitness >= services.Trial
+		if active && s.view.SameScope(peer) && state.Term > s.term.number {
+			s.term.number = s.highestTerm() + 1
+			s.term.initial = false
+		}
+	}
 }
 
 // endHoldDownIfServing decides whether a node that is handing over because of its hold-down stays active instead.

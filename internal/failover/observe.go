@@ -90,6 +90,9 @@ func (s *service) applyCommands() override.Requests {
 	if asked.Withdrawal {
 		s.requests.Withdrawal = s.view.Now
 	}
+	if s.awaitsEarlierFailback(asked.Failback) {
+		asked.Failback = false
+	}
 	// If the tracker cannot approve a fail-back yet, the request stays open until this node is healthy.
 	if asked.Failback && s.fitness.Tracker.ApproveFailback() {
 		s.applied.FailbackDone(asked)
@@ -130,6 +133,7 @@ func (s *service) updateFitness(network evidence.Summary, shared *surroundings) 
 		in.Export.NoRouter = services.Reason{Code: services.CodeNoRouter, Evidence: "its router forwards none of its probes"}
 	}
 	state := s.fitness.Update(&in)
+	s.returnBehindSuccessor(state.Fitness)
 	state.Depends = services.Dependency(s.health.Outcome.Blame)
 	state.Penalty = s.health.Penalty
 	state.Shift = s.shift.Progress(&s.view, !in.Announcing && !in.Victim)

@@ -62,7 +62,11 @@ func isReplica(v *view.Service, plan *services.Decision, c *services.Candidate) 
 	return v.Model.Conf.Exclusive && c.Reason.Code == services.CodeCheckDown && slices.ContainsFunc(plan.Candidates, passes)
 }
 
-func faultReason(c *services.Candidate) services.Reason {
+func faultReason(c *services.Candidate, awaitsRetry bool) services.Reason {
+	if awaitsRetry {
+		const why = "its route was not advertised within handover_timeout; it tries again at its fail-back, or at rhid failback"
+		return services.Reason{Code: services.CodeNotExported, Evidence: why}
+	}
 	if c.IsRetrying() {
 		return services.Reason{Code: services.CodeNotExported, Evidence: "its route was not advertised within handover_timeout; trying again"}
 	}
@@ -88,15 +92,19 @@ func (s *Service) TrackRedundancy(v *view.Service, plan *services.Decision, unde
 		}
 		served = served || c.Chosen
 		failed := state == unable || state == unreachable
-		if failed && !v.Node.Rejected() { // A rejected node knows too little of its peers.
+		// Only the next attempt can show that an export works again. Until then the node is a standby, but keeps its alarm.
+		awaitsRetry := state == available && c.Reason.Code == services.CodeFailback && v.Reported(c.Node).Retrying
+		if (failed || awaitsRetry) && !v.Node.Rejected() { // A rejected node knows too little of its peers.
 			if s.failedSince == nil {
 				s.failedSince = map[string]time.Time{}
 			}
 			s.failedSince[c.Node] = cmp.Or(failedSince[c.Node], v.Now)
 			current.Faults = append(current.Faults, status.Fault{
-				Node: c.Node, Reason: faultReason(c), Since: s.failedSince[c.Node],
-				CannotServe: state == unable, QuietUntil: startupEnd(v.Node, c.Node),
+				Node: c.Node, Reason: faultReason(c, awaitsRetry), Since: s.failedSince[c.Node],
+				CannotServe: state != unreachable, QuietUntil: startupEnd(v.Node, c.Node),
 			})
+		}
+		if failed && !v.Node.Rejected() {
 			expected++
 		}
 		if state != available {

@@ -27,6 +27,7 @@ type hint struct {
 	pending   bool             // A shared router should advertise the route, and still has time to.
 	goneSince time.Time        // since when the routers say that the route is gone
 	expired   bool             // They still say so, but that no longer counts.
+	confirmed bool             // They say so, and the probes of every node arrive at this node instead.
 
 	bgp    bgpHint
 	kernel kernelHint
@@ -69,6 +70,7 @@ func (j judge) judgePeerRoutes() {
 		}
 		j.view.TrackSince(&current.goneSince, gone)
 		current.expired = false
+		current.confirmed = gone && (current.confirmed || j.hasClientsOf(peer))
 		if gone && peer.Liveness == cluster.Alive {
 			j.weighHint(peer, current)
 		}
@@ -102,13 +104,24 @@ func (j judge) weighHint(peer *cluster.NodeView, current *hint) {
 	}
 }
 
+// hasClientsOf reports that this node is the active node, and that the probes of every node arrive here, even those of a
+// peer that announces. That peer's link works, and so the routers really do not use its route.
+func (j judge) hasClientsOf(peer *cluster.NodeView) bool {
+	arrivesHere := func(report cluster.Path) bool { return slices.Contains(report.Nodes, j.self()) }
+	replacesPeer := !j.own.ActiveSince.IsZero() && !j.hasSeveralAnnouncers() && peer.Liveness == cluster.Alive
+	return replacesPeer && slices.ContainsFunc(peer.Service(j.view.Name).Paths, arrivesHere) && j.HasAllClients(j.own, j.self(), 0)
+}
+
 // missedPeers returns the peers whose route has been absent for accept_timeout from the routers that they share with this node.
+// A peer that has lost all its clients to this node is named at once, so that it withdraws before its route can return and draw them back.
 func (s *Service) missedPeers() (peers []string) {
 	if !s.usesBGP() {
 		return nil
 	}
 	for peer := range s.view.Node.LivePeers {
-		if s.view.Elapsed(s.verdictOn(peer.Name).hint.goneSince, s.view.Node.Config().BGP.AcceptTimeout) && s.sharesRouters(peer.Name) {
+		current := &s.verdictOn(peer.Name).hint
+		overdue := s.view.Elapsed(current.goneSince, s.view.Node.Config().BGP.AcceptTimeout) && s.sharesRouters(peer.Name)
+		if overdue || current.confirmed {
 			peers = append(peers, peer.Name)
 		}
 	}

@@ -22,6 +22,8 @@ type Obstacles struct {
 	HadRouter bool            // this node has had a router, so a missing one is a failure and not part of the start-up
 	Refused   string          // why the routers do not use this node's route
 	Overdue   bool            // this node's last attempt has failed, and the next is not due yet
+
+	RetryAsked bool // an operator has just asked for another attempt
 }
 
 // Obstacles decides whether this node's attempt to export its routes has failed.
@@ -65,7 +67,9 @@ func (s *Service) Obstacles(act status.Act) Obstacles {
 	if len(s.table.daemonFaults) > 0 {
 		s.hadRouter = true
 	}
-	return Obstacles{NoRouter: s.noRouter(), HadRouter: s.hadRouter, Refused: s.refused, Overdue: overdue}
+	retryAsked := s.retryAsked
+	s.retryAsked = false
+	return Obstacles{NoRouter: s.noRouter(), HadRouter: s.hadRouter, Refused: s.refused, Overdue: overdue, RetryAsked: retryAsked}
 }
 
 // currentRefusal says why the routers do not use this node's route at present, or returns "".
@@ -140,14 +144,18 @@ func (s *Service) Retry(node string) {
 	if node == s.view.Node.Self() {
 		s.Refusal.Reason = ""
 		s.retryMoves = false
+		s.retryAsked = true
 	}
 }
 
 // TrackRefusal keeps a refusal on record until the route is accepted, or this node is no longer elected for another reason.
-func (s *Service) TrackRefusal(verdict services.Verdict) {
+// The fail-back policy is no such reason, because it only delays the next attempt. heldDown says that this node is in hold-down.
+func (s *Service) TrackRefusal(verdict services.Verdict, heldDown bool) {
+	awaitsFailback := heldDown || s.view.Model.Rules.Failback == services.FailbackNever
+	passedOver := verdict == services.Withdraw && !awaitsFailback
 	if s.refused != "" {
 		s.Refusal.Reason = s.refused
-	} else if s.Refusal.Reason != "" && (verdict == services.Withdraw || s.Accepted()) {
+	} else if s.Refusal.Reason != "" && (passedOver || s.Accepted()) {
 		s.Refusal.Reason = ""
 	}
 	s.Timers.refusedBefore = s.Refusal.Reason != ""

@@ -35,6 +35,7 @@ type Service struct {
 	hadRouter       bool      // this node has had sessions or an OSPF neighbour, so losing them is a flap
 	updatedAt       time.Time // when the attributes of the announced routes last changed
 	held            bool      // the route has the worst rank, at which no refusal shows
+	retryAsked      bool      // an operator has asked for another attempt since the last call of Obstacles
 	network         evidence.OwnRoute
 
 	// What has been concluded.

@@ -35,7 +35,7 @@ func newConnected() *fixture {
 func (f *fixture) evaluate(verdict services.Verdict) Obstacles {
 	obstacles := f.Obstacles(status.Act{Verdict: verdict})
 	f.electSelf(verdict, f.Summary.All)
-	f.TrackRefusal(verdict)
+	f.TrackRefusal(verdict, false)
 	return obstacles
 }
 
@@ -199,7 +199,7 @@ func TestBackOffAfterARefusal(t *testing.T) {
 		"ends on request":               {func(f *fixture) { f.Retry("self") }, false},
 	} {
 		f := newConnected()
-		want := Obstacles{HadRouter: true}
+		want := Obstacles{HadRouter: true, RetryAsked: name == "ends on request"}
 		f.refuse()
 		if tt.change(f); tt.overdue {
 			want.Overdue = true

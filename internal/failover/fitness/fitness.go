@@ -44,6 +44,7 @@ type Service struct {
 	cutOffSince time.Time // since when this node is cut off; zero if it is not
 	cutOffUntil time.Time // when the last cut-off ended
 	demoted     bool      // a failed link made other nodes preferable
+	impaired    bool      // see holdDownAfterImpairment
 	groupLeft   bool      // the value of Input.GroupLeft
 	noListener  bool      // the service had no listener
 
@@ -93,8 +94,8 @@ func (s *Service) Update(in *Input) services.State {
 	s.trackCutOff(in)
 	s.trackDemotions(in)
 	s.confirmEndedHoldDown(in)
+	s.holdDownAfterImpairment(in)
 	s.updateHoldDown(in)
-	s.restoreHoldDownAfterFailedExport(in)
 
 	state, holdDownEnd := s.Tracker.State(s.view.Now)
 	s.view.WakeAt(holdDownEnd)

@@ -296,9 +296,34 @@ func TestFlappingLinkIsDamped(t *testing.T) {
 	demoted := Input{Demotion: services.Reason{Code: services.CodeLinkDown}}
 	f.update(demoted)
 	f.update(demoted)
-	expect(t, "after one failure", f.update(Input{}), ready())
+	expect(t, "after one failure", f.update(Input{}), heldDown())
 	f.update(demoted)
 	expect(t, "after two", f.update(Input{}), trial(services.CodeDamped))
+}
+
+func TestEndOfAnImpairmentStartsAHoldDown(t *testing.T) {
+	overdue := Input{Export: export.Obstacles{Overdue: true}}
+	for name, tt := range map[string]struct {
+		after Input
+		want  grade
+	}{
+		"another node was elected": {Input{}, heldDown()},
+		"it is still elected":      {Input{Plan: services.Decision{Verdict: services.Announce}}, ready()},
+		"an operator asks":         {Input{Export: export.Obstacles{RetryAsked: true}}, ready()},
+	} {
+		f := newReady(t, "atm")
+		f.update(overdue)
+		f.advance(2 * holdDown)
+		expect(t, name, f.update(tt.after), tt.want)
+	}
+}
+
+func TestEndOfADegradationStartsAHoldDown(t *testing.T) {
+	f := newReady(t, "atm")
+	f.Tracker.Observe(services.HealthLimited, services.Reason{Code: services.CodeDegraded}, f.v.Now)
+	expect(t, "degraded", f.update(Input{}), trial(services.CodeDegraded))
+	f.Tracker.Observe(services.HealthUp, services.Reason{Code: services.CodeHealthy}, f.v.Now)
+	expect(t, "recovered", f.update(Input{}), heldDown())
 }
 
 func TestRecoveryOfTheGroupStartsAStaggeredHoldDown(t *testing.T) {

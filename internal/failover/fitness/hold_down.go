@@ -141,17 +141,23 @@ func (s *Service) hasPriorClaim(in *Input, peer string, state *services.State) b
 	return state.Fitness >= services.Trial && state.Term < in.Term && !yields
 }
 
-// restoreHoldDownAfterFailedExport decides whether a skipped hold-down applies after all.
+// holdDownAfterImpairment decides whether a node that has lost the service without failing passes the fail-back policy.
 //
-// A recovered node skips its hold-down if no other node is active. If it then fails to export its route within
-// handover_timeout (10 s), another node takes the clients. The rest of the hold-down then applies.
+// It does, whatever made it lose: a route that was refused or not exported, a degraded check or link, or a peer's rejection.
+// The hold-down starts when that ends, which for a route is at the end of the back-off. There is none if the node is still elected,
+// or if an operator has asked for the new attempt.
 //
-// Without this rule, the node's next attempt would move the clients before it had been healthy for the fail-back delay.
+// Without this rule, the node would take the clients back at its next attempt, even with `failback: manual`.
 //
-// Script: failed-export-keeps-hold-down.
-func (s *Service) restoreHoldDownAfterFailedExport(in *Input) {
-	if in.Export.Overdue && !in.Announcing {
-		s.Tracker.ExportFailed()
+// Scripts: failed-export-keeps-hold-down, hung-speaker-awaits-failback.
+func (s *Service) holdDownAfterImpairment(in *Input) {
+	health, _ := s.Tracker.State(s.view.Now)
+	degraded := health.Code == services.CodeDegraded || in.Demotion.Code != ""
+	impaired := in.Export.Overdue || degraded || s.view.Node.Rejected()
+	recovered := s.impaired && !impaired
+	s.impaired = impaired
+	if recovered && in.Plan.Verdict != services.Announce && !in.Export.RetryAsked {
+		s.StartSharedHoldDown()
 	}
 }
 
