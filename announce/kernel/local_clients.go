@@ -22,10 +22,10 @@ func (w *World) resetLocalClients(known *localClients, vip netip.Prefix) {
 	if w.kernel == nil {
 		return
 	}
-	var err error
+	var listErr, err error
 	if !known.listed {
 		known.listed = true
-		known.connections, err = listLocalClients(w.stack, w.conf.Load().Protocol)
+		known.connections, listErr = listLocalClients(w.stack, w.conf.Load().Protocol)
 	}
 	count := 0
 	for _, connection := range known.connections {
@@ -34,6 +34,7 @@ func (w *World) resetLocalClients(known *localClients, vip netip.Prefix) {
 			err = connection.Reset()
 		}
 	}
+	err = errors.Join(listErr, err) // A list that was cut short is still of use.
 	switch {
 	case w.log == nil:
 	case err != nil:
