@@ -78,18 +78,20 @@ func (t *transition) obstacleToWithdrawal(vips []VIP, requested bool) string {
 // guarded decides when a guarded withdrawal is undone, and when it is final.
 //
 // If a watched VIP is lost, here or at a peer that used this node's route, the route returns, but no sooner than
-// GuardGrace (750 ms) after the withdrawal. A port that has only just been lost gets LossConfirm (300 ms), in which the
-// successor asks its clients. Without a loss, the withdrawal is final on proof, or after GuardTimeout (10 s).
+// GuardGrace (750 ms) after the withdrawal, or twice that if a peer withdraws at the same time. A port that has only just
+// been lost gets LossConfirm (300 ms), in which the successor asks its clients. Without a loss, the withdrawal is final on
+// proof, or after GuardTimeout (10 s).
 //
 // Without this rule, the clients for which this node had the only route would stay without one.
 //
-// Scripts: guard-undone-for-peer, guard-waits-for-clients.
+// Scripts: guard-undone-for-peer, guard-waits-for-clients, guards-at-the-same-time.
 func (t *transition) guarded(blocked State) {
 	evidence := &t.in.Evidence
+	t.sharesGuard = t.sharesGuard || t.in.PeerIsGuarded
 	watched := evidence.where(func(v VIP) bool { return slices.Contains(t.guardedVIPs, v.Prefix) })
 	for _, v := range watched {
 		if v.reachesNoNode() || t.isLostAtDependent(v) {
-			if t.clock.Elapsed(t.Since, timing.GuardGrace) && !v.AwaitsClients {
+			if t.clock.Elapsed(t.Since, t.grace()) && !v.AwaitsClients {
 				t.block(blocked, "without its route, probes of "+v.Prefix.String()+" reached no node")
 			}
 			return
@@ -99,6 +101,15 @@ func (t *transition) guarded(blocked State) {
 	if proven || t.clock.Elapsed(t.Since, timing.GuardTimeout) {
 		t.reset(Standby)
 	}
+}
+
+// grace returns how long the routers have to switch to another route. If two nodes withdraw together, the router of each may
+// first switch to the other's route. The packets then loop until the next route calculation, which BIRD makes once a second.
+func (t *transition) grace() time.Duration {
+	if t.sharesGuard {
+		return 2 * timing.GuardGrace
+	}
+	return timing.GuardGrace
 }
 
 // isLostAtDependent reports that a peer has lost the VIP whose path probes reached this node before the withdrawal.

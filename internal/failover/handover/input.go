@@ -50,6 +50,8 @@ type Input struct {
 	Evidence Evidence
 	Requests Requests
 	Settings Settings
+
+	PeerIsGuarded bool // a live peer is in a guarded withdrawal
 }
 
 // Own is the condition of this node.

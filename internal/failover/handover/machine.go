@@ -80,6 +80,7 @@ type Machine struct {
 	// What a guarded withdrawal watches.
 	guardedVIPs []netip.Prefix
 	dependents  []string // the peers whose path probes reached this node before the withdrawal
+	sharesGuard bool     // a peer has been in a guarded withdrawal during this one
 }
 
 // GuardedVIPs counts the VIPs that a guarded withdrawal watches.

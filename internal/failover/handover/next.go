@@ -86,6 +86,7 @@ func (t *transition) enter(state State) {
 		t.Since = t.clock.Now
 		t.guardedVIPs = nil
 		t.dependents = nil
+		t.sharesGuard = false
 	}
 }
 

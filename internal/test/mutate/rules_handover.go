@@ -14,6 +14,7 @@ var handoverRules = []rule{
 	{"unroutable-successor", "handover/guard.go", "evidence.Successors.Unroutable", "!OFF && $"},
 	{"no-proof-while-peer-reaches", "handover/planned.go", "len(e.Dependents) > 0 {", "!OFF && $"},
 	{"guard-queue", "handover/guard.go", "len(vips) > t.in.Settings.FreeGuards", "!OFF && $"},
+	{"guards-at-the-same-time", "handover/guard.go", "t.sharesGuard || t.in.PeerIsGuarded", "!OFF && ($)"},
 	{"hold-down-resumes-after-partition", "fitness/hold_down.go", "earlierActive && !in.Shifting", "!OFF && $"},
 	{"failing-reload-hands-over", "fitness/reload.go", "r.digest != v.Node.Model.Digest", "OFF || $"},
 	{"no-guard-for-refused-route", "handover/guard.go", "evidence.Successors.Refused", "!OFF && $"},
