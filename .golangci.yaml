@@ -135,9 +135,13 @@ linters:
             - {pkg: rhid/internal/daemon, desc: "what is told is in the journal"}
             - {pkg: rhid/cluster, desc: "internal/daemon says which host tells"}
         control:
-          files: ["${config-path}/internal/api/control/**"]
+          files: ["${config-path}/internal/api/control/**", "!$test"]
           deny:
-            - {pkg: rhid/internal/daemon, desc: "control holds no state and knows no daemon; it asks through an interface of its own"}
+            - {pkg: rhid/internal/api/controlhttp, desc: "the engine imports these types, so they come without a server or a client"}
+        controlhttp:
+          files: ["${config-path}/internal/api/controlhttp/**"]
+          deny:
+            - {pkg: rhid/internal/daemon, desc: "controlhttp holds no state and knows no daemon; it asks through an interface of its own"}
         web:
           files: ["${config-path}/internal/api/web/**", "!$test"]
           deny:

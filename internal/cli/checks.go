@@ -13,6 +13,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 )
 
@@ -118,7 +119,7 @@ The exit status is 1 when a probe failed.`,
 func testCheck(cmd *cobra.Command, file, node, name string) ([]control.CheckTest, error) {
 	if file == "" {
 		ran, err := client(cmd).TestCheck(cmd.Context(), name)
-		if !errors.Is(err, control.ErrUnreachable) {
+		if !errors.Is(err, controlhttp.ErrUnreachable) {
 			return ran, err
 		}
 		if _, statErr := os.Stat(defaultConfig); statErr != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 )
 
@@ -73,7 +74,7 @@ func Run(build Build, args []string, stdout, stderr io.Writer) int {
 	case errors.As(err, &ee): // the error has its own exit status
 	case errors.Is(err, config.ErrUnreadable):
 		ee.code = exitUsage
-	case errors.Is(err, control.ErrUnreachable), errors.Is(err, control.ErrAway):
+	case errors.Is(err, controlhttp.ErrUnreachable), errors.Is(err, control.ErrAway):
 		ee.code = exitUnreachable
 	}
 	if ee.err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
 	"rhid/internal/daemon"
@@ -23,7 +24,7 @@ import (
 type examination struct {
 	file, node string
 
-	client    *control.Client
+	client    *controlhttp.Client
 	status    *control.Status // nil without a daemon
 	cfg       *config.Config  // nil if the file is invalid
 	diagnosis control.Diagnosis
@@ -98,7 +99,7 @@ func (e *examination) findDaemon(cmd *cobra.Command) error {
 	e.client = client(cmd)
 	if !cmd.Flags().Changed("socket") {
 		if cfg, err := config.LoadAlone(cmp.Or(e.file, defaultConfig), cmp.Or(e.node, hostName())); err == nil {
-			e.client = control.NewClient(cfg.Control.Socket)
+			e.client = controlhttp.NewClient(cfg.Control.Socket)
 		}
 	}
 	status, err := e.client.Status(cmd.Context())

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/sys/duration"
 )
 
@@ -117,7 +118,7 @@ func relatedSubjects(e *control.Explanation) []string {
 }
 
 // showEvents prints events. JSON output has one object per line, for streaming.
-func showEvents(ctx context.Context, p page, c *control.Client, f eventFilter, follow bool) error {
+func showEvents(ctx context.Context, p page, c *controlhttp.Client, f eventFilter, follow bool) error {
 	var wait time.Duration
 	for {
 		evs, err := c.Events(ctx, f.after, wait)

@@ -11,6 +11,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/services"
 )
 
@@ -118,7 +119,7 @@ func inForce(s *control.Status, i control.Intent) []string {
 
 // printCleared waits until the daemon has dropped the overrides, and prints them. Having nothing to clear is an error:
 // the subject may be misspelt, or the override may exist only on the other side of a partition.
-func printCleared(cmd *cobra.Command, c *control.Client, before *control.Status, i control.Intent) error {
+func printCleared(cmd *cobra.Command, c *controlhttp.Client, before *control.Status, i control.Intent) error {
 	all := inForce(before, i)
 	if len(all) == 0 {
 		return fmt.Errorf("nothing to clear: no %s of %s is in force; rhid status shows what is", i.Kind, i.Subject)
@@ -135,7 +136,7 @@ func printCleared(cmd *cobra.Command, c *control.Client, before *control.Status,
 }
 
 // printSet waits until the daemon has applied the override, normally for milliseconds, and prints it.
-func printSet(cmd *cobra.Command, c *control.Client, i control.Intent) error {
+func printSet(cmd *cobra.Command, c *controlhttp.Client, i control.Intent) error {
 	var applied string
 	err := pollUntil(cmd, 5*time.Second, i.Kind+" "+i.Subject+": not in force", func() ([]string, error) {
 		s, err := c.Status(cmd.Context())

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/miekg/dns"
 
-	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/daemon"
 )
 
@@ -128,7 +128,7 @@ func startNamesDaemon(t *testing.T) string {
 	})
 	socket := filepath.Join(dir, "s")
 	deadline := time.Now().Add(time.Minute)
-	poller := control.NewClient(socket) // a client for each poll would reach the connection limit
+	poller := controlhttp.NewClient(socket) // a client for each poll would reach the connection limit
 	for now := range time.Tick(20 * time.Millisecond) {
 		s, err := poller.Status(t.Context())
 		if err == nil && s.DNS.ClientPrefixes > 0 && len(s.DNS.Names) > 0 && !s.DNS.Names[1].NeedsAttention() {

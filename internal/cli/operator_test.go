@@ -18,6 +18,7 @@ import (
 	"rhid/announce/bgp"
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/services"
 )
 
@@ -88,13 +89,13 @@ func (m *fakePair) ReloadWith(context.Context, control.ReloadRequest) (control.R
 func serving(t *testing.T, src control.Source) string {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
-	l, err := control.Listen(socket, "")
+	l, err := controlhttp.Listen(socket, "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- control.Serve(ctx, l, src, slog.New(slog.DiscardHandler)) }()
+	go func() { ended <- controlhttp.Serve(ctx, l, src, slog.New(slog.DiscardHandler)) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-ended; err != nil {

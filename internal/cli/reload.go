@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/services"
 )
 
@@ -25,7 +26,7 @@ func preview(cmd *cobra.Command, configuration string) error {
 }
 
 // askAboutRemovals reports whether the operator has confirmed removals, and returns an error if they were declined.
-func askAboutRemovals(cmd *cobra.Command, c *control.Client) (confirmed bool, err error) {
+func askAboutRemovals(cmd *cobra.Command, c *controlhttp.Client) (confirmed bool, err error) {
 	outlook, err := c.Preview(cmd.Context(), "")
 	if err != nil || len(outlook.Removals) == 0 {
 		return false, nil //nolint:nilerr // the reload gives the reason, and raises the alarm

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/cli/demo"
 	"rhid/internal/config/strict"
 )
@@ -60,8 +60,8 @@ func withSocketFlag(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-func client(cmd *cobra.Command) *control.Client {
-	return control.NewClient(cmd.Flag("socket").Value.String())
+func client(cmd *cobra.Command) *controlhttp.Client {
+	return controlhttp.NewClient(cmd.Flag("socket").Value.String())
 }
 
 // withOutputFlag adds --output; see newPage.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
 )
@@ -100,7 +100,7 @@ func TestFailedStartFallsBackToLastGood(t *testing.T) {
 func awaitAlarms(t *testing.T, socket string) string {
 	t.Helper()
 	for deadline := time.After(time.Minute); ; {
-		status, err := control.NewClient(socket).Status(t.Context())
+		status, err := controlhttp.NewClient(socket).Status(t.Context())
 		if err == nil {
 			return fmt.Sprint(status.Alarms)
 		}

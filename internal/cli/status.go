@@ -12,6 +12,7 @@ import (
 
 	"rhid/announce"
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/sys/prose"
 )
 
@@ -51,7 +52,7 @@ In shadow mode, "services" compares each election with the real active node.`,
 }
 
 // watchStatus prints the status every second, and keeps trying while the daemon is unreachable.
-func watchStatus(cmd *cobra.Command, c *control.Client, p page, args []string) error {
+func watchStatus(cmd *cobra.Command, c *controlhttp.Client, p page, args []string) error {
 	tick := time.Tick(time.Second)
 	for {
 		s, err := c.Status(cmd.Context())

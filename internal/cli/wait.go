@@ -13,12 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/services"
 )
 
 // waiter implements --wait: it follows the services that a command affects until their routes are in place.
 type waiter struct {
-	client  *control.Client
+	client  *controlhttp.Client
 	before  *control.Status // the status before the command
 	subject string          // as in an intent
 	target  string          // the node or site:NAME of a switch

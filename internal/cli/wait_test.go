@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 )
 
 // scripted answers each status request with the next state of one service, and then repeats the last.
@@ -74,7 +75,7 @@ func TestWaitResult(t *testing.T) {
 			cmd.SetContext(t.Context())
 			cmd.SetErr(&stderr)
 			w := waiter{
-				client: control.NewClient(serving(t, &scripted{states: tt.states})), subject: "cluster",
+				client: controlhttp.NewClient(serving(t, &scripted{states: tt.states})), subject: "cluster",
 				before: &control.Status{Services: states{activeOn("a1", control.PathReached, "a1")}},
 			}
 			got := ""

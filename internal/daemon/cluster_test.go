@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rhid/announce/bgp/router"
-	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 )
 
 // fleet is several daemon processes on loopback, peering with one router.
@@ -26,7 +26,7 @@ type fleet struct {
 }
 
 type member struct {
-	client *control.Client
+	client *controlhttp.Client
 	*process
 }
 
@@ -64,7 +64,7 @@ services:
   %s
 `, f.gossip, f.dir, f.dir, nodes.String(), service)
 		put(t, f.config(n), text)
-		f.nodes[n] = &member{client: control.NewClient(filepath.Join(f.dir, n+".s"))}
+		f.nodes[n] = &member{client: controlhttp.NewClient(filepath.Join(f.dir, n+".s"))}
 	}
 	return f
 }

@@ -17,6 +17,7 @@ import (
 
 	"rhid/announce/bgp/router"
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 )
 
 // rig is a daemon that peers with a real BGP speaker in the test process. It needs no root, because no VIP is bound.
@@ -25,7 +26,7 @@ type rig struct {
 	dir    string
 	port   int
 	router *router.Router
-	client *control.Client
+	client *controlhttp.Client
 	daemon *process
 }
 
@@ -36,7 +37,7 @@ func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{t: t, dir: t.TempDir()}
 	r.connect(router.Host{Name: "lb", Address: netip.MustParseAddr("127.101.0.2"), ASN: 65010})
-	r.client = control.NewClient(filepath.Join(r.dir, "s"))
+	r.client = controlhttp.NewClient(filepath.Join(r.dir, "s"))
 	return r
 }
 
@@ -314,7 +315,7 @@ func TestReloadNeedsRestart(t *testing.T) {
 	r.routes(vipA)
 }
 
-func reloadVia(ctx context.Context, client *control.Client) error {
+func reloadVia(ctx context.Context, client *controlhttp.Client) error {
 	_, err := client.ReloadWith(ctx, control.ReloadRequest{})
 	return err
 }

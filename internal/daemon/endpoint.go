@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 	"rhid/internal/sys/async"
 	"rhid/internal/sys/vrf"
@@ -73,11 +74,11 @@ func (e *endpoint) serveOnce(ctx context.Context) error {
 		return fmt.Errorf("%s: %w", e.key, err)
 	}
 	e.setFault(nil)
-	at := control.Endpoint{Handler: e.handler, Handshakes: e.handshakes, Crowded: e.recordOverflow}
+	at := controlhttp.Endpoint{Handler: e.handler, Handshakes: e.handshakes, Crowded: e.recordOverflow}
 	if e.conf.TLS != nil {
 		at.TLS = e.tls.Load
 	}
-	return control.ServeEndpoint(ctx, l, at, e.log)
+	return controlhttp.ServeEndpoint(ctx, l, at, e.log)
 }
 
 func (e *endpoint) vrf() vrf.Name {

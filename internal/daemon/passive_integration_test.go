@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/test/lab"
 )
 
@@ -60,7 +61,7 @@ func watchedConnections(t *testing.T) {
 		}
 	}()
 	d := spawn(t, filepath.Join(dir, "rhid.yaml"), "lb")
-	client := control.NewClient(filepath.Join(dir, "s"))
+	client := controlhttp.NewClient(filepath.Join(dir, "s"))
 	both := func(verdict string) (evidence []string) {
 		var st control.Status
 		for end := time.Now().Add(limit); time.Now().Before(end); <-time.After(20 * time.Millisecond) {
@@ -110,7 +111,7 @@ func watchedConnections(t *testing.T) {
 }
 
 // awaitFirstRuns waits until every check of the services has run.
-func awaitFirstRuns(t *testing.T, client *control.Client, services ...string) {
+func awaitFirstRuns(t *testing.T, client *controlhttp.Client, services ...string) {
 	t.Helper()
 	for _, name := range services {
 		for end := time.Now().Add(limit); ; <-time.After(20 * time.Millisecond) {

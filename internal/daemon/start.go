@@ -13,6 +13,7 @@ import (
 	"rhid/checks"
 	"rhid/cluster"
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/api/report"
 	"rhid/internal/api/web"
 	"rhid/internal/config"
@@ -194,7 +195,7 @@ func (d *Daemon) reportsEndpoint(r *config.Report) *endpoint {
 	var known atomic.Value
 	return &endpoint{
 		key: "control.report", code: control.AlarmReports, conf: &r.Endpoint, handshakes: 100, // an application may connect anew for each batch
-		handler: control.ReportsHandler(func() string { return known.Load().(string) }, d, d.log),
+		handler: controlhttp.ReportsHandler(func() string { return known.Load().(string) }, d, d.log),
 		secrets: func() (*x509.CertPool, error) {
 			token, err := config.Token(r.TokenFile, config.ReadFile)
 			if err == nil {

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/failover/override"
 )
 
@@ -188,7 +189,7 @@ type drainWriter struct {
 }
 
 // run sends commands until one fails.
-func (w *drainWriter) run(t *testing.T, client *control.Client, acknowledged chan<- struct{}) {
+func (w *drainWriter) run(t *testing.T, client *controlhttp.Client, acknowledged chan<- struct{}) {
 	for {
 		w.sent++
 		command := control.Intent{Kind: override.Drain, Subject: w.subject, Clear: w.sent%5 == 0}

@@ -9,6 +9,7 @@ import (
 
 	"rhid/checks"
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/api/report"
 	"rhid/internal/audit/journal"
 	"rhid/internal/config"
@@ -67,14 +68,14 @@ func (p *hostSystem) openChecks(options checks.RunnerOptions) Checks {
 }
 
 func (p *hostSystem) serveControl(source control.Source, c config.Control, task taskStarter) error {
-	l, err := control.Listen(c.Socket, c.Group)
+	l, err := controlhttp.Listen(c.Socket, c.Group)
 	if err != nil {
 		return err
 	}
-	task("control", func(ctx context.Context) error { return control.Serve(ctx, l, source, p.log) })
+	task("control", func(ctx context.Context) error { return controlhttp.Serve(ctx, l, source, p.log) })
 	if c.MonitorSocket != "" {
 		task("monitor", func(ctx context.Context) error {
-			return control.ServeMonitor(ctx, c.MonitorSocket, c.MonitorGroup, source, p.log)
+			return controlhttp.ServeMonitor(ctx, c.MonitorSocket, c.MonitorGroup, source, p.log)
 		})
 	}
 	return nil

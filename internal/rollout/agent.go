@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 )
 
@@ -37,7 +38,7 @@ type Agent struct {
 	disk    disk
 	lock    *os.File
 	sockets []string
-	clients map[string]*control.Client
+	clients map[string]*controlhttp.Client
 	host    hostState
 	data    []file // the data files before the rollout
 	step    *step  // nil until the node is changed, and after the end
@@ -209,15 +210,15 @@ func (a *Agent) findDaemon(ctx context.Context) (socket string, _ *control.Statu
 	return a.sockets[0], nil, first
 }
 
-func (a *Agent) client(ctx context.Context) *control.Client {
+func (a *Agent) client(ctx context.Context) *controlhttp.Client {
 	socket, _, _ := a.findDaemon(ctx) //nolint:errcheck // the caller's request fails with the same error
 	return a.clientOf(socket)
 }
 
 // clientOf returns the client for a socket. Clients are reused, because the daemon limits the number of connections.
-func (a *Agent) clientOf(socket string) *control.Client {
+func (a *Agent) clientOf(socket string) *controlhttp.Client {
 	if a.clients[socket] == nil {
-		a.clients[socket] = control.NewClient(socket)
+		a.clients[socket] = controlhttp.NewClient(socket)
 	}
 	return a.clients[socket]
 }

@@ -14,14 +14,14 @@ import (
 	"syscall"
 	"time"
 
-	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 )
 
 // readHost fills in the node's state before the rollout.
 func (a *Agent) readHost(ctx context.Context) error {
 	h := &a.host
-	a.clients = map[string]*control.Client{}
+	a.clients = map[string]*controlhttp.Client{}
 	h.Name, _ = os.Hostname() //nolint:errcheck // it then matches no node
 	h.Name = cmp.Or(a.hostName, h.Name)
 	h.Path = a.Path

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/config"
 	"rhid/internal/daemon"
 	"rhid/internal/sys/async"
@@ -84,7 +85,7 @@ type pair struct {
 
 type testHost struct {
 	name, address, dir string
-	client             *control.Client
+	client             *controlhttp.Client
 }
 
 func (h *testHost) file() string { return h.dir + "/rhid.yaml" }
@@ -115,7 +116,7 @@ func startPair(t *testing.T) *pair {
 		d, err := daemon.New(ctx, daemon.Options{File: h.file(), Node: h.name, Log: slog.New(slog.DiscardHandler)})
 		must(t, err)
 		running.Go(func() { _ = d.Run(ctx) }) // it ends with the context
-		h.client = control.NewClient(h.dir + "/s")
+		h.client = controlhttp.NewClient(h.dir + "/s")
 		logins, err := net.Listen("unix", filepath.Join(root, h.address))
 		must(t, err)
 		context.AfterFunc(ctx, func() { logins.Close() })

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 )
+
+var update = flag.Bool("update", false, "write the generated parts of the manual again")
 
 func read(t *testing.T, path string) string {
 	t.Helper()

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"rhid/announce"
-	"rhid/checks"
 	"rhid/services"
 )
 
@@ -40,21 +39,10 @@ func mapSlice[From, To any](in []From, convert func(From) To) []To {
 	return out
 }
 
-// aliasedIntent is part of the status, and the body of POST /v1/intents.
+// aliasedIntent is part of the status.
 type aliasedIntent struct {
 	Intent
 	ForNanos time.Duration `json:"for,omitempty"` // deprecated alias of for_ms
-}
-
-func (r aliasedIntent) resolveAlias() (Intent, error) {
-	if r.ForNanos == 0 {
-		return r.Intent, nil
-	}
-	if r.For != 0 && r.For != checks.Millis(r.ForNanos) {
-		return Intent{}, &badRequest{"for (nanoseconds, deprecated) and for_ms give different durations; send only for_ms"}
-	}
-	r.For = checks.Millis(r.ForNanos)
-	return r.Intent, nil
 }
 
 type aliasedStatus struct {

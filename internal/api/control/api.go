@@ -1,6 +1,5 @@
-// Package control implements the daemon's API and its client: HTTP and JSON over a unix socket. It holds no state;
-// every response comes from the daemon through Source. The JSON is stable: fields are added, never renamed or given
-// another meaning.
+// Package control has the types of the daemon's API, and does no I/O; the package controlhttp sends them over HTTP.
+// The JSON is stable: fields are added, never renamed or given another meaning.
 package control
 
 import (

@@ -2,6 +2,15 @@ package control
 
 import "errors"
 
+// ErrRefused is wrapped by a Source that rejects a request as invalid.
+var ErrRefused = errors.New("refused")
+
+// ErrNotFound is wrapped by a Source when the requested object does not exist.
+var ErrNotFound = errors.New("not found")
+
+// ErrAway is wrapped by a Source when the node that has the data does not answer.
+var ErrAway = errors.New("out of reach")
+
 // ErrorCode tells a program why a request has failed. Unlike the message, a code is never reworded.
 type ErrorCode string
 

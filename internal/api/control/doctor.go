@@ -1,10 +1,5 @@
 package control
 
-import (
-	"context"
-	"net/http"
-)
-
 // FindingSeverity grades a finding by its effect on a failover.
 type FindingSeverity string
 
@@ -31,11 +26,4 @@ type Diagnosis struct {
 	Nodes    []string  `json:"nodes"`   // whose hosts were examined
 	OK       bool      `json:"ok"`      // there is no problem
 	Findings []Finding `json:"findings"`
-}
-
-const doctorPath = "/v1/doctor"
-
-// Diagnose returns the findings on every node.
-func (c *Client) Diagnose(ctx context.Context) (Diagnosis, error) {
-	return ask[Diagnosis](ctx, c, http.MethodGet, doctorPath, nil)
 }

@@ -1,12 +1,6 @@
 package control
 
-import (
-	"context"
-	"net/http"
-	"net/url"
-
-	"rhid/checks"
-)
+import "rhid/checks"
 
 // EventDrill is the kind of the events that record a drill and its results.
 const EventDrill = "drill"
@@ -23,19 +17,4 @@ type DrillRequest struct {
 // DrillRef identifies a drill.
 type DrillRef struct {
 	ID string `json:"id"`
-}
-
-// StartDrill returns once the drill has begun.
-func (c *Client) StartDrill(ctx context.Context, r DrillRequest) (DrillRef, error) {
-	return send[DrillRef](ctx, c, "/v1/drill", r)
-}
-
-// StopDrill ends a drill early; an empty id means whichever is running.
-func (c *Client) StopDrill(ctx context.Context, id string) (DrillRef, error) {
-	return send[DrillRef](ctx, c, "/v1/drill/stop?id="+url.QueryEscape(id), nil)
-}
-
-// DrillReport returns the report of a drill; an empty id means the latest.
-func (c *Client) DrillReport(ctx context.Context, id string) (DrillReport, error) {
-	return ask[DrillReport](ctx, c, http.MethodGet, "/v1/drill?id="+url.QueryEscape(id), nil)
 }

@@ -1,11 +1,8 @@
 package control
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -148,13 +145,4 @@ func ParseDNSClient(text string) (netip.Addr, error) {
 		return address, fmt.Errorf("%q is not an IP address; write one such as 192.0.2.7", text)
 	}
 	return address.Unmap().WithZone(""), nil
-}
-
-// ExplainName explains the answer for a DNS name.
-func (c *Client) ExplainName(ctx context.Context, name string, client netip.Addr) (NameExplanation, error) {
-	path := "/v1/names/" + url.PathEscape(name)
-	if client.IsValid() {
-		path += "?client=" + url.QueryEscape(client.String())
-	}
-	return ask[NameExplanation](ctx, c, http.MethodGet, path, nil)
 }

@@ -1,9 +1,5 @@
 package control
 
-import "context"
-
-const rolloutPath = "/v1/rollouts"
-
 // RolloutRecord is what rhid rollout reports for the audit journal when it has ended on a node.
 type RolloutRecord struct {
 	Revision int    `json:"revision,omitempty"` // 0 if the rollout has added none to the history
@@ -12,9 +8,4 @@ type RolloutRecord struct {
 	Undone   bool   `json:"undone,omitempty"` // the node has returned to its previous configuration
 
 	Who string `json:"-"` // the caller, set by the server
-}
-
-// RecordRollout adds the end of a rollout to the audit journal.
-func (c *Client) RecordRollout(ctx context.Context, r RolloutRecord) error {
-	return c.send(ctx, rolloutPath, r)
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 )
 
 // Role is an access level. Each role includes the permissions of the lower ones.
@@ -52,7 +52,7 @@ func (a *Access) role(r *http.Request) Role {
 	best := Anybody
 	for _, g := range *a {
 		named := slices.ContainsFunc(names, func(n string) bool { return slices.Contains(g.Names, n) })
-		if named || (g.Token != "" && control.SameToken(token, g.Token)) {
+		if named || (g.Token != "" && controlhttp.SameToken(token, g.Token)) {
 			best = max(best, g.Role)
 		}
 	}

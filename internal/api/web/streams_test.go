@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/api/report"
 	"rhid/internal/sys/conncount"
 )
@@ -67,11 +68,11 @@ func TestOpenConnectionsLeaveRoomForMetrics(t *testing.T) {
 				t.Fatal(err)
 			}
 			handled := make(chan struct{}, 2*clients)
-			endpoint := control.Endpoint{Handler: open(quiet{staticSource{snap: busy(t, 2)}, handled}), Crowded: func(string) {}}
+			endpoint := controlhttp.Endpoint{Handler: open(quiet{staticSource{snap: busy(t, 2)}, handled}), Crowded: func(string) {}}
 			var running sync.WaitGroup
 			t.Cleanup(running.Wait)
 			running.Go(func() {
-				if err := control.ServeEndpoint(t.Context(), listener, endpoint, slog.New(slog.DiscardHandler)); err != nil {
+				if err := controlhttp.ServeEndpoint(t.Context(), listener, endpoint, slog.New(slog.DiscardHandler)); err != nil {
 					t.Error(err)
 				}
 			})

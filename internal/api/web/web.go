@@ -19,6 +19,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/api/report"
 	"rhid/internal/sys/conncount"
 )
@@ -55,7 +56,7 @@ type route struct {
 }
 
 func (s *server) routes() []route {
-	api := http.StripPrefix("/api", control.MonitorHandler(s.src, s.log))
+	api := http.StripPrefix("/api", controlhttp.MonitorHandler(s.src, s.log))
 	return []route{
 		{"GET /{$}", Viewer, http.HandlerFunc(s.page)},
 		{"GET /live", Viewer, limitStreams(http.HandlerFunc(s.live))},
@@ -64,7 +65,7 @@ func (s *server) routes() []route {
 		{"GET /readyz", Anybody, s.health(true)},
 		{"GET /metrics", Viewer, s.metrics()},
 		{"GET /api/v1/", Viewer, limitStreams(api)},
-		{"POST /api/v1/checks/{name}/test", Operator, http.StripPrefix("/api", control.Handler(s.src, s.log))},
+		{"POST /api/v1/checks/{name}/test", Operator, http.StripPrefix("/api", controlhttp.Handler(s.src, s.log))},
 	}
 }
 
@@ -87,8 +88,8 @@ func Handler(src Source, access func() *Access, log *slog.Logger) http.Handler {
 			limit := anonymous
 			if role > Anybody {
 				limit = known
-				control.Vouch(q)
-				if !control.ReserveKeepAlive(q) {
+				controlhttp.Vouch(q)
+				if !controlhttp.ReserveKeepAlive(q) {
 					w.Header().Set("Connection", "close")
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 )
 
 // checkResolvers is checkAnswers without the nodes, which may be stopped or cut off.
@@ -115,7 +116,7 @@ func TestRestartHasNoHoldDown(t *testing.T) {
 	n := startNetwork(t)
 	// The fail-back of the start stays in force for a minute, and would end any hold-down.
 	endFailback := control.Intent{Kind: "failback", Subject: "cluster", Clear: true}
-	if err := control.NewClient(n.Node("sh2").ControlSocket()).Intend(t.Context(), endFailback); err != nil {
+	if err := controlhttp.NewClient(n.Node("sh2").ControlSocket()).Intend(t.Context(), endFailback); err != nil {
 		t.Fatal(err)
 	}
 	n.reload("{delay: 1s}", "{delay: 1h}")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 	"rhid/internal/audit/journal"
 	"rhid/internal/test/lab"
 )
@@ -33,7 +34,7 @@ type resourceSample struct {
 func (s *soak) fillHistory() {
 	node := s.Node(s.longLived.name)
 	began := time.Now()
-	client := control.NewClient(node.ControlSocket())
+	client := controlhttp.NewClient(node.ControlSocket())
 	node.WriteFile(dcConfig, "[") // a refused reload is a cheap event
 	for range journal.Size {
 		if _, err := client.ReloadWith(s.t.Context(), control.ReloadRequest{}); err == nil {

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
+	"rhid/internal/api/controlhttp"
 )
 
 const (
@@ -30,7 +31,7 @@ const (
 // rig is a daemon with its BGP neighbour and backend servers.
 type rig struct {
 	sink    *sink
-	client  *control.Client
+	client  *controlhttp.Client
 	cmd     *exec.Cmd
 	started time.Time
 	servers []*server
@@ -137,7 +138,7 @@ services:
 		}
 		r.cmd.Wait() //nolint:errcheck // killed
 	})
-	r.client = control.NewClient(socket)
+	r.client = controlhttp.NewClient(socket)
 	if _, err := r.sink.wait(services, 30*time.Second); err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +240,7 @@ func index(prefix string) int {
 	return a*250 + b - 1
 }
 
-func follow(ctx context.Context, c *control.Client, to chan<- control.Event) {
+func follow(ctx context.Context, c *controlhttp.Client, to chan<- control.Event) {
 	var since uint64
 	for ctx.Err() == nil {
 		evs, err := c.Events(ctx, since, 5*time.Second)

@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 
@@ -38,19 +39,19 @@ func NewClient(path string) *Client {
 }
 
 // Status returns the daemon's status.
-func (c *Client) Status(ctx context.Context) (Status, error) {
-	return ask[Status](ctx, c, http.MethodGet, "/v1/status", nil)
+func (c *Client) Status(ctx context.Context) (control.Status, error) {
+	return ask[control.Status](ctx, c, http.MethodGet, "/v1/status", nil)
 }
 
 // Explain explains one service. The error wraps ErrNotFound if it does not exist.
-func (c *Client) Explain(ctx context.Context, service string) (Explanation, error) {
-	return ask[Explanation](ctx, c, http.MethodGet, "/v1/services/"+url.PathEscape(service), nil)
+func (c *Client) Explain(ctx context.Context, service string) (control.Explanation, error) {
+	return ask[control.Explanation](ctx, c, http.MethodGet, "/v1/services/"+url.PathEscape(service), nil)
 }
 
 // Events returns events after since, waiting up to wait for the first.
-func (c *Client) Events(ctx context.Context, since uint64, wait time.Duration) ([]Event, error) {
+func (c *Client) Events(ctx context.Context, since uint64, wait time.Duration) ([]control.Event, error) {
 	q := url.Values{"since": {strconv.FormatUint(since, 10)}, "wait": {wait.String()}}
-	return ask[[]Event](ctx, c, http.MethodGet, "/v1/events?"+q.Encode(), nil)
+	return ask[[]control.Event](ctx, c, http.MethodGet, "/v1/events?"+q.Encode(), nil)
 }
 
 // Preview returns what ReloadWith would do, or why it would be refused. A non-empty configuration is used in place of the
@@ -60,12 +61,12 @@ func (c *Client) Preview(ctx context.Context, configuration string) (services.Ou
 }
 
 // Intend sets or clears an operator override for the whole cluster.
-func (c *Client) Intend(ctx context.Context, i Intent) error {
+func (c *Client) Intend(ctx context.Context, i control.Intent) error {
 	return c.send(ctx, "/v1/intents", i)
 }
 
 // Report submits application results as one atomic batch. The error wraps ErrNotFound for a service that the node does not have.
-func (c *Client) Report(ctx context.Context, rs []Report) error {
+func (c *Client) Report(ctx context.Context, rs []control.Report) error {
 	return c.send(ctx, "/v1/reports", rs)
 }
 
@@ -80,13 +81,13 @@ func (c *Client) AddKey(ctx context.Context, key []byte) error {
 }
 
 // TrustNode accepts the public key that a node currently presents, and returns it.
-func (c *Client) TrustNode(ctx context.Context, node string) (Trust, error) {
-	return send[Trust](ctx, c, "/v1/trust", Trust{Node: node})
+func (c *Client) TrustNode(ctx context.Context, node string) (control.Trust, error) {
+	return send[control.Trust](ctx, c, "/v1/trust", control.Trust{Node: node})
 }
 
 // TrustKey accepts a given public key of a node.
 func (c *Client) TrustKey(ctx context.Context, node, key string) error {
-	return c.send(ctx, "/v1/trust", Trust{Node: node, PublicKey: key})
+	return c.send(ctx, "/v1/trust", control.Trust{Node: node, PublicKey: key})
 }
 
 // Foresee predicts the effect of failures on the current state. Each is node:NAME, site:NAME or service:NAME@NODE.
@@ -155,7 +156,7 @@ func ask[T any](ctx context.Context, c *Client, method, path string, body io.Rea
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	var p Problem
+	var p control.Problem
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return out, c.unreachable(req, err)
@@ -171,7 +172,7 @@ func ask[T any](ctx context.Context, c *Client, method, path string, body io.Rea
 		return out, fmt.Errorf("reading the daemon's answer (HTTP %d): %w", resp.StatusCode, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return out, WithCode(&answerError{p.Error, resp.StatusCode}, p.Code)
+		return out, control.WithCode(&answerError{p.Error, resp.StatusCode}, p.Code)
 	}
 	return out, nil
 }
@@ -187,9 +188,9 @@ func (e *answerError) Error() string { return e.text }
 func (e *answerError) Unwrap() error {
 	switch e.status {
 	case http.StatusNotFound:
-		return ErrNotFound
+		return control.ErrNotFound
 	case http.StatusBadGateway:
-		return ErrAway
+		return control.ErrAway
 	default:
 		return nil
 	}

@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"rhid/internal/api/control"
 )
 
 // No request causes a panic, and every successful response is JSON.
@@ -26,7 +28,7 @@ func FuzzRequests(f *testing.F) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // so that an events request does not wait
-		h := Handler(&source{intent: make(chan Intent, 1)}, slog.New(slog.DiscardHandler))
+		h := Handler(&source{intent: make(chan control.Intent, 1)}, slog.New(slog.DiscardHandler))
 		r := &http.Request{Method: method, URL: u, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, r.WithContext(ctx))

@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import "net/http"
 

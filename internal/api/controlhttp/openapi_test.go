@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"bytes"
@@ -14,9 +14,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rhid/internal/api/control"
 )
 
-var update = flag.Bool("update", false, "write the OpenAPI document anew")
+var update = flag.Bool("update", false, "write the OpenAPI document again")
 
 // openAPI is what the HTTP listener serves as /static/openapi.json.
 const openAPI = "../web/static/openapi.json"
@@ -68,7 +70,7 @@ func (s schemas) of(t reflect.Type) object {
 		return object{"type": "object", "additionalProperties": s.of(t.Elem())}
 	case reflect.Struct:
 		name := t.Name()
-		if t.PkgPath() != reflect.TypeFor[Status]().PkgPath() {
+		if t.PkgPath() != reflect.TypeFor[control.Status]().PkgPath() {
 			// Two packages may have the same name. Generated clients know the DNS policy's types as gslb.
 			name = strings.Replace(t.String(), "policy.", "gslb.", 1)
 		}
@@ -126,9 +128,9 @@ func TestOpenAPI(t *testing.T) {
 		content := func(t reflect.Type) object { return object{"application/json": object{"schema": all.of(t)}} }
 		paths["/api"+path] = object{"get": object{"parameters": params, "responses": object{
 			"200":     object{"description": "as asked", "content": content(reflect.TypeOf(v))},
-			"default": object{"description": "why not", "content": content(reflect.TypeFor[Problem]())},
+			"default": object{"description": "why not", "content": content(reflect.TypeFor[control.Problem]())},
 		}}}
-	}, &source{events: []Event{{}}})
+	}, &source{events: []control.Event{{}}})
 	for path := range asked {
 		t.Errorf("there is no %s", path)
 	}
@@ -149,6 +151,6 @@ func TestOpenAPI(t *testing.T) {
 		}
 	}
 	if page, err := os.ReadFile(openAPI); err != nil || !bytes.Equal(bytes.TrimSpace(page), now) {
-		t.Errorf("the document is not up to date (%v): go test ./internal/api/control -run TestOpenAPI -update", err)
+		t.Errorf("the document is not up to date (%v): go test ./internal/api/controlhttp -run TestOpenAPI -update", err)
 	}
 }

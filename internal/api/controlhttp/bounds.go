@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"os"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/config/strict"
 )
 
@@ -95,7 +96,7 @@ func bufferBody(h http.Handler, log *slog.Logger) http.Handler {
 				why = fmt.Sprintf("the body was not received within %v", requestTimeout)
 			}
 			w.Header().Set("Connection", "close")
-			writeJSON(w, code, Problem{Error: why}, log)
+			writeJSON(w, code, control.Problem{Error: why}, log)
 			return
 		}
 		_ = c.SetReadDeadline(time.Time{}) // the same call succeeded above

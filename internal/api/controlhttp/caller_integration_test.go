@@ -1,18 +1,20 @@
 //go:build integration
 
-package control
+package controlhttp
 
 import (
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
+
+	"rhid/internal/api/control"
 )
 
 // The shell sets its own login UID as pam_loginuid does, which leaves it as sudo would.
 func TestIntentNamesLoginUser(t *testing.T) {
 	if socket := os.Getenv("RHID_TEST_SOCKET"); socket != "" { // the child process
-		if err := NewClient(socket).Intend(t.Context(), Intent{Kind: "drain", Subject: "node:lb-1"}); err != nil {
+		if err := NewClient(socket).Intend(t.Context(), control.Intent{Kind: "drain", Subject: "node:lb-1"}); err != nil {
 			t.Fatal(err)
 		}
 		return

@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rhid/internal/api/control"
 )
 
 func TestRequestsToFrozenDaemonEnd(t *testing.T) {
@@ -34,7 +36,7 @@ func TestRequestsToFrozenDaemonEnd(t *testing.T) {
 			dial := func(context.Context, string, string) (net.Conn, error) { return near, nil }
 			client := &Client{http: &http.Client{Transport: &http.Transport{DialContext: dial}}}
 			began := time.Now()
-			_, err := ask[Status](t.Context(), client, tt.method, tt.path, nil)
+			_, err := ask[control.Status](t.Context(), client, tt.method, tt.path, nil)
 			if took := time.Since(began); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), tt.advice) || took != tt.limit {
 				t.Errorf("%s: after %v: %v", tt.path, took, err)
 			}

@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"errors"
@@ -9,21 +9,23 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/api/control"
 )
 
 func TestReportOverSocket(t *testing.T) {
 	_, c, src := serve(t)
-	want := []Report{{Service: "atm", OK: 12, Fail: 1, LatencyMS: 3.5, Detail: "host does not answer"}, {Service: "atm", Fail: 2}}
+	want := []control.Report{{Service: "atm", OK: 12, Fail: 1, LatencyMS: 3.5, Detail: "host does not answer"}, {Service: "atm", Fail: 2}}
 	if err := c.Report(t.Context(), want); err != nil {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(want, src.reports); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
-	if err := c.Report(t.Context(), []Report{{Service: "pos", OK: 1}}); !errors.Is(err, ErrNotFound) {
+	if err := c.Report(t.Context(), []control.Report{{Service: "pos", OK: 1}}); !errors.Is(err, control.ErrNotFound) {
 		t.Errorf("an unknown service: %v", err)
 	}
-	if err := c.Report(t.Context(), []Report{{Service: "atm"}}); err == nil ||
+	if err := c.Report(t.Context(), []control.Report{{Service: "atm"}}); err == nil ||
 		!strings.Contains(err.Error(), "report 0: ok or fail must") {
 		t.Errorf("an empty report: %v", err)
 	}

@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"context"
@@ -17,30 +17,31 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rhid/checks"
+	"rhid/internal/api/control"
 	"rhid/services"
 )
 
 // source answers with fixed values; the server is what is under test.
 type source struct {
-	Source
-	events  []Event
-	intent  chan Intent
-	reports []Report
+	control.Source
+	events  []control.Event
+	intent  chan control.Intent
+	reports []control.Report
 }
 
-func (s *source) Status(context.Context) (Status, error) {
-	return Status{Node: "lb-1", Alarms: []Alarm{{What: "ok\nALARM\tforged\u2028x", Detail: "one line"}},
-		Parts: map[string][]string{"a\r\nb": {"c\vd"}}, Services: []Service{{Name: "atm", Verdict: services.Announce}}}, nil
+func (s *source) Status(context.Context) (control.Status, error) {
+	return control.Status{Node: "lb-1", Alarms: []control.Alarm{{What: "ok\nALARM\tforged\u2028x", Detail: "one line"}},
+		Parts: map[string][]string{"a\r\nb": {"c\vd"}}, Services: []control.Service{{Name: "atm", Verdict: services.Announce}}}, nil
 }
 
-func (s *source) Explain(_ context.Context, name string) (Explanation, error) {
+func (s *source) Explain(_ context.Context, name string) (control.Explanation, error) {
 	if name != "e sign/ature" {
-		return Explanation{}, fmt.Errorf("service %q: %w", name, ErrNotFound)
+		return control.Explanation{}, fmt.Errorf("service %q: %w", name, control.ErrNotFound)
 	}
-	return Explanation{Pool: "2 of 2"}, nil
+	return control.Explanation{Pool: "2 of 2"}, nil
 }
 
-func (s *source) Events(ctx context.Context, since uint64) ([]Event, error) {
+func (s *source) Events(ctx context.Context, since uint64) ([]control.Event, error) {
 	if int(since) < len(s.events) {
 		return s.events[since:], nil
 	}
@@ -48,19 +49,21 @@ func (s *source) Events(ctx context.Context, since uint64) ([]Event, error) {
 	return nil, nil
 }
 
-func (s *source) Held(context.Context, time.Time) ([]Held, error) { return []Held{}, nil }
+func (s *source) Held(context.Context, time.Time) ([]control.Held, error) {
+	return []control.Held{}, nil
+}
 
-func (s *source) ReloadWith(context.Context, ReloadRequest) (ReloadResult, error) {
-	return ReloadResult{}, errors.New("rhid.yaml:3:1: wrong")
+func (s *source) ReloadWith(context.Context, control.ReloadRequest) (control.ReloadResult, error) {
+	return control.ReloadResult{}, errors.New("rhid.yaml:3:1: wrong")
 }
 
 func (s *source) Preview(_ context.Context, text string) (services.Outlook, error) {
 	return services.Outlook{Full: []string{text}}, nil
 }
 
-func (s *source) Intend(_ context.Context, i Intent) error {
+func (s *source) Intend(_ context.Context, i control.Intent) error {
 	if i.Subject != "node:lb-1" {
-		return fmt.Errorf("%w: no such subject", ErrRefused)
+		return fmt.Errorf("%w: no such subject", control.ErrRefused)
 	}
 	s.intent <- i
 	return nil
@@ -70,26 +73,26 @@ func (s *source) Foresee(_ context.Context, f []string) (services.Outlook, error
 	return services.Outlook{Fail: f}, nil
 }
 
-func (s *source) Report(_ context.Context, rs []Report) error {
+func (s *source) Report(_ context.Context, rs []control.Report) error {
 	if rs[0].Service != "atm" {
-		return fmt.Errorf("service %q: %w", rs[0].Service, ErrNotFound)
+		return fmt.Errorf("service %q: %w", rs[0].Service, control.ErrNotFound)
 	}
 	s.reports = append(s.reports, rs...)
 	return nil
 }
 
-func (s *source) Checks(_ context.Context, of, node string) ([]CheckState, error) {
+func (s *source) Checks(_ context.Context, of, node string) ([]control.CheckState, error) {
 	if node == "lb-9" {
-		return nil, fmt.Errorf("%w: lb-9 is dead", ErrAway)
+		return nil, fmt.Errorf("%w: lb-9 is dead", control.ErrAway)
 	}
-	return []CheckState{{Status: checks.Status{ID: of, State: checks.Abstains}}}, nil
+	return []control.CheckState{{Status: checks.Status{ID: of, State: checks.Abstains}}}, nil
 }
 
-func (s *source) TestCheck(_ context.Context, name string) ([]CheckTest, error) {
+func (s *source) TestCheck(_ context.Context, name string) ([]control.CheckTest, error) {
 	if name != "atm-echo@10.9.1.1:9100" {
-		return nil, fmt.Errorf("check %q: %w", name, ErrNotFound)
+		return nil, fmt.Errorf("check %q: %w", name, control.ErrNotFound)
 	}
-	return []CheckTest{{ID: name, Result: checks.Result{OK: true}}}, nil
+	return []control.CheckTest{{ID: name, Result: checks.Result{OK: true}}}, nil
 }
 
 func (s *source) RotateKey(_ context.Context, key []byte) error {
@@ -103,17 +106,17 @@ func (s *source) AddKey(_ context.Context, key []byte) error {
 	return fmt.Errorf("added %s", key)
 }
 
-func (s *source) TrustNode(_ context.Context, t Trust) (Trust, error) {
+func (s *source) TrustNode(_ context.Context, t control.Trust) (control.Trust, error) {
 	t.PublicKey = "new"
 	return t, nil
 }
 
-func (s *source) DrillReport(context.Context, string) (DrillReport, error) {
-	return DrillReport{}, ErrNotFound
+func (s *source) DrillReport(context.Context, string) (control.DrillReport, error) {
+	return control.DrillReport{}, control.ErrNotFound
 }
 
-func (s *source) ExplainName(context.Context, string, netip.Addr) (NameExplanation, error) {
-	return NameExplanation{}, ErrNotFound
+func (s *source) ExplainName(context.Context, string, netip.Addr) (control.NameExplanation, error) {
+	return control.NameExplanation{}, control.ErrNotFound
 }
 
 func serve(t *testing.T) (string, *Client, *source) {
@@ -125,7 +128,7 @@ func serve(t *testing.T) (string, *Client, *source) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	src := &source{intent: make(chan Intent, 1), events: []Event{{Seq: 1, What: "up"}, {Seq: 2, What: "down"}}}
+	src := &source{intent: make(chan control.Intent, 1), events: []control.Event{{Seq: 1, What: "up"}, {Seq: 2, What: "down"}}}
 	go func() { done <- Serve(ctx, l, src, slog.New(slog.DiscardHandler)) }()
 	t.Cleanup(func() {
 		cancel()
@@ -142,14 +145,14 @@ func TestRoundTrip(t *testing.T) {
 	if err != nil || st.Node != "lb-1" || st.Services[0].Verdict != services.Announce {
 		t.Errorf("status: %+v, %v", st, err)
 	}
-	if _, err := c.Explain(t.Context(), "nope"); !errors.Is(err, ErrNotFound) {
+	if _, err := c.Explain(t.Context(), "nope"); !errors.Is(err, control.ErrNotFound) {
 		t.Errorf("an unknown service: %v", err)
 	}
 	if e, err := c.Explain(t.Context(), "e sign/ature"); err != nil || e.Pool != "2 of 2" {
 		t.Errorf("a name with a blank and a slash: %+v, %v", e, err)
 	}
 	evs, err := c.Events(t.Context(), 1, 0)
-	if d := cmp.Diff([]Event{{Seq: 2, What: "down"}}, evs); d != "" || err != nil {
+	if d := cmp.Diff([]control.Event{{Seq: 2, What: "down"}}, evs); d != "" || err != nil {
 		t.Errorf("events: %v\n%s", err, d)
 	}
 	if evs, err := c.Events(t.Context(), 2, 10*time.Millisecond); err != nil || len(evs) != 0 {
@@ -213,7 +216,7 @@ func TestUnreachable(t *testing.T) {
 // The caller's identity comes from the socket, not from the request.
 func TestIntend(t *testing.T) {
 	_, c, src := serve(t)
-	if err := c.Intend(t.Context(), Intent{Kind: "drain", Subject: "node:lb-1", Why: "CHG1", For: checks.Millis(time.Hour),
+	if err := c.Intend(t.Context(), control.Intent{Kind: "drain", Subject: "node:lb-1", Why: "CHG1", For: checks.Millis(time.Hour),
 		Who: "somebody else"}); err != nil {
 		t.Fatal(err)
 	}
@@ -222,20 +225,20 @@ func TestIntend(t *testing.T) {
 	if got.Why != "CHG1" || time.Duration(got.For) != time.Hour || (!strings.HasSuffix(got.Who, uid+")") && got.Who != uid) {
 		t.Errorf("got %+v", got)
 	}
-	if err := c.Intend(t.Context(), Intent{Kind: "drain", Subject: "node:zz"}); err == nil ||
+	if err := c.Intend(t.Context(), control.Intent{Kind: "drain", Subject: "node:zz"}); err == nil ||
 		!strings.Contains(err.Error(), "no such subject") {
 		t.Errorf("a wrong subject: %v", err)
 	}
 	if of, err := c.Checks(t.Context(), "a/b c", ""); err != nil || len(of) != 1 || of[0].ID != "a/b c" || of[0].State != checks.Abstains {
 		t.Errorf("Checks: %+v, %v", of, err)
 	}
-	if _, err := c.Checks(t.Context(), "atm", "lb-9"); !errors.Is(err, ErrAway) || err.Error() != "out of reach: lb-9 is dead" {
+	if _, err := c.Checks(t.Context(), "atm", "lb-9"); !errors.Is(err, control.ErrAway) || err.Error() != "out of reach: lb-9 is dead" {
 		t.Errorf("Checks of a dead node: %v", err)
 	}
 	if ran, err := c.TestCheck(t.Context(), "atm-echo@10.9.1.1:9100"); err != nil || len(ran) != 1 || !ran[0].Result.OK {
 		t.Errorf("TestCheck: %+v, %v", ran, err)
 	}
-	if _, err := c.TestCheck(t.Context(), "nobody"); !errors.Is(err, ErrNotFound) {
+	if _, err := c.TestCheck(t.Context(), "nobody"); !errors.Is(err, control.ErrNotFound) {
 		t.Errorf("a check that does not exist: %v", err)
 	}
 	if o, err := c.Preview(t.Context(), "services: []"); err != nil || !slices.Equal(o.Full, []string{"services: []"}) {

@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"encoding/json"
@@ -8,20 +8,12 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 	"unicode"
 
 	"golang.org/x/time/rate"
-)
 
-// Report counts an application's successes and failures with a service.
-type Report struct {
-	Service   string  `json:"service"`
-	OK        uint64  `json:"ok,omitempty"`
-	Fail      uint64  `json:"fail,omitempty"`
-	LatencyMS float64 `json:"latency_ms,omitempty"` // mean of the successes, if known
-	Detail    string  `json:"detail,omitempty"`     // one line that describes the failures
-}
+	"rhid/internal/api/control"
+)
 
 const (
 	maxReports      = 1000      // of one batch
@@ -33,8 +25,8 @@ const (
 )
 
 // decodeReports decodes a batch and validates all of it before any report is applied.
-func decodeReports(body io.Reader) ([]Report, error) {
-	var rs []Report
+func decodeReports(body io.Reader) ([]control.Report, error) {
+	var rs []control.Report
 	limited := &io.LimitedReader{R: body, N: maxBody + 1}
 	dec := json.NewDecoder(limited)
 	dec.DisallowUnknownFields()
@@ -51,14 +43,14 @@ func decodeReports(body io.Reader) ([]Report, error) {
 		return nil, &badRequest{fmt.Sprintf("a batch has 1 to %d reports, this one has %d", maxReports, len(rs))}
 	}
 	for i := range rs {
-		if err := rs[i].validate(); err != nil {
+		if err := validateReport(&rs[i]); err != nil {
 			return nil, &badRequest{fmt.Sprintf("report %d: %v", i, err)}
 		}
 	}
 	return rs, nil
 }
 
-func (r *Report) validate() error {
+func validateReport(r *control.Report) error {
 	switch {
 	case r.Service == "":
 		return errors.New("service is missing")
@@ -76,14 +68,9 @@ func (r *Report) validate() error {
 	return nil
 }
 
-// Latency is LatencyMS as a duration.
-func (r *Report) Latency() time.Duration {
-	return time.Duration(r.LatencyMS * float64(time.Millisecond))
-}
-
 // ReportsHandler serves POST /v1/reports, limited to 100 requests per second. It calls token for each request, so the
 // bearer token (RFC 6750) can change. The token permits only reporting.
-func ReportsHandler(token func() string, src Source, log *slog.Logger) http.Handler {
+func ReportsHandler(token func() string, src control.Source, log *slog.Logger) http.Handler {
 	// Unauthenticated requests have their own rate limit, so that they cannot use up the applications' limit.
 	authenticated := rate.NewLimiter(reportsRate, reportsBurst)
 	anonymous := rate.NewLimiter(reportsRate, reportsBurst)
@@ -101,10 +88,10 @@ func ReportsHandler(token func() string, src Source, log *slog.Logger) http.Hand
 		switch {
 		case !limit.Allow():
 			w.Header().Set("Retry-After", "1")
-			writeJSON(w, http.StatusTooManyRequests, Problem{Error: fmt.Sprintf("more than %d batches a second", reportsRate)}, log)
+			writeJSON(w, http.StatusTooManyRequests, control.Problem{Error: fmt.Sprintf("more than %d batches a second", reportsRate)}, log)
 		case !valid:
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			writeJSON(w, http.StatusUnauthorized, Problem{Error: "the token is missing or wrong"}, log)
+			writeJSON(w, http.StatusUnauthorized, control.Problem{Error: "the token is missing or wrong"}, log)
 		default:
 			reply(w, struct{}{}, acceptReports(r, src), log)
 		}
@@ -112,7 +99,7 @@ func ReportsHandler(token func() string, src Source, log *slog.Logger) http.Hand
 	return mux
 }
 
-func acceptReports(r *http.Request, src Source) error {
+func acceptReports(r *http.Request, src control.Source) error {
 	rs, err := decodeReports(r.Body)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package control
+package controlhttp
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"rhid/internal/api/control"
 )
 
 // open connects and writes text, leaving the connection open.
@@ -63,7 +65,7 @@ func TestUnfinishedBodyIsTimedOut(t *testing.T) {
 
 func TestBodyTooLongIsRefused(t *testing.T) {
 	path, client, _ := serve(t)
-	err := client.Report(t.Context(), []Report{{Service: strings.Repeat("x", maxBody), OK: 1}})
+	err := client.Report(t.Context(), []control.Report{{Service: strings.Repeat("x", maxBody), OK: 1}})
 	if err == nil || !strings.Contains(err.Error(), "longer than") {
 		t.Errorf("a body of more than %d bytes: %v", maxBody, err)
 	}
@@ -98,7 +100,7 @@ func TestMonitorOnlyReads(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "monitor")
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
-	src := &source{intent: make(chan Intent, 1), events: []Event{{Seq: 1}}}
+	src := &source{intent: make(chan control.Intent, 1), events: []control.Event{{Seq: 1}}}
 	go func() { done <- ServeMonitor(ctx, path, "", src, slog.New(slog.DiscardHandler)) }()
 	c := NewClient(path)
 	for _, err := c.Status(ctx); err != nil; _, err = c.Status(ctx) { // until it listens
@@ -116,8 +118,8 @@ func TestMonitorOnlyReads(t *testing.T) {
 	_, ran := c.TestCheck(ctx, "atm-echo@10.9.1.1:9100")
 	_, trusted := c.TrustNode(ctx, "lb-3")
 	for what, err := range map[string]error{
-		"drain": c.Intend(ctx, Intent{Kind: "drain", Subject: "node:lb-1"}), "reload": c.Reload(ctx, false),
-		"report": c.Report(ctx, []Report{{Service: "atm", OK: 1}}),
+		"drain": c.Intend(ctx, control.Intent{Kind: "drain", Subject: "node:lb-1"}), "reload": c.Reload(ctx, false),
+		"report": c.Report(ctx, []control.Report{{Service: "atm", OK: 1}}),
 		"keys":   c.RotateKey(ctx, []byte("0123456789abcdef")), "test": ran, "trust": trusted,
 	} {
 		if err == nil || !strings.Contains(err.Error(), "for monitoring") {

@@ -1,4 +1,6 @@
-package control
+// Package controlhttp has the server and the client of the daemon's API: HTTP and JSON over a unix socket. It holds no
+// state; every response comes from the daemon through control.Source.
+package controlhttp
 
 import (
 	"cmp"
@@ -14,24 +16,16 @@ import (
 	"strconv"
 	"time"
 
+	"rhid/internal/api/control"
 	"rhid/internal/sys/async"
 	"rhid/internal/sys/duration"
 )
-
-// ErrRefused is wrapped by a Source that rejects a request as invalid.
-var ErrRefused = errors.New("refused")
-
-// ErrNotFound is wrapped by a Source when the requested object does not exist.
-var ErrNotFound = errors.New("not found")
-
-// ErrAway is wrapped by a Source when the node that has the data does not answer.
-var ErrAway = errors.New("out of reach")
 
 // maxWait bounds how long an events request waits for an event.
 const maxWait = 30 * time.Second
 
 // Serve serves the control API on l until ctx ends, then closes it.
-func Serve(ctx context.Context, l net.Listener, src Source, log *slog.Logger) error {
+func Serve(ctx context.Context, l net.Listener, src control.Source, log *slog.Logger) error {
 	return serveSocket(ctx, l, Handler(src, log), log)
 }
 
@@ -40,7 +34,7 @@ const monitorRetry = 5 * time.Second
 
 // ServeMonitor serves the read-only API on a second socket until ctx ends. It retries if the socket cannot be opened,
 // because that must not stop the announcements.
-func ServeMonitor(ctx context.Context, path, group string, src Source, log *slog.Logger) error {
+func ServeMonitor(ctx context.Context, path, group string, src control.Source, log *slog.Logger) error {
 	for lastError := ""; ctx.Err() == nil; {
 		l, err := Listen(path, group)
 		if err == nil {
@@ -62,7 +56,7 @@ type keyRequest struct {
 }
 
 // Handler returns the HTTP interface over src.
-func Handler(src Source, log *slog.Logger) http.Handler {
+func Handler(src control.Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
 	handle := routes(mux, true, log)
 	handleReadOnly(handle, src)
@@ -70,12 +64,12 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 		return src.TestCheck(r.Context(), r.PathValue("name"))
 	})
 	handleReloads(handle, src)
-	handle("POST "+rolloutPath, withBody(func(r *http.Request, record RolloutRecord) (any, error) {
+	handle("POST "+rolloutPath, withBody(func(r *http.Request, record control.RolloutRecord) (any, error) {
 		record.Who = caller(r)
 		return struct{}{}, src.RecordRollout(r.Context(), record)
 	}))
 	handle("GET "+doctorPath, func(r *http.Request) (any, error) { return src.Diagnose(r.Context()) })
-	handle("POST /v1/drill", withBody(func(r *http.Request, drill DrillRequest) (any, error) {
+	handle("POST /v1/drill", withBody(func(r *http.Request, drill control.DrillRequest) (any, error) {
 		drill.Who = caller(r)
 		return src.StartDrill(r.Context(), drill)
 	}))
@@ -89,7 +83,7 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 		}
 		return src.Preview(r.Context(), string(text))
 	})
-	handle("POST /v1/intents", withBody(func(r *http.Request, request aliasedIntent) (any, error) {
+	handle("POST /v1/intents", withBody(func(r *http.Request, request intentRequest) (any, error) {
 		i, err := request.resolveAlias()
 		if err != nil {
 			return nil, err
@@ -104,7 +98,7 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 		}
 		return struct{}{}, src.RotateKey(r.Context(), k.Key)
 	}))
-	handle("POST /v1/trust", withBody(func(r *http.Request, t Trust) (any, error) {
+	handle("POST /v1/trust", withBody(func(r *http.Request, t control.Trust) (any, error) {
 		t.Who = caller(r)
 		return src.TrustNode(r.Context(), t)
 	}))
@@ -115,11 +109,11 @@ func Handler(src Source, log *slog.Logger) http.Handler {
 }
 
 // MonitorHandler is the read-only subset of Handler.
-func MonitorHandler(src Source, log *slog.Logger) http.Handler {
+func MonitorHandler(src control.Source, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
 	handleReadOnly(routes(mux, false, log), src)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusForbidden, Problem{Error: "this socket is for monitoring: it is read-only"}, log)
+		writeJSON(w, http.StatusForbidden, control.Problem{Error: "this socket is for monitoring: it is read-only"}, log)
 	})
 	return mux
 }
@@ -134,7 +128,7 @@ func routes(mux *http.ServeMux, aliases bool, log *slog.Logger) route {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			v, err := f(r)
 			if aliases {
-				v = WithAliases(v)
+				v = control.WithAliases(v)
 			}
 			reply(w, v, err, log)
 		})
@@ -142,10 +136,10 @@ func routes(mux *http.ServeMux, aliases bool, log *slog.Logger) route {
 }
 
 // handleReadOnly registers the read-only routes.
-func handleReadOnly(handle route, src Source) {
+func handleReadOnly(handle route, src control.Source) {
 	handle("GET /v1/drill", func(r *http.Request) (any, error) { return src.DrillReport(r.Context(), r.URL.Query().Get("id")) })
 	handle("GET /v1/names/{name}", func(r *http.Request) (any, error) {
-		client, err := ParseDNSClient(r.URL.Query().Get("client"))
+		client, err := control.ParseDNSClient(r.URL.Query().Get("client"))
 		if err != nil {
 			return nil, &badRequest{"client: " + err.Error()}
 		}
@@ -186,7 +180,7 @@ func withBody[T any](f func(*http.Request, T) (any, error)) func(*http.Request) 
 }
 
 // events serves ?since=N&wait=DURATION.
-func events(r *http.Request, src Source) (any, error) {
+func events(r *http.Request, src control.Source) (any, error) {
 	q := r.URL.Query()
 	since, err := strconv.ParseUint(cmp.Or(q.Get("since"), "0"), 10, 64)
 	if err != nil {
@@ -200,7 +194,7 @@ func events(r *http.Request, src Source) (any, error) {
 	defer cancel()
 	evs, err := src.Events(ctx, since)
 	if evs == nil {
-		evs = []Event{}
+		evs = []control.Event{}
 	}
 	return evs, err
 }
@@ -214,17 +208,17 @@ func reply(w http.ResponseWriter, v any, err error, log *slog.Logger) {
 	code := http.StatusOK
 	switch {
 	case err == nil:
-	case errors.Is(err, ErrNotFound):
+	case errors.Is(err, control.ErrNotFound):
 		code = http.StatusNotFound
-	case errors.As(err, new(*badRequest)), errors.Is(err, ErrRefused):
+	case errors.As(err, new(*badRequest)), errors.Is(err, control.ErrRefused):
 		code = http.StatusBadRequest
-	case errors.Is(err, ErrAway):
+	case errors.Is(err, control.ErrAway):
 		code = http.StatusBadGateway
 	default:
 		code = http.StatusInternalServerError
 	}
 	if err != nil {
-		v = Problem{Error: err.Error(), Code: cmp.Or(CodeOf(err), CodeFailed)}
+		v = control.Problem{Error: err.Error(), Code: cmp.Or(control.CodeOf(err), control.CodeFailed)}
 	}
 	writeJSON(w, code, v, log)
 }

@@ -1,9 +1,11 @@
-package control
+package controlhttp
 
 import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/api/control"
 )
 
 // Line breaks in a name or a reason must not forge a line of output.
@@ -13,7 +15,7 @@ func TestAnswersForgeNoLines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []Alarm{{What: "ok; ALARM forged; x", Detail: "one line"}}; !cmp.Equal(s.Alarms, want) {
+	if want := []control.Alarm{{What: "ok; ALARM forged; x", Detail: "one line"}}; !cmp.Equal(s.Alarms, want) {
 		t.Errorf("alarms are %#v", s.Alarms)
 	}
 	if want := map[string][]string{"a; b": {"c; d"}}; !cmp.Equal(s.Parts, want) {
