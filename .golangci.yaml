@@ -134,6 +134,12 @@ linters:
           deny:
             - {pkg: rhid/internal/daemon, desc: "what is told is in the journal"}
             - {pkg: rhid/cluster, desc: "internal/daemon says which host tells"}
+        alarm:
+          files: ["${config-path}/internal/alarm/**", "!$test"]
+          deny:
+            - {pkg: rhid/, desc: "every package may read the catalogue, so it knows none of them"}
+            - {pkg: net, desc: "the catalogue does no I/O"}
+            - {pkg: os, desc: "the catalogue does no I/O"}
         control:
           files: ["${config-path}/internal/api/control/**", "!$test"]
           deny:

@@ -1,0 +1,54 @@
+package alarm
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Grade says how `rhid doctor` counts an alarm. The first two are the severities of its findings.
+type Grade string
+
+// The grades.
+const (
+	GradeProblem  Grade = "problem"   // clients are not served, or would not be after a move
+	GradeWarning  Grade = "warning"   // the alarm does not affect a failover
+	GradeOwnCheck Grade = "own-check" // doctor leaves the alarm out, because a check of its own reports the fault in more detail
+)
+
+// Command is a shell command that corrects or examines a fault. A part after # is advice. It may contain the
+// placeholders that Expand fills in.
+type Command string
+
+// The commands that several rows have.
+const (
+	explainService Command = "rhid explain {service}"
+	compareRouter  Command = "rhid config router # compare with the router's configuration"
+	readRunbook    Command = "grep -A3 -F '`{code}`' /usr/share/doc/rhid/docs/reference/alarms.md"
+
+	acceptForwarded  Command = `nft 'insert rule inet filter output oifname { "{tunnel-device}", "lo" } accept' # in your own output chain`
+	relaxReversePath Command = "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf && firewall-cmd --reload"
+)
+
+func acceptFromNodes(protocol, port Command) Command {
+	return "nft insert rule inet filter input " + protocol + " dport " + port + " accept # on each node and each firewall between them"
+}
+
+// Arguments are the values of a command's placeholders.
+type Arguments struct {
+	Service      string // quoted for the shell
+	TunnelDevice string
+
+	GossipPort, ProbePort, TunnelPort int
+}
+
+// Expand returns the row's command with its placeholders filled in.
+func (r Row) Expand(args Arguments) string {
+	return strings.NewReplacer(
+		"{code}", r.Code,
+		"{service}", args.Service,
+		"{tunnel-device}", args.TunnelDevice,
+		"{gossip-port}", strconv.Itoa(args.GossipPort),
+		"{probe-port}", strconv.Itoa(args.ProbePort),
+		"{tunnel-port}", strconv.Itoa(args.TunnelPort),
+	).Replace(string(r.Command))
+}

@@ -1,0 +1,547 @@
+package alarm
+
+// redundancyRows returns the alarms about faults that clients do not notice yet.
+//
+//nolint:funlen // a table
+func redundancyRows() []Row {
+	return []Row{
+		{
+			Code: "cannot-serve", Severity: Warning, Scope: ClusterWide, Headline: ReducedRedundancy, FromDrift: true,
+			Follows: causesOfUnusableNode(),
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title: "A node cannot serve",
+				Meaning: "The node is running, but for 3 s its health checks have failed or it has been unable to announce. The alarm is not " +
+					"raised during a drain, with a maintenance file, or in the node's first 10 s.",
+				Advice: "Repair the health check or the router session that the alarm names. Before planned work, drain the node.",
+			},
+			Chinese: Text{
+				Title:   "节点无法服务",
+				Meaning: "节点在线，但健康检查失败或无法发布路由已达 3 秒。排空期间、存在维护文件时以及节点启动后 10 秒内不触发。",
+				Advice:  "修复告警指出的检查或会话；计划内作业前先排空节点。",
+			},
+		},
+		{
+			Code: "wanted-not-actual", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: []Rule{nodeFault()},
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title:   "A VIP or route is out of sync",
+				Meaning: "A VIP or its route has differed from the desired state for 3 s. rhid keeps retrying.",
+				Advice:  "The alarm says whether the kernel or a router is out of sync, and why. For a router, check its session first.",
+			},
+			Chinese: Text{
+				Title:   "与期望不符",
+				Meaning: "VIP 或路由与期望状态不一致已达 3 秒。",
+				Advice:  "告警指出了不一致的位置（内核或某台路由器）和原因。若是路由器，请先检查其会话。",
+			},
+		},
+		{
+			Code: "route-refused", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: []Rule{nodeFault()},
+			Grade:   GradeProblem, Command: compareRouter,
+			English: Text{
+				Title: "A router refuses the route",
+				Meaning: "A router does not use the VIP's route. Another node takes over if one can. The alarm stays until a later attempt " +
+					"succeeds.",
+				Advice: "On the router, look for an import filter, a missing policy, route dampening or an unreachable `next_hop`. Compare " +
+					"its configuration with the output of `rhid config router`.",
+			},
+			Chinese: Text{
+				Title:   "路由被拒绝",
+				Meaning: "路由器没有采用 VIP 的路由。若有其他节点可用，则由它接管；告警保持到之后的尝试成功为止。",
+				Advice: "在路由器上排查入向过滤、缺少的策略、路由抑制或不可达的 `next_hop`，" +
+					"并与 `rhid config router` 的输出对比。",
+			},
+			Links: []string{"how-to/bgp.md#accepted-not-only-sent"},
+		},
+		{
+			Code: "route-gone", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: true,
+			Follows: causesOfUnusableNode(),
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title: "A route does not spread",
+				Meaning: "The node announces the service, but its route does not reach another node's routers. That other node has taken " +
+					"over, or announces a backup route.",
+				Advice: "Check the import filters of the node's routers, and the links and filters between the sites. If the alarm outlasts " +
+					"the repair, run `rhid failback` for the service.",
+			},
+			Chinese: Text{
+				Title:   "路由消失",
+				Meaning: "告警中的节点在发布路由，但路由没有到达另一节点的路由器。后者已接管，或发布了备份路由。",
+				Advice:  "检查该节点路由器的入向过滤，以及站点间的链路和过滤。若修复后告警仍在，执行 `rhid failback SERVICE`。",
+			},
+			Links: []string{"reference/path-probes.md#backup-routes"},
+		},
+		{
+			Code: "dns-family-down", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title: "An address family has no site",
+				Meaning: "All A answers or all AAAA answers of a name are in sites that are drained or down. Those clients still get these " +
+					"answers, and cannot follow the others to another site.",
+				Advice: "Undrain or repair the site, or give another site an answer of that address family.",
+			},
+			Chinese: Text{
+				Title:   "域名的某一地址族无可用站点",
+				Meaning: "某个域名仅有的 A 或 AAAA 应答已排空或不可用，这些客户端无法随其他客户端转到别的站点，仍会得到原来的应答。",
+				Advice:  "取消排空或修复该站点，或为其他站点配置该地址族的应答。",
+			},
+		},
+		{
+			Code: "dns-server-down", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "The DNS server is down",
+				Meaning: "`rhid dns` has not been connected to the daemon for 5 s, or cannot listen.",
+				Advice:  "Start `rhid-dns.service`, and check the settings `dns.socket` and `dns.listen`.",
+			},
+			Chinese: Text{
+				Title:   "DNS 服务未运行",
+				Meaning: "`rhid dns` 已有 5 秒未连接，或无法监听。",
+				Advice:  "启动 `rhid-dns.service`；检查 `dns.socket` 和 `dns.listen`。",
+			},
+		},
+		{
+			Code: "dns-stale", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "DNS answers are stale",
+				Meaning: "`rhid dns` has not used the latest answer table for 5 s.",
+				Advice:  "Read the log of `rhid-dns.service`, and then restart it.",
+			},
+			Chinese: Text{
+				Title:   "DNS 应答表过期",
+				Meaning: "`rhid dns` 已有 5 秒未采用最新的应答表。",
+				Advice:  "查看其日志，然后重启它。",
+			},
+		},
+		{
+			Code: "dns-clients", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "The DNS client file is invalid",
+				Meaning: "The daemon started with an invalid client file. It uses its last valid copy, if it has one.",
+				Advice:  "Correct the line that the alarm names, and roll the file out.",
+			},
+			Chinese: Text{
+				Title:   "DNS 客户端文件无效",
+				Meaning: "守护进程启动时客户端地址文件无效，正在使用上一份有效副本（如有）。",
+				Advice:  "修正告警指出的行，然后下发。",
+			},
+		},
+		{
+			Code: "dns-clients-differ", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "DNS client data differs",
+				Meaning: "Another node's client data has differed from this node's for a minute, so the two may answer a client differently.",
+				Advice:  "Run `rhid rollout`, which gives every node the same client file.",
+			},
+			Chinese: Text{
+				Title:   "各节点客户端地址数据不一致",
+				Meaning: "另一节点的客户端地址数据与本节点不一致已达一分钟，两者对同一客户端的应答可能不同。",
+				Advice:  "执行 `rhid rollout`。",
+			},
+		},
+		{
+			Code: "group-split", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: true,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "A group is split across sites",
+				Meaning: "No site can serve all members of a colocated group, so calls between them cross sites.",
+				Advice:  "In one of the sites, repair or undrain what the alarm names.",
+			},
+			Chinese: Text{
+				Title:   "服务组跨站点",
+				Meaning: "没有一个站点能承载同站点服务组的全部成员，成员之间的调用会跨站点。",
+				Advice:  "在任一站点修复告警指出的对象，或取消其排空。",
+			},
+			Links: []string{"how-to/groups.md"},
+		},
+		{
+			Code: "group-check", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "A group's check fails",
+				Meaning: "A group's health check is down or degraded on this node.",
+				Advice:  "Run `rhid explain` for any member of the group, and repair what the check reports.",
+			},
+			Chinese: Text{
+				Title:   "服务组检查异常",
+				Meaning: "服务组的检查在本节点失败或降级。",
+				Advice:  "对任一成员执行 `rhid explain` 可看到该检查。",
+			},
+			Links: []string{"how-to/groups.md"},
+		},
+		{
+			Code: "no-standby", Severity: Warning, Scope: ClusterWide, Headline: NoStandby, FromDrift: true,
+			Follows: causesOfImpairedService(),
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title: "No standby is left",
+				Meaning: "The service is served, but failures have left no node to take it over. The alarm is not raised if only drains, " +
+					"planned stops or the configuration are the cause.",
+				Advice: "Repair the nodes that the alarm names before any maintenance on the active node.",
+			},
+			Chinese: Text{
+				Title:   "无备用节点",
+				Meaning: "服务可用，但故障使它没有可接管的节点。仅由排空、计划内停止或配置造成时不触发。",
+				Advice:  "先修复告警指出的节点，再对主节点做任何维护。",
+			},
+		},
+		{
+			Code: "check-warning", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeWarning, Command: readRunbook,
+			English: Text{
+				Title:   "A check's warning counts as up",
+				Meaning: "An `exec` check exits with status 1, which counts as up because `warning_is` is not set. The service may be dead.",
+				Advice:  "Set `warning_is: fail` in the check, or `warning_is: ok` if it is a Nagios plugin.",
+			},
+			Chinese: Text{
+				Title:   "检查警告",
+				Meaning: "`exec` 检查的退出码为 1，因未设置 `warning_is` 而被视为正常。服务可能已经故障。",
+				Advice:  "设置 `warning_is: fail`；Nagios 插件则设置 `warning_is: ok`。",
+			},
+		},
+		{
+			Code: "forwarding", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: true,
+			Follows: []Rule{{SameNode, []string{"node-dead"}}},
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title: "Connections may not survive a move",
+				Meaning: "A move may reset connections, because `keep_connections` cannot be set up, a peer does not answer through the " +
+					"tunnel, or the firewall drops or translates forwarded packets. VIPs are still announced.",
+				Advice: "Make the correction that the alarm names, or run `rhid doctor` on the node.",
+			},
+			Chinese: Text{
+				Title: "连接转发故障",
+				Meaning: "切换可能重置连接：`keep_connections` 无法建立，对端未通过隧道应答，或防火墙丢弃、转换了隧道报文。" +
+					"VIP 照常发布。",
+				Advice: "按告警的提示处理，或执行 `rhid doctor`。",
+			},
+			Variants: []Variant{
+				{
+					Cause: CauseNotice, Grade: GradeWarning,
+					Command: readRunbook,
+					English: "Forwarding still works, despite a small MTU, an overwritten packet mark or flushed rules. Make the correction that " +
+						"the alarm names when it is convenient.",
+					Chinese: "虽然 MTU 偏小、报文标记被覆盖或规则被清空，转发仍然有效。请在方便时按告警的提示修正。",
+				},
+				{
+					Cause: CauseOutputChain, Grade: GradeProblem,
+					Command: acceptForwarded,
+					English: "The host's firewall drops forwarded packets on their way out. Accept them in its output chain; `rhid doctor` prints " +
+						"the rule.",
+					Chinese: "主机防火墙丢弃了向外转发的报文。请在 output 链中放行；`rhid doctor` 会给出规则。",
+				},
+				{
+					Cause: CauseReversePath, Grade: GradeProblem,
+					Command: relaxReversePath,
+					English: "The firewall's reverse-path filter drops the packets that other nodes forward here. Exempt the tunnel from it; with " +
+						"firewalld, set `IPv6_rpfilter=no`.",
+					Chinese: "防火墙的反向路径过滤丢弃了其他节点转发来的报文。请豁免隧道接口；使用 firewalld 时，" +
+						"设置 `IPv6_rpfilter=no`。",
+				},
+				{
+					Cause: CauseTunnelSilent, Grade: GradeProblem,
+					Command: acceptFromNodes("udp", "{tunnel-port}"),
+					English: "The peer is running but does not answer through the tunnel. Open the tunnel's UDP port between the nodes, and check " +
+						"the peer's configuration.",
+					Chinese: "对端在运行，但未通过隧道应答。请在节点之间放行隧道的 UDP 端口，并检查对端的配置。",
+				},
+				{
+					Cause: CauseOldPeer, Grade: GradeProblem,
+					Command: readRunbook,
+					English: "The peer's version of rhid cannot forward connections. Upgrade it.",
+					Chinese: "对端的 rhid 版本不支持连接转发，请升级。",
+				},
+			},
+		},
+		{
+			Code: "few-holders", Severity: Warning, Scope: ClusterWide, Headline: ReducedRedundancy, FromDrift: true,
+			Follows: causesOfImpairedService(),
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title:   "Too few nodes announce the service",
+				Meaning: "Fewer nodes announce the service than `announcers` requires.",
+				Advice: "Before the last node fails too, repair the service or the router session on the nodes that the alarm names, or " +
+					"undrain them.",
+			},
+			Chinese: Text{
+				Title:   "发布节点不足",
+				Meaning: "发布该服务的节点少于 `announcers` 的要求。",
+				Advice:  "在最后一个节点故障之前，修复告警所列节点上的服务或路由器会话，或取消其排空。",
+			},
+		},
+		{
+			Code: "handover-blocked", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: true,
+			Follows: causesOfImpairedService(),
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title: "A planned move is blocked",
+				Meaning: "A planned move cannot finish, because there is no successor or nothing shows that it is reachable. The old node " +
+					"keeps its route.",
+				Advice: "Do not stop the old node. Repair a successor or the path to it, and then repeat the drain, switch or failback.",
+			},
+			Chinese: Text{
+				Title:   "交接受阻",
+				Meaning: "计划内切换无法完成：没有接任节点，或未能证实其可达，原节点因此保留路由。",
+				Advice:  "不要停止原节点。修复接任节点或通往它的路径，再重新执行 `drain`、`switch` 或 `failback`。",
+			},
+			Links: []string{"reference/path-probes.md#handover"},
+		},
+		{
+			Code: "stepped-down", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: true,
+			Follows: []Rule{serviceOutage(), nodeFault(), {SameServiceAndNode, []string{"route-refused"}}},
+			Grade:   GradeProblem, Command: "rhid failback # after the repair",
+			English: Text{
+				Title:   "A node has stepped down",
+				Meaning: "The node's attempt to serve every site has failed, so it has stepped down and is only a last resort.",
+				Advice: "`rhid explain` shows what failed. Check the node's firewall, its listener on the VIP, and the routers' ports and " +
+					"filters. Then run `rhid failback` for the service.",
+			},
+			Chinese: Text{
+				Title:   "节点已退出",
+				Meaning: "该节点未能服务所有站点，因此已退位，只作为最后的选择。",
+				Advice: "`rhid explain SERVICE` 会显示失败之处。检查其防火墙、VIP 上的监听，以及路由器的端口和过滤；" +
+					"然后执行 `rhid failback SERVICE`。",
+			},
+			Links: []string{"getting-started/failures.md#a-black-hole"},
+		},
+		{
+			Code: "move-undone", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: true,
+			Follows: causesOfImpairedService(),
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title:   "A move was undone",
+				Meaning: "The service was unreachable at the successor, so the old node has taken it back, even if it is drained.",
+				Advice:  "Do not stop the old node. Repair the successor, or repeat the command to try the next node.",
+			},
+			Chinese: Text{
+				Title:   "切换已撤销",
+				Meaning: "服务在接任节点上不可达，原节点已将其收回，即使它已被排空。",
+				Advice:  "不要停止原节点。修复接任节点，或重复该命令以尝试下一个节点。",
+			},
+		},
+		{
+			Code: "client-watch-off", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "Clients cannot be watched",
+				Meaning: "The kernel does not show rhid the clients' packets, so lost probes alone can move a service.",
+				Advice:  "Grant the permission or raise the limit that the alarm names.",
+			},
+			Chinese: Text{
+				Title:   "无法观察客户端",
+				Meaning: "内核不允许 rhid 观察客户端的报文，因此仅凭探测丢失就可能触发切换。",
+				Advice:  "授予告警指出的权限，或提高告警指出的限制。",
+			},
+		},
+		{
+			Code: "probes-filtered", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: true,
+			Follows: causesOfImpairedService(),
+			Grade:   GradeWarning, Command: acceptFromNodes("udp", "{probe-port}"),
+			English: Text{
+				Title: "Probes are filtered",
+				Meaning: "Path probes or service probes are lost, but no client is seen to fail. rhid therefore notices fewer faults, and " +
+					"notices them later.",
+				Advice: "Let the probes through the firewalls, or set `cluster.path_probes: false`. If only a site's single node has lost " +
+					"them, test from that site, because its clients may fail too.",
+			},
+			Chinese: Text{
+				Title:   "探测被过滤",
+				Meaning: "路径探测或服务探测丢失，但未发现客户端失败。rhid 能发现的故障因此更少、更晚。",
+				Advice: "在防火墙上放行探测，或设置 `cluster.path_probes: false`。若只有某站点唯一的节点丢失探测，" +
+					"该站点的客户端也可能失败，请从那里测试。",
+			},
+			Links: []string{"how-to/firewall.md"},
+		},
+		{
+			Code: "port-refused", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: true,
+			Follows: causesOfImpairedService(),
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title:   "A port refuses connections",
+				Meaning: "A port in `ports` has refused every service probe since the daemon started.",
+				Advice:  "Start the listener on the VIP, or correct the service's `ports`.",
+			},
+			Chinese: Text{
+				Title:   "端口拒绝连接",
+				Meaning: "自守护进程启动以来，`ports` 中的某个端口拒绝了所有服务探测。",
+				Advice:  "在 VIP 上启动监听，或修正 `ports`。",
+			},
+		},
+		{
+			Code: "traffic-not-shared", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: true,
+			Follows: nil,
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title:   "Traffic is not divided as asked",
+				Meaning: "Path probes show that the routers do not divide the traffic as a shift or `failback.ramp` asks.",
+				Advice:  "Enable weighted multipath on the routers, or end the shift with `rhid switch SERVICE --auto`.",
+			},
+			Chinese: Text{
+				Title:   "流量未按比例分担",
+				Meaning: "路径探测表明，路由器没有按流量迁移或 `failback.ramp` 要求的比例分配流量。",
+				Advice:  "启用加权多路径，或用 `rhid switch SERVICE --auto` 结束迁移。",
+			},
+			Links: []string{"how-to/groups.md#shift-a-share-of-traffic"},
+		},
+		{
+			Code: "node-dead", Severity: Warning, Scope: ClusterWide, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "A node does not respond",
+				Meaning: "A node's heartbeat is lost. Other nodes take over its services if they can.",
+				Advice:  "Check the node's host, and then the network between the nodes.",
+			},
+			Chinese: Text{
+				Title:   "节点失联",
+				Meaning: "某节点的心跳丢失。若有其他节点可用，则由它们接管其服务。",
+				Advice:  "先检查主机，再检查节点之间的网络。",
+			},
+		},
+		{
+			Code: "isolated", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: acceptFromNodes("tcp", "{gossip-port}"),
+			English: Text{
+				Title:   "The node is isolated",
+				Meaning: "This node reaches no other node. Until it does, a split brain is possible.",
+				Advice:  "Check the node's network, and that the gossip port (7946 by default) is open for UDP and TCP.",
+			},
+			Chinese: Text{
+				Title:   "孤立",
+				Meaning: "本节点联系不到任何其他节点。",
+				Advice:  "检查本节点的网络，并确认 gossip 端口（默认 7946）的 UDP 和 TCP 均已放行。恢复之前可能发生脑裂。",
+			},
+			Links: []string{"how-to/cluster.md#split-brain"},
+		},
+		{
+			Code: "neighbour-down", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: []Rule{{SameNode, []string{"link-down"}}},
+			Grade:   GradeProblem, Command: compareRouter,
+			English: Text{
+				Title: "A router session is down",
+				Meaning: "A router session is down, or has flapped and is not stable yet. The alarm is also raised if the local FRR or BIRD " +
+					"is not running, has lost its last OSPF neighbour, or is in a stub area.",
+				Advice: "Remove the cause that the alarm names. `rhid config router` prints the configuration that the router needs.",
+			},
+			Chinese: Text{
+				Title: "邻居会话断开",
+				Meaning: "与路由器的会话中断，或震荡后尚未稳定；也可能是本机的 FRR 或 BIRD 未运行、失去了最后一个 OSPF 邻居，" +
+					"或位于末梢区域。",
+				Advice: "排除告警给出的原因。`rhid config router` 可输出路由器所需的配置。",
+			},
+			Links: []string{"how-to/bgp.md#sessions", "how-to/ospf.md#read-back"},
+		},
+		{
+			Code: "bfd-down", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: []Rule{{SameRouter, []string{"neighbour-down"}}},
+			Grade:   GradeProblem, Command: compareRouter,
+			English: Text{
+				Title:   "A BFD session is down",
+				Meaning: "The BFD session with a router is down, so the router notices a dead host later.",
+				Advice:  "Check that the router has BFD enabled for this node, with the same key.",
+			},
+			Chinese: Text{
+				Title:   "BFD 断开",
+				Meaning: "BFD 会话中断。",
+				Advice:  "确认路由器已启用 BFD 且密钥一致。",
+			},
+			Links: []string{"how-to/bgp.md#bfd"},
+		},
+		{
+			Code: "link-down", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "A link is down",
+				Meaning: "A tracked link is down, or loses more packets than its threshold allows.",
+				Advice:  "Repair the link that the alarm names.",
+			},
+			Chinese: Text{
+				Title:   "链路故障",
+				Meaning: "被跟踪的链路中断，或丢包超过阈值。",
+				Advice:  "修复链路。",
+			},
+			Links: []string{"how-to/health.md#links-and-overload"},
+		},
+		{
+			Code: "overloaded", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "The node is overloaded",
+				Meaning: "The node is overloaded, and takes over no more services.",
+				Advice:  "Add nodes, or move a service away with `rhid switch`.",
+			},
+			Chinese: Text{
+				Title:   "过载",
+				Meaning: "节点过载，不再接管更多服务。",
+				Advice:  "增加节点，或用 `rhid switch` 迁走服务。",
+			},
+		},
+		{
+			Code: "lost-again", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title:   "A VIP is removed repeatedly",
+				Meaning: "Another process has removed a VIP or its route at least three times, and rhid has restored it each time.",
+				Advice: "Look for a script, `systemd-networkd` or another daemon that flushes addresses or routes. `rhid events` shows when " +
+					"it happened, and for how long.",
+			},
+			Chinese: Text{
+				Title:   "反复丢失",
+				Meaning: "其他进程删除 VIP 或其路由、再由 rhid 恢复，已达三次或更多。",
+				Advice: "`rhid events` 显示发生时间和持续时长。" +
+					"排查会清除地址或路由的脚本、`systemd-networkd` 或其他守护进程。",
+			},
+		},
+		{
+			Code: "degraded", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeWarning, Command: explainService,
+			English: Text{
+				Title: "A service needs attention",
+				Meaning: "A service is announced but needs attention, for example because a certificate expires soon or `all_down: keep` is " +
+					"in effect.",
+				Advice: "Run `rhid checks` for the service, and repair what its health checks report.",
+			},
+			Chinese: Text{
+				Title:   "降级",
+				Meaning: "服务已发布但需要关注，例如证书即将过期，或 `all_down: keep` 正在生效。",
+				Advice:  "执行 `rhid checks SERVICE`。",
+			},
+		},
+		{
+			Code: "blind", Severity: Warning, Scope: OneNode, Headline: Healthy, FromDrift: false,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title: "Health checks cannot run",
+				Meaning: "This node cannot run a health check, because it is out of file descriptors, memory or ports, or because its " +
+					"firewall is reloading. The check keeps its last state.",
+				Advice: "Free the resource that the alarm names, or let the firewall finish its reload.",
+			},
+			Chinese: Text{
+				Title:   "无法检查",
+				Meaning: "本节点因文件描述符、内存或端口耗尽，或防火墙正在重新加载，而无法执行健康检查。该检查保持上一次的状态。",
+				Advice:  "释放告警指出的资源，或等待防火墙重新加载完成。",
+			},
+			Links: []string{"how-to/firewall.md#reloads"},
+		},
+	}
+}

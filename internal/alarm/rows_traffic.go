@@ -1,0 +1,157 @@
+package alarm
+
+// trafficRows returns the alarms about lost or diverted traffic.
+//
+//nolint:funlen // a table
+func trafficRows() []Row {
+	return []Row{
+		{
+			Code: "no-holder", Severity: Critical, Scope: ClusterWide, Headline: Outage, FromDrift: true,
+			Follows: nil,
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title:   "No node announces the service",
+				Meaning: "No router has a route from any node, so clients cannot reach the service.",
+				Advice: "The alarm names each node's fault. If a node has failed, repair the service there. If it is unable to announce, " +
+					"repair its router session. If it is drained, run `rhid undrain`.",
+			},
+			Chinese: Text{
+				Title:   "无节点发布",
+				Meaning: "服务中断：没有路由器收到任何节点的路由，客户端无法访问。",
+				Advice: "告警列出了每个节点的故障。节点故障时，修复其上的服务；无法发布时，修复它与路由器的会话；已排空时，" +
+					"执行 `rhid undrain`。",
+			},
+		},
+		{
+			Code: "all-down", Severity: Critical, Scope: ClusterWide, Headline: Outage, FromDrift: true,
+			Follows: []Rule{{SameService, []string{"no-holder"}}},
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title: "The service fails on every node",
+				Meaning: "The health checks fail on every node, and `all_down: keep` or `max_withdrawals` keeps a route. Clients are served " +
+					"only if the checks are wrong.",
+				Advice: "Repair the service, or correct the health check that `rhid explain` names.",
+			},
+			Chinese: Text{
+				Title: "所有节点故障",
+				Meaning: "所有节点的健康检查都失败，路由因 `all_down: keep` 或 `max_withdrawals` 而保留。" +
+					"只有检查本身有误时，客户端才仍能得到服务。",
+				Advice: "修复服务，或修正 `rhid explain` 指出的检查。",
+			},
+		},
+		{
+			Code: "vip-unreachable", Severity: Critical, Scope: ClusterWide, Headline: Unreachable, FromDrift: true,
+			Follows: []Rule{{SameService, []string{"no-holder", "all-down", "proxy-full", "clients-failing"}}},
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title: "The VIP is unreachable",
+				Meaning: "A VIP is announced, but the path probes or service probes of the named nodes get no answer. Clients behind those " +
+					"nodes' routers probably have no service.",
+				Advice: "Follow the VIP's route from those routers. If they have none, compare their filter with the output of `rhid config " +
+					"router`. If clients do reach the VIP, look for a new firewall rule that drops the probes.",
+			},
+			Chinese: Text{
+				Title:   "VIP 不可达",
+				Meaning: "VIP 已发布，但所列节点的路径探测或服务探测没有应答：其路由器后面的客户端很可能无法访问。",
+				Advice: "从这些路由器逐跳检查 VIP 的路由；若没有该路由，请将其过滤器与 `rhid config router` 的输出对比。" +
+					"若客户端其实能访问，则是新的防火墙规则同时丢弃了两种探测。",
+			},
+			Links: []string{"reference/path-probes.md", "how-to/routers.md#change-a-router-that-is-in-service"},
+		},
+		{
+			Code: "clients-failing", Severity: Critical, Scope: ClusterWide, Headline: ClientsFail, FromDrift: false,
+			Follows: []Rule{{SameService, []string{"no-holder", "all-down", "proxy-full"}}},
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title:   "Clients fail to connect",
+				Meaning: "Clients' packets arrive at the node, and their connections fail. The alarm lasts if no move can help.",
+				Advice:  "On that node, check the listener on the port that the alarm names, the host's firewall and the return route.",
+			},
+			Chinese: Text{
+				Title:   "客户端连接失败",
+				Meaning: "客户端的报文到达了该节点，但连接失败。切换无济于事时，告警会持续。",
+				Advice:  "告警给出了端口。检查其监听、主机防火墙和回程路由。",
+			},
+			Links: []string{"getting-started/failures.md#what-the-clients-decide"},
+		},
+		{
+			Code: "proxy-full", Severity: Critical, Scope: ClusterWide, Headline: ClientsFail, FromDrift: false,
+			Follows: []Rule{{SameService, []string{"no-holder", "all-down"}}},
+			Grade:   GradeProblem, Command: explainService,
+			English: Text{
+				Title: "The proxy is full",
+				Meaning: "New connections fail because the listener's accept queue is full, or a health check finds the server full. " +
+					"Established connections work, so the service stays on the node.",
+				Advice: "Raise the proxy's connection limit, or shed load. A move would reset every connection and fill the next node.",
+			},
+			Chinese: Text{
+				Title:   "代理连接已满",
+				Meaning: "监听队列已满，或健康检查发现服务器已满，新连接失败。已建立的连接正常，因此服务不切换。",
+				Advice:  "提高代理的连接上限，或降低负载。切换会重置所有连接，并把下一个节点也占满。",
+			},
+			Links: []string{"how-to/health.md#a-full-server"},
+		},
+		{
+			Code: "dns-name-down", Severity: Critical, Scope: ClusterWide, Headline: Outage, FromDrift: true,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "No site serves the name",
+				Meaning: "Every site of a DNS name is down. Clients still get an answer.",
+				Advice:  "In one of the sites, repair the service or link that the alarm names.",
+			},
+			Chinese: Text{
+				Title:   "域名无可用站点",
+				Meaning: "某个域名的所有站点都不可用。客户端仍会得到应答。",
+				Advice:  "在任一站点修复告警指出的服务或链路。",
+			},
+		},
+		{
+			Code: "vip-stranger", Severity: Critical, Scope: OneNode, Headline: Healthy, FromDrift: true,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title: "Another host announces the VIP",
+				Meaning: "A router uses a route to the VIP that no node of the cluster announces. It comes from a hijack, or from a " +
+					"separately configured host.",
+				Advice: "Find the route's origin from the AS path in the alarm, and withdraw the route there.",
+			},
+			Chinese: Text{
+				Title:   "VIP 有外来路由",
+				Meaning: "路由器使用了一条并非由集群节点发布的 VIP 路由：路由劫持，或另行配置的主机。",
+				Advice:  "根据告警中的 AS 路径找到源头，并在那里撤销路由。",
+			},
+		},
+		{
+			Code: "vip-split", Severity: Critical, Scope: OneNode, Headline: Healthy, FromDrift: true,
+			Follows: nil,
+			Grade:   GradeProblem, Command: readRunbook,
+			English: Text{
+				Title:   "Part of a VIP block is diverted",
+				Meaning: "A router has a more specific route into a VIP block from another origin, which diverts that part's traffic.",
+				Advice:  "Find the route's origin from the AS path in the alarm, and withdraw the route there.",
+			},
+			Chinese: Text{
+				Title:   "VIP 被拆分",
+				Meaning: "路由器上有来自其他源头、落在 VIP 网段内的更具体路由，这部分流量被引走。",
+				Advice:  "根据告警中的 AS 路径找到源头，并在那里撤销路由。",
+			},
+		},
+		{
+			Code: "vip-covered", Severity: Info, Scope: OneNode, Headline: Healthy, FromDrift: true,
+			Follows: nil,
+			Grade:   GradeWarning, Command: readRunbook,
+			English: Text{
+				Title: "A wider route covers the VIP",
+				Meaning: "A router has a less specific route that covers a VIP. That route is harmless while the VIP is announced, but " +
+					"attracts its traffic after a withdrawal.",
+				Advice: "Narrow the covering prefix at its origin.",
+			},
+			Chinese: Text{
+				Title:   "VIP 被大网段覆盖",
+				Meaning: "路由器上有覆盖 VIP 的更短前缀。VIP 发布期间无害，撤销之后会吸引其流量。",
+				Advice:  "在源头缩小该前缀。",
+			},
+		},
+	}
+}

@@ -1,0 +1,101 @@
+package alarm
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+var update = flag.Bool("update", false, "write the tables of the runbook again")
+
+const manualDir = "../../docs/"
+
+// runbook is the page of alarms in one language.
+type runbook struct {
+	page, tableHead string
+	cause, links    string // formats
+	heading         func(Section) string
+	text            func(Row) Text
+}
+
+func TestRunbookHasTheCatalogue(t *testing.T) {
+	for _, book := range []runbook{
+		{
+			page: "reference/alarms.md", tableHead: "| code | severity | meaning | what to do |",
+			cause: "<br>Cause `%s`: %s", links: "<br>See %s.",
+			heading: func(s Section) string { return s.English }, text: func(r Row) Text { return r.English },
+		},
+		{
+			page: "reference/alarms.zh.md", tableHead: "| 代码 | 级别 | 含义 | 处理 |",
+			cause: "<br>原因为 `%s` 时：%s", links: "<br>见 %s。",
+			heading: func(s Section) string { return s.Chinese }, text: func(r Row) Text { return r.Chinese },
+		},
+	} {
+		page := readPage(t, book.page)
+		const marker = "<!-- The rest of this page is generated: go test ./internal/alarm -update -->\n"
+		introduction, _, found := strings.Cut(page, marker)
+		if !found {
+			t.Fatalf("docs/%s lacks the line %s", book.page, marker)
+		}
+		want := introduction + marker + book.tables(t)
+		if *update {
+			if err := os.WriteFile(manualDir+book.page, []byte(want), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		} else if diff := cmp.Diff(want, page); diff != "" {
+			t.Errorf("docs/%s is out of date: go test ./internal/alarm -update (-code +page):\n%s", book.page, diff)
+		}
+	}
+}
+
+func (b *runbook) tables(t *testing.T) string {
+	t.Helper()
+	var out strings.Builder
+	for _, section := range Sections() {
+		fmt.Fprintf(&out, "\n## %s\n\n%s\n|---|---|---|---|\n", b.heading(section), b.tableHead)
+		for _, row := range section.Rows {
+			text := b.text(row)
+			advice := []string{text.Advice}
+			for _, variant := range row.Variants {
+				advice = append(advice, fmt.Sprintf(b.cause, variant.Cause, b.text(row.For(variant.Cause)).Advice))
+			}
+			var links []string
+			for _, link := range row.Links {
+				links = append(links, fmt.Sprintf("[%s](%s)", headingAt(t, link), strings.TrimPrefix("../"+link, "../reference/")))
+			}
+			if links != nil {
+				advice = append(advice, fmt.Sprintf(b.links, strings.Join(links, ", ")))
+			}
+			fmt.Fprintf(&out, "| `%s` | %s | **%s**<br>%s | %s |\n", row.Code, row.Severity, text.Title, text.Meaning, strings.Join(advice, ""))
+		}
+	}
+	return out.String()
+}
+
+// headingAt returns the heading that a link leads to. A link without an anchor leads to the page's title.
+func headingAt(t *testing.T, link string) string {
+	t.Helper()
+	page, anchor, _ := strings.Cut(link, "#")
+	for _, match := range regexp.MustCompile(`(?m)^#+ (.*)`).FindAllStringSubmatch(readPage(t, page), -1) {
+		words := regexp.MustCompile(`[^\w -]`).ReplaceAllString(strings.ToLower(match[1]), "")
+		if anchor == "" || anchor == strings.ReplaceAll(words, " ", "-") {
+			return match[1]
+		}
+	}
+	t.Errorf("a row links to docs/%s, which has no such heading", link)
+	return link
+}
+
+func readPage(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(manualDir + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}

@@ -1,0 +1,41 @@
+package alarm
+
+// Cause says what the evidence shows to be wrong, where one code has several possible faults. Programs may match on it.
+type Cause string
+
+// The causes of the alarm forwarding.
+const (
+	CauseNotice       Cause = "notice"        // forwarding works despite the condition
+	CauseOutputChain  Cause = "output-chain"  // the host's firewall drops the packets that this node forwards
+	CauseReversePath  Cause = "reverse-path"  // the host's firewall drops the packets that are forwarded to this node
+	CauseTunnelSilent Cause = "tunnel-silent" // a live peer does not answer through the tunnel
+	CauseOldPeer      Cause = "old-peer"      // a peer's release cannot forward
+)
+
+// The causes of the cluster's problems. They have the values of cluster.ProblemCause.
+const (
+	CauseRoundTrip Cause = "round-trip" // udp-lost: the answers arrive, but too late
+	CauseOtherMode Cause = "other-mode" // wrong-cluster: only one of two nodes runs in shadow mode
+)
+
+// Variant replaces a row's advice, grade and command for the alarms with one cause.
+type Variant struct {
+	Cause            Cause
+	Grade            Grade
+	Command          Command
+	English, Chinese string // the advice
+}
+
+// For returns the row as it applies to an alarm with the given cause. Without a variant for that cause, which may
+// come from a newer release, the row applies as it is.
+func (r Row) For(cause Cause) Row {
+	for _, variant := range r.Variants {
+		if variant.Cause == cause {
+			r.Grade = variant.Grade
+			r.Command = variant.Command
+			r.English.Advice = variant.English
+			r.Chinese.Advice = variant.Chinese
+		}
+	}
+	return r
+}
