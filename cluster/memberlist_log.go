@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"rhid/cluster/internal/events"
@@ -25,8 +26,6 @@ const memberlistLogInterval = time.Minute
 // emptyStream is how memberlist reports a connection without data, such as a peer's test of reachability.
 const emptyStream = `stream with unacceptable label ""`
 
-const foreignLabel = "it sends for cluster "
-
 // Write is called once for each line.
 func (l *memberlistLogWriter) Write(b []byte) (int, error) {
 	severity, text, _ := strings.Cut(strings.TrimSpace(string(b)), " memberlist: ")
@@ -35,9 +34,8 @@ func (l *memberlistLogWriter) Write(b []byte) (int, error) {
 	}
 	level := slog.LevelDebug
 	if severity == "[ERR]" && !strings.Contains(text, emptyStream) {
-		code, evidence := classify(text)
-		if code != "" {
-			l.c.reportRefusedMessage(code, text, evidence)
+		if problem := l.c.s.classify(text); problem.Code != "" {
+			l.c.reportRefusedMessage(problem, text)
 		} else if l.due(text) {
 			level = slog.LevelInfo
 		}
@@ -68,36 +66,38 @@ func (l *memberlistLogWriter) due(text string) bool {
 
 // classify maps memberlist's errors about rejected messages to problems. It ignores unlabelled streams,
 // which were usually closed before sending any data.
-func classify(text string) (events.ProblemCode, string) {
+func (s *Settings) classify(text string) events.Problem {
 	switch {
 	case strings.Contains(text, emptyStream):
-		return "", ""
+		return events.Problem{}
 	case strings.Contains(text, "unacceptable label"):
 		_, name, _ := strings.Cut(text, "unacceptable label ")
 		name, _, _ = strings.Cut(name, ": ")
-		return events.WrongCluster, foreignLabel + name
+		return s.labelProblem(name)
 	case strings.Contains(text, "o installed keys could decrypt"):
-		return events.WrongKey, "no gossip key of this node decrypts its messages"
+		return events.Problem{Code: events.WrongKey, Evidence: "no gossip key of this node decrypts its messages"}
 	case strings.Contains(text, "remote state is not encrypted"):
-		return events.WrongKey, "it sends without encryption"
+		return events.Problem{Code: events.WrongKey, Evidence: "it sends without encryption"}
 	case strings.Contains(text, "encryption is not configured"):
-		return events.WrongKey, "it encrypts, this node has no keys"
+		return events.Problem{Code: events.WrongKey, Evidence: "it encrypts, this node has no keys"}
 	case strings.Contains(text, "Decrypt packet failed"):
-		return events.WrongKey, "no gossip key of this node decrypts its packets"
+		return events.Problem{Code: events.WrongKey, Evidence: "no gossip key of this node decrypts its packets"}
 	default:
-		return "", ""
+		return events.Problem{}
 	}
 }
 
 // reportRefusedMessage raises a problem for the source of a message that memberlist rejected.
-func (c *Cluster) reportRefusedMessage(code events.ProblemCode, line, evidence string) {
+func (c *Cluster) reportRefusedMessage(problem events.Problem, line string) {
 	_, from, _ := strings.Cut(line, "from=")
 	if host, _, err := net.SplitHostPort(from); err == nil {
 		from = host
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.events.Raise(code, c.members.NodeAt(from), from, c.s.explainLabel(evidence))
+	problem.Node = c.members.NodeAt(from)
+	problem.Address = from
+	c.events.RaiseProblem(problem)
 }
 
 // reasonOf returns the last line of memberlist's error list.
@@ -108,4 +108,9 @@ func reasonOf(err error) string {
 		text += " (it closes the connection: another cluster's name?)"
 	}
 	return wire.Truncate(text, wire.MaxErrorText)
+}
+
+// isReset reports whether the other side has reset a connection. Memberlist keeps only the text of the system's error.
+func isReset(err error) bool {
+	return strings.Contains(err.Error(), syscall.ECONNRESET.Error()) || strings.Contains(err.Error(), syscall.EPIPE.Error())
 }

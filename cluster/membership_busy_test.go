@@ -94,7 +94,7 @@ func TestFailureOfABusyPeerIsDetectedInTime(t *testing.T) {
 		"cannot receive": {func(k *kernels, _, _ *member) { k.unreachable.Store(true) }, usual},
 		"frozen":         {func(_ *kernels, _, peer *member) { peer.kill() }, usual},
 		"wrong key": {func(_ *kernels, observer, peer *member) {
-			observer.reportRefusedMessage(events.WrongKey, "from="+peer.s.self().Address.String()+":1", "")
+			observer.reportRefusedMessage(events.Problem{Code: events.WrongKey}, "from="+peer.s.self().Address.String()+":1")
 		}, usual},
 		"wrong name": {func(_ *kernels, observer, peer *member) {
 			observer.mu.Lock()

@@ -37,6 +37,15 @@ const (
 	ProblemOverflow     ProblemCode = "overflow"         // the receive queue is full
 )
 
+// ProblemCause says which fault the evidence shows, where a code has several. It is empty for the code's usual fault.
+type ProblemCause string
+
+// Problem causes.
+const (
+	CauseRoundTrip ProblemCause = "round-trip" // of ProblemUDP: the answers arrive, but too late for the detection profile
+	CauseOtherMode ProblemCause = "other-mode" // of ProblemWrongCluster: only one of the two nodes runs in shadow mode
+)
+
 // Problem is a fault that needs an operator's attention.
 type Problem struct {
 	Code     ProblemCode
@@ -44,6 +53,7 @@ type Problem struct {
 	Address  string // where it was seen
 	Evidence string
 	Since    time.Time // zero for problems derived from node state
+	Cause    ProblemCause
 }
 
 const (
@@ -90,8 +100,11 @@ func (c *Cluster) derivedProblems(v *View, now time.Time) []Problem {
 		if p.Skew.Abs() > clockTolerance {
 			skewed = append(skewed, p)
 		}
-		code, text := pathProblem(p, c.members.Profile, now)
-		add(n.Node, code, text)
+		if problem := pathProblem(p, c.members.Profile, now); problem.Code != "" {
+			problem.Node = n.Name
+			problem.Address = n.Address.String()
+			list = append(list, problem)
+		}
 		if n.State != nil {
 			add(n.Node, ProblemDigest, c.stateOf(c.s.Self).differsFrom(n.State))
 		}
@@ -107,20 +120,21 @@ func (c *Cluster) derivedProblems(v *View, now time.Time) []Problem {
 }
 
 // pathProblem reports UDP loss or an MTU fault on the path to a live peer.
-func pathProblem(p *replication.Peer, profile membership.Profile, now time.Time) (ProblemCode, string) {
+func pathProblem(p *replication.Peer, profile membership.Profile, now time.Time) Problem {
 	// The limit is higher than that of Peer.NeedsTCP, so that random packet loss raises no alarm.
 	blocked := p.MissedPings(7, now)
 	switch {
 	case p.Rejection != "": // the peer rejects this node, and drops its packets on purpose
-		return "", ""
+		return Problem{}
 	case blocked && p.RoundTrip() > profile.ProbeTimeout*9/10:
-		return ProblemUDP, profile.TooFar(p.RoundTrip())
+		return Problem{Code: ProblemUDP, Cause: CauseRoundTrip, Evidence: profile.TooFar(p.RoundTrip())}
 	case blocked:
-		return ProblemUDP, "it answers over TCP but not over UDP"
+		return Problem{Code: ProblemUDP, Evidence: "it answers over TCP but not over UDP"}
 	case p.MissingFor(now) > lostAfter:
-		return ProblemMTU, "it answers small packets, but its state does not arrive: large packets are lost; check the path MTU"
+		const evidence = "it answers small packets, but its state does not arrive: large packets are lost; check the path MTU"
+		return Problem{Code: ProblemMTU, Evidence: evidence}
 	default:
-		return "", ""
+		return Problem{}
 	}
 }
 

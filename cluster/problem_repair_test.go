@@ -31,7 +31,7 @@ func TestRefusalEndsWithTheRepair(t *testing.T) {
 func TestWrongKeyBesideAnAnsweringNodeStays(t *testing.T) {
 	inCluster(t, 2, func(w *world, list []*member) {
 		w.pass(time.Second)
-		list[0].reportRefusedMessage(events.WrongKey, "from=10.0.0.2:1", "junk")
+		list[0].reportRefusedMessage(events.Problem{Code: events.WrongKey, Evidence: "junk"}, "from=10.0.0.2:1")
 		w.pass(10 * time.Second)
 		if got := list[0].problemSummary(); !strings.Contains(got, "wrong-key n1") {
 			t.Errorf("problems: %q", got)

@@ -26,7 +26,7 @@ func TestClassify(t *testing.T) {
 		`discarding stream with unacceptable label "": from=10.0.0.4:40286`:      "",
 		`Decrypt packet failed: No installed keys could decrypt from=10.0.0.4:1`: ProblemWrongKey,
 	} {
-		if got, _ := classify(line); ProblemCode(got) != want {
+		if got := new(Settings).classify(line).Code; ProblemCode(got) != want {
 			t.Errorf("%s: problem %q, want %q", line, got, want)
 		}
 	}

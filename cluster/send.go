@@ -61,11 +61,15 @@ func (c *Cluster) rejoin(p *replication.Peer) {
 	defer c.mu.Unlock()
 	if err == nil {
 		p.LastError = ""
+		p.WasReset = false
 		return
 	}
 	p.LastError = reasonOf(err)
-	if code, text := classify(p.LastError); code != "" {
-		c.events.Raise(code, node.Name, node.Address.String(), text)
+	p.WasReset = isReset(err)
+	if problem := c.s.classify(p.LastError); problem.Code != "" {
+		problem.Node = node.Name
+		problem.Address = node.Address.String()
+		c.events.RaiseProblem(problem)
 	}
 }
 
@@ -88,6 +92,7 @@ func (c *Cluster) flush(p *replication.Peer) {
 	defer c.mu.Unlock()
 	if err != nil {
 		p.LastError = reasonOf(err)
+		p.WasReset = isReset(err)
 		p.ResetSync()
 	}
 	p.WakeWorker() // there may be more

@@ -3,6 +3,8 @@ package cluster
 import (
 	"slices"
 	"strconv"
+
+	"rhid/cluster/internal/events"
 )
 
 // shadowSuffix is appended to the cluster's name in shadow mode. A configured name cannot contain it. Every release
@@ -23,24 +25,23 @@ func (s *Settings) label() string {
 	return s.Cluster
 }
 
-// explainLabel improves the evidence of ProblemWrongCluster if the sender belongs to this cluster, but runs in the other
-// mode (shadow or live). It returns any other evidence unchanged.
-func (s *Settings) explainLabel(evidence string) string {
-	switch evidence {
-	case foreignLabel + strconv.Quote(s.Cluster+shadowSuffix):
-		return peerIsShadow
-	case foreignLabel + strconv.Quote(s.Cluster):
-		if s.Shadow {
-			return peerIsLive
-		}
+// labelProblem returns the problem for a sender with another label, which is quoted as in memberlist's log. The sender
+// may belong to this cluster, but run in the other mode (shadow or live).
+func (s *Settings) labelProblem(quotedLabel string) events.Problem {
+	switch {
+	case quotedLabel == strconv.Quote(s.Cluster+shadowSuffix):
+		return events.Problem{Code: events.WrongCluster, Cause: string(CauseOtherMode), Evidence: peerIsShadow}
+	case quotedLabel == strconv.Quote(s.Cluster) && s.Shadow:
+		return events.Problem{Code: events.WrongCluster, Cause: string(CauseOtherMode), Evidence: peerIsLive}
+	default:
+		return events.Problem{Code: events.WrongCluster, Evidence: "it sends for cluster " + quotedLabel}
 	}
-	return evidence
 }
 
 // inOtherMode reports whether a peer runs in shadow mode while this node is live, or the reverse. That is normal during
 // a migration, and does not show that this node is misconfigured.
 func (v *View) inOtherMode(node string) bool {
 	return slices.ContainsFunc(v.Problems, func(p Problem) bool {
-		return p.Node == node && (p.Evidence == peerIsShadow || p.Evidence == peerIsLive)
+		return p.Node == node && p.Cause == CauseOtherMode
 	})
 }

@@ -15,12 +15,12 @@ func TestPeerInOtherModeIsNotARefusal(t *testing.T) {
 		{true, `"shop"`, `it sends for cluster "shop"`, true},
 	} {
 		settings := Settings{Cluster: "bank", Shadow: tt.shadow}
-		code, evidence := classify("Discarding stream with unacceptable label " + tt.peerLabel + ": from=192.0.2.2:7946")
+		problem := settings.classify("Discarding stream with unacceptable label " + tt.peerLabel + ": from=192.0.2.2:7946")
 		view := View{
 			Self: "a", Nodes: []NodeView{{Node: Node{Name: "b"}, Resets: true}},
-			Problems: []Problem{{Code: ProblemCode(code), Node: "b", Evidence: settings.explainLabel(evidence)}},
+			Problems: []Problem{{Code: ProblemCode(problem.Code), Node: "b", Cause: ProblemCause(problem.Cause)}},
 		}
-		if got := view.Problems[0].Evidence; got != tt.evidence || (view.Refusal() != "") != tt.refused {
+		if got := problem.Evidence; got != tt.evidence || (view.Refusal() != "") != tt.refused {
 			t.Errorf("%+v: evidence %q, refusal %q", tt, got, view.Refusal())
 		}
 	}

@@ -124,6 +124,7 @@ func (c *Cluster) SparseView() View {
 	for raised := range c.events.Problems {
 		q := Problem{
 			Code: ProblemCode(raised.Code), Node: raised.Node, Address: raised.Address, Evidence: raised.Evidence, Since: raised.Since,
+			Cause: ProblemCause(raised.Cause),
 		}
 		if !c.explainedByRollout(q) {
 			v.Problems = append(v.Problems, q)

@@ -31,6 +31,7 @@ type Problem struct {
 	Address  string // where it was seen
 	Evidence string
 	Since    time.Time // zero for problems derived from node state
+	Cause    string    // a cluster.ProblemCause
 }
 
 // Forever is the duration of a problem that only an operator can end.
@@ -53,19 +54,30 @@ func (q *Queue) Raise(code ProblemCode, node, address, evidence string) {
 
 // RaiseFor is like Raise, but the problem lasts for d after its last occurrence.
 func (q *Queue) RaiseFor(d time.Duration, code ProblemCode, node, address, evidence string) {
+	q.raise(d, Problem{Code: code, Node: node, Address: address, Evidence: evidence})
+}
+
+// RaiseProblem is like Raise, for a problem that may have a Cause. It sets Since itself.
+func (q *Queue) RaiseProblem(problem Problem) { q.raise(problemLasts, problem) }
+
+func (q *Queue) raise(d time.Duration, problem Problem) {
 	until := time.Now().Add(d)
-	i := slices.IndexFunc(q.problems, func(p seenProblem) bool { return p.Code == code && p.Node == node && p.Address == address })
+	i := slices.IndexFunc(q.problems, func(p seenProblem) bool {
+		return p.Code == problem.Code && p.Node == problem.Node && p.Address == problem.Address
+	})
 	switch {
 	case i >= 0:
 		p := &q.problems[i]
-		p.Evidence = evidence
+		p.Evidence = problem.Evidence
+		p.Cause = problem.Cause
 		if until.After(p.until) {
 			p.until = until
 		}
 	case len(q.problems) < maxProblems:
-		problem := Problem{Code: code, Node: node, Address: address, Evidence: evidence, Since: q.wall()}
+		problem.Since = q.wall()
 		q.problems = append(q.problems, seenProblem{Problem: problem, until: until})
-		q.Log(slog.LevelWarn, "cluster problem", "code", code, "node", node, "address", address, "evidence", evidence)
+		q.Log(slog.LevelWarn, "cluster problem",
+			"code", problem.Code, "node", problem.Node, "address", problem.Address, "evidence", problem.Evidence)
 		q.NotifyChange()
 	}
 }

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"net/netip"
-	"strings"
 	"time"
 
 	"rhid/cluster/internal/identity"
@@ -32,6 +31,7 @@ type Peer struct {
 	Pong      time.Time // last UDP reply
 	RTT       time.Duration
 	LastError string // the last failure to reach it
+	WasReset  bool   // that failure was a reset of the connection
 
 	table           *Table
 	before          Liveness  // reported while it is joining
@@ -110,7 +110,7 @@ func (p *Peer) RoundTrip() time.Duration {
 // ResetsConnections reports that the last join was accepted by TCP and then reset, as
 // the gate does for an address that is not configured.
 func (p *Peer) ResetsConnections() bool {
-	return !p.Alive && (strings.Contains(p.LastError, "connection reset") || strings.Contains(p.LastError, "broken pipe"))
+	return !p.Alive && p.WasReset
 }
 
 func later(a, b time.Time) time.Time {
