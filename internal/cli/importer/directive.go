@@ -34,6 +34,8 @@ type directive struct {
 	children []*directive
 	used     bool
 	notes    []string // why it is not translated, or how the translation differs
+
+	overridden bool // the first note says that a later directive replaces this one
 }
 
 func (d *directive) keyword() string { return d.words[0] }
@@ -72,6 +74,7 @@ func (d *directive) todof(format string, args ...any) {
 func (d *directive) skip(format string, args ...any) {
 	if d != nil {
 		d.used = false
+		d.overridden = false
 		d.notes = []string{fmt.Sprintf(format, args...)}
 	}
 }
@@ -101,9 +104,13 @@ func (d *directive) take(keywords ...string) *directive {
 	for _, earlier := range found[:len(found)-1] {
 		if !earlier.used {
 			earlier.skip("overridden at %s", last.place)
+			earlier.overridden = true
 		}
 	}
-	last.notes = slices.DeleteFunc(last.notes, func(note string) bool { return strings.HasPrefix(note, "overridden at ") })
+	if last.overridden {
+		last.notes = last.notes[1:]
+		last.overridden = false
+	}
 	return last.use()
 }
 
