@@ -3,12 +3,10 @@ package cli
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"rhid/internal/api/control"
 	"rhid/internal/dns/policy"
 	"rhid/internal/dns/steering"
-	"rhid/services"
 )
 
 // stillAnswered lists the names and address families for which DNS still sends clients to the subject of a drain.
@@ -64,24 +62,13 @@ func (s scope) disablesSite(status *control.Status, site *control.DNSSite) bool 
 		}
 	}
 	coversSite := hasAllNodes && s.services == nil
-	return hasSomeNodes && (coversSite || slices.ContainsFunc(drainedServices(site), s.hasService))
-}
-
-// drainedServices returns the required services that a site's reason lists as drained.
-func drainedServices(site *control.DNSSite) (names []string) {
-	for cause := range strings.SplitSeq(site.Reason, "; ") {
-		name, drained := strings.CutSuffix(cause, ": "+string(services.CodeDrained))
-		if drained && !strings.HasSuffix(name, " (optional)") {
-			names = append(names, name)
-		}
-	}
-	return names
+	return hasSomeNodes && (coversSite || slices.ContainsFunc(site.DrainedServices, s.hasService))
 }
 
 // isDrainedEverywhere reports that a site is drained for a service that an operator has drained on every node.
 func isDrainedEverywhere(status *control.Status, site *control.DNSSite) bool {
 	return slices.ContainsFunc(status.Cluster.Intents, func(i control.Intent) bool {
 		subject := newScope(status, i.Subject)
-		return i.Kind == "drain" && subject.nodes == nil && slices.ContainsFunc(drainedServices(site), subject.hasService)
+		return i.Kind == "drain" && subject.nodes == nil && slices.ContainsFunc(site.DrainedServices, subject.hasService)
 	})
 }

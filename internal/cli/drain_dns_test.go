@@ -20,7 +20,7 @@ func TestDrainWarnsOfCachedDNSAnswers(t *testing.T) {
 
 func TestDrainWaitsForEveryAddressFamily(t *testing.T) {
 	up := control.DNSSite{State: policy.Normal}
-	drained := control.DNSSite{State: policy.Drained, Reason: "web: drained"}
+	drained := control.DNSSite{State: policy.Drained, DrainedServices: []string{"web"}}
 	down := control.DNSSite{State: policy.Down, Reason: "web: check-down"}
 	for name, tt := range map[string]struct {
 		subject   string

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 )
 
 // printAlarms lists the leading alarms, the critical ones first, each with the alarms that it has caused. It lists the
@@ -26,7 +25,7 @@ func printAlarms(p page, alarms []control.Alarm, now time.Time) {
 		return counts[a.Code] <= maxListedRows || p.wide()
 	}
 	for _, a := range followers[""] {
-		if drift && report.MayFollowFromDrift(a.Code) {
+		if drift && a.Row().FromDrift {
 			a.Detail += " (the configurations differ: see digest-differs)"
 		}
 		if listed(&a) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -213,9 +212,9 @@ func stillServes(s control.Status, drained string) []string {
 // whyNoSuccessor quotes an alarm about another node of the service, or returns "".
 func whyNoSuccessor(s *control.Status, service, node string) string {
 	for _, a := range s.Alarms {
-		other, found := strings.CutPrefix(a.What, service+"@")
-		if found && other != node && (a.Code == control.AlarmSteppedDown || a.Code == control.AlarmCannotServe) {
-			return "; " + other + " cannot take over: " + a.Detail
+		isAboutAnotherNode := a.Service == service && a.AffectedNode != node
+		if isAboutAnotherNode && (a.Code == control.AlarmSteppedDown || a.Code == control.AlarmCannotServe) {
+			return "; " + a.AffectedNode + " cannot take over: " + a.Detail
 		}
 	}
 	return ""

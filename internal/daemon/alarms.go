@@ -89,7 +89,7 @@ func (w *alarmWatch) lastAlarms() map[alarmKey]control.Alarm {
 		}
 		k := alarmKey{code: r.Code, what: r.Subject, drill: r.Drill}
 		if r.What == "begins" {
-			out[k] = control.Alarm{Code: r.Code, What: r.Subject, Service: r.Service, Detail: r.Detail, Drill: r.Drill}
+			out[k] = r.AsAlarm()
 		} else {
 			delete(out, k)
 		}

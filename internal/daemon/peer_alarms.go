@@ -142,8 +142,8 @@ func (w *alarmWatch) fetchAlarms(ctx context.Context, n *cluster.NodeView) ([]co
 // A dead proxy would otherwise write a record for each service on each node.
 func alarmsToJournal(s *report.Snapshot) []control.Alarm {
 	return slices.DeleteFunc(s.Raised(), func(a control.Alarm) bool {
-		node := control.AffectedNode(a.Code, a.What)
-		if node == "" || node == s.Model.Self.Name {
+		node := a.AffectedNode
+		if a.Code != control.AlarmCannotServe || node == s.Model.Self.Name {
 			return false
 		}
 		return slices.ContainsFunc(s.View.Nodes, func(n cluster.NodeView) bool { return n.Name == node && n.State.Has(cluster.CapabilityAlarms) })

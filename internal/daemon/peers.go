@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"rhid/cluster"
+	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 )
 
@@ -72,5 +73,6 @@ func (p peers) askForLocal(ctx context.Context, node, subject string) (*report.L
 	if err := json.Unmarshal(b, out); err != nil {
 		return nil, fmt.Errorf("reading the answer of %s: %w", node, err)
 	}
+	control.UpgradeAlarms(out.Alarms)
 	return out, nil
 }

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"rhid/announce/forward"
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/services"
@@ -34,16 +36,21 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 		failedCheck.consider(s.Name, recovery.FailedCheck)
 		silentHost.consider(s.Name, recovery.SilentHost)
 	}
-	failedCheck.report(&r, control.SeverityInfo, "after a failed health check")
-	silentHost.report(&r, silentHost.severity(), silentHostPrefix)
+	failedCheck.report(&r, control.SeverityInfo, causeFailedCheck, "after a failed health check")
+	cause := causeSilentHost
+	if strings.HasPrefix(silentHost.DetectedBy, "probes") {
+		cause = causeSilentHostByProbes
+	}
+	silentHost.report(&r, silentHost.severity(), cause, "after a silent host")
 	return r.public()
 }
 
-// The findings that estimate the wait after a silent host begin with these texts. The first estimate follows from
-// the configuration. The second applies if a running daemon sees that path probes do not pass.
+// The causes of the findings that estimate how long clients wait.
 const (
-	silentHostPrefix    = "after a silent host"
-	withoutProbesPrefix = "without working path probes, after a silent host"
+	causeFailedCheck             = "failed-check"
+	causeSilentHost              = "silent-host"                // as follows from the configuration
+	causeSilentHostByProbes      = "silent-host-by-probes"      // the same, if the configuration leaves it to path probes to notice
+	causeSilentHostWithoutProbes = "silent-host-without-probes" // a running daemon sees that path probes do not pass
 )
 
 // slowestOutage is the longest wait of any service's clients after one kind of fault.
@@ -69,10 +76,11 @@ func (o *slowestOutage) severity() control.FindingSeverity {
 	return control.SeverityInfo
 }
 
-func (o *slowestOutage) report(r *report, severity control.FindingSeverity, event string) {
+func (o *slowestOutage) report(r *report, severity control.FindingSeverity, cause, event string) {
 	if o.service != "" {
-		r.add(severity, "recovery-time", strings.TrimSuffix("rhid plan --each node # "+o.Advice, " # "),
+		finding := r.add(severity, "recovery-time", strings.TrimSuffix("rhid plan --each node # "+o.Advice, " # "),
 			"%s, clients of %s wait up to %s, detected by %s", event, o.service, o.wait(), o.DetectedBy)
+		finding.Cause = cause
 	}
 }
 
@@ -90,7 +98,7 @@ func reportWaitWithoutProbes(r *report, cfg *config.Config, unverified map[strin
 		}
 	}
 	if actual.TotalMS > configured.TotalMS {
-		actual.report(r, actual.severity(), withoutProbesPrefix)
+		actual.report(r, actual.severity(), causeSilentHostWithoutProbes, "without working path probes, after a silent host")
 	}
 }
 
@@ -98,12 +106,12 @@ func reportWaitWithoutProbes(r *report, cfg *config.Config, unverified map[strin
 // probes work. It removes that estimate if the daemon has found that they do not, and adds a caveat if no daemon
 // runs.
 func qualifyEstimate(d *control.Diagnosis) {
-	byFile := func(f control.Finding) bool { return strings.HasPrefix(f.Evidence, silentHostPrefix) }
-	if slices.ContainsFunc(d.Findings, func(f control.Finding) bool { return strings.HasPrefix(f.Evidence, withoutProbesPrefix) }) {
+	byFile := func(f control.Finding) bool { return f.Cause == causeSilentHost || f.Cause == causeSilentHostByProbes }
+	if slices.ContainsFunc(d.Findings, func(f control.Finding) bool { return f.Cause == causeSilentHostWithoutProbes }) {
 		d.Findings = slices.DeleteFunc(d.Findings, byFile)
 	}
-	i := slices.IndexFunc(d.Findings, byFile)
-	if i >= 0 && !d.Running && strings.Contains(d.Findings[i].Evidence, "detected by probes") {
+	i := slices.IndexFunc(d.Findings, func(f control.Finding) bool { return f.Cause == causeSilentHostByProbes })
+	if i >= 0 && !d.Running {
 		d.Findings[i].Evidence += ", if the routers forward them; only a running daemon can tell"
 	}
 }
@@ -112,11 +120,9 @@ func qualifyEstimate(d *control.Diagnosis) {
 // how its configuration differs from this node's.
 func Cluster(status *control.Status, cfg *config.Config, differences map[string]string) []control.Finding {
 	r := report{node: status.Node}
-	for _, alarm := range status.Alarms {
-		if alarm.Code != control.AlarmHost && alarm.Code != control.AlarmDigestDiffers && !alarm.Drill { // those have checks of their own
-			r.node = cmp.Or(alarm.Node, status.Node)
-			r.add(alarmSeverity(&alarm), alarm.Code, alarmCorrection(&alarm, cfg), "%s: %s", alarm.What, alarm.Detail)
-		}
+	for i := range status.Alarms {
+		r.node = cmp.Or(status.Alarms[i].Node, status.Node)
+		reportAlarm(&r, &status.Alarms[i], cfg)
 	}
 	r.node = status.Node
 	if status.Cluster == nil {
@@ -179,49 +185,15 @@ func checkNode(r *report, status *control.Status, n *control.Node, differences m
 	}
 }
 
-// alarmSeverity returns the severity of an alarm's finding: a warning if the alarm does not affect failover, and
-// otherwise a problem.
-func alarmSeverity(alarm *control.Alarm) control.FindingSeverity {
-	harmless := []string{
-		control.AlarmCovered, control.AlarmDegraded, control.AlarmCheckWarning, control.AlarmJournal, control.AlarmNotify, control.AlarmWeb,
-		control.AlarmNeighbourFlood, control.AlarmReadbackOff, control.AlarmProbesFiltered, control.AlarmConfig,
-		string(cluster.ProblemSharedKey),
-		string(cluster.ProblemInsecure), string(cluster.ProblemKeys), string(cluster.ProblemClock), string(cluster.ProblemDisk),
+// reportAlarm adds the finding that the catalogue gives an alarm.
+func reportAlarm(r *report, a *control.Alarm, cfg *config.Config) {
+	row := a.Row()
+	if a.Drill || row.Grade == alarm.GradeOwnCheck {
+		return
 	}
-	if slices.Contains(harmless, alarm.Code) || control.IsForwardingNotice(alarm) {
-		return control.SeverityWarning
-	}
-	return control.SeverityProblem
-}
-
-func alarmCorrection(alarm *control.Alarm, cfg *config.Config) string {
-	switch code := alarm.Code; {
-	case code == string(cluster.ProblemUDP) && strings.Contains(alarm.Detail, "cluster.detection"):
-		return "grep -n detection /etc/rhid/rhid.yaml # set it as the evidence says, and restart each node"
-	case code == string(cluster.ProblemUDP):
-		return acceptFromNodes("udp", cfg.Cluster.Port)
-	case code == control.AlarmIsolated:
-		return acceptFromNodes("tcp", cfg.Cluster.Port)
-	case code == control.AlarmProbesFiltered:
-		return acceptFromNodes("udp", cfg.Cluster.ProbePort)
-	case code == control.AlarmForwarding && strings.Contains(alarm.Detail, "output chain"):
-		return acceptForwarded
-	case code == control.AlarmForwarding && strings.Contains(alarm.Detail, "reverse-path filter"):
-		return relaxReversePath
-	case code == control.AlarmForwarding && strings.Contains(alarm.Detail, "through the tunnel"):
-		return acceptFromNodes("udp", cfg.Tunnel().Port)
-	case code == control.AlarmNeighbourDown, code == control.AlarmBFDDown, code == control.AlarmRouteRefused,
-		code == control.AlarmNeighbourFlood, code == control.AlarmNoHoldTimer:
-		return "rhid config router # compare with the router's configuration"
-	case code == string(cluster.ProblemClock):
-		return "timedatectl set-ntp true # on each node"
-	case code == string(cluster.ProblemInsecure):
-		return "rhid keys generate --help # then set cluster.key_file on every node"
-	case code == control.AlarmSteppedDown:
-		return "rhid failback # after the repair"
-	case alarm.Service != "":
-		return "rhid explain " + Quote(alarm.Service)
-	default:
-		return "grep -A3 -F " + Quote("`"+code+"`") + " /usr/share/doc/rhid/docs/reference/alarms.md"
-	}
+	correction := row.Expand(alarm.Arguments{
+		Service: Quote(a.Service), TunnelDevice: forward.Device,
+		GossipPort: cfg.Cluster.Port, ProbePort: cfg.Cluster.ProbePort, TunnelPort: cfg.Tunnel().Port,
+	})
+	r.add(control.FindingSeverity(row.Grade), a.Code, correction, "%s: %s", a.What, a.Detail).Cause = string(a.Cause)
 }

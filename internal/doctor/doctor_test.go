@@ -9,6 +9,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config"
 	"rhid/internal/config/model"
@@ -71,7 +72,7 @@ func TestClusterFindings(t *testing.T) {
 		Node: "a", Version: "1.1",
 		Alarms: []control.Alarm{
 			{Code: control.AlarmNeighbourDown, Node: "b", What: "r"},
-			{Code: control.AlarmForwarding, What: "a" + control.ForwardingNotice},
+			{Code: control.AlarmForwarding, What: "a" + control.ForwardingNotice, Cause: alarm.CauseNotice},
 			{Code: control.AlarmNeighbourDown, What: "r", Drill: true},
 		},
 		Cluster: &control.Cluster{Nodes: []control.Node{

@@ -3,13 +3,14 @@ package control
 import (
 	"flag"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rhid/internal/alarm"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of the manual again")
@@ -65,61 +66,25 @@ func submatches(pattern, text string) []string {
 	return all
 }
 
-// alarmCodes returns the values of the alarm constants, sorted.
-func alarmCodes(t *testing.T) []string {
-	t.Helper()
-	files, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	const constant = `(?m)^(?:\t|const )(?:Alarm|Problem)\w+ +(?:ProblemCode )?= "([a-z-]+)"`
-	var codes []string
-	for _, file := range append(files, "../../../cluster/problem.go") {
-		codes = append(codes, submatches(constant, read(t, file))...)
-	}
-	if len(codes) < 30 {
-		t.Fatalf("found only %d alarm constants", len(codes))
+func criticalAlarms() (codes []string) {
+	for _, row := range alarm.Rows() {
+		if row.Severity == alarm.Critical {
+			codes = append(codes, row.Code)
+		}
 	}
 	slices.Sort(codes)
-	return slices.Compact(codes) // both packages define digest-differs
+	return codes
 }
 
-func criticalAlarms(t *testing.T) []string {
-	t.Helper()
-	return slices.DeleteFunc(alarmCodes(t), func(code string) bool { return Severity(code) != "critical" })
-}
-
-// TestEachAlarmSaysWhatToDo checks that the manual has exactly the code's alarms, each with its severity.
-func TestEachAlarmSaysWhatToDo(t *testing.T) {
-	const page = "reference/alarms.md"
-	var documented []string
-	var want strings.Builder
-	for line := range strings.Lines(read(t, manualDir+page)) {
-		cells := strings.Split(line, " | ")
-		if strings.HasPrefix(line, "| `") && len(cells) == 4 {
-			codes := submatches("`([a-z-]+)`", cells[0])
-			documented = append(documented, codes...)
-			var severities []string
-			for _, code := range codes {
-				severities = append(severities, Severity(code))
-			}
-			cells[1] = strings.Join(slices.Compact(severities), ", ")
-		}
-		want.WriteString(strings.Join(cells, " | "))
-	}
-	slices.Sort(documented)
-	if diff := cmp.Diff(alarmCodes(t), documented); diff != "" {
-		t.Errorf("docs/%s (-code +page):\n%s", page, diff)
-	}
-	checkPage(t, page, want.String())
-	checkParagraph(t, "how-to/notifications.md", "Critical alarms: ", criticalAlarms(t))
+func TestManualListsTheCriticalAlarms(t *testing.T) {
+	checkParagraph(t, "how-to/notifications.md", "Critical alarms: ", criticalAlarms())
 }
 
 // TestAlertRulesAgreeWithSeverities checks that each critical Prometheus rule is named after a critical alarm,
 // that Alertmanager pages only for such rules, and that the manual lists both.
 func TestAlertRulesAgreeWithSeverities(t *testing.T) {
 	var critical []string
-	withoutRule := criticalAlarms(t)
+	withoutRule := criticalAlarms()
 	for _, rule := range strings.Split(read(t, monitoringDir+"rhid.rules.yml"), "- alert: ")[1:] {
 		if !strings.Contains(rule, "severity: critical") {
 			continue
@@ -163,26 +128,5 @@ func TestReasonsAreInTheManual(t *testing.T) {
 	}
 	if diff := cmp.Diff(known, documented); diff != "" || len(known) < 20 {
 		t.Errorf("docs/reference/control.md (-code +page):\n%s", diff)
-	}
-}
-
-// TestAlarmsHaveCodesOfTheList rejects alarm codes written as literals, which the manual's tests would miss.
-func TestAlarmsHaveCodesOfTheList(t *testing.T) {
-	var files []string
-	for _, dir := range []string{"../report", "../../daemon"} {
-		found, err := filepath.Glob(dir + "/*.go")
-		if err != nil {
-			t.Fatal(err)
-		}
-		files = append(files, found...)
-	}
-	alarm := regexp.MustCompile(`Alarm\{\{?\s*Code: "[^"]*"`)
-	for _, f := range files {
-		if strings.HasSuffix(f, "_test.go") {
-			continue
-		}
-		if found := alarm.FindString(read(t, f)); found != "" {
-			t.Errorf("%s: %s: the code belongs into internal/api/control/api.go and docs/reference/alarms.md", f, found)
-		}
 	}
 }

@@ -4,8 +4,6 @@ package control
 
 import (
 	"net/netip"
-	"slices"
-	"strings"
 	"time"
 
 	"rhid/announce"
@@ -210,20 +208,6 @@ type Condition struct {
 	Detail string       `json:"detail"`
 }
 
-// Alarm is a condition that needs an operator's attention.
-type Alarm struct {
-	Code    string    `json:"code"` // docs/reference/alarms.md lists them
-	What    string    `json:"what"`
-	Service string    `json:"service,omitempty"` // the affected service, if any
-	Node    string    `json:"node,omitempty"`    // the node that raised it, unless that is this one
-	Since   time.Time `json:"since,omitzero"`
-	Detail  string    `json:"detail"`
-	Drill   bool      `json:"drill,omitempty"` // caused by a drill alone
-
-	Severity string `json:"severity,omitempty"` // critical, warning or info
-	Follows  string `json:"follows,omitempty"`  // the ID of the leading alarm that explains it: code, what, and "on" its node
-}
-
 // Explanation is one service with everything that led to its verdict.
 type Explanation struct {
 	Service  Service           `json:"service"`
@@ -251,8 +235,8 @@ type Problem struct {
 	Code  ErrorCode `json:"code,omitempty"`
 }
 
-// Alarm codes, in addition to those of cluster.ProblemCode. Monitoring matches on them; docs/reference/alarms.md gives
-// the remedy for each.
+// Alarm codes, in addition to those of cluster.ProblemCode. Monitoring matches on them. Each has a row in the
+// package alarm, which says everything else about it.
 const (
 	AlarmAllDown        = "all-down"          // no node can serve a service, and one keeps its route
 	AlarmNoHolder       = "no-holder"         // no router has a route of any node
@@ -310,40 +294,3 @@ const (
 	AlarmCheckWarning  = "check-warning"  // an exec check exits 1 and counts as up only by default
 	AlarmDigestDiffers = "digest-differs" // the nodes' configurations differ for longer than a rolling reload takes
 )
-
-// The severities of alarms.
-const (
-	Critical = "critical" // clients fail, or another host takes their traffic
-	Warning  = "warning"
-	Info     = "info"
-)
-
-// Severity returns an alarm's severity. A fault that makes clients fail raises one of the critical alarms as well.
-func Severity(code string) string {
-	switch code {
-	case AlarmNoHolder, AlarmAllDown, AlarmUnreachable, AlarmClientsFailing, AlarmProxyFull, AlarmDNSNameDown, AlarmStranger, AlarmSplit:
-		return Critical
-	case AlarmCovered:
-		return Info
-	default:
-		return Warning
-	}
-}
-
-// Shared reports whether the code is cluster-wide: all nodes raise it together, and it counts as one alarm.
-func Shared(code string) bool {
-	return slices.Contains([]string{
-		AlarmNoHolder, AlarmFewHolders, AlarmNodeDead, AlarmUnreachable, AlarmHandoverBlocked,
-		AlarmCannotServe, AlarmNoStandby, AlarmDigestDiffers, AlarmNotShared, AlarmGroupSplit, AlarmDNSNameDown,
-		AlarmSteppedDown, AlarmMoveUndone, AlarmProbesFiltered, AlarmPortRefused, AlarmClientsFailing, AlarmProxyFull, AlarmAllDown,
-	}, code)
-}
-
-// AffectedNode returns the node that a cannot-serve alarm names, and "" for any other alarm.
-func AffectedNode(code, subject string) string {
-	if code != AlarmCannotServe {
-		return ""
-	}
-	_, node, _ := strings.Cut(subject, "@")
-	return node
-}

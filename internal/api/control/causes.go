@@ -3,67 +3,9 @@ package control
 import (
 	"cmp"
 	"slices"
-	"strings"
+
+	"rhid/internal/alarm"
 )
-
-// ID names an alarm among those of one status.
-func (a *Alarm) ID() string {
-	if a.Node == "" {
-		return a.Code + " " + a.What
-	}
-	return a.Code + " " + a.What + " on " + a.Node
-}
-
-// relation says what an alarm must have in common with its cause.
-type relation uint8
-
-const (
-	sameNode relation = iota
-	sameService
-	sameServiceAndNode
-	sameRouter
-	namesItsNode // the alarm's detail lists the cause's node
-)
-
-// causeRule names the alarms that can be the cause of another alarm.
-type causeRule struct {
-	relation relation
-	codes    string // the codes of the causes, separated by spaces, the most likely first
-}
-
-// causeRules lists the possible causes of an alarm, in the order in which they are tried. Only a critical alarm can be
-// the cause of a critical alarm, so that a receiver of critical alarms always hears of an outage.
-func causeRules(code string) []causeRule {
-	const outage = "no-holder all-down proxy-full clients-failing vip-unreachable"
-	const nodeFault = "node-dead isolated link-down neighbour-down"
-	switch code {
-	case AlarmAllDown, AlarmProxyFull, AlarmClientsFailing, AlarmUnreachable:
-		worse, _, _ := strings.Cut(outage, " "+code)
-		return []causeRule{{sameService, worse}}
-	case AlarmNeighbourDown:
-		return []causeRule{{sameNode, "link-down"}}
-	case AlarmBFDDown, AlarmNoHoldTimer:
-		return []causeRule{{sameRouter, "neighbour-down"}}
-	case "said-dead", "udp-lost", "mtu":
-		return []causeRule{{sameNode, "node-dead"}}
-	case AlarmNotActual, AlarmRouteRefused:
-		return []causeRule{{sameNode, nodeFault}}
-	case AlarmSteppedDown:
-		return []causeRule{{sameService, outage}, {sameNode, nodeFault}, {sameServiceAndNode, "route-refused"}}
-	case AlarmCannotServe, AlarmRouteGone:
-		return []causeRule{
-			{sameNode, nodeFault + " group-check"}, {sameService, outage}, {sameServiceAndNode, "route-refused stepped-down"},
-		}
-	case AlarmNoStandby, AlarmFewHolders, AlarmHandoverBlocked, AlarmMoveUndone, AlarmProbesFiltered, AlarmPortRefused:
-		return []causeRule{
-			{sameService, outage}, {namesItsNode, "node-dead"}, {sameService, "stepped-down route-refused cannot-serve route-gone"},
-		}
-	case AlarmForwarding:
-		return []causeRule{{namesItsNode, "node-dead"}}
-	default:
-		return nil
-	}
-}
 
 // causeFinder indexes the alarms of a cluster.
 type causeFinder struct {
@@ -85,20 +27,13 @@ func (f *causeFinder) find(code, scope string) []int {
 
 // node returns the node that an alarm is about, or "".
 func (f *causeFinder) node(a *Alarm) string {
-	if _, node, found := strings.Cut(a.What, "@"); found && a.Service != "" {
-		return node
-	}
-	switch a.Code {
-	case AlarmNodeDead, "said-dead", "udp-lost", "mtu":
-		return a.What
-	}
 	if Shared(a.Code) {
-		return ""
+		return a.AffectedNode
 	}
-	return cmp.Or(a.Node, f.self)
+	return cmp.Or(a.AffectedNode, a.Node, f.self)
 }
 
-// LinkAlarms sets each alarm's Severity and Follows. self is the node whose own alarms have no Node.
+// LinkAlarms sets each alarm's Severity, Advice and Follows. self is the node whose own alarms have no Node.
 func LinkAlarms(alarms []Alarm, self string) {
 	f := causeFinder{alarms: alarms, self: self, byKey: map[alarmKey][]int{}}
 	for i := range alarms {
@@ -117,7 +52,7 @@ func LinkAlarms(alarms []Alarm, self string) {
 		for steps := 0; causes[leader] >= 0 && steps < len(alarms); steps++ {
 			leader = causes[leader]
 		}
-		alarms[i].Severity = Severity(alarms[i].Code)
+		alarms[i].describe()
 		alarms[i].Follows = ""
 		if leader != i && causes[leader] < 0 {
 			alarms[i].Follows = alarms[leader].ID()
@@ -130,11 +65,11 @@ func (f *causeFinder) cause(a *Alarm) int {
 	if i, decided := f.isolationCause(a); decided {
 		return i
 	}
-	for _, rule := range causeRules(a.Code) {
-		scope := f.scope(rule.relation, a)
-		for code := range strings.FieldsSeq(rule.codes) {
+	for _, rule := range a.Row().Follows {
+		scope := f.scope(rule.Relation, a)
+		for _, code := range rule.Codes {
 			for _, i := range f.find(code, scope) {
-				if cause := &f.alarms[i]; (a.Drill || !cause.Drill) && f.related(rule.relation, a, cause) {
+				if cause := &f.alarms[i]; (a.Drill || !cause.Drill) && f.related(rule.Relation, a, cause) {
 					return i
 				}
 			}
@@ -144,11 +79,11 @@ func (f *causeFinder) cause(a *Alarm) int {
 }
 
 // scope returns the scope in which to look for the cause of an alarm.
-func (f *causeFinder) scope(r relation, a *Alarm) string {
+func (f *causeFinder) scope(r alarm.Relation, a *Alarm) string {
 	switch r {
-	case sameNode, sameRouter:
+	case alarm.SameNode, alarm.SameRouter:
 		return "node " + f.node(a)
-	case sameService, sameServiceAndNode:
+	case alarm.SameService, alarm.SameServiceAndNode:
 		return "service " + a.Service
 	default:
 		return ""
@@ -156,16 +91,15 @@ func (f *causeFinder) scope(r relation, a *Alarm) string {
 }
 
 // related reports whether an alarm and a possible cause from its scope have the relation r.
-func (f *causeFinder) related(r relation, a, cause *Alarm) bool {
+func (f *causeFinder) related(r alarm.Relation, a, cause *Alarm) bool {
 	switch r {
-	case sameServiceAndNode:
+	case alarm.SameServiceAndNode:
 		return f.node(a) == f.node(cause)
-	case sameRouter:
-		return a.What == cause.What
-	case namesItsNode:
-		words := strings.FieldsFunc(a.What+" "+a.Detail, func(c rune) bool { return strings.ContainsRune(" ,:;()@", c) })
-		return slices.Contains(words, cause.What)
-	case sameNode:
+	case alarm.SameRouter:
+		return a.Router == cause.Router
+	case alarm.InvolvedNode:
+		return cause.AffectedNode == a.AffectedNode || slices.Contains(a.InvolvedNodes, cause.AffectedNode)
+	case alarm.SameNode:
 		return cause.Code != AlarmIsolated || f.isCutOff(cause)
 	default:
 		return true

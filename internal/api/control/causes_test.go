@@ -8,10 +8,10 @@ import (
 )
 
 func TestLeadingAlarms(t *testing.T) {
-	// Each alarm is CODE|WHAT|NODE|DETAIL, as node b has it. The service is web.
+	// Each alarm is CODE|WHAT|NODE|INVOLVED NODES, as node b has it. The service is web.
 	for name, c := range map[string]struct{ alarms, leading []string }{
 		"the other host of a pair is silent": {
-			[]string{"isolated|b||", "no-standby|web||no node is left: a (node-absent)", "route-gone|web@a||", "node-dead|a||", "udp-lost|a||"},
+			[]string{"isolated|b||", "no-standby|web||a", "route-gone|web@a||", "node-dead|a||", "udp-lost|a||"},
 			[]string{"warning node-dead a"},
 		},
 		"this node is cut off": {
@@ -25,21 +25,26 @@ func TestLeadingAlarms(t *testing.T) {
 			[]string{"vip-unreachable|web||", "clients-failing|web@a||", "stepped-down|web@a||", "route-gone|web@a||"},
 			[]string{"critical clients-failing web@a"},
 		},
-		"and after the move": {[]string{"no-standby|web||a (stepped-down)", "stepped-down|web@a||"}, []string{"warning stepped-down web@a"}},
+		"and after the move": {[]string{"no-standby|web||a", "stepped-down|web@a||"}, []string{"warning stepped-down web@a"}},
 		"an outage is never under a warning": {
-			[]string{"node-dead|a||", "no-holder|web||a is failed", "cannot-serve|web@b||"},
+			[]string{"node-dead|a||", "no-holder|web||a", "cannot-serve|web@b||"},
 			[]string{"warning node-dead a", "critical no-holder web"},
 		},
-		"two faults": {[]string{"node-dead|a||", "cannot-serve|web@c||"}, []string{"warning node-dead a", "warning cannot-serve web@c"}},
+		"a dead node that is no standby": {
+			[]string{"node-dead|a||", "no-standby|web||c"}, []string{"warning node-dead a", "warning no-standby web"},
+		},
+		"a dead peer's tunnel": {[]string{"node-dead|a||", "forwarding|a||"}, []string{"warning node-dead a"}},
+		"two faults":           {[]string{"node-dead|a||", "cannot-serve|web@c||"}, []string{"warning node-dead a", "warning cannot-serve web@c"}},
 	} {
 		var alarms []Alarm
 		for _, text := range c.alarms {
 			f := strings.Split(text, "|")
-			alarms = append(alarms, Alarm{Code: f[0], What: f[1], Node: f[2], Detail: f[3]})
+			alarms = append(alarms, Alarm{Code: f[0], What: f[1], Node: f[2], InvolvedNodes: strings.Fields(f[3])})
 			if strings.HasPrefix(f[1], "web") || strings.Contains(f[1], "/") {
 				alarms[len(alarms)-1].Service = "web"
 			}
 		}
+		UpgradeAlarms(alarms)
 		LinkAlarms(alarms, "b")
 		var leading []string
 		for _, a := range alarms {

@@ -17,6 +17,7 @@ type Finding struct {
 	Node       string          `json:"node"`
 	Evidence   string          `json:"evidence"`
 	Correction string          `json:"correction,omitempty"` // a shell command; a part after # is advice
+	Cause      string          `json:"cause,omitempty"`      // tells the findings of one code apart; for an alarm, its cause
 }
 
 // Diagnosis answers whether a failover will work.

@@ -40,7 +40,9 @@ func NewClient(path string) *Client {
 
 // Status returns the daemon's status.
 func (c *Client) Status(ctx context.Context) (control.Status, error) {
-	return ask[control.Status](ctx, c, http.MethodGet, "/v1/status", nil)
+	status, err := ask[control.Status](ctx, c, http.MethodGet, "/v1/status", nil)
+	status.Upgrade() // after an upgrade of the package, the old daemon runs until it is restarted
+	return status, err
 }
 
 // Explain explains one service. The error wraps ErrNotFound if it does not exist.

@@ -13,7 +13,6 @@ import (
 	"rhid/internal/dns/feed"
 	"rhid/internal/dns/policy"
 	"rhid/internal/dns/steering"
-	"rhid/services"
 )
 
 // DNS is the state of DNS steering; zero without a dns section. Its table and client map are never modified.
@@ -113,7 +112,7 @@ func (d *DNS) familyAlarms() []control.Alarm {
 			for _, family := range steering.Stranded(name, d.Table.Links) {
 				details = append(details, fmt.Sprintf("%s has %s answers only in %s, and still gives them",
 					name.Name, family.Type, describeUnusableSites(name, family.Sites)))
-				drill = drill && slices.ContainsFunc(family.Sites, func(site string) bool { return isOnlyDrilled(name.Sites[site]) })
+				drill = drill && slices.ContainsFunc(family.Sites, func(site string) bool { return name.Sites[site].OnlyDrilled })
 			}
 		}
 		if details == nil {
@@ -125,12 +124,6 @@ func (d *DNS) familyAlarms() []control.Alarm {
 		alarms = append(alarms, control.Alarm{Code: control.AlarmDNSFamilyDown, What: zone.Zone, Detail: details[0], Drill: drill})
 	}
 	return alarms
-}
-
-// isOnlyDrilled reports whether a drill is the only reason why a site is down. The reason has one clause for each
-// failed service, and every clause must name the drill.
-func isOnlyDrilled(h policy.Health) bool {
-	return strings.Count(h.Reason, ": "+string(services.CodeDrill)) == strings.Count(h.Reason, "; ")+1
 }
 
 func describeUnusableSites(name *policy.Name, sites []string) string {
@@ -150,7 +143,7 @@ func (d *DNS) clientDataAlarms(now time.Time) []control.Alarm {
 	for _, peer := range slices.Sorted(maps.Keys(d.OtherClientData)) {
 		if since := d.OtherClientData[peer]; now.Sub(since) >= dnsClientsGrace {
 			detail := "its client data differs from this node's, so the two may give a client different answers"
-			alarms = append(alarms, control.Alarm{Code: control.AlarmDNSClientsDiffer, What: peer, Since: since, Detail: detail})
+			alarms = append(alarms, control.Alarm{Code: control.AlarmDNSClientsDiffer, What: peer, AffectedNode: peer, Since: since, Detail: detail})
 		}
 	}
 	return alarms

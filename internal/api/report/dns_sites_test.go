@@ -24,7 +24,7 @@ func TestAlarmForFamilyThatCannotMove(t *testing.T) {
 		"down everywhere":     {down, down, up, "", false},
 		"its site has failed": {down, up, up, "web: check-down", false},
 		"its site is drained": {policy.Health{State: policy.Drained, Reason: "web: drained"}, up, up, "web: drained", false},
-		"its site is drilled": {policy.Health{State: policy.Down, Reason: "web: drill"}, up, up, "web: drill", true},
+		"its site is drilled": {policy.Health{State: policy.Down, Reason: "web: drill", OnlyDrilled: true}, up, up, "web: drill", true},
 		"its link is down":    {up, up, down, "their link is down", false},
 	} {
 		www := policy.Name{Name: "www", Sites: map[string]policy.Health{"a": tt.a, "b": tt.b}, Answers: []policy.Answer{

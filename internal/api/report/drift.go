@@ -29,17 +29,6 @@ func (s *Snapshot) Differences() []Difference {
 	return all
 }
 
-// MayFollowFromDrift reports whether nodes with different configurations can cause an alarm on healthy hosts.
-func MayFollowFromDrift(code string) bool {
-	return slices.Contains([]string{
-		control.AlarmNoHolder, control.AlarmFewHolders, control.AlarmCannotServe, control.AlarmNoStandby, control.AlarmRouteGone,
-		control.AlarmStranger, control.AlarmCovered, control.AlarmSplit, control.AlarmUnreachable, control.AlarmHandoverBlocked,
-		control.AlarmSteppedDown, control.AlarmMoveUndone, control.AlarmProbesFiltered, control.AlarmPortRefused, control.AlarmAllDown,
-		control.AlarmNotShared, control.AlarmGroupSplit, control.AlarmDNSNameDown, control.AlarmForwarding,
-		string(cluster.ProblemUnknownNode), string(cluster.ProblemNameConflict),
-	}, code)
-}
-
 // driftAlarms merges the differences from all peers into one alarm for the cluster. The alarm waits for DriftGrace,
 // unless the difference may have caused other alarms or a peer's configuration has never matched.
 func (s *Snapshot) driftAlarms() []control.Alarm {
@@ -88,7 +77,7 @@ func (s *Snapshot) driftEffects() []string {
 	earliest := s.DriftSince.Add(-AlarmAfter) // a peer's routes may arrive before its state
 	var codes []string
 	for _, a := range others.Raised() {
-		if MayFollowFromDrift(a.Code) && !a.Drill && !a.Since.Before(earliest) {
+		if a.Row().FromDrift && !a.Drill && !a.Since.Before(earliest) {
 			codes = append(codes, a.Code)
 		}
 	}

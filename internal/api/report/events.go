@@ -30,5 +30,8 @@ func BFDChanged(s bfd.Status, at time.Time) control.Event {
 
 // AlarmChanged returns the event for an alarm being raised or cleared, or for its cause.
 func AlarmChanged(a control.Alarm, kind, what string, at time.Time) control.Event {
-	return control.Event{Time: at, Kind: kind, Subject: a.What, Service: a.Service, What: what, Code: a.Code, Detail: a.Detail, Drill: a.Drill}
+	return control.Event{
+		Time: at, Kind: kind, Subject: a.What, Service: a.Service, What: what, Code: a.Code, Detail: a.Detail, Drill: a.Drill,
+		Alarm: a.Fields(),
+	}
 }

@@ -68,8 +68,9 @@ func LearnCommunityRouters(m *model.Model, known map[string]bool, vips map[netip
 func FindForeignRoutes(m *model.Model, passes map[string]bool, vips, others map[netip.Prefix][]bgp.Sighting) ForeignRoutes {
 	out := ForeignRoutes{}
 	add := func(p netip.Prefix, st bgp.Sighting, code, format string, args ...any) {
+		router := m.RouterName(st.Neighbour)
 		out[ForeignRoute{p, st.Neighbour, m.OurAS(st.ASPath)}] = control.Alarm{
-			Code: code, What: p.String(), Detail: "router " + m.RouterName(st.Neighbour) + " has " + fmt.Sprintf(format, args...),
+			Code: code, What: p.String(), Router: router, Detail: "router " + router + " has " + fmt.Sprintf(format, args...),
 		}
 	}
 	for p, list := range vips {

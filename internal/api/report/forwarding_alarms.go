@@ -9,6 +9,7 @@ import (
 
 	"rhid/announce/forward"
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 )
 
@@ -37,21 +38,37 @@ func (f Forwarding) Next(status forward.Status, now time.Time) Forwarding {
 	return next
 }
 
+// cause returns what the forwarder's self-test has found, if anything.
+func (f Forwarding) cause() alarm.Cause {
+	switch warnings := strings.Join(f.Warnings, "; "); {
+	case strings.Contains(warnings, "output chain"):
+		return alarm.CauseOutputChain
+	case strings.Contains(warnings, "reverse-path filter"):
+		return alarm.CauseReversePath
+	default:
+		return ""
+	}
+}
+
 func (s *Snapshot) forwardingAlarms() []control.Alarm {
 	var alarms []control.Alarm
-	raise := func(node string, since time.Time, detail string) {
-		alarms = append(alarms, control.Alarm{Code: control.AlarmForwarding, What: node, Since: since, Detail: detail})
+	raise := func(node string, cause alarm.Cause, since time.Time, detail string) {
+		a := control.Alarm{Code: control.AlarmForwarding, What: node, AffectedNode: node, Cause: cause, Since: since, Detail: detail}
+		if cause == alarm.CauseNotice { // a notice has an ID of its own, so that it does not hide a fault
+			a.What += control.ForwardingNotice
+		}
+		alarms = append(alarms, a)
 	}
 	f := &s.Forwarding
 	if f.Err != nil {
-		raise(s.Model.Self.Name, f.faultSince, "a move may reset connections: "+f.Err.Error())
+		raise(s.Model.Self.Name, "", f.faultSince, "a move may reset connections: "+f.Err.Error())
 		return alarms
 	}
 	if len(f.Warnings) > 0 {
-		raise(s.Model.Self.Name, f.faultSince, strings.Join(f.Warnings, "; "))
+		raise(s.Model.Self.Name, f.cause(), f.faultSince, strings.Join(f.Warnings, "; "))
 	}
 	if len(f.Notices) > 0 {
-		raise(s.Model.Self.Name+control.ForwardingNotice, f.noticeSince, strings.Join(f.Notices, "; "))
+		raise(s.Model.Self.Name, alarm.CauseNotice, f.noticeSince, strings.Join(f.Notices, "; "))
 	}
 	for n := range s.liveNodes {
 		since, silent := f.peerFaultSince[n.Name]
@@ -59,10 +76,10 @@ func (s *Snapshot) forwardingAlarms() []control.Alarm {
 			continue
 		}
 		if !n.State.Has(cluster.CapabilityKeepConnections) {
-			raise(n.Name, since, "its version of rhid lacks keep_connections; upgrade it")
+			raise(n.Name, alarm.CauseOldPeer, since, "its version of rhid lacks keep_connections; upgrade it")
 			continue
 		}
-		raise(n.Name, since, fmt.Sprintf("it does not answer through the tunnel, so a move resets its connections; "+
+		raise(n.Name, alarm.CauseTunnelSilent, since, fmt.Sprintf("it does not answer through the tunnel, so a move resets its connections; "+
 			"check its configuration, and open UDP port %d between the nodes", s.Model.Config.Tunnel().Port))
 	}
 	return alarms

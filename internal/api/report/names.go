@@ -64,11 +64,14 @@ func describeSites(name *policy.Name, links map[string]policy.Health, offer poli
 	for _, a := range name.Answers {
 		i := slices.IndexFunc(sites, func(s control.DNSSite) bool { return s.Site == a.Site })
 		if i < 0 {
-			health := cmp.Or(name.Sites[a.Site], policy.Health{Score: 100})
+			health, known := name.Sites[a.Site]
+			if !known {
+				health.Score = 100
+			}
 			i = len(sites)
 			sites = append(sites, control.DNSSite{
 				Site: a.Site, State: cmp.Or(health.State, policy.Normal), Reason: health.Reason, Shed: health.Shed, Score: health.Score,
-				OutOfContact: health.OutOfContact,
+				OutOfContact: health.OutOfContact, DrainedServices: append([]string{}, health.DrainedServices...),
 			})
 		}
 		a.Address = a.Address.Unmap()

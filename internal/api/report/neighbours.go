@@ -54,7 +54,7 @@ func (s *Snapshot) neighbourAlarms() []control.Alarm {
 	var out []control.Alarm
 	add := func(code, name string, since time.Time, why string) {
 		if s.Now.Sub(since) >= AlarmAfter {
-			out = append(out, control.Alarm{Code: code, What: name, Since: since, Detail: why})
+			out = append(out, control.Alarm{Code: code, What: name, Router: name, Since: since, Detail: why})
 		}
 	}
 	for _, c := range s.neighbours() {
@@ -97,6 +97,6 @@ func floodAlarm(m *model.Model, n bgp.NeighbourStatus) []control.Alarm {
 	if i < 0 || n.State != Established || others <= m.Routers[i].Conf.WarnPrefixes {
 		return nil
 	}
-	return []control.Alarm{{Code: control.AlarmNeighbourFlood, What: n.Name, Since: n.Since, Detail: fmt.Sprintf(
+	return []control.Alarm{{Code: control.AlarmNeighbourFlood, What: n.Name, Router: n.Name, Since: n.Since, Detail: fmt.Sprintf(
 		"it has sent about %d prefixes that are not VIPs; it should send VIPs only", others)}}
 }

@@ -48,35 +48,21 @@ func drainAlarms(r *Service, now time.Time) (alarms []control.Alarm) {
 // failedMoveAlarms returns the alarms for a node that has stepped down, or has taken the service back from its successor.
 func failedMoveAlarms(r *Service, node string, state *cluster.ServiceState) (alarms []control.Alarm) {
 	if state.Code == services.CodeSteppedDown {
-		detail := node + " is only a last resort: " + firstClause(state.Evidence) + "; after the repair, run rhid failback"
+		detail := node + " is only a last resort: " + whySteppedDown(state) + "; after the repair, run rhid failback"
 		alarms = append(alarms, alarmAt(r, node, control.AlarmSteppedDown, r.SteppedDownSince, detail))
 	}
 	if state.TakesBackFrom != "" {
 		detail := node + " has taken the service back from " + state.TakesBackFrom + "; repeat the command to try the next node"
-		alarms = append(alarms, alarmAt(r, node, control.AlarmMoveUndone, r.UndoneSince, detail))
+		alarm := alarmAt(r, node, control.AlarmMoveUndone, r.UndoneSince, detail)
+		alarm.InvolvedNodes = []string{state.TakesBackFrom}
+		alarms = append(alarms, alarm)
 	}
 	return alarms
 }
 
-// firstClause cuts a reason at its first semicolon outside parentheses.
-func firstClause(text string) string {
-	depth := 0
-	for i, c := range text {
-		switch {
-		case c == '(':
-			depth++
-		case c == ')':
-			depth--
-		case c == ';' && depth == 0:
-			return text[:i]
-		}
-	}
-	return text
-}
-
 // probeAlarms names, for each kind of failing probe, the first such VIP of each node.
 func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
-	add := func(code string, since time.Time, detail string, matches func(cluster.Path) bool) {
+	add := func(code string, since time.Time, detail string, matches func(cluster.Path) bool, involved ...string) {
 		var found []string
 		for n := range s.liveNodes {
 			paths := n.Service(r.Model.Name).Paths
@@ -85,7 +71,9 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 			}
 		}
 		if found != nil {
-			alarms = append(alarms, r.Alarm(code, since, detail+strings.Join(found, ", ")))
+			alarm := r.Alarm(code, since, detail+strings.Join(found, ", "))
+			alarm.InvolvedNodes = involved
+			alarms = append(alarms, alarm)
 		}
 	}
 	add(control.AlarmUnreachable, r.Unreachable, "announced, but probes get no answer: ",
@@ -101,10 +89,11 @@ func (s *Snapshot) probeAlarms(r *Service) (alarms []control.Alarm) {
 	// A full accept queue also drops probes. Failing clients have their own alarms, so no filter is reported then.
 	if clients := s.clients(r); !slices.ContainsFunc(clients, isOutage) {
 		evidence := filterEvidence(clients)
-		if unheard := unheardNodes(r); unheard != nil {
+		unheard := unheardNodes(r)
+		if unheard != nil {
 			evidence = "a silent node (" + strings.Join(unheard, ", ") + ") may get the probes, or: " + evidence
 		}
-		add(control.AlarmProbesFiltered, r.FilteredSince, evidence, func(p cluster.Path) bool { return p.Filtered })
+		add(control.AlarmProbesFiltered, r.FilteredSince, evidence, func(p cluster.Path) bool { return p.Filtered }, unheard...)
 	}
 	add(control.AlarmPortRefused, r.RefusedSince, "nothing has ever listened there, or ports is wrong: ",
 		func(p cluster.Path) bool { return p.Service == cluster.ServiceRefused })
@@ -156,6 +145,7 @@ func (s *Snapshot) refusalAlarms(raised []control.Alarm) []control.Alarm {
 		if r := &s.Services[i]; r.Refusal.Reason != "" && !current[r.Model.Name] {
 			alarm := r.Alarm(control.AlarmRouteRefused, r.Refusal.Since, r.Refusal.Reason)
 			alarm.What = r.Refusal.Subject
+			alarm.Upgrade() // the engine keeps only the subject, in its released form
 			alarms = append(alarms, alarm)
 		}
 	}

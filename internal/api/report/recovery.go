@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 
 	"rhid/cluster"
@@ -41,9 +42,7 @@ func describeAttempt(node string, state *cluster.ServiceState) control.Attempt {
 		out.State = control.AttemptFailed
 	case state.Code == services.CodeSteppedDown:
 		out.State = control.AttemptSteppedDown
-		if out.Result == "" { // a node of an older release sends no result
-			out.Result = firstClause(state.Evidence)
-		}
+		out.Result = whySteppedDown(state)
 	case state.Announcing:
 		out.State = control.AttemptTrying
 		out.Backup = state.Backup
@@ -51,4 +50,26 @@ func describeAttempt(node string, state *cluster.ServiceState) control.Attempt {
 		out.State = control.AttemptUntried
 	}
 	return out
+}
+
+// whySteppedDown returns the result of a node's failed attempt. A node of an older release sends no result, and has it
+// only at the beginning of its evidence.
+func whySteppedDown(state *cluster.ServiceState) string {
+	return cmp.Or(state.LastAttempt().Result, firstClause(state.Evidence))
+}
+
+// firstClause cuts a reason at its first semicolon outside parentheses.
+func firstClause(text string) string {
+	depth := 0
+	for i, c := range text {
+		switch {
+		case c == '(':
+			depth++
+		case c == ')':
+			depth--
+		case c == ';' && depth == 0:
+			return text[:i]
+		}
+	}
+	return text
 }

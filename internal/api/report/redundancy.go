@@ -13,12 +13,13 @@ import (
 
 func redundancyAlarms(r *Service, now time.Time) []control.Alarm {
 	var alarms []control.Alarm
-	var failed []string
+	var failed, failedNodes []string
 	for _, fault := range r.Redundancy.Faults {
 		if !fault.Confirmed(now) {
 			continue
 		}
 		failed = append(failed, fmt.Sprintf("%s (%s)", fault.Node, fault.Reason.Code))
+		failedNodes = append(failedNodes, fault.Node)
 		if fault.CannotServe {
 			alarm := alarmAt(r, fault.Node, control.AlarmCannotServe, fault.Since, fault.Reason.Evidence)
 			alarm.Drill = fault.Reason.Code == services.CodeDrill
@@ -32,6 +33,7 @@ func redundancyAlarms(r *Service, now time.Time) []control.Alarm {
 	}
 	if lost := r.Redundancy.LostSince; failed != nil && !lost.IsZero() && now.Sub(lost) >= AlarmAfter {
 		alarm := r.Alarm(control.AlarmNoStandby, lost, "no node is left to take over: "+strings.Join(failed, ", "))
+		alarm.InvolvedNodes = failedNodes
 		alarm.Drill = !r.Redundancy.HasRealFault()
 		alarms = append(alarms, alarm)
 	}

@@ -5,18 +5,18 @@ import (
 	"slices"
 	"time"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
-	"rhid/internal/api/report"
 )
 
-// alarm is one line of the alarm list.
-type alarm struct {
+// alarmLine is one line of the alarm list.
+type alarmLine struct {
 	control.Alarm
 
 	Now   time.Time // on the same clock as Since
 	Hosts []string  // nodes that raise it; empty if it is cluster-wide
 
-	Followers []alarm // the alarms that this one has caused
+	Followers []alarmLine // the alarms that this one has caused
 
 	Drift bool // different configurations may be the cause
 }
@@ -24,23 +24,23 @@ type alarm struct {
 // alarmGroup holds the alarms of one code, so that hundreds of them hide neither other alarms nor the services.
 type alarmGroup struct {
 	Code   string
-	Alarms []alarm
+	Alarms []alarmLine
 }
 
 // Listed returns the alarms that the page has room for.
-func (g alarmGroup) Listed() []alarm { return g.Alarms[:min(len(g.Alarms), maxAlarms)] }
+func (g alarmGroup) Listed() []alarmLine { return g.Alarms[:min(len(g.Alarms), maxAlarms)] }
 
 // Omitted counts the alarms that Listed leaves out.
 func (g alarmGroup) Omitted() int { return len(g.Alarms) - len(g.Listed()) }
 
 // OnlyDrill reports whether a drill alone causes every alarm of the group.
 func (g alarmGroup) OnlyDrill() bool {
-	return !slices.ContainsFunc(g.Alarms, func(a alarm) bool { return !a.Drill })
+	return !slices.ContainsFunc(g.Alarms, func(a alarmLine) bool { return !a.Drill })
 }
 
 // Colour returns the style sheet's class: red if traffic may be lost, and amber otherwise.
 func (g alarmGroup) Colour() string {
-	if control.Severity(g.Code) == "critical" {
+	if control.Severity(g.Code) == control.Critical {
 		return "red"
 	}
 	return "amber"
@@ -57,16 +57,14 @@ func (v *view) groupAlarms() {
 		v.Alarms[i].Alarms = append(v.Alarms[i].Alarms, a)
 		v.Raised++
 	}
-	severity := func(g alarmGroup) int {
-		return slices.Index([]string{"info", "warning", "critical"}, control.Severity(g.Code))
-	}
 	slices.SortStableFunc(v.Alarms, func(a, b alarmGroup) int {
-		return cmp.Or(cmp.Compare(severity(b), severity(a)), cmp.Compare(alarmCondition(b.Code), alarmCondition(a.Code)))
+		first, second := alarm.Lookup(a.Code), alarm.Lookup(b.Code)
+		return cmp.Or(cmp.Compare(second.Severity.Rank(), first.Severity.Rank()), cmp.Compare(second.Headline, first.Headline))
 	})
 }
 
 // nestFollowers moves each alarm with a known cause into the Followers of that cause, and returns the remaining alarms.
-func nestFollowers(all []alarm, self string) (leading []alarm) {
+func nestFollowers(all []alarmLine, self string) (leading []alarmLine) {
 	linked := make([]control.Alarm, len(all))
 	for i := range all {
 		linked[i] = all[i].Alarm
@@ -75,8 +73,9 @@ func nestFollowers(all []alarm, self string) (leading []alarm) {
 		}
 	}
 	control.LinkAlarms(linked, self)
-	followers := map[string][]alarm{}
+	followers := map[string][]alarmLine{}
 	for i := range all {
+		all[i].Advice = linked[i].Advice
 		followers[linked[i].Follows] = append(followers[linked[i].Follows], all[i])
 	}
 	for i := range all {
@@ -90,14 +89,16 @@ func nestFollowers(all []alarm, self string) (leading []alarm) {
 }
 
 // ListedFollowers returns the followers that the page has room for.
-func (a alarm) ListedFollowers() []alarm { return a.Followers[:min(len(a.Followers), maxFollowers)] }
+func (a alarmLine) ListedFollowers() []alarmLine {
+	return a.Followers[:min(len(a.Followers), maxFollowers)]
+}
 
 // OmittedFollowers counts the followers that ListedFollowers leaves out.
-func (a alarm) OmittedFollowers() int { return len(a.Followers) - len(a.ListedFollowers()) }
+func (a alarmLine) OmittedFollowers() int { return len(a.Followers) - len(a.ListedFollowers()) }
 
 // mergeAlarms makes one line of an alarm that several nodes raise.
-func (v *view) mergeAlarms() []alarm {
-	var merged []alarm
+func (v *view) mergeAlarms() []alarmLine {
+	var merged []alarmLine
 	index := map[[3]string]int{}
 	add := func(a control.Alarm, node string, now time.Time) {
 		key := [3]string{a.Code, a.What, a.Detail}
@@ -105,7 +106,7 @@ func (v *view) mergeAlarms() []alarm {
 		if !known {
 			i = len(merged)
 			index[key] = i
-			merged = append(merged, alarm{Alarm: a, Now: now, Drift: v.Differences != nil && report.MayFollowFromDrift(a.Code)})
+			merged = append(merged, alarmLine{Alarm: a, Now: now, Drift: v.Differences != nil && a.Row().FromDrift})
 		}
 		if !control.Shared(a.Code) && len(v.Hosts) > 1 {
 			merged[i].Hosts = append(merged[i].Hosts, node)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"strings"
 
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 )
 
@@ -20,7 +22,33 @@ func loadCatalogue(lang string) catalogue {
 	if err := cmp.Or(err, json.Unmarshal(data, &messages)); err != nil {
 		panic(err)
 	}
+	if lang == "zh" {
+		messages.addChineseAlarmTexts()
+	} else {
+		messages.addEnglishAlarmTexts()
+	}
 	return messages
+}
+
+// addEnglishAlarmTexts adds the names of the conditions from the catalogue of alarms. An alarm shows its code and detail.
+func (c catalogue) addEnglishAlarmTexts() {
+	for condition := alarm.Healthy + 1; condition <= alarm.Outage; condition++ {
+		name := condition.English()
+		c["health."+condition.String()] = name
+		c["page."+condition.String()] = strings.ToUpper(name[:1]) + name[1:] + ": %v"
+	}
+}
+
+// addChineseAlarmTexts adds the names of the conditions, and each alarm's title and meaning, from the catalogue of alarms.
+func (c catalogue) addChineseAlarmTexts() {
+	for condition := alarm.Healthy + 1; condition <= alarm.Outage; condition++ {
+		c["health."+condition.String()] = condition.Chinese()
+		c["page."+condition.String()] = condition.Chinese() + "：%v"
+	}
+	for _, row := range alarm.Rows() {
+		c["alarm."+row.Code] = row.Chinese.Title
+		c["alarm-help."+row.Code] = alarm.Plain(row.Chinese.Meaning)
+	}
 }
 
 // format fills in a message. Its arguments are never translated.

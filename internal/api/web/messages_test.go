@@ -35,14 +35,13 @@ func TestPageMessagesExistInBothLanguages(t *testing.T) {
 func TestEveryCodeHasChineseText(t *testing.T) {
 	chinese := loadCatalogue("zh")
 	code := sources(t)
-	const alarmConstant = `Alarm\w+|\w+ +ProblemCode`
 	want := func(group string, code any) {
 		if chinese.lookup(group, code) == "" {
 			t.Errorf("zh.json lacks %s.%v", group, code)
 		}
 	}
 	for group, declaration := range map[string]string{
-		"alarm": alarmConstant, "alarm-help": alarmConstant, "reason": `\w+ +Code`, "cause": `\w+ +Cause`,
+		"reason": `\w+ +Code`, "cause": `\w+ +Cause`,
 		"session": `\w+ +DownKind`, "state": `\w+ +(?:Liveness|Handover)`,
 	} {
 		constants := regexp.MustCompile(`(?m)^\t(?:`+declaration+`) += "([^"]+)"`).FindAllStringSubmatch(code, -1)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/api/report"
 	"rhid/services"
@@ -41,10 +42,10 @@ type view struct {
 
 	Differences []report.Difference // peers with another configuration
 
-	Worst           condition // the worst condition of any service
-	Affected        []string  // services in that condition
-	Verified        int       // services whose VIPs every site reaches
-	ServiceVerified int       // verified services whose ports also accept connections
+	Worst           alarm.Condition // the worst condition of any service
+	Affected        []string        // services in that condition
+	Verified        int             // services whose VIPs every site reaches
+	ServiceVerified int             // verified services whose ports also accept connections
 
 	namesInHeadline bool // Affected lists DNS names instead of services
 }
@@ -61,7 +62,7 @@ type column struct {
 type row struct {
 	control.Explanation
 
-	Condition condition
+	Condition alarm.Condition
 	alarmed   bool
 	Cells     []cell
 }

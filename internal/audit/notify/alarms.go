@@ -19,14 +19,14 @@ const (
 	resolvedRetention = 15 * time.Minute
 )
 
-// alarm merges the reports of one alarm by several nodes.
-type alarm struct {
+// trackedAlarm merges the reports of one alarm by several nodes.
+type trackedAlarm struct {
 	Alert
 	raisedBy map[string]bool
 	lastSent time.Time // by this node
 }
 
-func (a *alarm) clear(node string, at time.Time) {
+func (a *trackedAlarm) clear(node string, at time.Time) {
 	if a.raisedBy[node] && at.After(a.Ends) { // never before Began, whatever the nodes' clocks say
 		a.Ends = at
 	}
@@ -54,7 +54,7 @@ func (n *Notifier) updateAlarm(e *control.Event) {
 	id := alertID(e)
 	a := n.alarms[id]
 	if a == nil {
-		a = &alarm{Alert: n.newAlert(e), raisedBy: map[string]bool{}}
+		a = &trackedAlarm{Alert: n.newAlert(e), raisedBy: map[string]bool{}}
 		n.alarms[id] = a
 	}
 	if e.What != stateFiring {
@@ -63,6 +63,9 @@ func (n *Notifier) updateAlarm(e *control.Event) {
 	}
 	if len(a.raisedBy) == 0 {
 		a.Alert = n.newAlert(e)
+	}
+	if a.event.Alarm == nil { // an older release has reported it first
+		a.event.Alarm = e.Alarm
 	}
 	a.raisedBy[e.Node] = true
 }
@@ -100,7 +103,7 @@ func (n *Notifier) resendsAlarms() bool {
 // pruneAlarms discards resolved alarms that need no further delivery.
 func (n *Notifier) pruneAlarms() {
 	maps.DeleteFunc(n.resolvedAt, func(_ string, at time.Time) bool { return !n.resendsAlarms() || time.Since(at) >= resolvedRetention })
-	maps.DeleteFunc(n.alarms, func(id string, a *alarm) bool {
+	maps.DeleteFunc(n.alarms, func(id string, a *trackedAlarm) bool {
 		return len(a.raisedBy) == 0 && !n.notified[id] && n.resolvedAt[id].IsZero()
 	})
 }
@@ -144,9 +147,8 @@ func (n *Notifier) explainedAlarms() map[string]bool {
 	var firing []control.Alarm
 	for _, id := range slices.Sorted(maps.Keys(n.alarms)) {
 		if a := n.alarms[id]; len(a.raisedBy) > 0 && n.matchesFilters(&a.Alert) {
-			e := &a.event
 			ids = append(ids, id)
-			firing = append(firing, control.Alarm{Code: e.Code, What: e.Subject, Service: e.Service, Node: a.Host, Detail: e.Detail, Drill: e.Drill})
+			firing = append(firing, n.restoreAlarm(a))
 		}
 	}
 	control.LinkAlarms(firing, n.Self)
@@ -155,6 +157,20 @@ func (n *Notifier) explainedAlarms() map[string]bool {
 		explained[ids[i]] = firing[i].Follows != ""
 	}
 	return explained
+}
+
+// restoreAlarm returns an alarm as its event records it.
+//
+// An older release does not record which nodes a service lacks, so any dead node may explain its shortage. That holds
+// only until a newer node reports the same alarm. Otherwise a dead node would cause two notifications during an upgrade.
+func (n *Notifier) restoreAlarm(a *trackedAlarm) control.Alarm {
+	restored := a.event.AsAlarm()
+	restored.Node = a.Host
+	isShortage := restored.Code == control.AlarmNoStandby || restored.Code == control.AlarmFewHolders
+	if isShortage && a.event.Alarm == nil {
+		restored.InvolvedNodes = slices.Collect(maps.Keys(n.Sites))
+	}
+	return restored
 }
 
 // recordNotified journals a delivered change of state, for the next elected sender.

@@ -34,6 +34,11 @@ type Alert struct {
 
 	ServiceState control.ServiceState `json:"service_state,omitempty"` // when the alarm began
 
+	Cause        string `json:"cause,omitempty"`         // which of the alarm's possible faults the evidence shows
+	AffectedNode string `json:"affected_node,omitempty"` // the node that the alarm is about, if it singles one out
+	Router       string `json:"router,omitempty"`        // the router that the alarm is about
+	Advice       string `json:"advice,omitempty"`        // what to do about the alarm
+
 	ServiceDescription string `json:"service_description,omitempty"`
 	NodeDescription    string `json:"node_description,omitempty"`
 	SiteDescription    string `json:"site_description,omitempty"`
@@ -119,11 +124,7 @@ func (n *Notifier) newAlert(e *control.Event) Alert {
 		State: e.What, Detail: e.Detail, Began: e.Time, Ends: e.Time, Drill: e.Drill, ServiceState: e.ServiceState, event: *e,
 	}
 	if e.Kind == "alarm" {
-		a.Name = e.Code
-		a.Severity = control.Severity(e.Code)
-		if control.Shared(e.Code) {
-			a.Host = control.AffectedNode(e.Code, e.Subject)
-		}
+		a.setAlarm(e)
 	}
 	if e.Kind == control.EventFailover {
 		a.Severity = "warning"
@@ -131,6 +132,23 @@ func (n *Notifier) newAlert(e *control.Event) Alert {
 	}
 	n.describe(&a)
 	return a
+}
+
+// setAlarm sets the fields that only the alert of an alarm has, from the alarm's event.
+func (a *Alert) setAlarm(e *control.Event) {
+	raised := e.AsAlarm()
+	a.Name = raised.Code
+	a.Severity = raised.Severity
+	a.Cause = string(raised.Cause)
+	a.AffectedNode = raised.AffectedNode
+	a.Router = raised.Router
+	a.Advice = raised.Advice
+	switch {
+	case raised.Code == control.AlarmCannotServe: // the receivers of the affected node's site get it, whichever node raises it
+		a.Host = raised.AffectedNode
+	case control.Shared(raised.Code):
+		a.Host = ""
+	}
 }
 
 func (n *Notifier) matchesFilters(a *Alert) bool {

@@ -31,6 +31,7 @@ func (n *Notifier) runCommand(ctx context.Context, a *Alert, args ...string) err
 		"RHID_ID=" + a.ID, "RHID_NAME=" + a.Name, "RHID_SUBJECT=" + a.Subject, "RHID_SERVICE=" + a.Service,
 		"RHID_HOST=" + a.Host, "RHID_SEVERITY=" + a.Severity, "RHID_STATE=" + a.State, "RHID_DETAIL=" + a.Detail,
 		"RHID_BEGAN=" + a.Began.Format(time.RFC3339), "RHID_CLUSTER=" + n.Cluster, "RHID_DESCRIPTION=" + a.Description(),
+		"RHID_CAUSE=" + a.Cause, "RHID_AFFECTED_NODE=" + a.AffectedNode, "RHID_ROUTER=" + a.Router, "RHID_ADVICE=" + a.Advice,
 		"RHID_TEXT=" + a.Text(),
 	}
 	if a.Drill {

@@ -44,7 +44,7 @@ type Notifier struct {
 	send   func(context.Context, Message) (sent int, err error)
 
 	cursor     uint64                     // in the journal
-	alarms     map[string]*alarm          // by alert ID
+	alarms     map[string]*trackedAlarm   // by alert ID
 	notified   map[string]bool            // alarms that the receiver knows as firing
 	resolvedAt map[string]time.Time       // when any node delivered the end of an alarm
 	announcers map[string]map[string]bool // by service and node
@@ -65,7 +65,7 @@ type reconfiguration struct {
 // New returns the notifier of a receiver.
 func New(conf *config.Notify, settings Settings) *Notifier {
 	n := &Notifier{
-		Settings: settings, conf: conf, alarms: map[string]*alarm{}, notified: map[string]bool{}, resolvedAt: map[string]time.Time{},
+		Settings: settings, conf: conf, alarms: map[string]*trackedAlarm{}, notified: map[string]bool{}, resolvedAt: map[string]time.Time{},
 		announcers: map[string]map[string]bool{}, vrrpStates: map[string]string{},
 		health: health{receiver: conf.Name, log: settings.Log},
 	}

@@ -91,6 +91,10 @@ type Health struct {
 	// OutOfContact qualifies Down: the site's nodes are not heard, so the site may still serve. It ranks above a
 	// site that is known to be unable to serve.
 	OutOfContact bool `json:"out_of_contact,omitempty"`
+
+	// The remaining fields are for the daemon's reports. They change no answer, so the DNS server does not get them.
+	DrainedServices []string `json:"-"` // the name's required services that are drained in the site
+	OnlyDrilled     bool     `json:"-"` // a drill is the only reason why the site is impaired
 }
 
 // State says how readily a site or link is used. The zero value means Normal.

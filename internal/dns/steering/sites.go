@@ -15,9 +15,9 @@ const fullScore = 100
 
 // siteHealth combines the services of a name in one site. The score is the percentage of them that can serve there.
 func (b *builder) siteHealth(site string, required, optional []Summary) policy.Health {
-	var reasons []string
+	var reasons, drainedServices []string
 	var worst grade
-	var total, serving, overloadShed, rampShed int
+	var total, serving, drills, overloadShed, rampShed int
 	for i, service := range slices.Concat(required, optional) {
 		s, applies := service.sites[site]
 		if !applies {
@@ -37,6 +37,11 @@ func (b *builder) siteHealth(site string, required, optional []Summary) policy.H
 		}
 		if s.grade != healthy {
 			reasons = append(reasons, label+": "+string(s.code))
+			if s.code == services.CodeDrill {
+				drills++
+			} else if s.code == services.CodeDrained && i < len(required) {
+				drainedServices = append(drainedServices, service.configuredName)
+			}
 		}
 	}
 	health := policy.Health{State: worst.state(), Score: fullScore * serving / max(total, 1), OutOfContact: worst == silent}
@@ -51,6 +56,8 @@ func (b *builder) siteHealth(site string, required, optional []Summary) policy.H
 	if worst == healthy && overloadShed > 0 {
 		health.State = policy.Busy
 	}
+	health.DrainedServices = slices.Compact(drainedServices)
+	health.OnlyDrilled = drills > 0 && drills == len(reasons)
 	health.Reason = strings.Join(slices.Compact(reasons), "; ")
 	return health
 }

@@ -106,3 +106,18 @@ func TestStartingSiteOutranksFailedOne(t *testing.T) {
 		}
 	}
 }
+
+func TestSiteHealthHasItsCausesInFields(t *testing.T) {
+	for code, want := range map[services.Code]policy.Health{
+		services.CodeCheckDown: {},
+		services.CodeDrill:     {OnlyDrilled: true},
+		services.CodeDrained:   {DrainedServices: []string{"web"}},
+	} {
+		cfg, in := allWell(t)
+		in.Views["b1"].Services["web"] = services.State{Fitness: services.Out, Reason: services.Reason{Code: code}}
+		site := Plan(cfg, in, nil).Zones[0].Names[0].Sites["b"]
+		if diff := cmp.Diff(want, policy.Health{OnlyDrilled: site.OnlyDrilled, DrainedServices: site.DrainedServices}); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", code, diff)
+		}
+	}
+}

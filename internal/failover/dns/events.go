@@ -21,7 +21,7 @@ func recordSiteChanges(node *view.Node, before, after siteStates) {
 	changes := 0
 	var changed []string
 	for name, sites := range after {
-		if !maps.Equal(before[name], sites) {
+		if !maps.EqualFunc(before[name], sites, hasSameEffect) {
 			changed = append(changed, name)
 		}
 	}
@@ -30,7 +30,7 @@ func recordSiteChanges(node *view.Node, before, after siteStates) {
 		for _, site := range slices.Sorted(maps.Keys(before[name])) {
 			was := before[name][site]
 			is := after[name][site]
-			if is.State == "" || (was.State == is.State && was.Shed == is.Shed) {
+			if is.State == "" || hasSameEffect(was, is) {
 				continue
 			}
 			changes++
@@ -49,6 +49,8 @@ func recordSiteChanges(node *view.Node, before, after siteStates) {
 		node.Record(slog.LevelInfo, control.Event{Kind: "dns", Subject: "names", What: "changed", Detail: detail})
 	}
 }
+
+func hasSameEffect(a, b policy.Health) bool { return a.State == b.State && a.Shed == b.Shed }
 
 func displayName(name, zone string) string { return strings.TrimSuffix(policy.FQDN(name, zone), ".") }
 
