@@ -154,14 +154,15 @@ func redundancyRows() []Row {
 			Follows: nil,
 			Grade:   GradeProblem, Command: readRunbook,
 			English: Text{
-				Title:   "A group is split across sites",
-				Meaning: "No site can serve all members of a colocated group, so calls between them cross sites.",
-				Advice:  "In one of the sites, repair or undrain what the alarm names.",
+				Title: "A group is split across sites",
+				Meaning: "No site can serve all members of a colocated group, or healthy members wait for one that has failed recently. Calls " +
+					"between them cross sites.",
+				Advice: "In one of the sites, repair or undrain what the alarm names. `rhid failback group:NAME` ends the wait.",
 			},
 			Chinese: Text{
 				Title:   "服务组跨站点",
-				Meaning: "没有一个站点能承载同站点服务组的全部成员，成员之间的调用会跨站点。",
-				Advice:  "在任一站点修复告警指出的对象，或取消其排空。",
+				Meaning: "没有一个站点能承载同站点服务组的全部成员，或健康的成员正在等待最近发生过故障的成员，成员之间的调用会跨站点。",
+				Advice:  "在任一站点修复告警指出的对象，或取消其排空；`rhid failback group:NAME` 可结束等待。",
 			},
 			Links: []string{"how-to/groups.md"},
 		},
