@@ -11,6 +11,7 @@ type Outage struct {
 	TotalMS     int64  `json:"total_ms"`     // from the fault until clients are served again, in milliseconds
 	DetectionMS int64  `json:"detection_ms"` // the part of that until the fault is noticed
 	DetectedBy  string `json:"detected_by"`
-	Assumed     bool   `json:"assumed,omitempty"` // the detection depends on settings that rhid cannot see
-	Advice      string `json:"advice,omitempty"`  // what would shorten it
+	ByProbes    bool   `json:"by_probes,omitempty"` // path probes notice the fault, so the estimate holds only if they pass
+	Assumed     bool   `json:"assumed,omitempty"`   // the detection depends on settings that rhid cannot see
+	Advice      string `json:"advice,omitempty"`    // what would shorten it
 }

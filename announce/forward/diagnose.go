@@ -18,11 +18,13 @@ func (r *reconciler) diagnose(status *Status) {
 	installed := r.tables.installed
 	r.updateSelfTest()
 	if r.selfTest.filtered != nil {
+		status.ReversePathFiltered = true
 		status.Warnings = append(status.Warnings, fmt.Sprintf("the firewall's reverse-path filter drops the %s packets that other nodes forward "+
 			`here, so a move breaks connections: accept iifname "%s" before it; in firewalld.conf, set IPv6_rpfilter=no`,
 			strings.Join(r.selfTest.filtered, " and "), Device))
 	}
 	if r.selfTest.blocked != nil {
+		status.OutputBlocked = true
 		status.Warnings = append(status.Warnings, fmt.Sprintf("the firewall drops forwarded packets on their way out to %s, so a move "+
 			`breaks connections: accept them in the output chain, as with oifname { "%s", "lo" } accept`,
 			strings.Join(r.selfTest.blocked, " and "), Device))

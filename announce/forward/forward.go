@@ -79,7 +79,11 @@ type Status struct {
 	Err      error    // why the kernel does not have the desired state; retried every second
 	Warnings []string // problems that affect only some peers or connections
 	Notices  []string // problems that forwarding copes with
-	Peers    map[string]PeerStatus
+	// OutputBlocked and ReversePathFiltered say what the self-test has found: the host's firewall drops the packets that
+	// this node forwards, or those that are forwarded to it. Each also has a warning.
+	OutputBlocked, ReversePathFiltered bool
+
+	Peers map[string]PeerStatus
 	// Connections counts this host's TCP connections with remote clients, those of IPVS included.
 	// A VIP has no entry until it has been counted.
 	Connections map[netip.Prefix]int

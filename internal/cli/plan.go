@@ -92,7 +92,7 @@ func foreseeIn(cfg *config.Config, in services.Inputs, names []string) (services
 	outlook := services.Compare(names, before, after)
 	cfg.AddRecovery(&outlook, nil)
 	for _, effect := range outlook.Services {
-		if effect.Recovery != nil && strings.HasPrefix(effect.Recovery.SilentHost.DetectedBy, "probes") {
+		if effect.Recovery != nil && effect.Recovery.SilentHost.ByProbes {
 			effect.Recovery.SilentHost.DetectedBy += ", if the routers forward them"
 		}
 	}

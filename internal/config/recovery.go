@@ -117,27 +117,33 @@ func (c *Config) silentHostRecovery(s *Service, from, to string) services.Outage
 	}
 	wait := c.StaleRouteTime(from)
 	by := "the BGP hold time"
+	byProbes := false
 	advice := "use BFD, or lower cluster.loss_time"
 	if obstacle := c.takeoverObstacle(s, from, to); obstacle != "" {
 		advice = obstacle + ", or use BFD"
 	} else if c.Cluster.LossTime < wait {
 		wait = c.Cluster.LossTime
 		by = "probes, after cluster.loss_time"
+		byProbes = true
 	}
 	if bfd := c.bfdTime(from); bfd > 0 && bfd < wait {
 		wait = bfd
 		by = "BFD"
+		byProbes = false
 		advice = "lower the interval of BFD"
 	}
 	if heartbeat > wait {
 		wait = heartbeat
 		by = "the heartbeat"
+		byProbes = false
 		advice = ""
 		if c.Cluster.Detection != "fast" {
 			advice = "use cluster.detection: fast"
 		}
 	}
-	return newOutage(wait, by, advice)
+	outage := newOutage(wait, by, advice)
+	outage.ByProbes = byProbes
+	return outage
 }
 
 // bfdTime is how long BFD takes to remove a node's routes from all its routers; 0 if one has none.

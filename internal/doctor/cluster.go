@@ -38,7 +38,7 @@ func Configuration(cfg *config.Config, node, file string) []control.Finding {
 	}
 	failedCheck.report(&r, control.SeverityInfo, causeFailedCheck, "after a failed health check")
 	cause := causeSilentHost
-	if strings.HasPrefix(silentHost.DetectedBy, "probes") {
+	if silentHost.ByProbes {
 		cause = causeSilentHostByProbes
 	}
 	silentHost.report(&r, silentHost.severity(), cause, "after a silent host")

@@ -1,7 +1,5 @@
 package control
 
-import "strings"
-
 // AlarmForwarding means that keep_connections does not work on this node, or towards one peer.
 const AlarmForwarding = "forwarding"
 
@@ -19,8 +17,3 @@ type Connections struct {
 
 // ForwardingNotice is the suffix of a forwarding alarm's subject if forwarding still works despite the condition.
 const ForwardingNotice = " (notice)"
-
-// IsForwardingNotice reports whether an alarm is a forwarding alarm with the suffix ForwardingNotice.
-func IsForwardingNotice(a *Alarm) bool {
-	return a.Code == AlarmForwarding && strings.HasSuffix(a.What, ForwardingNotice)
-}

@@ -11,6 +11,7 @@ import (
 	"rhid/announce"
 	"rhid/checks"
 	"rhid/cluster"
+	"rhid/internal/alarm"
 	"rhid/internal/api/control"
 	"rhid/internal/config/model"
 	"rhid/internal/failover/status"
@@ -43,9 +44,10 @@ func (s *Snapshot) Raised() []control.Alarm {
 
 // alarmAt returns an alarm about one node's part in a service.
 func alarmAt(r *Service, node, code string, since time.Time, detail string) control.Alarm {
-	alarm := r.Alarm(code, since, detail)
-	alarm.What += "@" + node
-	return alarm
+	a := r.Alarm(code, since, detail)
+	a.What += "@" + node
+	a.AffectedNode = node
+	return a
 }
 
 // lostRoutes returns an alarm for each announcing node whose route all of this node's routers have lost:
@@ -72,11 +74,11 @@ func (s *Snapshot) shortageAlarms(r *Service) []control.Alarm {
 			others.Add(state.Announcing, state.Places, state.Sent)
 		}
 	}
-	alarm := status.TooFew(r, others, s.Now)
-	if alarm == nil || (alarm.Code == control.AlarmNoHolder && s.isStillForwarded(r)) {
+	a := status.TooFew(r, others, s.Now)
+	if a == nil || (a.Code == control.AlarmNoHolder && s.isStillForwarded(r)) {
 		return nil
 	}
-	return []control.Alarm{*alarm}
+	return []control.Alarm{*a}
 }
 
 // keepalive returns the longest keepalive interval of any neighbour: a third of the hold time (RFC 4271, 4.4).
@@ -91,16 +93,17 @@ func (s *Snapshot) keepalive() (longest time.Duration) {
 // by another process have no grace period.
 func vipAlarms(v announce.VIPStatus, now time.Time, keepalive time.Duration) []control.Alarm {
 	var out []control.Alarm
-	add := func(code, where string, since time.Time, detail string) {
+	add := func(code, where string, since time.Time, detail string) *control.Alarm {
 		what := v.Prefix.String() + " " + where
 		out = append(out, control.Alarm{Code: code, What: what, Service: v.Service, Since: since, Detail: detail})
+		return &out[len(out)-1]
 	}
 	targets := map[string]announce.RouteStatus{announce.AddressTarget: v.Local}
 	maps.Copy(targets, v.Routes)
 	for target, st := range targets {
 		for _, p := range st.Places {
 			if p.State == announce.Refused {
-				add(control.AlarmRouteRefused, "at "+p.Name, p.Since, p.Why)
+				add(control.AlarmRouteRefused, "at "+p.Name, p.Since, p.Why).Router = p.Name
 			}
 		}
 		if r := st.Repairs; r != nil && target != model.ViaBGP && r.Count >= repairAlarmCount && now.Sub(r.Lost) <= repairAlarmWindow {
@@ -214,7 +217,9 @@ func (s *Snapshot) clusterAlarms() []control.Alarm {
 	var out []control.Alarm
 	for _, n := range s.View.Nodes {
 		if n.Liveness == cluster.Dead {
-			out = append(out, control.Alarm{Code: control.AlarmNodeDead, What: n.Name, Since: n.Since, Detail: "stopped responding"})
+			out = append(out, control.Alarm{
+				Code: control.AlarmNodeDead, What: n.Name, AffectedNode: n.Name, Since: n.Since, Detail: "stopped responding",
+			})
 		}
 	}
 	for _, p := range s.View.Problems {
@@ -222,7 +227,9 @@ func (s *Snapshot) clusterAlarms() []control.Alarm {
 			continue
 		}
 		what := cmp.Or(p.Node, p.Address, s.Model.Config.Cluster.Name)
-		out = append(out, control.Alarm{Code: string(p.Code), What: what, Since: p.Since, Detail: p.Evidence})
+		out = append(out, control.Alarm{
+			Code: string(p.Code), Cause: alarm.Cause(p.Cause), What: what, AffectedNode: p.Node, Since: p.Since, Detail: p.Evidence,
+		})
 	}
 	if s.View.Certainty == cluster.Isolated {
 		why := "several nodes are configured, but no peer is reachable"

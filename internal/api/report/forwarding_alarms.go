@@ -40,10 +40,10 @@ func (f Forwarding) Next(status forward.Status, now time.Time) Forwarding {
 
 // cause returns what the forwarder's self-test has found, if anything.
 func (f Forwarding) cause() alarm.Cause {
-	switch warnings := strings.Join(f.Warnings, "; "); {
-	case strings.Contains(warnings, "output chain"):
+	switch {
+	case f.OutputBlocked:
 		return alarm.CauseOutputChain
-	case strings.Contains(warnings, "reverse-path filter"):
+	case f.ReversePathFiltered:
 		return alarm.CauseReversePath
 	default:
 		return ""

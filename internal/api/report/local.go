@@ -121,6 +121,7 @@ func NodeAlarms(all []control.Alarm) []control.Alarm {
 	for _, a := range all {
 		if a.Node == "" && !control.Shared(a.Code) && len(own) < maxAlarms {
 			a.Detail = checks.Cut(a.Detail, maxDetailBytes)
+			a.Advice = "" // the peer has the catalogue too
 			own = append(own, a)
 		}
 	}

@@ -192,6 +192,9 @@ func TooFew(r *Service, others Routed, now time.Time) *control.Alarm {
 		detail = "no node can serve it: "
 	}
 	a := r.Alarm(code, r.Short, detail+strings.Join(candidates, ", "))
+	for i := range r.Plan.Candidates {
+		a.InvolvedNodes = append(a.InvolvedNodes, r.Plan.Candidates[i].Node)
+	}
 	vipIsDown := have == 0 && !dnsOnly // Such an outage is real, even if a drill has caused it.
 	a.Drill = r.InDrill && !vipIsDown && !r.Redundancy.HasRealFault()
 	return &a

@@ -61,7 +61,10 @@ func TestRoutedCountsOnlyAnnouncedRoutes(t *testing.T) {
 
 func TestTooFew(t *testing.T) {
 	alarm := func(code, detail string, drill bool) *control.Alarm {
-		return &control.Alarm{Code: code, What: "atm", Service: "atm", Since: epoch(), Detail: detail + ": self: failed (down)", Drill: drill}
+		return &control.Alarm{
+			Code: code, What: "atm", Service: "atm", Since: epoch(), Detail: detail + ": self: failed (down)", Drill: drill,
+			InvolvedNodes: []string{"self"},
+		}
 	}
 	outage := alarm(control.AlarmNoHolder, "no router has a route of any node", false)
 	few := func(drill bool) *control.Alarm {
